@@ -29,8 +29,8 @@ func (r *room) accept(ln net.Listener) (net.Conn, error) {
 
 // lost logs that a connection could not be accepted for want of a file descriptor.
 func (r *room) lost(err error) {
-	if suppressed, ok := r.unheard.pass(time.Now()); ok {
-		r.acc.log.Warn("connection cannot be accepted: if too many files are open raise the limit (ulimit -n, LimitNOFILE) or lower limits.connections",
+	if suppressed, ok := r.unheard.Pass(time.Now()); ok {
+		r.acc.Log.Warn("connection cannot be accepted: if too many files are open raise the limit (ulimit -n, LimitNOFILE) or lower limits.connections",
 			"error", err, "suppressed", suppressed)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // FastOptions configures a [Fast].
@@ -47,17 +48,17 @@ type FastOptions struct {
 // is asked; what a client sends beyond that waits in the socket.
 type Fast struct {
 	handler web.AsyncHandler
-	calls   calls // of the handler by fasthttp
-	targets targetReader
+	calls   adapter.Calls // of the handler by fasthttp
+	targets adapter.TargetReader
 	rate    int64
 	stall   time.Duration
 	server  *fasthttp.Server
-	acc     *account
+	acc     *adapter.Account
 	gate    Gate
 	room    *room
 	sweep   sweeper
 	bodies  announced
-	date    dateClock
+	date    adapter.DateClock
 	base    context.Context // parent of every exchange's
 	abandon context.CancelCauseFunc
 
@@ -85,11 +86,11 @@ func NewFast(o FastOptions) (*Fast, error) {
 	}
 	f := &Fast{
 		handler: web.Async(o.Handler),
-		calls:   calls{handler: o.Handler},
-		targets: targetReader{o.AnyPath},
+		calls:   adapter.Calls{Handler: o.Handler},
+		targets: adapter.TargetReader{AnyPath: o.AnyPath},
 		rate:    cmp.Or(o.MinSendRate, defaultMinSendRate),
 		stall:   cmp.Or(o.WriteStall, defaultWriteStall),
-		acc:     newAccount(o.Log, o.AccessLog, o.Registerer, o.Name, o.Meter),
+		acc:     adapter.NewAccount(o.Log, o.AccessLog, o.Registerer, o.Name, o.Meter),
 		gate:    o.Gate,
 		conns:   make(map[net.Conn]netip.Addr),
 		nloops:  o.Loops,
@@ -107,7 +108,7 @@ func NewFast(o FastOptions) (*Fast, error) {
 
 		HeaderReceived: f.bodies.header,
 
-		Logger:      quietLogger{f.acc.log},
+		Logger:      quietLogger{f.acc.Log},
 		Concurrency: 2 * f.room.most, // which bounds them: a connection may come back before its place is free
 
 		// The read buffer is what bounds a header. Buffers go back to their

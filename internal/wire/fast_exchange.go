@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // smallBody is how many bytes of a complete body go out in one write with the
@@ -22,7 +23,7 @@ const smallBody = 8 << 10
 // fasthttp writes only after the handler returned, it is also the body stream
 // that fasthttp writes from and closes.
 type fastExchange struct {
-	record
+	adapter.Record
 	pace
 	f     *Fast
 	conn  net.Conn
@@ -45,81 +46,56 @@ func (f *Fast) handle(ctx *fasthttp.RequestCtx) {
 	if f.leaves.Load() {
 		ctx.SetConnectionClose()
 	}
-	x := &fastExchange{f: f, record: f.acc.begin(), conn: ctx.Conn()}
-	x.remote = addrPort(ctx.RemoteAddr())
+	x := &fastExchange{f: f, Record: f.acc.Begin(), conn: ctx.Conn()}
+	x.Remote = adapter.AddrPort(ctx.RemoteAddr())
 	resp := x.answer(ctx)
 	x.pace = newPace(x.conn, max(f.rate, resp.MinRate), f.stall)
 	if l := lineOf(x.conn); l != nil {
-		l.begin(x.pace.rate) // it is paced there
+		l.begin(x.pace.Rate) // it is paced there
 	}
 	defer func() {
 		if v := recover(); v != nil { // from the body's methods
-			x.caught(v)
+			x.Caught(v)
 			x.body = resp.Body
-			x.end(errPanic)
+			x.end(adapter.ErrPanic)
 			ctx.Response.Reset()
 			ctx.Response.SetStatusCode(http.StatusInternalServerError)
 			ctx.SetConnectionClose()
 		}
 	}()
-	x.send(ctx, settle(&x.record, x.context, !ctx.Request.Header.IsHTTP11(), resp))
+	x.send(ctx, adapter.Settle(&x.Record, x.context, !ctx.Request.Header.IsHTTP11(), resp))
 }
 
 // answer asks the handler. It always returns a Response that can be sent.
 func (x *fastExchange) answer(ctx *fasthttp.RequestCtx) (resp *web.Response) {
 	defer func() {
 		if v := recover(); v != nil {
-			x.caught(v)
+			x.Caught(v)
 			ctx.SetConnectionClose()
-			resp = web.ErrorResponse(errPanic)
+			resp = web.ErrorResponse(adapter.ErrPanic)
 		}
 	}()
-	req, err := x.f.request(ctx, &x.record)
+	req, err := x.f.request(ctx, &x.Record)
 	if err != nil {
 		ctx.SetConnectionClose() // whatever follows may not be a request
-		x.reason = web.ReasonOf(err)
-		x.refused(err)
+		x.Reason = web.ReasonOf(err)
+		x.Refused(err)
 		return web.ErrorResponse(err)
 	}
-	var early interimWriter // HTTP/1.0 knows no interim answers
+	var early adapter.InterimWriter // HTTP/1.0 knows no interim answers
 	if ctx.Request.Header.IsHTTP11() {
 		early = x
 	}
-	resp, call := x.f.calls.start(req, early)
+	resp, call := x.f.calls.Start(req, early)
 	if call == nil {
-		return sane(&x.record, resp, nil)
+		return adapter.Sane(&x.Record, resp, nil)
 	}
-	resp, err = call.wait(x.context())
+	resp, err = call.Wait(x.context())
 	if cause := context.Cause(x.ctx); cause != nil {
-		x.err = cause
+		x.Err = cause
 		ctx.SetConnectionClose()
 	}
-	return sane(&x.record, resp, err)
-}
-
-// statusGone is what an exchange counts as whose client did not wait for the
-// answer. No client sees it.
-const statusGone = 499
-
-// sane turns what a handler returned into a Response that can be sent.
-func sane(r *record, resp *web.Response, err error) *web.Response {
-	switch {
-	case err != nil && isGone(r.err):
-		return web.Text(statusGone, "") // nobody reads it; it is counted
-	case err != nil:
-		if r.reason = web.ReasonOf(err); web.StatusOf(err) == http.StatusInternalServerError {
-			r.failed(err)
-		}
-		return web.ErrorResponse(err)
-	case resp == nil:
-		r.failed(errors.New("BUG: the handler returned neither a response nor an error"))
-		return web.ErrorResponse(errPanic)
-	case resp.Status < 200 || resp.Status > 599:
-		r.failed(errors.New("BUG: the handler answered with status " + strconv.Itoa(resp.Status)))
-		resp.Close()
-		return web.ErrorResponse(errPanic)
-	}
-	return resp
+	return adapter.Sane(&x.Record, resp, err)
 }
 
 // context returns the exchange's context. The first call puts the exchange
@@ -136,7 +112,7 @@ func (x *fastExchange) context() context.Context {
 // send hands resp to fasthttp, which writes it when the handler has returned.
 func (x *fastExchange) send(ctx *fasthttp.RequestCtx, resp *web.Response) {
 	out := &ctx.Response
-	x.status, x.body = resp.Status, resp.Body
+	x.Status, x.body = resp.Status, resp.Body
 	out.SetStatusCode(resp.Status)
 	x.header(ctx, resp)
 	if resp.Body == nil {
@@ -144,7 +120,7 @@ func (x *fastExchange) send(ctx *fasthttp.RequestCtx, resp *web.Response) {
 		return
 	}
 	x.want = resp.Body.Len()
-	if !web.HasBody(x.method, resp.Status) {
+	if !web.HasBody(x.Method, resp.Status) {
 		if x.want >= 0 {
 			out.Header.SetContentLength(int(x.want))
 		}
@@ -168,8 +144,8 @@ func (x *fastExchange) send(ctx *fasthttp.RequestCtx, resp *web.Response) {
 func (x *fastExchange) header(ctx *fasthttp.RequestCtx, resp *web.Response) {
 	h := &ctx.Response.Header
 	dated := false
-	if answerFields(&x.record, resp, func(name, value string) {
-		if len(name) == len("Date") && equalFoldDate(name) {
+	if adapter.AnswerFields(&x.Record, resp, func(name, value string) {
+		if adapter.IsDate(name) {
 			dated = true
 			name = dateInDisguise
 		}
@@ -178,11 +154,11 @@ func (x *fastExchange) header(ctx *fasthttp.RequestCtx, resp *web.Response) {
 		ctx.SetConnectionClose()
 	}
 	if !dated {
-		made := x.start
+		made := x.Start
 		if x.ctx != nil { // it may have waited: "the date and time at which the message was originated"
 			made = time.Now()
 		}
-		h.Add(dateInDisguise, x.f.date.text(made))
+		h.Add(dateInDisguise, x.f.date.Text(made))
 	}
 	for k := range h.All() {
 		if len(k) == len(dateInDisguise) && string(k) == dateInDisguise {
@@ -195,10 +171,6 @@ func (x *fastExchange) header(ctx *fasthttp.RequestCtx, resp *web.Response) {
 // given, or writes the present time in its place, but a stored answer keeps the
 // Date its origin gave it (RFC 9110 section 6.6.1).
 const dateInDisguise = "Wate"
-
-func equalFoldDate(name string) bool {
-	return name[0]|0x20 == 'd' && name[1]|0x20 == 'a' && name[2]|0x20 == 't' && name[3]|0x20 == 'e'
-}
 
 // SupportsBodyWriteTo implements [fasthttp.BodyWriterTo].
 func (x *fastExchange) SupportsBodyWriteTo() bool { return true }
@@ -215,20 +187,19 @@ func (x *fastExchange) Read([]byte) (int, error) {
 func (x *fastExchange) WriteTo(w io.Writer) (int64, error) {
 	if x.small {
 		n, err := w.Write(x.whole)
-		x.bytes += int64(n)
-		x.f.acc.meter.sent.Add(int64(n))
+		x.Took(int64(n))
 		return int64(n), err
 	}
 	ctx := x.ctx
 	if ctx == nil {
 		ctx = x.f.base
 	}
-	err := pump(ctx, &x.record, x.body, x.want, (*fastSink)(x))
+	err := adapter.Pump(ctx, &x.Record, x.body, x.want, (*fastSink)(x))
 	x.pace.done()
-	if x.err == nil {
-		x.err = err
+	if x.Err == nil {
+		x.Err = err
 	}
-	return x.bytes, err
+	return x.Bytes, err
 }
 
 // Close implements [io.Closer]: the answer is out, or never will be.
@@ -243,8 +214,8 @@ func (x *fastExchange) end(err error) {
 		return
 	}
 	x.ended = true
-	if x.err == nil {
-		x.err = err
+	if x.Err == nil {
+		x.Err = err
 	}
 	if x.wait != nil {
 		x.f.sweep.remove(x.wait)
@@ -253,14 +224,14 @@ func (x *fastExchange) end(err error) {
 	if x.body != nil {
 		x.body.Close()
 	}
-	x.record.end()
+	x.Record.End()
 }
 
 // fastSink writes to the connection past fasthttp, in chunks where the length
 // is not known; fasthttp adds the last one if the body ends well.
 type fastSink fastExchange
 
-func (s *fastSink) send(p []byte) error {
+func (s *fastSink) Send(p []byte) error {
 	if s.want >= 0 {
 		_, err := s.pace.write(p)
 		return err
@@ -269,4 +240,16 @@ func (s *fastSink) send(p []byte) error {
 	return s.pace.writev(&net.Buffers{append(head, "\r\n"...), p, []byte("\r\n")})
 }
 
-func (s *fastSink) flush() error { return nil }
+func (s *fastSink) Flush() error { return nil }
+
+// SendInterim writes an interim answer to the connection, past fasthttp, which
+// writes nothing before the handler has returned. A client that does not take
+// it is cut: what follows would not be understood.
+func (x *fastExchange) SendInterim(status int, h *web.Header) error {
+	early := newPace(x.conn, x.f.rate, x.f.stall) // the answer, which may ask for more, has its own
+	_, err := early.write(adapter.AppendInterim(nil, status, h))
+	if err != nil {
+		_ = x.conn.Close()
+	}
+	return err
+}

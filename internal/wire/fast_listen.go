@@ -4,6 +4,8 @@ import (
 	"net"
 	"net/netip"
 
+	"weir/internal/wire/adapter"
+
 	"github.com/valyala/fasthttp"
 )
 
@@ -38,7 +40,7 @@ func (l fastListener) Accept() (net.Conn, error) {
 
 // admit counts a connection in, or says why it may not come in.
 func (f *Fast) admit(c net.Conn) refusal {
-	a := addrPort(c.RemoteAddr()).Addr()
+	a := adapter.AddrPort(c.RemoteAddr()).Addr()
 	if why := f.enter(a); why != admitted {
 		return why
 	}

@@ -93,10 +93,10 @@ func TestClientThatLeavesBehindAPipelinedRequestIsNoticed(t *testing.T) {
 		t.Error("not noticed")
 	}
 	stop()
-	if n := testutil.ToFloat64(f.acc.gone); n != 1 {
+	if n := testutil.ToFloat64(f.acc.Gone); n != 1 {
 		t.Errorf("client_gone %v, want 1", n)
 	}
-	if n := testutil.ToFloat64(f.acc.requests.WithLabelValues("GET", "5xx")); n != 0 {
+	if n := testutil.ToFloat64(f.acc.Requests.WithLabelValues("GET", "5xx")); n != 0 {
 		t.Errorf("a client that left counts as %v server errors", n)
 	}
 }
@@ -238,9 +238,9 @@ func TestListenersShareARegistry(t *testing.T) {
 	a := newFast(t, FastOptions{Handler: hitOrServe{}, Name: "viewers", Registerer: reg})
 	b := newFast(t, FastOptions{Handler: hitOrServe{}, Name: "peers", Registerer: reg})
 	again := newFast(t, FastOptions{Handler: hitOrServe{}, Name: "viewers", Registerer: reg})
-	a.acc.panics.Inc()
-	again.acc.panics.Inc()
-	if x, y := testutil.ToFloat64(a.acc.panics), testutil.ToFloat64(b.acc.panics); x != 2 || y != 0 {
+	a.acc.Panics.Inc()
+	again.acc.Panics.Inc()
+	if x, y := testutil.ToFloat64(a.acc.Panics), testutil.ToFloat64(b.acc.Panics); x != 2 || y != 0 {
 		t.Errorf("%v, %v", x, y)
 	}
 	if problems, err := testutil.GatherAndLint(reg); err != nil || len(problems) > 0 {

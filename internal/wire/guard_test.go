@@ -10,6 +10,7 @@ import (
 	"testing/iotest"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // A guardedReader is what net/http would read of a stream, in pieces as r gives them.
@@ -94,7 +95,7 @@ func FuzzParseFields(f *testing.F) {
 	f.Add("Content-Length: 1\r\nTransfer-Encoding: chunked\r\n")
 	f.Fuzz(func(t *testing.T, raw string) {
 		var req web.Request
-		if parseFields(raw, &req) != nil {
+		if adapter.ParseFields(raw, &req) != nil {
 			return
 		}
 		lengths := 0
@@ -118,19 +119,19 @@ func FuzzTarget(f *testing.F) {
 	f.Add("http://x/y")
 	f.Add("/a/%2e%2e/b#c")
 	f.Fuzz(func(t *testing.T, raw string) {
-		to, err := targetReader{}.read("GET", raw)
+		to, err := adapter.TargetReader{}.Read("GET", raw)
 		if err != nil {
 			if web.StatusOf(err) != 400 {
 				t.Errorf("%q: %v", raw, err)
 			}
 			return
 		}
-		path := to.path
+		path := to.Path
 		if path == "" || path[0] != '/' || strings.Contains(path, "/../") || strings.Contains(path, "//") {
 			t.Errorf("%q becomes %q", raw, path)
 		}
-		if again, err := (targetReader{}).read("GET", web.EscapePath(path)); err != nil || again.path != path {
-			t.Errorf("%q becomes %q and then %q, %v", raw, path, again.path, err)
+		if again, err := (adapter.TargetReader{}).Read("GET", web.EscapePath(path)); err != nil || again.Path != path {
+			t.Errorf("%q becomes %q and then %q, %v", raw, path, again.Path, err)
 		}
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/wire/adapter"
 )
 
 // An h2Conn is a connection of HTTP/2, already decrypted, under net/http. That it is no
@@ -15,7 +17,7 @@ type h2Conn struct {
 	net.Conn
 	line    *line
 	metrics *tlsMetrics
-	acc     *account
+	acc     *adapter.Account
 	sent    atomic.Int64
 	out     outbox
 	slow    atomic.Bool // as out.lead says
@@ -40,9 +42,9 @@ const frameHead = 9
 // preface is what a client begins with (RFC 9113 section 3.4).
 const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
-func newH2Conn(c net.Conn, l *line, m *tlsMetrics, acc *account, t *tails) *h2Conn {
+func newH2Conn(c net.Conn, l *line, m *tlsMetrics, acc *adapter.Account, t *tails) *h2Conn {
 	h := &h2Conn{Conn: c, line: l, metrics: m, acc: acc, tails: t, left: int64(len(preface)), closed: make(chan struct{}),
-		out: outbox{most: outboxOf(l.pace.rate, l.pace.stall), mu: make(turnstile, 1), lead: lead{now: mostLead}}}
+		out: outbox{most: outboxOf(l.pace.Rate, l.pace.Stall), mu: make(turnstile, 1), lead: lead{now: mostLead}}}
 	keepUnsent(l, h.out.lead.unsent())
 	return h
 }
@@ -90,8 +92,8 @@ func (c *h2Conn) next() error {
 		c.bad = true
 		c.ready = []byte(badFrame)
 		c.metrics.abuse[what].Inc()
-		if suppressed, ok := c.metrics.warned.pass(time.Now()); ok {
-			c.acc.log.Warn("HTTP/2 connection closed: its client sends too many frames of one kind", "reason", what.String(),
+		if suppressed, ok := c.metrics.warned.Pass(time.Now()); ok {
+			c.acc.Log.Warn("HTTP/2 connection closed: its client sends too many frames of one kind", "reason", what.String(),
 				"remote", c.RemoteAddr().String(), "suppressed", suppressed)
 		}
 		return nil

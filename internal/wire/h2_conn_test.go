@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weir/internal/wire/adapter"
+
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"golang.org/x/net/http2"
 )
@@ -28,7 +30,7 @@ func (f from) RemoteAddr() net.Addr       { return &net.TCPAddr{} }
 
 func guardedConn(r io.Reader) *h2Conn {
 	l := newLine(from{r: r}, 1, time.Hour, new(gatherings), func() {})
-	return newH2Conn(l, l, newTLSMetrics(nil, ""), newAccount(nil, false, nil, "", nil), &tails{until: context.Background()})
+	return newH2Conn(l, l, newTLSMetrics(nil, ""), adapter.NewAccount(nil, false, nil, "", nil), &tails{until: context.Background()})
 }
 
 // What a client sends reaches net/http byte for byte, in whatever pieces it comes and is read.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // outgoing returns a connection as net/http writes to it, and its client's end. ended is closed
@@ -20,7 +21,7 @@ func outgoing(until context.Context, spare *gatherings) (c *h2Conn, client net.C
 	server, client := net.Pipe()
 	ended = make(chan struct{})
 	l := newLine(server, 1, time.Hour, spare, func() { close(ended) })
-	return newH2Conn(l, l, newTLSMetrics(nil, ""), newAccount(nil, false, nil, "", nil), &tails{until: until}), client, ended
+	return newH2Conn(l, l, newTLSMetrics(nil, ""), adapter.NewAccount(nil, false, nil, "", nil), &tails{until: until}), client, ended
 }
 
 // frames are n different ones, as net/http writes them.

@@ -21,6 +21,7 @@ import (
 
 	"weir/internal/spool"
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // An h2Client speaks HTTP/2 frame by frame, also such as no good client sends.
@@ -412,7 +413,7 @@ func TestManyFieldsOverHTTP2AreRefused(t *testing.T) {
 	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{MaxHeader: 64 << 10, Handler: unreached(t)}})
 	c := dialH2(t, addr)
 	var more []string
-	for i := range maxFields + 1 {
+	for i := range adapter.MaxFields + 1 {
 		more = append(more, fmt.Sprint("x-", i), "1")
 	}
 	_ = c.get(1, "/", more...)

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // A conn is a connection that a loop serves. While it is idle it takes no other memory.
@@ -38,10 +39,10 @@ var begun = time.Now()
 // late answers a request that did not come in time.
 func (l *loop) late(c *conn) {
 	t := newExchange() // a later request may use it again
-	t.c, t.record, t.closes = c, l.f.acc.begin(), true
-	t.remote = c.remote
+	t.c, t.Record, t.closes = c, l.f.acc.Begin(), true
+	t.Remote = c.remote
 	c.rest, c.begun = nil, false
-	l.answer(t, web.ErrorResponse(l.f.tooLate()))
+	l.answer(t, web.ErrorResponse(adapter.TooLate(l.f.server.ReadTimeout)))
 }
 
 // welcome takes a connection in.
@@ -57,7 +58,7 @@ func (l *loop) welcome(p post) {
 		rest: p.rest, trips: p.trips}
 	l.conns[place] = c
 	if err := l.events.add(p.fd, place, c.age); err != nil {
-		l.f.acc.faults.Any("watch").Warn(l.f.acc.log, "cannot watch a connection", "error", err)
+		l.f.acc.Faults.Any("watch").Warn(l.f.acc.Log, "cannot watch a connection", "error", err)
 		l.hangUp(c)
 	}
 }

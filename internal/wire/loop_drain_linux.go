@@ -4,6 +4,8 @@ import (
 	"context"
 	"syscall"
 	"time"
+
+	"weir/internal/wire/adapter"
 )
 
 // drain has a goroutine send a body that still lies in a network or on a disk: whoever reads it
@@ -15,7 +17,7 @@ func (l *loop) drain(t *exchange) {
 	t.hold(draining)
 	go func() {
 		s := &drainSink{t: t, ctx: ctx, first: true}
-		err := pump(ctx, &t.record, t.body, t.want, s)
+		err := adapter.Pump(ctx, &t.Record, t.body, t.want, s)
 		if err == nil {
 			err = s.end()
 		}
@@ -31,7 +33,7 @@ type drainSink struct {
 	first bool // no chunk was sent yet
 }
 
-func (s *drainSink) send(p []byte) error {
+func (s *drainSink) Send(p []byte) error {
 	if s.t.chunked && len(p) > 0 {
 		s.t.head = appendChunk(s.t.head, int64(len(p)), s.first)
 		s.first = false
@@ -39,7 +41,7 @@ func (s *drainSink) send(p []byte) error {
 	return s.flushWith(p)
 }
 
-func (s *drainSink) flush() error { return s.flushWith(nil) }
+func (s *drainSink) Flush() error { return s.flushWith(nil) }
 
 func (s *drainSink) flushWith(p []byte) error {
 	head := s.t.head
@@ -51,7 +53,7 @@ func (s *drainSink) end() error {
 	if s.t.chunked {
 		s.t.head = appendChunk(s.t.head, 0, s.first)
 	}
-	return s.flush()
+	return s.Flush()
 }
 
 // write sends head and then p, and waits for the client to take them. It is for the goroutine
@@ -70,7 +72,7 @@ func (t *exchange) write(ctx context.Context, head, p []byte) error {
 		case errno != 0:
 			return errno
 		}
-		t.sent += int64(n)
+		t.Sent(int64(n))
 		of := min(n, len(head))
 		head, p = head[of:], p[n-of:]
 	}
@@ -80,7 +82,7 @@ func (t *exchange) write(ctx context.Context, head, p []byte) error {
 // patient waits until the client may take more, or is too slow.
 func (t *exchange) patient(ctx context.Context) error {
 	start := time.Now()
-	timer := time.NewTimer(t.tick())
+	timer := time.NewTimer(t.Tick())
 	defer timer.Stop()
 	select {
 	case <-t.takes:
@@ -88,7 +90,7 @@ func (t *exchange) patient(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if t.unspent += time.Since(start); t.unspent >= t.tick()/8 && t.settle(unsent(t.c.fd)) {
+	if t.Waited(time.Since(start)) && t.Exhausted(unsent(t.c.fd)) {
 		return ErrTooSlow
 	}
 	return nil

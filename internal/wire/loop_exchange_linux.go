@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"net/http"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -13,13 +12,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // An exchange is one request of a connection and its response, until the last byte was sent. It belongs to the
 // loop. While it is asking or draining a goroutine has it, and gives it back by a post; the loop
 // does no more then than to cancel it and to say that the client takes more.
 type exchange struct {
-	record
+	adapter.Record
 	pace
 	c      *conn
 	stage  stage
@@ -62,8 +62,8 @@ func newExchange() *exchange {
 	}
 	t.inform = func(status int, h *web.Header) {
 		t.called.Store(true)
-		if web.IsInterim(status) && t.informed.Add(1) <= maxInterim {
-			t.c.loop.post(post{exchange: t, early: appendInterim(nil, status, h)})
+		if web.IsInterim(status) && t.informed.Add(1) <= adapter.MaxInterim {
+			t.c.loop.post(post{exchange: t, early: adapter.AppendInterim(nil, status, h)})
 		}
 	}
 	return t
@@ -81,7 +81,7 @@ const (
 // begin answers a request, or has it answered. It reports false, and nothing has happened, where
 // that is fasthttp's business.
 func (l *loop) begin(c *conn, h *plainHead, fields *plainFields) bool {
-	to, err := l.f.targets.read(h.method, string(h.target))
+	to, err := l.f.targets.Read(h.method, string(h.target))
 	if err != nil {
 		return false
 	}
@@ -91,15 +91,15 @@ func (l *loop) begin(c *conn, h *plainHead, fields *plainFields) bool {
 	} else {
 		t = newExchange()
 	}
-	*t = exchange{c: c, record: record{acc: l.f.acc, start: l.now}, closes: fields.closes, wake: t.wake, inform: t.inform}
-	t.method, t.path, t.remote = h.method, to.path, c.remote
+	*t = exchange{c: c, Record: adapter.Record{Acc: l.f.acc, Start: l.now}, closes: fields.closes, wake: t.wake, inform: t.inform}
+	t.Method, t.Path, t.Remote = h.method, to.Path, c.remote
 	c.young = false
-	*l.req = web.Request{Method: h.method, Path: to.path, Sent: to.sent, Query: to.query, Host: fields.host, Header: fields.header,
+	*l.req = web.Request{Method: h.method, Path: to.Path, Sent: to.Sent, Query: to.Query, Host: fields.host, Header: fields.header,
 		Remote: c.remote, Came: l.now, Inform: t.inform}
 	resp, pending := l.start(t)
 	if resp != nil || pending == nil {
 		t.known = t.known || t.called.Load() // there may be posts for it
-		l.answer(t, sane(&t.record, resp, nil))
+		l.answer(t, adapter.Sane(&t.Record, resp, nil))
 		return true
 	}
 	l.req = new(web.Request) // the pending request may keep the other
@@ -112,8 +112,8 @@ func (l *loop) begin(c *conn, h *plainHead, fields *plainFields) bool {
 func (l *loop) start(t *exchange) (resp *web.Response, pending web.PendingRequest) {
 	defer func() {
 		if v := recover(); v != nil {
-			t.caught(v)
-			t.closes, resp, pending = true, web.ErrorResponse(errPanic), nil
+			t.Caught(v)
+			t.closes, resp, pending = true, web.ErrorResponse(adapter.ErrPanic), nil
 			t.known, l.req = true, new(web.Request) // the handler may have kept both
 		}
 	}()
@@ -122,7 +122,7 @@ func (l *loop) start(t *exchange) (resp *web.Response, pending web.PendingReques
 
 // hold keeps the exchange beyond the call in which it began.
 func (t *exchange) hold(s stage) {
-	t.fly()
+	t.Fly()
 	t.known = true
 	t.stage, t.c.exchange = s, t
 	if s == draining && t.takes == nil {
@@ -153,15 +153,15 @@ func (l *loop) ask(t *exchange) {
 func (t *exchange) answer(ctx context.Context, pending web.PendingRequest) (resp *web.Response) {
 	defer func() {
 		if v := recover(); v != nil {
-			t.caught(v)
-			t.closes, resp = true, web.ErrorResponse(errPanic)
+			t.Caught(v)
+			t.closes, resp = true, web.ErrorResponse(adapter.ErrPanic)
 		}
 	}()
 	resp, err := pending.Answer(ctx)
 	if cause := context.Cause(ctx); cause != nil {
-		t.err, t.closes = cause, true
+		t.Err, t.closes = cause, true
 	}
-	return sane(&t.record, resp, err)
+	return adapter.Sane(&t.Record, resp, err)
 }
 
 // goOn takes an exchange back from who had it, or goes on with a body that has grown.
@@ -204,7 +204,7 @@ func (l *loop) writable(t *exchange) {
 		default:
 		}
 	case !t.stuckSince.IsZero():
-		t.unspent += time.Since(t.stuckSince)
+		t.Waited(time.Since(t.stuckSince))
 		t.stuckSince = time.Time{}
 		l.push(t)
 	}
@@ -215,7 +215,7 @@ func (l *loop) answer(t *exchange, resp *web.Response) {
 	if !l.prepare(t, resp) {
 		t.letGo()
 		t.closes = true
-		l.prepare(t, web.ErrorResponse(errPanic))
+		l.prepare(t, web.ErrorResponse(adapter.ErrPanic))
 	}
 	if _, ok := t.body.(web.Drainer); ok && !t.ended {
 		l.drain(t)
@@ -231,18 +231,18 @@ func (l *loop) prepare(t *exchange, resp *web.Response) (ok bool) {
 	t.body = resp.Body
 	defer func() {
 		if v := recover(); v != nil {
-			t.caught(v)
+			t.Caught(v)
 			ok = false
 		}
 	}()
-	resp = settle(&t.record, nil, false, resp)
-	t.status, t.body, t.want = resp.Status, resp.Body, 0
+	resp = adapter.Settle(&t.Record, nil, false, resp)
+	t.Status, t.body, t.want = resp.Status, resp.Body, 0
 	t.pace = l.f.newPace(resp.MinRate)
 	if t.body != nil {
 		t.want = t.body.Len()
 	}
 	t.closes = t.closes || l.closing.Load()
-	t.ended = t.body == nil || !web.HasBody(t.method, t.status)
+	t.ended = t.body == nil || !web.HasBody(t.Method, t.Status)
 	t.chunked = !t.ended && t.want < 0
 	l.out = l.appendHead(append(l.out[:l.mark], t.head...), t, resp) // behind interim answers that the client did not take yet
 	t.head = l.out[l.mark:]
@@ -253,7 +253,7 @@ func (l *loop) prepare(t *exchange, resp *web.Response) (ok bool) {
 func (t *exchange) letGo() {
 	defer func() {
 		if v := recover(); v != nil {
-			t.caught(v)
+			t.Caught(v)
 		}
 	}()
 	if t.unwatch != nil {
@@ -267,14 +267,7 @@ func (t *exchange) letGo() {
 }
 
 func (f *Fast) newPace(rate int64) pace {
-	return pace{rate: max(f.rate, rate), stall: f.stall, patience: f.stall}
-}
-
-// appendInterim appends an interim answer.
-func appendInterim(b []byte, status int, h *web.Header) []byte {
-	b = append(b, "HTTP/1.1 "+strconv.Itoa(status)+" "+http.StatusText(status)+"\r\n"...)
-	interimFields(h, func(name, value string) { b = append(b, name+": "+value+"\r\n"...) })
-	return append(b, "\r\n"...)
+	return newPace(nil, max(f.rate, rate), f.stall)
 }
 
 // push sends what there is and the client takes now, and ends the exchange if that was all.
@@ -291,8 +284,8 @@ func (l *loop) push(t *exchange) {
 func (l *loop) send(t *exchange) (more bool, err error) {
 	defer func() {
 		if v := recover(); v != nil { // from the body's methods
-			t.caught(v)
-			more, err = false, errPanic
+			t.Caught(v)
+			more, err = false, adapter.ErrPanic
 		}
 	}()
 	for cut := false; ; {
@@ -375,13 +368,12 @@ func (t *exchange) transmit() (n int, errno syscall.Errno) {
 
 // took notes that the client took n bytes of head and piece.
 func (t *exchange) took(n int) {
-	t.sent += int64(n)
+	t.Sent(int64(n))
 	of := min(n, len(t.head))
 	t.head = t.head[of:]
 	t.piece = t.piece[n-of:]
 	t.pos += int64(n - of)
-	t.bytes += int64(n - of)
-	t.acc.meter.sent.Add(int64(n - of))
+	t.Took(int64(n - of))
 }
 
 // advance looks for the next piece of the body, and leaves none if it has not come yet.
@@ -394,7 +386,7 @@ func (t *exchange) advance() error {
 	case len(p) == 0 && st == web.Aborted:
 		return web.AbortReason(t.body)
 	case t.want >= 0 && t.off+int64(len(p)) > t.want:
-		return errLonger
+		return adapter.ErrLonger
 	case len(p) == 0 && t.want >= 0 && t.off != t.want:
 		return errors.New("body ended before its Content-Length")
 	}
@@ -434,20 +426,20 @@ func (t *exchange) check(now time.Time) {
 	l := t.c.loop
 	switch {
 	case t.stage > waiting:
-		if t.c.halfClosed && now.Sub(t.start) > minAge {
+		if t.c.halfClosed && now.Sub(t.Start) > minAge {
 			t.cancel(ErrClientGone)
 		}
 	case l.f.base.Err() != nil:
 		l.finish(t, ErrShutdown)
 	case !t.stuckSince.IsZero():
-		t.unspent += now.Sub(t.stuckSince)
+		t.Waited(now.Sub(t.stuckSince))
 		t.stuckSince = now
-		if t.settle(unsent(t.c.fd)) {
+		if t.Exhausted(unsent(t.c.fd)) {
 			l.finish(t, ErrTooSlow)
 			return
 		}
 		l.writable(t) // should the kernel not have told
-	case t.c.halfClosed && now.Sub(t.start) > minAge:
+	case t.c.halfClosed && now.Sub(t.Start) > minAge:
 		l.finish(t, ErrClientGone)
 	}
 }
@@ -463,8 +455,8 @@ func unsent(fd int32) int64 {
 
 // finish ends an exchange, and goes on with its connection if that is still good.
 func (l *loop) finish(t *exchange, err error) {
-	if t.err == nil {
-		t.err = err
+	if t.Err == nil {
+		t.Err = err
 	}
 	if t.cancel != nil {
 		t.cancel(context.Canceled)
@@ -474,7 +466,7 @@ func (l *loop) finish(t *exchange, err error) {
 	if !t.joined { // a round of small answers has one time
 		l.now = time.Now()
 	}
-	t.endAt(l.now)
+	t.EndAt(l.now)
 	c := t.c
 	held := c.exchange == t
 	c.exchange = nil

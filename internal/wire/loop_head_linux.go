@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // appendHead appends the status line and the header of an answer.
@@ -21,22 +22,22 @@ func (l *loop) appendHead(b []byte, t *exchange, resp *web.Response) []byte {
 		l.own.Header = resp.Header
 		resp = &l.own
 	}
-	if answerFields(&t.record, resp, func(name, value string) {
-		dated = dated || isDate(name)
+	if adapter.AnswerFields(&t.Record, resp, func(name, value string) {
+		dated = dated || adapter.IsDate(name)
 		b = appendField(b, name, value)
 	}) {
 		t.closes = true
 	}
 	if !dated {
-		made := t.start
+		made := t.Start
 		if t.c.exchange == t { // it may have waited: "the date and time at which the message was originated"
 			made = time.Now()
 		}
-		b = appendField(b, "Date", l.f.date.text(made))
+		b = appendField(b, "Date", l.f.date.Text(made))
 	}
 	switch {
-	case t.status == http.StatusNoContent || t.status == http.StatusNotModified:
-	case t.want >= 0 && (t.body != nil || t.method != http.MethodHead):
+	case t.Status == http.StatusNoContent || t.Status == http.StatusNotModified:
+	case t.want >= 0 && (t.body != nil || t.Method != http.MethodHead):
 		b = strconv.AppendInt(append(b, "Content-Length: "...), t.want, 10)
 		b = append(b, "\r\n"...)
 	case t.chunked:
@@ -51,8 +52,6 @@ func (l *loop) appendHead(b []byte, t *exchange, resp *web.Response) []byte {
 func appendField(b []byte, name, value string) []byte {
 	return append(append(append(append(b, name...), ": "...), value...), "\r\n"...)
 }
-
-func isDate(name string) bool { return len(name) == len("Date") && equalFoldDate(name) }
 
 // commonHeads remember how the headers that many answers share (web.Response.Base) look on the wire.
 type commonHeads struct {
@@ -98,12 +97,12 @@ func renderCommon(h *web.Header) *commonHead {
 		switch {
 		case len(f.Name) == len("Connection") && web.IsHopByHop(f.Name), !f.Valid():
 			return nil // it says what becomes of others, or is a mistake to be told of
-		case web.IsHopByHop(f.Name) || isLength(f.Name):
+		case web.IsHopByHop(f.Name) || adapter.IsLength(f.Name):
 			continue
 		}
 		text = appendField(text, f.Name, f.Value)
 		c.lengths |= 1 << (len(f.Name) % 64)
-		c.dated = c.dated || isDate(f.Name)
+		c.dated = c.dated || adapter.IsDate(f.Name)
 	}
 	c.text = string(text)
 	return c

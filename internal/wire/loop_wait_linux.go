@@ -4,6 +4,7 @@ import (
 	"syscall"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // woken goes on with a pending request whose handler has called back.
@@ -14,14 +15,14 @@ func (l *loop) woken(t *exchange) {
 		return
 	}
 	t.pending, t.stage = nil, sending
-	l.answer(t, sane(&t.record, resp, nil))
+	l.answer(t, adapter.Sane(&t.Record, resp, nil))
 }
 
 func (l *loop) tryAnswer(t *exchange) (resp *web.Response, ok bool) {
 	defer func() {
 		if v := recover(); v != nil {
-			t.caught(v)
-			t.closes, resp, ok = true, web.ErrorResponse(errPanic), true
+			t.Caught(v)
+			t.closes, resp, ok = true, web.ErrorResponse(adapter.ErrPanic), true
 		}
 	}()
 	return t.pending.TryAnswer()
@@ -34,7 +35,7 @@ func (l *loop) giveUp(t *exchange) {
 	}
 	defer func() {
 		if v := recover(); v != nil {
-			t.caught(v)
+			t.Caught(v)
 		}
 	}()
 	pending := t.pending
@@ -53,7 +54,7 @@ func (l *loop) sayEarly(t *exchange, text []byte) {
 	}
 	switch errno {
 	case 0:
-		t.sent += int64(n)
+		t.Sent(int64(n))
 	case syscall.EAGAIN, syscall.EINTR:
 		n = 0
 	default:

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // A loops serves connections without a goroutine for each: as many loops as there are
@@ -95,7 +96,7 @@ func (l *loops) accept() error {
 			}
 			return err
 		}
-		remote := addrPort(c.RemoteAddr())
+		remote := adapter.AddrPort(c.RemoteAddr())
 		if why := l.f.enter(remote.Addr()); why != admitted {
 			l.f.room.turnAway(c, why)
 			continue

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // NetOptions configures a [Net].
@@ -53,18 +54,18 @@ type NetOptions struct {
 // and what was sent whole is to be kept. An upload that is cut short is an
 // error of its Body.
 type Net struct {
-	calls     calls // of the handler
+	calls     adapter.Calls // of the handler
 	before    func(*web.Request) error
 	maxBody   int64
 	maxHeader int
 	progress  time.Duration
-	targets   targetReader
+	targets   adapter.TargetReader
 	rate      int64
 	stall     time.Duration
 	badPath   int
 	room      *room
 	server    *http.Server
-	acc       *account
+	acc       *adapter.Account
 	base      context.Context // parent of every exchange's
 	abandon   context.CancelCauseFunc
 	tails     tails // of HTTP/2
@@ -85,8 +86,8 @@ func newNet(o NetOptions, streams int) (*Net, error) {
 		return nil, fmt.Errorf("wire.NetOptions of %q: a timeout is negative", o.Name)
 	}
 	n := &Net{
-		calls:     calls{handler: o.Handler},
-		targets:   targetReader{o.AnyPath},
+		calls:     adapter.Calls{Handler: o.Handler},
+		targets:   adapter.TargetReader{AnyPath: o.AnyPath},
 		before:    o.BeforeBody,
 		maxBody:   cmp.Or(o.MaxBody, 64<<20),
 		maxHeader: cmp.Or(o.MaxHeader, defaultMaxHeader),
@@ -94,7 +95,7 @@ func newNet(o NetOptions, streams int) (*Net, error) {
 		rate:      cmp.Or(o.MinSendRate, defaultMinSendRate),
 		stall:     cmp.Or(o.WriteStall, defaultWriteStall),
 		badPath:   cmp.Or(o.BadPath, http.StatusBadRequest),
-		acc:       newAccount(o.Log, o.AccessLog, o.Registerer, o.Name, o.Meter),
+		acc:       adapter.NewAccount(o.Log, o.AccessLog, o.Registerer, o.Name, o.Meter),
 	}
 	n.room = newRoom(o.MaxConns, o.Vital, n.acc, o.Registerer, o.Name)
 	n.base, n.abandon = context.WithCancelCause(context.Background())
@@ -105,7 +106,7 @@ func newNet(o NetOptions, streams int) (*Net, error) {
 		ReadHeaderTimeout:            cmp.Or(o.HeaderTimeout, defaultHeaderTimeout),
 		IdleTimeout:                  cmp.Or(o.IdleTimeout, defaultIdleTimeout),
 		MaxHeaderBytes:               max(cmp.Or(o.MaxHeader, defaultMaxHeader)-4<<10, 1<<10), // net/http allows 4 KiB more
-		ErrorLog:                     log.New(netLogger{n.acc.log}, "", 0),
+		ErrorLog:                     log.New(netLogger{n.acc.Log}, "", 0),
 		ConnState:                    n.room.track,
 		BaseContext:                  func(net.Listener) context.Context { return n.base },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // net/http answers by itself what it cannot read, before any handler, in text that names no limit.
@@ -47,22 +48,22 @@ func (n *Net) unread(status int) *web.Error {
 
 // answerUnread writes that in place of what net/http said.
 func (n *Net) answerUnread(c *netConn, status int) error {
-	r := n.acc.begin()
-	defer r.end()
-	r.remote = addrPort(c.RemoteAddr())
+	r := n.acc.Begin()
+	defer r.End()
+	r.Remote = adapter.AddrPort(c.RemoteAddr())
 	e := n.unread(status)
-	r.refused(e)
-	r.status, r.reason = status, e.Reason
+	r.Refused(e)
+	r.Status, r.Reason = status, e.Reason
 	resp := web.ErrorResponse(e)
 	defer resp.Close()
 	body, err := web.ReadAll(n.base, resp.Body, 4<<10)
 	if err != nil {
 		return err
 	}
-	r.bytes = int64(len(body))
+	r.Bytes = int64(len(body))
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", status, http.StatusText(status))
-	answerFields(&r, resp, func(name, value string) { fmt.Fprintf(&b, "%s: %s\r\n", name, value) })
+	adapter.AnswerFields(&r, resp, func(name, value string) { fmt.Fprintf(&b, "%s: %s\r\n", name, value) })
 	fmt.Fprintf(&b, "Content-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
 	_, err = io.Copy(unhurried{c}, &b)
 	return err

@@ -10,11 +10,12 @@ import (
 	"strings"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // A netExchange is one request over net/http and its answer.
 type netExchange struct {
-	record
+	adapter.Record
 	n      *Net
 	w      http.ResponseWriter
 	rc     *http.ResponseController
@@ -31,8 +32,8 @@ type netExchange struct {
 // handle is net/http's handler. What it panics with is http.ErrAbortHandler
 // only: net/http then cuts the connection, or resets the HTTP/2 stream.
 func (n *Net) handle(w http.ResponseWriter, r *http.Request) {
-	x := &netExchange{record: n.acc.begin(), n: n, w: w, r: r, rc: http.NewResponseController(w)}
-	defer x.record.end()
+	x := &netExchange{Record: n.acc.Begin(), n: n, w: w, r: r, rc: http.NewResponseController(w)}
+	defer x.Record.End()
 	switch c := r.Context().Value(connKey{}).(type) {
 	case *netConn:
 		x.conn = c
@@ -40,10 +41,10 @@ func (n *Net) handle(w http.ResponseWriter, r *http.Request) {
 	case *h2Conn:
 		x.h2, x.stream = c, newStreamPace(n.rate, n.stall)
 	}
-	x.method = r.Method
-	x.path, _, _ = strings.Cut(r.RequestURI, "?")
+	x.Method = r.Method
+	x.Path, _, _ = strings.Cut(r.RequestURI, "?")
 	if ap, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
-		x.remote = netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())
+		x.Remote = netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -52,8 +53,8 @@ func (n *Net) handle(w http.ResponseWriter, r *http.Request) {
 		x.upload.finish()
 	}
 	if err := x.deliver(ctx, resp); err != nil {
-		if x.err = err; r.Context().Err() != nil && !errors.Is(err, ErrTooSlow) {
-			x.err = ErrClientGone
+		if x.Err = err; r.Context().Err() != nil && !errors.Is(err, ErrTooSlow) {
+			x.Err = ErrClientGone
 		}
 		panic(http.ErrAbortHandler)
 	}
@@ -70,62 +71,56 @@ func (x *netExchange) context() (context.Context, context.CancelFunc) {
 func (x *netExchange) answer(ctx context.Context) (resp *web.Response) {
 	defer func() {
 		if v := recover(); v != nil {
-			x.caught(v)
+			x.Caught(v)
 			x.close()
-			resp = web.ErrorResponse(errPanic)
+			resp = web.ErrorResponse(adapter.ErrPanic)
 		}
 	}()
 	req, err := x.request()
 	if err != nil {
-		x.refused(err)
+		x.Refused(err)
 	}
 	if err == nil && x.n.before != nil {
 		err = x.n.before(req)
 	}
 	if err == nil && x.r.ContentLength > x.n.maxBody {
-		err = x.n.tooLarge()
+		err = adapter.BodyTooLarge(x.n.maxBody)
 	}
 	if err != nil {
 		x.hangUp()
-		return sane(&x.record, nil, err)
+		return adapter.Sane(&x.Record, nil, err)
 	}
 	if x.r.ContentLength != 0 {
 		x.upload = newUpload(x)
 		req.Body = x.upload
 	}
-	var early interimWriter
+	var early adapter.InterimWriter
 	if x.r.ProtoAtLeast(1, 1) && x.r.Header.Get("Expect") == "" { // net/http writes "100 Continue" at any time
 		early = x
 	}
-	resp, call := x.n.calls.start(req, early)
+	resp, call := x.n.calls.Start(req, early)
 	if call != nil {
-		resp, err = call.wait(ctx)
+		resp, err = call.Wait(ctx)
 	}
 	if x.r.Context().Err() != nil && x.upload == nil {
-		x.err = ErrClientGone
+		x.Err = ErrClientGone
 	}
-	return sane(&x.record, resp, err)
-}
-
-func (n *Net) tooLarge() error {
-	e := web.Errorf(http.StatusRequestEntityTooLarge, "the request's body exceeds %d bytes", n.maxBody)
-	e.Reason = "body_too_large"
-	return e
+	return adapter.Sane(&x.Record, resp, err)
 }
 
 // request says what was asked in our own terms; net/http has checked the syntax.
 func (x *netExchange) request() (*web.Request, error) {
 	r := x.r
-	req := &web.Request{Method: r.Method, Host: r.Host, Remote: x.remote, TLS: r.TLS != nil}
+	req := &web.Request{Method: r.Method, Host: r.Host, Remote: x.Remote, TLS: r.TLS != nil}
 	if x.h2 != nil {
 		req.TLS, req.ClientCert = true, x.h2.line.verified
 		if err := oneHost(r); err != nil {
 			return nil, err
 		}
 	}
-	t, err := x.n.targets.read(r.Method, r.RequestURI)
-	if err == nil && x.h2 != nil && t.host != "" {
-		err = badFraming("the path is a whole URL") // which names its host twice (RFC 9113 section 8.3.1)
+	t, err := x.n.targets.Read(r.Method, r.RequestURI)
+	if err == nil && x.h2 != nil && t.Host != "" {
+		err = adapter.BadFraming("the path is a whole URL") // which names its host twice (RFC 9113 section 8.3.1)
 	}
 	if err != nil {
 		if e, ok := errors.AsType[*web.Error](err); ok {
@@ -133,13 +128,13 @@ func (x *netExchange) request() (*web.Request, error) {
 		}
 		return nil, err
 	}
-	req.Path, req.Sent, req.Query, x.path = t.path, t.sent, t.query, t.path
-	if t.host != "" {
-		req.Host = t.host
+	req.Path, req.Sent, req.Query, x.Path = t.Path, t.Sent, t.Query, t.Path
+	if t.Host != "" {
+		req.Host = t.Host
 	}
 	connection := strings.Join(r.Header["Connection"], ",")
-	if strings.Count(connection, ",") > maxFields {
-		return nil, tooManyFields()
+	if strings.Count(connection, ",") > adapter.MaxFields {
+		return nil, adapter.TooManyFields()
 	}
 	names := make([]string, 0, len(r.Header))
 	for name := range r.Header {
@@ -152,8 +147,8 @@ func (x *netExchange) request() (*web.Request, error) {
 	for _, name := range names {
 		fields += len(r.Header[name])
 	}
-	if fields > maxFields {
-		return nil, tooManyFields()
+	if fields > adapter.MaxFields {
+		return nil, adapter.TooManyFields()
 	}
 	req.Header.Grow(len(names) + 1)
 	for _, name := range names {
@@ -173,45 +168,45 @@ func (x *netExchange) deliver(ctx context.Context, resp *web.Response) (err erro
 	defer func() { resp.Close() }()
 	defer func() {
 		if v := recover(); v != nil { // from the body's methods
-			x.caught(v)
-			err = errPanic
+			x.Caught(v)
+			err = adapter.ErrPanic
 			if !x.headed {
 				clear(x.w.Header())
 				x.close()
-				x.status = http.StatusInternalServerError
-				x.w.WriteHeader(x.status)
+				x.Status = http.StatusInternalServerError
+				x.w.WriteHeader(x.Status)
 				err = nil
 			}
 		}
 	}()
-	resp = settle(&x.record, func() context.Context { return ctx }, !x.r.ProtoAtLeast(1, 1), resp)
-	x.status, x.want = resp.Status, 0
+	resp = adapter.Settle(&x.Record, func() context.Context { return ctx }, !x.r.ProtoAtLeast(1, 1), resp)
+	x.Status, x.want = resp.Status, 0
 	rate := max(x.n.rate, resp.MinRate) // that the client must take of this answer
 	if x.stream.rate = rate; x.conn != nil {
-		x.conn.pace.begin(rate)
+		x.conn.pace.Begin(rate)
 	}
 	if resp.Body != nil {
 		x.want = resp.Body.Len()
 	}
 	x.header(resp)
-	hasBody := web.HasBody(x.method, resp.Status)
+	hasBody := web.HasBody(x.Method, resp.Status)
 	x.headed = true
 	x.w.WriteHeader(resp.Status)
 	if !hasBody || resp.Body == nil {
 		return nil
 	}
-	return pump(ctx, &x.record, resp.Body, x.want, (*netSink)(x))
+	return adapter.Pump(ctx, &x.Record, resp.Body, x.want, (*netSink)(x))
 }
 
 func (x *netExchange) header(resp *web.Response) {
 	h := x.w.Header()
-	if answerFields(&x.record, resp, func(name, value string) { h.Add(name, value) }) {
+	if adapter.AnswerFields(&x.Record, resp, func(name, value string) { h.Add(name, value) }) {
 		h.Set("Connection", "close")
 	}
 	if !resp.Header.Has("Content-Type") && h.Get("Content-Type") == "" {
 		h["Content-Type"] = nil // none: net/http would guess one
 	}
-	known := x.want >= 0 && (resp.Body != nil || x.method != http.MethodHead)
+	known := x.want >= 0 && (resp.Body != nil || x.Method != http.MethodHead)
 	if known && resp.Status >= 200 && resp.Status != http.StatusNoContent && resp.Status != http.StatusNotModified {
 		h.Set("Content-Length", strconv.FormatInt(x.want, 10))
 	}
@@ -220,7 +215,7 @@ func (x *netExchange) header(resp *web.Response) {
 // netSink writes through net/http.
 type netSink netExchange
 
-func (s *netSink) send(p []byte) error {
+func (s *netSink) Send(p []byte) error {
 	if s.h2 != nil {
 		return s.sendStream(p)
 	}
@@ -228,7 +223,7 @@ func (s *netSink) send(p []byte) error {
 	return err
 }
 
-func (s *netSink) flush() error {
+func (s *netSink) Flush() error {
 	if s.h2 != nil {
 		return s.stream.do(0, s.reset, s.rc.Flush)
 	}
@@ -250,8 +245,24 @@ func oneHost(r *http.Request) error {
 	delete(r.Header, "Host")
 	for _, h := range host {
 		if !strings.EqualFold(h, r.Host) {
-			return badFraming("Host is not what :authority is")
+			return adapter.BadFraming("Host is not what :authority is")
 		}
 	}
 	return nil
+}
+
+// SendInterim writes an interim answer. net/http sends it at once, over HTTP/2
+// too, and keeps the header map for the answer itself.
+func (x *netExchange) SendInterim(status int, h *web.Header) error {
+	header := x.w.Header()
+	adapter.InterimFields(h, header.Add)
+	send := func() error { x.w.WriteHeader(status); return nil }
+	var err error
+	if x.h2 == nil {
+		err = send()
+	} else {
+		err = x.stream.do(0, (*netSink)(x).reset, send)
+	}
+	clear(header)
+	return err
 }

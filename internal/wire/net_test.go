@@ -263,11 +263,11 @@ func TestNetCounts(t *testing.T) {
 		method, class string
 		n             float64
 	}{{"GET", "2xx", 2}, {"PUT", "4xx", 1}, {"GET", "5xx", 1}, {"GET", "4xx", 0}} {
-		if got := testutil.ToFloat64(n.acc.requests.WithLabelValues(want.method, want.class)); got != want.n {
+		if got := testutil.ToFloat64(n.acc.Requests.WithLabelValues(want.method, want.class)); got != want.n {
 			t.Errorf("%s %s: %v requests, want %v", want.method, want.class, got, want.n)
 		}
 	}
-	if p, f, b := testutil.ToFloat64(n.acc.panics), testutil.ToFloat64(n.acc.inFlight), testutil.ToFloat64(n.acc.bytes); p != 1 || f != 0 || b != float64(2*len("hello")+len("internal error\n")+len("publish_key: who is it\n")) {
+	if p, f, b := testutil.ToFloat64(n.acc.Panics), testutil.ToFloat64(n.acc.InFlight), testutil.ToFloat64(n.acc.Bytes); p != 1 || f != 0 || b != float64(2*len("hello")+len("internal error\n")+len("publish_key: who is it\n")) {
 		t.Errorf("%v panics, %v in flight, %v bytes", p, f, b)
 	}
 	if problems, err := testutil.GatherAndLint(reg); err != nil || len(problems) > 0 {

@@ -37,8 +37,8 @@ const adviceEvery = 10 * time.Minute
 // mistaken notes a connection that begins with another protocol.
 func (r *room) mistaken(m mismatch, remote net.Addr) {
 	r.mistakes[m].Inc()
-	if suppressed, ok := r.advised[m].passEvery(time.Now(), adviceEvery); ok {
-		r.acc.log.Warn(advice[m], "remote", remote.String(), "suppressed", suppressed)
+	if suppressed, ok := r.advised[m].PassEvery(time.Now(), adviceEvery); ok {
+		r.acc.Log.Warn(advice[m], "remote", remote.String(), "suppressed", suppressed)
 	}
 }
 

@@ -6,33 +6,19 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"weir/internal/wire/adapter"
 )
 
-// A pace writes to one connection and holds its client to a minimum rate. It
-// has patience for a while: waiting spends it, bytes that the client took earn
-// it back at the minimum rate, and when it is used up the client is too slow.
-// However long an answer is, a client above the rate is never cut, and one that
-// takes nothing is cut after stall.
+// A pace writes to one connection, and holds its client to a minimum rate.
 type pace struct {
-	conn     net.Conn
-	rate     int64         // bytes/s
-	stall    time.Duration // the most patience there is
-	patience time.Duration
-	unspent  time.Duration // waiting not yet taken off patience
-	sent     int64         // bytes given to the kernel
-	taken    int64         // of these, as far as known, out of its queue
+	adapter.Patience
+	conn net.Conn
 }
 
 func newPace(conn net.Conn, rate int64, stall time.Duration) pace {
-	return pace{conn: conn, rate: rate, stall: stall, patience: stall}
+	return pace{adapter.NewPatience(rate, stall), conn}
 }
-
-// begin sets the rate for the next answer of the connection: what the client
-// was slow at before is none of that one's.
-func (p *pace) begin(rate int64) { p.rate, p.patience, p.unspent = rate, p.stall, 0 }
-
-// tick is how often a write that blocks looks at what the client took.
-func (p *pace) tick() time.Duration { return min(p.stall/4, time.Second) }
 
 // write sends all of b, or returns [ErrTooSlow] or the connection's error.
 func (p *pace) write(b []byte) (int, error) {
@@ -68,32 +54,20 @@ func (p *pace) writev(v *net.Buffers) error {
 // written, and whether to go on with the rest.
 func (p *pace) step(attempt func() (int64, error)) (n int64, again bool, err error) {
 	start := time.Now()
-	if err := p.conn.SetWriteDeadline(start.Add(p.tick())); err != nil {
+	if err := p.conn.SetWriteDeadline(start.Add(p.Tick())); err != nil {
 		return 0, false, err
 	}
 	n, err = attempt()
-	p.sent += n
+	p.Sent(n)
 	timeout := err != nil && errors.Is(err, os.ErrDeadlineExceeded)
 	if err != nil && !timeout {
 		return n, false, err
 	}
-	p.unspent += time.Since(start)
-	if p.unspent >= p.tick()/8 && p.settle(queued(p.conn)) {
+	if p.Waited(time.Since(start)) && p.Exhausted(queued(p.conn)) {
 		return n, false, ErrTooSlow
 	}
 	return n, timeout, nil
 }
 
-// settle takes the time waited off the patience, adds what the client earned,
-// and reports whether the patience is used up. Queued is how many of the bytes sent the client
-// has not taken yet.
-func (p *pace) settle(queued int64) bool {
-	taken := max(p.taken, p.sent-queued)
-	earned := time.Duration(float64(taken-p.taken) / float64(p.rate) * float64(time.Second))
-	p.patience = min(p.patience-p.unspent+earned, p.stall)
-	p.unspent, p.taken = 0, taken
-	return p.patience <= 0
-}
-
 // done leaves a deadline for the few bytes that somebody else may still flush.
-func (p *pace) done() { _ = p.conn.SetWriteDeadline(time.Now().Add(p.stall)) }
+func (p *pace) done() { _ = p.conn.SetWriteDeadline(time.Now().Add(p.Stall)) }

@@ -123,7 +123,7 @@ func TestPaceBeginsEachAnswerAnew(t *testing.T) {
 			if _, err := p.write(make([]byte, 10)); err != nil {
 				t.Fatalf("answer %d: %v", i, err)
 			}
-			p.begin(1000)
+			p.Begin(1000)
 		}
 		<-done
 	})

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // A plain request is what players send: GET, HEAD or OPTIONS without a body, spelt in the one
@@ -96,7 +97,7 @@ func parsePlain(lines []byte) *plainFields {
 		switch value = strings.Trim(value, " \t"); len(name) {
 		case len("Host"):
 			if strings.EqualFold(name, "Host") {
-				if hosts++; !isPlainHost(value) {
+				if hosts++; !adapter.IsPlainHost(value) {
 					return nil
 				}
 			}
@@ -129,31 +130,12 @@ func parsePlain(lines []byte) *plainFields {
 		}
 	}
 	req := &web.Request{}
-	if hosts != 1 || parseFields(raw, req) != nil {
+	if hosts != 1 || adapter.ParseFields(raw, req) != nil {
 		return nil
 	}
 	req.Header.Clip()
 	f.host, f.header = req.Host, req.Header
 	return f
-}
-
-// isPlainHost reports whether s is a name or an IPv4 address, and perhaps a port.
-func isPlainHost(s string) bool {
-	name, port, ported := strings.Cut(s, ":")
-	for i := 0; i < len(name); i++ {
-		c := name[i]
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		case c != '.' && c != '-' && c != '_':
-			return false
-		}
-	}
-	for i := 0; i < len(port); i++ {
-		if c := port[i]; c < '0' || c > '9' {
-			return false
-		}
-	}
-	return name != "" && ported == (port != "")
 }
 
 // isPlainValue reports whether s is printable ASCII, with spaces and tabs.

@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // What a plain request is, and what is left to fasthttp.
@@ -75,7 +76,7 @@ func FuzzPlainIsWhatFasthttpReads(f *testing.F) {
 			return
 		}
 		fields := parsePlain(h.fields)
-		if _, err := (targetReader{true}).read(h.method, string(h.target)); fields == nil || err != nil {
+		if _, err := (adapter.TargetReader{AnyPath: true}).Read(h.method, string(h.target)); fields == nil || err != nil {
 			return // left to fasthttp
 		}
 		var theirs fasthttp.Request
@@ -87,7 +88,7 @@ func FuzzPlainIsWhatFasthttpReads(f *testing.F) {
 			t.Errorf("%q: %d bytes are left to fasthttp, %d to us", b, r.Buffered(), left)
 		}
 		want := web.Request{}
-		if err := parseFields(string(theirs.Header.RawHeaders()), &want); err != nil {
+		if err := adapter.ParseFields(string(theirs.Header.RawHeaders()), &want); err != nil {
 			t.Fatalf("%q: %v", b, err)
 		}
 		if string(theirs.Header.Method()) != h.method || string(theirs.Header.RequestURI()) != string(h.target) || want.Host != fields.host {

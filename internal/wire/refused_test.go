@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // A logBook is a log that is read while it is written.
@@ -73,7 +74,7 @@ func TestRefusedTargetIsLoggedOnce(t *testing.T) {
 func TestSecretInARefusedPathIsNotLogged(t *testing.T) {
 	f := func(p, want string) {
 		t.Helper()
-		if got := maskDirty(p); got != want {
+		if got := adapter.MaskDirty(p); got != want {
 			t.Errorf("%q is logged as %q, want %q", p, got, want)
 		}
 	}
@@ -86,7 +87,7 @@ func TestSecretInARefusedPathIsNotLogged(t *testing.T) {
 	f("/%zz/%74/SECRET/live", "/%zz/t/***")
 	f("http://weir/t/SECRET/live/index.m3u8", "http://weir/t/***")
 	f("/a\x80%", "/a?%")
-	f("/"+strings.Repeat("a", 2*maxDirty), "/"+strings.Repeat("a", maxDirty-1))
+	f("/"+strings.Repeat("a", 2*adapter.MaxDirty), "/"+strings.Repeat("a", adapter.MaxDirty-1))
 }
 
 // An encoder that sends the length, says "Connection: close" and goes on sending

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/wire/adapter"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -16,19 +18,19 @@ import (
 // has come; fasthttp has a bound of its own, of which nobody hears.
 type room struct {
 	most   int // 0: no bound
-	acc    *account
+	acc    *adapter.Account
 	turned [refusals]prometheus.Counter
 	open   atomic.Int64 // of net/http
 	parted atomic.Int64 // of net/http, and answered for good: see leave
-	warned [refusals]throttle
+	warned [refusals]adapter.Throttle
 
-	unheard throttle   // of connections that could not be accepted
-	files   func() int // how many the process may open; 0: nobody knows
-	vital   bool       // see reserve
-	silent  bool       // clients speak TLS: they are not told why they are turned away
+	unheard adapter.Throttle // of connections that could not be accepted
+	files   func() int       // how many the process may open; 0: nobody knows
+	vital   bool             // see reserve
+	silent  bool             // clients speak TLS: they are not told why they are turned away
 
 	mistakes [mismatches]prometheus.Counter
-	advised  [mismatches]throttle
+	advised  [mismatches]adapter.Throttle
 
 	leaving sync.WaitGroup // those that are told why
 	stay    chan struct{}  // one of these is held by each of them
@@ -48,7 +50,7 @@ const (
 // maxLeaving is how many connections at once are closed in the polite way.
 const maxLeaving = 32
 
-func newRoom(most int, vital bool, acc *account, reg prometheus.Registerer, listener string) *room {
+func newRoom(most int, vital bool, acc *adapter.Account, reg prometheus.Registerer, listener string) *room {
 	politely := maxLeaving
 	if limit := openFilesLimit(); limit > 0 {
 		politely = max(min(reserve(limit, vital)/4, maxLeaving), 1)
@@ -101,16 +103,16 @@ const turnedAway = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRet
 // queue behind it, publishers among them.
 func (r *room) turnAway(c net.Conn, why refusal) {
 	r.turned[why].Inc()
-	if suppressed, ok := r.warned[why].pass(time.Now()); ok {
+	if suppressed, ok := r.warned[why].Pass(time.Now()); ok {
 		switch address := c.RemoteAddr().String(); why {
 		case tooManyOfOne:
-			r.acc.log.Info("connection refused: too many connections from its address", "remote", address, "suppressed", suppressed)
+			r.acc.Log.Info("connection refused: too many connections from its address", "remote", address, "suppressed", suppressed)
 		case tooFewFiles:
 			limit := r.files()
-			r.acc.log.Warn("connections cannot be accepted: the last file descriptors are reserved for origins, disk and operators; raise the limit (ulimit -n, LimitNOFILE; prlimit --nofile while weir runs) or lower limits.connections",
+			r.acc.Log.Warn("connections cannot be accepted: the last file descriptors are reserved for origins, disk and operators; raise the limit (ulimit -n, LimitNOFILE; prlimit --nofile while weir runs) or lower limits.connections",
 				"limit", limit, "reserved", reserve(limit, r.vital), "remote", address, "suppressed", suppressed)
 		default:
-			r.acc.log.Warn("connection refused: the listener has its maximum of connections (limits.connections, ingest.connections)", "limit", r.most, "remote", address, "suppressed", suppressed)
+			r.acc.Log.Warn("connection refused: the listener has its maximum of connections (limits.connections, ingest.connections)", "limit", r.most, "remote", address, "suppressed", suppressed)
 		}
 	}
 	if r.silent {

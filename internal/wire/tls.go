@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/wire/adapter"
 )
 
 // TLSOptions configures a [TLS].
@@ -23,6 +25,8 @@ type TLSOptions struct {
 	HandshakeTimeout time.Duration // from a connection's start to the end of its handshake. 0: 10 s
 	Handshakes       int           // at once; a further one costs the oldest its place. 0: 1024
 	Streams          int           // requests at once on a connection of HTTP/2. 0: 128
+
+	AltSvc string // the Alt-Svc field of every response (RFC 7838); "": none
 }
 
 // A TLS serves a Handler over TLS, HTTP/1.1 by a [Fast] and HTTP/2 by a [Net], on one port: a
@@ -38,7 +42,7 @@ type TLS struct {
 	most    int64         // connections
 	gate    Gate          // nil: all pass
 	open    atomic.Int64
-	acc     *account
+	acc     *adapter.Account
 	metrics *tlsMetrics
 	spare   *gatherings
 
@@ -91,7 +95,7 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 	}
 	t.hands.most = cmp.Or(o.Handshakes, defaultHandshakes)
 	h2.acc, h2.room.acc = fast.acc, fast.acc // one listener, one account
-	fast.room.silent = true
+	fast.room.silent, fast.acc.AltSvc = true, o.AltSvc
 	// Session tickets are sealed with keys of base, which live as long as the listener.
 	t.base = &tls.Config{
 		NextProtos:         []string{protoH2, protoH1},
@@ -180,7 +184,7 @@ func (t *TLS) accept(ln net.Listener) error {
 			t.fast.room.turnAway(c, tooMany)
 			continue
 		}
-		a := addrPort(c.RemoteAddr()).Addr()
+		a := adapter.AddrPort(c.RemoteAddr()).Addr()
 		if t.gate != nil && !t.gate.Enter(a) {
 			t.fast.room.turnAway(c, tooManyOfOne)
 			continue

@@ -115,7 +115,7 @@ func (t *TLS) failed(l *line, err error) {
 		result = t.metrics.left
 	}
 	result.Inc()
-	t.acc.log.Debug("TLS handshake failed", "remote", l.RemoteAddr().String(), "error", err)
+	t.acc.Log.Debug("TLS handshake failed", "remote", l.RemoteAddr().String(), "error", err)
 	if he, ok := errors.AsType[tls.RecordHeaderError](err); ok && he.Conn != nil {
 		switch m := ofRecord(he.RecordHeader); m {
 		case noMismatch:

@@ -130,15 +130,15 @@ func (l *line) release() (err error) {
 func (l *line) begin(rate int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.pace.begin(rate)
+	l.pace.Begin(rate)
 }
 
 // waited notes a wait for the client, which has left so many bytes, and reports whether it is too slow.
 func (l *line) waited(d time.Duration, left int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.pace.unspent += d
-	return l.pace.settle(left)
+	l.pace.Waited(d)
+	return l.pace.Exhausted(left)
 }
 
 // sever ends a connection without the goodbye of TLS, which a client that takes nothing

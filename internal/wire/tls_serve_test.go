@@ -360,7 +360,7 @@ func TestTLSCounts(t *testing.T) {
 		}
 	}
 	stop()
-	if n := testutil.ToFloat64(s.acc.requests.WithLabelValues("GET", "2xx")); n != 3 {
+	if n := testutil.ToFloat64(s.acc.Requests.WithLabelValues("GET", "2xx")); n != 3 {
 		t.Errorf("%v requests", n)
 	}
 	if problems, err := testutil.GatherAndLint(reg); err != nil || len(problems) > 0 {
@@ -440,8 +440,8 @@ func TestAnswerDemandsARateOverTLS(t *testing.T) {
 		t.Logf("h2 %v: cut after %v", h2, time.Since(start))
 		resp.Body.Close()
 		tr.CloseIdleConnections()
-		if n := testutil.ToFloat64(s.acc.slow); n != 1 {
-			for deadline := time.Now().Add(soon); testutil.ToFloat64(s.acc.slow) != 1; time.Sleep(5 * time.Millisecond) {
+		if n := testutil.ToFloat64(s.acc.Slow); n != 1 {
+			for deadline := time.Now().Add(soon); testutil.ToFloat64(s.acc.Slow) != 1; time.Sleep(5 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("h2 %v: %v counted as slow", h2, n)
 				}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/internal/wire/adapter"
 )
 
 // An upload is the body of a request. Each read must bring something before
@@ -37,7 +38,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	}
 	n, err := u.x.r.Body.Read(p[:min(int64(len(p)), u.left+1)])
 	if u.left -= int64(n); u.left < 0 {
-		u.err = u.x.n.tooLarge()
+		u.err = adapter.BodyTooLarge(u.x.n.maxBody)
 		return 0, u.err
 	}
 	switch {

@@ -10,9 +10,9 @@
 package wire
 
 import (
-	"errors"
-	"log/slog"
 	"time"
+
+	"weir/internal/wire/adapter"
 )
 
 // What the zero value of an option stands for.
@@ -25,17 +25,12 @@ const (
 	defaultMinSendRate   = 8 << 10 // bytes/s: below any rendition worth playing
 )
 
-// Why an adapter ends an exchange that its handler would have gone on with:
-// the cause of the context's end, or of a body that was cut.
+// Why an adapter ends an exchange that its handler would have gone on with.
 var (
-	ErrClientGone = errors.New("the client closed its connection")
-	ErrTooSlow    = errors.New("the client takes bytes more slowly than the minimum rate")
-	ErrShutdown   = errors.New("the server is shutting down")
+	ErrClientGone = adapter.ErrClientGone
+	ErrTooSlow    = adapter.ErrTooSlow
+	ErrShutdown   = adapter.ErrShutdown
 )
 
-func logger(l *slog.Logger) *slog.Logger {
-	if l == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return l
-}
+// A Meter measures what listeners do at this moment.
+type Meter = adapter.Meter

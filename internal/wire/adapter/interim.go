@@ -1,20 +1,22 @@
-package wire
+package adapter
 
 import (
+	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 
 	"weir/internal/web"
 )
 
-// maxInterim is how many interim answers one exchange may have.
-const maxInterim = 16
+// MaxInterim is how many interim answers one exchange may have.
+const MaxInterim = 16
 
 // An interim passes interim answers to the client while its handler works. Who
 // hands them in never waits for the client: a goroutine writes them, which ends
 // with the last of them.
 type interim struct {
-	w interimWriter
+	w InterimWriter
 
 	mu      sync.Mutex // guards what follows
 	queue   []interimAnswer
@@ -29,16 +31,16 @@ type interimAnswer struct {
 	h      web.Header
 }
 
-// An interimWriter writes one interim answer at a time to the client.
-type interimWriter interface {
-	sendInterim(status int, h *web.Header) error
+// An InterimWriter writes one interim answer at a time to the client.
+type InterimWriter interface {
+	SendInterim(status int, h *web.Header) error
 }
 
 // used reports whether there was an interim answer.
 func (i *interim) used() bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	return i.left != maxInterim
+	return i.left != MaxInterim
 }
 
 // inform is what the handler calls: web.Request.Inform.
@@ -70,7 +72,7 @@ func (i *interim) run() {
 		next := i.queue[0]
 		i.queue = i.queue[1:]
 		i.mu.Unlock()
-		if i.w.sendInterim(next.status, &next.h) != nil {
+		if i.w.SendInterim(next.status, &next.h) != nil {
 			i.mu.Lock()
 			i.over, i.queue, i.writing = true, nil, false
 			i.mu.Unlock()
@@ -88,12 +90,19 @@ func (i *interim) end() {
 	i.written.Wait()
 }
 
-// interimFields calls add for each field of an interim answer that goes on the wire.
-func interimFields(h *web.Header, add func(name, value string)) {
+// InterimFields calls add for each field of an interim answer that goes on the wire.
+func InterimFields(h *web.Header, add func(name, value string)) {
 	connection := h.Joined("Connection")
 	for f := range h.All() {
 		if !web.IsHopByHop(f.Name) && !strings.EqualFold(f.Name, "Content-Length") && f.Valid() && !(connection != "" && web.HasToken(connection, f.Name)) {
 			add(f.Name, f.Value)
 		}
 	}
+}
+
+// AppendInterim appends an interim answer as HTTP/1.1 has it.
+func AppendInterim(b []byte, status int, h *web.Header) []byte {
+	b = append(b, "HTTP/1.1 "+strconv.Itoa(status)+" "+http.StatusText(status)+"\r\n"...)
+	InterimFields(h, func(name, value string) { b = append(b, name+": "+value+"\r\n"...) })
+	return append(b, "\r\n"...)
 }

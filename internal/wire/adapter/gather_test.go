@@ -1,4 +1,4 @@
-package wire
+package adapter
 
 import (
 	"context"
@@ -29,24 +29,24 @@ func (p pouring) Drain(_ context.Context, w io.Writer) (done int64, err error) {
 // A proxy that speaks HTTP/1.0 opens connection after connection for what has no length: what is held
 // for them has a bound, and is given back with each answer.
 func TestWhatIsHeldForOldClientsIsBounded(t *testing.T) {
-	r := &record{acc: &account{}, method: "GET"}
+	r := &Record{Acc: &Account{}, Method: "GET"}
 	ask := func(n, want int) *web.Response {
 		t.Helper()
-		resp := settle(r, t.Context, true, web.NewResponse(200, pouring{web.String(""), n}))
+		resp := Settle(r, t.Context, true, web.NewResponse(200, pouring{web.String(""), n}))
 		if resp.Status != want || want == 200 && resp.Body.Len() != int64(n) {
 			t.Errorf("%d bytes: %d with %d, want %d", n, resp.Status, resp.Body.Len(), want)
 		}
 		return resp
 	}
 	ask(mostGathered+1, 502)
-	r.acc.gathered.Store(allGathered - 3<<20) // others have so much
+	r.Acc.gathered.Store(allGathered - 3<<20) // others have so much
 	first := ask(2<<20, 200)
 	if resp := ask(2<<20, 503); resp.Get("Retry-After") == "" {
 		t.Error("nobody says when to come back")
 	}
 	first.Close()
 	ask(2<<20, 200).Close()
-	if n := r.acc.gathered.Load(); n != allGathered-3<<20 {
+	if n := r.Acc.gathered.Load(); n != allGathered-3<<20 {
 		t.Errorf("%d bytes are counted as held for nobody", n-(allGathered-3<<20))
 	}
 }

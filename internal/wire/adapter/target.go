@@ -1,4 +1,4 @@
-package wire
+package adapter
 
 import (
 	"net/http"
@@ -9,32 +9,32 @@ import (
 
 // A target is what the request line asks for.
 type target struct {
-	path, sent, query string // as in web.Request
-	host              string // the authority that it names; "": none, and the Host field counts
+	Path, Sent, Query string // as in web.Request
+	Host              string // the authority that it names; "": none, and the Host field counts
 }
 
-// A targetReader says how paths are read: web.CleanPath does it, and for whoever hands them on
+// A TargetReader says how paths are read: web.CleanPath does it, and for whoever hands them on
 // web.ParsePath.
-type targetReader struct{ anyPath bool }
+type TargetReader struct{ AnyPath bool }
 
-// read takes a request target apart: "/path?query"; the whole URL, as clients send it to what
+// Read takes a request target apart: "/path?query"; the whole URL, as clients send it to what
 // they take for a proxy ("A server MUST accept the absolute-form", RFC 9112 section 3.2.2); or
 // the "*" of OPTIONS, which is the server itself (3.2.4).
-func (r targetReader) read(method, raw string) (t target, err error) {
+func (r TargetReader) Read(method, raw string) (t target, err error) {
 	switch {
 	case raw == "*" && method == http.MethodOptions:
-		return target{path: "/", sent: raw}, nil
+		return target{Path: "/", Sent: raw}, nil
 	case raw != "" && raw[0] != '/':
-		t.host, raw = cutAuthority(raw)
+		t.Host, raw = cutAuthority(raw)
 	}
 	path, query, _ := strings.Cut(raw, "?")
 	if strings.IndexByte(raw, '#') >= 0 {
 		path = ""
 	}
-	t.query = query
-	if t.path, t.sent, err = web.ParsePath(path); err == nil && !r.anyPath {
-		t.sent = ""
-		t.path, err = web.PlainPath(t.path)
+	t.Query = query
+	if t.Path, t.Sent, err = web.ParsePath(path); err == nil && !r.AnyPath {
+		t.Sent = ""
+		t.Path, err = web.PlainPath(t.Path)
 	}
 	if err != nil {
 		e := web.Errorf(http.StatusBadRequest, "the request's target is not a path this server serves: %w", err)
@@ -68,12 +68,31 @@ func cutAuthority(url string) (host, rest string) {
 func isAuthority(s string) bool {
 	address, port, bracketed := strings.Cut(s, "]")
 	if !bracketed {
-		return isPlainHost(strings.TrimSuffix(s, ":")) // the port may be empty
+		return IsPlainHost(strings.TrimSuffix(s, ":")) // the port may be empty
 	}
 	for i := 1; i < len(address); i++ {
 		if c := address[i]; c != ':' && c != '.' && (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'f') {
 			return false
 		}
 	}
-	return len(address) > 2 && address[0] == '[' && (port == "" || port == ":" || port[0] == ':' && isPlainHost("v6"+port))
+	return len(address) > 2 && address[0] == '[' && (port == "" || port == ":" || port[0] == ':' && IsPlainHost("v6"+port))
+}
+
+// IsPlainHost reports whether s is a name or an IPv4 address, and perhaps a port.
+func IsPlainHost(s string) bool {
+	name, port, ported := strings.Cut(s, ":")
+	for i := 0; i < len(name); i++ {
+		c := name[i]
+		switch {
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
+		case c != '.' && c != '-' && c != '_':
+			return false
+		}
+	}
+	for i := 0; i < len(port); i++ {
+		if c := port[i]; c < '0' || c > '9' {
+			return false
+		}
+	}
+	return name != "" && ported == (port != "")
 }

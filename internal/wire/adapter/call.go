@@ -1,4 +1,4 @@
-package wire
+package adapter
 
 import (
 	"context"
@@ -7,10 +7,10 @@ import (
 	"weir/internal/web"
 )
 
-// A calls has a handler answer requests that have a goroutine to wait in: those of fasthttp and
+// A Calls has a handler answer requests that have a goroutine to wait in: those of fasthttp and
 // net/http.
-type calls struct {
-	handler web.Handler
+type Calls struct {
+	Handler web.Handler
 	spare   sync.Pool // *call, of requests that were answered at once
 }
 
@@ -23,16 +23,16 @@ type call struct {
 	inform  func(status int, h *web.Header)
 }
 
-// start has the handler begin to answer req. It returns the response if there is one at once, and
+// Start has the handler begin to answer req. It returns the response if there is one at once, and
 // else a call to wait for. Interim answers go to w; nil: the client gets none.
-func (a *calls) start(req *web.Request, w interimWriter) (*web.Response, *call) {
-	h, ok := a.handler.(web.AsyncHandler)
+func (a *Calls) Start(req *web.Request, w InterimWriter) (*web.Response, *call) {
+	h, ok := a.Handler.(web.AsyncHandler)
 	if !ok {
-		c := &call{early: interim{w: w, left: maxInterim}}
+		c := &call{early: interim{w: w, left: MaxInterim}}
 		if w != nil {
 			req.Inform = c.early.inform
 		}
-		_, c.pending = web.StartBlocking(a.handler, req, func() {})
+		_, c.pending = web.StartBlocking(a.Handler, req, func() {})
 		return nil, c
 	}
 	c, _ := a.spare.Get().(*call)
@@ -41,7 +41,7 @@ func (a *calls) start(req *web.Request, w interimWriter) (*web.Response, *call) 
 		c.wake = func() { c.woken <- struct{}{} }
 		c.inform = c.early.inform
 	}
-	c.early.w, c.early.left = w, maxInterim
+	c.early.w, c.early.left = w, MaxInterim
 	if w != nil {
 		req.Inform = c.inform
 	}
@@ -66,8 +66,8 @@ func (a *calls) start(req *web.Request, w interimWriter) (*web.Response, *call) 
 	return resp, nil
 }
 
-// wait returns the response when there is one. It is called once.
-func (c *call) wait(ctx context.Context) (*web.Response, error) {
+// Wait returns the response when there is one. It is called once.
+func (c *call) Wait(ctx context.Context) (*web.Response, error) {
 	defer c.early.end()
 	if c.woken != nil {
 		select {
