@@ -37,7 +37,8 @@ tls:
   # PEM: its key, which nobody but weir should be able to read.           (live)
   #key_file: privkey.pem
   # More pairs, where this machine has several names: a client gets the one for
-  # the name that it asks for (SNI), or the first.                        (live)
+  # the name that it asks for (SNI), or that of the first name. Where a name has
+  # an ECDSA and an RSA certificate, only clients without ECDSA get RSA.  (live)
   #certificates: [{cert_file: b.pem, key_file: b.key}]
   # 1.2 or 1.3. 1.3 shuts out players made before about 2019.             (live)
   min_version: "1.2"
@@ -49,6 +50,12 @@ tls:
   # or three waiting for each rendition. More for CDNs that ask through few
   # connections.                                                         (live)
   streams: 128
+  # Secrets for session tickets, by which a viewer who comes back saves most of
+  # the handshake on every edge that has the same file (openssl rand -hex 32). Up
+  # to four lines: the first seals, all open. Without it cluster.secret_file
+  # serves, and without that a process opens only its own tickets. Whoever gets
+  # the secret can read recorded TLS 1.2: see docs/operations.md.        (live)
+  #ticket_key_file: tickets.key
 
 # This edge's name, unlike that of every other edge of the cluster: in logs, in
 # Cache-Status and in /debug/cluster. Without it: this machine's name and the
@@ -306,7 +313,8 @@ cluster:
   # _gossip._tcp.edges.example; names that do not exist yet are waited for.
   #join: [edge1.example:7946, edge2.example:7946]
   # A secret all edges share, at least 16 characters (openssl rand -hex 20). It
-  # encrypts gossip and signs what edges ask of each other. (live)
+  # encrypts gossip, signs what edges ask of each other and, without
+  # tls.ticket_key_file, seals viewers' session tickets: let it be random. (live)
   # Up to four lines: the first is used, the others are accepted. To change it
   # without a gap: add the new one as the second line on all edges and reload;
   # then let it be the first on all; then take the old one away.

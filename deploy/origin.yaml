@@ -31,7 +31,8 @@ tls:
   # PEM: its key, which nobody but weir should be able to read.           (live)
   #key_file: privkey.pem
   # More pairs, where this machine has several names: a client gets the one for
-  # the name that it asks for (SNI), or the first.                        (live)
+  # the name that it asks for (SNI), or that of the first name. Where a name has
+  # an ECDSA and an RSA certificate, only clients without ECDSA get RSA.  (live)
   #certificates: [{cert_file: b.pem, key_file: b.key}]
   # 1.2 or 1.3. 1.3 shuts out players made before about 2019.             (live)
   min_version: "1.2"
@@ -44,6 +45,12 @@ tls:
   # or three waiting for each rendition. More for CDNs that ask through few
   # connections.                                                         (live)
   streams: 128
+  # Secrets for session tickets, by which a client that comes back saves most of
+  # the handshake on every origin that has the same file, also after a restart
+  # (openssl rand -hex 32). Up to four lines: the first seals, all open. Without
+  # it a process opens only its own tickets. Whoever gets the secret can read
+  # recorded TLS 1.2: see docs/operations.md.                            (live)
+  #ticket_key_file: tickets.key
 
 # Who may ask there. Edges check viewers' tokens; whoever can reach the origin
 # directly walks round them, so close it as soon as tokens matter.       (live)

@@ -89,7 +89,7 @@ func loaded(v reflect.Value, key string) string {
 			continue
 		}
 		switch x := v.Field(i).Interface().(type) {
-		case string:
+		case string, []string:
 			return "********"
 		case []Publisher:
 			return "publishers: " + describe(x)

@@ -20,6 +20,9 @@ type TLS struct {
 	ClientCAFile string    `yaml:"client_ca_file" kind:"file" live:"true"`
 	Streams      int       `yaml:"streams" min:"16" max:"10000" live:"true"`
 
+	TicketKeyFile string   `yaml:"ticket_key_file" kind:"file" live:"true"`
+	TicketSecrets []string `yaml:"-" file:"ticket_key_file" live:"true"` // the first seals session tickets, all open them
+
 	Certificate Certificate `yaml:"-" file:"cert_file" live:"true"`
 	ClientCA    Authorities `yaml:"-" file:"client_ca_file" live:"true"`
 }
@@ -159,6 +162,9 @@ func (t *TLS) readFiles(s *source) {
 		}
 		p.Certificate = s.certificate(at, *p)
 	}
+	if f := t.TicketKeyFile; f != "" {
+		t.TicketSecrets = readWith(s, "tls.ticket_key_file", f, ParseClusterSecrets)
+	}
 	if f := t.ClientCAFile; f != "" {
 		if text, ok := s.readPEM("tls.client_ca_file", f, false); ok {
 			var err error
@@ -195,12 +201,15 @@ func (s *source) certificate(at string, p KeyPair) Certificate {
 // check reports keys that contradict each other.
 func (t *TLS) check(s *source) {
 	if !t.On() {
-		for _, key := range []string{"cert_file", "key_file", "certificates", "client_ca_file"} {
+		for _, key := range []string{"cert_file", "key_file", "certificates", "client_ca_file", "ticket_key_file"} {
 			if s.given("tls." + key) {
 				s.warnf("tls."+key, "does nothing: there is no encrypted listener while tls.listen is not given (--tls-listen ADDR)")
 			}
 		}
 		return
+	}
+	if t.TicketKeyFile != "" && t.ClientCAFile != "" {
+		s.warnf("tls.ticket_key_file", "does nothing: no session is resumed while tls.client_ca_file makes clients show a certificate")
 	}
 	switch {
 	case t.CertFile == "" && t.KeyFile == "" && len(t.Certificates) == 0:

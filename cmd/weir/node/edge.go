@@ -367,7 +367,7 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 		h = e.o.Viewers(h)
 	}
 	return e.viewers.serve(e.life, wire.FastOptions{Handler: h, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients},
-		edgeLimits(cfg), &cfg.TLS)
+		edgeLimits(cfg), certificateFilesOf(&cfg.TLS, &cfg.Cluster))
 }
 
 // serveAdmin serves the admin listener.
@@ -440,7 +440,7 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 		return err
 	}
 	c.add(countries, nil)
-	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), &new.TLS, e.peers); err != nil {
+	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), certificateFilesOf(&new.TLS, &new.Cluster), e.peers); err != nil {
 		return err
 	}
 	origins, discard, err := e.origins.prepare(old, new)

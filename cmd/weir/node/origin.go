@@ -134,7 +134,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	if b.o.Viewers != nil {
 		h = b.o.Viewers(h)
 	}
-	return b.viewers.serve(b.life, wire.FastOptions{Handler: h, Log: b.log, Registerer: b.o.Registry}, originLimits(cfg), &cfg.TLS)
+	return b.viewers.serve(b.life, wire.FastOptions{Handler: h, Log: b.log, Registerer: b.o.Registry}, originLimits(cfg), certificateFilesOf(&cfg.TLS, nil))
 }
 
 // watchFolder publishes what encoders write into a directory, if one is configured.
@@ -191,7 +191,7 @@ func (b *originNode) serveIngest(cfg *config.Ingest) error {
 
 // prepare gets ready what a reload changes.
 func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
-	if err := b.viewers.prepare(c, originLimits(old), originLimits(new), &new.TLS); err != nil {
+	if err := b.viewers.prepare(c, originLimits(old), originLimits(new), certificateFilesOf(&new.TLS, nil)); err != nil {
 		return err
 	}
 	c.add(func() {

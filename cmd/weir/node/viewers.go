@@ -115,7 +115,7 @@ func (v *viewerListeners) addrs() (plain, tls string) {
 }
 
 // serve has o.Handler answer viewers from the node's start on.
-func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serverLimits, t *config.TLS) (err error) {
+func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serverLimits, files listen.Files) (err error) {
 	log := o.Log
 	if v.plainSocket != nil {
 		o.Name, o.Log = "viewers", log.With("listener", "viewers")
@@ -124,7 +124,7 @@ func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serv
 		}
 	}
 	if v.tlsSocket != nil {
-		if v.certificates, err = openCertificates(t, log, o.Registerer); err != nil {
+		if v.certificates, err = openCertificates(files, log, o.Registerer); err != nil {
 			return err
 		}
 		life.background("certificates", v.certificates.Run)
@@ -134,8 +134,8 @@ func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serv
 	return err
 }
 
-func openCertificates(t *config.TLS, log *slog.Logger, reg prometheus.Registerer) (*listen.Certificates, error) {
-	return listen.NewCertificates(listen.CertificateOptions{Files: certificateFilesOf(t), Log: log, Registerer: reg,
+func openCertificates(files listen.Files, log *slog.Logger, reg prometheus.Registerer) (*listen.Certificates, error) {
+	return listen.NewCertificates(listen.CertificateOptions{Files: files, Log: log, Registerer: reg,
 		Load: func(p listen.KeyPair) (tls.Certificate, error) {
 			c, err := config.LoadCertificate(config.KeyPair{CertFile: p.CertFile, KeyFile: p.KeyFile})
 			if err != nil {
@@ -145,8 +145,13 @@ func openCertificates(t *config.TLS, log *slog.Logger, reg prometheus.Registerer
 		}})
 }
 
-func certificateFilesOf(t *config.TLS) listen.Files {
-	f := listen.Files{ClientCAs: t.ClientCA.Pool()}
+// certificateFilesOf returns what a TLS listener is made of. The secrets of the node's cluster seal
+// session tickets unless t has its own; cluster is nil for an origin.
+func certificateFilesOf(t *config.TLS, cluster *config.Cluster) listen.Files {
+	f := listen.Files{ClientCAs: t.ClientCA.Pool(), TicketSecrets: t.TicketSecrets}
+	if len(f.TicketSecrets) == 0 && cluster != nil && cluster.Secret != "" {
+		f.TicketSecrets = append([]string{cluster.Secret}, cluster.Accept...)
+	}
 	if t.MinVersion == "1.3" {
 		f.MinVersion = tls.VersionTLS13
 	}
@@ -157,9 +162,9 @@ func certificateFilesOf(t *config.TLS) listen.Files {
 }
 
 // prepare gets ready what a reload changes of these listeners, and of others with the same limits.
-func (v *viewerListeners) prepare(c *changes, old, new serverLimits, t *config.TLS, others ...*limitedListener) error {
+func (v *viewerListeners) prepare(c *changes, old, new serverLimits, files listen.Files, others ...*limitedListener) error {
 	if v.certificates != nil {
-		commit, err := v.certificates.Prepare(certificateFilesOf(t))
+		commit, err := v.certificates.Prepare(files)
 		if err != nil {
 			return err
 		}

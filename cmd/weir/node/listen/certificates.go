@@ -28,9 +28,13 @@ type KeyPair struct{ CertFile, KeyFile string }
 
 // Files say what a TLS listener shows to clients, and what it asks of them.
 type Files struct {
-	Pairs      []KeyPair      // in order of preference
+	Pairs      []KeyPair      // in order of preference, but ECDSA goes first; the first one's name is the default
 	ClientCAs  *x509.CertPool // signers of client certificates; nil: clients need none
 	MinVersion uint16         // 0: TLS 1.2
+
+	// TicketSecrets make session tickets that every node with one of them opens. The first seals
+	// new tickets. None: only this process opens its tickets.
+	TicketSecrets []string
 }
 
 // CertificateOptions configures certificates. Files must be given.
@@ -47,6 +51,7 @@ type Certificates struct {
 	o       CertificateOptions
 	metrics *certificateMetrics
 	current atomic.Pointer[tls.Config]
+	tickets tickets
 
 	mu     sync.Mutex
 	loaded loadedCertificates // guarded by mu; in force, but for its stamp where loading failed since
@@ -106,14 +111,23 @@ func (c *Certificates) load(files Files) (l loadedCertificates, err error) {
 		}
 		l.all = append(l.all, one)
 	}
-	l.config, err = wire.ServerConfig(wire.Identity{Certificates: l.all, ClientCAs: files.ClientCAs, MinVersion: files.MinVersion})
-	return l, err
+	choice := newChoice(l.all)
+	l.config, err = wire.ServerConfig(wire.Identity{Certificates: choice.defaults, ClientCAs: files.ClientCAs, MinVersion: files.MinVersion})
+	if err != nil {
+		return l, err
+	}
+	if len(l.all) > 1 {
+		l.config.GetCertificate = choice.pick
+	}
+	l.config.WrapSession, l.config.UnwrapSession = c.tickets.seal, c.tickets.open // not called where clients need certificates
+	return l, nil
 }
 
 // use puts l in force. The caller holds c.mu.
 func (c *Certificates) use(l loadedCertificates) {
 	former := c.loaded.all
 	c.loaded = l
+	c.tickets.use(l.files.TicketSecrets)
 	c.current.Store(l.config)
 	c.metrics.show(l.all)
 	for _, one := range l.all {
@@ -131,6 +145,7 @@ func (c *Certificates) Run(ctx context.Context) error {
 		select {
 		case <-t.C:
 			c.Refresh()
+			c.tickets.rotate() // also a listener without handshakes forgets its old keys
 		case <-ctx.Done():
 			return nil
 		}
