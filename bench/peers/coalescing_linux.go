@@ -12,23 +12,24 @@ import (
 // for one object that its origin is still sending.
 func (o *options) coalescing(from *origin) (map[string]string, error) {
 	cells := slices.DeleteFunc([]cell{
-		{name: "1000 clients", with: once, conns: 1000, reads: true},
-		{name: "5000 clients", with: once, conns: 5000, reads: true},
-	}, func(c cell) bool { return !strings.Contains(c.name, o.only) })
+		{name: "1000 clients", once: true, conns: 1000, reads: true},
+		{name: "5000 clients", once: true, conns: 5000, reads: true},
+	}, func(c cell) bool { return !o.wants(c.name) })
 	if len(cells) == 0 {
 		return nil, nil
 	}
-	servers, stop, err := o.start(from, func(string) bool { return true })
+	servers, stop, err := o.start(from, caches)
 	if err != nil {
 		return nil, err
 	}
 	defer stop()
+	rounds, _ := o.turns(3, 0)
 	var b strings.Builder
 	b.WriteString("One object of 2 MiB that no cache has, sent by its origin over 1 s.\n\n")
 	for _, c := range cells {
 		fmt.Fprintf(os.Stderr, "%s ", c.name)
 		runs := make([][]rush, len(servers))
-		for round := range o.rounds {
+		for round := range rounds {
 			for i, s := range servers {
 				c.paths = []string{fmt.Sprintf("/paced/%d-%d-%d/2097152.ts", c.conns, round, i)} // nobody has it
 				r, err := o.load(s, &c, time.Minute)

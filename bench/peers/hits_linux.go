@@ -4,17 +4,16 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 )
 
 // A cell is one case that is measured.
 type cell struct {
 	name  string
-	with  client
 	paths []string
 	conns int
 	reads bool // the client reads what it gets, as players do
+	once  bool // each connection asks once, all at the same moment
 }
 
 func many(n int, size string) (paths []string) {
@@ -26,16 +25,16 @@ func many(n int, size string) (paths []string) {
 
 // hits is the table of plain HTTP/1.1: every answer is in the cache.
 func (o *options) hits(from *origin) (map[string]string, error) {
-	servers, all, err := o.measure(from, func(string) bool { return true }, []cell{
-		{"2 KiB, 64 connections", own, []string{"/2048.m3u8"}, 64, false},
-		{"2 KiB, 256 connections", own, []string{"/2048.m3u8"}, 256, false},
-		{"2 KiB, 256 connections, client reads", own, []string{"/2048.m3u8"}, 256, true},
-		{"64 KiB, 64 connections", own, []string{"/65536.ts"}, 64, false},
-		{"512 KiB, 256 connections", own, []string{"/524288.ts"}, 256, false},
-		{"512 KiB, 256 connections, client reads", own, []string{"/524288.ts"}, 256, true},
-		{"512 KiB, 1000 connections, client reads", own, []string{"/524288.ts"}, 1000, true},
-		{"2 MiB, 64 connections", own, []string{"/2097152.ts"}, 64, false},
-		{"256 objects of 1 MiB, 64 connections", own, many(256, "1048576.ts"), 64, false},
+	servers, all, err := o.measure(from, []cell{
+		{name: "2 KiB, 64 connections", paths: []string{"/2048.m3u8"}, conns: 64},
+		{name: "2 KiB, 256 connections", paths: []string{"/2048.m3u8"}, conns: 256},
+		{name: "2 KiB, 256 connections, client reads", paths: []string{"/2048.m3u8"}, conns: 256, reads: true},
+		{name: "64 KiB, 64 connections", paths: []string{"/65536.ts"}, conns: 64},
+		{name: "512 KiB, 256 connections", paths: []string{"/524288.ts"}, conns: 256},
+		{name: "512 KiB, 256 connections, client reads", paths: []string{"/524288.ts"}, conns: 256, reads: true},
+		{name: "512 KiB, 1000 connections, client reads", paths: []string{"/524288.ts"}, conns: 1000, reads: true},
+		{name: "2 MiB, 64 connections", paths: []string{"/2097152.ts"}, conns: 64},
+		{name: "256 objects of 1 MiB, 64 connections", paths: many(256, "1048576.ts"), conns: 64},
 	})
 	if err != nil || len(all) == 0 {
 		return nil, err
@@ -43,33 +42,22 @@ func (o *options) hits(from *origin) (map[string]string, error) {
 	return map[string]string{"hits.md": report(servers, all), "hits.svg": plot(servers, all)}, nil
 }
 
-// tls is the table of TLS 1.3, with AES-128-GCM: HTTP/1.1 as wrk speaks it, and HTTP/2 as h2load does.
-// Varnish speaks no TLS, and Traffic Server is left out.
-func (o *options) tls(from *origin) (map[string]string, error) {
-	servers, all, err := o.measure(from, encrypts, []cell{
-		{"HTTP/1.1, 2 KiB, 32 connections", wrk, []string{"/2048.m3u8"}, 32, true},
-		{"HTTP/1.1, 512 KiB, 32 connections", wrk, []string{"/524288.ts"}, 32, true},
-		{"HTTP/2, 2 KiB, 16 connections of 8 streams", h2load, []string{"/2048.m3u8"}, 16, true},
-		{"HTTP/2, 512 KiB, 16 connections of 8 streams", h2load, []string{"/524288.ts"}, 16, true},
-		{"HTTP/2, 512 KiB, 256 connections of 8 streams", h2load, []string{"/524288.ts"}, 256, true},
-	})
-	if err != nil || len(all) == 0 {
-		return nil, err
-	}
-	return map[string]string{"tls.md": report(servers, all)}, nil
-}
-
 // measure has the servers answer each cell in turns, from their caches.
-func (o *options) measure(from *origin, may func(name string) bool, cells []cell) ([]*server, []outcome, error) {
-	cells = slices.DeleteFunc(cells, func(c cell) bool { return !strings.Contains(c.name, o.only) })
+func (o *options) measure(from *origin, cells []cell) ([]*server, []outcome, error) {
+	cells = slices.DeleteFunc(cells, func(c cell) bool { return !o.wants(c.name) })
 	if len(cells) == 0 {
 		return nil, nil, nil
 	}
-	servers, stop, err := o.start(from, may)
+	var paths []string
+	for _, c := range cells {
+		paths = append(paths, c.paths...)
+	}
+	servers, stop, err := o.start(from, func(string) bool { return true }, paths...)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer stop()
+	rounds, each := o.turns(3, 3*time.Second)
 	var all []outcome
 	for _, c := range cells {
 		fmt.Fprintf(os.Stderr, "%s ", c.name)
@@ -79,9 +67,9 @@ func (o *options) measure(from *origin, may func(name string) bool, cells []cell
 				return nil, nil, err
 			}
 		}
-		for range o.rounds {
+		for range rounds {
 			for i, s := range servers {
-				r, err := o.load(s, &c, o.each)
+				r, err := o.load(s, &c, each)
 				if err != nil {
 					return nil, nil, err
 				}

@@ -39,7 +39,7 @@ func idleAsked(args []string) bool {
 func idle(args []string) error {
 	f := flag.NewFlagSet("idle", flag.ExitOnError)
 	weir := f.String("weir", "bin/weir", "the binary to measure")
-	peers := f.String("peers", "nginx", "whom to measure it beside: nginx, varnish, trafficserver, by commas")
+	peers := f.String("peers", "nginx", "whom to measure it beside: h2o, nginx, varnish, trafficserver, by commas")
 	conns := f.Int("conns", 15000, "connections; nginx is set up for 17000")
 	cpus := f.String("server-cpus", "0", "processors of the servers (taskset)")
 	if err := f.Parse(args); err != nil {
@@ -67,7 +67,7 @@ func idle(args []string) error {
 
 // weighIdle starts a server, has it hold connections, and ends it.
 func weighIdle(name, cpus string, from *origin, program string, conns int) (r idler, err error) {
-	s, err := newServer(name, cpus, from, program)
+	s, err := newServer(name, cpus, from, program, nil)
 	if err != nil {
 		return r, err
 	}

@@ -15,23 +15,24 @@ import (
 // on the connection on which they ask for a playlist and for sound.
 func (o *options) lines(from *origin) (map[string]string, error) {
 	cells := slices.DeleteFunc([]party{{"10 viewers", 10, 1}, {"100 viewers", 100, 1}, {"100 viewers who fetch 3 segments at once", 100, 3}},
-		func(p party) bool { return !strings.Contains(p.name, o.only) })
+		func(p party) bool { return !o.wants(p.name) })
 	if len(cells) == 0 {
 		return nil, nil
 	}
-	servers, stop, err := o.start(from, encrypts)
+	servers, stop, err := o.start(from, encrypts, "/2097152.ts", "/131072.aac")
 	if err != nil {
 		return nil, err
 	}
 	defer stop()
+	rounds, each := o.turns(3, 3*time.Second)
 	var b strings.Builder
 	fmt.Fprintf(&b, "Lines of %d Mbit/s each, HTTP/2 over TLS 1.3, segments of 2 MiB, sound of 128 KiB.\n\n", lineRate*8/1_000_000)
 	for _, p := range cells {
 		fmt.Fprintf(os.Stderr, "%s ", p.name)
 		runs := make([][]watched, len(servers))
-		for round := range o.rounds + 1 {
+		for round := range rounds + 1 {
 			for i, s := range servers {
-				r, err := o.watch(s, p)
+				r, err := o.watch(s, p, each)
 				if err != nil {
 					return nil, err
 				}
@@ -63,14 +64,14 @@ type watched struct {
 }
 
 // watch has a party, in a process of its own, ask a server.
-func (o *options) watch(s *server, p party) (w watched, err error) {
+func (o *options) watch(s *server, p party, d time.Duration) (w watched, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return w, err
 	}
 	before, _ := s.usage()
 	cmd := exec.Command("taskset", "-c", o.clientCPUs, self, "watch", "-viewers", strconv.Itoa(p.viewers), "-beside", strconv.Itoa(p.beside),
-		"-for", o.each.String(), "https://"+s.secure+s.prefix)
+		"-for", d.String(), "https://"+s.secure+s.prefix)
 	cmd.Stderr = os.Stderr
 	text, err := cmd.Output()
 	after, _ := s.usage()

@@ -1,5 +1,5 @@
-// Command peers measures weir beside the caches that people would take in its place: nginx, Varnish and
-// Apache Traffic Server.
+// Command peers measures weir beside the servers that people would take in its place: H2O, nginx, Varnish
+// and Apache Traffic Server.
 //
 // It promises a fair comparison: all run on this machine before one origin, each with its best
 // configuration (conf), and they take turns, A B C A B C, so that what else the machine does hits
@@ -7,6 +7,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 )
 
 // A table is one comparison: make measures it and returns the files that tell of it, by name.
+// It may return files and an error: then the files show what failed.
 type table struct {
 	name string
 	make func(*options, *origin) (map[string]string, error)
@@ -25,21 +27,25 @@ type table struct {
 
 // tables returns all there are, in the order in which they are made.
 func tables() []table {
-	return []table{{"hits", (*options).hits}, {"tls", (*options).tls}, {"lines", (*options).lines}, {"coalescing", (*options).coalescing}}
+	return []table{{"tls", (*options).tls}, {"tls-idle", (*options).silent}, {"lines", (*options).lines}, {"hits", (*options).hits}, {"coalescing", (*options).coalescing}}
 }
 
 type options struct {
 	weir, peers, only, tables string
 	serverCPUs, clientCPUs    string
-	rounds                    int
+	rounds, conns             int
 	each                      time.Duration
-	open                      bool
-	out                       string
+	open, quick               bool
+	out, profiles             string
 }
 
 func main() {
-	if len(os.Args) > 1 && os.Args[1] == "load" {
-		if err := client1(os.Args[2:]); err != nil {
+	if len(os.Args) > 1 && (os.Args[1] == "load" || os.Args[1] == "hold") {
+		run := client1
+		if os.Args[1] == "hold" {
+			run = func(args []string) error { return hold(args, os.Stdin, os.Stdout) }
+		}
+		if err := run(os.Args[2:]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -49,17 +55,23 @@ func main() {
 		return
 	}
 	var o options
-	flag.StringVar(&o.tables, "tables", "hits,tls,lines,coalescing", "which tables to make")
+	flag.StringVar(&o.tables, "tables", "tls,tls-idle,lines,hits,coalescing", "which tables to make")
 	flag.StringVar(&o.weir, "weir", "bin/weir", "the binary to measure; more, as NAME=FILE, by commas")
-	flag.StringVar(&o.peers, "peers", "nginx,varnish,trafficserver", "whom to measure it beside; over TLS that is nginx alone")
+	flag.StringVar(&o.peers, "peers", strings.Join(peers, ","), "whom to measure it beside; over TLS those are h2o and nginx")
 	flag.BoolVar(&o.open, "open", false, "measure weir without tokens as well")
-	flag.StringVar(&o.only, "cells", "", "only cases whose name contains this")
+	flag.StringVar(&o.only, "cells", "", "only cases whose name contains this; more, by |")
 	flag.StringVar(&o.serverCPUs, "server-cpus", "0", "processors of the servers (taskset)")
 	flag.StringVar(&o.clientCPUs, "client-cpus", "1", "processors of the client")
-	flag.IntVar(&o.rounds, "rounds", 3, "how often each is measured; the medians count")
-	flag.DurationVar(&o.each, "for", 3*time.Second, "how long each time; over TLS whole seconds, for playlists over HTTP/2 always one")
-	flag.StringVar(&o.out, "out", "", "a directory for the tables (hits.md, ...) and the plot (hits.svg); without it the tables are printed")
+	flag.IntVar(&o.rounds, "rounds", 0, "how often each is measured; the medians count (default 7 for tls, else 3)")
+	flag.DurationVar(&o.each, "for", 0, "how long each time (default 1s for tls, else 3s)")
+	flag.BoolVar(&o.quick, "quick", false, "only the table tls, in 3 rounds of 500ms: a minute")
+	flag.IntVar(&o.conns, "conns", 5000, "connections of the table tls-idle")
+	flag.StringVar(&o.profiles, "profile", "", "a directory for CPU profiles of each weir in each case of the table tls")
+	flag.StringVar(&o.out, "out", "", "a directory for the tables (tls.md, ...) and the plot (hits.svg); without it the tables are printed")
 	flag.Parse()
+	if o.quick {
+		o.tables, o.rounds, o.each = "tls", cmp.Or(o.rounds, 3), cmp.Or(o.each, 500*time.Millisecond)
+	}
 	if err := o.run(); err != nil {
 		fmt.Fprintln(os.Stderr, "peers:", err)
 		os.Exit(1)
@@ -78,14 +90,14 @@ func (o *options) run() error {
 	made := false
 	for _, t := range picked {
 		files, err := t.make(o, from)
-		if err != nil {
-			return fmt.Errorf("table %s: %w", t.name, err)
-		}
 		for name, text := range files {
 			made = true
 			if err := o.write(name, text); err != nil {
 				return err
 			}
+		}
+		if err != nil {
+			return fmt.Errorf("table %s: %w", t.name, err)
 		}
 	}
 	if !made {
@@ -108,14 +120,24 @@ func (o *options) picked() (picked []table, err error) {
 		picked = append(picked, tables()[i])
 	}
 	for _, name := range o.others() {
-		if !slices.Contains(peers, name) {
+		if !isPeer(name) {
 			return nil, fmt.Errorf("-peers: %q is not known; there are %s", name, strings.Join(peers, ", "))
 		}
 	}
-	if o.rounds < 1 || o.each <= 0 {
-		return nil, errors.New("-rounds and -for must be above 0")
+	if o.rounds < 0 || o.each < 0 || o.conns < 1 {
+		return nil, errors.New("-rounds, -for and -conns must be above 0")
 	}
 	return picked, nil
+}
+
+// wants reports whether -cells lets a case be measured.
+func (o *options) wants(name string) bool {
+	return slices.ContainsFunc(strings.Split(o.only, "|"), func(part string) bool { return strings.Contains(name, part) })
+}
+
+// turns returns how often and how long each server is measured: as the options say, or else as the table does.
+func (o *options) turns(rounds int, each time.Duration) (int, time.Duration) {
+	return cmp.Or(o.rounds, rounds), cmp.Or(o.each, each)
 }
 
 // others returns whom weir is measured beside.
@@ -137,8 +159,8 @@ func (o *options) write(name, text string) error {
 	return os.WriteFile(filepath.Join(o.out, name), []byte(text), 0o644)
 }
 
-// start starts each weir, and those of its peers that may come.
-func (o *options) start(from *origin, may func(name string) bool) (servers []*server, stop func(), err error) {
+// start starts each weir, and those of its peers that may come. Paths are what they will be asked for.
+func (o *options) start(from *origin, may func(name string) bool, paths ...string) (servers []*server, stop func(), err error) {
 	stop = func() {
 		for _, s := range servers {
 			s.stop()
@@ -150,7 +172,7 @@ func (o *options) start(from *origin, may func(name string) bool) (servers []*se
 		}
 	}()
 	add := func(name, program string) error {
-		s, err := newServer(name, o.serverCPUs, from, program)
+		s, err := newServer(name, o.serverCPUs, from, program, paths)
 		if err != nil {
 			return err
 		}
@@ -161,6 +183,9 @@ func (o *options) start(from *origin, may func(name string) bool) (servers []*se
 		name, file, ok := strings.Cut(one, "=")
 		if !ok {
 			name, file = "weir", one
+		}
+		if isPeer(name) {
+			return servers, stop, fmt.Errorf("-weir: %q is the name of a peer", name)
 		}
 		if file, err = filepath.Abs(file); err == nil {
 			err = add(name, file)

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -69,6 +71,16 @@ func (o *origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		_, _ = w.Write(make([]byte, n))
 	}
+}
+
+// stock writes what the origin answers to each path into a file below dir, for a server without a cache.
+func (o *origin) stock(dir string, paths []string) error {
+	for _, path := range paths {
+		if err := download("http://"+o.addr+path, filepath.Join(dir, path)); err != nil {
+			return fmt.Errorf("fetch %s: %w", path, err)
+		}
+	}
+	return nil
 }
 
 // pace sends body in pieces, of which the first goes out at once and the last after a second.

@@ -12,22 +12,26 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"text/template"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 //go:embed conf
 var conf embed.FS
 
-// A server is a cache before the origin, in a process that is measured.
+// A server is a cache before the origin, or a server of its objects, in a process that is measured.
 type server struct {
 	name   string
 	prefix string // before each path
 	addr   string
 	secure string // where it speaks TLS; empty: nowhere
+	admin  string // where a weir has its profiles
 	cmd    *exec.Cmd
 	said   *bytes.Buffer
 }
@@ -36,12 +40,18 @@ type server struct {
 type site struct {
 	Dir, Host, Port, Origin, OriginHost, OriginPort string
 	Secure                                          string // the port for TLS, with cert.pem and key.pem
+	Admin                                           string // the port of weir's admin listener
 	Program, Lib                                    string
-	Tokens                                          bool
+	Tokens, Root                                    bool
 }
 
 // peers are the servers that weir is measured beside.
-var peers = []string{"nginx", "varnish", "trafficserver"}
+var peers = []string{"h2o", "nginx", "varnish", "trafficserver"}
+
+func isPeer(name string) bool { return slices.Contains(peers, name) }
+
+// caches reports whether a server fetches from the origin.
+func caches(name string) bool { return name != "h2o" }
 
 // encrypts reports whether a server is set up to speak TLS.
 func encrypts(name string) bool { return name != "varnish" && name != "trafficserver" }
@@ -119,21 +129,27 @@ func (s *site) write(name string) (string, error) {
 	return path, errors.Join(t.Execute(f, s), f.Close())
 }
 
-// newServer starts one of the servers before origin, on the processors given.
-func newServer(name, cpus string, from *origin, weir string) (*server, error) {
+// newServer starts one of the servers before origin, on the processors given. One that has no
+// cache gets the playlist of 2 KiB and the paths given as files.
+func newServer(name, cpus string, from *origin, weir string, paths []string) (*server, error) {
 	dir, err := os.MkdirTemp("", "peers-"+name)
 	if err != nil {
 		return nil, err
 	}
-	c := &site{Dir: dir, Origin: from.addr}
+	c := &site{Dir: dir, Origin: from.addr, Root: os.Geteuid() == 0}
 	c.Host, c.Port = free()
 	_, c.Secure = free()
+	_, c.Admin = free()
 	c.OriginHost, c.OriginPort, _ = net.SplitHostPort(from.addr)
 	if err := from.identity.write(dir); err != nil {
 		return nil, err
 	}
 	var s *server
 	switch name {
+	case "h2o":
+		if err = from.stock(filepath.Join(dir, "files"), append([]string{"/2048.m3u8"}, paths...)); err == nil {
+			s, err = c.h2o(cpus)
+		}
 	case "nginx":
 		s, err = c.nginx(cpus)
 	case "varnish":
@@ -146,11 +162,27 @@ func newServer(name, cpus string, from *origin, weir string) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	s.addr = c.Host + ":" + c.Port
+	s.addr, s.admin = c.Host+":"+c.Port, c.Host+":"+c.Admin
 	if encrypts(name) {
 		s.secure = c.Host + ":" + c.Secure
 	}
 	return s, nil
+}
+
+// h2o runs from wherever its package was unpacked.
+func (c *site) h2o(cpus string) (*server, error) {
+	program, err := exec.LookPath("h2o")
+	if err != nil {
+		return nil, err
+	}
+	if program, err = filepath.Abs(program); err != nil {
+		return nil, err
+	}
+	file, err := c.write("h2o.conf")
+	if err != nil {
+		return nil, err
+	}
+	return start("h2o", cpus, c.Dir, []string{"H2O_ROOT=" + filepath.Dir(filepath.Dir(program))}, program, "-c", file)
 }
 
 func (c *site) nginx(cpus string) (*server, error) {
@@ -159,7 +191,7 @@ func (c *site) nginx(cpus string) (*server, error) {
 		return nil, err
 	}
 	user := ""
-	if os.Geteuid() == 0 { // its workers would change to a user without rights here
+	if c.Root { // its workers would change to a user without rights here
 		user = "user root; "
 	}
 	return start("nginx", cpus, c.Dir, nil, "nginx", "-e", "stderr", "-p", c.Dir, "-c", file, "-g", user+"daemon off;")
@@ -171,7 +203,7 @@ func (c *site) varnish(cpus string) (*server, error) {
 		return nil, err
 	}
 	args := []string{"varnishd", "-F"}
-	if os.Geteuid() == 0 {
+	if c.Root {
 		args = append(args, "-j", "none")
 	}
 	return start("varnish", cpus, c.Dir, nil, append(args, "-a", c.Host+":"+c.Port, "-f", file, "-n", filepath.Join(c.Dir, "n"),
@@ -236,14 +268,7 @@ func (c *site) weir(name, cpus, program string) (*server, error) {
 // that is theirs alone, in bytes.
 func (s *server) usage() (cpu time.Duration, memory int64) {
 	for _, pid := range family(s.cmd.Process.Pid) {
-		// "utime" and "stime" are the 14th and 15th value, and the name before them may hold anything.
-		if b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)); err == nil {
-			rest := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-			for _, i := range []int{11, 12} {
-				ticks, _ := strconv.ParseInt(rest[i], 10, 64)
-				cpu += time.Duration(ticks) * time.Second / 100
-			}
-		}
+		cpu += cpuOf(pid)
 		if b, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid)); err == nil {
 			for line := range strings.Lines(string(b)) {
 				if rest, ok := strings.CutPrefix(line, "Pss:"); ok {
@@ -254,6 +279,18 @@ func (s *server) usage() (cpu time.Duration, memory int64) {
 		}
 	}
 	return cpu, memory
+}
+
+// cpuOf returns the processor time that processes took, with all their threads. Their clocks count
+// nanoseconds, where /proc has hundredths of a second.
+func cpuOf(pids ...int) (cpu time.Duration) {
+	for _, pid := range pids {
+		var at unix.Timespec
+		if unix.ClockGettime(int32(^pid<<3|2), &at) == nil { // the clock that clock_getcpuclockid(3) names
+			cpu += time.Duration(at.Nano())
+		}
+	}
+	return cpu
 }
 
 // family returns a process and all that it started.

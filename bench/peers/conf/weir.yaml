@@ -4,5 +4,5 @@ tls: {listen: "{{.Host}}:{{.Secure}}", cert_file: cert.pem, key_file: key.pem}
 name: peers
 origins: [http://{{.Origin}}]
 cache: {memory: 2GiB}
-admin: {listen: 127.0.0.1:0}
+admin: {listen: "{{.Host}}:{{.Admin}}"}
 {{if .Tokens}}tokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}{{end}}
