@@ -18,7 +18,7 @@ GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path '*/node_modu
 
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
-.PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e hosts \
+.PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
 	crash chaos soak bench-ingest bench-peers bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean
 
 help: ## print this list
@@ -105,6 +105,9 @@ scenarios: ## whole clusters in one process under a fake clock
 e2e: ## whole binaries: FFmpeg in, real players out
 	$(call step,"end to end")
 	@go test -count=1 -v -timeout 40m ./bench/e2e/...
+
+h2spec: ## of those, the conformance suite for HTTP/2 against an edge's TLS port
+	@go test -count=1 -v -run TestH2specPassesWhole ./bench/e2e
 
 hosts: ## edges on hosts of their own (network namespaces), killed, cut off, slowed down and lied to
 	$(call step,"hosts")

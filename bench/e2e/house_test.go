@@ -291,6 +291,30 @@ func (h *house) metric(node, prefix string) float64 {
 	return sum
 }
 
+// neverCounted fails the test if a counter of a node has moved, or if the node has no such counter.
+func (h *house) neverCounted(t *testing.T, node, counter string) {
+	t.Helper()
+	page, err := h.get(h.admin[node] + "/metrics")
+	if err != nil {
+		t.Fatalf("metrics of %s: %v", node, err)
+	}
+	if !strings.Contains(page, "\n"+counter) {
+		t.Errorf("%s has no %s", node, counter)
+	}
+	for line := range strings.Lines(page) {
+		if strings.HasPrefix(line, counter) && !strings.HasSuffix(line, " 0\n") {
+			t.Errorf("%s counted %s", node, strings.TrimSpace(line))
+		}
+	}
+}
+
+// sawNoAbuse fails the test if a node took a client of HTTP/2 for an attacker, or caught a panic.
+func (h *house) sawNoAbuse(t *testing.T, node string) {
+	t.Helper()
+	h.neverCounted(t, node, "weir_http2_abuse_total")
+	h.neverCounted(t, node, "weir_http_panics_total")
+}
+
 func (h *house) eventually(bound time.Duration, what string, f func() error) {
 	h.t.Helper()
 	eventually(h.t, bound, what, f)
