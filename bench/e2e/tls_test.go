@@ -117,6 +117,7 @@ func TestPlayersOverTLS(t *testing.T) {
 	if n := h.metric("edge", `weir_tls_handshakes_total{listener="viewers-tls",result="h2"}`); n == 0 {
 		t.Error("no connection of HTTP/2 was counted")
 	}
+	h.sawNoAbuse(t, "edge")
 	h.askedOnce(t)
 	if code := h.nodes["edge"].end(15 * time.Second); code != 0 {
 		t.Errorf("the edge ended with %d", code)
