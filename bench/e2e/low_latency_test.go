@@ -37,6 +37,7 @@ func TestLowLatencyInHLSJS(t *testing.T) {
 		bestOfThree(t, func() []string {
 			return h.playLow(t, "hls.js, HTTP/2", "live", time.Minute, encrypted[0], "h2").misses(thirds)
 		})
+		h.sawNoAbuse(t, "e1")
 	})
 	encoder.kill()
 	h.encodeLow(t, "second", "1.0")
@@ -66,7 +67,7 @@ func (h *house) playLow(t *testing.T, name, channel string, length time.Duration
 	b := open(t, "about:blank", chromedp.Flag("ignore-certificate-errors", true))
 	defer b.close()
 	time.Sleep(3 * time.Second) // a viewer's browser has been started before
-	seen := watchAnswers(t, b, edge)
+	seen := watchAnswers(t, b, edge+h.path(channel))
 	page := h.lowPage(t, channel, edge) + "/?engine=hls"
 	var firsts []float64 // a single one says more of what else the machine did
 	for range 3 {
@@ -97,7 +98,7 @@ func (h *house) playLow(t *testing.T, name, channel string, length time.Duration
 	} else if played := run.series[n-1].Time - run.series[0].Time; played < length.Seconds()*0.97 {
 		run.wrong = append(run.wrong, fmt.Sprintf("%s: %.1f s were played in %v", name, played, length))
 	}
-	run.wrong = append(run.wrong, seen.verdict(t, protocol)...)
+	run.wrong = append(run.wrong, seen.verdict(t, protocol, length)...)
 	return run
 }
 
@@ -107,13 +108,16 @@ type answers struct {
 	protocols map[string]int // by which protocol, how many answers
 	failed    []string       // status and path of those that were none
 	priority  map[string]int // by kind and urgency
-	unblocked int            // playlists asked for without a directive
-	playlists int
+	parts     int            // partial segments that came
+	blocking  int            // media playlists that came for _HLS_msn and _HLS_part
+	unblocked int            // and those asked for without _HLS_msn since the last multivariant playlist
 }
 
-// watchAnswers notes all that base tells a browser from now on.
-func watchAnswers(t *testing.T, b *browser, base string) *answers {
+// watchAnswers notes from now on all that a browser gets of the channel whose multivariant
+// playlist is at src.
+func watchAnswers(t *testing.T, b *browser, src string) *answers {
 	t.Helper()
+	base := strings.TrimSuffix(src, "index.m3u8")
 	a := &answers{protocols: map[string]int{}, priority: map[string]int{}}
 	err := chromedp.Listen(b.ctx, func(ev any) {
 		r, ok := ev.(*network.EventResponseReceived)
@@ -122,7 +126,7 @@ func watchAnswers(t *testing.T, b *browser, base string) *answers {
 		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.note(r.Response)
+		a.note(r.Response, src)
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -130,20 +134,26 @@ func watchAnswers(t *testing.T, b *browser, base string) *answers {
 	return a
 }
 
-func (a *answers) note(r *network.Response) {
+func (a *answers) note(r *network.Response, multivariant string) {
 	a.protocols[r.Protocol]++
 	if r.Status >= 400 {
 		a.failed = append(a.failed, fmt.Sprint(r.Status, " ", maskedText(r.URL)))
 	}
+	path, query, _ := strings.Cut(r.URL, "?")
 	kind := "media"
-	if path, query, _ := strings.Cut(r.URL, "?"); strings.HasSuffix(path, ".m3u8") {
+	if strings.HasSuffix(path, ".m3u8") {
 		kind = "playlist"
-		if !strings.HasSuffix(path, "/index.m3u8") || strings.Contains(query, "_HLS_msn") {
-			a.playlists++
-			if !strings.Contains(query, "_HLS_msn") {
-				a.unblocked++
-			}
-		}
+	}
+	switch {
+	case r.Status >= 400:
+	case path == multivariant: // the player starts anew
+		a.unblocked = 0
+	case partName.MatchString(path):
+		a.parts++
+	case kind == "playlist" && !strings.Contains(query, "_HLS_msn="):
+		a.unblocked++
+	case kind == "playlist" && strings.Contains(query, "_HLS_part="):
+		a.blocking++
 	}
 	urgency := "none"
 	for name, v := range r.Headers {
@@ -154,10 +164,10 @@ func (a *answers) note(r *network.Response) {
 	a.priority[kind+" "+urgency]++
 }
 
-// verdict holds the answers to one protocol, playlists to blocking reload and, over HTTP/2, all
-// to the urgencies of the profile: u=1 for playlists, 2 to 6 for media (LL-33). What a player
-// that was held up may cause itself is returned.
-func (a *answers) verdict(t *testing.T, protocol string) (wrong []string) {
+// verdict holds the answers of a run of that length to one protocol, media to parts, playlists to
+// blocking reload and, over HTTP/2, all to the urgencies of the profile: u=1 for playlists, 2 to 6
+// for media (LL-33). What a player that was held up may cause itself is returned.
+func (a *answers) verdict(t *testing.T, protocol string, length time.Duration) (wrong []string) {
 	t.Helper()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -168,9 +178,13 @@ func (a *answers) verdict(t *testing.T, protocol string) (wrong []string) {
 		wrong = append(wrong, fmt.Sprintf("refused: %q", a.failed))
 	}
 	if a.unblocked > 8 { // the first of each of four, and again where a rendition is switched to
-		wrong = append(wrong, fmt.Sprintf("%d of %d playlists were asked for without _HLS_msn: nothing blocks", a.unblocked, a.playlists))
+		wrong = append(wrong, fmt.Sprintf("%d playlists were asked for without _HLS_msn, %d with it", a.unblocked, a.blocking))
 	}
-	t.Logf("answers by %v, urgencies %v, playlists %d, %d of them unblocked", a.protocols, a.priority, a.playlists, a.unblocked)
+	// Pictures and sound have a part a second each, or more: half of that is no accident.
+	if least := int(length.Seconds()); a.parts < least || a.blocking < least {
+		wrong = append(wrong, fmt.Sprintf("%d parts and %d blocking reloads in %v, want %d of each at least", a.parts, a.blocking, length, least))
+	}
+	t.Logf("answers by %v, urgencies %v, %d parts, %d blocking reloads, %d playlists unblocked", a.protocols, a.priority, a.parts, a.blocking, a.unblocked)
 	for what := range a.priority {
 		kind, urgency, _ := strings.Cut(what, " ")
 		ok := urgency == "u=1"

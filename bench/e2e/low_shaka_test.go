@@ -25,7 +25,7 @@ type shakaState struct {
 }
 
 // Another player, written by others: Shaka plays the channel for 20 seconds in its mode for low
-// latency, without a gap or an error.
+// latency, by parts and blocking reloads, without a gap or an error: over HTTP/1.1 and over HTTP/2.
 func TestLowLatencyInShaka(t *testing.T) {
 	need(t, "ffmpeg")
 	const player = "judge-shaka/node_modules/shaka-player/dist/shaka-player.compiled.js"
@@ -35,7 +35,7 @@ func TestLowLatencyInShaka(t *testing.T) {
 		}
 		t.Skip("Shaka is not installed (make node-tools)")
 	}
-	h := build(t, 2)
+	h, encrypted := buildLow(t, 2)
 	h.encodeLow(t, "live", "0.333")
 	h.settled(t, 0, "live", 4)
 	mux := http.NewServeMux()
@@ -44,14 +44,25 @@ func TestLowLatencyInShaka(t *testing.T) {
 	page := httptest.NewServer(mux)
 	defer page.Close()
 
-	bestOfThree(t, func() []string { return shakaPlays(t, page.URL, h.url(0, "live")) })
+	t.Run("HTTP/1.1", func(t *testing.T) {
+		bestOfThree(t, func() []string { return shakaPlays(t, page.URL, h.url(0, "live"), "http/1.1") })
+	})
+	t.Run("HTTP/2", func(t *testing.T) {
+		bestOfThree(t, func() []string { return shakaPlays(t, page.URL, encrypted[0]+h.path("live"), "h2") })
+		h.sawNoAbuse(t, "e1")
+	})
 }
 
-// shakaPlays is one run, and returns what disturbed the viewer.
-func shakaPlays(t *testing.T, page, src string) (missed []string) {
+// shakaPlays is one run, whose answers must all come by protocol, and returns what disturbed the viewer.
+func shakaPlays(t *testing.T, page, src, protocol string) (missed []string) {
 	t.Helper()
-	b := open(t, page+"/?src="+url.QueryEscape(src))
+	const length = 20 * time.Second
+	b := open(t, "about:blank", chromedp.Flag("ignore-certificate-errors", true))
 	defer b.close()
+	seen := watchAnswers(t, b, src)
+	if err := chromedp.Do(b.ctx, chromedp.Navigate(page+"/?src="+url.QueryEscape(src))); err != nil {
+		t.Fatal(err)
+	}
 	state := func() shakaState {
 		t.Helper()
 		s, err := chromedp.Run(b.ctx, chromedp.Evaluate[shakaState](`(() => { const v = document.getElementById('video'), q = v.getVideoPlaybackQuality();
@@ -68,8 +79,8 @@ func shakaPlays(t *testing.T, page, src string) (missed []string) {
 		return nil
 	})
 	b.startSampling()
-	time.Sleep(20 * time.Second)
-	s, run := state(), &lowRun{name: "shaka", series: b.samples()}
+	time.Sleep(length)
+	s, run := state(), &lowRun{name: "Shaka, " + protocol, series: b.samples()}
 	run.first, run.stalls = deref(s.FirstFrame), s.Stalls
 	run.figures()
 	run.keep(t, "shaka")
@@ -86,5 +97,5 @@ func shakaPlays(t *testing.T, page, src string) (missed []string) {
 		missed = append(missed, fmt.Sprintf("%d frames, %d of them dropped, in 20 s of 30 a second", s.Frames, s.Dropped))
 	}
 	t.Logf("%s: %d frames, %d dropped, %d stalls", s.Engine, s.Frames, s.Dropped, s.Stalls)
-	return missed
+	return append(missed, seen.verdict(t, protocol, length)...)
 }
