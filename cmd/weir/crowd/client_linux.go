@@ -2,49 +2,45 @@ package crowd
 
 import (
 	"bufio"
-	"bytes"
-	"encoding/binary"
+	"crypto/rand"
+	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
+	mathrand "math/rand/v2"
 	"net/netip"
-	"strconv"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"weir/token"
 )
 
-// patience is how long an answer may take.
-const patience = 10 * time.Second
-
-// Hold is the client's process: it does what the lines of in say until they end, and tells out.
-func Hold(c Client, in io.Reader, out io.Writer) error {
-	to, err := netip.ParseAddrPort(c.To)
+// Hold is a client's process: it does what the lines of in say until they end, and responds on out.
+func Hold(in io.Reader, out io.Writer) error {
+	lines, answer := bufio.NewScanner(in), json.NewEncoder(out)
+	lines.Scan()
+	h, err := newHolder(lines.Bytes())
 	if err != nil {
 		return err
 	}
-	from, err := netip.ParseAddr(c.From)
-	if err != nil {
-		return err
+	if h.Polled {
+		// Half of the machine is the server's, and a collection would be measured as its delay.
+		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0)/2, 1))
+		debug.SetGCPercent(200)
 	}
-	h := &holder{Client: c, from: from, fds: make([]int32, c.Count),
-		to:      &unix.SockaddrInet4{Port: int(to.Port()), Addr: to.Addr().As4()},
-		request: fmt.Appendf(nil, "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: weir-bench\r\nAccept: */*\r\n\r\n", c.Path, c.To)}
-	for i := range h.fds {
-		h.fds[i] = -1
-	}
-	answer := json.NewEncoder(out)
-	for lines := bufio.NewScanner(in); lines.Scan(); {
+	for lines.Scan() {
 		word, rest, _ := strings.Cut(lines.Text(), " ")
 		var a account
 		switch word {
 		case sayOpen:
-			a = h.open(func(held int) { _ = answer.Encode(account{Held: held}) })
+			a = h.open(h.join, func(held int) { _ = answer.Encode(account{Held: held}) })
+		case sayTickets:
+			h.tickets = make([]tls.ClientSessionCache, h.Count)
+			a = h.open(h.fetchTicket, func(held int) { _ = answer.Encode(account{Held: held}) })
 		case sayAsk:
 			d, err := time.ParseDuration(rest)
 			if err != nil {
@@ -52,7 +48,15 @@ func Hold(c Client, in io.Reader, out io.Writer) error {
 			}
 			a = h.askOn(d)
 		case sayCount:
-			a = account{Alive: h.alive()}
+			a = h.alive()
+		case sayWatch:
+			h.begin(h.watch)
+		case sayPlay:
+			h.begin(new(channel).play)
+		case sayPrepare:
+			h.prepare()
+		case sayStop, sayStorm:
+			a = h.activity.finish()
 		default:
 			return fmt.Errorf("%q is nothing that a client does", word)
 		}
@@ -66,31 +70,99 @@ func Hold(c Client, in io.Reader, out io.Writer) error {
 
 // A holder has the connections. Each asker has every n-th of them to itself.
 type holder struct {
-	Client
-	to      *unix.SockaddrInet4
-	from    netip.Addr
-	request []byte
-	fds     []int32 // -1: not open
+	client
+	to       netip.AddrPort
+	from     netip.Addr
+	header   *header
+	key      token.Key
+	viewers  []*viewer // nil: never connected
+	tickets  []tls.ClientSessionCache
+	activity *activity
 }
 
-// open opens all connections, and asks once on each.
-func (h *holder) open(progress func(held int)) account {
+func newHolder(description []byte) (h *holder, err error) {
+	h = &holder{}
+	if err = json.Unmarshal(description, &h.client); err != nil {
+		return nil, fmt.Errorf("read what this client is to do: %w", err)
+	}
+	if h.to, err = netip.ParseAddrPort(h.To); err != nil {
+		return nil, err
+	}
+	if h.from, err = netip.ParseAddr(h.From); err != nil {
+		return nil, err
+	}
+	h.viewers, h.header = make([]*viewer, h.Count), newHeader(h.To, browserFields)
+	if h.Protocol == Plain {
+		h.header = newHeader(h.To, [][2]string{{"User-Agent", "weir-bench"}, {"Accept", "*/*"}})
+	}
+	if h.Key != nil {
+		h.key, err = token.ParseKey(keyID, token.ES256, h.Key)
+	}
+	return h, err
+}
+
+// signed returns path behind a new viewer's token.
+func signed(key token.Key, path string) (string, error) {
+	raw, err := token.Sign(key, token.Claims{Subject: rand.Text(), Expires: time.Now().Add(24 * time.Hour), Paths: []string{"/live/"}})
+	return token.PathPrefix + raw + path, err
+}
+
+// viewer returns the i-th viewer, not connected. One that was connected before keeps its token.
+func (h *holder) viewer(i int) (v *viewer, err error) {
+	v = &viewer{socket: socket{fd: -1}, path: h.Path, header: h.header}
+	v.rw = &v.socket
+	if was := h.viewers[i]; was != nil {
+		v.path = was.path
+	} else if h.Key != nil {
+		v.path, err = signed(h.key, h.Path)
+	}
+	h.viewers[i] = v
+	return v, err
+}
+
+func (h *holder) connect(i int) error {
+	return h.viewers[i].connect(after(h.from, i%h.Froms), h.to, h.Polled)
+}
+
+// ticketsOf returns where the i-th viewer keeps its session ticket. Each has such a place, since
+// crypto/tls otherwise asks the server for no ticket, as browsers do.
+func (h *holder) ticketsOf(i int) tls.ClientSessionCache {
+	if h.tickets != nil && h.tickets[i] != nil {
+		return h.tickets[i]
+	}
+	return tls.NewLRUClientSessionCache(1)
+}
+
+// join connects the i-th viewer and makes its first request.
+func (h *holder) join(i int, buf []byte) error {
+	v, err := h.viewer(i)
+	if err != nil {
+		return err
+	}
+	if err := h.connect(i); err != nil {
+		return err
+	}
+	v.wait(patience)
+	if h.Protocol != Plain {
+		if err := v.handshake(&v.socket, h.Protocol, h.ticketsOf(i)); err != nil {
+			return err
+		}
+	}
+	return v.ask(buf)
+}
+
+// open calls join for all viewers, and stops at errors.
+func (h *holder) open(join func(i int, buf []byte) error, progress func(held int)) account {
 	var held atomic.Int64
-	failed := make([]error, h.Askers)
-	done := make(chan struct{})
+	done := make(chan account)
 	go func() {
-		defer close(done)
-		h.each(func(g int, buf []byte) {
-			for i := g; i < len(h.fds) && failed[g] == nil; i += h.Askers {
-				fd, err := h.connect(i)
-				if err == nil {
-					h.fds[i] = int32(fd)
-					err = h.ask(fd, buf)
-				}
-				if err != nil {
-					failed[g] = fmt.Errorf("connection %d of %d: %w", held.Load()+1, len(h.fds), err)
+		done <- h.each(func(g int, buf []byte, a *account) {
+			for i := g; i < h.Count; i += h.Askers {
+				if err := join(i, buf); err != nil {
+					a.fail(fmt.Errorf("connection %d of %d: %w", held.Load()+1, h.Count, err))
 					return
 				}
+				a.Held++
 				held.Add(1)
 			}
 		})
@@ -101,164 +173,61 @@ func (h *holder) open(progress func(held int)) account {
 		select {
 		case <-tick.C:
 			progress(int(held.Load()))
-			continue
-		case <-done:
+		case a := <-done:
+			return a
 		}
-		a := account{Held: int(held.Load())}
-		if err := errors.Join(failed...); err != nil {
-			a.Error, _, _ = strings.Cut(err.Error(), "\n")
-		}
-		return a
 	}
 }
 
-// each runs f for all askers at once, and waits for them.
-func (h *holder) each(f func(g int, buf []byte)) {
+// each runs f for all askers at once, and returns the sum of their accounts.
+func (h *holder) each(f func(g int, buf []byte, a *account)) account {
+	accounts := make([]account, h.Askers)
 	var all sync.WaitGroup
 	for g := range h.Askers {
-		all.Go(func() { f(g, make([]byte, 64<<10)) })
+		all.Go(func() { f(g, make([]byte, maxBody), &accounts[g]) })
 	}
 	all.Wait()
-}
-
-// connect opens the i-th connection.
-func (h *holder) connect(i int) (fd int, err error) {
-	if fd, err = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0); err != nil {
-		return -1, fmt.Errorf("open a socket: %w", err)
-	}
-	defer func() {
-		if err != nil {
-			_ = unix.Close(fd)
-		}
-	}()
-	limit := unix.NsecToTimeval(int64(patience))
-	// Without the first option bind takes a port that no other socket has, whoever it talks to: there
-	// are as many as that in all. Without the last each connection would leave a trace for a minute.
-	if err = errors.Join(
-		unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1),
-		unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &limit),
-		unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_SNDTIMEO, &limit),
-		unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}),
-	); err != nil {
-		return -1, err
-	}
-	at := after(h.from, i%h.Froms)
-	if err = unix.Bind(fd, &unix.SockaddrInet4{Addr: at.As4()}); err != nil {
-		return -1, fmt.Errorf("use the address %s: %w", at, err)
-	}
-	for {
-		switch err = unix.Connect(fd, h.to); err {
-		case unix.EINTR:
-		case nil, unix.EISCONN:
-			return fd, nil
-		case unix.EINPROGRESS:
-			return -1, fmt.Errorf("connect from %s: nobody took the connection within %s", at, patience)
-		case unix.EADDRNOTAVAIL:
-			return -1, fmt.Errorf("connect from %s: no port is free (net.ipv4.ip_local_port_range)", at)
-		default:
-			return -1, fmt.Errorf("connect from %s: %w", at, err)
-		}
-	}
-}
-
-// after returns the n-th address behind a.
-func after(a netip.Addr, n int) netip.Addr {
-	b := a.As4()
-	binary.BigEndian.PutUint32(b[:], binary.BigEndian.Uint32(b[:])+uint32(n))
-	return netip.AddrFrom4(b)
-}
-
-// ask makes a request and takes the whole answer.
-func (h *holder) ask(fd int, buf []byte) error {
-	if _, err := unix.Write(fd, h.request); err != nil {
-		return fmt.Errorf("ask: %w", err)
-	}
-	for have := 0; have < len(buf); {
-		n, err := unix.Read(fd, buf[have:])
-		switch {
-		case err == unix.EINTR:
-			continue
-		case err == unix.EAGAIN:
-			return fmt.Errorf("no answer within %s", patience)
-		case err != nil:
-			return fmt.Errorf("read an answer: %w", err)
-		case n == 0:
-			return errors.New("the connection was closed before the answer was whole")
-		}
-		have += n
-		if over, err := whole(buf[:have]); over || err != nil {
-			return err
-		}
-	}
-	return fmt.Errorf("an answer of more than %d bytes: name something small", len(buf))
-}
-
-// whole reports whether b is a whole answer, and complains of one that is not 200.
-func whole(b []byte) (bool, error) {
-	head, body, ok := bytes.Cut(b, []byte("\r\n\r\n"))
-	if !ok {
-		return false, nil
-	}
-	first, fields, _ := bytes.Cut(head, []byte("\r\n"))
-	if !bytes.HasPrefix(first, []byte("HTTP/1.1 200")) {
-		return false, fmt.Errorf("answered %q", first)
-	}
-	for line := range bytes.SplitSeq(fields, []byte("\r\n")) {
-		name, value, _ := bytes.Cut(line, []byte(":"))
-		if bytes.EqualFold(name, []byte("Content-Length")) {
-			n, err := strconv.Atoi(string(bytes.TrimSpace(value)))
-			return len(body) >= n, err
-		}
-	}
-	return false, errors.New("an answer without Content-Length")
+	return sum(accounts)
 }
 
 // askOn asks on connections picked at random, for a time.
 func (h *holder) askOn(d time.Duration) account {
-	all := make([]account, h.Askers)
 	end := time.Now().Add(d)
-	h.each(func(g int, buf []byte) {
-		mine := (len(h.fds) - g + h.Askers - 1) / h.Askers
-		for now := time.Now(); mine > 0 && now.Before(end); {
-			i := g + rand.IntN(mine)*h.Askers
-			if h.fds[i] < 0 {
-				now = time.Now()
+	return h.each(func(g int, buf []byte, a *account) {
+		mine := (h.Count - g + h.Askers - 1) / h.Askers
+		for now := time.Now(); mine > 0 && now.Before(end); now = time.Now() {
+			v := h.viewers[g+mathrand.IntN(mine)*h.Askers]
+			if v.fd < 0 {
 				continue
 			}
-			err := h.ask(int(h.fds[i]), buf)
-			then := time.Now()
-			if err == nil {
-				all[g].Times.add(then.Sub(now))
+			if err := v.ask(buf); err != nil {
+				a.fail(err)
+				_ = v.Close()
 			} else {
-				all[g].Errors++
-				all[g].Error = err.Error()
-				_ = unix.Close(int(h.fds[i]))
-				h.fds[i] = -1
+				a.Times.add(time.Since(now))
 			}
-			now = then
 		}
 	})
-	var sum account
-	for _, a := range all {
-		sum.Errors += a.Errors
-		sum.Times.merge(a.Times)
-		if a.Error != "" {
-			sum.Error = a.Error
-		}
-	}
-	return sum
 }
 
-// alive counts the connections that the server has not closed.
-func (h *holder) alive() (n int) {
-	b := make([]byte, 1)
-	for _, fd := range h.fds {
-		if fd < 0 {
-			continue
+// alive counts the connections that are still open. Over TLS an open socket does not show that the
+// server has kept its keys and its header table, so each has to answer a request.
+func (h *holder) alive() account {
+	return h.each(func(g int, buf []byte, a *account) {
+		for i := g; i < h.Count; i += h.Askers {
+			switch v := h.viewers[i]; {
+			case v == nil || v.fd < 0:
+			case h.Protocol == Plain:
+				if v.silent() {
+					a.Alive++
+				}
+			default:
+				if err := v.ask(buf); err != nil {
+					a.fail(err)
+				} else {
+					a.Alive++
+				}
+			}
 		}
-		if _, _, err := unix.Recvfrom(int(fd), b, unix.MSG_PEEK|unix.MSG_DONTWAIT); err == unix.EAGAIN {
-			n++
-		}
-	}
-	return n
+	})
 }

@@ -1,22 +1,42 @@
-// Package crowd measures what idle viewers cost: how many connections a server holds on this
-// machine, and the memory that each takes.
+// Package crowd measures servers under many viewers on this machine: the memory that idle connections
+// take ([Run]), how soon parts reach all players of a low-latency channel ([Players]), and what a
+// reconnect storm does to viewers who watch ([Storm]).
 //
-// It promises that nothing is estimated: each connection has made one request, memory is what the
-// kernel reports before and after, and at the end each connection is checked again. It refuses what
-// does not fit into memory, and all processes that it starts end with it, however it ends.
+// It promises that nothing is estimated: each connection makes requests, memory and processor time are
+// what the kernel reports, and each viewer that fails is counted. It refuses what does not fit into
+// memory, and all processes that it starts end with it, however it ends.
 package crowd
 
-import (
-	"fmt"
-	"strings"
-	"time"
+import "time"
+
+// A Protocol is what viewers speak.
+type Protocol string
+
+// The protocols. Over TLS viewers send a browser's header fields, and weir's own edges demand a token.
+const (
+	Plain Protocol = "http"  // HTTP/1.1
+	TLS   Protocol = "https" // HTTP/1.1 over TLS
+	HTTP2 Protocol = "h2"    // HTTP/2 over TLS
 )
+
+func (p Protocol) scheme() string {
+	if p == Plain {
+		return "http"
+	}
+	return "https"
+}
 
 // Options configures a measurement.
 type Options struct {
 	Count int           // connections
 	For   time.Duration // how long requests are made on some of them, once all are open
 	Edges int           // that share the port; 0: as many as it takes
+
+	Protocol Protocol // of [Run]; "": Plain
+	OneToken bool     // in [Run] all viewers have the same token, not one each
+
+	Weir string   // the program that the servers run; "": this one
+	Set  []string // KEY=VALUE, for the config of the edges
 
 	// URL is asked, as http://127.0.0.1:8090/live/news/index.m3u8, and PIDs are the processes
 	// behind it. Without it weir's own edges are started, and end with Run.
@@ -26,8 +46,10 @@ type Options struct {
 	Progress func(string) // receives what is being done, twice a second; may be nil
 }
 
-// A Report is the result.
+// A Report says what idle connections cost.
 type Report struct {
+	Protocol Protocol `json:"protocol"`
+
 	Held    int           `json:"held"`
 	Alive   int           `json:"alive"` // of them, at the end
 	Opening time.Duration `json:"opening_ns"`
@@ -53,25 +75,24 @@ func (r *Report) Good() bool { return r.Alive == r.Held && r.Errors == 0 && r.Re
 
 // String returns the report as text.
 func (r *Report) String() string {
-	var b strings.Builder
-	row := func(name, format string, args ...any) {
-		fmt.Fprintf(&b, "%-14s "+format+"\n", append([]any{name}, args...)...)
-	}
+	var t table
 	held := int64(max(r.Held, 1))
-	row("held", "%d connections, by %d server processes on one port, from %d client processes; opened in %s",
+	t.row("held", "%d connections, by %d server processes on one port, from %d client processes; opened in %s",
 		r.Held, r.Servers, r.Clients, r.Opening.Round(100*time.Millisecond))
-	row("alive", "%d at the end", r.Alive)
-	row("user space", "%d bytes a connection (%.1f MiB in all, beside %.1f MiB before the first)", r.User/held, mebibytes(r.User), mebibytes(r.Base))
-	row("kernel", "%d bytes a connection, both ends (%.1f MiB in all)", r.Kernel/held, mebibytes(r.Kernel))
-	row("served", "%d requests meanwhile, on connections picked at random: %.0f/s, p50 %s, p99 %s, %d errors",
+	if r.Protocol == Plain {
+		t.row("alive", "%d at the end", r.Alive)
+	} else {
+		t.row("alive", "%d at the end: each answered another request (%s)", r.Alive, r.Protocol)
+	}
+	t.row("user space", "%d bytes a connection (%.1f MiB in all, beside %.1f MiB before the first)", r.User/held, mebibytes(r.User), mebibytes(r.Base))
+	t.row("kernel", "%d bytes a connection, both ends (%.1f MiB in all)", r.Kernel/held, mebibytes(r.Kernel))
+	t.row("served", "%d requests meanwhile, on connections picked at random: %.0f/s, p50 %s, p99 %s, %d errors",
 		r.Requests, float64(r.Requests)/max(r.Asking.Seconds(), 1e-3), round(r.P50), round(r.P99), r.Errors)
-	if r.Why != "" {
-		row("an error", "%s", r.Why)
-	}
+	t.why(r.Why)
 	if r.Origin > 0 {
-		row("origin", "asked %d times in all: everything else was a hit", r.Origin)
+		t.row("origin", "asked %d times in all: everything else was a hit", r.Origin)
 	}
-	return b.String()
+	return t.String()
 }
 
 func mebibytes(n int64) float64 { return float64(n) / (1 << 20) }

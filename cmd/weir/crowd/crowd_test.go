@@ -28,3 +28,15 @@ func TestTimesAreTold(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// A watcher who waits a second for one response has lost ten requests' time, not one's.
+func TestAStallCountsForAllRequestsThatWereDue(t *testing.T) {
+	var all times
+	for range 5 {
+		all.addSteady(time.Millisecond, 100*time.Millisecond)
+	}
+	all.addSteady(time.Second, 100*time.Millisecond)
+	if s := all.spread(); s.Count != 15 || s.P50.Round(10*time.Millisecond) != 300*time.Millisecond || s.Max.Round(100*time.Millisecond) != time.Second {
+		t.Errorf("%d: %s", s.Count, s)
+	}
+}

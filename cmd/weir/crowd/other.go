@@ -13,5 +13,11 @@ var errLinux = errors.New("connections are counted and weighed by what Linux say
 // Run fails: it needs Linux.
 func Run(context.Context, Options) (*Report, error) { return nil, errLinux }
 
+// Players fails: it needs Linux.
+func Players(context.Context, PlayersOptions) (*PlayersReport, error) { return nil, errLinux }
+
+// Storm fails: it needs Linux.
+func Storm(context.Context, StormOptions) (*StormReport, error) { return nil, errLinux }
+
 // Hold fails: it needs Linux.
-func Hold(Client, io.Reader, io.Writer) error { return errLinux }
+func Hold(io.Reader, io.Writer) error { return errLinux }

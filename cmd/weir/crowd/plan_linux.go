@@ -17,6 +17,8 @@ import (
 const (
 	pairMemory    = 10_000      // of the kernel, for a connection with both its ends
 	processMemory = 100_000_000 // at most, before its connections
+	idleMemory    = 90_000      // at most, of server and client for an idle connection over TLS
+	busyMemory    = 200_000     // likewise, for one that makes its handshake or its requests when all others do
 	ownFiles      = 256         // that a process needs besides connections
 )
 
@@ -24,7 +26,8 @@ const (
 type plan struct {
 	edges, clients int
 	perClient      int
-	addresses      int // that a client connects from
+	addresses      int   // that a client connects from
+	each           int64 // bytes that a connection takes beside pairMemory
 }
 
 // first is the address that the first client connects from.
@@ -35,6 +38,7 @@ type limits struct {
 	files     int   // that a process may open
 	ports     int   // for outgoing connections of an address
 	available int64 // bytes of memory
+	each      int64 // bytes of it that a connection takes beside pairMemory
 }
 
 // plan shares the connections out among processes; edges is how many of those are wanted, or 0.
@@ -43,7 +47,7 @@ func (l *limits) plan(count, edges int) (*plan, error) {
 	if files < 64 {
 		return nil, fmt.Errorf("a process may open %d files, which is too few: raise the limit (ulimit -Hn, LimitNOFILE)", l.files)
 	}
-	p := &plan{edges: max(edges, 1)}
+	p := &plan{edges: max(edges, 1), each: l.each}
 	if edges > 0 && count > share(files, edges) {
 		return nil, fmt.Errorf("%d edges hold %d connections at most, as each may open %d files: take more, or raise the limit (ulimit -Hn, LimitNOFILE)",
 			edges, share(files, edges), l.files)
@@ -71,7 +75,7 @@ func share(files, edges int) int {
 
 // needs returns how much memory so many connections take by this plan.
 func (p *plan) needs(count int) int64 {
-	return int64(count)*pairMemory + int64(p.edges+p.clients+1)*processMemory
+	return int64(count)*(pairMemory+p.each) + int64(p.edges+p.clients+1)*processMemory
 }
 
 // fit complains of a plan for which there is not enough memory, and says how many connections

@@ -21,7 +21,7 @@ type processes struct {
 	ended bool
 }
 
-// A process is this program again, as something else.
+// A process is a server or a client.
 type process struct {
 	name string
 	cmd  *exec.Cmd
@@ -33,14 +33,15 @@ type process struct {
 	err  error         // to be read after done: why it ended
 }
 
-// start runs this program with other arguments. Without a text
-// for it to read it can be talked to.
-func (ps *processes) start(name, text string, args ...string) (*process, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
+// start runs a program, or this one again if that is "". Without a text for it to read it can be
+// talked to.
+func (ps *processes) start(name, program, text string, args ...string) (_ *process, err error) {
+	if program == "" {
+		if program, err = os.Executable(); err != nil {
+			return nil, err
+		}
 	}
-	p := &process{name: name, cmd: exec.Command(self, args...), done: make(chan struct{})}
+	p := &process{name: name, cmd: exec.Command(program, args...), done: make(chan struct{})}
 	p.cmd.Stderr = &p.said
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if text != "" {

@@ -1,0 +1,78 @@
+package crowd
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// Players measures how soon the parts of a low-latency channel reach all its players, and ends early when
+// ctx is done.
+func Players(ctx context.Context, o PlayersOptions) (*PlayersReport, error) {
+	o.Protocol = HTTP2
+	return measure(ctx, o.Options, busyMemory+3*int64(o.PartSize), func(r *runner) (*PlayersReport, error) {
+		origin, ingest, err := r.startOrigin(ctx)
+		if err != nil {
+			return nil, err
+		}
+		var encoder sync.WaitGroup
+		defer encoder.Wait()
+		ctx, stop := context.WithCancelCause(ctx)
+		defer stop(nil)
+		var sent ledger
+		encoder.Go(func() {
+			stop(encode(ctx, ingest, o.Part, o.PartSize, func(at int64) { sent.note(func(a *account) { a.addPart(at, part{}) }) }))
+		})
+		if err := r.startEdges(origin, livePath); err != nil {
+			return nil, err
+		}
+		r.Progress("waiting for the channel's first segments")
+		if err := r.warm(ctx); err != nil {
+			return nil, err
+		}
+		return r.play(ctx, o, &sent)
+	})
+}
+
+// play times the parts. Those that the encoder has noted in sent count even if no player gets them.
+func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger) (*PlayersReport, error) {
+	players, err := r.startClients(r.Count, true)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := r.open(players, sayOpen, r.Count); err != nil {
+		return nil, err
+	}
+	if _, err := players.tell(sayPlay, nil); err != nil {
+		return nil, err
+	}
+	r.Progress(fmt.Sprintf("%d players play for %s", r.Count, r.For))
+	// All ask for their first playlist at once, which is not what is measured.
+	sleep(ctx, 2*o.Part+time.Duration(r.Count)*300*time.Microsecond)
+	rep := &PlayersReport{Players: r.Count, Servers: len(r.servers), Clients: len(players), PartSize: o.PartSize}
+	begin := time.Now()
+	if rep.Load, err = r.load(players, func() error { sleep(ctx, r.For); return nil }); err != nil {
+		return nil, err
+	}
+	all, err := players.tell(sayStop, nil)
+	rep.Errors, rep.Why = all.Errors, all.Error
+	sent.note(func(a *account) { rep.count(sum([]account{*a, all}).Parts, begin) })
+	return rep, err
+}
+
+// count fills in the parts that were published in the time of the report's load, which began at begin.
+func (r *PlayersReport) count(parts map[int64]part, begin time.Time) {
+	var arrived, read times
+	for published, p := range parts {
+		if at := time.Unix(0, published).Sub(begin); at >= 0 && at < r.Load.Over {
+			r.Parts++
+			r.Missed += r.Players - p.Players
+			if p.Players > 0 {
+				arrived.add(p.Arrived)
+				read.add(p.Read)
+			}
+		}
+	}
+	r.Arrived, r.Read = arrived.spread(), read.spread()
+}
