@@ -67,7 +67,7 @@ func TestRequestsLookLikeABrowsers(t *testing.T) {
 	for _, table := range []int{4096, 2048} {
 		h := holderOf(t, 1, table, func(w http.ResponseWriter, r *http.Request) {
 			for _, f := range browserFields {
-				if got := r.Header.Get(f[0]); got != f[1] || r.URL.Path != "/index.m3u8" {
+				if got := r.Header.Get(f[0]); got != f[1] || r.URL.Path != "/index.m3u8" || !strings.HasPrefix(r.Host, "127.0.0.1:") {
 					t.Errorf("table of %d: %s of %s is %q", table, f[0], r.URL, got)
 				}
 			}
