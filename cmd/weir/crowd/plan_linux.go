@@ -47,12 +47,14 @@ func (l *limits) plan(count, edges int) (*plan, error) {
 	if files < 64 {
 		return nil, fmt.Errorf("a process may open %d files, which is too few: raise the limit (ulimit -Hn, LimitNOFILE)", l.files)
 	}
+	// An edge answers 503 in the last eighth of its files, 1024 at most, and has some open by itself.
+	held := min(files, l.files-min(l.files/8, 1024)-64)
 	p := &plan{edges: max(edges, 1), each: l.each}
-	if edges > 0 && count > share(files, edges) {
+	if edges > 0 && count > share(held, edges) {
 		return nil, fmt.Errorf("%d edges hold %d connections at most, as each may open %d files: take more, or raise the limit (ulimit -Hn, LimitNOFILE)",
-			edges, share(files, edges), l.files)
+			edges, share(held, edges), l.files)
 	}
-	for count > share(files, p.edges) {
+	for count > share(held, p.edges) {
 		p.edges++
 	}
 	// The kernel looks for a port in one half of them first, one after the other, which takes long

@@ -24,12 +24,13 @@ func TestPlansKeepToTheLimits(t *testing.T) {
 	}
 	f(1, 0, 20_000, 28_232, 1, 1)
 	f(10_000, 3, 20_000, 28_232, 3, 1)
-	f(19_744, 0, 20_000, 28_232, 1, 1)
+	f(18_912, 0, 20_000, 28_232, 1, 1)
+	f(19_744, 0, 20_000, 28_232, 2, 1) // one edge would refuse the last 800
 	f(19_745, 0, 20_000, 28_232, 2, 2)
-	f(500_000, 0, 20_000, 28_232, 27, 26)
+	f(500_000, 0, 20_000, 28_232, 28, 26)
 	f(500_000, 0, 1_048_576, 28_232, 1, 1)
 
-	if _, err := (&limits{files: 20_000, ports: 28_232}).plan(50_000, 2); err == nil || !strings.Contains(err.Error(), "2 edges hold 37") {
+	if _, err := (&limits{files: 20_000, ports: 28_232}).plan(50_000, 2); err == nil || !strings.Contains(err.Error(), "2 edges hold 36") {
 		t.Error(err)
 	}
 	if _, err := (&limits{files: 256, ports: 28_232}).plan(1, 0); err == nil || !strings.Contains(err.Error(), "ulimit") {
