@@ -30,11 +30,6 @@ func fileSizes(t *tree) (out []string) {
 // systems than Linux are not counted.
 const maxFiles = 25
 
-// largePackages are still above it, with the number that each has: it only falls.
-var largePackages = map[string]int{
-	"internal/wire": 55, // until its event loops are rewritten
-}
-
 func packageSizes(t *tree) (out []string) {
 	linux := build.Default
 	linux.GOOS, linux.GOARCH, linux.CgoEnabled = "linux", "amd64", false
@@ -47,9 +42,9 @@ func packageSizes(t *tree) (out []string) {
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(files)) {
-		if most := max(maxFiles, largePackages[dir]); files[dir] > most {
+		if files[dir] > maxFiles {
 			out = append(out, fmt.Sprintf("%s: %d source files, %d are the most: merge what belongs to one type, "+
-				"or make a second package", dir, files[dir], most))
+				"or make a second package", dir, files[dir], maxFiles))
 		}
 	}
 	return out

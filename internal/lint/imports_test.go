@@ -18,7 +18,9 @@ var mayImport = map[string][]string{
 	"internal/mpegts":                        {"internal/cmaf", "internal/audio"},
 	"internal/metric":                        {},
 	"internal/upstream":                      {"internal/web", "internal/spool", "internal/faultlog", "internal/metric"},
-	"internal/wire":                          {"internal/web", "internal/metric", "internal/wire/adapter"},
+	"internal/wire":                          {"internal/web", "internal/metric", "internal/wire/adapter", "internal/wire/eventloop", "internal/wire/h2"},
+	"internal/wire/eventloop":                {"internal/web", "internal/wire/adapter", "internal/wire/h2"},
+	"internal/wire/h2":                       {"internal/web", "internal/wire/adapter"},
 	"internal/wire/adapter":                  {"internal/web", "internal/faultlog", "internal/metric"},
 	"internal/wire/wiretest":                 {"internal/web", "internal/spool"},
 	"internal/limit":                         {"internal/web"},
@@ -156,7 +158,7 @@ type fence struct {
 }
 
 var fences = []fence{
-	{path: "github.com/valyala/fasthttp", places: []string{"internal/wire", "internal/wire/wiretest"}},
+	{path: "github.com/valyala/fasthttp", places: []string{"internal/wire", "internal/wire/wiretest"}, tests: true},
 	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/sim", "internal/lint/released"}}, // sim: its network in memory
 	{path: "github.com/dgraph-io/ristretto/v2", places: []string{"cache/memory.go"}},
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},
@@ -175,8 +177,8 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame
-	{path: "golang.org/x/text", places: []string{"internal/encoder/teletext"}},                // letters with accents
+	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go", "internal/wire/h2"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame
+	{path: "golang.org/x/text", places: []string{"internal/encoder/teletext"}},                                    // letters with accents
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/alecthomas/kong", places: []string{"cmd/..."}},
 	{path: "github.com/mattn/go-isatty", places: []string{"cmd/..."}},

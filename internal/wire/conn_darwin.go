@@ -16,9 +16,6 @@ func queued(c net.Conn) (n int64) {
 	return n
 }
 
-// backlog returns more than that here: what is on its way is not told apart.
-func backlog(c net.Conn) int { return int(queued(c)) }
-
 // hungUp reports whether the peer of fd closed, even if unread bytes of it are
 // still there: this system does not say.
 func hungUp(int) bool { return false }

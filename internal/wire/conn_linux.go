@@ -16,12 +16,6 @@ func queued(c net.Conn) (n int64) {
 	return n
 }
 
-// backlog returns how many bytes written to c are not on their way yet.
-func backlog(c net.Conn) (n int) {
-	control(c, func(fd int) { n, _ = unix.IoctlGetInt(fd, unix.SIOCOUTQNSD) })
-	return n
-}
-
 // hungUp reports whether the peer of fd closed, even if unread bytes of it are
 // still there.
 func hungUp(fd int) bool {

@@ -10,12 +10,6 @@ func clientLeft(net.Conn) bool { return false }
 // queued cannot be told on this system: what the kernel took counts as taken.
 func queued(net.Conn) int64 { return 0 }
 
-// backlog cannot be told on this system, and so every line counts as a fast one.
-func backlog(net.Conn) int { return 0 }
-
-// keepUnsent cannot be done on this system.
-func keepUnsent(net.Conn, int) {}
-
 // control finds no descriptor on this system.
 func control(net.Conn, func(fd int)) {}
 

@@ -32,10 +32,7 @@ func clientLeft(c net.Conn) (left bool) {
 // control calls f with c's descriptor, if it has one. It uses Control and not
 // Read: that would wait for a read of c that is under way.
 func control(c net.Conn, f func(fd int)) {
-	if t, ok := c.(interface{ NetConn() net.Conn }); ok { // TLS
-		c = t.NetConn()
-	}
-	sc, ok := c.(syscall.Conn)
+	sc, ok := socketOf(c).(syscall.Conn)
 	if !ok {
 		return
 	}
@@ -44,7 +41,11 @@ func control(c net.Conn, f func(fd int)) {
 	}
 }
 
-// keepUnsent bounds how many bytes the kernel takes for c before it may send them.
-func keepUnsent(c net.Conn, n int) {
-	control(c, func(fd int) { _ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) })
+// openFilesLimit returns how many files the process may open; 0: nobody knows.
+func openFilesLimit() int {
+	var r unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &r) != nil {
+		return 0
+	}
+	return int(min(r.Cur, 1<<30))
 }

@@ -17,6 +17,7 @@ import (
 
 	"weir/internal/web"
 	"weir/internal/wire/adapter"
+	"weir/internal/wire/eventloop"
 )
 
 // FastOptions configures a [Fast].
@@ -43,8 +44,8 @@ type FastOptions struct {
 }
 
 // A Fast serves a Handler over HTTP/1.1: many connections, small requests, answers of any size.
-// On Linux plain requests of plain connections are answered by event loops of ours, see
-// loops_linux.go, and all others by fasthttp. A request's body is read whole before the Handler
+// On Linux plain requests are answered by event loops of ours, see package eventloop, and all
+// others by fasthttp. A request's body is read whole before the Handler
 // is asked; what a client sends beyond that waits in the socket.
 type Fast struct {
 	handler web.AsyncHandler
@@ -62,16 +63,24 @@ type Fast struct {
 	base    context.Context // parent of every exchange's
 	abandon context.CancelCauseFunc
 
+	nloops int                    // as FastOptions.Loops
+	http2  eventloop.HTTP2Options // zero: it is not behind a TLS
+	open   atomic.Int64           // connections, wherever they are
+	leaves atomic.Bool            // Shutdown was called
+
 	mu       sync.Mutex
-	conns    map[net.Conn]netip.Addr // guarded by mu; open ones, with what gate let in
+	conns    map[net.Conn]netip.Addr // guarded by mu; those that fasthttp has, with what gate let in
 	stop     chan struct{}           // guarded by mu; ends the sweeper; nil: it does not run
 	closing  bool                    // guarded by mu
+	loops    *eventloop.Group        // set once under mu, before a connection comes; nil: fasthttp serves all
+	ln       net.Listener            // guarded by mu; the one whose connections the loops get
 	sweeping sync.WaitGroup
 
-	nloops int    // as FastOptions.Loops
-	loops  *loops // guarded by mu; nil: fasthttp serves all
-	none   *handover
-	leaves atomic.Bool // Shutdown was called
+	none      idleListener   // fasthttp shuts down nothing without a listener
+	accepting sync.WaitGroup // until no connection comes to the loops any more
+	given     sync.WaitGroup // connections that were handed over to fasthttp
+	drain     sync.Once
+	drained   chan struct{} // closed when the loops and all that they handed over have ended
 }
 
 // NewFast returns a Fast. It starts nothing.
@@ -94,7 +103,8 @@ func NewFast(o FastOptions) (*Fast, error) {
 		gate:    o.Gate,
 		conns:   make(map[net.Conn]netip.Addr),
 		nloops:  o.Loops,
-		none:    newHandover(),
+		none:    newIdleListener(),
+		drained: make(chan struct{}),
 	}
 	f.room = newRoom(cmp.Or(o.Concurrency, fasthttp.DefaultConcurrency), o.Vital, f.acc, o.Registerer, o.Name)
 	f.bodies.each = cmp.Or(o.MaxBody, defaultSmallBody)
@@ -133,32 +143,48 @@ func NewFast(o FastOptions) (*Fast, error) {
 
 // Serve accepts connections from ln until Shutdown, which makes it return nil.
 func (f *Fast) Serve(ln net.Listener) error {
+	_, looped := ln.(*net.TCPListener)
 	f.mu.Lock()
 	if f.closing { // it was replaced before it began
 		f.mu.Unlock()
 		return nil
 	}
+	if looped = looped && eventloop.Native && f.nloops >= 0 && f.ln == nil; looped {
+		f.ln = ln
+		f.accepting.Add(1)
+		defer f.accepting.Done()
+	}
+	err := f.start(looped)
+	f.mu.Unlock()
+	switch {
+	case err != nil:
+		return err
+	case looped:
+		return f.accept(ln)
+	}
+	return f.server.Serve(fastListener{ln, f})
+}
+
+// start starts the sweeper, and the loops if they are wanted. The caller holds f.mu.
+func (f *Fast) start(looped bool) (err error) {
 	if f.stop == nil {
 		stop := make(chan struct{})
 		f.stop = stop
 		f.sweeping.Go(func() { f.sweep.run(stop) })
 	}
-	var loops *loops
-	if tcp, ok := ln.(*net.TCPListener); ok && f.nloops >= 0 && f.loops == nil {
-		var err error
-		if loops, err = newLoops(f, tcp, f.nloops); err != nil {
-			f.mu.Unlock()
-			return err
-		}
-		f.loops = loops
-		// fasthttp shuts down nothing without a listener: this one has no connections.
+	if !looped || f.loops != nil {
+		return nil
+	}
+	f.loops, err = eventloop.Start(eventloop.Options{
+		Handler: f.handler, Account: f.acc, Targets: f.targets, Base: f.base, Loops: f.nloops,
+		MaxHeader: f.server.ReadBufferSize, HeaderTimeout: f.server.ReadTimeout, IdleTimeout: f.server.IdleTimeout,
+		MinSendRate: f.rate, WriteStall: f.stall, HTTP2: f.http2,
+		Scarce: f.room.scarce, HandOver: f.handOver, Closed: f.leave, Lost: f.room.lost,
+	})
+	if err == nil {
 		f.sweeping.Go(func() { _ = f.server.Serve(f.none) })
 	}
-	f.mu.Unlock()
-	if loops == nil {
-		return f.server.Serve(fastListener{ln, f})
-	}
-	return loops.accept()
+	return err
 }
 
 // Shutdown stops accepting, closes idle connections and waits for the
@@ -168,14 +194,17 @@ func (f *Fast) Serve(ln net.Listener) error {
 func (f *Fast) Shutdown(ctx context.Context) error {
 	f.mu.Lock()
 	f.closing = true
-	loops := f.loops
+	looped, ln := f.loops != nil, f.ln
 	f.mu.Unlock()
 	f.leaves.Store(true)
 	theirs := make(chan error, 1)
 	go func() { theirs <- f.server.ShutdownWithContext(ctx) }()
 	var err error
-	if loops != nil {
-		err = loops.shutdown(ctx)
+	if ln != nil {
+		_ = ln.Close()
+	}
+	if looped {
+		err = f.drainLoops(ctx)
 	}
 	err = errors.Join(err, <-theirs)
 	_ = f.none.Close() // fasthttp may not have begun
@@ -183,7 +212,7 @@ func (f *Fast) Shutdown(ctx context.Context) error {
 		f.abandon(ErrShutdown)
 		f.mu.Lock()
 		for c := range f.conns {
-			sever(c)
+			_ = socketOf(c).Close() // without the goodbye of TLS, which a client that takes nothing holds up
 		}
 		f.mu.Unlock()
 	}
@@ -196,6 +225,30 @@ func (f *Fast) Shutdown(ctx context.Context) error {
 	f.sweeping.Wait()
 	f.room.leaving.Wait() // a second at most
 	return err
+}
+
+// drainLoops waits for the loops to end. When ctx is done before, the contexts of their exchanges end, and what
+// does not heed that is left to itself.
+func (f *Fast) drainLoops(ctx context.Context) error {
+	f.drain.Do(func() {
+		go func() {
+			f.accepting.Wait()
+			f.loops.Drain()
+			f.given.Wait()
+			close(f.drained)
+		}()
+	})
+	select {
+	case <-f.drained:
+		return nil
+	case <-ctx.Done():
+	}
+	f.abandon(ErrShutdown)
+	select {
+	case <-f.drained:
+	case <-time.After(time.Second):
+	}
+	return ctx.Err()
 }
 
 // quietLogger takes what fasthttp has to say about single connections. What it

@@ -1,10 +1,13 @@
 package wire
 
 import (
+	"context"
+	"errors"
 	"net"
 	"net/netip"
 
 	"weir/internal/wire/adapter"
+	"weir/internal/wire/eventloop"
 
 	"github.com/valyala/fasthttp"
 )
@@ -50,22 +53,56 @@ func (f *Fast) admit(c net.Conn) refusal {
 	return admitted
 }
 
+// accept gives connections to the loops until ln is closed.
+func (f *Fast) accept(ln net.Listener) error {
+	for {
+		c, err := f.room.accept(ln)
+		if errors.Is(err, net.ErrClosed) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		remote := adapter.AddrPort(c.RemoteAddr())
+		if why := f.enter(remote.Addr()); why != admitted {
+			f.room.turnAway(c, why)
+			continue
+		}
+		f.adopt(eventloop.Conn{Socket: c, Remote: remote, Young: true})
+	}
+}
+
+// adopt gives a new connection to the loops, or turns it away for want of files.
+func (f *Fast) adopt(c eventloop.Conn) {
+	err := f.loops.Adopt(c)
+	if err == nil {
+		return
+	}
+	f.leave(c.Remote.Addr())
+	if errors.Is(err, eventloop.ErrScarce) {
+		f.room.turnAway(c.Socket, tooFewFiles)
+		return
+	}
+	if !errors.Is(err, net.ErrClosed) { // else its handshake gave way at the last moment
+		f.room.lost(err)
+	}
+	_ = c.Socket.Close()
+}
+
 // enter reports whether there is room for a connection of an address. Each that is admitted
 // leaves once.
 func (f *Fast) enter(a netip.Addr) refusal {
-	f.mu.Lock()
-	open := len(f.conns) + f.loops.connections()
-	f.mu.Unlock()
 	switch {
-	case open >= f.room.most:
+	case f.open.Load() >= int64(f.room.most):
 		return tooMany
 	case f.gate != nil && !f.gate.Enter(a):
 		return tooManyOfOne
 	}
+	f.open.Add(1)
 	return admitted
 }
 
 func (f *Fast) leave(a netip.Addr) {
+	f.open.Add(-1)
 	if f.gate != nil && a.IsValid() {
 		f.gate.Leave(a)
 	}
@@ -78,12 +115,6 @@ func (f *Fast) track(c net.Conn, s fasthttp.ConnState) {
 		if h, ok := c.(*handedOver); ok {
 			h.answered = true
 		}
-	case fasthttp.StateNew:
-		f.mu.Lock()
-		if _, ok := f.conns[c]; !ok { // one that did not come through Accept
-			f.conns[c] = netip.Addr{}
-		}
-		f.mu.Unlock()
 	case fasthttp.StateClosed:
 		f.mu.Lock()
 		a, open := f.conns[c]
@@ -94,3 +125,29 @@ func (f *Fast) track(c net.Conn, s fasthttp.ConnState) {
 		}
 	}
 }
+
+// An idleListener has no connections.
+type idleListener struct {
+	closed context.Context
+	close  context.CancelFunc
+}
+
+func newIdleListener() (l idleListener) {
+	l.closed, l.close = context.WithCancel(context.Background())
+	return l
+}
+
+// Accept implements [net.Listener].
+func (l idleListener) Accept() (net.Conn, error) {
+	<-l.closed.Done()
+	return nil, net.ErrClosed
+}
+
+// Close implements [net.Listener].
+func (l idleListener) Close() error {
+	l.close()
+	return nil
+}
+
+// Addr implements [net.Listener].
+func (idleListener) Addr() net.Addr { return &net.TCPAddr{} }

@@ -17,9 +17,9 @@ import (
 // request copies ctx's request off the wire, or says why it is refused.
 func (f *Fast) request(ctx *fasthttp.RequestCtx, r *adapter.Record) (*web.Request, error) {
 	h := &ctx.Request.Header
-	req := &web.Request{Method: adapter.MethodName(h.Method()), Remote: r.Remote, TLS: ctx.IsTLS()}
-	if l := lineOf(ctx.Conn()); l != nil {
-		req.ClientCert = l.verified
+	req := &web.Request{Method: adapter.MethodName(h.Method()), Remote: r.Remote}
+	if c, ok := ctx.Conn().(*handedOver); ok && c.from.TLS != nil {
+		req.TLS, req.ClientCert = true, c.from.TLS.Verified
 	}
 	uri := string(h.RequestURI())
 	r.Method = req.Method

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"weir/internal/web"
+	"weir/internal/wire/h2"
 )
 
 // ended fails unless the server ends the connection, saying so first.
@@ -32,7 +33,7 @@ func (c *h2Client) ended() {
 // table. The connection is ended after a bounded number, and told so. A flood of requests
 // is too much work for a busy machine: TestAFloodOfRequestsIsHeldBack has none.
 func TestAbusesOfHTTP2EndTheirConnection(t *testing.T) {
-	f := func(name string, what abuse, bound int, one func(c *h2Client, i int) error) {
+	f := func(name string, what h2.Abuse, bound int, one func(c *h2Client, i int) error) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var handled atomic.Int64
@@ -61,7 +62,7 @@ func TestAbusesOfHTTP2EndTheirConnection(t *testing.T) {
 				t.Errorf("%v connections ended for %s", got, what)
 			}
 			if bound > 0 {
-				bound += int(streamRate.per * time.Since(start).Seconds())
+				bound += int(100 * time.Since(start).Seconds()) // resets a second
 			}
 			if n := handled.Load(); n > int64(bound) {
 				t.Errorf("%d requests reached the handler, at most %d should", n, bound)
@@ -70,32 +71,32 @@ func TestAbusesOfHTTP2EndTheirConnection(t *testing.T) {
 		})
 	}
 	stream := func(i int) uint32 { return uint32(1 + 2*i) }
-	f("rapid reset", tooManyReset, int(resetRate.most), func(c *h2Client, i int) error {
+	f("rapid reset", h2.TooManyResets, 501, func(c *h2Client, i int) error {
 		if err := c.get(stream(i), "/parked"); err != nil {
 			return err
 		}
 		return c.do(func(fr *http2.Framer) error { return fr.WriteRSTStream(stream(i), http2.ErrCodeCancel) })
 	})
-	f("settings", tooManyOrders, 0, func(c *h2Client, i int) error {
+	f("settings", h2.TooManyControls, 0, func(c *h2Client, i int) error {
 		return c.do(func(fr *http2.Framer) error {
 			return fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(i)})
 		})
 	})
-	f("ping", tooManyOrders, 0, func(c *h2Client, i int) error {
+	f("ping", h2.TooManyControls, 0, func(c *h2Client, i int) error {
 		return c.do(func(fr *http2.Framer) error { return fr.WritePing(false, [8]byte{1}) })
 	})
-	f("priority", tooManyOrders, 0, func(c *h2Client, i int) error {
+	f("priority", h2.TooManyControls, 0, func(c *h2Client, i int) error {
 		return c.do(func(fr *http2.Framer) error {
 			return fr.WritePriority(stream(i), http2.PriorityParam{StreamDep: 0, Weight: 1})
 		})
 	})
-	f("unknown frames", tooManyOrders, 0, func(c *h2Client, i int) error {
+	f("unknown frames", h2.TooManyControls, 0, func(c *h2Client, i int) error {
 		return c.do(func(fr *http2.Framer) error { return fr.WriteRawFrame(0xbb, 0, 0, nil) })
 	})
-	f("window updates", tooManyWindows, 0, func(c *h2Client, i int) error {
+	f("window updates", h2.TooManyWindowUpdates, 0, func(c *h2Client, i int) error {
 		return c.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, 1) })
 	})
-	f("empty data", tooManyOrders, 1, func(c *h2Client, i int) error {
+	f("empty data", h2.TooManyControls, 1, func(c *h2Client, i int) error {
 		if i == 0 {
 			return c.do(func(fr *http2.Framer) error {
 				return fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndHeaders: true, BlockFragment: c.block("/parked")})
@@ -103,7 +104,7 @@ func TestAbusesOfHTTP2EndTheirConnection(t *testing.T) {
 		}
 		return c.do(func(fr *http2.Framer) error { return fr.WriteData(1, false, nil) })
 	})
-	f("continuations", tooManyPieces, 0, func(c *h2Client, i int) error {
+	f("continuations", h2.TooManyContinuations, 0, func(c *h2Client, i int) error {
 		return c.do(func(fr *http2.Framer) error {
 			if i == 0 {
 				return fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true, BlockFragment: c.block("/")})
@@ -196,46 +197,4 @@ func (c *h2Client) refusal(id uint32) <-chan seen {
 		}
 	}()
 	return out
-}
-
-// What good clients do is no abuse: a player that seeks wildly, one that reads a long
-// segment in small sips, a CDN that has one connection to an origin.
-func TestFramesOfGoodClientsPass(t *testing.T) {
-	now := time.Unix(1e9, 0)
-	f := func(name string, seconds int, each func(g *frameGuard, at time.Time, sent *int64) abuse) {
-		t.Helper()
-		var g frameGuard
-		var sent int64
-		for s := range seconds {
-			if a := each(&g, now.Add(time.Duration(s)*time.Second), &sent); a != noAbuse {
-				t.Errorf("%s: %s in second %d", name, a, s)
-				return
-			}
-		}
-	}
-	f("fifty requests given up each second", 600, func(g *frameGuard, at time.Time, _ *int64) (a abuse) {
-		for i := range 50 {
-			at := at.Add(time.Duration(i) * time.Millisecond)
-			a = max(a, g.frame(at, frameHeaders, flagEndStream|flagEndBlock, 40, 0), g.frame(at, frameReset, 0, 4, 0))
-		}
-		return a
-	})
-	f("500 Mbit/s in sips of 4 KiB", 60, func(g *frameGuard, at time.Time, sent *int64) (a abuse) {
-		for i := range 62 << 20 / (4 << 10) {
-			*sent += 4 << 10
-			at := at.Add(time.Duration(i) * time.Microsecond)
-			a = max(a, g.frame(at, frameWindowUpdate, 0, 4, *sent), g.frame(at, frameWindowUpdate, 0, 4, *sent))
-		}
-		return a
-	})
-	f("800 requests a second, each with a PRIORITY_UPDATE now and then", 60, func(g *frameGuard, at time.Time, _ *int64) (a abuse) {
-		for i := range 800 {
-			at := at.Add(time.Duration(i) * time.Millisecond)
-			a = max(a, g.frame(at, frameHeaders, flagEndStream|flagEndBlock, 40, 0))
-			if i%10 == 0 {
-				a = max(a, g.frame(at, 0x10, 0, 8, 0))
-			}
-		}
-		return a
-	})
 }

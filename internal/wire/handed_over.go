@@ -2,35 +2,95 @@ package wire
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
-	"net/netip"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/valyala/fasthttp"
+
 	"weir/internal/web"
+	"weir/internal/wire/eventloop"
 )
 
 // A handedOver is a connection that fasthttp has for a request that the loops do not read. It goes
 // back to them when that was answered, if nothing but the request had to be read for it.
 type handedOver struct {
-	*net.TCPConn // bare: behind a wrapper writev falls apart
-	remote       netip.AddrPort
-	read         []byte    // what was read of the request
-	until        time.Time // when the request that has begun must have come; zero: as fasthttp says
+	net.Conn                // the socket, or TLS over it
+	from     eventloop.Conn // as the loops gave it
+	line     *line          // beneath TLS; nil: plain
+	read     []byte         // what was read of the request
+	until    time.Time      // when the request that has begun must have come; zero: as fasthttp says
 
 	back     func(h *handedOver) bool // takes it back; nil: it stays
 	opening  *opening                 // nil: it is clear what is spoken
 	next     []byte                   // what was read behind the request, if it is to go back
-	trips    uint8                    // how often it was here
 	answered bool
 	over     atomic.Bool // fasthttp asked for the next request, and was told that there is none
+	closed   sync.Once
 }
 
 // maxTrips is how often a connection is handed over until it stays: there and back costs more than
 // an answer.
 const maxTrips = 4
+
+// handOver has fasthttp serve a connection.
+func (f *Fast) handOver(c eventloop.Conn) {
+	h := &handedOver{Conn: c.Socket, from: c, read: c.Read}
+	if c.TLS != nil {
+		h.Conn, h.line = c.TLS.TLS, newLine(c.Socket, f.rate, f.stall)
+		c.TLS.Attach(h.line)
+	} else if c.Young {
+		h.opening = &opening{room: f.room, remote: c.Socket.RemoteAddr()}
+	}
+	if n := bareRequest(c.Read); n > 0 && c.Trips < maxTrips {
+		h.back, h.read, h.next = f.takeBack, c.Read[:n], c.Read[n:]
+	}
+	if !c.Begun.IsZero() {
+		h.until = c.Begun.Add(f.server.ReadTimeout)
+	}
+	f.mu.Lock()
+	f.conns[h] = c.Remote.Addr()
+	f.mu.Unlock()
+	f.given.Go(func() {
+		_ = f.server.ServeConn(h)
+		f.track(h, fasthttp.StateClosed) // which it does not say where it has no room
+	})
+}
+
+// takeBack gives a connection to the loops again. It reports false where they do not take it.
+func (f *Fast) takeBack(h *handedOver) bool {
+	err := f.loops.Adopt(eventloop.Conn{Socket: h.from.Socket, TLS: h.from.TLS, Remote: h.from.Remote, Read: h.next, Trips: h.from.Trips})
+	if err != nil {
+		if !errors.Is(err, eventloop.ErrDraining) { // as many files are open as may be
+			f.room.lost(err)
+		}
+		return false
+	}
+	f.mu.Lock()
+	delete(f.conns, h) // it stays counted with its address
+	f.mu.Unlock()
+	return true
+}
+
+// socketOf returns the socket of a connection that fasthttp has. Behind a wrapper writev falls apart.
+func socketOf(c net.Conn) net.Conn {
+	if h, ok := c.(*handedOver); ok {
+		return h.from.Socket
+	}
+	return c
+}
+
+// lineOf returns what is beneath a connection, nil if that is not TLS.
+func lineOf(c net.Conn) *line {
+	if h, ok := c.(*handedOver); ok {
+		return h.line
+	}
+	return nil
+}
 
 // Read implements [io.Reader].
 func (h *handedOver) Read(b []byte) (int, error) {
@@ -44,7 +104,7 @@ func (h *handedOver) Read(b []byte) (int, error) {
 	var n int
 	var err error
 	if len(h.read) == 0 {
-		n, err = h.TCPConn.Read(b)
+		n, err = h.Conn.Read(b)
 	} else if n = copy(b, h.read); n == len(h.read) {
 		h.read = nil
 	} else {
@@ -58,10 +118,13 @@ func (h *handedOver) Read(b []byte) (int, error) {
 
 // Close implements [io.Closer].
 func (h *handedOver) Close() error {
-	if h.over.CompareAndSwap(true, false) && h.back(h) {
-		return nil
-	}
-	return h.TCPConn.Close()
+	var err error
+	h.closed.Do(func() { // a shutdown closes it as well, and its TLS may be a loop's by then
+		if !h.over.Load() || !h.back(h) {
+			err = h.Conn.Close()
+		}
+	})
+	return err
 }
 
 // SetReadDeadline implements [net.Conn].
@@ -69,13 +132,17 @@ func (h *handedOver) SetReadDeadline(t time.Time) error {
 	if !h.until.IsZero() && t.After(h.until) {
 		t = h.until
 	}
-	return h.TCPConn.SetReadDeadline(t)
+	return h.from.Socket.SetReadDeadline(t)
 }
+
+// RemoteAddr implements [net.Conn].
+func (h *handedOver) RemoteAddr() net.Addr { return h.from.Socket.RemoteAddr() }
 
 // bareRequest returns the length of the request that b begins with, if all of it is there and it
 // surely has no body, and wants the connection for nothing else. 0: it is not so, or not sure.
 func bareRequest(b []byte) int {
-	end := bytes.Index(b, headEnd)
+	const headEnd = "\r\n\r\n"
+	end := bytes.Index(b, []byte(headEnd))
 	if end < 0 {
 		return 0
 	}

@@ -44,17 +44,17 @@ func TestAConnectionComesBackFromFasthttp(t *testing.T) {
 			}
 		}
 	}
-	where := func(loops int64, theirs int) {
+	where := func(loops int, theirs int) {
 		t.Helper()
 		for begin := time.Now(); ; time.Sleep(time.Millisecond) {
 			f.mu.Lock()
 			n := len(f.conns)
 			f.mu.Unlock()
-			if n == theirs && f.loops.open.Load() == loops {
+			if n == theirs && f.loops.Connections() == loops {
 				return
 			}
 			if time.Since(begin) > soon {
-				t.Fatalf("loops have %d, fasthttp %d", f.loops.open.Load(), n)
+				t.Fatalf("loops have %d, fasthttp %d", f.loops.Connections(), n)
 			}
 		}
 	}

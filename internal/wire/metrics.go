@@ -1,21 +1,30 @@
 package wire
 
 import (
+	"log/slog"
+	"net/netip"
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/metric"
 	"weir/internal/wire/adapter"
+	"weir/internal/wire/h2"
 )
 
 // tlsMetrics are what a TLS listener counts beside its requests.
 type tlsMetrics struct {
 	h1, h2, weak, bad, slow, left, crowded prometheus.Counter // handshakes
 	seconds                                prometheus.Histogram
-	abuse                                  [abuses]prometheus.Counter
-	warned                                 adapter.Throttle
+	resumed                                prometheus.Counter
+	abuse                                  [h2.Abuses]prometheus.Counter
+	badConnections, badStreams             prometheus.Counter // of HTTP/2
+
+	log              *slog.Logger
+	warned, informed adapter.Throttle
 }
 
-func newTLSMetrics(reg prometheus.Registerer, listener string) *tlsMetrics {
+func newTLSMetrics(reg prometheus.Registerer, listener string, log *slog.Logger) *tlsMetrics {
 	l := prometheus.Labels{"listener": listener}
 	hands := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "weir_tls_handshakes_total", ConstLabels: l,
@@ -25,7 +34,16 @@ func newTLSMetrics(reg prometheus.Registerer, listener string) *tlsMetrics {
 		Name: "weir_http2_abuse_total", ConstLabels: l,
 		Help: "Connections of HTTP/2 that were ended because their client did too much of something.",
 	}, []string{"what"}))
+	broken := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "weir_http2_errors_total", ConstLabels: l,
+		Help: "Connections and streams of HTTP/2 that were ended because their client broke a rule of the protocol.",
+	}, []string{"scope"}))
 	m := &tlsMetrics{
+		log: log, badConnections: broken.WithLabelValues("connection"), badStreams: broken.WithLabelValues("stream"),
+		resumed: metric.Register(reg, prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "weir_tls_resumed_total", ConstLabels: l,
+			Help: "TLS handshakes that resumed a session by its ticket.",
+		})),
 		h1: hands.WithLabelValues("h1"), h2: hands.WithLabelValues("h2"),
 		weak: hands.WithLabelValues("weak_cipher"), bad: hands.WithLabelValues("failed"), slow: hands.WithLabelValues("timeout"),
 		left: hands.WithLabelValues("left"), crowded: hands.WithLabelValues("crowded_out"),
@@ -35,10 +53,36 @@ func newTLSMetrics(reg prometheus.Registerer, listener string) *tlsMetrics {
 			Buckets: []float64{.002, .01, .05, .1, .25, .5, 1, 2.5, 10},
 		})),
 	}
-	for a := noAbuse + 1; a < abuses; a++ {
+	for a := h2.NoAbuse + 1; a < h2.Abuses; a++ {
 		m.abuse[a] = ended.WithLabelValues(a.String())
 	}
 	return m
+}
+
+// connectionFailed notes a connection of HTTP/2 that is ended for its client's fault.
+func (m *tlsMetrics) connectionFailed(from netip.AddrPort, e *h2.Error) {
+	if e.Abuse == h2.NoAbuse {
+		m.badConnections.Inc()
+		m.brokeRule(from, e.Reason)
+		return
+	}
+	m.abuse[e.Abuse].Inc()
+	if suppressed, ok := m.warned.Pass(time.Now()); ok {
+		m.log.Warn("HTTP/2 connection closed: its client sends too many frames of one kind", "reason", e.Abuse.String(),
+			"remote", from.String(), "suppressed", suppressed)
+	}
+}
+
+// streamMalformed notes a stream that is reset for its client's fault.
+func (m *tlsMetrics) streamMalformed(from netip.AddrPort, reason string) {
+	m.badStreams.Inc()
+	m.brokeRule(from, reason)
+}
+
+func (m *tlsMetrics) brokeRule(from netip.AddrPort, reason string) {
+	if suppressed, ok := m.informed.Pass(time.Now()); ok {
+		m.log.Info("HTTP/2 client breaks a rule of the protocol", "reason", reason, "remote", from.String(), "suppressed", suppressed)
+	}
 }
 
 // newTurned returns the counters of connections refused, by refusal.

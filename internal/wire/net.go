@@ -46,8 +46,8 @@ type NetOptions struct {
 	BeforeBody func(*web.Request) error
 }
 
-// A Net serves a Handler over net/http: uploads of unknown length, and, as a
-// part of a [TLS], HTTP/2. A request's body reaches the Handler as it arrives.
+// A Net serves a Handler over net/http: uploads of unknown length. A request's
+// body reaches the Handler as it arrives.
 //
 // The context of a request without a body ends when its client leaves. That of
 // an upload does not: FFmpeg closes its connection right after the last byte,
@@ -68,15 +68,10 @@ type Net struct {
 	acc       *adapter.Account
 	base      context.Context // parent of every exchange's
 	abandon   context.CancelCauseFunc
-	tails     tails // of HTTP/2
 }
 
 // NewNet returns a Net. It starts nothing.
-func NewNet(o NetOptions) (*Net, error) { return newNet(o, 0) }
-
-// newNet returns a Net of HTTP/1.1, or of HTTP/2 with as many streams at once on a
-// connection as are given.
-func newNet(o NetOptions, streams int) (*Net, error) {
+func NewNet(o NetOptions) (*Net, error) {
 	switch {
 	case o.Handler == nil:
 		return nil, errors.New("wire.NetOptions.Handler is required")
@@ -99,7 +94,6 @@ func newNet(o NetOptions, streams int) (*Net, error) {
 	}
 	n.room = newRoom(o.MaxConns, o.Vital, n.acc, o.Registerer, o.Name)
 	n.base, n.abandon = context.WithCancelCause(context.Background())
-	n.tails.until = n.base
 	n.server = &http.Server{
 		Handler:                      http.HandlerFunc(n.handle),
 		DisableGeneralOptionsHandler: true,
@@ -112,21 +106,6 @@ func newNet(o NetOptions, streams int) (*Net, error) {
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, c)
 		},
-	}
-	if streams > 0 {
-		n.server.MaxHeaderBytes = cmp.Or(o.MaxHeader, defaultMaxHeader)
-		n.server.Protocols = new(http.Protocols)
-		n.server.Protocols.SetUnencryptedHTTP2(true) // see h2Conn
-		n.server.HTTP2 = &http.HTTP2Config{
-			MaxConcurrentStreams:      streams,
-			MaxDecoderHeaderTableSize: 4 << 10, // what a client may have kept of its headers
-			MaxReadFrameSize:          16 << 10,
-			// Viewers send hardly anything: what they may send ahead is small.
-			MaxReceiveBufferPerConnection: 256 << 10,
-			MaxReceiveBufferPerStream:     64 << 10,
-			SendPingTimeout:               30 * time.Second, // a client that is gone without a word
-			PingTimeout:                   15 * time.Second,
-		}
 	}
 	return n, nil
 }
@@ -148,13 +127,9 @@ func (n *Net) Serve(ln net.Listener) error {
 // with [ErrShutdown], closes their connections and returns ctx's error.
 func (n *Net) Shutdown(ctx context.Context) error {
 	err := n.server.Shutdown(ctx)
-	if err == nil {
-		err = n.tails.wait(ctx)
-	}
 	if err != nil {
 		n.abandon(ErrShutdown)
 		_ = n.server.Close()
-		n.tails.all.Wait()
 	}
 	n.room.leaving.Wait() // a second at most
 	return err

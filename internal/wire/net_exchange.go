@@ -20,27 +20,19 @@ type netExchange struct {
 	w      http.ResponseWriter
 	rc     *http.ResponseController
 	r      *http.Request
-	conn   *netConn // nil: HTTP/2
-	h2     *h2Conn  // nil: HTTP/1.1
-	stream streamPace
-	order  precedence // of the stream
-	upload *upload    // nil: the request has no body
+	conn   *netConn
+	upload *upload // nil: the request has no body
 	want   int64
 	headed bool // the header may have left
 }
 
 // handle is net/http's handler. What it panics with is http.ErrAbortHandler
-// only: net/http then cuts the connection, or resets the HTTP/2 stream.
+// only: net/http then cuts the connection.
 func (n *Net) handle(w http.ResponseWriter, r *http.Request) {
 	x := &netExchange{Record: n.acc.Begin(), n: n, w: w, r: r, rc: http.NewResponseController(w)}
 	defer x.Record.End()
-	switch c := r.Context().Value(connKey{}).(type) {
-	case *netConn:
-		x.conn = c
-		c.serving.Store(true)
-	case *h2Conn:
-		x.h2, x.stream = c, newStreamPace(n.rate, n.stall)
-	}
+	x.conn = r.Context().Value(connKey{}).(*netConn)
+	x.conn.serving.Store(true)
 	x.Method = r.Method
 	x.Path, _, _ = strings.Cut(r.RequestURI, "?")
 	if ap, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
@@ -61,7 +53,7 @@ func (n *Net) handle(w http.ResponseWriter, r *http.Request) {
 }
 
 func (x *netExchange) context() (context.Context, context.CancelFunc) {
-	if x.r.ContentLength == 0 || x.h2 != nil { // what viewers send is no upload to be kept
+	if x.r.ContentLength == 0 {
 		return context.WithCancel(x.r.Context())
 	}
 	return context.WithCancel(x.n.base)
@@ -111,17 +103,8 @@ func (x *netExchange) answer(ctx context.Context) (resp *web.Response) {
 // request says what was asked in our own terms; net/http has checked the syntax.
 func (x *netExchange) request() (*web.Request, error) {
 	r := x.r
-	req := &web.Request{Method: r.Method, Host: r.Host, Remote: x.Remote, TLS: r.TLS != nil}
-	if x.h2 != nil {
-		req.TLS, req.ClientCert = true, x.h2.line.verified
-		if err := oneHost(r); err != nil {
-			return nil, err
-		}
-	}
+	req := &web.Request{Method: r.Method, Host: r.Host, Remote: x.Remote}
 	t, err := x.n.targets.Read(r.Method, r.RequestURI)
-	if err == nil && x.h2 != nil && t.Host != "" {
-		err = adapter.BadFraming("the path is a whole URL") // which names its host twice (RFC 9113 section 8.3.1)
-	}
 	if err != nil {
 		if e, ok := errors.AsType[*web.Error](err); ok {
 			e.Status = x.n.badPath
@@ -181,10 +164,7 @@ func (x *netExchange) deliver(ctx context.Context, resp *web.Response) (err erro
 	}()
 	resp = adapter.Settle(&x.Record, func() context.Context { return ctx }, !x.r.ProtoAtLeast(1, 1), resp)
 	x.Status, x.want = resp.Status, 0
-	rate := max(x.n.rate, resp.MinRate) // that the client must take of this answer
-	if x.stream.rate = rate; x.conn != nil {
-		x.conn.pace.Begin(rate)
-	}
+	x.conn.pace.Begin(max(x.n.rate, resp.MinRate))
 	if resp.Body != nil {
 		x.want = resp.Body.Len()
 	}
@@ -216,53 +196,21 @@ func (x *netExchange) header(resp *web.Response) {
 type netSink netExchange
 
 func (s *netSink) Send(p []byte) error {
-	if s.h2 != nil {
-		return s.sendStream(p)
-	}
 	_, err := s.w.Write(p)
 	return err
 }
 
-func (s *netSink) Flush() error {
-	if s.h2 != nil {
-		return s.stream.do(0, s.reset, s.rc.Flush)
-	}
-	return s.rc.Flush()
-}
+func (s *netSink) Flush() error { return s.rc.Flush() }
 
-// close asks for the connection to be closed behind the answer. One of HTTP/2 is kept: the
-// requests beside this one have nothing to do with it.
-func (x *netExchange) close() {
-	if x.h2 == nil {
-		x.w.Header().Set("Connection", "close")
-	}
-}
+// close asks for the connection to be closed behind the answer.
+func (x *netExchange) close() { x.w.Header().Set("Connection", "close") }
 
-// oneHost refuses a request of HTTP/2 that names two authorities: one with a Host field
-// "that differs" from :authority is malformed (RFC 9113 section 8.3.1).
-func oneHost(r *http.Request) error {
-	host := r.Header["Host"]
-	delete(r.Header, "Host")
-	for _, h := range host {
-		if !strings.EqualFold(h, r.Host) {
-			return adapter.BadFraming("Host is not what :authority is")
-		}
-	}
-	return nil
-}
-
-// SendInterim writes an interim answer. net/http sends it at once, over HTTP/2
-// too, and keeps the header map for the answer itself.
+// SendInterim writes an interim answer. net/http sends it at once,
+// and keeps the header map for the answer itself.
 func (x *netExchange) SendInterim(status int, h *web.Header) error {
 	header := x.w.Header()
 	adapter.InterimFields(h, header.Add)
-	send := func() error { x.w.WriteHeader(status); return nil }
-	var err error
-	if x.h2 == nil {
-		err = send()
-	} else {
-		err = x.stream.do(0, (*netSink)(x).reset, send)
-	}
+	x.w.WriteHeader(status)
 	clear(header)
-	return err
+	return nil
 }

@@ -3,6 +3,8 @@ package wire
 import (
 	"net"
 	"time"
+
+	"weir/internal/wire/h2"
 )
 
 // A mismatch is a protocol that somebody speaks to a listener which does not speak it. As a rule
@@ -61,7 +63,7 @@ var openings = [...]struct {
 	{"PROXY ", proxyProtocol},    // version 1, section 2.1
 	{proxyV2[:5], proxyProtocol}, // with the zero it is no empty line before a request any more
 	{"\x16\x03", tlsOnPlain},     // a handshake record (RFC 8446 section 5.1)
-	{preface[:len(proxyV2)], http2OnPlain},
+	{h2.Preface[:len(proxyV2)], http2OnPlain},
 }
 
 // hear takes in what was read, and reports whether more has to be heard.
@@ -86,7 +88,7 @@ func ofRecord(head [5]byte) mismatch {
 	switch string(head[:]) {
 	case "PROXY", proxyV2[:len(head)]:
 		return proxyProtocol
-	case "GET /", "HEAD ", "POST ", "PUT /", "OPTIO", "DELET", "PATCH", preface[:len(head)]:
+	case "GET /", "HEAD ", "POST ", "PUT /", "OPTIO", "DELET", "PATCH", h2.Preface[:len(head)]:
 		return plainOnTLS
 	}
 	return noMismatch

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/wire/h2"
+
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
@@ -73,7 +75,7 @@ func TestOtherProtocolsAreNamed(t *testing.T) {
 		f(start, v1+request, proxyProtocol, "PROXY protocol")
 		f(start, v2+request, proxyProtocol, "proxy_protocol_v2")
 		f(start, hello, tlsOnPlain, "tls.listen")
-		f(start, preface+settings, http2OnPlain, "HTTP/1.1")
+		f(start, h2.Preface+settings, http2OnPlain, "HTTP/1.1")
 		f(start, request, noMismatch, "")
 		f(start, "\r\n"+request, noMismatch, "")
 		f(start, "PROXYING / HTTP/1.1\r\nHost: weir\r\n\r\n", noMismatch, "")
@@ -82,7 +84,7 @@ func TestOtherProtocolsAreNamed(t *testing.T) {
 	f(secure, v1+hello, proxyProtocol, "PROXY protocol")
 	f(secure, v2+hello, proxyProtocol, "PROXY protocol")
 	f(secure, request, plainOnTLS, "send it to listen")
-	f(secure, preface+settings, plainOnTLS, "send it to listen")
+	f(secure, h2.Preface+settings, plainOnTLS, "send it to listen")
 	f(secure, "\x00\x01\x02\x03\x04\x05\x06\x07", noMismatch, "")
 }
 

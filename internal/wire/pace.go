@@ -22,8 +22,8 @@ func newPace(conn net.Conn, rate int64, stall time.Duration) pace {
 
 // write sends all of b, or returns [ErrTooSlow] or the connection's error.
 func (p *pace) write(b []byte) (int, error) {
-	if l := lineOf(p.conn); l != nil { // it is paced beneath
-		return l.send(p.conn, b)
+	if lineOf(p.conn) != nil { // it is paced beneath
+		return p.conn.Write(b)
 	}
 	total := 0
 	for {
@@ -43,7 +43,7 @@ func (p *pace) writev(v *net.Buffers) error {
 		return err
 	}
 	for {
-		_, again, err := p.step(func() (int64, error) { return v.WriteTo(p.conn) })
+		_, again, err := p.step(func() (int64, error) { return v.WriteTo(socketOf(p.conn)) })
 		if !again || len(*v) == 0 {
 			return err
 		}

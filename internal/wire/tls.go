@@ -7,55 +7,58 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
+	"runtime"
 	"sync"
-	"sync/atomic"
+	"syscall"
 	"time"
 
 	"weir/internal/wire/adapter"
+	"weir/internal/wire/eventloop"
+	"weir/internal/wire/h2"
 )
 
 // TLSOptions configures a [TLS].
 type TLSOptions struct {
-	FastOptions // hold for HTTP/2 as well; Concurrency bounds connections of both, handshakes included
+	FastOptions // hold for HTTP/2 as well, which always has loops; Concurrency bounds connections of both, handshakes included
 
 	// Config is asked at each handshake, so that certificates can change; see [ServerConfig].
 	Config func() *tls.Config // required
 
 	HandshakeTimeout time.Duration // from a connection's start to the end of its handshake. 0: 10 s
-	Handshakes       int           // at once; a further one costs the oldest its place. 0: 1024
+	Handshakes       int           // at once; a further one costs the oldest its place. 0: 4096
 	Streams          int           // requests at once on a connection of HTTP/2. 0: 128
 
 	AltSvc string // the Alt-Svc field of every response (RFC 7838); "": none
 }
 
-// A TLS serves a Handler over TLS, HTTP/1.1 by a [Fast] and HTTP/2 by a [Net], on one port: a
-// client says in its handshake which it speaks (ALPN, RFC 7301), and one that says nothing is
-// taken to speak HTTP/1.1.
+// A TLS serves a Handler over TLS, HTTP/1.1 and HTTP/2 on one port: a client says in its handshake which it
+// speaks (ALPN, RFC 7301), and one that says nothing is taken to speak HTTP/1.1. It makes the handshakes,
+// and then gives connections to a [Fast].
 type TLS struct {
 	fast    *Fast
-	net     *Net
 	base    *tls.Config
-	h1, h2  *handover
-	hands   handshakes
+	hands   *handshakes
 	patient time.Duration // HandshakeTimeout
-	most    int64         // connections
-	gate    Gate          // nil: all pass
-	open    atomic.Int64
-	acc     *adapter.Account
 	metrics *tlsMetrics
-	spare   *gatherings
 
-	mu      sync.Mutex
-	ln      net.Listener  // guarded by mu; nil: not served yet
-	served  chan struct{} // guarded by mu; closed when nothing is accepted from ln any more
-	closing bool          // guarded by mu
-	engines sync.WaitGroup
+	mu     sync.Mutex
+	ln     net.Listener  // guarded by mu; nil: not served yet
+	served chan struct{} // guarded by mu; closed when nothing is accepted from ln any more
+	closed bool          // guarded by mu
 }
 
 const (
-	defaultHandshakes = 1024
+	defaultHandshakes = 4096
 	defaultStreams    = 128
+)
+
+// The names of protocols in ALPN (RFC 7301 section 6, RFC 9113 section 3.2).
+const (
+	protoH1 = "http/1.1"
+	protoH2 = "h2"
 )
 
 // NewTLS returns a TLS. It starts nothing.
@@ -66,37 +69,22 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 	case o.HandshakeTimeout < 0 || o.Handshakes < 0 || o.Streams < 0:
 		return nil, fmt.Errorf("wire.TLSOptions of %q: a limit is negative", o.Name)
 	}
-	gate := o.Gate
-	o.Gate = nil // it is asked before the handshake, for both protocols
 	fast, err := NewFast(o.FastOptions)
-	if err != nil {
-		return nil, err
-	}
-	h2, err := newNet(NetOptions{
-		Handler: o.Handler, Log: o.Log, Registerer: o.Registerer, Name: o.Name,
-		MaxHeader: o.MaxHeader, MaxBody: cmp.Or(o.MaxBody, defaultSmallBody), HeaderTimeout: o.HeaderTimeout, IdleTimeout: o.IdleTimeout,
-		ProgressTimeout: cmp.Or(o.HeaderTimeout, defaultHeaderTimeout),
-		MinSendRate:     o.MinSendRate, WriteStall: o.WriteStall, AccessLog: o.AccessLog, AnyPath: o.AnyPath, Meter: o.Meter,
-	}, cmp.Or(o.Streams, defaultStreams))
 	if err != nil {
 		return nil, err
 	}
 	t := &TLS{
 		fast:    fast,
-		net:     h2,
-		h1:      newHandover(),
-		h2:      newHandover(),
+		hands:   newHandshakes(cmp.Or(o.Handshakes, defaultHandshakes), max(runtime.GOMAXPROCS(0)/2, 1)),
 		patient: cmp.Or(o.HandshakeTimeout, defaultHeaderTimeout),
-		most:    int64(cmp.Or(o.Concurrency, defaultConnections)),
-		gate:    gate,
-		acc:     fast.acc,
-		metrics: newTLSMetrics(o.Registerer, o.Name),
-		spare:   new(gatherings),
+		metrics: newTLSMetrics(o.Registerer, o.Name, fast.acc.Log),
 	}
-	t.hands.most = cmp.Or(o.Handshakes, defaultHandshakes)
-	h2.acc, h2.room.acc = fast.acc, fast.acc // one listener, one account
 	fast.room.silent, fast.acc.AltSvc = true, o.AltSvc
-	// Session tickets are sealed with keys of base, which live as long as the listener.
+	fast.http2 = eventloop.HTTP2Options{
+		Streams: cmp.Or(o.Streams, defaultStreams), MaxBody: fast.bodies.each, MaxUploads: fast.bodies.most,
+		Failed: t.metrics.connectionFailed, Malformed: t.metrics.streamMalformed,
+	}
+	// Session tickets are sealed with keys of base, which live as long as the listener, unless the config has its own.
 	t.base = &tls.Config{
 		NextProtos:         []string{protoH2, protoH1},
 		MinVersion:         tls.VersionTLS12,
@@ -104,15 +92,6 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 	}
 	return t, nil
 }
-
-// defaultConnections is fasthttp's own bound.
-const defaultConnections = 256 << 10
-
-// The names of protocols in ALPN (RFC 7301 section 6, RFC 9113 section 3.2).
-const (
-	protoH1 = "http/1.1"
-	protoH2 = "h2"
-)
 
 // An Identity is what a TLS listener shows, and what it asks of its clients.
 type Identity struct {
@@ -148,64 +127,137 @@ func ServerConfig(i Identity) (*tls.Config, error) {
 // Serve accepts connections from ln until Shutdown, which makes it return nil.
 func (t *TLS) Serve(ln net.Listener) error {
 	t.mu.Lock()
-	if t.closing {
+	if t.closed {
 		t.mu.Unlock()
 		return nil
 	}
 	served := make(chan struct{})
 	t.ln, t.served = ln, served
 	t.mu.Unlock()
-	failed := make(chan error, 2)
-	t.engines.Go(func() { failed <- t.fast.Serve(t.h1); _ = ln.Close() })
-	t.engines.Go(func() { failed <- t.net.Serve(t.h2); _ = ln.Close() })
-	err := t.accept(ln)
+	t.fast.mu.Lock()
+	err := t.fast.start(true)
+	t.fast.mu.Unlock()
+	if err == nil {
+		err = t.accept(ln)
+	}
 	close(served)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closing {
+	if t.closed {
 		return nil
-	}
-	select {
-	case e := <-failed:
-		err = errors.Join(e, err)
-	default:
 	}
 	return err
 }
 
 // accept begins handshakes until ln is closed or fails for good.
 func (t *TLS) accept(ln net.Listener) error {
+	f := t.fast
 	for {
-		c, err := t.fast.room.accept(ln)
+		c, err := f.room.accept(ln)
 		if err != nil {
 			return err
 		}
-		if t.open.Load() >= t.most {
-			t.fast.room.turnAway(c, tooMany)
+		if why := f.enter(adapter.AddrPort(c.RemoteAddr()).Addr()); why != admitted {
+			f.room.turnAway(c, why)
 			continue
 		}
-		a := adapter.AddrPort(c.RemoteAddr()).Addr()
-		if t.gate != nil && !t.gate.Enter(a) {
-			t.fast.room.turnAway(c, tooManyOfOne)
-			continue
-		}
-		t.open.Add(1)
-		line := newLine(c, t.net.rate, t.net.stall, t.spare, func() {
-			t.open.Add(-1)
-			if t.gate != nil {
-				t.gate.Leave(a)
-			}
-		})
-		t.hands.begin(line)
-		go t.shake(line)
+		go t.shake(t.hands.begin(newLine(c, f.rate, f.stall)))
 	}
 }
 
-// Shutdown stops accepting, lets handshakes end for a second, and shuts down what serves
-// both protocols: see [Fast.Shutdown] and [Net.Shutdown].
+// shake makes the handshake of one connection and passes it on.
+func (t *TLS) shake(h *handshake) {
+	defer h.end()
+	s := eventloop.NewSession(h, t.base)
+	c := eventloop.Conn{Socket: h.Conn, TLS: s, Remote: adapter.AddrPort(h.RemoteAddr()), Young: true}
+	_ = h.SetReadDeadline(h.start.Add(t.patient))
+	err := s.TLS.Handshake()
+	if h.leave(); err != nil {
+		t.failed(h, err)
+	}
+	if err != nil || !t.agree(h, s) {
+		_ = h.Close()
+		t.fast.leave(c.Remote.Addr())
+		return
+	}
+	_ = h.SetReadDeadline(time.Time{})
+	if s.HTTP2 || eventloop.Native && t.fast.nloops >= 0 {
+		t.fast.adopt(c)
+		return
+	}
+	c.Trips = maxTrips
+	t.fast.handOver(c)
+}
+
+// agree notes what a handshake has agreed on, and reports whether that is served.
+func (t *TLS) agree(h *handshake, s *eventloop.Session) bool {
+	state := s.TLS.ConnectionState()
+	s.HTTP2, s.Verified = state.NegotiatedProtocol == protoH2, len(state.VerifiedChains) > 0
+	t.metrics.seconds.Observe(time.Since(h.start).Seconds())
+	if state.DidResume {
+		t.metrics.resumed.Inc()
+	}
+	switch {
+	case !s.HTTP2:
+		t.metrics.h1.Inc()
+	case fitForH2(&state):
+		t.metrics.h2.Inc()
+	default:
+		t.metrics.weak.Inc()
+		_, _ = s.TLS.Write(h2.Refusal(h2.InadequateSecurity))
+		_ = s.TLS.CloseWrite()
+		return false
+	}
+	return true
+}
+
+// failed notes a handshake that did not succeed, and tells a client that speaks no TLS at all.
+func (t *TLS) failed(h *handshake, err error) {
+	result := t.metrics.bad
+	if h.crowded.Load() {
+		result = t.metrics.crowded
+	} else if errors.Is(err, os.ErrDeadlineExceeded) {
+		result = t.metrics.slow
+	} else if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		result = t.metrics.left
+	}
+	result.Inc()
+	t.fast.acc.Log.Debug("TLS handshake failed", "remote", h.RemoteAddr().String(), "error", err)
+	if he, ok := errors.AsType[tls.RecordHeaderError](err); ok && he.Conn != nil {
+		switch m := ofRecord(he.RecordHeader); m {
+		case noMismatch:
+		case plainOnTLS:
+			_, _ = io.WriteString(he.Conn, speaksTLS)
+			fallthrough
+		default:
+			t.fast.room.mistaken(m, h.RemoteAddr())
+		}
+	}
+}
+
+const speaksTLS = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain; charset=utf-8\r\n" +
+	"Content-Length: 38\r\n\r\nthis port speaks TLS: ask by https://.\n"
+
+// fitForH2 reports whether a connection may carry HTTP/2: "a deployment of HTTP/2 over TLS
+// 1.2 SHOULD NOT use any of the prohibited cipher suites", which are those without
+// forward secrecy and without AEAD (RFC 9113 section 9.2.2, appendix A).
+func fitForH2(s *tls.ConnectionState) bool {
+	if s.Version >= tls.VersionTLS13 {
+		return true
+	}
+	switch s.CipherSuite {
+	case tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+		tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256:
+		return true
+	}
+	return false
+}
+
+// Shutdown stops accepting, lets handshakes end for a second, and goes on as [Fast.Shutdown]. Clients of
+// HTTP/2 are sent GOAWAY.
 func (t *TLS) Shutdown(ctx context.Context) error {
 	t.mu.Lock()
-	t.closing = true
+	t.closed = true
 	ln, served := t.ln, t.served
 	t.mu.Unlock()
 	if ln != nil {
@@ -213,11 +265,5 @@ func (t *TLS) Shutdown(ctx context.Context) error {
 		<-served
 	}
 	t.hands.finish(ctx, time.Second)
-	_ = t.h1.Close()
-	_ = t.h2.Close()
-	done := make(chan error, 1)
-	go func() { done <- t.fast.Shutdown(ctx) }()
-	err := errors.Join(t.net.Shutdown(ctx), <-done)
-	t.engines.Wait()
-	return err
+	return t.fast.Shutdown(ctx)
 }

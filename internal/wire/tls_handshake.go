@@ -3,60 +3,145 @@ package wire
 import (
 	"container/list"
 	"context"
-	"crypto/tls"
-	"errors"
-	"io"
-	"os"
 	"sync"
-	"syscall"
+	"sync/atomic"
 	"time"
 )
 
-// handshakes are those under way. There is a bound on them, as each costs a goroutine and
-// its buffers before anybody is known. When it is reached the oldest gives way: who holds
-// connections open and says nothing is old, who means it is done in a few round trips.
+// handshakes are those under way. They are bounded twice.
+//
+// Few compute at a time, so that a storm of reconnects leaves processors to the viewers who watch. While many
+// wait for that, new connections wait in the kernel's queue, where they cost nothing.
+//
+// Each costs a goroutine and its buffers before its client is known, so there is a bound on all. When it is
+// reached the oldest gives way: a client that holds connections open and says nothing has old ones, and a
+// player is done in a few round trips.
 type handshakes struct {
-	most int
+	most       int
+	processors chan struct{} // each handshake that computes holds one place
+	ready      atomic.Int64  // how many wait for a processor
+	progress   chan struct{} // tells the accept loop that there may be room
 
-	mu     sync.Mutex
-	queue  list.List // guarded by mu; *line, oldest first
-	closed bool      // guarded by mu
-	all    sync.WaitGroup
+	mu    sync.Mutex
+	queue list.List // guarded by mu; *handshake, oldest first
+	all   sync.WaitGroup
 }
 
-// begin takes c in, and ends the oldest if there are too many.
-func (h *handshakes) begin(c *line) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.all.Add(1)
-	if h.closed {
-		c.crowded.Store(true)
-		_ = c.Conn.Close()
+const (
+	// readyEach is how many handshakes may wait for each processor: some 30 ms of its work.
+	readyEach = 64
+	// grace is how long a handshake keeps its place at least.
+	grace = 500 * time.Millisecond
+)
+
+func newHandshakes(most, processors int) *handshakes {
+	return &handshakes{most: most, processors: make(chan struct{}, processors), progress: make(chan struct{}, 1)}
+}
+
+// A handshake is the connection beneath TLS until a loop or fasthttp has it. It holds a processor except while
+// it waits for its client.
+type handshake struct {
+	*line
+	all      *handshakes
+	start    time.Time
+	place    *list.Element // guarded by all.mu
+	crowded  atomic.Bool   // it gave way to others
+	computes bool
+}
+
+// begin waits until there is room for the handshake of l. Each is ended once.
+func (a *handshakes) begin(l *line) *handshake {
+	for wait := a.makeRoom(); wait > 0; wait = a.makeRoom() {
+		timer := time.NewTimer(wait)
+		select {
+		case <-a.progress:
+		case <-timer.C:
+		}
+		timer.Stop()
 	}
-	c.place = h.queue.PushBack(c)
-	if h.queue.Len() > h.most {
-		oldest := h.queue.Remove(h.queue.Front()).(*line)
-		oldest.place = nil
-		oldest.crowded.Store(true)
-		_ = oldest.Conn.Close() // its handshake fails, and takes it down
+	h := &handshake{line: l, all: a, start: time.Now()}
+	a.all.Add(1)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	h.place = a.queue.PushBack(h)
+	return h
+}
+
+// makeRoom returns 0 if there is room for one more, and else how long to wait for it at most.
+func (a *handshakes) makeRoom() time.Duration {
+	if a.ready.Load() >= int64(readyEach*cap(a.processors)) {
+		return grace
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.queue.Len() < a.most {
+		return 0
+	}
+	oldest := a.queue.Front().Value.(*handshake)
+	if left := grace - time.Since(oldest.start); left > 0 {
+		return left
+	}
+	a.queue.Remove(oldest.place)
+	oldest.place = nil
+	oldest.crowded.Store(true)
+	_ = oldest.Conn.Close() // its handshake fails, and takes it down
+	return 0
+}
+
+func (a *handshakes) advance() {
+	select {
+	case a.progress <- struct{}{}:
+	default:
 	}
 }
 
-// end is called once for each begin.
-func (h *handshakes) end(c *line) {
-	h.mu.Lock()
-	if c.place != nil {
-		h.queue.Remove(c.place)
-		c.place = nil
+// Read implements [net.Conn]. What has come is computed with, and so it waits for a processor.
+func (h *handshake) Read(p []byte) (int, error) {
+	h.yield()
+	n, err := h.Conn.Read(p)
+	if n > 0 {
+		h.all.ready.Add(1)
+		h.all.processors <- struct{}{}
+		h.all.ready.Add(-1)
+		h.all.advance()
+		h.computes = true
 	}
-	h.mu.Unlock()
-	h.all.Done()
+	return n, err
 }
 
-// finish waits for those under way, and ends them when patience or ctx is over.
-func (h *handshakes) finish(ctx context.Context, patience time.Duration) {
+// Write implements [net.Conn]. A client that does not read must not hold a processor; what remains to be computed
+// until the next read is little.
+func (h *handshake) Write(p []byte) (int, error) {
+	h.yield()
+	return h.line.Write(p)
+}
+
+func (h *handshake) yield() {
+	if h.computes {
+		h.computes = false
+		<-h.all.processors
+	}
+}
+
+// leave gives up the processor and the place. From then on no other handshake closes the connection.
+func (h *handshake) leave() {
+	h.yield()
+	h.all.mu.Lock()
+	defer h.all.mu.Unlock()
+	if h.place != nil {
+		h.all.queue.Remove(h.place)
+		h.place = nil
+	}
+	h.all.advance()
+}
+
+// end is called when the connection has its next owner, or is closed.
+func (h *handshake) end() { h.all.all.Done() }
+
+// finish waits for those under way, and ends them when patience or ctx is over. None begins any more.
+func (a *handshakes) finish(ctx context.Context, patience time.Duration) {
 	done := make(chan struct{})
-	go func() { h.all.Wait(); close(done) }()
+	go func() { a.all.Wait(); close(done) }()
 	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	select {
@@ -65,86 +150,10 @@ func (h *handshakes) finish(ctx context.Context, patience time.Duration) {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
-	h.mu.Lock()
-	h.closed = true
-	for e := h.queue.Front(); e != nil; e = e.Next() {
-		_ = e.Value.(*line).Conn.Close()
+	a.mu.Lock()
+	for e := a.queue.Front(); e != nil; e = e.Next() {
+		_ = e.Value.(*handshake).Conn.Close()
 	}
-	h.mu.Unlock()
+	a.mu.Unlock()
 	<-done
 }
-
-// shake makes the handshake of one connection and hands it to who speaks its protocol.
-func (t *TLS) shake(l *line) {
-	defer t.hands.end(l)
-	c := tls.Server(l, t.base)
-	_ = l.Conn.SetReadDeadline(time.Now().Add(t.patient))
-	start := time.Now()
-	if err := c.Handshake(); err != nil {
-		t.failed(l, err)
-		_ = l.Close()
-		return
-	}
-	t.metrics.seconds.Observe(time.Since(start).Seconds())
-	_ = l.Conn.SetReadDeadline(time.Time{})
-	state := c.ConnectionState()
-	l.verified = len(state.VerifiedChains) > 0
-	if state.NegotiatedProtocol != protoH2 {
-		t.metrics.h1.Inc()
-		t.h1.give(c)
-		return
-	}
-	if !fitForH2(&state) {
-		t.metrics.weak.Inc()
-		_, _ = c.Write(inadequateSecurity)
-		_ = c.Close()
-		return
-	}
-	t.metrics.h2.Inc()
-	t.h2.give(newH2Conn(c, l, t.metrics, t.acc, &t.net.tails))
-}
-
-// failed notes a handshake that did not succeed, and tells who speaks no TLS at all.
-func (t *TLS) failed(l *line, err error) {
-	result := t.metrics.bad
-	if l.crowded.Load() {
-		result = t.metrics.crowded
-	} else if errors.Is(err, os.ErrDeadlineExceeded) {
-		result = t.metrics.slow
-	} else if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		result = t.metrics.left
-	}
-	result.Inc()
-	t.acc.Log.Debug("TLS handshake failed", "remote", l.RemoteAddr().String(), "error", err)
-	if he, ok := errors.AsType[tls.RecordHeaderError](err); ok && he.Conn != nil {
-		switch m := ofRecord(he.RecordHeader); m {
-		case noMismatch:
-		case plainOnTLS:
-			_, _ = io.WriteString(he.Conn, speaksTLS)
-			fallthrough
-		default:
-			t.fast.room.mistaken(m, l.RemoteAddr())
-		}
-	}
-}
-
-const speaksTLS = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain; charset=utf-8\r\n" +
-	"Content-Length: 38\r\n\r\nthis port speaks TLS: ask by https://.\n"
-
-// fitForH2 reports whether a connection may carry HTTP/2: "a deployment of HTTP/2 over TLS
-// 1.2 SHOULD NOT use any of the prohibited cipher suites", which are those without
-// forward secrecy and without AEAD (RFC 9113 section 9.2.2, appendix A).
-func fitForH2(s *tls.ConnectionState) bool {
-	if s.Version >= tls.VersionTLS13 {
-		return true
-	}
-	switch s.CipherSuite {
-	case tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
-		tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256:
-		return true
-	}
-	return false
-}
-
-// inadequateSecurity is an empty SETTINGS frame and a GOAWAY that says why.
-var inadequateSecurity = []byte("\x00\x00\x00\x04\x00\x00\x00\x00\x00" + "\x00\x00\x08\x07\x00\x00\x00\x00\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x0c")

@@ -344,7 +344,7 @@ func TestShutdownEndsIdleHandshakes(t *testing.T) {
 	if d := time.Since(start); d > soon/2 {
 		t.Errorf("it took %v", d)
 	}
-	if n := s.open.Load(); n != 0 {
+	if n := s.fast.open.Load(); n != 0 {
 		t.Errorf("%d connections counted as open", n)
 	}
 }
@@ -360,7 +360,7 @@ func TestTLSCounts(t *testing.T) {
 		}
 	}
 	stop()
-	if n := testutil.ToFloat64(s.acc.Requests.WithLabelValues("GET", "2xx")); n != 3 {
+	if n := testutil.ToFloat64(s.fast.acc.Requests.WithLabelValues("GET", "2xx")); n != 3 {
 		t.Errorf("%v requests", n)
 	}
 	if problems, err := testutil.GatherAndLint(reg); err != nil || len(problems) > 0 {
@@ -440,8 +440,8 @@ func TestAnswerDemandsARateOverTLS(t *testing.T) {
 		t.Logf("h2 %v: cut after %v", h2, time.Since(start))
 		resp.Body.Close()
 		tr.CloseIdleConnections()
-		if n := testutil.ToFloat64(s.acc.Slow); n != 1 {
-			for deadline := time.Now().Add(soon); testutil.ToFloat64(s.acc.Slow) != 1; time.Sleep(5 * time.Millisecond) {
+		if n := testutil.ToFloat64(s.fast.acc.Slow); n != 1 {
+			for deadline := time.Now().Add(soon); testutil.ToFloat64(s.fast.acc.Slow) != 1; time.Sleep(5 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("h2 %v: %v counted as slow", h2, n)
 				}

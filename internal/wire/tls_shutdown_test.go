@@ -98,9 +98,9 @@ func TestShutdownOutOfPatienceEndsTLS(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	for end := time.Now().Add(soon); closed.Load() != 2 || gate.count() != 0 || s.open.Load() != 0; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(soon); closed.Load() != 2 || gate.count() != 0 || s.fast.open.Load() != 0; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("%d bodies closed of 2, %d at the gate, %d open", closed.Load(), gate.count(), s.open.Load())
+			t.Fatalf("%d bodies closed of 2, %d at the gate, %d open", closed.Load(), gate.count(), s.fast.open.Load())
 		}
 	}
 	if gate.left != 0 {

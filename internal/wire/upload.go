@@ -13,9 +13,7 @@ import (
 )
 
 // An upload is the body of a request. Each read must bring something before
-// the progress timeout, of HTTP/2 all of them: a viewer's body is held whole, and
-// who sends a byte now and then would have it held for hours. All together they
-// bring at most what is left.
+// the progress timeout, and all together they bring at most what is left.
 type upload struct {
 	x    *netExchange
 	left int64
@@ -23,11 +21,7 @@ type upload struct {
 }
 
 func newUpload(x *netExchange) *upload {
-	if x.conn != nil {
-		x.conn.expect(x.n.progress)
-	} else {
-		_ = x.rc.SetReadDeadline(time.Now().Add(x.n.progress))
-	}
+	x.conn.expect(x.n.progress)
 	return &upload{x: x, left: x.n.maxBody}
 }
 
@@ -50,9 +44,6 @@ func (u *upload) Read(p []byte) (int, error) {
 		u.unbound()
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		e := web.Errorf(http.StatusRequestTimeout, "the request's body did not advance for %v", u.x.n.progress)
-		if u.x.conn == nil {
-			e = web.Errorf(http.StatusRequestTimeout, "the request took longer than %v to arrive", u.x.n.progress)
-		}
 		e.Reason = "request_timeout"
 		u.err = e
 	default:
@@ -64,13 +55,7 @@ func (u *upload) Read(p []byte) (int, error) {
 }
 
 // unbound lifts the bound on reads.
-func (u *upload) unbound() {
-	if u.x.conn != nil {
-		u.x.conn.expect(0)
-	} else {
-		_ = u.x.rc.SetReadDeadline(time.Time{})
-	}
-}
+func (u *upload) unbound() { u.x.conn.expect(0) }
 
 // finish is called when the handler has returned. A body that was not read to
 // its end costs the connection, so that the answer need not wait for the rest.
@@ -90,7 +75,5 @@ func (x *netExchange) hangUp() {
 	x.close()
 	until := time.Now().Add(linger)
 	_ = x.rc.SetReadDeadline(until)
-	if x.conn != nil {
-		x.conn.hungUp.Store(until.UnixNano())
-	}
+	x.conn.hungUp.Store(until.UnixNano())
 }

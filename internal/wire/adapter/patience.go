@@ -35,6 +35,9 @@ func (p *Patience) Waited(d time.Duration) bool {
 	return p.unspent >= p.Tick()/8
 }
 
+// Low reports whether half of the patience is used up.
+func (p *Patience) Low() bool { return p.left < p.Stall/2 }
+
 // Exhausted takes the time waited off the patience, adds what the client earned, and reports whether the
 // patience is used up. Queued is how many of the bytes sent the client has not taken yet.
 func (p *Patience) Exhausted(queued int64) bool {

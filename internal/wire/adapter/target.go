@@ -7,8 +7,8 @@ import (
 	"weir/internal/web"
 )
 
-// A target is what the request line asks for.
-type target struct {
+// A Target is what the request line asks for.
+type Target struct {
 	Path, Sent, Query string // as in web.Request
 	Host              string // the authority that it names; "": none, and the Host field counts
 }
@@ -20,10 +20,10 @@ type TargetReader struct{ AnyPath bool }
 // Read takes a request target apart: "/path?query"; the whole URL, as clients send it to what
 // they take for a proxy ("A server MUST accept the absolute-form", RFC 9112 section 3.2.2); or
 // the "*" of OPTIONS, which is the server itself (3.2.4).
-func (r TargetReader) Read(method, raw string) (t target, err error) {
+func (r TargetReader) Read(method, raw string) (t Target, err error) {
 	switch {
 	case raw == "*" && method == http.MethodOptions:
-		return target{Path: "/", Sent: raw}, nil
+		return Target{Path: "/", Sent: raw}, nil
 	case raw != "" && raw[0] != '/':
 		t.Host, raw = cutAuthority(raw)
 	}
@@ -39,7 +39,7 @@ func (r TargetReader) Read(method, raw string) (t target, err error) {
 	if err != nil {
 		e := web.Errorf(http.StatusBadRequest, "the request's target is not a path this server serves: %w", err)
 		e.Reason = "bad_path"
-		return target{}, e
+		return Target{}, e
 	}
 	return t, nil
 }
@@ -55,7 +55,7 @@ func cutAuthority(url string) (host, rest string) {
 	if end < 0 {
 		end = len(rest)
 	}
-	if host, rest = rest[:end], rest[end:]; !isAuthority(host) {
+	if host, rest = rest[:end], rest[end:]; !IsAuthority(host) {
 		return "", ""
 	}
 	if rest == "" || rest[0] != '/' { // "an empty path component is equivalent to [...] "/"" (4.2.3)
@@ -64,8 +64,8 @@ func cutAuthority(url string) (host, rest string) {
 	return host, rest
 }
 
-// isAuthority reports whether s is a host, and perhaps a port.
-func isAuthority(s string) bool {
+// IsAuthority reports whether s is a host, and perhaps a port.
+func IsAuthority(s string) bool {
 	address, port, bracketed := strings.Cut(s, "]")
 	if !bracketed {
 		return IsPlainHost(strings.TrimSuffix(s, ":")) // the port may be empty

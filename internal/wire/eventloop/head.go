@@ -1,0 +1,164 @@
+package eventloop
+
+import (
+	"net/http"
+	"strconv"
+	"time"
+
+	"weir/internal/web"
+	"weir/internal/wire/adapter"
+	"weir/internal/wire/h2"
+)
+
+// appendHead appends the status line and the header of a response of HTTP/1.1.
+func (l *loop) appendHead(b []byte, t *exchange, resp *web.Response) []byte {
+	b = append(b, "HTTP/1.1 "...)
+	b = strconv.AppendInt(b, int64(resp.Status), 10)
+	b = append(b, ' ')
+	b = append(b, http.StatusText(resp.Status)...)
+	b = append(b, "\r\n"...)
+	common, resp := l.split(resp)
+	b = append(b, common.text...)
+	dated := common.dated
+	if adapter.AnswerFields(&t.Record, resp, func(name, value string) {
+		dated = dated || adapter.IsDate(name)
+		b = appendField(b, name, value)
+	}) {
+		t.closes = true
+	}
+	if !dated {
+		b = appendField(b, "Date", l.dateOf(t))
+	}
+	if t.tellsLength() {
+		b = strconv.AppendInt(append(b, "Content-Length: "...), t.want, 10)
+		b = append(b, "\r\n"...)
+	} else if t.chunked {
+		b = append(b, "Transfer-Encoding: chunked\r\n"...)
+	}
+	if t.closes {
+		b = append(b, "Connection: close\r\n"...)
+	}
+	return append(b, "\r\n"...)
+}
+
+func appendField(b []byte, name, value string) []byte {
+	return append(append(append(append(b, name...), ": "...), value...), "\r\n"...)
+}
+
+// appendFields appends the fields of a response as HTTP/2 has them. It ignores a wish to close the connection:
+// the other requests on it have nothing to do with this one.
+func (l *loop) appendFields(b []byte, t *exchange, resp *web.Response) []byte {
+	common, resp := l.split(resp)
+	b = append(b, common.encoded()...)
+	dated := common.dated
+	adapter.AnswerFields(&t.Record, resp, func(name, value string) {
+		dated = dated || adapter.IsDate(name)
+		b = h2.AppendField(b, name, value)
+	})
+	if !dated {
+		b = h2.AppendField(b, "Date", l.dateOf(t))
+	}
+	if t.tellsLength() {
+		var digits [20]byte
+		b = h2.AppendField(b, "Content-Length", string(strconv.AppendInt(digits[:0], t.want, 10)))
+	}
+	return b
+}
+
+// split returns the fields that resp shares with others as they were rendered before, and a response with the rest.
+func (l *loop) split(resp *web.Response) (*commonHead, *web.Response) {
+	c := l.common.of(resp.Base)
+	if c == nil || c.meets(&resp.Header) {
+		return &l.common.none, resp
+	}
+	l.own.Header = resp.Header
+	return c, &l.own
+}
+
+// dateOf returns "the date and time at which the message was originated" (RFC 9110 section 6.6.1).
+func (l *loop) dateOf(t *exchange) string {
+	if t.known { // it may have waited
+		return l.date.Text(time.Now())
+	}
+	return l.date.Text(t.Start)
+}
+
+// commonHeads remember how the headers that many answers share (web.Response.Base) look on the wire.
+type commonHeads struct {
+	known map[*web.Header]*commonHead
+	last  *web.Header
+	is    *commonHead // what last looks like
+	none  commonHead  // has no fields
+}
+
+// A commonHead is a shared header as text.
+type commonHead struct {
+	of      *web.Header
+	text    string // of HTTP/1.1
+	block   []byte // of HTTP/2; nil: it was not asked for yet
+	lengths uint64 // a bit for the length of each name, modulo 64
+	dated   bool
+}
+
+// maxCommonHeads bounds how many are remembered.
+const maxCommonHeads = 512
+
+// of returns what h looks like; nil: it has to be looked at each time.
+func (m *commonHeads) of(h *web.Header) *commonHead {
+	switch h {
+	case nil:
+		return nil
+	case m.last:
+		return m.is
+	}
+	c, ok := m.known[h]
+	if !ok {
+		if c = renderCommon(h); m.known == nil || len(m.known) >= maxCommonHeads {
+			m.known = make(map[*web.Header]*commonHead)
+		}
+		m.known[h] = c
+	}
+	m.last, m.is = h, c
+	return c
+}
+
+func renderCommon(h *web.Header) *commonHead {
+	c := &commonHead{of: h}
+	var text []byte
+	for f := range h.All() {
+		switch {
+		case len(f.Name) == len("Connection") && web.IsHopByHop(f.Name), !f.Valid():
+			return nil // it says what becomes of others, or is a mistake to be told of
+		case web.IsHopByHop(f.Name) || adapter.IsLength(f.Name):
+			continue
+		}
+		text = appendField(text, f.Name, f.Value)
+		c.lengths |= 1 << (len(f.Name) % 64)
+		c.dated = c.dated || adapter.IsDate(f.Name)
+	}
+	c.text = string(text)
+	return c
+}
+
+// encoded returns the fields as HTTP/2 has them.
+func (c *commonHead) encoded() []byte {
+	if c.block == nil && c.of != nil {
+		for f := range c.of.All() {
+			if !web.IsHopByHop(f.Name) && !adapter.IsLength(f.Name) {
+				c.block = h2.AppendCompressedField(c.block, f.Name, f.Value)
+			}
+		}
+	}
+	return c.block
+}
+
+// meets reports whether an answer's own fields have a say in the shared ones: they hide those of
+// their name, and Connection may name any.
+func (c *commonHead) meets(own *web.Header) bool {
+	for f := range own.All() {
+		if len(f.Name) == len("Connection") && web.IsHopByHop(f.Name) || c.lengths&(1<<(len(f.Name)%64)) != 0 && c.of.Has(f.Name) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,232 @@
+package eventloop
+
+import (
+	"net/netip"
+	"strings"
+	"syscall"
+	"time"
+
+	"weir/internal/web"
+	"weir/internal/wire/adapter"
+	"weir/internal/wire/h2"
+)
+
+// HTTP2Options are those of [Options] that only HTTP/2 has.
+type HTTP2Options struct {
+	Streams    int   // requests at once on a connection
+	MaxBody    int64 // bytes of a request's body
+	MaxUploads int64 // bytes of all requests' bodies at once
+
+	Failed    func(from netip.AddrPort, e *h2.Error)   // is told of a connection that is ended for its client's fault
+	Malformed func(from netip.AddrPort, reason string) // and of a stream
+}
+
+// An http2 speaks HTTP/2 on a connection. Each stream is an exchange.
+type http2 struct {
+	*h2.Conn
+	loop *loop
+	c    *conn
+
+	lead     lead
+	stuck    stuck            // the burst that the socket has not taken yet
+	patience adapter.Patience // with a client that does not take what was sent
+	uploads  int64            // bytes of requests' bodies that are held
+	looked   time.Time        // when check was called last
+	lingered time.Duration    // for how long it lingers
+	lingers  bool             // all was sent, and the connection stays open until the client has it
+	opened   int              // streams since the last send
+	listed   bool             // it is in the loop's round
+}
+
+// http2Shared is what the connections of a loop share.
+type http2Shared struct {
+	server     *h2.Server
+	fields     []byte                     // of the response whose header is being written
+	priorities map[[2]string]web.Priority // by the fields of request and response
+}
+
+func newHTTP2(l *loop, c *conn) *http2 {
+	h := &http2{loop: l, c: c, lead: lead{now: mostLead}, patience: adapter.NewPatience(l.MinSendRate, l.WriteStall), looked: l.now}
+	h.Conn = l.http2.server.NewConn(h)
+	c.socket.limitBacklog(h.lead.unsent())
+	return h
+}
+
+// heard reads what has come, and has the round send what there is to send.
+func (h *http2) heard(writable bool) {
+	l, c := h.loop, h.c
+	if c.broken || h.lingers && c.halfClosed {
+		h.cut(adapter.ErrClientGone)
+		return
+	}
+	for !c.gone && !h.Failed() && (c.more || c.halfClosed) {
+		if l.allowance <= 0 {
+			l.later(c)
+			break
+		}
+		h.read()
+	}
+	if writable || !c.tls.full() || h.opened > 0 {
+		h.list()
+	}
+}
+
+// read reads once. A client that has closed its half is gone: it could open no windows any more.
+func (h *http2) read() {
+	l, c := h.loop, h.c
+	n, errno := c.tls.receive(l.in)
+	if c.more = n == len(l.in); n == 0 {
+		if errno != syscall.EAGAIN || c.halfClosed {
+			h.cut(adapter.ErrClientGone)
+		}
+		return
+	}
+	l.allowance -= visit / 8
+	if err := h.Receive(l.in[:n], l.now); err != nil {
+		l.HTTP2.Failed(c.remote, err)
+	}
+}
+
+// Open implements [h2.Handler].
+func (h *http2) Open(s *h2.Stream, r *h2.Request) {
+	l := h.loop
+	l.allowance--
+	t := l.newExchange(h.c, r.Method, "")
+	t.stream, s.Owner = s, t
+	h.opened++
+	to, err := l.Targets.Read(r.Method, r.Target)
+	switch {
+	case r.Err != nil:
+		err = r.Err
+	case err == nil && to.Host != "":
+		err = adapter.BadFraming("the path is a whole URL") // which names its host twice (RFC 9113 section 8.3.1)
+	}
+	if err != nil {
+		t.Path, _, _ = strings.Cut(r.Target, "?")
+		h.refuse(t, err)
+		return
+	}
+	t.Path, t.priority = to.Path, r.Header.Joined("priority")
+	l.request(t, to, r.Host, r.Header)
+	if r.Complete {
+		l.start(t)
+	} else {
+		h.expect(t, r.Length)
+	}
+}
+
+// refuse answers a request that reaches no handler.
+func (h *http2) refuse(t *exchange, err error) {
+	h.dropUpload(t)
+	t.Refused(err)
+	h.loop.answer(t, adapter.Sane(&t.Record, nil, err))
+}
+
+// Reset implements [h2.Handler].
+func (h *http2) Reset(s *h2.Stream) {
+	t := s.Owner.(*exchange)
+	t.stream = nil
+	h.loop.sever(t, adapter.ErrClientGone)
+}
+
+// Malformed implements [h2.Handler].
+func (h *http2) Malformed(reason string) { h.loop.HTTP2.Malformed(h.c.remote, reason) }
+
+// finish ends the stream of an exchange that has ended, unless its last frame did.
+func (h *http2) finish(t *exchange, err error) {
+	h.dropUpload(t)
+	if t.stream != nil {
+		code := h2.InternalError
+		if err == adapter.ErrTooSlow {
+			code = h2.Cancel
+		}
+		h.Abort(t.stream, code)
+		t.stream = nil
+		h.list()
+	}
+	if len(h.Streams()) == 0 {
+		h.c.since = seconds(h.loop.now)
+	}
+}
+
+// cut closes the connection, and ends all its exchanges.
+func (h *http2) cut(why error) {
+	for open := h.Streams(); len(open) > 0; open = h.Streams() {
+		s := open[len(open)-1]
+		t := s.Owner.(*exchange)
+		h.Abort(s, h2.Cancel)
+		t.stream = nil
+		h.loop.sever(t, why)
+	}
+	h.loop.hangUp(h.c)
+}
+
+// check ends what has taken too long.
+func (h *http2) check(now time.Time) {
+	l, c := h.loop, h.c
+	waited := now.Sub(h.looked)
+	h.looked = now
+	if l.Base.Err() != nil {
+		h.cut(adapter.ErrShutdown)
+		return
+	}
+	if h.lingers {
+		h.linger(waited)
+		return
+	}
+	if c.tls.full() && h.tooSlow(waited) {
+		h.cut(adapter.ErrTooSlow)
+		return
+	}
+	h.checkStreams(now)
+	idle := c.idle(now)
+	switch since := h.PartialSince(); {
+	case !since.IsZero() && now.Sub(since) > l.HeaderTimeout:
+		err := &h2.Error{Code: h2.ProtocolError, Reason: "a frame or a header did not arrive in time"}
+		h.Fail(err)
+		l.HTTP2.Failed(c.remote, err)
+	case l.closing.Load():
+		h.GoAway()
+	case len(h.Streams()) > 0:
+	case idle > l.IdleTimeout, !h.Established() && idle > l.HeaderTimeout:
+		h.GoAway()
+	case idle >= restAfter:
+		c.tls.rest()
+	}
+	if c.tls.full() || h.Pending() || h.Over() { // a full socket may have room without the kernel telling
+		h.list()
+	}
+}
+
+// tooSlow charges the client with a wait for it.
+func (h *http2) tooSlow(waited time.Duration) bool {
+	h.patience.Waited(waited)
+	return h.patience.Exhausted(h.c.socket.queued())
+}
+
+// checkStreams holds each stream to the minimum rate: a stream also stands still where its client opens no window
+// for it, or shares its line among too many.
+func (h *http2) checkStreams(now time.Time) {
+	for i := len(h.Streams()) - 1; i >= 0; i-- {
+		switch t := h.Streams()[i].Owner.(*exchange); {
+		case t.stage == receiving && now.Sub(t.Start) > h.loop.HeaderTimeout:
+			h.refuse(t, adapter.TooLate(h.loop.HeaderTimeout))
+		case t.stage != sending || t.stuckSince.IsZero():
+		case t.tooSlow(now, 0):
+			h.loop.finish(t, adapter.ErrTooSlow)
+		case t.Low():
+			h.Hurry(t.stream)
+		}
+	}
+}
+
+// lingerFor is how long a connection stays open at least after its last frame, unless the client closes it.
+const lingerFor = time.Second
+
+// linger closes the connection when the client has taken all, or takes it too slowly. If it were closed before,
+// the client's next WINDOW_UPDATE would have the kernel reset it, and throw the end of a response away.
+func (h *http2) linger(waited time.Duration) {
+	if h.lingered += waited; h.c.socket.queued() == 0 && h.lingered >= lingerFor || h.tooSlow(waited) {
+		h.loop.hangUp(h.c)
+	}
+}

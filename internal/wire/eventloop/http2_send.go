@@ -1,0 +1,244 @@
+package eventloop
+
+import (
+	"syscall"
+	"time"
+
+	"weir/internal/web"
+	"weir/internal/wire/adapter"
+	"weir/internal/wire/h2"
+)
+
+// A stuck is a burst of which the socket has not taken all.
+type stuck struct {
+	bytes int // 0: there is none
+	since time.Time
+}
+
+// respond queues a response.
+func (h *http2) respond(t *exchange, resp *web.Response) {
+	if t.stream == nil { // it was reset while a goroutine had it
+		h.loop.finish(t, adapter.ErrClientGone)
+		return
+	}
+	t.header, t.stuckSince = resp, h.loop.now
+	t.stream.Priority = h.loop.http2.priority(t.priority, resp.Joined("Priority"))
+	h.Ready(t.stream)
+	h.list()
+}
+
+// Bounds of the priorities that a loop remembers. Players and weir use a handful, of a few bytes.
+const maxPriorities, maxPriorityBytes = 64, 32
+
+// priority is [web.PriorityOf] without parsing the same fields again.
+func (s *http2Shared) priority(request, response string) web.Priority {
+	key := [2]string{request, response}
+	p, ok := s.priorities[key]
+	if ok {
+		return p
+	}
+	if p = web.PriorityOf(request, response); len(request)+len(response) <= maxPriorityBytes {
+		if s.priorities == nil || len(s.priorities) >= maxPriorities {
+			s.priorities = make(map[[2]string]web.Priority)
+		}
+		s.priorities[key] = p
+	}
+	return p
+}
+
+// inform queues an interim response.
+func (h *http2) inform(t *exchange, status int, header *web.Header) {
+	if t.stream == nil {
+		return
+	}
+	var fields []byte
+	adapter.InterimFields(header, func(name, value string) { fields = h2.AppendField(fields, name, value) })
+	h.Inform(t.stream, status, fields)
+	h.list()
+}
+
+// plan queues a stream whose header was sent for its next frame, or has it wait for its body.
+func (h *http2) plan(t *exchange) {
+	if t.header != nil || len(t.piece) > 0 {
+		return // it is queued
+	}
+	l := h.loop
+	var err error
+	if !t.ended {
+		err = t.advance()
+	}
+	switch {
+	case err != nil:
+	case len(t.piece) > 0:
+		h.HasData(t.stream)
+	case t.ended:
+		h.Ready(t.stream)
+	default:
+		h.Pause(t.stream)
+		if !t.stuckSince.IsZero() {
+			t.Waited(l.now.Sub(t.stuckSince))
+			t.stuckSince = time.Time{}
+		}
+		if err = t.watch(); err == nil {
+			return
+		}
+	}
+	if err != nil {
+		l.finish(t, err)
+		return
+	}
+	if t.stuckSince.IsZero() {
+		t.stuckSince = l.now
+		h.list()
+	}
+}
+
+// list has the loop call send at the end of its round, so that responses which are ready together share records.
+func (h *http2) list() {
+	if !h.listed {
+		h.listed = true
+		h.loop.streams = append(h.loop.streams, h)
+	}
+}
+
+// send sends frames until there are none, the socket is full, or others must have their turn.
+func (h *http2) send() {
+	l, c := h.loop, h.c
+	if c.gone || h.lingers {
+		return
+	}
+	errno := h.resume()
+	for errno == 0 && !c.tls.full() && h.Pending() {
+		if l.allowance <= 0 {
+			l.later(c)
+			break
+		}
+		errno = h.burst()
+	}
+	switch {
+	case errno != 0:
+		h.cut(errno)
+	case h.Over() && !c.tls.full():
+		c.tls.closeWrite()
+		c.socket.closeWrite()
+		h.lingers, h.looked = true, l.now
+	}
+	open := h.Streams()
+	for _, s := range open[max(len(open)-h.opened, 0):] { // what was not answered at once counts as under way
+		s.Owner.(*exchange).Fly()
+	}
+	h.opened = 0
+}
+
+// resume sends the rest of a burst that the socket did not take, and learns from it how fast the line is.
+func (h *http2) resume() syscall.Errno {
+	c := h.c
+	if errno := c.tls.flush(); errno != 0 || c.tls.full() || h.stuck.bytes == 0 {
+		return errno
+	}
+	now := time.Now()
+	h.learn(h.stuck.bytes, h.stuck.since, now, now.Sub(h.stuck.since) >= time.Millisecond && c.socket.backlog() > 0)
+	h.stuck = stuck{}
+	return 0
+}
+
+// learn tells the lead of a burst that the socket has taken.
+func (h *http2) learn(n int, start, end time.Time, full bool) {
+	if h.lead.learn(n, start, end, full) {
+		h.c.socket.limitBacklog(h.lead.unsent())
+	}
+}
+
+// burst encrypts as many records as the line and the socket have room for, and sends them by one call of the kernel.
+func (h *http2) burst() syscall.Errno {
+	l, s := h.loop, h.c.tls
+	n, most := 0, h.lead.now
+	for first := true; n < most && h.Pending(); first = false {
+		record, brief := h.record()
+		if errno := s.seal(record); errno != 0 {
+			return errno
+		}
+		n += len(record)
+		if l.allowance--; brief {
+			l.allowance = 0
+			break
+		}
+		if first && h.lead.now > leastLead && h.Pending() {
+			most = h.room()
+		}
+	}
+	errno := s.write()
+	if n > maxRecord {
+		l.now = time.Now()
+	}
+	if h.patience.Sent(int64(n)); s.full() {
+		h.stuck = stuck{n, l.now}
+	} else {
+		h.learn(n, l.now, l.now, false)
+	}
+	return errno
+}
+
+// room returns how many bytes the socket takes now, as far as the lead allows them.
+func (h *http2) room() int {
+	s, most := h.c.socket, h.lead.now
+	if !h.lead.slow() {
+		most = maxBurst
+	}
+	return min(most, s.room(), h.lead.unsent()-s.backlog())
+}
+
+// leastData is the shortest frame of data that is worth its header at the end of a record.
+const leastData = 256
+
+// record returns the frames of the next record. Brief says that other connections are to have their turn then.
+func (h *http2) record() (b []byte, brief bool) {
+	l := h.loop
+	b = h.AppendControl(l.records.plain[:0])
+	for len(b) < maxRecord-h2.FrameHead-leastData && !brief {
+		s := h.Next()
+		if s == nil {
+			break
+		}
+		t := s.Owner.(*exchange)
+		if t.header != nil {
+			b = h.appendHeader(b, t)
+		} else {
+			b, brief = h.appendData(b, t)
+		}
+	}
+	l.records.plain = h.AppendControl(b)
+	return l.records.plain, brief
+}
+
+func (h *http2) appendHeader(b []byte, t *exchange) []byte {
+	l := h.loop
+	l.http2.fields = l.appendFields(l.http2.fields[:0], t, t.header)
+	t.header = nil
+	last := t.ended
+	b = h.AppendHeader(b, t.stream, t.Status, l.http2.fields, last)
+	h.sent(t, last)
+	return b
+}
+
+func (h *http2) appendData(b []byte, t *exchange) (_ []byte, brief bool) {
+	b, n := h.AppendData(b, t.stream, t.piece, t.ended, maxRecord-h2.FrameHead-len(b))
+	t.piece = t.piece[n:]
+	t.Sent(int64(n))
+	t.Took(int64(n))
+	if len(t.piece) == 0 {
+		brief = t.brief
+		h.sent(t, t.ended)
+	}
+	return b, brief
+}
+
+// sent goes on behind the header or a piece of a response.
+func (h *http2) sent(t *exchange, last bool) {
+	if !last {
+		h.plan(t)
+		return
+	}
+	t.stream = nil
+	h.loop.finish(t, nil)
+}

@@ -1,0 +1,245 @@
+package eventloop
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"syscall"
+	"time"
+)
+
+// A Session is a connection over TLS. Its handshake has a goroutine and a connection that blocks. Once a loop
+// has it crypto/tls still makes and opens all records, but reads what the socket has without waiting, and writes
+// to the loop's buffer.
+type Session struct {
+	TLS      *tls.Conn
+	HTTP2    bool // the handshake agreed on it
+	Verified bool // the client showed a certificate that was verified
+
+	readable bool // the socket may have something
+	rested   bool // nothing was read since the buffers were given back
+
+	blocking net.Conn // beneath TLS; nil: a loop has the session
+	loop     *loop
+	conn     *conn
+	http2    *http2 // nil: HTTP/1.1
+
+	unsent []byte // records that the socket did not take
+	owed   int    // how many bytes that transmit was given these records complete
+}
+
+// NewSession returns a session that is still to make its handshake over c.
+func NewSession(c net.Conn, config *tls.Config) *Session {
+	s := &Session{blocking: c}
+	s.TLS = tls.Server((*carrier)(s), config)
+	return s
+}
+
+// Attach has a session that was handed over go on over c.
+func (s *Session) Attach(c net.Conn) {
+	s.blocking, s.loop, s.conn, s.readable = c, nil, nil, true
+	if c == nil {
+		s.rested = false
+		s.rest()
+	}
+}
+
+// rest gives back what an idle session does not need.
+func (s *Session) rest() {
+	if !s.rested {
+		s.rested = true
+		dropBuffers(s.TLS)
+		if s.http2 != nil {
+			s.http2.Rest()
+		}
+	}
+}
+
+const (
+	// maxRecord is the most plaintext in a record (RFC 8446 section 5.1).
+	maxRecord = 16 << 10
+	// maxBurst is how many bytes are encrypted for one call of the kernel. A call for each record costs
+	// half as much again.
+	maxBurst = 256 << 10
+	// maxUnsent bounds the records that wait for a client which provokes them and does not read, in bytes.
+	maxUnsent = 2 * maxBurst
+)
+
+// recordBuffers are what the sessions of a loop share. They are empty between two connections' turns.
+type recordBuffers struct {
+	plain  []byte // the next record
+	sealed []byte // records that are about to be sent
+}
+
+// receive reads what there is into b. It returns 0 bytes without an error at the end.
+func (s *Session) receive(b []byte) (n int, errno syscall.Errno) {
+	var err error
+	for n < len(b) && err == nil {
+		var more int
+		more, err = s.TLS.Read(b[n:])
+		n += more
+	}
+	s.rested = false
+	if len(s.loop.records.sealed) > 0 { // an alert, or the answer to a KeyUpdate
+		if errno := s.write(); errno != 0 || len(s.unsent) > maxUnsent {
+			return 0, syscall.EPIPE
+		}
+	}
+	switch {
+	case err == errAgain && n == 0:
+		return 0, syscall.EAGAIN
+	case err != nil && err != errAgain:
+		s.conn.halfClosed = true // so that it is read again, and the error with it
+	}
+	return n, 0
+}
+
+// seal encrypts p. The records wait in the loop's buffer for write.
+func (s *Session) seal(p []byte) syscall.Errno {
+	if _, err := s.TLS.Write(p); err != nil { // an alert has ended the session
+		s.loop.records.sealed = s.loop.records.sealed[:0]
+		return syscall.EPIPE
+	}
+	return 0
+}
+
+// write sends the records in the loop's buffer, and keeps what the socket does not take.
+func (s *Session) write() (errno syscall.Errno) {
+	p := s.loop.records.sealed
+	s.loop.records.sealed = p[:0]
+	if s.full() {
+		s.unsent = append(s.unsent, p...)
+	} else if len(p) > 0 {
+		var n int
+		if n, errno = s.conn.socket.transmit(p, nil); errno == 0 && n < len(p) {
+			s.unsent = bytes.Clone(p[n:])
+		}
+	}
+	return errno
+}
+
+// full reports whether records wait for the socket.
+func (s *Session) full() bool { return len(s.unsent) > 0 }
+
+// flush sends the records that wait for the socket, as far as it takes them.
+func (s *Session) flush() syscall.Errno {
+	if !s.full() {
+		return 0
+	}
+	n, errno := s.conn.socket.transmit(s.unsent, nil)
+	if s.unsent = s.unsent[n:]; !s.full() {
+		s.unsent = nil
+	}
+	return errno
+}
+
+// transmit encrypts and sends some of head and then of body. Bytes count as taken when the socket has their
+// records, which may be in a later call.
+//
+// Encryption cannot be undone, so it encrypts no more than the socket has room for: a slow client holds about
+// one record.
+func (s *Session) transmit(head, body []byte) (n int, full bool, errno syscall.Errno) {
+	if errno = s.flush(); errno == 0 && !s.full() && s.owed == 0 {
+		if s.owed, errno = s.sealBurst(head, body); errno == 0 {
+			errno = s.write()
+		}
+	}
+	if errno != 0 || s.full() {
+		return 0, true, errno
+	}
+	n, s.owed = s.owed, 0
+	return n, false, 0
+}
+
+// sealBurst encrypts the beginning of head and body, and returns how many bytes that is.
+func (s *Session) sealBurst(head, body []byte) (n int, errno syscall.Errno) {
+	if n = len(head) + len(body); n > 2*maxRecord {
+		if most := max(min(s.conn.socket.room(), maxBurst), maxRecord); n > most+maxRecord {
+			n = max(most/maxRecord*maxRecord, len(head))
+		}
+	}
+	s.loop.allowance -= n / maxRecord
+	body = body[:n-len(head)]
+	if len(head) > 0 && len(body) > 0 { // they share a record
+		first := min(len(body), max(maxRecord-len(head), 0))
+		s.loop.records.plain = append(append(s.loop.records.plain[:0], head...), body[:first]...)
+		head, body = s.loop.records.plain, body[first:]
+	}
+	for _, p := range [...][]byte{head, body} {
+		if len(p) > 0 && errno == 0 {
+			errno = s.seal(p)
+		}
+	}
+	return n, errno
+}
+
+// closeWrite tells the client that nothing follows (close_notify), if the socket takes that now.
+func (s *Session) closeWrite() {
+	_ = s.TLS.CloseWrite() // it fails after an alert, which has told as much
+	_ = s.write()
+}
+
+// A carrier is a session as the connection beneath crypto/tls.
+type carrier Session
+
+// errAgain says that the socket has nothing now. After a temporary error crypto/tls keeps what it has of a
+// record, and goes on with it at the next Read; that is how read deadlines work, too.
+var errAgain error = again{}
+
+type again struct{}
+
+func (again) Error() string   { return "the socket has nothing now" }
+func (again) Timeout() bool   { return true }
+func (again) Temporary() bool { return true }
+
+// Read implements [net.Conn]. A socket that gave less than it was asked for is empty until the kernel tells of
+// it again, so most requests take one call.
+func (c *carrier) Read(b []byte) (int, error) {
+	switch {
+	case c.blocking != nil:
+		return c.blocking.Read(b)
+	case !c.readable:
+		return 0, errAgain
+	}
+	n, errno := c.conn.socket.receive(b)
+	c.readable = n == len(b) || c.conn.halfClosed
+	switch {
+	case errno == syscall.EAGAIN:
+		return 0, errAgain
+	case errno != 0:
+		return 0, errors.New(errno.Error()) // some are temporary to crypto/tls
+	case n == 0:
+		return 0, io.EOF
+	}
+	return n, nil
+}
+
+// Write implements [net.Conn].
+func (c *carrier) Write(p []byte) (int, error) {
+	if c.blocking != nil {
+		return c.blocking.Write(p)
+	}
+	c.loop.records.sealed = append(c.loop.records.sealed, p...)
+	return len(p), nil
+}
+
+// SetReadDeadline implements [net.Conn]. It and the methods below are not called while a loop has the session.
+func (c *carrier) SetReadDeadline(t time.Time) error { return c.blocking.SetReadDeadline(t) }
+
+// SetDeadline implements [net.Conn].
+func (c *carrier) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
+
+// Close implements [net.Conn].
+func (c *carrier) Close() error { return c.blocking.Close() }
+
+// LocalAddr implements [net.Conn].
+func (c *carrier) LocalAddr() net.Addr { return c.blocking.LocalAddr() }
+
+// RemoteAddr implements [net.Conn].
+func (c *carrier) RemoteAddr() net.Addr { return c.blocking.RemoteAddr() }
+
+// SetWriteDeadline implements [net.Conn]. It does nothing: what is beneath paces its writes itself, since a
+// TLS connection is unusable after a write that timed out.
+func (c *carrier) SetWriteDeadline(time.Time) error { return nil }
