@@ -46,10 +46,17 @@ tls:
   # edges that only devices of yours may ask. Who shows none cannot connect.
   #                                                                       (live)
   #client_ca_file: clients.ca.pem
-  # Requests at once on one connection of HTTP/2. A low-latency player keeps two
-  # or three waiting for each rendition. More for CDNs that ask through few
+  # Requests at once on one connection of HTTP/2 or 3. A low-latency player keeps
+  # two or three waiting for each rendition. More for CDNs that ask through few
   # connections.                                                         (live)
   streams: 128
+  # HTTP/3 too, on the UDP port of tls.listen, which firewalls must let in.
+  # Browsers learn of it by Alt-Svc. For phones on lossy networks; it costs
+  # several times the processor time: see docs/operations.md. Not with share_port.
+  http3: false
+  # The UDP port that Alt-Svc names, where viewers reach tls.listen by another
+  # one, as through a container's port mapping. 0: the port of tls.listen.
+  http3_port: 0
   # Secrets for session tickets, by which a viewer who comes back saves most of
   # the handshake on every edge that has the same file (openssl rand -hex 32). Up
   # to four lines: the first seals, all open. Without it cluster.secret_file

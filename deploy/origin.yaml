@@ -41,10 +41,16 @@ tls:
   # gave one; who shows none cannot connect.
   #                                                                       (live)
   #client_ca_file: clients.ca.pem
-  # Requests at once on one connection of HTTP/2. A low-latency player keeps two
-  # or three waiting for each rendition. More for CDNs that ask through few
+  # Requests at once on one connection of HTTP/2 or 3. A low-latency player keeps
+  # two or three waiting for each rendition. More for CDNs that ask through few
   # connections.                                                         (live)
   streams: 128
+  # HTTP/3 too, on the UDP port of tls.listen, for viewers who play straight from
+  # this origin: edges do not use it. See docs/operations.md for its price.
+  http3: false
+  # The UDP port that Alt-Svc names, where viewers reach tls.listen by another
+  # one, as through a container's port mapping. 0: the port of tls.listen.
+  http3_port: 0
   # Secrets for session tickets, by which a client that comes back saves most of
   # the handshake on every origin that has the same file, also after a restart
   # (openssl rand -hex 32). Up to four lines: the first seals, all open. Without

@@ -22,6 +22,7 @@ var mayImport = map[string][]string{
 	"internal/wire/eventloop":                {"internal/web", "internal/wire/adapter", "internal/wire/h2"},
 	"internal/wire/h2":                       {"internal/web", "internal/wire/adapter"},
 	"internal/wire/adapter":                  {"internal/web", "internal/faultlog", "internal/metric"},
+	"internal/wire/h3":                       {"internal/web", "internal/metric", "internal/wire/adapter"},
 	"internal/wire/wiretest":                 {"internal/web", "internal/spool"},
 	"internal/limit":                         {"internal/web"},
 	"internal/disk":                          {},
@@ -159,6 +160,7 @@ type fence struct {
 
 var fences = []fence{
 	{path: "github.com/valyala/fasthttp", places: []string{"internal/wire", "internal/wire/wiretest"}, tests: true},
+	{path: "github.com/quic-go/quic-go", places: []string{"internal/wire/h3", "internal/wire/wiretest"}, tests: true},
 	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/sim", "internal/lint/released"}}, // sim: its network in memory
 	{path: "github.com/dgraph-io/ristretto/v2", places: []string{"cache/memory.go"}},
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},

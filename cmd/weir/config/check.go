@@ -220,6 +220,9 @@ func (c *Edge) check(s *source) {
 	c.checkPlaylists(s)
 	c.TLS.check(s)
 	s.checkListen(c.Listen, &c.TLS)
+	if c.SharePort && c.TLS.On() && c.TLS.HTTP3 {
+		s.badf("tls.http3", "contradicts share_port: the system would hand packets to a process that does not have their connection whenever one starts or stops, or a viewer changes networks; set one of them to false")
+	}
 	c.checkCluster(s)
 	c.checkSteering(s)
 	c.checkTokens(s)

@@ -19,6 +19,8 @@ type TLS struct {
 	MinVersion   string    `yaml:"min_version" enum:"1.2,1.3" live:"true"`
 	ClientCAFile string    `yaml:"client_ca_file" kind:"file" live:"true"`
 	Streams      int       `yaml:"streams" min:"16" max:"10000" live:"true"`
+	HTTP3        bool      `yaml:"http3"`
+	HTTP3Port    int       `yaml:"http3_port" min:"0" max:"65535"`
 
 	TicketKeyFile string   `yaml:"ticket_key_file" kind:"file" live:"true"`
 	TicketSecrets []string `yaml:"-" file:"ticket_key_file" live:"true"` // the first seals session tickets, all open them
@@ -206,7 +208,13 @@ func (t *TLS) check(s *source) {
 				s.warnf("tls."+key, "does nothing: there is no encrypted listener while tls.listen is not given (--tls-listen ADDR)")
 			}
 		}
+		if t.HTTP3 {
+			s.warnf("tls.http3", "does nothing: there is no encrypted listener while tls.listen is not given (--tls-listen ADDR)")
+		}
 		return
+	}
+	if t.HTTP3Port != 0 && !t.HTTP3 {
+		s.warnf("tls.http3_port", "does nothing while tls.http3 is false")
 	}
 	if t.TicketKeyFile != "" && t.ClientCAFile != "" {
 		s.warnf("tls.ticket_key_file", "does nothing: no session is resumed while tls.client_ca_file makes clients show a certificate")

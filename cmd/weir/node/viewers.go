@@ -44,9 +44,9 @@ func listenPlain(life *lifecycle, ln *listen.Listener, o wire.FastOptions, limit
 }
 
 // listenTLS serves ln over TLS from the node's start on.
-func listenTLS(life *lifecycle, ln *listen.Listener, o wire.FastOptions, limits serverLimits, certs *listen.Certificates) (*limitedListener, error) {
+func listenTLS(life *lifecycle, ln *listen.Listener, o wire.FastOptions, limits serverLimits, certs *listen.Certificates, altSvc string) (*limitedListener, error) {
 	return listenWith(life, ln, o.Name, limits, func(limits serverLimits) (listen.Server, error) {
-		return wire.NewTLS(wire.TLSOptions{FastOptions: limits.apply(o), Config: certs.Config, HandshakeTimeout: limits.HeaderTimeout, Streams: limits.streams})
+		return wire.NewTLS(wire.TLSOptions{FastOptions: limits.apply(o), Config: certs.Config, HandshakeTimeout: limits.HeaderTimeout, Streams: limits.streams, AltSvc: altSvc})
 	})
 }
 
@@ -77,6 +77,7 @@ type viewerListeners struct {
 	plainSocket, tlsSocket *listen.Listener     // nil: not configured
 	plain, tls             *limitedListener     // likewise
 	certificates           *listen.Certificates // of tls
+	http3                  *http3Listener       // nil: not configured
 }
 
 // openViewers opens the sockets. Connections wait until serve is called and the node starts.
@@ -88,7 +89,7 @@ func openViewers(life *lifecycle, log *slog.Logger, address string, t *config.TL
 		}
 	}
 	if t.On() {
-		v.tlsSocket, err = openSocket(life, listen.Options{Key: "tls.listen", Address: t.Listen, SharePort: sharePort, Log: log})
+		v.tlsSocket, v.http3, err = openTLSSockets(life, listen.Options{Key: "tls.listen", Address: t.Listen, SharePort: sharePort, Log: log}, t)
 	}
 	return v, err
 }
@@ -117,6 +118,9 @@ func (v *viewerListeners) addrs() (plain, tls string) {
 // serve has o.Handler answer viewers from the node's start on.
 func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serverLimits, files listen.Files) (err error) {
 	log := o.Log
+	if v.http3 != nil {
+		life.onStop("viewers-h3 listener", v.http3.awaitDrain)
+	}
 	if v.plainSocket != nil {
 		o.Name, o.Log = "viewers", log.With("listener", "viewers")
 		if v.plain, err = listenPlain(life, v.plainSocket, o, limits); err != nil {
@@ -129,9 +133,15 @@ func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serv
 		}
 		life.background("certificates", v.certificates.Run)
 		o.Name, o.Log = "viewers-tls", log.With("listener", "viewers-tls")
-		v.tls, err = listenTLS(life, v.tlsSocket, o, limits, v.certificates)
+		if v.tls, err = listenTLS(life, v.tlsSocket, o, limits, v.certificates, v.http3.altSvc()); err != nil {
+			return err
+		}
 	}
-	return err
+	if v.http3 != nil {
+		o.Name, o.Log = "viewers-h3", log.With("listener", "viewers-h3")
+		return v.http3.serve(life, o, limits, v.certificates)
+	}
+	return nil
 }
 
 func openCertificates(files listen.Files, log *slog.Logger, reg prometheus.Registerer) (*listen.Certificates, error) {
@@ -172,6 +182,13 @@ func (v *viewerListeners) prepare(c *changes, old, new serverLimits, files liste
 	}
 	if old == new {
 		return nil
+	}
+	if v.http3 != nil {
+		commit, err := v.http3.server.Prepare(new.http3())
+		if err != nil {
+			return err
+		}
+		c.add(commit, nil)
 	}
 	for _, l := range append([]*limitedListener{v.plain, v.tls}, others...) {
 		if l == nil {

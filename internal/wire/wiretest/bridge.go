@@ -19,22 +19,22 @@ import (
 	"time"
 )
 
-// A bridge takes what a test writes as HTTP/1.1, asks it over one connection of HTTP/2, and
-// writes the answer as HTTP/1.1: as it comes, and cut where its stream was reset. So one
-// suite asks the same of both protocols.
+// A bridge takes what a test writes as HTTP/1.1, asks it over one connection of HTTP/2 or HTTP/3,
+// and writes the answer as HTTP/1.1: as it comes, and cut where its stream was reset. So one
+// suite asks the same of all protocols.
 type bridge struct {
 	addr   string
-	client *http.Transport
+	client http.RoundTripper
 	down   net.Conn // to the test
 	r      *bufio.Reader
 	calm   chan struct{} // closed when nobody else reads from r
 
 	mu    sync.Mutex
-	local net.Addr // of the connection of HTTP/2
+	local net.Addr // of the connection to the adapter
 }
 
 // bridged returns the test's end of a bridge to addr.
-func bridged(t *testing.T, addr string) (net.Conn, *bridge) {
+func bridged(t *testing.T, addr string, client func(*bridge, *testing.T) http.RoundTripper) (net.Conn, *bridge) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -52,12 +52,24 @@ func bridged(t *testing.T, addr string) (net.Conn, *bridge) {
 	_ = down.(*net.TCPConn).SetWriteBuffer(64 << 10)
 	b := &bridge{addr: addr, down: down, r: bufio.NewReader(down), calm: make(chan struct{})}
 	close(b.calm)
-	b.client = &http.Transport{
+	b.client = client(b, t)
+	done := make(chan struct{})
+	go func() { defer close(done); b.run() }()
+	t.Cleanup(func() {
+		c.Close()
+		<-done
+	})
+	return c, b
+}
+
+// overH2 returns the client by which b asks over HTTP/2.
+func (b *bridge) overH2(t *testing.T) http.RoundTripper {
+	client := &http.Transport{
 		DisableCompression: true,
 		Protocols:          new(http.Protocols),
 		HTTP2:              &http.HTTP2Config{MaxReceiveBufferPerStream: 256 << 10, MaxReceiveBufferPerConnection: 256 << 10},
 		DialTLSContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			c, err := (&tls.Dialer{Config: clientConfig("h2")}).DialContext(ctx, network, addr)
+			c, err := (&tls.Dialer{Config: clientConfig("h2")}).DialContext(ctx, network, b.addr)
 			if err == nil {
 				b.mu.Lock()
 				b.local = c.LocalAddr()
@@ -66,15 +78,9 @@ func bridged(t *testing.T, addr string) (net.Conn, *bridge) {
 			return c, err
 		},
 	}
-	b.client.Protocols.SetHTTP2(true)
-	done := make(chan struct{})
-	go func() { defer close(done); b.run() }()
-	t.Cleanup(func() {
-		c.Close()
-		<-done
-		b.client.CloseIdleConnections()
-	})
-	return c, b
+	client.Protocols.SetHTTP2(true)
+	t.Cleanup(client.CloseIdleConnections)
+	return client
 }
 
 // clientConfig trusts anybody: what is tested is on this machine.
@@ -257,7 +263,9 @@ func dial(t *testing.T, target string) *conn {
 	c := &conn{t: t, secure: true}
 	var err error
 	if addr, ok := strings.CutPrefix(target, "h2://"); ok {
-		c.Conn, c.bridge = bridged(t, addr)
+		c.Conn, c.bridge = bridged(t, addr, (*bridge).overH2)
+	} else if addr, ok := strings.CutPrefix(target, "h3://"); ok {
+		c.Conn, c.bridge = bridged(t, addr, (*bridge).overQUIC)
 	} else if addr, ok := strings.CutPrefix(target, "https://"); ok {
 		c.Conn, err = tls.Dial("tcp", addr, clientConfig("http/1.1"))
 	} else {

@@ -36,9 +36,9 @@ const (
 const soon = 30 * time.Second
 
 // A Start starts an adapter over h on a free port and returns the address to
-// reach it at, like "http://127.0.0.1:1234", "https://..." for HTTP/1.1 over TLS
-// or "h2://..." for HTTP/2 over TLS. Stop shuts it down gracefully, and fails
-// the test if that takes long.
+// reach it at, like "http://127.0.0.1:1234", "https://..." for HTTP/1.1 over TLS,
+// "h2://..." for HTTP/2 over TLS or "h3://..." for HTTP/3. Stop shuts it down
+// gracefully, and fails the test if that takes long.
 type Start func(t *testing.T, h web.Handler) (baseURL string, stop func())
 
 // Run puts the adapter that start starts through the suite, but for the tests
