@@ -29,7 +29,7 @@ import (
 // and its resident memory for each of 2,000 idle connections. The server is a process of its own with one
 // thread of Go, and answers from memory.
 //
-//	go test ./internal/wire/h3 -run '^$' -bench 'Price$' -benchtime 3s -count 3
+//	go test ./internal/wire/h3 -run '^$' -bench 'Price$' -count 3
 func BenchmarkPrice(b *testing.B) {
 	for _, protocol := range []string{"h2", "h3"} {
 		for _, kib := range []int{2, 512} {
