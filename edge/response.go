@@ -68,7 +68,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		e.access.Renew(resp, &q.Request, now)
 	}
 	e.setMinRate(q, resp)
-	resp.Header.Grow(5)
+	resp.Header.Grow(3)
 	e.reply.status.add(resp, s)
 	e.reply.cors.add(req, resp)
 	e.reply.count(q.Class, outcome(how), resp.Status)

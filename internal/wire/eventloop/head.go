@@ -47,13 +47,21 @@ func appendField(b []byte, name, value string) []byte {
 
 // appendFields appends the fields of a response as HTTP/2 has them. It ignores a wish to close the connection:
 // the other requests on it have nothing to do with this one.
-func (l *loop) appendFields(b []byte, t *exchange, resp *web.Response) []byte {
+func (l *loop) appendFields(b []byte, c *h2.Conn, t *exchange, resp *web.Response) []byte {
 	common, resp := l.split(resp)
-	b = append(b, common.encoded()...)
+	common.encode()
+	for _, f := range common.repeated {
+		b = c.AppendRepeated(b, f.Name, f.Value)
+	}
+	b = append(b, common.block...)
 	dated := common.dated
 	adapter.AnswerFields(&t.Record, resp, func(name, value string) {
-		dated = dated || adapter.IsDate(name)
-		b = h2.AppendField(b, name, value)
+		if h2.Repeats(name) {
+			b = c.AppendRepeated(b, name, value)
+		} else {
+			dated = dated || adapter.IsDate(name)
+			b = h2.AppendField(b, name, value)
+		}
 	})
 	if !dated {
 		b = h2.AppendField(b, "Date", l.dateOf(t))
@@ -95,9 +103,13 @@ type commonHeads struct {
 type commonHead struct {
 	of      *web.Header
 	text    string // of HTTP/1.1
-	block   []byte // of HTTP/2; nil: it was not asked for yet
 	lengths uint64 // a bit for the length of each name, modulo 64
 	dated   bool
+
+	// Of HTTP/2, once it was asked for.
+	encoded  bool
+	repeated []web.Field // those that clients keep in their tables
+	block    []byte      // the others
 }
 
 // maxCommonHeads bounds how many are remembered.
@@ -140,16 +152,20 @@ func renderCommon(h *web.Header) *commonHead {
 	return c
 }
 
-// encoded returns the fields as HTTP/2 has them.
-func (c *commonHead) encoded() []byte {
-	if c.block == nil && c.of != nil {
-		for f := range c.of.All() {
-			if !web.IsHopByHop(f.Name) && !adapter.IsLength(f.Name) {
-				c.block = h2.AppendCompressedField(c.block, f.Name, f.Value)
-			}
+// encode renders the fields for HTTP/2.
+func (c *commonHead) encode() {
+	if c.encoded || c.of == nil {
+		return
+	}
+	c.encoded = true
+	for f := range c.of.All() {
+		switch {
+		case h2.Repeats(f.Name):
+			c.repeated = append(c.repeated, f)
+		case !web.IsHopByHop(f.Name) && !adapter.IsLength(f.Name):
+			c.block = h2.AppendCompressedField(c.block, f.Name, f.Value)
 		}
 	}
-	return c.block
 }
 
 // meets reports whether an answer's own fields have a say in the shared ones: they hide those of

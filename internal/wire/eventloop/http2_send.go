@@ -152,8 +152,8 @@ func (h *http2) learn(n int, start, end time.Time, full bool) {
 // burst encrypts as many records as the line and the socket have room for, and sends them by one call of the kernel.
 func (h *http2) burst() syscall.Errno {
 	l, s := h.loop, h.c.tls
-	n, most := 0, h.lead.now
-	for first := true; n < most && h.Pending(); first = false {
+	n, most, asked := 0, h.lead.now, false
+	for n+h2.FrameHead+leastData < most && h.Pending() {
 		record, brief := h.record()
 		if errno := s.seal(record); errno != 0 {
 			return errno
@@ -163,8 +163,8 @@ func (h *http2) burst() syscall.Errno {
 			l.allowance = 0
 			break
 		}
-		if first && h.lead.now > leastLead && h.Pending() {
-			most = h.room()
+		if !asked && h.lead.now > leastLead && n >= s.unasked() && h.Pending() {
+			most, asked = h.room(), true
 		}
 	}
 	errno := s.write()
@@ -213,11 +213,10 @@ func (h *http2) record() (b []byte, brief bool) {
 
 func (h *http2) appendHeader(b []byte, t *exchange) []byte {
 	l := h.loop
-	l.http2.fields = l.appendFields(l.http2.fields[:0], t, t.header)
+	l.http2.fields = l.appendFields(h.BeginHeader(l.http2.fields[:0], t.stream, t.Status), h.Conn, t, t.header)
 	t.header = nil
-	last := t.ended
-	b = h.AppendHeader(b, t.stream, t.Status, l.http2.fields, last)
-	h.sent(t, last)
+	b = h.AppendHeader(b, t.stream, l.http2.fields, t.ended)
+	h.sent(t, t.ended)
 	return b
 }
 

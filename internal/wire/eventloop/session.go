@@ -19,6 +19,7 @@ type Session struct {
 	Verified bool // the client showed a certificate that was verified
 
 	readable bool // the socket may have something
+	crowded  bool // the socket has been full
 	rested   bool // nothing was read since the buffers were given back
 
 	blocking net.Conn // beneath TLS; nil: a loop has the session
@@ -114,10 +115,19 @@ func (s *Session) write() (errno syscall.Errno) {
 	} else if len(p) > 0 {
 		var n int
 		if n, errno = s.conn.socket.transmit(p, nil); errno == 0 && n < len(p) {
-			s.unsent = bytes.Clone(p[n:])
+			s.unsent, s.crowded = bytes.Clone(p[n:]), true
 		}
 	}
 	return errno
+}
+
+// unasked returns how many bytes are encrypted before the socket is asked how much room it has. Asking costs as
+// much as encrypting 2 KiB, and a socket that has never been full takes a few records.
+func (s *Session) unasked() int {
+	if s.crowded {
+		return maxRecord / 2
+	}
+	return 4*maxRecord + maxRecord/2
 }
 
 // full reports whether records wait for the socket.
@@ -155,7 +165,7 @@ func (s *Session) transmit(head, body []byte) (n int, full bool, errno syscall.E
 
 // sealBurst encrypts the beginning of head and body, and returns how many bytes that is.
 func (s *Session) sealBurst(head, body []byte) (n int, errno syscall.Errno) {
-	if n = len(head) + len(body); n > 2*maxRecord {
+	if n = len(head) + len(body); n > s.unasked()+maxRecord {
 		if most := max(min(s.conn.socket.room(), maxBurst), maxRecord); n > most+maxRecord {
 			n = max(most/maxRecord*maxRecord, len(head))
 		}

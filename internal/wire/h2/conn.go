@@ -8,12 +8,13 @@ import (
 
 // A Conn is one connection.
 type Conn struct {
-	server  *Server
-	handler Handler
-	streams []*Stream // open ones, by id
-	turns   turns
-	guard   guard
-	table   table
+	server   *Server
+	handler  Handler
+	streams  []*Stream // open ones, by id
+	turns    turns
+	guard    guard
+	table    table    // of requests
+	repeated repeated // of responses
 
 	control []byte       // frames that go out before all others
 	rest    []byte       // the beginning of a frame
@@ -27,7 +28,6 @@ type Conn struct {
 	resets       [8]uint32 // the streams that the server reset last: frames of them may be on their way
 	phase        phase
 	leaving      bool // GOAWAY was sent: no stream is opened any more
-	tableless    bool // the client knows that responses use no dynamic table
 }
 
 type phase uint8
@@ -41,7 +41,8 @@ const (
 
 // NewConn returns a connection on which nothing has been said yet.
 func (s *Server) NewConn(h Handler) *Conn {
-	c := &Conn{server: s, handler: h, window: initialWindow, streamWindow: initialWindow, table: table{size: tableSize}}
+	c := &Conn{server: s, handler: h, window: initialWindow, streamWindow: initialWindow,
+		table: table{size: tableSize}, repeated: repeated{most: tableSize}}
 	c.control = appendHead(nil, 2*settingSize, frameSettings, 0, 0)
 	c.control = appendSetting(c.control, settingMaxStreams, s.Streams)
 	// The setting counts 32 bytes more for each field, and a usual request has ten.
@@ -67,6 +68,7 @@ func (c *Conn) Over() bool { return c.leaving && len(c.streams) == 0 && len(c.co
 // Rest gives back the memory that a connection does not need between requests.
 func (c *Conn) Rest() {
 	c.table.pack()
+	c.repeated.forget()
 	if len(c.streams) == 0 {
 		c.streams = nil
 	}

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// Responses use no dynamic table. So a connection needs no encoder, and the fields of a cached response are
-// encoded once for all viewers.
-
-// AppendField appends a field of a response, as a literal without indexing (RFC 7541 section 6.2.2).
-func AppendField(b []byte, name, value string) []byte { return appendRaw(appendName(b, name), value) }
+// AppendField appends a field of a response, as a literal without indexing (RFC 7541 section 6.2.2). That is the
+// same on all connections, so the fields of a cached response can be encoded once for all viewers.
+func AppendField(b []byte, name, value string) []byte {
+	return appendRaw(appendName(b, 0, 4, name), value)
+}
 
 // AppendCompressedField is AppendField with Huffman coding, which is worth its time for fields that many
 // responses share.
@@ -19,15 +19,16 @@ func AppendCompressedField(b []byte, name, value string) []byte {
 	if n >= len(value) {
 		return AppendField(b, name, value)
 	}
-	return hpack.AppendHuffmanString(appendInt(appendName(b, name), 0x80, 7, n), value)
+	return hpack.AppendHuffmanString(appendInt(appendName(b, 0, 4, name), 0x80, 7, n), value)
 }
 
-// appendName appends the index of a name, or else the name in lower case (RFC 9113 section 8.2).
-func appendName(b []byte, name string) []byte {
+// appendName appends the index of a name, or else the name in lower case (RFC 9113 section 8.2). Kind and
+// bits are as for appendInt.
+func appendName(b []byte, kind byte, bits uint, name string) []byte {
 	if i := staticIndex(name); i > 0 {
-		return appendInt(b, 0, 4, i)
+		return appendInt(b, kind, bits, i)
 	}
-	b = appendRaw(append(b, 0), name)
+	b = appendRaw(append(b, kind), name)
 	for i := len(b) - len(name); i < len(b); i++ {
 		if 'A' <= b[i] && b[i] <= 'Z' {
 			b[i] += 'a' - 'A'

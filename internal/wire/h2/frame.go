@@ -42,6 +42,7 @@ const (
 
 // The settings (section 6.5.2).
 const (
+	settingTableSize     = 0x1
 	settingEnablePush    = 0x2
 	settingMaxStreams    = 0x3
 	settingInitialWindow = 0x4

@@ -7,6 +7,7 @@
 package h2
 
 import (
+	"bytes"
 	"fmt"
 
 	"golang.org/x/net/http2/hpack"
@@ -25,6 +26,7 @@ type Server struct {
 	Options
 	fields  fieldList               // of the header that is being decoded
 	emit    func(hpack.HeaderField) // fields.add, made once
+	scratch bytes.Buffer
 	request Request
 	spare   []*Stream
 }

@@ -55,7 +55,7 @@ func (c *Conn) continuation(f *frame) *Error {
 func (c *Conn) header(b *headerBlock) *Error {
 	fields := &c.server.fields
 	fields.begin(c.server.MaxHeader)
-	if err := c.table.decode(b.data, c.server.emit); err != nil {
+	if err := c.table.decode(b.data, c.server); err != nil {
 		return broken(CompressionError, "a header cannot be decoded")
 	}
 	if b.stream <= c.last {

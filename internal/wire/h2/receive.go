@@ -248,6 +248,8 @@ func (c *Conn) settings(f *frame) *Error {
 			return broken(FlowControlError, "a window exceeds 2^31-1")
 		case id == settingInitialWindow:
 			window = int64(v)
+		case id == settingTableSize:
+			c.repeated.limit(v)
 		}
 	}
 	// "a receiver MUST adjust the size of all stream flow-control windows that it maintains by the

@@ -34,39 +34,38 @@ func (c *Conn) AppendControl(b []byte) []byte {
 // dropped if much waits for the client.
 func (c *Conn) Inform(s *Stream, status int, fields []byte) {
 	if len(c.control)+len(fields) < maxControl/2 {
-		c.control = c.appendHeaders(c.control, s.id, status, fields, 0)
+		c.control = appendHeaders(c.control, s.id, append(c.BeginHeader(nil, s, status), fields...), 0)
 	}
 }
 
-// AppendHeader appends the header of a response, with fields as [AppendField] encodes them. Last says that
-// no body follows, and ends the stream.
-func (c *Conn) AppendHeader(b []byte, s *Stream, status int, fields []byte, last bool) []byte {
+// BeginHeader appends the beginning of a response's header to an empty block. The fields follow, and then
+// [Conn.AppendHeader], before any other header of the connection is begun.
+func (c *Conn) BeginHeader(block []byte, s *Stream, status int) []byte {
 	s.served = status < http.StatusBadRequest
+	return appendStatus(c.repeated.begin(block), status)
+}
+
+// AppendRepeated is [AppendField] for a field that [Repeats].
+func (c *Conn) AppendRepeated(block []byte, name, value string) []byte {
+	return c.repeated.append(block, name, value)
+}
+
+// AppendHeader appends the frames of a response's header. Last says that no body follows, and ends the stream.
+func (c *Conn) AppendHeader(b []byte, s *Stream, block []byte, last bool) []byte {
 	if !last {
-		return c.appendHeaders(b, s.id, status, fields, 0)
+		return appendHeaders(b, s.id, block, 0)
 	}
-	b = c.appendHeaders(b, s.id, status, fields, flagEndStream)
+	b = appendHeaders(b, s.id, block, flagEndStream)
 	c.complete(s)
 	return b
 }
 
-func (c *Conn) appendHeaders(b []byte, id uint32, status int, fields []byte, flags byte) []byte {
-	var room [8]byte
-	lead := room[:0]
-	if !c.tableless { // with a size of 0 no SETTINGS_HEADER_TABLE_SIZE concerns us (RFC 7541 section 4.2)
-		lead, c.tableless = append(lead, 0x20), true
+func appendHeaders(b []byte, id uint32, block []byte, flags byte) []byte {
+	kind := byte(frameHeaders)
+	for ; len(block) > maxFrame; kind, flags, block = frameContinuation, 0, block[maxFrame:] {
+		b = append(appendHead(b, maxFrame, kind, flags, id), block[:maxFrame]...)
 	}
-	lead = appendStatus(lead, status)
-	for kind := byte(frameHeaders); ; kind, flags, lead = frameContinuation, 0, nil {
-		n := min(len(fields), maxFrame-len(lead))
-		if n == len(fields) {
-			flags |= flagEndBlock
-		}
-		b = append(append(appendHead(b, len(lead)+n, kind, flags, id), lead...), fields[:n]...)
-		if fields = fields[n:]; len(fields) == 0 {
-			return b
-		}
-	}
+	return append(appendHead(b, len(block), kind, flags|flagEndBlock, id), block...)
 }
 
 // AppendData appends one frame with as much of p as the windows allow, most bytes at most, and returns how

@@ -1,6 +1,7 @@
 package h2
 
 import (
+	"cmp"
 	"errors"
 
 	"golang.org/x/net/http2/hpack"
@@ -19,20 +20,21 @@ const (
 type table struct {
 	decoder *hpack.Decoder // nil: it is packed
 	packed  string         // the entries, oldest first, as fields that a decoder adds to its table
-	size    uint32         // the bound that the client has set
+	path    pathPrefix
+	size    uint32 // the bound that the client has set
 }
 
 var errTableSize = errors.New("bad size of the dynamic table")
 
-// decode calls emit for each field of a block.
-func (t *table) decode(block []byte, emit func(hpack.HeaderField)) error {
+// decode adds the fields of a block to the server's list.
+func (t *table) decode(block []byte, s *Server) error {
 	if t.decoder == nil {
 		t.decoder = hpack.NewDecoder(tableSize, func(hpack.HeaderField) {})
 		t.decoder.SetMaxDynamicTableSize(t.size)
 		if err := t.write([]byte(t.packed)); err != nil {
 			return err
 		}
-		t.decoder.SetEmitFunc(emit)
+		t.decoder.SetEmitFunc(s.emit)
 		t.packed = ""
 	}
 	// The decoder does not tell the size, and refuses the second of two updates, which RFC 7541 section 4.2 allows.
@@ -43,6 +45,17 @@ func (t *table) decode(block []byte, emit func(hpack.HeaderField)) error {
 		}
 		block, t.size = rest, size
 		t.decoder.SetMaxDynamicTableSize(size)
+	}
+	if before, code, after, ok := cutPath(block); ok {
+		if _, err := t.decoder.Write(before); err != nil {
+			return err
+		}
+		path, err := t.path.decode(code, &s.scratch)
+		if err != nil || len(after) > 0 && after[0]&0xe0 == 0x20 { // the decoder has not seen that a field precedes it
+			return cmp.Or(err, errTableSize)
+		}
+		s.fields.add(hpack.HeaderField{Name: ":path", Value: path})
+		block = after
 	}
 	return t.write(block)
 }
@@ -71,7 +84,7 @@ func (t *table) pack() {
 	for i := len(entries) - 1; i >= 0; i-- { // RFC 7541 section 6.2.1
 		block = appendRaw(appendRaw(append(block, 0x40), entries[i].Name), entries[i].Value)
 	}
-	t.decoder, t.packed = nil, string(block)
+	t.decoder, t.packed, t.path = nil, string(block), pathPrefix{}
 }
 
 // cutInt reads a number below 2^28 that begins in the low bits of b[0] (RFC 7541 section 5.1).
