@@ -180,7 +180,7 @@ func (t *TLS) shake(h *handshake) {
 		t.fast.leave(c.Remote.Addr())
 		return
 	}
-	_ = h.SetReadDeadline(time.Time{})
+	_ = h.SetDeadline(time.Time{})
 	if s.HTTP2 || eventloop.Native && t.fast.nloops >= 0 {
 		t.fast.adopt(c)
 		return
@@ -257,7 +257,10 @@ func fitForH2(s *tls.ConnectionState) bool {
 // HTTP/2 are sent GOAWAY.
 func (t *TLS) Shutdown(ctx context.Context) error {
 	t.mu.Lock()
-	t.closed = true
+	if !t.closed {
+		t.closed = true
+		close(t.hands.closing)
+	}
 	ln, served := t.ln, t.served
 	t.mu.Unlock()
 	if ln != nil {

@@ -14,28 +14,30 @@ import (
 // wait for that, new connections wait in the kernel's queue, where they cost nothing.
 //
 // Each costs a goroutine and its buffers before its client is known, so there is a bound on all. When it is
-// reached the oldest gives way: a client that holds connections open and says nothing has old ones, and a
-// player is done in a few round trips.
+// reached the oldest gives way, and first one that was never answered: a client that holds connections open and
+// says nothing has old ones, and a player is done in a few round trips.
 type handshakes struct {
 	most       int
 	processors chan struct{} // each handshake that computes holds one place
 	ready      atomic.Int64  // how many wait for a processor
 	progress   chan struct{} // tells the accept loop that there may be room
+	closing    chan struct{} // closed when the listener is
 
-	mu    sync.Mutex
-	queue list.List // guarded by mu; *handshake, oldest first
-	all   sync.WaitGroup
+	mu       sync.Mutex
+	silent   list.List // guarded by mu; *handshake, oldest first: no ClientHello has been answered
+	answered list.List // guarded by mu; the others
+	all      sync.WaitGroup
 }
 
 const (
 	// readyEach is how many handshakes may wait for each processor: some 30 ms of its work.
 	readyEach = 64
-	// grace is how long a handshake keeps its place at least.
-	grace = 500 * time.Millisecond
+	// How long a handshake keeps its place at least, before and after its ClientHello was answered.
+	silentGrace, answeredGrace = 100 * time.Millisecond, time.Second
 )
 
 func newHandshakes(most, processors int) *handshakes {
-	return &handshakes{most: most, processors: make(chan struct{}, processors), progress: make(chan struct{}, 1)}
+	return &handshakes{most: most, processors: make(chan struct{}, processors), progress: make(chan struct{}, 1), closing: make(chan struct{})}
 }
 
 // A handshake is the connection beneath TLS until a loop or fasthttp has it. It holds a processor except while
@@ -44,6 +46,7 @@ type handshake struct {
 	*line
 	all      *handshakes
 	start    time.Time
+	queue    *list.List    // guarded by all.mu; nil: it has no place
 	place    *list.Element // guarded by all.mu
 	crowded  atomic.Bool   // it gave way to others
 	computes bool
@@ -51,41 +54,60 @@ type handshake struct {
 
 // begin waits until there is room for the handshake of l. Each is ended once.
 func (a *handshakes) begin(l *line) *handshake {
-	for wait := a.makeRoom(); wait > 0; wait = a.makeRoom() {
-		timer := time.NewTimer(wait)
+	for wait := a.makeRoom(); wait > 0; {
 		select {
 		case <-a.progress:
-		case <-timer.C:
+			wait = a.makeRoom()
+		case <-time.After(wait):
+			wait = a.makeRoom()
+		case <-a.closing:
+			wait = 0
 		}
-		timer.Stop()
 	}
 	h := &handshake{line: l, all: a, start: time.Now()}
 	a.all.Add(1)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	h.place = a.queue.PushBack(h)
+	h.move(&a.silent)
 	return h
 }
 
 // makeRoom returns 0 if there is room for one more, and else how long to wait for it at most.
 func (a *handshakes) makeRoom() time.Duration {
 	if a.ready.Load() >= int64(readyEach*cap(a.processors)) {
-		return grace
+		return silentGrace
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.queue.Len() < a.most {
+	if a.silent.Len()+a.answered.Len() < a.most || evict(&a.silent, silentGrace) || evict(&a.answered, answeredGrace) {
 		return 0
 	}
-	oldest := a.queue.Front().Value.(*handshake)
-	if left := grace - time.Since(oldest.start); left > 0 {
-		return left
+	return silentGrace / 10
+}
+
+// evict ends the first handshake of a queue if it has had its grace. The caller holds the lock.
+func evict(queue *list.List, grace time.Duration) bool {
+	if queue.Len() == 0 {
+		return false
 	}
-	a.queue.Remove(oldest.place)
-	oldest.place = nil
+	oldest := queue.Front().Value.(*handshake)
+	if time.Since(oldest.start) < grace {
+		return false
+	}
+	oldest.move(nil)
 	oldest.crowded.Store(true)
 	_ = oldest.Conn.Close() // its handshake fails, and takes it down
-	return 0
+	return true
+}
+
+// move puts h at the end of a queue, or in none. The caller holds h.all.mu.
+func (h *handshake) move(to *list.List) {
+	if h.queue != nil {
+		h.queue.Remove(h.place)
+	}
+	if h.queue = to; to != nil {
+		h.place = to.PushBack(h)
+	}
 }
 
 func (a *handshakes) advance() {
@@ -100,20 +122,32 @@ func (h *handshake) Read(p []byte) (int, error) {
 	h.yield()
 	n, err := h.Conn.Read(p)
 	if n > 0 {
-		h.all.ready.Add(1)
-		h.all.processors <- struct{}{}
-		h.all.ready.Add(-1)
-		h.all.advance()
-		h.computes = true
+		h.compute()
 	}
 	return n, err
 }
 
-// Write implements [net.Conn]. A client that does not read must not hold a processor; what remains to be computed
-// until the next read is little.
+// Write implements [net.Conn]. A client that does not read must not hold a processor.
 func (h *handshake) Write(p []byte) (int, error) {
-	h.yield()
+	if h.computes {
+		h.yield()
+		defer h.compute() // the client's next message may have been read already
+	}
+	h.all.mu.Lock()
+	if h.queue == &h.all.silent {
+		h.move(&h.all.answered)
+	}
+	h.all.mu.Unlock()
 	return h.line.Write(p)
+}
+
+// compute waits for a processor.
+func (h *handshake) compute() {
+	h.all.ready.Add(1)
+	h.all.processors <- struct{}{}
+	h.all.ready.Add(-1)
+	h.all.advance()
+	h.computes = true
 }
 
 func (h *handshake) yield() {
@@ -128,10 +162,7 @@ func (h *handshake) leave() {
 	h.yield()
 	h.all.mu.Lock()
 	defer h.all.mu.Unlock()
-	if h.place != nil {
-		h.all.queue.Remove(h.place)
-		h.place = nil
-	}
+	h.move(nil)
 	h.all.advance()
 }
 
@@ -151,8 +182,7 @@ func (a *handshakes) finish(ctx context.Context, patience time.Duration) {
 	case <-ctx.Done():
 	}
 	a.mu.Lock()
-	for e := a.queue.Front(); e != nil; e = e.Next() {
-		_ = e.Value.(*handshake).Conn.Close()
+	for evict(&a.silent, 0) || evict(&a.answered, 0) {
 	}
 	a.mu.Unlock()
 	<-done

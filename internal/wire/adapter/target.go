@@ -31,7 +31,7 @@ func (r TargetReader) Read(method, raw string) (t Target, err error) {
 	if strings.IndexByte(raw, '#') >= 0 {
 		path = ""
 	}
-	t.Query = query
+	t.Query = strings.ReplaceAll(query, " ", "%20") // which HTTP/2 can carry, and would end the target in HTTP/1.1
 	if t.Path, t.Sent, err = web.ParsePath(path); err == nil && !r.AnyPath {
 		t.Sent = ""
 		t.Path, err = web.PlainPath(t.Path)

@@ -36,12 +36,16 @@ func (c *conn) http2() *http2 {
 	return c.tls.http2
 }
 
-// receive reads what there is into b. It returns 0 bytes without an error at the end.
-func (c *conn) receive(b []byte) (int, syscall.Errno) {
+// receive reads what there is into b, and notes whether more may be there. It returns 0 bytes without an error
+// at the end.
+func (c *conn) receive(b []byte) (n int, errno syscall.Errno) {
 	if c.tls != nil {
-		return c.tls.receive(b)
+		n, c.more, errno = c.tls.receive(b)
+	} else {
+		n, errno = c.socket.receive(b)
+		c.more = errno == 0 && n == len(b)
 	}
-	return c.socket.receive(b)
+	return n, errno
 }
 
 // seconds counts from when the process began.

@@ -159,8 +159,10 @@ func (l *loop) context(t *exchange) context.Context {
 
 // goOn goes on with an exchange whose handler has called back or answered, or whose body has grown.
 func (l *loop) goOn(t *exchange) {
+	if t.c == nil || t.stage == over {
+		return
+	}
 	switch h := t.c.http2(); {
-	case t.stage == over:
 	case t.stage == waiting:
 		l.woken(t)
 	case t.stage == asking:

@@ -11,9 +11,6 @@ import (
 
 // next goes on with a connection of HTTP/1.1 that has no exchange.
 func (l *loop) next(c *conn) {
-	if !c.begun {
-		c.since = seconds(l.now)
-	}
 	if data := c.rest; len(data) > 0 && !c.begun {
 		c.rest = nil
 		l.requests(c, data)
@@ -32,17 +29,15 @@ func (l *loop) read(c *conn) {
 		n, errno := c.receive(l.in[have:])
 		switch {
 		case errno == syscall.EAGAIN:
-			if c.more = false; c.halfClosed { // what the client said before is answered
+			if c.halfClosed { // what the client said before is answered
 				l.hangUp(c)
 			}
 			return
-		case errno == syscall.EINTR:
-			continue
 		case errno != 0, n == 0:
 			l.hangUp(c)
 			return
 		}
-		c.rest, c.more = nil, have+n == len(l.in)
+		c.rest = nil
 		l.requests(c, l.in[:have+n])
 	}
 }
@@ -50,7 +45,7 @@ func (l *loop) read(c *conn) {
 // requests answers what data holds. It keeps what has to wait: data is the caller's.
 func (l *loop) requests(c *conn, data []byte) {
 	for len(data) > 0 {
-		if l.allowance--; l.allowance < 0 {
+		if l.allowance--; l.allowance < 0 && !c.begun { // next would not look at the rest of one that has begun
 			c.rest = bytes.Clone(data)
 			l.later(c)
 			return

@@ -179,6 +179,7 @@ func (l *loop) finish1(t *exchange, err error) {
 	case t.closes || l.closing.Load():
 		l.goodbye(c)
 	case held:
+		c.since = seconds(l.now)
 		l.next(c)
 	}
 }

@@ -74,8 +74,8 @@ func (h *http2) heard(writable bool) {
 // read reads once. A client that has closed its half is gone: it could open no windows any more.
 func (h *http2) read() {
 	l, c := h.loop, h.c
-	n, errno := c.tls.receive(l.in)
-	if c.more = n == len(l.in); n == 0 {
+	n, errno := c.receive(l.in)
+	if n == 0 {
 		if errno != syscall.EAGAIN || c.halfClosed {
 			h.cut(adapter.ErrClientGone)
 		}
@@ -206,12 +206,18 @@ func (h *http2) tooSlow(waited time.Duration) bool {
 
 // checkStreams holds each stream to the minimum rate: a stream also stands still where its client opens no window
 // for it, or shares its line among too many.
+//
+// When a line has become slow, the socket takes nothing until it has sent what it was given while the line was
+// fast. No stream can be blamed for that time, and the connection's own patience covers it.
 func (h *http2) checkStreams(now time.Time) {
+	excused := h.c.tls.full() && h.c.socket.backlog() > h.lead.unsent()+maxRecord && h.lead.slow()
 	for i := len(h.Streams()) - 1; i >= 0; i-- {
 		switch t := h.Streams()[i].Owner.(*exchange); {
 		case t.stage == receiving && now.Sub(t.Start) > h.loop.HeaderTimeout:
 			h.refuse(t, adapter.TooLate(h.loop.HeaderTimeout))
 		case t.stage != sending || t.stuckSince.IsZero():
+		case excused:
+			t.stuckSince = now
 		case t.tooSlow(now, 0):
 			h.loop.finish(t, adapter.ErrTooSlow)
 		case t.Low():

@@ -119,9 +119,10 @@ func (h *http2) send() {
 	case errno != 0:
 		h.cut(errno)
 	case h.Over() && !c.tls.full():
-		c.tls.closeWrite()
-		c.socket.closeWrite()
-		h.lingers, h.looked = true, l.now
+		if c.tls.closeWrite(); !c.tls.full() {
+			c.socket.closeWrite()
+			h.lingers, h.looked = true, l.now
+		}
 	}
 	open := h.Streams()
 	for _, s := range open[max(len(open)-h.opened, 0):] { // what was not answered at once counts as under way
@@ -183,7 +184,7 @@ func (h *http2) burst() syscall.Errno {
 func (h *http2) room() int {
 	s, most := h.c.socket, h.lead.now
 	if !h.lead.slow() {
-		most = maxBurst
+		most = h.c.tls.burst
 	}
 	return min(most, s.room(), h.lead.unsent()-s.backlog())
 }

@@ -28,12 +28,13 @@ type Session struct {
 	http2    *http2 // nil: HTTP/1.1
 
 	unsent []byte // records that the socket did not take
+	burst  int    // the most that is encrypted at once; it shrinks where the socket takes less than it has room for (tcp_notsent_lowat)
 	owed   int    // how many bytes that transmit was given these records complete
 }
 
 // NewSession returns a session that is still to make its handshake over c.
 func NewSession(c net.Conn, config *tls.Config) *Session {
-	s := &Session{blocking: c}
+	s := &Session{blocking: c, burst: maxBurst}
 	s.TLS = tls.Server((*carrier)(s), config)
 	return s
 }
@@ -72,29 +73,38 @@ const (
 type recordBuffers struct {
 	plain  []byte // the next record
 	sealed []byte // records that are about to be sent
+	read   int    // bytes of records that the current receive has read
 }
 
-// receive reads what there is into b. It returns 0 bytes without an error at the end.
-func (s *Session) receive(b []byte) (n int, errno syscall.Errno) {
+// receive reads what there is into b, and reports whether more may be there. It returns 0 bytes without an error
+// at the end.
+//
+// It charges the loop's allowance with each record, and with what came beside plaintext: between two bytes a
+// client may send sixteen KeyUpdates, each of which costs a derivation of keys.
+func (s *Session) receive(b []byte) (n int, more bool, errno syscall.Errno) {
+	l := s.loop
 	var err error
-	for n < len(b) && err == nil {
-		var more int
-		more, err = s.TLS.Read(b[n:])
-		n += more
+	left := l.allowance
+	for l.records.read = 0; n < len(b) && err == nil && (n == 0 || l.allowance > 0); {
+		var some int
+		some, err = s.TLS.Read(b[n:])
+		n += some
+		left--
+		l.allowance = left - max(l.records.read-n, 0)/64
 	}
 	s.rested = false
-	if len(s.loop.records.sealed) > 0 { // an alert, or the answer to a KeyUpdate
+	if len(l.records.sealed) > 0 { // an alert, or the answer to a KeyUpdate
 		if errno := s.write(); errno != 0 || len(s.unsent) > maxUnsent {
-			return 0, syscall.EPIPE
+			return 0, false, syscall.EPIPE
 		}
 	}
 	switch {
 	case err == errAgain && n == 0:
-		return 0, syscall.EAGAIN
+		return 0, false, syscall.EAGAIN
 	case err != nil && err != errAgain:
 		s.conn.halfClosed = true // so that it is read again, and the error with it
 	}
-	return n, 0
+	return n, err == nil, 0
 }
 
 // seal encrypts p. The records wait in the loop's buffer for write.
@@ -116,6 +126,11 @@ func (s *Session) write() (errno syscall.Errno) {
 		var n int
 		if n, errno = s.conn.socket.transmit(p, nil); errno == 0 && n < len(p) {
 			s.unsent, s.crowded = bytes.Clone(p[n:]), true
+		}
+		if len(s.unsent) > 2*maxRecord {
+			s.burst = max(n, maxRecord)
+		} else if n >= s.burst-maxRecord {
+			s.burst = min(s.burst+maxRecord, maxBurst)
 		}
 	}
 	return errno
@@ -148,8 +163,8 @@ func (s *Session) flush() syscall.Errno {
 // transmit encrypts and sends some of head and then of body. Bytes count as taken when the socket has their
 // records, which may be in a later call.
 //
-// Encryption cannot be undone, so it encrypts no more than the socket has room for: a slow client holds about
-// one record.
+// Encryption cannot be undone, so it encrypts no more than the socket has room for: a slow client holds a
+// record or two.
 func (s *Session) transmit(head, body []byte) (n int, full bool, errno syscall.Errno) {
 	if errno = s.flush(); errno == 0 && !s.full() && s.owed == 0 {
 		if s.owed, errno = s.sealBurst(head, body); errno == 0 {
@@ -166,7 +181,7 @@ func (s *Session) transmit(head, body []byte) (n int, full bool, errno syscall.E
 // sealBurst encrypts the beginning of head and body, and returns how many bytes that is.
 func (s *Session) sealBurst(head, body []byte) (n int, errno syscall.Errno) {
 	if n = len(head) + len(body); n > s.unasked()+maxRecord {
-		if most := max(min(s.conn.socket.room(), maxBurst), maxRecord); n > most+maxRecord {
+		if most := max(min(s.conn.socket.room(), s.burst), maxRecord); n > most+maxRecord {
 			n = max(most/maxRecord*maxRecord, len(head))
 		}
 	}
@@ -223,6 +238,7 @@ func (c *carrier) Read(b []byte) (int, error) {
 	case n == 0:
 		return 0, io.EOF
 	}
+	c.loop.records.read += n
 	return n, nil
 }
 

@@ -26,6 +26,7 @@ type Conn struct {
 	last         uint32    // the highest id that the client has used
 	accepted     uint32    // the highest id that was given to the handler
 	resets       [8]uint32 // the streams that the server reset last: frames of them may be on their way
+	forgotten    uint32    // the highest id that has dropped out of resets
 	phase        phase
 	leaving      bool // GOAWAY was sent: no stream is opened any more
 }
@@ -47,6 +48,7 @@ func (s *Server) NewConn(h Handler) *Conn {
 	c.control = appendSetting(c.control, settingMaxStreams, s.Streams)
 	// The setting counts 32 bytes more for each field, and a usual request has ten.
 	c.control = appendSetting(c.control, settingMaxHeaderList, s.MaxHeader+10*32)
+	c.control = appendNumber(c.control, frameWindowUpdate, 0, receiveWindow-initialWindow)
 	return c
 }
 
@@ -103,6 +105,7 @@ func (c *Conn) Abort(s *Stream, code Code) {
 
 func (c *Conn) reset(id uint32, code Code) {
 	c.control = appendNumber(c.control, frameReset, id, uint32(code))
+	c.forgotten = max(c.forgotten, c.resets[len(c.resets)-1])
 	copy(c.resets[1:], c.resets[:])
 	c.resets[0] = id
 }
@@ -110,7 +113,7 @@ func (c *Conn) reset(id uint32, code Code) {
 // ignores reports whether frames of a closed stream are no fault of the client: "An endpoint MUST
 // minimally process and then discard any frames it receives in this state" (RFC 9113 section 5.1).
 func (c *Conn) ignores(id uint32) bool {
-	return slices.Contains(c.resets[:], id) || c.leaving && id > c.accepted
+	return slices.Contains(c.resets[:], id) || id <= c.forgotten || c.leaving && id > c.accepted
 }
 
 // idle reports whether a stream was never opened. Even ones are the server's, which opens none.

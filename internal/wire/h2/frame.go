@@ -15,6 +15,7 @@ const (
 
 	initialWindow = 65535     // section 6.9.2
 	maxWindow     = 1<<31 - 1 // section 6.9.1
+	receiveWindow = 256 << 10 // how much of all its bodies a client may send ahead
 )
 
 // The types of frames (section 6).

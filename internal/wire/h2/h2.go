@@ -2,7 +2,8 @@
 // in by [Conn.Receive], and come out by the Append methods in the order that [Conn.Next] gives.
 //
 // It promises that only well-formed requests reach the [Handler], that no more is sent than the client's
-// windows allow, that urgent responses go first while none starves (RFC 9218), and that whatever a client
+// windows allow, that urgent responses go first while none starves (the Priority fields of RFC 9218;
+// frames that change a priority later are ignored), and that whatever a client
 // sends costs bounded memory and time.
 package h2
 
