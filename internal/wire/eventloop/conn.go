@@ -88,6 +88,14 @@ func (l *loop) heard(c *conn, e *event, said []byte) {
 	c.broken = c.broken || e.broken()
 	if c.tls != nil {
 		c.tls.readable = c.tls.readable || e.readable()
+		if len(said) > 0 {
+			c.tls.heard, c.tls.readable, said = said, len(said) == len(l.in) || c.halfClosed, nil
+			defer func() {
+				if c.tls != nil {
+					c.tls.keep()
+				}
+			}()
+		}
 	}
 	switch h := c.http2(); {
 	case h != nil:

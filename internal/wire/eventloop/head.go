@@ -17,15 +17,13 @@ func (l *loop) appendHead(b []byte, t *exchange, resp *web.Response) []byte {
 	b = append(b, ' ')
 	b = append(b, http.StatusText(resp.Status)...)
 	b = append(b, "\r\n"...)
-	common, resp := l.split(resp)
+	common, own, closes := l.fieldsOf(t, resp)
 	b = append(b, common.text...)
 	dated := common.dated
-	if adapter.AnswerFields(&t.Record, resp, func(name, value string) {
-		dated = dated || adapter.IsDate(name)
-		b = appendField(b, name, value)
-	}) {
-		t.closes = true
+	for i := range own {
+		b, dated = appendField(b, own[i].Name, own[i].Value), dated || own[i].date
 	}
+	t.closes = t.closes || closes
 	if !dated {
 		b = appendField(b, "Date", l.dateOf(t))
 	}
@@ -48,21 +46,20 @@ func appendField(b []byte, name, value string) []byte {
 // appendFields appends the fields of a response as HTTP/2 has them. It ignores a wish to close the connection:
 // the other requests on it have nothing to do with this one.
 func (l *loop) appendFields(b []byte, c *h2.Conn, t *exchange, resp *web.Response) []byte {
-	common, resp := l.split(resp)
+	common, own, _ := l.fieldsOf(t, resp)
 	common.encode()
 	for _, f := range common.repeated {
 		b = c.AppendRepeated(b, f.Name, f.Value)
 	}
 	b = append(b, common.block...)
 	dated := common.dated
-	adapter.AnswerFields(&t.Record, resp, func(name, value string) {
-		if h2.Repeats(name) {
-			b = c.AppendRepeated(b, name, value)
+	for i := range own {
+		if f := &own[i]; f.repeats {
+			b = c.AppendRepeated(b, f.Name, f.Value)
 		} else {
-			dated = dated || adapter.IsDate(name)
-			b = h2.AppendField(b, name, value)
+			b, dated = h2.AppendField(b, f.Name, f.Value), dated || f.date
 		}
-	})
+	}
 	if !dated {
 		b = h2.AppendField(b, "Date", l.dateOf(t))
 	}
@@ -73,14 +70,61 @@ func (l *loop) appendFields(b []byte, c *h2.Conn, t *exchange, resp *web.Respons
 	return b
 }
 
-// split returns the fields that resp shares with others as they were rendered before, and a response with the rest.
-func (l *loop) split(resp *web.Response) (*commonHead, *web.Response) {
-	c := l.common.of(resp.Base)
-	if c == nil || c.meets(&resp.Header) {
-		return &l.common.none, resp
+// An ownField is a field of a response that goes on the wire and is not among those rendered before.
+type ownField struct {
+	web.Field
+	date, repeats bool
+}
+
+// ownFields are those of the last response. The next one has the same names as a rule, and most of the values.
+type ownFields struct {
+	list   []ownField
+	common *commonHead // of that response; nil: the list has its shared fields as well
+}
+
+// fieldsOf returns the fields that resp shares with others as they were rendered before, and the rest, which is valid
+// until the next call. Closes says that the handler wants the connection closed.
+func (l *loop) fieldsOf(t *exchange, resp *web.Response) (common *commonHead, own []ownField, closes bool) {
+	o := &l.own
+	common = l.common.of(resp.Base)
+	if common != nil && common == o.common && o.update(&resp.Header, l.Account.AltSvc != "") {
+		return common, o.list, false
 	}
-	l.own.Header = resp.Header
-	return c, &l.own
+	rest := resp
+	if o.list, o.common = o.list[:0], nil; common == nil || common.meets(&resp.Header) {
+		common = &l.common.none
+	} else {
+		rest, o.common = &web.Response{Header: resp.Header}, common
+	}
+	closes = adapter.AnswerFields(&t.Record, rest, func(name, value string) {
+		o.list = append(o.list, ownField{web.Field{Name: name, Value: value}, adapter.IsDate(name), h2.Repeats(name)})
+	})
+	return common, o.list, closes
+}
+
+// update takes the values of h, if it has the names of the list and no value that is not to be sent. The
+// listener's Alt-Svc follows these in the list.
+func (o *ownFields) update(h *web.Header, altSvc bool) bool {
+	list := o.list
+	if altSvc {
+		list = list[:len(list)-1]
+	}
+	if h.Len() != len(list) {
+		return false
+	}
+	for f := range h.All() {
+		last := &list[0]
+		if list = list[1:]; f.Name != last.Name {
+			return false
+		}
+		if f.Value != last.Value {
+			if f.Value == "" || !f.Valid() {
+				return false
+			}
+			last.Value = f.Value
+		}
+	}
+	return true
 }
 
 // dateOf returns "the date and time at which the message was originated" (RFC 9110 section 6.6.1).

@@ -123,6 +123,9 @@ func (l *loop) handOver(c *conn, read []byte) {
 	if c.begun {
 		out.Begun = begun.Add(time.Duration(c.since) * time.Second)
 	}
-	c.tls = nil // posts for c may still come, and the session is no longer the loop's
+	if c.tls != nil {
+		c.tls.keep()
+		c.tls = nil // the session is no longer the loop's
+	}
 	l.HandOver(out)
 }

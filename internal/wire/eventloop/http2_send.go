@@ -101,8 +101,9 @@ func (h *http2) list() {
 	}
 }
 
-// send sends frames until there are none, the socket is full, or others must have their turn.
-func (h *http2) send() {
+// send sends frames until there are none, the socket is full, or others must have their turn. With gather a few
+// records that are all there is are left for the next call.
+func (h *http2) send(gather bool) {
 	l, c := h.loop, h.c
 	if c.gone || h.lingers {
 		return
@@ -113,7 +114,7 @@ func (h *http2) send() {
 			l.later(c)
 			break
 		}
-		errno = h.burst()
+		errno = h.burst(gather)
 	}
 	switch {
 	case errno != 0:
@@ -151,7 +152,7 @@ func (h *http2) learn(n int, start, end time.Time, full bool) {
 }
 
 // burst encrypts as many records as the line and the socket have room for, and sends them by one call of the kernel.
-func (h *http2) burst() syscall.Errno {
+func (h *http2) burst(gather bool) syscall.Errno {
 	l, s := h.loop, h.c.tls
 	n, most, asked := 0, h.lead.now, false
 	for n+h2.FrameHead+leastData < most && h.Pending() {
@@ -168,11 +169,16 @@ func (h *http2) burst() syscall.Errno {
 			most, asked = h.room(), true
 		}
 	}
+	h.patience.Sent(int64(n))
+	if gather && n <= 2*maxRecord && !h.Pending() && s.gather() {
+		h.learn(n, l.now, l.now, false)
+		return 0
+	}
 	errno := s.write()
 	if n > maxRecord {
 		l.now = time.Now()
 	}
-	if h.patience.Sent(int64(n)); s.full() {
+	if s.full() {
 		h.stuck = stuck{n, l.now}
 	} else {
 		h.learn(n, l.now, l.now, false)

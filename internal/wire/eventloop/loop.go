@@ -28,7 +28,7 @@ type loop struct {
 	book    fieldBook
 	common  commonHeads
 	http2   http2Shared
-	own     web.Response // the fields of a response that are its own
+	own     ownFields
 	req     *web.Request // the next one
 	now     time.Time    // a moment ago
 	spare   []*exchange  // of requests that were answered at once

@@ -50,13 +50,13 @@ func (l *loop) connOf(e *event) *conn {
 	return nil
 }
 
-// hear reads from the plain connections that wait for no answer.
+// hear reads from the connections that wait for no answer.
 func (l *loop) hear(events []event) {
 	free, most := l.ear, len(l.in)
 	for i := range events {
 		l.said[i] = nil
 		c := l.connOf(&events[i])
-		if c == nil || c.tls != nil || c.exchange != nil || len(c.rest) > 0 || !events[i].readable() || len(free) < most {
+		if c == nil || c.tls != nil && !c.tls.listens() || c.exchange != nil || len(c.rest) > 0 || !events[i].readable() || len(free) < most {
 			continue
 		}
 		if n, errno := c.socket.receive(free[:most]); errno == 0 && n > 0 { // else read finds out
@@ -88,22 +88,32 @@ func (l *loop) gather(t *exchange) (ok bool) {
 	return true
 }
 
-// dispatch sends what was gathered.
+// dispatch sends what was gathered. It first encrypts all that is small, and then calls the kernel for all.
 func (l *loop) dispatch() {
 	for i := 0; i < len(l.streams); i++ { // sending may add more
+		l.allowance, l.streams[i].listed = visit, false
+		l.streams[i].send(true)
+	}
+	for _, t := range l.outbox {
+		if t.c.tls != nil {
+			t.c.tls.prepare(t.head[:len(t.head)+len(t.piece)])
+		}
+	}
+	for i := 0; i < len(l.streams); i++ {
 		h := l.streams[i]
-		l.streams[i], h.listed = nil, false
-		l.allowance = visit
-		h.send()
+		if l.streams[i] = nil; h.listed || h.c.tls.gathered {
+			l.allowance, h.listed = visit, false
+			h.send(false)
+		}
 	}
-	if l.streams = l.streams[:0]; len(l.outbox) == 0 {
-		return
+	if l.streams = l.streams[:0]; len(l.outbox) > 0 {
+		l.now, l.sending = time.Now(), true
 	}
-	l.now, l.sending = time.Now(), true
 	for i, t := range l.outbox {
 		l.outbox[i] = nil
 		l.allowance = visit
 		l.push(t)
 	}
 	l.outbox, l.mark, l.sending = l.outbox[:0], 0, false
+	l.records.sealed, l.records.mark = l.records.sealed[:0], 0
 }

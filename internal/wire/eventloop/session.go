@@ -19,6 +19,7 @@ type Session struct {
 	Verified bool // the client showed a certificate that was verified
 
 	readable bool // the socket may have something
+	gathered bool // unsent lies in the loop's buffer
 	crowded  bool // the socket has been full
 	rested   bool // nothing was read since the buffers were given back
 
@@ -27,6 +28,7 @@ type Session struct {
 	conn     *conn
 	http2    *http2 // nil: HTTP/1.1
 
+	heard  []byte // records that were read from the socket, and not yet by crypto/tls
 	unsent []byte // records that the socket did not take
 	burst  int    // the most that is encrypted at once; it shrinks where the socket takes less than it has room for (tcp_notsent_lowat)
 	owed   int    // how many bytes that transmit was given these records complete
@@ -69,11 +71,29 @@ const (
 	maxUnsent = 2 * maxBurst
 )
 
-// recordBuffers are what the sessions of a loop share. They are empty between two connections' turns.
+// recordBuffers are what the sessions of a loop share.
 type recordBuffers struct {
 	plain  []byte // the next record
 	sealed []byte // records that are about to be sent
+	mark   int    // in sealed: those before it wait for the end of the round, those behind it are one session's
 	read   int    // bytes of records that the current receive has read
+}
+
+// take returns the records of the session whose turn it is. They are valid until the next is sealed.
+func (r *recordBuffers) take() []byte {
+	p := r.sealed[r.mark:]
+	r.sealed = r.sealed[:r.mark]
+	return p
+}
+
+// listens reports whether the round may read from the socket before the session's turn.
+func (s *Session) listens() bool { return len(s.heard) == 0 && (s.http2 == nil || !s.http2.Failed()) }
+
+// keep copies what was heard and not yet read out of the loop's buffer.
+func (s *Session) keep() {
+	if len(s.heard) > 0 {
+		s.heard = bytes.Clone(s.heard)
+	}
 }
 
 // receive reads what there is into b, and reports whether more may be there. It returns 0 bytes without an error
@@ -93,7 +113,7 @@ func (s *Session) receive(b []byte) (n int, more bool, errno syscall.Errno) {
 		l.allowance = left - max(l.records.read-n, 0)/64
 	}
 	s.rested = false
-	if len(l.records.sealed) > 0 { // an alert, or the answer to a KeyUpdate
+	if len(l.records.sealed) > l.records.mark { // an alert, or the answer to a KeyUpdate
 		if errno := s.write(); errno != 0 || len(s.unsent) > maxUnsent {
 			return 0, false, syscall.EPIPE
 		}
@@ -110,7 +130,7 @@ func (s *Session) receive(b []byte) (n int, more bool, errno syscall.Errno) {
 // seal encrypts p. The records wait in the loop's buffer for write.
 func (s *Session) seal(p []byte) syscall.Errno {
 	if _, err := s.TLS.Write(p); err != nil { // an alert has ended the session
-		s.loop.records.sealed = s.loop.records.sealed[:0]
+		s.loop.records.take()
 		return syscall.EPIPE
 	}
 	return 0
@@ -118,8 +138,7 @@ func (s *Session) seal(p []byte) syscall.Errno {
 
 // write sends the records in the loop's buffer, and keeps what the socket does not take.
 func (s *Session) write() (errno syscall.Errno) {
-	p := s.loop.records.sealed
-	s.loop.records.sealed = p[:0]
+	p := s.loop.records.take()
 	if s.full() {
 		s.unsent = append(s.unsent, p...)
 	} else if len(p) > 0 {
@@ -134,6 +153,18 @@ func (s *Session) write() (errno syscall.Errno) {
 		}
 	}
 	return errno
+}
+
+// gather leaves the records in the loop's buffer for the end of the round, which must call flush. It reports false if
+// the buffer has enough.
+func (s *Session) gather() bool {
+	r := &s.loop.records
+	end := len(r.sealed)
+	if end > maxGathered {
+		return false
+	}
+	s.unsent, s.gathered, r.mark = r.sealed[r.mark:end:end], true, end
+	return true
 }
 
 // unasked returns how many bytes are encrypted before the socket is asked how much room it has. Asking costs as
@@ -156,7 +187,10 @@ func (s *Session) flush() syscall.Errno {
 	n, errno := s.conn.socket.transmit(s.unsent, nil)
 	if s.unsent = s.unsent[n:]; !s.full() {
 		s.unsent = nil
+	} else if s.gathered {
+		s.unsent, s.crowded = bytes.Clone(s.unsent), true
 	}
+	s.gathered = false
 	return errno
 }
 
@@ -176,6 +210,14 @@ func (s *Session) transmit(head, body []byte) (n int, full bool, errno syscall.E
 	}
 	n, s.owed = s.owed, 0
 	return n, false, 0
+}
+
+// prepare encrypts a small response, which transmit is given later in the round.
+func (s *Session) prepare(p []byte) {
+	if !s.full() && s.owed == 0 && len(s.loop.records.sealed)+len(p) < maxGathered/2 && s.seal(p) == 0 {
+		s.owed = len(p)
+		s.gather()
+	}
 }
 
 // sealBurst encrypts the beginning of head and body, and returns how many bytes that is.
@@ -223,6 +265,15 @@ func (again) Temporary() bool { return true }
 // it again, so most requests take one call.
 func (c *carrier) Read(b []byte) (int, error) {
 	switch {
+	case len(c.heard) > 0:
+		n := copy(b, c.heard)
+		if c.heard = c.heard[n:]; len(c.heard) == 0 {
+			c.heard = nil
+		}
+		if c.blocking == nil {
+			c.loop.records.read += n
+		}
+		return n, nil
 	case c.blocking != nil:
 		return c.blocking.Read(b)
 	case !c.readable:

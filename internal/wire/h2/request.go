@@ -99,6 +99,7 @@ func (r *Request) readPseudo(fields []web.Field) (others []web.Field, scheme, ma
 			r.Host, i = f.Value, 2
 		case ":path":
 			r.Target, i = f.Value, 3
+			_, f.Value, _ = strings.Cut(f.Value, "?") // web.ParsePath looks at each byte of the path, which may be long
 		default:
 			return nil, "", "a pseudo-field is unknown"
 		}
