@@ -31,18 +31,20 @@ type TLSOptions struct {
 	Handshakes       int           // at once; a further one costs the oldest its place. 0: 4096
 	Streams          int           // requests at once on a connection of HTTP/2. 0: 128
 
-	AltSvc string // the Alt-Svc field of every response (RFC 7838); "": none
+	NoShortcuts bool   // crypto/tls is used by its public interface alone, for more processor time and memory
+	AltSvc      string // the Alt-Svc field of every response (RFC 7838); "": none
 }
 
 // A TLS serves a Handler over TLS, HTTP/1.1 and HTTP/2 on one port: a client says in its handshake which it
 // speaks (ALPN, RFC 7301), and one that says nothing is taken to speak HTTP/1.1. It makes the handshakes,
 // and then gives connections to a [Fast].
 type TLS struct {
-	fast    *Fast
-	base    *tls.Config
-	hands   *handshakes
-	patient time.Duration // HandshakeTimeout
-	metrics *tlsMetrics
+	fast      *Fast
+	base      *tls.Config
+	hands     *handshakes
+	patient   time.Duration // HandshakeTimeout
+	metrics   *tlsMetrics
+	shortcuts bool
 
 	mu     sync.Mutex
 	ln     net.Listener  // guarded by mu; nil: not served yet
@@ -74,10 +76,11 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 		return nil, err
 	}
 	t := &TLS{
-		fast:    fast,
-		hands:   newHandshakes(cmp.Or(o.Handshakes, defaultHandshakes), max(runtime.GOMAXPROCS(0)/2, 1)),
-		patient: cmp.Or(o.HandshakeTimeout, defaultHeaderTimeout),
-		metrics: newTLSMetrics(o.Registerer, o.Name, fast.acc.Log),
+		fast:      fast,
+		shortcuts: !o.NoShortcuts,
+		hands:     newHandshakes(cmp.Or(o.Handshakes, defaultHandshakes), max(runtime.GOMAXPROCS(0)/2, 1)),
+		patient:   cmp.Or(o.HandshakeTimeout, defaultHeaderTimeout),
+		metrics:   newTLSMetrics(o.Registerer, o.Name, fast.acc.Log),
 	}
 	fast.room.silent, fast.acc.AltSvc = true, o.AltSvc
 	fast.http2 = eventloop.HTTP2Options{
@@ -169,6 +172,7 @@ func (t *TLS) accept(ln net.Listener) error {
 func (t *TLS) shake(h *handshake) {
 	defer h.end()
 	s := eventloop.NewSession(h, t.base)
+	s.Shortcuts = t.shortcuts
 	c := eventloop.Conn{Socket: h.Conn, TLS: s, Remote: adapter.AddrPort(h.RemoteAddr()), Young: true}
 	_ = h.SetReadDeadline(h.start.Add(t.patient))
 	err := s.TLS.Handshake()

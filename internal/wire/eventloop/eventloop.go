@@ -128,7 +128,7 @@ func (g *Group) Adopt(c Conn) error {
 		return err
 	}
 	if c.TLS != nil {
-		c.TLS.Attach(nil)
+		c.TLS.park()
 	}
 	g.all[g.next.Add(1)%uint32(len(g.all))].post(post{arrival: &conn{
 		socket: s, tls: c.TLS, remote: c.Remote, rest: c.Read, young: c.Young, trips: c.Trips,

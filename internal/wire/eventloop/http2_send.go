@@ -200,8 +200,7 @@ const leastData = 256
 
 // record returns the frames of the next record. Brief says that other connections are to have their turn then.
 func (h *http2) record() (b []byte, brief bool) {
-	l := h.loop
-	b = h.AppendControl(l.records.plain[:0])
+	b = h.AppendControl(h.c.tls.blank())
 	for len(b) < maxRecord-h2.FrameHead-leastData && !brief {
 		s := h.Next()
 		if s == nil {
@@ -214,8 +213,7 @@ func (h *http2) record() (b []byte, brief bool) {
 			b, brief = h.appendData(b, t)
 		}
 	}
-	l.records.plain = h.AppendControl(b)
-	return l.records.plain, brief
+	return h.AppendControl(b), brief
 }
 
 func (h *http2) appendHeader(b []byte, t *exchange) []byte {

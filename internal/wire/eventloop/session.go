@@ -6,17 +6,19 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 )
 
 // A Session is a connection over TLS. Its handshake has a goroutine and a connection that blocks. Once a loop
-// has it crypto/tls still makes and opens all records, but reads what the socket has without waiting, and writes
-// to the loop's buffer.
+// has it crypto/tls still has the keys and opens all records, but reads what the socket has without waiting,
+// and writes to the loop's buffer.
 type Session struct {
-	TLS      *tls.Conn
-	HTTP2    bool // the handshake agreed on it
-	Verified bool // the client showed a certificate that was verified
+	TLS       *tls.Conn
+	HTTP2     bool // the handshake agreed on it
+	Verified  bool // the client showed a certificate that was verified
+	Shortcuts bool // it may reach into crypto/tls, to seal records in place and to give back buffers
 
 	readable bool // the socket may have something
 	gathered bool // unsent lies in the loop's buffer
@@ -24,6 +26,7 @@ type Session struct {
 	rested   bool // nothing was read since the buffers were given back
 
 	blocking net.Conn // beneath TLS; nil: a loop has the session
+	sealer   *sealer  // nil: crypto/tls makes all records
 	loop     *loop
 	conn     *conn
 	http2    *http2 // nil: HTTP/1.1
@@ -44,17 +47,25 @@ func NewSession(c net.Conn, config *tls.Config) *Session {
 // Attach has a session that was handed over go on over c.
 func (s *Session) Attach(c net.Conn) {
 	s.blocking, s.loop, s.conn, s.readable = c, nil, nil, true
-	if c == nil {
-		s.rested = false
-		s.rest()
+}
+
+// park readies the session for a loop.
+func (s *Session) park() {
+	s.Attach(nil)
+	if s.Shortcuts {
+		s.sealer = newSealer(s.TLS)
 	}
+	s.rested = false
+	s.rest()
 }
 
 // rest gives back what an idle session does not need.
 func (s *Session) rest() {
 	if !s.rested {
 		s.rested = true
-		dropBuffers(s.TLS)
+		if s.Shortcuts {
+			dropBuffers(s.TLS)
+		}
 		if s.http2 != nil {
 			s.http2.Rest()
 		}
@@ -127,9 +138,26 @@ func (s *Session) receive(b []byte) (n int, more bool, errno syscall.Errno) {
 	return n, err == nil, 0
 }
 
-// seal encrypts p. The records wait in the loop's buffer for write.
+// blank returns an empty buffer for the plaintext of the next record, which is valid until seal.
+func (s *Session) blank() (b []byte) {
+	r := &s.loop.records
+	if s.sealer == nil {
+		r.plain = slices.Grow(r.plain[:0], maxRecord)
+		return r.plain
+	}
+	r.sealed, b = place(r.sealed)
+	return b
+}
+
+// seal encrypts p. The records wait in the loop's buffer for write or gather.
 func (s *Session) seal(p []byte) syscall.Errno {
-	if _, err := s.TLS.Write(p); err != nil { // an alert has ended the session
+	var err error
+	if r := &s.loop.records; s.sealer != nil {
+		r.sealed, err = s.sealer.seal(r.sealed, p)
+	} else {
+		_, err = s.TLS.Write(p)
+	}
+	if err != nil { // an alert has ended the session
 		s.loop.records.take()
 		return syscall.EPIPE
 	}
@@ -231,8 +259,7 @@ func (s *Session) sealBurst(head, body []byte) (n int, errno syscall.Errno) {
 	body = body[:n-len(head)]
 	if len(head) > 0 && len(body) > 0 { // they share a record
 		first := min(len(body), max(maxRecord-len(head), 0))
-		s.loop.records.plain = append(append(s.loop.records.plain[:0], head...), body[:first]...)
-		head, body = s.loop.records.plain, body[first:]
+		head, body = append(append(s.blank(), head...), body[:first]...), body[first:]
 	}
 	for _, p := range [...][]byte{head, body} {
 		if len(p) > 0 && errno == 0 {
