@@ -3,6 +3,7 @@ package web
 import (
 	"iter"
 	"net/http"
+	"sync"
 )
 
 // A Response is an HTTP response.
@@ -20,6 +21,8 @@ type Response struct {
 	// MinRate is how many bytes/s the client must read on average, if that is more than the listener demands: a
 	// slower player could not play what it gets. 0: no more than that.
 	MinRate int64
+
+	answer *answer // that it is a part of; nil: none
 }
 
 // NewResponse returns a Response with the given name, value header pairs.
@@ -30,16 +33,29 @@ func NewResponse(status int, body Body, pairs ...string) *Response {
 // room is how many fields of its own a response of NewAnswer can have without another allocation.
 const room = 8
 
-// NewAnswer returns a Response that shares base, with room for a few fields of
-// its own, in one allocation.
+// An answer is a Response with room for its own fields.
+type answer struct {
+	Response
+	room [room]Field
+}
+
+var answers = sync.Pool{New: func() any { return new(answer) }}
+
+// NewAnswer returns a Response that shares base, with room for a few fields of its own. It is for one request: a
+// handler that returns it from [AsyncHandler.Start] keeps neither it nor its Header.
 func NewAnswer(status int, base *Header) *Response {
-	a := new(struct {
-		Response
-		room [room]Field
-	})
-	a.Status, a.Base = status, base
-	a.Header.fields = a.room[:0]
+	a := answers.Get().(*answer)
+	a.Status, a.Base, a.Header.fields, a.answer = status, base, a.room[:0], a
 	return &a.Response
+}
+
+// Recycle lets NewAnswer use r again, if r is from there: such responses are most of the garbage of cache hits.
+// It is for the receiver of a response of [AsyncHandler.Start] that has sent it, and does not close the Body.
+func (r *Response) Recycle() {
+	if a := r.answer; a != nil && r == &a.Response { // and not a copy
+		*a = answer{}
+		answers.Put(a)
+	}
 }
 
 // Text returns a Response of plain text that no cache stores, for errors and small status pages.

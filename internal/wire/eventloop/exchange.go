@@ -47,7 +47,7 @@ type exchange struct {
 	unwatch    func()                  // nil: the body is not watched
 	ctx        context.Context         // nil: no goroutine works for it
 	cancel     context.CancelCauseFunc // of ctx
-	resp       *web.Response           // what the goroutine was answered
+	resp       *web.Response           // what the handler answered at once, or a goroutine
 	pending    web.PendingRequest      // what the handler makes of the request; nil: it has answered
 	informed   atomic.Int32            // interim responses that it gave
 	called     atomic.Bool             // the handler called wake or inform
@@ -115,7 +115,8 @@ func (l *loop) start(t *exchange) {
 	resp, pending := l.call(t)
 	if resp != nil || pending == nil {
 		t.known = t.known || t.called.Load() // there may be posts for it
-		l.answer(t, adapter.Sane(&t.Record, resp, nil))
+		t.resp = adapter.Sane(&t.Record, resp, nil)
+		l.answer(t, t.resp)
 		return
 	}
 	l.req = new(web.Request) // the pending request may keep the other
@@ -143,7 +144,7 @@ func (t *exchange) panicked(v any) *web.Response {
 // hold keeps the exchange beyond the call in which it began.
 func (t *exchange) hold(s stage) {
 	t.Fly()
-	t.stage, t.known = s, true
+	t.stage, t.known, t.resp = s, true, nil
 	if t.c.http2() == nil {
 		t.c.exchange = t
 	}
@@ -353,6 +354,9 @@ func (l *loop) finish(t *exchange, err error) {
 		l.finish1(t, err)
 	}
 	if !t.known && len(l.spare) < maxSpare {
+		if t.resp != nil {
+			t.resp.Recycle()
+		}
 		*t = exchange{wake: t.wake, inform: t.inform}
 		l.spare = append(l.spare, t)
 	}

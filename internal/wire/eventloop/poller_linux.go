@@ -82,7 +82,12 @@ func (p *poller) remove(s socket) { _ = unix.EpollCtl(p.fd, unix.EPOLL_CTL_DEL, 
 // rouse ends a wait. Any goroutine may call it.
 func (p *poller) rouse() {
 	one := [8]byte{1}
-	_, _ = unix.Write(p.bell, one[:])
+	p.ring(unix.SYS_WRITE, &one)
+}
+
+// ring writes or reads the bell, past the scheduler: an ordinary call would wake its monitor thread.
+func (p *poller) ring(call uintptr, count *[8]byte) {
+	_, _, _ = syscall.RawSyscall(call, uintptr(p.bell), uintptr(unsafe.Pointer(count)), uintptr(len(count)))
 }
 
 // breathing is how long a busy loop keeps its processor. Go looks for what has come from the
@@ -103,7 +108,7 @@ func (p *poller) wait(sleeps func() bool) []event {
 	for i := range happened {
 		if happened[i].Fd == ringing {
 			var count [8]byte
-			_, _ = unix.Read(p.bell, count[:])
+			p.ring(unix.SYS_READ, &count)
 			happened[i] = happened[len(happened)-1]
 			return happened[:len(happened)-1]
 		}
