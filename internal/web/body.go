@@ -37,7 +37,8 @@ type Body interface {
 	View(off int64) ([]byte, State)
 
 	// File returns the open file that holds the bytes from off on: n of them at
-	// position pos, for sendfile. ok is false where there is no such file.
+	// position pos, for sendfile. ok is false where there is no such file. Where there is one, View
+	// returns its mapped pages, and they are never written again: sockets may keep them beyond Close.
 	File(off int64) (fd uintptr, pos, n int64, ok bool)
 
 	// Watch calls wake once, as soon as View(off) returns bytes or a final state: from within Watch if it does so

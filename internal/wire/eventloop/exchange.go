@@ -36,6 +36,7 @@ type exchange struct {
 	head    []byte // goes out before more of the body does
 	file    int    // where the piece lies, for the kernel to send it without a copy; 0: in none
 	pos     int64  // in the file
+	unpiped bool   // the socket takes too little at once for the pipe
 
 	// Of HTTP/2.
 	stream   *h2.Stream    // nil: it is over

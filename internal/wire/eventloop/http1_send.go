@@ -61,7 +61,7 @@ func (l *loop) send(t *exchange) (more bool, err error) {
 			err := t.watch()
 			return err == nil, err
 		}
-		n, full, errno := t.transmit()
+		n, full, errno := t.transmit(l)
 		if errno != 0 {
 			return false, errno
 		}
@@ -86,7 +86,7 @@ func (l *loop) send(t *exchange) (more bool, err error) {
 }
 
 // transmit sends some of head and piece, and reports whether the socket is full.
-func (t *exchange) transmit() (n int, full bool, errno syscall.Errno) {
+func (t *exchange) transmit(l *loop) (n int, full bool, errno syscall.Errno) {
 	switch c := t.c; {
 	case t.joined:
 		return c.transmit(t.head[:len(t.head)+len(t.piece)], nil)
@@ -96,8 +96,15 @@ func (t *exchange) transmit() (n int, full bool, errno syscall.Errno) {
 				return n, true, errno
 			}
 		}
-		sent, errno := c.socket.transmitFile(t.file, t.pos, len(t.piece))
-		return n + sent, sent == 0, errno // sendfile may stop early for other reasons
+		piped := 0
+		if !t.unpiped {
+			piped, t.unpiped = l.pipe.transmit(c.socket, t.piece)
+		}
+		if piped == len(t.piece) {
+			return n + piped, false, 0
+		}
+		sent, errno := c.socket.transmitFile(t.file, t.pos+int64(piped), len(t.piece)-piped)
+		return n + piped + sent, sent == 0, errno // sendfile may stop early for other reasons
 	case len(t.head) > 0 && len(t.piece) <= fewBytes && c.tls == nil: // to copy them costs less than to say where they are
 		return c.transmit(append(t.head, t.piece...), nil)
 	default:

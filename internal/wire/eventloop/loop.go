@@ -21,6 +21,7 @@ type post struct {
 type loop struct {
 	*Group
 	events poller
+	pipe   pipe
 	round
 	in      []byte // what is read: a request's header at most
 	out     []byte // heads of HTTP/1.1 that are being written, and perhaps bodies
@@ -58,7 +59,11 @@ func newLoop(g *Group) (*loop, error) {
 	l := &loop{Group: g, req: new(web.Request), in: make([]byte, g.MaxHeader), out: make([]byte, 0, 2*fewBytes)}
 	l.ear = make([]byte, earSize+g.MaxHeader)
 	l.http2.server = h2.NewServer(h2.Options{Streams: g.HTTP2.Streams, MaxHeader: g.MaxHeader})
-	return l, l.events.open()
+	if err := l.events.open(); err != nil {
+		return l, err
+	}
+	l.pipe.open()
+	return l, nil
 }
 
 func (l *loop) free() {
@@ -66,6 +71,7 @@ func (l *loop) free() {
 	defer l.mu.Unlock()
 	l.dead = true
 	l.events.close()
+	l.pipe.close()
 }
 
 // run serves until the loop is over, when it has no connections any more.

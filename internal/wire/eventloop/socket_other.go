@@ -113,3 +113,10 @@ func (r *relay) room() int          { return 4 * maxRecord }
 func (r *relay) release() (net.Conn, error)                        { return nil, errors.ErrUnsupported }
 func (r *relay) transmitHead(head []byte) (int, syscall.Errno)     { return r.transmit(head, nil) }
 func (r *relay) transmitFile(int, int64, int) (int, syscall.Errno) { return 0, syscall.ENOSYS }
+
+// A pipe sends nothing here.
+type pipe struct{}
+
+func (pipe) open()                               {}
+func (pipe) close()                              {}
+func (pipe) transmit(socket, []byte) (int, bool) { return 0, true }
