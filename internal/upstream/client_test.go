@@ -86,6 +86,7 @@ func TestRequestAndResponsePassUnchanged(t *testing.T) {
 		h := w.Header()
 		h.Set("Content-Encoding", "gzip")
 		h.Set("Connection", "X-Mine")
+		h.Set("Alt-Svc", `h3=":8443"`)
 		h.Set("X-Mine", "1")
 		h.Set("Keep-Alive", "5")
 		h["Set-Cookie"] = []string{"a=1", "b=2"}
@@ -107,7 +108,7 @@ func TestRequestAndResponsePassUnchanged(t *testing.T) {
 	if err != nil || string(answer) != "not really gzip" || resp.Status != 302 || resp.Get("Location") != "/elsewhere" || resp.Get("Content-Encoding") != "gzip" {
 		t.Errorf("%d %v %q %v", resp.Status, slices.Collect(resp.Fields()), answer, err)
 	}
-	if resp.Header.Has("Connection") || resp.Header.Has("X-Mine") || resp.Header.Has("Keep-Alive") || resp.Header.Has("Content-Length") ||
+	if resp.Header.Has("Connection") || resp.Header.Has("X-Mine") || resp.Header.Has("Alt-Svc") || resp.Header.Has("Keep-Alive") || resp.Header.Has("Content-Length") ||
 		!slices.Equal(slices.Collect(resp.Header.Values("Set-Cookie")), []string{"a=1", "b=2"}) {
 		t.Errorf("answer's header %v", slices.Collect(resp.Fields()))
 	}

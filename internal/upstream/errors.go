@@ -111,13 +111,14 @@ func checkHeader(in *http.Response) error {
 	return nil
 }
 
-// responseHeader returns a response's header in a fixed order, without hop-by-hop fields and Content-Length.
+// responseHeader returns a response's header in a fixed order, without hop-by-hop fields and Content-Length, and
+// without Alt-Svc, whose ports are those of the upstream and would be taken for ours (RFC 7838 section 3).
 func responseHeader(in http.Header) web.Header {
 	connection := strings.Join(in["Connection"], ",")
 	names := make([]string, 0, len(in))
 	n := 0
 	for name, values := range in {
-		if !web.IsHopByHop(name) && name != "Content-Length" && !web.HasToken(connection, name) {
+		if !web.IsHopByHop(name) && name != "Content-Length" && name != "Alt-Svc" && !web.HasToken(connection, name) {
 			names = append(names, name)
 			n += len(values)
 		}
