@@ -133,11 +133,11 @@ groups:
       - alert: WeirViewersGetErrors
         expr: |
           (
-            sum by (instance) (rate(weir_http_requests_total{listener="viewers", code_class="5xx"}[1m]))
+            sum by (instance) (rate(weir_http_requests_total{listener=~"viewers.*", code_class="5xx"}[1m]))
               - sum by (instance) (rate(weir_origin_stalled_total[1m]) or rate(weir_edge_stalled_total[1m]))
-            or sum by (instance) (rate(weir_http_requests_total{listener="viewers", code_class="5xx"}[1m]))
+            or sum by (instance) (rate(weir_http_requests_total{listener=~"viewers.*", code_class="5xx"}[1m]))
           )
-            > 0.01 * sum by (instance) (rate(weir_http_requests_total{listener="viewers"}[1m]))
+            > 0.01 * sum by (instance) (rate(weir_http_requests_total{listener=~"viewers.*"}[1m]))
         for: 1m
         labels: {severity: page}
         annotations:
@@ -172,7 +172,7 @@ groups:
         expr: |
           sum by (instance) (
             rate(weir_edge_refused_total{reason=~"rate_.+"}[5m])
-            or rate(weir_http_connections_refused_total{listener="viewers", reason="address"}[5m])) > 10
+            or rate(weir_http_connections_refused_total{listener=~"viewers.*", reason="address"}[5m])) > 10
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -9,8 +9,8 @@ tests:
       - {series: 'weir_edge_origin_up{instance="edge1", origin="http://o1:8080"}', values: "1x4 0x20"}
       - {series: 'weir_edge_origin_up{instance="edge1", origin="http://o2:8080"}', values: "1x3 0x2 1x20"}
       - {series: 'weir_upstream_requests_total{instance="edge1", upstream="o1:8080", outcome="upstream_busy"}', values: "0x8 5x16"}
-      - {series: 'weir_http_requests_total{listener="viewers", instance="edge1", code_class="2xx"}', values: "0+1000x24"}
-      - {series: 'weir_http_requests_total{listener="viewers", instance="edge1", code_class="5xx"}', values: "0+20x24"}
+      - {series: 'weir_http_requests_total{listener="viewers-tls", instance="edge1", code_class="2xx"}', values: "0+1000x24"}
+      - {series: 'weir_http_requests_total{listener="viewers-tls", instance="edge1", code_class="5xx"}', values: "0+20x24"}
       # An origin with an encoder that stands still, and an edge that also fails by itself.
       - {series: 'weir_http_requests_total{listener="viewers", instance="origin1", code_class="2xx"}', values: "0+100x24"}
       - {series: 'weir_http_requests_total{listener="viewers", instance="origin1", code_class="5xx"}', values: "0+20x24"}
