@@ -50,6 +50,10 @@ tls:
   # two or three waiting for each rendition. More for CDNs that ask through few
   # connections.                                                         (live)
   streams: 128
+  # weir encrypts records in its own buffers with the cipher of Go's TLS library,
+  # and frees that library's idle buffers. false: it uses the library's public
+  # interface alone, for more processor time and memory: docs/serving.md. (live)
+  shortcuts: true
   # HTTP/3 too, on the UDP port of tls.listen, which firewalls must let in.
   # Browsers learn of it by Alt-Svc. For phones on lossy networks; it costs
   # several times the processor time: see docs/operations.md. Not with share_port.

@@ -81,7 +81,7 @@ func DefaultEdge() *Edge {
 	}
 }
 
-func defaultTLS() TLS { return TLS{MinVersion: "1.2", Streams: 128} }
+func defaultTLS() TLS { return TLS{MinVersion: "1.2", Streams: 128, Shortcuts: true} }
 
 func defaultLimits() Limits {
 	return Limits{

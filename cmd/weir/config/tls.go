@@ -19,6 +19,7 @@ type TLS struct {
 	MinVersion   string    `yaml:"min_version" enum:"1.2,1.3" live:"true"`
 	ClientCAFile string    `yaml:"client_ca_file" kind:"file" live:"true"`
 	Streams      int       `yaml:"streams" min:"16" max:"10000" live:"true"`
+	Shortcuts    bool      `yaml:"shortcuts" live:"true"`
 	HTTP3        bool      `yaml:"http3"`
 	HTTP3Port    int       `yaml:"http3_port" min:"0" max:"65535"`
 

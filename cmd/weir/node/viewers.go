@@ -14,9 +14,10 @@ import (
 // serverLimits are what a reload can change of a listener, by replacing its server.
 type serverLimits struct {
 	config.Limits
-	requests bool        // log.requests
-	streams  int         // tls.streams
-	body     config.Size // of a request; 0: the default of wire
+	requests  bool        // log.requests
+	streams   int         // tls.streams
+	shortcuts bool        // tls.shortcuts
+	body      config.Size // of a request; 0: the default of wire
 }
 
 // apply returns o with the limits. A header may be as much larger as o says.
@@ -46,7 +47,8 @@ func listenPlain(life *lifecycle, ln *listen.Listener, o wire.FastOptions, limit
 // listenTLS serves ln over TLS from the node's start on.
 func listenTLS(life *lifecycle, ln *listen.Listener, o wire.FastOptions, limits serverLimits, certs *listen.Certificates, altSvc string) (*limitedListener, error) {
 	return listenWith(life, ln, o.Name, limits, func(limits serverLimits) (listen.Server, error) {
-		return wire.NewTLS(wire.TLSOptions{FastOptions: limits.apply(o), Config: certs.Config, HandshakeTimeout: limits.HeaderTimeout, Streams: limits.streams, AltSvc: altSvc})
+		return wire.NewTLS(wire.TLSOptions{FastOptions: limits.apply(o), Config: certs.Config, HandshakeTimeout: limits.HeaderTimeout,
+			Streams: limits.streams, NoShortcuts: !limits.shortcuts, AltSvc: altSvc})
 	})
 }
 
