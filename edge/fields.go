@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/cache"
@@ -21,6 +22,14 @@ import (
 type cacheStatus struct {
 	name string   // the node's name, quoted if it is no token
 	hits []string // rendered members for hits, by TTL in seconds
+
+	// Those of longer TTLs that were asked for last. The viewers of a channel get the same segment in the same second.
+	recent *[256]atomic.Pointer[renderedHit]
+}
+
+type renderedHit struct {
+	ttl    int64
+	member string
 }
 
 // readyMade is for how many TTLs the member is rendered in advance.
@@ -30,7 +39,7 @@ func newCacheStatus(node string, hide bool) cacheStatus {
 	if hide {
 		return cacheStatus{}
 	}
-	s := cacheStatus{name: node, hits: make([]string, readyMade)}
+	s := cacheStatus{name: node, hits: make([]string, readyMade), recent: new([256]atomic.Pointer[renderedHit])}
 	if c := node[0] | 0x20; c < 'a' || c > 'z' {
 		s.name = `"` + node + `"` // a token begins with a letter (RFC 9651 section 3.3.4)
 	}
@@ -99,7 +108,13 @@ func (s *cacheStatus) member(t statusParams, status int) string {
 		if ttl >= 0 && ttl < int64(len(s.hits)) {
 			return s.hits[ttl]
 		}
-		return s.hit(ttl)
+		slot := &s.recent[uint8(ttl)]
+		r := slot.Load()
+		if r == nil || r.ttl != ttl {
+			r = &renderedHit{ttl, s.hit(ttl)}
+			slot.Store(r)
+		}
+		return r.member
 	}
 	if t.how == cache.Revalidated {
 		t.upstream = 304

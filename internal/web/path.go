@@ -37,7 +37,10 @@ func ParsePath(raw string) (path, sent string, err error) {
 		return "", "", ErrBadPath
 	}
 	start := 1
-	for i := 1; i < len(raw); i++ { // this is fast, as paths with tokens are long
+	for i := 1; i < len(raw); i++ {
+		for i+8 < len(raw) && plainEight(raw[i:i+8]) { // paths with tokens are long
+			i += 8
+		}
 		kind := pathBytes[raw[i]]
 		if kind <= reserved {
 			continue
@@ -51,6 +54,12 @@ func ParsePath(raw string) (path, sent string, err error) {
 		return parseOdd(raw)
 	}
 	return raw, "", nil
+}
+
+// plainEight reports whether eight bytes all stand for themselves in a segment.
+func plainEight(s string) bool {
+	t := &pathBytes
+	return t[s[7]]|t[s[6]]|t[s[5]]|t[s[4]]|t[s[3]]|t[s[2]]|t[s[1]]|t[s[0]] <= reserved
 }
 
 // dotted reports whether a segment is "." or "..", also with parameters ("..;v=1"), as servers in Java read it.
