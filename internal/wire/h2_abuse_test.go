@@ -31,7 +31,7 @@ func (c *h2Client) ended() {
 
 // Each of these costs an attacker a few bytes and a server a goroutine, a queue or a
 // table. The connection is ended after a bounded number, and told so. A flood of requests
-// is too much work for a busy machine: TestAFloodOfRequestsIsHeldBack has none.
+// is too much work for a busy machine: h2.TestFloodsEndTheConnection has none.
 func TestAbusesOfHTTP2EndTheirConnection(t *testing.T) {
 	f := func(name string, what h2.Abuse, bound int, one func(c *h2Client, i int) error) {
 		t.Run(name, func(t *testing.T) {

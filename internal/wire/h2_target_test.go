@@ -22,13 +22,13 @@ func TestAPathOfHTTP2IsOnePathToAnOrigin(t *testing.T) {
 	defer up.Close()
 	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{AnyPath: true, Handler: up}})
 	c := dialH2(t, addr)
-	if err := c.get(1, "/a HTTP/1.1"); err != nil {
+	if err := c.get(1, "/a HTTP/1.1?b HTTP/1.0"); err != nil {
 		t.Fatal(err)
 	}
 	if s := c.await("the answer", func(s seen) bool { return s.status != "" }); s.status != "200" {
 		t.Fatalf("the origin says %s", s.status)
 	}
-	if path := <-asked; path != "/a%20HTTP/1.1" {
+	if path := <-asked; path != "/a%20HTTP/1.1?b%20HTTP/1.0" {
 		t.Errorf("the origin was asked for %q", path)
 	}
 }

@@ -58,6 +58,12 @@ func dialH2(t *testing.T, addr string, settings ...http2.Setting) *h2Client {
 	return speakH2(t, conn, settings...)
 }
 
+func newH2Client(t *testing.T, conn *tls.Conn) *h2Client {
+	c := &h2Client{t: t, conn: conn, over: make(chan struct{})}
+	c.enc = hpack.NewEncoder(&c.buf)
+	return c
+}
+
 func speakH2(t *testing.T, conn *tls.Conn, settings ...http2.Setting) *h2Client {
 	t.Helper()
 	if err := conn.Handshake(); err != nil {
@@ -66,9 +72,8 @@ func speakH2(t *testing.T, conn *tls.Conn, settings ...http2.Setting) *h2Client 
 	if p := conn.ConnectionState().NegotiatedProtocol; p != "h2" {
 		t.Fatalf("ALPN chose %q", p)
 	}
-	out := bufio.NewWriter(conn)
-	c := &h2Client{t: t, conn: conn, fr: http2.NewFramer(out, conn), out: out, frames: make(chan seen, 1<<16), over: make(chan struct{})}
-	c.enc = hpack.NewEncoder(&c.buf)
+	c, out := newH2Client(t, conn), bufio.NewWriter(conn)
+	c.fr, c.out, c.frames = http2.NewFramer(out, conn), out, make(chan seen, 1<<16)
 	t.Cleanup(func() { conn.Close(); <-c.over })
 	if _, err := io.WriteString(conn, http2.ClientPreface); err != nil {
 		t.Fatal(err)

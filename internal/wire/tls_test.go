@@ -77,10 +77,14 @@ func startTLS(t testing.TB, o TLSOptions) (s *TLS, addr string) {
 	return s, addr
 }
 
-func conforming(t *testing.T, scheme string) func(*testing.T, web.Handler) (string, func()) {
+// conforming starts a TLS for the suite. Otherwise has its handler call back, and crypto/tls make all records.
+func conforming(t *testing.T, scheme string, otherwise bool) func(*testing.T, web.Handler) (string, func()) {
 	cert := identity(t, Identity{Certificates: []tls.Certificate{certificate(t, "weir.example", nil)}})
 	return func(t *testing.T, h web.Handler) (string, func()) {
-		addr, stop := run(t, newTLSFor(t, TLSOptions{Config: cert, FastOptions: FastOptions{Handler: h, Name: t.Name(),
+		if otherwise {
+			h = &pendingHandler{Handler: h}
+		}
+		addr, stop := run(t, newTLSFor(t, TLSOptions{Config: cert, NoShortcuts: otherwise, FastOptions: FastOptions{Handler: h, Name: t.Name(),
 			HeaderTimeout: soon, MaxHeader: wiretest.MaxHeader, MaxBody: wiretest.MaxBody, MinSendRate: wiretest.MinSendRate, WriteStall: wiretest.WriteStall}}))
 		return scheme + addr, stop
 	}
@@ -89,12 +93,17 @@ func conforming(t *testing.T, scheme string) func(*testing.T, web.Handler) (stri
 // Viewers over TLS cannot tell it from the plain one.
 func TestFastOverTLSConforms(t *testing.T) {
 	t.Parallel()
-	wiretest.Run(t, conforming(t, "https://"))
+	wiretest.Run(t, conforming(t, "https://", false))
 }
 
 // Nor which protocol they speak. What HTTP/2 does not have is tested with its own frames.
 func TestHTTP2Conforms(t *testing.T) {
 	t.Parallel()
-	wiretest.Run(t, conforming(t, "h2://"), "Smuggling", "HTTP10GetsAGrowingBodyWithItsLength", "OversizeHeaderIs431",
-		"HeaderWithoutEndIsCut", "HeaderOfManyFieldsIs431", "InterimAnswersAreForHTTP11")
+	for name, otherwise := range map[string]bool{"as a rule": false, "called back and without shortcuts": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			wiretest.Run(t, conforming(t, "h2://", otherwise), "Smuggling", "HTTP10GetsAGrowingBodyWithItsLength", "OversizeHeaderIs431",
+				"HeaderWithoutEndIsCut", "HeaderOfManyFieldsIs431", "InterimAnswersAreForHTTP11")
+		})
+	}
 }

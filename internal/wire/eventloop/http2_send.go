@@ -174,7 +174,7 @@ func (h *http2) burst(gather bool) syscall.Errno {
 		h.learn(n, l.now, l.now, false)
 		return 0
 	}
-	errno := s.write()
+	errno := s.write(!h.lead.slow() && l.allowance > 0 && h.Pending())
 	if n > maxRecord {
 		l.now = time.Now()
 	}

@@ -125,7 +125,7 @@ func (s *Session) receive(b []byte) (n int, more bool, errno syscall.Errno) {
 	}
 	s.rested = false
 	if len(l.records.sealed) > l.records.mark { // an alert, or the answer to a KeyUpdate
-		if errno := s.write(); errno != 0 || len(s.unsent) > maxUnsent {
+		if errno := s.write(false); errno != 0 || len(s.unsent) > maxUnsent {
 			return 0, false, syscall.EPIPE
 		}
 	}
@@ -164,14 +164,20 @@ func (s *Session) seal(p []byte) syscall.Errno {
 	return 0
 }
 
-// write sends the records in the loop's buffer, and keeps what the socket does not take.
-func (s *Session) write() (errno syscall.Errno) {
+// write sends the records in the loop's buffer, and keeps what the socket does not take. More says that further
+// records follow at once, with which the kernel may fill the last packet.
+func (s *Session) write(more bool) (errno syscall.Errno) {
 	p := s.loop.records.take()
 	if s.full() {
 		s.unsent = append(s.unsent, p...)
 	} else if len(p) > 0 {
 		var n int
-		if n, errno = s.conn.socket.transmit(p, nil); errno == 0 && n < len(p) {
+		if more {
+			n, errno = s.conn.socket.transmitHead(p)
+		} else {
+			n, errno = s.conn.socket.transmit(p, nil)
+		}
+		if errno == 0 && n < len(p) {
 			s.unsent, s.crowded = bytes.Clone(p[n:]), true
 		}
 		if len(s.unsent) > 2*maxRecord {
@@ -230,7 +236,7 @@ func (s *Session) flush() syscall.Errno {
 func (s *Session) transmit(head, body []byte) (n int, full bool, errno syscall.Errno) {
 	if errno = s.flush(); errno == 0 && !s.full() && s.owed == 0 {
 		if s.owed, errno = s.sealBurst(head, body); errno == 0 {
-			errno = s.write()
+			errno = s.write(s.owed < len(head)+len(body) && s.loop.allowance > 0)
 		}
 	}
 	if errno != 0 || s.full() {
@@ -272,7 +278,7 @@ func (s *Session) sealBurst(head, body []byte) (n int, errno syscall.Errno) {
 // closeWrite tells the client that nothing follows (close_notify), if the socket takes that now.
 func (s *Session) closeWrite() {
 	_ = s.TLS.CloseWrite() // it fails after an alert, which has told as much
-	_ = s.write()
+	_ = s.write(false)
 }
 
 // A carrier is a session as the connection beneath crypto/tls.

@@ -119,6 +119,9 @@ func (r *Request) readFields(fields []web.Field) (malformed string) {
 		if !isName(f.Name) || !isValue(f.Value) {
 			return "a field has a forbidden character"
 		}
+		// White space at the ends is malformed (section 8.2.1). But apps do put it in their User-Agent, and without it
+		// the value is what HTTP/1.1 reads.
+		f.Value = trim(f.Value)
 		switch f.Name {
 		case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade": // section 8.2.2
 			return "a field belongs to a connection of HTTP/1.1"
@@ -164,8 +167,13 @@ func isName(s string) bool {
 	return s != ""
 }
 
-// isValue reports whether s has no control characters, and no white space at its ends (section 8.2.1).
-func isValue(s string) bool {
-	blank := func(c byte) bool { return c == ' ' || c == '\t' }
-	return s == "" || !blank(s[0]) && !blank(s[len(s)-1]) && web.Field{Name: "x", Value: s}.Valid()
+
+// isValue reports whether s has no control characters (section 8.2.1).
+func isValue(s string) bool { return web.Field{Name: "x", Value: s}.Valid() }
+
+func trim(s string) string {
+	if s == "" || s[0] > ' ' && s[len(s)-1] > ' ' {
+		return s
+	}
+	return strings.Trim(s, " \t")
 }
