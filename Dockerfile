@@ -34,7 +34,7 @@ RUN go mod download
 COPY . .
 COPY --from=player /player/node_modules/hls.js/dist/hls.min.js cmd/weir/demo/vendor/hls.min.js
 ARG VERSION=dev
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /weir ./cmd/weir
+RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/weir/hits.pprof -ldflags "-s -w -X main.version=${VERSION}" -o /weir ./cmd/weir
 
 FROM base
 COPY --from=build /weir /usr/local/bin/weir

@@ -19,7 +19,7 @@ GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path '*/node_modu
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
-	crash chaos soak bench-ingest bench-peers bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean
+	crash chaos soak bench-ingest bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -31,7 +31,7 @@ demo: build ## an origin, two edges and a live channel on this machine (ARGS="--
 
 build: player ## bin/weir: one static binary
 	@mkdir -p bin
-	CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
+	CGO_ENABLED=0 go build -trimpath -pgo=cmd/weir/hits.pprof -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
 
 player: ## fetch hls.js for the demo page; without npm the page plays natively
 	@.ci/player
@@ -97,6 +97,8 @@ plain: ## what would take minutes under the race detector, without it
 	@go test ./bench/growth
 	$(call step,"an edge whose viewers are called back")
 	@go test ./edge -held
+	$(call step,"HTTP/2 as on systems without epoll")
+	@go test -tags portable -run 'HTTP2Conforms/as_a_rule|RestsAndEnds|AStopCuts|Malformed|OP0[12]' ./internal/wire
 
 scenarios: ## whole clusters in one process under a fake clock
 	$(call step,"scenarios")
@@ -127,9 +129,14 @@ soak: ## an origin with channels that restart and disks that fill, for SOAK (10m
 bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, and how soon they are published (FOR=30s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench . -benchtime 1x ./bench/trial -for $(FOR)
 
-bench-peers: build ## weir beside nginx, Varnish and Apache Traffic Server on this machine (ARGS="-tables tls -cells '2 KiB'")
+bench-peers: build ## weir beside H2O, nginx, Varnish and Traffic Server on this machine, HTTPS first (ARGS=-quick)
 	@.ci/deps bench
 	@go run ./bench/peers $(ARGS)
+
+profile: build ## cmd/weir/hits.pprof anew: the profile of cache hits by which make build optimises
+	@.ci/deps bench
+	@dir=$$(mktemp -d); go run ./bench/peers -quick -rounds 1 -peers h2o -profile $$dir >/dev/null; \
+	go tool pprof -proto $$dir/*.pprof > cmd/weir/hits.pprof; rm -r $$dir
 
 bench-growth: build ## what weir costs for ten and a hundred times as many channels, viewers, hours, keys (ARGS="-weir old=FILE,new=bin/weir -tables dvr")
 	@go run ./bench/growth $(ARGS)
