@@ -174,11 +174,14 @@ func (h *http2) check(now time.Time) {
 		h.linger(waited)
 		return
 	}
-	if c.tls.full() && h.tooSlow(waited) {
+	// When a line has become slow, the socket takes nothing until it has sent what it was given while the line was
+	// fast. No stream can be blamed for that time, and so the connection is.
+	excused := h.lead.slow() && h.Pending() && c.socket.backlog() > h.lead.unsent()+maxRecord
+	if (excused || c.tls.full()) && h.tooSlow(waited) {
 		h.cut(adapter.ErrTooSlow)
 		return
 	}
-	h.checkStreams(now)
+	h.checkStreams(now, excused)
 	idle := c.idle(now)
 	switch since := h.PartialSince(); {
 	case !since.IsZero() && now.Sub(since) > l.HeaderTimeout:
@@ -206,11 +209,7 @@ func (h *http2) tooSlow(waited time.Duration) bool {
 
 // checkStreams holds each stream to the minimum rate: a stream also stands still where its client opens no window
 // for it, or shares its line among too many.
-//
-// When a line has become slow, the socket takes nothing until it has sent what it was given while the line was
-// fast. No stream can be blamed for that time, and the connection's own patience covers it.
-func (h *http2) checkStreams(now time.Time) {
-	excused := h.c.tls.full() && h.c.socket.backlog() > h.lead.unsent()+maxRecord && h.lead.slow()
+func (h *http2) checkStreams(now time.Time, excused bool) {
 	for i := len(h.Streams()) - 1; i >= 0; i-- {
 		switch t := h.Streams()[i].Owner.(*exchange); {
 		case t.stage == receiving && now.Sub(t.Start) > h.loop.HeaderTimeout:

@@ -9,7 +9,7 @@ import (
 	"weir/internal/wire/h2"
 )
 
-// A stuck is a burst of which the socket has not taken all.
+// A stuck is what was sent since the socket last had room for more.
 type stuck struct {
 	bytes int // 0: there is none
 	since time.Time
@@ -108,8 +108,17 @@ func (h *http2) send(gather bool) {
 	if c.gone || h.lingers {
 		return
 	}
-	errno := h.resume()
-	for errno == 0 && !c.tls.full() && h.Pending() {
+	errno := c.tls.flush()
+	for errno == 0 && !c.tls.full() {
+		// What the kernel has cannot be overtaken. So a slow line gets more data only when it is about to run dry.
+		if !h.Pending() || !h.lead.slow() || c.socket.writable() {
+			h.unstick()
+		} else if !h.Urgent() {
+			break
+		}
+		if !h.Pending() {
+			break
+		}
 		if l.allowance <= 0 {
 			l.later(c)
 			break
@@ -132,16 +141,13 @@ func (h *http2) send(gather bool) {
 	h.opened = 0
 }
 
-// resume sends the rest of a burst that the socket did not take, and learns from it how fast the line is.
-func (h *http2) resume() syscall.Errno {
-	c := h.c
-	if errno := c.tls.flush(); errno != 0 || c.tls.full() || h.stuck.bytes == 0 {
-		return errno
+// unstick learns how fast the line is from how long the socket had no room.
+func (h *http2) unstick() {
+	if h.stuck.bytes > 0 {
+		now := time.Now()
+		h.learn(h.stuck.bytes, h.stuck.since, now, now.Sub(h.stuck.since) >= time.Millisecond && h.c.socket.backlog() > 0)
+		h.stuck = stuck{}
 	}
-	now := time.Now()
-	h.learn(h.stuck.bytes, h.stuck.since, now, now.Sub(h.stuck.since) >= time.Millisecond && c.socket.backlog() > 0)
-	h.stuck = stuck{}
-	return 0
 }
 
 // learn tells the lead of a burst that the socket has taken.
@@ -178,9 +184,12 @@ func (h *http2) burst(gather bool) syscall.Errno {
 	if n > maxRecord {
 		l.now = time.Now()
 	}
-	if s.full() {
+	switch {
+	case h.stuck.bytes > 0:
+		h.stuck.bytes += n
+	case s.full() || h.lead.slow() && h.Pending():
 		h.stuck = stuck{n, l.now}
-	} else {
+	default:
 		h.learn(n, l.now, l.now, false)
 	}
 	return errno

@@ -10,8 +10,8 @@ import (
 
 // This file is the only one that knows how to reach the private fields of crypto/tls.
 
-// reviewed reports whether this program has a release of Go whose crypto/tls was read for what dropBuffers and
-// the sealer rely on. With another one both do nothing, and a test says what to read.
+// reviewed reports whether this program has the major release of Go whose crypto/tls was read for what dropBuffers
+// and the sealer rely on. With another one both do nothing. A test compares that code in each minor release.
 func reviewed() bool { return strings.HasPrefix(runtime.Version(), "go1.26.") }
 
 // dropBuffers gives back the read buffers of c, if they are empty. They keep the size of the largest record

@@ -288,6 +288,9 @@ type carrier Session
 // record, and goes on with it at the next Read; that is how read deadlines work, too.
 var errAgain error = again{}
 
+// errNoData ends a session whose client keeps one Read of crypto/tls busy with a long message of the handshake.
+var errNoData = errors.New("the client sends records without data")
+
 type again struct{}
 
 func (again) Error() string   { return "the socket has nothing now" }
@@ -311,6 +314,8 @@ func (c *carrier) Read(b []byte) (int, error) {
 		return c.blocking.Read(b)
 	case !c.readable:
 		return 0, errAgain
+	case c.loop.records.read > len(c.loop.in)+4*maxRecord: // far more than the plaintext that was asked for
+		return 0, errNoData
 	}
 	n, errno := c.conn.socket.receive(b)
 	c.readable = n == len(b) || c.conn.halfClosed

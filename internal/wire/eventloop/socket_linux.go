@@ -129,6 +129,13 @@ func (s socket) limitBacklog(n int) {
 	_ = unix.SetsockoptInt(int(s), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n)
 }
 
+// writable reports whether less than half of the backlog's limit is left. If not, the poller tells when it is.
+func (s socket) writable() bool {
+	p, none := unix.PollFd{Fd: int32(s), Events: unix.POLLOUT}, unix.Timespec{}
+	n, _, errno := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&p)), 1, uintptr(unsafe.Pointer(&none)), 0, 0, 0)
+	return n > 0 || errno != 0
+}
+
 // room returns about how many more bytes fit into the socket's buffer.
 func (s socket) room() int {
 	var info [unix.SK_MEMINFO_WMEM_QUEUED + 1]uint32

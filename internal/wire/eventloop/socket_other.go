@@ -108,6 +108,7 @@ func (r *relay) closeWrite()        { r.pieces <- nil }
 func (r *relay) queued() int64      { return r.writing.Load() }
 func (r *relay) backlog() int       { return int(r.writing.Load()) }
 func (r *relay) limitBacklog(n int) { limitBacklog(r.conn, n) }
+func (r *relay) writable() bool     { return r.writing.Load() == 0 }
 func (r *relay) room() int          { return 4 * maxRecord }
 
 func (r *relay) release() (net.Conn, error)                        { return nil, errors.ErrUnsupported }

@@ -167,7 +167,6 @@ func isName(s string) bool {
 	return s != ""
 }
 
-
 // isValue reports whether s has no control characters (section 8.2.1).
 func isValue(s string) bool { return web.Field{Name: "x", Value: s}.Valid() }
 

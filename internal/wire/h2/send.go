@@ -21,6 +21,9 @@ func (c *Conn) Next() *Stream { return c.turns.next(c.streams, c.window > 0) }
 // Pending reports whether there is a frame to send.
 func (c *Conn) Pending() bool { return len(c.control) > 0 || c.turns.any(c.window > 0) }
 
+// Urgent reports whether a frame other than data is to be sent.
+func (c *Conn) Urgent() bool { return len(c.control) > 0 || c.turns.any(false) }
+
 // AppendControl appends the frames of the connection itself. They must be sent before any further frame of
 // a stream.
 func (c *Conn) AppendControl(b []byte) []byte {
