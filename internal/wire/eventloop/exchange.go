@@ -293,7 +293,11 @@ func (t *exchange) advance() (err error) {
 		return errShorter
 	}
 	t.file = 0
-	if t.brief = st == web.Open && t.off == 0 && len(p) > fewBytes; t.brief {
+	long := fewBytes
+	if t.c.tls != nil { // most parts go out whole: the players need all of them, and a second turn costs a third more
+		long = 4 * maxRecord
+	}
+	if t.brief = st == web.Open && t.off == 0 && len(p) > long; t.brief {
 		p = p[:fewBytes]
 	}
 	if len(p) >= leastFile && t.c.tls == nil {

@@ -82,21 +82,8 @@ func (l *loop) run() {
 		events := l.events.wait(sleeps)
 		l.now = l.events.now
 		l.serve(events)
-		for _, p := range l.mail() {
-			l.allowance = visit
-			switch {
-			case p.early != nil:
-				l.sayEarly(p.exchange, p.early)
-			case p.exchange != nil:
-				l.goOn(p.exchange)
-			case p.conn != nil:
-				p.conn.waits = false
-				l.listen(p.conn)
-			default:
-				l.welcome(p.arrival)
-			}
+		for i := 0; i < mailings && l.work(l.mail()); i++ {
 		}
-		l.dispatch()
 		tick := l.tick.Swap(false)
 		if now := l.closing.Load(); now != closing || now && (tick || l.Base.Err() != nil) {
 			closing = now
@@ -107,6 +94,30 @@ func (l *loop) run() {
 		}
 		l.dispatch()
 	}
+}
+
+// mailings is how many batches of posts are worked off before connections are listened to again. The players who
+// waited for a part want it before the next requests of those who have it are read.
+const mailings = 4
+
+// work works off a batch of posts, and reports whether it was a full one.
+func (l *loop) work(posts []post) bool {
+	for _, p := range posts {
+		l.allowance = visit
+		switch {
+		case p.early != nil:
+			l.sayEarly(p.exchange, p.early)
+		case p.exchange != nil:
+			l.goOn(p.exchange)
+		case p.conn != nil:
+			p.conn.waits = false
+			l.listen(p.conn)
+		default:
+			l.welcome(p.arrival)
+		}
+	}
+	l.dispatch()
+	return len(posts) == maxEvents
 }
 
 // mail returns the next posts to work off, as many as there may be events, and leaves the rest until
