@@ -1,6 +1,7 @@
 package eventloop
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,13 @@ type post struct {
 	early    *interim  // unless this is to be sent for it
 	conn     *conn     // it has had its turn, and has more to read or to send
 	arrival  *conn     // it is new
+}
+
+func (p post) place() int {
+	if p.exchange == nil || p.exchange.c == nil {
+		return -1
+	}
+	return int(p.exchange.c.place)
 }
 
 // A loop has its connections to itself: no other goroutine reads from them or writes to them.
@@ -125,11 +133,14 @@ func (l *loop) work(posts []post) bool {
 // moment.
 func (l *loop) mail() []post {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.asleep = false
 	if l.at == len(l.taken) {
 		clear(l.taken)
 		l.posts, l.taken, l.at = l.taken[:0], l.posts, 0
+	}
+	l.mu.Unlock()
+	if l.at == 0 && len(l.taken) > maxEvents { // so that a player's playlist and part share a packet
+		slices.SortStableFunc(l.taken, func(a, b post) int { return a.place() - b.place() })
 	}
 	next := l.taken[l.at:min(l.at+maxEvents, len(l.taken))]
 	l.at += len(next)
