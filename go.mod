@@ -1,6 +1,6 @@
 module weir
 
-go 1.26.0
+go 1.26.8
 
 require (
 	github.com/Eyevinn/mp4ff v0.54.0

@@ -55,6 +55,9 @@ func TestCurlOverTLS(t *testing.T) {
 			})
 		}
 	}
+	for _, suite := range []string{"TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384"} {
+		e.curl(t, "2", "1.3", []transfer{{"a large file by " + suite, largeFile, []string{"--tls13-ciphers", suite}, 200, "", large}})
+	}
 	e.sawNoAbuse(t, "edge")
 	e.endsInOrder(t)
 }

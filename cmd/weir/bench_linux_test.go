@@ -33,7 +33,7 @@ func TestIdleViewersOverTLSAreHeldAndServed(t *testing.T) {
 
 // Every player of a low-latency channel gets every part, also over the end of a segment.
 func TestEveryPlayerGetsEveryPart(t *testing.T) {
-	r := measured[crowd.PlayersReport](t, "players --count 10 --for 1300ms --part 200ms")
+	r := measured[crowd.PlayersReport](t, "players --count 10 --for 1300ms --part 200ms --yield")
 	if r.Parts < 4 || r.Arrived.P50 <= 0 || r.Read.Max < r.Arrived.Max || r.Read.Max > 10*time.Second || r.Load.Servers <= 0 || r.Load.Clients <= 0 {
 		t.Errorf("%+v", r)
 	}

@@ -101,6 +101,10 @@ func noInit(t *tree) (out []string) {
 // skips lists the files that may skip a test, each with what the machine lacks.
 // A skip anywhere else hides a test.
 var skips = map[string]string{
+	"internal/wire/eventloop/internals_test.go":    "the source of Go",
+	"internal/wire/eventloop/pipe_linux_test.go":   "vmsplice, or large socket buffers",
+	"internal/wire/tls_loops_test.go":              "epoll",
+	"internal/wire/tls_records_test.go":            "instructions for AES",
 	"cmd/weir/demo/demo_test.go":                   "a second loopback address",
 	"bench/e2e/main_test.go":                       "a program that make deps installs; in CI its lack is a failure",
 	"bench/e2e/compose_engine_test.go":             "no container engine, or one that cannot run a container",

@@ -39,18 +39,23 @@ func liveHeap() int64 {
 	return int64(m.HeapAlloc)
 }
 
+// wideRequest returns all that a browser with wide windows says over HTTP/2 to ask once.
+func wideRequest(t *testing.T) string {
+	var b strings.Builder
+	c := newH2Client(t, nil)
+	fr := http2.NewFramer(&b, nil)
+	_, _ = fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30}), fr.WriteWindowUpdate(0, 1<<30)
+	_ = fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true, EndHeaders: true, BlockFragment: c.block("/t/"+strings.Repeat("token", 50)+"/a",
+		"user-agent", strings.Repeat("Mozilla ", 15), "accept", "*/*", "origin", "https://tv.example", "accept-encoding", "gzip, br", "sec-fetch-mode", "cors")})
+	return h2.Preface + b.String()
+}
+
 // manyViewers opens connections that send a request and never read. Only their sockets are kept, so that the heap has
 // little but the server's side.
 func manyViewers(t *testing.T, addr, protocol string, n int) {
 	request := "GET /a HTTP/1.1\r\nHost: weir\r\n\r\n"
 	if protocol == "h2" {
-		var b strings.Builder
-		c := newH2Client(t, nil)
-		fr := http2.NewFramer(&b, nil)
-		_, _ = fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30}), fr.WriteWindowUpdate(0, 1<<30)
-		_ = fr.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true, EndHeaders: true, BlockFragment: c.block("/t/"+strings.Repeat("token", 50)+"/a",
-			"user-agent", strings.Repeat("Mozilla ", 15), "accept", "*/*", "origin", "https://tv.example", "accept-encoding", "gzip, br", "sec-fetch-mode", "cors")})
-		request = h2.Preface + b.String()
+		request = wideRequest(t)
 	}
 	for range n {
 		raw, err := net.Dial("tcp", addr)

@@ -57,10 +57,10 @@ type byteByByte struct{ net.Conn }
 
 func (c byteByByte) Read(p []byte) (int, error) { return c.Conn.Read(p[:1]) }
 
-func dialRecords(t *testing.T, addr string) *recordClient {
+func dialRecords(t *testing.T, addr, protocol string) *recordClient {
 	raw, _ := dialRaw(t, addr)
 	var log strings.Builder
-	cfg := insecure("http/1.1")
+	cfg := insecure(protocol)
 	cfg.KeyLogWriter, cfg.ClientSessionCache = &log, tls.NewLRUClientSessionCache(1) // so that a ticket takes a number
 	shake := tls.Client(byteByByte{raw}, cfg)
 	if err := shake.Handshake(); err != nil {
@@ -121,7 +121,7 @@ func TestRecordsAreNumberedInOneSequence(t *testing.T) {
 		_, addr := startTLS(t, TLSOptions{NoShortcuts: noShortcuts, FastOptions: FastOptions{Handler: immediateHandler(func(req *web.Request) *web.Response {
 			return web.Text(200, body[:len(req.Query)*len(body)/4]+req.Path)
 		})}})
-		c, updates := dialRecords(t, addr), 0
+		c, updates := dialRecords(t, addr, "http/1.1"), 0
 		for i, host := range []string{"weir", "weir", "[::1]", "weir", "weir", "[::1]", "weir", "weir"} {
 			if i%3 == 1 {
 				_, _ = c.Write(c.keyUpdate())
@@ -133,6 +133,21 @@ func TestRecordsAreNumberedInOneSequence(t *testing.T) {
 				t.Fatalf("response %d: %d bytes, %d updates of %d", i, len(got), c.updates, updates)
 			}
 		}
+	}
+}
+
+// A KeyUpdate in the middle of a segment takes its place behind the records that wait for a full socket.
+func TestKeysChangeWhileRecordsWait(t *testing.T) {
+	body := strings.Repeat("x", 4<<20) + "/end"
+	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{Handler: immediateHandler(func(*web.Request) *web.Response { return web.Text(200, body) })}})
+	c := dialRecords(t, addr, "h2")
+	_, _ = c.Write(c.record(recordOfData, wideRequest(t)))
+	for range 5 {
+		time.Sleep(20 * time.Millisecond)
+		_, _ = c.Write(c.keyUpdate())
+	}
+	if got := c.until("/end"); len(got) < len(body) || c.updates != 5 {
+		t.Errorf("%d bytes, %d updates", len(got), c.updates)
 	}
 }
 
@@ -149,7 +164,7 @@ func TestAFloodOfKeyUpdatesDoesNotStopOthers(t *testing.T) {
 		}
 		return web.Text(200, "end")
 	})}})
-	holder, flooder, viewer := dialRecords(t, addr), dialRecords(t, addr), dialRecords(t, addr)
+	holder, flooder, viewer := dialRecords(t, addr, "http/1.1"), dialRecords(t, addr, "http/1.1"), dialRecords(t, addr, "http/1.1")
 	request := func(path string) string { return "GET " + path + " HTTP/1.1\r\nHost: weir\r\n\r\n" }
 	var flood []byte
 	for _, letter := range request("/flood/" + strings.Repeat("x", 60)) {
@@ -173,7 +188,7 @@ func TestAFloodOfKeyUpdatesDoesNotStopOthers(t *testing.T) {
 func TestARecordThatDripsIsCut(t *testing.T) {
 	t.Parallel()
 	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{HeaderTimeout: time.Second, Handler: unreached(t)}})
-	c := dialRecords(t, addr)
+	c := dialRecords(t, addr, "http/1.1")
 	for _, b := range c.record(recordOfData, strings.Repeat("x", 80)) {
 		if _, err := c.Write([]byte{b}); err != nil {
 			return

@@ -5,8 +5,8 @@
 // look complete, a Body received is closed exactly once, a client that left
 // ends the exchange's context within two seconds, and nothing that a client
 // sends is read or kept without a bound. [Fast] serves viewers and peers by event
-// loops and fasthttp, and [Net] serves ingest over net/http. The suite in wiretest holds them
-// to it.
+// loops and fasthttp, [TLS] makes handshakes for it, and [Net] serves ingest over net/http. The suite
+// in wiretest holds them to it.
 package wire
 
 import (

@@ -6,7 +6,8 @@ import "time"
 type PlayersOptions struct {
 	Options
 	Part     time.Duration
-	PartSize int // bytes
+	PartSize int  // bytes
+	Yield    bool // the players run at the lowest priority, and leave the processors to the servers
 }
 
 // A PlayersReport says how soon parts reached all players.

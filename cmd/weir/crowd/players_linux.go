@@ -44,6 +44,11 @@ func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger) (*Pla
 	if _, err := r.open(players, sayOpen, r.Count); err != nil {
 		return nil, err
 	}
+	if o.Yield {
+		if _, err := players.tell(sayYield, nil); err != nil {
+			return nil, err
+		}
+	}
 	if _, err := players.tell(sayPlay, nil); err != nil {
 		return nil, err
 	}
