@@ -170,6 +170,7 @@ func (t *TLS) accept(ln net.Listener) error {
 
 // shake makes the handshake of one connection and passes it on.
 func (t *TLS) shake(h *handshake) {
+	h.run()
 	defer h.end()
 	s := eventloop.NewSession(h, t.base)
 	s.Shortcuts = t.shortcuts

@@ -3,6 +3,7 @@ package wire
 import (
 	"container/list"
 	"context"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,6 +67,7 @@ func (a *handshakes) begin(l *line) *handshake {
 	}
 	h := &handshake{line: l, all: a, start: time.Now()}
 	a.all.Add(1)
+	a.ready.Add(1) // until its goroutine runs: thousands of these would stand before the loops in the scheduler's queues
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	h.move(&a.silent)
@@ -117,6 +119,12 @@ func (a *handshakes) advance() {
 	}
 }
 
+// run is called first by the handshake's goroutine.
+func (h *handshake) run() {
+	h.all.ready.Add(-1)
+	h.all.advance()
+}
+
 // Read implements [net.Conn]. What has come is computed with, and so it waits for a processor.
 func (h *handshake) Read(p []byte) (int, error) {
 	h.yield()
@@ -148,6 +156,7 @@ func (h *handshake) compute() {
 	h.all.ready.Add(-1)
 	h.all.advance()
 	h.computes = true
+	runtime.Gosched() // else handshakes that wake each other share one time slice, and a loop waits for its end
 }
 
 func (h *handshake) yield() {
