@@ -6,7 +6,6 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/web"
 	"weir/internal/wire/adapter"
 	"weir/internal/wire/h2"
 )
@@ -41,8 +40,8 @@ type http2 struct {
 // http2Shared is what the connections of a loop share.
 type http2Shared struct {
 	server     *h2.Server
-	fields     []byte                     // of the response whose header is being written
-	priorities map[[2]string]web.Priority // by the fields of request and response
+	fields     []byte // of the response whose header is being written
+	priorities []knownPriority
 }
 
 func newHTTP2(l *loop, c *conn) *http2 {

@@ -27,22 +27,27 @@ func (h *http2) respond(t *exchange, resp *web.Response) {
 	h.list()
 }
 
-// Bounds of the priorities that a loop remembers. Players and weir use a handful, of a few bytes.
-const maxPriorities, maxPriorityBytes = 64, 32
+// A knownPriority is what the fields of a request and its response say.
+type knownPriority struct {
+	request, response string
+	web.Priority
+}
+
+// maxPriorities bounds those that a loop remembers. Players and weir use a handful.
+const maxPriorities = 16
 
 // priority is [web.PriorityOf] without parsing the same fields again.
 func (s *http2Shared) priority(request, response string) web.Priority {
-	key := [2]string{request, response}
-	p, ok := s.priorities[key]
-	if ok {
-		return p
-	}
-	if p = web.PriorityOf(request, response); len(request)+len(response) <= maxPriorityBytes {
-		if s.priorities == nil || len(s.priorities) >= maxPriorities {
-			s.priorities = make(map[[2]string]web.Priority)
+	for i := range s.priorities {
+		if known := &s.priorities[i]; known.response == response && known.request == request {
+			return known.Priority
 		}
-		s.priorities[key] = p
 	}
+	if len(s.priorities) == maxPriorities {
+		s.priorities = s.priorities[:0]
+	}
+	p := web.PriorityOf(request, response)
+	s.priorities = append(s.priorities, knownPriority{request, response, p})
 	return p
 }
 

@@ -29,6 +29,7 @@ type Server struct {
 	emit    func(hpack.HeaderField) // fields.add, made once
 	scratch bytes.Buffer
 	request Request
+	last    lastRequest
 	spare   []*Stream
 }
 
@@ -45,7 +46,7 @@ func NewServer(o Options) *Server {
 // A Handler is told what the client of a connection does. It may call methods of the [Conn], except
 // Receive and those that append frames.
 type Handler interface {
-	// Open begins a stream. The handler must not keep r, but may keep its fields.
+	// Open begins a stream. The handler must not keep r, but may keep its fields, which it must not change.
 	Open(s *Stream, r *Request)
 	// Data passes on a piece of a request's body, which is valid until Data returns.
 	Data(s *Stream, p []byte, last bool)

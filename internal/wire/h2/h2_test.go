@@ -213,7 +213,7 @@ func TestRequestsArriveAsSent(t *testing.T) {
 				p.enc.SetMaxDynamicTableSize(uint32(200 + r.IntN(3897)))
 			}
 			token := tokens[i/10%len(tokens)]
-			path, name, value := "/t/"+token[:len(token)-r.IntN(3)]+"/"+word(r.IntN(20)), fmt.Sprint("x-", r.IntN(5)), values[r.IntN(len(values))]
+			path, name, value := "/t/"+token[:len(token)-r.IntN(3)]+"/"+[]string{word(r.IntN(20)), "a.m3u8", "b.m3u8"}[r.IntN(3)], fmt.Sprint("x-", r.IntN(5)), values[r.IntN(len(values))]
 			id := p.ask(path, false, name, value, "cookie", "a=1", "cookie", " b=2 ")
 			_ = p.WriteDataPadded(id, true, []byte(token), make([]byte, r.IntN(9)))
 			for p.sent.Len() > 0 {
@@ -230,6 +230,25 @@ func TestRequestsArriveAsSent(t *testing.T) {
 				p.conn.Rest()
 			}
 		}
+	}
+}
+
+// A request that differs from the one before it in its path alone is checked as well as any other.
+func TestEachOfEqualRequestsIsChecked(t *testing.T) {
+	p := newPeer(t, 128)
+	for _, path := range []string{"/a", "/b?c", "/b?c\r\n", "", "/" + strings.Repeat("0", 17<<10), "/d"} {
+		p.ask(path, true, "range", "bytes=0-")
+	}
+	p.ask("/d", true, "range", "bytes=1-")
+	p.ask("/d", false, "range", "bytes=1-")
+	p.mustDeliver()
+	var got []string
+	for _, r := range p.requests {
+		got = append(got, fmt.Sprint(r.Target, r.Header.Get("Range"), " ", r.Complete, r.Err != nil))
+	}
+	want := []string{"/abytes=0- true false", "/b?cbytes=0- true false", " true true", "/dbytes=0- true false", "/dbytes=1- true false", "/dbytes=1- false false"}
+	if !slices.Equal(got, want) || p.malformed != 2 {
+		t.Errorf("%q, %d malformed", got, p.malformed)
 	}
 }
 

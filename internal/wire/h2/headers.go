@@ -72,7 +72,7 @@ func (c *Conn) header(b *headerBlock) *Error {
 		return c.streamError(b.stream, ProtocolError, "a stream depends on itself")
 	}
 	r := &c.server.request
-	if reason := r.read(fields, b.last); reason != "" {
+	if reason := c.server.last.read(r, fields, b.last); reason != "" {
 		return c.streamError(b.stream, ProtocolError, reason)
 	}
 	s := c.add(b.stream)

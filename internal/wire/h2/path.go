@@ -12,7 +12,14 @@ import (
 // Huffman code with every request, and decoding it would take as long as the cache hit does.
 //
 // The prefix ends where a symbol ends with a byte. What follows it is then Huffman code of its own.
-type pathPrefix struct{ code, text string }
+type pathPrefix struct {
+	code, text string
+	recent     *recentPaths // that began so; nil: none was decoded by it yet
+}
+
+// recentPaths are the last ones of a client, the latest first. Every other request of a player is for one of its two
+// playlists.
+type recentPaths [4]struct{ code, text string } // the code behind the prefix, and the whole text
 
 // leastToken is how long a segment of a path must be to be worth remembering, and mostPrefix how long a prefix may be.
 const leastToken, mostPrefix = 32, 2 << 10
@@ -36,21 +43,40 @@ func cutPath(block []byte) (before, code, after []byte, ok bool) {
 
 // decode returns the path that code stands for. Buf is scratch space.
 func (p *pathPrefix) decode(code []byte, buf *bytes.Buffer) (string, error) {
-	buf.Reset()
-	known := p.code != "" && len(code) >= len(p.code) && string(code[:len(p.code)]) == p.code
-	rest := code
-	if known {
-		buf.WriteString(p.text)
-		rest = code[len(p.code):]
+	if p.code == "" || len(code) < len(p.code) || string(code[:len(p.code)]) != p.code {
+		path, err := decodeBehind("", code, buf)
+		if err == nil {
+			p.learn(code, path)
+		}
+		return path, err
 	}
-	if _, err := hpack.HuffmanDecode(buf, rest); err != nil {
+	if p.recent == nil {
+		p.recent = new(recentPaths)
+	}
+	rest, r, i := code[len(p.code):], p.recent, 0
+	for i < len(r)-1 && (r[i].text == "" || r[i].code != string(rest)) {
+		i++
+	}
+	found := r[i]
+	if found.text == "" || found.code != string(rest) {
+		path, err := decodeBehind(p.text, rest, buf)
+		if err != nil || len(path) > mostPrefix {
+			return path, err
+		}
+		found.code, found.text = string(rest), path
+	}
+	copy(r[1:], r[:i])
+	r[0] = found
+	return found.text, nil
+}
+
+func decodeBehind(prefix string, code []byte, buf *bytes.Buffer) (string, error) {
+	buf.Reset()
+	buf.WriteString(prefix)
+	if _, err := hpack.HuffmanDecode(buf, code); err != nil {
 		return "", err
 	}
-	path := buf.String()
-	if !known {
-		p.learn(code, path)
-	}
-	return path, nil
+	return buf.String(), nil
 }
 
 // learn remembers a path up to about the end of its longest segment.
@@ -68,7 +94,7 @@ func (p *pathPrefix) learn(code []byte, path string) {
 		}
 	}
 	if symbols > 0 {
-		p.code, p.text = string(code[:size]), strings.Clone(path[:symbols])
+		*p = pathPrefix{code: string(code[:size]), text: strings.Clone(path[:symbols])}
 	}
 }
 

@@ -20,6 +20,44 @@ type Request struct {
 	Err                  error      // why it is to be answered with an error; nil: it is acceptable
 }
 
+// A lastRequest is the last acceptable one that was read. The next has the same fields but for its path as a rule:
+// a player sends two at a time, and players of one make send the same.
+type lastRequest struct {
+	fields  []web.Field // nil: there is none
+	request Request
+}
+
+// read is [Request.read] without the work that was done for the last request.
+func (last *lastRequest) read(r *Request, l *fieldList, complete bool) (malformed string) {
+	if target, ok := last.matches(l); ok && complete == last.request.Complete && isTarget(target) {
+		*r = last.request
+		r.Target = target
+		return ""
+	}
+	if malformed = r.read(l, complete); malformed == "" && r.Err == nil {
+		last.fields, last.request = append(last.fields[:0], l.fields...), *r
+	}
+	return malformed
+}
+
+// matches returns the path of a list whose other fields are those of the last request.
+func (last *lastRequest) matches(l *fieldList) (target string, ok bool) {
+	if l.count != len(last.fields) || l.size > l.most {
+		return "", false
+	}
+	for i, f := range l.fields {
+		switch was := &last.fields[i]; {
+		case f.Name != was.Name:
+			return "", false
+		case f.Name == ":path":
+			target = f.Value
+		case f.Value != was.Value:
+			return "", false
+		}
+	}
+	return target, true
+}
+
 // A fieldList collects the fields of a header for as long as they are within the limits.
 type fieldList struct {
 	fields     []web.Field
@@ -70,7 +108,7 @@ func (r *Request) read(l *fieldList, complete bool) (malformed string) {
 	case r.Method == http.MethodConnect && scheme == "" && r.Target == "": // section 8.5; the handler refuses its target
 	case scheme != "https" && scheme != "http":
 		return "the scheme of a request is not https or http"
-	case r.Target == "" || strings.IndexByte(r.Target, '\t') >= 0:
+	case !isTarget(r.Target):
 		return "a request has no valid path"
 	}
 	if malformed = r.readFields(fields); malformed != "" {
@@ -99,7 +137,7 @@ func (r *Request) readPseudo(fields []web.Field) (others []web.Field, scheme, ma
 			r.Host, i = f.Value, 2
 		case ":path":
 			r.Target, i = f.Value, 3
-			_, f.Value, _ = strings.Cut(f.Value, "?") // web.ParsePath looks at each byte of the path, which may be long
+			f.Value = "" // see isTarget
 		default:
 			return nil, "", "a pseudo-field is unknown"
 		}
@@ -169,6 +207,13 @@ func isName(s string) bool {
 
 // isValue reports whether s has no control characters (section 8.2.1).
 func isValue(s string) bool { return web.Field{Name: "x", Value: s}.Valid() }
+
+// isTarget reports whether s is not empty and its query has no control characters. The path may be long, and
+// web.ParsePath looks at each of its bytes.
+func isTarget(s string) bool {
+	_, query, _ := strings.Cut(s, "?")
+	return s != "" && (query == "" || isValue(query) && strings.IndexByte(query, '\t') < 0)
+}
 
 func trim(s string) string {
 	if s == "" || s[0] > ' ' && s[len(s)-1] > ' ' {
