@@ -115,7 +115,7 @@ func (r *Record) failed(err error) {
 	}
 }
 
-// Refused notes a request that never reaches a handler: nobody but the wire can
+// Refused notes a request that never reaches a handler, so that only the adapter can
 // tell the operator. Scanners send many, so a line every few seconds has to do.
 func (r *Record) Refused(err error) {
 	r.Path = MaskDirty(r.Path)

@@ -43,7 +43,7 @@ func NewServer(o Options) *Server {
 	return s
 }
 
-// A Handler is told what the client of a connection does. It may call methods of the [Conn], except
+// A Handler receives the requests and resets of a connection. It may call methods of the [Conn], except
 // Receive and those that append frames.
 type Handler interface {
 	// Open begins a stream. The handler must not keep r, but may keep its fields, which it must not change.
