@@ -103,6 +103,7 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	ec.Cluster.Secret = "cluster-secret-16"
 	ec.Cache.Disk.Dir, ec.Cache.Disk.KeepFree = filepath.Join(dir, "cache"), 0
 	tls(&ec.TLS)
+	ec.TLS.HTTP3 = true
 	edge := startEdge(t, ec)
 	eventually(t, "the channel publishes", func() bool {
 		code, _, err := try("GET", "http://"+origin.Addrs().Viewers+"/live/news/main/index.m3u8")
