@@ -1,6 +1,8 @@
 package eventloop
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,13 +18,18 @@ type post struct {
 	early    *interim  // unless this is to be sent for it
 	conn     *conn     // it has had its turn, and has more to read or to send
 	arrival  *conn     // it is new
+	again    bool      // the loop posted it itself, to let other connections go first
 }
 
-func (p post) place() int {
-	if p.exchange == nil || p.exchange.c == nil {
+// rank returns the key by which mail sorts posts: by connection, and last those that have had a turn.
+func (p post) rank() int32 {
+	switch {
+	case p.again:
+		return math.MaxInt32
+	case p.exchange == nil || p.exchange.c == nil:
 		return -1
 	}
-	return int(p.exchange.c.place)
+	return p.exchange.c.place
 }
 
 // A loop has its connections to itself: no other goroutine reads from them or writes to them.
@@ -104,14 +111,16 @@ func (l *loop) run() {
 	}
 }
 
-// mailings is how many batches of posts are worked off before connections are listened to again. The players who
-// waited for a part want it before the next requests of those who have it are read.
+// mailings is how many batches of posts a loop handles before it polls its sockets again, so that waiting players
+// get a part before the loop reads the next requests of those who have it.
 const mailings = 4
 
-// work works off a batch of posts, and reports whether it was a full one.
-func (l *loop) work(posts []post) bool {
+// work handles a batch of posts. It reports whether the next batch should follow at once: this one was full, and
+// gave no connection a second turn.
+func (l *loop) work(posts []post) (more bool) {
+	more = len(posts) == maxEvents
 	for _, p := range posts {
-		l.allowance = visit
+		l.allowance, more = visit, more && !p.again
 		switch {
 		case p.early != nil:
 			l.sayEarly(p.exchange, p.early)
@@ -125,12 +134,11 @@ func (l *loop) work(posts []post) bool {
 		}
 	}
 	l.dispatch()
-	return len(posts) == maxEvents
+	return more
 }
 
-// mail returns the next posts to work off, as many as there may be events, and leaves the rest until
-// connections were listened to again: ten thousand who waited for the same part are told at the same
-// moment.
+// mail returns the next batch of at most maxEvents posts. There may be many more: all viewers who wait for the same
+// part are posted at once.
 func (l *loop) mail() []post {
 	l.mu.Lock()
 	l.asleep = false
@@ -140,7 +148,7 @@ func (l *loop) mail() []post {
 	}
 	l.mu.Unlock()
 	if l.at == 0 && len(l.taken) > maxEvents { // so that a player's playlist and part share a packet
-		slices.SortStableFunc(l.taken, func(a, b post) int { return a.place() - b.place() })
+		slices.SortStableFunc(l.taken, func(a, b post) int { return cmp.Compare(a.rank(), b.rank()) })
 	}
 	next := l.taken[l.at:min(l.at+maxEvents, len(l.taken))]
 	l.at += len(next)
