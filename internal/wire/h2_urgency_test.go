@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -111,6 +112,42 @@ func TestAStreamWithoutWindowHoldsUpNobody(t *testing.T) {
 	p.ask("/1", urgent...)
 	p.ask("/3", pictures...)
 	p.until((len(urgent)+len(pictures))*picture, append(urgent, pictures...)...)
+}
+
+// A phone that loses its slow line in the middle of a segment loses its connection after WriteStall, as it would
+// on a fast line.
+func TestASlowReaderThatStopsLosesItsConnection(t *testing.T) {
+	t.Parallel()
+	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{WriteStall: 2 * time.Second, IdleTimeout: time.Hour, Handler: immediateHandler(func(*web.Request) *web.Response {
+		return web.NewResponse(200, web.Bytes(make([]byte, 32<<20)))
+	})}})
+	raw, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = raw.(*net.TCPConn).SetReadBuffer(64 << 10)
+	c := speakH2(t, tls.Client(&tunnel{slowly{raw}, 3 << 20, t.Context()}, insecure("h2")), http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
+	if err := errors.Join(c.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, 1<<30) }), c.get(1, "/")); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the end of the connection", func() bool { return s.fast.open.Load() == 0 })
+}
+
+// A tunnel is a connection that brings some bytes, and then nothing until the test ends.
+type tunnel struct {
+	net.Conn
+	left int
+	test context.Context
+}
+
+func (c *tunnel) Read(p []byte) (int, error) {
+	if c.left <= 0 {
+		<-c.test.Done()
+		return 0, io.EOF
+	}
+	n, err := c.Conn.Read(p)
+	c.left -= n
+	return n, err
 }
 
 // slowly is a connection that brings 2 MB a second.

@@ -16,8 +16,8 @@ type HTTP2Options struct {
 	MaxBody    int64 // bytes of a request's body
 	MaxUploads int64 // bytes of all requests' bodies at once
 
-	Failed    func(from netip.AddrPort, e *h2.Error)   // is told of a connection that is ended for its client's fault
-	Malformed func(from netip.AddrPort, reason string) // and of a stream
+	Failed    func(from netip.AddrPort, e *h2.Error)   // a loop calls it when it ends a connection for its client's fault
+	Malformed func(from netip.AddrPort, reason string) // and this when it ends a stream
 }
 
 // An http2 speaks HTTP/2 on a connection. Each stream is an exchange.
@@ -27,7 +27,7 @@ type http2 struct {
 	c    *conn
 
 	lead     lead
-	stuck    stuck            // the burst that the socket has not taken yet
+	stuck    stuck            // what was sent since the socket last had room
 	patience adapter.Patience // with a client that does not take what was sent
 	uploads  int64            // bytes of requests' bodies that are held
 	looked   time.Time        // when check was called last
@@ -174,9 +174,9 @@ func (h *http2) check(now time.Time) {
 		return
 	}
 	// When a line has become slow, the socket takes nothing until it has sent what it was given while the line was
-	// fast. No stream can be blamed for that time, and so the connection is.
-	excused := h.lead.slow() && h.Pending() && c.socket.backlog() > h.lead.unsent()+maxRecord
-	if (excused || c.tls.full()) && h.tooSlow(waited) {
+	// fast. That time is charged to the connection, and not to its streams.
+	excused := h.lead.slow() && c.socket.backlog() > h.lead.unsent()+maxRecord
+	if (c.tls.full() || h.lead.slow() && !c.socket.writable()) && h.tooSlow(waited) {
 		h.cut(adapter.ErrTooSlow)
 		return
 	}
@@ -207,7 +207,7 @@ func (h *http2) tooSlow(waited time.Duration) bool {
 }
 
 // checkStreams holds each stream to the minimum rate: a stream also stands still where its client opens no window
-// for it, or shares its line among too many.
+// for it, or shares its line among too many. If excused, no stream is charged with the time since the last check.
 func (h *http2) checkStreams(now time.Time, excused bool) {
 	for i := len(h.Streams()) - 1; i >= 0; i-- {
 		switch t := h.Streams()[i].Owner.(*exchange); {
