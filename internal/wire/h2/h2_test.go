@@ -49,10 +49,14 @@ func (p *peer) Data(s *Stream, b []byte, _ bool) { p.got[s.id] = append(p.got[s.
 func (p *peer) Reset(s *Stream)                  { delete(p.left, s) }
 func (p *peer) Malformed(string)                 { p.malformed++ }
 
-// ask opens a stream with more fields: name, value, ... Like a browser it does not index the path.
+// ask opens a stream for a GET with more fields: name, value, ...
 func (p *peer) ask(path string, last bool, more ...string) uint32 {
+	return p.open(last, append([]string{":method", "GET", ":authority", "weir", ":scheme", "https", ":path", path}, more...)...)
+}
+
+// open opens a stream with these fields. Like a browser it does not index the path.
+func (p *peer) open(last bool, fields ...string) uint32 {
 	p.block.Reset()
-	fields := append([]string{":method", "GET", ":authority", "weir", ":scheme", "https", ":path", path}, more...)
 	for f := range slices.Chunk(fields, 2) {
 		_ = p.enc.WriteField(hpack.HeaderField{Name: f[0], Value: f[1], Sensitive: f[0] == ":path"})
 	}
@@ -252,6 +256,17 @@ func TestEachOfEqualRequestsIsChecked(t *testing.T) {
 	}
 }
 
+// CONNECT needs no scheme. That does not excuse the next request, which has a path, from having one.
+func TestARequestIsNotJudgedByTheOneBefore(t *testing.T) {
+	p := newPeer(t, 128)
+	for _, path := range []string{"", "/a"} {
+		p.open(true, ":method", "CONNECT", ":authority", "weir", ":path", path)
+	}
+	if p.mustDeliver(); len(p.requests) != 1 || p.malformed != 1 {
+		t.Errorf("%d requests, %d malformed", len(p.requests), p.malformed)
+	}
+}
+
 // A viewer's token is decoded once, not with each request.
 func TestTheBeginningOfPathsIsRemembered(t *testing.T) {
 	p, token := newPeer(t, 128), strings.Repeat("eyJhbGciOiJIUzI1NiJ9", 10)
@@ -325,6 +340,14 @@ func TestFloodsEndTheConnection(t *testing.T) {
 	f(TooManyResets, 501, func(p *peer) { _ = p.WriteRSTStream(p.ask("/", true), http2.ErrCodeCancel) })
 	f(TooManyResets, 501, func(p *peer) { _ = p.WriteWindowUpdate(p.ask("/", true), 0) }) // the server resets these
 	f(TooManyWindowUpdates, 2001, func(p *peer) { _ = p.WriteWindowUpdate(0, 1) })
+	for size, most := range map[int]int{0: 37, maxFrame: 5} { // a header without end, in empty frames and in full ones
+		f(TooManyContinuations, most, func(p *peer) {
+			if p.conn.block == nil {
+				_ = p.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: []byte{0x82}})
+			}
+			_ = p.WriteContinuation(1, false, make([]byte, size))
+		})
+	}
 }
 
 // A client that pings slowly and never reads does not collect answers without a bound.

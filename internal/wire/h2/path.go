@@ -14,7 +14,7 @@ import (
 // The prefix ends where a symbol ends with a byte. What follows it is then Huffman code of its own.
 type pathPrefix struct {
 	code, text string
-	recent     *recentPaths // that began so; nil: none was decoded by it yet
+	recent     *recentPaths // paths that began with this prefix; nil: none yet
 }
 
 // recentPaths are the last ones of a client, the latest first. Every other request of a player is for one of its two

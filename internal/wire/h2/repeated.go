@@ -14,8 +14,8 @@ func Repeats(name string) bool {
 	return false
 }
 
-// repeated is what the client's dynamic table has of the responses. Nothing is ever evicted from it: when it is
-// full it is emptied, and so this list is all that the server keeps.
+// repeated lists the newest entries of the dynamic table by which the client decodes responses. The server evicts
+// no single entry: it empties a table that is full.
 type repeated struct {
 	fields []web.Field // oldest first
 	size   uint16      // as RFC 7541 section 4.1 counts it
@@ -35,8 +35,8 @@ func (r *repeated) limit(size uint32) {
 	}
 }
 
-// forget lets the list go.
-func (r *repeated) forget() { r.stale, r.fields, r.size = r.stale || len(r.fields) > 0, nil, 0 }
+// forget frees the list. The client need not be told: indexes count from the newest entry, and it evicts the oldest.
+func (r *repeated) forget() { r.fields, r.size = nil, 0 }
 
 // begin appends what must stand at the beginning of a header: updates of the table's size (section 4.2).
 func (r *repeated) begin(b []byte) []byte {

@@ -20,8 +20,8 @@ type Request struct {
 	Err                  error      // why it is to be answered with an error; nil: it is acceptable
 }
 
-// A lastRequest is the last acceptable one that was read. The next has the same fields but for its path as a rule:
-// a player sends two at a time, and players of one make send the same.
+// A lastRequest is the last acceptable request on any connection of a Server. Requests that differ from it only in
+// :path share its Header. Most do: a player sends two at a time, and players of one make send the same fields.
 type lastRequest struct {
 	fields  []web.Field // nil: there is none
 	request Request
@@ -34,7 +34,7 @@ func (last *lastRequest) read(r *Request, l *fieldList, complete bool) (malforme
 		r.Target = target
 		return ""
 	}
-	if malformed = r.read(l, complete); malformed == "" && r.Err == nil {
+	if malformed = r.read(l, complete); malformed == "" && r.Err == nil && r.Target != "" { // CONNECT has other rules
 		last.fields, last.request = append(last.fields[:0], l.fields...), *r
 	}
 	return malformed
