@@ -108,7 +108,7 @@ func NewFast(o FastOptions) (*Fast, error) {
 	}
 	f.room = newRoom(cmp.Or(o.Concurrency, fasthttp.DefaultConcurrency), o.Vital, f.acc, o.Registerer, o.Name)
 	f.bodies.each = cmp.Or(o.MaxBody, defaultSmallBody)
-	f.bodies.most = max(maxAnnounced, 4*f.bodies.each)
+	f.bodies.most = adapter.MaxBodies(f.bodies.each)
 	f.bodies.within = cmp.Or(o.HeaderTimeout, defaultHeaderTimeout) + time.Second
 	f.base, f.abandon = context.WithCancelCause(context.Background())
 	f.server = &fasthttp.Server{

@@ -29,9 +29,6 @@ type announcement struct {
 	since time.Time
 }
 
-// maxAnnounced is the least that may be announced at once on a listener.
-const maxAnnounced = 256 << 20
-
 // header is fasthttp.Server.HeaderReceived.
 func (a *announced) header(h *fasthttp.RequestHeader) (c fasthttp.RequestConfig) {
 	n := int64(h.ContentLength())

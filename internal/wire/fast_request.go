@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -63,8 +62,7 @@ func (f *Fast) refuse(ctx *fasthttp.RequestCtx, err error) {
 	case errors.As(err, &tooLong):
 		e = adapter.HeaderTooLarge(f.server.ReadBufferSize)
 	case noRoom:
-		e = web.Errorf(http.StatusServiceUnavailable, "as many bytes of bodies are announced, and have not come, as may be: %d", f.bodies.most)
-		e.Reason, e.RetryAfter = "bodies_announced", time.Second
+		e = adapter.NoRoomForBody("as many bytes of bodies are announced, and have not come, as may be: %d", f.bodies.most)
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
 		e = adapter.BodyTooLarge(int64(f.server.MaxRequestBodySize))
 	case errors.As(err, &timeout) && timeout.Timeout():

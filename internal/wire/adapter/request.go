@@ -132,6 +132,16 @@ func BodyTooLarge(most int64) *web.Error {
 	return e
 }
 
+// MaxBodies returns how many bytes the bodies of all requests on a listener may have at once, if one may have each.
+func MaxBodies(each int64) int64 { return max(256<<20, 4*each) }
+
+// NoRoomForBody is the error of a request whose body would exceed a limit on many bodies together.
+func NoRoomForBody(format string, args ...any) *web.Error {
+	e := web.Errorf(http.StatusServiceUnavailable, format, args...)
+	e.Reason, e.RetryAfter = "bodies_announced", time.Second
+	return e
+}
+
 // HeaderTooLarge is the error of a request whose header has more than most bytes.
 func HeaderTooLarge(most int) *web.Error {
 	e := web.Errorf(http.StatusRequestHeaderFieldsTooLarge, "request line and header exceed %d bytes", most)

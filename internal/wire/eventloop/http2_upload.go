@@ -2,10 +2,8 @@ package eventloop
 
 import (
 	"bytes"
-	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"weir/internal/web"
 	"weir/internal/wire/adapter"
@@ -45,8 +43,8 @@ func (h *http2) Data(s *h2.Stream, p []byte, last bool) {
 		h.refuse(t, adapter.BodyTooLarge(l.HTTP2.MaxBody))
 		return
 	case (h.uploads+n)/uploadsOfOne > l.HTTP2.MaxBody || l.uploads.Load()+n > l.HTTP2.MaxUploads:
-		h.refuse(t, &web.Error{Status: http.StatusServiceUnavailable, Reason: "bodies_announced", RetryAfter: time.Second,
-			Err: fmt.Errorf("as many bytes of requests' bodies are held as may be: %d of a connection, %d in all", uploadsOfOne*l.HTTP2.MaxBody, l.HTTP2.MaxUploads)})
+		h.refuse(t, adapter.NoRoomForBody("as many bytes of requests' bodies are held as may be: %d of a connection, %d in all",
+			uploadsOfOne*l.HTTP2.MaxBody, l.HTTP2.MaxUploads))
 		return
 	}
 	t.upload.data = append(t.upload.data, p...)

@@ -29,7 +29,7 @@ type door struct {
 	warned  [outcomes]adapter.Throttle
 }
 
-// A visit is what one connection holds of the door.
+// A visit records which of the door's limits one connection counts against.
 type visit struct {
 	remote netip.AddrPort // of its first packet
 
@@ -73,7 +73,8 @@ func (d *door) knock(ctx context.Context, client *quic.ClientInfo) (context.Cont
 	return context.WithValue(ctx, visitKey{}, v), nil
 }
 
-// admit ends the handshake of the connection with the context ctx, and reports whether it may stay.
+// admit is called when the handshake of the connection with the context ctx is complete. It reports whether the
+// limits on connections allow this one.
 func (d *door) admit(ctx context.Context) bool {
 	v := ctx.Value(visitKey{}).(*visit)
 	v.mu.Lock()
@@ -90,7 +91,8 @@ func (d *door) admit(ctx context.Context) bool {
 	return true
 }
 
-// place gives v a place, or counts why there is none.
+// place counts v against the limits of the listener and of its address. If either is reached it counts the refusal
+// and reports false.
 func (d *door) place(v *visit) bool {
 	why := full
 	if d.open.Add(1) <= int64(d.limits().Connections) {

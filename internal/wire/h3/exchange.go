@@ -7,6 +7,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -21,11 +22,13 @@ import (
 type exchange struct {
 	adapter.Record
 	s      *Server
-	limits *Limits
+	limits *settings
 	w      http.ResponseWriter
 	r      *http.Request
 	stream *http3.Stream
 	headed bool // the response's header may have left
+
+	uploaded atomic.Int64 // bytes of the request's body that the handler has read
 
 	patience adapter.Patience
 	late     adapter.Patience // runs out when half of patience has
@@ -34,13 +37,14 @@ type exchange struct {
 // serveExchange answers r, and reports whether the client abandoned it.
 func serveExchange(c *conn, w http.ResponseWriter, r *http.Request) (abandoned bool) {
 	settings := c.s.settings.Load()
-	x := &exchange{Record: settings.account.Begin(), s: c.s, limits: &settings.Limits, w: w, r: r, stream: w.(http3.HTTPStreamer).HTTPStream()}
+	x := &exchange{Record: settings.account.Begin(), s: c.s, limits: settings, w: w, r: r, stream: w.(http3.HTTPStreamer).HTTPStream()}
 	defer x.End()
 	x.Method, x.Remote = r.Method, addrPort(c.qc.RemoteAddr())
 	x.Path, _, _ = strings.Cut(r.RequestURI, "?")
 	ctx := r.Context() // ends with the stream
 	err := x.deliver(ctx, x.answer(ctx))
 	x.stream.CancelRead(quic.StreamErrorCode(http3.ErrCodeNoError)) // what is left of the request is not needed (RFC 9114 section 4.1)
+	x.s.uploaded.Add(-x.uploaded.Swap(0))
 	if err == nil && x.Err == nil {
 		_ = x.stream.Close()
 		return false
@@ -56,7 +60,7 @@ func serveExchange(c *conn, w http.ResponseWriter, r *http.Request) (abandoned b
 	return abandoned
 }
 
-// blame returns why the exchange was cut, in the terms of the account.
+// blame maps a write error to the cause that metrics and log use: a slow client, a shutdown, or a client that left.
 func (x *exchange) blame(err error) error {
 	ctx := x.r.Context()
 	switch {

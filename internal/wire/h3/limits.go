@@ -27,7 +27,8 @@ type Limits struct {
 // settings are limits with their defaults, and the account that logs as they say.
 type settings struct {
 	Limits
-	account *adapter.Account
+	maxBodies int64 // bytes of all requests' bodies at once
+	account   *adapter.Account
 }
 
 func newSettings(l Limits, o *Options) (*settings, error) {
@@ -43,7 +44,7 @@ func newSettings(l Limits, o *Options) (*settings, error) {
 	l.Connections = cmp.Or(l.Connections, 256<<10)
 	l.Handshakes = cmp.Or(l.Handshakes, 1024)
 	l.Streams = cmp.Or(l.Streams, 128)
-	s := &settings{Limits: l, account: adapter.NewAccount(o.Log, l.AccessLog, o.Registerer, o.Name, o.Meter)}
+	s := &settings{Limits: l, maxBodies: adapter.MaxBodies(l.MaxBody), account: adapter.NewAccount(o.Log, l.AccessLog, o.Registerer, o.Name, o.Meter)}
 	s.account.AltSvc = o.AltSvc
 	return s, nil
 }
@@ -52,7 +53,7 @@ func newSettings(l Limits, o *Options) (*settings, error) {
 func (l *Limits) quic() *quic.Config {
 	return &quic.Config{
 		HandshakeIdleTimeout: l.HeaderTimeout / 2, // the whole handshake may take twice this
-		// A client that has gone without a word is noticed, and one that waits for an encoder is kept.
+		// Keep-alives detect a client that has vanished, and keep the connection open during a blocking request.
 		MaxIdleTimeout:  45 * time.Second,
 		KeepAlivePeriod: 20 * time.Second,
 

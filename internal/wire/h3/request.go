@@ -59,7 +59,7 @@ func (x *exchange) body() (io.Reader, error) {
 	case announced && r.ContentLength == 0:
 		return nil, nil
 	case !announced && (r.Method == http.MethodGet || r.Method == http.MethodHead):
-		// Only the end of the stream would prove it, which may be in a packet that was lost: a viewer does not wait for that.
+		// Assume none: the end of the stream may be in a lost packet, and waiting for it would delay the response.
 		return nil, nil
 	}
 	if strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
@@ -68,7 +68,7 @@ func (x *exchange) body() (io.Reader, error) {
 		}
 	}
 	_ = x.stream.SetReadDeadline(time.Now().Add(x.limits.HeaderTimeout))
-	u := &upload{body: r.Body, limits: x.limits, left: x.limits.MaxBody}
+	u := &upload{x: x, left: x.limits.MaxBody}
 	if announced {
 		return u, nil
 	}
@@ -83,12 +83,11 @@ func (x *exchange) body() (io.Reader, error) {
 	}
 }
 
-// An upload is the body of a request, bounded in size and in time. Its errors are responses.
+// An upload is the body of a request, bounded in size, in time, and together with all others. Its errors are responses.
 type upload struct {
-	body   io.Reader
-	limits *Limits
-	left   int64
-	err    error // what ended it
+	x    *exchange
+	left int64
+	err  error // what ended it
 }
 
 // Read implements [io.Reader].
@@ -96,14 +95,19 @@ func (u *upload) Read(p []byte) (n int, err error) {
 	if u.err != nil {
 		return 0, u.err
 	}
-	n, err = u.body.Read(p[:min(int64(len(p)), u.left+1)])
+	x := u.x
+	n, err = x.r.Body.Read(p[:min(int64(len(p)), u.left+1)])
+	x.uploaded.Add(int64(n))
+	all := x.s.uploaded.Add(int64(n))
 	switch u.left -= int64(n); {
 	case u.left < 0:
-		n, u.err = 0, adapter.BodyTooLarge(u.limits.MaxBody)
+		n, u.err = 0, adapter.BodyTooLarge(x.limits.MaxBody)
+	case n > 0 && all > x.limits.maxBodies:
+		n, u.err = 0, adapter.NoRoomForBody("as many bytes of requests' bodies are held as may be: %d", x.limits.maxBodies)
 	case err == nil || err == io.EOF:
 		u.err = err
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		u.err = adapter.TooLate(u.limits.HeaderTimeout)
+		u.err = adapter.TooLate(x.limits.HeaderTimeout)
 	default:
 		u.err = &web.Error{Status: http.StatusBadRequest, Reason: "body_cut", Err: fmt.Errorf("the request's body was cut: %w", err)}
 	}

@@ -55,6 +55,7 @@ type Server struct {
 	door     door
 	metrics  *metrics
 	abused   adapter.Throttle
+	uploaded atomic.Int64 // bytes of requests' bodies that the handlers of open exchanges have read
 
 	draining context.Context // done when Shutdown has begun
 	drain    context.CancelFunc

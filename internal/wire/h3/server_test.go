@@ -20,6 +20,45 @@ import (
 	"weir/internal/wire/adapter"
 )
 
+// The bodies that handlers hold are bounded together, and what a request held is free when it ends.
+func TestUploadsAreBoundedTogether(t *testing.T) {
+	t.Parallel()
+	read, release := make(chan struct{}), make(chan struct{})
+	s := start(t, Options{Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+		if _, err := io.ReadAll(req.Body); err != nil {
+			return nil, err
+		}
+		if req.Path == "/held" {
+			close(read)
+			<-release
+		}
+		return web.Text(200, "ok"), nil
+	})})
+	small := *s.settings.Load()
+	small.maxBodies = 1500
+	s.settings.Store(&small)
+	post := func(c *client, path string) int {
+		req, _ := http.NewRequest(http.MethodPost, "https://weir.example"+path, strings.NewReader(strings.Repeat("a", 1000)))
+		resp, err := c.RoundTrip(req)
+		if err != nil {
+			return 0
+		}
+		defer resp.Body.Close()
+		_, _ = io.Copy(io.Discard, resp.Body)
+		return resp.StatusCode
+	}
+	one, other, held := s.dial(nil), s.dial(nil), make(chan int)
+	go func() { held <- post(one, "/held") }()
+	<-read
+	beside := post(other, "/")
+	close(release)
+	first := <-held
+	eventually(t, "the bytes of both", func() bool { return s.uploaded.Load() == 0 })
+	if after := post(other, "/"); first != 200 || beside != 503 || after != 200 {
+		t.Errorf("the first got %d, one beside it %d, one after it %d", first, beside, after)
+	}
+}
+
 func TestLargeHeadersAre431(t *testing.T) {
 	t.Parallel()
 	c := start(t, Options{}).dial(nil)
