@@ -23,7 +23,7 @@ type cacheStatus struct {
 	name string   // the node's name, quoted if it is no token
 	hits []string // rendered members for hits, by TTL in seconds
 
-	// Those of longer TTLs that were asked for last. The viewers of a channel get the same segment in the same second.
+	// recent caches the members for longer TTLs, by the TTL's low byte. A channel's viewers see the same TTL in the same second.
 	recent *[256]atomic.Pointer[renderedHit]
 }
 

@@ -128,8 +128,7 @@ func find(text, re string) ([]float64, error) {
 }
 
 // profile writes a CPU profile of a weir under the load of a cell, if -profile asks for one. It takes
-// turns of its own, since profiling costs time, and as short ones as the others, since weir cuts a
-// connection that asks thousands of times a second for long.
+// turns of its own, since profiling costs time.
 func (o *options) profile(s *server, c secureCell, each time.Duration) error {
 	const seconds = 8
 	if o.profiles == "" || isPeer(s.name) {

@@ -49,8 +49,8 @@ func NewAnswer(status int, base *Header) *Response {
 	return &a.Response
 }
 
-// Recycle lets NewAnswer use r again, if r is from there: such responses are most of the garbage of cache hits.
-// It is for the receiver of a response of [AsyncHandler.Start] that has sent it, and does not close the Body.
+// Recycle returns r to the pool of NewAnswer, and does nothing for other responses. The caller of
+// [AsyncHandler.Start] calls it after sending r, and must not use r again. It does not close the Body.
 func (r *Response) Recycle() {
 	if a := r.answer; a != nil && r == &a.Response { // and not a copy
 		*a = answer{}

@@ -28,7 +28,7 @@ type TLSOptions struct {
 	Config func() *tls.Config // required
 
 	HandshakeTimeout time.Duration // from a connection's start to the end of its handshake. 0: 10 s
-	Handshakes       int           // at once; a further one costs the oldest its place. 0: 4096
+	Handshakes       int           // in progress at once; at the limit the oldest is closed. 0: 4096
 	Streams          int           // requests at once on a connection of HTTP/2. 0: 128
 
 	NoShortcuts bool   // crypto/tls is used by its public interface alone, for more processor time and memory
@@ -194,7 +194,7 @@ func (t *TLS) shake(h *handshake) {
 	t.fast.handOver(c)
 }
 
-// agree notes what a handshake has agreed on, and reports whether that is served.
+// agree records the negotiated protocol and counts the handshake. It reports false for HTTP/2 with a forbidden cipher suite.
 func (t *TLS) agree(h *handshake, s *eventloop.Session) bool {
 	state := s.TLS.ConnectionState()
 	s.HTTP2, s.Verified = state.NegotiatedProtocol == protoH2, len(state.VerifiedChains) > 0

@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// handshakes are those under way. They are bounded twice.
+// handshakes tracks the TLS handshakes in progress. It limits how many compute at once, and how many exist.
 //
 // Few compute at a time, so that a storm of reconnects leaves processors to the viewers who watch. While many
 // wait for that, new connections wait in the kernel's queue, where they cost nothing.
 //
-// Each costs a goroutine and its buffers before its client is known, so there is a bound on all. When it is
-// reached the oldest gives way, and first one that was never answered: a client that holds connections open and
-// says nothing has old ones, and a player is done in a few round trips.
+// Each costs a goroutine and buffers before its client is known. At the limit the oldest is closed, starting with
+// those whose ClientHello was never answered: old handshakes belong to clients that connect and say nothing, while
+// a player finishes in a few round trips.
 type handshakes struct {
 	most       int
 	processors chan struct{} // each handshake that computes holds one place
-	ready      atomic.Int64  // how many wait for a processor
+	ready      atomic.Int64  // how many wait for a processor, or for their goroutine to start
 	progress   chan struct{} // tells the accept loop that there may be room
 	closing    chan struct{} // closed when the listener is
 
@@ -41,8 +41,8 @@ func newHandshakes(most, processors int) *handshakes {
 	return &handshakes{most: most, processors: make(chan struct{}, processors), progress: make(chan struct{}, 1), closing: make(chan struct{})}
 }
 
-// A handshake is the connection beneath TLS until a loop or fasthttp has it. It holds a processor except while
-// it waits for its client.
+// A handshake wraps the TCP connection until a loop or fasthttp has it. It holds a processor except while it waits
+// for its client.
 type handshake struct {
 	*line
 	all      *handshakes
@@ -53,7 +53,7 @@ type handshake struct {
 	computes bool
 }
 
-// begin waits until there is room for the handshake of l. Each is ended once.
+// begin waits until another handshake may start, and registers l. The caller must call end once.
 func (a *handshakes) begin(l *line) *handshake {
 	for wait := a.makeRoom(); wait > 0; {
 		select {
@@ -67,7 +67,7 @@ func (a *handshakes) begin(l *line) *handshake {
 	}
 	h := &handshake{line: l, all: a, start: time.Now()}
 	a.all.Add(1)
-	a.ready.Add(1) // until its goroutine runs: thousands of these would stand before the loops in the scheduler's queues
+	a.ready.Add(1) // until its goroutine runs, so that accepting cannot queue thousands of goroutines ahead of the loops
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	h.move(&a.silent)
@@ -98,7 +98,7 @@ func evict(queue *list.List, grace time.Duration) bool {
 	}
 	oldest.move(nil)
 	oldest.crowded.Store(true)
-	_ = oldest.Conn.Close() // its handshake fails, and takes it down
+	_ = oldest.Conn.Close() // its handshake fails, and its goroutine cleans up
 	return true
 }
 
@@ -119,13 +119,13 @@ func (a *handshakes) advance() {
 	}
 }
 
-// run is called first by the handshake's goroutine.
+// run takes h out of the count of ready handshakes, where begin put it. The handshake's goroutine calls it first.
 func (h *handshake) run() {
 	h.all.ready.Add(-1)
 	h.all.advance()
 }
 
-// Read implements [net.Conn]. What has come is computed with, and so it waits for a processor.
+// Read implements [net.Conn]. It gives up its processor while it blocks, and takes one before it returns data.
 func (h *handshake) Read(p []byte) (int, error) {
 	h.yield()
 	n, err := h.Conn.Read(p)
@@ -178,7 +178,8 @@ func (h *handshake) leave() {
 // end is called when the connection has its next owner, or is closed.
 func (h *handshake) end() { h.all.all.Done() }
 
-// finish waits for those under way, and ends them when patience or ctx is over. None begins any more.
+// finish waits for the handshakes in progress, and closes those that are left after patience or when ctx ends. The
+// caller has stopped accepting.
 func (a *handshakes) finish(ctx context.Context, patience time.Duration) {
 	done := make(chan struct{})
 	go func() { a.all.Wait(); close(done) }()

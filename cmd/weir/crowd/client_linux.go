@@ -142,8 +142,8 @@ func (h *holder) connect(i int) error {
 	return h.viewers[i].connect(after(h.from, i%h.Froms), h.to, h.Polled)
 }
 
-// ticketsOf returns where the i-th viewer keeps its session ticket. Each has such a place, since
-// crypto/tls otherwise asks the server for no ticket, as browsers do.
+// ticketsOf returns the session cache of the i-th viewer. Every viewer has one: browsers ask for
+// tickets, and crypto/tls does so only with a cache.
 func (h *holder) ticketsOf(i int) tls.ClientSessionCache {
 	if h.tickets != nil && h.tickets[i] != nil {
 		return h.tickets[i]

@@ -34,7 +34,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	})
 }
 
-// aim takes the address of a server apart that runs already.
+// aim parses the URL of a server that is already running.
 func (r *runner) aim() error {
 	u, err := url.Parse(r.URL)
 	if err != nil {

@@ -36,7 +36,7 @@ func openTLSSockets(life *lifecycle, o listen.Options, t *config.TLS) (*listen.L
 			life.onStop("tls.http3 socket", func(context.Context) error { return udp.Close() })
 			return tcp, &http3Listener{socket: udp, port: cmp.Or(t.HTTP3Port, udp.LocalAddr().(*net.UDPAddr).Port)}, nil
 		}
-		// With port 0 the system chose one that is free for TCP, and may choose better next time.
+		// With port 0 the kernel chose a port that is free for TCP only: try another.
 		if !strings.HasSuffix(o.Address, ":0") || attempt == 5 {
 			return nil, nil, fmt.Errorf("tls.http3: %w (set tls.listen to a port that is free for UDP too)", err)
 		}
@@ -44,7 +44,7 @@ func openTLSSockets(life *lifecycle, o listen.Options, t *config.TLS) (*listen.L
 	}
 }
 
-// altSvc returns what tells clients of l for a day (RFC 7838 section 3); "": l is nil.
+// altSvc returns the Alt-Svc value that advertises l for a day (RFC 7838 section 3), or "" if l is nil.
 func (l *http3Listener) altSvc() string {
 	if l == nil {
 		return ""

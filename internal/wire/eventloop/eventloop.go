@@ -40,7 +40,7 @@ type Options struct {
 	Scarce   func(fd int) bool     // reports whether a new descriptor is one that must be left to others
 	HandOver func(Conn)            // takes a connection with an unusual request; it must not block
 	Closed   func(from netip.Addr) // a loop calls it for each connection that it closes
-	Lost     func(err error)       // is told when a connection is closed for want of a descriptor
+	Lost     func(err error)       // and this when it closes one for want of a descriptor
 }
 
 // A Conn is a connection on its way to the loops, or from them.

@@ -294,7 +294,7 @@ func (t *exchange) advance() (err error) {
 	}
 	t.file = 0
 	long := fewBytes
-	if t.c.tls != nil { // most parts go out whole: the players need all of them, and a second turn costs a third more
+	if t.c.tls != nil { // a part of up to 64 KiB goes out whole: a second turn costs a third more processor time
 		long = 4 * maxRecord
 	}
 	if t.brief = st == web.Open && t.off == 0 && len(p) > long; t.brief {

@@ -106,8 +106,8 @@ func (h *http2) list() {
 	}
 }
 
-// send sends frames until there are none, the socket is full, or others must have their turn. With gather a few
-// records that are all there is are left for the next call.
+// send sends frames until there are none, the socket is full, a slow line has enough, or others must have their turn.
+// With gather it only encrypts a short remainder, and leaves the sending to the next call.
 func (h *http2) send(gather bool) {
 	l, c := h.loop, h.c
 	if c.gone || h.lingers {

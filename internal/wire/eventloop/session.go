@@ -288,7 +288,7 @@ type carrier Session
 // record, and goes on with it at the next Read; that is how read deadlines work, too.
 var errAgain error = again{}
 
-// errNoData ends a session whose client keeps one Read of crypto/tls busy with a long message of the handshake.
+// errNoData ends a session whose client sends far more bytes of records in one receive than they yield plaintext.
 var errNoData = errors.New("the client sends records without data")
 
 type again struct{}

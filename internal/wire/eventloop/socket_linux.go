@@ -129,7 +129,8 @@ func (s socket) limitBacklog(n int) {
 	_ = unix.SetsockoptInt(int(s), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n)
 }
 
-// writable reports whether less than half of the backlog's limit is left. If not, the poller tells when it is.
+// writable reports whether the socket has room and its backlog is below half of the limit. If not, the kernel sends
+// an event once that is so.
 func (s socket) writable() bool {
 	p, none := unix.PollFd{Fd: int32(s), Events: unix.POLLOUT}, unix.Timespec{}
 	n, _, errno := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&p)), 1, uintptr(unsafe.Pointer(&none)), 0, 0, 0)
