@@ -95,6 +95,12 @@ func (b *body) store(w *spool.Writer) {
 	b.finish()
 }
 
+// drainSize is how much Drain reads at a time. Each piece is handed to an event loop and back, which costs as much
+// as to copy several KiB.
+const drainSize = 128 << 10
+
+var drainBuffers = sync.Pool{New: func() any { return new([drainSize]byte) }}
+
 // Drain implements [web.Drainer].
 func (b *body) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	b.mu.Lock()
@@ -108,7 +114,9 @@ func (b *body) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	defer stop()
 	r := b.reader()
 	defer r.stop()
-	n, err := io.Copy(w, r)
+	buf := drainBuffers.Get().(*[drainSize]byte)
+	defer drainBuffers.Put(buf)
+	n, err := io.CopyBuffer(w, r, buf[:])
 	if err == nil && b.length >= 0 && n != b.length {
 		err = errors.Join(web.ErrAborted, fmt.Errorf("got %d bytes of %d", n, b.length))
 	}
