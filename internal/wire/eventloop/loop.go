@@ -113,12 +113,12 @@ func (l *loop) run() {
 
 // mailings is how many batches of posts a loop handles before it polls its sockets again, so that waiting players
 // get a part before the loop reads the next requests of those who have it.
-const mailings = 4
+const mailings = 5
 
-// work handles a batch of posts. It reports whether the next batch should follow at once: this one was full, and
-// gave no connection a second turn.
+// work handles a batch of posts. It reports whether the next batch should follow at once: the mail has more, and
+// this batch gave no connection a second turn.
 func (l *loop) work(posts []post) (more bool) {
-	more = len(posts) == maxEvents
+	more = l.at < len(l.taken)
 	for _, p := range posts {
 		l.allowance, more = visit, more && !p.again
 		switch {
@@ -137,22 +137,33 @@ func (l *loop) work(posts []post) (more bool) {
 	return more
 }
 
-// mail returns the next batch of at most maxEvents posts. There may be many more: all viewers who wait for the same
-// part are posted at once.
+// firstBatch is how many posts of a mail are handled before the rest is sorted. They take a few milliseconds.
+const firstBatch = 64
+
+// mail returns the next batch of posts. There may be many more: all viewers who wait for a part are posted at once,
+// and a moment later again for its playlist. So the rest of a large mail takes in what was posted during its first
+// batch, and is sorted by connection. Then a player's part and playlist go out by one call of the kernel.
 func (l *loop) mail() []post {
+	size := maxEvents
 	l.mu.Lock()
 	l.asleep = false
-	if l.at == len(l.taken) {
+	switch l.at {
+	case len(l.taken):
 		clear(l.taken)
-		l.posts, l.taken, l.at = l.taken[:0], l.posts, 0
+		l.posts, l.taken, l.at, size = l.taken[:0], l.posts, 0, firstBatch
+	case firstBatch:
+		l.taken = append(l.taken, l.posts...)
+		clear(l.posts)
+		l.posts = l.posts[:0]
 	}
 	l.mu.Unlock()
-	if l.at == 0 && len(l.taken) > maxEvents { // so that a player's playlist and part share a packet
-		slices.SortStableFunc(l.taken, func(a, b post) int { return cmp.Compare(a.rank(), b.rank()) })
+	rest := l.taken[l.at:]
+	if l.at == firstBatch && len(rest) > size {
+		slices.SortStableFunc(rest, func(a, b post) int { return cmp.Compare(a.rank(), b.rank()) })
 	}
-	next := l.taken[l.at:min(l.at+maxEvents, len(l.taken))]
-	l.at += len(next)
-	return next
+	rest = rest[:min(size, len(rest))]
+	l.at += len(rest)
+	return rest
 }
 
 // sleeps reports whether there is nothing to do until the next event. From then on a post is one.
