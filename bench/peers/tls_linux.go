@@ -142,7 +142,7 @@ func compare(b *strings.Builder, names []string, all []secureOutcome, format str
 	}
 	fmt.Fprintf(b, "| case | %s |\n|---|%s\n", strings.Join(columns, " | "), strings.Repeat("--:|", len(columns)))
 	for _, c := range all {
-		row, values, best := []string{c.name}, make([]float64, len(names)), 0.0
+		row, values, best := []string{c.name}, make([]float64, len(names)), -1
 		for i, name := range names {
 			if failedIn(c.turns[i]) > 0 {
 				row = append(row, "failed")
@@ -150,18 +150,28 @@ func compare(b *strings.Builder, names []string, all []secureOutcome, format str
 			}
 			values[i] = middleOf(c.turns[i], of)
 			row = append(row, fmt.Sprintf(format, values[i]))
-			if isPeer(name) && (best == 0 || values[i] < best) {
-				best = values[i]
+			if isPeer(name) && (best < 0 || values[i] < values[best]) {
+				best = i
 			}
 		}
 		for _, i := range weirs {
-			if values[i] == 0 || best == 0 {
+			if values[i] == 0 || best < 0 {
 				row = append(row, "-")
 			} else {
-				row = append(row, fmt.Sprintf("%.2f", best/values[i]))
+				row = append(row, fmt.Sprintf("%.2f", ratio(c.turns[best], c.turns[i], of)))
 			}
 		}
 		fmt.Fprintf(b, "| %s |\n", strings.Join(row, " | "))
 	}
 	b.WriteString("\n")
+}
+
+// ratio returns the median over the rounds of a value of the peer divided by that of weir. The turns of a round
+// follow each other, so a change in the machine's speed between rounds cancels out.
+func ratio(peer, weir []turn, of func(turn) float64) float64 {
+	ratios := make([]float64, len(weir))
+	for round := range weir {
+		ratios[round] = of(peer[round]) / of(weir[round])
+	}
+	return middleOf(ratios, func(r float64) float64 { return r })
 }

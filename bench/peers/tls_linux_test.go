@@ -51,10 +51,13 @@ func TestTheRatioIsAgainstTheBestPeerThatAnswered(t *testing.T) {
 		return turns
 	}
 	got := secureReport([]string{"old", "new", "h2o", "nginx"}, []secureOutcome{
-		{"a", [][]turn{costs(0, 40), costs(0, 9, 90, 10), costs(0, 30), costs(0, 20)}},
+		{"a", [][]turn{costs(0, 40, 40, 40), costs(0, 9, 90, 10), costs(0, 30, 30, 30), costs(0, 20, 20, 20)}},
+		// The machine halves its speed between weir's turn and the peers' in the second round.
+		{"c", [][]turn{costs(0, 10, 10, 20), costs(0, 10, 10, 20), costs(0, 15, 30, 30), costs(0, 50, 99, 99)}},
 		{"b", [][]turn{costs(2, 1, 1), costs(0, 10), costs(1, 1), costs(0, 30)}},
 	})
-	for _, want := range []string{"| a | 40.0 | 10.0 | 30.0 | 20.0 | 0.50 | 2.00 |\n", "| b | failed | 10.0 | failed | 30.0 | - | 3.00 |\n", " | 4 |\n| b | new"} {
+	for _, want := range []string{"| a | 40.0 | 10.0 | 30.0 | 20.0 | 0.50 | 2.00 |\n", "| c | 10.0 | 10.0 | 30.0 | 99.0 | 1.50 | 1.50 |\n",
+		"| b | failed | 10.0 | failed | 30.0 | - | 3.00 |\n", " | 4 |\n| b | new"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)
 		}
