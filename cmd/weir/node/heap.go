@@ -20,7 +20,7 @@ func limitHeap(life *lifecycle, log *slog.Logger, slab *spool.Slab) {
 		log.Warn("memory: segments are copied when they are sent, which costs more processor time: the system refused to map so much memory (memfd, RLIMIT_AS, vm.overcommit_memory)")
 	}
 	if there, on := spool.LargePages(); there && !on && slab.Sends() {
-		log.Info("memory: segments would cost a sixth less processor time with large pages, which root can switch on: echo advise > " + spool.LargePagesKnob)
+		log.Info("memory: segments over plain HTTP would cost less processor time with large pages, which root can switch on: echo advise > " + spool.LargePagesKnob)
 	}
 	limit := debug.SetMemoryLimit(-1)
 	if limit == math.MaxInt64 {
