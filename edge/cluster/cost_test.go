@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"fmt"
+	"math"
 	"syscall"
 	"testing"
 	"time"
@@ -20,8 +21,9 @@ func cpuTime(t testing.TB) time.Duration {
 }
 
 // gossipCost returns the share of a core that each of n nodes takes while
-// nothing happens, in real time.
-func gossipCost(t testing.TB, n int, during time.Duration, transport func(name string) Transport) float64 {
+// nothing happens, in real time. It is the least of several periods, since
+// the nodes gossip about their joins for ten seconds or so.
+func gossipCost(t testing.TB, n, periods int, during time.Duration, transport func(name string) Transport) float64 {
 	t.Helper()
 	var nodes []*Cluster
 	var seeds []string
@@ -57,11 +59,13 @@ func gossipCost(t testing.TB, n int, during time.Duration, transport func(name s
 			t.Fatalf("%d of %d see all", whole, n)
 		}
 	}
-	time.Sleep(3 * time.Second) // the last of what there was to say
-	start, before := time.Now(), cpuTime(t)
-	time.Sleep(during)
-	took := cpuTime(t) - before
-	share := took.Seconds() / time.Since(start).Seconds() / float64(n)
+	share := math.Inf(1)
+	for range periods {
+		start, before := time.Now(), cpuTime(t)
+		time.Sleep(during)
+		took := cpuTime(t) - before
+		share = min(share, took.Seconds()/time.Since(start).Seconds()/float64(n))
+	}
 	for _, c := range nodes {
 		if err := c.Close(); err != nil {
 			t.Error(err)
@@ -74,7 +78,7 @@ func gossipCost(t testing.TB, n int, during time.Duration, transport func(name s
 // hundredth of a core.
 func TestGossipOfFiftyCostsLittle(t *testing.T) {
 	network := new(memnet.Network)
-	share := gossipCost(t, 50, 3*time.Second, func(name string) Transport { return network.Transport(name) })
+	share := gossipCost(t, 50, 5, 3*time.Second, func(name string) Transport { return network.Transport(name) })
 	t.Logf("%.3f %% of a core a node", 100*share)
 	if share >= 0.01 {
 		t.Errorf("%.2f %% of a core a node", 100*share)
@@ -88,7 +92,7 @@ func BenchmarkGossipOfFifty(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				b.ReportMetric(100*gossipCost(b, 50, 10*time.Second, transport), "%core/node")
+				b.ReportMetric(100*gossipCost(b, 50, 2, 15*time.Second, transport), "%core/node")
 			}
 		})
 	}
