@@ -80,6 +80,7 @@ func TestNothingIsRepeatedThatDoesNotSaySo(t *testing.T) {
 						r.o.Release()
 					}
 				}
+				synctest.Wait() // a crowd has its answer before the body is cut, and the next would join that fill
 				if asked != want {
 					t.Errorf("%s: upstream was asked %d times by %d crowds", name, asked, want)
 				}
