@@ -16,8 +16,7 @@ import (
 type shakaState struct {
 	Engine     string   `json:"engine"`
 	Stalls     int      `json:"stalls"`
-	Gaps       int      `json:"gaps"`     // that it jumped over
-	JoinGaps   int      `json:"joinGaps"` // of these, within the first segment that it played
+	Gaps       int      `json:"gaps"` // that it jumped over
 	Errors     []string `json:"errors"`
 	FirstFrame *float64 `json:"firstFrame"`
 	Frames     int      `json:"frames"`
@@ -46,19 +45,16 @@ func TestLowLatencyInShaka(t *testing.T) {
 	defer page.Close()
 
 	t.Run("HTTP/1.1", func(t *testing.T) {
-		bestOfThree(t, func() []string { return shakaPlays(t, page.URL, h.url(0, "live"), "http/1.1", 0) })
+		bestOfThree(t, func() []string { return shakaPlays(t, page.URL, h.url(0, "live"), "http/1.1") })
 	})
 	t.Run("HTTP/2", func(t *testing.T) {
-		// This run joins wherever the last one ended. At some points of a segment Shaka then jumps once to the
-		// beginning of the next, over HTTP/1.1 as well.
-		bestOfThree(t, func() []string { return shakaPlays(t, page.URL, encrypted[0]+h.path("live"), "h2", 1) })
+		bestOfThree(t, func() []string { return shakaPlays(t, page.URL, encrypted[0]+h.path("live"), "h2") })
 		h.sawNoAbuse(t, "e1")
 	})
 }
 
 // shakaPlays is one run, whose answers must all come by protocol, and returns what disturbed the viewer.
-// It allows joinGaps in the first segment, and none later.
-func shakaPlays(t *testing.T, page, src, protocol string, joinGaps int) (missed []string) {
+func shakaPlays(t *testing.T, page, src, protocol string) (missed []string) {
 	t.Helper()
 	const length = 20 * time.Second
 	b := open(t, "about:blank", chromedp.Flag("ignore-certificate-errors", true))
@@ -89,7 +85,7 @@ func shakaPlays(t *testing.T, page, src, protocol string, joinGaps int) (missed 
 	run.figures()
 	run.keep(t, "shaka")
 	b.screenshot("shaka")
-	if s.Gaps > min(s.JoinGaps, joinGaps) || len(s.Errors) > 0 {
+	if s.Gaps > 0 || len(s.Errors) > 0 {
 		missed = append(missed, fmt.Sprintf("%s jumped over %d gaps, errors %q", s.Engine, s.Gaps, s.Errors))
 	}
 	if n := len(run.series); n < 70 {
@@ -100,6 +96,6 @@ func shakaPlays(t *testing.T, page, src, protocol string, joinGaps int) (missed 
 	if s.Frames < 550 || s.Dropped > s.Frames/10 {
 		missed = append(missed, fmt.Sprintf("%d frames, %d of them dropped, in 20 s of 30 a second", s.Frames, s.Dropped))
 	}
-	t.Logf("%s: %d frames, %d dropped, %d stalls, %d gaps on joining", s.Engine, s.Frames, s.Dropped, s.Stalls, s.JoinGaps)
+	t.Logf("%s: %d frames, %d dropped, %d stalls", s.Engine, s.Frames, s.Dropped, s.Stalls)
 	return append(missed, seen.verdict(t, protocol, length)...)
 }
