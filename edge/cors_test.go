@@ -204,3 +204,14 @@ func TestCORSAllowsCredentialsOfConfiguredOriginsOnly(t *testing.T) { // CR-04, 
 		}
 	})
 }
+
+// A weir origin sends the CORS fields that the edge would. They stay among the shared fields of the response,
+// which the listener renders once.
+func TestCORSKeepsSharedFieldsThatAreRight(t *testing.T) {
+	base := web.NewResponse(200, nil, web.AllowOrigin, "*", web.ExposeHeaders, "Age").Header
+	resp := &web.Response{Status: 200, Base: &base}
+	new(cors).add(newRequest("GET", "/a.m4s"), resp)
+	if resp.Header.Has(web.AllowOrigin) || resp.Get(web.AllowOrigin) != "*" || resp.Joined(web.ExposeHeaders) != web.ExposedHeaders {
+		t.Errorf("own fields %v, shared %v", resp.Header, base)
+	}
+}

@@ -241,11 +241,13 @@ func (c *cors) sameSite(req *web.Request, status int) string {
 	return origin
 }
 
-// put sets a header field. It is faster than Header.Set if the field is not there yet.
+// put sets a header field. A shared field that has the value already stays: to hide it would have the listener
+// render all shared fields again for each response.
 func put(resp *web.Response, name, value string) {
-	if resp.Header.Has(name) {
+	switch {
+	case resp.Header.Has(name):
 		resp.Header.Set(name, value)
-		return
+	case resp.Base == nil || resp.Base.Joined(name) != value:
+		resp.Header.Add(name, value)
 	}
-	resp.Header.Add(name, value)
 }
