@@ -22,7 +22,6 @@ const (
 	sayAsk     = "ask"     // make requests on some, for the duration that follows
 	sayCount   = "count"   // count those that are still open
 	sayWatch   = "watch"   // begin to make requests on all, at a steady rate
-	sayYield   = "yield"   // run at the lowest priority from now on
 	sayPlay    = "play"    // begin to play a low-latency channel on all
 	sayStop    = "stop"    // end either, and report on it
 	sayTickets = "tickets" // connect each viewer once, for a session ticket

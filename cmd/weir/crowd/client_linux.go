@@ -5,19 +5,15 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	mathrand "math/rand/v2"
 	"net/netip"
-	"os"
 	"runtime"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"weir/token"
@@ -55,10 +51,6 @@ func Hold(in io.Reader, out io.Writer) error {
 			a = h.alive()
 		case sayWatch:
 			h.begin(h.watch)
-		case sayYield:
-			if err := yield(); err != nil {
-				return fmt.Errorf("lower the players' priority: %w", err)
-			}
 		case sayPlay:
 			h.begin(new(channel).play)
 		case sayPrepare:
@@ -74,16 +66,6 @@ func Hold(in io.Reader, out io.Writer) error {
 		}
 	}
 	return nil
-}
-
-// yield gives the process the lowest priority. On Linux each thread has its own, and new ones inherit it.
-func yield() error {
-	threads, err := os.ReadDir("/proc/self/task")
-	for _, thread := range threads {
-		id, _ := strconv.Atoi(thread.Name())
-		err = errors.Join(err, syscall.Setpriority(syscall.PRIO_PROCESS, id, 19))
-	}
-	return err
 }
 
 // A holder has the connections. Each asker has every n-th of them to itself.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -21,8 +23,14 @@ func Players(ctx context.Context, o PlayersOptions) (*PlayersReport, error) {
 		ctx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)
 		var sent ledger
+		var yielding atomic.Pointer[clients]
 		encoder.Go(func() {
-			stop(encode(ctx, ingest, o.Part, o.PartSize, func(at int64) { sent.note(func(a *account) { a.addPart(at, part{}) }) }))
+			stop(encode(ctx, ingest, o.Part, o.PartSize, func(at int64) {
+				sent.note(func(a *account) { a.addPart(at, part{}) })
+				if players := yielding.Load(); players != nil {
+					players.suspend(o.Part / 3)
+				}
+			}))
 		})
 		if err := r.startEdges(origin, livePath); err != nil {
 			return nil, err
@@ -31,12 +39,13 @@ func Players(ctx context.Context, o PlayersOptions) (*PlayersReport, error) {
 		if err := r.warm(ctx); err != nil {
 			return nil, err
 		}
-		return r.play(ctx, o, &sent)
+		return r.play(ctx, o, &sent, &yielding)
 	})
 }
 
-// play times the parts. Those that the encoder has noted in sent count even if no player gets them.
-func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger) (*PlayersReport, error) {
+// play times the parts. Those that the encoder has noted in sent count even if no player gets them. The
+// encoder suspends the players that it finds in yielding with each part.
+func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger, yielding *atomic.Pointer[clients]) (*PlayersReport, error) {
 	players, err := r.startClients(r.Count, true)
 	if err != nil {
 		return nil, err
@@ -45,9 +54,7 @@ func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger) (*Pla
 		return nil, err
 	}
 	if o.Yield {
-		if _, err := players.tell(sayYield, nil); err != nil {
-			return nil, err
-		}
+		yielding.Store(&players)
 	}
 	if _, err := players.tell(sayPlay, nil); err != nil {
 		return nil, err
@@ -64,6 +71,15 @@ func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger) (*Pla
 	rep.Errors, rep.Why = all.Errors, all.Error
 	sent.note(func(a *account) { rep.count(sum([]account{*a, all}).Parts, begin) })
 	return rep, err
+}
+
+// suspend stops the processes for d. Their sockets receive meanwhile, and note when. A signal fails only if its
+// process has ended, which the next command reports.
+func (cs clients) suspend(d time.Duration) {
+	for _, p := range cs {
+		_ = p.cmd.Process.Signal(syscall.SIGSTOP)
+		time.AfterFunc(d, func() { _ = p.cmd.Process.Signal(syscall.SIGCONT) })
+	}
 }
 
 // count fills in the parts that were published in the time of the report's load, which began at begin.
