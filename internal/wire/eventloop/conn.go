@@ -117,7 +117,7 @@ func (l *loop) heard(c *conn, e *event, said []byte) {
 func (l *loop) later(c *conn) {
 	if !c.waits {
 		c.waits = true
-		l.post(post{conn: c, again: true})
+		l.turns = append(l.turns, post{conn: c, again: true})
 	}
 }
 

@@ -52,6 +52,8 @@ type exchange struct {
 	pending    web.PendingRequest      // what the handler makes of the request; nil: it has answered
 	informed   atomic.Int32            // interim responses that it gave
 	called     atomic.Bool             // the handler called wake or inform
+	woke       atomic.Bool             // it called wake
+	overtaken  bool                    // the loop went on before the post of that call: one post is to be ignored
 
 	// What the handler may call. They are made once, and stay when the exchange is used again.
 	wake   func()
@@ -93,6 +95,7 @@ func (l *loop) makeExchange() *exchange {
 	t := new(exchange)
 	t.wake = func() {
 		t.called.Store(true)
+		t.woke.Store(true)
 		l.post(post{exchange: t})
 	}
 	t.inform = func(status int, h *web.Header) {
@@ -161,7 +164,8 @@ func (l *loop) context(t *exchange) context.Context {
 
 // goOn goes on with an exchange whose handler has called back or answered, or whose body has grown.
 func (l *loop) goOn(t *exchange) {
-	if t.c == nil || t.stage == over {
+	if t.c == nil || t.stage == over || t.overtaken {
+		t.overtaken = false
 		return
 	}
 	switch h := t.c.http2(); {

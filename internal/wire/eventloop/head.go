@@ -2,6 +2,7 @@ package eventloop
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -76,26 +77,28 @@ type ownField struct {
 	date, repeats bool
 }
 
-// ownFields are those of the last response. The next one has the same names as a rule, and most of the values.
+// ownFields are those of the last response with a shared header. The next one has the same names as a rule, and
+// most of the values.
 type ownFields struct {
-	list   []ownField
-	common *commonHead // of that response; nil: the list has its shared fields as well
+	list  []ownField
+	valid bool // there was such a response
 }
 
 // fieldsOf returns the fields that resp shares with others as they were rendered before, and the rest, which is valid
 // until the next call. Closes says that the handler wants the connection closed.
 func (l *loop) fieldsOf(t *exchange, resp *web.Response) (common *commonHead, own []ownField, closes bool) {
-	o := &l.own
 	common = l.common.of(resp.Base)
-	if common != nil && common == o.common && o.update(&resp.Header, l.Account.AltSvc != "") {
-		return common, o.list, false
+	if common != nil && common.own.valid && common.own.update(&resp.Header, l.Account.AltSvc != "") {
+		return common, common.own.list, false
 	}
 	rest := resp
-	if o.list, o.common = o.list[:0], nil; common == nil || common.meets(&resp.Header) {
+	if common == nil || common.meets(&resp.Header) {
 		common = &l.common.none
 	} else {
-		rest, o.common = &web.Response{Header: resp.Header}, common
+		rest = &web.Response{Header: resp.Header}
 	}
+	o := &common.own
+	o.list, o.valid = slices.Grow(o.list[:0], resp.Header.Len()+1), true
 	closes = adapter.AnswerFields(&t.Record, rest, func(name, value string) {
 		o.list = append(o.list, ownField{web.Field{Name: name, Value: value}, adapter.IsDate(name), h2.Repeats(name)})
 	})
@@ -149,6 +152,7 @@ type commonHead struct {
 	text    string // of HTTP/1.1
 	lengths uint64 // a bit for the length of each name, modulo 64
 	dated   bool
+	own     ownFields
 
 	// Of HTTP/2, once it was asked for.
 	encoded  bool

@@ -74,7 +74,7 @@ func (l *loop) send(t *exchange) (more bool, err error) {
 		case l.allowance >= 0 && !t.brief:
 			continue
 		default: // others come first
-			l.post(post{exchange: t, again: true})
+			l.turns = append(l.turns, post{exchange: t, again: true})
 		}
 		t.head = bytes.Clone(t.head) // it lies in the loop's own buffer
 		if t.joined {

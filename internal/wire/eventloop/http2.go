@@ -114,6 +114,25 @@ func (h *http2) Open(s *h2.Stream, r *h2.Request) {
 	}
 }
 
+// playerStreams is how many requests a player has open at most.
+const playerStreams = 8
+
+// answerWoken answers the waiting requests whose posts are further back in the mail. Then a player's part and
+// playlist go out by one call of the kernel.
+func (h *http2) answerWoken() {
+	open := h.Streams()
+	if h.c.gone || len(open) > playerStreams {
+		return
+	}
+	var streams [playerStreams]*h2.Stream
+	for _, s := range streams[:copy(streams[:], open)] {
+		if t := s.Owner.(*exchange); t.stream == s && t.stage == waiting && t.woke.Load() {
+			t.overtaken = true
+			h.loop.woken(t)
+		}
+	}
+}
+
 // refuse answers a request that reaches no handler.
 func (h *http2) refuse(t *exchange, err error) {
 	h.dropUpload(t)

@@ -1,9 +1,6 @@
 package eventloop
 
 import (
-	"cmp"
-	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,17 +18,6 @@ type post struct {
 	again    bool      // the loop posted it itself, to let other connections go first
 }
 
-// rank returns the key by which mail sorts posts: by connection, and last those that have had a turn.
-func (p post) rank() int32 {
-	switch {
-	case p.again:
-		return math.MaxInt32
-	case p.exchange == nil || p.exchange.c == nil:
-		return -1
-	}
-	return p.exchange.c.place
-}
-
 // A loop has its connections to itself: no other goroutine reads from them or writes to them.
 type loop struct {
 	*Group
@@ -44,7 +30,6 @@ type loop struct {
 	book    fieldBook
 	common  commonHeads
 	http2   http2Shared
-	own     ownFields
 	req     *web.Request // the next one
 	now     time.Time    // a moment ago
 	spare   []*exchange  // of requests that were answered at once
@@ -65,6 +50,7 @@ type loop struct {
 	dead   bool   // guarded by mu: it is over, and nobody wakes it any more
 	taken  []post // the posts that are worked off
 	at     int    // how many of these were
+	turns  []post // the loop's own posts, which go at the end of the next mail
 }
 
 // visit is how much a connection gets at a time: so many requests, calls of the kernel, or records of TLS.
@@ -98,6 +84,7 @@ func (l *loop) run() {
 		l.now = l.events.now
 		l.serve(events)
 		for i := 0; i < mailings && l.work(l.mail()); i++ {
+			l.events.breathe() // the playlist that follows a part has yet to be read from upstream
 		}
 		tick := l.tick.Swap(false)
 		if now := l.closing.Load(); now != closing || now && (tick || l.Base.Err() != nil) {
@@ -113,7 +100,7 @@ func (l *loop) run() {
 
 // mailings is how many batches of posts a loop handles before it polls its sockets again, so that waiting players
 // get a part before the loop reads the next requests of those who have it.
-const mailings = 5
+const mailings = 20
 
 // work handles a batch of posts. It reports whether the next batch should follow at once: the mail has more, and
 // this batch gave no connection a second turn.
@@ -133,44 +120,34 @@ func (l *loop) work(posts []post) (more bool) {
 			l.welcome(p.arrival)
 		}
 	}
+	for i := 0; i < len(l.streams); i++ {
+		l.streams[i].answerWoken()
+	}
 	l.dispatch()
 	return more
 }
 
-// firstBatch is how many posts of a mail are handled before the rest is sorted. They take a few milliseconds.
-const firstBatch = 64
-
-// mail returns the next batch of posts. There may be many more: all viewers who wait for a part are posted at once,
-// and a moment later again for its playlist. So the rest of a large mail takes in what was posted during its first
-// batch, and is sorted by connection. Then a player's part and playlist go out by one call of the kernel.
+// mail returns the next batch of posts. There may be many more: all viewers who wait for a part are posted at once.
 func (l *loop) mail() []post {
-	size := maxEvents
-	l.mu.Lock()
-	l.asleep = false
-	switch l.at {
-	case len(l.taken):
+	if l.at == len(l.taken) {
 		clear(l.taken)
-		l.posts, l.taken, l.at, size = l.taken[:0], l.posts, 0, firstBatch
-	case firstBatch:
-		l.taken = append(l.taken, l.posts...)
-		clear(l.posts)
-		l.posts = l.posts[:0]
+		l.mu.Lock()
+		l.posts, l.taken, l.at, l.asleep = l.taken[:0], l.posts, 0, false
+		l.mu.Unlock()
+		l.taken = append(l.taken, l.turns...)
+		clear(l.turns)
+		l.turns = l.turns[:0]
 	}
-	l.mu.Unlock()
-	rest := l.taken[l.at:]
-	if l.at == firstBatch && len(rest) > size {
-		slices.SortStableFunc(rest, func(a, b post) int { return cmp.Compare(a.rank(), b.rank()) })
-	}
-	rest = rest[:min(size, len(rest))]
-	l.at += len(rest)
-	return rest
+	batch := l.taken[l.at:min(l.at+roundSize, len(l.taken))]
+	l.at += len(batch)
+	return batch
 }
 
 // sleeps reports whether there is nothing to do until the next event. From then on a post is one.
 func (l *loop) sleeps() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.asleep = len(l.posts) == 0 && l.at == len(l.taken) && !l.tick.Load() && !l.ended.Load()
+	l.asleep = len(l.posts)+len(l.turns) == 0 && l.at == len(l.taken) && !l.tick.Load() && !l.ended.Load()
 	return l.asleep
 }
 

@@ -116,11 +116,29 @@ func (p *poller) wait(sleeps func() bool) []event {
 	return happened
 }
 
+// breathe lets other goroutines run, also those that wait for the network, and leaves the events for the next wait.
+func (p *poller) breathe() {
+	if time.Since(p.breath) <= breathing {
+		return
+	}
+	p.yields = true
+	_ = p.raw.Read(func(uintptr) bool { return !p.yield() })
+	p.breath = time.Now()
+}
+
+// yield reports whether the loop is to wait for others now, and then sees to it that the wait ends.
+func (p *poller) yield() bool {
+	if !p.yields {
+		return false
+	}
+	p.yields = false
+	p.rouse()
+	return true
+}
+
 // ask asks the kernel without waiting. It reports whether there is something to do.
 func (p *poller) ask(uintptr) bool {
-	if p.yields {
-		p.yields = false
-		p.rouse() // it would not wait for itself otherwise
+	if p.yield() {
 		return false
 	}
 	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.events[0])), uintptr(len(p.events)), 0, 0, 0)

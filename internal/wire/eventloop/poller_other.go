@@ -3,6 +3,7 @@
 package eventloop
 
 import (
+	"runtime"
 	"sync"
 	"time"
 )
@@ -73,3 +74,6 @@ func (p *poller) wait(sleeps func() bool) []event {
 	p.events, p.taken = p.taken[:0], p.events
 	return p.taken
 }
+
+// breathe lets other goroutines run.
+func (p *poller) breathe() { runtime.Gosched() }

@@ -17,8 +17,9 @@ type round struct {
 }
 
 const (
-	// maxEvents is how many events, and how many posts, a loop takes at a time.
+	// maxEvents is how many events a loop takes from the kernel at a time.
 	maxEvents = 256
+	// roundSize is how many events, or how many posts, make a round.
 	roundSize = 64
 	// earSize is how much is heard beforehand: a request has some hundred bytes, as a rule.
 	earSize = 64 << 10
