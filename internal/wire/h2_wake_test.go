@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -18,7 +17,7 @@ type waitingRoom struct {
 	web.Handler
 	arrived chan func()   // the wake of each request
 	resume  chan struct{} // ends the request for /hold, which keeps the loop busy
-	late    chan struct{} // ends the requests of player 1, which goroutines have to wait for
+	late    chan struct{} // ends the request for /playlist/1, which a goroutine has to wait for
 
 	mu    sync.Mutex
 	tried []string // guarded by mu
@@ -41,7 +40,7 @@ type heldRequest struct {
 func (h heldRequest) TryAnswer() (*web.Response, bool) {
 	h.room.mu.Lock()
 	defer h.room.mu.Unlock()
-	if h.room.tried = append(h.room.tried, h.path); strings.HasSuffix(h.path, "/1") {
+	if h.room.tried = append(h.room.tried, h.path); h.path == "/playlist/1" {
 		return nil, false
 	}
 	return web.NewResponse(200, web.Bytes([]byte(h.path))), true

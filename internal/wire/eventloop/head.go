@@ -143,7 +143,7 @@ type commonHeads struct {
 	known map[*web.Header]*commonHead
 	last  *web.Header
 	is    *commonHead // what last looks like
-	none  commonHead  // has no fields
+	none  commonHead  // has no fields: its own ones are all of the last response, and are never updated
 }
 
 // A commonHead is a shared header as text.

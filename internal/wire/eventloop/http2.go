@@ -114,11 +114,11 @@ func (h *http2) Open(s *h2.Stream, r *h2.Request) {
 	}
 }
 
-// playerStreams is how many requests a player has open at most.
+// playerStreams is more requests than a player has open. answerWoken leaves busier connections to the mail.
 const playerStreams = 8
 
 // answerWoken answers the waiting requests whose posts are further back in the mail. Then a player's part and
-// playlist go out by one call of the kernel.
+// playlist go out by one call of the kernel. A request with interim responses keeps its place behind them.
 func (h *http2) answerWoken() {
 	open := h.Streams()
 	if h.c.gone || len(open) > playerStreams {
@@ -126,7 +126,7 @@ func (h *http2) answerWoken() {
 	}
 	var streams [playerStreams]*h2.Stream
 	for _, s := range streams[:copy(streams[:], open)] {
-		if t := s.Owner.(*exchange); t.stream == s && t.stage == waiting && t.woke.Load() {
+		if t := s.Owner.(*exchange); t.stream == s && t.stage == waiting && t.woke.Load() && t.informed.Load() == 0 {
 			t.overtaken = true
 			h.loop.woken(t)
 		}

@@ -85,6 +85,7 @@ func (l *loop) run() {
 		l.serve(events)
 		for i := 0; i < mailings && l.work(l.mail()); i++ {
 			l.events.breathe() // the playlist that follows a part has yet to be read from upstream
+			l.now = time.Now()
 		}
 		tick := l.tick.Swap(false)
 		if now := l.closing.Load(); now != closing || now && (tick || l.Base.Err() != nil) {
