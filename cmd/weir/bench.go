@@ -116,6 +116,8 @@ func (c *benchPlayersCmd) Run(ctx context.Context, e env) error {
 		return usageError{fmt.Errorf("--for: %s is less than two parts", c.For)}
 	case wrong != nil || size < 8*config.KiB || size > 4*config.MiB:
 		return usageError{fmt.Errorf("--part-size: %q is not 8KiB to 4MiB", c.PartSize)}
+	case c.Yield && size > 64*config.KiB:
+		return usageError{fmt.Errorf("--yield: the socket of a suspended player takes a part of 64KiB at most, and --part-size is %s", c.PartSize)}
 	}
 	return c.report(e, func(say func(string)) (crowdReport, error) {
 		o.Progress = say
