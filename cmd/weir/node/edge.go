@@ -302,22 +302,13 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 			o.Shield = s
 		}
 	}
-	steering := newSteeringTable(e.log)
-	if cfg.Steering.Public != "" && e.cluster != nil {
-		scheme, _, _ := splitPublic(cfg.Steering.Public)
-		o.Steering = &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: steering.Edges}
-	}
+	o.Steering = e.openSteering(cfg)
 	if e.edge, err = edge.New(o); err != nil {
 		return err
 	}
 	e.life.background("revoked viewers", func(ctx context.Context) error { return e.revocations.CheckWaiting(ctx, e.edge.Readmit) })
 	e.life.background("probes", e.edge.RunProbes)
 	e.life.background("overload", e.edge.Run)
-	if o.Steering != nil {
-		e.life.background("steering", func(ctx context.Context) error {
-			return steering.run(ctx, e.cluster, func() string { return e.live.get().Steering.Public }, func() float64 { return e.edge.Overload().Load }, e.Ready)
-		})
-	}
 	return nil
 }
 
@@ -339,6 +330,11 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 		e.sessions.Own = e.hooks
 	}
 	return nil
+}
+
+// routes returns the operator's API.
+func (e *edgeNode) routes() []admin.Route {
+	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.RevocationRoutes(e.revoker, e.verifier.On), admin.SessionRoutes(e.sessions))
 }
 
 // servePeers serves the listener that other edges use.
@@ -368,59 +364,6 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 	}
 	return e.viewers.serve(e.life, wire.FastOptions{Handler: h, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients},
 		edgeLimits(cfg), certificateFilesOf(&cfg.TLS, &cfg.Cluster))
-}
-
-// serveAdmin serves the admin listener.
-func (e *edgeNode) serveAdmin(ln *listen.Listener) error {
-	return ln.Replace(admin.New(admin.Options{
-		Access:  func() admin.Access { return adminAccessOf(&e.live.get().Admin) },
-		Metrics: e.o.Registry,
-		Config:  func() []byte { return e.live.get().Effective() },
-		Status:  e.status,
-		Reload:  func() (any, error) { return e.Reload() },
-		Debug: map[string]func() any{
-			"cache":    func() any { return e.cache.Stats() },
-			"cluster":  e.reporter.Members,
-			"overload": func() any { return e.edge.Overload() },
-			"playlists": func() any {
-				if e.playlists == nil {
-					return struct{}{}
-				}
-				return e.playlists.Stats()
-			},
-		},
-		API:    slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.RevocationRoutes(e.revoker, e.verifier.On), admin.SessionRoutes(e.sessions)),
-		Tokens: e.signer,
-		Log:    e.log,
-	}))
-}
-
-// status is what /-/ready shows. Its warnings are what weir cluster status --check fails for.
-func (e *edgeNode) status() admin.Status {
-	up, all := e.edge.OriginsUp()
-	s := admin.Status{Origins: &admin.OriginsStatus{Up: up, All: all}}
-	if e.cluster != nil {
-		s.Members = e.cluster.Alive()
-		s.Advertised = advertisedBy(e.cluster)
-	}
-	c := e.reporter.Snapshot()
-	s.Warnings = c.Wrong()
-	return e.Node.status(s)
-}
-
-// advertisedBy returns where c tells other edges to reach this one; nil: gossip does not run yet.
-func advertisedBy(c *cluster.Cluster) *admin.AdvertisedStatus {
-	addr, why := c.Advertised()
-	if addr == "" {
-		return nil
-	}
-	a := &admin.AdvertisedStatus{Gossip: addr, By: why}
-	for _, m := range c.Members() {
-		if m.Self {
-			a.Peers = m.Peer
-		}
-	}
-	return a
 }
 
 // prepare gets ready what a reload changes.

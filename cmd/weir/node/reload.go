@@ -1,9 +1,12 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"sync/atomic"
+
+	"weir/internal/web"
 
 	"weir/cmd/weir/config"
 )
@@ -93,4 +96,14 @@ func (c *changes) discard() {
 	for _, f := range c.discards {
 		f()
 	}
+}
+
+// A replaceableHandler passes requests to the handler that a reload put in force last.
+type replaceableHandler struct{ current atomic.Pointer[web.Handler] }
+
+func (r *replaceableHandler) replace(h web.Handler) { r.current.Store(&h) }
+
+// Serve implements [web.Handler].
+func (r *replaceableHandler) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	return (*r.current.Load()).Serve(ctx, req)
 }

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/cmd/weir/config"
+	"weir/edge"
 	"weir/edge/cluster"
 	"weir/edge/steering"
 )
@@ -30,6 +32,19 @@ func newSteeringTable(log *slog.Logger) *steeringTable {
 	t := &steeringTable{log: log}
 	t.edges.Store(new([]steering.Edge))
 	return t
+}
+
+// openSteering returns how the edge steers players; nil: it does not.
+func (e *edgeNode) openSteering(cfg *config.Edge) *edge.Steering {
+	if cfg.Steering.Public == "" || e.cluster == nil {
+		return nil
+	}
+	table := newSteeringTable(e.log)
+	e.life.background("steering", func(ctx context.Context) error {
+		return table.run(ctx, e.cluster, func() string { return e.live.get().Steering.Public }, func() float64 { return e.edge.Overload().Load }, e.Ready)
+	})
+	scheme, _, _ := splitPublic(cfg.Steering.Public)
+	return &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges}
 }
 
 // Edges returns the table.
