@@ -365,6 +365,16 @@ steering:
   # How often each player asks, in whole seconds. An edge that drains is rid of its
   # players after that and a few seconds more. Lower is sooner, and more requests.
   ttl: 10s
+  # An edge whose viewers of one network stall more than that network's viewers on
+  # other edges gets fewer of them. Players report stalls by CMCD. false: load alone
+  # decides.                                                              (live)
+  by_quality: true
+
+# The count of viewers: docs/viewers.md.
+viewers:
+  # A directory for this edge alone, where it keeps the peak, the hours watched and
+  # the bytes sent of each channel and day over a restart.
+  #dir: /var/lib/weir/viewers
 
 # Who may play. Without keys everybody, and the log says so at start. (all live)
 tokens:

@@ -162,6 +162,7 @@ type Edge struct {
 	Cache         Cache     `yaml:"cache"`
 	Cluster       Cluster   `yaml:"cluster"`
 	Steering      Steering  `yaml:"steering"`
+	Viewers       Viewers   `yaml:"viewers"`
 	Tokens        Tokens    `yaml:"tokens"`
 	Issue         Issue     `yaml:"issue"`
 	Hooks         Hooks     `yaml:"hooks"`
@@ -300,6 +301,11 @@ type Cluster struct {
 
 // On reports whether the edge is part of a cluster.
 func (c *Cluster) On() bool { return len(c.Join) > 0 || c.SecretFile != "" || c.Secret != "" }
+
+// Viewers is what an edge keeps of its count of viewers.
+type Viewers struct {
+	Dir string `yaml:"dir" kind:"dir"` // where the totals of each day are kept
+}
 
 // Tokens is which viewers may play. Without keys all may.
 type Tokens struct {

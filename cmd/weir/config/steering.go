@@ -10,6 +10,8 @@ import (
 type Steering struct {
 	Public string        `yaml:"public" kind:"public"`
 	TTL    time.Duration `yaml:"ttl" min:"1s" max:"1h"`
+
+	ByQuality bool `yaml:"by_quality" live:"true"`
 }
 
 const publicExample = "how viewers reach this edge, as in https://edge1.example or https://edge1.example:8443"
