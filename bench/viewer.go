@@ -19,6 +19,7 @@ type ViewerOptions struct {
 	Stats *Stats        // required
 	Low   Low           // how it plays with low latency, if it does
 	Tries int           // how often one thing is asked for before the viewer gives up; 2: once more, elsewhere. 0: 8
+	CMCD  bool          // it reports its playback with each request, as CMCD version 2
 }
 
 // maxMedia is the largest object that is not a playlist, in bytes.
@@ -29,8 +30,10 @@ const maxMedia = 256 << 20
 // before the end. It decodes nothing, but it keeps a player's buffer and knows
 // when it would have stalled.
 type Viewer struct {
-	opts ViewerOptions
-	at   int // the edge it plays from
+	opts  ViewerOptions
+	at    int       // the edge it plays from
+	cmcd  *reporter // nil: it sends none
+	track track     // that it loads
 }
 
 // NewViewer returns a Viewer that has not begun to play.
@@ -41,7 +44,11 @@ func NewViewer(o ViewerOptions) (*Viewer, error) {
 	if o.Tries == 0 {
 		o.Tries = defaultTries
 	}
-	return &Viewer{opts: o}, nil
+	v := &Viewer{opts: o}
+	if o.CMCD {
+		v.cmcd = newReporter()
+	}
+	return v, nil
 }
 
 const (
@@ -78,6 +85,7 @@ func (v *Viewer) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	v.track = trackOf(variant)
 	if !v.opts.Low.On {
 		return v.follow(ctx, media, began)
 	}
@@ -150,7 +158,9 @@ func (v *Viewer) follow(ctx context.Context, target string, began time.Time) err
 				v.opts.Stats.play(1)
 				playing = true
 			}
-			v.opts.Stats.stall(buf.add(time.Now(), s.Duration, time.Duration(m.TargetDuration)*time.Second))
+			stalled, stood := buf.add(time.Now(), s.Duration, time.Duration(m.TargetDuration)*time.Second)
+			v.opts.Stats.stall(stalled, stood)
+			v.cmcd.loaded(buf, after(dateOf(m, int(next-m.MediaSequence)), s.Duration), stood, began)
 		}
 		if over = m.EndList; over {
 			return nil
@@ -182,7 +192,8 @@ func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*a
 				return nil, err
 			}
 		}
-		a, err := get(ctx, v.opts.Edges[v.at], target, keep)
+		reporting, news := v.cmcd.report(target, what, v.track)
+		a, err := get(ctx, v.opts.Edges[v.at], reporting, keep)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -192,14 +203,15 @@ func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*a
 			return a, nil
 		}
 		v.opts.Stats.request(0)
+		failure, final := what+" cut", false
 		if err == nil {
 			err = &statusError{target, a.status}
-			v.opts.Stats.fail(fmt.Sprintf("%s %d", what, a.status))
-			if a.status < 500 {
-				return nil, err
-			}
-		} else {
-			v.opts.Stats.fail(what + " cut")
+			failure, final = fmt.Sprintf("%s %d", what, a.status), a.status < 500
+		}
+		v.opts.Stats.fail(failure)
+		v.cmcd.failed(failure, news)
+		if final {
+			return nil, err
 		}
 		last = err
 		if len(v.opts.Edges) > 1 {
@@ -259,6 +271,17 @@ func (b *buffer) add(now time.Time, d, target time.Duration) (stalled bool, stoo
 	}
 	b.until, b.held, b.began = now.Add(b.held), 0, true
 	return stalled, stood
+}
+
+// stands reports whether playback has stopped for want of media.
+func (b *buffer) stands(now time.Time) bool { return b.began && now.After(b.until) }
+
+// ahead returns how much it holds.
+func (b *buffer) ahead(now time.Time) time.Duration {
+	if b.until.IsZero() {
+		return b.held
+	}
+	return max(0, b.until.Sub(now))
 }
 
 // end says that nothing more comes, and reports whether playback had stopped for want of it, and for

@@ -36,7 +36,8 @@ type piece struct {
 	hold     time.Duration // how much is held before playing begins
 	gap      bool
 	part     bool
-	late     bool // it was listed while the player was still loading what it begins with
+	late     bool      // it was listed while the player was still loading what it begins with
+	ends     time.Time // the date of its end; zero: not known
 }
 
 // position is a part of a segment.
@@ -74,6 +75,9 @@ func (v *Viewer) followAll(ctx context.Context, targets []string, began time.Tim
 	errs := make(chan error, len(targets))
 	for i, target := range targets {
 		each := *v // each keeps an edge of its own
+		if i > 0 {
+			each.track = track{object: "a"}
+		}
 		l := &lowPlayer{Viewer: &each, target: target}
 		go func() { errs <- l.play(ctx, began, i == 0) }()
 	}
@@ -246,25 +250,28 @@ func (l *lowPlayer) listed(m *playlist.Media) (pieces []piece) {
 		l.next = position{m.MediaSequence, 0}
 	}
 	for ; l.next.msn < m.Next(); l.next = (position{l.next.msn + 1, 0}) {
-		s := &m.Segments[l.next.msn-m.MediaSequence]
+		s, date := &m.Segments[l.next.msn-m.MediaSequence], dateOf(m, int(l.next.msn-m.MediaSequence))
 		if len(s.Parts) == 0 {
-			pieces = append(pieces, piece{s.URI, section(s), s.Duration, time.Duration(m.TargetDuration) * 3 * time.Second, s.Gap, false, false})
+			pieces = append(pieces, piece{s.URI, section(s), s.Duration, time.Duration(m.TargetDuration) * 3 * time.Second, s.Gap, false, false, after(date, s.Duration)})
 			continue
 		}
-		pieces = append(pieces, partsOf(m, s, l.next.part)...)
+		pieces = append(pieces, partsOf(m, s, l.next.part, date)...)
 	}
 	if s := m.Partial; s != nil && l.next.msn == m.Next() && l.next.part < len(s.Parts) {
-		pieces = append(pieces, partsOf(m, s, l.next.part)...)
+		pieces = append(pieces, partsOf(m, s, l.next.part, dateOf(m, len(m.Segments)))...)
 		l.next.part = len(s.Parts)
 	}
 	return pieces
 }
 
-func partsOf(m *playlist.Media, s *playlist.Segment, from int) (pieces []piece) {
+// partsOf returns the parts from an index on, of a segment that begins at a date.
+func partsOf(m *playlist.Media, s *playlist.Segment, from int, date time.Time) (pieces []piece) {
 	hold := holdBack(m)
-	for i := min(from, len(s.Parts)); i < len(s.Parts); i++ {
+	for i := range s.Parts {
 		p := &s.Parts[i]
-		pieces = append(pieces, piece{p.URI, section(s), p.Duration, hold, p.Gap, true, false})
+		if date = after(date, p.Duration); i >= from {
+			pieces = append(pieces, piece{p.URI, section(s), p.Duration, hold, p.Gap, true, false, date})
+		}
 	}
 	return pieces
 }
@@ -313,6 +320,7 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 		}
 		if stalled, stood := buf.add(time.Now(), p.duration, p.hold/3); counts {
 			l.opts.Stats.stall(stalled, stood)
+			l.cmcd.loaded(buf, p.ends, stood, began)
 		}
 	}
 	over = l.now != nil && l.now.EndList
@@ -372,7 +380,11 @@ func (l *lowPlayer) hint(ctx context.Context, m *playlist.Media) {
 // ahead waits for a part that is not listed yet. That it is withdrawn, with 404, is no
 // failure.
 func (l *lowPlayer) ahead(ctx context.Context, target string, measured bool) bool {
+	target, news := l.cmcd.report(target, "part", l.track)
 	got, err := get(ctx, l.opts.Edges[l.at], target, l.kept())
+	if err != nil || got.status != http.StatusOK {
+		l.cmcd.failed("", news) // the part is requested again once it is listed
+	}
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:

@@ -29,6 +29,7 @@ type benchViewersCmd struct {
 	For        time.Duration `default:"30s" placeholder:"D" help:"How long all of them watch (default 30s)."`
 	Ramp       time.Duration `default:"5s" placeholder:"D" help:"Time over which they begin (default 5s)."`
 	LowLatency bool          `help:"Play by parts, with blocking reload and delta updates."`
+	NoCMCD     bool          `name:"no-cmcd" help:"Do not report the playback to the edges."`
 	CA         string        `placeholder:"FILE" help:"Certificates (PEM) to trust beside the system's."`
 	JSON       bool          `help:"Print the report as JSON."`
 }
@@ -39,6 +40,10 @@ func (benchViewersCmd) Help() string {
 every segment that they list, keeps a player's buffer, and notices when it would have stood still.
 They take the renditions in turns, and go on from the next URL when one fails them. Every playlist is
 held to the rules of HLS: what breaks them is named.
+
+They report first frame, stalls, bitrate, latency and errors to the edges (CMCD version 2), so they
+appear in metrics and on the operator's page, and steering heeds them. A token with a session makes
+them one viewer there.
 
 They decode nothing, so that a machine can be thousands: network and processor of this machine may be
 what is measured if they are busy. A viewer has a connection, or up to six with --low-latency, and
@@ -188,7 +193,8 @@ func (a *audience) play(ctx context.Context, nth int) {
 		defer c.Close()
 		edges = append(edges, c)
 	}
-	v, err := bench.NewViewer(bench.ViewerOptions{Edges: edges, Path: a.path, Rung: nth / len(a.edges) % 3, Stats: &a.stats, Low: bench.Low{On: a.cmd.LowLatency}})
+	v, err := bench.NewViewer(bench.ViewerOptions{Edges: edges, Path: a.path, Rung: nth / len(a.edges) % 3, Stats: &a.stats,
+		CMCD: !a.cmd.NoCMCD, Low: bench.Low{On: a.cmd.LowLatency}})
 	if err == nil {
 		err = v.Play(ctx)
 	}

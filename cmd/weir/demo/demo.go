@@ -173,7 +173,7 @@ func (s *stage) swarm(ctx context.Context, around *sync.WaitGroup, n int, stats 
 			for j := range edges {
 				edges[j] = s.clients[(i+j)%len(s.clients)]
 			}
-			v, err := bench.NewViewer(bench.ViewerOptions{Edges: edges, Path: path, Rung: i % 3, Stats: stats})
+			v, err := bench.NewViewer(bench.ViewerOptions{Edges: edges, Path: path, Rung: i % 3, Stats: stats, CMCD: true})
 			if err != nil {
 				s.log.Error("a simulated viewer cannot start", "error", err)
 				return

@@ -34,6 +34,10 @@ type Session struct {
 	Path  string   `json:"path"`  // of the multivariant playlist, token included
 	// LowLatency has the page play parts and show how late it is, four times a second.
 	LowLatency bool `json:"lowLatency,omitempty"`
+	// CMCD has the page report its playback to the edges.
+	CMCD bool `json:"cmcd,omitempty"`
+	// Operator is the URL of an operator's page, to which the page links; "": none.
+	Operator string `json:"operator,omitempty"`
 }
 
 // A Page serves the player page in front of next: "/" and "/player/...".

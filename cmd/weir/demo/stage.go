@@ -228,8 +228,11 @@ func (s *stage) session() (Session, error) {
 	for _, n := range s.edges {
 		edges = append(edges, "http://"+n.Addrs().Viewers)
 	}
-	return Session{Edges: edges, Path: path, LowLatency: s.low}, nil
+	return Session{Edges: edges, Path: path, LowLatency: s.low, CMCD: true, Operator: s.operator()}, nil
 }
+
+// operator returns the URL of the operator's page. That of any edge shows the whole cluster.
+func (s *stage) operator() string { return "http://" + s.edges[0].Addrs().Admin + "/" }
 
 // path returns the path of the channel's multivariant playlist with a new token, signed by the first
 // edge that responds. The token is valid for one address at a time, so that it is of no use to others.
@@ -262,6 +265,7 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) {
 	if s.low {
 		line("latency", "low: segments are delivered in parts of a third of a second while they are encoded; the page measures the latency")
 	}
+	line("operator", "%s shows who watches, and how well it goes", s.operator())
 	line("admin", "http://%s/ origin", s.origin.Addrs().Admin)
 	for _, n := range s.edges {
 		line("", "http://%s/ %s", n.Addrs().Admin, n.Name())

@@ -11,7 +11,7 @@ const started = performance.now();
 const state = window.weir = { engine: '', edge: '', moves: 0, recoveries: 0, stalls: 0, errors: [], firstFrame: null, latency: null, buffer: null, rendition: '',
   lowLatency: false, target: null, partTarget: null, p50: null, p95: null, loaded: 0 };
 
-let session = null; // {edges: [...], path: '/t/…/index.m3u8', lowLatency: bool}
+let session = null; // {edges: [...], path: '/t/…/index.m3u8', lowLatency: bool, cmcd: bool, operator: url}
 let at = 0;         // which edge we play from
 let hls = null;
 let everPlayed = false;
@@ -61,7 +61,7 @@ function load() {
   }
   if (hls) hls.destroy();
   const debug = new URLSearchParams(location.search).has('debug'); // hls.js then tells the console what it does
-  hls = new Hls({ ...(session.lowLatency ? lowLatencyConfig : { enableWorker: true }), debug });
+  hls = new Hls({ ...(session.lowLatency ? lowLatencyConfig : { enableWorker: true }), ...cmcdConfig(), debug });
   window.weir.hls = hls;
   count(hls);
   began(hls);
@@ -69,6 +69,7 @@ function load() {
   hls.on(Hls.Events.LEVEL_SWITCHED, (_, d) => { const l = hls.levels[d.level]; state.rendition = l && l.height ? l.height + 'p' : ''; });
   hls.on(Hls.Events.ERROR, (_, d) => {
     state.errors.push(`${Math.round(performance.now() - started)} ${d.type} ${d.details}${d.details === 'internalException' ? ' ' + d.error : ''}${d.fatal ? ' fatal' : ''}`);
+    if (d.fatal || d.type === Hls.ErrorTypes.NETWORK_ERROR) reportError(d.details); // a stall is reported as such
     if (!d.fatal) return;
     if (d.type === Hls.ErrorTypes.MEDIA_ERROR) { state.recoveries++; hls.recoverMediaError(); }
     else move(d.details);
@@ -102,14 +103,16 @@ video.addEventListener('error', () => {
   const e = video.error;
   state.errors.push(`${Math.round(performance.now() - started)} media error ${e && e.code} ${e && e.message}`);
   if (state.engine !== 'native') return;
+  reportError('media error ' + (e && e.code));
   distrust('media error ' + (e && e.code));
 });
-video.addEventListener('waiting', () => { if (everPlayed && !moving && !video.seeking) { state.stalls++; $('stalls').textContent = state.stalls; } });
-video.addEventListener('playing', () => { everPlayed = true; session.failed.delete(at); showEdges(); say(`playing from ${state.edge}`); });
+video.addEventListener('waiting', () => { if (everPlayed && !moving && !video.seeking) { state.stalls++; $('stalls').textContent = state.stalls; reportStall(); } });
+video.addEventListener('playing', () => { everPlayed = true; reportResumed(); session.failed.delete(at); showEdges(); say(`playing from ${state.edge}`); });
 if (video.requestVideoFrameCallback) {
   video.requestVideoFrameCallback(() => {
     state.firstFrame = (performance.now() - state.loadAt) / 1000;
     $('first').textContent = state.firstFrame.toFixed(2) + ' s';
+    reportFirstFrame(state.firstFrame);
   });
 }
 
@@ -215,6 +218,7 @@ function measure() {
   if (!answer.ok) throw new Error('session: ' + answer.status);
   session = await answer.json();
   session.failed = new Set();
+  if (session.operator) { $('operator').firstChild.href = session.operator; $('operator').hidden = false; }
   state.lowLatency = !!session.lowLatency;
   document.body.classList.toggle('low-latency', state.lowLatency);
   state.engine = pickEngine();
@@ -230,4 +234,5 @@ function measure() {
   load();
   $('span').textContent = session.lowLatency ? '1 min' : '2 min';
   setInterval(measure, session.lowLatency ? 250 : 500);
+  reportRegularly();
 })().catch((e) => { state.errors.push(String(e)); say('cannot start: ' + e.message, true); });
