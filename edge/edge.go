@@ -43,6 +43,7 @@ type Edge struct {
 	proxy   *proxy
 	steerer *steerer
 	server  *peerServer
+	cmsd    cmsd
 	blocked blockedRequests
 }
 
@@ -85,6 +86,7 @@ func New(o Options) (*Edge, error) {
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer), log: o.Log}
 	return &Edge{
 		opts: o, cache: o.Cache, parser: parser, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
+		cmsd:    newCMSD(&o),
 		writer:  personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
 		proxy:   &proxy{queryAll: o.QueryAll, headers: headers, origins: origins, cache: o.Cache, reply: reply},
 		steerer: &steerer{opts: o.Steering, node: o.Node, access: access, reply: reply},

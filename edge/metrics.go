@@ -22,6 +22,7 @@ const (
 	failed                                     // no upstream had an answer
 	preflight                                  // a CORS preflight was answered
 	directed                                   // a steering manifest was sent
+	reported                                   // a player's event report was read
 	outcomes
 )
 
@@ -35,6 +36,8 @@ func (o outcome) String() string {
 		return "preflight"
 	case directed:
 		return "steered"
+	case reported:
+		return "reported"
 	}
 	return cache.Outcome(o).String()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/internal/live"
 	"weir/edge/internal/origins"
@@ -143,6 +144,9 @@ type Options struct {
 	// MinRate returns how fast a client has to read the segment at path, in bytes a second. 0: unknown.
 	// nil: there is no minimum.
 	MinRate func(path string) int64
+
+	// Audience counts the viewers, and takes what their players report. nil: nobody does.
+	Audience *audience.Counter
 
 	// Steering configures HLS Content Steering. nil: off.
 	Steering *Steering

@@ -68,9 +68,12 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		e.access.Renew(resp, &q.Request, now)
 	}
 	e.setMinRate(q, resp)
-	resp.Header.Grow(3)
+	resp.Header.Grow(4)
 	e.reply.status.add(resp, s)
 	e.reply.cors.add(req, resp)
+	if e.opts.Audience != nil {
+		e.countViewer(req, q, resp, now)
+	}
 	e.reply.count(q.Class, outcome(how), resp.Status)
 	if q.Blocking {
 		countEncoderStall(resp, e.reply.metrics.stalled)

@@ -14,14 +14,14 @@ import (
 	"weir/internal/web"
 )
 
-// audience is n viewers spread over all edges who ask for the same.
-type audience struct {
+// A gathering is n viewers spread over all edges who ask for the same.
+type gathering struct {
 	t   *testing.T
 	all []pending
 }
 
-func gather(t *testing.T, edges []*Edge, n int, target string) audience {
-	a := audience{t: t}
+func gather(t *testing.T, edges []*Edge, n int, target string) gathering {
+	a := gathering{t: t}
 	for i := range n {
 		l := pending{t, make(chan got, 1), time.Now()}
 		e := edges[i%len(edges)]
@@ -40,7 +40,7 @@ func gather(t *testing.T, edges []*Edge, n int, target string) audience {
 }
 
 // got waits for all and returns what they were told.
-func (a audience) got(status int) string {
+func (a gathering) got(status int) string {
 	a.t.Helper()
 	text := ""
 	for i, l := range a.all {

@@ -59,6 +59,7 @@ const (
 	done          step = iota
 	admission          // the viewer may be admitted after a wait
 	passThrough        // pass the request through to an origin
+	eventReport        // read what a player reports
 	negotiation        // the request has conditions, or directives for caches
 	delivery           // the object is cached, but making the response may block
 	awaitFetch         // nothing fresh is cached: wait for a fetch, which needs no goroutine
@@ -71,11 +72,14 @@ func (e *Edge) begin(req *web.Request, q *parsedRequest) progress {
 	switch req.Method {
 	case http.MethodGet, http.MethodHead:
 	case http.MethodOptions:
-		if !e.proxy.passesOptions(req) {
+		if !e.proxy.passesOptions(req) || e.isReport(req) {
 			return progress{resp: e.reply.preflight(req)}
 		}
 		return progress{next: passThrough}
 	default:
+		if req.Method == http.MethodPost && e.isReport(req) {
+			return progress{next: eventReport}
+		}
 		if !e.proxy.passesMethod(req.Method) {
 			return progress{resp: e.reply.refuse(req, cache.Other, e.proxy.refusedMethod())}
 		}
@@ -161,6 +165,8 @@ func (e *Edge) complete(ctx context.Context, req *web.Request, q *parsedRequest,
 		return s.resp, nil
 	case passThrough:
 		return e.servePassed(ctx, req)
+	case eventReport:
+		return e.takeReport(req), nil
 	case negotiation:
 		return e.negotiate(ctx, req, *q, s.grant)
 	case delivery:

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"net/http"
 	"sync"
+	"sync/atomic"
 )
 
 // A Response is an HTTP response.
@@ -21,6 +22,9 @@ type Response struct {
 	// MinRate is how many bytes/s the client must read on average, if that is more than the listener demands: a
 	// slower player could not play what it gets. 0: no more than that.
 	MinRate int64
+
+	// Sent gets the bytes of the body added that have gone out, when the response has ended. nil: nobody counts.
+	Sent *atomic.Int64
 
 	answer *answer // that it is a part of; nil: none
 }

@@ -18,6 +18,7 @@ import (
 	"weir/cmd/weir/node/members"
 	"weir/cmd/weir/node/purge"
 	"weir/edge"
+	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/internal/limit"
 	"weir/internal/spool"
@@ -65,6 +66,7 @@ type edgeNode struct {
 	hooks       *hooks.Hooks     // nil: sessions are not tracked
 	streams     *streamLimit
 	capacity    *capacity
+	audience    *audience.Counter
 	edge        *edge.Edge
 
 	// What operators use.
@@ -276,7 +278,10 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, members: alive}
 	e.streams = newStreamLimit(keeper, func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }, e.log, e.o.Registry)
 	e.life.background("streams", e.streams.Run)
+	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Of, Registerer: e.o.Registry})
+	e.life.background("audience", e.audience.Run)
 	o := edgeOptions(cfg)
+	o.Audience = e.audience
 	o.Node = e.name
 	o.Cache = e.cache
 	o.Origins = e.origins.List

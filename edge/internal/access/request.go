@@ -25,6 +25,9 @@ type Request struct {
 	ThisHostOnly bool          // the token is valid for URIs of this host only
 	Renewable    *token.Claims // the response renews this token; nil: none
 
+	Claims *token.Claims // of the token that admitted the viewer; nil: none
+	Client netip.Addr    // of the viewer, once admitted
+
 	counted  bool // the result of the token check was counted in the metrics
 	Token    string
 	Carrier  token.Carrier

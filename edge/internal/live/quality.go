@@ -91,6 +91,16 @@ func (a *Stage) Quality(key, path string, header *web.Header, graded bool) (is t
 	return is, false
 }
 
+// HasPictures reports whether a multivariant playlist that was read here lists the rendition of a segment as a
+// variant stream.
+func (a *Stage) HasPictures(path string) bool {
+	if a.Playlists == nil {
+		return false
+	}
+	h, ok := playlistsOf(path)
+	return ok && !a.qualityOf(h.media).Any() || !a.qualityOf(request.Key(path, "")).Any()
+}
+
 // LoadQuality reads the multivariant playlist that names the rendition of path. If that fails,
 // viewers are not kept from watching.
 func (a *Stage) LoadQuality(ctx context.Context, path string, header *web.Header) {

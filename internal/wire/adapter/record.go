@@ -41,8 +41,9 @@ type Record struct {
 	Status int   // 0: none was sent
 	Bytes  int64 // of the answer's body
 	Reason string
-	Err    error // why it was cut, nil if it was not
-	flying bool  // it is counted among those under way
+	Err    error         // why it was cut, nil if it was not
+	sent   *atomic.Int64 // of the response; nil: none
+	flying bool          // it is counted among those under way
 }
 
 // Begin opens the record of an exchange that begins now.
@@ -74,6 +75,9 @@ func (r *Record) EndAt(now time.Time) {
 	r.Acc.count(r.Method, r.Status)
 	r.Acc.seconds.Observe(took.Seconds())
 	r.Acc.Bytes.Add(float64(r.Bytes))
+	if r.sent != nil {
+		r.sent.Add(r.Bytes)
+	}
 	switch {
 	case errors.Is(r.Err, ErrTooSlow):
 		r.Acc.Slow.Inc()

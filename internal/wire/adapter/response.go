@@ -39,6 +39,7 @@ const statusGone = 499
 // possible. For an HTTP/1.0 client, who knows no chunks, a body of unknown
 // length is waited for: it could not tell a cut from the end otherwise.
 func Settle(r *Record, ctx func() context.Context, http10 bool, resp *web.Response) *web.Response {
+	r.sent = resp.Sent
 	if resp.Body == nil || r.Method == http.MethodHead { // it is there for its length
 		return resp
 	}

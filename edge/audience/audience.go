@@ -1,0 +1,216 @@
+// Package audience counts who watches on an edge, and how well their players say it goes.
+//
+// It promises that a request costs one lookup and no allocation, except for a viewer's first; that memory and
+// metric series are bounded whatever clients send; and that neither metrics nor a [Snapshot] have an address, a
+// token or a session's name.
+package audience
+
+import (
+	"cmp"
+	"context"
+	"math/bits"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/edge/internal/cmcd"
+	"weir/internal/limit"
+	"weir/internal/web"
+	"weir/token"
+)
+
+// Window is for how long after their last segment or part a viewer counts as watching.
+const Window = 30 * time.Second
+
+// Options configures a [Counter].
+type Options struct {
+	Edge       string                  // its name
+	Country    func(netip.Addr) string // returns an ISO 3166-1 code or ""; nil: none is known
+	MaxViewers int                     // that are remembered, at about 200 bytes each; 0: 2,000,000
+	Registerer prometheus.Registerer   // nil: metrics are kept but not registered
+}
+
+// A Counter keeps a session for each viewer and channel.
+type Counter struct {
+	opts     Options
+	began    time.Time // sessions keep their times as durations since then
+	metrics  *metrics
+	channels *channels
+	errors   playerErrors
+	shards   [shards]shard
+	latest   atomic.Pointer[Snapshot]
+	counting sync.Mutex // held by Count
+}
+
+const shards = 256
+
+type shard struct {
+	mu       sync.Mutex
+	sessions map[uint64]*session // guarded by mu, with all that they hold
+	_        [48]byte            // a cache line of its own
+}
+
+// New returns a Counter that has seen nobody.
+func New(o Options) *Counter {
+	o.MaxViewers = cmp.Or(o.MaxViewers, 2_000_000)
+	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer)}
+	c.channels = newChannels(c.metrics)
+	c.latest.Store(&Snapshot{Edge: o.Edge, At: c.began})
+	return c
+}
+
+// A Request is a request that the edge has admitted and answers with success.
+type Request struct {
+	Now     time.Time
+	Path    string // without a token
+	Kind    Kind
+	Claims  *token.Claims // nil: the request needs no token
+	Client  netip.Addr
+	Header  *web.Header
+	CMCD    cmcd.Data
+	Catalog Catalog
+}
+
+// A Kind is what a request is for.
+type Kind uint8
+
+// The kinds of requests.
+const (
+	File     Kind = iota // anything but the following: it begins no channel
+	Playlist             // it begins a channel, and makes nobody a viewer: a paused player reloads it too
+	Segment              // or a part
+	Event                // a record of an event report
+)
+
+// A Catalog knows what the renditions of channels are.
+type Catalog interface {
+	// HasPictures reports whether a segment is known to be of a rendition with pictures. It does not block.
+	HasPictures(path string) bool
+}
+
+// Record notes a request. It returns the counter to which the bytes of the response are to be added.
+func (c *Counter) Record(r *Request) *atomic.Int64 {
+	prefix, rendition := split(r.Path)
+	ch := c.channels.of(prefix, r.Kind == Playlist || r.Kind == Segment, r.Now)
+	reports := r.CMCD.Present()
+	if r.Kind != Segment && (!reports || r.Kind != Event && !r.CMCD.Eventful()) || r.Kind == Event && ch == c.channels.other {
+		return &ch.bytes
+	}
+	key, now := mix(ch.hash, viewerOf(r, reports)), r.Now.Sub(c.began)
+	sh := &c.shards[key%shards]
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	s := sh.sessions[key]
+	if s == nil {
+		if s = c.begin(sh, key, r); s == nil {
+			return &ch.bytes
+		}
+	}
+	s.channel, s.heard = ch, now
+	sample := r.Kind == Segment && s.fetched(now, rendition, r) && s.sampleDue(now)
+	if reports && (sample || r.Kind != Segment || r.CMCD.Eventful()) {
+		c.read(s, r, now)
+	}
+	return &ch.bytes
+}
+
+// begin makes a session, unless there are too many. The caller holds sh.mu.
+func (c *Counter) begin(sh *shard, key uint64, r *Request) *session {
+	if len(sh.sessions) > c.opts.MaxViewers/shards {
+		c.metrics.uncounted.Inc()
+		return nil
+	}
+	s := &session{client: limit.Of(r.Client)}
+	if c.opts.Country != nil {
+		copy(s.country[:], c.opts.Country(r.Client))
+	}
+	if sh.sessions == nil {
+		sh.sessions = make(map[uint64]*session)
+	}
+	sh.sessions[key] = s
+	return s
+}
+
+// read reads what the player reports. The caller holds the mutex of the session's shard.
+func (c *Counter) read(s *session, r *Request, now time.Duration) {
+	report := r.CMCD.Read()
+	if !report.Understood() {
+		c.metrics.ignored.Inc()
+		return
+	}
+	if code := s.report(&report, now); code != "" {
+		c.errors.add(PlayerError{At: r.Now, Channel: s.channel.name, Network: NetworkOf(s.client), Code: code})
+	}
+}
+
+// viewerOf identifies a viewer in the same way on every edge: by the session of the token, else by that of CMCD,
+// else by address and User-Agent.
+func viewerOf(r *Request, reports bool) uint64 {
+	if t := r.Claims; t != nil && t.Session != "" {
+		return mix(mix(xxhash.Sum64String(t.Signer()), xxhash.Sum64String(t.Subject)), xxhash.Sum64String(t.Session))
+	}
+	if reports {
+		if id := r.CMCD.Session(); id != 0 {
+			return id
+		}
+	}
+	address := r.Client.As16()
+	return mix(xxhash.Sum64(address[:]), xxhash.Sum64String(r.Header.Get("User-Agent")))
+}
+
+// mix makes one hash of two.
+func mix(a, b uint64) uint64 {
+	x := (bits.RotateLeft64(a, 23) ^ b) * 0x9e3779b97f4a7c15
+	return x ^ x>>32
+}
+
+// split returns the prefix that all paths of a channel share, which is their first two directories, and the
+// directory of the rendition below it.
+func split(path string) (prefix, rendition string) {
+	dir := path[:max(strings.LastIndexByte(path, '/'), 0)]
+	end := 0
+	for range 2 {
+		if end == len(dir) {
+			break
+		}
+		i := strings.IndexByte(dir[end+1:], '/')
+		if i < 0 {
+			return dir, ""
+		}
+		end += 1 + i
+	}
+	return dir[:end], dir[strings.LastIndexByte(dir, '/')+1:]
+}
+
+// NetworkOf returns the network by which quality is compared: the first 16 bits of an IPv4 address, the first 32
+// of an IPv6 address. Registries allocate about so much to a provider.
+func NetworkOf(a netip.Addr) netip.Prefix {
+	length := 32
+	if a = a.Unmap(); a.Is4() {
+		length = 16
+	}
+	p, _ := a.Prefix(length) // fails only for a length that the family lacks
+	return p
+}
+
+// Snapshot returns the latest count. It must not be changed.
+func (c *Counter) Snapshot() *Snapshot { return c.latest.Load() }
+
+// Run counts every 2 s until ctx is done, and every 5 s where that takes long.
+func (c *Counter) Run(ctx context.Context) error {
+	for pause := 2 * time.Second; ; {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil
+		}
+		start := time.Now()
+		c.Count()
+		pause = min(max(200*time.Since(start), 2*time.Second), 5*time.Second)
+	}
+}

@@ -1,0 +1,149 @@
+package audience
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode/utf8"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// Other is the name under which channels and renditions beyond the limits are counted, and files of no channel.
+const Other = "(other)"
+
+// Limits of what is told apart. Films have a limit of their own, so that they leave room for live channels.
+const (
+	maxLive       = 4000
+	maxFilms      = 2000 // and other directories
+	maxRenditions = 64   // of a channel
+	maxName       = 200  // bytes
+
+	// forgetAfter is for how long a channel is remembered after its last response.
+	forgetAfter = time.Hour
+)
+
+// A channel is a live channel, a film, or another directory with playlists.
+type channel struct {
+	name  string
+	hash  uint64
+	live  bool
+	since time.Time
+	all   *metrics
+	bytes atomic.Int64
+
+	reported atomic.Pointer[playerMetrics] // nil: no player has reported yet
+
+	mu         sync.Mutex
+	renditions map[string]string // guarded by mu; sessions share these strings
+
+	// Of Count.
+	metrics     channelMetrics
+	watched     time.Duration
+	counted     int64         // bytes at the last count
+	countedTime time.Duration // watched at the last count
+	active      time.Time
+	lastShift   uint8
+}
+
+// rendition returns the name under which a rendition is counted.
+func (c *channel) rendition(name string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if known, ok := c.renditions[name]; ok {
+		return known
+	}
+	if len(c.renditions) == maxRenditions || !usable(name) {
+		return Other
+	}
+	name = strings.Clone(name)
+	c.renditions[name] = name
+	return name
+}
+
+// playerMetrics returns the series about the channel's players, which begin with the first report.
+func (c *channel) playerMetrics() *playerMetrics {
+	if c.reported.Load() == nil {
+		c.reported.CompareAndSwap(nil, c.all.ofPlayers(c.name))
+	}
+	return c.reported.Load()
+}
+
+func usable(name string) bool { return len(name) <= maxName && utf8.ValidString(name) }
+
+// channels are those that an edge has served lately, by the prefix of their paths.
+type channels struct {
+	metrics *metrics
+	other   *channel
+	known   sync.Map // of string to *channel
+
+	mu          sync.Mutex // guards the following, and changes of known
+	live, films int
+}
+
+func newChannels(m *metrics) *channels {
+	cs := &channels{metrics: m}
+	cs.other = cs.make(Other, time.Now())
+	cs.other.playerMetrics() // so that sums over all channels exist from the start
+	return cs
+}
+
+func (cs *channels) make(name string, now time.Time) *channel {
+	return &channel{name: name, hash: xxhash.Sum64String(name), since: now, active: now, all: cs.metrics,
+		metrics: cs.metrics.ofChannel(name), renditions: make(map[string]string)}
+}
+
+// of returns the channel with a prefix. One that is not known is made if begins says so and there is room.
+func (cs *channels) of(prefix string, begins bool, now time.Time) *channel {
+	if c, ok := cs.known.Load(prefix); ok {
+		return c.(*channel)
+	}
+	if !begins || !usable(prefix) {
+		return cs.other
+	}
+	prefix = strings.Clone(prefix)
+	name, live := strings.CutPrefix(prefix, "/live/")
+	if live = live && name != "" && name != Other; !live {
+		name = max(prefix, "/")
+	}
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if c, ok := cs.known.Load(prefix); ok {
+		return c.(*channel)
+	}
+	switch {
+	case live && cs.live < maxLive:
+		cs.live++
+	case !live && cs.films < maxFilms:
+		cs.films++
+	default:
+		return cs.other
+	}
+	c := cs.make(name, now)
+	c.live = live
+	cs.known.Store(prefix, c)
+	return c
+}
+
+// all returns the channels, after it has forgotten those that have been idle for long.
+func (cs *channels) all(now time.Time) []*channel {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	list := []*channel{cs.other}
+	for prefix, value := range cs.known.Range {
+		c := value.(*channel)
+		if now.Sub(c.active) < forgetAfter || c.bytes.Load() != c.counted {
+			list = append(list, c)
+			continue
+		}
+		cs.known.Delete(prefix)
+		cs.metrics.forget(c.name)
+		if c.live {
+			cs.live--
+		} else {
+			cs.films--
+		}
+	}
+	return list
+}

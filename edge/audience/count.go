@@ -1,0 +1,144 @@
+package audience
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"math/bits"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Count goes through all sessions, forgets those that have ended, and brings the metrics and [Counter.Snapshot] up
+// to date.
+func (c *Counter) Count() *Snapshot {
+	c.counting.Lock()
+	defer c.counting.Unlock()
+	at := time.Now()
+	n := count{now: at.Sub(c.began), channels: make(map[*channel]*channelCount),
+		networks: make(map[netip.Prefix]*Network), addresses: make(map[[16]byte]bool)}
+	for _, ch := range c.channels.all(at) {
+		n.channels[ch] = &channelCount{groups: make(map[groupKey]uint16), Channel: Channel{Name: ch.name, Since: ch.since, Shift: max(ch.lastShift, 1) - 1}}
+	}
+	for i := range c.shards {
+		n.addShard(&c.shards[i])
+	}
+	s := &Snapshot{Edge: c.opts.Edge, At: at, Networks: n.largestNetworks(), Errors: c.errors.latest()}
+	for ch, counted := range n.channels {
+		if counted.finish(ch, at); counted.Viewers > 0 || counted.Bytes > 0 {
+			s.Channels = append(s.Channels, counted.Channel)
+		}
+	}
+	slices.SortFunc(s.Channels, func(a, b Channel) int { return cmp.Compare(a.Name, b.Name) })
+	c.latest.Store(s)
+	return s
+}
+
+// A count is a snapshot in the making.
+type count struct {
+	now       time.Duration
+	channels  map[*channel]*channelCount
+	networks  map[netip.Prefix]*Network
+	addresses map[[16]byte]bool // of players that report: whether one of them stalls
+}
+
+type channelCount struct {
+	Channel
+	groups map[groupKey]uint16
+}
+
+type groupKey struct {
+	rendition string
+	country   [2]byte
+}
+
+func (n *count) addShard(sh *shard) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for id, s := range sh.sessions {
+		s.channel.watched, s.billed = s.channel.watched+s.watched-s.billed, s.watched
+		if n.now-s.heard > Window {
+			delete(sh.sessions, id)
+		} else if ch := n.channels[s.channel]; ch != nil && s.watches && n.now-s.last <= Window { // nil: it began during the count
+			ch.add(id, s, n.now)
+			n.addPlayer(ch, s)
+		}
+	}
+	if len(sh.sessions) == 0 {
+		sh.sessions = nil // a map never shrinks
+	}
+}
+
+func (c *channelCount) add(id uint64, s *session, now time.Duration) {
+	key := groupKey{s.rendition, s.country}
+	group, ok := c.groups[key]
+	if !ok && len(c.Groups) == math.MaxUint16 {
+		group = 0 // no database has so many countries
+	} else if !ok {
+		group = uint16(len(c.Groups))
+		c.groups[key] = group
+		c.Groups = append(c.Groups, Group{Rendition: s.rendition, Country: strings.TrimRight(string(s.country[:]), "\x00")})
+	}
+	c.Viewers++
+	c.Groups[group].Viewers++
+	if bits.LeadingZeros64(id) >= int(c.Shift) {
+		c.Samples = append(c.Samples, Sample{id, group, uint16(max(now-s.last, 0).Milliseconds())})
+	}
+}
+
+func (n *count) addPlayer(ch *channelCount, s *session) {
+	p := s.player
+	if p == nil {
+		return
+	}
+	stalling := p.stalling(n.now)
+	q := Quality{1, one(stalling), s.watched, p.stalls, p.stalled, p.errors, one(p.firstFrame > 0), one(p.firstFrame > SlowStart),
+		p.firstFrame, one(p.bitrate > 0), p.bitrate, one(p.latency > 0), p.latency}
+	ch.Quality.Add(q)
+	prefix := NetworkOf(s.client)
+	network := n.networks[prefix]
+	if network == nil {
+		network = &Network{Prefix: prefix}
+		n.networks[prefix] = network
+	}
+	network.Quality.Add(q)
+	stalled, known := n.addresses[s.client.As16()]
+	n.addresses[s.client.As16()] = stalled || stalling
+	network.Addresses += one(!known)
+	network.StallingAddresses += one(stalling && !stalled)
+}
+
+// one returns 1 if yes, else 0.
+func one(yes bool) int {
+	if yes {
+		return 1
+	}
+	return 0
+}
+
+func (n *count) largestNetworks() []Network {
+	all := slices.SortedFunc(maps.Values(n.networks), func(a, b *Network) int {
+		return cmp.Or(cmp.Compare(b.Addresses, a.Addresses), a.Prefix.Compare(b.Prefix))
+	})
+	var list []Network
+	for _, network := range all[:min(len(all), MaxNetworks)] {
+		list = append(list, *network)
+	}
+	return list
+}
+
+// finish thins the samples out to their limit, and passes the numbers on to the channel and its metrics.
+func (c *channelCount) finish(ch *channel, at time.Time) {
+	for len(c.Samples) > MaxSamples {
+		c.Shift++
+		c.Samples = slices.DeleteFunc(c.Samples, func(s Sample) bool { return bits.LeadingZeros64(s.ID) < int(c.Shift) })
+	}
+	c.Bytes, c.Watched = ch.bytes.Load(), ch.watched
+	if c.Viewers > 0 || c.Bytes != ch.counted {
+		ch.active = at
+	}
+	ch.metrics.update(&c.Channel, c.Bytes-ch.counted, c.Watched-ch.countedTime)
+	ch.counted, ch.countedTime, ch.lastShift = c.Bytes, c.Watched, c.Shift
+}

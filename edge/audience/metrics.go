@@ -1,0 +1,83 @@
+package audience
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+// metrics have the channel as their only label.
+type metrics struct {
+	viewers, reporting, stalling              *prometheus.GaugeVec
+	bytes, watched, stalls, errors            *prometheus.CounterVec
+	firstFrame, stallLength, bitrate, latency *prometheus.HistogramVec
+	uncounted, ignored                        prometheus.Counter
+}
+
+func newMetrics(reg prometheus.Registerer) *metrics {
+	f, label := promauto.With(reg), []string{"channel"}
+	gauge := func(name, help string) *prometheus.GaugeVec {
+		return f.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, label)
+	}
+	counter := func(name, help string) *prometheus.CounterVec {
+		return f.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, label)
+	}
+	histogram := func(name, help string, buckets ...float64) *prometheus.HistogramVec {
+		return f.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets}, label)
+	}
+	return &metrics{
+		viewers:   gauge("weir_viewers", "Viewers who have fetched a segment from this edge in the last 30 s."),
+		reporting: gauge("weir_viewers_reporting", "Viewers whose players send CMCD."),
+		stalling:  gauge("weir_viewers_stalling", "Viewers whose players have reported a stall in the last minute."),
+		bytes:     counter("weir_viewers_sent_bytes_total", "Bytes of bodies sent to viewers."),
+		watched:   counter("weir_viewers_watched_seconds_total", "Time that viewers have watched on this edge."),
+		stalls:    counter("weir_player_stalls_total", "Stalls that players have reported."),
+		errors:    counter("weir_player_errors_total", "Errors that players have reported."),
+
+		firstFrame:  histogram("weir_player_first_frame_seconds", "Time to the first frame, as players report it.", 0.25, 0.5, 1, 2, 3, 5, 10),
+		stallLength: histogram("weir_player_stall_seconds", "Length of the stalls for which players report it.", 0.25, 0.5, 1, 2, 5, 10, 30),
+		bitrate:     histogram("weir_player_bitrate_bps", "Bitrate of the pictures, for each viewer every 10 s.", 3e5, 6e5, 1e6, 2e6, 4e6, 8e6, 16e6),
+		latency:     histogram("weir_player_latency_seconds", "Distance to live, for each viewer every 10 s.", 1, 2, 3, 5, 10, 20, 40),
+
+		uncounted: f.NewCounter(prometheus.CounterOpts{Name: "weir_viewers_uncounted_total", Help: "Requests of viewers who were not counted, since the edge remembers too many."}),
+		ignored:   f.NewCounter(prometheus.CounterOpts{Name: "weir_player_reports_ignored_total", Help: "Reports in a version of CMCD that weir does not know."}),
+	}
+}
+
+type channelMetrics struct {
+	viewers, reporting, stalling prometheus.Gauge
+	bytes, watched               prometheus.Counter
+}
+
+func (m *metrics) ofChannel(name string) channelMetrics {
+	return channelMetrics{m.viewers.WithLabelValues(name), m.reporting.WithLabelValues(name), m.stalling.WithLabelValues(name),
+		m.bytes.WithLabelValues(name), m.watched.WithLabelValues(name)}
+}
+
+// update sets the gauges, and adds what was sent and watched since the last count.
+func (m *channelMetrics) update(c *Channel, bytes int64, watched time.Duration) {
+	m.viewers.Set(float64(c.Viewers))
+	m.reporting.Set(float64(c.Quality.Reporting))
+	m.stalling.Set(float64(c.Quality.Stalling))
+	m.bytes.Add(float64(bytes))
+	m.watched.Add(watched.Seconds())
+}
+
+type playerMetrics struct {
+	stalls, errors                            prometheus.Counter
+	firstFrame, stallLength, bitrate, latency prometheus.Observer
+}
+
+func (m *metrics) ofPlayers(name string) *playerMetrics {
+	return &playerMetrics{m.stalls.WithLabelValues(name), m.errors.WithLabelValues(name), m.firstFrame.WithLabelValues(name),
+		m.stallLength.WithLabelValues(name), m.bitrate.WithLabelValues(name), m.latency.WithLabelValues(name)}
+}
+
+// forget removes the series of a channel.
+func (m *metrics) forget(name string) {
+	for _, v := range []interface{ DeleteLabelValues(...string) bool }{m.viewers, m.reporting, m.stalling, m.bytes, m.watched,
+		m.stalls, m.errors, m.firstFrame, m.stallLength, m.bitrate, m.latency} {
+		v.DeleteLabelValues(name)
+	}
+}

@@ -1,0 +1,125 @@
+package edge
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"weir/cache"
+	"weir/edge/audience"
+	"weir/edge/internal/cmcd"
+	"weir/internal/web"
+)
+
+// Event reports of players (CTA-5004-B, event mode) are posted beside a channel's playlist, so that its token is
+// valid for them.
+const (
+	reportsName    = "_cmcd"
+	maxReportBytes = 64 << 10
+	maxRecords     = 200
+)
+
+// ReasonReport is the reason code for event reports that an edge does not take.
+const ReasonReport = "report_refused"
+
+var (
+	errReportTooLarge = &web.Error{Status: http.StatusRequestEntityTooLarge, Reason: ReasonReport,
+		Err: errors.New("a CMCD report may have 200 records and 64 KiB: lower the player's batch size")}
+	errReportLater = &web.Error{Status: http.StatusTooManyRequests, Reason: ReasonReport, RetryAfter: 10 * time.Second,
+		Err: errors.New("this edge takes no CMCD report at the moment")}
+)
+
+// isReport reports whether a request is for the path of event reports.
+func (e *Edge) isReport(req *web.Request) bool {
+	return e.opts.Audience != nil && strings.HasSuffix(req.Path, "/"+reportsName)
+}
+
+// takeReport reads an event report. Under overload these are the first requests that are refused.
+func (e *Edge) takeReport(req *web.Request) *web.Response {
+	var q parsedRequest
+	text, err := e.readReport(req, &q)
+	if err != nil {
+		return e.reply.refuse(req, cache.Other, err)
+	}
+	r := e.audienceRequest(req, &q, time.Now())
+	r.Kind = audience.Event
+	for record := range strings.Lines(text) {
+		if r.CMCD = cmcd.OfEvent(strings.TrimSpace(record)); r.CMCD.Present() {
+			e.opts.Audience.Record(&r)
+		}
+	}
+	resp := web.NewResponse(http.StatusNoContent, nil, "Cache-Control", "no-store")
+	e.reply.cors.add(req, resp)
+	e.reply.count(cache.Other, reported, resp.Status)
+	return resp
+}
+
+// readReport admits the viewer, and returns the records.
+func (e *Edge) readReport(req *web.Request, q *parsedRequest) (string, error) {
+	if e.shedder.Level.Load() > 0 {
+		return "", errReportLater
+	}
+	err := e.access.Parse(req, &q.Request)
+	if err == nil {
+		_, err = e.access.Authorize(req, &q.Request)
+	}
+	switch {
+	case e.access.MayAdmitLater(err):
+		return "", errReportLater
+	case err != nil || req.Body == nil:
+		return "", err
+	}
+	body, err := io.ReadAll(io.LimitReader(req.Body, maxReportBytes+1))
+	if err != nil {
+		return "", &web.Error{Status: http.StatusBadRequest, Reason: ReasonReport, Err: err}
+	}
+	text := strings.TrimSpace(string(body))
+	if len(body) > maxReportBytes || strings.Count(text, "\n") >= maxRecords {
+		return "", errReportTooLarge
+	}
+	return text, nil
+}
+
+// countViewer tells the audience of a response, and a player that sends CMCD of the edge's load.
+func (e *Edge) countViewer(req *web.Request, q *parsedRequest, resp *web.Response, now time.Time) {
+	r := e.audienceRequest(req, q, now)
+	r.CMCD = cmcd.OfRequest(req.Query, &req.Header)
+	switch {
+	case resp.Status >= http.StatusMultipleChoices || req.Method != http.MethodGet:
+	case q.Class == cache.Segment:
+		r.Kind = audience.Segment
+	case q.Class == cache.Playlist:
+		r.Kind = audience.Playlist
+	}
+	resp.Sent = e.opts.Audience.Record(&r)
+	if r.CMCD.Present() {
+		e.cmsd.add(resp, e.shedder.Level.Load() > 0)
+	}
+}
+
+func (e *Edge) audienceRequest(req *web.Request, q *parsedRequest, now time.Time) audience.Request {
+	return audience.Request{Now: now, Path: q.Path, Claims: q.Claims, Client: q.Client, Header: &req.Header, Catalog: e.live}
+}
+
+// cmsd has this edge's member of CMSD-Dynamic (CTA-5006).
+type cmsd struct{ calm, duress string }
+
+func newCMSD(o *Options) cmsd {
+	name := o.Node
+	if o.HideCacheStatus {
+		name = o.Cluster
+	}
+	return cmsd{`"` + name + `"`, `"` + name + `";du`}
+}
+
+// add names this edge in a response. Members of upstream servers are left out: they were about another viewer's
+// request, when the object was fetched.
+func (c cmsd) add(resp *web.Response, overloaded bool) {
+	if overloaded {
+		put(resp, "CMSD-Dynamic", c.duress)
+	} else {
+		put(resp, "CMSD-Dynamic", c.calm)
+	}
+}
