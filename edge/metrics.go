@@ -53,7 +53,7 @@ type metrics struct {
 
 	stalled     prometheus.Counter
 	invalidated prometheus.Counter
-	steered     [int(steering.Home) + 1]prometheus.Counter
+	steered     []prometheus.Counter // by steering.Reason
 }
 
 // refusals returns all reasons for refusing viewers.
@@ -98,7 +98,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		Help: "Answers to players that asked which edge to play from, by why it is that one: placed (they begin), stays, unknown (this edge has not heard of theirs: they stay), or they are to leave theirs: gone (or about to stop), full, home (there is room in their own zone again).",
 	}, []string{"why"})
 	for _, why := range steering.Reasons() {
-		m.steered[why] = steered.WithLabelValues(why.String())
+		m.steered = append(m.steered, steered.WithLabelValues(why.String()))
 	}
 	for k := range m.requests {
 		for o := range m.requests[k] {

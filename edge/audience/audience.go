@@ -31,7 +31,7 @@ const Window = 30 * time.Second
 type Options struct {
 	Edge       string                  // its name
 	Country    func(netip.Addr) string // returns an ISO 3166-1 code or ""; nil: none is known
-	MaxViewers int                     // that are remembered, at about 200 bytes each; 0: 2,000,000
+	MaxViewers int                     // that are remembered, at 150 bytes each and 300 with CMCD; 0: 2,000,000
 	Registerer prometheus.Registerer   // nil: metrics are kept but not registered
 }
 
@@ -98,22 +98,24 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	prefix, rendition := split(r.Path)
 	ch := c.channels.of(prefix, r.Kind == Playlist || r.Kind == Segment, r.Now)
 	reports := r.CMCD.Present()
-	if r.Kind != Segment && (!reports || r.Kind != Event && !r.CMCD.Eventful()) || r.Kind == Event && ch == c.channels.other {
+	if r.Kind != Segment && !reports || r.Kind == Event && ch == c.channels.other {
 		return &ch.bytes
 	}
 	key, now := mix(ch.hash, viewerOf(r, reports)), r.Now.Sub(c.began)
+	eventful := r.Kind == Event || reports && r.CMCD.Eventful()
 	sh := &c.shards[key%shards]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	s := sh.sessions[key]
+	if s == nil && (r.Kind == Segment || eventful) {
+		s = c.begin(sh, key, r)
+	}
 	if s == nil {
-		if s = c.begin(sh, key, r); s == nil {
-			return &ch.bytes
-		}
+		return &ch.bytes
 	}
 	s.channel, s.heard = ch, now
 	sample := r.Kind == Segment && s.fetched(now, rendition, r) && s.sampleDue(now)
-	if reports && (sample || r.Kind != Segment || r.CMCD.Eventful()) {
+	if reports && (sample || eventful || s.unsettled) {
 		c.read(s, r, now)
 	}
 	return &ch.bytes
@@ -121,7 +123,7 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 
 // begin makes a session, unless there are too many. The caller holds sh.mu.
 func (c *Counter) begin(sh *shard, key uint64, r *Request) *session {
-	if len(sh.sessions) > c.opts.MaxViewers/shards {
+	if len(sh.sessions) >= max(c.opts.MaxViewers/shards, 1) {
 		c.metrics.uncounted.Inc()
 		return nil
 	}
@@ -143,9 +145,13 @@ func (c *Counter) read(s *session, r *Request, now time.Duration) {
 		c.metrics.ignored.Inc()
 		return
 	}
-	if code := s.report(&report, now); code != "" {
+	if s.player == nil {
+		s.player = &player{began: now}
+	}
+	if code := s.player.take(&report, now, s.channel.playerMetrics()); code != "" {
 		c.errors.add(PlayerError{At: r.Now, Channel: s.channel.name, Network: NetworkOf(s.client), Code: code})
 	}
+	s.unsettled = s.player.unsettled()
 }
 
 // viewerOf identifies a viewer in the same way on every edge: by the session of the token, else by that of CMCD,

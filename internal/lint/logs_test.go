@@ -46,6 +46,7 @@ var logKeys = map[string]string{
 	"remote":    "network address of whoever sent a request or opened a connection",
 	"address":   "network address of this node, or of a peer",
 	"zone":      "zone of an edge",
+	"network":   "network from which viewers come, as a prefix",
 	"file":      "a file",
 	"dir":       "a directory",
 

@@ -35,7 +35,7 @@ func NewResponse(status int, body Body, pairs ...string) *Response {
 }
 
 // room is how many fields of its own a response of NewAnswer can have without another allocation.
-const room = 8
+const room = 10
 
 // An answer is a Response with room for its own fields.
 type answer struct {

@@ -79,21 +79,32 @@ func literal(s string) bool {
 	return strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '\\') < 0 && strings.IndexByte(s, '+') < 0
 }
 
-// Eventful reports whether the data may tell of something that is told once: a start, a stall or an error.
+// Eventful reports whether the data may tell of more than steady playback: of a first frame, a stall, an error or
+// a state other than playing.
 func (d *Data) Eventful() bool {
 	for _, text := range d.texts {
-		if text == "" {
-			continue
-		}
-		if strings.Contains(text, "bs") || strings.Contains(text, "msd") {
-			return true
-		}
-		if d.escaped && (strings.Contains(text, "ec%3") || strings.Contains(text, "%3Dr")) ||
-			strings.IndexByte(text, '=') >= 0 && (strings.Contains(text, "ec=") || strings.Contains(text, "sta=r")) {
+		if text != "" && (strings.Contains(text, "bs") || strings.Contains(text, "msd") || has(text, "ec", 0) || has(text, "sta", Playing)) {
 			return true
 		}
 	}
 	return false
+}
+
+// has reports whether a dictionary, percent-encoded or not, may have a key with a value that does not begin with but.
+func has(text, key string, but byte) bool {
+	for {
+		i := strings.Index(text, key)
+		if i < 0 {
+			return false
+		}
+		text = text[i+len(key):]
+		switch {
+		case len(text) > 1 && text[0] == '=' && text[1] != but:
+			return true
+		case len(text) > 3 && text[:2] == "%3" && text[3] != but:
+			return true
+		}
+	}
 }
 
 // Read reads all of the data.

@@ -10,11 +10,13 @@ import (
 // newest is the highest version that is understood. Data of a higher one is ignored as a whole (section 6).
 const newest = 2
 
+// MaxWait is the longest wait for the first frame, or stall, that is believed.
+const MaxWait = 10 * time.Minute
+
 // Bounds of values. A value beyond its bound is left out.
 const (
-	maxSession = 64               // bytes of a sid
-	maxCode    = 64               // bytes of an error code
-	maxWait    = 10 * time.Minute // for the first frame, or in a stall
+	maxSession = 64 // bytes of a sid
+	maxCode    = 64 // bytes of an error code
 	maxLatency = time.Hour
 	maxBitrate = 1_000_000 // kbit/s
 )
@@ -26,7 +28,9 @@ type Report struct {
 	FirstFrame time.Duration // msd: from the wish to play until the first frame
 	Starved    bool          // bs: the buffer has run empty since the last report
 	Stalled    time.Duration // bsd: for how long
-	State      byte          // sta: 'p' playing, 'r' rebuffering, 'f' fatal error, and others
+	State      byte          // sta
+	Event      Event         // e
+	Sequence   int64         // sn: counts a player's requests
 	Background bool          // bg: nobody sees the player
 	Pictures   bool          // ot: the request is for pictures, with or without sound
 	Bitrate    int64         // br of the pictures, in bit/s
@@ -36,6 +40,39 @@ type Report struct {
 
 	object          object // ot
 	picturesBitrate int64  // the item of br that is marked as that of pictures
+}
+
+// States of a player, of those that sta names.
+const (
+	Starting    = 's'
+	Playing     = 'p'
+	Seeking     = 'k'
+	Rebuffering = 'r'
+	Failed      = 'f'
+)
+
+// An Event is the occasion of an event report.
+type Event uint8
+
+// The events that weir tells apart.
+const (
+	NoEvent     Event = iota // the data came with a request
+	StateChange              // ps
+	Interval                 // t
+	Failure                  // e
+	OtherEvent
+)
+
+func eventOf(token []byte) Event {
+	switch string(token) {
+	case "ps":
+		return StateChange
+	case "t":
+		return Interval
+	case "e":
+		return Failure
+	}
+	return OtherEvent
 }
 
 // Understood reports whether the data is of a version that weir knows.
@@ -80,7 +117,7 @@ func (r *Report) take(key, value []byte) {
 			r.Session = xxhash.Sum64(id)
 		}
 	case "msd":
-		r.FirstFrame = milliseconds(value, maxWait)
+		r.FirstFrame = milliseconds(value, MaxWait)
 	case "bs":
 		r.Starved = isTrue(value)
 	case "bg":
@@ -89,7 +126,7 @@ func (r *Report) take(key, value []byte) {
 		for rest := items(value); len(rest) > 0; {
 			var item []byte
 			item, _, rest = nextItem(rest)
-			r.Stalled = max(r.Stalled, milliseconds(item, maxWait))
+			r.Stalled = max(r.Stalled, milliseconds(item, MaxWait))
 		}
 	case "br":
 		for rest := items(value); len(rest) > 0; {
@@ -107,6 +144,10 @@ func (r *Report) take(key, value []byte) {
 		if len(value) == 1 {
 			r.State = value[0]
 		}
+	case "e":
+		r.Event = eventOf(value)
+	case "sn":
+		r.Sequence = integer(value, 1<<53)
 	case "ltc":
 		r.Latency = milliseconds(value, maxLatency)
 	case "ts":
