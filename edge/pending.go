@@ -20,7 +20,6 @@ type viewerRequest struct {
 	e      *Edge
 	req    *web.Request
 	q      parsedRequest // not changed while waiting, since a fetch may read it
-	grant  access.Grant
 	wake   func()
 	cancel func() // cancels the request to the cache
 	trace  request.Trace
@@ -35,8 +34,8 @@ type viewerRequest struct {
 
 // newPending returns a request that waits for the next step.
 func (e *Edge) newPending(req *web.Request, q *parsedRequest, s progress, wake func()) *viewerRequest {
-	p := &viewerRequest{e: e, req: req, q: *q, grant: s.grant, wake: wake, next: s.next, finished: true, o: s.o, err: s.err}
-	p.q.Now = time.Time{}
+	p := &viewerRequest{e: e, req: req, q: *q, wake: wake, next: s.next, finished: true, o: s.o, err: s.err}
+	p.q.Now, p.q.Grant = time.Time{}, s.grant
 	if s.next == awaitFetch && e.needsOnlyFetch(req, &p.q) {
 		p.finished = false
 		p.fetch()
@@ -67,7 +66,7 @@ func (e *Edge) needsOnlyFetch(req *web.Request, q *parsedRequest) bool {
 // fetch requests the object from the cache, which fetches it from upstream if need be.
 func (p *viewerRequest) fetch() {
 	p.cancel = p.e.live.GetAsync(&p.q.Target, &p.trace, p.fetched)
-	if p.grant.Claims != nil && p.q.Blocking {
+	if p.q.Grant.Claims != nil && p.q.Blocking {
 		p.e.blocked.add(p)
 	}
 }
@@ -82,7 +81,7 @@ func (p *viewerRequest) fetched(o *cache.Object, how cache.Outcome, err error) {
 	p.mu.Unlock()
 	switch {
 	case !late:
-		if p.grant.Claims != nil && p.q.Blocking {
+		if p.q.Grant.Claims != nil && p.q.Blocking {
 			p.e.blocked.remove(p)
 		}
 		p.wake()
@@ -122,7 +121,7 @@ func (p *viewerRequest) TryAnswer() (*web.Response, bool) {
 			return nil, false
 		}
 	}
-	resp, err := p.e.respond(context.Background(), p.req, &q, p.grant, p.result())
+	resp, err := p.e.respond(context.Background(), p.req, &q, p.q.Grant, p.result())
 	return resp, err == nil
 }
 
@@ -130,9 +129,9 @@ func (p *viewerRequest) TryAnswer() (*web.Response, bool) {
 func (p *viewerRequest) Answer(ctx context.Context) (*web.Response, error) {
 	q := p.q
 	if p.next != awaitFetch {
-		return p.e.complete(ctx, p.req, &q, progress{next: p.next, grant: p.grant, o: p.o, err: p.err})
+		return p.e.complete(ctx, p.req, &q, progress{next: p.next, grant: p.q.Grant, o: p.o, err: p.err})
 	}
-	return p.e.respond(ctx, p.req, &q, p.grant, p.e.live.Refresh(ctx, &q.Target, p.result()))
+	return p.e.respond(ctx, p.req, &q, p.q.Grant, p.e.live.Refresh(ctx, &q.Target, p.result()))
 }
 
 func (p *viewerRequest) result() live.Found {
@@ -175,7 +174,8 @@ func (e *Edge) fetch(ctx context.Context, req *web.Request, q parsedRequest, t a
 		return e.respond(ctx, req, &q, t, e.live.Refresh(ctx, &q.Target, f))
 	}
 	woken := make(chan struct{})
-	p := &viewerRequest{e: e, req: req, q: q, grant: t, wake: func() { close(woken) }, next: awaitFetch}
+	q.Grant = t
+	p := &viewerRequest{e: e, req: req, q: q, wake: func() { close(woken) }, next: awaitFetch}
 	p.fetch()
 	select {
 	case <-woken:
@@ -234,7 +234,7 @@ func (w *blockedRequests) list() []*viewerRequest {
 // not watch any more. Call it after tokens were revoked.
 func (e *Edge) Readmit() {
 	for _, i := range e.blocked.list() {
-		if err := e.access.Recheck(i.grant, &i.q.Request); err != nil {
+		if err := e.access.Recheck(i.q.Grant, &i.q.Request); err != nil {
 			i.fetched(nil, 0, revocation{err})
 			i.cancel()
 		}

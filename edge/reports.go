@@ -100,7 +100,7 @@ func (e *Edge) countViewer(req *web.Request, q *parsedRequest, resp *web.Respons
 }
 
 func (e *Edge) audienceRequest(req *web.Request, q *parsedRequest, now time.Time) audience.Request {
-	return audience.Request{Now: now, Path: q.Path, Claims: q.Claims, Client: q.Client, Header: &req.Header, Catalog: e.live}
+	return audience.Request{Now: now, Path: q.Path, Claims: q.Grant.Claims, Client: q.Grant.Client(), Header: &req.Header, Catalog: e.live}
 }
 
 // cmsd has this edge's member of CMSD-Dynamic (CTA-5006).

@@ -90,7 +90,7 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
 	if err != nil {
 		return t, err
 	}
-	q.Claims, q.Client = t.Claims, t.client
+	q.Grant = t
 	if t.Claims != nil && t.Claims.Signed.Container != "" {
 		a.applySignedToken(q, t.Claims)
 	}

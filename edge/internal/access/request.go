@@ -25,8 +25,7 @@ type Request struct {
 	ThisHostOnly bool          // the token is valid for URIs of this host only
 	Renewable    *token.Claims // the response renews this token; nil: none
 
-	Claims *token.Claims // of the token that admitted the viewer; nil: none
-	Client netip.Addr    // of the viewer, once admitted
+	Grant Grant // once the viewer is admitted
 
 	counted  bool // the result of the token check was counted in the metrics
 	Token    string
@@ -116,3 +115,6 @@ type Grant struct {
 	Claims   *token.Claims
 	client   netip.Addr // address at the time of the request
 }
+
+// Client returns the address of the viewer.
+func (g Grant) Client() netip.Addr { return g.client }
