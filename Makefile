@@ -33,7 +33,7 @@ build: player ## bin/weir: one static binary
 	@mkdir -p bin
 	CGO_ENABLED=0 go build -trimpath -pgo=cmd/weir/hits.pprof -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
 
-player: ## fetch hls.js for the demo page; without npm the page plays natively
+player: ## fetch hls.js and uPlot for the demo's and the operator's page; without npm they do without
 	@.ci/player
 
 compose-keys: build ## keys for docker-compose.yml, into deploy/compose/keys (never committed)

@@ -42,7 +42,7 @@ services:
   edge1:
     <<: *edge
     hostname: edge1
-    ports: ["127.0.0.1:${EDGE1_PORT:-8090}:8090"]
+    ports: ["127.0.0.1:${EDGE1_PORT:-8090}:8090", "127.0.0.1:${ADMIN_PORT:-9190}:9190"] # the second: the operator's page
 
   edge2:
     <<: *edge

@@ -126,12 +126,12 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 	e.build(ctx, c, "-f", filepath.Join(root, "Dockerfile"), "--target", "local",
 		"--build-arg", "BASE="+e.tag("weir-e2e-base"), "-t", e.tag("weir-e2e"), filepath.Join(dir, "context"))
 
-	ports := composePorts(t, 5)
+	ports := composePorts(t, 6)
 	c.edges, c.prometheus = ports[:3], ports[3]
 	c.env = append(os.Environ(), e.env...)
 	c.env = append(c.env, "WEIR_KEYS="+keys, "WEIR_IMAGE="+e.tag("weir-e2e"), "PROMETHEUS_IMAGE="+e.tag("weir-e2e-prometheus"),
 		"EDGE1_PORT="+ports[0], "EDGE2_PORT="+ports[1], "EDGE3_PORT="+ports[2], "PROMETHEUS_PORT="+ports[3], "INGEST_PORT="+ports[4],
-		"COMPOSE_PROJECT_NAME="+e.project, "COMPOSE_HTTP_TIMEOUT=120")
+		"ADMIN_PORT="+ports[5], "COMPOSE_PROJECT_NAME="+e.project, "COMPOSE_HTTP_TIMEOUT=120")
 	if os.Getuid() != 0 {
 		c.env = append(c.env, fmt.Sprintf("WEIR_USER=%d:%d", os.Getuid(), os.Getgid()))
 	}
