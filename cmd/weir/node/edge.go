@@ -12,6 +12,7 @@ import (
 	"weir/cache"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/census"
 	"weir/cmd/weir/node/hooks"
 	"weir/cmd/weir/node/keys"
 	"weir/cmd/weir/node/listen"
@@ -74,6 +75,7 @@ type edgeNode struct {
 	revoker  *keys.Revoker
 	purger   *purge.Purger
 	sessions *members.SessionList
+	census   *census.Census
 }
 
 func newEdge(o Options[config.Edge]) (*edgeNode, error) {
@@ -334,12 +336,14 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 	if e.hooks != nil {
 		e.sessions.Own = e.hooks
 	}
+	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Log: e.log})
 	return nil
 }
 
 // routes returns the operator's API.
 func (e *edgeNode) routes() []admin.Route {
-	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.RevocationRoutes(e.revoker, e.verifier.On), admin.SessionRoutes(e.sessions))
+	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.RevocationRoutes(e.revoker, e.verifier.On),
+		admin.SessionRoutes(e.sessions), admin.ViewerRoutes(e.census))
 }
 
 // servePeers serves the listener that other edges use.
@@ -347,7 +351,7 @@ func (e *edgeNode) servePeers(cfg *config.Edge) (err error) {
 	if e.cluster == nil {
 		return nil
 	}
-	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), revocations: e.revoker, sessions: e.sessions, streams: e.streams}
+	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
 	e.peers, err = listenPlain(e.life, e.peerSocket, wire.FastOptions{
 		Handler: h, Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.o.Registry,
 		Meter: &e.meter, AnyPath: true, Vital: true,

@@ -1,0 +1,24 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"weir/cmd/weir/api"
+)
+
+// A ViewerService counts the viewers of all edges. An empty channel means all channels.
+type ViewerService interface {
+	Viewers(ctx context.Context, channel string) (api.Viewers, error)
+}
+
+// ViewerRoutes returns the API about viewers.
+func ViewerRoutes(s ViewerService) []Route {
+	get := func(f Call) map[string]Call { return map[string]Call{http.MethodGet: f} }
+	return []Route{
+		{api.ViewersPath, get(func(r *http.Request) (int, any, error) {
+			out, err := s.Viewers(r.Context(), r.URL.Query().Get("channel"))
+			return http.StatusOK, out, err
+		})},
+	}
+}
