@@ -19,7 +19,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/internal/cmcd"
-	"weir/internal/limit"
 	"weir/internal/web"
 	"weir/token"
 )
@@ -127,7 +126,7 @@ func (c *Counter) begin(sh *shard, key uint64, r *Request) *session {
 		c.metrics.uncounted.Inc()
 		return nil
 	}
-	s := &session{client: limit.Of(r.Client)}
+	s := &session{client: siteOf(r.Client)}
 	if c.opts.Country != nil {
 		copy(s.country[:], c.opts.Country(r.Client))
 	}
@@ -191,6 +190,14 @@ func split(path string) (prefix, rendition string) {
 		end += 1 + i
 	}
 	return dir[:end], dir[strings.LastIndexByte(dir, '/')+1:]
+}
+
+// siteOf returns the address of a household: an IPv4 address, or the first 48 bits of an IPv6 address.
+func siteOf(a netip.Addr) netip.Addr {
+	if a = a.Unmap(); a.Is6() {
+		return netip.PrefixFrom(a, 48).Masked().Addr()
+	}
+	return a
 }
 
 // NetworkOf returns the network by which quality is compared: the first 16 bits of an IPv4 address, the first 32

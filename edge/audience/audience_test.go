@@ -129,7 +129,7 @@ func TestAStallIsCountedOnceWithItsLength(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				v := client{c: New(Options{}), address: "192.0.2.1"}
 				if v.fetch("br=1"); strings.Contains(strings.Join(c.reports, ""), "sta=") {
-					v.fetch("msd=1,sta=p")
+					v.fetch("msd=1")
 				}
 				for _, report := range c.reports {
 					if time.Sleep(time.Second); strings.HasPrefix(report, "e=") {
@@ -205,6 +205,12 @@ func TestAPlayerHasOneVoice(t *testing.T) {
 			v.fetch(fmt.Sprintf(`bs,ec=("e%d"),sid="made up %d"`, i, i))
 		}
 		client{c: v.c, address: "192.0.77.1"}.fetch("br=1")
+		for i := range 9 {
+			client{c: flapping.c, address: fmt.Sprintf("2001:db8:0:%d::1", i)}.fetch("bs")
+		}
+		if n := flapping.c.Count().Networks; len(n) != 2 || n[0].StallingAddresses != 1 || n[1].StallingAddresses != 1 {
+			t.Errorf("one site of IPv6: %+v", n)
+		}
 		s := v.c.Count()
 		if n := s.Networks; len(n) != 1 || n[0].Prefix.String() != "192.0.0.0/16" || n[0].Addresses != 2 || n[0].StallingAddresses != 1 || n[0].Quality.Stalling != 51 {
 			t.Errorf("%+v", n)

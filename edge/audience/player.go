@@ -56,7 +56,7 @@ func (p *player) stalling(now time.Duration) bool {
 // take takes a report. It returns the code of an error that is new.
 func (p *player) take(r *cmcd.Report, now time.Duration, m *playerMetrics) (code string) {
 	if r.FirstFrame > 0 && p.firstFrame == 0 {
-		p.firstFrame = r.FirstFrame
+		p.firstFrame, p.plays = r.FirstFrame, true
 		m.firstFrame.Observe(r.FirstFrame.Seconds())
 	}
 	switch code = r.Error; {

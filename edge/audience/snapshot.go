@@ -91,7 +91,7 @@ type Network struct {
 	Prefix  netip.Prefix
 	Quality Quality
 
-	// Addresses is from how many addresses (of IPv6, networks of 64 bits) players report, and StallingAddresses
+	// Addresses is from how many addresses (of IPv6, networks of 48 bits) players report, and StallingAddresses
 	// from how many of them stalls. A client can make up sessions, but hardly addresses.
 	Addresses, StallingAddresses int
 }

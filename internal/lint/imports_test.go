@@ -65,7 +65,7 @@ var mayImport = map[string][]string{
 	"edge/internal/playlistio":               {"edge/internal/request", "internal/web", "playlist", "playlist/rewrite"},
 	"edge/internal/request":                  {"cache", "internal/web", "playlist", "token"},
 	"edge/internal/slicing":                  {"cache", "edge/internal/exchange", "edge/internal/request", "internal/metric", "internal/web"},
-	"edge/audience":                          {"edge/internal/cmcd", "internal/limit", "internal/web", "token"},
+	"edge/audience":                          {"edge/internal/cmcd", "internal/web", "token"},
 	"edge/internal/cmcd":                     {"internal/web"},
 	"edge/schedule":                          {},
 	"edge/steering":                          {},

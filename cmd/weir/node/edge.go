@@ -280,7 +280,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, members: alive}
 	e.streams = newStreamLimit(keeper, func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }, e.log, e.o.Registry)
 	e.life.background("streams", e.streams.Run)
-	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Of, Registerer: e.o.Registry})
+	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Registerer: e.o.Registry})
 	e.life.background("audience", e.audience.Run)
 	o := edgeOptions(cfg)
 	o.Audience = e.audience

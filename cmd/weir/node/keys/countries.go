@@ -67,7 +67,15 @@ func NewCountries(o CountriesOptions) (*Countries, error) {
 	return c, nil
 }
 
-// Of returns the country that an address is in; "": not known.
+// Lookup returns the country that an address is in; "": not known.
+func (c *Countries) Lookup(a netip.Addr) string {
+	if db := c.current.Load(); db != nil {
+		return (*db).Of(a)
+	}
+	return ""
+}
+
+// Of is Lookup for a token that is limited to some countries. It warns once if there is no database.
 func (c *Countries) Of(a netip.Addr) string {
 	if db := c.current.Load(); db != nil {
 		return (*db).Of(a)
