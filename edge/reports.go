@@ -11,6 +11,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/internal/cmcd"
 	"weir/internal/web"
+	"weir/token"
 )
 
 // Event reports of players (CTA-5004-B, event mode) are posted beside a channel's playlist, so that its token is
@@ -27,6 +28,8 @@ const ReasonReport = "report_refused"
 var (
 	errReportTooLarge = &web.Error{Status: http.StatusRequestEntityTooLarge, Reason: ReasonReport,
 		Err: errors.New("a CMCD report may have 200 records and 64 KiB: lower the player's batch size")}
+	errReportMixed = &web.Error{Status: http.StatusBadRequest, Reason: ReasonReport,
+		Err: errors.New("the records of a CMCD report must have the same sid")}
 	errReportLater = &web.Error{Status: http.StatusTooManyRequests, Reason: ReasonReport, RetryAfter: 10 * time.Second,
 		Err: errors.New("this edge takes no CMCD report at the moment")}
 )
@@ -45,10 +48,16 @@ func (e *Edge) takeReport(req *web.Request) *web.Response {
 	}
 	r := e.audienceRequest(req, &q, time.Now())
 	r.Kind = audience.Event
+	first := cmcd.OfEvent(strings.TrimSpace(strings.SplitN(text, "\n", 2)[0]))
+	session := first.Session()
 	for record := range strings.Lines(text) {
-		if r.CMCD = cmcd.OfEvent(strings.TrimSpace(record)); r.CMCD.Present() {
-			e.opts.Audience.Record(&r)
+		if r.CMCD = cmcd.OfEvent(strings.TrimSpace(record)); !r.CMCD.Present() {
+			continue
 		}
+		if r.CMCD.Session() != session {
+			return e.reply.refuse(req, cache.Other, errReportMixed)
+		}
+		e.opts.Audience.Record(&r)
 	}
 	resp := web.NewResponse(http.StatusNoContent, nil, "Cache-Control", "no-store")
 	e.reply.cors.add(req, resp)
@@ -99,8 +108,21 @@ func (e *Edge) countViewer(req *web.Request, q *parsedRequest, resp *web.Respons
 	}
 }
 
+// hearOut reads what an admitted viewer reports with a request that fails, since players tell of a stall or an
+// error only once. It returns resp.
+func (e *Edge) hearOut(req *web.Request, q *parsedRequest, resp *web.Response) *web.Response {
+	if e.opts.Audience != nil && q.Grant.Client().IsValid() {
+		e.countViewer(req, q, resp, time.Now())
+	}
+	return resp
+}
+
 func (e *Edge) audienceRequest(req *web.Request, q *parsedRequest, now time.Time) audience.Request {
-	return audience.Request{Now: now, Path: q.Path, Claims: q.Grant.Claims, Client: q.Grant.Client(), Header: &req.Header, Catalog: e.live}
+	path := q.Path
+	if strings.HasPrefix(path, token.PathPrefix) { // a token that is for the origin must not become a channel's name
+		_, _, path, _, _ = token.Extract(path, "", "", "")
+	}
+	return audience.Request{Now: now, Path: path, Claims: q.Grant.Claims, Client: q.Grant.Client(), Header: &req.Header, Catalog: e.live}
 }
 
 // cmsd has this edge's member of CMSD-Dynamic (CTA-5006).

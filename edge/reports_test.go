@@ -66,6 +66,23 @@ func TestCMCDIsCountedAndAnswered(t *testing.T) {
 	})
 }
 
+// During an outage players report with requests that fail. A token that the edge passes on is no channel.
+func TestReportsOfFailedRequestsAreRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEdge(t, Options{QueryAll: true, Audience: audience.New(audience.Options{})}, &fake{answer: func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if strings.HasSuffix(req.Path, "2.m4s") {
+				return unreachable(ctx, req)
+			}
+			return media(ctx, req)
+		}})
+		get(t, e, "/t/secret/live/news/v/1.m4s", "CMCD-Session", `sid="a"`)
+		g := get(t, e, "/t/secret/live/news/v/2.m4s", "CMCD-Session", `bs,sid="a"`)
+		if c := news(e); g.Status != 502 || g.Get("CMSD-Dynamic") == "" || c.Viewers != 1 || c.Quality.Stalls != 1 {
+			t.Errorf("%d %v: %+v", g.Status, flat(g), c)
+		}
+	})
+}
+
 func TestEventReportsNeedATokenAndAreBounded(t *testing.T) {
 	for _, queryAll := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -84,6 +101,7 @@ func TestEventReportsNeedATokenAndAreBounded(t *testing.T) {
 			post(403, tok+"/live/sport/_cmcd", failure)
 			post(413, tok+path, strings.Repeat(failure, maxRecords+1))
 			post(413, tok+path, failure+strings.Repeat("x", maxReportBytes))
+			post(400, tok+path, "e=t,sid=\"a\"\ne=e,sid=\"b\"")
 			post(204, tok+path, "e=ps,sid=\"a\",sta=r,ts=1000,v=2\r\n\r\ne=ps,sid=\"a\",sta=p,ts=1700,v=2\r\n")
 			e.shedder.Level.Store(1)
 			post(429, tok+path, failure)

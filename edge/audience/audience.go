@@ -1,6 +1,6 @@
 // Package audience counts who watches on an edge, and how well their players say it goes.
 //
-// It promises that a request costs one lookup and no allocation, except for a viewer's first; that memory and
+// It promises that a request of a viewer who plays steadily costs one lookup; that memory and
 // metric series are bounded whatever clients send; and that neither metrics nor a [Snapshot] have an address, a
 // token or a session's name.
 package audience
@@ -63,7 +63,7 @@ func New(o Options) *Counter {
 	return c
 }
 
-// A Request is a request that the edge has admitted and answers with success.
+// A Request is a request that the edge has admitted.
 type Request struct {
 	Now     time.Time
 	Path    string // without a token
@@ -80,7 +80,7 @@ type Kind uint8
 
 // The kinds of requests.
 const (
-	File     Kind = iota // anything but the following: it begins no channel
+	File     Kind = iota // anything but the following, and all that fails: it begins no channel
 	Playlist             // it begins a channel, and makes nobody a viewer: a paused player reloads it too
 	Segment              // or a part
 	Event                // a record of an event report
@@ -97,7 +97,7 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	prefix, rendition := split(r.Path)
 	ch := c.channels.of(prefix, r.Kind == Playlist || r.Kind == Segment, r.Now)
 	reports := r.CMCD.Present()
-	if r.Kind != Segment && !reports || r.Kind == Event && ch == c.channels.other {
+	if r.Kind != Segment && (!reports || ch == c.channels.other) {
 		return &ch.bytes
 	}
 	key, now := mix(ch.hash, viewerOf(r, reports)), r.Now.Sub(c.began)
@@ -120,9 +120,14 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	return &ch.bytes
 }
 
-// begin makes a session, unless there are too many. The caller holds sh.mu.
+// begin makes a session, unless there are too many. Half of the room is kept for those who fetch segments. The
+// caller holds sh.mu.
 func (c *Counter) begin(sh *shard, key uint64, r *Request) *session {
-	if len(sh.sessions) >= max(c.opts.MaxViewers/shards, 1) {
+	room := max(c.opts.MaxViewers/shards, 2)
+	if r.Kind != Segment {
+		room /= 2
+	}
+	if len(sh.sessions) >= room {
 		c.metrics.uncounted.Inc()
 		return nil
 	}

@@ -154,6 +154,37 @@ func TestAStallIsCountedOnceWithItsLength(t *testing.T) {
 	}
 }
 
+// A player that is stuck makes no requests. It counts as stalling meanwhile, and the length is known in the end.
+func TestALongStallIsNotForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := client{c: New(Options{}), address: "192.0.2.1"}
+		v.fetch("sta=p")
+		v.fetch("sta=r")
+		time.Sleep(45 * time.Second)
+		if ch := counted(v.c, "news"); ch.Viewers != 0 || ch.Quality.Stalling != 1 {
+			t.Errorf("%+v", ch)
+		}
+		v.fetch("sta=p")
+		if q := counted(v.c, "news").Quality; q.Stalls != 1 || q.Stalled != 45*time.Second {
+			t.Errorf("%+v", q)
+		}
+	})
+}
+
+// Where nothing says which renditions have pictures, a viewer who returns to an earlier one is found there.
+func TestAViewerReturnsToARenditionOfUnknownKind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := client{c: New(Options{}), address: "192.0.2.1"}
+		for _, rendition := range []string{"low", "high", "low", "low", "low", "low"} {
+			v.send(Segment, "/live/news/"+rendition+"/1.ts", "")
+			time.Sleep(6 * time.Second)
+		}
+		if ch := counted(v.c, "news"); ch.Groups[0].Rendition != "low" {
+			t.Errorf("%+v", ch)
+		}
+	})
+}
+
 func TestAnErrorIsCountedOnceUnderItsCode(t *testing.T) {
 	for want, reports := range map[string][]string{
 		"levelLoad": {"e=ps,sta=f,ts=1", `e=e,ec=("levelLoad"),sta=f,ts=2`, "e=t,sta=f,ts=3", "sta=f"},

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weir/edge/internal/cmcd"
 )
 
 // Count goes through all sessions, forgets those that have ended, and brings the metrics and [Counter.Snapshot] up
@@ -59,10 +61,15 @@ func (n *count) addShard(sh *shard) {
 	defer sh.mu.Unlock()
 	for id, s := range sh.sessions {
 		s.channel.watched, s.billed = s.channel.watched+s.watched-s.billed, s.watched
-		if n.now-s.heard > Window {
+		stuck := s.watches && s.player != nil && s.player.inStall // it may make no requests, and tell the length later
+		switch ch := n.channels[s.channel]; {
+		case n.now-s.heard > Window && !stuck, n.now-s.heard > cmcd.MaxWait:
 			delete(sh.sessions, id)
-		} else if ch := n.channels[s.channel]; ch != nil && s.watches && n.now-s.last <= Window { // nil: it began during the count
+		case ch == nil || !s.watches: // nil: the channel began during the count
+		case n.now-s.last <= Window:
 			ch.add(id, s, n.now)
+			n.addPlayer(ch, s)
+		case stuck && s.player.stalling(n.now):
 			n.addPlayer(ch, s)
 		}
 	}

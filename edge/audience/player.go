@@ -138,8 +138,8 @@ func (p *player) change(r *cmcd.Report, now time.Duration, m *playerMetrics) {
 		p.lastStall = now
 	case p.inStall:
 		p.inStall, p.lastStall, p.told = false, now, now+aftermath
-		if r.Stalled == 0 {
-			p.measure(min(clock-p.stallAt, cmcd.MaxWait), m)
+		if length := clock - p.stallAt; r.Stalled == 0 && length <= cmcd.MaxWait {
+			p.measure(length, m)
 		}
 	}
 	switch {

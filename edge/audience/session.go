@@ -39,7 +39,8 @@ func (s *session) fetched(now time.Duration, rendition string, r *Request) bool 
 	}
 	s.watches, s.last = true, max(s.last, now)
 	hash := xxhash.Sum64String(rendition)
-	known := hash == s.own || hash == s.beside
+	left := !s.pictures && now > s.sampleAt+sampleInterval // its own rendition has not been fetched for long
+	known := hash == s.own || hash == s.beside && !left
 	if known && (s.pictures || now < s.sampleAt) {
 		return hash == s.own
 	}

@@ -55,8 +55,8 @@ type Sample struct {
 	Idle  uint16 // milliseconds between the viewer's last segment and At
 }
 
-// Quality is what the players of some viewers have reported. All fields are sums over the viewers who watch now,
-// each since the beginning of their session on this edge, so those of several edges can be added.
+// Quality is what the players of some viewers have reported. All fields are sums over the viewers who watch or stall
+// now, each since the beginning of their session on this edge, so those of several edges can be added.
 type Quality struct {
 	Reporting int // viewers whose players send CMCD
 	Stalling  int // of these, those with a stall in the last minute
