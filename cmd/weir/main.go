@@ -161,23 +161,25 @@ When something is wrong:
   weir cluster status                             which edges are alive, and do they agree?
   weir channel list                               what does the origin publish?
   weir purge url /live/news/720p/index.m3u8       edges cached something wrong: remove it everywhere
+  weir viewers --watch                            how many watch, and do their players stall?
   weir sessions list --channel /live/news         who watches?
   weir token verify --config edge.yaml TOKEN      why is a viewer refused?
   weir bench viewers URL                          do viewers stall, and are the playlists right?`
 
 // commands are all of weir, as kong reads them.
 type commands struct {
-	Demo    demoCmd    `cmd:"" help:"Run the whole system on this machine: an origin, edges, a live channel, a player page."`
-	Encode  encodeCmd  `cmd:"" help:"Run an encoder, which has FFmpeg encode channels and pushes them to origins."`
-	Origin  originCmd  `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
-	Edge    edgeCmd    `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
-	Channel channelCmd `cmd:"" help:"List, end, resume and remove the channels of an origin, mark ad breaks."`
-	Cluster clusterCmd `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
-	Session sessionCmd `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
-	VOD     vodCmd     `cmd:"" name:"vod" help:"Cut finished programmes out of channels."`
-	Purge   purgeCmd   `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
-	Check   checkCmd   `cmd:"" help:"Check config files and print the effective config."`
-	Token   tokenCmd   `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
-	Bench   benchCmd   `cmd:"" help:"Load tests with simulated viewers and idle connections."`
-	Version versionCmd `cmd:"" help:"Print the version."`
+	Demo    demoCmd     `cmd:"" help:"Run the whole system on this machine: an origin, edges, a live channel, a player page."`
+	Encode  encodeCmd   `cmd:"" help:"Run an encoder, which has FFmpeg encode channels and pushes them to origins."`
+	Origin  originCmd   `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
+	Edge    edgeCmd     `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
+	Channel channelCmd  `cmd:"" help:"List, end, resume and remove the channels of an origin, mark ad breaks."`
+	Cluster clusterCmd  `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
+	Session sessionCmd  `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
+	Viewers audienceCmd `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
+	VOD     vodCmd      `cmd:"" name:"vod" help:"Cut finished programmes out of channels."`
+	Purge   purgeCmd    `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
+	Check   checkCmd    `cmd:"" help:"Check config files and print the effective config."`
+	Token   tokenCmd    `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
+	Bench   benchCmd    `cmd:"" help:"Load tests with simulated viewers and idle connections."`
+	Version versionCmd  `cmd:"" help:"Print the version."`
 }

@@ -55,6 +55,7 @@ func TestHelpAndMistakes(t *testing.T) {
 		"help-channel-end":    {"channel", "end", "--help"},
 		"help-channel-rm":     {"channel", "remove", "--help"},
 		"help-daterange":      {"channel", "daterange", "--help"},
+		"help-viewers":        {"viewers", "--help"},
 		"help-vod":            {"vod", "--help"},
 		"help-purge":          {"purge", "--help"},
 		"help-purge-url":      {"purge", "url", "--help"},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -120,7 +121,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	e.name = edgeName(cfg, cmp.Or(e.addrs.Viewers, e.addrs.ViewersTLS, cfg.Listen))
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
-		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openOperations, e.servePeers, e.serveViewers,
+		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openOperations, e.openCensus, e.servePeers, e.serveViewers,
 	} {
 		if err := open(cfg); err != nil {
 			return err
@@ -336,7 +337,19 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 	if e.hooks != nil {
 		e.sessions.Own = e.hooks
 	}
-	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Log: e.log})
+	return nil
+}
+
+// openCensus opens what counts the viewers of all edges. It stops after the viewers' listeners, so that its last
+// count has all, and before the cluster, so that it can tell the others.
+func (e *edgeNode) openCensus(cfg *config.Edge) error {
+	dir := cfg.Viewers.Dir
+	if dir == "" && cfg.Cluster.StateDir != "" {
+		dir = filepath.Join(cfg.Cluster.StateDir, "viewers")
+	}
+	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: dir, Log: e.log})
+	e.life.background("totals of viewers", e.census.RunDisk)
+	e.life.background("census", e.census.Run)
 	return nil
 }
 

@@ -10,6 +10,8 @@ import (
 // A ViewerService counts the viewers of all edges. An empty channel means all channels.
 type ViewerService interface {
 	Viewers(ctx context.Context, channel string) (api.Viewers, error)
+	History(ctx context.Context, channel string) api.ViewerHistory
+	Days(ctx context.Context, channel, from, to string) (api.ViewerDays, error)
 }
 
 // ViewerRoutes returns the API about viewers.
@@ -18,6 +20,14 @@ func ViewerRoutes(s ViewerService) []Route {
 	return []Route{
 		{api.ViewersPath, get(func(r *http.Request) (int, any, error) {
 			out, err := s.Viewers(r.Context(), r.URL.Query().Get("channel"))
+			return http.StatusOK, out, err
+		})},
+		{api.ViewerHistoryPath, get(func(r *http.Request) (int, any, error) {
+			return http.StatusOK, s.History(r.Context(), r.URL.Query().Get("channel")), nil
+		})},
+		{api.ViewerDaysPath, get(func(r *http.Request) (int, any, error) {
+			q := r.URL.Query()
+			out, err := s.Days(r.Context(), q.Get("channel"), q.Get("from"), q.Get("to"))
 			return http.StatusOK, out, err
 		})},
 	}

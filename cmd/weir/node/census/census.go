@@ -1,16 +1,25 @@
 // Package census counts the viewers of all edges of a cluster: now, in the last hour, and by day.
 //
-// It promises that a viewer, an hour and a byte are counted at most once, whichever edges stop or lose each other;
-// that every edge has a copy of the day totals; that requests between edges grow with the cluster and not with its
-// square; and that no request waits for the disk.
+// It promises that no byte or second of an edge is added to the totals twice, whichever edges stop or lose each
+// other; that every edge has a copy of the totals; that requests between edges grow with the cluster and not with
+// its square; and that no request waits for the disk.
 package census
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"sync/atomic"
+	"time"
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
+	"weir/internal/disk"
+)
+
+const (
+	spreadTimeout = step / 2
+	lastTimeout   = 1500 * time.Millisecond // for the others to take the last count
 )
 
 // Options configures a [Census].
@@ -18,6 +27,8 @@ type Options struct {
 	Edge  string // its name
 	Own   Audience
 	Peers func() []cluster.Peer // the other edges
+	Dir   string                // for the totals of each day; "": they are kept in memory
+	FS    disk.FS               // nil: the system's
 	Log   *slog.Logger
 }
 
@@ -29,14 +40,123 @@ type Audience interface {
 
 // A Census is one edge's part in counting the viewers of all.
 type Census struct {
-	o      Options
-	survey survey
+	o       Options
+	others  *others
+	survey  survey
+	meter   *meter
+	keeper  *keeper
+	history history
+	book    *book
+	store   *store
+	led     atomic.Pointer[time.Time] // when an edge with a lower name has last collected
 }
 
 // New returns a Census that has counted nobody.
-func New(o Options) *Census { return &Census{o: o} }
+func New(o Options) *Census {
+	c := &Census{o: o, others: &others{older: make(map[string]time.Time)}, book: newBook(), history: history{series: make(map[string]*series)},
+		meter: &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer)}}
+	c.keeper = newKeeper(o.Edge, c.meter, c.others, c.book)
+	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, files: make(map[ref]bool)}
+	c.led.Store(new(time.Now()))
+	return c
+}
+
+// RunDisk reads and saves the totals until ctx is done. That should be after [Census.Run] has returned, so that the
+// last count is saved. It does not return while the disk hangs.
+func (c *Census) RunDisk(ctx context.Context) error {
+	c.store.run(ctx)
+	return nil
+}
+
+// Run does the keeper's rounds whenever it is this edge's turn, until ctx is done. Then it counts a last time.
+func (c *Census) Run(ctx context.Context) error {
+	for {
+		at := time.Now().Truncate(step).Add(step)
+		select {
+		case <-time.After(time.Until(at)):
+		case <-ctx.Done():
+			c.lastCount(context.WithoutCancel(ctx))
+			return nil
+		}
+		if peers := c.o.Peers(); c.keeps(peers) {
+			c.round(ctx, peers, at)
+		} else {
+			c.writeRest(c.keeper.settle(context.WithoutCancel(ctx), peers), at)
+		}
+	}
+}
+
+// keeps reports whether this edge is the keeper: no edge with a lower name has collected lately. The more of those
+// there are, the longer it waits, so that not all edges step in at once. [cluster.Cluster.Keeper] would not do: it
+// may pick an edge whose release does not count viewers.
+func (c *Census) keeps(peers []cluster.Peer) bool {
+	var ahead time.Duration
+	for _, p := range peers {
+		if p.Name() < c.o.Edge {
+			ahead++
+		}
+	}
+	return ahead == 0 || time.Since(*c.led.Load()) > min(ahead, 4)*step+step/2
+}
+
+func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) {
+	h := c.keeper.collect(context.WithoutCancel(ctx), peers) // an answer that a stop cuts off would be lost
+	c.keeper.once(h)
+	counts := h.counts()
+	c.history.record(slotOf(at), counts)
+	news := pack(slotOf(at), counts, c.keeper.write(h, at))
+	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
+	defer cancel()
+	c.spread(ctx, h.answered, news)
+}
+
+// lastCount adds what no keeper has collected, and tells the others: this edge's disk may never be read again.
+func (c *Census) lastCount(ctx context.Context) {
+	c.o.Own.Count()
+	pages := c.writeRest(c.keeper.collect(ctx, nil), time.Now())
+	ctx, cancel := context.WithTimeout(ctx, lastTimeout)
+	defer cancel()
+	settling, cancel := context.WithTimeout(ctx, lastTimeout/3)
+	defer cancel()
+	peers := c.o.Peers()
+	pages = append(pages, c.writeRest(c.keeper.settle(settling, peers), time.Now())...)
+	if *c.book.digest() != (digests{}) {
+		c.spread(ctx, peers, pack(0, nil, pages))
+	}
+}
+
+// writeRest adds usage that is not part of a round. Of its time as much is taken to be counted by other edges as of
+// the viewers in the last round.
+func (c *Census) writeRest(h *harvest, at time.Time) []*page {
+	for channel, u := range h.usage {
+		h.usage[channel] = usage{u.Bytes, time.Duration(float64(u.Watched) * c.history.distinct(channel))}
+	}
+	return c.keeper.write(h, at)
+}
 
 // answer answers another edge.
-func (c *Census) answer(_ context.Context, _ *question) (*answer, error) {
-	return &answer{snapshot: c.o.Own.Snapshot()}, nil
+func (c *Census) answer(q *question) (a *answer, err error) {
+	a = new(answer)
+	if err := c.take(q.Pages); err != nil {
+		return nil, err
+	}
+	c.compare(q, a)
+	if len(q.Counts) > 0 {
+		c.history.record(q.Slot, q.Counts)
+	}
+	if q.History != nil {
+		a.History = c.history.read(*q.History)
+	}
+	switch {
+	case q.Collect != nil && q.Collect.Settle:
+		a.Reading, _, err = c.meter.read(q.Collect)
+	case q.Collect != nil:
+		if q.Collect.Keeper < c.o.Edge {
+			c.led.Store(new(time.Now()))
+		}
+		a.Reading, a.snapshot, err = c.meter.read(q.Collect)
+	case q.Snapshot:
+		a.snapshot = c.o.Own.Snapshot()
+	}
+	return a, err
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -31,16 +32,30 @@ var errOlder = errors.New("an edge of a version that does not count viewers")
 
 // A question is a request of another edge, in JSON.
 type question struct {
-	Snapshot bool `json:"snapshot,omitempty"` // send it
+	Snapshot bool        `json:"snapshot,omitempty"` // send it
+	Collect  *collection `json:"collect,omitempty"`
+	History  *span       `json:"history,omitempty"`
+
+	Slot    int64    `json:"slot,omitempty"`
+	Counts  []count  `json:"counts,omitempty"`  // take them for that slot
+	Pages   [][]byte `json:"pages,omitempty"`   // take them
+	Digests *digests `json:"digests,omitempty"` // of the sender's book: say in what yours differs
+	Want    []uint64 `json:"want,omitempty"`    // send the pages with these IDs
 }
 
 // An answer is one line of JSON, and after it the wire form of the snapshot if that was asked for.
 type answer struct {
+	Reading *reading `json:"reading,omitempty"`
+	History []int    `json:"history,omitempty"`
+	Pages   [][]byte `json:"pages,omitempty"`
+	Digests *digests `json:"digests,omitempty"`
+	Refs    []ref    `json:"refs,omitempty"` // of the pages whose digests differ
+
 	snapshot *audience.Snapshot
 }
 
 // Serve answers another edge whose signature was verified.
-func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+func (c *Census) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	body, err := ledger.ReadLetter(req, maxQuestion)
 	if err != nil {
 		return nil, err
@@ -48,7 +63,7 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	var q question
 	var a *answer
 	if err = json.Unmarshal(body, &q); err == nil {
-		a, err = c.answer(ctx, &q)
+		a, err = c.answer(&q)
 	}
 	if err != nil {
 		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}
@@ -63,7 +78,34 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	return web.NewResponse(http.StatusOK, web.Bytes(text), "Cache-Control", "no-store"), nil
 }
 
-// ask asks one edge.
+// olderMemory is for how long an edge of an earlier release is not asked again: it logs each question as refused.
+const olderMemory = time.Minute
+
+// others asks other edges.
+type others struct {
+	mu    sync.Mutex
+	older map[string]time.Time // guarded by mu: when an edge has last refused
+}
+
+// ask asks one edge, unless that is known to refuse.
+func (o *others) ask(ctx context.Context, p cluster.Peer, q *question) (*answer, error) {
+	name := p.Name()
+	o.mu.Lock()
+	maps.DeleteFunc(o.older, func(_ string, at time.Time) bool { return time.Since(at) >= olderMemory })
+	_, older := o.older[name]
+	o.mu.Unlock()
+	if older {
+		return nil, errOlder
+	}
+	a, err := ask(ctx, p, q)
+	if errors.Is(err, errOlder) {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.older[name] = time.Now()
+	}
+	return a, err
+}
+
 func ask(ctx context.Context, p cluster.Peer, q *question) (*answer, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout, fmt.Errorf("no answer within %v", askTimeout))
 	defer cancel()

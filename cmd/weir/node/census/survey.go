@@ -31,10 +31,10 @@ type result struct {
 
 // ask returns the result of a moment ago, or of the survey that is under way, or of a new one. The caller that
 // begins a survey completes it even if its request ends, since others wait for it.
-func (s *survey) ask(ctx context.Context, o *Options) (*result, error) {
+func (s *survey) ask(ctx context.Context, o *Options, others *others) (*result, error) {
 	r, begins := s.join()
 	if begins {
-		r.fill(context.WithoutCancel(ctx), o)
+		r.fill(context.WithoutCancel(ctx), o, others)
 		return r, nil
 	}
 	select {
@@ -63,11 +63,11 @@ func (r *result) stale() bool {
 	}
 }
 
-func (r *result) fill(ctx context.Context, o *Options) {
+func (r *result) fill(ctx context.Context, o *Options, others *others) {
 	defer close(r.done)
 	peers := o.Peers()
 	answers, errs := make([]*answer, len(peers)), make([]error, len(peers))
-	each(peers, func(i int, p cluster.Peer) { answers[i], errs[i] = ask(ctx, p, &question{Snapshot: true}) })
+	each(peers, func(i int, p cluster.Peer) { answers[i], errs[i] = others.ask(ctx, p, &question{Snapshot: true}) })
 	r.snapshots, r.silent = []*audience.Snapshot{o.Own.Snapshot()}, make(map[string]error)
 	for i, p := range peers {
 		if errs[i] != nil {

@@ -1,0 +1,98 @@
+package census
+
+import (
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"weir/edge/audience"
+)
+
+// offerMemory is for how long an edge remembers what it has sent to a keeper that has not confirmed it.
+const offerMemory = time.Hour
+
+// A usage is what was sent and watched of a channel.
+type usage struct {
+	Bytes   int64         `json:"b,omitempty"`
+	Watched time.Duration `json:"w,omitempty"`
+}
+
+func (u usage) plus(o usage) usage {
+	return usage{u.Bytes + max(o.Bytes, 0), u.Watched + max(o.Watched, 0)}
+}
+
+// A collection is a keeper's request for an edge's usage.
+type collection struct {
+	Keeper string `json:"keeper"`           // its name
+	Run    uint64 `json:"run,string"`       // its process
+	Round  int64  `json:"round"`            // counts up
+	Got    int64  `json:"got"`              // the last round in which it got this edge's answer
+	Settle bool   `json:"settle,omitempty"` // it is the keeper no more, and wants only what it has not received
+}
+
+// A reading is the usage of an edge's channels since the last one.
+type reading struct {
+	From  int64            `json:"from"` // the time of the last reading's snapshot, in Unix nanoseconds
+	Usage map[string]usage `json:"usage"`
+}
+
+// A meter gives each byte and second of this edge to one keeper only, however many collect.
+type meter struct {
+	own Audience
+
+	mu     sync.Mutex         // guards what follows
+	last   *audience.Snapshot // up to which usage was given away
+	offers map[uint64]offer   // by the keeper's run
+}
+
+// An offer is what was last sent to a keeper.
+type offer struct {
+	round int64
+	at    time.Time
+	usage map[string]usage
+}
+
+var errLate = errors.New("the keeper has collected since it sent this request")
+
+// read returns the usage that no keeper has yet, and what this keeper says that it has not received.
+func (m *meter) read(c *collection) (*reading, *audience.Snapshot, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.offers, func(_ uint64, o offer) bool { return time.Since(o.at) > offerMemory })
+	sent := m.offers[c.Run]
+	if c.Round <= sent.round {
+		return nil, nil, errLate
+	}
+	s := m.last
+	if !c.Settle {
+		s = m.own.Snapshot() // under the mutex, so that no reading is of an earlier snapshot than the last
+	}
+	r := &reading{From: m.last.At.UnixNano(), Usage: usageBetween(m.last, s)}
+	if c.Got < sent.round {
+		for channel, u := range sent.usage {
+			r.Usage[channel] = r.Usage[channel].plus(u)
+		}
+	}
+	m.last, m.offers[c.Run] = s, offer{c.Round, time.Now(), r.Usage}
+	return r, s, nil
+}
+
+func usageBetween(from, to *audience.Snapshot) map[string]usage {
+	before := make(map[string]*audience.Channel, len(from.Channels))
+	for i := range from.Channels {
+		before[from.Channels[i].Name] = &from.Channels[i]
+	}
+	all := make(map[string]usage)
+	for i := range to.Channels {
+		c := &to.Channels[i]
+		u := usage{c.Bytes, c.Watched}
+		if b := before[c.Name]; b != nil && b.Since.Equal(c.Since) {
+			u = usage{c.Bytes - b.Bytes, c.Watched - b.Watched} // right also when Watched has wrapped around
+		}
+		if u != (usage{}) {
+			all[c.Name] = u
+		}
+	}
+	return all
+}

@@ -1,0 +1,119 @@
+package census
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"weir/edge/cluster"
+)
+
+const (
+	maxLoad = 56 << 10 // bytes of pages and counts in a question
+	maxWant = 256      // pages that one question asks for
+)
+
+// pack puts counts and pages into as many questions as they need, and at least one.
+func pack(slot int64, counts []count, pages []*page) []question {
+	all, load := []question{{}}, 0
+	room := func(size int) *question {
+		if load += size; load > maxLoad {
+			all, load = append(all, question{}), size
+		}
+		return &all[len(all)-1]
+	}
+	for _, c := range counts {
+		text, _ := json.Marshal(c) // it has only a string and finite numbers
+		q := room(len(text) + 1)
+		q.Slot, q.Counts = slot, append(q.Counts, c)
+	}
+	for _, p := range pages {
+		q := room(base64.StdEncoding.EncodedLen(len(p.data)) + 3)
+		q.Pages = append(q.Pages, p.data)
+	}
+	return all
+}
+
+// spread sends news to peers, and makes their books and this edge's the same. What fails or does not fit into the
+// time is done by a later call.
+func (c *Census) spread(ctx context.Context, peers []cluster.Peer, news []question) {
+	each(peers, func(_ int, p cluster.Peer) {
+		if err := c.reconcile(ctx, p, news); err != nil {
+			c.o.Log.Debug("an edge did not take the totals of viewers", "peer", p.Name(), "error", err)
+		}
+	})
+}
+
+func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []question) error {
+	own := c.book.digest()
+	news = slices.Clone(news)
+	news[len(news)-1].Digests = own
+	a, err := c.send(ctx, p, news)
+	if err != nil || a.Digests == nil || *a.Digests == *own {
+		return err
+	}
+	theirs := make(map[uint64]uint64, len(a.Refs))
+	var want []uint64
+	for _, r := range a.Refs {
+		if theirs[r.ID] = r.Version; c.book.lacks(r) {
+			want = append(want, r.ID)
+		}
+	}
+	var questions []question
+	for some := range slices.Chunk(want, maxWant) {
+		questions = append(questions, question{Want: some})
+	}
+	give := slices.DeleteFunc(c.book.all(), func(p *page) bool { return !own.differ(a.Digests, p.ref) || theirs[p.ID] >= p.Version })
+	if len(give) > 0 {
+		questions = append(questions, pack(0, nil, give)...)
+	}
+	_, err = c.send(ctx, p, questions)
+	return err
+}
+
+// send asks questions in turn, takes the pages in the answers, and returns the last answer.
+func (c *Census) send(ctx context.Context, p cluster.Peer, questions []question) (a *answer, err error) {
+	for i := range questions {
+		if a, err = c.others.ask(ctx, p, &questions[i]); err != nil {
+			return nil, err
+		}
+		if err := c.take(a.Pages); err != nil {
+			return nil, err
+		}
+	}
+	return a, nil
+}
+
+// take puts another edge's pages into the book.
+func (c *Census) take(pages [][]byte) error {
+	for _, data := range pages {
+		p, err := parsePage(data)
+		if err != nil {
+			return fmt.Errorf("a page of totals: %w", err)
+		}
+		c.book.put(p)
+	}
+	return nil
+}
+
+// compare answers the part of a question that is about the book.
+func (c *Census) compare(q *question, a *answer) {
+	for _, id := range q.Want[:min(len(q.Want), maxWant)] {
+		if p := c.book.get(id); p != nil {
+			a.Pages = append(a.Pages, p.data)
+		}
+	}
+	if q.Digests == nil {
+		return
+	}
+	if a.Digests = c.book.digest(); *a.Digests == *q.Digests {
+		return
+	}
+	for _, p := range c.book.all() {
+		if a.Digests.differ(q.Digests, p.ref) {
+			a.Refs = append(a.Refs, p.ref)
+		}
+	}
+}

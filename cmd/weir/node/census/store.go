@@ -1,0 +1,222 @@
+package census
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/disk"
+	"weir/internal/faultlog"
+)
+
+const (
+	scanInterval = time.Minute      // for what another process has left, as the one before an upgrade
+	slowDisk     = 30 * time.Second // for a scan or a save
+	maxDamaged   = 10               // files that warnings name
+
+	damagedSuffix, partialSuffix = ".damaged", ".partial"
+)
+
+// A store keeps each page of a book in a file. Only its goroutine uses the disk, so nothing else waits for it.
+type store struct {
+	fs    disk.FS
+	dir   string // "": nothing is kept
+	book  *book
+	log   *slog.Logger
+	quiet faultlog.Log
+
+	// Of run.
+	files   map[ref]bool    // in dir
+	partial map[string]bool // files that were being written at the last scan
+
+	mu               sync.Mutex // guards what follows
+	read             bool       // the first scan has ended
+	busy             time.Time  // since when it waits for the disk
+	scanErr, saveErr error
+	damaged          []string
+}
+
+// run reads and writes until ctx is done, and then writes once more.
+func (s *store) run(ctx context.Context) {
+	if s.dir == "" {
+		return
+	}
+	scans := time.NewTicker(scanInterval)
+	defer scans.Stop()
+	s.do(s.scan, &s.scanErr)
+	for {
+		select {
+		case <-scans.C:
+			s.do(s.scan, &s.scanErr)
+		case <-s.book.changed:
+		case <-ctx.Done():
+			s.do(s.save, &s.saveErr)
+			return
+		}
+		s.do(s.save, &s.saveErr)
+	}
+}
+
+// do calls f, and notes that it takes long and how it has ended.
+func (s *store) do(f func() error, result *error) {
+	s.mu.Lock()
+	s.busy = time.Now()
+	s.mu.Unlock()
+	slow := time.AfterFunc(slowDisk, func() {
+		s.log.Warn("the disk with the totals of viewers does not respond: they are kept in memory meanwhile", "dir", s.dir, "took", slowDisk)
+	})
+	err := f()
+	if slow.Stop(); err != nil {
+		s.quiet.Of("totals", s.dir).Warn(s.log, "the totals of viewers cannot be read or saved: check viewers.dir", "dir", s.dir, "error", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.busy, s.read, *result = time.Time{}, true, err
+}
+
+// scan puts the pages into the book that it lacks.
+func (s *store) scan() (failed error) {
+	list, err := s.fs.ReadDir(s.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	var damaged []string
+	files, partial := make(map[ref]bool), make(map[string]bool)
+	for _, f := range list {
+		r, isPage := refOf(f.Name)
+		path := filepath.Join(s.dir, f.Name)
+		switch {
+		case strings.HasSuffix(f.Name, damagedSuffix):
+			damaged = append(damaged, path)
+		case strings.HasSuffix(f.Name, partialSuffix) && s.partial[f.Name]: // its process has died
+			_ = s.fs.Remove(path) // it does no harm
+		case strings.HasSuffix(f.Name, partialSuffix):
+			partial[f.Name] = true
+		case isPage && s.files[r]:
+			files[r] = true
+		case isPage:
+			switch good, err := s.load(r, path); {
+			case good:
+				files[r] = true
+			case err == nil:
+				damaged = append(damaged, path+damagedSuffix)
+			case !errors.Is(err, fs.ErrNotExist): // as when another process has just written a later version
+				failed = cmp.Or(failed, err)
+			}
+		}
+	}
+	s.files, s.partial = files, partial
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.damaged = damaged
+	return failed
+}
+
+// load reads a file. One that is damaged gets another name, which makes room for another edge's copy.
+func (s *store) load(r ref, path string) (good bool, err error) {
+	f, err := s.fs.Open(path)
+	if err != nil {
+		return false, err
+	}
+	data, err := io.ReadAll(io.NewSectionReader(f, 0, maxPage+1))
+	if err = cmp.Or(err, f.Close()); err != nil {
+		return false, err
+	}
+	p, err := parsePage(slices.Clone(data))
+	if err == nil && p.ref != r {
+		err = fmt.Errorf("its name should be %s", p.file())
+	}
+	if err != nil {
+		s.log.Error("a file with totals of viewers is damaged and set aside: its numbers are missing unless another edge has them", "file", path, "error", err)
+		return false, s.fs.Rename(path, path+damagedSuffix)
+	}
+	s.book.put(p)
+	return true, nil
+}
+
+// save writes the pages that the directory lacks. It removes earlier versions only when their successors are durable.
+func (s *store) save() error {
+	var outdated []ref
+	for r := range s.files { // first: then a page that succeeds one of them is among those that follow
+		if s.book.outdated(r) {
+			outdated = append(outdated, r)
+		}
+	}
+	unsaved := slices.DeleteFunc(s.book.all(), func(p *page) bool { return s.files[p.ref] })
+	if len(unsaved)+len(outdated) == 0 {
+		return nil
+	}
+	if err := s.fs.MkdirAll(s.dir); err != nil {
+		return err
+	}
+	slices.SortFunc(unsaved, func(a, b *page) int { return cmp.Compare(b.Day, a.Day) }) // of the latest there are the fewest copies
+	for _, p := range unsaved {
+		if err := s.write(p); err != nil {
+			return err
+		}
+		s.files[p.ref] = true
+	}
+	if err := s.fs.SyncDir(s.dir); err != nil {
+		return err
+	}
+	for _, r := range outdated {
+		if err := s.fs.Remove(filepath.Join(s.dir, r.file())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		delete(s.files, r)
+	}
+	return nil
+}
+
+func (s *store) write(p *page) error {
+	path := filepath.Join(s.dir, p.file())
+	partial := fmt.Sprintf("%s.%08x%s", path, rand.Uint32(), partialSuffix)
+	f, err := s.fs.Create(partial)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(p.data); err == nil {
+		err = f.Sync()
+	}
+	if err = cmp.Or(err, f.Close()); err == nil {
+		err = s.fs.Rename(partial, path)
+	}
+	if err != nil {
+		_ = s.fs.Remove(partial) // else a scan does
+	}
+	return err
+}
+
+// warnings returns why totals may be missing, or may be lost at a restart.
+func (s *store) warnings() (out []string) {
+	if s.dir == "" {
+		return []string{"this edge keeps the totals only in memory: set viewers.dir"}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.read {
+		out = append(out, s.dir+" has not been read yet: earlier totals may be missing")
+	} else if !s.busy.IsZero() && time.Since(s.busy) >= slowDisk {
+		out = append(out, fmt.Sprintf("%s has not responded for %v: newer totals are not saved", s.dir, time.Since(s.busy).Round(time.Second)))
+	}
+	if s.scanErr != nil {
+		out = append(out, fmt.Sprintf("earlier totals may be missing: %v", s.scanErr))
+	}
+	if s.saveErr != nil {
+		out = append(out, fmt.Sprintf("newer totals are not saved: %v", s.saveErr))
+	}
+	for _, path := range s.damaged[:min(len(s.damaged), maxDamaged)] {
+		out = append(out, path+" is damaged: its numbers are missing unless another edge had them; remove it to end this warning")
+	}
+	return out
+}

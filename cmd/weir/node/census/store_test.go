@@ -1,0 +1,141 @@
+package census
+
+import (
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/disk/disktest"
+)
+
+func (f *fleet) files(edge string) (paths []string) {
+	list, _ := f.disks[edge].FS().ReadDir(dir)
+	for _, file := range list {
+		paths = append(paths, filepath.Join(dir, file.Name))
+	}
+	return paths
+}
+
+func (f *fleet) warns(edge, want string) {
+	f.t.Helper()
+	if got := strings.Join(f.days(edge).Warnings, "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+		f.t.Errorf("warnings: %q, want %q", got, want)
+	}
+}
+
+// Whichever call a power cut interrupts, the totals are those of that round or of the one before.
+func TestAPowerCutLosesAtMostARound(t *testing.T) {
+	for calls := range 9 {
+		inFleet(t, edgeNames(1), func(f *fleet) {
+			f.watch(10, 28*time.Second, staying)
+			f.disks["e01"].Stall()
+			f.watch(10, 2*time.Second, staying)
+			for range calls {
+				f.disks["e01"].Pass()
+				synctest.Wait()
+			}
+			f.kill("e01")
+			f.start("e01")
+			f.bill(10, 10*16*time.Second, 10*28*time.Second, 10*6*segmentSize)
+			f.warns("e01", "")
+			time.Sleep(2 * scanInterval)
+			if files := f.files("e01"); len(files) != 1 {
+				t.Errorf("after %d calls: %q", calls, files)
+			}
+		})
+	}
+}
+
+func TestADamagedFileIsNamedAndReplaced(t *testing.T) {
+	for _, damage := range []func([]byte) []byte{
+		func([]byte) []byte { return nil },
+		func(b []byte) []byte { return b[:len(b)-1] },
+		func(b []byte) []byte { b[len(b)/2] ^= 1; return b },
+	} {
+		inFleet(t, edgeNames(2), func(f *fleet) {
+			f.watch(10, time.Minute, staying)
+			time.Sleep(time.Minute)
+			f.stop("e02")
+			file := f.files("e02")[0]
+			if err := f.disks["e02"].Edit(file, damage); err != nil {
+				t.Fatal(err)
+			}
+			f.start("e02")
+			f.warns("e02", file+".damaged is damaged")
+			time.Sleep(step)
+			f.kill("e01")
+			f.kill("e02")
+			f.start("e02")
+			f.bill(10, 10*58*time.Second, 10*58*time.Second, 0)
+		})
+	}
+}
+
+// Operators get their answers, with a warning, and the edge that stops hands its last count to the others.
+func TestADiskThatHangsDelaysNothingButItsFiles(t *testing.T) {
+	inFleet(t, edgeNames(2), func(f *fleet) {
+		f.disks["e01"].Stall()
+		f.watch(10, 64*time.Second, staying)
+		f.warns("e01", "has not responded")
+		began := time.Now()
+		f.edge("e01").stop()
+		if time.Since(began) != 0 {
+			t.Errorf("the stop took %v", time.Since(began))
+		}
+		time.Sleep(time.Minute)
+		f.bill(10, 10*62*time.Second, 10*62*time.Second, 0)
+	})
+}
+
+// Totals that are counted before the directory can be read add to those in it.
+func TestADiskThatIsSlowAtTheStartLosesNothing(t *testing.T) {
+	inFleet(t, edgeNames(1), func(f *fleet) {
+		f.watch(10, 20*time.Second, staying)
+		f.stop("e01")
+		f.disks["e01"].Stall(disktest.Open)
+		f.start("e01")
+		f.watch(10, 20*time.Second, staying)
+		f.warns("e01", "has not been read yet")
+		f.disks["e01"].Resume()
+		time.Sleep(time.Minute)
+		f.bill(10, 10*36*time.Second, 10*36*time.Second, 0)
+		f.warns("e01", "")
+	})
+}
+
+func TestAFullDiskIsWrittenWhenItHasRoom(t *testing.T) {
+	inFleet(t, edgeNames(1), func(f *fleet) {
+		f.disks["e01"].Full(0)
+		f.watch(10, 20*time.Second, staying)
+		time.Sleep(time.Minute)
+		f.warns("e01", syscall.ENOSPC.Error())
+		f.disks["e01"].Room(-1)
+		time.Sleep(scanInterval)
+		f.warns("e01", "")
+		f.kill("e01")
+		f.start("e01")
+		f.bill(10, 10*18*time.Second, 10*18*time.Second, 0)
+	})
+}
+
+// The oldest days go, from all edges and their disks; a clock that is wrong by decades takes only one with it.
+func TestFourHundredDaysAreKept(t *testing.T) {
+	inFleet(t, edgeNames(2), func(f *fleet) {
+		w := writer{book: f.edge("e02").book}
+		for day := range 405 {
+			w.write(dayOf(time.Now().AddDate(0, 0, -day)), []row{{Channel: "news", Bytes: 1}})
+			synctest.Wait()
+		}
+		time.Sleep(step)
+		w.write("2080-01-01", []row{{Channel: "news", Bytes: 1}})
+		time.Sleep(step)
+		for _, name := range f.names() {
+			if all := f.days(name).Days; len(all) != 400 || all[0].Day != dayOf(time.Now().AddDate(0, 0, -398)) || len(f.files(name)) != 400 {
+				t.Errorf("%s has %d days from %s, and %d files", name, len(all), all[0].Day, len(f.files(name)))
+			}
+		}
+	})
+}

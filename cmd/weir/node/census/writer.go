@@ -1,0 +1,63 @@
+package census
+
+import (
+	"math/rand/v2"
+
+	"weir/edge/audience"
+)
+
+// A writer adds to the pages that this process has begun. It is for one goroutine.
+type writer struct {
+	edge string
+	book *book
+
+	day    string
+	places map[string]place // of the channels of that day
+	open   *content         // the page of that day that has room
+}
+
+type place struct {
+	page *content
+	row  int
+}
+
+// write adds rows to the totals of a day, and returns the pages that have changed.
+func (w *writer) write(day string, rows []row) (pages []*page) {
+	if day != w.day && len(rows) > 0 {
+		w.day, w.places, w.open = day, make(map[string]place), nil
+	}
+	changed := make(map[*content]bool)
+	for _, r := range rows {
+		p := w.placeOf(r.Channel)
+		own := &p.page.Rows[p.row]
+		before := *own
+		if own.add(r); *own != before {
+			changed[p.page] = true
+		}
+	}
+	for c := range changed {
+		c.Version++
+		p := c.page()
+		w.book.put(p)
+		pages = append(pages, p)
+	}
+	return pages
+}
+
+// maxChannels is how many channels a writer tells apart in a day.
+const maxChannels = 50_000
+
+func (w *writer) placeOf(channel string) place {
+	if _, known := w.places[channel]; !known && (len(channel) > maxChannel || len(w.places) >= maxChannels) {
+		channel = audience.Other
+	}
+	p, known := w.places[channel]
+	if !known {
+		if w.open == nil || len(w.open.Rows) == maxRows {
+			w.open = &content{ref: ref{Day: w.day, ID: rand.Uint64()}, Edge: w.edge}
+		}
+		p = place{w.open, len(w.open.Rows)}
+		w.places[channel], w.open.Rows = p, append(w.open.Rows, row{Channel: channel})
+	}
+	return p
+}
