@@ -52,6 +52,7 @@ type Cluster struct {
 	signer  *auth.Signer
 	ring    *memberlist.Keyring // keys that encrypt gossip; nil: no secret. SetSecrets changes it
 	ledger  *ledger.Ledger
+	notes   notes
 	lines   *gossiplog.Writer // memberlist's log
 	bound   netip.AddrPort    // address that gossip listens on; zero: a Transport is used. Set before gossip starts
 

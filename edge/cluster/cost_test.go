@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"crypto/rand"
 	"fmt"
 	"math"
 	"syscall"
@@ -22,8 +23,9 @@ func cpuTime(t testing.TB) time.Duration {
 
 // gossipCost returns the share of a core that each of n nodes takes while
 // nothing happens, in real time. It is the least of several periods, since
-// the nodes gossip about their joins for ten seconds or so.
-func gossipCost(t testing.TB, n, periods int, during time.Duration, transport func(name string) Transport) float64 {
+// the nodes gossip about their joins for ten seconds or so. If there is a
+// note the nodes post it all the time.
+func gossipCost(t testing.TB, n, periods int, during time.Duration, transport func(name string) Transport, note []byte) float64 {
 	t.Helper()
 	var nodes []*Cluster
 	var seeds []string
@@ -31,6 +33,9 @@ func gossipCost(t testing.TB, n, periods int, during time.Duration, transport fu
 		opts := Options{Name: fmt.Sprint("n", i), Secret: secret, Join: seeds}
 		if transport != nil {
 			opts.Transport = transport(opts.Name)
+		}
+		if note != nil {
+			opts.Public = "https://" + opts.Name
 		}
 		c := newCluster(t, opts)
 		ended := make(chan error, 1)
@@ -62,7 +67,11 @@ func gossipCost(t testing.TB, n, periods int, during time.Duration, transport fu
 	share := math.Inf(1)
 	for range periods {
 		start, before := time.Now(), cpuTime(t)
-		time.Sleep(during)
+		if note == nil {
+			time.Sleep(during)
+		} else {
+			postFor(during, nodes, note)
+		}
 		took := cpuTime(t) - before
 		share = min(share, took.Seconds()/time.Since(start).Seconds()/float64(n))
 	}
@@ -74,11 +83,20 @@ func gossipCost(t testing.TB, n, periods int, during time.Duration, transport fu
 	return share
 }
 
+// postFor has each node post a note every three seconds, one after the other.
+func postFor(d time.Duration, nodes []*Cluster, note []byte) {
+	tick := time.NewTicker(3 * time.Second / time.Duration(len(nodes)))
+	defer tick.Stop()
+	for i, end := 0, time.Now().Add(d); (<-tick.C).Before(end); i++ {
+		nodes[i%len(nodes)].Post(note)
+	}
+}
+
 // Gossip of fifty edges costs each of them next to nothing: less than a
 // hundredth of a core.
 func TestGossipOfFiftyCostsLittle(t *testing.T) {
 	network := new(memnet.Network)
-	share := gossipCost(t, 50, 5, 3*time.Second, func(name string) Transport { return network.Transport(name) })
+	share := gossipCost(t, 50, 5, 3*time.Second, func(name string) Transport { return network.Transport(name) }, nil)
 	t.Logf("%.3f %% of a core a node", 100*share)
 	if share >= 0.01 {
 		t.Errorf("%.2f %% of a core a node", 100*share)
@@ -92,8 +110,15 @@ func BenchmarkGossipOfFifty(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				b.ReportMetric(100*gossipCost(b, 50, 2, 15*time.Second, transport), "%core/node")
+				b.ReportMetric(100*gossipCost(b, 50, 2, 15*time.Second, transport, nil), "%core/node")
 			}
 		})
 	}
+	b.Run("sockets-notes", func(b *testing.B) {
+		note := make([]byte, MaxNote)
+		rand.Read(note) // it does not get smaller by compression
+		for b.Loop() {
+			b.ReportMetric(100*gossipCost(b, 50, 2, 15*time.Second, nil, note), "%core/node")
+		}
+	})
 }

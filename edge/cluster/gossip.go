@@ -107,7 +107,7 @@ func (c *Cluster) meta() meta {
 		public:   c.opts.Public,
 	}
 	if m.public != "" {
-		m.used = uint8(c.used.Load())
+		m.used, m.readsNotes = uint8(c.used.Load()), true
 	}
 	if k := c.signer.Keys(); k != nil {
 		m.keys = k.Marks

@@ -17,7 +17,7 @@ import (
 // fields are skipped, so that new ones can be added.
 //
 //	1 byte   version, 1
-//	1 byte   flags: bit 0 draining
+//	1 byte   flags: bit 0 draining, bit 1 it reads notes
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
 //	1 byte length, then the zone
@@ -34,6 +34,8 @@ type meta struct {
 	started  int64                   // start of the node, milliseconds since 1970; 0: not known
 	public   string                  // address for viewers, "https://host[:port]"; "": none
 	used     uint8                   // percent of its capacity in use, only with public
+
+	readsNotes bool // see Post; versions that do not would log each note as an error
 }
 
 // Optional fields.
@@ -52,6 +54,7 @@ const (
 	maxPeer      = 255
 	maxPublic    = 128
 	flagDraining = 1 << 0
+	flagNotes    = 1 << 1
 )
 
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics
@@ -60,6 +63,9 @@ func (m meta) append(b []byte) []byte {
 	var flags byte
 	if m.draining {
 		flags |= flagDraining
+	}
+	if m.readsNotes {
+		flags |= flagNotes
 	}
 	b = append(b, metaVersion, flags, m.protocol)
 	b = binary.AppendUvarint(b, uint64(m.weight))
@@ -96,7 +102,7 @@ func parseMeta(b []byte) (m meta, err error) {
 	if b[0] != metaVersion {
 		return meta{}, fmt.Errorf("node meta of version %d: this weir reads version %d", b[0], metaVersion)
 	}
-	m.draining, m.protocol = b[1]&flagDraining != 0, b[2]
+	m.draining, m.readsNotes, m.protocol = b[1]&flagDraining != 0, b[1]&flagNotes != 0, b[2]
 	w, n := binary.Uvarint(b[3:])
 	if n <= 0 {
 		return meta{}, errMeta

@@ -93,7 +93,13 @@ func (c *Cluster) Exchange(ctx context.Context, req *web.Request) (*web.Response
 func (c *Cluster) Catch(ctx context.Context, name string) error { return c.ledger.Catch(ctx, name) }
 
 // NotifyMsg implements [memberlist.Delegate].
-func (d delegate) NotifyMsg(p []byte) { d.c.ledger.Receive(p) }
+func (d delegate) NotifyMsg(p []byte) {
+	if len(p) > 0 && p[0] == messageNote {
+		d.c.receiveNote(p)
+		return
+	}
+	d.c.ledger.Receive(p)
+}
 
 // GetBroadcasts implements [memberlist.Delegate].
 func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
