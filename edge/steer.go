@@ -15,6 +15,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"weir/cache"
+	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/steering"
 	"weir/internal/web"
@@ -26,6 +27,18 @@ type Steering struct {
 	TTL    time.Duration          // how often players reload the steering manifest; at least a second
 	Scheme string                 // of the URLs by which players reach the edges: "http" or "https"
 	Edges  func() []steering.Edge // all edges that players can reach by a host name of their own, including this one
+
+	// Verdicts returns which edges serve which networks badly. nil: viewers are steered by load alone.
+	Verdicts func() steering.Verdicts
+}
+
+// Tallies returns what a [steering.Judge] needs to know of an edge's audience.
+func Tallies(s *audience.Snapshot) []steering.Tally {
+	tallies := make([]steering.Tally, len(s.Networks))
+	for i, n := range s.Networks {
+		tallies[i] = steering.Tally{Network: n.Prefix, Addresses: n.Addresses, Stalling: n.StallingAddresses}
+	}
+	return tallies
 }
 
 const (
@@ -42,6 +55,9 @@ const (
 	// assigned to an edge before.
 	viaParameter = "via"
 	viaNone      = "-"
+
+	// leftParameter names the edge that a player was told to leave because of stalls, until it is back.
+	leftParameter = "left"
 
 	maxPathways = 4 // in a manifest; players use the first one, and the others if that fails
 )
@@ -122,14 +138,14 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 			via = pathwayID(self)
 		}
 	}
-	v := steering.Viewer{Key: key, Coin: rand.Float64()}
+	v := steering.Viewer{Key: key, Coin: rand.Float64(), Network: audience.NetworkOf(s.access.Client(req)), Left: asked.Get(leftParameter)}
 	if v.At = edgeOf(at); at == entryPathway {
 		v.At = edgeOf(via)
 	}
 	if home := cmp.Or(edgeNamed(edges, edgeOf(via)), self); home != nil {
 		v.Zone = home.Zone
 	}
-	chosen, why := steering.Choose(edges, v, maxPathways)
+	chosen, why := s.verdicts().Choose(edges, v, maxPathways)
 
 	m := manifest{Version: 1, TTL: int(s.opts.TTL / time.Second)}
 	if why == steering.Unknown {
@@ -158,10 +174,32 @@ func (s *steerer) manifest(req *web.Request, q *parsedRequest, key uint64) (mani
 		m.Reload = s.opts.Scheme + "://" + nextSteeringEdge(self, chosen).Host + port + web.EscapePath(req.Path)
 	}
 	m.Reload += "?" + viaParameter + "=" + url.QueryEscape(via)
+	if left := edgeLeft(edges, v, why); left != "" {
+		m.Reload += "&" + leftParameter + "=" + url.QueryEscape(left)
+	}
 	if q.Carrier == token.Query || q.Carrier == token.SignedQuery {
 		m.Reload += "&" + q.Parameter() + "=" + url.QueryEscape(q.Token)
 	}
 	return m, why
+}
+
+func (s *steerer) verdicts() steering.Verdicts {
+	if s.opts.Verdicts == nil {
+		return nil
+	}
+	return s.opts.Verdicts()
+}
+
+// edgeLeft returns the edge that a viewer returns to when its path has healed; "": none. It is kept until
+// the player says that it plays from there, since a player may miss a manifest.
+func edgeLeft(edges []steering.Edge, v steering.Viewer, why steering.Reason) string {
+	switch {
+	case why == steering.Stalls:
+		return v.At
+	case v.Left == v.At || edgeNamed(edges, v.Left) == nil:
+		return ""
+	}
+	return v.Left
 }
 
 // nextSteeringEdge returns the edge from which a player should reload the manifest: this edge, unless it

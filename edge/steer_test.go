@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"encoding/json"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -268,4 +269,38 @@ func TestOverloadedEdgeStillSteers(t *testing.T) {
 			t.Errorf("%+v", m)
 		}
 	})
+}
+
+// A player that is sent away because of stalls carries the name of that edge until it plays from there
+// again. A name that is no edge's is not repeated.
+func TestPlayerRemembersTheEdgeThatItLeft(t *testing.T) {
+	verdict, client := steering.Verdict{Avoid: 100, Back: 100, Worse: true}, netip.MustParseAddrPort("198.18.0.1:4711")
+	o := Options{Node: "e2", Steering: steeringOf(threeEdges()[:2])}
+	o.Steering.Verdicts = func() steering.Verdicts {
+		return steering.Verdicts{netip.MustParsePrefix("198.18.0.0/16"): {"e1": verdict}}
+	}
+	e := awareEdge(t, live.PlaylistsOptions{}, o, newStudio())
+	ask := func(query string) (first, reload string) {
+		t.Helper()
+		req := requestTo("balancer.example", "/live/a/weir-steering.json?via=e1.a&"+query)
+		req.Remote = client
+		m := asked(t, e, req)
+		return m.Priority[0], m.Reload
+	}
+	f := func(query, first, reload string) {
+		t.Helper()
+		if got, again := ask(query); got != first || again != "weir-steering.json?via=e1.a"+reload {
+			t.Errorf("%s: sent to %s, to reload %s", query, got, again)
+		}
+	}
+	f("_HLS_pathway=_entry", "e2.a", "&left=e1")
+	f("left=e1&_HLS_pathway=e2.a", "e2.a", "&left=e1")
+	f("left=nobody&_HLS_pathway=e2.a", "e2.a", "")
+	for verdict = (steering.Verdict{Back: 90, Well: true}); verdict.Back > 0; verdict.Back -= 10 { // until it is its turn
+		if first, _ := ask("left=e1&_HLS_pathway=e2.a"); first == entryPathway {
+			break
+		}
+	}
+	f("left=e1&_HLS_pathway=e2.a", entryPathway, "&left=e1")
+	f("left=e1&_HLS_pathway=_entry", entryPathway, "")
 }

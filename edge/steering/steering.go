@@ -2,13 +2,15 @@
 //
 // Viewers who play well are left alone: new edges and free capacity are for viewers who begin. They
 // move only if their edge is about to stop or is full, and from a full one only as many as are too
-// many; and they move to an edge with free capacity, so that they need not move again. The package
-// does no I/O, does not read the clock, and stores nothing about viewers: each says where it is.
+// many; or, a tenth at a time, if their network stalls more there than on other edges (see [Judge]).
+// They move to an edge with free capacity, so that they need not move again. The package does no I/O,
+// does not read the clock, and stores nothing about viewers: each says where it is.
 package steering
 
 import (
 	"cmp"
 	"math"
+	"net/netip"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -41,6 +43,9 @@ type Viewer struct {
 	At   string  // the edge that it plays from; "": not one of these
 	Zone string  // of the edge that it came to first
 	Coin float64 // random, from 0 to 1, new for each request
+
+	Network netip.Prefix // as in [Tally]
+	Left    string       // the edge that it left because of stalls; "": none
 }
 
 // A Reason is why a viewer is sent to an edge.
@@ -54,6 +59,8 @@ const (
 	Unknown               // its edge was never seen here: it may stay
 	Full                  // its edge is overloaded
 	Home                  // there is free capacity in its own zone again
+	Stalls                // its network stalls more on its edge than on others
+	Healed                // its network plays well again on the edge that it left
 	reasons
 )
 
@@ -67,13 +74,14 @@ func Reasons() []Reason {
 }
 
 func (r Reason) String() string {
-	return [...]string{"placed", "stays", "gone", "unknown", "full", "home"}[min(r, reasons-1)]
+	return [...]string{"placed", "stays", "gone", "unknown", "full", "home", "stalls", "healed"}[min(r, reasons-1)]
 }
 
 // Tiers rank edges for a viewer, the best first.
 const (
 	near     = iota // in its zone, with free capacity
 	far             // in another zone, with free capacity
+	avoided         // with free capacity, but the viewer's network stalls there
 	nearFull        // in its zone, full
 	farFull
 	silent
@@ -96,36 +104,53 @@ func (v *Viewer) tier(e *Edge) int {
 	return near + away
 }
 
+// A candidate is an edge as one viewer sees it.
+type candidate struct {
+	*Edge
+	Verdict
+	tier  int
+	score float64
+}
+
+func (a candidate) compare(b candidate) int {
+	return cmp.Or(cmp.Compare(a.tier, b.tier), cmp.Compare(b.score, a.score), cmp.Compare(a.Name, b.Name))
+}
+
+// hasRoom reports whether viewers may be moved to c for the sake of quality. That stops well before it
+// is full, or it would pass them on.
+func (c candidate) hasRoom() bool { return c.tier <= far && c.Used < ample }
+
+// Choose is [Verdicts.Choose] without verdicts: it goes by load alone.
+func Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
+	return Verdicts(nil).Choose(edges, v, most)
+}
+
 // Choose returns up to most edges that v should play from, the best first, and the reason for the
 // first. Edges that are about to stop are only included if there is no other. It returns none if
 // there is none.
-func Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
-	type candidate struct {
-		*Edge
-		tier  int
-		score float64
-	}
+func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 	var room [16]candidate
-	ranked := room[:0]
-	at := -1
+	ranked, verdicts := room[:0], vs[v.Network]
+	var from *Edge
 	for i := range edges {
 		e := &edges[i]
-		ranked = append(ranked, candidate{e, v.tier(e), v.score(e)})
+		ranked = append(ranked, candidate{e, verdicts[e.Name], v.tier(e), v.score(e)})
 		if e.Name == v.At {
-			at = i
+			from = e
 		}
 	}
-	slices.SortFunc(ranked, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.tier, b.tier), cmp.Compare(b.score, a.score), cmp.Compare(a.Name, b.Name))
-	})
+	slices.SortFunc(ranked, candidate.compare)
 	if open := slices.IndexFunc(ranked, func(c candidate) bool { return c.tier == closed }); open > 0 {
 		ranked = ranked[:open]
 	}
-	var first *Edge
+	var refuge, first *Edge
+	if len(verdicts) > 0 {
+		refuge = v.avoid(ranked)
+	}
 	why := Placed
-	if at >= 0 && len(ranked) > 0 {
-		if why = v.leaves(&edges[at], ranked[0].Edge, ranked[0].tier); why == Stays {
-			first = &edges[at]
+	if from != nil {
+		if why = v.leaves(from, ranked[0]); why == Stays {
+			first, why = v.movesByQuality(from, verdicts[from.Name], refuge, ranked)
 		}
 	} else if v.At != "" {
 		why = Unknown
@@ -142,10 +167,42 @@ func Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 	return chosen, why
 }
 
-// leaves returns why a viewer moves from its edge to the best one, or that it stays. Best has the
-// given tier.
-func (v *Viewer) leaves(from, best *Edge, tier int) Reason {
-	switch now := v.tier(from); {
+// avoid moves the edges that v avoids behind the others with free capacity, and returns the best edge
+// that has room and is good for its network. If there is none it changes nothing: a bad path is better
+// than a full edge.
+func (v *Viewer) avoid(ranked []candidate) (refuge *Edge) {
+	i := slices.IndexFunc(ranked, func(c candidate) bool { return c.hasRoom() && c.Avoid == 0 })
+	if i < 0 {
+		return nil
+	}
+	refuge = ranked[i].Edge
+	for i := range ranked {
+		if c := &ranked[i]; v.lot(c.Edge) < c.Avoid {
+			c.tier = max(c.tier, avoided)
+		}
+	}
+	slices.SortFunc(ranked, candidate.compare)
+	return refuge
+}
+
+// movesByQuality returns where a viewer plays whom load does not move, and why. verdict is that of from.
+func (v *Viewer) movesByQuality(from *Edge, verdict Verdict, refuge *Edge, ranked []candidate) (*Edge, Reason) {
+	if refuge != nil && verdict.Worse && v.lot(from) < verdict.Avoid {
+		return refuge, Stalls
+	}
+	for _, c := range ranked {
+		if c.Name == v.Left && c.Edge != from && c.Well && c.hasRoom() && c.tier <= v.tier(from) {
+			if lot := v.lot(c.Edge); lot >= max(c.Back, c.Avoid) && lot < c.Back+returning {
+				return c.Edge, Healed
+			}
+		}
+	}
+	return from, Stays
+}
+
+// leaves returns why load moves a viewer from its edge to the best one, or that it stays.
+func (v *Viewer) leaves(from *Edge, best candidate) Reason {
+	switch now, tier := v.tier(from), best.tier; {
 	case now == closed && tier < closed:
 		return Gone
 	case now >= nearFull && now <= farFull && tier < nearFull:
@@ -153,7 +210,7 @@ func (v *Viewer) leaves(from, best *Edge, tier int) Reason {
 		if v.Coin < float64(from.Used-ample)/float64(from.Used) {
 			return Full
 		}
-	case now == far && tier == near && best.Used < roomy && v.Coin < 0.1:
+	case now == far && tier == near && best.Used < roomy && best.Avoid == 0 && v.Coin < 0.1:
 		return Home // a few at a time, so that the load they cause is announced in the meantime
 	}
 	return Stays
@@ -165,9 +222,16 @@ func (v *Viewer) leaves(from, best *Edge, tier int) Reason {
 // all.
 func (v *Viewer) score(e *Edge) float64 {
 	left := float64(e.Weight) * float64(101-min(e.Lacks, 100)) * float64(max(full-e.Used, 1))
+	return -left / math.Log((float64(v.hash(e)>>11)+0.5)/(1<<53))
+}
+
+// lot returns the viewer's lot for e, from 0 to 99: see [Verdict]. It is made of the bits that hardly
+// count in the score.
+func (v *Viewer) lot(e *Edge) int { return int(uint32(v.hash(e)) % 100) }
+
+func (v *Viewer) hash(e *Edge) uint64 {
 	x := (v.Key ^ xxhash.Sum64String(e.Name)) * 0x9e3779b97f4a7c15
 	x ^= x >> 32
 	x *= 0xd6e8feb86659fd93
-	x ^= x >> 32
-	return -left / math.Log((float64(x>>11)+0.5)/(1<<53))
+	return x ^ x>>32
 }

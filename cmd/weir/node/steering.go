@@ -11,6 +11,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/edge"
+	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/steering"
 )
@@ -43,8 +44,11 @@ func (e *edgeNode) openSteering(cfg *config.Edge) *edge.Steering {
 	e.life.background("steering", func(ctx context.Context) error {
 		return table.run(ctx, e.cluster, func() string { return e.live.get().Steering.Public }, func() float64 { return e.edge.Overload().Load }, e.Ready)
 	})
+	quality := &qualitySteering{name: e.name, cluster: e.cluster, log: e.log, on: func() bool { return e.live.get().Steering.ByQuality },
+		audience: e.audience}
+	e.life.background("steering by quality", quality.run)
 	scheme, _, _ := splitPublic(cfg.Steering.Public)
-	return &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges}
+	return &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges, Verdicts: quality.Verdicts}
 }
 
 // Edges returns the table.
@@ -80,6 +84,63 @@ func (t *steeringTable) run(ctx context.Context, c steeringCluster, public func(
 		case <-tick.C:
 		case <-ctx.Done():
 			return nil
+		}
+	}
+}
+
+// qualitySteering exchanges with the other edges how many viewers of which network stall, and keeps the
+// verdicts.
+type qualitySteering struct {
+	name     string
+	cluster  *cluster.Cluster
+	audience *audience.Counter
+	on       func() bool // steering.by_quality
+	log      *slog.Logger
+
+	verdicts atomic.Pointer[steering.Verdicts]
+}
+
+// Verdicts returns the latest verdicts, and none from the moment that steering by quality is switched off.
+func (q *qualitySteering) Verdicts() steering.Verdicts {
+	if v := q.verdicts.Load(); v != nil && q.on() {
+		return *v
+	}
+	return nil
+}
+
+// run reviews the numbers until ctx is done. While it is switched off the edge sends none, and forgets
+// its verdicts.
+func (q *qualitySteering) run(ctx context.Context) error {
+	tick := time.NewTicker(steering.ReviewInterval)
+	defer tick.Stop()
+	var judge steering.Judge
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+		if !q.on() {
+			judge = steering.Judge{}
+			q.verdicts.Store(nil)
+			continue
+		}
+		verdicts, note := judge.Review(time.Now(), q.name, edge.Tallies(q.audience.Snapshot()), q.cluster.Notes())
+		q.cluster.Post(note)
+		q.logChanges(q.Verdicts(), verdicts)
+		q.verdicts.Store(&verdicts)
+	}
+}
+
+// logChanges logs when viewers of a network begin and cease to avoid this edge. The other edges log
+// their own.
+func (q *qualitySteering) logChanges(old, new steering.Verdicts) {
+	for network, edges := range new {
+		switch was, is := old[network][q.name].Avoid > 0, edges[q.name].Avoid > 0; {
+		case is && !was:
+			q.log.Warn("viewers of a network stall more on this edge than on others: they are moved away, check the path between the two", "network", network)
+		case was && !is:
+			q.log.Info("viewers of a network are sent to this edge again", "network", network)
 		}
 	}
 }

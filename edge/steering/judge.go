@@ -1,0 +1,146 @@
+package steering
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// ReviewInterval is how often [Judge.Review] is to be called.
+const ReviewInterval = 3 * time.Second
+
+// maxTrials limits the paths that a Judge remembers.
+const maxTrials = 4096
+
+// A Judge compares how the viewers of each network fare on each edge. Every edge has its own, and since
+// they exchange their numbers they come to the same verdicts within seconds. Its zero value knows nothing.
+//
+// An edge sends numbers only of networks that are in question: where many of its viewers stall, where it
+// has a verdict, and where another edge has asked for these reasons. Without stalls it sends nothing.
+type Judge struct{ trials map[path]*trial }
+
+type path struct {
+	network netip.Prefix
+	edge    string
+}
+
+// A hearing is what the edges say of one network.
+type hearing struct {
+	tallies map[string]Tally // by edge
+	urgency int              // which networks get into a note that is full; 0: it is not in question
+	asks    bool             // this edge has put it in question
+
+	avoided []string // the edges that its viewers avoid: they are no measure for the others
+	sum     Tally    // of all other edges
+}
+
+// Review takes the tallies of this edge, whose name is self, and the latest notes of the others by their
+// names. It returns the verdicts, and the note to send to the others: 1,024 bytes at most, nil for none.
+func (j *Judge) Review(now time.Time, self string, own []Tally, notes map[string][]byte) (Verdicts, []byte) {
+	hearings := map[netip.Prefix]*hearing{}
+	of := func(network netip.Prefix) *hearing {
+		if hearings[network] == nil {
+			hearings[network] = &hearing{tallies: map[string]Tally{}}
+		}
+		return hearings[network]
+	}
+	for edge, note := range notes {
+		for _, e := range parseNote(note) {
+			of(e.Network).hear(edge, e)
+		}
+	}
+	for _, t := range own {
+		if t.valid() {
+			h := of(t.Network)
+			h.asks = t.suspicious()
+			h.hear(self, entry{t, h.asks})
+		}
+	}
+	for p, t := range j.trials {
+		h := of(p.network)
+		if t.Back > -returning {
+			h.asks, h.urgency = true, math.MaxInt
+		}
+		if t.Avoid > 0 {
+			h.avoided = append(h.avoided, p.edge)
+		}
+	}
+	j.open(hearings)
+	return j.weigh(now, hearings), encodeNote(entriesOf(self, hearings))
+}
+
+func (h *hearing) hear(edge string, e entry) {
+	h.tallies[edge] = e.Tally
+	if e.asks {
+		h.urgency = max(h.urgency, 1+e.Stalling)
+	}
+}
+
+// open opens a trial for each path that is worse for the first time.
+func (j *Judge) open(hearings map[netip.Prefix]*hearing) {
+	if j.trials == nil {
+		j.trials = map[path]*trial{}
+	}
+	for network, h := range hearings {
+		h.add()
+		for edge, t := range h.tallies {
+			if p := (path{network, edge}); t.worseThan(h.without(edge)) && j.trials[p] == nil && len(j.trials) < maxTrials {
+				j.trials[p] = &trial{patience: firstPatience}
+			}
+		}
+	}
+}
+
+// weigh brings all trials up to date.
+func (j *Judge) weigh(now time.Time, hearings map[netip.Prefix]*hearing) (verdicts Verdicts) {
+	for p, t := range j.trials {
+		h := hearings[p.network]
+		if t.weigh(now, h.tallies[p.edge], h.without(p.edge)); t.over(now) {
+			delete(j.trials, p)
+			continue
+		}
+		if verdicts == nil {
+			verdicts = Verdicts{}
+		}
+		if verdicts[p.network] == nil {
+			verdicts[p.network] = map[string]Verdict{}
+		}
+		verdicts[p.network][p.edge] = t.Verdict
+	}
+	return verdicts
+}
+
+// add adds up the tallies of the edges that are not avoided.
+func (h *hearing) add() {
+	for edge, t := range h.tallies {
+		if !slices.Contains(h.avoided, edge) {
+			h.sum.Addresses, h.sum.Stalling = h.sum.Addresses+t.Addresses, h.sum.Stalling+t.Stalling
+		}
+	}
+}
+
+// without returns the tally that an edge is compared with.
+func (h *hearing) without(edge string) Tally {
+	if slices.Contains(h.avoided, edge) {
+		return h.sum
+	}
+	own := h.tallies[edge]
+	return Tally{Addresses: h.sum.Addresses - own.Addresses, Stalling: h.sum.Stalling - own.Stalling}
+}
+
+// entriesOf returns what self has to say of the networks in question, the most urgent first.
+func entriesOf(self string, hearings map[netip.Prefix]*hearing) (entries []entry) {
+	for _, network := range slices.SortedFunc(maps.Keys(hearings), func(a, b netip.Prefix) int {
+		return cmp.Or(cmp.Compare(hearings[b].urgency, hearings[a].urgency), a.Compare(b))
+	}) {
+		h := hearings[network]
+		if t := h.tallies[self]; h.asks || h.urgency > 0 && t.Addresses > 0 {
+			t.Network = network
+			entries = append(entries, entry{t, h.asks})
+		}
+	}
+	return entries
+}
