@@ -55,6 +55,12 @@ var commands = map[string]command{
 	"shares":   (*world).shares,
 	"fates":    (*world).fates,
 	"media":    (*world).media,
+
+	"steered":    (*world).steeredPlayers,
+	"by_quality": (*world).byQuality,
+	"lossy":      (*world).lossy,
+	"where":      (*world).where,
+	"reasons":    (*world).reasons,
 }
 
 func commandNames() []string { return slices.Sorted(maps.Keys(commands)) }

@@ -13,7 +13,7 @@ var update = flag.Bool("update", false, "rewrite the transcripts in testdata")
 // slow are the scenarios with thousands of requests, which take minutes with the race
 // detector.
 var slow = map[string]bool{"g02-owner-lost.txt": true, "g04-rolling-restart.txt": true, "g05-fifty-edges.txt": true,
-	"g22-a-shield.txt": true, "g23-a-shield-is-lost.txt": true}
+	"g22-a-shield.txt": true, "g23-a-shield-is-lost.txt": true, "s02-a-lossy-path.txt": true, "s03-no-reason-to-move.txt": true}
 
 // TestScenarios plays every scenario of testdata and compares its transcript,
 // to the letter, with what the file says.

@@ -53,6 +53,7 @@ type world struct {
 	fetched   fetched       // by edges from each other
 	owns      string        // the edge that "owner" stands for
 	far, near time.Duration // round trips: to an origin, from edge to edge
+	steered   *steeredWorld // nil: edges do not steer players
 	stops     []func()
 }
 
@@ -89,7 +90,7 @@ type edgeNode struct {
 }
 
 // create is world edges=N origins=N [bandwidth=N] [memory=N] [disk=yes] [ramp=D] [zones=N] [shield=Z] [far=D]
-// [near=D]: that many nodes, the edges in one gossip cluster, each of which may send N
+// [near=D] [steering=yes]: that many nodes, the edges in one gossip cluster, each of which may send N
 // bytes a second before it refuses whom it can, and keeps N KiB in memory and the rest on
 // a disk. With a ramp an edge comes to its share of the keys bit by bit. With zones the
 // first edges are those of zone a, the next those of zone b, and so on. A round trip takes
@@ -132,6 +133,9 @@ func (w *world) create(l line) (string, error) {
 		}
 	}
 	w.rate, w.memory, w.disks = int64(rate), int64(memory)<<10, l.opts["disk"] != ""
+	if l.opts["steering"] != "" {
+		w.steered = &steeredWorld{loss: map[route]int{}}
+	}
 	time.Sleep(time.Until(birth))
 	w.slab = spool.NewSlab(spool.SlabOptions{Poison: true})
 	w.encoders, w.feeds = map[string][]*bench.Encoder{}, map[string][]*bench.ChunkFeed{}
@@ -197,7 +201,11 @@ func (w *world) addEdge(name string, join []string) error {
 	if n.cache, err = cache.New(co); err != nil {
 		return err
 	}
-	n.cluster, err = cluster.New(cluster.Options{Name: name, PeerAddr: name + ":8091", Join: join, Transport: w.network.Transport(name),
+	public := ""
+	if w.steered != nil {
+		public = "http://" + name
+	}
+	n.cluster, err = cluster.New(cluster.Options{Name: name, Public: public, PeerAddr: name + ":8091", Join: join, Transport: w.network.Transport(name),
 		Secret: []byte("a secret of the simulated cluster"), RejoinEvery: 5 * time.Second, Ramp: w.ramp, Zone: w.zoneOf(name), Shield: w.shield,
 		Dial: func(peer, _ string) web.Handler { return w.reach(name, peer) }, Log: slog.New(slog.DiscardHandler), ApplyRecord: n.applyPurge})
 	if err != nil {
@@ -217,6 +225,9 @@ func (w *world) addEdge(name string, join []string) error {
 		o.Usage = func() edge.Usage {
 			return edge.Usage{Sent: n.viewers.sent.Load() + n.peers.sent.Load(), MaxRate: w.rate}
 		}
+	}
+	if w.steered != nil {
+		w.steer(n, &o)
 	}
 	if n.edge, err = edge.New(o); err != nil {
 		return err
