@@ -546,7 +546,8 @@ overload:
   # there may be connections to them.
   fills: 0
 
-# The operator's own listener: /metrics, /-/healthy, /-/ready, /-/reload,
+# The operator's own listener: the page at / (docs/page.md),
+# /metrics, /-/healthy, /-/ready, /-/reload,
 # /api/v1 (weir cluster, weir purge), /debug/pprof, /debug/cluster, /debug/cache,
 # /debug/playlists, /debug/overload, /debug/config.
 admin:
@@ -562,6 +563,12 @@ admin:
   # this machine's own name. Requests for other names are refused, so that a web
   # page cannot reach it through a visitor's browser.                    (live)
   #hosts: [edge1.example]
+  # The admin listeners of the origins, 16 at most: the page at / shows their
+  # channels, and ends and resumes them for whoever has this edge's token. Each
+  # must answer to the name in its URL (its admin.hosts).                 (live)
+  #origins: [http://origin1:9180]
+  # One line: the token of their admin.token_file. Browsers never get it. (live)
+  #origin_token_file: origin-admin.token
 
 log:
   # debug, info, warn or error. debug has a line for each request.       (live)

@@ -317,7 +317,8 @@ limits:
   # So are clients that take less than this many bytes a second on average.
   min_send_rate: 8KiB
 
-# The operator's own listener: /metrics, /-/healthy, /-/ready, /-/reload,
+# The operator's own listener: the page at / (docs/page.md),
+# /metrics, /-/healthy, /-/ready, /-/reload,
 # /api/v1 (weir channel, weir vod), /debug/pprof, /debug/streams, /debug/config.
 admin:
   # Any address but this machine's own needs token_file. Whoever reaches it reads

@@ -9,5 +9,10 @@ cluster:
   secret_file: /run/secrets/cluster.key
 tokens:
   keys: [{id: compose, alg: ES256, file: /run/secrets/token-public.pem}]
-admin: {listen: ":9190", token_file: /run/secrets/admin.token, hosts: [edge1, edge2, edge3]}
+admin:
+  listen: ":9190"
+  token_file: /run/secrets/admin.token
+  hosts: [edge1, edge2, edge3]
+  origins: [http://origin:9180]
+  origin_token_file: /run/secrets/admin.token
 log: {format: json}

@@ -170,7 +170,7 @@ type Edge struct {
 	Limits        Limits    `yaml:"limits"`
 	Clients       Clients   `yaml:"clients"`
 	Overload      Overload  `yaml:"overload"`
-	Admin         Admin     `yaml:"admin"`
+	Admin         EdgeAdmin `yaml:"admin"`
 	Log           Log       `yaml:"log"`
 	Drain         Drain     `yaml:"drain"`
 

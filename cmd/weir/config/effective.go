@@ -83,12 +83,11 @@ func nodeOf(v reflect.Value) *yaml.Node {
 // loaded describes what was read from the file that a key names, and never a
 // secret of it.
 func loaded(v reflect.Value, key string) string {
-	for i := range v.NumField() {
-		f := v.Type().Field(i)
-		if f.Tag.Get("yaml") != "-" || f.Tag.Get("file") != key || v.Field(i).IsZero() {
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		if f.Tag.Get("yaml") != "-" || f.Tag.Get("file") != key || v.FieldByIndex(f.Index).IsZero() {
 			continue
 		}
-		switch x := v.Field(i).Interface().(type) {
+		switch x := v.FieldByIndex(f.Index).Interface().(type) {
 		case string, []string:
 			return "********"
 		case []Publisher:

@@ -1,15 +1,20 @@
 package node
 
 import (
+	"context"
+	"net/http"
+	"slices"
+
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/listen"
 	"weir/edge/cluster"
+	"weir/internal/web"
 )
 
 // serveAdmin serves the admin listener.
 func (e *edgeNode) serveAdmin(ln *listen.Listener) error {
 	return ln.Replace(admin.New(admin.Options{
-		Access:  func() admin.Access { return adminAccessOf(&e.live.get().Admin) },
+		Access:  func() admin.Access { return adminAccessOf(&e.live.get().Admin.Admin) },
 		Metrics: e.o.Registry,
 		Config:  func() []byte { return e.live.get().Effective() },
 		Status:  e.status,
@@ -25,10 +30,39 @@ func (e *edgeNode) serveAdmin(ln *listen.Listener) error {
 				return e.playlists.Stats()
 			},
 		},
-		API:    e.routes(),
+		API: slices.Concat(e.routes(), admin.MemberRoutes(e.reporter, e.name, e.peer), admin.OriginRoutes(func() admin.Origins {
+			a := &e.live.get().Admin
+			return admin.Origins{URLs: a.Origins, Token: a.OriginToken}
+		})),
+		Page: admin.Page{Name: e.name, Version: e.o.Version, Media: web.HandlerFunc(e.fetchMedia),
+			Restricted: func() bool { return e.verifier.On() || e.live.get().Hooks.Authorize != "" }},
 		Tokens: e.signer,
 		Log:    e.log,
 	}))
+}
+
+// peer returns the other edge of that name; nil: there is none that can be asked.
+func (e *edgeNode) peer(name string) web.Handler {
+	for _, p := range e.reporter.Peers() {
+		if p.Name() == name {
+			return p
+		}
+	}
+	return nil
+}
+
+// fetchMedia gets what the operator's page plays from the first origin that has it. It passes by the
+// cache, so that pictures of channels that no viewer watches start no prefetching and count as no viewer.
+func (e *edgeNode) fetchMedia(ctx context.Context, req *web.Request) (resp *web.Response, err error) {
+	for _, o := range e.origins.List() {
+		if resp != nil {
+			resp.Close()
+		}
+		if resp, err = o.Handler.Serve(ctx, req); err == nil && resp.Status < http.StatusBadRequest {
+			break
+		}
+	}
+	return resp, err
 }
 
 // status is what /-/ready shows. Its warnings are what weir cluster status --check fails for.

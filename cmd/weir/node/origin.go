@@ -119,7 +119,9 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		Reload:  func() (any, error) { return b.Reload() },
 		Debug:   map[string]func() any{"streams": func() any { return b.origin.Streams() }},
 		API:     slices.Concat(admin.ChannelRoutes(b.origin, b.transcoder), admin.AssetRoutes(b.origin)),
-		Log:     b.log,
+		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.public,
+			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
+		Log: b.log,
 	}))
 }
 

@@ -1,5 +1,5 @@
 // Package admin is the operator's HTTP listener: metrics, readiness, reload,
-// debug pages, and the API of docs/api.md.
+// the page of docs/page.md, debug pages, and the API of docs/api.md.
 //
 // It promises that requests which change something need the admin token, also on
 // this machine, that other machines read only metrics and health without it, and
@@ -35,6 +35,7 @@ type Options struct {
 	Debug  map[string]func() any // shown as JSON at /debug/{name}
 	API    []Route               // below /api/; nil: none
 	Tokens TokenSigner           // nil: tokens cannot be signed here
+	Page   Page                  // what the operator's page shows beside the API
 
 	Log *slog.Logger // nil: discard
 }
@@ -115,13 +116,18 @@ func (a *Server) handler(o *Options) http.Handler {
 		mux.HandleFunc(api.TokensPath, serveTokens(o.Tokens))
 		mux.HandleFunc("GET "+api.KeySetPath, serveKeySet(o.Tokens))
 	}
-	mux.HandleFunc("GET /{$}", serveIndex(o))
+	handlePage(mux, o, g)
 	mux.HandleFunc("GET /debug/{$}", serveIndex(o))
 	return cutOffStalled(maxStall, g.checkHost(mux))
 }
 
 // serveIndex lists what can be read.
 func serveIndex(o *Options) http.HandlerFunc {
+	text := strings.Join(paths(o), "\n") + "\n"
+	return func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, text) }
+}
+
+func paths(o *Options) []string {
 	lines := []string{"/metrics", "/-/healthy", "/-/ready", "/-/reload (POST, admin token)", "/debug/config", "/debug/pprof/"}
 	for name := range o.Debug {
 		lines = append(lines, "/debug/"+name)
@@ -135,8 +141,7 @@ func serveIndex(o *Options) http.HandlerFunc {
 		lines = append(lines, api.KeySetPath)
 	}
 	slices.Sort(lines)
-	text := strings.Join(lines, "\n") + "\n"
-	return func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, text) }
+	return lines
 }
 
 // debugWriter logs what net/http says of single connections.

@@ -85,6 +85,9 @@ func serveAPI(w http.ResponseWriter, r *http.Request, call Call, g *guard, log *
 		writeError(w, err)
 		return
 	}
+	if quality(r.Header.Get("Accept-Encoding"), "gzip") > 0 {
+		w = &gzipWriter{ResponseWriter: w}
+	}
 	writeJSON(w, status, answer)
 }
 

@@ -1,0 +1,185 @@
+package admin
+
+import (
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/web"
+)
+
+const (
+	edgeToken = "edge-token-0123456789"
+	asAdmin   = "Authorization: Bearer " + edgeToken
+	fromAfar  = "X-Forwarded-For: 192.0.2.7"
+)
+
+// listenerWith returns the handler of a listener that has edgeToken.
+func listenerWith(p Page, routes ...Route) http.Handler {
+	return New(Options{Access: func() Access { return Access{Token: edgeToken} }, Metrics: prometheus.NewRegistry(),
+		Status: func() Status { return Status{State: "ready"} }, API: routes, Page: p}).http.Handler
+}
+
+// send makes a request from this machine; fields are "Name: value".
+func send(h http.Handler, method, target string, fields ...string) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(method, target, nil)
+	r.RemoteAddr, r.Host = "127.0.0.1:5", "localhost"
+	for _, f := range fields {
+		name, value, _ := strings.Cut(f, ": ")
+		r.Header.Set(name, value)
+		if name == "Host" {
+			r.Host = value
+		}
+	}
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return w
+}
+
+func answers(t *testing.T, w *httptest.ResponseRecorder, status int, text string) {
+	t.Helper()
+	if w.Code != status || !strings.Contains(w.Body.String(), text) {
+		t.Errorf("%d %.400q, want %d with %q", w.Code, w.Body, status, text)
+	}
+}
+
+// A browser gets the page at /, and curl the list of paths. From another machine the page loads, so that
+// it can ask for the token, but tells nothing without it.
+func TestTheRootIsAPageOnlyForBrowsers(t *testing.T) {
+	h := listenerWith(Page{Name: "e1"})
+	const browser = "Accept: text/html,*/*;q=0.8"
+	answers(t, send(h, "GET", "/", "Accept: */*"), 200, "/-/healthy\n/-/ready\n")
+	answers(t, send(h, "GET", "/debug/", browser), 200, "/-/healthy\n/-/ready\n")
+	answers(t, send(h, "GET", "/", browser, "Host: other.example"), 421, "admin.hosts")
+	answers(t, send(h, "GET", "/page/main.js", fromAfar), 200, "import")
+	answers(t, send(h, "GET", "/page/README.md"), 404, "")
+	answers(t, send(h, "GET", "/page/..%2Fcluster.html"), 404, "")
+	answers(t, send(h, "GET", "/page/live/news/index.m3u8"), 404, "")
+	answers(t, send(h, "GET", "/page/node", fromAfar), 401, "admin.token_file")
+	answers(t, send(h, "GET", "/page/node", fromAfar, asAdmin), 200, `"unlocked": true`)
+	answers(t, send(h, "GET", "/page/node", asAdmin+"x"), 200, `"unlocked": false`)
+
+	w := send(h, "GET", "/", browser, fromAfar)
+	answers(t, w, 200, "<!doctype html>")
+	policy := w.Header().Get("Content-Security-Policy")
+	if !strings.HasPrefix(policy, "default-src 'none'") || regexp.MustCompile(`unsafe|http|\*`).MatchString(policy) || w.Header().Get("Vary") != "Accept" {
+		t.Errorf("fields: %v", w.Header())
+	}
+	answers(t, send(h, "GET", "/", browser, "If-None-Match: "+w.Header().Get("ETag")), 304, "")
+}
+
+// The page names no other host, and has no way to make markup of a string.
+func TestThePageMakesNoMarkupAndNamesNoHost(t *testing.T) {
+	files, _ := fs.Glob(pageFiles, "page/*")
+	bad := regexp.MustCompile(`innerHTML|outerHTML|insertAdjacent|document\.write|eval\(|new Function|\son[a-z]+=|\sstyle=|https?://|@import|url\(`)
+	for _, name := range files {
+		text, _ := pageFiles.ReadFile(name)
+		if found := bad.Find(text); found != nil {
+			t.Errorf("%q is in %s", found, name)
+		}
+	}
+	if len(files) == 0 {
+		t.Error("the page has no files")
+	}
+}
+
+// The linker keeps equal files once, so the binary holds one hls.js only while both pins agree.
+func TestThePageAndTheDemoPinOneHLSJS(t *testing.T) {
+	pin := func(file string) string {
+		var p struct{ Dependencies map[string]string }
+		text, err := os.ReadFile(file)
+		if err != nil || json.Unmarshal(text, &p) != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		return p.Dependencies["hls.js"]
+	}
+	if page, demo := pin("npm/package.json"), pin("../../demo/player/package.json"); page != demo || page == "" {
+		t.Errorf("the page has hls.js %q, the demo %q", page, demo)
+	}
+}
+
+// The page plays only /live/, is no way round viewers' tokens, tells origins nothing of the operator,
+// and lets nothing that an origin sends run as the listener's own page.
+func TestThePagesMediaAreGuarded(t *testing.T) {
+	var asked []*web.Request
+	restricted := false
+	h := listenerWith(Page{Restricted: func() bool { return restricted }, Media: web.HandlerFunc(func(_ context.Context, r *web.Request) (*web.Response, error) {
+		asked = append(asked, r)
+		status := map[string]int{"/live/gone/index.m3u8": 404, "/live/moved/index.m3u8": 302}[r.Path]
+		return web.NewResponse(max(status, 200), web.String("<script>"), "Content-Type", "text/html", "Set-Cookie", "a=b"), nil
+	})})
+	w := send(h, "GET", "/page/live/news/a.html?x=1", asAdmin, "Cookie: c=d", "Range: bytes=0-")
+	answers(t, w, 200, "<script>")
+	if w.Header().Get("Content-Type") != "application/octet-stream" || w.Header().Get("Set-Cookie") != "" {
+		t.Errorf("fields: %v", w.Header())
+	}
+	if r := asked[0]; r.Path != "/live/news/a.html" || r.Query != "" || r.Header.Len() != 1 || r.Header.Get("Range") != "bytes=0-" {
+		t.Errorf("the origin was asked %+v", r)
+	}
+	answers(t, send(h, "GET", "/page/live/gone/index.m3u8"), 404, "")
+	answers(t, send(h, "GET", "/page/live/moved/index.m3u8"), 502, "")
+
+	asked = nil
+	answers(t, send(h, "GET", "/page/live/%2e%2e/secret"), 404, "")
+	answers(t, send(h, "GET", "/page/live/%252e%252e/secret"), 404, "")
+	answers(t, send(h, "POST", "/page/live/news/index.m3u8", asAdmin), 405, "")
+	answers(t, send(h, "GET", "/page/live/news/index.m3u8", fromAfar), 401, "other machines")
+	restricted = true
+	answers(t, send(h, "GET", "/page/live/news/index.m3u8"), 401, "need a permission")
+	answers(t, send(h, "GET", "/page/node"), 200, `"may_watch": false`)
+	if len(asked) > 0 {
+		t.Errorf("the origin was asked %+v", asked[0])
+	}
+	answers(t, send(h, "GET", "/page/live/news/index.m3u8", asAdmin), 200, "")
+}
+
+// However many pages play, an origin has few of their requests at once.
+func TestThePagesMediaRequestsAreBounded(t *testing.T) {
+	came, leave := make(chan struct{}), make(chan struct{})
+	h := listenerWith(Page{Restricted: func() bool { return false }, Media: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+		select {
+		case came <- struct{}{}:
+			<-leave
+		case <-leave:
+		}
+		return web.Text(200, "x"), nil
+	})})
+	var playing sync.WaitGroup
+	for range maxMediaRequests {
+		playing.Go(func() { send(h, "GET", "/page/live/a/1.m4s") })
+		<-came
+	}
+	answers(t, send(h, "GET", "/page/live/a/1.m4s"), 503, "too many")
+	close(leave)
+	playing.Wait()
+	answers(t, send(h, "GET", "/page/live/a/1.m4s"), 200, "x")
+}
+
+// A phone gets a long list compressed; a client that does not ask for that gets what it always got.
+func TestLargeAnswersAreCompressed(t *testing.T) {
+	text := func(path string, n int) Route {
+		return Route{path, map[string]Call{"GET": func(*http.Request) (int, any, error) { return 202, strings.Repeat("a", n), nil }}}
+	}
+	h := listenerWith(Page{}, text("/api/large", minGzip), text("/api/small", 3))
+	answers(t, send(h, "GET", "/api/small", "Accept-Encoding: gzip"), 202, `"aaa"`)
+	answers(t, send(h, "GET", "/api/large", "Accept-Encoding: gzip;q=0"), 202, `"aaa`)
+	w := send(h, "GET", "/api/large", "Accept-Encoding: br, gzip")
+	z, err := gzip.NewReader(w.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(z); err != nil || len(got) != minGzip+3 || w.Code != 202 || w.Result().Header.Get("Content-Encoding") != "gzip" {
+		t.Errorf("%d, %v, %d bytes, %v", w.Code, w.Header(), len(got), err)
+	}
+}
