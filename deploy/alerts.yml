@@ -1,5 +1,5 @@
 # What wakes somebody, and what waits for the morning. docs/metrics.md says what
-# to do; alerts_test.yml shows each rule firing.
+# to do; alerts_test.yml shows each rule firing. Alerts on the objectives are in rules.yml.
 groups:
   - name: weir
     rules:
@@ -294,3 +294,38 @@ groups:
         annotations:
           summary: "FFmpeg ends again and again for channel {{ $labels.channel }}"
           action: "weir channel show {{ $labels.channel }} has its last words."
+
+      # A viewer counts as stalling for a minute, so a single hiccup is over before this fires.
+      - alert: WeirViewersStall
+        expr: (sum by (channel) (weir_viewers_stalling) >= 10) / sum by (channel) (weir_viewers_reporting) > 0.1
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the players of channel {{ $labels.channel }} stall"
+          action: "Open the dashboard Quality. At all edges: the channel's encoder or the origin. At one edge: weir cluster drain it. In one network, which the operator's page shows: that provider's route."
+
+      - alert: WeirViewersOfOneEdgeStall
+        expr: |
+          ((sum by (instance) (weir_viewers_stalling) >= 10) / sum by (instance) (weir_viewers_reporting) > 0.05)
+            > 3 * (scalar(sum(weir_viewers_stalling)) - sum by (instance) (weir_viewers_stalling))
+                / (scalar(sum(weir_viewers_reporting)) - sum by (instance) (weir_viewers_reporting))
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the players at {{ $labels.instance }} stall, over three times the share at the other edges"
+          action: "The dashboard Edge says whether it is full or its upstreams are slow. If neither, look at its uplink; weir cluster drain sends its viewers elsewhere meanwhile."
+
+      - alert: WeirPlayersReportErrors
+        expr: (sum by (channel) (increase(weir_player_errors_total[5m])) >= 20) > 0.1 * sum by (channel) (weir_viewers_reporting)
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "players of channel {{ $labels.channel }} have reported {{ $value | printf \"%.0f\" }} errors in 5 minutes"
+          action: "The operator's page lists the latest codes. Errors of decoding: the encoder, see /debug/streams. Errors of loading: weir_edge_refused_total, and the dashboard Edge."
+
+      - alert: WeirViewersUncounted
+        expr: increase(weir_viewers_uncounted_total[10m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} remembers as many viewers as it can, and does not count new ones"
+          action: "They are served, but peaks and hours watched are too low. If so many watch, add edges. If not, a client makes up sessions: require tokens with a session, or lower clients.rate."

@@ -394,3 +394,144 @@ tests:
           - {labels: '{alertname="WeirEncoderDropsFrames", channel="sport"}', value: 1}
           - {labels: '{alertname="WeirEncoderSlow", channel="sport"}', value: 1}
           - {labels: '{alertname="WeirEncoderRestarts", channel="news"}', value: 1}
+
+  # Channels that weir encodes: news has each fault from the second minute on, sport has none.
+  - interval: 15s
+    input_series:
+      - {series: 'weir_encoder_on_air{channel="news"}', values: "1x4 0x20"}
+      - {series: 'weir_encoder_on_air{channel="sport"}', values: "1x24"}
+      - {series: 'weir_encoder_input{channel="news"}', values: "1x4 2x20"}
+      - {series: 'weir_encoder_input{channel="sport"}', values: "1x24"}
+      - {series: 'weir_encoder_input_faulty{channel="news"}', values: "0x4 1x20"}
+      - {series: 'weir_encoder_input_faulty{channel="sport"}', values: "0x24"}
+      - {series: 'weir_encoder_speed{channel="news"}', values: "1x4 0.5x20"}
+      - {series: 'weir_encoder_speed{channel="sport"}', values: "0.99x24"}
+      - {series: 'weir_encoder_dropped_frames_total{channel="news"}', values: "0x4 50+50x20"}
+      - {series: 'weir_encoder_dropped_frames_total{channel="sport"}', values: "0+1x24"}
+      - {series: 'weir_encoder_restarts_total{channel="news"}', values: "0x4 1+1x20"}
+      - {series: 'weir_encoder_restarts_total{channel="sport"}', values: "0x4 1x20"}
+    alert_rule_test:
+      - {alertname: WeirChannelOffAir, eval_time: 1m}
+      - alertname: WeirChannelOffAir
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: page, channel: news}
+            exp_annotations:
+              summary: "no input of channel news delivers frames"
+              action: "weir channel show news says of each input why. A slate as the last input keeps viewers there."
+      - {alertname: WeirChannelOnBackup, eval_time: 1m}
+      - alertname: WeirChannelOnBackup
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: ticket, channel: news}
+            exp_annotations:
+              summary: "channel news shows its input 2"
+              action: "Those before it have failed: weir channel show news. It changes back by itself when they are well."
+      - {alertname: WeirChannelFaulty, eval_time: 1m}
+      - alertname: WeirChannelFaulty
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: page, channel: news}
+            exp_annotations:
+              summary: "channel news is black, frozen or silent, and has no better input"
+              action: "weir channel show news says which. If the programme is meant to be so, raise its black, frozen or silent."
+      - {alertname: WeirEncoderSlow, eval_time: 1m}
+      - alertname: WeirEncoderSlow
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: page, channel: news}
+            exp_annotations:
+              summary: "channel news is published at 500m of real time"
+              action: "The source arrives too slowly, or the machine lacks processor: a faster preset, fewer renditions, or weir encode on a machine of its own."
+      - {alertname: WeirEncoderDropsFrames, eval_time: 1m}
+      - alertname: WeirEncoderDropsFrames
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: ticket, channel: news}
+            exp_annotations:
+              summary: "the encoder of channel news drops frames"
+              action: "It was too slow for a while: a faster preset, fewer renditions, or weir encode on a machine of its own."
+      - {alertname: WeirEncoderRestarts, eval_time: 1m}
+      - alertname: WeirEncoderRestarts
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: ticket, channel: news}
+            exp_annotations:
+              summary: "FFmpeg ends again and again for channel news"
+              action: "weir channel show news has its last words."
+
+  # Players of one channel stall at both edges alike.
+  - interval: 15s
+    input_series:
+      - {series: 'weir_viewers_stalling{instance="edge1", channel="news"}', values: "0x4 20x40"}
+      - {series: 'weir_viewers_reporting{instance="edge1", channel="news"}', values: "100x44"}
+      - {series: 'weir_viewers_stalling{instance="edge2", channel="news"}', values: "0x4 20x40"}
+      - {series: 'weir_viewers_reporting{instance="edge2", channel="news"}', values: "100x44"}
+      # Few viewers, a small share, and a single hiccup.
+      - {series: 'weir_viewers_stalling{instance="edge1", channel="few"}', values: "9x44"}
+      - {series: 'weir_viewers_reporting{instance="edge1", channel="few"}', values: "10x44"}
+      - {series: 'weir_viewers_stalling{instance="edge1", channel="large"}', values: "50x44"}
+      - {series: 'weir_viewers_reporting{instance="edge1", channel="large"}', values: "1000x44"}
+      - {series: 'weir_viewers_stalling{instance="edge2", channel="large"}', values: "50x44"}
+      - {series: 'weir_viewers_reporting{instance="edge2", channel="large"}', values: "1000x44"}
+      - {series: 'weir_viewers_stalling{instance="edge2", channel="hiccup"}', values: "0x8 90x4 0x30"}
+      - {series: 'weir_viewers_reporting{instance="edge2", channel="hiccup"}', values: "100x44"}
+    alert_rule_test:
+      - {alertname: WeirViewersStall, eval_time: 3m}
+      - alertname: WeirViewersStall
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: page, channel: news}
+            exp_annotations:
+              summary: "20% of the players of channel news stall"
+              action: "Open the dashboard Quality. At all edges: the channel's encoder or the origin. At one edge: weir cluster drain it. In one network, which the operator's page shows: that provider's route."
+      - {alertname: WeirViewersOfOneEdgeStall, eval_time: 10m}
+
+  # Players stall at one edge. Another has a larger share, but of too few.
+  - interval: 15s
+    input_series:
+      - {series: 'weir_viewers_stalling{instance="edge1", channel="news"}', values: "0x4 40x40"}
+      - {series: 'weir_viewers_reporting{instance="edge1", channel="news"}', values: "500x44"}
+      - {series: 'weir_viewers_stalling{instance="edge2", channel="news"}', values: "5x44"}
+      - {series: 'weir_viewers_reporting{instance="edge2", channel="news"}', values: "1000x44"}
+      - {series: 'weir_viewers_stalling{instance="edge3", channel="news"}', values: "5x44"}
+      - {series: 'weir_viewers_reporting{instance="edge3", channel="news"}', values: "10x44"}
+    alert_rule_test:
+      - {alertname: WeirViewersOfOneEdgeStall, eval_time: 6m}
+      - alertname: WeirViewersOfOneEdgeStall
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: edge1}
+            exp_annotations:
+              summary: "8% of the players at edge1 stall, over three times the share at the other edges"
+              action: "The dashboard Edge says whether it is full or its upstreams are slow. If neither, look at its uplink; weir cluster drain sends its viewers elsewhere meanwhile."
+      - {alertname: WeirViewersStall, eval_time: 7m}
+
+  # Errors of players, and the first viewer who is not counted.
+  - interval: 15s
+    input_series:
+      - {series: 'weir_player_errors_total{instance="edge1", channel="news"}', values: "0+5x48"}
+      - {series: 'weir_viewers_reporting{instance="edge1", channel="news"}', values: "200x48"}
+      - {series: 'weir_player_errors_total{instance="edge1", channel="large"}', values: "0+5x48"}
+      - {series: 'weir_viewers_reporting{instance="edge1", channel="large"}', values: "5000x48"}
+      - {series: 'weir_player_errors_total{instance="edge1", channel="few"}', values: "0+0.5x48"}
+      - {series: 'weir_viewers_reporting{instance="edge1", channel="few"}', values: "2x48"}
+      - {series: 'weir_viewers_uncounted_total{instance="edge1"}', values: "0x8 1x40"}
+      - {series: 'weir_viewers_uncounted_total{instance="edge2"}', values: "0x48"}
+    alert_rule_test:
+      - {alertname: WeirPlayersReportErrors, eval_time: 5m}
+      - alertname: WeirPlayersReportErrors
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: ticket, channel: news}
+            exp_annotations:
+              summary: "players of channel news have reported 100 errors in 5 minutes"
+              action: "The operator's page lists the latest codes. Errors of decoding: the encoder, see /debug/streams. Errors of loading: weir_edge_refused_total, and the dashboard Edge."
+      - {alertname: WeirViewersUncounted, eval_time: 2m}
+      - alertname: WeirViewersUncounted
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: edge1}
+            exp_annotations:
+              summary: "edge1 remembers as many viewers as it can, and does not count new ones"
+              action: "They are served, but peaks and hours watched are too low. If so many watch, add edges. If not, a client makes up sessions: require tokens with a session, or lower clients.rate."

@@ -2,42 +2,95 @@ package node
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	dto "github.com/prometheus/client_model/go"
+	"go.yaml.in/yaml/v3"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/logqueue"
 )
 
-// selectors are the series that alerts and dashboards ask for.
+// deployed returns the text of the files under deploy that match the patterns.
+func deployed(t *testing.T, patterns ...string) string {
+	t.Helper()
+	var all []byte
+	for _, pattern := range patterns {
+		names, err := filepath.Glob(filepath.Join("../../../deploy", pattern))
+		if err != nil || len(names) == 0 {
+			t.Fatalf("no file is %s: %v", pattern, err)
+		}
+		for _, name := range names {
+			text, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, text...)
+		}
+	}
+	return string(all)
+}
+
+// selectors are the series that alerts, recording rules and dashboards ask for. A dashboard's variables select all.
 func selectors(t *testing.T) []string {
 	t.Helper()
-	read := func(name string) string {
-		text, err := os.ReadFile(filepath.Join("../../../deploy", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(text)
-	}
-	selector := regexp.MustCompile(`weir_\w+(?:\{[^}]*\})?`)
-	all := selector.FindAllString(read("alerts.yml"), -1)
-	for _, quoted := range regexp.MustCompile(`"expr": *("(?:[^"\\]|\\.)*")`).FindAllStringSubmatch(read("grafana/dashboards/weir.json"), -1) {
+	selector, variable := regexp.MustCompile(`weir_\w+(?:\{[^}]*\})?`), regexp.MustCompile(`"\$\w+"`)
+	all := selector.FindAllString(deployed(t, "alerts.yml", "rules.yml"), -1)
+	for _, quoted := range regexp.MustCompile(`"expr": *("(?:[^"\\]|\\.)*")`).FindAllStringSubmatch(deployed(t, "grafana/dashboards/*.json"), -1) {
 		var expr string
 		if err := json.Unmarshal([]byte(quoted[1]), &expr); err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, selector.FindAllString(expr, -1)...)
+		all = append(all, selector.FindAllString(variable.ReplaceAllString(expr, `".*"`), -1)...)
 	}
-	if len(all) < 100 {
+	if len(all) < 200 {
 		t.Fatalf("only %d", len(all))
 	}
 	return all
+}
+
+// An alert that nobody has seen firing may never fire, and one without an action leaves the operator guessing.
+func TestEveryRuleHasAUnitTestAndEveryAlertAnAction(t *testing.T) {
+	var rules struct {
+		Groups []struct {
+			Rules []struct {
+				Alert, Record       string
+				Labels, Annotations map[string]string
+			}
+		}
+	}
+	for _, name := range []string{"alerts", "rules"} {
+		if err := yaml.Unmarshal([]byte(deployed(t, name+".yml")), &rules); err != nil || len(rules.Groups) == 0 {
+			t.Fatalf("%s.yml has no rules: %v", name, err)
+		}
+		tests := deployed(t, name+"_test.yml")
+		for _, g := range rules.Groups {
+			for _, r := range g.Rules {
+				if r.Record != "" {
+					if !strings.Contains(tests, r.Record) {
+						t.Errorf("%s_test.yml does not look at %s", name, r.Record)
+					}
+					continue
+				}
+				if !regexp.MustCompile(`alertname: ` + r.Alert + `\s+eval_time: \w+\s+exp_alerts:\s+- `).MatchString(tests) {
+					t.Errorf("%s_test.yml does not show %s firing", name, r.Alert)
+				}
+				if r.Annotations["summary"] == "" || r.Annotations["action"] == "" || r.Labels["severity"] == "" {
+					t.Errorf("%s needs a summary, an action and a severity", r.Alert)
+				}
+			}
+		}
+	}
 }
 
 // each returns the selector for each value that a regular expression of its labels lists: the alert
@@ -71,7 +124,7 @@ func picks(selector string, series map[string]string) bool {
 }
 
 // An alert sees the first outage: increase() knows nothing of the value with which a series appears,
-// and so all counters, and all that alerts and the dashboard ask for, are there before anything happened.
+// and so all counters, and all that rules and dashboards ask for, are there before anything happened.
 func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	dir := t.TempDir()
 	a := newAuthority(t, dir, "ca")
@@ -128,7 +181,19 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 				for _, l := range m.Label {
 					labels[l.GetName()] = l.GetValue()
 				}
-				nodes[name][f.GetName()] = append(nodes[name][f.GetName()], labels)
+				add := func(suffix string, labels map[string]string) {
+					nodes[name][f.GetName()+suffix] = append(nodes[name][f.GetName()+suffix], labels)
+				}
+				add("", labels)
+				if m.Histogram != nil {
+					add("_sum", labels)
+					add("_count", labels)
+				}
+				for _, b := range m.Histogram.GetBucket() {
+					bucket := maps.Clone(labels)
+					bucket["le"] = strconv.FormatFloat(b.GetUpperBound(), 'g', -1, 64)
+					add("_bucket", bucket)
+				}
 			}
 		}
 	}
@@ -144,7 +209,6 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	}
 	for _, all := range selectors(t) {
 		metric, _, _ := strings.Cut(all, "{")
-		metric = strings.TrimSuffix(metric, "_bucket")
 		for _, selector := range each(all) {
 			known := false
 			for name, metrics := range nodes {
@@ -157,6 +221,68 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 			}
 			if !known {
 				t.Errorf("neither a fresh origin nor a fresh edge has a series for %s", selector)
+			}
+		}
+	}
+}
+
+// counters returns the series of a node's counters.
+func (r *running) counters(t *testing.T) map[string]bool {
+	t.Helper()
+	families, err := r.reg.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := map[string]bool{}
+	for _, f := range families {
+		for _, m := range f.Metric {
+			if m.Counter != nil && !slices.ContainsFunc(m.Label, func(l *dto.LabelPair) bool { return l.GetName() == "channel" }) {
+				all[fmt.Sprint(f.GetName(), m.Label)] = true
+			}
+		}
+	}
+	return all
+}
+
+// Rules that sum over a label name none of its values. So the first refusals and the first loss of the origin must
+// move only series that were there before; those of a channel begin with the channel.
+func TestTheFirstOutageAddsNoSeries(t *testing.T) {
+	oc := originConfig()
+	oc.Ingest.Publishers = []config.Publisher{{Name: "encoder", Secret: "the-key-of-the-encoder", Channels: []string{"news"}}}
+	origin := startOrigin(t, oc)
+	ec := edgeConfig("http://" + origin.Addrs().Viewers)
+	public, private := tokenKey(t, "k1")
+	ec.Tokens.Keys = []config.TokenKey{public}
+	edge := startEdge(t, ec)
+	fresh := map[*running]map[string]bool{origin: origin.counters(t), edge: edge.counters(t)}
+
+	ingest, viewers := "http://"+origin.Addrs().Ingest+"/ingest/", "http://"+edge.Addrs().Viewers
+	for path, key := range map[string]string{"news/a.ts": "", "news/b.ts": "wrong", "sport/a.ts": "the-key-of-the-encoder", "news/a.m3u8": "the-key-of-the-encoder"} {
+		if status := push(t, ingest+path, key, []byte("no playlist")); status < 400 {
+			t.Errorf("%s with the key %q: %d", path, key, status)
+		}
+	}
+	signed := "/t/" + tokenFor(t, private, "/live/news/")
+	for _, path := range []string{"/live/news/index.m3u8", "/t/x/live/news/index.m3u8", signed + "/live/sport/index.m3u8",
+		signed + "/live/news/index.m3u8", signed + "/live/news/main/index.m3u8?_HLS_msn=x", signed + "/live/news/a%2fb.ts"} {
+		for _, method := range []string{"GET", "PATCH"} {
+			if status, _ := ask(t, method, viewers+path); status < 400 {
+				t.Errorf("%s %s: %d", method, path, status)
+			}
+		}
+	}
+	origin.stop()
+	if err := origin.wait(t); err != nil {
+		t.Fatal(err)
+	}
+	if status, _ := ask(t, "GET", viewers+signed+"/live/news/other/index.m3u8"); status < 500 {
+		t.Errorf("without an origin: %d", status)
+	}
+
+	for node, before := range fresh {
+		for series := range node.counters(t) {
+			if !before[series] {
+				t.Errorf("%s appears with its first event: begin it at 0 in metrics.go", series)
 			}
 		}
 	}
