@@ -138,7 +138,7 @@ func printViewers(w io.Writer, v *api.Viewers, channel string) error {
 	edges := qualityTable("EDGE")
 	for _, e := range v.Edges {
 		if e.Error != "" {
-			edges.line(e.Edge, "?", "not counted: "+printable(e.Error))
+			fmt.Fprintf(w, "not counted: %s: %s\n", e.Edge, printable(e.Error))
 		} else {
 			edges.line(qualityCells(e.Edge, estimate(e.Viewers, v.Exact), &e.Quality)...)
 		}

@@ -145,7 +145,7 @@ func TestViewersAsPrinted(t *testing.T) {
 	var out strings.Builder
 	err := printViewers(&out, &api.Viewers{Viewers: 50_000, Channels: []api.ChannelViewers{{Channel: "a\x1b[2J", Viewers: 50_000}},
 		Edges: []api.EdgeViewers{{Edge: "e2", Error: "no answer within 2s"}}}, "")
-	if err != nil || !containsAll(squeezed(out.String()), []string{"~50000 viewers", `"a\x1b[2J" ~50000`, "e2 ? not counted: no answer within 2s"}) {
+	if err != nil || !containsAll(squeezed(out.String()), []string{"~50000 viewers", `"a\x1b[2J" ~50000`, "not counted: e2: no answer within 2s"}) {
 		t.Errorf("%v\n%s", err, &out)
 	}
 }
