@@ -18,6 +18,7 @@ type reporter struct {
 	session string
 
 	mu      sync.Mutex // guards the following: a low-latency viewer loads several things at once
+	sent    int        // reports
 	started bool       // the first segment has come
 	buffer  buffer     // a copy of the player's
 	ends    time.Time  // the date of the buffer's end; zero: the playlist has no dates
@@ -58,7 +59,8 @@ func (r *reporter) report(target, what string, t track) (string, news) {
 	}
 	r.mu.Lock()
 	started, buf, ends, n := r.started, r.buffer, r.ends, r.news
-	r.news = news{}
+	number := r.sent // by which edges put reports in order that have overtaken each other
+	r.news, r.sent = news{}, r.sent+1
 	r.mu.Unlock()
 
 	now, object, state := time.Now(), t.object, "s"
@@ -89,7 +91,7 @@ func (r *reporter) report(target, what string, t track) (string, news) {
 	if n.firstFrame > 0 {
 		data = fmt.Appendf(data, "msd=%d,", max(1, n.firstFrame.Milliseconds()))
 	}
-	data = fmt.Appendf(data, "ot=%s,sf=h,sid=%q,sta=%s,v=2", object, r.session, state)
+	data = fmt.Appendf(data, "ot=%s,sf=h,sid=%q,sn=%d,sta=%s,v=2", object, r.session, number, state)
 	separator := "?"
 	if strings.Contains(target, "?") {
 		separator = "&"

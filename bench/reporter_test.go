@@ -60,7 +60,7 @@ func reportsOf(t *testing.T, o ViewerOptions) (reports []string, r Report) {
 		}
 		r = o.Stats.Report()
 		for i := 0; i < len(reports) && o.CMCD; i++ {
-			reports[i] = strings.Replace(reports[i], v.cmcd.session, "S", 1)
+			reports[i] = strings.Replace(reports[i], fmt.Sprintf("%q,sn=%d,", v.cmcd.session, i), `"S",`, 1)
 		}
 	})
 	return reports, r

@@ -107,7 +107,7 @@ video.addEventListener('error', () => {
   distrust('media error ' + (e && e.code));
 });
 video.addEventListener('waiting', () => { if (everPlayed && !moving && !video.seeking) { state.stalls++; $('stalls').textContent = state.stalls; reportStall(); } });
-video.addEventListener('playing', () => { everPlayed = true; reportResumed(); session.failed.delete(at); showEdges(); say(`playing from ${state.edge}`); });
+video.addEventListener('playing', () => { everPlayed = true; reportPlaying(); session.failed.delete(at); showEdges(); say(`playing from ${state.edge}`); });
 if (video.requestVideoFrameCallback) {
   video.requestVideoFrameCallback(() => {
     state.firstFrame = (performance.now() - state.loadAt) / 1000;

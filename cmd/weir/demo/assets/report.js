@@ -43,12 +43,12 @@ function reportStall() {
   report('ps');
 }
 
-// reportResumed ends a stall, if there is one.
-function reportResumed() {
-  if (stalledAt === null) return;
-  const length = Math.max(1, Math.round(performance.now() - stalledAt));
+// reportPlaying ends a stall, if there is one. An edge counts stalls only of a player that has
+// told it that it plays, so it is sent after a move to another edge too.
+function reportPlaying() {
+  const bsd = stalledAt !== null && `(${Math.max(1, Math.round(performance.now() - stalledAt))})`;
   stalledAt = null;
-  report('ps', { bsd: `(${length})` });
+  report('ps', { bsd });
 }
 
 // reportRegularly keeps bitrate and latency up to date.

@@ -1,0 +1,38 @@
+package demo
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Someone who opens the operator's page of a demo finds its simulated viewers there, with what their players report.
+func TestTheDemosViewersReportToTheOperator(t *testing.T) {
+	s := begin(t, Options{Viewers: 6})
+	defer s.ends()
+	defer s.stop()
+	operator := s.says(`operator\s+(http://\S+/) `)
+	if said := string(fetch(t, s.says(`open\s+(http://\S+/)\n`)+"player/session.json")); !strings.Contains(said, `"cmcd":true,"operator":"`+operator) {
+		t.Errorf("the page is told %s", said)
+	}
+	for end := time.Now().Add(ample); ; time.Sleep(200 * time.Millisecond) {
+		var all struct {
+			Viewers int
+			Quality struct {
+				Reporting, Starts int
+				Bitrate           float64
+			}
+		}
+		said := fetch(t, operator+"api/v1/viewers")
+		if err := json.Unmarshal(said, &all); err != nil {
+			t.Fatal(err)
+		}
+		if q := all.Quality; all.Viewers == 6 && q.Reporting == 6 && q.Starts == 6 && q.Bitrate > 0 {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("the operator is told %s", said)
+		}
+	}
+}
