@@ -1,0 +1,207 @@
+package e2e
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// A reportingPlayer is a player with one way to send CMCD, and what an edge can learn that way. Each has a channel of
+// its own, so that the metrics tell them apart.
+type reportingPlayer struct {
+	name   string
+	page   string // what plays: the query of cmcd.html, or that of the demo's page after a slash
+	edge   int
+	starts bool // it reports its first frame
+	length bool // and the length of a stall
+	rate   bool // and its bitrate
+	late   bool // and its latency
+	errors int  // that it reports on a good day
+}
+
+func (p reportingPlayer) ofDemo() bool { return p.page[0] == '/' }
+
+var reportingPlayers = []reportingPlayer{
+	{name: "demo-hlsjs", page: "/?engine=hls", edge: 0, starts: true, length: true, rate: true, late: true},
+	{name: "hlsjs-1-headers", page: "player=hls&version=1&headers", edge: 1, rate: true},
+	{name: "hlsjs-2-events", page: "player=hls&version=2&events", edge: 0, starts: true, length: true, rate: true},
+	{name: "shaka-2-events", page: "player=shaka&version=2&events", edge: 1, starts: true, length: true, rate: true, late: true},
+	{name: "shaka-2-headers", page: "player=shaka&version=2&headers&debug", edge: 0, starts: true, rate: true, late: true},
+	{name: "dashjs-style", page: "player=dash", edge: 0, starts: true, length: true, rate: true, late: true, errors: 1},
+}
+
+// nativePlayer is not throttled: the demo's page answers its stall by loading it anew.
+var nativePlayer = reportingPlayer{name: "demo-native", page: "/?engine=native", edge: 1, starts: true}
+
+// Real players watch through two edges and report by query, by header fields and by events. The operator sees each of
+// them once, with its first frame. Then their network is throttled until all stand still: within 10 s
+// after they play again, metrics and API have that stall of each, once.
+func TestPlayersReportTheirStartAndAStall(t *testing.T) {
+	h, run := build(t, 2), 0
+	bestOfThree(t, func() []string {
+		run++
+		w := openWall(t, h, fmt.Sprint("-", run))
+		defer w.close()
+		return w.startAndStall()
+	})
+}
+
+// startAndStall is one run, and returns what a busy machine may have kept it from.
+func (w *wall) startAndStall() (missed []string) {
+	t := w.t
+	for _, players := range [][]reportingPlayer{{nativePlayer}, reportingPlayers} {
+		w.show(players...)
+		if err := w.agrees(20*time.Second, w.start); err != nil {
+			return []string{"after the start: " + err.Error()}
+		}
+	}
+	w.throttle(true)
+	w.waitUntilAll("stand still", func(s screen) bool { return s.Stands && s.Stalls > 0 })
+	time.Sleep(shortestStall)
+	w.throttle(false)
+	w.waitUntilAll("play again", func(s screen) bool { return !s.Stands })
+	ended := time.Now()
+	if err := w.agrees(10*time.Second, w.stall); err != nil {
+		return []string{"10 s after the stall: " + err.Error()}
+	}
+	t.Logf("metrics and API had all stalls %.1f s after the last had ended", time.Since(ended).Seconds())
+
+	// Players tell of a stall once more with their next segment, and sound and pictures each do.
+	time.Sleep(time.Until(ended.Add(4 * time.Second)))
+	if err := w.agrees(3*time.Second, w.stall); err != nil {
+		missed = append(missed, "later: "+err.Error())
+	}
+	return missed
+}
+
+// shortestStall is for how long the players stand still at least.
+const shortestStall = time.Second
+
+// quality is what the API says of the players of a channel.
+type quality struct {
+	Stalling   int      `json:"stalling"`
+	Stalls     int      `json:"stalls"`
+	Stalled    float64  `json:"stalled"`
+	Errors     int      `json:"errors"`
+	Starts     int      `json:"starts"`
+	FirstFrame *float64 `json:"first_frame"`
+	Bitrate    *float64 `json:"bitrate"`
+	Latency    *float64 `json:"latency"`
+}
+
+type channelAudience struct {
+	Channel string  `json:"channel"`
+	Viewers int     `json:"viewers"`
+	Quality quality `json:"quality"`
+}
+
+// A sighting is one player as it sees itself, and as the operator sees it.
+type sighting struct {
+	reportingPlayer
+	own     screen
+	api     channelAudience
+	channel string
+	scraped string // the metrics of both edges
+}
+
+// metric returns a count of the player's channel, summed over the edges.
+func (s sighting) metric(name string) (sum int) {
+	for line := range strings.Lines(s.scraped) {
+		if value, ok := strings.CutPrefix(line, fmt.Sprintf("%s{channel=%q} ", name, s.channel)); ok {
+			n, _ := strconv.Atoi(strings.TrimSpace(value))
+			sum += n
+		}
+	}
+	return sum
+}
+
+// agrees waits until check finds nothing wrong with any player, and returns what is wrong after the time given.
+func (w *wall) agrees(within time.Duration, check func(sighting) error) error {
+	for end := time.Now().Add(within); ; time.Sleep(250 * time.Millisecond) {
+		var all struct{ Channels []channelAudience }
+		text, err := w.h.viewersAPI("e2")
+		if err == nil {
+			err = json.Unmarshal([]byte(text), &all)
+		}
+		wrong := []error{err}
+		scraped := ""
+		for _, edge := range []string{"e1", "e2"} {
+			text, err := w.h.get(w.h.admin[edge] + "/metrics")
+			scraped, wrong = scraped+text, append(wrong, err)
+		}
+		for i, own := range w.screens() { // last, so that no player knows less than was counted
+			p := w.players[i]
+			channel := p.name + w.suffix
+			s := sighting{reportingPlayer: p, own: own, channel: channel, scraped: scraped}
+			if at := slices.IndexFunc(all.Channels, func(c channelAudience) bool { return c.Channel == channel }); at >= 0 {
+				s.api = all.Channels[at]
+			}
+			if err := check(s); err != nil {
+				said, _ := json.Marshal(s.api)
+				wrong = append(wrong, fmt.Errorf("%s: %w; the player says %+v, the API %s", p.name, err, own, said))
+			}
+		}
+		if err := errors.Join(wrong...); err == nil || time.Now().After(end) {
+			return err
+		}
+	}
+}
+
+// start checks a player that has begun.
+func (w *wall) start(s sighting) error {
+	q := s.api.Quality
+	w.before[s.name] = s.metric("weir_player_stalls_total")
+	switch {
+	case s.rate && (q.Bitrate == nil || *q.Bitrate < 100e3 || *q.Bitrate > 400e3):
+		return errors.New("no bitrate of about 200 kbit/s")
+	case s.starts && math.Abs(deref(q.FirstFrame)-s.own.FirstFrame) > 0.25:
+		return errors.New("not its first frame")
+	case q.Errors != s.errors || s.metric("weir_player_errors_total") != s.errors:
+		return fmt.Errorf("want %d errors in API and metric", s.errors)
+	}
+	return s.counted()
+}
+
+// stall checks a player that has stalled.
+func (w *wall) stall(s sighting) error {
+	q := s.api.Quality
+	switch {
+	case q.Stalling != 1 || q.Stalls <= w.before[s.name]:
+		return errors.New("not its stall")
+	case s.length && (q.Stalled < 0.9*shortestStall.Seconds() || q.Stalled > 30):
+		return errors.New("not the length of its stall")
+	case s.late && (q.Latency == nil || *q.Latency < 2 || *q.Latency > 60):
+		return errors.New("not its latency")
+	}
+	if n := s.metric("weir_player_stall_seconds_count"); s.length && (n <= w.before[s.name] || n > s.own.Stalls) {
+		return fmt.Errorf("the metric has the lengths of %v stalls", n)
+	}
+	return s.counted()
+}
+
+// counted checks that API and metrics have the player and its start once each, and no more stalls than it had. A busy
+// machine may add stalls that are too short for a request to tell of them, and the API is up to 2 s behind the metric.
+func (s sighting) counted() error {
+	starts, q := 0, s.api.Quality
+	if s.starts {
+		starts = 1
+	}
+	frames, stalls := s.metric("weir_player_first_frame_seconds_count"), s.metric("weir_player_stalls_total")
+	switch {
+	case s.api.Viewers != 1:
+		return errors.New("it is not one viewer")
+	case q.Starts != starts || frames != starts:
+		return fmt.Errorf("the metric has %d first frames, want %d there and in the API", frames, starts)
+	case q.Stalls > stalls || stalls > s.own.Stalls:
+		return fmt.Errorf("the metric has %d stalls", stalls)
+	case len(s.own.Errors) > 0:
+		return errors.New("it has failed")
+	}
+	return nil
+}
