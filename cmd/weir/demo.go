@@ -27,7 +27,8 @@ type demoCmd struct {
 // Help implements kong's HelpProvider.
 func (demoCmd) Help() string {
 	return `The whole system on this machine, with no config: an origin, edges in a gossip cluster, a live
-channel in three renditions from FFmpeg's test sources, tokens, and a page that plays it. It sends no
+channel in three renditions from FFmpeg's test sources, tokens, and a page that plays it. That page
+and simulated viewers report their playback (CMCD), which the operator's page shows. It sends no
 request to any other host, and leaves no files. Where the usual ports (8080, 8081, 8090, 8100, ...)
 are in use it takes others, and prints them. Ctrl-C ends it.
 

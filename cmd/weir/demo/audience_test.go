@@ -2,6 +2,7 @@ package demo
 
 import (
 	"encoding/json"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -29,10 +30,30 @@ func TestTheDemosViewersReportToTheOperator(t *testing.T) {
 			t.Fatal(err)
 		}
 		if q := all.Quality; all.Viewers == 6 && q.Reporting == 6 && q.Starts == 6 && q.Bitrate > 0 {
-			return
+			break
 		}
 		if time.Now().After(end) {
 			t.Fatalf("the operator is told %s", said)
 		}
 	}
+
+	// The token that the demo prints changes a channel, through the edge on the origin.
+	f := func(token string, want int) {
+		t.Helper()
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, operator+"api/v1/origins/channels/"+Channel+"/end", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Header.Set("Authorization", "Bearer "+token)
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != want {
+			t.Errorf("ending the channel: %s, want %d", resp.Status, want)
+		}
+	}
+	f("another", http.StatusUnauthorized)
+	f(s.says(`unlock with (\S+)\n`), http.StatusOK)
 }

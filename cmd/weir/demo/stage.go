@@ -30,6 +30,7 @@ type stage struct {
 	ffmpeg  bool   // the origin encodes the channel
 	publish string // the clip's key
 	shop    string // the key for viewers' tokens, which edges sign; it is on no page
+	admin   string // the admin token of all nodes, which the demo prints
 
 	origin    *node.Node
 	office    *api.Client // the API of the origin
@@ -49,7 +50,7 @@ const tokenLife = 12 * time.Hour
 // build assembles the nodes and opens their listeners: on the usual ports if
 // they are free, else on others.
 func build(o Options) (_ *stage, err error) {
-	s := &stage{log: o.Log, publish: "demo-" + rand.Text(), shop: rand.Text(), low: o.LowLatency}
+	s := &stage{log: o.Log, publish: "demo-" + rand.Text(), shop: rand.Text(), admin: rand.Text(), low: o.LowLatency}
 	defer func() {
 		if err != nil {
 			s.close()
@@ -71,6 +72,7 @@ func build(o Options) (_ *stage, err error) {
 
 	oc := config.DefaultOrigin()
 	oc.Listen, oc.Ingest.Listen, oc.Admin.Listen = s.free(8080), s.free(8081), s.free(9180)
+	oc.Admin.Token = s.admin
 	oc.Access.Mode, oc.Access.Keys = config.AccessPullKey, []config.Secret{{Name: "edges", Secret: pull}}
 	oc.Ingest.Publishers = []config.Publisher{{Name: "encoder", Secret: s.publish, Channels: []string{Channel}}}
 	if _, err := exec.LookPath(o.FFmpeg); err == nil {
@@ -92,6 +94,7 @@ func build(o Options) (_ *stage, err error) {
 		ec.Name = fmt.Sprintf("edge%d", i+1)
 		ec.Listen, ec.Admin.Listen = s.free(8090+10*i), s.free(9190+10*i)
 		ec.Origins, ec.OriginKey = []string{"http://" + s.origin.Addrs().Viewers}, pull
+		ec.Admin.Token, ec.Admin.OriginToken, ec.Admin.Origins = s.admin, s.admin, []string{"http://" + s.origin.Addrs().Admin}
 		ec.Cache.Memory = 256 * config.MiB
 		ec.Cluster.Bind, ec.Cluster.Peers, ec.Cluster.Secret = s.free(7946+10*i), s.free(8091+10*i), secret
 		if gossip == "" {
@@ -266,6 +269,7 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) {
 		line("latency", "low: segments are delivered in parts of a third of a second while they are encoded; the page measures the latency")
 	}
 	line("operator", "%s shows who watches, and how well it goes", s.operator())
+	line("", "its pictures and actions unlock with %s", s.admin)
 	line("admin", "http://%s/ origin", s.origin.Addrs().Admin)
 	for _, n := range s.edges {
 		line("", "http://%s/ %s", n.Addrs().Admin, n.Name())
