@@ -41,7 +41,7 @@ var nativePlayer = reportingPlayer{name: "demo-native", page: "/?engine=native",
 
 // Real players watch through two edges and report by query, by header fields and by events. The operator sees each of
 // them once, with its first frame. Then their network is throttled until all stand still: within 10 s
-// after they play again, metrics and API have that stall of each, once.
+// after they play again, metrics, API and the operator's page have that stall of each, once.
 func TestPlayersReportTheirStartAndAStall(t *testing.T) {
 	h, run := build(t, 2), 0
 	bestOfThree(t, func() []string {
@@ -62,6 +62,7 @@ func (w *wall) startAndStall() (missed []string) {
 		}
 	}
 	w.throttle(true)
+	w.openOperatorsPage()
 	w.waitUntilAll("stand still", func(s screen) bool { return s.Stands && s.Stalls > 0 })
 	time.Sleep(shortestStall)
 	w.throttle(false)
@@ -70,13 +71,14 @@ func (w *wall) startAndStall() (missed []string) {
 	if err := w.agrees(10*time.Second, w.stall); err != nil {
 		return []string{"10 s after the stall: " + err.Error()}
 	}
-	t.Logf("metrics and API had all stalls %.1f s after the last had ended", time.Since(ended).Seconds())
+	t.Logf("metrics, API and page had all stalls %.1f s after the last had ended", time.Since(ended).Seconds())
 
 	// Players tell of a stall once more with their next segment, and sound and pictures each do.
 	time.Sleep(time.Until(ended.Add(4 * time.Second)))
 	if err := w.agrees(3*time.Second, w.stall); err != nil {
 		missed = append(missed, "later: "+err.Error())
 	}
+	w.operator.screenshot("operator")
 	return missed
 }
 
@@ -108,6 +110,7 @@ type sighting struct {
 	api     channelAudience
 	channel string
 	scraped string // the metrics of both edges
+	red     bool   // the operator's page marks its channel
 }
 
 // metric returns a count of the player's channel, summed over the edges.
@@ -135,10 +138,11 @@ func (w *wall) agrees(within time.Duration, check func(sighting) error) error {
 			text, err := w.h.get(w.h.admin[edge] + "/metrics")
 			scraped, wrong = scraped+text, append(wrong, err)
 		}
+		red := w.redChannels()
 		for i, own := range w.screens() { // last, so that no player knows less than was counted
 			p := w.players[i]
 			channel := p.name + w.suffix
-			s := sighting{reportingPlayer: p, own: own, channel: channel, scraped: scraped}
+			s := sighting{reportingPlayer: p, own: own, channel: channel, scraped: scraped, red: slices.Contains(red, channel)}
 			if at := slices.IndexFunc(all.Channels, func(c channelAudience) bool { return c.Channel == channel }); at >= 0 {
 				s.api = all.Channels[at]
 			}
@@ -174,6 +178,8 @@ func (w *wall) stall(s sighting) error {
 	switch {
 	case q.Stalling != 1 || q.Stalls <= w.before[s.name]:
 		return errors.New("not its stall")
+	case !s.red:
+		return errors.New("its stall is not on the operator's page")
 	case s.length && (q.Stalled < 0.9*shortestStall.Seconds() || q.Stalled > 30):
 		return errors.New("not the length of its stall")
 	case s.late && (q.Latency == nil || *q.Latency < 2 || *q.Latency > 60):

@@ -28,6 +28,7 @@ type wall struct {
 	h        *house
 	suffix   string // of the names of its channels
 	browser  *browser
+	operator *browser // another window of it, with the operator's page; nil: not yet
 	sessions chan demo.Session
 	players  []reportingPlayer // that it shows
 	before   map[string]int    // the stalls that were counted of each player before the throttling
@@ -101,10 +102,8 @@ func serveWall(t *testing.T, sessions <-chan demo.Session) (base string) {
 	t.Helper()
 	const shaka = "judge-shaka/node_modules/shaka-player/dist"
 	for _, file := range []string{shaka, "../../cmd/weir/demo/vendor/hls.min.js"} {
-		if _, err := os.Stat(file); err != nil && os.Getenv("CI") != "" {
-			t.Fatalf("%v, and CI installs it", err)
-		} else if err != nil {
-			t.Skipf("%v (make node-tools player)", err)
+		if _, err := os.Stat(file); err != nil {
+			t.Fatalf("a player is not installed (make node-tools player): %v", err)
 		}
 	}
 	demoPage, err := url.Parse(servePage(t, nil, ""))
@@ -164,6 +163,30 @@ func (w *wall) screens() []screen {
 		w.t.Fatalf("ask the players: %v", err)
 	}
 	return all
+}
+
+// openOperatorsPage opens the page of the first edge.
+func (w *wall) openOperatorsPage() {
+	w.t.Helper()
+	ctx, cancel := chromedp.NewContext(w.browser.ctx)
+	w.t.Cleanup(cancel)
+	if err := chromedp.Do(ctx, chromedp.Navigate(w.h.admin["e1"]+"/")); err != nil {
+		w.t.Fatal(err)
+	}
+	w.operator = &browser{w.t, ctx, cancel}
+}
+
+// redChannels returns the channels that the operator's page marks for their stalls.
+func (w *wall) redChannels() []string {
+	w.t.Helper()
+	if w.operator == nil {
+		return nil
+	}
+	names, err := chromedp.Run(w.operator.ctx, chromedp.Evaluate[[]string](`Array.from(document.querySelectorAll('#cells tr:has(td.bad) th'), (th) => th.textContent)`))
+	if err != nil {
+		w.t.Fatalf("ask the operator's page: %v", err)
+	}
+	return names
 }
 
 // waitUntilAll waits until each player has been as wanted at some time.
