@@ -373,7 +373,8 @@ steering:
 # The count of viewers: docs/viewers.md.
 viewers:
   # A directory for this edge alone, where it keeps the peak, the hours watched and
-  # the bytes sent of each channel and day over a restart.
+  # the bytes sent of each channel and day over a restart. Without the key: viewers/
+  # in cluster.state_dir, and without that only in memory.
   #dir: /var/lib/weir/viewers
 
 # Who may play. Without keys everybody, and the log says so at start. (all live)
@@ -427,6 +428,7 @@ tokens:
   # Where viewers are, for tokens that are good in some countries alone (country): a
   # database in MaxMind's format, as GeoLite2-Country or DB-IP's lite one. A new one
   # is noticed within a minute. Without the key all such tokens are refused.
+  # Viewers are also counted by these countries, with or without tokens.
   #countries_file: /var/lib/weir/GeoLite2-Country.mmdb
 
 # Signs viewers' tokens: those that follow others by URI Signing (RFC 9246), and

@@ -332,10 +332,13 @@ func (c *Edge) checkTokens(s *source) {
 		}
 	}
 	for key, given := range map[string]bool{"tokens.issuers": len(t.Issuers) > 0, "tokens.audience": t.Audience != "",
-		"tokens.revoked_file": t.RevokedFile != "", "tokens.countries_file": t.CountriesFile != ""} {
+		"tokens.revoked_file": t.RevokedFile != ""} {
 		if given && !t.On() {
 			s.badf(key, "does nothing without tokens.keys, and all viewers would be served: add a key, or delete this one")
 		}
+	}
+	if t.CountriesFile != "" && !t.On() {
+		s.warnf("tokens.countries_file", "limits no viewer without tokens.keys: all are served, and only counted by country")
 	}
 }
 
