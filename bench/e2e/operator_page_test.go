@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -35,6 +36,7 @@ func TestTheOperatorsPageInChromium(t *testing.T) {
 	h.setAdminKeys("origin", "token_file: origin.token")
 	h.setAdminKeys("e1", "origins: ["+h.admin["origin"]+"], origin_token_file: origin.token")
 	b := open(t, "about:blank")
+	logFailedScripts(b)
 	for _, part := range []struct {
 		name string
 		run  func(*house, operatorPage)
@@ -97,6 +99,7 @@ func browseThousandChannels(h *house, p operatorPage) {
 	p.shows("#errors", pageMarkup)
 	p.shows("#networks", "198.51.0.0/16")
 	p.holds(hasPicture + ` && document.querySelectorAll('*').length < 1500`)
+	p.holds(`(c => c.getContext('2d').getImageData(c.width / 4, 0, 1, c.height).data.some((v, i, all) => i % 4 === 2 && all[i + 1] > 200 && v > all[i - 2] + 100))(document.querySelector('#chart canvas'))`) // the history is drawn
 	p.press("#theme")
 	p.holds(`getComputedStyle(document.body).backgroundColor === 'rgb(243, 245, 247)'`)
 	p.wholeScreenshot("desktop-light")
@@ -157,6 +160,24 @@ func runOriginFromPage(h *house, p operatorPage) {
 	p.shows("#warnings", "has not answered since")
 }
 
+// logFailedScripts logs at the end of the test why Chromium could not load scripts.
+func logFailedScripts(b *browser) {
+	failed := make(chan string, 100)
+	err := chromedp.Listen(b.ctx, func(ev any) {
+		if e, ok := ev.(*network.EventLoadingFailed); ok && e.Type == network.ResourceTypeScript && len(failed) < cap(failed) {
+			failed <- e.ErrorText
+		}
+	})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	b.t.Cleanup(func() {
+		for len(failed) > 0 {
+			b.t.Log("a script did not load:", <-failed)
+		}
+	})
+}
+
 // setAdminKeys adds keys to the admin section of a node that runs.
 func (h *house) setAdminKeys(node, keys string) {
 	h.t.Helper()
@@ -211,7 +232,18 @@ func (p operatorPage) do(steps ...chromedp.Action[chromedp.Void]) {
 // visit opens a page, and from then on notes its exceptions and what its policy refuses.
 func (p operatorPage) visit(url string, width, height int64) {
 	p.t.Helper()
-	p.do(chromedp.Navigate("about:blank"), chromedp.EmulateViewport(width, height), chromedp.Navigate(url))
+	// A browser does not ask again for a script whose connection failed, as one may on a starved machine.
+	for try := 1; ; try++ {
+		p.do(chromedp.Navigate("about:blank"), chromedp.EmulateViewport(width, height), chromedp.Navigate(url))
+		err := p.check(`!document.getElementById('loading')`)
+		if err == nil {
+			break
+		}
+		p.t.Logf("the page's scripts did not start: %v", err)
+		if try == 3 {
+			p.t.FailNow()
+		}
+	}
 	p.holds(`(window.faults = [], addEventListener('error', e => faults.push(e.message)), addEventListener('unhandledrejection', e => faults.push(String(e.reason))),
 		new ReportingObserver(all => faults.push(...all.map(r => JSON.stringify(r.body))), {types: ['csp-violation'], buffered: true}).observe(), true)`)
 }

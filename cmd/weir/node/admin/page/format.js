@@ -9,7 +9,7 @@ export const count = known(n => numbers.format(n));
 export const percent = known(f => f > 0 && f < 0.0005 ? '< 0.1 %' : (100 * f).toFixed(f > 0 && f < 0.1 ? 1 : 0) + ' %');
 export const seconds = known(s => s.toFixed(s < 10 ? 1 : 0) + ' s');
 export const bitrate = known(b => b >= 1e6 ? (b / 1e6).toFixed(1) + ' Mbit/s' : Math.round(b / 1e3) + ' kbit/s');
-export const bytes = known(b => b >= 2 ** 30 ? (b / 2 ** 30).toFixed(1) + ' GiB' : Math.round(b / 2 ** 20) + ' MiB');
+export const bytes = known(b => b >= 2 ** 30 ? (b / 2 ** 30).toFixed(1) + ' GiB' : (b / 2 ** 20).toFixed(b < 10 * 2 ** 20 ? 1 : 0) + ' MiB');
 export const clock = known(ms => times.format(ms));
 export const age = known(s => s < 120 ? Math.round(s) + ' s' : s < 7200 ? Math.round(s / 60) + ' min' : s < 172800 ? Math.round(s / 3600) + ' h' : Math.round(s / 86400) + ' days');
 export const plural = (n, word) => `${count(n)} ${word}${n === 1 ? '' : 's'}`;

@@ -46,7 +46,7 @@ function render() {
   const chosen = s.channels.get(s.chosen);
   play(s.node?.may_watch && chosen?.playable ? s.chosen : '', chosen?.main?.complete);
   if (!s.node) return;
-  document.title = `${s.node.name} · weir`;
+  document.title = s.node.name ? `${s.node.name} · weir` : 'weir';
   fill($('who'), s.node.name);
   fill($('version'), 'weir ' + s.node.version);
   fill($('chart-title'), s.chosen ? 'Viewers of ' + s.chosen : 'Viewers');
@@ -183,3 +183,4 @@ matchMedia('(prefers-color-scheme: dark)').addEventListener('change', chart.draw
 addEventListener('popstate', follow);
 setTheme(stored('localStorage', 'weir.theme'));
 follow();
+$('loading').remove();

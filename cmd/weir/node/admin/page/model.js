@@ -28,7 +28,7 @@ function copyOf(c, origin) {
   let shown = c.state;
   if (shown === 'live' && c.complete) shown = 'complete';
   else if (shown === 'live' && quiet > Math.max(10, 3 * c.target_duration)) shown = 'no input';
-  return { ...c, origin: origin.origin, shown, quiet };
+  return { ...c, renditions: c.renditions ?? [], encoder: c.encoder && { ...c.encoder, inputs: c.encoder.inputs ?? [] }, origin: origin.origin, shown, quiet };
 }
 
 function warningsOf(c, origins) {

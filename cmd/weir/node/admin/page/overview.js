@@ -31,7 +31,7 @@ export function showFigures(s) {
   if (s.has('cluster')) {
     const q = s.audience?.quality, members = s.cluster?.members ?? [], up = members.filter(serves).length, origins = s.node.status.origins;
     fill($('figures'),
-      figure('Viewers', f.viewers(s.audience), `${f.count(q?.reporting)} report quality`),
+      figure('Viewers', f.viewers(s.audience), `${f.count(q?.reporting)} send CMCD`),
       figure('Stalling', f.percent(f.stalling(q)), `${f.percent(q?.watched ? q.stalled / q.watched : NaN)} of the time`, f.stallTone(f.stalling(q)).replace(/good|dim/, '')),
       figure('First frame', f.seconds(q?.first_frame), `${f.percent(q?.starts ? q.slow_starts / q.starts : NaN)} over 2 s`, f.startTone(q?.first_frame)),
       figure('Bitrate', f.bitrate(q?.bitrate), `latency ${f.seconds(q?.latency)}`),
