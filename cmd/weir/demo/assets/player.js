@@ -69,7 +69,8 @@ function load() {
   hls.on(Hls.Events.LEVEL_SWITCHED, (_, d) => { const l = hls.levels[d.level]; state.rendition = l && l.height ? l.height + 'p' : ''; });
   hls.on(Hls.Events.ERROR, (_, d) => {
     state.errors.push(`${Math.round(performance.now() - started)} ${d.type} ${d.details}${d.details === 'internalException' ? ' ' + d.error : ''}${d.fatal ? ' fatal' : ''}`);
-    if (d.fatal || d.type === Hls.ErrorTypes.NETWORK_ERROR) reportError(d.details); // a stall is reported as such
+    // A stall is reported as such, and a request that hls.js gives up for a better one has not failed.
+    if (d.fatal || d.type === Hls.ErrorTypes.NETWORK_ERROR && d.details !== Hls.ErrorDetails.INTERNAL_ABORTED) reportError(d.details);
     if (!d.fatal) return;
     if (d.type === Hls.ErrorTypes.MEDIA_ERROR) { state.recoveries++; hls.recoverMediaError(); }
     else move(d.details);
