@@ -364,7 +364,7 @@ func (e *edgeNode) servePeers(cfg *config.Edge) (err error) {
 	if e.cluster == nil {
 		return nil
 	}
-	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
+	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.reporter), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
 	e.peers, err = listenPlain(e.life, e.peerSocket, wire.FastOptions{
 		Handler: h, Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.o.Registry,
 		Meter: &e.meter, AnyPath: true, Vital: true,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/census"
 	"weir/cmd/weir/node/keys"
 	"weir/cmd/weir/node/members"
@@ -15,7 +16,7 @@ type peerHandler struct {
 	verify  func(*web.Request) error // that the request comes from a member of the cluster
 	objects web.Handler              // what viewers of other edges ask for, and the cluster's records
 
-	revocations, sessions, streams, census web.Handler
+	drain, revocations, sessions, streams, census web.Handler
 }
 
 // Serve implements [web.Handler].
@@ -42,6 +43,8 @@ func (h *peerHandler) route(req *web.Request) web.Handler {
 		return h.streams
 	case req.Path == census.Path && req.Method == http.MethodPost:
 		return h.census
+	case req.Path == admin.PeerDrainPath && req.Method == http.MethodPost && !req.Header.Has("CDN-Loop"):
+		return h.drain
 	case req.Method != http.MethodGet || req.Header.Has("CDN-Loop"):
 		return nil
 	case req.Path == keys.RevocationsPath:
