@@ -113,6 +113,9 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 		return &ch.bytes
 	}
 	s.channel, s.heard = ch, now
+	if now-s.last > Window && (s.player == nil || !s.player.inStall) {
+		s.watches = false // it plays elsewhere, though its events may still come here
+	}
 	sample := r.Kind == Segment && s.fetched(now, rendition, r) && s.sampleDue(now)
 	if reports && (sample || eventful || s.unsettled) {
 		c.read(s, r, now)

@@ -171,6 +171,19 @@ func TestALongStallIsNotForgotten(t *testing.T) {
 	})
 }
 
+// A player that was steered away still posts its events to this edge, which is not to blame for its stalls.
+func TestStallsElsewhereAreNotHeldAgainstThisEdge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := client{c: New(Options{}), address: "192.0.2.1"}
+		v.fetch("sta=p")
+		time.Sleep(Window + time.Second)
+		v.post("e=ps,sta=r,ts=1000")
+		if s := v.c.Count(); len(s.Networks) != 0 {
+			t.Errorf("%+v", s.Networks)
+		}
+	})
+}
+
 // Where nothing says which renditions have pictures, a viewer who returns to an earlier one is found there.
 func TestAViewerReturnsToARenditionOfUnknownKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -20,7 +20,20 @@ const maxTrials = 4096
 //
 // An edge sends numbers only of networks that are in question: where many of its viewers stall, where it
 // has a verdict, and where another edge has asked for these reasons. Without stalls it sends nothing.
-type Judge struct{ trials map[path]*trial }
+type Judge struct {
+	// Edges returns the edges with their load. While none has room for those who would leave, no more viewers are
+	// told to: they would all move at once when one has. nil: there is room.
+	Edges func() []Edge
+
+	trials map[path]*trial
+}
+
+// roomBeside reports whether another edge than the one named can take viewers.
+func (j *Judge) roomBeside(name string) bool {
+	return j.Edges == nil || slices.ContainsFunc(j.Edges(), func(e Edge) bool {
+		return e.Name != name && !e.Closed && !e.Silent && e.Used < ample
+	})
+}
 
 type path struct {
 	network netip.Prefix
@@ -98,7 +111,7 @@ func (j *Judge) open(hearings map[netip.Prefix]*hearing) {
 func (j *Judge) weigh(now time.Time, hearings map[netip.Prefix]*hearing) (verdicts Verdicts) {
 	for p, t := range j.trials {
 		h := hearings[p.network]
-		if t.weigh(now, h.tallies[p.edge], h.without(p.edge)); t.over(now) {
+		if t.weigh(now, h.tallies[p.edge], h.without(p.edge), j.roomBeside(p.edge)); t.over(now) {
 			delete(j.trials, p)
 			continue
 		}

@@ -55,6 +55,20 @@ func (c *court) sit(d time.Duration, numbers ...int) Verdict {
 	return c.verdicts["b"][provider]["a"]
 }
 
+// Viewers who had nowhere to go do not all leave at once when an edge has room again.
+func TestStepsWaitForRoom(t *testing.T) {
+	c := newCourt()
+	edges := []Edge{{Name: "a", Used: 10}, {Name: "b", Used: ample}}
+	c.judges["b"] = &Judge{Edges: func() []Edge { return edges }}
+	if v := c.sit(5*time.Minute, 50, 100, 0, 100); v.Avoid != step {
+		t.Errorf("without room: %+v", v)
+	}
+	edges[1].Used = 10
+	if v := c.sit(leaveStep+ReviewInterval, 50, 100, 0, 100); v.Avoid != 2*step {
+		t.Errorf("one step after there is room: %+v", v)
+	}
+}
+
 // Viewers are moved for a clear difference only, and all edges agree on it.
 func TestOnlyAClearDifferenceMovesViewers(t *testing.T) {
 	f := func(why string, worse bool, numbers ...int) {

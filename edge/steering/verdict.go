@@ -47,8 +47,9 @@ type trial struct {
 	wellSince time.Time // zero: it is not well
 }
 
-// weigh takes the latest numbers of the path and of the same network on the other edges.
-func (t *trial) weigh(now time.Time, here, others Tally) {
+// weigh takes the latest numbers of the path and of the same network on the other edges, and whether one of
+// those has room.
+func (t *trial) weigh(now time.Time, here, others Tally, room bool) {
 	t.Worse = here.worseThan(others)
 	if t.Worse || !here.wellBeside(others) {
 		t.wellSince = time.Time{}
@@ -58,6 +59,9 @@ func (t *trial) weigh(now time.Time, here, others Tally) {
 	t.Well = !t.wellSince.IsZero() && now.Sub(t.wellSince) >= t.patience
 	switch since := now.Sub(t.stepped); {
 	case t.Worse:
+		if !room && t.Avoid > 0 {
+			t.stepped = now
+		}
 		t.tighten(now, here.Addresses)
 	case since < backStep:
 	case t.Well && t.Back > -returning: // below 0 so that the last viewers have their three steps too

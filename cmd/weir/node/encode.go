@@ -81,6 +81,7 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 		Status:  func() admin.Status { return b.Node.status(admin.Status{Streams: len(b.transcoder.All())}) },
 		Reload:  func() (any, error) { return b.Reload() },
 		API:     admin.EncoderRoutes(b.transcoder),
+		Page:    admin.Page{Name: b.name, Version: b.o.Version},
 		Log:     b.log,
 	}))
 }

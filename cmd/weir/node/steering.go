@@ -45,7 +45,7 @@ func (e *edgeNode) openSteering(cfg *config.Edge) *edge.Steering {
 		return table.run(ctx, e.cluster, func() string { return e.live.get().Steering.Public }, func() float64 { return e.edge.Overload().Load }, e.Ready)
 	})
 	quality := &qualitySteering{name: e.name, cluster: e.cluster, log: e.log, on: func() bool { return e.live.get().Steering.ByQuality },
-		audience: e.audience}
+		audience: e.audience, edges: table.Edges}
 	e.life.background("steering by quality", quality.run)
 	scheme, _, _ := splitPublic(cfg.Steering.Public)
 	return &edge.Steering{TTL: cfg.Steering.TTL, Scheme: scheme, Edges: table.Edges, Verdicts: quality.Verdicts}
@@ -94,6 +94,7 @@ type qualitySteering struct {
 	name     string
 	cluster  *cluster.Cluster
 	audience *audience.Counter
+	edges    func() []steering.Edge
 	on       func() bool // steering.by_quality
 	log      *slog.Logger
 
@@ -113,7 +114,7 @@ func (q *qualitySteering) Verdicts() steering.Verdicts {
 func (q *qualitySteering) run(ctx context.Context) error {
 	tick := time.NewTicker(steering.ReviewInterval)
 	defer tick.Stop()
-	var judge steering.Judge
+	judge := steering.Judge{Edges: q.edges}
 	for {
 		select {
 		case <-tick.C:
@@ -121,7 +122,7 @@ func (q *qualitySteering) run(ctx context.Context) error {
 			return nil
 		}
 		if !q.on() {
-			judge = steering.Judge{}
+			judge = steering.Judge{Edges: q.edges}
 			q.verdicts.Store(nil)
 			continue
 		}
