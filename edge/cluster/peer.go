@@ -36,14 +36,9 @@ func (p *peer) Name() string { return p.name }
 // Serve signs a copy of req and sends it to the peer. Any response closes the peer's circuit
 // breaker; an error opens it, unless the caller has given up.
 func (p *peer) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	p.once.Do(func() { p.handler = p.cluster.opts.Dial(p.name, p.addr) })
-	if p.handler == nil {
-		return nil, web.Errorf(http.StatusBadGateway, "peer %s at %s cannot be dialled", p.name, p.addr)
-	}
-	signed := req.Clone()
-	p.cluster.signer.Sign(signed, p.name, p.cluster.Hash())
-	resp, err := p.handler.Serve(ctx, signed)
+	resp, err := p.send(ctx, req)
 	switch {
+	case p.handler == nil: // it cannot be dialled: the request was not sent
 	case err == nil:
 		p.cluster.succeeded(p)
 	case web.ReasonOf(err) == "upstream_busy": // no free connection: the request was not sent
@@ -51,6 +46,25 @@ func (p *peer) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		p.cluster.failed(p)
 	}
 	return resp, err
+}
+
+func (p *peer) send(ctx context.Context, req *web.Request) (*web.Response, error) {
+	p.once.Do(func() { p.handler = p.cluster.opts.Dial(p.name, p.addr) })
+	if p.handler == nil {
+		return nil, web.Errorf(http.StatusBadGateway, "peer %s at %s cannot be dialled", p.name, p.addr)
+	}
+	signed := req.Clone()
+	p.cluster.signer.Sign(signed, p.name, p.cluster.Hash())
+	return p.handler.Serve(ctx, signed)
+}
+
+// Aside returns a handler that sends requests to p and leaves its circuit breaker alone. It is for
+// periodic requests, whose outcome says nothing about how p serves viewers.
+func Aside(p Peer) web.Handler {
+	if own, ok := p.(*peer); ok {
+		return web.HandlerFunc(own.send)
+	}
+	return p
 }
 
 // close closes the peer's connections. Nobody may use it any more.
