@@ -68,7 +68,8 @@ func (c *Census) RunDisk(ctx context.Context) error {
 	return nil
 }
 
-// Run does the keeper's rounds whenever it is this edge's turn, until ctx is done. Then it counts a last time.
+// Run does the keeper's rounds whenever it is this edge's turn, until ctx is done. Then it counts a last time,
+// and waits for other edges for lastTimeout at most.
 func (c *Census) Run(ctx context.Context) error {
 	for {
 		at := time.Now().Truncate(step).Add(step)
@@ -81,7 +82,7 @@ func (c *Census) Run(ctx context.Context) error {
 		if peers := c.o.Peers(); c.keeps(peers) {
 			c.round(ctx, peers, at)
 		} else {
-			c.writeRest(c.keeper.settle(context.WithoutCancel(ctx), peers), at)
+			c.writeRest(c.keeper.settle(ctx, peers), at)
 		}
 	}
 }
@@ -100,7 +101,7 @@ func (c *Census) keeps(peers []cluster.Peer) bool {
 }
 
 func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) {
-	h := c.keeper.collect(context.WithoutCancel(ctx), peers) // an answer that a stop cuts off would be lost
+	h := c.keeper.collect(ctx, peers) // lastCount asks again for the answers that a stop cuts off
 	c.keeper.once(h)
 	counts := h.counts()
 	c.history.record(slotOf(at), counts)

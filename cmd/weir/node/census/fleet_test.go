@@ -34,6 +34,7 @@ type fleet struct {
 	mu       sync.Mutex // guards what follows
 	edges    map[string]*testEdge
 	older    []string                    // members of an earlier release
+	silent   []string                    // members that never answer
 	fault    func(from, to string) fault // nil: none
 	requests map[string]int              // by the edge that is asked
 }
@@ -45,6 +46,7 @@ const (
 	unreachable
 	answerLost
 	hangs
+	answerHangs
 )
 
 type testEdge struct {
@@ -102,7 +104,7 @@ func (f *fleet) start(name string) {
 		Peers: func() (peers []cluster.Peer) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			for _, to := range append(slices.Sorted(maps.Keys(f.edges)), f.older...) {
+			for _, to := range slices.Concat(slices.Sorted(maps.Keys(f.edges)), f.older, f.silent) {
 				if to != name && f.edges[name] == e {
 					peers = append(peers, &link{f, name, to})
 				}
@@ -201,17 +203,24 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		if e, older = l.f.edges[l.to], slices.Contains(l.f.older, l.to); l.f.fault != nil {
 			how = l.f.fault(l.from, l.to)
 		}
+		if slices.Contains(l.f.silent, l.to) {
+			how = hangs
+		}
 	})
 	switch {
 	case older:
 		return web.NewResponse(http.StatusMethodNotAllowed, nil), nil
-	case e == nil || how == unreachable:
-		return nil, errors.New("connection refused")
 	case how == hangs:
 		<-ctx.Done()
 		return nil, ctx.Err()
+	case e == nil || how == unreachable:
+		return nil, errors.New("connection refused")
 	}
 	resp, err := e.Serve(ctx, req)
+	if how == answerHangs {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	if how == answerLost {
 		return nil, io.ErrUnexpectedEOF
 	}

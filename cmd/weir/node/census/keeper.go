@@ -88,8 +88,10 @@ func (k *keeper) settle(ctx context.Context, peers []cluster.Peer) *harvest {
 	return h
 }
 
-// ask returns the answers of peers; nil for those that gave none.
+// ask returns the answers of peers; nil for those that gave none. It waits for askTimeout in all.
 func (k *keeper) ask(ctx context.Context, peers []cluster.Peer, settle bool) []*answer {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
 	answers, errs := make([]*answer, len(peers)), make([]error, len(peers))
 	each(peers, func(i int, p cluster.Peer) {
 		answers[i], errs[i] = k.others.ask(ctx, p, &question{Snapshot: !settle, Collect: k.request(p.Name(), settle)})
@@ -121,16 +123,13 @@ func (h *harvest) add(r *reading) {
 // once takes out of the usage the time that several edges have counted.
 func (k *keeper) once(h *harvest) {
 	now := make(map[string]*audience.Merged, len(h.channels))
+	broken := func(p audience.Part) bool { return !h.seamless[p.Edge] }
 	for i := range h.channels {
 		m := &h.channels[i]
 		u, before := h.usage[m.Name], k.before[m.Name]
-		seamless := before != nil
-		for _, p := range m.Edges {
-			seamless = seamless && h.seamless[p.Edge]
-		}
-		if seamless {
+		if before != nil && !slices.ContainsFunc(m.Edges, broken) && !slices.ContainsFunc(before.Edges, broken) {
 			u.Watched = m.WatchedSince(before, u.Watched)
-		} else { // another keeper may have booked a part of the time since the last round
+		} else { // another keeper, or an edge that has stopped, may have booked a part of the time since the last round
 			u.Watched = time.Duration(float64(u.Watched) * m.Distinct())
 		}
 		h.usage[m.Name], now[m.Name] = u, m

@@ -134,7 +134,7 @@ func exchange(ctx context.Context, p cluster.Peer, q *question) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	resp, err := p.Serve(ctx, ledger.Letter(Path, body))
+	resp, err := cluster.Aside(p).Serve(ctx, ledger.Letter(Path, body))
 	if err != nil {
 		return nil, err
 	}

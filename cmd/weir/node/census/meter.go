@@ -55,7 +55,8 @@ type offer struct {
 
 var errLate = errors.New("the keeper has collected since it sent this request")
 
-// read returns the usage that no keeper has yet, and what this keeper says that it has not received.
+// read returns the usage that no keeper has yet. A keeper that has not received the last reading gets that again and
+// nothing new: what is offered is lost if the keeper or this edge stops, so it must not pile up.
 func (m *meter) read(c *collection) (*reading, *audience.Snapshot, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -68,13 +69,11 @@ func (m *meter) read(c *collection) (*reading, *audience.Snapshot, error) {
 	if !c.Settle {
 		s = m.own.Snapshot() // under the mutex, so that no reading is of an earlier snapshot than the last
 	}
-	r := &reading{From: m.last.At.UnixNano(), Usage: usageBetween(m.last, s)}
-	if c.Got < sent.round {
-		for channel, u := range sent.usage {
-			r.Usage[channel] = r.Usage[channel].plus(u)
-		}
+	r := &reading{From: m.last.At.UnixNano(), Usage: sent.usage}
+	if c.Got >= sent.round {
+		r.Usage, m.last = usageBetween(m.last, s), s
 	}
-	m.last, m.offers[c.Run] = s, offer{c.Round, time.Now(), r.Usage}
+	m.offers[c.Run] = offer{c.Round, time.Now(), r.Usage}
 	return r, s, nil
 }
 

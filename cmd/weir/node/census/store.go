@@ -98,9 +98,9 @@ func (s *store) scan() (failed error) {
 		switch {
 		case strings.HasSuffix(f.Name, damagedSuffix):
 			damaged = append(damaged, path)
-		case strings.HasSuffix(f.Name, partialSuffix) && s.partial[f.Name]: // its process has died
+		case isPartial(f.Name) && s.partial[f.Name]: // its process has died
 			_ = s.fs.Remove(path) // it does no harm
-		case strings.HasSuffix(f.Name, partialSuffix):
+		case isPartial(f.Name):
 			partial[f.Name] = true
 		case isPage && s.files[r]:
 			files[r] = true
@@ -120,6 +120,13 @@ func (s *store) scan() (failed error) {
 	defer s.mu.Unlock()
 	s.damaged = damaged
 	return failed
+}
+
+// isPartial reports whether write gives files such a name. The directory may hold files of other programs.
+func isPartial(file string) bool {
+	rest, ok := strings.CutSuffix(file, partialSuffix)
+	_, isPage := refOf(strings.TrimSuffix(rest, filepath.Ext(rest)))
+	return ok && isPage
 }
 
 // load reads a file. One that is damaged gets another name, which makes room for another edge's copy.

@@ -139,3 +139,22 @@ func TestFourHundredDaysAreKept(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyOwnPartialFilesAreRemoved(t *testing.T) {
+	inFleet(t, edgeNames(1), func(f *fleet) {
+		fs := f.disks["e01"].FS()
+		if err := fs.MkdirAll(dir); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range []string{"backup.tar.partial", ref{"2000-01-01", 1, 1}.file() + ".0000abcd.partial"} {
+			file, err := fs.Create(filepath.Join(dir, name))
+			if err != nil || file.Close() != nil {
+				t.Fatal(name, err)
+			}
+		}
+		time.Sleep(3 * scanInterval)
+		if files := f.files("e01"); len(files) != 1 || filepath.Base(files[0]) != "backup.tar.partial" {
+			t.Errorf("%q", files)
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package census
+
+import (
+	"testing"
+	"time"
+)
+
+// Only the first answer that is lost is at stake, for however long the next ones are lost too.
+func TestAStopAfterLostAnswersLosesOneRound(t *testing.T) {
+	for _, stops := range edgeNames(2) {
+		inFleet(t, edgeNames(2), func(f *fleet) {
+			f.watch(20, time.Minute, staying)
+			f.change(func() { f.fault = func(_, to string) fault { return map[string]fault{"e02": answerLost}[to] } })
+			f.watch(20, 5*time.Minute, staying)
+			f.stop(stops)
+			time.Sleep(time.Minute)
+			f.bill(20, 20*358*time.Second-10*step, 20*358*time.Second, 10*5*segmentSize)
+		})
+	}
+}
+
+// A node abandons a part that takes 4 s to stop.
+func TestSilentEdgesDelayNeitherARoundNorAStop(t *testing.T) {
+	inFleet(t, edgeNames(1), func(f *fleet) {
+		f.change(func() {
+			f.silent = edgeNames(3*askAtOnce + 1)[1:]
+		})
+		f.watch(10, 12*time.Second, staying)
+		f.bill(10, 10*6*time.Second, 10*10*time.Second, 10*2*segmentSize)
+		f.watch(10, 8*time.Second, staying) // into the second round
+		began := time.Now()
+		f.stop("e01")
+		if took := time.Since(began); took > lastTimeout {
+			t.Errorf("the stop took %v", took)
+		}
+		f.start("e01")
+		f.bill(10, 10*18*time.Second, 10*18*time.Second, 0)
+	})
+}
+
+// The keeper stops while an edge's answer is on its way.
+func TestAnAnswerThatAStopCutsOffIsAskedForAgain(t *testing.T) {
+	inFleet(t, edgeNames(2), func(f *fleet) {
+		f.watch(10, 18*time.Second, staying)
+		f.change(func() { f.fault = func(_, _ string) fault { return answerHangs } })
+		f.watch(10, 2*time.Second, staying)
+		f.change(func() { f.fault = nil })
+		f.stop("e01")
+		time.Sleep(time.Minute)
+		f.bill(10, 10*18*time.Second, 10*18*time.Second, 0)
+	})
+}
+
+// An edge that stops books its viewers' time itself, so the keeper must not when they turn up at other edges.
+func TestViewersOfAnEdgeThatStopsAreBookedOnce(t *testing.T) {
+	inFleet(t, edgeNames(3), func(f *fleet) {
+		f.watch(30, 66*time.Second, staying)
+		f.stop("e03")
+		f.watch(30, 54*time.Second, func(viewer, _ int) int { return viewer % 3 })
+		time.Sleep(time.Minute)
+		f.bill(30, 30*116*time.Second, 30*118*time.Second, 0)
+	})
+}
