@@ -113,6 +113,8 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	}
 	e.life.serve("admin listener", adminListener)
 	e.addrs.Admin = adminListener.Addr()
+	// This stops after hooks and cluster: once a disk that hangs has used up the stop's patience, later steps get little.
+	e.life.background("totals of viewers", func(ctx context.Context) error { return e.census.RunDisk(ctx) })
 	if !cfg.SharePort { // with share_port the system would send viewers here from now on, and other processes can serve them already
 		if err := e.openViewers(cfg); err != nil {
 			return err
@@ -348,7 +350,6 @@ func (e *edgeNode) openCensus(cfg *config.Edge) error {
 		dir = filepath.Join(cfg.Cluster.StateDir, "viewers")
 	}
 	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: dir, Log: e.log})
-	e.life.background("totals of viewers", e.census.RunDisk)
 	e.life.background("census", e.census.Run)
 	return nil
 }
