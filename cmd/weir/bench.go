@@ -85,7 +85,7 @@ type benchPlayersCmd struct {
 	For      time.Duration `default:"30s" placeholder:"D" help:"How long parts are timed (default 30s)."`
 	Part     time.Duration `default:"333ms" placeholder:"D" help:"Duration of a part, 200ms to 2s (default 333ms)."`
 	PartSize string        `default:"25KiB" placeholder:"SIZE" help:"Size of a part, 8KiB to 4MiB (default 25KiB, about 600 kbit/s)."`
-	Yield    bool          `help:"Suspend the players for the first third of each part: the servers keep the processors, as if the players were elsewhere."`
+	Yield    bool          `help:"Suspend the players for the first fifth of each part: the servers keep the processors, as if the players were elsewhere."`
 	crowdFlags
 }
 

@@ -7,7 +7,7 @@ type PlayersOptions struct {
 	Options
 	Part     time.Duration
 	PartSize int  // bytes
-	Yield    bool // the players are suspended for the first third of each part, and leave the processors to the servers
+	Yield    bool // the players are suspended for the first fifth of each part, and leave the processors to the servers
 }
 
 // A PlayersReport says how soon parts reached all players.

@@ -28,7 +28,7 @@ func Players(ctx context.Context, o PlayersOptions) (*PlayersReport, error) {
 			stop(encode(ctx, ingest, o.Part, o.PartSize, func(at int64) {
 				sent.note(func(a *account) { a.addPart(at, part{}) })
 				if players := yielding.Load(); players != nil {
-					players.suspend(o.Part / 3)
+					players.suspend(o.Part / 5) // they must have asked again before the last part of a segment, which is short
 				}
 			}))
 		})
