@@ -150,7 +150,7 @@ func (e *Edge) respond(ctx context.Context, req *web.Request, q *parsedRequest, 
 		if resp, ok := e.staleOnError(ctx, req, q, f.Err); ok {
 			return resp, nil
 		}
-		return e.hearOut(req, q, e.reply.fail(req, q, f.Err)), nil
+		return e.readFailed(req, q, e.reply.fail(req, q, f.Err)), nil
 	}
 	// The wait may have been long: the token may have expired, or the keys may have changed.
 	if err := e.access.Recheck(t, &q.Request); err != nil {

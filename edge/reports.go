@@ -108,9 +108,9 @@ func (e *Edge) countViewer(req *web.Request, q *parsedRequest, resp *web.Respons
 	}
 }
 
-// hearOut reads what an admitted viewer reports with a request that fails, since players tell of a stall or an
+// readFailed reads what an admitted viewer reports with a request that fails, since players tell of a stall or an
 // error only once. It returns resp.
-func (e *Edge) hearOut(req *web.Request, q *parsedRequest, resp *web.Response) *web.Response {
+func (e *Edge) readFailed(req *web.Request, q *parsedRequest, resp *web.Response) *web.Response {
 	if e.opts.Audience != nil && q.Grant.Client().IsValid() {
 		e.countViewer(req, q, resp, time.Now())
 	}

@@ -99,7 +99,7 @@ func (e *Edge) begin(req *web.Request, q *parsedRequest) progress {
 	case e.access.MayAdmitLater(err):
 		return progress{next: admission, grant: t, err: err}
 	}
-	return progress{resp: e.hearOut(req, q, e.reply.refuse(req, q.Class, err))}
+	return progress{resp: e.readFailed(req, q, e.reply.refuse(req, q.Class, err))}
 }
 
 // lookUp answers an admitted viewer from the cache, if that does not block.

@@ -54,7 +54,7 @@ type shard struct {
 	_        [48]byte            // a cache line of its own
 }
 
-// New returns a Counter that has seen nobody.
+// New returns a Counter without any sessions.
 func New(o Options) *Counter {
 	o.MaxViewers = cmp.Or(o.MaxViewers, 2_000_000)
 	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer)}

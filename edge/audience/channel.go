@@ -13,7 +13,7 @@ import (
 // Other is the name under which channels and renditions beyond the limits are counted, and files of no channel.
 const Other = "(other)"
 
-// Limits of what is told apart. Films have a limit of their own, so that they leave room for live channels.
+// Limits of how many channels and renditions an edge counts separately. Films have a limit of their own, so that they leave room for live channels.
 const (
 	maxLive       = 4000
 	maxFilms      = 2000 // and other directories

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// An operator hears at the start what keeps the page from the origins, and their token is never shown.
+// The config check names what keeps the page from reaching the origins, and never prints their token.
 func TestTheOriginsAdminListenersAreChecked(t *testing.T) {
 	const token = "origin-token-0123456789abcdef0123"
 	f := func(keys, want string) *Edge {

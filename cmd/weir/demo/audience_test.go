@@ -15,7 +15,7 @@ func TestTheDemosViewersReportToTheOperator(t *testing.T) {
 	defer s.stop()
 	operator := s.says(`operator\s+(http://\S+/) `)
 	if said := string(fetch(t, s.says(`open\s+(http://\S+/)\n`)+"player/session.json")); !strings.Contains(said, `"cmcd":true,"operator":"`+operator) {
-		t.Errorf("the page is told %s", said)
+		t.Errorf("the response to the page is %s", said)
 	}
 	for end := time.Now().Add(ample); ; time.Sleep(200 * time.Millisecond) {
 		var all struct {
@@ -33,7 +33,7 @@ func TestTheDemosViewersReportToTheOperator(t *testing.T) {
 			break
 		}
 		if time.Now().After(end) {
-			t.Fatalf("the operator is told %s", said)
+			t.Fatalf("the response to the operator is %s", said)
 		}
 	}
 

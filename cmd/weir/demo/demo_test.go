@@ -150,7 +150,7 @@ func clipLoops(t *testing.T) (wrong string) {
 func TestLowLatencyDemoWithoutFFmpeg(t *testing.T) {
 	s := begin(t, Options{LowLatency: true})
 	if said := string(fetch(t, s.says(`open\s+(http://\S+/)\n`)+"player/session.json")); !strings.Contains(said, `"lowLatency":true`) {
-		t.Errorf("the page is told %s", said)
+		t.Errorf("the response to the page is %s", said)
 	}
 	url := s.says(`(http://\S+/t/\S+/index\.m3u8)`)
 	var m *playlist.Media

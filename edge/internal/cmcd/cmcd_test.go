@@ -69,7 +69,7 @@ func TestAnOrdinaryReportIsNotEventful(t *testing.T) {
 	}
 }
 
-// Whatever comes, values stay in their bounds, all forms mean the same, and nothing that is told once is overlooked.
+// For any input, values stay in their bounds, all forms mean the same, and Eventful finds every start, stall and error.
 func FuzzRead(f *testing.F) {
 	for text := range cases {
 		f.Add(text)

@@ -51,7 +51,7 @@ type Census struct {
 	led     atomic.Pointer[time.Time] // when an edge with a lower name has last collected
 }
 
-// New returns a Census that has counted nobody.
+// New returns a Census without any counts.
 func New(o Options) *Census {
 	c := &Census{o: o, others: &others{older: make(map[string]time.Time)}, book: newBook(), history: history{series: make(map[string]*series)},
 		meter: &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer)}}

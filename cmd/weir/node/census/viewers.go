@@ -140,7 +140,7 @@ func (t *tally) quality() api.Quality {
 		Bitrate: mean(float64(q.Bitrate), q.Bitrates), Latency: mean(q.Latency.Seconds(), q.Latencies)}
 }
 
-// distinct is quality for sums over edges, in which the player of a viewer who has moved is twice.
+// distinct is quality for sums over edges, which count the player of a viewer who has moved twice.
 func (t *tally) distinct() api.Quality {
 	q := t.quality()
 	q.Reporting, q.Stalling = min(q.Reporting, t.viewers), min(q.Stalling, t.viewers)
