@@ -104,7 +104,7 @@ func (f *fleet) start(name string) {
 		Peers: func() (peers []cluster.Peer) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			for _, to := range slices.Concat(slices.Sorted(maps.Keys(f.edges)), f.older, f.silent) {
+			for _, to := range slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Keys(f.edges)), f.older, f.silent))) {
 				if to != name && f.edges[name] == e {
 					peers = append(peers, &link{f, name, to})
 				}
@@ -195,6 +195,9 @@ type link struct {
 func (l *link) Name() string { return l.to }
 
 func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	var e *testEdge
 	var how fault
 	var older bool

@@ -23,7 +23,6 @@ const Path = "/-/viewers"
 
 const (
 	askTimeout  = 2 * time.Second // for one answer
-	askAtOnce   = 32
 	maxQuestion = 64 << 10 // what a peer listener takes
 	maxAnswer   = audience.MaxForm
 )
@@ -148,16 +147,12 @@ func exchange(ctx context.Context, p cluster.Peer, q *question) ([]byte, error) 
 	return web.ReadAll(ctx, resp.Body, maxAnswer)
 }
 
-// each calls f for all peers, askAtOnce at a time, and waits for them.
+// each calls f for all peers at once, and waits for them. With a limit, silent peers would use up the time of those
+// that wait behind them. The cluster bounds how many peers there are.
 func each(peers []cluster.Peer, f func(i int, p cluster.Peer)) {
 	var asking sync.WaitGroup
-	slots := make(chan struct{}, askAtOnce)
 	for i, p := range peers {
-		slots <- struct{}{}
-		asking.Go(func() {
-			defer func() { <-slots }()
-			f(i, p)
-		})
+		asking.Go(func() { f(i, p) })
 	}
 	asking.Wait()
 }

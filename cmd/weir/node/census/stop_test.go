@@ -22,9 +22,7 @@ func TestAStopAfterLostAnswersLosesOneRound(t *testing.T) {
 // A node abandons a part that takes 4 s to stop.
 func TestSilentEdgesDelayNeitherARoundNorAStop(t *testing.T) {
 	inFleet(t, edgeNames(1), func(f *fleet) {
-		f.change(func() {
-			f.silent = edgeNames(3*askAtOnce + 1)[1:]
-		})
+		f.change(func() { f.silent = edgeNames(97)[1:] })
 		f.watch(10, 12*time.Second, staying)
 		f.bill(10, 10*6*time.Second, 10*10*time.Second, 10*2*segmentSize)
 		f.watch(10, 8*time.Second, staying) // into the second round
@@ -35,6 +33,25 @@ func TestSilentEdgesDelayNeitherARoundNorAStop(t *testing.T) {
 		}
 		f.start("e01")
 		f.bill(10, 10*18*time.Second, 10*18*time.Second, 0)
+	})
+}
+
+// A zone is cut off and its edges are still members. Those that answer are in every round and survey, and get the
+// last count of the keeper, wherever they stand in the list of peers.
+func TestSilentEdgesDoNotKeepOthersFromBeingAsked(t *testing.T) {
+	inFleet(t, []string{"a", "z"}, func(f *fleet) {
+		f.change(func() { f.silent = edgeNames(96) })
+		f.watch(10, 24*time.Second, staying)
+		if got := f.chart("z", "news"); got != "00:00:10 10 10 " {
+			t.Errorf("the chart is %s", got)
+		}
+		began := time.Now()
+		if v, err := f.edge("a").Viewers(f.t.Context(), ""); err != nil || v.Viewers != 10 || time.Since(began) > askTimeout {
+			t.Errorf("%d viewers after %v, %v", v.Viewers, time.Since(began), err)
+		}
+		f.stop("a")
+		time.Sleep(2 * time.Minute)
+		f.bill(10, 10*22*time.Second, 10*22*time.Second, 0)
 	})
 }
 
