@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/internal/disk"
@@ -30,6 +32,8 @@ type Options struct {
 	Dir   string                // for the totals of each day; "": they are kept in memory
 	FS    disk.FS               // nil: the system's
 	Log   *slog.Logger
+
+	Registerer prometheus.Registerer // nil: metrics are not registered
 }
 
 // An Audience counts the viewers of one edge.
@@ -56,7 +60,7 @@ func New(o Options) *Census {
 	c := &Census{o: o, others: &others{older: make(map[string]time.Time)}, book: newBook(), history: history{series: make(map[string]*series)},
 		meter: &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer)}}
 	c.keeper = newKeeper(o.Edge, c.meter, c.others, c.book)
-	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, files: make(map[ref]bool)}
+	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool)}
 	c.led.Store(new(time.Now()))
 	return c
 }

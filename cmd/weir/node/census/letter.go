@@ -23,7 +23,7 @@ const Path = "/-/viewers"
 
 const (
 	askTimeout  = 2 * time.Second // for one answer
-	maxQuestion = 64 << 10 // what a peer listener takes
+	maxQuestion = 64 << 10        // what a peer listener takes
 	maxAnswer   = audience.MaxForm
 )
 

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/internal/disk"
 	"weir/internal/faultlog"
 )
@@ -29,11 +31,12 @@ const (
 
 // A store keeps each page of a book in a file. Only its goroutine uses the disk, so nothing else waits for it.
 type store struct {
-	fs    disk.FS
-	dir   string // "": nothing is kept
-	book  *book
-	log   *slog.Logger
-	quiet faultlog.Log
+	fs     disk.FS
+	dir    string // "": nothing is kept
+	book   *book
+	log    *slog.Logger
+	quiet  faultlog.Log
+	faults diskFaults
 
 	// Of run.
 	files   map[ref]bool    // in dir
@@ -53,35 +56,52 @@ func (s *store) run(ctx context.Context) {
 	}
 	scans := time.NewTicker(scanInterval)
 	defer scans.Stop()
-	s.do(s.scan, &s.scanErr)
+	s.do(s.scan, &s.scanErr, s.faults.read)
 	for {
 		select {
 		case <-scans.C:
-			s.do(s.scan, &s.scanErr)
+			s.do(s.scan, &s.scanErr, s.faults.read)
 		case <-s.book.changed:
 		case <-ctx.Done():
-			s.do(s.save, &s.saveErr)
+			s.do(s.save, &s.saveErr, s.faults.write)
 			return
 		}
-		s.do(s.save, &s.saveErr)
+		s.do(s.save, &s.saveErr, s.faults.write)
 	}
 }
 
 // do calls f, and notes that it takes long and how it has ended.
-func (s *store) do(f func() error, result *error) {
+func (s *store) do(f func() error, result *error, failures prometheus.Counter) {
 	s.mu.Lock()
 	s.busy = time.Now()
 	s.mu.Unlock()
-	slow := time.AfterFunc(slowDisk, func() {
-		s.log.Warn("the disk with the totals of viewers does not respond: they are kept in memory meanwhile", "dir", s.dir, "took", slowDisk)
-	})
+	var watching sync.WaitGroup
+	done := make(chan struct{})
+	watching.Go(func() { s.watch(done) })
 	err := f()
-	if slow.Stop(); err != nil {
+	close(done)
+	if watching.Wait(); err != nil {
+		failures.Inc()
 		s.quiet.Of("totals", s.dir).Warn(s.log, "the totals of viewers cannot be read or saved: check viewers.dir", "dir", s.dir, "error", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.busy, s.read, *result = time.Time{}, true, err
+}
+
+// watch counts a timeout for each slowDisk until done is closed, so that an alert lasts as long as the disk hangs.
+// It logs the first.
+func (s *store) watch(done <-chan struct{}) {
+	for first := true; ; first = false {
+		select {
+		case <-done:
+			return
+		case <-time.After(slowDisk):
+		}
+		if s.faults.timeout.Inc(); first {
+			s.log.Warn("the disk with the totals of viewers does not respond: they are kept in memory meanwhile", "dir", s.dir, "took", slowDisk)
+		}
+	}
 }
 
 // scan puts the pages into the book that it lacks.

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"weir/internal/disk/disktest"
 )
 
@@ -119,6 +121,37 @@ func TestAFullDiskIsWrittenWhenItHasRoom(t *testing.T) {
 		f.start("e01")
 		f.bill(10, 10*18*time.Second, 10*18*time.Second, 0)
 	})
+}
+
+// The alert on the counter must last while the disk fails, also when nobody watches any more, and end when it works.
+func TestAFailingDiskIsCountedEveryMinute(t *testing.T) {
+	f := func(kind string, fail, mend func(*disktest.Fake)) {
+		t.Helper()
+		inFleet(t, edgeNames(1), func(f *fleet) {
+			faults := f.edge("e01").store.faults
+			inAMinute := func() map[string]bool {
+				read, write, timeout := testutil.ToFloat64(faults.read), testutil.ToFloat64(faults.write), testutil.ToFloat64(faults.timeout)
+				time.Sleep(time.Minute)
+				return map[string]bool{"read": testutil.ToFloat64(faults.read) > read, "write": testutil.ToFloat64(faults.write) > write,
+					"timeout": testutil.ToFloat64(faults.timeout) > timeout}
+			}
+			fail(f.disks["e01"])
+			f.watch(10, 14*time.Second, staying)
+			for minute := range 8 {
+				if minute == 5 {
+					mend(f.disks["e01"])
+				}
+				for k, grew := range inAMinute() {
+					if grew != (k == kind && minute < 5) {
+						t.Errorf("fault %s, minute %d: counter %s grew: %v", kind, minute, k, grew)
+					}
+				}
+			}
+		})
+	}
+	f("write", func(d *disktest.Fake) { d.Full(0) }, func(d *disktest.Fake) { d.Room(-1) })
+	f("timeout", func(d *disktest.Fake) { d.Stall() }, (*disktest.Fake).Resume)
+	f("read", func(d *disktest.Fake) { d.Fail(disktest.ReadDir, syscall.EIO) }, func(d *disktest.Fake) { d.Fail(disktest.ReadDir, nil) })
 }
 
 // The oldest days go, from all edges and their disks; a clock that is wrong by decades takes only one with it.

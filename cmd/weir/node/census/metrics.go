@@ -1,0 +1,15 @@
+package census
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+// diskFaults count how viewers.dir has failed.
+type diskFaults struct{ read, write, timeout prometheus.Counter }
+
+func newDiskFaults(reg prometheus.Registerer) diskFaults {
+	v := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{Name: "weir_viewers_disk_faults_total",
+		Help: "Failures to read or save the day totals of viewers, and each 30 s for which their disk has not responded."}, []string{"kind"})
+	return diskFaults{v.WithLabelValues("read"), v.WithLabelValues("write"), v.WithLabelValues("timeout")}
+}
