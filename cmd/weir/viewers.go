@@ -52,7 +52,8 @@ func (c *audienceCmd) Run(ctx context.Context, e env) error {
 	switch {
 	case c.Days:
 		return asked(&c.edgeFlags, e, func(client *api.Client) (api.ViewerDays, error) {
-			return client.ViewerDays(ctx, c.Channel, c.From, c.To)
+			days, err := client.ViewerDays(ctx, c.Channel, c.From, c.To)
+			return days, explainOlderEdge(err)
 		}, func(days api.ViewerDays) error { return printDays(e, &days) })
 	case c.From != "" || c.To != "":
 		return usageError{errors.New("--from and --to need --days")}
@@ -60,8 +61,17 @@ func (c *audienceCmd) Run(ctx context.Context, e env) error {
 		return c.watch(ctx, e)
 	}
 	return asked(&c.edgeFlags, e, func(client *api.Client) (api.Viewers, error) {
-		return client.Viewers(ctx, c.Channel)
+		v, err := client.Viewers(ctx, c.Channel)
+		return v, explainOlderEdge(err)
 	}, func(v api.Viewers) error { return printViewers(e.out, &v, c.Channel) })
+}
+
+// explainOlderEdge replaces the error of a node that has an edge's API without the paths about viewers.
+func explainOlderEdge(err error) error {
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Reason == "no_such_path" && strings.Contains(e.Text, api.ClusterPath) {
+		return errors.New("this edge's version does not count viewers: upgrade it, or ask another edge with --admin")
+	}
+	return err
 }
 
 // watch fails only if its first request does: an edge that restarts does not end it.
@@ -72,7 +82,7 @@ func (c *audienceCmd) watch(ctx context.Context, e env) error {
 	}
 	for first := true; ; first = false {
 		v, err := client.Viewers(ctx, c.Channel)
-		switch {
+		switch err = explainOlderEdge(err); {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && first:

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -53,11 +54,12 @@ type Census struct {
 	book    *book
 	store   *store
 	led     atomic.Pointer[time.Time] // when an edge with a lower name has last collected
+	older   atomic.Int64              // edges that have refused the keeper in the latest round
 }
 
 // New returns a Census without any counts.
 func New(o Options) *Census {
-	c := &Census{o: o, others: &others{older: make(map[string]time.Time)}, book: newBook(), history: history{series: make(map[string]*series)},
+	c := &Census{o: o, others: newOthers(), book: newBook(), history: history{series: make(map[string]*series)},
 		meter: &meter{own: o.Own, last: new(audience.Snapshot), offers: make(map[uint64]offer)}}
 	c.keeper = newKeeper(o.Edge, c.meter, c.others, c.book)
 	c.store = &store{fs: cmp.Or(o.FS, disk.OS()), dir: o.Dir, book: c.book, log: o.Log, faults: newDiskFaults(o.Registerer), files: make(map[ref]bool)}
@@ -75,6 +77,9 @@ func (c *Census) RunDisk(ctx context.Context) error {
 // Run does the keeper's rounds whenever it is this edge's turn, until ctx is done. Then it counts a last time,
 // and waits for other edges for lastTimeout at most.
 func (c *Census) Run(ctx context.Context) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { c.others.watch(ctx, c.o.Peers) })
 	for {
 		at := time.Now().Truncate(step).Add(step)
 		select {
@@ -110,6 +115,10 @@ func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) 
 	counts := h.counts()
 	c.history.record(slotOf(at), counts)
 	news := pack(slotOf(at), counts, c.keeper.write(h, at))
+	c.older.Store(int64(h.older))
+	for i := range news {
+		news[i].Older = h.older
+	}
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
 	c.spread(ctx, h.answered, news)
@@ -148,6 +157,7 @@ func (c *Census) answer(q *question) (a *answer, err error) {
 	c.compare(q, a)
 	if len(q.Counts) > 0 {
 		c.history.record(q.Slot, q.Counts)
+		c.older.Store(int64(q.Older))
 	}
 	if q.History != nil {
 		a.History = c.history.read(*q.History)

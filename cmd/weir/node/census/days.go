@@ -18,6 +18,9 @@ const maxAnswerRows = 64_000
 // without from it has 31 days.
 func (c *Census) Days(ctx context.Context, channel, from, to string) (api.ViewerDays, error) {
 	out := api.ViewerDays{Days: []api.ViewerDay{}, Warnings: c.store.warnings()}
+	if n := c.older.Load(); n > 0 {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("edges of a version that does not count viewers: %d; what they serve is missing from the totals, and weir viewers names them", n))
+	}
 	from, to, err := period(from, to)
 	if err != nil {
 		return out, err

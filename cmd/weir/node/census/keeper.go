@@ -44,13 +44,14 @@ type harvest struct {
 	usage    map[string]usage // by channel
 	seamless map[string]bool  // by edge: its usage is exactly that since the last round
 	answered []cluster.Peer
+	older    int // edges that have refused, since their version does not count viewers
 }
 
 // collect reads the meters of this edge and of peers.
 func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round++
-	answers := k.ask(ctx, peers, false)
-	h := &harvest{usage: make(map[string]usage), seamless: make(map[string]bool)}
+	answers, older := k.ask(ctx, peers, false)
+	h := &harvest{usage: make(map[string]usage), seamless: make(map[string]bool), older: older}
 	var snapshots []*audience.Snapshot
 	add := func(edge string, r *reading, s *audience.Snapshot) {
 		last := k.got[edge]
@@ -79,7 +80,8 @@ func (k *keeper) settle(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round, k.before = k.round+1, nil
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p cluster.Peer) bool { return k.owing[p.Name()].IsZero() })
 	h := &harvest{usage: make(map[string]usage)}
-	for i, a := range k.ask(ctx, peers, true) {
+	answers, _ := k.ask(ctx, peers, true)
+	for i, a := range answers {
 		if a != nil {
 			k.got[peers[i].Name()] = receipt{round: k.round, at: time.Now()}
 			h.add(a.Reading)
@@ -88,8 +90,9 @@ func (k *keeper) settle(ctx context.Context, peers []cluster.Peer) *harvest {
 	return h
 }
 
-// ask returns the answers of peers; nil for those that gave none. It waits for askTimeout in all.
-func (k *keeper) ask(ctx context.Context, peers []cluster.Peer, settle bool) []*answer {
+// ask returns the answers of peers, nil for those that gave none, and how many are of an earlier release. It waits
+// for askTimeout in all.
+func (k *keeper) ask(ctx context.Context, peers []cluster.Peer, settle bool) (answers []*answer, older int) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	answers, errs := make([]*answer, len(peers)), make([]error, len(peers))
@@ -100,14 +103,18 @@ func (k *keeper) ask(ctx context.Context, peers []cluster.Peer, settle bool) []*
 		if answers[i] != nil && answers[i].Reading == nil {
 			answers[i] = nil
 		}
-		if answers[i] == nil && !errors.Is(errs[i], errOlder) {
+		refused := errors.Is(errs[i], errOlder)
+		if refused {
+			older++
+		}
+		if answers[i] == nil && !refused {
 			k.owing[p.Name()] = time.Now()
 		} else {
 			delete(k.owing, p.Name())
 		}
 	}
 	maps.DeleteFunc(k.owing, func(_ string, at time.Time) bool { return time.Since(at) > offerMemory })
-	return answers
+	return answers, older
 }
 
 func (k *keeper) request(edge string, settle bool) *collection {

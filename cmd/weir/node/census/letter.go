@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -37,6 +36,7 @@ type question struct {
 
 	Slot    int64    `json:"slot,omitempty"`
 	Counts  []count  `json:"counts,omitempty"`  // take them for that slot
+	Older   int      `json:"older,omitempty"`   // with Counts: how many edges have refused the keeper in that slot
 	Pages   [][]byte `json:"pages,omitempty"`   // take them
 	Digests *digests `json:"digests,omitempty"` // of the sender's book: say in what yours differs
 	Want    []uint64 `json:"want,omitempty"`    // send the pages with these IDs
@@ -75,34 +75,6 @@ func (c *Census) Serve(_ context.Context, req *web.Request) (*web.Response, erro
 		text = a.snapshot.Append(text)
 	}
 	return web.NewResponse(http.StatusOK, web.Bytes(text), "Cache-Control", "no-store"), nil
-}
-
-// olderMemory is for how long an edge of an earlier release is not asked again: it logs each question as refused.
-const olderMemory = time.Minute
-
-// others asks other edges.
-type others struct {
-	mu    sync.Mutex
-	older map[string]time.Time // guarded by mu: when an edge has last refused
-}
-
-// ask asks one edge, unless that is known to refuse.
-func (o *others) ask(ctx context.Context, p cluster.Peer, q *question) (*answer, error) {
-	name := p.Name()
-	o.mu.Lock()
-	maps.DeleteFunc(o.older, func(_ string, at time.Time) bool { return time.Since(at) >= olderMemory })
-	_, older := o.older[name]
-	o.mu.Unlock()
-	if older {
-		return nil, errOlder
-	}
-	a, err := ask(ctx, p, q)
-	if errors.Is(err, errOlder) {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		o.older[name] = time.Now()
-	}
-	return a, err
 }
 
 func ask(ctx context.Context, p cluster.Peer, q *question) (*answer, error) {
