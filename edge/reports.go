@@ -49,12 +49,12 @@ func (e *Edge) takeReport(req *web.Request) *web.Response {
 	r := e.audienceRequest(req, &q, time.Now())
 	r.Kind = audience.Event
 	first := cmcd.OfEvent(strings.TrimSpace(strings.SplitN(text, "\n", 2)[0]))
-	session := first.Session()
+	session, _ := first.Skim()
 	for record := range strings.Lines(text) {
 		if r.CMCD = cmcd.OfEvent(strings.TrimSpace(record)); !r.CMCD.Present() {
 			continue
 		}
-		if r.CMCD.Session() != session {
+		if sid, _ := r.CMCD.Skim(); sid != session {
 			return e.reply.refuse(req, cache.Other, errReportMixed)
 		}
 		e.opts.Audience.Record(&r)
@@ -84,7 +84,7 @@ func (e *Edge) readReport(req *web.Request, q *parsedRequest) (string, error) {
 	if err != nil {
 		return "", &web.Error{Status: http.StatusBadRequest, Reason: ReasonReport, Err: err}
 	}
-	text := strings.TrimSpace(string(body))
+	text := strings.TrimSpace(strings.TrimPrefix(string(body), "\uFEFF"))
 	if len(body) > maxReportBytes || strings.Count(text, "\n") >= maxRecords {
 		return "", errReportTooLarge
 	}

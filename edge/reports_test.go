@@ -147,6 +147,11 @@ func TestBytesOfAChannelAreThoseSent(t *testing.T) {
 	}
 }
 
+// steadyCMCD is what hls.js reports for a viewer who plays without trouble.
+func steadyCMCD(viewer int) string {
+	return fmt.Sprintf(`bl=(4200),br=(3200),cid="news",d=2000,ltc=2100,mtp=(25400),nor=("seg-00001235.m4s"),ot=v,sf=h,sid="6e2fb550-c457-11e9-bb97-%012d",sn=%d,st=l,sta=p,tb=(6000),v=2`, viewer, viewer)
+}
+
 // countedHits returns an edge and requests for a cached segment from so many viewers, with CMCD as hls.js sends it.
 func countedHits(t testing.TB, viewers int, counts bool) (*Edge, []*web.Request) {
 	e, req := hitCase(t, 2<<10, "/live/news/v/seg-00001234.m4s", "video/mp4")
@@ -156,7 +161,7 @@ func countedHits(t testing.TB, viewers int, counts bool) (*Edge, []*web.Request)
 	var all []*web.Request
 	for i := range viewers {
 		r := *req
-		r.Query = "CMCD=" + url.QueryEscape(fmt.Sprintf(`bl=(4200),br=(3200),cid="news",d=2000,ltc=2100,mtp=(25400),nor=("seg-00001235.m4s"),ot=v,sf=h,sid="6e2fb550-c457-11e9-bb97-%012d",sn=%d,st=l,sta=p,tb=(6000),v=2`, i, i))
+		r.Query = "CMCD=" + url.QueryEscape(steadyCMCD(i))
 		all = append(all, &r)
 	}
 	return e, all

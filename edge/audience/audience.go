@@ -30,7 +30,7 @@ const Window = 30 * time.Second
 type Options struct {
 	Edge       string                  // its name
 	Country    func(netip.Addr) string // returns an ISO 3166-1 code or ""; nil: none is known
-	MaxViewers int                     // that are remembered, at 150 bytes each and 300 with CMCD; 0: 2,000,000
+	MaxViewers int                     // that are remembered, at about 300 bytes each; 0: 2,000,000
 	Registerer prometheus.Registerer   // nil: metrics are kept but not registered
 }
 
@@ -43,15 +43,16 @@ type Counter struct {
 	errors   playerErrors
 	shards   [shards]shard
 	latest   atomic.Pointer[Snapshot]
-	counting sync.Mutex // held by Count
+
+	counting  sync.Mutex // held by Count
+	addresses int        // how many the last count found; guarded by counting
 }
 
 const shards = 256
 
 type shard struct {
-	mu       sync.Mutex
-	sessions map[uint64]*session // guarded by mu, with all that they hold
-	_        [48]byte            // a cache line of its own
+	mu    sync.Mutex
+	table // guarded by mu, with all that it holds
 }
 
 // New returns a Counter without any sessions.
@@ -100,20 +101,27 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	if r.Kind != Segment && (!reports || ch == c.channels.other) {
 		return &ch.bytes
 	}
-	key, now := mix(ch.hash, viewerOf(r, reports)), r.Now.Sub(c.began)
-	eventful := r.Kind == Event || reports && r.CMCD.Eventful()
+	var sid uint64
+	var eventful bool
+	if reports {
+		sid, eventful = r.CMCD.Skim()
+	}
+	if eventful = eventful || r.Kind == Event; !eventful && r.Kind != Segment {
+		return &ch.bytes
+	}
+	key, now := mix(ch.hash, viewerOf(r, sid)), r.Now.Sub(c.began)
 	sh := &c.shards[key%shards]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	s := sh.sessions[key]
-	if s == nil && (r.Kind == Segment || eventful) {
-		s = c.begin(sh, key, r)
+	s := sh.find(key)
+	if s == nil {
+		s = c.begin(sh, key, ch, r)
 	}
 	if s == nil {
 		return &ch.bytes
 	}
 	s.channel, s.heard = ch, now
-	if now-s.last > Window && (s.player == nil || !s.player.inStall) {
+	if now-s.last > Window && !s.player.inStall {
 		s.watches = false // it plays elsewhere, though its events may still come here
 	}
 	sample := r.Kind == Segment && s.fetched(now, rendition, r) && s.sampleDue(now)
@@ -125,24 +133,20 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 
 // begin makes a session, unless there are too many. Half of the room is kept for those who fetch segments. The
 // caller holds sh.mu.
-func (c *Counter) begin(sh *shard, key uint64, r *Request) *session {
+func (c *Counter) begin(sh *shard, key uint64, ch *channel, r *Request) *session {
 	room := max(c.opts.MaxViewers/shards, 2)
 	if r.Kind != Segment {
 		room /= 2
 	}
-	if len(sh.sessions) >= room {
+	if sh.used >= room {
 		c.metrics.uncounted.Inc()
 		return nil
 	}
-	s := &session{client: siteOf(r.Client)}
+	s := session{id: key, channel: ch, site: siteOf(r.Client)}
 	if c.opts.Country != nil {
 		copy(s.country[:], c.opts.Country(r.Client))
 	}
-	if sh.sessions == nil {
-		sh.sessions = make(map[uint64]*session)
-	}
-	sh.sessions[key] = s
-	return s
+	return sh.add(&s)
 }
 
 // read reads what the player reports. The caller holds the mutex of the session's shard.
@@ -152,25 +156,23 @@ func (c *Counter) read(s *session, r *Request, now time.Duration) {
 		c.metrics.ignored.Inc()
 		return
 	}
-	if s.player == nil {
-		s.player = &player{began: now}
+	if !s.reports {
+		s.reports, s.player.began = true, now
 	}
 	if code := s.player.take(&report, now, s.channel.playerMetrics()); code != "" {
-		c.errors.add(PlayerError{At: r.Now, Channel: s.channel.name, Network: NetworkOf(s.client), Code: code})
+		c.errors.add(PlayerError{At: r.Now, Channel: s.channel.name, Network: NetworkOf(s.site.addr()), Code: code})
 	}
 	s.unsettled = s.player.unsettled()
 }
 
 // viewerOf identifies a viewer in the same way on every edge: by the session of the token, else by that of CMCD,
 // else by address and User-Agent.
-func viewerOf(r *Request, reports bool) uint64 {
+func viewerOf(r *Request, sid uint64) uint64 {
 	if t := r.Claims; t != nil && t.Session != "" {
 		return mix(mix(xxhash.Sum64String(t.Signer()), xxhash.Sum64String(t.Subject)), xxhash.Sum64String(t.Session))
 	}
-	if reports {
-		if id := r.CMCD.Session(); id != 0 {
-			return id
-		}
+	if sid != 0 {
+		return sid
 	}
 	address := r.Client.As16()
 	return mix(xxhash.Sum64(address[:]), xxhash.Sum64String(r.Header.Get("User-Agent")))
@@ -198,25 +200,6 @@ func split(path string) (prefix, rendition string) {
 		end += 1 + i
 	}
 	return dir[:end], dir[strings.LastIndexByte(dir, '/')+1:]
-}
-
-// siteOf returns the address of a household: an IPv4 address, or the first 48 bits of an IPv6 address.
-func siteOf(a netip.Addr) netip.Addr {
-	if a = a.Unmap(); a.Is6() {
-		return netip.PrefixFrom(a, 48).Masked().Addr()
-	}
-	return a
-}
-
-// NetworkOf returns the network by which quality is compared: the first 16 bits of an IPv4 address, the first 32
-// of an IPv6 address. Registries allocate about so much to a provider.
-func NetworkOf(a netip.Addr) netip.Prefix {
-	length := 32
-	if a = a.Unmap(); a.Is4() {
-		length = 16
-	}
-	p, _ := a.Prefix(length) // fails only for a length that the family lacks
-	return p
 }
 
 // Snapshot returns the latest count. It must not be changed.

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"math/bits"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -20,13 +19,14 @@ func (c *Counter) Count() *Snapshot {
 	defer c.counting.Unlock()
 	at := time.Now()
 	n := count{now: at.Sub(c.began), channels: make(map[*channel]*channelCount),
-		networks: make(map[netip.Prefix]*Network), addresses: make(map[[16]byte]bool)}
+		networks: make(map[site]*Network), addresses: make(map[site]bool, c.addresses)}
 	for _, ch := range c.channels.all(at) {
 		n.channels[ch] = &channelCount{groups: make(map[groupKey]uint16), Channel: Channel{Name: ch.name, Since: ch.since, Shift: max(ch.lastShift, 1) - 1}}
 	}
 	for i := range c.shards {
 		n.addShard(&c.shards[i])
 	}
+	c.addresses = len(n.addresses)
 	s := &Snapshot{Edge: c.opts.Edge, At: at, Networks: n.largestNetworks(), Errors: c.errors.latest()}
 	for ch, counted := range n.channels {
 		if counted.finish(ch, at); counted.Viewers > 0 || counted.Bytes > 0 {
@@ -42,8 +42,8 @@ func (c *Counter) Count() *Snapshot {
 type count struct {
 	now       time.Duration
 	channels  map[*channel]*channelCount
-	networks  map[netip.Prefix]*Network
-	addresses map[[16]byte]bool // of players that report: whether one of them stalls
+	networks  map[site]*Network
+	addresses map[site]bool // of players that report: whether one of them stalls
 }
 
 type channelCount struct {
@@ -59,26 +59,24 @@ type groupKey struct {
 func (n *count) addShard(sh *shard) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for id, s := range sh.sessions {
+	sh.keep(func(s *session) bool {
 		s.channel.watched, s.billed = s.channel.watched+s.watched-s.billed, s.watched
-		stuck := s.watches && s.player != nil && s.player.inStall // it may make no requests, and tell the length later
+		stuck := s.watches && s.player.inStall // it may make no requests, and tell the length later
 		switch ch := n.channels[s.channel]; {
 		case n.now-s.heard > Window && !stuck, n.now-s.heard > cmcd.MaxWait:
-			delete(sh.sessions, id)
+			return false
 		case ch == nil || !s.watches: // nil: the channel began during the count
 		case n.now-s.last <= Window:
-			ch.add(id, s, n.now)
+			ch.add(s, n.now)
 			n.addPlayer(ch, s)
 		case stuck && s.player.stalling(n.now):
 			n.addPlayer(ch, s)
 		}
-	}
-	if len(sh.sessions) == 0 {
-		sh.sessions = nil // a map never shrinks
-	}
+		return true
+	})
 }
 
-func (c *channelCount) add(id uint64, s *session, now time.Duration) {
+func (c *channelCount) add(s *session, now time.Duration) {
 	key := groupKey{s.rendition, s.country}
 	group, ok := c.groups[key]
 	if !ok && len(c.Groups) == math.MaxUint16 {
@@ -90,29 +88,30 @@ func (c *channelCount) add(id uint64, s *session, now time.Duration) {
 	}
 	c.Viewers++
 	c.Groups[group].Viewers++
-	if bits.LeadingZeros64(id) >= int(c.Shift) {
-		c.Samples = append(c.Samples, Sample{id, group, uint16(max(now-s.last, 0).Milliseconds())})
+	if bits.LeadingZeros64(s.id) >= int(c.Shift) {
+		c.Samples = append(c.Samples, Sample{s.id, group, uint16(max(now-s.last, 0).Milliseconds())})
 	}
 }
 
 func (n *count) addPlayer(ch *channelCount, s *session) {
-	p := s.player
-	if p == nil {
+	if !s.reports {
 		return
 	}
+	p := &s.player
 	stalling := p.stalling(n.now)
 	q := Quality{1, one(stalling), s.watched, p.stalls, p.stalled, p.errors, one(p.firstFrame > 0), one(p.firstFrame > SlowStart),
 		p.firstFrame, one(p.bitrate > 0), p.bitrate, one(p.latency > 0), p.latency}
 	ch.Quality.Add(q)
-	prefix := NetworkOf(s.client)
-	network := n.networks[prefix]
+	network := n.networks[s.site.network()]
 	if network == nil {
-		network = &Network{Prefix: prefix}
-		n.networks[prefix] = network
+		network = &Network{Prefix: NetworkOf(s.site.addr())}
+		n.networks[s.site.network()] = network
 	}
 	network.Quality.Add(q)
-	stalled, known := n.addresses[s.client.As16()]
-	n.addresses[s.client.As16()] = stalled || stalling
+	stalled, known := n.addresses[s.site]
+	if !known || stalling {
+		n.addresses[s.site] = stalling
+	}
 	network.Addresses += one(!known)
 	network.StallingAddresses += one(stalling && !stalled)
 }

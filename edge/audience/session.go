@@ -1,7 +1,6 @@
 package audience
 
 import (
-	"net/netip"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -11,24 +10,26 @@ import (
 const sampleInterval = 10 * time.Second
 
 // A session is one viewer of one channel. Its times are durations since the Counter began. What each request needs
-// lies in the first cache line.
+// lies in its first 64 bytes.
 type session struct {
+	id        uint64 // of viewer and channel
 	channel   *channel
 	heard     time.Duration // its last request that was looked at
 	last      time.Duration // its last segment
 	watched   time.Duration // the time between its segments
 	sampleAt  time.Duration // when its bitrate and latency are read next
-	own       uint64        // a hash of rendition
-	beside    uint64        // likewise of the one that it fetches beside it, as a rule the sound
+	own       uint32        // a hash of rendition
+	beside    uint32        // likewise of the one that it fetches beside it, as a rule the sound
 	watches   bool          // it has fetched a segment
 	pictures  bool          // rendition is known to have pictures
 	unsettled bool          // see [player.unsettled]
+	reports   bool          // its player has sent CMCD
 	country   [2]byte       // zero: not known
 
 	billed    time.Duration // how much of watched was added to the channel's
 	rendition string        // that it watches
-	client    netip.Addr
-	player    *player // nil: it sends no CMCD
+	site      site
+	player    player
 }
 
 // fetched notes a request for a segment of a rendition. It reports whether that is the rendition that the viewer
@@ -38,7 +39,7 @@ func (s *session) fetched(now time.Duration, rendition string, r *Request) bool 
 		s.watched += now - s.last
 	}
 	s.watches, s.last = true, max(s.last, now)
-	hash := xxhash.Sum64String(rendition)
+	hash := uint32(xxhash.Sum64String(rendition))
 	left := !s.pictures && now > s.sampleAt+sampleInterval // its own rendition has not been fetched for long
 	known := hash == s.own || hash == s.beside && !left
 	if known && (s.pictures || now < s.sampleAt) {

@@ -8,8 +8,6 @@ package cmcd
 import (
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-
 	"weir/internal/web"
 )
 
@@ -52,59 +50,6 @@ func OfEvent(record string) Data {
 // Present reports whether the player has sent anything.
 func (d *Data) Present() bool {
 	return len(d.texts[0])+len(d.texts[1])+len(d.texts[2])+len(d.texts[3]) > 0
-}
-
-// Session returns [Report.Session]. Where the sid is spelt as players spell it, nothing else is read.
-func (d *Data) Session() uint64 {
-	opens, closes, comma := `sid="`, `"`, ","
-	if d.escaped {
-		opens, closes, comma = "sid%3D%22", "%22", "%2C"
-	}
-	before, rest, found := strings.Cut(d.texts[0], opens)
-	if found && (before == "" || strings.HasSuffix(before, comma)) {
-		if id, _, ok := strings.Cut(rest, closes); ok && id != "" && len(id) <= maxSession && literal(id) {
-			return xxhash.Sum64String(id)
-		}
-	}
-	for _, text := range d.texts {
-		if strings.Contains(text, "sid") {
-			return d.Read().Session
-		}
-	}
-	return 0
-}
-
-// literal reports whether s has no escape of any kind.
-func literal(s string) bool {
-	return strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '\\') < 0 && strings.IndexByte(s, '+') < 0
-}
-
-// Eventful reports whether the data may tell of more than steady playback: of a first frame, a stall, an error or
-// a state other than playing.
-func (d *Data) Eventful() bool {
-	for _, text := range d.texts {
-		if text != "" && (strings.Contains(text, "bs") || strings.Contains(text, "msd") || has(text, "ec", 0) || has(text, "sta", Playing)) {
-			return true
-		}
-	}
-	return false
-}
-
-// has reports whether a dictionary, percent-encoded or not, may have a key with a value that does not begin with but.
-func has(text, key string, but byte) bool {
-	for {
-		i := strings.Index(text, key)
-		if i < 0 {
-			return false
-		}
-		text = text[i+len(key):]
-		switch {
-		case len(text) > 1 && text[0] == '=' && text[1] != but:
-			return true
-		case len(text) > 3 && text[:2] == "%3" && text[3] != but:
-			return true
-		}
-	}
 }
 
 // Read reads all of the data.

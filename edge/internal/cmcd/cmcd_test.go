@@ -42,8 +42,9 @@ var cases = map[string]Report{
 func TestReportsAreReadInEveryForm(t *testing.T) {
 	for text, want := range cases {
 		for i, d := range forms(text) {
-			if got := public(d.Read()); got != want || d.Session() != want.Session || !d.Present() {
-				t.Errorf("%s, form %d: %+v, session %d; want %+v", text, i, got, d.Session(), want)
+			session, _ := d.Skim()
+			if got := public(d.Read()); got != want || session != want.Session || !d.Present() {
+				t.Errorf("%s, form %d: %+v, session %d; want %+v", text, i, got, session, want)
 			}
 		}
 	}
@@ -52,7 +53,8 @@ func TestReportsAreReadInEveryForm(t *testing.T) {
 func TestHeaderFieldsGoBeforeTheQuery(t *testing.T) {
 	header := web.NewHeader("CMCD-Object", "br=(900;v)", "CMCD-Session", `sid="h",v=2`)
 	d := OfRequest("CMCD=bs", &header)
-	if r := d.Read(); r.Starved || r.Bitrate != 900_000 || d.Session() != xxhash.Sum64String("h") {
+	session, _ := d.Skim()
+	if r := d.Read(); r.Starved || r.Bitrate != 900_000 || session != xxhash.Sum64String("h") {
 		t.Errorf("%+v", r)
 	}
 	if d := OfRequest("xCMCD=bs&cmcd=bs", new(web.Header)); d.Present() {
@@ -63,13 +65,13 @@ func TestHeaderFieldsGoBeforeTheQuery(t *testing.T) {
 // A request that tells nothing new is not read, or every hit would pay for it.
 func TestAnOrdinaryReportIsNotEventful(t *testing.T) {
 	for i, d := range forms(`bl=(2000),br=(3000;v),cid="news",d=4000,ot=v,sf=h,sid="6e2fb550-c457-11e9-bbec-0800200c9a66",st=l,sta=p,v=2`) {
-		if d.Eventful() {
+		if _, eventful := d.Skim(); eventful {
 			t.Errorf("form %d", i)
 		}
 	}
 }
 
-// For any input, values stay in their bounds, all forms mean the same, and Eventful finds every start, stall and error.
+// For any input, values stay in their bounds, all forms mean the same, and Skim finds every start, stall and error.
 func FuzzRead(f *testing.F) {
 	for text := range cases {
 		f.Add(text)
@@ -77,7 +79,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		raw := OfRequest("CMCD="+text, new(web.Header))
 		raw.Read()
-		raw.Session()
+		raw.Skim()
 		if len(text) > MaxLength/3 {
 			return
 		}
@@ -89,8 +91,9 @@ func FuzzRead(f *testing.F) {
 		}
 		told := want.FirstFrame > 0 || want.Starved || want.Stalled > 0 || want.Error != "" || want.State != 0 && want.State != Playing
 		for i, d := range all {
-			if got := d.Read(); got != want || told && !d.Eventful() {
-				t.Errorf("form %d: %+v, eventful %v; want %+v", i, got, d.Eventful(), want)
+			_, eventful := d.Skim()
+			if got := d.Read(); got != want || told && !eventful {
+				t.Errorf("form %d: %+v, eventful %v; want %+v", i, got, eventful, want)
 			}
 		}
 	})
