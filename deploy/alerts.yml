@@ -329,3 +329,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} remembers as many viewers as it can, and does not count new ones"
           action: "They are served, but peaks and hours watched are too low. If so many watch, add edges. If not, a client makes up sessions: require tokens with a session, or lower clients.rate."
+
+      # The edge tries again at least once a minute, so a single fault is over before this fires.
+      - alert: WeirViewerTotalsDiskFails
+        expr: sum by (instance, kind) (increase(weir_viewers_disk_faults_total[3m])) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the disk with the day totals of viewers at {{ $labels.instance }} fails: {{ $labels.kind }}"
+          action: "Peaks, hours and bytes for the bill are in memory and on the other edges. weir viewers --days at this edge has the error: give viewers.dir room or permissions, or replace its disk. If no other edge saves them, keep a copy of weir viewers --days --json before a restart."

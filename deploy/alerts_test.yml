@@ -535,3 +535,20 @@ tests:
             exp_annotations:
               summary: "edge1 remembers as many viewers as it can, and does not count new ones"
               action: "They are served, but peaks and hours watched are too low. If so many watch, add edges. If not, a client makes up sessions: require tokens with a session, or lower clients.rate."
+
+  # viewers.dir of edge1 is full for ten minutes; that of edge2 fails once.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_viewers_disk_faults_total{instance="edge1", kind="write"}', values: "0 0+1x10 10x10"}
+      - {series: 'weir_viewers_disk_faults_total{instance="edge1", kind="read"}', values: "0x22"}
+      - {series: 'weir_viewers_disk_faults_total{instance="edge2", kind="write"}', values: "0 0 1x20"}
+    alert_rule_test:
+      - {alertname: WeirViewerTotalsDiskFails, eval_time: 4m}
+      - alertname: WeirViewerTotalsDiskFails
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: edge1, kind: write}
+            exp_annotations:
+              summary: "the disk with the day totals of viewers at edge1 fails: write"
+              action: "Peaks, hours and bytes for the bill are in memory and on the other edges. weir viewers --days at this edge has the error: give viewers.dir room or permissions, or replace its disk. If no other edge saves them, keep a copy of weir viewers --days --json before a restart."
+      - {alertname: WeirViewerTotalsDiskFails, eval_time: 16m}

@@ -349,7 +349,7 @@ func (e *edgeNode) openCensus(cfg *config.Edge) error {
 	if dir == "" && cfg.Cluster.StateDir != "" {
 		dir = filepath.Join(cfg.Cluster.StateDir, "viewers")
 	}
-	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: dir, Log: e.log})
+	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: dir, Log: e.log, Registerer: e.o.Registry})
 	e.life.background("census", e.census.Run)
 	return nil
 }
