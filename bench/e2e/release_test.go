@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -136,6 +137,9 @@ func (h *house) awaitCensus(edge string, bound time.Duration, want string) {
 func buildRelease(t *testing.T) string {
 	t.Helper()
 	need(t, "git", "tar")
+	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil && os.Getenv("CI") == "" {
+		t.Skipf("this copy of the repository lacks commit %s (git fetch --unshallow)", release)
+	}
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "source.tar")
 	for _, args := range [][]string{
