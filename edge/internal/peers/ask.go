@@ -96,7 +96,7 @@ func (p *Stage) askPeerOnce(ctx context.Context, peer Peer, whose func(key strin
 		answered = poll(o.HopTimeout/2, cancel, func() error { return p.checkAlive(ctx, peer) })
 	}
 	sent := p.withPurgeVersion(req)
-	resp, err := o.Sender.Send(ctx, cancel, peer, who, sent, patience)
+	resp, err := p.send(ctx, cancel, peer, who, sent, patience)
 	if !answered() && err == nil {
 		resp.Close()
 		err = request.ErrOwnerChanged
@@ -121,6 +121,21 @@ func (p *Stage) askPeerOnce(ctx context.Context, peer Peer, whose func(key strin
 	}
 	p.reportCuts(resp, peer)
 	return p.resumable(resp, r, req), nil
+}
+
+// send is [exchange.Sender.Send]. A request to the shield ends when the circuit breaker opens: it need
+// not find out again what another request has found, perhaps one that the same viewer has waited for.
+func (p *Stage) send(ctx context.Context, cancel context.CancelCauseFunc, peer Peer, who string, req *web.Request, patience time.Duration) (*web.Response, error) {
+	if who != "shield" {
+		return p.opts.Sender.Send(ctx, cancel, peer, who, req, patience)
+	}
+	stop := p.shieldBreaker.onOpen(func() { cancel(errShieldDown) })
+	resp, err := p.opts.Sender.Send(ctx, cancel, peer, who, req, patience)
+	if !stop() && err == nil {
+		resp.Close()
+		return nil, errShieldDown
+	}
+	return resp, err
 }
 
 // ownerCheckInterval is how often an edge that waits for a peer checks whether that peer still owns the
@@ -191,6 +206,7 @@ func (p *Stage) isFinal(resp *web.Response) bool {
 func notPeersFault(err error) bool {
 	return web.ReasonOf(err) == request.ReasonPool || // it was not asked: no connection was free
 		errors.Is(err, request.ErrOwnerChanged) || errors.Is(err, ErrOverloaded) ||
+		errors.Is(err, errShieldDown) || // another request has failed, not this one
 		errors.Is(err, errMissedPurges) || // it could not be told about a purge
 		errors.Is(err, errHeaderTooLong) // else viewers could make peers fail by sending long headers
 }

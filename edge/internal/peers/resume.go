@@ -175,7 +175,7 @@ func (s *resumableBody) resumeFromPeer(ctx context.Context, of Ring, who string,
 			break
 		}
 		rctx, cancel := context.WithCancelCause(ctx)
-		resp, err := p.opts.Sender.Send(rctx, cancel, peer, who, req, 2*p.opts.HopTimeout)
+		resp, err := p.send(rctx, cancel, peer, who, req, 2*p.opts.HopTimeout)
 		switch {
 		case ctx.Err() != nil:
 			if err == nil {
@@ -186,7 +186,7 @@ func (s *resumableBody) resumeFromPeer(ctx context.Context, of Ring, who string,
 			if err == nil {
 				resp.Close()
 			}
-			if web.ReasonOf(err) != request.ReasonPool { // else the request was not sent
+			if !notPeersFault(err) {
 				p.opts.Cluster.Failed(peer.Name())
 			}
 			p.opts.Sender.Failover(who)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"weir/edge/internal/request"
 	"weir/internal/web"
@@ -28,35 +29,60 @@ func (p *Stage) askShield(ctx context.Context, r *request.Request, req *web.Requ
 	return p.askOwners(ctx, p.opts.Shield, r, req)
 }
 
-// shieldSkipped reports whether the circuit breaker of the shield is open. It starts a health check in
-// the background when one is due.
+// errShieldDown ends a pending request to the shield when another one has found the shield unreachable.
+var errShieldDown = errors.New("the shield zone is unreachable")
+
+// shieldSkipped reports whether the circuit breaker of the shield is open.
 func (p *Stage) shieldSkipped(key string) bool {
-	open, probe := p.shieldBreaker.state()
+	open, probe := p.shieldBreaker.skip(key)
 	if probe {
-		go func() {
-			if p.checkShield(context.Background(), key) {
-				p.shieldBreaker.reset()
-				p.opts.Log.Info("shield zone reachable again")
-			}
-		}()
+		go p.probeShield()
 	}
 	return open
 }
 
-// checkShield sends a health check to the owner of key in the shield zone, and opens the circuit breaker
-// if it fails. The edge is not reported as failed: it would be skipped for long after its return.
+// probeShield sends a health check to the shield, and closes the circuit breaker or schedules the next
+// check. The checks do not wait for requests: the request that started one would go to an origin
+// although the shield is back, and an edge that owns few keys sends one only every few seconds.
+func (p *Stage) probeShield() {
+	key, ok := p.shieldBreaker.nextProbe()
+	switch {
+	case !ok:
+	case p.shieldAlive(context.Background(), key):
+		p.shieldBreaker.reset()
+		p.opts.Log.Info("shield zone reachable again")
+	default:
+		time.AfterFunc(breakerProbeInterval, p.probeShield)
+	}
+}
+
+// checkShield reports whether the shield may be asked for key. It sends a health check, and opens the
+// circuit breaker if that fails. It waits no longer if another request opens the breaker meanwhile.
 func (p *Stage) checkShield(ctx context.Context, key string) bool {
-	peer, _ := p.opts.Shield.Owner(key)
-	if peer != nil && p.checkAlive(ctx, peer) == nil {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer p.shieldBreaker.onOpen(cancel)()
+	if p.shieldAlive(ctx, key) {
 		return true
 	}
 	if ctx.Err() != nil {
 		return false // cancelled by this edge
 	}
-	if p.shieldBreaker.trip() {
+	news, probe := p.shieldBreaker.trip(key)
+	if news {
 		p.opts.Log.Warn("shield zone unreachable, asking the origins directly")
 	}
+	if probe {
+		go p.probeShield()
+	}
 	return false
+}
+
+// shieldAlive sends a health check to the owner of key in the shield zone. If it fails, the edge is not
+// reported as failed: it would be skipped for long after its return.
+func (p *Stage) shieldAlive(ctx context.Context, key string) bool {
+	peer, _ := p.opts.Shield.Owner(key)
+	return peer != nil && p.checkAlive(ctx, peer) == nil
 }
 
 // shieldRefused logs that a peer has refused to act as the shield of this edge.
