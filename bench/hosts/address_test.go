@@ -16,7 +16,8 @@ func TestEdgesAdvertiseWhereOthersReachThem(t *testing.T) {
 	needHosts(t)
 	const docker = "link add docker0 type bridge, addr add 172.17.0.1/16 dev docker0, link set docker0 up"
 	f := func(name, net, more, join, want string) {
-		t.Run(name, func(t *testing.T) {
+		t.Run(name, func(test *testing.T) {
+			t := recorder{test}
 			t.Parallel()
 			p := newPair(t, net, more)
 			p.start(0, join)
@@ -33,7 +34,8 @@ func TestEdgesAdvertiseWhereOthersReachThem(t *testing.T) {
 }
 
 // A machine gets another address while its edge runs, as by DHCP: the others find it there.
-func TestAnEdgeThatMovesIsFollowed(t *testing.T) {
+func TestAnEdgeThatMovesIsFollowed(test *testing.T) {
+	t := recorder{test}
 	needHosts(t)
 	t.Parallel()
 	p := newPair(t, "11.0.#.$/24", "")
@@ -55,7 +57,7 @@ type pair struct {
 }
 
 // newPair gives both the address in net and, by lines for ip, more.
-func newPair(t *testing.T, net, more string) *pair {
+func newPair(t testing.TB, net, more string) *pair {
 	t.Helper()
 	p := &pair{world: &world{TB: t, dir: t.TempDir(), nth: int(worlds.Add(1))}}
 	p.net = p.own(net)

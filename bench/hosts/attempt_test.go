@@ -15,11 +15,13 @@ type attempt struct {
 
 	mu       sync.Mutex // guards what follows
 	failed   bool
+	missed   []string
 	cleanups []func()
 }
 
 // bestOfThree runs until nothing fails, three times at most. All runs are logged.
-func bestOfThree(t *testing.T, run func(t testing.TB)) {
+func bestOfThree(test *testing.T, run func(t testing.TB)) {
+	t := recorder{test}
 	t.Helper()
 	for i := 1; ; i++ {
 		a := &attempt{TB: t}
@@ -34,7 +36,7 @@ func bestOfThree(t *testing.T, run func(t testing.TB)) {
 			return
 		}
 		if i == 3 {
-			t.Fatal("each of three attempts failed")
+			t.Fatalf("each of three attempts failed, the last with:\n%s", a.misses())
 		}
 		t.Logf("attempt %d failed", i)
 	}
@@ -46,6 +48,13 @@ func hard(t testing.TB) testing.TB {
 		return a.TB
 	}
 	return t
+}
+
+// misses are the messages with which the attempt failed.
+func (a *attempt) misses() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return strings.Join(a.missed, "\n")
 }
 
 // end does what Cleanup was given, the last first.
@@ -88,7 +97,11 @@ func (a *attempt) FailNow() { a.Fail(); runtime.Goexit() }
 func (a *attempt) Error(args ...any) {
 	a.Helper()
 	a.Fail()
-	a.Log("missed:", strings.TrimSuffix(fmt.Sprintln(args...), "\n"))
+	what := strings.TrimSuffix(fmt.Sprintln(args...), "\n")
+	a.Log("missed:", what)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.missed = append(a.missed, what)
 }
 
 func (a *attempt) Errorf(format string, args ...any) {

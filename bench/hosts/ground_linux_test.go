@@ -64,7 +64,7 @@ func among(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, "hosts:", err)
 		return noGround
 	}
-	return m.Run()
+	return runTests(m)
 }
 
 // newHost makes a host with an address.

@@ -33,17 +33,23 @@ func TestMain(m *testing.M) {
 	code, err := enter()
 	if err != nil {
 		why = err.Error()
-		code = m.Run()
+		code = runTests(m)
 	}
 	_ = os.RemoveAll(dir)
 	os.Exit(code)
+}
+
+// runTests runs the tests, and then repeats their failures.
+func runTests(m *testing.M) int {
+	defer failures.print(os.Stdout)
+	return m.Run()
 }
 
 // why there are no hosts but loopback addresses; "": there are.
 var why string
 
 // needHosts skips a test of what a loopback address cannot do.
-func needHosts(t *testing.T) {
+func needHosts(t testing.TB) {
 	t.Helper()
 	if why != "" {
 		t.Skipf("no hosts to cut off from each other: %s", why)

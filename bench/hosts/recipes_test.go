@@ -26,7 +26,8 @@ var (
 
 // Each recipe of docs/channels.md is a config with which its channels play, as it stands there, on a machine where
 // there are the sources that it names.
-func TestRecipesOfChannelsPlay(t *testing.T) {
+func TestRecipesOfChannelsPlay(test *testing.T) {
+	t := recorder{test}
 	needHosts(t)
 	page, err := os.ReadFile("../../docs/channels.md")
 	if err != nil {
@@ -74,7 +75,8 @@ func TestRecipesOfChannelsPlay(t *testing.T) {
 		t.Errorf("the page has %d recipes, and there are sources for %d", len(recipes), len(sources))
 	}
 	for i, r := range recipes {
-		t.Run(r[1], func(t *testing.T) {
+		t.Run(r[1], func(test *testing.T) {
+			t := recorder{test}
 			t.Parallel()
 			w := &world{TB: t, dir: t.TempDir(), nth: int(worlds.Add(1))}
 			addr := fmt.Sprintf("198.18.251.%d", i+1)

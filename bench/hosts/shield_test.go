@@ -11,7 +11,8 @@ import (
 // each object. Then every packet between the shield and the others gets lost, without a word to
 // anybody: viewers of the others wait once, for no longer than it takes to find out, nothing fails,
 // and each zone asks the origin for itself until the shield is back.
-func TestThreeZonesAskTheOriginOnce(t *testing.T) {
+func TestThreeZonesAskTheOriginOnce(test *testing.T) {
+	t := recorder{test}
 	needHosts(t)
 	t.Parallel()
 	w := build(t, plan{edges: 6, zones: 3})

@@ -10,7 +10,7 @@ import (
 )
 
 // Garbage, and lengths that nobody means, come at the gossip ports by packets and streams.
-func garbage(w *world, t *testing.T) {
+func garbage(w *world, t testing.TB) {
 	before, memory := w.refusedGossip(), map[*node]float64{}
 	for _, e := range w.edges {
 		memory[e] = e.memory()

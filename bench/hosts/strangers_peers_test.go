@@ -20,7 +20,7 @@ import (
 
 // Who asks the peer listener without a proof, with one that was used, or made for another
 // question, by another secret or for another edge, gets nothing.
-func atThePeerListener(w *world, t *testing.T) {
+func atThePeerListener(w *world, t testing.TB) {
 	e := w.edges[0]
 	target := "/live/cam/hi/index.m3u8"
 	proof := func(secret, path string) string { return signed(t, secret, path) }
@@ -60,7 +60,7 @@ func atThePeerListener(w *world, t *testing.T) {
 }
 
 // signed is a proof of membership for one question, of nobody in particular.
-func signed(t *testing.T, secret, path string) string {
+func signed(t testing.TB, secret, path string) string {
 	t.Helper()
 	c, err := cluster.New(member("z", []byte(secret)))
 	if err != nil {
@@ -72,7 +72,7 @@ func signed(t *testing.T, secret, path string) string {
 }
 
 // signedFor is one for a certain member.
-func signedFor(t *testing.T, to, path string) (proof string) {
+func signedFor(t testing.TB, to, path string) (proof string) {
 	t.Helper()
 	var net memnet.Network
 	o, other := member("z", []byte(secret)), member(to, []byte(secret))
@@ -110,7 +110,7 @@ func signedFor(t *testing.T, to, path string) (proof string) {
 }
 
 // ask is one request over a connection of its own.
-func ask(t *testing.T, method, addr, target string, header map[string]string) (*http.Response, string) {
+func ask(t testing.TB, method, addr, target string, header map[string]string) (*http.Response, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+addr+target, nil)
 	if err != nil {
@@ -132,7 +132,7 @@ func ask(t *testing.T, method, addr, target string, header map[string]string) (*
 
 // Where viewers ask, a proof of membership is worth no token, and what edges say to each other
 // means nothing.
-func atTheViewersListener(w *world, t *testing.T) {
+func atTheViewersListener(w *world, t testing.TB) {
 	target := "/live/cam/hi/index.m3u8"
 	between := map[string]string{"Weir-Slice": "0", "Weir-Listed": "1", "Weir-Hinted": "1"}
 	for _, e := range w.edges {

@@ -14,7 +14,8 @@ import (
 
 // What comes from strangers is refused, counted and told in a few lines, and viewers notice none
 // of it.
-func TestStrangersAreRefused(t *testing.T) {
+func TestStrangersAreRefused(test *testing.T) {
+	t := recorder{test}
 	p := plan{edges: 3, tokens: true}
 	w := build(t, p)
 	c := w.encode("cam", 2, 30_000)
@@ -25,8 +26,9 @@ func TestStrangersAreRefused(t *testing.T) {
 		a.read(w, e, 400*time.Millisecond, &over)
 	}
 	time.Sleep(2 * time.Second)
-	f := func(name string, f func(w *world, t *testing.T)) {
-		t.Run(name, func(t *testing.T) {
+	f := func(name string, f func(w *world, t testing.TB)) {
+		t.Run(name, func(test *testing.T) {
+			t := recorder{test}
 			before, began := map[*node]int{}, time.Now()
 			for _, e := range w.edges {
 				before[e] = e.lines("")
@@ -68,7 +70,7 @@ func (w *world) refusedGossip() (n int) {
 }
 
 // An edge with another key knocks for as long as it lives, at all seeds, and stays alone.
-func wrongKey(w *world, t *testing.T) {
+func wrongKey(w *world, t testing.TB) {
 	x := w.node("x", 99)
 	w.file("other.key", strings.ToUpper(secret)+"\n")
 	w.file("x.yaml", w.config(x, plan{origin: "http://" + w.origin.view, tokens: true}, x.gossip, []string{w.edges[0].seed, w.edges[1].seed, w.edges[2].seed}, "other.key"))
@@ -88,7 +90,7 @@ func wrongKey(w *world, t *testing.T) {
 }
 
 // One that has the secret, and is of another cluster, stays out as well.
-func otherCluster(w *world, t *testing.T) {
+func otherCluster(w *world, t testing.TB) {
 	o := member("y", []byte(secret))
 	o.Label, o.Bind, o.Join = "another", here()+":0", []string{w.edges[0].seed, w.edges[1].seed}
 	y, err := cluster.New(o)
