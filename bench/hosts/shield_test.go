@@ -15,7 +15,7 @@ func TestThreeZonesAskTheOriginOnce(test *testing.T) {
 	t := recorder{test}
 	needHosts(t)
 	t.Parallel()
-	w := build(t, plan{edges: 6, zones: 3})
+	w := build(t, plan{edges: 6, zones: 3, noRamp: true})
 	c := w.encode("cam", 2, 30_000)
 	a := newAudience(c)
 	time.Sleep(4 * time.Second)
@@ -36,13 +36,14 @@ func TestThreeZonesAskTheOriginOnce(test *testing.T) {
 	time.Sleep(20 * time.Second)
 	healed := time.Now()
 	w.heal()
-	whole := eventually(t, 3*wholeSoon, "the zones know each other", func() error {
+	eventually(t, 3*wholeSoon, "the zones know each other", func() error {
 		var errs []error
 		for _, e := range w.edges {
 			errs = append(errs, e.sees(len(w.edges)))
 		}
 		return errors.Join(errs...)
 	})
+	back := time.Now()
 	time.Sleep(6 * time.Second)
 	over.Store(true)
 	a.content(w.edges...)
@@ -64,5 +65,5 @@ func TestThreeZonesAskTheOriginOnce(test *testing.T) {
 	}
 	f("with a shield", time.Time{}, cut.Add(-time.Second), 1)
 	f("it is cut off", cut.Add(5*time.Second), healed.Add(-time.Second), 3)
-	f("it is back", healed.Add(whole+2*time.Second), time.Now(), 1)
+	f("it is back", back.Add(2*time.Second), time.Now(), 1)
 }

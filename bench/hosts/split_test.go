@@ -26,7 +26,7 @@ func TestACutRingServesAndHeals(t *testing.T) {
 }
 
 func cutRing(t testing.TB) {
-	w := build(t, plan{edges: 5})
+	w := build(t, plan{edges: 5, noRamp: true})
 	c := w.encode("cam", 2, 30_000)
 	a := newAudience(c)
 	var over atomic.Bool
@@ -48,6 +48,7 @@ func cutRing(t testing.TB) {
 		}
 		return errors.Join(errs...)
 	})
+	back := time.Now()
 	if whole > wholeSoon {
 		t.Errorf("whole %v after the cut was healed, want %v", whole, wholeSoon)
 	}
@@ -72,8 +73,8 @@ func cutRing(t testing.TB) {
 		t.Errorf("the cut was noticed after %v, want %v", noticed.Sub(cut).Round(100*time.Millisecond), 2*splitFor/3)
 	}
 	f("cut", noticed.Add(time.Second), healed.Add(-time.Second), 2)
-	f("while it heals", healed.Add(-time.Second), healed.Add(whole+time.Second), len(w.edges))
-	f("whole again", healed.Add(whole+time.Second), time.Now(), 1)
+	f("while it heals", healed.Add(-time.Second), back.Add(time.Second), len(w.edges))
+	f("whole again", back.Add(time.Second), time.Now(), 1)
 }
 
 // noticed is when the last edge had declared dead as many others as it was cut off from; all is

@@ -35,6 +35,7 @@ type plan struct {
 	origin string // base URL of what stands for the origin; "": a weir
 	tokens bool   // viewers need some
 	zones  int    // a, b, c, ..., of as many edges each, for which a is the shield; 0: there are none
+	noRamp bool   // edges have their full share at once: else keys move 30 s after the start, when edges end their ramps
 	more   string // lines of each edge's config
 	debug  bool   // edges say more
 	// advertise says how others reach an edge's gossip, where that is not where it listens.
@@ -119,6 +120,10 @@ func (w *world) config(n *node, p plan, advertise string, seeds []string, key st
 	if p.debug {
 		level = "debug"
 	}
+	cluster := p.zone(n)
+	if p.noRamp {
+		cluster += ", ramp: 0s"
+	}
 	if p.tokens {
 		p.more += "tokens: {keys: [{id: k1, alg: HS256, file: k1.secret}]}\n"
 	}
@@ -131,7 +136,7 @@ cluster: {bind: %s, advertise: %s, peers: %s, join: [%s], secret_file: %s%s}
 admin: {listen: %s, token_file: admin.token}
 log: {level: %s}
 drain: {delay: 0s, timeout: 2s}
-`, n.view, n.name, p.origin, n.gossip, advertise, n.peers, strings.Join(seeds, ", "), key, p.zone(n), strings.TrimPrefix(n.admin, "http://"), level) + p.more
+`, n.view, n.name, p.origin, n.gossip, advertise, n.peers, strings.Join(seeds, ", "), key, cluster, strings.TrimPrefix(n.admin, "http://"), level) + p.more
 }
 
 // node makes a node on a host of its own and starts nothing. It ends with the test.
