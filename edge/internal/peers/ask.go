@@ -119,8 +119,7 @@ func (p *Stage) askPeerOnce(ctx context.Context, peer Peer, whose func(key strin
 	if err != nil {
 		return nil, err
 	}
-	p.reportCuts(resp, peer)
-	return p.resumable(resp, r, req), nil
+	return p.fromPeer(resp, peer, r, req), nil
 }
 
 // send is [exchange.Sender.Send]. A request to the shield ends when the circuit breaker opens: it need
@@ -216,11 +215,16 @@ var ErrNotPeer = errors.New("no edge of this cluster responds at the peer's addr
 // errHeaderTooLong says that a request exceeds limits.header of the peer, though not that of this edge.
 var errHeaderTooLong = errors.New("the request header exceeds the peer's limits.header")
 
-// reportCuts treats the peer as failed if it cuts the body of its response short.
-func (p *Stage) reportCuts(resp *web.Response, peer Peer) {
+// fromPeer is resumable for the response of a peer, which counts as failed if it cuts the body short.
+func (p *Stage) fromPeer(resp *web.Response, peer Peer, r *request.Request, req *web.Request) *web.Response {
 	if h, ok := resp.Body.(*exchange.UpstreamBody); ok {
 		h.OnCut = func(ctx context.Context, why error) { p.bodyCut(ctx, peer, why) }
 	}
+	resp = p.resumable(resp, r, req)
+	if s, ok := resp.Body.(*resumableBody); ok {
+		s.peer = peer
+	}
+	return resp
 }
 
 // bodyCut handles a body that a peer has cut short. If the peer does not answer a health check any more,
@@ -228,7 +232,7 @@ func (p *Stage) reportCuts(resp *web.Response, peer Peer) {
 // would separate the edges because of an origin that cuts bodies, and each edge would ask that origin. A
 // peer whose body stalled counts as failed in any case.
 func (p *Stage) bodyCut(ctx context.Context, peer Peer, why error) {
-	if web.StatusOf(why) == http.StatusGatewayTimeout || p.checkAlive(ctx, peer) != nil && ctx.Err() == nil {
+	if errors.Is(why, request.ErrPeerSilent) || web.StatusOf(why) == http.StatusGatewayTimeout || p.checkAlive(ctx, peer) != nil && ctx.Err() == nil {
 		p.opts.Cluster.Failed(peer.Name())
 	}
 }

@@ -51,8 +51,7 @@ func (p *Stage) askFormer(ctx context.Context, r *request.Request, req *web.Requ
 		resp.Close()
 		return nil
 	}
-	p.reportCuts(resp, peer)
-	return p.resumable(resp, r, req)
+	return p.fromPeer(resp, peer, r, req)
 }
 
 // peerBackoff remembers former owners that did not respond in time, so that not every request waits for

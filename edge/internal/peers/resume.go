@@ -22,6 +22,7 @@ type resumableBody struct {
 	stage       *Stage
 	request     *request.Request
 	peerRequest *web.Request // as it was sent to an edge
+	peer        Peer         // that sends the first response; nil: an origin does
 	part        request.ByteRange
 
 	originsOnly bool // the rest from a peer was cut short, too: only origins are asked from now on
@@ -74,7 +75,7 @@ const (
 // Drain implements [web.Drainer].
 func (s *resumableBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	sink := &exchange.TrackingWriter{Dest: w}
-	n, err := web.Copy(ctx, sink, s.Body, 0)
+	n, err := s.copy(ctx, sink, s.peer, s.Body, 0)
 	if err == nil || ctx.Err() != nil || sink.Err != nil {
 		return n, err
 	}
@@ -146,7 +147,7 @@ func (s *resumableBody) resume(ctx context.Context, w *exchange.TrackingWriter, 
 			resp.Close()
 			return false, nil
 		}
-		if n, verdict = s.copyRest(ctx, w, resp, skip, at); verdict != nil && w.Err == nil && ctx.Err() == nil {
+		if n, verdict = s.copyRest(ctx, w, nil, resp, skip, at); verdict != nil && w.Err == nil && ctx.Err() == nil {
 			cut = verdict
 		}
 		return true, cut
@@ -197,7 +198,7 @@ func (s *resumableBody) resumeFromPeer(ctx context.Context, of Ring, who string,
 			resp.Close() // an origin may still have the rest
 			break
 		}
-		n, err := s.copyRest(ctx, w, resp, skip, at)
+		n, err := s.copyRest(ctx, w, peer, resp, skip, at)
 		if err != nil && w.Err == nil && ctx.Err() == nil {
 			s.originsOnly = true
 			p.bodyCut(ctx, peer, err)
@@ -289,14 +290,22 @@ func (s *resumableBody) continues(resp *web.Response, from, at int64) (skip int6
 }
 
 // copyRest writes the body of a response without its first skip bytes. That is what follows from
-// position at on.
-func (s *resumableBody) copyRest(ctx context.Context, w *exchange.TrackingWriter, resp *web.Response, skip, at int64) (int64, error) {
+// position at on. Peer is nil if the response is an origin's.
+func (s *resumableBody) copyRest(ctx context.Context, w *exchange.TrackingWriter, peer Peer, resp *web.Response, skip, at int64) (int64, error) {
 	defer resp.Close()
-	n, err := web.Copy(ctx, w, resp.Body.(*exchange.UpstreamBody).Body, skip) // streamed, not buffered first
+	n, err := s.copy(ctx, w, peer, resp.Body.(*exchange.UpstreamBody).Body, skip) // streamed, not buffered first
 	if length := s.part.Length(); err == nil && length >= 0 && at-s.part.First+n != length {
 		err = fmt.Errorf("%w: at %d bytes of %d", web.ErrAborted, at-s.part.First+n, length)
 	}
 	return n, err
+}
+
+// copy writes body from off on. It gives a silent peer up only if the rest can be had elsewhere.
+func (s *resumableBody) copy(ctx context.Context, w *exchange.TrackingWriter, peer Peer, body web.Body, off int64) (int64, error) {
+	if peer == nil || s.part.ETag == "" {
+		return web.Copy(ctx, w, body, off)
+	}
+	return s.stage.copyWhileAlive(ctx, w, peer, body, off)
 }
 
 // setRelaying records whether the rest of the body comes from a peer.
