@@ -39,16 +39,7 @@ func followsABody(t testing.TB) {
 		}
 	}
 	begin(0, w.edges[0])
-	var owner *node
-	eventually(t, 5*time.Second, "somebody asks the origin", func() error {
-		for _, e := range w.edges {
-			if e.count(`weir_edge_upstream_requests_total{result="2xx",upstream="origin"}`) > 0 {
-				owner = e
-				return nil
-			}
-		}
-		return fmt.Errorf("nobody did")
-	})
+	owner := w.firstToAskOrigin()
 	for i := range objects {
 		for _, e := range w.edges {
 			if i > 0 || e != w.edges[0] {
@@ -80,6 +71,57 @@ func followsABody(t testing.TB) {
 			t.Errorf("object %d was asked of the origin %d times, want at most 2", i, n)
 		}
 	}
+}
+
+// Every packet from the owner gets lost while its body is on its way. A viewer of the other edge
+// gets all of it, after a pause of two seconds and not of fetch.stall_timeout.
+func TestBodyOfOwnerThatIsCutOffIsResumedSoon(t *testing.T) {
+	needHosts(t)
+	t.Parallel()
+	bestOfThree(t, ownerIsCutOff)
+}
+
+func ownerIsCutOff(t testing.TB) {
+	o := newSlowOrigin(t, 1, 4<<20)
+	w := build(t, plan{edges: 2, origin: o.base})
+	var crowd sync.WaitGroup
+	defer crowd.Wait()
+	for _, e := range w.edges {
+		client := w.client(e.view)
+		crowd.Go(func() {
+			if body, err := get(t.Context(), client, o.path(0)); err != nil || sha256.Sum256(body) != o.sums[0] {
+				t.Errorf("a viewer of %s got %d bytes that are not the object: %v", e.name, len(body), err)
+			}
+		})
+	}
+	w.firstToAskOrigin()
+	time.Sleep(500 * time.Millisecond)
+	w.split(w.edges[:1], w.edges[1:])
+	cut := time.Now()
+	crowd.Wait()
+	took, asked := time.Since(cut), o.log()[0]
+	t.Logf("viewers had all of it %v after the cut; the origin was asked %q", took.Round(time.Millisecond), asked)
+	if took > 7*time.Second { // the pause, and the 2.6 s that the origin takes at most
+		t.Errorf("viewers had all of it only %v after the cut", took)
+	}
+	if len(asked) != 2 || asked[1] == "" {
+		t.Errorf("the origin was asked %q, want once for the object and once for the rest", asked)
+	}
+}
+
+// firstToAskOrigin waits until an edge has a response from the origin, and returns that edge.
+func (w *world) firstToAskOrigin() (first *node) {
+	w.Helper()
+	eventually(w, 5*time.Second, "somebody asks the origin", func() error {
+		for _, e := range w.edges {
+			if e.count(`weir_edge_upstream_requests_total{result="2xx",upstream="origin"}`) > 0 {
+				first = e
+				return nil
+			}
+		}
+		return fmt.Errorf("nobody did")
+	})
+	return first
 }
 
 type result struct {
