@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -98,5 +99,16 @@ func (w *world) together(a *audience) (asked int) {
 			asked++
 		}
 	}
+	// The origin logs a request after it has answered it.
+	eventually(w, 2*time.Second, "the origin's log names all segments", func() error {
+		logged := map[string]bool{}
+		for _, f := range w.fetches() {
+			logged[f.path] = true
+		}
+		if len(logged) < asked {
+			return fmt.Errorf("it names %d of %d", len(logged), asked)
+		}
+		return nil
+	})
 	return asked
 }
