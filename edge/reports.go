@@ -91,18 +91,26 @@ func (e *Edge) readReport(req *web.Request, q *parsedRequest) (string, error) {
 	return text, nil
 }
 
-// countViewer tells the audience of a response, and a player that sends CMCD of the edge's load.
-func (e *Edge) countViewer(req *web.Request, q *parsedRequest, resp *web.Response, now time.Time) {
-	r := e.audienceRequest(req, q, now)
+// expectViewer fills r in, and announces it to the audience.
+func (e *Edge) expectViewer(r *audience.Request, req *web.Request, q *parsedRequest, now time.Time) {
+	*r = e.audienceRequest(req, q, now)
 	r.CMCD = cmcd.OfRequest(req.Query, &req.Header)
 	switch {
-	case resp.Status >= http.StatusMultipleChoices || req.Method != http.MethodGet:
+	case req.Method != http.MethodGet:
 	case q.Class == cache.Segment:
 		r.Kind = audience.Segment
 	case q.Class == cache.Playlist:
 		r.Kind = audience.Playlist
 	}
-	resp.Sent = e.opts.Audience.Record(&r)
+	e.opts.Audience.Expect(r)
+}
+
+// countViewer tells the audience of a response, and a player that sends CMCD of the edge's load.
+func (e *Edge) countViewer(r *audience.Request, resp *web.Response) {
+	if resp.Status >= http.StatusMultipleChoices {
+		r.Kind = audience.File
+	}
+	resp.Sent = e.opts.Audience.Record(r)
 	if r.CMCD.Present() {
 		e.cmsd.add(resp, e.shedder.Level.Load() > 0)
 	}
@@ -112,7 +120,9 @@ func (e *Edge) countViewer(req *web.Request, q *parsedRequest, resp *web.Respons
 // error only once. It returns resp.
 func (e *Edge) readFailed(req *web.Request, q *parsedRequest, resp *web.Response) *web.Response {
 	if e.opts.Audience != nil && q.Grant.Client().IsValid() {
-		e.countViewer(req, q, resp, time.Now())
+		var viewer audience.Request
+		e.expectViewer(&viewer, req, q, time.Now())
+		e.countViewer(&viewer, resp)
 	}
 	return resp
 }

@@ -102,7 +102,7 @@ func TestEventReportsNeedATokenAndAreBounded(t *testing.T) {
 			post(413, tok+path, strings.Repeat(failure, maxRecords+1))
 			post(413, tok+path, failure+strings.Repeat("x", maxReportBytes))
 			post(400, tok+path, "e=t,sid=\"a\"\ne=e,sid=\"b\"")
-			post(204, tok+path, "e=ps,sid=\"a\",sta=r,ts=1000,v=2\r\n\r\ne=ps,sid=\"a\",sta=p,ts=1700,v=2\r\n")
+			post(204, tok+path, "\uFEFFe=ps,sid=\"a\",sta=r,ts=1000,v=2\r\n\r\ne=ps,sid=\"a\",sta=p,ts=1700,v=2\r\n")
 			e.shedder.Level.Store(1)
 			post(429, tok+path, failure)
 			e.shedder.Level.Store(0)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/edge/audience"
 	"weir/edge/internal/access"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/live"
@@ -22,6 +23,10 @@ import (
 // answer makes the response for a viewer from a cached object, which it releases.
 func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o *cache.Object, how cache.Outcome, from request.Source) (*web.Response, error) {
 	now := q.Time()
+	var viewer audience.Request
+	if e.opts.Audience != nil {
+		e.expectViewer(&viewer, req, q, now)
+	}
 	s := statusParams{how: how, fwd: q.fwd, upstream: q.upstream, ttl: o.TTL(now), from: from}
 	s.stored = how == cache.Hit || o.Stored(now)
 	e.live.RecordRequest(&q.Target, now)
@@ -72,7 +77,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	e.reply.status.add(resp, s)
 	e.reply.cors.add(req, resp)
 	if e.opts.Audience != nil {
-		e.countViewer(req, q, resp, now)
+		e.countViewer(&viewer, resp)
 	}
 	e.reply.count(q.Class, outcome(how), resp.Status)
 	if q.Blocking {

@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -137,7 +136,7 @@ func (h *house) awaitCensus(edge string, bound time.Duration, want string) {
 func buildRelease(t *testing.T) string {
 	t.Helper()
 	need(t, "git", "tar")
-	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil && os.Getenv("CI") == "" {
+	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil {
 		t.Skipf("this copy of the repository lacks commit %s (git fetch --unshallow)", release)
 	}
 	dir := t.TempDir()

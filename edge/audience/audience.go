@@ -48,11 +48,13 @@ type Counter struct {
 	addresses int        // how many the last count found; guarded by counting
 }
 
-const shards = 256
+// With more shards their locks too would have to be read from memory; with fewer a count would hold each for longer.
+const shards = 64
 
 type shard struct {
 	mu    sync.Mutex
-	table // guarded by mu, with all that it holds
+	table          // guarded by mu, with all that it holds
+	_     [16]byte // a cache line of its own
 }
 
 // New returns a Counter without any sessions.
@@ -74,6 +76,16 @@ type Request struct {
 	Header  *web.Header
 	CMCD    cmcd.Data
 	Catalog Catalog
+
+	identity // set by Expect
+}
+
+// An identity says whose a request is.
+type identity struct {
+	known             bool
+	prefix, rendition string
+	eventful          bool   // its CMCD may tell of more than steady playback
+	id                uint64 // of the session, if the request is eventful or for a segment
 }
 
 // A Kind is what a request is for.
@@ -93,29 +105,42 @@ type Catalog interface {
 	HasPictures(path string) bool
 }
 
+// Expect may be called ahead of [Counter.Record], so that the processor reads the viewer's session from memory
+// while the caller makes the response. Between the two the caller may only change r.Kind to File.
+func (c *Counter) Expect(r *Request) {
+	r.known = true
+	r.prefix, r.rendition = split(r.Path)
+	var sid uint64
+	if r.CMCD.Present() {
+		sid, r.eventful = r.CMCD.Skim()
+	}
+	if r.eventful = r.eventful || r.Kind == Event; !r.eventful && r.Kind != Segment {
+		return
+	}
+	r.id = mix(xxhash.Sum64String(r.prefix), viewerOf(r, sid))
+	sh := &c.shards[r.id%shards]
+	sh.mu.Lock()
+	sh.expect(r.id)
+	sh.mu.Unlock()
+}
+
 // Record notes a request. It returns the counter to which the bytes of the response are to be added.
 func (c *Counter) Record(r *Request) *atomic.Int64 {
-	prefix, rendition := split(r.Path)
-	ch := c.channels.of(prefix, r.Kind == Playlist || r.Kind == Segment, r.Now)
-	reports := r.CMCD.Present()
-	if r.Kind != Segment && (!reports || ch == c.channels.other) {
+	if !r.known {
+		c.Expect(r)
+	}
+	r.known = false // the caller may use r again
+	ch := c.channels.of(r.prefix, r.Kind == Playlist || r.Kind == Segment, r.Now)
+	if r.Kind != Segment && (!r.eventful || ch == c.channels.other) {
 		return &ch.bytes
 	}
-	var sid uint64
-	var eventful bool
-	if reports {
-		sid, eventful = r.CMCD.Skim()
-	}
-	if eventful = eventful || r.Kind == Event; !eventful && r.Kind != Segment {
-		return &ch.bytes
-	}
-	key, now := mix(ch.hash, viewerOf(r, sid)), r.Now.Sub(c.began)
-	sh := &c.shards[key%shards]
+	now := r.Now.Sub(c.began)
+	sh := &c.shards[r.id%shards]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	s := sh.find(key)
+	s := sh.find(r.id)
 	if s == nil {
-		s = c.begin(sh, key, ch, r)
+		s = c.begin(sh, ch, r)
 	}
 	if s == nil {
 		return &ch.bytes
@@ -124,8 +149,8 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	if now-s.last > Window && !s.player.inStall {
 		s.watches = false // it plays elsewhere, though its events may still come here
 	}
-	sample := r.Kind == Segment && s.fetched(now, rendition, r) && s.sampleDue(now)
-	if reports && (sample || eventful || s.unsettled) {
+	sample := r.Kind == Segment && s.fetched(now, r) && s.sampleDue(now)
+	if r.CMCD.Present() && (sample || r.eventful || s.unsettled) {
 		c.read(s, r, now)
 	}
 	return &ch.bytes
@@ -133,7 +158,7 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 
 // begin makes a session, unless there are too many. Half of the room is kept for those who fetch segments. The
 // caller holds sh.mu.
-func (c *Counter) begin(sh *shard, key uint64, ch *channel, r *Request) *session {
+func (c *Counter) begin(sh *shard, ch *channel, r *Request) *session {
 	room := max(c.opts.MaxViewers/shards, 2)
 	if r.Kind != Segment {
 		room /= 2
@@ -142,7 +167,7 @@ func (c *Counter) begin(sh *shard, key uint64, ch *channel, r *Request) *session
 		c.metrics.uncounted.Inc()
 		return nil
 	}
-	s := session{id: key, channel: ch, site: siteOf(r.Client)}
+	s := session{id: r.id, channel: ch, site: siteOf(r.Client)}
 	if c.opts.Country != nil {
 		copy(s.country[:], c.opts.Country(r.Client))
 	}

@@ -266,7 +266,8 @@ func TestAPlayerHasOneVoice(t *testing.T) {
 }
 
 func TestWhatIsRememberedIsBounded(t *testing.T) {
-	c := New(Options{MaxViewers: 100 * shards})
+	const most = 25_600
+	c := New(Options{MaxViewers: most})
 	v := client{c: c, address: "192.0.2.1"}
 	for i := range maxFilms + 10 {
 		v.send(Playlist, fmt.Sprintf("/vod/%d/index.m3u8", i), "")
@@ -274,14 +275,14 @@ func TestWhatIsRememberedIsBounded(t *testing.T) {
 	v.send(Playlist, "/live/\xff/index.m3u8", "")
 	v.send(File, "/live/file/logo.png", "")
 	v.send(Event, "/live/made-up/_cmcd", "bs")
-	for i := range 200 * shards {
+	for i := range 2 * most {
 		v.send(Segment, fmt.Sprintf("/live/news/%d0p/1.ts", i%100), fmt.Sprintf(`sid="%d"`, i))
 	}
 	news := counted(c, "news")
 	if len(c.Snapshot().Channels) != maxFilms+2 || counted(c, Other).Bytes != 1300 || testutil.ToFloat64(c.metrics.stalls.WithLabelValues(Other)) != 0 {
 		t.Errorf("%d channels, other %+v", len(c.Snapshot().Channels), counted(c, Other))
 	}
-	if news.Viewers != 100*shards || testutil.ToFloat64(c.metrics.uncounted) != 100*shards || len(news.Groups) != maxRenditions+1 {
+	if news.Viewers != most || testutil.ToFloat64(c.metrics.uncounted) != most || len(news.Groups) != maxRenditions+1 {
 		t.Errorf("%d viewers in %d groups", news.Viewers, len(news.Groups))
 	}
 	if n := len(news.Samples); news.Shift != 1 || n > MaxSamples || n < news.Viewers*48/100 {

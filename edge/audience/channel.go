@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 	"unicode/utf8"
-
-	"github.com/cespare/xxhash/v2"
 )
 
 // Other is the name under which channels and renditions beyond the limits are counted, and files of no channel.
@@ -27,7 +25,6 @@ const (
 // A channel is a live channel, a film, or another directory with playlists.
 type channel struct {
 	name  string
-	hash  uint64
 	live  bool
 	since time.Time
 	all   *metrics
@@ -90,7 +87,7 @@ func newChannels(m *metrics) *channels {
 }
 
 func (cs *channels) make(name string, now time.Time) *channel {
-	return &channel{name: name, hash: xxhash.Sum64String(name), since: now, active: now, all: cs.metrics,
+	return &channel{name: name, since: now, active: now, all: cs.metrics,
 		metrics: cs.metrics.ofChannel(name), renditions: make(map[string]string)}
 }
 

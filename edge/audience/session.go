@@ -34,12 +34,12 @@ type session struct {
 
 // fetched notes a request for a segment of a rendition. It reports whether that is the rendition that the viewer
 // watches: the last one with pictures, if the playlists or the player say which have some.
-func (s *session) fetched(now time.Duration, rendition string, r *Request) bool {
+func (s *session) fetched(now time.Duration, r *Request) bool {
 	if s.watches && now > s.last && now-s.last <= Window {
 		s.watched += now - s.last
 	}
 	s.watches, s.last = true, max(s.last, now)
-	hash := uint32(xxhash.Sum64String(rendition))
+	hash := uint32(xxhash.Sum64String(r.rendition))
 	left := !s.pictures && now > s.sampleAt+sampleInterval // its own rendition has not been fetched for long
 	known := hash == s.own || hash == s.beside && !left
 	if known && (s.pictures || now < s.sampleAt) {
@@ -55,7 +55,7 @@ func (s *session) fetched(now time.Duration, rendition string, r *Request) bool 
 	if !s.pictures && hash != s.own {
 		s.beside = s.own
 	}
-	s.rendition, s.own, s.pictures = s.channel.rendition(rendition), hash, pictures
+	s.rendition, s.own, s.pictures = s.channel.rendition(r.rendition), hash, pictures
 	return true
 }
 

@@ -25,6 +25,13 @@ func (t *table) find(id uint64) *session {
 	return nil
 }
 
+// expect has the processor begin to read the slot where an ID is likely to be.
+func (t *table) expect(id uint64) {
+	if t.used > 0 {
+		prefetch(&t.slots[t.home(id)])
+	}
+}
+
 // slot returns the slot that has an ID, or else the free one where it belongs.
 func (t *table) slot(id uint64) *session {
 	for i := t.home(id); ; i = t.next(i) {

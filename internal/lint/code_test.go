@@ -110,7 +110,7 @@ var skips = map[string]string{
 	"bench/e2e/compose_engine_test.go":             "no container engine, or one that cannot run a container",
 	"bench/e2e/cachetests_test.go":                 "the cache tests of the web, an npm package",
 	"bench/e2e/low_shaka_test.go":                  "Shaka, an npm package",
-	"bench/e2e/release_test.go":                    "the repository's history, which a shallow clone or an archive lacks; in CI its lack is a failure",
+	"bench/e2e/release_test.go":                    "the repository's history, which a shallow clone or an archive lacks",
 	"bench/e2e/steering_test.go":                   "a second address of loopback, which macOS has to be given",
 	"bench/hosts/main_test.go":                     "network namespaces, which a container may not let be made, or nftables",
 	"internal/encoder/ffmpeg/limits_linux_test.go": "a control group of its own for the test, or file attributes",

@@ -6,8 +6,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Skim finds what each request is asked for, at a tenth of the cost of [Data.Read]. It returns [Report.Session], and
-// whether the data may tell of more than steady playback: of a first frame, a stall, an error or a state other than
+// Skim is the quick look that every request gets, where [Data.Read] would cost too much. It returns [Report.Session],
+// and whether the data may tell of more than steady playback: of a first frame, a stall, an error or a state other than
 // playing.
 func (d *Data) Skim() (session uint64, eventful bool) {
 	named := false // there may be a sid

@@ -1,0 +1,6 @@
+package audience
+
+// prefetch has the processor load the beginning of a slot and of the next one into its cache, without waiting for it.
+//
+//go:noescape
+func prefetch(s *session)
