@@ -20,7 +20,7 @@ import (
 func serving(e env, o logqueue.Options, f func(lines *logqueue.Writer) error) error {
 	// Go ends a process that writes to a closed pipe on descriptor 1 or 2, unless it asks for SIGPIPE.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	o.To = untied(e.err)
+	o.To = logqueue.Untied(e.err)
 	lines, err := logqueue.New(o)
 	if err != nil {
 		return err
@@ -71,9 +71,9 @@ func newLogger(lines io.Writer, l config.Log) (*slog.Logger, *slog.LevelVar) {
 
 // logWarnings returns what /-/ready says of the log.
 func logWarnings(lines *logqueue.Writer) func() []string {
-	began, never := logFile()
+	began, never := logqueue.File()
 	return func() (out []string) {
-		if now, deleted := logFile(); !never && (deleted || now != began) {
+		if now, deleted := logqueue.File(); !never && (deleted || now != began) {
 			out = append(out, movedLog(began, now, deleted))
 		}
 		return append(out, lateLog(lines)...)

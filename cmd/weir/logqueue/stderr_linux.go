@@ -1,4 +1,4 @@
-package main
+package logqueue
 
 import (
 	"io"
@@ -8,10 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// untied returns what to write the log to, where it is w, and has descriptor 2 never block. What Go
+// Untied returns what to write the log to, where it is w, and has descriptor 2 never block. What Go
 // says of a crash goes there without asking anybody, while the process stands still: with a reader
 // that hangs a dead node would else never end, and nobody would start it again.
-func untied(w io.Writer) io.Writer {
+func Untied(w io.Writer) io.Writer {
 	var is unix.Stat_t
 	if w != os.Stderr || unix.Fstat(2, &is) != nil {
 		return w
@@ -64,9 +64,9 @@ func (s *sparing) Write(p []byte) (int, error) {
 	return s.to.Write(p)
 }
 
-// logFile returns the file that standard error is, and "" where it is none. One that was deleted has
+// File returns the file that standard error is, and "" where it is none. One that was deleted has
 // lost its name.
-func logFile() (name string, deleted bool) {
+func File() (name string, deleted bool) {
 	var is unix.Stat_t
 	if unix.Fstat(2, &is) != nil || is.Mode&unix.S_IFMT != unix.S_IFREG {
 		return "", false
