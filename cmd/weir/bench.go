@@ -26,7 +26,7 @@ type benchCmd struct {
 type benchConnectionsCmd struct {
 	Count    int           `default:"10000" placeholder:"N" help:"Connections (default 10000)."`
 	For      time.Duration `default:"5s" placeholder:"D" help:"How long requests are made on some of them, once all are open (default 5s)."`
-	Protocol string        `placeholder:"P" help:"http (HTTP/1.1), https (HTTP/1.1 over TLS) or h2 (HTTP/2 over TLS). Default: http, or the scheme of --url."`
+	Protocol string        `placeholder:"P" complete:"http,https,h2" help:"http (HTTP/1.1), https (HTTP/1.1 over TLS) or h2 (HTTP/2 over TLS). Default: http, or the scheme of --url."`
 	OneToken bool          `help:"Give all viewers over TLS the same token, so that the edges' memory of tokens does not count."`
 	URL      string        `placeholder:"URL" help:"Measure a server that runs on this machine already, of any kind: http(s)://127.0.0.1:PORT/PATH, something below 60 KiB."`
 	PID      []int         `placeholder:"PID" help:"The processes of that server, all of them."`

@@ -18,7 +18,7 @@ import (
 )
 
 type checkCmd struct {
-	Files []string `arg:"" name:"file" help:"Config files."`
+	Files []string `arg:"" name:"file" placeholder:"FILE" help:"Config files."`
 	Kind  string   `enum:"origin,edge,auto" default:"auto" help:"Kind of the files: origin, edge or auto (by their keys)."`
 	Quiet bool     `short:"q" help:"Print only errors and warnings."`
 
@@ -36,7 +36,7 @@ Exit codes: 0 all files are right (there may be warnings), 1 something is wrong,
 Examples:
   weir check -q --inputs /etc/weir/origin.yaml
   weir check /etc/weir/edge.yaml
-  weir check -q /etc/weir/*.yaml && systemctl reload weir`
+  weir check -q /etc/weir/edge.yaml && systemctl reload weir-edge`
 }
 
 // Run implements the command.

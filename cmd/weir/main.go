@@ -73,20 +73,12 @@ func run(ctx context.Context, e env, args []string) (code int) {
 		}
 	}()
 	args = usual(args)
-	var cli commands
-	parser, err := kong.New(&cli,
-		kong.Name("weir"),
-		kong.Description(description),
+	k, err := commandLine(
 		kong.Writers(e.out, e.err),
 		kong.Exit(func(c int) { panic(exit(c)) }),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100, NoExpandSubcommands: true}),
 		kong.Bind(e),
 		kong.BindTo(ctx, (*context.Context)(nil)),
-	)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	k, err := parser.Parse(args)
+	).Parse(args)
 	if lost := out.after(nil); lost != nil { // of --help
 		return verdict(e.err, lost)
 	}
@@ -104,6 +96,15 @@ func run(ctx context.Context, e env, args []string) (code int) {
 		return exitUsage
 	}
 	return verdict(e.err, out.after(k.Run()))
+}
+
+// commandLine returns a parser of weir's command line, for one use.
+func commandLine(more ...kong.Option) *kong.Kong {
+	return kong.Must(new(commands), append(more,
+		kong.Name("weir"),
+		kong.Description(description),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100, NoExpandSubcommands: true}),
+	)...)
 }
 
 // verdict prints err, and returns the exit code.
@@ -182,4 +183,8 @@ type commands struct {
 	Token   tokenCmd    `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
 	Bench   benchCmd    `cmd:"" help:"Load tests with simulated viewers and idle connections."`
 	Version versionCmd  `cmd:"" help:"Print the version."`
+
+	Man        manCmd        `cmd:"" help:"Write the man pages."`
+	Completion completionCmd `cmd:"" help:"Print a script that completes weir's commands and flags in bash, zsh or fish."`
+	Complete   completeCmd   `cmd:"" name:"__complete" hidden:"" passthrough:""`
 }

@@ -104,8 +104,8 @@ type nodeFlags struct {
 	Memory     string `placeholder:"SIZE" help:"Memory for media, as in 8GiB (default 1GiB)."`
 	Admin      string `placeholder:"ADDR" help:"Address for metrics, health, reload and API (default on 127.0.0.1: origin 9180, edge 9190). Any other needs --admin-token."`
 	AdminToken string `placeholder:"FILE" help:"File with the token that requests which change something must send: weir channel, cluster, purge, POST /-/reload."`
-	LogLevel   string `placeholder:"LEVEL" help:"debug, info, warn or error (default info)."`
-	LogFormat  string `placeholder:"FORMAT" help:"text or json (default text)."`
+	LogLevel   string `placeholder:"LEVEL" complete:"debug,info,warn,error" help:"debug, info, warn or error (default info)."`
+	LogFormat  string `placeholder:"FORMAT" complete:"text,json" help:"text or json (default text)."`
 }
 
 func (f *nodeFlags) flags() flags {
@@ -183,7 +183,7 @@ type edgeCmd struct {
 	Origin     []string `sep:"none" placeholder:"URL" help:"An origin, as in http://origin1:8080. May be repeated: the next one is used when one fails."`
 	OriginKey  string   `placeholder:"FILE" help:"The key for origins with access.mode pull-key."`
 	CacheDir   string   `placeholder:"DIR" help:"Cache on disk what does not fit into memory, in this directory; it survives restarts."`
-	Query      string   `placeholder:"hls|all" help:"Which part of the query is in the cache key: hls (default): _HLS_ directives; all: the whole query, for any web server."`
+	Query      string   `placeholder:"hls|all" complete:"hls,all" help:"Which part of the query is in the cache key: hls (default): _HLS_ directives; all: the whole query, for any web server."`
 	TokenKey   []string `sep:"none" placeholder:"FILE" help:"Serve only viewers with a token signed by this key; its ID is the file's name. May be repeated."`
 	Join       []string `sep:"none" placeholder:"ADDR" help:"Gossip address of another edge, host:port, whose cluster to join. May be repeated."`
 	ClusterKey string   `placeholder:"FILE" help:"The secret that all edges of the cluster share. Without --join it starts a cluster that others can join."`
@@ -235,8 +235,8 @@ type encodeCmd struct {
 	PublishKey string   `placeholder:"FILE" help:"File with the publisher key to show there."`
 	Admin      string   `placeholder:"ADDR" help:"Address for metrics, health, reload and API (default 127.0.0.1:9180). Any other needs --admin-token."`
 	AdminToken string   `placeholder:"FILE" help:"File with the token that requests which change something must send."`
-	LogLevel   string   `placeholder:"LEVEL" help:"debug, info, warn or error (default info)."`
-	LogFormat  string   `placeholder:"FORMAT" help:"text or json (default text)."`
+	LogLevel   string   `placeholder:"LEVEL" complete:"debug,info,warn,error" help:"debug, info, warn or error (default info)."`
+	LogFormat  string   `placeholder:"FORMAT" complete:"text,json" help:"text or json (default text)."`
 }
 
 // Help implements kong's HelpProvider.
