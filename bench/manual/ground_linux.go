@@ -1,0 +1,91 @@
+package manual
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// namespaces gives a process its own network, mounts, processes, host name and, without root, users.
+// When the process ends, the kernel kills all that it has started.
+func namespaces() *syscall.SysProcAttr {
+	a := &syscall.SysProcAttr{
+		Pdeathsig:  syscall.SIGKILL,
+		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC,
+	}
+	if uid, gid := os.Getuid(), os.Getgid(); uid != 0 {
+		a.Cloneflags |= syscall.CLONE_NEWUSER
+		a.UidMappings = []syscall.SysProcIDMap{{HostID: uid, Size: 1}}
+		a.GidMappings = []syscall.SysProcIDMap{{HostID: gid, Size: 1}}
+	}
+	return a
+}
+
+// layGround makes all files and the kernel's settings read-only, but for those of this network. Then it
+// lays memory over the directories that an operator writes to.
+func layGround() error {
+	if os.Getpid() != 1 {
+		return errors.New("this process has no namespaces of its own")
+	}
+	err := unix.MountSetattr(unix.AT_FDCWD, "/", unix.AT_RECURSIVE, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY, Propagation: unix.MS_PRIVATE})
+	if err != nil {
+		return fmt.Errorf("make / read-only: %w", err)
+	}
+	for _, m := range []struct {
+		from, to, kind string
+		flags          uintptr
+	}{
+		{"proc", "/proc", "proc", unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC},
+		{"/proc/sys/net", "/proc/sys/net", "", unix.MS_BIND},
+		{"/proc/sys", "/proc/sys", "", unix.MS_BIND | unix.MS_REC},
+		{"tmpfs", "/run", "tmpfs", 0},
+		{"tmpfs", "/dev/shm", "tmpfs", 0},
+	} {
+		if err := unix.Mount(m.from, m.to, m.kind, m.flags, ""); err != nil {
+			return fmt.Errorf("mount %s: %w", m.to, err)
+		}
+	}
+	if err := unix.MountSetattr(unix.AT_FDCWD, "/proc/sys", 0, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}); err != nil {
+		return fmt.Errorf("make /proc/sys read-only: %w", err)
+	}
+	for _, dir := range []string{"/etc", "/tmp"} {
+		if err := overlay(dir); err != nil {
+			return err
+		}
+	}
+	if err := unix.Mount("tmpfs", "/var", "tmpfs", 0, "mode=755"); err != nil {
+		return fmt.Errorf("mount /var: %w", err)
+	}
+	for _, dir := range []string{"/var/lib", "/var/log", "/var/cache", "/var/spool", "/var/tmp", "/var/www", "/run/netns"} {
+		if err := os.Mkdir(dir, 0o755); err != nil {
+			return err
+		}
+	}
+	return errors.Join(os.Symlink("/run", "/var/run"), unix.Sethostname([]byte("edge1")))
+}
+
+// overlay makes a directory writable. What is written stays in memory.
+func overlay(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	layer, err := os.MkdirTemp("/run", "layer-")
+	if err != nil {
+		return err
+	}
+	upper, work := layer+"/upper", layer+"/work"
+	if err := errors.Join(os.Mkdir(upper, 0o755), os.Chmod(upper, info.Mode()), os.Mkdir(work, 0o755)); err != nil {
+		return err
+	}
+	if err := unix.Mount("overlay", dir, "overlay", 0, "lowerdir="+dir+",upperdir="+upper+",workdir="+work); err != nil {
+		return fmt.Errorf("lay memory over %s: %w", dir, err)
+	}
+	return nil
+}
+
+// wasRead reports whether a file has been read since its time of access was set to 1970.
+func wasRead(info os.FileInfo) bool { return info.Sys().(*syscall.Stat_t).Atim.Sec > 1 }
