@@ -18,7 +18,8 @@ var mayImport = map[string][]string{
 	"internal/mpegts":                        {"internal/cmaf", "internal/audio"},
 	"internal/metric":                        {},
 	"internal/upstream":                      {"internal/web", "internal/spool", "internal/faultlog", "internal/metric"},
-	"internal/wire":                          {"internal/web", "internal/metric", "internal/wire/adapter", "internal/wire/eventloop", "internal/wire/h2"},
+	"internal/wire":                          {"internal/web", "internal/metric", "internal/wire/adapter", "internal/wire/eventloop", "internal/wire/h2", "internal/wire/proxied"},
+	"internal/wire/proxied":                  {},
 	"internal/wire/eventloop":                {"internal/web", "internal/wire/adapter", "internal/wire/h2"},
 	"internal/wire/h2":                       {"internal/web", "internal/wire/adapter"},
 	"internal/wire/adapter":                  {"internal/web", "internal/faultlog", "internal/metric"},
@@ -163,6 +164,7 @@ type fence struct {
 var fences = []fence{
 	{path: "github.com/valyala/fasthttp", places: []string{"internal/wire", "internal/wire/wiretest"}, tests: true},
 	{path: "github.com/quic-go/quic-go", places: []string{"internal/wire/h3", "internal/wire/wiretest"}, tests: true},
+	{path: "github.com/pires/go-proxyproto", places: []string{"internal/wire/proxied"}},
 	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/sim", "internal/lint/released"}}, // sim: its network in memory
 	{path: "github.com/dgraph-io/ristretto/v2", places: []string{"cache/memory.go"}},
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},

@@ -18,6 +18,7 @@ import (
 	"weir/internal/web"
 	"weir/internal/wire/adapter"
 	"weir/internal/wire/eventloop"
+	"weir/internal/wire/proxied"
 )
 
 // FastOptions configures a [Fast].
@@ -38,6 +39,10 @@ type FastOptions struct {
 	AccessLog     bool          // one line for each request at level Info instead of Debug
 	AnyPath       bool          // paths are read by web.ParsePath instead of web.CleanPath: the Handler hands them on
 
+	// Balancer reports whether an address is that of a load balancer which begins each connection with a header of the
+	// PROXY protocol. nil: none is.
+	Balancer func(netip.Addr) bool
+
 	Gate  Gate   // asked about each connection; nil: all pass
 	Meter *Meter // measures what goes out; nil: nobody looks
 	Vital bool   // its connections go before those of others where the process may hardly open any more files
@@ -48,20 +53,22 @@ type FastOptions struct {
 // others by fasthttp. A request's body is read whole before the Handler
 // is asked; what a client sends beyond that waits in the socket.
 type Fast struct {
-	handler web.AsyncHandler
-	calls   adapter.Calls // of the handler by fasthttp
-	targets adapter.TargetReader
-	rate    int64
-	stall   time.Duration
-	server  *fasthttp.Server
-	acc     *adapter.Account
-	gate    Gate
-	room    *room
-	sweep   sweeper
-	bodies  announced
-	date    adapter.DateClock
-	base    context.Context // parent of every exchange's
-	abandon context.CancelCauseFunc
+	handler  web.AsyncHandler
+	calls    adapter.Calls // of the handler by fasthttp
+	targets  adapter.TargetReader
+	rate     int64
+	stall    time.Duration
+	server   *fasthttp.Server
+	acc      *adapter.Account
+	gate     Gate
+	balancer func(netip.Addr) bool
+	headers  proxied.Reader // of balancers
+	room     *room
+	sweep    sweeper
+	bodies   announced
+	date     adapter.DateClock
+	base     context.Context // parent of every exchange's
+	abandon  context.CancelCauseFunc
 
 	nloops int                    // as FastOptions.Loops
 	http2  eventloop.HTTP2Options // zero: it is not behind a TLS
@@ -94,17 +101,18 @@ func NewFast(o FastOptions) (*Fast, error) {
 		return nil, fmt.Errorf("wire.FastOptions of %q: a timeout is negative", o.Name)
 	}
 	f := &Fast{
-		handler: web.Async(o.Handler),
-		calls:   adapter.Calls{Handler: o.Handler},
-		targets: adapter.TargetReader{AnyPath: o.AnyPath},
-		rate:    cmp.Or(o.MinSendRate, defaultMinSendRate),
-		stall:   cmp.Or(o.WriteStall, defaultWriteStall),
-		acc:     adapter.NewAccount(o.Log, o.AccessLog, o.Registerer, o.Name, o.Meter),
-		gate:    o.Gate,
-		conns:   make(map[net.Conn]netip.Addr),
-		nloops:  o.Loops,
-		none:    newIdleListener(),
-		drained: make(chan struct{}),
+		handler:  web.Async(o.Handler),
+		calls:    adapter.Calls{Handler: o.Handler},
+		targets:  adapter.TargetReader{AnyPath: o.AnyPath},
+		rate:     cmp.Or(o.MinSendRate, defaultMinSendRate),
+		stall:    cmp.Or(o.WriteStall, defaultWriteStall),
+		acc:      adapter.NewAccount(o.Log, o.AccessLog, o.Registerer, o.Name, o.Meter),
+		gate:     o.Gate,
+		balancer: o.Balancer,
+		conns:    make(map[net.Conn]netip.Addr),
+		nloops:   o.Loops,
+		none:     newIdleListener(),
+		drained:  make(chan struct{}),
 	}
 	f.room = newRoom(cmp.Or(o.Concurrency, fasthttp.DefaultConcurrency), o.Vital, f.acc, o.Registerer, o.Name)
 	f.bodies.each = cmp.Or(o.MaxBody, defaultSmallBody)
@@ -162,6 +170,7 @@ func (f *Fast) Serve(ln net.Listener) error {
 	case looped:
 		return f.accept(ln)
 	}
+	defer f.headers.Finish(lastHeaders)
 	return f.server.Serve(fastListener{ln, f})
 }
 

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"time"
 
 	"weir/internal/wire/adapter"
 	"weir/internal/wire/eventloop"
+	"weir/internal/wire/proxied"
 
 	"github.com/valyala/fasthttp"
 )
@@ -33,12 +35,20 @@ func (l fastListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
+		if l.f.awaitHeader(c, l.handOver) {
+			continue
+		}
 		if why := l.f.admit(c); why != admitted {
 			l.f.room.turnAway(c, why)
 			continue
 		}
 		return c, nil
 	}
+}
+
+// handOver has fasthttp serve a connection that Accept has not returned.
+func (l fastListener) handOver(c net.Conn, remote netip.AddrPort) {
+	l.f.handOver(eventloop.Conn{Socket: c, Remote: remote, Young: true, Trips: maxTrips})
 }
 
 // admit counts a connection in, or says why it may not come in.
@@ -55,20 +65,67 @@ func (f *Fast) admit(c net.Conn) refusal {
 
 // accept gives connections to the loops until ln is closed.
 func (f *Fast) accept(ln net.Listener) error {
+	err := f.acceptAll(ln, func(c net.Conn, remote netip.AddrPort) {
+		f.adopt(eventloop.Conn{Socket: c, Remote: remote, Young: true})
+	})
+	if errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	return err
+}
+
+// A serveFunc takes over a connection that has been counted in.
+type serveFunc func(c net.Conn, remote netip.AddrPort)
+
+// acceptAll has each connection served for which there is room, until ln is closed or fails for good.
+func (f *Fast) acceptAll(ln net.Listener, serve serveFunc) error {
+	defer f.headers.Finish(lastHeaders)
 	for {
 		c, err := f.room.accept(ln)
-		if errors.Is(err, net.ErrClosed) {
-			return nil
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
-		remote := adapter.AddrPort(c.RemoteAddr())
-		if why := f.enter(remote.Addr()); why != admitted {
-			f.room.turnAway(c, why)
-			continue
+		if !f.awaitHeader(c, serve) {
+			f.serveIfRoom(c, serve)
 		}
-		f.adopt(eventloop.Conn{Socket: c, Remote: remote, Young: true})
 	}
+}
+
+func (f *Fast) serveIfRoom(c net.Conn, serve serveFunc) {
+	remote := adapter.AddrPort(c.RemoteAddr())
+	if why := f.enter(remote.Addr()); why != admitted {
+		f.room.turnAway(c, why)
+		return
+	}
+	serve(c, remote)
+}
+
+// lastHeaders is for how long a listener that stops waits for headers of the PROXY protocol.
+const lastHeaders = time.Second
+
+// awaitHeader reports whether c is from a balancer. If so it takes c over, and has it served as the client's once the
+// header has come. Until then c counts against the listener's limit, and against that of no address.
+func (f *Fast) awaitHeader(c net.Conn, serve serveFunc) bool {
+	socket, ok := c.(*net.TCPConn)
+	if !ok || f.balancer == nil || !f.balancer(adapter.AddrPort(c.RemoteAddr()).Addr()) {
+		return false
+	}
+	if f.open.Load() >= int64(f.room.most) {
+		f.room.turnAway(c, tooMany)
+		return true
+	}
+	f.open.Add(1)
+	f.headers.Go(socket, f.server.ReadTimeout, func(c net.Conn, err error) {
+		if errors.Is(err, proxied.ErrNoHeader) { // else it has sent nothing, like many a health check
+			f.room.mistaken(noProxyHeader, c.RemoteAddr(), "error", err)
+		}
+		if f.open.Add(-1); err != nil {
+			_ = c.Close()
+			return
+		}
+		f.serveIfRoom(c, serve)
+	})
+	return true
 }
 
 // adopt gives a new connection to the loops, or turns it away for want of files.
@@ -102,10 +159,10 @@ func (f *Fast) enter(a netip.Addr) refusal {
 }
 
 func (f *Fast) leave(a netip.Addr) {
-	f.open.Add(-1)
 	if f.gate != nil && a.IsValid() {
 		f.gate.Leave(a)
 	}
+	f.open.Add(-1)
 }
 
 // track keeps the set of open connections.

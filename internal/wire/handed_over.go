@@ -21,6 +21,7 @@ import (
 type handedOver struct {
 	net.Conn                // the socket, or TLS over it
 	from     eventloop.Conn // as the loops gave it
+	remote   net.Addr       // the client; the socket may be a balancer's
 	line     *line          // beneath TLS; nil: plain
 	read     []byte         // what was read of the request
 	until    time.Time      // when the request that has begun must have come; zero: as fasthttp says
@@ -39,12 +40,12 @@ const maxTrips = 4
 
 // handOver has fasthttp serve a connection.
 func (f *Fast) handOver(c eventloop.Conn) {
-	h := &handedOver{Conn: c.Socket, from: c, read: c.Read}
+	h := &handedOver{Conn: c.Socket, from: c, remote: net.TCPAddrFromAddrPort(c.Remote), read: c.Read}
 	if c.TLS != nil {
 		h.Conn, h.line = c.TLS.TLS, newLine(c.Socket, f.rate, f.stall)
 		c.TLS.Attach(h.line)
 	} else if c.Young {
-		h.opening = &opening{room: f.room, remote: c.Socket.RemoteAddr()}
+		h.opening = &opening{room: f.room, remote: h.remote}
 	}
 	if n := bareRequest(c.Read); n > 0 && c.Trips < maxTrips {
 		h.back, h.read, h.next = f.takeBack, c.Read[:n], c.Read[n:]
@@ -136,7 +137,7 @@ func (h *handedOver) SetReadDeadline(t time.Time) error {
 }
 
 // RemoteAddr implements [net.Conn].
-func (h *handedOver) RemoteAddr() net.Addr { return h.from.Socket.RemoteAddr() }
+func (h *handedOver) RemoteAddr() net.Addr { return h.remote }
 
 // bareRequest returns the length of the request that b begins with, if all of it is there and it
 // surely has no body, and wants the connection for nothing else. 0: it is not so, or not sure.

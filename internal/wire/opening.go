@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/wire/h2"
+	"weir/internal/wire/proxied"
 )
 
 // A mismatch is a protocol that somebody speaks to a listener which does not speak it. As a rule
@@ -16,17 +17,19 @@ const (
 	proxyProtocol          // before HTTP, or before the ClientHello of TLS
 	tlsOnPlain
 	plainOnTLS
-	http2OnPlain // "with prior knowledge" (RFC 9113 section 3.3)
+	http2OnPlain  // "with prior knowledge" (RFC 9113 section 3.3)
+	noProxyHeader // from a balancer that is to send one
 	mismatches
 )
 
 func (m mismatch) String() string {
-	return [...]string{"", "proxy", "tls", "http", "http2"}[m]
+	return [...]string{"", "proxy", "tls", "http", "http2", "no_proxy"}[m]
 }
 
 // advice says what is wrong, and where it is changed.
 var advice = [mismatches]string{
-	proxyProtocol: "connections refused: they begin with the PROXY protocol, which weir does not speak; switch it off in the load balancer that sends it (HAProxy: send-proxy, AWS NLB: proxy_protocol_v2, nginx: proxy_protocol)",
+	proxyProtocol: "connections refused: they begin with the PROXY protocol; on a viewers' port name the load balancer in proxy_protocol, or switch it off in the load balancer (HAProxy: send-proxy, AWS NLB: proxy_protocol_v2, nginx: proxy_protocol)",
+	noProxyHeader: "connections refused: a load balancer sends no valid PROXY header; switch that on in the load balancer, also for its health checks, or take its address out of proxy_protocol",
 	tlsOnPlain:    "connections refused: TLS is spoken to a plain port; send it to tls.listen, or have the load balancer in front speak plain HTTP to this port",
 	plainOnTLS:    "connections refused: plain HTTP is spoken to the TLS port; send it to listen, or have the load balancer in front speak TLS to this port",
 	http2OnPlain:  "connections refused: HTTP/2 is spoken to a plain port; have the load balancer in front speak HTTP/1.1 to it, or HTTP/2 over TLS to tls.listen",
@@ -37,10 +40,10 @@ var advice = [mismatches]string{
 const adviceEvery = 10 * time.Minute
 
 // mistaken notes a connection that begins with another protocol.
-func (r *room) mistaken(m mismatch, remote net.Addr) {
+func (r *room) mistaken(m mismatch, remote net.Addr, attrs ...any) {
 	r.mistakes[m].Inc()
 	if suppressed, ok := r.advised[m].PassEvery(time.Now(), adviceEvery); ok {
-		r.acc.Log.Warn(advice[m], "remote", remote.String(), "suppressed", suppressed)
+		r.acc.Log.With(attrs...).Warn(advice[m], "remote", remote.String(), "suppressed", suppressed)
 	}
 }
 
@@ -52,15 +55,14 @@ type opening struct {
 	have   int
 }
 
-// proxyV2 begins a connection with version 2 of the PROXY protocol (section 2.2 of its specification).
-const proxyV2 = "\r\n\r\n\x00\r\nQUIT\n"
+const proxyV2 = proxied.SignatureV2
 
 // openings are how connections begin that speak something else; none is longer than proxyV2.
 var openings = [...]struct {
 	text string
 	is   mismatch
 }{
-	{"PROXY ", proxyProtocol},    // version 1, section 2.1
+	{proxied.SignatureV1, proxyProtocol},
 	{proxyV2[:5], proxyProtocol}, // with the zero it is no empty line before a request any more
 	{"\x16\x03", tlsOnPlain},     // a handshake record (RFC 8446 section 5.1)
 	{h2.Preface[:len(proxyV2)], http2OnPlain},

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"sync"
@@ -154,18 +155,9 @@ func (t *TLS) Serve(ln net.Listener) error {
 
 // accept begins handshakes until ln is closed or fails for good.
 func (t *TLS) accept(ln net.Listener) error {
-	f := t.fast
-	for {
-		c, err := f.room.accept(ln)
-		if err != nil {
-			return err
-		}
-		if why := f.enter(adapter.AddrPort(c.RemoteAddr()).Addr()); why != admitted {
-			f.room.turnAway(c, why)
-			continue
-		}
-		go t.shake(t.hands.begin(newLine(c, f.rate, f.stall)))
-	}
+	return t.fast.acceptAll(ln, func(c net.Conn, _ netip.AddrPort) {
+		go t.shake(t.hands.begin(newLine(c, t.fast.rate, t.fast.stall)))
+	})
 }
 
 // shake makes the handshake of one connection and passes it on.

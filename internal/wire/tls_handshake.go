@@ -24,6 +24,8 @@ type handshakes struct {
 	progress   chan struct{} // tells the accept loop that there may be room
 	closing    chan struct{} // closed when the listener is
 
+	entry sync.Mutex // held in begin: connections from balancers call it from goroutines of their own
+
 	mu       sync.Mutex
 	silent   list.List // guarded by mu; *handshake, oldest first: no ClientHello has been answered
 	answered list.List // guarded by mu; the others
@@ -55,6 +57,8 @@ type handshake struct {
 
 // begin waits until another handshake may start, and registers l. The caller must call end once.
 func (a *handshakes) begin(l *line) *handshake {
+	a.entry.Lock()
+	defer a.entry.Unlock()
 	for wait := a.makeRoom(); wait > 0; {
 		select {
 		case <-a.progress:
