@@ -23,7 +23,12 @@ listen: :8090
 # needs an admin.listen of its own, and in a cluster its own name, bind and peers.
 share_port: false
 
-# The same over TLS, on a port of its own, beside listen or (listen: none) alone.
+# Load balancers that begin each connection to listen and tls.listen with a header of
+# the PROXY protocol (version 1 or 2), which has the client's address. They must send
+# it, and nobody else may: docs/balancers.md.  (live)
+#proxy_protocol: [10.0.0.0/24]
+
+# The same as listen over TLS, on a port of its own, beside listen or (listen: none) alone.
 # HTTP/2 and HTTP/1.1, as the client likes; what holds for listen (limits, log)
 # holds here too.
 tls:

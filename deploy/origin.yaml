@@ -17,7 +17,12 @@
 # none: only tls.listen is served.
 listen: :8080
 
-# The same over TLS, on a port of its own, beside listen or (listen: none) alone.
+# Load balancers that begin each connection to listen and tls.listen with a header of
+# the PROXY protocol (version 1 or 2), which has the client's address. They must send
+# it, and nobody else may: docs/balancers.md.  (live)
+#proxy_protocol: [10.0.0.0/24]
+
+# The same as listen over TLS, on a port of its own, beside listen or (listen: none) alone.
 # HTTP/2 and HTTP/1.1, as the client likes; what holds for listen (limits, log)
 # holds here too.
 tls:

@@ -158,7 +158,8 @@ func TestOnlyABalancerIsBelieved(t *testing.T) {
 		got := b.address(stranger, "")
 		_ = stranger.Close()
 		b.awaitOpen(0)
-		if n := testutil.ToFloat64(b.fast.room.mistakes[proxyProtocol]); got != "" || n != 1 {
+		named := b.fast.loops != nil // fasthttp alone does not look at how a connection begins
+		if n := testutil.ToFloat64(b.fast.room.mistakes[proxyProtocol]); got != "" || named && n != 1 {
 			b.Errorf("a stranger passed for %q, and was counted %v times", got, n)
 		}
 		if got := b.address(b.client(""), ""); !strings.HasPrefix(got, "127.0.0.1:") {

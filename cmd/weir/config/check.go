@@ -45,6 +45,7 @@ func (c *Origin) check(s *source) {
 	}
 	c.TLS.check(s)
 	s.checkListen(c.Listen, &c.TLS)
+	s.checkProxies("proxy_protocol", c.Balancers)
 	if !c.Ingest.Keyed() && !Loopback(c.Ingest.Address()) {
 		s.badf("ingest.listen", "%s can be reached from other machines, and without publisher keys all of them could push: name a file of them in ingest.keys_file (--publish-key FILE), or listen on 127.0.0.1", c.Ingest.Listen)
 	}
@@ -220,6 +221,7 @@ func (c *Edge) check(s *source) {
 	c.checkPlaylists(s)
 	c.TLS.check(s)
 	s.checkListen(c.Listen, &c.TLS)
+	s.checkProxies("proxy_protocol", c.Balancers)
 	if c.SharePort && c.TLS.On() && c.TLS.HTTP3 {
 		s.badf("tls.http3", "contradicts share_port: the system would hand packets to a process that does not have their connection whenever one starts or stops, or a viewer changes networks; set one of them to false")
 	}
@@ -347,12 +349,7 @@ func (c *Edge) checkClients(s *source) {
 	if l.TokenRate > 0 && !c.Tokens.On() {
 		s.badf("clients.token_rate", "does nothing without tokens.keys: tokens are ignored then")
 	}
-	for i, p := range l.TrustedProxies {
-		// If every client is a trusted proxy each can claim any address.
-		if p.Bits() == 0 {
-			s.badf(item("clients.trusted_proxies", i), "%s includes all clients, and each could claim any address: list only your load balancers", p)
-		}
-	}
+	s.checkProxies("clients.trusted_proxies", l.TrustedProxies)
 	if len(l.Exempt) > 0 && l.Connections == 0 && l.Rate == 0 && l.TokenRate == 0 {
 		s.warnf("clients.exempt", "does nothing: none of clients.connections, clients.rate and clients.token_rate is set")
 	}
@@ -367,6 +364,15 @@ func (c *Edge) checkClients(s *source) {
 	} {
 		if key := "clients." + k.name; k.idle && s.given(key) {
 			s.warnf(key, "does nothing: %s", k.why)
+		}
+	}
+}
+
+// checkProxies reports a list of trusted proxies that has every client in it.
+func (s *source) checkProxies(key string, proxies []netip.Prefix) {
+	for i, p := range proxies {
+		if p.Bits() == 0 {
+			s.badf(item(key, i), "%s includes all clients, and each could claim any address: list only your load balancers", p)
 		}
 	}
 }

@@ -11,6 +11,7 @@ package config
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"weir/token"
@@ -30,17 +31,18 @@ import (
 
 // Origin is what origin.yaml says. DefaultOrigin gives the default of every key.
 type Origin struct {
-	Listen   string   `yaml:"listen" kind:"viewers"`
-	TLS      TLS      `yaml:"tls"`
-	Access   Access   `yaml:"access"`
-	Ingest   Ingest   `yaml:"ingest"`
-	Store    Store    `yaml:"store"`
-	Channels Channels `yaml:"channels"`
-	Encoder  Encoder  `yaml:"encoder"`
-	Limits   Limits   `yaml:"limits"`
-	Admin    Admin    `yaml:"admin"`
-	Log      Log      `yaml:"log"`
-	Drain    Drain    `yaml:"drain"`
+	Listen    string    `yaml:"listen" kind:"viewers"`
+	Balancers Balancers `yaml:"proxy_protocol" live:"true"`
+	TLS       TLS       `yaml:"tls"`
+	Access    Access    `yaml:"access"`
+	Ingest    Ingest    `yaml:"ingest"`
+	Store     Store     `yaml:"store"`
+	Channels  Channels  `yaml:"channels"`
+	Encoder   Encoder   `yaml:"encoder"`
+	Limits    Limits    `yaml:"limits"`
+	Admin     Admin     `yaml:"admin"`
+	Log       Log       `yaml:"log"`
+	Drain     Drain     `yaml:"drain"`
 
 	source *source // where each key was said; nil for a config made in code
 }
@@ -147,6 +149,7 @@ type Channel struct {
 type Edge struct {
 	Listen        string    `yaml:"listen" kind:"viewers"`
 	SharePort     bool      `yaml:"share_port"`
+	Balancers     Balancers `yaml:"proxy_protocol" live:"true"`
 	TLS           TLS       `yaml:"tls"`
 	Name          string    `yaml:"name" kind:"name"`
 	Origins       []string  `yaml:"origins" kind:"url" required:"true" live:"true"`
@@ -387,6 +390,15 @@ type Limits struct {
 	IdleTimeout   time.Duration `yaml:"idle_timeout" min:"1s" max:"1h" live:"true"`
 	WriteStall    time.Duration `yaml:"write_stall" min:"1s" max:"10m" live:"true"`
 	MinSendRate   Size          `yaml:"min_send_rate" min:"1B" max:"1GiB" live:"true"`
+}
+
+// Balancers are the networks of load balancers that speak the PROXY protocol to viewers' listeners.
+type Balancers []netip.Prefix
+
+// Has reports whether an address is that of a balancer.
+func (b Balancers) Has(a netip.Addr) bool {
+	a = a.WithZone("")
+	return slices.ContainsFunc(b, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
 // Clients limits the requests of one viewer to an edge. 0 is no limit.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -385,7 +386,8 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 	if e.o.Viewers != nil {
 		h = e.o.Viewers(h)
 	}
-	return e.viewers.serve(e.life, wire.FastOptions{Handler: h, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients},
+	balancer := func(a netip.Addr) bool { return e.live.get().Balancers.Has(a) }
+	return e.viewers.serve(e.life, wire.FastOptions{Handler: h, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer},
 		edgeLimits(cfg), certificateFilesOf(&cfg.TLS, &cfg.Cluster))
 }
 

@@ -136,7 +136,8 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	if b.o.Viewers != nil {
 		h = b.o.Viewers(h)
 	}
-	return b.viewers.serve(b.life, wire.FastOptions{Handler: h, Log: b.log, Registerer: b.o.Registry}, originLimits(cfg), certificateFilesOf(&cfg.TLS, nil))
+	balancer := func(a netip.Addr) bool { return b.live.get().Balancers.Has(a) }
+	return b.viewers.serve(b.life, wire.FastOptions{Handler: h, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), certificateFilesOf(&cfg.TLS, nil))
 }
 
 // watchFolder publishes what encoders write into a directory, if one is configured.

@@ -10,3 +10,4 @@ clients:
 overload:
   bandwidth: 10Gbit/s
   requests: many
+proxy_protocol: [10.0.0.0/24, 0.0.0.0/0]
