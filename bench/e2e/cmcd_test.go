@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/manual"
 )
 
 // A reportingPlayer is a player with one way to send CMCD, and what an edge can learn that way. Each has a channel of
@@ -39,14 +41,18 @@ var reportingPlayers = []reportingPlayer{
 // nativePlayer is not throttled: the demo's page answers its stall by loading it anew.
 var nativePlayer = reportingPlayer{name: "demo-native", page: "/?engine=native", edge: 1, starts: true}
 
-// Real players watch through two edges and report by query, by header fields and by events. The operator sees each of
-// them once, with its first frame. Then their network is throttled until all stand still: within 10 s
-// after they play again, metrics, API and the operator's page have that stall of each, once.
+// Real players watch through two edges and report by query, by header fields and, as docs/audience.md has it, by events.
+// The operator sees each of them once, with its first frame. Then their network is throttled until all stand still:
+// within 10 s after they play again, metrics, API and the operator's page have that stall of each, once.
 func TestPlayersReportTheirStartAndAStall(t *testing.T) {
+	recipes := map[string]string{
+		"hls":   manual.Use(t, "docs/audience.md", "js", "new Hls("),
+		"shaka": manual.Use(t, "docs/audience.md", "js", "player.configure("),
+	}
 	h, run := build(t, 2), 0
 	bestOfThree(t, func() []string {
 		run++
-		w := openWall(t, h, fmt.Sprint("-", run))
+		w := openWall(t, h, fmt.Sprint("-", run), recipes)
 		defer w.close()
 		return w.startAndStall()
 	})

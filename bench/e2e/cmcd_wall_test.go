@@ -44,10 +44,10 @@ type screen struct {
 }
 
 // openWall pushes a channel for each player, and opens a page that has none yet.
-func openWall(t *testing.T, h *house, suffix string) *wall {
+func openWall(t *testing.T, h *house, suffix string, recipes map[string]string) *wall {
 	t.Helper()
 	w := &wall{t: t, h: h, suffix: suffix, sessions: make(chan demo.Session), before: map[string]int{}}
-	pages := serveWall(t, w.sessions)
+	pages := serveWall(t, w.sessions, recipes)
 	stop := w.push()
 	w.browser = open(t, pages+"/wall")
 	w.close = func() { w.browser.close(); stop() }
@@ -97,8 +97,8 @@ func (w *wall) do(script string) {
 }
 
 // serveWall serves all pages from one origin, so that the wall can look into its frames. Each of the demo's pages
-// gets the next of sessions.
-func serveWall(t *testing.T, sessions <-chan demo.Session) (base string) {
+// gets the next of sessions. Players that report by events run their recipe.
+func serveWall(t *testing.T, sessions <-chan demo.Session, recipes map[string]string) (base string) {
 	t.Helper()
 	const shaka = "judge-shaka/node_modules/shaka-player/dist"
 	for _, file := range []string{shaka, "../../cmd/weir/demo/vendor/hls.min.js"} {
@@ -114,6 +114,7 @@ func serveWall(t *testing.T, sessions <-chan demo.Session) (base string) {
 	mux.Handle("/", httputil.NewSingleHostReverseProxy(demoPage))
 	mux.HandleFunc("/wall", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<!doctype html><body>") })
 	mux.HandleFunc("/cmcd.html", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "judge-shaka/cmcd.html") })
+	mux.HandleFunc("/recipes/{player}", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, recipes[r.PathValue("player")]) })
 	mux.Handle("/shaka/", http.StripPrefix("/shaka", http.FileServer(http.Dir(shaka))))
 	mux.HandleFunc("/player/session.json", func(w http.ResponseWriter, r *http.Request) {
 		select {

@@ -12,6 +12,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"weir/bench/manual"
 )
 
 // weirBinary is the binary under test, built once for all tests.
@@ -30,7 +32,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "build weir:", err)
 		os.Exit(1)
 	}
-	code := m.Run()
+	code := manual.Audit(m.Run)
 	_ = os.RemoveAll(dir)
 	os.Exit(code)
 }
