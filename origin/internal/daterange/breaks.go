@@ -21,6 +21,9 @@ const (
 // Breaks turns the advertising breaks that an encoder marks by tags of its own (EXT-X-CUE-OUT and its like)
 // into date ranges of a [Set], one for each break. All renditions have the marks, each with its segment, and
 // the first one begins the range. What was said of a break is only added to: its length, once it is over.
+//
+// A break ends with EXT-X-CUE-IN; else with the first segment without a mark, if each had one; else as planned, and
+// after an hour at most. It stays one break over restarts of encoder and origin.
 type Breaks struct {
 	set   *Set
 	by    string // the rendition that marked it last; "": none since the origin started
