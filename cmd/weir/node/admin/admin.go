@@ -4,6 +4,12 @@
 // It promises that requests which change something need the admin token, also on
 // this machine, that other machines read only metrics and health without it, and
 // that no web page in a browser can use it under a name of its own.
+//
+// The page is plain JavaScript modules in the directory page, served as written; its libraries are
+// pinned in the directory npm. Its Content-Security-Policy allows only this listener's scripts, styles
+// and requests, forbids frames around it, and by Trusted Types keeps strings from becoming markup. It
+// keeps the token in session storage, and sends it only in Authorization.
+// TestTheOperatorsPageInChromium in bench/e2e drives it.
 package admin
 
 import (

@@ -3,6 +3,14 @@
 // It promises that no byte or second of an edge is added to the totals twice, whichever edges stop or lose each
 // other; that every edge has a copy of the totals; that requests between edges grow with the cluster and not with
 // its square; and that no request waits for the disk.
+//
+// The keeper's round costs two requests for each edge, and more with over a thousand channels or for an
+// edge that lacks earlier days. These requests neither mark an edge as failing nor clear that mark. An
+// edge that refuses them, as an older weir does, is asked again after a minute, or at once if it left
+// in order and came back. Above 16,384 viewers of a channel an edge tells 8,000 to 16,384 hashes, and
+// all edges pick the same viewers. The last hour's counts are on every edge too, but only in memory.
+//
+// A file holds up to 128 channels. It is written under another name, and renamed when it is durable.
 package census
 
 import (
