@@ -10,6 +10,19 @@
 //
 // The rules are those of a shared cache (RFC 9111, RFC 5861): package web decides what a response
 // allows, this package obeys.
+//
+// If a response turns out to be private, no-store or of another Vary, the other waiting requests fetch
+// for themselves. A response with a lifetime of zero still answers all that waited for it, and no-cache
+// leads to one revalidation for all. A revalidation carries the tags of all variants, and a 304 renews
+// each variant that has its tag.
+//
+// If upstream cannot be reached, another waiting request repeats the fill once, a moment later. Then
+// all get the error, which for HLS is remembered for half a second. When the last reader has left, the
+// fill of a live object continues. That of a large file that has hardly begun is cancelled, and so is
+// any whose response cannot be stored.
+//
+// The young tier keeps the newest bytes in three queues (live, recorded, other), each of which may use
+// what the others leave free.
 package cache
 
 import (

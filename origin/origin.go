@@ -11,6 +11,16 @@
 // publication, which appends it to the rendition's log, publishes the next [live.Version] of the
 // playlist, and passes it to a [recording.Recorder]. A [playback.Channel] answers viewers from
 // there.
+//
+// An upload without a length is found too large only at the limit. The next one of that rendition is
+// therefore refused before its body; then one is tried, two are refused, and so on for up to 30 s. A
+// segment that fits, a new run of the encoder or a raised limit ends that at once. A refused upload
+// frees its connection slot with the response.
+//
+// Subtitles from FFmpeg get the X-TIMESTAMP-MAP that it leaves out. When an open segment is as long as
+// those before it and has as many parts, its last part is taken for its end, and the preload hint names
+// the first part of the next segment. A chunk whose time does not continue the last one starts a new
+// segment. docs/origin.md has the rules that span packages.
 package origin
 
 import (

@@ -5,6 +5,34 @@
 // body or as promised and without it, never with half of it; order is kept, no number comes
 // back twice; and no bytes from anywhere make it panic or take unbounded memory.
 // docs/log-format.md has the format.
+//
+// # The order of writes
+//
+// A segment is announced (a publish record) before its bytes are written (body, bytes, whole). Wherever
+// a crash cuts, the segment comes back whole, or as a promised entry without a body, which the origin
+// lists as EXT-X-GAP under its number.
+//
+// A new file begins with the whole state, and repeats the entries whose announcement is not durable or
+// whose body has not come. So no file needs an older one, and retention removes whole files from the
+// front.
+//
+// A file is sealed after its last Sync has succeeded. After a Sync that failed it is left without a
+// seal, and the next file repeats what that Sync covered. Bodies are repeated only if the caller stores
+// them again; of two bodies of an entry, the later one counts.
+//
+// # Recovery
+//
+//  1. Files are read in the order of their ids. A good seal stands for the whole file, so that one read
+//     is enough.
+//  2. A file without a seal is scanned: headers and small payloads are read, and bodies are skipped.
+//     After damage the scan searches for the next good header, and reports what lies between. A length
+//     beyond the file's end is never believed.
+//  3. Bytes that no record's "synced" covers may be anything, so bodies there are checked against their
+//     sums, newest first, up to VerifyBytes. All others are checked when they are read.
+//  4. Entries are put into the order of announcement. One that was announced twice counts the first
+//     time. One whose blob is lost has no body.
+//  5. The torn tail of the newest file is cut off, and that file is sealed. No other file is changed;
+//     empty and foreign files are reported. Writing continues in a new file.
 package seglog
 
 import (

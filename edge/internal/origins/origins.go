@@ -2,6 +2,8 @@
 //
 // It promises that retries do not bring down an origin that is slow or recovering: they have a budget,
 // and backoff keeps requests away from an origin that failed.
+//
+// The backoff grows from 1 to 16 s. Only requests for live objects are hedged, and at most 2 % of them.
 package origins
 
 import (

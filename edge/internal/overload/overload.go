@@ -3,6 +3,12 @@
 //
 // It promises that running sessions go on before new ones begin, and live streams before recordings, and
 // that what was refused is admitted again step by step.
+//
+// Four times a second it measures requests, bandwidth, fetches, waiting requests and memory, and the
+// highest share decides. From 70 % the edge prefetches nothing, from 80 % it refuses DVR and VOD, and
+// from 90 % new sessions. Live segments and running sessions are refused only when bandwidth has been
+// 10 % and 30 % over its limit for five seconds. A session is running if its token, or its address,
+// requested a playlist of the channel within a minute.
 package overload
 
 import (

@@ -3,6 +3,13 @@
 //
 // It promises that edges never wait for each other in a circle: an edge that handles a request from
 // another edge asks only the shield, if there is one, and the origins, but no edge of its own zone.
+//
+// While an edge waits for an owner, it checks every second that the owner is alive. So it leaves a dead
+// one within two seconds, and does not blame a live one for a slow origin. It checks in the same way
+// when a body with a strong ETag has brought no byte for a second, and then gets the rest elsewhere.
+//
+// An edge that has just become the owner asks the former one for its copy. An overloaded owner refuses
+// media to its peers, which then ask the second owner.
 package peers
 
 import (

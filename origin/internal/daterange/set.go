@@ -4,6 +4,10 @@
 // renditions list the same ("date ranges with the same ID must have the same attributes" in all of
 // them, HLSbis 6.2.4). What was said of an ID is only ever added to; a range is listed as long as any
 // of its dates maps to a segment that is listed; and no ID is used again after that (6.2.1).
+//
+// A rendition lists a range together with the segment that it starts in, so that no playlist changes
+// for a range alone. An encoder's dates are corrected by the difference found at the last published
+// segment. Its ad breaks become ranges when their segments are published (see [Breaks]).
 package daterange
 
 import (

@@ -3,6 +3,16 @@
 // An [Index] knows the segments of a rendition that memory has no more. Playlists over the past name
 // the same segments as live ones, under the same names, so that caches have them already. They may
 // list days and change with every segment: a [Cache] renders only what is new of each.
+//
+// An older segment takes 80 bytes in the index. It is read back once for all requests, and checked
+// against its checksum. A segment is kept longer by the length of the longest playlist that listed it.
+//
+// Long playlists consist of blocks of 256 segments. Each block is rendered and compressed once for all
+// viewers, within a thirty-second of the origin's memory, and the checksum of the whole, for gzip and
+// the ETag, is combined from those of the blocks. A new segment costs its own block, and about a
+// millisecond at three days of DVR. Players load such a playlist once, and then get delta updates of
+// about a kilobyte. They get the whole playlist if a discontinuity would be skipped, which older
+// versions of hls.js miscount, and for six target durations after media in it were lost.
 package dvr
 
 import (

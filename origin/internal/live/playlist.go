@@ -3,6 +3,9 @@
 // A publisher hands a [Playlist] one [Version] after the other, which never change. Each version is
 // rendered once in each form, at the first request for it. Requests for what is not published yet
 // (blocking playlist reload, preload hints) wait for it without a goroutine of the publisher.
+//
+// A hinted part that will not come is a 404 at once. A channel of whole segments offers blocking reload
+// without parts.
 package live
 
 import (

@@ -1,5 +1,9 @@
 // Package multivariant describes a channel's renditions to players: which belong together, what a
 // player needs to play them, and the bit rates that were measured.
+//
+// Audio and subtitles that are pushed separately become groups, with the encoder's languages, names and
+// defaults. Each audio codec has its own group, AAC first, and each variant is listed with each group,
+// because browsers drop a variant if they lack one of its codecs.
 package multivariant
 
 import (

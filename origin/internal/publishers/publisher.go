@@ -1,4 +1,8 @@
 // Package publishers decides who may push to which channel, and how much.
+//
+// A rate is enforced by reading slowly, so that TCP slows the encoder down. Encoders send whole
+// segments at line speed, so ten seconds of the rate may arrive in one burst. A publisher that was
+// slowed down for 30 s without a pause gets 429, since its uploads would only pile up.
 package publishers
 
 import (

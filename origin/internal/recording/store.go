@@ -4,6 +4,12 @@
 // as they are published and writes them behind the publisher's back. After a restart, whatever ended
 // the process before, a channel is [Restored] from its log: what was durable is there, and no media
 // sequence number is used twice (see [Reservation]).
+//
+// A recorder whose queue exceeds a quarter of the origin's memory drops its oldest segments. A slow,
+// full or broken disk is reported by one log line and in the store's state, and is tried again every
+// 2 s. When the store exceeds its size, the oldest files are removed until it is at 97 %. A clean end
+// is marked by a file that is removed before anything is published again, because a name can be removed
+// even where nothing can be written.
 package recording
 
 import (

@@ -1,4 +1,8 @@
 // Package remux makes publishable copies of uploads that cannot be published as they are.
+//
+// A segment that is longer than a configured target duration is split at its key frames. Each piece
+// starts with the program tables in force (MPEG-TS) or at a moof (fragmented MP4), and holds whole
+// units of every track.
 package remux
 
 import (

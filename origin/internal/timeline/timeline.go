@@ -1,5 +1,9 @@
 // Package timeline keeps the renditions of a channel on common timelines, so that the same media times
 // have the same discontinuity sequence numbers and dates in all of them.
+//
+// EXT-X-PROGRAM-DATE-TIME follows the media while an encoder runs, and the encoder's clock where that
+// is plausible. An encoder that pushed faster than real time leaves dates in the future. The next run
+// is dated correctly, and the wrong dates leave the playlist with their segments.
 package timeline
 
 import (
