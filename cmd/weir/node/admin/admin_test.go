@@ -32,7 +32,7 @@ func handlerFor(a Access) http.Handler {
 func TestAdminAccess(t *testing.T) {
 	const here, there = "127.0.0.1:5", "192.0.2.7:5"
 	open := handlerFor(Access{})
-	locked := handlerFor(Access{Token: "0123456789abcdef", Hosts: []string{"Weir.ex30*time.Second."}})
+	locked := handlerFor(Access{Token: "0123456789abcdef", Hosts: []string{"Weir.example."}})
 	f := func(h http.Handler, want int, method, path, from, host, auth string) {
 		t.Helper()
 		r := httptest.NewRequest(method, path, nil)
@@ -51,23 +51,25 @@ func TestAdminAccess(t *testing.T) {
 		f(open, 200, "GET", path, here, "localhost:9190", "")
 		f(open, 200, "GET", path, here, "127.0.0.1:9190", "")
 		f(open, 200, "GET", path, "[::1]:5", "[::1]:9190", "")
-		f(open, 421, "GET", path, here, "evil.ex30*time.Second", "")
-		f(open, 421, "GET", path, here, "localhost.evil.ex30*time.Second:9190", "")
-		f(locked, 421, "GET", path, here, "evil.ex30*time.Second", good)
-		f(locked, 200, "GET", path, here, "WEIR.ex30*time.Second:9190", "")
+		f(open, 421, "GET", path, here, "evil.example", "")
+		f(open, 421, "GET", path, here, "localhost.evil.example:9190", "")
+		f(locked, 421, "GET", path, here, "evil.example", good)
+		f(locked, 200, "GET", path, here, "WEIR.example:9190", "")
 	}
 	f(open, 503, "GET", "/-/ready", here, "localhost", "")
 	f(open, 404, "GET", "/debug/cluster", here, "localhost", "")
 	f(open, 421, "GET", "/", here, "", "")
+	f(open, 421, "GET", "/metrics", here, "", "")
+	f(open, 200, "GET", "/-/healthy", here, "", "")
 
 	// Reading from elsewhere: numbers and health yes, the inside only with the token.
-	f(locked, 200, "GET", "/metrics", there, "weir.ex30*time.Second", "")
+	f(locked, 200, "GET", "/metrics", there, "weir.example", "")
 	f(locked, 200, "GET", "/-/healthy", there, "192.0.2.1:9190", "")
 	for _, path := range []string{"/debug/config", "/debug/cache", "/debug/pprof/", "/debug/pprof/profile", "/debug/pprof/heap"} {
-		f(locked, 401, "GET", path, there, "weir.ex30*time.Second", "")
+		f(locked, 401, "GET", path, there, "weir.example", "")
 	}
-	f(locked, 200, "GET", "/debug/config", there, "weir.ex30*time.Second", good)
-	f(locked, 200, "GET", "/debug/config", there, "weir.ex30*time.Second", "bearer 0123456789abcdef")
+	f(locked, 200, "GET", "/debug/config", there, "weir.example", good)
+	f(locked, 200, "GET", "/debug/config", there, "weir.example", "bearer 0123456789abcdef")
 
 	// Changing.
 	f(open, 403, "POST", "/-/reload", here, "localhost", "")
@@ -78,8 +80,8 @@ func TestAdminAccess(t *testing.T) {
 	f(locked, 401, "POST", "/-/reload", here, "localhost", "Bearer ")
 	f(locked, 405, "GET", "/-/reload", here, "localhost", good)
 	f(locked, 200, "POST", "/-/reload", here, "localhost", good)
-	f(locked, 200, "POST", "/-/reload", there, "weir.ex30*time.Second", good)
-	f(locked, 421, "POST", "/-/reload", here, "evil.ex30*time.Second", good)
+	f(locked, 200, "POST", "/-/reload", there, "weir.example", good)
+	f(locked, 421, "POST", "/-/reload", here, "evil.example", good)
 }
 
 // A page that names an endpoint that is not there sends an operator astray.

@@ -26,7 +26,8 @@ type guard struct{ access func() Access }
 func (g *guard) checkHost(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		if !g.isOwn(r.Host) {
+		probe := r.Host == "" && (r.URL.Path == "/-/ready" || r.URL.Path == "/-/healthy") // HAProxy's checks have no Host
+		if !probe && !g.isOwn(r.Host) {
 			http.Error(w, "host: use this listener's address, localhost, or a name that is in admin.hosts", http.StatusMisdirectedRequest)
 			return
 		}
