@@ -1,0 +1,147 @@
+package manual
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	codeSpan    = regexp.MustCompile("`([^`]+)`")
+	weirCall    = regexp.MustCompile(`(?:^|sudo (?:-u \w+ )?|[;&|(] *)weir ((?:[^|;&#()\\]|\\\|)+)`)
+	flagWord    = regexp.MustCompile(`(?:^|[ \[])(--[a-z][a-z0-9-]*)`)
+	flagInHelp  = regexp.MustCompile(`(?m)^  (?:-\w, | {4})(--[a-z0-9-]+)`)
+	commandWord = regexp.MustCompile(`^[a-z][a-z\\|-]*$`)
+	dottedKey   = regexp.MustCompile(`^([a-z_]+(?:\.(?:[a-z0-9_]+|[A-Z]+))+)(?:$|[:=])`)
+	fileName    = regexp.MustCompile(`\.(md|go|ya?ml|json|pem|m3u8|example|service|conf|secret)$|^(admin\.token|cluster\.key)$`)
+)
+
+// A speller asks the binary which commands, flags and config keys there are.
+type speller struct {
+	t     *testing.T
+	helps map[string]string // by command; "": there is no such command
+	keys  map[string]bool
+}
+
+func newSpeller(t *testing.T) *speller {
+	return &speller{t, map[string]string{}, map[string]bool{}}
+}
+
+func (s *speller) help(command string) string {
+	if _, asked := s.helps[command]; !asked {
+		out, _ := exec.Command(os.Getenv(binaryKey), append(strings.Fields(command), "--help")...).Output()
+		if s.helps[command] = ""; regexp.MustCompile(`^Usage: weir` + command + `\s`).Match(out) {
+			s.helps[command] = string(out)
+		}
+	}
+	return s.helps[command]
+}
+
+// call returns what is wrong with the words that follow weir.
+func (s *speller) call(line string) (wrong []string) {
+	command := ""
+	for word := range strings.FieldsSeq(line) {
+		if usage, _, _ := strings.Cut(s.help(command), "\n"); !strings.Contains(usage, "<command>") || !commandWord.MatchString(word) {
+			break
+		}
+		choices := strings.Split(word, `\|`)
+		for _, c := range choices {
+			if s.help(command+" "+c) == "" {
+				return []string{"there is no command weir" + command + " " + c}
+			}
+		}
+		command += " " + choices[0]
+	}
+	known := flagInHelp.FindAllStringSubmatch(s.help(command), -1)
+	for _, f := range flagWord.FindAllStringSubmatch(line, -1) {
+		if !slices.ContainsFunc(known, func(k []string) bool { return k[1] == f[1] }) {
+			wrong = append(wrong, "weir"+command+" has no flag "+f[1])
+		}
+	}
+	return wrong
+}
+
+// isKey reports whether the config of an origin or of an edge has a key, as in cache.disk.dir.
+func (s *speller) isKey(key string) bool {
+	if _, asked := s.keys[key]; !asked {
+		file := filepath.Join(s.t.TempDir(), "config.yaml")
+		text := strings.ReplaceAll(strings.ToLower(key), ".", ": {") + ": " + strings.Repeat("}", strings.Count(key, "."))
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			s.t.Fatal(err)
+		}
+		s.keys[key] = slices.ContainsFunc([]string{"edge", "origin"}, func(kind string) bool {
+			out, _ := exec.Command(os.Getenv(binaryKey), "check", "--quiet", "--kind", kind, file).CombinedOutput()
+			return !strings.Contains(string(out), "unknown key") && !strings.Contains(string(out), "this is a key of")
+		})
+	}
+	return s.keys[key]
+}
+
+// code returns what is wrong with a line of code. A dotted name counts as a config key if it begins with a section.
+func (s *speller) code(line string) (wrong []string) {
+	for _, m := range weirCall.FindAllStringSubmatch(line, -1) {
+		wrong = append(wrong, s.call(m[1])...)
+	}
+	if m := dottedKey.FindStringSubmatch(line); m != nil && !fileName.MatchString(m[1]) {
+		if section, _, _ := strings.Cut(m[1], "."); s.isKey(section) && !s.isKey(m[1]) {
+			wrong = append(wrong, "there is no config key "+m[1])
+		}
+	}
+	return wrong
+}
+
+// The commands, flags and config keys that a page names in its sentences, or in blocks that are not run, exist.
+func TestInlineCodeNamesWhatExists(t *testing.T) {
+	t.Parallel()
+	all, err := pages(os.DirFS(Root()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newSpeller(t)
+	for _, p := range all {
+		for i, line := range strings.Split(p.Prose, "\n") {
+			for _, span := range codeSpan.FindAllStringSubmatch(line, -1) {
+				for _, wrong := range s.code(span[1]) {
+					t.Errorf("%s:%d: %s", p.Name, i+1, wrong)
+				}
+			}
+		}
+		for _, b := range p.Blocks {
+			if !b.NotRun || b.Language != "sh" {
+				continue
+			}
+			for line := range strings.Lines(strings.ReplaceAll(b.Text, "\\\n", "")) {
+				for _, wrong := range s.code(strings.TrimSpace(line)) {
+					t.Errorf("%s: %s", b, wrong)
+				}
+			}
+		}
+	}
+}
+
+func TestWrongInlineCodeIsFound(t *testing.T) {
+	t.Parallel()
+	s := newSpeller(t)
+	f := func(line, want string) {
+		t.Helper()
+		if got := fmt.Sprint(s.code(line)); got != "["+want+"]" {
+			t.Errorf("%s: got %s, want %s", line, got, want)
+		}
+	}
+	f("sudo weir channel show news --json | jq --raw-output .", "")
+	f(`weir purge url\|tag`, "")
+	f("weir chanel show", "there is no command weir chanel")
+	f(`weir purge url\|all`, "there is no command weir purge all")
+	f("weir channel show news --jso", "weir channel show has no flag --jso")
+	f("cache.disk.dir", "")
+	f("channels.NAME.dvr: 2h", "")
+	f("hls.latency", "")
+	f("tls.Conn", "")
+	f("cache.disk.folder", "there is no config key cache.disk.folder")
+	f("ingest.mode: x", "there is no config key ingest.mode")
+}
