@@ -48,7 +48,7 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 			fmt.Fprintf(e.err, "warning: %s\n", w)
 		}
 		if err != nil {
-			fmt.Fprintln(e.err, err)
+			fmt.Fprintln(e.err, advised(err))
 			bad = true
 			continue
 		}

@@ -148,15 +148,18 @@ func usual(args []string) []string {
 // description is the beginning of weir --help.
 const description = `Self-hosted HLS: an origin that FFmpeg pushes to, and edges that carry its streams to any number of viewers.
 
-See all of it on this machine: weir demo. Or by hand, without a config:
+See all of it on this machine: weir demo. Or by hand, without a config, each command in a terminal of its
+own. The channel plays a few seconds after FFmpeg starts:
 
   weir origin
-  ffmpeg -re -i in.mp4 -c copy -f hls -method PUT http://127.0.0.1:8081/ingest/test/index.m3u8
   weir edge --origin http://127.0.0.1:8080
+  ffmpeg -re -f lavfi -i testsrc2 -c:v libx264 -preset veryfast -g 50 -f hls -hls_time 2 \
+    -method PUT http://127.0.0.1:8081/ingest/test/index.m3u8
   ffplay http://127.0.0.1:8090/live/test/index.m3u8
 
 When something is wrong:
 
+  weir doctor                                     is this machine set up for many viewers?
   weir check /etc/weir/edge.yaml                  is the config right, and what does it say?
   curl -s localhost:9190/-/ready                  does the edge serve, and if not, why? (origin: 9180)
   weir cluster status                             which edges are alive, and do they agree?
@@ -180,6 +183,7 @@ type commands struct {
 	VOD     vodCmd      `cmd:"" name:"vod" help:"Cut finished programmes out of channels."`
 	Purge   purgeCmd    `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
 	Check   checkCmd    `cmd:"" help:"Check config files and print the effective config."`
+	Doctor  doctorCmd   `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to mend it."`
 	Token   tokenCmd    `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
 	Bench   benchCmd    `cmd:"" help:"Load tests with simulated viewers and idle connections."`
 	Version versionCmd  `cmd:"" help:"Print the version."`

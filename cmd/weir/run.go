@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -12,6 +14,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/logqueue"
+	"weir/cmd/weir/machine"
 	"weir/cmd/weir/node"
 )
 
@@ -29,7 +32,7 @@ func runNode[C config.Origin | config.Edge, P interface {
 }](ctx context.Context, e env, load func() (*C, config.Problems, error), warnings func(*C) []string, start func(node.Options[C]) (*node.Node, error)) error {
 	cfg, places, err := load()
 	if err != nil {
-		return serving(e, logqueue.Options{}, func(*logqueue.Writer) error { return usageError{err} })
+		return serving(e, logqueue.Options{}, func(*logqueue.Writer) error { return advised(usageError{err}) })
 	}
 	reg := prometheus.NewRegistry()
 	return serving(e, nodeLog(P(cfg).LogConfig(), reg), func(lines *logqueue.Writer) error {
@@ -51,11 +54,34 @@ func runNode[C config.Origin | config.Edge, P interface {
 			},
 		})
 		if err != nil {
-			return err
+			return advised(err, ownDirs(cfg)...)
 		}
 		defer reloadOnHangup(n)()
-		return n.Run(ctx)
+		defer notifySystemd(log, n)()
+		return advised(n.Run(ctx), ownDirs(cfg)...)
 	})
+}
+
+// advised returns err with a line more for each port or file in it that the system refused, which says what to do.
+func advised(err error, own ...string) error {
+	if err == nil {
+		return nil
+	}
+	for _, line := range machine.Advice(err, own...) {
+		err = fmt.Errorf("%w\nweir: %s", err, line)
+	}
+	return err
+}
+
+// ownDirs returns the directories that only the node of cfg writes to.
+func ownDirs(cfg any) []string {
+	switch c := cfg.(type) {
+	case *config.Origin:
+		return []string{c.Store.Dir}
+	case *config.Edge:
+		return []string{c.Cache.Disk.Dir, c.Cluster.StateDir, c.Viewers.Dir}
+	}
+	return nil
 }
 
 func warn(log *slog.Logger, warnings []string, places config.Problems) {
@@ -94,9 +120,37 @@ func reloadOnHangup(n *node.Node) (stop func()) {
 	}
 }
 
+// notifySystemd tells systemd when n is ready (sd_notify(3)), so that systemctl start fails if a port is taken.
+// It does nothing without NOTIFY_SOCKET, or after stop.
+func notifySystemd(log *slog.Logger, n *node.Node) (stop func()) {
+	socket := os.Getenv("NOTIFY_SOCKET")
+	if socket == "" {
+		return func() {}
+	}
+	end, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		select {
+		case <-n.Up():
+		case <-end:
+			return
+		}
+		conn, err := net.Dial("unixgram", socket)
+		if err == nil {
+			defer conn.Close()
+			_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+			_, err = conn.Write([]byte("READY=1"))
+		}
+		if err != nil {
+			log.Error("systemd cannot be told that the node is ready: check NOTIFY_SOCKET and the unit's Type", "error", err)
+		}
+	}()
+	return func() { close(end); <-ended }
+}
+
 // nodeFlags are common to origin and edge.
 type nodeFlags struct {
-	Config     string `short:"c" placeholder:"FILE" help:"Config file. Flags override it. deploy/ has one with every key explained."`
+	Config     string `short:"c" placeholder:"FILE" help:"Config file. Flags override it. The samples in /usr/share/doc/weir/deploy (in a clone: deploy/) explain every key."`
 	Listen     string `placeholder:"ADDR" help:"Address that streams are served on, host:port (default: origin :8080, edge :8090)."`
 	TLSListen  string `placeholder:"ADDR" help:"The same over TLS (HTTP/2 and HTTP/1.1): needs --tls-cert and --tls-key. With --listen none it is the only one."`
 	TLSCert    string `placeholder:"FILE" help:"PEM file with the certificate and its intermediates."`

@@ -121,6 +121,33 @@ func (c *shown) token(e env) (raw, path string, err error) {
 	return raw, path, err
 }
 
+// revocations is the part of --help that says which revocations count.
+const revocations = `Revocations count if the config has a tokens.revoked_file. Otherwise only the running edges know them:
+see weir token revoked.`
+
+// revoked returns token.ErrRevoked if the edge's tokens.revoked_file says so. Where it cannot know, it says so on e.
+func (c *shown) revoked(e env, claims *token.Claims) error {
+	why := "there is no config with a tokens.revoked_file"
+	if c.Config != "" {
+		cfg, _, err := config.LoadEdge(c.Config)
+		if err != nil {
+			return usageError{err}
+		}
+		if file := cfg.Tokens.RevokedFile; file != "" {
+			switch is, err := keys.Revoked(file, claims, time.Now()); {
+			case err != nil:
+				why = err.Error()
+			case is:
+				return token.ErrRevoked
+			default:
+				return nil
+			}
+		}
+	}
+	fmt.Fprintf(e.err, "revocations were not checked: %s. weir token revoked lists them\n", why)
+	return nil
+}
+
 // judge returns why an edge would refuse verified claims. Without a path it checks only what does not
 // depend on one.
 func (c *shown) judge(claims *token.Claims, path string) error {

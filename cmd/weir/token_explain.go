@@ -23,6 +23,8 @@ func (explainCmd) Help() string {
 	return `Explains what each part of a token means to an edge, whether or not its signature is valid. With
 --config or --key it also says whether the edge would serve the viewer, and exits with 1 if not.
 
+` + revocations + `
+
 Examples:
   weir token explain eyJhbGciOi...
   weir token explain --config edge.yaml http://edge1:8090/t/eyJhbGciOi.../live/news/index.m3u8`
@@ -89,6 +91,9 @@ func (c *explainCmd) Run(e env) error {
 	good, err := v.Verify(raw)
 	if err == nil {
 		err = c.judge(good, path)
+	}
+	if err == nil {
+		err = c.revoked(e, good)
 	}
 	if wrong, is := errors.AsType[usageError](err); is {
 		return wrong

@@ -18,6 +18,8 @@ func (verifyCmd) Help() string {
 	return `Prints the claims as JSON if the token is valid. If it is not, prints the reason code that viewers and
 metrics show, and exits with 1.
 
+` + revocations + `
+
 Examples:
   weir token verify --config /etc/weir/edge.yaml eyJhbGciOi...
   weir token verify --config edge.yaml http://edge1:8090/t/eyJhbGciOi.../live/news/index.m3u8
@@ -37,6 +39,9 @@ func (c *verifyCmd) Run(e env) error {
 	claims, err := v.Verify(raw)
 	if err == nil {
 		err = c.judge(claims, path)
+	}
+	if err == nil {
+		err = c.revoked(e, claims)
 	}
 	if wrong, is := errors.AsType[usageError](err); is {
 		return wrong

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"sync"
@@ -56,7 +57,7 @@ type Listener struct {
 func Open(o Options) (*Listener, error) {
 	ln, err := socketConfig(o.SharePort).Listen(context.Background(), "tcp", o.Address)
 	switch {
-	case errors.Is(err, errNotShared):
+	case errors.Is(err, errNotShared), errors.Is(err, fs.ErrPermission): // another free address would not help
 		return nil, fmt.Errorf("%s: %w", o.Key, err)
 	case err != nil && o.SharePort:
 		return nil, fmt.Errorf("%s: %w (set %s to a free address of this machine, or to one where all processes that listen run as the same user with share_port)", o.Key, err, o.Key)

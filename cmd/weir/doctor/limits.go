@@ -1,0 +1,158 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"weir/cmd/weir/config"
+	"weir/cmd/weir/machine"
+)
+
+func (x *exam) openFiles() (found []Finding) {
+	const check = "open-files"
+	need := x.connections() + x.connections()/10
+	why := fmt.Sprintf("Each connection is an open file, and a node near its limit turns viewers away. %d viewers with %d connections each, and a tenth more, need %d.",
+		x.Viewers, perViewer, need)
+	for _, p := range x.standingFor(kindOrigin, kindEdge) {
+		switch {
+		case p.files == 0:
+			found = append(found, x.unreadable(check, "/proc/PID/limits")...)
+		case p.files == unlimited:
+			found = append(found, ok(check, "%s has no limit", p.name)...)
+		case p.files >= need:
+			found = append(found, ok(check, "%s may open %d", p.name, p.files)...)
+		default:
+			f := Finding{Check: check, Status: Problem, Found: fmt.Sprintf("%s may open %d", p.name, p.files), Why: why}
+			x.raiseFiles(&f, p, need)
+			found = append(found, f)
+		}
+	}
+	if most := x.numbers("fs.file-max", 1); most != nil && most[0] < 2*need {
+		found = append(found, Finding{Check: check, Status: Problem, Found: fmt.Sprintf("fs.file-max is %d", most[0]),
+			Why: why + " This limit is for all programs together, so it should be twice that.", Fix: []string{set("fs.file-max", 2*need)}, OnHost: x.guest()})
+	}
+	for _, n := range x.nodes {
+		if !x.serves(n) {
+			continue
+		}
+		var most int
+		if n.edge != nil {
+			most = n.edge.Limits.Connections
+		} else {
+			most = n.origin.Limits.Connections
+		}
+		if most > 0 && int64(most) < x.connections() {
+			found = append(found, Finding{Check: check, Status: Problem, Found: fmt.Sprintf("%s is %d", n.key("limits.connections"), most),
+				Why:    fmt.Sprintf("The node answers further connections with 503, and a viewer has up to %d.", perViewer),
+				Advice: fmt.Sprintf("Set it to %d, or name fewer viewers with --viewers.", x.connections())})
+		}
+	}
+	return found
+}
+
+// raiseFiles adds to f how p gets need open files.
+func (x *exam) raiseFiles(f *Finding, p process, need int64) {
+	if p.unit == "" && x.container() {
+		f.Advice = fmt.Sprintf("Start the container with more: docker run --ulimit nofile=%d. In Kubernetes the limit is LimitNOFILE of the container runtime's unit.", need)
+		return
+	}
+	if open := x.numbers("fs.nr_open", 1); open != nil && open[0] < need {
+		f.Fix = append(f.Fix, set("fs.nr_open", need))
+	}
+	switch {
+	case p.unit != "":
+		dir := machine.Quote("/etc/systemd/system/" + p.unit + ".service.d")
+		f.Fix = append(f.Fix, "mkdir -p "+dir, fmt.Sprintf(`printf '[Service]\nLimitNOFILE=%d\n' > %s/open-files.conf`, need, dir), "systemctl daemon-reload")
+	case p.pid != "":
+		f.Advice = "The command lasts until the node restarts: raise the limit in whatever starts it, too."
+	default:
+		f.Advice = "That is for this shell: no node runs here, and no unit was found. A service has its own limit, LimitNOFILE."
+		f.Fix = append(f.Fix, fmt.Sprint("ulimit -n ", need))
+	}
+	if p.pid != "" { // a node reads its limit at each connection, so it need not restart
+		f.Fix = append(f.Fix, fmt.Sprintf("prlimit --pid %s --nofile=%d", p.pid, need))
+	}
+}
+
+// What a node takes beside its media (docs/capacity.md).
+const (
+	baseMemory = 350e6 // where thousands connect over TLS at once
+	// Two connections of 15 kB, which is the rule for TLS with the kernel's part, and 1 kB for the token.
+	viewerMemory = perViewer*15e3 + 1e3
+)
+
+// A demand is the memory that a node needs.
+type demand struct {
+	key            string // of its media
+	media, viewers int64
+}
+
+func (d demand) total() int64 { return d.media + d.viewers*viewerMemory + baseMemory }
+
+func (d demand) String() string {
+	s := fmt.Sprintf("%s for %s and %s for the process", size(d.media), d.key, size(baseMemory))
+	if d.viewers > 0 {
+		s = fmt.Sprintf("%s for %d viewers at %d kB, %s", size(d.viewers*viewerMemory), d.viewers, int(viewerMemory/1e3), s)
+	}
+	return s
+}
+
+// withReserve returns the memory of which a node may use need: it leaves a tenth to the kernel.
+func withReserve(need int64) int64 { return need * 10 / 9 }
+
+func (x *exam) memory() (found []Finding) {
+	if len(x.nodes) == 0 {
+		return x.fits(demand{"the default cache.memory", int64(config.DefaultMemory), x.Viewers}, x.standingFor(kindEdge))
+	}
+	var sum int64
+	for _, n := range x.nodes {
+		var d demand
+		switch n.kind {
+		case kindEdge:
+			d = demand{key: n.key("cache.memory"), media: int64(n.edge.Cache.Memory)}
+		case kindOrigin:
+			d = demand{key: n.key("store.memory"), media: int64(n.origin.Store.Memory)}
+		default:
+			found = append(found, unknown("memory", "what FFmpeg takes for the channels in %s depends on their inputs", n.file)...)
+			continue
+		}
+		if x.serves(n) {
+			d.viewers = x.Viewers
+		}
+		sum += withReserve(d.total())
+		found = append(found, x.fits(d, x.standingFor(n.kind))...)
+	}
+	each := !slices.ContainsFunc(found, func(f Finding) bool { return f.Status == Problem })
+	if total := machine.MemoryTotal(x.System.Root); each && total > 0 && sum > total {
+		found = append(found, Finding{Check: "memory", Status: Problem, Found: fmt.Sprintf("the nodes need %s together, and the machine has %s", size(sum), size(total)),
+			Why: "Each node counts on all of the memory, so the kernel kills one when they fill it.", Advice: "Lower cache.memory or store.memory, or add memory."})
+	}
+	return found
+}
+
+// fits compares d with the least memory that one of all has.
+func (x *exam) fits(d demand, all []process) []Finding {
+	p := slices.MinFunc(all, func(a, b process) int { return cmp.Compare(a.memory, b.memory) })
+	need := withReserve(d.total())
+	if p.memory == 0 {
+		return x.unreadable("memory", "/proc/meminfo")
+	}
+	found := ok("memory", "%s has %s, and needs %s with %s", p.name, size(p.memory), size(need), d.key)
+	if p.memory >= need {
+		return found
+	}
+	f, mebibytes := &found[0], need>>20+1
+	f.Status, f.Why = Problem, fmt.Sprintf("The kernel kills a node that outgrows its memory. It needs %s, and a tenth stays in reserve.", d)
+	switch {
+	case !p.capped || machine.MemoryTotal(x.System.Root) < need:
+		f.Advice = "Add memory, lower " + d.key + ", or spread the viewers over more machines."
+	case p.unit != "":
+		f.Fix = []string{fmt.Sprintf("systemctl set-property %s MemoryMax=%dM", p.unit, mebibytes), "systemctl try-restart " + p.unit}
+	case x.container():
+		f.Advice = fmt.Sprintf("Raise the container's limit (docker run --memory %dm, a pod's resources.limits.memory), or lower %s.", mebibytes, d.key)
+	default:
+		f.Advice = "Raise the limit of its control group, or lower " + d.key + "."
+	}
+	return found
+}

@@ -1,0 +1,119 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"weir/cmd/weir/config"
+	"weir/cmd/weir/machine"
+)
+
+// Configs say which config files to take: Files if there are any, else those that Dir has.
+type Configs struct {
+	Files []string
+	Dir   string // of origin.yaml, edge.yaml and encoder.yaml; "": none
+}
+
+// The kinds of node, as the package names their units and configs.
+const (
+	kindOrigin  = config.KindOrigin
+	kindEdge    = config.KindEdge
+	kindEncoder = "encoder"
+)
+
+func kinds() []string { return []string{kindOrigin, kindEdge, kindEncoder} }
+
+// A node is a config that was read. Either edge or origin is set; an encoder has an origin's config.
+type node struct {
+	file, kind string
+	edge       *config.Edge
+	origin     *config.Origin
+}
+
+// loadNodes reads the configs. Of those that nobody named, one that cannot be used is a finding and no error.
+func (x *exam) loadNodes() (unread []Finding, err error) {
+	for _, file := range x.Configs.Files {
+		n, err := loadNamed(file)
+		if err != nil {
+			return nil, err
+		}
+		x.nodes = append(x.nodes, n)
+	}
+	if len(x.Configs.Files) > 0 || x.Configs.Dir == "" {
+		return nil, nil
+	}
+	// The package installs all three configs. Where services are in use, the others' configs say nothing.
+	used := slices.DeleteFunc(kinds(), func(kind string) bool {
+		return !slices.ContainsFunc(x.processes, func(p process) bool { return p.kind == kind && p.inUse })
+	})
+	if len(used) == 0 {
+		used = kinds()
+	}
+	for _, kind := range used {
+		file := filepath.Join(x.Configs.Dir, kind+".yaml")
+		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		n, err := load(file, kind)
+		if err == nil {
+			x.nodes = append(x.nodes, n)
+			continue
+		}
+		first, _, _ := strings.Cut(err.Error(), "\n")
+		f := Finding{Check: "config", Status: Problem, Found: first, Why: "The " + kind + " does not start with this config.",
+			Fix: []string{"weir check -q " + machine.Quote(file)}}
+		if strings.HasSuffix(first, fs.ErrPermission.Error()) {
+			f = Finding{Check: "config", Status: Unknown, Found: first, Advice: "Run weir doctor as root."}
+		}
+		unread = append(unread, f)
+	}
+	return unread, nil
+}
+
+func loadNamed(file string) (node, error) {
+	kind, err := config.Detect(file)
+	if err != nil {
+		return node{}, err
+	}
+	if kind == "" { // an edge's config has origins, so this is no valid one
+		kind = kindOrigin
+	}
+	n, err := load(file, kind)
+	if err == nil && n.origin != nil && len(n.origin.Encoder.Origins) > 0 {
+		n.kind = kindEncoder
+	}
+	return n, err
+}
+
+func load(file, kind string) (n node, err error) {
+	n = node{file: file, kind: kind}
+	if kind == kindEdge {
+		n.edge, _, err = config.LoadEdge(file)
+	} else {
+		n.origin, _, err = config.LoadOrigin(file)
+	}
+	return n, err
+}
+
+// tls returns the node's encrypted listener.
+func (n *node) tls() *config.TLS {
+	if n.edge != nil {
+		return &n.edge.TLS
+	}
+	return &n.origin.TLS
+}
+
+// key names a key of this node's config.
+func (n *node) key(name string) string { return fmt.Sprintf("%s in %s", name, n.file) }
+
+// serves reports whether the viewers connect to n: they do to an edge, and to an origin only where there is
+// no edge and it lets all in.
+func (x *exam) serves(n node) bool {
+	edges := slices.ContainsFunc(x.nodes, func(n node) bool { return n.edge != nil })
+	return n.edge != nil || n.kind == kindOrigin && !edges && n.origin.Access.Mode == config.AccessOpen
+}
