@@ -12,14 +12,17 @@ SOAK     ?= 10m
 FOR      ?= 30s
 COUNT    ?= 10
 ARGS     ?=
+PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
-PKGS      = $$(go list ./... | grep -v -e '/bench/e2e$$' -e '/bench/hosts$$' -e '/bench/sim$$' -e '/bench/trial$$' -e '/bench/growth$$')
-GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*')
+PKGS      = $$(go list ./... | grep -v -e '/bench/e2e$$' -e '/bench/hosts$$' -e '/bench/sim$$' -e '/bench/trial$$' -e '/bench/growth$$' \
+	-e '/bench/install$$' -e '/bench/manual$$')
+GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -not -path '*/node_modules/*')
 
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
-	crash chaos soak bench-ingest bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean
+	crash chaos soak bench-ingest bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
+	package install uninstall installed package-check manual
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -43,6 +46,20 @@ compose: compose-keys ## the same as containers, with three edges, Prometheus an
 	@export WEIR_USER=$$(id -u):$$(id -g); [ "$$WEIR_USER" != 0:0 ] || unset WEIR_USER; \
 	if docker compose version >/dev/null 2>&1; then exec docker compose up --build --remove-orphans; else exec docker-compose up --build --remove-orphans; fi
 
+## ---- install it --------------------------------------------------------
+
+package: player ## dist/: .deb, .rpm and .tar.gz, and their checksums (ARCHS="amd64 arm64", VERSION=1.2.0)
+	@deploy/package/build
+
+install: ## the same files without a package (PREFIX=/usr/local, DESTDIR=); under sudo, make build comes first
+	@if [ -z "$${SUDO_USER:-}" ] && command -v go >/dev/null; then $(MAKE) --no-print-directory build; \
+	elif [ -x bin/weir ]; then echo "installing bin/weir as it was built: $$(bin/weir version)"; \
+	else echo "bin/weir is missing: run make build first, as yourself and with Go" >&2; exit 1; fi
+	@dir=$$(mktemp -d); trap 'rm -r "$$dir"' EXIT; deploy/package/tree "$$dir" bin/weir; PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' sh "$$dir/install"
+
+uninstall: ## remove what make install installed, except configs and recordings
+	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' deploy/package/install --remove
+
 ## ---- test it -----------------------------------------------------------
 
 test: ## all that CI runs: installs what is missing, then checks, race tests, scenarios, end to end
@@ -54,6 +71,8 @@ test: ## all that CI runs: installs what is missing, then checks, race tests, sc
 	@$(MAKE) --no-print-directory scenarios
 	@$(MAKE) --no-print-directory crash
 	@$(MAKE) --no-print-directory e2e
+	@$(MAKE) --no-print-directory manual
+	@$(MAKE) --no-print-directory installed
 	@$(MAKE) --no-print-directory hosts
 	$(call step,"all green")
 
@@ -107,6 +126,17 @@ scenarios: ## whole clusters in one process under a fake clock
 e2e: ## whole binaries: FFmpeg in, real players out
 	$(call step,"end to end")
 	@go test -count=1 -v -timeout 40m ./bench/e2e/...
+
+manual: ## every block of code in README and docs, as it stands
+	$(call step,"the manual")
+	@go test -count=1 -timeout 15m ./bench/manual
+
+installed: ## the packages and make install, on throw-away Debian machines with systemd (as root)
+	$(call step,"packages")
+	@go test -count=1 -v -timeout 20m -parallel 4 ./bench/install
+
+package-check: ## both architectures built twice, compared, and inspected by lintian and rpm
+	@ARCHS="amd64 arm64" go test -count=1 -v -timeout 40m -run 'BuiltTwice|Lintian|RPMHas' ./bench/install
 
 h2spec: ## of those, the conformance suite for HTTP/2 against an edge's TLS port
 	@go test -count=1 -v -run TestH2specPassesWhole ./bench/e2e

@@ -1,0 +1,73 @@
+package install
+
+import (
+	"os"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// playsTheDemo runs weir demo as nobody, in a folder where nothing else is.
+func playsTheDemo(t *testing.T, m *Machine) {
+	t.Helper()
+	m.Run(`for tool in go node npm git make ffmpeg systemctl; do if command -v $tool; then exit 1; fi; done`)
+	m.Start(`mkdir /tmp/elsewhere; cd /tmp/elsewhere; exec setpriv --reuid nobody --regid nogroup --clear-groups weir demo >/tmp/demo.out`)
+	plays(m, strings.TrimSpace(m.Await(`grep '^ffplay ' /tmp/demo.out | cut -d' ' -f2`)))
+	says(t, m.Run(`exec 3<>/dev/tcp/127.0.0.1/9190; printf 'GET /-/ready HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3; cat <&3`), " 200 OK")
+}
+
+func TestThePackagePlaysTheDemoOnABareDebian(t *testing.T) {
+	t.Parallel()
+	m := Bare(t)
+	m.Copy(Deb(t), "/root/")
+	says(t, m.Run("dpkg --install weir_*.deb"), "created the user weir", "systemctl enable --now")
+	says(t, m.Run(`stat -c '%U:%G %a %n' /etc/weir /etc/weir/admin.token; id weir`), "root:weir 2755 /etc/weir\n", "root:weir 640 /etc/weir/admin.token", "(video)")
+	if out := m.Run("runuser -u weir -- weir check -q /etc/weir/*.yaml 2>&1 | sed '/no token key/d'"); out != "" {
+		t.Errorf("weir warns of the configs as installed:\n%s", out)
+	}
+	playsTheDemo(t, m)
+}
+
+// make runs on the host, and DESTDIR is the machine.
+func TestMakeInstallPlaysTheDemoOnABareDebian(t *testing.T) {
+	t.Parallel()
+	install := step(t, "make install")
+	m, root := Bare(t), checkout(t)
+	Deb(t) // two builds at once would compile everything twice
+	onHost := func(script string) string {
+		t.Helper()
+		return host(t, root, "env", "DESTDIR="+m.Path(""), "bash", "-ec", `sudo() { SUDO_USER=operator "$@"; }`+"\n"+script)
+	}
+	says(t, onHost(install), "installing bin/weir as it was built")
+	says(t, m.Read("/usr/local/lib/systemd/system/weir-edge.service"), "ExecStart=/usr/local/bin/weir edge --config /etc/weir/edge.yaml\n")
+	playsTheDemo(t, m)
+
+	// An upgrade over the program that runs keeps the config, and removes what the version before had.
+	m.Run(`echo '# mine' >>/etc/weir/edge.yaml; touch /usr/local/share/weir/old; echo /usr/local/share/weir/old >>/usr/local/share/weir/installed`)
+	onHost("sudo make install")
+	m.Run(`grep '# mine' /etc/weir/edge.yaml; test ! -e /usr/local/share/weir/old`)
+
+	onHost("sudo make uninstall")
+	if left := m.Run(`find /usr/local/ -type f -o -name '*weir*'`); left != "" {
+		t.Errorf("make uninstall left:\n%s", left)
+	}
+	m.Run(`grep '# mine' /etc/weir/edge.yaml`)
+}
+
+// Without root weir goes into a folder of one's own, and its configs work there.
+func TestTheArchiveInstallsWithoutRoot(t *testing.T) {
+	t.Parallel()
+	m := Bare(t)
+	m.Copy(archive(t, runtime.GOARCH), "/tmp/")
+	m.Run("cd /tmp; tar -xzf weir_*.tar.gz; useradd --create-home --home-dir /srv/ann ann")
+	const ann = "cd /srv/ann; runuser -u ann -- env "
+	says(t, refused(m, ann+"/tmp/weir_*/install"), "only root can change /usr/local", "PREFIX=")
+	says(t, refused(m, ann+"PREFIX=here /tmp/weir_*/install"), "PREFIX=here: give an absolute path")
+	says(t, refused(m, ann+"PREFIX=/srv/ann/.local /tmp/weir_*/install --remove"), "installed nothing below /srv/ann/.local")
+	_, start, _ := strings.Cut(m.Run(ann+"PREFIX=/srv/ann/.local/ /tmp/weir_*/install"), "to start it: ")
+	m.Start(ann + strings.TrimSpace(start) + " 2>/tmp/origin.log")
+	m.Await("grep ready /tmp/origin.log")
+	if _, err := os.Stat(m.Path("/etc/weir")); err == nil {
+		t.Error("an installation into a home directory made /etc/weir")
+	}
+}

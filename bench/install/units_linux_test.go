@@ -1,0 +1,213 @@
+package install
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// An operator follows docs/install.md from the package to the purge.
+func TestTheInstallPageAsTyped(t *testing.T) {
+	t.Parallel()
+	install, start, reload, key, change, purge := step(t, "apt install"), step(t, "enable --now"), step(t, "systemctl reload"),
+		step(t, "cluster.key"), step(t, "ReadWritePaths"), step(t, "apt purge")
+	m := Boot(t)
+	kernel := hostSettings(t)
+	m.Copy(Deb(t), "/root/")
+	m.Run("echo net.ipv4.tcp_max_syn_backlog = 12345 >/etc/sysctl.d/90-mine.conf")
+	m.Run(install)
+	says(t, m.Run("systemctl is-enabled weir-origin weir-edge weir-encoder | uniq || true; systemctl is-active weir-origin weir-edge weir-encoder | uniq || true"), "disabled\ninactive\n")
+	says(t, m.Run("sysctl net.core.somaxconn net.ipv4.tcp_migrate_req net.ipv4.tcp_max_syn_backlog"), "somaxconn = 65535", "migrate_req = 1", "syn_backlog = 12345")
+	if after := hostSettings(t); after != kernel {
+		t.Errorf("the package changed the host's kernel from\n%s\nto\n%s", kernel, after)
+	}
+	says(t, m.Run("man weir-edge | cat"), "--config")
+
+	m.Run(start)
+	says(t, m.Run("ss -Hltn | awk '{print $4}' | grep -v ^127.0.0.1: | xargs echo public:"), "public: *:8090\n")
+	m.Start("exec ffmpeg -v error -re -f lavfi -i testsrc=s=160x90:r=10 -g 10 -f hls -hls_time 1 -method PUT http://127.0.0.1:8081/ingest/news/index.m3u8")
+	plays(m, "http://127.0.0.1:8090/live/news/index.m3u8")
+
+	// A reload applies a change, and refuses a wrong config.
+	pid := mainPID(m, "weir-edge")
+	m.Run("echo 'log: {requests: true}' >>/etc/weir/edge.yaml\n" + reload)
+	m.Await("curl -fsS localhost:9190/debug/config | grep 'requests: true'")
+	m.Run("echo 'lisen: :80' >>/etc/weir/edge.yaml")
+	refused(m, reload)
+	m.Await("journalctl -u weir-edge | grep 'edge.yaml:[0-9]*: lisen'")
+	if now := mainPID(m, "weir-edge"); now != pid {
+		t.Errorf("reloads replaced process %s by %s", pid, now)
+	}
+	m.Run("sed -i /lisen/d /etc/weir/edge.yaml")
+
+	// A node comes back, also after it has ended without an error.
+	m.Run("kill -TERM " + pid)
+	m.Await(fmt.Sprintf("systemctl is-active weir-edge && systemctl show -P MainPID weir-edge | grep -vx %s", pid))
+
+	m.Run(key + "runuser -u weir -- test -r /etc/weir/cluster.key; runuser -u nobody -- test ! -r /etc/weir/cluster.key")
+	m.Run(change)
+	m.Await("curl -fsS localhost:9180/-/ready; find /srv/video -type f | grep .")
+
+	recordings := m.Run("find /var/lib/weir/origin -type f | sort")
+	says(t, recordings, "/news/")
+	m.Run("touch /var/cache/weir/cached; apt remove weir; test -e /etc/weir/edge.yaml; test ! -e /usr/bin/weir")
+	says(t, m.Run("pgrep -c -u weir || true"), "0\n")
+	says(t, m.Run(purge), "stay in /var/lib/weir")
+	if left := m.Run("find /etc /usr /var/cache -xdev -path '*weir*' | sort"); left != "/etc/systemd/system/weir-origin.service.d\n"+
+		"/etc/systemd/system/weir-origin.service.d/local.conf\n/etc/weir\n/etc/weir/cluster.key\n" {
+		t.Errorf("a purge should leave the operator's own files, and left:\n%s", left)
+	}
+	if now := m.Run("find /var/lib/weir/origin -type f -user weir | sort"); now != recordings {
+		t.Errorf("a purge changed the recordings from\n%s\nto\n%s", recordings, now)
+	}
+}
+
+// hostSettings returns what the host has of the settings that the package makes.
+func hostSettings(t *testing.T) (all string) {
+	t.Helper()
+	files := []string{"/sys/kernel/mm/transparent_hugepage/hugepages-32kB/shmem_enabled"}
+	for _, key := range regexp.MustCompile(`(?m)^-?([a-z]\S*) =`).FindAllStringSubmatch(host(t, checkout(t), "cat", "deploy/package/systemd/sysctl.conf"), -1) {
+		files = append(files, "/proc/sys/"+strings.ReplaceAll(key[1], ".", "/"))
+	}
+	for _, f := range files {
+		value, _ := os.ReadFile(f) // not every kernel has it
+		all += f + " " + string(value)
+	}
+	return all
+}
+
+// The sandbox is tight, and weir does in it all that needs more than a socket and a file.
+func TestWeirWorksInItsHardenedUnits(t *testing.T) {
+	t.Parallel()
+	m := withDeb(t)
+	// The threshold is ten times the exposure, which goes from 0 to 10.
+	for unit, most := range map[string]int{"weir-edge": 15, "weir-origin": 27, "weir-encoder": 27} {
+		t.Log(m.Run(fmt.Sprintf("systemd-analyze security --threshold %d %s | tail -1", most, unit)))
+		says(t, m.Run("systemctl show "+unit), "\nLimitNOFILE=1048576\n", "\nUser=weir\n")
+		if out := m.Run("systemd-analyze verify " + unit + ".service"); out != "" {
+			t.Errorf("systemd complains of %s:\n%s", unit, out)
+		}
+	}
+
+	m.Run(`
+		ip link add eth0 type veth peer name switch
+		ip address add 10.0.0.1/24 dev eth0
+		ip link set switch up; ip link set eth0 up; ip route add 224.0.0.0/4 dev eth0
+		cd /etc/weir; umask 027
+		openssl rand -hex 32 >cluster.key
+		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout tls.key -out tls.pem 2>&1
+		chmod 640 tls.key
+		echo 'channels: {tv: {input: ["udp://@239.1.1.1:5000?interface=eth0"]}}' >>origin.yaml
+		echo 'channels: {test: {input: [test], ladder: [240p], preset: ultrafast}}' >>encoder.yaml
+		sed -i 's/^listen: .*/listen: :80/; s/#disk/disk/; /^#cluster/,/^$/ {/join/d; s/^#//}' edge.yaml
+		echo 'tls: {listen: ":443", cert_file: tls.pem, key_file: tls.key, http3: true}' >>edge.yaml
+		systemctl start weir-origin weir-encoder weir-edge`)
+	// Noise makes segments large enough for vmsplice.
+	m.Start(`exec ffmpeg -v error -re -f lavfi -i 'color=s=320x180:r=10,noise=alls=100:allf=t' -c:v libx264 -preset ultrafast -qp 30 -g 10 -pix_fmt yuv420p \
+		-f mpegts 'udp://239.1.1.1:5000?pkt_size=1316&localaddr=10.0.0.1'`)
+	m.Start("exec weir edge --origin http://127.0.0.1:8080 --name second --listen :8100 --admin 127.0.0.1:9200 --gossip :7947 --peers :8092 --cluster-key /etc/weir/cluster.key --join 10.0.0.1:7946")
+	plays(m, "http://127.0.0.1/live/test/index.m3u8")
+	plays(m, "http://127.0.0.1/live/tv/index.m3u8")
+	m.Run("curl -fsS --cacert /etc/weir/tls.pem https://localhost/live/tv/index.m3u8; ss -Hlun | grep ':443 '")
+	m.Await("weir cluster status | grep second")
+	m.Await("find /var/lib/weir/origin -type f -user weir | grep /tv/; find /var/lib/weir/edge -type f | grep .; find /var/cache/weir -type f | grep .")
+
+	m.Start("exec strace -f -qq -e trace=vmsplice -e signal=none -o /tmp/calls -p " + mainPID(m, "weir-edge"))
+	m.Start("while sleep 0.3; do ffmpeg -v error -i http://127.0.0.1/live/tv/index.m3u8 -c copy -t 1 -f null - || true; done")
+	m.Await(`grep -E 'vmsplice.* = [1-9]' /tmp/calls`)
+
+	for _, unit := range []string{"weir-origin", "weir-edge", "weir-encoder"} {
+		pid := mainPID(m, unit)
+		says(t, m.Read("/proc/"+pid+"/status"), "CapEff:\t0000000000000400", "NoNewPrivs:\t1", "Seccomp:\t2")
+		says(t, refused(m, "nsenter --mount --target "+pid+" touch /etc/weir/x"), "Read-only file system")
+		says(t, m.Run("systemctl show "+unit), "\nNRestarts=0\n")
+	}
+	if log := m.Run(`journalctl -u 'weir-*' | grep -iE 'not permitted|permission denied|read-only' || true`); log != "" {
+		t.Errorf("the sandbox is in weir's way:\n%s", log)
+	}
+
+	// systemd waits for the drain.
+	for unit, admin := range map[string]string{"weir-origin": "9180", "weir-edge": "9190", "weir-encoder": "9181"} {
+		var c struct {
+			Drain struct{ Delay, Timeout time.Duration }
+		}
+		if err := yaml.Unmarshal([]byte(m.Run("curl -fsS localhost:"+admin+"/debug/config")), &c); err != nil || c.Drain.Timeout == 0 {
+			t.Fatalf("the drain of %s: %+v, %v", unit, c, err)
+		}
+		grants, err := time.ParseDuration(strings.NewReplacer("min", "m", " ", "", "\n", "").Replace(m.Run("systemctl show -P TimeoutStopUSec " + unit)))
+		if needs := c.Drain.Delay + c.Drain.Timeout + 8*time.Second; err != nil || grants < needs {
+			t.Errorf("%s may need %s to stop, and gets %s (%v)", unit, needs, grants, err)
+		}
+	}
+	says(t, m.Run("systemctl stop weir-origin weir-encoder weir-edge; systemctl show -P Result weir-origin weir-encoder weir-edge | xargs"), "success success success")
+}
+
+// Each of these is said where the operator looks, with what to do.
+func TestWhatIsWrongIsSaidAtInstallOrStart(t *testing.T) {
+	t.Parallel()
+	m := Boot(t)
+	m.Copy(Deb(t), "/root/")
+	says(t, m.Run("touch /usr/local/bin/weir; dpkg --install weir_*.deb; rm /usr/local/bin/weir"), "/usr/local/bin/weir is used instead", "remove it")
+
+	taken := m.Listen(":8090")
+	says(t, refused(m, "systemctl start weir-edge"), "journalctl")
+	says(t, m.Await("journalctl -u weir-edge | grep 8090"), "listen", "in use")
+	if err := taken.Close(); err != nil {
+		t.Fatal(err)
+	}
+	m.Await("systemctl is-active weir-edge") // by itself
+
+	// The user comes back with another number, and still owns the files.
+	m.Run("systemctl stop weir-edge; old=$(id -u weir); userdel weir; useradd --system --uid $old --no-user-group other")
+	m.Run("systemctl start weir-edge; runuser -u weir -- test -r /etc/weir/admin.token -a -w /var/lib/weir/edge")
+	m.Await("journalctl -t weir-setup | grep 'created the user weir'")
+
+	m.Run("systemctl stop weir-edge; userdel weir; mount --bind -o ro /etc /etc")
+	refused(m, "systemctl start weir-edge")
+	says(t, m.Await("journalctl -t weir-setup | grep -B9 'create it with: useradd'"), "the user weir is missing")
+}
+
+// A download is what a viewer is in the middle of: an origin has sent half of the body, and sends
+// the rest when it is told to.
+type download struct {
+	resume chan struct{}
+	body   io.ReadCloser
+}
+
+const downloadSize = 2 << 20
+
+// beginDownload starts the edge before an origin of the test's own, and a viewer's download.
+func beginDownload(t *testing.T, m *Machine) *download {
+	t.Helper()
+	d := &download{resume: make(chan struct{})}
+	origin := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Length", fmt.Sprint(downloadSize))
+		_, _ = w.Write(make([]byte, downloadSize/2))
+		_ = http.NewResponseController(w).Flush()
+		select {
+		case <-d.resume:
+			_, _ = w.Write(make([]byte, downloadSize/2))
+		case <-r.Context().Done():
+		}
+	})}
+	ln := m.Listen("127.0.0.1:8000")
+	go func() { _ = origin.Serve(ln) }()
+	t.Cleanup(func() { _ = origin.Close() })
+	m.Run(`sed -i 's/:8080/:8000/' /etc/weir/edge.yaml
+		printf 'drain: {delay: 0s, timeout: 100s}\nfetch: {stall_timeout: 100s}\n' >>/etc/weir/edge.yaml
+		systemctl start weir-edge`)
+	resp, err := viewer(m).Get("http://127.0.0.1:8090/film.mp4")
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("begin the download: %v, %v", resp, err)
+	}
+	d.body = resp.Body
+	t.Cleanup(func() { _ = d.body.Close() })
+	return d
+}

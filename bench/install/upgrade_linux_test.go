@@ -1,0 +1,89 @@
+package install
+
+import (
+	"io"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// upgrades checks what every kind of upgrade promises. Before it the edge is in the middle of a
+// viewer's download, the origin runs with a config that has become wrong, and the encoder is stopped.
+func upgrades(t *testing.T, m *Machine, upgrade string) {
+	t.Helper()
+	m.Run("systemctl start weir-origin; echo 'former_key: true' >>/etc/weir/origin.yaml")
+	d := beginDownload(t, m)
+	edge, origin, configs := mainPID(m, "weir-edge"), mainPID(m, "weir-origin"), m.Run("cat /etc/weir/{edge.yaml,origin.yaml,admin.token}")
+
+	m.Start("(\n" + upgrade + "\n) >/tmp/upgrade.out 2>&1 && status=0 || status=$?; echo $status >/tmp/upgrade.status")
+	// The old edge has closed its listener and waits for the viewer.
+	m.Await(`test -e /tmp/upgrade.status || test -z "$(ss -Hltn sport = 8090)"`)
+	if now := mainPID(m, "weir-edge"); now != edge {
+		t.Errorf("process %s did not wait for its viewer: the edge is %s now", edge, now)
+	}
+	close(d.resume)
+	if n, err := io.Copy(io.Discard, d.body); n != downloadSize || err != nil {
+		t.Errorf("the viewer got %d of %d bytes: %v", n, downloadSize, err)
+	}
+	status, out := m.Await("grep . /tmp/upgrade.status"), m.Read("/tmp/upgrade.out")
+	if status != "0\n" {
+		t.Fatalf("the upgrade ended with %s%s", status, out)
+	}
+
+	says(t, out, "restarting weir-edge", "former_key", "weir-origin still runs the old version", "systemctl restart weir-origin")
+	if now := mainPID(m, "weir-edge"); now == edge || now == "0" || strings.Contains(m.Run("readlink /proc/"+now+"/exe"), "deleted") {
+		t.Errorf("the edge does not run the new program: its process was %s and is %s", edge, now)
+	}
+	if now := mainPID(m, "weir-origin"); now != origin {
+		t.Errorf("the origin, whose config is refused, was process %s and is %s", origin, now)
+	}
+	if now := mainPID(m, "weir-encoder"); now != "0" {
+		t.Errorf("the upgrade started the encoder, as process %s", now)
+	}
+	if now := m.Run("cat /etc/weir/{edge.yaml,origin.yaml,admin.token}"); now != configs {
+		t.Errorf("the upgrade changed the configs from\n%s\nto\n%s", configs, now)
+	}
+}
+
+// removes checks that a removal stops the nodes, and keeps configs and state.
+func removes(t *testing.T, m *Machine, remove string) {
+	t.Helper()
+	m.Run("systemctl enable weir-edge\n" + remove)
+	if left := m.Run("pgrep -a -u weir || true; find /usr /etc/systemd -xdev -path '*weir*'"); left != "" {
+		t.Errorf("the removal left:\n%s", left)
+	}
+	m.Run("grep former_key /etc/weir/origin.yaml*; test -d /var/lib/weir/origin")
+}
+
+// The new package brings other configs too.
+func TestAnUpgradeByAptDrains(t *testing.T) {
+	t.Parallel()
+	m := withDeb(t)
+	m.Run(`dpkg-deb --raw-extract weir_*.deb next
+		sed -i 's/^Version: .*/&+1/' next/DEBIAN/control
+		echo '# next' | tee -a next/etc/weir/*.yaml
+		dpkg-deb -Znone --build next next.deb`)
+	upgrades(t, m, "apt install -o Dpkg::Options::=--force-confold ./next.deb")
+	m.Run("grep '# next' /etc/weir/encoder.yaml /etc/weir/edge.yaml.dpkg-dist | wc -l | grep -x 2")
+}
+
+// Debian's rpm knows nothing of the programs that dpkg installed, hence --nodeps.
+func TestAnUpgradeByRPMDrains(t *testing.T) {
+	t.Parallel()
+	m := Boot(t)
+	m.Copy(rpm(t, runtime.GOARCH), "/root/")
+	says(t, m.Run("rpm --force-debian --nodeps --install weir-*.rpm; rpm --verify --nodeps weir"), "created the user weir", "systemctl enable --now")
+	upgrades(t, m, "rpm --force-debian --nodeps --upgrade --replacepkgs weir-*.rpm")
+	removes(t, m, "rpm --force-debian --erase weir")
+}
+
+// make install runs the same script.
+func TestAnUpgradeByTheArchiveDrains(t *testing.T) {
+	t.Parallel()
+	install := step(t, "tar -xzf")
+	m := Boot(t)
+	m.Copy(archive(t, runtime.GOARCH), "/root/")
+	says(t, m.Run(install), "created the user weir", "systemctl enable --now")
+	upgrades(t, m, install)
+	removes(t, m, "./weir_*/install --remove")
+}

@@ -1,0 +1,26 @@
+# weir-edge serves viewers, and fetches each object once from an origin.
+# Every key, with its default: @PREFIX@/share/doc/weir/deploy/edge.yaml
+# After a change: systemctl reload weir-edge. The log names the keys that need a restart.
+
+# Viewers play http://HOST:8090/live/CHANNEL/index.m3u8. Without tokens.keys, everybody may.
+listen: :8090
+
+origins: [http://127.0.0.1:8080]
+
+cache:
+  # At most seven tenths of this machine's memory.
+  memory: 1GiB
+  #disk: {dir: @LOCALSTATEDIR@/cache/weir}
+
+# Each day's count of viewers survives a restart.
+viewers:
+  dir: @LOCALSTATEDIR@/lib/weir/edge/viewers
+
+# Edges with the same secret share the work.
+#cluster:
+#  secret_file: cluster.key
+#  join: [edge1.example:7946, edge2.example:7946]
+#  state_dir: @LOCALSTATEDIR@/lib/weir/edge
+
+admin:
+  token_file: admin.token

@@ -1,0 +1,22 @@
+# weir-origin takes channels from encoders, or encodes them itself, and serves them to edges.
+# Every key, with its default: @PREFIX@/share/doc/weir/deploy/origin.yaml
+# After a change: systemctl reload weir-origin. The log names the keys that need a restart.
+
+# Only an edge on this machine reaches this address. For other edges write :8080,
+# and close it to viewers with access.mode.
+listen: 127.0.0.1:8080
+
+ingest:
+  # Without keys_file, only encoders on this machine can push.
+  listen: :8081
+  #keys_file: publishers.keys
+
+store:
+  dir: @LOCALSTATEDIR@/lib/weir/origin
+
+# A channel appears when an encoder pushes it. weir itself encodes those with an input.
+#channels:
+#  test: {input: [test], ladder: 720p}
+
+admin:
+  token_file: admin.token
