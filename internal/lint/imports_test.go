@@ -179,6 +179,11 @@ var fences = []fence{
 	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"internal/encoder/publish"}},
 	{path: "github.com/abema/go-mp4", places: []string{"internal/encoder/publish"}}, // of gortmplib's messages
 	{path: "github.com/datarhei/gosrt", places: []string{"internal/encoder/publish"}},
+	{path: "github.com/caddyserver/certmagic", places: []string{"cmd/weir/node/acme"}},
+	{path: "github.com/mholt/acmez/v3", places: []string{"cmd/weir/node/acme"}}, // of certmagic's challenges and errors
+	{path: "go.uber.org/zap", places: []string{"cmd/weir/node/acme"}},           // certmagic's log
+	{path: "github.com/letsencrypt/pebble/v2", places: []string{"bench/testca"}},
+	{path: "github.com/miekg/dns", places: []string{"bench/testca"}},
 	{path: "github.com/chromedp/chromedp", tests: true},
 	{path: "github.com/chromedp/cdproto", tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
