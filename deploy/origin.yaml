@@ -55,7 +55,7 @@ tls:
   # interface alone, for more processor time and memory: docs/serving.md. (live)
   shortcuts: true
   # HTTP/3 too, on the UDP port of tls.listen, for viewers who play straight from
-  # this origin: edges do not use it. See docs/operations.md for its price.
+  # this origin: edges do not use it. See docs/https.md for its price.
   http3: false
   # The UDP port that Alt-Svc names, where viewers reach tls.listen by another
   # one, as through a container's port mapping. 0: the port of tls.listen.
@@ -64,8 +64,29 @@ tls:
   # the handshake on every origin that has the same file, also after a restart
   # (openssl rand -hex 32). Up to four lines: the first seals, all open. Without
   # it a process opens only its own tickets. Whoever gets the secret can read
-  # recorded TLS 1.2: see docs/operations.md.                            (live)
+  # recorded TLS 1.2: see docs/https.md.                                 (live)
   #ticket_key_file: tickets.key
+  # Certificates that weir orders and renews by itself (ACME): docs/https.md.
+  acme:
+    # The names to order a certificate for, 100 at most. Port 80 of each must lead
+    # to listen, or port 443 to tls.listen. Without names nothing is ordered. To
+    # add the first name or remove the last takes a restart.             (live)
+    #names: [tv.example.com]
+    # Where the certificate authority (CA) can reach you.                 (live)
+    #email: ops@example.com
+    # true says that you agree to the CA's terms of service. Required.    (live)
+    agree_terms: false
+    # Where certificates, their keys and the account are kept. Required.
+    #dir: /var/lib/weir/origin/acme
+    # The directory of the CA. The default is Let's Encrypt.              (live)
+    ca: https://acme-v02.api.letsencrypt.org/directory
+    # Who signs the HTTPS certificate of a private CA (PEM). Without it: the
+    # authorities that this machine trusts.                               (live)
+    #ca_file: ca.pem
+    # External account binding, where the CA demands it: the key's id.    (live)
+    #eab_key_id: kid-1
+    # The file that holds its HMAC key, as the CA shows it.               (live)
+    #eab_key_file: eab.key
 
 # Who may ask there. Edges check viewers' tokens; whoever can reach the origin
 # directly walks round them, so close it as soon as tokens matter.       (live)

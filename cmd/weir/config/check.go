@@ -44,6 +44,7 @@ func (c *Origin) check(s *source) {
 		s.badf("access.cidrs", "contradicts access.mode %s: set access.mode to cidr, or delete this key", a.Mode)
 	}
 	c.TLS.check(s)
+	c.TLS.checkACME(s, c.Listen, nil)
 	s.checkListen(c.Listen, &c.TLS)
 	s.checkProxies("proxy_protocol", c.Balancers)
 	if !c.Ingest.Keyed() && !Loopback(c.Ingest.Address()) {
@@ -220,6 +221,8 @@ func (c *Edge) check(s *source) {
 	c.checkOrigins(s)
 	c.checkPlaylists(s)
 	c.TLS.check(s)
+	c.TLS.checkACME(s, c.Listen, &c.Cluster)
+	c.checkPublicName(s)
 	s.checkListen(c.Listen, &c.TLS)
 	s.checkProxies("proxy_protocol", c.Balancers)
 	if c.SharePort && c.TLS.On() && c.TLS.HTTP3 {

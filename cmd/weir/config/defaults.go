@@ -81,7 +81,9 @@ func DefaultEdge() *Edge {
 	}
 }
 
-func defaultTLS() TLS { return TLS{MinVersion: "1.2", Streams: 128, Shortcuts: true} }
+func defaultTLS() TLS {
+	return TLS{MinVersion: "1.2", Streams: 128, Shortcuts: true, ACME: ACME{CA: letsEncrypt}}
+}
 
 func defaultLimits() Limits {
 	return Limits{

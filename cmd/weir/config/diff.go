@@ -34,8 +34,8 @@ func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 		}
 	}
 	// The encrypted listener comes and goes by a restart, and with it whatever makes sense
-	// only together with it: without its certificate it could not even stay as it is.
-	if tlsOf(old).On() != tlsOf(new).On() {
+	// only together with it: without its certificate it could not even stay as it is. The same holds for ACME.
+	if tlsOf(old).On() != tlsOf(new).On() || tlsOf(old).ACME.On() != tlsOf(new).ACME.On() {
 		for i := range out {
 			out[i].Live = out[i].Live && !strings.HasPrefix(out[i].Key, "tls.") && !strings.HasPrefix(out[i].Key, "access.")
 		}

@@ -23,6 +23,8 @@ type TLS struct {
 	HTTP3        bool      `yaml:"http3"`
 	HTTP3Port    int       `yaml:"http3_port" min:"0" max:"65535"`
 
+	ACME ACME `yaml:"acme"`
+
 	TicketKeyFile string   `yaml:"ticket_key_file" kind:"file" live:"true"`
 	TicketSecrets []string `yaml:"-" file:"ticket_key_file" live:"true"` // the first seals session tickets, all open them
 
@@ -153,6 +155,7 @@ func parseAuthorities(file string, text []byte) (a Authorities, err error) {
 
 // readFiles fills in what the files named in t hold.
 func (t *TLS) readFiles(s *source) {
+	t.ACME.readFiles(s)
 	if t.CertFile != "" && t.KeyFile != "" {
 		t.Certificate = s.certificate("tls", KeyPair{CertFile: t.CertFile, KeyFile: t.KeyFile})
 	}
@@ -221,8 +224,8 @@ func (t *TLS) check(s *source) {
 		s.warnf("tls.ticket_key_file", "does nothing: no session is resumed while tls.client_ca_file makes clients show a certificate")
 	}
 	switch {
-	case t.CertFile == "" && t.KeyFile == "" && len(t.Certificates) == 0:
-		s.badf("tls.listen", "%s needs a certificate: name its files in tls.cert_file and tls.key_file (--tls-cert FILE --tls-key FILE)", t.Listen)
+	case t.CertFile == "" && t.KeyFile == "" && len(t.Certificates) == 0 && !t.ACME.On() && !s.given("tls.acme.names[0]"):
+		s.badf("tls.listen", "%s needs a certificate: name its files in tls.cert_file and tls.key_file (--tls-cert FILE --tls-key FILE), or have one ordered by tls.acme", t.Listen)
 	case t.KeyFile == "" && t.CertFile != "":
 		s.badf("tls.cert_file", "needs its key: name it in tls.key_file (--tls-key FILE)")
 	case t.CertFile == "" && t.KeyFile != "":

@@ -75,7 +75,7 @@ func (e *edgeNode) status() admin.Status {
 	}
 	c := e.reporter.Snapshot()
 	s.Warnings = c.Wrong()
-	return e.Node.status(s)
+	return e.Node.status(e.viewers.status(s))
 }
 
 // advertisedBy returns where c tells other edges to reach this one; nil: gossip does not run yet.

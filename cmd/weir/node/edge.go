@@ -367,6 +367,11 @@ func (e *edgeNode) servePeers(cfg *config.Edge) (err error) {
 		return nil
 	}
 	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.reporter), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
+	if cfg.TLS.ACME.On() { // serveViewers makes it; not called before Run
+		h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			return e.viewers.acme.Serve(ctx, req)
+		})
+	}
 	e.peers, err = listenPlain(e.life, e.peerSocket, wire.FastOptions{
 		Handler: h, Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.o.Registry,
 		Meter: &e.meter, AnyPath: true, Vital: true,
@@ -388,7 +393,25 @@ func (e *edgeNode) serveViewers(cfg *config.Edge) error {
 	}
 	balancer := func(a netip.Addr) bool { return e.live.get().Balancers.Has(a) }
 	return e.viewers.serve(e.life, wire.FastOptions{Handler: h, Log: e.log, Registerer: e.o.Registry, Meter: &e.meter, AnyPath: true, Gate: e.clients, Balancer: balancer},
-		edgeLimits(cfg), certificateFilesOf(&cfg.TLS, &cfg.Cluster))
+		edgeLimits(cfg), e.identity(cfg))
+}
+
+func (e *edgeNode) identity(cfg *config.Edge) identity {
+	id := identity{tls: &cfg.TLS, cluster: &cfg.Cluster, name: e.name}
+	if e.cluster != nil {
+		id.peers = e.alivePeers
+	}
+	return id
+}
+
+// alivePeers returns the other edges in all zones, without those that are lost.
+func (e *edgeNode) alivePeers() (peers []cluster.Peer) {
+	for _, m := range e.cluster.Members() {
+		if p := e.cluster.Peer(m.Name); p != nil && m.State != cluster.Lost {
+			peers = append(peers, p)
+		}
+	}
+	return peers
 }
 
 // prepare gets ready what a reload changes.
@@ -408,7 +431,7 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 		return err
 	}
 	c.add(countries, nil)
-	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), certificateFilesOf(&new.TLS, &new.Cluster), e.peers); err != nil {
+	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), e.identity(new), e.peers); err != nil {
 		return err
 	}
 	origins, discard, err := e.origins.prepare(old, new)

@@ -137,7 +137,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		h = b.o.Viewers(h)
 	}
 	balancer := func(a netip.Addr) bool { return b.live.get().Balancers.Has(a) }
-	return b.viewers.serve(b.life, wire.FastOptions{Handler: h, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), certificateFilesOf(&cfg.TLS, nil))
+	return b.viewers.serve(b.life, wire.FastOptions{Handler: h, Log: b.log, Registerer: b.o.Registry, Balancer: balancer}, originLimits(cfg), identity{tls: &cfg.TLS})
 }
 
 // watchFolder publishes what encoders write into a directory, if one is configured.
@@ -194,7 +194,7 @@ func (b *originNode) serveIngest(cfg *config.Ingest) error {
 
 // prepare gets ready what a reload changes.
 func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
-	if err := b.viewers.prepare(c, originLimits(old), originLimits(new), certificateFilesOf(&new.TLS, nil)); err != nil {
+	if err := b.viewers.prepare(c, originLimits(old), originLimits(new), identity{tls: &new.TLS}); err != nil {
 		return err
 	}
 	c.add(func() {
@@ -249,7 +249,7 @@ func (b *originNode) status() admin.Status {
 			s.Warnings = append(s.Warnings, warning)
 		}
 	}
-	return b.Node.status(s)
+	return b.Node.status(b.viewers.status(s))
 }
 
 func originAccess(a config.Access, log *slog.Logger) origin.Access {

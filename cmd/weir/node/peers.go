@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"weir/cmd/weir/node/acme"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/census"
 	"weir/cmd/weir/node/keys"
@@ -17,6 +18,8 @@ type peerHandler struct {
 	objects web.Handler              // what viewers of other edges ask for, and the cluster's records
 
 	drain, revocations, sessions, streams, census web.Handler
+
+	acme web.Handler // nil: the edge orders no certificates
 }
 
 // Serve implements [web.Handler].
@@ -43,6 +46,8 @@ func (h *peerHandler) route(req *web.Request) web.Handler {
 		return h.streams
 	case req.Path == census.Path && req.Method == http.MethodPost:
 		return h.census
+	case req.Path == acme.Path && req.Method == http.MethodPost:
+		return h.acme
 	case req.Path == admin.PeerDrainPath && req.Method == http.MethodPost && !req.Header.Has("CDN-Loop"):
 		return h.drain
 	case req.Method != http.MethodGet || req.Header.Has("CDN-Loop"):

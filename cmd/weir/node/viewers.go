@@ -7,7 +7,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/acme"
+	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/listen"
+	"weir/edge/cluster"
 	"weir/internal/wire"
 )
 
@@ -80,6 +83,7 @@ type viewerListeners struct {
 	plain, tls             *limitedListener     // likewise
 	certificates           *listen.Certificates // of tls
 	http3                  *http3Listener       // nil: not configured
+	acme                   *acme.Manager        // nil: not configured
 }
 
 // openViewers opens the sockets. Connections wait until serve is called and the node starts.
@@ -118,26 +122,35 @@ func (v *viewerListeners) addrs() (plain, tls string) {
 }
 
 // serve has o.Handler answer viewers from the node's start on.
-func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serverLimits, files listen.Files) (err error) {
+func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serverLimits, id identity) (err error) {
 	log := o.Log
+	if v.tlsSocket != nil {
+		if err := v.openCertificates(id, log, o.Registerer); err != nil {
+			return err
+		}
+	}
 	if v.http3 != nil {
 		life.onStop("viewers-h3 listener", v.http3.awaitDrain)
 	}
 	if v.plainSocket != nil {
 		o.Name, o.Log = "viewers", log.With("listener", "viewers")
-		if v.plain, err = listenPlain(life, v.plainSocket, o, limits); err != nil {
+		plain := o
+		if v.acme != nil {
+			plain.Handler = v.acme.Before(o.Handler)
+		}
+		if v.plain, err = listenPlain(life, v.plainSocket, plain, limits); err != nil {
 			return err
 		}
 	}
 	if v.tlsSocket != nil {
-		if v.certificates, err = openCertificates(files, log, o.Registerer); err != nil {
-			return err
-		}
 		life.background("certificates", v.certificates.Run)
 		o.Name, o.Log = "viewers-tls", log.With("listener", "viewers-tls")
 		if v.tls, err = listenTLS(life, v.tlsSocket, o, limits, v.certificates, v.http3.altSvc()); err != nil {
 			return err
 		}
+	}
+	if v.acme != nil {
+		life.background("ACME", v.acme.Run) // it stops before the listeners that answer its challenges
 	}
 	if v.http3 != nil {
 		o.Name, o.Log = "viewers-h3", log.With("listener", "viewers-h3")
@@ -146,8 +159,26 @@ func (v *viewerListeners) serve(life *lifecycle, o wire.FastOptions, limits serv
 	return nil
 }
 
-func openCertificates(files listen.Files, log *slog.Logger, reg prometheus.Registerer) (*listen.Certificates, error) {
-	return listen.NewCertificates(listen.CertificateOptions{Files: files, Log: log, Registerer: reg,
+// An identity is where the certificates of a node come from.
+type identity struct {
+	tls     *config.TLS
+	cluster *config.Cluster       // nil: the node is an origin
+	name    string                // of the node
+	peers   func() []cluster.Peer // nil: the node is in no cluster
+}
+
+// openCertificates loads the certificates of files, and those that a CA has issued before.
+func (v *viewerListeners) openCertificates(id identity, log *slog.Logger, reg prometheus.Registerer) (err error) {
+	var challenges *listen.ACME
+	if id.tls.ACME.On() {
+		v.acme, err = acme.New(acme.Options{Settings: v.acmeSettings(id), Dir: id.tls.ACME.Directory(id.cluster), Edge: id.name, Peers: id.peers,
+			Use: func(all []tls.Certificate) { v.certificates.UseIssued(all) }, Log: log, Registerer: reg})
+		if err != nil {
+			return err
+		}
+		challenges = &listen.ACME{Protocol: acme.Protocol, Prove: v.acme.Prove, Orders: v.acme.Orders}
+	}
+	v.certificates, err = listen.NewCertificates(listen.CertificateOptions{Files: certificateFilesOf(id.tls, id.cluster), ACME: challenges, Log: log, Registerer: reg,
 		Load: func(p listen.KeyPair) (tls.Certificate, error) {
 			c, err := config.LoadCertificate(config.KeyPair{CertFile: p.CertFile, KeyFile: p.KeyFile})
 			if err != nil {
@@ -155,6 +186,34 @@ func openCertificates(files listen.Files, log *slog.Logger, reg prometheus.Regis
 			}
 			return c.TLS(), nil
 		}})
+	if err == nil && v.acme != nil {
+		v.certificates.UseIssued(v.acme.Certificates())
+	}
+	return err
+}
+
+func (v *viewerListeners) acmeSettings(id identity) acme.Settings {
+	a := &id.tls.ACME
+	s := acme.Settings{Names: a.Names, CA: a.CA, Roots: a.Roots.Pool(), Email: a.Email, BindingID: a.EABKeyID, BindingKey: a.EABKey}
+	if s.HTTP, s.TLS = v.addrs(); id.tls.ClientCAFile != "" {
+		s.TLS = "" // the CA has no client certificate
+	}
+	if id.cluster != nil && id.cluster.Secret != "" {
+		s.Secrets = append([]string{id.cluster.Secret}, id.cluster.Accept...)
+	}
+	return s
+}
+
+// status adds to s which certificates the node lacks.
+func (v *viewerListeners) status(s admin.Status) admin.Status {
+	if v.acme == nil {
+		return s
+	}
+	if v.acme.Starting() {
+		s.Reasons = append(s.Reasons, "starting: asking the other edges for certificates")
+	}
+	s.Warnings = append(s.Warnings, v.acme.Warnings()...)
+	return s
 }
 
 // certificateFilesOf returns what a TLS listener is made of. The secrets of the node's cluster seal
@@ -174,13 +233,16 @@ func certificateFilesOf(t *config.TLS, cluster *config.Cluster) listen.Files {
 }
 
 // prepare gets ready what a reload changes of these listeners, and of others with the same limits.
-func (v *viewerListeners) prepare(c *changes, old, new serverLimits, files listen.Files, others ...*limitedListener) error {
+func (v *viewerListeners) prepare(c *changes, old, new serverLimits, id identity, others ...*limitedListener) error {
 	if v.certificates != nil {
-		commit, err := v.certificates.Prepare(files)
+		commit, err := v.certificates.Prepare(certificateFilesOf(id.tls, id.cluster))
 		if err != nil {
 			return err
 		}
 		c.add(commit, nil)
+	}
+	if v.acme != nil {
+		c.add(func() { v.acme.Configure(v.acmeSettings(id)) }, nil)
 	}
 	if old == new {
 		return nil

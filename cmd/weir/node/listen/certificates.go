@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/faultlog"
 	"weir/internal/wire"
 )
 
@@ -37,9 +38,17 @@ type Files struct {
 	TicketSecrets []string
 }
 
+// ACME is what a listener needs for certificates that a CA issues while it runs: see [Certificates.UseIssued].
+type ACME struct {
+	Protocol string                                               // by which the CA asks for the answer to a challenge (ALPN)
+	Prove    func(*tls.ClientHelloInfo) (*tls.Certificate, error) // answers it
+	Orders   func(name string) bool                               // a certificate for name is on its way, if there is none
+}
+
 // CertificateOptions configures certificates. Files must be given.
 type CertificateOptions struct {
 	Files      Files
+	ACME       *ACME                                  // nil: all certificates are files
 	Load       func(KeyPair) (tls.Certificate, error) // with the Leaf; nil: as tls.LoadX509KeyPair
 	Interval   time.Duration                          // between checks of the files; 0: 30 s
 	Log        *slog.Logger                           // nil: discard
@@ -52,9 +61,12 @@ type Certificates struct {
 	metrics *certificateMetrics
 	current atomic.Pointer[tls.Config]
 	tickets tickets
+	faults  faultlog.Log
 
 	mu     sync.Mutex
 	loaded loadedCertificates // guarded by mu; in force, but for its stamp where loading failed since
+	issued []tls.Certificate  // guarded by mu
+	all    []tls.Certificate  // guarded by mu; issued and loaded ones, as they were put in force
 }
 
 // NewCertificates loads the files.
@@ -99,7 +111,7 @@ type loadedCertificates struct {
 	files  Files
 	stamp  string // of the files, from before they were read
 	all    []tls.Certificate
-	config *tls.Config
+	config *tls.Config // without the choice among certificates
 }
 
 func (c *Certificates) load(files Files) (l loadedCertificates, err error) {
@@ -111,13 +123,15 @@ func (c *Certificates) load(files Files) (l loadedCertificates, err error) {
 		}
 		l.all = append(l.all, one)
 	}
-	choice := newChoice(l.all)
-	l.config, err = wire.ServerConfig(wire.Identity{Certificates: choice.defaults, ClientCAs: files.ClientCAs, MinVersion: files.MinVersion})
-	if err != nil {
+	identity := wire.Identity{Certificates: l.all, ClientCAs: files.ClientCAs, MinVersion: files.MinVersion}
+	if len(l.all) == 0 && c.o.ACME != nil {
+		identity.Certificates = []tls.Certificate{{}} // use puts the issued ones in its place
+	}
+	if l.config, err = wire.ServerConfig(identity); err != nil {
 		return l, err
 	}
-	if len(l.all) > 1 {
-		l.config.GetCertificate = choice.pick
+	if c.o.ACME != nil {
+		l.config.NextProtos = append(l.config.NextProtos, c.o.ACME.Protocol)
 	}
 	l.config.WrapSession, l.config.UnwrapSession = c.tickets.seal, c.tickets.open // not called where clients need certificates
 	return l, nil
@@ -125,16 +139,47 @@ func (c *Certificates) load(files Files) (l loadedCertificates, err error) {
 
 // use puts l in force. The caller holds c.mu.
 func (c *Certificates) use(l loadedCertificates) {
-	former := c.loaded.all
-	c.loaded = l
+	former := c.all
+	c.loaded, c.all = l, slices.Concat(c.issued, l.all) // an issued one takes over from a file for the same name
 	c.tickets.use(l.files.TicketSecrets)
-	c.current.Store(l.config)
-	c.metrics.show(l.all)
-	for _, one := range l.all {
+	choice := newChoice(c.all, slices.Concat(l.all, c.issued))
+	config := l.config.Clone()
+	config.Certificates = choice.defaults
+	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return c.pick(choice, hello) }
+	c.current.Store(config)
+	c.metrics.show(c.all)
+	for _, one := range c.all {
 		if !slices.ContainsFunc(former, func(f tls.Certificate) bool { return slices.EqualFunc(f.Certificate, one.Certificate, bytes.Equal) }) {
 			c.o.Log.Info("certificate in force", "certificate", nameOfCertificate(one.Leaf), "until", one.Leaf.NotAfter.UTC().Format(time.RFC3339))
 		}
 	}
+}
+
+// UseIssued puts the certificates that a CA has issued in force, beside those of the files. While there is none of
+// either kind, handshakes fail.
+func (c *Certificates) UseIssued(all []tls.Certificate) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.issued = all
+	c.use(c.loaded)
+}
+
+// pick implements [tls.Config.GetCertificate].
+func (c *Certificates) pick(from choice, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if a := c.o.ACME; a != nil && slices.Contains(hello.SupportedProtos, a.Protocol) {
+		return a.Prove(hello)
+	}
+	one := firstSupported(hello, from.all)
+	if one != nil {
+		return one, nil
+	}
+	if hello.ServerName != "" && !from.covers(hello.ServerName) && (c.o.ACME == nil || !c.o.ACME.Orders(hello.ServerName)) {
+		name := fmt.Sprintf("%.100s", hello.ServerName)
+		c.metrics.uncovered.Inc()
+		c.faults.Any("name").Among(name).Warn(c.o.Log,
+			"clients ask for a name that no certificate is for: if it is yours, it needs a certificate from tls.acme.names or tls.certificates", "value", name)
+	}
+	return from.fallback(hello), nil
 }
 
 // Run loads certificates that change on disk until ctx is done.

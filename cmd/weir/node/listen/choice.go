@@ -13,9 +13,10 @@ type choice struct {
 	defaults []tls.Certificate // those of all that are for the config's first name
 }
 
-func newChoice(configured []tls.Certificate) (c choice) {
+// newChoice returns a choice among preferred. The first of configured has the default name.
+func newChoice(preferred, configured []tls.Certificate) (c choice) {
 	for _, ecdsa := range []bool{true, false} {
-		for _, one := range configured {
+		for _, one := range preferred {
 			if (one.Leaf.PublicKeyAlgorithm == x509.ECDSA) != ecdsa {
 				continue
 			}
@@ -28,15 +29,17 @@ func newChoice(configured []tls.Certificate) (c choice) {
 	return c
 }
 
-// pick implements [tls.Config.GetCertificate]. crypto/tls calls it for clients that name a host; for
-// the others, and where it returns nil, crypto/tls chooses among the defaults itself.
-func (c choice) pick(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if one := firstSupported(hello, c.all); one != nil {
-		return one, nil
-	}
+// covers reports whether a certificate is for name.
+func (c choice) covers(name string) bool {
+	return slices.ContainsFunc(c.all, func(one tls.Certificate) bool { return one.Leaf.VerifyHostname(name) == nil })
+}
+
+// fallback returns the certificate for a client that none fits. For clients that name no host, and where it
+// returns nil, crypto/tls chooses among the defaults itself.
+func (c choice) fallback(hello *tls.ClientHelloInfo) *tls.Certificate {
 	nameless := *hello
 	nameless.ServerName = ""
-	return firstSupported(&nameless, c.defaults), nil
+	return firstSupported(&nameless, c.defaults)
 }
 
 func firstSupported(hello *tls.ClientHelloInfo, all []tls.Certificate) *tls.Certificate {

@@ -10,6 +10,7 @@ import (
 // certificateMetrics tell when certificates expire, and count their changes on disk.
 type certificateMetrics struct {
 	applied, refused prometheus.Counter
+	uncovered        prometheus.Counter
 	expiry           *prometheus.GaugeVec
 }
 
@@ -21,6 +22,9 @@ func newCertificateMetrics(reg prometheus.Registerer) *certificateMetrics {
 	return &certificateMetrics{
 		applied: reloads.WithLabelValues("applied"),
 		refused: reloads.WithLabelValues("refused"),
+		uncovered: auto.NewCounter(prometheus.CounterOpts{
+			Name: "weir_tls_unknown_names_total", Help: "Handshakes in which the client asked for a name that no certificate is for.",
+		}),
 		expiry: auto.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "weir_tls_certificate_expiry_seconds", Help: "When a certificate in force expires, in Unix time, by the first name that it is for.",
 		}, []string{"name"}),

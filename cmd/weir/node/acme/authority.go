@@ -1,0 +1,161 @@
+package acme
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"time"
+
+	"github.com/caddyserver/certmagic"
+	"github.com/mholt/acmez/v3"
+	rfc "github.com/mholt/acmez/v3/acme"
+	"go.uber.org/zap"
+)
+
+// An authority is the client of one CA, for one goroutine. certmagic registers the account and carries out single
+// orders. Its own maintenance is not used: that expects one storage with locks which all nodes share.
+type authority struct {
+	s      *Settings
+	config *certmagic.Config
+	issuer *certmagic.ACMEIssuer
+}
+
+// An order is one attempt to get a certificate.
+type order struct {
+	name     string
+	way      way
+	account  *account              // one that does not fit, or nil: a new one is registered
+	replaces *certificate          // nil: none
+	announce func(challenge) error // called before the CA is told to check it
+}
+
+// A way is a type of challenge, and the address of the listener that answers it.
+type way struct{ kind, listener string }
+
+// A refusal is an error that the CA has answered with.
+type refusal struct {
+	err       error
+	challenge bool // the CA did not get the answer to its challenge
+}
+
+func (r *refusal) Error() string { return r.err.Error() }
+
+func newAuthority(s *Settings, log *slog.Logger) *authority {
+	a := &authority{s: s}
+	logger := zap.New(&bridge{log: log})
+	cache := certmagic.NewCache(certmagic.CacheOptions{Logger: zap.NewNop(),
+		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return a.config, nil }})
+	cache.Stop() // a config needs one, and it stays empty
+	a.config = certmagic.New(cache, certmagic.Config{Logger: logger, Storage: &scratch{}, Issuers: []certmagic.Issuer{}, DisableStorageCheck: true})
+	template := certmagic.ACMEIssuer{CA: s.CA, Email: s.Email, Agreed: true, TrustedRoots: s.Roots, Logger: logger}
+	if s.BindingID != "" {
+		template.ExternalAccount = &rfc.EAB{KeyID: s.BindingID, MACKey: s.BindingKey}
+	}
+	a.issuer = certmagic.NewACMEIssuer(a.config, template)
+	a.config.Issuers = []certmagic.Issuer{a.issuer}
+	return a
+}
+
+// serves reports whether a is the client for s.
+func (a *authority) serves(s *Settings) bool {
+	return a.s.CA == s.CA && a.s.Email == s.Email && a.s.Roots.Equal(s.Roots) && a.s.BindingID == s.BindingID && a.s.BindingKey == s.BindingKey
+}
+
+// order returns the account that it used, if there is one, also with an error.
+func (a *authority) order(ctx context.Context, o *order) (*certificate, *account, error) {
+	// certmagic tries to listen for the challenge, finds the address in use, and leaves the answer to its user.
+	at, err := netip.ParseAddrPort(o.way.listener)
+	if err != nil {
+		return nil, nil, err
+	}
+	if a.issuer.ListenHost = ""; !at.Addr().IsUnspecified() {
+		a.issuer.ListenHost = at.Addr().String()
+	}
+	a.issuer.AltHTTPPort, a.issuer.AltTLSALPNPort = int(at.Port()), int(at.Port())
+	a.issuer.DisableHTTPChallenge, a.issuer.DisableTLSALPNChallenge = o.way.kind != byHTTP, o.way.kind != byTLS
+
+	challenged := false
+	files := &scratch{files: map[string][]byte{}, challenge: func(text []byte) error {
+		var c rfc.Challenge
+		if err := json.Unmarshal(text, &c); err != nil {
+			return err
+		}
+		challenged = true
+		return o.announce(challenge{Name: o.name, Type: c.Type, Token: c.Token, Answer: c.KeyAuthorization})
+	}}
+	a.config.Storage = files
+	if o.account.fits(a.s) {
+		files.add(o.account.Files)
+	}
+	if o.replaces == nil {
+		err = a.config.ObtainCertSync(ctx, o.name)
+	} else if err = a.seed(files, o.name, o.replaces); err == nil {
+		err = a.config.RenewCertSync(ctx, o.name, true)
+	}
+	var used *account
+	if registered := files.account(); len(registered) > 0 {
+		used = &account{CA: a.s.CA, Email: a.s.Email, Files: registered}
+	}
+	if p, ok := errors.AsType[rfc.Problem](err); ok && p.Status < 500 {
+		_, failed := p.Resource.(rfc.Authorization)
+		return nil, used, &refusal{fmt.Errorf("%s: the CA says %s: %s", o.way.kind, p.Type, p.Detail), failed && challenged}
+	}
+	if err != nil {
+		return nil, used, err
+	}
+	keys, issuer := certmagic.StorageKeys, a.issuer.IssuerKey()
+	c, err := newCertificate(o.name, files.files[keys.SiteCert(issuer, o.name)], files.files[keys.SitePrivateKey(issuer, o.name)],
+		provenance{CA: a.s.CA, Obtained: time.Now().UTC(), Account: used})
+	if err != nil {
+		return nil, used, &refusal{err: fmt.Errorf("the CA's certificate cannot be used: %w", err)}
+	}
+	return c, used, nil
+}
+
+// seed puts c where certmagic looks for the certificate that it renews.
+func (a *authority) seed(files *scratch, name string, c *certificate) error {
+	key, err := certmagic.PEMEncodePrivateKey(c.pair.PrivateKey)
+	if err != nil {
+		return err
+	}
+	from, err := json.Marshal(rfc.Certificate{CA: c.CA})
+	if err != nil {
+		return err
+	}
+	meta, err := json.Marshal(certmagic.CertificateResource{SANs: []string{name}, IssuerData: from})
+	if err != nil {
+		return err
+	}
+	keys, issuer := certmagic.StorageKeys, a.issuer.IssuerKey()
+	files.add(map[string][]byte{
+		keys.SiteCert(issuer, name):       pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.pair.Leaf.Raw}),
+		keys.SitePrivateKey(issuer, name): key,
+		keys.SiteMeta(issuer, name):       meta,
+	})
+	return nil
+}
+
+// advice returns when the CA wants c renewed, nil if it gives no such advice, and when to ask again.
+func (a *authority) advice(ctx context.Context, c *certificate) (w *window, again time.Duration, err error) {
+	info, err := a.issuer.GetRenewalInfo(ctx, certmagic.Certificate{Certificate: c.pair})
+	switch {
+	case errors.Is(err, rfc.ErrUnsupported):
+		return nil, adviceEvery, nil
+	case err != nil:
+		return nil, 0, err
+	}
+	if again = adviceEvery; info.RetryAfter != nil {
+		again = time.Until(*info.RetryAfter)
+	}
+	return &window{info.SuggestedWindow.Start, info.SuggestedWindow.End}, again, nil
+}
+
+// proofOf returns the certificate that answers a TLS-ALPN-01 challenge (RFC 8737 section 3).
+func proofOf(c *challenge) (*tls.Certificate, error) {
+	return acmez.TLSALPN01ChallengeCert(rfc.Challenge{Identifier: rfc.Identifier{Type: "dns", Value: c.Name}, KeyAuthorization: c.Answer})
+}

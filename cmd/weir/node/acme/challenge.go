@@ -1,0 +1,131 @@
+package acme
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"weir/internal/web"
+)
+
+// The types of challenge (RFC 8555 section 8.3, RFC 8737).
+const (
+	byHTTP = "http-01"
+	byTLS  = "tls-alpn-01"
+)
+
+// Protocol is what the CA offers by ALPN when it checks a TLS-ALPN-01 challenge (RFC 8737 section 6.2).
+const Protocol = "acme-tls/1"
+
+const challengePath = "/.well-known/acme-challenge/"
+
+// A challenge is what the CA asks for to see that a name leads here. The edge that orders sends it to the others
+// before the CA asks, so a stranger's request for one never makes an edge ask another.
+type challenge struct {
+	Name   string `json:"name"`
+	Type   string `json:"type"`
+	Token  string `json:"token"`
+	Answer string `json:"answer"` // the key authorization
+
+	until time.Time
+	proof *tls.Certificate // for TLS-ALPN-01
+}
+
+// open reports whether c, which may be nil, is still answered.
+func (c *challenge) open() bool { return c != nil && time.Now().Before(c.until) }
+
+// learn has this node answer c, if its name is configured. Without replace, an open challenge stays.
+func (m *Manager) learn(c challenge, replace bool) (err error) {
+	switch c.Type {
+	case byHTTP:
+	case byTLS:
+		if c.proof, err = proofOf(&c); err != nil {
+			return err
+		}
+	default:
+		return fmt.Errorf("challenge of unknown type %q", c.Type)
+	}
+	c.until = time.Now().Add(orderTimeout)
+	m.with(c.Name, func(e *entry) {
+		if replace || !e.challenges[c.Type].open() {
+			e.challenges[c.Type] = &c
+		}
+	})
+	return nil
+}
+
+// challenge returns the open challenge of a type for host, or nil, and whether host is configured.
+func (m *Manager) challenge(host, kind string) (c *challenge, ours bool) {
+	m.with(strings.ToLower(strings.TrimSuffix(host, ".")), func(e *entry) {
+		if ours = true; e.challenges[kind].open() {
+			c = e.challenges[kind]
+		}
+	})
+	return c, ours
+}
+
+// Orders reports whether host is one of the configured names.
+func (m *Manager) Orders(host string) bool {
+	_, ours := m.challenge(host, byTLS)
+	return ours
+}
+
+// Prove returns the certificate that answers a TLS-ALPN-01 challenge for the name that hello asks for.
+func (m *Manager) Prove(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	c, _ := m.challenge(hello.ServerName, byTLS)
+	if c == nil {
+		return nil, fmt.Errorf("no ACME challenge is open for %.100q", hello.ServerName)
+	}
+	m.metrics.answeredTLS.Inc()
+	return c.proof, nil
+}
+
+// Before returns a handler that answers HTTP-01 challenges for the configured names, and leaves all else to next.
+func (m *Manager) Before(next web.Handler) web.Handler { return &front{m, web.Async(next)} }
+
+// A front costs other requests one comparison of their path.
+type front struct {
+	m    *Manager
+	next web.AsyncHandler
+}
+
+// Serve implements [web.Handler].
+func (f *front) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if resp := f.answer(req); resp != nil {
+		return resp, nil
+	}
+	return f.next.Serve(ctx, req)
+}
+
+// Start implements [web.AsyncHandler].
+func (f *front) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
+	if resp := f.answer(req); resp != nil {
+		return resp, nil
+	}
+	return f.next.Start(req, wake)
+}
+
+// answer returns nil if req is not about a challenge for a configured name.
+func (f *front) answer(req *web.Request) *web.Response {
+	token, ok := strings.CutPrefix(req.Path, challengePath)
+	if !ok || req.Method != http.MethodGet {
+		return nil
+	}
+	host, _, err := net.SplitHostPort(req.Host)
+	if err != nil {
+		host = req.Host
+	}
+	status, text := http.StatusNotFound, "no such ACME challenge\n"
+	switch c, ours := f.m.challenge(host, byHTTP); {
+	case !ours:
+		return nil
+	case c != nil && c.Token == token:
+		f.m.metrics.answeredHTTP.Inc()
+		status, text = http.StatusOK, c.Answer
+	}
+	return web.NewResponse(status, web.String(text), "Content-Type", "text/plain", "Cache-Control", "no-store")
+}

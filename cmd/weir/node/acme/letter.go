@@ -1,0 +1,210 @@
+package acme
+
+import (
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"weir/edge/cluster"
+	"weir/edge/cluster/ledger"
+	"weir/internal/web"
+)
+
+// Path is where edges ask each other about certificates, on their peer listeners. They use POST, which an edge
+// without tls.acme or of an earlier release refuses with 405.
+const Path = "/-/acme"
+
+const (
+	askTimeout = 2 * time.Second // for one answer
+	maxLetter  = 64 << 10        // what a peer listener takes
+	maxAnswer  = 4 << 20         // the certificates of a hundred names, several times over
+)
+
+var errSeal = errors.New("not sealed with one of this edge's secrets (cluster.secret_file)")
+
+// A letter is a request of another edge: JSON, sealed.
+type letter struct {
+	CA string `json:"ca"` // edges with another one take no part
+
+	Ask     map[string]version `json:"ask,omitempty"`     // report on these names, of which the sender has these versions
+	Account bool               `json:"account,omitempty"` // send the account
+
+	Challenge    *challenge        `json:"challenge,omitempty"`    // answer it
+	Certificates map[string][]byte `json:"certificates,omitempty"` // take them
+}
+
+// An answer is sealed together with its letter, because responses between edges are not signed.
+type answer struct {
+	Reports map[string]report `json:"reports,omitempty"` // of the names that the edge has configured
+	Account *account          `json:"account,omitempty"`
+}
+
+// A report is the state of a name on one edge.
+type report struct {
+	Certificate []byte        `json:"certificate,omitempty"` // if it is newer than the sender's
+	Due         bool          `json:"due,omitempty"`         // the edge would order
+	Claimed     bool          `json:"claimed,omitempty"`
+	Challenges  []challenge   `json:"challenges,omitempty"` // while it is claimed
+	Failures    int           `json:"failures,omitempty"`
+	Backoff     time.Duration `json:"backoff,omitempty"` // what is left of it
+	Problem     string        `json:"problem,omitempty"` // the reason for Backoff
+}
+
+// Serve answers another edge whose signature was verified.
+func (m *Manager) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
+	sealed, err := ledger.ReadLetter(req, maxLetter)
+	if err != nil {
+		return nil, err
+	}
+	var l letter
+	secret, err := unseal(m.current().Secrets, sealed, nil, &l)
+	if err != nil {
+		return nil, &web.Error{Status: http.StatusForbidden, Reason: "seal", Err: err}
+	}
+	a, err := m.answer(&l)
+	if err != nil {
+		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}
+	}
+	text, err := seal(secret, a, sealed)
+	if err != nil {
+		return nil, err
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(text), "Cache-Control", "no-store"), nil
+}
+
+func (m *Manager) answer(l *letter) (*answer, error) {
+	a := &answer{Reports: map[string]report{}}
+	if l.CA != m.current().CA {
+		return a, nil
+	}
+	if l.Challenge != nil {
+		if err := m.learn(*l.Challenge, true); err != nil {
+			return nil, err
+		}
+	}
+	for name, text := range l.Certificates {
+		if err := m.receive(name, text); err != nil {
+			return nil, err
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name, theirs := range l.Ask {
+		if e := m.names[name]; e != nil {
+			r := e.report(l.CA, theirs)
+			r.Due = r.Due && !m.stopped
+			a.Reports[name] = r
+		}
+	}
+	if l.Account {
+		a.Account = m.account
+	}
+	return a, nil
+}
+
+func (e *entry) report(ca string, theirs version) report {
+	r := report{Due: e.due(ca), Claimed: e.claimed, Failures: e.failures}
+	if e.held.version(ca).after(theirs) {
+		r.Certificate = e.held.text
+	}
+	if left := time.Until(e.retryAt); left > 0 {
+		r.Backoff, r.Problem = left, e.problem
+	}
+	for _, c := range e.challenges {
+		if e.claimed && c.open() {
+			r.Challenges = append(r.Challenges, *c)
+		}
+	}
+	return r
+}
+
+// receive takes a certificate from another edge.
+func (m *Manager) receive(name string, text []byte) error {
+	c, err := parseCertificate(name, text)
+	if err != nil {
+		return fmt.Errorf("certificate for %s: %w", name, err)
+	}
+	if m.adopt(name, c, false) {
+		m.metrics.received.Inc()
+		m.publish()
+	}
+	return nil
+}
+
+// send returns an empty answer for an edge that takes no part.
+func send(ctx context.Context, p cluster.Peer, secret string, l *letter) (*answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	sealed, err := seal(secret, l, nil)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := cluster.Aside(p).Serve(ctx, ledger.Letter(Path, sealed))
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Close()
+	switch {
+	case resp.Status == http.StatusMethodNotAllowed:
+		return &answer{}, nil
+	case resp.Status != http.StatusOK || resp.Body == nil:
+		return nil, fmt.Errorf("answered %d", resp.Status)
+	}
+	text, err := web.ReadAll(ctx, resp.Body, maxAnswer)
+	if err != nil {
+		return nil, err
+	}
+	var a answer
+	if _, err := unseal([]string{secret}, text, sealed, &a); err != nil {
+		return nil, err
+	}
+	return &a, nil
+}
+
+// seal encrypts v. It opens only with the same replyTo: the sealed letter that v answers, or nil.
+func seal(secret string, v any, replyTo []byte) ([]byte, error) {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return nil, err
+	}
+	c, err := cipherOf(secret)
+	if err != nil {
+		return nil, err
+	}
+	return c.Seal(nil, nil, text, replyTo), nil
+}
+
+// unseal decrypts into v, and returns the secret that fits.
+func unseal(secrets []string, sealed, replyTo []byte, v any) (string, error) {
+	for _, secret := range secrets {
+		c, err := cipherOf(secret)
+		if err != nil {
+			return "", err
+		}
+		if text, err := c.Open(nil, nil, sealed, replyTo); err == nil {
+			return secret, json.Unmarshal(text, v)
+		}
+	}
+	return "", errSeal
+}
+
+// cipherOf returns AES-256-GCM. The label keeps its key apart from the others that a cluster derives from its
+// secret. Edges of different versions must agree on it.
+func cipherOf(secret string) (cipher.AEAD, error) {
+	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "weir acme letters 1", 32)
+	if err != nil {
+		return nil, err
+	}
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
+}

@@ -1,0 +1,346 @@
+// Package acme gets certificates from a certificate authority (CA) by ACME (RFC 8555), renews them, and shares
+// them among the edges of a cluster. Each name has a certificate of its own.
+//
+// It promises that only configured names are ordered, that edges which can reach each other place one order for a
+// name, that each of them answers the CA's challenge from memory, that private keys travel sealed with the cluster's
+// secret, and that nothing the CA does or fails to do takes a certificate out of service.
+package acme
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/edge/cluster"
+	"weir/internal/faultlog"
+)
+
+const (
+	longestSleep = time.Minute     // timers stand still while a machine is suspended, and certificates do not
+	startingFor  = 5 * time.Second // the longest that a new edge is not ready because it asks the others
+)
+
+// Settings are what a reload can change. CA and Email must be given.
+type Settings struct {
+	Names []string       // in lower case
+	CA    string         // the URL of its directory
+	Roots *x509.CertPool // signers of the CA's own HTTPS certificate; nil: the system's
+	Email string
+
+	BindingID, BindingKey string // external account binding (RFC 8555 section 7.3.4); "": none
+
+	// The addresses of the listeners that answer HTTP-01 and TLS-ALPN-01; "": that challenge is not used.
+	HTTP, TLS string
+
+	Secrets []string // of the cluster: the first seals letters, all open them
+}
+
+// Options configures a Manager. Settings and Use must be given.
+type Options struct {
+	Settings
+	Dir string // where certificates and the account are kept; "": in memory only
+
+	// Use gets all certificates, in the order of the names, whenever they have changed. New does not call it.
+	Use func([]tls.Certificate)
+
+	Edge  string                // this node's name
+	Peers func() []cluster.Peer // the other edges that are alive; nil: the node is in no cluster
+
+	Log        *slog.Logger          // nil: discard
+	Registerer prometheus.Registerer // nil: no metrics
+}
+
+// A Manager keeps a valid certificate for each name.
+type Manager struct {
+	o       Options
+	store   store
+	metrics *metrics
+	faults  faultlog.Log
+	wake    chan struct{} // holds that Run has something new to look at
+	using   sync.Mutex    // keeps calls of Options.Use in order
+
+	// Of Run alone.
+	authority *authority // nil: none was needed yet
+	doubt     doubt
+	preferTLS bool // TLS-ALPN-01 worked last
+
+	mu           sync.Mutex // guards what follows
+	settings     *Settings  // never changed, only replaced
+	names        map[string]*entry
+	account      *account // for the next order; nil: none yet
+	accountSaved bool
+	diskProblem  error
+	startedBy    time.Time // until then the edge may still get its first certificates from the others
+	stopped      bool
+}
+
+// An entry is the state of one name.
+type entry struct {
+	held     *certificate // nil: none
+	saved    bool         // held is on disk
+	renewAt  time.Time
+	adviseAt time.Time // when to ask the CA about the time for renewal
+
+	claimed  bool      // this edge orders, or is about to
+	failures int       // of this edge's orders, since the last certificate or reload
+	retryAt  time.Time // before which no edge orders, because of this one's last failure
+	problem  string    // why the last order failed, here or on another edge
+
+	challenges map[string]*challenge // by type
+}
+
+// New loads the certificates that are on disk. It does not contact the CA.
+func New(o Options) (*Manager, error) {
+	switch {
+	case o.CA == "" || o.Email == "" || o.Use == nil:
+		return nil, errors.New("acme: Options.CA, Email and Use must be given")
+	case o.Peers != nil && len(o.Secrets) == 0:
+		return nil, errors.New("acme: a cluster needs Options.Secrets")
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1)}
+	m.configure(o.Settings)
+	for _, name := range o.Names {
+		m.load(name)
+	}
+	// With a certificate the node can serve, however its disk fails. Without one, each start would place an order.
+	if err := m.store.probe(); err != nil && len(m.Certificates()) == 0 {
+		return nil, fmt.Errorf("tls.acme.dir: %w (name a directory that the user of this process can write to)", err)
+	}
+	var err error
+	if m.account, err = m.store.account(); err != nil {
+		o.Log.Error("the ACME account in tls.acme.dir cannot be read: another one is used", "error", err)
+	}
+	m.accountSaved = true
+	if o.Peers != nil {
+		m.startedBy = time.Now().Add(startingFor)
+	}
+	m.metrics = newMetrics(o.Registerer, m.count)
+	return m, nil
+}
+
+// Configure puts other settings in force. It also ends the backoff after failed orders: an operator reloads after
+// mending the cause.
+func (m *Manager) Configure(s Settings) {
+	m.configure(s)
+	m.publish()
+}
+
+func (m *Manager) configure(s Settings) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	names := make(map[string]*entry, len(s.Names))
+	for _, name := range s.Names {
+		e := m.names[name]
+		if e == nil {
+			e = &entry{challenges: map[string]*challenge{}}
+		}
+		e.failures, e.retryAt, e.adviseAt = 0, time.Time{}, time.Time{}
+		names[name] = e
+	}
+	m.settings, m.names = &s, names
+}
+
+// Run orders and renews certificates until ctx is done.
+func (m *Manager) Run(ctx context.Context) error {
+	defer func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.stopped = true
+	}()
+	for ctx.Err() == nil {
+		sleep := time.NewTimer(m.round(ctx))
+		select {
+		case <-sleep.C:
+		case <-m.wake:
+		case <-ctx.Done():
+		}
+		sleep.Stop()
+	}
+	m.save()
+	return nil
+}
+
+// round does what is due, and returns how long to sleep.
+func (m *Manager) round(ctx context.Context) time.Duration {
+	for _, name := range m.due() {
+		if m.load(name) { // a name that a reload brought back, or the work of another process with this directory
+			m.publish()
+		}
+	}
+	began, sleep := time.Now(), longestSleep
+	if due := m.due(); len(due) > 0 {
+		sleep = min(sleep, m.obtain(ctx, due))
+	} else {
+		m.doubt = doubt{}
+	}
+	m.save()
+	m.askAdvice(ctx)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, e := range m.names {
+		for _, at := range []time.Time{e.renewAt, e.adviseAt} {
+			if at.After(began) {
+				sleep = min(sleep, time.Until(at))
+			}
+		}
+	}
+	return sleep
+}
+
+// due returns the names that need a new certificate.
+func (m *Manager) due() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(m.settings.Names), func(name string) bool { return !m.names[name].due(m.settings.CA) })
+}
+
+func (e *entry) due(ca string) bool {
+	return e.held == nil || e.held.CA != ca || !time.Now().Before(e.renewAt)
+}
+
+// current returns the settings in force.
+func (m *Manager) current() *Settings {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.settings
+}
+
+// with calls f under the lock, unless name is not configured.
+func (m *Manager) with(name string, f func(*entry)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if e := m.names[name]; e != nil {
+		f(e)
+	}
+}
+
+// adopt holds c for name if it is better than what is held, and reports whether it is. The caller publishes.
+func (m *Manager) adopt(name string, c *certificate, saved bool) (adopted bool) {
+	m.with(name, func(e *entry) {
+		if adopted = c.betterThan(e.held, m.settings.CA); adopted {
+			*e = entry{held: c, saved: saved, renewAt: c.renewAt(nil), claimed: e.claimed, challenges: e.challenges}
+		}
+	})
+	return adopted
+}
+
+// publish hands the certificates to the listeners, and has Run look at them.
+func (m *Manager) publish() {
+	m.using.Lock()
+	defer m.using.Unlock()
+	m.o.Use(m.Certificates())
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Certificates returns those that the node has, in the order of the names.
+func (m *Manager) Certificates() (all []tls.Certificate) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, name := range m.settings.Names {
+		if c := m.names[name].held; c != nil {
+			all = append(all, c.pair)
+		}
+	}
+	return all
+}
+
+// load adopts the certificate that is on disk for name, and reports whether it did.
+func (m *Manager) load(name string) bool {
+	c, err := m.store.certificate(name)
+	if err != nil {
+		m.faults.Of("load", name).Error(m.o.Log, "a certificate in tls.acme.dir cannot be read: a new one takes its place", "certificate", name, "error", err)
+	}
+	return c != nil && m.adopt(name, c, true)
+}
+
+// save writes what is not on disk yet. After a failure the next round tries again.
+func (m *Manager) save() {
+	m.mu.Lock()
+	unsaved := map[string]*certificate{}
+	for name, e := range m.names {
+		if e.held != nil && !e.saved {
+			unsaved[name] = e.held
+		}
+	}
+	a, accountSaved := m.account, m.accountSaved
+	m.mu.Unlock()
+	var problem error
+	for name, c := range unsaved {
+		if err := m.store.putCertificate(name, c); err != nil {
+			problem = err
+			continue
+		}
+		m.with(name, func(e *entry) { e.saved = e.saved || e.held == c })
+	}
+	if !accountSaved {
+		err := m.store.putAccount(a)
+		accountSaved, problem = err == nil, errors.Join(problem, err)
+	}
+	if problem != nil {
+		m.faults.Any("save").Error(m.o.Log, "tls.acme.dir cannot be written to: a restart would lose the newest certificates", "error", problem)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.accountSaved, m.diskProblem = accountSaved, problem // only Run changes the account
+}
+
+// Starting reports whether the edge lacks a certificate that the others may be about to give it. That lasts a few
+// seconds at most: an edge that stayed unready would get no challenge through its load balancer.
+func (m *Manager) Starting() bool {
+	missing := m.count(missing)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return missing > 0 && time.Now().Before(m.startedBy)
+}
+
+// Warnings says which names lack a certificate or cannot renew it, and why.
+func (m *Manager) Warnings() (all []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, name := range m.settings.Names {
+		switch e := m.names[name]; {
+		case e.held == nil && e.problem == "":
+			all = append(all, fmt.Sprintf("tls.acme: %s has no certificate yet: it is being ordered", name))
+		case e.held == nil:
+			all = append(all, fmt.Sprintf("tls.acme: %s has no certificate yet: %s", name, e.problem))
+		case e.problem != "" && e.due(m.settings.CA):
+			all = append(all, fmt.Sprintf("tls.acme: the certificate of %s, valid until %s, is not renewed yet: %s", name, e.held.pair.Leaf.NotAfter.UTC().Format(time.RFC3339), e.problem))
+		}
+	}
+	if m.diskProblem != nil {
+		all = append(all, fmt.Sprintf("tls.acme.dir cannot be written to: %v", m.diskProblem))
+	}
+	return all
+}
+
+// count returns how many names are in a state.
+func (m *Manager) count(s state) (n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, e := range m.names {
+		is := valid
+		if e.held == nil || time.Now().After(e.held.pair.Leaf.NotAfter) {
+			is = missing
+		} else if e.due(m.settings.CA) {
+			is = renewing
+		}
+		if is == s {
+			n++
+		}
+	}
+	return n
+}

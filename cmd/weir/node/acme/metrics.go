@@ -1,0 +1,42 @@
+package acme
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+// A state is what a name has.
+type state string
+
+const (
+	valid    state = "valid"
+	renewing state = "renewing" // a valid certificate whose renewal is due
+	missing  state = "missing"  // no certificate, or an expired one
+)
+
+type metrics struct {
+	issued, refused, unreachable prometheus.Counter
+	received                     prometheus.Counter
+	answeredHTTP, answeredTLS    prometheus.Counter
+}
+
+func newMetrics(reg prometheus.Registerer, count func(state) int) *metrics {
+	auto := promauto.With(reg)
+	for _, s := range []state{valid, renewing, missing} {
+		auto.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "weir_acme_names", Help: "Names of tls.acme, by the state of their certificate: valid, renewing or missing.",
+			ConstLabels: prometheus.Labels{"state": string(s)},
+		}, func() float64 { return float64(count(s)) })
+	}
+	orders := auto.NewCounterVec(prometheus.CounterOpts{
+		Name: "weir_acme_orders_total", Help: "Attempts of this node to get a certificate from the CA, by result: issued, refused or unreachable.",
+	}, []string{"result"})
+	answered := auto.NewCounterVec(prometheus.CounterOpts{
+		Name: "weir_acme_challenges_total", Help: "Requests of the CA for a challenge that this node answered, by type: http-01 or tls-alpn-01.",
+	}, []string{"type"})
+	return &metrics{
+		issued: orders.WithLabelValues("issued"), refused: orders.WithLabelValues("refused"), unreachable: orders.WithLabelValues("unreachable"),
+		received:     auto.NewCounter(prometheus.CounterOpts{Name: "weir_acme_received_total", Help: "Certificates that this edge got from another edge."}),
+		answeredHTTP: answered.WithLabelValues(byHTTP), answeredTLS: answered.WithLabelValues(byTLS),
+	}
+}

@@ -1,0 +1,202 @@
+package acme
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+const (
+	orderTimeout  = 3 * time.Minute
+	adviceTimeout = 15 * time.Second
+	adviceEvery   = 6 * time.Hour    // unless the CA says otherwise
+	longestPoll   = 30 * time.Second // between surveys during a backoff, which a reload of another edge may end
+	maxProblem    = 1000             // characters of what the CA says
+)
+
+// obtain gets certificates for the names that are due, from other edges or from the CA. It returns when to try again.
+func (m *Manager) obtain(ctx context.Context, due []string) time.Duration {
+	s := m.current()
+	v := m.survey(ctx, s, due...)
+	// Larger clusters poll less often, because each edge asks all others. The jitter parts two edges that claim at once.
+	poll := 300*time.Millisecond + rand.N(300*time.Millisecond) + time.Duration(len(v.members))*20*time.Millisecond
+	if m.o.Peers != nil && m.doubt.lasts(v) {
+		return poll
+	}
+	sleep := longestSleep
+	for _, name := range due {
+		if ctx.Err() != nil {
+			break
+		}
+		st := m.standing(v, s, name)
+		if st.first && !st.claimed && st.backoff == 0 {
+			m.claim(ctx, s, name)
+		}
+		sleep = min(sleep, max(poll, min(st.backoff, longestPoll)))
+	}
+	return sleep
+}
+
+// standing returns what v means for name, and notes the failure of another edge.
+func (m *Manager) standing(v *survey, s *Settings, name string) (st standing) {
+	news := false
+	m.with(name, func(e *entry) {
+		st = v.standing(name, m.o.Edge, e.report(s.CA, version{}))
+		if news = st.problem != "" && st.problem != e.problem && e.due(s.CA); news {
+			e.problem = st.problem
+		}
+	})
+	if news {
+		m.faults.Of("other", name).Warn(m.o.Log, "another edge got no certificate from the CA", "certificate", name, "error", st.problem, "retry_in", st.backoff.Round(time.Second))
+	}
+	return st
+}
+
+// claim orders name unless another edge does. The claim is visible before the edge asks for those of the others:
+// of two edges that claim at once, at least one sees the other's claim and withdraws. A claim ends with its edge.
+func (m *Manager) claim(ctx context.Context, s *Settings, name string) {
+	m.with(name, func(e *entry) { e.claimed = true })
+	defer m.with(name, func(e *entry) { e.claimed = false })
+	v := m.survey(ctx, s, name)
+	st := m.standing(v, s, name)
+	if !st.first || st.claimed || st.backoff > 0 || m.o.Peers != nil && m.doubt.lasts(v) || m.current() != s {
+		return
+	}
+	m.o.Log.Info("ordering a certificate", "certificate", name, "url", s.CA)
+	c, err := m.order(ctx, s, name, st.failures)
+	if err == nil && !m.adopt(name, c, false) && slices.Contains(m.due(), name) {
+		err = &refusal{err: errors.New("the CA issued a certificate that is older than the one in force")}
+	}
+	switch {
+	case err == nil:
+		m.metrics.issued.Inc()
+		m.publish()
+		m.save()
+		// An edge that misses this asks for the certificate when its own is due.
+		m.tell(ctx, &letter{CA: s.CA, Certificates: map[string][]byte{name: c.text}})
+	case ctx.Err() == nil:
+		m.failed(name, err, st.failures)
+	}
+}
+
+// order tries each type of challenge until the CA accepts one. Failures are those of all edges before.
+func (m *Manager) order(ctx context.Context, s *Settings, name string, failures int) (c *certificate, err error) {
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	defer cancel()
+	o := order{name: name, announce: func(c challenge) error {
+		if err := m.learn(c, true); err != nil {
+			return err
+		}
+		m.tell(ctx, &letter{CA: s.CA, Challenge: &c})
+		return nil
+	}}
+	// A replacement (RFC 9773 section 5) is exempt from rate limits, but a CA may refuse it for reasons of its own,
+	// so every other attempt is a plain order.
+	m.with(name, func(e *entry) {
+		if e.held != nil && e.held.Account.fits(s) && failures%2 == 0 {
+			o.replaces = e.held
+		}
+	})
+	ways := slices.DeleteFunc([]way{{byHTTP, s.HTTP}, {byTLS, s.TLS}}, func(w way) bool { return w.listener == "" })
+	if m.preferTLS {
+		slices.Reverse(ways)
+	}
+	err = errors.New("no listener can answer a challenge")
+	for i, w := range ways {
+		if o.way, o.account = w, m.nextAccount(); o.replaces != nil {
+			o.account = o.replaces.Account
+		}
+		c, used, failure := m.authorityOf(s).order(ctx, &o)
+		if used != nil {
+			m.keepAccount(used)
+		}
+		if failure == nil {
+			m.preferTLS = w.kind == byTLS
+			return c, nil
+		}
+		if i == 0 {
+			err = failure
+		} else {
+			err = fmt.Errorf("%w; %w", err, failure)
+		}
+		if r, ok := errors.AsType[*refusal](failure); !ok || !r.challenge {
+			break
+		}
+	}
+	return nil, err
+}
+
+// failed notes that an order failed, after so many others in the cluster.
+func (m *Manager) failed(name string, err error, before int) {
+	r, refused := errors.AsType[*refusal](err)
+	wait, hint := min(2*time.Second<<min(before, 10), 10*time.Minute), "check tls.acme.ca and ca_file, and that this machine can reach the CA"
+	if refused { // CAs count failed validations: Let's Encrypt allows five an hour
+		wait, hint = min(2*time.Minute<<(2*min(before, 3)), time.Hour), "after mending the cause, reload to try again at once"
+		if r.challenge {
+			hint = "the name must resolve to this node or its cluster, with port 80 leading to listen or port 443 to tls.listen; " + hint
+		}
+		m.metrics.refused.Inc()
+	} else {
+		m.metrics.unreachable.Inc()
+	}
+	problem := fmt.Sprintf("%.*s (%s)", maxProblem, err.Error(), hint)
+	m.with(name, func(e *entry) { e.failures, e.retryAt, e.problem = e.failures+1, time.Now().Add(wait), problem })
+	m.o.Log.Error("no certificate from the CA: the node serves on with what it has", "certificate", name, "error", problem, "retry_in", wait)
+}
+
+// askAdvice asks the CA when to renew (ARI, RFC 9773). That is how it asks for early renewal before a revocation.
+func (m *Manager) askAdvice(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, adviceTimeout)
+	defer cancel()
+	s := m.current()
+	for _, name := range s.Names {
+		var c *certificate
+		m.with(name, func(e *entry) {
+			if !e.due(s.CA) && !time.Now().Before(e.adviseAt) {
+				c = e.held
+			}
+		})
+		if c == nil || ctx.Err() != nil {
+			continue
+		}
+		w, again, err := m.authorityOf(s).advice(ctx, c)
+		if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+			again = time.Hour
+			m.faults.Any("advice").Among(name).Warn(m.o.Log, "the CA does not say when to renew: the certificate stays in force, and is renewed as planned", "certificate", name, "error", err, "retry_in", again)
+		}
+		m.with(name, func(e *entry) {
+			if e.held != c {
+				return
+			}
+			if e.adviseAt = time.Now().Add(min(max(again, time.Minute), 24*time.Hour)); w != nil {
+				if e.renewAt = c.renewAt(w); e.due(s.CA) {
+					e.renewAt = time.Now() // so that this round ends without a sleep
+				}
+			}
+		})
+	}
+}
+
+// authorityOf returns the client for s. It is kept, and with it its connection to the CA.
+func (m *Manager) authorityOf(s *Settings) *authority {
+	if m.authority == nil || !m.authority.serves(s) {
+		m.authority = newAuthority(s, m.o.Log)
+	}
+	return m.authority
+}
+
+func (m *Manager) nextAccount() *account {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.account
+}
+
+// keepAccount keeps a for later orders, also after a failed one: CAs limit new accounts, and some bind only one.
+func (m *Manager) keepAccount(a *account) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.account, m.accountSaved = a, false
+}

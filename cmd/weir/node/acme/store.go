@@ -1,0 +1,103 @@
+package acme
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// A store keeps a file for each name, and one for the account, that only their owner can read. Files are replaced
+// as a whole, so that several processes can use one directory. Without a directory it keeps nothing.
+type store struct{ dir string }
+
+const accountFile = "account.json"
+
+// probe makes the directory, and finds out whether files can be written there.
+func (s store) probe() error {
+	if s.dir == "" {
+		return nil
+	}
+	f, err := s.create()
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), os.Remove(f.Name()))
+}
+
+// certificate returns nil if there is none.
+func (s store) certificate(name string) (*certificate, error) {
+	text, err := s.read(name + ".pem")
+	if text == nil {
+		return nil, err
+	}
+	c, err := parseCertificate(name, text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(s.dir, name+".pem"), err)
+	}
+	return c, nil
+}
+
+func (s store) putCertificate(name string, c *certificate) error { return s.write(name+".pem", c.text) }
+
+// account returns nil if there is none.
+func (s store) account() (a *account, err error) {
+	text, err := s.read(accountFile)
+	if text == nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(text, &a); err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(s.dir, accountFile), err)
+	}
+	return a, nil
+}
+
+func (s store) putAccount(a *account) error {
+	text, err := json.Marshal(a)
+	if err != nil {
+		return err
+	}
+	return s.write(accountFile, text)
+}
+
+func (s store) read(file string) ([]byte, error) {
+	if s.dir == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(filepath.Join(s.dir, file))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	return text, nil
+}
+
+func (s store) write(file string, text []byte) error {
+	if s.dir == "" {
+		return nil
+	}
+	f, err := s.create()
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), filepath.Join(s.dir, file))
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return nil
+}
+
+// create returns a new file of mode 0600.
+func (s store) create() (*os.File, error) {
+	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+		return nil, err
+	}
+	return os.CreateTemp(s.dir, ".new-*")
+}

@@ -1,0 +1,150 @@
+package acme
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"weir/edge/cluster"
+)
+
+const (
+	// settleFor is how long the members must have been the same before an edge orders: edges that start together
+	// find each other one by one.
+	settleFor = 2 * time.Second
+	// patience is how long an edge waits for a cluster that does not settle, does not answer or is not there.
+	patience = 15 * time.Second
+)
+
+// A survey is what the other edges said at one time.
+type survey struct {
+	members []string           // the other edges, sorted
+	answers map[string]*answer // by edge, without those that failed to answer
+}
+
+// tell sends l to all other edges at once. The cluster bounds how many there are.
+func (m *Manager) tell(ctx context.Context, l *letter) *survey {
+	v := &survey{answers: map[string]*answer{}}
+	if m.o.Peers == nil {
+		return v
+	}
+	secret := m.current().Secrets[0]
+	var mu sync.Mutex // guards v.answers
+	var asking sync.WaitGroup
+	for _, p := range m.o.Peers() {
+		v.members = append(v.members, p.Name())
+		asking.Go(func() {
+			if a := m.tellOne(ctx, p, secret, l); a != nil {
+				mu.Lock()
+				defer mu.Unlock()
+				v.answers[p.Name()] = a
+			}
+		})
+	}
+	asking.Wait()
+	slices.Sort(v.members)
+	return v
+}
+
+func (m *Manager) tellOne(ctx context.Context, p cluster.Peer, secret string, l *letter) *answer {
+	a, err := send(ctx, p, secret, l)
+	if err != nil && ctx.Err() == nil {
+		m.faults.Any("peer").Among(p.Name()).Warn(m.o.Log, "another edge does not answer about certificates", "peer", p.Name(), "error", err)
+	}
+	return a
+}
+
+// survey asks the other edges about names, and takes the certificates, challenges and account that this one lacks.
+func (m *Manager) survey(ctx context.Context, s *Settings, names ...string) *survey {
+	l := &letter{CA: s.CA, Ask: map[string]version{}, Account: !m.nextAccount().fits(s)}
+	for _, name := range names {
+		m.with(name, func(e *entry) { l.Ask[name] = e.held.version(s.CA) })
+	}
+	v := m.tell(ctx, l)
+	for edge, a := range v.answers {
+		if a.Account.fits(s) {
+			m.keepAccount(a.Account)
+		}
+		for name, r := range a.Reports {
+			if err := m.takeFrom(name, &r); err != nil {
+				m.faults.Any("report").Among(edge).Warn(m.o.Log, "what another edge says about a certificate cannot be used", "peer", edge, "error", err)
+			}
+		}
+	}
+	if len(v.answers) > 0 {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.startedBy = time.Time{}
+	}
+	return v
+}
+
+func (m *Manager) takeFrom(name string, r *report) error {
+	if r.Certificate != nil {
+		if err := m.receive(name, r.Certificate); err != nil {
+			return err
+		}
+	}
+	for _, c := range r.Challenges { // this edge may have joined after they were sent
+		if err := m.learn(c, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A standing is what a survey means for one name.
+type standing struct {
+	first    bool          // of the edges that would order, this one comes first
+	claimed  bool          // by another edge
+	failures int           // of all edges
+	backoff  time.Duration // the longest of any edge
+	problem  string        // why another edge backs off
+}
+
+// standing ranks the edges by rendezvous hashing, as the cluster ranks the owners of a key, but only those that need
+// the name. Edges with fewer failures come first, so that one which cannot reach the CA does not block the rest.
+func (v *survey) standing(name, self string, own report) standing {
+	st := standing{first: own.Due, failures: own.Failures, backoff: own.Backoff}
+	score := func(edge string) uint64 { return xxhash.Sum64String(name + "\x00" + edge) }
+	for edge, a := range v.answers {
+		r := a.Reports[name]
+		st.claimed = st.claimed || r.Claimed
+		st.failures += r.Failures
+		if r.Backoff > st.backoff {
+			st.backoff, st.problem = r.Backoff, "on edge "+edge+": "+r.Problem
+		}
+		if r.Due && cmp.Or(cmp.Compare(r.Failures, own.Failures), cmp.Compare(score(self), score(edge))) < 0 {
+			st.first = false
+		}
+	}
+	return st
+}
+
+// doubt tracks whether surveys reach the whole cluster. An edge that is not reached may have the certificate, or
+// order it right now.
+type doubt struct {
+	members []string
+	changed time.Time // when members did
+	since   time.Time // zero: the last survey left no doubt
+}
+
+// lasts notes v, and reports whether the edge should wait for a better survey.
+func (d *doubt) lasts(v *survey) bool {
+	now := time.Now()
+	if !slices.Equal(d.members, v.members) {
+		d.members, d.changed = v.members, now
+	}
+	if len(v.members) > 0 && len(v.answers) == len(v.members) && now.Sub(d.changed) >= settleFor {
+		d.since = time.Time{}
+		return false
+	}
+	if d.since.IsZero() {
+		d.since = now
+	}
+	return now.Sub(d.since) < patience
+}
