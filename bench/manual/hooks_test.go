@@ -1,0 +1,106 @@
+package manual
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// hooksShop serves https://shop.example, with a certificate that the machine's programs trust.
+func hooksShop(m *Machine, h http.HandlerFunc) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	m.Must(err)
+	cert := &x509.Certificate{DNSNames: []string{"shop.example"}, NotAfter: time.Now().Add(time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, cert, cert, key.Public(), key)
+	m.Must(err)
+	m.Write("shop.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
+	m.Sh("export SSL_CERT_FILE=$PWD/shop.pem")
+	l, err := tls.Listen("tcp", ":443", &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}})
+	m.Must(err)
+	go func() { _ = http.Serve(l, h) }() // until the machine ends
+}
+
+// A service that is written from the page's samples gets just those fields, and its answers count.
+func TestHooksSendWhatThePageShows(t *testing.T) {
+	On(t, "docs/hooks.md", func(m *Machine) {
+		var mu sync.Mutex // guards asked and events
+		var asked []string
+		var events []map[string]any
+		hooksShop(m, func(w http.ResponseWriter, r *http.Request) {
+			body, err := io.ReadAll(r.Body)
+			if err != nil || r.Header.Get("Authorization") != "Bearer a-hook-secret" {
+				m.Errorf("%s with %q: %v", r.URL, r.Header.Get("Authorization"), err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if r.URL.Path == "/weir/events" {
+				var list []map[string]any
+				if err := json.Unmarshal(body, &list); err != nil {
+					m.Errorf("%s: %v", body, err)
+				}
+				events = append(events, list...)
+			} else if asked = append(asked, string(body)); strings.Contains(string(body), "bob") {
+				http.Error(w, "unpaid bill\nsince May", http.StatusForbidden)
+			}
+		})
+		m.Origin()
+		m.Channel("news")
+		m.Write("hooks.secret", "a-hook-secret\n")
+		m.Sh("chmod 600 hooks.secret; weir token keygen --out k1")
+		// The block ends within hooks. A busy machine may need more than the default second.
+		edge := m.Edge(m.Block("yaml", ""), "  timeout: 10s", "tokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}")
+		viewer := func(flags string) string {
+			return strings.TrimSpace(m.Sh("weir token sign --key k1.pem --path /live/news/ --url http://edge1:8090/live/news/index.m3u8 " + flags))
+		}
+		ann := viewer("--subject ann --session tv-1")
+		m.Get(ann, "#EXTM3U")
+		_, refusal := m.Fetch(viewer("--subject bob"))
+		m.Contains(refusal, "session_refused", "unpaid bill")
+		time.Sleep(1100 * time.Millisecond) // a session of 0 s has no field seconds
+		m.Get(ann, "#EXTM3U")
+
+		m.Contains(m.Run(m.Block("sh", "weir sessions")), "ann", "tv-1", "edge1")
+		_, refusal = m.Fetch(ann)
+		m.Contains(refusal, "token_revoked")
+		edge.Stop(syscall.SIGTERM) // ends the sessions
+
+		mu.Lock()
+		defer mu.Unlock()
+		if len(asked) != 2 {
+			m.Fatalf("two sessions, and the service was asked: %q", asked)
+		}
+		question, list := m.Block("json", "Who may watch"), m.Block("json", "Who watches")
+		m.Like(question, asked[0])
+		all, err := json.Marshal(events)
+		m.Must(err)
+		m.Like(list, string(all))
+
+		var samples []map[string]any
+		var sample, got map[string]any
+		m.Must(errors.Join(json.Unmarshal([]byte(list.Text), &samples), json.Unmarshal([]byte(question.Text), &sample), json.Unmarshal([]byte(asked[0]), &got)))
+		samples, real := append(samples, sample), append(slices.Clone(events), got)
+		if len(samples) != len(real) {
+			m.Fatalf("the page shows other events than %s", all)
+		}
+		fields := func(e map[string]any) []string { return slices.Sorted(maps.Keys(e)) }
+		for i, want := range samples {
+			if got := real[i]; got["event"] != want["event"] || got["reason"] != want["reason"] || !slices.Equal(fields(got), fields(want)) {
+				m.Errorf("the page shows %v, the edge sends %v", want, got)
+			}
+		}
+	})
+}
