@@ -16,6 +16,7 @@ import (
 // The recipe of docs/tokens.md for cookies plays in a browser as it is typed. A page of another site
 // plays with a cookie once cors.origins names it, and reads nothing before, whatever cookie there is.
 func TestPagePlaysByCookie(t *testing.T) {
+	header, page := tokenRecipe(t, "By cookie", "http"), tokenRecipe(t, "By cookie", "html")
 	chromium(t)
 	port := ports(t, 2)
 	var secure []string
@@ -32,7 +33,7 @@ func TestPagePlaysByCookie(t *testing.T) {
 		}
 	}
 
-	cookie := strings.TrimSpace(strings.TrimPrefix(tokenRecipe(t, "By cookie", "http"), "Set-Cookie:"))
+	cookie := strings.TrimSpace(strings.TrimPrefix(header, "Set-Cookie:"))
 	cookie = strings.Replace(cookie, "TOKEN", h.token, 1)
 	if !strings.Contains(cookie, "SameSite=Lax") {
 		t.Fatalf("the recipe is another one: %s", maskedText(cookie))
@@ -41,7 +42,7 @@ func TestPagePlaysByCookie(t *testing.T) {
 	site.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if r.Host == "www.example.com" {
 			w.Header().Set("Set-Cookie", cookie)
-			fmt.Fprint(w, "<!DOCTYPE html>", tokenRecipe(t, "By cookie", "html"))
+			fmt.Fprint(w, "<!DOCTYPE html>", page)
 		}
 	})
 	site.HandleFunc("/hls.min.js", func(w http.ResponseWriter, r *http.Request) {

@@ -11,73 +11,30 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/manual"
 )
 
-// A codeBlock is a block of code in a page of the manual.
-type codeBlock struct{ section, language, text string }
-
-var fenced = regexp.MustCompile("(?ms)^##+ ([^\n]+)$|^```(\\w+)\n(.*?)^```$")
-
-// recipesOf returns all blocks of code of a page, with the headings that they stand below.
-func recipesOf(t *testing.T, page string) (all []codeBlock) {
+// tokenRecipe returns the one block of docs/tokens.md in that language, below that heading or with that text.
+func tokenRecipe(t *testing.T, hint, language string) string {
 	t.Helper()
-	manual, err := os.ReadFile("../../docs/" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	section := ""
-	for _, m := range fenced.FindAllStringSubmatch(string(manual), -1) {
-		if m[1] != "" {
-			section = m[1]
-			continue
-		}
-		all = append(all, codeBlock{section, m[2], m[3]})
-	}
-	return all
+	return manual.Use(t, "docs/tokens.md", language, hint)
 }
 
-// tokenRecipe returns the one block in that language below a heading of docs/tokens.md.
-func tokenRecipe(t *testing.T, section, language string) string {
-	t.Helper()
-	for _, r := range recipesOf(t, "tokens.md") {
-		if r.section == section && r.language == language {
-			return r.text
-		}
-	}
-	t.Fatalf("docs/tokens.md has no %s below %q", language, section)
-	return ""
-}
-
-// Whoever adds a recipe to docs/tokens.md adds a test that runs it.
-func TestEveryRecipeOfTokensIsRun(t *testing.T) {
-	run := map[string]bool{
-		" sh": true, "Have weir sign yaml": true, "Have weir sign sh": true, "Take one back sh": true, // TestCommandsOfTokensWork
-		"Sign one yourself sh": true, "Sign one yourself js": true, "Sign one yourself python": true, // TestExamplesOfTokensAreGood
-		"By cookie http": true, "By cookie html": true, // TestPagePlaysByCookie
-	}
-	for _, r := range recipesOf(t, "tokens.md") {
-		if name := r.section + " " + r.language; !run[name] {
-			t.Errorf("nothing runs %q, or there are two", name)
-		} else {
-			delete(run, name)
-		}
-	}
-	for name := range run {
-		t.Errorf("%q is gone", name)
-	}
-}
-
-// What docs/tokens.md tells a provider to sign with makes tokens that an edge takes.
+// What docs/tokens.md tells a provider to sign with makes tokens that an edge takes, also when they
+// follow the whole page in one folder.
 func TestExamplesOfTokensAreGood(t *testing.T) {
-	keygen := map[string]string{"sh": "--alg RS256 ", "js": "", "python": "--alg HS256 "}
-	for language, program := range map[string]string{"sh": "sh", "js": "node", "python": "python3"} {
-		t.Run(language, func(t *testing.T) {
+	samples := map[string]string{"sh": tokenRecipe(t, "openssl dgst", "sh"), "node": tokenRecipe(t, "", "js"), "python3": tokenRecipe(t, "", "python")}
+	first, _, _ := strings.Cut(tokenRecipe(t, "--token-key", "sh"), "\n")
+	d := newDesk(t)
+	d.sh(first + "\n" + tokenRecipe(t, "--alg HS256", "sh"))
+	for program, sample := range samples {
+		t.Run(program, func(t *testing.T) {
 			need(t, program, "openssl")
-			d := newDesk(t)
-			d.file("example", tokenRecipe(t, "Sign one yourself", language))
-			d.file("edge.yaml", "origins: [http://o:8080]\n"+d.sh("weir token keygen "+keygen[language]+"--out k1"))
+			d := &desk{t, d.dir, d.hosts}
+			d.file("example", sample)
 			d.file("token", d.sh(program+" example"))
-			if out := d.sh("weir token verify --config edge.yaml --path /live/news/index.m3u8 - < token"); !strings.Contains(out, `"/live/news/"`) {
+			if out := d.sh("weir token verify --key k1.pub.pem --key k2.pub.pem --key k3.secret --path /live/news/index.m3u8 - < token"); !strings.Contains(out, `"/live/news/"`) {
 				t.Errorf("%s", out)
 			}
 		})
@@ -87,7 +44,10 @@ func TestExamplesOfTokensAreGood(t *testing.T) {
 // The commands of docs/tokens.md do what it says, as they are typed: keys and a first token, tokens
 // that an edge signs, and tokens taken back.
 func TestCommandsOfTokensWork(t *testing.T) {
-	need(t, "curl")
+	lines := strings.Split(strings.TrimSpace(tokenRecipe(t, "--token-key", "sh")), "\n")
+	sign, revoke := tokenRecipe(t, "weir token sign", "sh"), tokenRecipe(t, "Take one back", "sh")
+	issue, ask := tokenRecipe(t, "Have weir sign", "yaml"), tokenRecipe(t, "Have weir sign", "sh")
+	need(t, "curl", "jq")
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/vnd.apple.mpegurl")
 		fmt.Fprint(w, "#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXTINF:4,\n1.ts\n#EXT-X-ENDLIST\n")
@@ -98,14 +58,13 @@ func TestCommandsOfTokensWork(t *testing.T) {
 	d := newDesk(t, "http://origin1:8080", origin.URL, "edge1:8090", view, "127.0.0.1:9190", admin,
 		"--admin-token admin.token", "--admin-token admin.token --admin http://"+admin, "weir token revoked", "weir token revoked --admin http://"+admin)
 
-	lines := strings.Split(strings.TrimSpace(tokenRecipe(t, "", "sh")), "\n")
-	if len(lines) != 3 {
-		t.Fatalf("keygen, edge and sign: %q", lines)
+	if len(lines) != 2 {
+		t.Fatalf("keygen and edge: %q", lines)
 	}
 	d.sh(lines[0])
 	d.file("clients.keys", "shop 4f1c2b9a8e7d path=/live/news/ ttl=4h\n")
 	d.file("admin.token", "0123456789abcdef\n")
-	d.file("more.yaml", "admin: {token_file: admin.token}\n"+tokenRecipe(t, "Have weir sign", "yaml"))
+	d.file("more.yaml", "admin: {token_file: admin.token}\n"+issue)
 	command, _, _ := strings.Cut(lines[1], "#")
 	d.run(command + " --config more.yaml --listen " + view + " --admin " + admin)
 	eventually(t, 10*time.Second, "the edge", func() error { _, err := get(t.Context(), "http://"+admin+"/-/ready"); return err })
@@ -122,26 +81,22 @@ func TestCommandsOfTokensWork(t *testing.T) {
 		}
 	}
 	status(403, "http://"+view+"/live/news/index.m3u8")
-	status(200, strings.TrimSpace(d.sh(lines[2])))
+	status(200, strings.TrimSpace(d.sh(sign)))
 
-	issued := regexp.MustCompile(`"token": ?"([^"]+)"`)
-	ask := strings.Split(strings.TrimSpace(tokenRecipe(t, "Have weir sign", "sh")), "\n")
-	first := issued.FindStringSubmatch(d.sh("SECRET=4f1c2b9a8e7d\n" + strings.Join(ask[:2], "\n")))
-	if len(ask) != 3 || first == nil {
-		t.Fatalf("%q signed nothing", ask)
+	first, answer, _ := strings.Cut(d.sh("SECRET=4f1c2b9a8e7d\n"+ask), "\n")
+	refreshed := regexp.MustCompile(`"token": ?"([^"]+)"`).FindStringSubmatch(answer)
+	if refreshed == nil {
+		t.Fatalf("nothing was refreshed: %s", maskedText(answer))
 	}
-	second := issued.FindStringSubmatch(d.sh("SECRET=4f1c2b9a8e7d TOKEN=" + first[1] + "\n" + ask[0] + "\n" + ask[2]))
-	if second == nil {
-		t.Fatalf("%q refreshed nothing", ask[2])
+	anns := []string{first, "http://" + view + "/t/" + refreshed[1] + "/live/news/index.m3u8"}
+	for _, url := range anns {
+		status(200, url)
 	}
-	for _, m := range [][]string{first, second} {
-		status(200, "http://"+view+"/t/"+m[1]+"/live/news/index.m3u8")
-	}
-	if out := d.sh(tokenRecipe(t, "Take one back", "sh")); !strings.Contains(out, "ann") || !strings.Contains(out, "shop.example") {
+	if out := d.sh(revoke); !strings.Contains(out, "ann") || !strings.Contains(out, "shop.example") {
 		t.Errorf("revoked: %s", out)
 	}
-	for _, m := range [][]string{first, second} { // ann's
-		status(403, "http://"+view+"/t/"+m[1]+"/live/news/index.m3u8")
+	for _, url := range anns {
+		status(403, url)
 	}
 }
 

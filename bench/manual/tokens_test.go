@@ -1,0 +1,36 @@
+package manual
+
+import (
+	"strings"
+	"testing"
+)
+
+// weir token explain tells what the config refuses. As the page says, only the edge knows of a revocation,
+// and of an origin that refuses it. The page's other blocks run in bench/e2e.
+func TestTokensAreExplained(t *testing.T) {
+	On(t, "docs/tokens.md", func(m *Machine) {
+		m.Write("pull.keys", "edges 0123456789abcdef\n")
+		m.Origin("access: {mode: pull-key, keys_file: pull.keys}")
+		m.Sh("weir token keygen --out k1")
+		m.Write("edge.yaml", "origins: [http://origin1:8080]\nadmin: {token_file: admin.token}\ntokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}\n")
+		m.Start("weir edge --config edge.yaml")
+		url := strings.TrimSpace(m.Sh(`URL=$(weir token sign --key k1.pem --path /live/news/ --subject ann --url http://edge1:8090/live/news/index.m3u8); echo "$URL"`))
+		refused := func(reason string) {
+			m.Helper()
+			if status, body := m.Fetch(url); status != 403 || !strings.HasPrefix(body, reason) || !strings.Contains(m.Page.Prose, "| `"+reason+"` |") {
+				m.Errorf("%d %s, want 403 %s and a row for it", status, body, reason)
+			}
+		}
+		refused("pull_key")
+
+		explain := m.Block("sh", "weir token explain")
+		m.Contains(m.Run(explain), "ann", "/live/news/")
+		out, _ := m.Try("URL=${URL/news/sport}\n" + explain.Text)
+		m.Contains(out, "token_path")
+
+		m.Run(m.Block("sh", "Take one back"))
+		refused("token_revoked")
+		m.Run(explain)
+		m.Contains(m.Page.Prose, "It does not see revocations")
+	})
+}
