@@ -17,6 +17,12 @@ import (
 
 // streams are the streams of a channel, and the MPDs that describe them. They are published by the
 // channel's publication, and guarded by its lock.
+//
+// FFmpeg 5.1.9's dash muxer opens a PUT for each segment and track at the cut, the first of them before
+// the MPD and the init segments are there. It sends the MPD again with each segment; without -b:v that
+// has no bandwidth until a segment is whole. Its mp4 muxer sends an mfra when it ends by itself, which a
+// cut connection lacks. Behind a fifo it may resume within a group of pictures, whatever
+// -restart_with_keyframe says, if sound is in the same body.
 type streams struct {
 	pub       *publication
 	byKey     map[string]*stream

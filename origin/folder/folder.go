@@ -14,6 +14,11 @@
 // file that stood still for a whole target duration is taken although it is newer: then a
 // tool copied it behind its playlist. A playlist must stand still for a moment too, for
 // encoders that write it in place.
+//
+// FFmpeg 5.1.9 writes a segment within 2 ms, with or without -hls_flags temp_file. It empties
+// init.mp4 at its start and fills it just before the first segment, always in place. With
+// delete_segments it unlinks a segment before it replaces the playlist, one segment after
+// that has left the list.
 package folder
 
 import (

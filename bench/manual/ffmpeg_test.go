@@ -1,0 +1,152 @@
+package manual
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// ffmpegFilm writes film.mp4 with five frames a second and silence, which cost little to encode in any size.
+// Left to itself, x264 makes a key frame of it every 50 s.
+func ffmpegFilm(m *Machine) {
+	m.Sh("KEY=" + PublishKey + `
+		ffmpeg -v error -f lavfi -i testsrc=size=96x54:rate=5 -f lavfi -i anullsrc=r=16000:cl=mono -t 180 \
+			-c:v libx264 -preset ultrafast -pix_fmt yuv420p -c:a aac -aac_coder fast film.mp4`)
+}
+
+var ffmpegDuration = regexp.MustCompile(`#EXTINF:([\d.]+)`)
+
+// ffmpegSegments waits until a media playlist has three segments, and fails unless all last 2 s and none is a gap.
+func ffmpegSegments(m *Machine, url string) (playlist string) {
+	m.Helper()
+	m.Eventually("three segments of "+url, func() error {
+		if _, playlist = m.Fetch(url); strings.Count(playlist, "#EXTINF") < 3 {
+			return fmt.Errorf("it has: %s", playlist)
+		}
+		return nil
+	})
+	for _, d := range ffmpegDuration.FindAllStringSubmatch(playlist, -1) {
+		if seconds, _ := strconv.ParseFloat(d[1], 64); math.Abs(seconds-2) > 0.25 || strings.Contains(playlist, "#EXT-X-GAP") {
+			m.Fatalf("%s has a gap, or a segment of %s s:\n%s", url, d[1], playlist)
+		}
+	}
+	return playlist
+}
+
+// ffmpegUnwarned fails if the origin warns of an encoder's settings.
+func ffmpegUnwarned(m *Machine) {
+	m.Helper()
+	if warnings := m.Sh(`curl -fsS http://127.0.0.1:9180/debug/streams | jq -c '.. | .warnings? // empty | .[]'`); warnings != "" {
+		m.Errorf("the origin warns of the page's commands: %s", warnings)
+	}
+}
+
+// Each push makes segments of 2 s in the renditions that it names, whatever key frames the film has.
+func TestFFmpegPushesPlay(t *testing.T) {
+	On(t, "docs/ffmpeg.md", func(m *Machine) {
+		ffmpegFilm(m)
+		m.Run(m.Block("sh", "-f fifo")) // before there is an origin
+		fifo := m.Processes[0]
+		m.Eventually("a refused connection", func() error {
+			if log := fifo.Log(); !strings.Contains(log, "Connection refused") {
+				return fmt.Errorf("FFmpeg says: %s", log)
+			}
+			return nil
+		})
+		m.Sh("mkdir -p /var/spool/weir")
+		m.Origin("ingest: {keys_file: publishers.keys, watch: {dir: /var/spool/weir}}")
+		m.Edge()
+		for _, section := range []string{"Pushing with FFmpeg", "Several renditions", "Into a folder"} {
+			m.Run(m.Block("sh", section))
+		}
+		for _, rendition := range []string{"news/main", "local/main", "remote/main", "sport/720p", "sport/480p", "sport/240p"} {
+			ffmpegSegments(m, "http://edge1:8090/live/"+rendition+"/index.m3u8")
+		}
+		m.Get("http://edge1:8090/live/sport/index.m3u8", "RESOLUTION=1280x720", "RESOLUTION=854x480", "RESOLUTION=426x240", "mp4a")
+		m.Run(m.Block("sh", "-xerror"))
+		ffmpegUnwarned(m)
+	})
+}
+
+// Pictures and sound go on after the last caption. The film comes through a pipe that stays open after
+// nine seconds of it: an FFmpeg that waits ten for the next caption publishes none of them.
+func TestFFmpegCaptionsDoNotStopThePicture(t *testing.T) {
+	On(t, "docs/ffmpeg.md", func(m *Machine) {
+		m.Write("film.srt", "1\n00:00:00,200 --> 00:00:01,000\nGood evening\n")
+		m.Sh("KEY=" + PublishKey + `
+			ffmpeg -v error -f lavfi -i testsrc=size=96x54:rate=5 -f lavfi -i anullsrc=r=16000:cl=mono -i film.srt -t 9.5 -map 0 -map 1 -map 1 -map 2 \
+				-c:v libx264 -preset ultrafast -tune zerolatency -pix_fmt yuv420p -c:a aac -c:s srt -live 1 -f matroska - >start.mkv
+			mkfifo film.mkv`)
+		pipe, err := os.OpenFile("film.mkv", os.O_RDWR, 0)
+		m.Must(err)
+		m.Cleanup(func() { pipe.Close() })
+		m.Origin()
+		m.Run(m.Block("sh", "Sound and captions apart"))
+		m.Sh("cat start.mkv >film.mkv")
+
+		const channel = "http://origin1:8080/live/cinema/"
+		list := m.Get(channel+"index.m3u8", "RESOLUTION=1280x720", "RESOLUTION=854x480", `LANGUAGE="en"`, `LANGUAGE="de"`, "TYPE=SUBTITLES")
+		for _, rendition := range []string{"720p", "480p", "en", "de"} {
+			m.Eventually("two segments of "+rendition, func() error {
+				if _, playlist := m.Fetch(channel + rendition + "/index.m3u8"); strings.Count(playlist, "#EXTINF") < 2 {
+					return fmt.Errorf("it has: %s", playlist)
+				}
+				return nil
+			})
+		}
+		subtitles := channel + regexp.MustCompile(`TYPE=SUBTITLES.*URI="([^"]+/)index.m3u8"`).FindStringSubmatch(list)[1]
+		first := regexp.MustCompile(`\S+\.vtt`).FindString(m.Get(subtitles+"index.m3u8", ".vtt"))
+		m.Get(subtitles+first, "X-TIMESTAMP-MAP", "Good evening")
+	})
+}
+
+// When the first of two origins dies, an edge goes on with the second one's segments. It stays with them
+// when the first comes back empty, if that was moved to the end of the list as the page says.
+func TestFFmpegFeedsTwoOrigins(t *testing.T) {
+	On(t, "docs/ffmpeg.md", func(m *Machine) {
+		ffmpegFilm(m)
+		first := m.Origin()
+		m.Host("origin2").Origin()
+		m.Save(m.Block("yaml", "Two origins"), "edge.yaml")
+		edge := m.Start("weir edge --config edge.yaml")
+		m.Run(m.Block("sh", "Two origins"))
+
+		const path = "/live/news/main/index.m3u8"
+		ffmpegSegments(m, "http://edge1:8090"+path)
+		two := regexp.MustCompile(`(?m)^(\w+-)\d+\.ts$`).FindStringSubmatch(ffmpegSegments(m, "http://origin2:8080"+path))[1]
+		first.Stop(syscall.SIGKILL)
+		var before string
+		goesOn := func() error {
+			status, playlist := m.Fetch("http://edge1:8090" + path)
+			if status != 200 {
+				m.Fatalf("a viewer gets %d: %s", status, playlist)
+			}
+			lines := strings.Fields(playlist)
+			last := lines[len(lines)-1]
+			if !strings.HasPrefix(last, two) || strings.Contains(before, last) {
+				return fmt.Errorf("the last is %s", last)
+			}
+			m.Get("http://edge1:8090/live/news/main/" + last)
+			return nil
+		}
+		before = m.Get("http://origin2:8080" + path)
+		m.Eventually("a new segment of the second origin", goesOn)
+
+		m.Write("edge.yaml", "origins: [http://origin2:8080, http://origin1:8080]\n")
+		m.Must(syscall.Kill(edge.PID, syscall.SIGHUP))
+		m.Eventually("the reload", func() error {
+			if log := edge.Log(); !strings.Contains(log, "reloaded") {
+				return fmt.Errorf("the edge says: %s", log)
+			}
+			return nil
+		})
+		m.Origin()
+		before = m.Get("http://origin2:8080" + path)
+		m.Eventually("another one after the first origin's return", goesOn)
+	})
+}

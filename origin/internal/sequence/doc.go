@@ -1,0 +1,29 @@
+// Package sequence turns the playlists and uploads of an encoder into one ordered list of segments and
+// gaps.
+//
+// Playlists and uploads arrive over separate connections, in any order, in part or not at all; and an
+// encoder that restarts reuses its file names and media sequence numbers. An [Intake] works out the true
+// sequence of segments. It does no I/O, holds no lock and starts no timer: its caller reports each
+// playlist and upload, and gets back what to publish.
+//
+// A run is the lifetime of one encoder process; the current run is the one that is published. An entry of
+// a playlist belongs to the upload that has its path and began in the same run: each upload has a
+// generation, counted as uploads begin, and Intake.floor is the last generation of earlier runs.
+//
+// # What FFmpeg sends
+//
+// As seen of FFmpeg 5.1.9 with -f hls -method PUT:
+//
+//   - Bodies are chunked, without Content-Length or Content-Type. A segment comes in one burst at its cut.
+//     The connection for init.mp4 opens at the start and is silent for a segment.
+//   - Without -http_persistent each file has a connection of its own, and FFmpeg reads no answer. Of 60
+//     playlists, 27 were complete before their segment, and two arrived after a newer one. With it, each
+//     variant has one pipelined connection, and a failed upload is repeated as a POST without -headers.
+//   - The multivariant playlist comes once, before some of its variants exist. Without -b:v it is empty.
+//   - With delete_segments, the DELETE comes before the playlist that drops the segment.
+//   - A restart begins at number 0 with the old names and no discontinuity; append_list GETs the old
+//     playlist first. Every normal end, SIGTERM too, writes EXT-X-ENDLIST.
+//   - Subtitles come as one .vtt for each segment, before the media, and their playlist comes by POST.
+//     They have no X-TIMESTAMP-MAP, though MPEG-TS runs ahead of the cues by twice -muxdelay (1.4 s).
+//   - A segment of fragmented MP4 has one moof, however many key frames are in it.
+package sequence
