@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"weir/bench/manual"
 )
 
 // binary is the weir on trial, built once for all tests; the variable of the environment hands
@@ -42,7 +44,7 @@ func TestMain(m *testing.M) {
 // runTests runs the tests, and then repeats their failures.
 func runTests(m *testing.M) int {
 	defer failures.print(os.Stdout)
-	return m.Run()
+	return manual.Audit(m.Run)
 }
 
 // why there are no hosts but loopback addresses; "": there are.

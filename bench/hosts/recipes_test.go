@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/manual"
 )
 
 // The machines that the recipes of docs/channels.md name.
@@ -28,11 +30,8 @@ var (
 // there are the sources that it names.
 func TestRecipesOfChannelsPlay(test *testing.T) {
 	t := recorder{test}
+	recipes := manual.UseAll(test, "docs/channels.md", "yaml", "")
 	needHosts(t)
-	page, err := os.ReadFile("../../docs/channels.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	names := "127.0.0.1 localhost\n"
 	for name, addr := range recipeHosts {
 		names += addr + " " + name + "\n"
@@ -65,36 +64,35 @@ func TestRecipesOfChannelsPlay(test *testing.T) {
 		"A film as an event": func(w *world, _ string) {
 			<-w.ffmpeg(camera[1:], encoded, []string{"-t", "8", filepath.Join(w.dir, "film.mp4")})
 		},
-		"HLS of another server, under names of your own": func(w *world, _ string) {
+		"HLS of another server": func(w *world, _ string) {
 			w.file("partner.yaml", "channels: {feed7: {input: 'test:320x180', ladder: [180p], preset: ultrafast}}\n")
 			w.recipe("partner", recipeHosts["partner.example"], "partner.yaml")
 		},
 	}
-	recipes := regexp.MustCompile("(?ms)^### ([^\n]+)\n\n```yaml\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
 	if len(recipes) != len(sources) {
 		t.Errorf("the page has %d recipes, and there are sources for %d", len(recipes), len(sources))
 	}
 	for i, r := range recipes {
-		t.Run(r[1], func(test *testing.T) {
+		t.Run(r.Section, func(test *testing.T) {
 			t := recorder{test}
 			t.Parallel()
 			w := &world{TB: t, dir: t.TempDir(), nth: int(worlds.Add(1))}
 			addr := fmt.Sprintf("198.18.251.%d", i+1)
-			begin := sources[r[1]]
+			begin := sources[r.Section]
 			if begin == nil {
 				t.Fatal("nothing sends what it reads")
 			}
 			begin(w, addr)
-			w.file("recipe.yaml", r[2])
+			w.file("recipe.yaml", r.Text)
 			origin := w.recipe("recipe", addr, "recipe.yaml")
-			for _, m := range regexp.MustCompile(`(?m)^  (\w+):`).FindAllStringSubmatch(r[2][strings.Index(r[2], "channels:"):], -1) {
+			for _, m := range regexp.MustCompile(`(?m)^  (\w+):`).FindAllStringSubmatch(r.Text[strings.Index(r.Text, "channels:"):], -1) {
 				w.plays("http://" + addr + ":8080/live/" + m[1] + "/index.m3u8")
-				w.airs(origin, m[1], r[2])
+				w.airs(origin, m[1], r.Text)
 			}
-			if strings.Contains(r[2], "program=2") {
+			if strings.Contains(r.Text, "program=2") {
 				w.lists("http://"+addr+":8080/live/two/index.m3u8", "RESOLUTION=160x90")
 			}
-			if strings.Contains(r[2], "start:") {
+			if strings.Contains(r.Text, "start:") {
 				w.lists("http://"+addr+":8080/live/premiere/180p/index.m3u8", "#EXT-X-ENDLIST")
 			}
 		})
