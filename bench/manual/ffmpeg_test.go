@@ -140,13 +140,15 @@ func TestFFmpegFeedsTwoOrigins(t *testing.T) {
 		m.Write("edge.yaml", "origins: [http://origin2:8080, http://origin1:8080]\n")
 		m.Must(syscall.Kill(edge.PID, syscall.SIGHUP))
 		m.Eventually("the reload", func() error {
-			if log := edge.Log(); !strings.Contains(log, "reloaded") {
+			if log := edge.Log(); !strings.Contains(log, "reload: applied") {
 				return fmt.Errorf("the edge says: %s", log)
 			}
 			return nil
 		})
 		m.Origin()
-		before = m.Get("http://origin2:8080" + path)
-		m.Eventually("another one after the first origin's return", goesOn)
+		for range 3 { // for longer than the edge skips an origin that has failed
+			before = m.Get("http://origin2:8080" + path)
+			m.Eventually("another one after the first origin's return", goesOn)
+		}
 	})
 }
