@@ -77,9 +77,9 @@ func advised(err error, own ...string) error {
 func ownDirs(cfg any) []string {
 	switch c := cfg.(type) {
 	case *config.Origin:
-		return []string{c.Store.Dir}
+		return []string{c.Store.Dir, c.TLS.ACME.Dir}
 	case *config.Edge:
-		return []string{c.Cache.Disk.Dir, c.Cluster.StateDir, c.Viewers.Dir}
+		return []string{c.Cache.Disk.Dir, c.Cluster.StateDir, c.Viewers.Dir, c.TLS.ACME.Dir}
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func (x *exam) ports() []Finding {
 	}
 	for _, e := range edges {
 		if n := 2 * int64(e.Fetch.Connections+e.Fetch.Held); n > need {
-			need, why = n, fmt.Sprintf("Viewers take no local ports, but each connection to an origin or peer takes one, also for a minute after it ends. Twice fetch.connections and fetch.held are %d.", n)
+			need, why = n, fmt.Sprintf("Viewers take no local ports, but each connection to an origin or peer takes one, also for a minute after it ends. Twice fetch.connections and fetch.held_connections are %d.", n)
 		}
 	}
 	has := is[1] - is[0] + 1
@@ -73,13 +73,13 @@ func (x *exam) ports() []Finding {
 	}
 	loopback := func(p netip.Prefix) bool { return p.Addr().IsLoopback() }
 	proxied := func(e *config.Edge) bool {
-		return slices.ContainsFunc(e.Clients.TrustedProxies, loopback)
+		return slices.ContainsFunc(e.Clients.TrustedProxies, loopback) || slices.ContainsFunc(e.Balancers, loopback)
 	}
 	switch {
 	case has < need:
 		f.Status, f.Why = Problem, why
 		if need > highest-lowest+1 {
-			f.Advice = "No range is that large: lower fetch.held."
+			f.Advice = "No range is that large: lower fetch.held_connections."
 		}
 	case has < x.Viewers && slices.ContainsFunc(edges, proxied):
 		f.Status, f.Why = Note, "The config names a proxy on this machine. It takes a port for each connection to the edge, and may hold one for each viewer."

@@ -54,6 +54,10 @@ func (x *exam) openFiles() (found []Finding) {
 // raiseFiles adds to f how p gets need open files.
 func (x *exam) raiseFiles(f *Finding, p process, need int64) {
 	if p.unit == "" && x.container() {
+		if p.pid != "" && p.mayRaiseTo >= need {
+			f.Fix = []string{fmt.Sprintf("prlimit --pid %s --nofile=%d:", p.pid, need)}
+			return
+		}
 		f.Advice = fmt.Sprintf("Start the container with more: docker run --ulimit nofile=%d. In Kubernetes the limit is LimitNOFILE of the container runtime's unit.", need)
 		return
 	}

@@ -114,6 +114,10 @@ func (n *node) key(name string) string { return fmt.Sprintf("%s in %s", name, n.
 // serves reports whether the viewers connect to n: they do to an edge, and to an origin only where there is
 // no edge and it lets all in.
 func (x *exam) serves(n node) bool {
-	edges := slices.ContainsFunc(x.nodes, func(n node) bool { return n.edge != nil })
-	return n.edge != nil || n.kind == kindOrigin && !edges && n.origin.Access.Mode == config.AccessOpen
+	if n.kind != kindOrigin {
+		return n.kind == kindEdge
+	}
+	edges := slices.ContainsFunc(x.nodes, func(n node) bool { return n.kind == kindEdge })
+	reached := !config.Loopback(n.origin.Listen) || n.origin.TLS.Listen != ""
+	return !edges && reached && n.origin.Access.Mode == config.AccessOpen
 }

@@ -24,6 +24,8 @@ type process struct {
 	files  int64  // 0: not known
 	memory int64  // 0: not known
 	capped bool   // memory is a cgroup's limit, not the machine's
+
+	mayRaiseTo int64 // the hard limit of files, of one that runs
 }
 
 // running returns the nodes that run here, and for each kind of which none does its unit, if there is one.
@@ -66,8 +68,8 @@ func (x *exam) process(pid string) (p process, ok bool) {
 	if m := regexp.MustCompile(`(?m)/system\.slice/(?:.*/)?(weir[\w@.-]*)\.service$`).FindStringSubmatch(x.read("proc/" + pid + "/cgroup")); m != nil {
 		p.unit, p.name = m[1], fmt.Sprintf("%s (process %s)", m[1], pid)
 	}
-	if m := regexp.MustCompile(`Max open files +(\w+)`).FindStringSubmatch(x.read("proc/" + pid + "/limits")); m != nil {
-		p.files = limit(m[1])
+	if m := regexp.MustCompile(`Max open files +(\w+) +(\w+)`).FindStringSubmatch(x.read("proc/" + pid + "/limits")); m != nil {
+		p.files, p.mayRaiseTo = limit(m[1]), limit(m[2])
 	}
 	p.memory, p.capped = x.memoryOf(pid)
 	return p, true

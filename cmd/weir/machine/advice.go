@@ -83,16 +83,31 @@ func fileAdvice(name string, readOnly bool, own []string) string {
 	switch {
 	case home != "" && errors.Is(err, fs.ErrNotExist):
 		return fmt.Sprintf("user %s may not make %s. Have root run: install -d -m 750 -o %s -g %s %s", who, home, who, group, Quote(home))
+	case home != "" && ours(home) && unix.Access(home, unix.R_OK|unix.W_OK|unix.X_OK) != nil:
+		return fmt.Sprintf("user %s may not write to %s%s. Have root run: chmod u+rwx %s", who, home, owner(home), Quote(home))
 	case home != "" && err == nil:
 		return fmt.Sprintf("user %s may not write to %s%s. If only weir uses it, have root run: chown -R %s:%s %s", who, home, owner(home), who, group, Quote(home))
 	case closed == "/home" || closed == "/root":
 		return fmt.Sprintf("user %s may not enter %s, which systemd also hides from services. Move %s to /etc/weir or /var/lib/weir", who, closed, name)
 	case closed != "":
-		return fmt.Sprintf("user %s may not enter %s%s. Move %s, or have root run: chgrp %s %s && chmod g+x %[6]s", who, closed, owner(closed), name, group, Quote(closed))
+		return fmt.Sprintf("user %s may not enter %s%s. Move %s, or have root run: %s", who, closed, owner(closed), name, grant(closed, group, "x"))
 	case errors.Is(unix.Access(name, unix.R_OK), fs.ErrPermission):
-		return fmt.Sprintf("user %s may not read %s%s. Have root run: chgrp %s %s && chmod g+rX %[5]s", who, name, owner(name), group, Quote(name))
+		return fmt.Sprintf("user %s may not read %s%s. Have root run: %s", who, name, owner(name), grant(name, group, "rX"))
 	}
 	return fmt.Sprintf("user %s may not write %s. Put it into a directory of that user, such as one below /var/lib/weir", who, name)
+}
+
+// grant returns the command that gives this process, whose group is named, rights to a file.
+func grant(name, group, rights string) string {
+	if ours(name) { // the group's rights do not apply to the owner
+		return fmt.Sprintf("chmod u+%s %s", rights, Quote(name))
+	}
+	return fmt.Sprintf("chgrp %s %s && chmod g+%s %[2]s", group, Quote(name), rights)
+}
+
+func ours(name string) bool {
+	var is unix.Stat_t
+	return unix.Stat(name, &is) == nil && int(is.Uid) == os.Geteuid()
 }
 
 // closedAbove returns the directory on the way to name that this process may not enter; "": there is none. It

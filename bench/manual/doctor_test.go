@@ -1,0 +1,96 @@
+package manual
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+type doctorFinding struct {
+	Check, Status, Found string
+	Fix                  []string
+}
+
+// doctorProblems returns the problems of these checks; others, as the clock's, are not this machine's to mend.
+func doctorProblems(m *Machine, flags, checks string) (problems []doctorFinding) {
+	out, code := m.Try("weir doctor --json " + flags)
+	var report struct{ Findings []doctorFinding }
+	m.Must(json.Unmarshal([]byte(out), &report))
+	want := 0
+	for _, f := range report.Findings {
+		if f.Status == "problem" {
+			want = 1
+			if strings.Contains(checks, f.Check) {
+				problems = append(problems, f)
+			}
+		}
+	}
+	if code != want {
+		m.Errorf("exit code %d with\n%s", code, out)
+	}
+	return problems
+}
+
+// The commands that the doctor prints mend what it found, also the limit of an edge that runs.
+func TestDoctor(t *testing.T) {
+	On(t, "docs/doctor.md", func(m *Machine) {
+		m.Write("/etc/weir/edge.yaml", "origins: [http://origin1:8080]\ncache: {disk: {dir: /var/cache/weir, max: 256MiB, keep_free: 0B}}\n")
+		m.Sh(`sysctl -w net.core.somaxconn=128 net.ipv4.tcp_syncookies=0 net.ipv4.tcp_max_syn_backlog=128 \
+			net.ipv4.ip_local_port_range='60000 60999' net.ipv4.tcp_wmem='4096 16384 65536'`)
+		edge := m.Start("weir edge --config /etc/weir/edge.yaml")
+		m.Sh(fmt.Sprintf("prlimit --pid %d --nofile=300:", edge.PID))
+
+		out := m.Run(m.Block("sh", "--viewers"))
+		m.Contains(out, "for 5000 viewers, with /etc/weir/edge.yaml", "mend the problems", "origin1 is 10.0.0.1", "/var/cache/weir has",
+			fmt.Sprintf("(process %d) may open 300", edge.PID))
+		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(m.Page.Text, -1) {
+			m.Contains(out, " "+row[1]+": ")
+		}
+		m.Contains(m.Run(m.Block("sh", "--json")), "net.core.somaxconn is 128")
+
+		const flags, checks = "--viewers 1000", "open-files backlog ports buffers dns disk"
+		found := doctorProblems(m, flags, checks)
+		if len(found) != 5 {
+			m.Errorf("want open files, two backlogs, ports and a buffer: %+v", found)
+		}
+		for _, f := range found {
+			m.Sh(strings.Join(f.Fix, "\n"))
+		}
+		if left := doctorProblems(m, flags, checks); len(left) > 0 {
+			m.Errorf("not mended: %+v", left)
+		}
+
+		m.Write("far.yaml", "origins: [http://nowhere.invalid]\ncache: {disk: {dir: /var/cache/far, max: 16TiB}}\n")
+		if found := doctorProblems(m, "--config far.yaml", "dns disk"); len(found) != 2 {
+			m.Errorf("want a name and a disk: %+v", found)
+		}
+		m.Sh("test ! -e /var/cache/far")
+		if out, _ := m.Try("weir doctor --no-config"); strings.Contains(out, "origin1") {
+			m.Errorf("a config was read:\n%s", out)
+		}
+	})
+}
+
+// The table has what the page's own sum gives.
+func TestCapacity(t *testing.T) {
+	On(t, "docs/capacity.md", func(m *Machine) {
+		sum := m.Block("sh", "awk")
+		m.Contains(m.Run(sum), "3220 viewers per edge, 16 edges")
+		rows := regexp.MustCompile(`(?m)^\| (\d+) \| (\d+) \| (\d+) \| (\d+) \| (\d+) \|`).FindAllStringSubmatch(strings.ReplaceAll(m.Page.Text, ",", ""), -1)
+		if len(rows) != 3 {
+			m.Fatalf("%d rows", len(rows))
+		}
+		for _, row := range rows {
+			for i, viewers := range []string{"50000", "500000", "1000000"} {
+				out := m.Sh(strings.NewReplacer("viewers=50000", "viewers="+viewers, "gbit=25", "gbit="+row[1]).Replace(sum.Text))
+				m.Contains(out, row[2]+" viewers per edge, "+row[3+i]+" edges")
+			}
+		}
+		m.Origin()
+		m.Channel("news")
+		m.Edge()
+		m.Contains(m.Run(m.Block("sh", "weir bench viewers")), "50 ")
+	})
+}
