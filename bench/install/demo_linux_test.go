@@ -64,6 +64,8 @@ func TestTheArchiveInstallsWithoutRoot(t *testing.T) {
 	says(t, refused(m, ann+"/tmp/weir_*/install"), "only root can change /usr/local", "PREFIX=")
 	says(t, refused(m, ann+"PREFIX=here /tmp/weir_*/install"), "PREFIX=here: give an absolute path")
 	says(t, refused(m, ann+"PREFIX=/srv/ann/.local /tmp/weir_*/install --remove"), "installed nothing below /srv/ann/.local")
+	m.Run(`cp -r /tmp/weir_*/ /tmp/other; printf '\177ELF\0' >/tmp/other/bin/weir`)
+	says(t, refused(m, ann+"PREFIX=/srv/ann/.local /tmp/other/install"), "does not run on this machine")
 	_, start, _ := strings.Cut(m.Run(ann+"PREFIX=/srv/ann/.local/ /tmp/weir_*/install"), "to start it: ")
 	m.Start(ann + strings.TrimSpace(start) + " 2>/tmp/origin.log")
 	m.Await("grep ready /tmp/origin.log")

@@ -37,11 +37,11 @@ func TestPackagesBuiltTwiceAreTheSame(t *testing.T) {
 }
 
 // lintian also finds a program of the wrong architecture.
-func TestLintianFindsNoError(t *testing.T) {
+func TestLintianHasNoComplaint(t *testing.T) {
 	t.Parallel()
 	need(t, "lintian")
 	for _, arch := range archs() {
-		t.Log(host(t, "", "lintian", "--fail-on", "error", packaged(t, "weir_*_"+arch+".deb")))
+		t.Log(host(t, "", "lintian", "--fail-on", "error,warning", packaged(t, "weir_*_"+arch+".deb")))
 	}
 }
 
@@ -56,7 +56,7 @@ func TestRPMHasWhatDebAndArchiveHave(t *testing.T) {
 		inRPM := host(t, "", "rpm", "--query", "--package", "--queryformat", "[%{FILEMODES:perms} %{FILEUSERNAME} %{FILEFLAGS:fflags} %{FILENAMES}\n]", rpm(t, arch))
 		says(t, inRPM, "-rwxr-xr-x root  /usr/bin/weir\n", "-rw-r--r-- root cn /etc/weir/origin.yaml", "-rw-r--r-- root cn /etc/weir/edge.yaml",
 			"-rw-r--r-- root cn /etc/weir/encoder.yaml", "/usr/share/man/man1/weir-edge.1.gz", "/usr/share/doc/weir/docs/install.md", "/usr/share/weir/alerts.yml")
-		for name := range strings.FieldsSeq(host(t, tar, "find", "bin", "etc", "lib", "share", "-type", "f")) {
+		for name := range strings.FieldsSeq(host(t, tar, "find", "bin", "etc", "lib", "libexec", "share", "-type", "f")) {
 			if !strings.HasPrefix(name, "etc/") {
 				name = "usr/" + name
 			}
@@ -69,7 +69,7 @@ func TestRPMHasWhatDebAndArchiveHave(t *testing.T) {
 			}
 		}
 		says(t, host(t, deb, "cat", "usr/share/doc/weir/licences.txt"), "The Go Authors", "github.com/quic-go/quic-go@", "hls.js")
-		if out, _ := exec.Command("grep", "-rlE", "@(PREFIX|SYSCONFDIR|LOCALSTATEDIR)@", deb+"/etc", deb+"/usr/lib").Output(); len(out) > 0 {
+		if out, _ := exec.Command("grep", "-rlE", "@(PREFIX|SYSCONFDIR|LOCALSTATEDIR)@", deb+"/etc", deb+"/usr/lib", deb+"/usr/libexec").Output(); len(out) > 0 {
 			t.Errorf("placeholders are left in %s", out)
 		}
 		for _, program := range []string{deb + "/usr/bin/weir", tar + "/bin/weir"} {

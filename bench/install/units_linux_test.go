@@ -96,7 +96,18 @@ func TestWeirWorksInItsHardenedUnits(t *testing.T) {
 		}
 	}
 
+	// encoder.cpu and encoder.memory need controllers that a host may lack, so the test checks what
+	// they need of the unit: clone3 (435) is let through to fail as invalid, weir may divide its
+	// control group, and a reload runs in a group of its own, as it must in a divided one.
+	for _, unit := range []string{"weir-origin", "weir-encoder"} {
+		m.Write("/etc/systemd/system/"+unit+".service.d/test.conf", `[Service]
+ExecReload=perl -e 'syscall(435, 0, 0); exit($$! != 22)'
+ExecReload=mkdir /sys/fs/cgroup/system.slice/%n/divided
+ExecReload=grep -q /.control /proc/self/cgroup
+`)
+	}
 	m.Run(`
+		systemctl daemon-reload
 		ip link add eth0 type veth peer name switch
 		ip address add 10.0.0.1/24 dev eth0
 		ip link set switch up; ip link set eth0 up; ip route add 224.0.0.0/4 dev eth0
@@ -108,7 +119,8 @@ func TestWeirWorksInItsHardenedUnits(t *testing.T) {
 		echo 'channels: {test: {input: [test], ladder: [240p], preset: ultrafast}}' >>encoder.yaml
 		sed -i 's/^listen: .*/listen: :80/; s/#disk/disk/; /^#cluster/,/^$/ {/join/d; s/^#//}' edge.yaml
 		echo 'tls: {listen: ":443", cert_file: tls.pem, key_file: tls.key, http3: true}' >>edge.yaml
-		systemctl start weir-origin weir-encoder weir-edge`)
+		systemctl start weir-origin weir-encoder weir-edge
+		systemctl reload weir-origin weir-encoder weir-edge`)
 	// Noise makes segments large enough for vmsplice.
 	m.Start(`exec ffmpeg -v error -re -f lavfi -i 'color=s=320x180:r=10,noise=alls=100:allf=t' -c:v libx264 -preset ultrafast -qp 30 -g 10 -pix_fmt yuv420p \
 		-f mpegts 'udp://239.1.1.1:5000?pkt_size=1316&localaddr=10.0.0.1'`)
@@ -168,6 +180,9 @@ func TestWhatIsWrongIsSaidAtInstallOrStart(t *testing.T) {
 	m.Run("systemctl stop weir-edge; old=$(id -u weir); userdel weir; useradd --system --uid $old --no-user-group other")
 	m.Run("systemctl start weir-edge; runuser -u weir -- test -r /etc/weir/admin.token -a -w /var/lib/weir/edge")
 	m.Await("journalctl -t weir-setup | grep 'created the user weir'")
+
+	// A lost token is replaced, and an encoder starts as it was installed.
+	m.Run("rm /etc/weir/admin.token; systemctl start weir-encoder; test -s /etc/weir/admin.token; systemctl stop weir-encoder")
 
 	m.Run("systemctl stop weir-edge; userdel weir; mount --bind -o ro /etc /etc")
 	refused(m, "systemctl start weir-edge")
