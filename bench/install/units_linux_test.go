@@ -177,8 +177,8 @@ func TestWhatIsWrongIsSaidAtInstallOrStart(t *testing.T) {
 	m.Await("systemctl is-active weir-edge") // by itself
 
 	// The user comes back with another number, and still owns the files.
-	m.Run("systemctl stop weir-edge; old=$(id -u weir); userdel weir; useradd --system --uid $old --no-user-group other")
-	m.Run("systemctl start weir-edge; runuser -u weir -- test -r /etc/weir/admin.token -a -w /var/lib/weir/edge")
+	m.Run("systemctl stop weir-edge; runuser -u weir -- touch /var/lib/weir/kept; old=$(id -u weir); userdel weir; useradd --system --uid $old --no-user-group other")
+	m.Run("systemctl start weir-edge; runuser -u weir -- test -r /etc/weir/admin.token -a -w /var/lib/weir/kept")
 	m.Await("journalctl -t weir-setup | grep 'created the user weir'")
 
 	// A lost token is replaced, and an encoder starts as it was installed.
