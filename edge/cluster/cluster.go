@@ -225,7 +225,12 @@ func (c *Cluster) drain(timeout time.Duration) error {
 	if c.draining.Swap(true) || c.ml == nil || c.left || c.Twin() != "" {
 		return nil
 	}
-	if err := c.announce(timeout); err != nil {
+	// Memberlist's queue can lose a message before it is sent: when a node replaces its own last one,
+	// the queue's IDs start again, and the next message of the same length takes its place. The others
+	// would then take the leaving for a crash. So it is announced twice, a round of gossip apart.
+	half := min(timeout, broadcastTime) / 2
+	_ = c.announce(half) // the second result counts
+	if err := c.announce(half); err != nil && timeout < broadcastTime {
 		return fmt.Errorf("cluster: tell others that %s is draining: %w", c.opts.Name, err)
 	}
 	return nil
