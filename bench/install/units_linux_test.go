@@ -22,7 +22,11 @@ func TestTheInstallPageAsTyped(t *testing.T) {
 	kernel := hostSettings(t)
 	m.Copy(Deb(t), "/root/")
 	m.Run("echo net.ipv4.tcp_max_syn_backlog = 12345 >/etc/sysctl.d/90-mine.conf")
+	const knob = "/sys/kernel/mm/transparent_hugepage/hugepages-32kB/shmem_enabled" // a plain file stands in
+	m.Run("mount -t tmpfs tmpfs /sys/kernel/mm; install -D /dev/null " + knob)
 	m.Run(install)
+	says(t, m.Read(knob), "advise")
+	m.Run(`{ weir doctor || true; } | grep '^ok  *backlog'`) // most of what it looks at is the host's
 	says(t, m.Run("systemctl is-enabled weir-origin weir-edge weir-encoder | uniq || true; systemctl is-active weir-origin weir-edge weir-encoder | uniq || true"), "disabled\ninactive\n")
 	says(t, m.Run("sysctl net.core.somaxconn net.ipv4.tcp_migrate_req net.ipv4.tcp_max_syn_backlog"), "somaxconn = 65535", "migrate_req = 1", "syn_backlog = 12345")
 	if after := hostSettings(t); after != kernel {

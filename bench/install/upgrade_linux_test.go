@@ -65,6 +65,8 @@ func TestAnUpgradeByAptDrains(t *testing.T) {
 		dpkg-deb -Znone --build next next.deb`)
 	upgrades(t, m, "apt install -o Dpkg::Options::=--force-confold ./next.deb")
 	m.Run("grep '# next' /etc/weir/encoder.yaml /etc/weir/edge.yaml.dpkg-dist | wc -l | grep -x 2")
+	// needrestart, which runs after apt, is told to leave the origin with its old program.
+	m.Run(`perl -e 'do "/etc/needrestart/conf.d/weir.conf"; exit !grep { "weir-origin.service" =~ $_ && !$nrconf{override_rc}{$_} } keys %{$nrconf{override_rc}}'`)
 }
 
 // Debian's rpm knows nothing of the programs that dpkg installed, hence --nodeps.
