@@ -1,0 +1,123 @@
+# Two origins, each with a volume of its own. Encoders push to both, and edges ask
+# the second when the first fails. Both name each pod in their args: a Service
+# that balanced between origins would give each only a part of a stream.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: weir-origin
+spec:
+  replicas: 2
+  serviceName: weir-origin
+  podManagementPolicy: Parallel # updates still go one by one
+  minReadySeconds: 60 # the next one stops when DNS and encoders have found the last one again
+  selector:
+    matchLabels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}
+    spec:
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch # or each start waits while the kubelet visits every file
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}
+      containers:
+        - name: weir
+          image: registry.invalid/weir
+          args:
+            - origin
+            - --config=/etc/weir/origin.yaml
+            - --data=/var/lib/weir/store
+            - --pull-key=/run/secrets/weir/pull.key
+            - --publish-key=/run/secrets/weir/ingest.keys
+            - --admin=:9180
+            - --admin-token=/run/secrets/weir/admin.token
+            - --log-format=json
+          ports:
+            - {name: http, containerPort: 8080}
+            - {name: ingest, containerPort: 8081}
+            - {name: admin, containerPort: 9180}
+          resources:
+            requests: {cpu: 500m, memory: 2Gi}
+            limits: {memory: 2Gi}
+          startupProbe: # ten minutes to read a large volume
+            httpGet: {path: /-/ready, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          readinessProbe:
+            httpGet: {path: /-/ready, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          livenessProbe: # patient: a restart makes an overload worse
+            httpGet: {path: /-/healthy, port: admin}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: config, mountPath: /etc/weir, readOnly: true}
+            - {name: keys, mountPath: /run/secrets/weir, readOnly: true}
+            - {name: data, mountPath: /var/lib/weir}
+      volumes:
+        - name: config
+          configMap: {name: weir-origin}
+        - name: keys
+          secret:
+            secretName: weir-keys
+            defaultMode: 288 # 0440
+            items:
+              - {key: pull.key, path: pull.key}
+              - {key: ingest.keys, path: ingest.keys}
+              - {key: admin.token, path: admin.token}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 50Gi}
+---
+# Gives each origin its name, weir-origin-0.weir-origin, as soon as it has an address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: weir-origin
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}
+  ports:
+    - {name: http, port: 8080, targetPort: http}
+    - {name: ingest, port: 8081, targetPort: ingest}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: weir-origin
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}

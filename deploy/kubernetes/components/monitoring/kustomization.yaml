@@ -1,0 +1,4 @@
+# Has a Prometheus of the Prometheus Operator scrape all nodes.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources: [monitor.yaml]
