@@ -58,6 +58,22 @@ groups:
           summary: "the certificate of {{ $labels.name }} at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           action: "Is it being renewed? If it is, weir may not be able to read it: weir_tls_certificate_changes_total, and the log."
 
+      - alert: WeirCertificateMissing
+        expr: weir_acme_names{state="missing"} > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has no valid certificate for {{ $value }} of its names"
+          action: "Viewers cannot use HTTPS there. /-/ready and the log say why: docs/https.md."
+
+      - alert: WeirCertificateNotRenewed
+        expr: weir_acme_names{state="renewing"} > 0
+        for: 6h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} cannot renew the certificates of {{ $value }} of its names"
+          action: "They are still valid. /-/ready and the log say why: docs/https.md."
+
       - alert: WeirGaps
         expr: sum by (channel, reason) (increase(weir_origin_gaps_total[5m])) > 3
         labels: {severity: ticket}

@@ -260,6 +260,33 @@ tests:
               summary: "the certificate of a.example at edge1 expires in 9d 22h 50m 0s"
               action: "Is it being renewed? If it is, weir may not be able to read it: weir_tls_certificate_changes_total, and the log."
 
+  # ACME: edge1 gets its first certificate and a renewal in time, edge2 neither.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_acme_names{instance="edge1", state="missing"}', values: "1x2 0x400"}
+      - {series: 'weir_acme_names{instance="edge1", state="renewing"}', values: "0x10 1x120 0x270"}
+      - {series: 'weir_acme_names{instance="edge2", state="missing"}', values: "1x400"}
+      - {series: 'weir_acme_names{instance="edge2", state="renewing"}', values: "2x400"}
+    alert_rule_test:
+      - alertname: WeirCertificateMissing
+        eval_time: 2m
+      - alertname: WeirCertificateMissing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: edge2, state: missing}
+            exp_annotations:
+              summary: "edge2 has no valid certificate for 1 of its names"
+              action: "Viewers cannot use HTTPS there. /-/ready and the log say why: docs/https.md."
+      - alertname: WeirCertificateNotRenewed
+        eval_time: 2h
+      - alertname: WeirCertificateNotRenewed
+        eval_time: 380m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: edge2, state: renewing}
+            exp_annotations:
+              summary: "edge2 cannot renew the certificates of 2 of its names"
+              action: "They are still valid. /-/ready and the log say why: docs/https.md."
+
   # The disk of an origin: slow, then full, then well again.
   - interval: 15s
     input_series:

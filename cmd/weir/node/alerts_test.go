@@ -1,10 +1,12 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,6 +19,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"go.yaml.in/yaml/v3"
 
+	"weir/bench/testca"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/logqueue"
 )
@@ -157,6 +160,9 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	ec.Cache.Disk.Dir, ec.Cache.Disk.KeepFree = filepath.Join(dir, "cache"), 0
 	tls(&ec.TLS)
 	ec.TLS.HTTP3 = true
+	away := testca.Start(t, testca.Options{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }})
+	away.Away.Store(true)
+	ec.TLS.ACME = config.ACME{Names: []string{tv}, Email: "ops@example.com", AgreeTerms: true, CA: away.URL}
 	edge := startEdge(t, ec)
 	eventually(t, "the channel publishes", func() bool {
 		code, _, err := try("GET", "http://"+origin.Addrs().Viewers+"/live/news/main/index.m3u8")

@@ -78,7 +78,7 @@ func (m *Manager) claim(ctx context.Context, s *Settings, name string) {
 		// An edge that misses this asks for the certificate when its own is due.
 		m.tell(ctx, &letter{CA: s.CA, Certificates: map[string][]byte{name: c.text}})
 	case ctx.Err() == nil:
-		m.failed(name, err, st.failures)
+		m.failed(s, name, err, st.failures)
 	}
 }
 
@@ -130,7 +130,7 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, failures 
 }
 
 // failed notes that an order failed, after so many others in the cluster.
-func (m *Manager) failed(name string, err error, before int) {
+func (m *Manager) failed(s *Settings, name string, err error, before int) {
 	r, refused := errors.AsType[*refusal](err)
 	wait, hint := min(2*time.Second<<min(before, 10), 10*time.Minute), "check tls.acme.ca and ca_file, and that this machine can reach the CA"
 	if refused { // CAs count failed validations: Let's Encrypt allows five an hour
@@ -141,6 +141,9 @@ func (m *Manager) failed(name string, err error, before int) {
 		m.metrics.refused.Inc()
 	} else {
 		m.metrics.unreachable.Inc()
+	}
+	if m.current() != s { // a reload during the order may have mended the cause
+		wait = time.Second
 	}
 	problem := fmt.Sprintf("%.*s (%s)", maxProblem, err.Error(), hint)
 	m.with(name, func(e *entry) { e.failures, e.retryAt, e.problem = e.failures+1, time.Now().Add(wait), problem })
@@ -168,7 +171,7 @@ func (m *Manager) askAdvice(ctx context.Context) {
 			m.faults.Any("advice").Among(name).Warn(m.o.Log, "the CA does not say when to renew: the certificate stays in force, and is renewed as planned", "certificate", name, "error", err, "retry_in", again)
 		}
 		m.with(name, func(e *entry) {
-			if e.held != c {
+			if e.held != c || m.settings != s { // after a reload the CA is asked anew
 				return
 			}
 			if e.adviseAt = time.Now().Add(min(max(again, time.Minute), 24*time.Hour)); w != nil {

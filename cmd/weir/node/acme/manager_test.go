@@ -1,0 +1,229 @@
+package acme
+
+import (
+	"bytes"
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/pem"
+	"errors"
+	"io"
+	"math/big"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/bench/testca"
+	"weir/edge/cluster"
+	"weir/internal/web"
+)
+
+const (
+	tv     = "tv.example.com"
+	someCA = "https://ca.example/dir" // of managers that place no order
+	day    = 24 * time.Hour
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// issued returns a certificate for tv that lasts 90 days.
+func issued(ca string, at time.Time) *certificate {
+	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{tv}, NotBefore: at, NotAfter: at.Add(90 * day)}
+	der := must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
+	return must(newCertificate(tv, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))}), provenance{CA: ca, Obtained: at}))
+}
+
+func edge(name, ca, secret string, peers ...cluster.Peer) *Manager {
+	return must(New(Options{Settings: Settings{Names: []string{tv}, CA: ca, Email: "ops@example.com", Secrets: []string{secret}},
+		Edge: name, Use: func([]tls.Certificate) {}, Peers: func() []cluster.Peer { return peers }}))
+}
+
+// A link leads to another edge, and keeps all that passes.
+type link struct {
+	to     *Manager
+	seen   bytes.Buffer
+	last   []byte // answer
+	replay bool   // the last answer comes again
+	asked  int
+}
+
+func (l *link) Name() string { return l.to.o.Edge }
+
+func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if l.asked++; !l.replay {
+		req.Body = io.TeeReader(req.Body, &l.seen)
+		resp, err := l.to.Serve(ctx, req)
+		if err != nil {
+			return web.ErrorResponse(err), nil
+		}
+		l.last = must(web.ReadAll(ctx, resp.Body, maxAnswer))
+		l.seen.Write(l.last)
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(l.last)), nil
+}
+
+func TestKeysTravelSealed(t *testing.T) {
+	c, holder := issued(someCA, time.Now()), edge("holder", someCA, "secret")
+	holder.adopt(tv, c, true)
+	f := func(ca, secret string, want int) {
+		t.Helper()
+		l := &link{to: holder}
+		m := edge("new", ca, secret, l)
+		m.survey(t.Context(), m.current(), tv)
+		if got := len(m.Certificates()); got != want {
+			t.Errorf("%d certificates, want %d", got, want)
+		}
+		for _, piece := range []string{tv, "PRIVATE KEY", base64.StdEncoding.EncodeToString(c.text)[:40]} {
+			if strings.Contains(l.seen.String(), piece) {
+				t.Errorf("%q is readable between edges", piece)
+			}
+		}
+		l.replay = true
+		if v := m.survey(t.Context(), m.current(), tv); len(v.answers) > 0 {
+			t.Error("the answer to another letter was taken")
+		}
+	}
+	f(someCA, "secret", 1)
+	f(someCA, "another secret", 0)
+	f("https://test-ca.example/dir", "secret", 0)
+}
+
+func TestOnlyANewerCertificateOfTheNameIsTaken(t *testing.T) {
+	m, now := edge("a", someCA, "secret"), time.Now()
+	held := issued(someCA, now)
+	for _, c := range []*certificate{issued("https://former.example/dir", now.Add(time.Hour)), held, issued(someCA, now.Add(-time.Hour)), issued("https://former.example/dir", now.Add(time.Hour))} {
+		if err := m.receive(tv, c.text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !m.Certificates()[0].Leaf.Equal(held.pair.Leaf) {
+		t.Error("the newest certificate of the configured CA is not in force")
+	}
+	if m.receive("radio.example.com", held.text) == nil || m.receive(tv, held.text[:len(held.text)/2]) == nil {
+		t.Error("a certificate for another name, or half of one, was not refused")
+	}
+}
+
+// An edge that comes first leaves the order to one that began before they met, and answers its challenge.
+func TestAClaimIsRespected(t *testing.T) {
+	ca := testca.Start(t, testca.Options{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }})
+	busy := edge("busy", ca.URL, "secret")
+	busy.with(tv, func(e *entry) { e.claimed, e.failures = true, 1 })
+	if err := busy.learn(challenge{Name: tv, Type: byHTTP, Token: "t", Answer: "t.a"}, true); err != nil {
+		t.Fatal(err)
+	}
+	l := &link{to: busy}
+	m := edge("first", ca.URL, "secret", l)
+	m.doubt.members = []string{"busy"}
+	attempts := func() float64 {
+		m.claim(t.Context(), m.current(), tv)
+		return testutil.ToFloat64(m.metrics.unreachable)
+	}
+	if attempts() != 0 {
+		t.Error("two edges order at once")
+	}
+
+	h, asked := m.Before(web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(418, ""), nil })), l.asked
+	f := func(host, path string, want int) {
+		t.Helper()
+		if got := must(h.Serve(t.Context(), &web.Request{Method: http.MethodGet, Host: host, Path: path})).Status; got != want || l.asked != asked {
+			t.Errorf("status %d, want %d; %d requests to other edges", got, want, l.asked-asked)
+		}
+	}
+	f("TV.example.com:80", challengePath+"t", 200)
+	f(tv, challengePath+"guess", 404)
+	f("other.example", challengePath+"t", 418)
+	f(tv, "/live/t", 418)
+
+	busy.with(tv, func(e *entry) { e.claimed, e.retryAt = false, time.Now().Add(time.Minute) })
+	if attempts() != 0 {
+		t.Error("an edge orders during the backoff of another")
+	}
+	busy.Configure(*busy.current())
+	busy.with(tv, func(e *entry) { e.failures = 1 })
+	if attempts() != 1 {
+		t.Error("no edge orders after the reload")
+	}
+}
+
+// An edge that is cut off waits for the others, but not for ever.
+func TestDoubtEnds(t *testing.T) {
+	f := func(v *survey, want time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			var d doubt
+			began := time.Now()
+			for d.lasts(v) && time.Since(began) < time.Hour {
+				time.Sleep(time.Second)
+			}
+			if got := time.Since(began); got != want {
+				t.Errorf("waited %v, want %v", got, want)
+			}
+		})
+	}
+	f(&survey{members: []string{"a"}, answers: map[string]*answer{"a": {}}}, settleFor)
+	f(&survey{members: []string{"a", "silent"}, answers: map[string]*answer{"a": {}}}, patience)
+	f(&survey{}, patience)
+}
+
+func TestRenewAt(t *testing.T) {
+	at := time.Now().Truncate(time.Second)
+	c := issued(someCA, at)
+	f := func(w *window, from, to time.Duration) {
+		t.Helper()
+		if got := c.renewAt(w).Sub(at); got < from || got > to {
+			t.Errorf("after %v, want %v to %v", got, from, to)
+		}
+	}
+	f(nil, 60*day, 60*day)
+	f(&window{at.Add(10 * day), at.Add(12 * day)}, 10*day, 12*day)
+	f(&window{at.Add(100 * day), at.Add(101 * day)}, 75*day, 75*day)
+	f(&window{at.Add(-2 * day), at.Add(-day)}, time.Hour, time.Hour)
+}
+
+// A disk that fails costs no certificate, and gets it when it works again.
+func TestSavingIsTriedAgain(t *testing.T) {
+	m := edge("a", someCA, "secret")
+	blocked := filepath.Join(t.TempDir(), "acme")
+	m.store.dir = blocked
+	if err := os.WriteFile(blocked, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	m.adopt(tv, issued(someCA, time.Now()), false)
+	if m.save(); len(m.Certificates()) != 1 || !strings.Contains(strings.Join(m.Warnings(), ""), "tls.acme.dir") {
+		t.Errorf("warnings: %q", m.Warnings())
+	}
+	removed := os.Remove(blocked)
+	m.save()
+	if c, err := m.store.certificate(tv); c == nil || len(m.Warnings()) > 0 {
+		t.Errorf("not saved: %v, %q", errors.Join(removed, err), m.Warnings())
+	}
+}
+
+// What a cache hit pays on the plain listener.
+func BenchmarkFront(b *testing.B) {
+	f, req := edge("a", someCA, "secret").Before(nil).(*front), &web.Request{Method: http.MethodGet, Path: "/live/news/720p/segment-1234.m4s"}
+	for b.Loop() {
+		if f.answer(req) != nil {
+			b.Fatal("answered")
+		}
+	}
+}
