@@ -9,8 +9,8 @@
 # "live" keys are applied by SIGHUP or POST /-/reload (weir also reads the files
 # they name again); the others need a restart, and a reload says which.
 #
-# Units: sizes are B, KiB, MiB, GiB, TiB; durations are ms, s, m, h. File names
-# are relative to this file.
+# Units: sizes are B, KiB, MiB, GiB, TiB, or in powers of ten kB, MB, GB, TB;
+# durations are ms, s, m, h. File names are relative to this file.
 
 # Where viewers ask. ":8090" is every address of this machine; port 0 takes any
 # free one; none: only tls.listen is served.
@@ -248,7 +248,7 @@ cache:
   # what slow viewers still read, heads, and the index of the disk. A live window
   # is small (bitrate x window of what is watched); the rest serves rewinding.
   #
-  # Leave three tenths of the memory to connections (about 20 KiB each) and to
+  # Leave three tenths of the memory to connections (docs/capacity.md) and to
   # weir itself. At start weir takes the least of the machine's memory and its
   # cgroups' limits, leaves a tenth of it (at least 64MiB) to what Go does not
   # see, such as the sockets' buffers, and tells Go to stay below the rest; the
@@ -279,14 +279,14 @@ cache:
   request_directives: ignore
   # Viewers that wait for something that is not here yet. The next one gets 503.
   waiting:
-    # All of them together, but for viewers of low-latency streams who wait for
-    # the next part. Each holds a connection too (limits.connections).
+    # All of them together. Low-latency viewers who wait for the next part count
+    # neither here nor in per_object. Each holds a connection (limits.connections).
     all: 400000
     # For one object, or following its body while it arrives: one that everybody
     # wants and that is slow to come leaves places for the others.
     per_object: 200000
-    # What they may take, at 0.5 KiB each and what their requests hold. It is not
-    # part of cache.memory.
+    # What they may take, low-latency viewers included, at about 0.6 KiB each. It
+    # is not part of cache.memory.
     memory: 256MiB
   # How long after its lifetime an object is shown at most where its upstream
   # allows that at all (stale-while-revalidate): viewers get it at once while a
@@ -350,7 +350,7 @@ cluster:
   # Kubernetes does. A name of SRV records stands without a port, as
   # _gossip._tcp.edges.example; names that do not exist yet are waited for.
   #join: [edge1.example:7946, edge2.example:7946]
-  # A secret all edges share, at least 16 characters (openssl rand -hex 20). It
+  # A secret all edges share, at least 16 characters (openssl rand -hex 32). It
   # encrypts gossip, signs what edges ask of each other and, without
   # tls.ticket_key_file, seals viewers' session tickets: let it be random. (live)
   # Up to four lines: the first is used, the others are accepted. To change it
@@ -614,7 +614,8 @@ drain:
   # /-/ready says no for so long before listeners close, so that load balancers
   # see it first: their check interval times the failures they wait for.   (live)
   delay: 1s
-  # How long requests under way may take after that. delay and timeout together
-  # must stay below the time your supervisor waits before it kills (docker: 10 s,
-  # Kubernetes: 30 s, systemd: 90 s).                                      (live)
+  # How long requests under way may take after that; leaving the cluster is part
+  # of it. Let your supervisor wait for delay + timeout + 8s before it kills: by
+  # default Docker waits 10 s, Kubernetes 30 s and systemd 90 s. See
+  # docs/operations.md.                                                    (live)
   timeout: 7s

@@ -9,8 +9,8 @@
 # "live" keys are applied by SIGHUP or POST /-/reload (weir also reads the files
 # they name again); the others need a restart, and a reload says which.
 #
-# Units: sizes are B, KiB, MiB, GiB, TiB; durations are ms, s, m, h. File names
-# are relative to this file.
+# Units: sizes are B, KiB, MiB, GiB, TiB, or in powers of ten kB, MB, GB, TB;
+# durations are ms, s, m, h. File names are relative to this file.
 
 # Where edges, CDNs and (with access.mode open) players ask for streams.
 # ":8080" is every address of this machine; port 0 takes any free one.
@@ -101,7 +101,7 @@ access:
   mode: open
   # For pull-key: one NAME SECRET a line, # begins a comment. Give each edge
   # site and CDN its own, so that one can be taken away. At most 16 MiB.
-  #   openssl rand -hex 20 makes a secret.                               (live)
+  #   openssl rand -hex 32 makes a secret.                               (live)
   #keys_file: pull.keys
   # For cidr: address ranges, or single addresses. Behind a proxy all requests
   # come from the proxy's address.                                       (live)
@@ -120,12 +120,13 @@ ingest:
   #                     that it is read more slowly, so that TCP slows its encoder
   #                     down, and after 30 s of that refused with 429. Twice what
   #                     it should send leaves room for peaks.
-  #   channels=4        that it began, at once: 503 beyond
-  #   uploads=32        at once: 429 beyond. Two a rendition, and some more for an
-  #                     encoder whose network stutters.
+  #   channels=4        that it began, at once: 503 beyond. One counts for an hour
+  #                     after its last push, or a minute or two after its removal.
+  #   uploads=32        at once: 429 beyond. Four a rendition: FFmpeg needs two, and
+  #                     more when its network stutters.
   # The key is sent in the path (/ingest/k/SECRET/CHANNEL/...), as
   # "Authorization: Bearer SECRET", or as password of http://x:SECRET@this:8081: it
-  # may hold letters, digits and . _ ~ -, as openssl rand -hex 20 makes them.
+  # may hold letters, digits and . _ ~ -, as openssl rand -hex 32 makes them.
   # Its content is live; the first key, or no key any more, needs a restart. The
   # file may have 16 MiB, which is a line each for 200,000 publishers: a request
   # costs the same with ten of them.
@@ -175,9 +176,10 @@ ingest:
 
 # Where published media are kept.
 store:
-  # For media of all channels together. Needed is, with dir, about
-  #   bitrate of all renditions x window x 1.3,
-  # without dir x (window + retention), e.g. 10 Mbit/s x 90 s = 110 MB a channel.
+  # For media of all channels together. A channel needs about
+  #   bitrate of all renditions x 1.3 x window                with dir,
+  #   bitrate of all renditions x 1.3 x (window + retention)  without,
+  # e.g. 10 Mbit/s x 1.3 x 90 s = 146 MB. From 90 % on, retention is shortened.
   # When it runs out, uploads are refused and the log says so; what is published
   # stays. Besides, playlists over the past take up to a thirty-second of it: 4 MB
   # for a day of a rendition in segments of 2 s, packed 0.3 MB.
@@ -249,8 +251,8 @@ channels:
     # what is published by parts. both: in both ways.
     ad_markers: daterange
     # What this one channel may take of store.memory, so that it cannot starve the
-    # others: uploads beyond it get 507. 0B: all of it. Needed is about twice
-    #   bitrate of all renditions x (window + retention).
+    # others: uploads beyond it get 507. 0B: all of it. Take what store.memory
+    # says a channel needs, and a fifth more: from 90 % on, retention is shortened.
     memory: 0B
     # Which renditions the multivariant playlist waits for when a channel begins,
     # by their names in viewers' URLs, for at most three target durations; then
@@ -374,7 +376,8 @@ drain:
   # /-/ready says no for so long before listeners close, so that load balancers
   # see it first: their check interval times the failures they wait for.   (live)
   delay: 1s
-  # How long requests under way may take after that. delay and timeout together
-  # must stay below the time your supervisor waits before it kills (docker: 10 s,
-  # Kubernetes: 30 s, systemd: 90 s).                                      (live)
+  # How long requests under way may take after that.
+  # Let your supervisor wait for delay + timeout + 8s before it kills: by
+  # default Docker waits 10 s, Kubernetes 30 s and systemd 90 s. See
+  # docs/operations.md.                                                    (live)
   timeout: 7s

@@ -78,7 +78,7 @@ func (c *Cluster) open() (*guard, error) {
 			return newGuard(t, c.lines.Refuse), nil
 		}
 		if attempts == 0 {
-			return nil, fmt.Errorf("cluster: gossip on %s: %w", c.opts.Bind, err)
+			return nil, fmt.Errorf("cluster: gossip on %s (cluster.bind): %w", c.opts.Bind, err)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (c *Origin) check(s *source) {
 	if !c.Ingest.Create && len(c.Channels.Named) == 0 {
 		s.badf("ingest.create", "false contradicts channels, where no channel is named: nobody could push anything")
 	}
-	if s.given("ingest.watch.poll") && c.Ingest.Watch.Dir == "" {
+	if c.Ingest.Watch.Poll != DefaultOrigin().Ingest.Watch.Poll && c.Ingest.Watch.Dir == "" {
 		s.warnf("ingest.watch.poll", "does nothing: no directory is watched while ingest.watch.dir is not given")
 	}
 	s.limits(c.Ingest.Publishers, c.Ingest.MaxUpload)

@@ -152,7 +152,7 @@ func checkPair(line int, name, secret string, names, secrets map[string]int) err
 
 func checkSecret(s string, least int) error {
 	if len(s) < least || len(s) > maxSecret || !secretText.MatchString(s) {
-		return errorf("a secret is %d to %d of A-Z a-z 0-9 . _ ~ + / - and = at its end, as openssl rand -hex 20 makes them", least, maxSecret)
+		return errorf("a secret is %d to %d of A-Z a-z 0-9 . _ ~ + / - and = at its end, as openssl rand -hex 32 makes them", least, maxSecret)
 	}
 	return nil
 }

@@ -130,7 +130,8 @@ func (c *Edge) checkOrigins(s *source) {
 	}
 	https := slices.ContainsFunc(c.Origins, func(o string) bool { u, err := url.Parse(o); return err == nil && u.Scheme == "https" })
 	for f := range fields(reflect.TypeFor[OriginTLS]()) {
-		if key := "origin_tls." + f.Tag.Get("yaml"); !https && key != "origin_tls.min_version" && s.given(key) {
+		usual := reflect.ValueOf(c.OriginTLS).FieldByIndex(f.Index).IsZero()
+		if key := "origin_tls." + f.Tag.Get("yaml"); !https && !usual && key != "origin_tls.min_version" && s.given(key) {
 			s.warnf(key, "does nothing: none of origins is an https:// URL")
 		}
 	}

@@ -135,7 +135,7 @@ func ParsePublishers(file string, text []byte) ([]Publisher, error) {
 			return err
 		}
 		if strings.ContainsAny(f[1], "+/=") {
-			return errorf("%s: a secret is part of a URL here, and holds no + / or =: openssl rand -hex 20 makes one without", f[0])
+			return errorf("%s: a secret is part of a URL here, and holds no + / or =: openssl rand -hex 32 makes one without", f[0])
 		}
 		p := Publisher{Name: f[0], Secret: f[1], Channels: strings.Split(f[2], ",")}
 		for _, c := range p.Channels {

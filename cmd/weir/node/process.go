@@ -3,16 +3,13 @@ package node
 import (
 	"fmt"
 	"log/slog"
-	"math"
 	"os"
-	"path/filepath"
 	"runtime/debug"
-	"strconv"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/machine"
 )
 
 // TuneProcess adapts the process to its machine and logs what it found: it is
@@ -89,54 +86,5 @@ func MemoryLimit() int64 {
 // memoryLimit returns how many bytes this process may use, and where that is
 // said; 0: not known. Root is "/" but in tests.
 func memoryLimit(root string) (limit int64, from string) {
-	limit = math.MaxInt64
-	take := func(n int64, where string) {
-		if n > 0 && n < limit {
-			limit, from = n, where
-		}
-	}
-	take(memTotal(read(root, "proc/meminfo")), "machine")
-	for line := range strings.Lines(read(root, "proc/self/cgroup")) {
-		id, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		dir, file := "sys/fs/cgroup", "memory.max"
-		if id != "0" || controllers != "" {
-			if !strings.Contains(","+controllers+",", ",memory,") {
-				continue
-			}
-			dir, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
-		}
-		// A group's limit binds all below it. In a container the group's own
-		// path is often not there, and its top is what is mounted.
-		for g := filepath.Clean("/" + group); ; g = filepath.Dir(g) {
-			n, _ := strconv.ParseInt(strings.TrimSpace(read(root, dir+g+"/"+file)), 10, 64)
-			take(n, "cgroup "+g)
-			if g == "/" {
-				break
-			}
-		}
-	}
-	if limit == math.MaxInt64 {
-		return 0, ""
-	}
-	return limit, from
-}
-
-func read(root, name string) string {
-	text, err := os.ReadFile(filepath.Join(root, name))
-	if err != nil {
-		return ""
-	}
-	return string(text)
-}
-
-// memTotal finds the machine's memory in /proc/meminfo, in bytes.
-func memTotal(meminfo string) int64 {
-	for line := range strings.Lines(meminfo) {
-		if f := strings.Fields(line); len(f) == 3 && f[0] == "MemTotal:" && f[2] == "kB" {
-			n, _ := strconv.ParseInt(f[1], 10, 64)
-			return n << 10
-		}
-	}
-	return 0
+	return machine.MemoryLimit(os.DirFS(root), "self")
 }
