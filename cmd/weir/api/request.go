@@ -24,16 +24,24 @@ func BadRequest(format string, args ...any) error {
 	return Errorf(http.StatusBadRequest, "bad_request", format, args...)
 }
 
+// ReadText reads a request's body as it is.
+func ReadText(r *http.Request) ([]byte, error) {
+	text, err := io.ReadAll(r.Body)
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return nil, Errorf(http.StatusRequestEntityTooLarge, "too_large", "the body has more than %d bytes", MaxBody)
+	} else if err != nil {
+		return nil, BadRequest("the body is incomplete: %w", err)
+	}
+	return text, nil
+}
+
 // ReadBody reads a request's body, one JSON object, into the struct that v points to. It is strict:
 // each name must be one of the struct's, spelt as there, and occur once, so that a misspelt field is
 // an error and not ignored.
 func ReadBody(r *http.Request, v any) error {
-	text, err := io.ReadAll(r.Body)
+	text, err := ReadText(r)
 	if err != nil {
-		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-			return Errorf(http.StatusRequestEntityTooLarge, "too_large", "the body has more than %d bytes", MaxBody)
-		}
-		return BadRequest("the body is incomplete: %w", err)
+		return err
 	}
 	if err := checkNames(text, fieldNames(v)); err != nil {
 		return err

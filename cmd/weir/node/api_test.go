@@ -182,6 +182,9 @@ func TestAChannelIsRemovedBeforeItPublishes(t *testing.T) {
 	if code := say(t, "PUT", url+"/encoder", adminToken, "input: test", nil); code != 400 {
 		t.Error("YAML:", code)
 	}
+	if code := say(t, "PUT", url+"/encoder", adminToken, strings.Repeat(" ", api.MaxBody+1), nil); code != 413 {
+		t.Errorf("a body that is too large: %d", code)
+	}
 	if code := say(t, "PUT", url+"/encoder", adminToken, `{"input": "test"}`, nil); code != 200 {
 		t.Error(code)
 	}

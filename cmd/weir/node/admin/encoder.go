@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -54,9 +53,9 @@ func (a encoderAPI) show(r *http.Request) (int, any, error) {
 }
 
 func (a encoderAPI) define(r *http.Request) (int, any, error) {
-	text, err := io.ReadAll(r.Body)
+	text, err := api.ReadText(r)
 	if err != nil {
-		return 0, nil, api.BadRequest("%w", err)
+		return 0, nil, err
 	}
 	if err := a.accepts(r.PathValue("channel")); err != nil {
 		return 0, nil, err
