@@ -49,7 +49,7 @@ func TestStartWithARefusedPort(t *testing.T) {
 		f("origin", "admin: {listen: '127.0.0.1:7000'}", "weir: admin.listen: ", "TCP port 7000 is taken")
 		f("origin", "ingest: {rtmp: '127.0.0.1:7000'}", "weir: ingest.rtmp: ", "TCP port 7000 is taken")
 		f("origin", "ingest: {srt: {listen: '127.0.0.1:7001'}}", "weir: ingest.srt.listen: ", "UDP port 7001 is taken")
-		f("edge", "cluster: {bind: ':7001', secret_file: cluster.key}", "gossip", "UDP port 7001 is taken")
+		f("edge", "cluster: {bind: ':7001', secret_file: cluster.key}", "(cluster.bind)", "UDP port 7001 is taken")
 		f("edge", "listen: :80", "weir: listen: ", "AmbientCapabilities=CAP_NET_BIND_SERVICE", "setcap cap_net_bind_service=+ep /tmp/start/weir")
 		f("edge", "listen: 10.9.9.9:8090", "weir: listen: ", "does not have that address")
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +20,7 @@ import (
 
 type checkCmd struct {
 	Files []string `arg:"" name:"file" placeholder:"FILE" help:"Config files."`
-	Kind  string   `enum:"origin,edge,auto" default:"auto" help:"Kind of the files: origin, edge or auto (by their keys)."`
+	Kind  string   `enum:"origin,edge,encoder,auto" default:"auto" help:"Kind of the files: origin, edge, encoder (for weir encode) or auto (by their keys; an encoder's also by the name encoder.yaml)."`
 	Quiet bool     `short:"q" help:"Print only errors and warnings."`
 
 	Inputs bool `help:"Also read the inputs of an origin's channels for a moment, and say what each has."`
@@ -65,6 +66,9 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 	return nil
 }
 
+// kindEncoder is an origin's config as weir encode reads it.
+const kindEncoder = "encoder"
+
 func (c *checkCmd) check(file string) (effective []byte, warn []string, err error) {
 	kind := c.Kind
 	if kind == "auto" {
@@ -77,7 +81,18 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 	case config.KindOrigin:
 		var o *config.Origin
 		if o, places, err = config.LoadOrigin(file); err == nil {
-			effective, warn = o.Effective(), o.Warnings()
+			effective = o.Effective()
+			// An origin may share its file with encoders, so the keys alone do not tell.
+			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 || filepath.Base(file) != kindEncoder+".yaml" {
+				warn = o.Warnings()
+			}
+		}
+	case kindEncoder: // it has none of the listeners that an origin's warnings are about
+		var o *config.Origin
+		if o, places, err = config.LoadOrigin(file); err == nil {
+			if effective = o.Effective(); len(o.Encoder.Origins) == 0 {
+				err = config.Problems{{File: file, Key: "encoder.origins", Text: "is missing: name the ingest listeners to push to, as in [http://origin1:8081]"}}
+			}
 		}
 	case config.KindEdge:
 		var o *config.Edge

@@ -1,0 +1,2 @@
+encoder:
+  origins: [http://origin1:8081]
