@@ -64,18 +64,22 @@ func (x *exam) raiseFiles(f *Finding, p process, need int64) {
 	if open := x.numbers("fs.nr_open", 1); open != nil && open[0] < need {
 		f.Fix = append(f.Fix, set("fs.nr_open", need))
 	}
+	// A node reads its limit at each connection. But prlimit needs CAP_SYS_RESOURCE, which root may lack in a container.
+	raise := fmt.Sprintf("prlimit --pid %s --nofile=%d", p.pid, need)
 	switch {
 	case p.unit != "":
 		dir := machine.Quote("/etc/systemd/system/" + p.unit + ".service.d")
 		f.Fix = append(f.Fix, "mkdir -p "+dir, fmt.Sprintf(`printf '[Service]\nLimitNOFILE=%d\n' > %s/open-files.conf`, need, dir), "systemctl daemon-reload")
+		if p.pid != "" {
+			f.Fix = append(f.Fix, "systemctl restart "+p.unit)
+			f.Advice = "While viewers watch, try this in the place of the restart: " + raise
+		}
 	case p.pid != "":
+		f.Fix = append(f.Fix, raise)
 		f.Advice = "The command lasts until the node restarts: raise the limit in whatever starts it, too."
 	default:
 		f.Advice = "That is for this shell: no node runs here, and no unit was found. A service has its own limit, LimitNOFILE."
 		f.Fix = append(f.Fix, fmt.Sprint("ulimit -n ", need))
-	}
-	if p.pid != "" { // a node reads its limit at each connection, so it need not restart
-		f.Fix = append(f.Fix, fmt.Sprintf("prlimit --pid %s --nofile=%d", p.pid, need))
 	}
 }
 
