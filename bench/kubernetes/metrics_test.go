@@ -57,10 +57,10 @@ type adapterRule struct {
 	}
 }
 
-var sample = regexp.MustCompile(`(?m)^(weir_viewers|weir_edge_origins_up)(?:\{(.*)\})? (\S+)$`)
+var sample = regexp.MustCompile(`(?m)^(weir_viewers)(?:\{(.*)\})? (\S+)$`)
 
 // checkAutoscaler has promtool evaluate the adapter's query over what the pods export. Each edge must have a
-// value, also the idle one.
+// value, also the idle one: the autoscaler takes a pod without one for busy, and does not scale down.
 func (c *cluster) checkAutoscaler(t *testing.T, dir string, idle *pod) {
 	var values struct {
 		Rules struct{ Custom []adapterRule }
@@ -82,11 +82,9 @@ func (c *cluster) checkAutoscaler(t *testing.T, dir string, idle *pod) {
 			viewers := 0.0
 			for _, s := range sample.FindAllStringSubmatch(text, -1) {
 				series = append(series, object{"series": fmt.Sprintf("%s{namespace=%q,pod=%q,%s}", s[1], scaler.Namespace, p.host, s[2]), "values": s[3]})
-				if s[1] == "weir_viewers" {
-					n, err := strconv.ParseFloat(s[3], 64)
-					check(t, err)
-					viewers += n
-				}
+				n, err := strconv.ParseFloat(s[3], 64)
+				check(t, err)
+				viewers += n
 			}
 			if p == idle && viewers > 0 {
 				t.Fatalf("%s has %v viewers before it got a request", p.host, viewers)

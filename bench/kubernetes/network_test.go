@@ -29,11 +29,11 @@ const (
 // layNetwork makes the bridge that all pods are at, and serves DNS there.
 func (c *cluster) layNetwork() {
 	shell(c.t, "/", `mount -t proc proc /proc; mount -t tmpfs none /run; mkdir /run/netns
-		ip link set lo up; ip link add br0 address 02:00:00:00:00:01 type bridge; ip link set br0 up
+		ip link set lo up; ip link add br0 group 1 address 02:00:00:00:00:01 type bridge; ip link set br0 up
 		for a in `+nodeAddr+" "+prometheusAddr+" "+viewerAddr+`; do ip addr add $a/16 dev br0; done`)
 	conn, err := net.ListenPacket("udp", nodeAddr+":53")
 	check(c.t, err)
-	c.t.Cleanup(func() { check(c.t, conn.Close()); shell(c.t, "/", "ip link del br0") })
+	c.t.Cleanup(func() { check(c.t, conn.Close()); shell(c.t, "/", "ip link del group 1") }) // the pods' links too
 	go func() {
 		buf := make([]byte, 1500)
 		for {

@@ -68,7 +68,7 @@ func (c *cluster) add(w workload, ordinals ...int) (added []*pod) {
 		if w.set != nil {
 			p.host = fmt.Sprintf("%s-%d", w.name, ordinal)
 		}
-		shell(c.t, "/", fmt.Sprintf(`n=%s; ip netns add $n; ip link add v$n type veth peer name eth0 netns $n; ip link set v$n master br0 up
+		shell(c.t, "/", fmt.Sprintf(`n=%s; ip netns add $n; ip link add v$n type veth peer name eth0 netns $n; ip link set v$n master br0 group 1 up
 			ip -n $n addr add %s/16 dev eth0; ip -n $n link set lo up; ip -n $n link set eth0 up; ip -n $n route add default via %s`,
 			filepath.Base(p.netns()), p.addr, nodeAddr))
 		c.pods, added = append(c.pods, p), append(added, p)
