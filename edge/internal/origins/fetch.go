@@ -17,7 +17,7 @@ import (
 // Fetch implements [request.Fetcher]. It tries the origins in order until one has an answer. A response
 // such as 404 or 410 is final, unless a playlist lists the object: the playlist may be from another
 // origin, with file names of its own. A 5xx is not final. Origins in backoff are tried only if no other
-// can be reached.
+// can be reached, or none has what is listed: the edge that fetched the playlist may have found one back.
 func (o *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Object) (request.Answer, error) {
 	r.Trace.AskOrigin()
 	req := r.Upstream(prior, o.opts.Loop.Add(r.CDNLoop))
@@ -37,7 +37,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	lastErr := cmp.Or(r.PreviousErr, error(request.ErrNoOrigin))
 	var brokeOff []request.Origin // origins that closed the connection before they responded
 	for i := 0; i < len(all); i++ {
-		if i >= len(well) && last != nil || i > 0 && (last != nil && r.HeldUntilTimeout(last) || !o.opts.Timeouts.Leave(r)) {
+		if i >= len(well) && last != nil && !r.ListedButMissing(last) || i > 0 && (last != nil && r.HeldUntilTimeout(last) || !o.opts.Timeouts.Leave(r)) {
 			break
 		}
 		var resp *web.Response
