@@ -150,3 +150,18 @@ func TestEachBlockIsOwedByAPackage(t *testing.T) {
 		t.Error("a package lists a block that is gone")
 	}
 }
+
+func TestASampleIsComparedByFieldsAndTypes(t *testing.T) {
+	f := func(sample, answer, want string) {
+		t.Helper()
+		s, _ := decodeSample(sample)
+		a, _ := decodeSample(answer)
+		if got := fmt.Sprint(unlike("", s, a)); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	f(`"a": [{"b": 1}]`, `{"a": [{}, {"b": 2, "c": 3}], "d": 4}`, "[]")
+	f(`{"a": [{"b": 1}]}`, `{"a": [{"b": "1"}]}`, "[.a[].b (float64)]")
+	f(`{"a": [1]}`, `{"a": []}`, "[.a[]]")
+	f(`{"a": true}`, `{}`, "[.a (bool)]")
+}
