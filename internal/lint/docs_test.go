@@ -96,6 +96,33 @@ func makeTargets(t *tree) (out []string) {
 	return out
 }
 
+// maxWords bounds docs/*.md together, as wc -w counts: an operator reads no more.
+const maxWords = 38_000
+
+// manualPages checks the length of the manual, and that the table of README.md leads to each of its pages.
+func manualPages(t *tree) (out []string) {
+	words, table := 0, ""
+	t.lines("README.md", func(_ int, line string) {
+		if line == "## The manual" || table != "" {
+			table += line
+		}
+	})
+	for _, page := range t.with(".md") {
+		if path.Dir(page) != "docs" {
+			continue
+		}
+		words += len(strings.Fields(t.text(page)))
+		if !strings.Contains(table, "]("+page+")") {
+			out = append(out, "README.md: the table below \"The manual\" lacks "+page)
+		}
+	}
+	if words >= maxWords {
+		out = append(out, fmt.Sprintf("docs/*.md have %d words and must stay below %d: "+
+			"say once what repeats, and move what only developers need into comments", words, maxWords))
+	}
+	return out
+}
+
 var release = regexp.MustCompile(`(?m)^## \[(.+?)\]( - \d{4}-\d{2}-\d{2})?$`)
 
 func changelog(t *tree) (out []string) {
@@ -142,6 +169,9 @@ func TestDocLinksResolve(t *testing.T) { holds(t, docLinks) }
 // What a page tells people to type works.
 func TestMakeTargetsInDocsExist(t *testing.T) { holds(t, makeTargets) }
 
+// An operator finds every page from the README, and can read them all.
+func TestTheManualIsListedAndShort(t *testing.T) { holds(t, manualPages) }
+
 // Every change says in one line what it means to the one who upgrades.
 func TestTheChangelogHasUnreleased(t *testing.T) { holds(t, changelog) }
 
@@ -156,6 +186,11 @@ func TestTheDocRulesCanFail(t *testing.T) {
 	complains(t, makeTargets, "README.md:1: the Makefile has no target rest", "README.md", "`make rest`", "Makefile", "test:\n")
 	complains(t, makeTargets, "README.md:2: ", "README.md", "```\nmake rest\n```", "Makefile", "test:\n")
 	content(t, makeTargets, "README.md", "make sure of `make test`", "Makefile", "test: build\n")
+
+	const readme = "## The manual\n| [x](docs/x.md) |"
+	complains(t, manualPages, "lacks docs/y.md", "README.md", "[y](docs/y.md)\n"+readme, "docs/x.md", "", "docs/y.md", "")
+	complains(t, manualPages, "38000 words", "README.md", readme, "docs/x.md", strings.Repeat("word\n", maxWords))
+	content(t, manualPages, "README.md", readme, "docs/x.md", "a few words", "docs/decisions/y.md", strings.Repeat("word ", maxWords))
 
 	complains(t, changelog, "first section", "CHANGELOG.md", "# Changelog\n## [1.0.0] - 2026-01-31\n")
 	complains(t, changelog, "a section is", "CHANGELOG.md", "## [Unreleased]\n## v1\n")
