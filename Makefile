@@ -22,7 +22,7 @@ step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
 	crash chaos soak bench-ingest bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
-	package install uninstall installed package-check manual
+	package install uninstall installed package-check manual kubernetes
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -74,6 +74,7 @@ test: ## all that CI runs: installs what is missing, then checks, race tests, sc
 	@$(MAKE) --no-print-directory manual
 	@$(MAKE) --no-print-directory installed
 	@$(MAKE) --no-print-directory hosts
+	@$(MAKE) --no-print-directory kubernetes
 	$(call step,"all green")
 
 check: fmt-check vet ## gofmt, vet, staticcheck, house rules, scripts, compose and Prometheus files
@@ -144,6 +145,11 @@ h2spec: ## of those, the conformance suite for HTTP/2 against an edge's TLS port
 hosts: ## edges on hosts of their own (network namespaces), killed, cut off, slowed down and lied to
 	$(call step,"hosts")
 	@go test -count=1 -v -timeout 10m -parallel 3 ./bench/hosts
+
+kubernetes: ## deploy/kubernetes: rendered, decoded strictly, and its pods run in namespaces
+	$(call step,"Kubernetes")
+	@go vet -C bench/kubernetes ./...
+	@go test -C bench/kubernetes -count=1 -v -timeout 10m ./...
 
 crash: ## an origin killed 200 times while viewers watch, and a minute's soak
 	$(call step,"crash")
