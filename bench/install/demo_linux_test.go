@@ -22,7 +22,7 @@ func TestThePackagePlaysTheDemoOnABareDebian(t *testing.T) {
 	m.Copy(Deb(t), "/root/")
 	says(t, m.Run("dpkg --install weir_*.deb"), "created the user weir", "systemctl enable --now")
 	says(t, m.Run(`stat -c '%U:%G %a %n' /etc/weir /etc/weir/admin.token; id weir`), "root:weir 2755 /etc/weir\n", "root:weir 640 /etc/weir/admin.token", "(video)")
-	if out := m.Run("runuser -u weir -- weir check -q /etc/weir/{origin,edge}.yaml 2>&1 | sed '/no token key/d; /no publisher key/d'"); out != "" {
+	if out := m.Run("runuser -u weir -- weir check -q /etc/weir/*.yaml 2>&1 | sed '/no token key/d; /no publisher key/d'"); out != "" {
 		t.Errorf("weir warns of the configs as installed:\n%s", out)
 	}
 	playsTheDemo(t, m)
