@@ -58,8 +58,15 @@ func play(client *http.Client, address string) (segment string, err error) {
 			}
 			return at.String(), nil
 		}
+		gap := false
 		for line := range strings.Lines(body) {
-			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			switch line = strings.TrimSpace(line); {
+			case line == "#EXT-X-GAP": // players do not ask for the next URI
+				gap = true
+			case line == "" || line[0] == '#':
+			case gap:
+				gap = false
+			default:
 				last = line
 			}
 		}
