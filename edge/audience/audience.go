@@ -30,19 +30,20 @@ const Window = 30 * time.Second
 type Options struct {
 	Edge       string                  // its name
 	Country    func(netip.Addr) string // returns an ISO 3166-1 code or ""; nil: none is known
-	MaxViewers int                     // that are remembered, at about 300 bytes each; 0: 2,000,000
+	MaxViewers int                     // that are remembered, at 340 to 560 bytes each; 0: 1,000,000
 	Registerer prometheus.Registerer   // nil: metrics are kept but not registered
 }
 
 // A Counter keeps a session for each viewer and channel.
 type Counter struct {
-	opts     Options
-	began    time.Time // sessions keep their times as durations since then
-	metrics  *metrics
-	channels *channels
-	errors   playerErrors
-	shards   [shards]shard
-	latest   atomic.Pointer[Snapshot]
+	opts      Options
+	began     time.Time // sessions keep their times as durations since then
+	metrics   *metrics
+	channels  *channels
+	errors    playerErrors
+	unsettled unsettled
+	shards    [shards]shard
+	latest    atomic.Pointer[Snapshot]
 
 	counting  sync.Mutex // held by Count
 	addresses int        // how many the last count found; guarded by counting
@@ -59,7 +60,7 @@ type shard struct {
 
 // New returns a Counter without any sessions.
 func New(o Options) *Counter {
-	o.MaxViewers = cmp.Or(o.MaxViewers, 2_000_000)
+	o.MaxViewers = cmp.Or(o.MaxViewers, 1_000_000)
 	c := &Counter{opts: o, began: time.Now(), metrics: newMetrics(o.Registerer)}
 	c.channels = newChannels(c.metrics)
 	c.latest.Store(&Snapshot{Edge: o.Edge, At: c.began})
@@ -84,8 +85,9 @@ type Request struct {
 type identity struct {
 	known             bool
 	prefix, rendition string
-	eventful          bool   // its CMCD may tell of more than steady playback
-	id                uint64 // of the session, if the request is eventful or for a segment
+	eventful          bool // its CMCD may tell of more than steady playback
+	needsSession      bool
+	id                uint64 // of the session
 }
 
 // A Kind is what a request is for.
@@ -110,14 +112,17 @@ type Catalog interface {
 func (c *Counter) Expect(r *Request) {
 	r.known = true
 	r.prefix, r.rendition = split(r.Path)
+	r.eventful, r.needsSession = false, false
 	var sid uint64
 	if r.CMCD.Present() {
 		sid, r.eventful = r.CMCD.Skim()
-	}
-	if r.eventful = r.eventful || r.Kind == Event; !r.eventful && r.Kind != Segment {
+	} else if r.Kind != Segment {
 		return
 	}
-	r.id = mix(xxhash.Sum64String(r.prefix), viewerOf(r, sid))
+	r.id, r.eventful = mix(xxhash.Sum64String(r.prefix), viewerOf(r, sid)), r.eventful || r.Kind == Event
+	if r.needsSession = r.Kind == Segment || r.eventful || c.unsettled.of(r.id).Load() > 0; !r.needsSession {
+		return
+	}
 	sh := &c.shards[r.id%shards]
 	sh.mu.Lock()
 	sh.expect(r.id)
@@ -131,7 +136,7 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	}
 	r.known = false // the caller may use r again
 	ch := c.channels.of(r.prefix, r.Kind == Playlist || r.Kind == Segment, r.Now)
-	if r.Kind != Segment && (!r.eventful || ch == c.channels.other) {
+	if !r.needsSession || r.Kind != Segment && ch == c.channels.other {
 		return &ch.bytes
 	}
 	now := r.Now.Sub(c.began)
@@ -139,7 +144,7 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	s := sh.find(r.id)
-	if s == nil {
+	if s == nil && (r.Kind == Segment || r.eventful) {
 		s = c.begin(sh, ch, r)
 	}
 	if s == nil {
@@ -187,7 +192,7 @@ func (c *Counter) read(s *session, r *Request, now time.Duration) {
 	if code := s.player.take(&report, now, s.channel.playerMetrics()); code != "" {
 		c.errors.add(PlayerError{At: r.Now, Channel: s.channel.name, Network: NetworkOf(s.site.addr()), Code: code})
 	}
-	s.unsettled = s.player.unsettled()
+	c.unsettled.set(s, s.player.unsettled())
 }
 
 // viewerOf identifies a viewer in the same way on every edge: by the session of the token, else by that of CMCD,

@@ -265,6 +265,30 @@ func TestAPlayerHasOneVoice(t *testing.T) {
 	})
 }
 
+// The next segment may be seconds away when a playlist request says that the player plays again.
+func TestAPlaylistRequestEndsAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := client{c: New(Options{}), address: "192.0.2.1"}
+		v.fetch("sta=p")
+		v.fetch("sta=r")
+		time.Sleep(time.Second)
+		v.send(Playlist, "/live/news/720p/index.m3u8", "sta=p")
+		time.Sleep(5 * time.Second)
+		v.fetch("sta=p")
+		if q := counted(v.c, "news").Quality; q.Stalls != 1 || q.Stalled != time.Second {
+			t.Errorf("%+v", q)
+		}
+		v.fetch("sta=k")
+		time.Sleep(2 * Window)
+		v.c.Count()
+		for i := range v.c.unsettled {
+			if n := v.c.unsettled[i].Load(); n != 0 {
+				t.Errorf("%d sessions are unsettled after all have ended", n)
+			}
+		}
+	})
+}
+
 func TestWhatIsRememberedIsBounded(t *testing.T) {
 	const most = 25_600
 	c := New(Options{MaxViewers: most})

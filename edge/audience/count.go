@@ -18,7 +18,7 @@ func (c *Counter) Count() *Snapshot {
 	c.counting.Lock()
 	defer c.counting.Unlock()
 	at := time.Now()
-	n := count{now: at.Sub(c.began), channels: make(map[*channel]*channelCount),
+	n := count{now: at.Sub(c.began), unsettled: &c.unsettled, channels: make(map[*channel]*channelCount),
 		networks: make(map[site]*Network), addresses: make(map[site]bool, c.addresses)}
 	for _, ch := range c.channels.all(at) {
 		n.channels[ch] = &channelCount{groups: make(map[groupKey]uint16), Channel: Channel{Name: ch.name, Since: ch.since, Shift: max(ch.lastShift, 1) - 1}}
@@ -41,6 +41,7 @@ func (c *Counter) Count() *Snapshot {
 // A count is a snapshot in the making.
 type count struct {
 	now       time.Duration
+	unsettled *unsettled
 	channels  map[*channel]*channelCount
 	networks  map[site]*Network
 	addresses map[site]bool // of players that report: whether one of them stalls
@@ -64,6 +65,7 @@ func (n *count) addShard(sh *shard) {
 		stuck := s.watches && s.player.inStall // it may make no requests, and tell the length later
 		switch ch := n.channels[s.channel]; {
 		case n.now-s.heard > Window && !stuck, n.now-s.heard > cmcd.MaxWait:
+			n.unsettled.set(s, false)
 			return false
 		case ch == nil || !s.watches: // nil: the channel began during the count
 		case n.now-s.last <= Window:

@@ -1,6 +1,7 @@
 package audience
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -66,4 +67,18 @@ func (s *session) sampleDue(now time.Duration) bool {
 	}
 	s.sampleAt = now + sampleInterval
 	return true
+}
+
+// unsettled counts the sessions that are unsettled, by a part of their IDs. It is small enough to stay in the
+// processor's cache, and spares nearly all playlist requests the search for their session.
+type unsettled [4096]atomic.Int32
+
+func (u *unsettled) of(id uint64) *atomic.Int32 { return &u[id%uint64(len(u))] }
+
+// set changes whether a session is unsettled. The caller holds the mutex of its shard.
+func (u *unsettled) set(s *session, to bool) {
+	if s.unsettled != to {
+		u.of(s.id).Add(int32(one(to) - one(s.unsettled)))
+		s.unsettled = to
+	}
 }
