@@ -99,5 +99,5 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// ErrCancelled is the cause for cancelling a request when another origin has responded first.
-var ErrCancelled = errors.New("another origin answered first")
+// ErrCancelled is the cause for cancelling a request that is no longer needed, as when another origin has responded first.
+var ErrCancelled = errors.New("the edge no longer needs this request")

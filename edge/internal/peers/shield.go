@@ -3,9 +3,11 @@ package peers
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
+	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
 	"weir/internal/web"
 )
@@ -30,7 +32,7 @@ func (p *Stage) askShield(ctx context.Context, r *request.Request, req *web.Requ
 }
 
 // errShieldDown ends a pending request to the shield when another one has found the shield unreachable.
-var errShieldDown = errors.New("the shield zone is unreachable")
+var errShieldDown = fmt.Errorf("the shield zone is unreachable: %w", exchange.ErrCancelled)
 
 // shieldSkipped reports whether the circuit breaker of the shield is open.
 func (p *Stage) shieldSkipped(key string) bool {
