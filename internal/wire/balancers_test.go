@@ -206,7 +206,11 @@ func TestAStopWaitsASecondForHeaders(t *testing.T) {
 		b.awaitOpen(2)
 		stopped := make(chan error)
 		go func() { stopped <- b.Shutdown(b.Context()) }()
-		time.Sleep(100 * time.Millisecond)
+		select {
+		case err := <-stopped:
+			b.Fatalf("the stop waited for no header: %v", err)
+		case <-time.After(200 * time.Millisecond):
+		}
 		if got := b.address(b.clientOn(late, viewerHeader), ""); got != "192.0.2.1:40000" {
 			b.Errorf("the viewer is %q", got)
 		}

@@ -170,7 +170,6 @@ func (f *Fast) Serve(ln net.Listener) error {
 	case looped:
 		return f.accept(ln)
 	}
-	defer f.headers.Finish(lastHeaders)
 	return f.server.Serve(fastListener{ln, f})
 }
 
@@ -192,6 +191,7 @@ func (f *Fast) start(looped bool) (err error) {
 	})
 	if err == nil {
 		f.sweeping.Go(func() { _ = f.server.Serve(f.none) })
+		<-f.none.served // else a shutdown could come first, and fasthttp would close no idle connection
 	}
 	return err
 }
@@ -215,8 +215,10 @@ func (f *Fast) Shutdown(ctx context.Context) error {
 	if looped {
 		err = f.drainLoops(ctx)
 	}
-	err = errors.Join(err, <-theirs)
-	_ = f.none.Close() // fasthttp may not have begun
+	if err = errors.Join(err, <-theirs); !looped && err == nil {
+		err = f.drainLoops(ctx) // there are none, but connections from balancers may still come
+	}
+	_ = f.none.Close()
 	if err != nil {
 		f.abandon(ErrShutdown)
 		f.mu.Lock()
@@ -242,7 +244,9 @@ func (f *Fast) drainLoops(ctx context.Context) error {
 	f.drain.Do(func() {
 		go func() {
 			f.accepting.Wait()
-			f.loops.Drain()
+			if f.headers.Finish(lastHeaders); f.loops != nil {
+				f.loops.Drain()
+			}
 			f.given.Wait()
 			close(f.drained)
 		}()

@@ -35,14 +35,11 @@ func (l fastListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if l.f.awaitHeader(c, l.handOver) {
-			continue
+		if !l.f.reserve() {
+			l.f.room.turnAway(c, tooMany)
+		} else if !l.f.awaitHeader(c, l.handOver) && l.f.admit(c) {
+			return c, nil
 		}
-		if why := l.f.admit(c); why != admitted {
-			l.f.room.turnAway(c, why)
-			continue
-		}
-		return c, nil
 	}
 }
 
@@ -51,21 +48,20 @@ func (l fastListener) handOver(c net.Conn, remote netip.AddrPort) {
 	l.f.handOver(eventloop.Conn{Socket: c, Remote: remote, Young: true, Trips: maxTrips})
 }
 
-// admit counts a connection in, or says why it may not come in.
-func (f *Fast) admit(c net.Conn) refusal {
-	a := adapter.AddrPort(c.RemoteAddr()).Addr()
-	if why := f.enter(a); why != admitted {
-		return why
+// admit is enter for a connection that fasthttp accepts.
+func (f *Fast) admit(c net.Conn) bool {
+	remote, ok := f.enter(c)
+	if ok {
+		f.mu.Lock()
+		f.conns[c] = remote.Addr()
+		f.mu.Unlock()
 	}
-	f.mu.Lock()
-	f.conns[c] = a
-	f.mu.Unlock()
-	return admitted
+	return ok
 }
 
 // accept gives connections to the loops until ln is closed.
 func (f *Fast) accept(ln net.Listener) error {
-	err := f.acceptAll(ln, func(c net.Conn, remote netip.AddrPort) {
+	err := f.acceptAll(ln, func() {}, func(c net.Conn, remote netip.AddrPort) {
 		f.adopt(eventloop.Conn{Socket: c, Remote: remote, Young: true})
 	})
 	if errors.Is(err, net.ErrClosed) {
@@ -77,53 +73,52 @@ func (f *Fast) accept(ln net.Listener) error {
 // A serveFunc takes over a connection that has been counted in.
 type serveFunc func(c net.Conn, remote netip.AddrPort)
 
-// acceptAll has each connection served for which there is room, until ln is closed or fails for good.
-func (f *Fast) acceptAll(ln net.Listener, serve serveFunc) error {
+// acceptAll has each connection served for which there is room, until ln is closed or fails for good. It calls
+// pause before it accepts one.
+func (f *Fast) acceptAll(ln net.Listener, pause func(), serve serveFunc) error {
 	defer f.headers.Finish(lastHeaders)
 	for {
+		pause()
 		c, err := f.room.accept(ln)
 		if err != nil {
 			return err
 		}
-		if !f.awaitHeader(c, serve) {
-			f.serveIfRoom(c, serve)
+		switch {
+		case !f.reserve():
+			f.room.turnAway(c, tooMany)
+		case !f.awaitHeader(c, serve):
+			f.pass(c, serve)
 		}
 	}
 }
 
-func (f *Fast) serveIfRoom(c net.Conn, serve serveFunc) {
-	remote := adapter.AddrPort(c.RemoteAddr())
-	if why := f.enter(remote.Addr()); why != admitted {
-		f.room.turnAway(c, why)
-		return
+// pass has a connection served for which a place is reserved, unless its address has too many.
+func (f *Fast) pass(c net.Conn, serve serveFunc) {
+	if remote, ok := f.enter(c); ok {
+		serve(c, remote)
 	}
-	serve(c, remote)
 }
 
 // lastHeaders is for how long a listener that stops waits for headers of the PROXY protocol.
 const lastHeaders = time.Second
 
-// awaitHeader reports whether c is from a balancer. If so it takes c over, and has it served as the client's once the
-// header has come. Until then c counts against the listener's limit, and against that of no address.
+// awaitHeader reports whether c, for which a place is reserved, is from a balancer. If so it takes c over, and has it
+// served as the client's once the header has come.
 func (f *Fast) awaitHeader(c net.Conn, serve serveFunc) bool {
 	socket, ok := c.(*net.TCPConn)
 	if !ok || f.balancer == nil || !f.balancer(adapter.AddrPort(c.RemoteAddr()).Addr()) {
 		return false
 	}
-	if f.open.Load() >= int64(f.room.most) {
-		f.room.turnAway(c, tooMany)
-		return true
-	}
-	f.open.Add(1)
 	f.headers.Go(socket, f.server.ReadTimeout, func(c net.Conn, err error) {
 		if errors.Is(err, proxied.ErrNoHeader) { // else it has sent nothing, like many a health check
 			f.room.mistaken(noProxyHeader, c.RemoteAddr(), "error", err)
 		}
-		if f.open.Add(-1); err != nil {
+		if err != nil {
 			_ = c.Close()
+			f.open.Add(-1)
 			return
 		}
-		f.serveIfRoom(c, serve)
+		f.pass(c, serve)
 	})
 	return true
 }
@@ -145,17 +140,25 @@ func (f *Fast) adopt(c eventloop.Conn) {
 	_ = c.Socket.Close()
 }
 
-// enter reports whether there is room for a connection of an address. Each that is admitted
-// leaves once.
-func (f *Fast) enter(a netip.Addr) refusal {
-	switch {
-	case f.open.Load() >= int64(f.room.most):
-		return tooMany
-	case f.gate != nil && !f.gate.Enter(a):
-		return tooManyOfOne
+// reserve takes a place for a new connection, if the listener has one.
+func (f *Fast) reserve() bool {
+	if f.open.Add(1) > int64(f.room.most) {
+		f.open.Add(-1)
+		return false
 	}
-	f.open.Add(1)
-	return admitted
+	return true
+}
+
+// enter counts a connection with a reserved place against its address, or frees the place and turns the connection
+// away. Each that has entered leaves once.
+func (f *Fast) enter(c net.Conn) (remote netip.AddrPort, ok bool) {
+	remote = adapter.AddrPort(c.RemoteAddr())
+	if f.gate != nil && !f.gate.Enter(remote.Addr()) {
+		f.open.Add(-1)
+		f.room.turnAway(c, tooManyOfOne)
+		return remote, false
+	}
+	return remote, true
 }
 
 func (f *Fast) leave(a netip.Addr) {
@@ -187,15 +190,18 @@ func (f *Fast) track(c net.Conn, s fasthttp.ConnState) {
 type idleListener struct {
 	closed context.Context
 	close  context.CancelFunc
+	served chan struct{} // closed by Accept, which fasthttp calls once
 }
 
 func newIdleListener() (l idleListener) {
 	l.closed, l.close = context.WithCancel(context.Background())
+	l.served = make(chan struct{})
 	return l
 }
 
 // Accept implements [net.Listener].
 func (l idleListener) Accept() (net.Conn, error) {
+	close(l.served)
 	<-l.closed.Done()
 	return nil, net.ErrClosed
 }

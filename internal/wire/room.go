@@ -40,10 +40,9 @@ type room struct {
 type refusal uint8
 
 const (
-	admitted     refusal = iota
-	tooMany              // the listener has no room
-	tooManyOfOne         // its address has as many as it may have
-	tooFewFiles          // the process may hardly open any more files
+	tooMany      refusal = iota // the listener has no room
+	tooManyOfOne                // its address has as many as it may have
+	tooFewFiles                 // the process may hardly open any more files
 	refusals
 )
 

@@ -155,7 +155,7 @@ func (t *TLS) Serve(ln net.Listener) error {
 
 // accept begins handshakes until ln is closed or fails for good.
 func (t *TLS) accept(ln net.Listener) error {
-	return t.fast.acceptAll(ln, func(c net.Conn, _ netip.AddrPort) {
+	return t.fast.acceptAll(ln, t.hands.awaitQueue, func(c net.Conn, _ netip.AddrPort) {
 		go t.shake(t.hands.begin(newLine(c, t.fast.rate, t.fast.stall)))
 	})
 }

@@ -78,6 +78,12 @@ func (a *handshakes) begin(l *line) *handshake {
 	return h
 }
 
+// awaitQueue waits behind the connections that wait in begin, so that those from balancers hold up accepting too.
+func (a *handshakes) awaitQueue() {
+	a.entry.Lock()
+	defer a.entry.Unlock()
+}
+
 // makeRoom returns 0 if there is room for one more, and else how long to wait for it at most.
 func (a *handshakes) makeRoom() time.Duration {
 	if a.ready.Load() >= int64(readyEach*cap(a.processors)) {
