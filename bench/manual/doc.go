@@ -46,4 +46,5 @@
 //
 // Its TestMain calls os.Exit(manual.Audit(m.Run)), and its tests take the blocks by [Use] or [UseAll].
 // The list is a debt, not a proof: that package fails unless it runs all that it lists.
+// A module of its own (bench/kubernetes) cannot import this package: its tests walk the whole page themselves.
 package manual

@@ -2,6 +2,7 @@ package manual
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,7 @@ var (
 	flagInHelp  = regexp.MustCompile(`(?m)^  (?:-\w, | {4})(--[a-z0-9-]+)`)
 	commandWord = regexp.MustCompile(`^[a-z][a-z\\|-]*$`)
 	dottedKey   = regexp.MustCompile(`^([a-z_]+(?:\.(?:[a-z0-9_]+|[A-Z]+))+)(?:$|[:=])`)
+	noSuchKey   = regexp.MustCompile(`(?m)^([\w.]+):1: .*(unknown key|this is a key of)`)
 	fileName    = regexp.MustCompile(`\.(md|go|ya?ml|json|pem|m3u8|example|service|conf|secret)$|^(admin\.token|cluster\.key)$`)
 )
 
@@ -66,20 +68,35 @@ func (s *speller) call(line string) (wrong []string) {
 	return wrong
 }
 
-// isKey reports whether the config of an origin or of an edge has a key, as in cache.disk.dir.
-func (s *speller) isKey(key string) bool {
-	if _, asked := s.keys[key]; !asked {
-		file := filepath.Join(s.t.TempDir(), "config.yaml")
+// learnKeys finds out which of the dotted names in lines, and of their sections, are keys of an origin or of an edge.
+// Each becomes a config file, and the binary checks them all in one run.
+func (s *speller) learnKeys(lines ...string) {
+	dir := s.t.TempDir()
+	for _, line := range lines {
+		if m := dottedKey.FindStringSubmatch(line); m != nil {
+			section, _, _ := strings.Cut(m[1], ".")
+			s.keys[m[1]], s.keys[section] = false, false
+		}
+	}
+	keys := slices.Collect(maps.Keys(s.keys))
+	for _, key := range keys {
 		text := strings.ReplaceAll(strings.ToLower(key), ".", ": {") + ": " + strings.Repeat("}", strings.Count(key, "."))
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, key), []byte(text), 0o600); err != nil {
 			s.t.Fatal(err)
 		}
-		s.keys[key] = slices.ContainsFunc([]string{"edge", "origin"}, func(kind string) bool {
-			out, _ := exec.Command(os.Getenv(binaryKey), "check", "--quiet", "--kind", kind, file).CombinedOutput()
-			return !strings.Contains(string(out), "unknown key") && !strings.Contains(string(out), "this is a key of")
-		})
 	}
-	return s.keys[key]
+	for _, kind := range []string{"edge", "origin"} {
+		check := exec.Command(os.Getenv(binaryKey), append([]string{"check", "--quiet", "--kind", kind}, keys...)...)
+		check.Dir = dir
+		out, _ := check.CombinedOutput() // it fails, since no file is a whole config
+		refused := map[string]bool{}
+		for _, m := range noSuchKey.FindAllStringSubmatch(string(out), -1) {
+			refused[m[1]] = true
+		}
+		for _, key := range keys {
+			s.keys[key] = s.keys[key] || !refused[key]
+		}
+	}
 }
 
 // code returns what is wrong with a line of code. A dotted name counts as a config key if it begins with a section.
@@ -88,7 +105,7 @@ func (s *speller) code(line string) (wrong []string) {
 		wrong = append(wrong, s.call(m[1])...)
 	}
 	if m := dottedKey.FindStringSubmatch(line); m != nil && !fileName.MatchString(m[1]) {
-		if section, _, _ := strings.Cut(m[1], "."); s.isKey(section) && !s.isKey(m[1]) {
+		if section, _, _ := strings.Cut(m[1], "."); s.keys[section] && !s.keys[m[1]] {
 			wrong = append(wrong, "there is no config key "+m[1])
 		}
 	}
@@ -102,24 +119,26 @@ func TestInlineCodeNamesWhatExists(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newSpeller(t)
+	var lines, places []string
 	for _, p := range all {
 		for i, line := range strings.Split(p.Prose, "\n") {
 			for _, span := range codeSpan.FindAllStringSubmatch(line, -1) {
-				for _, wrong := range s.code(span[1]) {
-					t.Errorf("%s:%d: %s", p.Name, i+1, wrong)
-				}
+				lines, places = append(lines, span[1]), append(places, fmt.Sprintf("%s:%d", p.Name, i+1))
 			}
 		}
 		for _, b := range p.Blocks {
-			if !b.NotRun || b.Language != "sh" {
-				continue
-			}
-			for line := range strings.Lines(strings.ReplaceAll(b.Text, "\\\n", "")) {
-				for _, wrong := range s.code(strings.TrimSpace(line)) {
-					t.Errorf("%s: %s", b, wrong)
+			if b.NotRun && b.Language == "sh" {
+				for line := range strings.Lines(strings.ReplaceAll(b.Text, "\\\n", "")) {
+					lines, places = append(lines, strings.TrimSpace(line)), append(places, b.String())
 				}
 			}
+		}
+	}
+	s := newSpeller(t)
+	s.learnKeys(lines...)
+	for i, line := range lines {
+		for _, wrong := range s.code(line) {
+			t.Errorf("%s: %s", places[i], wrong)
 		}
 	}
 }
@@ -129,6 +148,7 @@ func TestWrongInlineCodeIsFound(t *testing.T) {
 	s := newSpeller(t)
 	f := func(line, want string) {
 		t.Helper()
+		s.learnKeys(line)
 		if got := fmt.Sprint(s.code(line)); got != "["+want+"]" {
 			t.Errorf("%s: got %s, want %s", line, got, want)
 		}

@@ -89,15 +89,20 @@ func TestEveryBlockIsWellFormed(t *testing.T) {
 	}
 }
 
-// A list of blocks means something only in a package whose tests are audited.
+// A list of blocks means something only in a package whose tests are audited. A module of its own cannot import
+// this package, and has to read the page itself.
 func TestPackagesThatListBlocksAreAudited(t *testing.T) {
 	owed, err := debts(os.DirFS(Root()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	audited := regexp.MustCompile(`(?m)^\t[^/\n]*manual\.(Audit|Main)\(`)
 	delete(owed, home)
-	for dir := range owed {
+	for dir, blocks := range owed {
+		want := `manual\.(Audit|Main)\(`
+		if _, err := os.Stat(filepath.Join(Root(), dir, "go.mod")); err == nil {
+			want = regexp.QuoteMeta(`"` + blocks[0].Page + `"`)
+		}
+		audited := regexp.MustCompile(`(?m)^[^/\n]*` + want)
 		files, _ := filepath.Glob(filepath.Join(Root(), dir, "*_test.go"))
 		found := false
 		for _, name := range files {
@@ -105,7 +110,7 @@ func TestPackagesThatListBlocksAreAudited(t *testing.T) {
 			found = found || err == nil && audited.Match(text)
 		}
 		if !found {
-			t.Errorf("%s: no TestMain calls manual.Audit", path.Join(dir, debtsFile))
+			t.Errorf("%s: no test beside it has %s", path.Join(dir, debtsFile), want)
 		}
 	}
 }
