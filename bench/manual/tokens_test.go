@@ -5,14 +5,15 @@ import (
 	"testing"
 )
 
-// weir token explain tells what the config refuses. As the page says, only the edge knows of a revocation,
-// and of an origin that refuses it. The page's other blocks run in bench/e2e.
+// weir token explain tells what the config refuses. As the page says, it knows of a revocation only by
+// tokens.revoked_file, and not of an origin that refuses the edge. The page's other blocks run in bench/e2e.
 func TestTokensAreExplained(t *testing.T) {
 	On(t, "docs/tokens.md", func(m *Machine) {
 		m.Write("pull.keys", "edges 0123456789abcdef\n")
 		m.Origin("access: {mode: pull-key, keys_file: pull.keys}")
 		m.Sh("weir token keygen --out k1")
-		m.Write("edge.yaml", "origins: [http://origin1:8080]\nadmin: {token_file: admin.token}\ntokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}\n")
+		const config = "origins: [http://origin1:8080]\nadmin: {token_file: admin.token}\ntokens:\n  keys: [{id: k1, alg: ES256, file: k1.pub.pem}]\n"
+		m.Write("edge.yaml", config+"  revoked_file: revoked.json\n")
 		m.Start("weir edge --config edge.yaml")
 		url := strings.TrimSpace(m.Sh(`URL=$(weir token sign --key k1.pem --path /live/news/ --subject ann --url http://edge1:8090/live/news/index.m3u8); echo "$URL"`))
 		refused := func(reason string) {
@@ -30,7 +31,10 @@ func TestTokensAreExplained(t *testing.T) {
 
 		m.Run(m.Block("sh", "Take one back"))
 		refused("token_revoked")
+		out, _ = m.Try(explain.Text)
+		m.Contains(out, "token_revoked")
+		m.Write("edge.yaml", config)
 		m.Run(explain)
-		m.Contains(m.Page.Prose, "It does not see revocations")
+		m.Contains(m.Page.Prose, "It sees revocations only in `tokens.revoked_file`")
 	})
 }
