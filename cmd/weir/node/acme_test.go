@@ -210,6 +210,9 @@ func acmeTenEdgesPlaceOneOrder(t *testing.T) {
 		if strings.Contains(e.log.String(), "PRIVATE KEY") {
 			t.Errorf("%s logs a key", e.Name())
 		}
+		if strings.Contains(e.log.String(), "answered 405") || strings.Contains(plain.log.String(), "peer refused") {
+			t.Errorf("%s and the edge without tls.acme take each other for a fault", e.Name())
+		}
 	}
 	if received != 9 || answered == 0 || s.Accounts.Load() != 1 {
 		t.Errorf("%v edges received it, %v challenges were answered by edges that did not order, %d accounts", received, answered, s.Accounts.Load())

@@ -13,6 +13,7 @@ import (
 
 	"weir/cache"
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/acme"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/census"
 	"weir/cmd/weir/node/hooks"
@@ -367,11 +368,12 @@ func (e *edgeNode) servePeers(cfg *config.Edge) (err error) {
 		return nil
 	}
 	h := &peerHandler{verify: e.cluster.Verify, objects: e.edge.PeerHandler(), drain: admin.PeerDrain(e.reporter), revocations: e.revoker, sessions: e.sessions, streams: e.streams, census: e.census}
-	if cfg.TLS.ACME.On() { // serveViewers makes it; not called before Run
-		h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			return e.viewers.acme.Serve(ctx, req)
-		})
-	}
+	h.acme = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) { // not called before Run
+		if e.viewers.acme == nil {
+			return nil, acme.ErrOff
+		}
+		return e.viewers.acme.Serve(ctx, req)
+	})
 	e.peers, err = listenPlain(e.life, e.peerSocket, wire.FastOptions{
 		Handler: h, Name: "peers", Log: e.log.With("listener", "peers"), Registerer: e.o.Registry,
 		Meter: &e.meter, AnyPath: true, Vital: true,

@@ -17,9 +17,7 @@ type peerHandler struct {
 	verify  func(*web.Request) error // that the request comes from a member of the cluster
 	objects web.Handler              // what viewers of other edges ask for, and the cluster's records
 
-	drain, revocations, sessions, streams, census web.Handler
-
-	acme web.Handler // nil: the edge orders no certificates
+	drain, revocations, sessions, streams, census, acme web.Handler
 }
 
 // Serve implements [web.Handler].

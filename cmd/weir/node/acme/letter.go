@@ -27,6 +27,9 @@ const (
 	maxAnswer  = 4 << 20         // the certificates of a hundred names, several times over
 )
 
+// ErrOff is the answer of an edge that orders no certificates.
+var ErrOff = web.Errorf(http.StatusMethodNotAllowed, "this edge has no tls.acme")
+
 var errSeal = errors.New("not sealed with one of this edge's secrets (cluster.secret_file)")
 
 // A letter is a request of another edge: JSON, sealed.
