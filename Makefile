@@ -134,7 +134,7 @@ manual: ## every block of code in README and docs, as it stands
 
 installed: ## the packages and make install, on throw-away Debian machines with systemd (as root)
 	$(call step,"packages")
-	@go test -count=1 -v -timeout 20m -parallel 16 ./bench/install
+	@go test -count=1 -v -timeout 20m -parallel 6 ./bench/install
 
 package-check: ## both architectures built twice, compared, and inspected by lintian and rpm
 	@ARCHS="amd64 arm64" go test -count=1 -v -timeout 40m -run 'BuiltTwice|Lintian|RPMHas' ./bench/install

@@ -57,6 +57,9 @@ func rootFS(t testing.TB, name string) string {
 	if exec.Command("unshare", "--mount", "--net", "--pid", "--fork", "true").Run() != nil {
 		lack(t, "namespaces, which a container may forbid")
 	}
+	if os.Getenv("WEIR_DIST") == "" {
+		go build() // Deb reports its error; meanwhile debootstrap has the other processor
+	}
 	root := checkout(t)
 	host(t, root, ".ci/rootfs")
 	return filepath.Join(root, "bin/_rootfs", name)

@@ -26,7 +26,7 @@ import (
 // The first screen of README.md leads from a checkout to a channel that plays.
 func TestTheReadmeLeadsToTheDemo(t *testing.T) {
 	install, run := manual.Use(t, "README.md", "sh", "apt install"), manual.Use(t, "README.md", "sh", "weir demo")
-	t.Parallel()
+	// Not in parallel: the demo gives up if FFmpeg cannot encode its three renditions in time.
 	m := Boot(t)
 	// The machine has no Go. Deb has run make package on the host, and this make hands over the result.
 	m.Copy(Deb(t), "/srv/")
