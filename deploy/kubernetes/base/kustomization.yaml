@@ -1,5 +1,5 @@
 # Two origins, three edges, and the edge that keeps the day totals: docs/kubernetes.md.
-# An overlay names the image and provides the Secret weir-keys, as ../example does.
+# An overlay names the image and provides the Secrets weir-keys and weir-origin-keys, as ../example does.
 #
 # How the nodes find each other stands in their args, and what you may tune in
 # config/. A changed config gets a new name, so Kubernetes replaces the pods.

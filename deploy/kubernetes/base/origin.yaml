@@ -45,8 +45,8 @@ spec:
             - origin
             - --config=/etc/weir/origin.yaml
             - --data=/var/lib/weir/store
-            - --pull-key=/run/secrets/weir/pull.key
-            - --publish-key=/run/secrets/weir/ingest.keys
+            - --pull-key=/run/secrets/origin/pull.keys
+            - --publish-key=/run/secrets/origin/ingest.keys
             - --admin=:9180
             - --admin-token=/run/secrets/weir/admin.token
             - --log-format=json
@@ -79,6 +79,7 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/weir, readOnly: true}
             - {name: keys, mountPath: /run/secrets/weir, readOnly: true}
+            - {name: origin-keys, mountPath: /run/secrets/origin, readOnly: true}
             - {name: data, mountPath: /var/lib/weir}
       volumes:
         - name: config
@@ -88,9 +89,14 @@ spec:
             secretName: weir-keys
             defaultMode: 288 # 0440
             items:
-              - {key: pull.key, path: pull.key}
-              - {key: ingest.keys, path: ingest.keys}
               - {key: admin.token, path: admin.token}
+        - name: origin-keys # a Secret of their own, so that a new key for an encoder restarts no edge
+          secret:
+            secretName: weir-origin-keys
+            defaultMode: 288 # 0440
+            items:
+              - {key: ingest.keys, path: ingest.keys}
+              - {key: pull.keys, path: pull.keys}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -20,6 +20,8 @@ configMapGenerator: # your own configs; weir-origin and weir-census can be repla
   #- {name: weir-edge, behavior: replace, files: [edge.yaml, k1.pub.pem]}
 secretGenerator:
   - name: weir-keys
-    files: [keys/admin.token, keys/census.key, keys/cluster.key, keys/encoder.key, keys/ingest.keys, keys/pull.key]
+    files: [keys/admin.token, keys/census.key, keys/cluster.key, keys/encoder.key, keys/pull.key]
+  - name: weir-origin-keys
+    files: [keys/ingest.keys, keys/pull.keys]
   - name: weir-publishers
     files: [keys/publishers.keys]
