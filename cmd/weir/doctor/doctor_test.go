@@ -187,6 +187,16 @@ func TestLimitsAreThoseOfTheNodeAndNotOfTheShell(t *testing.T) {
 		"has 2.0 GiB, and needs 4.7 GiB", "systemctl set-property weir-edge MemoryMax=4794M")
 	m.Viewers = 5000
 	m.finds(0)
+
+	m.run("70", "/usr/bin/weir edge", "/system.slice/weir-edge.service/weir-main", "1024") // it has made groups for FFmpeg
+	m.finds(1, "weir-edge (process 70) may open 1024")
+}
+
+func TestAnEdgesMemoryHasItsSendBuffers(t *testing.T) {
+	d := demand{key: "cache.memory", buffers: inFlight(10e9 / 8)}
+	if d.total() != baseMemory+250e6 || !strings.Contains(d.String(), "send buffers") {
+		t.Errorf("%d: %v", d.total(), d)
+	}
 }
 
 func TestOnlyNodesOfThisNetworkNamespaceCount(t *testing.T) {

@@ -94,12 +94,16 @@ const (
 type demand struct {
 	key            string // of its media
 	media, viewers int64
+	buffers        int64 // of the kernel, for what is being sent; a control group pays for them too
 }
 
-func (d demand) total() int64 { return d.media + d.viewers*viewerMemory + baseMemory }
+func (d demand) total() int64 { return d.media + d.viewers*viewerMemory + d.buffers + baseMemory }
 
 func (d demand) String() string {
 	s := fmt.Sprintf("%s for %s and %s for the process", size(d.media), d.key, size(baseMemory))
+	if d.buffers > 0 {
+		s = fmt.Sprintf("%s of send buffers for overload.bandwidth, %s", size(d.buffers), s)
+	}
 	if d.viewers > 0 {
 		s = fmt.Sprintf("%s for %d viewers at %d kB, %s", size(d.viewers*viewerMemory), d.viewers, int(viewerMemory/1e3), s)
 	}
@@ -111,14 +115,14 @@ func withReserve(need int64) int64 { return need * 10 / 9 }
 
 func (x *exam) memory() (found []Finding) {
 	if len(x.nodes) == 0 {
-		return x.fits(demand{"the default cache.memory", int64(config.DefaultMemory), x.Viewers}, x.standingFor(kindEdge))
+		return x.fits(demand{key: "the default cache.memory", media: int64(config.DefaultMemory), viewers: x.Viewers}, x.standingFor(kindEdge))
 	}
 	var sum int64
 	for _, n := range x.nodes {
 		var d demand
 		switch n.kind {
 		case kindEdge:
-			d = demand{key: n.key("cache.memory"), media: int64(n.edge.Cache.Memory)}
+			d = demand{key: n.key("cache.memory"), media: int64(n.edge.Cache.Memory), buffers: inFlight(int64(n.edge.Overload.Bandwidth))}
 		case kindOrigin:
 			d = demand{key: n.key("store.memory"), media: int64(n.origin.Store.Memory)}
 		default:

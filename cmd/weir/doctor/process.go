@@ -65,7 +65,7 @@ func (x *exam) process(pid string) (p process, ok bool) {
 		return p, false
 	}
 	p.pid, p.name, p.inUse = pid, fmt.Sprintf("the running %s (process %s)", p.kind, pid), true
-	if m := regexp.MustCompile(`(?m)/system\.slice/(?:.*/)?(weir[\w@.-]*)\.service$`).FindStringSubmatch(x.read("proc/" + pid + "/cgroup")); m != nil {
+	if m := regexp.MustCompile(`(?m)/system\.slice/(?:.*/)?(weir[\w@.-]*)\.service(?:/weir-main)?$`).FindStringSubmatch(x.read("proc/" + pid + "/cgroup")); m != nil {
 		p.unit, p.name = m[1], fmt.Sprintf("%s (process %s)", m[1], pid)
 	}
 	if m := regexp.MustCompile(`Max open files +(\w+) +(\w+)`).FindStringSubmatch(x.read("proc/" + pid + "/limits")); m != nil {
