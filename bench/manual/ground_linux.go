@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -56,11 +57,21 @@ func layGround() error {
 			return err
 		}
 	}
+	checkout, err := os.Open(Root())
+	if err != nil {
+		return err
+	}
+	defer checkout.Close()
 	if err := unix.Mount("tmpfs", "/var", "tmpfs", 0, "mode=755"); err != nil {
 		return fmt.Errorf("mount /var: %w", err)
 	}
+	if strings.HasPrefix(Root(), "/var/") { // the new /var has covered it
+		if err := errors.Join(os.MkdirAll(Root(), 0o755), unix.Mount(fmt.Sprint("/proc/self/fd/", checkout.Fd()), Root(), "", unix.MS_BIND|unix.MS_REC, "")); err != nil {
+			return fmt.Errorf("mount %s again: %w", Root(), err)
+		}
+	}
 	for _, dir := range []string{"/var/lib", "/var/log", "/var/cache", "/var/spool", "/var/tmp", "/var/www", "/run/netns"} {
-		if err := os.Mkdir(dir, 0o755); err != nil {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
 	}
