@@ -186,9 +186,14 @@ func (t *TLS) shake(h *handshake) {
 	t.fast.handOver(c)
 }
 
-// agree records the negotiated protocol and counts the handshake. It reports false for HTTP/2 with a forbidden cipher suite.
+// agree records the negotiated protocol and counts the handshake. It reports false for HTTP/2 with a forbidden
+// cipher suite, and for a protocol that the config adds.
 func (t *TLS) agree(h *handshake, s *eventloop.Session) bool {
 	state := s.TLS.ConnectionState()
+	if p := state.NegotiatedProtocol; p != "" && p != protoH1 && p != protoH2 {
+		_ = s.TLS.CloseWrite() // the handshake is all there is of acme-tls/1 (RFC 8737 section 4)
+		return false
+	}
 	s.HTTP2, s.Verified = state.NegotiatedProtocol == protoH2, len(state.VerifiedChains) > 0
 	t.metrics.seconds.Observe(time.Since(h.start).Seconds())
 	if state.DidResume {

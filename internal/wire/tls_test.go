@@ -1,14 +1,18 @@
 package wire
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
+	"io"
 	"math/big"
 	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -105,5 +109,24 @@ func TestHTTP2Conforms(t *testing.T) {
 			wiretest.Run(t, conforming(t, "h2://", otherwise), "Smuggling", "HTTP10GetsAGrowingBodyWithItsLength", "OversizeHeaderIs431",
 				"HeaderWithoutEndIsCut", "HeaderOfManyFieldsIs431", "InterimAnswersAreForHTTP11")
 		})
+	}
+}
+
+// A CA's check of a challenge ends with its handshake.
+func TestAnotherProtocolIsNotServedHTTP(t *testing.T) {
+	t.Parallel()
+	config := identity(t, Identity{Certificates: []tls.Certificate{certificate(t, "weir.example", nil)}})
+	config().NextProtos = append(config().NextProtos, "acme-tls/1")
+	_, addr := startTLS(t, TLSOptions{Config: config, FastOptions: FastOptions{Name: t.Name(),
+		Handler: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(200, "here"), nil })}})
+	c, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"acme-tls/1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_ = c.SetDeadline(time.Now().Add(30 * time.Second))
+	_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nHost: weir.example\r\nConnection: close\r\n\r\n")
+	if got, err := io.ReadAll(c); len(got) > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("got %q, %v; want a closed connection", got, err)
 	}
 }

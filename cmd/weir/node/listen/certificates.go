@@ -67,6 +67,7 @@ type Certificates struct {
 	loaded loadedCertificates // guarded by mu; in force, but for its stamp where loading failed since
 	issued []tls.Certificate  // guarded by mu
 	all    []tls.Certificate  // guarded by mu; issued and loaded ones, as they were put in force
+	expiry *time.Timer        // guarded by mu; chooses anew when the next of all expires; nil: none will
 }
 
 // NewCertificates loads the files.
@@ -148,10 +149,25 @@ func (c *Certificates) use(l loadedCertificates) {
 	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return c.pick(choice, hello) }
 	c.current.Store(config)
 	c.metrics.show(c.all)
+	c.awaitExpiry(choice.until)
 	for _, one := range c.all {
 		if !slices.ContainsFunc(former, func(f tls.Certificate) bool { return slices.EqualFunc(f.Certificate, one.Certificate, bytes.Equal) }) {
 			c.o.Log.Info("certificate in force", "certificate", nameOfCertificate(one.Leaf), "until", one.Leaf.NotAfter.UTC().Format(time.RFC3339))
 		}
+	}
+}
+
+// awaitExpiry has the choice made anew at a time; zero: never. The caller holds c.mu.
+func (c *Certificates) awaitExpiry(at time.Time) {
+	if c.expiry != nil {
+		c.expiry.Stop()
+	}
+	if c.expiry = nil; !at.IsZero() {
+		c.expiry = time.AfterFunc(time.Until(at), func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.use(c.loaded)
+		})
 	}
 }
 
@@ -166,7 +182,7 @@ func (c *Certificates) UseIssued(all []tls.Certificate) {
 
 // pick implements [tls.Config.GetCertificate].
 func (c *Certificates) pick(from choice, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if a := c.o.ACME; a != nil && slices.Contains(hello.SupportedProtos, a.Protocol) {
+	if a := c.o.ACME; a != nil && len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == a.Protocol { // RFC 8737 section 3
 		return a.Prove(hello)
 	}
 	one := firstSupported(hello, from.all)
@@ -192,6 +208,9 @@ func (c *Certificates) Run(ctx context.Context) error {
 			c.Refresh()
 			c.tickets.rotate() // also a listener without handshakes forgets its old keys
 		case <-ctx.Done():
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.awaitExpiry(time.Time{})
 			return nil
 		}
 	}
