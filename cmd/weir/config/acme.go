@@ -128,7 +128,7 @@ func (t *TLS) checkACME(s *source, listen string, cluster *Cluster) {
 // checkPublicName warns if viewers are sent to a name that no certificate of the edge is for.
 func (c *Edge) checkPublicName(s *source) {
 	u, err := url.Parse(c.Steering.Public)
-	if err != nil || u.Scheme != "https" || !c.TLS.On() || slices.Contains(c.TLS.ACME.Names, u.Hostname()) {
+	if err != nil || u.Scheme != "https" || !c.TLS.On() || slices.Contains(c.TLS.ACME.Names, strings.TrimSuffix(u.Hostname(), ".")) {
 		return
 	}
 	have := slices.Clone(c.TLS.ACME.Names)

@@ -222,6 +222,9 @@ func (c *Edge) check(s *source) {
 	c.checkPlaylists(s)
 	c.TLS.check(s)
 	c.TLS.checkACME(s, c.Listen, &c.Cluster)
+	if c.SharePort && c.TLS.ACME.On() && !c.Cluster.On() {
+		s.warnf("tls.acme.names", "orders can fail with share_port: the CA may reach a process that does not know the challenge; join the processes in a cluster")
+	}
 	c.checkPublicName(s)
 	s.checkListen(c.Listen, &c.TLS)
 	s.checkProxies("proxy_protocol", c.Balancers)
