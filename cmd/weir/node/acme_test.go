@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,9 @@ import (
 
 	"weir/bench/testca"
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/acme"
+	"weir/edge/cluster"
+	"weir/edge/cluster/ledger"
 )
 
 const tv = "tv.example.com"
@@ -194,11 +198,6 @@ func acmeTenEdgesPlaceOneOrder(t *testing.T) {
 		e, _ := s.start(s.member(fmt.Sprint("edge", i), edges[:min(i, 1)]...))
 		edges = append(edges, e)
 	}
-	// Like an edge of an earlier release, this one answers 405 about certificates.
-	other := s.member("other", edges[0])
-	other.TLS = config.DefaultEdge().TLS
-	plain := startEdge(t, other)
-
 	c := s.shared(nil, edges...)
 	s.wantOrders(1)
 	var received, answered float64
@@ -207,17 +206,18 @@ func acmeTenEdgesPlaceOneOrder(t *testing.T) {
 		if !ordered(e) {
 			answered += e.counter(t, "weir_acme_challenges_total", "type", "http-01")
 		}
-		if strings.Contains(e.log.String(), "PRIVATE KEY") {
-			t.Errorf("%s logs a key", e.Name())
-		}
-		if strings.Contains(e.log.String(), "answered 405") || strings.Contains(plain.log.String(), "peer refused") {
-			t.Errorf("%s and the edge without tls.acme take each other for a fault", e.Name())
+		if form := keyIn(e.log.String()); form != "" {
+			t.Errorf("%s logs a key: %q", e.Name(), form)
 		}
 	}
 	if received != 9 || answered == 0 || s.Accounts.Load() != 1 {
 		t.Errorf("%v edges received it, %v challenges were answered by edges that did not order, %d accounts", received, answered, s.Accounts.Load())
 	}
 
+	other := s.member("other", edges[3])
+	other.TLS = config.DefaultEdge().TLS
+	plain := startEdge(t, other)
+	defer s.add(plain)
 	s.Away.Store(true)
 	late := s.member("late", edges[3])
 	late.Cluster.Accept = []string{"the next secret for tests"}
@@ -225,7 +225,45 @@ func acmeTenEdgesPlaceOneOrder(t *testing.T) {
 	if !s.shared(nil, e).Equal(c) {
 		t.Error("the new edge shows another certificate")
 	}
-	s.add(plain)
+
+	// An edge without tls.acme refuses letters quietly. One of an earlier release does not know their path, and must
+	// refuse them with the same status.
+	var to cluster.Peer
+	eventually(t, "the new edge knows the one without tls.acme", func() bool {
+		for _, p := range e.edge.alivePeers() {
+			if p.Name() == plain.Name() {
+				to = p
+			}
+		}
+		return to != nil
+	})
+	for _, path := range []string{acme.Path, acme.Path + "-unknown"} {
+		if strings.Contains(e.log.String(), "answered 405") || strings.Contains(plain.log.String(), "peer refused") {
+			t.Error("edges with and without tls.acme take each other for a fault")
+		}
+		resp, err := cluster.Aside(to).Serve(t.Context(), ledger.Letter(path, []byte("sealed")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.Close(); resp.Status != http.StatusMethodNotAllowed {
+			t.Errorf("POST %s: %d, want 405", path, resp.Status)
+		}
+	}
+}
+
+// keyIn returns what shows that text holds a private key: as PEM, or as PEM in base64 or in a list of bytes.
+func keyIn(text string) string {
+	const mark = "PRIVATE KEY-----"
+	forms := []string{mark, strings.Trim(fmt.Sprint([]byte(mark)), "[]")}
+	for i := range 3 {
+		forms = append(forms, base64.StdEncoding.EncodeToString([]byte(mark[i:i+12])))
+	}
+	for _, form := range append(forms, "MHcCAQEEI", "MIGHAgEAMBMG") { // a P-256 key begins so, in SEC 1 and in PKCS #8
+		if strings.Contains(text, form) {
+			return form
+		}
+	}
+	return ""
 }
 
 // The edge that orders goes in the middle of its order. Only port 443 is open.

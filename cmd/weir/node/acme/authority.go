@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/caddyserver/certmagic"
@@ -29,7 +31,7 @@ type authority struct {
 type order struct {
 	name     string
 	way      way
-	account  *account              // one that does not fit, or nil: a new one is registered
+	account  *account              // nil: a new one is registered
 	replaces *certificate          // nil: none
 	announce func(challenge) error // called before the CA is told to check it
 }
@@ -40,10 +42,16 @@ type way struct{ kind, listener string }
 // A refusal is an error that the CA has answered with.
 type refusal struct {
 	err       error
-	challenge bool // the CA did not get the answer to its challenge
+	challenge bool   // the CA did not get the answer to its challenge
+	limited   bool   // by one of the CA's rate limits
+	rejected  uint64 // the account that the CA no longer accepts; 0: none
 }
 
+// errLost marks a failure after which the order may count against the CA's limit on certificates.
+var errLost = errors.New("the CA may have issued a certificate")
+
 func (r *refusal) Error() string { return r.err.Error() }
+func (r *refusal) Unwrap() error { return r.err }
 
 func newAuthority(s *Settings, log *slog.Logger) *authority {
 	a := &authority{s: s}
@@ -99,22 +107,42 @@ func (a *authority) order(ctx context.Context, o *order) (*certificate, *account
 	}
 	var used *account
 	if registered := files.account(); len(registered) > 0 {
-		used = &account{CA: a.s.CA, Email: a.s.Email, Files: registered}
-	}
-	if p, ok := errors.AsType[rfc.Problem](err); ok && p.Status < 500 {
-		_, failed := p.Resource.(rfc.Authorization)
-		return nil, used, &refusal{fmt.Errorf("%s: the CA says %s: %s", o.way.kind, p.Type, p.Detail), failed && challenged}
+		used = &account{CA: a.s.CA, Email: a.s.Email, Binding: a.s.BindingID, Files: registered}
+		if o.account.fits(a.s) && o.account.id() == used.id() {
+			used.Binding = o.account.Binding
+		}
 	}
 	if err != nil {
-		return nil, used, err
+		return nil, used, o.failure(err, challenged)
 	}
 	keys, issuer := certmagic.StorageKeys, a.issuer.IssuerKey()
 	c, err := newCertificate(o.name, files.files[keys.SiteCert(issuer, o.name)], files.files[keys.SitePrivateKey(issuer, o.name)],
 		provenance{CA: a.s.CA, Obtained: time.Now().UTC(), Account: used})
 	if err != nil {
-		return nil, used, &refusal{err: fmt.Errorf("the CA's certificate cannot be used: %w", err)}
+		return nil, used, &refusal{err: fmt.Errorf("%w, which cannot be used: %w", errLost, err)}
 	}
 	return c, used, nil
+}
+
+// failure returns what an error of certmagic means. Only its text tells how far the order came.
+func (o *order) failure(err error, challenged bool) error {
+	finalizing := strings.Contains(err.Error(), "finalizing order ")
+	issued := strings.Contains(err.Error(), "polling order status") || strings.Contains(err.Error(), "downloading certificate chain")
+	p, ok := errors.AsType[rfc.Problem](err)
+	switch refused := ok && p.Status < 500; {
+	case issued || finalizing && !refused:
+		return fmt.Errorf("%w, which did not arrive: %w", errLost, err)
+	case !refused:
+		return err
+	}
+	_, validated := p.Resource.(rfc.Authorization)
+	r := &refusal{err: fmt.Errorf("%s: the CA says %s: %s", o.way.kind, p.Type, p.Detail), challenge: validated && challenged,
+		limited: p.Type == rfc.ProblemTypeRateLimited || p.Status == http.StatusTooManyRequests}
+	// So a CA answers a deactivated account (RFC 8555 section 7.3.6), but also a replacement that it does not allow.
+	if p.Type == rfc.ProblemTypeUnauthorized && !validated && !finalizing && o.replaces == nil && o.account != nil {
+		r.rejected = o.account.id()
+	}
+	return r
 }
 
 // seed puts c where certmagic looks for the certificate that it renews.

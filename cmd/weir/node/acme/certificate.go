@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -30,13 +31,27 @@ const provenanceBlock = "WEIR ACME PROVENANCE"
 
 // An account is a registration with a CA. It never changes.
 type account struct {
-	CA    string            `json:"ca"`
-	Email string            `json:"email"`
-	Files map[string][]byte `json:"files"` // as certmagic stores them; they hold a private key
+	CA      string            `json:"ca"`
+	Email   string            `json:"email"`
+	Binding string            `json:"binding,omitempty"` // the ID of its external account binding
+	Files   map[string][]byte `json:"files"`             // as certmagic stores them; they hold a private key
 }
 
-// fits reports whether orders under s can use a, which may be nil.
-func (a *account) fits(s *Settings) bool { return a != nil && a.CA == s.CA && a.Email == s.Email }
+// fits reports whether orders under s can use a, which may be nil. A binding is needed only to register, so an
+// account outlives its removal from the config.
+func (a *account) fits(s *Settings) bool {
+	return a != nil && a.CA == s.CA && a.Email == s.Email && (s.BindingID == "" || a.Binding == s.BindingID)
+}
+
+// id tells accounts apart by their keys.
+func (a *account) id() (sum uint64) {
+	for name, text := range a.Files {
+		if strings.HasSuffix(name, ".key") {
+			sum ^= xxhash.Sum64(text)
+		}
+	}
+	return sum
+}
 
 func newCertificate(name string, chain, key []byte, p provenance) (*certificate, error) {
 	meta, err := json.Marshal(p)
@@ -70,20 +85,23 @@ func parseCertificate(name string, text []byte) (c *certificate, err error) {
 // by the clock of the edge that ordered.
 type version [2]int64
 
-// version returns the zero version if c is nil or from another CA.
+// version returns the zero version if c is nil. A certificate of another CA is better than none, and worse than any
+// of ca.
 func (c *certificate) version(ca string) version {
-	if c == nil || c.CA != ca {
+	switch {
+	case c == nil:
 		return version{}
+	case c.CA != ca:
+		return version{0, 1}
 	}
 	return version{c.pair.Leaf.NotBefore.Unix(), c.Obtained.UnixNano()}
 }
 
 func (v version) after(w version) bool { return slices.Compare(v[:], w[:]) > 0 }
 
-// betterThan reports whether c should take the place of held, which may be nil. A certificate of a former CA is
-// better than none.
+// betterThan reports whether c should take the place of held, which may be nil.
 func (c *certificate) betterThan(held *certificate, ca string) bool {
-	return held == nil || c.version(ca).after(held.version(ca))
+	return c.version(ca).after(held.version(ca))
 }
 
 // A window is when the CA wants a certificate renewed (RFC 9773 section 4.2).

@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +23,10 @@ const (
 // Protocol is what the CA offers by ALPN when it checks a TLS-ALPN-01 challenge (RFC 8737 section 6.2).
 const Protocol = "acme-tls/1"
 
-const challengePath = "/.well-known/acme-challenge/"
+const (
+	challengePath = "/.well-known/acme-challenge/"
+	maxChallenges = 1024 // that a node keeps; each edge carries out one order at a time
+)
 
 // A challenge is what the CA asks for to see that a name leads here. The edge that orders sends it to the others
 // before the CA asks, so a stranger's request for one never makes an edge ask another.
@@ -38,10 +43,16 @@ type challenge struct {
 // open reports whether c, which may be nil, is still answered.
 func (c *challenge) open() bool { return c != nil && time.Now().Before(c.until) }
 
-// learn has this node answer c, if its name is configured. Without replace, an open challenge stays.
+// A question is what the CA's request says about the challenge that it checks. TLS-ALPN-01 names no token.
+type question struct{ name, kind, token string }
+
+// learn has this node answer c, also for a name or a CA that it does not have: a change of config reaches the edges
+// one by one. Without replace, an open challenge stays.
 func (m *Manager) learn(c challenge, replace bool) (err error) {
+	q := question{name: c.Name, kind: c.Type}
 	switch c.Type {
 	case byHTTP:
+		q.token = c.Token
 	case byTLS:
 		if c.proof, err = proofOf(&c); err != nil {
 			return err
@@ -50,33 +61,40 @@ func (m *Manager) learn(c challenge, replace bool) (err error) {
 		return fmt.Errorf("challenge of unknown type %q", c.Type)
 	}
 	c.until = time.Now().Add(orderTimeout)
-	m.with(c.Name, func(e *entry) {
-		if replace || !e.challenges[c.Type].open() {
-			e.challenges[c.Type] = &c
-		}
-	})
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !replace && m.challenges[q].open() {
+		return nil
+	}
+	if len(m.challenges) >= maxChallenges {
+		delete(m.challenges, slices.MinFunc(slices.Collect(maps.Keys(m.challenges)), func(a, b question) int {
+			return m.challenges[a].until.Compare(m.challenges[b].until)
+		}))
+	}
+	m.challenges[q] = &c
 	return nil
 }
 
-// challenge returns the open challenge of a type for host, or nil, and whether host is configured.
-func (m *Manager) challenge(host, kind string) (c *challenge, ours bool) {
-	m.with(strings.ToLower(strings.TrimSuffix(host, ".")), func(e *entry) {
-		if ours = true; e.challenges[kind].open() {
-			c = e.challenges[kind]
-		}
-	})
-	return c, ours
+// challenge returns the open challenge that the CA asks host for, or nil, and whether host is configured.
+func (m *Manager) challenge(host, kind, token string) (c *challenge, ours bool) {
+	name := strings.ToLower(strings.TrimSuffix(host, "."))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if c = m.challenges[question{name, kind, token}]; !c.open() {
+		c = nil
+	}
+	return c, m.names[name] != nil
 }
 
 // Orders reports whether host is one of the configured names.
 func (m *Manager) Orders(host string) bool {
-	_, ours := m.challenge(host, byTLS)
+	_, ours := m.challenge(host, byTLS, "")
 	return ours
 }
 
 // Prove returns the certificate that answers a TLS-ALPN-01 challenge for the name that hello asks for.
 func (m *Manager) Prove(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	c, _ := m.challenge(hello.ServerName, byTLS)
+	c, _ := m.challenge(hello.ServerName, byTLS, "")
 	if c == nil {
 		return nil, fmt.Errorf("no ACME challenge is open for %.100q", hello.ServerName)
 	}
@@ -84,7 +102,7 @@ func (m *Manager) Prove(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return c.proof, nil
 }
 
-// Before returns a handler that answers HTTP-01 challenges for the configured names, and leaves all else to next.
+// Before returns a handler that answers HTTP-01 challenges, and leaves all else to next.
 func (m *Manager) Before(next web.Handler) web.Handler { return &front{m, web.Async(next)} }
 
 // A front costs other requests one comparison of their path.
@@ -109,7 +127,7 @@ func (f *front) Start(req *web.Request, wake func()) (*web.Response, web.Pending
 	return f.next.Start(req, wake)
 }
 
-// answer returns nil if req is not about a challenge for a configured name.
+// answer returns nil unless req asks for an open challenge, or for any of a configured name.
 func (f *front) answer(req *web.Request) *web.Response {
 	token, ok := strings.CutPrefix(req.Path, challengePath)
 	if !ok || req.Method != http.MethodGet {
@@ -120,10 +138,10 @@ func (f *front) answer(req *web.Request) *web.Response {
 		host = req.Host
 	}
 	status, text := http.StatusNotFound, "no such ACME challenge\n"
-	switch c, ours := f.m.challenge(host, byHTTP); {
-	case !ours:
+	switch c, ours := f.m.challenge(host, byHTTP, token); {
+	case c == nil && !ours:
 		return nil
-	case c != nil && c.Token == token:
+	case c != nil:
 		f.m.metrics.answeredHTTP.Inc()
 		status, text = http.StatusOK, c.Answer
 	}

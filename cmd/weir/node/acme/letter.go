@@ -34,10 +34,9 @@ var errSeal = errors.New("not sealed with one of this edge's secrets (cluster.se
 
 // A letter is a request of another edge: JSON, sealed.
 type letter struct {
-	CA string `json:"ca"` // edges with another one take no part
+	CA string `json:"ca"` // edges with another one share challenges and certificates, but order by themselves
 
-	Ask     map[string]version `json:"ask,omitempty"`     // report on these names, of which the sender has these versions
-	Account bool               `json:"account,omitempty"` // send the account
+	Ask map[string]version `json:"ask,omitempty"` // report on these names, of which the sender has these versions
 
 	Challenge    *challenge        `json:"challenge,omitempty"`    // answer it
 	Certificates map[string][]byte `json:"certificates,omitempty"` // take them
@@ -51,13 +50,14 @@ type answer struct {
 
 // A report is the state of a name on one edge.
 type report struct {
-	Certificate []byte        `json:"certificate,omitempty"` // if it is newer than the sender's
-	Due         bool          `json:"due,omitempty"`         // the edge would order
-	Claimed     bool          `json:"claimed,omitempty"`
-	Challenges  []challenge   `json:"challenges,omitempty"` // while it is claimed
-	Failures    int           `json:"failures,omitempty"`
-	Backoff     time.Duration `json:"backoff,omitempty"` // what is left of it
-	Problem     string        `json:"problem,omitempty"` // the reason for Backoff
+	Certificate []byte      `json:"certificate,omitempty"` // if it is newer than the sender's
+	Due         bool        `json:"due,omitempty"`         // the edge would order
+	Claimed     bool        `json:"claimed,omitempty"`
+	Challenges  []challenge `json:"challenges,omitempty"` // while it is claimed
+	tally
+	Rejected uint64        `json:"rejected,omitempty"` // an account that the CA no longer accepts
+	Backoff  time.Duration `json:"backoff,omitempty"`  // what is left of it
+	Problem  string        `json:"problem,omitempty"`  // the reason for Backoff
 }
 
 // Serve answers another edge whose signature was verified.
@@ -84,9 +84,6 @@ func (m *Manager) Serve(_ context.Context, req *web.Request) (*web.Response, err
 
 func (m *Manager) answer(l *letter) (*answer, error) {
 	a := &answer{Reports: map[string]report{}}
-	if l.CA != m.current().CA {
-		return a, nil
-	}
 	if l.Challenge != nil {
 		if err := m.learn(*l.Challenge, true); err != nil {
 			return nil, err
@@ -101,29 +98,39 @@ func (m *Manager) answer(l *letter) (*answer, error) {
 	defer m.mu.Unlock()
 	for name, theirs := range l.Ask {
 		if e := m.names[name]; e != nil {
-			r := e.report(l.CA, theirs)
-			r.Due = r.Due && !m.stopped
-			a.Reports[name] = r
+			a.Reports[name] = m.reportTo(l.CA, name, e, theirs)
 		}
 	}
-	if l.Account {
+	if len(l.Ask) > 0 && l.CA == m.settings.CA {
 		a.Account = m.account
 	}
 	return a, nil
 }
 
-func (e *entry) report(ca string, theirs version) report {
-	r := report{Due: e.due(ca), Claimed: e.claimed, Failures: e.failures}
+// reportTo returns the state of a name for an edge that orders from ca. The caller holds m.mu.
+func (m *Manager) reportTo(ca, name string, e *entry, theirs version) (r report) {
+	if ca == m.settings.CA {
+		r = e.report(ca)
+		r.Due = r.Due && !m.stopped
+	}
 	if e.held.version(ca).after(theirs) {
 		r.Certificate = e.held.text
 	}
+	if e.claimed {
+		for _, c := range m.challenges {
+			if c.Name == name && c.open() {
+				r.Challenges = append(r.Challenges, *c)
+			}
+		}
+	}
+	return r
+}
+
+// report returns what decides which edge orders, and when.
+func (e *entry) report(ca string) report {
+	r := report{Due: e.due(ca), Claimed: e.claimed, tally: e.tally, Rejected: e.rejected}
 	if left := time.Until(e.retryAt); left > 0 {
 		r.Backoff, r.Problem = left, e.problem
-	}
-	for _, c := range e.challenges {
-		if e.claimed && c.open() {
-			r.Challenges = append(r.Challenges, *c)
-		}
 	}
 	return r
 }
@@ -135,13 +142,16 @@ func (m *Manager) receive(name string, text []byte) error {
 		return fmt.Errorf("certificate for %s: %w", name, err)
 	}
 	if m.adopt(name, c, false) {
+		if c.Account.fits(m.current()) { // it may have replaced one that the CA no longer accepts
+			m.keepAccount(c.Account)
+		}
 		m.metrics.received.Inc()
 		m.publish()
 	}
 	return nil
 }
 
-// send returns an empty answer for an edge that takes no part.
+// send returns ErrOff for an edge that takes no part.
 func send(ctx context.Context, p cluster.Peer, secret string, l *letter) (*answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -156,7 +166,7 @@ func send(ctx context.Context, p cluster.Peer, secret string, l *letter) (*answe
 	defer resp.Close()
 	switch {
 	case resp.Status == http.StatusMethodNotAllowed:
-		return &answer{}, nil
+		return nil, ErrOff
 	case resp.Status != http.StatusOK || resp.Body == nil:
 		return nil, fmt.Errorf("answered %d", resp.Status)
 	}

@@ -75,10 +75,11 @@ type Manager struct {
 	mu           sync.Mutex // guards what follows
 	settings     *Settings  // never changed, only replaced
 	names        map[string]*entry
+	challenges   map[question]*challenge
 	account      *account // for the next order; nil: none yet
 	accountSaved bool
 	diskProblem  error
-	startedBy    time.Time // until then the edge may still get its first certificates from the others
+	startedBy    time.Time // until then the edge may still get its first certificates from the others; zero before Run
 	stopped      bool
 }
 
@@ -89,12 +90,9 @@ type entry struct {
 	renewAt  time.Time
 	adviseAt time.Time // when to ask the CA about the time for renewal
 
-	claimed  bool      // this edge orders, or is about to
-	failures int       // of this edge's orders, since the last certificate or reload
-	retryAt  time.Time // before which no edge orders, because of this one's last failure
-	problem  string    // why the last order failed, here or on another edge
-
-	challenges map[string]*challenge // by type
+	claimed bool   // this edge orders, or is about to
+	problem string // why the last order failed, here or on another edge
+	backoff
 }
 
 // New loads the certificates that are on disk. It does not contact the CA.
@@ -108,7 +106,7 @@ func New(o Options) (*Manager, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1)}
+	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1), challenges: map[question]*challenge{}}
 	m.configure(o.Settings)
 	for _, name := range o.Names {
 		m.load(name)
@@ -122,15 +120,12 @@ func New(o Options) (*Manager, error) {
 		o.Log.Error("the ACME account in tls.acme.dir cannot be read: another one is used", "error", err)
 	}
 	m.accountSaved = true
-	if o.Peers != nil {
-		m.startedBy = time.Now().Add(startingFor)
-	}
 	m.metrics = newMetrics(o.Registerer, m.count)
 	return m, nil
 }
 
-// Configure puts other settings in force. It also ends the backoff after failed orders: an operator reloads after
-// mending the cause.
+// Configure puts other settings in force. An operator reloads after mending the cause of failed orders, so it also
+// ends their backoff, except that for the CA's rate limit.
 func (m *Manager) Configure(s Settings) {
 	m.configure(s)
 	m.publish()
@@ -143,9 +138,11 @@ func (m *Manager) configure(s Settings) {
 	for _, name := range s.Names {
 		e := m.names[name]
 		if e == nil {
-			e = &entry{challenges: map[string]*challenge{}}
+			e = &entry{}
 		}
-		e.failures, e.retryAt, e.adviseAt = 0, time.Time{}, time.Time{}
+		if e.adviseAt = (time.Time{}); e.limitedBy != s.CA || time.Now().After(e.retryAt) {
+			e.backoff = backoff{}
+		}
 		names[name] = e
 	}
 	m.settings, m.names = &s, names
@@ -153,6 +150,9 @@ func (m *Manager) configure(s Settings) {
 
 // Run orders and renews certificates until ctx is done.
 func (m *Manager) Run(ctx context.Context) error {
+	m.mu.Lock()
+	m.startedBy = time.Now().Add(startingFor)
+	m.mu.Unlock()
 	defer func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -229,7 +229,7 @@ func (m *Manager) with(name string, f func(*entry)) {
 func (m *Manager) adopt(name string, c *certificate, saved bool) (adopted bool) {
 	m.with(name, func(e *entry) {
 		if adopted = c.betterThan(e.held, m.settings.CA); adopted {
-			*e = entry{held: c, saved: saved, renewAt: c.renewAt(nil), claimed: e.claimed, challenges: e.challenges}
+			*e = entry{held: c, saved: saved, renewAt: c.renewAt(nil), claimed: e.claimed}
 		}
 	})
 	return adopted
@@ -295,7 +295,7 @@ func (m *Manager) save() {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.accountSaved, m.diskProblem = accountSaved, problem // only Run changes the account
+	m.accountSaved, m.diskProblem = accountSaved && m.account == a, problem
 }
 
 // Starting reports whether the edge lacks a certificate that the others may be about to give it. That lasts a few
@@ -304,7 +304,19 @@ func (m *Manager) Starting() bool {
 	missing := m.count(missing)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return missing > 0 && time.Now().Before(m.startedBy)
+	return m.o.Peers != nil && missing > 0 && (m.startedBy.IsZero() || time.Now().Before(m.startedBy))
+}
+
+// started notes that the other edges have no more to give. It reports whether a load balancer has had some time to
+// see that the edge is ready.
+func (m *Manager) started() bool {
+	missing := m.count(missing)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now := time.Now(); now.Before(m.startedBy) {
+		m.startedBy = now
+	}
+	return missing == 0 || time.Since(m.startedBy) >= settleFor
 }
 
 // Warnings says which names lack a certificate or cannot renew it, and why.

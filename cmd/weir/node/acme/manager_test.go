@@ -103,7 +103,7 @@ func TestKeysTravelSealed(t *testing.T) {
 	}
 	f(someCA, "secret", 1)
 	f(someCA, "another secret", 0)
-	f("https://test-ca.example/dir", "secret", 0)
+	f("https://test-ca.example/dir", "secret", 1)
 }
 
 func TestOnlyANewerCertificateOfTheNameIsTaken(t *testing.T) {
@@ -126,7 +126,7 @@ func TestOnlyANewerCertificateOfTheNameIsTaken(t *testing.T) {
 func TestAClaimIsRespected(t *testing.T) {
 	ca := testca.Start(t, testca.Options{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }})
 	busy := edge("busy", ca.URL, "secret")
-	busy.with(tv, func(e *entry) { e.claimed, e.failures = true, 1 })
+	busy.with(tv, func(e *entry) { e.claimed, e.Failures = true, 1 })
 	if err := busy.learn(challenge{Name: tv, Type: byHTTP, Token: "t", Answer: "t.a"}, true); err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +158,7 @@ func TestAClaimIsRespected(t *testing.T) {
 		t.Error("an edge orders during the backoff of another")
 	}
 	busy.Configure(*busy.current())
-	busy.with(tv, func(e *entry) { e.failures = 1 })
+	busy.with(tv, func(e *entry) { e.Failures = 1 })
 	if attempts() != 1 {
 		t.Error("no edge orders after the reload")
 	}

@@ -1,6 +1,7 @@
 package acme
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ func (m *Manager) obtain(ctx context.Context, due []string) time.Duration {
 	v := m.survey(ctx, s, due...)
 	// Larger clusters poll less often, because each edge asks all others. The jitter parts two edges that claim at once.
 	poll := 300*time.Millisecond + rand.N(300*time.Millisecond) + time.Duration(len(v.members))*20*time.Millisecond
-	if m.o.Peers != nil && m.doubt.lasts(v) {
+	if m.o.Peers != nil && (m.doubt.lasts(v) || !m.started()) {
 		return poll
 	}
 	sleep := longestSleep
@@ -44,7 +45,10 @@ func (m *Manager) obtain(ctx context.Context, due []string) time.Duration {
 func (m *Manager) standing(v *survey, s *Settings, name string) (st standing) {
 	news := false
 	m.with(name, func(e *entry) {
-		st = v.standing(name, m.o.Edge, e.report(s.CA, version{}))
+		if e.unheard && v.complete() { // the last edge has got tls.acme, or answers again
+			e.unheard, e.retryAt = false, time.Time{}
+		}
+		st = v.standing(name, m.o.Edge, e.report(s.CA))
 		if news = st.problem != "" && st.problem != e.problem && e.due(s.CA); news {
 			e.problem = st.problem
 		}
@@ -66,9 +70,9 @@ func (m *Manager) claim(ctx context.Context, s *Settings, name string) {
 		return
 	}
 	m.o.Log.Info("ordering a certificate", "certificate", name, "url", s.CA)
-	c, err := m.order(ctx, s, name, st.failures)
+	c, err := m.order(ctx, s, name, v, st.failed)
 	if err == nil && !m.adopt(name, c, false) && slices.Contains(m.due(), name) {
-		err = &refusal{err: errors.New("the CA issued a certificate that is older than the one in force")}
+		err = &refusal{err: fmt.Errorf("%w, which is older than the one in force", errLost)}
 	}
 	switch {
 	case err == nil:
@@ -78,12 +82,13 @@ func (m *Manager) claim(ctx context.Context, s *Settings, name string) {
 		// An edge that misses this asks for the certificate when its own is due.
 		m.tell(ctx, &letter{CA: s.CA, Certificates: map[string][]byte{name: c.text}})
 	case ctx.Err() == nil:
-		m.failed(s, name, err, st.failures)
+		m.failed(s, name, err, v, st.failed)
 	}
 }
 
-// order tries each type of challenge until the CA accepts one. Failures are those of all edges before.
-func (m *Manager) order(ctx context.Context, s *Settings, name string, failures int) (c *certificate, err error) {
+// order tries each type of challenge until the CA accepts one. After a refusal of any edge's order it tries one
+// type, and they take turns.
+func (m *Manager) order(ctx context.Context, s *Settings, name string, v *survey, before tally) (c *certificate, err error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	o := order{name: name, announce: func(c challenge) error {
@@ -94,20 +99,24 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, failures 
 		return nil
 	}}
 	// A replacement (RFC 9773 section 5) is exempt from rate limits, but a CA may refuse it for reasons of its own,
-	// so every other attempt is a plain order.
+	// so two of four attempts are plain orders: one for each type of challenge.
 	m.with(name, func(e *entry) {
-		if e.held != nil && e.held.Account.fits(s) && failures%2 == 0 {
+		if e.held != nil && v.usable(e.held.Account, s) && (before.Failures+1)%4 < 2 {
 			o.replaces = e.held
 		}
 	})
 	ways := slices.DeleteFunc([]way{{byHTTP, s.HTTP}, {byTLS, s.TLS}}, func(w way) bool { return w.listener == "" })
-	if m.preferTLS {
+	if before.Refused > 0 && len(ways) > 0 {
+		ways = ways[(before.Refused-1)%len(ways):][:1]
+	} else if m.preferTLS {
 		slices.Reverse(ways)
 	}
 	err = errors.New("no listener can answer a challenge")
 	for i, w := range ways {
 		if o.way, o.account = w, m.nextAccount(); o.replaces != nil {
 			o.account = o.replaces.Account
+		} else if !v.usable(o.account, s) {
+			o.account = nil
 		}
 		c, used, failure := m.authorityOf(s).order(ctx, &o)
 		if used != nil {
@@ -120,7 +129,7 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, failures 
 		if i == 0 {
 			err = failure
 		} else {
-			err = fmt.Errorf("%w; %w", err, failure)
+			err = fmt.Errorf("%w; before that, %w", failure, err) // errors.As finds the first
 		}
 		if r, ok := errors.AsType[*refusal](failure); !ok || !r.challenge {
 			break
@@ -129,24 +138,36 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, failures 
 	return nil, err
 }
 
-// failed notes that an order failed, after so many others in the cluster.
-func (m *Manager) failed(s *Settings, name string, err error, before int) {
-	r, refused := errors.AsType[*refusal](err)
-	wait, hint := min(2*time.Second<<min(before, 10), 10*time.Minute), "check tls.acme.ca and ca_file, and that this machine can reach the CA"
-	if refused { // CAs count failed validations: Let's Encrypt allows five an hour
-		wait, hint = min(2*time.Minute<<(2*min(before, 3)), time.Hour), "after mending the cause, reload to try again at once"
-		if r.challenge {
+// failed notes that an order failed, after so many others in the cluster. V is the survey before the order.
+func (m *Manager) failed(s *Settings, name string, err error, v *survey, before tally) {
+	count, wait := before.after(err)
+	var next backoff
+	hint := "check tls.acme.ca and ca_file, and that this machine can reach the CA"
+	if r, refused := errors.AsType[*refusal](err); refused {
+		hint = "after mending the cause, reload to try again at once"
+		switch {
+		case r.limited:
+			next.limitedBy, hint = s.CA, "a reload does not shorten the wait"
+		case r.rejected != 0:
+			next.rejected, hint = r.rejected, "the next attempt registers a new account"
+		case r.challenge:
 			hint = "the name must resolve to this node or its cluster, with port 80 leading to listen or port 443 to tls.listen; " + hint
+			if next.unheard = count.Lost == 0 && len(v.answers) < len(v.members); next.unheard {
+				hint = "some edges have no tls.acme or do not answer; " + hint
+			}
 		}
 		m.metrics.refused.Inc()
 	} else {
 		m.metrics.unreachable.Inc()
 	}
-	if m.current() != s { // a reload during the order may have mended the cause
+	if now := m.current(); now != s && now.CA != next.limitedBy { // a reload during the order may have mended the cause
 		wait = time.Second
 	}
 	problem := fmt.Sprintf("%.*s (%s)", maxProblem, err.Error(), hint)
-	m.with(name, func(e *entry) { e.failures, e.retryAt, e.problem = e.failures+1, time.Now().Add(wait), problem })
+	m.with(name, func(e *entry) {
+		next.tally, next.retryAt, next.rejected = e.plus(count), time.Now().Add(wait), cmp.Or(next.rejected, e.rejected)
+		e.backoff, e.problem = next, problem
+	})
 	m.o.Log.Error("no certificate from the CA: the node serves on with what it has", "certificate", name, "error", problem, "retry_in", wait)
 }
 

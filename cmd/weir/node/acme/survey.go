@@ -3,6 +3,7 @@ package acme
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -22,8 +23,17 @@ const (
 
 // A survey is what the other edges said at one time.
 type survey struct {
-	members []string           // the other edges, sorted
-	answers map[string]*answer // by edge, without those that failed to answer
+	members  []string           // the other edges, sorted
+	answers  map[string]*answer // by edge, without those that failed to answer or have no tls.acme
+	rejected []uint64           // the accounts that the CA no longer accepts, as far as any edge knows
+}
+
+// complete reports whether there are other edges, and all of them would answer a challenge.
+func (v *survey) complete() bool { return len(v.members) > 0 && len(v.answers) == len(v.members) }
+
+// usable reports whether an order can use a, which may be nil.
+func (v *survey) usable(a *account, s *Settings) bool {
+	return a.fits(s) && !slices.Contains(v.rejected, a.id())
 }
 
 // tell sends l to all other edges at once. The cluster bounds how many there are.
@@ -52,7 +62,7 @@ func (m *Manager) tell(ctx context.Context, l *letter) *survey {
 
 func (m *Manager) tellOne(ctx context.Context, p cluster.Peer, secret string, l *letter) *answer {
 	a, err := send(ctx, p, secret, l)
-	if err != nil && ctx.Err() == nil {
+	if err != nil && !errors.Is(err, ErrOff) && ctx.Err() == nil {
 		m.faults.Any("peer").Among(p.Name()).Warn(m.o.Log, "another edge does not answer about certificates", "peer", p.Name(), "error", err)
 	}
 	return a
@@ -60,25 +70,25 @@ func (m *Manager) tellOne(ctx context.Context, p cluster.Peer, secret string, l 
 
 // survey asks the other edges about names, and takes the certificates, challenges and account that this one lacks.
 func (m *Manager) survey(ctx context.Context, s *Settings, names ...string) *survey {
-	l := &letter{CA: s.CA, Ask: map[string]version{}, Account: !m.nextAccount().fits(s)}
+	l := &letter{CA: s.CA, Ask: map[string]version{}}
+	var rejected []uint64
 	for _, name := range names {
-		m.with(name, func(e *entry) { l.Ask[name] = e.held.version(s.CA) })
+		m.with(name, func(e *entry) { l.Ask[name], rejected = e.held.version(s.CA), append(rejected, e.rejected) })
 	}
 	v := m.tell(ctx, l)
 	for edge, a := range v.answers {
-		if a.Account.fits(s) {
-			m.keepAccount(a.Account)
-		}
 		for name, r := range a.Reports {
+			rejected = append(rejected, r.Rejected)
 			if err := m.takeFrom(name, &r); err != nil {
 				m.faults.Any("report").Among(edge).Warn(m.o.Log, "what another edge says about a certificate cannot be used", "peer", edge, "error", err)
 			}
 		}
 	}
-	if len(v.answers) > 0 {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.startedBy = time.Time{}
+	v.rejected = slices.DeleteFunc(rejected, func(id uint64) bool { return id == 0 })
+	for _, a := range v.answers {
+		if v.usable(a.Account, s) && !v.usable(m.nextAccount(), s) {
+			m.keepAccount(a.Account)
+		}
 	}
 	return v
 }
@@ -99,22 +109,22 @@ func (m *Manager) takeFrom(name string, r *report) error {
 
 // A standing is what a survey means for one name.
 type standing struct {
-	first    bool          // of the edges that would order, this one comes first
-	claimed  bool          // by another edge
-	failures int           // of all edges
-	backoff  time.Duration // the longest of any edge
-	problem  string        // why another edge backs off
+	first   bool          // of the edges that would order, this one comes first
+	claimed bool          // by another edge
+	failed  tally         // of all edges
+	backoff time.Duration // the longest of any edge
+	problem string        // why another edge backs off
 }
 
 // standing ranks the edges by rendezvous hashing, as the cluster ranks the owners of a key, but only those that need
 // the name. Edges with fewer failures come first, so that one which cannot reach the CA does not block the rest.
 func (v *survey) standing(name, self string, own report) standing {
-	st := standing{first: own.Due, failures: own.Failures, backoff: own.Backoff}
+	st := standing{first: own.Due, failed: own.tally, backoff: own.Backoff}
 	score := func(edge string) uint64 { return xxhash.Sum64String(name + "\x00" + edge) }
 	for edge, a := range v.answers {
 		r := a.Reports[name]
 		st.claimed = st.claimed || r.Claimed
-		st.failures += r.Failures
+		st.failed = st.failed.plus(r.tally)
 		if r.Backoff > st.backoff {
 			st.backoff, st.problem = r.Backoff, "on edge "+edge+": "+r.Problem
 		}
@@ -126,7 +136,7 @@ func (v *survey) standing(name, self string, own report) standing {
 }
 
 // doubt tracks whether surveys reach the whole cluster. An edge that is not reached may have the certificate, or
-// order it right now.
+// order it right now. One without tls.acme may be about to get it, and until then fails the CA's challenge.
 type doubt struct {
 	members []string
 	changed time.Time // when members did
@@ -139,7 +149,7 @@ func (d *doubt) lasts(v *survey) bool {
 	if !slices.Equal(d.members, v.members) {
 		d.members, d.changed = v.members, now
 	}
-	if len(v.members) > 0 && len(v.answers) == len(v.members) && now.Sub(d.changed) >= settleFor {
+	if v.complete() && now.Sub(d.changed) >= settleFor {
 		d.since = time.Time{}
 		return false
 	}
