@@ -20,12 +20,22 @@ func TestThePackagePlaysTheDemoOnABareDebian(t *testing.T) {
 	t.Parallel()
 	m := Bare(t)
 	m.Copy(Deb(t), "/root/")
-	says(t, m.Run("dpkg --install weir_*.deb"), "created the user weir", "systemctl enable --now")
-	says(t, m.Run(`stat -c '%U:%G %a %n' /etc/weir /etc/weir/admin.token; id weir`), "root:weir 2755 /etc/weir\n", "root:weir 640 /etc/weir/admin.token", "(video)")
+	says(t, m.Run("dpkg --install weir_*.deb"), "created the user weir", "systemctl enable --now", "service prepare")
+	// This could be an image, so it has no token yet. It gets no empty one either.
+	m.Run("test ! -e /etc/weir/admin.token")
+	says(t, refused(m, "mount --bind /dev/null /dev/urandom; trap 'umount /dev/urandom' EXIT; /usr/libexec/weir/service prepare"), "/dev/urandom cannot be read")
+	m.Run("test ! -e /etc/weir/admin.token; /usr/libexec/weir/service prepare")
+	says(t, m.Run(`stat -c '%U:%G %a %n' /etc/weir /etc/weir/admin.token; id weir`), "root:weir 2750 /etc/weir\n", "root:weir 640 /etc/weir/admin.token", "(video)")
 	if out := m.Run("runuser -u weir -- weir check -q /etc/weir/*.yaml 2>&1 | sed '/no token key/d; /no publisher key/d'"); out != "" {
 		t.Errorf("weir warns of the configs as installed:\n%s", out)
 	}
 	playsTheDemo(t, m)
+
+	// A purge does not empty a disk that the cache lies on.
+	m.Run("mkdir /srv/disk; touch /srv/disk/other")
+	for _, cache := range []string{"ln -s /srv/disk /var/cache/weir", "rm /var/cache/weir; mkdir -p /var/cache/weir/disk; mount --bind /srv/disk /var/cache/weir/disk"} {
+		says(t, m.Run(cache+"; dpkg --install weir_*.deb; dpkg --purge weir; test -e /srv/disk/other"), "stays in /var/cache/weir")
+	}
 }
 
 // make runs on the host, and DESTDIR is the machine.

@@ -17,14 +17,21 @@ func lack(t testing.TB, what string) {
 	t.Skipf("this test needs %s", what)
 }
 
-// need skips a test if a program is missing that make deps installs. In CI the test fails.
+// miss skips a test for want of something that CI has. In CI the test fails.
+func miss(t testing.TB, what string) {
+	t.Helper()
+	if os.Getenv("CI") != "" {
+		t.Fatalf("this test needs %s, and CI must run it", what)
+	}
+	lack(t, what)
+}
+
+// need is miss for programs that make deps installs.
 func need(t testing.TB, programs ...string) {
 	t.Helper()
 	for _, p := range programs {
-		if _, err := exec.LookPath(p); err != nil && os.Getenv("CI") != "" {
-			t.Fatalf("%v: see .ci/deps", err)
-		} else if err != nil {
-			lack(t, p+", which make deps installs on Debian")
+		if _, err := exec.LookPath(p); err != nil {
+			miss(t, p+", which make deps installs on Debian")
 		}
 	}
 }
@@ -51,11 +58,11 @@ func host(t testing.TB, dir string, command ...string) string {
 func rootFS(t testing.TB, name string) string {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		lack(t, "root")
+		miss(t, "root")
 	}
-	need(t, "systemd-nspawn", "nsenter", "apt-get")
+	need(t, "ip", "nsenter", "apt-get")
 	if exec.Command("unshare", "--mount", "--net", "--pid", "--fork", "true").Run() != nil {
-		lack(t, "namespaces, which a container may forbid")
+		miss(t, "namespaces, which a container may forbid")
 	}
 	if os.Getenv("WEIR_DIST") == "" {
 		go build() // Deb reports its error; meanwhile debootstrap has the other processor

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -29,7 +28,7 @@ type Machine struct {
 // Boot starts a machine with systemd, FFmpeg and the tools that .ci/rootfs lists, and without weir.
 func Boot(t testing.TB) *Machine {
 	t.Helper()
-	m := start(t, "server", "--boot", "systemd.unified_cgroup_hierarchy=1")
+	m := boot(t)
 	m.Await("systemctl is-active multi-user.target")
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -40,22 +39,29 @@ func Boot(t testing.TB) *Machine {
 	return m
 }
 
-// Bare starts a machine with the least that Debian installs: no systemd and no FFmpeg.
+// Bare starts a machine with the least that Debian installs: no systemd and no FFmpeg. It needs
+// only namespaces, so in CI it is never skipped.
 func Bare(t testing.TB) *Machine {
 	t.Helper()
-	return start(t, "bare", "sleep", "infinity")
+	cmd := exec.Command("sh", "-c", overlay+chroot, "sh", rootFS(t, "bare"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC}
+	m := start(t, cmd, func() int {
+		if name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", cmd.Process.Pid)); string(name) == "sleep\n" {
+			return cmd.Process.Pid
+		}
+		return 0
+	})
+	t.Cleanup(func() { _ = cmd.Process.Kill() }) // process 1 takes all others with it
+	return m
 }
 
-// launch runs in a mount namespace of its own, which takes the overlay with it when it ends.
-// Its arguments are the root file system, the mount of cgroup2, and those of systemd-nspawn.
-const launch = `set -eu
-lower=$1 groups=$2
-shift 2
+// overlay begins both ways to start. It runs in a mount namespace of its own, which takes the
+// overlay with it when it ends. Its argument is the root file system.
+const overlay = `set -eu
 mount --make-rprivate /
-[ "$groups" = /sys/fs/cgroup ] || mount --bind "$groups" /sys/fs/cgroup
 mount -t tmpfs -o size=8g,mode=755 tmpfs /run
 mkdir /run/upper /run/work /run/root
-mount -t overlay -o "lowerdir=$lower,upperdir=/run/upper,workdir=/run/work" overlay /run/root
+mount -t overlay -o "lowerdir=$1,upperdir=/run/upper,workdir=/run/work" overlay /run/root
 cd /run/root
 : >etc/machine-id
 : >etc/resolv.conf
@@ -63,35 +69,60 @@ echo tv1 >etc/hostname
 printf '127.0.0.1 localhost tv1\n::1 localhost\n' >etc/hosts
 echo 'APT::Get::Assume-Yes "true";' >etc/apt/apt.conf.d/yes
 rm -f etc/systemd/system/timers.target.wants/*
-exec systemd-nspawn --quiet --directory /run/root --machine tv1 --register=no --keep-unit --private-network \
-	--link-journal=no --resolv-conf=off --timezone=off --console=pipe "$@"`
+`
 
-func start(t testing.TB, system string, args ...string) *Machine {
+const chroot = `ip link set lo up
+mount -t proc proc proc
+mount --bind -o ro proc/sys proc/sys
+for device in null zero random urandom; do
+	[ -e dev/$device ] || : >dev/$device
+	mount --bind /dev/$device dev/$device
+done
+exec chroot . sleep infinity`
+
+// nspawn has the mount of cgroup2 as a second argument.
+const nspawn = `[ "$2" = /sys/fs/cgroup ] || mount --bind "$2" /sys/fs/cgroup
+export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+exec systemd-nspawn --quiet --directory /run/root --machine tv1 --register=no --keep-unit --private-network \
+	--link-journal=no --resolv-conf=off --timezone=off --console=pipe --boot systemd.unified_cgroup_hierarchy=1`
+
+func boot(t testing.TB) *Machine {
 	t.Helper()
-	lower := rootFS(t, system)
+	lower := rootFS(t, "server")
+	need(t, "systemd-nspawn")
 	mount, group := newGroup(t)
+	cmd := exec.Command("sh", "-c", overlay+nspawn, "sh", lower, mount)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNS, UseCgroupFD: true, CgroupFD: int(group.Fd())}
+	return start(t, cmd, func() int { return firstProcess(group.Name()) })
+}
+
+// start runs the command of a machine, and waits until first returns the machine's process 1.
+func start(t testing.TB, cmd *exec.Cmd, first func() int) *Machine {
+	t.Helper()
 	output, err := os.Create(filepath.Join(t.TempDir(), "console"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer output.Close()
-	cmd := exec.Command("sh", append([]string{"-c", launch, "sh", lower, mount}, args...)...)
-	cmd.Env = []string{searchPath, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1"}
-	cmd.Stdout, cmd.Stderr = output, output
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL, UseCgroupFD: true, CgroupFD: int(group.Fd())}
-	ended := make(chan error, 1)
+	cmd.Env, cmd.Stdout, cmd.Stderr = []string{searchPath}, output, output
+	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	started, ended := make(chan error), make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // Pdeathsig follows the thread
-		ended <- cmd.Run()
+		started <- cmd.Start()
+		ended <- cmd.Wait()
 	}()
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-		if pid := firstProcess(group.Name()); pid != 0 {
+		if pid := first(); pid != 0 {
 			return &Machine{t, pid}
 		}
 		select {
 		case err := <-ended:
 			text, _ := os.ReadFile(output.Name())
-			t.Fatalf("systemd-nspawn ended: %v\n%s", err, text)
+			t.Fatalf("the machine ended: %v\n%s", err, text)
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
@@ -99,7 +130,18 @@ func start(t testing.TB, system string, args ...string) *Machine {
 	return nil
 }
 
-// newGroup makes a control group below the test's own, and kills all in it when the test ends.
+// watcher kills all in a control group and removes it when its input ends, which also happens if
+// the test is interrupted.
+const watcher = `cat
+echo 1 >"$0/cgroup.kill"
+for try in $(seq 600); do
+	find "$0" -depth -type d -exec rmdir {} + 2>/dev/null
+	[ -d "$0" ] || exit 0
+	sleep 0.1
+done
+exit 1`
+
+// newGroup makes a control group below the test's own, which ends with the test.
 func newGroup(t testing.TB) (mount string, group *os.File) {
 	t.Helper()
 	for _, dir := range []string{"/sys/fs/cgroup/unified", "/sys/fs/cgroup"} {
@@ -108,7 +150,7 @@ func newGroup(t testing.TB) (mount string, group *os.File) {
 		}
 	}
 	if mount == "" {
-		lack(t, "a writable cgroup2 at /sys/fs/cgroup")
+		lack(t, "a writable cgroup2 at /sys/fs/cgroup, to boot systemd")
 	}
 	list, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -122,25 +164,24 @@ func newGroup(t testing.TB) (mount string, group *os.File) {
 	}
 	if unix.Access(dir+"/cgroup.kill", unix.F_OK) != nil {
 		_ = os.Remove(dir)
-		lack(t, "Linux 5.14 or later")
+		lack(t, "Linux 5.14 or later, to end a booted systemd")
 	}
-	if group, err = os.Open(dir); err != nil {
+	watch := exec.Command("sh", "-c", watcher, dir)
+	watch.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // out of reach of Ctrl-C
+	alive, err := watch.StdinPipe()
+	if err == nil {
+		err = watch.Start()
+	}
+	if err == nil {
+		group, err = os.Open(dir)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		err := errors.Join(group.Close(), os.WriteFile(dir+"/cgroup.kill", []byte("1"), 0))
-		for deadline := time.Now().Add(patience); err == nil; time.Sleep(20 * time.Millisecond) {
-			for _, g := range slices.Backward(groupsBelow(dir)) {
-				err = os.Remove(g) // the last is dir itself
-			}
-			if err == nil {
-				return
-			}
-			if time.Now().Before(deadline) {
-				err = nil
-			}
+		if err := errors.Join(group.Close(), alive.Close(), watch.Wait()); err != nil {
+			t.Errorf("end the machine in %s: %v", dir, err)
 		}
-		t.Errorf("end the machine: %v", err)
 	})
 	return mount, group
 }
@@ -165,7 +206,7 @@ func firstProcess(group string) int {
 			_, ids, _ := strings.Cut(string(status), "\nNSpid:")
 			ids, _, _ = strings.Cut(ids, "\n")
 			name, _, _ := strings.Cut(string(status), "\n")
-			if strings.HasSuffix(ids, "\t1") && (name == "Name:\tsystemd" || name == "Name:\tsleep") {
+			if strings.HasSuffix(ids, "\t1") && name == "Name:\tsystemd" {
 				pid, _ := strconv.Atoi(id)
 				return pid
 			}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -115,4 +116,13 @@ func TestVersionsAreValidAndRise(t *testing.T) {
 	f("echo >>deploy/package/version", "1.2.0+git20300103110000.HASH.dirty")
 	f("export VERSION=v1.2.1", "1.2.1")
 	says(t, host(t, dir, "sh", "-c", "! VERSION=nightly deploy/package/version"), "nightly is no version", "VERSION=1.2.0")
+}
+
+// A key that somebody left in the checkout is not shipped.
+func TestASecretIsNotPackaged(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	host(t, dir, "tar", "--strip-components=1", "-xzf", archive(t, runtime.GOARCH))
+	says(t, host(t, checkout(t), "sh", "-ec", `mkdir "$0/checkout"; cp -r deploy docs *.md LICENSE "$0/checkout"; cd "$0/checkout"
+		touch deploy/cdn/pull.key; ! deploy/package/tree ../tree ../bin/weir`, dir), "look like secrets", "deploy/cdn/pull.key")
 }

@@ -32,11 +32,18 @@ exit $status
 
 	m.Run(loop)
 	calls := slices.DeleteFunc(strings.Split(strings.TrimSpace(m.Read("/tmp/ssh.log")), "\n"), func(call string) bool { return call == "edge1 weir 1" })
-	if want := []string{"edge1 sudo 0", "edge1 weir 0", "edge2 sudo 1"}; !slices.Equal(calls, want) {
+	if want := []string{"edge1 sudo 0", "edge1 sudo 0", "edge1 weir 0", "edge2 sudo 1"}; !slices.Equal(calls, want) {
 		t.Errorf("host, command and exit code were %q, want %q", calls, want)
 	}
 	if now := mainPID(m, "weir-edge"); now == old || now == "0" {
 		t.Errorf("the edge was process %s and is %s", old, now)
 	}
 	says(t, m.Read("/etc/weir/edge.yaml"), "# mine")
+
+	// An edge whose config the new version refuses still serves, and the loop ends with it.
+	m.Run("echo 'former_key: true' >>/etc/weir/edge.yaml; rm /tmp/ssh.log; sed -i 's/^Version: .*/&+2/' next/DEBIAN/control; dpkg-deb -Znone --build next weir.deb")
+	m.Run(loop)
+	if calls := m.Read("/tmp/ssh.log"); calls != "edge1 sudo 0\nedge1 sudo 1\n" {
+		t.Errorf("after a refused config, host, command and exit code were:\n%s", calls)
+	}
 }

@@ -21,7 +21,7 @@ func TestTheInstallPageAsTyped(t *testing.T) {
 	m := Boot(t)
 	kernel := hostSettings(t)
 	m.Copy(Deb(t), "/root/")
-	m.Run("echo net.ipv4.tcp_max_syn_backlog = 12345 >/etc/sysctl.d/90-mine.conf")
+	m.Run("echo net.ipv4.tcp_max_syn_backlog = 12345 >/etc/sysctl.d/10-mine.conf")
 	const knob = "/sys/kernel/mm/transparent_hugepage/hugepages-32kB/shmem_enabled" // a plain file stands in
 	m.Run("mount -t tmpfs tmpfs /sys/kernel/mm; install -D /dev/null " + knob)
 	m.Run(install)
@@ -56,13 +56,14 @@ func TestTheInstallPageAsTyped(t *testing.T) {
 	m.Await(fmt.Sprintf("systemctl is-active weir-edge && systemctl show -P MainPID weir-edge | grep -vx %s", pid))
 
 	m.Run(key + "runuser -u weir -- test -r /etc/weir/cluster.key; runuser -u nobody -- test ! -r /etc/weir/cluster.key")
-	m.Run(change)
-	m.Await("curl -fsS localhost:9180/-/ready; find /srv/video -type f | grep .")
+	m.Run("runuser -u weir -- touch /var/lib/weir/origin/before\n" + change)
+	m.Await("curl -fsS localhost:9180/-/ready; find /srv/video -type f -newer /etc/weir/origin.yaml | grep .; test -e /srv/video/before")
 
 	recordings := m.Run("find /var/lib/weir/origin -type f | sort")
 	says(t, recordings, "/news/")
 	m.Run("touch /var/cache/weir/cached; apt remove weir; test -e /etc/weir/edge.yaml; test ! -e /usr/bin/weir")
 	says(t, m.Run("pgrep -c -u weir || true"), "0\n")
+	says(t, m.Run(install), "weir-edge is enabled but does not run: systemctl start weir-edge")
 	says(t, m.Run(purge), "stay in /var/lib/weir")
 	if left := m.Run("find /etc /usr /var/cache -xdev -path '*weir*' | sort"); left != "/etc/systemd/system/weir-origin.service.d\n"+
 		"/etc/systemd/system/weir-origin.service.d/local.conf\n/etc/weir\n/etc/weir/cluster.key\n" {
@@ -170,7 +171,9 @@ func TestWhatIsWrongIsSaidAtInstallOrStart(t *testing.T) {
 	t.Parallel()
 	m := Boot(t)
 	m.Copy(Deb(t), "/root/")
+	m.Run("sysctl -w net.core.somaxconn=100000")
 	says(t, m.Run("touch /usr/local/bin/weir; dpkg --install weir_*.deb; rm /usr/local/bin/weir"), "/usr/local/bin/weir is used instead", "remove it")
+	says(t, m.Run("sysctl net.core.somaxconn"), "= 100000") // a higher limit stays
 
 	taken := m.Listen(":8090")
 	says(t, refused(m, "systemctl start weir-edge"), "journalctl")

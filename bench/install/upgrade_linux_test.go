@@ -89,3 +89,17 @@ func TestAnUpgradeByTheArchiveDrains(t *testing.T) {
 	upgrades(t, m, install)
 	removes(t, m, "./weir_*/install --remove")
 }
+
+// An operator who changes over to the package removes the former installation, and the nodes go on.
+func TestThePackageTakesOverFromTheArchive(t *testing.T) {
+	t.Parallel()
+	m := Boot(t)
+	m.Copy(archive(t, runtime.GOARCH), "/root/")
+	m.Copy(Deb(t), "/root/")
+	m.Run("tar -xzf weir_*.tar.gz; ./weir_*/install; systemctl enable --now weir-edge; dpkg --force-confold --install weir_*.deb")
+	says(t, refused(m, "./weir_*/install"), "a package has installed weir here")
+	m.Run("./weir_*/install --remove; test -e /etc/systemd/system/multi-user.target.wants/weir-edge.service")
+	if program := m.Run("readlink /proc/" + mainPID(m, "weir-edge") + "/exe"); program != "/usr/bin/weir\n" {
+		t.Errorf("the edge runs %s", program)
+	}
+}

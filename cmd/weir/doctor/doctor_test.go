@@ -262,8 +262,8 @@ func TestThePackageSatisfiesTheDoctor(t *testing.T) {
 	m.ffmpeg("aac")
 	m.System.OpenFiles = func() (int64, error) { return 1024, nil }
 	m.set("net.core.somaxconn", "4096", "net.core.rmem_max", "212992", "net.core.wmem_max", "212992", "net.ipv4.tcp_syncookies", "0",
-		"net.netfilter.nf_conntrack_count", "7", "net.netfilter.nf_conntrack_max", "262144", knob, "[never]")
-	m.finds(4, "Notes: 3.")
+		knob, "[never]")
+	m.finds(3, "Notes: 3.")
 	lines := func(file, pattern string) [][]string {
 		text, err := os.ReadFile("../../../deploy/package/systemd/" + file)
 		if err != nil {
