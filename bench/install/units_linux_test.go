@@ -36,7 +36,7 @@ func TestTheInstallPageAsTyped(t *testing.T) {
 
 	m.Run(start)
 	says(t, m.Run("ss -Hltn | awk '{print $4}' | grep -v ^127.0.0.1: | xargs echo public:"), "public: *:8090\n")
-	m.Start("exec ffmpeg -v error -re -f lavfi -i testsrc=s=160x90:r=10 -g 10 -f hls -hls_time 1 -method PUT http://127.0.0.1:8081/ingest/news/index.m3u8")
+	m.Start("while sleep 0.2; do ffmpeg -v error -re -f lavfi -i testsrc=s=160x90:r=10 -g 10 -f hls -hls_time 1 -method PUT http://127.0.0.1:8081/ingest/news/index.m3u8 || true; done") // it ends when the origin stops
 	plays(m, "http://127.0.0.1:8090/live/news/index.m3u8")
 
 	// A reload applies a change, and refuses a wrong config.
