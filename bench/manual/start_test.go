@@ -85,6 +85,12 @@ func TestStartWithARefusedFile(t *testing.T) {
 		f(edge+"--cache-dir cache", "cache.disk.dir", "may not write to /tmp/start/cache")
 		f("origin --data locked/data", "store.dir", "may not make /tmp/start/locked/data")
 
+		m.Sh("sed -i /^weir:/d /etc/group; echo weir:x:4242: >>/etc/group; mkdir -m 0 package")
+		if _, code := m.Try("chgrp weir package"); code == 0 { // a user namespace has only one group
+			out, _ := m.Try(weir + "check package/edge.yaml")
+			m.Contains(out, "run this command with sudo")
+		}
+
 		out, _ := m.Try("weir origin --data /usr/weir")
 		m.Contains(out, "store.dir: ", "ReadWritePaths=/usr/weir")
 		if _, err := os.Stat("/usr/weir"); err == nil {

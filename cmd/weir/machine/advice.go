@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -87,6 +88,8 @@ func fileAdvice(name string, readOnly bool, own []string) string {
 		return fmt.Sprintf("user %s may not write to %s%s. Have root run: chmod u+rwx %s", who, home, owner(home), Quote(home))
 	case home != "" && err == nil:
 		return fmt.Sprintf("user %s may not write to %s%s. If only weir uses it, have root run: chown -R %s:%s %s", who, home, owner(home), who, group, Quote(home))
+	case group != serviceGroup && groupOf(cmp.Or(closed, name)) == serviceGroup: // another group would lock the service out
+		return fmt.Sprintf("only root and the service may read %s: run this command with sudo", name)
 	case closed == "/home" || closed == "/root":
 		return fmt.Sprintf("user %s may not enter %s, which systemd also hides from services. Move %s to /etc/weir or /var/lib/weir", who, closed, name)
 	case closed != "":
@@ -103,6 +106,22 @@ func grant(name, group, rights string) string {
 		return fmt.Sprintf("chmod u+%s %s", rights, Quote(name))
 	}
 	return fmt.Sprintf("chgrp %s %s && chmod g+%s %[2]s", group, Quote(name), rights)
+}
+
+// serviceGroup is the group of the package's nodes.
+const serviceGroup = "weir"
+
+// groupOf returns the name of a file's group; "" where that cannot be seen.
+func groupOf(name string) string {
+	var is unix.Stat_t
+	if unix.Stat(name, &is) != nil {
+		return ""
+	}
+	g, err := user.LookupGroupId(fmt.Sprint(is.Gid))
+	if err != nil {
+		return ""
+	}
+	return g.Name
 }
 
 func ours(name string) bool {
