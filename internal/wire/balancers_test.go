@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
-	"golang.org/x/net/http2"
 
 	"weir/internal/web"
 )
@@ -72,7 +71,7 @@ func behindABalancer(t *testing.T, o FastOptions, f func(b *balanced)) {
 type balancedClient struct {
 	net.Conn
 	in *bufio.Reader
-	h2 *http2.ClientConn
+	h2 *http.ClientConn
 }
 
 // client returns a client whose connection begins with header.
@@ -88,7 +87,8 @@ func (b *balanced) clientOn(c net.Conn, header string) *balancedClient {
 	}
 	client := &balancedClient{Conn: c, in: bufio.NewReader(c)}
 	if b.alpn == protoH2 {
-		client.h2, _ = new(http2.Transport).NewClientConn(c) // if that fails, so does the first request
+		tr := &http.Transport{ForceAttemptHTTP2: true, DialTLSContext: func(context.Context, string, string) (net.Conn, error) { return c, nil }}
+		client.h2, _ = tr.NewClientConn(b.Context(), "https", b.addr) // if that fails, so does the first request
 	}
 	return client
 }
