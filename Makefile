@@ -22,7 +22,7 @@ step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
 	crash chaos soak bench-ingest bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
-	package install uninstall installed package-check manual kubernetes
+	package install uninstall installed package-check manual kubernetes ahead
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -67,7 +67,7 @@ test: ## all that CI runs: installs what is missing, then checks, race tests, sc
 	@$(MAKE) --no-print-directory player node-tools
 	@$(MAKE) --no-print-directory check
 	@$(MAKE) --no-print-directory plain
-	@$(MAKE) --no-print-directory race
+	@$(MAKE) --no-print-directory -j2 race ahead
 	@$(MAKE) --no-print-directory scenarios
 	@$(MAKE) --no-print-directory crash
 	@$(MAKE) --no-print-directory e2e
@@ -108,6 +108,12 @@ unit: ## every package once, no race detector: quick
 race: ## every package under the race detector
 	$(call step,"race tests")
 	@go test -race -timeout 30m $(PKGS)
+
+# The race tests wait much. Meanwhile this builds, at the lowest priority, what later stages need.
+ahead:
+	@nice -n 19 go test -C bench/kubernetes -run '^$$' ./... >/dev/null
+	@if [ "$$(id -u)" = 0 ] && command -v debootstrap >/dev/null; then \
+		nice -n 19 .ci/rootfs; ARCHS=$$(go env GOARCH) DIST=bin/dist nice -n 19 deploy/package/build; fi
 
 plain: ## what would take minutes under the race detector, without it
 	$(call step,"tests of bytes moved and of many nodes")
