@@ -45,7 +45,7 @@ func TestExamplesOfTokensAreGood(t *testing.T) {
 // that an edge signs, and tokens taken back.
 func TestCommandsOfTokensWork(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(tokenRecipe(t, "--token-key", "sh")), "\n")
-	sign, revoke := tokenRecipe(t, "weir token sign", "sh"), tokenRecipe(t, "Take one back", "sh")
+	sign, revoke := tokenRecipe(t, "--url http://edge1", "sh"), tokenRecipe(t, "Take one back", "sh")
 	issue, ask := tokenRecipe(t, "Have weir sign", "yaml"), tokenRecipe(t, "Have weir sign", "sh")
 	need(t, "curl", "jq")
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

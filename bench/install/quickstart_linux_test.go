@@ -37,9 +37,10 @@ func TestTheReadmeLeadsToTheDemo(t *testing.T) {
 }
 
 // A reader who types docs/quickstart.md from top to bottom sees the channel in a page, over HTTPS, and has
-// opened no other ports than the page names.
+// opened no other ports than the page names. With the first block of docs/tokens.md, the page needs a token to play.
 func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
 	blocks := manual.UseAll(t, "docs/quickstart.md", "", "")
+	tokens := manual.Use(t, "docs/tokens.md", "sh", "systemctl reload")
 	t.Parallel()
 	need(t, "chromium", "nft")
 	m := Boot(t)
@@ -78,6 +79,11 @@ func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
 	}
 	says(t, refused(m, "sudo -u nobody cat /etc/weir/publishers.keys"), "Permission denied")
 	playInChromium(t, m, ca, page)
+
+	const plain = "https://tv.example.com/live/news/index.m3u8"
+	signed := regexp.MustCompile(`https://\S+`).FindString(m.Run(tokens))
+	m.Await("curl -sS " + plain + " | grep token_missing")
+	playInChromium(t, m, ca, strings.Replace(page, plain, signed, 1))
 }
 
 // standInForLetsEncrypt makes a test CA what the machine takes for Let's Encrypt, by its hosts file and trust store.
