@@ -32,7 +32,6 @@ const tv = "tv.example.com"
 
 // The cases run at once, whatever -parallel says: they mostly wait.
 func TestACME(t *testing.T) {
-	t.Parallel()
 	var all sync.WaitGroup
 	for name, f := range map[string]func(*testing.T){
 		"TenEdgesPlaceOneOrder":        acmeTenEdgesPlaceOneOrder,
