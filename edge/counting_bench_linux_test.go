@@ -33,7 +33,7 @@ import (
 // edge's clock. An edge that counts and one that does not answer them in turns of 20 requests, so that both
 // meet the same machine; the result is the median over the pairs of turns.
 //
-//	go test ./edge -run '^$' -bench Counting -benchtime 5000x
+//	go test ./edge -run '^$' -bench Counting -benchtime 3000x
 func BenchmarkCounting(b *testing.B) {
 	for _, c := range []struct {
 		name, file, contentType string
