@@ -71,6 +71,17 @@ func (pub *publication) warnIfSilent(now time.Time) {
 	}
 }
 
+// noteIgnoredMPD logs once that MPDs keep coming for a channel of HLS playlists that stands still. The first few say
+// nothing: an encoder that pushes both begins with its MPD.
+func (pub *publication) noteIgnoredMPD() {
+	if !pub.silent {
+		return
+	}
+	if pub.ignoredMPDs++; pub.ignoredMPDs == 5 {
+		pub.log.Warn("DASH push is ignored, since the channel came by HLS, RTMP or SRT before: push under another name, or remove the channel first (weir channel remove)")
+	}
+}
+
 // noteResumed is called when a segment is about to be published. It notes when publishing resumes after
 // all renditions were silent.
 func (pub *publication) noteResumed(now time.Time) {
@@ -81,7 +92,7 @@ func (pub *publication) noteResumed(now time.Time) {
 	}
 	pub.resumed = now
 	if pub.silent {
-		pub.silent = false
+		pub.silent, pub.ignoredMPDs = false, 0
 		pub.log.Info("channel publishes again")
 	}
 }

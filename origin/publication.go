@@ -60,6 +60,7 @@ type publication struct {
 	lastPush        time.Time
 	stateAt         time.Time // when state was set last; zero: never
 	silent          bool      // nothing was published for long, which has been logged
+	ignoredMPDs     int       // that were pushed since then
 	closed          bool
 	leaving         bool              // the process shuts down: no segment waits for more to come
 	sealed          bool              // its final state is recorded: nothing more is published

@@ -333,6 +333,7 @@ func (c *channel) applyMPD(path string, m *dash.Manifest, now time.Time) bool {
 	}
 	c.streams.manifests[path] = m
 	if c.pub.listed() {
+		c.pub.noteIgnoredMPD()
 		return false
 	}
 	c.pub.lastPush = now
