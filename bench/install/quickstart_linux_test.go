@@ -44,7 +44,12 @@ func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
 	t.Parallel()
 	need(t, "chromium", "nft")
 	m := Boot(t)
-	m.Copy(Deb(t), "/root/")
+	m.Run("useradd -m reader && echo 'reader ALL=NOPASSWD: ALL' >/etc/sudoers.d/reader")
+	m.Copy(Deb(t), "/home/reader/")
+	typed := func(block string) string { // by a user with sudo, for whom /etc/weir is closed
+		m.Write("/home/reader/block", block)
+		return m.Run("cd /home/reader && runuser -u reader -- bash -euo pipefail block")
+	}
 	ca := standInForLetsEncrypt(t, m)
 
 	configs := []string{"origin.yaml", "edge.yaml"}
@@ -64,7 +69,7 @@ func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
 			m.Await("journalctl -u weir-origin | grep 'WARN.*refused.*key'")
 			m.Start("KEY=" + regexp.MustCompile(`(?m)^[0-9a-f]{40}$`).FindString(printed) + "\n" + b.Text)
 		default:
-			printed += m.Run(b.Text)
+			printed += typed(b.Text)
 		}
 	}
 	if !strings.Contains(printed, "#EXTM3U") || !regexp.MustCompile(`(?m)^news +live`).MatchString(printed) {
@@ -81,7 +86,7 @@ func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
 	playInChromium(t, m, ca, page)
 
 	const plain = "https://tv.example.com/live/news/index.m3u8"
-	signed := regexp.MustCompile(`https://\S+`).FindString(m.Run(tokens))
+	signed := regexp.MustCompile(`https://\S+`).FindString(typed(tokens))
 	m.Await("curl -sS " + plain + " | grep token_missing")
 	playInChromium(t, m, ca, strings.Replace(page, plain, signed, 1))
 }
