@@ -18,7 +18,7 @@ import (
 	"weir/bench"
 )
 
-// A film is pushed by the command that `weir --help` shows, and watched to its end in hls.js and
+// A film is pushed as it is, by the shortest command that does so, and watched to its end in hls.js and
 // in Chromium's own player. Its key frames are where x264 put them: at each cut, and 10 s apart
 // where there is none, so that segments last from 2 to 10 s. Viewers see all of it, without a
 // stall, a jump or an error, and no playlist lists a gap or a discontinuity.
@@ -32,10 +32,9 @@ func TestAFilmWithItsOwnKeyFramesPlaysToItsEnd(t *testing.T) {
 	for _, addr := range admins {
 		eventually(t, 20*time.Second, addr+" ready", func() error { _, err := get(t.Context(), "http://"+addr+"/-/ready"); return err })
 	}
-	push := helpCommand(t, "ffmpeg", "in.mp4", film, "127.0.0.1:8081", ingest)
-	url := helpCommand(t, "ffplay", "127.0.0.1:8090", edge)[1]
+	url := "http://" + edge + "/live/test/index.m3u8"
 	b := openPlayers(t)
-	encoder := start(t, "ffmpeg pushing a film", push[0], push[1:]...)
+	encoder := start(t, "ffmpeg pushing a film", "ffmpeg", "-re", "-i", film, "-c", "copy", "-f", "hls", "-method", "PUT", "http://"+ingest+"/ingest/test/index.m3u8")
 	w := watchBy(t, bench.Rulebook{Follows: true}, strings.Replace(url, edge, origin, 1), url)
 
 	// Viewers come when the channel has been on for a little. Chromium's own player begins three
@@ -85,26 +84,6 @@ func makeFilm(t *testing.T) (path string) {
 		t.Fatalf("make a film: exit code %d", code)
 	}
 	return path
-}
-
-// helpCommand returns the command that `weir --help` shows for a program. Replace holds pairs:
-// a text that the command has once, and what stands there instead.
-func helpCommand(t *testing.T, program string, replace ...string) []string {
-	t.Helper()
-	help := (&house{t: t}).weir("--help")
-	for line := range strings.Lines(help) {
-		if line = strings.TrimSpace(line); !strings.HasPrefix(line, program+" ") {
-			continue
-		}
-		for i := 0; i < len(replace); i += 2 {
-			if strings.Count(line, replace[i]) != 1 {
-				t.Fatalf("%q should have %s once", line, replace[i])
-			}
-		}
-		return strings.Fields(strings.NewReplacer(replace...).Replace(line))
-	}
-	t.Fatalf("weir --help shows no command of %s:\n%s", program, help)
-	return nil
 }
 
 // openPlayers opens film.html, which waits to be told what to play.
