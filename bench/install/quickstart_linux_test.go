@@ -44,11 +44,11 @@ func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
 	t.Parallel()
 	need(t, "chromium", "nft")
 	m := Boot(t)
-	m.Run("useradd -m reader && echo 'reader ALL=NOPASSWD: ALL' >/etc/sudoers.d/reader")
-	m.Copy(Deb(t), "/home/reader/")
+	m.Run("useradd -m -d /srv/reader reader && echo 'reader ALL=NOPASSWD: ALL' >/etc/sudoers.d/reader")
+	m.Copy(Deb(t), "/srv/reader/")
 	typed := func(block string) string { // by a user with sudo, for whom /etc/weir is closed
-		m.Write("/home/reader/block", block)
-		return m.Run("cd /home/reader && runuser -u reader -- bash -euo pipefail block")
+		m.Write("/srv/reader/block", block)
+		return m.Run("cd /srv/reader && runuser -u reader -- bash -euo pipefail block")
 	}
 	ca := standInForLetsEncrypt(t, m)
 
