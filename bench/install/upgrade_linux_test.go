@@ -103,3 +103,26 @@ func TestThePackageTakesOverFromTheArchive(t *testing.T) {
 		t.Errorf("the edge runs %s", program)
 	}
 }
+
+// With the spare of docs/install.md, a lone edge's port answers between its old and its new process.
+func TestASpareServesDuringAnUpgrade(t *testing.T) {
+	upgrade := step(t, "weir-spare")
+	t.Parallel()
+	m := withDeb(t)
+	m.Run(`dpkg-deb --raw-extract weir_*.deb next
+		sed -i 's/^Version: .*/&+1/' next/DEBIAN/control
+		dpkg-deb -Znone --build next weir.deb
+		sed -i 's/^listen: .*/listen: :80\nshare_port: true/' /etc/weir/edge.yaml
+		systemctl start weir-edge
+		mkdir /etc/systemd/system/weir-edge.service.d
+		printf '[Service]\nExecStartPre=curl -sS http://127.0.0.1/\n' >/etc/systemd/system/weir-edge.service.d/ask.conf
+		systemctl daemon-reload`) // the new edge starts only if somebody answers after the old one has gone
+	old := mainPID(m, "weir-edge")
+	m.Run(upgrade)
+	if now := mainPID(m, "weir-edge"); now == old || now == "0" {
+		t.Errorf("the edge was process %s and is %s", old, now)
+	}
+	if spare := mainPID(m, "weir-spare"); spare != "0" {
+		t.Errorf("the spare still runs, as process %s", spare)
+	}
+}
