@@ -68,15 +68,9 @@ func TestStartWithARefusedFile(t *testing.T) {
 			_, fix, _ := strings.Cut(out, "root run: ")
 			fix, _, _ = strings.Cut(fix, "\n")
 			m.Sh(fix)
-			m.Start(weir + command + " --listen :8000")
-			m.Eventually("the node listens after "+fix, func() error {
-				c, err := net.Dial("tcp", "127.0.0.1:8000")
-				if err == nil {
-					err = c.Close()
-				}
-				return err
-			})
-			m.Processes[len(m.Processes)-1].Stop(syscall.SIGKILL)
+			node := m.Start("exec " + weir + command) // without exec its shell would end first, and leave the ports taken
+			m.Eventually("the node is ready after "+fix, func() error { return missingFrom(node.Log(), "msg=ready") })
+			node.Stop(syscall.SIGKILL)
 		}
 		const edge = "edge --origin http://127.0.0.1:8080 "
 		f(edge+"--origin-key key", "origin_key_file", "may not read /tmp/start/key (owner root, mode 0000)")

@@ -87,7 +87,7 @@ func fileAdvice(name string, readOnly bool, own []string) string {
 	case home != "" && ours(home) && unix.Access(home, unix.R_OK|unix.W_OK|unix.X_OK) != nil:
 		return fmt.Sprintf("user %s may not write to %s%s. Have root run: chmod u+rwx %s", who, home, owner(home), Quote(home))
 	case home != "" && err == nil:
-		return fmt.Sprintf("user %s may not write to %s%s. If only weir uses it, have root run: chown -R %s:%s %s", who, home, owner(home), who, group, Quote(home))
+		return fmt.Sprintf("user %s may not write to %s%s. If only weir uses it, have root run: chown -R %s:%s %s && chmod u+rwx %[6]s", who, home, owner(home), who, group, Quote(home))
 	case group != serviceGroup && groupOf(cmp.Or(closed, name)) == serviceGroup: // another group would lock the service out
 		return fmt.Sprintf("only root and the service may read %s: run this command with sudo", name)
 	case closed == "/home" || closed == "/root":
