@@ -19,7 +19,7 @@ listen: :8080
 
 # Load balancers that begin each connection to listen and tls.listen with a header of
 # the PROXY protocol (version 1 or 2), which has the client's address. They must send
-# it, and nobody else may: docs/balancers.md.  (live)
+# it; weir refuses it from other addresses: docs/balancers.md.  (live)
 #proxy_protocol: [10.0.0.0/24]
 
 # The same as listen over TLS, on a port of its own, beside listen or (listen: none) alone.

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// playsTheDemo runs weir demo as nobody, in a folder where nothing else is.
+// playsTheDemo runs weir demo as the user "nobody", in an empty folder.
 func playsTheDemo(t *testing.T, m *Machine) {
 	t.Helper()
 	m.Run(`for tool in go node npm git make ffmpeg systemctl; do if command -v $tool; then exit 1; fi; done`)

@@ -118,7 +118,7 @@ func TestVersionsAreValidAndRise(t *testing.T) {
 	says(t, host(t, dir, "sh", "-c", "! VERSION=nightly deploy/package/version"), "nightly is no version", "VERSION=1.2.0")
 }
 
-// A key that somebody left in the checkout is not shipped.
+// make package does not ship a key file that lies in the checkout.
 func TestASecretIsNotPackaged(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -116,7 +116,7 @@ func TestASpareServesDuringAnUpgrade(t *testing.T) {
 		systemctl start weir-edge
 		mkdir /etc/systemd/system/weir-edge.service.d
 		printf '[Service]\nExecStartPre=curl -sS http://127.0.0.1/\n' >/etc/systemd/system/weir-edge.service.d/ask.conf
-		systemctl daemon-reload`) // the new edge starts only if somebody answers after the old one has gone
+		systemctl daemon-reload`) // the new edge starts only if the spare answers after the old one has gone
 	old := mainPID(m, "weir-edge")
 	m.Run(upgrade)
 	if now := mainPID(m, "weir-edge"); now == old || now == "0" {

@@ -128,7 +128,7 @@ func (b *balanced) awaitOpen(want int64) {
 // Tokens, limits and counts see the viewer, not the balancer; also when fasthttp has the connection for a request.
 func TestABalancerTellsTheViewersAddress(t *testing.T) {
 	behindABalancer(t, FastOptions{}, func(b *balanced) {
-		silent, _ := dialRaw(b.T, b.addr) // holds up nobody
+		silent, _ := dialRaw(b.T, b.addr) // it must not delay the next connection
 		viewer := b.client(viewerHeader)
 		for _, body := range []string{"", "for fasthttp", ""} {
 			if got := b.address(viewer, body); got != "192.0.2.1:40000" {

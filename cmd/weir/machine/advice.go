@@ -26,7 +26,7 @@ const (
 )
 
 // Advice returns what to do about each port and file that the system refused this process in err, a sentence for
-// each. Own are the directories that the node writes to and shares with nobody.
+// each. Own are the directories that only this node writes to.
 func Advice(err error, own ...string) (lines []string) {
 	add := func(line string) {
 		if line != "" && !slices.Contains(lines, line) {

@@ -17,7 +17,7 @@ type breaker struct {
 	key     string    // of the latest request that went without the shield: its owner is checked next
 	skipped time.Time // when that was
 
-	closed context.Context // done once the breaker opens; nil: nobody has asked for it yet
+	closed context.Context // done once the breaker opens; nil: no request has needed it yet
 	cancel context.CancelFunc
 }
 
