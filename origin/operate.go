@@ -208,6 +208,13 @@ type StreamInfo struct {
 	GoneAt         time.Time        `json:"gone_at,omitzero"`     // when the last of its media expire; zero: its playlists are still served
 	Renditions     []RenditionInfo  `json:"renditions"`
 	Warnings       []advice.Warning `json:"warnings"` // about the encoder's settings
+
+	// Only for a channel that has named encoders, or whose origin has a peer.
+	Encoders []EncoderInfo `json:"encoders,omitempty"`
+	OnAirWhy string        `json:"on_air_why,omitempty"` // why the encoder on air is, as a clause: "a stalled"
+	OnAirAt  time.Time     `json:"on_air_since,omitzero"`
+	Pinned   string        `json:"pinned,omitempty"` // the encoder that [Origin.Switch] made the preferred one
+	Role     string        `json:"role,omitempty"`   // "leader": this origin decides what is published; "follower": its peer does
 }
 
 // RenditionInfo is one rendition of a [StreamInfo].

@@ -71,6 +71,7 @@ type Options struct {
 	MaxChannels int                   // channels that may exist at once; more are refused with 503. 0: 1000
 	MaxUpload   int64                 // bytes of one pushed file; more is 413. 0: 64 MiB
 	Store       *Store                // nil: memory only
+	Peer        *Peer                 // nil: the origin is alone
 	Memory      int64                 // bytes of memory for uploads, media and pushed playlists together. 0: 1 GiB
 	Slab        *spool.Slab           // buffers of uploads; all that is allocated from it counts against Memory. nil: a new one
 	Log         *slog.Logger          // nil: discard
@@ -117,6 +118,15 @@ type Channel struct {
 	// a channel waits for. None: those that a pushed multivariant playlist names, or whatever is
 	// pushed within a moment.
 	Renditions []string
+	// Encoders names the encoders that push to NAME@ENCODER, the preferred one first. None: the
+	// encoder on air stays there while it is healthy.
+	Encoders []string
+	// ReturnAfter is how long a preferred encoder has to be healthy before it takes over from a
+	// healthy one. 0: 30 s.
+	ReturnAfter time.Duration
+	// Silent is for how long an encoder's sound may be silence before another one takes over.
+	// 0: 30 s; negative: for ever.
+	Silent time.Duration
 }
 
 // environment is what all channels of an origin share.

@@ -15,4 +15,8 @@ const (
 	// viewers. The tag alone does not, because FFmpeg writes it whenever it is stopped. With a DELETE it ends
 	// the channel's renditions that have published nothing since its MediaDate.
 	MediaEnd = "Media-End"
+
+	// MediaFault, with a playlist, says what is wrong with the newest media: "black", "frozen", "silent", or "slate"
+	// if no input works. The origin then prefers another encoder of the channel.
+	MediaFault = "Media-Fault"
 )

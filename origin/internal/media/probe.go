@@ -76,6 +76,7 @@ type Probe struct {
 	Independent   bool    // a decoder can start with this segment
 	FrameRate     float64 // frames per second; 0: fragments do not tell
 	KeyFrames     []cmaf.KeyFrame
+	Sound         Sound
 	Outline       *cmaf.Outline // of fragments, until Complete is called
 	Captions      *Captions     // of WebVTT; nil: they cannot be read
 	FromFFmpeg    bool          // FFmpeg made it
@@ -86,6 +87,17 @@ type Probe struct {
 	ParameterSets []byte        // of a transport stream, with start codes; nil: it has none
 	LacksSets     *mpegts.Info  // of a transport stream without the parameter sets that decoders need, for adding them; nil: it has them
 }
+
+// Sound says what can be heard of a segment, as far as that shows without decoding it.
+type Sound uint8
+
+// The kinds of sound.
+const (
+	SoundUnknown Sound = iota // it has no audio track, or its samples cannot be judged
+	SoundPresent
+	SoundMissing // it has an audio track without samples
+	SoundSilent  // its samples are too small to hold anything but silence
+)
 
 // Complete sets what fragments tell only together with their init segment, once. It reads no media:
 // Inspect did, when the upload ended and no lock was held.
