@@ -255,8 +255,12 @@ func fitForH2(s *tls.ConnectionState) bool {
 	return false
 }
 
-// Shutdown stops accepting, lets handshakes end for a second, and goes on as [Fast.Shutdown]. Clients of
-// HTTP/2 are sent GOAWAY.
+// How long Shutdown waits for handshakes. A stop has a deadline, and needs its time for the responses under way. A
+// reload has none.
+const lastHandshakesOfStop, lastHandshakesOfReload = time.Second, 5 * time.Second
+
+// Shutdown stops accepting, lets handshakes end for a second, or for five if ctx has no deadline, and goes on as
+// [Fast.Shutdown]. Clients of HTTP/2 are sent GOAWAY; a new connection has up to 2 s for its first request before.
 func (t *TLS) Shutdown(ctx context.Context) error {
 	t.mu.Lock()
 	if !t.closed {
@@ -269,6 +273,10 @@ func (t *TLS) Shutdown(ctx context.Context) error {
 		_ = ln.Close()
 		<-served
 	}
-	t.hands.finish(ctx, time.Second)
+	patience := lastHandshakesOfReload
+	if _, ok := ctx.Deadline(); ok {
+		patience = lastHandshakesOfStop
+	}
+	t.hands.finish(ctx, patience)
 	return t.fast.Shutdown(ctx)
 }

@@ -146,7 +146,7 @@ func (g *Group) Adopt(c Conn) error {
 func (g *Group) Connections() int { return int(g.open.Load()) }
 
 // Drain closes idle connections, waits for the exchanges under way, and ends the loops. A connection that
-// has sent nothing yet counts as under way for its first 5 s. It is called once.
+// has sent nothing yet counts as under way for its first 5 s, or 2 s with HTTP/2. It is called once.
 func (g *Group) Drain() {
 	g.closing.Store(true)
 	for g.open.Load() > 0 || g.workers.Load() > 0 {

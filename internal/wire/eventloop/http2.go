@@ -179,6 +179,10 @@ func (h *http2) cut(why error) {
 	h.loop.hangUp(h.c)
 }
 
+// http2Youth is how long a loop that drains waits for a connection's first request before it sends GOAWAY. Clients
+// do not always retry that request. It is shorter than youth, since the connection still lingers afterwards.
+const http2Youth = 2 * time.Second
+
 // check ends what has taken too long.
 func (h *http2) check(now time.Time) {
 	l, c := h.loop, h.c
@@ -206,7 +210,7 @@ func (h *http2) check(now time.Time) {
 		err := &h2.Error{Code: h2.ProtocolError, Reason: "a frame or a header did not arrive in time"}
 		h.Fail(err)
 		l.HTTP2.Failed(c.remote, err)
-	case l.closing.Load():
+	case l.closing.Load() && (!c.young || idle >= http2Youth):
 		h.GoAway()
 	case len(h.Streams()) > 0:
 	case idle > l.IdleTimeout, !h.Established() && idle > l.HeaderTimeout:
@@ -246,10 +250,18 @@ func (h *http2) checkStreams(now time.Time, excused bool) {
 // lingerFor is how long a connection stays open at least after its last frame, unless the client closes it.
 const lingerFor = time.Second
 
+// unused reports whether the connection ends before its first request, by no fault of its client. Then the server's
+// half stays open while it lingers. A client that has just chosen it retries after GOAWAY, but Go's fails the request
+// if it finds a new connection closed.
+func (h *http2) unused() bool { return h.c.young && !h.Failed() }
+
 // linger closes the connection when the client has taken all, or takes it too slowly. If it were closed before,
 // the client's next WINDOW_UPDATE would have the kernel reset it, and throw the end of a response away.
 func (h *http2) linger(waited time.Duration) {
 	if h.lingered += waited; h.c.socket.queued() == 0 && h.lingered >= lingerFor || h.tooSlow(waited) {
+		if h.unused() {
+			h.c.tls.closeWrite()
+		}
 		h.loop.hangUp(h.c)
 	}
 }

@@ -133,7 +133,10 @@ func (h *http2) send(gather bool) {
 	switch {
 	case errno != 0:
 		h.cut(errno)
-	case h.Over() && !c.tls.full():
+	case !h.Over() || c.tls.full():
+	case h.unused():
+		h.lingers, h.looked = true, l.now
+	default:
 		if c.tls.closeWrite(); !c.tls.full() {
 			c.socket.closeWrite()
 			h.lingers, h.looked = true, l.now

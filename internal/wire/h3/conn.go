@@ -21,6 +21,10 @@ const (
 	// linger is how long a draining connection must have sent nothing before it is closed. Closing a QUIC
 	// connection discards what the client has not read yet, so the client gets time to do it first.
 	linger = time.Second
+
+	// youth is how long after its handshake a connection may send its first request to a server that drains.
+	// Clients do not always retry that request.
+	youth = 2 * time.Second
 )
 
 // A conn is one connection and its exchanges.
@@ -30,6 +34,8 @@ type conn struct {
 	limits  *Limits // when it began
 	ctx     context.Context
 	abandon context.CancelCauseFunc
+	young   context.Context // done at the first request, after youth, or with the connection
+	mature  context.CancelFunc
 
 	mu        sync.Mutex // guards what follows
 	active    int        // exchanges
@@ -44,11 +50,13 @@ type conn struct {
 func newConn(s *Server, qc *quic.Conn) *conn {
 	c := &conn{s: s, qc: qc, limits: &s.settings.Load().Limits, idleSince: time.Now()}
 	c.ctx, c.abandon = context.WithCancelCause(qc.Context())
+	c.young, c.mature = context.WithTimeout(c.ctx, youth)
 	return c
 }
 
 // serve returns when the connection has ended and its handlers have returned.
 func (c *conn) serve() {
+	defer c.mature()
 	if c.qc.ConnectionState().TLS.DidResume {
 		c.s.metrics.resumed.Inc()
 	}
@@ -62,6 +70,7 @@ func (c *conn) serve() {
 	c.timer = time.AfterFunc(c.limits.IdleTimeout, c.expire)
 	c.mu.Unlock()
 	defer context.AfterFunc(c.s.draining, func() {
+		<-c.young.Done()
 		c.mu.Lock()
 		if !c.over {
 			c.timer.Reset(linger) // also time for requests that were sent before the GOAWAY arrived to be rejected
@@ -122,6 +131,7 @@ func (c *conn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.mu.Lock()
 	c.active++
 	c.mu.Unlock()
+	c.mature()
 	if abandoned := serveExchange(c, w, r); !c.end(abandoned) {
 		c.punish()
 	}

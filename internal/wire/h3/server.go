@@ -109,7 +109,7 @@ func (s *Server) Serve(socket net.PacketConn) error {
 		qc, err := ln.Accept(s.draining)
 		if err != nil {
 			_ = ln.Close() // refuses the handshakes under way
-			s.refuseQueued(ln)
+			s.serveQueued(ln)
 			if s.draining.Err() != nil {
 				return nil
 			}
@@ -141,15 +141,15 @@ func (s *Server) listen(socket net.PacketConn) (*quic.Listener, error) {
 	return ln, nil
 }
 
-// refuseQueued closes the connections that a closed listener still holds, so that their clients go
-// elsewhere at once.
-func (s *Server) refuseQueued(ln *quic.Listener) {
+// serveQueued serves the connections that a closed listener still holds. Their handshakes are complete, so their
+// first requests are on the way.
+func (s *Server) serveQueued(ln *quic.Listener) {
 	for {
 		qc, err := ln.Accept(context.Background())
 		if err != nil {
 			return
 		}
-		closeWith(qc, http3.ErrCodeNoError)
+		s.running.Go(func() { s.serve(qc) })
 	}
 }
 
@@ -164,7 +164,7 @@ func (s *Server) serve(qc *quic.Conn) {
 
 // Shutdown stops accepting, tells clients to send no more requests (GOAWAY) and waits for the exchanges
 // under way. When ctx is done before they are, it ends their contexts with [adapter.ErrShutdown], closes
-// their connections and returns ctx's error.
+// their connections and returns ctx's error. A new connection has up to 2 s for its first request before GOAWAY.
 func (s *Server) Shutdown(ctx context.Context) (err error) {
 	s.mu.Lock()
 	s.drain()

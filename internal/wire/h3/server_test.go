@@ -321,3 +321,27 @@ func TestShutdownCutsWhatOutlastsIt(t *testing.T) {
 		t.Errorf("%v clients are counted as gone", n)
 	}
 }
+
+// A player that has connected just before a stop gets its response.
+func TestShutdownServesTheFirstRequestOfANewConnection(t *testing.T) {
+	t.Parallel()
+	for try := 1; ; try++ { // a busy machine may take longer than a connection counts as new
+		s := start(t, Options{})
+		fresh, used := s.dial(nil), s.dial(nil)
+		if status := used.status("/"); status != 200 {
+			t.Fatalf("status %d", status)
+		}
+		reaches(t, "both connections", s.metrics.open, 2)
+		stopped := make(chan struct{})
+		go func() { defer close(stopped); s.stop() }()
+		eventually(t, "the used connection to be dismissed", func() bool { return used.qc.Context().Err() != nil })
+		time.Sleep(100 * time.Millisecond) // for a GOAWAY to arrive, if one was sent
+		status := fresh.status("/")
+		if <-stopped; status == 200 {
+			return
+		}
+		if try == 5 {
+			t.Fatalf("status %d", status)
+		}
+	}
+}
