@@ -174,6 +174,23 @@ ingest:
     # a tenth of a segment; elsewhere changes are seen at once.
     poll: 1s
 
+# A pair of origins: both publish what is pushed to either, under the same names and
+# numbers, so that viewers do not notice the loss of one. See docs/redundancy.md.
+peer:
+  # Where the other origin connects; not opened without origins. All media cross
+  # this port, encrypted. It answers only an origin that has the key.
+  listen: :8082
+  # The peer.listen of the other origin, as HOST:PORT. Or those of both, so that one
+  # file serves both: each finds out which entry is itself. Names are looked up for
+  # each connection, and need not resolve yet when weir starts. To join or leave a
+  # pair takes a restart.                                                (live)
+  #origins: [origin1:8082, origin2:8082]
+  # The key that both origins have (openssl rand -hex 32); required with origins.
+  # Whoever has it can read and publish every channel. Up to four lines, of which
+  # any that both have will do. To change the key, add the new one on both and
+  # reload, then delete the old one on both and reload.                  (live)
+  #key_file: peer.key
+
 # Where published media are kept.
 store:
   # For media of all channels together. A channel needs about
@@ -259,6 +276,11 @@ channels:
     # it is published without, and the log says which are missing. Empty: those
     # that the encoder's own multivariant playlist names (-master_pl_name).
     renditions: []
+    # Where several encoders push one channel, to /ingest/CHANNEL@NAME/: their names,
+    # the preferred one first, as in [a, b]. The channel returns to it when it has
+    # been healthy for return_after, for one more discontinuity. Empty: the encoder on
+    # air stays there until it fails. Encoders that are not listed come last. (live)
+    encoders: []
     # What weir itself reads, the preferred input first; the next one takes over when
     # it fails. docs/channels.md has recipes. None: an encoder pushes the channel.
     #   srt://HOST:9000 rtmp://HOST/live/x rtsp://CAMERA/1 http://HOST/x.m3u8
@@ -291,10 +313,11 @@ channels:
     black: auto
     # The same for pictures that do not change; auto: 30s.                  (live)
     frozen: auto
-    # And for silence; auto: 30s.                                           (live)
+    # And for silence; auto: 30s. It also says when another encoder takes over from
+    # one that pushes silence: off for channels that are silent on purpose.  (live)
     silent: auto
-    # How long a preferred input has to be healthy before the channel fails back to
-    # it from a healthy backup.                                             (live)
+    # How long a preferred input or encoder has to be healthy before the channel
+    # fails back to it from a healthy backup.                               (live)
     return_after: 30s
     # true: the next input is read too, so that viewers see it at once when it is
     # needed. false saves its bandwidth, and costs them some seconds.        (live)

@@ -80,7 +80,8 @@ func (c *Origin) check(s *source) {
 	s.limits(c.Ingest.Publishers, c.Ingest.MaxUpload)
 	c.checkEncoder(s)
 	c.Admin.check(s)
-	s.apart(listener{"listen", c.Listen}, listener{"ingest.rtmp", c.Ingest.reached(c.Ingest.RTMP)}, listener{"tls.listen", c.TLS.Listen}, listener{"ingest.listen", c.Ingest.Address()}, listener{"admin.listen", c.Admin.Listen})
+	c.checkPeer(s)
+	s.apart(c.listeners()...)
 }
 
 func (s *source) channel(key, dir string, ch Channel) {
@@ -115,7 +116,10 @@ func (s *source) channel(key, dir string, ch Channel) {
 	s.lowLatency(key, ch, own)
 	s.encoding(key, &ch, own)
 	if own("renditions") {
-		s.renditions(key+".renditions", ch.Renditions)
+		s.distinct(key+".renditions", ch.Renditions)
+	}
+	if own("encoders") {
+		s.distinct(key+".encoders", ch.Encoders)
 	}
 }
 
@@ -140,7 +144,8 @@ func (s *source) lowLatency(key string, ch Channel, own func(...string) bool) {
 	}
 }
 
-func (s *source) renditions(key string, names []string) {
+// distinct reports the names that a list has twice.
+func (s *source) distinct(key string, names []string) {
 	for i, name := range names {
 		if j := slices.Index(names, name); j < i {
 			s.badf(item(key, i), "%s is given twice, first as %s", name, item(key, j))

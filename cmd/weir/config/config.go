@@ -36,6 +36,7 @@ type Origin struct {
 	TLS       TLS       `yaml:"tls"`
 	Access    Access    `yaml:"access"`
 	Ingest    Ingest    `yaml:"ingest"`
+	Peer      Peer      `yaml:"peer"`
 	Store     Store     `yaml:"store"`
 	Channels  Channels  `yaml:"channels"`
 	Encoder   Encoder   `yaml:"encoder"`
@@ -141,6 +142,7 @@ type Channel struct {
 	AdMarkers      string        `yaml:"ad_markers" enum:"daterange,original,both"`
 	Memory         Size          `yaml:"memory" min:"0B" max:"16TiB"`
 	Renditions     []string      `yaml:"renditions" kind:"rendition"`
+	Encoders       []string      `yaml:"encoders" kind:"encoder" words:"true" live:"true"`
 
 	Encoding `yaml:",embed"`
 }

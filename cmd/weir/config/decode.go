@@ -50,6 +50,7 @@ func decode(text []byte, into any, s *source) {
 var (
 	yamlLine   = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 	yamlParser = regexp.MustCompile(`^did not find expected (node content|',' or|'-' indicator|key|<)`)
+	yamlAt     = regexp.MustCompile(`^[^#"']*(: +|- +|\[ *|, *)@`)
 	yamlAnchor = regexp.MustCompile(`^unknown anchor '(.*)' referenced`)
 )
 
@@ -71,6 +72,10 @@ func (s *source) syntax(text []byte, err error) {
 		line = 1 + strings.Count(before, "\n")
 	}
 	s.broken = true
+	if lines := strings.Split(string(text), "\n"); yamlAt.MatchString(lines[min(max(line, 1), len(lines))-1]) {
+		s.badAt(max(line, 1), "", "not YAML: a value cannot begin with @ (encoders are named without it, as in encoders: [a, b])")
+		return
+	}
 	s.badAt(max(line, 1), "", `not YAML: %s (indent by spaces; quote values that hold ": " or " #" and, within {} and [], values that begin with ":")`, msg)
 }
 

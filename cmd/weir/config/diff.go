@@ -27,6 +27,12 @@ func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 			out[i].Live = out[i].Live && out[i].Key != "ingest.keys_file"
 		}
 	}
+	// An origin joins or leaves a pair by a restart.
+	if a, ok := any(old).(*Origin); ok && a.Peer.On() != any(new).(*Origin).Peer.On() {
+		for i := range out {
+			out[i].Live = out[i].Live && !strings.HasPrefix(out[i].Key, "peer.")
+		}
+	}
 	// Whether gossip is encrypted at all, and whether there is any, is decided when it begins.
 	if a, ok := any(old).(*Edge); ok && (a.Cluster.Secret == "") != (any(new).(*Edge).Cluster.Secret == "") {
 		for i := range out {
@@ -106,7 +112,7 @@ func (c *Channels) entry(name string) Channel {
 	if !ok {
 		e = c.Defaults
 	}
-	e.Encoding = c.Defaults.Encoding
+	e.Encoding, e.Encoders = c.Defaults.Encoding, c.Defaults.Encoders
 	e.Input = nil // only entries inherit it
 	return e
 }

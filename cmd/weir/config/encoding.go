@@ -273,7 +273,7 @@ func (s *source) tuning(key string, ch *Channel, own func(...string) bool) {
 // checkChannelsWithoutInput warns of keys that need an input. A publisher by RTMP or SRT is one, but there is no other
 // to fail over to.
 func (c *Origin) checkChannelsWithoutInput(s *source) {
-	unused := []string{"standby", "return_after"}
+	unused := []string{"standby"}
 	if c.Ingest.RTMP == "" && c.Ingest.SRT.Listen == "" {
 		unused = append(unused, "start", "end", "on_air", "stall")
 	}
@@ -282,6 +282,11 @@ func (c *Origin) checkChannelsWithoutInput(s *source) {
 			if key := "channels." + channel + "." + name; len(c.Channels.Named[channel].Input) == 0 && s.given(key) {
 				s.warnf(key, "does nothing: the channel has no input that weir reads")
 			}
+		}
+	}
+	for _, channel := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+		if key, ch := "channels."+channel+".return_after", c.Channels.Named[channel]; len(ch.Input)+len(ch.Encoders) == 0 && s.given(key) {
+			s.warnf(key, "does nothing: the channel has no input that weir reads, and prefers none of its encoders (channels.%s.encoders)", channel)
 		}
 	}
 }

@@ -33,6 +33,9 @@ func (c *Origin) readFiles(s *source) {
 	if f := c.Encoder.KeyFile; f != "" {
 		c.Encoder.Key = readSecret(s, "encoder.key_file", f, minSecret)
 	}
+	if f := c.Peer.KeyFile; f != "" {
+		c.Peer.Keys = readWith(s, "peer.key_file", f, ParseClusterSecrets)
+	}
 	c.TLS.readFiles(s)
 	c.Admin.readFiles(s)
 }

@@ -93,7 +93,7 @@ func ParseClusterSecrets(file string, text []byte) ([]string, error) {
 		}
 		out = append(out, secret)
 		if len(out) == maxClusterSecrets+1 {
-			return errorf("more than %d secrets: take those away that no edge uses any more", maxClusterSecrets)
+			return errorf("more than %d secrets: take those away that no node uses any more", maxClusterSecrets)
 		}
 		return nil
 	})

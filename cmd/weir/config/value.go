@@ -39,6 +39,8 @@ var kinds = map[string]kind{
 	"listen":    {"an address to listen on, as in :8080 or 127.0.0.1:8080", asIs(checkListen)},
 	"hostport":  {"a host and port, as in edge2.example:7946", asIs(checkHostPort)},
 	"seed":      {"a host and port, as in edge2.example:7946, or a name of SRV records, as in _gossip._tcp.edges.example", asIs(checkSeed)},
+	"peer":      {peerExample, asIs(checkPeerAddress)},
+	"encoder":   {encoderExample, asIs(checkEncoderName)},
 	"url":       {urlExample, asIs(checkURL)},
 	"public":    {publicExample, publicOrigin},
 	"weborigin": {"the origin of a page, as in https://player.example or https://*.example.com", webOrigins},

@@ -268,10 +268,14 @@ func originAccess(a config.Access, log *slog.Logger) origin.Access {
 }
 
 func originChannel(c config.Channel) origin.Channel {
+	silent := config.Fault(c.Silent, usualSilent)
+	if silent == 0 { // off
+		silent = -1
+	}
 	return origin.Channel{TargetDuration: c.TargetDuration, Window: c.Window, Retention: c.Retention,
 		HoldFor: c.Hold, NoParts: !c.LowLatency, PartTarget: c.PartTarget, BlockFor: c.BlockFor, DVR: c.DVR, DVRMax: int64(c.DVRMax), EndWithEncoder: c.EndWithEncoder,
 		AdMarkers: map[string]origin.AdMarkers{config.AdMarkersOriginal: origin.AdOriginal, config.AdMarkersBoth: origin.AdBoth}[c.AdMarkers],
-		Memory:    int64(c.Memory), Renditions: c.Renditions}
+		Memory:    int64(c.Memory), Renditions: c.Renditions, Encoders: c.Encoders, ReturnAfter: c.ReturnAfter, Silent: silent}
 }
 
 func originChannels(named map[string]config.Channel) map[string]origin.Channel {
