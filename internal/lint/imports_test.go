@@ -170,7 +170,7 @@ var fences = []fence{
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},
 	{path: "github.com/golang-jwt/jwt/v5", places: []string{"token"}, tests: true},
 	{path: "github.com/go-jose/go-jose/v4", places: []string{"token/keyset.go", "token/jwe.go"}, tests: true}, // the second opinion of the fuzzers
-	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"cmd/weir/config/countries.go"}},
+	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"cmd/weir/config/files.go"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/cmaf"}, tests: true},
 	{path: "github.com/asticode/go-astits", places: []string{"internal/mpegts"}, tests: true},
