@@ -94,6 +94,7 @@ func apiRoutesAnswer(m *Machine, purge string) {
 	bodies := map[string]string{
 		"PUT /channels/{channel}/encoder":     `{"input": ["test"], "on_air": false}`,
 		"POST /channels/{channel}/dateranges": `{"id": "break-7"}`,
+		"POST /channels/{channel}/switch":     `{"auto": true}`,
 		"POST /vod":                           `{"asset": "other", "channel": "news"}`,
 		"POST /purge":                         `{"everything": true}`,
 		"POST /revocations":                   `{"subject": "bob", "lift": true}`,
@@ -115,7 +116,7 @@ func apiRoutesAnswer(m *Machine, purge string) {
 		case path == "/tokens":
 			command = `curl -sS -H "Authorization: Bearer $SECRET"`
 		}
-		if strings.HasSuffix(path, "/dateranges") {
+		if strings.HasSuffix(path, "/dateranges") || strings.HasSuffix(path, "/switch") {
 			channel = "news"
 		}
 		path = strings.NewReplacer("{channel}", channel, "{asset}", "bulletin", "{member}", "edge2", "{id}", purge,

@@ -79,6 +79,8 @@ func TestWordsAreCompleted(t *testing.T) {
 	f("check -q a.yaml ", "files")
 	f("check --kind edge -- -", "files")
 	f("channel show ", "words")
+	f("channel sw", "words switch")
+	f("channel switch news --au", "words --auto")
 }
 
 func flagNames(command string) (names []string) {

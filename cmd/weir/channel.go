@@ -13,10 +13,11 @@ import (
 
 type channelCmd struct {
 	List      channelListCmd   `cmd:"" help:"List the channels and their states."`
-	Show      channelShowCmd   `cmd:"" help:"Show one channel: its renditions, gaps and date ranges."`
+	Show      channelShowCmd   `cmd:"" help:"Show one channel: its encoders, renditions, gaps and date ranges."`
 	Add       channelAddCmd    `cmd:"" help:"Have weir read and encode a channel, or change how it does."`
 	Start     channelStartCmd  `cmd:"" help:"Start a channel again that was stopped."`
 	Stop      channelStopCmd   `cmd:"" help:"Stop encoding a channel: its playlists stand still."`
+	Switch    channelSwitchCmd `cmd:"" help:"Put another of a channel's encoders on air."`
 	End       channelEndCmd    `cmd:"" help:"End a channel: viewers play to its end, uploads are refused."`
 	Resume    channelResumeCmd `cmd:"" help:"Accept uploads again for a channel that was ended."`
 	Remove    channelRemoveCmd `cmd:"" help:"Remove a channel and its media at once."`
@@ -31,6 +32,9 @@ type channelListCmd struct {
 func (channelListCmd) Help() string {
 	return `Asks a running origin. A channel without renditions was ended, and all its media are deleted; uploads
 under its name are refused until it is resumed or removed.
+
+ON AIR names the input or encoder that viewers see. "backup" marks an encoder that stands in for the
+preferred one, "no backup left" a channel whose other encoders have all failed.
 
 Examples:
   weir channel list
@@ -68,8 +72,21 @@ func (c *channelListCmd) Run(ctx context.Context, e env) error {
 	return t.print(e.out)
 }
 
-// onAir says which input viewers see of a channel that weir encodes, or why none.
+// onAir says what viewers see of a channel, and what is unusual about its encoders.
 func onAir(c *api.Channel) string {
+	if marks := marksOf(c.Failover); len(marks) > 0 {
+		return sourceOf(c) + " (" + strings.Join(marks, ", ") + ")"
+	}
+	return sourceOf(c)
+}
+
+// sourceOf names the encoder on air, or the input of a channel that weir encodes, or says why there is none.
+func sourceOf(c *api.Channel) string {
+	if c.Failover != nil {
+		if on := c.Failover.OnAir(); on != nil && on.Name != "" {
+			return "encoder " + on.Name
+		}
+	}
 	switch {
 	case c.Encoder == nil:
 		return "what is pushed"
@@ -105,9 +122,20 @@ func published(c *api.Channel, now time.Time) string {
 }
 
 type channelShowCmd struct {
-	Name          string `arg:"" help:"The channel."`
+	Name          string `arg:"" channel:"" help:"The channel."`
 	Command       bool   `help:"Print the FFmpeg commands that run for it, without secrets."`
 	operatorFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (channelShowCmd) Help() string {
+	return `For a channel with several encoders it tells which is on air, since when and why, and the health of each:
+healthy, faulty (media come, but with the fault shown) or stalled (none come). On a pair of origins it also
+tells to which origin each encoder pushes, and which origin leads: the one that decides what both publish.
+
+Examples:
+  weir channel show news
+  weir channel show news --json | jq -r '.failover.encoders[] | select(.on_air) | .name'`
 }
 
 // Run implements the command.
@@ -134,6 +162,7 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 	t := newTable()
 	t.line("channel", x.Name)
 	t.line("state", stateOf(&x, now))
+	addFailover(t, &x, now)
 	if !x.GoneAt.IsZero() {
 		t.line("media gone", at(x.GoneAt, now))
 	}
@@ -146,6 +175,11 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 	}
 	if err := t.print(e.out); err != nil {
 		return err
+	}
+	if x.Failover != nil {
+		if err := printPushes(e, &x, now); err != nil {
+			return err
+		}
 	}
 	if x.Encoder != nil {
 		if err := printEncoder(e, x.Encoder, now); err != nil {
@@ -210,7 +244,7 @@ func lengthOf(d *api.DateRange) string {
 }
 
 type channelEndCmd struct {
-	Name          string `arg:"" help:"The channel."`
+	Name          string `arg:"" channel:"" help:"The channel."`
 	operatorFlags `embed:""`
 }
 
@@ -233,7 +267,7 @@ func (c *channelEndCmd) Run(ctx context.Context, e env) error {
 }
 
 type channelResumeCmd struct {
-	Name          string `arg:"" help:"The channel."`
+	Name          string `arg:"" channel:"" help:"The channel."`
 	operatorFlags `embed:""`
 }
 
@@ -253,7 +287,7 @@ func (c *channelResumeCmd) Run(ctx context.Context, e env) error {
 }
 
 type channelRemoveCmd struct {
-	Name          string `arg:"" help:"The channel."`
+	Name          string `arg:"" channel:"" help:"The channel."`
 	Yes           bool   `short:"y" help:"Confirm: required on a terminal."`
 	operatorFlags `embed:""`
 }
@@ -300,7 +334,7 @@ func (f *operatorFlags) change(e env, do func(*api.Client) (api.Channel, error),
 }
 
 type dateRangeCmd struct {
-	Name      string         `arg:"" help:"The channel."`
+	Name      string         `arg:"" channel:"" help:"The channel."`
 	ID        string         `name:"id" required:"" help:"Its ID, unique in the channel. Attributes are added to one that exists."`
 	Class     string         `help:"What kind it is, as in com.example.ad."`
 	Start     when           `placeholder:"TIME" help:"When it starts: 2026-11-25T20:15:00Z, now, +30s, -10s. Required for a new one."`

@@ -1,17 +1,22 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"weir/cmd/weir/api"
 )
 
 type channelAddCmd struct {
-	Name          string   `arg:"" help:"The channel."`
+	Name          string   `arg:"" channel:"" help:"The channel."`
 	Input         []string `required:"" sep:"none" placeholder:"INPUT" help:"What to read: a URL, publish, test or slate. May be repeated: the next one takes over when one fails."`
 	Ladder        []string `sep:"," placeholder:"LADDER" help:"copy (default), 1080p and everything below it, audio, or a list, as in 720p,480p:1Mbit/s."`
 	Codec         string   `placeholder:"CODEC" complete:"h264,hevc,av1" help:"h264 (default), hevc or av1."`
@@ -54,7 +59,7 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 }
 
 type channelStartCmd struct {
-	Name          string `arg:"" help:"The channel."`
+	Name          string `arg:"" channel:"" help:"The channel."`
 	operatorFlags `embed:""`
 }
 
@@ -65,7 +70,7 @@ func (c *channelStartCmd) Run(ctx context.Context, e env) error {
 }
 
 type channelStopCmd struct {
-	Name          string `arg:"" help:"The channel."`
+	Name          string `arg:"" channel:"" help:"The channel."`
 	operatorFlags `embed:""`
 }
 
@@ -84,6 +89,151 @@ func (c *channelStopCmd) Run(ctx context.Context, e env) error {
 		func(api.Channel) string {
 			return fmt.Sprintf("%s is stopped: weir channel start %s goes on with it.", c.Name, c.Name)
 		})
+}
+
+type channelSwitchCmd struct {
+	Name          string `arg:"" name:"channel" help:"The channel, or CHANNEL@ENCODER."`
+	Encoder       string `arg:"" optional:"" help:"The encoder to put on air: b, if it pushes to /ingest/news@b/."`
+	Auto          bool   `help:"Undo a switch: channels.*.encoders decides again which encoder is preferred."`
+	operatorFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (channelSwitchCmd) Help() string {
+	return `The encoder must be healthy. It goes on air at the next segment boundary, after one discontinuity, and is
+pinned as the preferred one until --auto: if it fails another takes over, and it returns when it has been
+healthy for return_after. Either origin of a pair takes the command.
+
+Examples:
+  weir channel switch news b --admin-token /etc/weir/admin.token
+  weir channel switch news@b --admin-token /etc/weir/admin.token
+  weir channel switch news --auto --admin-token /etc/weir/admin.token`
+}
+
+// Run implements the command.
+func (c *channelSwitchCmd) Run(ctx context.Context, e env) error {
+	name, encoder, err := c.target()
+	if err != nil {
+		return usageError{err}
+	}
+	return c.change(e, func(client *api.Client) (api.Channel, error) {
+		return client.Switch(ctx, name, api.SwitchRequest{Encoder: encoder, Auto: c.Auto})
+	}, func(x api.Channel) string {
+		if c.Auto {
+			return name + " has no pinned encoder: channels.*.encoders and the encoders' health decide which is on air."
+		}
+		when := "goes on air at the next segment boundary"
+		if x.Failover != nil && slices.ContainsFunc(x.Failover.Encoders, func(p api.Push) bool { return p.OnAir && p.Name == encoder }) {
+			when = "is on air"
+		}
+		return fmt.Sprintf("Encoder %s of %s %s.\nIt is the preferred one until weir channel switch %[2]s --auto.", encoder, name, when)
+	})
+}
+
+// target returns the channel and the encoder that the arguments name; with --auto there is no encoder.
+func (c *channelSwitchCmd) target() (name, encoder string, err error) {
+	name, joined, _ := strings.Cut(c.Name, "@")
+	encoder = strings.TrimPrefix(strings.TrimPrefix(c.Encoder, name+"@"), "@")
+	switch {
+	case name == "":
+		return "", "", errors.New("name the channel too, as in weir channel switch news b")
+	case joined != "" && encoder != "" && joined != encoder:
+		return "", "", fmt.Errorf("%s and %s are two encoders: name only the one to put on air, as in weir channel switch %s %[2]s", joined, encoder, name)
+	}
+	encoder = cmp.Or(encoder, joined)
+	switch {
+	case c.Auto && encoder != "":
+		return "", "", fmt.Errorf("--auto takes no encoder: type weir channel switch %s --auto, or weir channel switch %[1]s %s", name, encoder)
+	case !c.Auto && encoder == "":
+		return "", "", fmt.Errorf("name the encoder to put on air, or give --auto: weir channel show %s lists the encoders", name)
+	}
+	return name, encoder, nil
+}
+
+// ingestName matches what follows /ingest/ in the URL of a named encoder.
+var ingestName = regexp.MustCompile(`^([\w-]+)@([\w-]+)$`)
+
+// checkChannelArgument refuses news@b for an argument with the tag channel:"". Dropping the @b would end or remove
+// a whole channel for an operator who meant one of its encoders.
+func checkChannelArgument(k *kong.Context) error {
+	for _, arg := range k.Selected().Positional {
+		if !arg.Tag.Has("channel") {
+			continue
+		}
+		if m := ingestName.FindStringSubmatch(arg.Target.String()); m != nil {
+			return usageError{fmt.Errorf("%s is encoder %s of channel %s, and %s is about a whole channel: type %[3]s in its place\n"+
+				"To change the encoder on air: weir channel switch %[3]s ENCODER", m[0], m[2], m[1], k.Selected().FullPath())}
+		}
+	}
+	return nil
+}
+
+// marksOf returns what is unusual about a channel's encoders, each in a word or three.
+func marksOf(f *api.Failover) (marks []string) {
+	if f == nil || f.OnAir() == nil {
+		return nil
+	}
+	on := f.OnAir()
+	if f.OnBackup {
+		marks = append(marks, "backup")
+	} else if f.Pinned != "" && f.Pinned == on.Name {
+		marks = append(marks, "pinned")
+	}
+	if on.Health != api.Healthy {
+		marks = append(marks, on.Health)
+	}
+	if f.BackupLost {
+		marks = append(marks, "no backup left")
+	}
+	return marks
+}
+
+// addFailover adds lines to t that tell which encoder is on air and why, and which origin leads.
+func addFailover(t *table, c *api.Channel, now time.Time) {
+	if f := c.Failover; f != nil {
+		if f.OnAir() == nil {
+			t.line("on air", "no encoder")
+		} else {
+			t.line("on air", onAir(c))
+			t.line("on air since", at(f.Since, now))
+			if f.Why != "" {
+				t.line("because", f.Why)
+			}
+		}
+		if f.Pinned != "" {
+			t.line("pinned", fmt.Sprintf("encoder %s, until weir channel switch %s --auto", f.Pinned, c.Name))
+		}
+	}
+	if c.Role != "" {
+		t.line("leader", whichOrigin(c.Role == api.Follower))
+	}
+}
+
+// printPushes lists a channel's encoders. One that pushes to both origins has two lines.
+func printPushes(e env, c *api.Channel, now time.Time) error {
+	fmt.Fprintln(e.out)
+	t := newTable("ENCODER", "PUSHES TO", "ROLE", "HEALTH", "SINCE", "FAULT")
+	for _, p := range c.Failover.Encoders {
+		role, since := "standby", "-"
+		if p.OnAir {
+			role = "on air"
+		}
+		if p.Preferred {
+			role += ", preferred"
+		}
+		if !p.Since.IsZero() {
+			since = ago(p.Since, now)
+		}
+		t.line(cmp.Or(p.Name, "(no name)"), whichOrigin(p.Remote), role, p.Health, since, dash(p.Fault))
+	}
+	return t.print(e.out)
+}
+
+func whichOrigin(peer bool) string {
+	if peer {
+		return "the other origin"
+	}
+	return "this origin"
 }
 
 // printEncoder tells what weir has FFmpeg do for a channel.

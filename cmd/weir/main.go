@@ -95,6 +95,9 @@ func run(ctx context.Context, e env, args []string) (code int) {
 		fmt.Fprintf(e.err, "weir: %s\nTry: %s\n", text, hint)
 		return exitUsage
 	}
+	if err := checkChannelArgument(k); err != nil {
+		return verdict(e.err, err)
+	}
 	return verdict(e.err, out.after(k.Run()))
 }
 
@@ -176,7 +179,7 @@ type commands struct {
 	Encode  encodeCmd   `cmd:"" help:"Run an encoder, which has FFmpeg encode channels and pushes them to origins."`
 	Origin  originCmd   `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
 	Edge    edgeCmd     `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
-	Channel channelCmd  `cmd:"" help:"List, end, resume and remove the channels of an origin, mark ad breaks."`
+	Channel channelCmd  `cmd:"" help:"List, end, resume and remove the channels of an origin, switch encoders, mark ad breaks."`
 	Cluster clusterCmd  `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
 	Session sessionCmd  `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
 	Viewers audienceCmd `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`

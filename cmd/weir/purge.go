@@ -70,7 +70,7 @@ func noWildcard(url string) error {
 }
 
 type purgeChannelCmd struct {
-	Name       string `arg:"" help:"The channel."`
+	Name       string `arg:"" channel:"" help:"The channel."`
 	purgeFlags `embed:""`
 }
 

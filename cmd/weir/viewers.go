@@ -25,7 +25,7 @@ import (
 const watchInterval = 2 * time.Second
 
 type audienceCmd struct {
-	Channel string `arg:"" optional:"" help:"Only this channel, as in news or /vod/film, with its renditions and countries."`
+	Channel string `arg:"" optional:"" channel:"" help:"Only this channel, as in news or /vod/film, with its renditions and countries."`
 	Watch   bool   `xor:"when" help:"Show it anew every 2 s until interrupted; with --json, one line each time."`
 	Days    bool   `xor:"when" help:"Show the peak, the hours watched and the bytes sent of each day (UTC) instead."`
 	From    string `placeholder:"DAY" help:"With --days: the first day, as in 2026-12-01 (default: 30 days before the last)."`

@@ -50,7 +50,7 @@ func printAssets(e env, all []api.Asset) error {
 }
 
 type vodCutCmd struct {
-	Channel string `arg:"" help:"The channel."`
+	Channel string `arg:"" channel:"" help:"The channel."`
 	Asset   string `arg:"" help:"Name of the new asset: a-z, 0-9, - and _."`
 	Start   when   `placeholder:"TIME" help:"Start: 2026-11-25T20:15:00Z, now, -2h (default: the oldest media that are kept)."`
 	End     when   `placeholder:"TIME" help:"End (default: now)."`

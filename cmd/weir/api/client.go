@@ -91,6 +91,12 @@ func (c *Client) Resume(ctx context.Context, name string) (a Channel, err error)
 	return a, err
 }
 
+// Switch pins one of a channel's encoders, or unpins it, and returns the channel.
+func (c *Client) Switch(ctx context.Context, name string, r SwitchRequest) (a Channel, err error) {
+	_, err = c.ask(ctx, http.MethodPost, channelPath(name)+"/switch", r, &a)
+	return a, err
+}
+
 // Remove removes a channel.
 func (c *Client) Remove(ctx context.Context, name string) (a Channel, err error) {
 	_, err = c.ask(ctx, http.MethodDelete, channelPath(name), nil, &a)

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -66,7 +67,53 @@ type Channel struct {
 	LastPush       time.Time   `json:"last_push,omitzero"`
 	Bytes          int64       `json:"bytes"` // memory of its media
 	Renditions     []Rendition `json:"renditions"`
-	Encoder        *Encoder    `json:"encoder,omitempty"` // nil: an external encoder pushes the channel
+	Encoder        *Encoder    `json:"encoder,omitempty"`  // nil: an external encoder pushes the channel
+	Failover       *Failover   `json:"failover,omitempty"` // nil: one encoder without a name pushes to a lone origin
+	Role           string      `json:"role,omitempty"`     // Leader or Follower; "": the origin has no peer
+}
+
+// The roles of an origin of a pair, for one channel.
+const (
+	Leader   = "leader"   // it decides what is published
+	Follower = "follower" // its peer does
+)
+
+// Failover says which of the encoders that push a [Channel] is on air, and how the others are.
+type Failover struct {
+	Encoders   []Push    `json:"encoders"`
+	Why        string    `json:"why,omitempty"`    // the encoder on air is, as a clause: "a stalled"
+	Since      time.Time `json:"since,omitzero"`   // when it went on air
+	Pinned     string    `json:"pinned,omitempty"` // the encoder that an operator has switched to
+	OnBackup   bool      `json:"on_backup"`        // another encoder than the preferred one is on air
+	BackupLost bool      `json:"backup_lost"`      // the channel has backups, and none is healthy
+}
+
+// OnAir returns the push that viewers see; nil: none.
+func (f *Failover) OnAir() *Push {
+	if i := slices.IndexFunc(f.Encoders, func(p Push) bool { return p.OnAir }); i >= 0 {
+		return &f.Encoders[i]
+	}
+	return nil
+}
+
+// Healthy is the health of a [Push] that can go on air.
+const Healthy = "healthy"
+
+// A Push is what one encoder sends to one origin. An encoder that pushes to both origins of a pair has two.
+type Push struct {
+	Name      string    `json:"name"`   // what follows the @ in the encoder's URL; "": it has no name
+	Remote    bool      `json:"remote"` // it goes to the peer of the origin that answers
+	OnAir     bool      `json:"on_air"`
+	Preferred bool      `json:"preferred"`       // it is pinned, or else the first in the config
+	Health    string    `json:"health"`          // healthy, faulty or stalled
+	Fault     string    `json:"fault,omitempty"` // what is wrong, in a few words
+	Since     time.Time `json:"since,omitzero"`  // when its health last changed
+}
+
+// A SwitchRequest has exactly one of its fields.
+type SwitchRequest struct {
+	Encoder string `json:"encoder,omitempty"` // to pin and put on air
+	Auto    bool   `json:"auto,omitempty"`    // to unpin: the config decides again
 }
 
 // An Encoder is what weir has FFmpeg do for a [Channel]. No secret is in it.

@@ -57,7 +57,7 @@ func (noEncoder) SetOnAir(string, bool) error               { return nil }
 // Who may do what: reading is free on this machine, changing never.
 func TestAPIRequiresAdminToken(t *testing.T) {
 	calls := []string{"GET " + api.ChannelsPath, "GET " + api.ChannelsPath + "/x", "DELETE " + api.ChannelsPath + "/x", "POST " + api.ChannelsPath + "/x/end",
-		"POST " + api.ChannelsPath + "/x/resume", "GET " + api.ChannelsPath + "/x/dateranges", "POST " + api.ChannelsPath + "/x/dateranges",
+		"POST " + api.ChannelsPath + "/x/resume", "POST " + api.ChannelsPath + "/x/switch", "GET " + api.ChannelsPath + "/x/dateranges", "POST " + api.ChannelsPath + "/x/dateranges",
 		"PUT " + api.ChannelsPath + "/x/encoder", "DELETE " + api.ChannelsPath + "/x/encoder", "POST " + api.ChannelsPath + "/x/start", "POST " + api.ChannelsPath + "/x/stop",
 		"GET " + api.AssetsPath, "POST " + api.AssetsPath, "DELETE " + api.AssetsPath + "/x"}
 	o, err := origin.New(origin.Options{})

@@ -16,7 +16,7 @@ import (
 	"weir/playlist"
 )
 
-// channelAPI lists, ends, resumes and removes channels, and adds date ranges to them.
+// channelAPI lists, ends, resumes and removes channels, switches their encoders and adds date ranges.
 type channelAPI struct{ encoderAPI }
 
 // ChannelRoutes returns the API about the channels of an origin, and about what its encoder does.
@@ -28,6 +28,7 @@ func ChannelRoutes(o *origin.Origin, e Encoder) []Route {
 		{one, map[string]Call{http.MethodGet: a.show, http.MethodDelete: a.do(a.remove)}},
 		{one + "/end", map[string]Call{http.MethodPost: a.do(a.end)}},
 		{one + "/resume", map[string]Call{http.MethodPost: a.do(a.resume)}},
+		{one + "/switch", map[string]Call{http.MethodPost: a.switchEncoder}},
 		{one + "/dateranges", map[string]Call{http.MethodGet: a.ranges, http.MethodPost: a.addRange}},
 	}...)
 }
@@ -98,7 +99,7 @@ func channelOf(s origin.StreamInfo) api.Channel {
 	c := api.Channel{
 		Name: s.Channel, State: s.State.String(), StateSince: s.StateSince, GoneAt: s.GoneAt, Complete: s.Ended,
 		TargetDuration: api.Seconds(s.TargetDuration), LowLatency: s.PartTarget > 0, PartTarget: api.Seconds(s.PartTarget), Since: s.Since, LastPush: s.LastPush, Bytes: s.Bytes,
-		Renditions: []api.Rendition{},
+		Renditions: []api.Rendition{}, Failover: failoverOf(&s), Role: s.Role,
 	}
 	for _, r := range s.Renditions {
 		c.Renditions = append(c.Renditions, api.Rendition{
