@@ -28,6 +28,8 @@ type Segment struct {
 	Timed bool
 	// Duration is that of all complete frames.
 	Duration time.Duration
+	// Sound is also set with an error: it is missing in a segment that has only tags.
+	Sound cmaf.Sound
 }
 
 // Inspect reads a segment of size bytes that may be in several pieces of memory: at returns the
@@ -44,11 +46,15 @@ func Inspect(size int64, at func(off int64) []byte) (Segment, error) {
 		}
 		off = next
 	}
+	if off > 0 && off == size {
+		s.Sound = cmaf.SoundMissing
+	}
 	first, off := r.sync(off)
 	if first.Size == 0 {
 		return s, errors.New("packed audio: no audio frame")
 	}
 	samples := 0
+	var meter Meter
 	for frames := 0; off < size; frames++ {
 		if frames == maxFrames {
 			return s, errors.New("packed audio: more than 65536 frames")
@@ -65,10 +71,11 @@ func Inspect(size int64, at func(off int64) []byte) (Segment, error) {
 		whole := off+int64(f.Size) <= size
 		if whole && (frames > 0 || f.Format != MPEG || !r.contents(off, f)) {
 			samples += f.Samples
+			meter.add(f)
 		}
 		off += int64(f.Size)
 	}
-	s.Track.Timescale = 90000
+	s.Track.Timescale, s.Sound = 90000, meter.Sound()
 	first.Describe(&s.Track)
 	s.Duration = time.Duration(samples) * time.Second / time.Duration(first.SampleRate)
 	return s, nil

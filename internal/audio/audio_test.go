@@ -46,7 +46,7 @@ func TestPackedAudioIsDescribed(t *testing.T) {
 	f := func(file, codec string, rate, channels, samples int) {
 		t.Helper()
 		p := sample(t, file)
-		want := Segment{Track: cmaf.Track{Kind: cmaf.Audio, Codec: codec, SampleRate: rate, Channels: channels, Timescale: 90000}}
+		want := Segment{Track: cmaf.Track{Kind: cmaf.Audio, Codec: codec, SampleRate: rate, Channels: channels, Timescale: 90000}, Sound: cmaf.SoundPresent}
 		want.Duration = time.Duration(samples) * time.Second / time.Duration(rate)
 		check := func(got Segment, err error) {
 			t.Helper()

@@ -1,6 +1,9 @@
 package cmaf
 
-import "fmt"
+import (
+	"encoding/binary"
+	"fmt"
+)
 
 // nonSync is sample_is_non_sync_sample (ISO 14496-12 8.8.3.1).
 const nonSync = 1 << 16
@@ -14,6 +17,7 @@ type share struct {
 	untold  uint64 // number of samples whose duration it does not
 	samples int
 	first   firstSample
+	sizes   FrameSizes // of the samples whose size the fragment tells
 }
 
 // firstSample is the first sample of a share.
@@ -56,6 +60,7 @@ func parseMoof(p []byte, at int64) ([]share, error) {
 				have.told += t.told
 				have.untold += t.untold
 				have.samples += t.samples
+				have.sizes.merge(t.sizes)
 				return nil
 			}
 		}
@@ -178,6 +183,14 @@ func (t *traf) addRun(f fields) error {
 		t.first = first
 	}
 	t.samples += int(n)
+	switch {
+	case flags&0x200 != 0:
+		for i := sizeAt; i < len(samples.p); i += size {
+			t.sizes.Add(1, uint64(binary.BigEndian.Uint32(samples.p[i:])))
+		}
+	case t.hasSize:
+		t.sizes.Add(uint64(n), uint64(t.size))
+	}
 	switch {
 	case duration:
 		for range n {

@@ -35,11 +35,12 @@ type Segment struct {
 	Independent bool
 	FrameRate   float64 // in frames a second, not rounded; 0: not told, or no video
 	Keys        []KeyFrame
+	Sound       Sound
 }
 
 // Outline gathers what the fragments of a media segment say by themselves, as the bytes flow
 // by. It is made when the bytes are there; the init segment that completes it may come
-// later. It holds at most some 300 KB, whatever the segment. It is for one goroutine.
+// later. It holds at most some 400 KB, whatever the segment. It is for one goroutine.
 type Outline struct {
 	scan   Scanner
 	chunks []outlined
@@ -87,7 +88,7 @@ func (o *Outline) add(c outlined) {
 
 // Segment completes the outline by what the init segment says.
 func (o *Outline) Segment(init *Init) Segment {
-	var s Segment
+	s := Segment{Sound: o.sound(init)}
 	lead := o.leading(init)
 	if lead == nil || lead.Timescale == 0 {
 		return s

@@ -41,6 +41,8 @@ type Info struct {
 	// Sets are the parameter sets of the first video track, with start codes (ITU-T H.264
 	// annex B). They are a copy, and nil if there are none or more than 4 KiB.
 	Sets []byte
+
+	audio []audioTrack // for a Scanner
 }
 
 // Inspect reads a segment. What is no transport stream, has no program map or no media in
@@ -86,6 +88,9 @@ func InspectPieces(size int64, at func(off int64) []byte) (info *Info, err error
 	for _, t := range tracks {
 		if t.track.Kind == cmaf.Video {
 			t.track.FrameRate = span.frameRate(t.track.FrameRate, t.pid)
+		}
+		if t.track.Kind == cmaf.Audio {
+			info.audio = append(info.audio, audioTrack{pid: t.pid, measured: t.stream == adts && !t.encrypted})
 		}
 		t.track.Guessed = !t.described
 		info.Tracks = append(info.Tracks, t.track)

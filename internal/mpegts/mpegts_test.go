@@ -236,6 +236,7 @@ func TestSampleEncryptedStreamsAreDescribed(t *testing.T) {
 			t.Fatal(err)
 		}
 		secret := retype(t, p, types)
+		want.audio[0].measured = false // the sizes of encrypted frames are not taken for silence
 		if got, err := Inspect(secret); err != nil || bytes.Equal(p, secret) || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, %v\nwant %+v", file, got, err, want)
 		}

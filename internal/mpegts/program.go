@@ -14,6 +14,7 @@ type track struct {
 	pid         uint16
 	stream      stream
 	track       cmaf.Track
+	encrypted   bool // by SAMPLE-AES; set only for AAC
 	described   bool
 	independent bool   // the first unit is a key frame
 	lacks       bool   // it would be, with parameter sets
@@ -84,6 +85,7 @@ func tracksOf(pmt *astits.PMTData) []*track {
 	for _, es := range pmt.ElementaryStreams {
 		t := &track{pid: es.ElementaryPID, track: cmaf.Track{ID: uint32(es.ElementaryPID), Timescale: 90000}}
 		t.stream, t.track.Kind, t.track.Codec = streamOf(es)
+		t.encrypted = es.StreamType == encryptedADTS
 		if t.stream == other || len(tracks) == maxTracks {
 			continue
 		}

@@ -2,6 +2,7 @@ package mpegts
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"weir/internal/cmaf"
@@ -13,9 +14,9 @@ const (
 	noted   = 8    // bytes of a NAL unit, its mark included, that tell what it is
 )
 
-// A Scanner finds the key frames of a segment as its bytes flow by: it looks at the header of
-// every packet, and at media only as far as they tell what a picture is. It holds no media.
-// It is for one goroutine.
+// A Scanner finds the key frames and the sound of a segment as its bytes flow by: it looks at the
+// header of every packet, and at media only as far as they tell what a picture is, or how large an
+// audio frame. It holds no media. It is for one goroutine.
 type Scanner struct {
 	pid    uint16
 	stream stream
@@ -36,6 +37,9 @@ type Scanner struct {
 	pending [noted + packetSize]byte // what of the picture was not looked at yet
 	left    int
 	units   int
+
+	audio   []audioTrack
+	audible bool // one of them has sound
 }
 
 // verdict is what is known of the picture under way.
@@ -50,7 +54,7 @@ const (
 
 // NewScanner returns a Scanner for a segment of which Inspect says what info does.
 func NewScanner(info *Info) *Scanner {
-	s := &Scanner{}
+	s := &Scanner{audio: slices.Clone(info.audio)}
 	for _, t := range info.Tracks {
 		if t.Kind == cmaf.Video {
 			s.pid, s.stream, s.video = uint16(t.ID), streamOfCodec(t.Codec), true
@@ -98,7 +102,7 @@ func (s *Scanner) Write(p []byte) {
 // Segment says what was found, once all bytes were written; info is what Inspect said.
 func (s *Scanner) Segment(info *Info) cmaf.Segment {
 	s.end()
-	is := cmaf.Segment{Start: info.FirstPTS, End: info.FirstPTS, Timed: len(info.Tracks) > 0, Independent: info.StartsIndependent, Keys: s.keys}
+	is := cmaf.Segment{Start: info.FirstPTS, End: info.FirstPTS, Timed: len(info.Tracks) > 0, Independent: info.StartsIndependent, Keys: s.keys, Sound: s.sound()}
 	if !s.clock.known {
 		return is
 	}
@@ -133,7 +137,11 @@ func (s *Scanner) frame(info *Info, span time.Duration) time.Duration {
 func (s *Scanner) packet(b []byte) {
 	at := s.pos
 	s.pos += packetSize
-	if b[0] != syncByte || uint16(b[1]&0x1f)<<8|uint16(b[2]) != s.pid || b[1]&0x80 != 0 || b[3]&0x10 == 0 {
+	pid := uint16(b[1]&0x1f)<<8 | uint16(b[2])
+	if !s.audible && (pid != s.pid || !s.video) {
+		s.listen(b, pid)
+	}
+	if b[0] != syncByte || pid != s.pid || b[1]&0x80 != 0 || b[3]&0x10 == 0 {
 		return
 	}
 	body, random := b[4:], false

@@ -89,14 +89,14 @@ type Probe struct {
 }
 
 // Sound says what can be heard of a segment, as far as that shows without decoding it.
-type Sound uint8
+type Sound = cmaf.Sound
 
 // The kinds of sound.
 const (
-	SoundUnknown Sound = iota // it has no audio track, or its samples cannot be judged
-	SoundPresent
-	SoundMissing // it has an audio track without samples
-	SoundSilent  // its samples are too small to hold anything but silence
+	SoundUnknown = cmaf.SoundUnknown // it has no audio track, or its samples cannot be judged
+	SoundPresent = cmaf.SoundPresent
+	SoundMissing = cmaf.SoundMissing // it has an audio track without samples
+	SoundSilent  = cmaf.SoundSilent  // its samples are too small to hold anything but silence
 )
 
 // Complete sets what fragments tell only together with their init segment, once. It reads no media:
@@ -111,6 +111,7 @@ func (p *Probe) Complete(init *cmaf.Init) {
 
 func (p *Probe) setSegment(s cmaf.Segment) {
 	p.Start, p.End, p.Timed, p.Independent, p.FrameRate, p.KeyFrames = s.Start, s.End, s.Timed, s.Independent, s.FrameRate, s.Keys
+	p.Sound = s.Sound
 }
 
 // Inspect probes a complete payload without copying its media.
@@ -176,7 +177,7 @@ func inspectAudio(b *spool.Buffer, f Format) Probe {
 		v, _ := b.View(off)
 		return v
 	})
-	if err != nil {
+	if p.Sound = is.Sound; err != nil {
 		return p
 	}
 	p.Tracks, p.Start, p.End, p.Timed = []cmaf.Track{is.Track}, is.Start, is.Start+is.Duration, is.Timed
