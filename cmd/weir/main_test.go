@@ -89,6 +89,8 @@ func TestHelpAndMistakes(t *testing.T) {
 		"bad-no-origin":       {"edge"},
 		"bad-addresses":       {"edge", "--origin", "o:8080", "--listen", "8090", "--join", "e1"},
 		"bad-ingest":          {"origin", "--ingest", "0.0.0.0:8081"},
+		"bad-peer":            {"origin", "--peer", "origin2:8082"},
+		"bad-peer-key":        {"origin", "--peer", "origin2:8082", "--peer-key", "testdata/none.key"},
 		"bad-no-file":         {"edge", "--config", "testdata/none.yaml"},
 		"bad-admin":           {"origin", "--admin", ":9180"},
 		"bad-check":           {"check", "testdata/wrong.yaml", "testdata/right.yaml"},

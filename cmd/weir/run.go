@@ -193,12 +193,16 @@ type originCmd struct {
 	Watch      string `placeholder:"DIR" help:"Also publish what FFmpeg writes with -f hls into DIR/CHANNEL/."`
 	Data       string `placeholder:"DIR" help:"Keep published media here for DVR, and to continue after a restart (default: in memory only)."`
 	PullKey    string `placeholder:"FILE" help:"Serve only edges and CDNs that send one of these keys; one NAME SECRET a line."`
+
+	Peer    []string `sep:"none" placeholder:"ADDR" help:"The other origin of a pair, as in origin2:8082. May be repeated to name both."`
+	PeerKey string   `placeholder:"FILE" help:"The secret that the two origins of a pair share."`
 }
 
 // Help implements kong's HelpProvider.
 func (originCmd) Help() string {
 	return `Encoders push to http://HOST:8081/ingest/CHANNEL/..., and edges request
 http://HOST:8080/live/CHANNEL/index.m3u8. A channel exists from its encoder's first upload.
+Several encoders of one channel push to CHANNEL@a, CHANNEL@b, and one of them is on air.
 
 Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
 Exit codes: 0 stopped when told to, 1 failed, 2 wrong command line or config.
@@ -207,6 +211,7 @@ Examples:
   weir origin
   weir origin --config /etc/weir/origin.yaml
   weir origin --listen :8080 --ingest :8081 --publish-key publishers.keys --pull-key pull.keys
+  weir origin --publish-key publishers.keys --peer origin2:8082 --peer-key peer.key
   ffmpeg ... -f hls -method PUT http://127.0.0.1:8081/ingest/test/index.m3u8
   ffmpeg ... -f hls -method PUT http://HOST:8081/ingest/k/SECRET/test/index.m3u8
   weir origin --watch /var/spool/weir; ffmpeg ... -f hls /var/spool/weir/test/index.m3u8`
@@ -225,7 +230,9 @@ func (c *originCmd) all() flags {
 		add("--ingest", "ingest.listen", c.Ingest).
 		add("--data", "store.dir", c.Data).
 		add("--publish-key", "ingest.keys_file", c.PublishKey).
-		add("--pull-key", "access.keys_file", c.PullKey)
+		add("--pull-key", "access.keys_file", c.PullKey).
+		add("--peer", "peer.origins", c.Peer...).
+		add("--peer-key", "peer.key_file", c.PeerKey)
 	if c.PullKey != "" {
 		fs = fs.add("--pull-key", "access.mode", config.AccessPullKey)
 	}
