@@ -276,7 +276,23 @@ func (p *piece) copyFrom(was *piece, n int) {
 	p.w.Release(p.size)
 }
 
-// An chunkReader reads the body of an arrival and splits it into chunks. Only the goroutine of the request
+// A destination says where a chunk is stored. The channel decides it when the chunk's moof is complete,
+// before any byte of the chunk is stored.
+type destination struct {
+	piece     *piece // that takes the chunk and those after it; nil: the current one
+	offset    int64  // of the chunk in piece
+	stripInit bool   // the init segment in front of the chunk is not stored
+	skip      bool   // the chunk is discarded
+	err       error  // why the chunk and the rest of the body are refused
+}
+
+// An inlineInit is an init segment that came in the same body as the chunks after it.
+type inlineInit struct {
+	raw  []byte // nil: there is none. As an argument, valid only during the call
+	init *cmaf.Init
+}
+
+// A chunkReader reads the body of an arrival and splits it into chunks. Only the goroutine of the request
 // uses it.
 type chunkReader struct {
 	c           *channel
@@ -409,7 +425,7 @@ func (x *chunkReader) chunkComplete(now time.Time) {
 		x.skip = false
 		x.scan.Forget()
 		x.t.discard(frag.End() - frag.Begin())
-		x.c.env.metrics.repeated.WithLabelValues(x.c.name).Inc()
+		x.c.env.metrics.Repeated.WithLabelValues(x.c.name).Inc()
 		return
 	}
 	if p := x.c.chunkComplete(x.a, media.Chunk{Fragment: frag, End: frag.End(), At: now, Sum: x.sum.Sum64()}, x.scan.Init(), now); p != nil {

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/web"
 	"weir/origin/internal/sequence"
+	"weir/origin/internal/uploads"
 	"weir/playlist"
 )
 
@@ -150,7 +151,7 @@ func TestPushedPlaylistsCountAsMemory(t *testing.T) {
 			r.same()
 		}
 		c := r.o.channel("c")
-		if n := c.texts.bytes; n > maxTextBytes || n < maxTextBytes/2 {
+		if n := c.texts.Bytes(); n > uploads.MaxTextBytes || n < uploads.MaxTextBytes/2 {
 			t.Errorf("%d bytes of playlists are kept", n)
 		}
 		r.is("the first", r.readBack("v0.m3u8"), text)

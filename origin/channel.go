@@ -1,14 +1,24 @@
 package origin
 
 import (
+	"cmp"
+	"fmt"
 	"log/slog"
+	"maps"
+	"path"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"weir/internal/web"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/media"
+	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
+	"weir/origin/internal/uploads"
+	"weir/playlist"
 )
 
 // A channel is one live stream: what its encoder pushes, and what viewers get of it. Requests of
@@ -27,11 +37,11 @@ type channel struct {
 	mu           sync.Mutex // guards the fields below and what they refer to
 	pub          *publication
 	streams      *streams
-	texts        texts // pushed playlists, for encoders that fetch them back
-	aliases      folderAliases
+	texts        uploads.Texts // pushed playlists, for encoders that fetch them back
+	aliases      uploads.Aliases
 	startup      startup
 	missingInits sequence.MissingInits
-	oversized    oversized
+	oversized    uploads.Oversized
 
 	multivariantDue time.Time        // when the multivariant playlist is published at the latest
 	described       described        // what the multivariant playlist was built from
@@ -53,6 +63,19 @@ func (c *channel) abandon(path string) {
 	c.pub.store.End(path)
 }
 
+// pushedFile returns the body of a pushed file and its type, or nil.
+func (c *channel) pushedFile(p string) (web.Body, string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if text := c.texts.Get(p); text != nil {
+		return web.Bytes(text), playlist.MIMEType
+	}
+	if u := c.pub.store.Complete(c.aliases.Resolve(p)); u != nil && !u.Deleted && u.Buffer.TryRef() {
+		return u.Buffer, response.ContentType(strings.ToLower(path.Ext(p)), true)
+	}
+	return nil, ""
+}
+
 // result is how an upload ended; it is a metric label.
 type result string
 
@@ -67,6 +90,17 @@ const (
 	resultRefused  result = "refused"
 )
 
+// results are all values of that label.
+var results = []string{string(resultStored), string(resultPlaylist), string(resultRepeated), string(resultStale), string(resultIgnored),
+	string(resultUnused), string(resultCut), string(resultRefused)}
+
+// countUnused counts uploads that were stored and never listed.
+func (c *channel) countUnused(n int) {
+	if n > 0 {
+		c.env.metrics.Uploads.WithLabelValues(string(resultUnused)).Add(float64(n))
+	}
+}
+
 // stored adds a complete upload to the channel and publishes what it makes ready. It takes over the
 // one reference to the buffer.
 func (c *channel) stored(u *media.Upload) result {
@@ -74,7 +108,7 @@ func (c *channel) stored(u *media.Upload) result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pub.store.End(u.Path)
-	u.Path = c.aliases.resolve(u.Path)
+	u.Path = c.aliases.Resolve(u.Path)
 	a := c.pub.arrivals.byUpload(u)
 	switch {
 	case a == nil:
@@ -99,7 +133,7 @@ func (c *channel) stored(u *media.Upload) result {
 		return resultStale
 	}
 	c.pub.lastPush = now
-	c.oversized.forget(u.Path)
+	c.oversized.Forget(u.Path)
 	if c.pub.cues.Learn(&u.Probe) {
 		c.pub.recordChannel()
 	}
@@ -119,7 +153,7 @@ func (c *channel) stored(u *media.Upload) result {
 	}
 	c.streams.tick(now) // u may be the init segment that chunks wait for
 	if c.pub.store.NeedsSpill() {
-		c.env.metrics.unused(c.pub.store.Discard(c.pub.store.Spill(c.pub.renditions.users())))
+		c.countUnused(c.pub.store.Discard(c.pub.store.Spill(c.pub.renditions.users())))
 	}
 	c.settle(now)
 	return res
@@ -146,7 +180,7 @@ func (c *channel) tick(now time.Time, short bool) (over bool) {
 	c.pub.warnIfSilent(now)
 	c.logStartupProblem(now)
 	c.examine(now)
-	c.env.metrics.unused(c.pub.store.Sweep(now, c.pub.renditions.users(), c.pub.renditions.needs))
+	c.countUnused(c.pub.store.Sweep(now, c.pub.renditions.users(), c.pub.renditions.needs))
 	c.pub.expireRanges()
 	c.settle(now)
 	return c.windDown(now, short)
@@ -164,9 +198,9 @@ func (c *channel) settleChanges(now time.Time) {
 func (c *channel) settle(now time.Time) {
 	c.pub.changed = false
 	c.refreshMulti(now)
-	c.env.metrics.renditions.WithLabelValues(c.name).Set(float64(c.pub.renditions.alive()))
+	c.env.metrics.Renditions.WithLabelValues(c.name).Set(float64(c.pub.renditions.alive()))
 	if c.pub.renditions.stopped() { // ended or removed: no alert on a channel that stands still
-		c.env.metrics.lastPublish.DeleteLabelValues(c.name)
+		c.env.metrics.LastPublish.DeleteLabelValues(c.name)
 	}
 	var due time.Time
 	sooner := func(t time.Time) {
@@ -272,6 +306,113 @@ func (c *channel) close() {
 	}
 	clear(c.pub.store.ByPath)
 	c.pub.store.ReplacedInits = nil
-	c.texts.clear()
-	c.env.metrics.forget(c.name)
+	c.texts.Clear()
+	c.env.metrics.Forget(c.name)
+}
+
+// examine updates the channel's encoder warnings and logs those that are new or no longer apply.
+func (c *channel) examine(now time.Time) {
+	if c.pub.rule == nil || now.Sub(c.examinedAt) < examineEvery {
+		return
+	}
+	c.examinedAt = now
+	var all []advice.Rendition
+	for _, r := range c.pub.renditions {
+		if !r.gone && len(r.log) > r.from {
+			all = append(all, r.facts(now))
+		}
+	}
+	found := advice.Check(all, c.pub.rule.target)
+	same := func(w advice.Warning) func(advice.Warning) bool {
+		return func(x advice.Warning) bool { return x.Code == w.Code && x.Rendition == w.Rendition }
+	}
+	for _, w := range found {
+		if !slices.ContainsFunc(c.warnings, same(w)) {
+			c.log.Warn("encoder: "+w.Text, "rendition", w.Rendition, "reason", w.Code)
+		}
+	}
+	for _, w := range c.warnings {
+		if !slices.ContainsFunc(found, same(w)) {
+			c.log.Info("encoder: a warning no longer applies", "rendition", w.Rendition, "reason", w.Code)
+		}
+	}
+	c.warnings = found
+	c.env.metrics.Warnings.WithLabelValues(c.name).Set(float64(len(found)))
+}
+
+// All uploads of an encoder may succeed and still make no stream: FFmpeg sees no error, and viewers
+// get 404. So the origin logs once what is missing.
+
+// endlessUploadAfter is how long the first upload of a channel may take before it cannot be a
+// segment any more, whose playlist follows: the longest lasts [sequence.MaxTarget] seconds.
+const endlessUploadAfter = 90 * time.Second
+
+// startup is what a channel knows that has published nothing yet.
+type startup struct {
+	since  time.Time // when the first file was complete; zero: none is
+	logged bool
+}
+
+// logStartupProblem logs once why a channel publishes nothing.
+func (c *channel) logStartupProblem(now time.Time) {
+	if !c.pub.first.IsZero() || c.startup.logged || c.pub.State() != StateLive || c.pub.view.Withdrawn() {
+		return
+	}
+	if c.startup.since.IsZero() {
+		if len(c.pub.store.ByPath)+c.texts.Len() > 0 {
+			c.startup.since = now
+		} else if now.Sub(c.pub.since) >= endlessUploadAfter && c.pub.store.Uploading > 0 {
+			c.startup.logged = true
+			c.log.Warn("channel does not begin: the first upload does not end", "age", now.Sub(c.pub.since).Round(time.Second), "came", "a part of "+slices.Min(slices.Collect(maps.Keys(c.pub.store.UploadingByPath))),
+				"do", "push segments (FFmpeg: -f hls), with a key frame where each is to end (-g, -hls_time)")
+		}
+		return
+	}
+	wait := advice.ExplainAfter
+	if r := c.pub.rule; r != nil {
+		wait = max(wait, 2*time.Duration(r.target)*time.Second+r.hold)
+	}
+	if now.Sub(c.startup.since) < wait {
+		return
+	}
+	c.startup.logged = true
+	c.env.metrics.PublishedAt(c.name, c.pub.since) // so that the alert on channels that stand still sees it
+	missing, do := c.startupProblem()
+	c.log.Warn("channel does not begin: nothing that its encoder pushed can be published", "age", now.Sub(c.startup.since).Round(time.Second),
+		"came", c.pushedFiles(), "missing", missing, "do", do)
+}
+
+// startupProblem returns what a channel needs before it can publish, and what to do about it.
+func (c *channel) startupProblem() (missing, do string) {
+	listed, init := "", ""
+	for _, r := range c.pub.renditions {
+		listed = cmp.Or(r.in.LastListed(), listed)
+		if path := c.missingInits.Needs(r.path); path != "" && c.pub.store.Complete(path) == nil {
+			init = path
+		}
+	}
+	switch {
+	case len(c.pub.renditions) == 0 && len(c.streams.manifests)+len(c.streams.byKey) > 0:
+		return "the init segment, or media that the MPD names", "push both to the paths that the MPD names, the init segment first"
+	case len(c.pub.renditions) == 0 && c.pub.expected != nil:
+		return "the playlist " + c.pub.expected.Paths[0] + ", which the multivariant playlist names", "push the playlist of each rendition too"
+	case len(c.pub.renditions) == 0:
+		return "a playlist that lists the media", "push the playlist to the same channel, under a name that ends in .m3u8"
+	case len(c.oversized) > 0 && init == "":
+		return "the segments that the playlist lists: they were refused as too large", "raise what the answers to the encoder name (ingest.max_upload, max_upload of its publisher, memory of the channel), or cut shorter segments"
+	case len(c.pub.store.ByPath) == 0:
+		return "the segments that the playlist lists, as " + listed, "push them to the same channel (FFmpeg: the URL in -hls_segment_filename)"
+	case init != "":
+		return "the init segment " + init, "start the encoder again: it sends it once, when it begins"
+	}
+	return "the segments that the playlist lists, as " + listed, "push segments where the playlist says they are (FFmpeg: -hls_segment_filename beside the playlist, or -hls_base_url with the folder)"
+}
+
+// pushedFiles names some of the files that were pushed.
+func (c *channel) pushedFiles() string {
+	names := slices.Concat(c.texts.Paths(), slices.Sorted(maps.Keys(c.pub.store.ByPath)))
+	if n := len(names); n > 3 {
+		return fmt.Sprintf("%s, %s ... %s (%d files)", names[0], names[1], names[n-1], n)
+	}
+	return strings.Join(names, ", ")
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
-	"weir/origin/internal/live"
+	"weir/origin/internal/grid"
 	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/sequence"
@@ -28,7 +28,7 @@ type feed struct {
 
 	queue         []*piece // in publishing order
 	open          *piece   // the first in queue, while its segment is open; else nil
-	grid          partBuilder
+	grid          grid.PartBuilder
 	init          *media.Upload // init segment of the newest segment
 	number        uint64        // in the path of the newest segment's upload
 	numberKnown   bool          // number is valid
@@ -334,74 +334,4 @@ func (pub *publication) endFeed(r *rendition, now time.Time) {
 	for r.feed != nil && len(r.feed.queue) > 0 {
 		r.feed.dropFirst()
 	}
-}
-
-// A gridChunk is what a [grid] needs to know of a chunk.
-type gridChunk struct {
-	to          int64 // offset in the segment at which it ends
-	dur         time.Duration
-	independent bool
-}
-
-// leastPart is the shortest a part may be, in percent of PART-TARGET: "The duration of a Partial
-// Segment MUST be at least 85% of the Part Target Duration, with the exception of Partial Segments
-// with the INDEPENDENT=YES or GAP=YES attributes, Partial Segments that are directly followed by
-// one with GAP=YES, and the final Partial Segment of any Parent Segment" (HLSbis 4.4.4.9).
-const leastPart = 85
-
-// A partBuilder groups the chunks of one segment into parts: as few as possible, none longer than target.
-// It ends a part as soon as another chunk as long as the last would exceed target, and so need not
-// wait for the next chunk. Times are truncated to whole microseconds from the beginning of the
-// segment, as playlists show them, so that the durations of parts add up to that of their segment.
-type partBuilder struct {
-	target  time.Duration
-	part    live.Part     // the present one, as far as it goes
-	started bool          // part has a chunk
-	end     time.Duration // of the chunks so far, from the beginning of the segment
-	start   time.Duration // of part, likewise
-}
-
-// add takes the next chunk and calls done with each part that is complete.
-func (g *partBuilder) add(c gridChunk, done func(live.Part)) {
-	if g.started && g.end+c.dur-g.start > g.target {
-		done(g.cut())
-	}
-	g.started = true
-	g.part.To = c.to
-	g.part.Independent = g.part.Independent || c.independent
-	g.end += c.dur
-	if lasts := g.end - g.start; lasts+c.dur > g.target && lasts >= g.target*leastPart/100 {
-		done(g.cut())
-	}
-}
-
-// finish returns the last part of the segment, which may be short; ok is false where there is none.
-func (g *partBuilder) finish() (p live.Part, ok bool) {
-	if !g.started {
-		return live.Part{}, false
-	}
-	return g.cut(), true
-}
-
-// cut ends the present part and returns it.
-func (g *partBuilder) cut() live.Part {
-	p := g.part
-	p.Duration = g.end.Truncate(time.Microsecond) - g.start.Truncate(time.Microsecond)
-	g.part, g.started, g.start = live.Part{From: p.To, To: p.To}, false, g.end
-	return p
-}
-
-// partTargetFor returns PART-TARGET for chunks of which the longest lasts d: the duration of one
-// chunk, or of as many as make about a third of a second, rounded up to a millisecond.
-func partTargetFor(d time.Duration) time.Duration {
-	n := time.Duration(1)
-	if d > 0 && d < 200*time.Millisecond {
-		n = (333*time.Millisecond + d/2) / d
-	}
-	return wholeMilliseconds(n * d)
-}
-
-// wholeMilliseconds rounds up.
-func wholeMilliseconds(d time.Duration) time.Duration {
-	return (d + time.Millisecond - 1).Truncate(time.Millisecond)
 }

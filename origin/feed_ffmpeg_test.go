@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"weir/origin/internal/grid"
 )
 
 // dash runs FFmpeg as it pushes low latency: two renditions of video and one of audio, a PUT for
@@ -39,7 +41,7 @@ func TestFFmpegIsPublishedByParts(t *testing.T) {
 		for _, seg := range x.Window {
 			t.Log(seg.Number, seg.Duration, seg.Date.Format("05.000"), lasting(seg.Parts))
 			for i, p := range seg.Parts {
-				if p.Duration > x.PartTarget || p.Duration < x.PartTarget*leastPart/100 && i < len(seg.Parts)-1 {
+				if p.Duration > x.PartTarget || p.Duration < x.PartTarget*grid.LeastPart/100 && i < len(seg.Parts)-1 {
 					t.Errorf("%s: part %d of %d lasts %v of %v", name, i, seg.Number, p.Duration, x.PartTarget)
 				}
 				if p.Independent != (i == 0 || name == "media_2") { // LL-30: pictures at the front, sound anywhere

@@ -5,6 +5,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/grid"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
@@ -64,7 +65,7 @@ func (pub *publication) publishChunks(f *feed, now time.Time) (closed bool) {
 		for ; p.inParts < len(p.chunks); p.inParts++ {
 			x := &p.chunks[p.inParts]
 			s := x.Fragment.Span(f.init.Probe.Init)
-			f.grid.add(gridChunk{x.End, s.Dur, s.Independent}, func(y live.Part) { r.parts = append(r.parts, y) })
+			f.grid.Add(grid.Chunk{To: x.End, Dur: s.Dur, Independent: s.Independent}, func(y live.Part) { r.parts = append(r.parts, y) })
 		}
 		came, chunks := r.parts[n:], p.chunks[shown:]
 		if closed = p.ended || f.overdue(p, now); closed {
@@ -147,7 +148,7 @@ func (pub *publication) openSegment(f *feed, p *piece, now time.Time) bool {
 	}
 	r.startWindow(now)
 	f.open = p
-	f.grid = partBuilder{target: r.rule.part}
+	f.grid = grid.PartBuilder{Target: r.rule.part}
 	ext := u.Format.Extension(u.Path)
 	seg := &live.Segment{Number: r.next, Timeline: r.timeline, Date: r.date, Listed: now, Name: dvr.SegmentName(r.rule.epoch, r.next, ext), Init: described, Upload: u, Start: s.Start, Timed: true}
 	seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
@@ -245,7 +246,7 @@ func (pub *publication) closeSegment(f *feed, now time.Time) {
 		return
 	}
 	open, u, was := r.open, p.up, len(r.parts)
-	if last, ok := f.grid.finish(); ok {
+	if last, ok := f.grid.Finish(); ok {
 		r.parts = append(r.parts, last)
 	}
 	p.close(pub.store)
@@ -259,9 +260,9 @@ func (pub *publication) closeSegment(f *feed, now time.Time) {
 	r.open, r.parts = nil, nil
 	r.appendSegment(seg, now)
 	r.measure(u.Buffer.Size(), key.Length, seg.Duration, now)
-	pub.env.metrics.segments.WithLabelValues(pub.name).Inc()
-	pub.env.metrics.publishedAt(pub.name, now)
-	pub.env.metrics.delay.Observe(now.Sub(p.chunks[len(p.chunks)-1].At).Seconds())
+	pub.env.metrics.Segments.WithLabelValues(pub.name).Inc()
+	pub.env.metrics.PublishedAt(pub.name, now)
+	pub.env.metrics.Delay.Observe(now.Sub(p.chunks[len(p.chunks)-1].At).Seconds())
 	r.publish(now)
 	pub.countParts(r, seg.Parts[was:], p.chunks[len(p.chunks)-1:])
 	pub.recordRendition(r, 0, now)
@@ -271,15 +272,15 @@ func (pub *publication) closeSegment(f *feed, now time.Time) {
 // countParts counts published parts and their delay. chunks are the newest that they were made of.
 func (pub *publication) countParts(r *rendition, parts []live.Part, chunks []media.Chunk) {
 	m := pub.env.metrics
-	m.parts.WithLabelValues(pub.name).Add(float64(len(parts)))
+	m.Parts.WithLabelValues(pub.name).Add(float64(len(parts)))
 	now := time.Now()
 	for i := range parts {
 		if parts[i].Duration > r.rule.part {
 			r.longParts++
-			m.partsUnfit.WithLabelValues(pub.name).Inc()
+			m.PartsUnfit.WithLabelValues(pub.name).Inc()
 		}
 		if i < len(chunks) {
-			m.partDelay.Observe(now.Sub(chunks[len(chunks)-1-i].At).Seconds())
+			m.PartDelay.Observe(now.Sub(chunks[len(chunks)-1-i].At).Seconds())
 		}
 	}
 }
@@ -395,13 +396,13 @@ func (pub *publication) partsOf(r *rendition, s *sequence.Step, now time.Time) [
 			f.remember(&chunks[i])
 		}
 	}
-	g := partBuilder{target: target}
+	g := grid.PartBuilder{Target: target}
 	var parts []live.Part
 	add := func(p live.Part) { parts = append(parts, p) }
 	for i := range all {
-		g.add(gridChunk{chunks[i].End, all[i].Dur, all[i].Independent}, add)
+		g.Add(grid.Chunk{To: chunks[i].End, Dur: all[i].Dur, Independent: all[i].Independent}, add)
 	}
-	if last, ok := g.finish(); ok {
+	if last, ok := g.Finish(); ok {
 		add(last)
 	}
 	pub.countParts(r, parts, nil)
@@ -437,12 +438,12 @@ func (pub *publication) learnPartTarget(now time.Time) {
 	for _, r := range pub.renditions {
 		longest = max(longest, r.chunk)
 	}
-	target, own := partTargetFor(longest), pub.config.PartTarget
+	target, own := grid.PartTargetFor(longest), pub.config.PartTarget
 	if pub.askedPart > 0 {
 		own = max(own, min(pub.askedPart, time.Duration(pub.rule.target)*time.Second))
 	}
 	if own > 0 { // a part has at least one chunk: ten frames at 29.97 a second, 333.7 ms, fit none of 333 ms
-		target = max(own, wholeMilliseconds(longest))
+		target = max(own, grid.WholeMilliseconds(longest))
 	}
 	pub.learnBy = time.Time{}
 	if target <= 0 || target > time.Duration(pub.rule.target)*time.Second {

@@ -11,11 +11,12 @@ import (
 
 	"weir/internal/faultlog"
 	"weir/internal/web"
+	"weir/origin/internal/advice"
+	"weir/origin/internal/coding"
 	"weir/origin/internal/dash"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/publishers"
 	"weir/origin/internal/response"
-	"weir/playlist"
 )
 
 // A receiver handles the requests of encoders.
@@ -23,7 +24,7 @@ type receiver struct {
 	*registry
 	accounts   publishers.Accounts
 	publishers publishers.Keyring
-	empty      emptyPlaylists
+	empty      advice.EmptyPlaylists
 }
 
 // Ingest serves encoders at /ingest/{channel}/{path} and /ingest/k/{key}/{channel}/{path}, as
@@ -134,7 +135,7 @@ func (rcv *receiver) checkUpload(t target, req *web.Request) error {
 	if err := checkCoding(t, req); err != nil {
 		return err
 	}
-	n := length(req)
+	n := coding.Length(req)
 	if n > rcv.limit(t) {
 		return rcv.tooLarge(t)
 	}
@@ -239,7 +240,17 @@ func (rcv *receiver) pushPlaylist(ctx context.Context, t target, req *web.Reques
 	return nil
 }
 
-func (rcv *receiver) count(r result) { rcv.metrics.uploads.WithLabelValues(string(r)).Inc() }
+// logEmptyPlaylist handles a playlist that lists nothing: if such playlists keep coming to a
+// channel that does not exist, it logs that.
+func (rcv *receiver) logEmptyPlaylist(t target, now time.Time) {
+	if c := rcv.channel(t.channel); c != nil || !rcv.empty.Note(t.channel, now) {
+		return // an existing channel logs what is missing by itself
+	}
+	rcv.opts.Log.Warn("channel does not begin: its encoder pushes playlists that list nothing", "channel", t.channel, "path", t.path,
+		"do", "see whether the encoder has any input, and writes segments")
+}
+
+func (rcv *receiver) count(r result) { rcv.metrics.Uploads.WithLabelValues(string(r)).Inc() }
 
 // readBack returns a pushed file to its encoder: FFmpeg's append_list fetches its own playlist.
 func (rcv *receiver) readBack(t target, req *web.Request) (*web.Response, error) {
@@ -249,19 +260,6 @@ func (rcv *receiver) readBack(t target, req *web.Request) (*web.Response, error)
 		}
 	}
 	return nil, response.Errorf(http.StatusNotFound, "not_pushed", "channel %s: %s: nothing was pushed there", t.channel, t.path)
-}
-
-// pushedFile returns the body of a pushed file and its type, or nil.
-func (c *channel) pushedFile(p string) (web.Body, string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if text := c.texts.byPath[p]; text != nil {
-		return web.Bytes(text), playlist.MIMEType
-	}
-	if u := c.pub.store.Complete(c.aliases.resolve(p)); u != nil && !u.Deleted && u.Buffer.TryRef() {
-		return u.Buffer, response.ContentType(strings.ToLower(path.Ext(p)), true)
-	}
-	return nil, ""
 }
 
 // refused logs and counts a refusal, and returns it. The log line contains no secret.
@@ -279,7 +277,7 @@ func (rcv *receiver) refused(req *web.Request, t target, err error) error {
 		rcv.opts.Log.Debug("ingest request without a publisher key is challenged", "channel", t.channel, "path", maskedPath(req.Path, t), "remote", req.Remote.Addr())
 		return err
 	}
-	rcv.metrics.refusals.WithLabelValues(reason).Inc()
+	rcv.metrics.Refusals.WithLabelValues(reason).Inc()
 	if m := req.Method; m == http.MethodPut || m == http.MethodPost {
 		if reason == reasonCut || reason == reasonStalled {
 			rcv.count(resultCut)
@@ -413,23 +411,6 @@ func (rcv *receiver) authorize(req *web.Request, t target) (*publishers.Publishe
 	}
 	return nil, response.Errorf(http.StatusForbidden, publishers.ReasonClosed, "nobody may publish: no publisher key is configured (ingest.keys_file)")
 }
-
-// The reasons for which an upload is refused, as clients, logs and metrics see them.
-const (
-	reasonPath     = "bad_path"
-	reasonChannels = "too_many_channels"
-	reasonBusy     = "too_many_uploads"
-	reasonMemory   = "memory_full"
-	reasonTooLarge = "too_large"
-	reasonCut      = "upload_cut"
-	reasonStalled  = "upload_stalled"
-	reasonEmpty    = "empty"
-	reasonType     = "bad_type"
-	reasonUnknown  = "unknown_channel"
-	reasonNoInit   = "no_init"
-	reasonBudget   = "channel_memory"
-	reasonOwn      = "publisher_channels"
-)
 
 // pushMPD handles a pushed MPD. One beside HLS playlists is ignored: they describe the same media.
 func (rcv *receiver) pushMPD(ctx context.Context, t target, req *web.Request) error {

@@ -2,6 +2,7 @@ package origin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -13,8 +14,10 @@ import (
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/playback"
+	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
+	"weir/origin/internal/vod"
 )
 
 // Errors of an operator's requests about a channel.
@@ -167,7 +170,7 @@ func (c *channel) remove(now time.Time) (changed bool, err error) {
 		r.in.Discard()
 		r.discardHeld(c.pub.store)
 	}
-	c.texts.clear()
+	c.texts.Clear()
 	c.withdraw(now)
 	for _, r := range c.pub.renditions {
 		r.endBatch()
@@ -312,69 +315,84 @@ func (r *rendition) ends() time.Time {
 	return r.date
 }
 
-const (
-	examineEvery     = 5 * time.Second
-	examinedSegments = 20          // newest segments of each rendition that are checked
-	minBehind        = time.Minute // by which dates must be behind the clock to be reported
-)
+// assetWait is how long MakeAsset waits until all media of the asset are on disk.
+const assetWait = 20 * time.Second
 
-// facts returns what [advice.Check] needs to check the encoder's settings.
-func (r *rendition) facts(now time.Time) advice.Rendition {
-	p := advice.Rendition{
-		Name: r.name, TS: r.format == media.TS, Packed: r.format.IsPackedAudio(), AAC: r.format == media.AAC, Tracks: r.tracks, FrameRate: r.rate,
-		UntimedCaptions: r.untimed, HasKey: r.lastTags.Encrypted(), PartTarget: r.rule.part, LongParts: r.longParts,
-	}
-	if r.ahead(now) {
-		p.Ahead = r.date.Sub(now)
-	}
-	if late := r.last.Sub(r.date); late > minBehind {
-		p.Behind = late
-	}
-	window := r.log[r.from:]
-	for _, seg := range window[max(0, len(window)-examinedSegments):] {
-		u := seg.Upload
-		if u == nil {
-			continue
-		}
-		if seg.Init != nil {
-			p.TrackDelay = seg.Init.Upload.TrackDelay
-		}
-		s := advice.Segment{Timeline: seg.Timeline, Date: seg.Date, Declared: seg.Duration, Independent: u.Independent, OpenGOP: u.OpenGOP,
-			Known: u.Timed && (u.Format == media.TS || u.Format == media.FMP4)}
-		if u.Timed && u.End > u.Start {
-			s.Measured = u.End - u.Start
-		}
-		p.Segments = append(p.Segments, s)
-	}
-	return p
+// ErrNoStore is the error for assets where no store on disk is configured.
+var ErrNoStore = errors.New("live to VOD needs store.dir")
+
+// An AssetRequest names the part of a channel's programme that is to become an asset.
+type AssetRequest struct {
+	Asset   string    // its name; the same characters are allowed as for channels
+	Channel string    // that published the programme
+	Start   time.Time // zero: from the oldest that is kept
+	End     time.Time // zero: until now
 }
 
-// examine updates the channel's encoder warnings and logs those that are new or no longer apply.
-func (c *channel) examine(now time.Time) {
-	if c.pub.rule == nil || now.Sub(c.examinedAt) < examineEvery {
-		return
+// MakeAsset makes a VOD asset of what a channel published between two times, in whole segments. It copies
+// no media: channel and assets share the files, which are deleted when none of them needs them any more.
+// It returns when the asset can be played. If the disk takes longer than 20 s, or than ctx allows, it
+// returns an error (503), and the asset may still appear later.
+//
+// Errors: [ErrNoStore] without a store on disk (409), [ErrNoChannel] (404), [ErrAssetExists]
+// (409), [ErrNothingKept] where no segment of that time is left (409), 400 for an invalid name or
+// an End that is not after Start.
+func (o *Origin) MakeAsset(ctx context.Context, r AssetRequest) (AssetInfo, error) {
+	if err := o.checkAsset(r.Asset); err != nil {
+		return AssetInfo{}, err
 	}
-	c.examinedAt = now
-	var all []advice.Rendition
-	for _, r := range c.pub.renditions {
-		if !r.gone && len(r.log) > r.from {
-			all = append(all, r.facts(now))
-		}
+	if !r.End.IsZero() && !r.End.After(r.Start) {
+		return AssetInfo{}, response.Errorf(http.StatusBadRequest, "bad_time", "asset %s: it ends (%v) before it begins (%v)", r.Asset, r.End, r.Start)
 	}
-	found := advice.Check(all, c.pub.rule.target)
-	same := func(w advice.Warning) func(advice.Warning) bool {
-		return func(x advice.Warning) bool { return x.Code == w.Code && x.Rendition == w.Rendition }
+	draft, err := o.assets.Begin(r.Asset)
+	if err != nil {
+		return AssetInfo{}, err
 	}
-	for _, w := range found {
-		if !slices.ContainsFunc(c.warnings, same(w)) {
-			c.log.Warn("encoder: "+w.Text, "rendition", w.Rendition, "reason", w.Code)
-		}
+	ctx, cancel := context.WithTimeoutCause(ctx, assetWait,
+		response.Errorf(http.StatusServiceUnavailable, "disk", "asset %s: the disk has not taken all of channel %s yet (store.dir)", r.Asset, r.Channel))
+	defer cancel()
+	c := o.channel(r.Channel)
+	cut, err := c.cutFor(ctx, r)
+	if err != nil {
+		draft.Cancel()
+		return AssetInfo{}, err
 	}
-	for _, w := range c.warnings {
-		if !slices.ContainsFunc(found, same(w)) {
-			c.log.Info("encoder: a warning no longer applies", "rendition", w.Rendition, "reason", w.Code)
-		}
+	info, err := draft.Make(ctx, cut, c.pub.recorder)
+	if errors.Is(err, recording.ErrEnded) {
+		return AssetInfo{}, noChannel(r.Channel)
 	}
-	c.warnings = found
-	c.env.metrics.warnings.WithLabelValues(c.name).Set(float64(len(found)))
+	return info, err
+}
+
+// checkAsset returns an error if the name is invalid or there is no store for assets.
+func (o *Origin) checkAsset(name string) error {
+	if err := vod.CheckName(name); err != nil {
+		return err
+	}
+	if o.store == nil {
+		return noStore(name)
+	}
+	return nil
+}
+
+func noStore(asset string) error {
+	return response.Errorf(http.StatusConflict, "no_store", "asset %s: %w", asset, ErrNoStore)
+}
+
+// Assets returns all assets, sorted by name.
+func (o *Origin) Assets() []AssetInfo {
+	if o.store == nil {
+		return nil
+	}
+	return o.assets.List()
+}
+
+// RemoveAsset removes an asset. Its playlists are answered with 410 from now on. Its media stay until
+// players that have a playlist can have played it to the end ("segments remain available for at least the
+// playlist duration", HLSbis 6.2.2); until then its name is taken. [ErrNoAsset] (404) where there is none.
+func (o *Origin) RemoveAsset(name string) error {
+	if err := o.checkAsset(name); err != nil {
+		return err
+	}
+	return o.assets.Remove(name)
 }

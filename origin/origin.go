@@ -43,6 +43,7 @@ import (
 	"weir/origin/internal/access"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
+	"weir/origin/internal/metrics"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -131,7 +132,7 @@ type Channel struct {
 
 // environment is what all channels of an origin share.
 type environment struct {
-	metrics       *metrics
+	metrics       *metrics.Set
 	faults        faultlog.Log // rate-limited log lines about refused requests and faults of encoders
 	slab          *spool.Slab  // buffers of uploads
 	seed          maphash.Seed // of the hashes that identify repeated chunks
@@ -175,7 +176,7 @@ func New(opts Options) (*Origin, error) {
 	}
 	o.channels.Store(&map[string]*channel{})
 	o.closed.Store(&map[string]time.Time{})
-	o.metrics = newMetrics(opts.Registerer, o)
+	o.metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: results, Deletions: deletions, Refusals: refusals})
 	var status func() recording.Status // nil: there is no store
 	if opts.Store != nil {
 		status = o.StoreStatus
@@ -183,7 +184,7 @@ func New(opts Options) (*Origin, error) {
 	o.recorded = recording.NewMetrics(opts.Registerer, status)
 	o.reader = recording.NewReader(opts.Slab, opts.Memory, o.recorded)
 	var err error
-	if o.pasts, err = dvr.NewCache(dvr.Options{Bytes: opts.Memory / 32, Renderings: o.metrics.live.Renderings, Segments: o.metrics.pastSegments}); err != nil {
+	if o.pasts, err = dvr.NewCache(dvr.Options{Bytes: opts.Memory / 32, Renderings: o.metrics.Live.Renderings, Segments: o.metrics.PastSegments}); err != nil {
 		return nil, err
 	}
 	o.lost = map[string]bool{}
@@ -202,7 +203,7 @@ func (o *Origin) Viewers() web.Handler { return web.HandlerFunc(o.view) }
 // view answers a viewer's request and counts the response.
 func (o *Origin) view(ctx context.Context, req *web.Request) (*web.Response, error) {
 	if req.Method == http.MethodOptions {
-		o.metrics.answered(response.Other, http.StatusNoContent)
+		o.metrics.Answered(response.Other, http.StatusNoContent)
 		return response.Preflight(req, access.PullKeyHeader), nil
 	}
 	kind, resp, err := o.answer(ctx, req)
@@ -210,10 +211,10 @@ func (o *Origin) view(ctx context.Context, req *web.Request) (*web.Response, err
 	if err == nil {
 		status = resp.Status
 	}
-	o.metrics.answered(kind, status)
+	o.metrics.Answered(kind, status)
 	if err != nil {
 		if web.ReasonOf(err) == live.ReasonStalled {
-			o.metrics.live.Stalled.Inc()
+			o.metrics.Live.Stalled.Inc()
 		}
 		return nil, response.ErrorForPages(err)
 	}

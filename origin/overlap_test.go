@@ -13,20 +13,20 @@ import (
 // stopped, or a supervisor replaced one that drains. Viewers see one of them, from beginning
 // to end with one break, and are told of no loss where nothing was lost.
 
-// pair is two encoders of one channel; the old one has pushed five segments.
-type pair struct {
+// twoEncoders push to one channel; the old one has pushed five segments.
+type twoEncoders struct {
 	*show
 	old, young *encoder
 }
 
 // overlaps runs a script with two encoders, in MPEG-TS and in fragmented MP4, with dates in
 // their playlists and without, and expects one of the stories in both renditions.
-func overlaps(t *testing.T, script func(p *pair), stories ...string) {
+func overlaps(t *testing.T, script func(p *twoEncoders), stories ...string) {
 	t.Helper()
 	for i := range 4 {
 		ts, undated := i&1 == 0, i&2 != 0
 		onShow(t, Options{Defaults: Channel{Window: 5 * time.Minute}}, func(s *show) {
-			p := &pair{s, s.encoder(bench.FeedOptions{TS: ts, Undated: undated}), s.encoder(bench.FeedOptions{TS: ts, Undated: undated, Start: 3 * time.Hour})}
+			p := &twoEncoders{s, s.encoder(bench.FeedOptions{TS: ts, Undated: undated}), s.encoder(bench.FeedOptions{TS: ts, Undated: undated, Start: 3 * time.Hour})}
 			p.young.run = 1
 			p.old.step(5)
 			script(p)
@@ -45,7 +45,7 @@ func overlaps(t *testing.T, script func(p *pair), stories ...string) {
 }
 
 // both has each push n segments, the young one half a segment behind.
-func (p *pair) both(n int) {
+func (p *twoEncoders) both(n int) {
 	for range n {
 		p.one(p.old, false)
 		p.one(p.young, false)
@@ -53,7 +53,7 @@ func (p *pair) both(n int) {
 }
 
 // one has one of them push a segment and lets half its time go by.
-func (p *pair) one(e *encoder, playlistFirst bool) {
+func (p *twoEncoders) one(e *encoder, playlistFirst bool) {
 	c := e.Cut(5)
 	if playlistFirst {
 		e.tell(c)
@@ -69,7 +69,7 @@ func (p *pair) one(e *encoder, playlistFirst bool) {
 
 // The old one drains while the new one runs, and ends with its last word.
 func TestAnOldEncoderDrains(t *testing.T) {
-	overlaps(t, func(p *pair) {
+	overlaps(t, func(p *twoEncoders) {
 		p.both(4)
 		p.old.ok(p.old.End(p.old.ctx))
 		p.young.step(8)
@@ -78,7 +78,7 @@ func TestAnOldEncoderDrains(t *testing.T) {
 
 // Over a connection each the playlist is often there before its segment.
 func TestOverlappingEncodersTellBeforeTheyPush(t *testing.T) {
-	overlaps(t, func(p *pair) {
+	overlaps(t, func(p *twoEncoders) {
 		for range 4 {
 			p.one(p.old, true)
 			p.one(p.young, true)
@@ -93,7 +93,7 @@ func TestOverlappingEncodersTellBeforeTheyPush(t *testing.T) {
 // The new one fails after three segments, and the old one was not stopped yet: it goes on
 // with what it pushed since.
 func TestAnOldEncoderGoesOnWhereTheNewOneFails(t *testing.T) {
-	overlaps(t, func(p *pair) {
+	overlaps(t, func(p *twoEncoders) {
 		p.both(3)
 		p.pass(time.Second)
 		p.old.step(4)
@@ -102,7 +102,7 @@ func TestAnOldEncoderGoesOnWhereTheNewOneFails(t *testing.T) {
 
 // The new one fails, the old one goes on, and a third is started, which takes over.
 func TestAThirdEncoderTakesOver(t *testing.T) {
-	overlaps(t, func(p *pair) {
+	overlaps(t, func(p *twoEncoders) {
 		p.both(3)
 		p.pass(time.Second)
 		p.old.step(3)
@@ -115,7 +115,7 @@ func TestAThirdEncoderTakesOver(t *testing.T) {
 
 // A supervisor starts the new one again and again while the old one drains.
 func TestAnEncoderCrashesBesideAnOldOne(t *testing.T) {
-	overlaps(t, func(p *pair) {
+	overlaps(t, func(p *twoEncoders) {
 		p.both(2)
 		p.young.restart(9 * time.Hour)
 		p.young.run = 2
@@ -130,7 +130,7 @@ func TestAnEncoderCrashesBesideAnOldOne(t *testing.T) {
 // The new one numbers from just above the old one on, so that each overwrites what the other
 // pushed under its names.
 func TestOverlappingEncodersOverwriteEachOther(t *testing.T) {
-	overlaps(t, func(p *pair) {
+	overlaps(t, func(p *twoEncoders) {
 		p.young.From(8)
 		p.both(6)
 		p.young.step(4)
@@ -142,7 +142,7 @@ func TestOverlappingEncodersOverwriteEachOther(t *testing.T) {
 func TestTheLastWordComesLateAtAnyMoment(t *testing.T) {
 	for last := range 5 {
 		for after := range 4 {
-			overlaps(t, func(p *pair) {
+			overlaps(t, func(p *twoEncoders) {
 				p.pass(time.Second)
 				p.young.step(after)
 				for i := range 2 {
@@ -161,7 +161,7 @@ func TestTheLastWordComesLateAtAnyMoment(t *testing.T) {
 // initialization, which its successor had overwritten.
 func TestAnOldEncoderGoesOnWithItsOwnInit(t *testing.T) {
 	onShow(t, Options{Defaults: Channel{Window: 5 * time.Minute}}, func(s *show) {
-		p := &pair{s, s.encoder(bench.FeedOptions{}), s.encoder(bench.FeedOptions{Start: 3 * time.Hour})}
+		p := &twoEncoders{s, s.encoder(bench.FeedOptions{}), s.encoder(bench.FeedOptions{Start: 3 * time.Hour})}
 		p.young.run = 1
 		p.young.ok(p.young.Use(0, "big"))
 		p.old.step(5)
@@ -188,7 +188,7 @@ func TestRenditionsChangeHandsApart(t *testing.T) {
 	for _, ts := range []bool{true, false} {
 		for late := 1; late <= 3; late++ {
 			onShow(t, Options{Defaults: Channel{Window: 5 * time.Minute}}, func(s *show) {
-				p := &pair{s, s.encoder(bench.FeedOptions{TS: ts}), s.encoder(bench.FeedOptions{TS: ts, Start: 3 * time.Hour})}
+				p := &twoEncoders{s, s.encoder(bench.FeedOptions{TS: ts}), s.encoder(bench.FeedOptions{TS: ts, Start: 3 * time.Hour})}
 				p.young.run = 1
 				p.old.step(5)
 				for i := range 8 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/origin/internal/uploads"
 )
 
 // An encoder whose segments are all too large is not read to the limit for each of them, and is let in
@@ -49,7 +50,7 @@ func TestUploadsAreNotTakenInToBeRefusedOverAndOver(t *testing.T) {
 		for i := 205; i < 215; i++ {
 			_ = push(i, 200_000)
 		}
-		time.Sleep(retryOversizedAfter + 1)
+		time.Sleep(uploads.RetryOversizedAfter + 1)
 		if err := push(215, 50_000); err != nil {
 			t.Errorf("its rate was lowered as it ran: %v", err)
 		}

@@ -143,7 +143,7 @@ func (p *placement) fillNumbers() {
 		r.datesAhead += least
 	}
 	n, _ := r.gap(total, p.now)
-	p.pub.env.metrics.gaps.WithLabelValues(p.pub.name, sequence.GapRestart.String()).Add(float64(n))
+	p.pub.env.metrics.Gaps.WithLabelValues(p.pub.name, sequence.GapRestart.String()).Add(float64(n))
 }
 
 // changeTimeline begins a new timeline with the segment, or joins one that another rendition began.
@@ -196,7 +196,7 @@ func (p *placement) changeTimeline() {
 // gap for each: its numbers then mean the same as in all other renditions.
 func (p *placement) discontinuity(number uint64, date time.Time) {
 	r, pub := p.r, p.pub
-	pub.env.metrics.discontinuities.WithLabelValues(pub.name).Inc()
+	pub.env.metrics.Discontinuities.WithLabelValues(pub.name).Inc()
 	pub.env.faults.Of("discontinuity", pub.name).Info(pub.log, "discontinuity", "rendition", r.name, "number", number)
 	missed := number - r.timeline - 1
 	if missed > timeline.MaxFillers {
@@ -216,7 +216,7 @@ func (p *placement) discontinuity(number uint64, date time.Time) {
 		}
 		dur := max(time.Millisecond, min(to.Sub(r.date), r.targetDuration()))
 		if _, ok := r.gap(dur, p.now); ok {
-			pub.env.metrics.gaps.WithLabelValues(pub.name, sequence.GapFiller.String()).Inc()
+			pub.env.metrics.Gaps.WithLabelValues(pub.name, sequence.GapFiller.String()).Inc()
 		}
 	}
 }
@@ -240,7 +240,7 @@ func (pub *publication) listLost(r *rendition, before string, lost time.Duration
 	case r.unproven && r.restored:
 		why = sequence.GapRestart
 	}
-	pub.env.metrics.gaps.WithLabelValues(pub.name, why.String()).Add(float64(n))
+	pub.env.metrics.Gaps.WithLabelValues(pub.name, why.String()).Add(float64(n))
 	pub.env.faults.Of("lost", pub.name).Warn(pub.log, "media are missing before a segment, and published as gaps", "rendition", r.name, "file", before, "reason", why.String(), "duration", lost)
 	return true
 }

@@ -135,7 +135,7 @@ func (pub *publication) setState(s State, now time.Time) {
 	if s == StateRemoved {
 		pub.view.Remove()
 	}
-	pub.env.metrics.setState(pub.name, s)
+	pub.env.metrics.SetState(pub.name, s.String())
 	pub.recordChannel()
 }
 
@@ -270,7 +270,7 @@ func (pub *publication) publishGap(r *rendition, s *sequence.Step, now time.Time
 	if x := pub.viewerTags(s); x != s.Tags { // the gap may still change: no playlist lists it yet
 		r.log[len(r.log)-n].Tags = &playlist.SegmentTags{Marks: x.Marks}
 	}
-	pub.env.metrics.gaps.WithLabelValues(pub.name, s.Reason.String()).Add(float64(n))
+	pub.env.metrics.Gaps.WithLabelValues(pub.name, s.Reason.String()).Add(float64(n))
 	pub.env.faults.Of("gap", pub.name).Warn(pub.log, "segment is missing and published as a gap", "rendition", r.name, "file", s.Path, "reason", s.Reason.String(),
 		"init", s.InitPath, "duration", s.Duration, "held", pub.rule.hold)
 	return true, true
@@ -328,9 +328,9 @@ func (pub *publication) publishSegment(r *rendition, s *sequence.Step, now time.
 	r.appendSegment(&live.Segment{Duration: dur, Init: init, Upload: u, KeyFrame: key, Start: m.start, Timed: m.timed, Parts: parts, Tags: r.sharedTags(pub.viewerTags(s))}, now)
 	r.recordSkew(s.Clock)
 	r.measure(u.Buffer.Size(), key.Length, dur, now)
-	pub.env.metrics.segments.WithLabelValues(pub.name).Inc()
-	pub.env.metrics.publishedAt(pub.name, now)
-	pub.env.metrics.delay.Observe(now.Sub(u.Done).Seconds())
+	pub.env.metrics.Segments.WithLabelValues(pub.name).Inc()
+	pub.env.metrics.PublishedAt(pub.name, now)
+	pub.env.metrics.Delay.Observe(now.Sub(u.Done).Seconds())
 	return true, true
 }
 
@@ -358,3 +358,43 @@ const (
 	// learned from it: audio can be cut only between its frames.
 	roundOff = 100 * time.Millisecond
 )
+
+// idleFor is how long a channel is kept after its encoder's last upload.
+const idleFor = time.Hour
+
+// finished reports whether a channel that its operator did not end has been without uploads for so
+// long that it can be withdrawn. short: memory is scarce.
+func (pub *publication) finished(now time.Time, short bool) bool {
+	quiet := now.Sub(sequence.Later(pub.lastPush, pub.resumed)) // the origin may have been down for longer than idleFor
+	if pub.store.Uploading > 0 {
+		return false
+	}
+	if pub.rule == nil || pub.first.IsZero() { // nothing was ever published
+		return quiet > sequence.StaleAfter
+	}
+	ended := len(pub.renditions) > 0
+	var longest time.Duration
+	for _, r := range pub.renditions {
+		ended = ended && (r.ended || r.gone)
+		longest = max(longest, r.longest)
+	}
+	if ended {
+		return quiet > max(pub.rule.retention, 2*longest)
+	}
+	if short {
+		return quiet > idleFor/6
+	}
+	return quiet > idleFor
+}
+
+// expired reports whether the channel's playlists can be withdrawn.
+func (pub *publication) expired(now time.Time, short bool) bool {
+	if pub.State() != StateEnded {
+		return pub.finished(now, short)
+	}
+	patience := idleFor
+	if short {
+		patience /= 6
+	}
+	return now.Sub(pub.stateAt) > patience
+}

@@ -2,13 +2,71 @@ package origin
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/internal/seglog"
+	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/recording"
+	"weir/origin/internal/vod"
 )
+
+// retainEvery is how often expired files are removed from disk.
+const retainEvery = 2 * time.Second
+
+// StoreStatus returns the state of the disk that channels are recorded to.
+func (o *Origin) StoreStatus() recording.Status {
+	if o.store == nil {
+		return recording.Status{State: recording.StateOff, Free: -1}
+	}
+	return o.store.Status()
+}
+
+// record writes all channels to disk until stop is called. stop ends publishing, and waits for the disk for
+// [recording.CloseTimeout] at most.
+func (o *Origin) record(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	recorded, retained := make(chan struct{}), make(chan struct{})
+	go func() { defer close(recorded); o.store.Run(ctx) }()
+	go func() { defer close(retained); o.retain(ctx) }()
+	return func() {
+		now := time.Now()
+		for _, c := range *o.channels.Load() {
+			c.seal(now)
+		}
+		cancel()
+		timeout := time.After(recording.CloseTimeout)
+		<-recorded // Run returns within CloseTimeout
+		wait(retained, timeout)
+	}
+}
+
+// wait waits until a goroutine ends that uses the disk, which may hang.
+func wait(ended <-chan struct{}, timeout <-chan time.Time) {
+	select {
+	case <-ended:
+	case <-timeout:
+	}
+}
+
+// retain removes expired files until ctx is done. It has a goroutine of its own because the disk may hang:
+// publishing does not wait for it.
+func (o *Origin) retain(ctx context.Context) {
+	t := time.NewTicker(retainEvery)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case now := <-t.C:
+			files := o.store.Expire(now)
+			o.store.MakeRoom(files, o.assets.Expire(now, files.IDs))
+		}
+	}
+}
 
 // What a channel hands to its recorder, and how it implements [recording.Publisher], which the recorder calls.
 
@@ -233,4 +291,86 @@ func (c *channel) seal(now time.Time) {
 		x.Clean = true
 		c.pub.recorder.Put(nil, x, false)
 	}
+}
+
+// cutFor returns the segments that an asset is made of, once all of them are on disk. Those that the disk
+// did not take are gaps.
+func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
+	switch {
+	case c == nil:
+		return vod.Cut{}, noChannel(r.Channel)
+	case c.pub.recorder == nil:
+		return vod.Cut{}, noStore(r.Asset)
+	}
+	end := r.End
+	if end.IsZero() {
+		end = time.Now()
+	}
+	for !c.durable(end) {
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return vod.Cut{}, context.Cause(ctx)
+		}
+	}
+	multi := c.pub.view.Past()
+	if multi == nil || c.pub.rule == nil {
+		return vod.Cut{}, vod.NothingKept(r.Asset, r.Channel)
+	}
+	cut := vod.Cut{Channel: c.name, Epoch: c.pub.epoch, Multivariant: *multi}
+	for _, r2 := range c.renditionList() {
+		past := r2.view.Past()
+		list, target := past.Between(r.Start, end)
+		cut.Renditions = append(cut.Renditions, vod.Rendition{Name: r2.name, Target: target, Independent: past.Independent, Segments: r2.storedSegments(list)})
+	}
+	return cut, nil
+}
+
+// durable reports whether the recorder is done with all segments that begin before end: they are on disk, or
+// never will be.
+func (c *channel) durable(end time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.pub.renditions {
+		for _, s := range r.log {
+			if s.Date.Before(end) && !s.Recorded {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// storedSegments returns where the media of segments are on disk. Segments that only memory has, because the
+// disk failed to take them or had to make room, are gaps.
+func (r *rendition) storedSegments(list []dvr.Segment) []dvr.Stored {
+	out := make([]dvr.Stored, len(list))
+	for i := range list {
+		out[i].Segment = list[i]
+		if !list[i].Gap {
+			out[i].Body = r.diskRef(list[i].Number)
+			out[i].Gap = out[i].Body.IsZero()
+		}
+	}
+	return out
+}
+
+// diskRef returns where a segment's media are on disk; zero: they are not.
+func (r *rendition) diskRef(number uint64) seglog.Ref {
+	for _, s := range r.live.Latest().Log {
+		if s.Number == number {
+			if ref := s.Disk.Load(); ref != nil {
+				return *ref
+			}
+		}
+	}
+	s, _ := r.index.Find(number)
+	return s.Body
+}
+
+// renditionList returns a copy of the list of renditions, which needs no lock.
+func (c *channel) renditionList() []*rendition {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.pub.renditions)
 }

@@ -139,7 +139,7 @@ func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *
 	pub.breaks = daterange.NewBreaks(pub.ranges)
 	pub.lines.First = firstTimeline(now)
 	pub.view = playback.New(playback.Options{
-		Name: name, DVR: recorded && pub.config.DVR > 0, Pasts: reg.pasts, Renderings: reg.metrics.live.Renderings, Faults: &reg.faults, Log: log,
+		Name: name, DVR: recorded && pub.config.DVR > 0, Pasts: reg.pasts, Renderings: reg.metrics.Live.Renderings, Faults: &reg.faults, Log: log,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
 			buf, err := reg.reader.Get(ctx, pub.recorder, at)
 			if err != nil {
@@ -148,12 +148,12 @@ func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *
 			return buf, nil
 		},
 	})
-	reg.metrics.begin(name)
+	reg.metrics.Begin(name, StateLive.String())
 	return &channel{
 		name: name, log: log, env: &reg.environment, by: by, pub: pub,
 		streams:      &streams{pub: pub, byKey: map[string]*stream{}, manifests: manifests{}},
-		texts:        texts{byPath: map[string][]byte{}, store: pub.store, all: &reg.texts},
-		missingInits: sequence.MissingInits{}, oversized: oversized{},
+		texts:        uploads.NewTexts(pub.store, &reg.texts),
+		missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},
 	}
 }
 
@@ -211,7 +211,7 @@ func (reg *registry) replaceChannels(change func(map[string]*channel)) {
 	m := maps.Clone(*reg.channels.Load())
 	change(m)
 	reg.channels.Store(&m)
-	reg.metrics.channels.Set(float64(len(m)))
+	reg.metrics.Channels.Set(float64(len(m)))
 }
 
 // reopen frees the name of an ended channel of which nothing else is left, so that encoders may push to

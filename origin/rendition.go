@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"math"
 	"reflect"
 	"slices"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
+	"weir/origin/internal/metrics"
 	"weir/origin/internal/multivariant"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
@@ -42,7 +42,7 @@ type rendition struct {
 	mapPath    string              // of the init segment listed last
 	in         *sequence.Intake
 	rule       *rule
-	metrics    *metrics
+	metrics    *metrics.Set
 
 	order          int                   // position among the channel's renditions
 	log            []*live.Segment       // in memory, by number
@@ -94,9 +94,9 @@ type rendition struct {
 	timed           bool          // expect is known
 	format          media.Format
 	tracks          []cmaf.Track
-	parameterSets   []byte        // the newest parameter sets of a transport stream, with start codes
-	rate            float64       // FRAME-RATE, as it is stated
-	candidate       rateCandidate // another frame rate that the newest segments have
+	parameterSets   []byte                     // the newest parameter sets of a transport stream, with start codes
+	rate            float64                    // FRAME-RATE, as it is stated
+	candidate       multivariant.RateCandidate // another frame rate that the newest segments have
 	bw              multivariant.Bandwidth
 	iframeBandwidth multivariant.Bandwidth // of the I-frame playlist
 
@@ -130,11 +130,11 @@ type rule struct {
 	part   time.Duration // PART-TARGET; 0: nothing is published by parts, or it is not known yet
 }
 
-func newRendition(name, path string, r *rule, g *live.Group, m *metrics) *rendition {
+func newRendition(name, path string, r *rule, g *live.Group, m *metrics.Set) *rendition {
 	x := &rendition{name: name, path: path, in: sequence.New(r.hold, 0), rule: r, metrics: m, next: r.first, independent: true, index: dvr.NewIndex()}
 	x.bw.Target = r.targetDuration()
 	x.iframeBandwidth.Target = x.bw.Target
-	x.live = live.NewPlaylist(name, r.epoch, g, m.live, &live.Version{Target: r.target, Block: r.block, Next: x.next})
+	x.live = live.NewPlaylist(name, r.epoch, g, m.Live, &live.Version{Target: r.target, Block: r.block, Next: x.next})
 	x.view = &playback.Rendition{Name: name, Epoch: r.epoch, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.live, Index: x.index}
 	return x
 }
@@ -456,35 +456,5 @@ func (r *rendition) measure(size, keyFrame int64, dur time.Duration, now time.Ti
 	}
 }
 
-// Players choose variants by FRAME-RATE, which tells them what their decoder has to do. One segment can
-// mislead: a camera may send its first frames in a burst, with time stamps close together.
-const (
-	plausibleRate     = 120 // frames a second; a first segment with more needs others to confirm it
-	rateConfirmations = 3   // segments in a row that must agree before another rate is stated
-)
-
-// rateCandidate is a frame rate that the newest segments have instead of the one stated.
-type rateCandidate struct {
-	rate  float64
-	times int // segments in a row
-}
-
 // updateFrameRate updates FRAME-RATE by that of a segment; 0: it is not known.
-func (r *rendition) updateFrameRate(rate float64) {
-	near := func(a, b float64) bool { return math.Abs(a-b) <= b/100 }
-	switch {
-	case rate <= 0:
-		return
-	case r.rate > 0 && near(rate, r.rate):
-		r.candidate = rateCandidate{}
-		return
-	case r.rate == 0 && rate <= plausibleRate:
-		r.rate, r.candidate = rate, rateCandidate{}
-		return
-	case r.candidate.times == 0 || !near(rate, r.candidate.rate):
-		r.candidate = rateCandidate{rate: rate}
-	}
-	if r.candidate.times++; r.candidate.times >= rateConfirmations {
-		r.rate, r.candidate = rate, rateCandidate{}
-	}
-}
+func (r *rendition) updateFrameRate(rate float64) { r.rate = r.candidate.Update(r.rate, rate) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/origin/internal/advice"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
@@ -318,4 +319,117 @@ func (all renditions) rankUrgency(facts []multivariant.Rendition) {
 	for i := range video {
 		all.named(video[len(video)-1-i].Name).view.Urgency.Store(int32(min(playback.UrgentVideo+i, playback.LeastUrgent)))
 	}
+}
+
+// minDeadAfter is the least that deadAfter returns, however short the segments are: an encoder that
+// makes this rendition alone takes as long to restart.
+const minDeadAfter = 15 * time.Second
+
+// dropDeadRenditions drops renditions that stopped while others continue. Their playlists become
+// 410, on which hls.js and others switch to another rendition at once; with a playlist that no
+// longer changes they would wait for ever.
+func (pub *publication) dropDeadRenditions(now time.Time) {
+	if pub.rule == nil || len(pub.renditions) < 2 {
+		return
+	}
+	if !slices.ContainsFunc(pub.renditions, func(r *rendition) bool { return now.Sub(r.last) <= pub.rule.silence() }) {
+		return // all have stopped: their encoder is away, and may come back
+	}
+	for _, r := range pub.renditions {
+		since := sequence.Later(r.last, pub.resumed) // after all were away they come back one by one, and each has the same time for it
+		if r.gone && r.newWindow || r.ended || r.last.IsZero() || now.Sub(since) <= r.deadAfter() {
+			continue
+		}
+		// While the others still list segments from before it stopped, a rendition that comes back
+		// continues its playlist. Later it begins a new window.
+		long := now.Sub(since) > r.rule.window
+		if r.gone && !long {
+			continue
+		}
+		if !r.gone {
+			pub.log.Warn("rendition is dead: it publishes nothing while others do, and its playlist is 410", "rendition", r.name, "age", now.Sub(r.last))
+		}
+		r.beginBatch()
+		pub.closeFeed(r, now)
+		r.gone, r.newWindow = true, long
+		r.publishVersion()
+		r.endBatch()
+		pub.recordRendition(r, 0, now)
+	}
+}
+
+// deadAfter is how long a rendition may publish nothing, while others do, before it counts as dead.
+// If its encoder cuts segments longer than the target duration, it has the time of three of them
+// (Patience is two). A lost segment, for which those after it wait, never makes a rendition dead.
+func (r *rendition) deadAfter() time.Duration {
+	return max(6*r.targetDuration(), 2*r.targetDuration()+r.rule.hold, r.in.Patience*3/2, minDeadAfter)
+}
+
+// warnIfSilent logs once that the channel stands still: the encoder cannot report it, and players
+// wait.
+func (pub *publication) warnIfSilent(now time.Time) {
+	if pub.rule == nil || pub.silent || pub.first.IsZero() {
+		return
+	}
+	if slices.ContainsFunc(pub.renditions, func(r *rendition) bool { return r.ended }) {
+		return // it has ended
+	}
+	last := pub.renditions.latest()
+	if now.Sub(sequence.Later(last, pub.resumed)) > pub.rule.silence() { // after a restart of the origin the encoder has as long to come back
+		pub.silent = true
+		pub.log.Warn("channel stands still: its encoder pushes nothing that can be published",
+			"age", now.Sub(sequence.Later(last, pub.since)).Round(time.Second), "last_push", now.Sub(pub.lastPush).Round(time.Second))
+	}
+}
+
+// noteResumed is called when a segment is about to be published. It notes when publishing resumes after
+// all renditions were silent.
+func (pub *publication) noteResumed(now time.Time) {
+	for _, r := range pub.renditions {
+		if now.Sub(r.last) <= pub.rule.silence() {
+			return
+		}
+	}
+	pub.resumed = now
+	if pub.silent {
+		pub.silent, pub.ignoredMPDs = false, 0
+		pub.log.Info("channel publishes again")
+	}
+}
+
+const (
+	examineEvery     = 5 * time.Second
+	examinedSegments = 20          // newest segments of each rendition that are checked
+	minBehind        = time.Minute // by which dates must be behind the clock to be reported
+)
+
+// facts returns what [advice.Check] needs to check the encoder's settings.
+func (r *rendition) facts(now time.Time) advice.Rendition {
+	p := advice.Rendition{
+		Name: r.name, TS: r.format == media.TS, Packed: r.format.IsPackedAudio(), AAC: r.format == media.AAC, Tracks: r.tracks, FrameRate: r.rate,
+		UntimedCaptions: r.untimed, HasKey: r.lastTags.Encrypted(), PartTarget: r.rule.part, LongParts: r.longParts,
+	}
+	if r.ahead(now) {
+		p.Ahead = r.date.Sub(now)
+	}
+	if late := r.last.Sub(r.date); late > minBehind {
+		p.Behind = late
+	}
+	window := r.log[r.from:]
+	for _, seg := range window[max(0, len(window)-examinedSegments):] {
+		u := seg.Upload
+		if u == nil {
+			continue
+		}
+		if seg.Init != nil {
+			p.TrackDelay = seg.Init.Upload.TrackDelay
+		}
+		s := advice.Segment{Timeline: seg.Timeline, Date: seg.Date, Declared: seg.Duration, Independent: u.Independent, OpenGOP: u.OpenGOP,
+			Known: u.Timed && (u.Format == media.TS || u.Format == media.FMP4)}
+		if u.Timed && u.End > u.Start {
+			s.Measured = u.End - u.Start
+		}
+		p.Segments = append(p.Segments, s)
+	}
+	return p
 }

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
@@ -17,8 +19,26 @@ import (
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
 	"weir/origin/internal/uploads"
+	"weir/origin/internal/vod"
 	"weir/playlist"
 )
+
+// openStore opens the store, and restores the channels and assets that it has.
+func (o *Origin) openStore() (err error) {
+	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Metrics: o.recorded, Log: o.opts.Log})
+	if err != nil {
+		return err
+	}
+	fs, dir := o.store.Programmes()
+	err = o.restoreAll()
+	if err == nil {
+		o.assets, err = vod.Open(vod.Options{FS: fs, Dir: dir, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log})
+	}
+	if err != nil {
+		return errors.Join(err, o.Close())
+	}
+	return nil
+}
 
 // restoreAll restores the channels that have a log on disk. A log that cannot be read is reported and left
 // where it is; the other channels are restored all the same.
@@ -106,7 +126,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	if c.pub.State() == StateRemoved {
 		c.pub.view.Remove()
 	}
-	reg.metrics.setState(c.name, c.pub.State())
+	reg.metrics.SetState(c.name, c.pub.State().String())
 	if from.Ranges != nil {
 		c.pub.ranges.Restore(*from.Ranges)
 		c.pub.setRanges()
@@ -142,7 +162,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	maps.DeleteFunc(c.pub.firstUnused, func(name string, _ uint64) bool { return c.pub.renditions.named(name) != nil }) // the rest lost their state: only their numbers are known
 	if last := c.pub.renditions.latest(); !last.IsZero() {
 		c.pub.lastPush = last // the latest push that is known
-		reg.metrics.publishedAt(c.name, last)
+		reg.metrics.PublishedAt(c.name, last)
 	}
 	if c.pub.configuredTarget() > c.pub.rule.target { // the operator raised it since; a lower one takes effect as the window moves on
 		c.pub.retarget(c.pub.configuredTarget())
@@ -318,4 +338,46 @@ func (re *restorer) loadMedia(r *rendition, seg *live.Segment, x *recording.Rest
 	}
 	seg.KeyFrame = leadingKeyFrame(seg.Upload)
 	seg.Header = response.MediaHeader(response.ContentType(x.Ext, cmaf.HasVideo(r.tracks)), seg.Name)
+}
+
+// verifyRate is how many bytes a second verify reads at most, of all channels together.
+const verifyRate = 64 << 20
+
+// verify reads all media that were on disk when the origin started, newest first, and marks damaged segments
+// as gaps before most viewers request them. Opening a log finds writes that a crash cut short, but not
+// media that the disk corrupted later.
+func (o *Origin) verify(ctx context.Context) {
+	begun, segments, bytes, damaged := time.Now(), 0, int64(0), 0
+	for _, c := range *o.channels.Load() {
+		if c.pub.recorder == nil || !c.pub.recorder.Durable() {
+			continue
+		}
+		for _, r := range c.renditionList() {
+			for _, s := range r.index.Stored() {
+				if err := o.recorded.Verify(c.pub.recorder, s.Body); errors.Is(err, seglog.ErrDamaged) {
+					damaged++
+					c.pub.view.MarkDamaged(r.view, s.Number, err)
+				}
+				segments, bytes = segments+1, bytes+s.Body.Size
+				if !sleep(ctx, time.Duration(float64(s.Body.Size)/verifyRate*float64(time.Second))) {
+					return
+				}
+			}
+		}
+	}
+	if segments > 0 {
+		o.opts.Log.Info("media on disk verified", "segments", segments, "bytes", bytes, "gaps", damaged, "took", time.Since(begun).Round(time.Second))
+	}
+}
+
+// sleep waits for d. It reports false if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

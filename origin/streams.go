@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/origin/internal/dash"
+	"weir/origin/internal/grid"
 	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/sequence"
@@ -27,7 +28,7 @@ type streams struct {
 	pub       *publication
 	byKey     map[string]*stream
 	manifests manifests
-	cuts      cutGrid // where endless bodies are cut
+	cuts      grid.Cuts // where endless bodies are cut
 }
 
 // getOrCreate returns the stream with a key. nil: there is none, and too many others to create it.
@@ -180,7 +181,7 @@ func (ss *streams) publishWaiting(s *stream, now time.Time) {
 
 // discardFirst discards the first segment that waits.
 func (ss *streams) discardFirst(s *stream) {
-	ss.pub.env.metrics.uploads.WithLabelValues(string(resultUnused)).Inc()
+	ss.pub.env.metrics.Uploads.WithLabelValues(string(resultUnused)).Inc()
 	ss.pub.store.Release(s.waiting[0])
 	s.waiting = s.waiting[1:]
 }

@@ -80,7 +80,7 @@ func (pub *publication) splitOrRaiseTarget(r *rendition) {
 	if steps != nil {
 		became = "split"
 	}
-	pub.env.metrics.tooLong.WithLabelValues(pub.name, became).Inc()
+	pub.env.metrics.TooLong.WithLabelValues(pub.name, became).Inc()
 	if line := pub.env.faults.Of("too long "+became, pub.name); line != nil {
 		what := "the target duration rises (see channels.*.target_duration and -hls_time, and -g for more frequent key frames)"
 		if steps != nil {
@@ -215,7 +215,7 @@ func (pub *publication) mergeShort(r *rendition, now time.Time) bool {
 	}
 	if n > 1 && !pub.env.full() {
 		r.held = append([]sequence.Step{pub.remuxer.Join(r.held[:n], lasts)}, r.held[n:]...)
-		pub.env.metrics.gathered.WithLabelValues(pub.name).Add(float64(n))
+		pub.env.metrics.Gathered.WithLabelValues(pub.name).Add(float64(n))
 	}
 	return true
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"net/http"
+	"path"
 	"reflect"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/dash"
 	"weir/origin/internal/daterange"
+	"weir/origin/internal/grid"
 	"weir/origin/internal/live"
 	"weir/origin/internal/multivariant"
 	"weir/origin/internal/response"
@@ -39,7 +41,7 @@ func (c *channel) applyMultivariant(path string, text []byte, x *multivariant.An
 		c.pub.expected = x
 		c.pub.recordChannel()
 	}
-	c.texts.put(path, text)
+	c.texts.Put(path, text)
 	c.pub.lastPush = now
 	c.settle(now)
 }
@@ -62,7 +64,7 @@ func (c *channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 	}
 	if r != nil && r.stream != nil {
 		c.pub.lastPush = now
-		c.texts.put(path, text)
+		c.texts.Put(path, text)
 		r.in.Ended = r.in.Ended || p.EndList
 		c.pub.advance(r, nil, now)
 		c.pub.applyRanges(r, p, now)
@@ -83,12 +85,70 @@ func (c *channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 	}
 	steps, stale := r.in.AddPlaylist(p, c.pub.store)
 	if !stale {
-		c.texts.put(path, text)
+		c.texts.Put(path, text)
 	}
 	c.pub.advance(r, steps, now)
 	c.pub.applyRanges(r, p, now)
 	c.settle(now)
 	return nil
+}
+
+// resolvePath returns the path under which the channel stores an upload to p.
+func (c *channel) resolvePath(p string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.aliases.Resolve(p)
+}
+
+// findAlias looks for the segments of a playlist in other folders, if none is where the playlist
+// lists them. A single match may be a segment of another rendition that has the same name. Two in
+// one folder are proof, if no playlist is pushed to that folder or announced for it. When several
+// renditions begin together, their segments may be there before their playlists: callers give the
+// playlists a moment to come.
+func (c *channel) findAlias(list string, p *sequence.Playlist) {
+	if len(p.Entries) < 2 || len(c.aliases) >= uploads.MaxRenditions {
+		return
+	}
+	from, found := "", 0
+	for _, e := range p.Entries[max(0, len(p.Entries)-8):] {
+		if c.pub.store.Complete(e.Path) != nil || c.pub.store.Arriving(e.Path) {
+			return
+		}
+		for at := range c.pub.store.ByPath {
+			dir := path.Dir(at)
+			if path.Base(at) != path.Base(e.Path) || c.pub.hasPlaylistIn(dir) {
+				continue
+			}
+			if found++; found > 1 && dir != from {
+				return
+			}
+			from = dir
+		}
+	}
+	if found < 2 {
+		return
+	}
+	if c.aliases == nil {
+		c.aliases = uploads.Aliases{}
+	}
+	c.aliases[from] = path.Dir(p.Last().Path)
+	for at, u := range c.pub.store.ByPath {
+		if to := c.aliases.Resolve(at); to != at && c.pub.store.ByPath[to] == nil {
+			delete(c.pub.store.ByPath, at)
+			u.Path, c.pub.store.ByPath[to] = to, u
+		}
+	}
+	c.log.Info("segments are not in the folder that their playlist lists, and are taken from another one", "file", list, "dir", from, "listed", p.Last().Path)
+}
+
+// hasPlaylistIn reports whether a playlist was pushed to a folder, or is announced there.
+func (pub *publication) hasPlaylistIn(dir string) bool {
+	for p := range pub.byPath {
+		if path.Dir(p) == dir {
+			return true
+		}
+	}
+	return pub.expected != nil && slices.ContainsFunc(pub.expected.Paths, func(p string) bool { return path.Dir(p) == dir })
 }
 
 // endMargin is how long after an event's end its last segments may have been published.
@@ -226,7 +286,7 @@ func (pub *publication) applyRanges(r *rendition, p *sequence.Playlist, now time
 func (pub *publication) logIgnoredRanges(list []error) {
 	for _, err := range list {
 		reason := web.ReasonOf(err)
-		pub.env.metrics.rangesIgnored.WithLabelValues(pub.name, reason).Inc()
+		pub.env.metrics.RangesIgnored.WithLabelValues(pub.name, reason).Inc()
 		pub.env.faults.Of("date range "+reason, pub.name).Warn(pub.log, "date range from the encoder is ignored", "reason", reason, "error", err)
 	}
 }
@@ -246,7 +306,7 @@ func (pub *publication) publishRanges() {
 // their playlists.
 func (pub *publication) setRanges() {
 	list := pub.ranges.List()
-	pub.env.metrics.ranges.WithLabelValues(pub.name).Set(float64(len(list)))
+	pub.env.metrics.Ranges.WithLabelValues(pub.name).Set(float64(len(list)))
 	for _, r := range pub.renditions {
 		r.ranges = list
 	}
@@ -357,9 +417,20 @@ func (c *channel) applyMPD(path string, m *dash.Manifest, now time.Time) bool {
 func readEncoderFields(h web.Header, p *sequence.Playlist) {
 	p.Final = p.EndList && h.Get(web.MediaEnd) == "?1"
 	if d, err := time.ParseDuration(h.Get(web.MediaPartTarget)); err == nil && d <= live.MaxPartTarget {
-		p.PartTarget = wholeMilliseconds(d)
+		p.PartTarget = grid.WholeMilliseconds(d)
 	}
 	if n, err := strconv.ParseUint(h.Get(web.MediaBitRate), 10, 30); err == nil {
 		p.BitRate = int64(n)
+	}
+}
+
+// noteIgnoredMPD logs once that MPDs keep coming for a channel of HLS playlists that stands still. The first few say
+// nothing: an encoder that pushes both begins with its MPD.
+func (pub *publication) noteIgnoredMPD() {
+	if !pub.silent {
+		return
+	}
+	if pub.ignoredMPDs++; pub.ignoredMPDs == 5 {
+		pub.log.Warn("DASH push is ignored, since the channel came by HLS, RTMP or SRT before: push under another name, or remove the channel first (weir channel remove)")
 	}
 }

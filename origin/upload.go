@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -8,18 +9,18 @@ import (
 	"hash/maphash"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
 	"weir/internal/cmaf"
 	"weir/internal/web"
+	"weir/origin/internal/coding"
 	"weir/origin/internal/dash"
 	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/publishers"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
-	"weir/origin/internal/uploads"
 	"weir/playlist"
 )
 
@@ -31,6 +32,28 @@ var (
 	errClosed   = errors.New("the channel takes nothing more")
 	errNoInit   = errors.New("its init segment never came")
 )
+
+// The reasons for which an upload is refused, as clients, logs and metrics see them.
+const (
+	reasonPath     = "bad_path"
+	reasonChannels = "too_many_channels"
+	reasonBusy     = "too_many_uploads"
+	reasonMemory   = "memory_full"
+	reasonTooLarge = "too_large"
+	reasonCut      = "upload_cut"
+	reasonStalled  = "upload_stalled"
+	reasonEmpty    = "empty"
+	reasonType     = "bad_type"
+	reasonUnknown  = "unknown_channel"
+	reasonNoInit   = "no_init"
+	reasonBudget   = "channel_memory"
+	reasonOwn      = "publisher_channels"
+)
+
+// refusals are the reasons for which encoders are refused.
+var refusals = []string{reasonPath, publishers.ReasonNoKey, publishers.ReasonKey, publishers.ReasonClosed, publishers.ReasonPattern, reasonChannels, reasonBusy, reasonMemory, reasonTooLarge,
+	reasonCut, reasonStalled, reasonEmpty, reasonType, response.BadPlaylist, response.URIOutside, response.Unsupported, reasonUnknown, reasonNoInit, reasonBudget,
+	publishers.ReasonRate, publishers.ReasonUploads, reasonOwn, reasonEnded, reasonRemoved, "other"}
 
 // bodyReader reads an upload's body. It counts and hashes the bytes, and enforces the limits of size and
 // memory and the publisher's rate.
@@ -51,7 +74,7 @@ type bodyReader struct {
 
 // newBodyReader returns the reader of req's body for channel c.
 func (rcv *receiver) newBodyReader(ctx context.Context, t target, req *web.Request, c *channel) *bodyReader {
-	x := &bodyReader{ctx: ctx, r: body(req), c: c, limit: rcv.limit(t), full: rcv.memoryFull, pace: rcv.accounts.Pacer(t.upload())}
+	x := &bodyReader{ctx: ctx, r: coding.Body(req), c: c, limit: rcv.limit(t), full: rcv.memoryFull, pace: rcv.accounts.Pacer(t.upload())}
 	x.hash.SetSeed(rcv.seed)
 	return x
 }
@@ -170,7 +193,7 @@ func (rcv *receiver) receive(ctx context.Context, c *channel, t target, req *web
 	if (err == nil || err == io.EOF) && media.IsMP4(first[:n]) { // io.EOF: the upload is no longer than that
 		return rcv.receiveChunks(c, t, req, taker, gen, begun, first[:n])
 	}
-	w, buf := rcv.opts.Slab.New(max(0, length(req)))
+	w, buf := rcv.opts.Slab.New(max(0, coding.Length(req)))
 	if n > 0 {
 		_, _ = w.Write(first[:n]) // it fails only after the end
 	}
@@ -217,7 +240,7 @@ func (rcv *receiver) bodyError(c *channel, t target, n int64, err error) error {
 			came = max(1, n)
 		}
 		c.mu.Lock()
-		c.oversized.note(t.path, rcv.limit(t), came, c.pub.store.HasRendition(t.path), time.Now())
+		c.oversized.Note(t.path, rcv.limit(t), came, c.pub.store.HasRendition(t.path), time.Now())
 		c.mu.Unlock()
 	}
 	if spent {
@@ -228,7 +251,7 @@ func (rcv *receiver) bodyError(c *channel, t target, n int64, err error) error {
 
 // receiveChunks is receive for fragmented MP4, whose chunks may be published during the upload.
 func (rcv *receiver) receiveChunks(c *channel, t target, req *web.Request, taker *bodyReader, gen uint64, begun time.Time, first []byte) (*media.Upload, error) {
-	a, p := c.beginArrival(t.path, gen, begun, max(0, length(req)))
+	a, p := c.beginArrival(t.path, gen, begun, max(0, coding.Length(req)))
 	p.up.Date, _ = time.Parse(time.RFC3339Nano, req.Header.Get(web.MediaDate))
 	x := &chunkReader{c: c, t: taker, a: a, p: p, scan: cmaf.NewFollower()}
 	x.sum.SetSeed(rcv.seed)
@@ -267,13 +290,62 @@ func (rcv *receiver) finishStream(c *channel, t target, x *chunkReader, err erro
 	return rcv.bodyError(c, t, x.t.n, err)
 }
 
-// length returns a request's Content-Length; -1: it has none, or its body is compressed.
-func length(req *web.Request) int64 {
-	n, err := strconv.ParseInt(req.Header.Get("Content-Length"), 10, 64)
-	if err != nil || contentCoding(req) != "" {
-		return -1
+// receivePlaylist reads the body of a pushed playlist, of a long one only the end: the origin needs
+// no more than the segments listed last.
+func (rcv *receiver) receivePlaylist(ctx context.Context, t target, req *web.Request) ([]byte, error) {
+	taker := rcv.newBodyReader(ctx, t, req, nil)
+	var first [8]byte
+	n, err := taker.firstBytes(first[:])
+	if err != nil && err != io.EOF {
+		return nil, rcv.textError(t, taker.n, err)
 	}
-	return n
+	if media.IsMP4(first[:n]) || n > 0 && first[0] == 0x47 { // the sync byte of MPEG-TS
+		return nil, response.Errorf(http.StatusBadRequest, response.BadPlaylist,
+			"channel %s: %s: media came under the name of a playlist: FFmpeg names segments so where the query of its URL has a dot (say -hls_segment_filename)", t.channel, t.path)
+	}
+	text, err := playlist.ReadTail(io.MultiReader(bytes.NewReader(first[:n]), taker))
+	if err != nil {
+		return nil, rcv.textError(t, taker.n, err)
+	}
+	return text, nil
+}
+
+// receiveMPD reads the body of a pushed MPD, of a long one without its SegmentTimelines.
+func (rcv *receiver) receiveMPD(ctx context.Context, t target, req *web.Request) ([]byte, error) {
+	taker := rcv.newBodyReader(ctx, t, req, nil)
+	text, err := dash.ReadUntimed(taker)
+	if err != nil {
+		return nil, rcv.textError(t, taker.n, err)
+	}
+	return text, nil
+}
+
+// textError is uploadError for playlists and MPDs, whose parsers have size limits of their own.
+func (rcv *receiver) textError(t target, n int64, err error) error {
+	if errors.Is(err, playlist.ErrTooLarge) || errors.Is(err, dash.ErrTooLarge) {
+		return response.Errorf(http.StatusRequestEntityTooLarge, reasonTooLarge, "channel %s: %s: %w (%s)", t.channel, t.path, err, listOption(t.path))
+	}
+	return rcv.uploadError(t, n, err)
+}
+
+// listOption names the option of FFmpeg that makes its playlist or MPD shorter.
+func listOption(path string) string {
+	if paths.IsMPD(path) {
+		return "the encoder's -window_size"
+	}
+	return "the encoder's -hls_list_size"
+}
+
+// checkCoding refuses a body whose content coding is not supported. "An origin server MAY respond
+// with a status code of 415 [...] if a representation in the request message has a content coding
+// that is not acceptable" (RFC 9110 8.4).
+func checkCoding(t target, req *web.Request) error {
+	if name := coding.Of(req); name != "" && name != "gzip" {
+		e := response.Errorf(http.StatusUnsupportedMediaType, reasonType, "channel %s: %s: Content-Encoding %s is not taken: push it as it is, or with gzip", t.channel, t.path, response.Quote(name))
+		e.Header = web.NewHeader("Accept-Encoding", "gzip")
+		return e
+	}
+	return nil
 }
 
 // limit returns how many bytes the file that t names may have.
@@ -331,84 +403,10 @@ func (c *channel) checkInit(t target, now time.Time) error {
 	return response.Errorf(http.StatusPreconditionFailed, reasonNoInit, "channel %s: %s: its init segment %s never came: push that first, or start the encoder again", t.channel, t.path, mapPath)
 }
 
-// FFmpeg uploads without Content-Length, so that an upload proves too large only at the limit, when
-// all of that has been received. The next segment of the rendition will be no smaller, as a rule:
-// so the next one is refused before its body, then one is tried, then two are refused, then four.
-// Where a rendition has segments that fit, a single large one proves nothing. An upload with
-// Content-Length, one of an encoder that was restarted and one after the limit was raised are tried
-// at once, so that a corrected encoder or config takes effect. The same holds for an upload that
-// does not fit into what is left of its channel's memory, until more is free.
-
-// oversized are the renditions of a channel whose last upload was too large, by the stem of its path.
-type oversized map[string]*oversize
-
-type oversize struct {
-	number    uint64 // of the file that was refused
-	limit     int64  // bytes that it was allowed
-	came      int64  // bytes received when the channel's memory was used up; 0: it exceeded limit
-	skips     int    // how many uploads after it are refused unread
-	skipsLeft int    // how many of these are still to be refused
-	until     time.Time
-}
-
-const (
-	retryOversizedAfter = 30 * time.Second // after this the next upload is tried at the latest
-	maxOversized        = 4 * uploads.MaxRenditions
-)
-
-// note records that a file was refused: it exceeded limit or, if came is not 0, the channel's
-// memory was used up after so many bytes. others: the rendition has files that fit.
-func (x oversized) note(path string, limit, came int64, others bool, now time.Time) {
-	stem, number, ok := paths.Stem(path)
-	if !ok {
-		return // without a number the next segment cannot be recognized
-	}
-	was := x[stem]
-	if was == nil && len(x) >= maxOversized {
-		clear(x)
-	}
-	skips := 0
-	switch {
-	case was != nil && number >= was.number:
-		more := 2
-		if came > 0 { // it is tried again as soon as there is room for so many bytes
-			more = 8
-		}
-		skips = min(max(1, more*was.skips), 1<<10)
-	case !others:
-		skips = 1
-	}
-	x[stem] = &oversize{number, limit, came, skips, skips, now.Add(retryOversizedAfter)}
-}
-
-// skip reports whether to refuse a file unread that may have limit bytes, and what came is for the
-// refused one before it. If the number in its name went back, the encoder was restarted, and the
-// file is tried.
-func (x oversized) skip(path string, limit int64, now time.Time) (skip bool, came int64) {
-	if len(x) == 0 {
-		return false, 0
-	}
-	stem, number, _ := paths.Stem(path)
-	was := x[stem]
-	if was == nil || number < was.number || limit > was.limit || was.skipsLeft == 0 || now.After(was.until) {
-		return false, 0
-	}
-	was.skipsLeft--
-	return true, was.came
-}
-
-// forget removes what is recorded of a file's rendition, since the file was not too large.
-func (x oversized) forget(path string) {
-	if len(x) > 0 {
-		stem, _, _ := paths.Stem(path)
-		delete(x, stem)
-	}
-}
-
 // oversized refuses an upload without Content-Length where the one before it was too large.
 func (rcv *receiver) oversized(c *channel, t target, now time.Time) error {
 	c.mu.Lock()
-	skip, came := c.oversized.skip(t.path, rcv.limit(t), now)
+	skip, came := c.oversized.Skip(t.path, rcv.limit(t), now)
 	c.mu.Unlock()
 	switch {
 	case !skip, came > 0 && !c.pub.store.Exceeds(came):
@@ -430,6 +428,9 @@ const (
 	deletedNot    deletion = "unknown" // nothing was there
 )
 
+// deletions are all values of that label.
+var deletions = []string{string(deletedAtOnce), string(deletedLater), string(deletedNot)}
+
 // delete handles a DELETE. It always succeeds, since "media no longer referenced" by the encoder
 // (DASH-IF Ingest 1.2, interface 2) may never have been uploaded here.
 func (rcv *receiver) delete(t target) {
@@ -437,7 +438,7 @@ func (rcv *receiver) delete(t target) {
 	if c := rcv.channel(t.channel); c != nil {
 		was = c.deleted(t.path)
 	}
-	rcv.metrics.deletes.WithLabelValues(string(was)).Inc()
+	rcv.metrics.Deletes.WithLabelValues(string(was)).Inc()
 }
 
 // deleted hides a pushed file from its encoder, which can no longer fetch it. A file that is not in
@@ -448,11 +449,11 @@ func (rcv *receiver) delete(t target) {
 func (c *channel) deleted(path string) deletion {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.texts.byPath[path] != nil {
-		c.texts.remove(path)
+	if c.texts.Get(path) != nil {
+		c.texts.Remove(path)
 		return deletedAtOnce
 	}
-	path = c.aliases.resolve(path)
+	path = c.aliases.Resolve(path)
 	u := c.pub.store.Complete(path)
 	switch {
 	case u == nil || u.Deleted:

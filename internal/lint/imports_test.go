@@ -78,15 +78,18 @@ var mayImport = map[string][]string{
 	"edge/cluster/memnet":                    {},
 	"edge/cluster/internal/nodename":         {},
 
-	"origin":                       {"internal/cmaf", "internal/faultlog", "internal/seglog", "internal/spool", "internal/web", "origin/internal/access", "origin/internal/advice", "origin/internal/dash", "origin/internal/daterange", "origin/internal/dvr", "origin/internal/live", "origin/internal/media", "origin/internal/multivariant", "origin/internal/paths", "origin/internal/playback", "origin/internal/publishers", "origin/internal/recording", "origin/internal/remux", "origin/internal/response", "origin/internal/sequence", "origin/internal/timeline", "origin/internal/uploads", "origin/internal/vod", "playlist"},
+	"origin":                       {"internal/cmaf", "internal/faultlog", "internal/seglog", "internal/spool", "internal/web", "origin/internal/access", "origin/internal/advice", "origin/internal/coding", "origin/internal/dash", "origin/internal/daterange", "origin/internal/dvr", "origin/internal/grid", "origin/internal/live", "origin/internal/media", "origin/internal/metrics", "origin/internal/multivariant", "origin/internal/paths", "origin/internal/playback", "origin/internal/publishers", "origin/internal/recording", "origin/internal/remux", "origin/internal/response", "origin/internal/sequence", "origin/internal/timeline", "origin/internal/uploads", "origin/internal/vod", "playlist"},
 	"origin/internal/access":       {"internal/faultlog", "internal/keyring", "internal/web", "origin/internal/response"},
 	"origin/internal/advice":       {"internal/cmaf"},
+	"origin/internal/coding":       {"internal/web"},
 	"origin/internal/dash":         {"internal/cmaf", "origin/internal/paths"},
 	"origin/internal/daterange":    {"origin/internal/response", "playlist"},
 	"origin/internal/dvr":          {"internal/cmaf", "internal/seglog", "internal/web", "origin/internal/response", "playlist"},
+	"origin/internal/grid":         {"origin/internal/live"},
 	"origin/folder":                {"internal/web", "playlist"},
 	"origin/internal/live":         {"internal/cmaf", "internal/seglog", "internal/web", "origin/internal/daterange", "origin/internal/dvr", "origin/internal/media", "origin/internal/response", "playlist"},
 	"origin/internal/media":        {"internal/audio", "internal/cmaf", "internal/mpegts", "internal/spool", "internal/web"},
+	"origin/internal/metrics":      {"origin/internal/daterange", "origin/internal/live", "origin/internal/response", "origin/internal/sequence"},
 	"origin/internal/multivariant": {"internal/cmaf", "origin/internal/media", "origin/internal/paths", "origin/internal/response", "playlist"},
 	"origin/internal/paths":        {"origin/internal/response"},
 	"origin/internal/playback":     {"internal/faultlog", "internal/seglog", "internal/web", "origin/internal/dvr", "origin/internal/live", "origin/internal/recording", "origin/internal/response", "playlist"},
@@ -96,7 +99,7 @@ var mayImport = map[string][]string{
 	"origin/internal/response":     {"internal/web", "playlist"},
 	"origin/internal/sequence":     {"origin/internal/media", "origin/internal/paths", "origin/internal/response", "playlist"},
 	"origin/internal/timeline":     {"origin/internal/media", "origin/internal/sequence"},
-	"origin/internal/uploads":      {"internal/cmaf", "origin/internal/media", "origin/internal/paths", "origin/internal/sequence"},
+	"origin/internal/uploads":      {"internal/cmaf", "origin/internal/media", "origin/internal/paths", "origin/internal/sequence", "playlist"},
 	"origin/internal/vod":          {"internal/cmaf", "internal/disk", "internal/faultlog", "internal/seglog", "internal/web", "origin/internal/dvr", "origin/internal/paths", "origin/internal/recording", "origin/internal/response", "playlist"},
 }
 

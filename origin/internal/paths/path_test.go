@@ -81,3 +81,22 @@ func TestRenditionNames(t *testing.T) {
 		t.Errorf("%d bytes: %s", len(long), long)
 	}
 }
+
+// The files of one rendition differ by one number in their names.
+func TestStems(t *testing.T) {
+	f := func(path, stem string, number uint64) {
+		t.Helper()
+		s, n, ok := Stem(path)
+		if strings.ReplaceAll(s, "\x00", "#") != stem || n != number || ok != (stem != "") {
+			t.Errorf("%s: %q %d %v", path, s, n, ok)
+		}
+	}
+	f("chunk-stream0-00012.m4s", "chunk-stream0-#.m4s", 12)
+	f("a/v1/seg12.mp4", "a/v1/seg#.mp4", 12)
+	f("7.m4s", "#.m4s", 7)
+	f("v/x9y.cmfv", "v/x#y.cmfv", 9)
+	f("v1/init.mp4", "", 0)
+	f("init-stream1.m4s", "init-stream#.m4s", 1)
+	f("s99999999999999999999999.m4s", "s#.m4s", 1<<64-1)
+	f("x", "", 0)
+}

@@ -1,4 +1,7 @@
 // Package uploads keeps a channel's uploads by path until they are published, within bounds.
+//
+// It also keeps what the channel remembers of its encoder's files: the pushed playlists, the folders
+// that segments are taken from, and the renditions whose uploads are too large.
 package uploads
 
 import (

@@ -1,4 +1,4 @@
-package origin
+package grid
 
 import (
 	"strings"
@@ -6,12 +6,11 @@ import (
 	"time"
 
 	"weir/origin/internal/live"
-	"weir/origin/internal/paths"
 )
 
-// parts cuts chunks of these durations, "!" before those that a decoder can start with.
+// cutBy cuts chunks of these durations, "!" before those that a decoder can start with.
 func cutBy(target time.Duration, chunks string) string {
-	g := partBuilder{target: target}
+	g := PartBuilder{Target: target}
 	var parts []live.Part
 	add := func(p live.Part) { parts = append(parts, p) }
 	at := int64(0)
@@ -22,9 +21,9 @@ func cutBy(target time.Duration, chunks string) string {
 			panic(err)
 		}
 		at += int64(d)
-		g.add(gridChunk{at, d, key}, add)
+		g.Add(Chunk{To: at, Dur: d, Independent: key}, add)
 	}
-	if p, ok := g.finish(); ok {
+	if p, ok := g.Finish(); ok {
 		add(p)
 	}
 	var out []string
@@ -70,7 +69,7 @@ func TestGrid(t *testing.T) {
 func TestPartTargetIsLearned(t *testing.T) {
 	f := func(d, want time.Duration) {
 		t.Helper()
-		if got := partTargetFor(d); got != want {
+		if got := PartTargetFor(d); got != want {
 			t.Errorf("%v: %v, want %v", d, got, want)
 		}
 	}
@@ -82,23 +81,4 @@ func TestPartTargetIsLearned(t *testing.T) {
 	f(time.Second/30, 334*time.Millisecond)
 	f(100*time.Millisecond, 300*time.Millisecond)
 	f(199*time.Millisecond, 398*time.Millisecond)
-}
-
-// The files of one rendition differ by one number in their names.
-func TestStems(t *testing.T) {
-	f := func(path, stem string, number uint64) {
-		t.Helper()
-		s, n, ok := paths.Stem(path)
-		if strings.ReplaceAll(s, "\x00", "#") != stem || n != number || ok != (stem != "") {
-			t.Errorf("%s: %q %d %v", path, s, n, ok)
-		}
-	}
-	f("chunk-stream0-00012.m4s", "chunk-stream0-#.m4s", 12)
-	f("a/v1/seg12.mp4", "a/v1/seg#.mp4", 12)
-	f("7.m4s", "#.m4s", 7)
-	f("v/x9y.cmfv", "v/x#y.cmfv", 9)
-	f("v1/init.mp4", "", 0)
-	f("init-stream1.m4s", "init-stream#.m4s", 1)
-	f("s99999999999999999999999.m4s", "s#.m4s", 1<<64-1)
-	f("x", "", 0)
 }

@@ -1,0 +1,232 @@
+// Package metrics holds the Prometheus collectors of an origin and its channels.
+//
+// A counter's series exists with the value 0 before its first event, so that alerts see that event,
+// and the series of a channel last only as long as the channel.
+package metrics
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/live"
+	"weir/origin/internal/response"
+	"weir/origin/internal/sequence"
+)
+
+// Options configures a [Set].
+type Options struct {
+	Registerer prometheus.Registerer // nil: nothing is registered
+	InUse      func() int64          // returns the bytes of memory that the origin holds
+	Results    []string              // all values of the label of Uploads
+	Deletions  []string              // likewise of Deletes
+	Refusals   []string              // likewise of Refusals
+}
+
+// A Set is the metrics of an origin. The label channel has as many values at once as there are
+// channels: [Set.Forget] deletes the series of a channel that is gone.
+type Set struct {
+	Segments        *prometheus.CounterVec
+	Gaps            *prometheus.CounterVec
+	Discontinuities *prometheus.CounterVec
+	TooLong         *prometheus.CounterVec
+	Gathered        *prometheus.CounterVec
+	Parts           *prometheus.CounterVec
+	PartsUnfit      *prometheus.CounterVec
+	Repeated        *prometheus.CounterVec
+	Filler          *prometheus.CounterVec
+	PartDelay       prometheus.Histogram
+	LastPublish     *prometheus.GaugeVec
+	Warnings        *prometheus.GaugeVec
+	Renditions      *prometheus.GaugeVec
+	States          *prometheus.GaugeVec
+	Ranges          *prometheus.GaugeVec
+	RangesIgnored   *prometheus.CounterVec
+	Uploads         *prometheus.CounterVec
+	Refusals        *prometheus.CounterVec
+	Deletes         *prometheus.CounterVec
+	Delay           prometheus.Histogram
+	Live            *live.Metrics
+	PastSegments    prometheus.Counter
+	Channels        prometheus.Gauge
+	answers         [response.Kinds][len(codeClasses)]prometheus.Counter
+	hidden          bool // the collectors about encoders belong to another Set
+}
+
+var codeClasses = [...]string{"1xx", "2xx", "3xx", "4xx", "5xx"}
+
+// New creates the collectors and registers them.
+func New(opts Options) *Set {
+	f := promauto.With(opts.Registerer)
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "weir_origin_bytes", Help: "Memory that uploads, media and pushed playlists hold, in bytes.",
+	}, func() float64 { return float64(opts.InUse()) })
+	m := &Set{
+		Segments: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_segments_total", Help: "Segments published, gaps not counted.",
+		}, []string{"channel"}),
+		Gaps: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_gaps_total", Help: "EXT-X-GAP published, by why there were no media.",
+		}, []string{"channel", "reason"}),
+		Discontinuities: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_discontinuities_total", Help: "EXT-X-DISCONTINUITY published.",
+		}, []string{"channel"}),
+		Parts: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_parts_total", Help: "Partial segments published.",
+		}, []string{"channel"}),
+		PartsUnfit: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_parts_too_long_total", Help: "Partial segments longer than PART-TARGET: a chunk of the encoder was.",
+		}, []string{"channel"}),
+		Filler: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_filler_chunks_total", Help: "Chunks published that stand in for input which the encoder lost (brand slat).",
+		}, []string{"channel"}),
+		Repeated: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_chunks_repeated_total", Help: "Chunks that were sent again, and ignored.",
+		}, []string{"channel"}),
+		PartDelay: f.NewHistogram(prometheus.HistogramOpts{
+			Name: "weir_origin_part_delay_seconds", Help: "From the last byte of a partial segment to its place in the playlist.",
+			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1},
+		}),
+		TooLong: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_segments_too_long_total", Help: "Segments longer than the target duration, by what became of it: the segment was split at key frames, or the target duration raised.",
+		}, []string{"channel", "became"}),
+		Gathered: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_segments_gathered_total", Help: "Short segments of the encoder that were published as one with their neighbours.",
+		}, []string{"channel"}),
+		Warnings: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "weir_origin_warnings", Help: "What the channel's encoder had better do otherwise: /debug/streams says what.",
+		}, []string{"channel"}),
+		LastPublish: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "weir_origin_last_publish_timestamp_seconds", Help: "When the channel last published a segment, as Unix time.",
+		}, []string{"channel"}),
+		Renditions: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "weir_origin_renditions", Help: "Renditions that publish.",
+		}, []string{"channel"}),
+		States: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "weir_origin_channel_state", Help: "1 for what the operator made of the channel: live, ended, removed.",
+		}, []string{"channel", "state"}),
+		Ranges: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "weir_origin_date_ranges", Help: "EXT-X-DATERANGE that the channel's playlists tell.",
+		}, []string{"channel"}),
+		RangesIgnored: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_date_ranges_ignored_total", Help: "EXT-X-DATERANGE of encoders that were not told on, each time they were pushed, by reason.",
+		}, []string{"channel", "reason"}),
+		Uploads: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_uploads_total", Help: "Uploads by how they ended: stored, playlist, repeated, stale, ignored, cut, refused.",
+		}, []string{"result"}),
+		Refusals: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_refusals_total", Help: "Ingest requests refused, by reason.",
+		}, []string{"reason"}),
+		Deletes: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_deletes_total", Help: "DELETE requests, by what became of the file: dropped, kept, unknown.",
+		}, []string{"result"}),
+		Delay: f.NewHistogram(prometheus.HistogramOpts{
+			Name: "weir_origin_publish_delay_seconds", Help: "From a segment's last byte to its place in the playlist.",
+			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
+		}),
+		Live: live.NewMetrics(opts.Registerer),
+		PastSegments: f.NewCounter(prometheus.CounterOpts{
+			Name: "weir_origin_past_segments_rendered_total", Help: "Segments rendered for playlists of start-over, catch-up and recordings.",
+		}),
+		Channels: f.NewGauge(prometheus.GaugeOpts{
+			Name: "weir_origin_channels", Help: "Channels that exist.",
+		}),
+	}
+	for _, result := range opts.Results {
+		m.Uploads.WithLabelValues(result)
+	}
+	for _, was := range opts.Deletions {
+		m.Deletes.WithLabelValues(was)
+	}
+	for _, reason := range opts.Refusals {
+		m.Refusals.WithLabelValues(reason)
+	}
+	answers := f.NewCounterVec(prometheus.CounterOpts{
+		Name: "weir_origin_answers_total", Help: "Answers to edges, CDNs and viewers, by kind of object and class of status code.",
+	}, []string{"kind", "code_class"})
+	for k := range response.Kinds {
+		for i, class := range codeClasses {
+			m.answers[k][i] = answers.WithLabelValues(k.String(), class)
+		}
+	}
+	return m
+}
+
+// Hidden returns the metrics for a hidden channel, which takes in one encoder's push under the name
+// of the published channel. What the encoder does is counted in m. All else goes to collectors that
+// are not registered, since viewers get nothing of what a hidden channel publishes. Begin and Forget
+// of the result leave m's series alone: the published channel begins and forgets them.
+func (m *Set) Hidden() *Set {
+	h := New(Options{})
+	h.hidden = true
+	h.Gaps, h.TooLong, h.Gathered, h.PartsUnfit = m.Gaps, m.TooLong, m.Gathered, m.PartsUnfit
+	h.Repeated, h.Filler, h.RangesIgnored = m.Repeated, m.Filler, m.RangesIgnored
+	h.Uploads, h.Refusals, h.Deletes = m.Uploads, m.Refusals, m.Deletes
+	h.Delay, h.PartDelay = m.Delay, m.PartDelay
+	return h
+}
+
+// Answered counts a response to an edge, a CDN or a viewer.
+func (m *Set) Answered(k response.Kind, status int) {
+	if i := status/100 - 1; i >= 0 && i < len(codeClasses) {
+		m.answers[k][i].Inc()
+	}
+}
+
+// Begin creates a channel's series with the value 0. One that appeared with its first event would
+// hide that event from alerts: increase() does not know that there was a zero before.
+func (m *Set) Begin(channel, state string) {
+	if m.hidden {
+		return
+	}
+	m.SetState(channel, state)
+	m.Warnings.WithLabelValues(channel).Set(0)
+	for _, v := range []*prometheus.CounterVec{m.Segments, m.Discontinuities, m.Parts, m.PartsUnfit, m.Repeated, m.Filler, m.Gathered} {
+		v.WithLabelValues(channel)
+	}
+	for why := sequence.GapLost; why <= sequence.GapRestart; why++ {
+		m.Gaps.WithLabelValues(channel, why.String())
+	}
+	for _, reason := range daterange.Reasons {
+		m.RangesIgnored.WithLabelValues(channel, reason)
+	}
+	for _, became := range []string{"raised", "split"} {
+		m.TooLong.WithLabelValues(channel, became)
+	}
+}
+
+// Forget deletes the series of a channel.
+func (m *Set) Forget(channel string) {
+	if m.hidden {
+		return // its own collectors go with it
+	}
+	is := prometheus.Labels{"channel": channel}
+	m.Segments.Delete(is)
+	m.Parts.Delete(is)
+	m.PartsUnfit.Delete(is)
+	m.Repeated.Delete(is)
+	m.Filler.Delete(is)
+	m.Gaps.DeletePartialMatch(is)
+	m.Discontinuities.Delete(is)
+	m.TooLong.DeletePartialMatch(is)
+	m.Gathered.DeletePartialMatch(is)
+	m.LastPublish.Delete(is)
+	m.Warnings.Delete(is)
+	m.Renditions.Delete(is)
+	m.States.DeletePartialMatch(is)
+	m.Ranges.Delete(is)
+	m.RangesIgnored.DeletePartialMatch(is)
+}
+
+// PublishedAt notes when a channel last published a segment.
+func (m *Set) PublishedAt(channel string, t time.Time) {
+	m.LastPublish.WithLabelValues(channel).Set(float64(t.UnixMilli()) / 1000)
+}
+
+// SetState makes state the only one that a channel shows.
+func (m *Set) SetState(channel, state string) {
+	m.States.DeletePartialMatch(prometheus.Labels{"channel": channel})
+	m.States.WithLabelValues(channel, state).Set(1)
+}
