@@ -150,7 +150,7 @@ func (pub *publication) openSegment(f *feed, p *piece, now time.Time) bool {
 	f.open = p
 	f.grid = grid.PartBuilder{Target: r.rule.part}
 	ext := u.Format.Extension(u.Path)
-	seg := &live.Segment{Number: r.next, Timeline: r.timeline, Date: r.date, Listed: now, Name: dvr.SegmentName(r.rule.epoch, r.next, ext), Init: described, Upload: u, Start: s.Start, Timed: true}
+	seg := &live.Segment{Number: r.next, Timeline: r.timeline, Date: r.date, Listed: now, Epoch: r.rule.epoch, Name: dvr.SegmentName(r.rule.epoch, r.next, ext), Init: described, Upload: u, Start: s.Start, Timed: true}
 	seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
 	r.open, r.parts = seg, nil
 	r.last, f.lastPublished = now, now
@@ -256,7 +256,7 @@ func (pub *publication) closeSegment(f *feed, now time.Time) {
 	r.updateFrameRate(u.FrameRate)
 	key := leadingKeyFrame(u)
 	u.KeyFrames = u.KeyFrames[:min(1, len(u.KeyFrames)):min(1, len(u.KeyFrames))]
-	seg := &live.Segment{Duration: live.Total(r.parts), Init: open.Init, Upload: u, KeyFrame: key, Start: open.Start, Timed: open.Timed, Parts: r.parts}
+	seg := &live.Segment{Epoch: open.Epoch, Duration: live.Total(r.parts), Init: open.Init, Upload: u, KeyFrame: key, Start: open.Start, Timed: open.Timed, Parts: r.parts}
 	r.open, r.parts = nil, nil
 	r.appendSegment(seg, now)
 	r.measure(u.Buffer.Size(), key.Length, seg.Duration, now)

@@ -168,7 +168,7 @@ func (r *rendition) initName() string {
 // recordedSegment returns a segment as it is recorded, with a reference on its media.
 func (r *rendition) recordedSegment(seg *live.Segment) recording.Segment {
 	x := recording.Segment{Rendition: r.name, Number: seg.Number, Date: seg.Date, Duration: seg.Duration, Published: seg.Listed, State: recording.SegmentState{
-		Timeline: seg.Timeline, Ext: extOf(seg.Name), Start: seg.Start, Timed: seg.Timed, Format: uint8(r.format), Listed: seg.Listed.UnixMilli(), Tags: seg.Tags,
+		Timeline: seg.Timeline, Epoch: seg.Epoch, Ext: extOf(seg.Name), Start: seg.Start, Timed: seg.Timed, Format: uint8(r.format), Listed: seg.Listed.UnixMilli(), Tags: seg.Tags,
 	}}
 	if seg.Init != nil && len(seg.Init.Raw) > 0 {
 		x.InitName, x.Init = seg.Init.Name, seg.Init.Raw
@@ -193,15 +193,15 @@ func (c *channel) EndWrite(segments []recording.Written, reserved []recording.Re
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, x := range segments {
+	for _, x := range c.pub.recorder.Current(segments) {
 		r := c.pub.renditions.named(x.Rendition)
 		onDisk := !x.Media.IsZero() && x.Media.File > c.pub.lastDeletedFile // its file may have been removed already, to make room
-		if seg := r.segmentInMemory(x.Number); seg != nil {
+		if seg := r.segmentInMemory(x.Number); seg != nil && seg.Epoch == x.Epoch {
 			if seg.Recorded = true; onDisk {
 				seg.Disk.Store(&x.Media)
 			}
 		} else if onDisk {
-			r.index.SetBody(x.Number, x.Media)
+			r.index.SetBody(x.Number, x.Epoch, x.Media)
 		}
 	}
 	for _, x := range reserved {

@@ -117,7 +117,7 @@ type delisted struct {
 // rule is how a channel publishes, once its target duration is known. The channel's lock guards it.
 // Viewers read what never changes from [playback.Rendition], and the rest from versions of the playlist.
 type rule struct {
-	epoch     string
+	epoch     string // begins the names of new segments
 	window    time.Duration
 	retention time.Duration
 	dvr       time.Duration
@@ -134,8 +134,8 @@ func newRendition(name, path string, r *rule, g *live.Group, m *metrics.Set) *re
 	x := &rendition{name: name, path: path, in: sequence.New(r.hold, 0), rule: r, metrics: m, next: r.first, independent: true, index: dvr.NewIndex()}
 	x.bw.Target = r.targetDuration()
 	x.iframeBandwidth.Target = x.bw.Target
-	x.live = live.NewPlaylist(name, r.epoch, g, m.Live, &live.Version{Target: r.target, Block: r.block, Next: x.next})
-	x.view = &playback.Rendition{Name: name, Epoch: r.epoch, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.live, Index: x.index}
+	x.live = live.NewPlaylist(name, g, m.Live, &live.Version{Epoch: r.epoch, Target: r.target, Block: r.block, Next: x.next})
+	x.view = &playback.Rendition{Name: name, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.live, Index: x.index}
 	return x
 }
 
@@ -151,7 +151,10 @@ func (r *rendition) appendSegment(seg *live.Segment, now time.Time) {
 		ext = seg.Upload.Format.Extension(seg.Upload.Path)
 		r.last = now
 	}
-	seg.Name = dvr.SegmentName(r.rule.epoch, seg.Number, ext)
+	if seg.Epoch == "" {
+		seg.Epoch = r.rule.epoch
+	}
+	seg.Name = dvr.SegmentName(seg.Epoch, seg.Number, ext)
 	if seg.Upload != nil {
 		seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
 	}
@@ -402,7 +405,7 @@ func (r *rendition) publishVersion() {
 	}
 	s := &live.Version{
 		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)],
-		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.part,
+		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.part, Epoch: r.rule.epoch,
 		Inits: r.inits, Target: r.rule.target, Block: r.rule.block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun, Ranges: r.ranges,
 	}
 	r.live.Publish(s)

@@ -221,12 +221,12 @@ func (re *restorer) rendition(r *rendition, s *recording.RenditionState) {
 			pub.env.faults.Of("unreadable entry", pub.name).Warn(pub.log, "cannot read a segment's entry in the channel's log (store.dir): the segment becomes a gap", "rendition", r.name, "segment", x.Number, "error", x.Err)
 		}
 		if i < from {
-			is := dvr.Segment{Number: x.Number, Timeline: x.Timeline, Ext: x.Ext, Date: x.Date, Duration: x.Duration, Gap: x.Body.IsZero(), Init: re.inits[x.Init].Indexed(), Tags: r.sharedTags(x.Tags)}
+			is := dvr.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Duration: x.Duration, Gap: x.Body.IsZero(), Init: re.inits[x.Init].Indexed(), Tags: r.sharedTags(x.Tags)}
 			r.index.Add(&is, x.Body, time.UnixMilli(x.Listed).Add(r.longest+max(r.rule.retention, r.longest+x.Duration)))
 			continue
 		}
 		seg := &live.Segment{
-			Number: x.Number, Timeline: x.Timeline, Name: dvr.SegmentName(pub.epoch, x.Number, x.Ext), Duration: x.Duration, Date: x.Date,
+			Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Name: dvr.SegmentName(x.Epoch, x.Number, x.Ext), Duration: x.Duration, Date: x.Date,
 			Init: re.inits[x.Init], Listed: time.UnixMilli(x.Listed), Recorded: true, Start: x.Start, Timed: x.Timed, Tags: r.sharedTags(x.Tags),
 		}
 		if !x.Body.IsZero() {

@@ -35,6 +35,8 @@ type blockVersion struct {
 	first, last uint64 // their numbers
 	memory      uint64 // number of the first that was in memory; 0: all were in the index
 	changes     uint64 // of the page there, when they were read
+	truncations uint64 // of the index: other segments may have these numbers since
+	revision    uint64 // of those in memory
 }
 
 // A blockText never changes.
@@ -50,20 +52,20 @@ var scratch = sync.Pool{New: func() any { return new([]byte) }}
 
 // renderBlock renders segments behind another one, nil where they begin the playlist.
 func (l *list) renderBlock(list []Segment, before *Segment) *blockText {
-	return renderBlock(l.uris, l.gzip, list, before)
+	return renderBlock(l.prefix, l.gzip, list, before)
 }
 
-func renderBlock(in uris, gzip bool, list []Segment, before *Segment) *blockText {
+func renderBlock(prefix string, gzip bool, list []Segment, before *Segment) *blockText {
 	room := scratch.Get().(*[]byte)
 	defer scratch.Put(room)
 	run, t := playlist.Run{Text: (*room)[:0]}, &blockText{}
 	var x playlist.Segment
 	if before != nil {
-		x = before.entry(in, nil, nil)
+		x = before.entry(prefix, nil, nil)
 		run.Behind(&x)
 	}
 	for i := range list {
-		x = list[i].entry(in, before, x.Map)
+		x = list[i].entry(prefix, before, x.Map)
 		run.Add(&x)
 		t.add(list[i].Duration)
 		before = &list[i]
@@ -109,10 +111,10 @@ type blocks struct {
 
 // newBlock returns a block that is rendered when its text is needed first.
 func (c *blocks) newBlock(l *list, key blockKey, is blockVersion, list []Segment, before *Segment) *block {
-	in, gzip := l.uris, l.gzip
+	prefix, gzip := l.prefix, l.gzip
 	return &block{key: key, is: is, once: sync.OnceValue(func() *blockText {
 		c.segments.Add(float64(len(list)))
-		return renderBlock(in, gzip, list, before)
+		return renderBlock(prefix, gzip, list, before)
 	})}
 }
 

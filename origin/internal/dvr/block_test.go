@@ -20,14 +20,15 @@ import (
 // A history is a rendition of which anything may become, and playlists over its segment_.
 type history struct {
 	*testing.T
-	rand *rand.Rand
-	r    Rendition
-	log  []Segment // in memory
-	kept *Cache
-	seg  Segment // the last one
-	lost []uint64
-	tags map[string]string
-	sent map[string]string // bytes, by their tag
+	rand     *rand.Rand
+	r        Rendition
+	log      []Segment // in memory
+	kept     *Cache
+	seg      Segment // the last one
+	lost     []uint64
+	revision uint64
+	tags     map[string]string
+	sent     map[string]string // bytes, by their tag
 
 	calm          bool // there are no discontinuities, which no update leaves out
 	size, skipped int  // bytes that were compared, and segments that updates left out
@@ -37,7 +38,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{T: t, rand: rand.New(rand.NewPCG(seed, 1)), tags: map[string]string{}, sent: map[string]string{}}
 	h.calm = seed%2 == 1
 	h.kept = newTestCache(int64(10_000 << h.rand.IntN(12))) // from nothing to all of it
-	h.seg = Segment{Number: 1000 + h.rand.Uint64N(1000), Date: time.Now().Add(-100 * time.Hour).Truncate(time.Millisecond).UTC()}
+	h.seg = Segment{Epoch: "1aBcDeF", Number: 1000 + h.rand.Uint64N(1000), Date: time.Now().Add(-100 * time.Hour).Truncate(time.Millisecond).UTC()}
 	dvr := []time.Duration{200 * time.Hour, 20 * time.Minute}[h.rand.IntN(2)]
 	h.r = Rendition{Name: "hi", Epoch: "1aBcDeF", Depth: dvr, Index: NewIndex()}
 	return h
@@ -45,9 +46,14 @@ func newHistory(t *testing.T, seed uint64) *history {
 
 func (h *history) oneIn(n int) bool { return h.rand.IntN(n) == 0 }
 
+func (h *history) epochOf(number uint64) string {
+	s, _ := h.r.Index.Find(number)
+	return s.Epoch
+}
+
 // publish adds a segment to the rendition.
 func (h *history) publish() {
-	s := Segment{Number: h.seg.Number + 1, Timeline: h.seg.Timeline, Date: h.seg.Date.Add(h.seg.Duration), Init: h.seg.Init, Tags: h.seg.Tags}
+	s := Segment{Epoch: h.seg.Epoch, Number: h.seg.Number + 1, Timeline: h.seg.Timeline, Date: h.seg.Date.Add(h.seg.Duration), Init: h.seg.Init, Tags: h.seg.Tags}
 	s.Duration = time.Duration(1500+h.rand.IntN(900)) * time.Millisecond
 	if h.oneIn(300) {
 		s.Duration += 4 * time.Second // the target duration was another
@@ -86,8 +92,29 @@ func (h *history) publish() {
 	case h.oneIn(300):
 		s.Date = s.Date.Add(-time.Duration(h.rand.IntN(300_000)) * time.Millisecond) // and back
 	}
+	if h.oneIn(50) {
+		s.Epoch = fmt.Sprint("e", h.rand.Uint32())
+	}
 	s.Ext = []string{".m4s", ".ts"}[h.rand.IntN(2)]
 	h.log, h.seg = append(h.log, s), s
+}
+
+// rename replaces the segments from a number on by those of another publishing.
+func (h *history) rename(from uint64) {
+	var again []Segment
+	for s, ok := h.r.Index.From(from); ok; s, ok = h.r.Index.From(s.Number + 1) {
+		again = append(again, s.Segment)
+	}
+	if len(again) > 0 {
+		h.r.Index.Truncate(from)
+	}
+	h.log, h.lost = append(again, h.log...), nil
+	h.revision++
+	for i := range h.log {
+		if s := &h.log[i]; s.Number >= from {
+			s.Epoch = fmt.Sprint("r", h.revision)
+		}
+	}
 }
 
 // shelve moves the oldest segments out of memory; some have not come to the disk yet.
@@ -109,10 +136,14 @@ func (h *history) step() {
 	for range h.rand.IntN(4) {
 		h.publish()
 	}
+	if h.oneIn(40) {
+		h.rename(h.seg.Number - h.rand.Uint64N(40))
+	}
 	h.shelve()
 	h.r.Live = liveOf(h.log, h.seg)
+	h.r.Revision = h.revision
 	if len(h.lost) > 0 && h.oneIn(3) {
-		h.r.Index.SetBody(h.lost[0], seglog.Ref{File: h.lost[0]/100 + 1, Size: 1})
+		h.r.Index.SetBody(h.lost[0], h.epochOf(h.lost[0]), seglog.Ref{File: h.lost[0]/100 + 1, Size: 1})
 		h.lost = h.lost[1:]
 	}
 	first, ok := h.r.Index.First()
@@ -173,7 +204,7 @@ func (h *history) plainly(s playlist.Span) string {
 	}
 	m.MediaSequence, m.DiscontinuitySequence = list[0].Number, list[0].Timeline
 	for i, x := range list {
-		seg := playlist.Segment{URI: "../../hi/" + SegmentName("1aBcDeF", x.Number, x.Ext), Duration: x.Duration, ProgramDateTime: x.Date, Gap: x.Gap}
+		seg := playlist.Segment{URI: "../../hi/" + x.Name(), Duration: x.Duration, ProgramDateTime: x.Date, Gap: x.Gap}
 		seg.Discontinuity = i > 0 && (x.Timeline != list[i-1].Timeline || x.Number != list[i-1].Number+1)
 		if x.Init != nil {
 			seg.Map = &playlist.Map{URI: "../../hi/" + x.Init.Name}

@@ -72,9 +72,11 @@ type cacheKey struct {
 
 // A version is what a playlist depends on besides its key.
 type version struct {
-	media   Media  // nil: on none
-	changes uint64 // of the index
-	oldest  uint64 // number of the first segment that is kept
+	media    Media  // nil: on none
+	changes  uint64 // of the index
+	revision uint64 // of the segments in memory
+	epoch    string // that its header names
+	oldest   uint64 // number of the first segment that is kept
 }
 
 type cached struct {
@@ -92,7 +94,7 @@ type renderer interface{ render(c *Cache) *Playlist }
 func (c *Cache) get(key cacheKey, is version, r renderer) *Playlist {
 	c.mu.Lock()
 	e := c.all[key]
-	if e == nil || e.changes != is.changes || e.media != is.media || e.first.Load() > 0 && e.first.Load() < is.oldest {
+	if e == nil || e.changes != is.changes || e.revision != is.revision || e.epoch != is.epoch || e.media != is.media || e.first.Load() > 0 && e.first.Load() < is.oldest {
 		if e == nil {
 			c.used = append(c.used, key)
 		} else {
@@ -129,20 +131,19 @@ func (c *Cache) get(key cacheKey, is version, r renderer) *Playlist {
 
 // Finished returns the playlist of a finished programme, of which all segments are in an index. It only
 // changes where media turn out to be damaged. It returns nil where nothing is left.
-func (c *Cache) Finished(x *Index, epoch string, target int, independent, gzip bool) *Playlist {
-	return c.get(cacheKey{of: x.id, gzip: gzip}, version{changes: x.changeCount()}, &finished{x, epoch, target, independent, gzip})
+func (c *Cache) Finished(x *Index, target int, independent, gzip bool) *Playlist {
+	return c.get(cacheKey{of: x.id, gzip: gzip}, version{changes: x.changeCount()}, &finished{x, target, independent, gzip})
 }
 
 // finished renders the playlist of a finished programme.
 type finished struct {
 	index             *Index
-	epoch             string
 	target            int
 	independent, gzip bool
 }
 
 func (f *finished) render(c *Cache) *Playlist {
-	l := list{uris: newURIs("", f.epoch), gzip: f.gzip, index: f.index, from: math.MinInt64, to: math.MaxInt64, tail: noTail, target: f.target, trim: true}
+	l := list{gzip: f.gzip, index: f.index, from: math.MinInt64, to: math.MaxInt64, tail: noTail, target: f.target, trim: true}
 	return c.render(&l, func(*Segment) *playlist.Media {
 		return &playlist.Media{Type: playlist.VOD, EndList: true, IndependentSegments: f.independent}
 	})

@@ -2,6 +2,7 @@ package dvr
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -17,18 +18,19 @@ import (
 type Index struct {
 	id *indexID
 
-	mu      sync.RWMutex // guards what follows
-	pages   []*page      // by number, none of them empty
-	exts    []string     // extensions of names
-	inits   []*Init
-	uses    []int                            // how many segments need each of inits; [0] of both stands for none
-	tags    map[uint64]*playlist.SegmentTags // by number, where there are any
-	longest time.Duration                    // of the playlists over it that were served
-	cleared uint64                           // log files up to this one are gone, and no entry refers to them
-	changes uint64                           // how often a segment that stays was changed
-	lost    time.Time                        // when media were lost last that playlists may have listed
-	least   uint64                           // the oldest log file that has media of a segment; 0: none, or not known
-	known   bool                             // least is
+	mu          sync.RWMutex // guards what follows
+	pages       []*page      // by number, none of them empty
+	names       nameTable
+	inits       []*Init
+	uses        []int                            // how many segments need each of inits; [0] of both stands for none
+	tags        map[uint64]*playlist.SegmentTags // by number, where there are any
+	longest     time.Duration                    // of the playlists over it that were served
+	cleared     uint64                           // log files up to this one are gone, and no entry refers to them
+	changes     uint64                           // how often a segment that stays was changed
+	truncations uint64                           // how often it was truncated
+	lost        time.Time                        // when media were lost last that playlists may have listed
+	least       uint64                           // the oldest log file that has media of a segment; 0: none, or not known
+	known       bool                             // least is
 }
 
 // An indexID identifies an index, also when that is gone.
@@ -54,9 +56,9 @@ type entry struct {
 	dur        time.Duration
 	until      int64      // Unix nanoseconds: it may be requested until then, DVR or not
 	body       seglog.Ref // where its media are; zero: it is a gap
-	ext        uint8      // index in Index.exts
-	superseded bool       // a later segment has its date: playlists leave it out
+	name       uint32     // place in Index.names
 	init       uint16     // index in Index.inits; 0: none
+	superseded bool       // a later segment has its date: playlists leave it out
 }
 
 func (s *entry) begins() time.Time { return time.Unix(0, s.date) }
@@ -83,7 +85,7 @@ func NewIndex() *Index {
 	return &Index{id: new(indexID), inits: []*Init{nil}, uses: []int{0}, tags: map[uint64]*playlist.SegmentTags{}}
 }
 
-// Add adds a segment, whose number is above all that were added. body is where its media are in the
+// Add adds a segment, whose number is above all that it has. body is where its media are in the
 // log; zero: it has none, or is not written yet. It stays until nobody may request it any more: not
 // before until.
 func (x *Index) Add(seg *Segment, body seglog.Ref, until time.Time) {
@@ -93,11 +95,7 @@ func (x *Index) Add(seg *Segment, body seglog.Ref, until time.Time) {
 	if seg.Tags != nil {
 		x.tags[s.number] = seg.Tags
 	}
-	i := slices.Index(x.exts, seg.Ext)
-	if i < 0 && len(x.exts) < 255 {
-		i, x.exts = len(x.exts), append(x.exts, seg.Ext)
-	}
-	s.ext = uint8(max(i, 0))
+	s.name = x.names.use(nameForm{seg.Epoch, seg.Ext})
 	if seg.Init != nil {
 		if s.init = x.placeOf(seg.Init); s.init == 0 {
 			s.body = seglog.Ref{} // nothing plays it without
@@ -156,8 +154,21 @@ func (x *Index) Find(number uint64) (s Stored, ok bool) {
 	if e == nil {
 		return Stored{}, false
 	}
-	return Stored{x.segment(e), e.body, time.Unix(0, e.until)}, true
+	return x.stored(e), true
 }
+
+// From returns the first segment whose number is that one or higher.
+func (x *Index) From(number uint64) (s Stored, ok bool) {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	p := x.fromNumber(number)
+	if p == x.end() {
+		return Stored{}, false
+	}
+	return x.stored(x.at(p)), true
+}
+
+func (x *Index) stored(e *entry) Stored { return Stored{x.segment(e), e.body, time.Unix(0, e.until)} }
 
 // entry returns the entry of that number and its page; nil: there is none. The caller holds x.mu.
 func (x *Index) entry(number uint64) (*entry, *page) {
@@ -175,7 +186,8 @@ func (x *Index) entry(number uint64) (*entry, *page) {
 
 // segment returns an entry as playlists list it. The caller holds x.mu.
 func (x *Index) segment(s *entry) Segment {
-	return Segment{s.number, s.timeline, x.exts[s.ext], time.Unix(0, s.date).UTC(), s.dur, s.gap(), x.inits[s.init], x.tags[s.number]}
+	name := x.names.at(s.name)
+	return Segment{s.number, s.timeline, name.epoch, name.ext, time.Unix(0, s.date).UTC(), s.dur, s.gap(), x.inits[s.init], x.tags[s.number]}
 }
 
 // MarkDamaged makes a gap of a segment whose media are damaged on disk.
@@ -189,11 +201,12 @@ func (x *Index) MarkDamaged(number uint64) {
 	}
 }
 
-// SetBody says where the media of a segment are that was added before they were written.
-func (x *Index) SetBody(number uint64, body seglog.Ref) {
+// SetBody says where the media of a segment are that was added before they were written. It does
+// nothing where a segment of another epoch has the number.
+func (x *Index) SetBody(number uint64, epoch string, body seglog.Ref) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if s, p := x.entry(number); s != nil {
+	if s, p := x.entry(number); s != nil && x.names.at(s.name).epoch == epoch {
 		s.body = body
 		x.changed(p)
 		x.note(p, body)
@@ -234,6 +247,17 @@ func (x *Index) First() (number uint64, ok bool) {
 	return x.pages[0].all[0].number, true
 }
 
+// Last returns the number of the last segment.
+func (x *Index) Last() (number uint64, ok bool) {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	if len(x.pages) == 0 {
+		return 0, false
+	}
+	last := x.pages[len(x.pages)-1].all
+	return last[len(last)-1].number, true
+}
+
 // Span returns when the first segment begins and the last ends, and whether there are any.
 func (x *Index) Span() (from, to time.Time, ok bool) {
 	x.mu.RLock()
@@ -253,7 +277,7 @@ func (x *Index) Stored() []Stored {
 	for _, p := range slices.Backward(x.pages) {
 		for i := range slices.Backward(p.all) {
 			if s := &p.all[i]; !s.gap() {
-				out = append(out, Stored{x.segment(s), s.body, time.Unix(0, s.until)})
+				out = append(out, x.stored(s))
 			}
 		}
 	}
@@ -315,6 +339,39 @@ func (x *Index) Expire(now time.Time, depth time.Duration, gone uint64) (n int) 
 	return n
 }
 
+// Truncate forgets the segments from a number on, so that others can be added under their numbers. All
+// playlists over the index are rendered anew.
+func (x *Index) Truncate(from uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.changes++
+	x.truncations++
+	cut := x.fromNumber(from)
+	if cut == x.end() {
+		return
+	}
+	x.lost, x.known = time.Now(), false // no delta update skips what players know under another name
+	for n, at := cut.page, cut.at; n < len(x.pages); n, at = n+1, 0 {
+		p := x.pages[n]
+		for i := at; i < len(p.all); i++ {
+			x.drop(&p.all[i])
+		}
+		p.all = p.all[:at]
+	}
+	x.pages = slices.DeleteFunc(x.pages, func(p *page) bool { return len(p.all) == 0 })
+	later := int64(math.MaxInt64) // the earliest date behind: a segment that was superseded by those alone is listed again
+	for _, p := range slices.Backward(x.pages) {
+		p.least, p.listed = 0, summary{}
+		for i := range slices.Backward(p.all) {
+			s := &p.all[i]
+			if s.superseded = supersedes(later, s.date, s.dur); !s.superseded {
+				p.listed.add(s.dur)
+			}
+			later, p.least = min(later, s.date), older(p.least, s.body.File)
+		}
+	}
+}
+
 // over reports whether nobody may request a segment any more.
 func (x *Index) over(s *entry, now int64, depth time.Duration, gone uint64) bool {
 	switch {
@@ -329,6 +386,7 @@ func (x *Index) over(s *entry, now int64, depth time.Duration, gone uint64) bool
 // drop forgets what belongs to a segment alone.
 func (x *Index) drop(s *entry) {
 	delete(x.tags, s.number)
+	x.names.release(s.name)
 	if x.uses[s.init]--; x.uses[s.init] == 0 {
 		x.inits[s.init] = nil // its place stays, for another: entries refer to places behind it
 	}

@@ -2,8 +2,10 @@ package dvr
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
 	"weir/internal/seglog"
 )
@@ -30,6 +32,63 @@ func TestUnusedInitSegmentsAreForgotten(t *testing.T) {
 	}
 }
 
+// A channel whose leader changes again and again lists each segment under its own name, in memory that does not grow.
+func TestEpochsShareATable(t *testing.T) {
+	x := NewIndex()
+	for i := range uint64(2000) {
+		at := time.Unix(int64(i), 0)
+		x.Add(&Segment{Number: i, Date: at, Duration: time.Second, Epoch: fmt.Sprint("e", i), Ext: ".ts"}, seglog.Ref{File: 1}, time.Unix(0, 0))
+		x.Expire(at, 300*time.Second, 0)
+		first, _ := x.First()
+		for _, n := range []uint64{first, i} {
+			if s, _ := x.Find(n); s.Name() != fmt.Sprintf("e%d-%d.ts", n, n) {
+				t.Fatalf("segment %d is named %s", n, s.Name())
+			}
+		}
+	}
+	if n := len(x.names.places); n > 310 || len(x.names.byForm) > n || unsafe.Sizeof(entry{}) > 80 {
+		t.Errorf("%d places for names, and %d bytes an entry", n, unsafe.Sizeof(entry{}))
+	}
+}
+
+// Numbers that were taken back can be given to other segments, and what those had superseded is listed again.
+func TestTruncate(t *testing.T) {
+	x := NewIndex()
+	add := func(epoch string, number uint64, second int64) {
+		x.Add(&Segment{Number: number, Epoch: epoch, Date: time.Unix(second, 0), Duration: time.Second, Init: &Init{Name: epoch}}, seglog.Ref{File: 1000 - number}, time.Time{})
+	}
+	is := func(want string, last, file uint64) {
+		t.Helper()
+		var names []string
+		for _, s := range x.copyOf(extent{to: x.end()}) {
+			names = append(names, s.Name())
+		}
+		if n, _ := x.Last(); strings.Join(names, " ") != want || n != last || x.OldestFile() != file {
+			t.Errorf("%q up to %d from file %d, want %q up to %d from file %d", names, n, x.OldestFile(), want, last, file)
+		}
+	}
+	add("a", 254, 1)
+	add("a", 255, 9)
+	add("b", 600, 2)
+	is("a-254 b-600", 600, 400)
+	if s, ok := x.From(256); !ok || s.Number != 600 {
+		t.Errorf("segment %d is the first from 256", s.Number)
+	}
+	x.Truncate(601)
+	is("a-254 b-600", 600, 400)
+	x.Truncate(256)
+	is("a-254 a-255", 255, 745)
+	if _, ok := x.From(256); ok || x.Init("b") != nil {
+		t.Error("segment 600 or its init segment is still there")
+	}
+	x.Truncate(255)
+	add("c", 255, 2)
+	x.SetBody(255, "a", seglog.Ref{File: 1}) // the disk was late
+	is("a-254 c-255", 255, 745)
+	x.Truncate(0)
+	is("", 0, 0)
+}
+
 // The oldest file that is needed is known at once, whatever order bodies are written in, and
 // what becomes of them.
 func TestOldestFile(t *testing.T) {
@@ -50,7 +109,7 @@ func TestOldestFile(t *testing.T) {
 	is(5)
 	x.MarkDamaged(2)
 	is(7)
-	x.SetBody(3, seglog.Ref{File: 6})
+	x.SetBody(3, "", seglog.Ref{File: 6})
 	is(6)
 	x.Expire(time.Unix(1, 0), 0, 6)
 	is(7)

@@ -24,7 +24,7 @@ func (p *Playlist) Response(req *web.Request, life response.Lifetime) *web.Respo
 
 // A list says what a playlist lists: segments of an index, and behind them some from memory.
 type list struct {
-	uris
+	prefix   string // of all its URIs
 	gzip     bool
 	index    *Index
 	from, to int64 // Unix nanoseconds
@@ -103,9 +103,9 @@ func (l *list) someBlocks(kept *blocks, read map[blockKey]*block) (list []*block
 		if l.cut && len(tail) == 0 && !p.more {
 			key.until = to.Number
 		}
-		is := blockVersion{first: from.Number, last: to.Number, changes: p.changes}
+		is := blockVersion{first: from.Number, last: to.Number, changes: p.changes, truncations: x.truncations}
 		if len(p.tail) > 0 {
-			is.memory = p.tail[0].Number
+			is.memory, is.revision = p.tail[0].Number, l.tail.revision
 		}
 		b := read[key]
 		if b == nil || b.is != is {

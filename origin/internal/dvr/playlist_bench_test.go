@@ -66,7 +66,7 @@ func newPastRig(hours int, limit int64) *pastRig {
 
 // step adds a segment, and moves what memory holds beyond fifteen into the index.
 func (p *pastRig) step() {
-	p.log = append(p.log, Segment{Number: p.next, Timeline: 1, Ext: ".m4s", Duration: 2 * time.Second, Date: p.at, Init: p.init})
+	p.log = append(p.log, Segment{Number: p.next, Timeline: 1, Epoch: "1aBcDeF", Ext: ".m4s", Duration: 2 * time.Second, Date: p.at, Init: p.init})
 	p.next, p.at = p.next+1, p.at.Add(2*time.Second)
 	if len(p.log) > 15 {
 		s := p.log[0]

@@ -15,6 +15,16 @@ func (x *Index) at(p position) *entry { return &x.pages[p.page].all[p.at] }
 // end is the position behind the last segment.
 func (x *Index) end() position { return position{len(x.pages), 0} }
 
+// fromNumber returns the position of the first segment with that number or a higher one, or the end.
+func (x *Index) fromNumber(number uint64) position {
+	n := sort.Search(len(x.pages), func(i int) bool { all := x.pages[i].all; return all[len(all)-1].number >= number })
+	if n == len(x.pages) {
+		return x.end()
+	}
+	all := x.pages[n].all
+	return position{n, sort.Search(len(all), func(i int) bool { return all[i].number >= number })}
+}
+
 // listedBefore returns the last position before p of a segment that is not superseded.
 func (x *Index) listedBefore(p position) (position, bool) {
 	for {

@@ -12,7 +12,7 @@ import (
 // A Rendition is what playlists over the past of a rendition depend on, at one moment.
 type Rendition struct {
 	Name   string
-	Epoch  string        // of its segments' names
+	Epoch  string        // of the newest publishing: playlists name it in their header
 	Window time.Duration // of its live playlist
 	Depth  time.Duration // how far back its viewers can go
 	Index  *Index        // of the segments that only the disk has
@@ -22,6 +22,7 @@ type Rendition struct {
 // Live is the part of a rendition that is in memory, at one moment.
 type Live struct {
 	Media       Media
+	Revision    uint64    // changes when another segment takes the number of one in memory
 	First       uint64    // number of the first segment in memory; those before are in the index
 	Edge        time.Time // when the last segment ends
 	Target      int       // target duration, in seconds
@@ -38,9 +39,10 @@ type Media interface {
 
 // A tail is the part of a playlist that comes from memory, and where the index ends before it.
 type tail struct {
-	list    []Segment
-	first   uint64 // numbers from it on are not taken from the index
-	claimed int64  // nor is what has this date or a later one
+	list     []Segment
+	first    uint64 // numbers from it on are not taken from the index
+	claimed  int64  // nor is what has this date or a later one
+	revision uint64 // see [Live]
 }
 
 // noTail is that of a playlist over an index alone.
@@ -48,7 +50,7 @@ var noTail = tail{first: math.MaxUint64, claimed: math.MaxInt64}
 
 // tail returns the segments between two dates, in Unix nanoseconds.
 func (l *Live) tail(from, to int64) tail {
-	t := tail{first: l.First, claimed: math.MaxInt64}
+	t := tail{first: l.First, claimed: math.MaxInt64, revision: l.Revision}
 	for i := range l.Media.Len() {
 		s := l.Media.At(i)
 		if s.Number < t.first {
@@ -133,7 +135,7 @@ func (c *Cache) Respond(req *web.Request, s playlist.Span, r Rendition) *web.Res
 	if d, err := playlist.ParseDirectives(req.Query); err == nil && !x.ended { // else there is an EXT-X-ENDLIST
 		x.delta = d.Skip != ""
 	}
-	is := version{changes: r.Index.changeCount(), oldest: r.oldest()}
+	is := version{changes: r.Index.changeCount(), revision: r.Revision, epoch: r.Epoch, oldest: r.oldest()}
 	if s.Open() {
 		is.media = r.Media // a closed one does not depend on what was published since
 	}
@@ -159,7 +161,7 @@ type spanned struct {
 }
 
 func (x *spanned) render(c *Cache) *Playlist {
-	l := list{uris: newURIs("../../"+x.Name+"/", x.Epoch), gzip: x.gzip, index: x.Index, target: x.Target,
+	l := list{prefix: "../../" + x.Name + "/", gzip: x.gzip, index: x.Index, target: x.Target,
 		from: nanos(x.span.Start), to: math.MaxInt64, cut: !x.until.IsZero(), trim: !x.span.Open(), delta: x.delta}
 	if l.cut {
 		l.to = nanos(x.until)

@@ -15,7 +15,8 @@ import (
 type Segment struct {
 	Number   uint64 // media sequence number
 	Timeline uint64 // discontinuity sequence number
-	Ext      string // of its name
+	Epoch    string // begins its name
+	Ext      string // ends it
 	Date     time.Time
 	Duration time.Duration
 	Gap      bool                  // there are no media
@@ -40,17 +41,25 @@ func NewInit(name string, raw []byte, tracks []cmaf.Track) *Init {
 	return &Init{Name: name, Raw: raw, Header: response.MediaHeader(response.ContentType(".mp4", video), name), Video: video}
 }
 
+// Name returns the name under which the segment is published.
+func (s *Segment) Name() string { return SegmentName(s.Epoch, s.Number, s.Ext) }
+
 // SegmentName returns the name under which a segment is published. It is a function of the epoch,
-// which names the channel's publishing, and the number.
+// which names the publishing that the segment is from and has no hyphen, and the number.
 func SegmentName(epoch string, number uint64, ext string) string {
-	b := append(append(make([]byte, 0, 64), epoch...), '-') // on the stack
+	return segmentURI("", epoch, number, ext)
+}
+
+func segmentURI(prefix, epoch string, number uint64, ext string) string {
+	b := append(append(append(make([]byte, 0, 96), prefix...), epoch...), '-') // on the stack
 	return string(append(strconv.AppendUint(b, number, 10), ext...))
 }
 
-// NumberIn returns the number in the name of a segment of that epoch.
-func NumberIn(name, epoch string) (uint64, bool) {
-	rest, ok := strings.CutPrefix(name, epoch+"-")
-	if !ok {
+// NumberIn returns the number in the name of a segment of any epoch. The caller compares the whole name
+// with that of the segment which has the number.
+func NumberIn(name string) (uint64, bool) {
+	epoch, rest, ok := strings.Cut(name, "-")
+	if !ok || epoch == "" {
 		return 0, false
 	}
 	digits, _, _ := strings.Cut(rest, ".")
@@ -58,26 +67,18 @@ func NumberIn(name, epoch string) (uint64, bool) {
 	return n, err == nil
 }
 
-// uris are what the URIs in a playlist have in common.
-type uris struct {
-	prefix  string // of all
-	segment string // what stands before a segment's number
-}
-
-func newURIs(prefix, epoch string) uris { return uris{prefix, prefix + epoch} }
-
 // entry returns the segment as a playlist lists it behind another one, nil where it is the first.
-// named is the EXT-X-MAP in force there. Missing numbers, as where a live playlist began anew, are
-// a discontinuity: the playlist counts on from its own first number.
-func (s *Segment) entry(in uris, before *Segment, named *playlist.Map) playlist.Segment {
-	x := playlist.Segment{URI: SegmentName(in.segment, s.Number, s.Ext), Duration: s.Duration, ProgramDateTime: s.Date, Gap: s.Gap}
+// prefix begins its URIs, and named is the EXT-X-MAP in force there. Missing numbers, as where a live
+// playlist began anew, are a discontinuity: the playlist counts on from its own first number.
+func (s *Segment) entry(prefix string, before *Segment, named *playlist.Map) playlist.Segment {
+	x := playlist.Segment{URI: segmentURI(prefix, s.Epoch, s.Number, s.Ext), Duration: s.Duration, ProgramDateTime: s.Date, Gap: s.Gap}
 	x.Discontinuity = before != nil && (s.Timeline != before.Timeline || s.Number != before.Number+1)
 	switch {
 	case s.Init == nil:
 	case named != nil && s.Init == before.Init && s.Tags == before.Tags:
 		x.Map = named
 	default:
-		x.Map = &playlist.Map{URI: in.prefix + s.Init.Name}
+		x.Map = &playlist.Map{URI: prefix + s.Init.Name}
 	}
 	s.Tags.Apply(&x)
 	return x

@@ -55,7 +55,6 @@ func (g Goal) String() string {
 // a later one.
 type Playlist struct {
 	name  string // of the rendition
-	epoch string // of its segments' names
 	group *Group // of the channel's renditions
 	m     *Metrics
 
@@ -85,8 +84,8 @@ type barrier struct {
 const grain = 1.0 / 64
 
 // NewPlaylist returns the playlist of a rendition that has not begun to publish: first is its version.
-func NewPlaylist(name, epoch string, g *Group, m *Metrics, first *Version) *Playlist {
-	c := &Playlist{name: name, epoch: epoch, group: g, m: m}
+func NewPlaylist(name string, g *Group, m *Metrics, first *Version) *Playlist {
+	c := &Playlist{name: name, group: g, m: m}
 	first.text = func() *response.Playlist { return nil }
 	c.now.Store(first)
 	g.add(c)
@@ -233,7 +232,10 @@ func (c *Playlist) remove(at *barrier) bool {
 
 // prepare sets how s is rendered: in each form once, at the first request for it.
 func (c *Playlist) prepare(s *Version) {
-	s.made, s.epoch = time.Now(), c.epoch
+	s.made, s.revision = time.Now(), c.Latest().revision
+	if !s.continues(c.Latest()) {
+		s.revision++
+	}
 	if all := s.Ranges; len(s.Window) > 0 {
 		s.Ranges = daterange.Within(all, s.Window[0].Date)
 	} else {
@@ -249,7 +251,7 @@ func (c *Playlist) prepare(s *Version) {
 		return m
 	})
 	once := func(m *playlist.Media) *response.Playlist {
-		return response.Render(m.Append, c.m.Renderings, response.PublishingField, c.epoch)()
+		return response.Render(m.Append, c.m.Renderings, response.PublishingField, s.Epoch)()
 	}
 	s.text = sync.OnceValue(func() *response.Playlist { return once(full()) })
 	for form := range s.deltas {
@@ -359,7 +361,7 @@ func WithHold(resp *web.Response, held time.Duration) *web.Response {
 // held is for how long the request waited.
 func (c *Playlist) AwaitPart(ctx context.Context, p PartID) (seg *Segment, is *Part, held time.Duration, gone *web.Response, err error) {
 	s := c.Latest()
-	number, ok := dvr.NumberIn(p.Segment, c.epoch)
+	number, ok := dvr.NumberIn(p.Segment)
 	if !ok {
 		return nil, nil, 0, response.NotFound("no_such_file", "no such file: "+response.Quote(p.String()), s.TargetDuration()), nil
 	}

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"path"
 	"strconv"
 	"strings"
@@ -39,6 +40,7 @@ func (i *Init) Indexed() *dvr.Init {
 type Segment struct {
 	Number   uint64 // media sequence number
 	Timeline uint64 // discontinuity sequence number
+	Epoch    string // begins its name
 	Name     string
 	Duration time.Duration
 	Date     time.Time
@@ -58,7 +60,7 @@ type Segment struct {
 
 // Past returns the segment as playlists over the past list it.
 func (s *Segment) Past() dvr.Segment {
-	return dvr.Segment{Number: s.Number, Timeline: s.Timeline, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration, Gap: s.Upload == nil, Init: s.Init.Indexed(), Tags: s.Tags}
+	return dvr.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration, Gap: s.Upload == nil, Init: s.Init.Indexed(), Tags: s.Tags}
 }
 
 // A Part is a Partial Segment (HLSbis 3.2): some of the chunks of its segment, one behind the
@@ -67,7 +69,13 @@ type Part struct {
 	Duration    time.Duration
 	From, To    int64 // its bytes in those of its segment
 	Independent bool  // a decoder can start with it
+	// Of is the name of the segment under which the part was listed first, if its segment got another name
+	// since. The part keeps its URL.
+	Of string
 }
+
+// listedUnder returns the name of the segment that the part is named after; own is that of its segment.
+func (p *Part) listedUnder(own string) string { return cmp.Or(p.Of, own) }
 
 // partMark stands between the number of a segment and that of its part in a part's name.
 const partMark = ".p"
@@ -122,7 +130,7 @@ func (seg *Segment) entry(before *Segment) *playlist.Segment {
 func partList(segment string, parts []Part) []playlist.Part {
 	out := make([]playlist.Part, len(parts))
 	for i := range parts {
-		out[i] = playlist.Part{URI: PartName(segment, i), Duration: parts[i].Duration, Independent: parts[i].Independent}
+		out[i] = playlist.Part{URI: PartName(parts[i].listedUnder(segment), i), Duration: parts[i].Duration, Independent: parts[i].Independent}
 	}
 	return out
 }

@@ -47,6 +47,7 @@ type Version struct {
 	// PartTarget is PART-TARGET, and above 0 once the channel is published by parts, in all
 	// its renditions; then it never changes.
 	PartTarget  time.Duration
+	Epoch       string // of the names of segments that have not begun; responses name it as the publishing
 	Inits       []*Init
 	Target      int           // seconds
 	Block       time.Duration // how long a request may wait for what comes
@@ -58,7 +59,7 @@ type Version struct {
 	Over        bool // what is published next, if anything, is another stream
 	Outrun      bool // the process before this one may have published more
 	made        time.Time
-	epoch       string              // of its names
+	revision    uint64              // see Revision
 	Ranges      []daterange.Range   // that are listed; to Publish: all of the channel
 	untold      []daterange.Removed // that were listed until lately
 	lives       lives
@@ -69,11 +70,29 @@ type Version struct {
 
 // Find returns the segment of that name.
 func (s *Version) Find(number uint64, name string) *Segment {
-	i, ok := slices.BinarySearchFunc(s.Log, number, func(seg *Segment, n uint64) int { return cmp.Compare(seg.Number, n) })
-	if ok && s.Log[i].Name == name {
+	if i, ok := s.search(number); ok && s.Log[i].Name == name {
 		return s.Log[i]
 	}
 	return nil
+}
+
+// search returns where a number is in Log, or would be.
+func (s *Version) search(number uint64) (int, bool) {
+	return slices.BinarySearchFunc(s.Log, number, func(seg *Segment, n uint64) int { return cmp.Compare(seg.Number, n) })
+}
+
+// Revision counts the versions up to this one that replaced segments of the version before, or took them back.
+func (s *Version) Revision() uint64 { return s.revision }
+
+// continues reports whether s has the segments that was has, but for the oldest.
+func (s *Version) continues(was *Version) bool {
+	first := s.Next
+	if len(s.Log) > 0 {
+		first = s.Log[0].Number
+	}
+	i, _ := was.search(first)
+	kept := was.Log[i:]
+	return len(kept) <= len(s.Log) && slices.Equal(kept, s.Log[:len(kept)])
 }
 
 // Len returns how many segments are in memory; it is for [dvr.Media].
@@ -311,7 +330,7 @@ func (s *Version) NameOf(msn uint64) string {
 	if s.Open != nil && msn == s.Next {
 		return s.Open.Name
 	}
-	return dvr.SegmentName(s.epoch, msn, media.FMP4.Extension(""))
+	return dvr.SegmentName(s.Epoch, msn, media.FMP4.Extension(""))
 }
 
 // at is where the rendition ends: the last segment, or the one that the last part is of, and
@@ -407,13 +426,14 @@ func (s *Version) advanceParts() int64 {
 // partAt returns the part at p and its segment; nil: it is not there.
 func (s *Version) partAt(number uint64, p PartID) (*Segment, *Part) {
 	seg, parts := s.Open, s.Parts
-	if seg == nil || seg.Name != p.Segment {
-		if seg = s.Find(number, p.Segment); seg == nil {
+	if seg == nil || seg.Number != number {
+		i, ok := s.search(number)
+		if !ok {
 			return nil, nil
 		}
-		parts = seg.Parts
+		seg, parts = s.Log[i], s.Log[i].Parts
 	}
-	if p.Index >= len(parts) {
+	if p.Index >= len(parts) || parts[p.Index].listedUnder(seg.Name) != p.Segment {
 		return nil, nil
 	}
 	return seg, &parts[p.Index]

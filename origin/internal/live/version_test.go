@@ -2,6 +2,7 @@ package live
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,4 +69,47 @@ func TestPreloadHintBeforeAShortLastPart(t *testing.T) {
 	if msn, i, _ := s.Hint(); msn != 8 || i != 6 {
 		t.Errorf("the hint is %d.%d, want 8.6", msn, i)
 	}
+}
+
+// An open segment gets the name of a new epoch. Players have URLs of its first parts already, which stay.
+func TestPartKeepsTheNameItWasListedUnder(t *testing.T) {
+	const lasts = 500 * time.Millisecond
+	parts := []Part{{Duration: lasts, Of: "old-8.m4s"}, {Duration: lasts}}
+	before, seg := &Segment{Number: 7, Name: "old-7.m4s", Duration: 2 * time.Second}, &Segment{Number: 8, Name: "new-8.m4s", Parts: parts}
+	c := NewPlaylist("hi", &Group{}, NewMetrics(nil), &Version{})
+	f := func(s *Version, hint string) {
+		t.Helper()
+		s.Epoch, s.Target, s.PartTarget, s.Window = "new", 2, lasts, s.Log
+		c.Publish(s)
+		text := string(s.media().Append(nil))
+		for name, want := range map[string]bool{"old-8.p0.m4s": true, "new-8.p1.m4s": true, "new-8.p0.m4s": false, "old-8.p1.m4s": false, "other-8.p0.m4s": false} {
+			id, _ := ParsePart(name)
+			_, is, _, _, err := c.AwaitPart(t.Context(), id)
+			if listed := strings.Contains(text, name); err != nil || listed != want || (is == &parts[id.Index]) != want {
+				t.Errorf("%s: listed %v, found %v, %v; want %v", name, listed, is, err, want)
+			}
+		}
+		if !strings.Contains(text, `TYPE=PART,URI="`+hint) {
+			t.Errorf("the hint is not %s:\n%s", hint, text)
+		}
+	}
+	f(&Version{Log: []*Segment{before}, Next: 8, Open: seg, Parts: parts}, "new-8.p2.m4s")
+	f(&Version{Log: []*Segment{before, seg}, Next: 9}, "new-9.p0.m4s")
+}
+
+// Playlists over the past are rendered anew when segments in memory are replaced, and only then.
+func TestRevision(t *testing.T) {
+	c := NewPlaylist("hi", &Group{}, NewMetrics(nil), &Version{})
+	f := func(want, next uint64, log ...*Segment) {
+		t.Helper()
+		if c.Publish(&Version{Log: log, Next: next}); c.Latest().Revision() != want {
+			t.Errorf("revision %d, want %d", c.Latest().Revision(), want)
+		}
+	}
+	one, two, three := &Segment{Number: 1}, &Segment{Number: 2}, &Segment{Number: 3}
+	f(0, 3, one, two)
+	f(0, 4, two, three)
+	f(1, 4, &Segment{Number: 2}, three)
+	f(1, 4, three)
+	f(2, 3)
 }

@@ -19,7 +19,7 @@ import (
 func (c *Channel) serveSegment(ctx context.Context, req *web.Request, r *Rendition, name string) (*web.Response, error) {
 	s := r.Live.Latest()
 	td := s.TargetDuration()
-	number, ok := dvr.NumberIn(name, r.Epoch)
+	number, ok := dvr.NumberIn(name)
 	if !ok {
 		return response.NotFound("no_such_file", "no such file: "+response.Quote(name), td), nil
 	}
@@ -45,7 +45,7 @@ func (c *Channel) serveStored(ctx context.Context, req *web.Request, r *Renditio
 	td := r.Live.Latest().TargetDuration()
 	s, ok := r.Index.Find(number)
 	switch {
-	case !ok || dvr.SegmentName(r.Epoch, number, s.Ext) != name:
+	case !ok || s.Name() != name:
 		return response.NotFound("expired", "no such segment, or no more: "+response.Quote(name), td), nil
 	case s.Gap:
 		return response.NotFound("gap", "there are no media for this segment: "+response.Quote(name), td), nil

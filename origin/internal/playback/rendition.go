@@ -15,7 +15,6 @@ import (
 // A Rendition is what viewers see of one rendition.
 type Rendition struct {
 	Name      string
-	Epoch     string        // of its segments' names
 	Window    time.Duration // of its playlist
 	Retention time.Duration // for which media stay behind that
 	DVR       time.Duration
@@ -49,9 +48,9 @@ func (r *Rendition) Past() dvr.Rendition {
 		first = s.Log[0].Number
 	}
 	return dvr.Rendition{
-		Name: r.Name, Epoch: r.Epoch, Window: r.Window, Depth: r.DVR, Index: r.Index,
+		Name: r.Name, Epoch: s.Epoch, Window: r.Window, Depth: r.DVR, Index: r.Index,
 		Live: dvr.Live{
-			Media: s, First: max(first, r.Oldest.Load()), // what left memory since is in the index, or gone
+			Media: s, Revision: s.Revision(), First: max(first, r.Oldest.Load()), // what left memory since is in the index, or gone
 			Edge: s.Edge, Target: s.Target, Independent: s.Independent, Over: s.Over,
 		},
 	}

@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,7 @@ const (
 // A pending segment is published and not yet durable.
 type pending struct {
 	entry     seglog.Entry
+	epoch     string        // of its name
 	init      []byte        // the init segment that entry.Blob names
 	media     *spool.Buffer // nil: a gap, or given up
 	published time.Time
@@ -277,6 +279,18 @@ func (b *backlog) announced(list []pending) {
 		p := &b.queue[i]
 		p.announced = p.announced || told[p.entry.Key()]
 	}
+}
+
+// repeats returns the keys of the segments that wait and whose numbers were recorded before.
+func (b *backlog) repeats() (list []seglog.Key) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range b.queue {
+		if e := &b.queue[i].entry; strings.Contains(e.Stream, passMark) {
+			list = append(list, e.Key())
+		}
+	}
+	return list
 }
 
 // behind returns how long something has waited, since when, and how many bytes wait.

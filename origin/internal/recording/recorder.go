@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -38,7 +39,7 @@ type Publisher interface {
 	// BeginWrite calls take while nothing is published. take returns the reservations of numbers
 	// that are written next: from now on a successor may find them, or those before.
 	BeginWrite(take func() []Reserved)
-	// EndWrite takes in which segments and reservations are durable now.
+	// EndWrite takes in which segments and reservations are durable now. See [Recorder.Current].
 	EndWrite(segments []Written, reserved []Reserved)
 	// Expire forgets segments that nobody may request any more. It returns the oldest log file that
 	// has media of the others, and the oldest that has such as are not in memory and within their
@@ -65,6 +66,7 @@ type Segment struct {
 type Written struct {
 	Rendition string
 	Number    uint64
+	Epoch     string     // of its name
 	Media     seglog.Ref // zero: it is a gap on disk
 }
 
@@ -90,18 +92,23 @@ type Recorder struct {
 	discarded bool       // the channel is gone: its files are to be removed
 	tasks     []func(*seglog.Log)
 	health    health
-	removing  uint64 // log files up to this one are being removed
-	removed   uint64 // and up to this one the publisher has forgotten
+	passes    map[string]passes // by rendition
+	removing  uint64            // log files up to this one are being removed
+	removed   uint64            // and up to this one the publisher has forgotten
 }
 
 // Put records segments of a rendition, and its state. urgent: the state is not to wait for the channel's
-// turn to be synced.
+// turn to be synced. A segment whose number was recorded before replaces the earlier one whole.
 func (r *Recorder) Put(segments []Segment, s RenditionState, urgent bool) {
 	list := make([]pending, len(segments))
 	for i := range segments {
 		s := &segments[i]
-		list[i] = pending{init: s.Init, media: s.Media, published: s.Published, entry: seglog.Entry{
-			Stream: s.Rendition, Number: s.Number, Date: s.Date, Duration: s.Duration, Blob: s.InitName, Promised: s.Media != nil, Meta: encode(s.State),
+		is := s.State
+		if is.Epoch == r.channel.Epoch {
+			is.Epoch = ""
+		}
+		list[i] = pending{epoch: cmp.Or(is.Epoch, r.channel.Epoch), init: s.Init, media: s.Media, published: s.Published, entry: seglog.Entry{
+			Stream: r.streamFor(s.Rendition, s.Number), Number: s.Number, Date: s.Date, Duration: s.Duration, Blob: s.InitName, Promised: s.Media != nil, Meta: encode(is),
 		}}
 	}
 	r.backlog.put(list, state{key: renditionKey + s.Name, value: encode(s), reserved: Reserved{s.Name, s.Reservation}, urgent: urgent})
@@ -121,6 +128,12 @@ func (r *Recorder) putState(key string, value []byte) {
 
 // Yield releases media that wait for a disk that is behind: memory is short.
 func (r *Recorder) Yield() { r.backlog.yield() }
+
+// Queued returns how many bytes of media wait for the disk.
+func (r *Recorder) Queued() int64 {
+	_, bytes := r.backlog.behind()
+	return bytes
+}
 
 // Discard ends the Recorder of a channel that is gone, and has its files removed.
 func (r *Recorder) Discard() {
@@ -142,14 +155,14 @@ func (r *Recorder) ReadBody(ref seglog.Ref, w io.Writer) error {
 	return seglog.ErrGone
 }
 
-// Link makes hard links to the log files from one to another in a new directory, and returns which there
+// Link makes hard links to the log files that are wanted in a new directory, and returns which there
 // were. It waits for the disk.
-func (r *Recorder) Link(dir string, from, to uint64) (files []seglog.FileInfo, err error) {
+func (r *Recorder) Link(dir string, wanted func(seglog.FileInfo) bool) (files []seglog.FileInfo, err error) {
 	done := make(chan error, 1)
 	r.do(func(l *seglog.Log) {
 		var ids []uint64
 		for _, f := range l.Files() {
-			if f.ID >= from && f.ID <= to {
+			if wanted(f) {
 				ids, files = append(ids, f.ID), append(files, f)
 			}
 		}
@@ -342,7 +355,8 @@ func (r *Recorder) writeBatch() (more, ok bool) {
 	for i := range batch {
 		p := &batch[i]
 		p.release()
-		written[i] = Written{p.entry.Stream, p.entry.Number, p.entry.Body}
+		written[i] = Written{Number: p.entry.Number, Epoch: p.epoch, Media: p.entry.Body}
+		written[i].Rendition, _ = parseStream(p.entry.Stream)
 		r.m.delay.Observe(time.Since(p.published).Seconds())
 	}
 	r.publisher.EndWrite(written, reserved)

@@ -80,6 +80,7 @@ type RenditionState struct {
 // A SegmentState is what the log says of a segment beside its number, date and duration.
 type SegmentState struct {
 	Timeline uint64                `json:"t"`
+	Epoch    string                `json:"e,omitempty"` // of its name; the log has it only where it is not the channel's
 	Ext      string                `json:"x"`           // of its name
 	Start    time.Duration         `json:"m,omitempty"` // media time of the first sample
 	Timed    bool                  `json:"k,omitempty"`

@@ -149,11 +149,12 @@ func (r *Restored) Segments(rendition string) []RestoredSegment {
 		}
 		s := RestoredSegment{Number: e.Number, Date: e.Date.UTC(), Duration: e.Duration, Init: e.Blob, Body: e.Body}
 		if s.SegmentState, s.Err = decode[SegmentState]("entry", e.Meta); s.Err != nil {
-			s.SegmentState, s.Body = SegmentState{Timeline: last.Timeline, Ext: ".gap", Listed: e.Date.UnixMilli()}, seglog.Ref{}
+			s.SegmentState, s.Body = SegmentState{Timeline: last.Timeline, Epoch: last.Epoch, Ext: ".gap", Listed: e.Date.UnixMilli()}, seglog.Ref{}
 		}
 		if s.Init != "" && r.Inits[s.Init] == nil {
 			s.Body = seglog.Ref{} // nothing plays it without
 		}
+		s.Epoch = cmp.Or(s.Epoch, r.Channel.Epoch)
 		last = s.SegmentState
 		out = append(out, s)
 	}
@@ -196,7 +197,8 @@ func ReadProgramme(o seglog.Options) (*Programme, error) {
 	return &Programme{l, rec.Blobs, byRendition(rec.Entries)}, nil
 }
 
-// Segments returns the segments of a rendition, by number, but for those whose state cannot be read.
+// Segments returns the segments of a rendition, by number, but for those whose state cannot be read. Epoch is
+// empty where it is the channel's.
 func (p *Programme) Segments(rendition string) iter.Seq[RestoredSegment] {
 	return func(yield func(RestoredSegment) bool) {
 		for _, e := range p.entries[rendition] {
@@ -208,14 +210,23 @@ func (p *Programme) Segments(rendition string) iter.Seq[RestoredSegment] {
 	}
 }
 
-// byRendition returns the entries of each rendition, by number.
+// byRendition returns the entries of each rendition, by number. Of those with one number it keeps the latest pass.
 func byRendition(list []seglog.Entry) map[string][]*seglog.Entry {
 	out := map[string][]*seglog.Entry{}
 	for i := range list {
-		out[list[i].Stream] = append(out[list[i].Stream], &list[i])
+		name, _ := parseStream(list[i].Stream)
+		out[name] = append(out[name], &list[i])
 	}
-	for _, entries := range out {
-		slices.SortStableFunc(entries, func(a, b *seglog.Entry) int { return cmp.Compare(a.Number, b.Number) })
+	for name, entries := range out {
+		slices.SortStableFunc(entries, func(a, b *seglog.Entry) int {
+			if a.Number != b.Number {
+				return cmp.Compare(a.Number, b.Number)
+			}
+			_, x := parseStream(a.Stream)
+			_, y := parseStream(b.Stream)
+			return cmp.Compare(y, x)
+		})
+		out[name] = slices.CompactFunc(entries, func(a, b *seglog.Entry) bool { return a.Number == b.Number })
 	}
 	return out
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -155,7 +156,11 @@ func (d *Draft) link(is *description, files map[uint64]bool, from *recording.Rec
 		last = max(last, id)
 	}
 	dir := d.l.dir(d.name)
-	there, err := from.Link(dir, first-1, last) // media may be in the file after their entry's
+	there, err := from.Link(dir, func(f seglog.FileInfo) bool {
+		// Media may be in the file after their entry's. The entry of a gap may be in any file with dates
+		// of the programme, if its number or those around it were recorded again.
+		return f.ID >= first-1 && f.ID <= last || is.Info.Gaps > 0 && f.Entries > 0 && f.First.Before(is.Info.End) && !f.Last.Before(is.Info.Start)
+	})
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package vod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -85,7 +86,7 @@ func (p *programme) serve(ctx context.Context, req *web.Request, removed bool, f
 	switch {
 	case file == "index.m3u8":
 		// It only changes where a segment turns out to be damaged.
-		if list := p.l.opts.Playlists.Finished(r.index, p.is.Epoch, p.is.Target, r.Solo, web.AcceptsGzip(&req.Header)); list != nil {
+		if list := p.l.opts.Playlists.Finished(r.index, p.is.Target, r.Solo, web.AcceptsGzip(&req.Header)); list != nil {
 			return response.MediaPlaylist, list.Response(req, fresh), nil
 		}
 		return response.MediaPlaylist, response.NotFound("expired", "nothing of the rendition is left", time.Minute), nil
@@ -106,10 +107,10 @@ func (p *programme) serve(ctx context.Context, req *web.Request, removed bool, f
 }
 
 func (p *programme) serveSegment(ctx context.Context, req *web.Request, is *load, r *rendition, name string) (*web.Response, error) {
-	number, ok := dvr.NumberIn(name, p.is.Epoch)
+	number, ok := dvr.NumberIn(name)
 	s, found := r.index.Find(number)
 	switch {
-	case !ok || !found || dvr.SegmentName(p.is.Epoch, number, s.Ext) != name:
+	case !ok || !found || s.Name() != name:
 		return response.NotFound("no_such_file", "no such file: "+response.Quote(name), time.Minute), nil
 	case s.Gap:
 		return response.NotFound("gap", "there are no media for this segment: "+response.Quote(name), time.Minute), nil
@@ -209,7 +210,7 @@ func (p *programme) readLog() (*seglog.Reader, map[string]*rendition, error) {
 			if s.Init != "" && init == nil {
 				body = seglog.Ref{} // nothing plays it without
 			}
-			r.index.Add(&dvr.Segment{Number: s.Number, Timeline: s.Timeline, Ext: s.Ext, Date: s.Date, Duration: s.Duration, Gap: body.IsZero(), Init: init, Tags: s.Tags}, body, s.Date)
+			r.index.Add(&dvr.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: cmp.Or(s.Epoch, p.is.Epoch), Ext: s.Ext, Date: s.Date, Duration: s.Duration, Gap: body.IsZero(), Init: init, Tags: s.Tags}, body, s.Date)
 		}
 	}
 	return log.Log, renditions, nil
