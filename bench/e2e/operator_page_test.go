@@ -40,7 +40,7 @@ func TestTheOperatorsPageInChromium(t *testing.T) {
 	for _, part := range []struct {
 		name string
 		run  func(*house, operatorPage)
-	}{{"edge", runClusterFromPage}, {"thousand", browseThousandChannels}, {"origin", runOriginFromPage}} {
+	}{{"edge", runClusterFromPage}, {"thousand", browseThousandChannels}, {"pair", lookAtAPair}, {"origin", runOriginFromPage}} {
 		t.Run(part.name, func(t *testing.T) { part.run(h, operatorPage{&browser{t: t, ctx: b.ctx}}) })
 	}
 }

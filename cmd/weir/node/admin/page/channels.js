@@ -1,7 +1,7 @@
 // The list of channels, a page of it at a time, and the panel of the chosen one.
 import { $, h, fill, table, note, state, button, bar } from './dom.js';
 import { now } from './api.js';
-import { isLive, host } from './model.js';
+import { isLive, host, encoderName } from './model.js';
 import * as f from './format.js';
 
 const pageSize = 12;
@@ -33,7 +33,7 @@ export function showChannels(s) {
     counted && sorts('stalling', { ...f.stallingColumn, kind: 'n more' }),
     counted && sorts('start', { ...f.startColumn, kind: 'n more wide' }),
     { title: 'Renditions', kind: 'ladder more dim', cell: c => c.main?.renditions.map(r => r.name).join(' ') || '–' },
-    { title: 'Encoder', kind: 'more dim', cell: c => encoderWords(c.main) },
+    { title: 'Encoder', kind: 'more dim', cell: c => namedOnAir(c.main) || encoderWords(c.main) },
   ], rows, s.channels.size ? 'No channel matches.' : 'There is no channel yet.',
   c => ({ 'data-do': 'choose', 'data-arg': c.name, class: c.name === s.chosen && 'chosen' })),
   s.has('origins') && s.origins?.length === 0 && note('Only channels with viewers are listed. Set admin.origins to see all, with state, renditions and encoder.'),
@@ -46,6 +46,11 @@ export function showChannels(s) {
 
 const pictureOf = c => h('canvas', { width: 144, height: 80, 'aria-hidden': 'true', 'data-picture': c.playable ? c.name : '/' });
 const warningOf = ({ warnings: w }) => w.length > 0 && h('small', 'warn', w[0], w.length > 1 && ` (+${w.length - 1})`);
+
+function namedOnAir(c) {
+  const name = c?.failover?.encoders.find(e => e.on_air)?.name;
+  return name && `${name} on air`;
+}
 
 function encoderWords(c) {
   if (!c) return '–';
@@ -70,7 +75,8 @@ export function showChosen(s) {
   fill($('details'), c ? [
     c.warnings.length > 0 && part('Warnings', lines(c.warnings, 'warn')),
     m?.renditions.length > 0 && part('Renditions', renditionsOf(c)),
-    m && part('Encoder', encoderOf(m)),
+    m?.failover && part('Encoders', failoverOf(m)),
+    m && part(m.failover && !m.encoder ? 'Uploads' : 'Encoder', encoderOf(m)),
     c.audience && part('Viewers', audienceOf(c.audience)),
   ] : note('There is no such channel now.'));
 }
@@ -90,11 +96,29 @@ function renditionsOf({ main, audience }) {
   ], main.renditions.slice(0, 64)));
 }
 
+// failoverOf tells which encoder is on air and why, which origin leads, and how each push is.
+function failoverOf({ failover, role, origin }) {
+  const on = failover.encoders.find(e => e.on_air), tones = { healthy: 'good', faulty: 'warn' };
+  const where = peer => origin ? (peer ? 'the peer of ' : '') + host(origin) : peer ? 'the other origin' : 'this origin';
+  return [lines([
+    on ? [`Encoder ${encoderName(on)} has been on air`, failover.since && ` for ${since(failover.since)}`, failover.why ? `: ${failover.why}.` : '.'] : 'No encoder is on air.',
+    failover.pinned && `Encoder ${failover.pinned} is pinned.`,
+    role && `The leader is ${where(role === 'follower')}.`,
+  ]), h('div', 'scroll', table([
+    { title: 'Name', kind: 'wrap', cell: e => [h('b', null, encoderName(e)), h('small', null, e.on_air ? 'on air' : 'standby', e.preferred && ', preferred')] },
+    role && { title: 'Pushes to', kind: 'wrap', cell: e => where(e.remote) },
+    { title: 'Health', cell: e => [state(e.health, tones[e.health] ?? 'bad'), e.fault && h('small', null, e.fault)] },
+    { title: 'For', kind: 'n', cell: e => since(e.since) },
+  ], failover.encoders.slice(0, 64)))];
+}
+
+const since = time => f.age(Math.max(0, now() - Date.parse(time)) / 1000);
+
 function encoderOf(c) {
-  const e = c.encoder, since = time => f.age(Math.max(0, now() - Date.parse(time)) / 1000);
+  const e = c.encoder;
   const segments = c.target_duration > 0 && h('span', 'dim', `Segments of up to ${f.seconds(c.target_duration)}`,
     c.low_latency && `, parts of ${c.part_target.toFixed(2)} s`, `; ${f.bytes(c.bytes)} in memory`, c.origin && ' of ' + host(c.origin));
-  if (!e) return lines(['An external encoder pushes this channel.' + (c.last_push ? ` Its last upload came ${since(c.last_push)} ago.` : ''), segments]);
+  if (!e) return lines([[!c.failover && 'An external encoder pushes this channel. ', c.last_push && `The last upload came ${since(c.last_push)} ago.`], segments]);
   const tones = { on_air: 'good', failing: 'bad', resting: 'warn' };
   return lines([
     [state(e.state, tones[e.state] ?? 'dim'), e.state === 'on_air' && e.since && ` for ${since(e.since)}`, e.state === 'on_air' && e.fps > 0 && [': ', encoderWords(c)]],

@@ -32,7 +32,10 @@ function copyOf(c, origin) {
 }
 
 function warningsOf(c, origins) {
-  const out = c.copies.flatMap(copy => faultsOf(copy).map(text => origins.length > 1 ? `${host(copy.origin)}: ${text}` : text));
+  const faults = c.copies.map(faultsOf);
+  // Both origins of a pair know the same encoders, so what both report is one fault.
+  const shared = text => c.copies.length > 1 && c.copies.every((copy, i) => copy.role && faults[i].includes(text));
+  const out = [...new Set(c.copies.flatMap((copy, i) => faults[i].map(text => origins.length > 1 && !shared(text) ? `${host(copy.origin)}: ${text}` : text)))];
   if (c.state === 'live') {
     for (const o of origins) {
       const copy = c.copies.find(copy => copy.origin === o.origin);
@@ -49,6 +52,7 @@ function faultsOf(c) {
   const out = [], e = c.encoder;
   if (c.shown === 'no input') out.push('no upload for ' + f.age(c.quiet));
   else for (const r of c.renditions) if (r.dead) out.push(`rendition ${r.name} has stopped`);
+  if (c.failover && !c.complete) out.push(...failoverFaults(c.failover));
   if (e?.state === 'failing') out.push('the encoder fails');
   if (e?.state === 'on_air') {
     if (e.speed > 0 && e.speed < 0.9 && now() - Date.parse(e.since) > 30000) out.push(`the encoder is too slow (${e.speed.toFixed(2)}×)`);
@@ -60,6 +64,15 @@ function faultsOf(c) {
   return out;
 }
 
+function failoverFaults({ encoders, on_backup, backup_lost }) {
+  return [
+    on_backup && `backup encoder ${encoderName(encoders.find(e => e.on_air))} is on air`,
+    backup_lost && 'no backup is left',
+    ...encoders.filter(e => e.health !== 'healthy').map(e => `encoder ${encoderName(e)} is ${e.health}`),
+  ].filter(Boolean);
+}
+
+export const encoderName = e => e.name || '(no name)';
 export const host = url => url.replace(/^\w+:\/\//, '');
 
 // errorsOf returns the errors of encoders and inputs, which have no time, then those of players.

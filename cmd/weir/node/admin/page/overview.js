@@ -1,5 +1,6 @@
 // What holds for the whole node or cluster: figures, warnings, members, quality and errors.
 import { $, h, fill, table, note, state, button, bar } from './dom.js';
+import { now } from './api.js';
 import { errorsOf, host } from './model.js';
 import * as f from './format.js';
 
@@ -39,14 +40,29 @@ export function showFigures(s) {
       figure('Edges', `${up} of ${members.length}`, `${origins?.up} of ${f.plural(origins?.all, 'origin')} up`, up < members.length ? 'warn' : ''));
     return;
   }
-  const sum = of => known.reduce((n, c) => n + of(c.main), 0), encoders = known.map(c => c.main.encoder).filter(Boolean), disk = s.node.status.store;
-  const failing = encoders.filter(e => e.state === 'failing').length;
+  const sum = of => known.reduce((n, c) => n + of(c.main), 0), encoders = known.flatMap(c => encoderStates(c.main)), { store: disk, peer } = s.node.status;
+  const failing = encoders.filter(e => e === 'failing').length;
   fill($('figures'), channels,
-    figure('Encoders on air', f.count(encoders.filter(e => e.state === 'on_air').length), failing ? h('span', 'bad', `${f.count(failing)} failing`) : `of ${f.count(encoders.length)}`),
+    figure('Encoders on air', f.count(encoders.filter(e => e === 'on_air').length), failing ? h('span', 'bad', `${f.count(failing)} failing`) : `of ${f.count(encoders.length)}`),
     s.has('vod') && [
       figure('Ingest', f.bitrate(sum(c => c.shown === 'live' ? c.renditions.reduce((n, r) => n + r.average_bandwidth, 0) : 0)), f.plural(sum(c => c.renditions.length), 'rendition')),
       figure('Memory', f.bytes(sum(c => c.bytes)), 'of media'),
-      figure('Disk', disk ? f.bytes(disk.bytes) : '–', disk ? `${disk.state}, ${f.bytes(disk.free_bytes)} free` : 'no store.dir', disk && disk.state !== 'ok' ? 'bad' : '')]);
+      figure('Disk', disk ? f.bytes(disk.bytes) : '–', disk ? `${disk.state}, ${f.bytes(disk.free_bytes)} free` : 'no store.dir', disk && disk.state !== 'ok' ? 'bad' : '')],
+    peer && figure('Peer', peerState(peer), peerDetail(peer), { in_sync: '', away: 'bad' }[peer.state] ?? 'warn'));
+}
+
+// encoderStates returns the state of each of a channel's named encoders, or else of weir's own.
+function encoderStates(c) {
+  const pushes = c.state === 'live' && !c.complete && c.failover?.encoders.some(e => e.name) && Map.groupBy(c.failover.encoders, e => e.name);
+  if (!pushes) return c.encoder ? [c.encoder.state] : [];
+  return [...pushes.values()].map(all => all.every(e => e.health !== 'healthy') ? 'failing' : all.some(e => e.on_air) ? 'on_air' : 'standby');
+}
+
+const peerState = peer => peer.state.replaceAll('_', ' ');
+
+function peerDetail({ state, since, behind = [] }) {
+  if (behind.length) return 'behind with ' + behind.slice(0, 2).join(', ') + (behind.length > 2 ? ` and ${f.count(behind.length - 2)} more` : '');
+  return since && `${state === 'away' ? 'for' : 'connected for'} ${f.age(Math.max(0, now() - Date.parse(since)) / 1000)}`;
 }
 
 export function showCluster(s) {
@@ -66,7 +82,7 @@ export function showCluster(s) {
   ], c.members.map(m => ({ ...m, quality: counted.get(m.name)?.quality }))));
   fill($('origins'), s.origins?.length > 0 && [h('h3', null, 'Origins'), h('ul', 'lines', s.origins.map(o => h('li', null,
     o.error ? state(host(o.origin), 'bad') : state(host(o.origin), o.status?.warnings || o.status?.reasons ? 'warn' : 'good'), ' ',
-    h('span', 'dim', o.error ? 'cannot be read' : [o.status?.state, f.plural(o.channels.length, 'channel'), o.status?.store && `disk ${o.status.store.state}, ${f.bytes(o.status.store.free_bytes)} free`].filter(Boolean).join(', ')))))]);
+    h('span', 'dim', o.error ? 'cannot be read' : [o.status?.state, f.plural(o.channels.length, 'channel'), o.status?.peer && 'peer ' + peerState(o.status.peer), o.status?.store && `disk ${o.status.store.state}, ${f.bytes(o.status.store.free_bytes)} free`].filter(Boolean).join(', ')))))]);
 }
 
 const silent = 'No player reports yet. Players report by CMCD.';
