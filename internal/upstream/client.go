@@ -128,6 +128,12 @@ func (c *Client) Close() {
 	c.held.close()
 }
 
+// Renew has later requests use new connections. Those in use close at the end of their exchange.
+func (c *Client) Renew() {
+	c.plain.renew()
+	c.held.renew()
+}
+
 func (c *Client) poolFor(req *web.Request) *pool {
 	if req.Blocks {
 		return c.held

@@ -78,6 +78,17 @@ func tlsConfig(o *tls.Config) *tls.Config {
 	return o.Clone()
 }
 
+// renew ends the lifetime of the current connections.
+func (p *pool) renew() {
+	p.mu.Lock()
+	old := p.current
+	p.current = nil
+	p.mu.Unlock()
+	if old != nil {
+		old.CloseIdleConnections()
+	}
+}
+
 // close closes idle connections; those in use close at the end of their exchange.
 func (p *pool) close() {
 	p.mu.Lock()

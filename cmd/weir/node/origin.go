@@ -13,6 +13,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/link"
 	"weir/cmd/weir/node/listen"
 	"weir/internal/spool"
 	"weir/internal/web"
@@ -56,6 +57,7 @@ type originNode struct {
 	public     web.Handler
 	guarded    replaceableHandler // public, behind the access check in force
 	transcoder *transcoder        // runs the channels that have inputs
+	link       *link.Link         // to the other origin of a pair; nil: there is none
 }
 
 // assemble makes all parts, in the order that stopping reverses.
@@ -72,6 +74,10 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	limitHeap(b.life, b.log, slab)
 	b.setPublishers(cfg.Ingest.Publishers)
+	peer, err := b.openLink(&cfg.Peer)
+	if err != nil {
+		return err
+	}
 	b.origin, err = origin.New(origin.Options{
 		Defaults:    originChannel(cfg.Channels.Defaults),
 		Channels:    originChannels(cfg.Channels.Named),
@@ -81,6 +87,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		MaxChannels: cfg.Ingest.MaxChannels,
 		MaxUpload:   int64(cfg.Ingest.MaxUpload),
 		Store:       originStore(cfg.Store),
+		Peer:        peer,
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
 		Log:         b.log,
@@ -91,6 +98,10 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	}
 	b.live.running = b.origin.RunningChannels
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
+	// The other origin takes over when this listener closes, so it closes after all that publishes.
+	if err := b.servePeer(&cfg.Peer); err != nil {
+		return err
+	}
 	b.life.background("timers", b.origin.Run)
 	if err := b.serveViewers(cfg); err != nil {
 		return err
@@ -123,6 +134,41 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
 		Log: b.log,
 	}))
+}
+
+// openLink returns how the origin asks the other one of its pair; nil: it is alone.
+func (b *originNode) openLink(cfg *config.Peer) (_ *origin.Peer, err error) {
+	if !cfg.On() {
+		return nil, nil
+	}
+	if b.link, err = link.New(link.Options{Settings: linkSettings(cfg), Log: b.log, Registerer: b.o.Registry}); err != nil {
+		return nil, err
+	}
+	b.life.onStop("peer link", func(context.Context) error { b.link.Close(); return nil })
+	return &origin.Peer{Client: b.link}, nil
+}
+
+func linkSettings(cfg *config.Peer) link.Settings {
+	return link.Settings{Origins: cfg.Origins, Keys: cfg.Keys}
+}
+
+// servePeer serves the listener that the other origin of a pair asks, and has readiness wait for the catch-up.
+func (b *originNode) servePeer(cfg *config.Peer) error {
+	if b.link == nil {
+		return nil
+	}
+	b.state.caughtUp.Store(new(func() bool { return b.origin.PeerStatus().Ready }))
+	ln, err := openSocket(b.life, listen.Options{Key: "peer.listen", Address: cfg.Listen, Log: b.log})
+	if err != nil {
+		return err
+	}
+	b.addrs.Peers = ln.Addr()
+	s, err := b.link.NewServer(b.origin.PeerHandler())
+	if err != nil {
+		return err
+	}
+	b.life.serve("peer listener", ln)
+	return ln.Replace(s)
 }
 
 func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
@@ -197,6 +243,13 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 	if err := b.viewers.prepare(c, originLimits(old), originLimits(new), identity{tls: &new.TLS}); err != nil {
 		return err
 	}
+	if b.link != nil && !(slices.Equal(old.Peer.Origins, new.Peer.Origins) && slices.Equal(old.Peer.Keys, new.Peer.Keys)) {
+		apply, err := b.link.Prepare(linkSettings(&new.Peer))
+		if err != nil {
+			return err
+		}
+		c.add(apply, nil)
+	}
 	c.add(func() {
 		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.public))
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
@@ -249,7 +302,25 @@ func (b *originNode) status() admin.Status {
 			s.Warnings = append(s.Warnings, warning)
 		}
 	}
-	return b.Node.status(b.viewers.status(s))
+	return b.Node.status(b.viewers.status(b.peerStatus(s)))
+}
+
+// peerStatus adds how the origin stands with the other one of its pair. A peer that is away leaves it ready.
+func (b *originNode) peerStatus(s admin.Status) admin.Status {
+	if b.link == nil {
+		return s
+	}
+	peer := b.origin.PeerStatus()
+	s.Peer = &admin.PeerStatus{State: string(peer.State), Since: peer.Since, Behind: append([]string{}, peer.Behind...)}
+	if peer.State == origin.PeerAway {
+		warning := "the other origin is away, so this one has no backup"
+		if err := b.link.Failure(); err != nil {
+			warning += ": " + err.Error()
+		}
+		s.Warnings = append(s.Warnings, warning)
+	}
+	s.Warnings = slices.Concat(s.Warnings, b.link.Warnings(), peer.Warnings)
+	return s
 }
 
 func originAccess(a config.Access, log *slog.Logger) origin.Access {

@@ -8,8 +8,10 @@ import (
 
 // state is whether a node is ready, and why not.
 type state struct {
-	current atomic.Int32 // the phase, but for drained
+	current atomic.Int32 // the phase, but for drained and behind
 	drained atomic.Bool  // by an operator
+	// caughtUp reports whether an origin has what the other one of its pair has; nil: the node need not catch up.
+	caughtUp atomic.Pointer[func() bool]
 }
 
 type phase int32
@@ -19,15 +21,23 @@ const (
 	ready
 	draining // told to stop
 	drained  // by an operator, who may undo it
+	behind   // an origin that has not caught up with its peer yet
 )
 
-func (p phase) String() string { return [...]string{"starting", "ready", "draining", "draining"}[p] }
+func (p phase) String() string {
+	return [...]string{"starting", "ready", "draining", "draining", "starting"}[p]
+}
 
 func (s *state) phase() phase {
-	if p := phase(s.current.Load()); p != ready || !s.drained.Load() {
+	switch p, caughtUp := phase(s.current.Load()), s.caughtUp.Load(); {
+	case p != ready:
 		return p
+	case s.drained.Load():
+		return drained
+	case caughtUp != nil && !(*caughtUp)():
+		return behind
 	}
-	return drained
+	return ready
 }
 
 func (s *state) set(p phase) { s.current.Store(int32(p)) }
@@ -50,6 +60,7 @@ func (s *state) status(out admin.Status) admin.Status {
 	out.State = p.String()
 	if p != ready {
 		out.Reasons = append(out.Reasons, map[phase]string{starting: "starting: not all listeners serve yet",
+			behind:   "starting: catching up with the other origin (peer.origins)",
 			draining: "draining: told to stop", drained: "draining: by an operator, until weir cluster undrain"}[p])
 	}
 	return out

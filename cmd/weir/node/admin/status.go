@@ -12,6 +12,14 @@ type Status struct {
 	Advertised *AdvertisedStatus `json:"advertised,omitempty"`
 	Streams    int               `json:"streams,omitempty"`
 	Store      *StoreStatus      `json:"store,omitempty"`
+	Peer       *PeerStatus       `json:"peer,omitempty"`
+}
+
+// PeerStatus is how an origin stands with the other one of its pair.
+type PeerStatus struct {
+	State  string    `json:"state"` // starting, away, catching_up, in_sync
+	Since  time.Time `json:"since,omitzero"`
+	Behind []string  `json:"behind"` // the channels and collections that this origin is catching up with
 }
 
 // OriginsStatus is how many origins an edge can use.

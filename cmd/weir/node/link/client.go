@@ -1,0 +1,77 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/upstream"
+	"weir/internal/web"
+)
+
+// A client sends requests to the other origin, and drops its kept connections when one of them seems dead.
+type client struct {
+	upstream  *upstream.Client
+	responses atomic.Uint64 // so far
+}
+
+func newClient(d *dialer) (*client, error) {
+	u, err := upstream.New(upstream.Options{
+		// The dialer chooses the address, and encrypts.
+		Base:   &url.URL{Scheme: "http", Host: "peer"},
+		Lookup: func(context.Context, string) ([]netip.Addr, error) { return []netip.Addr{netip.IPv4Unspecified()}, nil },
+		Dial:   func(ctx context.Context, _, _ string) (net.Conn, error) { return d.dial(ctx) },
+
+		MaxConns: maxRequests, MaxHeld: maxRequests, MaxHeader: maxHeader, MaxBody: maxBody,
+		DialTimeout: 2 * dialTimeout, IdleTimeout: keepIdle, ConnLifetime: 24 * time.Hour, StallTimeout: stallAfter,
+	})
+	return &client{upstream: u}, err
+}
+
+// suspectAfter is how long a request has to be unanswered before that says anything about its connection.
+const suspectAfter = 100 * time.Millisecond
+
+// Serve implements [web.Handler].
+func (c *client) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if req.Body == nil {
+		return c.send(ctx, req)
+	}
+	body := lend(req)
+	req = new(*req)
+	req.Body = body
+	resp, err := c.send(ctx, req)
+	body.takeBack(resp)
+	return resp, err
+}
+
+func (c *client) send(ctx context.Context, req *web.Request) (*web.Response, error) {
+	began, before := time.Now(), c.responses.Load()
+	resp, err := c.upstream.Serve(ctx, req)
+	if err == nil {
+		c.responses.Add(1)
+		return resp, nil
+	}
+	// After a partition or a restart all kept connections may be dead, and each would cost a request. A viewer who
+	// leaves while the peer answers other requests is no sign of that.
+	silent := c.responses.Load() == before || errors.Is(context.Cause(ctx), context.DeadlineExceeded)
+	if ctx.Err() == nil && web.ReasonOf(err) != "upstream_busy" || ctx.Err() != nil && silent && time.Since(began) >= suspectAfter {
+		c.upstream.Renew()
+	}
+	return nil, explain(err)
+}
+
+// explain returns an error of the upstream client with its cause, which that hides from viewers. It is no [*web.Error],
+// so that a viewer does not see it either.
+func explain(err error) error {
+	if e, ok := errors.AsType[*web.Error](err); ok {
+		if cause := errors.Unwrap(e.Err); cause != nil && e.Reason != "upstream_busy" {
+			return fmt.Errorf("request to the other origin: %w", cause)
+		}
+	}
+	return err
+}

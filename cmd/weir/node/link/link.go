@@ -1,0 +1,118 @@
+// Package link connects the two origins of a pair: HTTP/1.1 over TLS 1.3, on connections that are kept.
+//
+// It promises that only a process with the shared key is asked or answered, whatever the clocks say; that an origin
+// never takes itself for its peer; that connections which died in a partition do not delay the peer's return; and
+// that a wrong key or address gives a warning with the config key to change.
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/web"
+)
+
+// Settings are what a reload may change.
+type Settings struct {
+	Origins []string // host:port of the other origin, or of both
+	Keys    []string // any key that both origins have will do
+}
+
+// Options configures a [Link].
+type Options struct {
+	Settings
+	Log        *slog.Logger          // nil: discard
+	Registerer prometheus.Registerer // nil: metrics are kept but not registered
+
+	// Dial opens a TCP connection to a host and port. nil: by the system.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Bounds that both ends know.
+const (
+	maxRequests = 2048 // at once, and as many blocking ones again
+	maxHeader   = 64 << 10
+	maxBody     = 64 << 30 // bodies are streamed, and their handlers have bounds of their own
+	keepIdle    = time.Minute
+	stallAfter  = 15 * time.Second // a body that makes no progress is cut
+)
+
+// A Link is one origin's end. As a [web.Handler] it sends requests to the other origin, and its [Server] answers
+// those of the other origin.
+type Link struct {
+	opts     Options
+	identity *identity
+	dialer   *dialer
+	client   *client
+	gate     *gate
+}
+
+// New returns a Link. It connects to nothing yet.
+func New(o Options) (*Link, error) {
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.Dial == nil {
+		o.Dial = new(net.Dialer).DialContext
+	}
+	id, err := newIdentity()
+	if err != nil {
+		return nil, err
+	}
+	l := &Link{opts: o, identity: id, dialer: newDialer(id, o.Dial, o.Log), gate: newGate(id, o.Log)}
+	if l.client, err = newClient(l.dialer); err != nil {
+		return nil, err
+	}
+	apply, err := l.Prepare(o.Settings)
+	if err != nil {
+		return nil, err
+	}
+	apply()
+	return l, nil
+}
+
+// Prepare returns a function that puts s in force. Requests under way go on, but for those of an origin that has
+// shown none of the new keys.
+func (l *Link) Prepare(s Settings) (apply func(), err error) {
+	if len(s.Origins) < 1 || len(s.Origins) > 2 {
+		return nil, fmt.Errorf("peer.origins: %d origins are named: allowed are the other origin, or both", len(s.Origins))
+	}
+	if len(s.Keys) == 0 || slices.Contains(s.Keys, "") {
+		return nil, errors.New("peer.key_file: the origins of a pair need a key")
+	}
+	c, err := l.identity.certify(s.Keys)
+	if err != nil {
+		return nil, fmt.Errorf("peer.key_file: %w", err)
+	}
+	return func() {
+		l.identity.current.Store(c)
+		l.dialer.setOrigins(s.Origins)
+		l.client.upstream.Renew() // new connections show the new keys, so that the peer may drop the old ones
+		l.gate.closeUnproved()
+	}, nil
+}
+
+// Serve implements [web.Handler]: it sends a request to the other origin. It streams both bodies, and does not read
+// the request's after it has returned. Requests with Blocks have connections of their own.
+func (l *Link) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	return l.client.Serve(ctx, req)
+}
+
+// Warnings returns what is wrong with the keys or the addresses. A peer that is merely away is not among them.
+func (l *Link) Warnings() []string { return slices.Concat(l.dialer.warnings(), l.gate.warnings()) }
+
+// Failure returns why the last connection to the other origin could not be made; nil: it was.
+func (l *Link) Failure() error { return l.dialer.lastFailure() }
+
+// Close closes the connections to the other origin; those in use close at the end of their request.
+func (l *Link) Close() {
+	l.dialer.close()
+	l.client.upstream.Close()
+}

@@ -1,0 +1,60 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"weir/internal/web"
+	"weir/internal/wire"
+)
+
+// A Server answers the other origin.
+type Server struct {
+	gate *gate
+	http *wire.Net
+}
+
+// NewServer returns the server that passes the other origin's requests to h. A request's body reaches h as it
+// arrives. The context of a request without a body ends when the other origin cancels it.
+func (l *Link) NewServer(h web.Handler) (*Server, error) {
+	s, err := wire.NewNet(wire.NetOptions{
+		Handler: h, Name: "peers", Log: l.opts.Log.With("listener", "peers"), Registerer: l.opts.Registerer, Vital: true,
+		MaxConns: 4*maxRequests + maxHandshakes, MaxHeader: maxHeader, MaxBody: maxBody,
+		// The client closes idle connections first, also spare ones that it has never used.
+		HeaderTimeout: 2 * keepIdle, IdleTimeout: 2 * keepIdle,
+		ProgressTimeout: stallAfter, WriteStall: stallAfter,
+	})
+	return &Server{l.gate, s}, err
+}
+
+// Serve accepts connections from ln until Shutdown, which makes it return nil.
+func (s *Server) Serve(ln net.Listener) error { return s.http.Serve(gatedListener{ln, s.gate}) }
+
+// shutdownWithin is how long requests under way may delay a stop: the origin publishes no more by then.
+const shutdownWithin = 250 * time.Millisecond
+
+// Shutdown stops accepting, and closes all connections: those with a request under way after a moment.
+func (s *Server) Shutdown(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, shutdownWithin)
+	defer cancel()
+	if err := s.http.Shutdown(ctx); !errors.Is(err, ctx.Err()) {
+		return err
+	}
+	return nil // the other origin repeats what was cut off, when this one is back
+}
+
+type gatedListener struct {
+	net.Listener
+	gate *gate
+}
+
+// Accept implements [net.Listener].
+func (l gatedListener) Accept() (net.Conn, error) {
+	socket, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return l.gate.enter(socket), nil
+}
