@@ -308,8 +308,9 @@ channels:
     # viewers may wait.                                                     (live)
     stall: 0s
     # For how long an input may be black before the next one takes over: off, or a
-    # duration. auto: 10s where pictures are encoded and there is another input, else
-    # off, since the detector has to decode the input.                      (live)
+    # duration. auto: 10s where pictures are encoded and there is another input, or
+    # where another encoder can take over (encoder.name, encoders, peer); else off,
+    # since the detector has to decode the input.                           (live)
     black: auto
     # The same for pictures that do not change; auto: 30s.                  (live)
     frozen: auto
@@ -345,6 +346,9 @@ encoder:
   # Where channels are kept that were added by weir channel add; without it they are
   # forgotten at a restart. Channels of this config file win over them.
   #channels_file: /var/lib/weir/channels.json
+  # Where a channel has two encoders: the name of this one, which then pushes to
+  # /ingest/CHANNEL@NAME/. Give each its own; channels.*.encoders ranks them.
+  #name: a
   # For weir encode, which runs the channels of this file on a machine of its own: the
   # ingest listeners to push to, and the publisher key to show there.
   #origins: [http://origin1:8081]

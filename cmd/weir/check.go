@@ -137,7 +137,7 @@ func checkInputs(ctx context.Context, e env, file string) (ok bool) {
 	var all sync.WaitGroup
 	slots := make(chan struct{}, examinedAtOnce)
 	for _, name := range slices.Sorted(maps.Keys(cfg.Channels.Named)) {
-		c, err := node.EncoderChannel(name, new(cfg.Channels.Named[name]))
+		c, err := node.EncoderChannel(cfg, name, new(cfg.Channels.Named[name]))
 		if err != nil {
 			results = append(results, &result{key: "channels." + name, err: err})
 			continue

@@ -294,6 +294,7 @@ type encodeCmd struct {
 	Config     string   `short:"c" placeholder:"FILE" required:"" help:"Config file of an origin, whose channels are encoded. Flags override it."`
 	Origin     []string `placeholder:"URL" help:"Ingest listener of an origin to push to, as in http://origin1:8081. May be repeated."`
 	PublishKey string   `placeholder:"FILE" help:"File with the publisher key to show there."`
+	As         string   `placeholder:"NAME" help:"Name of this encoder, where channels have two: it pushes to CHANNEL@NAME."`
 	Admin      string   `placeholder:"ADDR" help:"Address for metrics, health, reload and API (default 127.0.0.1:9180). Any other needs --admin-token."`
 	AdminToken string   `placeholder:"FILE" help:"File with the token that requests which change something must send."`
 	LogLevel   string   `placeholder:"LEVEL" complete:"debug,info,warn,error" help:"debug, info, warn or error (default info)."`
@@ -305,13 +306,15 @@ func (encodeCmd) Help() string {
 	return `Runs the channels of a config file as weir origin does, and pushes them to one or more origins: on a
 machine of its own a heavy ladder takes nothing from viewers, and a dead encoder is replaced by starting
 another one with the same file. Of the file it heeds channels, encoder, ingest.rtmp, ingest.srt,
-ingest.keys_file, admin, log and drain.
+ingest.keys_file, admin, log and drain. Two that run at once need a name each (--as): the origin keeps one
+on air, and changes to the other when that stops or reports a black, frozen or silent input.
 
 Signals and exit codes are those of weir origin.
 
 Examples:
   weir encode --config channels.yaml
-  weir encode -c channels.yaml --origin http://origin1:8081 --origin http://origin2:8081 --publish-key encoder.key`
+  weir encode -c channels.yaml --origin http://origin1:8081 --origin http://origin2:8081 --publish-key encoder.key
+  weir encode -c channels.yaml --as b`
 }
 
 // Run implements the command.
@@ -319,6 +322,7 @@ func (c *encodeCmd) Run(ctx context.Context, e env) error {
 	fs := flags{}.
 		add("--origin", "encoder.origins", c.Origin...).
 		add("--publish-key", "encoder.key_file", c.PublishKey).
+		add("--as", "encoder.name", c.As).
 		add("--admin", "admin.listen", c.Admin).
 		add("--admin-token", "admin.token_file", c.AdminToken).
 		add("--log-level", "log.level", c.LogLevel).

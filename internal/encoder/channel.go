@@ -146,6 +146,9 @@ func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGro
 	}
 	on := c.onAir(state)
 	c.open(ctx, now, on, state, workers)
+	if on >= 0 {
+		c.out.SetFault(c.faultOf(on))
+	}
 	if on >= 0 && c.current.stream.Newest() > 0 {
 		c.warnIfSlow(c.current, c.publishedUntil())
 	}
@@ -286,6 +289,9 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	}
 	was := c.current
 	c.seen = c.publishedUntil()
+	if fault := c.faultOf(r.index); fault != "" {
+		c.out.SetFault(fault) // before Begin, whose playlists let an origin change encoders before viewers see a slate
+	}
 	r.stream = c.out.Begin(h, list, r.zero(), !r.copiesTop())
 	c.current, c.next = r, nil
 	c.published = c.published.With(r.plan, r.feed.in.Kind == input.Slate)

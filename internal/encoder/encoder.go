@@ -45,6 +45,7 @@ import (
 type Options struct {
 	Tools  *ffmpeg.Tools
 	Ingest []web.Handler  // the ingest handler of each origin
+	Name   string         // by which origins tell this encoder from another one of the same channels; "": it has none
 	Limits *ffmpeg.Limits // of each FFmpeg; nil: none
 	// Pushed returns the definition of a channel that a publisher creates by pushing to it; nil: publishers create
 	// none.
@@ -148,7 +149,7 @@ func (e *Encoder) Set(list []Channel) error {
 }
 
 func (e *Encoder) make(c Channel) (*running, error) {
-	out, err := output.New(output.Options{Channel: c.Name, Ingest: e.opts.Ingest, Segment: c.Segment, PartTarget: c.PartTarget,
+	out, err := output.New(output.Options{Channel: c.Name, Encoder: e.opts.Name, Ingest: e.opts.Ingest, Segment: c.Segment, PartTarget: c.PartTarget,
 		Report: func(err error) { e.opts.Log.Warn("upload to the origin failed", "channel", c.Name, "error", err) }})
 	if err != nil {
 		return nil, err

@@ -22,6 +22,23 @@ func (c *channel) onAir(state []condition) int {
 	return r.index
 }
 
+// slateFault is the fault of a channel that shows a slate or a test picture in place of an input that has failed.
+const slateFault = "slate"
+
+// faultOf returns what origins are told is wrong while an input is on air; "": nothing is.
+func (c *channel) faultOf(on int) string {
+	s := c.sources[on]
+	if s.in.Kind == input.Slate || s.in.Kind == input.Test {
+		now := time.Now()
+		if slices.ContainsFunc(c.sources[:on], func(s *source) bool { return !s.condition(now).over }) {
+			return slateFault
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.fault
+}
+
 // prepare starts a run of the best input, unless that input is on air already.
 func (c *channel) prepare(ctx context.Context, now time.Time, on int, state []condition) {
 	if c.next != nil && !isOver(c.next) && state[c.next.index].over {

@@ -57,3 +57,28 @@ func TestTheBestInputIsChosen(t *testing.T) {
 	f("one has stalled, and the other failed before", -1, 2, condition{open: true, live: true, quiet: time.Minute}, condition{open: true, failing: true}, fine)
 	f("no input will come", -1, 2, closed, closed, fine)
 }
+
+// An origin prefers another encoder to one that shows a substitute, but not to one whose programme is a slate.
+func TestOriginsAreToldWhatIsWrongOnAir(t *testing.T) {
+	f := func(want string, on int, inputs ...*feed) {
+		t.Helper()
+		c := &channel{}
+		for _, x := range inputs {
+			c.sources = append(c.sources, &source{feed: x})
+		}
+		if got := c.faultOf(on); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	camera, dark := &feed{}, &feed{fault: black}
+	played := &feed{in: input.Input{Kind: input.File}, over: true}
+	slate, test := &feed{in: input.Input{Kind: input.Slate}}, &feed{in: input.Input{Kind: input.Test}}
+	f("", 0, camera, slate)
+	f("black", 0, dark)
+	f("", 1, dark, camera)
+	f("slate", 1, camera, slate)
+	f("slate", 1, dark, test)
+	f("", 0, slate)
+	f("", 0, test, slate)
+	f("", 1, played, slate)
+}

@@ -43,6 +43,7 @@ type Encoder struct {
 	CPU          int      `yaml:"cpu" min:"0" max:"100000"`
 	Memory       Size     `yaml:"memory" min:"0B" max:"16TiB"`
 	ChannelsFile string   `yaml:"channels_file" kind:"file"`
+	Name         string   `yaml:"name" kind:"encoder"`
 	Origins      []string `yaml:"origins" kind:"url"`
 	KeyFile      string   `yaml:"key_file" kind:"file"`
 

@@ -22,8 +22,8 @@ const (
 	usualSilent = 30 * time.Second
 )
 
-// EncoderChannel returns what the encoder needs to know of a channel.
-func EncoderChannel(name string, c *config.Channel) (encoder.Channel, error) {
+// EncoderChannel returns what the encoder needs to know of a channel, which need not be in cfg.
+func EncoderChannel(cfg *config.Origin, name string, c *config.Channel) (encoder.Channel, error) {
 	x := encoder.Channel{Name: name, Codec: c.Codec, Preset: c.Preset, Segment: cmp.Or(c.TargetDuration, usualSegment), PartTarget: c.PartTarget,
 		Stall: c.Stall, Return: c.ReturnAfter, Cold: !c.Standby, Stopped: !c.OnAir}
 	if c.Tune != "none" {
@@ -41,7 +41,8 @@ func EncoderChannel(name string, c *config.Channel) (encoder.Channel, error) {
 	if x.Ladder, err = ladder.Parse(c.Ladder); err != nil {
 		return x, fmt.Errorf("ladder: %w", err)
 	}
-	watched := !x.Ladder.Copies() && len(x.Inputs) > 1
+	replaceable := cfg.Encoder.Name != "" || cfg.Peer.On() || len(c.Encoders) > 0 // another encoder can take over
+	watched := replaceable || !x.Ladder.Copies() && len(x.Inputs) > 1
 	auto := func(d time.Duration) time.Duration {
 		if watched {
 			return d

@@ -8,13 +8,15 @@ import (
 	"weir/internal/encoder"
 )
 
-// A copied channel is not decoded unless its operator asks for that, and neither is one without a second input.
+// A copied channel is not decoded unless its operator asks for that, and neither is one without a second input,
+// unless another encoder can take over.
 func TestFaultsAreDetectedWhereThatIsOfUse(t *testing.T) {
+	cfg := config.DefaultOrigin()
 	f := func(ladder, black string, want encoder.Faults, inputs ...string) {
 		t.Helper()
-		c := config.DefaultOrigin().Channels.Defaults
+		c := cfg.Channels.Defaults
 		c.Input, c.Ladder, c.Black = inputs, []string{ladder}, black
-		if x, err := EncoderChannel("news", &c); err != nil || x.Faults != want {
+		if x, err := EncoderChannel(cfg, "news", &c); err != nil || x.Faults != want {
 			t.Errorf("%+v, %v; want %+v", x.Faults, err, want)
 		}
 	}
@@ -23,4 +25,15 @@ func TestFaultsAreDetectedWhereThatIsOfUse(t *testing.T) {
 	f("720p", "auto", encoder.Faults{}, "publish")
 	f("copy", "auto", encoder.Faults{}, "publish", "slate")
 	f("copy", "3s", encoder.Faults{Black: 3 * time.Second}, "publish", "slate")
+	for _, another := range []func(){
+		func() { cfg.Encoder.Name = "a" },
+		func() { cfg.Peer.Origins = []string{"origin2:8082"} },
+		func() { cfg.Channels.Defaults.Encoders = []string{"a", "b"} },
+	} {
+		cfg = config.DefaultOrigin()
+		another()
+		f("720p", "auto", usual, "publish")
+		f("copy", "auto", usual, "publish")
+		f("copy", "off", encoder.Faults{Frozen: usual.Frozen, Silent: usual.Silent}, "publish")
+	}
 }

@@ -199,7 +199,7 @@ func (l *lineup) pushed(name string) (encoder.Channel, error) {
 	if err := admin.CheckLive(name, l.state(name)); err != nil {
 		return encoder.Channel{}, err
 	}
-	return EncoderChannel(name, new(l.published(name)))
+	return EncoderChannel(cfg, name, new(l.published(name)))
 }
 
 // published returns the settings of a channel whose only input is its publisher.

@@ -79,7 +79,7 @@ func TestAnAddedChannelHasTheSettingsOfItsEntry(t *testing.T) {
 	if err := l.define("news", []byte(`{"input": "test", "on_air": true}`)); err != nil {
 		t.Fatal(err)
 	}
-	if x, err := EncoderChannel("news", new(l.channels()["news"])); err != nil || x.Segment != time.Second || !x.Stopped {
+	if x, err := EncoderChannel(l.config(), "news", new(l.channels()["news"])); err != nil || x.Segment != time.Second || !x.Stopped {
 		t.Errorf("%+v, %v", x, err)
 	}
 	if l.setOnAir("news", true, true) == nil {

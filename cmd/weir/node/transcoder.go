@@ -31,8 +31,9 @@ type transcoder struct {
 	ingest []web.Handler
 	lineup *lineup
 
-	mu         sync.Mutex // guards overridden, and setting channels
+	mu         sync.Mutex // guards overridden and ended, and setting channels
 	overridden []string   // the channels that were logged as overridden by the config file
+	ended      []string   // the channels that were ended at the origin when the encoder was last set
 
 	encoder atomic.Pointer[encoder.Encoder]
 	opened  chan struct{}          // closed when the encoder has its channels
@@ -59,6 +60,9 @@ func (t *transcoder) run(ctx context.Context) error {
 		if !t.lineup.isEmpty() {
 			e, err := t.open(ctx)
 			if err == nil {
+				var following sync.WaitGroup
+				defer following.Wait()
+				following.Go(func() { t.followPeer(ctx, e) })
 				return e.Run(ctx)
 			}
 			if text := err.Error(); ctx.Err() == nil && (t.failure.Load() == nil || *t.failure.Load() != text) {
@@ -95,7 +99,7 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 		t.log.Warn("FFmpeg runs without CPU and memory limits", "error", err)
 	}
 	e, err := encoder.New(encoder.Options{
-		Tools: tools, Ingest: t.ingest, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
+		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
 	})
 	if err != nil {
 		return nil, err
@@ -128,9 +132,10 @@ func (t *transcoder) apply() error {
 // set gives the encoder its channels. The caller holds t.mu.
 func (t *transcoder) set(e *encoder.Encoder) error {
 	t.logOverridden()
+	t.ended = t.endedChannels(e)
 	var list []encoder.Channel
 	for name, c := range t.lineup.channels() {
-		x, err := EncoderChannel(name, &c)
+		x, err := EncoderChannel(t.lineup.config(), name, &c)
 		if err != nil {
 			t.log.Error("channel cannot be encoded", "channel", name, "error", err)
 			continue
@@ -138,6 +143,35 @@ func (t *transcoder) set(e *encoder.Encoder) error {
 		list = append(list, x)
 	}
 	return e.Set(list)
+}
+
+// followPeer stops and starts the channels that an operator ends or resumes at the other origin of a pair, until ctx is
+// done. Only the origin that gets the command calls Refresh.
+func (t *transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
+	if t.lineup.origin == nil || !t.lineup.config().Peer.On() {
+		return
+	}
+	for tick := time.Tick(time.Second); ; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return
+		}
+		t.mu.Lock()
+		if !slices.Equal(t.ended, t.endedChannels(e)) {
+			if err := t.set(e); err != nil {
+				t.log.Error("channels cannot be changed", "error", err)
+			}
+		}
+		t.mu.Unlock()
+	}
+}
+
+// endedChannels returns those of the encoder's channels that an operator has ended or removed, in order.
+func (t *transcoder) endedChannels(e *encoder.Encoder) []string {
+	names := slices.Concat(e.Channels(), t.lineup.added.Names(), slices.Collect(maps.Keys(t.lineup.config().Channels.Named)))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return t.lineup.state(name) == origin.StateLive })
 }
 
 // logOverridden warns once of each added channel that the config file takes over. The caller holds t.mu.

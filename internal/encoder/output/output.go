@@ -26,6 +26,7 @@ import (
 // Options configures an Output.
 type Options struct {
 	Channel    string
+	Encoder    string        // name of this encoder among those of the channel; "": it has none
 	Ingest     []web.Handler // the ingest handler of each origin
 	Segment    time.Duration // how long segments are to be; they end at key frames
 	PartTarget time.Duration // the longest duration of a part; raised to 343 ms if less
@@ -53,6 +54,7 @@ type Output struct {
 	streams    uint64    // how many there have been
 	chunks     uint32    // likewise
 	published  time.Time // when the newest segment was complete
+	fault      string    // what is wrong with the media on air; "": nothing
 }
 
 // New returns an Output that has published nothing.
@@ -67,8 +69,12 @@ func New(o Options) (*Output, error) {
 	o.Backlog = cmp.Or(o.Backlog, usualBacklog)
 	// Names are never used twice, also after a restart: there are less than four segments a second.
 	x := &Output{opts: o, renditions: map[string]*rendition{}, number: uint64(time.Now().Unix()) * 4}
+	dir := "/ingest/" + o.Channel
+	if o.Encoder != "" {
+		dir += "@" + o.Encoder
+	}
 	for i, h := range o.Ingest {
-		t := &target{ingest: h, report: o.Report}
+		t := &target{ingest: h, dir: dir, report: o.Report}
 		if len(o.Ingest) > 1 {
 			t.name = fmt.Sprintf("origin %d: ", i+1)
 		}
@@ -107,6 +113,13 @@ func (o *Output) Published() time.Time {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.published
+}
+
+// SetFault has the playlists from now on say what is wrong with the media, as [web.MediaFault]; "": nothing is.
+func (o *Output) SetFault(fault string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.fault = fault
 }
 
 // Begin puts a new stream on air, in the place of the one before. at is the date of its first picture. exact: it
@@ -253,6 +266,9 @@ func (o *Output) playlist(r *rendition, over bool) *file {
 	f := complete(r.Name+"/index.m3u8", m.Append(nil))
 	f.header.Set(web.MediaBitRate, strconv.FormatInt(r.Rate, 10))
 	f.header.Set(web.MediaPartTarget, o.opts.PartTarget.String())
+	if o.fault != "" {
+		f.header.Set(web.MediaFault, o.fault)
+	}
 	if over {
 		f.header.Set(web.MediaEnd, "?1")
 	}
@@ -290,7 +306,7 @@ func (o *Output) Finish(ctx context.Context, end time.Time) {
 	}
 	var all sync.WaitGroup
 	for _, t := range o.targets {
-		all.Go(func() { newPusher(t, o.opts.Channel).endChannel(ctx, end) })
+		all.Go(func() { newPusher(t).endChannel(ctx, end) })
 	}
 	all.Wait()
 }
@@ -312,27 +328,39 @@ func (o *Output) finishRenditions() (queued bool) {
 	return queued
 }
 
-// flushWithin is how long Flush waits.
-const flushWithin = 2 * time.Second
+// How long Flush waits: in all, and for the other origins once one has everything.
+const (
+	flushWithin = 2 * time.Second
+	flushOthers = 300 * time.Millisecond
+)
 
-// Flush waits until all queued uploads are done, for flushWithin at most.
+// Flush waits until all queued uploads are done, for flushWithin at most. The channel's successor starts only then, so an
+// origin that is away must not keep the viewers of another one waiting.
 func (o *Output) Flush() {
 	for end := time.Now().Add(flushWithin); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		if o.idle() {
+		done := 0
+		for i, t := range o.targets {
+			if !o.idle(i) {
+				continue
+			}
+			done++
+			if t.accepts.Load() && time.Until(end) > flushOthers {
+				end = time.Now().Add(flushOthers)
+			}
+		}
+		if done == len(o.targets) {
 			return
 		}
 	}
 }
 
-// idle reports whether no upload waits or is under way.
-func (o *Output) idle() bool {
+// idle reports whether no upload to an origin waits or is under way.
+func (o *Output) idle(origin int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, r := range o.renditions {
-		for _, p := range r.pushers {
-			if p.media.busy() || p.lists.busy() {
-				return false
-			}
+		if p := r.pushers[origin]; p.media.busy() || p.lists.busy() {
+			return false
 		}
 	}
 	return true
@@ -372,7 +400,7 @@ func (o *Output) assign(list []Rendition) {
 func (o *Output) add(want Rendition) {
 	r := &rendition{Rendition: want, first: o.number}
 	for _, t := range o.targets {
-		r.pushers = append(r.pushers, newPusher(t, o.opts.Channel))
+		r.pushers = append(r.pushers, newPusher(t))
 	}
 	o.renditions[want.Name] = r
 	o.startPushers(r)

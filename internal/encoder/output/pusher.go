@@ -40,15 +40,14 @@ func complete(path string, content []byte) *file {
 // A pusher uploads the files of one rendition to one origin, in their order. Playlists have a lane of their
 // own, so that a segment need not wait for the playlist of the one before it.
 type pusher struct {
-	to      *target
-	channel string
-	media   lane
-	lists   lane
-	has     []*file // the needs that the origin has already; only the media goroutine uses it
+	to    *target
+	media lane
+	lists lane
+	has   []*file // the needs that the origin has already; only the media goroutine uses it
 }
 
-func newPusher(to *target, channel string) *pusher {
-	return &pusher{to: to, channel: channel, media: lane{filled: make(chan struct{}, 1)}, lists: lane{newest: true, filled: make(chan struct{}, 1)}}
+func newPusher(to *target) *pusher {
+	return &pusher{to: to, media: lane{filled: make(chan struct{}, 1)}, lists: lane{newest: true, filled: make(chan struct{}, 1)}}
 }
 
 // run uploads until ctx is done, or the rendition is given up and all has been uploaded.
@@ -116,7 +115,9 @@ func (p *pusher) putSegment(ctx context.Context, f *file) error {
 			}
 		}
 	}
-	if err := p.put(ctx, f); err != nil {
+	if err := p.put(ctx, f); had != nil && statusOf(err) == http.StatusPreconditionFailed {
+		return p.putSegment(ctx, f) // it lacks the init segment, although no upload failed: a proxy may hide a restart
+	} else if err != nil {
 		return err
 	}
 	p.has = f.needs
@@ -144,8 +145,9 @@ func (p *pusher) send(ctx context.Context, method string, f *file) error {
 	defer cancel(nil)
 	watch := time.AfterFunc(stall, func() { cancel(errStalled) })
 	defer watch.Stop()
-	req := &web.Request{Method: method, Path: "/ingest/" + p.channel + "/" + f.path, Host: "ingest", Header: f.header.Clone(), Body: f.body.reader(ctx, watch)}
+	req := &web.Request{Method: method, Path: p.to.dir + "/" + f.path, Host: "ingest", Header: f.header.Clone(), Body: f.body.reader(ctx, watch)}
 	resp, err := p.to.ingest.Serve(ctx, req)
+	p.to.accepts.Store(err == nil && resp.Status < 300)
 	if err != nil {
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
@@ -176,9 +178,14 @@ func (r *refusal) Error() string {
 
 // isTemporary reports whether the same file may be taken a moment later.
 func isTemporary(err error) bool {
-	status := web.StatusOf(err)
-	if r := (*refusal)(nil); errors.As(err, &r) {
-		status = r.status
-	}
+	status := statusOf(err)
 	return status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
+}
+
+// statusOf returns the status with which an upload failed.
+func statusOf(err error) int {
+	if r := (*refusal)(nil); errors.As(err, &r) {
+		return r.status
+	}
+	return web.StatusOf(err)
 }

@@ -3,6 +3,7 @@ package output
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/web"
@@ -12,7 +13,10 @@ import (
 type target struct {
 	name   string // "", or which of several it is
 	ingest web.Handler
+	dir    string // path to which the files are pushed
 	report func(error)
+
+	accepts atomic.Bool // it took the last file
 
 	mu       sync.Mutex
 	reported time.Time // when a failure was reported
