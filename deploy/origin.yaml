@@ -344,7 +344,9 @@ encoder:
   cpu: 0
   memory: 0B
   # Where channels are kept that were added by weir channel add; without it they are
-  # forgotten at a restart. Channels of this config file win over them.
+  # forgotten at a restart. Channels of this config file win over them. The origins
+  # of a pair share these channels, and both run them. Give each origin a file of its
+  # own: beside it, in FILE.changes, weir notes when each channel was changed.
   #channels_file: /var/lib/weir/channels.json
   # Where a channel has two encoders: the name of this one, which then pushes to
   # /ingest/CHANNEL@NAME/. Give each its own; channels.*.encoders ranks them.

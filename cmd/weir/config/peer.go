@@ -66,6 +66,9 @@ func (c *Origin) checkPeer(s *source) {
 	if p.KeyFile == "" && len(p.Keys) == 0 && !s.given("peer.key_file") {
 		s.badf("peer.origins", "the origins of a pair need a key that both have: make one with openssl rand -hex 32 > peer.key, copy it to both, and name it in peer.key_file")
 	}
+	if slices.Contains(p.Origins, "") { // a flag's value was wrong, and is reported
+		return
+	}
 	if len(p.Origins) > 2 {
 		s.badf("peer.origins", "%d origins are named, and a pair is two: allowed are the other origin, or this one and the other", len(p.Origins))
 		return

@@ -73,6 +73,14 @@ func TestMistakesOfAPairAreErrors(t *testing.T) {
 	f("channels: {defaults: {encoders: [a, b, a]}, news: {}}", "channels.defaults.encoders[2]: a is given twice")
 }
 
+func TestAWrongFlagOfAPairIsOneError(t *testing.T) {
+	key := filepath.Join(write(t, "peer.key", peerKey), "peer.key")
+	_, _, err := LoadOrigin("", Flag{"--peer", "peer.origins", []string{"origin2"}}, Flag{"--peer-key", "peer.key_file", []string{key}})
+	if ps := problems(t, err); len(ps) != 1 {
+		t.Errorf("%v", ps)
+	}
+}
+
 func TestLikelyMistakesOfAPairAreWarnings(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()

@@ -66,7 +66,11 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 		}
 		origins = append(origins, c)
 	}
-	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, b.live.get, nil, origins...); err != nil {
+	byAPI, err := readAdded(b.log, &cfg.Encoder, false)
+	if err != nil {
+		return err
+	}
+	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: byAPI}, origins...); err != nil {
 		return err
 	}
 	b.life.background("encoder", b.transcoder.run)

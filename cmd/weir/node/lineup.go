@@ -22,18 +22,19 @@ import (
 // lineup is which channels are encoded, and how: those of the config file, which wins, and those that were added by
 // the API.
 type lineup struct {
-	log    *slog.Logger
 	config func() *config.Origin // in force
 	added  *added.Channels
 	origin *origin.Origin // that publishes the channels; nil: they are pushed to other machines
 }
 
-func newLineup(log *slog.Logger, current func() *config.Origin, local *origin.Origin) (*lineup, error) {
-	a, err := added.Read(current().Encoder.ChannelsFile)
-	if err != nil {
-		return nil, fmt.Errorf("encoder.channels_file: %w", err)
+// readAdded returns the channels that were added by the API. paired: the other origin of a pair has them too.
+func readAdded(log *slog.Logger, cfg *config.Encoder, paired bool) (*added.Channels, error) {
+	if paired {
+		a, err := added.ReadShared(cfg.ChannelsFile, log)
+		return a, kept(err)
 	}
-	return &lineup{log, current, a, local}, nil
+	a, err := added.Read(cfg.ChannelsFile)
+	return a, kept(err)
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.
@@ -47,10 +48,9 @@ func (l *lineup) channels() map[string]config.Channel {
 		if l.isConfigured(name) {
 			continue
 		}
-		c, err := readDefinition(l.added.Definition(name), l.settings(name))
+		c, err := l.definition(name)
 		if err != nil {
-			l.log.Error("channel that was added by the API cannot be encoded", "channel", name, "error", err)
-			continue
+			continue // among unusable
 		}
 		if entry, named := cfg.Channels.Named[name]; named && !entry.OnAir {
 			c.OnAir = false
@@ -77,6 +77,26 @@ func (l *lineup) channels() map[string]config.Channel {
 	return out
 }
 
+// definition returns how a channel that was added is to be encoded.
+func (l *lineup) definition(name string) (config.Channel, error) {
+	if err := config.CheckChannelName(name); err != nil {
+		return config.Channel{}, err
+	}
+	return readDefinition(l.added.Definition(name), l.settings(name))
+}
+
+// unusable returns why added channels cannot be encoded here, as those that a later release on the other origin has
+// accepted.
+func (l *lineup) unusable() map[string]string {
+	why := map[string]string{}
+	for _, name := range l.added.Names() {
+		if _, err := l.definition(name); err != nil && !l.isConfigured(name) {
+			why[name] = err.Error()
+		}
+	}
+	return why
+}
+
 // settings returns the config file's entry for a channel, or else its defaults.
 func (l *lineup) settings(name string) config.Channel {
 	all := &l.config().Channels
@@ -93,6 +113,15 @@ func (l *lineup) state(name string) origin.State {
 	}
 	s, _ := l.origin.Stream(name) // a channel that does not exist yet is live
 	return s.State
+}
+
+// exists reports whether the origin of this process has a channel.
+func (l *lineup) exists(name string) bool {
+	if l.origin == nil {
+		return false
+	}
+	_, err := l.origin.Stream(name)
+	return err == nil
 }
 
 // takesPublishers reports whether there is a listener for RTMP or SRT.
@@ -160,6 +189,9 @@ func (l *lineup) forget(name string) error {
 	if l.isConfigured(name) {
 		return api.Errorf(http.StatusConflict, "configured", "channel %s: its inputs are in the config file: delete channels.%s.input there, and reload", name, name)
 	}
+	if l.added.Definition(name) == nil && !l.added.IsStopped(name) && !l.exists(name) {
+		return nil // a mistyped name leaves no trace
+	}
 	return kept(l.added.Remove(name))
 }
 
@@ -179,7 +211,7 @@ func (l *lineup) setOnAir(name string, on, encoded bool) error {
 	return kept(l.added.SetOnAir(name, on))
 }
 
-// kept names the key of the file that a change could not be written to.
+// kept names the key of the file that could not be read or written.
 func kept(err error) error {
 	if err != nil {
 		return fmt.Errorf("encoder.channels_file: %w", err)

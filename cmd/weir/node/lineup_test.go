@@ -12,10 +12,7 @@ import (
 // The config file wins over the API, also about a channel that was added before the file named it.
 func TestTheConfigFileWinsOverAddedChannels(t *testing.T) {
 	cfg := config.DefaultOrigin()
-	l, err := newLineup(slog.New(slog.DiscardHandler), func() *config.Origin { return cfg }, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := lineupOf(t, func() *config.Origin { return cfg })
 	if err := l.define("news", []byte(`{"input": "srt://a.example:9000"}`)); err != nil {
 		t.Fatal(err)
 	}
@@ -52,10 +49,7 @@ func TestTheConfigFileWinsOverAddedChannels(t *testing.T) {
 
 // Without publisher keys the stream key is the channel, and it may be anything.
 func TestPublishersBeginNoChannelsWithOtherNames(t *testing.T) {
-	l, err := newLineup(slog.New(slog.DiscardHandler), config.DefaultOrigin, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := lineupOf(t, config.DefaultOrigin)
 	for _, name := range []string{"..", "News", "a.b"} {
 		if _, err := l.pushed(name); err == nil {
 			t.Errorf("%s begins", name)
@@ -72,10 +66,7 @@ func TestAnAddedChannelHasTheSettingsOfItsEntry(t *testing.T) {
 	named := cfg.Channels.Defaults
 	named.TargetDuration, named.OnAir = time.Second, false
 	cfg.Channels.Named = map[string]config.Channel{"news": named}
-	l, err := newLineup(slog.New(slog.DiscardHandler), func() *config.Origin { return cfg }, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := lineupOf(t, func() *config.Origin { return cfg })
 	if err := l.define("news", []byte(`{"input": "test", "on_air": true}`)); err != nil {
 		t.Fatal(err)
 	}
@@ -96,11 +87,18 @@ func TestADeletedEntryAdmitsNoPublisher(t *testing.T) {
 	film.Window = time.Hour
 	old.Channels.Named = map[string]config.Channel{"film": film}
 	cfg := config.Live(old, file, "film")
-	l, err := newLineup(slog.New(slog.DiscardHandler), func() *config.Origin { return cfg }, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := lineupOf(t, func() *config.Origin { return cfg })
 	if _, err := l.pushed("film"); err == nil || cfg.Channels.Named["film"].Window != time.Hour {
 		t.Errorf("%v, %+v", err, cfg.Channels.Named)
 	}
+}
+
+// lineupOf returns the lineup of a node without an origin.
+func lineupOf(t *testing.T, current func() *config.Origin) *lineup {
+	t.Helper()
+	byAPI, err := readAdded(slog.New(slog.DiscardHandler), &current().Encoder, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &lineup{config: current, added: byAPI}
 }

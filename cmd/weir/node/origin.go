@@ -74,7 +74,11 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	limitHeap(b.life, b.log, slab)
 	b.setPublishers(cfg.Ingest.Publishers)
-	peer, err := b.openLink(&cfg.Peer)
+	byAPI, err := readAdded(b.log, &cfg.Encoder, cfg.Peer.On())
+	if err != nil {
+		return err
+	}
+	peer, err := b.openLink(&cfg.Peer, byAPI)
 	if err != nil {
 		return err
 	}
@@ -113,11 +117,15 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err := b.serveIngest(&cfg.Ingest); err != nil {
 		return err
 	}
-	b.transcoder, err = newTranscoder(b.log, b.o.Registry, b.live.get, b.origin, b.origin.EncoderIngest())
+	b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: byAPI, origin: b.origin}, b.origin.EncoderIngest())
 	if err != nil {
 		return err
 	}
-	b.life.background("encoder", b.transcoder.run)
+	if b.link != nil {
+		b.life.background("encoder", b.transcoder.runPaired)
+	} else {
+		b.life.background("encoder", b.transcoder.run)
+	}
 	g := &gate{publishers: func() []origin.Publisher { return *b.publishers.Load() }, open: !cfg.Ingest.Keyed(), transcoder: b.transcoder}
 	if err := servePublishers(b.Node, b.o.Registry, &cfg.Ingest, g); err != nil {
 		return err
@@ -137,7 +145,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 }
 
 // openLink returns how the origin asks the other one of its pair; nil: it is alone.
-func (b *originNode) openLink(cfg *config.Peer) (_ *origin.Peer, err error) {
+func (b *originNode) openLink(cfg *config.Peer, shared ...origin.Shared) (_ *origin.Peer, err error) {
 	if !cfg.On() {
 		return nil, nil
 	}
@@ -145,7 +153,7 @@ func (b *originNode) openLink(cfg *config.Peer) (_ *origin.Peer, err error) {
 		return nil, err
 	}
 	b.life.onStop("peer link", func(context.Context) error { b.link.Close(); return nil })
-	return &origin.Peer{Client: b.link}, nil
+	return &origin.Peer{Client: b.link, Shared: shared}, nil
 }
 
 func linkSettings(cfg *config.Peer) link.Settings {
@@ -319,7 +327,7 @@ func (b *originNode) peerStatus(s admin.Status) admin.Status {
 		}
 		s.Warnings = append(s.Warnings, warning)
 	}
-	s.Warnings = slices.Concat(s.Warnings, b.link.Warnings(), peer.Warnings)
+	s.Warnings = slices.Concat(s.Warnings, b.link.Warnings(), peer.Warnings, b.transcoder.warnings())
 	return s
 }
 

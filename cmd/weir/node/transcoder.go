@@ -31,9 +31,10 @@ type transcoder struct {
 	ingest []web.Handler
 	lineup *lineup
 
-	mu         sync.Mutex // guards overridden and ended, and setting channels
-	overridden []string   // the channels that were logged as overridden by the config file
-	ended      []string   // the channels that were ended at the origin when the encoder was last set
+	mu         sync.Mutex        // guards overridden, unusable and ended, and setting channels
+	unusable   map[string]string // the added channels that were logged as unusable, and why
+	overridden []string          // the channels that were logged as overridden by the config file
+	ended      []string          // the channels that were ended at the origin when the encoder was last set
 
 	encoder atomic.Pointer[encoder.Encoder]
 	opened  chan struct{}          // closed when the encoder has its channels
@@ -41,12 +42,8 @@ type transcoder struct {
 	wake    chan struct{}          // the config has changed
 }
 
-// newTranscoder returns one that pushes to these ingest handlers. local is the origin of this process; nil: it has none.
-func newTranscoder(log *slog.Logger, reg *prometheus.Registry, current func() *config.Origin, local *origin.Origin, ingest ...web.Handler) (*transcoder, error) {
-	channels, err := newLineup(log, current, local)
-	if err != nil {
-		return nil, err
-	}
+// newTranscoder returns one that pushes channels to these ingest handlers.
+func newTranscoder(log *slog.Logger, reg *prometheus.Registry, channels *lineup, ingest ...web.Handler) (*transcoder, error) {
 	t := &transcoder{log: log, ingest: ingest, lineup: channels, opened: make(chan struct{}), wake: make(chan struct{}, 1)}
 	return t, reg.Register(encoder.NewCollector(t.All)) // alerts fire without FFmpeg, too
 }
@@ -132,6 +129,7 @@ func (t *transcoder) apply() error {
 // set gives the encoder its channels. The caller holds t.mu.
 func (t *transcoder) set(e *encoder.Encoder) error {
 	t.logOverridden()
+	t.logUnusable()
 	t.ended = t.endedChannels(e)
 	var list []encoder.Channel
 	for name, c := range t.lineup.channels() {
@@ -183,6 +181,63 @@ func (t *transcoder) logOverridden() {
 		}
 	}
 	t.overridden = now
+}
+
+// logUnusable warns once of each added channel that cannot be encoded. The caller holds t.mu.
+func (t *transcoder) logUnusable() {
+	now := t.lineup.unusable()
+	for name, why := range now {
+		if t.unusable[name] != why {
+			t.log.Warn("channel that was added by the API cannot be encoded", "channel", name, "error", why)
+		}
+	}
+	t.unusable = now
+}
+
+// warnings returns why added channels do not run or are not kept here, although the other origin of a pair may run them.
+func (t *transcoder) warnings() []string {
+	all := t.lineup.added.Warnings()
+	if why := t.failure.Load(); why != nil && len(t.lineup.added.Names()) > 0 {
+		all = append(all, "added channels cannot be encoded on this origin (encoder.ffmpeg): "+*why)
+	}
+	unusable := t.lineup.unusable()
+	for _, name := range slices.Sorted(maps.Keys(unusable)) {
+		all = append(all, fmt.Sprintf("added channel %.64s cannot be encoded on this origin: %s", name, unusable[name]))
+	}
+	return all
+}
+
+// pullWithin is how long an origin of a pair that starts waits for the other's added channels before it encodes.
+const pullWithin = 3 * time.Second
+
+// runPaired is run for an origin of a pair, whose added channels also change at the other origin.
+func (t *transcoder) runPaired(ctx context.Context) error {
+	// An encoder would begin a channel anew that was removed while this origin was down.
+	shared := t.lineup.added
+	for limit := time.Now().Add(pullWithin); len(shared.Names()) > 0 && !shared.Pulled() && !t.lineup.origin.PeerStatus().Ready && time.Now().Before(limit); {
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	var following sync.WaitGroup
+	defer following.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	following.Go(func() {
+		for {
+			select {
+			case <-shared.Changed():
+			case <-ctx.Done():
+				return
+			}
+			if err := t.apply(); err != nil {
+				t.log.Error("channels cannot be changed", "error", err)
+			}
+		}
+	})
+	return t.run(ctx)
 }
 
 // Refresh implements [admin.Encoder].

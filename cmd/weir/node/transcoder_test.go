@@ -170,7 +170,7 @@ func TestChannelsAreKnownWhileFFmpegIsLookedFor(t *testing.T) {
 	cfg := originConfig()
 	cfg.Encoder.Hardware = "off"
 	log := &record{}
-	x, err := newTranscoder(log.logger(), prometheus.NewRegistry(), func() *config.Origin { return cfg }, nil, web.HandlerFunc(nil))
+	x, err := newTranscoder(log.logger(), prometheus.NewRegistry(), lineupOf(t, func() *config.Origin { return cfg }), web.HandlerFunc(nil))
 	if err != nil {
 		t.Fatal(err)
 	}

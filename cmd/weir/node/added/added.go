@@ -1,6 +1,7 @@
 // Package added stores the channels that operators add or stop by the API.
 //
-// It promises that, given a file, each accepted change is written to it and survives a restart.
+// It promises that, given a file, each accepted change is written to it and survives a restart, and that the
+// origins of a pair end up with the same channels.
 package added
 
 import (
@@ -18,7 +19,8 @@ import (
 
 // Channels are the channels that operators added or stopped.
 type Channels struct {
-	file string // "": in memory alone
+	file string   // "": in memory alone
+	pair *pairing // nil: the node is alone
 
 	mu      sync.Mutex
 	entries map[string]json.RawMessage // in the form of the config file; replaced, never changed
@@ -91,7 +93,10 @@ func (c *Channels) Stopped() []string {
 
 // Define adds a channel, or replaces its definition. The text is a JSON object.
 func (c *Channels) Define(name string, text json.RawMessage) error {
-	return c.change(name, func(json.RawMessage) (json.RawMessage, error) { return text, nil })
+	if text != nil && !json.Valid(text) {
+		return fmt.Errorf("channel %s: the definition is not JSON", name)
+	}
+	return c.change(name, true, func(json.RawMessage) (json.RawMessage, error) { return text, nil })
 }
 
 // Remove deletes a channel's definition and its stopped state.
@@ -99,7 +104,7 @@ func (c *Channels) Remove(name string) error { return c.Define(name, nil) }
 
 // SetOnAir starts or stops a channel, which may be one of the config file.
 func (c *Channels) SetOnAir(name string, on bool) error {
-	return c.change(name, func(text json.RawMessage) (json.RawMessage, error) {
+	return c.change(name, false, func(text json.RawMessage) (json.RawMessage, error) {
 		fields := map[string]json.RawMessage{}
 		if text != nil {
 			if err := json.Unmarshal(text, &fields); err != nil {
@@ -114,14 +119,23 @@ func (c *Channels) SetOnAir(name string, on bool) error {
 	})
 }
 
-// change edits a channel's entry, and returns when the file is written. A nil entry means none.
-func (c *Channels) change(name string, edit func(json.RawMessage) (json.RawMessage, error)) error {
+// change edits a channel's entry, and returns when the file is written. A nil entry means none. defines: the
+// change is to more than whether the channel is on air.
+func (c *Channels) change(name string, defines bool, edit func(json.RawMessage) (json.RawMessage, error)) error {
 	c.mu.Lock() // held during the write, so that the file ends up with the last change
 	defer c.mu.Unlock()
 	text, err := edit(c.entries[name])
-	if err != nil || text == nil && c.entries[name] == nil {
-		return err
+	if err == nil && (text != nil || c.entries[name] != nil) {
+		err = c.put(name, text)
 	}
+	if err == nil && c.pair != nil { // also if nothing changes here: the other origin may differ
+		c.note(name, defines)
+	}
+	return err
+}
+
+// put replaces a channel's entry. The caller holds c.mu.
+func (c *Channels) put(name string, text json.RawMessage) error {
 	next := map[string]json.RawMessage{}
 	maps.Copy(next, c.entries)
 	if next[name] = text; text == nil {
