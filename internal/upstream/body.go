@@ -101,8 +101,12 @@ const drainSize = 128 << 10
 
 var drainBuffers = sync.Pool{New: func() any { return new([drainSize]byte) }}
 
-// Drain implements [web.Drainer].
+// Drain implements [web.Drainer]. It also works after View or Watch, so that a handler can wait for a body before it
+// returns it to a listener.
 func (b *body) Drain(ctx context.Context, w io.Writer) (int64, error) {
+	if buf := b.buffered(); buf != nil {
+		return web.Copy(ctx, w, buf, 0)
+	}
 	b.mu.Lock()
 	if b.used || b.closed {
 		b.mu.Unlock()

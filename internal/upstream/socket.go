@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"errors"
+	"io"
 	"net"
 	"sync"
 	"syscall"
@@ -184,6 +185,14 @@ func (c *conn) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return c.Conn.Write(p)
+}
+
+// ReadFrom implements [io.ReaderFrom], by which net/http sends a request's body. Without it each body would cost a new
+// buffer, and a write for each 32 KiB.
+func (c *conn) ReadFrom(r io.Reader) (int64, error) {
+	buf := drainBuffers.Get().(*[drainSize]byte)
+	defer drainBuffers.Put(buf)
+	return io.CopyBuffer(struct{ io.Writer }{c}, r, buf[:])
 }
 
 // Close implements [net.Conn].

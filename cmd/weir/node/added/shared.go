@@ -135,7 +135,7 @@ func (c *Channels) Changed() <-chan struct{} { return c.pair.changed }
 func (c *Channels) Pulled() bool { return c.pair.pulled.Load() }
 
 // Name implements origin.Shared.
-func (c *Channels) Name() string { return "added-channels" }
+func (c *Channels) Name() string { return "added channels" }
 
 // Digest implements origin.Shared.
 func (c *Channels) Digest() string { return *c.pair.digest.Load() }

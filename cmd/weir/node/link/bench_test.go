@@ -57,15 +57,18 @@ func BenchmarkPost(b *testing.B) {
 }
 
 // BenchmarkFiftyChannels posts 12 parts a second for each of 50 channels, for a second: without media, and with
-// 8 Mbit/s a channel. It reports the cores that both ends take together.
+// 8 Mbit/s a channel. It reports the cores that both ends take together, and as "none" those of the benchmark itself.
 func BenchmarkFiftyChannels(b *testing.B) {
 	const channels, parts = 50, 12
 	for _, c := range []struct {
 		name string
 		size int
-	}{{"bare", 1 << 10}, {"media", 1_000_000 / parts}} {
+	}{{"none", 0}, {"bare", 1 << 10}, {"media", 1_000_000 / parts}} {
 		b.Run(c.name, func(b *testing.B) {
-			send := benchPair(b, c.size)
+			send := func() {}
+			if c.size > 0 {
+				send = benchPair(b, c.size)
+			}
 			began := cpu()
 			for b.Loop() {
 				var all sync.WaitGroup

@@ -58,7 +58,7 @@ func (c *client) send(ctx context.Context, req *web.Request) (*web.Response, err
 	}
 	// After a partition or a restart all kept connections may be dead, and each would cost a request. A viewer who
 	// leaves while the peer answers other requests is no sign of that.
-	silent := c.responses.Load() == before || errors.Is(context.Cause(ctx), context.DeadlineExceeded)
+	silent := c.responses.Load() == before || ctx.Err() == context.DeadlineExceeded
 	if ctx.Err() == nil && web.ReasonOf(err) != "upstream_busy" || ctx.Err() != nil && silent && time.Since(began) >= suspectAfter {
 		c.upstream.Renew()
 	}

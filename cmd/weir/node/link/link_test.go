@@ -198,13 +198,10 @@ func TestMistakesInOriginsAreNamed(t *testing.T) {
 	a.start(t, oldKey, a.addr).fails(t, errSelf)
 	a.warns(t, "peer.origins names only this origin")
 
-	for _, other := range []*httptest.Server{httptest.NewUnstartedServer(http.NotFoundHandler()), httptest.NewUnstartedServer(http.NotFoundHandler())} {
+	for _, start := range []func(*httptest.Server){(*httptest.Server).Start, (*httptest.Server).StartTLS} {
+		other := httptest.NewUnstartedServer(http.NotFoundHandler())
 		other.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo)
-		if strings.Contains(a.logged(), "no peer of an origin") {
-			other.StartTLS()
-		} else {
-			other.Start()
-		}
+		start(other)
 		addr := other.Listener.Addr().String()
 		a.reload(t, []string{a.addr, addr}, oldKey)
 		a.fails(t, errNoOrigin)
@@ -291,14 +288,12 @@ func TestIdleConnectionsDoNotKeepThePeerOut(t *testing.T) {
 		defer c.Close()
 	}
 	a.reaches(t, "b")
+	b.isQuiet(t) // as of health checks
 	b.gate.mu.Lock()
 	defer b.gate.mu.Unlock()
 	if n := len(b.gate.unproved); n > maxHandshakes {
 		t.Errorf("%d connections are unproved", n)
 	}
-	b.gate.mu.Unlock()
-	b.isQuiet(t) // as of health checks
-	b.gate.mu.Lock()
 }
 
 func TestAKeyIsRotatedWithoutAFailedRequest(t *testing.T) {
@@ -357,6 +352,22 @@ func TestBodiesAreStreamedBothWays(t *testing.T) {
 	}
 	if field := resp.Get("Weir-Length"); resp.Status != 409 || field != fmt.Sprint(len("head")+size, " a=b%40c") {
 		t.Errorf("status %d, field %q", resp.Status, field)
+	}
+}
+
+// An origin waits for the whole response to a viewer's request, and then returns it to its listener.
+func TestAResponseThatWasAwaitedCanBeSentOn(t *testing.T) {
+	a, _ := pair(t, nil)
+	resp, err := a.Serve(t.Context(), get("/peer/name"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Close()
+	if _, state, err := web.Await(t.Context(), resp.Body, 1); state != web.Complete {
+		t.Fatal(state, err)
+	}
+	if got, err := web.ReadAll(t.Context(), resp.Body, 10); string(got) != "b" {
+		t.Errorf("%q, %v", got, err)
 	}
 }
 
