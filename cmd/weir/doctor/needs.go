@@ -47,6 +47,7 @@ func (n *node) hosts() (all []name) {
 	}
 	if n.edge == nil {
 		add("encoder.origins", n.origin.Encoder.Origins...)
+		add("peer.origins", n.origin.Peer.Origins...)
 		return all
 	}
 	within = n.edge.Fetch.DialTimeout

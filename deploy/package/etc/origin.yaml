@@ -11,6 +11,12 @@ ingest:
   listen: :8081
   #keys_file: publishers.keys
 
+# Two origins with the same key publish the same, and either may fail. Both need
+# keys_file above and a listen that edges reach.
+#peer:
+#  origins: [origin1.example:8082, origin2.example:8082]
+#  key_file: peer.key
+
 store:
   dir: @LOCALSTATEDIR@/lib/weir/origin
 
