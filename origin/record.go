@@ -63,7 +63,8 @@ func (o *Origin) retain(ctx context.Context) {
 			return
 		case now := <-t.C:
 			files := o.store.Expire(now)
-			o.store.MakeRoom(files, o.assets.Expire(now, files.IDs))
+			o.assets.Expire(now, &files)
+			o.store.MakeRoom(files)
 		}
 	}
 }

@@ -29,10 +29,9 @@ func (o *Origin) openStore() (err error) {
 	if err != nil {
 		return err
 	}
-	fs, dir := o.store.Programmes()
 	err = o.restoreAll()
 	if err == nil {
-		o.assets, err = vod.Open(vod.Options{FS: fs, Dir: dir, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log})
+		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log})
 	}
 	if err != nil {
 		return errors.Join(err, o.Close())

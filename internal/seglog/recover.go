@@ -253,6 +253,7 @@ func (r *recovery) blob(sf *scanned, off int64, name string, size uint64, want u
 		err = ErrDamaged
 	}
 	if err != nil {
+		r.out.Unread = r.out.Unread || !errors.Is(err, ErrDamaged)
 		r.cut(Cut{sf.scan.name, off, int64(size), "blob " + name + ": " + err.Error()})
 		return
 	}
@@ -377,6 +378,7 @@ func (r *recovery) finish() *Recovered {
 		r.out.Entries[i] = r.list[i].Entry
 	}
 	r.list, r.at = nil, nil
+	r.out.Unread = r.out.Unread || r.unread
 	return &r.out
 }
 

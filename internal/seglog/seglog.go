@@ -142,6 +142,8 @@ type Recovered struct {
 	// announcements may be missing, and the state may be older than what was
 	// last durable. Numbers that were reserved in it may have been used.
 	Missing bool
+	// Unread says that the disk returned errors: another attempt may find more.
+	Unread bool
 	// Unsealed says why the newest file could not be cut or sealed (a full or
 	// failing disk). The log is usable all the same.
 	Unsealed error

@@ -163,10 +163,13 @@ func (r *Recorder) Link(dir string, wanted func(seglog.FileInfo) bool) (files []
 		var ids []uint64
 		for _, f := range l.Files() {
 			if wanted(f) {
-				ids, files = append(ids, f.ID), append(files, f)
+				ids = append(ids, f.ID)
 			}
 		}
-		done <- l.LinkTo(dir, ids)
+		err := l.LinkTo(dir, ids)
+		// Only now are the sizes final: the file that was being written has got its seal.
+		files = slices.DeleteFunc(l.Files(), func(f seglog.FileInfo) bool { return !slices.Contains(ids, f.ID) })
+		done <- err
 	})
 	select {
 	case err = <-done:

@@ -185,6 +185,7 @@ func (r *Restored) lost(was *RestoredSegment, e *seglog.Entry) (gaps []RestoredS
 type Programme struct {
 	Log     *seglog.Reader
 	Inits   map[string][]byte // init segments, by name
+	Unread  bool              // the disk returned errors: another attempt may find more
 	entries map[string][]*seglog.Entry
 }
 
@@ -194,7 +195,7 @@ func ReadProgramme(o seglog.Options) (*Programme, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Programme{l, rec.Blobs, byRendition(rec.Entries)}, nil
+	return &Programme{l, rec.Blobs, rec.Unread, byRendition(rec.Entries)}, nil
 }
 
 // Segments returns the segments of a rendition, by number, but for those whose state cannot be read. Epoch is

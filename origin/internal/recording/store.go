@@ -52,6 +52,9 @@ type Store struct {
 	faults  faultlog.Log
 	pending atomic.Int64 // bytes that wait for the disk
 	bytes   atomic.Int64 // of all files, as last counted
+	spare   atomic.Int64 // of these, the bytes that MakeRoom may still remove
+	counted atomic.Bool  // MakeRoom has set both
+	wanted  atomic.Int64 // bytes for which Take waits
 
 	mu     sync.Mutex             // guards what follows
 	ctx    context.Context        // of Run; nil: it does not run
@@ -82,8 +85,11 @@ func Open(o Options) (*Store, error) {
 // Close unlocks the directory.
 func (s *Store) Close() error { return s.dir.close() }
 
-// Programmes returns the directory for finished programmes, and its file system.
-func (s *Store) Programmes() (disk.FS, string) { return s.dir.FS, path.Join(s.dir.Dir, "vod") }
+// Programmes returns the file system, the directory for finished programmes, and the one for the tombstones of
+// those that were removed.
+func (s *Store) Programmes() (fs disk.FS, dir, tombstones string) {
+	return s.dir.FS, path.Join(s.dir.Dir, "vod"), path.Join(s.dir.Dir, "removed")
+}
 
 // Record returns a Recorder for a channel that begins, or that goes on from what was restored; from is
 // nil where nothing was. It writes while the Store runs.
@@ -178,11 +184,28 @@ type FileID struct {
 	File  uint64
 }
 
-// Files are the log files of all channels.
+// Files are the files of a Store at one time.
 type Files struct {
 	Bytes int64
-	IDs   map[FileID]bool
-	old   []oldFile // that may be removed, the oldest first in each channel
+	held  map[FileID]bool // log files that are counted; true: a finished programme has a link to it
+	old   []oldFile       // that may be removed, the oldest first in each channel
+}
+
+// Hold notes that a finished programme has a link to a log file, and counts the file unless a channel or another
+// programme has it too.
+func (f *Files) Hold(id FileID, bytes int64) {
+	if _, ok := f.held[id]; !ok {
+		f.Bytes += bytes
+	}
+	f.held[id] = true
+}
+
+// frees returns how many bytes the removal of a file from its channel frees.
+func (f *Files) frees(x oldFile) int64 {
+	if f.held[FileID{x.r.channel.Epoch, x.info.ID}] {
+		return 0
+	}
+	return x.info.Bytes
 }
 
 type oldFile struct {
@@ -202,7 +225,7 @@ const (
 // more than its bound. It returns what is left. What just left a live playlist stays, whatever the bounds
 // (HLSbis 6.2.2): memory may have released it.
 func (s *Store) Expire(now time.Time) Files {
-	left := Files{IDs: map[FileID]bool{}}
+	left := Files{held: map[FileID]bool{}}
 	for _, r := range s.recorders() {
 		files := r.Files()
 		if len(files) == 0 {
@@ -212,7 +235,7 @@ func (s *Store) Expire(now time.Time) Files {
 		var bytes int64
 		for _, f := range files {
 			bytes += f.Bytes
-			left.IDs[FileID{r.channel.Epoch, f.ID}] = true
+			left.held[FileID{r.channel.Epoch, f.ID}] = false
 		}
 		for len(files) > 0 && files[0].Sealed && (needed == 0 || files[0].ID < needed) {
 			r.remove(files[0], removedByTime)
@@ -225,8 +248,13 @@ func (s *Store) Expire(now time.Time) Files {
 			bytes -= files[0].Bytes
 		}
 		left.Bytes += bytes
+		var last time.Time
 		for _, f := range files {
-			if mayGo(f) {
+			// A channel's files go in their order, also where it has recorded older segments after newer ones.
+			if f.Last.Before(last) {
+				f.Last = last
+			}
+			if last = f.Last; mayGo(f) {
 				left.old = append(left.old, oldFile{r, f})
 			}
 		}
@@ -235,29 +263,35 @@ func (s *Store) Expire(now time.Time) Files {
 }
 
 // MakeRoom removes the oldest files of all channels while there are more bytes than may be, or less room on
-// the file system. others is how many bytes finished programmes have that no channel has any more.
-func (s *Store) MakeRoom(f Files, others int64) {
+// the file system. The bytes for which [Store.Take] waits count as written.
+func (s *Store) MakeRoom(f Files) {
 	s.dir.lookForRoom()
 	slices.SortStableFunc(f.old, func(a, b oldFile) int { return a.info.Last.Compare(b.info.Last) })
-	old, total := f.old, f.Bytes+others
+	old, total, wanted := f.old, f.Bytes, s.wanted.Load()
 	remove := func(reason string) {
 		old[0].r.remove(old[0].info, reason)
-		total -= old[0].info.Bytes
+		total -= f.frees(old[0])
 		old = old[1:]
 	}
-	if most := s.dir.Max; most > 0 && total > most {
-		for len(old) > 0 && total > most/100*lowMax {
+	if most := s.dir.Max; most > 0 && total+wanted > most {
+		for len(old) > 0 && total+wanted > most/100*lowMax {
 			remove(removedByTotal)
 		}
 	}
 	free := s.dir.free.Load()
-	if least := s.dir.KeepFree; free >= 0 && free < least {
-		for len(old) > 0 && free < least/100*(100+moreOut) {
-			free += old[0].info.Bytes
+	if least := s.dir.KeepFree; free >= 0 && free-wanted < least {
+		for len(old) > 0 && free-wanted < least/100*(100+moreOut) {
+			free += f.frees(old[0])
 			remove(removedByFree)
 		}
 	}
+	var spare int64
+	for _, x := range old {
+		spare += f.frees(x)
+	}
 	s.bytes.Store(total)
+	s.spare.Store(spare)
+	s.counted.Store(true)
 }
 
 // Status returns how the disk does now.

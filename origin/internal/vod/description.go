@@ -1,6 +1,9 @@
 package vod
 
 import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,7 +28,10 @@ const (
 
 // A description is what is on disk of a programme beside its media, as JSON.
 type description struct {
-	Info         Info                   `json:"info"`
+	Info Info `json:"info"`
+	// ID tells the programme from others that had or will have its name. It is the same on both origins of a pair.
+	ID           string                 `json:"id,omitempty"`
+	Copied       bool                   `json:"copied,omitempty"` // from the other origin: it shares its files with nobody
 	Epoch        string                 `json:"epoch"`
 	Target       int                    `json:"target"` // seconds
 	Multivariant playlist.Multivariant  `json:"multivariant"`
@@ -52,22 +58,42 @@ func (d *description) has(uri string) bool {
 
 var errUnfinished = errors.New("it has no description")
 
-// readDescription reads the description of a programme; errUnfinished: it has none.
-func (l *Library) readDescription(name string) (*description, error) {
-	if !paths.ValidChannel(name) {
-		if strings.HasSuffix(name, ".part") {
-			return nil, errUnfinished
-		}
+// idLength is the number of hexadecimal digits in an ID.
+const idLength = 32
+
+func newID() string {
+	var id [idLength / 2]byte
+	_, _ = rand.Read(id[:]) // never fails
+	return hex.EncodeToString(id[:])
+}
+
+func validID(id string) bool {
+	return len(id) == idLength && strings.Trim(id, "0123456789abcdef") == ""
+}
+
+// A programme's directory has its name. That of a copy is {name}.copy-{an ID} if another had the name when it came.
+const (
+	copyMark   = ".copy-"
+	partSuffix = ".part" // of a directory that is not finished
+)
+
+// readDescription reads the description in a directory of the Library; errUnfinished: it has none.
+func (l *Library) readDescription(base string) (*description, error) {
+	if strings.HasSuffix(base, partSuffix) {
+		return nil, errUnfinished
+	}
+	name, id, copied := strings.Cut(base, copyMark)
+	if !paths.ValidChannel(name) || copied && !validID(id) {
 		return nil, errors.New("this is no asset's name")
 	}
-	infos, err := l.opts.FS.ReadDir(l.dir(name))
+	infos, err := l.fs.ReadDir(l.dir(base))
 	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(infos, func(i disk.Info) bool { return i.Name == descriptionFile }) {
 		return nil, errUnfinished
 	}
-	f, err := l.opts.FS.Open(path.Join(l.dir(name), descriptionFile))
+	f, err := l.fs.Open(path.Join(l.dir(base), descriptionFile))
 	if err != nil {
 		return nil, err
 	}
@@ -90,17 +116,23 @@ func (l *Library) readDescription(name string) (*description, error) {
 	if is.Info.Asset != name || is.Target <= 0 || is.Epoch == "" || len(is.Renditions) > maxRenditions {
 		return nil, fmt.Errorf("%s does not describe it", descriptionFile)
 	}
+	if !validID(is.ID) { // it was made before there were IDs
+		sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", name, is.Epoch, is.Info.Made.UnixMilli()))
+		is.ID = hex.EncodeToString(sum[:idLength/2])
+	}
 	return &is, nil
 }
 
 // writeDescription puts a description into the programme's directory: from then on it is there.
-func (l *Library) writeDescription(is *description) error {
+func (l *Library) writeDescription(dir string, is *description) error {
 	text, err := json.MarshalIndent(is, "", "  ")
 	if err != nil {
 		return err
 	}
-	dir := l.dir(is.Info.Asset)
-	f, err := l.opts.FS.Create(path.Join(dir, descriptionFile))
+	if len(text) > maxDescription {
+		return fmt.Errorf("%s would have %d bytes, at most %d are read", descriptionFile, len(text), maxDescription)
+	}
+	f, err := l.fs.Create(path.Join(dir, descriptionFile))
 	if err != nil {
 		return err
 	}
@@ -111,13 +143,13 @@ func (l *Library) writeDescription(is *description) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return l.opts.FS.SyncDir(dir)
+	return l.fs.SyncDir(dir)
 }
 
 // removeDir removes a directory of plain files, the description first: what is left after a
 // crash is unfinished, not broken.
 func (l *Library) removeDir(dir string) error {
-	infos, err := l.opts.FS.ReadDir(dir)
+	infos, err := l.fs.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -134,14 +166,14 @@ func (l *Library) removeDir(dir string) error {
 		return 0
 	})
 	for _, i := range infos {
-		if err := l.opts.FS.Remove(path.Join(dir, i.Name)); err != nil {
+		if err := l.fs.Remove(path.Join(dir, i.Name)); err != nil {
 			return err
 		}
 		if i.Name == descriptionFile {
-			if err := l.opts.FS.SyncDir(dir); err != nil {
+			if err := l.fs.SyncDir(dir); err != nil {
 				return err
 			}
 		}
 	}
-	return l.opts.FS.RemoveDir(dir)
+	return l.fs.RemoveDir(dir)
 }

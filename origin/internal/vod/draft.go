@@ -41,11 +41,11 @@ type Draft struct {
 func (l *Library) Begin(name string) (*Draft, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.all[name] != nil || l.making[name] {
+	if l.all[name] != nil || l.former[name] != nil || l.making[name] {
 		return nil, response.Errorf(http.StatusConflict, "asset_exists", "asset %s: %w", name, ErrExists)
 	}
-	if len(l.all) >= maxProgrammes {
-		return nil, response.Errorf(http.StatusServiceUnavailable, "too_many_assets", "asset %s: there are %d assets already: remove some", name, len(l.all))
+	if n := len(l.all) + len(l.former); n >= maxProgrammes {
+		return nil, response.Errorf(http.StatusServiceUnavailable, "too_many_assets", "asset %s: there are %d assets already: remove some", name, n)
 	}
 	l.making[name] = true
 	return &Draft{l, name}, nil
@@ -68,7 +68,7 @@ func (d *Draft) Make(ctx context.Context, c Cut, from *recording.Recorder) (Info
 		if err != nil {
 			d.Cancel()
 		} else {
-			d.l.settle(d.name, d.l.newProgramme(*is))
+			d.l.settle(d.name, d.l.newProgramme(d.l.dir(d.name), *is))
 		}
 		linked <- err
 	}()
@@ -89,7 +89,7 @@ func (d *Draft) Make(ctx context.Context, c Cut, from *recording.Recorder) (Info
 
 // describe returns the description of the programme, but for its files, and which log files have its media.
 func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
-	is := &description{Epoch: c.Epoch, Multivariant: c.Multivariant}
+	is := &description{ID: newID(), Epoch: c.Epoch, Multivariant: c.Multivariant}
 	info, files := &is.Info, map[uint64]bool{}
 	*info = Info{Asset: d.name, Channel: c.Channel, Made: time.Now().UTC().Truncate(time.Millisecond)}
 	for _, r := range c.Renditions {
@@ -171,7 +171,7 @@ func (d *Draft) link(is *description, files map[uint64]bool, from *recording.Rec
 	if len(files) > 0 { // one went since
 		err = NothingKept(d.name, is.Info.Channel)
 	} else {
-		err = d.l.writeDescription(is)
+		err = d.l.writeDescription(dir, is)
 	}
 	if err != nil {
 		return errors.Join(err, d.l.removeDir(dir))

@@ -2,6 +2,10 @@
 //
 // A programme has hard links to the log files of its channel: making one copies no media, and they
 // are deleted when the last who has them does so. Its playlists and media never change.
+//
+// The origins of a pair keep their libraries the same through [Shared]. Each programme has a random ID, and its
+// removal leaves a tombstone of that ID, so a name can be used again and no clock decides what is removed. A copy
+// has log files of its own, with its segments alone.
 package vod
 
 import (
@@ -14,6 +18,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/disk"
@@ -39,8 +44,7 @@ var (
 
 // Options configures a [Library].
 type Options struct {
-	FS         disk.FS
-	Dir        string // has a directory for each programme
+	Store      *recording.Store
 	Reader     *recording.Reader
 	Playlists  *dvr.Cache
 	Renderings dvr.Counter // of playlists
@@ -60,59 +64,89 @@ type Info struct {
 
 // A Library has all finished programmes of an origin.
 type Library struct {
-	opts   Options
-	faults faultlog.Log
-	slots  chan struct{} // reads of logs at once
+	opts    Options
+	fs      disk.FS
+	root    string // has a directory for each programme
+	faults  faultlog.Log
+	slots   chan struct{} // reads of logs at once
+	shared  atomic.Bool   // with another origin
+	copying atomic.Int64  // bytes on disk of copies that are not finished
 
-	mu     sync.Mutex // guards what follows
-	all    map[string]*programme
-	making map[string]bool // names that are being made, or removed
-	recent []*programme    // those that are loaded, least recently used first
+	mu         sync.Mutex // guards what follows
+	all        map[string]*programme
+	former     map[string][]*programme // that were removed or replaced and still have files, the newest last
+	making     map[string]bool         // names that are being made or copied
+	recent     []*programme            // those that are loaded, least recently used first
+	tombstones tombstones
+	journal    journal
+	paused     *transfer   // the copy that goes on when the other origin answers again; nil: none
+	abandoned  []*transfer // copies whose files are still to be removed
 }
 
 // Open returns the programmes that there are on disk, and removes what was left unfinished.
 func Open(o Options) (*Library, error) {
-	if o.FS == nil || o.Dir == "" || o.Reader == nil || o.Playlists == nil || o.Renderings == nil || o.Log == nil {
+	if o.Store == nil || o.Reader == nil || o.Playlists == nil || o.Renderings == nil || o.Log == nil {
 		return nil, errors.New("vod.Options: all fields must be given")
 	}
-	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, making: map[string]bool{}}
-	infos, err := o.FS.ReadDir(o.Dir)
+	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, former: map[string][]*programme{}, making: map[string]bool{}}
+	l.fs, l.root, l.tombstones.dir = o.Store.Programmes()
+	l.journal.run = newID()
+	infos, err := l.fs.ReadDir(l.root)
+	if err == nil {
+		err = l.readTombstones()
+	}
 	if err != nil {
 		return nil, fmt.Errorf("store.dir: %w", err)
 	}
 	for _, i := range infos {
-		if !i.Dir {
-			continue
-		}
-		is, err := l.readDescription(i.Name)
-		switch {
-		case errors.Is(err, errUnfinished):
-			o.Log.Info("removing an asset that was never finished, or was removed", "asset", i.Name)
-			if err := l.removeDir(l.dir(i.Name)); err != nil {
-				o.Log.Warn("cannot remove an unfinished asset", "asset", i.Name, "error", err)
-			}
-		case err != nil:
-			o.Log.Error("cannot read an asset: its files stay as they are", "asset", i.Name, "error", err)
-		case len(l.all) < maxProgrammes:
-			l.all[i.Name] = l.newProgramme(*is)
+		if i.Dir {
+			l.restore(i.Name)
 		}
 	}
+	l.writeTombstonesOrWarn()
 	if n := len(l.all); n > 0 {
 		o.Log.Info("assets restored from disk", "assets", n)
 	}
 	return l, nil
 }
 
-func (l *Library) dir(name string) string { return path.Join(l.opts.Dir, name) }
+// restore takes in a directory that Open has found.
+func (l *Library) restore(base string) {
+	dir := l.dir(base)
+	is, err := l.readDescription(base)
+	switch {
+	case err != nil && !errors.Is(err, errUnfinished):
+		l.opts.Log.Error("cannot read an asset: its files stay as they are", "asset", base, "error", err)
+		return
+	case err != nil || l.tombstones.byID[is.ID]:
+	case l.all[is.Info.Asset] == nil:
+		if len(l.all) < maxProgrammes {
+			l.add(l.newProgramme(dir, *is))
+		}
+		return
+	default: // the process ended while a copy took the name of another
+		if rival := l.all[is.Info.Asset]; is.change().beats(rival.is.change()) {
+			l.addTombstone(rival.is.Info.Asset, rival.is.ID)
+			l.add(l.newProgramme(dir, *is))
+			dir = rival.dir
+		} else if is.ID != rival.is.ID {
+			l.addTombstone(is.Info.Asset, is.ID)
+		}
+	}
+	l.opts.Log.Info("removing an asset that was never finished, or was removed", "asset", path.Base(dir))
+	if err := l.removeDir(dir); err != nil {
+		l.opts.Log.Warn("cannot remove an unfinished asset", "asset", path.Base(dir), "error", err)
+	}
+}
+
+func (l *Library) dir(base string) string { return path.Join(l.root, base) }
 
 // List returns all programmes, by name.
 func (l *Library) List() (out []Info) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(l.all)) {
-		if p := l.all[name]; p.removed.IsZero() {
-			out = append(out, p.is.Info)
-		}
+		out = append(out, l.all[name].is.Info)
 	}
 	return out
 }
@@ -121,19 +155,23 @@ func (l *Library) List() (out []Info) {
 // have a playlist may have played it ("segments remain available for at least the playlist
 // duration", HLSbis 6.2.2); until then its name is taken. [ErrNotFound] (404) where there is none.
 func (l *Library) Remove(name string) error {
-	p, removed := l.get(name)
-	if p == nil || removed {
+	p := l.get(name)
+	if p == nil {
 		return response.Errorf(http.StatusNotFound, "no_such_asset", "asset %s: %w", name, ErrNotFound)
 	}
 	// A restart must not bring it back.
-	dir := l.dir(name)
-	if err := l.opts.FS.Remove(path.Join(dir, descriptionFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := l.fs.Remove(path.Join(p.dir, descriptionFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("asset %s: %w", name, err)
 	}
-	err := l.opts.FS.SyncDir(dir)
+	err := l.fs.SyncDir(p.dir)
 	l.mu.Lock()
-	p.removed = time.Now()
+	l.retire(p)
 	l.mu.Unlock()
+	if l.shared.Load() { // nor must the other origin
+		err = errors.Join(err, l.writeTombstones())
+	} else {
+		l.writeTombstonesOrWarn()
+	}
 	if err != nil {
 		return fmt.Errorf("asset %s is removed, and may be back after a power cut: %w", name, err)
 	}
@@ -141,71 +179,122 @@ func (l *Library) Remove(name string) error {
 	return nil
 }
 
-// Expire removes the media of removed programmes when their time is over. live are the log files that
-// channels have. It returns the bytes of all others that programmes have, and adds them to live.
-func (l *Library) Expire(now time.Time, live map[recording.FileID]bool) (bytes int64) {
-	l.mu.Lock()
-	var over, rest []*programme
-	for name, p := range l.all {
-		if !p.removed.IsZero() && now.Sub(p.removed) > p.is.Info.Duration {
-			over = append(over, p)
-			delete(l.all, name)
-			l.making[name] = true // until its files are gone
-			continue
-		}
-		rest = append(rest, p)
+// add publishes a programme. The caller holds l.mu.
+func (l *Library) add(p *programme) {
+	l.all[p.is.Info.Asset] = p
+	l.announce(p)
+}
+
+// retire takes a programme's playlists away, unless that is done, and leaves a tombstone for writeTombstones. The
+// caller holds l.mu.
+func (l *Library) retire(p *programme) {
+	name := p.is.Info.Asset
+	if l.all[name] != p {
+		return
 	}
-	l.mu.Unlock()
-	for _, p := range rest {
-		for _, f := range p.is.Files {
-			if id := (recording.FileID{Epoch: p.is.Epoch, File: f.ID}); !live[id] {
-				live[id] = true // programmes share files, too
-				bytes += f.Bytes
+	delete(l.all, name)
+	p.removed, l.former[name] = time.Now(), append(l.former[name], p)
+	l.addTombstone(name, p.is.ID)
+}
+
+// Expire removes the media of removed programmes when their time is over, and what is left of copies that
+// came to nothing. It adds the files of all others to files.
+func (l *Library) Expire(now time.Time, files *recording.Files) {
+	l.mu.Lock()
+	var over []*programme
+	rest := slices.Collect(maps.Values(l.all))
+	for _, list := range l.former {
+		for _, p := range list {
+			if p.expired = now.Sub(p.removed) > p.is.Info.Duration; p.expired {
+				over = append(over, p)
+			} else {
+				rest = append(rest, p)
 			}
 		}
 	}
+	l.mu.Unlock()
 	for _, p := range over {
-		name := p.is.Info.Asset
-		p.unload()
-		err := l.removeDir(l.dir(name))
-		if err == nil {
-			l.settle(name, nil)
-			continue
+		if !l.erase(p) {
+			rest = append(rest, p)
 		}
-		l.settle(name, p) // it is still removed, and tried again
+	}
+	l.expireTransfers(now)
+	l.writeTombstonesOrWarn()
+	files.Bytes += l.copying.Load()
+	for _, p := range rest {
+		for _, f := range p.is.Files {
+			if p.is.Copied {
+				files.Bytes += f.Bytes
+			} else {
+				files.Hold(recording.FileID{Epoch: p.is.Epoch, File: f.ID}, f.Bytes)
+			}
+		}
+	}
+}
+
+// erase removes the files of a former programme and forgets it. It reports false if the disk failed.
+func (l *Library) erase(p *programme) bool {
+	name := p.is.Info.Asset
+	p.unload()
+	if err := l.removeDir(p.dir); err != nil {
 		if !p.stuck {
 			l.opts.Log.Warn("cannot remove the files of a removed asset, retrying", "asset", name, "error", err)
 		}
 		p.stuck = true
+		return false
 	}
-	return bytes
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.former[name] = slices.DeleteFunc(l.former[name], func(x *programme) bool { return x == p }); len(l.former[name]) == 0 {
+		delete(l.former, name)
+	}
+	return true
 }
 
 // Close closes the files that are open.
 func (l *Library) Close() {
 	l.mu.Lock()
 	all := slices.Collect(maps.Values(l.all))
+	for _, list := range l.former {
+		all = append(all, list...)
+	}
 	l.mu.Unlock()
 	for _, p := range all {
 		p.unload()
 	}
 }
 
-// get returns the programme of that name; removed: its media are all that is left of it.
-func (l *Library) get(name string) (p *programme, removed bool) {
+// get returns the programme of that name; nil: there is none.
+func (l *Library) get(name string) *programme {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p = l.all[name]
-	return p, p != nil && !p.removed.IsZero()
+	return l.all[name]
 }
 
-// settle ends the making or the removal of a programme; p is nil where there is none.
+// named returns the programmes whose media are served under a name, the newest first; removed: media are all that is
+// left of them.
+func (l *Library) named(name string) (list []*programme, removed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.all[name]; p != nil {
+		list = append(list, p)
+	}
+	removed = len(list) == 0
+	for _, p := range slices.Backward(l.former[name]) {
+		if !p.expired {
+			list = append(list, p)
+		}
+	}
+	return list, removed
+}
+
+// settle ends the making or copying of a programme; p is nil where there is none.
 func (l *Library) settle(name string, p *programme) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.making, name)
 	if p != nil {
-		l.all[name] = p
+		l.add(p)
 	}
 }
 

@@ -23,11 +23,16 @@ const life = time.Hour
 // A programme is a finished programme, as it is served. Its segments are read when the first
 // viewer comes, and unloaded when others are watched.
 type programme struct {
-	is      description
-	l       *Library
-	multi   func() *response.Playlist
-	removed time.Time // zero: it is there; guarded by Library.mu
-	stuck   bool      // its files could not be removed; for retention
+	is    description
+	l     *Library
+	multi func() *response.Playlist
+	dir   string
+	// Library.mu guards these three.
+	removed  time.Time // zero: it is there
+	expired  bool      // its media are not served any more
+	position uint64    // of its newest entry in the journal
+
+	stuck bool // its files could not be removed; for retention
 
 	mu     sync.Mutex // guards what follows
 	loaded *load      // nil: it is not
@@ -38,6 +43,7 @@ type load struct {
 	done       chan struct{} // closed when what follows is set
 	log        *seglog.Reader
 	renditions map[string]*rendition
+	unread     bool // the disk returned errors, so segments may be missing
 	err        error
 }
 
@@ -46,28 +52,46 @@ type rendition struct {
 	index *dvr.Index
 }
 
-func (l *Library) newProgramme(is description) *programme {
+func (l *Library) newProgramme(dir string, is description) *programme {
 	m := is.Multivariant
-	return &programme{is: is, l: l, multi: response.Render(m.Append, l.opts.Renderings)}
+	return &programme{is: is, l: l, dir: dir, multi: response.Render(m.Append, l.opts.Renderings)}
 }
 
 // Serve responds to requests for {asset}/index.m3u8, {asset}/{rendition}/index.m3u8 and the media.
 func (l *Library) Serve(ctx context.Context, req *web.Request, file string) (response.Kind, *web.Response, error) {
 	name, file, _ := strings.Cut(file, "/")
-	p, removed := l.get(name)
-	if p == nil {
+	list, removed := l.named(name)
+	if len(list) == 0 {
 		return response.Other, response.NotFound("no_such_asset", "no such asset: "+response.Quote(name), response.Soon), nil
 	}
+	p := list[0]
 	kind, resp, err := p.serve(ctx, req, removed, file)
+	// Players may still have a playlist of one that had the name before. Where two have media of one name, these
+	// are the same: the name is that of a live segment, or the hash of an init segment.
+	for _, former := range list[1:] {
+		if resp == nil || resp.Status != http.StatusNotFound || isPlaylist(file) {
+			break
+		}
+		k, other, e := former.serve(ctx, req, true, file)
+		if other != nil && other.Status == http.StatusNotFound {
+			other.Close()
+			continue
+		}
+		resp.Close()
+		p, kind, resp, err = former, k, other, e
+	}
 	if resp != nil { // so that edges know it, which see nothing of that in its path
 		resp.Header.Add("Cache-Tag", "weir-channel-"+p.is.Info.Channel)
 	}
 	return kind, resp, err
 }
 
+func isPlaylist(file string) bool {
+	return file == "index.m3u8" || strings.HasSuffix(file, "/index.m3u8")
+}
+
 func (p *programme) serve(ctx context.Context, req *web.Request, removed bool, file string) (response.Kind, *web.Response, error) {
-	isList := file == "index.m3u8" || strings.HasSuffix(file, "/index.m3u8")
-	if removed && isList { // its media stay for players that have it: HLSbis 6.2.2
+	if removed && isPlaylist(file) { // its media stay for players that have it: HLSbis 6.2.2
 		return response.MediaPlaylist, response.Status(http.StatusGone, "asset_removed", "the asset was removed", time.Minute), nil
 	}
 	fresh := response.CacheFor(life, "", "")
@@ -165,10 +189,12 @@ func (p *programme) read(is *load) {
 	<-p.l.slots
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	is.log, is.renditions, is.err = log, renditions, err
+	if is.renditions, is.err = renditions, err; err == nil {
+		is.log, is.unread = log.Log, log.Unread
+	}
 	switch {
-	case p.loaded != is && log != nil: // it was unloaded meanwhile
-		_ = log.Close()
+	case p.loaded != is && err == nil: // it was unloaded meanwhile
+		_ = is.log.Close()
 	case p.loaded == is && err != nil:
 		p.loaded = nil // the next request tries again
 	}
@@ -185,8 +211,8 @@ func (p *programme) unload() {
 	p.loaded = nil
 }
 
-func (p *programme) readLog() (*seglog.Reader, map[string]*rendition, error) {
-	log, err := recording.ReadProgramme(seglog.Options{FS: p.l.opts.FS, Dir: p.l.dir(p.is.Info.Asset), VerifyBytes: -1})
+func (p *programme) readLog() (*recording.Programme, map[string]*rendition, error) {
+	log, err := recording.ReadProgramme(seglog.Options{FS: p.l.fs, Dir: p.dir, VerifyBytes: -1})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -213,5 +239,5 @@ func (p *programme) readLog() (*seglog.Reader, map[string]*rendition, error) {
 			r.index.Add(&dvr.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: cmp.Or(s.Epoch, p.is.Epoch), Ext: s.Ext, Date: s.Date, Duration: s.Duration, Gap: body.IsZero(), Init: init, Tags: s.Tags}, body, s.Date)
 		}
 	}
-	return log.Log, renditions, nil
+	return log, renditions, nil
 }

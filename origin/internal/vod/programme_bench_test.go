@@ -28,7 +28,12 @@ func open(b *testing.B) *Library {
 	if err != nil {
 		b.Fatal(err)
 	}
-	l, err := Open(Options{FS: disk.OS(), Dir: b.TempDir(), Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<30, m), Playlists: list, Renderings: counter{}, Log: slog.New(slog.DiscardHandler)})
+	store, err := recording.Open(recording.Options{Config: recording.Config{Dir: b.TempDir()}, Metrics: m, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = store.Close() })
+	l, err := Open(Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<30, m), Playlists: list, Renderings: counter{}, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -68,7 +73,7 @@ func BenchmarkRecordingFirstViewer(b *testing.B) {
 			if err := l.Close(); err != nil {
 				b.Fatal(err)
 			}
-			p := lib.newProgramme(description{Info: Info{Asset: "x"}, Epoch: "1aBcDeF", Target: 2, Renditions: []renditionDescription{{Name: "hi", First: 1, Last: n}}})
+			p := lib.newProgramme(dir, description{Info: Info{Asset: "x"}, Epoch: "1aBcDeF", Target: 2, Renditions: []renditionDescription{{Name: "hi", First: 1, Last: n}}})
 			for b.Loop() {
 				p.unload()
 				_, resp, err := p.serve(b.Context(), &web.Request{Method: "GET", Path: "/vod/x/hi/index.m3u8"}, false, "hi/index.m3u8")

@@ -1,0 +1,90 @@
+package vod
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"weir/internal/web"
+)
+
+// Assets are made and removed on both origins while disks fail, links break and the power is cut. What is served is
+// always whole; in the end both have the same, nothing that was removed, and all that was not removed or beaten.
+func TestAssetsConverge(t *testing.T) {
+	for seed := range uint64(30) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { twoNodes(t, seed, converge) })
+	}
+}
+
+func converge(a, b *node) {
+	rng := a.rng
+	made, removed := map[string]change{}, map[string]bool{} // by ID; false: the removal failed, and may or may not hold
+	content := map[string]string{}                          // by ID
+	for range 60 {
+		n, name := []*node{a, b}[rng.IntN(2)], fmt.Sprint("a", rng.IntN(3))
+		action := rng.IntN(10)
+		if action >= 2 {
+			switch x := []*node{a, b}[rng.IntN(2)]; rng.IntN(8) {
+			case 0, 1, 2:
+				x.disk.FailSome(faultyOps[rng.IntN(len(faultyOps))], "", 1+rng.IntN(2), syscall.EIO)
+			case 3:
+				x.disk.Full(rng.Int64N(6000))
+			case 4:
+				n.disk.KillAfter(rng.Int64N(8000))
+				_ = n.pull()
+				n.powerCut()
+			}
+		}
+		n.link = func(_ string, resp *web.Response) (*web.Response, error) {
+			if rng.IntN(25) > 0 {
+				return resp, nil
+			}
+			resp.Close()
+			return nil, syscall.ECONNRESET
+		}
+		switch p := n.get(name); {
+		case action < 2:
+			if d, err := n.Begin(name); err == nil {
+				d.Cancel()
+				n.make(name, 3, rng.IntN(1000))
+				made[n.get(name).is.ID] = n.get(name).is.change()
+			}
+		case action < 4 && p != nil:
+			removed[p.is.ID] = n.Remove(name) == nil
+		case action == 4:
+			n.powerCut()
+		default:
+			_ = n.pull()
+		}
+		time.Sleep(time.Duration(rng.IntN(5000)) * time.Millisecond)
+		a.mend()
+		b.mend()
+		files := n.served()
+		for name, p := range n.all {
+			is := files[name] + files[name+"/index.m3u8"] + files[name+"/hi/index.m3u8"] + files[name+"/lo/index.m3u8"]
+			if was, ok := content[p.is.ID]; ok && was != is {
+				n.Fatalf("%s was\n%s\nand is\n%s", name, was, is)
+			}
+			content[p.is.ID] = is
+		}
+	}
+	a.link, b.link = nil, nil
+	a.meet()
+	for id, c := range made {
+		p := a.get(c.Name)
+		gone, tried := removed[id]
+		beaten := slices.ContainsFunc(slices.Collect(maps.Values(made)), func(o change) bool { return o.Name == c.Name && o.beats(c) })
+		if there := p != nil && p.is.ID == id; there && gone || !there && !tried && !beaten {
+			a.Errorf("%+v: served %v, removed %v", c, there, gone)
+		}
+	}
+	time.Sleep(time.Minute)
+	for _, n := range []*node{a, b} {
+		if names, _ := n.onDisk("/data/vod"); len(names) != len(n.all) && n.paused == nil {
+			n.Errorf("%q are on disk for %d assets", names, len(n.all))
+		}
+	}
+}
