@@ -6,14 +6,13 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
 
+	"weir/bench/chromium"
 	"weir/cmd/weir/demo"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -84,35 +83,12 @@ func servePageOf(t *testing.T, s demo.Session) (base string) {
 	return "http://" + ln.Addr().String()
 }
 
-// chromium is the name it has on this machine.
-func chromium(t *testing.T) string {
-	t.Helper()
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome", "google-chrome-stable"} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	need(t, "chromium")
-	return ""
-}
-
 // open starts a Chromium with more flags and opens url in it.
 func open(t *testing.T, url string, more ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(chromium(t)), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(t.TempDir()),
-		chromedp.Flag("disable-quic", true), chromedp.Flag("no-first-run", true), chromedp.Flag("disable-background-networking", true),
-		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true),
-		chromedp.Flag("autoplay-policy", "no-user-gesture-required"), chromedp.WindowSize(1280, 760))
-	options = append(options, more...)
-	ctx, cancelAllocator := chromedp.NewExecAllocator(context.Background(), options...)
-	ctx, cancel := chromedp.NewContext(ctx)
-	b := &browser{t, ctx, sync.OnceFunc(func() { cancel(); cancelAllocator() })}
-	t.Cleanup(b.close)
-	if err := chromedp.Do(ctx, chromedp.Navigate(url)); err != nil {
-		t.Fatalf("open %s: %v", url, err)
-	}
-	return b
+	need(t, chromium.Program())
+	ctx, end := chromium.Open(t, url, more...)
+	return &browser{t, ctx, end}
 }
 
 func (b *browser) playback() playback {

@@ -187,7 +187,7 @@ var fences = []fence{
 	{path: "go.uber.org/zap", places: []string{"cmd/weir/node/acme"}},           // certmagic's log
 	{path: "github.com/letsencrypt/pebble/v2", places: []string{"bench/testca"}},
 	{path: "github.com/miekg/dns", places: []string{"bench/testca"}},
-	{path: "github.com/chromedp/chromedp", tests: true},
+	{path: "github.com/chromedp/chromedp", places: []string{"bench/chromium"}, tests: true},
 	{path: "github.com/chromedp/cdproto", tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
