@@ -9,7 +9,6 @@ FUZZTIME ?= 10s
 N        ?= 2000
 SEED     ?= 0
 SOAK     ?= 10m
-FOR      ?= 30s
 COUNT    ?= 10
 ARGS     ?=
 PREFIX   ?= /usr/local
@@ -21,7 +20,7 @@ GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -n
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
-	crash chaos soak bench-ingest bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
+	crash chaos soak pair redundancy bench-ingest bench-pair bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
 	package install uninstall installed package-check manual kubernetes ahead
 
 help: ## print this list
@@ -70,6 +69,7 @@ test: ## all that CI runs: installs what is missing, then checks, race tests, sc
 	@$(MAKE) --no-print-directory -j2 race ahead
 	@$(MAKE) --no-print-directory scenarios
 	@$(MAKE) --no-print-directory crash
+	@$(MAKE) --no-print-directory pair
 	@$(MAKE) --no-print-directory e2e
 	@$(MAKE) --no-print-directory manual
 	@$(MAKE) --no-print-directory installed
@@ -165,11 +165,21 @@ crash: ## an origin killed 200 times while viewers watch, and a minute's soak
 chaos: ## crash, as often as you like (N=2000, SEED=7)
 	@go test -count=1 -v -timeout 24h -run TestViewersSurvive ./bench/trial -kills $(N) -seed $(SEED)
 
+pair: player ## two origins and two encoders a channel suffer each fault once while real players watch
+	$(call step,"a pair of origins")
+	@go test -count=1 -v -timeout 20m -parallel 3 -run TestPair ./bench/trial
+
+redundancy: player ## pair, with faults in random order for as long as you like (FOR=2m, SEED=7)
+	@go test -count=1 -v -timeout 24h -parallel 3 -run TestPair ./bench/trial -faults $(or $(FOR),2m) -seed $(SEED)
+
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
 	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/trial -soak $(SOAK)
 
 bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, and how soon they are published (FOR=30s)
-	@go test -count=1 -v -timeout 1h -run '^$$' -bench . -benchtime 1x ./bench/trial -for $(FOR)
+	@go test -count=1 -v -timeout 1h -run '^$$' -bench Ingest -benchtime 1x ./bench/trial -for $(or $(FOR),30s)
+
+bench-pair: ## the same load into a lone origin and into a pair, in turns: what replication costs (FOR=20s)
+	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/trial -for $(or $(FOR),20s)
 
 bench-peers: build ## weir beside H2O, nginx, Varnish and Traffic Server on this machine, HTTPS first (ARGS=-quick)
 	@.ci/deps bench
@@ -208,4 +218,4 @@ compose-check:
 	@.ci/files
 
 clean: ## what was built
-	rm -rf bin dist coverage bench/e2e/artefacts
+	rm -rf bin dist coverage bench/e2e/artefacts bench/trial/artefacts

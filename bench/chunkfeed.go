@@ -22,6 +22,7 @@ type ChunkOptions struct {
 	Listed  int           // segments of a pushed playlist. 0: 10
 	Clock   *Clock        // is told when each chunk goes out; nil: nobody is
 	Drip    bool          // bytes are sent one at a time
+	Pad     int           // each H.264 picture is filled up to so many bytes, as at a constant bit rate
 }
 
 // A ChunkFeed pushes live media by chunks, as FFmpeg's dash muxer does with -streaming 1
@@ -93,6 +94,7 @@ func (f *ChunkFeed) reset() error {
 		if err != nil {
 			return err
 		}
+		c.pad(f.opts.Pad)
 		f.streams = append(f.streams, &stream{chunker: c, index: i, segment: 1})
 	}
 	return nil

@@ -143,6 +143,17 @@ func (c *chunker) chunk(first, n int, seq uint32) []byte {
 	return append(moof, boxOf("mdat", media)...)
 }
 
+// pad fills each picture up to size bytes with filler data (H.264 7.3.2.7).
+func (c *chunker) pad(size int) {
+	for i, s := range c.samples {
+		if n := size - len(s.data) - 4; c.video && n >= 2 {
+			filler := bytes.Repeat([]byte{0xff}, n)
+			filler[0], filler[n-1] = 12, 0x80
+			c.samples[i].data = append(binary.BigEndian.AppendUint32(bytes.Clone(s.data), uint32(n)), filler...)
+		}
+	}
+}
+
 // numbers calls f with the number of each chunk of p, in order.
 func numbers(p []byte, f func(seq uint32)) {
 	boxes(p, func(kind string, body []byte) {

@@ -16,7 +16,7 @@ import (
 
 var (
 	kills = flag.Int("kills", 20, "how often the crash test kills the origin")
-	seed  = flag.Uint64("seed", 0, "of the crash test's moments; 0: another one each time")
+	seed  = flag.Uint64("seed", 0, "of the crash test's moments and of a pair's faults; 0: another one each time")
 )
 
 // crashConfig makes a short stream: segments of 0.4 s in a window of 4 s.

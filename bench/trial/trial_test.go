@@ -1,10 +1,10 @@
 // Package trial puts whole origins on trial: killed at any moment, for hours,
-// under the load of fifty channels.
+// under the load of fifty channels, and as a pair before real players.
 //
 // It promises nothing to importers: it holds tests only, which build the
 // binary once, run it as processes on loopback and end what they started. How
-// long and how much is said by flags; `make crash`, `make chaos`, `make soak`
-// and `make bench-ingest` say it.
+// long and how much is said by flags; `make crash`, `make chaos`, `make soak`,
+// `make redundancy`, `make bench-ingest` and `make bench-pair` say it.
 package trial
 
 import (
@@ -39,6 +39,9 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	if addr := os.Getenv(sinkAddr); addr != "" {
+		os.Exit(sink(addr))
+	}
 	flag.Parse()
 	dir, err := os.MkdirTemp("", "weir-trial-")
 	if err != nil {

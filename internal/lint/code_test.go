@@ -114,6 +114,7 @@ var skips = map[string]string{
 	"bench/e2e/steering_test.go":                   "a second address of loopback, which macOS has to be given",
 	"bench/install/host_linux.go":                  "root, namespaces, cgroup2, or a program that make deps installs",
 	"bench/kubernetes/main_test.go":                "the right to make namespaces, or a program that make deps installs; in CI its lack is a failure",
+	"bench/trial/pair_test.go":                     "Linux, hls.js, or a program that make deps installs; in CI their lack is a failure",
 	"bench/hosts/main_test.go":                     "network namespaces, which a container may not let be made, or nftables",
 	"bench/manual/machine.go":                      "namespaces, which a container may not let be made; in CI their lack is a failure",
 	"internal/encoder/ffmpeg/limits_linux_test.go": "a control group of its own for the test, or file attributes",

@@ -1,0 +1,247 @@
+package trial
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"weir/origin"
+)
+
+// A plan is a site and what happens to it.
+type plan struct {
+	channels  []channelPlan
+	disk      [2]bool       // which origins have store.dir and a DVR
+	prefer    bool          // channels fail back to encoder a
+	strangers bool          // the origins are no pair, and each has an encoder of its own
+	phase     time.Duration // by which b starts after a
+	browser   bool
+	faults    func(elapsed time.Duration) (fault, bool)
+}
+
+type channelPlan struct {
+	name  string
+	muxer muxer
+	both  bool // each encoder pushes to both origins; else a to the first and b to the second
+}
+
+func (p plan) String() (text string) {
+	for _, c := range p.channels {
+		text += fmt.Sprintf("%s by -f %s to %s, ", c.name, c.muxer.name, map[bool]string{true: "both origins", false: "one origin each"}[c.both])
+	}
+	return text + fmt.Sprintf("disks %v, failback %v, b %v after a", p.disk, p.prefer, p.phase)
+}
+
+// A harm is what is done to an origin or an encoder.
+type harm string
+
+const (
+	killed     harm = "is killed"
+	terminated harm = "is terminated"
+	frozen     harm = "is frozen"
+	isolated   harm = "is cut off from everything"
+	unlinked   harm = "is cut off from its peer" // of origins alone
+)
+
+// A fault harms an origin, or one encoder of each channel, or both. It leaves an origin that the
+// edge reaches, with an encoder that works.
+type fault struct {
+	origin    harm
+	which     int  // origin
+	unwatched bool // no judge asks that origin, so that it has no viewers
+	encoders  harm
+	standby   bool // the encoders that are not on air
+	wait      time.Duration
+	lasts     time.Duration
+}
+
+// eachFaultOnce is the short form. Each fault hits what the one before has left on air, and the
+// splits have left the window at the end.
+func eachFaultOnce() plan {
+	const lasts = 3 * time.Second
+	return plan{
+		channels: []channelPlan{{"plain", segments, true}, {"low", lowDASH, false}},
+		disk:     [2]bool{true, false}, phase: 700 * time.Millisecond, browser: true,
+		faults: inTurn(
+			fault{origin: killed, which: 0, lasts: lasts},
+			fault{origin: terminated, which: 1, lasts: time.Second},
+			fault{origin: frozen, which: 0, lasts: lasts},
+			fault{origin: unlinked, lasts: lasts},
+			fault{origin: isolated, which: 0, lasts: lasts, unwatched: true},
+			fault{encoders: killed, lasts: time.Second},
+			fault{encoders: frozen, lasts: lasts},
+			fault{encoders: terminated, lasts: time.Second},
+		),
+	}
+}
+
+func inTurn(faults ...fault) func(time.Duration) (fault, bool) {
+	return func(time.Duration) (f fault, ok bool) {
+		if len(faults) == 0 {
+			return fault{}, false
+		}
+		f, faults = faults[0], faults[1:]
+		return f, true
+	}
+}
+
+// byChance is the long form. The seed decides the site and the faults; the machine still decides
+// which of two things that happen at once comes first.
+func byChance(seed uint64, length time.Duration) plan {
+	dice := rand.New(rand.NewPCG(seed, 2))
+	oneIn := func(n int) bool { return dice.IntN(n) == 0 }
+	upTo := func(d time.Duration) time.Duration {
+		return time.Duration(dice.Int64N(int64(d))).Round(time.Millisecond)
+	}
+	p := plan{
+		channels: []channelPlan{{"plain", segments, oneIn(2)}, {"low", []muxer{lowDASH, lowPOST}[dice.IntN(2)], oneIn(2)}},
+		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), browser: true,
+	}
+	p.disk[dice.IntN(2)] = true
+	var deck []fault // so that each kind has its turn
+	p.faults = func(elapsed time.Duration) (f fault, ok bool) {
+		harms := []harm{killed, terminated, frozen, isolated}
+		if len(deck) == 0 {
+			deck = []fault{{origin: unlinked}}
+			for _, h := range harms {
+				deck = append(deck, fault{origin: h}, fault{encoders: h})
+			}
+			dice.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
+		}
+		f, deck = deck[0], deck[1:]
+		f.which, f.standby, f.wait, f.lasts = dice.IntN(2), oneIn(5), upTo(target), upTo(4*target)
+		f.unwatched = (f.origin == isolated || f.origin == unlinked) && oneIn(2)
+		if f.origin != "" && oneIn(4) {
+			f.encoders = harms[dice.IntN(len(harms))]
+		}
+		return f, elapsed < length
+	}
+	return p
+}
+
+// suffer does a fault and undoes it. It reports whether the site has become whole again.
+func (s *site) suffer(f fault) bool {
+	time.Sleep(f.wait)
+	var repairs []func()
+	var ending sync.WaitGroup
+	if f.encoders != "" {
+		for _, e := range s.victims(f) {
+			repairs = append(repairs, s.harmEncoder(e, f.encoders, &ending))
+		}
+	}
+	o, from := s.origins[f.which], time.Now()
+	if f.origin != "" {
+		o.unwatched.Store(f.unwatched)
+		s.record.note("%s %s%s", o.name, f.origin, map[bool]string{true: ", and has no viewers"}[f.unwatched])
+		repairs = append(repairs, s.harmOrigin(f))
+	}
+	ending.Wait()
+	time.Sleep(f.lasts)
+	s.record.note("all is mended")
+	for _, repair := range slices.Backward(repairs) {
+		repair()
+	}
+	mended := time.Now()
+	ok := s.await("the origins are in step again", s.paired)
+	if f.origin == isolated || f.origin == unlinked {
+		s.record.split(from, time.Now())
+	}
+	o.unwatched.Store(false)
+	time.Sleep(time.Until(mended.Add(target * 5 / 4))) // until then, an encoder's health may be that of before the fault
+	ok = ok && s.await("every push arrives again", s.whole)
+	s.record.note("the site is whole: %v;%s", ok, s.onAir())
+	return ok
+}
+
+func (s *site) harmOrigin(f fault) (repair func()) {
+	o, from := s.origins[f.which], time.Now()
+	switch f.origin {
+	case frozen:
+		o.signal(syscall.SIGSTOP)
+		return func() { o.signal(syscall.SIGCONT); s.record.outage(o.name, from, time.Now()) }
+	case isolated:
+		return cutAll(append(slices.Clone(o.ways), s.origins[1-f.which].fromPeer))
+	case unlinked:
+		return cutAll([]*relay{s.origins[0].fromPeer, s.origins[1].fromPeer})
+	}
+	s.endOrigin(o, f.origin.signal())
+	return func() { s.startOrigin(o); s.record.outage(o.name, from, time.Now()) }
+}
+
+func (s *site) harmEncoder(e *encoder, h harm, ending *sync.WaitGroup) (repair func()) {
+	s.record.note("%v %s", e, h)
+	switch h {
+	case frozen:
+		e.signal(syscall.SIGSTOP)
+		return func() { e.signal(syscall.SIGCONT) }
+	case isolated:
+		var ways []*relay
+		for _, r := range e.ways {
+			ways = append(ways, r)
+		}
+		return cutAll(ways)
+	}
+	ending.Go(func() { // FFmpeg does not end while it waits for an origin, and a supervisor would not wait
+		kill := time.AfterFunc(target, func() { e.signal(syscall.SIGKILL) })
+		defer kill.Stop()
+		s.end(e.process, h.signal())
+	})
+	return func() { s.startEncoder(e) }
+}
+
+func (h harm) signal() syscall.Signal {
+	if h == terminated {
+		return syscall.SIGTERM
+	}
+	return syscall.SIGKILL
+}
+
+func cutAll(ways []*relay) (mend func()) {
+	var mends []func()
+	for _, r := range ways {
+		mends = append(mends, r.cut())
+	}
+	return func() {
+		for _, mend := range mends {
+			mend()
+		}
+	}
+}
+
+// victims returns the encoder of each channel that a fault harms: never the only one of the origin
+// that the fault leaves.
+func (s *site) victims(f fault) (victims []*encoder) {
+	for _, e := range s.encoders {
+		hit := (e.name == s.encoderOnAir(e.channel.name)) != f.standby
+		if f.origin != "" && !e.channel.both {
+			hit = e.ways[s.origins[f.which]] != nil
+		}
+		if hit && !slices.ContainsFunc(victims, func(v *encoder) bool { return v.channel.name == e.channel.name }) {
+			victims = append(victims, e)
+		}
+	}
+	return victims
+}
+
+func (s *site) encoderOnAir(channel string) string {
+	info, _ := s.stream(s.origins[0], channel)
+	if i := slices.IndexFunc(info.Encoders, func(e origin.EncoderInfo) bool { return e.OnAir }); i >= 0 {
+		return info.Encoders[i].Name
+	}
+	return "a"
+}
+
+// onAir says who leads each channel, with which encoder and why.
+func (s *site) onAir() (text string) {
+	for _, c := range s.plan.channels {
+		for _, o := range s.origins {
+			if info, _ := s.stream(o, c.name); info.Role == "leader" {
+				text += fmt.Sprintf(" %s leads %s@%s (%s)", o.name, c.name, s.encoderOnAir(c.name), info.OnAirWhy)
+			}
+		}
+	}
+	return text
+}

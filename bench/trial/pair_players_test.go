@@ -1,0 +1,150 @@
+package trial
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"weir/bench/chromium"
+)
+
+const hlsJS = "../../cmd/weir/demo/vendor/hls.min.js"
+
+// players watch each channel through the edge: hls.js, Chromium's own player and FFmpeg.
+type players struct {
+	*site
+	tab     context.Context // nil: there is no browser
+	ffmpegs []*process
+	count   int
+}
+
+// newPlayers starts the browser.
+func newPlayers(s *site) *players {
+	p := &players{site: s}
+	if s.plan.browser {
+		files := http.NewServeMux()
+		files.HandleFunc("/hls.js", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, hlsJS) })
+		files.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "pair.html") })
+		page := httptest.NewServer(files)
+		s.Cleanup(page.Close)
+		p.tab, _ = chromium.Open(s.TB, page.URL)
+	}
+	return p
+}
+
+// play returns when all show pictures.
+func (p *players) play() {
+	s := p.site
+	for _, c := range s.plan.channels {
+		url := s.edge + "/live/" + c.name + "/index.m3u8"
+		p.startFFmpeg("ffmpeg-"+c.name, url)
+		for _, engine := range []string{"hlsjs", "native"} {
+			if p.tab == nil {
+				break
+			}
+			// Chromium opens six connections to a host, so each player has a name of its own for the edge.
+			name := engine + "-" + c.name
+			call := fmt.Sprintf("play(%q, %q)", name, strings.Replace(url, "127.0.0.1", name+".localhost", 1))
+			if _, err := chromedp.Run(p.tab, chromedp.Evaluate[bool](call)); err != nil {
+				s.Fatal(err)
+			}
+			p.count++
+		}
+	}
+	s.await("all players play", func() (err error) {
+		p.collect()
+		s.record.add(func() {
+			playing := 0
+			for _, seen := range s.record.screens {
+				if len(seen) > 5 {
+					playing++
+				}
+			}
+			if playing < p.count {
+				err = fmt.Errorf("%d of %d do", playing, p.count)
+			}
+		})
+		return err
+	})
+}
+
+// startFFmpeg starts a player that decodes all it can get and ends at the first error. A picture
+// counts as shown a frame after the one before it, or else when it comes.
+func (p *players) startFFmpeg(name, url string) {
+	grey, out, err := os.Pipe()
+	if err != nil {
+		p.Fatal(err)
+	}
+	defer out.Close()
+	cmd := exec.Command("ffmpeg", "-nostdin", "-v", "error", "-xerror", "-threads", "1", "-analyzeduration", "500000", "-i", url,
+		"-map", "0:v:0", "-vf", readSquares+",settb=1/25,setpts=N", "-fps_mode", "passthrough", "-flush_packets", "1", "-f", "rawvideo", "pipe:1",
+		"-map", "0:a:0", "-af", "asetpts=N/SR/TB", "-f", "null", "-")
+	cmd.Stdout = out
+	p.ffmpegs = append(p.ffmpegs, p.start(name, cmd))
+	p.count++
+	go func() { // ends with the process
+		defer grey.Close()
+		var at time.Time
+		for buf := make([]byte, squares); ; {
+			if _, err := io.ReadFull(grey, buf); err != nil {
+				return
+			}
+			if at = at.Add(frame); time.Now().After(at) {
+				at = time.Now()
+			}
+			p.record.add(func() {
+				if p.record.over.IsZero() {
+					p.record.screens[name] = append(p.record.screens[name], sight{at, readPicture(buf)})
+				}
+			})
+		}
+	}()
+}
+
+// collect adds to the record what the page has seen since it was last asked.
+func (p *players) collect() {
+	if p.tab == nil {
+		return
+	}
+	type event struct {
+		Player  string
+		At      int64 // ms
+		Picture picture
+		Error   string
+		Fatal   bool
+	}
+	ctx, cancel := context.WithTimeout(p.tab, patience)
+	defer cancel()
+	events, err := chromedp.Run(ctx, chromedp.Evaluate[[]event]("events.splice(0)"))
+	if err != nil {
+		p.record.find(plays, "ask the page: %v", err)
+	}
+	r := p.record
+	for _, e := range events {
+		switch at := time.UnixMilli(e.At); {
+		case e.Fatal:
+			r.findAt(at, plays, "%s: %s", e.Player, e.Error)
+		case e.Error != "":
+			r.add(func() { r.timeline = append(r.timeline, finding{at, "", "    " + e.Player + ": " + e.Error}) })
+		default:
+			r.add(func() { r.screens[e.Player] = append(r.screens[e.Player], sight{at, e.Picture}) })
+		}
+	}
+}
+
+func (p *players) stop() {
+	p.record.add(func() { p.record.over = time.Now() })
+	p.collect()
+	for _, f := range p.ffmpegs {
+		p.end(f, syscall.SIGKILL)
+	}
+}

@@ -1,0 +1,172 @@
+package trial
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weir/bench/chromium"
+)
+
+var faultsFor = flag.Duration("faults", 0, "for how long a pair of origins suffers faults in the order of -seed; 0: each fault once")
+
+// Two origins, each channel from two encoders, and any of them is killed, stopped, frozen or cut
+// off. Viewers of the edge see one discontinuity where the encoder changes, and nothing else.
+func TestPairHidesEveryFault(t *testing.T) {
+	needPlayers(t)
+	t.Parallel()
+	if *faultsFor > 0 {
+		s := cmp.Or(*seed, uint64(time.Now().UnixNano()))
+		t.Logf("seed %d", s)
+		t.Run(fmt.Sprint("seed-", s), func(t *testing.T) {
+			if found := try(t, byChance(s, *faultsFor)); len(found) > 0 {
+				t.Errorf("broken: %q", found)
+			}
+		})
+		return
+	}
+	// A busy machine can hold up one process for so long that it is lost to the others, which is a
+	// second fault. That never gives a URL two contents; all else counts when it happens in three runs.
+	var found []rule
+	for i := 1; i <= 3 && !t.Failed(); i++ {
+		t.Run(fmt.Sprint("run-", i), func(t *testing.T) { found = try(t, eachFaultOnce()) })
+		if len(found) == 0 {
+			return
+		}
+		if slices.Contains(found, oneContentPerURL) {
+			break
+		}
+	}
+	t.Errorf("broken: %q", found)
+}
+
+// Two origins that know nothing of each other do not pass for a pair.
+func TestPairOfStrangersFailsTheTrial(t *testing.T) {
+	needPlayers(t)
+	t.Parallel()
+	p := plan{channels: []channelPlan{{"plain", segments, false}}, strangers: true, phase: 700 * time.Millisecond, browser: *faultsFor > 0,
+		faults: inTurn(fault{origin: killed, lasts: 4 * target})}
+	found := try(t, p)
+	for _, want := range []rule{oneContentPerNumber, sameAtTheEnd} {
+		if !slices.Contains(found, want) {
+			t.Errorf("no judge missed that %s; they found %q", want, found)
+		}
+	}
+}
+
+// try runs a trial and returns the rules that were broken. Its logs stay in artefacts.
+func try(t *testing.T, p plan) []rule {
+	logs, err := filepath.Abs(filepath.Join("artefacts", t.Name()))
+	if err == nil {
+		_ = os.RemoveAll(logs)
+		err = os.MkdirAll(logs, 0o755)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newSite(t, p, logs)
+	players := newPlayers(s)
+	audit := newAudit(s)
+	ctx, stop := context.WithCancel(t.Context())
+	var crew sync.WaitGroup
+	defer crew.Wait()
+	defer stop()
+	crew.Go(func() { s.record.feelPauses(ctx) })
+	crew.Go(func() { audit.run(ctx) })
+	players.play()
+	s.record.note("all play;%s", s.onAir())
+	for began := time.Now(); ; players.collect() {
+		if f, ok := p.faults(time.Since(began)); !ok || s.abandoned || !s.suffer(f) {
+			break
+		}
+	}
+	last := time.Now()
+	audit.compare()
+	time.Sleep(time.Until(last.Add(target))) // until players have reached the last fault
+	players.stop()
+	stop()
+	crew.Wait()
+	audit.recall()
+	return s.report(s.record.judge())
+}
+
+// report logs the trial with the first findings of each rule, keeps all of it and every playlist
+// in the folder of logs, and returns the rules that were broken.
+func (s *site) report(figures []string) (broken []rule) {
+	r := s.record
+	var all []finding
+	r.add(func() { all = slices.Concat(r.timeline, r.findings) })
+	slices.SortStableFunc(all, func(a, b finding) int { return a.at.Compare(b.at) })
+	var long, short strings.Builder
+	count := map[rule]int{}
+	for _, f := range all {
+		line := fmt.Sprintf("%s %s\n", r.clock(f.at), f.text)
+		if f.rule != "" {
+			line = fmt.Sprintf("%s BROKEN (%s): %s\n", r.clock(f.at), f.rule, f.text)
+			if count[f.rule]++; count[f.rule] == 1 {
+				broken = append(broken, f.rule)
+			}
+		}
+		long.WriteString(line)
+		if first, _, _ := strings.Cut(line, "\n"); count[f.rule] <= 3 && !strings.HasPrefix(f.text, " ") {
+			short.WriteString(first + "\n")
+		}
+	}
+	for _, b := range broken {
+		figures = append(figures, fmt.Sprintf("broken %d times: %s", count[b], b))
+	}
+	figures = append(figures, fmt.Sprintf("the machine paused %d times, for %v in all; logs are in %s",
+		len(r.pauses), r.paused(period{r.began, time.Now()}).Round(time.Millisecond), s.logs))
+	text := func(lines fmt.Stringer) string {
+		return fmt.Sprintf("%v\n%v%s\n", s.plan, lines, strings.Join(figures, "\n"))
+	}
+	s.Log(text(&short))
+	s.keep("trial.log", text(&long))
+	for _, of := range r.readers() {
+		var texts strings.Builder
+		for _, x := range r.versions(of) {
+			fmt.Fprintf(&texts, "---- %s\n%s", r.clock(x.to), x.text)
+		}
+		s.keep(strings.NewReplacer("/live/", "-", "/index.m3u8", "", "/", "-", " (", "-", ")", "").Replace(of.String())+".txt", texts.String())
+	}
+	return broken
+}
+
+func (s *site) keep(name, text string) {
+	if err := os.WriteFile(filepath.Join(s.logs, name), []byte(text), 0o644); err != nil {
+		s.Error(err)
+	}
+}
+
+func needLinux(t *testing.T) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux drops the packets of a socket")
+	}
+}
+
+// needPlayers skips the test where a player is missing. CI installs them all.
+func needPlayers(t *testing.T) {
+	t.Helper()
+	needLinux(t)
+	_, noFFmpeg := exec.LookPath("ffmpeg")
+	_, noChromium := exec.LookPath(chromium.Program())
+	_, noHLSJS := os.Stat(hlsJS)
+	switch err := cmp.Or(noFFmpeg, noChromium, noHLSJS); {
+	case err == nil:
+	case os.Getenv("CI") != "":
+		t.Fatalf("%v, and CI installs it", err)
+	default:
+		t.Skipf("%v (make deps player installs it)", err)
+	}
+}

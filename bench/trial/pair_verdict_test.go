@@ -1,0 +1,100 @@
+package trial
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/playlist"
+)
+
+// Each judge finds its own fault in a record that has no other, and lets pass what a split or a
+// pause of the machine explains.
+func TestPairJudgesCanFail(t *testing.T) {
+	began := time.Now()
+	at := func(seconds float64) time.Time { return began.Add(time.Duration(seconds * float64(time.Second))) }
+	var r *record
+	f := func(what string, happens func(), want ...rule) {
+		t.Helper()
+		r = newRecord(began)
+		r.over = at(20)
+		happens()
+		r.judge()
+		var got []rule
+		for _, found := range r.findings {
+			if !slices.Contains(got, found.rule) {
+				got = append(got, found.rule)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: broken %q, want %q\n%v", what, got, want, r.findings)
+		}
+	}
+	of := func(node string) reader { return reader{node: node, path: "/live/c/v/index.m3u8"} }
+	shows := func(node string, seconds float64, names ...string) {
+		text := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\n" + strings.Join(names, "\n#EXTINF:2,\n") + "\n"
+		m, err := playlist.ParseMedia([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.readings[of(node)] = append(r.readings[of(node)], reading{period: period{at(seconds), at(seconds)}, ready: true, media: m})
+	}
+	split := func() { r.split(at(1), at(5)) }
+
+	f("the same bytes", func() { r.holds("origin1", "/a", []byte{1}); r.holds(edgeName, "/a", []byte{1}) })
+	f("other bytes", func() { split(); r.holds("origin1", "/a", []byte{1}); r.holds(edgeName, "/a", []byte{2}) }, oneContentPerURL)
+
+	f("two names", func() { shows("origin1", 2, "a"); shows("origin2", 2, "b") }, oneContentPerNumber)
+	f("two names in a split", func() { split(); shows("origin1", 2, "a"); shows("origin2", 2, "b") })
+	f("a split changes the past", func() { split(); shows("origin1", 0, "a"); shows("origin2", 2, "b") }, oneContentPerNumber)
+	f("an edge changes origins in a split", func() { split(); shows(edgeName, 2, "a"); shows(edgeName, 3, "b") })
+	f("an origin takes back what it listed", func() { split(); shows("origin1", 2, "a"); shows("origin1", 3, "b") }, rulebook)
+	f("an edge goes back in a split", func() { split(); shows(edgeName, 2, "a", "b"); shows(edgeName, 3, "a") }, rulebook)
+
+	f("less", func() { shows("origin1", 2, "a", "b"); shows("origin2", 2.1, "a") }, neverLess)
+	f("less within the wait", func() { shows("origin1", 2, "a", "b"); shows("origin2", 2.04, "a") })
+	f("less in a split", func() { split(); shows("origin1", 2, "a", "b"); shows("origin2", 3, "a") })
+
+	lacks := func() { r.misses = []miss{{period{at(2), at(2)}, "origin1", "/a", errors.New("404")}} }
+	f("a listed file is missing", lacks, answers)
+	f("an origin is down", func() { lacks(); r.outage("origin1", at(1), at(3)) })
+
+	sees := func(seconds, taken float64) {
+		r.screens["p"] = append(r.screens["p"], sight{at(seconds), picture(taken*25) << 8})
+	}
+	f("a short stall", func() { sees(17, 10); sees(18.9, 11) })
+	f("a long stall", func() { sees(17, 10); sees(19.1, 11) }, noStall)
+	f("a stall to the end", func() { sees(17, 10) }, noStall)
+	f("a pause of the machine", func() { sees(17, 10); sees(19.1, 11); r.pauses = []period{{at(16), at(16.5)}} })
+	f("a player goes back", func() { sees(18, 10); sees(19, 7) }, noRepeat)
+
+	// join follows a segment that ends with the timestamp and the picture of 10 s, from FFmpeg 1.
+	join := func(timestamp time.Duration, taken float64, encoder picture, marks uint64, split bool) func() {
+		return func() {
+			r.judgeJoin(of(edgeName), entry{Segment: &playlist.Segment{}}, entry{Segment: &playlist.Segment{}, timeline: marks},
+				&reel{tracks: map[uint32]stretch{1: {to: 10 * time.Second}}, pictures: []picture{249<<8 | 1}},
+				&reel{tracks: map[uint32]stretch{1: {from: timestamp}}, pictures: []picture{picture(taken*25)<<8 | encoder}}, split)
+		}
+	}
+	f("the next segment", join(10*time.Second, 10, 1, 0, false))
+	f("a change of encoder", join(0, 8, 2, 1, false))
+	f("timestamps go back", join(9*time.Second, 10, 1, 0, true), timeGoesOn)
+	f("a change without a mark", join(10*time.Second, 10, 2, 0, true), oneDiscontinuity)
+	f("a change with two marks", join(0, 10, 2, 2, false), oneDiscontinuity)
+	f("a mark without a change", join(0, 10, 1, 1, false), oneDiscontinuity)
+	f("a split heals", join(0, 10, 1, 1, true))
+	f("more than a segment again", join(0, 7.9, 2, 1, true), noRepeat)
+}
+
+// Only a new leader may publish a part under another name than was hinted at.
+func TestPairMayChangeAHintByItsEpochAlone(t *testing.T) {
+	for name, want := range map[string]bool{"new-7.p2.m4s": true, "old-7.p3.m4s": false} {
+		said := fmt.Sprintf("LL-07: part 2 of segment 7 is %s, and old-7.p2.m4s was hinted at", name)
+		if got := excused(reader{node: "origin1"}, said, nil); got != want {
+			t.Errorf("%s: excused is %v", said, got)
+		}
+	}
+}
