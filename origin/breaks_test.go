@@ -159,8 +159,8 @@ func TestMarksArePassedOnAsTheyCame(t *testing.T) {
 // Segments are divided where they are too long, and gathered where they are short: a break is
 // where it was all the same.
 func TestBreaksSurviveDividingAndGathering(t *testing.T) {
-	dir := ffmpeg(t, append(source(36), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "four%d.ts", "index.m3u8")...)
-	short := ffmpeg(t, append(source(36), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "two%d.ts", "index.m3u8")...)
+	dir := ffmpeg(t, append(lavfi(36), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "four%d.ts", "index.m3u8")...)
+	short := ffmpeg(t, append(lavfi(36), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "two%d.ts", "index.m3u8")...)
 	f := func(name, dir string, seconds, target int, o Channel, marks map[int]string, want, at string) {
 		t.Run(name, func(t *testing.T) {
 			o.Window, o.AdMarkers = time.Minute, AdBoth

@@ -15,7 +15,7 @@ import (
 // are told other delays, and an origin may hear of a stream long after it began: captions are
 // shown at the picture that they are for all the same.
 func TestCaptionsAreInTimeWhateverBeginsFirst(t *testing.T) {
-	film := filepath.Join(ffmpeg(t, append(source(9), "film.mp4")...), "film.mp4")
+	film := filepath.Join(ffmpeg(t, append(lavfi(9), "film.mp4")...), "film.mp4")
 	subs := filepath.Join(t.TempDir(), "subs.srt")
 	if err := os.WriteFile(subs, []byte(srt), 0o600); err != nil {
 		t.Fatal(err)
@@ -59,7 +59,7 @@ func TestCaptionsAreInTimeWhateverBeginsFirst(t *testing.T) {
 // The operator is told, with the option that has it write the true times: then captions, which
 // have no map there, are in time with pictures and sound.
 func TestFragmentsThatBeginLaterAreToldOf(t *testing.T) {
-	film := filepath.Join(ffmpeg(t, append(source(3), "film.mp4")...), "film.mp4")
+	film := filepath.Join(ffmpeg(t, append(lavfi(3), "film.mp4")...), "film.mp4")
 	f := func(late, start time.Duration, option ...string) {
 		t.Helper()
 		dir := ffmpeg(t, append(append([]string{"-itsoffset", "0.6", "-i", film, "-i", film, "-map", "0:v", "-map", "1:a", "-c", "copy"}, option...),

@@ -114,7 +114,7 @@ func TestFFmpegsCaptionsAreInTime(t *testing.T) {
 // that we do not know are published as they are, and so are those for which nothing tells:
 // but only when there was time for something to.
 func TestCaptionsOfOthersStayAsTheyAre(t *testing.T) {
-	dir := ffmpeg(t, append(source(4), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	dir := ffmpeg(t, append(lavfi(4), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	media := read(t, dir, "x0.ts")
 	unmapped := "WEBVTT\r\n\r\n01:00:01.250 --> 01:00:03.000\r\none\r\n"
 	mapped := "WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:900000,LOCAL:00:00:00.000\n\n00:01.000 --> 00:03.000\none\n"

@@ -15,6 +15,7 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/media"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
@@ -28,13 +29,16 @@ import (
 // publication; files that no playlist lists go to its streams, which publish them there too.
 // Neither calls the channel.
 type channel struct {
-	name    string
-	log     *slog.Logger
-	env     *environment
-	by      string       // name of the publisher that created it
-	nextDue atomic.Int64 // unix nanoseconds at which tick has something to do
+	name     string
+	log      *slog.Logger
+	env      *environment
+	by       string       // name of the publisher that created it
+	nextDue  atomic.Int64 // unix nanoseconds at which tick has something to do
+	switched atomic.Bool  // it has a switcher
+	role     *role        // nil: the origin is alone
 
-	mu           sync.Mutex // guards the fields below and what they refer to
+	mu           *channelLock // guards the fields below and what they refer to
+	switcher     *switcher    // nil: one encoder pushes to the channel itself
 	pub          *publication
 	streams      *streams
 	texts        uploads.Texts // pushed playlists, for encoders that fetch them back
@@ -47,6 +51,21 @@ type channel struct {
 	described       described        // what the multivariant playlist was built from
 	warnings        []advice.Warning // about the encoder's settings
 	examinedAt      time.Time
+}
+
+// A channelLock is the lock of a channel and of its hidden channels. What these publish under it is passed on to the
+// channel before it is unlocked.
+type channelLock struct {
+	sync.Mutex
+	beforeUnlock func() // nil: there is nothing to pass on
+}
+
+// Unlock implements [sync.Locker].
+func (l *channelLock) Unlock() {
+	if l.beforeUnlock != nil {
+		l.beforeUnlock()
+	}
+	l.Mutex.Unlock()
 }
 
 // open begins an upload and returns its generation; ok is false where too many are under way.
@@ -123,7 +142,7 @@ func (c *channel) stored(u *media.Upload) result {
 		c.pub.store.Retain(u) // the store's reference, beside the feed's
 	}
 	u.Unstored = false
-	if c.pub.closed || c.pub.State() != StateLive {
+	if !c.pub.takes() {
 		c.pub.store.Release(u)
 		return resultStale
 	}
@@ -164,9 +183,25 @@ func (c *channel) stored(u *media.Upload) result {
 func (c *channel) tick(now time.Time, short bool) (over bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if ro := c.role; ro != nil && !ro.handsOverBy.IsZero() && now.After(ro.handsOverBy) {
+		c.lead(pair.Elected, now) // the peer did not take over
+	}
+	if c.switcher != nil {
+		if c.tickSources(now, short); now.UnixNano() < c.nextDue.Load() {
+			return false
+		}
+		c.reviewEncoders(now)
+	}
+	return c.maintain(now, short)
+}
+
+// maintain is tick for a channel whose lock is held, and whose time has come.
+func (c *channel) maintain(now time.Time, short bool) (over bool) {
 	retire := func(u *media.Upload) { c.pub.store.ReleaseUnlisted(u, c.pub.renditions.inUse) }
 	for _, r := range c.pub.renditions {
-		c.pub.advance(r, r.in.Ready(now, c.pub.store), now)
+		if !c.pub.spliced {
+			c.pub.advance(r, r.in.Ready(now, c.pub.store), now)
+		}
 		r.release(now, short || c.pub.store.MemoryLow(), c.pub.recorder != nil, retire)
 	}
 	c.streams.tick(now)
@@ -176,11 +211,19 @@ func (c *channel) tick(now time.Time, short bool) (over bool) {
 	if short && c.pub.recorder != nil {
 		c.pub.recorder.Yield()
 	}
-	c.pub.dropDeadRenditions(now)
-	c.pub.warnIfSilent(now)
-	c.logStartupProblem(now)
-	c.examine(now)
 	c.countUnused(c.pub.store.Sweep(now, c.pub.renditions.users(), c.pub.renditions.needs))
+	if !c.role.publishes() { // the leader decides, but for deleting what this origin no longer needs
+		c.settle(now)
+		return c.role.superseded || (c.pub.view.Withdrawn() || c.pub.first.IsZero() && c.pub.finished(now, short)) && c.isEmpty()
+	}
+	c.pub.dropDeadRenditions(now)
+	if !c.pub.hidden {
+		c.pub.warnIfSilent(now)
+	}
+	if !c.pub.spliced {
+		c.logStartupProblem(now)
+		c.examine(now)
+	}
 	c.pub.expireRanges()
 	c.settle(now)
 	return c.windDown(now, short)
@@ -197,7 +240,9 @@ func (c *channel) settleChanges(now time.Time) {
 // which tick has to run next.
 func (c *channel) settle(now time.Time) {
 	c.pub.changed = false
-	c.refreshMulti(now)
+	if c.role.leads() {
+		c.refreshMulti(now)
+	}
 	c.env.metrics.Renditions.WithLabelValues(c.name).Set(float64(c.pub.renditions.alive()))
 	if c.pub.renditions.stopped() { // ended or removed: no alert on a channel that stands still
 		c.env.metrics.LastPublish.DeleteLabelValues(c.name)
@@ -262,10 +307,18 @@ func (c *channel) windDown(now time.Time, short bool) bool {
 		c.log.Info("channel is withdrawn: its playlists are 410, its media are kept until their retention is over", "state", c.pub.State().String(),
 			"last_push", now.Sub(c.pub.lastPush).Round(time.Second))
 	}
+	return c.isEmpty()
+}
+
+// isEmpty reports whether a withdrawn channel has nothing left.
+func (c *channel) isEmpty() bool {
 	for _, r := range c.pub.renditions {
 		if _, indexed := r.index.First(); indexed || len(r.delisted) > 0 {
 			return false
 		}
+	}
+	if c.switcher != nil && slices.ContainsFunc(c.switcher.sources, func(s *source) bool { return s.in.pub.store.Uploading > 0 }) {
+		return false
 	}
 	return c.pub.State() != StateLive || c.pub.store.Uploading == 0 // an upload under way may bring the channel back
 }
@@ -274,9 +327,19 @@ func (c *channel) windDown(now time.Time, short bool) bool {
 func (c *channel) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.release()
+}
+
+// release is close for a channel whose lock is held.
+func (c *channel) release() {
 	c.pub.closed = true
+	c.dropSources(func(*source) bool { return true })
+	if c.role != nil {
+		c.pub.gate.Drop()
+	}
 	c.streams.close()
 	for _, r := range c.pub.renditions {
+		c.pub.dropOpen(r)
 		if f := r.feed; f != nil {
 			for len(f.queue) > 0 {
 				f.dropFirst()
@@ -307,6 +370,7 @@ func (c *channel) close() {
 	clear(c.pub.store.ByPath)
 	c.pub.store.ReplacedInits = nil
 	c.texts.Clear()
+	c.pub.gate.Touch() // a session ends
 	c.env.metrics.Forget(c.name)
 }
 

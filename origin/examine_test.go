@@ -18,8 +18,8 @@ func TestWhatFFmpegGetsWrongIsToldOnce(t *testing.T) {
 	}
 	mp4 := hevc("-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_type", "fmp4", "-hls_segment_filename", "x%d.m4s", "index.m3u8")
 	ts := hevc("-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")
-	good := ffmpeg(t, append(source(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
-	split := ffmpeg(t, append(source(8), "-g", "75", "-keyint_min", "75", "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_flags", "split_by_time", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	good := ffmpeg(t, append(lavfi(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	split := ffmpeg(t, append(lavfi(8), "-g", "75", "-keyint_min", "75", "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_flags", "split_by_time", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	underClock(t, Options{Defaults: Channel{Window: 6 * time.Second}}, func(r *rig) {
 		r.put("a/init.mp4", read(t, mp4, "init.mp4"))
 		for i := range 2 {

@@ -321,10 +321,12 @@ func (f *feed) hasPending() bool {
 	return f != nil && (len(f.queue) > 1 || len(f.queue) == 1 && f.open == nil && len(f.queue[0].chunks) > 0)
 }
 
-// closeFeed closes a rendition's open segment, if a feed has one.
+// closeFeed closes a rendition's open segment, if it has one.
 func (pub *publication) closeFeed(r *rendition, now time.Time) {
 	if r.feed != nil {
 		pub.closeSegment(r.feed, now)
+	} else {
+		pub.closeOpen(r, now)
 	}
 }
 

@@ -64,8 +64,8 @@ func (r *rig) framesOf(name string) *playlist.Media {
 // A viewer drags the time bar of a live channel and sees one picture a segment, fetched by
 // byte range from the very files that are played, in MPEG-TS and in fragmented MP4.
 func TestIFramePlaylistsShowOnePictureASegment(t *testing.T) {
-	ts := ffmpeg(t, append(source(12), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
-	mp4 := ffmpeg(t, append(source(12), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_type", "fmp4", "-hls_segment_filename", "x%d.m4s", "index.m3u8")...)
+	ts := ffmpeg(t, append(lavfi(12), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	mp4 := ffmpeg(t, append(lavfi(12), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_type", "fmp4", "-hls_segment_filename", "x%d.m4s", "index.m3u8")...)
 	f := func(ext, dir, section string, version int) {
 		underClock(t, Options{}, func(r *rig) {
 			words := []string(nil)
@@ -172,8 +172,8 @@ func TestAPictureShowsTheBeginningOfItsSegment(t *testing.T) {
 // without a key frame and a discontinuity, no number changes its meaning, and what has no
 // picture is a gap.
 func TestIFramePlaylistsKeepTheirNumbers(t *testing.T) {
-	dir := ffmpeg(t, append(source(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
-	other := ffmpeg(t, append(source(4), "-s", "160x90", "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	dir := ffmpeg(t, append(lavfi(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	other := ffmpeg(t, append(lavfi(4), "-s", "160x90", "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	media := []string{read(t, dir, "x0.ts"), read(t, dir, "x1.ts"), read(t, dir, "x2.ts"), read(t, dir, "x3.ts")}
 	underClock(t, Options{Defaults: Channel{Window: 6 * time.Second}}, func(r *rig) {
 		if a := r.get("/live/c/main/iframes.m3u8"); a.status != 404 {

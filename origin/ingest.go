@@ -14,14 +14,17 @@ import (
 	"weir/origin/internal/advice"
 	"weir/origin/internal/coding"
 	"weir/origin/internal/dash"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/publishers"
 	"weir/origin/internal/response"
+	"weir/origin/internal/sequence"
 )
 
 // A receiver handles the requests of encoders.
 type receiver struct {
 	*registry
+	command    func(pair.Command) (pair.Result, error) // has a channel's leader execute it
 	accounts   publishers.Accounts
 	publishers publishers.Keyring
 	empty      advice.EmptyPlaylists
@@ -72,6 +75,9 @@ func (o *Origin) LastPublished(channel, path string) (at time.Time) {
 		defer c.mu.Unlock()
 		if r := c.pub.byPath[path]; r != nil {
 			at = r.last
+		}
+		if s := c.switcher.source(""); s != nil && s.in.pub.byPath[path] != nil {
+			at = sequence.Later(at, s.in.pub.byPath[path].last)
 		}
 	}
 	return at
@@ -142,7 +148,7 @@ func (rcv *receiver) checkUpload(t target, req *web.Request) error {
 	if err := rcv.accounts.May(t.upload(), time.Now()); err != nil {
 		return err
 	}
-	if c != nil && !paths.IsPlaylist(t.path) && !paths.IsMPD(t.path) {
+	if c = rcv.received(t); c != nil && !paths.IsPlaylist(t.path) && !paths.IsMPD(t.path) {
 		if c.pub.store.Exceeds(n) {
 			return c.pub.overBudget(t)
 		}
@@ -167,9 +173,8 @@ func (rcv *receiver) ingest(ctx context.Context, t target, req *web.Request, err
 	case http.MethodDelete:
 		if req.Header.Get(web.MediaEnd) != "?1" {
 			rcv.delete(t)
-		} else if c := rcv.channel(t.channel); c != nil {
-			end, _ := time.Parse(time.RFC3339Nano, req.Header.Get(web.MediaDate)) // without one nothing ends
-			c.applyEnd(end, time.Now())
+		} else if err := rcv.endEvent(t, req); err != nil {
+			return nil, err
 		}
 	default:
 		if err := rcv.push(ctx, t, req); err != nil {
@@ -177,6 +182,19 @@ func (rcv *receiver) ingest(ctx context.Context, t target, req *web.Request, err
 		}
 	}
 	return web.NewResponse(http.StatusOK, nil, "Cache-Control", "no-store"), nil
+}
+
+// endEvent handles a DELETE with the field Media-End.
+func (rcv *receiver) endEvent(t target, req *web.Request) error {
+	end, _ := time.Parse(time.RFC3339Nano, req.Header.Get(web.MediaDate)) // without one nothing ends
+	if in := rcv.received(t); in != nil {
+		in.applyEnd(end, time.Now())
+	}
+	if c := rcv.channel(t.channel); c == nil || !c.switched.Load() {
+		return nil
+	}
+	_, err := rcv.command(pair.Command{Verb: pair.Finish, Channel: t.channel, At: end})
+	return err
 }
 
 // push handles one upload.
@@ -192,7 +210,7 @@ func (rcv *receiver) push(ctx context.Context, t target, req *web.Request) error
 	if paths.IsPlaylist(t.path) {
 		return rcv.pushPlaylist(ctx, t, req)
 	}
-	c, err := rcv.create(t)
+	c, err := rcv.receiving(t)
 	if err != nil {
 		return err
 	}
@@ -211,6 +229,21 @@ func (rcv *receiver) push(ctx context.Context, t target, req *web.Request) error
 	return nil
 }
 
+// receiving returns the channel that takes in t's uploads, and creates it if there is none.
+func (rcv *receiver) receiving(t target) (*channel, error) {
+	c, err := rcv.create(t)
+	if err != nil {
+		return nil, err
+	}
+	return rcv.intake(c, t, true)
+}
+
+// received is receiving, but returns nil where there is none.
+func (rcv *receiver) received(t target) *channel {
+	c, _ := rcv.intake(rcv.channel(t.channel), t, false) // only creating one fails
+	return c
+}
+
 // pushPlaylist handles a pushed playlist. Only a valid one that lists something creates a channel.
 func (rcv *receiver) pushPlaylist(ctx context.Context, t target, req *web.Request) error {
 	text, err := rcv.receivePlaylist(ctx, t, req)
@@ -218,7 +251,7 @@ func (rcv *receiver) pushPlaylist(ctx context.Context, t target, req *web.Reques
 		return err
 	}
 	now := time.Now()
-	x, err := parsePushed(t.channel, t.path, text, now)
+	x, err := parsePushed(t.pushedTo(), t.path, text, now)
 	if err != nil {
 		return err
 	}
@@ -226,7 +259,7 @@ func (rcv *receiver) pushPlaylist(ctx context.Context, t target, req *web.Reques
 		readEncoderFields(req.Header, x.media)
 	}
 	if x != (parsedPlaylist{}) {
-		c, err := rcv.create(t)
+		c, err := rcv.receiving(t)
 		if err != nil {
 			return err
 		}
@@ -254,7 +287,7 @@ func (rcv *receiver) count(r result) { rcv.metrics.Uploads.WithLabelValues(strin
 
 // readBack returns a pushed file to its encoder: FFmpeg's append_list fetches its own playlist.
 func (rcv *receiver) readBack(t target, req *web.Request) (*web.Response, error) {
-	if c := rcv.channel(t.channel); c != nil {
+	if c := rcv.received(t); c != nil {
 		if body, kind := c.pushedFile(t.path); body != nil {
 			return web.Select(req, web.NewResponse(http.StatusOK, body, "Content-Type", kind, "Cache-Control", "no-store")), nil
 		}
@@ -337,6 +370,7 @@ type target struct {
 	key       string // the publisher key in the path, "" without
 	keyed     bool   // the path has the form /ingest/k/{key}/...
 	channel   string
+	source    string // the encoder's name, behind the @; "": none
 	path      string // inside the channel, without a leading slash
 	publisher string // name of the publisher, once that is known
 	limits    Limits // of the publisher
@@ -363,7 +397,7 @@ func parseTarget(p string) (target, error) {
 		return t, errPath
 	}
 	in, err := splitChannel(rest)
-	t.channel, t.path = in.channel, in.path
+	t.channel, t.source, t.path = in.channel, in.source, in.path
 	return t, err
 }
 
@@ -376,14 +410,20 @@ func parseLocal(p string) (target, error) {
 	return splitChannel(rest)
 }
 
-// splitChannel parses {channel}/{file}.
+// pushedTo returns the channel as the encoder's URL names it.
+func (t *target) pushedTo() string { return strings.TrimSuffix(t.channel+"@"+t.source, "@") }
+
+// splitChannel parses {channel}/{file} and {channel}@{encoder}/{file}.
 func splitChannel(rest string) (t target, err error) {
-	t.channel, t.path, _ = strings.Cut(rest, "/")
-	switch {
+	name, file, _ := strings.Cut(rest, "/")
+	channel, source, named := strings.Cut(name, "@")
+	switch t.channel, t.source, t.path = channel, source, file; {
 	case !paths.ValidChannel(t.channel):
 		bad := t.channel
 		t.channel = ""
 		return t, errors.New("channel " + response.Quote(bad) + ": a name is a-z, 0-9, - and _, at most 64 of them, and begins with a letter or digit")
+	case named && !paths.ValidEncoder(source):
+		return t, errors.New("channel " + channel + ": encoder " + response.Quote(source) + ": a name is a-z, 0-9, - and _, at most 16 of them, and begins with a letter or digit")
 	case len(t.path) > paths.MaxLength:
 		return t, errors.New("the path is longer than 512 bytes")
 	case !paths.Clean(t.path):
@@ -418,7 +458,7 @@ func (rcv *receiver) pushMPD(ctx context.Context, t target, req *web.Request) er
 	if err != nil {
 		return err
 	}
-	m, err := dash.Parse(t.channel, t.path, text)
+	m, err := dash.Parse(t.pushedTo(), t.path, text)
 	if err != nil {
 		return response.Errorf(http.StatusBadRequest, response.BadPlaylist, "channel %s: %s: %w", t.channel, t.path, err)
 	}
@@ -426,7 +466,7 @@ func (rcv *receiver) pushMPD(ctx context.Context, t target, req *web.Request) er
 		rcv.count(resultIgnored)
 		return nil
 	}
-	c, err := rcv.create(t)
+	c, err := rcv.receiving(t)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 // Two segments in a row may have one name, as with -strftime 1 and %s: neither is lost, and
 // nothing begins anew.
 func TestTwoSegmentsInARowMayHaveOneName(t *testing.T) {
-	clip := ffmpeg(t, append(source(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	clip := ffmpeg(t, append(lavfi(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	f := func(what string, push func(r *rig, name func(i int) string, body func(i int) string)) {
 		t.Helper()
 		underClock(t, Options{}, func(r *rig) {

@@ -13,6 +13,7 @@ import (
 	"weir/origin/internal/advice"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -69,28 +70,23 @@ const (
 // The playlists can be fetched for another hour, 10 minutes where memory is short. After that they
 // are 410, the media go when their Availability Duration is over, and only the name remains, to
 // which uploads are still refused.
-func (o *Origin) End(name string) error { return o.operate(name, (*channel).end, "channel ended") }
+func (o *Origin) End(name string) error { return o.do(pair.End, name) }
 
 // Resume accepts uploads to an ended channel again. They make a new stream: a new window after a
 // discontinuity, whose numbers and dates continue. Resuming a live channel is no error; a removed
 // one is [ErrRemoved].
-func (o *Origin) Resume(name string) error {
-	if o.reopen(name) {
-		return nil
-	}
-	return o.operate(name, (*channel).resume, "channel resumed")
-}
+func (o *Origin) Resume(name string) error { return o.do(pair.Resume, name) }
 
 // Remove takes a channel from its viewers: its playlists are 410 at once, and media that were
 // listed stay for their Availability Duration or the retention, whichever is longer ("segments
 // remain available for at least the playlist duration", HLSbis 6.2.2). Until then uploads are
 // refused with 410; then the channel is gone, and its name free. Removing a removed channel is no
 // error.
-func (o *Origin) Remove(name string) error {
-	if o.reopen(name) {
-		return nil
-	}
-	return o.operate(name, (*channel).remove, "channel removed")
+func (o *Origin) Remove(name string) error { return o.do(pair.Remove, name) }
+
+func (o *Origin) do(verb pair.Verb, name string) error {
+	_, err := o.command(pair.Command{Verb: verb, Channel: name})
+	return err
 }
 
 // Stream returns what is published on one channel; [ErrNoChannel] where there is none.
@@ -116,6 +112,13 @@ func (c *channel) end(now time.Time) (changed bool, err error) {
 		return false, c.pub.errRemoved()
 	case c.pub.State() == StateEnded:
 		return false, nil
+	}
+	if c.pub.spliced {
+		if sp := c.switcher.onAir; sp != nil {
+			_, _ = sp.from.in.end(now) // it is live, like every source
+			c.flow(now)
+		}
+		c.dropSources(func(*source) bool { return true })
 	}
 	for _, r := range c.pub.renditions {
 		r.beginBatch()
@@ -171,6 +174,7 @@ func (c *channel) remove(now time.Time) (changed bool, err error) {
 		r.discardHeld(c.pub.store)
 	}
 	c.texts.Clear()
+	c.dropSources(func(*source) bool { return true })
 	c.withdraw(now)
 	for _, r := range c.pub.renditions {
 		r.endBatch()
@@ -298,10 +302,29 @@ func (c *channel) info() StreamInfo {
 			First: r.next - uint64(len(r.log)-r.from), Last: r.next - 1,
 			Gaps: r.gapCount, Discontinuity: r.timeline,
 			Bandwidth: peak, Average: average, Parts: len(r.parts), Ends: r.ends(),
-			Pending: r.in.Pending(), Waiting: r.live.Waiting(), LastPublished: r.last, Dead: r.gone,
+			Pending: c.pending(r), Waiting: r.live.Waiting(), LastPublished: r.last, Dead: r.gone,
 		})
 	}
+	if sw := c.switcher; sw != nil {
+		s.Encoders, s.OnAirWhy, s.Pinned = c.encoderInfos(time.Now()), c.pub.air.Why, c.pub.air.Pinned
+		if s.OnAirWhy != "" {
+			s.OnAirAt = sw.since
+		}
+	}
+	if c.role != nil {
+		if s.Role = "follower"; c.role.leading {
+			s.Role = "leader"
+		}
+	}
 	return s
+}
+
+// pending returns how many segments of a rendition the encoder on air has listed that are not published yet.
+func (c *channel) pending(r *rendition) int {
+	if sw := c.switcher; sw != nil && sw.onAir != nil {
+		r = cmp.Or(sw.onAir.from.in.pub.renditions.named(r.name), r)
+	}
+	return r.in.Pending()
 }
 
 // ends returns the date up to which the rendition is published; zero: nothing is.

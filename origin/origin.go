@@ -44,7 +44,9 @@ import (
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/metrics"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/preamble"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
@@ -133,12 +135,15 @@ type Channel struct {
 // environment is what all channels of an origin share.
 type environment struct {
 	metrics       *metrics.Set
-	faults        faultlog.Log // rate-limited log lines about refused requests and faults of encoders
-	slab          *spool.Slab  // buffers of uploads
-	seed          maphash.Seed // of the hashes that identify repeated chunks
-	full          func() bool  // reports whether Options.Memory is used up
-	unstoredBytes atomic.Int64 // bytes of incomplete chunk headers, which are not in the slab yet
-	shuttingDown  atomic.Bool  // the process exits: endless request bodies are ended at their next chunk
+	faults        *faultlog.Log // rate-limited log lines about refused requests and faults of encoders
+	slab          *spool.Slab   // buffers of uploads
+	seed          maphash.Seed  // of the hashes that identify repeated chunks
+	full          func() bool   // reports whether Options.Memory is used up
+	unstoredBytes *atomic.Int64 // bytes of incomplete chunk headers, which are not in the slab yet
+	shuttingDown  *atomic.Bool  // the process exits: endless request bodies are ended at their next chunk
+	preambles     *preamble.Store
+	config        func(channel string) Channel // as it is in force, for the keys that apply to running channels
+	newEpoch      func(now time.Time) string
 }
 
 // An Origin receives pushed streams and serves them to viewers.
@@ -146,6 +151,8 @@ type Origin struct {
 	*registry
 	receiver receiver
 	assets   *vod.Library // nil: memory only
+
+	diskFailed atomic.Pointer[time.Time] // when the store was last seen to fail; only in a pair
 }
 
 // New returns an Origin. It starts nothing.
@@ -162,6 +169,9 @@ func New(opts Options) (*Origin, error) {
 	if opts.MaxChannels < 0 || opts.MaxUpload < 0 || opts.Memory < 0 {
 		return nil, errors.New("origin.Options: MaxChannels, MaxUpload and Memory must not be negative")
 	}
+	if opts.Peer != nil && opts.Peer.Client == nil {
+		return nil, errors.New("origin.Options: Peer needs a Client")
+	}
 	if opts.Slab == nil {
 		opts.Slab = spool.NewSlab(spool.SlabOptions{})
 	}
@@ -169,8 +179,11 @@ func New(opts Options) (*Origin, error) {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	o := &Origin{registry: &registry{opts: opts}}
-	o.receiver.registry = o.registry
-	o.slab, o.seed, o.full = opts.Slab, maphash.MakeSeed(), o.memoryFull
+	o.receiver.registry, o.receiver.command = o.registry, o.command
+	o.environment = environment{
+		faults: &faultlog.Log{}, slab: opts.Slab, seed: maphash.MakeSeed(), full: o.memoryFull, unstoredBytes: &atomic.Int64{}, shuttingDown: &atomic.Bool{},
+		preambles: preamble.NewStore(opts.MaxChannels), config: o.channelConfig, newEpoch: o.epoch,
+	}
 	if err := o.Configure(opts.Defaults, opts.Channels); err != nil {
 		return nil, fmt.Errorf("origin.Options: %w", err)
 	}
@@ -187,11 +200,14 @@ func New(opts Options) (*Origin, error) {
 	if o.pasts, err = dvr.NewCache(dvr.Options{Bytes: opts.Memory / 32, Renderings: o.metrics.Live.Renderings, Segments: o.metrics.PastSegments}); err != nil {
 		return nil, err
 	}
-	o.lost = map[string]bool{}
+	o.lost, o.gone = map[string]bool{}, map[string]pair.Standing{}
 	if opts.Store != nil {
 		if err := o.openStore(); err != nil {
 			return nil, err
 		}
+	}
+	if m := pair.NewMetrics(opts.Registerer); opts.Peer != nil {
+		o.pairUp(m)
 	}
 	return o, nil
 }
@@ -206,7 +222,11 @@ func (o *Origin) view(ctx context.Context, req *web.Request) (*web.Response, err
 		o.metrics.Answered(response.Other, http.StatusNoContent)
 		return response.Preflight(req, access.PullKeyHeader), nil
 	}
-	kind, resp, err := o.answer(ctx, req)
+	answer := o.answer
+	if o.link != nil {
+		answer = o.answerInPair
+	}
+	kind, resp, err := answer(ctx, req)
 	status := web.StatusOf(err)
 	if err == nil {
 		status = resp.Status
@@ -261,6 +281,11 @@ func (c Channel) check() error {
 	case len(c.Renditions) > uploads.MaxRenditions:
 		return fmt.Errorf("Renditions: %d of them, at most %d can be published", len(c.Renditions), uploads.MaxRenditions)
 	}
+	for _, name := range c.Encoders {
+		if !paths.ValidEncoder(name) {
+			return fmt.Errorf("Encoders: %s is no name of one", response.Quote(name))
+		}
+	}
 	for _, name := range c.Renditions {
 		if !paths.ValidRendition(name) {
 			return fmt.Errorf("Renditions: %s is no name of one", response.Quote(name))
@@ -277,6 +302,11 @@ const tickEvery = 50 * time.Millisecond
 // a few seconds at most. An Origin without Run serves, but frees no media and, with a Store,
 // publishes hardly anything: segment numbers are reserved on disk first.
 func (o *Origin) Run(ctx context.Context) error {
+	if o.link != nil {
+		linked := make(chan struct{})
+		go func() { defer close(linked); o.link.Run(ctx) }()
+		defer func() { wait(linked, time.After(recording.CloseTimeout)) }() // it may be reading from the disk
+	}
 	if o.store != nil {
 		defer o.record(ctx)()
 		verified := make(chan struct{})
@@ -298,7 +328,7 @@ func (o *Origin) Run(ctx context.Context) error {
 func (o *Origin) tick(now time.Time) {
 	short := o.inUse() > o.opts.Memory/10*9
 	for _, c := range *o.channels.Load() {
-		if now.UnixNano() < c.nextDue.Load() {
+		if now.UnixNano() < c.nextDue.Load() && !c.switched.Load() {
 			continue
 		}
 		if c.tick(now, short) {
@@ -324,7 +354,7 @@ func (o *Origin) Close() error {
 }
 
 // Configure replaces Options.Defaults and Options.Channels for channels that begin from now on. Others stay as they
-// are until the origin is started again.
+// are until the origin is started again, but for Encoders, ReturnAfter and Silent.
 func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 	for name, c := range named {
 		if !paths.ValidChannel(name) {

@@ -12,8 +12,10 @@ import (
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/multivariant"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/playback"
+	"weir/origin/internal/preamble"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/remux"
 	"weir/origin/internal/response"
@@ -71,6 +73,18 @@ type publication struct {
 	changed         bool              // a segment began or ended since the channel was settled last
 
 	askedPart time.Duration // PART-TARGET that the encoder asked for with its newest playlist; 0: none
+	fault     string        // that the encoder reported with it; "": none
+
+	// Where a channel can have several encoders.
+	hidden    bool // it takes in one of them for another publication
+	spliced   bool // it takes no uploads: its segments come from hidden ones, or from the other origin
+	air       recording.Air
+	preambles preamble.Channel
+
+	// In a pair of origins.
+	gate                     *pair.Gate // nil: the origin is alone
+	borrowed                 bool       // the other origin may name segments by rule.epoch
+	revision, rangesRevision uint64     // count the changes of its state, and of its date ranges
 }
 
 // learn sets the rule of the channel, by its config and the first playlist. Only the target
@@ -102,8 +116,13 @@ func (pub *publication) addRenditionAs(path, playlist string) *rendition {
 	if pub.renditions.named(name) != nil { // x.m3u8 beside x/index.m3u8
 		name = paths.Marked(name, path)
 	}
+	return pub.addNamed(name, path)
+}
+
+// addNamed adds a rendition under a name that is free.
+func (pub *publication) addNamed(name, path string) *rendition {
 	r := newRendition(name, path, pub.rule, &pub.group, pub.env.metrics)
-	r.order = len(pub.renditions)
+	r.order, r.gate = len(pub.renditions), pub.gate
 	r.asks.told = pub.rule.target
 	r.numbers.Durable = recording.FirstReservation(r.next, pub.since)
 	if pub.restored { // before the restart there may have been one of that name that was not recorded
@@ -121,9 +140,32 @@ func (pub *publication) addRenditionAs(path, playlist string) *rendition {
 	return r
 }
 
-// publishing reports whether anything may be published.
-func (pub *publication) publishing() bool {
-	return !pub.closed && !pub.sealed && pub.State() == StateLive
+// takes reports whether it takes uploads.
+func (pub *publication) takes() bool { return !pub.closed && !pub.spliced && pub.State() == StateLive }
+
+// publishing reports whether uploads may be published.
+func (pub *publication) publishing() bool { return pub.takes() && !pub.sealed }
+
+// stopIntake publishes the open segments as they are, and drops all uploads that wait.
+func (pub *publication) stopIntake() {
+	for _, r := range pub.renditions {
+		if r.feed != nil {
+			pub.removeFeed(r.feed)
+		}
+		r.discardHeld(pub.store)
+		r.in, r.stream, r.language, r.mapPath, r.final = sequence.New(pub.rule.hold, 0), nil, r.languageTag(), "", false
+		r.incremental = incrementalSource{}
+	}
+	pub.spliced, pub.learnBy = true, time.Time{}
+	pub.recordChannel()
+}
+
+// partTarget returns PART-TARGET; 0: there is none yet.
+func (pub *publication) partTarget() time.Duration {
+	if pub.rule == nil {
+		return 0
+	}
+	return pub.rule.part
 }
 
 // State returns the state that the operator gave the channel. It takes no lock.
@@ -131,7 +173,7 @@ func (pub *publication) State() State { return State(pub.state.Load()) }
 
 func (pub *publication) setState(s State, now time.Time) {
 	pub.state.Store(uint32(s))
-	pub.stateAt = now
+	pub.stateAt = after(pub.stateAt, now)
 	if s == StateRemoved {
 		pub.view.Remove()
 	}

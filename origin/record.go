@@ -1,7 +1,6 @@
 package origin
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -73,9 +72,13 @@ func (o *Origin) retain(ctx context.Context) {
 
 // recordChannel records the channel's state.
 func (pub *publication) recordChannel() {
-	if pub.recorder == nil {
-		return
+	pub.revision++
+	if pub.gate.Touch(); pub.recorder != nil {
+		pub.recorder.PutChannel(pub.channelState())
 	}
+}
+
+func (pub *publication) channelState() recording.ChannelState {
 	s := recording.ChannelState{
 		Epoch: pub.epoch, First: secondsSince2025(pub.since), Since: pub.since, Opened: pub.lines.Opened,
 		CueDelay: pub.cues.Delay, CueKnown: pub.cues.Known,
@@ -90,7 +93,10 @@ func (pub *publication) recordChannel() {
 	if x := pub.expected; x != nil {
 		s.Expected = &recording.Expected{Paths: x.Paths, Media: x.Renditions, Captions: x.Captions, Variants: x.Variants}
 	}
-	pub.recorder.PutChannel(s)
+	if s.Preambles = pub.preambles; pub.spliced {
+		s.Air = new(pub.air)
+	}
+	return s
 }
 
 // maxRecordedConfig is the size of the largest decoder configuration that is recorded. A larger one is not
@@ -110,16 +116,15 @@ func recordedTracks(tracks []cmaf.Track) []cmaf.Track {
 
 // recordRanges records the channel's date ranges.
 func (pub *publication) recordRanges() {
-	if pub.recorder == nil {
-		return
+	if pub.recorder != nil {
+		pub.recorder.PutRanges(pub.ranges.State())
 	}
-	pub.recorder.PutRanges(pub.ranges.State())
 }
 
 // recordRendition records the segments published in this change, and the rendition's state with a reservation of
 // its next media sequence numbers. need: how many of these are needed at once.
 func (pub *publication) recordRendition(r *rendition, need int, now time.Time) {
-	if pub.recorder == nil {
+	if r.revision++; pub.recorder == nil {
 		r.fresh = nil
 		return
 	}
@@ -266,11 +271,10 @@ func (pub *publication) depth() time.Duration {
 
 // segmentInMemory returns the segment of that number; nil: memory no longer has it.
 func (r *rendition) segmentInMemory(number uint64) *live.Segment {
-	i, ok := slices.BinarySearchFunc(r.log, number, func(s *live.Segment, n uint64) int { return cmp.Compare(s.Number, n) })
-	if !ok {
-		return nil
+	if i := r.position(number); i < len(r.log) && r.log[i].Number == number {
+		return r.log[i]
 	}
-	return r.log[i]
+	return nil
 }
 
 // seal publishes what is left, ends publishing, and records that no higher media sequence numbers were
@@ -283,7 +287,13 @@ func (c *channel) seal(now time.Time) {
 	}
 	c.pub.leaving = true
 	for _, r := range c.pub.renditions {
-		c.pub.apply(r, nil, now)
+		if !c.pub.spliced {
+			c.pub.apply(r, nil, now)
+		}
+		if c.role != nil && r.open != nil {
+			r.skippedNumbers++ // the other origin completes it
+			continue
+		}
 		c.pub.closeFeed(r, now)
 	}
 	c.pub.sealed = true

@@ -3,6 +3,7 @@ package origin
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/remux"
@@ -34,7 +36,10 @@ type registry struct {
 	rules    atomic.Pointer[rules]
 	channels atomic.Pointer[map[string]*channel]  // replaced under mu, never changed
 	closed   atomic.Pointer[map[string]time.Time] // when channels ended of which only the name is left; likewise
+	gone     map[string]pair.Standing             // deleted channels, for the peer; guarded by mu
 	mu       sync.Mutex
+
+	link *pair.Link // nil: the origin is alone
 
 	store    *recording.Store   // nil: memory only
 	recorded *recording.Metrics // of the store; there without one, too
@@ -78,6 +83,10 @@ func (reg *registry) add(t target) (c *channel, begins bool, err error) {
 		c.pub.recorder = reg.store.Record(reg.recording(c.name, c.pub.epoch), c, nil)
 		c.pub.recordChannel()
 	}
+	if reg.link != nil {
+		c.pub.stateAt = reg.gone[c.name].StateAt // what the operator decided before then is done with
+		c.pairUp(reg.link, time.Now())
+	}
 	reg.replaceChannels(func(m map[string]*channel) { m[t.channel] = c })
 	return c, true, nil
 }
@@ -119,27 +128,52 @@ func (reg *registry) checkOpen(t target) error {
 	} else if _, ok := (*reg.closed.Load())[t.channel]; ok {
 		state = StateEnded
 	}
+	return refusalIn(state, t.channel)
+}
+
+// refusalIn returns why a channel in that state takes nothing; nil: it is live.
+func refusalIn(state State, channel string) error {
 	switch state {
 	case StateEnded:
-		return response.Errorf(http.StatusConflict, reasonEnded, "channel %s: %w (weir channel resume %s lets encoders push again)", t.channel, ErrEnded, t.channel)
+		return response.Errorf(http.StatusConflict, reasonEnded, "channel %s: %w (weir channel resume %s lets encoders push again)", channel, ErrEnded, channel)
 	case StateRemoved:
-		return response.Errorf(http.StatusGone, reasonRemoved, "channel %s: %w (weir channel show %s says when the name is free again)", t.channel, ErrRemoved, t.channel)
+		return response.Errorf(http.StatusGone, reasonRemoved, "channel %s: %w (weir channel show %s says when the name is free again)", channel, ErrRemoved, channel)
 	}
 	return nil
 }
 
 // newChannel returns a channel without a recorder. recorded: the caller will give it one.
 func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *channel {
-	log := reg.opts.Log.With("channel", name)
+	c := reg.assemble(name, reg.channelConfig(name), &reg.environment, reg.opts.Log.With("channel", name), now, recorded)
+	c.by, c.mu = by, &channelLock{}
+	reg.metrics.Begin(name, StateLive.String())
+	return c
+}
+
+// newHidden returns a channel that takes in one encoder's push to c, and that viewers cannot reach. It keeps the
+// shortest window that there is.
+func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *channel {
+	config, env, log := c.pub.config, reg.environment, c.log
+	config.Window, config.Retention, config.DVR = 0, 0, 0
+	if env.metrics = reg.metrics.Hidden(); encoder != "" {
+		log = log.With("source", encoder)
+	}
+	in := reg.assemble(c.name, config, &env, log, now, false)
+	in.mu, in.pub.hidden = c.mu, true
+	return in
+}
+
+// assemble returns a channel without a lock.
+func (reg *registry) assemble(name string, config Channel, env *environment, log *slog.Logger, now time.Time, recorded bool) *channel {
 	pub := &publication{
-		name: name, config: reg.channelConfig(name), log: log, env: &reg.environment, since: now, epoch: reg.epoch(now), lastPush: now,
+		name: name, config: config, log: log, env: env, since: now, epoch: reg.epoch(now), lastPush: now,
 		store: uploads.New(reg.memoryLimits(name)), feeds: map[string]*feed{}, byPath: map[string]*rendition{}, ranges: daterange.NewSet(name),
 	}
 	pub.remuxer = remux.Remuxer{Slab: reg.slab, Full: reg.full, Store: pub.store}
 	pub.breaks = daterange.NewBreaks(pub.ranges)
 	pub.lines.First = firstTimeline(now)
 	pub.view = playback.New(playback.Options{
-		Name: name, DVR: recorded && pub.config.DVR > 0, Pasts: reg.pasts, Renderings: reg.metrics.Live.Renderings, Faults: &reg.faults, Log: log,
+		Name: name, DVR: recorded && pub.config.DVR > 0, Pasts: reg.pasts, Renderings: reg.metrics.Live.Renderings, Faults: reg.faults, Log: log,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
 			buf, err := reg.reader.Get(ctx, pub.recorder, at)
 			if err != nil {
@@ -148,9 +182,8 @@ func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *
 			return buf, nil
 		},
 	})
-	reg.metrics.Begin(name, StateLive.String())
 	return &channel{
-		name: name, log: log, env: &reg.environment, by: by, pub: pub,
+		name: name, log: log, env: env, pub: pub,
 		streams:      &streams{pub: pub, byKey: map[string]*stream{}, manifests: manifests{}},
 		texts:        uploads.NewTexts(pub.store, &reg.texts),
 		missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},
@@ -177,8 +210,14 @@ func (reg *registry) operate(name string, f func(*channel, time.Time) (bool, err
 		return noChannel(name)
 	}
 	c.mu.Lock()
-	changed, err := f(c, time.Now())
+	changed, err := false, pair.ErrFollows
+	if c.role.publishes() {
+		changed, err = f(c, time.Now())
+	}
 	c.mu.Unlock()
+	if err == nil {
+		c.pub.gate.Flush() // the operator may ask the other origin next
+	}
 	if changed {
 		c.log.Info(done, "by", "operator")
 	}
@@ -195,6 +234,8 @@ func (reg *registry) remove(c *channel) {
 		if state == StateEnded {
 			reg.rememberEnded(c.name, at)
 		}
+		reg.rememberGone(c.name, state, at)
+		reg.preambles.Forget(c.name)
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
 	}
 	c.close()
@@ -215,18 +256,26 @@ func (reg *registry) replaceChannels(change func(map[string]*channel)) {
 }
 
 // reopen frees the name of an ended channel of which nothing else is left, so that encoders may push to
-// it again. It reports false if there is none.
-func (reg *registry) reopen(name string) bool {
+// it again. It reports false if there is none. to is the state that the operator asked for.
+func (reg *registry) reopen(name string, to State) bool {
 	if _, ok := (*reg.closed.Load())[name]; !ok {
 		return false
 	}
 	reg.mu.Lock()
 	defer reg.mu.Unlock()
+	reg.rememberGone(name, to, after(reg.gone[name].StateAt, time.Now()))
+	return reg.forgetEnded(name)
+}
+
+// forgetEnded undoes rememberEnded, and reports whether there was anything to undo. Callers hold reg.mu.
+func (reg *registry) forgetEnded(name string) bool {
+	if _, ok := (*reg.closed.Load())[name]; !ok {
+		return false
+	}
 	m := maps.Clone(*reg.closed.Load())
-	_, ok := m[name]
 	delete(m, name)
 	reg.closed.Store(&m)
-	return ok
+	return true
 }
 
 // rememberEnded remembers that a removed channel had been ended: its encoder may still push, and is to be
@@ -262,7 +311,7 @@ func (reg *registry) epoch(now time.Time) string {
 		next := max(now.UnixMilli(), last+1)
 		if reg.lastEpoch.CompareAndSwap(last, next) {
 			name := strconv.FormatInt(next, 36)
-			if reg.store != nil { // random, in case the clock is set back between two starts
+			if reg.store != nil || reg.opts.Peer != nil { // random, in case the clock is set back, or the peer's says the same
 				name += strconv.FormatInt(36*36+rand.Int64N(35*36*36), 36)
 			}
 			return name

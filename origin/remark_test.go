@@ -46,7 +46,7 @@ func TestEncryptedMediaArePassedOn(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	clip := ffmpeg(t, append(source(24), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-start_number", "7", "-hls_key_info_file", info, "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	clip := ffmpeg(t, append(lavfi(24), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-start_number", "7", "-hls_key_info_file", info, "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	text := strings.Replace(read(t, clip, "index.m3u8"), "#EXT-X-ENDLIST\n", "", 1)
 	onDisk(t, 83, Options{Defaults: Channel{Window: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
 		began := time.Now()
@@ -88,7 +88,7 @@ func TestEncryptedMediaArePassedOn(t *testing.T) {
 // Media whose samples are encrypted tell their times all the same, and every key format is
 // passed on.
 func TestKeysOfDRMSystemsArePassedOn(t *testing.T) {
-	mp4 := ffmpeg(t, append(source(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_type", "fmp4", "-hls_segment_filename", "x%d.m4s", "index.m3u8")...)
+	mp4 := ffmpeg(t, append(lavfi(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_type", "fmp4", "-hls_segment_filename", "x%d.m4s", "index.m3u8")...)
 	const keys = `#EXT-X-KEY:METHOD=SAMPLE-AES,URI="skd://key-1",KEYFORMAT="com.apple.streamingkeydelivery",KEYFORMATVERSIONS="1"
 #EXT-X-KEY:METHOD=SAMPLE-AES,URI="data:text/plain;base64,AAAA",KEYFORMAT="urn:uuid:edef8ba9-79d6-4ace-a3c8-27dcd51d21ed",KEYFORMATVERSIONS="1"
 `

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/internal/seglog"
+	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
@@ -17,6 +18,7 @@ import (
 	"weir/origin/internal/media"
 	"weir/origin/internal/metrics"
 	"weir/origin/internal/multivariant"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -43,6 +45,12 @@ type rendition struct {
 	in         *sequence.Intake
 	rule       *rule
 	metrics    *metrics.Set
+	gate       *pair.Gate    // between its versions and viewers; nil: the origin is alone
+	newest     *live.Version // which viewers may not see yet
+	revision   uint64        // counts the changes of its recorded state
+	settled    uint64        // below this number it keeps other segments than the other origin, since a split
+	writer     *spool.Writer // of the open segment, while that comes from the other origin
+	language   string        // that its encoder's MPD gives, if it is spliced
 
 	order          int                   // position among the channel's renditions
 	log            []*live.Segment       // in memory, by number
@@ -123,6 +131,7 @@ type rule struct {
 	dvr       time.Duration
 	end       bool   // EXT-X-ENDLIST of the encoder ends the rendition
 	first     uint64 // media sequence number of the first segment
+	versions  uint64 // of all renditions so far
 
 	target int           // seconds
 	hold   time.Duration // how long a listed segment may be missing before it becomes a gap
@@ -135,6 +144,7 @@ func newRendition(name, path string, r *rule, g *live.Group, m *metrics.Set) *re
 	x.bw.Target = r.targetDuration()
 	x.iframeBandwidth.Target = x.bw.Target
 	x.live = live.NewPlaylist(name, g, m.Live, &live.Version{Epoch: r.epoch, Target: r.target, Block: r.block, Next: x.next})
+	x.newest = x.live.Latest()
 	x.view = &playback.Rendition{Name: name, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.live, Index: x.index}
 	return x
 }
@@ -286,7 +296,7 @@ func (r *rendition) slide(now time.Time) {
 	}
 	// Segments that no version has listed yet stay for one version: more than a window of them is
 	// published at once when all have waited for a lost one.
-	for shown := r.live.Latest().Next; from > r.from && r.log[from-1].Number >= shown; from-- {
+	for shown := r.newest.Next; from > r.from && r.log[from-1].Number >= shown; from-- {
 		total += r.log[from-1].Duration
 	}
 	for _, s := range r.log[r.from:from] {
@@ -408,7 +418,13 @@ func (r *rendition) publishVersion() {
 		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.part, Epoch: r.rule.epoch,
 		Inits: r.inits, Target: r.rule.target, Block: r.rule.block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun, Ranges: r.ranges,
 	}
-	r.live.Publish(s)
+	r.newest = s
+	r.rule.versions++
+	if r.gate == nil {
+		r.live.Publish(s)
+	} else {
+		r.gate.Show(func() { r.live.Publish(s) })
+	}
 }
 
 // drained reports whether the encoder ended its playlist and all segments it listed are published.

@@ -2,6 +2,7 @@ package origin
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -172,17 +173,31 @@ func (all renditions) facts() []multivariant.Rendition {
 			continue
 		}
 		x := multivariant.Rendition{Name: r.name, Path: r.path, Gone: r.gone, Format: r.format, Tracks: r.tracks, FrameRate: r.rate, Independent: r.independent}
-		if r.stream != nil && r.stream.rep != nil {
-			x.Language = r.stream.rep.Language
-		}
+		x.Language = r.languageTag()
 		x.BitRates.Peak, x.BitRates.Average = r.bw.State()
-		if r.live.Latest().Framed() {
+		if r.newest.Framed() {
 			x.IFrames = r.name + "/" + live.IFramesName
 			x.IFrameBitRates.Peak, x.IFrameBitRates.Average = r.iframeBandwidth.State()
 		}
 		list = append(list, x)
 	}
 	return list
+}
+
+// languageTag returns the language that the encoder's MPD gives; "": none.
+func (r *rendition) languageTag() string {
+	if r.stream != nil && r.stream.rep != nil {
+		return r.stream.rep.Language
+	}
+	return r.language
+}
+
+// awaitsSplice reports whether the first multivariant playlist of a spliced channel has to wait: for that of the
+// source on air, which waits for its renditions, and until viewers can have the playlists that it names.
+func (c *channel) awaitsSplice() bool {
+	sp := c.switcher.onAir
+	return sp != nil && sp.from.in.pub.view.Multivariant() == nil ||
+		slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return len(r.newest.Window) > 0 && len(r.live.Latest().Window) == 0 })
 }
 
 // refreshMulti publishes a new multivariant playlist if its content has changed. The first one waits
@@ -196,7 +211,11 @@ func (c *channel) refreshMulti(now time.Time) {
 		c.pub.first = now
 	}
 	old := c.pub.view.Multivariant()
-	if old == nil {
+	if old == nil && c.pub.spliced && c.awaitsSplice() {
+		c.multivariantDue = now
+		return
+	}
+	if old == nil && !c.pub.spliced {
 		td := time.Duration(c.pub.rule.target) * time.Second
 		wait, missing := 3*td, c.missing()
 		if len(missing) == 0 {
@@ -228,6 +247,7 @@ func (c *channel) refreshMulti(now time.Time) {
 		return
 	}
 	c.pub.view.Publish(m)
+	c.pub.gate.Touch()
 }
 
 // described is what the multivariant playlist was built from. refreshMulti compares it when a segment
@@ -432,4 +452,47 @@ func (r *rendition) facts(now time.Time) advice.Rendition {
 		p.Segments = append(p.Segments, s)
 	}
 	return p
+}
+
+// ladder describes the renditions that publish, so that those of two encoders can be compared.
+func (all renditions) ladder() string {
+	var list []string
+	for _, r := range all {
+		if !r.gone && len(r.log) > 0 {
+			kind := strings.TrimPrefix(r.format.Extension(""), ".")
+			if h := media.Height(r.tracks); h > 0 {
+				kind = fmt.Sprintf("%dp %s", h, kind)
+			}
+			list = append(list, r.name+" ("+kind+")")
+		}
+	}
+	slices.Sort(list)
+	return strings.Join(list, ", ")
+}
+
+// haveSound reports whether any of them has an audio track.
+func (all renditions) haveSound() bool {
+	return slices.ContainsFunc(all, func(r *rendition) bool { return !r.gone && media.HasAudio(r.tracks) })
+}
+
+// mostLike returns the rendition that players of r can continue with, and whose pictures are nearest in size; nil:
+// there is none.
+func (all renditions) mostLike(r *rendition) (best *rendition) {
+	families := func(r *rendition) (list []string) {
+		for _, codec := range media.Codecs(r.tracks, cmaf.Video, cmaf.Audio) {
+			family, _, _ := strings.Cut(codec, ".")
+			list = append(list, family)
+		}
+		return list
+	}
+	distance := func(x *rendition) int {
+		d := media.Height(x.tracks) - media.Height(r.tracks)
+		return max(d, -d)
+	}
+	for _, x := range all {
+		if !x.gone && len(x.log) > 0 && x.format == r.format && r.format != media.WebVTT && slices.Equal(families(x), families(r)) && (best == nil || distance(x) < distance(best)) {
+			best = x
+		}
+	}
+	return best
 }

@@ -110,11 +110,9 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	c.pub.cues = media.CueClock{Seen: s.CueKnown, Known: s.CueKnown, Delay: s.CueDelay}
 	c.pub.setRule(s.Target, s.First)
 	c.pub.rule.part = max(0, s.Part)
-	if s.Expected != nil {
-		c.pub.expected = &multivariant.Announced{Paths: s.Expected.Paths, Renditions: s.Expected.Media, Captions: s.Expected.Captions, Variants: s.Expected.Variants}
-		if c.pub.expected.Renditions == nil {
-			c.pub.expected.Renditions = map[string]playlist.Rendition{}
-		}
+	c.pub.expected = announced(s.Expected)
+	for encoder, p := range s.Preambles {
+		c.pub.preambles = reg.preambles.Put(name, encoder, p)
 	}
 	c.pub.recorder = reg.store.Record(reg.recording(name, c.pub.epoch), c, from)
 	c.pub.state.Store(uint32(parseState(s.State)))
@@ -169,8 +167,24 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	for _, i := range re.inits { // the renditions that use one have references of their own
 		c.pub.store.Release(i.Upload)
 	}
+	if s.Air != nil {
+		c.pub.air, c.pub.spliced = *s.Air, true
+		c.beginSwitching(false, now)
+	}
 	c.settle(now)
 	return c
+}
+
+// announced returns the encoder's multivariant playlist as a log has it; nil: it has none.
+func announced(x *recording.Expected) *multivariant.Announced {
+	if x == nil {
+		return nil
+	}
+	a := &multivariant.Announced{Paths: x.Paths, Renditions: x.Media, Captions: x.Captions, Variants: x.Variants}
+	if a.Renditions == nil {
+		a.Renditions = map[string]playlist.Rendition{}
+	}
+	return a
 }
 
 // parseState returns the state that a log names; "" is that of a live channel.
@@ -195,10 +209,7 @@ func (re *restorer) readInits() {
 	re.inits = map[string]*live.Init{}
 	for _, name := range slices.Sorted(maps.Keys(re.from.Inits)) {
 		raw := re.from.Inits[name]
-		u := &media.Upload{Buffer: pub.env.slab.NewBuffer(raw), Digest: media.NewDigest(pub.env.seed, raw)}
-		u.Probe = media.Inspect(u.Buffer)
-		pub.store.ChargeUpload(u)
-		re.inits[name] = live.NewInit(name, u, raw)
+		re.inits[name] = live.NewInit(name, pub.uploadOf(raw), raw)
 	}
 }
 

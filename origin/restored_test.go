@@ -17,7 +17,7 @@ import (
 // states the same rates, and knows how its encoder times captions, which only the beginning
 // of a run tells.
 func TestPicturesAndCaptionsOutliveARestart(t *testing.T) {
-	dir := ffmpeg(t, append(source(20), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	dir := ffmpeg(t, append(lavfi(20), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	disk := t.TempDir()
 	captions := func(i int) string { return fmt.Sprintf("WEBVTT\n\n00:%02d.000 --> 00:%02d.900\n%d\n", 2*i, 2*i, i) }
 	var before, multi string

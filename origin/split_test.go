@@ -26,7 +26,7 @@ func ffmpeg(t testing.TB, args ...string) string {
 	return dir
 }
 
-func source(seconds int) []string {
+func lavfi(seconds int) []string {
 	return []string{"-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25", "-f", "lavfi", "-i", "sine=440:sample_rate=48000",
 		"-t", fmt.Sprint(seconds), "-c:v", "libx264", "-preset", "ultrafast", "-g", "50", "-keyint_min", "50", "-sc_threshold", "0", "-bf", "2",
 		"-c:a", "aac"}
@@ -69,8 +69,8 @@ func decodesOnly(t testing.TB, what string, file []byte, args ...string) int {
 // viewers nothing as long as there are key frames within: they come out in pieces, each of
 // which plays by itself, and the target duration stays.
 func TestASegmentTooLongIsDividedAtItsKeyFrames(t *testing.T) {
-	ts := ffmpeg(t, append(source(12), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
-	mp4 := ffmpeg(t, append(source(12), "-f", "mp4", "-movflags", "frag_keyframe+empty_moov+default_base_moof", "a.mp4")...)
+	ts := ffmpeg(t, append(lavfi(12), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	mp4 := ffmpeg(t, append(lavfi(12), "-f", "mp4", "-movflags", "frag_keyframe+empty_moov+default_base_moof", "a.mp4")...)
 	init, chunks := fragments(t, read(t, mp4, "a.mp4"))
 	if len(chunks) != 6 {
 		t.Fatalf("%d chunks", len(chunks))
@@ -144,7 +144,7 @@ func fragments(t testing.TB, p string) (init string, chunks []string) {
 // A segment that is too long and has one key frame has nothing to be cut at: it is published as it
 // is, and the target duration with it.
 func TestASegmentWithoutKeyFramesWithinStaysWhole(t *testing.T) {
-	dir := ffmpeg(t, append(source(8), "-g", "100", "-keyint_min", "100", "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	dir := ffmpeg(t, append(lavfi(8), "-g", "100", "-keyint_min", "100", "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	r := newRig(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second}})
 	r.put("y.ts", "G")
 	r.put("x0.ts", read(t, dir, "x0.ts"))

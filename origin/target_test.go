@@ -273,7 +273,7 @@ func TestALowerTargetDurationCutsWhatALongerOneLetPass(t *testing.T) {
 // One segment without key frames to cut at raises the operator's target duration while it is listed.
 // Those behind it, which can be cut, do not keep it up.
 func TestAConfiguredTargetDurationHoldsAgainAfterASegmentThatCannotBeCut(t *testing.T) {
-	clip := ffmpeg(t, append(source(72), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
+	clip := ffmpeg(t, append(lavfi(72), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	underClock(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second, Window: 12 * time.Second}}, func(r *rig) {
 		r.retargets = true
 		for i := range 18 {

@@ -16,6 +16,7 @@ import (
 	"weir/origin/internal/grid"
 	"weir/origin/internal/live"
 	"weir/origin/internal/multivariant"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
@@ -34,7 +35,7 @@ func (c *channel) applyPlaylist(path string, text []byte, x parsedPlaylist, now 
 func (c *channel) applyMultivariant(path string, text []byte, x *multivariant.Announced, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.closed || c.pub.State() != StateLive {
+	if !c.pub.takes() {
 		return
 	}
 	if len(x.Paths) > 0 && !reflect.DeepEqual(x, c.pub.expected) { // FFmpeg can push it with each segment
@@ -49,10 +50,10 @@ func (c *channel) applyMultivariant(path string, text []byte, x *multivariant.An
 func (c *channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playlist, now time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.closed || c.pub.State() != StateLive {
+	if !c.pub.takes() {
 		return nil
 	}
-	c.pub.askedPart = p.PartTarget
+	c.pub.askedPart, c.pub.fault = p.PartTarget, p.Fault
 	if c.pub.rule == nil {
 		c.pub.learn(p)
 	}
@@ -160,7 +161,7 @@ const endMargin = 10 * time.Second
 func (c *channel) applyEnd(end, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.closed || c.pub.State() != StateLive {
+	if !c.pub.takes() {
 		return
 	}
 	for _, r := range c.pub.renditions {
@@ -247,17 +248,14 @@ func (o *Origin) DateRanges(name string) ([]playlist.DateRange, error) {
 // Errors are [ErrRangeAltered], [ErrRangeSpent], [ErrRangeOver] and [ErrRangesFull], those of
 // [playlist.DateRange.Check], [ErrNoChannel], [ErrEnded] and [ErrRemoved].
 func (o *Origin) AddDateRange(name string, d playlist.DateRange) (all playlist.DateRange, created bool, err error) {
-	if err := o.checkOpen(target{channel: name}); err != nil {
-		return all, false, err
-	}
-	c := o.channel(name)
-	if c == nil {
-		return all, false, noChannel(name)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	res, err := o.command(pair.Command{Verb: pair.AddRange, Channel: name, Range: &d})
+	return res.Range, res.Created, err
+}
+
+// addRange is [Origin.AddDateRange].
+func (c *channel) addRange(d playlist.DateRange) (all playlist.DateRange, created bool, err error) {
 	if c.pub.closed || c.pub.State() != StateLive {
-		return all, false, cmp.Or(o.checkOpen(target{channel: name}), noChannel(name))
+		return all, false, cmp.Or(refusalIn(c.pub.State(), c.name), noChannel(c.name))
 	}
 	c.pub.expireRanges()
 	all, created, changed, err := c.pub.ranges.Add(d, c.pub.renditions.listedSince(), time.Now())
@@ -272,8 +270,13 @@ func (pub *publication) applyRanges(r *rendition, p *sequence.Playlist, now time
 	if len(pub.ranges.List()) == 0 && len(p.DateRanges) == 0 || !r.skewed {
 		return // without a published segment the encoder's dates cannot be converted to ours
 	}
+	pub.pushRanges(p.DateRanges, r.skew, now)
+}
+
+// pushRanges adds an encoder's date ranges, whose dates are off from the channel's by shift.
+func (pub *publication) pushRanges(list []playlist.DateRange, shift time.Duration, now time.Time) {
 	pub.expireRanges()
-	changed, ignored := pub.ranges.Push(p.DateRanges, r.skew, 2*time.Duration(pub.rule.target)*time.Second, pub.renditions.listedSince(), now)
+	changed, ignored := pub.ranges.Push(list, shift, 2*time.Duration(pub.rule.target)*time.Second, pub.renditions.listedSince(), now)
 	pub.logIgnoredRanges(ignored)
 	if changed {
 		pub.publishRanges()
@@ -306,6 +309,7 @@ func (pub *publication) publishRanges() {
 // their playlists.
 func (pub *publication) setRanges() {
 	list := pub.ranges.List()
+	pub.rangesRevision++
 	pub.env.metrics.Ranges.WithLabelValues(pub.name).Set(float64(len(list)))
 	for _, r := range pub.renditions {
 		r.ranges = list
@@ -416,6 +420,9 @@ func (c *channel) applyMPD(path string, m *dash.Manifest, now time.Time) bool {
 // readEncoderFields adds to a pushed playlist what weir's encoder sends in its header. Other encoders send none of it.
 func readEncoderFields(h web.Header, p *sequence.Playlist) {
 	p.Final = p.EndList && h.Get(web.MediaEnd) == "?1"
+	if fault := h.Get(web.MediaFault); slices.Contains([]string{"black", "frozen", "silent", "slate"}, fault) {
+		p.Fault = fault
+	}
 	if d, err := time.ParseDuration(h.Get(web.MediaPartTarget)); err == nil && d <= live.MaxPartTarget {
 		p.PartTarget = grid.WholeMilliseconds(d)
 	}

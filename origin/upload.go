@@ -435,7 +435,7 @@ var deletions = []string{string(deletedAtOnce), string(deletedLater), string(del
 // (DASH-IF Ingest 1.2, interface 2) may never have been uploaded here.
 func (rcv *receiver) delete(t target) {
 	was := deletedNot
-	if c := rcv.channel(t.channel); c != nil {
+	if c := rcv.received(t); c != nil {
 		was = c.deleted(t.path)
 	}
 	rcv.metrics.Deletes.WithLabelValues(string(was)).Inc()

@@ -36,6 +36,7 @@ var logKeys = map[string]string{
 	"segment":   "media sequence number",
 	"asset":     "name of a finished programme",
 	"encoder":   "software, or the family of the hardware that encodes",
+	"source":    "name of an encoder that pushes to CHANNEL@NAME",
 	"input":     "an input of a channel, without its secrets",
 	"publisher": "name of whom a publisher key belongs to",
 	"key":       "cache key",

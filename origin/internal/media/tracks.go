@@ -113,3 +113,16 @@ func SameTracks(a, b []cmaf.Track, strict bool) bool {
 	}
 	return !strict || len(a) == 0 || len(b) == 0 || len(a) == len(b)
 }
+
+// HasAudio reports whether one of the tracks is audio.
+func HasAudio(tracks []cmaf.Track) bool {
+	return slices.ContainsFunc(tracks, func(t cmaf.Track) bool { return t.Kind == cmaf.Audio })
+}
+
+// Height returns the height of the largest picture in pixels; 0: there is none.
+func Height(tracks []cmaf.Track) (h int) {
+	for i := range tracks {
+		h = max(h, tracks[i].Height)
+	}
+	return h
+}

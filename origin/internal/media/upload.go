@@ -4,6 +4,7 @@
 package media
 
 import (
+	"bytes"
 	"hash/maphash"
 	"time"
 
@@ -74,4 +75,18 @@ type Cut struct {
 type Mark struct {
 	Generation uint64
 	At         time.Time
+}
+
+// SamePrefix reports whether two payloads begin with the same n bytes.
+func SamePrefix(a, b *spool.Buffer, n int64) bool {
+	for off := int64(0); off < n; {
+		x, _ := a.View(off)
+		y, _ := b.View(off)
+		k := min(int64(len(x)), int64(len(y)), n-off)
+		if k == 0 || !bytes.Equal(x[:k], y[:k]) {
+			return false
+		}
+		off += k
+	}
+	return true
 }

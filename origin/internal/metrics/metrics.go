@@ -5,12 +5,14 @@
 package metrics
 
 import (
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"weir/origin/internal/daterange"
+	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
@@ -28,31 +30,33 @@ type Options struct {
 // A Set is the metrics of an origin. The label channel has as many values at once as there are
 // channels: [Set.Forget] deletes the series of a channel that is gone.
 type Set struct {
-	Segments        *prometheus.CounterVec
-	Gaps            *prometheus.CounterVec
-	Discontinuities *prometheus.CounterVec
-	TooLong         *prometheus.CounterVec
-	Gathered        *prometheus.CounterVec
-	Parts           *prometheus.CounterVec
-	PartsUnfit      *prometheus.CounterVec
-	Repeated        *prometheus.CounterVec
-	Filler          *prometheus.CounterVec
-	PartDelay       prometheus.Histogram
-	LastPublish     *prometheus.GaugeVec
-	Warnings        *prometheus.GaugeVec
-	Renditions      *prometheus.GaugeVec
-	States          *prometheus.GaugeVec
-	Ranges          *prometheus.GaugeVec
-	RangesIgnored   *prometheus.CounterVec
-	Uploads         *prometheus.CounterVec
-	Refusals        *prometheus.CounterVec
-	Deletes         *prometheus.CounterVec
-	Delay           prometheus.Histogram
-	Live            *live.Metrics
-	PastSegments    prometheus.Counter
-	Channels        prometheus.Gauge
-	answers         [response.Kinds][len(codeClasses)]prometheus.Counter
-	hidden          bool // the collectors about encoders belong to another Set
+	Segments               *prometheus.CounterVec
+	Gaps                   *prometheus.CounterVec
+	Discontinuities        *prometheus.CounterVec
+	TooLong                *prometheus.CounterVec
+	Gathered               *prometheus.CounterVec
+	Parts                  *prometheus.CounterVec
+	PartsUnfit             *prometheus.CounterVec
+	Repeated               *prometheus.CounterVec
+	Filler                 *prometheus.CounterVec
+	PartDelay              prometheus.Histogram
+	LastPublish            *prometheus.GaugeVec
+	Warnings               *prometheus.GaugeVec
+	Renditions             *prometheus.GaugeVec
+	States                 *prometheus.GaugeVec
+	Ranges                 *prometheus.GaugeVec
+	RangesIgnored          *prometheus.CounterVec
+	Failovers              *prometheus.CounterVec
+	healthy, onAir, leader *prometheus.GaugeVec
+	Uploads                *prometheus.CounterVec
+	Refusals               *prometheus.CounterVec
+	Deletes                *prometheus.CounterVec
+	Delay                  prometheus.Histogram
+	Live                   *live.Metrics
+	PastSegments           prometheus.Counter
+	Channels               prometheus.Gauge
+	answers                [response.Kinds][len(codeClasses)]prometheus.Counter
+	hidden                 bool // the collectors about encoders belong to another Set
 }
 
 var codeClasses = [...]string{"1xx", "2xx", "3xx", "4xx", "5xx"}
@@ -113,6 +117,18 @@ func New(opts Options) *Set {
 		RangesIgnored: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_origin_date_ranges_ignored_total", Help: "EXT-X-DATERANGE of encoders that were not told on, each time they were pushed, by reason.",
 		}, []string{"channel", "reason"}),
+		Failovers: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_origin_failovers_total", Help: "How often another encoder took over the channel, with a discontinuity.",
+		}, []string{"channel"}),
+		healthy: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "weir_origin_encoder_healthy", Help: "1 while an encoder delivers the channel without a fault, to either origin.",
+		}, []string{"channel", "encoder"}),
+		onAir: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "weir_origin_encoder_on_air", Help: "1 for the encoder whose media are published.",
+		}, []string{"channel", "encoder"}),
+		leader: f.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "weir_origin_leader", Help: "1 where this origin of a pair decides what the channel publishes, 0 where it follows.",
+		}, []string{"channel"}),
 		Uploads: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_origin_uploads_total", Help: "Uploads by how they ended: stored, playlist, repeated, stale, ignored, cut, refused.",
 		}, []string{"result"}),
@@ -217,6 +233,10 @@ func (m *Set) Forget(channel string) {
 	m.Renditions.Delete(is)
 	m.States.DeletePartialMatch(is)
 	m.Ranges.Delete(is)
+	m.Failovers.Delete(is)
+	m.healthy.DeletePartialMatch(is)
+	m.onAir.DeletePartialMatch(is)
+	m.leader.Delete(is)
 	m.RangesIgnored.DeletePartialMatch(is)
 }
 
@@ -229,4 +249,40 @@ func (m *Set) PublishedAt(channel string, t time.Time) {
 func (m *Set) SetState(channel, state string) {
 	m.States.DeletePartialMatch(prometheus.Labels{"channel": channel})
 	m.States.WithLabelValues(channel, state).Set(1)
+}
+
+// SetEncoders shows the encoders of a channel in the place of those that it showed, and returns their names. An
+// encoder that pushes to both origins counts by its better push.
+func (m *Set) SetEncoders(channel string, shown []string, list []failover.Info) (names []string) {
+	for _, e := range list {
+		if slices.Contains(names, e.Name) {
+			continue
+		}
+		names = append(names, e.Name)
+		m.healthy.WithLabelValues(channel, e.Name).Set(one(slices.ContainsFunc(list, func(x failover.Info) bool { return x.Name == e.Name && x.Health == failover.Healthy })))
+		m.onAir.WithLabelValues(channel, e.Name).Set(one(slices.ContainsFunc(list, func(x failover.Info) bool { return x.Name == e.Name && x.OnAir })))
+	}
+	for _, name := range shown {
+		if !slices.Contains(names, name) {
+			m.healthy.DeleteLabelValues(channel, name)
+			m.onAir.DeleteLabelValues(channel, name)
+		}
+	}
+	return names
+}
+
+// SetLeader shows whether this origin leads a channel, as long as that is live.
+func (m *Set) SetLeader(channel string, leads, live bool) {
+	if live {
+		m.leader.WithLabelValues(channel).Set(one(leads))
+	} else {
+		m.leader.DeleteLabelValues(channel)
+	}
+}
+
+func one(yes bool) float64 {
+	if yes {
+		return 1
+	}
+	return 0
 }

@@ -26,6 +26,12 @@ func ValidChannel(s string) bool {
 	return strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789-_") == ""
 }
 
+// MaxEncoder bounds the bytes of an encoder's name.
+const MaxEncoder = 16
+
+// ValidEncoder reports whether an encoder can push under this name, behind the @ of a channel's.
+func ValidEncoder(s string) bool { return len(s) <= MaxEncoder && ValidChannel(s) }
+
 // Clean reports whether p is a path of plain parts: none is empty or made of dots,
 // and no byte is a control character or a backslash.
 func Clean(p string) bool {

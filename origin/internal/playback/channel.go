@@ -5,6 +5,7 @@
 package playback
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -157,6 +158,9 @@ func (c *Channel) Multivariant() *playlist.Multivariant {
 	}
 	return nil
 }
+
+// Newest returns Multivariant, or else Past.
+func (c *Channel) Newest() *playlist.Multivariant { return cmp.Or(c.Multivariant(), c.Past()) }
 
 // Past returns the newest multivariant playlist for what is over; nil: there was none.
 func (c *Channel) Past() *playlist.Multivariant {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/origin/internal/preamble"
 	"weir/playlist"
 )
 
@@ -40,6 +41,21 @@ type ChannelState struct {
 	State     string    `json:"state,omitempty"` // "": live
 	StateAt   time.Time `json:"state_at,omitzero"`
 	Withdrawn bool      `json:"withdrawn,omitempty"`
+
+	// Of a channel that can have several encoders.
+	Air       *Air             `json:"air,omitempty"`
+	Preambles preamble.Channel `json:"preambles,omitempty"`
+}
+
+// Air says which encoder of a channel is on air.
+type Air struct {
+	Encoder   string        `json:"encoder,omitempty"`
+	Why       string        `json:"why,omitempty"`       // "": none has been
+	Ahead     time.Duration `json:"ahead,omitempty"`     // by how much repeated media have moved the dates
+	Failovers uint64        `json:"failovers,omitempty"` // so far
+	Over      bool          `json:"over,omitempty"`      // it has ended its event
+	Pinned    string        `json:"pinned,omitempty"`    // the encoder that the operator prefers
+	PinnedAt  time.Time     `json:"pinned_at,omitzero"`
 }
 
 // Expected is what the encoder's multivariant playlist says.

@@ -48,6 +48,7 @@ type Playlist struct {
 	Final          bool          // the encoder declared that EndList ends the stream for viewers
 	PartTarget     time.Duration // that the encoder asks for; 0: none
 	BitRate        int64         // bits a second that the encoder aims at; 0: not told
+	Fault          string        // what the encoder says is wrong with its newest media; "": nothing
 	Received       time.Time
 	ordinal        int // Intake.ordinal when it arrived
 	DateRanges     []playlist.DateRange

@@ -1,0 +1,31 @@
+package pair
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// An Audience counts the recent requests for a channel's live playlists. Add needs no lock; the channel's lock
+// guards the other methods.
+type Audience struct {
+	now    atomic.Uint64 // in the present period
+	before uint64        // in the one before
+	began  time.Time
+}
+
+// Add counts a request.
+func (a *Audience) Add() { a.now.Add(1) }
+
+// Count returns the requests of the last one to two periods.
+func (a *Audience) Count(now time.Time, period time.Duration) uint64 {
+	if now.Sub(a.began) >= period {
+		a.before, a.began = a.now.Swap(0), now
+	}
+	return a.before + a.now.Load()
+}
+
+// Reset forgets all requests so far.
+func (a *Audience) Reset(now time.Time) {
+	a.now.Store(0)
+	a.before, a.began = 0, now
+}

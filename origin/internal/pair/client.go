@@ -1,0 +1,186 @@
+package pair
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"weir/internal/web"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/response"
+)
+
+// Paths of the protocol. One that changes incompatibly gets another version.
+const (
+	root        = "/peer/v1/"
+	reportPath  = root + "report"
+	commandPath = root + "command"
+	greetPath   = root + "greet/"  // and the channel
+	updatePath  = root + "update/" // and the channel
+	sharedPath  = root + "shared/" // and the collection's name and path
+	viewPath    = root + "view"    // and the viewer's path
+)
+
+const (
+	maxMessage   = 64 << 20 // bytes of JSON
+	maxForwarded = 4096     // requests of viewers at once
+	// callTimeout bounds a request to a peer that still answers reports. It leaves room for a large segment on a
+	// crowded link.
+	callTimeout = time.Minute
+)
+
+// A report is what an origin tells its peer about itself.
+type report struct {
+	ID       string              `json:"id"`
+	Clock    time.Time           `json:"clock"`
+	Disk     recording.State     `json:"disk"`
+	Full     bool                `json:"full,omitempty"` // it cannot create channels
+	Channels map[string]Standing `json:"channels"`
+	Shared   map[string]string   `json:"shared,omitempty"` // digests by name
+}
+
+// A refusal is an error of the peer.
+type refusal struct {
+	Reason string `json:"reason"`
+	Text   string `json:"text"`
+}
+
+// call sends a request to the peer and decodes the JSON of its response into out, unless that is nil. A refusal
+// is returned as a [web.Error].
+func (l *Link) call(ctx context.Context, path string, body io.Reader, size int64, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	req := &web.Request{Method: http.MethodGet, Path: path}
+	if body != nil {
+		req.Method, req.Body, req.Header = http.MethodPost, body, web.NewHeader("Content-Length", strconv.FormatInt(size, 10))
+	}
+	resp, err := l.opts.Client.Serve(ctx, req)
+	if err != nil {
+		return unreachable{err}
+	}
+	defer resp.Close()
+	var text []byte
+	if resp.Body != nil {
+		if text, err = web.ReadAll(ctx, resp.Body, maxMessage); err != nil {
+			return unreachable{err}
+		}
+	}
+	if resp.Status != http.StatusOK {
+		var x refusal
+		if json.Unmarshal(text, &x) != nil {
+			x.Text = fmt.Sprintf("status %d: %s", resp.Status, response.Quote(string(text)))
+		}
+		if x.Reason == reasonFollows {
+			return ErrFollows
+		}
+		return response.Errorf(resp.Status, x.Reason, "%s", x.Text)
+	}
+	if out == nil {
+		return nil
+	}
+	return json.Unmarshal(text, out)
+}
+
+// unreachable is the error of a request that got no answer. It hides the status of its cause, which is not the
+// peer's.
+type unreachable struct{ cause error }
+
+func (e unreachable) Error() string { return e.cause.Error() }
+
+// Refusal returns why the peer refused a request and will go on doing so; "" for any other error.
+func Refusal(err error) string {
+	if e, ok := errors.AsType[*web.Error](err); ok && e.Status != http.StatusConflict {
+		return e.Error()
+	}
+	return ""
+}
+
+// post is call with a request of JSON.
+func (l *Link) post(ctx context.Context, path string, in, out any) error {
+	text, err := json.Marshal(in)
+	if err != nil {
+		return err
+	}
+	return l.call(ctx, path, bytes.NewReader(text), int64(len(text)), out)
+}
+
+func (l *Link) fetchReport(ctx context.Context) (*report, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, awayAfter, errors.New("no answer within "+awayAfter.String()))
+	defer cancel()
+	var r report
+	switch err := l.call(ctx, reportPath, nil, 0, &r); {
+	case err != nil:
+		return nil, err
+	case r.ID == l.id:
+		return nil, errors.New("the address is that of this origin")
+	case r.ID == "" || r.Disk >= recording.States:
+		return nil, errors.New("the answer is not an origin's report")
+	}
+	return &r, nil
+}
+
+// startSending starts a session for a channel, unless it has one. One that fails is started again at the next
+// report.
+func (l *Link) startSending(ctx context.Context, name string, c Channel, depose bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.sending[c] {
+		return
+	}
+	l.sending[c] = true
+	l.tasks.Go(func() {
+		if err := l.send(ctx, name, c, depose); Refusal(err) != "" {
+			l.faults.Of("send", name).Warn(l.opts.Log, "the other origin does not take the channel", "channel", name, "error", err)
+		} else if ctx.Err() == nil && !errors.Is(err, ErrFollows) {
+			l.faults.Of("send", name).Info(l.opts.Log, "sending the channel to the other origin failed, and begins again", "channel", name, "error", err)
+		}
+		l.mu.Lock()
+		delete(l.sending, c)
+		l.mu.Unlock()
+	})
+}
+
+// send sends a channel's updates one at a time: changes made meanwhile go into the next.
+func (l *Link) send(ctx context.Context, name string, c Channel, depose bool) (err error) {
+	g, h := c.Greet(), &Holding{}
+	g.Depose = depose
+	if err := l.post(ctx, greetPath+name, g, h); err != nil {
+		c.Fail(err)
+		return err
+	}
+	s, err := c.Begin(h)
+	if err != nil {
+		return err
+	}
+	defer func() { c.Fail(err) }()
+	for {
+		u, err := s.Next(ctx)
+		if err != nil {
+			return err
+		}
+		u.Session = h.Session
+		if err := l.sendUpdate(ctx, name, u); err != nil {
+			return err
+		}
+		s.Ack(u)
+	}
+}
+
+func (l *Link) sendUpdate(ctx context.Context, name string, u *Update) error {
+	defer u.Close()
+	body, size, err := u.encode(ctx)
+	if err != nil {
+		return err
+	}
+	if err := l.call(ctx, updatePath+name, body, size, nil); err != nil {
+		return err
+	}
+	l.opts.Metrics.sent.Add(float64(size))
+	return nil
+}

@@ -1,0 +1,152 @@
+package pair
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/live"
+	"weir/playlist"
+)
+
+// A Greeting opens a session, in which a leader sends the updates of one channel.
+type Greeting struct {
+	Depose   bool     `json:"depose,omitempty"`  // the arbiter has decided that the other origin stops leading
+	Removed  bool     `json:"removed,omitempty"` // the operator has removed the channel
+	Settings Settings `json:"settings"`
+}
+
+// Settings are the config keys of a channel on which both origins should agree, with their values.
+type Settings map[string]string
+
+// Differences says for operators where the peer's differ; "": nowhere.
+func (own Settings) Differences(peer Settings) string {
+	var list []string
+	for _, key := range slices.Sorted(maps.Keys(own)) {
+		if theirs, ok := peer[key]; ok && theirs != own[key] {
+			list = append(list, fmt.Sprintf("%s is %s here and %s there", key, own[key], theirs))
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// A Holding is what a follower has of a channel when a session opens.
+type Holding struct {
+	Session    string                      `json:"session"`
+	Settings   Settings                    `json:"settings"`
+	Depth      time.Duration               `json:"depth"` // how far into the past it keeps segments
+	Batch      int64                       `json:"batch"` // bytes of media that it takes in one update
+	Renditions map[string]RenditionHolding `json:"renditions,omitempty"`
+
+	// After a split:
+	Watched bool                 `json:"watched,omitempty"` // viewers have seen what it published alone
+	Ranges  []playlist.DateRange `json:"ranges,omitempty"`  // that its operator added
+}
+
+// A RenditionHolding is what a follower has of a rendition.
+type RenditionHolding struct {
+	Next     uint64    `json:"next"`           // the number behind its last segment; 0: it has none
+	Open     bool      `json:"open,omitempty"` // it has parts of that one
+	Timeline uint64    `json:"timeline"`
+	Ends     time.Time `json:"ends"`
+	Segments []Held    `json:"segments"` // those in memory
+}
+
+// Behind returns the first number that the follower has not used.
+func (h *RenditionHolding) Behind() uint64 {
+	if h.Open {
+		return h.Next + 1
+	}
+	return h.Next
+}
+
+// Held is a segment that a follower has.
+type Held struct {
+	Number   uint64        `json:"n"`
+	Epoch    string        `json:"e"`
+	Timeline uint64        `json:"t"`
+	Start    time.Duration `json:"s"`
+	Size     int64         `json:"b"` // 0: it is a gap
+}
+
+// HeldOf describes a segment.
+func HeldOf(s *live.Segment) Held {
+	h := Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Start: s.Start}
+	if s.Upload != nil {
+		h.Size = s.Upload.Buffer.Size()
+	}
+	return h
+}
+
+// A Log is all segments that the leader has of a rendition.
+type Log struct {
+	Live   *live.Version   // the newest
+	Memory []*live.Segment // by number; unlike Live.Log it lacks those whose media were released since
+	Index  *dvr.Index      // those before
+	// Settled is the number below which the two origins keep different segments, since a split.
+	Settled uint64
+}
+
+// differs reports whether the leader has another segment under the follower's number, or none yet.
+func (l Log) differs(h Held) bool {
+	if s := l.inMemory(h.Number); s != nil {
+		return s.Epoch != h.Epoch || (s.Upload == nil) != (h.Size == 0)
+	}
+	if s, ok := l.Index.Find(h.Number); ok { // a gap there may be the fault of the leader's disk
+		return s.Epoch != h.Epoch || !s.Gap && h.Size == 0
+	}
+	return len(l.Memory) == 0 && h.Number >= l.Live.Next || len(l.Memory) > 0 && h.Number >= l.Memory[0].Number
+}
+
+// diverges returns the first number at which the follower differs from the leader; ok is false if it only lags.
+func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
+	for i, s := range h.Segments {
+		if s.Number < l.Settled || !l.differs(s) {
+			continue
+		}
+		if w := l.Live.Window; i == 0 && len(w) > 0 { // nothing shows where they parted: the window is replaced
+			return min(s.Number, max(w[0].Number, l.Settled)), true
+		}
+		return s.Number, true
+	}
+	if len(h.Segments) == 0 && h.Next > l.Live.Next+inFlight && len(l.Live.Window) > 0 {
+		return l.Live.Window[0].Number, true
+	}
+	return 0, false
+}
+
+// continues reports whether the follower's segments, though named otherwise, have the same media under the same
+// numbers: one encoder pushed to both origins during a split.
+func (l Log) continues(h *RenditionHolding) bool {
+	for i := len(h.Segments) - 1; i >= max(0, len(h.Segments)-1-inFlight); i-- {
+		theirs := h.Segments[i]
+		if s := l.inMemory(theirs.Number); s != nil {
+			ours := HeldOf(s)
+			ours.Epoch = theirs.Epoch
+			return ours == theirs && ours.Size > 0
+		}
+	}
+	return false
+}
+
+// since returns the number of the first segment that ends within depth of the live edge.
+func (l Log) since(depth time.Duration) uint64 {
+	from, _ := l.Index.First()
+	last, ok := l.Index.Last()
+	if !ok {
+		return 0
+	}
+	begins := l.Live.Edge.Add(-depth)
+	for to := last + 1; from < to; {
+		mid := from + (to-from)/2
+		if s, _ := l.Index.From(mid); s.Date.Add(s.Duration).Before(begins) {
+			from = s.Number + 1
+		} else {
+			to = mid
+		}
+	}
+	return from
+}

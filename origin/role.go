@@ -1,0 +1,485 @@
+package origin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/seglog"
+	"weir/internal/spool"
+	"weir/origin/internal/failover"
+	"weir/origin/internal/pair"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/sequence"
+	"weir/playlist"
+)
+
+// A role is a channel's part in a pair of origins. The channel's lock guards all but behind and audience. A nil role
+// is that of a lone origin, which leads.
+type role struct {
+	link     *pair.Link
+	behind   atomic.Bool // the peer has shown more than this origin has
+	audience pair.Audience
+
+	leading     bool
+	changed     time.Time // when leading last did
+	handsOverBy time.Time // when a handover that is under way counts as failed; zero: none is
+	took        bool      // see [pair.Standing] for this and the next
+	current     bool
+	alone       bool   // the peer is away
+	mismatch    string // how the peer's config of the channel differs; "": it does not
+	superseded  bool   // the channel is to be deleted at once
+
+	// Of a leader.
+	sending *session // nil: the follower gets nothing at present
+	refused string
+
+	// Of a follower.
+	session                string
+	deep                   bool                      // the session brings the DVR
+	promised               map[string][]pair.Segment // by rendition: their media are on their way
+	syncedAt               time.Time                 // when it last had everything
+	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
+	split                  bool                      // it has led beside the peer, and has had no update since
+	watchedUntil           time.Time                 // until when it may keep what it published then
+}
+
+const (
+	handOverWithin = 3 * time.Second
+	// maxLag is how far a follower may lag before it passes its viewers to the leader.
+	maxLag = time.Second
+	// joinWithin is how long the loser of a split serves its own playlists while it waits for the winner's session.
+	joinWithin = 5 * time.Second
+	// maxMissed is how many segments of a lost leader a follower lists as gaps. Beyond, it begins a new window.
+	maxMissed = 3
+)
+
+// leads reports whether this origin decides about the channel.
+func (ro *role) leads() bool { return ro == nil || ro.leading && ro.handsOverBy.IsZero() }
+
+// publishes is leads, but false for the moment after a pause in which the peer may have taken over.
+func (ro *role) publishes() bool { return ro == nil || ro.leads() && ro.link.Sure() }
+
+// mayHandOver reports whether the follower can take over.
+func (ro *role) mayHandOver(now time.Time) bool {
+	return ro != nil && ro.sending != nil && ro.sending.acked && ro.sending.opened.Before(now)
+}
+
+// published notes that the leader has published a segment of its own.
+func (ro *role) published() {
+	if ro != nil {
+		ro.behind.Store(false)
+	}
+}
+
+func (ro *role) kick() {
+	if ro != nil {
+		ro.link.Kick()
+	}
+}
+
+// paired is a channel as a [pair.Link] sees it.
+type paired struct {
+	*channel
+	o *Origin
+}
+
+// Behind implements [pair.Channel].
+func (c paired) Behind() bool { return c.role.behind.Load() }
+
+// Standing implements [pair.Channel].
+func (c paired) Standing(now time.Time) pair.Standing {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.standing(now)
+}
+
+func (c *channel) standing(now time.Time) pair.Standing {
+	ro, pub, sw := c.role, c.pub, c.switcher
+	s := pair.Standing{
+		Leads: ro.leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.view.Withdrawn(),
+		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: ro.audience.Count(now, 2*time.Duration(pub.targetSeconds())*time.Second),
+		StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: sw.local(now),
+	}
+	if pub.State() != StateLive {
+		s.State = pub.State().String()
+	}
+	if ro.leading {
+		s.Lag, s.Refused = pub.gate.Lag(now), ro.refused
+		s.Publishes = sw.onAir != nil && sw.onAir.begun && sw.onAir.from.monitor.Encoder("", now).Health != failover.Stalled
+	}
+	if pub.sealed { // its encoders are of no use to the peer
+		s.Encoders = nil
+	}
+	return s
+}
+
+// behindAll returns the number behind all segments, open ones too; 0: there are none.
+func (all renditions) behindAll() (next uint64) {
+	for _, r := range all {
+		if next = max(next, r.behindLast()); r.open != nil {
+			next = max(next, r.open.Number+1)
+		}
+	}
+	return next
+}
+
+// Hear implements [pair.Channel].
+func (c paired) Hear(n pair.News) pair.Verdict {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ro, peer := c.role, n.Peer
+	if c.pub.closed || c.pub.sealed {
+		return pair.Stay
+	}
+	if peer == nil {
+		c.hearNothing(n, now)
+		return pair.Stay
+	}
+	ro.alone, c.switcher.remote, c.switcher.remoteAt = false, failover.Remote(peer.Encoders), n.Asked
+	if !n.Asked.After(ro.changed) {
+		return pair.Stay
+	}
+	own := c.standing(now)
+	own.Paused = n.Paused
+	verdict := pair.Decide(&own, peer, n.Arbiter)
+	switch {
+	case verdict == pair.Lead && ro.peerNext > 0:
+		c.lead(pair.PeerLost, now) // it has restarted
+	case verdict == pair.Lead:
+		c.lead(pair.Elected, now)
+	case verdict == pair.Yield:
+		if n.Paused {
+			ro.audience.Reset(now)
+		}
+		c.yield(now)
+	}
+	if ro.leads() {
+		c.adoptDecisions(peer, n.Skew, now)
+	} else if peer.Leads {
+		ro.peerNext, ro.peerTimeline = peer.Next, peer.Timeline
+		if peer.Lag > maxLag && n.Asked.After(ro.syncedAt) && !now.Before(ro.watchedUntil) {
+			ro.behind.Store(true)
+		}
+	}
+	return verdict
+}
+
+// hearNothing takes the lead, since the peer is away.
+func (c *channel) hearNothing(n pair.News, now time.Time) {
+	ro, sw := c.role, c.switcher
+	if !ro.alone {
+		ro.alone, sw.remote = true, failover.Lost(sw.remote)
+		sw.remoteAt = now
+		ro.audience.Reset(now) // a split is decided by the viewers that stayed
+	}
+	switch {
+	case ro.leads(), n.Calls && ro.session != "" && !ro.leading: // the link works one way, and the leader uses it
+	case ro.peerNext > 0:
+		c.lead(pair.PeerLost, now)
+	default:
+		c.lead(pair.Elected, now)
+	}
+}
+
+// lead makes this origin the channel's leader. It changes nothing that viewers see before an encoder goes on air.
+func (c *channel) lead(why pair.Reason, now time.Time) {
+	ro, pub := c.role, c.pub
+	ro.listPromised(pub, now)
+	missed := ro.peerNext - min(ro.peerNext, pub.renditions.behindAll())
+	if missed > 0 {
+		f := &floor{timeline: pub.lines.Latest.Number, next: map[string]uint64{}, newWindow: missed > maxMissed || ro.peerTimeline > pub.lines.Latest.Number}
+		f.timeline = max(f.timeline, ro.peerTimeline)
+		for _, r := range pub.renditions {
+			f.next[r.name] = ro.peerNext + 1 // the leader may have begun another since its report
+		}
+		if pub.rule != nil {
+			pub.rule.first = max(pub.rule.first, ro.peerNext+1)
+		}
+		c.switcher.floor = f
+	}
+	for _, r := range pub.renditions {
+		if r.restored && !ro.current { // the peer may have led since this origin stopped
+			r.skipNumbers(r.numbers.Durable.Ceiling(now))
+		}
+	}
+	ro.behind.Store(missed > maxMissed)
+	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
+	ro.session, ro.peerNext, ro.split, ro.watchedUntil = "", 0, false, time.Time{}
+	pub.borrowed, pub.resumed = true, now
+	pub.gate.Drop()
+	pub.gate.Touch()
+	ro.link.Count(why)
+	ro.link.Kick()
+	c.env.faults.Of("lead "+string(why), c.name).Info(c.log, "this origin leads the channel", "reason", string(why))
+	c.direct(now)
+}
+
+// handOver stops publishing. The session tells the follower to take over.
+func (c *channel) handOver(now time.Time) {
+	c.role.handsOverBy, c.pub.borrowed = now.Add(handOverWithin), true
+	c.pub.gate.Touch()
+}
+
+// yield makes this origin the follower, at the end of a handover or of a split.
+func (c *channel) yield(now time.Time) {
+	ro, pub := c.role, c.pub
+	if ro.split = ro.handsOverBy.IsZero(); ro.split {
+		if ro.audience.Count(now, time.Hour) > 0 && !pub.borrowed {
+			ro.watchedUntil = now.Add(joinWithin)
+		} else {
+			ro.behind.Store(true)
+		}
+		pub.gate.Drop()
+		ro.link.Count(pair.SplitHealed)
+		c.env.faults.Of("split", c.name).Info(c.log, "both origins led the channel: the other one goes on")
+	}
+	ro.leading, ro.took, ro.changed, ro.handsOverBy, ro.sending, ro.refused = false, false, now, time.Time{}, nil, ""
+	c.switcher.onAir, c.switcher.floor, pub.borrowed = nil, nil, true
+	pub.gate.Open()
+	pub.gate.Touch() // the session ends
+}
+
+// adoptDecisions does what the operator has told the peer while the two were apart.
+func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now time.Time) {
+	pub := c.pub
+	if peer.PinnedAt.After(pub.air.PinnedAt) {
+		pub.air.Pinned, pub.air.PinnedAt, c.switcher.pinned = peer.Pinned, peer.PinnedAt, peer.Pinned != ""
+		pub.recordChannel()
+	}
+	state := parseState(peer.State)
+	if !peer.StateAt.After(pub.stateAt) || pub.State() == StateRemoved || state == StateRemoved && pub.since.After(peer.StateAt.Add(-skew)) {
+		return // the last: a channel that had this name before was removed
+	}
+	if changed, _ := stateChange(state)(c, now); changed { // it fails only where the channel is closed or removed
+		c.log.Info("the operator's command has come from the other origin", "state", state.String())
+	}
+	pub.stateAt = peer.StateAt
+	pub.recordChannel()
+}
+
+// settings returns the keys on which both origins of a pair should agree, with their values.
+func (c *channel) settings() pair.Settings {
+	x := &c.pub.config
+	return pair.Settings{
+		"target_duration": x.TargetDuration.String(), "window": x.Window.String(), "retention": x.Retention.String(), "dvr": x.DVR.String(),
+		"low_latency": fmt.Sprint(!x.NoParts), "part_target": x.PartTarget.String(), "end_with_encoder": fmt.Sprint(x.EndWithEncoder),
+		"ad_markers": [...]string{"daterange", "original", "both"}[min(x.AdMarkers, AdBoth)], "encoders": fmt.Sprint(c.env.config(c.name).Encoders),
+	}
+}
+
+// compareSettings notes, and logs once, how the peer's config of the channel differs.
+func (c *channel) compareSettings(peer pair.Settings) {
+	mismatch := c.settings().Differences(peer)
+	if mismatch != "" && mismatch != c.role.mismatch {
+		c.log.Warn("the other origin has another config for the channel: playlists follow that of the origin which leads", "keys", mismatch)
+	}
+	c.role.mismatch = mismatch
+}
+
+// Warnings implements [pair.Channel].
+func (c paired) Warnings() (list []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m := c.role.mismatch; m != "" {
+		list = append(list, "channel "+c.name+" has another config on the other origin, and its playlists follow the origin that leads: "+m)
+	}
+	if why := c.role.refused; why != "" {
+		list = append(list, "the other origin does not copy a channel: "+why)
+	}
+	return list
+}
+
+// Greet implements [pair.Channel].
+func (c paired) Greet() pair.Greeting {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return pair.Greeting{Settings: c.settings(), Removed: c.pub.State() == StateRemoved}
+}
+
+// Fail implements [pair.Channel].
+func (c paired) Fail(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.role.sending = nil; c.role.leading {
+		c.role.refused = pair.Refusal(err)
+		c.pub.gate.Open()
+	}
+}
+
+// A session sends the changes of a channel that this origin leads. The channel's lock guards it.
+type session struct {
+	c       paired
+	holding *pair.Holding
+	opened  time.Time
+	cursors map[*rendition]*cursor
+	acked   bool // the follower has taken an update
+
+	// What the follower has, or is being sent.
+	serial, state, ranges uint64
+	multivariant          *playlist.Multivariant
+	current               bool
+}
+
+type cursor struct {
+	*pair.Cursor
+	state uint64
+}
+
+// Begin implements [pair.Channel].
+func (c paired) Begin(h *pair.Holding) (pair.Session, error) {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.role.leading || c.pub.closed {
+		return nil, pair.ErrFollows
+	}
+	c.compareSettings(h.Settings)
+	for _, d := range h.Ranges {
+		if _, _, err := c.addRange(d); err != nil {
+			c.log.Warn("date range that was added at the other origin during a split is lost", "error", err)
+		}
+	}
+	s := &session{c: c, holding: h, opened: now, cursors: map[*rendition]*cursor{}}
+	if sp := c.switcher.onAir; h.Watched && sp != nil && sp.begun {
+		s.spareFork()
+	}
+	c.role.sending, c.role.took = s, false
+	return s, nil
+}
+
+// spareFork lets the follower keep the segments that its viewers have seen during a split. Unless one encoder fed
+// both origins, it joins after a discontinuity, and above its own numbers and dates.
+func (s *session) spareFork() {
+	pub, f, continues := s.c.pub, &floor{next: map[string]uint64{}}, true
+	for name, h := range s.holding.Renditions {
+		f.timeline, f.next[name], f.date = max(f.timeline, h.Timeline), h.Behind(), sequence.Later(f.date, h.Ends)
+	}
+	if f.timeline > pub.lines.Latest.Number {
+		return // discontinuity numbers cannot go back
+	}
+	lags := f.timeline == pub.lines.Latest.Number
+	for _, r := range pub.renditions {
+		h := s.holding.Renditions[r.name]
+		continues = s.cursor(r).Keep(r.whole(), &h) && continues
+		lags = lags || r.next+1 < h.Behind()
+	}
+	if continues {
+		return
+	}
+	above := f.timeline
+	if lags {
+		s.c.switcher.floor, above = f, pub.lines.Latest.Number
+	}
+	for _, r := range pub.renditions {
+		if h := s.holding.Renditions[r.name]; h.Next > 0 {
+			s.cursor(r).Join(above, &h)
+		}
+	}
+}
+
+// whole returns all segments of the rendition.
+func (r *rendition) whole() pair.Log {
+	return pair.Log{Live: r.newest, Memory: r.log, Index: r.index, Settled: r.settled}
+}
+
+func (s *session) cursor(r *rendition) *cursor {
+	if s.cursors[r] == nil {
+		h := s.holding.Renditions[r.name]
+		s.cursors[r] = &cursor{Cursor: pair.NewCursor(r.whole(), &h, s.holding.Depth)}
+	}
+	return s.cursors[r]
+}
+
+// Next implements [pair.Session].
+func (s *session) Next(ctx context.Context) (*pair.Update, error) {
+	for {
+		if u, err := s.collect(); u != nil || err != nil {
+			return u, err
+		}
+		select {
+		case <-s.c.pub.gate.Changes():
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// collect returns what has changed since the last update; nil: nothing that the follower needs.
+func (s *session) collect() (*pair.Update, error) {
+	c, now := s.c, time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	pub, handsOver := c.pub, !c.role.handsOverBy.IsZero()
+	if c.role.sending != s || pub.closed {
+		return nil, pair.ErrFollows
+	}
+	s.serial = pub.gate.Send()
+	u := &pair.Update{Current: true}
+	if s.state != pub.revision+1 {
+		s.state, u.Channel = pub.revision+1, &pair.ChannelUpdate{ChannelState: pub.channelState(), Names: pub.epoch, AirFor: now.Sub(c.switcher.since)}
+		if u.Channel.Preambles = nil; pub.rule != nil {
+			u.Channel.Names, u.Channel.Block = pub.rule.epoch, pub.rule.block
+		}
+	}
+	if s.ranges != pub.rangesRevision+1 {
+		s.ranges, u.Ranges = pub.rangesRevision+1, new(pub.ranges.State())
+	}
+	if m := pub.view.Newest(); m != s.multivariant {
+		s.multivariant, u.Multivariant = m, m
+	}
+	in := pair.Reading{Update: u, Budget: min(s.holding.Batch, pair.MaxBytes) / int64(max(1, len(pub.renditions))), Load: s.load, Now: now}
+	for _, r := range pub.renditions {
+		cur := s.cursor(r)
+		if handsOver {
+			cur.Hurry(r.whole())
+		}
+		x, more := cur.Advance(r.whole(), in)
+		if x == nil {
+			continue
+		}
+		if x.Name = r.name; cur.state != r.revision+1 || len(x.Segments) > 0 {
+			cur.state, x.State = r.revision+1, &pair.RenditionState{RenditionState: r.recordedState(recording.Reservation{}), Format: r.format, Language: r.language, NewWindow: r.newWindow}
+		}
+		if u.Current = u.Current && !more; !more && x.State != nil {
+			x.State.Next = r.next
+		}
+		u.Renditions = append(u.Renditions, *x)
+	}
+	if u.HandOver = handsOver && u.Current; s.current && u.Empty() {
+		pub.gate.Ack(s.serial)
+		return nil, nil
+	}
+	s.current = u.Current
+	return u, nil
+}
+
+// load reads a segment from the disk; nil: that fails, and the follower gets a gap.
+func (s *session) load(at seglog.Ref) *spool.Buffer {
+	buf, err := recording.Load(s.c.env.slab, s.c.pub.recorder, at)
+	if err != nil && !errors.Is(err, seglog.ErrGone) {
+		s.c.env.faults.Of("unreadable segment", s.c.name).Warn(s.c.log, "cannot read a segment's media from disk (store.dir): the other origin gets a gap", "error", err)
+	}
+	return buf
+}
+
+// Ack implements [pair.Session].
+func (s *session) Ack(u *pair.Update) {
+	c := s.c
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.role.sending != s {
+		return
+	}
+	if s.acked, c.role.refused = true, ""; u.Current {
+		c.pub.gate.Ack(s.serial)
+	} else {
+		c.pub.gate.Open()
+	}
+	if u.HandOver && !c.role.handsOverBy.IsZero() {
+		c.yield(time.Now())
+	}
+}

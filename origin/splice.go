@@ -1,0 +1,482 @@
+package origin
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/live"
+	"weir/origin/internal/media"
+	"weir/origin/internal/response"
+	"weir/origin/internal/sequence"
+	"weir/origin/internal/timeline"
+	"weir/origin/internal/uploads"
+)
+
+// A splice publishes the segments and parts of one source, for as long as that is on air. The source has decided
+// what follows what; the splice gives that the channel's numbers, timelines and dates. No media are copied.
+type splice struct {
+	from   *source
+	begun  bool
+	begins time.Time     // the source's date from which segments are taken; zero: from where each rendition ends
+	lines  uint64        // added to the source's timelines; it may wrap around
+	line   uint64        // the source's newest timeline so far
+	shift  time.Duration // added to its dates on that one
+	former string        // the epoch before the splice, which names gaps for numbers that may have been used
+	tracks []*track
+	ranges []daterange.Range // of the source, as they were passed on
+
+	until    time.Time // the source's date after which no segment is begun; zero: there is no end in sight
+	deadline time.Time // for the segments before it
+}
+
+// A track connects a rendition of the source to one of the channel.
+type track struct {
+	from, to  *rendition
+	next      uint64 // the source's number of the next segment; 0: not found yet
+	shift     time.Duration
+	begun     time.Time   // the source's date of the last segment that was begun
+	owns      bool        // the open segment of to is from's
+	inherited []live.Part // parts of it that were listed before the splice began
+}
+
+// A floor is what the other origin may have published beyond this one.
+type floor struct {
+	timeline  uint64
+	next      map[string]uint64 // by rendition
+	date      time.Time
+	newWindow bool // too much is missing for gaps
+}
+
+const (
+	// clocksAgree is by how much an encoder's dates may be ahead of the channel's and still be published.
+	clocksAgree = 10 * time.Second
+	// afresh is after how long without media the channel takes an encoder's dates as they are.
+	afresh = time.Minute
+	// maxOutOfStep is how many numbers a rendition that lags behind the others makes up for with gaps.
+	maxOutOfStep = 3
+)
+
+// flow publishes what the source on air has delivered.
+func (c *channel) flow(now time.Time) {
+	sw, pub := c.switcher, c.pub
+	sp := sw.onAir
+	if sp == nil || sp.from.in.pub.renditions.alive() == 0 {
+		return
+	}
+	if !sp.begun {
+		if sp.begun = c.begin(sp, now); !sp.begun {
+			return
+		}
+		sw.floor = nil
+	}
+	in := sp.from.in.pub
+	pub.followRule(in)
+	sp.route(pub, sw.ladders != "")
+	changed := false
+	for _, t := range sp.tracks {
+		changed = sp.copyTrack(pub, t, now) || changed
+	}
+	if list := in.ranges.List(); changed && len(pub.ranges.List()) > 0 || len(list) > 0 && (len(list) != len(sp.ranges) || &list[0] != &sp.ranges[0]) {
+		sp.ranges = list
+		pub.pushRanges(daterange.Plain(list), sp.shift, now)
+	}
+	if changed {
+		pub.lowerTarget()
+		c.role.published()
+		if over := pub.renditions.stopped() && slices.ContainsFunc(in.renditions, func(r *rendition) bool { return r.final }); over != pub.air.Over {
+			pub.air.Over = over
+			pub.recordChannel()
+		}
+	}
+	if changed || pub.view.Multivariant() == nil && in.view.Multivariant() != nil {
+		c.settle(now)
+	}
+}
+
+// followRule takes over what the source says of all renditions.
+func (pub *publication) followRule(in *publication) {
+	if in.rule.target > pub.rule.target {
+		pub.retarget(in.rule.target)
+	}
+	if pub.rule.part == 0 && in.rule.part > 0 {
+		pub.enableParts(in.rule.part, time.Now())
+	}
+	if in.expected != nil && in.expected != pub.expected {
+		pub.expected = in.expected
+		pub.recordChannel()
+	}
+}
+
+// begin decides where the source continues the channel. It reports false if the source has nothing new yet.
+func (c *channel) begin(sp *splice, now time.Time) bool {
+	pub, in := c.pub, sp.from.in.pub
+	if pub.rule == nil {
+		pub.learn(&sequence.Playlist{TargetDuration: in.rule.target})
+	}
+	sp.former = pub.rule.epoch
+	if c.switcher.floor == nil && sp.findTwin(pub) {
+		pub.renewEpoch(now)
+		return true
+	}
+	first, began := sp.firstSegment(pub)
+	if first == nil {
+		return false
+	}
+	pub.renewEpoch(now)
+	sp.line = first.Timeline
+	if pub.lines.Opened || c.switcher.floor != nil {
+		sp.cut(pub, cmp.Or(c.switcher.floor, &floor{}), first, began, now)
+	}
+	pub.openTimeline(first, sp)
+	return true
+}
+
+// findTwin reports whether the source has one of the newest segments of each rendition, byte for byte: its encoder
+// is the one that was on air, and it continues without a discontinuity. One rendition proves nothing, since two
+// encoders can make the same silence.
+func (sp *splice) findTwin(pub *publication) bool {
+	var ours, theirs *live.Segment
+	for _, r := range pub.renditions {
+		if r.gone || len(r.log) == r.from || r.format == media.WebVTT {
+			continue
+		}
+		from := sp.from.in.pub.renditions.named(r.name)
+		if from == nil || r.newWindow || r.skippedNumbers > 0 {
+			return false
+		}
+		if ours, theirs = r.sameSegment(from); ours == nil || ours.Timeline != pub.lines.Latest.Number {
+			return false
+		}
+	}
+	if ours != nil {
+		sp.line, sp.lines, sp.shift = theirs.Timeline, ours.Timeline-theirs.Timeline, ours.Date.Sub(theirs.Date)
+	}
+	return ours != nil
+}
+
+// sameSegment returns the newest segment that both renditions have; nil: there is none, or other lags by so much
+// that viewers would wait for it.
+func (r *rendition) sameSegment(other *rendition) (ours, theirs *live.Segment) {
+	for _, ours := range slices.Backward(r.log[max(r.from, len(r.log)-maxOutOfStep):]) {
+		for _, theirs := range other.log {
+			if ours.Upload == nil || theirs.Upload == nil || ours.Start != theirs.Start {
+				continue
+			}
+			a, b := ours.Upload.Buffer, theirs.Upload.Buffer
+			if a.Size() == b.Size() && media.SamePrefix(a, b, a.Size()) && theirs.Listed.Sub(ours.Listed) < r.targetDuration()/2 {
+				return ours, theirs
+			}
+		}
+	}
+	return nil, nil
+}
+
+// firstSegment returns the source's segment that was being encoded when the channel's last media came, and when it
+// began. So viewers miss nothing, and see less than a segment twice. Each repetition moves the channel's dates
+// ahead, until a later segment is chosen to make up for it. Only this origin's clock is used.
+func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began time.Time) {
+	in := sp.from.in.pub
+	i := slices.IndexFunc(in.renditions, func(r *rendition) bool { return !r.gone && len(r.log) > r.from && r.format != media.WebVTT })
+	lead, target := in.renditions[max(0, i)], pub.rule.targetDuration()
+	since := pub.renditions.latest().Add(max(0, min(pub.air.Ahead-target, target)))
+	for _, s := range lead.log[lead.from:] {
+		if s.Upload != nil && s.Listed.After(since) {
+			return s, s.Listed.Add(-s.Duration)
+		}
+	}
+	if s := lead.open; s != nil && len(lead.parts) > 0 && s.Listed.Add(lead.averageDuration()).After(since) {
+		return s, s.Listed.Add(-lead.parts[0].Duration)
+	}
+	return nil, time.Time{}
+}
+
+// cut ends the channel's timeline, so that all renditions begin the next one with the source's segment first.
+func (sp *splice) cut(pub *publication, f *floor, first *live.Segment, began, now time.Time) {
+	elapsed := began.Sub(pub.renditions.latest().Add(pub.air.Ahead))
+	var ends time.Time
+	var next uint64
+	for _, r := range pub.renditions {
+		pub.closeOpen(r, now)
+		if r.placed && !r.gone {
+			ends, next = sequence.Later(ends, r.date), max(next, r.next)
+		}
+	}
+	for _, r := range pub.renditions {
+		if r.placed && !r.gone && next-r.next <= maxOutOfStep {
+			r.skippedNumbers = max(r.skippedNumbers, next-r.next)
+		}
+		r.newWindow = r.newWindow || f.newWindow
+		r.skipNumbers(max(r.next+r.skippedNumbers, f.next[r.name]))
+	}
+	// The encoder's clock, or this origin's, may differ by minutes from the one that dated the channel so far.
+	date := ends.Add(max(0, elapsed))
+	if ends.IsZero() || !first.Date.Before(ends) && (first.Date.Sub(date) < clocksAgree || elapsed > afresh) {
+		date, elapsed = first.Date, 0
+	} else if off := first.Date.Sub(date); off.Abs() > clocksAgree {
+		pub.env.faults.Of("clocks", pub.name).Warn(sp.from.in.log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
+	}
+	if f.date.After(date) && f.date.Sub(date) < clocksAgree {
+		date = f.date
+	}
+	sp.begins, sp.shift = first.Date, date.Sub(first.Date)
+	sp.lines = max(pub.lines.Latest.Number, f.timeline) + 1 - first.Timeline
+	pub.air.Ahead = max(0, -elapsed)
+	if f.next == nil { // else the origins agree on numbers after a split
+		pub.air.Failovers++
+		pub.env.metrics.Failovers.WithLabelValues(pub.name).Inc()
+	}
+}
+
+// openTimeline notes that a segment of the source begins the channel's newest timeline.
+func (pub *publication) openTimeline(s *live.Segment, sp *splice) {
+	pub.lines.Latest = timeline.Line{Number: s.Timeline + sp.lines, At: s.Start, Timed: s.Timed, Date: s.Date.Add(sp.shift)}
+	pub.lines.Opened = true
+	pub.recordChannel()
+}
+
+// route connects each rendition of the source to the channel's of the same name. With substitutes, a rendition
+// that the source lacks gets the most similar one instead, so that its viewers go on at another quality.
+func (sp *splice) route(pub *publication, substitutes bool) {
+	in := sp.from.in.pub
+	routed := func(r *rendition) bool {
+		return slices.ContainsFunc(sp.tracks, func(t *track) bool { return t.to == r })
+	}
+	for _, from := range in.renditions {
+		to := pub.renditions.named(from.name)
+		if to == nil && len(from.log) > 0 && len(pub.renditions) < uploads.MaxRenditions {
+			to = pub.addNamed(from.name, from.path)
+		}
+		if to != nil && !routed(to) {
+			to.path = from.path // by it the encoder's multivariant playlist describes the rendition
+			sp.tracks = append(sp.tracks, &track{from: from, to: to, shift: sp.shift})
+		}
+	}
+	if !substitutes {
+		sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.from.name != t.to.name && !t.owns })
+		return
+	}
+	for _, to := range pub.renditions {
+		if to.gone || routed(to) || in.view.Multivariant() == nil { // the source may still be about to begin it
+			continue
+		}
+		if from := in.renditions.mostLike(to); from != nil {
+			sp.tracks = append(sp.tracks, &track{from: from, to: to, shift: sp.shift})
+		}
+	}
+}
+
+// finishes reports whether the splice can end now. If its end is planned, all renditions first complete the segment
+// that any of them has begun.
+func (sp *splice) finishes(planned bool, now time.Time) bool {
+	if !planned || len(sp.tracks) == 0 {
+		sp.until = time.Time{}
+		return true
+	}
+	if sp.until.IsZero() {
+		for _, t := range sp.tracks {
+			sp.until = sequence.Later(sp.until, t.begun.Add(t.from.averageDuration()/2))
+		}
+		sp.deadline = now.Add(sp.from.in.pub.rule.targetDuration() * 3 / 2)
+	}
+	return now.After(sp.deadline) || !slices.ContainsFunc(sp.tracks, func(t *track) bool {
+		return t.owns || !t.from.gone && t.from.format != media.WebVTT && !t.to.date.Add(-t.shift).After(sp.until)
+	})
+}
+
+// peek returns the source's next segment, and its parts so far; nil: it has none yet.
+func (sp *splice) peek(t *track) (s *live.Segment, parts []live.Part, complete bool) {
+	wanted := func(s *live.Segment, lasts time.Duration) bool {
+		switch {
+		case t.next > 0:
+			return s.Number >= t.next
+		case t.to.placed && s.Timeline+sp.lines < t.to.timeline:
+			return false
+		case t.to.placed && s.Timeline+sp.lines == t.to.timeline: // media times must not go back
+			return s.Date.Add(t.shift + min(lasts/4, media.Continuity)).After(t.to.date)
+		}
+		return s.Date.Add(lasts/2).After(sp.begins) && (sp.begins.IsZero() || s.Timeline+sp.lines > t.to.timeline)
+	}
+	log := t.from.log
+	i := len(log)
+	for i > 0 && wanted(log[i-1], log[i-1].Duration) {
+		i--
+	}
+	if i < len(log) {
+		return log[i], log[i].Parts, true
+	}
+	if s := t.from.open; s != nil && len(t.from.parts) > 0 && wanted(s, t.from.averageDuration()) {
+		return s, t.from.parts, false
+	}
+	return nil, nil, false
+}
+
+// copyTrack publishes a track's new segments and parts as one version, and reports whether a segment was completed.
+func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (completed bool) {
+	r, in := t.to, sp.from.in.pub
+	fits := in.rule.part <= pub.rule.part
+	r.beginBatch()
+	defer r.endBatch()
+	for {
+		s, parts, complete := sp.peek(t)
+		if s == nil || !t.owns && !sp.until.IsZero() && s.Date.After(sp.until) {
+			break
+		}
+		if !fits && len(parts) > 0 {
+			parts = nil
+			pub.env.faults.Of("parts", pub.name).Warn(in.log, "the encoder's chunks are longer than the channel's parts: its segments are published whole (give all encoders the same chunk duration)", "part_target", pub.rule.part, "chunk", in.rule.part)
+		}
+		if !complete && (len(parts) <= len(r.parts) || r.newWindow || len(r.log) == r.from) { // a window begins with a whole segment
+			break
+		}
+		if r.open != nil && !t.owns && !t.inherit(s, parts) {
+			pub.closeOpen(r, now)
+			completed = true
+			continue
+		}
+		if r.open == nil && !sp.makeWay(pub, t, s, now) {
+			break
+		}
+		sp.copySegment(pub, t, s, parts, complete, now)
+		if completed = completed || complete; !complete {
+			break
+		}
+	}
+	ends := t.from.ended && t.next == t.from.next && !r.ended && len(r.log) > r.from
+	if ends {
+		r.ended, r.newWindow = true, true
+	}
+	if completed || ends || len(r.fresh) > 0 {
+		r.publish(now)
+		pub.recordRendition(r, 0, now)
+	}
+	return completed || ends
+}
+
+// inherit reports whether the source's segment begins with the parts of the channel's open segment, which the former
+// leader has published. If so, it continues that segment.
+func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
+	r, n := t.to, len(t.to.parts)
+	same := func(a, b live.Part) bool { return a.To == b.To && a.Duration == b.Duration }
+	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.parts, parts[:n], same) || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, r.parts[n-1].To) {
+		return false
+	}
+	t.inherited = listedUnder(r.open.Name, r.parts)
+	return true
+}
+
+// listedUnder returns parts that keep their URLs when their segment, which has that name, gets another.
+func listedUnder(name string, parts []live.Part) []live.Part {
+	parts = slices.Clone(parts)
+	for i := range parts {
+		parts[i].Of = cmp.Or(parts[i].Of, name)
+	}
+	return parts
+}
+
+// makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the
+// segment's. It reports false while numbers have to be reserved.
+func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.Time) bool {
+	r, line := t.to, s.Timeline+sp.lines
+	if s.Timeline > sp.line {
+		if sp.line = s.Timeline; sp.shift > 0 { // the encoder has restarted, perhaps with its clock set right
+			sp.shift = max(0, r.date.Sub(s.Date))
+		}
+		pub.openTimeline(s, sp)
+	}
+	if s.Timeline == sp.line {
+		t.shift = sp.shift
+	}
+	date, target := s.Date.Add(t.shift), r.targetDuration()
+	lost, missed := date.Sub(r.date), line-r.timeline
+	if r.placed && (missed > timeline.MaxFillers || lost < -2*target || missed == 0 && r.pieces(lost, 1) == 0) {
+		r.newWindow = true
+	}
+	continues, need := r.placed && !r.newWindow, 1+int(r.skippedNumbers)
+	if continues && missed == 0 && lost > media.Continuity {
+		need += r.pieces(lost, 1)
+	} else if continues && missed > 0 {
+		need += int(missed) - 1
+	}
+	if !pub.reserveNumbers(r, need, now) {
+		return false
+	}
+	switch {
+	case !continues:
+		r.next, r.skippedNumbers, r.date = r.next+r.skippedNumbers, 0, date
+	case missed > 0:
+		pub.fillSkipped(r, sp.former, date, now)
+		(&placement{pub: pub, r: r, now: now}).discontinuity(line, date)
+		r.date = sequence.Later(r.date, date)
+		r.bw.Cut()
+	case lost > media.Continuity:
+		pub.listLost(r, s.Name, lost, now)
+	}
+	r.timeline, r.placed, r.unproven = line, true, false
+	return true
+}
+
+// fillSkipped lists a gap of that epoch for each number that may have been used, as far as possible up to a date.
+func (pub *publication) fillSkipped(r *rendition, epoch string, until, now time.Time) {
+	n := time.Duration(r.skippedNumbers)
+	if n == 0 {
+		return
+	}
+	own := pub.rule.epoch
+	pub.rule.epoch = epoch
+	r.gap(max(n*time.Millisecond, min(until.Sub(r.date), n*r.targetDuration())), now)
+	pub.rule.epoch = own
+	pub.env.metrics.Gaps.WithLabelValues(pub.name, sequence.GapRestart.String()).Add(float64(n))
+}
+
+// copySegment publishes a segment of the source, or the parts that it has so far.
+func (sp *splice) copySegment(pub *publication, t *track, s *live.Segment, parts []live.Part, complete bool, now time.Time) {
+	r, from := t.to, t.from
+	r.tracks, r.format, r.rate, r.language, r.bw.Planned = from.tracks, from.format, from.rate, from.languageTag(), from.bw.Planned
+	r.independent, r.asks = r.independent && from.independent, targetNeed{told: from.rule.target, needed: from.rule.target}
+	if len(t.inherited) > 0 {
+		parts = slices.Concat(t.inherited, parts[len(t.inherited):])
+	}
+	seg := &live.Segment{Duration: s.Duration, KeyFrame: s.KeyFrame, Start: s.Start, Timed: s.Timed, Parts: parts, Tags: r.sharedTags(s.Tags)}
+	if s.Upload != nil {
+		pub.noteResumed(now)
+		seg.Upload = pub.share(s.Upload, complete)
+	}
+	if s.Init != nil {
+		init := pub.share(s.Init.Upload, true)
+		seg.Init = r.initFor(init, pub.store.Retain)
+		pub.store.Release(init)
+	}
+	t.next, t.begun, t.owns = s.Number, s.Date, !complete
+	if !complete {
+		pub.setOpen(r, seg, pub.rule.epoch, now)
+		return
+	}
+	t.next, t.inherited = s.Number+1, nil
+	pub.appendWhole(r, seg, now)
+}
+
+// share returns an upload of the channel's own with the bytes of a source's. One that still grows costs nothing yet.
+func (pub *publication) share(u *media.Upload, complete bool) *media.Upload {
+	u.Buffer.TryRef() // the source holds it under the same lock
+	own := &media.Upload{Path: u.Path, Buffer: u.Buffer, Digest: u.Digest, Done: u.Done, Probe: u.Probe, Holders: 1}
+	if complete {
+		pub.store.ChargeUpload(own)
+	}
+	return own
+}
+
+// setOpen makes seg the open segment with the parts that it has, and takes over the reference on its upload.
+func (pub *publication) setOpen(r *rendition, seg *live.Segment, epoch string, now time.Time) {
+	pub.env.metrics.Parts.WithLabelValues(pub.name).Add(float64(max(0, len(seg.Parts)-len(r.parts))))
+	pub.dropOpen(r)
+	ext := media.FMP4.Extension("")
+	seg.Number, seg.Timeline, seg.Date, seg.Listed, seg.Epoch, seg.Name = r.next, r.timeline, r.date, now, epoch, dvr.SegmentName(epoch, r.next, ext)
+	seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
+	r.open, r.parts, r.last = seg, seg.Parts, now
+	seg.Parts = nil
+	r.publishVersion()
+}
