@@ -26,6 +26,7 @@ import (
 	"weir/edge/internal/personal"
 	"weir/edge/internal/request"
 	"weir/edge/internal/slicing"
+	"weir/edge/internal/stitch"
 	"weir/internal/web"
 )
 
@@ -67,7 +68,8 @@ func New(o Options) (*Edge, error) {
 	shedder := overload.New(o.Usage, o.Log, o.Registerer)
 	timeouts := request.Timeouts{Head: o.OriginTimeout, Block: o.BlockTimeout}
 
-	origins := origins.New(origins.Options{List: o.Origins, Loop: loop, Timeouts: timeouts, Hedge: o.Hedge, Probe: o.Probe,
+	shown := new(stitch.Stitcher)
+	origins := origins.New(origins.Options{List: o.Origins, Shown: shown, Loop: loop, Timeouts: timeouts, Hedge: o.Hedge, Probe: o.Probe,
 		Sender: sender, Log: o.Log, Registerer: o.Registerer})
 	peers := peers.New(peers.Options{Node: o.Node, Cluster: o.Peers, Shield: o.Shield, Ledger: o.Ledger, Loop: loop,
 		Timeouts: timeouts, HopTimeout: o.HopTimeout, Fallback: o.Fallback, QueryAll: o.QueryAll,
@@ -77,7 +79,7 @@ func New(o Options) (*Edge, error) {
 	if err != nil {
 		return nil, err
 	}
-	playlists := live.New(live.Options{Playlists: o.Aware, Cache: o.Cache, QueryAll: o.QueryAll, Steering: o.Steering != nil,
+	playlists := live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: o.Cache, QueryAll: o.QueryAll, Steering: o.Steering != nil,
 		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Next: slices, Peers: peers, Log: o.Log})
 
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,

@@ -2,6 +2,8 @@ package schedule
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -86,7 +88,7 @@ func (v Verdict) String() string {
 // origin that is still running lags that far.
 func (r *rendition) compare(m mark, last string, now time.Time) Verdict {
 	how := m.compareTo(r.mark)
-	named := m.publishing != "" && r.mark.publishing != "" && m.publishing != r.mark.publishing
+	named := m.publishing != "" && r.mark.publishing != "" && m.publishing != r.mark.publishing && !(how == behind && r.sameStream(m, last))
 	resumed := r.mark.end && !m.end && m.next == r.mark.next // ENDLIST is gone, and that is all
 	lags := how == behind && !named && !resumed && r.lists(last)
 	switch {
@@ -108,6 +110,13 @@ func (r *rendition) compare(m mark, last string, now time.Time) Verdict {
 		return Newer
 	}
 	return Restarted
+}
+
+// sameStream reports whether a version of another publishing, whose last URI is last, is an earlier one of
+// this playlist all the same. A pair of origins goes on under a new publishing when its leader changes,
+// and never uses a name twice that has the segment's number after a hyphen.
+func (r *rendition) sameStream(m mark, last string) bool {
+	return m.publishing != "" && strings.Contains(last, "-"+strconv.FormatUint(m.next-1, 10)+".") && r.lists(last)
 }
 
 // maxLag is how many segments a running origin may lag behind another, if the window does not say.

@@ -93,7 +93,7 @@ func (b *Book) Observe(v Version) Report {
 		rep.Verdict = Restarted
 	}
 	if rep.Verdict == Older {
-		rep.Late = v.Publishing == r.mark.publishing && m.compareTo(r.mark) == behind && (v.Publishing != "" || r.lists(last))
+		rep.Late = (v.Publishing == r.mark.publishing || r.sameStream(m, last)) && m.compareTo(r.mark) == behind && (v.Publishing != "" || r.lists(last))
 		if rep.Late && m.compareTo(r.copyMark) == ahead {
 			r.keepCopy(b, &v, m) // if all clients use delta updates the copy may be old
 		}

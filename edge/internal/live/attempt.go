@@ -167,6 +167,7 @@ func (f *attempt) handleNotModified(resp *web.Response, prior *cache.Object) {
 		return
 	}
 	f.recordVersion(id, lim, false, now)
+	f.opts.Stitcher.Renew(id, now)
 	if h := resp.Flatten(); h.Has("Cache-Control") || h.Has("Expires") || h.Has("CDN-Cache-Control") {
 		f.capLiveLifetime(resp, f.r.Key, lim, now)
 	}

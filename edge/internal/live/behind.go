@@ -82,9 +82,7 @@ func (f *attempt) judgeReplacement(ctx context.Context, resp *web.Response) (*we
 		}
 		return nil, nil
 	}
-	body := &readBody{Body: web.Bytes(raw)}
-	resp.Body = body
-	if resp, err = f.judge(ctx, resp, body, raw, strings.ToLower(resp.Get("Content-Encoding")), false); err != nil {
+	if resp, err = f.judge(ctx, resp, raw, false); err != nil {
 		return nil, nil
 	}
 	if b, ok := resp.Body.(*readBody); ok && b.isCopy {
@@ -164,5 +162,6 @@ func (f *attempt) handlePeerProgress(ctx context.Context, resp *web.Response, er
 func (a *Stage) forgetPurged(id string) {
 	if held, ok := a.schedule.NewestCopy(id).(*playlistCopy); ok && held.purged(a) {
 		a.schedule.Forget(id)
+		a.opts.Stitcher.Forget(id)
 	}
 }

@@ -3,6 +3,7 @@ package live
 import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+	"weir/edge/internal/stitch"
 	"weir/edge/schedule"
 	"weir/internal/metric"
 )
@@ -20,6 +21,7 @@ type metrics struct {
 	marks         *prometheus.CounterVec
 	followed      *prometheus.CounterVec
 	ready         *prometheus.CounterVec
+	stitched      *prometheus.CounterVec
 }
 
 func newMetrics(a *Playlists, r prometheus.Registerer) *metrics {
@@ -77,6 +79,10 @@ func newMetrics(a *Playlists, r prometheus.Registerer) *metrics {
 			Name: "weir_edge_ready_total",
 			Help: "New versions of playlists whose media were on their way, by whether these were here before it was shown: here, late.",
 		}, []string{"result"}), "here", "late"),
+		stitched: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_edge_stitched_total",
+			Help: "Playlists that contradicted what this edge had shown, by what it did: continued or discontinuity at the change of origin; kept, held, refetched around it.",
+		}, []string{"result"}), stitch.Continued.String(), stitch.Broken.String(), stitch.Kept.String(), stitch.Held.String(), stitch.NeedWhole.String()),
 		marks: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_edge_marks_total",
 			Help: "Times that a peer told of a playlist which has got farther there than here, by what became of it: raised (what is here is out of date), implausible, unbelieved.",

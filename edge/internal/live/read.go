@@ -29,9 +29,8 @@ type readBody struct {
 	maxLifetime time.Duration  // of a multivariant playlist; 0: as upstream says
 }
 
-// PublishingField is the header field in which weir's origin names the publishing session (one run
-// of an encoder) that a playlist's segment numbers belong to.
-const PublishingField = "Weir-Publishing"
+// PublishingField marks the media playlists of weir's origin.
+const PublishingField = request.PublishingField
 
 // read reads a playlist before it is served. It passes on unchanged what it cannot parse.
 func (f *attempt) read(ctx context.Context, resp *web.Response) (*web.Response, error) {
@@ -51,9 +50,7 @@ func (f *attempt) read(ctx context.Context, resp *web.Response) (*web.Response, 
 	if raw == nil {
 		return f.passUnread(resp), nil
 	}
-	body := &readBody{Body: web.Bytes(raw)}
-	resp.Body = body
-	return f.judge(ctx, resp, body, raw, coding, true)
+	return f.judge(ctx, resp, raw, true)
 }
 
 // isPersonal reports whether a response depends on who requested it. What is known of a rendition
@@ -106,8 +103,15 @@ func (f *attempt) passUnread(resp *web.Response) *web.Response {
 
 // judge parses a playlist, records the version, and returns the response to serve. First is false
 // for a response that already replaces an older one, so that this does not repeat.
-func (f *attempt) judge(ctx context.Context, resp *web.Response, body *readBody, raw []byte, coding string, first bool) (*web.Response, error) {
-	now := time.Now()
+func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, first bool) (*web.Response, error) {
+	resp.Body = web.Bytes(raw)
+	resp, raw, err := f.stitched(ctx, resp, raw)
+	if err != nil {
+		return nil, err
+	}
+	body := &readBody{Body: resp.Body}
+	resp.Body = body
+	now, coding := time.Now(), strings.ToLower(resp.Get("Content-Encoding"))
 	id, tag := f.rendition(f.r.Key), resp.Get("ETag")
 	f.forgetPurged(id)
 	if strings.HasPrefix(tag, "W/") {
@@ -284,6 +288,9 @@ func (f *attempt) observe(ctx context.Context, v schedule.Version) schedule.Repo
 	rep := f.schedule.Observe(v)
 	if rep.Verdict == schedule.Ignored || rep.Verdict == schedule.Older {
 		return rep
+	}
+	if rep.Verdict == schedule.Restarted {
+		f.opts.Stitcher.Forget(v.ID)
 	}
 	if coming, patient := f.applyReport(&rep, v.Now); len(coming) > 0 {
 		f.metrics.ready.WithLabelValues(awaitAll(ctx, coming, patient)).Inc()

@@ -20,6 +20,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/request"
+	"weir/edge/internal/stitch"
 	"weir/internal/faultlog"
 	"weir/internal/web"
 )
@@ -28,6 +29,7 @@ import (
 // requests on.
 type Options struct {
 	Playlists   *Playlists
+	Stitcher    *stitch.Stitcher // keeps playlists of weir's origins consistent when the origin changes
 	Cache       *cache.Cache
 	QueryAll    bool // the whole query is part of the cache key, and responses are cached as upstream says
 	Steering    bool // multivariant playlists are marked in the cache, so that content steering can be added to them

@@ -31,29 +31,46 @@ func (o *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Obje
 
 func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Request) (*web.Response, error) {
 	well, resting := o.byHealth(time.Now())
+	pace, live := o.paceOf(r)
+	home := o.homeName(r.Path)
+	if live {
+		o.homeFirst(well, r, pace)
+		resting = o.withoutSilent(resting, r.Path, len(well) > 0)
+	}
 	all := append(well, resting...)
 	var last *web.Response
+	var from string               // the origin that sent last
 	again := r.PreviousErr != nil // then this counts as a retry, whichever origin is asked
 	lastErr := cmp.Or(r.PreviousErr, error(request.ErrNoOrigin))
 	var brokeOff []request.Origin // origins that closed the connection before they responded
 	for i := 0; i < len(all); i++ {
-		if i >= len(well) && last != nil && !r.ListedButMissing(last) || i > 0 && (last != nil && r.HeldUntilTimeout(last) || !o.opts.Timeouts.Leave(r)) {
+		// The other origin of a pair has what this one refuses while it stops or catches up.
+		final := last != nil && !(live && last.Status == http.StatusServiceUnavailable && time.Since(r.Started) < refusalTargets*pace.Target)
+		if i >= len(well) && final && !r.ListedButMissing(last) || i > 0 && (final && r.HeldUntilTimeout(last) || !o.opts.Timeouts.Leave(r)) {
 			break
 		}
 		var resp *web.Response
 		var err error
 		one := all[i]
 		switch {
+		case live && i > 0 && i < len(well) && last == nil && !again:
+			// All requests that the failed origin held come here at once, and none of them comes twice. In
+			// the retry budget each would keep its place for as long as it is held.
+			o.opts.Sender.Failover("origin")
+			resp, err = o.send(ctx, one, r, req, nil)
 		case i > 0 || again:
 			if i > 0 {
 				o.opts.Sender.Failover("origin")
 			}
 			resp, err = o.retry(ctx, one, r, req, nil)
-		case len(well) > 1 && o.hedgeable(r):
+		case len(well) > 1 && o.hedgeable(r, live):
 			o.earnRetries(one.Name)
-			var both bool
-			if resp, err, both = o.sendHedged(ctx, one, all[1], r, req); both {
+			var how raceResult
+			if resp, err, how = o.sendHedged(ctx, one, all[1], r, req, pace); how != firstAlone {
 				i++
+			}
+			if how == secondWon {
+				one = all[1]
 			}
 		default:
 			o.earnRetries(one.Name)
@@ -68,7 +85,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 		case errors.Is(err, errRetryBudget):
 			continue
 		case err != nil:
-			if lastErr = err; web.ReasonOf(err) == request.ReasonClosed {
+			if lastErr = err; web.ReasonOf(err) == request.ReasonClosed || errors.Is(err, errSilent) {
 				brokeOff = append(brokeOff, one)
 			}
 			continue
@@ -80,7 +97,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 		if last != nil {
 			last.Close()
 		}
-		if last = resp; resp.Status < 500 && !r.ListedButMissing(resp) {
+		if last, from = resp, one.Name; resp.Status < 500 && !r.ListedButMissing(resp) {
 			break
 		}
 	}
@@ -88,6 +105,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 		last = o.retryAfterPause(ctx, all[0], r, req, last)
 	}
 	if last != nil {
+		o.settleIfMoved(r, last, from, home)
 		return last, nil
 	}
 	// A connection that breaks before the first byte of the response was closed by the server just then,
@@ -104,6 +122,10 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	}
 	return nil, lastErr
 }
+
+// refusalTargets is within how many target durations a 503 is a refusal. Later the origin has held the
+// request in vain, as another one would.
+const refusalTargets = 2
 
 // fetchPart tries the origins in order. An origin with another version of the object is skipped, and
 // only reported if no other has the right one: they may be in the middle of an update.
@@ -178,6 +200,9 @@ func (o *Stage) send(ctx context.Context, one request.Origin, r *request.Request
 	outer := ctx
 	ctx, cancel := context.WithCancelCause(ctx)
 	s.arm(cancel)
+	if _, live := o.paceOf(r); live {
+		defer o.watch(ctx, cancel, one, r.Path)()
+	}
 	start := time.Now()
 	resp, err := o.opts.Sender.Send(ctx, cancel, one.Handler, "origin", req, timeout)
 	if err == nil && resp.Status == http.StatusLoopDetected && r.CDNLoop != "" {
@@ -277,7 +302,7 @@ func (o *Stage) Candidates(r *request.Request, asked, lags bool) (all []request.
 		}
 	}
 	if asked && !r.Blocking { // unhealthy origins are tried by the owner of the playlist only, and not for blocking requests
-		for _, one := range resting {
+		for _, one := range o.withoutSilent(resting, r.Path, true) {
 			all = append(all, request.Candidate{Origin: one, BreakerOpen: true})
 		}
 	}

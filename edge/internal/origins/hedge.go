@@ -3,18 +3,21 @@ package origins
 import (
 	"context"
 	"errors"
+	"net/http"
 	"sync"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
+	"weir/edge/internal/stitch"
 	"weir/internal/web"
 )
 
 // Hedged requests: if an origin takes longer than it almost ever does, the next one is asked as well,
-// and the first good response wins. That is for live objects, whose viewers have little time, and never
-// for blocking requests, which an origin holds on purpose. The second request goes to another origin,
+// and the first good response wins. That is for live objects, whose viewers have little time, and
+// for blocking requests, which an origin holds on purpose, only if they are [overdue] at one of weir's own
+// origins. The second request goes to another origin,
 // since one more request makes a slow origin slower. A late peer is no reason to ask an origin: the
 // owner of a key may be waiting for that origin itself, which would then get every request twice just
 // when it is slow. Whether the peer is alive is found out by a health check.
@@ -28,24 +31,38 @@ const (
 	hedgeShare   = 0.02 // of requests
 )
 
-// hedgeable reports whether a request is for a live object that the origin sends at once.
-func (o *Stage) hedgeable(r *request.Request) bool {
+// hedgeable reports whether a request is for a live object that the origin sends at once, or at a pace
+// that is known.
+func (o *Stage) hedgeable(r *request.Request, paced bool) bool {
 	switch r.Class {
 	case cache.Playlist, cache.Segment, cache.Init:
-		return o.opts.Hedge >= 0 && !r.Blocking
+		return o.opts.Hedge >= 0 && !r.Blocking || paced && r.Blocking
 	}
 	return false
 }
 
+// A raceResult says which origins a hedged request has used.
+type raceResult uint8
+
+const (
+	firstAlone raceResult = iota // the second was not asked
+	firstWon
+	secondWon
+)
+
 // sendHedged sends a request to the first origin, and also to the second one if the first is late. It
-// returns the first good response, else the better of the two, and whether the second origin was used.
-func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r *request.Request, req *web.Request) (resp *web.Response, err error, both bool) {
-	o.hedges.earn()
+// returns the first good response, else the better of the two, and whose it is. Pace is zero if not known.
+func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r *request.Request, req *web.Request, pace stitch.Pace) (resp *web.Response, err error, how raceResult) {
 	start := time.Now()
-	c := &race{done: make(chan struct{})}
-	late := time.AfterFunc(o.hedgeDelay(first.Name, r.Class, start), func() {
+	delay := overdue(r, pace, start)
+	if !r.Blocking {
+		o.hedges.earn()
+		delay = o.hedgeDelay(first.Name, r.Class, start)
+	}
+	c := &race{done: make(chan struct{}), firstDone: make(chan struct{})}
+	late := time.AfterFunc(delay, func() {
 		defer close(c.done)
-		if c.asked = o.hedges.take(time.Now()); !c.asked {
+		if c.asked = r.Blocking || o.hedges.take(time.Now()); !c.asked { // a held request costs an origin no work
 			c.err = errRetryBudget
 			o.metrics.hedges.WithLabelValues("withheld").Inc()
 			return
@@ -54,23 +71,29 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		also := req.Clone()
 		also.Inform = nil
 		resp, err := o.send(ctx, second, r, also, &c.second)
+		won := wins(r, resp, err) && (pace.Publishing == "" || resp.Status < http.StatusBadRequest)
+		if won {
+			c.awaitFirst(patience(r, pace, resp))
+		}
 		switch {
-		case wins(r, resp, err) && !c.win():
+		case won && !c.win():
 			resp.Close()
 			resp, err = nil, exchange.ErrCancelled
-		case wins(r, resp, err):
+		case won:
 			c.first.callOff()
 		}
 		c.resp, c.err = resp, err
 	})
 	resp, err = o.send(ctx, first, r, req, &c.first)
 	if late.Stop() {
-		return resp, err, false
+		return resp, err, firstAlone
 	}
-	if wins(r, resp, err) && c.win() {
+	won := wins(r, resp, err) && c.win()
+	close(c.firstDone)
+	if won {
 		c.second.callOff()
 		go o.countLostHedge(c)
-		return resp, nil, true // whatever budget stopped the second request, it is not needed any more
+		return resp, nil, firstWon // whatever budget stopped the second request, it is not needed any more
 	}
 	<-c.done // the second has won, or is the last hope; ctx and its timeout end it
 	if wins(r, c.resp, c.err) {
@@ -78,10 +101,10 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		if resp != nil {
 			resp.Close()
 		}
-		if errors.Is(err, exchange.ErrCancelled) && o.lostHedge(first.Name, r.Class, time.Since(start), time.Now()) {
+		if !r.Blocking && errors.Is(err, exchange.ErrCancelled) && o.lostHedge(first.Name, r.Class, time.Since(start), time.Now()) {
 			o.faults.Of("origin failed", first.Name).Warn(o.opts.Log, "origin failed, asking others first", "origin", first.Name, "error", errHedgesLost)
 		}
-		return c.resp, nil, true
+		return c.resp, nil, secondWon
 	}
 	if c.asked {
 		o.metrics.hedges.WithLabelValues("failed").Inc()
@@ -90,12 +113,15 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		if resp != nil {
 			resp.Close()
 		}
-		return c.resp, nil, c.asked
+		return c.resp, nil, secondWon
 	}
 	if c.resp != nil {
 		c.resp.Close()
 	}
-	return resp, err, c.asked
+	if !c.asked {
+		return resp, err, firstAlone
+	}
+	return resp, err, firstWon
 }
 
 // hedgeDelay returns how long to wait for the named origin before the next one is asked as well.
@@ -154,10 +180,23 @@ type race struct {
 	mu      sync.Mutex
 	decided bool // guarded by mu; whoever sets it has won
 
+	firstDone chan struct{} // closed when the first request is over
+
 	done  chan struct{} // closed when the second request is over; the fields below are set before
 	asked bool          // the second request was sent
 	resp  *web.Response
 	err   error
+}
+
+// awaitFirst waits until the first request is over, for d at most.
+func (r *race) awaitFirst(d time.Duration) {
+	if d <= 0 {
+		return
+	}
+	select {
+	case <-r.firstDone:
+	case <-time.After(d):
+	}
 }
 
 // win reports whether the caller is the first to respond.

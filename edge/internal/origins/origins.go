@@ -4,6 +4,9 @@
 // and backoff keeps requests away from an origin that failed.
 //
 // The backoff grows from 1 to 16 s. Only requests for live objects are hedged, and at most 2 % of them.
+//
+// The live channels of weir's own origins get more care: each stays with one origin while that works, and
+// its blocking requests move to another one within a second when that is silent or stands still.
 package origins
 
 import (
@@ -16,12 +19,14 @@ import (
 	"weir/cache"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
+	"weir/edge/internal/stitch"
 	"weir/internal/faultlog"
 )
 
-// Options configures a [Stage]. All fields but Hedge, Probe and Registerer are required.
+// Options configures a [Stage]. All fields but Shown, Hedge, Probe and Registerer are required.
 type Options struct {
 	List     func() []request.Origin // the current origins, preferred first; called for each fetch
+	Shown    *stitch.Stitcher        // what the edge has shown of live channels
 	Loop     request.Loop
 	Timeouts request.Timeouts
 	Hedge    time.Duration // how long to wait for one origin before the next is asked as well; 0: the 99th percentile of its response times; [HedgeOff]
@@ -51,8 +56,9 @@ type Stage struct {
 	faults  faultlog.Log
 	metrics *originMetrics
 
-	mu     sync.Mutex // guards states and what is in them
+	mu     sync.Mutex // guards the maps and what is in them
 	states map[string]*originState
+	homes  map[string]*home // by channel
 }
 
 func New(o Options) *Stage {
@@ -66,6 +72,7 @@ func New(o Options) *Stage {
 type originState struct {
 	backoff    *backoff // nil: the last request succeeded
 	probe      health
+	liveness   liveness
 	retries    tokenBucket          // budget for retries
 	headTimes  [headKinds]quantiles // response times, up to the head
 	hedgesLost int                  // hedged requests lost in a row
@@ -80,7 +87,7 @@ type backoff struct {
 
 // unhealthy reports whether an origin is only to be used if no other responds.
 func (s *originState) unhealthy(now time.Time) bool {
-	return s != nil && (s.probe.down || s.backoff != nil && now.Before(s.backoff.until))
+	return s != nil && (s.probe.down || s.liveness.silent || s.backoff != nil && now.Before(s.backoff.until))
 }
 
 // stateOf returns the state of the named origin. The caller holds mu.
@@ -169,6 +176,7 @@ func (o *Stage) markHealthy(name string) (news bool) {
 	s := o.stateOf(name)
 	news = s.backoff != nil
 	s.backoff, s.hedgesLost = nil, 0
+	s.liveness.heard, s.liveness.silent = time.Now(), false
 	return news
 }
 

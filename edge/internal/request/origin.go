@@ -2,6 +2,9 @@ package request
 
 import "weir/internal/web"
 
+// PublishingField is the header field in which weir's origin names the newest epoch of a media playlist.
+const PublishingField = "Weir-Publishing"
+
 // Origin is an upstream that has every object.
 type Origin struct {
 	Name    string // unique; for logs and metrics

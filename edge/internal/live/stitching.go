@@ -1,0 +1,149 @@
+package live
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/edge/internal/playlistio"
+	"weir/edge/internal/request"
+	"weir/edge/internal/stitch"
+	"weir/internal/web"
+	"weir/playlist"
+)
+
+// maxRefetches bounds how often one fetch asks upstream for another version that can be stitched: for
+// the whole playlist in place of a delta update, and then for the next segment.
+const maxRefetches = 2
+
+// stitched returns the playlist that viewers get for upstream's response, whose body is raw: the same
+// one, unless it contradicts what this edge has shown.
+func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) (*web.Response, []byte, error) {
+	if f.opts.QueryAll || request.IsRecorded(f.r.Path) {
+		return resp, raw, nil
+	}
+	f.forgetPurged(f.r.Path)
+	for refetches := 0; ; refetches++ {
+		text, ok := stitchable(resp, raw)
+		if !ok {
+			return resp, raw, nil
+		}
+		res := f.opts.Stitcher.Stitch(stitch.Version{Path: f.r.Path, Publishing: resp.Get(PublishingField), Text: text,
+			FromOrigin: f.source == request.FromOrigin, Now: time.Now()})
+		if res.Outcome == stitch.Passed {
+			return resp, raw, nil
+		}
+		f.recordStitch(res.Outcome)
+		want := playlist.Directives{MSN: -1, Part: -1}
+		switch {
+		case res.Outcome == stitch.Held && f.r.Blocking && !answers(res.List, f.r.Directives):
+			want = res.Await
+		case res.Outcome != stitch.NeedWhole:
+			resp, raw = rendered(resp, res)
+			return resp, raw, nil
+		case f.r.Blocking:
+			want.MSN, want.Part = f.r.Directives.MSN, f.r.Directives.Part
+		}
+		resp.Close()
+		if refetches == maxRefetches {
+			return nil, nil, f.errUpstreamBehind(time.Since(f.r.Started))
+		}
+		var err error
+		if resp, raw, err = f.refetch(ctx, want); err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
+// stitchable returns the text of a playlist, if it comes from weir's origin and is not too long.
+func stitchable(resp *web.Response, raw []byte) (text []byte, ok bool) {
+	if resp.Get(PublishingField) == "" {
+		return nil, false
+	}
+	if !isGzip(resp) {
+		return raw, true
+	}
+	text, err := playlistio.Gunzip(raw, playlist.MaxBytes)
+	return text, err == nil // judge counts one that is damaged
+}
+
+func isGzip(resp *web.Response) bool { return strings.EqualFold(resp.Get("Content-Encoding"), "gzip") }
+
+// answers reports whether m has the segment or part that d asks for (HLSbis 6.2.5.2).
+func answers(m *playlist.Media, d playlist.Directives) bool {
+	msn, part, _ := m.Last()
+	if d.Part < 0 {
+		return m.EndList || uint64(d.MSN) < m.Next()
+	}
+	return m.EndList || uint64(d.MSN) < msn || uint64(d.MSN) == msn && (part < 0 || d.Part <= part)
+}
+
+// recordStitch counts a version that viewers do not get as it came, and logs a change of origin.
+func (f *attempt) recordStitch(how stitch.Outcome) {
+	f.metrics.stitched.WithLabelValues(how.String()).Inc()
+	if how != stitch.Continued && how != stitch.Broken {
+		return
+	}
+	if ok, before := f.throttle.Allow("stitched"); ok {
+		f.opts.Log.Warn("upstream lists other segments than this edge has shown, keeping those: can the origins reach each other?",
+			"path", web.MaskPath(f.r.Path), "reason", how.String(), "suppressed", before)
+	}
+}
+
+// refetch asks upstream for the whole playlist with other directives, and reads it.
+func (f *attempt) refetch(ctx context.Context, d playlist.Directives) (*web.Response, []byte, error) {
+	other := attempt{Stage: f.Stage, r: f.r}
+	other.r.Directives, other.r.Query, other.r.Blocking, other.r.RenditionKey = d, d.Canonical(), d.MSN >= 0, f.r.Path
+	other.r.Key, other.r.Validate = request.Key(f.r.Path, other.r.Query), !other.r.Blocking
+	resp, err := other.fetch(ctx, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	f.source, f.progress = other.source, other.progress
+	if resp.Status != http.StatusOK || resp.Body == nil {
+		resp.Close()
+		return nil, nil, f.errUpstreamBehind(time.Since(f.r.Started))
+	}
+	raw, resp, err := f.reader.Whole(ctx, resp, playlist.MaxBytes)
+	if err != nil {
+		return nil, nil, err
+	}
+	if raw == nil {
+		resp.Close()
+		return nil, nil, f.errUpstreamBehind(time.Since(f.r.Started))
+	}
+	resp.Body = web.Bytes(raw)
+	return resp, raw, nil
+}
+
+// compressors is a pool because each takes 800 KiB.
+var compressors = sync.Pool{New: func() any { return gzip.NewWriter(nil) }}
+
+// rendered returns a stitched playlist with the header and in the coding of upstream's response, and its
+// body. Its entity tag depends on the text alone, so that all edges give it the same.
+func rendered(from *web.Response, res stitch.Result) (*web.Response, []byte) {
+	raw := res.List.Append(nil)
+	sum := sha256.Sum256(raw)
+	tag := "s" + hex.EncodeToString(sum[:12])
+	if isGzip(from) {
+		var packed bytes.Buffer
+		w := compressors.Get().(*gzip.Writer)
+		w.Reset(&packed)
+		_, _ = w.Write(raw) // a bytes.Buffer does not fail
+		_ = w.Close()
+		compressors.Put(w)
+		raw, tag = packed.Bytes(), tag+"-gz"
+	}
+	h := from.Flatten()
+	from.Close()
+	h.Del("Content-Length")
+	h.Set("ETag", `"`+tag+`"`)
+	h.Set(PublishingField, res.Publishing)
+	return &web.Response{Status: http.StatusOK, Header: h, Body: web.Bytes(raw)}, raw
+}

@@ -1,0 +1,163 @@
+package origins
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"weir/cache"
+	"weir/edge/internal/request"
+	"weir/edge/internal/stitch"
+	"weir/internal/web"
+	"weir/playlist"
+)
+
+// Two origins that cannot reach each other publish different segments, and each change between them may
+// cost viewers a discontinuity. So a live channel of weir's origins stays with the origin that it has
+// moved to. It returns to a preferred one when that lists the same, and leaves one that has stood still
+// for stallTargets target durations if another has more.
+const (
+	stallTargets = 1.5
+	compareEvery = 2 * time.Second // also the timeout of a comparison
+	maxChannels  = 8192
+)
+
+// A home is the origin that a channel stays with. Stage.mu guards it.
+type home struct {
+	origin   string
+	compared time.Time // when another origin's playlist was last requested for comparison
+}
+
+// paceOf returns how the live channel grows that r is for. It reports false for other requests, and if
+// there is no origin to change to.
+func (o *Stage) paceOf(r *request.Request) (stitch.Pace, bool) {
+	if o.opts.Shown == nil || len(o.opts.List()) < 2 {
+		return stitch.Pace{}, false
+	}
+	return o.opts.Shown.Pace(r.Path)
+}
+
+// stalled returns when a playlist counts as standing still.
+func stalled(p stitch.Pace) time.Time {
+	return p.Grew.Add(time.Duration(stallTargets * float64(p.Target)))
+}
+
+// homeFirst moves the origin that the channel of r stays with to the front of the healthy ones, and has
+// another one compared with it if that is due.
+func (o *Stage) homeFirst(well []request.Origin, r *request.Request, pace stitch.Pace) {
+	if len(well) < 2 {
+		return
+	}
+	now := time.Now()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	h := o.homeOf(r.Path)
+	i := max(0, slices.IndexFunc(well, func(one request.Origin) bool { return one.Name == h.origin }))
+	// If the backoff of the preferred origin is over, this request is the one to try it. It does so in the
+	// background, unless the channel has nothing to lose.
+	trial, stands := i > 0 && o.stateOf(well[0].Name).backoff != nil, now.After(stalled(pace))
+	if trial && stands {
+		return
+	}
+	first := well[i]
+	copy(well[1:i+1], well[:i])
+	well[0] = first
+	if trial || r.Class == cache.Playlist && now.Sub(h.compared) >= compareEvery && (i > 0 || !r.Blocking && stands) {
+		h.compared = now
+		go o.compare(well[1], r.Path, i > 0)
+	}
+}
+
+// homeOf returns the home of the channel that path belongs to. The caller holds mu.
+func (o *Stage) homeOf(path string) *home {
+	channel := stitch.Channel(path)
+	if o.homes[channel] == nil {
+		if o.homes == nil || len(o.homes) >= maxChannels {
+			o.homes = map[string]*home{} // at worst each channel changes its origin once
+		}
+		o.homes[channel] = &home{}
+	}
+	return o.homes[channel]
+}
+
+// settle makes the named origin the one that the channel of path stays with.
+func (o *Stage) settle(path, origin string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.homeOf(path).origin = origin
+}
+
+// settleIfMoved is settle after another origin than the channel's has sent a live playlist. Was is the
+// channel's origin when the request began: a late response of that one does not bring the channel back.
+func (o *Stage) settleIfMoved(r *request.Request, resp *web.Response, from, was string) {
+	if r.Class != cache.Playlist || from == was || resp.Status >= http.StatusBadRequest || resp.Get(request.PublishingField) == "" || request.IsRecorded(r.Path) {
+		return
+	}
+	o.settle(r.Path, from)
+}
+
+// homeName returns the origin that the channel of path stays with; "" if there is none.
+func (o *Stage) homeName(path string) string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if h := o.homes[stitch.Channel(path)]; h != nil {
+		return h.origin
+	}
+	return ""
+}
+
+// compare requests a playlist from another origin than the channel's, and moves the channel there if
+// that is preferred and lists the same, or has more than a playlist that stands still.
+func (o *Stage) compare(other request.Origin, path string, preferred bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), compareEvery)
+	defer cancel()
+	header := web.NewHeader("Accept-Encoding", "identity")
+	r := &request.Request{Target: request.Target{Class: request.ClassOf(path), Path: path, Header: &header}}
+	// HEAD comes first: when a split heals, the origins count who has asked them for playlists by GET.
+	head := r.Upstream(nil, o.opts.Loop.Add(""))
+	head.Method = http.MethodHead
+	resp, err := o.send(ctx, other, r, head, nil)
+	if err != nil {
+		return // send has recorded it
+	}
+	publishing := resp.Get(request.PublishingField)
+	resp.Close()
+	if pace, live := o.opts.Shown.Pace(path); !live || publishing == "" || publishing != pace.Publishing && !time.Now().After(stalled(pace)) {
+		return
+	}
+	if resp, err = o.send(ctx, other, r, r.Upstream(nil, o.opts.Loop.Add("")), nil); err != nil {
+		return
+	}
+	defer resp.Close()
+	if resp.Status != http.StatusOK || resp.Body == nil {
+		return
+	}
+	text, err := web.ReadAll(ctx, resp.Body, playlist.MaxBytes)
+	if err != nil {
+		return // the channel stays, and the next comparison follows
+	}
+	agrees, ahead := o.opts.Shown.Compare(stitch.Version{Path: path, Publishing: resp.Get(request.PublishingField), Text: text})
+	if pace, live := o.opts.Shown.Pace(path); preferred && agrees || live && ahead && time.Now().After(stalled(pace)) {
+		o.settle(path, other.Name)
+	}
+}
+
+// overdue returns how long a blocking request waits for one origin before the next is asked as well: an
+// origin that is cut off from its peer and has no encoder of its own responds, but publishes nothing.
+func overdue(r *request.Request, p stitch.Pace, now time.Time) time.Duration {
+	usual := p.Target
+	if p.Part > 0 && (r.Class != cache.Playlist || r.Directives.Part >= 0) {
+		usual = p.Part
+	}
+	return max(hedgeFloor, usual+min(usual, minSilence)-now.Sub(r.Started))
+}
+
+// patience returns how long the response of a second origin waits for that of the first. It is 0 unless
+// the response is a playlist of another publishing, which may contradict what viewers have seen.
+func patience(r *request.Request, p stitch.Pace, resp *web.Response) time.Duration {
+	if p.Publishing == "" || r.Class != cache.Playlist || resp.Get(request.PublishingField) == p.Publishing {
+		return 0
+	}
+	return max(time.Until(stalled(p)), time.Until(r.Started.Add(p.Target/2)))
+}

@@ -1,0 +1,151 @@
+package origins
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"weir/cache"
+	"weir/edge/internal/request"
+	"weir/internal/web"
+)
+
+// An origin that hangs or is cut off closes no connection, and a request that it holds on purpose has no
+// useful timeout. So while requests for a live channel wait for an origin that has sent nothing for
+// quietTime, the edge sends it OPTIONS, one at a time. If that gets no response either, the origin is
+// silent: its requests move to another origin, and it gets no more until it responds again.
+const (
+	quietTime  = 250 * time.Millisecond
+	minSilence = 400 * time.Millisecond // or three times its usual response time: a new connection takes as many round trips
+	maxSilence = 2 * time.Second
+	// pauseGrace lets an edge that was paused itself read the response that has arrived meanwhile.
+	pauseGrace = 50 * time.Millisecond
+)
+
+var errSilent = &web.Error{Status: http.StatusGatewayTimeout, Reason: request.ReasonTimeout, Err: errors.New("the origin has stopped responding")}
+
+// liveness is whether an origin responds at all. Stage.mu guards it.
+type liveness struct {
+	heard    time.Time // its last response
+	checked  time.Time // when the last check began
+	checking bool
+	silent   bool
+	spell    context.Context // ends when it turns silent; nil: no request has needed one since
+	end      context.CancelFunc
+}
+
+// watch cancels a request, and the transfer of its body, if the origin turns silent before ctx ends. It
+// checks the origin until answered is called.
+func (o *Stage) watch(ctx context.Context, cancel context.CancelCauseFunc, one request.Origin, path string) (answered func()) {
+	o.mu.Lock()
+	l := &o.stateOf(one.Name).liveness
+	if l.spell == nil {
+		l.spell, l.end = context.WithCancel(context.Background())
+	}
+	spell := l.spell
+	o.mu.Unlock()
+	stop := context.AfterFunc(spell, func() { cancel(errSilent) })
+	context.AfterFunc(ctx, func() { stop() })
+	waiting, answered := context.WithCancel(ctx)
+	go func() {
+		for wait := quietTime; ; wait = o.checkIfQuiet(one, path) {
+			select {
+			case <-time.After(wait):
+			case <-waiting.Done():
+				return
+			}
+		}
+	}()
+	return answered
+}
+
+// checkIfQuiet begins a check of an origin that has been quiet, and returns when to look again.
+func (o *Stage) checkIfQuiet(one request.Origin, path string) time.Duration {
+	now := time.Now()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	s := o.stateOf(one.Name)
+	l := &s.liveness
+	if quiet := min(now.Sub(l.heard), now.Sub(l.checked)); quiet < quietTime {
+		return quietTime - quiet
+	}
+	if !l.checking {
+		limit := minSilence
+		if p99, known := s.headTimes[headKind(cache.Playlist)].at(0.99, now); known {
+			limit = min(max(limit, 3*p99), maxSilence)
+		}
+		l.checking, l.checked = true, now
+		go o.check(one, path, limit)
+	}
+	return quietTime
+}
+
+// check asks an origin for a sign of life, and takes it for silent while none has come within limit.
+func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), maxSilence+2*pauseGrace)
+	defer cancel()
+	began := time.Now()
+	late := time.AfterFunc(limit, func() {
+		select {
+		case <-time.After(pauseGrace):
+			o.markSilent(one.Name, began)
+		case <-ctx.Done():
+		}
+	})
+	defer late.Stop()
+	// It goes over the connections for held requests, which no transfer of media keeps busy.
+	resp, err := one.Handler.Serve(ctx, &web.Request{Method: http.MethodOptions, Path: path, Blocks: true,
+		Header: web.NewHeader("CDN-Loop", o.opts.Loop.Add(""))})
+	if err == nil {
+		resp.Close()
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	l := &o.stateOf(one.Name).liveness
+	l.checking = false
+	// A Handler in this process returns an error where one across the network responds with a status.
+	if err == nil || web.StatusOf(err) < http.StatusInternalServerError && ctx.Err() == nil {
+		l.heard, l.silent = time.Now(), false
+	}
+}
+
+// markSilent moves the requests of an origin that has sent nothing since that time, if another origin is
+// healthy.
+func (o *Stage) markSilent(name string, since time.Time) {
+	all, now := o.opts.List(), time.Now()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	l := &o.stateOf(name).liveness
+	for _, other := range all {
+		if other.Name == name || o.states[other.Name].unhealthy(now) || l.heard.After(since) {
+			continue
+		}
+		if l.silent = true; l.spell != nil {
+			l.end() // the requests are cancelled in goroutines of their own
+			l.spell = nil
+		}
+	}
+}
+
+// withoutSilent checks whether the silent origins among resting still are, and leaves them out if there
+// are others to ask.
+func (o *Stage) withoutSilent(resting []request.Origin, path string, others bool) []request.Origin {
+	var responsive, silent []request.Origin
+	o.mu.Lock()
+	for _, one := range resting {
+		if o.stateOf(one.Name).liveness.silent {
+			silent = append(silent, one)
+		} else {
+			responsive = append(responsive, one)
+		}
+	}
+	o.mu.Unlock()
+	for _, one := range silent {
+		o.checkIfQuiet(one, path)
+	}
+	if others {
+		return responsive
+	}
+	return append(responsive, silent...)
+}

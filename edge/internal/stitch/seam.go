@@ -1,0 +1,308 @@
+package stitch
+
+import (
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/playlist"
+)
+
+// next returns what is shown after upstream has sent up, and what viewers get. Was is what was shown
+// before; either may be nil.
+func next(was *shown, up upstream, others siblings, now time.Time) (*shown, Result) {
+	if was == nil || now.Sub(was.seen) > remembered {
+		return begin(up, others, up.shift, now)
+	}
+	s := seam{was: was, ours: number(was.list), up: up}
+	watched := was.watched(now)
+	switch {
+	case up.First() > s.ours.last() && watched: // nothing in common, and ahead
+		return begin(up, others, was.shift, now)
+	case up.First() > s.ours.last(), up.last() < s.ours.First() && !watched:
+		return begin(up, others, up.shift, now)
+	case up.last() < s.ours.First(): // another numbering: if the edge takes that for a restart, it calls Forget
+		return was, Result{}
+	}
+	by, agrees := s.agreement()
+	behind := before(up.Media, was.list) && !(up.EndList && up.Next() == was.list.Next())
+	switch {
+	case behind && !watched, !agrees && was.list.EndList:
+		return begin(up, others, up.shift, now)
+	case behind && agrees && by == 0:
+		return was, Result{} // it lags, which the edge handles as for any origin
+	case behind:
+		return was, s.hold()
+	}
+	// A rendition that got fewer discontinuities at a change than another one catches up. Only the edge
+	// that asks the origin does that: else edges would outbid each other.
+	lacks := others.leading && up.fromOrigin && !up.IFramesOnly
+	if agrees && up.MediaSequence >= was.list.MediaSequence && (!lacks || by+up.shift >= others.leadShift) {
+		if is, res, ok := shifted(was, up, by, now); ok {
+			return is, res
+		}
+	}
+	if up.Skip != nil {
+		return was, Result{Outcome: NeedWhole}
+	}
+	m, by, outcome := s.join()
+	if outcome == Held {
+		return was, s.hold()
+	}
+	for lacks && by+up.shift < others.leadShift && addDiscontinuity(m, s.ours.last()) {
+		by++
+	}
+	is := show(was, m, up, by, now)
+	return is, Result{Outcome: outcome, List: m, Publishing: is.name()}
+}
+
+// begin shows a version that has nothing in common with an earlier one, with the shift of the channel's
+// other renditions, or else the one given.
+func begin(up upstream, others siblings, shift int64, now time.Time) (*shown, Result) {
+	if others.any {
+		shift = others.shift
+	}
+	by := shift - up.shift
+	switch {
+	case up.Skip != nil && by == 0:
+		return nil, Result{}
+	case up.Skip != nil:
+		return nil, Result{Outcome: NeedWhole}
+	}
+	// No discontinuity number is below zero: segments that would get one are left out.
+	first := slices.IndexFunc(up.timelines[:len(up.Segments)], func(t int64) bool { return t+by >= 0 })
+	if by == 0 || first < 0 {
+		return show(nil, up.Media, up, 0, now), Result{}
+	}
+	m := *up.Media
+	m.MediaSequence, m.Segments = m.MediaSequence+uint64(first), slices.Clone(m.Segments[first:])
+	m.DiscontinuitySequence, m.Segments[0].Discontinuity = uint64(up.timelines[first]+by), false
+	is := show(nil, &m, up, by, now)
+	return is, Result{Outcome: Kept, List: &m, Publishing: is.name()}
+}
+
+// shifted shows a version that agrees with the one before but for its discontinuity numbers, to which by
+// is added. A delta update stays one. It reports false if viewers could not merge that.
+func shifted(was *shown, up upstream, by int64, now time.Time) (*shown, Result, bool) {
+	m := *up.Media
+	sequence := int64(m.DiscontinuitySequence) + by
+	if sequence < int64(was.list.DiscontinuitySequence) || m.Skip != nil && number(was.list).timeline(m.MediaSequence) != sequence {
+		return nil, Result{}, false
+	}
+	m.DiscontinuitySequence = uint64(sequence)
+	whole, err := playlist.Merge(was.list, &m)
+	if err != nil {
+		return nil, Result{}, false
+	}
+	is := show(was, whole, up, by, now)
+	if by == 0 {
+		return is, Result{}, true
+	}
+	return is, Result{Outcome: Kept, List: &m, Publishing: is.name()}, true
+}
+
+// show returns what is remembered of m, which was made of up by adding by to its discontinuity numbers.
+func show(was *shown, m *playlist.Media, up upstream, by int64, now time.Time) *shown {
+	is := &shown{list: m, publishing: up.publishing, shift: up.shift + by, leads: up.fromOrigin || by == 0, seen: now, grew: now}
+	if was != nil && !before(was.list, m) {
+		is.grew = was.grew
+	}
+	return is
+}
+
+// addDiscontinuity puts a discontinuity before the first segment after last that has none, and reports
+// whether there is such a segment.
+func addDiscontinuity(m *playlist.Media, last uint64) bool {
+	l := numbered{Media: m}
+	for n := last + 1; l.at(n) != nil; n++ {
+		if s := l.at(n); !s.Discontinuity {
+			s.Discontinuity = true
+			return true
+		}
+	}
+	return false
+}
+
+// A seam is where upstream's version has to follow the one that was shown. They have numbers in common.
+type seam struct {
+	was  *shown
+	ours numbered
+	up   upstream
+}
+
+// agreement reports whether upstream lists all common numbers as they were shown, if by is added to its
+// discontinuity numbers.
+func (s *seam) agreement() (by int64, agrees bool) {
+	first, last := max(s.ours.First(), s.up.First()), min(s.ours.last(), s.up.last())
+	by = s.ours.timeline(last) - s.up.timeline(last)
+	for n := first; n <= last; n++ {
+		a, b := s.ours.at(n), s.up.at(n)
+		switch {
+		case s.ours.timeline(n) != s.up.timeline(n)+by, !sameParts(a, b), a.Gap && !b.Gap && n < s.up.Next():
+			return by, false
+		case n == s.up.Next(): // upstream has only parts of it
+		case n == s.ours.Next() && !s.continues(), n < s.ours.Next() && !identical(a, b):
+			return by, false
+		}
+	}
+	return by, true
+}
+
+// continues reports whether upstream's segment with the last number that was shown has the same media,
+// so that what follows it needs no discontinuity. Under other names that is so if one encoder feeds both
+// origins: then discontinuity numbers, dates and durations agree.
+func (s *seam) continues() bool {
+	n := s.ours.last()
+	a, b := s.ours.at(n), s.up.at(n)
+	twins := s.ours.timeline(n)-s.was.shift == s.up.timeline(n)-s.up.shift && a.ProgramDateTime.Equal(b.ProgramDateTime)
+	switch {
+	case n < s.ours.Next():
+		return identical(a, b) || twins && a.Duration == b.Duration
+	case len(b.Parts) == 0: // its parts have left the playlist, or the origin has lost them
+		return twins && b.Duration >= total(a.Parts)-time.Millisecond || b.Gap && b.URI == segmentOf(a.Parts[0].URI)
+	}
+	return (twins || a.Parts[0].URI == b.Parts[0].URI) && len(b.Parts) >= len(a.Parts) &&
+		slices.EqualFunc(a.Parts, b.Parts[:len(a.Parts)], func(p, q playlist.Part) bool { return p.Duration == q.Duration })
+}
+
+// hold returns the version that was shown, and which one to wait for.
+func (s *seam) hold() Result {
+	await := playlist.Directives{MSN: int64(max(s.ours.last(), s.up.last()) + 1), Part: -1}
+	if s.up.PartTarget > 0 {
+		await.Part = 0
+	}
+	return Result{Outcome: Held, List: s.was.list, Publishing: s.was.name(), Await: await}
+}
+
+// join returns the playlist that has the entries that were shown, as far as upstream's window reaches
+// back, and upstream's after them; and what is added to the discontinuity numbers of those. Upstream's
+// version is whole, and not behind.
+func (s *seam) join() (m *playlist.Media, by int64, outcome Outcome) {
+	last := s.ours.last()
+	ours, theirs := s.ours.at(last), s.up.at(last)
+	continues := theirs != nil && s.continues()
+	first := max(s.ours.First(), s.up.First())
+	all := make([]playlist.Segment, 0, max(last, s.up.last())+1-first)
+	for n := first; n <= last; n++ {
+		all = append(all, *s.ours.at(n))
+	}
+	open, from := last == s.ours.Next(), last+1
+	switch end := &all[len(all)-1]; {
+	case continues:
+		by, outcome = s.ours.timeline(last)-s.up.timeline(last), Kept
+		if !sameName(ours, theirs, open) {
+			outcome = Continued
+		}
+		if open {
+			complete(end, theirs)
+		}
+	case open:
+		// No origin has a segment of just these parts. Players that have fetched them need none.
+		end.URI, end.Duration, end.Gap = segmentOf(end.Parts[0].URI), total(end.Parts), true
+		fallthrough
+	default:
+		all, from = s.skipRepeated(all, from)
+		switch outcome = Broken; {
+		case s.up.at(from) != nil:
+			by = s.ours.timeline(last) + 1 - s.up.timeline(from)
+		case !s.up.EndList:
+			return nil, 0, Held
+		}
+	}
+	for n := from; s.up.at(n) != nil; n++ {
+		all = append(all, *s.up.at(n))
+		if n == from && !continues {
+			all[len(all)-1].Discontinuity = true
+		}
+	}
+	return s.playlist(first, all), by, outcome
+}
+
+// sameName reports whether upstream has the last entry that was shown under the same name.
+func sameName(ours, theirs *playlist.Segment, open bool) bool {
+	if i := len(ours.Parts) - 1; open {
+		return i >= len(theirs.Parts) || ours.Parts[i].URI == theirs.Parts[i].URI
+	}
+	return ours.URI == theirs.URI
+}
+
+// complete adds to an open segment what upstream has of it beyond the parts that were shown.
+func complete(open, theirs *playlist.Segment) {
+	open.URI, open.Duration, open.Gap, open.ByteRange = theirs.URI, theirs.Duration, theirs.Gap, theirs.ByteRange
+	if len(theirs.Parts) == 0 {
+		open.Parts = nil
+		return
+	}
+	open.Parts = slices.Concat(open.Parts, theirs.Parts[len(open.Parts):])
+}
+
+// segmentOf returns the name of the segment that a part belongs to: "e-7.m4s" for "e-7.p2.m4s".
+func segmentOf(part string) string {
+	stem, _, _ := strings.Cut(part, ".")
+	return stem + path.Ext(part)
+}
+
+const (
+	// maxRepeat is how far dates may go back at a discontinuity.
+	maxRepeat = time.Second
+	// clockTargets is from how many target durations on a difference of dates is one of clocks.
+	clockTargets = 3
+	// filler is the duration of a gap that stands for no time, as the origin makes them.
+	filler = time.Millisecond
+)
+
+// skipRepeated adds gaps in place of upstream's segments from that number on whose time viewers have
+// seen: upstream's numbers may be ahead. It returns the number after them. If even upstream's newest
+// segment is dated long before, its clock differs, and nothing is skipped.
+func (s *seam) skipRepeated(all []playlist.Segment, from uint64) ([]playlist.Segment, uint64) {
+	last := all[len(all)-1]
+	end, to := last.ProgramDateTime.Add(last.Duration), from
+	for s.up.at(to) != nil && end.Sub(s.up.at(to).ProgramDateTime) > maxRepeat-time.Duration(to-from)*filler {
+		to++
+	}
+	if end.Sub(s.up.at(s.up.last()).ProgramDateTime) > clockTargets*s.was.target() {
+		return all, from
+	}
+	for n := from; n < to; n++ {
+		all = append(all, playlist.Segment{URI: s.up.at(n).URI, Duration: filler, ProgramDateTime: end, Gap: true, Map: last.Map, Key: last.Key})
+		end = end.Add(filler)
+	}
+	return all, to
+}
+
+// partsListed is how many target durations from the end parts are listed (HLSbis 6.2.2).
+const partsListed = 3
+
+// playlist returns upstream's playlist with other segments, from the number first on. The last one is
+// open if it has no URI.
+func (s *seam) playlist(first uint64, all []playlist.Segment) *playlist.Media {
+	m := *s.up.Media
+	m.MediaSequence, m.DiscontinuitySequence, all[0].Discontinuity = first, uint64(s.ours.timeline(first)), false
+	m.TargetDuration = max(m.TargetDuration, s.ours.TargetDuration)
+	m.Segments, m.Partial = all, nil
+	var behind time.Duration
+	if end := len(all) - 1; all[end].URI == "" {
+		m.Segments, m.Partial, behind = all[:end], &all[end], total(all[end].Parts)
+	}
+	listed := m.PartTarget > 0
+	for i := len(m.Segments) - 1; i >= 0; i-- {
+		seg := &m.Segments[i]
+		behind += seg.Duration
+		shown := s.ours.at(first + uint64(i))
+		if listed = listed && behind <= partsListed*time.Duration(m.TargetDuration)*time.Second &&
+			(len(seg.Parts) > 0 || shown == nil || len(shown.Parts) == 0); !listed {
+			seg.Parts = nil
+		}
+	}
+	// What a report tells never goes back.
+	m.Reports = slices.Clone(m.Reports)
+	for i, r := range m.Reports {
+		for _, old := range s.ours.Reports {
+			if old.URI == r.URI && (r.LastMSN < old.LastMSN || r.LastMSN == old.LastMSN && r.LastPart >= 0 && r.LastPart < old.LastPart) {
+				m.Reports[i] = old
+			}
+		}
+	}
+	return &m
+}

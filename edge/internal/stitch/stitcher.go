@@ -1,0 +1,283 @@
+// Package stitch keeps a live playlist consistent when the origin behind it changes.
+//
+// Two origins that cannot reach each other both publish, under the same media sequence numbers but with
+// other names, and perhaps other media and discontinuity numbers. hls.js stops for good when a number
+// that it has seen changes its URL or its discontinuity number. So a [Stitcher] remembers what the edge
+// has listed and goes on listing it. The other origin's segments follow from the first new number, after
+// one discontinuity unless the media continue.
+//
+// From then on the edge's discontinuity numbers may differ from the origin's, by a shift that lasts as
+// long as the channel has viewers. The renditions of a channel get the same shift, since players match
+// them by these numbers. Edges tell each other the shift in the name of the publishing.
+//
+// Only playlists of weir's origin are stitched: their names are unique. The package does no I/O, does
+// not read the clock, and bounds its memory.
+package stitch
+
+import (
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/playlist"
+)
+
+const (
+	// maxBytes bounds the memory for all playlists. Further ones pass as they are.
+	maxBytes = 64 << 20
+	// A remembered playlist takes about so many bytes, and so many more for each segment.
+	playlistCost, segmentCost = 4 << 10, 320
+	// remembered is how long a playlist is remembered after upstream last had it. Players outlast an
+	// outage of a minute (stale-if-error).
+	remembered = 2 * time.Minute
+	// A rendition counts as watched for so many target durations, or so long, after upstream last had
+	// it. That is also how long it stands still for an origin that is behind.
+	watchedTargets = 10
+	minWatched     = 30 * time.Second
+)
+
+// A Stitcher remembers the newest version that an edge has shown of each live playlist. The zero
+// Stitcher is ready, and safe for concurrent use.
+type Stitcher struct {
+	mu       sync.Mutex                   // guards the rest
+	channels map[string]map[string]*shown // by channel, and by path of the playlist
+	bytes    int
+	swept    time.Time
+}
+
+// shown is a version as viewers got it. It never changes.
+type shown struct {
+	list       *playlist.Media // never a delta update
+	publishing string          // as the origin names it
+	shift      int64           // of its newest discontinuity number against the origin's
+	leads      bool            // other renditions of the channel catch up with its shift
+	seen       time.Time       // when upstream had it last
+	grew       time.Time       // when it got its last segment or part
+}
+
+// A Version is a media playlist that upstream has sent.
+type Version struct {
+	Path       string
+	Publishing string // the value of Weir-Publishing
+	Text       []byte
+	FromOrigin bool // and not from another edge
+	Now        time.Time
+}
+
+// An Outcome is what became of a version.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Passed    Outcome = iota // viewers get it as it is
+	Continued                // it contradicts what was shown, and its media continue that
+	Broken                   // it contradicts what was shown, and follows after a discontinuity
+	Kept                     // entries or discontinuity numbers from before such a change are still in force
+	Held                     // it has nothing yet that can follow: viewers get the version before
+	NeedWhole                // it is a delta update, and the whole playlist is needed
+)
+
+func (o Outcome) String() string {
+	return [...]string{"passed", "continued", "discontinuity", "kept", "held", "refetched"}[o]
+}
+
+// A Result is what viewers get for a version.
+type Result struct {
+	Outcome    Outcome
+	List       *playlist.Media     // nil if Passed or NeedWhole; it must not be changed
+	Publishing string              // the value of Weir-Publishing for List
+	Await      playlist.Directives // Held: the version of upstream that can follow
+}
+
+// Stitch returns what viewers get for v, and remembers it as shown.
+func (s *Stitcher) Stitch(v Version) Result {
+	up, ok := parse(v.Text, v.Publishing)
+	if !ok {
+		s.Forget(v.Path)
+		return Result{}
+	}
+	up.fromOrigin = v.FromOrigin
+	for {
+		was, others := s.recall(v.Path, up.publishing, v.Now)
+		now, res := next(was, up, others, v.Now)
+		if now == was || s.replace(v.Path, was, now, v.Now) {
+			return res
+		}
+	}
+}
+
+// siblings is what the other watched renditions of a channel say about the shift for one publishing.
+type siblings struct {
+	any, leading     bool
+	shift, leadShift int64 // the highest of all, and of those that lead
+}
+
+// recall returns what was shown of a playlist, or nil, and the shifts of the channel's other renditions.
+func (s *Stitcher) recall(path, publishing string, now time.Time) (was *shown, others siblings) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p, r := range s.channels[Channel(path)] {
+		if p == path {
+			was = r
+			continue
+		}
+		if r.publishing != publishing || !r.watched(now) || r.list.IFramesOnly {
+			continue
+		}
+		if !others.any || r.shift > others.shift {
+			others.any, others.shift = true, r.shift
+		}
+		if r.leads && (!others.leading || r.shift > others.leadShift) {
+			others.leading, others.leadShift = true, r.shift
+		}
+	}
+	return was, others
+}
+
+// replace puts now in the place of was, either of which may be nil. It reports false if another version
+// has taken that place meanwhile.
+func (s *Stitcher) replace(path string, was, now *shown, at time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	channel := Channel(path)
+	if s.channels[channel][path] != was {
+		return false
+	}
+	s.remove(path)
+	s.sweep(at)
+	if now == nil || s.bytes+now.cost(path) > maxBytes {
+		return true
+	}
+	if s.channels == nil {
+		s.channels = map[string]map[string]*shown{}
+	}
+	if s.channels[channel] == nil {
+		s.channels[strings.Clone(channel)] = map[string]*shown{}
+	}
+	s.channels[channel][strings.Clone(path)] = now
+	s.bytes += now.cost(path)
+	return true
+}
+
+// sweep forgets, now and then, the playlists that upstream has not sent for long. The caller holds mu.
+func (s *Stitcher) sweep(now time.Time) {
+	if now.Sub(s.swept) < remembered/4 {
+		return
+	}
+	s.swept = now
+	for _, renditions := range s.channels {
+		for path, r := range renditions {
+			if now.Sub(r.seen) > remembered {
+				s.remove(path)
+			}
+		}
+	}
+}
+
+// remove forgets a playlist. The caller holds mu.
+func (s *Stitcher) remove(path string) {
+	channel := Channel(path)
+	r := s.channels[channel][path]
+	if r == nil {
+		return
+	}
+	s.bytes -= r.cost(path)
+	if delete(s.channels[channel], path); len(s.channels[channel]) == 0 {
+		delete(s.channels, channel)
+	}
+}
+
+// Forget forgets what was shown of a playlist: its next version is the first.
+func (s *Stitcher) Forget(path string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.remove(path)
+}
+
+// Renew notes that upstream still has the version that it sent last.
+func (s *Stitcher) Renew(path string, now time.Time) {
+	if was := s.shownOf(path); was != nil {
+		renewed := *was
+		renewed.seen = now
+		s.replace(path, was, &renewed, now) // if that fails, a newer version has renewed it
+	}
+}
+
+func (s *Stitcher) shownOf(path string) *shown {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.channels[Channel(path)][path]
+}
+
+// A Pace says how a live playlist grows.
+type Pace struct {
+	Publishing string        // as the origin names it
+	Target     time.Duration // of segments
+	Part       time.Duration // 0: there are no parts
+	Grew       time.Time     // when it got its last segment or part
+}
+
+// Pace returns the pace of the live playlist at path or, for a file without one of its own, of the
+// channel's playlist that grew last. It reports false if no such playlist is remembered.
+func (s *Stitcher) Pace(path string) (Pace, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	renditions := s.channels[Channel(path)]
+	r := renditions[path]
+	if r == nil {
+		for _, other := range renditions {
+			if r == nil || other.grew.After(r.grew) {
+				r = other
+			}
+		}
+	}
+	if r == nil || r.list.EndList {
+		return Pace{}, false
+	}
+	return Pace{r.publishing, r.target(), r.list.PartTarget, r.grew}, true
+}
+
+// Compare tells how an origin's version of a playlist stands to what was shown, and remembers nothing.
+// Agrees says that the edge can change to that origin unnoticed, ahead that the origin has more.
+func (s *Stitcher) Compare(v Version) (agrees, ahead bool) {
+	was := s.shownOf(v.Path)
+	up, ok := parse(v.Text, v.Publishing)
+	if was == nil || !ok {
+		return false, false
+	}
+	ours, last := number(was.list), was.list.Next()-1
+	theirs := up.at(last)
+	agrees = up.publishing == was.publishing && theirs != nil && identical(ours.at(last), theirs) && !before(up.Media, was.list)
+	return agrees, before(was.list, up.Media)
+}
+
+// Channel returns the directory of the channel that a rendition's playlist or segment belongs to.
+func Channel(path string) string {
+	for range 2 {
+		path = path[:max(0, strings.LastIndexByte(path, '/'))]
+	}
+	return path
+}
+
+func (r *shown) target() time.Duration { return time.Duration(r.list.TargetDuration) * time.Second }
+
+func (r *shown) watched(now time.Time) bool {
+	return now.Sub(r.seen) <= max(watchedTargets*r.target(), minWatched)
+}
+
+func (r *shown) cost(path string) int {
+	return playlistCost + 2*len(path) + segmentCost*len(r.list.Segments)
+}
+
+// shiftMark separates the origin's name of a publishing from the shift that an edge has added.
+const shiftMark = ".s"
+
+// name returns the value of Weir-Publishing. With the shift in it, edges that number discontinuities
+// differently do not compare their positions.
+func (r *shown) name() string {
+	if r.shift == 0 {
+		return r.publishing
+	}
+	return r.publishing + shiftMark + strconv.FormatInt(r.shift, 10)
+}

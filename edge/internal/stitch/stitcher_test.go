@@ -1,0 +1,336 @@
+package stitch
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/bench"
+	"weir/playlist"
+)
+
+// An edge is a Stitcher with a viewer for each rendition, who holds every version to the rulebook.
+type edge struct {
+	Stitcher
+	t        *testing.T
+	now      time.Time
+	viewers  map[string]*viewer
+	outcomes map[Outcome]int
+}
+
+type viewer struct {
+	rules bench.Rulebook
+	list  *playlist.Media
+	text  []byte
+	name  string // of the publishing
+}
+
+func newEdge(t *testing.T) *edge {
+	return &edge{t: t, now: start, viewers: map[string]*viewer{}, outcomes: map[Outcome]int{}}
+}
+
+// load has the viewer of a rendition reload its playlist from an origin.
+func (e *edge) load(rendition string, from *origin, delta bool) Outcome {
+	e.t.Helper()
+	how := e.take(rendition, Version{Publishing: from.epoch, Text: from.text(delta && e.viewers[rendition] != nil), FromOrigin: true})
+	if how == NeedWhole {
+		return e.load(rendition, from, false)
+	}
+	return how
+}
+
+func (e *edge) take(rendition string, v Version) Outcome {
+	e.t.Helper()
+	v.Path, v.Now = "/live/c/"+rendition+"/index.m3u8", e.now
+	res := e.Stitch(v)
+	if e.outcomes[res.Outcome]++; res.Outcome == NeedWhole {
+		return NeedWhole
+	}
+	if res.List != nil {
+		v.Text, v.Publishing = res.List.Append(nil), res.Publishing
+	}
+	w := e.viewers[rendition]
+	if w == nil {
+		w = &viewer{}
+		e.viewers[rendition] = w
+	}
+	if m, err := playlist.ParseUpdate(v.Text); err == nil && res.Outcome == Passed && w.list != nil && before(m, w.list) {
+		return Passed // the edge shows no older version
+	}
+	m, broken, err := w.rules.Read(v.Text)
+	for _, rule := range broken {
+		// A hinted part may never come, an origin's reports are its own, and so is the length of its window.
+		if !strings.HasSuffix(rule, "was hinted at") && !(res.Outcome == Passed && strings.HasPrefix(rule, "LL-27: ../")) {
+			err = fmt.Errorf("%s", rule)
+		}
+	}
+	if err != nil {
+		e.t.Fatalf("%s, %v: %v\nbefore:\n%s\nnow:\n%s", rendition, res.Outcome, err, w.text, v.Text)
+	}
+	w.list, w.text, w.name = m, v.Text, v.Publishing
+	return res.Outcome
+}
+
+// sketch returns what the viewer of a rendition has, from a number on: the epoch of each segment, "_" for
+// a gap, the epochs of the open segment's parts in brackets, and "|" with its number for a discontinuity.
+func (e *edge) sketch(rendition string, from uint64) string {
+	var b strings.Builder
+	l := number(e.viewers[rendition].list)
+	for n := from; l.at(n) != nil; n++ {
+		s := l.at(n)
+		if s.Discontinuity || n == from {
+			fmt.Fprintf(&b, "|%d ", l.timeline(n))
+		}
+		switch {
+		case s.Gap:
+			b.WriteString("_")
+		case s.URI != "":
+			b.WriteString(s.URI[:1])
+		default:
+			b.WriteString("(")
+			for _, p := range s.Parts {
+				b.WriteString(p.URI[:1])
+			}
+			b.WriteString(")")
+		}
+	}
+	return b.String()
+}
+
+func (e *edge) has(rendition string, from uint64, want string) {
+	e.t.Helper()
+	if got := e.sketch(rendition, from); got != want {
+		e.t.Errorf("%s lists %q, want %q", rendition, got, want)
+	}
+}
+
+func (e *edge) loads(rendition string, from *origin, want Outcome) {
+	e.t.Helper()
+	if got := e.load(rendition, from, false); got != want {
+		e.t.Errorf("%s from %s: %v, want %v", rendition, from.epoch, got, want)
+	}
+}
+
+// A new leader goes on within an open segment: viewers get its playlists untouched.
+func TestANewLeaderPasses(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", true)
+	a.air(2)
+	e.loads("v", a, Passed)
+	b := a.fork("b")
+	for range 3 * perSegment {
+		b.air(1)
+		e.loads("v", b, Passed)
+	}
+	e.loads("v", a, Passed) // it lags
+	e.has("v", 109, "|5 abbb(bb)")
+}
+
+// One encoder feeds both origins of a split: viewers see no discontinuity, and no name changes.
+func TestTheSameMediaContinue(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", true)
+	b := a.fork("b")
+	a.air(6)
+	b.air(7)
+	e.loads("v", a, Passed)
+	e.loads("v", b, Continued)
+	e.has("v", 109, "|5 aa(aab)")
+	b.air(1)
+	e.loads("v", b, Kept)
+	e.has("v", 109, "|5 aab")
+	for range window {
+		b.air(perSegment)
+		e.load("v", b, true)
+	}
+	e.loads("v", b, Passed) // its own entries have left the window
+}
+
+// Another encoder feeds the other origin: one discontinuity, whatever that origin's numbers are.
+func TestOtherMediaFollowAfterOneDiscontinuity(t *testing.T) {
+	f := func(timeline uint64, name string) {
+		t.Helper()
+		e, a := newEdge(t), newOrigin("a", true)
+		b := a.fork("b")
+		for i := range b.entries {
+			b.entries[i].timeline = timeline
+			b.entries[i].ProgramDateTime = b.entries[i].ProgramDateTime.Add(40 * time.Millisecond)
+		}
+		a.air(6)
+		b.air(7)
+		e.loads("v", a, Passed)
+		e.loads("v", b, Held)
+		b.air(2)
+		e.loads("v", b, Broken)
+		e.has("v", 109, "|5 aa_|6 (b)")
+		for range 2 * window {
+			b.air(perSegment)
+			e.load("v", b, true)
+		}
+		e.has("v", 130, "|6 bb(b)")
+		e.load("late", b, false) // a player that switches to it finds the same numbers
+		e.has("late", 130, "|6 bb(b)")
+		if got := e.viewers["v"].name; got != name {
+			t.Errorf("the publishing is %q, want %q", got, name)
+		}
+	}
+	f(0, "b.s6")
+	f(5, "b.s1")
+	f(6, "b")
+	f(900, "b.s-894")
+}
+
+// The other origin's numbers are ahead: what viewers have seen is not shown again.
+func TestRepeatedTimeIsSkipped(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", false)
+	b := a.fork("b")
+	for range 4 {
+		b.air(1)
+		b.changeEncoder()
+	}
+	a.air(2 * perSegment)
+	b.air(2 * perSegment)
+	e.loads("v", a, Passed)
+	e.loads("v", b, Broken)
+	e.has("v", 110, "|5 aa___|6 b")
+}
+
+// Video had shown a segment of the split when the origin changed, audio had not. Players match the two by
+// their discontinuity numbers.
+func TestRenditionsEndUpWithTheSameNumbers(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", false)
+	b := a.fork("b")
+	b.changeEncoder()
+	e.loads("audio", b, Passed)
+	b.air(perSegment)
+	e.loads("video", b, Passed)
+	a.air(perSegment)
+	for range 3 {
+		a.air(perSegment)
+		e.load("video", a, false)
+		e.load("audio", a, false)
+	}
+	e.has("video", 109, "|5 a|6 b|7 aaa")
+	e.has("audio", 109, "|5 a|6 a|7 aaa")
+}
+
+// A playlist is forgotten when upstream has not sent it for long, and the memory is bounded.
+func TestMemoryIsBounded(t *testing.T) {
+	var s Stitcher
+	v := Version{Publishing: "a", Text: newOrigin("a", false).text(false), Now: start}
+	long := strings.Repeat("x", 1<<20)
+	for i := range 40 {
+		v.Path = fmt.Sprintf("/live/c%d/%s/index.m3u8", i, long)
+		s.Stitch(v)
+	}
+	if s.bytes > maxBytes || len(s.channels) != 31 {
+		t.Errorf("%d channels take %d bytes", len(s.channels), s.bytes)
+	}
+	v.Now = start.Add(remembered + time.Second)
+	if s.Stitch(v); len(s.channels) != 1 {
+		t.Errorf("%d channels are left", len(s.channels))
+	}
+}
+
+// Origins split, change encoders, lag and heal in random order, and the edge changes between them at any
+// request. No viewer sees a rule broken, at this edge or one behind it, and when all is quiet again they
+// get the origin's newest segment, with one discontinuity number in all renditions.
+func TestNoOrderOfEventsBreaksARule(t *testing.T) {
+	all := map[Outcome]int{}
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			for how, n := range playSeed(t, seed) {
+				all[how] += n
+			}
+		})
+	}
+	for how := Passed; how <= NeedWhole; how++ {
+		if all[how] == 0 {
+			t.Errorf("no version was %v", how)
+		}
+	}
+}
+
+var seeds = flag.Uint64("seeds", 24, "how many orders of events to try")
+
+func playSeed(t *testing.T, seed uint64) map[Outcome]int {
+	rnd := rand.New(rand.NewPCG(seed, 25))
+	owner, behind := newEdge(t), newEdge(t)
+	epochs := 0
+	epoch := func() string { epochs++; return fmt.Sprint("e", epochs) }
+	a := newOrigin(epoch(), seed%3 != 0)
+	pair, asked := [2]*origin{a, a.fork(epoch())}, 0
+	renditions := []string{"video", "audio"}
+	step := func(always bool) {
+		pair[0].air(1)
+		pair[1].air(1)
+		owner.now, behind.now = owner.now.Add(partTime), behind.now.Add(partTime)
+		for _, r := range renditions {
+			if !always && rnd.IntN(3) == 0 {
+				continue
+			}
+			owner.load(r, pair[asked], rnd.IntN(2) == 0)
+			w := owner.viewers[r]
+			if how := behind.take(r, Version{Publishing: w.name, Text: w.text}); how != Passed {
+				t.Fatalf("the edge behind the owner: %v\n%s", how, w.text)
+			}
+		}
+	}
+	step(true)
+	for range 60 {
+		switch one := rnd.IntN(2); rnd.IntN(24) {
+		case 0, 1, 2:
+			asked = 1 - asked
+		case 3:
+			pair[one].changeEncoder()
+		case 4: // a heal that replaces the loser's window, and the next split
+			pair[one] = pair[1-one].fork(epoch())
+		case 5: // a new leader
+			pair[one].epoch = epoch()
+		case 6:
+			pair[one].air(1)
+		}
+		step(false)
+	}
+	for range 12 * perSegment {
+		step(true)
+	}
+	video, audio := number(owner.viewers["video"].list), number(owner.viewers["audio"].list)
+	want := pair[asked].entries[len(pair[asked].entries)-2].URI
+	if n := video.Next() - 1; video.at(n).URI != want || audio.at(n).URI != want || video.timeline(n) != audio.timeline(n) {
+		t.Errorf("the origin ends with %s, video with %s, audio with %s", want, owner.sketch("video", n), owner.sketch("audio", n))
+	}
+	return owner.outcomes
+}
+
+// FuzzStitch: whatever upstream sends after a playlist, the result is a playlist.
+func FuzzStitch(f *testing.F) {
+	a := newOrigin("a", true)
+	b := a.fork("b")
+	a.air(6)
+	for range 3 {
+		b.air(5)
+		f.Add(a.text(false), b.text(false), b.text(true))
+		b.changeEncoder()
+	}
+	f.Fuzz(func(t *testing.T, one, two, three []byte) {
+		var s Stitcher
+		for i, text := range [][]byte{one, two, three, one} {
+			v := Version{Path: fmt.Sprintf("/live/c/%d/index.m3u8", i/3), Publishing: "b", Text: text, FromOrigin: true, Now: start}
+			s.Compare(v)
+			if res := s.Stitch(v); res.List != nil {
+				res.List.Append(nil)
+			}
+		}
+	})
+}
+
+func BenchmarkStitchPassed(b *testing.B) {
+	var s Stitcher
+	v := Version{Path: "/live/c/v/index.m3u8", Publishing: "a", Text: newOrigin("a", true).text(false), Now: start}
+	b.ReportAllocs()
+	for b.Loop() {
+		s.Stitch(v)
+	}
+}

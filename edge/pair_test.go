@@ -1,0 +1,331 @@
+package edge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/edge/internal/live"
+	"weir/edge/internal/request"
+	"weir/internal/web"
+	"weir/playlist"
+)
+
+// A twin is one origin of a pair. It has a tower's playlist for every rendition of every channel, with
+// names and dates as weir's origin gives them.
+type twin struct {
+	*tower
+	epochs map[int]string // by the number of the first part that has it; guarded by tower.mu
+	late   time.Duration  // by which its dates differ
+	mute   bool           // it responds to nothing
+	refuse bool           // it is catching up
+}
+
+func newTwin() *twin {
+	w := &twin{tower: newTower(100, 0), epochs: map[int]string{0: "a"}}
+	w.name = "a"
+	return w
+}
+
+// lead begins a new epoch.
+func (w *twin) lead(epoch string) {
+	w.change(func() { w.epochs[w.next*perSegment+w.parts], w.name = epoch, epoch })
+}
+
+func (w *twin) nameOf(n, part int) string {
+	at := n*perSegment + part
+	for w.epochs[at] == "" && at > 300 {
+		at--
+	}
+	if w.epochs[at] == "" {
+		at = 0
+	}
+	return fmt.Sprintf("%s-%d", w.epochs[at], n)
+}
+
+func (w *twin) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	w.mu.Lock()
+	mute, refuse := w.mute, w.refuse
+	w.mu.Unlock()
+	switch {
+	case mute:
+		return silent(ctx, req)
+	case req.Method == http.MethodOptions:
+		return web.NewResponse(204, nil), nil
+	case refuse:
+		return nil, &web.Error{Status: 503, Reason: "catching_up", Err: errors.New("behind")}
+	case !strings.HasSuffix(req.Path, ".m3u8"):
+		return w.media(req), nil
+	}
+	resp, err := w.tower.Serve(ctx, &web.Request{Method: req.Method, Path: "/v/index.m3u8", Query: req.Query})
+	w.mu.Lock()
+	if mute = w.mute; err == nil && resp.Status == 200 {
+		resp.Body = web.Bytes(w.renamed(read(resp).text))
+	}
+	w.mu.Unlock()
+	if mute {
+		return silent(ctx, req)
+	}
+	return resp, err
+}
+
+func (w *twin) media(req *web.Request) *web.Response {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for n := w.next - 8; n < w.next; n++ {
+		if strings.HasSuffix(req.Path, "/"+w.nameOf(n, perSegment-1)+".m4s") {
+			return web.NewResponse(200, web.String("bytes"), "Cache-Control", "max-age=60")
+		}
+	}
+	return web.NewResponse(404, web.String("no\n"), "Cache-Control", "max-age=1")
+}
+
+func (w *twin) renamed(text string) []byte {
+	m, err := playlist.ParseUpdate([]byte(text))
+	if err != nil {
+		panic(err)
+	}
+	rename := func(s *playlist.Segment, n int) {
+		s.URI, s.ProgramDateTime = w.nameOf(n, perSegment-1)+".m4s", time.Unix(int64(2*n), 0).Add(w.late)
+		for i := range s.Parts {
+			s.Parts[i].URI = fmt.Sprintf("%s.p%d.m4s", w.nameOf(n, i), i)
+		}
+	}
+	for i := range m.Segments {
+		rename(&m.Segments[i], int(m.First())+i)
+	}
+	if m.Partial != nil {
+		rename(m.Partial, int(m.Next()))
+	}
+	m.Hints[0].URI = fmt.Sprintf("%s.p%d.m4s", w.nameOf(w.next, w.parts), w.parts)
+	return m.Append(nil)
+}
+
+// A pairedViewer reloads a playlist as a low-latency player does, and fails the test where hls.js would
+// stop.
+type pairedViewer struct {
+	mu      sync.Mutex
+	list    *playlist.Media
+	longest time.Duration // of the waits for a version
+}
+
+func watchPair(ctx context.Context, t *testing.T, e web.Handler, path, skip string) *pairedViewer {
+	v := &pairedViewer{}
+	go func() {
+		seen := map[uint64]string{}
+		for target := path; ; {
+			asked := time.Now()
+			resp, err := e.Serve(ctx, newRequest("GET", target))
+			if err != nil {
+				return
+			}
+			g := read(resp)
+			m, err := playlist.ParseUpdate([]byte(g.text))
+			if err == nil {
+				m, err = playlist.Merge(v.list, m)
+			}
+			if g.Status != 200 || err != nil {
+				t.Errorf("%s: %d %q: %v", target, g.Status, g.text, err)
+				return
+			}
+			timeline := m.DiscontinuitySequence
+			for i, s := range m.Segments {
+				if s.Discontinuity {
+					timeline++
+				}
+				n, is := m.MediaSequence+uint64(i), fmt.Sprint(s.URI, " in timeline ", timeline)
+				if was := seen[n]; was != "" && was != is {
+					t.Errorf("%s: segment %d was %s, and is %s", target, n, was, is)
+				}
+				seen[n] = is
+			}
+			v.mu.Lock()
+			v.list, v.longest = m, max(v.longest, time.Since(asked))
+			v.mu.Unlock()
+			parts := 0
+			if m.Partial != nil {
+				parts = len(m.Partial.Parts)
+			}
+			next := fmt.Sprintf("%s?_HLS_msn=%d&_HLS_part=%d%s", path, m.Next(), parts, skip)
+			if next == target {
+				t.Errorf("%s: the playlist lacks that part", target)
+				return
+			}
+			target = next
+		}
+	}()
+	synctest.Wait()
+	return v
+}
+
+// sketch returns the epochs of the listed segments, "_" for a gap and "|" for a discontinuity.
+func (v *pairedViewer) sketch() (s string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, seg := range v.list.Segments {
+		if seg.Discontinuity {
+			s += "|"
+		}
+		if seg.Gap {
+			seg.URI = "_"
+		}
+		s += seg.URI[:1]
+	}
+	return s
+}
+
+// A pairWorld is an edge before two twins, with viewers of many renditions of one channel.
+type pairWorld struct {
+	*testing.T
+	e        *Edge
+	one, two *twin
+	viewers  []*pairedViewer
+}
+
+func withPair(t *testing.T, renditions int, test func(w *pairWorld)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		w := &pairWorld{T: t, one: newTwin(), two: newTwin()}
+		w.e = awareEdge(t, live.PlaylistsOptions{NoPrefetch: true}, Options{}, w.one, w.two)
+		ctx, cancel := context.WithCancel(t.Context())
+		for i := range renditions {
+			w.viewers = append(w.viewers, watchPair(ctx, t, w.e, fmt.Sprintf("/live/c/r%d/index.m3u8", i), []string{"", "&_HLS_skip=YES"}[i%2]))
+		}
+		w.air(5, w.one, w.two)
+		test(w)
+		cancel()
+		wait(30 * time.Second)
+	})
+}
+
+// air has origins publish n parts, one each half second.
+func (w *pairWorld) air(n int, at ...*twin) {
+	for range n {
+		wait(500 * time.Millisecond)
+		for _, o := range at {
+			o.air()
+		}
+	}
+}
+
+// all fails unless all viewers have that playlist, and none has waited longer than most for a version.
+func (w *pairWorld) all(sketch string, most time.Duration) {
+	w.Helper()
+	for i, v := range w.viewers {
+		got := v.sketch()
+		v.mu.Lock()
+		if got != sketch || v.longest > most {
+			w.Errorf("viewer %d has %s and waited for %v, want %s and at most %v", i, got, v.longest, sketch, most)
+		}
+		v.mu.Unlock()
+	}
+}
+
+// However the origin fails at which blocking requests are parked, they move to the other one. There are
+// more of them than the retry budget has room for.
+func TestParkedRequestsMoveToTheOtherOrigin(t *testing.T) {
+	f := func(name string, most time.Duration, fail func(o *twin)) {
+		t.Run(name, func(t *testing.T) {
+			withPair(t, 14, func(w *pairWorld) {
+				fail(w.one)
+				w.two.lead("b")
+				w.air(31, w.two)
+				w.all("bbbbbbbb", most)
+				want(w.T, "stitched", counted(w.e, "weir_edge_stitched_total"), 0)
+				want(w.T, "restarted", counted(w.e, "weir_edge_playlists_total", "restarted"), 0)
+			})
+		})
+	}
+	f("killed", 500*time.Millisecond, func(o *twin) { o.change(func() { o.down = true }); o.breakOff() })
+	f("silent", 700*time.Millisecond, func(o *twin) { o.change(func() { o.mute = true }) })
+	f("catching up", 500*time.Millisecond, func(o *twin) { o.change(func() { o.refuse = true }); o.breakOff() })
+	f("without an encoder", 3*time.Second, func(*twin) {})
+}
+
+// A follower that is cut off from its leader responds, but has nothing new: the leader's parts come
+// within a low-latency player's buffer.
+func TestAnOriginThatStandsStillIsLeft(t *testing.T) {
+	withPair(t, 2, func(w *pairWorld) {
+		w.air(11, w.two)
+		w.all("aaaaaaaa", 900*time.Millisecond)
+		want(w.T, "hedges won", counted(w.e, "weir_edge_hedges_total", "won"), 2)
+	})
+}
+
+// The edge returns to the preferred origin when that lists the same, and not while it lists something else.
+func TestAChannelStaysWithOnePast(t *testing.T) {
+	withPair(t, 2, func(w *pairWorld) {
+		w.one.change(func() { w.one.mute = true })
+		w.two.lead("b")
+		w.air(7, w.one, w.two)
+		w.one.change(func() { w.one.mute = false })
+		w.air(40, w.one, w.two)
+		w.all("bbbbbbbb", 700*time.Millisecond)
+		want(w.T, "stitched", counted(w.e, "weir_edge_stitched_total"), 0)
+
+		w.one.change(func() { w.one.epochs, w.one.name = w.two.epochs, "b" }) // the split heals
+		w.air(8, w.one, w.two)
+		w.two.count("")
+		w.air(8, w.one, w.two)
+		want(w.T, "requests to the second origin", w.two.count(""), 0)
+		w.all("bbbbbbbb", 700*time.Millisecond)
+	})
+}
+
+// An origin of a split is slow for a moment: the other's answer to a hedged request is not shown.
+func TestAHedgeDoesNotChangeThePast(t *testing.T) {
+	withPair(t, 1, func(w *pairWorld) {
+		w.two.lead("b")
+		w.air(8, w.one, w.two)
+		w.air(3, w.two)
+		w.one.air()
+		w.one.air()
+		w.one.air()
+		w.air(8, w.one, w.two)
+		w.all("aaaaaaaa", 1500*time.Millisecond)
+		want(w.T, "stitched", counted(w.e, "weir_edge_stitched_total"), 0)
+	})
+}
+
+// The edge loses the origin whose past it has shown. It keeps that past, and goes on with the other's.
+func TestTheOtherOriginOfASplitFollows(t *testing.T) {
+	f := func(late time.Duration, result, sketch string, most time.Duration) {
+		t.Run(result, func(t *testing.T) {
+			withPair(t, 2, func(w *pairWorld) {
+				w.two.lead("b")
+				w.air(3, w.one, w.two)
+				w.two.change(func() { w.two.late = late })
+				w.air(5, w.one, w.two)
+				w.one.change(func() { w.one.down = true })
+				w.one.breakOff()
+				w.air(11, w.two)
+				w.all(sketch, most)
+				want(w.T, result, counted(w.e, "weir_edge_stitched_total", result), 2)
+
+				// Each coding has its own entity tag, and what the edge lists is found at either origin.
+				const list = "/live/c/r0/index.m3u8"
+				plain := get(w.T, w.e, list)
+				packed := get(w.T, w.e, list, "Accept-Encoding", "gzip")
+				says(w.T, w.e, list, 304, "", "If-None-Match", plain.Get("ETag"))
+				if packed.Get("Content-Encoding") == "gzip" && (packed.Get("ETag") == plain.Get("ETag") || unpacked(w.T, w.e, list).text != plain.text) {
+					w.Errorf("the codings differ, or have one tag: %s", plain.Get("ETag"))
+				}
+				w.one.change(func() { w.one.down = false })
+				says(w.T, w.e, "/live/c/r0/a-102.m4s", 200, "bytes")
+
+				w.air(40, w.one, w.two)
+				w.all("bbbbbbbb", most)
+				want(w.T, "refusals", counted(w.e, "weir_edge_playlists_total", "behind"), 0)
+				want(w.T, "publishing", get(w.T, w.e, list).Get(request.PublishingField), map[bool]string{true: "b", false: "b.s1"}[late == 0])
+			})
+		})
+	}
+	f(0, "continued", "aaaaabbb", 500*time.Millisecond)
+	f(40*time.Millisecond, "discontinuity", "aaaaa_|bb", 2*time.Second)
+}
