@@ -56,6 +56,14 @@ var commands = map[string]command{
 	"fates":    (*world).fates,
 	"media":    (*world).media,
 
+	"sever":    (*world).sever,
+	"link":     (*world).relink,
+	"mute":     (*world).mute,
+	"unmute":   (*world).unmute,
+	"crash":    (*world).crash,
+	"stitched": (*world).stitched,
+	"listed":   (*world).listed,
+
 	"steered":    (*world).steeredPlayers,
 	"by_quality": (*world).byQuality,
 	"lossy":      (*world).lossy,
@@ -67,7 +75,7 @@ func commandNames() []string { return slices.Sorted(maps.Keys(commands)) }
 
 // encoder NAME [rungs=1] [loop=yes] [playlist=first]: an encoder that will push
 // channel NAME to every origin. With loop its timestamps begin again with each
-// loop of the clip. With chunked=yes it is another one.
+// loop of the clip. With chunked=yes it is another one. For names=, see [pushedAs].
 func (w *world) encoder(l line) (string, error) {
 	if l.opts["chunked"] != "" {
 		return w.chunked(l)
@@ -77,8 +85,8 @@ func (w *world) encoder(l line) (string, error) {
 		return "", err
 	}
 	var es []*bench.Encoder
-	for _, o := range w.origins {
-		e, err := bench.NewEncoder(bench.EncoderOptions{Ingest: o.ingest, Channel: l.word(1), Rungs: rungs,
+	for i, o := range w.origins {
+		e, err := bench.NewEncoder(bench.EncoderOptions{Ingest: o.ingest, Channel: pushedAs(l, i), Rungs: rungs,
 			Continuous: l.opts["loop"] == "", PlaylistFirst: l.opts["playlist"] == "first"})
 		if err != nil {
 			return "", err

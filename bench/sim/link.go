@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"sync"
@@ -22,6 +23,7 @@ type link struct {
 
 	mu   sync.Mutex
 	dead chan struct{} // closed while the node cannot be reached
+	mute chan struct{} // not nil while it drops every packet; closed when that ends
 	hold int64         // bytes of each body after which it stops; -1: none
 	gate chan struct{} // closed when held bodies may go on
 }
@@ -115,8 +117,11 @@ func (l *link) ask(ctx context.Context, req *web.Request) (*web.Response, error)
 	if err := travel(ctx, l.trip/2); err != nil {
 		return nil, err
 	}
+	if err := l.awaitSound(ctx); err != nil {
+		return nil, err
+	}
 	resp, err := l.to.Serve(ctx, req)
-	if late := travel(ctx, l.trip/2); late != nil && err == nil {
+	if late := cmp.Or(l.awaitSound(ctx), travel(ctx, l.trip/2)); late != nil && err == nil {
 		resp.Close()
 		return nil, late
 	}
@@ -188,6 +193,35 @@ func (l *link) mend() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dead = make(chan struct{})
+}
+
+// silence makes the wire drop every packet, or ends that: no connection breaks, and nothing arrives.
+func (l *link) silence(on bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case on && l.mute == nil:
+		l.mute = make(chan struct{})
+	case !on && l.mute != nil:
+		close(l.mute)
+		l.mute = nil
+	}
+}
+
+// awaitSound waits while the wire is silent.
+func (l *link) awaitSound(ctx context.Context) error {
+	l.mu.Lock()
+	mute := l.mute
+	l.mu.Unlock()
+	if mute == nil {
+		return nil
+	}
+	select {
+	case <-mute:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // holdAfter stops each body after n bytes until release.

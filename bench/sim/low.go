@@ -30,8 +30,8 @@ func (w *world) chunked(l line) (string, error) {
 		}
 	}
 	var feeds []*bench.ChunkFeed
-	for _, origin := range w.origins {
-		o.Ingest = origin.ingest
+	for i, origin := range w.origins {
+		o.Ingest, o.Channel = origin.ingest, pushedAs(l, i)
 		f, err := bench.NewChunkFeed(o)
 		if err != nil {
 			return "", err

@@ -60,9 +60,11 @@ type world struct {
 type originNode struct {
 	name     string
 	origin   *origin.Origin
+	running  atomic.Pointer[origin.Origin] // the same, for its peer
 	end      func()
 	ingest   web.Handler
 	link     *link        // what edges go through
+	peer     *link        // what the other origin of a pair goes through; nil: there is none
 	holds    atomic.Int64 // requests that it was to hold until there is another version
 	reported int64        // of all requests, and
 	heldThen int64        // of those
@@ -90,11 +92,12 @@ type edgeNode struct {
 }
 
 // create is world edges=N origins=N [bandwidth=N] [memory=N] [disk=yes] [ramp=D] [zones=N] [shield=Z] [far=D]
-// [near=D] [steering=yes]: that many nodes, the edges in one gossip cluster, each of which may send N
+// [near=D] [steering=yes] [pair=yes]: that many nodes, the edges in one gossip cluster, each of which may send N
 // bytes a second before it refuses whom it can, and keeps N KiB in memory and the rest on
 // a disk. With a ramp an edge comes to its share of the keys bit by bit. With zones the
 // first edges are those of zone a, the next those of zone b, and so on. A round trip takes
 // far to an origin and near from edge to edge.
+// With pair the two origins are peers.
 // Time then goes by until they know each other.
 func (w *world) create(l line) (string, error) {
 	edges, err := l.number("edges", 1)
@@ -140,9 +143,18 @@ func (w *world) create(l line) (string, error) {
 	w.slab = spool.NewSlab(spool.SlabOptions{Poison: true})
 	w.encoders, w.feeds = map[string][]*bench.Encoder{}, map[string][]*bench.ChunkFeed{}
 	for i := range origins {
-		if err := w.addOrigin(fmt.Sprintf("o%d", i+1)); err != nil {
+		w.addOrigin(fmt.Sprintf("o%d", i+1))
+	}
+	if l.opts["pair"] != "" {
+		if err := w.pairUp(); err != nil {
 			return "", err
 		}
+	}
+	for _, n := range w.origins {
+		if err := w.start(n); err != nil {
+			return "", err
+		}
+		w.stops = append(w.stops, func() { n.end() })
 	}
 	w.network = &memnet.Network{}
 	var join []string
@@ -156,7 +168,7 @@ func (w *world) create(l line) (string, error) {
 	return "", nil
 }
 
-func (w *world) addOrigin(name string) error {
+func (w *world) addOrigin(name string) {
 	n := &originNode{name: name}
 	n.ingest = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		return n.origin.Ingest().Serve(ctx, req)
@@ -174,19 +186,18 @@ func (w *world) addOrigin(name string) error {
 	}), w.slab)
 	n.link.trip = w.far
 	w.origins = append(w.origins, n)
-	w.stops = append(w.stops, func() { n.end() })
-	return w.start(n)
 }
 
 // start starts an origin, which knows nothing. Nobody reaches it meanwhile.
 func (w *world) start(n *originNode) error {
 	w.settle()
 	n.registry, n.rendered = prometheus.NewRegistry(), 0
-	o, err := origin.New(origin.Options{OpenIngest: true, Slab: w.slab, Registerer: n.registry})
+	o, err := origin.New(origin.Options{OpenIngest: true, Slab: w.slab, Registerer: n.registry, Peer: w.peerOf(n)})
 	if err != nil {
 		return err
 	}
 	stop := w.run(o.Run)
+	n.running.Store(o)
 	n.origin, n.end = o, func() { stop(); _ = o.Close() }
 	return nil
 }

@@ -1,0 +1,151 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"weir/internal/web"
+	"weir/origin"
+	"weir/playlist"
+)
+
+// pairUp lays the wires between the two origins, before they start.
+func (w *world) pairUp() error {
+	if len(w.origins) != 2 {
+		return errors.New("pair: want origins=2")
+	}
+	for _, n := range w.origins {
+		n.peer = newLink(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if o := n.running.Load(); o != nil {
+				return o.PeerHandler().Serve(ctx, req)
+			}
+			return nil, errUnreachable
+		}), w.slab)
+	}
+	return nil
+}
+
+// peerOf returns the other origin of a pair; nil if n is in none.
+func (w *world) peerOf(n *originNode) *origin.Peer {
+	if n.peer == nil {
+		return nil
+	}
+	return &origin.Peer{Client: w.origins[1-slices.Index(w.origins, n)].peer}
+}
+
+// pushedAs returns where an encoder command pushes at origin i. With names=a,b each origin has an encoder
+// of its own; names=a,a is one that pushes to both.
+func pushedAs(l line, i int) string {
+	if names := strings.Split(l.opts["names"], ","); i < len(names) && names[i] != "" {
+		return l.word(1) + "@" + names[i]
+	}
+	return l.word(1)
+}
+
+// sever: the origins of a pair no longer hear each other. Edges and encoders reach both.
+func (w *world) sever(line) (string, error) { return "", w.silencePeers(true) }
+
+// relink is link: they hear each other again.
+func (w *world) relink(line) (string, error) { return "", w.silencePeers(false) }
+
+func (w *world) silencePeers(on bool) error {
+	for _, n := range w.origins {
+		if n.peer == nil {
+			return errors.New("the origins are no pair")
+		}
+		n.peer.silence(on)
+	}
+	return nil
+}
+
+// mute NODE: what edges send to it is lost, and so are its responses. No connection breaks.
+func (w *world) mute(l line) (string, error) { return w.silence(l, true) }
+
+// unmute NODE: that ends.
+func (w *world) unmute(l line) (string, error) { return w.silence(l, false) }
+
+func (w *world) silence(l line, on bool) (string, error) {
+	k, err := w.link(l.word(1))
+	if err == nil {
+		k.silence(on)
+	}
+	return "", err
+}
+
+// crash ORIGIN: one of a pair is gone for edges, its peer and its encoders, and all connections break.
+func (w *world) crash(l line) (string, error) {
+	if _, err := w.lag(l); err != nil {
+		return "", err
+	}
+	for _, n := range w.origins {
+		if n.peer != nil {
+			n.peer.cut()
+		}
+	}
+	return w.kill(l)
+}
+
+// stitched: how often edges have changed to a playlist that contradicted what they had shown, and how often
+// they had to refuse or restart one.
+func (w *world) stitched(line) (string, error) {
+	sum := map[string]float64{}
+	for _, e := range w.edges {
+		families, err := e.counts.Gather()
+		if err != nil {
+			return "", err
+		}
+		for _, f := range families {
+			if f.GetName() == "weir_edge_stitched_total" || f.GetName() == "weir_edge_playlists_total" {
+				for _, m := range f.GetMetric() {
+					sum[m.GetLabel()[0].GetValue()] += m.GetCounter().GetValue()
+				}
+			}
+		}
+	}
+	return fmt.Sprintf("stitched: continued %v, discontinuity %v; refused %v, restarted %v", sum["continued"], sum["discontinuity"], sum["behind"], sum["restarted"]), nil
+}
+
+// listed CHANNEL/RENDITION: the discontinuity number of the newest segment at each edge, and at each origin
+// that gets pushes.
+func (w *world) listed(l line) (string, error) {
+	var out []string
+	tell := func(name string, h web.Handler) error {
+		resp, err := h.Serve(w.ctx, &web.Request{Method: http.MethodGet, Path: "/live/" + l.word(1) + "/index.m3u8", Host: "sim"})
+		if err != nil {
+			return err
+		}
+		defer resp.Close()
+		text, err := web.ReadAll(w.ctx, resp.Body, playlist.MaxBytes)
+		if err != nil {
+			return err
+		}
+		m, err := playlist.ParseMedia(text)
+		if err != nil {
+			return fmt.Errorf("%s: %d: %w", name, resp.Status, err)
+		}
+		timeline := m.DiscontinuitySequence
+		for _, s := range m.Segments {
+			if s.Discontinuity {
+				timeline++
+			}
+		}
+		out = append(out, fmt.Sprintf("%s %d", name, timeline))
+		return nil
+	}
+	var errs []error
+	for _, e := range w.edges {
+		if !e.dead {
+			errs = append(errs, tell(e.name, seat{w.seat(), e.viewers}))
+		}
+	}
+	for _, o := range w.origins {
+		if !o.lags {
+			errs = append(errs, tell(o.name, o.origin.Viewers()))
+		}
+	}
+	return l.word(1) + " is in timeline: " + strings.Join(out, ", "), errors.Join(errs...)
+}
