@@ -370,7 +370,7 @@ func TestUploadsAtOnceAreBounded(t *testing.T) {
 }
 
 func (o *Origin) channelForTest() *channel {
-	return &channel{name: "c", pub: &publication{store: uploads.New(uploads.Limits{})}}
+	return &channel{name: "c", mu: &channelLock{}, pub: &publication{store: uploads.New(uploads.Limits{})}}
 }
 
 // The same bytes again are the same file; an upload that was overtaken is not taken.
