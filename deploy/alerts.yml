@@ -1,5 +1,10 @@
 # What wakes somebody, and what waits for the morning. docs/metrics.md says what
 # to do; alerts_test.yml shows each rule firing. Alerts on the objectives are in rules.yml.
+#
+# After a change to a rule or a dashboard:
+#   make check               promtool runs alerts_test.yml and rules_test.yml
+#   go test ./cmd/weir/node  fresh nodes have every selected series; every rule has a test, every alert an action
+#   make e2e                 every panel's query returns data from a real Prometheus (make deps); no test runs Grafana
 groups:
   - name: weir
     rules:
@@ -39,7 +44,7 @@ groups:
         for: 15s
         labels: {severity: page}
         annotations:
-          summary: "channel {{ $labels.channel }} has published nothing for half a minute"
+          summary: "channel {{ $labels.channel }} has published nothing at {{ $labels.instance }} for half a minute"
           action: "Is the encoder up? If it is, it may be refused and not know: weir_origin_refusals_total, and the origin's log."
 
       - alert: WeirPushToEndedChannel
@@ -74,15 +79,16 @@ groups:
           summary: "{{ $labels.instance }} cannot renew the certificates of {{ $value }} of its names"
           action: "They are still valid. /-/ready and the log say why: docs/https.md."
 
+      # Both origins of a pair count each gap and part, so a sum would count them twice.
       - alert: WeirGaps
-        expr: sum by (channel, reason) (increase(weir_origin_gaps_total[5m])) > 3
+        expr: max by (channel, reason) (increase(weir_origin_gaps_total[5m])) > 3
         labels: {severity: ticket}
         annotations:
           summary: "channel {{ $labels.channel }} has gaps: {{ $labels.reason }}"
           action: "Uploads that are cut or late: the encoder's network, or an encoder that cannot keep up."
 
       - alert: WeirPartsTooLong
-        expr: sum by (channel) (increase(weir_origin_parts_too_long_total[5m])) > 3
+        expr: max by (channel) (increase(weir_origin_parts_too_long_total[5m])) > 3
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -104,6 +110,49 @@ groups:
         annotations:
           summary: "the encoder of channel {{ $labels.channel }} had better do something otherwise: {{ $value }} warning(s)"
           action: "/debug/streams says what, each with FFmpeg's option; docs/ffmpeg.md explains them."
+
+      - alert: WeirPeerAway
+        expr: weir_origin_peer_up == 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} does not reach the other origin of its pair"
+          action: "It serves alone; /-/ready and its log say why. Start the other origin. If both report this, the pair is split: check the network, peer.origins and peer.key_file."
+
+      # A new origin copies the whole DVR, which takes a while.
+      - alert: WeirPeerBehind
+        expr: weir_origin_peer_behind > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has been behind its peer for 15 minutes"
+          action: "Do not stop the peer: it alone has what /-/ready lists as behind. If weir_origin_peer_bytes_total grows faster than the channels' bitrates, wait. If not, check the link between the origins, the disk and the log."
+
+      - alert: WeirPeerWarnings
+        expr: weir_origin_peer_warnings > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} warning(s) about its pair"
+          action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Mend them before one origin has to stand in for the other."
+
+      # An encoder counts once, however many origins it pushes to or is known at.
+      - alert: WeirChannelWithoutStandby
+        expr: |
+          sum by (channel) (max by (channel, encoder) (weir_origin_encoder_healthy)) < 2
+            and count by (channel) (max by (channel, encoder) (weir_origin_encoder_healthy)) > 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "channel {{ $labels.channel }} has no healthy standby encoder left"
+          action: "Viewers will see the next failure. weir channel show {{ $labels.channel }} has each encoder's fault: restart the encoder, or mend its source."
+
+      - alert: WeirEncodersFlap
+        expr: max by (channel) (increase(weir_origin_failovers_total[15m])) > 5
+        labels: {severity: ticket}
+        annotations:
+          summary: "channel {{ $labels.channel }} changes its encoder again and again"
+          action: "Each change is a discontinuity for viewers. weir channel show {{ $labels.channel }} and the log say why. Pin the steady encoder with weir channel switch, or raise return_after."
 
       - alert: WeirStoreFullOrFailing
         expr: weir_store_state{state=~"full|failing"} == 1
@@ -265,8 +314,9 @@ groups:
           summary: "{{ $labels.instance }} makes room all the time, and misses"
           action: "Raise cache.memory."
 
+      # While a named encoder is healthy viewers see that one, and WeirChannelWithoutStandby tells of the other.
       - alert: WeirChannelOffAir
-        expr: weir_encoder_on_air == 0
+        expr: weir_encoder_on_air == 0 unless on (channel) weir_origin_encoder_healthy{encoder!=""} == 1
         for: 15s
         labels: {severity: page}
         annotations:
@@ -282,7 +332,7 @@ groups:
           action: "Those before it have failed: weir channel show {{ $labels.channel }}. It changes back by itself when they are well."
 
       - alert: WeirChannelFaulty
-        expr: weir_encoder_input_faulty == 1
+        expr: weir_encoder_input_faulty == 1 unless on (channel) weir_origin_encoder_healthy{encoder!=""} == 1
         for: 30s
         labels: {severity: page}
         annotations:

@@ -170,7 +170,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, instance: origin, channel: news}
             exp_annotations:
-              summary: "channel news has published nothing for half a minute"
+              summary: "channel news has published nothing at origin for half a minute"
               action: "Is the encoder up? If it is, it may be refused and not know: weir_origin_refusals_total, and the origin's log."
       - alertname: WeirPushToEndedChannel
         eval_time: 3m
@@ -579,3 +579,113 @@ tests:
               summary: "the disk with the day totals of viewers at edge1 fails: write"
               action: "Peaks, hours and bytes for the bill are in memory and on the other edges. weir viewers --days at this edge has the error: give viewers.dir room or permissions, or replace its disk. If no other edge saves them, keep a copy of weir viewers --days --json before a restart."
       - {alertname: WeirViewerTotalsDiskFails, eval_time: 16m}
+
+  # origin1 misses its peer during a restart, which then catches up in ten minutes. Later the peer is gone for good.
+  # origin3 never catches up, and has warnings.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_origin_peer_up{instance="origin1"}', values: "1 0 1x18 0x10"}
+      - {series: 'weir_origin_peer_up{instance="origin3"}', values: "1x30"}
+      - {series: 'weir_origin_peer_behind{instance="origin2"}', values: "0 _ 4x9 0x8"}
+      - {series: 'weir_origin_peer_behind{instance="origin3"}', values: "0 3x30"}
+      - {series: 'weir_origin_peer_warnings{instance="origin1"}', values: "0 1 1 0x27"}
+      - {series: 'weir_origin_peer_warnings{instance="origin3"}', values: "0 2x30"}
+    alert_rule_test:
+      - {alertname: WeirPeerAway, eval_time: 1m45s}
+      - alertname: WeirPeerAway
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin1}
+            exp_annotations:
+              summary: "origin1 does not reach the other origin of its pair"
+              action: "It serves alone; /-/ready and its log say why. Start the other origin. If both report this, the pair is split: check the network, peer.origins and peer.key_file."
+      - {alertname: WeirPeerBehind, eval_time: 11m}
+      - alertname: WeirPeerBehind
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin3}
+            exp_annotations:
+              summary: "origin3 has been behind its peer for 15 minutes"
+              action: "Do not stop the peer: it alone has what /-/ready lists as behind. If weir_origin_peer_bytes_total grows faster than the channels' bitrates, wait. If not, check the link between the origins, the disk and the log."
+      - {alertname: WeirPeerWarnings, eval_time: 2m}
+      - alertname: WeirPeerWarnings
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin3}
+            exp_annotations:
+              summary: "origin3 has 2 warning(s) about its pair"
+              action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Mend them before one origin has to stand in for the other."
+
+  # A pair, where each origin reports every encoder. news loses b, sport one of three, and film never had a standby.
+  # news flaps; sport has four failovers, which both origins count.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_origin_encoder_healthy{instance="origin1", channel="news", encoder="a"}', values: "1x20"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin2", channel="news", encoder="a"}', values: "1x20"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin1", channel="news", encoder="b"}', values: "1x4 0x15"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin2", channel="news", encoder="b"}', values: "1x4 0x15"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin1", channel="sport", encoder="a"}', values: "1x20"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin2", channel="sport", encoder="a"}', values: "1x20"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin1", channel="sport", encoder="b"}', values: "1x4 0x15"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin2", channel="sport", encoder="b"}', values: "1x4 0x15"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin1", channel="sport", encoder="c"}', values: "1x20"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin2", channel="sport", encoder="c"}', values: "1x20"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin1", channel="film"}', values: "1x20"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin2", channel="film"}', values: "1x20"}
+      - {series: 'weir_origin_failovers_total{instance="origin1", channel="news"}', values: "0+1x20"}
+      - {series: 'weir_origin_failovers_total{instance="origin2", channel="news"}', values: "0+1x20"}
+      - {series: 'weir_origin_failovers_total{instance="origin1", channel="sport"}', values: "0 0 1 2 3 4x15"}
+      - {series: 'weir_origin_failovers_total{instance="origin2", channel="sport"}', values: "0 0 1 2 3 4x15"}
+    alert_rule_test:
+      - {alertname: WeirChannelWithoutStandby, eval_time: 6m}
+      - alertname: WeirChannelWithoutStandby
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: ticket, channel: news}
+            exp_annotations:
+              summary: "channel news has no healthy standby encoder left"
+              action: "Viewers will see the next failure. weir channel show news has each encoder's fault: restart the encoder, or mend its source."
+      - {alertname: WeirEncodersFlap, eval_time: 4m}
+      - alertname: WeirEncodersFlap
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: ticket, channel: news}
+            exp_annotations:
+              summary: "channel news changes its encoder again and again"
+              action: "Each change is a discontinuity for viewers. weir channel show news and the log say why. Pin the steady encoder with weir channel switch, or raise return_after."
+
+  # A pair publishes everything twice: two gaps and two long parts in five minutes stay below the thresholds.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_origin_gaps_total{instance="origin1", channel="news", reason="lost"}', values: "0+0.4x20"}
+      - {series: 'weir_origin_gaps_total{instance="origin2", channel="news", reason="lost"}', values: "0+0.4x20"}
+      - {series: 'weir_origin_parts_too_long_total{instance="origin1", channel="news"}', values: "0+0.4x20"}
+      - {series: 'weir_origin_parts_too_long_total{instance="origin2", channel="news"}', values: "0+0.4x20"}
+    alert_rule_test:
+      - {alertname: WeirGaps, eval_time: 15m}
+      - {alertname: WeirPartsTooLong, eval_time: 15m}
+
+  # weir's encoder a loses its picture, then its input. Nobody is woken while b stands in; then b fails too.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_encoder_input_faulty{channel="news"}', values: "1x20"}
+      - {series: 'weir_encoder_on_air{channel="news"}', values: "1x2 0x17"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin1", channel="news", encoder="a"}', values: "0x20"}
+      - {series: 'weir_origin_encoder_healthy{instance="origin1", channel="news", encoder="b"}', values: "1x9 0x10"}
+    alert_rule_test:
+      - {alertname: WeirChannelFaulty, eval_time: 9m}
+      - {alertname: WeirChannelOffAir, eval_time: 9m}
+      - alertname: WeirChannelFaulty
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: page, channel: news}
+            exp_annotations:
+              summary: "channel news is black, frozen or silent, and has no better input"
+              action: "weir channel show news says which. If the programme is meant to be so, raise its black, frozen or silent."
+      - alertname: WeirChannelOffAir
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: page, channel: news}
+            exp_annotations:
+              summary: "no input of channel news delivers frames"
+              action: "weir channel show news says of each input why. A slate as the last input keeps viewers there."

@@ -174,8 +174,18 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 		return err == nil && strings.Contains(text, "weir_encoder_speed{")
 	})
 
+	// One of a pair, whose peer is away, with the same channel. Its encoder a has not come yet.
+	pc := originConfig()
+	pc.Peer = config.Peer{Listen: "127.0.0.1:0", Origins: []string{"127.0.0.1:1"}, Keys: []string{strings.Repeat("k", 32)}}
+	pc.Ingest.Watch.Dir, pc.Channels.Defaults.Encoders = oc.Ingest.Watch.Dir, []string{"a"}
+	paired := startOrigin(t, pc)
+	eventually(t, "the paired origin publishes and reports its encoders", func() bool {
+		_, text, err := try("GET", "http://"+paired.Addrs().Admin+"/metrics")
+		return err == nil && strings.Contains(text, `encoder="a"`) && strings.Contains(text, `weir_origin_leader{channel="news"} 1`) && strings.Contains(text, "weir_origin_last_publish")
+	})
+
 	nodes := map[string]map[string][]map[string]string{} // by node and metric: the labels of each series
-	for name, n := range map[string]*running{"origin": origin, "edge": edge} {
+	for name, n := range map[string]*running{"origin": origin, "paired origin": paired, "edge": edge} {
 		families, err := n.reg.Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -207,9 +217,9 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	elsewhere := regexp.MustCompile(`^weir_(tokens?|hook|log)_`) // what neither of them has switched on
+	elsewhere := regexp.MustCompile(`^weir_(tokens?|hook|log)_`) // what none of them has switched on
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)[^|]*\\| counter").FindAllStringSubmatch(string(page), -1) {
-		if counter := row[1]; nodes["edge"][counter] == nil && nodes["origin"][counter] == nil && !elsewhere.MatchString(counter) {
+		if counter := row[1]; nodes["edge"][counter] == nil && nodes["origin"][counter] == nil && nodes["paired origin"][counter] == nil && !elsewhere.MatchString(counter) {
 			t.Errorf("%s appears with its first event: begin it at 0 in metrics.go", counter)
 		}
 	}
