@@ -15,16 +15,26 @@ import (
 	"weir/cmd/weir/node"
 )
 
-// operate starts an origin. f runs weir channel until its output matches the first of the regular expressions, and
-// then demands the others.
+// operate starts an origin, and returns its [channelCommand].
 func operate(t *testing.T, change func(*config.Origin)) (a node.Addrs, f func(command string, want ...string)) {
+	n, err := node.NewOrigin(node.Options[config.Origin]{Config: originConfig(change)})
+	a = running(t, n, err)
+	return a, channelCommand(t, a)
+}
+
+func originConfig(change func(*config.Origin)) *config.Origin {
 	c := config.DefaultOrigin()
 	c.Listen, c.Ingest.Listen, c.Admin.Listen, c.Admin.Token = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", adminToken
 	c.Store.Memory, c.Drain = 64*config.MiB, config.Drain{Timeout: 5 * time.Second}
 	change(c)
-	n, err := node.NewOrigin(node.Options[config.Origin]{Config: c})
-	a, token := running(t, n, err), adminTokenFile(t)
-	return a, func(command string, want ...string) {
+	return c
+}
+
+// channelCommand returns a function that runs weir channel until its output matches the first of the regular
+// expressions, and then demands the others.
+func channelCommand(t *testing.T, a node.Addrs) func(command string, want ...string) {
+	token := adminTokenFile(t)
+	return func(command string, want ...string) {
 		t.Helper()
 		args := append(strings.Split(command, " "), "--admin", "http://"+a.Admin, "--admin-token", token)
 		said := ""
