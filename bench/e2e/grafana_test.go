@@ -119,17 +119,29 @@ func TestDashboardsAreWellFormed(t *testing.T) {
 }
 
 // onlyBesideTheDemo are the metrics of what the demo has not switched on.
-const onlyBesideTheDemo = `weir_(store|cache_disk|tls_certificate|publish)_.+|weir_origin_channels|weir_edge_origins_up`
+const onlyBesideTheDemo = `weir_(store|cache_disk|tls_certificate|publish)_.+|weir_origin_(channels|channel_state|(peer|encoder)_.+|lead.+|failovers_total)|weir_edge_origins_up`
 
-// nodesWithDisksAndTLS starts an origin and an edge that have onlyBesideTheDemo.
+// nodesWithDisksAndTLS starts an origin and an edge that have onlyBesideTheDemo, and the origin's peer.
 func nodesWithDisksAndTLS(t *testing.T) *house {
-	port := ports(t, 4)
+	port := ports(t, 9)
+	key := filepath.Join(t.TempDir(), "peer.key")
+	if err := os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	first, second := port(), port()
+	pair := func(listen string) string {
+		return fmt.Sprintf("peer: {listen: %s, origins: [%s, %s], key_file: %s}\n", listen, first, second, key)
+	}
 	h := site{
 		ingest: fmt.Sprintf(", rtmp: %s, srt: {listen: %s}", port(), port()),
-		origin: "store: {dir: store, keep_free: 16MiB}\nchannels: {kept: {input: 'test:160x90', ladder: [90p]}}\n",
+		origin: "store: {dir: store, keep_free: 16MiB}\nchannels: {kept: {input: 'test:160x90', ladder: [90p]}}\nencoder: {name: a}\n" + pair(first),
 	}.build(t)
-	h.selfSigned("edge", "edge.example")
 	admin := port()
+	h.admin["peer"] = "http://" + admin
+	h.file("peer.yaml", fmt.Sprintf("listen: %s\ningest: {listen: %s}\nadmin: {listen: %s}\n", port(), port(), admin)+pair(second))
+	h.run("peer", "origin", "--config", filepath.Join(h.dir, "peer.yaml"))
+	h.selfSigned("edge", "edge.example")
+	admin = port()
 	h.admin["edge"] = "http://" + admin
 	h.file("edge.yaml", fmt.Sprintf(`
 listen: none
