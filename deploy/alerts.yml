@@ -136,7 +136,8 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value }} warning(s) about its pair"
           action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Mend them before one origin has to stand in for the other."
 
-      # An encoder counts once, however many origins it pushes to or is known at.
+      # An encoder counts once, however many origins it pushes to. Origins forget an encoder an hour after its last
+      # push, which ends this alert, unless channels.*.encoders names it.
       - alert: WeirChannelWithoutStandby
         expr: |
           sum by (channel) (max by (channel, encoder) (weir_origin_encoder_healthy)) < 2

@@ -32,7 +32,7 @@ func lookAtAPair(h *house, p operatorPage) {
 	p.shows("#figures", "1 failing", "Peer", "catching up", "behind with sport, film and 1 more")
 	p.shows("#warnings", "the peer says "+pageMarkup)
 	p.shows("#channels", "b on air", "backup encoder b is on air (+2)")
-	p.shows("#details", "no backup is left", "encoder a is stalled", "Encoder b has been on air for 5 min: a stalled.", "Encoder a is pinned.",
+	p.shows("#details", "no backup is left", "encoder a is stalled", "Encoder b has been on air for 5 min (a stalled).", "Encoder a is pinned.",
 		"The leader is the other origin.", "standby, preferred", "this origin", pageMarkup)
 	p.holds(`!document.querySelector('img')`)
 	p.screenshot("desktop")

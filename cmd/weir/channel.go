@@ -83,8 +83,11 @@ func onAir(c *api.Channel) string {
 // sourceOf names the encoder on air, or the input of a channel that weir encodes, or says why there is none.
 func sourceOf(c *api.Channel) string {
 	if c.Failover != nil {
-		if on := c.Failover.OnAir(); on != nil && on.Name != "" {
+		switch on := c.Failover.OnAir(); {
+		case on != nil && on.Name != "":
 			return "encoder " + on.Name
+		case on == nil && (c.Encoder == nil || c.Encoder.Error == ""):
+			return "nothing"
 		}
 	}
 	switch {
@@ -182,7 +185,7 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 		}
 	}
 	if x.Encoder != nil {
-		if err := printEncoder(e, x.Encoder, now); err != nil {
+		if err := printEncoder(e, &x, now); err != nil {
 			return err
 		}
 	}

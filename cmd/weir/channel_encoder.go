@@ -237,14 +237,17 @@ func whichOrigin(peer bool) string {
 }
 
 // printEncoder tells what weir has FFmpeg do for a channel.
-func printEncoder(e env, x *api.Encoder, now time.Time) error {
+func printEncoder(e env, c *api.Channel, now time.Time) error {
 	fmt.Fprintln(e.out)
-	t := newTable()
-	state := strings.ReplaceAll(x.State, "_", " ")
+	x, t := c.Encoder, newTable()
+	label, state := "encoder", strings.ReplaceAll(x.State, "_", " ")
+	if c.Failover != nil { // it may be the standby, while viewers see another encoder
+		label, state = "own encoder", strings.Replace(state, "on air", "pushes", 1)
+	}
 	if !x.Since.IsZero() {
 		state += " since " + at(x.Since, now)
 	}
-	t.line("encoder", state)
+	t.line(label, state)
 	if x.Error != "" {
 		t.line("error", x.Error)
 	}

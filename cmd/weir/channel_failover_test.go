@@ -29,7 +29,7 @@ func answering(t *testing.T, v any) (url string, asked *string) {
 // Woken at night, an operator reads in the first lines who is on air and why, and below them what is wrong where.
 func TestShowTellsWhoIsOnAirAndWhy(t *testing.T) {
 	then := time.Now().Add(-50 * time.Hour)
-	url, _ := answering(t, api.Channel{Name: "news", State: api.Live, LastPush: time.Now().Add(time.Hour), Role: api.Follower, Failover: &api.Failover{
+	url, _ := answering(t, api.Channel{Name: "news", State: api.Live, LastPush: time.Now().Add(time.Hour), Role: api.Follower, Encoder: &api.Encoder{State: "on_air"}, Failover: &api.Failover{
 		Why: "a stalled", Since: then, Pinned: "a", OnBackup: true, BackupLost: true, Encoders: []api.Push{
 			{Name: "a", Preferred: true, Health: "stalled", Fault: "no media", Since: then},
 			{Name: "b", Remote: true, OnAir: true, Health: api.Healthy, Since: then},
@@ -47,6 +47,11 @@ ENCODER    PUSHES TO         ROLE                HEALTH   SINCE      FAULT
 a          this origin       standby, preferred  stalled  2d 2h ago  no media
 b          the other origin  on air              healthy  2d 2h ago  -
 (no name)  this origin       standby             faulty   -          silent
+
+own encoder  pushes
+restarts     0, input changed 0 times
+
+INPUT  STATE  RATE  RESTARTS  LAST ERROR
 `
 	if code, out, errs := weir(t, "", "channel", "show", "news", "--admin", url); code != 0 || out != want {
 		t.Errorf("exit code %d:\n%s%s\nwant\n%s", code, out, errs, want)
@@ -68,6 +73,7 @@ func TestTheListMarksBackups(t *testing.T) {
 	f(api.Channel{Failover: &api.Failover{Encoders: on("b", api.Healthy), OnBackup: true}}, "encoder b (backup)")
 	f(api.Channel{Failover: &api.Failover{Encoders: on("a", "faulty"), BackupLost: true}}, "encoder a (faulty, no backup left)")
 	f(api.Channel{Failover: &api.Failover{Encoders: on("", api.Healthy)}}, "what is pushed")
+	f(api.Channel{Failover: &api.Failover{Encoders: []api.Push{{Name: "a", Health: "stalled"}}}}, "nothing")
 	f(api.Channel{Failover: &api.Failover{Encoders: on("", api.Healthy), BackupLost: true}, Encoder: &api.Encoder{Input: "slate"}}, "slate (no backup left)")
 }
 

@@ -81,7 +81,7 @@ const (
 // Failover says which of the encoders that push a [Channel] is on air, and how the others are.
 type Failover struct {
 	Encoders   []Push    `json:"encoders"`
-	Why        string    `json:"why,omitempty"`    // the encoder on air is, as a clause: "a stalled"
+	Why        string    `json:"why,omitempty"`    // why the encoder on air took over, for people
 	Since      time.Time `json:"since,omitzero"`   // when it went on air
 	Pinned     string    `json:"pinned,omitempty"` // the encoder that an operator has switched to
 	OnBackup   bool      `json:"on_backup"`        // another encoder than the preferred one is on air

@@ -76,7 +76,7 @@ export function showChosen(s) {
     c.warnings.length > 0 && part('Warnings', lines(c.warnings, 'warn')),
     m?.renditions.length > 0 && part('Renditions', renditionsOf(c)),
     m?.failover && part('Encoders', failoverOf(m)),
-    m && part(m.failover && !m.encoder ? 'Uploads' : 'Encoder', encoderOf(m)),
+    m && part(!m.failover ? 'Encoder' : m.encoder ? 'Own encoder' : 'Uploads', encoderOf(m)),
     c.audience && part('Viewers', audienceOf(c.audience)),
   ] : note('There is no such channel now.'));
 }
@@ -101,7 +101,7 @@ function failoverOf({ failover, role, origin }) {
   const on = failover.encoders.find(e => e.on_air), tones = { healthy: 'good', faulty: 'warn' };
   const where = peer => origin ? (peer ? 'the peer of ' : '') + host(origin) : peer ? 'the other origin' : 'this origin';
   return [lines([
-    on ? [`Encoder ${encoderName(on)} has been on air`, failover.since && ` for ${since(failover.since)}`, failover.why ? `: ${failover.why}.` : '.'] : 'No encoder is on air.',
+    on ? [`Encoder ${encoderName(on)} has been on air`, failover.since && ` for ${since(failover.since)}`, failover.why ? ` (${failover.why}).` : '.'] : 'No encoder is on air.',
     failover.pinned && `Encoder ${failover.pinned} is pinned.`,
     role && `The leader is ${where(role === 'follower')}.`,
   ]), h('div', 'scroll', table([
@@ -121,7 +121,7 @@ function encoderOf(c) {
   if (!e) return lines([[!c.failover && 'An external encoder pushes this channel. ', c.last_push && `The last upload came ${since(c.last_push)} ago.`], segments]);
   const tones = { on_air: 'good', failing: 'bad', resting: 'warn' };
   return lines([
-    [state(e.state, tones[e.state] ?? 'dim'), e.state === 'on_air' && e.since && ` for ${since(e.since)}`, e.state === 'on_air' && e.fps > 0 && [': ', encoderWords(c)]],
+    [state(c.failover && e.state === 'on_air' ? 'pushes' : e.state, tones[e.state] ?? 'dim'), e.state === 'on_air' && e.since && ` for ${since(e.since)}`, e.state === 'on_air' && e.fps > 0 && [': ', encoderWords(c)]],
     h('span', 'dim', `${f.plural(e.restarts, 'restart')}, ${f.plural(e.switches, 'change')} of input, ${f.plural(e.dropped_frames, 'dropped frame')}`),
     segments,
     e.error && h('span', 'bad', e.error),
