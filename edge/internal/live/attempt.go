@@ -43,6 +43,7 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 	}
 	resp, err := f.fetch(ctx, prior)
 	if list {
+		resp, err = f.awaitReach(ctx, resp, err, start)
 		var done bool
 		if resp, err, done = f.handlePeerProgress(ctx, resp, err); done {
 			return resp, err
@@ -146,17 +147,22 @@ func (f *attempt) fetchAsOwner(ctx context.Context) (request.Answer, error) {
 // one after what was served: this upstream lags, or numbers segments differently. Players do not
 // retry after a 400; after a 503 they do, without directives.
 func (f *attempt) handleTooFarAhead(resp *web.Response) (*web.Response, error) {
-	if f.opts.QueryAll || !f.r.Blocking {
-		return resp, nil
-	}
-	lim, known := f.schedule.Limit(f.rendition(f.r.Key), f.r.Key, time.Now())
-	if !known || lim.Kind != schedule.Live || !lim.Reach.Follows(f.r.Directives.MSN, f.r.Directives.Part) {
+	if !f.asksForNext() {
 		return resp, nil
 	}
 	resp.Close()
 	f.metrics.playlists.WithLabelValues("behind").Inc()
 	return nil, &web.Error{Status: http.StatusServiceUnavailable, Reason: request.ReasonBehind, RetryAfter: time.Second,
 		Err: errors.New("upstream playlist is older than the one already served")}
+}
+
+// asksForNext reports whether the request blocks for no more than the version after what was served.
+func (f *attempt) asksForNext() bool {
+	if f.opts.QueryAll || !f.r.Blocking {
+		return false
+	}
+	lim, known := f.schedule.Limit(f.rendition(f.r.Key), f.r.Key, time.Now())
+	return known && lim.Kind == schedule.Live && lim.Reach.Follows(f.r.Directives.MSN, f.r.Directives.Part)
 }
 
 // handleNotModified renews the newest version of a playlist after a 304.

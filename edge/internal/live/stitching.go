@@ -14,6 +14,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
+	"weir/edge/schedule"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -59,6 +60,26 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 			return nil, nil, err
 		}
 	}
+}
+
+// awaitReach repeats a blocking request that an origin of a pair refuses as too far ahead, although it is
+// for the next version: in a split the numbers of one origin may be a few segments behind the other's. It
+// gives up when a held request would have timed out.
+func (f *attempt) awaitReach(ctx context.Context, resp *web.Response, err error, start time.Time) (*web.Response, error) {
+	for err == nil && resp.Status == http.StatusBadRequest && f.source == request.FromOrigin && f.asksForNext() {
+		pace, live := f.opts.Stitcher.Pace(f.r.Path)
+		if !live || time.Since(start) >= schedule.LagTargets*pace.Target {
+			break
+		}
+		resp.Close()
+		select {
+		case <-time.After(pace.Target / 4):
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+		resp, err = f.fetch(ctx, nil)
+	}
+	return resp, err
 }
 
 // stitchable returns the text of a playlist, if it comes from weir's origin and is not too long.
