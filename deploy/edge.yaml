@@ -227,6 +227,8 @@ fetch:
   #   auto        when an origin takes longer than for 99 of 100 lately
   #   off         never
   #   a duration  after that time
+  # A request that one of weir's origins holds for too long always goes to the
+  # next one as well.
   hedge: auto
   # Origins may be asked from time to time whether they are well, also when no
   # viewer asks them anything. Without a path they are not; what viewers'

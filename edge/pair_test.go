@@ -1,6 +1,8 @@
 package edge
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +15,7 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
+	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -24,6 +27,7 @@ type twin struct {
 	epochs map[int]string // by the number of the first part that has it; guarded by tower.mu
 	late   time.Duration  // by which its dates differ
 	mute   bool           // it responds to nothing
+	halts  bool           // it sends only the beginning of media
 	refuse bool           // it is catching up
 }
 
@@ -61,12 +65,21 @@ func (w *twin) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	case refuse:
 		return nil, &web.Error{Status: 503, Reason: "catching_up", Err: errors.New("behind")}
 	case !strings.HasSuffix(req.Path, ".m3u8"):
-		return w.media(req), nil
+		return w.media(ctx, req), nil
 	}
 	resp, err := w.tower.Serve(ctx, &web.Request{Method: req.Method, Path: "/v/index.m3u8", Query: req.Query})
 	w.mu.Lock()
 	if mute = w.mute; err == nil && resp.Status == 200 {
-		resp.Body = web.Bytes(w.renamed(read(resp).text))
+		text := w.renamed(read(resp).text)
+		if resp.Body = web.Bytes(text); web.AcceptsGzip(&req.Header) {
+			var packed bytes.Buffer
+			z := gzip.NewWriter(&packed)
+			_, _ = z.Write(text)
+			_ = z.Close()
+			resp.Body = web.Bytes(packed.Bytes())
+			resp.Header.Set("Content-Encoding", "gzip")
+			resp.Header.Set("ETag", strings.TrimSuffix(resp.Get("ETag"), `"`)+`-gz"`)
+		}
 	}
 	w.mu.Unlock()
 	if mute {
@@ -75,12 +88,21 @@ func (w *twin) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	return resp, err
 }
 
-func (w *twin) media(req *web.Request) *web.Response {
+func (w *twin) media(ctx context.Context, req *web.Request) *web.Response {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for n := w.next - 8; n < w.next; n++ {
 		if strings.HasSuffix(req.Path, "/"+w.nameOf(n, perSegment-1)+".m4s") {
-			return web.NewResponse(200, web.String("bytes"), "Cache-Control", "max-age=60")
+			resp := web.NewResponse(200, web.String("bytes"), "Cache-Control", "max-age=60", "ETag", `"m"`)
+			if w.halts {
+				out, body := spool.NewSlab(spool.SlabOptions{}).New(5)
+				out.SetLen(5)
+				_, _ = out.Write([]byte("by"))
+				context.AfterFunc(ctx, func() { out.Abort(context.Cause(ctx)) })
+				resp.Body = body
+				return resp
+			}
+			return web.Select(req, resp)
 		}
 	}
 	return web.NewResponse(404, web.String("no\n"), "Cache-Control", "max-age=1")
@@ -258,6 +280,32 @@ func TestAnOriginThatStandsStillIsLeft(t *testing.T) {
 	})
 }
 
+// Viewers who only reload now and then leave such an origin too.
+func TestAnOriginThatStandsStillIsLeftWithoutBlockingRequests(t *testing.T) {
+	withPair(t, 0, func(w *pairWorld) {
+		var g got
+		for range 7 {
+			g = get(w.T, w.e, "/live/c/r0/index.m3u8")
+			w.air(2, w.two)
+		}
+		if !strings.Contains(g.text, "a-103.m4s") {
+			w.Errorf("the playlist stands still:\n%s", g.text)
+		}
+	})
+}
+
+// An origin falls silent in the middle of a segment: the rest comes from the other one, long before
+// fetch.stall_timeout.
+func TestABodyFromASilentOriginIsResumed(t *testing.T) {
+	withPair(t, 1, func(w *pairWorld) {
+		w.one.change(func() { w.one.halts = true })
+		l := parks(w.T, w.e, "/live/c/r0/a-100.m4s")
+		w.one.change(func() { w.one.mute = true })
+		w.air(2, w.two)
+		want(w.T, "the segment", l.got(200).text, "bytes")
+	})
+}
+
 // The edge returns to the preferred origin when that lists the same, and not while it lists something else.
 func TestAChannelStaysWithOnePast(t *testing.T) {
 	withPair(t, 2, func(w *pairWorld) {
@@ -275,6 +323,22 @@ func TestAChannelStaysWithOnePast(t *testing.T) {
 		w.air(8, w.one, w.two)
 		want(w.T, "requests to the second origin", w.two.count(""), 0)
 		w.all("bbbbbbbb", 700*time.Millisecond)
+	})
+}
+
+// The follower has not heard of the new leader's epoch yet, and the edge asks it: that is an origin that
+// lags, however long it does so, and no restart of the numbers.
+func TestAnEarlierEpochIsNoRestart(t *testing.T) {
+	withPair(t, 0, func(w *pairWorld) {
+		const list = "/live/c/r0/index.m3u8"
+		w.one.lead("b")
+		w.air(4, w.one)
+		newest := get(w.T, w.e, list).text
+		w.one.change(func() { w.one.down = true })
+		for range 5 {
+			wait(1100 * time.Millisecond)
+			says(w.T, w.e, list, 200, newest)
+		}
 	})
 }
 
@@ -310,10 +374,9 @@ func TestTheOtherOriginOfASplitFollows(t *testing.T) {
 
 				// Each coding has its own entity tag, and what the edge lists is found at either origin.
 				const list = "/live/c/r0/index.m3u8"
-				plain := get(w.T, w.e, list)
-				packed := get(w.T, w.e, list, "Accept-Encoding", "gzip")
+				plain, packed := get(w.T, w.e, list), unpacked(w.T, w.e, list)
 				says(w.T, w.e, list, 304, "", "If-None-Match", plain.Get("ETag"))
-				if packed.Get("Content-Encoding") == "gzip" && (packed.Get("ETag") == plain.Get("ETag") || unpacked(w.T, w.e, list).text != plain.text) {
+				if packed.Get("ETag") == plain.Get("ETag") || packed.text != plain.text {
 					w.Errorf("the codings differ, or have one tag: %s", plain.Get("ETag"))
 				}
 				w.one.change(func() { w.one.down = false })
