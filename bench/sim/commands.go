@@ -56,6 +56,7 @@ var commands = map[string]command{
 	"fates":    (*world).fates,
 	"media":    (*world).media,
 
+	"leader":   (*world).leader,
 	"sever":    (*world).sever,
 	"link":     (*world).relink,
 	"mute":     (*world).mute,
@@ -126,11 +127,11 @@ func (w *world) step(l line) (string, error) {
 	return "", nil
 }
 
-// lag ORIGIN: from now on encoders' pushes to it get lost.
+// lag ORIGIN [over]: from now on encoders' pushes to it get lost, or no more.
 func (w *world) lag(l line) (string, error) {
 	for _, o := range w.origins {
 		if o.name == l.word(1) {
-			o.lags = true
+			o.lags = l.word(2) != "over"
 			return "", nil
 		}
 	}
@@ -394,6 +395,7 @@ func (w *world) audience(l line) (string, error) {
 		}
 	}
 	r := w.stats.Report()
+	w.excuseNewEpochs(r.Broken)
 	if l.word(1) == "brief" {
 		return fmt.Sprintf("players %d of %d: failures %d; asked: %s", r.Playing, w.swarm, total(r.Failures), strings.Join(out, " ")), nil
 	}

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
+	"weir/edge"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/playlist"
@@ -44,6 +47,40 @@ func pushedAs(l line, i int) string {
 		return l.word(1) + "@" + names[i]
 	}
 	return l.word(1)
+}
+
+// leader: from now on o1 is the origin that leads. Chance decides which one that is when an encoder begins
+// at both at once. It comes before the first viewer.
+func (w *world) leader(line) (string, error) {
+	if len(w.origins) != 2 || w.origins[0].counter("weir_origin_leader") == w.origins[1].counter("weir_origin_leader") {
+		return "", errors.New("no origin leads alone")
+	}
+	if w.origins[0].counter("weir_origin_leader") == 0 {
+		slices.Reverse(w.origins)
+		w.origins[0].name, w.origins[1].name = "o1", "o2"
+		for _, feeds := range w.feeds {
+			slices.Reverse(feeds)
+		}
+		for _, encoders := range w.encoders {
+			slices.Reverse(encoders)
+		}
+	}
+	for _, e := range w.edges {
+		e.fronts.Store(&[]edge.Origin{{Name: "o1", Handler: w.origins[0].link}, {Name: "o2", Handler: w.origins[1].link}})
+	}
+	return "", nil
+}
+
+// renamedHint matches what the rulebook says of a part that has another name than the hint at it.
+var renamedHint = regexp.MustCompile(`^LL-07: part \d+ of segment \d+ is \w+-(\S+), and \w+-(\S+) was hinted at$`)
+
+// excuseNewEpochs removes from broken rules the hints that came under another epoch: a new leader of a pair
+// never uses a name of the one before.
+func (w *world) excuseNewEpochs(broken map[string]int64) {
+	maps.DeleteFunc(broken, func(rule string, _ int64) bool {
+		m := renamedHint.FindStringSubmatch(rule)
+		return w.origins[0].peer != nil && m != nil && m[1] == m[2]
+	})
 }
 
 // sever: the origins of a pair no longer hear each other. Edges and encoders reach both.

@@ -203,7 +203,8 @@ func (w *world) start(n *originNode) error {
 }
 
 func (w *world) addEdge(name string, join []string) error {
-	n := &edgeNode{name: name, aware: edge.NewAware(edge.AwareOptions{}), counts: prometheus.NewRegistry(), fates: map[string]float64{}}
+	n := &edgeNode{name: name, counts: prometheus.NewRegistry(), fates: map[string]float64{}}
+	n.aware = edge.NewAware(edge.AwareOptions{Registerer: n.counts})
 	var err error
 	co := cache.Options{Bytes: w.memory, Slab: w.slab, Judge: n.aware.Judge}
 	if w.disks {
