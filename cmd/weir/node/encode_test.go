@@ -2,16 +2,22 @@ package node
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
+	"weir/internal/encoder"
+	"weir/internal/encoder/ffmpeg"
 	"weir/internal/web"
+	"weir/origin"
 )
 
 // An encoder with a name pushes under it, and tells the origin that it has only a substitute for its input.
@@ -34,4 +40,41 @@ func TestANamedEncoderReportsAFailedInput(t *testing.T) {
 	}
 	start(t, n, log, reg)
 	eventually(t, "a playlist reports the slate", func() bool { fault, _ := faults.Load("/ingest/c@b/90p/index.m3u8"); return fault == "slate" })
+}
+
+// An operator ends and resumes a channel at the other origin of a pair, where this origin's API sees no command. Its
+// encoder stops and starts all the same.
+func TestTheEncoderFollowsCommandsToThePeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := originConfig()
+		c := cfg.Channels.Defaults
+		c.Input = []string{"test"}
+		cfg.Peer.Origins, cfg.Channels.Named = []string{"127.0.0.1:1"}, map[string]config.Channel{"c": c}
+		o, err := origin.New(origin.Options{Defaults: origin.Channel{Window: time.Minute}, MaxChannels: 1, MaxUpload: 1 << 20, Memory: 8 << 20})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer o.Close()
+		resp, err := o.LocalIngest().Serve(t.Context(), &web.Request{Method: http.MethodPut, Path: "/ingest/c/0.vtt", Body: strings.NewReader("WEBVTT\n")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Close()
+		e, err := encoder.New(encoder.Options{Tools: &ffmpeg.Tools{}, Ingest: []web.Handler{o.LocalIngest()}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		x := &transcoder{log: slog.New(slog.DiscardHandler), lineup: lineupOf(t, func() *config.Origin { return cfg })}
+		x.lineup.origin = o
+		go x.followPeer(t.Context(), e)
+		for i, command := range []func(string) error{o.End, o.Resume, o.End} {
+			if err := command("c"); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(1500 * time.Millisecond)
+			if s, ok := e.Status("c"); !ok || (s.State == encoder.Stopped) != (i != 1) {
+				t.Errorf("after command %d: %+v", i, s)
+			}
+		}
+	})
 }
