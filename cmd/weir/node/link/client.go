@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,13 @@ func newClient(d *dialer) (*client, error) {
 		// The dialer chooses the address, and encrypts.
 		Base:   &url.URL{Scheme: "http", Host: "peer"},
 		Lookup: func(context.Context, string) ([]netip.Addr, error) { return []netip.Addr{netip.IPv4Unspecified()}, nil },
-		Dial:   func(ctx context.Context, _, _ string) (net.Conn, error) { return d.dial(ctx) },
+		Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, err := d.dial(ctx)
+			if err != nil {
+				return nil, dialError{err}
+			}
+			return conn, nil
+		},
 
 		MaxConns: maxRequests, MaxHeld: maxRequests, MaxHeader: maxHeader, MaxBody: maxBody,
 		DialTimeout: 2 * dialTimeout, IdleTimeout: keepIdle, ConnLifetime: 24 * time.Hour, StallTimeout: stallAfter,
@@ -59,19 +66,31 @@ func (c *client) send(ctx context.Context, req *web.Request) (*web.Response, err
 	// After a partition or a restart all kept connections may be dead, and each would cost a request. A viewer who
 	// leaves while the peer answers other requests is no sign of that.
 	silent := c.responses.Load() == before || ctx.Err() == context.DeadlineExceeded
-	if ctx.Err() == nil && web.ReasonOf(err) != "upstream_busy" || ctx.Err() != nil && silent && time.Since(began) >= suspectAfter {
+	if ctx.Err() == nil && web.ReasonOf(err) != reasonBusy || ctx.Err() != nil && silent && time.Since(began) >= suspectAfter {
 		c.upstream.Renew()
 	}
-	return nil, explain(err)
+	return nil, explain(ctx, err)
 }
 
 // explain returns an error of the upstream client with its cause, which that hides from viewers. It is no [*web.Error],
 // so that a viewer does not see it either.
-func explain(err error) error {
-	if e, ok := errors.AsType[*web.Error](err); ok {
-		if cause := errors.Unwrap(e.Err); cause != nil && e.Reason != "upstream_busy" {
-			return fmt.Errorf("request to the other origin: %w", cause)
-		}
+func explain(ctx context.Context, err error) error {
+	if e, ok := errors.AsType[dialError](err); ok {
+		err = e.error // without advice about an edge's config
+	} else if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	} else if web.ReasonOf(err) == reasonBusy {
+		err = fmt.Errorf("%d are under way already, or no more files may be opened", maxRequests)
+	} else if e, ok := errors.AsType[*web.Error](err); ok {
+		err = cmp.Or(errors.Unwrap(e.Err), e.Err)
 	}
-	return err
+	return fmt.Errorf("request to the other origin: %w", err)
 }
+
+// A dialError is why no connection was made.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
+
+// reasonBusy is that of a request which the upstream client has not sent.
+const reasonBusy = "upstream_busy"

@@ -142,7 +142,7 @@ func (e *end) reaches(t *testing.T, name string) {
 
 func (e *end) fails(t *testing.T, want error) {
 	t.Helper()
-	if got, err := e.ask(ample, get("/peer/name")); !errors.Is(err, want) {
+	if got, err := e.ask(ample, get("/peer/name")); !errors.Is(err, want) || strings.Contains(err.Error(), "http://") {
 		t.Fatalf("%s is answered %q, %v; want %v", e.name, got, err, want)
 	}
 }
