@@ -31,6 +31,8 @@ type twin struct {
 	refuse bool           // it is catching up
 }
 
+var errCatchingUp = &web.Error{Status: 503, Reason: "catching_up", Err: errors.New("behind")}
+
 func newTwin() *twin {
 	w := &twin{tower: newTower(100, 0), epochs: map[int]string{0: "a"}}
 	w.name = "a"
@@ -63,12 +65,15 @@ func (w *twin) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	case req.Method == http.MethodOptions:
 		return web.NewResponse(204, nil), nil
 	case refuse:
-		return nil, &web.Error{Status: 503, Reason: "catching_up", Err: errors.New("behind")}
+		return nil, errCatchingUp
 	case !strings.HasSuffix(req.Path, ".m3u8"):
 		return w.media(ctx, req), nil
 	}
 	resp, err := w.tower.Serve(ctx, &web.Request{Method: req.Method, Path: "/v/index.m3u8", Query: req.Query})
 	w.mu.Lock()
+	if err != nil && w.refuse {
+		err = errCatchingUp // also for the requests that it held
+	}
 	if mute = w.mute; err == nil && resp.Status == 200 {
 		text := w.renamed(read(resp).text)
 		if resp.Body = web.Bytes(text); web.AcceptsGzip(&req.Header) {

@@ -53,8 +53,8 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 		var err error
 		one := all[i]
 		switch {
-		case live && i > 0 && i < len(well) && last == nil && !again:
-			// All requests that the failed origin held come here at once, and none of them comes twice. In
+		case live && i > 0 && i < len(well) && (last == nil || r.Blocking && !final) && !again:
+			// All requests that a failed or stopping origin held come here at once, and none comes twice. In
 			// the retry budget each would keep its place for as long as it is held.
 			o.opts.Sender.Failover("origin")
 			resp, err = o.send(ctx, one, r, req, nil)
