@@ -254,7 +254,7 @@ func (pub *publication) health(sound bool) failover.Facts {
 		return failover.Facts{}
 	}
 	f := failover.Facts{Target: pub.rule.targetDuration(), Part: pub.rule.part, Reports: pub.fault, Stopped: true}
-	audible, silent := 0, 0
+	audible, silent, lost, apart := 0, 0, false, false // apart: sound has a rendition of its own
 	for _, r := range pub.renditions {
 		if r.format == media.WebVTT { // subtitles come late, and only where there are any
 			continue
@@ -270,8 +270,10 @@ func (pub *publication) health(sound bool) failover.Facts {
 		}
 		f.Stopped = f.Stopped && (r.ended || r.drained() && r.open == nil)
 		if !media.HasAudio(r.tracks) {
+			lost = lost || r.hadSound
 			continue
 		}
+		r.hadSound, apart = true, apart || media.Height(r.tracks) == 0
 		audible++
 		switch r.sound() {
 		case media.SoundMissing:
@@ -280,7 +282,7 @@ func (pub *publication) health(sound bool) failover.Facts {
 			silent++
 		}
 	}
-	f.Mute, f.Silent = f.Mute || sound && audible == 0, audible > 0 && silent == audible
+	f.Mute, f.Silent = f.Mute || lost && !apart || sound && audible == 0, audible > 0 && silent == audible
 	return f
 }
 

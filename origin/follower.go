@@ -89,7 +89,7 @@ func (c *channel) checkSession(u *pair.Update) error {
 func (c paired) Announce(ctx context.Context, u *pair.Update) error {
 	c.mu.Lock()
 	err, deep := c.checkSession(u), c.role.deep
-	if err == nil && u.Current {
+	if err == nil && u.InStep {
 		c.role.promised = u.Promised()
 	}
 	c.mu.Unlock()
@@ -150,8 +150,8 @@ func (c paired) Apply(u *pair.Update) error {
 		pub.renditions.rankUrgency(pub.renditions.facts())
 	}
 	ro.promised, ro.split, ro.watchedUntil = nil, false, time.Time{}
-	if u.Current {
-		ro.current, ro.syncedAt = true, now
+	if ro.current = ro.current || u.Current; u.InStep {
+		ro.syncedAt = now
 		ro.behind.Store(false)
 	}
 	if settles {

@@ -321,7 +321,7 @@ type session struct {
 	// What the follower has, or is being sent.
 	serial, state, ranges uint64
 	multivariant          *playlist.Multivariant
-	current               bool
+	current, inStep       bool
 }
 
 type cursor struct {
@@ -449,11 +449,12 @@ func (s *session) collect() (*pair.Update, error) {
 		}
 		u.Renditions = append(u.Renditions, *x)
 	}
-	if u.HandOver = handsOver && u.Current; s.current && u.Empty() {
+	u.InStep, u.HandOver = s.current && u.Current, handsOver && u.Current
+	if s.inStep && u.Empty() {
 		pub.gate.Ack(s.serial)
 		return nil, nil
 	}
-	s.current = u.Current
+	s.current, s.inStep = u.Current, u.InStep
 	return u, nil
 }
 

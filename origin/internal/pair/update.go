@@ -39,7 +39,8 @@ type Update struct {
 	Renditions   []RenditionUpdate      `json:"renditions,omitempty"`
 	Inits        map[string][]byte      `json:"inits,omitempty"`     // that its segments need, by name
 	Current      bool                   `json:"current,omitempty"`   // with it the follower has everything
-	HandOver     bool                   `json:"hand_over,omitempty"` // and leads from then on
+	InStep       bool                   `json:"in_step,omitempty"`   // and the leader shows nothing newer without waiting for it
+	HandOver     bool                   `json:"hand_over,omitempty"` // it leads from then on
 }
 
 // A ChannelUpdate is what all renditions of a channel have in common.

@@ -63,6 +63,7 @@ func (w *world) watch(rendition string, nodes ...*node) *viewer {
 	v := &viewer{w: w, nodes: nodes, grew: time.Now(), gaps: map[uint64]bool{}, timelines: map[uint64]bool{}}
 	dir := "/live/c/" + rendition + "/"
 	var from *node
+	var seen string
 	book := &bench.Rulebook{Fetch: func(uri string) error { return from.fetch(dir + uri) }}
 	w.launch(&encoder{}, func(ctx context.Context) {
 		time.Sleep(71 * time.Millisecond) // between the moments at which anything else happens
@@ -72,7 +73,10 @@ func (w *world) watch(rendition string, nodes ...*node) *viewer {
 			v.mu.Unlock()
 			for _, from = range nodes {
 				if status, text := from.get(dir + "index.m3u8"); status == 200 {
-					v.read(book, from, text)
+					if from.name+text != seen {
+						v.read(book, from, text)
+					}
+					seen = from.name + text
 					break
 				}
 			}

@@ -32,7 +32,11 @@ type world struct {
 	mu       sync.Mutex
 	cut      bool          // the link drops everything
 	delay    time.Duration // of each update
+	slow     time.Duration // and of large ones on top
 	cutMedia bool          // updates break off behind their description
+	skew     time.Duration // by which the clock of each origin's peer is ahead
+	drop     string        // uploads whose path has this in it are lost
+	fault    string        // that encoder a reports
 	contents map[string][32]byte
 }
 
@@ -200,20 +204,29 @@ func (n *node) serve(ctx context.Context, req *web.Request, handler func(*proces
 func (n *node) callPeer(ctx context.Context, req *web.Request) (*web.Response, error) {
 	w := n.w
 	w.mu.Lock()
-	cut, delay, cutMedia := w.cut, w.delay, w.cutMedia
+	cut, delay, slow, cutMedia, skew := w.cut, w.delay, w.slow, w.cutMedia, w.skew
 	w.mu.Unlock()
 	if n.process() == nil || cut {
 		<-ctx.Done()
 		return nil, context.Cause(ctx)
 	}
 	if strings.Contains(req.Path, "/update/") {
-		time.Sleep(delay)
+		all, _ := io.ReadAll(req.Body)
 		if cutMedia {
-			all, _ := io.ReadAll(req.Body)
-			req.Body = bytes.NewReader(all[:bytes.Index(all, []byte("}\n"))+2])
+			all = all[:bytes.Index(all, []byte("}\n"))+2]
 		}
+		if req.Body = bytes.NewReader(all); len(all) > 30<<10 {
+			delay += slow
+		}
+		time.Sleep(delay)
 	}
-	return n.other().serve(ctx, req, (*process).PeerHandler)
+	resp, err := n.other().serve(ctx, req, (*process).PeerHandler)
+	if err == nil && skew != 0 && strings.HasSuffix(req.Path, "/report") {
+		text, _ := web.ReadAll(ctx, resp.Body, 1<<20)
+		stamp := func(t time.Time) []byte { return []byte(`"clock":"` + t.Format(time.RFC3339Nano)) }
+		resp.Body = web.Bytes(bytes.Replace(text, stamp(time.Now()), stamp(time.Now().Add(skew)), 1))
+	}
+	return resp, err
 }
 
 func (w *world) set(change func()) {
@@ -225,6 +238,14 @@ func (w *world) set(change func()) {
 // tee returns a handler that pushes each upload to all of the nodes, and ignores their failures as FFmpeg does.
 func tee(nodes ...*node) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		var drop, fault string
+		nodes[0].w.set(func() { drop, fault = nodes[0].w.drop, nodes[0].w.fault })
+		if drop != "" && strings.Contains(req.Path, drop) {
+			return web.NewResponse(200, nil), nil
+		}
+		if fault != "" && strings.Contains(req.Path, "@a/") {
+			req.Header.Set(web.MediaFault, fault)
+		}
 		var uploads sync.WaitGroup
 		var pipes []*io.PipeWriter
 		for _, n := range nodes {

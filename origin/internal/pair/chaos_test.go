@@ -1,0 +1,80 @@
+package pair_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"weir/origin"
+)
+
+var seeds = flag.Int("seeds", 6, "how many seeds TestRandomFaults tries")
+
+// Origins and encoders die and come back, and the link breaks, in random order. A viewer that prefers one origin sees
+// valid playlists that never stand still for long, no URL has two contents, and the origins end up the same.
+func TestRandomFaults(t *testing.T) {
+	for seed := range uint64(*seeds) {
+		k := []kind{ts, fmp4, low}[seed%3]
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			inWorld(t, origin.Channel{Window: 12 * time.Second, DVR: time.Minute}, func(w *world) { randomFaults(w, k, rand.New(rand.NewPCG(seed, 25))) })
+		})
+	}
+}
+
+func randomFaults(w *world, k kind, dice *rand.Rand) {
+	nodes := []*node{w.a, w.b}
+	pause := func(least, most time.Duration) { time.Sleep(least + time.Duration(dice.Int64N(int64(most-least)))) }
+	for _, n := range nodes {
+		if dice.IntN(2) == 0 {
+			n.withDisk()
+		}
+		n.start()
+	}
+	crossed, runs, encoders := dice.IntN(2) == 0, 0, [2]*encoder{}
+	start := func(i int) {
+		to := nodes[i : i+1]
+		if crossed {
+			to = nodes
+		}
+		runs++
+		encoders[i] = k.push(w, "c@"+"ab"[i:i+1], runs, to...)
+	}
+	start(0)
+	pause(3*time.Second, 5*time.Second)
+	start(1)
+	time.Sleep(10 * time.Second)
+	viewers := k.watch(w, w.a, w.b)
+	for range 10 {
+		i := dice.IntN(2)
+		fault := dice.IntN(4)
+		w.Logf("%s: fault %d of %d", time.Now().Format("15:04:05.000"), fault, i)
+		switch fault {
+		case 0:
+			nodes[i].kill()
+			pause(0, 8*time.Second)
+			nodes[i].start()
+		case 1:
+			encoders[i].stop()
+			pause(time.Second, 8*time.Second)
+			start(i)
+		case 2: // the viewers stay with A
+			w.set(func() { w.cut = true })
+			pause(0, 8*time.Second)
+			w.set(func() { w.cut = false })
+		case 3:
+			_ = nodes[dice.IntN(2)].process().Switch("c", "ab"[i:i+1]) // it may be unhealthy
+		}
+		pause(9*time.Second, 12*time.Second)
+	}
+	time.Sleep(20 * time.Second)
+	w.same(k.playlists()...)
+	for _, v := range viewers {
+		v.mu.Lock()
+		if longest := max(v.longest, time.Since(v.grew)); longest > k.every+target+polled {
+			w.Errorf("a playlist stood still for %v", longest)
+		}
+		v.mu.Unlock()
+	}
+}

@@ -1,0 +1,186 @@
+package pair_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weir/bench"
+	"weir/internal/web"
+	"weir/origin"
+)
+
+// alone runs f with one origin that has no peer.
+func alone(t *testing.T, config origin.Channel, f func(w *world)) {
+	t.Helper()
+	inWorld(t, config, func(w *world) {
+		w.a.startWith(nil)
+		f(w)
+	})
+}
+
+// A backup takes over whatever the phase of its segments, also from an encoder that pushes to the plain name, and
+// stays on air. However often that happens, the dates stay near the clock.
+func TestTheBackupTakesOverAtOneOrigin(t *testing.T) {
+	for _, first := range []string{"c", "c@a"} {
+		eachKind(t, func(t *testing.T, k kind) {
+			alone(t, origin.Channel{}, func(w *world) {
+				names := []string{first, "c@b"}
+				onAir := k.push(w, first, 0, w.a)
+				time.Sleep(9 * time.Second)
+				viewers := k.watch(w, w.a)
+				const failovers = 8
+				for i := 1; i <= failovers; i++ {
+					time.Sleep(time.Duration(i) * 230 * time.Millisecond)
+					backup := k.push(w, names[i%2], i, w.a)
+					time.Sleep(9*time.Second + time.Duration(i)*310*time.Millisecond)
+					is(t, "on air", "c@"+w.a.onAir(), withAt(names[(i+1)%2]))
+					onAir.stop()
+					onAir = backup
+					time.Sleep(8 * time.Second)
+				}
+				viewers.saw(failovers, failovers, k.every+target)
+				is(t, "failovers", w.a.metric("weir_origin_failovers_total"), failovers)
+				is(t, "healthy encoders", w.a.metric("weir_origin_encoder_healthy"), 1)
+				if ahead := time.Until(w.a.stream().Renditions[0].Ends); ahead > 2*target {
+					t.Errorf("the dates are %v ahead", ahead)
+				}
+			})
+		})
+	}
+}
+
+func withAt(name string) string {
+	channel, encoder, _ := strings.Cut(name, "@")
+	return channel + "@" + encoder
+}
+
+// An encoder that delivers, but badly, is replaced before viewers get its gap, and the operator is told why.
+func TestAnEncoderThatGoesBadIsReplaced(t *testing.T) {
+	for fault, spoil := range map[string]func(w *world, e *encoder){
+		"stopped": func(w *world, e *encoder) {
+			e.stop()
+			_ = e.feed.End(w.Context())
+		},
+		"no sound": func(w *world, e *encoder) { e.do(func(f *bench.Feed) { _, _ = f.Use(0, "mute"), f.Use(1, "mute") }) },
+		"gaps": func(w *world, e *encoder) {
+			e.do(func(f *bench.Feed) { f.Jump(target) })
+			time.Sleep(time.Second)
+		},
+		"rendition lo stalled": func(w *world, e *encoder) { w.set(func() { w.drop = "c@a/lo/" }) },
+		"black":                func(w *world, e *encoder) { w.set(func() { w.fault = "black" }) },
+	} {
+		t.Run(fault, func(t *testing.T) {
+			alone(t, origin.Channel{}, func(w *world) {
+				a := w.whole("c@a", bench.FeedOptions{TS: true, Date: time.Now().Add(-time.Second)}, w.a)
+				time.Sleep(2700 * time.Millisecond)
+				ts.push(w, "c@b", 1, w.a)
+				time.Sleep(10 * time.Second)
+				viewers := ts.watch(w, w.a)
+				time.Sleep(time.Second)
+				spoil(w, a)
+				time.Sleep(10 * time.Second)
+				is(t, "on air", w.a.onAir(), "b")
+				is(t, "why", w.a.stream().OnAirWhy, "encoder a: "+fault)
+				viewers[0].saw(1, 0, target+target/2+polled)
+				viewers[1].saw(1, 1, target+target/2+polled)
+			})
+		})
+	}
+}
+
+// Viewers of a rendition that the backup lacks get its most similar one.
+func TestABackupWithAnotherLadderStandsIn(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		a := w.whole("c@a", bench.FeedOptions{Rungs: []bench.Rung{{Path: "big", Source: "big"}, {Path: "lo", Source: "lo"}}}, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		fmp4.push(w, "c@b", 1, w.b)
+		time.Sleep(10 * time.Second)
+		for _, n := range []*node{w.a, w.b} {
+			warnings := n.stream().Warnings
+			if len(warnings) != 1 || warnings[0].Code != "ladders_differ" {
+				t.Fatalf("warnings of %s: %v", n.name, warnings)
+			}
+			has(t, "the warning", warnings[0].Text, "encoder a", "big (72p m4s), lo (36p m4s)", "encoder b", "hi (54p m4s)")
+		}
+		viewers := audience{w.watch("big", w.a), w.watch("lo", w.a)}
+		time.Sleep(time.Second)
+		a.stop()
+		time.Sleep(time.Minute)
+		viewers.saw(1, 0, target+target/2+polled)
+		_, text := w.a.get("/live/c/index.m3u8")
+		has(t, "the multivariant playlist", text, "hi/index.m3u8")
+		is(t, "variants of 96x54", strings.Count(text, "RESOLUTION=96x54"), 4) // with those of I-frames
+	})
+}
+
+// The origin restarts, and its encoders do not send their init segments again.
+func TestEncodersGoOnAfterARestartOfTheirOrigin(t *testing.T) {
+	inWorld(t, origin.Channel{}, func(w *world) {
+		w.a.withDisk()
+		w.a.startWith(nil)
+		a := fmp4.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		fmp4.push(w, "c@b", 1, w.a)
+		time.Sleep(10 * time.Second)
+		viewers := fmp4.watch(w, w.a)
+		is(t, "switch", w.a.process().Switch("c", "a"), nil)
+		time.Sleep(time.Second)
+		w.a.kill()
+		w.a.startWith(nil)
+		time.Sleep(20 * time.Second)
+		is(t, "pinned", w.a.stream().Pinned, "a")
+		is(t, "healthy encoders", w.a.metric("weir_origin_encoder_healthy"), 2)
+		a.stop()
+		time.Sleep(10 * time.Second)
+		is(t, "on air", w.a.onAir(), "b")
+		for _, v := range viewers {
+			if still := time.Since(v.grew); still > target+polled {
+				t.Errorf("the playlist has stood still for %v", still)
+			}
+		}
+	})
+}
+
+// A programme that is pushed at once, with its end, is published whole by both origins.
+func TestAProgrammeThatIsPushedAtOnceIsPublished(t *testing.T) {
+	inPair(t, origin.Channel{EndWithEncoder: true}, func(w *world) {
+		for i, n := range []*node{w.a, w.b} {
+			name := []string{"c", "d"}[i]
+			f, _ := bench.NewFeed(bench.FeedOptions{Ingest: tee(n), Channel: name, TS: true})
+			for range 12 {
+				_ = f.Step(w.Context())
+			}
+			_ = f.End(w.Context())
+			time.Sleep(3 * time.Second)
+			_, text := n.other().get("/live/" + name + "/lo/index.m3u8")
+			has(t, "the playlist", text, "#EXT-X-ENDLIST")
+			is(t, "segments", strings.Count(text, "#EXTINF"), 12)
+		}
+	})
+}
+
+func TestNamesOfEncodersAreChecked(t *testing.T) {
+	alone(t, origin.Channel{}, func(w *world) {
+		put := func(name string) (int, string) {
+			resp, _ := w.a.serve(w.Context(), &web.Request{Method: "PUT", Path: "/ingest/" + name + "/0.ts", Body: strings.NewReader("media")}, (*process).Ingest)
+			if resp.Body == nil {
+				return resp.Status, ""
+			}
+			text, _ := web.ReadAll(w.Context(), resp.Body, 1<<20)
+			return resp.Status, string(text)
+		}
+		for _, name := range []string{"c@", "c@A", "c@a@b", "c@" + strings.Repeat("x", 17)} {
+			status, text := put(name)
+			is(t, name, status, 403)
+			has(t, "the refusal", text, "channel c: encoder")
+		}
+		for _, name := range strings.Split("abcdefgh", "") {
+			status, _ := put("c@" + name)
+			is(t, name, status, 200)
+		}
+		status, text := put("c@i")
+		is(t, "the ninth", status, 503)
+		has(t, "the refusal", text, "8 encoders")
+	})
+}
