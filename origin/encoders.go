@@ -228,8 +228,11 @@ func (c *channel) direct(now time.Time) {
 func (c *channel) watch(s *source, now time.Time) {
 	in := s.in.pub
 	c.pub.lastPush = sequence.Later(c.pub.lastPush, in.lastPush)
-	if in.rule != nil && in.rule.versions != s.versions {
-		s.versions, s.ladder = in.rule.versions, cmp.Or(s.ladder, in.renditions.ladder())
+	if in.rule != nil {
+		s.versions = in.rule.versions
+	}
+	if c.pub.rule != nil {
+		in.usualTarget, in.standby = c.pub.rule.target, c.switcher.onAir == nil || c.switcher.onAir.from != s
 	}
 	if part := c.pub.partTarget(); in.partTarget() == 0 && part > 0 && s.in != c {
 		in.config.PartTarget = part // parts of all encoders have to fit one playlist
@@ -250,10 +253,10 @@ func (c *channel) watch(s *source, now time.Time) {
 
 // health returns what a monitor needs to know of a source. sound: the channel has sound.
 func (pub *publication) health(sound bool) failover.Facts {
-	if pub.rule == nil {
+	if pub.view.Multivariant() == nil { // it waits until all renditions have begun
 		return failover.Facts{}
 	}
-	f := failover.Facts{Target: pub.rule.targetDuration(), Part: pub.rule.part, Reports: pub.fault, Stopped: true}
+	f := failover.Facts{Target: time.Duration(min(pub.rule.target, pub.usualTarget)) * time.Second, Part: pub.rule.part, Reports: pub.fault, Stopped: true}
 	audible, silent, lost, apart := 0, 0, false, false // apart: sound has a rendition of its own
 	for _, r := range pub.renditions {
 		if r.format == media.WebVTT { // subtitles come late, and only where there are any
@@ -268,6 +271,9 @@ func (pub *publication) health(sound bool) failover.Facts {
 		if n := len(r.log); r.feed == nil || r.open == nil && (n < 2 || len(r.log[n-1].Parts) == 0 || len(r.log[n-2].Parts) == 0) {
 			f.Part = 0
 		}
+		for _, s := range r.log[max(r.from, len(r.log)-2):] {
+			f.Target = max(f.Target, time.Duration(sequence.Seconds(s.Duration))*time.Second)
+		}
 		f.Stopped = f.Stopped && (r.ended || r.drained() && r.open == nil)
 		if !media.HasAudio(r.tracks) {
 			lost = lost || r.hadSound
@@ -281,6 +287,9 @@ func (pub *publication) health(sound bool) failover.Facts {
 		case media.SoundSilent:
 			silent++
 		}
+	}
+	if pub.usualTarget == 0 {
+		f.Target = pub.rule.targetDuration()
 	}
 	f.Mute, f.Silent = f.Mute || lost && !apart || sound && audible == 0, audible > 0 && silent == audible
 	return f
@@ -383,14 +392,14 @@ func (c *channel) finish(end, now time.Time) (changed bool) {
 
 // whyFirst says why an encoder goes on air where none is at this origin.
 func (c *channel) whyFirst(all []failover.Encoder) string {
-	was := failover.Encoder{Name: c.pub.air.Encoder, Fault: "it does not push to this origin"}
-	if c.pub.air.Why == "" {
+	was := failover.Encoder{Name: c.pub.air.Encoder, Fault: "its origin is away"}
+	if c.pub.first.IsZero() {
 		return "it was the first to deliver"
 	}
 	if i := slices.IndexFunc(all, func(e failover.Encoder) bool { return e.Name == was.Name }); i >= 0 {
 		was = all[i]
 	}
-	return was.String() + ": " + was.Fault
+	return was.Trouble()
 }
 
 // pin is [Origin.Switch].
@@ -442,7 +451,9 @@ func (c *channel) encoderInfos(now time.Time) (list []failover.Info) {
 func (c *channel) reviewEncoders(now time.Time) {
 	sw := c.switcher
 	for _, s := range sw.sources {
-		s.ladder = cmp.Or(s.in.pub.renditions.ladder(), s.ladder)
+		if s.monitor.Encoder(s.name, now).Health == failover.Healthy { // a fault is no setting
+			s.ladder = s.in.pub.renditions.ladder()
+		}
 	}
 	sw.shown = c.env.metrics.SetEncoders(c.name, sw.shown, c.encoderInfos(now))
 	if c.role != nil {

@@ -117,7 +117,7 @@ func (c paired) Apply(u *pair.Update) error {
 	}
 	ro, pub := c.role, c.pub
 	kept := now.Before(ro.watchedUntil)
-	if !u.Current && !kept {
+	if ro.inStep = u.InStep; !u.Current && !kept {
 		ro.behind.Store(true)
 	}
 	if u.Channel != nil {
@@ -346,7 +346,9 @@ func (pub *publication) moveTo(r *rendition, x *pair.Segment, now time.Time) {
 // join fills the numbers between what the rendition published in a split and the leader's segment with gaps.
 func (pub *publication) join(r *rendition, x *pair.Segment, now time.Time) {
 	if r.open != nil && x.Number > r.open.Number {
+		leaders := pub.rule.epoch
 		pub.closeOpen(r, now)
+		pub.rule.epoch, pub.borrowed = leaders, true
 	}
 	r.settled, r.next = x.Number, r.behindLast()
 	switch {
@@ -464,6 +466,7 @@ func (c paired) Miss(u *pair.Update) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.checkSession(u) == nil && !time.Now().Before(c.role.watchedUntil) {
+		c.role.inStep = false
 		c.role.behind.Store(true)
 	}
 }

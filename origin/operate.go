@@ -125,6 +125,7 @@ func (c *channel) end(now time.Time) (changed bool, err error) {
 		c.pub.endFeed(r, now)
 	}
 	c.pub.setState(StateEnded, now)
+	c.role.published()
 	for _, r := range c.pub.renditions {
 		c.pub.endRendition(r, now)
 		r.endBatch()
@@ -169,6 +170,7 @@ func (c *channel) remove(now time.Time) (changed bool, err error) {
 		c.pub.endFeed(r, now)
 	}
 	c.pub.setState(StateRemoved, now)
+	c.role.published()
 	for _, r := range c.pub.renditions {
 		r.in.Discard()
 		r.discardHeld(c.pub.store)

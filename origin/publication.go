@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"cmp"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -76,10 +77,14 @@ type publication struct {
 	fault     string        // that the encoder reported with it; "": none
 
 	// Where a channel can have several encoders.
-	hidden    bool // it takes in one of them for another publication
-	spliced   bool // it takes no uploads: its segments come from hidden ones, or from the other origin
-	air       recording.Air
-	preambles preamble.Channel
+	hidden  bool // it takes in one of them for another publication
+	standby bool // and that one is not on air
+	// usualTarget is the target duration of the channel that a hidden one feeds; 0: it has none yet. FFmpeg makes one
+	// long segment while it cannot reach an origin, and states that in its playlists.
+	usualTarget int
+	spliced     bool // it takes no uploads: its segments come from hidden ones, or from the other origin
+	air         recording.Air
+	preambles   preamble.Channel
 
 	// In a pair of origins.
 	gate                     *pair.Gate // nil: the origin is alone
@@ -92,7 +97,7 @@ type publication struct {
 func (pub *publication) learn(p *sequence.Playlist) {
 	target := pub.configuredTarget()
 	if target == 0 {
-		target = p.TargetDuration
+		target = min(p.TargetDuration, cmp.Or(pub.usualTarget, p.TargetDuration))
 	}
 	pub.setRule(target, secondsSince2025(pub.since))
 	pub.recordChannel()

@@ -40,7 +40,8 @@ type role struct {
 	session                string
 	deep                   bool                      // the session brings the DVR
 	promised               map[string][]pair.Segment // by rendition: their media are on their way
-	syncedAt               time.Time                 // when it last had everything
+	inStep                 bool                      // it had everything with the last update
+	syncedAt               time.Time                 // when it last had
 	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
 	split                  bool                      // it has led beside the peer, and has had no update since
 	watchedUntil           time.Time                 // until when it may keep what it published then
@@ -67,7 +68,7 @@ func (ro *role) mayHandOver(now time.Time) bool {
 	return ro != nil && ro.sending != nil && ro.sending.acked && ro.sending.opened.Before(now)
 }
 
-// published notes that the leader has published a segment of its own.
+// published notes that the leader has published something of its own.
 func (ro *role) published() {
 	if ro != nil {
 		ro.behind.Store(false)
@@ -100,7 +101,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	ro, pub, sw := c.role, c.pub, c.switcher
 	s := pair.Standing{
 		Leads: ro.leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.view.Withdrawn(),
-		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: ro.audience.Count(now, 2*time.Duration(pub.targetSeconds())*time.Second),
+		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: c.audience(now),
 		StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: sw.local(now),
 	}
 	if pub.State() != StateLive {
@@ -114,6 +115,11 @@ func (c *channel) standing(now time.Time) pair.Standing {
 		s.Encoders = nil
 	}
 	return s
+}
+
+// audience returns how often viewers have asked for live playlists lately.
+func (c *channel) audience(now time.Time) uint64 {
+	return c.role.audience.Count(now, 2*time.Duration(c.pub.targetSeconds())*time.Second)
 }
 
 // behindAll returns the number behind all segments, open ones too; 0: there are none.
@@ -161,8 +167,8 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 		c.adoptDecisions(peer, n.Skew, now)
 	} else if peer.Leads {
 		ro.peerNext, ro.peerTimeline = peer.Next, peer.Timeline
-		if peer.Lag > maxLag && n.Asked.After(ro.syncedAt) && !now.Before(ro.watchedUntil) {
-			ro.behind.Store(true)
+		if lags := peer.Lag > maxLag; (lags || ro.inStep) && n.Asked.After(ro.syncedAt) && !now.Before(ro.watchedUntil) {
+			ro.behind.Store(lags)
 		}
 	}
 	return verdict
@@ -176,6 +182,7 @@ func (c *channel) hearNothing(n pair.News, now time.Time) {
 		sw.remoteAt = now
 		ro.audience.Reset(now) // a split is decided by the viewers that stayed
 	}
+	c.audience(now) // its periods go on
 	switch {
 	case ro.leads(), n.Calls && ro.session != "" && !ro.leading: // the link works one way, and the leader uses it
 	case ro.peerNext > 0:
@@ -206,9 +213,9 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 			r.skipNumbers(r.numbers.Durable.Ceiling(now))
 		}
 	}
-	ro.behind.Store(missed > maxMissed)
+	ro.behind.Store(missed > maxMissed && pub.State() == StateLive)
 	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
-	ro.session, ro.peerNext, ro.split, ro.watchedUntil = "", 0, false, time.Time{}
+	ro.session, ro.inStep, ro.peerNext, ro.split, ro.watchedUntil = "", false, 0, false, time.Time{}
 	pub.borrowed, pub.resumed = true, now
 	pub.gate.Drop()
 	pub.gate.Touch()
@@ -228,7 +235,7 @@ func (c *channel) handOver(now time.Time) {
 func (c *channel) yield(now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = ro.handsOverBy.IsZero(); ro.split {
-		if ro.audience.Count(now, time.Hour) > 0 && !pub.borrowed {
+		if c.audience(now) > 0 && !pub.borrowed {
 			ro.watchedUntil = now.Add(joinWithin)
 		} else {
 			ro.behind.Store(true)

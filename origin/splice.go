@@ -99,9 +99,6 @@ func (c *channel) flow(now time.Time) {
 
 // followRule takes over what the source says of all renditions.
 func (pub *publication) followRule(in *publication) {
-	if in.rule.target > pub.rule.target {
-		pub.retarget(in.rule.target)
-	}
 	if pub.rule.part == 0 && in.rule.part > 0 {
 		pub.enableParts(in.rule.part, time.Now())
 	}
@@ -162,12 +159,13 @@ func (sp *splice) findTwin(pub *publication) bool {
 // that viewers would wait for it.
 func (r *rendition) sameSegment(other *rendition) (ours, theirs *live.Segment) {
 	for _, ours := range slices.Backward(r.log[max(r.from, len(r.log)-maxOutOfStep):]) {
+		newest := ours.Number+1 == r.behindLast()
 		for _, theirs := range other.log {
 			if ours.Upload == nil || theirs.Upload == nil || ours.Start != theirs.Start {
 				continue
 			}
 			a, b := ours.Upload.Buffer, theirs.Upload.Buffer
-			if a.Size() == b.Size() && media.SamePrefix(a, b, a.Size()) && theirs.Listed.Sub(ours.Listed) < r.targetDuration()/2 {
+			if a.Size() == b.Size() && media.SamePrefix(a, b, a.Size()) && (newest || theirs.Listed.Sub(ours.Listed) < r.targetDuration()/2) {
 				return ours, theirs
 			}
 		}
@@ -183,15 +181,23 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 	i := slices.IndexFunc(in.renditions, func(r *rendition) bool { return !r.gone && len(r.log) > r.from && r.format != media.WebVTT })
 	lead, target := in.renditions[max(0, i)], pub.rule.targetDuration()
 	since := pub.renditions.latest().Add(max(0, min(pub.air.Ahead-target, target)))
-	for _, s := range lead.log[lead.from:] {
-		if s.Upload != nil && s.Listed.After(since) {
-			return s, s.Listed.Add(-s.Duration)
+	// An encoder that catches up delivers old segments late: each ended before the next one began.
+	at := lead.last.Add(-live.Total(lead.parts))
+	if len(lead.parts) > 0 && at.Add(lead.averageDuration()).After(since) {
+		first, began = lead.open, at
+	}
+	for _, s := range slices.Backward(lead.log[lead.from:]) {
+		if s.Listed.Before(at) {
+			at = s.Listed
+		}
+		if !at.After(since) {
+			break
+		}
+		if at = at.Add(-s.Duration); s.Upload != nil && since.Sub(at) < target+target/4 {
+			first, began = s, at
 		}
 	}
-	if s := lead.open; s != nil && len(lead.parts) > 0 && s.Listed.Add(lead.averageDuration()).After(since) {
-		return s, s.Listed.Add(-lead.parts[0].Duration)
-	}
-	return nil, time.Time{}
+	return first, began
 }
 
 // cut ends the channel's timeline, so that all renditions begin the next one with the source's segment first.
@@ -337,6 +343,9 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 			completed = true
 			continue
 		}
+		if lasts := sequence.Seconds(max(s.Duration, live.Total(parts))); lasts > pub.rule.target {
+			pub.retarget(lasts) // the source's own may be higher, for a segment that is not on air
+		}
 		if r.open == nil && !sp.makeWay(pub, t, s, now) {
 			break
 		}
@@ -436,7 +445,7 @@ func (pub *publication) fillSkipped(r *rendition, epoch string, until, now time.
 func (sp *splice) copySegment(pub *publication, t *track, s *live.Segment, parts []live.Part, complete bool, now time.Time) {
 	r, from := t.to, t.from
 	r.tracks, r.format, r.rate, r.language, r.bw.Planned = from.tracks, from.format, from.rate, from.languageTag(), from.bw.Planned
-	r.independent, r.asks = r.independent && from.independent, targetNeed{told: from.rule.target, needed: from.rule.target}
+	r.independent, r.asks = r.independent && from.independent, targetNeed{told: min(from.asks.told, pub.rule.target), needed: min(from.asks.needed, pub.rule.target)}
 	if len(t.inherited) > 0 {
 		parts = slices.Concat(t.inherited, parts[len(t.inherited):])
 	}

@@ -70,10 +70,12 @@ func (pub *publication) splitOrRaiseTarget(r *rendition) {
 		if steps == nil && sequence.Seconds(s.Duration) <= pub.rule.target {
 			return // it has room already
 		}
+	case pub.standby: // viewers get none of the pieces at once, and its later segments stay as they are
+		steps = pub.remuxer.Split(&s, pub.rule.target, remux.MaxPieces)
 	case r.asks.longSegments == 0: // it may be the only one, of an encoder that caught up after a pause
 		steps = pub.remuxer.Split(&s, pub.rule.target, maxPerTarget)
 	}
-	if steps == nil || pub.configuredTarget() == 0 {
+	if steps == nil || pub.configuredTarget() == 0 && !pub.standby {
 		r.asks.longSegments, r.asks.lastLong = r.asks.longSegments+1, r.date
 	}
 	became := "raised"

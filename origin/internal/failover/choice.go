@@ -74,7 +74,7 @@ func Choose(air Air, all []Encoder, rule *Rule) (c Choice, ok bool) {
 	case onAir == nil:
 		return Choice{Next: *best}, true
 	case best.Health != onAir.Health || onAir.Health == Stalled:
-		return Choice{Next: *best, Why: onAir.String() + ": " + onAir.Fault}, true
+		return Choice{Next: *best, Why: onAir.Trouble()}, true
 	case best.Name == rule.Pinned:
 		return Choice{Next: *best, Why: "the operator chose it", Planned: true}, true
 	}

@@ -96,6 +96,9 @@ func (e *Encoder) String() string {
 	return name
 }
 
+// Trouble says why the encoder is not on air, in words that hold at both origins.
+func (e *Encoder) Trouble() string { return (&Encoder{Name: e.Name}).String() + ": " + e.Fault }
+
 // Info is what operators see of an encoder's push to one origin.
 type Info struct {
 	Name      string    `json:"name"`   // what follows the @; "": it pushes to the channel's plain name

@@ -184,3 +184,33 @@ func TestNamesOfEncodersAreChecked(t *testing.T) {
 		has(t, "the refusal", text, "8 encoders")
 	})
 }
+
+// A backup was stuck, and delivers what it has missed at once, in one long segment or in several. Viewers get none of
+// that past, and no longer target duration.
+func TestABackupThatCatchesUpRepeatsNothing(t *testing.T) {
+	for _, units := range [][]int{{5, 5, 5, 5}, {20}} {
+		alone(t, origin.Channel{}, func(w *world) {
+			a := ts.push(w, "c@a", 0, w.a)
+			time.Sleep(2700 * time.Millisecond)
+			b := ts.push(w, "c@b", 1, w.a)
+			time.Sleep(6*time.Second + time.Millisecond)
+			b.stop()
+			viewers := ts.watch(w, w.a)
+			time.Sleep(8 * time.Second)
+			a.stop()
+			for _, n := range units {
+				_ = b.feed.StepOf(w.Context(), n)
+			}
+			for range 6 {
+				time.Sleep(target)
+				_ = b.feed.Step(w.Context())
+			}
+			time.Sleep(time.Second / 2)
+			viewers.saw(1, 0, 2*target+target/2)
+			s := w.a.stream()
+			if ahead := time.Until(s.Renditions[0].Ends); ahead > 2*target || s.TargetDuration != target {
+				t.Errorf("the dates are %v ahead, and the target duration is %v", ahead, s.TargetDuration)
+			}
+		})
+	}
+}

@@ -169,6 +169,7 @@ func TestTheLeaderHandsOverToTheOriginOfTheBetterEncoder(t *testing.T) {
 			w.same(k.playlists()...)
 			append(atA, atB...).saw(2, 1, k.every+target/2+polled)
 			is(t, "failovers at A", w.a.metric("weir_origin_failovers_total"), 2)
+			is(t, "discontinuities", w.a.metric("weir_origin_discontinuities_total")+w.b.metric("weir_origin_discontinuities_total"), 8)
 			is(t, "failovers at B", w.b.metric("weir_origin_failovers_total"), 2)
 		})
 	})
@@ -243,6 +244,7 @@ func TestViewersOfBothOriginsSurviveASplit(t *testing.T) {
 				w.set(func() { w.cut = false })
 				time.Sleep(20 * time.Second)
 				w.leader()
+				is(t, "Weir-Publishing", w.a.publishing(k.renditions[0]), w.b.publishing(k.renditions[0]))
 				w.same(k.playlists()...)
 				viewers.saw(encoders-1, 2*(encoders-1), k.every+target+polled)
 				is(t, "splits healed", w.a.metric("weir_origin_lead_changes_total", "split_healed")+w.b.metric("weir_origin_lead_changes_total", "split_healed"), 1)
@@ -267,6 +269,8 @@ func TestTheOriginWithTheViewersWinsASplit(t *testing.T) {
 					winner, discontinuities = w.b, 1
 					viewers.use(w.b)
 				}
+				time.Sleep(3 * time.Second)
+				winner.other().get("/live/c/" + k.renditions[0] + "/index.m3u8") // that is long ago when the split heals
 				time.Sleep(9 * time.Second)
 				w.set(func() { w.cut = false })
 				time.Sleep(2 * time.Second)

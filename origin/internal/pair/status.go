@@ -33,6 +33,8 @@ type Status struct {
 const (
 	// maxSkew is by how much the clocks of the origins may differ without a warning.
 	maxSkew = 5 * time.Second
+	// unheardAfter is for how long the peer may not ask for a report without a warning.
+	unheardAfter = 10 * time.Second
 	// maxWarnings bounds the list: a wrong default gives one for each channel.
 	maxWarnings = 20
 )
@@ -109,7 +111,7 @@ func (l *Link) hasDeleted(channel string) bool {
 	return false
 }
 
-// machineWarnings returns, and logs, what is wrong with the clocks and disks of the two.
+// machineWarnings returns, and logs, what is wrong with the clocks, the network and the disks of the two.
 func (l *Link) machineWarnings(h *hearing) (list []string) {
 	logged := l.warned
 	l.warned = nil
@@ -120,6 +122,9 @@ func (l *Link) machineWarnings(h *hearing) (list []string) {
 	}
 	if h.skew.Abs() > maxSkew {
 		warn("clock", fmt.Sprintf("the other origin's clock differs from this one's by %v: dates continue as they began, but run NTP on both", h.skew.Round(time.Second)))
+	}
+	if at := l.called.Load(); time.Since(l.Status().Since) > unheardAfter && (at == nil || time.Since(*at) > unheardAfter) {
+		warn("one_way", "the other origin answers, but does not reach this one: check peer.listen here, peer.origins there, and firewalls between")
 	}
 	switch own, peer := l.opts.Origin.Disk(), h.report.Disk; {
 	case (own == recording.StateOff) != (peer == recording.StateOff):

@@ -156,3 +156,12 @@ func (w *world) same(paths ...string) {
 		}
 	}
 }
+
+// publishing returns the field Weir-Publishing of a rendition's playlist.
+func (n *node) publishing(rendition string) string {
+	resp, err := n.serve(context.Background(), &web.Request{Method: "HEAD", Path: "/live/c/" + rendition + "/index.m3u8"}, (*process).Viewers)
+	if err != nil {
+		n.w.Fatal(err)
+	}
+	return resp.Get("Weir-Publishing")
+}
