@@ -15,7 +15,8 @@ import (
 // An audit reads all playlists at both origins and the edge, and fetches what they list, for the record.
 type audit struct {
 	*site
-	playlists []string // paths of the media playlists
+	playlists []string  // paths of the media playlists
+	since     time.Time // when they all had segments
 	crew      sync.WaitGroup
 }
 
@@ -53,6 +54,7 @@ func newAudit(s *site) *audit {
 		})
 		a.playlists = append(a.playlists, paths...)
 	}
+	a.since = time.Now()
 	return a
 }
 
@@ -203,7 +205,7 @@ func (a *audit) recall() {
 				continue
 			}
 			channel := path.Dir(path.Dir(p))
-			past := channel + "/@" + a.began.UTC().Format("20060102T150405Z") + p[len(channel):]
+			past := channel + "/@" + a.since.UTC().Format("20060102T150405Z") + p[len(channel):]
 			r := a.read(a.Context(), "http://"+o.view+past, reading{})
 			r.ready = true
 			a.record.readings[reader{node: o.name, path: past}] = []reading{r}

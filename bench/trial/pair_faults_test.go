@@ -64,7 +64,7 @@ func eachFaultOnce() plan {
 	const lasts = 3 * time.Second
 	return plan{
 		channels: []channelPlan{{"plain", segments, true}, {"low", lowDASH, false}},
-		disk:     [2]bool{true, false}, phase: 700 * time.Millisecond, browser: true,
+		disk:     [2]bool{true, false}, phase: 700 * time.Millisecond, browser: *browser,
 		faults: inTurn(
 			fault{origin: killed, which: 0, lasts: lasts},
 			fault{origin: terminated, which: 1, lasts: time.Second},
@@ -98,7 +98,7 @@ func byChance(seed uint64, length time.Duration) plan {
 	}
 	p := plan{
 		channels: []channelPlan{{"plain", segments, oneIn(2)}, {"low", []muxer{lowDASH, lowPOST}[dice.IntN(2)], oneIn(2)}},
-		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), browser: true,
+		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), browser: *browser,
 	}
 	p.disk[dice.IntN(2)] = true
 	var deck []fault // so that each kind has its turn

@@ -18,7 +18,10 @@ import (
 	"weir/bench/chromium"
 )
 
-var faultsFor = flag.Duration("faults", 0, "for how long a pair of origins suffers faults in the order of -seed; 0: each fault once")
+var (
+	faultsFor = flag.Duration("faults", 0, "for how long a pair of origins suffers faults in the order of -seed; 0: each fault once")
+	browser   = flag.Bool("browser", true, "whether Chromium watches a pair too, which takes more of the machine than all else")
+)
 
 // Two origins, each channel from two encoders, and any of them is killed, stopped, frozen or cut
 // off. Viewers of the edge see one discontinuity where the encoder changes, and nothing else.
@@ -54,7 +57,7 @@ func TestPairHidesEveryFault(t *testing.T) {
 func TestPairOfStrangersFailsTheTrial(t *testing.T) {
 	needPlayers(t)
 	t.Parallel()
-	p := plan{channels: []channelPlan{{"plain", segments, false}}, strangers: true, phase: 700 * time.Millisecond, browser: *faultsFor > 0,
+	p := plan{channels: []channelPlan{{"plain", segments, false}}, strangers: true, phase: 700 * time.Millisecond, browser: *browser && *faultsFor > 0,
 		faults: inTurn(fault{origin: killed, lasts: 4 * target})}
 	found := try(t, p)
 	for _, want := range []rule{oneContentPerNumber, sameAtTheEnd} {
@@ -96,8 +99,12 @@ func try(t *testing.T, p plan) []rule {
 	players.stop()
 	stop()
 	crew.Wait()
+	s.record.note("the players have stopped")
 	audit.recall()
-	return s.report(s.record.judge())
+	s.record.note("the origins were asked for all files again")
+	figures := s.record.judge()
+	s.record.note("all is judged")
+	return s.report(figures)
 }
 
 // report logs the trial with the first findings of each rule, keeps all of it and every playlist
