@@ -52,6 +52,7 @@ type fault struct {
 	origin    harm
 	which     int  // origin
 	unwatched bool // no judge asks that origin, so that it has no viewers
+	then      harm // is done to that origin in the middle of a split
 	encoders  harm
 	standby   bool // the encoders that are not on air
 	wait      time.Duration
@@ -105,7 +106,7 @@ func byChance(seed uint64, length time.Duration) plan {
 	p.faults = func(elapsed time.Duration) (f fault, ok bool) {
 		harms := []harm{killed, terminated, frozen, isolated}
 		if len(deck) == 0 {
-			deck = []fault{{origin: unlinked}}
+			deck = []fault{{origin: unlinked}, {origin: unlinked, then: harms[dice.IntN(len(harms))]}}
 			for _, h := range harms {
 				deck = append(deck, fault{origin: h}, fault{encoders: h})
 			}
@@ -140,6 +141,11 @@ func (s *site) suffer(f fault) bool {
 	}
 	ending.Wait()
 	time.Sleep(f.lasts)
+	if f.then != "" {
+		s.record.note("%s %s", o.name, f.then)
+		repairs = append(repairs, s.harmOrigin(fault{origin: f.then, which: f.which}))
+		time.Sleep(f.lasts)
+	}
 	s.record.note("all is mended")
 	for _, repair := range slices.Backward(repairs) {
 		repair()

@@ -8,7 +8,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -41,7 +40,7 @@ const peerWait = 50 * time.Millisecond
 // judge adds to the findings what the record shows, and returns a line of figures for each judge.
 func (r *record) judge() (figures []string) {
 	split := r.judgeNumbers()
-	return append([]string{r.judgePlaylists(split), r.judgeLag(), r.judgeMedia(split)}, r.judgeScreens()...)
+	return append([]string{r.judgePlaylists(), r.judgeLag(), r.judgeMedia(split)}, r.judgeScreens()...)
 }
 
 func (r *record) readers() []reader {
@@ -93,7 +92,7 @@ func entries(x reading) (all []entry) {
 func (r *record) judgeNumbers() (split map[place]bool) {
 	type slot struct {
 		place
-		part int // -1: the segment
+		of string // the segment, its timeline or one of its parts
 	}
 	type meaning struct {
 		node string
@@ -113,10 +112,13 @@ func (r *record) judgeNumbers() (split map[place]bool) {
 			for _, e := range entries(x) {
 				m := meaning{of.node, e.seen}
 				if e.URI != "" {
-					means(slot{of.at(e.number), -1}, fmt.Sprintf("%s of %v in timeline %d", path.Base(e.URI), e.Duration, e.timeline), m)
+					means(slot{of.at(e.number), "segment"}, fmt.Sprint(path.Base(e.URI), " of ", e.Duration), m)
+				}
+				if of.node != edgeName { // an edge that has changed origins in a split counts discontinuities itself
+					means(slot{of.at(e.number), "timeline"}, fmt.Sprint("timeline ", e.timeline), m)
 				}
 				for i, p := range e.Parts {
-					means(slot{of.at(e.number), i}, fmt.Sprintf("%s of %v in timeline %d", path.Base(p.URI), p.Duration, e.timeline), m)
+					means(slot{of.at(e.number), fmt.Sprint("part ", i)}, fmt.Sprint(path.Base(p.URI), " of ", p.Duration), m)
 				}
 			}
 		}
@@ -143,36 +145,27 @@ func (r *record) judgeNumbers() (split map[place]bool) {
 }
 
 var (
-	// changedNumber matches what the rulebook says when a number has got another meaning.
-	changedNumber = regexp.MustCompile(`^(?:P6, P7, P20: |P6: |LL-28: of |LL-03: |LL-03: part \d+ of |LL-04: parts of )segment (\d+) (?:was|had|it was|are back)`)
-	// otherThanHinted matches a part that has another name than the hint at it had.
 	otherThanHinted = regexp.MustCompile(`^LL-07: part \d+ of segment \d+ is (\S+), and (\S+) was hinted at`)
 	partNumber      = regexp.MustCompile(`\d+\.p\d+\.\w+$`)
 )
 
-// excused reports whether what the rulebook finds is allowed to a pair.
-func excused(of reader, broken string, split map[place]bool) bool {
-	// "A server MAY choose not to publish previously-hinted resources if the planned segmentation
-	// changes" (HLSbis 6.2.6): a new leader uses no name that the former one may have used.
-	if m := otherThanHinted.FindStringSubmatch(broken); m != nil {
-		return partNumber.ReplaceAllString(m[1], "") != partNumber.ReplaceAllString(m[2], "")
-	}
-	// In a split numbers may coincide, and the edge may change origins. Each origin keeps to its own.
-	if m := changedNumber.FindStringSubmatch(broken); m != nil && of.node == edgeName {
-		n, _ := strconv.ParseUint(m[1], 10, 64)
-		return split[of.at(n)]
-	}
-	return false
+// newEpoch reports whether the rulebook has found a part of another epoch than the hint at it had.
+// "A server MAY choose not to publish previously-hinted resources if the planned segmentation
+// changes" (HLSbis 6.2.6), and a new leader uses no name that the former one may have used. Nothing
+// else is excused, not even in a split: hls.js ends when a number that it knows gets another meaning.
+func newEpoch(broken string) bool {
+	m := otherThanHinted.FindStringSubmatch(broken)
+	return m != nil && partNumber.ReplaceAllString(m[1], "") != partNumber.ReplaceAllString(m[2], "")
 }
 
-func (r *record) judgePlaylists(split map[place]bool) string {
+func (r *record) judgePlaylists() string {
 	read, let := 0, 0
 	for _, of := range r.readers() {
 		rules := bench.Rulebook{Remember: 1 << 40}
 		for _, x := range r.versions(of) {
 			read++
 			for _, broken := range rules.Check(x.media) {
-				if excused(of, broken, split) {
+				if newEpoch(broken) {
 					let++
 					continue
 				}
@@ -190,7 +183,7 @@ func (r *record) judgePlaylists(split map[place]bool) string {
 			r.findAt(m.to, answers, "%s%s, asked at %s: %v", m.node, m.path, r.clock(m.from), m.err)
 		}
 	}
-	return fmt.Sprintf("%d versions of playlists and %d files; %d hints or numbers of a split changed", read, len(r.files), let)
+	return fmt.Sprintf("%d versions of playlists and %d files; %d hints were not kept", read, len(r.files), let)
 }
 
 // judgeLag compares each answer of a ready origin with what the other had shown before the request.
@@ -249,7 +242,11 @@ func (r *record) judgeMedia(split map[place]bool) string {
 		}
 	}
 	maps.DeleteFunc(reels, func(_ string, x *reel) bool { return x == nil })
-	if err := develop(slices.Collect(maps.Values(reels))); err != nil {
+	var sorted []*reel // so that the size of pictures changes seldom
+	for _, p := range slices.Sorted(maps.Keys(reels)) {
+		sorted = append(sorted, reels[p])
+	}
+	if err := develop(sorted); err != nil {
 		r.find(plays, "%v", err)
 	}
 	var changes int

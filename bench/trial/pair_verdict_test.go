@@ -50,7 +50,7 @@ func TestPairJudgesCanFail(t *testing.T) {
 	f("two names", func() { shows("origin1", 2, "a"); shows("origin2", 2, "b") }, oneContentPerNumber)
 	f("two names in a split", func() { split(); shows("origin1", 2, "a"); shows("origin2", 2, "b") })
 	f("a split changes the past", func() { split(); shows("origin1", 0, "a"); shows("origin2", 2, "b") }, oneContentPerNumber)
-	f("an edge changes origins in a split", func() { split(); shows(edgeName, 2, "a"); shows(edgeName, 3, "b") })
+	f("an edge changes origins in a split", func() { split(); shows(edgeName, 2, "a"); shows(edgeName, 3, "b") }, rulebook)
 	f("an origin takes back what it listed", func() { split(); shows("origin1", 2, "a"); shows("origin1", 3, "b") }, rulebook)
 	f("an edge goes back in a split", func() { split(); shows(edgeName, 2, "a", "b"); shows(edgeName, 3, "a") }, rulebook)
 
@@ -93,7 +93,7 @@ func TestPairJudgesCanFail(t *testing.T) {
 func TestPairMayChangeAHintByItsEpochAlone(t *testing.T) {
 	for name, want := range map[string]bool{"new-7.p2.m4s": true, "old-7.p3.m4s": false} {
 		said := fmt.Sprintf("LL-07: part 2 of segment 7 is %s, and old-7.p2.m4s was hinted at", name)
-		if got := excused(reader{node: "origin1"}, said, nil); got != want {
+		if got := newEpoch(said); got != want {
 			t.Errorf("%s: excused is %v", said, got)
 		}
 	}
