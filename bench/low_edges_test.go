@@ -9,12 +9,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/cache"
 	"weir/edge"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin"
 )

@@ -11,13 +11,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/cache"
 	"weir/edge"
 	"weir/edge/schedule"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin"
 )

@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin"
 )

@@ -5,12 +5,12 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -10,13 +10,13 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"pgregory.net/rapid"
 
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/disk/disktest"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cache/shelf"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

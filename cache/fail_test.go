@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -15,6 +14,7 @@ import (
 	"weir/cache/internal/header"
 	"weir/cache/internal/purge"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

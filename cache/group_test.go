@@ -3,9 +3,9 @@ package cache
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

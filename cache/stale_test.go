@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

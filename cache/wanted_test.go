@@ -8,7 +8,8 @@ package cache
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/synctest"
 )
 
 // A crowd that watches live does not wash out what others come back for:

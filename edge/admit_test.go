@@ -7,11 +7,11 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/internal/limit"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"

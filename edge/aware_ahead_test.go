@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

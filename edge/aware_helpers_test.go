@@ -6,12 +6,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/live"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 
 	"github.com/prometheus/client_golang/prometheus"

@@ -3,8 +3,9 @@ package edge
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // play is what a low-latency player does when part i of segment n is the newest it

@@ -7,12 +7,12 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/playlistio"
 	"weir/edge/schedule"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -3,11 +3,11 @@ package edge
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/schedule"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

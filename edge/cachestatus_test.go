@@ -3,11 +3,11 @@ package edge
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -3,8 +3,9 @@ package edge
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // Low-latency players fetch a playlist several times a second. With a token in the query each response

@@ -7,10 +7,10 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/request"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -7,10 +7,10 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cache"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/token"
 )

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

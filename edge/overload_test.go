@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -15,6 +14,7 @@ import (
 	"weir/edge/internal/access"
 	"weir/edge/internal/overload"
 	"weir/internal/limit"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

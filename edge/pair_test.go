@@ -10,12 +10,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/playlist"
 )

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,6 +14,7 @@ import (
 
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -8,10 +8,10 @@ import (
 	"mime/multipart"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -6,10 +6,10 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/request"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -10,10 +10,10 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/audience"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/internal/wire"
 )

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

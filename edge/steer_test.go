@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
 	"weir/edge/steering"
 	"weir/internal/limit"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

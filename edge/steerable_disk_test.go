@@ -3,13 +3,13 @@ package edge
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/internal/disk/disktest"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

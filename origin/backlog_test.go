@@ -3,10 +3,10 @@ package origin
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

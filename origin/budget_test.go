@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"

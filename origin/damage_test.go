@@ -2,10 +2,10 @@ package origin
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
+	"weir/internal/synctest"
 	"weir/playlist"
 )
 

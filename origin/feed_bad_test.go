@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
+	"weir/internal/synctest"
 	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/sequence"

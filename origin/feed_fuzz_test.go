@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
+	"weir/internal/synctest"
 	"weir/origin/internal/live"
 	"weir/origin/internal/sequence"
 )

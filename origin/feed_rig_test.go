@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/live"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"weir/internal/synctest"
 	"weir/playlist"
 )
 

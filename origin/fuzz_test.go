@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/playlist"
 )

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/timeline"
 )

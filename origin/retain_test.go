@@ -3,11 +3,11 @@ package origin
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 	"weir/origin/internal/recording"
 )
 

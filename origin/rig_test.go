@@ -12,13 +12,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/playlist"
 )

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/playlist"
 )

@@ -6,11 +6,11 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 	"weir/origin/internal/recording"
 )
 

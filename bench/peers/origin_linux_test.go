@@ -3,8 +3,9 @@ package main
 import (
 	"net/http/httptest"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // What a cache is asked to coalesce takes a second to come, and who asks is counted.

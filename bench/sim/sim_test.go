@@ -5,7 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/synctest"
 )
 
 var update = flag.Bool("update", false, "rewrite the transcripts in testdata")

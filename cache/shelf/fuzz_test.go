@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 )
 
 // written returns the bytes of a file with three things, a new head and a

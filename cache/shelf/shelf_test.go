@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/internal/disk"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 )
 
 // thing is what tests put.

@@ -5,11 +5,12 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/internal/synctest"
 )
 
 // Edges find each other, agree about owners, and one that dies is taken out.

@@ -3,10 +3,10 @@ package cluster
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/cluster/auth"
+	"weir/internal/synctest"
 )
 
 // An operator drains an edge for an hour and takes it back: meanwhile it owns

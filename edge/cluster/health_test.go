@@ -2,8 +2,9 @@ package cluster
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // A dead peer costs viewers one failed request, then one each second, two

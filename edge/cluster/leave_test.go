@@ -2,8 +2,9 @@ package cluster
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // In a rolling update one edge hands its share on and leaves while a new one comes to its share, and their

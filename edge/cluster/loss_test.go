@@ -8,10 +8,11 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"weir/internal/synctest"
 )
 
 // flock starts n nodes that know two seeds and waits until they are whole.

@@ -3,7 +3,8 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/synctest"
 )
 
 // An edge that has shown more of a playlist is asked by its name, and an owner that

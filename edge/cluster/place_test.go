@@ -5,10 +5,11 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"weir/internal/synctest"
 )
 
 // A machine is a routing table: prefixes, and the address that packets to them leave from.

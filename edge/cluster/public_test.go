@@ -3,8 +3,9 @@ package cluster
 import (
 	"bytes"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // An edge that fills up says so to all others within a second, and nobody's log has a

@@ -4,8 +4,9 @@ import (
 	"math"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // lacking returns what each node sees each node lack of its weight.

@@ -3,8 +3,9 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // Two nodes that lost each other look for each other every five seconds, no

@@ -2,8 +2,9 @@ package cluster
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // All zones ask the same edge of the shield for a key, the one that the shield's own

@@ -3,10 +3,11 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/internal/synctest"
 )
 
 // Each zone has its own owners, weights set shares, and a node that says

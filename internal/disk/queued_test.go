@@ -2,11 +2,11 @@ package disk_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/disk"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 )
 
 func TestAQueueKeepsTheContract(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/cmaf"
@@ -13,6 +12,7 @@ import (
 	"weir/internal/encoder/input"
 	"weir/internal/encoder/ladder"
 	"weir/internal/encoder/output"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/cmaf"
@@ -17,6 +16,7 @@ import (
 	"weir/internal/encoder/input"
 	"weir/internal/encoder/ladder"
 	"weir/internal/encoder/output"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

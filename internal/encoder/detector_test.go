@@ -6,12 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/cmaf"
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/fragment"
+	"weir/internal/synctest"
 )
 
 // A source goes on sending, but a still picture or silence. The next input takes over, also in a copied channel whose

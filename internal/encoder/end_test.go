@@ -2,11 +2,11 @@ package encoder
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/encoder/fragment"
 	"weir/internal/encoder/output"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

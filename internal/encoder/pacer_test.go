@@ -3,17 +3,16 @@ package encoder
 import (
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/encoder/fragment"
 	"weir/internal/encoder/input"
+	"weir/internal/synctest"
 )
 
 // A live HLS source arrives a segment at a time. Also after days, and with a clock that is off, its chunks are passed on
 // evenly: the channel would take a pause between two segments for a stall, and fail over.
 func TestLiveHLSStaysPacedForDays(t *testing.T) {
-	t.Parallel()
 	for _, ppm := range []time.Duration{-100, 0, 100} {
 		synctest.Test(t, func(t *testing.T) {
 			const segment, chunk = 6 * time.Second, time.Second
@@ -39,7 +38,6 @@ func TestLiveHLSStaysPacedForDays(t *testing.T) {
 // weir opens an HLS source that has just begun, and has no segment in hand. After the first pause its chunks are passed
 // on evenly, or the channel would take the wait for each further segment for a stall.
 func TestLiveHLSIsPacedFromItsFirstSegment(t *testing.T) {
-	t.Parallel()
 	for _, segment := range []time.Duration{2 * time.Second, 6 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			const chunk = 200 * time.Millisecond

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/cmaf"
 	"weir/internal/encoder/fragment"
 	"weir/internal/encoder/input"
+	"weir/internal/synctest"
 )
 
 // On a machine that is too small, an operator reads why viewers are later every minute.

@@ -6,8 +6,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // logged returns the lines that f has written, without their times.

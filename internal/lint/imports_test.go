@@ -29,6 +29,7 @@ var mayImport = map[string][]string{
 	"internal/disk":                          {},
 	"internal/disk/disktest":                 {"internal/disk"},
 	"internal/seglog":                        {"internal/disk"},
+	"internal/synctest":                      {},
 	"internal/textfile":                      {},
 	"internal/keyring":                       {},
 	"internal/faultlog":                      {},
@@ -202,6 +203,7 @@ var fences = []fence{
 	{path: "github.com/mattn/go-isatty", places: []string{"cmd/..."}},
 	{path: "github.com/fsnotify/fsnotify", places: []string{"origin/folder"}},
 	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/..."}, tests: true},
+	{path: "testing/synctest", places: []string{"internal/synctest"}}, // used directly, it can crash the race detector
 	{path: "os/signal", places: []string{"cmd/..."}, tests: true},
 	{path: "os/exec", places: []string{"cmd/...", "bench/...", "internal/encoder/ffmpeg", "internal/lint/released"}, tests: true},
 }
@@ -260,6 +262,7 @@ func TestTheFencesCanFail(t *testing.T) {
 	complains(t, thirdParties, "behind a fence", "edge/x.go", "package edge\nimport _ \"github.com/valyala/fasthttp\"")
 	complains(t, thirdParties, "behind a fence", "cache/x.go", "package cache\nimport _ \"github.com/dgraph-io/ristretto/v2/z\"")
 	complains(t, thirdParties, "behind a fence", "token/x.go", "package token\nimport _ \"pgregory.net/rapid\"")
+	complains(t, thirdParties, "only internal/synctest", "edge/x_test.go", "package edge\nimport _ \"testing/synctest\"")
 	complains(t, thirdParties, "metrics.go", "edge/edge.go", "package edge\nimport _ \"github.com/prometheus/client_golang/prometheus/promauto\"")
 	content(t, thirdParties,
 		"cache/memory.go", "package cache\nimport _ \"github.com/dgraph-io/ristretto/v2\"",

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/disk"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 )
 
 // must stores an entry and its body.

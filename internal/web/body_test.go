@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"testing/synctest"
+	"weir/internal/synctest"
 )
 
 // growing is a body whose end is not there yet; the test adds to p.

@@ -6,8 +6,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // upload is a body that a test writes to while others read.

@@ -8,8 +8,9 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // A reader takes what is written, unless it was told to hang or to fail.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +15,7 @@ import (
 	"weir/cmd/weir/config"
 	"weir/internal/encoder"
 	"weir/internal/encoder/ffmpeg"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin"
 )

@@ -4,11 +4,11 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cmd/weir/config"
 	"weir/internal/encoder/publish"
+	"weir/internal/synctest"
 	"weir/origin"
 )
 

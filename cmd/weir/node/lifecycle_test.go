@@ -9,11 +9,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/purge"
+	"weir/internal/synctest"
 )
 
 // A reload hangs, since the disk with the config does, and an issuer begins to sign with another key:

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"weir/internal/synctest"
 	"weir/internal/web"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"

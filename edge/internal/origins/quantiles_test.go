@@ -3,8 +3,9 @@ package origins
 import (
 	"math/rand/v2"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 func TestAQuantileIsWhatFewExceed(t *testing.T) {

@@ -7,7 +7,8 @@ import (
 	"math/rand/v2"
 	"syscall"
 	"testing"
-	"testing/synctest"
+
+	"weir/internal/synctest"
 )
 
 func rng(seed int) *rand.Rand { return rand.New(rand.NewPCG(uint64(seed), 1)) }

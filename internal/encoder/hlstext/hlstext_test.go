@@ -7,10 +7,10 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/encoder/subtitle"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

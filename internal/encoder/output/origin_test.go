@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/bench"
@@ -19,6 +18,7 @@ import (
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/fragment"
 	"weir/internal/encoder/ladder"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/playlist"

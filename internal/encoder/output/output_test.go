@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/cmaf"
 	"weir/internal/encoder/fragment"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/playlist"
 )

@@ -4,10 +4,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/encoder/fragment"
+	"weir/internal/synctest"
 	"weir/playlist"
 )
 

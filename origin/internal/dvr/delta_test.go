@@ -2,8 +2,9 @@ package dvr
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // A player that has its playlist updated learns that media of hours ago are lost: it would ask for them, and

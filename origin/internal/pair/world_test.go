@@ -10,7 +10,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,6 +17,7 @@ import (
 	"weir/bench"
 	"weir/internal/disk/disktest"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin"
 )

@@ -4,8 +4,9 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // A stream key may leave out the channel only where there is no doubt about it.

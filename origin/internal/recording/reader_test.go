@@ -4,10 +4,10 @@ import (
 	"context"
 	"io"
 	"testing"
-	"testing/synctest"
 
 	"weir/internal/seglog"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 )
 
 // stalled is a disk that does not answer until it is closed.

@@ -2,8 +2,9 @@ package recording
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // However many channels there are, the disk syncs so many times a second and no more, and each

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/disk/disktest"
 	"weir/internal/seglog"
 	"weir/internal/spool"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/recording"

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/recording"
 )

@@ -19,13 +19,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench/testca"
 	"weir/edge/cluster"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

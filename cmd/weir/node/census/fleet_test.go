@@ -14,13 +14,13 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/cmd/weir/api"
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/token"
 )

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/internal/disk/disktest"
+	"weir/internal/synctest"
 )
 
 func (f *fleet) files(edge string) (paths []string) {

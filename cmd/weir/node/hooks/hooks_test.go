@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/edge/visits"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 

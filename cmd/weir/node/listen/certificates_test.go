@@ -11,8 +11,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // A certificate is renewed on disk, and while it is loaded a reload names another one: that stays in

@@ -15,8 +15,9 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"weir/internal/synctest"
 )
 
 // certificatesOf returns certificates that are made in memory, from words such as "rsa a.example".

@@ -7,13 +7,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"weir/cmd/weir/api"
 	"weir/edge/cluster"
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 
