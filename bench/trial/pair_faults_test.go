@@ -156,7 +156,13 @@ func (s *site) suffer(f fault) bool {
 		s.record.split(from, time.Now())
 	}
 	o.unwatched.Store(false)
-	time.Sleep(time.Until(mended.Add(target * 5 / 4))) // until then, an encoder's health may be that of before the fault
+	// For a segment, an encoder's health may be that of before the fault. An origin needs a whole one
+	// more before it can tell that its peer's encoder is its own.
+	rest := target * 5 / 4
+	if f.origin != "" && f.origin != unlinked || f.then != "" {
+		rest += target
+	}
+	time.Sleep(time.Until(mended.Add(rest)))
 	ok = ok && s.await("every push arrives again", s.whole)
 	s.record.note("the site is whole: %v;%s", ok, s.onAir())
 	return ok

@@ -8,6 +8,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -146,16 +147,26 @@ func (r *record) judgeNumbers() (split map[place]bool) {
 
 var (
 	otherThanHinted = regexp.MustCompile(`^LL-07: part \d+ of segment \d+ is (\S+), and (\S+) was hinted at`)
+	olderReport     = regexp.MustCompile(`^LL-27: \S+ went back from (\d+)\.\S+ to (\d+)\.`)
 	partNumber      = regexp.MustCompile(`\d+\.p\d+\.\w+$`)
 )
 
-// newEpoch reports whether the rulebook has found a part of another epoch than the hint at it had.
-// "A server MAY choose not to publish previously-hinted resources if the planned segmentation
-// changes" (HLSbis 6.2.6), and a new leader uses no name that the former one may have used. Nothing
-// else is excused, not even in a split: hls.js ends when a number that it knows gets another meaning.
-func newEpoch(broken string) bool {
-	m := otherThanHinted.FindStringSubmatch(broken)
-	return m != nil && partNumber.ReplaceAllString(m[1], "") != partNumber.ReplaceAllString(m[2], "")
+// excused reports whether HLS allows what the rulebook has found. A split excuses nothing: hls.js
+// ends when a number that it knows gets another meaning.
+func excused(broken string) bool {
+	// "A server MAY choose not to publish previously-hinted resources if the planned segmentation
+	// changes" (HLSbis 6.2.6), and a new leader uses no name that the former one may have used.
+	if m := otherThanHinted.FindStringSubmatch(broken); m != nil {
+		return partNumber.ReplaceAllString(m[1], "") != partNumber.ReplaceAllString(m[2], "")
+	}
+	// A report says where another rendition was when the origin rendered this playlist, which each
+	// origin does at its own time. It may be as old as the playlist.
+	if m := olderReport.FindStringSubmatch(broken); m != nil {
+		was, _ := strconv.Atoi(m[1])
+		is, _ := strconv.Atoi(m[2])
+		return was-is <= 1
+	}
+	return false
 }
 
 func (r *record) judgePlaylists() string {
@@ -165,7 +176,7 @@ func (r *record) judgePlaylists() string {
 		for _, x := range r.versions(of) {
 			read++
 			for _, broken := range rules.Check(x.media) {
-				if newEpoch(broken) {
+				if excused(broken) {
 					let++
 					continue
 				}
@@ -183,7 +194,7 @@ func (r *record) judgePlaylists() string {
 			r.findAt(m.to, answers, "%s%s, asked at %s: %v", m.node, m.path, r.clock(m.from), m.err)
 		}
 	}
-	return fmt.Sprintf("%d versions of playlists and %d files; %d hints were not kept", read, len(r.files), let)
+	return fmt.Sprintf("%d versions of playlists and %d files; %d hints or reports were excused", read, len(r.files), let)
 }
 
 // judgeLag compares each answer of a ready origin with what the other had shown before the request.

@@ -2,7 +2,6 @@ package trial
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -89,11 +88,16 @@ func TestPairJudgesCanFail(t *testing.T) {
 	f("more than a segment again", join(0, 7.9, 2, 1, true), noRepeat)
 }
 
-// Only a new leader may publish a part under another name than was hinted at.
-func TestPairMayChangeAHintByItsEpochAlone(t *testing.T) {
-	for name, want := range map[string]bool{"new-7.p2.m4s": true, "old-7.p3.m4s": false} {
-		said := fmt.Sprintf("LL-07: part 2 of segment 7 is %s, and old-7.p2.m4s was hinted at", name)
-		if got := newEpoch(said); got != want {
+// Only a new leader may publish a part under another name than was hinted at, and a report may lag by one segment.
+func TestPairIsExcusedLittle(t *testing.T) {
+	for said, want := range map[string]bool{
+		"LL-07: part 2 of segment 7 is new-7.p2.m4s, and old-7.p2.m4s was hinted at": true,
+		"LL-07: part 2 of segment 7 is old-7.p3.m4s, and old-7.p2.m4s was hinted at": false,
+		"LL-27: ../v/index.m3u8 went back from 8.-1 to 7.-1":                         true,
+		"LL-27: ../v/index.m3u8 went back from 9.0 to 7.4":                           false,
+		"LL-27: the end went back from part 3 of segment 7 to part 2":                false,
+	} {
+		if got := excused(said); got != want {
 			t.Errorf("%s: excused is %v", said, got)
 		}
 	}
