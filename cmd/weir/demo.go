@@ -16,6 +16,7 @@ import (
 )
 
 type demoCmd struct {
+	Origins  int           `default:"1" help:"1, or 2 for a pair of origins with two encoders, which the page can stop and start."`
 	Edges    int           `default:"2" help:"How many edges."`
 	Viewers  int           `placeholder:"N" help:"Simulated viewers that watch too."`
 	Duration time.Duration `placeholder:"D" help:"End by itself after this time, as in 30s."`
@@ -35,12 +36,15 @@ are in use it takes others, and prints them. Ctrl-C ends it.
 Examples:
   weir demo
   weir demo --viewers 500 --duration 1m
-  weir demo --low-latency`
+  weir demo --low-latency
+  weir demo --origins 2`
 }
 
 // Run implements the command.
 func (c *demoCmd) Run(ctx context.Context, e env) error {
 	switch {
+	case c.Origins != 1 && c.Origins != 2:
+		return usageError{fmt.Errorf("--origins: %d is not 1 or 2: a pair is exactly two origins", c.Origins)}
 	case c.Edges < 1 || c.Edges > 20:
 		return usageError{fmt.Errorf("--edges: %d is not 1 to 20", c.Edges)}
 	case c.Viewers < 0 || c.Viewers > 100_000:
@@ -63,7 +67,7 @@ func (c *demoCmd) Run(ctx context.Context, e env) error {
 		}
 		logger, _ := newLogger(log, config.Log{Level: c.LogLevel})
 		return demo.Run(ctx, demo.Options{
-			Edges: c.Edges, Viewers: c.Viewers, Duration: c.Duration, FFmpeg: c.FFmpeg, LowLatency: c.Low,
+			Origins: c.Origins, Edges: c.Edges, Viewers: c.Viewers, Duration: c.Duration, FFmpeg: c.FFmpeg, LowLatency: c.Low,
 			Out: out, Terminal: onScreen, Width: width,
 			Log:     logger,
 			Version: buildVersion(),

@@ -39,6 +39,7 @@ func TestHelpAndMistakes(t *testing.T) {
 	cases := map[string][]string{
 		"help":                {"--help"},
 		"help-none":           {},
+		"bad-demo-origins":    {"demo", "--origins", "3"},
 		"help-demo":           {"help", "demo"},
 		"help-origin":         {"origin", "--help"},
 		"help-edge":           {"edge", "--help"},

@@ -1,5 +1,5 @@
-// Package demo is the whole system on this machine with no config: an origin,
-// edges in a gossip cluster, a live channel in three renditions, tokens, and a
+// Package demo is the whole system on this machine with no config: one origin or
+// a pair, edges in a gossip cluster, a live channel in three renditions, tokens, and a
 // page that plays it.
 //
 // It promises that every part of it is the real one, over real sockets: what
@@ -25,6 +25,7 @@ import (
 
 // Options configures a demo. A zero field has the default named beside it.
 type Options struct {
+	Origins  int           // 1, or 2 for a pair with two encoders. 0: 1
 	Edges    int           // 0: 2
 	Viewers  int           // simulated viewers beside the real ones; 0: none
 	Duration time.Duration // after which the demo ends; 0: when ctx is done
@@ -36,6 +37,9 @@ type Options struct {
 	Width      func() int   // columns of the terminal now; nil, or 0: not known
 	Log        *slog.Logger // nil: discard
 	Version    string
+
+	// portShift is added to the usual ports. A test that restarts parts needs ports that no other demo takes meanwhile.
+	portShift int
 }
 
 // Channel is the name of the demo's channel.
@@ -49,6 +53,12 @@ const playableWithin = 30 * time.Second
 func Run(ctx context.Context, o Options) (err error) {
 	if o.Out == nil {
 		return errors.New("demo: Options.Out must be given")
+	}
+	if o.Origins == 0 {
+		o.Origins = 1
+	}
+	if o.Origins != 1 && o.Origins != 2 {
+		return fmt.Errorf("demo: Options.Origins is %d, and must be 1 or 2", o.Origins)
 	}
 	if o.Edges == 0 {
 		o.Edges = 2
@@ -74,33 +84,26 @@ func Run(ctx context.Context, o Options) (err error) {
 		timer := time.AfterFunc(o.Duration, func() { cancel(nil) })
 		defer timer.Stop()
 	}
-	nodes := stage.start(ctx, cancel)
-
-	var around sync.WaitGroup // all that is not a node
+	var all sync.WaitGroup
+	stage.start(ctx, &all, cancel)
 	if stage.ffmpeg {
 		fmt.Fprintf(o.Out, "encoder    %s\n", stage.encoder(ctx))
 	} else {
-		c := &clip{missing: o.FFmpeg, low: o.LowLatency, log: o.Log}
-		around.Go(func() {
-			if err := c.push(ctx, stage.ingest()); err != nil && ctx.Err() == nil {
-				cancel(fmt.Errorf("the demo's clip: %w", err))
-			}
-		})
-		fmt.Fprintf(o.Out, "encoder    %s\n", c)
+		fmt.Fprintf(o.Out, "encoder    %s\n", describeClip(o.FFmpeg, o.LowLatency))
 	}
 	if err := stage.playable(ctx); err == nil {
 		fmt.Fprintf(o.Out, "playable   %.1f s after the start\n\n", time.Since(began).Seconds())
+		stage.startEncoder(ctx, 1, &all, cancel) // only now, or it might be on air first
 		stage.introduce(o.Out, o.Duration)
 		var swarm bench.Stats
-		stage.swarm(ctx, &around, o.Viewers, &swarm)
+		stage.swarm(ctx, &all, o.Viewers, &swarm)
 		newStatus(stage, o, &swarm, began).run(ctx)
 	} else if ctx.Err() == nil {
 		cancel(err)
 	}
 
 	<-ctx.Done()
-	around.Wait()
-	nodes.Wait()
+	all.Wait()
 	stage.close()
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 		return cause
@@ -137,7 +140,7 @@ func (s *stage) playable(ctx context.Context) error {
 
 // play requests the multivariant playlist once, if the origin has published all renditions.
 func (s *stage) play(ctx context.Context, path string) error {
-	x, err := s.channel(ctx)
+	x, err := s.origins[0].channel(ctx)
 	if err != nil {
 		return err
 	}

@@ -255,13 +255,20 @@ func TestTheOriginEncodesTheDemosChannel(t *testing.T) {
 	s.ends()
 }
 
+// stageWith returns a stage that has nothing but the metrics of one origin.
+func stageWith(metrics *prometheus.Registry) *stage {
+	x := new(origin)
+	x.life.Store(&life{metrics: metrics})
+	return &stage{origins: []*origin{x}}
+}
+
 // On a terminal the status is one line that is written over: one that wrapped
 // would fill the screen.
 func TestStatusFitsTheTerminal(t *testing.T) {
 	for _, width := range []int{0, 20, 60, 80, 200} {
 		var out safeBuffer
-		s := newStatus(&stage{originReg: prometheus.NewRegistry()}, Options{Out: &out, Terminal: true, Viewers: 1000, Width: func() int { return width }}, new(bench.Stats), time.Now())
-		s.print()
+		s := newStatus(stageWith(prometheus.NewRegistry()), Options{Out: &out, Terminal: true, Viewers: 1000, Width: func() int { return width }}, new(bench.Stats), time.Now())
+		s.print(t.Context())
 		line := strings.TrimSuffix(strings.TrimPrefix(out.String(), "\r"), "\x1b[K")
 		bound := width
 		if width == 0 {
@@ -279,13 +286,14 @@ func TestStatusFitsTheTerminal(t *testing.T) {
 // What the demo asks while it waits for the channel is no viewer's doing.
 func TestStatusCountsViewersAlone(t *testing.T) {
 	asked := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "weir_http_requests_total", Help: "x"}, []string{"listener"})
-	s := &stage{originReg: prometheus.NewRegistry()}
-	s.originReg.MustRegister(asked)
+	metrics := prometheus.NewRegistry()
+	metrics.MustRegister(asked)
+	s := stageWith(metrics)
 	asked.WithLabelValues("viewers").Add(4)
 	var out safeBuffer
 	status := newStatus(s, Options{Out: &out}, new(bench.Stats), time.Now())
 	asked.WithLabelValues("viewers").Add(3)
-	if status.print(); !strings.Contains(out.String(), "origin asked 3 times") {
+	if status.print(t.Context()); !strings.Contains(out.String(), "origin asked 3 times") {
 		t.Errorf("want 3 requests to the origin: %s", out.String())
 	}
 }
@@ -366,5 +374,6 @@ func TestPageStandsBeforeTheEdge(t *testing.T) {
 	f("GET", "/player/none", 404, "no page")
 	f("GET", "/player/README.md", 404, "no page")
 	f("POST", "/", 405, "")
+	f("POST", "/player/parts/origin/stop", 405, "")
 	f("GET", "/live/demo/index.m3u8", http.StatusTeapot, "/live/demo/index.m3u8")
 }

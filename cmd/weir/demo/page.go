@@ -38,12 +38,15 @@ type Session struct {
 	CMCD bool `json:"cmcd,omitempty"`
 	// Operator is the URL of an operator's page, to which the page links; "": none.
 	Operator string `json:"operator,omitempty"`
+	// Parts has the page show the origins and encoders, and offer to stop them.
+	Parts bool `json:"parts,omitempty"`
 }
 
 // A Page serves the player page in front of next: "/" and "/player/...".
 type Page struct {
 	next    web.AsyncHandler
 	session func() (Session, error)
+	parts   web.Handler      // answers below partsPath; nil: the demo has one origin
 	assets  map[string]asset // by request path
 }
 
@@ -54,7 +57,11 @@ type asset struct {
 
 // NewPage returns a Page. Session is called for each viewer that opens it.
 func NewPage(next web.Handler, session func() (Session, error)) (*Page, error) {
-	p := &Page{next: web.Async(next), session: session, assets: map[string]asset{}}
+	return newPage(next, session, nil)
+}
+
+func newPage(next web.Handler, session func() (Session, error), parts web.Handler) (*Page, error) {
+	p := &Page{next: web.Async(next), session: session, parts: parts, assets: map[string]asset{}}
 	for _, dir := range []string{"assets", "vendor"} {
 		entries, err := fs.ReadDir(files, dir)
 		if err != nil {
@@ -93,11 +100,17 @@ func (p *Page) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if !p.owns(req.Path) {
 		return p.next.Serve(ctx, req)
 	}
+	if p.parts != nil && strings.HasPrefix(req.Path, partsPath+"/") {
+		return p.parts.Serve(ctx, req)
+	}
 	if req.Method != http.MethodGet && req.Method != http.MethodHead {
 		return nil, web.Errorf(http.StatusMethodNotAllowed, "%s is only for GET and HEAD", req.Path)
 	}
 	if req.Path == "/player/session.json" {
 		return p.serveSession()
+	}
+	if p.parts != nil && req.Path == partsPath {
+		return p.parts.Serve(ctx, req)
 	}
 	a, ok := p.assets[req.Path]
 	switch {

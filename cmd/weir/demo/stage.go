@@ -27,30 +27,35 @@ import (
 // A stage is the demo's nodes, with their keys and clients.
 type stage struct {
 	log     *slog.Logger
-	ffmpeg  bool   // the origin encodes the channel
-	publish string // the clip's key
+	ffmpeg  bool   // FFmpeg encodes the channel
+	publish string // the encoders' key
 	shop    string // the key for viewers' tokens, which edges sign; it is on no page
 	admin   string // the admin token of all nodes, which the demo prints
 
-	origin    *node.Node
-	office    *api.Client // the API of the origin
-	originReg *prometheus.Registry
-	edges     []*node.Node
-	edgeRegs  []*prometheus.Registry
-	clients   []web.Handler // reach the edges as viewers do
-	desks     []*api.Client // the APIs of the edges, which sign tokens
-	hlsjs     bool          // the page has hls.js
-	low       bool          // the page plays parts
-	taken     []int         // usual ports that are in use
+	origins  []*origin
+	encoders []*encoder
+	edges    []*node.Node
+	edgeRegs []*prometheus.Registry
+	clients  []web.Handler // reach the edges as viewers do
+	desks    []*api.Client // the APIs of the edges, which sign tokens
+	hlsjs    bool          // the page has hls.js
+	low      bool          // the page plays parts
+	taken    []int         // usual ports that are in use
+	shift    int           // is added to the usual ports
 }
 
-// tokenLife is how long a token of the demo is valid.
-const tokenLife = 12 * time.Hour
+const (
+	tokenLife    = 12 * time.Hour // how long a token of the demo is valid
+	drainTimeout = 3 * time.Second
+	returnAfter  = 10 * time.Second // for encoder a; the page names it
+)
 
 // build assembles the nodes and opens their listeners: on the usual ports if
 // they are free, else on others.
 func build(o Options) (_ *stage, err error) {
-	s := &stage{log: o.Log, publish: "demo-" + rand.Text(), shop: rand.Text(), admin: rand.Text(), low: o.LowLatency}
+	s := &stage{log: o.Log, publish: "demo-" + rand.Text(), shop: rand.Text(), admin: rand.Text(), low: o.LowLatency, shift: o.portShift}
+	_, missing := exec.LookPath(o.FFmpeg)
+	s.ffmpeg = missing == nil
 	defer func() {
 		if err != nil {
 			s.close()
@@ -70,22 +75,10 @@ func build(o Options) (_ *stage, err error) {
 	}
 	pull, secret := rand.Text(), rand.Text()
 
-	oc := config.DefaultOrigin()
-	oc.Listen, oc.Ingest.Listen, oc.Admin.Listen = s.free(8080), s.free(8081), s.free(9180)
-	oc.Admin.Token = s.admin
-	oc.Access.Mode, oc.Access.Keys = config.AccessPullKey, []config.Secret{{Name: "edges", Secret: pull}}
-	oc.Ingest.Publishers = []config.Publisher{{Name: "encoder", Secret: s.publish, Channels: []string{Channel}}}
-	if _, err := exec.LookPath(o.FFmpeg); err == nil {
-		s.ffmpeg = true
-		oc.Encoder.FFmpeg, oc.Encoder.Hardware = o.FFmpeg, "off"
-		oc.Channels.Named = map[string]config.Channel{Channel: testChannel(oc.Channels.Defaults, o.LowLatency)}
+	if err := s.addOrigins(o, pull); err != nil {
+		return nil, err
 	}
-	oc.Drain = config.Drain{Timeout: 3 * time.Second}
-	s.originReg = prometheus.NewRegistry()
-	if s.origin, err = node.NewOrigin(node.Options[config.Origin]{Config: oc, Log: o.Log.With("node", "origin"), Registry: s.originReg, Version: o.Version}); err != nil {
-		return nil, fmt.Errorf("the demo's origin: %w", err)
-	}
-	if s.office, err = api.New(api.Options{URL: "http://" + s.origin.Addrs().Admin, Timeout: 2 * time.Second}); err != nil {
+	if err := s.addEncoders(o); err != nil {
 		return nil, err
 	}
 	gossip := ""
@@ -93,8 +86,10 @@ func build(o Options) (_ *stage, err error) {
 		ec := config.DefaultEdge()
 		ec.Name = fmt.Sprintf("edge%d", i+1)
 		ec.Listen, ec.Admin.Listen = s.free(8090+10*i), s.free(9190+10*i)
-		ec.Origins, ec.OriginKey = []string{"http://" + s.origin.Addrs().Viewers}, pull
-		ec.Admin.Token, ec.Admin.OriginToken, ec.Admin.Origins = s.admin, s.admin, []string{"http://" + s.origin.Addrs().Admin}
+		for _, x := range s.origins {
+			ec.Origins, ec.Admin.Origins = append(ec.Origins, "http://"+x.config.Listen), append(ec.Admin.Origins, "http://"+x.config.Admin.Listen)
+		}
+		ec.OriginKey, ec.Admin.Token, ec.Admin.OriginToken = pull, s.admin, s.admin
 		ec.Cache.Memory = 256 * config.MiB
 		ec.Cluster.Bind, ec.Cluster.Peers, ec.Cluster.Secret = s.free(7946+10*i), s.free(8091+10*i), secret
 		if gossip == "" {
@@ -106,7 +101,7 @@ func build(o Options) (_ *stage, err error) {
 		ec.Tokens.Streams = config.StreamsRefuseNewest
 		ec.Issue.Key = config.IssueKey{ID: "demo", Alg: string(token.ES256), Key: sign}
 		ec.Issue.Clients = []config.IssueClient{{Name: "demo", Secret: s.shop, Paths: []string{"/live/" + Channel + "/"}, TTL: tokenLife}}
-		ec.Drain = config.Drain{Timeout: 3 * time.Second}
+		ec.Drain = config.Drain{Timeout: drainTimeout}
 		if err := s.addEdge(ec, o); err != nil {
 			return nil, fmt.Errorf("the demo's %s: %w", ec.Name, err)
 		}
@@ -114,22 +109,83 @@ func build(o Options) (_ *stage, err error) {
 	return s, nil
 }
 
-// testChannel is what the origin's config says of the channel.
-func testChannel(c config.Channel, low bool) config.Channel {
-	c.Input = []string{"test:640x360@30"}
-	c.Ladder = []string{"360p:800kbit/s", "240p:400kbit/s", "144p:200kbit/s"}
-	c.Preset, c.Tune, c.LowLatency = "ultrafast", "zerolatency", low
-	c.TargetDuration = 2 * time.Second
-	return c
+// addOrigins adds one origin, which runs FFmpeg itself, or a pair.
+func (s *stage) addOrigins(o Options, pull string) error {
+	var peers []string
+	if o.Origins == 2 {
+		peers = []string{s.free(8082), s.free(8085)}
+	}
+	peerKey := rand.Text()
+	for i := range o.Origins {
+		name, c := "origin", config.DefaultOrigin()
+		c.Listen, c.Ingest.Listen, c.Admin.Listen = s.free(8080+3*i), s.free(8081+3*i), s.free(9180+i)
+		c.Admin.Token = s.admin
+		c.Access.Mode, c.Access.Keys = config.AccessPullKey, []config.Secret{{Name: "edges", Secret: pull}}
+		c.Ingest.Publishers = []config.Publisher{{Name: "encoder", Secret: s.publish, Channels: []string{Channel}}}
+		c.Drain = config.Drain{Timeout: drainTimeout}
+		if peers != nil {
+			name = fmt.Sprint("origin", i+1)
+			c.Peer = config.Peer{Listen: peers[i], Origins: []string{peers[1-i]}, Keys: []string{peerKey}}
+			ch := c.Channels.Defaults
+			ch.Encoders, ch.ReturnAfter, ch.TargetDuration, ch.LowLatency = encoderNames(), returnAfter, 2*time.Second, o.LowLatency
+			c.Channels.Named = map[string]config.Channel{Channel: ch}
+		} else if s.ffmpeg {
+			encode(c, o)
+		}
+		x, err := newOrigin(name, c, o)
+		if err != nil {
+			return err
+		}
+		s.origins = append(s.origins, x)
+	}
+	return nil
+}
+
+// encoderNames returns the names of a pair's encoders, the preferred one first.
+func encoderNames() []string { return []string{"a", "b"} }
+
+// addEncoders adds what pushes to the origins.
+func (s *stage) addEncoders(o Options) error {
+	if !s.isPair() {
+		if !s.ffmpeg {
+			s.addClip("", o)
+		}
+		return nil
+	}
+	for _, name := range encoderNames() {
+		if !s.ffmpeg {
+			s.addClip(name, o)
+		} else if err := s.addEncoder(name, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *stage) isPair() bool { return len(s.origins) == 2 }
+
+// parts returns the origins and the encoders.
+func (s *stage) parts() (all []*part) {
+	for _, x := range s.origins {
+		all = append(all, x.part)
+	}
+	for _, e := range s.encoders {
+		all = append(all, e.part)
+	}
+	return all
 }
 
 func (s *stage) addEdge(ec *config.Edge, o Options) error {
 	reg := prometheus.NewRegistry()
 	var page *Page
 	var pageErr error
+	var parts web.Handler
+	if s.isPair() {
+		parts = web.HandlerFunc(s.serveParts)
+	}
 	n, err := node.NewEdge(node.Options[config.Edge]{Config: ec, Log: o.Log.With("node", ec.Name), Registry: reg, Version: o.Version,
 		Viewers: func(next web.Handler) web.Handler {
-			page, pageErr = NewPage(next, s.session)
+			page, pageErr = newPage(next, s.session, parts)
 			return page
 		}})
 	if err = errors.Join(err, pageErr); err != nil {
@@ -147,22 +203,40 @@ func (s *stage) addEdge(ec *config.Edge, o Options) error {
 	return err
 }
 
-// start runs the nodes until ctx is done, each when the one before is up, so
-// that edges can join those before them. One that fails ends the demo.
-func (s *stage) start(ctx context.Context, fail context.CancelCauseFunc) *sync.WaitGroup {
-	var nodes sync.WaitGroup
-	for _, n := range append([]*node.Node{s.origin}, s.edges...) {
-		nodes.Go(func() {
-			if err := n.Run(ctx); err != nil {
-				fail(fmt.Errorf("%s: %w", n.Name(), err))
-			}
-		})
+// start runs the origins, the edges and the first encoder until ctx is done. Each edge starts when the one
+// before is up, so that it can join that. One that fails ends the demo.
+func (s *stage) start(ctx context.Context, all *sync.WaitGroup, fail context.CancelCauseFunc) {
+	await := func(n *node.Node) {
 		select {
 		case <-n.Up():
 		case <-ctx.Done():
 		}
 	}
-	return &nodes
+	for _, x := range s.origins {
+		all.Go(func() { report(fail, x.name, x.run(ctx, x.first)) })
+	}
+	for _, x := range s.origins {
+		await(x.first)
+	}
+	for _, n := range s.edges {
+		all.Go(func() { report(fail, n.Name(), n.Run(ctx)) })
+		await(n)
+	}
+	s.startEncoder(ctx, 0, all, fail)
+}
+
+// startEncoder runs an encoder, if the demo has it.
+func (s *stage) startEncoder(ctx context.Context, i int, all *sync.WaitGroup, fail context.CancelCauseFunc) {
+	if i < len(s.encoders) {
+		e := s.encoders[i]
+		all.Go(func() { report(fail, strings.TrimSpace("encoder "+e.name), e.run(ctx, e.first)) })
+	}
+}
+
+func report(fail context.CancelCauseFunc, name string, err error) {
+	if err != nil {
+		fail(fmt.Errorf("%s: %w", name, err))
+	}
 }
 
 // close frees what build made.
@@ -172,23 +246,24 @@ func (s *stage) close() {
 			c.Close()
 		}
 	}
-	for _, n := range append([]*node.Node{s.origin}, s.edges...) {
-		if n != nil {
+	for _, x := range s.origins {
+		_ = x.first.Close()
+	}
+	for _, e := range s.encoders {
+		if n, ok := e.first.(*node.Node); ok {
 			_ = n.Close()
 		}
 	}
+	for _, n := range s.edges {
+		_ = n.Close()
+	}
 }
 
-// ingest returns where the clip is pushed to.
-func (s *stage) ingest() target {
-	return target{url: "http://" + s.origin.Addrs().Ingest + "/ingest/" + Channel, key: s.publish}
-}
-
-// encoder waits until the origin has started FFmpeg, and says what that shows.
+// encoder waits until FFmpeg has started, and says what that shows.
 func (s *stage) encoder(ctx context.Context) string {
 	name := "FFmpeg, testsrc2"
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-		x, err := s.channel(ctx)
+		x, err := s.encoded(ctx)
 		if err != nil || x.Encoder == nil || x.Encoder.Error == "" && (len(x.Encoder.Inputs) == 0 || x.Encoder.Inputs[0].Command == nil) {
 			continue
 		}
@@ -208,17 +283,20 @@ func (s *stage) encoder(ctx context.Context) string {
 	return name
 }
 
-// failure returns why the origin's encoder has nothing to publish; nil: it does not say.
+// failure returns why FFmpeg has nothing to publish; nil: it does not say.
 func (s *stage) failure() error {
-	if x, err := s.channel(context.Background()); err == nil && x.Encoder != nil && x.Encoder.Error != "" {
+	if x, err := s.encoded(context.Background()); err == nil && x.Encoder != nil && x.Encoder.Error != "" {
 		return fmt.Errorf("the encoder: %s", x.Encoder.Error)
 	}
 	return nil
 }
 
-// channel returns what the origin says of the channel.
-func (s *stage) channel(ctx context.Context) (api.Channel, error) {
-	return s.office.Channel(ctx, Channel)
+// encoded returns what the node that runs FFmpeg says of the channel: the origin, or a pair's first encoder.
+func (s *stage) encoded(ctx context.Context) (api.Channel, error) {
+	if s.ffmpeg && s.isPair() {
+		return s.encoders[0].office.Channel(ctx, Channel)
+	}
+	return s.origins[0].channel(ctx)
 }
 
 // session returns what the page needs to play. In production the provider's back end does this.
@@ -231,7 +309,7 @@ func (s *stage) session() (Session, error) {
 	for _, n := range s.edges {
 		edges = append(edges, "http://"+n.Addrs().Viewers)
 	}
-	return Session{Edges: edges, Path: path, LowLatency: s.low, CMCD: true, Operator: s.operator()}, nil
+	return Session{Edges: edges, Path: path, LowLatency: s.low, CMCD: true, Operator: s.operator(), Parts: s.isPair()}, nil
 }
 
 // operator returns the URL of the operator's page. That of any edge shows the whole cluster.
@@ -270,7 +348,20 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) {
 	}
 	line("operator", "%s shows who watches, and how well it goes", s.operator())
 	line("", "its pictures and actions unlock with %s", s.admin)
-	line("admin", "http://%s/ origin", s.origin.Addrs().Admin)
+	if s.isPair() {
+		line("pair", "encoders a and b push to origin1 and origin2. The page stops and starts each, as does")
+		line("", "curl -X POST http://%s%s/origin1/stop", s.edges[0].Addrs().Viewers, partsPath)
+	}
+	what = "admin"
+	for _, x := range s.origins {
+		line(what, "http://%s/ %s", x.config.Admin.Listen, x.name)
+		what = ""
+	}
+	for _, e := range s.encoders {
+		if e.admin != "" {
+			line("", "http://%s/ encoder %s", e.admin, e.name)
+		}
+	}
 	for _, n := range s.edges {
 		line("", "http://%s/ %s", n.Addrs().Admin, n.Name())
 	}
@@ -291,6 +382,7 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) {
 // free returns the loopback address with a port that is free for TCP and UDP:
 // the wanted one if possible.
 func (s *stage) free(port int) string {
+	port += s.shift
 	for _, p := range []int{port, 0, 0, 0} {
 		l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: p})
 		if err != nil {

@@ -41,7 +41,7 @@ func (s *status) run(ctx context.Context) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
-		s.print()
+		s.print(ctx)
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -53,8 +53,11 @@ func (s *status) run(ctx context.Context) {
 	}
 }
 
-func (s *status) print() {
+func (s *status) print(ctx context.Context) {
 	f := s.figures()
+	if s.stage.isPair() {
+		f.lineup = s.stage.lineup(ctx).String()
+	}
 	f.asked, f.hits, f.origin = f.asked-s.before.asked, f.hits-s.before.hits, f.origin-s.before.origin
 	if !s.opts.Terminal {
 		fmt.Fprintln(s.opts.Out, f.long())
@@ -78,11 +81,12 @@ type figures struct {
 	segments, edges, all, asked, hits float64
 	origin                            float64
 	swarm                             *bench.Report
+	lineup                            string // "": the demo has one origin
 }
 
 func (f figures) long() string {
-	line := fmt.Sprintf("%5s  segments %.0f | edges %.0f of %.0f | viewers asked %.0f times, %.1f %% from cache | origin asked %.0f times",
-		f.after, f.segments, f.edges, f.all, f.asked, f.share(), f.origin)
+	line := fmt.Sprintf("%5s  %s | edges %.0f of %.0f | viewers asked %.0f times, %.1f %% from cache | origin asked %.0f times",
+		f.after, cmp.Or(f.lineup, fmt.Sprintf("segments %.0f", f.segments)), f.edges, f.all, f.asked, f.share(), f.origin)
 	if r := f.swarm; r != nil {
 		line += fmt.Sprintf(" | swarm %d, stalls %d, failures %d", r.Playing, r.Stalls, total(r.Failures)+total(r.Broken))
 	}
@@ -91,6 +95,9 @@ func (f figures) long() string {
 
 func (f figures) short() string {
 	line := fmt.Sprintf("%5s  edges %.0f of %.0f | asked: edges %.0f, origin %.0f", f.after, f.edges, f.all, f.asked, f.origin)
+	if f.lineup != "" {
+		line = fmt.Sprintf("%5s  %s", f.after, f.lineup)
+	}
 	if r := f.swarm; r != nil {
 		line += fmt.Sprintf(" | swarm %d, stalls %d", r.Playing, r.Stalls)
 	}
@@ -108,9 +115,11 @@ func (f figures) share() float64 {
 func (s *status) figures() figures {
 	f := figures{
 		after:    time.Since(s.began).Round(time.Second),
-		segments: sum(s.stage.originReg, "weir_origin_segments_total", "", ""),
-		origin:   sum(s.stage.originReg, "weir_http_requests_total", "listener", "viewers"),
+		segments: s.stage.origins[0].metric("weir_origin_segments_total"),
 		all:      float64(len(s.stage.edges)),
+	}
+	for _, x := range s.stage.origins {
+		f.origin += x.asked()
 	}
 	for _, r := range s.stage.edgeRegs {
 		f.asked += sum(r, "weir_edge_requests_total", "", "")
