@@ -1,10 +1,11 @@
-# One origin with a test channel, three edges in a gossip cluster,
-# Prometheus and Grafana, on one machine:
+# A pair of origins, an encoder that feeds both with a test channel, three edges in a
+# gossip cluster, Prometheus and Grafana, on one machine:
 #
 #   make compose
 #
 # which makes the keys, prints where to play, and runs docker compose up --build.
-# Encoders may push other channels to port 8081, with the key in deploy/compose/keys/publishers.
+# The channel plays on after docker compose kill origin1 (docs/redundancy.md).
+# Encoders may push other channels to ports 8081 and 8181, with the key in deploy/compose/keys/encoder.key.
 # Everything listens on loopback; change the addresses under ports: to let
 # others in.
 
@@ -21,23 +22,42 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   stop_grace_period: 15s
 
+x-origin: &origin
+  <<: *node
+  command: [origin, --config, /etc/weir/origin.yaml]
+  secrets: [publishers, pull.key, peer.key, admin.token]
+
 x-edge: &edge
   <<: *node
   command: [edge, --config, /etc/weir/edge.yaml]
-  depends_on: [origin]
+  depends_on: [origin1, origin2]
   volumes: ["./deploy/compose/edge.yaml:/etc/weir/edge.yaml:ro"]
   secrets: [pull.key, cluster.key, token-public.pem, admin.token]
 
 services:
-  origin:
-    <<: *node
-    hostname: origin
-    command: [origin, --config, /etc/weir/origin.yaml]
+  origin1:
+    <<: *origin
+    hostname: origin1
     volumes:
       - ./deploy/compose/origin.yaml:/etc/weir/origin.yaml:ro
       - origin:/var/lib/weir
-    secrets: [publishers, pull.key, admin.token]
     ports: ["127.0.0.1:${INGEST_PORT:-8081}:8081"]
+
+  origin2:
+    <<: *origin
+    hostname: origin2
+    volumes:
+      - ./deploy/compose/origin.yaml:/etc/weir/origin.yaml:ro
+      - origin2:/var/lib/weir
+    ports: ["127.0.0.1:${INGEST2_PORT:-8181}:8081"]
+
+  encoder:
+    <<: *node
+    hostname: encoder
+    command: [encode, --config, /etc/weir/encoder.yaml]
+    depends_on: [origin1, origin2]
+    volumes: ["./deploy/compose/encoder.yaml:/etc/weir/encoder.yaml:ro"]
+    secrets: [encoder.key, admin.token]
 
   edge1:
     <<: *edge
@@ -83,7 +103,8 @@ services:
     ports: ["127.0.0.1:${GRAFANA_PORT:-3000}:3000"]
 
 volumes:
-  origin: # what was published: docker compose down -v forgets it
+  origin: # what origin1 has published: docker compose down -v forgets it
+  origin2:
   prometheus:
   grafana:
 
@@ -91,6 +112,10 @@ volumes:
 secrets:
   publishers:
     file: ${WEIR_KEYS:-./deploy/compose/keys}/publishers
+  encoder.key:
+    file: ${WEIR_KEYS:-./deploy/compose/keys}/encoder.key
+  peer.key:
+    file: ${WEIR_KEYS:-./deploy/compose/keys}/peer.key
   pull.key:
     file: ${WEIR_KEYS:-./deploy/compose/keys}/pull.key
   cluster.key:

@@ -8,7 +8,10 @@ rule_files: [alerts.yml, rules.yml]
 scrape_configs:
   - job_name: weir-origin
     authorization: &token {credentials_file: /run/secrets/prometheus.token}
-    static_configs: [{targets: ["origin:9180"]}]
+    static_configs: [{targets: ["origin1:9180", "origin2:9180"]}]
+  - job_name: weir-encoder
+    authorization: *token
+    static_configs: [{targets: ["encoder:9180"]}]
   - job_name: weir-edge
     authorization: *token
     static_configs: [{targets: ["edge1:9190", "edge2:9190", "edge3:9190"]}]

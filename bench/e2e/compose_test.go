@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -22,7 +23,8 @@ import (
 // TestTheComposeFilePlays brings docker-compose.yml up from images built on
 // this machine, without a registry: the same file an operator starts with
 // "docker compose up", all services but Grafana. A viewer of any of the three
-// edges sees the test channel, and Prometheus sees every node.
+// edges sees the test channel, also while either origin is dead, and Prometheus
+// sees every node.
 func TestTheComposeFilePlays(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 230*time.Second)
 	defer cancel()
@@ -55,13 +57,32 @@ func TestTheComposeFilePlays(t *testing.T) {
 	watch(playlists[1], "2")
 	watch(playlists[2], "2")
 
-	// The origin's container is another one, its volume is the same: the channel goes on.
+	// Each origin is killed in turn, and the other goes on with its numbers.
+	for _, origin := range []string{"origin1", "origin2"} {
+		c.eventually(40*time.Second, "the origins in sync", func() error { return c.inSync(ctx) })
+		c.must(c.compose(ctx, "kill", origin))
+		was, err := c.newest(ctx, playlists[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.eventually(20*time.Second, "the channel to go on without "+origin, func() error {
+			is, err := c.newest(ctx, playlists[0])
+			if err == nil && (is.number < was.number+2 || is.number > was.number+15) {
+				err = fmt.Errorf("it is at %v, before it was at %v", is, was)
+			}
+			return err
+		})
+		c.must(c.compose(ctx, "start", origin))
+	}
+	c.eventually(40*time.Second, "the origins in sync", func() error { return c.inSync(ctx) })
+
+	// The origins' containers are others, their volumes are the same: the channel goes on.
 	was, err := c.newest(ctx, playlists[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.must(c.compose(ctx, "up", "-d", "--no-build", "--force-recreate", "--no-deps", "origin"))
-	c.eventually(40*time.Second, "the channel to go on from the origin's volume", func() error {
+	c.must(c.compose(ctx, "up", "-d", "--no-build", "--force-recreate", "--no-deps", "origin1", "origin2"))
+	c.eventually(40*time.Second, "the channel to go on from the origins' volumes", func() error {
 		is, err := c.newest(ctx, playlists[0])
 		if err == nil && (is.epoch != was.epoch || is.number <= was.number+10) {
 			err = fmt.Errorf("it is at %v, before it was at %v", is, was)
@@ -69,7 +90,7 @@ func TestTheComposeFilePlays(t *testing.T) {
 		return err
 	})
 
-	c.eventually(40*time.Second, "four nodes up in Prometheus", func() error { return c.nodesUp(ctx, 4) })
+	c.eventually(40*time.Second, "six nodes up in Prometheus", func() error { return c.nodesUp(ctx, 6) })
 	c.eventually(20*time.Second, "no alert firing", func() error { return c.rulesHealthy(ctx) })
 }
 
@@ -82,6 +103,8 @@ type composition struct {
 	compose    func(ctx context.Context, args ...string) *exec.Cmd
 	edges      []string // host ports
 	prometheus string
+	admin      string // edge1's
+	adminToken string
 	token      string
 }
 
@@ -104,10 +127,14 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.token = strings.TrimSpace(string(token))
+	adminToken, err := os.ReadFile(filepath.Join(keys, "admin.token"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.token, c.adminToken = strings.TrimSpace(string(token)), string(adminToken)
 
 	// The configs, with the keys where they lie here.
-	for _, name := range []string{"origin.yaml", "edge.yaml"} {
+	for _, name := range []string{"origin.yaml", "encoder.yaml", "edge.yaml"} {
 		text, err := os.ReadFile(filepath.Join(root, "deploy/compose", name))
 		if err != nil {
 			t.Fatal(err)
@@ -126,12 +153,12 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 	e.build(ctx, c, "-f", filepath.Join(root, "Dockerfile"), "--target", "local",
 		"--build-arg", "BASE="+e.tag("weir-e2e-base"), "-t", e.tag("weir-e2e"), filepath.Join(dir, "context"))
 
-	ports := composePorts(t, 6)
-	c.edges, c.prometheus = ports[:3], ports[3]
+	ports := composePorts(t, 7)
+	c.edges, c.prometheus, c.admin = ports[:3], ports[3], ports[5]
 	c.env = append(os.Environ(), e.env...)
 	c.env = append(c.env, "WEIR_KEYS="+keys, "WEIR_IMAGE="+e.tag("weir-e2e"), "PROMETHEUS_IMAGE="+e.tag("weir-e2e-prometheus"),
 		"EDGE1_PORT="+ports[0], "EDGE2_PORT="+ports[1], "EDGE3_PORT="+ports[2], "PROMETHEUS_PORT="+ports[3], "INGEST_PORT="+ports[4],
-		"ADMIN_PORT="+ports[5], "COMPOSE_PROJECT_NAME="+e.project, "COMPOSE_HTTP_TIMEOUT=120")
+		"ADMIN_PORT="+ports[5], "INGEST2_PORT="+ports[6], "COMPOSE_PROJECT_NAME="+e.project, "COMPOSE_HTTP_TIMEOUT=120")
 	if os.Getuid() != 0 {
 		c.env = append(c.env, fmt.Sprintf("WEIR_USER=%d:%d", os.Getuid(), os.Getgid()))
 	}
@@ -152,7 +179,7 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 			t.Errorf("compose down: %v\n%s", err, out)
 		}
 	})
-	c.must(c.compose(ctx, "up", "-d", "--no-build", "origin", "edge1", "edge2", "edge3", "prometheus"))
+	c.must(c.compose(ctx, "up", "-d", "--no-build", "origin1", "origin2", "encoder", "edge1", "edge2", "edge3", "prometheus"))
 	return c
 }
 
@@ -235,6 +262,15 @@ func (c *composition) query(ctx context.Context, path string, into any) error {
 	return json.Unmarshal([]byte(body), into)
 }
 
+// inSync checks that both origins have caught up and get the encoder's pushes, as the operator's page shows them.
+func (c *composition) inSync(ctx context.Context) error {
+	body, err := c.fetch(ctx, "http://127.0.0.1:"+c.admin+"/api/v1/origins", "Bearer "+c.adminToken)
+	if err == nil && (strings.Count(body, `"in_sync"`) != 2 || strings.Count(body, `"health": "healthy"`) != 4) {
+		err = errors.New(body)
+	}
+	return err
+}
+
 // nodesUp checks that Prometheus scrapes n nodes and finds metrics of ours in each.
 func (c *composition) nodesUp(ctx context.Context, n int) error {
 	for _, expr := range []string{`count(up == 1)`, `count(count by (instance) (weir_http_requests_total))`} {
@@ -278,13 +314,14 @@ func (c *composition) rulesHealthy(ctx context.Context) error {
 	return nil
 }
 
-func (c *composition) fetch(ctx context.Context, url string) (string, error) {
+func (c *composition) fetch(ctx context.Context, url string, authorization ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", err
 	}
+	req.Header["Authorization"] = authorization
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return "", err

@@ -238,7 +238,7 @@ func startPrometheus(t *testing.T, h *house, demo map[string]string) prometheusS
 	h.file("alerts.yml", read("alerts.yml"))
 	h.file("rules.yml", read("rules.yml"))
 	config := strings.NewReplacer("interval: 5s", "interval: 1s", "/run/secrets/prometheus.token", "admin.token",
-		"origin:9180", demo["origin"], "edge1:9190", demo["edge1"], `edge2:9190", "edge3:9190`, demo["edge2"]).Replace(read("prometheus.yml"))
+		`origin1:9180", "origin2:9180`, demo["origin"], `"encoder:9180"`, "", "edge1:9190", demo["edge1"], `edge2:9190", "edge3:9190`, demo["edge2"]).Replace(read("prometheus.yml"))
 	for _, role := range []string{"origin", "edge"} {
 		config += fmt.Sprintf(`  - job_name: beside-%s
     static_configs: [{targets: [%q], labels: {job: weir-%[1]s}}]

@@ -1,7 +1,7 @@
 # The edges of docker-compose.yml: one file for all three, each goes by the name
 # of its host. Every key there is: deploy/edge.yaml.
 listen: :8090
-origins: [http://origin:8080]
+origins: [http://origin1:8080, http://origin2:8080]
 origin_key_file: /run/secrets/pull.key
 cache: {memory: 256MiB}
 cluster:
@@ -13,6 +13,6 @@ admin:
   listen: ":9190"
   token_file: /run/secrets/admin.token
   hosts: [edge1, edge2, edge3]
-  origins: [http://origin:9180]
+  origins: [http://origin1:9180, http://origin2:9180]
   origin_token_file: /run/secrets/admin.token
 log: {format: json}

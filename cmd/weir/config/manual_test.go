@@ -122,7 +122,7 @@ func liveKeys(t reflect.Type, key string) (out []string) {
 // The configs of docker-compose.yml keep up with the keys; their key files are
 // made on the machine that runs them.
 func TestComposeConfigsAreValid(t *testing.T) {
-	for file, c := range map[string]any{"origin.yaml": DefaultOrigin(), "edge.yaml": DefaultEdge()} {
+	for file, c := range map[string]any{"origin.yaml": DefaultOrigin(), "encoder.yaml": DefaultOrigin(), "edge.yaml": DefaultEdge()} {
 		text, err := os.ReadFile("../../../deploy/compose/" + file)
 		if err != nil {
 			t.Fatal(err)
