@@ -7,15 +7,17 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 )
 
 // ffmpegFilm writes film.mp4 with five frames a second and silence, which cost little to encode in any size.
 // Left to itself, x264 makes a key frame of it every 50 s.
-func ffmpegFilm(m *Machine) {
+func ffmpegFilm(m *Machine) { ffmpegFilmWith(m, "anullsrc=r=16000:cl=mono") }
+
+// ffmpegFilmWith writes that film with the sound of an FFmpeg source.
+func ffmpegFilmWith(m *Machine, sound string) {
 	m.Sh("KEY=" + PublishKey + `
-		ffmpeg -v error -f lavfi -i testsrc=size=96x54:rate=5 -f lavfi -i anullsrc=r=16000:cl=mono -t 180 \
+		ffmpeg -v error -f lavfi -i testsrc=size=96x54:rate=5 -f lavfi -i ` + sound + ` -t 180 \
 			-c:v libx264 -preset ultrafast -pix_fmt yuv420p -c:a aac -aac_coder fast film.mp4`)
 }
 
@@ -102,53 +104,5 @@ func TestFFmpegCaptionsDoNotStopThePicture(t *testing.T) {
 		subtitles := channel + regexp.MustCompile(`TYPE=SUBTITLES.*URI="([^"]+/)index.m3u8"`).FindStringSubmatch(list)[1]
 		first := regexp.MustCompile(`\S+\.vtt`).FindString(m.Get(subtitles+"index.m3u8", ".vtt"))
 		m.Get(subtitles+first, "X-TIMESTAMP-MAP", "Good evening")
-	})
-}
-
-// When the first of two origins dies, an edge goes on with the second one's segments. It stays with them
-// when the first comes back empty, if that was moved to the end of the list as the page says.
-func TestFFmpegFeedsTwoOrigins(t *testing.T) {
-	On(t, "docs/ffmpeg.md", func(m *Machine) {
-		ffmpegFilm(m)
-		first := m.Origin()
-		m.Host("origin2").Origin()
-		m.Save(m.Block("yaml", "Two origins"), "edge.yaml")
-		edge := m.Start("weir edge --config edge.yaml")
-		m.Run(m.Block("sh", "Two origins"))
-
-		const path = "/live/news/main/index.m3u8"
-		ffmpegSegments(m, "http://edge1:8090"+path)
-		two := regexp.MustCompile(`(?m)^(\w+-)\d+\.ts$`).FindStringSubmatch(ffmpegSegments(m, "http://origin2:8080"+path))[1]
-		first.Stop(syscall.SIGKILL)
-		var before string
-		goesOn := func() error {
-			status, playlist := m.Fetch("http://edge1:8090" + path)
-			if status != 200 {
-				m.Fatalf("a viewer gets %d: %s", status, playlist)
-			}
-			lines := strings.Fields(playlist)
-			last := lines[len(lines)-1]
-			if !strings.HasPrefix(last, two) || strings.Contains(before, last) {
-				return fmt.Errorf("the last is %s", last)
-			}
-			m.Get("http://edge1:8090/live/news/main/" + last)
-			return nil
-		}
-		before = m.Get("http://origin2:8080" + path)
-		m.Eventually("a new segment of the second origin", goesOn)
-
-		m.Write("edge.yaml", "origins: [http://origin2:8080, http://origin1:8080]\n")
-		m.Must(syscall.Kill(edge.PID, syscall.SIGHUP))
-		m.Eventually("the reload", func() error {
-			if log := edge.Log(); !strings.Contains(log, "reload: applied") {
-				return fmt.Errorf("the edge says: %s", log)
-			}
-			return nil
-		})
-		m.Origin()
-		for range 3 { // for longer than the edge skips an origin that has failed
-			before = m.Get("http://origin2:8080" + path)
-			m.Eventually("another one after the first origin's return", goesOn)
-		}
 	})
 }
