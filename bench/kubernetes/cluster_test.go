@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"slices"
 	"strings"
@@ -82,18 +83,25 @@ func TestTheRenderedPodsServeViewers(t *testing.T) {
 		return err
 	})
 
-	// The preferred origin is replaced, and finds its channel on its volume before the encoder finds it.
+	// The preferred origin is replaced, and finds its channel on its volume before the encoder or its
+	// peer finds it. It catches up once its name resolves, which must not wait for it to be ready.
 	origin := c.of("weir-origin")[0]
 	origin.terminate(t)()
 	c.remove(origin)
 	viewers.goesOn(t)
 	origin = c.add(origin.workload, 0)[0]
-	origin.awaitReady(t)
+	eventually(t, "the new origin has started", func() error {
+		_, err := origin.probe(origin.container().StartupProbe)
+		return err
+	})
 	if out, err := origin.exec("weir", "channel", "list"); err != nil || !strings.Contains(out, "test") {
 		t.Errorf("the new origin has lost the channel: %s%v", out, err)
 	}
 	c.publish()
+	origin.awaitReady(t)
 	viewers.goesOn(t)
+	c.awaitOrigins(t)
+	c.checkMirrored(t, viewers.latest.Load().(string), strings.Fields(read(t, page.dir, "tv/keys/pull.key"))[1])
 	viewers.stop()
 
 	// All edges go at once. The totals and the revocations come back from the census's volume.
@@ -171,13 +179,28 @@ func (c *cluster) awaitMembers(t *testing.T) {
 // awaitOrigins waits until the encoder's channel is on both origins, as the operator's page shows them.
 func (c *cluster) awaitOrigins(t *testing.T) {
 	t.Helper()
-	eventually(t, "both origins have the channel", func() error {
+	eventually(t, "both origins have the channel, and are in sync", func() error {
 		text, err := c.of("weir-census")[0].admin(t, "/api/v1/origins")
-		if err == nil && strings.Count(text, `"channel": "test"`) != len(c.of("weir-origin")) {
+		if err == nil && (strings.Count(text, `"channel": "test"`) != 2 || strings.Count(text, `"in_sync"`) != 2) {
 			err = errors.New(text)
 		}
 		return err
 	})
+}
+
+// checkMirrored checks that both origins have the same bytes for a segment that a viewer has played.
+func (c *cluster) checkMirrored(t *testing.T, segment, pullKey string) {
+	t.Helper()
+	_, path, _ := strings.Cut(segment, "/live/")
+	var bodies []string
+	for _, p := range c.of("weir-origin") {
+		body, err := getWith(clientAt(nodeAddr), "http://"+p.at("http")+"/live/"+path, http.Header{"Weir-Pull-Key": {pullKey}})
+		check(t, err)
+		bodies = append(bodies, body)
+	}
+	if bodies[0] != bodies[1] {
+		t.Errorf("the origins have different bytes for %s", path)
+	}
 }
 
 // checkExec runs what the page has kubectl exec run.

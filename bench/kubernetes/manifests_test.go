@@ -72,6 +72,9 @@ func checkObjects(t *testing.T, all objects) {
 	for _, m := range each[*monitoring.ServiceMonitor](all) {
 		monitored(t, all, m)
 	}
+	if !named[*core.Service](t, all, "weir-origin").Spec.PublishNotReadyAddresses {
+		t.Error("an origin that catches up is not ready, so its peer would not find it")
+	}
 	if n := named[*apps.Deployment](t, all, "weir-edge").Spec.Strategy.RollingUpdate.MaxUnavailable; n.IntValue() != 0 {
 		t.Errorf("an update takes %s edges away before new ones are ready", n)
 	}
@@ -101,6 +104,9 @@ func checkWorkload(t *testing.T, all objects, w workload) {
 		if p != nil && w.port(p.HTTPGet.Port.StrVal, core.ProtocolTCP) == 0 {
 			t.Errorf("%s has no port %s for its probe", w.name, &p.HTTPGet.Port)
 		}
+	}
+	if p := c.StartupProbe; p != nil && p.HTTPGet.Path == "/-/ready" {
+		t.Errorf("%s is restarted if it needs long to get ready, as an origin does that copies a DVR", w.name)
 	}
 	var volumes, mounted []string
 	for _, v := range w.Spec.Volumes {

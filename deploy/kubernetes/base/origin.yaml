@@ -1,6 +1,7 @@
 # Two origins, each with a volume of its own. Encoders push to both, and edges ask
 # the second when the first fails. Both name each pod in their args: a Service
 # that balanced between origins would give each only a part of a stream.
+# components/pair has them publish the same.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -57,8 +58,8 @@ spec:
           resources:
             requests: {cpu: 500m, memory: 2Gi}
             limits: {memory: 2Gi}
-          startupProbe: # ten minutes to read a large volume
-            httpGet: {path: /-/ready, port: admin}
+          startupProbe: # ten minutes to read a large volume; catching up with a peer may take longer
+            httpGet: {path: /-/healthy, port: admin}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
@@ -106,6 +107,7 @@ spec:
           requests: {storage: 50Gi}
 ---
 # Gives each origin its name, weir-origin-0.weir-origin, as soon as it has an address.
+# Its peer needs that name before it is ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -8,6 +8,7 @@ resources:
   - ../base
 components:
   - ../components/encoder
+  - ../components/pair
   - ../components/load-balancer
   - ../components/network-policy
   #- ../components/https
@@ -23,5 +24,7 @@ secretGenerator:
     files: [keys/admin.token, keys/census.key, keys/cluster.key, keys/encoder.key, keys/pull.key]
   - name: weir-origin-keys
     files: [keys/ingest.keys, keys/pull.keys]
+  - name: weir-peer
+    files: [keys/peer.key]
   - name: weir-publishers
     files: [keys/publishers.keys]

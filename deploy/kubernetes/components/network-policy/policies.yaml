@@ -42,7 +42,7 @@ spec:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: weir, weir-gossip: member}
 ---
-# Edges pull. The encoder pushes, and so may pods of your own with the label weir-ingest: allowed.
+# Edges pull, and origins copy from each other. The encoder pushes, and so may pods of your own with the label weir-ingest: allowed.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -56,6 +56,10 @@ spec:
       from:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: weir, weir-gossip: member}
+    - ports: [{port: peer}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}
     - ports: [{port: ingest}]
       from:
         - podSelector:
