@@ -12,6 +12,7 @@ import (
 	"weir/origin/internal/advice"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/media"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/preamble"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
@@ -25,11 +26,11 @@ type switcher struct {
 	remoteAt time.Time
 	onAir    *splice // nil: none at this origin
 	since    time.Time
-	floor    *floor   // that the next splice has to begin above; nil: none
-	pinned   bool     // the operator has just chosen an encoder, which need not wait for its turn
-	sound    bool     // the channel has had sound
-	shown    []string // the encoders that metrics show
-	ladders  string   // what is to be said of encoders with different renditions; "": they are alike
+	floor    *pair.Floor // that the next splice has to begin above; nil: none
+	pinned   bool        // the operator has just chosen an encoder, which need not wait for its turn
+	sound    bool        // the channel has had sound
+	shown    []string    // the encoders that metrics show
+	ladders  string      // what is to be said of encoders with different renditions; "": they are alike
 }
 
 // A source is one encoder's push to this origin. A hidden channel takes it in, under the lock of the published one.
@@ -335,7 +336,8 @@ func (c *channel) preference() *failover.Rule {
 func (c *channel) choose(now time.Time) {
 	sw, pub := c.switcher, c.pub
 	all := sw.encoders(now)
-	if !c.role.mayHandOver(now) {
+	// A follower that catches up takes over only from an encoder that fails: it would lack the rest of the past.
+	if !c.role.mayHandOver(sw.onAir == nil || all[slices.Index(sw.sources, sw.onAir.from)].Health != failover.Healthy) {
 		all = all[:len(sw.sources)]
 	}
 	air := failover.Air{Last: pub.air.Encoder, Idle: now.Sub(pub.renditions.latest()), Over: pub.air.Over}

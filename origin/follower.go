@@ -128,10 +128,13 @@ func (c paired) Apply(u *pair.Update) error {
 		pub.setRanges()
 		pub.recordRanges()
 	}
-	if kept {
+	if kept && !u.Joining {
 		for _, r := range pub.renditions {
 			r.settled = r.behindLast()
 		}
+	}
+	if u.Skips {
+		ro.holeAt.Store(&now)
 	}
 	settles := u.Channel != nil || u.Multivariant != nil
 	for i := range u.Renditions {
@@ -149,10 +152,12 @@ func (c paired) Apply(u *pair.Update) error {
 		}
 		pub.renditions.rankUrgency(pub.renditions.facts())
 	}
-	ro.promised, ro.split, ro.watchedUntil = nil, false, time.Time{}
+	if ro.promised, ro.split, ro.outrun, ro.watchedUntil = nil, false, u.Outrun, (time.Time{}); u.Joining {
+		ro.watchedUntil = now.Add(joinWithin)
+	}
 	if ro.current = ro.current || u.Current; u.InStep {
 		ro.syncedAt = now
-		ro.behind.Store(false)
+		ro.behind.Store(ro.outrun)
 	}
 	if settles {
 		c.settle(now)
@@ -175,7 +180,7 @@ func (c *channel) applyChannel(x *pair.ChannelUpdate, now time.Time) {
 		pub.rule.first, pub.rule.part, pub.rule.block, pub.rule.epoch = x.First, x.Part, x.Block, x.Names
 	}
 	pub.lines.Opened, pub.lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
-	pub.expected = announced(x.Expected)
+	pub.expected, c.switcher.floor = announced(x.Expected), x.Floor
 	if x.Air != nil {
 		if c.role.current && x.Air.Failovers == pub.air.Failovers+1 {
 			pub.env.metrics.Failovers.WithLabelValues(pub.name).Inc()
@@ -260,6 +265,7 @@ func (r *rendition) position(number uint64) int {
 // rewind drops the segments from a number on: the leader has others.
 func (pub *publication) rewind(r *rendition, number uint64) {
 	pub.dropOpen(r)
+	r.voidUntil = max(r.voidUntil, r.behindLast())
 	i := r.position(number)
 	for _, s := range r.log[i:] {
 		if s.Upload != nil {
@@ -445,22 +451,6 @@ func (pub *publication) closeOpen(r *rendition, now time.Time) {
 	pub.recordRendition(r, 0, now)
 }
 
-// renewEpoch begins an epoch of this origin's own, unless it has done so since the other one last could publish.
-func (pub *publication) renewEpoch(now time.Time) {
-	if pub.borrowed && pub.rule != nil {
-		pub.borrowed, pub.rule.epoch = false, pub.env.newEpoch(now)
-		pub.recordChannel()
-	}
-}
-
-// uploadOf returns an upload of an init segment, whose only holder is the caller.
-func (pub *publication) uploadOf(raw []byte) *media.Upload {
-	u := &media.Upload{Buffer: pub.env.slab.NewBuffer(raw), Digest: media.NewDigest(pub.env.seed, raw)}
-	u.Probe = media.Inspect(u.Buffer)
-	pub.store.ChargeUpload(u)
-	return u
-}
-
 // Miss implements [pair.Channel].
 func (c paired) Miss(u *pair.Update) {
 	c.mu.Lock()
@@ -469,4 +459,34 @@ func (c paired) Miss(u *pair.Update) {
 		c.role.inStep = false
 		c.role.behind.Store(true)
 	}
+}
+
+// raiseFloor notes which numbers the former leader may have used, before this origin leads.
+func (c *channel) raiseFloor(now time.Time) {
+	ro, pub := c.role, c.pub
+	missed := ro.peerNext - min(ro.peerNext, pub.renditions.behindAll())
+	f := pair.Floor{Timeline: pub.lines.Latest.Number, Next: map[string]uint64{}}
+	if missed > 0 {
+		f.Timeline, f.NewWindow = max(f.Timeline, ro.peerTimeline), missed > maxMissed || ro.peerTimeline > f.Timeline
+	}
+	for _, r := range pub.renditions {
+		if missed > 0 {
+			f.Next[r.name] = ro.peerNext + 1 // it may have begun another segment since its report
+		}
+		if r.restored && !ro.current { // it may have led since this origin stopped
+			f.Next[r.name] = max(f.Next[r.name], r.next+r.skippedNumbers, r.numbers.Durable.Ceiling(now))
+		}
+		if f.Next[r.name] > r.behindLast()+maxMissed {
+			ro.holeAt.Store(&now)
+		}
+	}
+	if missed > 0 && pub.rule != nil {
+		pub.rule.first = max(pub.rule.first, ro.peerNext+1)
+	}
+	if missed > 0 || len(f.Next) > 0 {
+		c.switcher.floor = c.switcher.floor.Raised(f)
+		pub.recordChannel()
+	}
+	ro.outrun = (ro.outrun || missed > maxMissed) && pub.State() == StateLive
+	ro.behind.Store(ro.outrun)
 }

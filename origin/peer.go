@@ -170,10 +170,10 @@ func (o *Origin) asked(path string) (c *channel, list, past bool) {
 	return o.channel(name), strings.HasSuffix(file, ".m3u8"), strings.HasPrefix(file, playlist.SpanMark)
 }
 
-// lostPast reports whether the disk has failed within the channel's DVR, which then has gaps.
+// lostPast reports whether the channel's DVR has holes that the peer's may not have.
 func (o *Origin) lostPast(c *channel) bool {
-	at := o.diskFailed.Load()
-	return at != nil && time.Since(*at) < c.pub.config.DVR
+	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.config.DVR }
+	return within(o.diskFailed.Load()) || within(c.role.holeAt.Load())
 }
 
 // answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.
@@ -236,7 +236,7 @@ func (e end) Bury(name string, s *pair.Standing) {
 		return
 	}
 	state := parseState(s.State)
-	if reg.rememberGone(name, state, s.StateAt); state == StateEnded {
+	if reg.rememberGone(name, state, s.StateAt, s.Since); state == StateEnded {
 		reg.rememberEnded(name, s.StateAt)
 	} else {
 		reg.forgetEnded(name)
@@ -245,11 +245,11 @@ func (e end) Bury(name string, s *pair.Standing) {
 
 // rememberGone remembers what the operator last decided about a deleted channel, so that a peer which was away
 // does not bring it back. Beyond MaxChannels of them the oldest are forgotten. The caller holds reg.mu.
-func (reg *registry) rememberGone(name string, state State, at time.Time) {
+func (reg *registry) rememberGone(name string, state State, at, since time.Time) {
 	if reg.link == nil {
 		return
 	}
-	s := pair.Standing{Gone: true, StateAt: at}
+	s := pair.Standing{Gone: true, StateAt: at, Since: since}
 	if state != StateLive {
 		s.State = state.String()
 	}

@@ -415,3 +415,23 @@ func (pub *publication) inTime(r *rendition, u *media.Upload) *media.Upload {
 	}
 	return pub.remuxer.WithTimestampMap(u, pub.cues.Delay)
 }
+
+// fillSkipped lists a gap of that epoch for each number that may have been used, as far as possible up to a date.
+func (pub *publication) fillSkipped(r *rendition, epoch string, until, now time.Time) {
+	n := time.Duration(r.skippedNumbers)
+	if n == 0 {
+		return
+	}
+	own := pub.rule.epoch
+	pub.rule.epoch = epoch
+	r.gap(max(n*time.Millisecond, min(until.Sub(r.date), n*r.targetDuration())), now)
+	pub.rule.epoch = own
+	pub.env.metrics.Gaps.WithLabelValues(pub.name, sequence.GapRestart.String()).Add(float64(n))
+}
+
+// openTimeline notes that a segment of the source begins the channel's newest timeline.
+func (pub *publication) openTimeline(s *live.Segment, sp *splice) {
+	pub.lines.Latest = timeline.Line{Number: s.Timeline + sp.lines, At: s.Start, Timed: s.Timed, Date: s.Date.Add(sp.shift)}
+	pub.lines.Opened = true
+	pub.recordChannel()
+}

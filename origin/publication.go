@@ -445,3 +445,19 @@ func (pub *publication) expired(now time.Time, short bool) bool {
 	}
 	return now.Sub(pub.stateAt) > patience
 }
+
+// renewEpoch begins an epoch of this origin's own, unless it has done so since the other one last could publish.
+func (pub *publication) renewEpoch(now time.Time) {
+	if pub.borrowed && pub.rule != nil {
+		pub.borrowed, pub.rule.epoch = false, pub.env.newEpoch(now)
+		pub.recordChannel()
+	}
+}
+
+// uploadOf returns an upload of an init segment, whose only holder is the caller.
+func (pub *publication) uploadOf(raw []byte) *media.Upload {
+	u := &media.Upload{Buffer: pub.env.slab.NewBuffer(raw), Digest: media.NewDigest(pub.env.seed, raw)}
+	u.Probe = media.Inspect(u.Buffer)
+	pub.store.ChargeUpload(u)
+	return u
+}

@@ -145,6 +145,9 @@ func (r *rendition) recordedState(numbers recording.Reservation) recording.Rendi
 		Tracks: recordedTracks(r.tracks), Sets: r.parameterSets, Map: r.mapPath, Init: r.initName(), Rate: r.rate, Solo: r.independent,
 		Gaps: r.gapCount, Longest: r.longest, Gone: r.gone, Ended: r.ended,
 	}
+	if next := r.behindLast(); next < r.voidUntil {
+		s.Void = max(1, next)
+	}
 	s.Peak, s.Average = r.bw.Stated()
 	s.FramePeak, s.FrameAverage = r.iframeBandwidth.Stated()
 	if r.feed != nil {

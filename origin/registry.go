@@ -79,13 +79,15 @@ func (reg *registry) add(t target) (c *channel, begins bool, err error) {
 		return nil, false, err
 	}
 	recorded := reg.store != nil && !reg.lost[t.channel]
-	if c = reg.newChannel(t.channel, t.publisher, time.Now(), recorded); recorded {
-		c.pub.recorder = reg.store.Record(reg.recording(c.name, c.pub.epoch), c, nil)
-		c.pub.recordChannel()
-	}
-	if reg.link != nil {
+	if c = reg.newChannel(t.channel, t.publisher, time.Now(), recorded); reg.link != nil {
 		c.pub.stateAt = reg.gone[c.name].StateAt // what the operator decided before then is done with
 		c.pairUp(reg.link, time.Now())
+	}
+	if recorded {
+		c.mu.Lock() // the recorder calls the channel from now on
+		c.pub.recorder = reg.store.Record(reg.recording(c.name, c.pub.epoch), c, nil)
+		c.pub.recordChannel()
+		c.mu.Unlock()
 	}
 	reg.replaceChannels(func(m map[string]*channel) { m[t.channel] = c })
 	return c, true, nil
@@ -229,12 +231,12 @@ func (reg *registry) remove(c *channel) {
 	reg.mu.Lock()
 	if reg.channel(c.name) == c {
 		c.mu.Lock()
-		state, at := c.pub.State(), c.pub.stateAt
+		state, at, since := c.pub.State(), c.pub.stateAt, c.pub.since
 		c.mu.Unlock()
 		if state == StateEnded {
 			reg.rememberEnded(c.name, at)
 		}
-		reg.rememberGone(c.name, state, at)
+		reg.rememberGone(c.name, state, at, since)
 		reg.preambles.Forget(c.name)
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
 	}
@@ -263,7 +265,7 @@ func (reg *registry) reopen(name string, to State) bool {
 	}
 	reg.mu.Lock()
 	defer reg.mu.Unlock()
-	reg.rememberGone(name, to, after(reg.gone[name].StateAt, time.Now()))
+	reg.rememberGone(name, to, after(reg.gone[name].StateAt, time.Now()), reg.gone[name].Since)
 	return reg.forgetEnded(name)
 }
 

@@ -49,6 +49,7 @@ type rendition struct {
 	newest     *live.Version // which viewers may not see yet
 	revision   uint64        // counts the changes of its recorded state
 	settled    uint64        // below this number it keeps other segments than the other origin, since a split
+	voidUntil  uint64        // below this number the disk may have segments that were taken back
 	writer     *spool.Writer // of the open segment, while that comes from the other origin
 	hadSound   bool          // it has had an audio track, if it is a source's
 	language   string        // that its encoder's MPD gives, if it is spliced

@@ -224,6 +224,9 @@ func (re *restorer) rendition(r *rendition, s *recording.RenditionState) {
 	r.asks.told = pub.rule.target
 	r.newWindow = s.Gone || s.Ended
 	segments := log.Segments(s.Name)
+	if i := slices.IndexFunc(segments, func(x recording.RestoredSegment) bool { return x.Number >= s.Void }); s.Void > 0 && i >= 0 {
+		segments, r.voidUntil = segments[:i], segments[len(segments)-1].Number+1
+	}
 	from := r.windowStart(segments, s.From)
 	for i := range segments {
 		x := &segments[i]

@@ -16,21 +16,24 @@ import (
 	"weir/playlist"
 )
 
-// A role is a channel's part in a pair of origins. The channel's lock guards all but behind and audience. A nil role
+// A role is a channel's part in a pair of origins. The channel's lock guards all but what is atomic. A nil role
 // is that of a lone origin, which leads.
 type role struct {
 	link     *pair.Link
 	behind   atomic.Bool // the peer has shown more than this origin has
 	audience pair.Audience
+	holeAt   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
 
 	leading     bool
 	changed     time.Time // when leading last did
 	handsOverBy time.Time // when a handover that is under way counts as failed; zero: none is
-	took        bool      // see [pair.Standing] for this and the next
+	took        bool      // see [pair.Standing] for this and the next two
 	current     bool
-	alone       bool   // the peer is away
-	mismatch    string // how the peer's config of the channel differs; "": it does not
-	superseded  bool   // the channel is to be deleted at once
+	outrun      bool
+	alone       bool      // the peer is away
+	metAt       time.Time // when it last came back
+	mismatch    string    // how the peer's config of the channel differs; "": it does not
+	superseded  bool      // the channel is to be deleted at once
 
 	// Of a leader.
 	sending *session // nil: the follower gets nothing at present
@@ -63,14 +66,15 @@ func (ro *role) leads() bool { return ro == nil || ro.leading && ro.handsOverBy.
 // publishes is leads, but false for the moment after a pause in which the peer may have taken over.
 func (ro *role) publishes() bool { return ro == nil || ro.leads() && ro.link.Sure() }
 
-// mayHandOver reports whether the follower can take over.
-func (ro *role) mayHandOver(now time.Time) bool {
-	return ro != nil && ro.sending != nil && ro.sending.acked && ro.sending.opened.Before(now)
+// mayHandOver reports whether the follower can take over. urgent: also if it has not caught up.
+func (ro *role) mayHandOver(urgent bool) bool {
+	return ro != nil && ro.sending != nil && ro.sending.acked && (urgent || ro.sending.inStep)
 }
 
 // published notes that the leader has published something of its own.
 func (ro *role) published() {
 	if ro != nil {
+		ro.outrun = false
 		ro.behind.Store(false)
 	}
 }
@@ -102,7 +106,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	s := pair.Standing{
 		Leads: ro.leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.view.Withdrawn(),
 		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: c.audience(now),
-		StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: sw.local(now),
+		Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: sw.local(now),
 	}
 	if pub.State() != StateLive {
 		s.State = pub.State().String()
@@ -145,9 +149,20 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 		c.hearNothing(n, now)
 		return pair.Stay
 	}
-	ro.alone, c.switcher.remote, c.switcher.remoteAt = false, failover.Remote(peer.Encoders), n.Asked
+	if ro.alone {
+		ro.alone, ro.metAt = false, n.Asked
+	}
+	c.switcher.remote, c.switcher.remoteAt = failover.Remote(peer.Encoders, n.Asked.Sub(ro.metAt)), n.Asked
+	if n.Paused && !ro.leading && peer.Leads { // updates that were on their way are old
+		ro.session, ro.inStep = "", false
+		ro.behind.Store(true)
+	}
 	if !n.Asked.After(ro.changed) {
 		return pair.Stay
+	}
+	if s := ro.sending; s != nil && n.Asked.After(s.opened) && peer.Session != s.holding.Session {
+		ro.sending = nil // the peer has left it, which a session without changes would never learn
+		c.pub.gate.Touch()
 	}
 	own := c.standing(now)
 	own.Paused = n.Paused
@@ -168,7 +183,7 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	} else if peer.Leads {
 		ro.peerNext, ro.peerTimeline = peer.Next, peer.Timeline
 		if lags := peer.Lag > maxLag; (lags || ro.inStep) && n.Asked.After(ro.syncedAt) && !now.Before(ro.watchedUntil) {
-			ro.behind.Store(lags)
+			ro.behind.Store(lags || ro.outrun)
 		}
 	}
 	return verdict
@@ -196,24 +211,7 @@ func (c *channel) hearNothing(n pair.News, now time.Time) {
 func (c *channel) lead(why pair.Reason, now time.Time) {
 	ro, pub := c.role, c.pub
 	ro.listPromised(pub, now)
-	missed := ro.peerNext - min(ro.peerNext, pub.renditions.behindAll())
-	if missed > 0 {
-		f := &floor{timeline: pub.lines.Latest.Number, next: map[string]uint64{}, newWindow: missed > maxMissed || ro.peerTimeline > pub.lines.Latest.Number}
-		f.timeline = max(f.timeline, ro.peerTimeline)
-		for _, r := range pub.renditions {
-			f.next[r.name] = ro.peerNext + 1 // the leader may have begun another since its report
-		}
-		if pub.rule != nil {
-			pub.rule.first = max(pub.rule.first, ro.peerNext+1)
-		}
-		c.switcher.floor = f
-	}
-	for _, r := range pub.renditions {
-		if r.restored && !ro.current { // the peer may have led since this origin stopped
-			r.skipNumbers(r.numbers.Durable.Ceiling(now))
-		}
-	}
-	ro.behind.Store(missed > maxMissed && pub.State() == StateLive)
+	c.raiseFloor(now)
 	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
 	ro.session, ro.inStep, ro.peerNext, ro.split, ro.watchedUntil = "", false, 0, false, time.Time{}
 	pub.borrowed, pub.resumed = true, now
@@ -245,7 +243,7 @@ func (c *channel) yield(now time.Time) {
 		c.env.faults.Of("split", c.name).Info(c.log, "both origins led the channel: the other one goes on")
 	}
 	ro.leading, ro.took, ro.changed, ro.handsOverBy, ro.sending, ro.refused = false, false, now, time.Time{}, nil, ""
-	c.switcher.onAir, c.switcher.floor, pub.borrowed = nil, nil, true
+	c.switcher.onAir, pub.borrowed = nil, true
 	pub.gate.Open()
 	pub.gate.Touch() // the session ends
 }
@@ -258,7 +256,7 @@ func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now ti
 		pub.recordChannel()
 	}
 	state := parseState(peer.State)
-	if !peer.StateAt.After(pub.stateAt) || pub.State() == StateRemoved || state == StateRemoved && pub.since.After(peer.StateAt.Add(-skew)) {
+	if !peer.StateAt.After(pub.stateAt) || pub.State() == StateRemoved || state == StateRemoved && !pub.since.Equal(peer.Since) && pub.since.After(peer.StateAt.Add(-skew)) {
 		return // the last: a channel that had this name before was removed
 	}
 	if changed, _ := stateChange(state)(c, now); changed { // it fails only where the channel is closed or removed
@@ -361,14 +359,14 @@ func (c paired) Begin(h *pair.Holding) (pair.Session, error) {
 // spareFork lets the follower keep the segments that its viewers have seen during a split. Unless one encoder fed
 // both origins, it joins after a discontinuity, and above its own numbers and dates.
 func (s *session) spareFork() {
-	pub, f, continues := s.c.pub, &floor{next: map[string]uint64{}}, true
+	pub, f, continues := s.c.pub, pair.Floor{Next: map[string]uint64{}}, true
 	for name, h := range s.holding.Renditions {
-		f.timeline, f.next[name], f.date = max(f.timeline, h.Timeline), h.Behind(), sequence.Later(f.date, h.Ends)
+		f.Timeline, f.Next[name], f.Date = max(f.Timeline, h.Timeline), h.Behind(), sequence.Later(f.Date, h.Ends)
 	}
-	if f.timeline > pub.lines.Latest.Number {
-		return // discontinuity numbers cannot go back
+	if f.Timeline > pub.lines.Latest.Number+maxMissed {
+		return // its viewers would wait too long for a higher discontinuity number
 	}
-	lags := f.timeline == pub.lines.Latest.Number
+	lags := f.Timeline >= pub.lines.Latest.Number
 	for _, r := range pub.renditions {
 		h := s.holding.Renditions[r.name]
 		continues = s.cursor(r).Keep(r.whole(), &h) && continues
@@ -377,9 +375,9 @@ func (s *session) spareFork() {
 	if continues {
 		return
 	}
-	above := f.timeline
+	above := f.Timeline
 	if lags {
-		s.c.switcher.floor, above = f, pub.lines.Latest.Number
+		s.c.switcher.floor, above = s.c.switcher.floor.Raised(f), max(f.Timeline, pub.lines.Latest.Number)
 	}
 	for _, r := range pub.renditions {
 		if h := s.holding.Renditions[r.name]; h.Next > 0 {
@@ -425,9 +423,9 @@ func (s *session) collect() (*pair.Update, error) {
 		return nil, pair.ErrFollows
 	}
 	s.serial = pub.gate.Send()
-	u := &pair.Update{Current: true}
+	u := &pair.Update{Current: true, Outrun: c.role.outrun}
 	if s.state != pub.revision+1 {
-		s.state, u.Channel = pub.revision+1, &pair.ChannelUpdate{ChannelState: pub.channelState(), Names: pub.epoch, AirFor: now.Sub(c.switcher.since)}
+		s.state, u.Channel = pub.revision+1, &pair.ChannelUpdate{ChannelState: pub.channelState(), Names: pub.epoch, Floor: c.switcher.floor, AirFor: now.Sub(c.switcher.since)}
 		if u.Channel.Preambles = nil; pub.rule != nil {
 			u.Channel.Names, u.Channel.Block = pub.rule.epoch, pub.rule.block
 		}
@@ -441,11 +439,9 @@ func (s *session) collect() (*pair.Update, error) {
 	in := pair.Reading{Update: u, Budget: min(s.holding.Batch, pair.MaxBytes) / int64(max(1, len(pub.renditions))), Load: s.load, Now: now}
 	for _, r := range pub.renditions {
 		cur := s.cursor(r)
-		if handsOver {
-			cur.Hurry(r.whole())
-		}
+		u.Skips = handsOver && cur.Hurry(r.whole()) || u.Skips
 		x, more := cur.Advance(r.whole(), in)
-		if x == nil {
+		if u.Joining = u.Joining || cur.Joining(); x == nil {
 			continue
 		}
 		if x.Name = r.name; cur.state != r.revision+1 || len(x.Segments) > 0 {

@@ -10,6 +10,7 @@ import (
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
@@ -21,7 +22,8 @@ import (
 type splice struct {
 	from   *source
 	begun  bool
-	begins time.Time     // the source's date from which segments are taken; zero: from where each rendition ends
+	first  *live.Segment // of the source, with which all renditions begin; nil: each goes on where it ends
+	begins time.Time     // the channel's date of that
 	lines  uint64        // added to the source's timelines; it may wrap around
 	line   uint64        // the source's newest timeline so far
 	shift  time.Duration // added to its dates on that one
@@ -29,26 +31,22 @@ type splice struct {
 	tracks []*track
 	ranges []daterange.Range // of the source, as they were passed on
 
-	until    time.Time // the source's date after which no segment is begun; zero: there is no end in sight
+	until    time.Time // the channel's date after which no segment is begun; zero: there is no end in sight
 	deadline time.Time // for the segments before it
 }
 
 // A track connects a rendition of the source to one of the channel.
 type track struct {
-	from, to  *rendition
-	next      uint64 // the source's number of the next segment; 0: not found yet
-	shift     time.Duration
-	begun     time.Time   // the source's date of the last segment that was begun
+	from, to *rendition
+	next     uint64 // the source's number of the next segment; 0: not found yet
+	shift    time.Duration
+	// A rendition that was cut off or sent in a burst may have other dates than the rest for the same media times, and
+	// lag a timeline behind. Until it changes timelines it is aligned by its media times.
+	adrift    bool
+	line      uint64      // the source's timeline of its last segment
+	begun     time.Time   // the channel's date of the last segment that was begun
 	owns      bool        // the open segment of to is from's
 	inherited []live.Part // parts of it that were listed before the splice began
-}
-
-// A floor is what the other origin may have published beyond this one.
-type floor struct {
-	timeline  uint64
-	next      map[string]uint64 // by rendition
-	date      time.Time
-	newWindow bool // too much is missing for gaps
 }
 
 const (
@@ -71,7 +69,10 @@ func (c *channel) flow(now time.Time) {
 		if sp.begun = c.begin(sp, now); !sp.begun {
 			return
 		}
-		sw.floor = nil
+		// Each discontinuity counts one, and gaps that carry them would stop hls.js: it takes one splice for each.
+		if sw.floor != nil && sw.floor.Timeline < pub.lines.Latest.Number {
+			sw.floor = nil
+		}
 	}
 	in := sp.from.in.pub
 	pub.followRule(in)
@@ -97,17 +98,6 @@ func (c *channel) flow(now time.Time) {
 	}
 }
 
-// followRule takes over what the source says of all renditions.
-func (pub *publication) followRule(in *publication) {
-	if pub.rule.part == 0 && in.rule.part > 0 {
-		pub.enableParts(in.rule.part, time.Now())
-	}
-	if in.expected != nil && in.expected != pub.expected {
-		pub.expected = in.expected
-		pub.recordChannel()
-	}
-}
-
 // begin decides where the source continues the channel. It reports false if the source has nothing new yet.
 func (c *channel) begin(sp *splice, now time.Time) bool {
 	pub, in := c.pub, sp.from.in.pub
@@ -126,7 +116,7 @@ func (c *channel) begin(sp *splice, now time.Time) bool {
 	pub.renewEpoch(now)
 	sp.line = first.Timeline
 	if pub.lines.Opened || c.switcher.floor != nil {
-		sp.cut(pub, cmp.Or(c.switcher.floor, &floor{}), first, began, now)
+		sp.cut(pub, cmp.Or(c.switcher.floor, &pair.Floor{}), first, began, now)
 	}
 	pub.openTimeline(first, sp)
 	return true
@@ -201,7 +191,7 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 }
 
 // cut ends the channel's timeline, so that all renditions begin the next one with the source's segment first.
-func (sp *splice) cut(pub *publication, f *floor, first *live.Segment, began, now time.Time) {
+func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, began, now time.Time) {
 	elapsed := began.Sub(pub.renditions.latest().Add(pub.air.Ahead))
 	var ends time.Time
 	var next uint64
@@ -215,8 +205,8 @@ func (sp *splice) cut(pub *publication, f *floor, first *live.Segment, began, no
 		if r.placed && !r.gone && next-r.next <= maxOutOfStep {
 			r.skippedNumbers = max(r.skippedNumbers, next-r.next)
 		}
-		r.newWindow = r.newWindow || f.newWindow
-		r.skipNumbers(max(r.next+r.skippedNumbers, f.next[r.name]))
+		r.newWindow = r.newWindow || f.NewWindow
+		r.skipNumbers(max(r.next+r.skippedNumbers, f.Next[r.name]))
 	}
 	// The encoder's clock, or this origin's, may differ by minutes from the one that dated the channel so far.
 	date := ends.Add(max(0, elapsed))
@@ -225,23 +215,18 @@ func (sp *splice) cut(pub *publication, f *floor, first *live.Segment, began, no
 	} else if off := first.Date.Sub(date); off.Abs() > clocksAgree {
 		pub.env.faults.Of("clocks", pub.name).Warn(sp.from.in.log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
 	}
-	if f.date.After(date) && f.date.Sub(date) < clocksAgree {
-		date = f.date
+	if f.Date.After(date) && f.Date.Sub(date) < clocksAgree {
+		date = f.Date
 	}
-	sp.begins, sp.shift = first.Date, date.Sub(first.Date)
-	sp.lines = max(pub.lines.Latest.Number, f.timeline) + 1 - first.Timeline
+	sp.first, sp.begins, sp.shift = first, date, date.Sub(first.Date)
+	if sp.lines = pub.lines.Latest.Number + 1 - first.Timeline; f.NewWindow {
+		sp.lines = max(pub.lines.Latest.Number, f.Timeline) + 1 - first.Timeline
+	}
 	pub.air.Ahead = max(0, -elapsed)
-	if f.next == nil { // else the origins agree on numbers after a split
+	if f.Next == nil { // else the origins agree on numbers after a split
 		pub.air.Failovers++
 		pub.env.metrics.Failovers.WithLabelValues(pub.name).Inc()
 	}
-}
-
-// openTimeline notes that a segment of the source begins the channel's newest timeline.
-func (pub *publication) openTimeline(s *live.Segment, sp *splice) {
-	pub.lines.Latest = timeline.Line{Number: s.Timeline + sp.lines, At: s.Start, Timed: s.Timed, Date: s.Date.Add(sp.shift)}
-	pub.lines.Opened = true
-	pub.recordChannel()
 }
 
 // route connects each rendition of the source to the channel's of the same name. With substitutes, a rendition
@@ -258,7 +243,7 @@ func (sp *splice) route(pub *publication, substitutes bool) {
 		}
 		if to != nil && !routed(to) {
 			to.path = from.path // by it the encoder's multivariant playlist describes the rendition
-			sp.tracks = append(sp.tracks, &track{from: from, to: to, shift: sp.shift})
+			sp.connect(from, to)
 		}
 	}
 	if !substitutes {
@@ -270,9 +255,32 @@ func (sp *splice) route(pub *publication, substitutes bool) {
 			continue
 		}
 		if from := in.renditions.mostLike(to); from != nil {
-			sp.tracks = append(sp.tracks, &track{from: from, to: to, shift: sp.shift})
+			sp.connect(from, to)
 		}
 	}
+}
+
+// connect adds a track.
+func (sp *splice) connect(from, to *rendition) {
+	t := &track{from: from, to: to, shift: sp.shift}
+	sp.tracks = append(sp.tracks, t)
+	if len(from.log) == 0 || sp.first == nil || !sp.first.Timed || sp.line != sp.first.Timeline {
+		return
+	}
+	s, target := from.log[len(from.log)-1], from.targetDuration()
+	apart := media.TimeDifference(s.Start, sp.first.Start, from.format.Wraps())
+	off := s.Date.Sub(sp.first.Date) - apart
+	if s.Timed && apart.Abs() < 3*target && from.last.After(sp.first.Listed.Add(-target/2)) && (off.Abs() > target/2 || s.Timeline != sp.line) {
+		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
+	}
+}
+
+// timeline returns the channel's timeline for a segment of a track.
+func (sp *splice) timeline(t *track, s *live.Segment) uint64 {
+	if t.adrift && s.Timeline <= max(t.line, sp.first.Timeline) {
+		return sp.first.Timeline + sp.lines
+	}
+	return s.Timeline + sp.lines
 }
 
 // finishes reports whether the splice can end now. If its end is planned, all renditions first complete the segment
@@ -289,22 +297,22 @@ func (sp *splice) finishes(planned bool, now time.Time) bool {
 		sp.deadline = now.Add(sp.from.in.pub.rule.targetDuration() * 3 / 2)
 	}
 	return now.After(sp.deadline) || !slices.ContainsFunc(sp.tracks, func(t *track) bool {
-		return t.owns || !t.from.gone && t.from.format != media.WebVTT && !t.to.date.Add(-t.shift).After(sp.until)
+		return t.owns || !t.from.gone && t.from.format != media.WebVTT && !t.to.date.After(sp.until)
 	})
 }
 
 // peek returns the source's next segment, and its parts so far; nil: it has none yet.
 func (sp *splice) peek(t *track) (s *live.Segment, parts []live.Part, complete bool) {
 	wanted := func(s *live.Segment, lasts time.Duration) bool {
-		switch {
+		switch line := sp.timeline(t, s); {
 		case t.next > 0:
 			return s.Number >= t.next
-		case t.to.placed && s.Timeline+sp.lines < t.to.timeline:
+		case t.to.placed && line < t.to.timeline, t.adrift && s.Timeline < t.line:
 			return false
-		case t.to.placed && s.Timeline+sp.lines == t.to.timeline: // media times must not go back
+		case t.to.placed && line == t.to.timeline: // media times must not go back
 			return s.Date.Add(t.shift + min(lasts/4, media.Continuity)).After(t.to.date)
 		}
-		return s.Date.Add(lasts/2).After(sp.begins) && (sp.begins.IsZero() || s.Timeline+sp.lines > t.to.timeline)
+		return sp.first == nil || s.Date.Add(t.shift+lasts/2).After(sp.begins)
 	}
 	log := t.from.log
 	i := len(log)
@@ -328,7 +336,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	defer r.endBatch()
 	for {
 		s, parts, complete := sp.peek(t)
-		if s == nil || !t.owns && !sp.until.IsZero() && s.Date.After(sp.until) {
+		if s == nil || !t.owns && !sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) {
 			break
 		}
 		if !fits && len(parts) > 0 {
@@ -389,15 +397,19 @@ func listedUnder(name string, parts []live.Part) []live.Part {
 // makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the
 // segment's. It reports false while numbers have to be reserved.
 func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.Time) bool {
-	r, line := t.to, s.Timeline+sp.lines
-	if s.Timeline > sp.line {
+	r, line := t.to, sp.timeline(t, s)
+	if line > pub.lines.Latest.Number {
 		if sp.line = s.Timeline; sp.shift > 0 { // the encoder has restarted, perhaps with its clock set right
 			sp.shift = max(0, r.date.Sub(s.Date))
 		}
 		pub.openTimeline(s, sp)
 	}
-	if s.Timeline == sp.line {
-		t.shift = sp.shift
+	switch {
+	case t.adrift && line == r.timeline && s.Timeline != t.line:
+		t.line, t.shift = s.Timeline, r.date.Sub(s.Date)
+	case t.adrift && line == sp.first.Timeline+sp.lines:
+	case s.Timeline == sp.line:
+		t.adrift, t.shift = false, sp.shift
 	}
 	date, target := s.Date.Add(t.shift), r.targetDuration()
 	lost, missed := date.Sub(r.date), line-r.timeline
@@ -428,19 +440,6 @@ func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.
 	return true
 }
 
-// fillSkipped lists a gap of that epoch for each number that may have been used, as far as possible up to a date.
-func (pub *publication) fillSkipped(r *rendition, epoch string, until, now time.Time) {
-	n := time.Duration(r.skippedNumbers)
-	if n == 0 {
-		return
-	}
-	own := pub.rule.epoch
-	pub.rule.epoch = epoch
-	r.gap(max(n*time.Millisecond, min(until.Sub(r.date), n*r.targetDuration())), now)
-	pub.rule.epoch = own
-	pub.env.metrics.Gaps.WithLabelValues(pub.name, sequence.GapRestart.String()).Add(float64(n))
-}
-
 // copySegment publishes a segment of the source, or the parts that it has so far.
 func (sp *splice) copySegment(pub *publication, t *track, s *live.Segment, parts []live.Part, complete bool, now time.Time) {
 	r, from := t.to, t.from
@@ -459,7 +458,7 @@ func (sp *splice) copySegment(pub *publication, t *track, s *live.Segment, parts
 		seg.Init = r.initFor(init, pub.store.Retain)
 		pub.store.Release(init)
 	}
-	t.next, t.begun, t.owns = s.Number, s.Date, !complete
+	t.next, t.begun, t.owns = s.Number, r.date, !complete
 	if !complete {
 		pub.setOpen(r, seg, pub.rule.epoch, now)
 		return

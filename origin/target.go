@@ -245,3 +245,14 @@ func canMerge(before, s *sequence.Step) bool {
 	}
 	return media.TimeDifference(s.Upload.Start, before.Upload.Start+before.Duration, s.Upload.Format.Wraps()).Abs() <= media.Continuity
 }
+
+// followRule takes over what the source says of all renditions.
+func (pub *publication) followRule(in *publication) {
+	if pub.rule.part == 0 && in.rule.part > 0 {
+		pub.enableParts(in.rule.part, time.Now())
+	}
+	if in.expected != nil && in.expected != pub.expected {
+		pub.expected = in.expected
+		pub.recordChannel()
+	}
+}

@@ -85,7 +85,7 @@ type RangeState struct {
 
 // State returns what is to be on disk.
 func (s *Set) State() State {
-	x := State{Spent: s.spent.hashes, Next: s.spent.next}
+	x := State{Spent: slices.Clone(s.spent.hashes), Next: s.spent.next}
 	for i := range s.list {
 		d := &s.list[i]
 		x.List = append(x.List, RangeState{d.DateRange, d.shift, d.pushed, d.told, d.left})

@@ -45,10 +45,13 @@ type Encoder struct {
 // never is the Idle of an encoder that has delivered nothing.
 const never = 100 * 365 * 24 * time.Hour
 
-// Remote marks the encoders that the other origin reports, and returns them.
-func Remote(list []Encoder) []Encoder {
+// Remote marks the encoders that the other origin reports, and returns them. They count as healthy for no
+// longer than that origin has been reached.
+func Remote(list []Encoder, reached time.Duration) []Encoder {
 	for i := range list {
-		list[i].Remote = true
+		if list[i].Remote = true; list[i].Health != Stalled {
+			list[i].For = min(list[i].For, reached)
+		}
 	}
 	return list
 }

@@ -41,6 +41,7 @@ type report struct {
 	Clock    time.Time           `json:"clock"`
 	Disk     recording.State     `json:"disk"`
 	Full     bool                `json:"full,omitempty"` // it cannot create channels
+	Deaf     bool                `json:"deaf,omitempty"` // it is asked, and gets no answers
 	Channels map[string]Standing `json:"channels"`
 	Shared   map[string]string   `json:"shared,omitempty"` // digests by name
 }
@@ -174,6 +175,14 @@ func (l *Link) send(ctx context.Context, name string, c Channel, depose bool) (e
 
 func (l *Link) sendUpdate(ctx context.Context, name string, u *Update) error {
 	defer u.Close()
+	if u.loads() { // or all channels would have a batch in memory, and uploads would find no room
+		select {
+		case l.loading <- struct{}{}:
+			defer func() { u.Close(); <-l.loading }()
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 	body, size, err := u.encode(ctx)
 	if err != nil {
 		return err

@@ -32,6 +32,12 @@ func NewCursor(l Log, h *RenditionHolding, depth time.Duration) *Cursor {
 	c := &Cursor{next: h.Next}
 	if number, ok := l.diverges(h); ok {
 		c.next, c.rewind = number, &number
+		if len(h.Segments) > 0 && number <= h.Segments[0].Number && l.Settled == 0 {
+			// They parted long ago. A missing number makes a discontinuity in playlists over the past.
+			c.rewind = new(number - 1)
+		}
+	} else if l.skipped(h) > maxReplaced && l.lacks(h.Next-1) {
+		c.next = l.firstMedia(h.Next) // the leader's gaps are dated like the follower's media
 	}
 	c.next = max(c.next, l.since(depth))
 	return c
@@ -53,11 +59,17 @@ func (c *Cursor) Join(timeline uint64, h *RenditionHolding) {
 	c.joins, c.line, c.next, c.ends, c.rewind = true, timeline, h.Behind(), h.Ends, nil
 }
 
-// Hurry skips the segments that only the leader's disk has: the follower has to take over.
-func (c *Cursor) Hurry(l Log) {
-	if c.joins = false; len(l.Memory) > 0 && c.version == nil {
+// Joining reports whether the rendition is still held back by Join.
+func (c *Cursor) Joining() bool { return c.joins }
+
+// Hurry skips the segments that only the leader's disk has, because the follower has to take over. It reports
+// whether there were any.
+func (c *Cursor) Hurry(l Log) (skips bool) {
+	c.joins = false
+	if _, skips = l.Index.From(c.next); skips && len(l.Memory) > 0 {
 		c.next = max(c.next, l.Memory[0].Number)
 	}
+	return skips
 }
 
 // A Reading is what [Cursor.Advance] needs besides the log.

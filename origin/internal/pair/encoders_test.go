@@ -214,3 +214,30 @@ func TestABackupThatCatchesUpRepeatsNothing(t *testing.T) {
 		})
 	}
 }
+
+// The renditions of a backup have come apart: one was dated ahead by a burst. After the failover both go on at once,
+// under the same numbers and dates.
+func TestABackupWhoseRenditionsHaveOtherDatesTakesOverInStep(t *testing.T) {
+	for _, ahead := range []string{"hi", "lo"} {
+		alone(t, origin.Channel{}, func(w *world) {
+			a := ts.push(w, "c@a", 0, w.a)
+			time.Sleep(2700 * time.Millisecond)
+			for _, name := range ts.renditions {
+				o := bench.FeedOptions{TS: true, Start: time.Hour, Rungs: []bench.Rung{{Path: name, Source: name}}, Date: time.Now().Add(-20 * time.Second)}
+				if name == ahead {
+					o.Date = time.Now()
+				}
+				w.whole("c@b", o, w.a)
+			}
+			time.Sleep(15 * time.Second)
+			viewers := ts.watch(w, w.a)
+			a.stop()
+			time.Sleep(15*time.Second + 123*time.Millisecond)
+			viewers.saw(1, 0, target+target/2+polled)
+			hi, lo := w.a.stream().Renditions[0], w.a.stream().Renditions[1]
+			if hi.Last != lo.Last || !hi.Ends.Equal(lo.Ends) {
+				t.Errorf("%+v and %+v", hi, lo)
+			}
+		})
+	}
+}

@@ -101,10 +101,49 @@ func (l Log) differs(h Held) bool {
 	return len(l.Memory) == 0 && h.Number >= l.Live.Next || len(l.Memory) > 0 && h.Number >= l.Memory[0].Number
 }
 
+// maxReplaced is how many of a follower's segments may give way to the leader's gaps.
+const maxReplaced = 3
+
+// lacks reports whether the leader has gone past a number without media for it.
+func (l Log) lacks(number uint64) bool {
+	if s := l.inMemory(number); s != nil {
+		return s.Upload == nil
+	}
+	s, ok := l.Index.Find(number)
+	return number < l.Live.Next && (!ok || s.Gap)
+}
+
+// skipped returns how many of the follower's segments with media the leader lacks. It skips their numbers if it
+// starts alone, and the follower is then the only one that has them.
+func (l Log) skipped(h *RenditionHolding) (n int) {
+	for _, s := range h.Segments {
+		if s.Size > 0 && l.lacks(s.Number) {
+			n++
+		}
+	}
+	return n
+}
+
+// firstMedia returns the number of the first segment with media at or above a number.
+func (l Log) firstMedia(number uint64) uint64 {
+	for s, ok := l.Index.From(number); ok; s, ok = l.Index.From(s.Number + 1) {
+		if !s.Gap {
+			return s.Number
+		}
+	}
+	for _, s := range l.Memory[l.position(number):] {
+		if s.Upload != nil {
+			return s.Number
+		}
+	}
+	return number
+}
+
 // diverges returns the first number at which the follower differs from the leader; ok is false if it only lags.
 func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
+	spared := l.skipped(h) > maxReplaced
 	for i, s := range h.Segments {
-		if s.Number < l.Settled || !l.differs(s) {
+		if s.Number < l.Settled || !l.differs(s) || spared && l.lacks(s.Number) {
 			continue
 		}
 		if w := l.Live.Window; i == 0 && len(w) > 0 { // nothing shows where they parted: the window is replaced

@@ -33,9 +33,11 @@ const (
 	awayAfter = time.Second // without an answer
 	// pauseAfter is how long a process must not have run to fear that its peer took it for away.
 	pauseAfter = 700 * time.Millisecond
+	// deafAfter is longer than a request that was lost in a split takes to fail: both origins are never deaf at once.
+	deafAfter  = 2 * awayAfter
 	pulseEvery = 100 * time.Millisecond
 	kickPause  = 5 * time.Millisecond // so that many channels share a report
-	maxPast    = 2                    // updates with the past that are read at once
+	maxPast    = 2                    // updates with the past that are under way at once
 )
 
 // An Origin is the origin at this end of a [Link].
@@ -122,17 +124,18 @@ type Options struct {
 
 // A Link connects an origin with its peer.
 type Link struct {
-	opts   Options
-	id     string // of this process
-	faults faultlog.Log
-	kick   chan struct{}
-	pulse  atomic.Pointer[time.Time] // when the process was last seen running
-	heard  atomic.Pointer[hearing]
-	called atomic.Pointer[time.Time] // when the peer last asked for a report
-	slots  chan struct{}             // of viewers' requests that are forwarded
-	shares []*share
-	tasks  sync.WaitGroup
-	warned []string // the kinds of warning that are logged and still hold; of Run alone
+	opts    Options
+	id      string // of this process
+	faults  faultlog.Log
+	kick    chan struct{}
+	pulse   atomic.Pointer[time.Time] // when the process was last seen running
+	heard   atomic.Pointer[hearing]
+	calls   atomic.Pointer[calls]
+	loading chan struct{} // slots for updates that are read from the disk
+	slots   chan struct{} // of viewers' requests that are forwarded
+	shares  []*share
+	tasks   sync.WaitGroup
+	warned  []string // the kinds of warning that are logged and still hold; of Run alone
 
 	mu      sync.Mutex // guards what follows
 	sending map[Channel]bool
@@ -152,11 +155,26 @@ type hearing struct {
 	past    chan struct{} // slots for updates that bring the past; those of a lost contact may hang for long
 }
 
+// calls is when the peer has asked for reports without a break.
+type calls struct{ first, last time.Time }
+
+// noteCall notes that the peer asks, and reports whether it has for a while without ever answering.
+func (l *Link) noteCall(now time.Time) (deaf bool) {
+	c := calls{l.calls.Load().first, now}
+	if now.Sub(l.calls.Load().last) > awayAfter {
+		c.first = now
+	}
+	l.calls.Store(&c)
+	h := l.heard.Load()
+	return h.known && h.report == nil && now.Sub(c.first) > deafAfter && now.Sub(l.Status().Since) > deafAfter
+}
+
 // New returns a Link. It starts nothing.
 func New(o Options) *Link {
-	l := &Link{opts: o, id: rand.Text(), kick: make(chan struct{}, 1), slots: make(chan struct{}, maxForwarded), sending: map[Channel]bool{}}
+	l := &Link{opts: o, id: rand.Text(), kick: make(chan struct{}, 1), slots: make(chan struct{}, maxForwarded), loading: make(chan struct{}, maxPast), sending: map[Channel]bool{}}
 	l.status = Status{State: Starting, Since: time.Now()}
 	l.pulse.Store(new(time.Now()))
+	l.calls.Store(&calls{})
 	l.heard.Store(&hearing{later: make(chan struct{})})
 	for _, s := range o.Shared {
 		l.shares = append(l.shares, &share{Shared: s})
@@ -321,10 +339,11 @@ func (l *Link) changeContact(ctx context.Context, was, h *hearing) {
 func (l *Link) tellChannels(h *hearing, asked time.Time, paused bool) {
 	news := News{Asked: asked, Paused: paused, Skew: h.skew}
 	if h.report != nil {
-		news.Arbiter = l.id < h.report.ID
+		news.Arbiter = l.id < h.report.ID || h.report.Deaf
 		l.adoptChannels(h.report, news.Arbiter)
-	} else if at := l.called.Load(); at != nil {
-		news.Calls = time.Since(*at) < awayAfter && at.After(l.Status().Since)
+	} else {
+		last := l.calls.Load().last
+		news.Calls = time.Since(last) < awayAfter && last.After(l.Status().Since)
 	}
 	for name, c := range l.opts.Origin.Channels() {
 		n := news

@@ -50,7 +50,6 @@ func (l *Link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 // answer returns what goes to the peer as JSON; nil: nothing.
 func (l *Link) answer(ctx context.Context, req *web.Request) (any, error) {
 	if req.Path == reportPath {
-		l.called.Store(new(time.Now()))
 		return l.report(), nil
 	}
 	if req.Method != http.MethodPost || req.Body == nil {
@@ -92,7 +91,7 @@ func decode(body io.Reader, v any) error {
 
 func (l *Link) report() *report {
 	o, now := l.opts.Origin, time.Now()
-	r := &report{ID: l.id, Clock: now, Disk: o.Disk(), Full: o.Full(), Channels: map[string]Standing{}, Shared: map[string]string{}}
+	r := &report{ID: l.id, Clock: now, Disk: o.Disk(), Full: o.Full(), Deaf: l.noteCall(now), Channels: map[string]Standing{}, Shared: map[string]string{}}
 	for name, s := range o.Gone() {
 		r.Channels[name] = s
 	}

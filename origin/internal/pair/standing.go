@@ -15,6 +15,7 @@ type Standing struct {
 	Paused    bool `json:"-"`                    // its process did not run for so long that the peer may have taken over
 	Publishes bool `json:"publishes,omitempty"`  // it has an encoder on air that delivers
 	Current   bool `json:"current,omitempty"`    // it has led or has been in sync since its process started
+	Outrun    bool `json:"outrun,omitempty"`     // it leads or follows with less than viewers have seen
 	Withdrawn bool `json:"withdrawn,omitempty"`
 	Gone      bool `json:"gone,omitempty"` // it has deleted the channel, and remembers only State and StateAt
 
@@ -22,6 +23,8 @@ type Standing struct {
 	Timeline uint64 `json:"timeline,omitempty"` // the newest discontinuity sequence number
 	Audience uint64 `json:"audience,omitempty"` // requests for live playlists lately
 
+	Session string        `json:"session,omitempty"` // of a follower: that it takes updates in
+	Since   time.Time     `json:"since,omitzero"`    // when the channel began, which tells it from others of its name
 	Lag     time.Duration `json:"lag,omitempty"`     // of a leader: the age of the oldest change that the follower lacks
 	Refused string        `json:"refused,omitempty"` // of a leader: why the follower takes no updates
 
@@ -50,7 +53,7 @@ const (
 // been requested after this origin last changed its role, so that the two never act on each other's past.
 //
 // Where both could come to different results, only the arbiter decides. That is the origin whose process drew
-// the lower ID.
+// the lower ID, or the one that hears the other if the link works one way.
 func Decide(own, peer *Standing, arbiter bool) Verdict {
 	peerLeads := peer.Leads && !peer.HandsOver
 	switch {

@@ -33,8 +33,6 @@ type Status struct {
 const (
 	// maxSkew is by how much the clocks of the origins may differ without a warning.
 	maxSkew = 5 * time.Second
-	// unheardAfter is for how long the peer may not ask for a report without a warning.
-	unheardAfter = 10 * time.Second
 	// maxWarnings bounds the list: a wrong default gives one for each channel.
 	maxWarnings = 20
 )
@@ -80,13 +78,13 @@ func (l *Link) compare(r *report) (behind, warnings []string, waits bool) {
 		if c != nil {
 			warnings = append(warnings, c.Warnings()...)
 		}
-		if s.Gone || s.Next == 0 || c != nil && !c.Behind() || c == nil && s.Withdrawn && l.hasDeleted(name) {
+		if s.Gone || s.Next == 0 || s.Outrun || c != nil && !c.Behind() || c == nil && s.Withdrawn && l.hasDeleted(name) {
 			continue
 		}
 		if behind = append(behind, name); s.Refused != "" {
 			warnings = append(warnings, "this origin does not copy a channel, and passes its viewers to the other: "+s.Refused)
 		}
-		waits = waits || s.Refused == ""
+		waits = waits || s.Refused == "" && !r.Deaf
 	}
 	slices.Sort(behind)
 	slices.Sort(warnings)
@@ -123,7 +121,7 @@ func (l *Link) machineWarnings(h *hearing) (list []string) {
 	if h.skew.Abs() > maxSkew {
 		warn("clock", fmt.Sprintf("the other origin's clock differs from this one's by %v: dates continue as they began, but run NTP on both", h.skew.Round(time.Second)))
 	}
-	if at := l.called.Load(); time.Since(l.Status().Since) > unheardAfter && (at == nil || time.Since(*at) > unheardAfter) {
+	if h.report.Deaf {
 		warn("one_way", "the other origin answers, but does not reach this one: check peer.listen here, peer.origins there, and firewalls between")
 	}
 	switch own, peer := l.opts.Origin.Disk(), h.report.Disk; {

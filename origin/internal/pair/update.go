@@ -40,6 +40,9 @@ type Update struct {
 	Inits        map[string][]byte      `json:"inits,omitempty"`     // that its segments need, by name
 	Current      bool                   `json:"current,omitempty"`   // with it the follower has everything
 	InStep       bool                   `json:"in_step,omitempty"`   // and the leader shows nothing newer without waiting for it
+	Outrun       bool                   `json:"outrun,omitempty"`    // the leader itself lacks what viewers have seen
+	Joining      bool                   `json:"joining,omitempty"`   // a rendition still waits to join after a split
+	Skips        bool                   `json:"skips,omitempty"`     // some of the past is left out
 	HandOver     bool                   `json:"hand_over,omitempty"` // it leads from then on
 }
 
@@ -48,7 +51,29 @@ type ChannelUpdate struct {
 	recording.ChannelState
 	Names  string        `json:"names"` // the epoch of the next segments
 	Block  time.Duration `json:"block"`
+	Floor  *Floor        `json:"floor,omitempty"`
 	AirFor time.Duration `json:"air_for"` // how long the encoder has been on air
+}
+
+// A Floor is what an origin may have published beyond the channel's last segments. The next encoder that goes on
+// air begins above it. It never changes.
+type Floor struct {
+	Timeline  uint64            `json:"timeline"`
+	Next      map[string]uint64 `json:"next"` // by rendition
+	Date      time.Time         `json:"date,omitzero"`
+	NewWindow bool              `json:"new_window,omitempty"` // too much is missing for gaps
+}
+
+// Raised returns a floor that is at least f, which may be nil, and at least g.
+func (f *Floor) Raised(g Floor) *Floor {
+	if f == nil {
+		return &g
+	}
+	g.Timeline, g.Date, g.NewWindow = max(f.Timeline, g.Timeline), sequence.Later(f.Date, g.Date), f.NewWindow || g.NewWindow
+	for name, n := range f.Next {
+		g.Next[name] = max(n, g.Next[name])
+	}
+	return &g
 }
 
 // A RenditionUpdate is one new version of a rendition's playlist, or several.
@@ -151,6 +176,16 @@ func (u *Update) Close() {
 			s.Media = nil
 		}
 	}
+}
+
+// loads reports whether media of the update have to be read from the disk.
+func (u *Update) loads() bool {
+	for s := range u.segments() {
+		if s.Load != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // encode returns the update's form on the wire, and its length. It reads from the disk what memory lacks.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -148,6 +149,7 @@ var reports = regexp.MustCompile("#EXT-X-RENDITION-REPORT.*\n")
 func (w *world) same(paths ...string) {
 	w.Helper()
 	time.Sleep(37 * time.Millisecond)
+	synctest.Wait()
 	for _, p := range paths {
 		sa, a := w.a.get("/live/c/" + p)
 		sb, b := w.b.get("/live/c/" + p)

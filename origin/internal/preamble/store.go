@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"reflect"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,8 @@ import (
 type Preamble struct {
 	Inits     map[string][]byte       `json:"inits,omitempty"` // by the path that they were pushed to
 	Announced *multivariant.Announced `json:"announced,omitempty"`
+	// Version is higher than that of any other preamble of the encoder that its origin knew of.
+	Version uint64 `json:"version,omitempty"`
 }
 
 // Channel has the preambles of a channel's encoders, by name. It never changes.
@@ -57,11 +60,16 @@ func NewStore(maxChannels int) *Store {
 	return &Store{maxChannels: maxChannels, sets: sets{map[string]Channel{}, map[string]Channel{}}}
 }
 
-// Put notes an encoder's preamble, and returns all of the channel.
+// Put notes an encoder's preamble, and returns all of the channel. It gives the preamble a version unless it has one.
 func (s *Store) Put(channel, encoder string, p Preamble) Channel {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.digest.Add(1)
+	if known := s.newest(channel, encoder); p.Version == 0 {
+		if p.Version = known.Version; !reflect.DeepEqual(p, known) {
+			p.Version++
+		}
+	}
 	s.sets.Own[channel] = s.sets.Own[channel].with(encoder, p)
 	return s.sets.Own[channel]
 }
@@ -82,10 +90,15 @@ func (c Channel) with(encoder string, p Preamble) Channel {
 func (s *Store) Get(channel, encoder string) Preamble {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if p, ok := s.sets.Peers[channel][encoder]; ok && encoder != "" {
-		return p
+	return s.newest(channel, encoder)
+}
+
+func (s *Store) newest(channel, encoder string) Preamble {
+	own := s.sets.Own[channel][encoder]
+	if theirs := s.sets.Peers[channel][encoder]; encoder != "" && theirs.Version > own.Version {
+		return theirs
 	}
-	return s.sets.Own[channel][encoder]
+	return own
 }
 
 // Forget forgets a channel.

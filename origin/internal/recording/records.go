@@ -73,6 +73,8 @@ type RenditionState struct {
 	Path  string `json:"path"`
 	Name  string `json:"name"`
 	From  uint64 `json:"from,omitempty"` // number of the first segment listed
+	// Void is the number from which on its entries were taken back, as a follower's after a split; 0: none were.
+	Void uint64 `json:"void,omitempty"`
 	Reservation
 	Clean  bool         `json:"clean,omitempty"` // no number was used beyond the last entry
 	Tracks []cmaf.Track `json:"tracks,omitempty"`
