@@ -84,15 +84,18 @@ type upstream struct {
 	fromOrigin bool
 }
 
+// uniqueNames reports whether segments are named as by weir's origin: by their epoch and number.
+func (up upstream) uniqueNames() bool {
+	return strings.Contains(up.at(up.Next()-1).URI, "-"+strconv.FormatUint(up.Next()-1, 10)+".")
+}
+
 // maxTimeline bounds discontinuity numbers, so that sums of them cannot overflow.
 const maxTimeline = 1 << 40
 
-// parse reads a version. It reports false for anything but a live playlist of weir's origin, which names
-// segments by their epoch and number.
+// parse reads a version. It reports false for anything but a live playlist.
 func parse(text []byte, publishing string) (up upstream, ok bool) {
 	m, err := playlist.ParseUpdate(text)
-	if err != nil || len(m.Segments) == 0 || m.Type != "" || m.DiscontinuitySequence > maxTimeline ||
-		!strings.Contains(m.Segments[len(m.Segments)-1].URI, "-"+strconv.FormatUint(m.Next()-1, 10)+".") {
+	if err != nil || len(m.Segments) == 0 || m.Type != "" || m.DiscontinuitySequence > maxTimeline {
 		return up, false
 	}
 	name, shift, shifted := strings.Cut(publishing, shiftMark)

@@ -65,7 +65,7 @@ func begin(up upstream, others siblings, shift int64, now time.Time) (*shown, Re
 	}
 	by := shift - up.shift
 	switch {
-	case up.Skip != nil && by == 0:
+	case up.Skip != nil && by == 0, !up.uniqueNames():
 		return nil, Result{}
 	case up.Skip != nil:
 		return nil, Result{Outcome: NeedWhole}

@@ -94,8 +94,7 @@ type Result struct {
 func (s *Stitcher) Stitch(v Version) Result {
 	up, ok := parse(v.Text, v.Publishing)
 	if !ok {
-		s.Forget(v.Path)
-		return Result{}
+		return Result{} // what was shown still holds for the next version
 	}
 	up.fromOrigin = v.FromOrigin
 	for {

@@ -215,6 +215,22 @@ func TestRenditionsEndUpWithTheSameNumbers(t *testing.T) {
 	e.has("audio", 109, "|5 a|6 a|7 aaa")
 }
 
+// One odd version does not make the edge forget what it has shown, and fall back to the origin's numbers.
+func TestAnOddVersionCostsNoShift(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", false)
+	b := a.fork("b")
+	b.changeEncoder()
+	b.air(perSegment)
+	e.loads("v", b, Passed)
+	a.air(2 * perSegment)
+	e.loads("v", a, Broken)
+	e.Stitch(Version{Path: "/live/c/v/index.m3u8", Publishing: "a", Text: []byte("#EXTM3U\n#EXTINF:"), Now: start})
+	a.air(perSegment)
+	a.entries[len(a.entries)-2].URI = "a-113.m4s" // in the place of 112
+	e.loads("v", a, Kept)
+	e.has("v", 110, "|6 b|7 aa")
+}
+
 // A playlist is forgotten when upstream has not sent it for long, and the memory is bounded.
 func TestMemoryIsBounded(t *testing.T) {
 	var s Stitcher
