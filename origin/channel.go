@@ -51,6 +51,7 @@ type channel struct {
 	described       described        // what the multivariant playlist was built from
 	warnings        []advice.Warning // about the encoder's settings
 	examinedAt      time.Time
+	maintainedAt    time.Time
 }
 
 // A channelLock is the lock of a channel and of its hidden channels. What these publish under it is passed on to the
@@ -197,6 +198,7 @@ func (c *channel) tick(now time.Time, short bool) (over bool) {
 
 // maintain is tick for a channel whose lock is held, and whose time has come.
 func (c *channel) maintain(now time.Time, short bool) (over bool) {
+	c.maintainedAt = now
 	retire := func(u *media.Upload) { c.pub.store.ReleaseUnlisted(u, c.pub.renditions.inUse) }
 	for _, r := range c.pub.renditions {
 		if !c.pub.spliced {
@@ -217,9 +219,7 @@ func (c *channel) maintain(now time.Time, short bool) (over bool) {
 		return c.role.superseded || (c.pub.view.Withdrawn() || c.pub.first.IsZero() && c.pub.finished(now, short)) && c.isEmpty()
 	}
 	c.pub.dropDeadRenditions(now)
-	if !c.pub.hidden {
-		c.pub.warnIfSilent(now)
-	}
+	c.pub.warnIfSilent(now)
 	if !c.pub.spliced {
 		c.logStartupProblem(now)
 		c.examine(now)
@@ -266,7 +266,7 @@ func (c *channel) settle(now time.Time) {
 		sooner(c.multivariantDue)
 	}
 	sooner(c.pub.learnBy)
-	sooner(now.Add(time.Second)) // retention, dead renditions
+	sooner(c.maintainedAt.Add(time.Second)) // retention, dead renditions
 	c.nextDue.Store(due.UnixNano())
 }
 

@@ -156,12 +156,13 @@ func (c *channel) tickSources(now time.Time, short bool) {
 // keepPreamble stores what a source has pushed once, if that has changed.
 func (c *channel) keepPreamble(s *source) {
 	in, sums := s.in.pub, map[string]media.Digest{}
-	for _, r := range in.renditions {
-		if u := in.store.Complete(r.mapPath); u != nil && u.Format == media.InitSegment {
-			sums[r.mapPath] = u.Digest
+	for path, u := range in.store.ByPath {
+		// Before the first playlist it is not known which are in use.
+		if u.Format == media.InitSegment && (len(in.renditions) == 0 || in.renditions.inUse(u)) {
+			sums[path] = u.Digest
 		}
 	}
-	if len(in.renditions) == 0 || maps.Equal(sums, s.inits) && in.expected == s.preamble.Announced {
+	if maps.Equal(sums, s.inits) && in.expected == s.preamble.Announced {
 		return
 	}
 	s.inits, s.preamble = sums, preamble.Preamble{Inits: map[string][]byte{}, Announced: in.expected}
@@ -232,14 +233,15 @@ func (c *channel) watch(s *source, now time.Time) {
 	if in.rule != nil {
 		s.versions = in.rule.versions
 	}
-	if c.pub.rule != nil {
+	if c.pub.rule != nil && in.hidden {
 		in.usualTarget, in.standby = c.pub.rule.target, c.switcher.onAir == nil || c.switcher.onAir.from != s
+		in.env.metrics.ShowGaps(c.env.metrics, !in.standby)
 	}
 	if part := c.pub.partTarget(); in.partTarget() == 0 && part > 0 && s.in != c {
 		in.config.PartTarget = part // parts of all encoders have to fit one playlist
 	}
 	c.switcher.sound = c.switcher.sound || c.pub.renditions.haveSound()
-	facts := in.health(c.switcher.sound)
+	facts := in.health(c.pub.renditions, c.switcher.sound)
 	if !s.monitor.Observe(&facts, cmp.Or(c.env.config(c.name).Silent, 30*time.Second), now) || facts.Newest.IsZero() {
 		return
 	}
@@ -252,18 +254,20 @@ func (c *channel) watch(s *source, now time.Time) {
 	c.role.kick()
 }
 
-// health returns what a monitor needs to know of a source. sound: the channel has sound.
-func (pub *publication) health(sound bool) failover.Facts {
+// health returns what a monitor needs to know of a source. published are the channel's renditions; sound: these
+// have had sound.
+func (pub *publication) health(published renditions, sound bool) failover.Facts {
 	if pub.view.Multivariant() == nil { // it waits until all renditions have begun
 		return failover.Facts{}
 	}
 	f := failover.Facts{Target: time.Duration(min(pub.rule.target, pub.usualTarget)) * time.Second, Part: pub.rule.part, Reports: pub.fault, Stopped: true}
 	audible, silent, lost, apart := 0, 0, false, false // apart: sound has a rendition of its own
 	for _, r := range pub.renditions {
-		if r.format == media.WebVTT { // subtitles come late, and only where there are any
+		if r.format == media.WebVTT && len(pub.renditions) > 1 { // subtitles come late, and only where there are any
 			continue
 		}
-		if f.Gaps += r.gapCount; r.gone || r.last.IsZero() {
+		// One that has died counts for as long as another encoder has it on air.
+		if f.Gaps += r.gapCount; r.last.IsZero() || r.gone && cmp.Or(published.named(r.name), r).gone {
 			continue
 		}
 		if f.Newest = sequence.Later(f.Newest, r.last); f.Oldest.IsZero() || r.last.Before(f.Oldest) {
@@ -346,6 +350,10 @@ func (c *channel) choose(now time.Time) {
 		air.Encoder = &all[slices.Index(sw.sources, sw.onAir.from)]
 	}
 	choice, ok := failover.Choose(air, all, c.preference())
+	if sw.onAir != nil {
+		sw.onAir.backed = slices.ContainsFunc(all, func(e failover.Encoder) bool { return e.Health == failover.Healthy && e.Name != air.Last })
+		sw.pinned = sw.pinned && air.Last != pub.air.Pinned
+	}
 	if !ok && sw.floor != nil && sw.onAir != nil && sw.onAir.begun {
 		choice, ok = failover.Choice{Next: *air.Encoder, Planned: true}, true // the same one begins a new timeline
 	}
@@ -369,27 +377,6 @@ func (c *channel) choose(now time.Time) {
 		c.stopIntake()
 	}
 	sw.onAir = &splice{from: sw.source(choice.Next.Name)}
-}
-
-// finish is [channel.applyEnd] for the channel as it is spliced.
-func (c *channel) finish(end, now time.Time) (changed bool) {
-	pub := c.pub
-	if !pub.spliced || pub.State() != StateLive || pub.renditions.latest().After(end.Add(endMargin)) {
-		return false
-	}
-	for _, r := range pub.renditions {
-		if !r.ended && !r.gone {
-			pub.closeOpen(r, now)
-			pub.endRendition(r, now)
-			changed = true
-		}
-	}
-	if changed {
-		c.switcher.onAir, pub.air.Over = nil, true
-		pub.recordChannel()
-		c.settle(now)
-	}
-	return changed
 }
 
 // whyFirst says why an encoder goes on air where none is at this origin.

@@ -292,7 +292,7 @@ func (pub *publication) applySegment(r *rendition, x *pair.Segment, inits map[st
 	}
 	if r.open != nil && r.open.Number == x.Number && r.settled == x.Number && len(r.parts) <= len(x.Parts) &&
 		(x.Offset > 0 || !x.Gap && media.SamePrefix(r.open.Upload.Buffer, x.Media, r.parts[len(r.parts)-1].To)) {
-		copy(seg.Parts, listedUnder(r.open.Name, r.parts)) // its viewers know them by the names of the split
+		copy(seg.Parts, live.Renamed(r.open.Name, r.parts)) // its viewers know them by the names of the split
 	}
 	if x.Offset == 0 {
 		pub.moveTo(r, x, now)
@@ -445,7 +445,7 @@ func (pub *publication) closeOpen(r *rendition, now time.Time) {
 		u.Complete(open.Init.Upload.Init)
 	}
 	pub.appendWhole(r, &live.Segment{Duration: live.Total(r.parts), Init: open.Init, Upload: u, KeyFrame: leadingKeyFrame(u), Start: open.Start, Timed: open.Timed,
-		Parts: listedUnder(open.Name, r.parts)}, now)
+		Parts: live.Renamed(open.Name, r.parts)}, now)
 	r.last = last // no media came
 	r.publish(now)
 	pub.recordRendition(r, 0, now)

@@ -114,11 +114,7 @@ func (c *channel) end(now time.Time) (changed bool, err error) {
 		return false, nil
 	}
 	if c.pub.spliced {
-		if sp := c.switcher.onAir; sp != nil {
-			_, _ = sp.from.in.end(now) // it is live, like every source
-			c.flow(now)
-		}
-		c.dropSources(func(*source) bool { return true })
+		c.drain(now)
 	}
 	for _, r := range c.pub.renditions {
 		r.beginBatch()
@@ -420,4 +416,41 @@ func (o *Origin) RemoveAsset(name string) error {
 		return err
 	}
 	return o.assets.Remove(name)
+}
+
+// drain publishes what the encoder on air has listed and uploaded, and forgets all encoders. The first one may not
+// be on air yet.
+func (c *channel) drain(now time.Time) {
+	sw := c.switcher
+	for _, s := range sw.sources {
+		if sw.onAir == nil && c.pub.first.IsZero() && s.in.pub.renditions.alive() > 0 {
+			sw.onAir = &splice{from: s}
+		}
+	}
+	if sp := sw.onAir; sp != nil {
+		_, _ = sp.from.in.end(now) // it is live, like every source
+		c.flow(now)
+	}
+	c.dropSources(func(*source) bool { return true })
+}
+
+// finish is [channel.applyEnd] for the channel as it is spliced.
+func (c *channel) finish(end, now time.Time) (changed bool) {
+	pub := c.pub
+	if !pub.spliced || pub.State() != StateLive || pub.renditions.latest().After(end.Add(endMargin)) {
+		return false
+	}
+	for _, r := range pub.renditions {
+		if !r.ended && !r.gone {
+			pub.closeOpen(r, now)
+			pub.endRendition(r, now)
+			changed = true
+		}
+	}
+	if changed {
+		c.switcher.onAir, pub.air.Over = nil, true
+		pub.recordChannel()
+		c.settle(now)
+	}
+	return changed
 }

@@ -431,7 +431,7 @@ func (pub *publication) fillSkipped(r *rendition, epoch string, until, now time.
 
 // openTimeline notes that a segment of the source begins the channel's newest timeline.
 func (pub *publication) openTimeline(s *live.Segment, sp *splice) {
-	pub.lines.Latest = timeline.Line{Number: s.Timeline + sp.lines, At: s.Start, Timed: s.Timed, Date: s.Date.Add(sp.shift)}
+	pub.lines.Latest = timeline.Line{Number: sp.line + sp.lines, At: s.Start, Timed: s.Timed, Date: s.Date.Add(sp.shift)}
 	pub.lines.Opened = true
 	pub.recordChannel()
 }

@@ -461,3 +461,13 @@ func (pub *publication) uploadOf(raw []byte) *media.Upload {
 	pub.store.ChargeUpload(u)
 	return u
 }
+
+// share returns an upload of the channel's own with the bytes of a source's. One that still grows costs nothing yet.
+func (pub *publication) share(u *media.Upload, complete bool) *media.Upload {
+	u.Buffer.TryRef() // the source holds it under the same lock
+	own := &media.Upload{Path: u.Path, Buffer: u.Buffer, Digest: u.Digest, Done: u.Done, Probe: u.Probe, Holders: 1}
+	if complete {
+		pub.store.ChargeUpload(own)
+	}
+	return own
+}

@@ -161,7 +161,7 @@ func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *chann
 		log = log.With("source", encoder)
 	}
 	in := reg.assemble(c.name, config, &env, log, now, false)
-	in.mu, in.pub.hidden = c.mu, true
+	in.mu, in.pub.hidden, in.pub.store.Parent = c.mu, true, c.pub.store
 	return in
 }
 
@@ -185,7 +185,7 @@ func (reg *registry) assemble(name string, config Channel, env *environment, log
 		},
 	})
 	return &channel{
-		name: name, log: log, env: env, pub: pub,
+		name: name, log: log, env: env, pub: pub, maintainedAt: now,
 		streams:      &streams{pub: pub, byKey: map[string]*stream{}, manifests: manifests{}},
 		texts:        uploads.NewTexts(pub.store, &reg.texts),
 		missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},

@@ -479,3 +479,11 @@ func (r *rendition) measure(size, keyFrame int64, dur time.Duration, now time.Ti
 
 // updateFrameRate updates FRAME-RATE by that of a segment; 0: it is not known.
 func (r *rendition) updateFrameRate(rate float64) { r.rate = r.candidate.Update(r.rate, rate) }
+
+// languageTag returns the language that the encoder's MPD gives; "": none.
+func (r *rendition) languageTag() string {
+	if r.stream != nil && r.stream.rep != nil {
+		return r.stream.rep.Language
+	}
+	return r.language
+}

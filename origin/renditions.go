@@ -184,14 +184,6 @@ func (all renditions) facts() []multivariant.Rendition {
 	return list
 }
 
-// languageTag returns the language that the encoder's MPD gives; "": none.
-func (r *rendition) languageTag() string {
-	if r.stream != nil && r.stream.rep != nil {
-		return r.stream.rep.Language
-	}
-	return r.language
-}
-
 // awaitsSplice reports whether the first multivariant playlist of a spliced channel has to wait: for that of the
 // source on air, which waits for its renditions, and until viewers can have the playlists that it names.
 func (c *channel) awaitsSplice() bool {
@@ -396,7 +388,9 @@ func (pub *publication) warnIfSilent(now time.Time) {
 	}
 	last := pub.renditions.latest()
 	if now.Sub(sequence.Later(last, pub.resumed)) > pub.rule.silence() { // after a restart of the origin the encoder has as long to come back
-		pub.silent = true
+		if pub.silent = true; pub.hidden {
+			return // its health is logged
+		}
 		pub.log.Warn("channel stands still: its encoder pushes nothing that can be published",
 			"age", now.Sub(sequence.Later(last, pub.since)).Round(time.Second), "last_push", now.Sub(pub.lastPush).Round(time.Second))
 	}
@@ -413,7 +407,9 @@ func (pub *publication) noteResumed(now time.Time) {
 	pub.resumed = now
 	if pub.silent {
 		pub.silent, pub.ignoredMPDs = false, 0
-		pub.log.Info("channel publishes again")
+		if !pub.hidden {
+			pub.log.Info("channel publishes again")
+		}
 	}
 }
 

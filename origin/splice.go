@@ -24,11 +24,13 @@ type splice struct {
 	begun  bool
 	first  *live.Segment // of the source, with which all renditions begin; nil: each goes on where it ends
 	begins time.Time     // the channel's date of that
+	base   uint64        // the source's newest timeline among the renditions at that moment
 	lines  uint64        // added to the source's timelines; it may wrap around
 	line   uint64        // the source's newest timeline so far
 	shift  time.Duration // added to its dates on that one
 	former string        // the epoch before the splice, which names gaps for numbers that may have been used
 	tracks []*track
+	backed bool              // another encoder is healthy, and will go on if this one stops
 	ranges []daterange.Range // of the source, as they were passed on
 
 	until    time.Time // the channel's date after which no segment is begun; zero: there is no end in sight
@@ -41,7 +43,7 @@ type track struct {
 	next     uint64 // the source's number of the next segment; 0: not found yet
 	shift    time.Duration
 	// A rendition that was cut off or sent in a burst may have other dates than the rest for the same media times, and
-	// lag a timeline behind. Until it changes timelines it is aligned by its media times.
+	// another timeline. Until all begin a new one it is aligned by its media times.
 	adrift    bool
 	line      uint64      // the source's timeline of its last segment
 	begun     time.Time   // the channel's date of the last segment that was begun
@@ -83,7 +85,7 @@ func (c *channel) flow(now time.Time) {
 	}
 	if list := in.ranges.List(); changed && len(pub.ranges.List()) > 0 || len(list) > 0 && (len(list) != len(sp.ranges) || &list[0] != &sp.ranges[0]) {
 		sp.ranges = list
-		pub.pushRanges(daterange.Plain(list), sp.shift, now)
+		pub.pushRanges(pub.ranges.Adopt(list, sp.shift, pub.rule.targetDuration()), sp.shift, now)
 	}
 	if changed {
 		pub.lowerTarget()
@@ -193,6 +195,7 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 // cut ends the channel's timeline, so that all renditions begin the next one with the source's segment first.
 func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, began, now time.Time) {
 	elapsed := began.Sub(pub.renditions.latest().Add(pub.air.Ahead))
+	resumes := pub.renditions.stopped() || slices.ContainsFunc(pub.renditions, func(r *rendition) bool { return r.restored })
 	var ends time.Time
 	var next uint64
 	for _, r := range pub.renditions {
@@ -219,11 +222,16 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 		date = f.Date
 	}
 	sp.first, sp.begins, sp.shift = first, date, date.Sub(first.Date)
-	if sp.lines = pub.lines.Latest.Number + 1 - first.Timeline; f.NewWindow {
-		sp.lines = max(pub.lines.Latest.Number, f.Timeline) + 1 - first.Timeline
+	for _, r := range sp.from.in.pub.renditions {
+		if s, _ := sp.beside(r); s != nil {
+			sp.line = max(sp.line, s.Timeline)
+		}
+	}
+	if sp.base, sp.lines = sp.line, pub.lines.Latest.Number+1-sp.line; f.NewWindow {
+		sp.lines = max(pub.lines.Latest.Number, f.Timeline) + 1 - sp.line
 	}
 	pub.air.Ahead = max(0, -elapsed)
-	if f.Next == nil { // else the origins agree on numbers after a split
+	if f.Next == nil && !resumes { // with a floor the origins only agree on numbers
 		pub.air.Failovers++
 		pub.env.metrics.Failovers.WithLabelValues(pub.name).Inc()
 	}
@@ -263,22 +271,31 @@ func (sp *splice) route(pub *publication, substitutes bool) {
 // connect adds a track.
 func (sp *splice) connect(from, to *rendition) {
 	t := &track{from: from, to: to, shift: sp.shift}
-	sp.tracks = append(sp.tracks, t)
-	if len(from.log) == 0 || sp.first == nil || !sp.first.Timed || sp.line != sp.first.Timeline {
-		return
-	}
-	s, target := from.log[len(from.log)-1], from.targetDuration()
-	apart := media.TimeDifference(s.Start, sp.first.Start, from.format.Wraps())
-	off := s.Date.Sub(sp.first.Date) - apart
-	if s.Timed && apart.Abs() < 3*target && from.last.After(sp.first.Listed.Add(-target/2)) && (off.Abs() > target/2 || s.Timeline != sp.line) {
+	if s, off := sp.beside(from); s != nil && sp.line == sp.base && (off.Abs() > from.targetDuration()/2 || s.Timeline != sp.base) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
 	}
+	sp.tracks = append(sp.tracks, t)
+}
+
+// beside returns the segment of a rendition that has the media times of the first one, or the one before it, and by
+// how much its dates are off; nil: there is none.
+func (sp *splice) beside(r *rendition) (s *live.Segment, off time.Duration) {
+	if sp.first == nil || !sp.first.Timed {
+		return nil, 0
+	}
+	for _, s := range slices.Backward(r.log[r.from:]) {
+		apart := media.TimeDifference(s.Start, sp.first.Start, r.format.Wraps())
+		if s.Timed && apart < s.Duration/2 && apart > -r.targetDuration()*3/2 && s.Listed.After(sp.first.Listed.Add(-2*r.targetDuration())) {
+			return s, s.Date.Sub(sp.first.Date) - apart
+		}
+	}
+	return nil, 0
 }
 
 // timeline returns the channel's timeline for a segment of a track.
 func (sp *splice) timeline(t *track, s *live.Segment) uint64 {
-	if t.adrift && s.Timeline <= max(t.line, sp.first.Timeline) {
-		return sp.first.Timeline + sp.lines
+	if t.adrift {
+		return max(s.Timeline, sp.base) + sp.lines
 	}
 	return s.Timeline + sp.lines
 }
@@ -307,7 +324,7 @@ func (sp *splice) peek(t *track) (s *live.Segment, parts []live.Part, complete b
 		switch line := sp.timeline(t, s); {
 		case t.next > 0:
 			return s.Number >= t.next
-		case t.to.placed && line < t.to.timeline, t.adrift && s.Timeline < t.line:
+		case t.to.placed && (line < t.to.timeline || sp.first != nil && line == t.to.timeline), t.adrift && s.Timeline < t.line:
 			return false
 		case t.to.placed && line == t.to.timeline: // media times must not go back
 			return s.Date.Add(t.shift + min(lasts/4, media.Continuity)).After(t.to.date)
@@ -362,7 +379,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 			break
 		}
 	}
-	ends := t.from.ended && t.next == t.from.next && !r.ended && len(r.log) > r.from
+	ends := t.from.ended && (t.from.final || !sp.backed) && t.next == t.from.next && !r.ended && len(r.log) > r.from
 	if ends {
 		r.ended, r.newWindow = true, true
 	}
@@ -381,17 +398,8 @@ func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
 	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.parts, parts[:n], same) || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, r.parts[n-1].To) {
 		return false
 	}
-	t.inherited = listedUnder(r.open.Name, r.parts)
+	t.inherited = live.Renamed(r.open.Name, r.parts)
 	return true
-}
-
-// listedUnder returns parts that keep their URLs when their segment, which has that name, gets another.
-func listedUnder(name string, parts []live.Part) []live.Part {
-	parts = slices.Clone(parts)
-	for i := range parts {
-		parts[i].Of = cmp.Or(parts[i].Of, name)
-	}
-	return parts
 }
 
 // makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the
@@ -407,7 +415,7 @@ func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.
 	switch {
 	case t.adrift && line == r.timeline && s.Timeline != t.line:
 		t.line, t.shift = s.Timeline, r.date.Sub(s.Date)
-	case t.adrift && line == sp.first.Timeline+sp.lines:
+	case t.adrift && line == sp.base+sp.lines:
 	case s.Timeline == sp.line:
 		t.adrift, t.shift = false, sp.shift
 	}
@@ -445,6 +453,7 @@ func (sp *splice) copySegment(pub *publication, t *track, s *live.Segment, parts
 	r, from := t.to, t.from
 	r.tracks, r.format, r.rate, r.language, r.bw.Planned = from.tracks, from.format, from.rate, from.languageTag(), from.bw.Planned
 	r.independent, r.asks = r.independent && from.independent, targetNeed{told: min(from.asks.told, pub.rule.target), needed: min(from.asks.needed, pub.rule.target)}
+	r.in.Patience = from.in.Patience
 	if len(t.inherited) > 0 {
 		parts = slices.Concat(t.inherited, parts[len(t.inherited):])
 	}
@@ -465,16 +474,6 @@ func (sp *splice) copySegment(pub *publication, t *track, s *live.Segment, parts
 	}
 	t.next, t.inherited = s.Number+1, nil
 	pub.appendWhole(r, seg, now)
-}
-
-// share returns an upload of the channel's own with the bytes of a source's. One that still grows costs nothing yet.
-func (pub *publication) share(u *media.Upload, complete bool) *media.Upload {
-	u.Buffer.TryRef() // the source holds it under the same lock
-	own := &media.Upload{Path: u.Path, Buffer: u.Buffer, Digest: u.Digest, Done: u.Done, Probe: u.Probe, Holders: 1}
-	if complete {
-		pub.store.ChargeUpload(own)
-	}
-	return own
 }
 
 // setOpen makes seg the open segment with the parts that it has, and takes over the reference on its upload.

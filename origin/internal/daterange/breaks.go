@@ -197,3 +197,27 @@ func GoingOn(marks []string) []string {
 	}
 	return nil
 }
+
+// Adopt returns the ranges of an encoder as they are to be pushed to s, where their dates are off by shift. Each encoder
+// dates and names an ad break by itself: one that s has from another encoder keeps its ID, and only gets its end.
+func (s *Set) Adopt(list []Range, shift, target time.Duration) []playlist.DateRange {
+	isBreak := func(d *Range) bool { return d.Class == breakClass && strings.HasPrefix(d.ID, breakID) }
+	out := Plain(list)
+	for i := range list {
+		d, start := &list[i], list[i].Start.Add(shift)
+		if !isBreak(d) || indexOf(s.list, d.ID) >= 0 {
+			continue
+		}
+		for k := range s.list {
+			known := &s.list[k]
+			if !isBreak(known) || indexOf(list, known.ID) >= 0 || start.Sub(known.Start).Abs() > 3*target ||
+				known.Duration != nil && !start.Before(known.Start.Add(*known.Duration)) {
+				continue
+			}
+			if out[i] = (playlist.DateRange{ID: known.ID}); known.Duration == nil && d.Duration != nil {
+				out[i].Duration, out[i].SCTE35In = new(max(0, start.Add(*d.Duration).Sub(known.Start)).Truncate(time.Millisecond)), d.SCTE35In
+			}
+		}
+	}
+	return out
+}

@@ -50,7 +50,7 @@ type Air struct {
 	Encoder *Encoder      // nil: none at this origin
 	Last    string        // the name of the one that is or was, or that the former leader chose
 	Idle    time.Duration // since the channel last published
-	Over    bool          // its encoder has ended the event: only one that has begun since has another
+	Over    bool          // its encoder has ended the event: only that one, or one that has begun since, has another
 }
 
 // Choose returns the encoder that is to take over; ok is false where none is.
@@ -61,7 +61,8 @@ func Choose(air Air, all []Encoder, rule *Rule) (c Choice, ok bool) {
 		e := &all[i]
 		// One that has stopped may have media that the channel lacks, as when a whole programme is pushed at once.
 		unseen := onAir == nil && e.Idle < never && e.Idle+Settle < air.Idle
-		if air.Over && (e.For+Settle > air.Idle || e.Health == Stalled) || e.Health == Stalled && !unseen || onAir != nil && !mayReplace(e, onAir, rule) {
+		goesOn := e.Health != Stalled && (e.Age+Settle < air.Idle || e.Name == last && e.Idle+Settle < air.Idle)
+		if air.Over && !goesOn || e.Health == Stalled && !unseen || onAir != nil && !mayReplace(e, onAir, rule) {
 			continue
 		}
 		if best == nil || compare(e, best, last, rule) < 0 {
@@ -78,7 +79,7 @@ func Choose(air Air, all []Encoder, rule *Rule) (c Choice, ok bool) {
 	case best.Name == rule.Pinned:
 		return Choice{Next: *best, Why: "the operator chose it", Planned: true}, true
 	}
-	return Choice{Next: *best, Why: "it is preferred, and has been healthy for " + rule.ReturnAfter.String(), Planned: true}, true
+	return Choice{Next: *best, Why: "it is preferred, and has delivered for " + rule.ReturnAfter.String(), Planned: true}, true
 }
 
 // mayReplace reports whether e is to take over from the encoder on air.

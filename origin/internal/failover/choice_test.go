@@ -28,7 +28,7 @@ func TestChoose(t *testing.T) {
 		"a faulty one is replaced":                    {onAir: black, other: healthy("b", long), want: "encoder a: black"},
 		"not by one with the same fault":              {onAir: black, other: Encoder{Name: "b", Health: Faulty, For: long}},
 		"the preferred one waits for return_after":    {onAir: healthy("a", long), other: healthy("b", 29*time.Second), rule: ordered},
-		"and returns then":                            {onAir: healthy("a", long), other: healthy("b", 30*time.Second), rule: ordered, want: "it is preferred, and has been healthy for 30s"},
+		"and returns then":                            {onAir: healthy("a", long), other: healthy("b", 30*time.Second), rule: ordered, want: "it is preferred, and has delivered for 30s"},
 		"unless the operator has pinned the other":    {onAir: healthy("a", long), other: healthy("b", long), rule: Rule{Order: ordered.Order, Pinned: "a"}},
 		"the operator's choice need not wait":         {onAir: healthy("a", long), other: healthy("b", 0), rule: Rule{Pinned: "b", Now: true, ReturnAfter: long}, want: "the operator chose it"},
 		"but it does after it has failed":             {onAir: healthy("a", long), other: healthy("b", time.Second), rule: Rule{Pinned: "b", ReturnAfter: long}},
@@ -52,12 +52,12 @@ func TestANewLeaderKeepsTheEncoder(t *testing.T) {
 
 // When one encoder has ended an event, the other's last seconds do not begin it again.
 func TestAnEventThatIsOverStaysOver(t *testing.T) {
-	all := []Encoder{{Name: "b", Health: Healthy, For: time.Hour}}
+	all := []Encoder{{Name: "b", Health: Healthy, Age: time.Hour}}
 	air := Air{Last: "a", Over: true, Idle: time.Minute}
 	if got, ok := Choose(air, all, &Rule{}); ok {
 		t.Errorf("%+v takes over", got)
 	}
-	all[0].For = time.Second
+	all[0].Age = time.Second
 	if _, ok := Choose(air, all, &Rule{}); !ok {
 		t.Error("an encoder that has begun since does not take over")
 	}

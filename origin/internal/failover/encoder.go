@@ -38,6 +38,7 @@ type Encoder struct {
 	Health Health        `json:"health"`
 	Fault  string        `json:"fault,omitempty"`
 	For    time.Duration `json:"for"`              // how long it has had this health
+	Age    time.Duration `json:"age"`              // since it began, or began again after a stop
 	Idle   time.Duration `json:"idle"`             // since its last media
 	Ladder string        `json:"ladder,omitempty"` // its renditions, for comparing and for warnings
 }
@@ -83,7 +84,7 @@ func CompareLadders(all []Encoder) string {
 
 // Later returns the encoder as it is d later if nothing happens.
 func (e Encoder) Later(d time.Duration) Encoder {
-	e.For, e.Idle = e.For+d, e.Idle+d
+	e.For, e.Age, e.Idle = e.For+d, e.Age+d, e.Idle+d
 	return e
 }
 

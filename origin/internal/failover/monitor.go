@@ -26,14 +26,20 @@ func (f *Facts) limit() time.Duration {
 	return whole
 }
 
-// gapsCount is for how many target durations a gap makes an encoder faulty.
-const gapsCount = 3
+const (
+	// gapsCount is for how many target durations a gap makes an encoder faulty.
+	gapsCount = 3
+	// restartsAfter is after how long a pause an encoder counts as begun again, if it did not say that it stopped.
+	restartsAfter = 30 * time.Second
+	stopped       = "stopped"
+)
 
 // A Monitor follows the health of one encoder.
 type Monitor struct {
 	health Health
 	fault  string
 	since  time.Time // of health
+	began  time.Time
 	newest time.Time
 	gaps   uint64
 	gapAt  time.Time
@@ -56,6 +62,9 @@ func (m *Monitor) Observe(f *Facts, silent time.Duration, now time.Time) (change
 	if health != m.health || health != Stalled && f.Newest.Sub(m.newest) > f.limit() {
 		m.since = now
 	}
+	if m.fault == stopped || f.Newest.Sub(m.newest) > restartsAfter {
+		m.began = now
+	}
 	changed = health != m.health || fault != m.fault
 	m.health, m.fault, m.newest, m.gaps = health, fault, f.Newest, f.Gaps
 	return changed
@@ -66,7 +75,7 @@ func (m *Monitor) judge(f *Facts, silent time.Duration, now time.Time) (Health, 
 	case f.Newest.IsZero():
 		return Stalled, "no media yet"
 	case f.Stopped:
-		return Stalled, "stopped"
+		return Stalled, stopped
 	case now.Sub(f.Newest) > f.limit():
 		return Stalled, "stalled"
 	case now.Sub(f.Oldest) > f.limit():
@@ -85,7 +94,7 @@ func (m *Monitor) judge(f *Facts, silent time.Duration, now time.Time) (Health, 
 
 // Encoder returns the encoder as it was last observed.
 func (m *Monitor) Encoder(name string, now time.Time) Encoder {
-	e := Encoder{Name: name, Health: m.health, Fault: m.fault, For: now.Sub(m.since)}
+	e := Encoder{Name: name, Health: m.health, Fault: m.fault, For: now.Sub(m.since), Age: now.Sub(m.began)}
 	if e.Idle = never; !m.newest.IsZero() {
 		e.Idle = now.Sub(m.newest)
 	}

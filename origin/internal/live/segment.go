@@ -3,6 +3,7 @@ package live
 import (
 	"cmp"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -76,6 +77,15 @@ type Part struct {
 
 // listedUnder returns the name of the segment that the part is named after; own is that of its segment.
 func (p *Part) listedUnder(own string) string { return cmp.Or(p.Of, own) }
+
+// Renamed returns parts that keep their URLs when their segment, which has that name, gets another.
+func Renamed(name string, parts []Part) []Part {
+	parts = slices.Clone(parts)
+	for i := range parts {
+		parts[i].Of = cmp.Or(parts[i].Of, name)
+	}
+	return parts
+}
 
 // partMark stands between the number of a segment and that of its part in a part's name.
 const partMark = ".p"

@@ -56,7 +56,8 @@ type Set struct {
 	PastSegments           prometheus.Counter
 	Channels               prometheus.Gauge
 	answers                [response.Kinds][len(codeClasses)]prometheus.Counter
-	hidden                 bool // the collectors about encoders belong to another Set
+	unseenGaps             *prometheus.CounterVec // of a hidden channel that is not on air
+	hidden                 bool                   // the collectors about encoders belong to another Set
 }
 
 var codeClasses = [...]string{"1xx", "2xx", "3xx", "4xx", "5xx"}
@@ -177,11 +178,19 @@ func New(opts Options) *Set {
 func (m *Set) Hidden() *Set {
 	h := New(Options{})
 	h.hidden = true
-	h.Gaps, h.TooLong, h.Gathered, h.PartsUnfit = m.Gaps, m.TooLong, m.Gathered, m.PartsUnfit
+	h.unseenGaps = h.Gaps
+	h.TooLong, h.Gathered, h.PartsUnfit = m.TooLong, m.Gathered, m.PartsUnfit
 	h.Repeated, h.Filler, h.RangesIgnored = m.Repeated, m.Filler, m.RangesIgnored
 	h.Uploads, h.Refusals, h.Deletes = m.Uploads, m.Refusals, m.Deletes
 	h.Delay, h.PartDelay = m.Delay, m.PartDelay
 	return h
+}
+
+// ShowGaps has the gaps of a hidden channel counted in the published one's Set while viewers get them.
+func (m *Set) ShowGaps(published *Set, onAir bool) {
+	if m.Gaps = m.unseenGaps; onAir {
+		m.Gaps = published.Gaps
+	}
 }
 
 // Answered counts a response to an edge, a CDN or a viewer.

@@ -52,7 +52,9 @@ func TestAHiddenChannelCountsOnlyWhatItsEncoderDoes(t *testing.T) {
 	m, reg := newSet()
 	m.Begin("news", "live")
 	before := scrape(t, reg)
-	use(m.Hidden(), "news")
+	hidden := m.Hidden()
+	hidden.ShowGaps(m, true)
+	use(hidden, "news")
 	var changed []string
 	for name, text := range scrape(t, reg) {
 		if text != before[name] {

@@ -1,6 +1,7 @@
 package pair_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -160,6 +161,90 @@ func TestAProgrammeThatIsPushedAtOnceIsPublished(t *testing.T) {
 	})
 }
 
+// The preferred encoder has lost a rendition for good. It does not return, since viewers of that one would get 410.
+func TestAnEncoderWithADeadRenditionStaysOffAir(t *testing.T) {
+	alone(t, origin.Channel{Encoders: []string{"a", "b"}, ReturnAfter: 5 * time.Second}, func(w *world) {
+		ts.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		ts.push(w, "c@b", 1, w.a)
+		time.Sleep(10 * time.Second)
+		viewers := ts.watch(w, w.a)
+		w.set(func() { w.drop = "c@a/hi/" })
+		time.Sleep(time.Minute)
+		is(t, "on air", w.a.onAir(), "b")
+		viewers.saw(1, 1, target+target/2+polled)
+	})
+}
+
+// With end_with_encoder the channel ends with the last of its encoders.
+func TestAChannelEndsWithItsLastEncoder(t *testing.T) {
+	alone(t, origin.Channel{EndWithEncoder: true}, func(w *world) {
+		a := ts.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		b := ts.push(w, "c@b", 1, w.a)
+		time.Sleep(10 * time.Second)
+		for _, e := range []*encoder{a, b} {
+			e.stop()
+			_ = e.feed.End(w.Context())
+			time.Sleep(100 * time.Millisecond)
+			ended := map[*encoder]int{b: 1}[e]
+			is(t, "ENDLIST of hi", w.a.count("hi/index.m3u8", "#EXT-X-ENDLIST"), ended)
+			is(t, "ENDLIST of lo", w.a.count("lo/index.m3u8", "#EXT-X-ENDLIST"), ended)
+			time.Sleep(6 * time.Second)
+		}
+	})
+}
+
+// Both encoders mark one ad break, and the first dies within it. Players are told of one break, with its end.
+func TestAnAdBreakGoesOnThroughAFailover(t *testing.T) {
+	alone(t, origin.Channel{Window: time.Minute}, func(w *world) {
+		put := func(path, text string) {
+			_, _ = tee(w.a).Serve(w.Context(), &web.Request{Method: "PUT", Path: "/ingest/c@" + path, Body: strings.NewReader(text)})
+		}
+		list := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n"
+		for n := range 18 {
+			name := fmt.Sprint(n, ".ts")
+			list += map[int]string{5: "#EXT-X-CUE-OUT:20\n", 15: "#EXT-X-CUE-IN\n"}[n] + "#EXTINF:2,\n" + name + "\n"
+			for e, phase := range []time.Duration{1700 * time.Millisecond, 300 * time.Millisecond} {
+				if time.Sleep(phase); e == 1 || n < 8 {
+					put("ab"[e:e+1]+"/v/"+name, fmt.Sprint(e, n))
+					put("ab"[e:e+1]+"/v/index.m3u8", list)
+				}
+			}
+		}
+		is(t, "on air", w.a.onAir(), "b")
+		is(t, "breaks", w.a.count("v/index.m3u8", "#EXT-X-DATERANGE"), 1)
+		is(t, "ends", w.a.count("v/index.m3u8", ",DURATION=2"), 1)
+	})
+}
+
+// A channel's memory holds for all that it publishes, whichever encoder that came from.
+func TestTheMemoryOfAChannelBoundsItsEncoders(t *testing.T) {
+	alone(t, origin.Channel{Memory: 3 << 20, Window: 10 * time.Minute}, func(w *world) {
+		w.whole("c@a", bench.FeedOptions{TS: true, Pad: 30 << 10}, w.a)
+		time.Sleep(3 * time.Minute)
+		if held := w.a.stream().Bytes; held > 3<<20+256<<10 || w.a.metric("weir_origin_refusals_total", "channel_memory") == 0 {
+			t.Errorf("the channel holds %d bytes", held)
+		}
+	})
+}
+
+// Uploads that come less than a second apart must not put off the release of old segments for ever.
+func TestMediaAreReleasedWhileUploadsNeverPause(t *testing.T) {
+	alone(t, origin.Channel{Window: 12 * time.Second, Retention: time.Second}, func(w *world) {
+		for _, name := range []string{"x", "y", "z"} {
+			w.whole("c", bench.FeedOptions{TS: true, Rungs: []bench.Rung{{Path: name, Source: "lo"}}}, w.a)
+			time.Sleep(667 * time.Millisecond)
+		}
+		time.Sleep(40 * time.Second)
+		before := w.a.stream().Bytes
+		time.Sleep(40 * time.Second)
+		if after := w.a.stream().Bytes; after > before+before/5 {
+			t.Errorf("memory has grown from %d to %d bytes", before, after)
+		}
+	})
+}
+
 func TestNamesOfEncodersAreChecked(t *testing.T) {
 	alone(t, origin.Channel{}, func(w *world) {
 		put := func(name string) (int, string) {
@@ -218,7 +303,7 @@ func TestABackupThatCatchesUpRepeatsNothing(t *testing.T) {
 // The renditions of a backup have come apart: one was dated ahead by a burst. After the failover both go on at once,
 // under the same numbers and dates.
 func TestABackupWhoseRenditionsHaveOtherDatesTakesOverInStep(t *testing.T) {
-	for _, ahead := range []string{"hi", "lo"} {
+	for _, ahead := range []string{"hi", "lo", "hi", "lo"} { // either may begin first
 		alone(t, origin.Channel{}, func(w *world) {
 			a := ts.push(w, "c@a", 0, w.a)
 			time.Sleep(2700 * time.Millisecond)
@@ -232,7 +317,7 @@ func TestABackupWhoseRenditionsHaveOtherDatesTakesOverInStep(t *testing.T) {
 			time.Sleep(15 * time.Second)
 			viewers := ts.watch(w, w.a)
 			a.stop()
-			time.Sleep(15*time.Second + 123*time.Millisecond)
+			time.Sleep(25*time.Second + 123*time.Millisecond)
 			viewers.saw(1, 0, target+target/2+polled)
 			hi, lo := w.a.stream().Renditions[0], w.a.stream().Renditions[1]
 			if hi.Last != lo.Last || !hi.Ends.Equal(lo.Ends) {

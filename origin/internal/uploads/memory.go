@@ -19,11 +19,16 @@ type Limits struct {
 func (s *Store) Charge(n int64) { s.held.Add(n) }
 
 // Held returns how many bytes of memory the channel uses.
-func (s *Store) Held() int64 { return s.held.Load() }
+func (s *Store) Held() int64 {
+	if s.Parent != nil {
+		return max(s.held.Load(), s.Parent.Held())
+	}
+	return s.held.Load()
+}
 
 // Exceeds reports whether n more bytes go beyond the limit. n is negative if the length is unknown.
 func (s *Store) Exceeds(n int64) bool {
-	return s.limits.All > 0 && s.held.Load()+max(0, n) > s.limits.All
+	return s.limits.All > 0 && s.held.Load()+max(0, n) > s.limits.All || s.Parent != nil && s.Parent.Exceeds(n)
 }
 
 // MemoryLow reports whether less than a tenth of the limit is left: media kept beyond their Availability

@@ -30,6 +30,9 @@ type Store struct {
 	limits Limits
 	held   atomic.Int64 // bytes of memory that the channel uses
 
+	// Parent is the store of the channel that publishes these uploads; nil: this one's does. Its limit holds too.
+	Parent *Store
+
 	Generation      uint64
 	UploadingByPath map[string]int
 	Uploading       int
