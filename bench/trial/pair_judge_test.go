@@ -215,7 +215,7 @@ func (r *record) judgeLag() string {
 				continue
 			}
 			more := shown[i]
-			if lag := x.from.Sub(more.to); lag > peerWait+r.paused(period{more.from, x.to}) {
+			if lag := x.from.Sub(more.to); lag > peerWait+paused(r.pauses, period{more.from, x.to}) {
 				r.findAt(x.from, neverLess, "%v ends at %d.%d, %v after %s has shown %d.%d", of, x.media.Next(), open(x.media),
 					lag.Round(time.Millisecond), peer, more.media.Next(), open(more.media))
 			} else {
@@ -340,8 +340,13 @@ func (r *record) judgeScreens() (figures []string) {
 				until = seen[i+1].at
 			}
 			stood := until.Sub(s.at)
-			if paused := r.paused(period{s.at.Add(-target), until}); stood-paused > target {
-				r.findAt(s.at, noStall, "%s showed %v for %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), paused.Round(time.Millisecond))
+			around := period{s.at.Add(-target), until}
+			busy := paused(r.pauses, around)
+			if !strings.HasPrefix(name, "ffmpeg") {
+				busy = max(busy, paused(r.pagePauses, around))
+			}
+			if stood-busy > target {
+				r.findAt(s.at, noStall, "%s showed %v for %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), busy.Round(time.Millisecond))
 			}
 			if newest.taken()-s.picture.taken() > target {
 				r.findAt(s.at, noRepeat, "%s showed %v after %v", name, s.picture, newest)

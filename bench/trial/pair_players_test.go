@@ -23,6 +23,7 @@ const hlsJS = "../../cmd/weir/demo/vendor/hls.min.js"
 type players struct {
 	*site
 	tab     context.Context // nil: there is no browser
+	close   func()
 	ffmpegs []*process
 	count   int
 }
@@ -36,7 +37,7 @@ func newPlayers(s *site) *players {
 		files.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "pair.html") })
 		page := httptest.NewServer(files)
 		s.Cleanup(page.Close)
-		p.tab, _ = chromium.Open(s.TB, page.URL)
+		p.tab, p.close = chromium.Open(s.TB, page.URL, chromedp.WindowSize(400, 300))
 	}
 	return p
 }
@@ -119,6 +120,7 @@ func (p *players) collect() {
 		Player  string
 		At      int64 // ms
 		Picture picture
+		Paused  time.Duration // ms, until At, for which the page did not run
 		Error   string
 		Fatal   bool
 	}
@@ -131,6 +133,8 @@ func (p *players) collect() {
 	r := p.record
 	for _, e := range events {
 		switch at := time.UnixMilli(e.At); {
+		case e.Paused > 0:
+			r.add(func() { r.pagePauses = append(r.pagePauses, period{at.Add(-e.Paused * time.Millisecond), at}) })
 		case e.Fatal:
 			r.findAt(at, plays, "%s: %s", e.Player, e.Error)
 		case e.Error != "":
@@ -144,6 +148,9 @@ func (p *players) collect() {
 func (p *players) stop() {
 	p.record.add(func() { p.record.over = time.Now() })
 	p.collect()
+	if p.tab != nil {
+		p.close()
+	}
 	for _, f := range p.ffmpegs {
 		p.end(f, syscall.SIGKILL)
 	}

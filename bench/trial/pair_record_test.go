@@ -16,17 +16,18 @@ import (
 type record struct {
 	began time.Time
 
-	mu       sync.Mutex // guards what follows, until the trial is over
-	timeline []finding  // what was done, without a rule
-	findings []finding
-	splits   []period
-	pauses   []period            // of the machine
-	outages  map[string][]period // by origin
-	readings map[reader][]reading
-	files    map[string]file // by path
-	misses   []miss
-	screens  map[string][]sight // by player
-	over     time.Time          // when the players were stopped
+	mu         sync.Mutex // guards what follows, until the trial is over
+	timeline   []finding  // what was done, without a rule
+	findings   []finding
+	splits     []period
+	pauses     []period            // of the machine
+	pagePauses []period            // of the browser
+	outages    map[string][]period // by origin
+	readings   map[reader][]reading
+	files      map[string]file // by path
+	misses     []miss
+	screens    map[string][]sight // by player
+	over       time.Time          // when the players were stopped
 }
 
 // A finding is a broken rule.
@@ -144,9 +145,9 @@ func (r *record) feelPauses(ctx context.Context) {
 	}
 }
 
-// paused returns for how long the machine stood still in the pauses that touch a period.
-func (r *record) paused(p period) (sum time.Duration) {
-	for _, q := range r.pauses {
+// paused returns the length of the pauses that touch a period.
+func paused(pauses []period, p period) (sum time.Duration) {
+	for _, q := range pauses {
 		if q.meets(p) {
 			sum += q.to.Sub(q.from)
 		}

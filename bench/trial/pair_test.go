@@ -101,10 +101,7 @@ func try(t *testing.T, p plan) []rule {
 	crew.Wait()
 	s.record.note("the players have stopped")
 	audit.recall()
-	s.record.note("the origins were asked for all files again")
-	figures := s.record.judge()
-	s.record.note("all is judged")
-	return s.report(figures)
+	return s.report(s.record.judge())
 }
 
 // report logs the trial with the first findings of each rule, keeps all of it and every playlist
@@ -132,8 +129,9 @@ func (s *site) report(figures []string) (broken []rule) {
 	for _, b := range broken {
 		figures = append(figures, fmt.Sprintf("broken %d times: %s", count[b], b))
 	}
-	figures = append(figures, fmt.Sprintf("the machine paused %d times, for %v in all; logs are in %s",
-		len(r.pauses), r.paused(period{r.began, time.Now()}).Round(time.Millisecond), s.logs))
+	whole := period{r.began, time.Now()}
+	figures = append(figures, fmt.Sprintf("the machine paused for %v in all, the browser for %v; logs are in %s",
+		paused(r.pauses, whole).Round(time.Millisecond), paused(r.pagePauses, whole), s.logs))
 	text := func(lines fmt.Stringer) string {
 		return fmt.Sprintf("%v\n%v%s\n", s.plan, lines, strings.Join(figures, "\n"))
 	}
