@@ -155,7 +155,6 @@ func (s *site) suffer(f fault) bool {
 	if f.origin == isolated || f.origin == unlinked {
 		s.record.split(from, time.Now())
 	}
-	o.unwatched.Store(false)
 	// For a segment, an encoder's health may be that of before the fault. An origin needs a whole one
 	// more before it can tell that its peer's encoder is its own.
 	rest := target * 5 / 4
@@ -163,6 +162,7 @@ func (s *site) suffer(f fault) bool {
 		rest += target
 	}
 	time.Sleep(time.Until(mended.Add(rest)))
+	o.unwatched.Store(false)
 	ok = ok && s.await("every push arrives again", s.whole)
 	s.record.note("the site is whole: %v;%s", ok, s.onAir())
 	return ok

@@ -259,7 +259,7 @@ func (s *site) start(name string, cmd *exec.Cmd) *process {
 	}
 	defer log.Close()
 	fmt.Fprintf(log, "---- %s: %s\n", s.record.clock(time.Now()), strings.Join(cmd.Args, " "))
-	cmd.Stderr = log
+	cmd.Stderr, cmd.SysProcAttr = log, leashed()
 	if err := cmd.Start(); err != nil {
 		s.Fatal(err)
 	}

@@ -8,3 +8,5 @@ import (
 )
 
 func dropPackets(syscall.Conn, bool) error { return errors.ErrUnsupported }
+
+func leashed() *syscall.SysProcAttr { return nil }
