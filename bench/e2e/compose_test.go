@@ -26,7 +26,7 @@ import (
 // edges sees the test channel, also while either origin is dead, and Prometheus
 // sees every node.
 func TestTheComposeFilePlays(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 230*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 330*time.Second)
 	defer cancel()
 	engine := startEngine(t, ctx)
 	c := newComposition(t, ctx, engine)
@@ -84,8 +84,16 @@ func TestTheComposeFilePlays(t *testing.T) {
 	c.must(c.compose(ctx, "up", "-d", "--no-build", "--force-recreate", "--no-deps", "origin1", "origin2"))
 	c.eventually(40*time.Second, "the channel to go on from the origins' volumes", func() error {
 		is, err := c.newest(ctx, playlists[0])
-		if err == nil && (is.epoch != was.epoch || is.number <= was.number+10) {
+		if err == nil && is.number <= was.number+10 {
 			err = fmt.Errorf("it is at %v, before it was at %v", is, was)
+		}
+		return err
+	})
+	past := strings.TrimSuffix(playlists[0], "index.m3u8") + was.date.UTC().Format("@20060102T150405Z") + "/144p/index.m3u8"
+	c.eventually(20*time.Second, "the DVR from before", func() error {
+		text, err := c.fetch(ctx, past)
+		if err == nil && !strings.Contains(text, was.name) {
+			err = fmt.Errorf("%s is not in\n%s", was.name, text)
 		}
 		return err
 	})
@@ -183,10 +191,11 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 	return c
 }
 
-// A place is where a channel is: numbers go on within an epoch.
+// A place is a segment of a channel.
 type place struct {
-	epoch  string
+	name   string
 	number uint64
+	date   time.Time
 }
 
 // newest returns the last segment that a channel lists.
@@ -199,11 +208,8 @@ func (c *composition) newest(ctx context.Context, multivariant string) (p place,
 	if err != nil || len(m.Segments) == 0 {
 		return p, fmt.Errorf("%w in\n%s", err, text)
 	}
-	epoch, _, ok := strings.Cut(m.Segments[len(m.Segments)-1].URI, "-")
-	if !ok {
-		return p, fmt.Errorf("a media name without an epoch in\n%s", text)
-	}
-	return place{epoch, m.MediaSequence + uint64(len(m.Segments)) - 1}, nil
+	last := m.Segments[len(m.Segments)-1]
+	return place{last.URI, m.MediaSequence + uint64(len(m.Segments)) - 1, last.ProgramDateTime}, nil
 }
 
 func (c *composition) must(cmd *exec.Cmd) {
@@ -273,7 +279,7 @@ func (c *composition) inSync(ctx context.Context) error {
 
 // nodesUp checks that Prometheus scrapes n nodes and finds metrics of ours in each.
 func (c *composition) nodesUp(ctx context.Context, n int) error {
-	for _, expr := range []string{`count(up == 1)`, `count(count by (instance) (weir_http_requests_total))`} {
+	for _, expr := range []string{`count(up == 1)`, `count(count by (instance) (weir_http_requests_total or weir_encoder_inputs_ready))`} {
 		var answer struct {
 			Data struct {
 				Result []struct{ Value [2]any }

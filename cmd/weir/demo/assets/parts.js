@@ -32,7 +32,7 @@ async function askParts(path, method) {
       button.setAttribute('aria-label', `${button.textContent} ${part.name}`);
     }
   }
-  $('why').textContent = state.parts.why ? `Why that encoder: ${state.parts.why}` : '';
+  $('why').textContent = state.parts.why ? `On air because ${state.parts.why}.` : '';
 }
 
 async function watchParts() {
