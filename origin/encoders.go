@@ -21,16 +21,17 @@ import (
 // A switcher has the encoders of a channel that may have several: one whose encoders have names, or whose origin
 // has a peer. The channel's lock guards it.
 type switcher struct {
-	sources  []*source
-	remote   []failover.Encoder // that push to the other origin, as they were at remoteAt
-	remoteAt time.Time
-	onAir    *splice // nil: none at this origin
-	since    time.Time
-	floor    *pair.Floor // that the next splice has to begin above; nil: none
-	pinned   bool        // the operator has just chosen an encoder, which need not wait for its turn
-	sound    bool        // the channel has had sound
-	shown    []string    // the encoders that metrics show
-	ladders  string      // what is to be said of encoders with different renditions; "": they are alike
+	sources   []*source
+	remote    []failover.Encoder // that push to the other origin, as they were at remoteAt
+	remoteAt  time.Time
+	onAir     *splice // nil: none at this origin
+	finishing *splice // that was on air when this origin lost a split: it completes its open segments
+	since     time.Time
+	floor     *pair.Floor // that the next splice has to begin above; nil: none
+	pinned    bool        // the operator has just chosen an encoder, which need not wait for its turn
+	sound     bool        // the channel has had sound
+	shown     []string    // the encoders that metrics show
+	ladders   string      // what is to be said of encoders with different renditions; "": they are alike
 }
 
 // A source is one encoder's push to this origin. A hidden channel takes it in, under the lock of the published one.
@@ -129,6 +130,7 @@ func (c *channel) dropSources(gone func(*source) bool) {
 		if sw.onAir != nil && sw.onAir.from == s {
 			sw.onAir = nil
 		}
+		sw.finishing = nil
 		s.in.release()
 		return true
 	})
@@ -213,7 +215,13 @@ func (c *channel) direct(now time.Time) {
 	for _, s := range sw.sources {
 		c.watch(s, now)
 	}
-	if pub.closed || pub.sealed || pub.State() != StateLive || !c.role.publishes() {
+	if pub.closed || pub.sealed || pub.State() != StateLive {
+		return
+	}
+	if sw.finishing != nil {
+		sw.finishing.finish(pub, now)
+	}
+	if !c.role.publishes() {
 		return
 	}
 	c.choose(now)
@@ -312,20 +320,24 @@ func (r *rendition) sound() (sound media.Sound) {
 }
 
 // encoders returns those of both origins.
-func (sw *switcher) encoders(now time.Time) []failover.Encoder {
-	all := sw.local(now)
+func (c *channel) encoders(now time.Time) []failover.Encoder {
+	sw, all := c.switcher, c.localEncoders(now)
 	for _, e := range sw.remote {
 		all = append(all, e.Later(now.Sub(sw.remoteAt)))
 	}
 	return all
 }
 
-// local returns the encoders that push to this origin.
-func (sw *switcher) local(now time.Time) []failover.Encoder {
+// localEncoders returns those that push to this origin.
+func (c *channel) localEncoders(now time.Time) []failover.Encoder {
+	sw := c.switcher
 	all := make([]failover.Encoder, len(sw.sources), len(sw.sources)+len(sw.remote))
 	for i, s := range sw.sources {
 		all[i] = s.monitor.Encoder(s.name, now)
 		all[i].Ladder = s.ladder
+	}
+	if c.role != nil && c.env.shuttingDown.Load() { // the peer takes over before uploads are cut
+		return failover.Lost(all)
 	}
 	return all
 }
@@ -339,9 +351,9 @@ func (c *channel) preference() *failover.Rule {
 // choose changes the encoder on air if another one is better.
 func (c *channel) choose(now time.Time) {
 	sw, pub := c.switcher, c.pub
-	all := sw.encoders(now)
+	all := c.encoders(now)
 	// A follower that catches up takes over only from an encoder that fails: it would lack the rest of the past.
-	if !c.role.mayHandOver(sw.onAir == nil || all[slices.Index(sw.sources, sw.onAir.from)].Health != failover.Healthy) {
+	if !c.role.mayHandOver(sw.onAir == nil || all[slices.Index(sw.sources, sw.onAir.from)].Health != failover.Healthy, now) {
 		all = all[:len(sw.sources)]
 	}
 	air := failover.Air{Last: pub.air.Encoder, Idle: now.Sub(pub.renditions.latest()), Over: pub.air.Over}
@@ -420,7 +432,7 @@ func (c *channel) encoderInfos(now time.Time) (list []failover.Info) {
 		return nil
 	}
 	rule, elsewhere := c.preference(), !c.role.leads()
-	for _, e := range sw.encoders(now) {
+	for _, e := range c.encoders(now) {
 		onAir := e.Name == c.pub.air.Encoder && c.pub.air.Why != "" && (e.Remote && elsewhere || !e.Remote && sw.onAir != nil)
 		list = append(list, failover.Info{Name: e.Name, Remote: e.Remote, OnAir: onAir, Health: e.Health, Fault: e.Fault, Since: now.Add(-e.For)})
 	}
@@ -460,7 +472,7 @@ func (c *channel) reviewEncoders(now time.Time) {
 			c.warnings = append(c.warnings, w)
 		}
 	}
-	ladders := failover.CompareLadders(sw.encoders(now))
+	ladders := failover.CompareLadders(c.encoders(now))
 	if ladders != "" {
 		c.warnings = append(c.warnings, advice.Warning{Code: "ladders_differ", Text: ladders})
 	}

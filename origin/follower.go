@@ -56,6 +56,9 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	}
 	for _, r := range pub.renditions {
 		x := pair.RenditionHolding{Next: r.behindLast(), Open: r.open != nil, Timeline: r.timeline, Ends: r.ends()}
+		if x.Open { // it may still be completed
+			x.Ends = sequence.Later(x.Ends, r.open.Date.Add(r.averageDuration()))
+		}
 		for _, s := range r.log {
 			if s.Number >= r.settled {
 				x.Segments = append(x.Segments, pair.HeldOf(s))
@@ -64,17 +67,6 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		h.Renditions[r.name] = x
 	}
 	return h, nil
-}
-
-// behindLast returns the number behind the last complete segment, in memory or on disk; 0: there is none.
-func (r *rendition) behindLast() uint64 {
-	if n := len(r.log); n > 0 {
-		return r.log[n-1].Number + 1
-	}
-	if last, ok := r.index.Last(); ok {
-		return last + 1
-	}
-	return 0
 }
 
 // checkSession returns an error if the update is not of the session that the channel follows.
@@ -139,6 +131,9 @@ func (c paired) Apply(u *pair.Update) error {
 	settles := u.Channel != nil || u.Multivariant != nil
 	for i := range u.Renditions {
 		x := &u.Renditions[i]
+		if sp := c.switcher.finishing; sp != nil {
+			sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.to.name == x.Name })
+		}
 		if err := pub.applyRendition(x, u.Inits, now); err != nil {
 			ro.session = ""
 			return pair.Conflict("rendition " + x.Name + ": " + err.Error())
@@ -244,7 +239,9 @@ func (pub *publication) applyState(r *rendition, x *pair.RenditionUpdate, now ti
 	}
 	r.delist(max(r.from, from), now)
 	if r.open == nil && s.Next > 0 {
-		r.next = max(s.Next, r.behindLast())
+		if r.next = max(s.Next, r.behindLast()); !r.newWindow && len(r.log) > r.from { // a window has no holes
+			r.next, r.skippedNumbers = r.behindLast(), r.next-r.behindLast()
+		}
 	}
 	if peak, average := r.bw.Stated(); peak != s.Peak || average != s.Average {
 		r.bw.Restore(s.Peak, s.Average, now)
@@ -254,12 +251,6 @@ func (pub *publication) applyState(r *rendition, x *pair.RenditionUpdate, now ti
 	}
 	pub.recordRendition(r, 0, now)
 	r.release(now, false, pub.recorder != nil, pub.store.Release)
-}
-
-// position returns the index in the log of the first segment at or above a number.
-func (r *rendition) position(number uint64) int {
-	i, _ := slices.BinarySearchFunc(r.log, number, func(s *live.Segment, n uint64) int { return cmp.Compare(s.Number, n) })
-	return i
 }
 
 // rewind drops the segments from a number on: the leader has others.
@@ -315,7 +306,7 @@ func (pub *publication) applySegment(r *rendition, x *pair.Segment, inits map[st
 		seg.Init = pub.initOf(r, x.Init, raw)
 	}
 	if open {
-		pub.setOpen(r, seg, x.Epoch, now)
+		pub.setOpen(r, seg, now)
 		r.writer = writer
 		return nil
 	}

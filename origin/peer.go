@@ -321,3 +321,16 @@ func (e end) HasRoom(bytes int64) bool { return e.o.inUse()+bytes <= e.o.opts.Me
 
 // after returns now, or a moment after the last decision if the clock that dated that one is ahead.
 func after(last, now time.Time) time.Time { return sequence.Later(now, last.Add(time.Millisecond)) }
+
+// Warnings implements [pair.Channel].
+func (c paired) Warnings() (list []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m := c.role.mismatch; m != "" {
+		list = append(list, "channel "+c.name+" has another config on the other origin, and its playlists follow the origin that leads: "+m)
+	}
+	if why := c.role.refused; why != "" {
+		list = append(list, "the other origin does not copy a channel: "+why)
+	}
+	return list
+}

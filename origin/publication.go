@@ -8,8 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/cmaf"
 	"weir/internal/web"
 	"weir/origin/internal/daterange"
+	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/multivariant"
@@ -470,4 +472,16 @@ func (pub *publication) share(u *media.Upload, complete bool) *media.Upload {
 		pub.store.ChargeUpload(own)
 	}
 	return own
+}
+
+// setOpen makes seg the open segment with the parts that it has, and takes over the reference on its upload.
+func (pub *publication) setOpen(r *rendition, seg *live.Segment, now time.Time) {
+	pub.env.metrics.Parts.WithLabelValues(pub.name).Add(float64(max(0, len(seg.Parts)-len(r.parts))))
+	pub.dropOpen(r)
+	ext := media.FMP4.Extension("")
+	seg.Number, seg.Timeline, seg.Date, seg.Listed, seg.Name = r.next, r.timeline, r.date, now, dvr.SegmentName(seg.Epoch, r.next, ext)
+	seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
+	r.open, r.parts, r.last = seg, seg.Parts, now
+	seg.Parts = nil
+	r.publishVersion()
 }

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -387,4 +388,31 @@ func (c *channel) renditionList() []*rendition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.pub.renditions)
+}
+
+// behindLast returns the number behind the last complete segment, in memory or on disk; 0: there is none.
+func (r *rendition) behindLast() uint64 {
+	if n := len(r.log); n > 0 {
+		return r.log[n-1].Number + 1
+	}
+	if last, ok := r.index.Last(); ok {
+		return last + 1
+	}
+	return 0
+}
+
+// position returns the index in the log of the first segment at or above a number.
+func (r *rendition) position(number uint64) int {
+	i, _ := slices.BinarySearchFunc(r.log, number, func(s *live.Segment, n uint64) int { return cmp.Compare(s.Number, n) })
+	return i
+}
+
+// behindAll returns the number behind all segments, open ones too; 0: there are none.
+func (all renditions) behindAll() (next uint64) {
+	for _, r := range all {
+		if next = max(next, r.behindLast()); r.open != nil {
+			next = max(next, r.open.Number+1)
+		}
+	}
+	return next
 }

@@ -66,9 +66,14 @@ func (ro *role) leads() bool { return ro == nil || ro.leading && ro.handsOverBy.
 // publishes is leads, but false for the moment after a pause in which the peer may have taken over.
 func (ro *role) publishes() bool { return ro == nil || ro.leads() && ro.link.Sure() }
 
-// mayHandOver reports whether the follower can take over. urgent: also if it has not caught up.
-func (ro *role) mayHandOver(urgent bool) bool {
-	return ro != nil && ro.sending != nil && ro.sending.acked && (urgent || ro.sending.inStep)
+// mayHandOver reports whether the follower can take over. urgent: also if it has not caught up, or has waited in
+// vain to join after a split.
+func (ro *role) mayHandOver(urgent bool, now time.Time) bool {
+	if ro == nil || ro.sending == nil || !ro.sending.acked {
+		return false
+	}
+	s := ro.sending
+	return s.inStep && !s.joining || urgent && (!s.joining || now.Sub(s.opened) > joinWithin)
 }
 
 // published notes that the leader has published something of its own.
@@ -106,7 +111,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	s := pair.Standing{
 		Leads: ro.leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.view.Withdrawn(),
 		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: c.audience(now),
-		Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: sw.local(now),
+		Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
 	}
 	if pub.State() != StateLive {
 		s.State = pub.State().String()
@@ -115,25 +120,12 @@ func (c *channel) standing(now time.Time) pair.Standing {
 		s.Lag, s.Refused = pub.gate.Lag(now), ro.refused
 		s.Publishes = sw.onAir != nil && sw.onAir.begun && sw.onAir.from.monitor.Encoder("", now).Health != failover.Stalled
 	}
-	if pub.sealed { // its encoders are of no use to the peer
-		s.Encoders = nil
-	}
 	return s
 }
 
 // audience returns how often viewers have asked for live playlists lately.
 func (c *channel) audience(now time.Time) uint64 {
 	return c.role.audience.Count(now, 2*time.Duration(c.pub.targetSeconds())*time.Second)
-}
-
-// behindAll returns the number behind all segments, open ones too; 0: there are none.
-func (all renditions) behindAll() (next uint64) {
-	for _, r := range all {
-		if next = max(next, r.behindLast()); r.open != nil {
-			next = max(next, r.open.Number+1)
-		}
-	}
-	return next
 }
 
 // Hear implements [pair.Channel].
@@ -214,7 +206,7 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 	c.raiseFloor(now)
 	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
 	ro.session, ro.inStep, ro.peerNext, ro.split, ro.watchedUntil = "", false, 0, false, time.Time{}
-	pub.borrowed, pub.resumed = true, now
+	pub.borrowed, pub.resumed, c.switcher.finishing = true, now, nil
 	pub.gate.Drop()
 	pub.gate.Touch()
 	ro.link.Count(why)
@@ -234,7 +226,7 @@ func (c *channel) yield(now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = ro.handsOverBy.IsZero(); ro.split {
 		if c.audience(now) > 0 && !pub.borrowed {
-			ro.watchedUntil = now.Add(joinWithin)
+			ro.watchedUntil, c.switcher.finishing = now.Add(joinWithin), c.switcher.onAir
 		} else {
 			ro.behind.Store(true)
 		}
@@ -285,19 +277,6 @@ func (c *channel) compareSettings(peer pair.Settings) {
 	c.role.mismatch = mismatch
 }
 
-// Warnings implements [pair.Channel].
-func (c paired) Warnings() (list []string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if m := c.role.mismatch; m != "" {
-		list = append(list, "channel "+c.name+" has another config on the other origin, and its playlists follow the origin that leads: "+m)
-	}
-	if why := c.role.refused; why != "" {
-		list = append(list, "the other origin does not copy a channel: "+why)
-	}
-	return list
-}
-
 // Greet implements [pair.Channel].
 func (c paired) Greet() pair.Greeting {
 	c.mu.Lock()
@@ -324,9 +303,9 @@ type session struct {
 	acked   bool // the follower has taken an update
 
 	// What the follower has, or is being sent.
-	serial, state, ranges uint64
-	multivariant          *playlist.Multivariant
-	current, inStep       bool
+	serial, state, ranges    uint64
+	multivariant             *playlist.Multivariant
+	current, inStep, joining bool
 }
 
 type cursor struct {
@@ -457,7 +436,7 @@ func (s *session) collect() (*pair.Update, error) {
 		pub.gate.Ack(s.serial)
 		return nil, nil
 	}
-	s.current, s.inStep = u.Current, u.InStep
+	s.current, s.inStep, s.joining = u.Current, u.InStep, u.Joining
 	return u, nil
 }
 

@@ -5,13 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
 	"weir/origin/internal/daterange"
-	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
-	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
 	"weir/origin/internal/uploads"
@@ -318,6 +315,17 @@ func (sp *splice) finishes(planned bool, now time.Time) bool {
 	})
 }
 
+// finish publishes the rest of the open segments, and begins no others. It bridges the time until the winner of a
+// split has a segment for the loser's viewers.
+func (sp *splice) finish(pub *publication, now time.Time) {
+	sp.until = time.Unix(0, 0)
+	for _, t := range sp.tracks {
+		if t.owns {
+			sp.copyTrack(pub, t, now)
+		}
+	}
+}
+
 // peek returns the source's next segment, and its parts so far; nil: it has none yet.
 func (sp *splice) peek(t *track) (s *live.Segment, parts []live.Part, complete bool) {
 	wanted := func(s *live.Segment, lasts time.Duration) bool {
@@ -467,23 +475,14 @@ func (sp *splice) copySegment(pub *publication, t *track, s *live.Segment, parts
 		seg.Init = r.initFor(init, pub.store.Retain)
 		pub.store.Release(init)
 	}
+	if seg.Epoch = pub.rule.epoch; t.owns {
+		seg.Epoch = r.open.Epoch
+	}
 	t.next, t.begun, t.owns = s.Number, r.date, !complete
 	if !complete {
-		pub.setOpen(r, seg, pub.rule.epoch, now)
+		pub.setOpen(r, seg, now)
 		return
 	}
 	t.next, t.inherited = s.Number+1, nil
 	pub.appendWhole(r, seg, now)
-}
-
-// setOpen makes seg the open segment with the parts that it has, and takes over the reference on its upload.
-func (pub *publication) setOpen(r *rendition, seg *live.Segment, epoch string, now time.Time) {
-	pub.env.metrics.Parts.WithLabelValues(pub.name).Add(float64(max(0, len(seg.Parts)-len(r.parts))))
-	pub.dropOpen(r)
-	ext := media.FMP4.Extension("")
-	seg.Number, seg.Timeline, seg.Date, seg.Listed, seg.Epoch, seg.Name = r.next, r.timeline, r.date, now, epoch, dvr.SegmentName(epoch, r.next, ext)
-	seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
-	r.open, r.parts, r.last = seg, seg.Parts, now
-	seg.Parts = nil
-	r.publishVersion()
 }

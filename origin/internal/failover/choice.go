@@ -59,6 +59,9 @@ func Choose(air Air, all []Encoder, rule *Rule) (c Choice, ok bool) {
 	onAir, last := air.Encoder, air.Last
 	for i := range all {
 		e := &all[i]
+		if onAir != nil && onAir.Health == Faulty && onAir.For < Settle && e.Name == onAir.Name && e.Health == Healthy {
+			return Choice{}, false // the other origin's next report tells whether the fault is the encoder's or that of the way here
+		}
 		// One that has stopped may have media that the channel lacks, as when a whole programme is pushed at once.
 		unseen := onAir == nil && e.Idle < never && e.Idle+Settle < air.Idle
 		goesOn := e.Health != Stalled && (e.Age+Settle < air.Idle || e.Name == last && e.Idle+Settle < air.Idle)
@@ -87,9 +90,7 @@ func mayReplace(e, onAir *Encoder, rule *Rule) bool {
 	switch better := cmp.Compare(onAir.Health.rank(), e.Health.rank()); {
 	case better < 0:
 		return false
-	case better > 0 && e.Name == onAir.Name && onAir.For < Settle && onAir.Health != Stalled:
-		return false // the same encoder at the other origin, whose report may not show the fault yet
-	case better > 0 && onAir.Health == Stalled && e.Name == onAir.Name:
+	case better > 0 && onAir.Health == Stalled && e.Name == onAir.Name: // the other origin's report may be older than the stall
 		return e.For >= Settle && (e.Idle+Settle < onAir.Idle || onAir.For >= Settle)
 	case better > 0:
 		return e.For >= Settle

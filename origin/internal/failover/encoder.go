@@ -57,11 +57,11 @@ func Remote(list []Encoder, reached time.Duration) []Encoder {
 	return list
 }
 
-// Lost marks the encoders of an origin that is away, and returns them.
+// Lost marks the encoders of an origin that is away or stops, and returns them.
 func Lost(list []Encoder) []Encoder {
 	for i := range list {
 		e := &list[i]
-		e.Health, e.Fault, e.For, e.Idle = Stalled, "its origin is away", 0, never
+		e.Health, e.Fault, e.For, e.Idle = Stalled, "its origin is away", Settle, never
 	}
 	return list
 }

@@ -299,8 +299,12 @@ const usualOf = 12
 // last part of a segment may be a frame of 40 ms.
 func (s *Version) usual() time.Duration {
 	most := time.Duration(0)
-	for _, seg := range s.Window[s.parted():] {
-		if len(seg.Parts) > 0 {
+	for i := s.parted(); i < len(s.Window); i++ {
+		next := s.Open
+		if i+1 < len(s.Window) {
+			next = s.Window[i+1]
+		}
+		if seg := s.Window[i]; len(seg.Parts) > 0 && (next == nil || next.Timeline == seg.Timeline && (next == s.Open || len(next.Parts) > 0 || next.Upload != nil)) {
 			most = max(most, seg.Duration)
 		}
 	}

@@ -265,3 +265,43 @@ func TestAnOriginThatWasPausedAsksItsPeerFirst(t *testing.T) {
 		}
 	})
 }
+
+// The origin of the preferred encoder loses a split, and gets the channel back at once. It first joins the winner, at
+// whatever moment the split heals.
+func TestTheLoserOfASplitGetsTheChannelBack(t *testing.T) {
+	for phase := range time.Duration(4) {
+		inPair(t, origin.Channel{Window: 12 * time.Second, Encoders: []string{"a", "b"}, ReturnAfter: time.Millisecond}, func(w *world) {
+			low.push(w, "c@a", 0, w.a)
+			time.Sleep(3700 * time.Millisecond)
+			low.push(w, "c@b", 1, w.b)
+			time.Sleep(7 * time.Second)
+			viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
+			w.set(func() { w.cut = true })
+			time.Sleep(5*time.Second + phase*530*time.Millisecond)
+			w.set(func() { w.cut = false })
+			time.Sleep(22 * time.Second)
+			is(t, "leader", w.leader(), w.a)
+			w.same(low.playlists()...)
+			viewers.saw(2, 3, target+low.every)
+		})
+	}
+}
+
+// An origin that is about to stop hands its channels over, and the encoder on air stays there.
+func TestAnOriginThatStopsHandsOver(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		low.push(w, "c@a", 0, w.a, w.b)
+		time.Sleep(3700 * time.Millisecond)
+		low.push(w, "c@b", 1, w.a, w.b)
+		time.Sleep(7 * time.Second)
+		stops := w.leader()
+		viewers := low.watch(w, stops.other())
+		stops.process().Leave()
+		time.Sleep(500 * time.Millisecond)
+		is(t, "leader", w.leader(), stops.other())
+		stops.kill()
+		time.Sleep(5 * time.Second)
+		is(t, "on air", stops.other().onAir(), "a")
+		viewers.saw(0, 0, low.every+polled)
+	})
+}

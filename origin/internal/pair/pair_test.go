@@ -246,7 +246,7 @@ func TestViewersOfBothOriginsSurviveASplit(t *testing.T) {
 				w.leader()
 				is(t, "Weir-Publishing", w.a.publishing(k.renditions[0]), w.b.publishing(k.renditions[0]))
 				w.same(k.playlists()...)
-				viewers.saw(encoders-1, 2*(encoders-1), k.every+target+polled)
+				viewers.saw(encoders-1, 2*(encoders-1), k.every+target)
 				is(t, "splits healed", w.a.metric("weir_origin_lead_changes_total", "split_healed")+w.b.metric("weir_origin_lead_changes_total", "split_healed"), 1)
 			})
 		})
