@@ -12,6 +12,10 @@
 // playlist, and passes it to a [recording.Recorder]. A [playback.Channel] answers viewers from
 // there.
 //
+// A channel with named encoders, and every channel of a pair of origins, takes no uploads itself. Its
+// switcher has a hidden channel for each encoder, and a splice publishes the segments of the one on air.
+// In a pair its role says whether it does so and sends the changes, or applies those of the peer.
+//
 // An upload without a length is found too large only at the limit. The next one of that rendition is
 // therefore refused before its body; then one is tried, two are refused, and so on for up to 30 s. A
 // segment that fits, a new run of the encoder or a raised limit ends that at once. A refused upload
