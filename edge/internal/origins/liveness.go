@@ -18,7 +18,9 @@ import (
 const (
 	quietTime  = 250 * time.Millisecond
 	minSilence = 400 * time.Millisecond // or three times its usual response time: a new connection takes as many round trips
-	maxSilence = 2 * time.Second
+	maxSilence = time.Second            // however slow it has been: low-latency players have no more in hand
+	// checkTimeout is well above maxSilence, so that a busy edge does not end a check before it has judged.
+	checkTimeout = 2 * time.Second
 	// pauseGrace lets an edge that was paused itself read the response that has arrived meanwhile.
 	pauseGrace = 50 * time.Millisecond
 )
@@ -83,7 +85,7 @@ func (o *Stage) checkIfQuiet(one request.Origin, path string) time.Duration {
 
 // check asks an origin for a sign of life, and takes it for silent while none has come within limit.
 func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), maxSilence+2*pauseGrace)
+	ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
 	defer cancel()
 	began := time.Now()
 	late := time.AfterFunc(limit, func() {
