@@ -12,6 +12,7 @@ type muxer struct {
 	options    []string // names and values in turn
 	videos     int
 	parts      bool
+	apart      bool // the sound is a rendition of its own
 	endless    bool // FFmpeg ends with its connection, unless its fifo makes another
 }
 
@@ -20,7 +21,7 @@ var (
 		"hls_time", "2", "hls_list_size", "6", "hls_segment_type", "fmp4", "hls_fmp4_init_resend", "1",
 		"hls_flags", "independent_segments+program_date_time", "master_pl_name", "master.m3u8",
 		"var_stream_map", "v:0,a:0,name:small v:1,a:1,name:large", "method", "PUT", "ignore_io_errors", "1"}}
-	lowDASH = muxer{name: "dash", file: "x.mpd", videos: 1, parts: true, options: []string{
+	lowDASH = muxer{name: "dash", file: "x.mpd", videos: 1, parts: true, apart: true, options: []string{
 		"streaming", "1", "ldash", "1", "seg_duration", "2", "frag_type", "duration", "frag_duration", "0.333",
 		"adaptation_sets", "id=0,streams=v id=1,streams=a", "use_timeline", "0", "window_size", "10", "method", "PUT", "ignore_io_errors", "1"}}
 	lowPOST = muxer{name: "mp4", file: "Streams(av.cmfv)", videos: 1, parts: true, endless: true, options: []string{

@@ -47,7 +47,7 @@ func (p *players) play() {
 	s := p.site
 	for _, c := range s.plan.channels {
 		url := s.edge + "/live/" + c.name + "/index.m3u8"
-		p.startFFmpeg("ffmpeg-"+c.name, url)
+		p.startFFmpeg("ffmpeg-"+c.name, url, c.muxer.apart)
 		for _, engine := range []string{"hlsjs", "native"} {
 			if p.tab == nil {
 				break
@@ -80,15 +80,23 @@ func (p *players) play() {
 
 // startFFmpeg starts a player that decodes all it can get and ends at the first error. A picture
 // counts as shown a frame after the one before it, or else when it comes.
-func (p *players) startFFmpeg(name, url string) {
+//
+// FFmpeg interleaves two playlists by their timestamps and ignores discontinuities: where timestamps
+// go back by a minute, one track waits for a minute. So sound that is apart gets an FFmpeg of its own.
+func (p *players) startFFmpeg(name, url string, apart bool) {
 	grey, out, err := os.Pipe()
 	if err != nil {
 		p.Fatal(err)
 	}
 	defer out.Close()
-	cmd := exec.Command("ffmpeg", "-nostdin", "-v", "error", "-xerror", "-threads", "1", "-analyzeduration", "500000", "-i", url,
-		"-map", "0:v:0", "-vf", readSquares+",settb=1/25,setpts=N", "-fps_mode", "passthrough", "-flush_packets", "1", "-f", "rawvideo", "pipe:1",
-		"-map", "0:a:0", "-af", "asetpts=N/SR/TB", "-f", "null", "-")
+	input := "-nostdin -v error -xerror -threads 1 -analyzeduration 500000 -i " + url
+	sound := " -map 0:a:0 -af asetpts=N/SR/TB -f null -"
+	if apart {
+		p.ffmpegs = append(p.ffmpegs, p.start(name+"-sound", exec.Command("ffmpeg", strings.Fields(input+sound)...)))
+		sound = ""
+	}
+	pictures := " -map 0:v:0 -vf " + readSquares + ",settb=1/25,setpts=N -fps_mode passthrough -flush_packets 1 -f rawvideo pipe:1"
+	cmd := exec.Command("ffmpeg", strings.Fields(input+pictures+sound)...)
 	cmd.Stdout = out
 	p.ffmpegs = append(p.ffmpegs, p.start(name, cmd))
 	p.count++
