@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -67,7 +68,27 @@ func (a *audit) run(ctx context.Context) {
 			a.crew.Go(func() { a.follow(ctx, reader{o.name, p, false}, o) })
 		}
 	}
+	for _, o := range a.origins {
+		a.crew.Go(func() { a.countWaits(ctx, o) })
+	}
 	a.crew.Wait()
+}
+
+var expiredWaits = regexp.MustCompile(`(?m)^weir_origin_peer_waits_expired_total (.*)`)
+
+// countWaits notes when an origin has given up waiting for its peer.
+func (a *audit) countWaits(ctx context.Context, o *originHost) {
+	was, since := "0", time.Now()
+	paced(ctx, time.Second, func() {
+		asked := time.Now()
+		page, _ := a.get(ctx, "http://"+o.admin+"/metrics") // the origin may be down
+		if m := expiredWaits.FindSubmatch(page); m != nil {
+			if is := string(m[1]); is != was && is != "0" {
+				a.record.add(func() { a.record.expiries = append(a.record.expiries, period{since, time.Now()}) })
+			}
+			was, since = string(m[1]), asked
+		}
+	})
 }
 
 // follow reads a playlist at an origin, or at the edge if that is nil.

@@ -35,8 +35,12 @@ const (
 	sameAtTheEnd        rule = "both origins have the same playlists at the end"
 )
 
-// peerWait is for how long an origin waits for its peer before it shows a change.
-const peerWait = 50 * time.Millisecond
+const (
+	// peerWait is for how long an origin waits for its peer before it shows a change.
+	peerWait = 50 * time.Millisecond
+	// slowPeer is by how much a peer may lag that has let this time pass.
+	slowPeer = time.Second
+)
 
 // judge adds to the findings what the record shows, and returns a line of figures for each judge.
 func (r *record) judge() (figures []string) {
@@ -214,8 +218,11 @@ func (r *record) judgeLag() string {
 			if i < 0 || shown[i].to.After(x.from) {
 				continue
 			}
-			more := shown[i]
-			if lag := x.from.Sub(more.to); lag > peerWait+paused(r.pauses, period{more.from, x.to}) {
+			more, allowed := shown[i], peerWait
+			if slices.ContainsFunc(r.expiries, period{more.from.Add(-target / 4), more.to}.meets) {
+				allowed = slowPeer
+			}
+			if lag := x.from.Sub(more.to); lag > allowed+paused(r.pauses, period{more.from, x.to}) {
 				r.findAt(x.from, neverLess, "%v ends at %d.%d, %v after %s has shown %d.%d", of, x.media.Next(), open(x.media),
 					lag.Round(time.Millisecond), peer, more.media.Next(), open(more.media))
 			} else {
@@ -223,7 +230,7 @@ func (r *record) judgeLag() string {
 			}
 		}
 	}
-	return fmt.Sprintf("%d answers of origins were compared with the other's; %d had less, within the wait for the peer", compared, within)
+	return fmt.Sprintf("%d answers of origins were compared with the other's; %d had less, for as long as the wait for the peer allows", compared, within)
 }
 
 // tape returns the whole segments that a player would have played who read as a reader did.

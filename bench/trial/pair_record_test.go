@@ -22,6 +22,7 @@ type record struct {
 	splits     []period
 	pauses     []period            // of the machine
 	pagePauses []period            // of the browser
+	expiries   []period            // in each, an origin showed a change that its peer had not acknowledged
 	outages    map[string][]period // by origin
 	readings   map[reader][]reading
 	files      map[string]file // by path

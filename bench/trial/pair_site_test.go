@@ -23,7 +23,7 @@ import (
 
 const (
 	target = 2 * time.Second // the target duration of all channels
-	window = 12 * time.Second
+	window = 20 * time.Second
 	// patience bounds the wait for what takes a few seconds on a quiet machine.
 	patience = 45 * time.Second
 	peerKey  = "trial-peer-key-0123456789abcdef0123456789abcdef\n"

@@ -55,6 +55,9 @@ func TestPairJudgesCanFail(t *testing.T) {
 
 	f("less", func() { shows("origin1", 2, "a", "b"); shows("origin2", 2.1, "a") }, neverLess)
 	f("less within the wait", func() { shows("origin1", 2, "a", "b"); shows("origin2", 2.04, "a") })
+	expired := func() { r.expiries = []period{{at(1.5), at(2.5)}} }
+	f("less after a wait has expired", func() { expired(); shows("origin1", 2, "a", "b"); shows("origin2", 2.9, "a") })
+	f("less long after it", func() { expired(); shows("origin1", 2, "a", "b"); shows("origin2", 3.1, "a") }, neverLess)
 	f("less in a split", func() { split(); shows("origin1", 2, "a", "b"); shows("origin2", 3, "a") })
 
 	lacks := func() { r.misses = []miss{{period{at(2), at(2)}, "origin1", "/a", errors.New("404")}} }
