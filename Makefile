@@ -118,6 +118,7 @@ ahead:
 plain: ## what would take minutes under the race detector, without it
 	$(call step,"tests of bytes moved and of many nodes")
 	@go test -run 'CostsItsWindow|NothingIsEverUsedTwice|AnAssetHasGapsForWhat' ./origin
+	@go test ./origin/internal/pair ./cache
 	@go test -run 'NobodyIsDeclaredDead|DefaultsOfGossipFlap|GossipOfFifty' ./edge/cluster
 	@go test -run 'Scenarios/g' ./bench/sim
 	@go test ./bench/growth

@@ -205,6 +205,9 @@ func (pub *publication) mergeShort(r *rendition, now time.Time) bool {
 	if target < minMergeTarget || pub.rule.target == pub.configuredTarget() || r.feed != nil || first.Duration >= target/maxPerTarget || !isMergeable(first) {
 		return true
 	}
+	if 0 < pub.usualTarget && pub.usualTarget < pub.rule.target {
+		return true // the segment that raised it was never on air, and viewers have a shorter one
+	}
 	n, lasts := 1, first.Duration
 	for n < len(r.held) && lasts < target/2 && canMerge(&r.held[n-1], &r.held[n]) && sequence.Seconds(lasts+r.held[n].Duration) <= pub.rule.target {
 		lasts += r.held[n].Duration

@@ -23,6 +23,7 @@ func alone(t *testing.T, config origin.Channel, f func(w *world)) {
 // A backup takes over whatever the phase of its segments, also from an encoder that pushes to the plain name, and
 // stays on air. However often that happens, the dates stay near the clock.
 func TestTheBackupTakesOverAtOneOrigin(t *testing.T) {
+	slow(t)
 	for _, first := range []string{"c", "c@a"} {
 		eachKind(t, func(t *testing.T, k kind) {
 			alone(t, origin.Channel{}, func(w *world) {
@@ -220,6 +221,7 @@ func TestAnAdBreakGoesOnThroughAFailover(t *testing.T) {
 
 // A channel's memory holds for all that it publishes, whichever encoder that came from.
 func TestTheMemoryOfAChannelBoundsItsEncoders(t *testing.T) {
+	slow(t)
 	alone(t, origin.Channel{Memory: 3 << 20, Window: 10 * time.Minute}, func(w *world) {
 		w.whole("c@a", bench.FeedOptions{TS: true, Pad: 30 << 10}, w.a)
 		time.Sleep(3 * time.Minute)
@@ -273,7 +275,7 @@ func TestNamesOfEncodersAreChecked(t *testing.T) {
 // A backup was stuck, and delivers what it has missed at once, in one long segment or in several. Viewers get none of
 // that past, and no longer target duration.
 func TestABackupThatCatchesUpRepeatsNothing(t *testing.T) {
-	for _, units := range [][]int{{5, 5, 5, 5}, {20}} {
+	for i, units := range [][]int{{5, 5, 5, 5}, {20}, {20}} {
 		alone(t, origin.Channel{}, func(w *world) {
 			a := ts.push(w, "c@a", 0, w.a)
 			time.Sleep(2700 * time.Millisecond)
@@ -284,7 +286,15 @@ func TestABackupThatCatchesUpRepeatsNothing(t *testing.T) {
 			time.Sleep(8 * time.Second)
 			a.stop()
 			for _, n := range units {
-				_ = b.feed.StepOf(w.Context(), n)
+				if i < 2 {
+					_ = b.feed.StepOf(w.Context(), n)
+					continue
+				}
+				cut := b.feed.Cut(n) // with bytes that cannot be split, like FFmpeg's fragmented MP4
+				for k, r := range ts.renditions {
+					_ = b.feed.Put(w.Context(), fmt.Sprintf("%s/seg_%05d.ts", r, cut.Number), b.feed.Bytes(k, bench.Cut{At: cut.At, Units: 1}))
+					_ = b.feed.List(w.Context(), k, cut, false)
+				}
 			}
 			for range 6 {
 				time.Sleep(target)
@@ -303,6 +313,7 @@ func TestABackupThatCatchesUpRepeatsNothing(t *testing.T) {
 // The renditions of a backup have come apart: one was dated ahead by a burst. After the failover both go on at once,
 // under the same numbers and dates.
 func TestABackupWhoseRenditionsHaveOtherDatesTakesOverInStep(t *testing.T) {
+	slow(t)
 	for _, ahead := range []string{"hi", "lo", "hi", "lo"} { // either may begin first
 		alone(t, origin.Channel{}, func(w *world) {
 			a := ts.push(w, "c@a", 0, w.a)

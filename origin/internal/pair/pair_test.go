@@ -33,7 +33,11 @@ var (
 )
 
 func eachKind(t *testing.T, f func(t *testing.T, k kind)) {
-	for _, k := range []kind{ts, fmp4, low} {
+	kinds := []kind{ts, fmp4, low}
+	if underRace {
+		kinds = []kind{low}
+	}
+	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) { f(t, k) })
 	}
 }
@@ -77,6 +81,7 @@ const (
 
 // A player or CDN may change between the origins at any request.
 func TestBothOriginsPublishWhatIsPushedToEither(t *testing.T) {
+	slow(t)
 	eachKind(t, func(t *testing.T, k kind) {
 		inPair(t, origin.Channel{}, func(w *world) {
 			k.push(w, "c", 0, w.b)
@@ -100,6 +105,7 @@ func TestBothOriginsPublishWhatIsPushedToEither(t *testing.T) {
 // One encoder pushes to both. Viewers notice nothing of the leader's death, wherever in a segment it comes, nor of
 // its return without a disk and the death of the other.
 func TestOneEncoderContinuesAtTheOtherOrigin(t *testing.T) {
+	slow(t)
 	eachKind(t, func(t *testing.T, k kind) {
 		inPair(t, origin.Channel{}, func(w *world) {
 			k.push(w, "c", 0, w.a, w.b)
@@ -122,6 +128,7 @@ func TestOneEncoderContinuesAtTheOtherOrigin(t *testing.T) {
 // Each origin has an encoder of its own, under the same name or not. Viewers get one discontinuity, less than a
 // target duration late.
 func TestAnotherEncoderTakesOverWithItsOrigin(t *testing.T) {
+	slow(t)
 	for _, names := range [][2]string{{"c", "c"}, {"c@a", "c@b"}} {
 		eachKind(t, func(t *testing.T, k kind) {
 			inPair(t, origin.Channel{}, func(w *world) {

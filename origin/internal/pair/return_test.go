@@ -229,6 +229,7 @@ func TestCommandsInASplitOutliveIt(t *testing.T) {
 // An origin that was away does not bring back a channel that was removed or ended meanwhile, even when nothing is left
 // of that; and the name can be used again.
 func TestAReturningOriginLearnsOfChannelsThatAreGone(t *testing.T) {
+	slow(t)
 	for _, to := range []origin.State{origin.StateRemoved, origin.StateEnded} {
 		inWorld(t, origin.Channel{}, func(w *world) {
 			w.b.withDisk()
@@ -260,6 +261,7 @@ func TestAReturningOriginLearnsOfChannelsThatAreGone(t *testing.T) {
 
 // A push that never publishes leaves nothing behind on either origin.
 func TestAChannelThatNeverBeganIsDeletedOnBoth(t *testing.T) {
+	slow(t)
 	inPair(t, origin.Channel{}, func(w *world) {
 		for _, n := range []*node{w.a, w.b} {
 			_, _ = tee(n).Serve(w.Context(), &web.Request{Method: "PUT", Path: "/ingest/at-" + strings.ToLower(n.name) + "/0.ts", Body: strings.NewReader("media")})
@@ -276,6 +278,7 @@ func TestAChannelThatNeverBeganIsDeletedOnBoth(t *testing.T) {
 
 // Live viewers notice nothing of a full disk, and those of the past get it from the other origin.
 func TestAFullDiskCostsViewersNothing(t *testing.T) {
+	slow(t)
 	for _, atLeader := range []bool{true, false} {
 		inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second, Retention: time.Second}, func(w *world) {
 			disks := map[*node]*disktest.Fake{w.a: w.a.withDisk(), w.b: w.b.withDisk()}

@@ -100,6 +100,14 @@ func inWorld(t *testing.T, config origin.Channel, f func(w *world)) {
 	})
 }
 
+// slow leaves a long story to the run without the race detector, which would take ten times as long.
+func slow(t *testing.T) {
+	t.Helper()
+	if underRace {
+		t.Skip("without the race detector: make plain")
+	}
+}
+
 // inPair is inWorld with both origins running.
 func inPair(t *testing.T, config origin.Channel, f func(w *world)) {
 	t.Helper()
@@ -204,7 +212,7 @@ func (n *node) serve(ctx context.Context, req *web.Request, handler func(*proces
 func (n *node) callPeer(ctx context.Context, req *web.Request) (*web.Response, error) {
 	w := n.w
 	w.mu.Lock()
-	cut, delay, slow, cutMedia, skew := w.cut, w.delay, w.slow, w.cutMedia, w.skew
+	cut, delay, bulk, cutMedia, skew := w.cut, w.delay, w.slow, w.cutMedia, w.skew
 	w.mu.Unlock()
 	if n.process() == nil || cut {
 		<-ctx.Done()
@@ -216,7 +224,7 @@ func (n *node) callPeer(ctx context.Context, req *web.Request) (*web.Response, e
 			all = all[:bytes.Index(all, []byte("}\n"))+2]
 		}
 		if req.Body = bytes.NewReader(all); len(all) > 30<<10 {
-			delay += slow
+			delay += bulk
 		}
 		time.Sleep(delay)
 	}
