@@ -74,7 +74,7 @@ func underLoad(b *testing.B, parts bool, origins int) (c cost) {
 	port := ports(b, 2)
 	links := []string{port(), port()}
 	for i := range origins {
-		config := "store: {memory: 8GiB}\nchannels: {defaults: {window: 12s, retention: 6s}}\n"
+		config := "store: {memory: 8GiB}\nchannels: {defaults: {window: 12s, retention: 12s}}\n"
 		if origins > 1 {
 			config += fmt.Sprintf("peer: {listen: %s, origins: [%s], key_file: %s}\n", links[i], links[1-i], key)
 		}
@@ -94,7 +94,8 @@ func underLoad(b *testing.B, parts bool, origins int) (c cost) {
 	for i := range loadChannels {
 		crew.Go(func() { first.push(ctx, i, parts) })
 	}
-	time.Sleep(45 * time.Second) // until old segments make room for new ones, and the heap has its size
+	// Until old segments make room for new ones: a playlist keeps six, however short its window.
+	time.Sleep(map[bool]time.Duration{false: 55 * time.Second, true: 30 * time.Second}[parts])
 	before, began := first.series(), time.Now()
 	c.cpu, c.series = shares(pids...), first.series()
 	for name := range c.series {
