@@ -274,6 +274,9 @@ func (pub *publication) rewind(r *rendition, number uint64) {
 
 // applySegment appends a segment of the leader, or makes it the open one. join: it is the first after a split.
 func (pub *publication) applySegment(r *rendition, x *pair.Segment, inits map[string][]byte, join, open bool, now time.Time) error {
+	if x.Number < r.settled && x.Number < r.behindLast() && !join {
+		return nil // it has completed that one itself since the session began
+	}
 	seg := &live.Segment{Epoch: x.Epoch, Duration: x.Duration, KeyFrame: x.KeyFrame, Start: x.Start, Timed: x.Timed, Parts: x.Parts, Tags: r.sharedTags(x.Tags)}
 	if x.Offset > 0 && (r.open == nil || r.writer == nil || r.open.Number != x.Number || r.open.Epoch != x.Epoch || r.writer.Written() != x.Offset) {
 		return errors.New("the beginning of its open segment is missing")
@@ -455,6 +458,10 @@ func (c paired) Miss(u *pair.Update) {
 // raiseFloor notes which numbers the former leader may have used, before this origin leads.
 func (c *channel) raiseFloor(now time.Time) {
 	ro, pub := c.role, c.pub
+	if !ro.watchedUntil.IsZero() { // it has not joined the winner of a split yet, so the split goes on
+		ro.peerNext, c.switcher.floor = 0, nil
+	}
+	pub.lines.Latest.Number = cmp.Or(pub.renditions.timeline(), pub.lines.Latest.Number)
 	missed := ro.peerNext - min(ro.peerNext, pub.renditions.behindAll())
 	f := pair.Floor{Timeline: pub.lines.Latest.Number, Next: map[string]uint64{}}
 	if missed > 0 {

@@ -416,3 +416,11 @@ func (all renditions) behindAll() (next uint64) {
 	}
 	return next
 }
+
+// timeline returns the newest timeline that any of them has reached; 0: none has a segment.
+func (all renditions) timeline() (number uint64) {
+	for _, r := range all {
+		number = max(number, r.timeline)
+	}
+	return number
+}

@@ -97,7 +97,11 @@ type paired struct {
 }
 
 // Behind implements [pair.Channel].
-func (c paired) Behind() bool { return c.role.behind.Load() }
+func (c paired) Behind() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.role.behind.Load() || c.role.split || !c.role.watchedUntil.IsZero()
+}
 
 // Standing implements [pair.Channel].
 func (c paired) Standing(now time.Time) pair.Standing {
@@ -349,7 +353,8 @@ func (s *session) spareFork() {
 	for _, r := range pub.renditions {
 		h := s.holding.Renditions[r.name]
 		continues = s.cursor(r).Keep(r.whole(), &h) && continues
-		lags = lags || r.next+1 < h.Behind()
+		begins := r.date.Add(time.Duration(h.Behind()-min(h.Behind(), r.next)) * r.averageDuration()) // of the first free number
+		lags = lags || r.next+1 < h.Behind() || h.Ends.Sub(begins) >= pair.MaxOverlap
 	}
 	if continues {
 		return

@@ -172,7 +172,7 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 	since := pub.renditions.latest().Add(max(0, min(pub.air.Ahead-target, target)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
 	at := lead.last.Add(-live.Total(lead.parts))
-	if len(lead.parts) > 0 && at.Add(lead.averageDuration()).After(since) {
+	if len(lead.parts) > 0 { // players of parts cannot wait for the next one
 		first, began = lead.open, at
 	}
 	for _, s := range slices.Backward(lead.log[lead.from:]) {

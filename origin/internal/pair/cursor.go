@@ -53,6 +53,10 @@ func (c *Cursor) Keep(l Log, h *RenditionHolding) bool {
 	return l.continues(h)
 }
 
+// MaxOverlap is by how much the dates of two segments may overlap at a join: "The Server MAY introduce small
+// (sub-second) overlaps" (HLSbis 6.2.1).
+const MaxOverlap = time.Second
+
 // Join holds the rendition back until the leader has a segment above that timeline, and behind all that the
 // follower has published. The follower continues there.
 func (c *Cursor) Join(timeline uint64, h *RenditionHolding) {
@@ -115,7 +119,7 @@ func (c *Cursor) reachJoin(l Log) bool {
 	v := l.Live
 	fits := func(s *live.Segment) bool {
 		early := c.ends.Sub(s.Date) // by more than a segment or two, the clocks differ: waiting does not help
-		return s.Timeline > c.line && s.Number >= c.next && (early <= 0 || early > 2*v.TargetDuration())
+		return s.Timeline > c.line && s.Number >= c.next && (early < MaxOverlap || early > 2*v.TargetDuration())
 	}
 	if i := slices.IndexFunc(l.Memory, fits); i >= 0 {
 		c.next, c.joins = l.Memory[i].Number, false

@@ -308,3 +308,29 @@ func TestAnOriginThatStopsHandsOver(t *testing.T) {
 		viewers.saw(0, 0, low.every+polled)
 	})
 }
+
+// The link breaks again while the loser of a split waits to join. It goes on from its own segments.
+func TestASplitThatReturnsBeforeItHasHealed(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(4) {
+		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+			low.push(w, "c@a", 0, w.a)
+			time.Sleep(3700 * time.Millisecond)
+			low.push(w, "c@b", 1, w.b)
+			time.Sleep(7 * time.Second)
+			viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
+			for _, healed := range []time.Duration{1100 * time.Millisecond, 22 * time.Second} {
+				w.set(func() { w.cut = true })
+				time.Sleep(4*time.Second + phase*530*time.Millisecond)
+				w.set(func() { w.cut = false })
+				time.Sleep(healed)
+			}
+			w.same(low.playlists()...)
+			for _, v := range viewers {
+				if v.gapTimelines > 0 || v.longest > target+low.every {
+					t.Errorf("%d discontinuities have only a gap, and a playlist stood still for %v", v.gapTimelines, v.longest)
+				}
+			}
+		})
+	}
+}

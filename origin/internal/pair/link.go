@@ -70,7 +70,7 @@ type Channel interface {
 	Standing(now time.Time) Standing
 	// Hear takes in the peer's report, acts on the verdict and returns it.
 	Hear(News) Verdict
-	// Behind reports whether the peer has shown more of it. It takes no lock.
+	// Behind reports whether the peer has shown more of it, or other segments in a split that is not over yet.
 	Behind() bool
 	// Warnings returns what the operator should know about it in this pair.
 	Warnings() []string

@@ -58,6 +58,7 @@ type viewer struct {
 	grew            time.Time
 	longest         time.Duration // for which the playlist stood still
 	gaps, timelines map[uint64]bool
+	gapTimelines    int // how often it saw a discontinuity before a gap, which stops hls.js
 }
 
 func (w *world) watch(rendition string, nodes ...*node) *viewer {
@@ -107,7 +108,9 @@ func (v *viewer) read(book *bench.Rulebook, from *node, text string) {
 	timeline := m.DiscontinuitySequence
 	for i, s := range m.Segments {
 		if s.Discontinuity {
-			timeline++
+			if timeline++; s.Gap {
+				v.gapTimelines++
+			}
 		}
 		if v.timelines[timeline] = true; s.Gap {
 			v.gaps[m.MediaSequence+uint64(i)] = true
