@@ -88,7 +88,11 @@ func (o *Origin) PeerStatus() PeerStatus {
 	if o.link == nil {
 		return PeerStatus{State: PeerOff, Ready: true}
 	}
-	return o.link.Status()
+	s := o.link.Status()
+	if o.assets != nil {
+		s.Warnings = slices.Concat(s.Warnings, o.assets.Warnings())
+	}
+	return s
 }
 
 // Switch makes an encoder the preferred one of a channel, and puts it on air at the next segment boundary. If it

@@ -31,7 +31,7 @@ func (o *Origin) openStore() (err error) {
 	}
 	err = o.restoreAll()
 	if err == nil {
-		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log})
+		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log, Paired: o.opts.Peer != nil})
 	}
 	if err != nil {
 		return errors.Join(err, o.Close())

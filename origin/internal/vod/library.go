@@ -49,6 +49,7 @@ type Options struct {
 	Playlists  *dvr.Cache
 	Renderings dvr.Counter // of playlists
 	Log        *slog.Logger
+	Paired     bool // the origin is one of a pair
 }
 
 // Info describes a finished programme, to be played at /vod/{asset}/index.m3u8.
@@ -69,7 +70,6 @@ type Library struct {
 	root    string // has a directory for each programme
 	faults  faultlog.Log
 	slots   chan struct{} // reads of logs at once
-	shared  atomic.Bool   // with another origin
 	copying atomic.Int64  // bytes on disk of copies that are not finished
 
 	mu         sync.Mutex // guards what follows
@@ -77,6 +77,7 @@ type Library struct {
 	former     map[string][]*programme // that were removed or replaced and still have files, the newest last
 	making     map[string]bool         // names that are being made or copied
 	recent     []*programme            // those that are loaded, least recently used first
+	clashes    map[string]string       // by name: the ID of the other origin's programme, where each origin keeps its own
 	tombstones tombstones
 	journal    journal
 	paused     *transfer   // the copy that goes on when the other origin answers again; nil: none
@@ -88,7 +89,7 @@ func Open(o Options) (*Library, error) {
 	if o.Store == nil || o.Reader == nil || o.Playlists == nil || o.Renderings == nil || o.Log == nil {
 		return nil, errors.New("vod.Options: all fields must be given")
 	}
-	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, former: map[string][]*programme{}, making: map[string]bool{}}
+	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, former: map[string][]*programme{}, making: map[string]bool{}, clashes: map[string]string{}}
 	l.fs, l.root, l.tombstones.dir = o.Store.Programmes()
 	l.journal.run = newID()
 	infos, err := l.fs.ReadDir(l.root)
@@ -123,6 +124,13 @@ func (l *Library) restore(base string) {
 		if len(l.all) < maxProgrammes {
 			l.add(l.newProgramme(dir, *is))
 		}
+		return
+	case !l.opts.Paired || !is.Paired || !l.all[is.Info.Asset].is.Paired: // one may be from a backup
+		if rival := l.all[is.Info.Asset]; is.change().beats(rival.is.change()) {
+			l.add(l.newProgramme(dir, *is))
+			dir = rival.dir
+		}
+		l.opts.Log.Warn("two directories have an asset of this name: the later is served, and this one stays as it is; move the unwanted one away and restart", "asset", is.Info.Asset, "file", dir)
 		return
 	default: // the process ended while a copy took the name of another
 		if rival := l.all[is.Info.Asset]; is.change().beats(rival.is.change()) {
@@ -167,7 +175,7 @@ func (l *Library) Remove(name string) error {
 	l.mu.Lock()
 	l.retire(p)
 	l.mu.Unlock()
-	if l.shared.Load() { // nor must the other origin
+	if l.opts.Paired { // nor must the other origin
 		err = errors.Join(err, l.writeTombstones())
 	} else {
 		l.writeTombstonesOrWarn()
@@ -193,6 +201,7 @@ func (l *Library) retire(p *programme) {
 		return
 	}
 	delete(l.all, name)
+	delete(l.clashes, name)
 	p.removed, l.former[name] = time.Now(), append(l.former[name], p)
 	l.addTombstone(name, p.is.ID)
 }

@@ -51,16 +51,17 @@ type changes struct {
 type change struct {
 	Name    string `json:"name"`
 	ID      string `json:"id"`
-	Made    int64  `json:"made,omitempty"` // Unix milliseconds, by the clock of the origin that cut it
+	Made    int64  `json:"made,omitempty"`   // Unix milliseconds, by the clock of the origin that cut it
+	Paired  bool   `json:"paired,omitempty"` // as in its description
 	Removed bool   `json:"removed,omitempty"`
 }
 
 func (d *description) change() change {
-	return change{Name: d.Info.Asset, ID: d.ID, Made: d.Info.Made.UnixMilli()}
+	return change{Name: d.Info.Asset, ID: d.ID, Made: d.Info.Made.UnixMilli(), Paired: d.Paired}
 }
 
-// beats reports whether a programme takes the name from another that was made under it. Both origins compare the same
-// recorded values, so they agree whatever their clocks say.
+// beats reports whether a programme is dated later than another of its name, which it replaces if a pair made both.
+// Both origins compare the same recorded values, so they agree whatever their clocks say.
 func (c change) beats(o change) bool {
 	return cmp.Or(cmp.Compare(c.Made, o.Made), strings.Compare(c.ID, o.ID)) > 0
 }

@@ -75,6 +75,9 @@ func (s *Shared) readChanges(ctx context.Context, from source) error {
 		}
 		if page.Run != s.run { // it tells everything again
 			clear(s.wanted)
+			s.l.mu.Lock()
+			clear(s.l.clashes)
+			s.l.mu.Unlock()
 		}
 		if len(s.wanted) > 2*maxProgrammes {
 			s.run = "none"
@@ -105,6 +108,9 @@ func (s *Shared) apply(list []change) {
 			removed = append(removed, p)
 		case p != nil: // the other origin may have passed over p, for one that it no longer has
 			l.announce(p)
+		}
+		if c.Removed && l.clashes[c.Name] == c.ID {
+			delete(l.clashes, c.Name)
 		}
 		if c.Removed && s.wanted[c.Name].ID == c.ID {
 			delete(s.wanted, c.Name)
@@ -152,9 +158,12 @@ func (s *Shared) copy(ctx context.Context, from source, c change) error {
 // claim takes the name of a programme of the other origin, if that is to be copied.
 func (l *Library) claim(c change) (needed bool, err error) {
 	l.mu.Lock()
-	p, beaten := l.all[c.Name], false
+	p, beaten, clash := l.all[c.Name], false, false
 	switch {
 	case l.tombstones.byID[c.ID] || p != nil && p.is.ID == c.ID:
+	case p != nil && !(p.is.Paired && c.Paired): // its operator stored it with no rival in sight, and chooses
+		clash = l.clashes[c.Name] != c.ID
+		l.clashes[c.Name] = c.ID
 	case p != nil && !c.beats(p.is.change()):
 		beaten = true
 	case l.making[c.Name]:
@@ -165,6 +174,9 @@ func (l *Library) claim(c change) (needed bool, err error) {
 		l.making[c.Name], needed = true, true
 	}
 	l.mu.Unlock()
+	if clash {
+		l.opts.Log.Warn("the origins have different assets of this name: "+clashRemedy, "asset", c.Name, "channel", p.is.Info.Channel, "start", p.is.Info.Start)
+	}
 	if beaten {
 		l.opts.Log.Warn("both origins made an asset of this name: this origin's is dated later, and replaces the other's", "asset", c.Name, "channel", p.is.Info.Channel, "start", p.is.Info.Start)
 	}

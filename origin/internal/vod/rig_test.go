@@ -33,6 +33,7 @@ type node struct {
 	log    logBuffer
 	shared *Shared
 	stop   func()
+	lone   bool // from its next start on
 
 	pulled   string // the peer's digest at the last pull that succeeded
 	requests int    // to the peer
@@ -76,7 +77,7 @@ func (n *node) start() {
 		n.Fatal(err)
 	}
 	lists, _ := dvr.NewCache(dvr.Options{Bytes: 1 << 20, Renderings: counter{}, Segments: counter{}})
-	l, err := Open(Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<22, m), Playlists: lists, Renderings: counter{}, Log: log})
+	l, err := Open(Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<22, m), Playlists: lists, Renderings: counter{}, Log: log, Paired: !n.lone})
 	if err != nil {
 		n.Fatal(err)
 	}

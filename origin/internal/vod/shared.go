@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,10 +29,30 @@ type Shared struct {
 	wanted   map[string]change // by name: programmes of the other origin that are still to be copied
 }
 
-// Shared returns the Library as a collection of a pair. It is called once.
+// Shared returns the Library as a collection of a pair. It is called once, and needs [Options.Paired].
 func (l *Library) Shared() *Shared {
-	l.shared.Store(true)
 	return &Shared{l: l, run: "none", wanted: map[string]change{}}
+}
+
+// clashRemedy ends the warning about two programmes of one name that both stay.
+const clashRemedy = "each origin serves its own, since one is from before they were a pair; run weir vod remove against the origin " +
+	"whose asset is not wanted, which removes only that one and then copies the other, and purge the name on the edges"
+
+// Warnings returns what operators have to settle: names under which the origins of a pair keep different programmes.
+func (l *Library) Warnings() []string {
+	const most = 5
+	l.mu.Lock()
+	names := slices.Collect(maps.Keys(l.clashes))
+	l.mu.Unlock()
+	if len(names) == 0 {
+		return nil
+	}
+	slices.Sort(names)
+	list := strings.Join(names[:min(len(names), most)], ", ")
+	if len(names) > most {
+		list += fmt.Sprintf(" and %d more in the log", len(names)-most)
+	}
+	return []string{"the origins have different assets named " + list + ": " + clashRemedy}
 }
 
 // Name returns the name of the collection.
