@@ -34,7 +34,7 @@ func (c *Origin) readFiles(s *source) {
 		c.Encoder.Key = readSecret(s, "encoder.key_file", f, minSecret)
 	}
 	if f := c.Peer.KeyFile; f != "" {
-		c.Peer.Keys = readWith(s, "peer.key_file", f, ParseClusterSecrets)
+		c.Peer.Keys = readWith(s, "peer.key_file", f, parsePeerKeys)
 	}
 	c.TLS.readFiles(s)
 	c.Admin.readFiles(s)

@@ -27,6 +27,7 @@ func (s Secret) GoString() string { return s.String() }
 const (
 	minSecret  = 8 // characters of a publisher's or pull key
 	minCluster = 16
+	minPeer    = 32 // whoever reaches peer.listen can test guesses of the key offline
 	maxSecret  = 256
 
 	maxClusterSecrets = 4
@@ -79,13 +80,22 @@ func ParseSecret(file string, text []byte, least int) (string, error) {
 // ParseClusterSecrets reads the file of a cluster's secrets: one a line, SECRET
 // or NAME SECRET, at most four. The first is used, the others are accepted.
 func ParseClusterSecrets(file string, text []byte) ([]string, error) {
+	return parseSecretList(file, text, minCluster)
+}
+
+// parsePeerKeys is ParseClusterSecrets for the longer keys of a pair of origins.
+func parsePeerKeys(file string, text []byte) ([]string, error) {
+	return parseSecretList(file, text, minPeer)
+}
+
+func parseSecretList(file string, text []byte, least int) ([]string, error) {
 	var out []string
 	bad := eachLine(file, text, func(line int, f []string) error {
 		if len(f) > 2 {
 			return errorf("%d words: a line is SECRET or NAME SECRET", len(f))
 		}
 		secret := f[len(f)-1]
-		if err := checkSecret(secret, minCluster); err != nil {
+		if err := checkSecret(secret, least); err != nil {
 			return err
 		}
 		if slices.Contains(out, secret) {

@@ -13,7 +13,7 @@ const peerKey = "0123456789abcdef0123456789abcdef"
 // loadPair loads an origin's config with key files beside it, and returns its errors and warnings as text.
 func loadPair(t *testing.T, text string) (c *Origin, bad, warn string) {
 	t.Helper()
-	dir := write(t, "origin.yaml", text, "peer.key", peerKey+"\n", "short.key", "secret\n", "empty.key", "\n")
+	dir := write(t, "origin.yaml", text, "peer.key", peerKey+"\n", "short.key", peerKey[:31]+"\n", "empty.key", "\n")
 	c, warnings, err := LoadOrigin(filepath.Join(dir, "origin.yaml"))
 	if err != nil {
 		bad = err.Error()
@@ -61,7 +61,7 @@ func TestMistakesOfAPairAreErrors(t *testing.T) {
 	f(origins("[a:8082]")+"\n  listen: :8081", "peer.listen: :8081 takes the port of ingest.listen")
 	f("peer: {origins: [a:8082]}", "name it in peer.key_file")
 	f("peer: {origins: [a:8082], key_file: missing.key}", "peer.key_file: open ")
-	f("peer: {origins: [a:8082], key_file: short.key}", "short.key:1: a secret is 16 to 256")
+	f("peer: {origins: [a:8082], key_file: short.key}", "short.key:1: a secret is 32 to 256")
 	f("peer: {origins: [a:8082], key_file: empty.key}", "holds no secret")
 
 	f("channels: {news: {encoders: [news@a]}}", `channels.news.encoders[0]: "news@a" is not the name of an encoder`)

@@ -115,7 +115,7 @@ func (s *stage) addOrigins(o Options, pull string) error {
 	if o.Origins == 2 {
 		peers = []string{s.free(8082), s.free(8085)}
 	}
-	peerKey := rand.Text()
+	peerKey := rand.Text() + rand.Text()
 	for i := range o.Origins {
 		name, c := "origin", config.DefaultOrigin()
 		c.Listen, c.Ingest.Listen, c.Admin.Listen = s.free(8080+3*i), s.free(8081+3*i), s.free(9180+i)

@@ -316,7 +316,7 @@ func TestAPairNeedsItsKeyAndItsNames(t *testing.T) {
 	m := newFake(t)
 	file := m.config("origin", "peer: {origins: [good.example:8082, gone.example:8082], key_file: peer.key}")
 	m.finds(1, "peer.key_file: open ")
-	if err := os.WriteFile(filepath.Join(filepath.Dir(file), "peer.key"), []byte("0123456789abcdef\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(filepath.Dir(file), "peer.key"), []byte("0123456789abcdef0123456789abcdef\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	m.finds(1, "good.example is 192.0.2.1", "gone.example does not exist", "peer.origins in origin.yaml")

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	pairKey     = "the-key-of-the-pair-1"
-	nextPairKey = "the-key-of-the-pair-2"
+	pairKey     = "the-key-of-the-pair-of-origins-no-1"
+	nextPairKey = "the-key-of-the-pair-of-origins-no-2"
 )
 
 // A pairSite is the place of one origin of a pair. It has an address before the origin starts, and keeps it over
@@ -208,7 +208,7 @@ func TestReadinessWaitsForTheCatchUpAlone(t *testing.T) {
 func TestAPairNamesAWrongKeyAndChangesItsKeyByReloads(t *testing.T) {
 	a, b := newPairSites(t)
 	a.start(pairKey)
-	b.start("some-other-key-altogether")
+	b.start("some-other-key-of-some-other-pair")
 	for _, s := range []*pairSite{a, b} {
 		s.becomes("away", "has another key", "connects with another key", "peer.key_file")
 	}

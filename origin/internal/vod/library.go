@@ -49,7 +49,7 @@ type Options struct {
 	Playlists  *dvr.Cache
 	Renderings dvr.Counter // of playlists
 	Log        *slog.Logger
-	Paired     bool // the origin is one of a pair
+	Paired     bool // the origin is one of a pair; a lone one neither writes nor heeds tombstones
 }
 
 // Info describes a finished programme, to be played at /vod/{asset}/index.m3u8.
@@ -93,7 +93,7 @@ func Open(o Options) (*Library, error) {
 	l.fs, l.root, l.tombstones.dir = o.Store.Programmes()
 	l.journal.run = newID()
 	infos, err := l.fs.ReadDir(l.root)
-	if err == nil {
+	if err == nil && o.Paired {
 		err = l.readTombstones()
 	}
 	if err != nil {
@@ -119,7 +119,10 @@ func (l *Library) restore(base string) {
 	case err != nil && !errors.Is(err, errUnfinished):
 		l.opts.Log.Error("cannot read an asset: its files stay as they are", "asset", base, "error", err)
 		return
-	case err != nil || l.tombstones.byID[is.ID]:
+	case err != nil:
+	case l.tombstones.byID[is.ID]:
+		l.opts.Log.Warn("an asset on disk was removed from the pair, and is erased; to undo the removal, delete this tombstone and the other origin's with the same ending, "+
+			"restart the other origin, restore the asset from a backup, and restart this one", "asset", is.Info.Asset, "file", l.tombstones.fileOf(is.ID))
 	case l.all[is.Info.Asset] == nil:
 		if len(l.all) < maxProgrammes {
 			l.add(l.newProgramme(dir, *is))
@@ -175,11 +178,7 @@ func (l *Library) Remove(name string) error {
 	l.mu.Lock()
 	l.retire(p)
 	l.mu.Unlock()
-	if l.opts.Paired { // nor must the other origin
-		err = errors.Join(err, l.writeTombstones())
-	} else {
-		l.writeTombstonesOrWarn()
-	}
+	err = errors.Join(err, l.writeTombstones()) // nor must the other origin
 	if err != nil {
 		return fmt.Errorf("asset %s is removed, and may be back after a power cut: %w", name, err)
 	}

@@ -1,7 +1,9 @@
 package vod
 
 import (
+	"errors"
 	"maps"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -52,4 +54,76 @@ func TestAssetsFromBeforeThePairingAreKept(t *testing.T) {
 	f(true, true, false)
 	f(true, false, false)
 	f(false, true, true)
+}
+
+// backUp reads an asset's directory, and returns a function that puts it back.
+func (n *node) backUp(name string) (restore func()) {
+	must := func(err error) {
+		if err != nil {
+			n.Fatal(err)
+		}
+	}
+	dir, files := n.get(name).dir, map[string]string{}
+	names, _ := n.onDisk(dir)
+	for _, base := range names {
+		must(n.disk.Edit(path.Join(dir, base), func(p []byte) []byte { files[base] = string(p); return p }))
+	}
+	return func() {
+		fs := n.disk.FS()
+		must(fs.MkdirAll(dir))
+		for base, text := range files {
+			f, err := fs.Create(path.Join(dir, base))
+			must(err)
+			_, err = f.Write([]byte(text))
+			must(errors.Join(err, f.Sync(), f.Close()))
+		}
+		must(errors.Join(fs.SyncDir(dir), fs.SyncDir(n.root)))
+	}
+}
+
+// A lone origin serves a removed asset that is restored from a backup, also if it was removed in a pair.
+func TestRemovedAssetIsRestoredOnALoneOrigin(t *testing.T) {
+	for _, lone := range []bool{true, false} {
+		twoNodes(t, 16, func(a, _ *node) {
+			a.restart(lone)
+			a.make("final", 4, 100)
+			want, restore := a.served(), a.backUp("final")
+			a.remove("final")
+			time.Sleep(time.Minute)
+			restore()
+			a.restart(true)
+			if names, _ := a.onDisk("/data/removed"); !maps.Equal(a.served(), want) || lone && len(names) > 0 {
+				t.Errorf("removed alone %v: %v are served, and the tombstones are %q", lone, a.List(), names)
+			}
+		})
+	}
+}
+
+// In a pair the removal holds, and the log says how to undo it.
+func TestRemovalInAPairIsUndone(t *testing.T) {
+	twoNodes(t, 17, func(a, b *node) {
+		a.make("final", 4, 100)
+		want, restore := a.meet(), a.backUp("final")
+		a.remove("final")
+		a.meet()
+		time.Sleep(time.Minute)
+		restore()
+		a.restart(false)
+		for _, n := range []*node{a, b} {
+			names, _ := n.onDisk("/data/removed")
+			file := "/data/removed/" + names[0]
+			if log := a.log.String(); n == a && (len(a.List()) > 0 || !strings.Contains(log, "to undo the removal") || !strings.Contains(log, file)) {
+				t.Fatalf("%v are served:\n%s", a.List(), log)
+			}
+			if err := errors.Join(n.fs.Remove(file), n.fs.SyncDir("/data/removed")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		b.restart(false)
+		restore()
+		a.restart(false)
+		if !maps.Equal(a.meet(), want) {
+			t.Error("the restored asset is not served")
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -58,8 +59,16 @@ func (l *Library) readTombstones() error {
 	return err
 }
 
-// addTombstone adds one that is not on disk yet. The caller holds l.mu.
+// fileOf returns the path of the tombstone of an ID that has one.
+func (t *tombstones) fileOf(id string) string {
+	return path.Join(t.dir, t.list[slices.IndexFunc(t.list, func(x tombstone) bool { return x.id == id })].file())
+}
+
+// addTombstone adds one that is not on disk yet, unless the origin is alone. The caller holds l.mu.
 func (l *Library) addTombstone(name, id string) {
+	if !l.opts.Paired {
+		return
+	}
 	t, x := &l.tombstones, tombstone{name: name, id: id}
 	if n := len(t.list); n > 0 {
 		x.serial = t.list[n-1].serial + 1
