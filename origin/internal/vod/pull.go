@@ -130,7 +130,11 @@ func (l *Library) persistRetired(list ...*programme) {
 	}
 	l.writeTombstonesOrWarn()
 	for _, p := range list {
-		if err := l.fs.Remove(path.Join(p.dir, descriptionFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := l.fs.Remove(path.Join(p.dir, descriptionFile))
+		if err == nil { // or a power cut may bring it back without the media
+			err = l.fs.SyncDir(p.dir)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			l.faults.Any("retire").Warn(l.opts.Log, "cannot remove the files of a removed asset, retrying", "asset", p.is.Info.Asset, "error", err)
 		}
 	}
