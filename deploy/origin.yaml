@@ -310,9 +310,10 @@ channels:
     # viewers may wait.                                                     (live)
     stall: 0s
     # For how long an input may be black before the next one takes over: off, or a
-    # duration. auto: 10s where pictures are encoded and there is another input, or
-    # where another encoder can take over (encoder.name, encoders, peer); else off,
-    # since the detector has to decode the input.                           (live)
+    # duration. auto: 10s where pictures are encoded and there is another input. Else,
+    # where another encoder can take over (encoder.name, encoders, peer), the origin
+    # is told after 10s and the input stays on air. Else off, since the detector has
+    # to decode the input.                                                  (live)
     black: auto
     # The same for pictures that do not change; auto: 30s.                  (live)
     frozen: auto

@@ -25,7 +25,9 @@ type Channel struct {
 	Stall  time.Duration // the channel fails over after this long without a frame
 	Return time.Duration // the channel fails back once a preferred input has been healthy this long
 	Faults Faults        // further reasons to fail over
-	Cold   bool          // cold standby: the next input is opened only when it is needed
+	// Reported are faults without a limit in Faults that origins are told of, and that never change the input.
+	Reported Faults
+	Cold     bool // cold standby: the next input is opened only when it is needed
 
 	Start, End time.Time // of an event; zero: it has none
 	Stopped    bool

@@ -14,6 +14,19 @@ import (
 // Faults holds how long an input may be black, frozen or silent before the channel fails over. 0: no limit.
 type Faults struct{ Black, Frozen, Silent time.Duration }
 
+// limit returns the limit of a fault by its name.
+func (f Faults) limit(fault string) time.Duration {
+	switch fault {
+	case black:
+		return f.Black
+	case frozen:
+		return f.Frozen
+	case silent:
+		return f.Silent
+	}
+	return 0
+}
+
 // The faults that a detector reports.
 const (
 	black  = "black"
@@ -24,7 +37,7 @@ const (
 // A detector tracks what FFmpeg's blackdetect, freezedetect and silencedetect filters report of an input. It measures
 // in media time, which stands still while a file is paused.
 type detector struct {
-	limits Faults
+	limits, reported Faults
 
 	mu    sync.Mutex
 	since map[string]time.Duration // media time at which each current fault began
@@ -56,16 +69,15 @@ func (d *detector) parseLine(l ffmpeg.Line, now time.Duration) {
 	}
 }
 
-// fault returns a fault that has lasted longer than its limit; "": none.
+// fault returns a fault that has lasted longer than its limit; "": none. One that is only reported hides no other.
 func (d *detector) fault(now time.Duration) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, x := range []struct {
-		name  string
-		limit time.Duration
-	}{{black, d.limits.Black}, {frozen, d.limits.Frozen}, {silent, d.limits.Silent}} {
-		if at, ok := d.since[x.name]; ok && x.limit > 0 && now-at >= x.limit {
-			return x.name
+	for _, limits := range []Faults{d.limits, d.reported} {
+		for _, name := range []string{black, frozen, silent} {
+			if at, ok := d.since[name]; ok && limits.limit(name) > 0 && now-at >= limits.limit(name) {
+				return name
+			}
 		}
 	}
 	return ""
@@ -114,7 +126,7 @@ func (f *feed) detect(ctx context.Context) {
 
 // runDetector runs one FFmpeg on a follower's chunks. It returns an error if FFmpeg exits early.
 func (f *feed) runDetector(ctx context.Context, x *follower) error {
-	d := &detector{limits: f.faults, since: map[string]time.Duration{}}
+	d := &detector{limits: f.faults, reported: f.reported, since: map[string]time.Duration{}}
 	args := d.args(x)
 	proc, err := ffmpeg.Start(ffmpeg.Options{Program: f.tools.Program, Args: args, Input: true, Limits: f.limits, Line: func(l ffmpeg.Line) { d.parseLine(l, x.position()) }})
 	if err != nil {

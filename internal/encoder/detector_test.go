@@ -77,3 +77,21 @@ func TestAFaultyFileIsNotPaused(t *testing.T) {
 		}
 	})
 }
+
+// A still slide in a copied channel is reported to the origins and stays on air. Silence, which its operator has
+// given a limit, still ends it.
+func TestAReportedFaultChangesNoInput(t *testing.T) {
+	f := &feed{faults: Faults{Silent: time.Minute}, reported: Faults{Frozen: time.Second}, log: slog.New(slog.DiscardHandler)}
+	d := &detector{limits: f.faults, reported: f.reported, since: map[string]time.Duration{frozen: 0, silent: 0}}
+	c := &channel{sources: []*source{{feed: f}}}
+	for _, want := range []struct {
+		after    time.Duration
+		fault    string
+		givesWay bool
+	}{{0, "", false}, {time.Second, frozen, false}, {time.Minute, silent, true}} {
+		f.setFault(d.fault(want.after), time.Now())
+		if fault, givesWay := c.faultOf(0), f.condition(time.Now()).fault; fault != want.fault || givesWay != want.givesWay {
+			t.Errorf("the fault is %q, and the input gives way: %v; want %+v", fault, givesWay, want)
+		}
+	}
+}

@@ -38,6 +38,7 @@ type feed struct {
 	gap      time.Duration // a longer pause between frames restarts healthySince
 	stall    time.Duration // a longer pause between frames restarts FFmpeg
 	faults   Faults
+	reported Faults
 	log      *slog.Logger
 	throttle logThrottle
 	session  chan *session // hands over publishers as they connect
@@ -266,7 +267,7 @@ type condition struct {
 func (f *feed) condition(now time.Time) condition {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c := condition{open: !f.opened.IsZero(), live: f.buffer != nil, ready: f.buffer.ready(), fault: f.fault != "", failing: f.failure != "", over: f.over}
+	c := condition{open: !f.opened.IsZero(), live: f.buffer != nil, ready: f.buffer.ready(), fault: f.givesWay(), failing: f.failure != "", over: f.over}
 	if !f.last.IsZero() && !f.paused {
 		c.quiet = now.Sub(f.last)
 	}
@@ -291,7 +292,7 @@ func (f *feed) pause(ctx context.Context) time.Time {
 	for waited := false; ; waited = true {
 		f.mu.Lock()
 		paused, at := !slices.ContainsFunc(f.followers, func(x *follower) bool { return x.airs }), f.resumedZero
-		if paused && f.fault != "" { // it has to play past the fault to become usable again
+		if paused && f.givesWay() { // it has to play past the fault to become usable again
 			paused, at = false, time.Now().Add(fragment.Zero-f.buffer.newest)
 			f.buffer.clock.set(at)
 		}
@@ -435,7 +436,12 @@ func (f *feed) setFault(fault string, now time.Time) {
 		f.log.Warn("input has been "+fault+" for too long", "input", f.in.String())
 	} else {
 		f.log.Info("input is no longer "+f.fault, "input", f.in.String())
+	}
+	gaveWay := f.givesWay()
+	if f.fault = fault; gaveWay && !f.givesWay() {
 		f.healthySince = now
 	}
-	f.fault = fault
 }
+
+// givesWay reports whether the input has a fault for which the channel fails over. The caller holds f.mu.
+func (f *feed) givesWay() bool { return f.fault != "" && f.reported.limit(f.fault) == 0 }

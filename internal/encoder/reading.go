@@ -259,7 +259,7 @@ func (r *reading) forward(ctx context.Context) error {
 	var pace pacer
 	var lead leadIn
 	audio := fragment.NewAudioMonitor(h, f.chunk)
-	detecting := f.faults == Faults{}
+	detecting := f.faults == Faults{} && f.reported == Faults{}
 	next := from.Next
 	if live && f.in.Kind == input.HLS {
 		filling, stop := context.WithCancel(ctx)

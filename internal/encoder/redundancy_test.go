@@ -34,7 +34,7 @@ func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 	a, b := h.beside("a"), h.beside("b")
 	run := func(x *house, input string) {
 		c := h.channel(input, "90p")
-		c.Segment, c.Stall, c.Faults = time.Second, 10*time.Second, Faults{Black: time.Second}
+		c.Segment, c.Stall, c.Reported = time.Second, 10*time.Second, Faults{Black: time.Second}
 		x.set(c)
 	}
 	var reasons []string // for each change of the encoder on air

@@ -42,14 +42,20 @@ func EncoderChannel(cfg *config.Origin, name string, c *config.Channel) (encoder
 		return x, fmt.Errorf("ladder: %w", err)
 	}
 	replaceable := cfg.Encoder.Name != "" || cfg.Peer.On() || len(c.Encoders) > 0 // another encoder can take over
-	watched := replaceable || !x.Ladder.Copies() && len(x.Inputs) > 1
-	auto := func(d time.Duration) time.Duration {
-		if watched {
-			return d
+	hasBackup := !x.Ladder.Copies() && len(x.Inputs) > 1
+	limits := func(key string, usual time.Duration) (failsOver, reported time.Duration) {
+		failsOver, all := config.Fault(key, 0), config.Fault(key, usual)
+		switch {
+		case hasBackup:
+			return all, 0
+		case replaceable && failsOver == 0:
+			return 0, all
 		}
-		return 0
+		return failsOver, 0
 	}
-	x.Faults = encoder.Faults{Black: config.Fault(c.Black, auto(usualBlack)), Frozen: config.Fault(c.Frozen, auto(usualFrozen)), Silent: config.Fault(c.Silent, auto(usualSilent))}
+	x.Faults.Black, x.Reported.Black = limits(c.Black, usualBlack)
+	x.Faults.Frozen, x.Reported.Frozen = limits(c.Frozen, usualFrozen)
+	x.Faults.Silent, x.Reported.Silent = limits(c.Silent, usualSilent)
 	start, e1 := config.Date(c.Start)
 	end, e2 := config.Date(c.End)
 	x.Start, x.End = start, end

@@ -9,15 +9,16 @@ import (
 )
 
 // A copied channel is not decoded unless its operator asks for that, and neither is one without a second input,
-// unless another encoder can take over.
+// unless another encoder can take over: then its faults are only reported.
 func TestFaultsAreDetectedWhereThatIsOfUse(t *testing.T) {
 	cfg := config.DefaultOrigin()
+	var reported encoder.Faults
 	f := func(ladder, black string, want encoder.Faults, inputs ...string) {
 		t.Helper()
 		c := cfg.Channels.Defaults
 		c.Input, c.Ladder, c.Black = inputs, []string{ladder}, black
-		if x, err := EncoderChannel(cfg, "news", &c); err != nil || x.Faults != want {
-			t.Errorf("%+v, %v; want %+v", x.Faults, err, want)
+		if x, err := EncoderChannel(cfg, "news", &c); err != nil || x.Faults != want || x.Reported != reported {
+			t.Errorf("%+v, reported %+v, %v; want %+v, reported %+v", x.Faults, x.Reported, err, want, reported)
 		}
 	}
 	usual := encoder.Faults{Black: 10 * time.Second, Frozen: 30 * time.Second, Silent: 30 * time.Second}
@@ -32,8 +33,13 @@ func TestFaultsAreDetectedWhereThatIsOfUse(t *testing.T) {
 	} {
 		cfg = config.DefaultOrigin()
 		another()
-		f("720p", "auto", usual, "publish")
-		f("copy", "auto", usual, "publish")
-		f("copy", "off", encoder.Faults{Frozen: usual.Frozen, Silent: usual.Silent}, "publish")
+		reported = encoder.Faults{}
+		f("720p", "auto", usual, "publish", "slate")
+		reported = usual
+		f("720p", "auto", encoder.Faults{}, "publish")
+		f("copy", "auto", encoder.Faults{}, "publish", "slate")
+		reported.Black = 0
+		f("copy", "off", encoder.Faults{}, "publish")
+		f("copy", "3s", encoder.Faults{Black: 3 * time.Second}, "publish", "slate")
 	}
 }
