@@ -64,7 +64,10 @@ type place struct {
 	number    uint64
 }
 
-var dvrTime = regexp.MustCompile(`/@[^/]*`)
+var (
+	dvrTime      = regexp.MustCompile(`/@[^/]*`)
+	numberInName = regexp.MustCompile(`-(\d+)\.\w+$`)
+)
 
 func (r reader) at(number uint64) place { return place{dvrTime.ReplaceAllString(r.path, ""), number} }
 
@@ -116,6 +119,9 @@ func (r *record) judgeNumbers() (split map[place]bool) {
 		for _, x := range r.versions(of) {
 			for _, e := range entries(x) {
 				m := meaning{of.node, e.seen}
+				if n := numberInName.FindStringSubmatch(e.URI); n != nil && dvrTime.MatchString(of.path) && n[1] != strconv.FormatUint(e.number, 10) {
+					break // a playlist of the past counts on through the hole that a split has left in it
+				}
 				if e.URI != "" {
 					means(slot{of.at(e.number), "segment"}, fmt.Sprint(path.Base(e.URI), " of ", e.Duration), m)
 				}
