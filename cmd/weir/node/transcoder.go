@@ -225,6 +225,7 @@ func (t *transcoder) runPaired(ctx context.Context) error {
 	defer following.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	following.Go(func() { shared.Run(ctx) })
 	following.Go(func() {
 		for {
 			select {

@@ -113,7 +113,25 @@ func (c *Channels) save(entries bool) {
 	if err == nil {
 		c.pair.unsaved.Store(nil)
 	} else if c.pair.unsaved.Swap(new(err.Error())) == nil {
-		c.pair.log.Warn("added channels cannot be written to encoder.channels_file: they run, and after a restart they come from the other origin", "error", err)
+		c.pair.log.Warn("added channels cannot be written to encoder.channels_file, retrying: they run, and after a restart they come from the other origin", "error", err)
+	}
+}
+
+// saveEvery is how often files are written again that could not be.
+const saveEvery = 5 * time.Second
+
+// Run repeats a write that has failed, until ctx is done and once more then.
+func (c *Channels) Run(ctx context.Context) {
+	for tick := time.Tick(saveEvery); ctx.Err() == nil; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+		}
+		c.mu.Lock()
+		if c.pair.unsaved.Load() != nil {
+			c.save(true)
+		}
+		c.mu.Unlock()
 	}
 }
 

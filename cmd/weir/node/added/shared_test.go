@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 
@@ -198,6 +199,24 @@ func TestAnOriginThatCannotWriteRunsTheOthersChannelsAndWarns(t *testing.T) {
 	if b.restart(); len(w) > 0 || b.String() != "news=one sport=two" {
 		t.Errorf("warnings %q; after a restart %q", w, b)
 	}
+}
+
+func TestAFailedWriteIsRepeatedWithoutAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := sites(t, true, 0)
+		go b.Run(t.Context())
+		dir := filepath.Dir(b.file)
+		b.must(os.Remove(dir))
+		a.add("news", "one")
+		agree(t, a, b, "news=one")
+		time.Sleep(saveEvery + time.Second)
+		b.must(os.Mkdir(dir, 0o700))
+		time.Sleep(saveEvery)
+		w := b.Warnings()
+		if b.restart(); len(w) > 0 || b.String() != "news=one" {
+			t.Errorf("warnings %q; after a restart %q", w, b)
+		}
+	})
 }
 
 func TestOnlyTheLatestRemovalsAreRemembered(t *testing.T) {
