@@ -186,6 +186,7 @@ peer:
   # pair takes a restart.                                                (live)
   #origins: [origin1:8082, origin2:8082]
   # The key that both origins have (openssl rand -hex 32); required with origins.
+  # weir encode does not read it: keep it off the machines of encoders.
   # It has at least 32 characters and must be random, never a phrase: whoever
   # reaches peer.listen can test guesses of it offline, at any speed.
   # Whoever has it can read and publish every channel. Up to four lines, of which

@@ -327,6 +327,6 @@ func (c *encodeCmd) Run(ctx context.Context, e env) error {
 		add("--admin-token", "admin.token_file", c.AdminToken).
 		add("--log-level", "log.level", c.LogLevel).
 		add("--log-format", "log.format", c.LogFormat)
-	load := func() (*config.Origin, config.Problems, error) { return config.LoadOrigin(c.Config, fs...) }
+	load := func() (*config.Origin, config.Problems, error) { return config.LoadEncoder(c.Config, fs...) }
 	return runNode(ctx, e, load, func(*config.Origin) []string { return nil }, node.NewEncoder) // it has none of an origin's listeners
 }

@@ -33,7 +33,7 @@ func (c *Origin) readFiles(s *source) {
 	if f := c.Encoder.KeyFile; f != "" {
 		c.Encoder.Key = readSecret(s, "encoder.key_file", f, minSecret)
 	}
-	if f := c.Peer.KeyFile; f != "" {
+	if f := c.Peer.KeyFile; f != "" && !s.encoder {
 		c.Peer.Keys = readWith(s, "peer.key_file", f, parsePeerKeys)
 	}
 	c.TLS.readFiles(s)

@@ -22,12 +22,22 @@ type Flag struct {
 // flags, and every file these name. A returned error is Problems if the
 // content is wrong. The warnings are worth telling either way.
 func LoadOrigin(file string, flags ...Flag) (*Origin, Problems, error) {
+	return loadOrigin(file, flags, false)
+}
+
+// LoadEncoder is LoadOrigin for weir encode. It neither reads nor requires the key
+// of a pair, which belongs on the two origins alone.
+func LoadEncoder(file string, flags ...Flag) (*Origin, Problems, error) {
+	return loadOrigin(file, flags, true)
+}
+
+func loadOrigin(file string, flags []Flag, encoder bool) (*Origin, Problems, error) {
 	c := DefaultOrigin()
 	s, err := load(file, c, flags)
 	if err != nil {
 		return nil, nil, err
 	}
-	c.source = s
+	c.source, s.encoder = s, encoder
 	c.readFiles(s)
 	c.check(s)
 	return c, s.warn, s.err()

@@ -53,6 +53,9 @@ func checkPeerAddress(s string) error {
 
 // checkPeer checks the keys of a pair of origins.
 func (c *Origin) checkPeer(s *source) {
+	if s.encoder {
+		return
+	}
 	p := &c.Peer
 	if !p.On() {
 		unused := map[string]bool{"peer.listen": p.Listen != DefaultOrigin().Peer.Listen, "peer.key_file": p.KeyFile != ""}

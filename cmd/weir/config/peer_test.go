@@ -38,6 +38,15 @@ func TestPairsLoadWithoutWarnings(t *testing.T) {
 	f("peer: {listen: 127.0.0.1:8082, origins: [127.0.0.2:8082], key_file: peer.key}", "127.0.0.2:8082")
 }
 
+func TestAnEncoderNeedsNoKeyOfThePair(t *testing.T) {
+	for _, key := range []string{"", ", key_file: missing.key", ", key_file: peer.key"} {
+		dir := write(t, "origin.yaml", "peer: {origins: [a:8082, b:8082]"+key+"}", "peer.key", peerKey)
+		if c, warn, err := LoadEncoder(filepath.Join(dir, "origin.yaml")); err != nil || len(warn) > 0 || len(c.Peer.Keys) > 0 || !c.Peer.On() {
+			t.Errorf("%q: error %v, warnings %v, or the key was read", key, err, warn)
+		}
+	}
+}
+
 func TestMistakesOfAPairAreErrors(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()

@@ -60,6 +60,8 @@ type source struct {
 	bad    Problems
 	broken bool // the text is no YAML, so that what it says is unknown
 	warn   Problems
+
+	encoder bool // the config is for weir encode, which is no origin of a pair
 }
 
 func newSource(file string) *source {
