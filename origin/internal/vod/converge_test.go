@@ -72,6 +72,7 @@ func converge(a, b *node) {
 		}
 	}
 	a.link, b.link = nil, nil
+	time.Sleep(maxRetryPause)
 	a.meet()
 	for id, c := range made {
 		p := a.get(c.Name)
@@ -83,7 +84,7 @@ func converge(a, b *node) {
 	}
 	time.Sleep(time.Minute)
 	for _, n := range []*node{a, b} {
-		if names, _ := n.onDisk("/data/vod"); len(names) != len(n.all) && n.paused == nil {
+		if names, _ := n.onDisk("/data/vod"); len(names) != len(n.all) && len(n.paused) == 0 {
 			n.Errorf("%q are on disk for %d assets", names, len(n.all))
 		}
 	}

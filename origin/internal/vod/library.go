@@ -80,8 +80,8 @@ type Library struct {
 	clashes    map[string]string       // by name: the ID of the other origin's programme, where each origin keeps its own
 	tombstones tombstones
 	journal    journal
-	paused     *transfer   // the copy that goes on when the other origin answers again; nil: none
-	abandoned  []*transfer // copies whose files are still to be removed
+	paused     map[string]*transfer // by name: copies that go on when the other origin answers again
+	abandoned  []*transfer          // copies whose files are still to be removed
 }
 
 // Open returns the programmes that there are on disk, and removes what was left unfinished.
@@ -89,7 +89,7 @@ func Open(o Options) (*Library, error) {
 	if o.Store == nil || o.Reader == nil || o.Playlists == nil || o.Renderings == nil || o.Log == nil {
 		return nil, errors.New("vod.Options: all fields must be given")
 	}
-	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, former: map[string][]*programme{}, making: map[string]bool{}, clashes: map[string]string{}}
+	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, former: map[string][]*programme{}, making: map[string]bool{}, clashes: map[string]string{}, paused: map[string]*transfer{}}
 	l.fs, l.root, l.tombstones.dir = o.Store.Programmes()
 	l.journal.run = newID()
 	infos, err := l.fs.ReadDir(l.root)

@@ -18,22 +18,30 @@ const (
 	readEvery = time.Second
 	// maxPages bounds one reading of the other origin's journal, which has at most twice as many entries as hold.
 	maxPages = 4 * (maxProgrammes + maxTombstones) / changesAtOnce
+	// maxRetryPause bounds the pause before a copy is tried again, which doubles with each failure.
+	maxRetryPause = 5 * time.Minute
 )
 
+// A failure is why a programme was not copied, and when that is tried again.
+type failure struct {
+	of    change
+	err   error
+	left  int64 // segments that its paused transfer lacks; -1: it has none
+	pause time.Duration
+	retry time.Time
+}
+
 // Pull removes what the other origin has removed, and copies the programmes that this one lacks. One that cannot
-// be copied does not hold up the others: the error names it, and the next call tries it again.
+// be copied does not hold up the others: the error names it, and a later call tries it again.
 func (s *Shared) Pull(ctx context.Context, peer web.Handler) error {
 	from := source{peer}
 	if err := s.readChanges(ctx, from); err != nil {
 		return err
 	}
 	names := slices.Sorted(maps.Keys(s.wanted))
-	if t := s.l.takePaused(); t != nil && s.wanted[t.of.Name] != t.of {
+	maps.DeleteFunc(s.failures, func(name string, f failure) bool { return s.wanted[name] != f.of })
+	for _, t := range s.l.takePaused(func(t *transfer) bool { return s.wanted[t.of.Name] != t.of }) {
 		t.abandon()
-	} else if t != nil { // it goes first, or another copy would take its place
-		t.pause()
-		i := slices.Index(names, t.of.Name)
-		names[0], names[i] = names[i], names[0]
 	}
 	var first error
 	failed := 0
@@ -42,7 +50,7 @@ func (s *Shared) Pull(ctx context.Context, peer web.Handler) error {
 		if !ok {
 			continue
 		}
-		err := s.copy(ctx, from, c)
+		err := s.copyIfDue(ctx, from, c)
 		if err == nil || errors.Is(err, errGone) { // then its tombstone follows
 			if s.wanted[name] == c {
 				delete(s.wanted, name)
@@ -138,6 +146,27 @@ func (l *Library) persistRetired(list ...*programme) {
 			l.faults.Any("retire").Warn(l.opts.Log, "cannot remove the files of a removed asset, retrying", "asset", p.is.Info.Asset, "error", err)
 		}
 	}
+}
+
+// copyIfDue is copy, or repeats the last error while the programme's retry is not due. The first failure, and one
+// after progress, cost no pause.
+func (s *Shared) copyIfDue(ctx context.Context, from source, c change) error {
+	last := s.failures[c.Name]
+	if last.of == c && time.Now().Before(last.retry) {
+		return last.err
+	}
+	err := s.copy(ctx, from, c)
+	if err == nil {
+		delete(s.failures, c.Name)
+	} else if _, away := errors.AsType[unreachable](err); !away && ctx.Err() == nil {
+		f := failure{of: c, err: err, left: s.l.segmentsLeft(c.Name)}
+		if last.of == c && (f.left < 0 || f.left == last.left) {
+			f.pause = min(max(2*last.pause, time.Second), maxRetryPause)
+		}
+		f.retry = time.Now().Add(f.pause)
+		s.failures[c.Name] = f
+	}
+	return err
 }
 
 // copy copies a programme, unless this origin has it, has removed it, or has one that keeps the name.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/web"
 )
 
 // restart starts the next process, alone or as one of a pair.
@@ -124,6 +126,40 @@ func TestRemovalInAPairIsUndone(t *testing.T) {
 		a.restart(false)
 		if !maps.Equal(a.meet(), want) {
 			t.Error("the restored asset is not served")
+		}
+	})
+}
+
+// Two assets fail partway. Each keeps what it has copied and is tried ever more seldom, and a third does not wait.
+func TestFailingCopiesKeepTheirProgress(t *testing.T) {
+	twoNodes(t, 18, func(a, b *node) {
+		a.make("one", 6, 100)
+		a.make("two", 6, 100)
+		begun, failed, broken := 0, 0, true
+		b.link = func(path string, resp *web.Response) (*web.Response, error) {
+			switch {
+			case strings.Contains(path, "/three/"):
+			case strings.HasSuffix(path, "/hi/media/101"):
+				begun++
+			case strings.HasSuffix(path, "/lo/media/104") && broken:
+				failed++
+				resp.Close()
+				return web.NewResponse(500, nil), nil
+			}
+			return resp, nil
+		}
+		for range 100 {
+			b.fails(b.pull(), "asset one", "1 more")
+			time.Sleep(time.Second)
+		}
+		a.make("three", 4, 100)
+		if b.fails(b.pull(), "asset one"); b.get("three") == nil || failed > 20 {
+			t.Errorf("%v are served after %d failures", b.List(), failed)
+		}
+		broken = false
+		time.Sleep(maxRetryPause)
+		if b.meet(); begun != 2 {
+			t.Errorf("%d copies were begun", begun)
 		}
 	})
 }

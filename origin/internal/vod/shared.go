@@ -26,12 +26,13 @@ type Shared struct {
 	run      string // of the other origin's journal, and up to where that is read
 	position uint64
 	readAt   time.Time
-	wanted   map[string]change // by name: programmes of the other origin that are still to be copied
+	wanted   map[string]change  // by name: programmes of the other origin that are still to be copied
+	failures map[string]failure // by name: of those
 }
 
 // Shared returns the Library as a collection of a pair. It is called once, and needs [Options.Paired].
 func (l *Library) Shared() *Shared {
-	return &Shared{l: l, run: "none", wanted: map[string]change{}}
+	return &Shared{l: l, run: "none", wanted: map[string]change{}, failures: map[string]failure{}}
 }
 
 // clashRemedy ends the warning about two programmes of one name that both stay.

@@ -17,6 +17,8 @@ import (
 const (
 	// pausedFor is how long an unfinished copy waits for the other origin.
 	pausedFor = time.Hour
+	// maxPaused is how many unfinished copies are kept on disk.
+	maxPaused = 16
 	// entryBytes is about what a log takes for a segment beside its media.
 	entryBytes = 512
 )
@@ -43,17 +45,10 @@ func (e fromPeer) Unwrap() error { return e.error }
 
 // transferOf returns the transfer of a programme that was paused, or a new one.
 func (l *Library) transferOf(ctx context.Context, from source, c change) (*transfer, error) {
-	l.mu.Lock()
-	t := l.paused
-	resumed := t != nil && t.of == c
-	if resumed {
-		l.paused = nil
+	if paused := l.takePaused(func(t *transfer) bool { return t.of == c }); paused != nil {
+		return paused[0], nil
 	}
-	l.mu.Unlock()
-	if resumed {
-		return t, nil
-	}
-	t = &transfer{l: l, of: c, dir: l.dir(c.Name + copyMark + newID() + partSuffix), inits: map[string]bool{}}
+	t := &transfer{l: l, of: c, dir: l.dir(c.Name + copyMark + newID() + partSuffix), inits: map[string]bool{}}
 	if err := from.json(ctx, t.path(), &t.is); err != nil {
 		return nil, err
 	}
@@ -217,24 +212,43 @@ func (t *transfer) publish(files []seglog.FileInfo) error {
 	return nil
 }
 
-// pause keeps the transfer for the next Pull, in the place of any other.
+// pause keeps the transfer for a later Pull. If too many wait, it gives way to them: they have more to lose.
 func (t *transfer) pause() {
 	l := t.l
 	l.mu.Lock()
-	was := l.paused
-	l.paused, t.pausedAt = t, time.Now()
+	was := l.paused[t.of.Name] // of a programme that had the name before
+	if was == nil && len(l.paused) >= maxPaused {
+		was = t
+	} else {
+		l.paused[t.of.Name], t.pausedAt = t, time.Now()
+	}
 	l.mu.Unlock()
 	if was != nil {
 		was.abandon()
 	}
 }
 
-// takePaused returns the transfer that is paused, which is the caller's from now on; nil: there is none.
-func (l *Library) takePaused() (t *transfer) {
+// takePaused returns the paused transfers that match, which are the caller's from now on.
+func (l *Library) takePaused(match func(*transfer) bool) (list []*transfer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t, l.paused = l.paused, nil
-	return t
+	for name, t := range l.paused {
+		if match(t) {
+			list = append(list, t)
+			delete(l.paused, name)
+		}
+	}
+	return list
+}
+
+// segmentsLeft returns how many segments the paused transfer of a name lacks; -1: there is none.
+func (l *Library) segmentsLeft(name string) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t := l.paused[name]; t != nil {
+		return t.is.Segments
+	}
+	return -1
 }
 
 // abandon removes the files, or leaves that to expireTransfers.
@@ -253,12 +267,9 @@ func (t *transfer) abandon() {
 
 // expireTransfers removes the files of transfers that will not go on.
 func (l *Library) expireTransfers(now time.Time) {
+	list := l.takePaused(func(t *transfer) bool { return now.Sub(t.pausedAt) > pausedFor })
 	l.mu.Lock()
-	list := l.abandoned
-	if t := l.paused; t != nil && now.Sub(t.pausedAt) > pausedFor {
-		l.paused, list = nil, append(list, t)
-	}
-	l.abandoned = nil
+	list, l.abandoned = append(list, l.abandoned...), nil
 	l.mu.Unlock()
 	for _, t := range list {
 		t.abandon()
