@@ -41,7 +41,8 @@ type Options struct {
 	Probe Probe
 
 	// Hedge is how long to wait for an origin before a request for a live object is sent to the next
-	// one as well. 0: the 99th percentile of the origin's response times. HedgeOff: never.
+	// one as well. 0: the 99th percentile of the origin's response times. HedgeOff: never, except
+	// for a blocking request that one of weir's origins holds for too long.
 	Hedge time.Duration
 
 	// OriginTimeout is how long an origin may take to begin its response (10 s). BlockTimeout applies
@@ -185,7 +186,7 @@ type (
 )
 
 const (
-	// HedgeOff as Options.Hedge disables hedged requests.
+	// HedgeOff as Options.Hedge disables hedged requests, except for overdue blocking ones.
 	HedgeOff = origins.HedgeOff
 	// LedgerPath is the path on the peer listener to which requests for the [Ledger] are posted.
 	LedgerPath = peers.LedgerPath

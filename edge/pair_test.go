@@ -29,6 +29,8 @@ type twin struct {
 	mute   bool           // it responds to nothing
 	halts  bool           // it sends only the beginning of media
 	refuse bool           // it is catching up
+	lacks  bool           // it does not have the channel
+	paused time.Time      // until then it responds to nothing
 }
 
 var errCatchingUp = &web.Error{Status: 503, Reason: "catching_up", Err: errors.New("behind")}
@@ -57,13 +59,22 @@ func (w *twin) nameOf(n, part int) string {
 
 func (w *twin) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	w.mu.Lock()
-	mute, refuse := w.mute, w.refuse
+	mute, refuse, lacks, paused := w.mute, w.refuse, w.lacks, w.paused
 	w.mu.Unlock()
+	if time.Now().Before(paused) {
+		select {
+		case <-time.After(time.Until(paused)):
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
 	switch {
 	case mute:
 		return silent(ctx, req)
 	case req.Method == http.MethodOptions:
 		return web.NewResponse(204, nil), nil
+	case lacks:
+		return web.NewResponse(404, web.String("no\n")), nil
 	case refuse:
 		return nil, errCatchingUp
 	case !strings.HasSuffix(req.Path, ".m3u8"):
@@ -130,7 +141,9 @@ func (w *twin) renamed(text string) []byte {
 	if m.Partial != nil {
 		rename(m.Partial, int(m.Next()))
 	}
-	m.Hints[0].URI = fmt.Sprintf("%s.p%d.m4s", w.nameOf(w.next, w.parts), w.parts)
+	if !m.EndList {
+		m.Hints[0].URI = fmt.Sprintf("%s.p%d.m4s", w.nameOf(w.next, w.parts), w.parts)
+	}
 	return m.Append(nil)
 }
 

@@ -22,7 +22,7 @@ import (
 // owner of a key may be waiting for that origin itself, which would then get every request twice just
 // when it is slow. Whether the peer is alive is found out by a health check.
 const (
-	// HedgeOff as Options.Hedge disables hedging.
+	// HedgeOff as Options.Hedge disables hedging, except for blocking requests that are overdue.
 	HedgeOff = time.Duration(-1)
 
 	hedgeFloor   = 100 * time.Millisecond // a shorter delay gains nothing that viewers notice
@@ -45,7 +45,7 @@ func (o *Stage) hedgeable(r *request.Request, paced bool) bool {
 type raceResult uint8
 
 const (
-	firstAlone raceResult = iota // the second was not asked
+	firstAlone raceResult = iota // the second was not asked, or its response was unfit
 	firstWon
 	secondWon
 )
@@ -71,7 +71,11 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		also := req.Clone()
 		also.Inform = nil
 		resp, err := o.send(ctx, second, r, also, &c.second)
-		won := wins(r, resp, err) && (pace.Publishing == "" || resp.Status < http.StatusBadRequest)
+		if good(resp, err) && pace.Publishing != "" && resp.Status >= http.StatusBadRequest {
+			resp.Close()
+			resp, err = nil, errUnfit
+		}
+		won := wins(r, resp, err)
 		if won {
 			c.awaitFirst(patience(r, pace, resp))
 		}
@@ -118,7 +122,7 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 	if c.resp != nil {
 		c.resp.Close()
 	}
-	if !c.asked {
+	if !c.asked || errors.Is(c.err, errUnfit) { // if the first has failed, the second is asked anew
 		return resp, err, firstAlone
 	}
 	return resp, err, firstWon
@@ -170,6 +174,9 @@ func (o *Stage) countLostHedge(c *race) {
 		o.metrics.hedges.WithLabelValues("failed").Inc()
 	}
 }
+
+// errUnfit stands for a response to a hedged request that must not replace that of a live channel's origin.
+var errUnfit = errors.New("the other origin has nothing newer of the channel")
 
 var errHedgesLost = errors.New("another origin responded faster several times in a row")
 

@@ -3,7 +3,8 @@
 // It promises that retries do not bring down an origin that is slow or recovering: they have a budget,
 // and backoff keeps requests away from an origin that failed.
 //
-// The backoff grows from 1 to 16 s. Only requests for live objects are hedged, and at most 2 % of them.
+// The backoff grows from 1 to 16 s. Only requests for live objects are hedged: at most 2 % of them,
+// and every blocking request that is overdue.
 //
 // The live channels of weir's own origins get more care: each stays with one origin while that works, and
 // its blocking requests move to another one within a second when that is silent or stands still.
