@@ -2,6 +2,7 @@ package edge
 
 import (
 	"testing"
+	"time"
 )
 
 const (
@@ -29,4 +30,19 @@ func TestAStandbys404DoesNotAnswerAHeldRequest(t *testing.T) {
 		want(w.T, "status", get(w.T, w.e, standbyNext).Status, 503)
 		want(w.T, "hedges won", counted(w.e, "weir_edge_hedges_total", "won"), 0)
 	})
+}
+
+// An origin pauses for long enough to count as silent. What the standby lacks still comes from it, for
+// requests that were waiting and for those that begin then.
+func TestAPausedOriginIsAskedForWhatTheStandbyLacks(t *testing.T) {
+	for _, targets := range [][2]string{{"/live/c/r0/a-100.m4s", "/live/c/r0/a-99.m4s"}, {standbyList, "/live/c/r1/index.m3u8"}} {
+		withStandby(t, lacksChannel, func(w *pairWorld) {
+			wait(1100 * time.Millisecond)
+			w.one.change(func() { w.one.paused = time.Now().Add(1500 * time.Millisecond) })
+			waiting := parks(w.T, w.e, targets[0])
+			wait(1400 * time.Millisecond)
+			parks(w.T, w.e, targets[1]).got(200)
+			waiting.got(200)
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"weir/cache"
@@ -33,20 +34,31 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	well, resting := o.byHealth(time.Now())
 	pace, live := o.paceOf(r)
 	home := o.homeName(r.Path)
+	var silent []request.Origin
 	if live {
 		o.homeFirst(well, r, pace)
-		resting = o.withoutSilent(resting, r.Path, len(well) > 0)
+		resting, silent = o.splitSilent(resting, r.Path)
 	}
-	all := append(well, resting...)
+	all := slices.Concat(well, resting, silent)
 	var last *web.Response
 	var from string               // the origin that sent last
 	again := r.PreviousErr != nil // then this counts as a retry, whichever origin is asked
 	lastErr := cmp.Or(r.PreviousErr, error(request.ErrNoOrigin))
 	var brokeOff []request.Origin // origins that closed the connection before they responded
+	liveList := live && r.Class == cache.Playlist
+	// missing reports whether last is a 404 for what another origin may have. A standby may lack the channel.
+	missing := func() bool {
+		return last != nil && (r.ListedButMissing(last) || liveList && last.Status == http.StatusNotFound && from != home)
+	}
+	// A silent origin may only have paused. A hinted part is not worth the wait: it may never exist.
+	worthWaiting := func() bool { return missing() && (liveList || !r.Blocking) }
 	for i := 0; i < len(all); i++ {
+		if live && len(well) > 0 && i >= len(all)-len(silent) && !worthWaiting() {
+			break
+		}
 		// The other origin of a pair has what this one refuses while it stops or catches up.
 		final := last != nil && !(live && last.Status == http.StatusServiceUnavailable && time.Since(r.Started) < refusalTargets*pace.Target)
-		if i >= len(well) && final && !r.ListedButMissing(last) || i > 0 && (final && r.HeldUntilTimeout(last) || !o.opts.Timeouts.Leave(r)) {
+		if i >= len(well) && final && !missing() || i > 0 && (final && r.HeldUntilTimeout(last) || !o.opts.Timeouts.Leave(r)) {
 			break
 		}
 		var resp *web.Response
@@ -94,33 +106,40 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 			resp.Close() // the earlier 404 says more
 			continue
 		}
+		if last != nil && last.Status >= 500 && liveList && resp.Status == http.StatusNotFound && one.Name != home {
+			resp.Close() // players retry after the earlier error
+			continue
+		}
 		if last != nil {
 			last.Close()
 		}
-		if last, from = resp, one.Name; resp.Status < 500 && !r.ListedButMissing(resp) {
+		if last, from = resp, one.Name; resp.Status < 500 && !missing() {
 			break
 		}
 	}
 	if last != nil && len(all) == 1 && last.Status == http.StatusServiceUnavailable && !again && !r.HeldUntilTimeout(last) {
 		last = o.retryAfterPause(ctx, all[0], r, req, last)
 	}
-	if last != nil {
-		o.settleIfMoved(r, last, from, home)
-		return last, nil
-	}
 	// A connection that breaks before the first byte of the response was closed by the server just then,
 	// as at a restart: "a client MAY automatically retry a request having an idempotent method" (RFC
 	// 9110 section 9.2.2), and a fetch is a GET.
-	if len(brokeOff) > 0 && !again && o.opts.Timeouts.Leave(r) {
+	if len(brokeOff) > 0 && (last == nil || live && worthWaiting()) && !again && o.opts.Timeouts.Leave(r) {
 		resp, err := o.retry(ctx, brokeOff[0], r, req, nil)
-		if err == nil {
+		switch {
+		case err == nil:
+			if last != nil {
+				last.Close()
+			}
 			return resp, nil
-		}
-		if ctx.Err() != nil {
+		case last == nil && ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		}
 	}
-	return nil, lastErr
+	if last == nil {
+		return nil, lastErr
+	}
+	o.settleIfMoved(r, last, from, home)
+	return last, nil
 }
 
 // refusalTargets is within how many target durations a 503 is a refusal. Later the origin has held the
@@ -302,7 +321,8 @@ func (o *Stage) Candidates(r *request.Request, asked, lags bool) (all []request.
 		}
 	}
 	if asked && !r.Blocking { // unhealthy origins are tried by the owner of the playlist only, and not for blocking requests
-		for _, one := range o.withoutSilent(resting, r.Path, true) {
+		responsive, _ := o.splitSilent(resting, r.Path)
+		for _, one := range responsive {
 			all = append(all, request.Candidate{Origin: one, BreakerOpen: true})
 		}
 	}

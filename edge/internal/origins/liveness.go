@@ -14,7 +14,8 @@ import (
 // An origin that hangs or is cut off closes no connection, and a request that it holds on purpose has no
 // useful timeout. So while requests for a live channel wait for an origin that has sent nothing for
 // quietTime, the edge sends it OPTIONS, one at a time. If that gets no response either, the origin is
-// silent: its requests move to another origin, and it gets no more until it responds again.
+// silent: its requests move to another origin, and until it responds again it is asked only for what no
+// other has.
 const (
 	quietTime  = 250 * time.Millisecond
 	minSilence = 400 * time.Millisecond // or three times its usual response time: a new connection takes as many round trips
@@ -130,10 +131,9 @@ func (o *Stage) markSilent(name string, since time.Time) {
 	}
 }
 
-// withoutSilent checks whether the silent origins among resting still are, and leaves them out if there
-// are others to ask.
-func (o *Stage) withoutSilent(resting []request.Origin, path string, others bool) []request.Origin {
-	var responsive, silent []request.Origin
+// splitSilent separates the silent origins among resting from the others, and checks whether they still are
+// silent.
+func (o *Stage) splitSilent(resting []request.Origin, path string) (responsive, silent []request.Origin) {
 	o.mu.Lock()
 	for _, one := range resting {
 		if o.stateOf(one.Name).liveness.silent {
@@ -146,8 +146,5 @@ func (o *Stage) withoutSilent(resting []request.Origin, path string, others bool
 	for _, one := range silent {
 		o.checkIfQuiet(one, path)
 	}
-	if others {
-		return responsive
-	}
-	return append(responsive, silent...)
+	return responsive, silent
 }
