@@ -46,3 +46,18 @@ func TestAPausedOriginIsAskedForWhatTheStandbyLacks(t *testing.T) {
 		})
 	}
 }
+
+// An origin that fell silent counts as healthy again when it responds, also without live viewers.
+func TestAnyRequestFindsASilentOriginBack(t *testing.T) {
+	withStandby(t, func(*twin) {}, func(w *pairWorld) {
+		w.one.change(func() { w.one.mute = true })
+		get(w.T, w.e, "/live/c/r0/a-100.m4s")
+		wait(20 * time.Second)
+		w.one.change(func() { w.one.mute = false })
+		w.one.count("")
+		get(w.T, w.e, "/vod/film/v/a-100.m4s")
+		wait(time.Second)
+		get(w.T, w.e, "/vod/film/v/index.m3u8")
+		want(w.T, "requests to the first origin", w.one.count(""), 1)
+	})
+}

@@ -34,10 +34,9 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	well, resting := o.byHealth(time.Now())
 	pace, live := o.paceOf(r)
 	home := o.homeName(r.Path)
-	var silent []request.Origin
+	resting, silent := o.splitSilent(resting, r.Path)
 	if live {
 		o.homeFirst(well, r, pace)
-		resting, silent = o.splitSilent(resting, r.Path)
 	}
 	all := slices.Concat(well, resting, silent)
 	var last *web.Response
@@ -150,8 +149,9 @@ const refusalTargets = 2
 // only reported if no other has the right one: they may be in the middle of an update.
 func (o *Stage) fetchPart(ctx context.Context, r *request.Request, req *web.Request) (*web.Response, error) {
 	well, resting := o.byHealth(time.Now())
+	resting, silent := o.splitSilent(resting, r.Path)
 	var verdict error
-	for _, one := range append(well, resting...) {
+	for _, one := range slices.Concat(well, resting, silent) {
 		resp, err := o.send(ctx, one, r, req, nil)
 		if err != nil {
 			if ctx.Err() != nil {

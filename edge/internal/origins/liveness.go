@@ -134,6 +134,9 @@ func (o *Stage) markSilent(name string, since time.Time) {
 // splitSilent separates the silent origins among resting from the others, and checks whether they still are
 // silent.
 func (o *Stage) splitSilent(resting []request.Origin, path string) (responsive, silent []request.Origin) {
+	if len(resting) == 0 {
+		return nil, nil
+	}
 	o.mu.Lock()
 	for _, one := range resting {
 		if o.stateOf(one.Name).liveness.silent {

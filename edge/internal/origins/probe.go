@@ -116,5 +116,9 @@ func (o *Stage) probe(ctx context.Context, one request.Origin, p *Probe) {
 func (o *Stage) recordProbe(name string, ok bool, p *Probe) (changed bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.stateOf(name).probe.record(ok, p)
+	s := o.stateOf(name)
+	if ok {
+		s.liveness.heard, s.liveness.silent = time.Now(), false
+	}
+	return s.probe.record(ok, p)
 }
