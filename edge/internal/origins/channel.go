@@ -60,13 +60,18 @@ func (o *Stage) homeFirst(well []request.Origin, r *request.Request, pace stitch
 	if trial && stands {
 		return
 	}
-	first := well[i]
-	copy(well[1:i+1], well[:i])
-	well[0] = first
+	toFront(well, i)
 	if trial || r.Class == cache.Playlist && now.Sub(h.compared) >= compareEvery && (i > 0 || !r.Blocking && stands) {
 		h.compared = now
 		go o.compare(well[1], r.Path, i > 0)
 	}
+}
+
+// toFront moves origin i to the front, and keeps the order of the others.
+func toFront(all []request.Origin, i int) {
+	first := all[i]
+	copy(all[1:i+1], all[:i])
+	all[0] = first
 }
 
 // homeOf returns the home of the channel that path belongs to. The caller holds mu.

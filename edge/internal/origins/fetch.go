@@ -315,6 +315,10 @@ const recoveryTimeout = time.Second
 // other can help.
 func (o *Stage) Candidates(r *request.Request, asked, lags bool) (all []request.Candidate) {
 	well, resting := o.byHealth(time.Now())
+	home := o.homeName(r.Path)
+	if i := slices.IndexFunc(well, func(one request.Origin) bool { return one.Name == home }); i > 0 {
+		toFront(well, i) // another origin's version may contradict what viewers have seen
+	}
 	if len(well) >= 2 || !asked && lags { // else the only healthy origin is the one that is behind
 		for _, one := range well {
 			all = append(all, request.Candidate{Origin: one})

@@ -24,3 +24,12 @@ func TestAGoodProbeEndsSilence(t *testing.T) {
 	f(false, 1)
 	f(true, 2)
 }
+
+// Otherwise versions of two origins of a split would be stitched in turns.
+func TestTheHomeIsAskedFirstForANewerVersion(t *testing.T) {
+	o, r := twoOrigins(), &request.Request{Target: request.Target{Path: "/live/c/v/index.m3u8"}}
+	o.settle(r.Path, "two")
+	if all := o.Candidates(r, true, false); len(all) != 2 || all[0].Name != "two" || all[1].Name != "one" {
+		t.Errorf("the candidates are %v", all)
+	}
+}
