@@ -3,6 +3,8 @@ package edge
 import (
 	"testing"
 	"time"
+
+	"weir/edge/internal/request"
 )
 
 const (
@@ -60,4 +62,32 @@ func TestAnyRequestFindsASilentOriginBack(t *testing.T) {
 		get(w.T, w.e, "/vod/film/v/index.m3u8")
 		want(w.T, "requests to the first origin", w.one.count(""), 1)
 	})
+}
+
+// One encoder feeds two origins that are no pair, and stalls. The standby's higher numbers answer any
+// blocking request at once, but the channel moves only if it has later media and has not ended.
+func TestAStandbyWithHigherNumbersNeedsNewerMedia(t *testing.T) {
+	f := func(name string, ended bool, ahead time.Duration, parts int, publishing string) {
+		t.Run(name, func(t *testing.T) {
+			withStandby(t, func(two *twin) {
+				two.next, two.late = two.next+1000, ahead-2000*time.Second
+				two.epochs, two.name, two.ended = map[int]string{0: "b"}, "b", ended
+			}, func(w *pairWorld) {
+				held := parks(w.T, w.e, standbyNext, "Accept-Encoding", "gzip")
+				wait(time.Second)
+				w.air(parts, w.two)
+				<-held.c
+				var g got
+				for range 3 {
+					g = get(w.T, w.e, standbyList)
+					wait(2100 * time.Millisecond)
+				}
+				want(w.T, "publishing", g.Get(request.PublishingField), publishing)
+				want(w.T, "hedges won", counted(w.e, "weir_edge_hedges_total", "won"), min(parts, 1))
+			})
+		})
+	}
+	f("the same media", false, 40*time.Millisecond, 0, "a")
+	f("ended", true, time.Minute, 0, "a")
+	f("goes on", false, 0, 2, "b")
 }

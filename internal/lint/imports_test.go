@@ -60,7 +60,7 @@ var mayImport = map[string][]string{
 	"edge/internal/access":                   {"cache", "edge/internal/overload", "edge/internal/request", "edge/streams", "edge/visits", "internal/faultlog", "internal/limit", "internal/web", "playlist", "token"},
 	"edge/internal/exchange":                 {"edge/internal/request", "internal/metric", "internal/web"},
 	"edge/internal/live":                     {"cache", "edge/internal/playlistio", "edge/internal/request", "edge/internal/stitch", "edge/schedule", "internal/faultlog", "internal/metric", "internal/web", "playlist", "token"},
-	"edge/internal/origins":                  {"cache", "edge/internal/exchange", "edge/internal/request", "edge/internal/stitch", "internal/faultlog", "internal/metric", "internal/web", "playlist"},
+	"edge/internal/origins":                  {"cache", "edge/internal/exchange", "edge/internal/playlistio", "edge/internal/request", "edge/internal/stitch", "internal/faultlog", "internal/metric", "internal/web", "playlist"},
 	"edge/internal/stitch":                   {"playlist"},
 	"edge/internal/overload":                 {},
 	"edge/internal/peers":                    {"cache", "edge/internal/exchange", "edge/internal/request", "internal/faultlog", "internal/metric", "internal/web"},

@@ -4,14 +4,17 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/exchange"
+	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
 	"weir/internal/web"
+	"weir/playlist"
 )
 
 // Hedged requests: if an origin takes longer than it almost ever does, the next one is asked as well,
@@ -70,10 +73,10 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		// Informational responses (1xx) are taken from the first origin only.
 		also := req.Clone()
 		also.Inform = nil
-		resp, err := o.send(ctx, second, r, also, &c.second)
-		if good(resp, err) && pace.Publishing != "" && resp.Status >= http.StatusBadRequest {
-			resp.Close()
-			resp, err = nil, errUnfit
+		resp, err := o.sendSecond(ctx, second, r, also, pace, &c.second)
+		// A publishing that has nothing newer yet may have when the channel counts as standing still.
+		if d := time.Until(stalled(pace)); errors.Is(err, errUnfit) && r.Class == cache.Playlist && d > 0 && !c.awaitFirst(d) {
+			resp, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
 		}
 		won := wins(r, resp, err)
 		if won {
@@ -126,6 +129,36 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		return resp, err, firstAlone
 	}
 	return resp, err, firstWon
+}
+
+// sendSecond sends a hedged request. For a live channel it returns errUnfit in place of a refusal, and of
+// another publishing's playlist that has ended or has nothing newer.
+func (o *Stage) sendSecond(ctx context.Context, one request.Origin, r *request.Request, req *web.Request, pace stitch.Pace, s *racer) (*web.Response, error) {
+	resp, err := o.send(ctx, one, r, req, s)
+	if pace.Publishing == "" || !good(resp, err) {
+		return resp, err
+	}
+	if resp.Status >= http.StatusBadRequest {
+		resp.Close()
+		return nil, errUnfit
+	}
+	publishing := resp.Get(request.PublishingField)
+	if r.Class != cache.Playlist || publishing == pace.Publishing || resp.Status != http.StatusOK || resp.Body == nil {
+		return resp, nil
+	}
+	text, resp, err := o.reader.Whole(ctx, resp, playlist.MaxBytes)
+	if err != nil || text == nil {
+		return resp, err
+	}
+	resp.Body = web.Bytes(text)
+	if strings.EqualFold(resp.Get("Content-Encoding"), "gzip") {
+		text, err = playlistio.Gunzip(text, playlist.MaxBytes) // the live stage counts one that is damaged or too long
+	}
+	if err == nil && o.opts.Shown.Unfit(stitch.Version{Path: r.Path, Publishing: publishing, Text: text}) {
+		resp.Close()
+		return nil, errUnfit
+	}
+	return resp, nil
 }
 
 // hedgeDelay returns how long to wait for the named origin before the next one is asked as well.
@@ -195,14 +228,16 @@ type race struct {
 	err   error
 }
 
-// awaitFirst waits until the first request is over, for d at most.
-func (r *race) awaitFirst(d time.Duration) {
+// awaitFirst waits until the first request is over, for d at most, and reports whether it saw that.
+func (r *race) awaitFirst(d time.Duration) (over bool) {
 	if d <= 0 {
-		return
+		return false
 	}
 	select {
 	case <-r.firstDone:
+		return true
 	case <-time.After(d):
+		return false
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"weir/cache"
 	"weir/edge/internal/exchange"
+	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
 	"weir/internal/faultlog"
@@ -54,6 +55,7 @@ const maxHedgesLost = 3
 type Stage struct {
 	opts    Options
 	hedges  hedgeBudget
+	reader  playlistio.Reader // of the playlists that hedged requests bring
 	faults  faultlog.Log
 	metrics *originMetrics
 

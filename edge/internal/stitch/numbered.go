@@ -44,6 +44,24 @@ func (l numbered) timeline(n uint64) int64 { return l.timelines[n-l.First()] }
 // last returns the highest number that is listed.
 func (l numbered) last() uint64 { return l.First() + uint64(len(l.timelines)) - 1 }
 
+// end returns the date at which the listed media end; zero if there are no dates.
+func (l numbered) end() (at time.Time) {
+	for n := l.First(); l.at(n) != nil; n++ {
+		s := l.at(n)
+		if !s.ProgramDateTime.IsZero() {
+			at = s.ProgramDateTime
+		}
+		switch {
+		case at.IsZero():
+		case n == l.Next():
+			at = at.Add(total(s.Parts))
+		default:
+			at = at.Add(s.Duration)
+		}
+	}
+	return at
+}
+
 func openParts(m *playlist.Media) int {
 	if m.Partial == nil || m.EndList {
 		return 0

@@ -15,6 +15,7 @@
 package stitch
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"sync"
@@ -248,7 +249,24 @@ func (s *Stitcher) Compare(v Version) (agrees, ahead bool) {
 	ours, last := number(was.list), was.list.Next()-1
 	theirs := up.at(last)
 	agrees = up.publishing == was.publishing && theirs != nil && identical(ours.at(last), theirs) && !before(up.Media, was.list)
-	return agrees, before(was.list, up.Media)
+	return agrees, before(was.list, up.Media) && was.mayYield(up)
+}
+
+// Unfit reports whether an origin's version is no reason to leave the publishing that was shown.
+func (s *Stitcher) Unfit(v Version) bool {
+	was := s.shownOf(v.Path)
+	up, ok := parse(v.Text, v.Publishing)
+	return was != nil && ok && !was.mayYield(up)
+}
+
+// mayYield reports whether up is of the same publishing, or of one that goes on and has later media. The
+// numbers of two publishings do not tell that, and the dates of the same media differ a little.
+func (r *shown) mayYield(up upstream) bool {
+	if up.publishing == r.publishing {
+		return true
+	}
+	ours, theirs := number(r.list).end(), up.end()
+	return !up.EndList && (ours.IsZero() || theirs.IsZero() || theirs.Sub(ours) > cmp.Or(r.list.PartTarget, r.target())/2)
 }
 
 // Channel returns the directory of the channel that a rendition's playlist or segment belongs to.
