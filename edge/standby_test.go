@@ -91,3 +91,22 @@ func TestAStandbyWithHigherNumbersNeedsNewerMedia(t *testing.T) {
 	f("ended", true, time.Minute, 0, "a")
 	f("goes on", false, 0, 2, "b")
 }
+
+// The standby's numbers are far lower, and will not reach the request. The viewer learns that at once,
+// and reloads without directives. Numbers that are a little behind are waited for.
+func TestOnlyAnOverlappingWindowIsWaitedFor(t *testing.T) {
+	f := func(next, status int, most time.Duration) {
+		withStandby(t, func(two *twin) { two.next = next }, func(w *pairWorld) {
+			w.one.change(func() { w.one.down = true })
+			held, took := parks(w.T, w.e, standbyNext), time.Duration(0)
+			for ; len(held.c) == 0; took += 500 * time.Millisecond {
+				w.air(1, w.two)
+			}
+			if held.got(status); took > most {
+				w.Errorf("with the standby at %d the answer took %v, want at most %v", next, took, most)
+			}
+		})
+	}
+	f(20, 503, 0)
+	f(99, 200, 5*time.Second)
+}

@@ -64,11 +64,11 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 
 // awaitReach repeats a blocking request that an origin of a pair refuses as too far ahead, although it is
 // for the next version: in a split the numbers of one origin may be a few segments behind the other's. It
-// gives up when a held request would have timed out.
+// gives up when a held request would have timed out, and at once if the origin has another numbering.
 func (f *attempt) awaitReach(ctx context.Context, resp *web.Response, err error, start time.Time) (*web.Response, error) {
-	for err == nil && resp.Status == http.StatusBadRequest && f.source == request.FromOrigin && f.asksForNext() {
+	for first := true; err == nil && resp.Status == http.StatusBadRequest && f.source == request.FromOrigin && f.asksForNext(); first = false {
 		pace, live := f.opts.Stitcher.Pace(f.r.Path)
-		if !live || time.Since(start) >= schedule.LagTargets*pace.Target {
+		if !live || time.Since(start) >= schedule.LagTargets*pace.Target || first && f.numbersFarLower(ctx) {
 			break
 		}
 		resp.Close()
@@ -80,6 +80,18 @@ func (f *attempt) awaitReach(ctx context.Context, resp *web.Response, err error,
 		resp, err = f.fetch(ctx, nil)
 	}
 	return resp, err
+}
+
+// numbersFarLower reports whether upstream's playlist ends before the one that was shown begins.
+func (f *attempt) numbersFarLower(ctx context.Context) bool {
+	look := attempt{Stage: f.Stage, r: f.r}
+	resp, raw, err := look.refetch(ctx, playlist.Directives{MSN: -1, Part: -1})
+	if err != nil {
+		return false // the repeated request meets the same fault, and reports it
+	}
+	defer resp.Close()
+	text, ok := stitchable(resp, raw)
+	return ok && f.opts.Stitcher.Below(stitch.Version{Path: f.r.Path, Publishing: resp.Get(PublishingField), Text: text})
 }
 
 // stitchable returns the text of a playlist, if it comes from weir's origin and is not too long.

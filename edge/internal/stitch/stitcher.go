@@ -252,6 +252,13 @@ func (s *Stitcher) Compare(v Version) (agrees, ahead bool) {
 	return agrees, before(was.list, up.Media) && was.mayYield(up)
 }
 
+// Below reports whether an origin's version ends before the one that was shown begins.
+func (s *Stitcher) Below(v Version) bool {
+	was := s.shownOf(v.Path)
+	up, ok := parse(v.Text, v.Publishing)
+	return was != nil && ok && up.last() < was.list.First()
+}
+
 // Unfit reports whether an origin's version is no reason to leave the publishing that was shown.
 func (s *Stitcher) Unfit(v Version) bool {
 	was := s.shownOf(v.Path)
