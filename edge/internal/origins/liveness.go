@@ -1,6 +1,7 @@
 package origins
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -30,8 +31,9 @@ var errSilent = &web.Error{Status: http.StatusGatewayTimeout, Reason: request.Re
 
 // liveness is whether an origin responds at all. Stage.mu guards it.
 type liveness struct {
-	heard    time.Time // its last response
-	checked  time.Time // when the last check began
+	heard    time.Time     // its last response
+	checked  time.Time     // when the last check began
+	took     time.Duration // of the last check that was answered; 0: none was
 	checking bool
 	silent   bool
 	spell    context.Context // ends when it turns silent; nil: no request has needed one since
@@ -74,14 +76,23 @@ func (o *Stage) checkIfQuiet(one request.Origin, path string) time.Duration {
 		return quietTime - quiet
 	}
 	if !l.checking {
-		limit := minSilence
-		if p99, known := s.headTimes[headKind(cache.Playlist)].at(0.99, now); known {
-			limit = min(max(limit, 3*p99), maxSilence)
-		}
 		l.checking, l.checked = true, now
-		go o.check(one, path, limit)
+		go o.check(one, path, s.silenceLimit(now))
 	}
 	return quietTime
+}
+
+// silenceLimit returns how long a check may go unanswered. The usual response time is that of playlists,
+// else that of media, else that of the last check.
+func (s *originState) silenceLimit(now time.Time) time.Duration {
+	usual, known := s.headTimes[headKind(cache.Playlist)].at(0.99, now)
+	if !known {
+		usual, known = s.headTimes[headKind(cache.Segment)].at(0.99, now)
+	}
+	if !known {
+		usual = cmp.Or(s.liveness.took, maxSilence)
+	}
+	return min(max(minSilence, 3*usual), maxSilence)
 }
 
 // check asks an origin for a sign of life, and takes it for silent while none has come within limit.
@@ -109,7 +120,7 @@ func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
 	l.checking = false
 	// A Handler in this process returns an error where one across the network responds with a status.
 	if err == nil || web.StatusOf(err) < http.StatusInternalServerError && ctx.Err() == nil {
-		l.heard, l.silent = time.Now(), false
+		l.heard, l.silent, l.took = time.Now(), false, max(time.Since(began), time.Nanosecond)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/cache"
 	"weir/edge/internal/request"
 )
 
@@ -32,4 +33,28 @@ func TestTheHomeIsAskedFirstForANewerVersion(t *testing.T) {
 	if all := o.Candidates(r, true, false); len(all) != 2 || all[0].Name != "two" || all[1].Name != "one" {
 		t.Errorf("the candidates are %v", all)
 	}
+}
+
+// Low-latency viewers send hardly any playlist request that is not held. A distant origin still gets the
+// time for a new connection.
+func TestTheSilenceLimitFollowsWhatIsKnown(t *testing.T) {
+	var s originState
+	now := time.Now()
+	f := func(least, most time.Duration) {
+		t.Helper()
+		if got := s.silenceLimit(now); got < least || got > most {
+			t.Errorf("the limit is %v, want %v to %v", got, least, most)
+		}
+	}
+	f(maxSilence, maxSilence)
+	s.liveness.took = 150 * time.Millisecond
+	f(450*time.Millisecond, 450*time.Millisecond)
+	for range headEnough {
+		s.headTimes[headKind(cache.Segment)].add(200*time.Millisecond, now)
+	}
+	f(600*time.Millisecond, 720*time.Millisecond)
+	for range headEnough {
+		s.headTimes[headKind(cache.Playlist)].add(time.Millisecond, now)
+	}
+	f(minSilence, minSilence)
 }
