@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"net/http"
 	"strings"
 	"sync"
@@ -31,7 +32,7 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 	}
 	f.forgetPurged(f.r.Path)
 	for refetches := 0; ; refetches++ {
-		text, ok := stitchable(resp, raw)
+		text, ok := f.stitchable(resp, raw)
 		if !ok {
 			return resp, raw, nil
 		}
@@ -90,12 +91,13 @@ func (f *attempt) numbersFarLower(ctx context.Context) bool {
 		return false // the repeated request meets the same fault, and reports it
 	}
 	defer resp.Close()
-	text, ok := stitchable(resp, raw)
+	text, ok := f.stitchable(resp, raw)
 	return ok && f.opts.Stitcher.Below(stitch.Version{Path: f.r.Path, Publishing: resp.Get(PublishingField), Text: text})
 }
 
-// stitchable returns the text of a playlist, if it comes from weir's origin and is not too long.
-func stitchable(resp *web.Response, raw []byte) (text []byte, ok bool) {
+// stitchable returns the text of a playlist, if it comes from weir's origin and is not too long. What
+// was shown of one that has become too long is forgotten.
+func (f *attempt) stitchable(resp *web.Response, raw []byte) (text []byte, ok bool) {
 	if resp.Get(PublishingField) == "" {
 		return nil, false
 	}
@@ -103,6 +105,9 @@ func stitchable(resp *web.Response, raw []byte) (text []byte, ok bool) {
 		return raw, true
 	}
 	text, err := playlistio.Gunzip(raw, playlist.MaxBytes)
+	if errors.Is(err, web.ErrTooLarge) {
+		f.opts.Stitcher.Forget(f.r.Path)
+	}
 	return text, err == nil // judge counts one that is damaged
 }
 

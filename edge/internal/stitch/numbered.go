@@ -100,6 +100,7 @@ type upstream struct {
 	publishing string // as the origin names it
 	shift      int64  // that edges on its way have added to the origin's discontinuity numbers
 	fromOrigin bool
+	textBytes  int
 }
 
 // uniqueNames reports whether segments are named as by weir's origin: by their epoch and number.
@@ -122,6 +123,6 @@ func parse(text []byte, publishing string) (up upstream, ok bool) {
 			return up, false
 		}
 	}
-	up.numbered, up.publishing = number(m), strings.Clone(name)
+	up.numbered, up.publishing, up.textBytes = number(m), strings.Clone(name), len(text)
 	return up, true
 }

@@ -104,7 +104,10 @@ func shifted(was *shown, up upstream, by int64, now time.Time) (*shown, Result, 
 
 // show returns what is remembered of m, which was made of up by adding by to its discontinuity numbers.
 func show(was *shown, m *playlist.Media, up upstream, by int64, now time.Time) *shown {
-	is := &shown{list: m, publishing: up.publishing, shift: up.shift + by, leads: up.fromOrigin || by == 0, seen: now, grew: now}
+	is := &shown{list: m, textBytes: up.textBytes, publishing: up.publishing, shift: up.shift + by, leads: up.fromOrigin || by == 0, seen: now, grew: now}
+	if was != nil && up.Skip != nil { // the skipped segments are from an earlier text
+		is.textBytes = max(is.textBytes, was.textBytes)
+	}
 	if was != nil && !before(was.list, m) {
 		is.grew = was.grew
 	}

@@ -29,6 +29,9 @@ const (
 	maxBytes = 64 << 20
 	// A remembered playlist takes about so many bytes, and so many more for each segment.
 	playlistCost, segmentCost = 4 << 10, 320
+	// maxSegments bounds a playlist that grows by delta updates, each of which copies the list. The origin's
+	// text of so many has more than playlist.MaxBytes.
+	maxSegments = 8192
 	// remembered is how long a playlist is remembered after upstream last had it. Players outlast an
 	// outage of a minute (stale-if-error).
 	remembered = 2 * time.Minute
@@ -50,6 +53,7 @@ type Stitcher struct {
 // shown is a version as viewers got it. It never changes.
 type shown struct {
 	list       *playlist.Media // never a delta update
+	textBytes  int             // of the text that list was parsed from
 	publishing string          // as the origin names it
 	shift      int64           // of its newest discontinuity number against the origin's
 	leads      bool            // other renditions of the channel catch up with its shift
@@ -94,6 +98,10 @@ type Result struct {
 // Stitch returns what viewers get for v, and remembers it as shown.
 func (s *Stitcher) Stitch(v Version) Result {
 	up, ok := parse(v.Text, v.Publishing)
+	if len(v.Text) > playlist.MaxBytes || ok && up.Next()-up.MediaSequence > maxSegments {
+		s.Forget(v.Path)
+		return Result{}
+	}
 	if !ok {
 		return Result{} // what was shown still holds for the next version
 	}
@@ -291,7 +299,7 @@ func (r *shown) watched(now time.Time) bool {
 }
 
 func (r *shown) cost(path string) int {
-	return playlistCost + 2*len(path) + segmentCost*len(r.list.Segments)
+	return playlistCost + 2*len(path) + r.textBytes + segmentCost*len(r.list.Segments)
 }
 
 // shiftMark separates the origin's name of a publishing from the shift that an edge has added.

@@ -350,3 +350,28 @@ func BenchmarkStitchPassed(b *testing.B) {
 		s.Stitch(v)
 	}
 }
+
+// A playlist that outgrows what is parsed is forgotten, whether it comes whole or as delta updates. Until
+// then its text counts.
+func TestALongPlaylistIsForgotten(t *testing.T) {
+	version := func(skipped, n int) Version {
+		text := []byte("#EXTM3U\n#EXT-X-VERSION:9\n#EXT-X-TARGETDURATION:2\n#EXT-X-SERVER-CONTROL:CAN-SKIP-UNTIL=12\n")
+		if skipped > 0 {
+			text = fmt.Appendf(text, "#EXT-X-SKIP:SKIPPED-SEGMENTS=%d\n", skipped)
+		}
+		for i := range n {
+			text = fmt.Appendf(text, "#EXTINF:2,\na-%d.m4s\n", skipped+i)
+		}
+		return Version{Path: "/live/c/v/index.m3u8", Publishing: "a", Text: text, Now: start}
+	}
+	for _, long := range []Version{version(0, playlist.MaxBytes/16), version(maxSegments-10, 11)} {
+		var s Stitcher
+		v := version(0, maxSegments)
+		if s.Stitch(v); s.bytes < segmentCost*maxSegments+len(v.Text) {
+			t.Errorf("a text of %d bytes counts as %d", len(v.Text), s.bytes)
+		}
+		if s.Stitch(long); s.bytes != 0 {
+			t.Errorf("%d bytes are left after a text of %d", s.bytes, len(long.Text))
+		}
+	}
+}
