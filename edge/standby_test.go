@@ -110,3 +110,19 @@ func TestOnlyAnOverlappingWindowIsWaitedFor(t *testing.T) {
 	f(20, 503, 0)
 	f(99, 200, 5*time.Second)
 }
+
+// The follower is cut off, and the channel moves to the leader. Then the follower publishes alone, and
+// answers a request that it has held all the time. Viewers stay with the leader.
+func TestALateAnswerOfTheFormerOriginIsNotShown(t *testing.T) {
+	withPair(t, 1, func(w *pairWorld) {
+		held := parks(w.T, w.e, standbyList+"?_HLS_msn=101")
+		w.air(2, w.two)
+		wait(100 * time.Millisecond)
+		w.one.lead("b")
+		w.one.change(func() { w.one.next, w.one.parts = 103, 1 })
+		w.air(8, w.one, w.two)
+		want(w.T, "publishing", held.got(200).Get(request.PublishingField), "a")
+		w.all("aaaaaaaa", 900*time.Millisecond)
+		want(w.T, "stitched", counted(w.e, "weir_edge_stitched_total"), 0)
+	})
+}

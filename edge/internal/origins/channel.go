@@ -90,7 +90,9 @@ func (o *Stage) homeOf(path string) *home {
 func (o *Stage) settle(path, origin string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.homeOf(path).origin = origin
+	// The next comparison waits: until all renditions have moved, the origin that stands still lists the same.
+	h := o.homeOf(path)
+	h.origin, h.compared = origin, time.Now()
 }
 
 // settleIfMoved is settle after another origin than the channel's has sent a live playlist. Was is the
@@ -100,6 +102,17 @@ func (o *Stage) settleIfMoved(r *request.Request, resp *web.Response, from, was 
 		return
 	}
 	o.settle(r.Path, from)
+}
+
+// overtaken reports whether resp is a playlist of another publishing than the one that is shown, from
+// an origin that the channel has left since the request began. A follower that is cut off from its leader
+// holds requests until it begins to publish alone.
+func (o *Stage) overtaken(r *request.Request, resp *web.Response, from, was string) bool {
+	if resp.Status != http.StatusOK || from != was || o.homeName(r.Path) == was {
+		return false
+	}
+	pace, live := o.paceOf(r)
+	return live && resp.Get(request.PublishingField) != pace.Publishing
 }
 
 // homeName returns the origin that the channel of path stays with; "" if there is none.

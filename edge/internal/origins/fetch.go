@@ -27,6 +27,9 @@ func (o *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Obje
 		ask = o.fetchPart
 	}
 	resp, err := ask(ctx, r, req)
+	if errors.Is(err, errOvertaken) {
+		resp, err = ask(ctx, r, req)
+	}
 	return request.Answer{Response: resp, Source: request.FromOrigin}, err
 }
 
@@ -137,9 +140,17 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	if last == nil {
 		return nil, lastErr
 	}
+	if liveList && o.overtaken(r, last, from, home) {
+		last.Close()
+		return nil, errOvertaken
+	}
 	o.settleIfMoved(r, last, from, home)
 	return last, nil
 }
+
+// errOvertaken has Fetch ask the channel's new origin. Viewers get it only if the channel moves twice.
+var errOvertaken = &web.Error{Status: http.StatusServiceUnavailable, Reason: request.ReasonBehind, RetryAfter: time.Second,
+	Err: errors.New("the channel has moved to another origin")}
 
 // refusalTargets is within how many target durations a 503 is a refusal. Later the origin has held the
 // request in vain, as another one would.
