@@ -184,13 +184,14 @@ func (s *seam) hold() Result {
 func (s *seam) join() (m *playlist.Media, by int64, outcome Outcome) {
 	last := s.ours.last()
 	ours, theirs := s.ours.at(last), s.up.at(last)
-	continues := theirs != nil && s.continues()
+	open, from := last == s.ours.Next(), last+1
+	// Our date stays. If upstream's gap for the open segment has another, the dates after it would jump.
+	continues := theirs != nil && s.continues() && !(open && theirs.Gap && !theirs.ProgramDateTime.Equal(ours.ProgramDateTime))
 	first := max(s.ours.First(), s.up.First())
 	all := make([]playlist.Segment, 0, max(last, s.up.last())+1-first)
 	for n := first; n <= last; n++ {
 		all = append(all, *s.ours.at(n))
 	}
-	open, from := last == s.ours.Next(), last+1
 	switch end := &all[len(all)-1]; {
 	case continues:
 		by, outcome = s.ours.timeline(last)-s.up.timeline(last), Kept

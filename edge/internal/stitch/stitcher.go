@@ -256,7 +256,8 @@ func (s *Stitcher) Compare(v Version) (agrees, ahead bool) {
 	}
 	ours, last := number(was.list), was.list.Next()-1
 	theirs := up.at(last)
-	agrees = up.publishing == was.publishing && theirs != nil && identical(ours.at(last), theirs) && !before(up.Media, was.list)
+	agrees = up.publishing == was.publishing && theirs != nil && identical(ours.at(last), theirs) && !before(up.Media, was.list) &&
+		len(up.Segments) >= len(was.list.Segments) // an origin that has just caught up may list too few
 	return agrees, before(was.list, up.Media) && was.mayYield(up)
 }
 

@@ -375,3 +375,35 @@ func TestALongPlaylistIsForgotten(t *testing.T) {
 		}
 	}
 }
+
+// The other origin knows the open segment only as a gap, at another date. The dates after it do not
+// continue ours.
+func TestAGapOfAnotherDateDoesNotContinue(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", true)
+	b := a.fork("b")
+	a.air(perSegment + 3)
+	e.loads("v", a, Passed)
+	b.air(perSegment)
+	gap := b.open()
+	gap.URI, gap.Duration, gap.Gap = "a-111.m4s", filler, true
+	gap.ProgramDateTime = gap.ProgramDateTime.Add(700 * time.Millisecond)
+	b.entries = append(b.entries, entry{playlist.Segment{ProgramDateTime: gap.ProgramDateTime.Add(filler)}, gap.timeline})
+	b.air(perSegment + 1)
+	e.loads("v", b, Broken)
+	e.has("v", 110, "|5 a_|6 b(b)")
+}
+
+// An origin that has just caught up may list fewer segments. The edge does not return to it yet.
+func TestAShorterWindowDoesNotAgree(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", true)
+	e.loads("v", a, Passed)
+	f := func(want bool) {
+		t.Helper()
+		if got, _ := e.Compare(Version{Path: "/live/c/v/index.m3u8", Publishing: "a", Text: a.text(false)}); got != want {
+			t.Errorf("with %d segments it agrees: %v", len(a.entries)-1, got)
+		}
+	}
+	f(true)
+	a.first, a.entries = a.first+6, a.entries[6:]
+	f(false)
+}
