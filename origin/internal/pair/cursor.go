@@ -32,7 +32,7 @@ func NewCursor(l Log, h *RenditionHolding, depth time.Duration) *Cursor {
 	c := &Cursor{next: h.Next}
 	if number, ok := l.diverges(h); ok {
 		c.next, c.rewind = number, &number
-		if len(h.Segments) > 0 && number <= h.Segments[0].Number && l.Settled == 0 {
+		if len(h.Segments) > 0 && l.differs(h.Segments[0]) && l.Settled == 0 {
 			// They parted long ago. A missing number makes a discontinuity in playlists over the past.
 			c.rewind = new(number - 1)
 		}

@@ -146,7 +146,8 @@ func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 		if s.Number < l.Settled || !l.differs(s) || spared && l.lacks(s.Number) {
 			continue
 		}
-		if w := l.Live.Window; i == 0 && len(w) > 0 { // nothing shows where they parted: the window is replaced
+		// The whole window is replaced if nothing shows where they parted, or if the follower lacks its beginning.
+		if w := l.Live.Window; len(w) > 0 && (i == 0 || w[0].Number < h.Segments[0].Number) {
 			return min(s.Number, max(w[0].Number, l.Settled)), true
 		}
 		return s.Number, true
