@@ -99,7 +99,7 @@ func TestTheComposeFilePlays(t *testing.T) {
 	})
 
 	c.eventually(40*time.Second, "six nodes up in Prometheus", func() error { return c.nodesUp(ctx, 6) })
-	c.eventually(20*time.Second, "no alert firing", func() error { return c.rulesHealthy(ctx) })
+	c.eventually(20*time.Second, "no alert firing but that of gaps", func() error { return c.rulesHealthy(ctx) })
 }
 
 // A composition is the compose file, up.
@@ -312,7 +312,8 @@ func (c *composition) rulesHealthy(ctx context.Context) error {
 	}
 	for _, g := range answer.Data.Groups {
 		for _, r := range g.Rules {
-			if r.Health != "ok" || r.State == "firing" {
+			// When both origins have been down, the first one back lists gaps for numbers that the other may have used.
+			if r.Health != "ok" || r.State == "firing" && r.Name != "WeirGaps" {
 				return fmt.Errorf("rule %s is %s and %s: %s", r.Name, r.Health, r.State, r.LastError)
 			}
 		}
