@@ -90,10 +90,10 @@ func (d *detector) args(x *follower) []string {
 	for i := range x.header.Tracks {
 		sound = sound || x.header.Tracks[i].Kind == cmaf.Audio
 	}
-	if x.header.Video() >= 0 && d.limits.Black+d.limits.Frozen > 0 {
+	if x.header.Video() >= 0 && d.limits.Black+d.limits.Frozen+d.reported.Black+d.reported.Frozen > 0 {
 		args = append(args, "-map", "0:v:0", "-vf", "scale=160:-2,blackdetect=d=0.1:pix_th=0.1,freezedetect=n=-60dB:d=1,metadata=mode=print")
 	}
-	if sound && d.limits.Silent > 0 {
+	if sound && d.limits.Silent+d.reported.Silent > 0 {
 		args = append(args, "-map", "0:a:0", "-af", "silencedetect=n=-60dB:d=1,ametadata=mode=print")
 	}
 	return append(args, "-f", "null", "-")
