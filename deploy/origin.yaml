@@ -187,9 +187,9 @@ peer:
   #origins: [origin1:8082, origin2:8082]
   # The key that both origins have (openssl rand -hex 32); required with origins.
   # weir encode does not read it: keep it off the machines of encoders.
-  # It has at least 32 characters and must be random, never a phrase: whoever
+  # It has at least 32 characters and must be random, never a phrase: any client that
   # reaches peer.listen can test guesses of it offline, at any speed.
-  # Whoever has it can read and publish every channel. Up to four lines, of which
+  # Its holder can read and publish every channel. Up to four lines, of which
   # any that both have will do. To change the key, add the new one on both and
   # reload, then delete the old one on both and reload.                  (live)
   #key_file: peer.key

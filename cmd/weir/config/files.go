@@ -275,7 +275,7 @@ func (t *Tokens) Options() token.Options {
 // another one.
 type Countries struct{ db *maxminddb.Reader }
 
-// LoadCountries reads a database in MaxMind's format, whoever made it. It is read into memory
+// LoadCountries reads a database in MaxMind's format, from any vendor. It is read into memory
 // as a whole: if the file were mapped, overwriting it would crash the process.
 func LoadCountries(file string) (*Countries, error) {
 	text, err := os.ReadFile(file)

@@ -27,7 +27,7 @@ func (s Secret) GoString() string { return s.String() }
 const (
 	minSecret  = 8 // characters of a publisher's or pull key
 	minCluster = 16
-	minPeer    = 32 // whoever reaches peer.listen can test guesses of the key offline
+	minPeer    = 32 // any client that reaches peer.listen can test guesses of the key offline
 	maxSecret  = 256
 
 	maxClusterSecrets = 4

@@ -286,7 +286,7 @@ func TestCopyRespectsTheBoundsOfTheStore(t *testing.T) {
 	}
 	f("store.max", func(b *node) { b.config.Max = 500_000; b.powerCut() })
 	f("store.keep_free", func(b *node) { b.config.KeepFree = 600_000; b.powerCut(); b.disk.Full(1_000_000) })
-	f("store.keep_free", func(b *node) { // somebody else fills the disk meanwhile
+	f("store.keep_free", func(b *node) { // another program fills the disk meanwhile
 		b.edit("/hi/media/105", func(body string) string { b.disk.Full(30_000); return body })
 	})
 	f("store.keep_free", func(b *node) {
