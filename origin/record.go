@@ -131,7 +131,11 @@ func (pub *publication) recordRendition(r *rendition, need int, now time.Time) {
 	}
 	list := make([]recording.Segment, 0, len(r.fresh))
 	for _, seg := range r.fresh {
-		list = append(list, r.recordedSegment(seg))
+		x := r.recordedSegment(seg)
+		if pub.gate != nil {
+			x.State.Skips = r.firstSkipped(seg.Number)
+		}
+		list = append(list, x)
 	}
 	r.fresh = nil
 	// The next process has to know each rendition by its first reservation, and whether it has ended.
@@ -187,6 +191,21 @@ func (r *rendition) recordedSegment(seg *live.Segment) recording.Segment {
 		x.Media = seg.Upload.Buffer
 	}
 	return x
+}
+
+// firstSkipped returns the first of the numbers that were left out before a segment in memory; 0: none were.
+func (r *rendition) firstSkipped(number uint64) (first uint64) {
+	if i := r.position(number); i > 0 {
+		first = r.log[i-1].Number + 1
+	} else if last, ok := r.index.Last(); ok {
+		first = last + 1
+	} else if r.voidUntil > 0 { // all that it had were taken back
+		first = 1
+	}
+	if first >= number {
+		return 0
+	}
+	return first
 }
 
 // BeginWrite implements [recording.Publisher].

@@ -170,6 +170,35 @@ func TestDroppedSegmentsStayDroppedAfterARestart(t *testing.T) {
 	})
 }
 
+// The loser of a split had lower numbers, which the winner's segments do not replace on its disk.
+func TestDroppedSegmentsStayOutOfTheDVRAfterARestart(t *testing.T) {
+	inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second}, func(w *world) {
+		w.b.withDisk()
+		w.set(func() { w.cut = true })
+		w.b.start()
+		began := time.Now()
+		b := ts.push(w, "c@b", 1, w.b)
+		time.Sleep(9 * time.Second)
+		b.stop()
+		w.a.start()
+		a := ts.push(w, "c@a", 0, w.a)
+		time.Sleep(9 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(5 * time.Second)
+		a.stop()
+		is(t, "end", w.a.process().End("c"), nil)
+		w.a.kill()
+		time.Sleep(3 * time.Second)
+		_, before := w.b.get("/live/c/" + past(began, "hi"))
+		has(t, "the DVR", before, "#EXTINF")
+		w.b.kill()
+		w.b.start()
+		time.Sleep(3 * time.Second)
+		_, after := w.b.get("/live/c/" + past(began, "hi"))
+		is(t, "the DVR", after, before)
+	})
+}
+
 // Each origin has recorded a time that the other has missed. The gaps of the one replace no media of the other, and
 // viewers of both get all of it.
 func TestARecordingOutlivesTheGapsOfALeaderThatMissedIt(t *testing.T) {

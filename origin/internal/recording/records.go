@@ -105,6 +105,9 @@ type SegmentState struct {
 	Format   uint8                 `json:"f,omitempty"`
 	Listed   int64                 `json:"l"` // Unix milliseconds
 	Tags     *playlist.SegmentTags `json:"r,omitempty"`
+	// Skips is the first of the numbers before this segment that an origin of a pair left out; 0: it left out none.
+	// They are not lost, and entries that have them were taken back.
+	Skips uint64 `json:"s,omitempty"`
 }
 
 func encode(v any) []byte {

@@ -3,7 +3,6 @@ package recording
 import (
 	"cmp"
 	"errors"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -143,10 +142,7 @@ func (r *Restored) Segments(rendition string) []RestoredSegment {
 	entries := r.entries[rendition]
 	out := make([]RestoredSegment, 0, len(entries))
 	var last SegmentState
-	for i, e := range entries {
-		if i > 0 && e.Number != entries[i-1].Number+1 {
-			out = append(out, r.lost(&out[len(out)-1], e)...)
-		}
+	for _, e := range entries {
 		s := RestoredSegment{Number: e.Number, Date: e.Date.UTC(), Duration: e.Duration, Init: e.Blob, Body: e.Body}
 		if s.SegmentState, s.Err = decode[SegmentState]("entry", e.Meta); s.Err != nil {
 			s.SegmentState, s.Body = SegmentState{Timeline: last.Timeline, Epoch: last.Epoch, Ext: ".gap", Listed: e.Date.UnixMilli()}, seglog.Ref{}
@@ -156,15 +152,26 @@ func (r *Restored) Segments(rendition string) []RestoredSegment {
 		}
 		s.Epoch = cmp.Or(s.Epoch, r.Channel.Epoch)
 		last = s.SegmentState
+		if out = s.withoutSkipped(out); len(out) > 0 {
+			out = append(out, r.lost(&out[len(out)-1], &s)...)
+		}
 		out = append(out, s)
 	}
 	return out
 }
 
+// withoutSkipped returns the segments before s without those whose numbers s says were left out.
+func (s *RestoredSegment) withoutSkipped(before []RestoredSegment) []RestoredSegment {
+	for s.Skips > 0 && len(before) > 0 && before[len(before)-1].Number >= s.Skips {
+		before = before[:len(before)-1]
+	}
+	return before
+}
+
 // lost returns gaps for the segments between two, if they can have been that many.
-func (r *Restored) lost(was *RestoredSegment, e *seglog.Entry) (gaps []RestoredSegment) {
+func (r *Restored) lost(was, next *RestoredSegment) (gaps []RestoredSegment) {
 	from := was.Date.Add(was.Duration)
-	n, lasts := e.Number-was.Number-1, e.Date.Sub(from)
+	n, lasts := cmp.Or(next.Skips, next.Number)-was.Number-1, next.Date.Sub(from)
 	if n == 0 || n > maxGaps || lasts <= 0 || was.Err != nil {
 		return nil
 	}
@@ -174,7 +181,7 @@ func (r *Restored) lost(was *RestoredSegment, e *seglog.Entry) (gaps []RestoredS
 	}
 	each = max(time.Millisecond, each).Truncate(time.Microsecond)
 	is := was.SegmentState
-	is.Timed, is.Start, is.Tags = false, 0, nil
+	is.Timed, is.Start, is.Tags, is.Skips = false, 0, nil, 0
 	for k := range n {
 		gaps = append(gaps, RestoredSegment{SegmentState: is, Number: was.Number + 1 + k, Date: from.Add(time.Duration(k) * each), Duration: each, Init: was.Init})
 	}
@@ -200,15 +207,15 @@ func ReadProgramme(o seglog.Options) (*Programme, error) {
 
 // Segments returns the segments of a rendition, by number, but for those whose state cannot be read. Epoch is
 // empty where it is the channel's.
-func (p *Programme) Segments(rendition string) iter.Seq[RestoredSegment] {
-	return func(yield func(RestoredSegment) bool) {
-		for _, e := range p.entries[rendition] {
-			state, err := decode[SegmentState]("entry", e.Meta)
-			if err == nil && !yield(RestoredSegment{SegmentState: state, Number: e.Number, Date: e.Date, Duration: e.Duration, Init: e.Blob, Body: e.Body}) {
-				return
-			}
+func (p *Programme) Segments(rendition string) []RestoredSegment {
+	out := make([]RestoredSegment, 0, len(p.entries[rendition]))
+	for _, e := range p.entries[rendition] {
+		if state, err := decode[SegmentState]("entry", e.Meta); err == nil {
+			s := RestoredSegment{SegmentState: state, Number: e.Number, Date: e.Date, Duration: e.Duration, Init: e.Blob, Body: e.Body}
+			out = append(s.withoutSkipped(out), s)
 		}
 	}
+	return out
 }
 
 // byRendition returns the entries of each rendition, by number. Of those with one number it keeps the latest pass.

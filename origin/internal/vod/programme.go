@@ -228,7 +228,7 @@ func (p *programme) readLog() (*recording.Programme, map[string]*rendition, erro
 	for _, is := range p.is.Renditions {
 		r := &rendition{is, dvr.NewIndex()}
 		renditions[is.Name] = r
-		for s := range log.Segments(is.Name) {
+		for _, s := range log.Segments(is.Name) {
 			if s.Number < is.First || s.Number > is.Last {
 				continue
 			}
