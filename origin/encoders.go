@@ -388,7 +388,7 @@ func (c *channel) choose(now time.Time) {
 	if !pub.spliced {
 		c.stopIntake()
 	}
-	sw.onAir = &splice{from: sw.source(choice.Next.Name)}
+	sw.onAir = &splice{from: sw.source(choice.Next.Name), again: choice.Next.Name == air.Last}
 }
 
 // whyFirst says why an encoder goes on air where none is at this origin.

@@ -416,6 +416,32 @@ func (pub *publication) inTime(r *rendition, u *media.Upload) *media.Upload {
 	return pub.remuxer.WithTimestampMap(u, pub.cues.Delay)
 }
 
+// resumes reports whether the source's encoder has gone on while the origin restarted, by the rules that hold for one
+// without a name. Its segments then continue the timeline, after gaps for what the origin has missed.
+func (sp *splice) resumes(pub *publication) (found bool) {
+	for _, r := range pub.renditions {
+		if r.gone || len(r.log) == r.from || r.format == media.WebVTT {
+			continue
+		}
+		from := sp.from.in.pub.renditions.named(r.name)
+		if from == nil || !r.restored || r.timeline != pub.lines.Latest.Number || len(from.log) == 0 || from.log[0].Upload == nil {
+			return false
+		}
+		s := from.log[0]
+		step := sequence.Step{Upload: s.Upload, Exact: true}
+		step.Date, step.Duration = s.Date, s.Duration
+		how, lost := r.judge(&step, &material{start: s.Start, timed: s.Timed, tracks: from.tracks})
+		if how >= followsNot || r.skippedNumbers > 0 && lost <= media.Continuity || found && s.Timeline != sp.line {
+			return false
+		}
+		if !found || s.Timed {
+			sp.line, sp.lines, sp.shift = s.Timeline, r.timeline-s.Timeline, r.date.Add(lost).Sub(s.Date)
+		}
+		found = true
+	}
+	return found
+}
+
 // fillSkipped lists a gap of that epoch for each number that may have been used, as far as possible up to a date.
 func (pub *publication) fillSkipped(r *rendition, epoch string, until, now time.Time) {
 	n := time.Duration(r.skippedNumbers)

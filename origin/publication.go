@@ -84,7 +84,8 @@ type publication struct {
 	// usualTarget is the target duration of the channel that a hidden one feeds; 0: it has none yet. FFmpeg makes one
 	// long segment while it cannot reach an origin, and states that in its playlists.
 	usualTarget int
-	spliced     bool // it takes no uploads: its segments come from hidden ones, or from the other origin
+	usualWindow time.Duration // of that channel
+	spliced     bool          // it takes no uploads: its segments come from hidden ones, or from the other origin
 	air         recording.Air
 	preambles   preamble.Channel
 

@@ -161,7 +161,7 @@ func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *chann
 		log = log.With("source", encoder)
 	}
 	in := reg.assemble(c.name, config, &env, log, now, false)
-	in.mu, in.pub.hidden, in.pub.store.Parent = c.mu, true, c.pub.store
+	in.mu, in.pub.hidden, in.pub.usualWindow, in.pub.store.Parent = c.mu, true, c.pub.config.Window, c.pub.store
 	return in
 }
 

@@ -354,7 +354,7 @@ func (pub *publication) dropDeadRenditions(now time.Time) {
 		}
 		// While the others still list segments from before it stopped, a rendition that comes back
 		// continues its playlist. Later it begins a new window.
-		long := now.Sub(since) > r.rule.window
+		long := now.Sub(since) > max(r.rule.window, pub.usualWindow)
 		if r.gone && !long {
 			continue
 		}

@@ -18,6 +18,7 @@ import (
 // what follows what; the splice gives that the channel's numbers, timelines and dates. No media are copied.
 type splice struct {
 	from   *source
+	again  bool // an encoder of that name was on air before
 	begun  bool
 	first  *live.Segment // of the source, with which all renditions begin; nil: each goes on where it ends
 	begins time.Time     // the channel's date of that
@@ -104,7 +105,7 @@ func (c *channel) begin(sp *splice, now time.Time) bool {
 		pub.learn(&sequence.Playlist{TargetDuration: in.rule.target})
 	}
 	sp.former = pub.rule.epoch
-	if c.switcher.floor == nil && sp.findTwin(pub) {
+	if c.switcher.floor == nil && (sp.findTwin(pub) || sp.again && sp.resumes(pub)) {
 		pub.renewEpoch(now)
 		return true
 	}
@@ -192,7 +193,7 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 // cut ends the channel's timeline, so that all renditions begin the next one with the source's segment first.
 func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, began, now time.Time) {
 	elapsed := began.Sub(pub.renditions.latest().Add(pub.air.Ahead))
-	resumes := pub.renditions.stopped() || slices.ContainsFunc(pub.renditions, func(r *rendition) bool { return r.restored })
+	restarted := pub.renditions.stopped() || slices.ContainsFunc(pub.renditions, func(r *rendition) bool { return r.restored })
 	var ends time.Time
 	var next uint64
 	for _, r := range pub.renditions {
@@ -228,7 +229,7 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 		sp.lines = max(pub.lines.Latest.Number, f.Timeline) + 1 - sp.line
 	}
 	pub.air.Ahead = max(0, -elapsed)
-	if f.Next == nil && !resumes { // with a floor the origins only agree on numbers
+	if f.Next == nil && !restarted { // with a floor the origins only agree on numbers
 		pub.air.Failovers++
 		pub.env.metrics.Failovers.WithLabelValues(pub.name).Inc()
 	}

@@ -9,6 +9,7 @@ import (
 	"weir/bench"
 	"weir/internal/web"
 	"weir/origin"
+	"weir/playlist"
 )
 
 // alone runs f with one origin that has no peer.
@@ -175,6 +176,57 @@ func TestAnEncoderWithADeadRenditionStaysOffAir(t *testing.T) {
 		is(t, "on air", w.a.onAir(), "b")
 		viewers.saw(1, 1, target+target/2+polled)
 	})
+}
+
+// A lone encoder's viewers see the same of its faults, and of the origin's, whether or not it has a name.
+func TestANameChangesNothingForALoneEncoder(t *testing.T) {
+	loses := func(lasts time.Duration) func(*world) {
+		return func(w *world) {
+			w.set(func() { w.drop = "/hi/" })
+			time.Sleep(lasts)
+			w.set(func() { w.drop = "" })
+		}
+	}
+	restarts := func(lasts time.Duration) func(*world) {
+		return func(w *world) {
+			w.a.kill()
+			time.Sleep(lasts)
+			w.a.startWith(nil)
+		}
+	}
+	for name, fault := range map[string]func(*world){
+		"a segment is lost": loses(2 * time.Second), "a rendition dies and returns": loses(16 * time.Second), "a rendition is away for long": loses(80 * time.Second),
+		"the origin restarts": restarts(0), "the origin misses a segment": restarts(2 * time.Second), "the origin is away for long": restarts(20 * time.Second),
+	} {
+		t.Run(name, func(t *testing.T) {
+			var shapes [2]string
+			for i, channel := range []string{"c", "c@a"} {
+				inWorld(t, origin.Channel{Window: time.Minute}, func(w *world) {
+					w.a.withDisk()
+					w.a.startWith(nil)
+					ts.push(w, channel, 0, w.a)
+					time.Sleep(11 * time.Second)
+					fault(w)
+					time.Sleep(10 * time.Second)
+					shapes[i] = w.a.shape("hi") + " and " + w.a.shape("lo")
+				})
+			}
+			is(t, "with a name", shapes[1], shapes[0])
+		})
+	}
+}
+
+// shape returns a letter for each segment of a rendition's playlist, g for a gap, and a bar for each discontinuity.
+func (n *node) shape(rendition string) (letters string) {
+	_, text := n.get("/live/c/" + rendition + "/index.m3u8")
+	m, err := playlist.ParseMedia([]byte(text))
+	if err != nil {
+		n.w.Fatalf("%s: %v: %s", rendition, err, text)
+	}
+	for _, s := range m.Segments {
+		letters += map[bool]string{true: "|"}[s.Discontinuity] + map[bool]string{true: "g", false: "s"}[s.Gap]
+	}
+	return letters
 }
 
 // With end_with_encoder the channel ends with the last of its encoders.
