@@ -2,6 +2,7 @@ package trial
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"os/exec"
@@ -64,6 +65,7 @@ type reel struct {
 	h264     []byte // from the first key frame on, with its parameter sets
 	keyless  bool   // it does not begin with a key frame
 	frames   int
+	chunks   [2]uint32 // sequence numbers of its first and last fragment
 	pictures []picture // filled in by develop
 }
 
@@ -80,6 +82,12 @@ func unwind(init, segment []byte) (*reel, error) {
 		return nil, fmt.Errorf("%d bytes are no init segment", len(init))
 	}
 	r := &reel{tracks: map[uint32]stretch{}}
+	for _, s := range f.Segments {
+		for _, fragment := range s.Fragments {
+			n := fragment.Moof.Mfhd.SequenceNumber
+			r.chunks = [2]uint32{cmp.Or(r.chunks[0], n), n}
+		}
+	}
 	for _, track := range f.Init.Moov.Traks {
 		trex, _ := f.Init.Moov.Mvex.GetTrex(track.Tkhd.TrackID)
 		var samples []mp4.FullSample
@@ -108,6 +116,14 @@ func unwind(init, segment []byte) (*reel, error) {
 		}
 	}
 	return r, nil
+}
+
+// countsAnew reports whether the fragments of the next segment are numbered by another muxer than those of r. FFmpeg
+// begins one for an origin that it had lost, so two origins can get the same pictures under different numbers.
+func (r *reel) countsAnew(next *reel, step time.Duration) bool {
+	each := time.Duration(r.frames) * frame / time.Duration(r.chunks[1]-r.chunks[0]+1)
+	off := int64(next.chunks[0]) - int64(r.chunks[1]) - 1 - int64(step/max(frame, each))
+	return off < -2 || off > 2
 }
 
 func annexB(config *mp4.AvcCBox, samples []mp4.FullSample) (stream []byte) {

@@ -23,7 +23,7 @@ const (
 	oneContentPerURL    rule = "no URL has two contents"
 	oneContentPerNumber rule = "no sequence number has two contents, except in a split"
 	timeGoesOn          rule = "timestamps never go back without a discontinuity"
-	oneDiscontinuity    rule = "each change of encoder has one discontinuity, and nothing else has"
+	oneDiscontinuity    rule = "each change of encoder or muxer has one discontinuity, and nothing else has"
 	noRepeat            rule = "no more than a segment is shown twice"
 	rulebook            rule = "playlists keep the rules of HLS"
 	neverLess           rule = "a ready origin never has less than the other has shown"
@@ -329,12 +329,14 @@ func (r *record) judgeJoin(of reader, a, b entry, before, now *reel, split bool)
 	if end := now.pictures[len(now.pictures)-1]; end.encoder() != first.encoder() {
 		r.findAt(b.seen, oneDiscontinuity, "%v: %s begins with %v and ends with %v", of, b.URI, first, end)
 	}
-	// When a split heals, both origins begin a new timeline, whichever encoder is on air.
+	step = first.taken() - last.taken() - frame
+	// When a split heals, both origins begin a new timeline, whichever encoder is on air. And values in a series
+	// continue from segment to segment unless a discontinuity is signalled (HLSbis 3), so another muxer needs one.
 	changed, marks := last.encoder() != first.encoder(), int64(b.timeline-a.timeline)
-	if changed && marks < 1 || !split && (marks > 1 || !changed && marks != 0) {
+	if changed && marks < 1 || !split && (marks > 1 || !changed && marks != 0 && !before.countsAnew(now, step)) {
 		r.findAt(b.seen, oneDiscontinuity, "%s: %d discontinuities between %v and %v", where, marks, last, first)
 	}
-	if step = first.taken() - last.taken() - frame; -step > target {
+	if -step > target {
 		r.findAt(b.seen, noRepeat, "%s: %v follows %v", where, first, last)
 	}
 	return step

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -74,11 +75,12 @@ func TestPairJudgesCanFail(t *testing.T) {
 	f("a player goes back", func() { sees(18, 10); sees(19, 7) }, noRepeat)
 
 	// join follows a segment that ends with the timestamp and the picture of 10 s, from FFmpeg 1.
+	chunk := uint32(0) // the number of its first fragment, after 25 to 30; 0: they count on
 	join := func(timestamp time.Duration, taken float64, encoder picture, marks uint64, split bool) func() {
 		return func() {
 			r.judgeJoin(of(edgeName), entry{Segment: &playlist.Segment{}}, entry{Segment: &playlist.Segment{}, timeline: marks},
-				&reel{tracks: map[uint32]stretch{1: {to: 10 * time.Second}}, pictures: []picture{249<<8 | 1}},
-				&reel{tracks: map[uint32]stretch{1: {from: timestamp}}, pictures: []picture{picture(taken*25)<<8 | encoder}}, split)
+				&reel{tracks: map[uint32]stretch{1: {to: 10 * time.Second}}, pictures: []picture{249<<8 | 1}, frames: 50, chunks: [2]uint32{25, 30}},
+				&reel{tracks: map[uint32]stretch{1: {from: timestamp}}, pictures: []picture{picture(taken*25)<<8 | encoder}, chunks: [2]uint32{cmp.Or(chunk, 1+uint32(3*taken))}}, split)
 		}
 	}
 	f("the next segment", join(10*time.Second, 10, 1, 0, false))
@@ -87,8 +89,11 @@ func TestPairJudgesCanFail(t *testing.T) {
 	f("a change without a mark", join(10*time.Second, 10, 2, 0, true), oneDiscontinuity)
 	f("a change with two marks", join(0, 10, 2, 2, false), oneDiscontinuity)
 	f("a mark without a change", join(0, 10, 1, 1, false), oneDiscontinuity)
+	f("a mark and a repetition without a change", join(0, 8, 1, 1, false), oneDiscontinuity)
 	f("a split heals", join(0, 10, 1, 1, true))
 	f("more than a segment again", join(0, 7.9, 2, 1, true), noRepeat)
+	chunk = 7
+	f("another muxer", join(10*time.Second, 10, 1, 1, false))
 }
 
 // Only a new leader may publish a part under another name than was hinted at, and a report may lag by one segment.
