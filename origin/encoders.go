@@ -224,6 +224,9 @@ func (c *channel) direct(now time.Time) {
 	if !c.role.publishes() {
 		return
 	}
+	if sp := sw.onAir; sp != nil && sp.begun && sp.from.monitor.Encoder("", now).Health == failover.Stalled {
+		c.flow(now) // its end may have come with its last segment
+	}
 	c.choose(now)
 	if sw.onAir != nil && pub.spliced {
 		c.flow(now)

@@ -178,6 +178,24 @@ func TestAnEncoderWithADeadRenditionStaysOffAir(t *testing.T) {
 	})
 }
 
+// FFmpeg is stopped, and its last segment arrives behind the playlist that ends with it. Viewers still get it.
+func TestTheLastSegmentOfAnEncoderIsPublished(t *testing.T) {
+	alone(t, origin.Channel{}, func(w *world) {
+		a := ts.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		ts.push(w, "c@b", 1, w.a)
+		time.Sleep(8 * time.Second)
+		viewers := ts.watch(w, w.a)
+		a.stop()
+		time.Sleep(time.Second)
+		w.set(func() { w.late = "c@a/lo/" })
+		_, _ = a.feed.Step(w.Context()), a.feed.End(w.Context())
+		time.Sleep(6 * time.Second)
+		is(t, "on air", w.a.onAir(), "b")
+		viewers.saw(1, 0, target+polled)
+	})
+}
+
 // A lone encoder's viewers see the same of its faults, and of the origin's, whether or not it has a name.
 func TestANameChangesNothingForALoneEncoder(t *testing.T) {
 	loses := func(lasts time.Duration) func(*world) {

@@ -36,6 +36,7 @@ type world struct {
 	cutMedia bool          // updates break off behind their description
 	skew     time.Duration // by which the clock of each origin's peer is ahead
 	drop     string        // uploads whose path has this in it are lost
+	late     string        // or arrive after those that follow them
 	fault    string        // that encoder a reports
 	contents map[string][32]byte
 }
@@ -246,8 +247,16 @@ func (w *world) set(change func()) {
 // tee returns a handler that pushes each upload to all of the nodes, and ignores their failures as FFmpeg does.
 func tee(nodes ...*node) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		var drop, fault string
-		nodes[0].w.set(func() { drop, fault = nodes[0].w.drop, nodes[0].w.fault })
+		var drop, late, fault string
+		w := nodes[0].w
+		w.set(func() { drop, late, fault = w.drop, w.late, w.fault })
+		if late != "" && strings.Contains(req.Path, late) && req.Body != nil && !strings.HasSuffix(req.Path, ".m3u8") {
+			body, _ := io.ReadAll(req.Body)
+			own := *req
+			own.Body = bytes.NewReader(body)
+			time.AfterFunc(20*time.Millisecond, func() { _, _ = nodes[0].serve(ctx, &own, (*process).Ingest) })
+			return web.NewResponse(200, nil), nil
+		}
 		if drop != "" && strings.Contains(req.Path, drop) {
 			return web.NewResponse(200, nil), nil
 		}
