@@ -38,6 +38,8 @@ func NewCursor(l Log, h *RenditionHolding, depth time.Duration) *Cursor {
 		}
 	} else if l.skipped(h) > maxReplaced && l.lacks(h.Next-1) {
 		c.next = l.firstMedia(h.Next) // the leader's gaps are dated like the follower's media
+	} else if number, ok := l.lacksParts(h); ok {
+		c.next = number
 	}
 	c.next = max(c.next, l.since(depth))
 	return c

@@ -69,12 +69,13 @@ type Held struct {
 	Epoch    string        `json:"e"`
 	Timeline uint64        `json:"t"`
 	Start    time.Duration `json:"s"`
-	Size     int64         `json:"b"` // 0: it is a gap
+	Size     int64         `json:"b"`           // 0: it is a gap
+	Whole    bool          `json:"w,omitempty"` // it has no parts
 }
 
 // HeldOf describes a segment.
 func HeldOf(s *live.Segment) Held {
-	h := Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Start: s.Start}
+	h := Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Start: s.Start, Whole: len(s.Parts) == 0}
 	if s.Upload != nil {
 		h.Size = s.Upload.Buffer.Size()
 	}
@@ -158,6 +159,18 @@ func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 	return 0, false
 }
 
+// lacksParts returns the first of the follower's segments whose parts the leader may still list and the follower
+// lacks, as after a restart: the disk does not keep them.
+func (l Log) lacksParts(h *RenditionHolding) (number uint64, ok bool) {
+	listed := l.Live.Edge.Add(-live.PartsKept * l.Live.TargetDuration())
+	for _, theirs := range h.Segments {
+		if s := l.inMemory(theirs.Number); theirs.Whole && s != nil && len(s.Parts) > 0 && s.Date.Add(s.Duration).After(listed) && !l.differs(theirs) {
+			return s.Number, true
+		}
+	}
+	return 0, false
+}
+
 // continues reports whether the follower's segments, though named otherwise, have the same media under the same
 // numbers: one encoder pushed to both origins during a split.
 func (l Log) continues(h *RenditionHolding) bool {
@@ -165,7 +178,7 @@ func (l Log) continues(h *RenditionHolding) bool {
 		theirs := h.Segments[i]
 		if s := l.inMemory(theirs.Number); s != nil {
 			ours := HeldOf(s)
-			ours.Epoch = theirs.Epoch
+			ours.Epoch, ours.Whole = theirs.Epoch, theirs.Whole
 			return ours == theirs && ours.Size > 0
 		}
 	}

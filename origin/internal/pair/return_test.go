@@ -47,6 +47,21 @@ func (n *node) playsAll(path, rendition string) int {
 	return len(m.Segments)
 }
 
+// The disk does not know the parts of segments. An origin that restarts at once gets them from its peer.
+func TestARestartedOriginListsThePartsThatItsPeerDoes(t *testing.T) {
+	inWorld(t, origin.Channel{}, func(w *world) {
+		w.b.withDisk()
+		w.a.start()
+		w.b.start()
+		low.push(w, "c@a", 0, w.a)
+		time.Sleep(15 * time.Second)
+		w.b.kill()
+		w.b.start()
+		w.b.awaitReady()
+		w.same(low.playlists()...)
+	})
+}
+
 // A new origin, and one that was away, has the DVR, the date ranges and the assets when it is ready. Until then its
 // viewers get the other's playlists.
 func TestAnOriginCatchesUpBeforeItIsReady(t *testing.T) {
