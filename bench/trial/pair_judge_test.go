@@ -350,9 +350,9 @@ func (r *record) judgeScreens() (figures []string) {
 		var longest time.Duration
 		var newest picture
 		for i, s := range seen {
-			until := r.over
+			until, next := r.over, s.picture
 			if i+1 < len(seen) {
-				until = seen[i+1].at
+				until, next = seen[i+1].at, seen[i+1].picture
 			}
 			stood := until.Sub(s.at)
 			around := period{s.at.Add(-target), until}
@@ -361,7 +361,7 @@ func (r *record) judgeScreens() (figures []string) {
 				busy = max(busy, paused(r.pagePauses, around))
 			}
 			if stood-busy > target {
-				r.findAt(s.at, noStall, "%s showed %v for %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), busy.Round(time.Millisecond))
+				r.findAt(s.at, noStall, "%s showed %v for %v, and then %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), next, busy.Round(time.Millisecond))
 			}
 			if newest.taken()-s.picture.taken() > target {
 				r.findAt(s.at, noRepeat, "%s showed %v after %v", name, s.picture, newest)
