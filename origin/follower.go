@@ -109,7 +109,7 @@ func (c paired) Apply(u *pair.Update) error {
 	}
 	ro, pub := c.role, c.pub
 	kept := now.Before(ro.watchedUntil)
-	if ro.inStep = u.InStep; !u.Current && !kept {
+	if ro.inStep, ro.updatedAt = u.InStep, now; !u.Current && !c.servesOwn(now) {
 		ro.behind.Store(true)
 	}
 	if u.Channel != nil {
@@ -449,7 +449,7 @@ func (pub *publication) closeOpen(r *rendition, now time.Time) {
 func (c paired) Miss(u *pair.Update) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.checkSession(u) == nil && !time.Now().Before(c.role.watchedUntil) {
+	if c.checkSession(u) == nil && !c.servesOwn(time.Now()) {
 		c.role.inStep = false
 		c.role.behind.Store(true)
 	}

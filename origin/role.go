@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -44,7 +45,7 @@ type role struct {
 	deep                   bool                      // the session brings the DVR
 	promised               map[string][]pair.Segment // by rendition: their media are on their way
 	inStep                 bool                      // it had everything with the last update
-	syncedAt               time.Time                 // when it last had
+	syncedAt, updatedAt    time.Time                 // when it last had, and when that update came
 	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
 	split                  bool                      // it has led beside the peer, and has had no update since
 	watchedUntil           time.Time                 // until when it may keep what it published then
@@ -178,11 +179,18 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 		c.adoptDecisions(peer, n.Skew, now)
 	} else if peer.Leads {
 		ro.peerNext, ro.peerTimeline = peer.Next, peer.Timeline
-		if lags := peer.Lag > maxLag; (lags || ro.inStep) && n.Asked.After(ro.syncedAt) && !now.Before(ro.watchedUntil) {
+		if lags := peer.Lag > maxLag; (lags || ro.inStep) && n.Asked.After(ro.syncedAt) && !c.servesOwn(now) {
 			ro.behind.Store(lags || ro.outrun)
 		}
 	}
 	return verdict
+}
+
+// servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split
+// that the leader's playlists contradict.
+func (c *channel) servesOwn(now time.Time) bool {
+	forked := slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > r.listedFrom() })
+	return now.Before(c.role.watchedUntil) || forked && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
 }
 
 // hearNothing takes the lead, since the peer is away.

@@ -338,6 +338,28 @@ func TestAnOriginThatStopsHandsOver(t *testing.T) {
 	})
 }
 
+// The loser of a split lags soon after it has joined. The winner's playlists would contradict what its viewers have seen.
+func TestTheLoserOfASplitAnswersItselfWhileItLags(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		ts.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		ts.push(w, "c@b", 1, w.b)
+		time.Sleep(10 * time.Second)
+		viewers := append(ts.watch(w, w.a), ts.watch(w, w.b)...)
+		w.set(func() { w.cut = true })
+		time.Sleep(6 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(5 * time.Second)
+		w.set(func() { w.delay = 1500 * time.Millisecond })
+		time.Sleep(6 * time.Second)
+		for _, v := range viewers { // each fails the test if a segment that it knows changes
+			v.mu.Lock()
+			is(t, "the playlist grows", time.Since(v.grew) < 2*target, true)
+			v.mu.Unlock()
+		}
+	})
+}
+
 // The link breaks again while the loser of a split waits to join. It goes on from its own segments.
 func TestASplitThatReturnsBeforeItHasHealed(t *testing.T) {
 	slow(t)
