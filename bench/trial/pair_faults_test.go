@@ -137,7 +137,7 @@ func (s *site) suffer(f fault) bool {
 	if f.origin != "" {
 		o.unwatched.Store(f.unwatched)
 		s.record.note("%s %s%s", o.name, f.origin, map[bool]string{true: ", and has no viewers"}[f.unwatched])
-		repairs = append(repairs, s.harmOrigin(f))
+		repairs = append(repairs, s.superviseEncoders(), s.harmOrigin(f))
 	}
 	ending.Wait()
 	time.Sleep(f.lasts)
@@ -166,6 +166,27 @@ func (s *site) suffer(f fault) bool {
 	ok = ok && s.await("every push arrives again", s.whole)
 	s.record.note("the site is whole: %v;%s", ok, s.onAir())
 	return ok
+}
+
+// superviseEncoders returns what restarts the encoders that have ended meanwhile, as a supervisor would. FFmpeg
+// exits if its origin goes away in the middle of an upload, whatever its options say.
+func (s *site) superviseEncoders() (restart func()) {
+	var running []*encoder
+	for _, e := range s.encoders {
+		if len(e.ways) == 1 && !e.ended.Swap(true) {
+			running = append(running, e)
+		}
+	}
+	return func() {
+		for _, e := range running {
+			select {
+			case <-e.done:
+				s.startEncoder(e)
+			default:
+				e.ended.Store(false)
+			}
+		}
+	}
 }
 
 func (s *site) harmOrigin(f fault) (repair func()) {

@@ -79,7 +79,10 @@ func (p *players) play() {
 }
 
 // startFFmpeg starts a player that decodes all it can get and ends at the first error. A picture
-// counts as shown a frame after the one before it, or else when it comes.
+// counts as shown as long after the one before it as the camera took it, or else when it comes.
+//
+// Where timestamps go back, FFmpeg's reader of MP4 discards the first fragment that it has fetched. The last
+// picture then stays for that long, up to a target duration, and the player keeps its buffer.
 //
 // FFmpeg interleaves two playlists by their timestamps and ignores discontinuities: where timestamps
 // go back by a minute, one track waits for a minute. So sound that is apart gets an FFmpeg of its own.
@@ -103,16 +106,18 @@ func (p *players) startFFmpeg(name, url string, apart bool) {
 	go func() { // ends with the process
 		defer grey.Close()
 		var at time.Time
+		var last picture
 		for buf := make([]byte, squares); ; {
 			if _, err := io.ReadFull(grey, buf); err != nil {
 				return
 			}
-			if at = at.Add(frame); time.Now().After(at) {
+			step := max(frame, min(readPicture(buf).taken()-last.taken(), target))
+			if at, last = at.Add(step), readPicture(buf); time.Now().After(at) {
 				at = time.Now()
 			}
 			p.record.add(func() {
 				if p.record.over.IsZero() {
-					p.record.screens[name] = append(p.record.screens[name], sight{at, readPicture(buf)})
+					p.record.screens[name] = append(p.record.screens[name], sight{at, last})
 				}
 			})
 		}
