@@ -101,6 +101,26 @@ func (e *edgeNode) requests(kind string) map[string]float64 {
 	return out
 }
 
+// countedBy sums the named counters of all edges by the value of their first label.
+func (w *world) countedBy(names ...string) (map[string]float64, error) {
+	sum := map[string]float64{}
+	for _, e := range w.edges {
+		families, err := e.counts.Gather()
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range families {
+			if !slices.Contains(names, f.GetName()) {
+				continue
+			}
+			for _, m := range f.GetMetric() {
+				sum[m.GetLabel()[0].GetValue()] += m.GetCounter().GetValue()
+			}
+		}
+	}
+	return sum, nil
+}
+
 // counter is what an origin's metric of that name says, over all labels.
 func (o *originNode) counter(name string) (sum float64) {
 	families, err := o.registry.Gather()

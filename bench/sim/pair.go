@@ -129,19 +129,9 @@ func (w *world) crash(l line) (string, error) {
 // stitched: how often edges have changed to a playlist that contradicted what they had shown, and how often
 // they had to refuse or restart one.
 func (w *world) stitched(line) (string, error) {
-	sum := map[string]float64{}
-	for _, e := range w.edges {
-		families, err := e.counts.Gather()
-		if err != nil {
-			return "", err
-		}
-		for _, f := range families {
-			if f.GetName() == "weir_edge_stitched_total" || f.GetName() == "weir_edge_playlists_total" {
-				for _, m := range f.GetMetric() {
-					sum[m.GetLabel()[0].GetValue()] += m.GetCounter().GetValue()
-				}
-			}
-		}
+	sum, err := w.countedBy("weir_edge_stitched_total", "weir_edge_playlists_total")
+	if err != nil {
+		return "", err
 	}
 	return fmt.Sprintf("stitched: continued %v, discontinuity %v; refused %v, restarted %v", sum["continued"], sum["discontinuity"], sum["behind"], sum["restarted"]), nil
 }

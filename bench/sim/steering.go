@@ -130,19 +130,9 @@ func (w *world) where(l line) (string, error) {
 
 // reasons: weir_edge_steered_total of all edges, without those who stay.
 func (w *world) reasons(line) (string, error) {
-	sum := map[string]float64{}
-	for _, e := range w.edges {
-		families, err := e.counts.Gather()
-		if err != nil {
-			return "", err
-		}
-		for _, f := range families {
-			for _, m := range f.GetMetric() {
-				if f.GetName() == "weir_edge_steered_total" {
-					sum[m.GetLabel()[0].GetValue()] += m.GetCounter().GetValue()
-				}
-			}
-		}
+	sum, err := w.countedBy("weir_edge_steered_total")
+	if err != nil {
+		return "", err
 	}
 	var out []string
 	for _, why := range steering.Reasons() {
