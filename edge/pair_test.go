@@ -403,10 +403,10 @@ func TestTheOtherOriginOfASplitFollows(t *testing.T) {
 				w.air(40, w.one, w.two)
 				w.all("bbbbbbbb", most)
 				want(w.T, "refusals", counted(w.e, "weir_edge_playlists_total", "behind"), 0)
-				want(w.T, "publishing", get(w.T, w.e, list).Get(request.PublishingField), map[bool]string{true: "b", false: "b.s1"}[late == 0])
+				want(w.T, "publishing", get(w.T, w.e, list).Get(request.PublishingField), map[bool]string{true: "b", false: "b.n1.s1"}[late == 0])
 			})
 		})
 	}
 	f(0, "continued", "aaaaabbb", 500*time.Millisecond)
-	f(40*time.Millisecond, "discontinuity", "aaaaa_|bb", 2*time.Second)
+	f(40*time.Millisecond, "discontinuity", "aaaa_|bbb", 500*time.Millisecond)
 }

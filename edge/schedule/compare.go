@@ -114,9 +114,11 @@ func (r *rendition) compare(m mark, last string, now time.Time) Verdict {
 
 // sameStream reports whether a version of another publishing, whose last URI is last, is an earlier one of
 // this playlist all the same. A pair of origins goes on under a new publishing when its leader changes,
-// and never uses a name twice that has the segment's number after a hyphen.
+// and never uses a name twice that has the segment's number after a hyphen. An edge that has renumbered
+// such segments says so by ".n" in the publishing.
 func (r *rendition) sameStream(m mark, last string) bool {
-	return m.publishing != "" && strings.Contains(last, "-"+strconv.FormatUint(m.next-1, 10)+".") && r.lists(last)
+	unique := strings.Contains(last, "-"+strconv.FormatUint(m.next-1, 10)+".") || strings.Contains(m.publishing, ".n")
+	return m.publishing != "" && unique && r.lists(last)
 }
 
 // maxLag is how many segments a running origin may lag behind another, if the window does not say.

@@ -15,10 +15,18 @@ import (
 // attempt is one fetch by the stage: the request, and what is known of the response so far.
 type attempt struct {
 	*Stage
-	r        request.Request
-	purges   uint64 // the cache's purge count when upstream was asked
-	source   request.Source
-	progress peerProgress // what the peer that answered said of the playlist, if a peer did
+	r      request.Request
+	purges uint64 // the cache's purge count when upstream was asked
+	received
+}
+
+// received says how the last response came about.
+type received struct {
+	source     request.Source
+	progress   peerProgress // what the peer that answered said of the playlist, if a peer did
+	fromCache  bool         // of this edge, so it is stitched already
+	early      bool         // upstream was asked for an earlier version than the request blocks for
+	renumbered bool         // upstream's numbers may not be those of the request
 }
 
 // fetchBySchedule fetches the object with the help of what playlists say: it refuses segments that
@@ -120,12 +128,12 @@ func (f *attempt) fetch(ctx context.Context, prior *cache.Object) (*web.Response
 	f.r.ShieldLags = f.progress.behind
 	f.r.Started, f.purges = time.Now(), f.opts.Cache.Era()
 	f.r.Mark = f.currentMark(&f.r.Target).String()
-	r := f.r // the body keeps using r while f changes
+	r := f.forUpstream() // the body keeps using r while f changes
 	got, err := f.opts.Next.Fetch(ctx, &r, prior)
-	if errors.Is(err, request.ErrBecameOwner) {
+	if f.fromCache = errors.Is(err, request.ErrBecameOwner); f.fromCache {
 		got, err = f.fetchAsOwner(ctx)
 	}
-	f.source, f.progress = got.Source, parseProgress(got.Progress)
+	f.source, f.progress, f.early = got.Source, parseProgress(got.Progress), f.early || got.Early
 	return got.Response, err
 }
 

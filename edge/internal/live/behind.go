@@ -56,7 +56,7 @@ func (f *attempt) handlePeerAhead(ctx context.Context, s schedule.Shortfall, fir
 
 // askOtherOrigins asks the origins in turn for a newer version. It returns nil if none has one.
 func (f *attempt) askOtherOrigins(ctx context.Context) (resp *web.Response, err error) {
-	r := f.r
+	r := f.forUpstream()
 	r.Listed = false
 	cause := f.opts.Peers.Newer(ctx, &r, f.source == request.FromOrigin, f.progress.behind, func(other *web.Response) (done bool) {
 		if other.Status != http.StatusOK || other.Body == nil {
@@ -82,6 +82,7 @@ func (f *attempt) judgeReplacement(ctx context.Context, resp *web.Response) (*we
 		}
 		return nil, nil
 	}
+	f.fromCache = false
 	if resp, err = f.judge(ctx, resp, raw, false); err != nil {
 		return nil, nil
 	}

@@ -53,7 +53,9 @@ func (a *Stage) currentMark(q *request.Target) schedule.Mark {
 	return a.schedule.Mark(id)
 }
 
-// ReadPeerMark records how far the playlist q has got at the peer that sent req.
+// ReadPeerMark records how far the playlist q has got at the peer that sent req. If the peer blocks for its
+// next version by higher numbers than this edge has, q gets this edge's: the peer has renumbered the playlist
+// or got it so from a former owner, and does not know yet that this one has not.
 func (a *Stage) ReadPeerMark(req *web.Request, q *request.Target) {
 	if a.Playlists == nil || !q.MayBePlaylist() {
 		return
@@ -61,6 +63,11 @@ func (a *Stage) ReadPeerMark(req *web.Request, q *request.Target) {
 	if m, ok := schedule.ParseMark(req.Header.Get(request.MarkField)); ok {
 		if node := req.Header.Get(request.NodeField); request.IsNodeName(node) {
 			a.recordPeerMark(a.rendition(q.Key), m, node)
+		}
+		if by := a.opts.Stitcher.Excess(q.Path, m.Publishing); by > 0 && q.Blocking && !a.opts.QueryAll && q.Directives.MSN >= max(by, int64(m.Next)) {
+			q.Directives.MSN -= by
+			q.Query = q.Directives.Canonical()
+			q.Key = request.Key(q.Path, q.Query)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/cache"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
@@ -21,8 +22,8 @@ import (
 )
 
 // maxRefetches bounds how often one fetch asks upstream for another version that can be stitched: for
-// the whole playlist in place of a delta update, and then for the next segment.
-const maxRefetches = 2
+// the whole playlist in place of a delta update, and for each segment until one can follow.
+const maxRefetches = 2 + schedule.LagTargets
 
 // stitched returns the playlist that viewers get for upstream's response, whose body is raw: the same
 // one, unless it contradicts what this edge has shown.
@@ -33,22 +34,24 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 	f.forgetPurged(f.r.Path)
 	for refetches := 0; ; refetches++ {
 		text, ok := f.stitchable(resp, raw)
-		if !ok {
+		if !ok || f.fromCache {
 			return resp, raw, nil
 		}
 		res := f.opts.Stitcher.Stitch(stitch.Version{Path: f.r.Path, Publishing: resp.Get(PublishingField), Text: text,
 			FromOrigin: f.source == request.FromOrigin, Now: time.Now()})
-		if res.Outcome == stitch.Passed {
-			return resp, raw, nil
+		if res.Outcome != stitch.Passed {
+			f.recordStitch(res.Outcome)
 		}
-		f.recordStitch(res.Outcome)
 		want := playlist.Directives{MSN: -1, Part: -1}
 		switch {
-		case res.Outcome == stitch.Held && f.r.Blocking && !answers(res.List, f.r.Directives):
-			want = res.Await
-		case res.Outcome != stitch.NeedWhole:
-			resp, raw = rendered(resp, res)
+		case res.Outcome != stitch.NeedWhole && !f.lacksAnswer(res, text):
+			if res.Outcome != stitch.Passed {
+				resp, raw = rendered(resp, res)
+			}
 			return resp, raw, nil
+		case res.Soon > 0:
+		case res.Outcome == stitch.Held && !f.early:
+			want = res.Await
 		case f.r.Blocking:
 			want.MSN, want.Part = f.r.Directives.MSN, f.r.Directives.Part
 		}
@@ -56,10 +59,16 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 		if refetches == maxRefetches {
 			return nil, nil, f.errUpstreamBehind(time.Since(f.r.Started))
 		}
+		select {
+		case <-time.After(res.Soon):
+		case <-ctx.Done():
+			return nil, nil, context.Cause(ctx)
+		}
 		var err error
 		if resp, raw, err = f.refetch(ctx, want); err != nil {
 			return nil, nil, err
 		}
+		f.early = f.early || want.MSN < 0
 	}
 }
 
@@ -113,13 +122,33 @@ func (f *attempt) stitchable(resp *web.Response, raw []byte) (text []byte, ok bo
 
 func isGzip(resp *web.Response) bool { return strings.EqualFold(resp.Get("Content-Encoding"), "gzip") }
 
-// answers reports whether m has the segment or part that d asks for (HLSbis 6.2.5.2).
-func answers(m *playlist.Media, d playlist.Directives) bool {
-	msn, part, _ := m.Last()
-	if d.Part < 0 {
-		return m.EndList || uint64(d.MSN) < m.Next()
+// lacksAnswer reports whether the result for a version, whose text is given, is less than the request blocks for,
+// although upstream would have held it. That happens only where upstream was asked for something else.
+func (f *attempt) lacksAnswer(res stitch.Result, text []byte) bool {
+	if !f.r.Blocking || !f.early && !f.renumbered && res.Outcome != stitch.Held {
+		return false
 	}
-	return m.EndList || uint64(d.MSN) < msn || uint64(d.MSN) == msn && (part < 0 || d.Part <= part)
+	m := res.List
+	if m == nil {
+		var err error
+		if m, err = playlist.ParseUpdate(text); err != nil {
+			return false // judge counts it
+		}
+	}
+	return !stitch.Answers(m, f.r.Directives)
+}
+
+// forUpstream returns the request by upstream's numbers, which may not be those that viewers get.
+func (f *attempt) forUpstream() request.Request {
+	r := f.r
+	if f.early, f.renumbered = false, false; r.Class != cache.Playlist || !r.Blocking || f.opts.QueryAll {
+		return r
+	}
+	q := f.opts.Stitcher.Ask(r.Path, r.Directives)
+	if f.early, f.renumbered = q.Early, q.Renumbered; q.Directives != r.Directives {
+		r.Directives, r.Query = q.Directives, q.Canonical()
+	}
+	return r
 }
 
 // recordStitch counts a version that viewers do not get as it came, and logs a change of origin.
@@ -143,12 +172,12 @@ func (f *attempt) refetch(ctx context.Context, d playlist.Directives) (*web.Resp
 	if err != nil {
 		return nil, nil, err
 	}
-	f.source, f.progress = other.source, other.progress
+	f.received = other.received
 	if resp.Status != http.StatusOK || resp.Body == nil {
 		resp.Close()
 		return nil, nil, f.errUpstreamBehind(time.Since(f.r.Started))
 	}
-	raw, resp, err := f.reader.Whole(ctx, resp, playlist.MaxBytes)
+	raw, resp, err := f.reader.Whole(ctx, resp, f.maxPlaylistBytes())
 	if err != nil {
 		return nil, nil, err
 	}

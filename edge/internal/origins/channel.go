@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/cache"
@@ -21,12 +22,14 @@ const (
 	stallTargets = 1.5
 	compareEvery = 2 * time.Second // also the timeout of a comparison
 	maxChannels  = 8192
+	maxListers   = 256 // of a channel
 )
 
 // A home is the origin that a channel stays with. Stage.mu guards it.
 type home struct {
 	origin   string
-	compared time.Time // when another origin's playlist was last requested for comparison
+	compared time.Time         // when another origin's playlist was last requested for comparison
+	listers  map[string]string // by path of a playlist: the origin that sent it last
 }
 
 // paceOf returns how the live channel grows that r is for. It reports false for other requests, and if
@@ -97,11 +100,51 @@ func (o *Stage) settle(path, origin string) {
 
 // settleIfMoved is settle after another origin than the channel's has sent a live playlist. Was is the
 // channel's origin when the request began: a late response of that one does not bring the channel back.
-func (o *Stage) settleIfMoved(r *request.Request, resp *web.Response, from, was string) {
-	if r.Class != cache.Playlist || from == was || resp.Status >= http.StatusBadRequest || resp.Get(request.PublishingField) == "" || request.IsRecorded(r.Path) {
+// Lister is the origin that had sent this playlist last.
+func (o *Stage) settleIfMoved(r *request.Request, resp *web.Response, from, was, lister string) {
+	if r.Class != cache.Playlist || from == was && from == lister || resp.Status >= http.StatusBadRequest || resp.Get(request.PublishingField) == "" || request.IsRecorded(r.Path) {
 		return
 	}
-	o.settle(r.Path, from)
+	if from != was {
+		o.settle(r.Path, from)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	h := o.homeOf(r.Path)
+	if h.listers == nil || len(h.listers) >= maxListers {
+		h.listers = map[string]string{}
+	}
+	h.listers[strings.Clone(r.Path)] = from
+}
+
+// listerOf returns the origin that has sent the playlist of r last; "" if none has, or r is for something else.
+func (o *Stage) listerOf(r *request.Request) string {
+	if r.Class != cache.Playlist {
+		return ""
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if h := o.homes[stitch.Channel(r.Path)]; h != nil {
+		return h.listers[r.Path]
+	}
+	return ""
+}
+
+// look asks an origin for the playlist that it has now, before a blocking request goes there for the first time.
+// If its numbers are behind, it would hold that request for segments although it has new media. Look returns
+// neither response nor error if the origin numbers as the edge does.
+func (o *Stage) look(ctx context.Context, one request.Origin, r *request.Request, pace stitch.Pace) (*web.Response, error) {
+	now := *r
+	now.Query, now.Blocking = "", false
+	resp, err := o.send(ctx, one, &now, now.Upstream(nil, o.opts.Loop.Add(r.CDNLoop)), nil)
+	if err != nil {
+		return nil, err
+	}
+	if is := resp.Get(request.PublishingField); resp.Status == http.StatusOK && is != "" && (is != pace.Publishing || pace.Renumbered) {
+		return resp, nil
+	}
+	resp.Close()
+	return nil, nil
 }
 
 // overtaken reports whether resp is a playlist of another publishing than the one that is shown, from

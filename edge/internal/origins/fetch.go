@@ -22,21 +22,21 @@ import (
 func (o *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Object) (request.Answer, error) {
 	r.Trace.AskOrigin()
 	req := r.Upstream(prior, o.opts.Loop.Add(r.CDNLoop))
-	ask := o.fetchWhole
+	a := request.Answer{Source: request.FromOrigin}
+	var err error
 	if r.Range != nil {
-		ask = o.fetchPart
+		a.Response, err = o.fetchPart(ctx, r, req)
+	} else if a.Response, err = o.fetchWhole(ctx, r, req, &a.Early); errors.Is(err, errOvertaken) {
+		a.Response, err = o.fetchWhole(ctx, r, req, &a.Early)
 	}
-	resp, err := ask(ctx, r, req)
-	if errors.Is(err, errOvertaken) {
-		resp, err = ask(ctx, r, req)
-	}
-	return request.Answer{Response: resp, Source: request.FromOrigin}, err
+	return a, err
 }
 
-func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Request) (*web.Response, error) {
+// fetchWhole sets early if the response is that of [Stage.look].
+func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Request, early *bool) (*web.Response, error) {
 	well, resting := o.byHealth(time.Now())
 	pace, live := o.paceOf(r)
-	home := o.homeName(r.Path)
+	home, lister := o.homeName(r.Path), o.listerOf(r)
 	resting, silent := o.splitSilent(resting, r.Path)
 	if live {
 		o.homeFirst(well, r, pace)
@@ -66,7 +66,15 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 		var resp *web.Response
 		var err error
 		one := all[i]
+		if *early = false; liveList && r.Blocking && i < len(well) && one.Name != lister && (lister != "" || pace.Renumbered) {
+			resp, err = o.look(ctx, one, r, pace)
+			*early = resp != nil
+		}
 		switch {
+		case resp != nil || err != nil:
+			if i > 0 {
+				o.opts.Sender.Failover("origin")
+			}
 		case live && i > 0 && i < len(well) && (last == nil || r.Blocking && !final) && !again:
 			// All requests that a failed or stopping origin held come here at once, and none comes twice. In
 			// the retry budget each would keep its place for as long as it is held.
@@ -132,7 +140,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 			if last != nil {
 				last.Close()
 			}
-			return resp, nil
+			last, from = resp, brokeOff[0].Name
 		case last == nil && ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		}
@@ -144,7 +152,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 		last.Close()
 		return nil, errOvertaken
 	}
-	o.settleIfMoved(r, last, from, home)
+	o.settleIfMoved(r, last, from, home, lister)
 	return last, nil
 }
 

@@ -95,11 +95,16 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 	if late.Stop() {
 		return resp, err, firstAlone
 	}
-	won := wins(r, resp, err) && c.win()
+	// A second origin that holds the request for a playlist may have lower numbers: see [Stage.look].
+	lost := err != nil && r.Blocking && r.Class == cache.Playlist
+	won := (lost || wins(r, resp, err)) && c.win()
 	close(c.firstDone)
 	if won {
 		c.second.callOff()
 		go o.countLostHedge(c)
+		if lost {
+			return nil, err, firstAlone
+		}
 		return resp, nil, firstWon // whatever budget stopped the second request, it is not needed any more
 	}
 	<-c.done // the second has won, or is the last hope; ctx and its timeout end it

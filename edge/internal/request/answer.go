@@ -12,6 +12,7 @@ type Answer struct {
 	Response *web.Response // nil if there is an error
 	Source   Source
 	Progress Progress
+	Early    bool // it is the playlist that an origin has now, which may be less than the request blocks for
 }
 
 // Progress is what the edge that answered says of a playlist in addition to its response.

@@ -80,6 +80,27 @@ func (o *origin) changeEncoder() {
 	o.open().timeline = o.entries[len(o.entries)-2].timeline + 1
 }
 
+// lateJoiner returns an origin that lists the same as o but for the first segment of o's newest timeline. It had
+// one of its own there, and joined o after that.
+func (o *origin) lateJoiner(epoch string) *origin {
+	f := o.fork(o.epoch)
+	for i := len(f.entries) - 3; i > 0; i-- {
+		if e := &f.entries[i]; e.timeline != f.entries[i-1].timeline && e.timeline == f.entries[i+1].timeline {
+			e.URI, e.Parts, e.timeline = fmt.Sprintf("%s-%d.m4s", epoch, f.first+uint64(i)), nil, f.entries[i-1].timeline
+			break
+		}
+	}
+	f.dropParts(3)
+	return f
+}
+
+// dropParts forgets the parts of all but the newest segments, as an origin does that has caught up.
+func (o *origin) dropParts(keep int) {
+	for i := range len(o.entries) - 1 - keep {
+		o.entries[i].Parts = nil
+	}
+}
+
 // text returns the playlist, or its delta update.
 func (o *origin) text(delta bool) []byte {
 	m := &playlist.Media{TargetDuration: 2, MediaSequence: o.first, DiscontinuitySequence: o.entries[0].timeline, EmitDiscontinuitySequence: true,

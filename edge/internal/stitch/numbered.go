@@ -51,15 +51,19 @@ func (l numbered) end() (at time.Time) {
 		if !s.ProgramDateTime.IsZero() {
 			at = s.ProgramDateTime
 		}
-		switch {
-		case at.IsZero():
-		case n == l.Next():
-			at = at.Add(total(s.Parts))
-		default:
-			at = at.Add(s.Duration)
+		if !at.IsZero() {
+			at = at.Add(length(s))
 		}
 	}
 	return at
+}
+
+// length returns the duration of a segment, or of the parts of an open one.
+func length(s *playlist.Segment) time.Duration {
+	if s.URI == "" {
+		return total(s.Parts)
+	}
+	return s.Duration
 }
 
 func openParts(m *playlist.Media) int {
@@ -99,17 +103,30 @@ type upstream struct {
 	numbered
 	publishing string // as the origin names it
 	shift      int64  // that edges on its way have added to the origin's discontinuity numbers
+	offset     int64  // that edges have added to the origin's media sequence numbers
+	added      int64  // how much of that this edge has added
 	fromOrigin bool
 	textBytes  int
 }
 
-// uniqueNames reports whether segments are named as by weir's origin: by their epoch and number.
+// uniqueNames reports whether segments are named as by weir's origin: by their epoch and number. An
+// edge renumbers no others.
 func (up upstream) uniqueNames() bool {
-	return strings.Contains(up.at(up.Next()-1).URI, "-"+strconv.FormatUint(up.Next()-1, 10)+".")
+	return up.offset > 0 || strings.Contains(up.at(up.Next()-1).URI, "-"+strconv.FormatUint(up.Next()-1, 10)+".")
 }
 
-// maxTimeline bounds discontinuity numbers, so that sums of them cannot overflow.
-const maxTimeline = 1 << 40
+// maxTimeline and maxNumber bound discontinuity and media sequence numbers, so that sums of them cannot overflow.
+const maxTimeline, maxNumber = 1 << 40, 1 << 60
+
+// cutNumber returns a name without the mark and the number after it, and that number; 0 if there is no mark.
+func cutNumber(name, mark string) (rest string, n int64, ok bool) {
+	rest, digits, found := strings.Cut(name, mark)
+	if !found {
+		return name, 0, true
+	}
+	n, err := strconv.ParseInt(digits, 10, 32)
+	return rest, n, err == nil
+}
 
 // parse reads a version. It reports false for anything but a live playlist.
 func parse(text []byte, publishing string) (up upstream, ok bool) {
@@ -117,12 +134,12 @@ func parse(text []byte, publishing string) (up upstream, ok bool) {
 	if err != nil || len(m.Segments) == 0 || m.Type != "" || m.DiscontinuitySequence > maxTimeline {
 		return up, false
 	}
-	name, shift, shifted := strings.Cut(publishing, shiftMark)
-	if shifted {
-		if up.shift, err = strconv.ParseInt(shift, 10, 32); err != nil {
-			return up, false
-		}
+	name, shift, ok := cutNumber(publishing, shiftMark)
+	name, offset, valid := cutNumber(name, offsetMark)
+	if !ok || !valid || offset < 0 || uint64(offset) > m.MediaSequence || m.MediaSequence > maxNumber {
+		return up, false
 	}
+	up.shift, up.offset = shift, offset
 	up.numbered, up.publishing, up.textBytes = number(m), strings.Clone(name), len(text)
 	return up, true
 }

@@ -11,17 +11,18 @@ import (
 
 // next returns what is shown after upstream has sent up, and what viewers get. Was is what was shown
 // before; either may be nil.
-func next(was *shown, up upstream, others siblings, now time.Time) (*shown, Result) {
+func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Result) {
 	if was == nil || now.Sub(was.seen) > remembered {
-		return begin(up, others, up.shift, now)
+		return begin(sent, others, sent.shift, now)
 	}
+	up := was.align(sent)
 	s := seam{was: was, ours: number(was.list), up: up}
 	watched := was.watched(now)
 	switch {
 	case up.First() > s.ours.last() && watched: // nothing in common, and ahead
 		return begin(up, others, was.shift, now)
 	case up.First() > s.ours.last(), up.last() < s.ours.First() && !watched:
-		return begin(up, others, up.shift, now)
+		return begin(sent, others, up.shift, now)
 	case up.last() < s.ours.First(): // another numbering: if the edge takes that for a restart, it calls Forget
 		return was, Result{}
 	}
@@ -29,16 +30,16 @@ func next(was *shown, up upstream, others siblings, now time.Time) (*shown, Resu
 	behind := before(up.Media, was.list) && !(up.EndList && up.Next() == was.list.Next())
 	switch {
 	case behind && !watched, !agrees && was.list.EndList:
-		return begin(up, others, up.shift, now)
-	case behind && agrees && by == 0:
+		return begin(sent, others, up.shift, now)
+	case behind && agrees && by == 0 && up.added == 0:
 		return was, Result{} // it lags, which the edge handles as for any origin
-	case behind:
+	case behind && (agrees || !up.fromOrigin || up.EndList):
 		return was, s.hold()
 	}
 	// A rendition that got fewer discontinuities at a change than another one catches up. Only the edge
 	// that asks the origin does that: else edges would outbid each other.
 	lacks := others.leading && up.fromOrigin && !up.IFramesOnly
-	if agrees && up.MediaSequence >= was.list.MediaSequence && (!lacks || by+up.shift >= others.leadShift) {
+	if agrees && s.partsLeaveInOrder() && up.MediaSequence >= was.list.MediaSequence && (!lacks || by+up.shift >= others.leadShift) {
 		if is, res, ok := shifted(was, up, by, now); ok {
 			return is, res
 		}
@@ -46,7 +47,23 @@ func next(was *shown, up upstream, others siblings, now time.Time) (*shown, Resu
 	if up.Skip != nil {
 		return was, Result{Outcome: NeedWhole}
 	}
-	m, by, outcome := s.join()
+	var from uint64
+	switch ok := false; {
+	case up.fromOrigin && !up.EndList && s.otherMedia():
+		if from, ok = s.resume(now); !ok {
+			is, res := s.awaitNext()
+			if left := was.target() - now.Sub(was.grew); up.PartTarget == 0 && left > 0 && left < was.target()/2 {
+				res.Soon = left
+			}
+			return is, res
+		}
+		up = s.up
+	case behind && up.last() < s.ours.last(): // its next segment shows whether it only lags
+		return s.awaitNext()
+	case behind:
+		return was, s.hold()
+	}
+	m, by, outcome := s.join(from)
 	if outcome == Held {
 		return was, s.hold()
 	}
@@ -54,6 +71,10 @@ func next(was *shown, up upstream, others siblings, now time.Time) (*shown, Resu
 		by++
 	}
 	is := show(was, m, up, by, now)
+	if ours, theirs := number(m).at(up.last()), up.at(up.last()); ours != nil && nameOf(ours) == nameOf(theirs) {
+		is.lead = ours.ProgramDateTime.Sub(theirs.ProgramDateTime)
+	}
+	is.joined = true
 	return is, Result{Outcome: outcome, List: m, Publishing: is.name()}
 }
 
@@ -65,7 +86,7 @@ func begin(up upstream, others siblings, shift int64, now time.Time) (*shown, Re
 	}
 	by := shift - up.shift
 	switch {
-	case up.Skip != nil && by == 0, !up.uniqueNames():
+	case up.Skip != nil && by == 0 && up.added == 0, !up.uniqueNames():
 		return nil, Result{}
 	case up.Skip != nil:
 		return nil, Result{Outcome: NeedWhole}
@@ -73,7 +94,11 @@ func begin(up upstream, others siblings, shift int64, now time.Time) (*shown, Re
 	// No discontinuity number is below zero: segments that would get one are left out.
 	first := slices.IndexFunc(up.timelines[:len(up.Segments)], func(t int64) bool { return t+by >= 0 })
 	if by == 0 || first < 0 {
-		return show(nil, up.Media, up, 0, now), Result{}
+		is := show(nil, up.Media, up, 0, now)
+		if up.added == 0 {
+			return is, Result{}
+		}
+		return is, Result{Outcome: Kept, List: up.Media, Publishing: is.name()}
 	}
 	m := *up.Media
 	m.MediaSequence, m.Segments = m.MediaSequence+uint64(first), slices.Clone(m.Segments[first:])
@@ -87,7 +112,11 @@ func begin(up upstream, others siblings, shift int64, now time.Time) (*shown, Re
 func shifted(was *shown, up upstream, by int64, now time.Time) (*shown, Result, bool) {
 	m := *up.Media
 	sequence := int64(m.DiscontinuitySequence) + by
-	if sequence < int64(was.list.DiscontinuitySequence) || m.Skip != nil && number(was.list).timeline(m.MediaSequence) != sequence {
+	if sequence < int64(was.list.DiscontinuitySequence) {
+		return nil, Result{}, false
+	}
+	// The origin skips no discontinuity, but another origin may have had one among the skipped segments.
+	if ours := number(was.list); m.First() > m.MediaSequence && (ours.timeline(m.MediaSequence) != sequence || ours.timeline(m.First()-1) != sequence) {
 		return nil, Result{}, false
 	}
 	m.DiscontinuitySequence = uint64(sequence)
@@ -96,7 +125,7 @@ func shifted(was *shown, up upstream, by int64, now time.Time) (*shown, Result, 
 		return nil, Result{}, false
 	}
 	is := show(was, whole, up, by, now)
-	if by == 0 {
+	if by == 0 && up.added == 0 {
 		return is, Result{}, true
 	}
 	return is, Result{Outcome: Kept, List: &m, Publishing: is.name()}, true
@@ -104,7 +133,8 @@ func shifted(was *shown, up upstream, by int64, now time.Time) (*shown, Result, 
 
 // show returns what is remembered of m, which was made of up by adding by to its discontinuity numbers.
 func show(was *shown, m *playlist.Media, up upstream, by int64, now time.Time) *shown {
-	is := &shown{list: m, textBytes: up.textBytes, publishing: up.publishing, shift: up.shift + by, leads: up.fromOrigin || by == 0, seen: now, grew: now}
+	is := &shown{list: m, textBytes: up.textBytes, publishing: up.publishing, shift: up.shift + by, offset: up.offset, added: up.added,
+		leads: up.fromOrigin || by == 0, seen: now, grew: now}
 	if was != nil && up.Skip != nil { // the skipped segments are from an earlier text
 		is.textBytes = max(is.textBytes, was.textBytes)
 	}
@@ -144,6 +174,8 @@ func (s *seam) agreement() (by int64, agrees bool) {
 		switch {
 		case s.ours.timeline(n) != s.up.timeline(n)+by, !sameParts(a, b), a.Gap && !b.Gap && n < s.up.Next():
 			return by, false
+		case a.ProgramDateTime.After(b.ProgramDateTime) && !b.Gap && !b.ProgramDateTime.IsZero(): // see redate
+			return by, false
 		case n == s.up.Next(): // upstream has only parts of it
 		case n == s.ours.Next() && !s.continues(), n < s.ours.Next() && !identical(a, b):
 			return by, false
@@ -152,13 +184,27 @@ func (s *seam) agreement() (by int64, agrees bool) {
 	return by, true
 }
 
+// partsLeaveInOrder reports whether upstream lists no parts that were shown to be gone, and lacks only the
+// oldest of those that were shown (HLSbis 6.2.2). An origin that has caught up may lack recent ones.
+func (s *seam) partsLeaveInOrder() bool {
+	earlier := false
+	for n := max(s.ours.First(), s.up.First()); n < min(s.ours.Next(), s.up.Next()); n++ {
+		ours, theirs := len(s.ours.at(n).Parts) > 0, len(s.up.at(n).Parts) > 0
+		if theirs && !ours || ours && !theirs && earlier {
+			return false
+		}
+		earlier = earlier || theirs
+	}
+	return true
+}
+
 // continues reports whether upstream's segment with the last number that was shown has the same media,
 // so that what follows it needs no discontinuity. Under other names that is so if one encoder feeds both
 // origins: then discontinuity numbers, dates and durations agree.
 func (s *seam) continues() bool {
 	n := s.ours.last()
 	a, b := s.ours.at(n), s.up.at(n)
-	twins := s.ours.timeline(n)-s.was.shift == s.up.timeline(n)-s.up.shift && a.ProgramDateTime.Equal(b.ProgramDateTime)
+	twins := s.twins(n)
 	switch {
 	case n < s.ours.Next():
 		return identical(a, b) || twins && a.Duration == b.Duration
@@ -167,6 +213,37 @@ func (s *seam) continues() bool {
 	}
 	return (twins || a.Parts[0].URI == b.Parts[0].URI) && len(b.Parts) >= len(a.Parts) &&
 		slices.EqualFunc(a.Parts, b.Parts[:len(a.Parts)], func(p, q playlist.Part) bool { return p.Duration == q.Duration })
+}
+
+// twins reports whether both have segment n at the same date and in the same timeline of their origins, and
+// upstream's was not shown under an earlier number.
+func (s *seam) twins(n uint64) bool {
+	for i := s.ours.First(); i < n && s.up.offset > 0; i++ {
+		if s.ours.at(i).URI == nameOf(s.up.at(n)) {
+			return false
+		}
+	}
+	if !s.up.fromOrigin && s.ours.timeline(n) == s.up.timeline(n) { // its shift may be one that begins later
+		return s.sameDate(n)
+	}
+	// Two origins may come to the same discontinuity number by different ways.
+	for i := n; i > max(s.ours.First(), s.up.First()) && nameOf(s.ours.at(i)) != nameOf(s.up.at(i)); i-- {
+		if s.ours.at(i).Discontinuity != s.up.at(i).Discontinuity {
+			return false
+		}
+	}
+	return s.ours.timeline(n)-s.was.shift == s.up.timeline(n)-s.up.shift && s.sameDate(n)
+}
+
+func (s *seam) sameDate(n uint64) bool {
+	return s.ours.at(n).ProgramDateTime.Equal(s.up.at(n).ProgramDateTime.Add(s.was.lead))
+}
+
+// awaitNext is hold until upstream begins its next segment, whatever number viewers ask for.
+func (s *seam) awaitNext() (*shown, Result) {
+	res, is := s.hold(), *s.was
+	is.await = &playlist.Directives{MSN: int64(s.up.last()+1) - s.up.added, Part: res.Await.Part}
+	return &is, res
 }
 
 // hold returns the version that was shown, and which one to wait for.
@@ -180,13 +257,13 @@ func (s *seam) hold() Result {
 
 // join returns the playlist that has the entries that were shown, as far as upstream's window reaches
 // back, and upstream's after them; and what is added to the discontinuity numbers of those. Upstream's
-// version is whole, and not behind.
-func (s *seam) join() (m *playlist.Media, by int64, outcome Outcome) {
+// version is whole, and not behind. If resume has chosen its first segment, that is the number chosen; else 0.
+func (s *seam) join(chosen uint64) (m *playlist.Media, by int64, outcome Outcome) {
 	last := s.ours.last()
 	ours, theirs := s.ours.at(last), s.up.at(last)
 	open, from := last == s.ours.Next(), last+1
 	// Our date stays. If upstream's gap for the open segment has another, the dates after it would jump.
-	continues := theirs != nil && s.continues() && !(open && theirs.Gap && !theirs.ProgramDateTime.Equal(ours.ProgramDateTime))
+	continues := chosen == 0 && theirs != nil && s.continues() && !(open && theirs.Gap && !s.sameDate(last))
 	first := max(s.ours.First(), s.up.First())
 	all := make([]playlist.Segment, 0, max(last, s.up.last())+1-first)
 	for n := first; n <= last; n++ {
@@ -195,7 +272,7 @@ func (s *seam) join() (m *playlist.Media, by int64, outcome Outcome) {
 	switch end := &all[len(all)-1]; {
 	case continues:
 		by, outcome = s.ours.timeline(last)-s.up.timeline(last), Kept
-		if !sameName(ours, theirs, open) {
+		if s.up.publishing != s.was.publishing && !sameName(ours, theirs, open) {
 			outcome = Continued
 		}
 		if open {
@@ -206,7 +283,10 @@ func (s *seam) join() (m *playlist.Media, by int64, outcome Outcome) {
 		end.URI, end.Duration, end.Gap = segmentOf(end.Parts[0].URI), total(end.Parts), true
 		fallthrough
 	default:
-		all, from = s.skipRepeated(all, from)
+		if from = chosen; chosen == 0 {
+			from = s.firstUnseen(last+1, last+1)
+		}
+		all = s.fill(all, from)
 		switch outcome = Broken; {
 		case s.up.at(from) != nil:
 			by = s.ours.timeline(last) + 1 - s.up.timeline(from)
@@ -214,11 +294,15 @@ func (s *seam) join() (m *playlist.Media, by int64, outcome Outcome) {
 			return nil, 0, Held
 		}
 	}
+	kept := len(all)
 	for n := from; s.up.at(n) != nil; n++ {
 		all = append(all, *s.up.at(n))
 		if n == from && !continues {
 			all[len(all)-1].Discontinuity = true
 		}
+	}
+	if chosen > 0 || continues && ours.ProgramDateTime.After(theirs.ProgramDateTime) {
+		redate(all, kept, s.was.target())
 	}
 	return s.playlist(first, all), by, outcome
 }
@@ -256,23 +340,29 @@ const (
 	filler = time.Millisecond
 )
 
-// skipRepeated adds gaps in place of upstream's segments from that number on whose time viewers have
-// seen: upstream's numbers may be ahead. It returns the number after them. If even upstream's newest
-// segment is dated long before, its clock differs, and nothing is skipped.
-func (s *seam) skipRepeated(all []playlist.Segment, from uint64) ([]playlist.Segment, uint64) {
-	last := all[len(all)-1]
-	end, to := last.ProgramDateTime.Add(last.Duration), from
-	for s.up.at(to) != nil && end.Sub(s.up.at(to).ProgramDateTime) > maxRepeat-time.Duration(to-from)*filler {
-		to++
-	}
+// firstUnseen returns the number of upstream's first segment from that one on whose time viewers have not
+// seen, if it follows gaps for the numbers from next on: upstream's numbers may be ahead. If even upstream's
+// newest segment is dated long before, its clock differs, and nothing is skipped.
+func (s *seam) firstUnseen(from, next uint64) uint64 {
+	end := s.ours.end()
 	if end.Sub(s.up.at(s.up.last()).ProgramDateTime) > clockTargets*s.was.target() {
-		return all, from
+		return from
 	}
-	for n := from; n < to; n++ {
-		all = append(all, playlist.Segment{URI: s.up.at(n).URI, Duration: filler, ProgramDateTime: end, Gap: true, Map: last.Map, Key: last.Key})
+	for s.up.at(from) != nil && end.Sub(s.up.at(from).ProgramDateTime) > maxRepeat-time.Duration(from-next)*filler {
+		from++
+	}
+	return from
+}
+
+// fill adds to the entries that were shown gaps in place of upstream's segments before that number.
+func (s *seam) fill(all []playlist.Segment, to uint64) []playlist.Segment {
+	last := all[len(all)-1]
+	end := last.ProgramDateTime.Add(last.Duration)
+	for n := s.ours.last() + 1; n < to; n++ {
+		all = append(all, playlist.Segment{URI: nameOf(s.up.at(n)), Duration: filler, ProgramDateTime: end, Gap: true, Map: last.Map, Key: last.Key})
 		end = end.Add(filler)
 	}
-	return all, to
+	return all
 }
 
 // partsListed is how many target durations from the end parts are listed (HLSbis 6.2.2).
@@ -293,9 +383,10 @@ func (s *seam) playlist(first uint64, all []playlist.Segment) *playlist.Media {
 	for i := len(m.Segments) - 1; i >= 0; i-- {
 		seg := &m.Segments[i]
 		behind += seg.Duration
-		shown := s.ours.at(first + uint64(i))
-		if listed = listed && behind <= partsListed*time.Duration(m.TargetDuration)*time.Second &&
-			(len(seg.Parts) > 0 || shown == nil || len(shown.Parts) == 0); !listed {
+		shown, theirs := s.ours.at(first+uint64(i)), s.up.at(first+uint64(i))
+		// Parts stay for as long as upstream lists them: else its playlists would never pass again.
+		recent := behind <= partsListed*time.Duration(m.TargetDuration)*time.Second || theirs != nil && theirs.URI == seg.URI && len(theirs.Parts) > 0
+		if listed = listed && recent && (len(seg.Parts) > 0 || shown == nil || len(shown.Parts) == 0); !listed {
 			seg.Parts = nil
 		}
 	}

@@ -3,12 +3,12 @@
 // Two origins that cannot reach each other both publish, under the same media sequence numbers but with
 // other names, and perhaps other media and discontinuity numbers. hls.js stops for good when a number
 // that it has seen changes its URL or its discontinuity number. So a [Stitcher] remembers what the edge
-// has listed and goes on listing it. The other origin's segments follow from the first new number, after
-// one discontinuity unless the media continue.
+// has listed and goes on listing it. The other origin's segments follow, after one discontinuity unless
+// the media continue. If their numbers are taken they get higher ones, by an offset.
 //
 // From then on the edge's discontinuity numbers may differ from the origin's, by a shift that lasts as
 // long as the channel has viewers. The renditions of a channel get the same shift, since players match
-// them by these numbers. Edges tell each other the shift in the name of the publishing.
+// them by these numbers. Edges tell each other shift and offset in the name of the publishing.
 //
 // Only playlists of weir's origin are stitched: their names are unique. The package does no I/O, does
 // not read the clock, and bounds its memory.
@@ -52,13 +52,18 @@ type Stitcher struct {
 
 // shown is a version as viewers got it. It never changes.
 type shown struct {
-	list       *playlist.Media // never a delta update
-	textBytes  int             // of the text that list was parsed from
-	publishing string          // as the origin names it
-	shift      int64           // of its newest discontinuity number against the origin's
-	leads      bool            // other renditions of the channel catch up with its shift
-	seen       time.Time       // when upstream had it last
-	grew       time.Time       // when it got its last segment or part
+	list       *playlist.Media      // never a delta update
+	textBytes  int                  // of the text that list was parsed from
+	publishing string               // as the origin names it
+	shift      int64                // of its newest discontinuity number against the origin's
+	offset     int64                // of its media sequence numbers against the origin's
+	added      int64                // the same against upstream's, which may be an edge
+	lead       time.Duration        // of its newest date against upstream's
+	joined     bool                 // it has entries that upstream lists otherwise
+	await      *playlist.Directives // the next version of an origin that has nothing yet to follow, by its own numbers
+	leads      bool                 // other renditions of the channel catch up with its shift
+	seen       time.Time            // when upstream had it last
+	grew       time.Time            // when it got its last segment or part
 }
 
 // A Version is a media playlist that upstream has sent.
@@ -93,6 +98,7 @@ type Result struct {
 	List       *playlist.Media     // nil if Passed or NeedWhole; it must not be changed
 	Publishing string              // the value of Weir-Publishing for List
 	Await      playlist.Directives // Held: the version of upstream that can follow
+	Soon       time.Duration       // Held: after so long the same version can follow, which beats waiting for another; 0: no
 }
 
 // Stitch returns what viewers get for v, and remembers it as shown.
@@ -224,6 +230,7 @@ type Pace struct {
 	Target     time.Duration // of segments
 	Part       time.Duration // 0: there are no parts
 	Grew       time.Time     // when it got its last segment or part
+	Renumbered bool          // its numbers are not the origin's
 }
 
 // Pace returns the pace of the live playlist at path or, for a file without one of its own, of the
@@ -243,7 +250,7 @@ func (s *Stitcher) Pace(path string) (Pace, bool) {
 	if r == nil || r.list.EndList {
 		return Pace{}, false
 	}
-	return Pace{r.publishing, r.target(), r.list.PartTarget, r.grew}, true
+	return Pace{r.publishing, r.target(), r.list.PartTarget, r.grew, r.offset != 0}, true
 }
 
 // Compare tells how an origin's version of a playlist stands to what was shown, and remembers nothing.
@@ -254,6 +261,7 @@ func (s *Stitcher) Compare(v Version) (agrees, ahead bool) {
 	if was == nil || !ok {
 		return false, false
 	}
+	up = was.align(up)
 	ours, last := number(was.list), was.list.Next()-1
 	theirs := up.at(last)
 	agrees = up.publishing == was.publishing && theirs != nil && identical(ours.at(last), theirs) && !before(up.Media, was.list) &&
@@ -265,7 +273,7 @@ func (s *Stitcher) Compare(v Version) (agrees, ahead bool) {
 func (s *Stitcher) Below(v Version) bool {
 	was := s.shownOf(v.Path)
 	up, ok := parse(v.Text, v.Publishing)
-	return was != nil && ok && up.last() < was.list.First()
+	return was != nil && ok && was.align(up).last() < was.list.First()
 }
 
 // Unfit reports whether an origin's version is no reason to leave the publishing that was shown.
@@ -282,7 +290,7 @@ func (r *shown) mayYield(up upstream) bool {
 		return true
 	}
 	ours, theirs := number(r.list).end(), up.end()
-	return !up.EndList && (ours.IsZero() || theirs.IsZero() || theirs.Sub(ours) > cmp.Or(r.list.PartTarget, r.target())/2)
+	return !up.EndList && (ours.IsZero() || theirs.IsZero() || theirs.Sub(ours)+r.lead > cmp.Or(r.list.PartTarget, r.target())/2)
 }
 
 // Channel returns the directory of the channel that a rendition's playlist or segment belongs to.
@@ -303,14 +311,18 @@ func (r *shown) cost(path string) int {
 	return playlistCost + 2*len(path) + r.textBytes + segmentCost*len(r.list.Segments)
 }
 
-// shiftMark separates the origin's name of a publishing from the shift that an edge has added.
-const shiftMark = ".s"
+// These marks separate the origin's name of a publishing from the offset and the shift that an edge has added.
+const offsetMark, shiftMark = ".n", ".s"
 
-// name returns the value of Weir-Publishing. With the shift in it, edges that number discontinuities
+// name returns the value of Weir-Publishing. With offset and shift in it, edges that number
 // differently do not compare their positions.
 func (r *shown) name() string {
-	if r.shift == 0 {
-		return r.publishing
+	name := r.publishing
+	if r.offset != 0 {
+		name += offsetMark + strconv.FormatInt(r.offset, 10)
 	}
-	return r.publishing + shiftMark + strconv.FormatInt(r.shift, 10)
+	if r.shift != 0 {
+		name += shiftMark + strconv.FormatInt(r.shift, 10)
+	}
+	return name
 }

@@ -160,25 +160,24 @@ func TestOtherMediaFollowAfterOneDiscontinuity(t *testing.T) {
 		a.air(6)
 		b.air(7)
 		e.loads("v", a, Passed)
-		e.loads("v", b, Held)
-		b.air(2)
 		e.loads("v", b, Broken)
-		e.has("v", 109, "|5 aa_|6 (b)")
+		e.has("v", 109, "|5 aa_|6 (bbb)")
+		b.air(2)
 		for range 2 * window {
 			b.air(perSegment)
 			e.load("v", b, true)
 		}
-		e.has("v", 130, "|6 bb(b)")
-		e.load("late", b, false) // a player that switches to it finds the same numbers
+		e.has("v", 131, "|6 bb(b)")
+		e.load("late", b, false) // a player that switches to it finds the same discontinuity number
 		e.has("late", 130, "|6 bb(b)")
 		if got := e.viewers["v"].name; got != name {
 			t.Errorf("the publishing is %q, want %q", got, name)
 		}
 	}
-	f(0, "b.s6")
-	f(5, "b.s1")
-	f(6, "b")
-	f(900, "b.s-894")
+	f(0, "b.n1.s6")
+	f(5, "b.n1.s1")
+	f(6, "b.n1")
+	f(900, "b.n1.s-894")
 }
 
 // The other origin's numbers are ahead: what viewers have seen is not shown again.
@@ -249,7 +248,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// Origins split, change encoders, lag and heal in random order, and the edge changes between them at any
+// Origins split, change encoders, lag, lose parts and heal in random order, and the edge changes between them at any
 // request. No viewer sees a rule broken, at this edge or one behind it, and when all is quiet again they
 // get the origin's newest segment, with one discontinuity number in all renditions.
 func TestNoOrderOfEventsBreaksARule(t *testing.T) {
@@ -306,6 +305,11 @@ func playSeed(t *testing.T, seed uint64) map[Outcome]int {
 			pair[one].epoch = epoch()
 		case 6:
 			pair[one].air(1)
+		case 7: // a heal that leaves two pasts with one end
+			pair[one] = pair[1-one].lateJoiner(epoch())
+			pair[one].epoch = epoch()
+		case 8:
+			pair[one].dropParts(rnd.IntN(2))
 		}
 		step(false)
 	}
@@ -314,8 +318,8 @@ func playSeed(t *testing.T, seed uint64) map[Outcome]int {
 	}
 	video, audio := number(owner.viewers["video"].list), number(owner.viewers["audio"].list)
 	want := pair[asked].entries[len(pair[asked].entries)-2].URI
-	if n := video.Next() - 1; video.at(n).URI != want || audio.at(n).URI != want || video.timeline(n) != audio.timeline(n) {
-		t.Errorf("the origin ends with %s, video with %s, audio with %s", want, owner.sketch("video", n), owner.sketch("audio", n))
+	if n, m := video.Next()-1, audio.Next()-1; video.at(n).URI != want || audio.at(m).URI != want || video.timeline(n) != audio.timeline(m) {
+		t.Errorf("the origin ends with %s, video with %s, audio with %s", want, owner.sketch("video", n), owner.sketch("audio", m))
 	}
 	return owner.outcomes
 }
@@ -391,6 +395,38 @@ func TestAGapOfAnotherDateDoesNotContinue(t *testing.T) {
 	b.air(perSegment + 1)
 	e.loads("v", b, Broken)
 	e.has("v", 110, "|5 a_|6 b(b)")
+}
+
+// After a split the origins have their discontinuity at other numbers, and the same end. A delta update hides
+// the difference: merged with what was shown it would have both discontinuities, at which hls.js stops.
+func TestADeltaUpdateDoesNotMoveADiscontinuity(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", false)
+	a.changeEncoder()
+	a.air(6 * perSegment)
+	e.loads("v", a, Passed)
+	b := a.lateJoiner("b")
+	for range 3 {
+		b.air(perSegment)
+		e.load("v", b, true)
+	}
+	e.has("v", 109, "|5 a|6 aaaaaaaaa")
+}
+
+// The edge has passed on an origin's playlist that lacks recent parts. The other's do not come back, and
+// soon its playlists pass again.
+func TestPartsDoNotComeBack(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", true)
+	b := a.fork("a")
+	e.loads("v", a, Passed)
+	b.dropParts(0)
+	e.loads("v", b, Passed)
+	a.air(1)
+	e.loads("v", a, Kept)
+	for range 3 * perSegment {
+		a.air(1)
+		e.load("v", a, false)
+	}
+	e.loads("v", a, Passed)
 }
 
 // An origin that has just caught up may list fewer segments. The edge does not return to it yet.
