@@ -22,6 +22,7 @@ type Buffer struct {
 	slab     *Slab
 	refs     Refs
 	state    atomic.Uint32 // a web.State; stored after released
+	standby  atomic.Bool   // it is from [Slab.NewStandby], and no socket can have its pages
 	released atomic.Int64  // bytes from here on are invisible
 	length   atomic.Int64  // announced or final length; -1: unknown
 	chunks   atomic.Pointer[[]chunk]
@@ -108,6 +109,9 @@ func (b *Buffer) File(off int64) (fd uintptr, pos, n int64, ok bool) {
 	if pos = b.slab.sent.offset(p); pos < 0 {
 		return 0, 0, 0, false
 	}
+	if b.standby.Load() { // a store at each call would slow readers on other processors
+		b.standby.Store(false)
+	}
 	return uintptr(b.slab.sent.fd), pos, int64(len(p)), true
 }
 
@@ -182,6 +186,6 @@ func (b *Buffer) Close() {
 		return
 	}
 	for _, c := range *b.chunks.Swap(new([]chunk)) {
-		b.slab.put(c.data)
+		b.slab.put(c.data, b.standby.Load())
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"unsafe"
@@ -13,8 +14,9 @@ import (
 
 // A pool is memory that is also a file, without a name and not on disk, so that the kernel can send
 // from it without a copy (sendfile). The kernel does not copy what it sends: the pages stay in the
-// queues of sockets until they are read, perhaps long after their Buffer is freed. So a piece is
-// never written a second time. It is punched out of the file, and replaced by new pages.
+// queues of sockets until they are read, perhaps long after their Buffer is freed. So a piece
+// that may have been sent is never written a second time. It is punched out of the file, and replaced
+// by new pages.
 type pool struct {
 	fd   int
 	mem  []byte // the whole file; memory is taken as it is written to
@@ -23,7 +25,12 @@ type pool struct {
 	mu   sync.Mutex
 	end  int64                // guarded by mu: nothing behind it was ever used
 	free [classes + 1][]int64 // guarded by mu: where pieces were, by class
+	kept [][]byte             // guarded by mu: free pieces that still have their pages, the oldest first
+	size int                  // guarded by mu: their bytes
 }
+
+// maxKept bounds the bytes of free pieces that keep their pages.
+const maxKept = 32 << 20
 
 // spread is how much address space a pool has for each byte that may be in use: pieces of one
 // size stay where such pieces were.
@@ -104,6 +111,11 @@ func LargePages() (there, on bool) {
 func (p *pool) get(c, size int) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if i := slices.IndexFunc(p.kept, func(b []byte) bool { return len(b) == size }); i >= 0 {
+		b := p.kept[i]
+		p.kept, p.size = slices.Delete(p.kept, i, i+1), p.size-size
+		return b[:0]
+	}
 	at := p.end
 	if free := p.free[c]; len(free) > 0 {
 		at, p.free[c] = free[len(free)-1], free[:len(free)-1]
@@ -113,6 +125,21 @@ func (p *pool) get(c, size int) []byte {
 	}
 	p.used.Add(int64(size))
 	return p.mem[at : at : at+int64(size)]
+}
+
+// keep is put for a piece that was never sent. The next piece of its size gets its pages, which
+// spares the kernel a fault for each of them. It counts as used meanwhile.
+func (p *pool) keep(b []byte) {
+	var old [][]byte
+	p.mu.Lock()
+	for p.kept, p.size = append(p.kept, b), p.size+len(b); p.size > maxKept; p.kept = p.kept[1:] {
+		old, p.size = append(old, p.kept[0]), p.size-len(p.kept[0])
+	}
+	p.mu.Unlock()
+	for _, b := range old {
+		c, _ := class(len(b))
+		p.put(c, b)
+	}
 }
 
 // put takes back what get returned, all of it.

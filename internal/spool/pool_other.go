@@ -23,4 +23,5 @@ func LargePages() (there, on bool) { return false, false }
 func newPool(int64) (*pool, error) { return nil, errors.ErrUnsupported }
 func (*pool) get(int, int) []byte  { return nil }
 func (*pool) put(int, []byte)      {}
+func (*pool) keep([]byte)          {}
 func (*pool) offset([]byte) int64  { return -1 }

@@ -137,3 +137,73 @@ func TestPoolIsCreatedOnHardenedAndOldKernels(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// A part that is copied at once takes no new pages from the kernel.
+func TestScratchMemoryIsNotSendable(t *testing.T) {
+	s := NewSlab(SlabOptions{Sendable: 8 << 20})
+	w, b := s.NewScratch(200_000)
+	w.Append(pattern(2 << 20))
+	if err := w.Complete(); err != nil || s.Outside() != 0 || s.InUse() < 2<<20 {
+		t.Errorf("%d bytes are in use, %d of them outside the heap: %v", s.InUse(), s.Outside(), err)
+	}
+	b.Close()
+}
+
+func standby(t *testing.T, s *Slab, p []byte) *Buffer {
+	t.Helper()
+	w, b := s.NewStandby(int64(len(p)))
+	w.Append(p)
+	if err := w.Complete(); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// A viewer who is slow to read a segment gets its bytes, not those of the next one in its place.
+func TestPagesThatWereSentAreNotUsedAgain(t *testing.T) {
+	s := NewSlab(SlabOptions{Sendable: 8 << 20, Poison: true})
+	want := pattern(200_000)
+	b := standby(t, s, want)
+	ends, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Close(ends[0])
+	defer unix.Close(ends[1])
+	fd, pos, _, _ := b.File(0)
+	got := make([]byte, 8<<10)
+	if n, err := unix.Sendfile(ends[0], int(fd), &pos, len(got)); n != len(got) {
+		t.Fatal(n, err)
+	}
+	b.Close()
+	defer standby(t, s, make([]byte, len(want))).Close()
+	if n, err := unix.Read(ends[1], got); n != len(got) || !bytes.Equal(got, want[:n]) {
+		t.Errorf("the socket has other bytes than were sent: %d, %v", n, err)
+	}
+}
+
+// Pages that were never sent are used again, and only a bounded number of them waits for that.
+func TestPagesThatWereNotSentAreUsedAgain(t *testing.T) {
+	s := NewSlab(SlabOptions{Sendable: 64 << 20})
+	f := func(want int64) {
+		t.Helper()
+		var file unix.Stat_t
+		if err := unix.Fstat(s.sent.fd, &file); err != nil || s.Outside() != want || file.Blocks*512 != want {
+			t.Fatalf("%d bytes are counted and %d held, want %d: %v", s.Outside(), file.Blocks*512, want, err)
+		}
+	}
+	p := pattern(1 << 20)
+	for range 3 {
+		standby(t, s, p).Close()
+		f(1 << 20)
+	}
+	var all []*Buffer
+	for range 40 {
+		all = append(all, standby(t, s, p))
+	}
+	f(40 << 20)
+	for _, b := range all {
+		b.Close()
+	}
+	f(maxKept)
+}

@@ -65,11 +65,14 @@ func (s *Slab) Sends() bool { return s.sent != nil }
 // InUse returns how many bytes Buffers of this Slab hold now, used or spare.
 func (s *Slab) InUse() int64 { return s.inUse.Load() }
 
-// get returns an empty slice with room for at least n bytes.
-func (s *Slab) get(n int) []byte {
+// inFile reports whether b is memory that the kernel can send from.
+func (s *Slab) inFile(b []byte) bool { return s.sent != nil && s.sent.offset(b) >= 0 }
+
+// get returns an empty slice with room for at least n bytes. heap: it is not to be sendable.
+func (s *Slab) get(n int, heap bool) []byte {
 	c, size := class(n)
 	s.inUse.Add(int64(size))
-	if s.sent != nil && size >= leastSent && c < classes {
+	if s.sent != nil && !heap && size >= leastSent && c < classes {
 		if b := s.sent.get(c, size); b != nil {
 			return b
 		}
@@ -82,10 +85,12 @@ func (s *Slab) get(n int) []byte {
 	return make([]byte, 0, size)
 }
 
-func (s *Slab) put(b []byte) {
+// put takes back what get returned. reuse: its pages, if they are sendable, are in no socket and worth keeping.
+func (s *Slab) put(b []byte, reuse bool) {
 	b = b[:cap(b)]
 	s.inUse.Add(-int64(len(b)))
-	if s.sent != nil && len(b) >= leastSent && s.sent.offset(b) >= 0 {
+	inFile := s.inFile(b)
+	if inFile && !reuse {
 		c, _ := class(len(b))
 		s.sent.put(c, b)
 		return
@@ -95,7 +100,9 @@ func (s *Slab) put(b []byte) {
 			b[i] = 0xDB
 		}
 	}
-	if c, size := class(len(b)); c < classes && size == len(b) {
+	if inFile {
+		s.sent.keep(b)
+	} else if c, size := class(len(b)); c < classes && size == len(b) {
 		s.pools[c].Put(&b)
 	}
 }

@@ -19,18 +19,33 @@ type Writer struct {
 	b       *Buffer
 	written int64
 	done    bool
+	heap    bool // its memory is not to be sendable
 }
 
 // New returns the two sides of a new payload. Hint is its expected length in
 // bytes, 0 if unknown: a right hint puts it into one piece of memory. The
 // Buffer comes with one reference, the caller's; the Writer holds another
 // until it ends.
-func (s *Slab) New(hint int64) (*Writer, *Buffer) {
+func (s *Slab) New(hint int64) (*Writer, *Buffer) { return s.begin(hint, false) }
+
+// NewScratch is New for a payload that is soon copied and closed. It lies in the Go heap, whose
+// pages are used again, while sendable memory takes new pages from the kernel each time.
+func (s *Slab) NewScratch(hint int64) (*Writer, *Buffer) { return s.begin(hint, true) }
+
+// NewStandby is New for a payload that may well never be sent. Unless [Buffer.File] is called, it
+// leaves its pages to the next payload.
+func (s *Slab) NewStandby(hint int64) (*Writer, *Buffer) {
+	w, b := s.New(hint)
+	b.standby.Store(true)
+	return w, b
+}
+
+func (s *Slab) begin(hint int64, heap bool) (*Writer, *Buffer) {
 	b := &Buffer{slab: s}
 	b.refs.Start(2)
 	b.length.Store(-1)
 	b.chunks.Store(new([]chunk))
-	w := &Writer{b: b}
+	w := &Writer{b: b, heap: heap}
 	if hint > 0 {
 		w.grow(int(min(hint, maxPooled)))
 	}
@@ -142,7 +157,7 @@ func (w *Writer) nextSize() int {
 }
 
 func (w *Writer) grow(size int) []byte {
-	mem := w.b.slab.get(size)
+	mem := w.b.slab.get(size, w.heap)
 	mem = mem[:cap(mem)]
 	old := *w.b.chunks.Load()
 	next := make([]chunk, len(old)+1)
