@@ -21,7 +21,7 @@ type conn struct {
 const batchSize = 128 << 10
 
 func newConn(socket net.Conn, end func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config) *conn {
-	b := &batcher{Conn: socket}
+	b := &batcher{Conn: unscheduled(socket)}
 	t := end(b, config)
 	return &conn{Conn: t, tls: t, socket: b}
 }
