@@ -108,7 +108,7 @@ type Segment struct {
 	Timed    bool                  `json:"timed,omitempty"`
 	Init     string                `json:"init,omitempty"`
 	KeyFrame cmaf.KeyFrame         `json:"key_frame,omitzero"`
-	Parts    []live.Part           `json:"parts,omitempty"`
+	Parts    Parts                 `json:"parts,omitempty"`
 	Tags     *playlist.SegmentTags `json:"tags,omitempty"`
 	Gap      bool                  `json:"gap,omitempty"`
 	Size     int64                 `json:"size,omitempty"`
@@ -207,7 +207,21 @@ func (u *Update) encode(ctx context.Context) (io.Reader, int64, error) {
 	}
 	binary.BigEndian.PutUint32(head.Bytes(), uint32(head.Len()-4))
 	body[0] = head
-	return io.MultiReader(body...), size + int64(head.Len()), nil
+	return filler{io.MultiReader(body...)}, size + int64(head.Len()), nil
+}
+
+// A filler fills each buffer from a reader that never waits. The link makes a system call for each read, and each
+// of those wakes the follower.
+type filler struct{ io.Reader }
+
+// Read implements [io.Reader].
+func (f filler) Read(p []byte) (n int, err error) {
+	for n < len(p) && err == nil {
+		var k int
+		k, err = f.Reader.Read(p[n:])
+		n += k
+	}
+	return n, err
 }
 
 // readHead reads an update without its media, and returns how many bytes it has with them.
@@ -244,8 +258,11 @@ func (u *Update) readMedia(r io.Reader, slab *spool.Slab) error {
 		if s.Gap {
 			continue
 		}
-		n := s.Size - s.Offset
-		w, buf := slab.New(n)
+		n, begin := s.Size-s.Offset, slab.NewStandby
+		if s.Offset > 0 || slices.ContainsFunc(u.Renditions, func(r RenditionUpdate) bool { return r.Open == s }) {
+			begin = slab.NewScratch // the channel copies parts into the open segment
+		}
+		w, buf := begin(n)
 		w.SetLen(n)
 		s.Media = buf
 		if _, err := w.ReadFrom(io.LimitReader(r, n)); err != nil {
