@@ -1,13 +1,14 @@
 package trial
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"math"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -27,50 +28,65 @@ import (
 // of a core.
 const replicationBar = 10
 
+// steadyAfter is when origins free as much memory as they take. Until then they touch new pages,
+// which on a virtual machine costs several times as much as all the rest.
+const steadyAfter = 40 * time.Second
+
 // Fifty channels of 8 Mbit/s go into a lone origin, into the first of a pair, and through a bare TLS
-// connection each, in turns.
+// connection each. The lone origin comes first: both loads at once would fill two cores.
+//
+// The leader's cost is its time less that of the lone origin and of the bare sender. The follower's is
+// all its time less that of the bare receiver, which throws the bytes away: so storing and publishing
+// them count as replication.
 func BenchmarkPair(b *testing.B) {
 	b.Run("segments", func(b *testing.B) { replicate(b, false) })
 	b.Run("parts", func(b *testing.B) { replicate(b, true) })
 }
 
 func replicate(b *testing.B, parts bool) {
+	sender, receiver := bareCopy(b, parts)
+	alone, stop := loadedOrigins(b, parts, 1)
+	lone := shares(alone[0].pid())[0]
+	stop()
+	pair, stop := loadedOrigins(b, parts, 2)
+	defer stop()
 	var leaders, followers []float64
 	for b.Loop() {
-		lone, pair := underLoad(b, parts, 1), underLoad(b, parts, 2)
-		send, receive := bareCopy(b, parts)
-		b.Logf("per cent of a core: lone origin %.1f; leader %.1f, follower %.1f; bare TLS %.1f to send, %.1f to receive; %.0f Mbit/s to the peer; %s",
-			lone.cpu[0], pair.cpu[0], pair.cpu[1], send, receive, pair.mbit, pair.waits())
-		leaders, followers = append(leaders, pair.cpu[0]-lone.cpu[0]-send), append(followers, pair.cpu[1]-receive)
-		if pair.mbit < 0.9*loadChannels*loadBits/1e6 {
-			b.Errorf("only %.0f Mbit/s reached the peer", pair.mbit)
+		l, f, began := pair[0].series(), pair[1].series(), time.Now()
+		cpu := shares(pair[0].pid(), pair[1].pid(), sender, receiver)
+		l, f = pair[0].series().less(l), pair[1].series().less(f)
+		seconds := time.Since(began).Seconds()
+		leader, follower := cpu[0]-lone-cpu[2], cpu[1]-cpu[3]
+		leaders, followers = append(leaders, leader), append(followers, follower)
+		b.Logf("per cent of a core: leader %.1f = %.1f - lone origin %.1f - bare sender %.1f; follower %.1f = %.1f - bare receiver %.1f; %s",
+			leader, cpu[0], lone, cpu[2], follower, cpu[1], cpu[3], l.waits())
+		// A follower that gets or publishes less would look cheap.
+		for name, want := range map[string]float64{
+			`weir_origin_peer_bytes_total{direction="received"}`: seconds * loadChannels * loadBits / 8,
+			"weir_origin_segments_total":                         seconds * loadChannels * loadRungs / loadSegment.Seconds(),
+			"weir_origin_parts_total":                            l.sum("weir_origin_parts_total"),
+		} {
+			if got := f.sum(name); got < 0.9*want || got > 1.1*want {
+				b.Errorf("the follower's %s rose by %.0f, want %.0f", name, got, want)
+			}
 		}
 	}
-	median := func(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
-	leader, follower := median(leaders), median(followers)
+	leader, follower := slices.Max(leaders), slices.Max(followers)
 	b.ReportMetric(leader, "leader-%core")
 	b.ReportMetric(follower, "follower-%core")
 	b.ReportMetric(0, "ns/op")
 	if max(leader, follower) >= replicationBar {
-		b.Errorf("beside the bytes, replication costs the leader %.1f %% of a core and the follower %.1f %%, want less than %d", leader, follower, replicationBar)
+		b.Errorf("beside the bytes, replication costs the leader up to %.1f %% of a core and the follower up to %.1f %%, want less than %d", leader, follower, replicationBar)
 	}
 }
 
-// A cost is what origins did under the load.
-type cost struct {
-	cpu    []float64          // of each, in per cent of a core
-	mbit   float64            // a second, that the first sent to the second
-	series map[string]float64 // by how much those of the first rose
-}
-
-// underLoad pushes to the first of one or two origins.
-func underLoad(b *testing.B, parts bool, origins int) (c cost) {
+// loadedOrigins starts a lone origin or a pair, pushes to the first until stop, and returns when they
+// are steady.
+func loadedOrigins(b *testing.B, parts bool, origins int) (nodes []*node, stop func()) {
 	key := filepath.Join(b.TempDir(), "peer.key")
 	if err := os.WriteFile(key, []byte(peerKey), 0o600); err != nil {
 		b.Fatal(err)
 	}
-	var nodes []*node
-	var pids []int
 	port := ports(b, 2)
 	links := []string{port(), port()}
 	for i := range origins {
@@ -80,42 +96,40 @@ func underLoad(b *testing.B, parts bool, origins int) (c cost) {
 		}
 		n := newNode(b, false, config)
 		n.start()
-		defer n.stopped()
-		nodes, pids = append(nodes, n), append(pids, n.pid())
+		nodes = append(nodes, n)
 	}
 	for _, n := range nodes {
 		n.ready(10 * time.Second)
 	}
-	first := nodes[0]
-	ctx, stop := context.WithCancel(b.Context())
+	ctx, cancel := context.WithCancel(b.Context())
 	var crew sync.WaitGroup
-	defer crew.Wait()
-	defer stop()
 	for i := range loadChannels {
-		crew.Go(func() { first.push(ctx, i, parts) })
+		crew.Go(func() { nodes[0].push(ctx, i, parts) })
 	}
-	// Until old segments make room for new ones: a playlist keeps six, however short its window.
-	time.Sleep(map[bool]time.Duration{false: 55 * time.Second, true: 30 * time.Second}[parts])
-	before, began := first.series(), time.Now()
-	c.cpu, c.series = shares(pids...), first.series()
-	for name := range c.series {
-		c.series[name] -= before[name]
-	}
-	c.mbit = c.series[`weir_origin_peer_bytes_total{direction="sent"}`] * 8 / 1e6 / time.Since(began).Seconds()
-	for i, n := range nodes {
-		if m := n.metrics(); m["weir_origin_gaps_total"] > 0 || parts != (m["weir_origin_parts_total"] > 0) && i == 0 {
-			b.Errorf("origin %d of %d published %v gaps and %v parts", i+1, origins, m["weir_origin_gaps_total"], m["weir_origin_parts_total"])
+	time.Sleep(steadyAfter)
+	return nodes, func() {
+		defer crew.Wait()
+		for i, n := range nodes {
+			if m := n.metrics(); m["weir_origin_gaps_total"] > 0 || parts != (m["weir_origin_parts_total"] > 0) {
+				b.Errorf("origin %d of %d published %v gaps and %v parts", i+1, origins, m["weir_origin_gaps_total"], m["weir_origin_parts_total"])
+			}
+		}
+		cancel()
+		for _, n := range nodes {
+			n.stopped()
 		}
 	}
-	return c
 }
 
-// The segments of the load are those of [BenchmarkIngest50Channels]; with parts they last 2 s.
-const loadPart = 9 * frame
+// The load is that of [BenchmarkIngest50Channels], in the shorter segments that make more updates.
+const (
+	loadSegment = 5 * bench.Unit
+	loadPart    = 9 * frame
+)
 
 // push pushes one channel until ctx is done. What fails leaves a gap.
 func (n *node) push(ctx context.Context, nth int, parts bool) {
-	const every = loadUnits * bench.Unit
+	const every = loadSegment
 	time.Sleep(every * time.Duration(nth) / loadChannels) // encoders are not in step
 	channel, sources := fmt.Sprintf("ch%02d", nth), []string{"big", "hi", "lo", "hi"}
 	if parts {
@@ -127,7 +141,7 @@ func (n *node) push(ctx context.Context, nth int, parts bool) {
 		_ = f.Run(ctx)
 		return
 	}
-	o := bench.FeedOptions{Channel: channel, TS: true, Units: loadUnits, Pad: segmentBytes}
+	o := bench.FeedOptions{Channel: channel, TS: true, Units: int(every / bench.Unit), Pad: int64(every.Seconds() * loadBits / 8 / loadRungs)}
 	for i, source := range sources {
 		o.Rungs = append(o.Rungs, bench.Rung{Path: fmt.Sprint("r", i), Source: source})
 	}
@@ -160,28 +174,48 @@ func shares(pids ...int) (cpu []float64) {
 	return cpu
 }
 
-// series reads the metrics of the peer, each with its labels.
-func (n *node) series() map[string]float64 {
+// A scrape has the values of an origin's metrics, by name and labels.
+type scrape map[string]float64
+
+func (n *node) series() scrape {
 	_, _, body, err := n.get(n.admin + "/metrics")
 	if err != nil {
 		n.Fatal(err)
 	}
-	all := map[string]float64{}
+	all := scrape{}
 	for line := range strings.Lines(string(body)) {
-		if f := strings.Fields(line); strings.HasPrefix(line, "weir_origin_peer_") {
+		if f := strings.Fields(line); strings.HasPrefix(line, "weir_origin_") {
 			all[f[0]], _ = strconv.ParseFloat(f[1], 64)
 		}
 	}
 	return all
 }
 
+// less subtracts an earlier scrape from r, and returns r.
+func (r scrape) less(before scrape) scrape {
+	for name := range r {
+		r[name] -= before[name]
+	}
+	return r
+}
+
+// sum adds up the series that begin with prefix.
+func (r scrape) sum(prefix string) (sum float64) {
+	for name, v := range r {
+		if strings.HasPrefix(name, prefix) {
+			sum += v
+		}
+	}
+	return sum
+}
+
 // waits says how long publishing waited for the peer.
-func (c cost) waits() string {
+func (r scrape) waits() string {
 	const name = "weir_origin_peer_wait_seconds"
-	count := c.series[name+"_count"]
+	count := r[name+"_count"]
 	within := func(share float64) float64 {
 		least := math.Inf(1)
-		for series, n := range c.series {
+		for series, n := range r {
 			var bound float64
 			if _, err := fmt.Sscanf(series, name+`_bucket{le="%g`, &bound); err == nil && n >= share*count {
 				least = min(least, 1e3*bound)
@@ -190,76 +224,106 @@ func (c cost) waits() string {
 		return least
 	}
 	return fmt.Sprintf("%.0f waits for the peer: mean %.2f ms, half within %g ms, 99 %% within %g ms, %.0f expired",
-		count, 1e3*c.series[name+"_sum"]/count, within(0.5), within(0.99), c.series["weir_origin_peer_waits_expired_total"])
+		count, 1e3*r[name+"_sum"]/count, within(0.5), within(0.99), r["weir_origin_peer_waits_expired_total"])
 }
 
-// sinkAddr is the variable of the environment that makes the test binary the far end of [bareCopy].
-const sinkAddr = "WEIR_TRIAL_SINK"
+// Variables of the environment that make the test binary an end of [bareCopy].
+const (
+	sinkAddr  = "WEIR_TRIAL_SINK"  // where the receiver connects; the sender has the listener as descriptor 3
+	sendEvery = "WEIR_TRIAL_EVERY" // it is the sender, of pieces that last so long
+)
 
-// bareCopy sends the bytes of the load to another process, in the same pieces and by nothing but
-// TLS, and returns the per cent of a core that each end takes.
-func bareCopy(b *testing.B, parts bool) (send, receive float64) {
-	every := loadUnits * bench.Unit
+// bareCopy has one process send the bytes of the load to another, a segment or part of all renditions
+// at a time and by nothing but TLS, until the benchmark ends. It returns their IDs.
+func bareCopy(b *testing.B, parts bool) (sender, receiver int) {
+	every := loadSegment
 	if parts {
 		every = loadPart
 	}
-	certified := httptest.NewTLSServer(http.NotFoundHandler())
-	certified.Close()
-	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: certified.TLS.Certificates})
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer l.Close()
-	cmd := exec.Command(os.Args[0])
-	cmd.Env, cmd.Stderr = append(os.Environ(), sinkAddr+"="+l.Addr().String()), os.Stderr
-	cmd.Stdin = strings.NewReader(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certified.Certificate().Raw})))
-	if err := cmd.Start(); err != nil {
+	socket, err := l.File()
+	if err != nil {
 		b.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(b.Context())
-	var crew sync.WaitGroup
-	defer crew.Wait()
-	defer stop()
-	crew.Go(func() {
-		defer l.Close() // so that Accept does not wait for a sink that has failed
-		if err := cmd.Wait(); err != nil {
-			b.Errorf("the sink: %v", err)
-		}
-	})
-	for range loadChannels {
-		c, err := l.Accept()
-		if err == nil {
-			err = c.(*tls.Conn).Handshake()
-		}
-		if err != nil {
+	defer socket.Close()
+	start := func(env ...string) int {
+		cmd := exec.CommandContext(b.Context(), os.Args[0])
+		cmd.Env = slices.Concat(os.Environ(), env, []string{sinkAddr + "=" + l.Addr().String()})
+		cmd.Stderr, cmd.ExtraFiles, cmd.SysProcAttr = os.Stderr, []*os.File{socket}, leashed()
+		if err := cmd.Start(); err != nil {
 			b.Fatal(err)
 		}
-		piece := make([]byte, int(every.Seconds()*loadBits/8))
-		clear(piece) // its pages exist from now on
-		crew.Go(func() {
-			defer c.Close()
-			paced(ctx, every, func() { _, _ = c.Write(piece) })
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			if err := cmd.Wait(); b.Context().Err() == nil {
+				b.Errorf("an end of the bare copy has stopped: %v", err)
+			}
+		}()
+		b.Cleanup(func() { <-ended })
+		return cmd.Process.Pid
+	}
+	return start(sendEvery + "=" + every.String()), start()
+}
+
+// sink is an end of [bareCopy], and returns an exit code.
+func sink(addr string) int {
+	certified := httptest.NewTLSServer(http.NotFoundHandler()) // all have the same certificate
+	certified.Close()
+	var err error
+	if every, _ := time.ParseDuration(os.Getenv(sendEvery)); every > 0 {
+		err = sendBare(&tls.Config{Certificates: certified.TLS.Certificates}, every)
+	} else {
+		roots := x509.NewCertPool()
+		roots.AddCert(certified.Certificate())
+		err = receiveBare(&tls.Config{RootCAs: roots}, addr)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return 0
+}
+
+// sendBare sends each channel's pieces over a connection of its own, until the receiver is gone.
+func sendBare(config *tls.Config, every time.Duration) error {
+	l, err := net.FileListener(os.NewFile(3, "listener"))
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	for range loadChannels {
+		socket, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		c, piece := tls.Server(socket, config), bytes.Repeat([]byte{1}, int(every.Seconds()*loadBits/8))
+		go paced(ctx, every, func() {
+			if _, err := c.Write(piece); err != nil {
+				stop()
+			}
 		})
 		time.Sleep(every / loadChannels)
 	}
-	cpu := shares(os.Getpid(), cmd.Process.Pid)
-	return cpu[0], cpu[1]
+	<-ctx.Done()
+	return nil
 }
 
-// sink reads a connection for each channel to its end, and returns an exit code.
-func sink(addr string) int {
-	certificate, _ := io.ReadAll(os.Stdin)
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(certificate)
+// receiveBare reads a connection for each channel to its end.
+func receiveBare(config *tls.Config, addr string) error {
 	var all sync.WaitGroup
 	for range loadChannels {
-		c, err := tls.Dial("tcp", addr, &tls.Config{RootCAs: roots})
+		c, err := tls.Dial("tcp", addr, config)
 		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
+			return err
 		}
 		all.Go(func() { _, _ = io.CopyBuffer(struct{ io.Writer }{io.Discard}, c, make([]byte, 64<<10)) })
 	}
 	all.Wait()
-	return 0
+	return nil
 }
