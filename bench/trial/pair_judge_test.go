@@ -95,6 +95,23 @@ func entries(x reading) (all []entry) {
 	return all
 }
 
+var numberOfMedia = regexp.MustCompile(`-(\d+)\.`)
+
+// originsNumber returns the number that an entry has at its origin. An edge that has changed origins in a
+// split may list it under a higher one from then on; the rulebook holds it to those.
+func (r *record) originsNumber(of reader, e entry) uint64 {
+	name := e.URI
+	if name == "" && len(e.Parts) > 0 {
+		name = e.Parts[0].URI
+	}
+	m := numberOfMedia.FindStringSubmatch(path.Base(name))
+	if m == nil || of.node != edgeName || !slices.ContainsFunc(r.splits, func(p period) bool { return p.from.Before(e.seen) }) {
+		return e.number
+	}
+	n, _ := strconv.ParseUint(m[1], 10, 64) // they are digits
+	return min(n, e.number)
+}
+
 // judgeNumbers holds all nodes to one meaning of each sequence number and of each of its parts. It
 // returns the numbers of splits: those that were first listed, or still open, in one.
 func (r *record) judgeNumbers() (split map[place]bool) {
@@ -119,6 +136,7 @@ func (r *record) judgeNumbers() (split map[place]bool) {
 		for _, x := range r.versions(of) {
 			for _, e := range entries(x) {
 				m := meaning{of.node, e.seen}
+				e.number = r.originsNumber(of, e)
 				if n := numberInName.FindStringSubmatch(e.URI); n != nil && dvrTime.MatchString(of.path) && n[1] != strconv.FormatUint(e.number, 10) {
 					break // a playlist of the past counts on through the hole that a split has left in it
 				}
@@ -281,7 +299,7 @@ func (r *record) judgeMedia(split map[place]bool) string {
 		for i := 1; i < len(tape); i++ {
 			a, b := tape[i-1], tape[i]
 			before, now := reels[beside(of.path, a.URI)], reels[beside(of.path, b.URI)]
-			step := r.judgeJoin(of, a, b, before, now, split[of.at(a.number)] || split[of.at(b.number)])
+			step := r.judgeJoin(of, a, b, before, now, split[of.at(r.originsNumber(of, a))] || split[of.at(r.originsNumber(of, b))])
 			if of.node == edgeName {
 				twice, never = max(twice, -step), max(never, step)
 				n += int(b.timeline - a.timeline)
