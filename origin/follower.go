@@ -55,7 +55,7 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		}
 	}
 	for _, r := range pub.renditions {
-		x := pair.RenditionHolding{Next: r.behindLast(), Open: r.open != nil, Timeline: r.timeline, Ends: r.ends()}
+		x := pair.RenditionHolding{Next: r.behindLast(), Open: r.open != nil, Timeline: r.timeline, Ends: r.ends(), Settled: r.settled}
 		if x.Open { // it may still be completed
 			x.Ends = sequence.Later(x.Ends, r.open.Date.Add(r.averageDuration()))
 		}

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
+	"weir/origin/internal/live"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -141,10 +143,16 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 			return response.Other, nil, err
 		}
 	}
-	forwarded := list && c != nil && (c.role.behind.Load() || past && o.lostPast(c) && o.link.PeerRecords())
+	behind := c != nil && c.role.behind.Load()
+	forwarded := list && c != nil && (behind || past && o.lostPast(c) && o.link.PeerRecords())
 	if forwarded {
 		if resp := o.link.Forward(ctx, req); resp != nil {
 			return response.MediaPlaylist, resp, nil
+		}
+	}
+	if behind && isPart(req.Path) { // it would wait for one that the peer has listed
+		if resp := o.peersFile(ctx, req); resp != nil {
+			return response.Part, resp, nil
 		}
 	}
 	kind, resp, err := o.answerAlone(ctx, req)
@@ -154,13 +162,26 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	if forwarded || err != nil || resp.Status != http.StatusNotFound || !strings.HasPrefix(req.Path, "/live/") && !strings.HasPrefix(req.Path, "/vod/") {
 		return kind, resp, err
 	}
-	if theirs := o.link.Forward(ctx, req); theirs != nil && theirs.Status < http.StatusBadRequest {
+	if theirs := o.peersFile(ctx, req); theirs != nil {
 		resp.Close()
 		return kind, theirs, nil
-	} else if theirs != nil {
-		theirs.Close()
 	}
 	return kind, resp, nil
+}
+
+func isPart(file string) bool {
+	_, ok := live.ParsePart(path.Base(file))
+	return ok
+}
+
+// peersFile returns the peer's answer to a viewer; nil: it does not have the file.
+func (o *Origin) peersFile(ctx context.Context, req *web.Request) *web.Response {
+	resp := o.link.Forward(ctx, req)
+	if resp != nil && resp.Status >= http.StatusBadRequest {
+		resp.Close()
+		return nil
+	}
+	return resp
 }
 
 // asked returns the channel that a viewer's path names, if there is one, and whether it is the path of a playlist,

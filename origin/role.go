@@ -123,14 +123,21 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	}
 	if ro.leading {
 		s.Lag, s.Refused = pub.gate.Lag(now), ro.refused
-		s.Publishes = sw.onAir != nil && sw.onAir.begun && sw.onAir.from.monitor.Encoder("", now).Health != failover.Stalled
+	}
+	if ro.leading && sw.onAir != nil && sw.onAir.begun {
+		e := sw.onAir.from.monitor.Encoder("", now)
+		s.Publishes, s.Steady = e.Health != failover.Stalled, e.Health == failover.Healthy && e.For > time.Duration(pub.targetSeconds())*time.Second
 	}
 	return s
 }
 
 // audience returns how often viewers have asked for live playlists lately.
 func (c *channel) audience(now time.Time) uint64 {
-	return c.role.audience.Count(now, 2*time.Duration(c.pub.targetSeconds())*time.Second)
+	return c.role.audience.Count(now, c.audiencePeriod())
+}
+
+func (c *channel) audiencePeriod() time.Duration {
+	return 2 * time.Duration(c.pub.targetSeconds()) * time.Second
 }
 
 // Hear implements [pair.Channel].
@@ -152,7 +159,7 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	c.switcher.remote, c.switcher.remoteAt = failover.Remote(peer.Encoders, n.Asked.Sub(ro.metAt)), n.Asked
 	if n.Paused && !ro.leading && peer.Leads { // updates that were on their way are old
 		ro.session, ro.inStep = "", false
-		ro.behind.Store(true)
+		ro.behind.Store(!c.servesOwn(now))
 	}
 	if !n.Asked.After(ro.changed) {
 		return pair.Stay
@@ -237,10 +244,10 @@ func (c *channel) handOver(now time.Time) {
 func (c *channel) yield(now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = ro.handsOverBy.IsZero(); ro.split {
-		if c.audience(now) > 0 && !pub.borrowed {
+		if ro.audience.Present(now, c.audiencePeriod()) && !pub.borrowed {
 			ro.watchedUntil, c.switcher.finishing = now.Add(joinWithin), c.switcher.onAir
 		} else {
-			ro.behind.Store(true)
+			ro.behind.Store(!c.servesOwn(now))
 		}
 		pub.gate.Drop()
 		ro.link.Count(pair.SplitHealed)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/origin/internal/daterange"
+	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
@@ -170,10 +171,11 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 	in := sp.from.in.pub
 	i := slices.IndexFunc(in.renditions, func(r *rendition) bool { return !r.gone && len(r.log) > r.from && r.format != media.WebVTT })
 	lead, target := in.renditions[max(0, i)], pub.rule.targetDuration()
-	since := pub.renditions.latest().Add(max(0, min(pub.air.Ahead-target, target)))
+	seen := pub.renditions.latest().Add(failover.Settle) // an encoder that stops sends its last media early
+	since := seen.Add(max(0, min(pub.air.Ahead-target, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
 	at := lead.last.Add(-live.Total(lead.parts))
-	if len(lead.parts) > 0 { // players of parts cannot wait for the next one
+	if len(lead.parts) > 0 && seen.Sub(at) < target { // players of parts cannot wait long for the next one
 		first, began = lead.open, at
 	}
 	for _, s := range slices.Backward(lead.log[lead.from:]) {

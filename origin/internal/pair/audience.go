@@ -11,6 +11,7 @@ type Audience struct {
 	now    atomic.Uint64 // in the present period
 	before uint64        // in the one before
 	began  time.Time
+	left   time.Time // when a Reset last forgot requests
 }
 
 // Add counts a request.
@@ -24,8 +25,15 @@ func (a *Audience) Count(now time.Time, period time.Duration) uint64 {
 	return a.before + a.now.Load()
 }
 
+// Present reports whether the channel has viewers. Those from before a Reset count until they would have asked again.
+func (a *Audience) Present(now time.Time, period time.Duration) bool {
+	return a.Count(now, period) > 0 || now.Sub(a.left) < period/4
+}
+
 // Reset forgets all requests so far.
 func (a *Audience) Reset(now time.Time) {
-	a.now.Store(0)
+	if a.now.Swap(0)+a.before > 0 {
+		a.left = now
+	}
 	a.before, a.began = 0, now
 }

@@ -46,12 +46,22 @@ func randomFaults(w *world, k kind, dice *rand.Rand) {
 	start(1)
 	time.Sleep(10 * time.Second)
 	viewers := k.watch(w, w.a, w.b)
+	if dice.IntN(2) == 0 { // and others that stay with B, whatever becomes of it
+		k.watch(w, w.b)
+	}
+	var healed time.Time
+	split := func(least, most time.Duration) {
+		w.set(func() { w.cut = true })
+		pause(least, most)
+		w.set(func() { w.cut, healed = false, time.Now() })
+	}
 	for range 10 {
 		i := dice.IntN(2)
-		fault := dice.IntN(4)
+		fault := dice.IntN(6)
 		w.Logf("%s: fault %d of %d", time.Now().Format("15:04:05.000"), fault, i)
 		switch fault {
 		case 0:
+			time.Sleep(time.Until(healed.Add(20 * time.Second))) // only an edge can change origins while a split is listed
 			nodes[i].kill()
 			pause(0, 8*time.Second)
 			nodes[i].start()
@@ -60,9 +70,15 @@ func randomFaults(w *world, k kind, dice *rand.Rand) {
 			pause(time.Second, 8*time.Second)
 			start(i)
 		case 2: // the viewers stay with A
-			w.set(func() { w.cut = true })
-			pause(0, 8*time.Second)
-			w.set(func() { w.cut = false })
+			split(0, 8*time.Second)
+		case 4: // the link flaps
+			split(time.Second, 8*time.Second)
+			pause(0, 4*time.Second)
+			split(500*time.Millisecond, 1500*time.Millisecond)
+		case 5:
+			encoders[1].stop()
+			split(time.Second, 8*time.Second)
+			start(1)
 		case 3:
 			_ = nodes[dice.IntN(2)].process().Switch("c", "ab"[i:i+1]) // it may be unhealthy
 		}

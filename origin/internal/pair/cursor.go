@@ -32,7 +32,7 @@ func NewCursor(l Log, h *RenditionHolding, depth time.Duration) *Cursor {
 	c := &Cursor{next: h.Next}
 	if number, ok := l.diverges(h); ok {
 		c.next, c.rewind = number, &number
-		if len(h.Segments) > 0 && l.differs(h.Segments[0]) && l.Settled == 0 {
+		if len(h.Segments) > 0 && l.differs(h.Segments[0]) && l.Settled+h.Settled == 0 {
 			// They parted long ago. A missing number makes a discontinuity in playlists over the past.
 			c.rewind = new(number - 1)
 		}
@@ -49,10 +49,10 @@ func NewCursor(l Log, h *RenditionHolding, depth time.Duration) *Cursor {
 // reports false if the leader's next segments cannot follow these without a discontinuity: see Join.
 func (c *Cursor) Keep(l Log, h *RenditionHolding) bool {
 	if c.rewind == nil {
-		return true
+		return !l.partsAtOpen(h)
 	}
 	c.next, c.rewind = h.Next, nil
-	return l.continues(h)
+	return l.continues(h) && !l.partsAtOpen(h)
 }
 
 // MaxOverlap is by how much the dates of two segments may overlap at a join: "The Server MAY introduce small

@@ -52,7 +52,8 @@ type RenditionHolding struct {
 	Open     bool      `json:"open,omitempty"` // it has parts of that one
 	Timeline uint64    `json:"timeline"`
 	Ends     time.Time `json:"ends"`
-	Segments []Held    `json:"segments"` // those in memory
+	Segments []Held    `json:"segments"`          // those in memory, from Settled on
+	Settled  uint64    `json:"settled,omitempty"` // as in [Log]
 }
 
 // Behind returns the first number that the follower has not used.
@@ -149,7 +150,7 @@ func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 		}
 		// The whole window is replaced if nothing shows where they parted, or if the follower lacks its beginning.
 		if w := l.Live.Window; len(w) > 0 && (i == 0 || w[0].Number < h.Segments[0].Number) {
-			return min(s.Number, max(w[0].Number, l.Settled)), true
+			return min(s.Number, max(w[0].Number, l.Settled, h.Settled)), true
 		}
 		return s.Number, true
 	}
@@ -179,10 +180,20 @@ func (l Log) continues(h *RenditionHolding) bool {
 		if s := l.inMemory(theirs.Number); s != nil {
 			ours := HeldOf(s)
 			ours.Epoch, ours.Whole = theirs.Epoch, theirs.Whole
-			return ours == theirs && ours.Size > 0
+			return ours == theirs && ours.Size > 0 && ours.Timeline == h.Timeline // else it has changed encoders since
 		}
 	}
 	return false
+}
+
+// partsAtOpen reports whether the follower's open segment is the first that the leader does not have alike: one of
+// the two begins a timeline there.
+func (l Log) partsAtOpen(h *RenditionHolding) bool {
+	n, ours := len(h.Segments), l.inMemory(h.Next)
+	if v := l.Live; v.Open != nil && v.Open.Number == h.Next {
+		ours = v.Open
+	}
+	return h.Open && (n > 0 && h.Segments[n-1].Timeline != h.Timeline || ours != nil && ours.Timeline != h.Timeline)
 }
 
 // since returns the number of the first segment that ends within depth of the live edge.

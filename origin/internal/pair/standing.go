@@ -14,6 +14,7 @@ type Standing struct {
 	Took      bool `json:"took,omitempty"`       // it leads because it lost its peer, which led
 	Paused    bool `json:"-"`                    // its process did not run for so long that the peer may have taken over
 	Publishes bool `json:"publishes,omitempty"`  // it has an encoder on air that delivers
+	Steady    bool `json:"steady,omitempty"`     // and has been healthy for a target duration
 	Current   bool `json:"current,omitempty"`    // it has led or has been in sync since its process started
 	Outrun    bool `json:"outrun,omitempty"`     // it leads or follows with less than viewers have seen
 	Withdrawn bool `json:"withdrawn,omitempty"`
@@ -90,8 +91,9 @@ func progress(own, peer *Standing) int {
 }
 
 // settleSplit chooses between two leaders: the one that publishes, and of two that do, the one that more viewers
-// ask, since the viewers of the winner notice least. If both have viewers, the one with more discontinuities wins,
-// because the loser's playlists can add some and take none back.
+// ask, since the viewers of the winner notice least. If both have viewers, an encoder that has just come back loses,
+// since it may still be sending the past. Then the origin with more discontinuities wins, because the loser's
+// playlists can add some and take none back.
 func settleSplit(own, peer *Standing, arbiter bool) Verdict {
 	if !arbiter {
 		return Stay
@@ -101,8 +103,8 @@ func settleSplit(own, peer *Standing, arbiter bool) Verdict {
 	case by != 0:
 	case !own.Publishes:
 		by = cmp.Compare(own.Next, peer.Next)
-	case own.Audience > 0 && peer.Audience > 0 && own.Timeline != peer.Timeline:
-		by = cmp.Compare(own.Timeline, peer.Timeline)
+	case own.Audience > 0 && peer.Audience > 0:
+		by = cmp.Or(prefer(own.Steady, peer.Steady), cmp.Compare(own.Timeline, peer.Timeline), cmp.Compare(own.Audience, peer.Audience))
 	default:
 		by = cmp.Compare(own.Audience, peer.Audience)
 	}

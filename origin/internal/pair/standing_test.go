@@ -18,6 +18,7 @@ func TestVerdictsLeaveOneLeader(t *testing.T) {
 	random := func() Standing {
 		s := Standing{Leads: coin(), Current: coin(), Next: 1 + dice.Uint64N(6), Timeline: dice.Uint64N(3), Audience: dice.Uint64N(3)}
 		s.Publishes, s.Took, s.Current = s.Leads && coin(), s.Leads && coin(), s.Current || s.Leads
+		s.Steady = s.Publishes && coin()
 		return s
 	}
 	for range 20_000 {
@@ -31,6 +32,15 @@ func TestVerdictsLeaveOneLeader(t *testing.T) {
 		if a.Leads == b.Leads {
 			t.Fatalf("%+v: both lead: %v", began, a.Leads)
 		}
+	}
+}
+
+// An encoder that was frozen sends what it has missed at once. Viewers of the other origin have seen that already.
+func TestAnEncoderThatHasJustReturnedLosesASplit(t *testing.T) {
+	steady := Standing{Leads: true, Publishes: true, Steady: true, Audience: 1, Timeline: 3}
+	returned := Standing{Leads: true, Publishes: true, Audience: 9, Timeline: 4}
+	if own, other := Decide(&steady, &returned, true), Decide(&returned, &steady, true); own != Depose || other != Yield {
+		t.Errorf("the verdicts are %v and %v", own, other)
 	}
 }
 
