@@ -298,7 +298,7 @@ func (pub *publication) applySegment(r *rendition, x *pair.Segment, inits map[st
 		seg.Upload, seg.Init = pub.share(r.open.Upload, false), r.open.Init
 	case open:
 		seg.Upload = &media.Upload{Path: x.Ext, Holders: 1}
-		writer, seg.Upload.Buffer = pub.env.slab.New(0)
+		writer, seg.Upload.Buffer = pub.env.slab.NewStandby(0)
 	case !x.Gap:
 		seg.Upload = pub.share(&media.Upload{Path: x.Ext, Buffer: x.Media}, true)
 	}
