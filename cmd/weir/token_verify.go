@@ -4,6 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
 	"time"
 
 	"weir/token"
@@ -91,4 +96,139 @@ func describe(c *token.Claims) map[string]any {
 		m["ip"] = c.Networks
 	}
 	return m
+}
+
+type explainCmd struct {
+	shown
+}
+
+// Help implements kong's HelpProvider.
+func (explainCmd) Help() string {
+	return `Explains what each part of a token means to an edge, whether or not its signature is valid. With
+--config or --key it also says whether the edge would serve the viewer, and exits with 1 if not.
+
+` + revocations + `
+
+Examples:
+  weir token explain eyJhbGciOi...
+  weir token explain --config edge.yaml http://edge1:8090/t/eyJhbGciOi.../live/news/index.m3u8`
+}
+
+// meanings explain what each claim means to an edge.
+var meanings = map[string]string{
+	"exp":   "invalid from then on",
+	"nbf":   "invalid before, less 5 seconds",
+	"iat":   "when it was signed; for information",
+	"path":  "what it opens, each with all below it",
+	"ip":    "where it may be used from",
+	"from":  "opens no playlist of what was on before",
+	"until": "opens no playlist of what is on after",
+	"sub":   "the customer it was issued to",
+	"jti":   "its ID",
+	"iss":   "who issued it",
+	"sid":   "the session it is for",
+
+	"max_height":  "the best picture it opens, in lines",
+	"max_bitrate": "the best rendition it opens, in bits a second",
+
+	"country": "in which countries it may be used",
+	"streams": "at how many places its subject may watch at once",
+	"aud":     "the services it is for",
+}
+
+// Run implements the command.
+func (c *explainCmd) Run(e env) error {
+	raw, path, err := c.token(e)
+	if err != nil {
+		return usageError{err}
+	}
+	header, claims, err := token.Inspect(raw)
+	if err != nil {
+		fmt.Fprintf(e.err, "refused: %s: %v\n", token.Reason(err), err)
+		return errFound
+	}
+	w := tabwriter.NewWriter(e.out, 0, 0, 2, ' ', 0)
+	for _, name := range slices.Sorted(maps.Keys(header)) {
+		fmt.Fprintf(w, "header %s\t%s\n", name, plainly(name, header[name]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(claims)) {
+		means := meanings[name]
+		if means == "" {
+			means = "ignored by edges"
+		}
+		if name == "path" {
+			means += decoded(claims[name])
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\n", name, plainly(name, claims[name]), means)
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	if !c.keyed() {
+		fmt.Fprintln(e.err, "not verified: its signature was not checked. Give --config edge.yaml or --key FILE")
+		return nil
+	}
+	v, err := c.verifier()
+	if err != nil {
+		return usageError{err}
+	}
+	good, err := v.Verify(raw)
+	if err == nil {
+		err = c.judge(good, path)
+	}
+	if err == nil {
+		err = c.revoked(e, good)
+	}
+	if wrong, is := errors.AsType[usageError](err); is {
+		return wrong
+	}
+	if err != nil {
+		fmt.Fprintf(e.err, "refused: %s: %v\n", token.Reason(err), err)
+		return errFound
+	}
+	what := path
+	if what == "" {
+		what = "what it says"
+	}
+	fmt.Fprintf(e.err, "valid for %s, for another %s\n", what, time.Until(good.Expires).Round(time.Second))
+	return nil
+}
+
+// decoded returns a hint if the paths in a token are percent-encoded, which they should not be.
+func decoded(claim any) string {
+	list, _ := claim.([]any)
+	paths := make([]string, len(list))
+	for i := range list {
+		paths[i], _ = list[i].(string)
+	}
+	if meant := token.Readings(paths)[len(paths):]; len(meant) > 0 {
+		return "; these match names with a percent sign in them: to open " + quoted(meant) + " sign that, not percent-encoded"
+	}
+	return ""
+}
+
+// plainly formats a value for people: times as such, and lists without brackets.
+func plainly(name string, v any) string {
+	if slices.Contains([]string{"exp", "nbf", "iat", "from", "until"}, name) {
+		if n, err := strconv.ParseFloat(fmt.Sprint(v), 64); err == nil && n >= 0 && n < 1e11 {
+			return time.UnixMilli(int64(n * 1000)).UTC().Format(time.RFC3339)
+		}
+	}
+	switch v := v.(type) {
+	case string:
+		return v
+	case json.Number:
+		return v.String()
+	case []any:
+		texts := make([]string, len(v))
+		for i := range v {
+			texts[i] = plainly("", v[i])
+		}
+		return strings.Join(texts, " ")
+	}
+	text, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Sprint(v)
+	}
+	return string(text)
 }

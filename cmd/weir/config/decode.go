@@ -3,9 +3,11 @@ package config
 import (
 	"errors"
 	"io"
+	"math"
 	"net/netip"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -231,4 +233,195 @@ func join(key, name string) string {
 		return name
 	}
 	return key + "." + name
+}
+
+// set parses text into v by v's type and tag.
+func (s *source) set(v reflect.Value, text string, tag reflect.StructTag) error {
+	switch t := v.Type(); {
+	case t == durationType:
+		d, err := parseDuration(text)
+		if err != nil {
+			return err
+		}
+		if err := bounded(d, tag, parseDuration, short); err != nil {
+			return err
+		}
+		v.SetInt(int64(d))
+		return nil
+	case t == sizeType:
+		n, err := ParseSize(text)
+		if err != nil {
+			return err
+		}
+		if err := bounded(n, tag, ParseSize, Size.String); err != nil {
+			return err
+		}
+		v.SetInt(int64(n))
+		return nil
+	case t == prefixType:
+		p, err := parsePrefix(text)
+		if err != nil {
+			return err
+		}
+		v.Set(reflect.ValueOf(p))
+		return nil
+	case t.Kind() == reflect.Int:
+		n, err := parseInt(text)
+		if err != nil {
+			return err
+		}
+		if err := bounded(n, tag, parseInt, strconv.Itoa); err != nil {
+			return err
+		}
+		v.SetInt(int64(n))
+		return nil
+	case t.Kind() == reflect.Bool:
+		switch strings.ToLower(text) { // YAML 1.1 has them all, and only where a boolean is wanted do they mean one
+		case "true", "yes", "on", "y":
+			v.SetBool(true)
+		case "false", "no", "off", "n":
+			v.SetBool(false)
+		default:
+			return errorf("%q is neither true nor false", text)
+		}
+		return nil
+	}
+	text, err := s.text(text, tag)
+	if err != nil {
+		return err
+	}
+	v.SetString(text)
+	return nil
+}
+
+func bounded[T int | Size | time.Duration](n T, tag reflect.StructTag, parse func(string) (T, error), show func(T) string) error {
+	lo, hi := T(0), T(math.MaxInt)
+	for name, p := range map[string]*T{"min": &lo, "max": &hi} {
+		if text, ok := tag.Lookup(name); ok {
+			b, err := parse(text)
+			if err != nil {
+				panic("BUG: config: tag " + name + ": " + err.Error())
+			}
+			*p = b
+		}
+	}
+	if n < lo || n > hi {
+		return errorf("%s is out of range: allowed is %s to %s", show(n), tag.Get("min"), tag.Get("max"))
+	}
+	return nil
+}
+
+func wanted(t reflect.Type, tag reflect.StructTag) string {
+	switch {
+	case tag.Get("enum") != "":
+		return "one of " + strings.Join(strings.Split(tag.Get("enum"), ","), ", ")
+	case t == durationType:
+		return "a duration, as in 2s"
+	case t == sizeType:
+		return "a size, as in 512MiB"
+	case t == prefixType:
+		return "an address range, as in 10.0.0.0/8"
+	case t.Kind() == reflect.Int:
+		return "a whole number"
+	case t.Kind() == reflect.Bool:
+		return "true or false"
+	}
+	return kinds[tag.Get("kind")].example
+}
+
+// fieldOf returns the field of struct type t whose key is name.
+func fieldOf(t reflect.Type, name string) (reflect.StructField, bool) {
+	for f := range fields(t) {
+		if f.Tag.Get("yaml") == name {
+			return f, true
+		}
+	}
+	return reflect.StructField{}, false
+}
+
+// fields yields the fields of t that are keys, in order.
+func fields(t reflect.Type) func(func(reflect.StructField) bool) {
+	return func(yield func(reflect.StructField) bool) {
+		for i := range t.NumField() {
+			f := t.Field(i)
+			name := f.Tag.Get("yaml")
+			if name == ",embed" {
+				for within := range fields(f.Type) {
+					within.Index = append([]int{i}, within.Index...)
+					if !yield(within) {
+						return
+					}
+				}
+				continue
+			}
+			if name != "" && name != "-" && name != ",inline" && !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+func inlineOf(t reflect.Type) (reflect.StructField, bool) {
+	for i := range t.NumField() {
+		if f := t.Field(i); f.Tag.Get("yaml") == ",inline" {
+			return f, true
+		}
+	}
+	return reflect.StructField{}, false
+}
+
+func keysOf(t reflect.Type) []string {
+	var names []string
+	for f := range fields(t) {
+		names = append(names, f.Tag.Get("yaml"))
+	}
+	if _, ok := inlineOf(t); ok {
+		names = append(names, "a channel's name")
+	}
+	return names
+}
+
+// elsewhere returns the full key of the one key called name anywhere in t, or
+// "" if there is none or more than one.
+func elsewhere(name string, t reflect.Type) string {
+	var found []string
+	for _, key := range Keys(t) {
+		if key == name || strings.HasSuffix(key, "."+name) {
+			found = append(found, key)
+		}
+	}
+	if len(found) != 1 {
+		return ""
+	}
+	return found[0]
+}
+
+// Keys returns every key that can be given for a struct of type t, dotted, in
+// order. A list of structs has its keys under "name[]", an inline map's under
+// its parent as "NAME".
+func Keys(t reflect.Type) []string {
+	var keys []string
+	for f := range fields(t) {
+		name, ft := f.Tag.Get("yaml"), f.Type
+		switch {
+		case leaf(ft), ft.Kind() == reflect.Slice && leaf(ft.Elem()):
+			keys = append(keys, name)
+		case ft.Kind() == reflect.Slice:
+			keys = append(keys, prefixed(name+"[]", Keys(ft.Elem()))...)
+		default:
+			keys = append(keys, prefixed(name, Keys(ft))...)
+		}
+	}
+	if f, ok := inlineOf(t); ok {
+		keys = append(keys, prefixed("NAME", Keys(f.Type.Elem()))...)
+	}
+	return keys
+}
+
+func prefixed(prefix string, keys []string) []string {
+	out := slices.Clone(keys)
+	for i := range out {
+		out[i] = prefix + "." + out[i]
+	}
+	return out
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"weir/cmd/weir/node/admin"
 	"weir/internal/encoder"
 	"weir/internal/encoder/input"
+	"weir/internal/encoder/ladder"
 	"weir/origin"
 )
 
@@ -240,4 +242,54 @@ func (l *lineup) published(name string) config.Channel {
 	c.Input = []string{string(input.Publish)}
 	c.OnAir = c.OnAir && !l.added.IsStopped(name)
 	return c
+}
+
+// usualSegment is how long segments are that weir encodes, where target_duration does not say otherwise.
+const usualSegment = 2 * time.Second
+
+// Faults that end an input where the config says auto.
+const (
+	usualBlack  = 10 * time.Second
+	usualFrozen = 30 * time.Second
+	usualSilent = 30 * time.Second
+)
+
+// EncoderChannel returns what the encoder needs to know of a channel, which need not be in cfg.
+func EncoderChannel(cfg *config.Origin, name string, c *config.Channel) (encoder.Channel, error) {
+	x := encoder.Channel{Name: name, Codec: c.Codec, Preset: c.Preset, Segment: cmp.Or(c.TargetDuration, usualSegment), PartTarget: c.PartTarget,
+		Stall: c.Stall, Return: c.ReturnAfter, Cold: !c.Standby, Stopped: !c.OnAir}
+	if c.Tune != "none" {
+		x.Tune = c.Tune
+	}
+	x.Stall = cmp.Or(x.Stall, min(x.Segment*9/10, 3*time.Second))
+	var err error
+	for _, text := range c.Input {
+		in, err := input.Parse(text)
+		if err != nil {
+			return x, fmt.Errorf("input %s: %w", in.String(), err)
+		}
+		x.Inputs = append(x.Inputs, in)
+	}
+	if x.Ladder, err = ladder.Parse(c.Ladder); err != nil {
+		return x, fmt.Errorf("ladder: %w", err)
+	}
+	replaceable := cfg.Encoder.Name != "" || cfg.Peer.On() || len(c.Encoders) > 0 // another encoder can take over
+	hasBackup := !x.Ladder.Copies() && len(x.Inputs) > 1
+	limits := func(key string, usual time.Duration) (failsOver, reported time.Duration) {
+		failsOver, all := config.Fault(key, 0), config.Fault(key, usual)
+		switch {
+		case hasBackup:
+			return all, 0
+		case replaceable && failsOver == 0:
+			return 0, all
+		}
+		return failsOver, 0
+	}
+	x.Faults.Black, x.Reported.Black = limits(c.Black, usualBlack)
+	x.Faults.Frozen, x.Reported.Frozen = limits(c.Frozen, usualFrozen)
+	x.Faults.Silent, x.Reported.Silent = limits(c.Silent, usualSilent)
+	start, e1 := config.Date(c.Start)
+	end, e2 := config.Date(c.End)
+	x.Start, x.End = start, end
+	return x, errors.Join(e1, e2)
 }

@@ -11,8 +11,14 @@ package node
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -197,4 +203,99 @@ func (n *Node) Close() error {
 	cancel()
 	n.life.stop(ctx)
 	return nil
+}
+
+// state is whether a node is ready, and why not.
+type state struct {
+	current atomic.Int32 // the phase, but for drained and behind
+	drained atomic.Bool  // by an operator
+	// caughtUp reports whether an origin has what the other one of its pair has; nil: the node need not catch up.
+	caughtUp atomic.Pointer[func() bool]
+}
+
+type phase int32
+
+const (
+	starting phase = iota
+	ready
+	draining // told to stop
+	drained  // by an operator, who may undo it
+	behind   // an origin that has not caught up with its peer yet
+)
+
+func (p phase) String() string {
+	return [...]string{"starting", "ready", "draining", "draining", "starting"}[p]
+}
+
+func (s *state) phase() phase {
+	switch p, caughtUp := phase(s.current.Load()), s.caughtUp.Load(); {
+	case p != ready:
+		return p
+	case s.drained.Load():
+		return drained
+	case caughtUp != nil && !(*caughtUp)():
+		return behind
+	}
+	return ready
+}
+
+func (s *state) set(p phase) { s.current.Store(int32(p)) }
+
+// Ready reports whether the node should get traffic.
+func (s *state) Ready() bool { return s.phase() == ready }
+
+// Stopping reports whether the node was told to stop.
+func (s *state) Stopping() bool { return s.phase() == draining }
+
+// Draining reports whether the node was told to stop, or drained by an operator.
+func (s *state) Draining() bool { p := s.phase(); return p == draining || p == drained }
+
+// SetDrained notes that an operator drained the node, or undid that.
+func (s *state) SetDrained(yes bool) { s.drained.Store(yes) }
+
+// status adds to s whether the node is ready, and why not.
+func (s *state) status(out admin.Status) admin.Status {
+	p := s.phase()
+	out.State = p.String()
+	if p != ready {
+		out.Reasons = append(out.Reasons, map[phase]string{starting: "starting: not all listeners serve yet",
+			behind:   "starting: catching up with the other origin (peer.origins)",
+			draining: "draining: told to stop", drained: "draining: by an operator, until weir cluster undrain"}[p])
+	}
+	return out
+}
+
+// maxName is how long an edge's name may be.
+const maxName = 64
+
+// edgeName returns the configured name, or else the machine's name with the port of addr, so that two
+// edges on one machine differ.
+func edgeName(cfg *config.Edge, addr string) string {
+	if cfg.Name != "" {
+		return cfg.Name
+	}
+	host, err := os.Hostname()
+	if err != nil || host == "" {
+		host = "edge"
+	}
+	_, port, _ := net.SplitHostPort(addr)
+	return defaultName(host, port)
+}
+
+// defaultName returns a name for an edge on a host. The owners of keys are computed from the names of
+// edges, so it must not change from version to version. A host name that is too long is cut off, with
+// a hash of all of it behind: replicas often differ only at the end.
+func defaultName(host, port string) string {
+	name := strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' {
+			return r
+		}
+		return '-'
+	}, host)
+	if room := maxName - len("-") - len(port); len(name) > room {
+		sum := sha256.Sum256([]byte(host))
+		end := "-" + hex.EncodeToString(sum[:4])
+		name = name[:room-len(end)] + end
+	}
+	return name + "-" + port
 }

@@ -1,0 +1,119 @@
+package config
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Shares are parts of young in per cent.
+type Shares struct {
+	Live     int `yaml:"live" min:"0" max:"100"`
+	Recorded int `yaml:"recorded" min:"0" max:"100"`
+	Other    int `yaml:"other" min:"0" max:"100"`
+}
+
+// Disk is the tier below memory; off without Dir.
+type Disk struct {
+	Dir      string `yaml:"dir" kind:"dir"`
+	Max      Size   `yaml:"max" min:"256MiB" max:"16TiB"`
+	KeepFree Size   `yaml:"keep_free" min:"0B" max:"16TiB"`
+}
+
+// DefaultMemory is the memory for media by default.
+const DefaultMemory = 1 * GiB
+
+// checkTiers checks the sizes of the cache's memory and disk.
+func (c *Edge) checkTiers(s *source) {
+	if sh := c.Cache.Shares; sh.Live+sh.Recorded+sh.Other > 100 || sh == (Shares{}) {
+		s.badf("cache.shares", "live %d, recorded %d and other %d are per cent of one whole: allowed are 1 to 100 together", sh.Live, sh.Recorded, sh.Other)
+	}
+	d, usual := &c.Cache.Disk, DefaultEdge().Cache.Disk
+	if d.Dir == "" {
+		for key, own := range map[string]bool{"max": d.Max != usual.Max, "keep_free": d.KeepFree != usual.KeepFree} {
+			if own && s.given("cache.disk."+key) {
+				s.warnf("cache.disk."+key, "does nothing: there is no disk tier while cache.disk.dir (--cache-dir DIR) is not given")
+			}
+		}
+	}
+}
+
+// Steering is how an edge tells players which edge to play from. It is off while
+// Public is not given.
+type Steering struct {
+	Public string        `yaml:"public" kind:"public"`
+	TTL    time.Duration `yaml:"ttl" min:"1s" max:"1h"`
+
+	ByQuality bool `yaml:"by_quality" live:"true"`
+}
+
+const publicExample = "how viewers reach this edge, as in https://edge1.example or https://edge1.example:8443"
+
+// publicOrigin allows what takes the place of another edge's scheme, host and port.
+func publicOrigin(s string) (string, error) {
+	o, err := webOrigin(s)
+	if u, bad := url.Parse(o); err == nil && bad == nil && (u.Scheme == "http" || u.Scheme == "https") && len(o) <= 128 {
+		return o, nil
+	}
+	err = errorf("%q is not allowed: it is "+publicExample+", without a path, at most 128 bytes", s)
+	if near := nearOrigin(s); near != "" {
+		err = errorf("%w; did you mean %s?", err, near)
+	}
+	return "", err
+}
+
+func (c *Edge) checkSteering(s *source) {
+	st := &c.Steering
+	if st.TTL%time.Second != 0 {
+		s.badf("steering.ttl", "%s: players know whole seconds only", short(st.TTL))
+	}
+	switch {
+	case st.Public == "":
+		if st.TTL != DefaultEdge().Steering.TTL && s.given("steering.ttl") {
+			s.warnf("steering.ttl", "does nothing: players are not told where to play from while steering.public is not given")
+		}
+	case !c.Cluster.On():
+		s.badf("steering.public", "needs a cluster, whose other edges players are sent to: give cluster.secret_file and cluster.join, or delete this key")
+	case !c.Playlists.Read:
+		s.badf("steering.public", "contradicts playlists.read false: players hear of it by the playlists")
+	}
+}
+
+// maxAdminOrigins limits admin.origins: each is asked whenever the operator's page renews its channels.
+const maxAdminOrigins = 16
+
+// EdgeAdmin is the admin listener of an edge, and how it reaches those of the origins.
+type EdgeAdmin struct {
+	Admin `yaml:",embed"`
+
+	Origins         []string `yaml:"origins" kind:"url" live:"true"`
+	OriginTokenFile string   `yaml:"origin_token_file" kind:"file" live:"true"`
+
+	OriginToken string `yaml:"-" file:"origin_token_file" live:"true"`
+}
+
+func (a *EdgeAdmin) readFiles(s *source) {
+	a.Admin.readFiles(s)
+	if a.OriginTokenFile != "" {
+		a.OriginToken = readSecret(s, "admin.origin_token_file", a.OriginTokenFile, minCluster)
+	}
+}
+
+func (a *EdgeAdmin) check(s *source) {
+	a.Admin.check(s)
+	if len(a.Origins) > maxAdminOrigins {
+		s.badf("admin.origins", "%d origins: at most %d are allowed", len(a.Origins), maxAdminOrigins)
+	}
+	for i, text := range a.Origins {
+		if u, err := url.Parse(text); err == nil && strings.Trim(u.Path, "/") != "" {
+			s.badf("admin.origins", "%q: leave out everything after the port, as in http://origin1:9180", text)
+		}
+		if slices.Contains(a.Origins[:i], text) {
+			s.badf("admin.origins", "%q is given twice", text)
+		}
+	}
+	if a.OriginTokenFile != "" && len(a.Origins) == 0 {
+		s.warnf("admin.origin_token_file", "does nothing: admin.origins names no origin")
+	}
+}
