@@ -43,6 +43,10 @@ func (c *Origin) check(s *source) {
 	case a.Mode != AccessCIDR && s.given("access.cidrs"):
 		s.badf("access.cidrs", "contradicts access.mode %s: set access.mode to cidr, or delete this key", a.Mode)
 	}
+	c.checkStorage(s)
+	c.checkVOD(s)
+	c.checkSchedules(s)
+	c.checkCatalog(s)
 	c.TLS.check(s)
 	c.TLS.checkACME(s, c.Listen, nil)
 	s.checkListen(c.Listen, &c.TLS)

@@ -40,6 +40,8 @@ type Origin struct {
 	Store     Store     `yaml:"store"`
 	Channels  Channels  `yaml:"channels"`
 	Encoder   Encoder   `yaml:"encoder"`
+	VOD       VOD       `yaml:"vod"`
+	Catalog   Catalog   `yaml:"catalog"`
 	Limits    Limits    `yaml:"limits"`
 	Admin     Admin     `yaml:"admin"`
 	Log       Log       `yaml:"log"`
@@ -95,6 +97,7 @@ type Store struct {
 	Max      Size   `yaml:"max" min:"0B" max:"1024TiB"`
 	KeepFree Size   `yaml:"keep_free" min:"16MiB" max:"16TiB"`
 	Memory   Size   `yaml:"memory" min:"16MiB" max:"16TiB"`
+	S3       S3     `yaml:"s3"`
 }
 
 // Channels is how streams are published: a rule for all, and channels that
@@ -133,6 +136,7 @@ type Channel struct {
 	Window         time.Duration `yaml:"window" min:"3s" max:"24h"`
 	Retention      time.Duration `yaml:"retention" min:"3s" max:"48h"`
 	DVR            time.Duration `yaml:"dvr" min:"0s" max:"1000h"`
+	Archive        time.Duration `yaml:"archive" min:"0s" max:"87840h"`
 	DVRMax         Size          `yaml:"dvr_max" min:"0B" max:"1024TiB"`
 	Hold           time.Duration `yaml:"hold" min:"0s" max:"5m"`
 	LowLatency     bool          `yaml:"low_latency"`
@@ -145,6 +149,8 @@ type Channel struct {
 	Encoders       []string      `yaml:"encoders" kind:"encoder" words:"true" live:"true"`
 
 	Encoding `yaml:",embed"`
+	Playout  `yaml:",embed"`
+	Listing  `yaml:",embed"`
 }
 
 // Edge is what edge.yaml says. DefaultEdge gives the default of every key.

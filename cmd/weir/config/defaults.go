@@ -20,6 +20,8 @@ func DefaultOrigin() *Origin {
 			Encoding:   defaultEncoding(),
 		}},
 		Encoder: Encoder{FFmpeg: "ffmpeg", Hardware: "auto"},
+		VOD:     defaultVOD(),
+		Catalog: defaultCatalog(),
 		Limits:  defaultLimits(),
 		Admin:   Admin{Listen: "127.0.0.1:9180"},
 		Log:     Log{Level: "info", Format: "text"},

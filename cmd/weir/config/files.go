@@ -36,6 +36,11 @@ func (c *Origin) readFiles(s *source) {
 	if f := c.Peer.KeyFile; f != "" && !s.encoder {
 		c.Peer.Keys = readWith(s, "peer.key_file", f, parsePeerKeys)
 	}
+	if !s.encoder {
+		c.readStorage(s)
+		c.readSchedules(s)
+		c.readCatalog(s)
+	}
 	c.TLS.readFiles(s)
 	c.Admin.readFiles(s)
 }

@@ -58,6 +58,29 @@ type originNode struct {
 	guarded    replaceableHandler // public, behind the access check in force
 	transcoder *transcoder        // runs the channels that have inputs
 	link       *link.Link         // to the other origin of a pair; nil: there is none
+
+	storage storagePart
+	films   filmsPart
+	playout playoutPart
+	catalog catalogPart
+
+	// What those parts add to the origin.
+	shared     []origin.Shared // that a pair keeps the same
+	ingest     web.Handler     // with beforeBody, what the ingest listener serves
+	beforeBody func(*web.Request) error
+	routes     []admin.Route
+	warners    []func() []string // of /-/ready
+	preparers  []func(c *changes, old, new *config.Origin) error
+}
+
+// inTurn calls the steps of an assembly until one fails.
+func inTurn(cfg *config.Origin, steps ...func(*config.Origin) error) error {
+	for _, step := range steps {
+		if err := step(cfg); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // assemble makes all parts, in the order that stopping reverses.
@@ -78,7 +101,10 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err != nil {
 		return err
 	}
-	peer, err := b.openLink(&cfg.Peer, byAPI)
+	if err := inTurn(cfg, b.openStorage, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
+		return err
+	}
+	peer, err := b.openLink(&cfg.Peer, append(b.shared, byAPI)...)
 	if err != nil {
 		return err
 	}
@@ -107,7 +133,8 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	if err := b.serveViewers(cfg); err != nil {
+	b.public, b.ingest, b.beforeBody = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody
+	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveViewers); err != nil {
 		return err
 	}
 	b.life.onStop("blocked playlist requests", func(context.Context) error { b.origin.Dismiss(); return nil })
@@ -137,7 +164,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		Status:  b.status,
 		Reload:  func() (any, error) { return b.Reload() },
 		Debug:   map[string]func() any{"streams": func() any { return b.origin.Streams() }},
-		API:     slices.Concat(admin.ChannelRoutes(b.origin, b.transcoder), admin.AssetRoutes(b.origin)),
+		API:     slices.Concat(admin.ChannelRoutes(b.origin, b.transcoder), admin.AssetRoutes(b.origin), b.routes),
 		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.public,
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
 		Log: b.log,
@@ -184,7 +211,6 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.viewers.addrs()
-	b.public = b.origin.Viewers()
 	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.public))
 	var h web.Handler = &b.guarded
 	if b.o.Viewers != nil {
@@ -223,7 +249,7 @@ func (b *originNode) serveIngest(cfg *config.Ingest) error {
 	}
 	b.addrs.Ingest = ln.Addr()
 	s, err := wire.NewNet(wire.NetOptions{
-		Handler:         b.origin.Ingest(),
+		Handler:         b.ingest,
 		Log:             b.log.With("listener", "ingest"),
 		Registerer:      b.o.Registry,
 		Name:            "ingest",
@@ -232,7 +258,7 @@ func (b *originNode) serveIngest(cfg *config.Ingest) error {
 		ProgressTimeout: cfg.StallTimeout,
 		MaxConns:        cfg.Connections,
 		BadPath:         http.StatusForbidden,
-		BeforeBody:      b.origin.BeforeBody,
+		BeforeBody:      b.beforeBody,
 		Vital:           true,
 	})
 	if err != nil {
@@ -250,6 +276,11 @@ func (b *originNode) serveIngest(cfg *config.Ingest) error {
 func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 	if err := b.viewers.prepare(c, originLimits(old), originLimits(new), identity{tls: &new.TLS}); err != nil {
 		return err
+	}
+	for _, prepare := range b.preparers {
+		if err := prepare(c, old, new); err != nil {
+			return err
+		}
 	}
 	if b.link != nil && !(slices.Equal(old.Peer.Origins, new.Peer.Origins) && slices.Equal(old.Peer.Keys, new.Peer.Keys)) {
 		apply, err := b.link.Prepare(linkSettings(&new.Peer))
@@ -309,6 +340,9 @@ func (b *originNode) status() admin.Status {
 			}
 			s.Warnings = append(s.Warnings, warning)
 		}
+	}
+	for _, warnings := range b.warners {
+		s.Warnings = append(s.Warnings, warnings()...)
 	}
 	return b.Node.status(b.viewers.status(b.peerStatus(s)))
 }

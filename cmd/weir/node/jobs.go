@@ -1,0 +1,5 @@
+package node
+
+import "weir/cmd/weir/config"
+
+func (b *originNode) runJobs(*config.Origin) error { return nil }
