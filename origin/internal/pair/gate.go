@@ -12,9 +12,10 @@ const maxWait = 45 * time.Millisecond
 // A Gate keeps the changes of a channel from viewers until the follower has them, so that the follower can
 // continue behind all that viewers have seen. The channel's lock guards it. A nil Gate holds nothing back.
 type Gate struct {
-	lock sync.Locker
-	m    *Metrics
-	wake chan struct{} // has a value when there are changes to send
+	lock     sync.Locker
+	m        *Metrics
+	gatherer *gatherer
+	wake     chan struct{} // has a value when there are changes to send
 
 	holds  bool   // the follower is in sync, and changes wait for it
 	serial uint64 // of the newest change
@@ -40,10 +41,7 @@ func (g *Gate) Touch() {
 	if g.serial++; g.unsent.IsZero() {
 		g.unsent = time.Now()
 	}
-	select {
-	case g.wake <- struct{}{}:
-	default:
-	}
+	g.gatherer.wake(g.wake)
 }
 
 // Show notes a change, and calls show under the lock when viewers may see it. Changes are shown in order.
@@ -52,7 +50,9 @@ func (g *Gate) Show(show func()) {
 		show()
 		return
 	}
-	if g.queue = append(g.queue, change{g.serial, time.Now(), show}); len(g.queue) > 1 {
+	now := time.Now()
+	g.gatherer.count(now)
+	if g.queue = append(g.queue, change{g.serial, now, show}); len(g.queue) > 1 {
 		return
 	}
 	if g.timer == nil {

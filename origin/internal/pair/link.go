@@ -124,18 +124,19 @@ type Options struct {
 
 // A Link connects an origin with its peer.
 type Link struct {
-	opts    Options
-	id      string // of this process
-	faults  faultlog.Log
-	kick    chan struct{}
-	pulse   atomic.Pointer[time.Time] // when the process was last seen running
-	heard   atomic.Pointer[hearing]
-	calls   atomic.Pointer[calls]
-	loading chan struct{} // slots for updates that are read from the disk
-	slots   chan struct{} // of viewers' requests that are forwarded
-	shares  []*share
-	tasks   sync.WaitGroup
-	warned  []string // the kinds of warning that are logged and still hold; of Run alone
+	opts     Options
+	id       string // of this process
+	faults   faultlog.Log
+	kick     chan struct{}
+	gatherer gatherer
+	pulse    atomic.Pointer[time.Time] // when the process was last seen running
+	heard    atomic.Pointer[hearing]
+	calls    atomic.Pointer[calls]
+	loading  chan struct{} // slots for updates that are read from the disk
+	slots    chan struct{} // of viewers' requests that are forwarded
+	shares   []*share
+	tasks    sync.WaitGroup
+	warned   []string // the kinds of warning that are logged and still hold; of Run alone
 
 	mu      sync.Mutex // guards what follows
 	sending map[Channel]bool
@@ -203,19 +204,14 @@ func (l *Link) Run(ctx context.Context) {
 
 // NewGate returns the gate of a channel with that lock.
 func (l *Link) NewGate(lock sync.Locker) *Gate {
-	return &Gate{lock: lock, m: l.opts.Metrics, wake: make(chan struct{}, 1)}
+	return &Gate{lock: lock, m: l.opts.Metrics, gatherer: &l.gatherer, wake: make(chan struct{}, 1)}
 }
 
 // Count counts a change of a channel's leader.
 func (l *Link) Count(why Reason) { l.opts.Metrics.leads.WithLabelValues(string(why)).Inc() }
 
 // Kick has the peer asked at once: a channel has begun, or changed its role.
-func (l *Link) Kick() {
-	select {
-	case l.kick <- struct{}{}:
-	default:
-	}
-}
+func (l *Link) Kick() { nudge(l.kick) }
 
 // beat notices when the process has not run for a while, as after SIGSTOP or the migration of its machine.
 func (l *Link) beat(ctx context.Context) {
