@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/tls"
@@ -302,9 +303,10 @@ func sendBare(config *tls.Config, every time.Duration) error {
 		if err != nil {
 			return err
 		}
-		c, piece := tls.Server(socket, config), bytes.Repeat([]byte{1}, int(every.Seconds()*loadBits/8))
+		out := batched{socket, bufio.NewWriterSize(socket, 128<<10)}
+		c, piece := tls.Server(out, config), bytes.Repeat([]byte{1}, int(every.Seconds()*loadBits/8))
 		go paced(ctx, every, func() {
-			if _, err := c.Write(piece); err != nil {
+			if _, err := c.Write(piece); err != nil || out.w.Flush() != nil {
 				stop()
 			}
 		})
@@ -312,6 +314,22 @@ func sendBare(config *tls.Config, every time.Duration) error {
 	}
 	<-ctx.Done()
 	return nil
+}
+
+// A batched socket writes as much at a time as an origin does. A system call for each record of TLS
+// would make the bytes look dearer, and replication cheaper.
+type batched struct {
+	net.Conn
+	w *bufio.Writer
+}
+
+func (b batched) Write(p []byte) (int, error) { return b.w.Write(p) }
+
+func (b batched) Read(p []byte) (int, error) {
+	if err := b.w.Flush(); err != nil { // the handshake
+		return 0, err
+	}
+	return b.Conn.Read(p)
 }
 
 // receiveBare reads a connection for each channel to its end.
