@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"path"
 	"strconv"
 	"strings"
@@ -195,7 +196,7 @@ type asked struct {
 }
 
 func (a *asked) note(req *web.Request) {
-	if !strings.Contains(req.Query, "_HLS_part=") && !strings.Contains(path.Base(req.Path), ".p") {
+	if req.Method != http.MethodGet || !strings.Contains(req.Query, "_HLS_part=") && !strings.Contains(path.Base(req.Path), ".p") {
 		return
 	}
 	a.mu.Lock()

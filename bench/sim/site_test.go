@@ -131,6 +131,7 @@ func (v *watcher) watch(ctx context.Context) error {
 		}
 		if errors.Is(err, playlist.ErrUnmergeable) || errors.Is(err, errUnavailable) && d.MSN >= 0 {
 			v.list = nil // as players do, it asks for the whole playlist
+			pause(ctx)
 			continue
 		}
 		if err != nil {
@@ -148,11 +149,14 @@ func (v *watcher) watch(ctx context.Context) error {
 		}
 		v.note(ctx)
 		if v.query == "" {
-			_ = travel(ctx, 250*time.Millisecond) // the loop ends with ctx
+			pause(ctx)
 		}
 	}
 	return nil
 }
+
+// pause is the time between two requests that do not block. Its callers look at ctx themselves.
+func pause(ctx context.Context) { _ = travel(ctx, 250*time.Millisecond) }
 
 func (v *watcher) directives() playlist.Directives {
 	d := playlist.Directives{MSN: -1, Part: -1}
