@@ -10,15 +10,19 @@ import (
 	"weir/internal/synctest"
 )
 
-var seeds = flag.Uint64("seeds", 3, "how many orders of faults a pair of origins suffers")
+var seeds = flag.Uint64("seeds", 2, "how many further orders of faults a pair of origins suffers")
 
 // A pair of origins splits and heals, its encoders restart, and edges lose either origin, in random order.
 // Whatever viewers were told stays true, and at the end they get new media as they come.
 func TestNoOrderOfFaultsChangesWhatAnEdgeHasListed(t *testing.T) {
+	all := []uint64{69, 112} // a heal just after renumbering; one origin falls silent as the other comes back
 	for seed := range *seeds {
-		if raceDetector && seed > 0 {
-			break
-		}
+		all = append(all, seed)
+	}
+	if raceDetector {
+		all = all[:1]
+	}
+	for _, seed := range all {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playSeed(t, seed) }) })
 	}
 }

@@ -55,7 +55,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	// A silent origin may only have paused. A hinted part is not worth the wait: it may never exist.
 	worthWaiting := func() bool { return missing() && (liveList || !r.Blocking) }
 	for i := 0; i < len(all); i++ {
-		if live && len(well) > 0 && i >= len(all)-len(silent) && !worthWaiting() {
+		if live && len(well) > 0 && i >= len(all)-len(silent) && !worthWaiting() && o.isSilent(all[i].Name) {
 			break
 		}
 		// The other origin of a pair has what this one refuses while it stops or catches up.

@@ -142,6 +142,13 @@ func (o *Stage) markSilent(name string, since time.Time) {
 	}
 }
 
+// isSilent reports whether an origin is silent now. It may have come back while another one held a request.
+func (o *Stage) isSilent(name string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.stateOf(name).liveness.silent
+}
+
 // splitSilent separates the silent origins among resting from the others, and checks whether they still are
 // silent.
 func (o *Stage) splitSilent(resting []request.Origin, path string) (responsive, silent []request.Origin) {

@@ -118,13 +118,18 @@ func (s *seam) current(ago time.Duration) (n uint64, known bool) {
 	return n, true
 }
 
-// maxDrift is by how much a date may be earlier than the end of the segment before, without a discontinuity:
-// less than a frame.
-const maxDrift = 30 * time.Millisecond
+const (
+	// maxDrift is by how much a date may be earlier than the end of the segment before, without a
+	// discontinuity: less than a frame.
+	maxDrift = 30 * time.Millisecond
+	// maxLead bounds by how much dates are raised. A greater difference is one of clocks, and would take
+	// hours to give back.
+	maxLead = time.Minute
+)
 
 // redate raises the dates of the segments from index i on, where they would go back too far. Each gives back
 // as much as it may, so that the edge returns to the origin's dates, on which all renditions agree.
-func redate(all []playlist.Segment, i int, target time.Duration) {
+func redate(all []playlist.Segment, i int) {
 	for ; i < len(all); i++ {
 		prev, s := &all[i-1], &all[i]
 		back := min(maxDrift, prev.Duration/50)
@@ -132,8 +137,7 @@ func redate(all []playlist.Segment, i int, target time.Duration) {
 			back = maxRepeat - filler
 		}
 		least := prev.ProgramDateTime.Add(prev.Duration - back).Round(time.Millisecond)
-		// A greater difference is one of clocks, and would take too long to give back.
-		if by := least.Sub(s.ProgramDateTime); by > 0 && by <= (clockTargets+2)*target {
+		if by := least.Sub(s.ProgramDateTime); by > 0 && by <= maxLead {
 			s.ProgramDateTime = least
 		}
 	}

@@ -80,6 +80,20 @@ func TestTheOffsetEndsWhereItCan(t *testing.T) {
 	}
 }
 
+// The split heals just after the edge has renumbered, and the origin goes on with its peer's segments. Those
+// that were shown are not listed again.
+func TestAHealRepeatsNothing(t *testing.T) {
+	e, a, b := ahead(t, false)
+	e.now = e.now.Add(2 * time.Second)
+	e.loads("v", a, Broken)
+	b.air(perSegment)
+	e.now = e.now.Add(2 * time.Second)
+	healed := b.fork("b")
+	healed.entries[111-healed.first].Segment = a.entries[111-a.first].Segment
+	e.loads("v", healed, Broken)
+	e.has("v", 113, "|6 b|7 a|8 b")
+}
+
 // Each origin has changed its encoder once, at another segment. Equal dates and discontinuity numbers do not
 // make their media the same.
 func TestEqualDiscontinuityNumbersByChance(t *testing.T) {

@@ -39,7 +39,9 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	// A rendition that got fewer discontinuities at a change than another one catches up. Only the edge
 	// that asks the origin does that: else edges would outbid each other.
 	lacks := others.leading && up.fromOrigin && !up.IFramesOnly
-	if agrees && s.partsLeaveInOrder() && up.MediaSequence >= was.list.MediaSequence && (!lacks || by+up.shift >= others.leadShift) {
+	// After a split an origin may list what was shown of its peer, which the offset would give a second number.
+	repeats := up.fromOrigin && up.offset > 0 && s.firstUnlisted() > s.ours.last()+1
+	if agrees && !repeats && s.partsLeaveInOrder() && up.MediaSequence >= was.list.MediaSequence && (!lacks || by+up.shift >= others.leadShift) {
 		if is, res, ok := shifted(was, up, by, now); ok {
 			return is, res
 		}
@@ -49,7 +51,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	}
 	var from uint64
 	switch ok := false; {
-	case up.fromOrigin && !up.EndList && s.otherMedia():
+	case up.fromOrigin && !up.EndList && (repeats || s.otherMedia()):
 		if from, ok = s.resume(now); !ok {
 			is, res := s.awaitNext()
 			if left := was.target() - now.Sub(was.grew); up.PartTarget == 0 && left > 0 && left < was.target()/2 {
@@ -302,7 +304,7 @@ func (s *seam) join(chosen uint64) (m *playlist.Media, by int64, outcome Outcome
 		}
 	}
 	if chosen > 0 || continues && ours.ProgramDateTime.After(theirs.ProgramDateTime) {
-		redate(all, kept, s.was.target())
+		redate(all, kept)
 	}
 	return s.playlist(first, all), by, outcome
 }
