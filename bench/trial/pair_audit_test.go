@@ -62,10 +62,10 @@ func newAudit(s *site) *audit {
 // run audits until ctx is done.
 func (a *audit) run(ctx context.Context) {
 	for _, p := range a.playlists {
-		a.crew.Go(func() { a.follow(ctx, reader{edgeName, p, false}, nil) })
-		a.crew.Go(func() { a.follow(ctx, reader{edgeName, p, true}, nil) })
+		a.crew.Go(func() { a.follow(ctx, reader{node: edgeName, path: p}, nil) })
+		a.crew.Go(func() { a.follow(ctx, reader{node: edgeName, path: p, blocking: true}, nil) })
 		for _, o := range a.origins {
-			a.crew.Go(func() { a.follow(ctx, reader{o.name, p, false}, o) })
+			a.crew.Go(func() { a.follow(ctx, reader{node: o.name, path: p}, o) })
 		}
 	}
 	for _, o := range a.origins {
@@ -115,7 +115,9 @@ func (a *audit) follow(ctx context.Context, r reader, o *originHost) {
 		if ctx.Err() != nil {
 			return
 		}
-		now.ready = ready
+		if now.ready = ready; o != nil {
+			r.life = o.forgot.Load()
+		}
 		a.record.add(func() { a.record.readings[r] = append(a.record.readings[r], now) })
 		if now.err != nil || now.media == last.media {
 			continue

@@ -143,7 +143,10 @@ func (s *site) suffer(f fault) bool {
 	time.Sleep(f.lasts)
 	if f.then != "" {
 		s.record.note("%s %s", o.name, f.then)
-		repairs = append(repairs, s.harmOrigin(fault{origin: f.then, which: f.which}))
+		repairs = append(repairs, s.superviseEncoders(), s.harmOrigin(fault{origin: f.then, which: f.which}))
+		if f.then == killed || f.then == terminated {
+			o.forgot.Add(1)
+		}
 		time.Sleep(f.lasts)
 	}
 	s.record.note("all is mended")

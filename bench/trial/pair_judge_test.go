@@ -230,7 +230,12 @@ func (r *record) judgeLag() string {
 	compared, within := 0, 0
 	for _, of := range r.readers() {
 		peer := map[string]string{"origin1": "origin2", "origin2": "origin1"}[of.node]
-		shown := r.versions(reader{node: peer, path: of.path})
+		var shown []reading
+		for _, other := range r.readers() {
+			if other.node == peer && other.path == of.path {
+				shown = append(shown, r.versions(other)...)
+			}
+		}
 		for _, x := range r.readings[of] {
 			if x.err != nil || !x.ready || len(shown) == 0 || r.inSplit(x.from) || r.inSplit(x.to) {
 				continue

@@ -47,10 +47,11 @@ type reader struct {
 	node     string // origin1, origin2 or edge
 	path     string
 	blocking bool
+	life     int32 // see originHost.forgot
 }
 
 func (r reader) String() string {
-	return r.node + r.path + map[bool]string{true: " (blocking)"}[r.blocking]
+	return r.node + r.path + map[bool]string{true: " (blocking)"}[r.blocking] + map[bool]string{true: fmt.Sprintf(" (%d)", r.life+1)}[r.life > 0]
 }
 
 // A reading is one request of a reader.
