@@ -142,6 +142,11 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		if err := o.link.Await(ctx); err != nil {
 			return response.Other, nil, err
 		}
+		for end := time.Now().Add(maxLag); c != nil && c.role.woke.Load() && !c.role.behind.Load() && time.Now().Before(end); { // it catches up in moments
+			if !sleep(ctx, 10*time.Millisecond) {
+				return response.Other, nil, context.Cause(ctx)
+			}
+		}
 	}
 	behind := c != nil && c.role.behind.Load()
 	forwarded := list && c != nil && (behind || past && o.lostPast(c) && o.link.PeerRecords())
@@ -167,6 +172,13 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		return kind, theirs, nil
 	}
 	return kind, resp, nil
+}
+
+// servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split
+// that the leader's playlists contradict.
+func (c *channel) servesOwn(now time.Time) bool {
+	forked := slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > r.listedFrom() })
+	return now.Before(c.role.watchedUntil) || forked && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
 }
 
 func isPart(file string) bool {

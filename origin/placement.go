@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"slices"
 	"time"
 
 	"weir/internal/cmaf"
@@ -414,6 +415,24 @@ func (pub *publication) inTime(r *rendition, u *media.Upload) *media.Upload {
 		return u
 	}
 	return pub.remuxer.WithTimestampMap(u, pub.cues.Delay)
+}
+
+// sameSegment returns the newest segment that both renditions have; nil: there is none, or other lags by so much
+// that viewers would wait for it, or is far ahead, like a second FFmpeg that plays the same file.
+func (r *rendition) sameSegment(other *rendition) (ours, theirs *live.Segment) {
+	for _, ours := range slices.Backward(r.log[max(r.from, len(r.log)-maxOutOfStep):]) {
+		newest := ours.Number+1 == r.behindLast()
+		for _, theirs := range other.log {
+			if ours.Upload == nil || theirs.Upload == nil || ours.Start != theirs.Start || ours.Listed.Sub(theirs.Listed) > 2*r.targetDuration() {
+				continue
+			}
+			a, b := ours.Upload.Buffer, theirs.Upload.Buffer
+			if a.Size() == b.Size() && media.SamePrefix(a, b, a.Size()) && (newest || theirs.Listed.Sub(ours.Listed) < r.targetDuration()/2) {
+				return ours, theirs
+			}
+		}
+	}
+	return nil, nil
 }
 
 // resumes reports whether the source's encoder has gone on while the origin restarted, by the rules that hold for one

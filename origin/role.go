@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +21,7 @@ import (
 type role struct {
 	link     *pair.Link
 	behind   atomic.Bool // the peer has shown more than this origin has
+	woke     atomic.Bool // it has just been paused, and cannot pass its viewers to the peer
 	audience pair.Audience
 	holeAt   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
 
@@ -81,6 +81,7 @@ func (ro *role) mayHandOver(urgent bool, now time.Time) bool {
 func (ro *role) published() {
 	if ro != nil {
 		ro.outrun = false
+		ro.woke.Store(false)
 		ro.behind.Store(false)
 	}
 }
@@ -160,6 +161,7 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	if n.Paused && !ro.leading && peer.Leads { // updates that were on their way are old
 		ro.session, ro.inStep = "", false
 		ro.behind.Store(!c.servesOwn(now))
+		ro.woke.Store(!ro.behind.Load())
 	}
 	if !n.Asked.After(ro.changed) {
 		return pair.Stay
@@ -191,13 +193,6 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 		}
 	}
 	return verdict
-}
-
-// servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split
-// that the leader's playlists contradict.
-func (c *channel) servesOwn(now time.Time) bool {
-	forked := slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > r.listedFrom() })
-	return now.Before(c.role.watchedUntil) || forked && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
 }
 
 // hearNothing takes the lead, since the peer is away.

@@ -21,6 +21,7 @@ type splice struct {
 	from   *source
 	again  bool // an encoder of that name was on air before
 	begun  bool
+	twin   bool          // its encoder has pushed the channel's last segments too
 	first  *live.Segment // of the source, with which all renditions begin; nil: each goes on where it ends
 	begins time.Time     // the channel's date of that
 	base   uint64        // the source's newest timeline among the renditions at that moment
@@ -142,26 +143,9 @@ func (sp *splice) findTwin(pub *publication) bool {
 	}
 	if ours != nil {
 		sp.line, sp.lines, sp.shift = theirs.Timeline, ours.Timeline-theirs.Timeline, ours.Date.Sub(theirs.Date)
+		sp.base, sp.twin = sp.line, true
 	}
 	return ours != nil
-}
-
-// sameSegment returns the newest segment that both renditions have; nil: there is none, or other lags by so much
-// that viewers would wait for it.
-func (r *rendition) sameSegment(other *rendition) (ours, theirs *live.Segment) {
-	for _, ours := range slices.Backward(r.log[max(r.from, len(r.log)-maxOutOfStep):]) {
-		newest := ours.Number+1 == r.behindLast()
-		for _, theirs := range other.log {
-			if ours.Upload == nil || theirs.Upload == nil || ours.Start != theirs.Start {
-				continue
-			}
-			a, b := ours.Upload.Buffer, theirs.Upload.Buffer
-			if a.Size() == b.Size() && media.SamePrefix(a, b, a.Size()) && (newest || theirs.Listed.Sub(ours.Listed) < r.targetDuration()/2) {
-				return ours, theirs
-			}
-		}
-	}
-	return nil, nil
 }
 
 // firstSegment returns the source's segment that was being encoded when the channel's last media came, and when it
@@ -273,6 +257,12 @@ func (sp *splice) connect(from, to *rendition) {
 	t := &track{from: from, to: to, shift: sp.shift}
 	if s, off := sp.beside(from); s != nil && sp.line == sp.base && (off.Abs() > from.targetDuration()/2 || s.Timeline != sp.base) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
+	}
+	if sp.twin && sp.line == sp.base {
+		if ours, theirs := to.sameSegment(from); ours != nil && theirs.Timeline <= sp.base {
+			t.line, t.shift = theirs.Timeline, ours.Date.Sub(theirs.Date)
+			t.adrift = (t.shift-sp.shift).Abs() > media.Continuity || t.line != sp.base
+		}
 	}
 	sp.tracks = append(sp.tracks, t)
 }

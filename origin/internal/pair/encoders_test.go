@@ -407,3 +407,28 @@ func TestABackupWhoseRenditionsHaveOtherDatesTakesOverInStep(t *testing.T) {
 		})
 	}
 }
+
+// After an upload was cut, one origin dates a rendition otherwise than the rest. The same bytes still continue there.
+func TestTheSameEncoderContinuesWhereItsRenditionsHaveOtherDates(t *testing.T) {
+	for _, odd := range ts.renditions {
+		inPair(t, origin.Channel{}, func(w *world) {
+			for _, n := range []*node{w.a, w.b} {
+				for _, name := range ts.renditions {
+					o := bench.FeedOptions{TS: true, Rungs: []bench.Rung{{Path: name, Source: name}}, Date: time.Now()}
+					if n == w.b && name == odd {
+						o.Date = o.Date.Add(-20 * time.Second)
+					}
+					w.whole("c@a", o, n)
+				}
+				time.Sleep(300 * time.Millisecond)
+			}
+			time.Sleep(15 * time.Second)
+			is(t, "leader", w.leader(), w.a)
+			viewers := ts.watch(w, w.b)
+			w.a.kill()
+			time.Sleep(10 * time.Second)
+			viewers.saw(0, 0, target+target/2)
+			is(t, "segments", w.b.shape("hi"), w.b.shape("lo"))
+		})
+	}
+}
