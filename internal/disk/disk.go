@@ -10,6 +10,7 @@ package disk
 import (
 	"errors"
 	"io"
+	"time"
 )
 
 // ErrLocked is returned by [FS.Lock] when another process holds the lock.
@@ -63,12 +64,15 @@ type File interface {
 	// Truncate sets the size: it cuts, or adds zeros that take no room.
 	Truncate(size int64) error
 	Size() (int64, error)
+	// Info describes what is open, under the name that it had then.
+	Info() (Info, error)
 	io.Closer
 }
 
 // Info is one name in a directory.
 type Info struct {
-	Name string
-	Size int64 // bytes of a file
-	Dir  bool
+	Name     string
+	Size     int64 // bytes of a file
+	Dir      bool
+	Modified time.Time // when a file was last written to
 }

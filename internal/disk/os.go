@@ -93,7 +93,7 @@ func (system) ReadDir(dir string) ([]Info, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, Info{Name: e.Name(), Size: info.Size(), Dir: e.IsDir()})
+		out = append(out, Info{Name: e.Name(), Size: info.Size(), Dir: e.IsDir(), Modified: info.ModTime()})
 	}
 	return out, nil
 }
@@ -113,6 +113,14 @@ func (s system) open(name string, flag int) (File, error) {
 }
 
 func (f file) Sync() error { return f.by.sync(f.File) }
+
+func (f file) Info() (Info, error) {
+	st, err := f.Stat()
+	if err != nil {
+		return Info{}, err
+	}
+	return Info{Name: st.Name(), Size: st.Size(), Dir: st.IsDir(), Modified: st.ModTime()}, nil
+}
 
 func (f file) Size() (int64, error) {
 	st, err := f.Stat()

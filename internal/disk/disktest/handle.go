@@ -4,8 +4,12 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"syscall"
+	"time"
+
+	"weir/internal/disk"
 )
 
 // A handle is an open file of one process.
@@ -86,7 +90,7 @@ func (h *handle) Write(p []byte) (int, error) {
 // store appends to the page cache. The disk's lock is held.
 func (h *handle) store(p []byte) {
 	d := h.v.d
-	h.n.data = append(h.n.data, p...)
+	h.n.data, h.n.modified = append(h.n.data, p...), time.Now()
 	if d.room >= 0 {
 		d.room = max(d.room-int64(len(p)), 0)
 	}
@@ -135,12 +139,17 @@ func (h *handle) Truncate(size int64) error {
 }
 
 func (h *handle) Size() (int64, error) {
+	info, err := h.Info()
+	return info.Size, err
+}
+
+func (h *handle) Info() (disk.Info, error) {
 	h.v.d.mu.Lock()
 	defer h.v.d.mu.Unlock()
 	if h.closed {
-		return 0, h.fail(Open, fs.ErrClosed)
+		return disk.Info{}, h.fail(Open, fs.ErrClosed)
 	}
-	return int64(len(h.n.data)), nil
+	return disk.Info{Name: filepath.Base(h.name), Size: int64(len(h.n.data)), Modified: h.n.modified}, nil
 }
 
 func (h *handle) Close() error {

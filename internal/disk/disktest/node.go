@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A node is a file or a directory: what programs see, and what would be left of
@@ -19,6 +20,7 @@ type node struct {
 	low           int    // the least size since the last Sync
 	lost          []span // dropped by a Sync that failed
 	links         int    // names it has
+	modified      time.Time
 
 	// Of a directory.
 	names, kept map[string]*node // now, and after a power cut

@@ -181,7 +181,7 @@ func directories(t *testing.T, fsys disk.FS, dir string) {
 	ok(t, fsys.MkdirAll(deep))
 	put(t, fsys, filepath.Join(dir, "x", "f"), "four")
 	got := must(fsys.ReadDir(filepath.Join(dir, "x")))(t)
-	if len(got) != 2 || got[0] != (disk.Info{Name: "f", Size: 4}) || got[1].Name != "y" || !got[1].Dir {
+	if len(got) != 2 || got[0] != (disk.Info{Name: "f", Size: 4, Modified: got[0].Modified}) || got[0].Modified.IsZero() || got[1].Name != "y" || !got[1].Dir {
 		t.Fatalf("%+v", got)
 	}
 	ok(t, fsys.SyncDir(filepath.Join(dir, "x")))

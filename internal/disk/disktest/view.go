@@ -7,6 +7,8 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"syscall"
+	"time"
 
 	"weir/internal/disk"
 )
@@ -38,7 +40,7 @@ func (v view) open(op Op, name string) (disk.File, error) {
 		return nil, err
 	}
 	if n.dir {
-		return nil, &fs.PathError{Op: string(op), Path: name, Err: errors.New("is a directory")}
+		return nil, &fs.PathError{Op: string(op), Path: name, Err: syscall.EISDIR}
 	}
 	return v.handle(n, name, op == Append), nil
 }
@@ -56,7 +58,7 @@ func (v view) Create(name string) (disk.File, error) {
 	if dir.names[base] != nil {
 		return nil, &fs.PathError{Op: "create", Path: name, Err: fs.ErrExist}
 	}
-	n := &node{links: 1}
+	n := &node{links: 1, modified: time.Now()}
 	v.d.change(func(names func(*node) map[string]*node) { names(dir)[base] = n }, dir)
 	return v.handle(n, name, true), nil
 }
@@ -183,12 +185,12 @@ func (v view) ReadDir(dir string) ([]disk.Info, error) {
 		return nil, err
 	}
 	if !n.dir {
-		return nil, &fs.PathError{Op: "readdir", Path: dir, Err: errors.New("not a directory")}
+		return nil, &fs.PathError{Op: "readdir", Path: dir, Err: syscall.ENOTDIR}
 	}
 	var out []disk.Info
 	for _, name := range slices.Sorted(maps.Keys(n.names)) {
 		e := n.names[name]
-		out = append(out, disk.Info{Name: name, Size: int64(len(e.data)), Dir: e.dir})
+		out = append(out, disk.Info{Name: name, Size: int64(len(e.data)), Dir: e.dir, Modified: e.modified})
 	}
 	return out, nil
 }
@@ -204,7 +206,7 @@ func (v view) SyncDir(dir string) error {
 		return err
 	}
 	if !n.dir {
-		return &fs.PathError{Op: "syncdir", Path: dir, Err: errors.New("not a directory")}
+		return &fs.PathError{Op: "syncdir", Path: dir, Err: syscall.ENOTDIR}
 	}
 	v.d.commit(n)
 	return nil
@@ -237,7 +239,7 @@ func (v view) Lock(name string) (func() error, error) {
 	}
 	n := dir.names[base]
 	if n == nil {
-		n = &node{links: 1}
+		n = &node{links: 1, modified: time.Now()}
 		v.d.change(func(names func(*node) map[string]*node) { names(dir)[base] = n }, dir)
 	}
 	if v.d.locks[n] != nil {
