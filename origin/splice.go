@@ -137,7 +137,8 @@ func (sp *splice) findTwin(pub *publication) bool {
 		if from == nil || r.newWindow || r.skippedNumbers > 0 {
 			return false
 		}
-		if ours, theirs = r.sameSegment(from); ours == nil || ours.Timeline != pub.lines.Latest.Number {
+		other := theirs // of the rendition before
+		if ours, theirs = r.sameSegment(from); ours == nil || ours.Timeline != pub.lines.Latest.Number || other != nil && other.Timeline != theirs.Timeline {
 			return false
 		}
 	}
@@ -259,9 +260,9 @@ func (sp *splice) connect(from, to *rendition) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
 	}
 	if sp.twin && sp.line == sp.base {
-		if ours, theirs := to.sameSegment(from); ours != nil && theirs.Timeline <= sp.base {
+		if ours, theirs := to.sameSegment(from); ours != nil {
 			t.line, t.shift = theirs.Timeline, ours.Date.Sub(theirs.Date)
-			t.adrift = (t.shift-sp.shift).Abs() > media.Continuity || t.line != sp.base
+			t.adrift = (t.shift-sp.shift).Abs() > media.Continuity
 		}
 	}
 	sp.tracks = append(sp.tracks, t)
