@@ -1,0 +1,90 @@
+// Package guide knows what channels show when: it reads XMLTV files and lays programmes of several sources over each
+// other.
+//
+// It promises that a channel's programmes are in order and never overlap, that a file of any size is read in little
+// memory, and that a broken file changes nothing.
+package guide
+
+import (
+	"slices"
+	"sort"
+	"time"
+)
+
+// A Programme is what a channel shows between two times.
+type Programme struct {
+	Title       string    `json:"title"`
+	Subtitle    string    `json:"subtitle,omitempty"` // the title of an episode
+	Description string    `json:"description,omitempty"`
+	Categories  []string  `json:"categories,omitempty"`
+	Episode     string    `json:"episode,omitempty"` // as XMLTV's system xmltv_ns counts: season.episode.part, from 0
+	Image       string    `json:"image,omitempty"`   // an http or https URL
+	Film        string    `json:"film,omitempty"`    // the name of the stored film that is shown
+	Start       time.Time `json:"start"`
+	End         time.Time `json:"end"`
+}
+
+// How long a programme without an end lasts.
+const (
+	longestOpen = 12 * time.Hour // if the next one begins later, there is a hole in the guide
+	usualLength = time.Hour      // without a next one
+)
+
+// Settle sorts a channel's programmes in place and makes them consecutive, in UTC and whole seconds. One ends at the
+// latest where the next begins. Of several that begin together the first counts.
+func Settle(all []Programme) []Programme {
+	for i := range all {
+		all[i].Start, all[i].End = all[i].Start.UTC().Truncate(time.Second), all[i].End.UTC().Truncate(time.Second)
+	}
+	all = slices.DeleteFunc(all, func(p Programme) bool { return p.End.Equal(p.Start) })
+	slices.SortStableFunc(all, func(a, b Programme) int { return a.Start.Compare(b.Start) })
+	all = slices.CompactFunc(all, func(a, b Programme) bool { return a.Start.Equal(b.Start) })
+	for i := range all {
+		p, last := &all[i], i == len(all)-1
+		if p.End.Before(p.Start) { // none, or one that cannot be
+			p.End = p.Start.Add(usualLength)
+			if !last && all[i+1].Start.Sub(p.Start) <= longestOpen {
+				p.End = all[i+1].Start
+			}
+		}
+		if !last && p.End.After(all[i+1].Start) {
+			p.End = all[i+1].Start
+		}
+	}
+	return all
+}
+
+// Between returns the part of settled programmes that overlaps [from, to). It shares their memory.
+func Between(all []Programme, from, to time.Time) []Programme {
+	all = all[sort.Search(len(all), func(i int) bool { return all[i].End.After(from) }):]
+	return slices.Clip(all[:sort.Search(len(all), func(i int) bool { return !all[i].Start.Before(to) })])
+}
+
+// Overlay returns the settled programmes of top, and those of below for the times that top leaves free.
+func Overlay(top, below []Programme) []Programme {
+	if len(top) == 0 {
+		return below
+	}
+	out := make([]Programme, 0, len(top)+len(below))
+	for _, p := range below {
+		for len(top) > 0 && top[0].Start.Before(p.End) && p.Start.Before(p.End) {
+			t := top[0]
+			if t.Start.After(p.Start) {
+				before := p
+				before.End = t.Start
+				out = append(out, before)
+			}
+			if t.End.After(p.Start) {
+				p.Start = t.End
+			}
+			if t.End.After(p.End) { // it may cover the next one too
+				break
+			}
+			out, top = append(out, t), top[1:]
+		}
+		if p.Start.Before(p.End) {
+			out = append(out, p)
+		}
+	}
+	return append(out, top...)
+}
