@@ -50,6 +50,7 @@ var kinds = map[string]kind{
 	"file":      {"the name of a file", asIs(checkFile)},
 	"dir":       {"the name of a directory", asIs(checkFile)},
 	"text":      {textExample, asIs(checkText)},
+	"prose":     {"a text, which may have several lines", func(s string) (string, error) { return strings.TrimSpace(s), nil }},
 
 	"input":  {input.Forms, checkInput},
 	"ladder": {"a height, as in 1080p, or copy, source or audio", asIs(checkRung)},

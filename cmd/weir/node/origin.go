@@ -61,6 +61,7 @@ type originNode struct {
 
 	storage storagePart
 	films   filmsPart
+	jobs    jobsPart
 	playout playoutPart
 	catalog catalogPart
 
@@ -164,7 +165,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		Status:  b.status,
 		Reload:  func() (any, error) { return b.Reload() },
 		Debug:   map[string]func() any{"streams": func() any { return b.origin.Streams() }},
-		API:     slices.Concat(admin.ChannelRoutes(b.origin, b.transcoder), admin.AssetRoutes(b.origin), b.routes),
+		API:     slices.Concat(admin.ChannelRoutes(b.origin, b.transcoder), b.routes),
 		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.public,
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
 		Log: b.log,
