@@ -23,6 +23,8 @@ type Options struct {
 	Program string
 	Args    []string
 	Input   bool     // the caller writes to Process.In, which FFmpeg reads as pipe:0
+	Stdin   *os.File // without Input: a file that FFmpeg opens as [Stdin], so that it never sees its name
+	Nice    int      // its niceness, if that is more than weir's own
 	Pipes   int      // further pipes that FFmpeg writes to, as pipe:3 and on
 	Secrets []string // are masked wherever they appear literally in the process's log
 	Limits  *Limits  // of processor and memory; nil: none
@@ -90,6 +92,8 @@ func Start(o Options) (*Process, error) {
 		}
 		p.cmd.Stdin = their
 		grow(their)
+	} else if o.Stdin != nil {
+		p.cmd.Stdin = o.Stdin
 	}
 	out, their, err := pipe(false)
 	if err != nil {
@@ -118,6 +122,9 @@ func Start(o Options) (*Process, error) {
 		_ = release()
 		_ = errs.Close()
 		return fail(err)
+	}
+	if o.Nice > 0 { // of the group, which is all its threads. It fails if the process has ended, or is nicer already.
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.PID(), o.Nice)
 	}
 	for _, f := range theirs {
 		_ = f.Close()

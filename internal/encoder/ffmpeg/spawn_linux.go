@@ -10,6 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Stdin is the address at which FFmpeg opens Options.Stdin as a file in which it can seek.
+const Stdin = "file:/proc/self/fd/0"
+
 // spawner starts all processes from one thread that lives as long as weir does: "the 'parent' in
 // this case is considered to be the thread that created this process" (prctl(2), PR_SET_PDEATHSIG),
 // and Go ends threads.

@@ -90,6 +90,16 @@ func (t Tools) Software() *Tools {
 	return &t
 }
 
+// Prober returns the ffprobe that lies beside FFmpeg, or else the one in PATH.
+func (t *Tools) Prober() (string, error) {
+	for _, program := range []string{filepath.Join(filepath.Dir(t.Program), "ffprobe"), "ffprobe"} {
+		if path, err := exec.LookPath(program); err == nil {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("ffprobe is missing: install it beside %s (encoder.ffmpeg), as apt-get install ffmpeg does", t.Program)
+}
+
 // Has reports whether there is an encoder of that name.
 func (t *Tools) Has(encoder string) bool { return t.encoders[encoder] }
 

@@ -74,6 +74,14 @@ func (p *plan) chunk() time.Duration {
 	return time.Duration(pictures/rate*float64(time.Second)) - ms
 }
 
+// Filters of FFmpeg that channels and films share.
+const (
+	// Deinterlace makes one frame of two fields, and passes progressive frames on.
+	Deinterlace = "bwdif=mode=send_frame:deint=interlaced"
+	// ToneMap turns HDR into SDR.
+	ToneMap = "zscale=t=linear:npl=100,format=gbrpf32le,zscale=p=bt709,tonemap=hable:desat=0,zscale=t=bt709:m=bt709:r=tv,format=yuv420p"
+)
+
 // filters makes all sizes of the pictures, each from the one above it.
 func (p *plan) filters() string {
 	var encoded []int
@@ -86,7 +94,7 @@ func (p *plan) filters() string {
 		return ""
 	}
 	pic := p.m.Picture
-	chain := "[0:v:0]bwdif=mode=send_frame:deint=interlaced"
+	chain := "[0:v:0]" + Deinterlace
 	if pic.is("avc1") && !pic.Interlaced { // the filter would only hold a frame back
 		chain = "[0:v:0]null"
 	}
@@ -94,7 +102,7 @@ func (p *plan) filters() string {
 		chain += ",fps=" + rational(rate)
 	}
 	if pic.isHDR() && p.s.Codec == "h264" {
-		chain += ",zscale=t=linear:npl=100,format=gbrpf32le,zscale=p=bt709,tonemap=hable:desat=0,zscale=t=bt709:m=bt709:r=tv,format=yuv420p"
+		chain += "," + ToneMap
 	}
 	var b strings.Builder
 	width, height := pic.shown()

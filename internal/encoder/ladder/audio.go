@@ -21,7 +21,7 @@ func choices(sounds []Sound) (list []choice) {
 	for i, s := range sounds {
 		pair := slices.IndexFunc(list, func(c choice) bool {
 			other := sounds[c.aac]
-			return c.aac == c.dolby && s.Language != "" && other.Language == s.Language && other.isDolby() != s.isDolby()
+			return c.aac == c.dolby && !s.Apart && !other.Apart && s.Language != "" && other.Language == s.Language && other.isDolby() != s.isDolby()
 		})
 		switch {
 		case pair < 0:

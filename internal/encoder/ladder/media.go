@@ -34,6 +34,19 @@ func (pic *Picture) shown() (width, height int) {
 	return pic.Width, pic.Height
 }
 
+// Size returns the size of a rendition, whose shorter side has so many square pixels.
+func (pic *Picture) Size(side int) (width, height int) {
+	w, h := pic.shown()
+	long := 2 * max(1, int(math.Round(float64(side)*float64(max(w, h))/float64(max(1, min(w, h)))/2)))
+	if w >= h {
+		return long, side
+	}
+	return side, long
+}
+
+// Side returns the shorter side in square pixels, by which renditions are named.
+func (pic *Picture) Side() int { return min(pic.shown()) }
+
 // frames returns how many pictures a second are encoded; 0: as many as come.
 func (pic *Picture) frames() float64 {
 	rate := pic.FrameRate
@@ -74,6 +87,7 @@ func (pic *Picture) whyEncoded() string {
 type Sound struct {
 	Language, Codec string
 	Channels        int
+	Apart           bool // it is not another track of its language in a second codec: it may be a commentary
 }
 
 // encoder returns FFmpeg's name for the codec; "": weir does not publish that codec.

@@ -111,6 +111,24 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	return out, nil
 }
 
+// Tracks returns the renditions of a source that has what the ladder needs, and the notes of a [Plan], for callers
+// that run FFmpeg in their own way.
+func Tracks(l *Ladder, m *Media, codec string) (tracks []Track, notes []string) {
+	p := &plan{l: l, m: m, s: &Settings{Codec: codec}}
+	switch {
+	case l.audio:
+	case l.copy && m.Picture.Uncopied == "":
+		p.addCopy(m.Picture.Side())
+	case l.copy:
+		p.note("the video is encoded, not copied: %s", m.Picture.Uncopied)
+		p.add(max(2, m.Picture.Side()&^1))
+	default:
+		p.pictures()
+	}
+	p.sounds()
+	return p.tracks, p.notes
+}
+
 type plan struct {
 	l *Ladder
 	m *Media

@@ -11,8 +11,8 @@ import (
 // Parse returns the cues of a WebVTT segment of HLS at the times of the media that they belong to.
 func Parse(segment []byte) (cues []Cue) {
 	later := mapping(segment)
-	// The buffer holds the whole segment, since readCues ends a cue at the end of the buffer. Reading cannot fail.
-	_ = readCues(bufio.NewReaderSize(bytes.NewReader(segment), len(segment)+1), func(c Cue) {
+	// The buffer holds the whole segment, so that no line is too long. Reading cannot fail.
+	_ = readCues(bufio.NewReaderSize(bytes.NewReader(segment), len(segment)+1), false, func(c Cue) {
 		c.Start += later
 		c.End += later
 		cues = append(cues, c)

@@ -10,10 +10,15 @@ import (
 )
 
 // Read adds the cues of a WebVTT file that is being written by FFmpeg, until its end.
-func (t *Track) Read(r io.Reader) error { return readCues(bufio.NewReaderSize(r, 64<<10), t.Add) }
+func (t *Track) Read(r io.Reader) error { return readCues(bufio.NewReaderSize(r, 64<<10), true, t.Add) }
 
-// readCues calls add for each cue as soon as it is complete.
-func readCues(lines *bufio.Reader, add func(Cue)) error {
+// Each calls add for each cue of a WebVTT file, when the line behind the cue has come.
+func Each(r io.Reader, add func(Cue)) error {
+	return readCues(bufio.NewReaderSize(r, 64<<10), false, add)
+}
+
+// readCues calls add for each cue as soon as it is complete: if live, also when the writer pauses.
+func readCues(lines *bufio.Reader, live bool, add func(Cue)) error {
 	var c Cue
 	var text []string
 	inside := false
@@ -26,7 +31,7 @@ func readCues(lines *bufio.Reader, add func(Cue)) error {
 			text = append(text, strings.ReplaceAll(line, "-->", "--&gt;"))
 		}
 		// FFmpeg writes a cue at once, and the empty line behind it with the next one.
-		if inside && len(text) > 0 && (line == "" || err != nil || lines.Buffered() == 0) {
+		if inside && len(text) > 0 && (line == "" || err != nil || live && lines.Buffered() == 0) {
 			c.Text, inside = strings.Join(text, "\n"), false
 			add(c)
 		}

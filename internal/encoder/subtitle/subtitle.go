@@ -86,6 +86,30 @@ func (v View) Segment(from, to time.Duration) []byte {
 	return segment(v.Track.within(from-v.Later, to-v.Later), from, to, v.Later)
 }
 
+// Whole returns the segment that begins at a media time, with cues that keep their own times: "the start time and end
+// time of each cue MUST indicate the total display time for that cue, even if part of the cue time range is outside
+// the Segment period" (HLSbis 3.1.4).
+func Whole(cues []Cue, from time.Duration) []byte {
+	b := Empty(from, from)
+	for _, c := range cues {
+		b = c.Append(b)
+	}
+	return b
+}
+
+// Append appends the cue as WebVTT, behind an empty line.
+func (c Cue) Append(b []byte) []byte {
+	start, end := stamp(c.Start), stamp(c.End)
+	if start == end {
+		return b
+	}
+	b = fmt.Appendf(b, "\n%s --> %s", start, end)
+	if c.Settings != "" {
+		b = fmt.Appendf(b, " %s", c.Settings)
+	}
+	return fmt.Appendf(b, "\n%s\n", c.Text)
+}
+
 // Empty returns a segment without subtitles.
 func Empty(from, to time.Duration) []byte { return segment(nil, from, to, 0) }
 
@@ -95,15 +119,8 @@ func segment(list []Cue, from, to, later time.Duration) []byte {
 	for _, c := range list {
 		// "where it is not possible to know the cue duration at the time of the segment creation ... the cue time
 		// range in each Segment MAY be limited to the WebVTT time range covered by the Segment" (HLSbis 3.1.4)
-		start, end := stamp(max(c.Start+later, from)), stamp(min(c.End+later, to))
-		if start == end {
-			continue
-		}
-		b = fmt.Appendf(b, "\n%s --> %s", start, end)
-		if c.Settings != "" {
-			b = fmt.Appendf(b, " %s", c.Settings)
-		}
-		b = fmt.Appendf(b, "\n%s\n", c.Text)
+		c.Start, c.End = max(c.Start+later, from), min(c.End+later, to)
+		b = c.Append(b)
 	}
 	return b
 }
