@@ -1,0 +1,188 @@
+package transcode
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/language"
+	"weir/playlist"
+)
+
+func media(segments []playlist.Segment, iframes bool) []byte {
+	m := playlist.Media{Type: playlist.VOD, EndList: true, IFramesOnly: iframes, TargetDuration: target(segments), Segments: segments}
+	return m.Append(nil)
+}
+
+func target(segments []playlist.Segment) (seconds int) {
+	for i := range segments {
+		seconds = max(seconds, int(math.Round(segments[i].Duration.Seconds())))
+	}
+	return max(1, seconds)
+}
+
+// bitRates are in bits a second.
+type bitRates struct{ peak, average int64 }
+
+func (b bitRates) plus(o bitRates) bitRates { return bitRates{b.peak + o.peak, b.average + o.average} }
+
+// measure returns the average, and "the largest bit rate of any contiguous set of segments whose total duration is
+// between 0.5 and 1.5 times the Target Duration" (RFC 8216 4.1).
+func measure(segments []playlist.Segment, size func(i int) int64) (b bitRates) {
+	rate := func(bytes int64, d time.Duration) int64 {
+		return int64(math.Ceil(float64(bytes) * 8 / max(d, time.Millisecond).Seconds()))
+	}
+	half := time.Duration(target(segments)) * time.Second / 2
+	var all int64
+	var length time.Duration
+	for i := range segments {
+		all, length = all+size(i), length+segments[i].Duration
+		var bytes int64
+		var d time.Duration
+		for j := i; j < len(segments) && d+segments[j].Duration <= 3*half; j++ {
+			if bytes, d = bytes+size(j), d+segments[j].Duration; d >= half {
+				b.peak = max(b.peak, rate(bytes, d))
+			}
+		}
+	}
+	b.average = rate(all, length)
+	b.peak = max(b.peak, b.average)
+	return b
+}
+
+// A group is renditions among which a viewer chooses.
+type group struct {
+	id      string
+	members []*rendition
+}
+
+// dearest returns the most that one of the members needs, and all their codecs.
+func (g *group) dearest() (b bitRates, codecs []string) {
+	for _, r := range g.members {
+		b = bitRates{max(b.peak, r.rates.peak), max(b.average, r.rates.average)}
+		if r.Codec != "" && !slices.Contains(codecs, r.Codec) {
+			codecs = append(codecs, r.Codec)
+		}
+	}
+	return b, codecs
+}
+
+// multivariant lists each video with each group of sound.
+func (a *assembly) multivariant() []byte {
+	p := a.plan
+	var videos []*rendition
+	var sounds []group
+	for i, r := range a.tracks {
+		switch t := &p.Tracks[i]; {
+		case !t.Sound:
+			videos = append(videos, r)
+		case len(sounds) > 0 && sounds[len(sounds)-1].id == t.Codec:
+			sounds[len(sounds)-1].members = append(sounds[len(sounds)-1].members, r)
+		default:
+			sounds = append(sounds, group{t.Codec, []*rendition{r}})
+		}
+	}
+	m := playlist.Multivariant{IndependentSegments: p.Video == nil || !p.Tracks[0].Copied || !p.Video.Open}
+	for _, g := range sounds {
+		m.Renditions = append(m.Renditions, g.menu("AUDIO", sounds[0].members)...)
+	}
+	texts, common := group{"subtitles", a.texts}, playlist.Variant{ClosedCaptions: "NONE"}
+	if a.texts != nil {
+		common.Subtitles = texts.id
+		m.Renditions = append(m.Renditions, texts.menu("SUBTITLES", a.texts)...)
+	}
+	if len(videos) > 0 && !slices.ContainsFunc(videos, func(r *rendition) bool { return !r.captions }) {
+		common.ClosedCaptions = "captions"
+		m.Renditions = append(m.Renditions, playlist.Rendition{Type: "CLOSED-CAPTIONS", GroupID: "captions", Name: "English", Language: "en", InstreamID: "CC1", Autoselect: true})
+	}
+	if sounds == nil {
+		sounds = []group{{}}
+	}
+	textRates, _ := texts.dearest()
+	for _, g := range sounds {
+		rates, codecs := g.dearest()
+		if videos == nil {
+			m.Variants = append(m.Variants, playlist.Variant{URI: g.members[preferred(g.members)].name + "/index.m3u8", Bandwidth: rates.peak, AverageBandwidth: rates.average,
+				Codecs: strings.Join(codecs, ","), Audio: g.id})
+		}
+		for _, r := range videos {
+			v, sum := common, r.rates.plus(rates).plus(textRates)
+			v.URI, v.Audio, v.Bandwidth, v.AverageBandwidth = r.name+"/index.m3u8", g.id, sum.peak, sum.average
+			v.Codecs, v.Width, v.Height, v.VideoRange = strings.Join(append([]string{r.Codec}, codecs...), ","), r.Width, r.Height, r.VideoRange
+			v.FrameRate = p.Tracks[slices.Index(a.tracks, r)].FrameRate
+			m.Variants = append(m.Variants, v)
+		}
+	}
+	for _, r := range videos {
+		if r.frames.peak > 0 {
+			m.IFrames = append(m.IFrames, playlist.IFrameVariant{URI: r.name + "/iframes.m3u8", Bandwidth: r.frames.peak, AverageBandwidth: r.frames.average,
+				Codecs: r.Codec, Width: r.Width, Height: r.Height, VideoRange: r.VideoRange})
+		}
+	}
+	text := m.Append(nil)
+	if p.Chapters != nil {
+		text = append(text, `#EXT-X-SESSION-DATA:DATA-ID="com.apple.hls.chapters",URI="`+chaptersName+"\"\n"...)
+	}
+	return text
+}
+
+// preferred returns the first member that the file marks as its default, or else 0.
+func preferred(members []*rendition) int {
+	return max(0, slices.IndexFunc(members, func(r *rendition) bool { return r.label.Default }))
+}
+
+// menu lists the members under the labels of like: corresponding members of groups "MUST have identical attributes
+// with the exception of the URI and CHANNELS attributes" (RFC 8216 4.3.4.1.1).
+func (g *group) menu(kind string, like []*rendition) (list []playlist.Rendition) {
+	first := preferred(like)
+	for i, r := range g.members {
+		l := like[i].label
+		x := playlist.Rendition{Type: kind, GroupID: g.id, URI: r.name + "/index.m3u8", Default: i == first && (kind == "AUDIO" || l.Default)}
+		x.Language, _ = language.Tag(languageCode(l.Language))
+		switch {
+		case kind == "AUDIO":
+			if l.Forced, x.Channels = false, fmt.Sprint(r.Channels); l.Describes {
+				x.Characteristics = "public.accessibility.describes-video"
+			}
+		case l.Impaired:
+			x.Characteristics = "public.accessibility.transcribes-spoken-dialog,public.accessibility.describes-music-and-sound"
+		}
+		x.Forced, x.Name = l.Forced, l.name(kind)
+		for n := 2; slices.ContainsFunc(list, func(o playlist.Rendition) bool { return o.Name == x.Name }); n++ {
+			x.Name = fmt.Sprint(l.name(kind), " ", n)
+		}
+		list = append(list, x)
+	}
+	// Members with AUTOSELECT=YES "SHOULD have a distinct combination of LANGUAGE, ASSOC-LANGUAGE, FORCED, and
+	// CHARACTERISTICS" (ibid.).
+	for i := range list {
+		x := &list[i]
+		x.Autoselect = x.Default || !like[i].label.Comment && !slices.ContainsFunc(list, func(o playlist.Rendition) bool {
+			return (o.Default || o.Autoselect) && o.Language == x.Language && o.Forced == x.Forced && o.Characteristics == x.Characteristics
+		})
+	}
+	return list
+}
+
+// name returns the title that the file gives a track, or else its language and purpose.
+func (l Label) name(kind string) string {
+	if title := (tags{"": l.Title}).text("", 60); title != "" {
+		return strings.ReplaceAll(title, `"`, "'") // a playlist cannot quote them
+	}
+	tag, name := language.Tag(languageCode(l.Language))
+	name = cmp.Or(name, tag, kind[:1]+strings.ToLower(kind[1:]))
+	switch {
+	case l.Forced:
+		return name + " (forced)"
+	case l.Describes:
+		return name + " (AD)"
+	case l.Impaired:
+		return name + " (SDH)"
+	case l.Comment:
+		return name + " (commentary)"
+	}
+	return name
+}

@@ -1,0 +1,155 @@
+package transcode
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// answerWithin is how long a source's server may be silent while FFmpeg waits for it.
+const answerWithin = time.Minute
+
+var errSilent = fmt.Errorf("no answer for %v", answerWithin)
+
+// A relay lets one FFmpeg read a URL by way of loopback. By itself FFmpeg would show the URL and its credentials in
+// the process list, accept any certificate, follow redirects, and take a broken connection for the end of the file.
+type relay struct {
+	src     *Source
+	client  http.Client
+	size    int64
+	address string // with a random path
+	server  *http.Server
+	stopped chan struct{}
+
+	mu  sync.Mutex
+	err error // the first failure of the source's server
+}
+
+func startRelay(ctx context.Context, src *Source) (*relay, error) {
+	if u, err := url.Parse(src.URL); err != nil || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, errors.New("the source has neither a path nor an http or https URL")
+	}
+	r := &relay{src: src, stopped: make(chan struct{})}
+	if src.Client != nil {
+		r.client = *src.Client
+	}
+	r.client.Timeout = 0 // a response lasts as long as its piece
+	r.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	if err := r.measure(ctx); err != nil {
+		return nil, fmt.Errorf("fetch the file: %w", err)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	path := "/" + rand.Text()
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET "+path, r.serve)
+	r.address = "http://" + l.Addr().String() + path
+	r.server = &http.Server{Handler: mux, ReadHeaderTimeout: answerWithin, MaxHeaderBytes: 8 << 10}
+	go func() {
+		defer close(r.stopped)
+		_ = r.server.Serve(l) // until close
+	}()
+	return r, nil
+}
+
+// measure asks for the size of the file.
+func (r *relay) measure(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, answerWithin, errSilent)
+	defer cancel()
+	res, err := r.get(ctx, "bytes=0-0")
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusPartialContent {
+		return nil // the file is empty
+	}
+	_, size, _ := strings.Cut(res.Header.Get("Content-Range"), "/")
+	if r.size, err = strconv.ParseInt(size, 10, 64); err != nil {
+		return errors.New("its server does not tell its size")
+	}
+	return nil
+}
+
+// get returns a response with that range, or one that says that the file has no such bytes.
+func (r *relay) get(ctx context.Context, byteRange string) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.src.URL, nil)
+	if err != nil {
+		return nil, errors.Unwrap(err) // without the URL
+	}
+	maps.Copy(req.Header, r.src.Header)
+	req.Header.Set("Range", byteRange)
+	res, err := r.client.Do(req)
+	switch {
+	case err != nil:
+		return nil, errors.Unwrap(err)
+	case res.StatusCode == http.StatusPartialContent, res.StatusCode == http.StatusRequestedRangeNotSatisfiable,
+		res.StatusCode == http.StatusOK && res.ContentLength == 0:
+		return res, nil
+	}
+	_ = res.Body.Close()
+	return nil, fmt.Errorf("its server answers a request for a range with %d %s", res.StatusCode, http.StatusText(res.StatusCode))
+}
+
+func (r *relay) serve(w http.ResponseWriter, req *http.Request) {
+	err := r.pass(w, req)
+	if err == nil || req.Context().Err() != nil { // FFmpeg hangs up whenever it seeks
+		return
+	}
+	r.mu.Lock()
+	if r.err == nil {
+		r.err = fmt.Errorf("fetch the file: %w", err)
+	}
+	r.mu.Unlock()
+	panic(http.ErrAbortHandler)
+}
+
+// pass copies one response. It returns only failures of the source's server.
+func (r *relay) pass(w http.ResponseWriter, req *http.Request) error {
+	ctx, cancel := context.WithCancelCause(req.Context())
+	defer cancel(nil)
+	silence := time.AfterFunc(answerWithin, func() { cancel(errSilent) })
+	defer silence.Stop()
+	res, err := r.get(ctx, req.Header.Get("Range"))
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	for _, name := range []string{"Content-Range", "Content-Length"} {
+		w.Header()[name] = res.Header[name]
+	}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.WriteHeader(res.StatusCode)
+	for buf := make([]byte, 64<<10); ; {
+		silence.Reset(answerWithin)
+		n, err := res.Body.Read(buf)
+		silence.Stop() // FFmpeg may take its time
+		if _, gone := w.Write(buf[:n]); gone != nil || err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// close stops the relay, and returns the first failure of the source's server.
+func (r *relay) close() error {
+	_ = r.server.Close()
+	<-r.stopped
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.err
+}

@@ -1,0 +1,94 @@
+package transcode
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"weir/internal/encoder/ffmpeg"
+)
+
+// A Source says where a file is: at Path, or else at URL.
+type Source struct {
+	Name   string // what errors call it; "": the last element of Path
+	Path   string
+	URL    string      // of HTTP or HTTPS, at a server that answers ranges; it appears in no error and no process list
+	Header http.Header // of the requests to URL; likewise
+	Client *http.Client
+}
+
+func (s *Source) name() string {
+	if s.Path == "" {
+		return cmp.Or(s.Name, "the film's file")
+	}
+	return cmp.Or(s.Name, filepath.Base(s.Path))
+}
+
+// containers are the demuxers that may read a source. Each reads that one file, unlike hls, dash, concat and image2.
+const containers = "matroska,mov,mpegts,mpeg,avi,flv,asf,mxf,ogg,nut,dv,ivf,yuv4mpegpipe,mp3,aac,ac3,eac3,flac,wav,aiff"
+
+// An opened source is ready for one process. FFmpeg never learns its name, so the content alone decides what it is.
+type opened struct {
+	size  int64
+	file  *os.File // nil: relay has it
+	relay *relay
+}
+
+func (s *Source) open(ctx context.Context) (*opened, error) {
+	if s.Path == "" {
+		r, err := startRelay(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		return &opened{size: r.size, relay: r}, nil
+	}
+	f, err := os.OpenFile(s.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe would block
+	if err != nil {
+		return nil, err
+	}
+	var info fs.FileInfo
+	if info, err = f.Stat(); err == nil && !info.Mode().IsRegular() {
+		err = bad("it is not a regular file")
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &opened{size: info.Size(), file: f}, nil
+}
+
+func (in *opened) address() string {
+	if in.relay != nil {
+		return in.relay.address
+	}
+	return ffmpeg.Stdin
+}
+
+// args are the last options of the input. All processes probe alike, so that they number the streams alike.
+func (in *opened) args() []string {
+	protocols := "file"
+	if in.relay != nil {
+		protocols = "http,tcp"
+	}
+	args := []string{"-protocol_whitelist", protocols, "-format_whitelist", containers, "-probesize", "20M", "-analyzeduration", "10M"}
+	if in.relay != nil {
+		args = append(args, "-http_proxy", "none") // anything but a URL overrides the environment
+	}
+	return append(args, "-i", in.address())
+}
+
+// close returns why the source could not be read, which FFmpeg may have taken for its end.
+func (in *opened) close() error {
+	if in.relay != nil {
+		return in.relay.close()
+	}
+	if err := in.file.Close(); err != nil {
+		return fmt.Errorf("close the file: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,156 @@
+package transcode
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// A work is the encoding of one piece.
+type work struct {
+	plan   *Plan
+	piece  *Piece
+	src    *Source
+	o      *Options
+	out    folder
+	result result
+}
+
+// EncodePiece does piece n of a plan, and leaves its files in dir, which must be new or empty. After an error there
+// is no dir.
+func EncodePiece(ctx context.Context, p *Plan, n int, src Source, dir string, o Options) error {
+	x, err := p.piece(n)
+	if err != nil {
+		return fmt.Errorf("%s: encode: %w", p.Name, err)
+	}
+	w := &work{plan: p, piece: x, src: &src, o: &o, out: folder{dir, o.Room}, result: result{Plan: p.ID, Piece: n}}
+	if err := w.do(ctx); err != nil {
+		return fmt.Errorf("%s: encode %s: %w", p.Name, x.Name, errors.Join(err, os.RemoveAll(dir)))
+	}
+	o.report(1)
+	return nil
+}
+
+func (w *work) do(ctx context.Context) error {
+	if err := os.MkdirAll(w.out.dir, 0o755); err != nil {
+		return err
+	}
+	step := w.encode
+	if w.piece.Poster {
+		step = w.poster
+	}
+	if err := step(ctx); err != nil {
+		return err
+	}
+	text, err := json.Marshal(&w.result)
+	if err != nil {
+		return err
+	}
+	if err := w.out.write(resultName, text); err != nil {
+		return err
+	}
+	return w.out.sync()
+}
+
+// errLate says that FFmpeg's first frame came after the piece's first: the index of a file may be wrong, and a frame
+// that is marked as a key frame may be none.
+var errLate = errors.New("the first frames of the piece cannot be decoded")
+
+// encode runs FFmpeg, and again from further back if it began too late.
+func (w *work) encode(ctx context.Context) (err error) {
+	seeks := []*time.Duration{w.piece.Seek}
+	if at := w.piece.Seek; at != nil {
+		if *at-time.Minute > w.plan.Zero {
+			seeks = append(seeks, new(*at-time.Minute))
+		}
+		seeks = append(seeks, nil)
+	}
+	for _, seek := range seeks {
+		if err = w.run(ctx, seek); !errors.Is(err, errLate) {
+			return err
+		}
+		if err := errors.Join(os.RemoveAll(w.out.dir), os.Mkdir(w.out.dir, 0o755)); err != nil {
+			return err
+		}
+	}
+	return bad("%w: the file is damaged", err)
+}
+
+// input returns a command that puts the file on the film's clock.
+func (w *work) input(seek *time.Duration) *command {
+	threads := strconv.Itoa(w.o.Threads)
+	c := &command{program: w.o.Tools.Program, size: w.plan.Size, before: []string{"-nostdin", "-nostats", "-threads", threads}}
+	if w.o.Threads > 0 {
+		c.before = append(c.before, "-filter_complex_threads", threads, "-filter_threads", threads)
+	}
+	if !w.plan.Jumps {
+		c.before = append(c.before, "-copyts", "-itsoffset", seconds(-w.plan.Zero))
+	}
+	if seek != nil {
+		c.before = append(c.before, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(*seek))
+	}
+	return c
+}
+
+func (w *work) run(ctx context.Context, seek *time.Duration) error {
+	c := w.input(seek)
+	log := &monitor{plan: w.plan, fromStart: seek == nil && w.piece.From == 0, first: -1}
+	c.line = log.line
+	w.result = result{Plan: w.result.Plan, Piece: w.result.Piece, Tracks: make([]trackResult, len(w.piece.Tracks))}
+	if err := w.addTracks(c); err != nil {
+		return err
+	}
+	texts := w.addTexts(c)
+	_, err := c.run(ctx, w.src, w.o)
+	if err != nil && !errors.As(err, &refusal{}) && !errors.Is(err, errNoFrames) {
+		return err
+	}
+	if encodes := slices.ContainsFunc(w.piece.Tracks, w.encodesVideo); encodes && log.first != w.piece.From && (err == nil || errors.Is(err, errNoFrames)) {
+		return errLate
+	}
+	if log.damage != "" {
+		if !w.plan.Settings.AcceptDamage {
+			return damaged(log.damage)
+		}
+		w.result.Warnings = append(w.result.Warnings, "the file is damaged "+log.damage)
+	}
+	if err != nil {
+		return err
+	}
+	if err := texts.finish(&w.result); err != nil {
+		return err
+	}
+	return w.check()
+}
+
+func (w *work) encodesVideo(track int) bool {
+	return !w.plan.Tracks[track].Sound && !w.plan.Tracks[track].Copied
+}
+
+// check compares what FFmpeg has made with the plan: FFmpeg takes many failures for the end of the file.
+func (w *work) check() error {
+	p := w.plan
+	for i, track := range w.piece.Tracks {
+		t, r := &p.Tracks[track], &w.result.Tracks[i]
+		has, wanted, slack := p.Rate.time(r.Samples), p.Rate.time(w.piece.To-w.piece.From), time.Duration(0)
+		if t.Sound || t.Copied {
+			has, slack = r.duration, 2*endSlack+2*soundSlack
+		}
+		if !t.Sound && t.Copied {
+			wanted = p.Rate.time(p.Video.Last + 1)
+			has = min(has, wanted) // a last frame may be shown for long
+		}
+		if p.Jumps {
+			slack = 5*time.Second + wanted/20
+		}
+		if (has - wanted).Abs() > slack {
+			return bad("%s lasts %v and not %v: the file is damaged, or has changed", t.Name, has.Round(time.Millisecond), wanted.Round(time.Millisecond))
+		}
+	}
+	return nil
+}
