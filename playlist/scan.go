@@ -16,14 +16,16 @@ type mediaScan struct {
 	*lines
 	media  *Media
 	feed   bytes.Buffer
-	seen   map[string]bool // tags that may occur once
-	at     []int           // the line of each segment
-	ranges map[string]int  // where the date range of an ID is
+	seen   map[string]bool      // tags that may occur once
+	at     []int                // the line of each segment
+	ranges map[string]int       // where the date range of an ID is
+	visit  func(*Segment) error // of WalkMedia; nil: segments are kept
 
 	delta   bool         // EXT-X-SKIP is allowed
 	pending bytes.Buffer // for feed, after the segment's URI: grafov would apply it to the segment before
 	next    Segment      // tags for the segment whose URI follows
 	extinf  bool
+	info    string // the value of EXTINF
 	ranged  string
 	dated   bool
 	keys    []Key
@@ -47,10 +49,15 @@ func scanMedia(p []byte, delta bool) (*mediaScan, error) {
 	}
 	s := &mediaScan{lines: l, media: &Media{}, seen: make(map[string]bool), delta: delta}
 	s.feed.WriteString("#EXTM3U\n")
+	return s, s.run()
+}
+
+// run reads all lines after the first.
+func (s *mediaScan) run() error {
 	for {
 		line, ok, err := s.lines.next()
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if !ok {
 			break
@@ -61,17 +68,17 @@ func scanMedia(p []byte, delta bool) (*mediaScan, error) {
 			err = s.tag(name, value)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 	switch {
 	case s.extinf:
-		return nil, s.errorf("is the last, and the URI after EXTINF is missing")
+		return s.errorf("is the last, and the URI after EXTINF is missing")
 	case !s.seen["EXT-X-TARGETDURATION"]:
-		return nil, s.errorf("is the last, and there was no EXT-X-TARGETDURATION")
+		return s.errorf("is the last, and there was no EXT-X-TARGETDURATION")
 	}
 	s.finish()
-	return s, nil
+	return nil
 }
 
 // uri ends a segment.
@@ -98,6 +105,9 @@ func (s *mediaScan) uri(line string) error {
 	// Map and Bitrate apply until the next of their kind.
 	s.next = Segment{Map: seg.Map, Bitrate: seg.Bitrate}
 	s.extinf, s.ranged, s.dated = false, "", false
+	if s.visit != nil {
+		return s.walk(line)
+	}
 	return nil
 }
 
@@ -233,7 +243,7 @@ func (s *mediaScan) duration(value string) error {
 	if f, err := strconv.ParseFloat(d, 64); err != nil || f > syntax.MaxSeconds {
 		return s.errorf("has EXTINF:%.40q, at most %d is read", d, syntax.MaxSeconds)
 	}
-	s.extinf = true
+	s.extinf, s.info = true, value
 	s.pending.WriteString("#EXTINF:" + d + "," + strings.TrimSpace(title) + "\n")
 	return nil
 }
