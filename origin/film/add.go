@@ -1,0 +1,125 @@
+package film
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"slices"
+	"sync"
+
+	"weir/internal/blob"
+	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/manifest"
+	"weir/origin/internal/response"
+)
+
+// maxSpellings is how many versions the same files can have. They need another while the first is being erased.
+const maxSpellings = 8
+
+// Add checks an HLS folder, stores it and publishes it under a name, in place of the film that had the name. Nothing
+// is published if it fails. Called again with the same files it stores only those that are missing or, if the film was
+// complete, damaged.
+//
+// progress may be nil. Its calls do not overlap, and total counts each byte twice: it is checked, then stored.
+//
+// Errors are those of [Library.CheckName], [ErrBadFolder] (422), 507 for a full disk and 503 for a store that fails.
+func (l *Library) Add(ctx context.Context, name string, folder fs.FS, progress func(done, total int64)) (Info, error) {
+	if err := l.CheckName(name); err != nil {
+		return Info{}, err
+	}
+	if progress == nil {
+		progress = func(int64, int64) {}
+	}
+	checked, err := intake.Check(ctx, folder, func(done, total int64) { progress(done, 2*total) })
+	if err != nil {
+		return Info{}, addError(ctx, name, sourceError{err})
+	}
+	var mu sync.Mutex // guards done, and orders the calls of progress
+	done := checked.Bytes
+	u := &upload{manifest: manifest.Encode(checked.Duration, checked.Files), files: checked.Files,
+		open: func(_ context.Context, f manifest.File) (io.ReadCloser, error) { return checked.Open(f.Path) },
+		stored: func(bytes int64) {
+			mu.Lock()
+			defer mu.Unlock()
+			done += bytes
+			progress(done, 2*checked.Bytes)
+		}}
+	var added *record
+	for spelling := range byte(maxSpellings) {
+		sum := sha256.Sum256(slices.Concat(checked.Digest, u.manifest, []byte{spelling}))
+		u.id = versionID{name, hex.EncodeToString(sum[:versionDigits/2])}
+		err = l.main.claims.toWrite(ctx, u.id, func() (err error) {
+			added, err = l.store(ctx, u, infoOf(u.id, checked))
+			return err
+		})
+		if !errors.Is(err, errClaimed) {
+			break
+		}
+	}
+	if err != nil {
+		l.abandon(ctx, u, err)
+		return Info{}, addError(ctx, name, err)
+	}
+	l.opts.Log.Info("film published", "film", name, "version", added.Version, "duration", added.Duration, "bytes", added.Bytes, "files", len(u.files))
+	return added.Info, nil
+}
+
+func infoOf(id versionID, f *intake.Folder) Info {
+	return Info{Name: id.name, Version: id.version, Title: f.Title, Description: f.Description, Tags: f.Tags,
+		Duration: f.Duration, Bytes: f.Bytes, Renditions: f.Renditions, Languages: f.Languages, Subtitles: f.Subtitles,
+		Poster: f.Has(intake.Poster), Thumbnails: f.Has(intake.Thumbnails), Chapters: f.Has(intake.Chapters)}
+}
+
+// store writes the files, and then the record.
+func (l *Library) store(ctx context.Context, u *upload, info Info) (*record, error) {
+	if err := l.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	if err := l.main.write(ctx, u); err != nil {
+		return nil, err
+	}
+	if err := l.Refresh(ctx); err != nil { // the record has to come after those that were written meanwhile
+		return nil, err
+	}
+	if err := l.CheckName(info.Name); err != nil {
+		return nil, nameError{err}
+	}
+	r := l.next(record{Info: info})
+	return r, l.commit(ctx, r)
+}
+
+// A nameError says that a name was taken while the files were stored.
+type nameError struct{ error }
+
+// abandon erases what an upload has stored if that cannot go on: the disk needs the room, or the files have changed.
+// What stays is erased by the sweep.
+func (l *Library) abandon(ctx context.Context, u *upload, why error) {
+	_, changed := errors.AsType[sourceError](why)
+	if ctx.Err() != nil || !u.fresh || !changed && !errors.Is(why, blob.ErrNoSpace) {
+		return
+	}
+	if err := l.erase(ctx, l.main, u.id); err != nil && !errors.Is(err, errClaimed) {
+		l.opts.Log.Warn("cannot erase the files of a film that was not added: they go within a day", "film", u.id.name, "error", err)
+	}
+}
+
+func addError(ctx context.Context, name string, err error) error {
+	if ctx.Err() != nil {
+		return fmt.Errorf("film %s: %w", name, context.Cause(ctx))
+	}
+	if e, ok := errors.AsType[nameError](err); ok {
+		return e.error
+	}
+	if _, ok := errors.AsType[sourceError](err); !ok {
+		return storeError(name, "store its files", err)
+	}
+	if errors.Is(err, manifest.ErrDamaged) {
+		err = fmt.Errorf("store its files: a file has changed since the check: %w", err)
+	}
+	return response.Errorf(http.StatusUnprocessableEntity, "bad_folder", "film %s: %w: %w", name, ErrBadFolder, err)
+}

@@ -1,0 +1,141 @@
+package film
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/origin/film/internal/manifest"
+)
+
+const (
+	copyAgainAfter = time.Second // a failure; it doubles up to maxCopyPause
+	maxCopyPause   = time.Minute
+)
+
+// copyFilms copies the films of the former store and of the peer into the store, whenever there are any.
+func (l *Library) copyFilms(ctx context.Context) {
+	for pause := copyAgainAfter; ctx.Err() == nil; {
+		err := cmp.Or(l.moveFormer(ctx), l.copyPeer(ctx))
+		if ctx.Err() != nil {
+			return
+		}
+		l.report("copy", "films cannot be copied into this origin's store, retrying", err)
+		if err != nil {
+			sleep(ctx, pause, l.copy)
+			pause = min(2*pause, maxCopyPause)
+			continue
+		}
+		pause = copyAgainAfter
+		select {
+		case <-l.copy:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// moveFormer copies the former store's films, and then deletes its index. The sweep erases their files.
+func (l *Library) moveFormer(ctx context.Context) error {
+	records := l.formerRecords()
+	if len(records) == 0 {
+		return nil
+	}
+	if err := l.copyAll(ctx, l.former.store, records, func(error) bool { return false }); err != nil {
+		return fmt.Errorf("from store.dir: %w", err)
+	}
+	if err := l.former.index.clear(ctx); err != nil {
+		return fmt.Errorf("from store.dir: %w", err)
+	}
+	l.opts.Log.Info("all films have moved from store.dir into the bucket: their files on disk go when nobody can be watching them")
+	return nil
+}
+
+func (l *Library) copyPeer(ctx context.Context) error {
+	records, _ := l.peer.records()
+	if len(records) == 0 {
+		return nil
+	}
+	err := l.copyAll(ctx, &l.peer, records, func(err error) (away bool) {
+		_, away = errors.AsType[peerAway](err)
+		if l.peer.setReachable(!away) {
+			l.publish()
+		}
+		return away
+	})
+	l.peer.drop(func(r *record) bool { return !r.beats(l.main.index.get(r.Name)) })
+	if err != nil {
+		return fmt.Errorf("from the other origin: %w", err)
+	}
+	return nil
+}
+
+// copyAll takes over the records that are newer than the store's, each after its files. One film that fails does not
+// keep the others waiting, unless hopeless says so. That is also told when a source has answered.
+func (l *Library) copyAll(ctx context.Context, from source, records map[string]*record, hopeless func(error) bool) (failed error) {
+	if err := l.Refresh(ctx); err != nil { // with a shared bucket there is nothing to copy
+		return err
+	}
+	isNews := func(r *record) bool { return r.beats(l.main.index.get(r.Name)) }
+	news := slices.SortedFunc(maps.Values(records), func(a, b *record) int { return cmp.Compare(a.Bytes, b.Bytes) })
+	if removals := slices.DeleteFunc(slices.Clone(news), func(r *record) bool { return !r.Removed || !isNews(r) }); len(removals) > 0 {
+		if err := l.commit(ctx, removals...); err != nil {
+			return err
+		}
+	}
+	for _, r := range news {
+		if shown := l.view.Load().records[r.Name]; !isNews(r) || shown != nil && shown.beats(r) && from == source(&l.peer) {
+			continue
+		}
+		u, err := uploadOf(ctx, from, r.id())
+		if !hopeless(err) && err == nil {
+			err = l.copyFilm(ctx, u, r)
+		}
+		if err != nil {
+			failed = fmt.Errorf("film %s: %w", r.Name, err)
+		}
+		if hopeless(err) || ctx.Err() != nil || l.main.index.state().err != nil {
+			return cmp.Or(failed, l.main.index.state().err, ctx.Err())
+		}
+	}
+	return failed
+}
+
+// uploadOf reads the manifest of a version that is to be copied.
+func uploadOf(ctx context.Context, from source, id versionID) (*upload, error) {
+	in, err := openWatched(ctx, from, id.manifestKey(), 0, -1, objectTimeout)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	u := &upload{id: id, stored: func(int64) {}, open: func(ctx context.Context, f manifest.File) (io.ReadCloser, error) {
+		return openWatched(ctx, from, id.key(f.Path), 0, f.Size, objectTimeout)
+	}}
+	if u.manifest, err = io.ReadAll(io.LimitReader(in, manifest.MaxBytes)); err != nil {
+		return nil, err
+	}
+	if _, u.files, err = manifest.Decode(u.manifest); err != nil {
+		return nil, fmt.Errorf("%s: %w", id.manifestKey(), err)
+	}
+	return u, nil
+}
+
+func (l *Library) copyFilm(ctx context.Context, u *upload, r *record) error {
+	return l.main.claims.toWrite(ctx, u.id, func() error {
+		if err := l.main.write(ctx, u); err != nil {
+			return err
+		}
+		if err := l.Refresh(ctx); err != nil { // so that the index is compacted
+			return err
+		}
+		if err := l.commit(ctx, r); err != nil {
+			return err
+		}
+		l.opts.Log.Info("film copied into this origin's store", "film", r.Name, "version", r.Version, "bytes", r.Bytes)
+		return nil
+	})
+}

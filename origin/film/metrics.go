@@ -1,0 +1,46 @@
+package film
+
+import (
+	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
+)
+
+// Why a file cannot be read.
+const (
+	reasonDamaged = "damaged"
+	reasonStorage = "storage"
+	reasonBusy    = "busy"
+)
+
+type metrics struct {
+	responses, errors *prometheus.CounterVec
+}
+
+func newMetrics(reg prometheus.Registerer, l *Library) *metrics {
+	f := promauto.With(reg)
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "weir_films", Help: "Films that are published.",
+	}, func() float64 { return float64(len(l.List())) })
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "weir_films_bytes", Help: "Size of the published films, without their former versions, in bytes.",
+	}, func() float64 { return float64(l.view.Load().bytes) })
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "weir_films_uncopied", Help: "Films that are still to be copied from the other origin of a pair, or from the disk into the bucket.",
+	}, func() float64 { return float64(l.view.Load().uncopied) })
+	return &metrics{
+		responses: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_films_responses_total", Help: "Responses for files of films, by class of status.",
+		}, []string{"code"}), "2xx", "3xx", "4xx", "5xx"),
+		errors: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
+			Name: "weir_films_read_errors_total", Help: "Files of films that could not be read for a viewer, by reason.",
+		}, []string{"reason"}), reasonDamaged, reasonStorage, reasonBusy),
+	}
+}
+
+func (m *metrics) answered(status int) {
+	m.responses.WithLabelValues(strconv.Itoa(status/100) + "xx").Inc()
+}

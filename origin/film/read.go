@@ -1,0 +1,146 @@
+package film
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"weir/internal/blob"
+	"weir/origin/film/internal/intake"
+	"weir/origin/film/internal/manifest"
+	"weir/origin/internal/response"
+)
+
+const (
+	// patience is how long a viewer waits for the store's next bytes, and shortPatience while the store fails.
+	patience      = 4 * time.Second
+	shortPatience = 500 * time.Millisecond
+
+	maxText = 128 << 20 // of a playlist, with its URIs escaped
+)
+
+var (
+	errBusy   = errors.New("too many files are being read")
+	errNoFile = errors.New("the film has no such file")
+)
+
+func (l *Library) localSources() (all []source) {
+	for _, d := range l.depots() {
+		all = append(all, d.store)
+	}
+	return all
+}
+
+// sources returns all that may have a file, in the order in which they are asked.
+func (l *Library) sources() []source {
+	if l.peer.link() != nil {
+		return append(l.localSources(), &l.peer)
+	}
+	return l.localSources()
+}
+
+// open opens a range of an object for a viewer.
+func (l *Library) open(ctx context.Context, from source, key string, off, n int64) (io.ReadCloser, error) {
+	wait := patience
+	if s := l.main.index.state(); !s.loaded || s.err != nil {
+		wait = shortPatience
+	}
+	return openWatched(ctx, from, key, off, n, wait)
+}
+
+// read calls use with a range of an object from one source after the other, until it succeeds.
+func (l *Library) read(ctx context.Context, sources []source, key string, off, n int64, use func(io.Reader) error) (failed error) {
+	for _, from := range sources {
+		in, err := l.open(ctx, from, key, off, n)
+		if err == nil {
+			err = use(in)
+			_ = in.Close() // it was only read
+		}
+		if err == nil {
+			return nil
+		}
+		failed = l.worse(failed, from, err)
+	}
+	return failed
+}
+
+// worse returns the error that counts when one more source has failed. An object is not found only if no local store
+// has failed otherwise; the peer's failures say nothing about it.
+func (l *Library) worse(before error, from source, err error) error {
+	if before != nil && (from == source(&l.peer) || errors.Is(err, blob.ErrNotFound)) {
+		return before
+	}
+	return err
+}
+
+// row returns the size of a file and the checksum of one of its blocks, among others.
+func (l *Library) row(ctx context.Context, id versionID, path string, block int64) (*manifest.Row, error) {
+	key := id.manifestKey()
+	head, err := cached(ctx, &l.cache, key, func(ctx context.Context) (h *manifest.Head, bytes int64, err error) {
+		err = l.read(ctx, l.sources(), key, 0, -1, func(r io.Reader) (err error) {
+			if h, err = manifest.ReadHead(r); err == nil {
+				bytes, _ = h.Extent(0)
+			}
+			return err
+		})
+		return h, 2 * bytes, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("its manifest: %w", err)
+	}
+	index, ok := head.PageOf(path, block)
+	if !ok {
+		return nil, errNoFile
+	}
+	page, err := cached(ctx, &l.cache, key+"#"+strconv.Itoa(index), func(ctx context.Context) (p manifest.Page, bytes int64, err error) {
+		off, n := head.Extent(index)
+		err = l.read(ctx, l.sources(), key, off, n, func(r io.Reader) (err error) {
+			p, err = head.ReadPage(index, r)
+			return err
+		})
+		return p, 3 * n, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("its manifest: %w", err)
+	}
+	if r := page.Find(path, block); r != nil {
+		return r, nil
+	}
+	return nil, errNoFile
+}
+
+// text returns a file whole. If it is served from the film's directory, its URIs lead into that of the version.
+func (l *Library) text(ctx context.Context, id versionID, path string, stable bool) ([]byte, error) {
+	row, err := l.row(ctx, id, path, 0)
+	if err != nil {
+		return nil, err
+	}
+	if row.Size > maxText {
+		return nil, manifest.ErrDamaged
+	}
+	b := &body{l: l, id: id, path: path, size: row.Size, n: row.Size}
+	defer b.Close()
+	p, err := b.readAll(ctx)
+	if err != nil || !stable {
+		return p, err
+	}
+	return intake.Below(id.version, path, p)
+}
+
+// playlist returns a playlist, ready to be sent.
+func (l *Library) playlist(ctx context.Context, id versionID, path string, stable bool) (*response.Playlist, error) {
+	return cached(ctx, &l.cache, id.key(path)+"\x00"+strconv.FormatBool(stable), func(ctx context.Context) (*response.Playlist, int64, error) {
+		p, err := l.text(ctx, id, path, stable)
+		if err != nil {
+			return nil, 0, err
+		}
+		return response.Render(func([]byte) []byte { return p }, uncounted{})(), 2 * int64(len(p)), nil
+	})
+}
+
+type uncounted struct{}
+
+func (uncounted) Inc() {}

@@ -1,0 +1,130 @@
+package film
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"weir/origin/internal/paths"
+)
+
+// Info describes a film, to be played at /vod/{name}/index.m3u8. Its slices must not be changed.
+type Info struct {
+	Name        string        `json:"name"`
+	Version     string        `json:"version,omitempty"` // the same for the same files
+	Title       string        `json:"title,omitempty"`   // with Description and Tags, from film.json in the folder
+	Description string        `json:"description,omitempty"`
+	Tags        []string      `json:"tags,omitempty"`
+	Duration    time.Duration `json:"duration,omitempty"`
+	Bytes       int64         `json:"bytes,omitempty"`
+	Renditions  []string      `json:"renditions,omitempty"` // as "720p", or "128k" without pictures; the best first
+	Languages   []string      `json:"languages,omitempty"`  // of its sound tracks
+	Subtitles   []string      `json:"subtitles,omitempty"`  // their languages
+	Poster      bool          `json:"poster,omitempty"`     // it has /vod/{name}/poster.jpg
+	Thumbnails  bool          `json:"thumbnails,omitempty"` // thumbnails.vtt
+	Chapters    bool          `json:"chapters,omitempty"`   // chapters.json
+	Made        time.Time     `json:"made"`
+}
+
+// Path returns the directory of this version, whose files never change. index.m3u8 in it is a multivariant playlist.
+func (i Info) Path() string { return "/vod/" + i.Name + "/" + i.Version + "/" }
+
+const versionDigits = 16
+
+func isVersion(s string) bool {
+	return len(s) == versionDigits && strings.Trim(s, "0123456789abcdef") == ""
+}
+
+// Prefixes of keys in a store.
+const (
+	filesPrefix    = "films/"
+	manifestPrefix = "film-manifests/"
+	indexPrefix    = "film-index/"
+	claimPrefix    = "film-claims/"
+)
+
+// A versionID names one version of a film.
+type versionID struct{ name, version string }
+
+func parseID(s string) (versionID, bool) {
+	name, version, _ := strings.Cut(s, ".")
+	return versionID{name, version}, paths.ValidChannel(name) && isVersion(version)
+}
+
+func (id versionID) String() string      { return id.name + "." + id.version }
+func (id versionID) manifestKey() string { return manifestPrefix + id.String() }
+func (id versionID) key(path string) string {
+	return filesPrefix + id.name + "/" + id.version + "/" + path
+}
+
+// A record says what a name stands for: a version, or nothing any more. It never changes.
+type record struct {
+	Info
+	Removed bool `json:"removed,omitempty"`
+	// Order is above that of all records of the name that its writer knew, and at least the writer's time in
+	// milliseconds: the clock only decides between changes that did not know of each other.
+	Order int64 `json:"order"`
+}
+
+func (r *record) id() versionID { return versionID{r.Name, r.Version} }
+
+// names reports whether r, which may be nil, publishes that version.
+func (r *record) names(id versionID) bool { return r != nil && !r.Removed && r.id() == id }
+
+// beats reports whether r replaces another record of its name, which may be nil. All origins decide alike.
+func (r *record) beats(other *record) bool {
+	switch {
+	case other == nil:
+		return true
+	case r == other || r.Order != other.Order:
+		return r.Order > other.Order
+	}
+	return cmp.Or(strings.Compare(r.Version, other.Version), r.Made.Compare(other.Made), strings.Compare(r.Title, other.Title),
+		strings.Compare(r.Description, other.Description), strings.Compare(strings.Join(r.Tags, "\n"), strings.Join(other.Tags, "\n"))) > 0
+}
+
+const (
+	maxRecordsBytes = 256 << 20 // of a list, compressed
+	maxRecordsText  = 1 << 30
+)
+
+// encodeRecords returns lines of JSON in gzip, which has a checksum.
+func encodeRecords(records []*record) ([]byte, error) {
+	var b bytes.Buffer
+	w, err := gzip.NewWriterLevel(&b, gzip.BestSpeed)
+	if err != nil {
+		return nil, err
+	}
+	lines := json.NewEncoder(w)
+	for _, r := range records {
+		err = errors.Join(err, lines.Encode(r))
+	}
+	err = errors.Join(err, w.Close())
+	return b.Bytes(), err
+}
+
+func decodeRecords(p []byte) (records []*record, err error) {
+	r, err := gzip.NewReader(bytes.NewReader(p))
+	if err != nil {
+		return nil, err
+	}
+	lines := json.NewDecoder(io.LimitReader(r, maxRecordsText))
+	for {
+		next := new(record)
+		switch err := lines.Decode(next); {
+		case err == io.EOF:
+			return records, nil
+		case err != nil:
+			return nil, err
+		case !paths.ValidChannel(next.Name) || !next.Removed && !isVersion(next.Version) || next.Order > 1<<62:
+			return nil, fmt.Errorf("record %d is invalid", len(records)+1)
+		}
+		records = append(records, next)
+	}
+}

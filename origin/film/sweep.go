@@ -1,0 +1,171 @@
+package film
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/blob"
+	"weir/origin/film/internal/manifest"
+)
+
+const (
+	sweepEvery = 5 * time.Minute
+	// linger is for how long beyond its duration a version stays: caches may have a playlist that leads to it, and
+	// viewers pause.
+	linger = time.Hour
+	// resumeWithin is for how long an interrupted upload can go on where it was.
+	resumeWithin = 24 * time.Hour
+)
+
+// An idleVersion is one that no record names and nobody claims.
+//
+// Its time counts from when this process first saw it so, not from a date that another origin wrote: a wrong clock
+// erases nothing early, and a restart only makes a version stay longer.
+type idleVersion struct {
+	since    time.Time
+	keep     time.Duration // 0: its manifest was not read yet
+	complete bool
+}
+
+// sweep erases the versions whose time is over. It takes one request for each thousand versions in the store.
+func (l *Library) sweep(ctx context.Context) error {
+	if err := l.Refresh(ctx); err != nil {
+		return nil // Run reports it
+	}
+	var clashes []string
+	for _, name := range l.opts.Assets() {
+		if _, ok := l.Get(name); ok {
+			clashes = append(clashes, name)
+		}
+	}
+	l.report("clash", "films hide programmes that were cut from a channel and have their names; remove one of each", namesError(clashes))
+	used := l.main.claims.takeUsed()
+	others, err := l.main.claims.others(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range l.main.index.takeReplaced() { // it may have been published and replaced again since the last sweep
+		used[id] = true
+	}
+	for _, text := range others.Using {
+		id, _ := parseID(text)
+		used[id] = true
+	}
+	var unlisted []string
+	for _, d := range l.depots() {
+		names, failed := l.sweepDepot(ctx, d, used)
+		unlisted, err = append(unlisted, names...), errors.Join(err, failed)
+	}
+	l.mu.Lock()
+	l.unlisted = unlisted
+	l.mu.Unlock()
+	l.report("unlisted", "the store has whole films that its list of films lacks; add each again, or remove it", namesError(unlisted))
+	return err
+}
+
+func namesError(names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	return errors.New(some(names))
+}
+
+func (l *Library) isUnlisted(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Contains(l.unlisted, name) && l.view.Load().records[name] == nil
+}
+
+// sweepDepot also returns the names of complete films that have no record. Those stay: the index may have been lost.
+func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]bool) (unlisted []string, failed error) {
+	idle := map[versionID]*idleVersion{}
+	for object, err := range d.store.List(ctx, manifestPrefix, "") {
+		if err != nil {
+			return nil, err
+		}
+		id, ok := parseID(strings.TrimPrefix(object.Key, manifestPrefix))
+		if !ok || used[id] || l.needs(d, id) {
+			continue
+		}
+		if idle[id] = d.idle[id]; idle[id] == nil {
+			idle[id] = &idleVersion{since: time.Now()}
+		}
+	}
+	d.idle = idle
+	for id, v := range idle {
+		if v.keep == 0 && time.Since(v.since) >= linger {
+			if err := d.judge(ctx, id, v); err != nil {
+				failed = err
+			}
+		}
+		switch {
+		case v.keep == 0 || time.Since(v.since) < v.keep:
+		case v.complete && l.view.Load().records[id.name] == nil:
+			unlisted = append(unlisted, id.name)
+		default:
+			if err := l.erase(ctx, d, id); err != nil && !errors.Is(err, errClaimed) {
+				failed = fmt.Errorf("film %s: %w", id.name, err)
+			}
+		}
+	}
+	return unlisted, failed
+}
+
+// judge finds out for how long an idle version stays.
+func (d *depot) judge(ctx context.Context, id versionID, v *idleVersion) error {
+	text, err := readObject(ctx, d.store, id.manifestKey(), manifest.MaxBytes)
+	if errors.Is(err, blob.ErrNotFound) {
+		return nil // another origin has erased it
+	} else if err != nil {
+		return err
+	}
+	duration, files, err := manifest.Decode(text)
+	if errors.Is(err, manifest.ErrDamaged) {
+		v.keep = resumeWithin
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("%s: %w", id.manifestKey(), err)
+	}
+	missing, err := d.missing(ctx, id, files)
+	if err != nil {
+		return err
+	}
+	if v.keep, v.complete = duration+linger, len(missing) == 0; !v.complete {
+		v.keep = max(v.keep, resumeWithin)
+	}
+	return nil
+}
+
+// needs reports whether a version has to stay in a store because a record names it, or may do so.
+func (l *Library) needs(d *depot, id versionID) bool {
+	own, main := d.index.get(id.name), l.main.index.get(id.name)
+	switch {
+	case len(d.index.state().damaged)+len(l.main.index.state().damaged) > 0:
+		return true
+	case d == l.former:
+		return own.names(id) && own.beats(main)
+	}
+	return own.names(id) || l.view.Load().records[id.name].names(id)
+}
+
+// erase erases a version, unless somebody has begun to use it.
+func (l *Library) erase(ctx context.Context, d *depot, id versionID) error {
+	return d.claims.toErase(ctx, id, func() error {
+		// A writer withdraws its claim after it has stored the record.
+		if err := l.Refresh(ctx); err != nil {
+			return err
+		}
+		if l.needs(d, id) {
+			return errClaimed
+		}
+		if err := d.erase(ctx, id); err != nil {
+			return err
+		}
+		l.opts.Log.Info("a version of a film that is not needed any more is erased", "film", id.name, "version", id.version)
+		return nil
+	})
+}
