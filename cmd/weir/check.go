@@ -24,6 +24,7 @@ type checkCmd struct {
 	Quiet bool     `short:"q" help:"Print only errors and warnings."`
 
 	Inputs bool `help:"Also read the inputs of an origin's channels for a moment, and say what each has."`
+	Bucket bool `help:"Also list, write, read and delete a small object in an origin's bucket (store.s3)."`
 }
 
 // Help implements kong's HelpProvider.
@@ -36,6 +37,7 @@ Exit codes: 0 all files are right (there may be warnings), 1 something is wrong,
 
 Examples:
   weir check -q --inputs /etc/weir/origin.yaml
+  weir check -q --bucket /etc/weir/origin.yaml
   weir check /etc/weir/edge.yaml
   weir check -q /etc/weir/edge.yaml && systemctl reload weir-edge`
 }
@@ -57,6 +59,9 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 			fmt.Fprintf(e.out, "# %s: valid\n%s", file, text)
 		}
 		if c.Inputs && !checkInputs(ctx, e, file) {
+			bad = true
+		}
+		if c.Bucket && !checkBucket(ctx, e, file) {
 			bad = true
 		}
 	}
@@ -84,7 +89,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 			effective = o.Effective()
 			// An origin may share its file with encoders, so the keys alone do not tell.
 			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 || filepath.Base(file) != kindEncoder+".yaml" {
-				warn = o.Warnings()
+				warn = append(o.Warnings(), bucketWarnings(&o.Store.S3)...)
 			}
 		}
 	case kindEncoder: // it has none of the listeners that an origin's warnings are about
@@ -109,6 +114,39 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 		warn = append(warn, p.String())
 	}
 	return effective, warn, err
+}
+
+// bucketWarnings says why an origin would not start with this bucket. That is no error here, since the
+// origin may have another environment.
+func bucketWarnings(c *config.S3) []string {
+	if !c.On() {
+		return nil
+	}
+	if _, err := node.NewBucket(c, nil, nil); err != nil {
+		return []string{err.Error()}
+	}
+	return nil
+}
+
+// checkBucket tries an origin's bucket, and reports whether all works that the origin does with it.
+func checkBucket(ctx context.Context, e env, file string) (ok bool) {
+	cfg, _, err := config.LoadOrigin(file)
+	if err != nil || !cfg.Store.S3.On() {
+		fmt.Fprintf(e.out, "%s: has no store.s3, so there is no bucket to try\n", file)
+		return true
+	}
+	var credentials string
+	bucket, err := node.NewBucket(&cfg.Store.S3, nil, nil)
+	if err == nil {
+		defer bucket.Close()
+		credentials, err = bucket.Check(ctx)
+	}
+	if err != nil {
+		fmt.Fprintf(e.err, "%s: %v\n", file, err)
+		return false
+	}
+	fmt.Fprintf(e.out, "%s: can be listed, written, read and deleted from, with the credentials in %s\n", bucket, credentials)
+	return true
 }
 
 // examineWithin is how long an input may take to deliver a key frame.

@@ -48,6 +48,9 @@ func (n *node) hosts() (all []name) {
 	if n.edge == nil {
 		add("encoder.origins", n.origin.Encoder.Origins...)
 		add("peer.origins", n.origin.Peer.Origins...)
+		if n.kind == kindOrigin {
+			add("store.s3.endpoint", n.origin.Store.S3.Endpoint)
+		}
 		return all
 	}
 	within = n.edge.Fetch.DialTimeout

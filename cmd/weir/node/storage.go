@@ -2,10 +2,14 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
 	"weir/internal/blob"
+	"weir/internal/blob/s3"
 )
 
 // storagePart is where an origin keeps what outgrows its disk.
@@ -29,5 +33,34 @@ func (b *originNode) openStorage(cfg *config.Origin) error {
 			return nil
 		})
 	}
+	if !cfg.Store.S3.On() {
+		return nil
+	}
+	bucket, err := NewBucket(&cfg.Store.S3, b.log, b.o.Registry)
+	if err != nil {
+		return err
+	}
+	b.storage.bucket, b.storage.objects = bucket, bucket
+	b.warners = append(b.warners, bucket.Warnings)
+	b.life.onStop("connections to the bucket", func(context.Context) error { bucket.Close(); return nil })
+	b.life.background("bucket", bucket.Run)
 	return nil
+}
+
+// NewBucket returns the bucket that an origin with this config uses. It does not ask the server. log and reg may be nil.
+func NewBucket(c *config.S3, log *slog.Logger, reg prometheus.Registerer) (*s3.Bucket, error) {
+	return s3.New(s3.Options{
+		Endpoint:        c.Endpoint,
+		Bucket:          c.Bucket,
+		Region:          c.Region,
+		Prefix:          c.Prefix,
+		PathStyle:       map[string]*bool{"true": new(true), "false": new(false)}[c.PathStyle],
+		Roots:           c.Roots.Pool(),
+		Profile:         c.Profile,
+		CredentialsFile: c.CredentialsFile,
+		Timeout:         c.Timeout,
+		Swept:           []string{"films/", "archive/"},
+		Log:             log,
+		Registerer:      reg,
+	})
 }
