@@ -134,6 +134,9 @@ func (c *channel) standing(now time.Time) pair.Standing {
 
 // audience returns how often viewers have asked for live playlists lately.
 func (c *channel) audience(now time.Time) uint64 {
+	if !c.role.link.Sure() { // it has been paused, and they have left
+		c.role.audience.Forget(now)
+	}
 	return c.role.audience.Count(now, c.audiencePeriod())
 }
 
@@ -159,7 +162,7 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	}
 	c.switcher.remote, c.switcher.remoteAt = failover.Remote(peer.Encoders, n.Asked.Sub(ro.metAt)), n.Asked
 	if n.Paused && !ro.leading && peer.Leads { // updates that were on their way are old
-		ro.session, ro.inStep = "", false
+		ro.session, ro.inStep, ro.updatedAt = "", false, now
 		ro.behind.Store(!c.servesOwn(now))
 		ro.woke.Store(!ro.behind.Load())
 	}
@@ -179,9 +182,6 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	case verdict == pair.Lead:
 		c.lead(pair.Elected, now)
 	case verdict == pair.Yield:
-		if n.Paused {
-			ro.audience.Reset(now)
-		}
 		c.yield(now)
 	}
 	if ro.leads() {
@@ -239,7 +239,7 @@ func (c *channel) handOver(now time.Time) {
 func (c *channel) yield(now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = ro.handsOverBy.IsZero(); ro.split {
-		if ro.audience.Present(now, c.audiencePeriod()) && !pub.borrowed {
+		if (c.audience(now) > 0 || ro.audience.Recent(now, c.audiencePeriod()/4)) && !pub.borrowed {
 			ro.watchedUntil, c.switcher.finishing = now.Add(joinWithin), c.switcher.onAir
 		} else {
 			ro.behind.Store(!c.servesOwn(now))

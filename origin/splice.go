@@ -262,7 +262,7 @@ func (sp *splice) connect(from, to *rendition) {
 	if sp.twin && sp.line == sp.base {
 		if ours, theirs := to.sameSegment(from); ours != nil {
 			t.line, t.shift = theirs.Timeline, ours.Date.Sub(theirs.Date)
-			t.adrift = (t.shift-sp.shift).Abs() > media.Continuity
+			t.adrift = (t.shift - sp.shift).Abs() > media.Continuity
 		}
 	}
 	sp.tracks = append(sp.tracks, t)

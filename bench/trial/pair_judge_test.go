@@ -385,6 +385,8 @@ func (r *record) judgeScreens() (figures []string) {
 			}
 			if stood-busy > target {
 				r.findAt(s.at, noStall, "%s showed %v for %v, and then %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), next, busy.Round(time.Millisecond))
+			} else if stood > target/2 {
+				r.timeline = append(r.timeline, finding{s.at, "", fmt.Sprintf("    %s showed %v for %v, and then %v", name, s.picture, stood.Round(time.Millisecond), next)})
 			}
 			if newest.taken()-s.picture.taken() > target {
 				r.findAt(s.at, noRepeat, "%s showed %v after %v", name, s.picture, newest)

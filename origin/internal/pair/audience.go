@@ -25,9 +25,13 @@ func (a *Audience) Count(now time.Time, period time.Duration) uint64 {
 	return a.before + a.now.Load()
 }
 
-// Present reports whether the channel has viewers. Those from before a Reset count until they would have asked again.
-func (a *Audience) Present(now time.Time, period time.Duration) bool {
-	return a.Count(now, period) > 0 || now.Sub(a.left) < period/4
+// Recent reports whether a Reset has forgotten viewers who may not have had the time to ask again.
+func (a *Audience) Recent(now time.Time, reload time.Duration) bool { return now.Sub(a.left) < reload }
+
+// Forget is Reset for viewers that have long since left.
+func (a *Audience) Forget(now time.Time) {
+	a.Reset(now)
+	a.left = time.Time{}
 }
 
 // Reset forgets all requests so far.

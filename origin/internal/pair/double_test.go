@@ -3,6 +3,7 @@ package pair_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -294,6 +295,23 @@ func TestAnOriginThatWasPausedAsksItsPeerFirst(t *testing.T) {
 		if took := time.Since(began); status != 200 || took < time.Second || took > 1100*time.Millisecond {
 			t.Errorf("status %d after %v, want 200 when the peer has not answered for a second", status, took)
 		}
+	})
+}
+
+// A leader wakes from a pause in which its peer has taken over. Its former viewers have left, so it keeps nothing.
+func TestALeaderThatWasPausedShowsWhatItsPeerDoes(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		ts.push(w, "c", 0, w.a, w.b)
+		time.Sleep(9 * time.Second)
+		paused := w.leader()
+		w.set(func() { w.cut = true })
+		time.Sleep(6*time.Second + 37*time.Millisecond)
+		paused.get("/live/c/hi/index.m3u8")
+		w.set(func() { w.cut = false })
+		paused.process().PeerHandler().(*pair.Link).Pause(5 * time.Second)
+		_, first := paused.get("/live/c/hi/index.m3u8")
+		_, peers := paused.other().get("/live/c/hi/index.m3u8")
+		has(t, "the peer's playlist", peers, regexp.MustCompile(`\S+\.ts`).FindAllString(first, -1)...)
 	})
 }
 
