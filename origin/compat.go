@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"weir/internal/blob"
 	"weir/origin/internal/access"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/daterange"
@@ -28,6 +29,8 @@ type (
 	Warning = advice.Warning
 	// Store says where an origin keeps what it publishes.
 	Store = recording.Config
+	// Bucket stores the archive of channels.
+	Bucket = blob.Store
 	// StoreStatus is how the disk does.
 	StoreStatus = recording.Status
 	// StoreState is how well the disk does.

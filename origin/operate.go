@@ -81,8 +81,15 @@ func (o *Origin) Resume(name string) error { return o.do(pair.Resume, name) }
 // listed stay for their Availability Duration or the retention, whichever is longer ("segments
 // remain available for at least the playlist duration", HLSbis 6.2.2). Until then uploads are
 // refused with 410; then the channel is gone, and its name free. Removing a removed channel is no
-// error.
-func (o *Origin) Remove(name string) error { return o.do(pair.Remove, name) }
+// error. The channel's archive is removed too, also where nothing else is left of it.
+func (o *Origin) Remove(name string) error {
+	x, err := o.archived(name, o.channel(name)), o.do(pair.Remove, name)
+	if x == nil || err != nil && (!errors.Is(err, ErrNoChannel) || o.archive.Lacks(name)) {
+		return err
+	}
+	o.archive.Remove(x, time.Now())
+	return nil
+}
 
 func (o *Origin) do(verb pair.Verb, name string) error {
 	_, err := o.command(pair.Command{Verb: verb, Channel: name})
@@ -336,8 +343,11 @@ func (r *rendition) ends() time.Time {
 	return r.date
 }
 
-// assetWait is how long MakeAsset waits until all media of the asset are on disk.
-const assetWait = 20 * time.Second
+// How long MakeAsset waits until all media of the asset are on disk.
+const (
+	assetWait = 20 * time.Second
+	copyWait  = 4 * time.Minute // if they come from the archive
+)
 
 // ErrNoStore is the error for assets where no store on disk is configured.
 var ErrNoStore = errors.New("live to VOD needs store.dir")
@@ -346,14 +356,15 @@ var ErrNoStore = errors.New("live to VOD needs store.dir")
 type AssetRequest struct {
 	Asset   string    // its name; the same characters are allowed as for channels
 	Channel string    // that published the programme
-	Start   time.Time // zero: from the oldest that is kept
+	Start   time.Time // zero: from the oldest on disk
 	End     time.Time // zero: until now
 }
 
 // MakeAsset makes a VOD asset of what a channel published between two times, in whole segments. It copies
 // no media: channel and assets share the files, which are deleted when none of them needs them any more.
 // It returns when the asset can be played. If the disk takes longer than 20 s, or than ctx allows, it
-// returns an error (503), and the asset may still appear later.
+// returns an error (503), and the asset may still appear later. An asset that begins in the archive is
+// copied to the disk instead, for which MakeAsset waits 4 minutes.
 //
 // Errors: [ErrNoStore] without a store on disk (409), [ErrNoChannel] (404), [ErrAssetExists]
 // (409), [ErrNothingKept] where no segment of that time is left (409), 400 for an invalid name or
@@ -369,16 +380,28 @@ func (o *Origin) MakeAsset(ctx context.Context, r AssetRequest) (AssetInfo, erro
 	if err != nil {
 		return AssetInfo{}, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, assetWait,
+	ctx, cancel := context.WithTimeoutCause(ctx, copyWait,
+		response.Errorf(http.StatusServiceUnavailable, "copying", "asset %s is still being copied from the archive: weir vod list shows it when it is done", r.Asset))
+	defer cancel()
+	soon, cancel := context.WithTimeoutCause(ctx, assetWait,
 		response.Errorf(http.StatusServiceUnavailable, "disk", "asset %s: the disk has not taken all of channel %s yet (store.dir)", r.Asset, r.Channel))
 	defer cancel()
 	c := o.channel(r.Channel)
-	cut, err := c.cutFor(ctx, r)
+	cut, err := c.cutFor(soon, r)
+	if x := o.archived(r.Channel, c); x != nil && !r.Start.IsZero() && soon.Err() == nil {
+		whole, read, failed := o.archive.Extend(ctx, x, cut, r.Start, cmp.Or(r.End, time.Now()))
+		if read != nil {
+			return draft.Copy(ctx, whole, read)
+		}
+		if err = cmp.Or(failed, err); errors.Is(err, ErrNoChannel) && !o.archive.Lacks(r.Channel) {
+			err = vod.NothingKept(r.Asset, r.Channel)
+		}
+	}
 	if err != nil {
 		draft.Cancel()
 		return AssetInfo{}, err
 	}
-	info, err := draft.Make(ctx, cut, c.pub.recorder)
+	info, err := draft.Make(soon, cut, c.pub.recorder)
 	if errors.Is(err, recording.ErrEnded) {
 		return AssetInfo{}, noChannel(r.Channel)
 	}

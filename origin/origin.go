@@ -78,6 +78,7 @@ type Options struct {
 	MaxChannels int                   // channels that may exist at once; more are refused with 503. 0: 1000
 	MaxUpload   int64                 // bytes of one pushed file; more is 413. 0: 64 MiB
 	Store       *Store                // nil: memory only
+	Bucket      Bucket                // for the archive of channels; origins may share it. nil: there is none
 	Peer        *Peer                 // nil: the origin is alone
 	Memory      int64                 // bytes of memory for uploads, media and pushed playlists together. 0: 1 GiB
 	Slab        *spool.Slab           // buffers of uploads; all that is allocated from it counts against Memory. nil: a new one
@@ -98,6 +99,8 @@ type Channel struct {
 	Retention time.Duration
 	// DVR is how far back viewers can go beyond the window; it needs a Store. 0: not at all.
 	DVR time.Duration
+	// Archive is how far back the Bucket keeps the channel. Only an origin with a Store uploads. 0: not at all.
+	Archive time.Duration
 	// DVRMax is how many bytes of the Store the channel may use. 0: what Store.Max allows.
 	DVRMax int64
 	// HoldFor is how long a segment that the encoder listed but did not upload delays those after
@@ -210,6 +213,9 @@ func New(opts Options) (*Origin, error) {
 			return nil, err
 		}
 	}
+	if err := o.openArchive(); err != nil {
+		return nil, errors.Join(err, o.Close())
+	}
 	if m := pair.NewMetrics(opts.Registerer); opts.Peer != nil {
 		o.pairUp(m)
 	}
@@ -264,6 +270,11 @@ func (o *Origin) answer(ctx context.Context, req *web.Request) (response.Kind, *
 	}
 	name, file, _ := strings.Cut(rest, "/")
 	c := o.channel(name)
+	if x := o.archived(name, c); x != nil {
+		if kind, resp, err := o.archive.Serve(ctx, req, x, file); c != nil || resp != nil || err != nil {
+			return kind, resp, err
+		}
+	}
 	if c == nil {
 		return response.Other, response.NotFound("no_such_channel", "no such channel: "+response.Quote(name), response.Soon), nil
 	}
@@ -274,8 +285,8 @@ func (c Channel) check() error {
 	switch {
 	case c.TargetDuration < 0 || c.TargetDuration > sequence.MaxTarget*time.Second:
 		return fmt.Errorf("TargetDuration %v is not within 0 and %d s", c.TargetDuration, sequence.MaxTarget)
-	case c.Window < 0 || c.Retention < 0 || c.HoldFor < 0 || c.DVR < 0 || c.DVRMax < 0 || c.Memory < 0:
-		return errors.New("Window, Retention, HoldFor, DVR, DVRMax and Memory must not be negative")
+	case c.Window < 0 || c.Retention < 0 || c.HoldFor < 0 || c.DVR < 0 || c.Archive < 0 || c.DVRMax < 0 || c.Memory < 0:
+		return errors.New("Window, Retention, HoldFor, DVR, Archive, DVRMax and Memory must not be negative")
 	case c.PartTarget != 0 && (c.PartTarget < live.MinPartTarget || c.PartTarget > live.MaxPartTarget):
 		return fmt.Errorf("PartTarget %v is not within %v and %v", c.PartTarget, live.MinPartTarget, live.MaxPartTarget)
 	case c.TargetDuration > 0 && c.PartTarget > c.TargetDuration:
@@ -302,7 +313,7 @@ func (c Channel) check() error {
 const tickEvery = 50 * time.Millisecond
 
 // Run publishes gaps for segments that were never uploaded, releases media whose retention is over,
-// and writes to the Store. It blocks until ctx is done, and then until pending writes are on disk,
+// and writes to Store and Bucket. It blocks until ctx is done, and then until pending writes are on disk,
 // a few seconds at most. An Origin without Run serves, but frees no media and, with a Store,
 // publishes hardly anything: segment numbers are reserved on disk first.
 func (o *Origin) Run(ctx context.Context) error {
@@ -316,6 +327,11 @@ func (o *Origin) Run(ctx context.Context) error {
 		verified := make(chan struct{})
 		go func() { defer close(verified); o.verify(ctx) }()
 		defer func() { wait(verified, time.After(recording.CloseTimeout)) }()
+	}
+	if o.archive != nil {
+		archived := make(chan struct{})
+		go func() { defer close(archived); o.archive.Run(ctx) }()
+		defer func() { wait(archived, time.After(recording.CloseTimeout)) }()
 	}
 	t := time.NewTicker(tickEvery)
 	defer t.Stop()
@@ -350,6 +366,9 @@ func (o *Origin) Close() error {
 	o.reader.Close()
 	if o.assets != nil {
 		o.assets.Close()
+	}
+	if o.archive != nil {
+		o.archive.Close()
 	}
 	if o.store != nil {
 		return o.store.Close()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/origin/internal/archive"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
@@ -164,14 +165,17 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	if kind == response.MediaPlaylist && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
 		c.role.audience.Add()
 	}
-	if forwarded || err != nil || resp.Status != http.StatusNotFound || !strings.HasPrefix(req.Path, "/live/") && !strings.HasPrefix(req.Path, "/vod/") {
+	lacks := err == nil && resp.Status == http.StatusNotFound || web.ReasonOf(err) == archive.Reason // the peer's disk may have it
+	if forwarded || !lacks || !strings.HasPrefix(req.Path, "/live/") && !strings.HasPrefix(req.Path, "/vod/") {
 		return kind, resp, err
 	}
 	if theirs := o.peersFile(ctx, req); theirs != nil {
-		resp.Close()
+		if resp != nil {
+			resp.Close()
+		}
 		return kind, theirs, nil
 	}
-	return kind, resp, nil
+	return kind, resp, err
 }
 
 // servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split

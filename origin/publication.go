@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/internal/web"
+	"weir/origin/internal/archive"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
@@ -111,7 +112,7 @@ func (pub *publication) learn(p *sequence.Playlist) {
 // number is first.
 func (pub *publication) setRule(target int, first uint64) {
 	d := &pub.config
-	pub.rule = &rule{epoch: pub.epoch, end: d.EndWithEncoder, first: first, window: d.Window, retention: d.Retention, dvr: d.DVR}
+	pub.rule = &rule{epoch: pub.epoch, end: d.EndWithEncoder, first: first, window: d.Window, retention: d.Retention, dvr: archive.Reach(d.DVR, d.Archive), archived: d.Archive > 0}
 	pub.rule.setTarget(target, d)
 }
 

@@ -153,6 +153,9 @@ func (r *rendition) recordedState(numbers recording.Reservation) recording.Rendi
 	if next := r.behindLast(); next < r.voidUntil {
 		s.Void = max(1, next)
 	}
+	if r.rule.archived {
+		s.Archived = min(r.index.Held(), r.next)
+	}
 	s.Peak, s.Average = r.bw.Stated()
 	s.FramePeak, s.FrameAverage = r.iframeBandwidth.Stated()
 	if r.feed != nil {
@@ -257,6 +260,9 @@ func (c *channel) Expire(now time.Time) (needed, available uint64) {
 		}
 	}
 	for _, r := range c.pub.renditions {
+		if c.pub.State() == StateRemoved {
+			r.index.Unhold()
+		}
 		r.index.Expire(now, c.pub.depth(), c.pub.lastDeletedFile)
 		lower(&needed, r.index.OldestFile())
 		lower(&available, r.index.OldestAvailable(now, r.rule.retention, r.longest))

@@ -14,9 +14,11 @@ import (
 
 	"weir/internal/seglog"
 	"weir/internal/web"
+	"weir/origin/internal/archive"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/pair"
+	"weir/origin/internal/paths"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/remux"
@@ -45,6 +47,7 @@ type registry struct {
 	recorded *recording.Metrics // of the store; there without one, too
 	reader   *recording.Reader  // of media on disk
 	turns    recording.Turns    // in which channels sync their logs to disk
+	archive  *archive.Archive   // nil: there is no bucket
 	pasts    *dvr.Cache         // DVR playlists
 	lost     map[string]bool    // channels whose log cannot be opened: they are not recorded. Never changed after New
 }
@@ -156,7 +159,7 @@ func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *
 // shortest window that there is.
 func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *channel {
 	config, env, log := c.pub.config, reg.environment, c.log
-	config.Window, config.Retention, config.DVR = 0, 0, 0
+	config.Window, config.Retention, config.DVR, config.Archive = 0, 0, 0, 0
 	if env.metrics = reg.metrics.Hidden(); encoder != "" {
 		log = log.With("source", encoder)
 	}
@@ -175,7 +178,7 @@ func (reg *registry) assemble(name string, config Channel, env *environment, log
 	pub.breaks = daterange.NewBreaks(pub.ranges)
 	pub.lines.First = firstTimeline(now)
 	pub.view = playback.New(playback.Options{
-		Name: name, DVR: recorded && pub.config.DVR > 0, Pasts: reg.pasts, Renderings: reg.metrics.Live.Renderings, Faults: reg.faults, Log: log,
+		Name: name, DVR: recorded && max(config.DVR, config.Archive) > 0, Pasts: reg.pasts, Renderings: reg.metrics.Live.Renderings, Faults: reg.faults, Log: log,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
 			buf, err := reg.reader.Get(ctx, pub.recorder, at)
 			if err != nil {
@@ -297,9 +300,13 @@ func (reg *registry) rememberEnded(name string, at time.Time) {
 	reg.closed.Store(&m)
 }
 
-// inUse returns how many bytes of memory uploads, media (also those read from disk) and pushed playlists take.
+// inUse returns how many bytes of memory uploads, media (also those read from disk or bucket) and pushed playlists take.
 func (reg *registry) inUse() int64 {
-	return reg.opts.Slab.InUse() + reg.reader.InUse() + reg.texts.Load() + reg.unstoredBytes.Load()
+	n := reg.opts.Slab.InUse() + reg.reader.InUse() + reg.texts.Load() + reg.unstoredBytes.Load()
+	if reg.archive != nil {
+		n += reg.archive.InUse()
+	}
+	return n
 }
 
 // memoryFull reports whether uploads have to be refused for want of memory.
@@ -352,5 +359,60 @@ func (reg *registry) channelConfig(name string) Channel {
 	}
 	c.Window = cmp.Or(c.Window, 30*time.Second)
 	c.Retention = cmp.Or(c.Retention, 60*time.Second)
+	if reg.opts.Bucket == nil {
+		c.Archive = 0
+	}
 	return c
+}
+
+// openArchive gives the origin its archive, if it has a bucket.
+func (reg *registry) openArchive() (err error) {
+	m := archive.NewMetrics(reg.opts.Registerer)
+	if reg.opts.Bucket == nil {
+		return nil
+	}
+	reg.archive, err = archive.New(archive.Options{
+		Bucket: reg.opts.Bucket, Store: reg.store, Playlists: reg.pasts, Renderings: reg.metrics.Live.Renderings,
+		Slab: reg.slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
+		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
+		Channels: func() (list []archive.Channel) {
+			for name, c := range *reg.channels.Load() {
+				if x := reg.archived(name, c); x != nil {
+					list = append(list, *x)
+				}
+			}
+			return list
+		},
+	})
+	return err
+}
+
+// archived returns a channel as the archive sees it; nil: it has none. c is nil if this origin lacks the channel.
+func (reg *registry) archived(name string, c *channel) *archive.Channel {
+	if c == nil {
+		if config := reg.channelConfig(name); config.Archive > 0 && paths.ValidChannel(name) {
+			return &archive.Channel{Name: name, DVR: config.DVR, Depth: config.Archive}
+		}
+		return nil
+	}
+	if c.pub.config.Archive == 0 {
+		return nil
+	}
+	x := &archive.Channel{Name: name, DVR: c.pub.config.DVR, Depth: c.pub.config.Archive, View: c.pub.view, Standing: func() (bool, time.Time) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.role.leads(), c.pub.stateAt
+	}}
+	if c.pub.recorder != nil {
+		x.Disk = c.pub.recorder
+	}
+	return x
+}
+
+// ArchiveWarnings returns what is wrong with the archive, for operators.
+func (o *Origin) ArchiveWarnings() []string {
+	if o.archive == nil {
+		return nil
+	}
+	return o.archive.Warnings()
 }

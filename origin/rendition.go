@@ -130,10 +130,11 @@ type rule struct {
 	epoch     string // begins the names of new segments
 	window    time.Duration
 	retention time.Duration
-	dvr       time.Duration
-	end       bool   // EXT-X-ENDLIST of the encoder ends the rendition
-	first     uint64 // media sequence number of the first segment
-	versions  uint64 // of all renditions so far
+	dvr       time.Duration // how long the playlist of an open span grows
+	archived  bool          // the disk keeps segments until the bucket has them
+	end       bool          // EXT-X-ENDLIST of the encoder ends the rendition
+	first     uint64        // media sequence number of the first segment
+	versions  uint64        // of all renditions so far
 
 	target int           // seconds
 	hold   time.Duration // how long a listed segment may be missing before it becomes a gap
@@ -143,6 +144,9 @@ type rule struct {
 
 func newRendition(name, path string, r *rule, g *live.Group, m *metrics.Set) *rendition {
 	x := &rendition{name: name, path: path, in: sequence.New(r.hold, 0), rule: r, metrics: m, next: r.first, independent: true, index: dvr.NewIndex()}
+	if r.archived {
+		x.index.Hold(0)
+	}
 	x.bw.Target = r.targetDuration()
 	x.iframeBandwidth.Target = x.bw.Target
 	x.live = live.NewPlaylist(name, g, m.Live, &live.Version{Epoch: r.epoch, Target: r.target, Block: r.block, Next: x.next})

@@ -221,6 +221,9 @@ func (re *restorer) rendition(r *rendition, s *recording.RenditionState) {
 	r.bw.Restore(s.Peak, s.Average, now)
 	r.iframeBandwidth.Restore(s.FramePeak, s.FrameAverage, now)
 	r.longest, r.gone, r.ended = s.Longest, s.Gone, s.Ended
+	if r.rule.archived {
+		r.index.Hold(s.Archived)
+	}
 	r.asks.told = pub.rule.target
 	r.newWindow = s.Gone || s.Ended
 	segments := log.Segments(s.Name)

@@ -276,7 +276,7 @@ func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now ti
 func (c *channel) settings() pair.Settings {
 	x := &c.pub.config
 	return pair.Settings{
-		"target_duration": x.TargetDuration.String(), "window": x.Window.String(), "retention": x.Retention.String(), "dvr": x.DVR.String(),
+		"target_duration": x.TargetDuration.String(), "window": x.Window.String(), "retention": x.Retention.String(), "dvr": x.DVR.String(), "archive": x.Archive.String(),
 		"low_latency": fmt.Sprint(!x.NoParts), "part_target": x.PartTarget.String(), "end_with_encoder": fmt.Sprint(x.EndWithEncoder),
 		"ad_markers": [...]string{"daterange", "original", "both"}[min(x.AdMarkers, AdBoth)], "encoders": fmt.Sprint(c.env.config(c.name).Encoders),
 	}

@@ -31,6 +31,8 @@ type Index struct {
 	lost        time.Time                        // when media were lost last that playlists may have listed
 	least       uint64                           // the oldest log file that has media of a segment; 0: none, or not known
 	known       bool                             // least is
+	hold        uint64                           // see [Index.Hold]
+	forfeited   int                              // held segments that lost their media
 }
 
 // An indexID identifies an index, also when that is gone.
@@ -82,7 +84,7 @@ func (c *summary) addAll(o summary) {
 
 // NewIndex returns an empty index.
 func NewIndex() *Index {
-	return &Index{id: new(indexID), inits: []*Init{nil}, uses: []int{0}, tags: map[uint64]*playlist.SegmentTags{}}
+	return &Index{id: new(indexID), hold: noHold, inits: []*Init{nil}, uses: []int{0}, tags: map[uint64]*playlist.SegmentTags{}}
 }
 
 // Add adds a segment, whose number is above all that it has. body is where its media are in the
@@ -122,6 +124,7 @@ func (x *Index) Add(seg *Segment, body seglog.Ref, until time.Time) {
 	x.note(p, s.body)
 	if !seg.Gap && s.gap() { // playlists that list it from memory have media for it
 		x.changed(p)
+		x.forfeit(&s)
 	}
 }
 
@@ -195,6 +198,9 @@ func (x *Index) MarkDamaged(number uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if s, p := x.entry(number); s != nil {
+		if !s.gap() {
+			x.forfeit(s)
+		}
 		s.body, x.lost = seglog.Ref{}, time.Now()
 		x.changed(p)
 		x.recount(p)
@@ -293,7 +299,7 @@ func (x *Index) served(d time.Duration) {
 }
 
 // Expire forgets the segments at the front that nobody may request any more: those older than
-// depth, and all whose media are in log files up to and with gone. It returns how many.
+// depth that are not held, and all whose media are in log files up to and with gone. It returns how many.
 func (x *Index) Expire(now time.Time, depth time.Duration, gone uint64) (n int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -301,6 +307,9 @@ func (x *Index) Expire(now time.Time, depth time.Duration, gone uint64) (n int) 
 		p := x.pages[0]
 		i := 0
 		for i < len(p.all) && x.over(&p.all[i], now.UnixNano(), depth, gone) {
+			if !p.all[i].gap() {
+				x.forfeit(&p.all[i])
+			}
 			x.drop(&p.all[i])
 			i++
 		}
@@ -331,6 +340,7 @@ func (x *Index) Expire(now time.Time, depth time.Duration, gone uint64) (n int) 
 		for i := range p.all { // written again after a failure, a body may lie out of order
 			if s := &p.all[i]; !s.gap() && s.body.File <= gone {
 				s.body, x.lost = seglog.Ref{}, now
+				x.forfeit(s)
 				x.changed(p)
 			}
 		}
@@ -346,6 +356,9 @@ func (x *Index) Truncate(from uint64) {
 	defer x.mu.Unlock()
 	x.changes++
 	x.truncations++
+	if x.hold != noHold {
+		x.hold = min(x.hold, from)
+	}
 	cut := x.fromNumber(from)
 	if cut == x.end() {
 		return
@@ -376,6 +389,10 @@ func (x *Index) Truncate(from uint64) {
 func (x *Index) over(s *entry, now int64, depth time.Duration, gone uint64) bool {
 	switch {
 	case !s.gap() && s.body.File <= gone:
+		return true
+	case s.number >= x.hold:
+		return false
+	case s.gap() && x.hold != noHold: // if it stayed, segments behind it would become gaps that the archive has whole
 		return true
 	case depth == 0:
 		return now >= s.until

@@ -90,6 +90,11 @@ func supersedes(at, before int64, lasts time.Duration) bool {
 	return at < before || at == before && lasts > 0
 }
 
+// Supersedes reports whether playlists leave out an earlier segment, because s has taken its date.
+func (s *Segment) Supersedes(earlier *Segment) bool {
+	return supersedes(s.Date.UnixNano(), earlier.Date.UnixNano(), earlier.Duration)
+}
+
 // trimmed returns list without the gaps at its front and back.
 func trimmed(list []Segment, front, back bool) []Segment {
 	for front && len(list) > 0 && list[0].Gap {

@@ -78,6 +78,12 @@ func (c *Channel) Withdrawn() bool { return c.withdrawn.Load() }
 // Remove makes responses say that the operator removed the channel.
 func (c *Channel) Remove() { c.removed.Store(true) }
 
+// Removed reports whether the operator removed the channel.
+func (c *Channel) Removed() bool { return c.removed.Load() }
+
+// Renditions returns the renditions by name. The map must not be changed.
+func (c *Channel) Renditions() map[string]*Rendition { return *c.renditions.Load() }
+
 // Dismiss responds with 503 to all requests that wait for what is not published yet, and to those
 // that would.
 func (c *Channel) Dismiss() {

@@ -2,6 +2,7 @@ package playback
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -54,6 +55,24 @@ func (r *Rendition) Past() dvr.Rendition {
 			Edge: s.Edge, Target: s.Target, Independent: s.Independent, Over: s.Over,
 		},
 	}
+}
+
+// From returns the first complete segment that has that number or a higher one, on disk or in memory. written is false
+// while the disk may still take its media.
+func (r *Rendition) From(number uint64) (s dvr.Stored, written, ok bool) {
+	log, oldest := r.Live.Latest().Log, r.Oldest.Load() // before the index, as in Past
+	if s, ok := r.Index.From(number); ok {
+		return s, true, true
+	}
+	i, _ := slices.BinarySearchFunc(log, max(number, oldest), func(s *live.Segment, n uint64) int { return cmp.Compare(s.Number, n) })
+	if i == len(log) {
+		return s, false, false
+	}
+	s.Segment = log[i].Past()
+	if at := log[i].Disk.Load(); at != nil {
+		s.Body = *at
+	}
+	return s, s.Gap || !s.Body.IsZero(), true
 }
 
 // serveInit responds with an init segment: it is needed as long as any segment that names it.

@@ -93,6 +93,8 @@ type RenditionState struct {
 	Longest      time.Duration `json:"longest,omitempty"`
 	Gone         bool          `json:"gone,omitempty"`
 	Ended        bool          `json:"ended,omitempty"`
+	// Archived is the number below which the archive has its segments.
+	Archived uint64 `json:"archived,omitempty"`
 }
 
 // A SegmentState is what the log says of a segment beside its number, date and duration.

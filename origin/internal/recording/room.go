@@ -30,9 +30,15 @@ func (s *Store) Fits(ctx context.Context, n int64) error {
 }
 
 // Take counts n bytes that the caller is about to write to the Store's directory, of rest that it has still to write
-// in all. Where they do not fit, it waits for MakeRoom, and returns [ErrNoRoom] if that does not help. Calls must not
-// overlap.
+// in all. Where they do not fit, it waits for MakeRoom, and returns [ErrNoRoom] if that does not help. Calls take
+// turns.
 func (s *Store) Take(ctx context.Context, n, rest int64) error {
+	select {
+	case s.taking <- struct{}{}:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	defer func() { <-s.taking }()
 	defer s.wanted.Store(0)
 	var lacks error
 	err := s.await(ctx, func(free int64) bool {

@@ -50,11 +50,12 @@ type Store struct {
 	opts    Options
 	dir     *directory
 	faults  faultlog.Log
-	pending atomic.Int64 // bytes that wait for the disk
-	bytes   atomic.Int64 // of all files, as last counted
-	spare   atomic.Int64 // of these, the bytes that MakeRoom may still remove
-	counted atomic.Bool  // MakeRoom has set both
-	wanted  atomic.Int64 // bytes for which Take waits
+	pending atomic.Int64  // bytes that wait for the disk
+	bytes   atomic.Int64  // of all files, as last counted
+	spare   atomic.Int64  // of these, the bytes that MakeRoom may still remove
+	counted atomic.Bool   // MakeRoom has set both
+	wanted  atomic.Int64  // bytes for which Take waits
+	taking  chan struct{} // has an element during a call of Take
 
 	mu     sync.Mutex             // guards what follows
 	ctx    context.Context        // of Run; nil: it does not run
@@ -79,7 +80,7 @@ func Open(o Options) (*Store, error) {
 		o.Log.Warn("the disk has less room than store.keep_free leaves alone: media are removed as soon as they may, whatever dvr says; free some room, or lower store.keep_free",
 			"dir", d.Dir, "bytes", free, "limit", d.KeepFree)
 	}
-	return &Store{opts: o, dir: d, all: map[*Recorder]struct{}{}, newest: map[string]*Recorder{}, clean: true}, nil
+	return &Store{opts: o, dir: d, taking: make(chan struct{}, 1), all: map[*Recorder]struct{}{}, newest: map[string]*Recorder{}, clean: true}, nil
 }
 
 // Close unlocks the directory.
@@ -89,6 +90,11 @@ func (s *Store) Close() error { return s.dir.close() }
 // those that were removed.
 func (s *Store) Programmes() (fs disk.FS, dir, tombstones string) {
 	return s.dir.FS, path.Join(s.dir.Dir, "vod"), path.Join(s.dir.Dir, "removed")
+}
+
+// Removals returns the file system, and the directory for removals of channels that the archive has not taken yet.
+func (s *Store) Removals() (fs disk.FS, dir string) {
+	return s.dir.FS, path.Join(s.dir.Dir, "unarchive")
 }
 
 // Record returns a Recorder for a channel that begins, or that goes on from what was restored; from is

@@ -31,7 +31,7 @@ type description struct {
 	Info Info `json:"info"`
 	// ID tells the programme from others that had or will have its name. It is the same on both origins of a pair.
 	ID           string                 `json:"id,omitempty"`
-	Copied       bool                   `json:"copied,omitempty"` // from the other origin: no channel shares its files
+	Copied       bool                   `json:"copied,omitempty"` // from the other origin or the archive: no channel shares its files
 	Paired       bool                   `json:"paired,omitempty"` // an origin of a pair made it; else no rival ever replaces it
 	Epoch        string                 `json:"epoch"`
 	Target       int                    `json:"target"` // seconds

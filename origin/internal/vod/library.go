@@ -9,6 +9,7 @@
 package vod
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -72,6 +73,10 @@ type Library struct {
 	slots   chan struct{} // reads of logs at once
 	copying atomic.Int64  // bytes on disk of copies that are not finished
 
+	copies sync.WaitGroup  // from the archive
+	ctx    context.Context // of those
+	stop   context.CancelFunc
+
 	mu         sync.Mutex // guards what follows
 	all        map[string]*programme
 	former     map[string][]*programme // that were removed or replaced and still have files, the newest last
@@ -92,6 +97,7 @@ func Open(o Options) (*Library, error) {
 	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, former: map[string][]*programme{}, making: map[string]bool{}, clashes: map[string]string{}, paused: map[string]*transfer{}}
 	l.fs, l.root, l.tombstones.dir = o.Store.Programmes()
 	l.journal.run = newID()
+	l.ctx, l.stop = context.WithCancel(context.Background())
 	infos, err := l.fs.ReadDir(l.root)
 	if err == nil && o.Paired {
 		err = l.readTombstones()
@@ -259,8 +265,10 @@ func (l *Library) erase(p *programme) bool {
 	return true
 }
 
-// Close closes the files that are open.
+// Close ends the copies from the archive, and closes the files that are open.
 func (l *Library) Close() {
+	l.stop()
+	l.copies.Wait()
 	l.mu.Lock()
 	all := slices.Collect(maps.Values(l.all))
 	for _, list := range l.former {

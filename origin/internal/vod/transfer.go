@@ -83,7 +83,7 @@ func (t *transfer) run(ctx context.Context, from source, meanwhile func() error)
 		}
 	}
 	if err == nil {
-		err = t.publish(log.Files())
+		err = t.publish(log.Files(), t.l.install)
 	}
 	switch {
 	case err == nil:
@@ -184,8 +184,8 @@ func (t *transfer) copySegment(ctx context.Context, from source, log *seglog.Log
 	return err
 }
 
-// publish makes a programme of the log, whose files are durable.
-func (t *transfer) publish(files []seglog.FileInfo) error {
+// publish makes a programme of the log, whose files are durable, and hands it to install.
+func (t *transfer) publish(files []seglog.FileInfo, install func(*programme)) error {
 	l, is := t.l, t.is.description
 	is.Copied, is.Files = true, nil
 	for _, f := range files {
@@ -207,7 +207,7 @@ func (t *transfer) publish(files []seglog.FileInfo) error {
 	if err := l.fs.SyncDir(l.root); err != nil { // it is whole under either name
 		l.faults.Any("copy").Warn(l.opts.Log, "the copy of an asset may have to be made again after a power cut (store.dir)", "asset", t.of.Name, "error", err)
 	}
-	l.install(l.newProgramme(dir, is))
+	install(l.newProgramme(dir, is))
 	t.count(-t.bytes)
 	return nil
 }

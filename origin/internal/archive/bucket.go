@@ -1,0 +1,215 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/blob"
+	"weir/internal/faultlog"
+	"weir/origin/internal/response"
+)
+
+// How long a call may make no progress.
+const (
+	readPatience  = 4 * time.Second  // a viewer may be waiting
+	shortPatience = 15 * time.Second // for a probe, or to write or delete a small object
+	packPatience  = 2 * time.Minute  // a store sends a part of many megabytes without reading more
+)
+
+const probeEvery = 2 * time.Second
+
+// A bucket is the store behind timeouts and, for reads, a circuit breaker. A failed write does not open
+// that: the bucket may be full, or read-only.
+type bucket struct {
+	store  blob.Store
+	m      *Metrics
+	log    *slog.Logger
+	faults faultlog.Log
+	failed atomic.Pointer[error] // why the breaker is open; nil: it is closed
+	opened chan struct{}         // wakes probe
+}
+
+func newBucket(s blob.Store, m *Metrics, log *slog.Logger) *bucket {
+	return &bucket{store: s, m: m, log: log, opened: make(chan struct{}, 1)}
+}
+
+// failure returns why the bucket counts as down; nil: it does not.
+func (b *bucket) failure() error {
+	if p := b.failed.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// unavailable is the error of a request that needs the bucket.
+func unavailable(cause error) error {
+	e := response.Errorf(http.StatusServiceUnavailable, Reason, "%w", outage{cause})
+	e.RetryAfter = probeEvery
+	return e
+}
+
+// An outage is an error of the bucket as viewers may read it: without its address.
+type outage struct{ cause error }
+
+func (o outage) Error() string {
+	return "only the archive has this, and its bucket (store.s3) cannot be read"
+}
+func (o outage) Unwrap() error { return o.cause }
+
+// explained returns err as operators get it, with the cause of an outage.
+func explained(err error) error {
+	if o, ok := errors.AsType[outage](err); ok {
+		return response.Errorf(http.StatusServiceUnavailable, Reason, "the archive (store.s3) cannot be read: %w", o.cause)
+	}
+	return err
+}
+
+// watched calls f with a context that ends when f has not called progress for so long.
+func watched(ctx context.Context, patience time.Duration, f func(ctx context.Context, progress func()) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	t := time.AfterFunc(patience, func() { cancel(fmt.Errorf("the bucket has not answered for %v", patience)) })
+	defer t.Stop()
+	err := f(ctx, func() { t.Reset(patience) })
+	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
+		return fmt.Errorf("%w: %w", cause, err)
+	}
+	return err
+}
+
+// guard has f read from the bucket, unless that is down. Errors other than [blob.ErrNotFound] open the breaker.
+func (b *bucket) guard(ctx context.Context, f func(ctx context.Context, progress func()) error) error {
+	if err := b.failure(); err != nil {
+		return unavailable(err)
+	}
+	err := watched(ctx, readPatience, f)
+	if err == nil || errors.Is(err, blob.ErrNotFound) || ctx.Err() != nil {
+		return err
+	}
+	b.m.failures.WithLabelValues(failedRead).Inc()
+	if b.failed.CompareAndSwap(nil, &err) {
+		b.faults.Any("down").Warn(b.log, "the archive (store.s3) cannot be read: uploads wait on the disk, and what only the bucket has is 503", "error", err)
+		select {
+		case b.opened <- struct{}{}:
+		default:
+		}
+	}
+	return unavailable(err)
+}
+
+// probe closes the breaker whenever the bucket answers again, until ctx is done.
+func (b *bucket) probe(ctx context.Context) {
+	for {
+		select {
+		case <-b.opened:
+		case <-ctx.Done():
+			return
+		}
+		began := time.Now()
+		for pause := probeEvery / 20; b.failure() != nil && sleep(ctx, pause); pause = probeEvery {
+			err := watched(ctx, shortPatience, func(ctx context.Context, _ func()) error {
+				for _, err := range b.store.List(ctx, "archive/probe/", "") {
+					return err
+				}
+				return nil
+			})
+			if err != nil {
+				b.failed.Store(&err)
+				continue
+			}
+			b.faults.Any("up").Info(b.log, "the archive (store.s3) can be read again", "took", time.Since(began).Round(time.Second))
+			b.failed.Store(nil)
+			break
+		}
+	}
+}
+
+// list returns the first keys that have a prefix and follow after, at most so many.
+func (b *bucket) list(ctx context.Context, prefix, after string, most int) (keys []string, err error) {
+	err = b.guard(ctx, func(ctx context.Context, progress func()) error {
+		for info, err := range b.store.List(ctx, prefix, after) {
+			if err != nil {
+				return err
+			}
+			progress()
+			if keys = append(keys, info.Key); len(keys) == most {
+				break
+			}
+		}
+		return nil
+	})
+	return keys, err
+}
+
+// each calls f with the keys that have a prefix, in their order, while f reports true.
+func (b *bucket) each(ctx context.Context, prefix string, f func(key string) (more bool, err error)) error {
+	const page = 1000
+	for after := ""; ; {
+		keys, err := b.list(ctx, prefix, after, page)
+		if err != nil {
+			return err
+		}
+		for _, after = range keys {
+			if more, err := f(after); !more || err != nil {
+				return err
+			}
+		}
+		if len(keys) < page {
+			return nil
+		}
+	}
+}
+
+// read writes a range of an object to w, which must not block. It writes less if the object ends before.
+func (b *bucket) read(ctx context.Context, key string, off, n int64, w io.Writer) error {
+	return b.guard(ctx, func(ctx context.Context, progress func()) error {
+		body, err := b.store.Get(ctx, key, off, n)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		if _, err := io.Copy(w, progressReader{io.LimitReader(body, n), progress}); err != nil {
+			return fmt.Errorf("read %s: %w", key, err)
+		}
+		return nil
+	})
+}
+
+type progressReader struct {
+	r        io.Reader
+	progress func()
+}
+
+func (p progressReader) Read(b []byte) (int, error) {
+	defer p.progress()
+	return p.r.Read(b)
+}
+
+// put stores a pack.
+func (b *bucket) put(ctx context.Context, key string, r io.Reader, size int64) error {
+	return watched(ctx, packPatience, func(ctx context.Context, progress func()) error {
+		return b.store.Put(ctx, key, progressReader{r, progress}, size)
+	})
+}
+
+// touch stores an empty object.
+func (b *bucket) touch(ctx context.Context, key string) error {
+	return watched(ctx, shortPatience, func(ctx context.Context, _ func()) error { return b.store.Put(ctx, key, strings.NewReader(""), 0) })
+}
+
+// delete deletes objects, in their order.
+func (b *bucket) delete(ctx context.Context, keys ...string) error {
+	for _, key := range keys {
+		if err := watched(ctx, shortPatience, func(ctx context.Context, _ func()) error { return b.store.Delete(ctx, key) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

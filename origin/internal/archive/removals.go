@@ -1,0 +1,150 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/disk"
+	"weir/origin/internal/paths"
+	"weir/origin/internal/recording"
+)
+
+// removals are the removals of channels that the bucket has not taken yet. Each is an empty file {channel}.{time}, so
+// that it outlives an outage and the process.
+type removals struct {
+	fs   disk.FS // nil: memory only
+	dir  string
+	done chan struct{} // wakes retention
+
+	mu      sync.Mutex // guards waiting
+	waiting map[removal]bool
+}
+
+// A removal is of all packs of a channel that end by a time, in Unix milliseconds.
+type removal struct {
+	channel string
+	at      int64
+}
+
+func readRemovals(s *recording.Store) (*removals, error) {
+	r := &removals{waiting: map[removal]bool{}, done: make(chan struct{}, 1)}
+	if s == nil {
+		return r, nil
+	}
+	r.fs, r.dir = s.Removals()
+	infos, err := r.fs.ReadDir(r.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("store.dir: %w", err)
+	}
+	for _, i := range infos {
+		channel, digits, _ := strings.Cut(i.Name, ".")
+		if at, err := strconv.ParseInt(digits, 10, 64); err == nil && paths.ValidChannel(channel) {
+			r.waiting[removal{channel, at}] = true
+		}
+	}
+	return r, nil
+}
+
+func (r *removals) file(x removal) string {
+	return path.Join(r.dir, x.channel+"."+strconv.FormatInt(x.at, 10))
+}
+
+// add notes a removal. After an error only memory has it.
+func (r *removals) add(x removal) error {
+	r.mu.Lock()
+	r.waiting[x] = true
+	r.mu.Unlock()
+	if r.fs == nil {
+		return nil
+	}
+	if err := r.fs.MkdirAll(r.dir); err != nil {
+		return err
+	}
+	f, err := r.fs.Create(r.file(x))
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), r.fs.SyncDir(r.dir))
+}
+
+// settle forgets a removal that the bucket has. If its file stays, the next process tells the bucket again.
+func (r *removals) settle(x removal) error {
+	r.mu.Lock()
+	delete(r.waiting, x)
+	r.mu.Unlock()
+	select {
+	case r.done <- struct{}{}:
+	default:
+	}
+	if r.fs == nil {
+		return nil
+	}
+	if err := r.fs.Remove(r.file(x)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func (r *removals) all() map[removal]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.waiting)
+}
+
+func (r *removals) any() bool { return len(r.all()) > 0 }
+
+// of returns the time of a channel's latest removal; zero: none waits.
+func (r *removals) of(channel string) (at time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for x := range r.waiting {
+		if x.channel == channel {
+			at = later(at, time.UnixMilli(x.at))
+		}
+	}
+	return at
+}
+
+// Remove removes what a channel has published until a time, and what this origin has of it beyond that. This origin
+// stops serving it at once, and tells the bucket when that answers. A later channel of that name loses nothing.
+func (a *Archive) Remove(c *Channel, at time.Time) {
+	for _, r := range c.renditions() {
+		at = later(at, r.Live.Latest().Edge)
+	}
+	if err := a.removals.add(removal{c.Name, at.UnixMilli() + 1}); err != nil {
+		a.opts.Log.Warn("cannot note on disk (store.dir) that a channel's archive is removed: it stays if the origin stops before the bucket answers", "channel", c.Name, "error", err)
+	}
+}
+
+// Lacks reports whether the bucket answers, and has no archive of that name.
+func (a *Archive) Lacks(channel string) bool {
+	m, err := a.marker(a.ctx, channel, fresh)
+	return err == nil && m.depth == 0
+}
+
+// writeRemovals tells the bucket of the removals that wait.
+func (a *Archive) writeRemovals(ctx context.Context) {
+	for x := range a.removals.all() {
+		err := a.bucket.touch(ctx, removedKey(x.channel, time.UnixMilli(x.at)))
+		if err == nil {
+			a.cache.forget(markerPrefix(x.channel))
+			err = a.removals.settle(x)
+		}
+		if err != nil {
+			a.failedToRemove(ctx, x.channel, err)
+			sleep(ctx, retryEvery)
+			return
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/blob"
+	"weir/origin/internal/paths"
+)
+
+// How an Archive deletes. Every origin does so for all channels in the bucket, also for those that no origin has any
+// more. It goes by the depth that the bucket says, so one that is configured otherwise destroys nothing.
+
+const (
+	sweepEvery = 5 * time.Minute
+	// removalKept is how long the bucket remembers a removal, for uploads that were under way elsewhere.
+	removalKept = 24 * time.Hour
+)
+
+// retain deletes what is too old or was removed, until ctx is done.
+func (a *Archive) retain(ctx context.Context) {
+	t := time.NewTicker(sweepEvery)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		case <-a.removals.done:
+		}
+		if a.bucket.failure() == nil {
+			a.sweepAll(ctx)
+		}
+	}
+}
+
+func (a *Archive) sweepAll(ctx context.Context) {
+	var channel string
+	var m marker
+	sweep := func() {
+		if len(m.keys) == 0 {
+			return
+		}
+		if err := a.sweep(ctx, channel, &m); err != nil {
+			a.failedToRemove(ctx, channel, err)
+		}
+	}
+	err := a.bucket.each(ctx, channelsPrefix, func(key string) (bool, error) {
+		if name := path.Dir(strings.TrimPrefix(key, channelsPrefix)); name != channel {
+			sweep()
+			channel, m = name, marker{}
+		}
+		if paths.ValidChannel(channel) {
+			m.add(key)
+		}
+		return true, ctx.Err()
+	})
+	if err == nil { // else it may have more keys; the breaker has logged why
+		sweep()
+	}
+}
+
+func (a *Archive) failedToRemove(ctx context.Context, channel string, err error) {
+	if ctx.Err() == nil {
+		a.opts.Metrics.failures.WithLabelValues(failedRemove).Inc()
+		a.faults.Any("remove").Among(channel).Warn(a.opts.Log, "cannot delete from the archive (store.s3), retrying", "channel", channel, "error", explained(err))
+	}
+}
+
+// sweep deletes the packs of a channel that are too old or were removed, and with the last one all its other keys.
+func (a *Archive) sweep(ctx context.Context, channel string, m *marker) error {
+	until := m.removed
+	if depth := max(m.depth, a.opts.Depth(channel)); m.depth > 0 {
+		until = later(until, time.Now().Add(-depth-grace(depth)))
+	}
+	left := false
+	err := a.bucket.each(ctx, packsPrefix(channel), func(key string) (more bool, err error) {
+		r, ok := parseReference(key)
+		if !ok || r.key(channel) != key {
+			return true, nil
+		}
+		if r.endsBy(until) {
+			return true, a.deletePack(ctx, channel, r.packID)
+		}
+		left = true
+		return r.start < until.UnixMilli(), nil
+	})
+	if err == nil && !left { // a crash may have left keys that lead nowhere
+		err = a.bucket.each(ctx, namesPrefix(channel), func(key string) (bool, error) {
+			if r, ok := parseReference(key); ok && r.endsBy(until) {
+				return true, a.bucket.delete(ctx, key)
+			}
+			return true, nil
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return a.bucket.delete(ctx, slices.DeleteFunc(m.keys, func(key string) bool {
+		if isDepthKey(key) {
+			return left
+		}
+		return time.Since(m.removed) < removalKept
+	})...)
+}
+
+func (a *Archive) deletePack(ctx context.Context, channel string, id packID) error {
+	x, err := a.readIndex(ctx, channel, id)
+	if errors.Is(err, blob.ErrNotFound) { // another origin was first
+		return nil
+	}
+	if x != nil {
+		_, err = inParallel(x.references(channel, id), func(key string) (any, error) { return nil, a.bucket.delete(ctx, key) })
+	}
+	if err != nil {
+		return err
+	}
+	a.cache.forget(id.key(channel))
+	return a.bucket.delete(ctx, id.key(channel))
+}
