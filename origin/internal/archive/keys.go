@@ -13,8 +13,8 @@ import (
 //	archive/packs/{channel}/{hour}/{pack}       a pack: its index, then its media, then a newline
 //	archive/channels/{channel}/depth-{seconds}  how long the channel's packs are kept
 //	archive/channels/{channel}/removed-{time}   packs that end by then are of a removed channel
-//	archive/names/{channel}/{rendition}/{epoch}-{number/1000}/{first}-{last}-{pack}  which pack has these segments
-//	archive/names/{channel}/.inits/{name}/{pack}                                     and which this init segment
+//	archive/names/{channel}/segments/{rendition}/{epoch}-{number/1000}/{first}-{last}-{pack}  which pack has these segments
+//	archive/names/{channel}/inits/{name}/{pack}                                               and which this init segment
 //
 // {pack} is {start}-{end}-{bytes of the index}-{hash of the index}. All objects but packs are empty. Those that
 // lead to a pack are written before it and deleted before it, so a crash leaves no pack that cannot be found.
@@ -36,11 +36,10 @@ func hourPrefix(channel string, t time.Time) string {
 }
 
 func numberPrefix(channel, rendition, epoch string, number uint64) string {
-	return fmt.Sprintf("%s%s/%s-%d/", namesPrefix(channel), rendition, epoch, number/numbersPerFolder)
+	return fmt.Sprintf("%ssegments/%s/%s-%d/", namesPrefix(channel), rendition, epoch, number/numbersPerFolder)
 }
 
-// initPrefix cannot be that of a rendition, whose name never begins with a dot.
-func initPrefix(channel, name string) string { return namesPrefix(channel) + ".inits/" + name + "/" }
+func initPrefix(channel, name string) string { return namesPrefix(channel) + "inits/" + name + "/" }
 
 // A packID names a pack of a channel.
 type packID struct {
