@@ -70,6 +70,7 @@ type Channel struct {
 	Encoder        *Encoder    `json:"encoder,omitempty"`  // nil: an external encoder pushes the channel
 	Failover       *Failover   `json:"failover,omitempty"` // nil: one encoder without a name pushes to a lone origin
 	Role           string      `json:"role,omitempty"`     // Leader or Follower; "": the origin has no peer
+	Schedule       *Schedule   `json:"schedule,omitempty"` // nil: the channel is not made of stored programmes
 }
 
 // The roles of an origin of a pair, for one channel.
