@@ -40,6 +40,9 @@ const (
 	peerWait = 50 * time.Millisecond
 	// slowPeer is by how much a peer may lag that has let this time pass.
 	slowPeer = time.Second
+	// pageLooksEvery is by how much the page may notice a picture late. It decides where hls.js holds one for exactly a
+	// segment: a stopped FFmpeg's sound outlasts its pictures, and MSE then waits for the next key frame.
+	pageLooksEvery = 100 * time.Millisecond
 )
 
 // judge adds to the findings what the record shows, and returns a line of figures for each judge.
@@ -381,7 +384,7 @@ func (r *record) judgeScreens() (figures []string) {
 			around := period{s.at.Add(-target), until}
 			busy := paused(r.pauses, around)
 			if !strings.HasPrefix(name, "ffmpeg") {
-				busy = max(busy, paused(r.pagePauses, around))
+				busy = max(busy, paused(r.pagePauses, around), pageLooksEvery)
 			}
 			if stood-busy > target {
 				r.findAt(s.at, noStall, "%s showed %v for %v, and then %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), next, busy.Round(time.Millisecond))

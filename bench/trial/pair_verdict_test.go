@@ -69,9 +69,9 @@ func TestPairJudgesCanFail(t *testing.T) {
 		r.screens["p"] = append(r.screens["p"], sight{at(seconds), picture(taken*25) << 8})
 	}
 	f("a short stall", func() { sees(17, 10); sees(18.9, 11) })
-	f("a long stall", func() { sees(17, 10); sees(19.1, 11) }, noStall)
+	f("a long stall", func() { sees(17, 10); sees(19.15, 11) }, noStall)
 	f("a stall to the end", func() { sees(17, 10) }, noStall)
-	f("a pause of the machine", func() { sees(17, 10); sees(19.1, 11); r.pauses = []period{{at(16), at(16.5)}} })
+	f("a pause of the machine", func() { sees(17, 10); sees(19.15, 11); r.pauses = []period{{at(16), at(16.5)}} })
 	f("a player goes back", func() { sees(18, 10); sees(19, 7) }, noRepeat)
 
 	// join follows a segment that ends with the timestamp and the picture of 10 s, from FFmpeg 1.
