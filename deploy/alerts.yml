@@ -186,6 +186,22 @@ groups:
           summary: "viewers of {{ $labels.instance }} cannot go back as far as dvr says: {{ $labels.why }}"
           action: "total: store.max is too small; free: the disk is, or others fill it (store.keep_free). Give it room, weir vod remove, or say less in channels.*.dvr."
 
+      - alert: WeirArchiveBehind
+        expr: weir_archive_behind_seconds > 900
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} is more than 15 minutes behind with its uploads to the archive"
+          action: "The disk keeps what is not uploaded while it has room. /-/ready and the log have the error: mend the bucket (store.s3) or the way to it."
+
+      - alert: WeirArchiveLoses
+        expr: |
+          sum by (instance) (increase(weir_archive_lost_total[15m]))
+            + sum by (instance) (increase(weir_archive_failures_total{step="checksum"}[15m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "segments are missing in the archive of {{ $labels.instance }}"
+          action: "The disk gave them up before their upload, or the bucket has damaged them. The log names the channel."
+
       - alert: WeirStoreDamaged
         expr: |
           sum by (instance) (increase(weir_store_reads_total{result=~"damaged|error"}[15m]))

@@ -287,6 +287,32 @@ tests:
               summary: "edge2 cannot renew the certificates of 2 of its names"
               action: "They are still valid. /-/ready and the log say why: docs/https.md."
 
+  # The bucket of an origin is away until its disk is full.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_archive_behind_seconds{instance="origin"}', values: "0+60x40"}
+      - {series: 'weir_archive_lost_total{instance="origin"}', values: "0x25 3x15"}
+      - {series: 'weir_archive_failures_total{instance="origin", step="checksum"}', values: "0x40"}
+    alert_rule_test:
+      - alertname: WeirArchiveBehind
+        eval_time: 10m
+      - alertname: WeirArchiveBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin}
+            exp_annotations:
+              summary: "origin is more than 15 minutes behind with its uploads to the archive"
+              action: "The disk keeps what is not uploaded while it has room. /-/ready and the log have the error: mend the bucket (store.s3) or the way to it."
+      - alertname: WeirArchiveLoses
+        eval_time: 20m
+      - alertname: WeirArchiveLoses
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin}
+            exp_annotations:
+              summary: "segments are missing in the archive of origin"
+              action: "The disk gave them up before their upload, or the bucket has damaged them. The log names the channel."
+
   # The disk of an origin: slow, then full, then well again.
   - interval: 15s
     input_series:

@@ -239,6 +239,9 @@ channels:
     # Needs store.dir and about bitrate of all renditions x dvr of disk.
     # 0s: no further than the window.
     dvr: 0s
+    # How far back viewers can go beyond dvr, at the same URLs: 720h is 30 days.
+    # The bucket keeps that much. Needs store.s3 and store.dir. 0s: no archive.
+    archive: 0s
     # Bytes on disk that one channel may have, whatever dvr says: the oldest go.
     # 0B: no bound of its own.
     dvr_max: 0B

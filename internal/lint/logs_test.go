@@ -34,6 +34,8 @@ var logKeys = map[string]string{
 	"channel":   "name of a channel",
 	"rendition": "name of a rendition of the channel",
 	"segment":   "media sequence number",
+	"film":      "name of a film",
+	"version":   "version of a film",
 	"asset":     "name of a finished programme",
 	"encoder":   "software, or the family of the hardware that encodes",
 	"source":    "name of an encoder that pushes to CHANNEL@NAME",

@@ -66,13 +66,13 @@ func (c *Origin) check(s *source) {
 	if c.Store.Max > 0 && c.Store.Dir == "" {
 		s.badf("store.max", "%s needs a disk: name a directory in store.dir (--data DIR), or delete this key", c.Store.Max)
 	}
-	s.channel("channels.defaults", c.Store.Dir, c.Channels.Defaults)
+	s.channel("channels.defaults", &c.Store, c.Channels.Defaults)
 	s.budget("channels.defaults", c.Channels.Defaults, c.Store.Memory)
 	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
 		if err := CheckChannelName(name); err != nil {
 			s.badf("channels", "%v", err)
 		}
-		s.channel("channels."+name, c.Store.Dir, c.Channels.Named[name])
+		s.channel("channels."+name, &c.Store, c.Channels.Named[name])
 		s.budget("channels."+name, c.Channels.Named[name], c.Store.Memory)
 	}
 	if !c.Ingest.Create && len(c.Channels.Named) == 0 {
@@ -88,7 +88,8 @@ func (c *Origin) check(s *source) {
 	s.apart(c.listeners()...)
 }
 
-func (s *source) channel(key, dir string, ch Channel) {
+func (s *source) channel(key string, store *Store, ch Channel) {
+	dir := store.Dir
 	// Errors name the keys that a channel sets itself, not those that it inherits.
 	own := func(names ...string) bool {
 		return s.file == "" || key == "channels.defaults" ||
@@ -104,6 +105,15 @@ func (s *source) channel(key, dir string, ch Channel) {
 	}
 	if ch.DVR > 0 && dir == "" && own("dvr") {
 		s.badf(key+".dvr", "%s needs a disk: name a directory in store.dir (--data DIR), or set 0s", short(ch.DVR))
+	}
+	switch {
+	case ch.Archive == 0:
+	case (dir == "" || !store.S3.On()) && own("archive"):
+		s.badf(key+".archive", "%s needs a bucket and a disk: name them in store.s3 and store.dir (--data DIR), or set 0s", short(ch.Archive))
+	case ch.Archive < 10*time.Minute && own("archive"):
+		s.badf(key+".archive", "%s: allowed are 0s (no archive) and 10m and more", short(ch.Archive))
+	case ch.Archive < ch.DVR && own("archive", "dvr"):
+		s.badf(key+".archive", "%s contradicts dvr %s, which the disk keeps anyway: allowed are 0s and that and more", short(ch.Archive), short(ch.DVR))
 	}
 	if ch.DVRMax > 0 && dir == "" && own("dvr_max") {
 		s.badf(key+".dvr_max", "%s needs a disk: name a directory in store.dir (--data DIR), or delete this key", ch.DVRMax)

@@ -118,6 +118,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		MaxChannels: cfg.Ingest.MaxChannels,
 		MaxUpload:   int64(cfg.Ingest.MaxUpload),
 		Store:       originStore(cfg.Store),
+		Bucket:      b.storage.bucket,
 		Peer:        peer,
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
@@ -128,6 +129,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.live.running = b.origin.RunningChannels
+	b.warners = append(b.warners, b.origin.ArchiveWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
 	// The other origin takes over when this listener closes, so it closes after all that publishes.
 	if err := b.servePeer(&cfg.Peer); err != nil {
@@ -387,7 +389,7 @@ func originChannel(c config.Channel) origin.Channel {
 		silent = -1
 	}
 	return origin.Channel{TargetDuration: c.TargetDuration, Window: c.Window, Retention: c.Retention,
-		HoldFor: c.Hold, NoParts: !c.LowLatency, PartTarget: c.PartTarget, BlockFor: c.BlockFor, DVR: c.DVR, DVRMax: int64(c.DVRMax), EndWithEncoder: c.EndWithEncoder,
+		HoldFor: c.Hold, NoParts: !c.LowLatency, PartTarget: c.PartTarget, BlockFor: c.BlockFor, DVR: c.DVR, Archive: c.Archive, DVRMax: int64(c.DVRMax), EndWithEncoder: c.EndWithEncoder,
 		AdMarkers: map[string]origin.AdMarkers{config.AdMarkersOriginal: origin.AdOriginal, config.AdMarkersBoth: origin.AdBoth}[c.AdMarkers],
 		Memory:    int64(c.Memory), Renditions: c.Renditions, Encoders: c.Encoders, ReturnAfter: c.ReturnAfter, Silent: silent}
 }
