@@ -1,0 +1,157 @@
+package film
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/blob"
+	"weir/internal/synctest"
+)
+
+// By then a version of an hour that nobody uses has been erased.
+const erasedAfter = time.Hour + linger + 3*sweepEvery
+
+func stored(t *testing.T, s blob.Store, i Info) int {
+	t.Helper()
+	id := versionID{i.Name, i.Version}
+	return len(keysOf(t, s, id.key(""))) + len(keysOf(t, s, id.manifestKey()))
+}
+
+// A viewer whose edge had the old multivariant playlist watches the old film to its end, also over a restart.
+func TestAReplacedVersionStaysForThoseWhoWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		s := newSite(t, Options{Store: store})
+		old := s.add("film", short(1))
+		s.add("film", short(2))
+		s.plays(filmPath, short(2))
+		s.stop()
+		s = newSite(t, Options{Store: store})
+		time.Sleep(time.Hour + linger - time.Minute)
+		s.plays(old.Path()+"index.m3u8", short(1))
+
+		s.add("film", short(1)) // back and forth: its time begins anew
+		s.add("film", short(2))
+		time.Sleep(time.Hour + linger - time.Minute)
+		s.plays(old.Path()+"index.m3u8", short(1))
+		time.Sleep(4 * sweepEvery)
+		s.answers(404, old.Path()+"v/0.ts")
+		s.plays(filmPath, short(2))
+		s.warns("")
+		if n := stored(t, store, old); n != 0 {
+			t.Errorf("%d objects are left", n)
+		}
+	})
+}
+
+func TestARemovedFilmLosesItsPlaylistsAndThenItsMedia(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		s := newSite(t, Options{Store: store, Exclusive: true})
+		info := s.add("film", short(1))
+		s.plays(filmPath, short(1))
+		s.remove("film")
+		if _, ok := s.Get("film"); ok || len(s.List()) > 0 {
+			t.Error("it is listed")
+		}
+		s.answers(410, filmPath, info.Path()+"v/index.m3u8")
+		time.Sleep(time.Hour)
+		s.answers(200, info.Path()+"v/0.ts")
+		time.Sleep(erasedAfter - time.Hour)
+		s.answers(404, info.Path()+"v/0.ts")
+		if n := stored(t, store, info); n != 0 {
+			t.Errorf("%d objects are left", n)
+		}
+		s.add("film", short(1))
+		s.plays(filmPath, short(1))
+	})
+}
+
+// A channel on one origin plays a version that was removed on another.
+func TestAHeldVersionIsErasedByNoOrigin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		a, b := newSite(t, Options{Store: store}), newSite(t, Options{Store: store})
+		info := a.add("film", short(1))
+		release := b.Hold("film", info.Version)
+		a.remove("film")
+		time.Sleep(erasedAfter + claimLife)
+		b.plays(info.Path()+"index.m3u8", short(1))
+		release()
+		release()
+		time.Sleep(time.Hour)
+		a.answers(200, info.Path()+"v/0.ts")
+		time.Sleep(erasedAfter - time.Hour)
+		if n := stored(t, store, info) + len(keysOf(t, store, claimPrefix)); n != 0 {
+			t.Errorf("%d objects are left", n)
+		}
+	})
+}
+
+func TestLeftoversAreErasedButNoRunningUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		deadWay, slowWay, goOn := via(store), via(store), make(chan struct{})
+		dead, slow := newSite(t, Options{Store: deadWay}), newSite(t, Options{Store: slowWay})
+		deadWay.fail(after(8, errOutage))
+		if _, err := dead.Add(t.Context(), "dead", short(1), nil); err == nil {
+			t.Fatal("it did not fail")
+		}
+		dead.stop()
+		slowWay.fail(func(_ context.Context, op, key string) error {
+			if op == "put" && strings.HasSuffix(key, "/5.ts") {
+				<-goOn
+			}
+			return nil
+		})
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			if _, err := slow.Add(t.Context(), "film", short(2), nil); err != nil {
+				t.Error(err)
+			}
+		}()
+		sweeper := newSite(t, Options{Store: store})
+		time.Sleep(resumeWithin)
+		if keysOf(t, store, "films/dead/") == nil {
+			t.Error("the interrupted upload cannot go on")
+		}
+		time.Sleep(claimLife + 4*sweepEvery)
+		close(goOn)
+		<-done
+		time.Sleep(lookEvery)
+		sweeper.plays(filmPath, short(2))
+		if left := append(keysOf(t, store, "films/dead/"), keysOf(t, store, claimPrefix)...); left != nil || len(keysOf(t, store, manifestPrefix)) != 1 {
+			t.Errorf("left: %v", left)
+		}
+	})
+}
+
+// The files that the upload would skip are deleted a moment later.
+func TestAFilmIsAddedAgainWhileAnotherOriginErasesIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		way, erasing, goOn := via(store), make(chan struct{}, 1), make(chan struct{})
+		eraser := newSite(t, Options{Store: way})
+		old := eraser.add("film", short(1))
+		eraser.remove("film")
+		way.fail(func(_ context.Context, op, key string) error {
+			if op == "delete" && strings.HasPrefix(key, filesPrefix) {
+				signal(erasing)
+				<-goOn
+			}
+			return nil
+		})
+		<-erasing
+		s := newSite(t, Options{Store: store})
+		s.add("film", short(1))
+		close(goOn)
+		synctest.Wait()
+		s.plays(filmPath, short(1))
+		if n := stored(t, store, old); n != 0 {
+			t.Errorf("%d objects are left", n)
+		}
+	})
+}
