@@ -44,14 +44,14 @@ func findDelegation(root string, pid int) (*delegation, error) {
 		name = filepath.Dir(name)
 	}
 	d := &delegation{filepath.Join(mount, name), pid}
-	if err := d.check(); err != nil {
+	if err := d.check(root); err != nil {
 		return nil, fmt.Errorf("weir's control group %s %w", name, err)
 	}
 	return d, nil
 }
 
 // check returns an error if weir must not change the group.
-func (d *delegation) check() error {
+func (d *delegation) check(root string) error {
 	if _, err := os.Stat(filepath.Join(d.dir, "cgroup.type")); err != nil { // "exists on non-root cgroups" (cgroup-v2.rst)
 		return errors.New("is that of the whole machine: start weir by systemd, with Delegate=yes in its unit, or in a container")
 	}
@@ -60,12 +60,21 @@ func (d *delegation) check() error {
 	}
 	for _, dir := range []string{d.dir, filepath.Join(d.dir, ownGroup)} {
 		for _, pid := range processes(dir) {
-			if pid != d.pid && pid != 1 { // 1: the container's init process
+			if pid != d.pid && pid != 1 && !d.started(root, pid, dir) { // 1: the container's init process
 				return fmt.Errorf("has other processes (%d): start weir by systemd, with Delegate=yes in its unit, or in a container of its own", pid)
 			}
 		}
 	}
 	return nil
+}
+
+// started reports whether a process of a group is a child of weir's, or has ended since the group listed it.
+func (d *delegation) started(root string, pid int, dir string) bool {
+	status, err := os.ReadFile(filepath.Join(root, "proc", strconv.Itoa(pid), "status"))
+	if err != nil {
+		return !slices.Contains(processes(dir), pid)
+	}
+	return strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", d.pid))
 }
 
 // marked reports whether systemd delegated the group. Permissions do not show that to root, who may write to all

@@ -270,3 +270,16 @@ func TestTheKernelKeepsProcessesToTheirLimits(t *testing.T) {
 		t.Errorf("groups left: %v", left)
 	}
 }
+
+// Channels and films each ask for limits, while the other's FFmpeg may run.
+func TestLimitsIgnoreWeirsOwnChildren(t *testing.T) {
+	m := newMachine(t, "/")
+	child := os.Getpid() + 1
+	m.write(m.own("cgroup.procs"), fmt.Sprintf("%d\n%d\n", os.Getpid(), child))
+	for parent, wanted := range map[int]bool{os.Getpid(): true, 1: false} {
+		m.write(fmt.Sprintf("proc/%d/status", child), fmt.Sprintf("Name:\tffmpeg\nPPid:\t%d\n", parent))
+		if _, err := findDelegation(m.root, os.Getpid()); (err == nil) != wanted {
+			t.Errorf("beside a child of %d: %v", parent, err)
+		}
+	}
+}

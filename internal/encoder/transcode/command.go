@@ -55,7 +55,7 @@ func (c *command) run(ctx context.Context, src *Source, o *Options) (size int64,
 func (c *command) runOn(ctx context.Context, in *opened, o *Options) error {
 	args := slices.Concat([]string{"-hide_banner", "-loglevel", "repeat+level+info"}, c.before, in.args(), c.after)
 	p, err := ffmpeg.Start(ffmpeg.Options{Program: c.program, Args: args, Stdin: in.file, Nice: o.Nice, Pipes: len(c.pipes), Limits: o.Limits,
-		Secrets: []string{in.address()}, Line: c.line, Usual: []string{"Parsed_"}})
+		Secrets: []string{in.address()}, Line: c.line})
 	if err != nil {
 		return err
 	}

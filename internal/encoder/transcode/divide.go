@@ -99,6 +99,9 @@ func (p *planner) add(x Piece) {
 // the first.
 func (p *planner) seek(at time.Duration) *time.Duration {
 	keys := p.f.video.timing.keys
+	if p.f.video.timing.untimed { // a key frame may be shown some frames later than it seems
+		at -= p.Rate.time(8)
+	}
 	i := sort.Search(len(keys), func(i int) bool { return keys[i].pts > p.Zero+at }) - 1
 	switch {
 	case i <= 0:

@@ -23,9 +23,10 @@ type File struct {
 	video   *stream // nil: it has none
 	lead    *stream // the video, or else the first sound
 	rate    Rate
-	regular bool   // the video has that rate throughout
-	jumps   int    // of timestamps; the times of lead have them taken out
-	damage  string // where the container is damaged; "": nowhere
+	regular bool          // the video has that rate throughout
+	jumps   bool          // its timestamps do; the times of lead have them taken out
+	gaps    time.Duration // in lead, of more than longestStep and too short for a jump
+	damage  string        // where the container is damaged; "": nowhere
 }
 
 // Bounds of a source.
@@ -33,6 +34,10 @@ const (
 	maxHeader   = 8 << 20 // bytes of ffprobe's description
 	maxDuration = 48 * time.Hour
 )
+
+// longestStep is from where FFmpeg takes a gap for a jump, in a file that has jumps. By its own default, a late frame
+// from before a short jump back would leave a gap as long as the jump.
+const longestStep = time.Second
 
 // Probe reads a whole source without decoding it. It refuses one that is no film, or is cut short.
 func Probe(ctx context.Context, src Source, o Options) (*File, error) {
@@ -136,8 +141,10 @@ func (f *File) scan(r io.Reader, o *Options) error {
 			switch step := p.dts + shift - last; {
 			case s.timing.shown == 0:
 			case f.isBroadcast() && (step < -200*time.Millisecond || step > 10*time.Second): // as FFmpeg tells a jump
-				f.jumps++
+				f.jumps = true
 				shift += p.duration - step
+			case step > longestStep:
+				f.gaps += step
 			case step < -time.Second:
 				f.damage = cmp.Or(f.damage, "at "+clock(last-s.timing.first)+", where its timestamps go back")
 			}
@@ -157,7 +164,7 @@ func (f *File) scan(r io.Reader, o *Options) error {
 func (f *File) checkEnd(cut bool) error {
 	first, end := f.lead.timing.first, f.lead.timing.end
 	for _, s := range f.Streams {
-		if s.timing.shown > 0 && !s.is("attached_pic") && (s.Type != "data" || !cut) {
+		if s.timing.shown > 0 && !s.is("attached_pic") {
 			first, end = min(first, s.timing.first), max(end, s.timing.end)
 		}
 	}

@@ -34,7 +34,7 @@ type planner struct {
 // NewPlan decides what becomes of a file.
 func NewPlan(f *File, s Settings) (*Plan, error) {
 	p := &planner{f: f, streams: f.programme(f.lead)}
-	p.Plan = Plan{Version: planVersion, Name: f.name, Size: f.size, Settings: s, Broadcast: f.isBroadcast(), Jumps: f.jumps > 0}
+	p.Plan = Plan{Version: planVersion, Name: f.name, Size: f.size, Settings: s, Broadcast: f.isBroadcast(), Jumps: f.jumps}
 	if f.damage != "" {
 		if !s.AcceptDamage {
 			return nil, fmt.Errorf("%s: probe: %w", f.name, damaged(f.damage))
@@ -121,11 +121,11 @@ func (p *planner) chooseTexts() error {
 			p.burnt = s
 		default:
 			bitmaps = append(bitmaps, p.title(s))
-			p.warn("%s is left out: it is pictures, which --burn %d draws into the video", p.title(s), p.number(s))
+			p.warn("%s is left out: it is pictures, which --burn-subtitles %d draws into the video", p.title(s), p.number(s))
 		}
 	}
 	if wanted != "" && p.burnt == nil {
-		return bad("burn: %q is none of the bitmap subtitles, of which the film has %s; text needs no burning", p.Settings.Burn, cmp.Or(strings.Join(bitmaps, ", "), "none"))
+		return bad("--burn-subtitles: %q is none of the bitmap subtitles, of which the film has %s; text needs no burning", p.Settings.Burn, cmp.Or(strings.Join(bitmaps, ", "), "none"))
 	}
 	return nil
 }
@@ -149,7 +149,8 @@ func (p *planner) setClock() error {
 	}
 	videoEnd := end
 	if p.Jumps {
-		p.warn("the file's timestamps jump %d times, so one process encodes all of it", p.f.jumps)
+		p.warn("the file's timestamps jump, so one process encodes all of it")
+		end -= p.f.gaps
 	} else {
 		for _, s := range p.sounds {
 			if early := lead.first - s.timing.first; early > endSlack && !p.Broadcast { // a recording begins with frames that cannot be decoded
@@ -299,9 +300,14 @@ func (p *planner) describe() {
 			p.Tags = append(p.Tags, tag)
 		}
 	}
-	for _, c := range p.f.Chapters[:min(len(p.f.Chapters), maxChapters)] {
-		if at, ok := parseSeconds(c.Start); ok && at-p.Zero < p.Duration {
-			p.Chapters = append(p.Chapters, Chapter{max(0, at-p.Zero), c.Tags.text("title", 200)})
+	zero := p.Zero
+	for i, c := range p.f.Chapters[:min(len(p.f.Chapters), maxChapters)] {
+		at, ok := parseSeconds(c.Start)
+		if i == 0 && at < zero-time.Second { // the muxer has moved the media, and not the chapters
+			zero = 0
+		}
+		if ok && at-zero < p.Duration {
+			p.Chapters = append(p.Chapters, Chapter{max(0, at-zero), c.Tags.text("title", 200)})
 		}
 	}
 	slices.SortStableFunc(p.Chapters, func(a, b Chapter) int { return cmp.Compare(a.Start, b.Start) })

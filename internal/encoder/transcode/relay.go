@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -103,45 +102,19 @@ func (r *relay) get(ctx context.Context, byteRange string) (*http.Response, erro
 	return nil, fmt.Errorf("its server answers a request for a range with %d %s", res.StatusCode, http.StatusText(res.StatusCode))
 }
 
+// serve answers a request of FFmpeg's, which asks for the file from some byte on.
 func (r *relay) serve(w http.ResponseWriter, req *http.Request) {
-	err := r.pass(w, req)
-	if err == nil || req.Context().Err() != nil { // FFmpeg hangs up whenever it seeks
-		return
-	}
-	r.mu.Lock()
-	if r.err == nil {
-		r.err = fmt.Errorf("fetch the file: %w", err)
-	}
-	r.mu.Unlock()
-	panic(http.ErrAbortHandler)
+	body := &remote{relay: r, ctx: req.Context()}
+	defer body.drop()
+	w.Header().Set("Content-Type", "application/octet-stream")
+	http.ServeContent(w, req, "", time.Time{}, body)
 }
 
-// pass copies one response. It returns only failures of the source's server.
-func (r *relay) pass(w http.ResponseWriter, req *http.Request) error {
-	ctx, cancel := context.WithCancelCause(req.Context())
-	defer cancel(nil)
-	silence := time.AfterFunc(answerWithin, func() { cancel(errSilent) })
-	defer silence.Stop()
-	res, err := r.get(ctx, req.Header.Get("Range"))
-	if err != nil {
-		return err
-	}
-	defer res.Body.Close()
-	for _, name := range []string{"Content-Range", "Content-Length"} {
-		w.Header()[name] = res.Header[name]
-	}
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.WriteHeader(res.StatusCode)
-	for buf := make([]byte, 64<<10); ; {
-		silence.Reset(answerWithin)
-		n, err := res.Body.Read(buf)
-		silence.Stop() // FFmpeg may take its time
-		if _, gone := w.Write(buf[:n]); gone != nil || err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
+func (r *relay) fail(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.err == nil {
+		r.err = fmt.Errorf("fetch the file: %w", err)
 	}
 }
 

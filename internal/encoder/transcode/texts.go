@@ -45,6 +45,7 @@ func (w *work) addTexts(c *command) *texts {
 		args, read := []string{"-c:s", "webvtt", "-f", "webvtt"}, x.readCues
 		if t.Teletext { // FFmpeg tells neither its pages nor when they are cleared
 			args, read = []string{"-c:s", "copy", "-f", "mpegts", "-muxdelay", "0", "-muxpreload", "0", "-mpegts_copyts", "1"}, x.readTeletext
+			args = append(args, "-map_metadata:s", fmt.Sprint("0:s:", t.Stream)) // it lists a page for each language
 		}
 		c.output(func(r io.Reader) error {
 			err := read(i, t.Label, r)

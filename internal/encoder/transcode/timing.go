@@ -60,6 +60,7 @@ type timing struct {
 	open    bool                    // frames follow a key frame that are shown before it
 	hidden  bool                    // an edit list hides frames
 	untimed bool                    // frames lack the time at which they are shown
+	delay   time.Duration           // from decoding to display, if so
 	pending []time.Duration         // times of the latest frames, which later ones may precede
 	sorted  time.Duration           // the latest time that has left pending
 	steps   map[time.Duration]int64 // how often each distance between frames occurs
@@ -128,12 +129,13 @@ func (t *timing) addFrame(s *stream, p *packet) {
 	}
 	t.packets++
 	t.bytes += p.size
-	if !p.hasPTS { // as in AVI: FFmpeg gives a frame the time of the packet at which the decoder releases it
-		t.untimed = true
-		p.pts += time.Duration(s.Reorder) * p.duration
+	if !p.hasPTS && !t.untimed {
+		t.untimed, t.delay = true, time.Duration(s.Reorder)*p.duration
 	}
 	if !p.timed {
 		p.pts = t.end
+	} else if t.untimed { // as in AVI: FFmpeg gives a frame the time of the packet at which the decoder releases it
+		p.pts = p.dts + t.delay
 	}
 	n := len(t.keys)
 	if p.key && p.timed && n < maxKept && (n == 0 || p.pts-t.keys[n-1].pts >= keysApart) {
@@ -175,7 +177,7 @@ func (t *timing) frameRate(declared float64) (r Rate, regular bool) {
 	}
 	mean := float64(t.shown-1) / span
 	if steps[len(steps)-1].Seconds()*mean < 1.6 { // no frame is missing: film with pulldown has steps of 2 and 3 fields
-		for _, f := range []float64{usualRate(declared, 0.0005), declared, usualRate(mean, 0.01), mean} {
+		for _, f := range []float64{usualRate(declared, 0.0005), declared, math.Round(mean), usualRate(mean, 0.01), mean} {
 			if r = rateOf(f); f > 0 && math.Abs(span*r.float()-float64(t.shown-1)) < 0.3 {
 				return r, (steps[0]-r.time(1)).Abs() < 2*time.Millisecond && (steps[len(steps)-1]-r.time(1)).Abs() < 2*time.Millisecond
 			}

@@ -88,7 +88,9 @@ func (w *work) input(seek *time.Duration) *command {
 	if w.o.Threads > 0 {
 		c.before = append(c.before, "-filter_complex_threads", threads, "-filter_threads", threads)
 	}
-	if !w.plan.Jumps {
+	if w.plan.Jumps {
+		c.before = append(c.before, "-dts_delta_threshold", seconds(longestStep))
+	} else {
 		c.before = append(c.before, "-copyts", "-itsoffset", seconds(-w.plan.Zero))
 	}
 	if seek != nil {
