@@ -99,6 +99,22 @@ func TestDiskSurvivesPowerCuts(t *testing.T) {
 	}
 }
 
+func TestDiskStoresWhileADeleteRemovesTheDirectory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake := disktest.NewFake()
+		d := newDisk(t, fake.FS(), "/objects", 0)
+		must(t, put(d, "dir/old", nil))
+		fake.Stall(disktest.Rename)
+		done := make(chan error)
+		go func() { done <- put(d, "dir/new", nil) }()
+		synctest.Wait()
+		go func() { done <- d.Delete(t.Context(), "dir/old") }()
+		synctest.Wait()
+		fake.Resume()
+		must(t, errors.Join(<-done, <-done))
+	})
+}
+
 // Films must not make the origin delete DVR, which it does when less than store.keep_free is left.
 func TestDiskKeepsRoomFree(t *testing.T) {
 	const keep = 1_000_000

@@ -17,11 +17,11 @@ type S3 struct {
 	Endpoint        string        `yaml:"endpoint" kind:"text"`
 	Region          string        `yaml:"region" kind:"name"`
 	Prefix          string        `yaml:"prefix" kind:"text"`
-	PathStyle       string        `yaml:"path_style" enum:"auto,true,false"` // "": auto
+	PathStyle       string        `yaml:"path_style" enum:"auto,true,false"`
 	CAFile          string        `yaml:"ca_file" kind:"file"`
 	CredentialsFile string        `yaml:"credentials_file" kind:"file"`
 	Profile         string        `yaml:"profile" kind:"text"`
-	Timeout         time.Duration `yaml:"timeout" min:"0s" max:"10m"` // 0: 20 s
+	Timeout         time.Duration `yaml:"timeout" min:"1s" max:"10m"`
 
 	Roots Authorities `yaml:"-" file:"ca_file"`
 }
@@ -70,8 +70,5 @@ func (c *Origin) checkStorage(s *source) {
 	}
 	if p := strings.Trim(b.Prefix, "/"); p != "" && (blob.CheckKey(p) != nil || len(p) > maxPrefix) {
 		s.badf("store.s3.prefix", "%q is not allowed: a prefix is a path of up to %d bytes, as in weir or tv/europe", b.Prefix, maxPrefix)
-	}
-	if b.Timeout > 0 && b.Timeout < time.Second {
-		s.badf("store.s3.timeout", "%v is too short: allowed are 1s to 10m, and 0s for 20s", b.Timeout)
 	}
 }

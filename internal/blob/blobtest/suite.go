@@ -273,15 +273,16 @@ func cancelled(s subject) {
 func concurrent(s subject) {
 	const size = 50_000
 	ctx := s.Context()
-	s.put("shared", make([]byte, size))
+	const shared = "dir/shared" // it keeps the directory: versitygw fails puts while it removes theirs
+	s.put(shared, make([]byte, size))
 	var all sync.WaitGroup
 	for i := range byte(4) {
 		all.Go(func() {
-			own, data := fmt.Sprintf("dir/of/all/%d", i), bytes.Repeat([]byte{i}, size)
+			own, data := fmt.Sprintf("dir/%d", i), bytes.Repeat([]byte{i}, size)
 			for range 8 {
-				err := errors.Join(s.store.Put(ctx, "shared", bytes.NewReader(data), size), s.store.Put(ctx, own, bytes.NewReader(data), size))
+				err := errors.Join(s.store.Put(ctx, shared, bytes.NewReader(data), size), s.store.Put(ctx, own, bytes.NewReader(data), size))
 				mine, errMine := blob.ReadAll(ctx, s.store, own, size)
-				got, errShared := blob.ReadAll(ctx, s.store, "shared", size)
+				got, errShared := blob.ReadAll(ctx, s.store, shared, size)
 				if err = errors.Join(err, errMine, errShared, s.store.Delete(ctx, own)); err != nil {
 					s.Error(err)
 					return
@@ -293,5 +294,5 @@ func concurrent(s subject) {
 		})
 	}
 	all.Wait()
-	s.lists("", "", "shared")
+	s.lists("", "", shared)
 }

@@ -15,6 +15,7 @@ import (
 	"io"
 	"iter"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"os"
@@ -30,8 +31,12 @@ import (
 	"weir/internal/blob"
 )
 
-// tries is how often a request is sent that fails in a way that may pass. Callers outlast longer outages.
-const tries = 3
+const (
+	// tries is how often a request is sent that fails in a way that may pass. Callers outlast longer outages.
+	tries = 3
+	// retryWithin bounds the pause between them. After most such errors minio-go has paused for up to 200 ms too.
+	retryWithin = 50 * time.Millisecond
+)
 
 // Options configure a [Bucket]. Where Endpoint, Region, Roots, Profile or CredentialsFile is not given,
 // the environment and the shared files of the AWS tools say it.
@@ -138,13 +143,15 @@ func (b *Bucket) String() string {
 // Close closes idle connections.
 func (b *Bucket) Close() { b.transport.close() }
 
-// call sends a request until it succeeds or fails for good, and notes the outcome. minio-go has waited for
-// up to 200 ms before it returns an error that may pass.
+// call sends a request until it succeeds or fails for good, and notes the outcome.
 func (b *Bucket) call(ctx context.Context, op op, send func() error) (err error) {
 	began := time.Now()
-	for range tries {
-		if err = send(); err == nil || ctx.Err() != nil || !mayPass(err) {
-			break
+	err = send()
+	for try := 1; try < tries && mayPass(err) && ctx.Err() == nil; try++ {
+		select {
+		case <-time.After(rand.N(retryWithin)):
+			err = send()
+		case <-ctx.Done():
 		}
 	}
 	err = b.note(ctx, op, err)

@@ -32,7 +32,8 @@ func mayPass(err error) bool {
 		case "RequestTimeout", "InternalError", "SlowDown", "BadDigest", "XAmzContentSHA256Mismatch":
 			return true
 		}
-		return answer.StatusCode == http.StatusTooManyRequests ||
+		// versitygw reports a conflict if a delete removes the directory of an object that it is storing.
+		return answer.StatusCode == http.StatusTooManyRequests || answer.StatusCode == http.StatusConflict ||
 			answer.StatusCode >= http.StatusInternalServerError && answer.StatusCode != http.StatusNotImplemented && answer.StatusCode != http.StatusInsufficientStorage
 	}
 	_, network := errors.AsType[*url.Error](err)

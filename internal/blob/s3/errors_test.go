@@ -132,6 +132,7 @@ func TestAnswersOfOtherServersAreExplained(t *testing.T) {
 	f(404, "404 page not found", 1, "not as an S3 server does", "store.s3.endpoint")
 	f(404, "<html><body>ECHO</body></html>", 1, "not as an S3 server does")
 	f(502, "ECHO", tries, "answers 502")
+	f(409, code("OperationAborted", ""), tries, "409 OperationAborted")
 	f(503, code("SlowDown", ""), tries, "503 SlowDown")
 	f(400, code("ExpiredToken", "<Token-0>ECHO</Token-0>"), 1, "session token in the environment")
 	f(400, code("InvalidArgument", "<Message>ECHO</Message>"), 1, "InvalidArgument", "***")
