@@ -23,7 +23,7 @@ func onStorage(t *testing.T, test func(m *Machine, server *s3server.Server)) {
 		m.Save(m.Block("ini", ""), "/etc/weir/s3.credentials")
 		m.Sh(fmt.Sprintf("chmod 640 /etc/weir/s3.credentials; grep -q YOUR_ /etc/weir/s3.credentials; cp -p /etc/weir/s3.credentials wrong; "+
 			"sed 's|YOUR_ACCESS_KEY|%s|; s|YOUR_SECRET_KEY|%s|' wrong >/etc/weir/s3.credentials", s3server.AccessKey, s3server.SecretKey))
-		test(m, s3server.StartWith(m.T, s3server.Options{Address: "10.0.0.1:443", CertFile: "s3.pem", KeyFile: "s3.key"}))
+		test(m, s3server.StartWith(m.T, s3server.Options{Address: "10.0.0.1:443", CertFile: "/run/desk/s3.pem", KeyFile: "/run/desk/s3.key"}))
 	})
 }
 

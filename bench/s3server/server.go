@@ -36,7 +36,7 @@ const patience = time.Minute
 type Options struct {
 	Address           string // "": a free port of 127.0.0.1
 	Region            string // "": us-east-1
-	CertFile, KeyFile string // for HTTPS
+	CertFile, KeyFile string // for HTTPS, by absolute paths
 	ReadOnly          bool   // it refuses all that writes
 }
 
