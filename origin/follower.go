@@ -152,7 +152,7 @@ func (c paired) Apply(u *pair.Update) error {
 	}
 	if ro.current = ro.current || u.Current; u.InStep {
 		ro.syncedAt = now
-		ro.woke.Store(false)
+		ro.woke.Store(nil)
 		ro.behind.Store(ro.outrun)
 	}
 	if settles {

@@ -143,7 +143,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		if err := o.link.Await(ctx); err != nil {
 			return response.Other, nil, err
 		}
-		for end := time.Now().Add(maxLag); c != nil && c.role.woke.Load() && !c.role.behind.Load() && time.Now().Before(end); { // it catches up in moments
+		for c != nil && c.role.justWoke() {
 			if !sleep(ctx, 10*time.Millisecond) {
 				return response.Other, nil, context.Cause(ctx)
 			}
@@ -176,6 +176,13 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		return kind, theirs, nil
 	}
 	return kind, resp, err
+}
+
+// justWoke reports whether the origin is catching up after a pause. That takes moments, for which its viewers wait:
+// the peer's playlists may contradict what they have seen of a split.
+func (ro *role) justWoke() bool {
+	at := ro.woke.Load()
+	return at != nil && time.Since(*at) < maxLag
 }
 
 // servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split

@@ -20,8 +20,8 @@ import (
 // is that of a lone origin, which leads.
 type role struct {
 	link     *pair.Link
-	behind   atomic.Bool // the peer has shown more than this origin has
-	woke     atomic.Bool // it has just been paused, and cannot pass its viewers to the peer
+	behind   atomic.Bool               // the peer has shown more than this origin has
+	woke     atomic.Pointer[time.Time] // from a pause; nil: it has caught up since
 	audience pair.Audience
 	holeAt   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
 
@@ -81,7 +81,6 @@ func (ro *role) mayHandOver(urgent bool, now time.Time) bool {
 func (ro *role) published() {
 	if ro != nil {
 		ro.outrun = false
-		ro.woke.Store(false)
 		ro.behind.Store(false)
 	}
 }
@@ -161,10 +160,12 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 		ro.alone, ro.metAt = false, n.Asked
 	}
 	c.switcher.remote, c.switcher.remoteAt = failover.Remote(peer.Encoders, n.Asked.Sub(ro.metAt)), n.Asked
+	if n.Paused && peer.Leads && ro.current {
+		ro.woke.Store(&now)
+	}
 	if n.Paused && !ro.leading && peer.Leads { // updates that were on their way are old
-		ro.session, ro.inStep, ro.updatedAt = "", false, now
-		ro.behind.Store(!c.servesOwn(now))
-		ro.woke.Store(!ro.behind.Load())
+		ro.session, ro.inStep = "", false
+		ro.behind.Store(true)
 	}
 	if !n.Asked.After(ro.changed) {
 		return pair.Stay
