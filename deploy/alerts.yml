@@ -171,6 +171,14 @@ groups:
           summary: "the disk of {{ $labels.instance }} is more than 10 s behind"
           action: "Does something else use it? weir_store_queue_bytes is what waits; at a quarter of store.memory it is given up."
 
+      - alert: WeirBucketFails
+        expr: weir_bucket_up == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its bucket"
+          action: "Live channels go on. Films and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
+
       - alert: WeirStoreLoses
         expr: increase(weir_store_lost_total[5m]) > 0
         labels: {severity: ticket}

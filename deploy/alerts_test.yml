@@ -313,6 +313,21 @@ tests:
               summary: "segments are missing in the archive of origin"
               action: "The disk gave them up before their upload, or the bucket has damaged them. The log names the channel."
 
+  # A bucket that is away for a minute, and later for good.
+  - interval: 15s
+    input_series:
+      - {series: 'weir_bucket_up{instance="origin"}', values: "1x3 0x3 1x7 0x20"}
+    alert_rule_test:
+      - alertname: WeirBucketFails
+        eval_time: 5m
+      - alertname: WeirBucketFails
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: origin}
+            exp_annotations:
+              summary: "origin cannot use its bucket"
+              action: "Live channels go on. Films and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
+
   # The disk of an origin: slow, then full, then well again.
   - interval: 15s
     input_series:

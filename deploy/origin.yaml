@@ -217,6 +217,32 @@ store:
   # How many bytes of the disk weir leaves alone: the oldest files go before there
   # is less. Raise it where others write to the same disk.
   keep_free: 1GiB
+  # A bucket for films and the archive of channels: docs/storage.md. Live channels
+  # never wait for it. weir check --bucket tries it.
+  s3:
+    # Its name. It must exist. Without it films are kept in dir.
+    #bucket: media
+    # Its server; for Amazon https://s3.REGION.amazonaws.com. Without it
+    # AWS_ENDPOINT_URL must be set: there is no default.
+    #endpoint: https://s3.example.com
+    # Without it: AWS_REGION, the profile's, the one in the endpoint's name, us-east-1.
+    #region: eu-central-1
+    # A directory of the bucket for all that weir stores. Installations that share
+    # a bucket need one each.
+    #prefix: weir
+    # true: requests go to ENDPOINT/BUCKET. false: to BUCKET.ENDPOINT. auto: the
+    # second for Amazon, Google and Alibaba, else the first.
+    path_style: auto
+    # The authorities that may sign the server's certificate, as PEM, in place of
+    # the system's.
+    #ca_file: s3-ca.pem
+    # The keys, in the form of ~/.aws/credentials. A change is noticed within a second.
+    # Without this key and profile, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY come first.
+    #credentials_file: s3.credentials
+    # The section of that file. Without it: AWS_PROFILE, else default.
+    #profile: default
+    # A request fails when it has made no progress for this long.
+    timeout: 20s
 
 # How streams are published. A channel appears when its encoder first pushes;
 # nothing needs to be listed here.
@@ -362,6 +388,32 @@ encoder:
   # ingest listeners to push to, and the publisher key to show there.
   #origins: [http://origin1:8081]
   #key_file: encoder.key
+
+# How files become films (docs/vod.md). Needs store.dir.
+vod:
+  # The renditions, written as for channels; none is larger than the file.     (live)
+  ladder: [1080p, 720p, 480p, 360p]
+  # h264, hevc or av1. A slower preset gives better pictures at the same rate. (live)
+  codec: h264
+  preset: fast
+  # Length of segments, in whole seconds.                                      (live)
+  segment: 4s
+  # The largest file or folder that is taken.                                  (live)
+  max_size: 200GiB
+  # Jobs that may be under way; more are refused. The watched folder uses half. (live)
+  queue: 100
+  # Pieces that a machine encodes at once, each by an FFmpeg on one processor.
+  # 0: one for each processor. Lower it where memory is short.
+  workers: 0
+  # false leaves all pieces to the machines of encoders.
+  on_origin: true
+  # The publishers of ingest.keys_file whose weir encode may read films and
+  # encode their pieces. No other key may.                                     (live)
+  #encoders: [farm]
+  # A folder whose files and HLS folders become films, and for how long they
+  # must not have changed. Raise that if copies into it may pause for longer.
+  #watch: /var/spool/films
+  settle: 30s
 
 # What one client, and all of them together, may cost listen.          (all live)
 limits:

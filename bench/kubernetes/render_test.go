@@ -52,13 +52,14 @@ func followPage(t *testing.T) *checkout {
 	return c
 }
 
-// everything renders the page's overlay with all the components that it offers, and a certificate.
+// everything renders the page's overlay with all the components that it offers, and the Secrets that those need.
 func (c *checkout) everything(t *testing.T) objects {
 	t.Helper()
 	shell(t, filepath.Join(c.dir, "tv"), `sed -i 's/#-/-/' kustomization.yaml
 		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -keyout tls.key -out tls.crt \
 			-subj /CN=`+publicName+` -addext subjectAltName=DNS:`+publicName+`
-		echo '  - {name: weir-tls, type: kubernetes.io/tls, files: [tls.crt, tls.key]}' >>kustomization.yaml`)
+		echo '  - {name: weir-tls, type: kubernetes.io/tls, files: [tls.crt, tls.key]}' >>kustomization.yaml
+		echo '  - {name: weir-s3, literals: ["credentials=[default]"]}' >>kustomization.yaml`)
 	return c.render(t, "tv")
 }
 

@@ -28,6 +28,9 @@ var mayImport = map[string][]string{
 	"internal/limit":                         {"internal/web"},
 	"internal/disk":                          {},
 	"internal/disk/disktest":                 {"internal/disk"},
+	"internal/blob":                          {"internal/disk"},
+	"internal/blob/blobtest":                 {"internal/blob"},
+	"internal/blob/s3":                       {"internal/blob", "internal/faultlog", "internal/textfile"},
 	"internal/seglog":                        {"internal/disk"},
 	"internal/synctest":                      {},
 	"internal/textfile":                      {},
@@ -116,7 +119,7 @@ var mayImport = map[string][]string{
 
 // benches returns what the packages of the roof may import: all that stands below them.
 func benches() []string {
-	return append(slices.Sorted(maps.Keys(mayImport)), "bench", "bench/sim")
+	return append(slices.Sorted(maps.Keys(mayImport)), "bench", "bench/sim", "bench/s3server")
 }
 
 // allowed returns what a package of ours may import of ours; false when the
@@ -185,6 +188,8 @@ var fences = []fence{
 	{path: "github.com/golang-jwt/jwt/v5", places: []string{"token"}, tests: true},
 	{path: "github.com/go-jose/go-jose/v4", places: []string{"token/keyset.go", "token/jwe.go"}, tests: true}, // the second opinion of the fuzzers
 	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"cmd/weir/config/files.go"}},
+	{path: "github.com/minio/minio-go/v7", places: []string{"internal/blob/s3"}},
+	{path: "gopkg.in/ini.v1", places: []string{"internal/blob/s3/shared.go"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/cmaf"}, tests: true},
 	{path: "github.com/asticode/go-astits", places: []string{"internal/mpegts"}, tests: true},
@@ -202,8 +207,8 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go", "internal/wire/h2"}, tests: true}, // hosts as browsers write them; HTTP/2 frame by frame
-	{path: "golang.org/x/text", places: []string{"origin/film/internal/intake", "internal/encoder/teletext"}},     // letters with accents
+	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go", "internal/wire/h2"}, tests: true},                           // hosts as browsers write them; HTTP/2 frame by frame
+	{path: "golang.org/x/text", places: []string{"cmd/weir/node/jobs/name.go", "origin/film/internal/intake", "internal/encoder/teletext"}}, // letters with accents
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/alecthomas/kong", places: []string{"cmd/..."}},
 	{path: "github.com/mattn/go-isatty", places: []string{"cmd/..."}},

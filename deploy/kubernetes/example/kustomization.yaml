@@ -12,6 +12,7 @@ components:
   - ../components/load-balancer
   - ../components/network-policy
   #- ../components/https
+  #- ../components/bucket
   #- ../components/monitoring
   #- ../components/autoscaling
 images:
