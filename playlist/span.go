@@ -2,6 +2,7 @@ package playlist
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -13,7 +14,8 @@ const SpanMark = "@"
 const SpanTime = "20060102T150405Z"
 
 // A Span is a range of past wall-clock time in a path: @{start} or @{start}-{end}, in UTC and whole
-// seconds. Each has exactly one spelling, so that caches store it once.
+// seconds. It has two spellings, and no more, so that caches store it twice at most: both times as in
+// [SpanTime], or both as the ten digits of Unix seconds, which IPTV apps write.
 type Span struct {
 	Start, End time.Time // End is zero if the span is open: it goes on with the channel
 }
@@ -21,7 +23,7 @@ type Span struct {
 // Open reports whether the span has no end.
 func (s Span) Open() bool { return s.End.IsZero() }
 
-// String returns the span as it is written in a path, with its mark.
+// String returns the span as it is written in a path, with its mark, by [SpanTime].
 func (s Span) String() string {
 	if s.Open() {
 		return SpanMark + s.Start.Format(SpanTime)
@@ -32,11 +34,15 @@ func (s Span) String() string {
 // ParseSpan reads what follows the mark.
 func ParseSpan(text string) (s Span, err error) {
 	from, to, closed := strings.Cut(text, "-")
-	if s.Start, err = parseSpanTime(from); err != nil {
+	parse := parseSpanTime
+	if len(from) == unixDigits {
+		parse = parseUnixTime
+	}
+	if s.Start, err = parse(from); err != nil {
 		return Span{}, errors.New("has no START")
 	}
 	if closed {
-		if s.End, err = parseSpanTime(to); err != nil {
+		if s.End, err = parse(to); err != nil {
 			return Span{}, errors.New("has no END")
 		}
 		if !s.End.After(s.Start) {
@@ -52,6 +58,18 @@ func parseSpanTime(text string) (time.Time, error) {
 		err = errors.New("not as it should be written")
 	}
 	return t, err
+}
+
+// unixDigits is the length of Unix seconds from 2001 to 2286. Dates without a time have fewer digits,
+// and milliseconds more.
+const unixDigits = 10
+
+func parseUnixTime(text string) (time.Time, error) {
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err == nil && (len(text) != unixDigits || text[0] == '0') {
+		err = errors.New("not ten digits")
+	}
+	return time.Unix(int64(n), 0).UTC(), err
 }
 
 // A Run is the text of consecutive segments, for playlists that are assembled from several runs.
