@@ -189,7 +189,7 @@ func (e *Edge) fetch(ctx context.Context, req *web.Request, q parsedRequest, t a
 // passesHead reports whether HEAD is passed through to an origin, since nothing is known about the
 // object.
 func (e *Edge) passesHead(req *web.Request, q *parsedRequest) bool {
-	return e.opts.QueryAll && req.Method == http.MethodHead && (q.fwd == fwdURI || q.fwd == fwdVary)
+	return e.opts.QueryAll && req.Method == http.MethodHead && !q.Browses && (q.fwd == fwdURI || q.fwd == fwdVary)
 }
 
 // blockedRequests are the requests of viewers that an origin holds until there is a new segment or part

@@ -72,6 +72,9 @@ func (p *proxy) passesOptions(req *web.Request) bool {
 // request may have changed is invalidated in the cache before the response is sent: a write is "written
 // through" (RFC 9111 section 4).
 func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
+	if err := q.CheckPath(); err != nil {
+		return p.reply.refuse(req, q.Class, err), nil
+	}
 	out := &web.Request{Method: req.Method, Path: q.Path, Sent: q.RawPath, Query: q.Query, Header: p.headers.ProxyHeader(req, &q.Target), Inform: req.Inform}
 	body, err := origins.WholeBody(req.Body)
 	var resp *web.Response

@@ -96,7 +96,7 @@ func (e *Edge) expectViewer(r *audience.Request, req *web.Request, q *parsedRequ
 	*r = e.audienceRequest(req, q, now)
 	r.CMCD = cmcd.OfRequest(req.Query, &req.Header)
 	switch {
-	case req.Method != http.MethodGet:
+	case req.Method != http.MethodGet, q.Browses:
 	case q.Class == cache.Segment:
 		r.Kind = audience.Segment
 	case q.Class == cache.Playlist:

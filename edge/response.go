@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"strings"
 	"time"
 
 	"weir/cache"
@@ -40,6 +41,11 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	o.Release()
 	if q.MaxAge > 0 {
 		live.CapLifetime(resp, q.MaxAge, now)
+	}
+	if q.Browses {
+		if instead, err := e.browse(ctx, req, q, resp); instead != nil || err != nil {
+			return instead, err
+		}
 	}
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := resp.Get(request.SteerableField) != "" && e.writer.Steer(ctx, resp, q.ThisHostOnly || e.opts.Steering == nil)
@@ -102,8 +108,11 @@ func (e *Edge) viewer(q *parsedRequest) *personal.Viewer {
 // needsRewrite reports whether the response may be a playlist that has to be rewritten for the viewer
 // and is long or still arriving: that takes too much time for an event loop.
 func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
-	if !q.HandsDownToken && !q.LimitsRenditions() {
+	if !q.HandsDownToken && !q.LimitsRenditions() && !q.Browses {
 		return false
+	}
+	if q.Browses && (!q.Gzip || q.Path == request.ListPath) || strings.HasSuffix(q.Path, request.ThumbnailsName) {
+		return true
 	}
 	n := o.Len()
 	return o.Filling() || o.Passed() || n > personal.ShortBody || n > personal.ShortBody/4 && o.Header().Has("Content-Encoding")

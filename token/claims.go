@@ -89,6 +89,9 @@ type Ask struct {
 	// From and Until are the broadcast times that the response lists, for playlists of live
 	// channels. Both are zero for everything else.
 	From, Until time.Time
+
+	// AnyPath says that the response is for all who have a valid token, whatever its paths.
+	AnyPath bool
 }
 
 // Allows returns nil if the token allows a request, else ErrExpired, ErrNotYet, ErrPath,
@@ -105,16 +108,8 @@ func (c *Claims) Allows(a Ask) error {
 	if !c.NotBefore.IsZero() && a.Now.Before(c.NotBefore.Add(-earlyBy)) {
 		return ErrNotYet
 	}
-	if (c.Paths != nil || c.Signed.Container == "") && !Covers(c.Paths, a.Path) {
+	if !c.opens(&a) && !a.AnyPath {
 		return ErrPath
-	}
-	if c.Signed.Container != "" && (!plain(a.Path) || !c.Signed.covers(a)) {
-		return ErrPath
-	}
-	for _, paths := range c.grants {
-		if !Covers(paths, a.Path) {
-			return ErrPath
-		}
 	}
 	if c.Networks != nil && !within(c.Networks, a.Client) {
 		return ErrAddress
@@ -126,6 +121,25 @@ func (c *Claims) Allows(a Ask) error {
 		return ErrTime
 	}
 	return nil
+}
+
+// Opens reports whether the paths of the token, and those of its key, cover the URI of a request.
+// It checks nothing else.
+func (c *Claims) Opens(a Ask) bool { return c.opens(&a) }
+
+func (c *Claims) opens(a *Ask) bool {
+	if (c.Paths != nil || c.Signed.Container == "") && !Covers(c.Paths, a.Path) {
+		return false
+	}
+	if c.Signed.Container != "" && (!plain(a.Path) || !c.Signed.covers(*a)) {
+		return false
+	}
+	for _, paths := range c.grants {
+		if !Covers(paths, a.Path) {
+			return false
+		}
+	}
+	return true
 }
 
 func within(networks []netip.Prefix, a netip.Addr) bool {

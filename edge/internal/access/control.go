@@ -102,7 +102,7 @@ func (a *Control) authorizeToken(req *web.Request, q *Request) (Grant, error) {
 			return Grant{}, rateLimited(ReasonTokenRate, "too many requests with this token", wait)
 		}
 	}
-	if err := a.checkRendition(q); err != nil {
+	if err := a.checkRendition(q); err != nil || q.Browses { // who browses does not watch yet
 		return t, err
 	}
 	if a.opts.Doorkeeper != nil {

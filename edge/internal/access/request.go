@@ -1,6 +1,7 @@
 package access
 
 import (
+	"net/http"
 	"net/netip"
 	"strings"
 	"time"
@@ -45,6 +46,7 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 			token.Extract(req.Path, req.Query, req.Header.Joined("Cookie"), req.Header.Joined("Authorization"))
 	}
 	q.Class, q.host, q.query, q.tls = request.ClassOf(q.Path), req.Host, rest, req.TLS || a.overTLS(req)
+	q.Browses = q.Class != cache.Segment && request.IsCatalog(q.Path) && (req.Method == http.MethodGet || req.Method == http.MethodHead)
 	q.HandsDownToken = q.tokenErr == nil && tokens && q.mayHandDownToken()
 	if err := q.SetRawPath(req, q.Token, tokens); err != nil {
 		return err
@@ -75,11 +77,17 @@ func (q *Request) Parameter() string {
 func (q *Request) tokenAsk(now time.Time, client netip.Addr) token.Ask {
 	a := askOf(now, q.TokenPath(), q.Class, client)
 	a.Host, a.TLS, a.Query = q.host, q.tls, q.query
+	if q.Browses { // see [Request.CheckPath]
+		a.AnyPath, a.From, a.Until = true, time.Time{}, time.Time{}
+	}
 	return a
 }
 
 // Ask returns what a token's claims are checked against when path is requested at now.
 func Ask(now time.Time, path string, client netip.Addr) token.Ask {
+	if request.IsCatalog(path) {
+		return token.Ask{Now: now, Path: path, Client: client, AnyPath: true}
+	}
 	return askOf(now, path, request.ClassOf(path), client)
 }
 

@@ -78,7 +78,7 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 	if err == nil && resp.Status == http.StatusNotFound {
 		f.cap404Lifetime(resp)
 	}
-	if err == nil && resp.Status == http.StatusOK && resp.Body != nil &&
+	if err == nil && resp.Status == http.StatusOK && resp.Body != nil && resp.Get(request.CatalogField) == "" &&
 		(list || f.r.Class == cache.Other && request.IsPlaylist(resp.Get("Content-Type"))) {
 		resp, err = f.read(ctx, resp)
 	}

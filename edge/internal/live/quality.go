@@ -29,8 +29,8 @@ type renditionPlaylists struct {
 }
 
 // playlistsOf returns the playlists for /live/{channel}/{rendition}/{file} and
-// /vod/{asset}/{rendition}/{file}, with or without a time span (/@{span}/) before the rendition;
-// false for any other path.
+// /vod/{asset}/{rendition}/{file}, with or without a time span (/@{span}/) or a film's version before the
+// rendition; false for any other path.
 func playlistsOf(path string) (renditionPlaylists, bool) {
 	if !strings.HasPrefix(path, "/live/") && !strings.HasPrefix(path, "/vod/") {
 		return renditionPlaylists{}, false
@@ -38,10 +38,16 @@ func playlistsOf(path string) (renditionPlaylists, bool) {
 	dir, _, _ := cutLast(path)
 	above, rendition, ok := cutLast(dir)
 	channel := request.WithoutSpan(above + "/")
-	if !ok || strings.HasPrefix(rendition, playlist.SpanMark) || strings.Count(channel, "/") != 3 {
+	if depth := strings.Count(channel, "/"); !ok || strings.HasPrefix(rendition, playlist.SpanMark) || depth != 3 && (depth != 4 || !isFilmVersion(above)) {
 		return renditionPlaylists{}, false
 	}
 	return renditionPlaylists{above + "/index.m3u8", channel + rendition + "/index.m3u8"}, true
+}
+
+// isFilmVersion reports whether dir is /vod/{film}/{version}, with a version of 16 hexadecimal digits.
+func isFilmVersion(dir string) bool {
+	_, version, _ := cutLast(dir)
+	return strings.HasPrefix(dir, "/vod/") && len(version) == 16 && strings.Trim(version, "0123456789abcdef") == ""
 }
 
 func cutLast(path string) (before, after string, ok bool) {

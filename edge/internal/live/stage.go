@@ -102,6 +102,9 @@ func (a *Stage) GetAsync(r *request.Target, t *request.Trace, done func(*cache.O
 func (a *Stage) fillQuery(r *request.Target) cache.Query {
 	cq := r.CacheQuery()
 	cq.Recorded, cq.AsSaid, cq.NoPeer = a.Recorded(r.Path), a.opts.QueryAll, r.NoPeer || a.opts.Peers.Owns(r.OwnerKey())
+	if r.Path == request.ListPath {
+		cq.Class = cache.Other // unlike a playlist of HLS it is of use long after the origins have died
+	}
 	return cq
 }
 

@@ -1,5 +1,6 @@
 // Package personal rewrites playlists for viewers: it adds their token to each URI, removes renditions
-// that their token is not for, and adds the steering manifest.
+// that their token is not for, and adds the steering manifest. It does the like for the catalogue's list and
+// the pictures of a time bar.
 //
 // It promises that each version of a playlist is parsed and compressed once, and not once for each
 // viewer.
@@ -11,6 +12,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"net/http"
+	"strings"
 	"unsafe"
 
 	"weir/edge/internal/playlistio"
@@ -25,11 +27,12 @@ import (
 
 // A Writer rewrites playlists for viewers, and remembers what can be shared between them.
 type Writer struct {
-	steered *rewriteCache // adds the steering manifest
-	defined *rewriteCache // adds the token by a variable
-	marks   memo[uint64, []rewrite.Mark]
-	packed  *packedPlaylists
-	reader  playlistio.Reader
+	steered   *rewriteCache // adds the steering manifest
+	defined   *rewriteCache // adds the token by a variable
+	marks     memo[uint64, []rewrite.Mark]
+	packed    *packedPlaylists
+	documents memo[uint64, []byte] // unpacked texts that are no playlists of HLS
+	reader    playlistio.Reader
 }
 
 // New returns a Writer. Server is the URI of the steering manifest, relative to each multivariant
@@ -42,7 +45,7 @@ func New(server, pathway string, packed int64, r prometheus.Registerer) *Writer 
 		defined: newRewriteCache(func(dst, text []byte) ([]byte, bool) { return rewrite.Define(dst, text, token.QueryName) }),
 		packed:  newPackedPlaylists(int(cmp.Or(packed, defaultPacked)), func(n int) { m.packed.Add(float64(n)) }),
 	}
-	w.marks.maxBytes = maxMarks
+	w.marks.maxBytes, w.documents.maxBytes = maxMarks, maxUnpacked
 	return w
 }
 
@@ -61,6 +64,9 @@ type Viewer struct {
 // Personalise rewrites a response that is a playlist as v says, and reports whether it changed. Other
 // responses stay as they are. The error is [token.ErrRendition] if no rendition is left.
 func (w *Writer) Personalise(ctx context.Context, resp *web.Response, v *Viewer) (made bool, err error) {
+	if v.Token != "" && resp.Status == http.StatusOK && resp.Body != nil && strings.HasSuffix(v.Path, "/"+request.ThumbnailsName) {
+		return true, w.addTokenToCues(ctx, resp, v)
+	}
 	if resp.Status != http.StatusOK || resp.Body == nil || !v.Playlist && !request.IsPlaylist(resp.Get("Content-Type")) {
 		return false, nil
 	}

@@ -65,7 +65,12 @@ func ClassOf(path string) cache.Class {
 			return cache.Init
 		}
 		return cache.Segment
-	case "ts", "m4s", "aac", "mp3", "ac3", "ec3", "vtt", "webvtt", "m2ts":
+	case "vtt":
+		if name == ThumbnailsName {
+			return cache.Other
+		}
+		return cache.Segment
+	case "ts", "m4s", "aac", "mp3", "ac3", "ec3", "webvtt", "m2ts":
 		return cache.Segment
 	}
 	return cache.Other

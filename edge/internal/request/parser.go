@@ -47,7 +47,7 @@ func (p *Parser) Parse(r *Target, req *web.Request, query string) error {
 		r.Header = &h
 	} else {
 		r.Header = &p.identity
-		if r.Gzip {
+		if r.Gzip || r.Browses { // one copy of the catalogue serves all, also when the origins are dead
 			r.Header = &p.gzip
 		}
 		if query != "" && (r.Class == cache.Playlist || r.Class == cache.Other) {

@@ -26,6 +26,7 @@ type Target struct {
 	Header       *web.Header                     // as upstream gets it, without CDN-Loop
 	CDNLoop      string                          // of the viewer's request; it may be forged
 	Gzip         bool                            // the viewer accepts gzip
+	Browses      bool                            // a viewer asks for a path of the catalogue: see [IsCatalog]
 	inform       func(status int, h *web.Header) // receives interim (1xx) responses; nil: they are dropped
 	Validate     bool                            // a cached response must be validated first
 	Blocking     bool                            // an origin may hold the request until the requested version exists

@@ -86,7 +86,7 @@ func (s *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Obje
 // upstream supports ranges of this version.
 func (s *Stage) sliceable(r *request.Request, resp *web.Response) bool {
 	if s.opts.MinSize == 0 || resp.Status != http.StatusOK || resp.Body == nil || resp.Body.Len() <= max(s.opts.MinSize, s.opts.SliceSize) ||
-		r.Class == cache.Playlist || r.Blocking || request.IsPlaylist(resp.Get("Content-Type")) {
+		r.Class == cache.Playlist || r.Blocking || request.IsCatalog(r.Path) || request.IsPlaylist(resp.Get("Content-Type")) {
 		return false
 	}
 	tag := resp.Get("ETag")

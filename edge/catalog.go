@@ -1,0 +1,56 @@
+package edge
+
+import (
+	"context"
+	"net/http"
+
+	"weir/edge/internal/personal"
+	"weir/edge/internal/request"
+	"weir/internal/web"
+	"weir/token"
+)
+
+// browse adapts a cached response for one of the catalogue's paths to the viewer. If that fails, it closes resp and
+// returns what to answer instead.
+func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response) (instead *web.Response, err error) {
+	base := resp.Get(request.CatalogField)
+	if base == "" && resp.Status < http.StatusBadRequest {
+		if err := q.CheckPath(); err != nil {
+			resp.Close()
+			return e.reply.refuse(req, q.Class, err), nil
+		}
+	}
+	if base != "" && q.Path == request.ListPath && resp.Status == http.StatusOK {
+		list := personal.List{Base: base, Opens: q.Opens, Gzip: q.Gzip}
+		if list.Site, err = e.access.Site(req, &q.Request); err != nil {
+			resp.Close()
+			return e.reply.refuse(req, q.Class, err), nil
+		}
+		list.Prefix, list.Query = tokenInList(req, q)
+		q.HandsDownToken, q.MaxQuality = false, token.Quality{} // it is no playlist of HLS
+		err = e.writer.Relist(ctx, resp, &list)
+	} else if !q.Gzip && !e.opts.QueryAll {
+		err = e.writer.Unpack(ctx, resp, q.Path)
+	}
+	if err == nil {
+		return nil, nil
+	}
+	if resp.Close(); ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return e.reply.fail(req, q, err), nil
+}
+
+// tokenInList returns how the URLs of a list carry the viewer's token. Apps send the header fields of the list's
+// request with no other, so a token from there goes into the path.
+func tokenInList(req *web.Request, q *parsedRequest) (prefix, query string) {
+	switch {
+	case q.Grant.Claims == nil:
+		return "", ""
+	case q.Carrier == token.Query, q.Carrier == token.SignedQuery:
+		return "", "?" + q.Parameter() + "=" + q.Token
+	case q.Carrier == token.Cookie && (req.Header.Has("Origin") || req.Header.Get("Sec-Fetch-Dest") == "empty"):
+		return "", "" // a page's script asks: it must not learn an HttpOnly cookie, which the browser sends anyway
+	}
+	return token.PathPrefix + q.Token, ""
+}

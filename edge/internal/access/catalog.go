@@ -1,0 +1,53 @@
+package access
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"weir/internal/web"
+	"weir/token"
+)
+
+// CheckPath returns why a viewer who was admitted for the catalogue must not have a response that is none of it.
+func (q *Request) CheckPath() error {
+	if !q.Browses || q.Grant.Claims == nil {
+		return nil
+	}
+	strict := *q
+	strict.Browses = false
+	if err := q.Grant.verifier.Allows(q.Grant.Claims, strict.tokenAsk(time.Now(), q.Grant.client)); err != nil {
+		return Forbidden(err)
+	}
+	return nil
+}
+
+// Opens reports whether the paths of the viewer's token include another path of this host.
+func (q *Request) Opens(path string) bool {
+	return q.Grant.Claims == nil || q.Grant.Claims.Opens(token.Ask{Path: path, Host: q.host, TLS: q.tls})
+}
+
+// hostPattern matches a name or an address, and perhaps a port. Nothing in it can end a URL or an attribute of a list.
+var hostPattern = regexp.MustCompile(`^([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:.]{2,45}\])(:[0-9]{1,5})?$`)
+
+var errHost = &web.Error{Status: http.StatusBadRequest, Reason: "bad_host",
+	Err: errors.New("the URLs of the list need a Host field with a name or an address")}
+
+// Site returns the scheme and host by which the viewer reached the edge, or a trusted proxy in front of it. The viewer
+// chooses the host, so no other viewer may get what is made of it.
+func (a *Control) Site(req *web.Request, q *Request) (string, error) {
+	host := q.host
+	if outer := req.Header.Get("X-Forwarded-Host"); outer != "" && a.opts.Clients != nil && a.opts.Clients.Proxied(req.Remote.Addr()) {
+		host, _, _ = strings.Cut(outer, ",") // each proxy appends the one that it was asked by
+		host = strings.TrimSpace(host)
+	}
+	switch {
+	case !hostPattern.MatchString(host):
+		return "", errHost
+	case q.tls:
+		return "https://" + host, nil
+	}
+	return "http://" + host, nil
+}

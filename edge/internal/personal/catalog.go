@@ -1,0 +1,187 @@
+package personal
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"weir/edge/internal/request"
+	"weir/internal/web"
+	"weir/playlist/rewrite"
+)
+
+const (
+	maxDocument = 256 << 20 // bytes of a guide, list or page that is unpacked
+	maxUnpacked = 32 << 20  // bytes of those that are remembered, beside the last two
+)
+
+// A List says how the origin's M3U list has to be rewritten for a viewer.
+type List struct {
+	Base   string                 // what the origin's own URLs begin with
+	Site   string                 // the scheme and host that replace it
+	Prefix string                 // with the token, before each path; or ""
+	Query  string                 // with the token, behind each path; or ""
+	Opens  func(path string) bool // whether an entry is listed
+	Gzip   bool
+}
+
+// Relist rewrites a response that is the origin's list: a line of attributes, then two lines for each entry. The
+// response becomes private, also without a token, since the viewer has named the host.
+func (w *Writer) Relist(ctx context.Context, resp *web.Response, l *List) error {
+	text, err := w.document(ctx, resp, request.ListPath)
+	if err != nil {
+		return err
+	}
+	var out lineWriter
+	var info []byte // the #EXTINF line of the next entry
+	base, quoted := []byte(l.Base+"/"), []byte(`="`+l.Base+"/")
+	for line := range bytes.Lines(text) {
+		switch {
+		case bytes.HasPrefix(line, []byte("#EXTINF:")):
+			info = line
+		case bytes.HasPrefix(line, base):
+			if path := strings.TrimSpace(string(line[len(l.Base):])); l.Opens(path) {
+				out.text = append(l.appendURL(l.appendAttributes(out.text, info, quoted), path), '\n')
+			}
+		default:
+			out.text = l.appendAttributes(out.text, line, quoted)
+		}
+		out.spill()
+	}
+	out.finish(resp, l.Gzip)
+	resp.Header.Set(request.CatalogField, l.Site) // for an edge that has this one as its origin
+	return nil
+}
+
+// appendAttributes appends a line, with those values rewritten that begin as quoted does. Users' text in the line has
+// no quotes.
+func (l *List) appendAttributes(dst, line, quoted []byte) []byte {
+	for {
+		at := bytes.Index(line, quoted)
+		if at < 0 {
+			return append(dst, line...)
+		}
+		path, _, _ := bytes.Cut(line[at+len(quoted)-1:], []byte(`"`))
+		dst = l.appendURL(append(dst, line[:at+len(`="`)]...), string(path))
+		line = line[at+len(quoted)-1+len(path):]
+	}
+}
+
+// appendURL appends the viewer's URL for a path. A logo outside weir's paths is another server's, and gets no token.
+func (l *List) appendURL(dst []byte, path string) []byte {
+	dst = append(dst, l.Site...)
+	if !strings.HasPrefix(path, "/live/") && !strings.HasPrefix(path, "/vod/") && !request.IsCatalog(path) {
+		return append(dst, path...)
+	}
+	if l.Query != "" {
+		path, _, _ = strings.Cut(path, "?") // the edge would ignore it
+	}
+	return append(append(append(dst, l.Prefix...), path...), l.Query...)
+}
+
+// addTokenToCues adds a query to the URIs of pictures that the cues of a WebVTT file consist of.
+func (w *Writer) addTokenToCues(ctx context.Context, resp *web.Response, v *Viewer) error {
+	text, err := w.document(ctx, resp, v.Path)
+	if err != nil {
+		return err
+	}
+	var out lineWriter
+	query, timed := v.Parameter+"="+v.Token, false
+	for line := range bytes.Lines(text) {
+		if timed && bytes.ContainsRune(line, '.') && !bytes.ContainsRune(line, ' ') {
+			out.text = rewrite.AppendQuery(out.text, line, query)
+		} else {
+			out.text = append(out.text, line...)
+		}
+		timed = bytes.Contains(line, []byte("-->"))
+		out.spill()
+	}
+	out.finish(resp, v.Gzip)
+	return nil
+}
+
+// Unpack replaces a response that is compressed with gzip by its text.
+func (w *Writer) Unpack(ctx context.Context, resp *web.Response, path string) error {
+	if resp.Body == nil || resp.Status == http.StatusPartialContent || !strings.EqualFold(resp.Get("Content-Encoding"), "gzip") {
+		return nil
+	}
+	text, err := w.document(ctx, resp, path)
+	if err != nil {
+		return err
+	}
+	resp.Body.Close()
+	resp.Body = web.Bytes(text)
+	tag := resp.Get("ETag")
+	if tag != "" {
+		tag = strings.TrimSuffix(tag, `"`) + `-plain"`
+	}
+	setRewrittenHeader(resp, tag)
+	return nil
+}
+
+// document returns the text of a response. Each version is unpacked once for all viewers.
+func (w *Writer) document(ctx context.Context, resp *web.Response, path string) ([]byte, error) {
+	t, err := w.reader.Text(ctx, resp, path)
+	if err != nil {
+		return nil, err
+	}
+	if t.UnknownCoding != "" {
+		return nil, fmt.Errorf("cannot read %s with Content-Encoding %q: %w", web.MaskPath(path), t.UnknownCoding, web.ErrAborted)
+	}
+	var text []byte
+	if digest, ok := t.Digest(w.packed.seed); ok {
+		text, err = w.documents.get(digest, func() ([]byte, int, error) {
+			text, err := t.Whole(context.WithoutCancel(ctx), maxDocument) // the result is for other viewers, too
+			return bytes.Clone(text), len(text), err                      // it may lie in the cache's memory
+		})
+	} else {
+		text, err = t.Whole(ctx, maxDocument)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s, of at most %d MiB: %w", web.MaskPath(path), maxDocument>>20, err)
+	}
+	return text, nil
+}
+
+// A lineWriter collects a text that is made for one viewer. It compresses a long one while it grows: with a token in
+// each line it has megabytes, which a slow viewer would hold for long.
+type lineWriter struct {
+	text   []byte // not compressed yet
+	zip    *gzip.Writer
+	packed bytes.Buffer
+	n      int64 // bytes that were compressed
+}
+
+// spill compresses what was appended to text, if that is much.
+func (o *lineWriter) spill() {
+	if len(o.text) > maxCopied {
+		o.compress()
+	}
+}
+
+func (o *lineWriter) compress() {
+	if o.zip == nil {
+		o.zip, _ = gzip.NewWriterLevel(&o.packed, gzip.BestSpeed) // the level is valid
+	}
+	_, _ = o.zip.Write(o.text) // a bytes.Buffer does not fail
+	o.n, o.text = o.n+int64(len(o.text)), o.text[:0]
+}
+
+// finish makes the text the body of a private response.
+func (o *lineWriter) finish(resp *web.Response, zip bool) {
+	resp.Body.Close()
+	if makePrivate(resp); o.zip == nil {
+		resp.Body = web.Bytes(o.text)
+		return
+	}
+	o.compress()
+	_ = o.zip.Close()
+	if resp.Body = web.Bytes(o.packed.Bytes()); zip {
+		resp.Header.Set("Content-Encoding", "gzip")
+	} else {
+		resp.Body = unpackedBody{resp.Body, o.n}
+	}
+}

@@ -1,0 +1,24 @@
+package request
+
+import "strings"
+
+// CatalogField marks the responses that make up the catalogue of weir's origin. Another origin may have private files
+// under the same paths. In the response for [ListPath], its value is what the origin's own URLs in the list begin with.
+const CatalogField = "Weir-Catalog"
+
+// ListPath is that of the catalogue as an M3U list for IPTV apps.
+const ListPath = "/playlist.m3u"
+
+// ThumbnailsName is the file whose WebVTT cues name the pictures of a film's time bar.
+const ThumbnailsName = "thumbnails.vtt"
+
+// IsCatalog reports whether weir's origin has a part of its catalogue at path: a page, the list, the guide or a poster.
+func IsCatalog(path string) bool {
+	switch {
+	case path == ListPath, path == "/catalog.json", path == "/guide.xml":
+		return true
+	case strings.HasPrefix(path, "/vod/"):
+		return strings.HasSuffix(path, "/poster.jpg") && strings.Count(path, "/") == 3
+	}
+	return strings.HasPrefix(path, "/catalog/") && strings.HasSuffix(path, ".json")
+}
