@@ -10,6 +10,36 @@
 // [New] takes [Options] and returns an [Edge], which is the handler for viewers. [Edge.PeerHandler] is the
 // handler for other edges. What the cache lacks passes through a chain of stages below edge/internal, each
 // of which has an answer or asks the next one: live, slicing, peers, origins.
+//
+// # The cache
+//
+//   - Concurrent requests for a key share one fetch and read its body while it arrives. The key is the path
+//     and the _HLS_ directives; with Options.QueryAll also the rest of the query.
+//   - One budget covers bodies, headers, fetches and the disk's index. Waiting is limited in number, memory
+//     and time.
+//   - A truncated body never passes for a complete one. It continues at the same byte from an upstream with
+//     the same strong ETag. If there is none, the viewer's connection is cut.
+//   - Ranges of a body that is still arriving wait for their last byte. "bytes=0-" does not, because FFmpeg
+//     sends it with every request. Between edges an open range follows the body (RFC 8673).
+//   - New objects stay in a young tier before ristretto judges them (decision 005). Objects that were
+//     requested twice move on to disk (decision 012).
+//   - Uncacheable requests are received whole, and repeated only if they are idempotent. The edge
+//     invalidates what they may have changed before it responds.
+//   - One edge owns all requests for a media playlist, whatever their directives, so that it knows every
+//     version. Media and slices are spread over all edges by their own keys.
+//
+// # Viewers
+//
+//   - Rate limits keep one number per client (GCRA) in a table of fixed size; the least active client makes
+//     room. Connections are counted when they are accepted. A viewer who reads far below a segment's bit
+//     rate is disconnected.
+//   - The answer to a steering request depends only on gossip and on that request, so any edge can continue
+//     for another.
+//   - Personal playlists are made from the shared copy. If a token limits quality and a rendition is still
+//     unknown, the edge reads the multivariant playlist first. Otherwise a viewer who knew the better
+//     renditions' names could fetch them from any freshly started edge.
+//   - The catalogue is cached once too, and every valid token opens it, but only where weir's origin has
+//     marked the response: another origin may have private files under the same paths.
 package edge
 
 import (

@@ -3,6 +3,20 @@
 // It promises that a request of a viewer who plays steadily costs one lookup; that memory and
 // metric series are bounded whatever clients send; and that neither metrics nor a [Snapshot] have an address, a
 // token or a session's name.
+//
+// # What is counted of CMCD
+//
+//   - Time to the first frame (version 2): msd.
+//   - Stalls (version 1 and 2): sta=r after sta=p, else bs. Starts, seeks and hidden pages (bg) do not
+//     count, but version 1 cannot tell a seek from a stall.
+//   - Their length (version 2): bsd, else the time until the next state: exact from events, to the next
+//     request otherwise.
+//   - Bitrate (version 1 and 2): br of pictures, every 10 s.
+//   - Latency (version 2): ltc, every 10 s.
+//   - Errors (version 2): ec, e=e or sta=f; one in 3 s at most.
+//
+// Waits above 10 minutes, latencies above an hour and bitrates above 1 Gbit/s are left out. An edge reads 4
+// KiB of each parameter, field or record.
 package audience
 
 import (

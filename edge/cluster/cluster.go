@@ -5,6 +5,10 @@
 // take a peer out at once (circuit breaker). A cluster that was split joins again by itself,
 // because each node keeps trying seeds and lost members. Nodes may disagree for a while about who
 // owns a key: that costs requests to the origin, never a wrong response.
+//
+// memberlist says only which edges are alive. It cannot change its advertised address, so a new instance
+// takes over its sockets when the route to the seeds changes. Each edge announces its own changing share of
+// the keys, so that all agree (decision 008).
 package cluster
 
 import (

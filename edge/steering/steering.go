@@ -5,6 +5,24 @@
 // many; or, a tenth at a time, if their network stalls more there than on other edges (see [Judge]).
 // They move to an edge with free capacity, so that they need not move again. The package does no I/O,
 // does not read the clock, and stores nothing about viewers: each says where it is.
+//
+// # Paths between an edge and a network
+//
+// A path is bad if all of this holds:
+//
+//   - At least five of the network's addresses stall on that edge.
+//   - The share that stalls is 10 percentage points higher than on the other edges, and 1.5 times as high.
+//   - Chance explains that less than once in 10,000 times (Fisher's exact test).
+//
+// A path is good if at least three addresses report, and their stalling share is below 25 % and less than 5
+// points above the other edges'. One stalling address is disregarded.
+//
+// While five or more of a network's addresses, and a tenth of them, stall on some edge, and until its
+// viewers are back, each edge sends every other one a gossip packet every 3 s, with at most 1 KiB of
+// counts.
+//
+// A viewer's turn to return lasts 90 s. It misses the turn if steering.ttl is too long for that, or the
+// former edge is at 80 %.
 package steering
 
 import (

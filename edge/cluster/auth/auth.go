@@ -2,6 +2,8 @@
 //
 // Keys are derived from the cluster's secrets. A signature covers method, path and query, names
 // the node that it is for, and is accepted once.
+//
+// It is an HMAC, over a time and a nonce as well. Several keys are valid while the secret changes.
 package auth
 
 import (

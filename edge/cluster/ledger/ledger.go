@@ -1,5 +1,8 @@
 // Package ledger replicates records, such as purges, to all edges of a cluster: each edge applies
 // each record once, those of one node in the order in which it issued them.
+//
+// No edge may miss one. Records are numbered, delivered directly, gossiped, and repaired when edges
+// exchange their state.
 package ledger
 
 import (

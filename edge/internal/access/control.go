@@ -3,6 +3,8 @@
 // It promises that tokens are checked before the cache is looked at, that the result of a signature
 // check is remembered, and that a decision needs no other machine, except to fetch a token key that is
 // not known yet and to ask the operator's service about a new session.
+//
+// The remembered signatures survive a reload. Time, path, address and country are checked on every request.
 package access
 
 import (

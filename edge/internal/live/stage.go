@@ -1,17 +1,3 @@
-// Package live keeps live playlists fresh, never serves an older version after a newer one, and
-// prefetches new segments.
-//
-// It reads every playlist that an edge fetches, from any origin. From them it knows how long
-// responses may be cached, prefetches the next segments before viewers request them, holds requests
-// for segments that are about to be published, and answers 404 at once for segments that cannot
-// exist.
-//
-// A new playlist is shown when its segments are here, or after an eighth of a target duration.
-// Prefetching that turns out unwanted is limited to one byte in 25.
-//
-// The stage remembers how far each rendition has got, over all directives and codings. If an upstream
-// has less, viewers get the newer copy for three target durations, then 503. A playlist that is still
-// behind after a target duration is taken for a new beginning.
 package live
 
 import (

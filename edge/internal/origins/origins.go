@@ -8,6 +8,11 @@
 //
 // The live channels of weir's own origins get more care: each stays with one origin while that works, and
 // its blocking requests move to another one within a second when that is silent or stands still.
+//
+// While blocking requests wait, the edge sends a quiet origin OPTIONS every 250 ms. After 450 ms without a
+// response, up to a second for a slow origin, its requests and unfinished bodies go to the next. A request
+// that is 400 ms overdue goes there as well. The edge follows no redirects and fetches no URLs of other
+// hosts.
 package origins
 
 import (

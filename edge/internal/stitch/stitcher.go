@@ -12,6 +12,10 @@
 //
 // Only playlists of weir's origin are stitched: their names are unique. The package does no I/O, does
 // not read the clock, and bounds its memory.
+//
+// Viewers do not wait for lower numbers: the edge renumbers from the segment that was being encoded, and
+// translates _HLS_msn. An open segment that cannot go on becomes a gap. Dates go back a second at most,
+// then 30 ms a segment. A rendition with fewer discontinuities than the others gets more.
 package stitch
 
 import (
