@@ -184,7 +184,8 @@ type commands struct {
 	Cluster clusterCmd  `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
 	Session sessionCmd  `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
 	Viewers audienceCmd `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
-	VOD     vodCmd      `cmd:"" name:"vod" help:"Cut finished programmes out of channels."`
+	VOD     vodCmd      `cmd:"" name:"vod" help:"Add films, and cut finished programmes out of channels."`
+	Catalog catalogCmd  `cmd:"" help:"Show and change the titles and programmes that apps are told."`
 	Purge   purgeCmd    `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
 	Check   checkCmd    `cmd:"" help:"Check config files and print the effective config."`
 	Doctor  doctorCmd   `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to mend it."`

@@ -13,6 +13,9 @@ type vodCmd struct {
 	List   vodListCmd   `cmd:"" help:"List finished programmes."`
 	Cut    vodCutCmd    `cmd:"" help:"Cut one out of a channel, between two times."`
 	Remove vodRemoveCmd `cmd:"" help:"Remove a finished programme."`
+
+	Record     vodRecordCmd     `cmd:"" help:"Record a programme of a channel's guide."`
+	Recordings vodRecordingsCmd `cmd:"" help:"List recordings by the guide, or cancel one."`
 }
 
 type vodListCmd struct {

@@ -1,12 +1,179 @@
 package config
 
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+	_ "time/tzdata" // containers have no zones
+
+	"weir/origin/catalog"
+)
+
 // Catalog is what apps are told of channels and films.
-type Catalog struct{}
+type Catalog struct {
+	Serve    bool          `yaml:"serve"`
+	Guide    string        `yaml:"guide" kind:"file" live:"true"`
+	TimeZone string        `yaml:"time_zone" kind:"text" live:"true"`
+	MaxAge   time.Duration `yaml:"max_age" min:"1s" max:"24h" live:"true"`
+	URL      string        `yaml:"url" kind:"url" live:"true"`
+	Films    []FilmListing `yaml:"films" live:"true"`
+}
 
 // Listing is what the catalogue says of a channel.
-type Listing struct{}
+type Listing struct {
+	Title       string      `yaml:"title" kind:"prose" live:"true"`
+	Description string      `yaml:"description" kind:"prose" live:"true"`
+	Logo        string      `yaml:"logo" kind:"text" live:"true"`
+	Tags        []string    `yaml:"tags" kind:"text" words:"true" live:"true"`
+	Number      int         `yaml:"number" min:"0" max:"999999" live:"true"`
+	GuideID     string      `yaml:"guide_id" kind:"text" live:"true"`
+	Hidden      bool        `yaml:"hidden" live:"true"`
+	Programmes  []Programme `yaml:"programmes" live:"true"`
+}
 
-func defaultCatalog() Catalog { return Catalog{} }
+// A FilmListing is what the catalogue says of a film or asset.
+type FilmListing struct {
+	Name        string   `yaml:"name" kind:"name" required:"true"`
+	Title       string   `yaml:"title" kind:"prose"`
+	Description string   `yaml:"description" kind:"prose"`
+	Poster      string   `yaml:"poster" kind:"text"`
+	Tags        []string `yaml:"tags" kind:"text" words:"true"`
+	Hidden      bool     `yaml:"hidden"`
+}
 
-func (c *Origin) readCatalog(*source)  {}
-func (c *Origin) checkCatalog(*source) {}
+// A Programme is on once, or on some days of each week.
+type Programme struct {
+	Title       string        `yaml:"title" kind:"prose" required:"true"`
+	Description string        `yaml:"description" kind:"prose"`
+	Start       string        `yaml:"start" kind:"text" required:"true"` // a date, or a time of day
+	Length      time.Duration `yaml:"length" min:"1s" max:"168h" required:"true"`
+	Days        []string      `yaml:"days" enum:"mon,tue,wed,thu,fri,sat,sun" words:"true"`
+}
+
+func defaultCatalog() Catalog { return Catalog{Serve: true, TimeZone: "UTC", MaxAge: 10 * time.Second} }
+
+// Zone returns the zone of times that name none.
+func (c *Catalog) Zone() *time.Location {
+	zone, _ := time.LoadLocation(c.TimeZone) // checked
+	return cmp.Or(zone, time.UTC)
+}
+
+// Entry returns the listing as the catalogue takes it.
+func (l *Listing) Entry() catalog.Listing {
+	return catalog.Listing{Title: l.Title, Description: l.Description, Image: l.Logo, Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID}
+}
+
+// Over returns what a film says of itself, with what the config says in its place.
+func (f *FilmListing) Over(own catalog.Listing) catalog.Listing {
+	if len(f.Tags) > 0 {
+		own.Tags = f.Tags
+	}
+	return catalog.Listing{Title: cmp.Or(f.Title, own.Title), Description: cmp.Or(f.Description, own.Description), Image: cmp.Or(f.Poster, own.Image), Tags: own.Tags, Hidden: f.Hidden}
+}
+
+// Guide returns the programmes that overlap [from, to). Those that are on once come first, so that they win over
+// weekly ones that begin with them.
+func (l *Listing) Guide(from, to time.Time, zone *time.Location) []catalog.Programme {
+	var once, weekly []catalog.Programme
+	for _, p := range l.Programmes {
+		add := func(all *[]catalog.Programme, start time.Time) {
+			if end := start.Add(p.Length); start.Before(to) && end.After(from) {
+				*all = append(*all, catalog.Programme{Title: p.Title, Description: p.Description, Start: start, End: end})
+			}
+		}
+		t, daily, _ := parseStart(p.Start, zone) // checked
+		if !daily {
+			add(&once, t)
+			continue
+		}
+		for y, m, d := from.Add(-p.Length).In(zone).Date(); ; d++ {
+			start := time.Date(y, m, d, t.Hour(), t.Minute(), t.Second(), 0, zone)
+			if !start.Before(to) {
+				break
+			}
+			if len(p.Days) == 0 || slices.Contains(p.Days, strings.ToLower(start.Format("Mon"))) {
+				add(&weekly, start)
+			}
+		}
+	}
+	return append(once, weekly...)
+}
+
+// parseStart reads a date, or a time of day.
+func parseStart(text string, zone *time.Location) (t time.Time, daily bool, err error) {
+	for i, layout := range []string{"15:04", "15:04:05", "2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", time.RFC3339} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone); err == nil && t.Year() < 3000 {
+			return t, i < 2, nil
+		}
+	}
+	return t, false, errorf("%q is not allowed: allowed are a time of day, as 20:15, and a date, as 2026-12-31 20:15 or 2026-12-31T20:15:00+01:00", text)
+}
+
+// readCatalog only looks for the guide: it may be large, and may come later.
+func (c *Origin) readCatalog(s *source) {
+	if _, err := os.Stat(c.Catalog.Guide); c.Catalog.Guide != "" && err != nil {
+		s.warnf("catalog.guide", "%v: it is read as soon as it is there", err)
+	}
+}
+
+func (c *Origin) checkCatalog(s *source) {
+	if _, err := time.LoadLocation(c.Catalog.TimeZone); err != nil {
+		s.badf("catalog.time_zone", "%q is not a time zone: allowed are UTC and names as Europe/Berlin", c.Catalog.TimeZone)
+	}
+	named := map[string]bool{}
+	for i, f := range c.Catalog.Films {
+		key := fmt.Sprintf("catalog.films[%d]", i)
+		if !channelName.MatchString(f.Name) || named[f.Name] {
+			s.badf(key, "name %q is not allowed: give each film once, by its name in /vod/NAME/", f.Name)
+		}
+		if err := new(f.Over(catalog.Listing{})).Check(); err != nil {
+			s.badf(key, "%v", err)
+		}
+		named[f.Name] = true
+	}
+	if d := c.Channels.Defaults; d.Title != "" || d.Number != 0 || d.GuideID != "" {
+		s.badf("channels.defaults", "title, number and guide_id belong to one channel: give them below its name")
+	}
+	if !s.listing("channels.defaults", &c.Channels.Defaults.Listing) {
+		return // all channels have inherited the mistake
+	}
+	numbered := map[int]string{}
+	for _, name := range slices.Sorted(maps.Keys(c.Channels.Named)) {
+		l := c.Channels.Named[name].Listing
+		s.listing("channels."+name, &l)
+		if other := numbered[l.Number]; l.Number != 0 && other != "" {
+			s.warnf("channels."+name+".number", "channel %s has %d too: apps reach only one of them by that number", other, l.Number)
+		}
+		numbered[l.Number] = name
+	}
+}
+
+// listing checks a channel's, and reports whether it is right.
+func (s *source) listing(key string, l *Listing) (ok bool) {
+	ok = true
+	bad := func(key string, err error) {
+		if err != nil {
+			s.badf(key, "%v", err)
+			ok = false
+		}
+	}
+	bad(key, new(l.Entry()).Check())
+	for i, p := range l.Programmes {
+		key := fmt.Sprintf("%s.programmes[%d]", key, i)
+		switch _, daily, err := parseStart(p.Start, time.UTC); {
+		case p.Title == "" || p.Start == "" || p.Length == 0:
+			bad(key, errorf("a programme needs title, start and length, as in {title: News, start: \"20:00\", length: 15m}"))
+		case err != nil:
+			bad(key+".start", err)
+		case !daily && len(p.Days) > 0:
+			bad(key+".days", errorf("contradicts start, which is one date: give a time of day there, as 20:15"))
+		default:
+			bad(key, (&catalog.Listing{Title: p.Title, Description: p.Description}).Check())
+		}
+	}
+	return ok
+}

@@ -1,18 +1,155 @@
 package node
 
 import (
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/admin"
+	"weir/origin"
 	"weir/origin/catalog"
+	"weir/origin/film"
 )
+
+// waitForFilms is for how long after a start apps get no catalogue rather than one without films. A bucket that stays
+// away must not hide the live channels.
+const waitForFilms = 30 * time.Second
 
 // catalogPart is what apps read.
 type catalogPart struct {
 	// schedule returns the programmes of a channel that is made of films, and how far back it plays. programmes is nil
 	// for any other channel.
 	schedule func(channel string) (programmes func(from, to time.Time) []catalog.Programme, catchUp time.Duration)
+
+	served *catalog.Catalog
+	opened time.Time
+
+	// Only catalogContents uses what follows: the last contents, and what they were made of.
+	contents *catalog.Contents
+	from     catalogSources
+	channels []string
+	assets   []origin.AssetInfo
 }
 
-func (b *originNode) openCatalog(*config.Origin) error  { return nil }
-func (b *originNode) serveCatalog(*config.Origin) error { return nil }
+type catalogSources struct {
+	config      *config.Origin
+	films       uint64
+	unavailable error
+}
+
+var (
+	errCatalogBehind  = errors.New("the catalogue waits for what the other origin has")
+	errCatalogLoading = errors.New("the catalogue waits for the list of films")
+)
+
+func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
+	o := catalog.Options{Contents: b.catalogContents, Published: b.published, Log: b.log, Registerer: b.o.Registry,
+		Cut: func(ctx context.Context, name, channel string, start, end time.Time) error {
+			_, err := b.jobs.MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
+			return err
+		}}
+	if cfg.Store.Dir != "" {
+		o.Dir = filepath.Join(cfg.Store.Dir, "catalog")
+	}
+	if b.catalog.served, err = catalog.New(o); err != nil {
+		return err
+	}
+	b.catalog.opened = time.Now()
+	b.shared = append(b.shared, b.catalog.served.Shared())
+	return nil
+}
+
+func (b *originNode) serveCatalog(cfg *config.Origin) error {
+	c := b.catalog.served
+	if cfg.Catalog.Serve {
+		b.public = c.Viewers(b.public)
+	}
+	b.routes = append(b.routes, admin.CatalogRoutes(c)...)
+	b.warners = append(b.warners, c.Warnings)
+	b.life.background("catalogue", c.Run)
+	return nil
+}
+
+// published returns the date up to which all renditions of a channel are published, and whether the peer leads it.
+func (b *originNode) published(channel string) (until time.Time, follows bool) {
+	s, _ := b.origin.Stream(channel) // one that is not there has published nothing
+	for _, r := range s.Renditions {
+		if !r.Dead && (until.IsZero() || r.Ends.Before(until)) {
+			until = r.Ends
+		}
+	}
+	return until, s.Role == "follower"
+}
+
+// catalogContents returns what the origin has. The catalogue makes one call at a time.
+func (b *originNode) catalogContents() *catalog.Contents {
+	p, library := &b.catalog, b.films.library
+	from := catalogSources{config: b.live.get(), films: library.Revision()}
+	if b.link != nil && !b.origin.PeerStatus().Ready {
+		from.unavailable = errCatalogBehind
+	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
+		from.unavailable = errCatalogLoading
+	}
+	cfg, assets := from.config, b.origin.Assets()
+	channels := slices.AppendSeq(b.origin.RunningChannels(), maps.Keys(cfg.Channels.InFile()))
+	slices.Sort(channels)
+	channels = slices.Compact(channels)
+	if from == p.from && slices.Equal(channels, p.channels) && slices.EqualFunc(assets, p.assets, func(x, y origin.AssetInfo) bool {
+		return x.Asset == y.Asset && x.Channel == y.Channel && x.Start.Equal(y.Start) && x.Duration == y.Duration
+	}) {
+		return p.contents
+	}
+	c := &catalog.Contents{Films: catalogFilms(cfg.Catalog.Films, library.List(), assets), Unavailable: from.unavailable,
+		Guide: cfg.Catalog.Guide, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL}
+	for _, name := range channels {
+		c.Channels = append(c.Channels, p.channel(name, &cfg.Channels, c.Zone))
+	}
+	p.contents, p.from, p.channels, p.assets = c, from, channels, assets
+	return c
+}
+
+func (p *catalogPart) channel(name string, all *config.Channels, zone *time.Location) catalog.Channel {
+	cfg, named := all.Named[name]
+	if !named {
+		cfg = all.Defaults
+	}
+	depth := max(cfg.DVR, cfg.Archive)
+	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: depth, Keeps: depth}
+	if len(cfg.Programmes) > 0 {
+		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
+	}
+	if p.schedule != nil {
+		if programmes, catchUp := p.schedule(name); programmes != nil {
+			c.Programmes, c.CatchUp, c.Keeps = append(c.Programmes, programmes), catchUp, 0
+		}
+	}
+	return c
+}
+
+func catalogFilms(configured []config.FilmListing, films []film.Info, assets []origin.AssetInfo) []catalog.Film {
+	all := make([]catalog.Film, 0, len(films)+len(assets))
+	for _, f := range films {
+		l := catalog.Listing{Title: f.Title, Description: f.Description, Tags: f.Tags}
+		if f.Poster {
+			l.Image = "/vod/" + f.Name + "/poster.jpg"
+		}
+		all = append(all, catalog.Film{Name: f.Name, Listing: l, Duration: f.Duration})
+	}
+	for _, a := range assets {
+		all = append(all, catalog.Film{Name: a.Asset, Duration: a.Duration, Channel: a.Channel, Start: a.Start})
+	}
+	byName := make(map[string]*config.FilmListing, len(configured))
+	for i := range configured {
+		byName[configured[i].Name] = &configured[i]
+	}
+	for i := range all {
+		if f := byName[all[i].Name]; f != nil {
+			all[i].Listing = f.Over(all[i].Listing)
+		}
+	}
+	return all
+}

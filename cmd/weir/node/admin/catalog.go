@@ -1,0 +1,172 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/cmd/weir/api"
+	"weir/origin/catalog"
+)
+
+// catalogAPI changes titles and programmes, and records by the guide.
+type catalogAPI struct {
+	catalog *catalog.Catalog
+	kind    catalog.Kind // of the names in a listing's path
+}
+
+// CatalogRoutes returns the API about the catalogue of an origin.
+func CatalogRoutes(c *catalog.Catalog) []Route {
+	a, films := catalogAPI{c, catalog.KindChannel}, catalogAPI{c, catalog.KindFilm}
+	return []Route{
+		{api.CatalogPath + "/channels/{name}", map[string]Call{http.MethodGet: a.show, http.MethodPatch: a.edit, http.MethodDelete: a.reset}},
+		{api.CatalogPath + "/films/{name}", map[string]Call{http.MethodGet: films.show, http.MethodPatch: films.edit, http.MethodDelete: films.reset}},
+		{api.CatalogPath + "/channels/{name}/programmes", map[string]Call{http.MethodGet: a.guide, http.MethodPost: a.addProgrammes, http.MethodDelete: a.removeProgrammes}},
+		{api.RecordingsPath, map[string]Call{http.MethodGet: a.recordings, http.MethodPost: a.record}},
+		{api.RecordingsPath + "/{asset}", map[string]Call{http.MethodDelete: a.cancel}},
+	}
+}
+
+func (a catalogAPI) show(r *http.Request) (int, any, error) {
+	l, err := a.catalog.Listing(a.kind, r.PathValue("name"))
+	out := api.Listing{Title: &l.Title, Description: &l.Description, Tags: new(append([]string{}, l.Tags...)), Hidden: &l.Hidden}
+	if a.kind == catalog.KindFilm {
+		out.Poster = &l.Image
+	} else {
+		out.Logo, out.Number, out.GuideID = &l.Image, &l.Number, &l.GuideID
+	}
+	return http.StatusOK, out, err
+}
+
+func (a catalogAPI) edit(r *http.Request) (int, any, error) {
+	var l api.Listing
+	if err := api.ReadBody(r, &l); err != nil {
+		return 0, nil, err
+	}
+	if a.kind == catalog.KindFilm && l.Logo != nil || a.kind == catalog.KindChannel && l.Poster != nil {
+		return 0, nil, api.BadRequest("a channel has a logo, and a film a poster")
+	}
+	if err := a.catalog.Edit(a.kind, r.PathValue("name"), catalog.Edit{Title: l.Title, Description: l.Description, Image: cmp.Or(l.Logo, l.Poster),
+		Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID}); err != nil {
+		return 0, nil, err
+	}
+	return a.show(r)
+}
+
+func (a catalogAPI) reset(r *http.Request) (int, any, error) {
+	if err := a.catalog.Reset(a.kind, r.PathValue("name")); err != nil {
+		return 0, nil, err
+	}
+	status, answer, _ := a.show(r) // empty for one that is gone
+	return status, answer, nil
+}
+
+// timesOf returns the times in the query. Unless they are required, they are now and a day later.
+func timesOf(r *http.Request, required bool) (from, to time.Time, err error) {
+	read := func(name string, usual time.Time) time.Time {
+		text := r.URL.Query().Get(name)
+		t, bad := time.Parse(time.RFC3339, strings.Replace(text, " ", "+", 1)) // in a query + is a space
+		if text == "" && !required {
+			return usual
+		} else if bad != nil {
+			err = api.BadRequest("%s: %.40q is not a time as 2026-11-25T20:15:00Z", name, text)
+		}
+		return t
+	}
+	from = read("from", time.Now())
+	if to = read("to", from.Add(24*time.Hour)); err == nil && !to.After(from) {
+		err = api.BadRequest("to: must be after from")
+	}
+	return from, to, err
+}
+
+func (a catalogAPI) guide(r *http.Request) (int, any, error) {
+	from, to, err := timesOf(r, false)
+	if err != nil {
+		return 0, nil, err
+	}
+	return a.between(r, from, to)
+}
+
+func (a catalogAPI) between(r *http.Request, from, to time.Time) (int, any, error) {
+	all, err := a.catalog.Programmes(r.PathValue("name"), from, to)
+	out := api.Programmes{Programmes: []api.Programme{}}
+	for _, p := range all {
+		out.Programmes = append(out.Programmes, api.Programme{Title: p.Title, Subtitle: p.Subtitle, Description: p.Description, Categories: p.Categories, Start: p.Start, End: p.End})
+	}
+	return http.StatusOK, out, err
+}
+
+func (a catalogAPI) addProgrammes(r *http.Request) (int, any, error) {
+	var asked struct {
+		Programmes []json.RawMessage `json:"programmes"`
+	}
+	if err := api.ReadBody(r, &asked); err != nil {
+		return 0, nil, err
+	}
+	if len(asked.Programmes) == 0 {
+		return 0, nil, api.BadRequest("programmes: at least one is required")
+	}
+	var all []catalog.Programme
+	var times []time.Time
+	for i, text := range asked.Programmes {
+		var p api.Programme
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.DisallowUnknownFields()
+		if err := d.Decode(&p); err != nil {
+			return 0, nil, api.BadRequest("programmes[%d]: %s", i, strings.TrimPrefix(err.Error(), "json: "))
+		}
+		all = append(all, catalog.Programme{Title: p.Title, Subtitle: p.Subtitle, Description: p.Description, Categories: p.Categories, Start: p.Start, End: p.End})
+		times = append(times, p.Start.Truncate(time.Second), p.End.Truncate(time.Second))
+	}
+	if err := a.catalog.SetProgrammes(r.PathValue("name"), all); err != nil {
+		return 0, nil, err
+	}
+	return a.between(r, slices.MinFunc(times, time.Time.Compare), slices.MaxFunc(times, time.Time.Compare))
+}
+
+func (a catalogAPI) removeProgrammes(r *http.Request) (int, any, error) {
+	from, to, err := timesOf(r, true)
+	if err == nil {
+		err = a.catalog.RemoveProgrammes(r.PathValue("name"), from, to)
+	}
+	if err != nil {
+		return 0, nil, err
+	}
+	return a.between(r, from, to)
+}
+
+func (a catalogAPI) recordings(*http.Request) (int, any, error) {
+	out := api.Recordings{Recordings: []api.Recording{}}
+	for _, r := range a.catalog.Recordings() {
+		out.Recordings = append(out.Recordings, recordingOf(r))
+	}
+	return http.StatusOK, out, nil
+}
+
+func (a catalogAPI) record(r *http.Request) (int, any, error) {
+	var asked api.RecordRequest
+	if err := api.ReadBody(r, &asked); err != nil {
+		return 0, nil, err
+	}
+	made, err := a.catalog.Record(r.Context(), catalog.RecordRequest{Channel: asked.Channel, Title: asked.Programme, At: asked.At, Next: asked.Next,
+		Name: asked.Asset, Before: asked.Before.Duration(), After: asked.After.Duration()})
+	if made.State == catalog.Pending {
+		return http.StatusAccepted, recordingOf(made), err
+	}
+	return http.StatusCreated, recordingOf(made), err
+}
+
+func (a catalogAPI) cancel(r *http.Request) (int, any, error) {
+	name := r.PathValue("asset")
+	return http.StatusOK, map[string]string{"cancelled": name}, a.catalog.Cancel(name)
+}
+
+func recordingOf(r catalog.Recording) api.Recording {
+	return api.Recording{Asset: r.Name, Path: "/vod/" + r.Name + "/index.m3u8", Channel: r.Channel, Title: r.Title, Start: r.Start, End: r.End,
+		Before: api.Seconds(r.Before), After: api.Seconds(r.After), State: string(r.State), Error: r.Error, Missing: api.Seconds(r.Missing)}
+}

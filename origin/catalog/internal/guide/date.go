@@ -1,0 +1,65 @@
+package guide
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A date is the digits of XMLTV (YYYYMMDDhhmmss, or a beginning of that) or those of ISO 8601, and perhaps a zone.
+var (
+	datePattern   = regexp.MustCompile(`^(\d{4})[-/]?(\d\d)[-/]?(\d\d)(?:[T ]?(\d\d)(?::?(\d\d)(?::?(\d\d)(?:[.,]\d+)?)?)?)?\s*([-+A-Za-z].*)?$`)
+	offsetPattern = regexp.MustCompile(`^(?:UTC|GMT)?\s*([-+])(\d\d?):?(\d\d)?$`)
+)
+
+// zoneNames are abbreviations with one meaning in guides, in hours east. The DTD of XMLTV says that BST is British.
+// CST and IST each have several.
+var zoneNames = map[string]int{
+	"Z": 0, "UT": 0, "UTC": 0, "GMT": 0, "WET": 0, "BST": 1, "WEST": 1, "CET": 1, "MET": 1, "MEZ": 1, "CEST": 2, "MEST": 2, "MESZ": 2,
+	"EET": 2, "EEST": 3, "MSK": 3, "JST": 9, "KST": 9, "AEST": 10, "AEDT": 11, "NZST": 12, "NZDT": 13,
+	"EST": -5, "EDT": -4, "CDT": -5, "MST": -7, "MDT": -6, "PST": -8, "PDT": -7,
+}
+
+// parseDate reads a programme's start or stop. One that names no zone is in zone.
+func parseDate(text string, zone *time.Location) (time.Time, error) {
+	m := datePattern.FindStringSubmatch(strings.TrimSpace(text))
+	if m == nil {
+		return time.Time{}, fmt.Errorf("%.40q is not a date as 20261125201500 +0100", text)
+	}
+	var n [6]int
+	for i := range n {
+		n[i], _ = strconv.Atoi(m[i+1]) // what is left out is 0
+	}
+	if m[7] != "" {
+		east, ok := secondsEast(strings.ToUpper(m[7]))
+		if !ok {
+			return time.Time{}, fmt.Errorf("%.40q has an unknown or ambiguous time zone: write it as +0100", text)
+		}
+		zone = time.FixedZone("", east)
+	}
+	day := time.Date(n[0], time.Month(n[1]), n[2], 0, 0, 0, 0, time.UTC)
+	midnight := n[3] == 24 && n[4] == 0 && n[5] == 0
+	if n[0] < 1970 || n[0] > 2999 || int(day.Month()) != n[1] || n[3] > 23 && !midnight || n[4] > 59 || n[5] > 60 {
+		return time.Time{}, fmt.Errorf("%.40q is no day or time that exists: the order is year, month, day", text)
+	}
+	return time.Date(n[0], time.Month(n[1]), n[2], n[3], n[4], n[5], 0, zone).UTC(), nil
+}
+
+func secondsEast(zone string) (int, bool) {
+	if hours, ok := zoneNames[zone]; ok {
+		return hours * 3600, true
+	}
+	m := offsetPattern.FindStringSubmatch(zone)
+	if m == nil {
+		return 0, false
+	}
+	hours, _ := strconv.Atoi(m[2])
+	minutes, _ := strconv.Atoi(m[3])
+	east := hours*3600 + minutes*60
+	if m[1] == "-" {
+		east = -east
+	}
+	return east, hours <= 14 && minutes <= 59
+}

@@ -1,0 +1,220 @@
+package catalog
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"weir/internal/web"
+	"weir/origin/catalog/internal/guide"
+	"weir/origin/internal/response"
+)
+
+// A Listing is what the catalogue says of a channel or film.
+type Listing struct {
+	Title       string // "": its name
+	Description string
+	Image       string // a logo or poster: an http or https URL, or a path on this origin
+	Tags        []string
+	Hidden      bool // it is left out, and still plays for those who know its URL
+
+	// Only for channels.
+	Number  int    // its place in the list; 0: after those that have one
+	GuideID string // its ID in XMLTV. "": the file is searched for its name, and apps are told NAME.weir
+}
+
+// Bounds of texts, in bytes.
+const (
+	maxTitle       = 1024
+	maxDescription = 8192
+	maxURL         = 2048
+	maxTag         = 128
+	maxTags        = 32
+)
+
+// Check returns what is wrong with a listing.
+func (l *Listing) Check() error {
+	u, err := url.Parse(l.Image)
+	switch {
+	case len(l.Title) > maxTitle:
+		return fmt.Errorf("the title has more than %d bytes", maxTitle)
+	case len(l.Description) > maxDescription:
+		return fmt.Errorf("the description has more than %d bytes", maxDescription)
+	case len(l.Tags) > maxTags || slices.ContainsFunc(l.Tags, func(t string) bool { return oneLine(t) == "" || len(t) > maxTag }):
+		return fmt.Errorf("allowed are up to %d tags of 1 to %d bytes", maxTags, maxTag)
+	case l.Number < 0 || l.Number > 999_999:
+		return errors.New("the number is not from 0 to 999999")
+	case len(l.GuideID) > maxTag || l.GuideID != attributeText(l.GuideID):
+		return fmt.Errorf(`guide_id %.60q is not allowed: it has up to %d bytes, and no quote, comma, = or line break`, l.GuideID, maxTag)
+	case l.Image == "":
+	case err == nil && u.User != nil: // not echoed
+		return errors.New("the image's URL has a user or password, which all viewers would see")
+	case err != nil || len(l.Image) > maxURL || !isPath(l.Image) && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https"):
+		return fmt.Errorf("%.60q is not the URL of an image: allowed are https://tv.example/news.png and /vod/trailer/poster.jpg", l.Image)
+	}
+	return nil
+}
+
+// isPath reports whether a URL leads to the host that served it. Browsers read \ as /.
+func isPath(u string) bool {
+	return strings.HasPrefix(u, "/") && !strings.HasPrefix(u, "//") && !strings.ContainsAny(u, `\?#`)
+}
+
+// oneLine returns a text as valid UTF-8 without control characters, with single spaces between its words.
+func oneLine(s string) string {
+	plain := !strings.HasPrefix(s, " ") && !strings.HasSuffix(s, " ") && !strings.Contains(s, "  ")
+	for i := 0; plain && i < len(s); i++ {
+		plain = s[i] >= ' ' && s[i] < 0x7f
+	}
+	if plain {
+		return s
+	}
+	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(s, "\ufffd"), func(r rune) bool {
+		return unicode.IsSpace(r) || unicode.IsControl(r) || r == 0xfffe || r == 0xffff
+	}), " ")
+}
+
+// An Edit replaces fields of a [Listing]. A nil field stays as it is.
+type Edit struct {
+	Title       *string   `json:"title,omitempty"`
+	Description *string   `json:"description,omitempty"`
+	Image       *string   `json:"image,omitempty"`
+	Tags        *[]string `json:"tags,omitempty"`
+	Hidden      *bool     `json:"hidden,omitempty"`
+	Number      *int      `json:"number,omitempty"`
+	GuideID     *string   `json:"guide_id,omitempty"`
+}
+
+// over returns e with the fields of old that e lacks.
+func (e Edit) over(old *Edit) *Edit {
+	return &Edit{cmp.Or(e.Title, old.Title), cmp.Or(e.Description, old.Description), cmp.Or(e.Image, old.Image),
+		cmp.Or(e.Tags, old.Tags), cmp.Or(e.Hidden, old.Hidden), cmp.Or(e.Number, old.Number), cmp.Or(e.GuideID, old.GuideID)}
+}
+
+func (e *Edit) apply(l Listing) Listing {
+	return Listing{Title: *cmp.Or(e.Title, &l.Title), Description: *cmp.Or(e.Description, &l.Description), Image: *cmp.Or(e.Image, &l.Image),
+		Tags: *cmp.Or(e.Tags, &l.Tags), Hidden: *cmp.Or(e.Hidden, &l.Hidden), Number: *cmp.Or(e.Number, &l.Number), GuideID: *cmp.Or(e.GuideID, &l.GuideID)}
+}
+
+// A Kind says whether a name is a channel's or a film's.
+type Kind string
+
+// The kinds.
+const (
+	KindChannel Kind = "channel"
+	KindFilm    Kind = "film"
+)
+
+func (k Kind) key(name string) string { return string(k) + "/" + name }
+
+func (k Kind) notFound(name string) error {
+	return response.Errorf(http.StatusNotFound, "no_such_"+string(k), "the catalogue has no %s %s", k, response.Quote(name))
+}
+
+func badRequest(format string, args ...any) *web.Error {
+	return response.Errorf(http.StatusBadRequest, "bad_request", format, args...)
+}
+
+// Listing returns what the catalogue says of a channel or film, also of a hidden one.
+func (c *Catalog) Listing(kind Kind, name string) (Listing, error) {
+	v := c.view()
+	if ch := v.channels[name]; kind == KindChannel && ch != nil {
+		return ch.Listing, nil
+	}
+	if f := v.films[name]; kind == KindFilm && f != nil {
+		return f.Listing, nil
+	}
+	return Listing{}, kind.notFound(name)
+}
+
+// Edit changes what the catalogue says of a channel or film, until [Catalog.Reset].
+func (c *Catalog) Edit(kind Kind, name string, e Edit) error {
+	if _, err := c.Listing(kind, name); err != nil {
+		return err
+	}
+	if kind == KindFilm && (e.Number != nil || e.GuideID != nil) {
+		return badRequest("film %s: only channels have a number and a guide_id", name)
+	}
+	if err := new(e.apply(Listing{})).Check(); err != nil {
+		return badRequest("%s %s: %w", kind, name, err)
+	}
+	return c.journal.Update(func() ([]change, error) {
+		next := &e
+		if old := c.journal.Get(kind.key(name)); old != nil && old.Edit != nil {
+			next = e.over(old.Edit)
+		}
+		return []change{{Key: kind.key(name), Value: &value{Edit: next}}}, nil
+	})
+}
+
+// Reset takes back all edits of a channel or film, also of one that is gone.
+func (c *Catalog) Reset(kind Kind, name string) error {
+	if _, err := c.Listing(kind, name); err != nil && c.journal.Get(kind.key(name)) == nil {
+		return err
+	}
+	return c.journal.Update(func() ([]change, error) { return []change{{Key: kind.key(name)}}, nil })
+}
+
+// Programmes returns those of a channel that overlap [from, to), from all sources.
+func (c *Catalog) Programmes(channel string, from, to time.Time) ([]Programme, error) {
+	v := c.view()
+	ch := v.channels[channel]
+	if ch == nil {
+		return nil, KindChannel.notFound(channel)
+	}
+	return slices.Clone(v.programmes(ch, from, to)), nil
+}
+
+// SetProgrammes adds programmes to a channel's guide. They replace those of earlier calls that they overlap, and hide
+// what other sources say of their time.
+func (c *Catalog) SetProgrammes(channel string, all []Programme) error {
+	all = slices.SortedFunc(slices.Values(all), func(a, b Programme) int { return a.Start.Compare(b.Start) })
+	for i, p := range all {
+		err := (&Listing{Title: p.Title, Description: p.Description, Image: p.Image, Tags: p.Categories}).Check()
+		switch {
+		case err != nil:
+		case oneLine(p.Title) == "" || len(p.Subtitle) > maxTitle:
+			err = fmt.Errorf("it needs a title, and its subtitle may have %d bytes", maxTitle)
+		case p.Start.Year() < 1970 || p.End.Year() > 2999 || p.End.Sub(p.Start) < time.Second:
+			err = errors.New("it needs a start, and an end after that")
+		case i > 0 && all[i-1].End.After(p.Start):
+			err = fmt.Errorf("it begins before %.60q ends", all[i-1].Title)
+		}
+		if err != nil {
+			return badRequest("channel %s: programme %.60q: %w", channel, p.Title, err)
+		}
+	}
+	all = guide.Settle(all)
+	return c.changeProgrammes(channel, all, func(old Programme) bool { return len(guide.Between(all, old.Start, old.End)) > 0 })
+}
+
+// RemoveProgrammes removes the programmes of [Catalog.SetProgrammes] that overlap [from, to).
+func (c *Catalog) RemoveProgrammes(channel string, from, to time.Time) error {
+	return c.changeProgrammes(channel, nil, func(old Programme) bool { return old.Start.Before(to) && old.End.After(from) })
+}
+
+func (c *Catalog) changeProgrammes(channel string, add []Programme, remove func(Programme) bool) error {
+	key := func(p Programme) string { return "programme/" + channel + "/" + strconv.FormatInt(p.Start.Unix(), 10) }
+	return c.journal.Update(func() (changes []change, _ error) {
+		ch := c.view().channels[channel]
+		if ch == nil {
+			return nil, KindChannel.notFound(channel)
+		}
+		for _, old := range ch.told {
+			if remove(old) {
+				changes = append(changes, change{Key: key(old)})
+			}
+		}
+		for _, p := range add {
+			changes = append(changes, change{Key: key(p), Value: &value{Programme: &p}, Expires: p.End.Add(ch.past())})
+		}
+		return changes, nil
+	})
+}

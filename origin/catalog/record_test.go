@@ -1,0 +1,149 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/internal/synctest"
+	"weir/internal/web"
+)
+
+func (r *rig) record(req RecordRequest) Recording {
+	r.Helper()
+	req.Channel = "news"
+	made, err := r.Record(r.Context(), req)
+	r.must(err)
+	return made
+}
+
+func (r *rig) hasCut(want ...string) {
+	r.Helper()
+	synctest.Wait()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	same(r, fmt.Sprint(r.cuts), fmt.Sprint(want))
+}
+
+func TestAProgrammeThatIsOverIsCutAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, news(programme("News at Eight", -60, -45), programme("News at Eight Extra", -45, -30)))
+		for range 2 {
+			made := r.record(RecordRequest{Title: "news  at eight", Before: time.Minute, After: 2 * time.Minute})
+			same(t, made.Name+" "+string(made.State), "news-news-at-eight-19991231-2300 done")
+			r.hasCut("22:59-23:17 at 00:00:00")
+		}
+		same(t, r.page("/catalog.json").Films[0].Title, "News at Eight")
+		same(t, web.StatusOf(r.Cancel("news-news-at-eight-19991231-2300")), 409)
+
+		// Another film of that name is not the recording.
+		r.change(func(c *Contents) { c.Films = []Film{{Name: c.Films[0].Name}} })
+		same(t, r.page("/catalog.json").Films[0].Title, "news-news-at-eight-19991231-2300")
+		r.recorder.forgetRemoved()
+		same(t, len(r.journal.Values()), 1)
+		time.Sleep(forgetAfter + time.Hour)
+		r.recorder.forgetRemoved()
+		same(t, len(r.journal.Values()), 0)
+	})
+}
+
+// A recording outlasts a restart, follows a programme that overruns, and waits for its last segment.
+func TestAProgrammeToComeIsCutWhenItIsOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, news(programme("Match", 1, 5), programme("Talk", 5, 9)))
+		same(t, r.record(RecordRequest{Title: "match", Name: "match", After: time.Minute}).State, Pending)
+		r.must(r.Cancel(r.record(RecordRequest{Title: "talk"}).Name))
+		r.lag = 8 * time.Second
+		r.open()
+		r.run()
+		same(t, testutil.ToFloat64(r.metrics.recordings.WithLabelValues("pending")), 1)
+		r.must(r.SetProgrammes("news", []Programme{programme("Match", 2, 7)}))
+		r.change(func(c *Contents) { c.Channels = news(programme("Talk", 7, 9)).Channels })
+		same(t, r.Recordings()[0].End, at(7))
+		time.Sleep(10 * time.Minute)
+		r.hasCut("00:02-00:08 at 00:08:08")
+		same(t, r.Recordings()[0].State, Done)
+		same(t, len(r.Recordings()), 1)
+	})
+}
+
+// Of a pair the leader cuts, whichever origin was asked; the other steps in if it does not.
+func TestAPairCutsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := news(programme("A", 0, 1), programme("B", 1, 2))
+		leader, follower := newRig(t, c), newRig(t, c)
+		follower.follows = true
+		follower.record(RecordRequest{Title: "A"})
+		follower.record(RecordRequest{Title: "B"})
+		leader.must(leader.Shared().Pull(t.Context(), follower.Shared()))
+		leader.run()
+		follower.run()
+		time.Sleep(90 * time.Second)
+		leader.stop()
+		follower.must(follower.Shared().Pull(t.Context(), leader.Shared()))
+		time.Sleep(5 * time.Minute)
+		leader.hasCut("00:00-00:01 at 00:01:00")
+		follower.hasCut("00:01-00:02 at 00:04:00")
+	})
+}
+
+func TestAFailedRecordingIsRetriedAndReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, news(programme("A", 0, 1), programme("B", 1, 5)))
+		r.cutErr = web.Errorf(409, "nothing is kept")
+		time.Sleep(time.Minute)
+		_, err := r.Record(t.Context(), RecordRequest{Channel: "news", Title: "A"})
+		same(t, web.StatusOf(err), 409)
+		r.cutErr = errors.New("the disk hangs")
+		same(t, r.record(RecordRequest{Title: "A", Name: "a"}).State, Pending)
+		r.record(RecordRequest{Title: "B", Name: "b"})
+		r.run()
+		time.Sleep(10*time.Minute + 5*time.Second)
+		if w := fmt.Sprint(r.Warnings()); !strings.Contains(w, "a (the disk hangs), b (the disk hangs; retrying)") {
+			t.Error(w)
+		}
+		same(t, testutil.ToFloat64(r.metrics.recordings.WithLabelValues("failed")), 1)
+		r.change(func(*Contents) { r.cutErr = nil })
+		r.must(r.Cancel("a"))
+		time.Sleep(time.Minute)
+		r.hasCut("00:01-00:05 at 00:11:10")
+		same(t, len(r.Warnings()), 0)
+	})
+}
+
+func TestChoosingAProgramme(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := news(programme("Dawn", -200, -100), programme("Weather", -30, -20), programme("Weather", 10, 20), programme("Weather", 70, 80),
+			programme("Cup Final", 80, 300), programme("Cup Talk", 300, 310))
+		c.Films, c.Channels = []Film{{Name: "taken"}}, append(c.Channels, Channel{Name: "bare"})
+		r := newRig(t, c)
+		same(t, r.record(RecordRequest{Title: "weather", Next: true, Name: "next"}).Start, at(10))
+		same(t, r.record(RecordRequest{Title: "weather", At: at(75)}).Start, at(70))
+		f := func(req RecordRequest, reason, text string) {
+			t.Helper()
+			if req.Channel == "" {
+				req.Channel = "news"
+			}
+			if _, err := r.Record(t.Context(), req); web.ReasonOf(err) != reason || !strings.Contains(err.Error(), text) {
+				t.Errorf("got %v, want %s with %q", err, reason, text)
+			}
+		}
+		f(RecordRequest{Title: "weather"}, "ambiguous", "3 programmes of channel news:\n  1999-12-31T23:30:00Z  Weather\n  2000-01-01T00:10:00Z  Weather")
+		f(RecordRequest{Title: "cup", Next: true}, "ambiguous", "Cup Talk")
+		f(RecordRequest{Title: "The Final"}, "no_such_programme", "it has:\n  2000-01-01T01:20:00Z  Cup Final")
+		f(RecordRequest{Title: "talk", At: at(15)}, "no_such_programme", "Weather")
+		f(RecordRequest{Title: "final"}, "too_long", "channels.news.dvr")
+		f(RecordRequest{Title: "dawn"}, "too_long", "channels.news.dvr")
+		f(RecordRequest{Title: "talk", Name: "taken"}, "asset_exists", "exists")
+		f(RecordRequest{Title: "talk", Name: "next"}, "asset_exists", "pending")
+		f(RecordRequest{Title: "talk", Name: "../a"}, "bad_request", "a-z")
+		f(RecordRequest{Title: "talk", After: -1}, "bad_request", "after")
+		f(RecordRequest{Title: "talk", Channel: "bare"}, "no_dvr", "channels.bare.dvr")
+		f(RecordRequest{Title: "talk", Channel: "none"}, "no_such_channel", "none")
+		same(t, len(r.Recordings()), 2)
+	})
+}

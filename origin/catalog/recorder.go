@@ -1,0 +1,265 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/web"
+	"weir/origin/catalog/internal/journal"
+	"weir/origin/internal/response"
+)
+
+const (
+	waitForMedia  = 30 * time.Second // after a programme's end, if the channel is not published up to there
+	waitForLeader = 2 * time.Minute  // before the origin that follows cuts what the leader has not
+	retryEvery    = 10 * time.Second
+	retryFor      = 10 * time.Minute
+	maxShift      = 30 * time.Minute // by which the guide may move a programme beyond its own time
+	forgetAfter   = 24 * time.Hour   // a recording whose film was removed
+)
+
+// A recorder cuts recordings when they are due. In a pair both origins know them, and the one that leads the channel
+// cuts.
+type recorder struct {
+	opts    Options
+	journal *journal.Journal[value]
+	view    func() *view
+	warning atomic.Pointer[string]
+	missing map[string]time.Time // since when films of recordings are gone; only forgetRemoved uses it
+
+	mu      sync.Mutex // guards cutting and failing
+	cutting map[string]bool
+	failing map[string]failure
+}
+
+type failure struct {
+	err          error
+	since, retry time.Time
+}
+
+// claim reserves a name until release, so that it is not cut twice, or cancelled while it is cut.
+func (rec *recorder) claim(name string) (release func(), err error) {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	if rec.cutting[name] {
+		return nil, response.Errorf(http.StatusConflict, "busy", "recording %s is being cut", name)
+	}
+	rec.cutting[name] = true
+	return func() {
+		rec.mu.Lock()
+		defer rec.mu.Unlock()
+		delete(rec.cutting, name)
+	}, nil
+}
+
+func (rec *recorder) get(name string) *Recording {
+	if x := rec.journal.Get((&Recording{Name: name}).key()); x != nil {
+		return x.Recording
+	}
+	return nil
+}
+
+func (rec *recorder) put(r Recording) error {
+	c := change{Key: r.key(), Value: &value{Recording: &r}}
+	if r.State == Failed {
+		c.Expires = time.Now().Add(keepListed).UTC()
+	}
+	err := rec.journal.Update(func() ([]change, error) { return []change{c}, nil })
+	if err == nil {
+		rec.setFailure(r.Name, failure{})
+	}
+	return err
+}
+
+func (rec *recorder) failureOf(name string) failure {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	return rec.failing[name]
+}
+
+func (rec *recorder) setFailure(name string, f failure) {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	if rec.failing[name] = f; f.err == nil {
+		delete(rec.failing, name)
+	}
+}
+
+// add cuts a recording that is over, and remembers one that is not.
+func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
+	release, err := rec.claim(r.Name)
+	if err != nil {
+		return r, err
+	}
+	defer release()
+	v := rec.view()
+	if f := v.films[r.Name]; f != nil && !(r.is(f) && time.Now().After(r.End)) {
+		return r, response.Errorf(http.StatusConflict, "asset_exists", "asset %s exists: choose another name", r.Name)
+	}
+	if old := rec.get(r.Name); old != nil && old.State == Pending && (old.Channel != r.Channel || !v.follow(*old).Start.Equal(r.Start)) {
+		return r, response.Errorf(http.StatusConflict, "asset_exists", "recording %s is pending for %.60q: cancel it, or choose another name", r.Name, old.Title)
+	}
+	if !rec.isOver(r, 0) {
+		return r, rec.put(r)
+	}
+	// It is not pending first, so the other origin does not cut it too.
+	made, err := rec.cut(ctx, r)
+	if err != nil && web.StatusOf(err) >= http.StatusInternalServerError { // a copy from the archive may take long
+		return r, rec.put(r)
+	}
+	return made, err
+}
+
+// isOver reports whether all of a recording is published. The origin that follows waits for patience longer.
+func (rec *recorder) isOver(r Recording, patience time.Duration) bool {
+	end := r.End.Add(r.After)
+	late := time.Since(end)
+	if late < 0 {
+		return false
+	}
+	until, follows := rec.opts.Published(r.Channel)
+	if follows {
+		late -= patience
+	}
+	return late >= waitForMedia || late >= 0 && !until.Before(end)
+}
+
+// cut makes the film, unless an earlier attempt or the other origin has. The caller has claimed the name.
+func (rec *recorder) cut(ctx context.Context, r Recording) (Recording, error) {
+	if !r.is(rec.view().films[r.Name]) {
+		if err := rec.opts.Cut(ctx, r.Name, r.Channel, r.Start.Add(-r.Before), r.End.Add(r.After)); err != nil {
+			return r, err
+		}
+		rec.opts.Log.Info("programme recorded", "channel", r.Channel, "asset", r.Name)
+	}
+	if f := rec.view().films[r.Name]; f != nil {
+		covered := earlier(r.End, f.Start.Add(f.Duration)).Sub(later(r.Start, f.Start))
+		r.Missing = (r.End.Sub(r.Start) - max(covered, 0)).Truncate(time.Second)
+	}
+	r.State = Done
+	return r, rec.put(r)
+}
+
+// follow returns a pending recording with the times that the guide has now: programmes overrun, and are postponed.
+func (v *view) follow(r Recording) Recording {
+	c := v.channels[r.Channel]
+	if c == nil {
+		return r
+	}
+	var best *Programme
+	for _, p := range v.programmes(c, r.Start.Add(-maxShift), r.End.Add(maxShift)) {
+		shift := p.Start.Sub(r.Start).Abs()
+		near := shift < maxShift || p.Start.Before(r.End) && p.End.After(r.Start)
+		if near && (r.Title == p.Title+": "+p.Subtitle || r.Title == p.Title) && (best == nil || shift < best.Start.Sub(r.Start).Abs()) {
+			best = &p
+		}
+	}
+	if best != nil {
+		r.Start, r.End = best.Start, best.End
+	}
+	return r
+}
+
+// describe returns a pending recording as it stands.
+func (rec *recorder) describe(v *view, r Recording) Recording {
+	if f := rec.failureOf(r.Name); f.err != nil {
+		r.Error = f.err.Error()
+	}
+	return v.follow(r)
+}
+
+// cutDue cuts the recordings that are over, and sets the warning.
+func (rec *recorder) cutDue(ctx context.Context) {
+	v := rec.view()
+	if v.contents.Unavailable != nil { // the other origin may have cut or cancelled them
+		return
+	}
+	var failed []string
+	for _, r := range v.recordings {
+		if r.State == Pending && time.Until(r.Start) < maxShift && ctx.Err() == nil {
+			rec.attempt(ctx, r)
+		}
+		if why := rec.failureOf(r.Name).err; r.State == Pending && why != nil {
+			failed = append(failed, fmt.Sprintf("%s (%v; retrying)", r.Name, why))
+		} else if r.State == Failed {
+			failed = append(failed, fmt.Sprintf("%s (%s)", r.Name, r.Error))
+		}
+	}
+	if len(failed) == 0 {
+		rec.warning.Store(nil)
+		return
+	}
+	rec.warning.Store(new("recordings have failed, and weir vod recordings --cancel NAME forgets them: " + strings.Join(failed[:min(len(failed), 3)], ", ")))
+}
+
+func (rec *recorder) attempt(ctx context.Context, pending *Recording) {
+	r, f := rec.view().follow(*pending), rec.failureOf(pending.Name)
+	if !rec.isOver(r, waitForLeader) || time.Now().Before(f.retry) {
+		return
+	}
+	release, err := rec.claim(r.Name)
+	if err != nil {
+		return // a request has it
+	}
+	defer release()
+	if rec.get(r.Name) != pending { // changed meanwhile
+		return
+	}
+	if _, err = rec.cut(ctx, r); err == nil || ctx.Err() != nil {
+		return
+	}
+	if f.err == nil {
+		f.since = time.Now()
+		rec.opts.Log.Warn("a programme cannot be recorded, retrying", "channel", r.Channel, "asset", r.Name, "error", err)
+	}
+	rec.setFailure(r.Name, failure{err, f.since, time.Now().Add(retryEvery)})
+	if time.Since(f.since) >= retryFor {
+		r.State, r.Error = Failed, err.Error()
+		rec.opts.Log.Error("a programme was not recorded", "channel", r.Channel, "asset", r.Name, "error", errors.Join(err, rec.put(r)))
+	}
+}
+
+func (rec *recorder) cancel(name string) error {
+	release, err := rec.claim(name)
+	if err != nil {
+		return err
+	}
+	defer release()
+	r := rec.get(name)
+	switch {
+	case r == nil:
+		return response.Errorf(http.StatusNotFound, "no_such_recording", "there is no recording %s", response.Quote(name))
+	case r.State == Done:
+		return response.Errorf(http.StatusConflict, "recorded", "recording %s is done: remove its asset instead", name)
+	}
+	rec.setFailure(name, failure{})
+	return rec.journal.Update(func() ([]change, error) { return []change{{Key: r.key()}}, nil })
+}
+
+// forgetRemoved removes recordings whose films have been gone for long. Until then the film may be on its way from the
+// other origin, and needs its title.
+func (rec *recorder) forgetRemoved() {
+	err := rec.journal.Update(func() (changes []change, _ error) {
+		v, missing := rec.view(), map[string]time.Time{}
+		for _, r := range v.recordings {
+			if r.State != Done || r.is(v.films[r.Name]) {
+				continue
+			}
+			if missing[r.Name] = cmp.Or(rec.missing[r.Name], time.Now()); time.Since(missing[r.Name]) > forgetAfter {
+				changes = append(changes, change{Key: r.key()})
+			}
+		}
+		rec.missing = missing
+		return changes, nil
+	})
+	if err != nil {
+		rec.opts.Log.Warn("recordings whose assets were removed stay in store.dir", "error", err)
+	}
+}

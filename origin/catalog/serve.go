@@ -1,0 +1,186 @@
+package catalog
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/web"
+	"weir/origin/internal/response"
+)
+
+const (
+	firstPagePath = "/catalog.json"
+	pagesPath     = "/catalog/"
+	listPath      = "/playlist.m3u"
+	guidePath     = "/guide.xml"
+)
+
+const (
+	usualMaxAge          = 10 * time.Second
+	staleIfError         = ", stale-if-error=604800"
+	staleWhileRevalidate = ", stale-while-revalidate=60"
+	// renderEvery is how often a document with programmes is made anew: the sources of a channel do not say when they
+	// change.
+	renderEvery = time.Minute
+	maxHosts    = 4 // for which the list is kept
+)
+
+// markField tells an edge that a response is the catalogue's. That of the list has what its URLs begin with, which the
+// edge replaces by its own host and the viewer's token.
+const markField = "Weir-Catalog"
+
+var hostPattern = regexp.MustCompile(`^[A-Za-z0-9._:\[\]-]{1,260}$`)
+
+// Viewers serves /catalog.json, the pages below /catalog/, /playlist.m3u and /guide.xml, and passes all else to next.
+// It authorizes nobody.
+func (c *Catalog) Viewers(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		format := formatOf(req.Path)
+		if format == "" || req.Method != http.MethodGet && req.Method != http.MethodHead {
+			return next.Serve(ctx, req)
+		}
+		resp, err := c.view().respond(req, format)
+		if err != nil {
+			c.metrics.answered(format, web.StatusOf(err))
+			return nil, response.ErrorForPages(err)
+		}
+		c.metrics.answered(format, resp.Status)
+		return response.ForPages(resp), nil
+	})
+}
+
+// formatOf returns json, m3u or xmltv, or "" for a path that is not the catalogue's.
+func formatOf(path string) string {
+	switch {
+	case path == listPath:
+		return "m3u"
+	case path == guidePath:
+		return "xmltv"
+	case path == firstPagePath, strings.HasPrefix(path, pagesPath):
+		return "json"
+	}
+	return ""
+}
+
+func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
+	if err := v.contents.Unavailable; err != nil {
+		return nil, &web.Error{Status: http.StatusServiceUnavailable, Reason: "starting", RetryAfter: time.Second, Err: err}
+	}
+	now := time.Now()
+	key, contentType, mark, stale := req.Path, "application/json", "1", staleWhileRevalidate+staleIfError
+	var render func() (text []byte, changes time.Time)
+	switch format {
+	case "m3u":
+		base, err := v.baseOf(req)
+		if err != nil {
+			return nil, err
+		}
+		key, contentType, mark = base+key, "audio/x-mpegurl; charset=utf-8", base
+		render = func() ([]byte, time.Time) { return v.m3u(base), time.Time{} }
+	case "xmltv":
+		hour := now.Truncate(time.Hour)
+		contentType = "application/xml; charset=utf-8"
+		render = func() ([]byte, time.Time) { return v.xmltv(hour), hour.Add(time.Hour) }
+	default:
+		l, dir, n := v.findPage(req.Path)
+		if l == nil {
+			return response.NotFound("no_such_page", "the catalogue has no page "+response.Quote(req.Path)+": /catalog.json leads to all", time.Second), nil
+		}
+		stale = staleIfError // it says what is on
+		render = func() ([]byte, time.Time) { return v.page(l, dir, n, now) }
+	}
+	r := v.document(key).rendering(now, render)
+	maxAge := cmp.Or(v.contents.MaxAge, usualMaxAge)
+	if !r.changes.IsZero() {
+		maxAge = min(maxAge, r.changes.Sub(now))
+	}
+	resp := web.NewResponse(http.StatusOK, nil, "Content-Type", contentType, "Vary", "Accept-Encoding", "X-Content-Type-Options", "nosniff", markField, mark,
+		"Cache-Control", "max-age="+strconv.Itoa(int((maxAge+time.Second-1)/time.Second))+stale)
+	if web.AcceptsGzip(&req.Header) {
+		resp.Header.Add("Content-Encoding", "gzip")
+		resp.Header.Add("ETag", `"`+r.hash+`-gzip"`)
+		resp.Body = web.Bytes(r.gzipped())
+	} else {
+		resp.Header.Add("ETag", `"`+r.hash+`"`)
+		resp.Body = web.Bytes(r.text)
+	}
+	return web.Select(req, resp), nil
+}
+
+// baseOf returns what the URLs of a list begin with. Kodi resolves no relative ones.
+func (v *view) baseOf(req *web.Request) (string, error) {
+	switch {
+	case v.contents.URL != "":
+		return urlReplacer.Replace(strings.TrimRight(v.contents.URL, "/")), nil
+	case !hostPattern.MatchString(req.Host):
+		return "", response.Errorf(http.StatusBadRequest, "bad_host", "%s is no host for the URLs of the list: send a Host field, or set catalog.url", response.Quote(req.Host))
+	case req.TLS:
+		return "https://" + req.Host, nil
+	}
+	return "http://" + req.Host, nil
+}
+
+// A document is what one URL answers.
+type document struct {
+	mu   sync.Mutex // held while it is rendered, so that those who ask meanwhile share the result
+	last *rendering
+}
+
+// A rendering is a document at one time.
+type rendering struct {
+	text    []byte
+	hash    string
+	gzipped func() []byte
+	made    time.Time
+	changes time.Time // zero: only with its view
+}
+
+// document returns that of a key, which is a path or, for the list of one host, a URL.
+func (v *view) document(key string) *document {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.documents[key] == nil {
+		v.documents[key] = &document{}
+		if key[0] != '/' {
+			v.hosts = append(v.hosts, key)
+		}
+		if len(v.hosts) > maxHosts {
+			delete(v.documents, v.hosts[0])
+			v.hosts = v.hosts[1:]
+		}
+	}
+	return v.documents[key]
+}
+
+func (d *document) rendering(now time.Time, render func() ([]byte, time.Time)) *rendering {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if r := d.last; r != nil && now.Sub(r.made) < renderEvery && (r.changes.IsZero() || now.Before(r.changes)) {
+		return r
+	}
+	text, changes := render()
+	sum := sha256.Sum256(text)
+	r := &rendering{text: text, hash: hex.EncodeToString(sum[:12]), made: now, changes: changes}
+	r.gzipped = sync.OnceValue(func() []byte {
+		var b bytes.Buffer
+		z := gzip.NewWriter(&b)
+		_, _ = z.Write(text) // a bytes.Buffer does not fail
+		_ = z.Close()
+		return b.Bytes()
+	})
+	if d.last != nil && d.last.hash == r.hash {
+		r.text, r.gzipped = d.last.text, d.last.gzipped
+	}
+	d.last = r
+	return r
+}
