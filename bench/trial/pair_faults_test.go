@@ -182,13 +182,18 @@ func (s *site) superviseEncoders() (restart func()) {
 	}
 	return func() {
 		for _, e := range running {
-			select {
-			case <-e.done:
-				s.startEncoder(e)
-			default:
-				e.ended.Store(false)
-			}
+			s.revive(e)
 		}
+	}
+}
+
+// revive starts an encoder if it has ended.
+func (s *site) revive(e *encoder) {
+	select {
+	case <-e.done:
+		s.startEncoder(e)
+	default:
+		e.ended.Store(false)
 	}
 }
 
@@ -225,7 +230,7 @@ func (s *site) harmEncoder(e *encoder, h harm, ending *sync.WaitGroup) (repair f
 		defer kill.Stop()
 		s.end(e.process, h.signal())
 	})
-	return func() { s.startEncoder(e) }
+	return func() { s.revive(e) }
 }
 
 func (h harm) signal() syscall.Signal {
