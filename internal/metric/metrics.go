@@ -2,6 +2,16 @@
 //
 // It promises that parts of a node which share a name, or are made anew by a reload, go on counting in
 // the collectors of the first.
+//
+// # Counters begin at 0
+//
+// increase() misses a series' first value, so weir exports its counters from the start. Two kinds appear
+// later:
+//
+//   - Series by channel appear with the channel, and events before the first scrape are missed. The rules
+//     on starts correct for this.
+//   - weir_upstream_* of a peer appear with the first request to it. weir_edge_upstream_requests_total has
+//     those requests from the start.
 package metric
 
 import (

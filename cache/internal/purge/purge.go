@@ -3,6 +3,9 @@
 // Nothing is searched for when a purge comes: purges are numbered, each response
 // notes how many there were when it was requested, and is compared with the later
 // ones when it is next used. With a [Log] purges outlast a restart.
+//
+// An edge remembers 65,536 purges (3 MiB). Beyond that it replaces the older half by one purge of
+// everything, so it drops too much, never too little.
 package purge
 
 import (

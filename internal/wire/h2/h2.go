@@ -5,6 +5,13 @@
 // windows allow, that urgent responses go first while none starves (the Priority fields of RFC 9218;
 // frames that change a priority later are ignored), and that whatever a client
 // sends costs bounded memory and time.
+//
+// A client loses its connection when it exceeds one of these limits:
+//
+//   - streams that either side resets: 500 at once, and 100 a second.
+//   - streams that are refused, abandoned or answered with errors: 3,000 at once, and 1,000 a second.
+//   - SETTINGS, PING, PRIORITY, tiny DATA or unknown frames: 1,000 at once, and 100 a second.
+//   - WINDOW_UPDATE beyond one per 2 KiB received: 2,000 at once, and 200 a second.
 package h2
 
 import (

@@ -8,6 +8,8 @@
 // A rendition lists a range together with the segment that it starts in, so that no playlist changes
 // for a range alone. An encoder's dates are corrected by the difference found at the last published
 // segment. Its ad breaks become ranges when their segments are published (see [Breaks]).
+//
+// Date ranges belong to the channel, and no playlist changes for a range alone.
 package daterange
 
 import (

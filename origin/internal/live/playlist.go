@@ -6,6 +6,18 @@
 //
 // A hinted part that will not come is a 404 at once. A channel of whole segments offers blocking reload
 // without parts.
+//
+// EXT-X-MAP is repeated after each discontinuity: without that, Chromium's own player sometimes cannot
+// parse what follows. An I-frame playlist lists each segment's first key frame as a byte range; a segment
+// without one is a gap there, so both playlists have the same numbers.
+//
+// A rendition that arrives in chunks is published in parts (decision 014). Readers see only whole chunks,
+// so an interrupted upload is a shorter segment. The open segment has its number from the first part on,
+// and becomes a gap after a kill. Blocking requests wait for block_for and then get 503; the default is 9
+// s, because players give up after 10 s.
+//
+// PART-HOLD-BACK is three parts and HOLD-BACK three target durations. Delta updates skip what is older than
+// six, unless it has a discontinuity.
 package live
 
 import (

@@ -4,6 +4,15 @@
 // Audio and subtitles that are pushed separately become groups, with the encoder's languages, names and
 // defaults. Each audio codec has its own group, AAC first, and each variant is listed with each group,
 // because browsers drop a variant if they lack one of its codecs.
+//
+// Codecs, resolution and frame rate are read from the media. Every change makes every player reload, so a
+// stated rate changes only when it is below the measured peak, a twentieth below the average, or a third
+// too high for ten minutes. The playlist first appears when the expected renditions are there, or after
+// three target durations.
+//
+// A rendition that is silent for at least six target durations while others publish is withdrawn, and its
+// playlist becomes 410: only then does hls.js switch to another. If it returns within the window, its
+// listed segments stay.
 package multivariant
 
 import (

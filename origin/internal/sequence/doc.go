@@ -26,4 +26,20 @@
 //   - Subtitles come as one .vtt for each segment, before the media, and their playlist comes by POST.
 //     They have no X-TIMESTAMP-MAP, though MPEG-TS runs ahead of the cues by twice -muxdelay (1.4 s).
 //   - A segment of fragmented MP4 has one moof, however many key frames are in it.
+//
+// # What is published
+//
+//   - Playlists list what is stored. The encoder's playlist supplies only durations, order and boundaries.
+//     Since it often arrives first, the origin waits for a listed segment, and publishes EXT-X-GAP only if
+//     it never comes.
+//   - Names and numbers belong to the origin. A name consists of epoch, rendition and number and is never
+//     reused, so media are immutable. Numbers survive restarts of encoder and origin.
+//   - Only the operator ends a channel, because FFmpeg writes ENDLIST whenever it stops. The ways are "weir
+//     channel end", end_with_encoder, and an event's end, which weir's encoder marks by Media-End on an
+//     upload or a DELETE. Any other DELETE only hides a file from the encoder. An ended channel stays
+//     closed even when only its name is left: FFmpeg does not notice refusals and would bring it back.
+//   - TARGETDURATION changes only when a segment needs it (decision 018). If the operator configured it,
+//     package remux splits longer segments at key frames instead. Much shorter segments are merged.
+//   - Tracks are taken from all segments of a run, since only the first may have parameter sets and sound
+//     may start late.
 package sequence

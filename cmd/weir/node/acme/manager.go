@@ -4,6 +4,15 @@
 // It promises that only configured names are ordered, that edges which can reach each other place one order for a
 // name, that each of them answers the CA's challenge from memory, that private keys travel sealed with the cluster's
 // secret, and that nothing the CA does or fails to do takes a certificate out of service.
+//
+// The next attempt after an order has failed:
+//
+//   - if the CA is unreachable: after 2 s, doubling up to 10 minutes.
+//   - if the CA refuses, often because of DNS or a firewall: after 2, 8 and 32 minutes, then hourly, on one
+//     port at a time.
+//   - if the CA may have issued a certificate that did not arrive: after 2 minutes, 30 minutes, 4 hours,
+//     then daily.
+//   - if the CA's rate limit is reached: after an hour, even after a reload.
 package acme
 
 import (
