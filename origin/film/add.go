@@ -75,7 +75,7 @@ func infoOf(id versionID, f *intake.Folder) Info {
 		Poster: f.Has(intake.Poster), Thumbnails: f.Has(intake.Thumbnails), Chapters: f.Has(intake.Chapters)}
 }
 
-// store writes the files, and then the record.
+// store writes the files, and then the record, unless the film is published just so.
 func (l *Library) store(ctx context.Context, u *upload, info Info) (*record, error) {
 	if err := l.Refresh(ctx); err != nil {
 		return nil, err
@@ -88,6 +88,13 @@ func (l *Library) store(ctx context.Context, u *upload, info Info) (*record, err
 	}
 	if err := l.CheckName(info.Name); err != nil {
 		return nil, nameError{err}
+	}
+	l.mu.Lock()
+	delete(l.damaged, info.Name)
+	l.mu.Unlock()
+	if r := l.main.index.get(info.Name); r.names(u.id) && r == l.view.Load().records[info.Name] &&
+		r.Title == info.Title && r.Description == info.Description && slices.Equal(r.Tags, info.Tags) {
+		return r, nil
 	}
 	r := l.next(record{Info: info})
 	return r, l.commit(ctx, r)

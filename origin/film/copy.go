@@ -27,7 +27,8 @@ func (l *Library) copyFilms(ctx context.Context) {
 		}
 		l.report("copy", "films cannot be copied into this origin's store, retrying", err)
 		if err != nil {
-			sleep(ctx, pause, l.copy)
+			sleep(ctx, copyAgainAfter, nil) // failing viewers signal at each request
+			sleep(ctx, pause-copyAgainAfter, l.copy)
 			pause = min(2*pause, maxCopyPause)
 			continue
 		}
@@ -45,7 +46,7 @@ func (l *Library) moveFormer(ctx context.Context) error {
 	if len(records) == 0 {
 		return nil
 	}
-	if err := l.copyAll(ctx, l.former.store, records, func(error) bool { return false }); err != nil {
+	if err := l.copyAll(ctx, l.former.store, records); err != nil {
 		return fmt.Errorf("from store.dir: %w", err)
 	}
 	if err := l.former.index.clear(ctx); err != nil {
@@ -60,49 +61,55 @@ func (l *Library) copyPeer(ctx context.Context) error {
 	if len(records) == 0 {
 		return nil
 	}
-	err := l.copyAll(ctx, &l.peer, records, func(err error) (away bool) {
-		_, away = errors.AsType[peerAway](err)
-		if l.peer.setReachable(!away) {
-			l.publish()
-		}
-		return away
-	})
-	l.peer.drop(func(r *record) bool { return !r.beats(l.main.index.get(r.Name)) })
+	err := l.copyAll(ctx, &l.peer, records)
+	l.peer.drop(func(r *record) bool { return !l.isNews(r) })
 	if err != nil {
 		return fmt.Errorf("from the other origin: %w", err)
 	}
 	return nil
 }
 
-// copyAll takes over the records that are newer than the store's, each after its files. One film that fails does not
-// keep the others waiting, unless hopeless says so. That is also told when a source has answered.
-func (l *Library) copyAll(ctx context.Context, from source, records map[string]*record, hopeless func(error) bool) (failed error) {
+func (l *Library) isNews(r *record) bool { return r.beats(l.main.index.get(r.Name)) }
+
+// copyAll takes over the records that are newer than the store's, each after its files, the smallest film first. A film
+// that fails does not keep the others waiting.
+func (l *Library) copyAll(ctx context.Context, from source, records map[string]*record) (failed error) {
 	if err := l.Refresh(ctx); err != nil { // with a shared bucket there is nothing to copy
 		return err
 	}
-	isNews := func(r *record) bool { return r.beats(l.main.index.get(r.Name)) }
 	news := slices.SortedFunc(maps.Values(records), func(a, b *record) int { return cmp.Compare(a.Bytes, b.Bytes) })
-	if removals := slices.DeleteFunc(slices.Clone(news), func(r *record) bool { return !r.Removed || !isNews(r) }); len(removals) > 0 {
+	if removals := slices.DeleteFunc(slices.Clone(news), func(r *record) bool { return !r.Removed || !l.isNews(r) }); len(removals) > 0 {
 		if err := l.commit(ctx, removals...); err != nil {
 			return err
 		}
 	}
 	for _, r := range news {
-		if shown := l.view.Load().records[r.Name]; !isNews(r) || shown != nil && shown.beats(r) && from == source(&l.peer) {
-			continue
+		if offered, _ := l.peer.records(); !l.isNews(r) || from == source(&l.peer) && offered[r.Name] != r {
+			continue // it has been replaced meanwhile
 		}
 		u, err := uploadOf(ctx, from, r.id())
-		if !hopeless(err) && err == nil {
+		if err == nil {
+			l.heardFrom(from, nil)
 			err = l.copyFilm(ctx, u, r)
 		}
-		if err != nil {
-			failed = fmt.Errorf("film %s: %w", r.Name, err)
+		if err == nil {
+			continue
 		}
-		if hopeless(err) || ctx.Err() != nil || l.main.index.state().err != nil {
-			return cmp.Or(failed, l.main.index.state().err, ctx.Err())
+		failed = fmt.Errorf("film %s: %w", r.Name, err)
+		if !l.heardFrom(from, err) || l.Refresh(ctx) != nil {
+			break // all others would fail too
 		}
 	}
 	return failed
+}
+
+// heardFrom reports whether a source has answered. The peer's films are only listed while it does.
+func (l *Library) heardFrom(from source, err error) bool {
+	_, away := errors.AsType[peerAway](err)
+	if from == source(&l.peer) && l.peer.setReachable(!away) {
+		l.publish()
+	}
+	return !away
 }
 
 // uploadOf reads the manifest of a version that is to be copied.

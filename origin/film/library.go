@@ -80,10 +80,10 @@ type Library struct {
 	publishing sync.Mutex // orders the making of views
 	view       atomic.Pointer[view]
 
-	mu       sync.Mutex          // guards what follows
-	problems map[string]string   // warnings by their subject
-	damaged  map[string]struct{} // names of films
-	unlisted []string            // names of whole films in the store that have no record
+	mu       sync.Mutex        // guards what follows
+	problems map[string]string // warnings by their subject
+	damaged  map[string]string // versions by the name of their film
+	unlisted []string          // names of whole films in the store that have no record
 }
 
 // A view is the films at one moment. It never changes.
@@ -109,7 +109,7 @@ func New(o Options) (*Library, error) {
 		o.Assets = func() []string { return nil }
 	}
 	l := &Library{opts: o, run: strings.ToLower(rand.Text()), streams: make(chan struct{}, maxStreams), look: make(chan struct{}, 1),
-		copy: make(chan struct{}, 1), problems: map[string]string{}, damaged: map[string]struct{}{}}
+		copy: make(chan struct{}, 1), problems: map[string]string{}, damaged: map[string]string{}}
 	l.peer.slots = make(chan struct{}, peerReads)
 	if o.Store != nil {
 		l.main = newDepot(o.Store, l.run, o.Exclusive)
@@ -311,11 +311,6 @@ func (l *Library) commit(ctx context.Context, records ...*record) error {
 		return err
 	}
 	l.publish()
-	l.mu.Lock()
-	for _, r := range records {
-		delete(l.damaged, r.Name)
-	}
-	l.mu.Unlock()
 	if err := l.main.index.compact(ctx); err != nil {
 		l.faults.Any("compact").Warn(l.opts.Log, "cannot compact the list of films: the next change tries again", "error", err)
 	}
@@ -350,6 +345,7 @@ func (l *Library) Warnings() []string {
 		return nil
 	}
 	l.mu.Lock()
+	maps.DeleteFunc(l.damaged, func(name, version string) bool { return !l.view.Load().records[name].names(versionID{name, version}) })
 	all, damaged := slices.Sorted(maps.Values(l.problems)), slices.Collect(maps.Keys(l.damaged))
 	l.mu.Unlock()
 	if len(damaged) > 0 {

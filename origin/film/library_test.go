@@ -34,6 +34,15 @@ func TestAFilmPlaysAlsoAfterARestart(t *testing.T) {
 			t.Fatalf("%+v, %d of %d: %v", info, done, total, err)
 		}
 		s.plays(filmPath, folder)
+		time.Sleep(time.Minute)
+		if again := s.add("film", folder); !reflect.DeepEqual(again, info) {
+			t.Errorf("the same folder is another film: %+v", again)
+		}
+		folder["film.json"] = &fstest.MapFile{Data: []byte(`{"title": "Another Title"}`)}
+		version := info.Version
+		if info = s.add("film", folder); info.Title != "Another Title" || info.Version != version {
+			t.Errorf("%+v", info)
+		}
 		s.stop()
 		s = newSite(t, Options{Store: store})
 		if !reflect.DeepEqual(s.List(), []Info{info}) {

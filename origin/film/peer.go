@@ -134,7 +134,7 @@ func ask(ctx context.Context, other web.Handler, path string, query url.Values, 
 	case http.StatusGone:
 		return nil, "", fmt.Errorf("%s on the other origin: %w", query.Get("key"), blob.ErrNotFound)
 	}
-	return nil, "", peerAway{fmt.Errorf("the other origin answers %d: %.200q", resp.Status, p)}
+	return nil, "", fmt.Errorf("the other origin answers %d: %.200q", resp.Status, p)
 }
 
 // A peer is the other origin of a pair, as a source of films.

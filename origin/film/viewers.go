@@ -133,6 +133,9 @@ func (l *Library) serveFile(ctx context.Context, req *web.Request, id versionID,
 	var resp *web.Response
 	if header := response.MediaHeader(contentType(file), id.version); stable {
 		resp = web.Select(req, &web.Response{Status: http.StatusOK, Base: header, Body: content, Header: web.NewHeader("Cache-Control", "max-age=60"+stableStale)})
+		if file == intake.Poster {
+			resp.Header.Set("Weir-Catalog", "1") // edges show it to every viewer who may read the catalogue
+		}
 	} else {
 		resp = response.Media(req, content, header, mediaLife)
 	}
@@ -207,8 +210,8 @@ func (l *Library) noteDamage(id versionID, file string, err error) bool {
 	l.faults.Of("damaged", id.name).Error(l.opts.Log, "a stored file of a film is damaged or missing: add the film again", "film", id.name, "file", id.key(file), "error", err)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.damaged) < maxDamaged {
-		l.damaged[id.name] = struct{}{}
+	if len(l.damaged) < maxDamaged && l.view.Load().records[id.name].names(id) {
+		l.damaged[id.name] = id.version
 	}
 	return true
 }

@@ -50,6 +50,9 @@ func TestAnswersHaveTheFieldsOfAssets(t *testing.T) {
 		}
 		f("/vod/film/0123456789abcdef/v/5.ts", 404, "text/plain", "max-age=1", "no_such_version")
 
+		if s.get("/vod/film/poster.jpg").Get("Weir-Catalog") != "1" || s.get("/vod/film/thumbnails.vtt").Get("Weir-Catalog") != "" {
+			t.Error("the poster alone belongs to the catalogue")
+		}
 		zipped, err := gzip.NewReader(strings.NewReader(s.get(filmPath, "Accept-Encoding", "gzip").text))
 		if err != nil {
 			t.Fatal(err)

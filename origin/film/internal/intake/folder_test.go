@@ -204,7 +204,7 @@ func TestFolders(t *testing.T) {
 			}
 		}
 		taken(t, ts.with("iframes.m3u8", frames), "#EXT-X-I-FRAME-STREAM-INF")
-		taken(t, ts.edit("index.m3u8", "2.000000", "2"))
+		taken(t, ts.edit("index.m3u8", "2.000000", " 2"))
 		taken(t, ts.with("index.m3u8", "", "Film.M3U", ts["index.m3u8"]), "\nFilm-1.m3u8\n")
 		taken(t, rename("é 1.ts", "%C3%A9%201.ts?v=2"), "\n%C3%A9%201.ts\n")
 		taken(t, rename("é 1.ts", "é 1.ts"), "\n%C3%A9%201.ts\n")

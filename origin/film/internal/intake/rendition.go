@@ -107,11 +107,7 @@ func (r *rendition) readInit(m *playlist.Map) error {
 
 // readSegment returns what a segment holds; nil: that cannot or need not be known.
 func (r *rendition) readSegment(s *playlist.Segment) (*content, error) {
-	key := s.Key
-	if r.list.iframes { // a picture is a piece of a segment, also of an encrypted one
-		key = nil
-	}
-	in, size, err := r.open(s.URI, s.ByteRange, key)
+	in, size, err := r.open(s.URI, s.ByteRange, s.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -120,9 +116,6 @@ func (r *rendition) readSegment(s *playlist.Segment) (*content, error) {
 		return nil, nil
 	}
 	defer in.Close()
-	if r.list.iframes {
-		return nil, nil
-	}
 	is, err := inspect(io.MultiReader(bytes.NewReader(r.header), in), r.init, r.list.tracks == nil, r.buf)
 	if is != nil && r.list.tracks == nil {
 		r.list.tracks = is.tracks
@@ -130,7 +123,8 @@ func (r *rendition) readSegment(s *playlist.Segment) (*content, error) {
 	return is, err
 }
 
-// open returns the clear bytes of a file or a range of it, and how many are stored. There is no reader if the key is remote.
+// open returns the clear bytes of a file or a range of it, and how many are stored. There is no reader if they
+// cannot or need not be read.
 func (r *rendition) open(uri string, part *playlist.ByteRange, key *playlist.Key) (_ io.ReadCloser, size int64, err error) {
 	f := r.files[r.pathOf(uri)]
 	if f == nil {
@@ -147,6 +141,8 @@ func (r *rendition) open(uri string, part *playlist.ByteRange, key *playlist.Key
 		return nil, 0, fmt.Errorf("it is truncated: the byte range ends at %d, the file at %d", part.Offset+part.Length, f.Size)
 	case part.Length == 0:
 		return nil, 0, errEmpty
+	case r.list.iframes: // pieces of segments, which their own playlist has checked
+		return nil, part.Length, nil
 	}
 	decrypt, err := r.decryption(key, part.Length)
 	if err != nil || decrypt == nil {

@@ -26,7 +26,10 @@ func mapURIs(text []byte, change func(tag, uri string) (string, error)) ([]byte,
 	for raw := range bytes.Lines(text) {
 		n++
 		line := strings.ReplaceAll(string(bytes.TrimSpace(raw)), "\t", " ") // Apple's tools write tabs after EXTINF
-		tag, _, _ := strings.Cut(line, ":")
+		tag, value, _ := strings.Cut(line, ":")
+		if strings.HasPrefix(tag, "#EXT") && strings.HasPrefix(value, " ") {
+			line = tag + ":" + strings.TrimSpace(value)
+		}
 		var err error
 		switch from, to := uriAttribute(line); {
 		case line == "":

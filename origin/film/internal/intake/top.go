@@ -211,7 +211,7 @@ func (c *checker) describe(t *top) error {
 
 // with adds a name to a list, unless the list has it, or it is no language tag or name of a rendition.
 func with(list []string, name string) []string {
-	if name == "" || len(name) > 35 || slices.Contains(list, name) {
+	if name == "" || name == "und" || len(name) > 35 || slices.Contains(list, name) {
 		return list
 	}
 	return append(list, name)
