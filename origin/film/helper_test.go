@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"weir/internal/blob"
 	"weir/internal/synctest"
@@ -254,3 +255,9 @@ func (s *site) warns(words string) {
 }
 
 const filmPath = "/vod/film/index.m3u8"
+
+// pass lets time pass, and all happen that is due at its end.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}

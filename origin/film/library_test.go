@@ -34,7 +34,7 @@ func TestAFilmPlaysAlsoAfterARestart(t *testing.T) {
 			t.Fatalf("%+v, %d of %d: %v", info, done, total, err)
 		}
 		s.plays(filmPath, folder)
-		time.Sleep(time.Minute)
+		pass(time.Minute)
 		if again := s.add("film", folder); !reflect.DeepEqual(again, info) {
 			t.Errorf("the same folder is another film: %+v", again)
 		}
@@ -152,7 +152,7 @@ func TestOriginsOfOneBucketEndTheSame(t *testing.T) {
 		sites := []*site{newSite(t, Options{Store: store}), newSite(t, Options{Store: store}), newSite(t, Options{Store: store})}
 		info := sites[0].add("film", short(1))
 		sites[1].plays(info.Path()+"index.m3u8", short(1)) // an edge has the multivariant playlist of one, and asks another
-		time.Sleep(lookEvery + time.Millisecond)
+		pass(lookEvery)
 		sites[2].plays(filmPath, short(1))
 
 		var changes sync.WaitGroup
@@ -170,7 +170,7 @@ func TestOriginsOfOneBucketEndTheSame(t *testing.T) {
 			})
 		}
 		changes.Wait()
-		time.Sleep(lookEvery + time.Millisecond)
+		pass(lookEvery)
 		late := newSite(t, Options{Store: store})
 		for i, s := range sites {
 			late.plays(fmt.Sprintf("/vod/own-%d/index.m3u8", i), short(1))
@@ -225,7 +225,7 @@ func TestTenThousandFilmsCostFewRequestsAndLittleMemory(t *testing.T) {
 			t.Logf("%d bytes a film", each)
 		}
 		revision := s.Revision()
-		time.Sleep(10*lookEvery + time.Millisecond)
+		pass(10 * lookEvery)
 		if way.requests.Load() != 12 || s.Revision() != revision {
 			t.Errorf("%d requests after ten looks, or the list was made anew", way.requests.Load())
 		}
@@ -242,7 +242,7 @@ func TestFilmsAre503WhileTheBucketIsDown(t *testing.T) {
 			way.fail(fault)
 			started := newSite(t, Options{Store: way})
 			started.answers(503, filmPath)
-			time.Sleep(lookEvery + listTimeout + time.Second)
+			pass(lookEvery + listTimeout + time.Second)
 			for _, s := range []*site{running, started} {
 				for _, path := range []string{filmPath, info.Path() + "v/0.ts", "/vod/other/index.m3u8"} {
 					began := time.Now()
@@ -258,7 +258,7 @@ func TestFilmsAre503WhileTheBucketIsDown(t *testing.T) {
 				t.Error("the list is taken for empty")
 			}
 			way.heal()
-			time.Sleep(listTimeout + lookPause + time.Millisecond)
+			pass(listTimeout + lookPause)
 			started.plays(filmPath, short(1))
 			started.answers(404, "/vod/other/index.m3u8")
 			started.warns("")
@@ -281,13 +281,13 @@ func TestADamagedOrLostIndexErasesNoFilm(t *testing.T) {
 		if err := store.Delete(t.Context(), key); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(3 * time.Hour)
+		pass(3 * time.Hour)
 		s.warns("its list of films lacks; add each again, or remove it: film")
 		if n := len(keysOf(t, store, "films/film/")); n != 8 {
 			t.Fatalf("%d files are left", n)
 		}
 		s.remove("film")
-		time.Sleep(sweepEvery + time.Second)
+		pass(sweepEvery + time.Second)
 		s.warns("")
 		if keys := keysOf(t, store, "films/film/"); keys != nil {
 			t.Error(keys)

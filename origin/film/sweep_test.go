@@ -29,14 +29,14 @@ func TestAReplacedVersionStaysForThoseWhoWatch(t *testing.T) {
 		s.plays(filmPath, short(2))
 		s.stop()
 		s = newSite(t, Options{Store: store})
-		time.Sleep(time.Hour + linger - time.Minute)
+		pass(time.Hour + linger - time.Minute)
 		s.plays(old.Path()+"index.m3u8", short(1))
 
 		s.add("film", short(1)) // back and forth: its time begins anew
 		s.add("film", short(2))
-		time.Sleep(time.Hour + linger - time.Minute)
+		pass(time.Hour + linger - time.Minute)
 		s.plays(old.Path()+"index.m3u8", short(1))
-		time.Sleep(4 * sweepEvery)
+		pass(4 * sweepEvery)
 		s.answers(404, old.Path()+"v/0.ts")
 		s.plays(filmPath, short(2))
 		s.warns("")
@@ -57,9 +57,9 @@ func TestARemovedFilmLosesItsPlaylistsAndThenItsMedia(t *testing.T) {
 			t.Error("it is listed")
 		}
 		s.answers(410, filmPath, info.Path()+"v/index.m3u8")
-		time.Sleep(time.Hour)
+		pass(time.Hour)
 		s.answers(200, info.Path()+"v/0.ts")
-		time.Sleep(erasedAfter - time.Hour)
+		pass(erasedAfter - time.Hour)
 		s.answers(404, info.Path()+"v/0.ts")
 		if n := stored(t, store, info); n != 0 {
 			t.Errorf("%d objects are left", n)
@@ -77,13 +77,13 @@ func TestAHeldVersionIsErasedByNoOrigin(t *testing.T) {
 		info := a.add("film", short(1))
 		release := b.Hold("film", info.Version)
 		a.remove("film")
-		time.Sleep(erasedAfter + claimLife)
+		pass(erasedAfter + claimLife)
 		b.plays(info.Path()+"index.m3u8", short(1))
 		release()
 		release()
-		time.Sleep(time.Hour)
+		pass(time.Hour)
 		a.answers(200, info.Path()+"v/0.ts")
-		time.Sleep(erasedAfter - time.Hour)
+		pass(erasedAfter - time.Hour)
 		if n := stored(t, store, info) + len(keysOf(t, store, claimPrefix)); n != 0 {
 			t.Errorf("%d objects are left", n)
 		}
@@ -114,14 +114,14 @@ func TestLeftoversAreErasedButNoRunningUpload(t *testing.T) {
 			}
 		}()
 		sweeper := newSite(t, Options{Store: store})
-		time.Sleep(resumeWithin)
+		pass(resumeWithin)
 		if keysOf(t, store, "films/dead/") == nil {
 			t.Error("the interrupted upload cannot go on")
 		}
-		time.Sleep(claimLife + 4*sweepEvery)
+		pass(claimLife + 4*sweepEvery)
 		close(goOn)
 		<-done
-		time.Sleep(lookEvery)
+		pass(lookEvery)
 		sweeper.plays(filmPath, short(2))
 		if left := append(keysOf(t, store, "films/dead/"), keysOf(t, store, claimPrefix)...); left != nil || len(keysOf(t, store, manifestPrefix)) != 1 {
 			t.Errorf("left: %v", left)

@@ -84,7 +84,7 @@ func startFilmOrigin(t testing.TB, lines ...string) *running {
 func filmStore(dir string, bucket *s3server.Server) string {
 	line := "store: {memory: 64MiB"
 	if dir != "" {
-		line += ", keep_free: 1MiB, dir: " + dir
+		line += ", keep_free: 16MiB, dir: " + dir
 	}
 	if bucket != nil {
 		line += ", s3: " + bucket.Config()
@@ -124,22 +124,27 @@ func TestAFilmThroughAnEdge(t *testing.T) {
 	old, oldSegments := storeFilm(t, filmsIn(t, dir), "film", 1, 300_000)
 	_, segments := storeFilm(t, filmsIn(t, dir), "film", 2, 300_000)
 	bad, _ := storeFilm(t, filmsIn(t, dir), "bad", 3, 300_000)
-	file := filepath.Join(dir, "objects/films/bad", bad.Version, "Brücke (0) 100%.ts")
-	p, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p[len(p)-1]++
-	if err := os.WriteFile(file, p, 0o600); err != nil {
-		t.Fatal(err)
+	for i, at := range []int{299_999, 0} {
+		file := filepath.Join(dir, "objects/films/bad", bad.Version, fmt.Sprintf("Brücke (%d) 100%%.ts", i))
+		p, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p[at]++
+		if err := os.WriteFile(file, p, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	o := startFilmOrigin(t, filmStore(dir, nil))
 	e := startEdge(t, edgeConfig("http://"+o.Addrs().Viewers))
 	e.playsFilm(t, "film", segments)
 	e.playsFilm(t, "film/"+old.Version, oldSegments)
-	for _, n := range []*running{o, e, e} {
+	if status, body, err := try("GET", "http://"+o.Addrs().Viewers+bad.Path()+"Br%C3%BCcke%20(0)%20100%25.ts"); err == nil {
+		t.Errorf("damage at the end of a file is delivered: %d, %d bytes", status, len(body))
+	}
+	for _, n := range []*running{o, e} {
 		base := "http://" + n.Addrs().Viewers
-		if status, body, err := try("GET", base+bad.Path()+"Br%C3%BCcke%20(0)%20100%25.ts"); err == nil && status < 500 {
+		if status, body := ask(t, "GET", base+bad.Path()+"Br%C3%BCcke%20(1)%20100%25.ts"); status != 503 {
 			t.Errorf("damage is delivered: %d, %d bytes", status, len(body))
 		}
 		if status, body := ask(t, "GET", base+old.Path()+"Br%C3%BCcke%20(1)%20100%25.ts", "Range", "bytes=131000-131999"); status != 206 || body != oldSegments[1][131000:132000] {
