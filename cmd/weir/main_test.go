@@ -73,6 +73,8 @@ func TestHelpAndMistakes(t *testing.T) {
 		"help-purge":          {"purge", "--help"},
 		"help-purge-url":      {"purge", "url", "--help"},
 		"help-vod-cut":        {"vod", "cut", "--help"},
+		"help-vod-add":        {"vod", "add", "--help"},
+		"bad-vod-add":         {"vod", "add", "no-such-film.mkv"},
 		"help-cluster":        {"cluster", "--help"},
 		"help-cluster-status": {"cluster", "status", "--help"},
 		"help-cluster-owner":  {"cluster", "owner", "--help"},

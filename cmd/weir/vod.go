@@ -10,9 +10,13 @@ import (
 )
 
 type vodCmd struct {
-	List   vodListCmd   `cmd:"" help:"List finished programmes."`
-	Cut    vodCutCmd    `cmd:"" help:"Cut one out of a channel, between two times."`
-	Remove vodRemoveCmd `cmd:"" help:"Remove a finished programme."`
+	Add    vodAddCmd    `cmd:"" help:"Make a film of a file, or of a folder of ready-made HLS."`
+	Jobs   vodJobsCmd   `cmd:"" help:"Show the jobs that make films."`
+	Cancel vodCancelCmd `cmd:"" help:"Cancel the job of a film."`
+	Retry  vodRetryCmd  `cmd:"" help:"Go on with a job that failed by no fault of its file."`
+	List   vodListCmd   `cmd:"" help:"List films and assets."`
+	Cut    vodCutCmd    `cmd:"" help:"Cut an asset out of a channel, between two times."`
+	Remove vodRemoveCmd `cmd:"" help:"Remove a film or an asset."`
 
 	Record     vodRecordCmd     `cmd:"" help:"Record a programme of a channel's guide."`
 	Recordings vodRecordingsCmd `cmd:"" help:"List recordings by the guide, or cancel one."`
@@ -28,18 +32,34 @@ func (c *vodListCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
-	all, err := client.Assets(ctx)
+	all, err := client.AssetsAndFilms(ctx)
 	if err != nil {
 		return withHint(err)
 	}
 	if c.JSON {
-		return printJSON(e, api.Assets{Assets: all})
+		return printJSON(e, all)
 	}
-	if len(all) == 0 {
-		_, err := fmt.Fprintln(e.out, "No assets: weir vod cut makes one from a channel.")
+	switch {
+	case len(all.Assets)+len(all.Films) == 0:
+		_, err := fmt.Fprintln(e.out, "No assets: weir vod cut makes one from a channel. No films: weir vod add makes one from a file.")
+		return err
+	case len(all.Assets) == 0:
+		return printFilms(e, all.Films)
+	}
+	if err := printAssets(e, all.Assets); err != nil || len(all.Films) == 0 {
 		return err
 	}
-	return printAssets(e, all)
+	fmt.Fprintln(e.out)
+	return printFilms(e, all.Films)
+}
+
+func printFilms(e env, all []api.Film) error {
+	now := time.Now()
+	t := newTable("FILM", "LENGTH", "SIZE", "RENDITIONS", "LANGUAGES", "MADE")
+	for _, f := range all {
+		t.line(f.Name, span(f.Duration.Duration()), bytesOf(f.Bytes), dash(strings.Join(f.Renditions, ",")), dash(strings.Join(f.Languages, ",")), ago(f.Made, now))
+	}
+	return t.print(e.out)
 }
 
 func printAssets(e env, all []api.Asset) error {
@@ -92,7 +112,7 @@ func (c *vodCutCmd) Run(ctx context.Context, e env) error {
 }
 
 type vodRemoveCmd struct {
-	Asset string `arg:"" help:"The asset."`
+	Asset string `arg:"" name:"name" help:"The film or asset."`
 	Yes   bool   `short:"y" help:"Confirm: required on a terminal."`
 
 	operatorFlags `embed:""`
@@ -109,7 +129,7 @@ Examples:
 
 // Run implements the command.
 func (c *vodRemoveCmd) Run(ctx context.Context, e env) error {
-	if err := sure(e, c.Yes, "this removes asset "+c.Asset); err != nil {
+	if err := sure(e, c.Yes, "this removes "+c.Asset); err != nil {
 		return err
 	}
 	client, err := c.client()
@@ -123,5 +143,101 @@ func (c *vodRemoveCmd) Run(ctx context.Context, e env) error {
 		return printJSON(e, map[string]string{"removed": c.Asset})
 	}
 	_, err = fmt.Fprintln(e.out, c.Asset+" is removed.")
+	return err
+}
+
+type vodJobsCmd struct {
+	operatorFlags `embed:""`
+}
+
+// Run implements the command.
+func (c *vodJobsCmd) Run(ctx context.Context, e env) error {
+	client, err := c.client()
+	if err != nil {
+		return err
+	}
+	all, err := client.Jobs(ctx)
+	if err != nil {
+		return withHint(err)
+	}
+	if c.JSON {
+		return printJSON(e, api.Jobs{Jobs: all})
+	}
+	if len(all) == 0 {
+		_, err := fmt.Fprintln(e.out, "No jobs: weir vod add begins one.")
+		return err
+	}
+	now := time.Now()
+	t := newTable("FILM", "STATE", "DONE", "SPEED", "LEFT", "MACHINES", "ADDED", "FILE")
+	var failures strings.Builder
+	for _, j := range all {
+		done, speed, left := "-", "-", "-"
+		if !j.State.Ended() && j.State != api.JobQueued {
+			done = wholePercent(j.Progress)
+		}
+		if j.Speed > 0 {
+			speed = timesRealTime(j.Speed)
+		}
+		if j.Left > 0 {
+			left = span(j.Left.Duration())
+		}
+		t.line(j.Film, j.State, done, speed, left, dash(strings.Join(j.Machines, ",")), ago(j.Added, now), j.File)
+		if j.State == api.JobFailed {
+			fmt.Fprintf(&failures, "\n%v\n", failureOf(j))
+		}
+	}
+	if err := t.print(e.out); err != nil {
+		return err
+	}
+	_, err = fmt.Fprint(e.out, failures.String())
+	return err
+}
+
+type vodCancelCmd struct {
+	Film string `arg:"" help:"The film, as weir vod jobs names it."`
+
+	operatorFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (vodCancelCmd) Help() string {
+	return `The upload and all that is encoded are deleted. A film that the job was to replace stays.`
+}
+
+// Run implements the command.
+func (c *vodCancelCmd) Run(ctx context.Context, e env) error {
+	return c.changeJob(e, func(client *api.Client) (api.Job, error) { return client.Cancel(ctx, c.Film) })
+}
+
+type vodRetryCmd struct {
+	Film string `arg:"" help:"The film, as weir vod jobs names it."`
+
+	operatorFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (vodRetryCmd) Help() string {
+	return `The origin keeps the work of a job for a day if its storage or FFmpeg failed.`
+}
+
+// Run implements the command.
+func (c *vodRetryCmd) Run(ctx context.Context, e env) error {
+	return c.changeJob(e, func(client *api.Client) (api.Job, error) { return client.Retry(ctx, c.Film) })
+}
+
+// changeJob makes a request about a job, and prints its state.
+func (f *operatorFlags) changeJob(e env, change func(*api.Client) (api.Job, error)) error {
+	client, err := f.client()
+	if err != nil {
+		return err
+	}
+	j, err := change(client)
+	if err != nil {
+		return withHint(err)
+	}
+	if f.JSON {
+		return printJSON(e, j)
+	}
+	_, err = fmt.Fprintf(e.out, "The job of %s is %s.\n", j.Film, j.State)
 	return err
 }

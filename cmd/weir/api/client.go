@@ -129,7 +129,7 @@ func (c *Client) MakeAsset(ctx context.Context, r AssetRequest) (a Asset, err er
 	return a, err
 }
 
-// RemoveAsset removes one.
+// RemoveAsset removes an asset or a film.
 func (c *Client) RemoveAsset(ctx context.Context, name string) error {
 	_, err := c.ask(ctx, http.MethodDelete, AssetsPath+"/"+url.PathEscape(name), nil, nil)
 	return err
@@ -175,10 +175,16 @@ func (c *Client) ask(ctx context.Context, method, path string, body, answer any)
 	if err != nil {
 		return 0, err
 	}
-	req.Header.Set("Accept", "application/json")
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
+	return c.send(req, answer)
+}
+
+// send sends a request with the token, and decodes the response into answer.
+func (c *Client) send(req *http.Request, answer any) (status int, err error) {
+	ctx := req.Context()
+	req.Header.Set("Accept", "application/json")
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
@@ -223,8 +229,14 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 	if ue, ok := errors.AsType[*url.Error](err); ok {
 		err = ue.Err
 	}
-	return fmt.Errorf("%s: %w (is the %s up, and is this its admin.listen?)", c.base, err, c.kind)
+	return &UnreachableError{fmt.Errorf("%s: %w (is the %s up, and is this its admin.listen?)", c.base, err, c.kind)}
 }
+
+// An UnreachableError says that a node did not answer, as while it restarts.
+type UnreachableError struct{ error }
+
+// Unwrap returns the cause.
+func (e *UnreachableError) Unwrap() error { return e.error }
 
 func (c *Client) notAnAPI(status int, text []byte) error {
 	line, _, _ := strings.Cut(string(text[:min(len(text), 200)]), "\n")

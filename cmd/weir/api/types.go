@@ -220,6 +220,7 @@ type (
 	// Assets answers GET /api/v1/vod.
 	Assets struct {
 		Assets []Asset `json:"assets"`
+		Films  []Film  `json:"films,omitempty"`
 	}
 )
 

@@ -1,8 +1,87 @@
 package config
 
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"weir/internal/encoder/ladder"
+)
+
 // VOD is how files become films.
-type VOD struct{}
+type VOD struct {
+	Ladder  []string      `yaml:"ladder" kind:"ladder" words:"true" live:"true"`
+	Codec   string        `yaml:"codec" enum:"h264,hevc,av1" live:"true"`
+	Preset  string        `yaml:"preset" enum:"ultrafast,superfast,veryfast,faster,fast,medium,slow" live:"true"`
+	Segment time.Duration `yaml:"segment" min:"1s" max:"10s" live:"true"`
+	MaxSize Size          `yaml:"max_size" min:"1MiB" max:"16TiB" live:"true"`
+	Queue   int           `yaml:"queue" min:"1" max:"1000" live:"true"`
 
-func defaultVOD() VOD { return VOD{} }
+	Workers  int      `yaml:"workers" min:"0" max:"1024"`
+	OnOrigin bool     `yaml:"on_origin"`
+	Encoders []string `yaml:"encoders" kind:"name" words:"true" live:"true"` // names of publishers
 
-func (c *Origin) checkVOD(*source) {}
+	Watch  string        `yaml:"watch" kind:"dir"`
+	Settle time.Duration `yaml:"settle" min:"100ms" max:"1h"`
+}
+
+func defaultVOD() VOD {
+	return VOD{Ladder: []string{"1080p", "720p", "480p", "360p"}, Codec: "h264", Preset: "fast", Segment: 4 * time.Second,
+		MaxSize: 200 * GiB, Queue: 100, OnOrigin: true, Settle: 30 * time.Second}
+}
+
+func (c *Origin) checkVOD(s *source) {
+	v := &c.VOD
+	if _, err := ladder.Parse(v.Ladder); err != nil {
+		s.badf("vod.ladder", "%v", err)
+	}
+	if v.Segment%time.Second != 0 {
+		s.badf("vod.segment", "%s: allowed are whole seconds from 1s to 10s", short(v.Segment))
+	}
+	if s.encoder { // the rest is the origin's, whose file weir encode may share
+		return
+	}
+	if !v.OnOrigin && len(v.Encoders) == 0 {
+		s.badf("vod.on_origin", "false contradicts vod.encoders, which names no publisher: no machine could encode films")
+	}
+	for _, name := range v.Encoders {
+		if !slices.ContainsFunc(c.Ingest.Publishers, func(p Publisher) bool { return p.Name == name }) {
+			s.warnf("vod.encoders", "%s does nothing: no line of ingest.keys_file begins with this name", name)
+		}
+	}
+	c.checkWatchedFilms(s)
+}
+
+func (c *Origin) checkWatchedFilms(s *source) {
+	dir := c.VOD.Watch
+	switch {
+	case dir == "":
+		if c.VOD.Settle != defaultVOD().Settle {
+			s.warnf("vod.settle", "does nothing: no directory is watched while vod.watch is not given")
+		}
+	case c.Store.Dir == "":
+		s.badf("vod.watch", "films need a disk: name a directory in store.dir (--data DIR), or delete this key")
+	case nested(dir, c.Store.Dir):
+		s.badf("vod.watch", "%s and store.dir %s must not lie within each other: weir would take its own files for films", dir, c.Store.Dir)
+	case c.Ingest.Watch.Dir != "" && nested(dir, c.Ingest.Watch.Dir):
+		s.badf("vod.watch", "%s and ingest.watch.dir %s must not lie within each other: weir would take channels for films", dir, c.Ingest.Watch.Dir)
+	default:
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			s.warnf("vod.watch", "there is no directory %s: it is watched as soon as it is there", dir)
+		}
+	}
+}
+
+// nested reports whether one of two directories is the other, or lies below it.
+func nested(a, b string) bool {
+	a, errA := filepath.Abs(a)
+	b, errB := filepath.Abs(b)
+	below := func(dir, other string) bool {
+		rel, err := filepath.Rel(dir, other)
+		return err == nil && filepath.IsLocal(rel)
+	}
+	return errA == nil && errB == nil && (below(a, b) || below(b, a))
+}

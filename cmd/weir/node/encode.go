@@ -16,7 +16,7 @@ import (
 )
 
 // NewEncoder assembles a node that encodes the channels of an origin's config and pushes them to the origins
-// that it names.
+// that it names. It also encodes pieces of their films, where they allow that.
 func NewEncoder(o Options[config.Origin]) (*Node, error) {
 	n, err := newNode(&o)
 	if err != nil {
@@ -74,6 +74,9 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.life.background("encoder", b.transcoder.run)
+	if err := b.encodeFilms(cfg); err != nil {
+		return err
+	}
 	g := &gate{publishers: func() []origin.Publisher { return *b.publishers.Load() }, open: !cfg.Ingest.Keyed(), transcoder: b.transcoder}
 	if err := servePublishers(b.Node, b.o.Registry, &cfg.Ingest, g); err != nil {
 		return err

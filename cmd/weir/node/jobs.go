@@ -1,15 +1,181 @@
 package node
 
 import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+
+	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/cmd/weir/node/jobs"
+	"weir/internal/disk"
+	"weir/internal/encoder/transcode"
+	"weir/internal/keyring"
+	"weir/internal/web"
+	"weir/origin"
+	"weir/origin/film"
 )
 
 // jobsPart adds films, and keeps their names apart from those of assets.
-type jobsPart struct{ admin.Assets }
+type jobsPart struct {
+	origin  *origin.Origin
+	library *film.Library
+	queue   *jobs.Queue
+}
 
-func (b *originNode) runJobs(*config.Origin) error {
-	b.jobs = jobsPart{b.origin}
-	b.routes = append(b.routes, admin.AssetRoutes(b.jobs.Assets)...)
+// runJobs runs the queue that makes films, and lets operators and other machines reach it.
+func (b *originNode) runJobs(cfg *config.Origin) error {
+	o := jobs.Options{
+		Room:       jobs.Room{FS: disk.OS(), Dir: cfg.Store.Dir, KeepFree: int64(cfg.Store.KeepFree)},
+		Library:    b.films.library,
+		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
+		Settings:   func() jobs.Settings { return jobSettings(&b.live.get().VOD) },
+		Log:        b.log,
+		Registerer: b.o.Registry,
+	}
+	if cfg.Store.Dir != "" {
+		o.Dir = filepath.Join(cfg.Store.Dir, "jobs")
+	}
+	if cfg.VOD.OnOrigin {
+		o.Workers = filmWorkers(&cfg.VOD)
+	}
+	q, err := jobs.Open(o)
+	if err != nil {
+		return err
+	}
+	if o.Dir != "" {
+		b.life.background("jobs", q.Run)
+	}
+	if cfg.VOD.Watch != "" {
+		b.life.background("watched films", func(ctx context.Context) error { return q.Watch(ctx, cfg.VOD.Watch, cfg.VOD.Settle) })
+	}
+	b.jobs = jobsPart{b.origin, b.films.library, q}
+	b.routes = append(b.routes, admin.AssetRoutes(b.jobs, b.jobs, q)...)
+	b.dispatchPieces(q)
+	return nil
+}
+
+func jobSettings(v *config.VOD) jobs.Settings {
+	return jobs.Settings{MaxSize: int64(v.MaxSize), MaxJobs: v.Queue,
+		Film: transcode.Settings{Ladder: v.Ladder, Exact: true, Codec: v.Codec, Preset: v.Preset, Segment: v.Segment}}
+}
+
+func filmTranscoder(e *config.Encoder, log *slog.Logger) *jobs.FFmpeg {
+	return &jobs.FFmpeg{Program: e.FFmpeg, CPU: float64(e.CPU) / 100, Memory: int64(e.Memory), Log: log}
+}
+
+// filmWorkers returns how many pieces a machine encodes at once.
+func filmWorkers(v *config.VOD) int { return cmp.Or(v.Workers, runtime.GOMAXPROCS(0)) }
+
+// dispatchPieces has the ingest listener hand pieces to the publishers that vod.encoders names.
+func (b *originNode) dispatchPieces(q *jobs.Queue) {
+	var keys keyring.Follower[origin.Publisher]
+	d := &jobs.Dispatcher{Queue: q, Publisher: func(secret string) (name string, allowed bool) {
+		all := *b.publishers.Load()
+		for i := range keys.Ring(all, func(p *origin.Publisher) string { return p.Secret }).Find(secret) {
+			return all[i].Name, slices.Contains(b.live.get().VOD.Encoders, all[i].Name)
+		}
+		return "", false
+	}}
+	ingest, beforeBody := b.ingest, b.beforeBody
+	b.ingest = web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if d.Handles(req) {
+			return d.Serve(ctx, req)
+		}
+		return ingest.Serve(ctx, req)
+	})
+	b.beforeBody = func(req *web.Request) error {
+		if d.Handles(req) {
+			_, err := d.Admit(req)
+			return err
+		}
+		return beforeBody(req)
+	}
+}
+
+// MakeAsset implements [admin.Assets]. It refuses the name of a film.
+func (p jobsPart) MakeAsset(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error) {
+	release, err := p.queue.Reserve(ctx, r.Asset)
+	if err != nil {
+		return origin.AssetInfo{}, err
+	}
+	defer release()
+	return p.origin.MakeAsset(ctx, r)
+}
+
+// Assets implements [admin.Assets].
+func (p jobsPart) Assets() []origin.AssetInfo { return p.origin.Assets() }
+
+// RemoveAsset implements [admin.Assets].
+func (p jobsPart) RemoveAsset(name string) error { return p.origin.RemoveAsset(name) }
+
+// Films implements [admin.Films].
+func (p jobsPart) Films() (all []api.Film) {
+	for _, i := range p.library.List() {
+		all = append(all, api.Film{Name: i.Name, Path: api.FilmPath(i.Name), Version: i.Version, Title: i.Title, Duration: api.Seconds(i.Duration),
+			Bytes: i.Bytes, Renditions: append([]string{}, i.Renditions...), Languages: append([]string{}, i.Languages...), Made: i.Made})
+	}
+	return all
+}
+
+// RemoveFilm implements [admin.Films].
+func (p jobsPart) RemoveFilm(ctx context.Context, name string) (bool, error) {
+	if _, ok := p.library.Get(name); !ok {
+		return false, nil
+	}
+	err := p.library.Remove(ctx, name)
+	if errors.Is(err, film.ErrNotFound) {
+		return false, nil
+	}
+	return true, err
+}
+
+// encodeFilms has an encoder work on the films of its origins. They decide whether its key may.
+func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
+	if cfg.Encoder.Key == "" {
+		return nil
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		return fmt.Errorf("this machine's name: %w", err)
+	}
+	transport := &http.Transport{ // without a proxy, as channels are pushed
+		DialContext:            (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
+		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
+		TLSHandshakeTimeout:    5 * time.Second,
+		MaxResponseHeaderBytes: 64 << 10,
+		MaxIdleConnsPerHost:    filmWorkers(&cfg.VOD) + 1,
+		IdleConnTimeout:        ingestIdle / 2,
+	}
+	w := &jobs.Worker{
+		Key:        cfg.Encoder.Key,
+		Machine:    cmp.Or(cfg.Encoder.Name, host),
+		Pieces:     filmWorkers(&cfg.VOD),
+		Room:       jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)},
+		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
+		Client:     &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		Log:        b.log,
+	}
+	for _, text := range cfg.Encoder.Origins {
+		u, err := url.Parse(text)
+		if err != nil {
+			return fmt.Errorf("encoder.origins: %w", err)
+		}
+		w.Origins = append(w.Origins, u)
+	}
+	b.life.onStop("connections for films", func(context.Context) error { transport.CloseIdleConnections(); return nil })
+	b.life.background("films", w.Run)
 	return nil
 }

@@ -69,7 +69,7 @@ func serveAPI(w http.ResponseWriter, r *http.Request, call Call, g *guard, log *
 		writeError(w, api.Errorf(refused.status, "admin_token", "%s", refused.text))
 		return
 	}
-	r.Body = http.MaxBytesReader(w, r.Body, api.MaxBody)
+	r.Body = newBoundedBody(w, r.Body)
 	status, answer, err := call(r)
 	if err != nil {
 		status = web.StatusOf(err)

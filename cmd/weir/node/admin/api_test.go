@@ -59,14 +59,16 @@ func TestAPIRequiresAdminToken(t *testing.T) {
 	calls := []string{"GET " + api.ChannelsPath, "GET " + api.ChannelsPath + "/x", "DELETE " + api.ChannelsPath + "/x", "POST " + api.ChannelsPath + "/x/end",
 		"POST " + api.ChannelsPath + "/x/resume", "POST " + api.ChannelsPath + "/x/switch", "GET " + api.ChannelsPath + "/x/dateranges", "POST " + api.ChannelsPath + "/x/dateranges",
 		"PUT " + api.ChannelsPath + "/x/encoder", "DELETE " + api.ChannelsPath + "/x/encoder", "POST " + api.ChannelsPath + "/x/start", "POST " + api.ChannelsPath + "/x/stop",
-		"GET " + api.AssetsPath, "POST " + api.AssetsPath, "DELETE " + api.AssetsPath + "/x"}
+		"GET " + api.AssetsPath, "POST " + api.AssetsPath, "DELETE " + api.AssetsPath + "/x", "PUT " + api.AssetsPath + "/x",
+		"GET " + api.JobsPath, "POST " + api.JobsPath, "GET " + api.JobsPath + "/x", "DELETE " + api.JobsPath + "/x",
+		"PUT " + api.JobsPath + "/x/source", "POST " + api.JobsPath + "/x/retry"}
 	o, err := origin.New(origin.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	serve := func(cfg Access, method, path, from, token string) *httptest.ResponseRecorder {
 		g := &guard{access: func() Access { return cfg }}
-		routes := append(ChannelRoutes(o, noEncoder{}), AssetRoutes(o)...)
+		routes := append(ChannelRoutes(o, noEncoder{}), AssetRoutes(o, noFilms{}, noFilms{})...)
 		h := g.checkHost(apiHandler(routes, g, slog.New(slog.DiscardHandler)))
 		r := httptest.NewRequest(method, path, strings.NewReader(`{"id":"a","start":"2026-11-25T20:00:00Z"}`))
 		if strings.HasSuffix(path, "/vod") {
@@ -155,7 +157,7 @@ func (p *programmes) RemoveAsset(name string) error {
 func TestAssetAPI(t *testing.T) {
 	p := &programmes{}
 	g := &guard{access: func() Access { return Access{Token: testToken} }}
-	s := httptest.NewServer(apiHandler(AssetRoutes(p), g, slog.New(slog.DiscardHandler)))
+	s := httptest.NewServer(apiHandler(AssetRoutes(p, noFilms{}, noFilms{}), g, slog.New(slog.DiscardHandler)))
 	defer s.Close()
 	url := s.URL + api.AssetsPath
 	var all api.Assets

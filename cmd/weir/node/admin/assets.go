@@ -15,20 +15,30 @@ type Assets interface {
 	RemoveAsset(name string) error
 }
 
-// assetAPI lists, makes and removes finished programmes.
-type assetAPI struct{ assets Assets }
+// Films is what the API needs of the library of films.
+type Films interface {
+	Films() []api.Film
+	// RemoveFilm reports false if there is no film of that name.
+	RemoveFilm(ctx context.Context, name string) (bool, error)
+}
+
+// assetAPI lists, makes and removes finished programmes: assets and films, which share their names.
+type assetAPI struct {
+	assets Assets
+	films  Films
+}
 
 // AssetRoutes returns the API about the finished programmes of an origin.
-func AssetRoutes(o Assets) []Route {
-	a := assetAPI{o}
-	return []Route{
+func AssetRoutes(assets Assets, films Films, jobs Jobs) []Route {
+	a, j := assetAPI{assets, films}, jobAPI{jobs}
+	return append([]Route{
 		{api.AssetsPath, map[string]Call{http.MethodGet: a.list, http.MethodPost: a.cut}},
-		{api.AssetsPath + "/{asset}", map[string]Call{http.MethodDelete: a.remove}},
-	}
+		{api.AssetsPath + "/{name}", map[string]Call{http.MethodPut: j.add, http.MethodDelete: a.remove}},
+	}, j.routes()...)
 }
 
 func (a assetAPI) list(*http.Request) (int, any, error) {
-	out := api.Assets{Assets: []api.Asset{}}
+	out := api.Assets{Assets: []api.Asset{}, Films: a.films.Films()}
 	for _, i := range a.assets.Assets() {
 		out.Assets = append(out.Assets, assetOf(i))
 	}
@@ -48,8 +58,12 @@ func (a assetAPI) cut(r *http.Request) (int, any, error) {
 }
 
 func (a assetAPI) remove(r *http.Request) (int, any, error) {
-	name := r.PathValue("asset")
-	return http.StatusOK, map[string]string{"removed": name}, a.assets.RemoveAsset(name)
+	name := r.PathValue("name")
+	found, err := a.films.RemoveFilm(r.Context(), name)
+	if !found && err == nil {
+		err = a.assets.RemoveAsset(name)
+	}
+	return http.StatusOK, map[string]string{"removed": name}, err
 }
 
 func assetOf(i origin.AssetInfo) api.Asset {

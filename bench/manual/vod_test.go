@@ -1,0 +1,260 @@
+package manual
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+const (
+	vodPage  = "docs/vod.md"
+	vodToken = " --admin-token admin.token"
+	vodQuick = "vod: {preset: ultrafast}"
+)
+
+// vodJob is what the tests read of a job.
+type vodJob struct {
+	State, Error string
+	Pieces       int
+	PiecesDone   int `json:"pieces_done"`
+}
+
+// jobWhere waits until the job of a film is as wanted, and returns it as JSON too.
+func (m *Machine) jobWhere(film string, wanted func(vodJob) bool) (j vodJob, text string) {
+	m.Helper()
+	m.Eventually("the job of "+film, func() error {
+		j = vodJob{}
+		if _, text = m.Fetch("http://127.0.0.1:9180/api/v1/jobs/" + film); json.Unmarshal([]byte(text), &j) != nil || !wanted(j) {
+			return fmt.Errorf("it is %s", text)
+		}
+		return nil
+	})
+	return j, text
+}
+
+func (m *Machine) jobEnds(film, state string) vodJob {
+	m.Helper()
+	j, text := m.jobWhere(film, func(j vodJob) bool { return slices.Contains([]string{"done", "failed", "cancelled"}, j.State) })
+	if j.State != state {
+		m.Fatalf("the job is not %s: %s", state, text)
+	}
+	return j
+}
+
+// smallFilm writes a film of 160x90 with 10 frames a second, which costs little at any length.
+func (m *Machine) smallFilm(name string, seconds int) {
+	m.Helper()
+	m.Sh(fmt.Sprintf("ffmpeg -v error -y -f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=sample_rate=48000 -t %d "+
+		"-c:v libx264 -preset ultrafast -g 20 -pix_fmt yuv420p -c:a aac -aac_coder fast %q", seconds, name))
+}
+
+// playsFilm fails the test unless FFmpeg decodes all frames of a smallFilm.
+func (m *Machine) playsFilm(url string, seconds int) {
+	m.Helper()
+	if got := strings.TrimSpace(m.Sh("ffmpeg -v error -xerror -i " + url + " -map 0:v:0 -f framecrc - | grep -c '^0,'")); got != fmt.Sprint(10*seconds) {
+		m.Fatalf("%s has %s frames, want %d", url, got, 10*seconds)
+	}
+}
+
+// heldFFmpeg puts the program held-ffmpeg on the PATH. It notes in the file pieces each piece of video that it is asked for.
+// While there is a file named hold it goes on only with the first.
+func (m *Machine) heldFFmpeg() {
+	m.Sh("rm -f pieces; touch pieces hold")
+	dir := strings.TrimSpace(m.Sh("pwd"))
+	m.Program("held-ffmpeg", `if [[ "$*" == *libx264* ]]; then
+	echo "$*" >> `+dir+`/pieces
+	while [[ -e `+dir+`/hold && $(wc -l < `+dir+`/pieces) -gt 1 ]]; do sleep 0.05; done
+fi
+exec ffmpeg "$@"`)
+}
+
+func (m *Machine) noWorkIn(dir string) {
+	m.Helper()
+	if left := m.Sh("find " + dir + " -mindepth 1 -type d"); left != "" {
+		m.Fatalf("work is left:\n%s", left)
+	}
+}
+
+// The recipes make films that play through an edge, and what is bad or taken is refused by name.
+func TestFilmsAreAddedAsThePageSays(t *testing.T) {
+	On(t, vodPage, func(m *Machine) {
+		m.smallFilm("film.mkv", 4)
+		m.Origin(m.Block("yaml", "store:"), vodQuick, "channels: {defaults: {dvr: 1h}}")
+		m.Edge()
+		m.Contains(m.Run(m.Block("sh", "weir vod add film.mkv --admin")), "film is ready (4s, encoded at", "x real time): /vod/film/index.m3u8")
+		m.playsFilm("http://edge1:8090/vod/film/index.m3u8", 4)
+		m.Get("http://edge1:8090/vod/film/poster.jpg")
+		m.Get("http://edge1:8090/vod/film/thumbnails.vtt", "WEBVTT")
+		m.Contains(m.Sh("weir vod add film.mkv --json"+vodToken), `"state": "done"`)
+		m.Contains(m.Run(m.Block("sh", "weir vod add trailer")), "trailer is ready", "FILM", "90p", "trailer is removed")
+
+		fails := func(command string, want ...string) {
+			m.Helper()
+			out, code := m.Try(command)
+			if m.Contains(out, want...); code == 0 {
+				m.Fatalf("%s succeeds", command)
+			}
+		}
+		m.Sh(`head -c 30000 film.mkv > short.mkv; echo text > text.mp4`)
+		m.Write("list.mkv", "#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-MEDIA-SEQUENCE:0\n#EXTINF:4,\n"+strings.TrimSpace(m.Sh("pwd"))+"/trailer/index0.ts\n#EXT-X-ENDLIST\n")
+		fails("weir vod add film.mkv other", "--admin-token")
+		fails("weir vod add text.mp4 film"+vodToken, "there is a film film already", "--replace")
+		fails("weir vod add text.mp4 film --replace"+vodToken, "text.mp4: probe")
+		fails("weir vod add short.mkv film --replace"+vodToken, "short.mkv: probe")
+		fails("weir vod add list.mkv"+vodToken, "list.mkv: probe")
+		fails("weir vod add film.mkv other --ladder 720"+vodToken, "did you mean 720p")
+		m.Contains(m.Sh("weir vod jobs"), "failed", "short.mkv: probe")
+		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 4)
+
+		m.Channel("news")
+		m.Sh("weir vod cut news bulletin" + vodToken)
+		fails("weir vod cut news film"+vodToken, "a film has this name")
+		fails("weir vod add film.mkv bulletin --replace"+vodToken, "bulletin", "cut from a channel has that name")
+		m.Contains(m.Sh("weir vod list --json"), `"asset": "bulletin"`, `"film": "film"`)
+		m.Contains(m.Sh("weir vod list"), "ASSET", "FILM")
+		m.noWorkIn("/var/lib/weir/jobs")
+	})
+}
+
+// An origin that is killed in the middle encodes only what is missing, and the operator's command follows it to the end.
+func TestAFilmsJobSurvivesAKill(t *testing.T) {
+	On(t, vodPage, func(m *Machine) {
+		m.smallFilm("film.mkv", 36)
+		m.heldFFmpeg()
+		config := []any{m.Block("yaml", "store:"), "vod: {preset: ultrafast, workers: 1}", "encoder: {ffmpeg: held-ffmpeg}"}
+		origin := m.Origin(config...)
+		add := "weir vod add film.mkv" + vodToken
+		interrupted := m.Start(add)
+		m.Eventually("the second piece", func() error { return linesIn("pieces", 2) })
+		m.Contains(m.Sh(`ps -o ni= -p $(pgrep -o -f 'held-ffmpeg.*[l]ibx264')`), "19")
+		m.Eventually("progress", func() error { return hasText(interrupted.Log(), "x real time") })
+		if code := interrupted.Stop(syscall.SIGINT); code != 1 || !strings.Contains(interrupted.Log(), "the origin works on") {
+			m.Fatalf("exit code %d:\n%s", code, interrupted.Log())
+		}
+		again := m.Start("script -qec '" + add + "' /dev/null") // on a terminal
+		m.Eventually("a bar", func() error { return hasText(again.Log(), "encoding   [#") })
+
+		m.Contains(m.Run(m.Block("sh", "weir vod cancel")), "second is uploaded", "encoding", "queued", "second is cancelled")
+		m.Sh("mkdir trailer; ffmpeg -v error -i film.mkv -t 2 -c copy -f hls -hls_playlist_type vod trailer/index.m3u8")
+		m.Contains(m.Run(m.Block("sh", "api -T")), `"film": "third"`, `"film": "fourth"`)
+		m.jobEnds("fourth", "done") // it does not wait for the encoder
+		m.Sh("api -X DELETE $ORIGIN/jobs/third")
+		before, text := m.jobWhere("film", func(j vodJob) bool { return j.PiecesDone > 0 })
+		m.Like(m.Block("json", `"third"`), text)
+		if status, _ := m.Fetch("http://127.0.0.1:8080/vod/film/index.m3u8"); status != 404 {
+			m.Fatalf("half a film is answered with %d", status)
+		}
+
+		origin.Stop(syscall.SIGKILL)
+		m.Eventually("the command notices", func() error { return hasText(again.Log(), "waiting for the origin") })
+		m.Sh("rm hold")
+		m.Origin(config...)
+		if code := again.Wait(); code != 0 || !strings.Contains(again.Log(), "film is ready (36s") {
+			m.Fatalf("exit code %d:\n%s", code, again.Log())
+		}
+		m.Get("http://127.0.0.1:9180/metrics", fmt.Sprintf("weir_vod_pieces_total{result=\"local\"} %d\n", before.Pieces-before.PiecesDone))
+		m.Must(linesIn("pieces", 4)) // three pieces, and the one that was cut off
+		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 36)
+		m.playsFilm("http://127.0.0.1:8080/vod/fourth/index.m3u8", 2)
+		m.noWorkIn("/var/lib/weir/jobs")
+	})
+}
+
+func linesIn(file string, want int) error {
+	text, err := os.ReadFile(file)
+	if got := strings.Count(string(text), "\n"); got != want {
+		return fmt.Errorf("%s has %d lines, want %d (%v):\n%s", file, got, want, err, text)
+	}
+	return nil
+}
+
+func hasText(log, want string) error {
+	if !strings.Contains(log, want) {
+		return fmt.Errorf("no %q in:\n%s", want, log)
+	}
+	return nil
+}
+
+// Machines that the origin names encode a film, also when one of them dies. A key for live channels gets nothing.
+func TestMachinesEncodeAFilm(t *testing.T) {
+	On(t, vodPage, func(m *Machine) {
+		m.smallFilm("film.mkv", 24)
+		m.Keys()
+		m.heldFFmpeg()
+		m.Run(m.Block("sh", "openssl rand"))
+		origin := m.Origin(m.Block("yaml", "store:"), m.Block("yaml", "on_origin"))
+		m.Sh("weir vod add film.mkv --no-wait" + vodToken)
+		m.Write("studio.key", PublishKey)
+		m.Write("studio.yaml", `{encoder: {origins: ["http://origin1:8081"], key_file: studio.key}, admin: {listen: "127.0.0.1:9181"}}`)
+		studio := m.Start("weir encode -c studio.yaml")
+		m.Eventually("the refusal", func() error { return hasText(studio.Log(), "publisher studio may not see films") })
+
+		m.Write("dying.yaml", `{encoder: {origins: ["http://origin1:8081"], key_file: farm.key, ffmpeg: held-ffmpeg}, vod: {workers: 1}}`)
+		dying := m.Host("edge3").Start("weir encode -c dying.yaml")
+		m.Eventually("the second piece", func() error { return linesIn("pieces", 2) })
+		dying.Stop(syscall.SIGKILL)
+		m.Host("edge2").Run(m.Block("sh", "weir encode"))
+		m.jobEnds("film", "done")
+		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 24)
+		m.Get("http://127.0.0.1:9180/metrics", "{result=\"expired\"} 1\n", "{result=\"local\"} 0\n")
+		m.Contains(origin.Log(), "machine=farm@edge3")
+		if key := strings.TrimSpace(m.Sh("cat farm.key")); strings.Contains(m.Sh("cat pieces")+origin.Log()+dying.Log(), key) {
+			m.Fatal("the key is in a log, or among FFmpeg's arguments")
+		}
+		m.noWorkIn("/var/lib/weir/jobs")
+	})
+}
+
+// A file that is copied into the folder plays, and is not taken again after a restart, but when it changes.
+func TestAWatchedFolderMakesFilms(t *testing.T) {
+	On(t, vodPage, func(m *Machine) {
+		m.Sh("mkdir -p /var/spool/films; echo text > /var/spool/films/bad.avi")
+		m.smallFilm("a.mkv", 2)
+		m.smallFilm("b.mkv", 3)
+		config := []any{m.Block("yaml", "store:"), Use(m.T, vodPage, "yaml", "watch:") + "  settle: 200ms\n"}
+		origin := m.Origin(config...)
+		m.Sh("cp a.mkv /var/spool/films/.a; mv /var/spool/films/.a '/var/spool/films/Amélie (2001).mkv'")
+		m.jobEnds("amelie-2001", "done")
+		m.Contains(m.jobEnds("bad", "failed").Error, "bad.avi: probe")
+		m.playsFilm("http://127.0.0.1:8080/vod/amelie-2001/index.m3u8", 2)
+		origin.Stop(syscall.SIGKILL)
+
+		origin = m.Origin(config...)
+		m.Sh("cp b.mkv /var/spool/films/.b; mv /var/spool/films/.b /var/spool/films/other.mkv")
+		m.jobEnds("other", "done")
+		if n := strings.Count(origin.Log(), "film is being added"); n != 1 {
+			m.Fatalf("%d files are taken after the restart:\n%s", n, origin.Log())
+		}
+		m.Sh("cp b.mkv /var/spool/films/.b; mv /var/spool/films/.b /var/spool/films/Am*")
+		m.Eventually("the new film", func() error { return hasText(origin.Log(), `"film is ready" film=amelie-2001`) })
+		m.playsFilm("http://127.0.0.1:8080/vod/amelie-2001/index.m3u8", 3)
+		m.Sh("cmp b.mkv /var/spool/films/Am*; test $(ls -A /var/spool/films | wc -l) = 3")
+	})
+}
+
+// A disk that fills while a film is encoded costs that film alone.
+func TestAFullDiskFailsOnlyTheFilm(t *testing.T) {
+	On(t, vodPage, func(m *Machine) {
+		m.smallFilm("old.mkv", 2)
+		m.smallFilm("new.mkv", 24)
+		m.heldFFmpeg()
+		m.Sh("mkdir -p /var/small; mount -t tmpfs -o size=48m none /var/small")
+		m.Origin("store: {dir: /var/small, keep_free: 16MiB}", vodQuick, "encoder: {ffmpeg: held-ffmpeg}")
+		m.Sh("weir vod add old.mkv film" + vodToken)
+		add := m.Start("weir vod add new.mkv film --replace" + vodToken + " || true")
+		m.jobWhere("film", func(j vodJob) bool { return j.State == "encoding" })
+		m.Sh("head -c 28M /dev/zero > /var/small/other; rm hold")
+		if add.Wait(); !regexp.MustCompile(`weir: new.mkv: encode .*store.keep_free`).MatchString(add.Log()) {
+			m.Fatal(add.Log())
+		}
+		m.noWorkIn("/var/small/jobs")
+		out, _ := m.Try("weir vod add new.mkv" + vodToken)
+		m.Contains(out, "new.mkv: upload", "store.keep_free")
+		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 2)
+	})
+}

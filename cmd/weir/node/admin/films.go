@@ -1,0 +1,142 @@
+package admin
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/cmd/weir/api"
+)
+
+// Jobs is what the API needs of the queue that makes films.
+type Jobs interface {
+	List() []api.Job
+	Get(film string) (api.Job, error)
+	Submit(ctx context.Context, r api.JobRequest) (j api.Job, created bool, err error)
+	Upload(ctx context.Context, film, id string, offset int64, body io.Reader) (api.Job, error)
+	Add(ctx context.Context, r api.JobRequest, source io.Reader) (api.Job, error)
+	Retry(ctx context.Context, film string) (api.Job, error)
+	Cancel(ctx context.Context, film string) (api.Job, error)
+}
+
+// jobAPI lists, begins and cancels the jobs that make films.
+type jobAPI struct{ jobs Jobs }
+
+func (a jobAPI) routes() []Route {
+	return []Route{
+		{api.JobsPath, map[string]Call{http.MethodGet: a.list, http.MethodPost: a.submit}},
+		{api.JobsPath + "/{film}", map[string]Call{http.MethodGet: a.get, http.MethodDelete: a.cancel}},
+		{api.JobsPath + "/{film}/source", map[string]Call{http.MethodPut: a.upload}},
+		{api.JobsPath + "/{film}/retry", map[string]Call{http.MethodPost: a.retry}},
+	}
+}
+
+func (a jobAPI) list(*http.Request) (int, any, error) {
+	return http.StatusOK, api.Jobs{Jobs: append([]api.Job{}, a.jobs.List()...)}, nil
+}
+
+func (a jobAPI) get(r *http.Request) (int, any, error) {
+	j, err := a.jobs.Get(r.PathValue("film"))
+	return http.StatusOK, j, err
+}
+
+func (a jobAPI) cancel(r *http.Request) (int, any, error) {
+	j, err := a.jobs.Cancel(r.Context(), r.PathValue("film"))
+	return http.StatusOK, j, err
+}
+
+func (a jobAPI) retry(r *http.Request) (int, any, error) {
+	j, err := a.jobs.Retry(r.Context(), r.PathValue("film"))
+	return http.StatusOK, j, err
+}
+
+func (a jobAPI) submit(r *http.Request) (int, any, error) {
+	var asked api.JobRequest
+	if err := api.ReadBody(r, &asked); err != nil {
+		return 0, nil, err
+	}
+	j, created, err := a.jobs.Submit(r.Context(), asked)
+	if created {
+		return http.StatusCreated, j, err
+	}
+	return http.StatusOK, j, err
+}
+
+func (a jobAPI) upload(r *http.Request) (int, any, error) {
+	q, err := strictQuery(r, "id", "offset")
+	if err != nil {
+		return 0, nil, err
+	}
+	offset, err := strconv.ParseInt(q.Get("offset"), 10, 64)
+	if err != nil {
+		return 0, nil, api.BadRequest("offset: must be the number of bytes that the job has received")
+	}
+	j, err := a.jobs.Upload(r.Context(), r.PathValue("film"), q.Get("id"), offset, uploadOf(r))
+	return http.StatusOK, j, err
+}
+
+// add takes a whole source in one request.
+func (a jobAPI) add(r *http.Request) (int, any, error) {
+	q, err := strictQuery(r, "file", "ladder", "burn_subtitles", "accept_damage", "replace")
+	if err != nil {
+		return 0, nil, err
+	}
+	asked := api.JobRequest{Film: r.PathValue("name"), File: q.Get("file"), Size: max(r.ContentLength, 0), Ladder: q.Get("ladder"), BurnSubtitles: q.Get("burn_subtitles")}
+	for name, into := range map[string]*bool{"accept_damage": &asked.AcceptDamage, "replace": &asked.Replace} {
+		if *into, err = strconv.ParseBool(q.Get(name)); err != nil && q.Has(name) {
+			return 0, nil, api.BadRequest("%s: must be true or false", name)
+		}
+	}
+	if r.ContentLength == 0 || strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/") {
+		return 0, nil, api.BadRequest("the body must be the file itself, as curl -T FILE sends it")
+	}
+	j, err := a.jobs.Add(r.Context(), asked, uploadOf(r))
+	return http.StatusAccepted, j, err
+}
+
+// strictQuery returns a request's query, in which a misspelt name is an error.
+func strictQuery(r *http.Request, known ...string) (url.Values, error) {
+	q, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, api.BadRequest("query: %w", err)
+	}
+	for name, values := range q {
+		if !slices.Contains(known, name) {
+			return nil, api.BadRequest("%.40q: unknown parameter; there are %s", name, strings.Join(known, ", "))
+		}
+		if len(values) > 1 {
+			return nil, api.BadRequest("%s: given twice", name)
+		}
+	}
+	return q, nil
+}
+
+// A boundedBody is the body of a request to the API: [api.MaxBody] bytes at most, within the listener's ReadTimeout.
+type boundedBody struct {
+	io.ReadCloser
+	whole upload
+}
+
+func newBoundedBody(w http.ResponseWriter, body io.ReadCloser) *boundedBody {
+	return &boundedBody{http.MaxBytesReader(w, body, api.MaxBody), upload{body, http.NewResponseController(w)}}
+}
+
+// uploadOf returns a request's body without those bounds. The caller bounds its size.
+func uploadOf(r *http.Request) io.Reader { return r.Body.(*boundedBody).whole }
+
+// An upload is a body that may take any time, as long as it never stands still for maxStall.
+type upload struct {
+	body io.Reader
+	conn *http.ResponseController
+}
+
+// Read implements [io.Reader].
+func (u upload) Read(p []byte) (int, error) {
+	_ = u.conn.SetReadDeadline(time.Now().Add(maxStall)) // a recorder in a test has none
+	return u.body.Read(p)
+}

@@ -1,0 +1,280 @@
+package jobs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"time"
+
+	"weir/cmd/weir/api"
+	"weir/internal/disk"
+	"weir/internal/encoder/transcode"
+)
+
+// A record is what survives a restart of a job. Which pieces are encoded is told by their directories.
+type record struct {
+	ID          string             `json:"id"`
+	Film        string             `json:"film"`
+	File        string             `json:"file"`
+	Size        int64              `json:"size"`
+	Fingerprint string             `json:"fingerprint,omitempty"`
+	Settings    transcode.Settings `json:"settings"`
+	Watched     string             `json:"watched,omitempty"` // the escaped path of a source that is read where it lies
+	Folder      bool               `json:"folder,omitempty"`  // the source is ready-made HLS
+	Once        bool               `json:"once,omitempty"`    // its upload is one request, which nobody resumes
+	Added       time.Time          `json:"added"`
+
+	State    api.JobState `json:"state"`    // uploading, queued, or how it ended
+	Received int64        `json:"received"` // bytes of the upload that are durable
+
+	Ended    time.Time     `json:"ended,omitzero"`
+	Error    string        `json:"error,omitempty"`
+	BadFile  bool          `json:"bad_file,omitempty"` // it failed, and would fail again
+	Kept     bool          `json:"kept,omitempty"`     // it failed, and its work is still there
+	Version  string        `json:"version,omitempty"`  // of the film that it made
+	Duration time.Duration `json:"duration,omitempty"`
+	Speed    float64       `json:"speed,omitempty"`
+	Notes    []string      `json:"notes,omitempty"`
+}
+
+// sameAs reports whether two jobs make the same of the same source.
+func (r *record) sameAs(o *record) bool {
+	return r.Fingerprint != "" && r.Fingerprint == o.Fingerprint && r.Size == o.Size && r.Watched == o.Watched && reflect.DeepEqual(r.Settings, o.Settings)
+}
+
+// A job makes one film. Queue.mu guards it. While it runs only its goroutine changes the record, else only who holds
+// its name.
+type job struct {
+	record
+
+	receiving bool      // an upload is under way
+	arrived   int64     // bytes of it, durable or not
+	touched   time.Time // when an upload last ended
+	ending    bool      // it is being cancelled, and must not start
+
+	stop     context.CancelFunc // nil: it does not run
+	stopped  chan struct{}      // closed when its goroutine has ended
+	step     api.JobState
+	progress float64   // of the step, unless that is encoding
+	encoding *encoding // nil until it has a plan
+}
+
+// begin marks a job as running, and returns the context that it runs in.
+func (j *job) begin(ctx context.Context) context.Context {
+	ctx, j.stop = context.WithCancel(ctx)
+	j.stopped, j.step, j.progress, j.encoding = make(chan struct{}), api.JobProbing, 0, nil
+	if j.Folder {
+		j.step = api.JobStoring
+	}
+	return ctx
+}
+
+func (j *job) state() api.JobState {
+	if j.stop != nil && !j.State.Ended() {
+		return j.step
+	}
+	return j.State
+}
+
+// stale reports whether the job has work on disk that nobody has come back for.
+func (j *job) stale(now time.Time) bool {
+	return j.Kept && now.Sub(j.Ended) > keepWork || j.State == api.JobUploading && !j.receiving && now.Sub(j.touched) > keepWork
+}
+
+func (j *job) status() api.Job {
+	s := api.Job{Film: j.Film, ID: j.ID, File: j.File, Path: api.FilmPath(j.Film), State: j.state(), Size: j.Size, Received: j.Received,
+		Duration: api.Seconds(j.Duration), Speed: j.Speed, Notes: j.Notes, Error: j.Error, Kept: j.Kept, Added: j.Added, Ended: j.Ended}
+	switch s.State {
+	case api.JobUploading:
+		if j.Size > 0 {
+			s.Progress = float64(max(j.arrived, j.Received)) / float64(j.Size)
+		}
+	case api.JobProbing, api.JobAssembling, api.JobStoring:
+		s.Progress = j.progress
+	case api.JobEncoding:
+		j.encoding.describe(&s)
+	case api.JobDone:
+		s.Progress = 1
+	}
+	return s
+}
+
+const recordSuffix = ".json"
+
+func (q *Queue) dir(id string) string { return filepath.Join(q.o.Dir, id) }
+
+// source returns the path of a job's source.
+func (q *Queue) source(r *record) string {
+	if r.Watched != "" {
+		return unescape(r.Watched)
+	}
+	return filepath.Join(q.dir(r.ID), "source")
+}
+
+func (q *Queue) save(r record) error { return writeJSON(q.o.Room.FS, q.dir(r.ID)+recordSuffix, r) }
+
+// update changes a job's record, on disk first.
+func (q *Queue) update(j *job, change func(*record)) error {
+	q.mu.Lock()
+	r := j.record
+	q.mu.Unlock()
+	change(&r)
+	if err := q.save(r); err != nil {
+		return fmt.Errorf("%s: write its job: %w", r.File, err)
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	j.record = r
+	q.wake()
+	return nil
+}
+
+// fail ends a job with an error. keep says that its work stays for a retry.
+func (q *Queue) fail(j *job, err error, keep bool) {
+	q.end(j, func(r *record) {
+		r.State, r.Error, r.BadFile, r.Kept = api.JobFailed, printable(err.Error(), 2000), isBadFile(err), keep
+	})
+}
+
+// end records how a job has ended, and removes its work. The job is seen to have ended only after both.
+func (q *Queue) end(j *job, change func(*record)) {
+	q.mu.Lock()
+	r := j.record
+	q.mu.Unlock()
+	was := r.State
+	if change(&r); r.State != was {
+		r.Ended = time.Now()
+	}
+	err := q.save(r)
+	if !r.Kept {
+		q.remove(q.dir(r.ID))
+		if err != nil { // a full disk has room now
+			err = q.save(r)
+		}
+	}
+	if err != nil {
+		q.o.Log.Error("the end of a film's job cannot be written: it is tried again after a restart", "film", r.Film, "error", err)
+	}
+	if r.State != was {
+		q.report(&r)
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	j.record = r
+	q.wake()
+}
+
+// report counts and logs a job that has ended.
+func (q *Queue) report(r *record) {
+	q.metrics.ended.WithLabelValues(string(r.State)).Inc()
+	switch r.State {
+	case api.JobDone:
+		for _, note := range r.Notes {
+			q.o.Log.Warn("film differs from what was asked for", "film", r.Film, "value", note)
+		}
+		q.o.Log.Info("film is ready", "film", r.Film, "file", r.File, "duration", r.Duration.Round(time.Second), "took", r.Ended.Sub(r.Added).Round(time.Second))
+	case api.JobFailed:
+		q.o.Log.Error("film cannot be added", "film", r.Film, "error", r.Error)
+	default:
+		q.o.Log.Info("film's job is cancelled", "film", r.Film, "file", r.File)
+	}
+}
+
+// forget removes a job that has ended. The caller holds its name.
+func (q *Queue) forget(j *job) {
+	q.mu.Lock()
+	id := j.ID
+	delete(q.jobs, j.Film)
+	q.mu.Unlock()
+	q.erase(id)
+}
+
+func (q *Queue) erase(id string) {
+	q.remove(q.dir(id) + recordSuffix)
+	q.remove(q.dir(id))
+}
+
+func (q *Queue) remove(path string) {
+	if err := os.RemoveAll(path); err != nil {
+		q.o.Log.Warn("work on a film cannot be removed: it is tried again after a restart", "error", err)
+	}
+}
+
+// load reads the records, and removes what a crash has left behind.
+func (q *Queue) load() error {
+	entries, err := os.ReadDir(q.o.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("store.dir: read the jobs: %w", err)
+	}
+	needed := map[string]bool{ledgerFile: true}
+	for _, e := range entries {
+		id, ok := strings.CutSuffix(e.Name(), recordSuffix)
+		if !ok {
+			continue
+		}
+		var r record
+		err := readJSON(q.dir(e.Name()), &r)
+		if err == nil && (r.ID != id || !strings.HasPrefix(id, r.Film+".")) {
+			err = errors.New("it is the record of another job")
+		}
+		if err != nil {
+			q.o.Log.Error("a film's job cannot be read, and is left as it is: remove it, and add the film again", "file", q.dir(e.Name()), "error", err)
+			needed[id], needed[e.Name()] = true, true
+		} else if other := q.jobs[r.Film]; other == nil || other.Added.Before(r.Added) {
+			q.jobs[r.Film] = &job{record: r, touched: time.Now()}
+		}
+	}
+	for _, j := range q.jobs {
+		if j.State == api.JobUploading && j.Once {
+			q.fail(j, fmt.Errorf("%s: upload: the origin was stopped", j.File), false)
+		}
+		needed[j.ID+recordSuffix], needed[j.ID] = true, !j.State.Ended() || j.Kept
+	}
+	for _, e := range entries {
+		if !needed[e.Name()] {
+			q.remove(q.dir(e.Name()))
+		}
+	}
+	return nil
+}
+
+// writeJSON replaces a file, durably and whole or not at all.
+func writeJSON(fsys disk.FS, name string, v any) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	temp := name + ".new"
+	_ = fsys.Remove(temp) // left by a failure; if it stays, Create says so
+	f, err := fsys.Create(temp)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(text); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = fsys.Rename(temp, name)
+	}
+	if err != nil {
+		_ = fsys.Remove(temp)
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(name))
+}
+
+func readJSON(name string, v any) error {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, v)
+}

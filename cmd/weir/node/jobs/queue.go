@@ -1,0 +1,494 @@
+// Package jobs makes films of files: it takes them in by upload or from a watched folder, has their pieces encoded here
+// and on other machines, and hands the result to the library.
+//
+// It promises that a job survives a crash and goes on where it was, that a film is published whole or not at all, and
+// that a job's work never takes the room that the disk is to keep free. It never changes a file of the operator's.
+//
+// A job is a record, ID.json, and while it has work a directory, ID:
+//
+//	source      the upload: a film, or a tar archive of an HLS folder
+//	plan.json   the pieces
+//	piece-N     the result of each
+//	film        the HLS folder that they make
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/cmd/weir/api"
+	"weir/internal/encoder/transcode"
+	"weir/origin/film"
+)
+
+const (
+	maxRunning  = 16             // jobs that are past the queue
+	maxEnded    = 1000           // records of jobs that have ended
+	keepWork    = 24 * time.Hour // of an upload that stands still, and of a job that may be retried
+	libraryWait = 10 * time.Second
+)
+
+// A Library stores films.
+type Library interface {
+	CheckName(name string) error
+	Loaded() bool
+	Refresh(ctx context.Context) error
+	Get(name string) (film.Info, bool)
+	Add(ctx context.Context, name string, folder fs.FS, progress func(done, total int64)) (film.Info, error)
+}
+
+// Settings are what may change while a queue runs. A job keeps the Film that it began with.
+type Settings struct {
+	Film    transcode.Settings
+	MaxSize int64 // of a source, in bytes
+	MaxJobs int   // that have not ended
+}
+
+// Options configures a [Queue].
+type Options struct {
+	Dir        string // "": there is no disk, and all jobs are refused
+	Room       Room
+	Library    Library
+	Transcoder Transcoder
+	Settings   func() Settings
+	Workers    int // pieces that this machine encodes at once; 0: only other machines do
+	Log        *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// A Queue has the jobs of an origin, at most one for each name.
+type Queue struct {
+	o       Options
+	metrics *metrics
+
+	mu       sync.Mutex // guards what follows, and the jobs
+	jobs     map[string]*job
+	held     map[string]chan struct{} // names that somebody is changing; closed when they have finished
+	encoding []*encoding              // oldest first
+	leases   map[string]*lease
+	changed  chan struct{} // closed and replaced when there may be something to start
+}
+
+// Open returns a queue with the jobs that are in o.Dir. The caller has the lock of that directory.
+func Open(o Options) (*Queue, error) {
+	q := &Queue{o: o, jobs: map[string]*job{}, held: map[string]chan struct{}{}, leases: map[string]*lease{}, changed: make(chan struct{})}
+	q.metrics = newMetrics(o.Registerer, q.count)
+	if o.Dir == "" {
+		return q, nil
+	}
+	return q, q.load()
+}
+
+// Run works on the jobs until ctx is done. Those that are under way then go on in the next Run.
+func (q *Queue) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for range q.o.Workers {
+		running.Go(func() { q.encodeHere(ctx) })
+	}
+	for tick := time.Tick(time.Second); ; {
+		q.mu.Lock()
+		changed := q.changed
+		for j := q.next(); j != nil; j = q.next() {
+			jobCtx := j.begin(ctx)
+			running.Go(func() { q.run(jobCtx, j) })
+		}
+		q.mu.Unlock()
+		select {
+		case <-changed:
+		case now := <-tick:
+			q.expireLeases(now)
+			q.tidy(ctx, now)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// next returns the oldest job that may start. A file starts when all pieces of those before it are taken, so that no
+// processor is idle and the oldest film is done first. Folders need no encoder, and do not wait for one.
+// The caller holds q.mu.
+func (q *Queue) next() (next *job) {
+	files, folders, running := !slices.ContainsFunc(q.encoding, (*encoding).hasWaiting), true, 0
+	for _, j := range q.jobs {
+		if j.stop != nil {
+			running++
+			files = files && j.step != api.JobProbing
+			folders = folders && !j.Folder
+		}
+	}
+	for _, j := range q.jobs {
+		may := j.Folder && folders || !j.Folder && files && running < maxRunning
+		if may && j.State == api.JobQueued && j.stop == nil && !j.ending && (next == nil || j.Added.Before(next.Added)) {
+			next = j
+		}
+	}
+	return next
+}
+
+// wake has Run and the workers look for work. The caller holds q.mu.
+func (q *Queue) wake() {
+	close(q.changed)
+	q.changed = make(chan struct{})
+}
+
+// hold waits until nobody else changes the job of a name, and keeps it so until release.
+func (q *Queue) hold(ctx context.Context, name string) (release func(), err error) {
+	for {
+		q.mu.Lock()
+		other, held := q.held[name]
+		if !held {
+			own := make(chan struct{})
+			q.held[name] = own
+			q.mu.Unlock()
+			return func() {
+				q.mu.Lock()
+				defer q.mu.Unlock()
+				delete(q.held, name)
+				close(own)
+			}, nil
+		}
+		q.mu.Unlock()
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// Reserve keeps films from taking a name until release, so that an asset can have it. It fails if a film has it or is
+// about to.
+func (q *Queue) Reserve(ctx context.Context, name string) (release func(), err error) {
+	if release, err = q.hold(ctx, name); err != nil {
+		return nil, err
+	}
+	j, r := q.find(name) // before the library is asked: a job ends after its film is there
+	if _, stored := q.o.Library.Get(name); stored || j != nil && !r.State.Ended() {
+		release()
+		return nil, api.Errorf(http.StatusConflict, "film_exists", "asset %s: a film has this name, or is being made: choose another", name)
+	}
+	return release, nil
+}
+
+// find returns the job of a name and a copy of its record; nil: there is none.
+func (q *Queue) find(name string) (*job, record) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if j := q.jobs[name]; j != nil {
+		return j, j.record
+	}
+	return nil, record{}
+}
+
+// List returns all jobs, oldest first.
+func (q *Queue) List() (all []api.Job) {
+	q.mu.Lock()
+	for _, j := range q.jobs {
+		all = append(all, j.status())
+	}
+	q.mu.Unlock()
+	slices.SortFunc(all, func(a, b api.Job) int { return cmp.Or(a.Added.Compare(b.Added), cmp.Compare(a.Film, b.Film)) })
+	return all
+}
+
+// Get returns the job of a film.
+func (q *Queue) Get(name string) (api.Job, error) {
+	if j, _ := q.find(name); j != nil {
+		return q.status(j), nil
+	}
+	return api.Job{}, noJob(name)
+}
+
+func (q *Queue) status(j *job) api.Job {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return j.status()
+}
+
+// count returns how many jobs are in a state.
+func (q *Queue) count(state api.JobState) (n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, j := range q.jobs {
+		if j.state() == state {
+			n++
+		}
+	}
+	return n
+}
+
+func noJob(name string) error {
+	return api.Errorf(http.StatusNotFound, "no_such_job", "there is no job for a film %.80q", name)
+}
+
+// Submit begins a job that waits for its upload. If the name has a job for the same source and settings, it returns
+// that one, and retries it if its work was kept.
+func (q *Queue) Submit(ctx context.Context, asked api.JobRequest) (_ api.Job, created bool, err error) {
+	if asked.Size <= 0 {
+		return api.Job{}, false, api.BadRequest("size: must be the bytes of the file, which cannot be empty")
+	}
+	j, created, err := q.submit(ctx, asked, record{State: api.JobUploading})
+	if err != nil {
+		return api.Job{}, false, err
+	}
+	return q.status(j), created, nil
+}
+
+// submit is Submit for all kinds of jobs. r says where the source comes from.
+func (q *Queue) submit(ctx context.Context, asked api.JobRequest, r record) (_ *job, created bool, err error) {
+	if err := q.describe(&r, asked); err != nil {
+		return nil, false, err
+	}
+	release, err := q.hold(ctx, r.Film)
+	if err != nil {
+		return nil, false, err
+	}
+	defer release()
+	if err := q.checkName(ctx, &r); err != nil {
+		return nil, false, err
+	}
+	old, was := q.find(r.Film)
+	stored, exists := q.o.Library.Get(r.Film)
+	switch same := old != nil && was.sameAs(&r); {
+	case same && !was.State.Ended(), same && !asked.Replace && exists && was.Version == stored.Version:
+		return old, false, nil
+	case exists && !asked.Replace:
+		return nil, false, api.Errorf(http.StatusConflict, "film_exists", "%s: there is a film %s already: replace it, or choose another name", r.File, r.Film)
+	case same && was.Kept:
+		return old, false, q.requeue(old)
+	case old != nil && !was.State.Ended() && !asked.Replace && !q.abandoned(old):
+		return nil, false, api.Errorf(http.StatusConflict, "job_exists", "%s: film %s is being made of another file or with other settings: replace it, or choose another name", r.File, r.Film)
+	}
+	j, err := q.create(r, old)
+	return j, err == nil, err
+}
+
+// describe checks a request, and fills in r by it.
+func (q *Queue) describe(r *record, asked api.JobRequest) (err error) {
+	if q.o.Dir == "" {
+		return api.Errorf(http.StatusConflict, "no_store", "films need a disk: name a directory in store.dir (--data DIR)")
+	}
+	if err := q.o.Library.CheckName(asked.Film); err != nil {
+		return err
+	}
+	if len(asked.Fingerprint) > 256 || len(asked.Ladder) > 512 || len(asked.BurnSubtitles) > 64 {
+		return api.BadRequest("fingerprint, ladder and burn_subtitles may have 256, 512 and 64 bytes")
+	}
+	s := q.o.Settings()
+	r.ID = asked.Film + "." + strings.ToLower(rand.Text()[:10])
+	r.Film, r.File, r.Size, r.Fingerprint = asked.Film, printable(cmp.Or(asked.File, asked.Film), 255), asked.Size, asked.Fingerprint
+	r.Added, r.Settings = time.Now(), s.Film
+	r.Settings.Burn, r.Settings.AcceptDamage = asked.BurnSubtitles, asked.AcceptDamage
+	if asked.Ladder != "" {
+		r.Settings.Ladder = strings.Split(strings.Trim(asked.Ladder, "[] "), ",")
+		r.Settings.Exact = strings.HasPrefix(asked.Ladder, "[") // as in the config file, where [720p] is that alone
+		for i, word := range r.Settings.Ladder {
+			r.Settings.Ladder[i] = strings.TrimSpace(word)
+		}
+	}
+	if err := r.Settings.Check(); err != nil {
+		return api.BadRequest("%s: %w", r.File, err)
+	}
+	if r.Size > s.MaxSize {
+		return fmt.Errorf("%s: %w", r.File, tooLarge(s.MaxSize))
+	}
+	return nil
+}
+
+func tooLarge(limit int64) error {
+	return api.Errorf(http.StatusRequestEntityTooLarge, "too_large", "it has more than the %d bytes of vod.max_size", limit)
+}
+
+// checkName returns an error if an asset has the name, or if the library cannot tell whether a film has it.
+// The caller holds the name.
+func (q *Queue) checkName(ctx context.Context, r *record) error {
+	if !q.o.Library.Loaded() {
+		ctx, cancel := context.WithTimeout(ctx, libraryWait)
+		defer cancel()
+		if err := q.o.Library.Refresh(ctx); err != nil {
+			return api.Errorf(http.StatusServiceUnavailable, "storage", "%s: list the films: %w", r.File, err)
+		}
+	}
+	return q.o.Library.CheckName(r.Film)
+}
+
+// abandoned reports whether a job waits for an upload that nobody sends.
+func (q *Queue) abandoned(j *job) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return j.State == api.JobUploading && !j.receiving
+}
+
+// create makes a job, in the place of old if that is not nil. The caller holds the name.
+func (q *Queue) create(r record, old *job) (*job, error) {
+	if r.State == api.JobUploading {
+		if err := q.o.Room.check(r.Size); err != nil {
+			return nil, fmt.Errorf("%s: upload: %w", r.File, err)
+		}
+	}
+	limit := q.o.Settings().MaxJobs
+	q.mu.Lock()
+	err := q.checkBound(r.File, old, limit)
+	q.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	if old != nil {
+		q.cancel(old)
+		q.forget(old)
+	}
+	j := &job{record: r, touched: r.Added}
+	if err := errors.Join(q.o.Room.FS.MkdirAll(q.dir(r.ID)), q.save(r)); err != nil {
+		q.erase(r.ID)
+		return nil, fmt.Errorf("%s: begin its job: %w", r.File, err)
+	}
+	q.mu.Lock()
+	if err = q.checkBound(r.File, nil, limit); err == nil { // others may have come meanwhile
+		q.jobs[r.Film] = j
+		q.wake()
+	}
+	q.mu.Unlock()
+	if err != nil {
+		q.erase(r.ID)
+		return nil, err
+	}
+	q.o.Log.Info("film is being added", "film", r.Film, "file", r.File, "bytes", r.Size)
+	return j, nil
+}
+
+// checkBound returns an error if no job can be added beside those other than except. The caller holds q.mu.
+func (q *Queue) checkBound(file string, except *job, limit int) error {
+	n := 0
+	for _, j := range q.jobs {
+		if j != except && !j.State.Ended() {
+			n++
+		}
+	}
+	if n < limit {
+		return nil
+	}
+	err := api.Errorf(http.StatusTooManyRequests, "queue_full", "%s: %d jobs are under way: wait for one to end, or raise vod.queue", file, n)
+	err.RetryAfter = time.Minute
+	return err
+}
+
+// Retry has a job go on that failed for a reason other than its file.
+func (q *Queue) Retry(ctx context.Context, name string) (api.Job, error) {
+	return q.change(ctx, name, func(j *job, r record) error {
+		if !r.Kept {
+			return api.Errorf(http.StatusConflict, "job_state", "the job of film %s is %s, and has no work to go on with: add the file again", name, r.State)
+		}
+		if err := q.o.Library.CheckName(name); err != nil {
+			return err
+		}
+		return q.requeue(j)
+	})
+}
+
+// requeue queues a job whose work was kept. The caller holds the name.
+func (q *Queue) requeue(j *job) error {
+	limit := q.o.Settings().MaxJobs
+	q.mu.Lock()
+	err := q.checkBound(j.File, nil, limit)
+	q.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return q.update(j, func(r *record) {
+		r.State, r.Error, r.Kept, r.BadFile, r.Ended = api.JobQueued, "", false, false, time.Time{}
+	})
+}
+
+// Cancel ends a job and removes its work. A film that it was to replace stays.
+func (q *Queue) Cancel(ctx context.Context, name string) (api.Job, error) {
+	return q.change(ctx, name, func(j *job, _ record) error {
+		if !q.cancel(j) {
+			return api.Errorf(http.StatusConflict, "job_state", "the job of film %s has ended already: it is %s", name, q.status(j).State)
+		}
+		return nil
+	})
+}
+
+// change calls f with the job of a name, which it holds meanwhile, and returns the job as it is then.
+func (q *Queue) change(ctx context.Context, name string, f func(*job, record) error) (api.Job, error) {
+	release, err := q.hold(ctx, name)
+	if err != nil {
+		return api.Job{}, err
+	}
+	defer release()
+	j, r := q.find(name)
+	if j == nil {
+		return api.Job{}, noJob(name)
+	}
+	err = f(j, r)
+	return q.status(j), err
+}
+
+// cancel ends a job, and reports false if it has ended by itself and left no work. The caller holds the name.
+func (q *Queue) cancel(j *job) bool {
+	q.mu.Lock()
+	j.ending = true
+	stop, stopped := j.stop, j.stopped
+	q.mu.Unlock()
+	if stop != nil {
+		stop()
+		<-stopped
+	}
+	q.mu.Lock()
+	over := j.State.Ended() && !j.Kept
+	q.mu.Unlock()
+	if !over {
+		q.end(j, func(r *record) { r.State, r.Error, r.Kept = api.JobCancelled, "", false })
+	}
+	return !over
+}
+
+// tidy removes work that nobody has come back for, and the oldest records beyond maxEnded.
+func (q *Queue) tidy(ctx context.Context, now time.Time) {
+	var stale []string
+	var ended []record
+	q.mu.Lock()
+	for name, j := range q.jobs {
+		if j.stale(now) && q.held[name] == nil {
+			stale = append(stale, name)
+		} else if j.State.Ended() && !j.Kept && q.held[name] == nil && len(q.jobs) > maxEnded {
+			ended = append(ended, j.record)
+		}
+	}
+	q.mu.Unlock()
+	for _, name := range stale {
+		_, _ = q.change(ctx, name, func(j *job, r record) error { // it fails only if the job is gone
+			q.mu.Lock()
+			still := j.stale(now)
+			q.mu.Unlock()
+			if still && r.Kept {
+				q.end(j, func(r *record) { r.Kept = false })
+			} else if still {
+				q.fail(j, fmt.Errorf("%s: upload: nothing has come for %v", r.File, keepWork), false)
+			}
+			return nil
+		})
+	}
+	slices.SortFunc(ended, func(a, b record) int { return a.Ended.Compare(b.Ended) })
+	for _, old := range ended[:max(0, len(ended)-maxEnded)] {
+		_, _ = q.change(ctx, old.Film, func(j *job, r record) error {
+			if r.ID == old.ID {
+				q.forget(j)
+			}
+			return nil
+		})
+	}
+}

@@ -1,0 +1,46 @@
+package jobs
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+
+	"weir/cmd/weir/api"
+	"weir/internal/disk"
+)
+
+// roomSlack covers what others write between one writer's question and its write.
+const roomSlack = 8 << 20
+
+// Room is a file system, and how much of it jobs leave alone.
+type Room struct {
+	FS       disk.FS
+	Dir      string // any directory on it that exists
+	KeepFree int64
+}
+
+// check returns an error if n more bytes do not fit.
+func (r Room) check(n int64) error {
+	free, err := r.FS.Free(r.Dir)
+	if err != nil {
+		return fmt.Errorf("ask how much room the disk has: %w", err)
+	}
+	if left := free - r.KeepFree - roomSlack; free >= 0 && n > left {
+		return api.Errorf(http.StatusInsufficientStorage, "disk_full", "the disk of %s is full: store.keep_free leaves %d bytes, and %d are needed; free some room, or lower it", r.Dir, max(left, 0), n)
+	}
+	return nil
+}
+
+// A roomWriter writes only what fits.
+type roomWriter struct {
+	room Room
+	to   io.Writer
+}
+
+// Write implements [io.Writer].
+func (w roomWriter) Write(p []byte) (int, error) {
+	if err := w.room.check(int64(len(p))); err != nil {
+		return 0, err
+	}
+	return w.to.Write(p)
+}

@@ -1,0 +1,180 @@
+package jobs
+
+import (
+	"archive/tar"
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// maxFiles bounds the files of a folder: ten hours of a dozen renditions in segments of a second.
+const maxFiles = 500_000
+
+const tarBlock = 512
+
+var errChanged = errors.New("it has changed while it was read")
+
+// A Source is a file or a folder as it was at one moment. A folder is sent as a tar archive without its hidden files,
+// which has the same bytes each time, so that an upload can go on.
+type Source struct {
+	Path        string
+	Folder      bool
+	Size        int64  // of what is sent
+	Fingerprint string // changes with the name, size or time of any file
+
+	files []sourceFile // of a folder
+}
+
+type sourceFile struct {
+	name string // within the folder, with slashes
+	size int64
+}
+
+// NewSource looks at a file or folder. It reads no file.
+func NewSource(path string) (*Source, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	s, sum := &Source{Path: path, Folder: info.IsDir(), Size: info.Size()}, sha256.New()
+	switch {
+	case s.Folder:
+		if err := s.walk(sum); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+	case info.Mode().IsRegular():
+		fmt.Fprintln(sum, info.Size(), info.ModTime().UnixNano())
+	default:
+		return nil, fmt.Errorf("%s is neither a file nor a folder", path)
+	}
+	s.Fingerprint = hex.EncodeToString(sum.Sum(nil)[:16])
+	return s, nil
+}
+
+// walk finds the files of a folder, and writes to sum what identifies them.
+func (s *Source) walk(sum io.Writer) error {
+	s.Size = 2 * tarBlock
+	return fs.WalkDir(os.DirFS(s.Path), ".", func(name string, e fs.DirEntry, err error) error {
+		hidden := name != "." && strings.HasPrefix(e.Name(), ".")
+		switch {
+		case hidden && e.IsDir():
+			return fs.SkipDir
+		case hidden || err != nil || e.IsDir():
+			return err
+		case len(s.files) == maxFiles:
+			return fmt.Errorf("it has more than %d files", maxFiles)
+		}
+		info, err := os.Stat(filepath.Join(s.Path, name))
+		if err != nil || !info.Mode().IsRegular() {
+			return err
+		}
+		f := sourceFile{name, info.Size()}
+		header, err := f.header()
+		s.files, s.Size = append(s.files, f), s.Size+int64(len(header))+f.size+f.padding()
+		fmt.Fprintf(sum, "%q %d %d\n", name, f.size, info.ModTime().UnixNano())
+		return err
+	})
+}
+
+func (f sourceFile) header() ([]byte, error) {
+	var b bytes.Buffer
+	err := tar.NewWriter(&b).WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: f.name, Size: f.size, Mode: 0o644})
+	return b.Bytes(), err
+}
+
+func (f sourceFile) padding() int64 { return -f.size & (tarBlock - 1) }
+
+// Check returns an error if the source cannot be a film, as far as names and sizes tell.
+func (s *Source) Check() error {
+	if s.Size == 0 {
+		return fmt.Errorf("%s is empty", s.Path)
+	}
+	for _, f := range s.files {
+		if !strings.Contains(f.name, "/") && strings.EqualFold(filepath.Ext(f.name), ".m3u8") {
+			return nil
+		}
+	}
+	if s.Folder {
+		return fmt.Errorf("%s has no playlist (.m3u8): a folder is taken as one film in HLS, and files are added one by one", s.Path)
+	}
+	return nil
+}
+
+// Send writes the source from offset on. It keeps back the last byte if the source has changed, so that the receiver
+// never has all of a mixture.
+func (s *Source) Send(w io.Writer, offset int64) error {
+	out := &skipper{w, offset}
+	if !s.Folder {
+		if err := out.file(s.Path, 0, s.Size-1); err != nil {
+			return err
+		}
+	}
+	for _, f := range s.files {
+		header, err := f.header()
+		if err == nil {
+			err = out.bytes(header)
+		}
+		if err == nil {
+			err = out.file(filepath.Join(s.Path, f.name), 0, f.size)
+		}
+		if err == nil {
+			err = out.bytes(make([]byte, f.padding()))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if now, err := NewSource(s.Path); err != nil {
+		return err
+	} else if now.Fingerprint != s.Fingerprint {
+		return fmt.Errorf("%s: %w", s.Path, errChanged)
+	}
+	if s.Folder {
+		return out.bytes(make([]byte, 2*tarBlock))
+	}
+	return out.file(s.Path, s.Size-1, 1)
+}
+
+// A skipper writes all but the first bytes that it is given, and does not read those.
+type skipper struct {
+	to   io.Writer
+	skip int64
+}
+
+// skipped returns how many of the next n bytes are left out.
+func (s *skipper) skipped(n int64) int64 {
+	n = min(n, s.skip)
+	s.skip -= n
+	return n
+}
+
+func (s *skipper) bytes(p []byte) (err error) {
+	if p = p[s.skipped(int64(len(p))):]; len(p) > 0 {
+		_, err = s.to.Write(p)
+	}
+	return err
+}
+
+func (s *skipper) file(name string, offset, n int64) error {
+	skipped := s.skipped(n)
+	if skipped == n {
+		return nil
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.CopyN(s.to, io.NewSectionReader(f, offset+skipped, n-skipped), n-skipped)
+	if err == io.EOF {
+		return fmt.Errorf("%s: %w", name, errChanged)
+	}
+	return err
+}

@@ -1,0 +1,238 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/cmd/weir/api"
+	"weir/internal/web"
+)
+
+const (
+	ledgerFile = "watched.ledger"
+	maxWatched = 100_000 // names in the folder
+	// A file that fails by no fault of its own is tried so often in one run of the origin, after twice the time each.
+	maxTries   = 6
+	firstRetry = time.Minute
+)
+
+// partial are the endings that programs give a file, or its companion, while they download it.
+var partial = []string{".part", ".partial", ".crdownload", ".download", ".opdownload", ".filepart", ".tmp", ".temp", ".!qb", ".!ut", ".aria2", ".ytdl", "~"}
+
+// companions are the endings of what lies beside films.
+var companions = []string{".srt", ".vtt", ".ass", ".ssa", ".sub", ".idx", ".nfo", ".txt", ".md", ".xml", ".json", ".jpg", ".jpeg", ".png", ".webp",
+	".pdf", ".db", ".ini", ".url", ".md5", ".sha256", ".sfv", ".torrent", ".log"}
+
+// ofSystems are directories that file systems and file servers make.
+var ofSystems = []string{"lost+found", "@eadir", "#recycle", "#snapshot", "$recycle.bin", "system volume information"}
+
+func endsIn(name string, endings []string) bool {
+	name = strings.ToLower(name)
+	return slices.ContainsFunc(endings, func(e string) bool { return strings.HasSuffix(name, e) })
+}
+
+// A watcher makes films of what lies in a folder. It polls, which also works on network file systems.
+type watcher struct {
+	q      *Queue
+	dir    string
+	settle time.Duration
+	ledger map[string]taken // by the name in the folder
+	dirty  bool             // the ledger differs from its file
+	seen   map[string]*sighting
+	fault  string // of the folder as a whole, as it was logged last
+}
+
+// taken is what the ledger says of a file whose job has ended for good.
+type taken struct {
+	Fingerprint string `json:"fingerprint"`
+	Film        string `json:"film"`
+	Version     string `json:"version,omitempty"` // of the last film that was made of the file
+}
+
+// A sighting is a file as it has been since some time.
+type sighting struct {
+	fingerprint string
+	since       time.Time
+	said        string // what was logged of it
+	tries       int
+	notBefore   time.Time
+}
+
+// Watch makes films of the files and HLS folders in dir that have not changed for settle, until ctx is done.
+func (q *Queue) Watch(ctx context.Context, dir string, settle time.Duration) error {
+	dir, err := filepath.Abs(dir) // jobs outlive the working directory
+	if err != nil {
+		return fmt.Errorf("vod.watch: %w", err)
+	}
+	w := &watcher{q: q, dir: dir, settle: settle, seen: map[string]*sighting{}}
+	if err := readJSON(q.dir(ledgerFile), &w.ledger); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		q.o.Log.Error("the list of watched files that were taken cannot be read: their films stay, and are not replaced", "file", q.dir(ledgerFile), "error", err)
+	}
+	if w.ledger == nil {
+		w.ledger = map[string]taken{}
+	}
+	for ctx.Err() == nil {
+		began := time.Now()
+		if err := w.scan(ctx); err == nil {
+			w.fault = ""
+		} else if err.Error() != w.fault {
+			w.fault = err.Error()
+			q.o.Log.Warn("the folder of vod.watch cannot be watched", "dir", dir, "error", err)
+		}
+		pause(ctx, max(min(settle/2, 5*time.Second), min(10*time.Since(began), time.Minute))) // a large folder is read less often
+	}
+	return nil
+}
+
+// scan looks at everything in the folder once.
+func (w *watcher) scan(ctx context.Context) error {
+	entries, err := os.ReadDir(w.dir)
+	if err != nil {
+		return err
+	}
+	if len(entries) > maxWatched {
+		return fmt.Errorf("it has more than %d names", maxWatched)
+	}
+	there := map[string]bool{}
+	for _, e := range entries {
+		there[e.Name()] = true
+	}
+	for _, e := range entries {
+		name := e.Name()
+		downloading := endsIn(name, partial) || slices.ContainsFunc(partial, func(end string) bool { return end != "~" && there[name+end] })
+		if downloading || name[0] == '.' || slices.Contains(ofSystems, strings.ToLower(name)) || !e.IsDir() && endsIn(name, companions) {
+			delete(w.seen, name)
+		} else if ctx.Err() == nil {
+			w.look(ctx, name, there)
+		}
+	}
+	maps.DeleteFunc(w.seen, func(name string, _ *sighting) bool { return !there[name] })
+	for key, t := range w.ledger {
+		// A file that is gone may return, as when the folder is mounted again. It is remembered while its film is there.
+		if !there[unescape(key)] && w.q.o.Library.Loaded() && !w.owns(t) {
+			delete(w.ledger, key)
+			w.dirty = true
+		}
+	}
+	if !w.dirty {
+		return nil
+	}
+	if err := errors.Join(w.q.o.Room.FS.MkdirAll(w.q.o.Dir), writeJSON(w.q.o.Room.FS, w.q.dir(ledgerFile), w.ledger)); err != nil {
+		return fmt.Errorf("note which files were taken: %w", err)
+	}
+	w.dirty = false
+	return nil
+}
+
+// owns reports whether a film is still the one that was made of a file.
+func (w *watcher) owns(t taken) bool {
+	stored, ok := w.q.o.Library.Get(t.Film)
+	return ok && stored.Version == t.Version
+}
+
+// look does what is due for one name in the folder.
+func (w *watcher) look(ctx context.Context, name string, there map[string]bool) {
+	path, now := filepath.Join(w.dir, name), time.Now()
+	src, err := NewSource(path)
+	if err != nil {
+		src = &Source{}
+	}
+	s := w.seen[name]
+	if s == nil || s.fingerprint != src.Fingerprint {
+		s = &sighting{fingerprint: src.Fingerprint, since: now}
+		w.seen[name] = s
+	}
+	if err == nil && w.ledger[escape(name)].Fingerprint == src.Fingerprint {
+		return
+	}
+	film := NameOf(name, src.Folder)
+	j, r := w.q.find(film)
+	own := j != nil && r.Watched == escape(path)
+	if own && w.follow(ctx, name, s, &r) || now.Sub(s.since) < w.settle || now.Before(s.notBefore) || s.tries >= maxTries {
+		return
+	}
+	if err == nil {
+		if slices.ContainsFunc(src.files, func(f sourceFile) bool { return endsIn(f.name, partial) }) {
+			return
+		}
+		err = src.Check()
+	}
+	if err == nil {
+		asked := api.JobRequest{Film: film, File: name, Size: src.Size, Fingerprint: src.Fingerprint}
+		asked.Replace = (j == nil || own || r.State.Ended()) && w.mayReplace(name, film, there)
+		err = w.submit(ctx, s, asked, record{State: api.JobQueued, Watched: escape(path), Folder: src.Folder, Received: src.Size})
+	}
+	if err != nil && s.said == "" && ctx.Err() == nil {
+		s.said = err.Error()
+		w.q.o.Log.Warn("a file in the folder of vod.watch is not taken", "file", printable(name, 255), "error", err)
+	}
+}
+
+// follow notes how the job of a file has ended, and reports whether there is nothing more to do for the file now.
+func (w *watcher) follow(ctx context.Context, name string, s *sighting, r *record) bool {
+	current, t := r.Fingerprint == s.fingerprint, w.ledger[escape(name)]
+	switch {
+	case !r.State.Ended() && current:
+		return true
+	case !r.State.Ended():
+		_, _ = w.q.change(ctx, r.Film, func(j *job, now record) error { // it fails only if the job is gone
+			if now.ID == r.ID {
+				w.q.cancel(j)
+			}
+			return nil
+		})
+		return true
+	case r.State == api.JobFailed && !r.BadFile, r.State == api.JobCancelled && !current:
+		return false
+	case r.State == api.JobDone:
+		t.Version = r.Version
+	}
+	if t.Fingerprint, t.Film = r.Fingerprint, r.Film; t != w.ledger[escape(name)] {
+		w.ledger[escape(name)], w.dirty = t, true
+	}
+	return current
+}
+
+// mayReplace reports whether a film was made of this file, or of one that has left the folder.
+func (w *watcher) mayReplace(name, film string, there map[string]bool) bool {
+	if _, stored := w.q.o.Library.Get(film); !stored {
+		return false
+	}
+	for key, t := range w.ledger {
+		if t.Film == film && (key == escape(name) || !there[unescape(key)]) && w.owns(t) {
+			return true
+		}
+	}
+	return false
+}
+
+// submit begins a file's job, unless half the queue is taken: the rest is for uploads.
+func (w *watcher) submit(ctx context.Context, s *sighting, asked api.JobRequest, r record) error {
+	half := (w.q.o.Settings().MaxJobs + 1) / 2
+	w.q.mu.Lock()
+	full := w.q.checkBound(asked.File, nil, half) != nil
+	w.q.mu.Unlock()
+	if full {
+		return nil
+	}
+	_, _, err := w.q.submit(ctx, asked, r)
+	switch {
+	case err == nil:
+		s.notBefore = time.Now().Add(firstRetry << s.tries)
+		s.tries++
+	case web.StatusOf(err) == http.StatusTooManyRequests:
+		return nil
+	case web.StatusOf(err) >= http.StatusInternalServerError:
+		s.notBefore = time.Now().Add(firstRetry)
+	}
+	return err
+}

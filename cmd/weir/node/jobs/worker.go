@@ -1,0 +1,287 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/encoder/transcode"
+)
+
+const (
+	askEvery     = time.Second      // an origin that has no piece
+	askAgain     = 5 * time.Second  // one that is away or refuses, and any after a piece has failed
+	askOtherKind = 10 * time.Minute // one that knows no pieces, and counts each request as a refused upload
+	reportEvery  = time.Second
+	answerWithin = 10 * time.Second
+	maxOffer     = 16 << 20
+	workPrefix   = "weir-pieces-"
+)
+
+// A Worker encodes pieces of the films of origins on a machine of its own.
+type Worker struct {
+	Origins    []*url.URL // their ingest listeners
+	Key        string     // a publisher key
+	Machine    string     // what the origins call this one
+	Pieces     int        // at once
+	Room       Room       // in whose Dir it works
+	Transcoder Transcoder
+	Client     *http.Client
+	Log        *slog.Logger
+}
+
+// Run asks for pieces and encodes them until ctx is done. It then returns those that it has.
+func (w *Worker) Run(ctx context.Context) error {
+	w.sweep()
+	var running sync.WaitGroup
+	slots := make(chan struct{}, w.Pieces) // holds one for each piece
+	for _, origin := range w.Origins {
+		running.Go(func() { w.serve(ctx, origin, slots, &running) })
+	}
+	running.Wait()
+	return nil
+}
+
+// serve takes pieces of one origin whenever there is a free slot.
+func (w *Worker) serve(ctx context.Context, origin *url.URL, slots chan struct{}, running *sync.WaitGroup) {
+	log := w.Log.With("origin", origin.Host)
+	for last := -1; ; {
+		select {
+		case slots <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
+		o, err := w.apply(ctx, origin)
+		if o != nil {
+			running.Go(func() {
+				if err := w.work(ctx, origin, o); err != nil {
+					log.Warn("piece of a film cannot be encoded", "film", o.Film, "piece", o.Piece, "error", err)
+					pause(ctx, askAgain) // lest a broken machine take all pieces
+				}
+				<-slots
+			})
+		} else {
+			<-slots
+		}
+		wait, status := askEvery, http.StatusOK
+		if r, ok := errors.AsType[*refusal](err); ok {
+			if wait, status = askAgain, r.status; r.status/100 == 4 && !strings.Contains(r.text, "vod.encoders") {
+				wait = askOtherKind
+			}
+		} else if err != nil {
+			wait, status = askAgain, 0
+		}
+		switch {
+		case ctx.Err() != nil:
+			return
+		case status == last:
+		case err == nil:
+			log.Info("encoding films for the origin")
+		default:
+			log.Info("encoding no films for the origin", "error", err, "retry_in", wait)
+		}
+		if last = status; o == nil {
+			pause(ctx, wait)
+		}
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
+
+// apply asks for a piece; nil: there is none.
+func (w *Worker) apply(ctx context.Context, origin *url.URL) (*offer, error) {
+	text, err := w.post(ctx, origin.JoinPath(PiecesPath), application{w.Machine})
+	if err != nil || len(text) == 0 {
+		return nil, err
+	}
+	var o offer
+	if err := json.Unmarshal(text, &o); err != nil {
+		return nil, fmt.Errorf("the origin's offer: %w", err)
+	}
+	if o.Plan == nil || o.Piece < 0 || o.Piece >= len(o.Plan.Pieces) || !pieceFile.MatchString(strings.ToLower(o.Lease)) {
+		return nil, errors.New("the origin's offer names no piece")
+	}
+	o.Film, o.File = printable(o.Film, maxName), printable(o.File, 255)
+	return &o, nil
+}
+
+// work encodes a piece and delivers it, or tells the origin why not. A piece that is no longer wanted is no error.
+func (w *Worker) work(stopping context.Context, origin *url.URL, o *offer) error {
+	lease, began := origin.JoinPath(PiecesPath, o.Lease), time.Now()
+	ctx, cancel := context.WithCancelCause(stopping)
+	var progress atomic.Uint64 // the bits of a float64
+	var reporting sync.WaitGroup
+	reporting.Go(func() { cancel(w.keepLease(ctx, lease, &progress)) })
+	err := w.encode(ctx, lease, o, func(done float64) { progress.Store(math.Float64bits(done)) })
+	lost := ctx.Err() != nil || isGone(err)
+	cancel(nil)
+	reporting.Wait()
+
+	last := report{Returned: true}
+	switch {
+	case err == nil:
+		w.Log.Info("piece of a film is encoded", "film", o.Film, "piece", o.Piece, "took", time.Since(began).Round(time.Millisecond))
+		return nil
+	case lost:
+		w.Log.Debug("piece of a film is given up", "film", o.Film, "piece", o.Piece, "error", context.Cause(ctx))
+		err = nil
+	default:
+		last = report{Error: printable(err.Error(), 1000), BadFile: isBadFile(err)}
+	}
+	ctx, done := context.WithTimeout(context.WithoutCancel(stopping), 2*time.Second)
+	defer done()
+	_, _ = w.post(ctx, lease, last) // else the lease expires, or has
+	return err
+}
+
+// keepLease reports the progress until ctx is done or the lease is lost, and returns which.
+func (w *Worker) keepLease(ctx context.Context, lease *url.URL, progress *atomic.Uint64) error {
+	for renewed := time.Now(); ; {
+		if pause(ctx, reportEvery); ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		_, err := w.post(ctx, lease, report{Progress: math.Float64frombits(progress.Load())})
+		switch {
+		case err == nil:
+			renewed = time.Now()
+		case isGone(err), time.Since(renewed) > leaseTime:
+			return err
+		}
+	}
+}
+
+// encode encodes a piece in a directory of its own, and uploads it.
+func (w *Worker) encode(ctx context.Context, lease *url.URL, o *offer, progress func(float64)) error {
+	work, err := os.MkdirTemp(w.Room.Dir, workPrefix)
+	if err != nil {
+		return fmt.Errorf("%s: encode: %w (TMPDIR names the directory)", o.File, err)
+	}
+	unlock, err := w.Room.FS.Lock(filepath.Join(work, "lock"))
+	if err != nil {
+		return errors.Join(fmt.Errorf("%s: encode: %w", o.File, err), os.RemoveAll(work))
+	}
+	defer w.removeWork(work, unlock)
+	src := transcode.Source{Name: o.File, URL: lease.JoinPath("source").String(), Header: http.Header{"Authorization": {"Bearer " + w.Key}}, Client: w.Client}
+	dir := filepath.Join(work, "piece-"+strconv.Itoa(o.Piece))
+	if err := w.Transcoder.EncodePiece(ctx, o.Plan, o.Piece, src, dir, transcode.Options{Room: w.Room.check, Progress: progress}); err != nil {
+		return err
+	}
+	if err := w.deliver(ctx, lease, dir); err != nil {
+		return fmt.Errorf("%s: deliver %s: %w", o.File, o.Plan.Pieces[o.Piece].Name, err)
+	}
+	return nil
+}
+
+func (w *Worker) removeWork(dir string, unlock func() error) {
+	if err := errors.Join(os.RemoveAll(dir), unlock()); err != nil {
+		w.Log.Warn("work on a film cannot be removed: it is tried again after a restart", "error", err)
+	}
+}
+
+// sweep removes the directories of workers that were killed. Those of others on this machine are locked.
+func (w *Worker) sweep() {
+	entries, _ := os.ReadDir(w.Room.Dir) // a directory that cannot be used fails the first piece
+	for _, e := range entries {
+		dir := filepath.Join(w.Room.Dir, e.Name())
+		if !e.IsDir() || !strings.HasPrefix(e.Name(), workPrefix) {
+			continue
+		}
+		if info, err := os.Lstat(filepath.Join(dir, "lock")); err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		if unlock, err := w.Room.FS.Lock(filepath.Join(dir, "lock")); err == nil {
+			w.removeWork(dir, unlock)
+		}
+	}
+}
+
+// deliver uploads the files of a piece. The origin bounds how long that may stand still, and the lease how long the
+// origin may be silent.
+func (w *Worker) deliver(ctx context.Context, lease *url.URL, dir string) error {
+	files, err := NewSource(dir)
+	if err != nil {
+		return err
+	}
+	sum := sha256.New()
+	if err := files.Send(sum, 0); err != nil {
+		return err
+	}
+	body, to := io.Pipe()
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	defer body.Close()
+	sending.Go(func() { to.CloseWithError(files.Send(to, 0)) })
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, lease.JoinPath("result").String(), body)
+	if err != nil {
+		return err
+	}
+	req.ContentLength = files.Size
+	req.Header.Set("Content-Type", "application/x-tar")
+	req.Header.Set("Content-Digest", contentDigest(sum.Sum(nil)))
+	_, err = w.send(req)
+	return err
+}
+
+func (w *Worker) post(ctx context.Context, to *url.URL, message any) ([]byte, error) {
+	text, err := json.Marshal(message)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(text))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	return w.send(req)
+}
+
+// send returns the body of a successful response.
+func (w *Worker) send(req *http.Request) ([]byte, error) {
+	req.Header.Set("Authorization", "Bearer "+w.Key)
+	resp, err := w.Client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxOffer))
+	if resp.StatusCode/100 != 2 {
+		return nil, &refusal{resp.StatusCode, strings.TrimSpace(printable(string(text), 500))}
+	}
+	return text, err
+}
+
+// A refusal is an origin's answer with an error.
+type refusal struct {
+	status int
+	text   string
+}
+
+// Error implements error.
+func (r *refusal) Error() string { return fmt.Sprintf("the origin answers %d: %s", r.status, r.text) }
+
+func isGone(err error) bool {
+	r, ok := errors.AsType[*refusal](err)
+	return ok && r.status == http.StatusGone
+}
