@@ -25,7 +25,11 @@ func (w *work) addTracks(c *command) error {
 			}
 		case t.Sound:
 			args = w.sound(t)
-		case !t.Copied:
+		case t.Copied:
+			if args = append(args, "-video_track_timescale", fmt.Sprint(usualTimescale)); t.Codec == "h264" {
+				args = append(args, "-bsf:v", "h264_mp4toannexb") // puts the parameter sets before each key frame
+			}
+		default:
 			encoder := w.o.Tools.Software().Encoder(w.plan.Settings.Codec)
 			if err := w.o.Tools.Need(encoder); err != nil {
 				return err

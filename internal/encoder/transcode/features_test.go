@@ -47,7 +47,7 @@ func numbers(list []string) (out []int) {
 func TestFilmKeepsAllThatItsFileHas(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	write(t, dir, "a.srt", "1\n00:00:00,500 --> 00:00:02,500\nGrüß <i>Gott</i>\nzweite Zeile\n\n2\n00:00:05,000 --> 00:00:05,500\nEnde\n")
+	write(t, dir, "a.srt", "1\n00:00:00,500 --> 00:00:02,500\nGrüß <i>Gott</i>\nzweite Zeile\n\n2\n00:00:05,000 --> 00:00:05,500\nEnde < Anfang\n")
 	write(t, dir, "tags", ";FFMETADATA1\ntitle=Der Film\ngenre=Drama, Road movie\n[CHAPTER]\nTIMEBASE=1/1000\nSTART=0\nEND=2500\ntitle=Aufbruch\n[CHAPTER]\nTIMEBASE=1/1000\nSTART=2500\nEND=6000\n")
 	var cover bytes.Buffer
 	must(t, jpeg.Encode(&cover, image.NewGray(image.Rect(0, 0, 60, 90)), nil))
@@ -73,7 +73,7 @@ func TestFilmKeepsAllThatItsFileHas(t *testing.T) {
 		film.has(name, `X-TIMESTAMP-MAP=LOCAL:00:00:1\d.000,MPEGTS:`, "\n00:00:10.500 --> 00:00:12.500\nGrüß <i>Gott</i>\nzweite Zeile\n$")
 	}
 	film.has("subtitles-3/3.vtt", "^WEBVTT\n.*\n$")
-	film.has("subtitles-3/5.vtt", "00:00:15.000 --> 00:00:15.500\nEnde")
+	film.has("subtitles-3/5.vtt", "00:00:15.000 --> 00:00:15.500\nEnde &lt; Anfang")
 	film.has("chapters.json", `"chapter":1,"start-time":0,"duration":2.5,"titles":\[{"language":"de","title":"Aufbruch"`, `"start-time":2.5,"duration":3.5.*"Chapter 2"`)
 	film.has("film.json", `^{"title":"Der Film","tags":\["Drama","Road movie"\]}`)
 	if size := film.picture("poster.jpg").Bounds().Size(); size != image.Pt(60, 90) {
@@ -240,4 +240,33 @@ func TestPicturesAreMadeUprightSquareProgressiveAndSDR(t *testing.T) {
 		hevc.Codec = "hevc"
 		transcode(t, path, hevc).has("index.m3u8", `hvc1.2.*VIDEO-RANGE=PQ`)
 	})
+}
+
+// A recording of a whole multiplex has other programmes, whose sound is no language of this one.
+func TestOnlyOneProgrammeIsTaken(t *testing.T) {
+	t.Parallel()
+	p, err := planOf(t, Source{Path: clip(t, "mux.ts", "5/1", x264+"-map 1 -map 0 -map 1 -map 1 -c:a mp2 -c:a:2 ac3 -metadata:s:a language=eng -metadata:s:a:0 language=fra -program st=0 -program st=1:st=2:st=3")}, quick())
+	must(t, err)
+	var sounds []string
+	for _, x := range p.Tracks[2:] {
+		sounds = append(sounds, fmt.Sprint(x.Stream, x.Language, x.Codec))
+	}
+	if want := []string{"2engaac", "3engac3"}; !slices.Equal(sounds, want) { // one language in two codecs
+		t.Errorf("sound %v, want %v", sounds, want)
+	}
+}
+
+func TestClosedCaptionsAreKeptAndDeclared(t *testing.T) {
+	t.Parallel()
+	const sei = "\x00\x00\x01\x06\x04\x0e\xb5\x00\x31GA94\x03\x41\xff\xfc\xc8\x49\xff\x80" // "HI" in CEA-608
+	path := clip(t, "a.h264", "5/1", x264+"-bf 0 -an")
+	change(t, path, func(b []byte) []byte {
+		return bytes.ReplaceAll(b, []byte("\x00\x00\x01\x41"), []byte(sei+"\x00\x00\x01\x41"))
+	})
+	run(t, filepath.Dir(path), nil, "-r 5 -i a.h264 -c copy a.mp4")
+	film := transcode(t, filepath.Join(filepath.Dir(path), "a.mp4"), Settings{Ladder: []string{"90p"}})
+	film.has("index.m3u8", `TYPE=CLOSED-CAPTIONS,GROUP-ID="captions".*INSTREAM-ID="CC1"`, `CLOSED-CAPTIONS="captions"`)
+	if !strings.Contains(film.read("90p/0.m4s"), "\xfc\xc8\x49") {
+		t.Error("the captions are gone")
+	}
 }

@@ -57,7 +57,7 @@ func run(t testing.TB, dir string, stdin []byte, args string) ([]byte, string) {
 const (
 	clipWidth, clipHeight, stripes = 192, 108, 12
 	beepAt                         = 4.5
-	x264                           = " -c:v libx264 -preset veryfast -pix_fmt yuv420p "
+	x264                           = " -c:v libx264 -preset veryfast -threads 1 -pix_fmt yuv420p "
 )
 
 // clip writes a file of 6 seconds, and returns its path. Input 0 is the video and 1 the sound.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/cmaf"
 )
 
 // A viewer would see a jerk or hear the sound drift where two pieces meet.
@@ -167,6 +169,12 @@ func TestCopyDoesNotEncodeWhatPlayersPlay(t *testing.T) {
 			if !bytes.Equal(was, is) || !film.plan.Tracks[1].Copied || film.warnings != nil {
 				t.Errorf("the pictures have changed, or the sound was encoded: %+v, %q", film.plan.Tracks, film.warnings)
 			}
+			if init, err := cmaf.ParseInit([]byte(film.read("108p/init.mp4"))); err != nil || init.Tracks[0].Timescale != usualTimescale {
+				t.Errorf("%+v, %v", init, err)
+			}
+			if !strings.Contains(film.read("108p/1.m4s"), "\x67\x64\x00") {
+				t.Error("a segment has no sequence parameter set, which a channel of films needs")
+			}
 			film.has("thumbnails.vtt", "00:00:05.005 --> ")
 			if independent := strings.Contains(film.read("index.m3u8"), "INDEPENDENT-SEGMENTS"); independent == strings.Contains(name, "open") {
 				t.Errorf("INDEPENDENT-SEGMENTS: %v", independent)
@@ -174,6 +182,7 @@ func TestCopyDoesNotEncodeWhatPlayersPlay(t *testing.T) {
 		})
 	}
 	f("film.mkv", x264+"-g 31 -c:a aac", beepAt)
+	f("film.mp4", x264+"-g 31 -c:a aac", beepAt)
 	f("open.ts", x264+"-x264-params open-gop=1:keyint=16:b-adapt=0:scenecut=0 -c:a aac", beepAt)
 }
 
@@ -209,4 +218,21 @@ func TestOtherCodecsJoinToo(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Another machine may have an FFmpeg that writes other parameter sets.
+func TestPiecesOfAnotherEncoderGetTheirOwnInitSegment(t *testing.T) {
+	t.Parallel()
+	src := Source{Path: clip(t, "film.mkv", "25/1", x264+"-g 25 -an")}
+	film := transcode(t, src.Path, quick())
+	n := slices.IndexFunc(film.plan.Pieces, func(x Piece) bool { return x.From == 100 })
+	film.plan.Settings.Preset = "ultrafast"
+	must(t, os.RemoveAll(film.pieceDir(n)))
+	must(t, EncodePiece(t.Context(), film.plan, n, src, film.pieceDir(n), options(t)))
+	var err error
+	film.warnings, err = Assemble(t.Context(), film.plan, film.pieceDir, film.dir, Options{})
+	must(t, err)
+	film.warns("90p changes its init segment")
+	film.has("90p/index.m3u8", "3.m4s\n#EXT-X-MAP:URI=\"init-2.mp4\"\n")
+	film.has("90p/init-2.mp4", "avcC")
 }

@@ -73,10 +73,10 @@ func TestTenHoursArePlannedAndAssembledInLittleMemory(t *testing.T) {
 		must(t, os.Mkdir(dir, 0o755))
 		for _, track := range x.Tracks {
 			write(t, dir, initName(track), init)
-			made := trackResult{Init: int64(len(init)), Start: x.From * 1001}
+			made := trackResult{Init: int64(len(init)), Start: x.From * 15015}
 			for from := x.From; from < x.To; from = p.cutAfter(from) {
 				must(t, os.Link(big, filepath.Join(dir, segmentName(track, len(made.Segments)))))
-				made.Segments = append(made.Segments, segment{Ticks: (min(x.To, p.cutAfter(from)) - from) * 1001, Bytes: 40e6, Key: 1000})
+				made.Segments = append(made.Segments, segment{Ticks: (min(x.To, p.cutAfter(from)) - from) * 15015, Bytes: 40e6, Key: 1000})
 			}
 			r.Tracks = append(r.Tracks, made)
 		}

@@ -82,7 +82,7 @@ type Track struct {
 	BitRate int64
 	Size
 	FrameRate  float64
-	Codec      string        // of sound, by FFmpeg's name
+	Codec      string        // of sound and of copied video, by FFmpeg's name
 	First, End time.Duration // of the file's sound, on the film's clock
 	Label
 }

@@ -204,6 +204,7 @@ func (p *planner) chooseTracks() {
 				if track.BitRate = p.f.video.timing.bitRate(); !m.Picture.Interlaced {
 					track.FrameRate = p.f.rate.float() // it is not halved
 				}
+				track.Codec = p.f.video.Codec
 				p.cutAtKeys()
 			}
 		case len(p.sounds) == 0:

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"weir/internal/encoder/fragment"
@@ -87,8 +88,14 @@ func (x *texts) readCues(stream int, l Label, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return subtitle.Each(r, t.add)
+	return subtitle.Each(r, func(c subtitle.Cue) {
+		c.Text = brackets.Replace(c.Text)
+		t.add(c)
+	})
 }
+
+// brackets escapes what FFmpeg leaves as it is, and what a browser would take for the beginning of a tag.
+var brackets = strings.NewReplacer("<b>", "<b>", "</b>", "</b>", "<i>", "<i>", "</i>", "</i>", "<u>", "<u>", "</u>", "</u>", "<", "&lt;")
 
 func (x *texts) readTeletext(stream int, l Label, pipe io.Reader) error {
 	r := teletext.NewReader(pipe)

@@ -229,8 +229,15 @@ func (r Rate) time(frame int64) time.Duration { return duration(float64(frame) /
 // frame returns the frame that begins nearest to a time.
 func (r Rate) frame(at time.Duration) int64 { return int64(math.Round(at.Seconds() * r.float())) }
 
+// usualTimescale suits all usual rates, also 24000/1001. Films share it because players of FFmpeg keep the first
+// init segment when one film follows another in a channel.
+const usualTimescale = 360_000
+
 // ticks returns a timescale in which a frame lasts a whole number of ticks, and that number.
 func (r Rate) ticks() (timescale, perFrame int64) {
+	if usualTimescale*r.Seconds%r.Frames == 0 {
+		return usualTimescale, usualTimescale * r.Seconds / r.Frames
+	}
 	n := (10000 + r.Frames - 1) / r.Frames
 	return r.Frames * n, r.Seconds * n
 }
