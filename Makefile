@@ -20,7 +20,7 @@ GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -n
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
-	crash chaos soak pair redundancy bench-ingest bench-pair bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
+	crash chaos soak pair redundancy archive outage upgrade bench-ingest bench-pair bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
 	package install uninstall installed package-check manual kubernetes ahead
 
 help: ## print this list
@@ -70,6 +70,7 @@ test: ## all that CI runs: installs what is missing, then checks, race tests, sc
 	@$(MAKE) --no-print-directory scenarios
 	@$(MAKE) --no-print-directory crash
 	@$(MAKE) --no-print-directory pair
+	@$(MAKE) --no-print-directory archive
 	@$(MAKE) --no-print-directory e2e
 	@$(MAKE) --no-print-directory manual
 	@$(MAKE) --no-print-directory installed
@@ -111,6 +112,7 @@ race: ## every package under the race detector
 
 # The race tests wait much. Meanwhile this builds, at the lowest priority, what later stages need.
 ahead:
+	@nice -n 19 .ci/versitygw >/dev/null
 	@nice -n 19 go test -C bench/kubernetes -run '^$$' ./... >/dev/null
 	@if [ "$$(id -u)" = 0 ] && command -v debootstrap >/dev/null; then \
 		nice -n 19 .ci/rootfs; ARCHS=$$(go env GOARCH) DIST=bin/dist nice -n 19 deploy/package/build; fi
@@ -172,6 +174,17 @@ pair: player ## two origins and two encoders a channel suffer each fault once wh
 
 redundancy: player ## pair, with faults in random order for as long as you like (FOR=2m, SEED=7)
 	@go test -count=1 -v -timeout 24h -parallel 3 -run TestPair ./bench/trial -faults $(or $(FOR),2m) -seed $(SEED)
+
+archive: ## the S3 server killed for twenty seconds under 20 live channels
+	$(call step,"the archive")
+	@go test -count=1 -v -timeout 20m -run TestTheArchive ./bench/trial
+
+outage: ## archive, for as long as you like (FOR=10m)
+	@go test -count=1 -v -timeout 24h -run TestTheArchive ./bench/trial -outage $(or $(FOR),10m)
+
+upgrade: ## what another version stored opens whole in this tree, alone and as a pair (REF=v1 ARGS="-specimen /tmp/v1.zip")
+	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; git archive '$(or $(REF),HEAD)' | tar -x -C "$$dir"; go build -C "$$dir" -o weir ./cmd/weir; \
+	go test -count=1 -v -timeout 20m -run TestWhatAnOlderWeir ./bench/trial -old "$$dir/weir" $(ARGS)
 
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
 	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/trial -soak $(SOAK)

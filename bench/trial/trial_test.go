@@ -4,7 +4,7 @@
 // It promises nothing to importers: it holds tests only, which build the
 // binary once, run it as processes on loopback and end what they started. How
 // long and how much is said by flags; `make crash`, `make chaos`, `make soak`,
-// `make redundancy`, `make bench-ingest` and `make bench-pair` say it.
+// `make redundancy`, `make outage`, `make bench-ingest` and `make bench-pair` say it.
 package trial
 
 import (

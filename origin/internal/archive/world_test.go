@@ -60,8 +60,13 @@ var renditions = []string{"a", "b"}
 
 func inWorld(t *testing.T, config origin.Channel, f func(w *world)) {
 	t.Helper()
+	inWorldAt(t, time.Date(2027, 3, 1, 11, 52, 0, 0, time.UTC), config, f)
+}
+
+func inWorldAt(t *testing.T, now time.Time, config origin.Channel, f func(w *world)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2027, 3, 1, 11, 52, 0, 0, time.UTC)))
+		time.Sleep(time.Until(now))
 		w := &world{T: t, bucket: blob.NewMemory(), config: config, began: time.Now(), sums: map[string]uint32{}, seen: map[string][]playlist.Segment{}}
 		defer func() {
 			for _, n := range w.nodes {
@@ -142,6 +147,12 @@ func (w *world) origin() *node { return w.machine().start() }
 // pair returns two origins that know each other.
 func (w *world) pair() (a, b *node) {
 	a, b = w.machine(), w.machine()
+	w.link(a, b)
+	return a, b
+}
+
+// link starts two nodes as a pair.
+func (w *world) link(a, b *node) {
 	link := func(to *node) *origin.Peer {
 		return &origin.Peer{Client: web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 			if w.split.Load() || to.run.Load() == nil {
@@ -159,7 +170,6 @@ func (w *world) pair() (a, b *node) {
 	a.start()
 	b.start()
 	time.Sleep(time.Second)
-	return a, b
 }
 
 func (n *node) start() *node {
