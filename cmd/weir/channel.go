@@ -34,7 +34,8 @@ func (channelListCmd) Help() string {
 under its name are refused until it is resumed or removed.
 
 ON AIR names the input or encoder that viewers see. "backup" marks an encoder that stands in for the
-preferred one, "no backup left" a channel whose other encoders have all failed.
+preferred one, "no backup left" a channel whose other encoders have all failed. For a scheduled channel it names
+the programme on air and the next.
 
 Examples:
   weir channel list
@@ -82,6 +83,9 @@ func onAir(c *api.Channel) string {
 
 // sourceOf names the encoder on air, or the input of a channel that weir encodes, or says why there is none.
 func sourceOf(c *api.Channel) string {
+	if c.Schedule != nil {
+		return programmeOf(c.Schedule)
+	}
 	if c.Failover != nil {
 		switch on := c.Failover.OnAir(); {
 		case on != nil && on.Name != "":
@@ -99,6 +103,44 @@ func sourceOf(c *api.Channel) string {
 	return cmp.Or(c.Encoder.Input, "nothing")
 }
 
+// programmeOf says what a scheduled channel has on, and what follows.
+func programmeOf(s *api.Schedule) string {
+	on := "nothing"
+	if s.Now != nil {
+		on = s.Now.Programme
+	}
+	if len(s.Next) == 0 {
+		return on
+	}
+	return on + ", then " + s.Next[0].Programme + " at " + s.Next[0].Start.Local().Format(time.TimeOnly)
+}
+
+// printSchedule prints a channel that is made of stored programmes.
+func printSchedule(e env, c *api.Channel, now time.Time) error {
+	s, t := c.Schedule, newTable()
+	t.line("channel", c.Name)
+	t.line("state", stateOf(c, now))
+	if s.Now != nil {
+		t.line("on air", s.Now.Programme+" until "+at(s.Now.End, now))
+	}
+	for _, a := range s.Next {
+		t.line("next", a.Programme+" at "+at(a.Start, now))
+	}
+	if !s.Changes.IsZero() {
+		t.line("changes", at(s.Changes, now))
+	}
+	for _, r := range c.Renditions {
+		if r.Bandwidth > 0 {
+			r.Name += ", " + rate(r.Bandwidth) + ", " + dash(r.Codecs)
+		}
+		t.line("rendition", r.Name)
+	}
+	for _, warning := range s.Warnings {
+		t.line("warning", warning)
+	}
+	return t.print(e.out)
+}
+
 // stateOf says in which state a channel is and since when, and what keeps weir from encoding it.
 func stateOf(c *api.Channel, now time.Time) string {
 	state := published(c, now)
@@ -112,6 +154,10 @@ func stateOf(c *api.Channel, now time.Time) string {
 func published(c *api.Channel, now time.Time) string {
 	still := now.Sub(c.LastPush) > max(3*c.TargetDuration.Duration(), 10*time.Second)
 	switch {
+	case c.Schedule != nil && len(c.Renditions) == 0:
+		return "scheduled, off the air"
+	case c.Schedule != nil:
+		return "scheduled"
 	case c.State == api.Live && !c.GoneAt.IsZero():
 		return "withdrawn, its encoder stopped"
 	case c.State == api.Live && c.Complete:
@@ -135,6 +181,7 @@ func (channelShowCmd) Help() string {
 	return `For a channel with several encoders it tells which is on air, since when and why, and the health of each:
 healthy, faulty (media come, but with the fault shown) or stalled (none come). On a pair of origins it also
 tells to which origin each encoder pushes, and which origin leads: the one that decides what both publish.
+For a scheduled channel it tells what is on and next, and which programmes are left out.
 
 Examples:
   weir channel show news
@@ -156,6 +203,9 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 	}
 	if c.Command {
 		return printCommands(e, &x)
+	}
+	if x.Schedule != nil {
+		return printSchedule(e, &x, time.Now())
 	}
 	ranges, err := client.DateRanges(ctx, c.Name)
 	if err != nil && len(x.Renditions) > 0 {

@@ -84,6 +84,9 @@ func (l *lineup) definition(name string) (config.Channel, error) {
 	if err := config.CheckChannelName(name); err != nil {
 		return config.Channel{}, err
 	}
+	if l.isScheduled(name) {
+		return config.Channel{}, errScheduled(name)
+	}
 	return readDefinition(l.added.Definition(name), l.settings(name))
 }
 
@@ -145,6 +148,11 @@ func (l *lineup) isConfigured(name string) bool {
 	return len(l.config().Channels.Named[name].Input) > 0
 }
 
+// isScheduled reports whether this origin makes a channel of stored programmes.
+func (l *lineup) isScheduled(name string) bool {
+	return l.origin != nil && len(l.settings(name).Schedule) > 0
+}
+
 // define adds a channel, or changes one that was added. The text is in the form of the config file.
 func (l *lineup) define(name string, text []byte) error {
 	if err := config.CheckChannelName(name); err != nil { // it becomes part of paths, and of what FFmpeg draws
@@ -152,6 +160,9 @@ func (l *lineup) define(name string, text []byte) error {
 	}
 	if l.isConfigured(name) {
 		return api.Errorf(http.StatusConflict, "configured", "channel %s: its inputs are in the config file, which wins: change channels.%s there, and reload", name, name)
+	}
+	if l.isScheduled(name) {
+		return errScheduled(name)
 	}
 	if !json.Valid(text) { // the config's YAML would be understood, but not kept
 		return api.BadRequest("channel %s: the body is not JSON", name)
@@ -225,6 +236,9 @@ func kept(err error) error {
 func (l *lineup) pushed(name string) (encoder.Channel, error) {
 	if err := config.CheckChannelName(name); err != nil { // without publisher keys the stream key is the channel name
 		return encoder.Channel{}, err
+	}
+	if l.isScheduled(name) {
+		return encoder.Channel{}, errScheduled(name)
 	}
 	cfg := l.config()
 	if _, named := cfg.Channels.InFile()[name]; !named && !cfg.Ingest.Create {

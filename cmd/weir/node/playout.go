@@ -1,9 +1,180 @@
 package node
 
-import "weir/cmd/weir/config"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"weir/cmd/weir/api"
+	"weir/cmd/weir/config"
+	"weir/internal/blob"
+	"weir/internal/web"
+	"weir/origin"
+	"weir/origin/catalog"
+	"weir/origin/playout"
+)
+
+// maxGuide bounds the programmes of a scheduled channel in the guide.
+const maxGuide = 20_000
 
 // playoutPart is the channels that are made of stored programmes.
-type playoutPart struct{}
+type playoutPart struct {
+	*playout.Playout
+	source  replaceableHandler // of programmes
+	journal *blob.Disk         // nil: no store.dir, and so no schedule
+}
 
-func (b *originNode) openPlayout(*config.Origin) error  { return nil }
-func (b *originNode) servePlayout(*config.Origin) error { return nil }
+func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
+	o := playout.Options{Source: &b.playout.source, Find: b.findProgrammes, Bucket: b.storage.bucket, Log: b.log, Registerer: b.o.Registry,
+		Hold: func(p playout.Programme) func() {
+			if p.Path == assetPath(p.Name) {
+				return func() {}
+			}
+			return b.films.library.Hold(p.Name, p.Version)
+		}}
+	if cfg.Store.Dir != "" {
+		// It is small, and has to be written also when the DVR has filled the disk up to store.keep_free.
+		if b.playout.journal, err = blob.NewDisk(blob.DiskOptions{Dir: filepath.Join(cfg.Store.Dir, "schedules")}); err != nil {
+			return err
+		}
+		o.Journal = b.playout.journal
+	}
+	if b.playout.Playout, err = playout.New(o); err != nil {
+		return err
+	}
+	b.shared = append(b.shared, b.playout.Shared())
+	return nil
+}
+
+func (b *originNode) servePlayout(cfg *config.Origin) error {
+	p := &b.playout
+	p.source.replace(b.public)
+	if err := p.Configure(cfg.Scheduled()); err != nil {
+		return err
+	}
+	b.public = p.Viewers(b.public)
+	admit := b.beforeBody
+	b.beforeBody = func(req *web.Request) error {
+		if err := admit(req); err != nil {
+			return err
+		}
+		if name := pushedChannel(req.Path); p.Has(name) {
+			return errScheduled(name)
+		}
+		return nil
+	}
+	b.catalog.schedule = p.guide
+	b.warners = append(b.warners, b.playoutWarnings)
+	b.preparers = append(b.preparers, b.preparePlayout)
+	b.life.background("schedules", func(ctx context.Context) error {
+		if p.journal != nil {
+			if err := p.journal.Sweep(); err != nil {
+				b.log.Warn("incomplete files in store.dir/schedules cannot be removed", "error", err)
+			}
+		}
+		return p.Run(ctx)
+	})
+	return nil
+}
+
+// pushedChannel returns the channel of a request that the origin has admitted for ingest; "": it is for something else.
+func pushedChannel(path string) string {
+	rest, ok := strings.CutPrefix(path, "/ingest/")
+	if !ok {
+		return ""
+	}
+	if keyed, ok := strings.CutPrefix(rest, "k/"); ok {
+		_, rest, _ = strings.Cut(keyed, "/")
+	}
+	name, _, _ := strings.Cut(rest, "/")
+	name, _, _ = strings.Cut(name, "@")
+	return name
+}
+
+// errScheduled refuses an encoder the name of a scheduled channel.
+func errScheduled(name string) error {
+	return api.Errorf(http.StatusConflict, "scheduled", "channel %s: it is made of stored programmes: take another name, or delete channels.%[1]s.schedule and reload", name)
+}
+
+func assetPath(name string) string { return "/vod/" + name + "/" }
+
+// findProgrammes returns the films and assets of these names.
+func (b *originNode) findProgrammes(names []string) (map[string]playout.Programme, error) {
+	if !b.films.library.Loaded() {
+		return nil, errors.New("the list of films has not been read yet")
+	}
+	found, others := map[string]playout.Programme{}, map[string]bool{}
+	for _, name := range names {
+		if f, ok := b.films.library.Get(name); ok {
+			found[name] = playout.Programme{Name: name, Version: f.Version, Path: f.Path()}
+		} else {
+			others[name] = true
+		}
+	}
+	if len(others) == 0 {
+		return found, nil
+	}
+	for _, a := range b.origin.Assets() {
+		if others[a.Asset] {
+			found[a.Asset] = playout.Programme{Name: a.Asset, Version: fmt.Sprint(a.Channel, "-", a.Start.UnixMilli(), "-", a.End.UnixMilli()), Path: assetPath(a.Asset)}
+		}
+	}
+	return found, nil
+}
+
+// encoded reports whether the origin has an encoder's channel of that name.
+func (b *originNode) encoded(name string) bool {
+	s, err := b.origin.Stream(name)
+	return err == nil && s.State != origin.StateRemoved
+}
+
+func (b *originNode) preparePlayout(c *changes, _, next *config.Origin) error {
+	all := next.Scheduled()
+	for name, ch := range all {
+		if err := ch.Check(); err != nil {
+			return fmt.Errorf("channels.%s: %w", name, err)
+		}
+		if !b.playout.Has(name) && b.encoded(name) {
+			return fmt.Errorf("channels.%s.schedule: an encoder's channel has that name: take another, or first run weir channel remove %[1]s", name)
+		}
+	}
+	c.add(func() {
+		if err := b.playout.Configure(all); err != nil {
+			b.log.Error("schedules cannot be changed", "error", err)
+		}
+	}, nil)
+	return nil
+}
+
+func (b *originNode) playoutWarnings() (all []string) {
+	for _, name := range b.playout.Names() {
+		s, _ := b.playout.Status(name)
+		for _, warning := range s.Warnings {
+			all = append(all, fmt.Sprintf("channels.%s.schedule: %s", name, warning))
+		}
+		if b.encoded(name) { // from before the start, from the watched folder, or from the other origin
+			all = append(all, fmt.Sprintf("channels.%s.schedule: an encoder's channel has that name too, and nobody sees it: stop its encoder, and run weir channel remove %[1]s", name))
+		}
+	}
+	return all
+}
+
+// guide returns the programmes of a scheduled channel, and how far back it plays.
+func (p *playoutPart) guide(channel string) (func(from, to time.Time) []catalog.Programme, time.Duration) {
+	s, ok := p.Status(channel)
+	if !ok {
+		return nil, 0
+	}
+	return func(from, to time.Time) (list []catalog.Programme) {
+		for _, a := range p.Airings(channel, from, to, maxGuide) {
+			if start, end := a.Start.Round(time.Second), a.End.Round(time.Second); end.After(start) {
+				list = append(list, catalog.Programme{Start: start, End: end, Film: a.Programme})
+			}
+		}
+		return list
+	}, s.DVR
+}

@@ -1,0 +1,434 @@
+package playout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/faultlog"
+	"weir/origin/internal/response"
+)
+
+const (
+	tendEvery = 6 * time.Second
+	// minWindow is how many segments a playlist lists at least: three target durations, also of the shortest programmes.
+	minWindow = 14
+	// Programmes are read when they are due within readAhead, so that playlists go on while storage is away.
+	readAhead    = time.Hour
+	maxReadAhead = 50
+	readFor      = 20 * time.Second // at most, for one programme
+	// A programme that cannot be read holds up a change for patience. Then it is left out, and tried again at that rate.
+	patience = time.Minute
+)
+
+// A channel airs one schedule. Requests read its history; only run replaces it.
+type channel struct {
+	*parts
+	name          string
+	pace          pace
+	dvr           time.Duration
+	window, depth int64 // segments that are listed, and that can be fetched
+	reader        reader
+	shelf         shelf
+	versions      versions
+	woken         chan struct{}
+
+	config   atomic.Pointer[Channel]
+	history  atomic.Pointer[history] // nil: nothing has been on the air
+	warnings atomic.Pointer[[]string]
+	highest  atomic.Int64 // of the segments that the clock has made due
+	tried    atomic.Bool  // the schedule has been worked out
+	listed   atomic.Bool  // players may know its numbers
+
+	// Of run alone.
+	restored   bool
+	unsaved    error
+	outlines   map[string]*outline // by key
+	failures   map[string]*failure // by key
+	surveyed   survey
+	holds      map[string]func()
+	exchanged  time.Time
+	bucketNote note
+	faults     faultlog.Log
+}
+
+// A failure is why a programme could not be read.
+type failure struct {
+	err         error
+	since, last time.Time
+}
+
+// A survey is what a config comes to with the programmes that are there.
+type survey struct {
+	config  *Channel
+	found   map[string]Programme
+	plan    *plan    // nil: nothing can be aired
+	skipped []string // why, for each programme that is left out
+	settled bool     // no programme is to be tried again
+}
+
+func newChannel(shared *parts, name string, cfg Channel) *channel {
+	p := paceOf(cfg.Segment)
+	c := &channel{parts: shared, name: name, pace: p, dvr: cfg.DVR, window: max(minWindow, p.from(millisOf(cfg.Window))), reader: reader{shared.source, p},
+		woken: make(chan struct{}, 1), outlines: map[string]*outline{}, failures: map[string]*failure{}, holds: map[string]func(){}}
+	c.depth = max(2*c.window+2, c.window+p.from(millisOf(cfg.Retention)), p.from(millisOf(cfg.DVR))) // HLSbis 6.2.2
+	c.shelf.reader, c.shelf.books = c.reader, map[string]*book{}
+	c.versions.live, c.versions.spans, c.versions.shown = map[string]*version{}, map[string]*version{}, map[string]*response.Playlist{}
+	c.config.Store(&cfg)
+	c.warnings.Store(new([]string))
+	return c
+}
+
+// last returns the newest segment that is listed. A clock that is set back by a little makes it stand still.
+func (c *channel) last() int64 {
+	for {
+		was, n := c.highest.Load(), c.pace.listed(time.Now())
+		if n <= was && c.pace.at(was-n) < 600*second {
+			return was
+		}
+		if c.highest.CompareAndSwap(was, n) {
+			return n
+		}
+	}
+}
+
+func (c *channel) wake() {
+	select {
+	case c.woken <- struct{}{}:
+	default:
+	}
+}
+
+// run follows the config and the programmes until ctx is done.
+func (c *channel) run(ctx context.Context) {
+	defer c.metrics.forget(c.name)
+	defer c.hold(nil)
+	ticker := time.NewTicker(min(tendEvery, c.pace.at(1).duration()))
+	defer ticker.Stop()
+	for {
+		c.report(c.tend(ctx))
+		select {
+		case <-ticker.C:
+		case <-c.woken:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// tend brings the history up to date and reads the programmes that are due. It returns what hinders that.
+func (c *channel) tend(ctx context.Context) (hindrance error) {
+	if c.last() < 2*c.window {
+		return fmt.Errorf("this machine's clock is before %d: set it", epochYear)
+	}
+	if !c.restored {
+		h, err := c.restore(ctx)
+		if c.restored = true; err != nil {
+			c.opts.Log.Error("the journal of a scheduled channel cannot be read (store.dir): its catch-up and its discontinuity numbers begin anew", "channel", c.name, "error", err)
+		} else if h != nil {
+			c.hold(h)
+			c.listed.Store(true)
+			c.history.Store(h)
+		}
+	}
+	if err := c.exchange(ctx); err != nil {
+		c.faults.Of("note", c.name).Warn(c.opts.Log, "a scheduled channel cannot compare its numbers with those of other origins (store.s3)", "channel", c.name, "error", err)
+	}
+	unread := c.readDue(ctx, c.history.Load()) // before the survey, which may take long
+	hindrance = c.survey(ctx)
+	if h := c.revised(hindrance == nil); h != c.history.Load() {
+		unread = c.readDue(ctx, h)
+		c.publish(ctx, h)
+	} else if c.unsaved != nil {
+		c.unsaved = c.store(ctx, h)
+	}
+	if hindrance == nil {
+		c.tried.Store(true)
+	}
+	c.shelf.sweep()
+	return errors.Join(hindrance, unread)
+}
+
+// plan works out a script for the time that viewers can ask about.
+func (c *channel) plan(s script, outlines map[string]*outline) (*plan, error) {
+	now := c.pace.at(c.last())
+	x, err := newPlan(s, outlines, c.pace, now-c.pace.at(c.depth)-day, now+horizon)
+	if err == nil {
+		x.text = response.Render(x.multivariant.Append, c.metrics.renderings)
+	}
+	return x, err
+}
+
+// fresh returns a plan that is worked out far enough, also after the clock was set.
+func (c *channel) fresh(x *plan, last int64) *plan {
+	if x == nil || x.covers(max(0, last-c.depth)) && x.covers(last+c.pace.from(horizon/2)) {
+		return x
+	}
+	outlines := map[string]*outline{}
+	for _, o := range x.outlines {
+		outlines[o.key()] = o
+	}
+	again, err := c.plan(x.script, outlines)
+	if err != nil { // its time zone has gone from the machine
+		c.faults.Of("plan", c.name).Error(c.opts.Log, "the schedule of a channel cannot be worked out further", "channel", c.name, "error", err)
+		return x
+	}
+	return again
+}
+
+// survey finds out which plan the channel should have. With an error that is not known yet.
+func (c *channel) survey(ctx context.Context) error {
+	cfg := c.config.Load()
+	var names []string
+	seen := map[string]bool{}
+	for _, e := range cfg.Schedule {
+		if !seen[e.Programme] {
+			seen[e.Programme], names = true, append(names, e.Programme)
+		}
+	}
+	found, err := c.opts.Find(names)
+	if err != nil {
+		return err
+	}
+	if c.surveyed.settled && c.surveyed.config == cfg && maps.Equal(c.surveyed.found, found) {
+		return nil
+	}
+	next := survey{config: cfg, found: found, settled: true}
+	var fit []*outline
+	for began, i := time.Now(), 0; i < len(names); i++ {
+		p, ok := found[names[i]]
+		if !ok {
+			next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: there is no film or asset of that name (weir vod list)", names[i]))
+			continue
+		}
+		if time.Since(began) > readFor {
+			return errors.New("its programmes are still being read")
+		}
+		o, f := c.outline(ctx, p)
+		switch {
+		case f == nil:
+			fit = append(fit, o)
+			continue
+		case errors.Is(f.err, errUnfit):
+		case time.Since(f.since) < patience:
+			return f.err
+		default:
+			next.settled = false
+		}
+		next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: %v", p.Name, f.err))
+	}
+	s := c.scriptOf(&next, fit)
+	if was := c.surveyed.plan; was != nil && was.Zone == s.Zone && slices.Equal(was.Entries, s.Entries) && maps.Equal(was.Keys, s.Keys) {
+		next.plan = was
+	} else if len(s.Entries) > 0 {
+		if next.plan, err = c.plan(s, c.outlines); err != nil {
+			return err
+		}
+	}
+	c.surveyed = next
+	current := func(key string) bool { return found[nameIn(key)].key() == key }
+	maps.DeleteFunc(c.outlines, func(key string, _ *outline) bool { return !current(key) })
+	maps.DeleteFunc(c.failures, func(key string, _ *failure) bool { return !current(key) })
+	return nil
+}
+
+// outline returns that of a programme, or why there is none. Each version is read once.
+func (c *channel) outline(ctx context.Context, is Programme) (*outline, *failure) {
+	key := is.key()
+	f := c.failures[key]
+	if o := c.outlines[key]; o != nil {
+		return o, nil
+	}
+	if f != nil && (errors.Is(f.err, errUnfit) || time.Since(f.since) > patience && time.Since(f.last) < patience) {
+		return nil, f
+	}
+	ctx, cancel := context.WithTimeout(ctx, readFor)
+	defer cancel()
+	p, err := c.reader.read(ctx, is)
+	if err != nil {
+		if f == nil {
+			f = &failure{since: time.Now()}
+		}
+		f.err, f.last, c.failures[key] = err, time.Now(), f
+		return nil, f
+	}
+	o := p.outline // a copy, which does not keep the tracks in memory
+	c.outlines[key] = &o
+	return &o, nil
+}
+
+// scriptOf returns the schedule with the programmes of one form: that which is on the air as long as any has it, else
+// that of the first.
+func (c *channel) scriptOf(into *survey, fit []*outline) script {
+	s := script{Zone: into.config.Zone, Keys: map[string]string{}}
+	if len(fit) == 0 {
+		return s
+	}
+	model := fit[0]
+	if h := c.history.Load(); h != nil {
+		if on := h.editions[h.at(c.last())].plan; on != nil {
+			model = fit[max(0, slices.IndexFunc(fit, func(o *outline) bool { return o.Form == on.form }))]
+		}
+	}
+	for _, o := range fit {
+		if o.Form == model.Form {
+			s.Keys[o.Name] = o.key()
+			continue
+		}
+		into.skipped = append(into.skipped, fmt.Sprintf("%s is left out: it has %v, but %s has %v, and players cannot change between them: store both in one way",
+			o.Name, o.Form, model.Name, model.Form))
+	}
+	s.Entries = slices.DeleteFunc(slices.Clone(into.config.Schedule), func(e Entry) bool { return s.Keys[e.Programme] == "" })
+	return s
+}
+
+// revised returns the history as it should be now; the one in force if it is. surveyed: the survey is up to date.
+func (c *channel) revised(surveyed bool) *history {
+	h, last := c.history.Load(), c.last()
+	c.surveyed.plan = c.fresh(c.surveyed.plan, last)
+	want := c.surveyed.plan
+	if h == nil {
+		if !surveyed || want == nil {
+			return nil
+		}
+		// The first plan counts as having always been in force, as it may have been on other origins.
+		return (&history{born: last - c.window}).with(c.inStep([]edition{{Plan: want.id, plan: want}}, last))
+	}
+	list := slices.Clone(h.editions[h.at(last-c.depth):])
+	plans := map[*plan]*plan{}
+	for i, e := range list {
+		if plans[e.plan] == nil {
+			plans[e.plan] = c.fresh(e.plan, last)
+		}
+		list[i].plan = plans[e.plan]
+	}
+	if surveyed {
+		known := (&history{editions: list}).changed(want, last, c.window, func(o *outline) bool { return c.hurries(o, want, last) })
+		if n := len(known) - 1; n < len(list) && list[n].Plan == known[n].Plan {
+			known[n].plan = list[n].plan // the same, as the journal had it
+		}
+		list = known
+	}
+	if list = c.inStep(list, last); slices.Equal(list, h.editions) {
+		return h
+	}
+	return h.with(list)
+}
+
+// hurries reports whether the programme on air gives way to a plan at once: it is gone, or another origin has changed.
+func (c *channel) hurries(on *outline, to *plan, last int64) bool {
+	if _, err := c.shelf.peek(on); isGone(err) {
+		return true
+	}
+	if to != nil {
+		if theirs, ok := c.others(to.id); ok && theirs.From <= last {
+			return true
+		}
+	}
+	found, err := c.opts.Find([]string{on.Name})
+	return err == nil && len(found) == 0
+}
+
+// publish stores a history and puts it in force, unless storing took so long that it would change what is listed.
+func (c *channel) publish(ctx context.Context, h *history) {
+	was := c.history.Load()
+	c.unsaved = c.store(ctx, h)
+	if was != nil && c.listed.Load() && !h.agrees(was, c.last()+1) {
+		c.unsaved = c.store(ctx, was)
+		return
+	}
+	c.hold(h)
+	c.history.Store(h)
+	if e := h.newest(); was == nil || was.newest().Plan != e.Plan {
+		state := "on the air"
+		if e.plan == nil {
+			state = "off the air"
+		}
+		c.opts.Log.Info("a scheduled channel has a new plan", "channel", c.name, "state", state, "segment", max(e.From, h.born))
+	}
+}
+
+// hold keeps the programmes of a history from being erased, and lets go of all others.
+func (c *channel) hold(h *history) {
+	var all map[string]*outline
+	if h != nil {
+		all = h.outlines()
+	}
+	for key, o := range all {
+		if c.holds[key] == nil && c.opts.Hold != nil {
+			c.holds[key] = c.opts.Hold(o.Programme)
+		}
+	}
+	for key, release := range c.holds {
+		if all[key] == nil {
+			release()
+			delete(c.holds, key)
+		}
+	}
+}
+
+// readDue reads the programmes of the window and those that come next.
+func (c *channel) readDue(ctx context.Context, h *history) error {
+	if h == nil {
+		return nil
+	}
+	last, ahead := c.last(), 0
+	var gone error
+	for s := range h.stretches(last-c.window, last+c.pace.from(millisOf(readAhead))) {
+		if s.first > last {
+			if ahead++; ahead > maxReadAhead {
+				break
+			}
+		}
+		_, err := c.shelf.peek(s.of)
+		if errors.Is(err, errNotRead) {
+			ctx, cancel := context.WithTimeout(ctx, readFor)
+			_, err = c.shelf.get(ctx, s.of)
+			cancel()
+		}
+		switch {
+		case isGone(err) && s.next > last:
+			gone = err
+		case err != nil && !isGone(err):
+			return err
+		}
+	}
+	return gone
+}
+
+// report publishes the channel's warnings and metrics, and logs the warnings that are new.
+func (c *channel) report(hindrance error) {
+	const most = 5
+	skipped := c.surveyed.skipped
+	all := slices.Clone(skipped[:min(len(skipped), most)])
+	if len(skipped) > most {
+		all = append(all, fmt.Sprintf("%d more programmes are left out", len(skipped)-most))
+	}
+	var on bool
+	if h := c.history.Load(); h != nil {
+		if s, ok := h.stretch(c.last()); ok {
+			_, err := c.shelf.peek(s.of)
+			on = err == nil
+		}
+	}
+	if !on && c.tried.Load() {
+		all = append(all, "it is off the air")
+	}
+	if hindrance != nil && !errors.Is(hindrance, context.Canceled) {
+		all = append(all, "its schedule waits: "+hindrance.Error())
+	}
+	if c.unsaved != nil {
+		all = append(all, "its journal cannot be written (store.dir), so a restart may disturb its viewers: "+c.unsaved.Error())
+	}
+	for _, warning := range all {
+		if !slices.Contains(*c.warnings.Load(), warning) {
+			c.faults.Of("schedule", c.name+warning[:min(len(warning), 20)]).Warn(c.opts.Log, "a scheduled channel does not air all that it should", "channel", c.name, "error", warning)
+		}
+	}
+	c.warnings.Store(&all)
+	c.metrics.set(c.name, on, len(skipped))
+}

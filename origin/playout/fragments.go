@@ -1,0 +1,268 @@
+package playout
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/bits"
+	"slices"
+	"time"
+
+	"weir/internal/cmaf"
+)
+
+// Players of FFmpeg (mpv, Kodi) read only the first init segment of a playlist, and drop samples whose times they have
+// had, also after a discontinuity. So fragments get the channel's times in one time scale, and their parameter sets.
+
+// videoScale is the time scale of all pictures: a frame lasts whole ticks of it at every usual rate.
+const videoScale = 360_000
+
+var be = binary.BigEndian
+
+// readTimes sets the time scales and the base of a part of fragmented MP4, from the head of its first segment.
+func (x *part) readTimes(head []byte, tracks []cmaf.Track) {
+	x.scales = map[uint32]uint32{}
+	for _, t := range tracks {
+		if x.scales[t.ID] = t.Timescale; t.Kind == cmaf.Video && t.Timescale > 0 && x.video == 0 {
+			x.video, x.sets = t.ID, parameterSets(t.Config)
+		}
+	}
+	if len(tracks) == 0 {
+		return
+	}
+	lead, found := tracks[max(0, slices.IndexFunc(tracks, func(t cmaf.Track) bool { return t.Kind == cmaf.Video }))], false
+	decodeTimes(head, func(id uint32, field []byte) {
+		if found || id != lead.ID || lead.Timescale == 0 {
+			return
+		}
+		var ticks uint64
+		for _, b := range field {
+			ticks = ticks<<8 | uint64(b)
+		}
+		scale := uint64(lead.Timescale)
+		found, x.fixed = true, len(field) < 8
+		x.base = time.Duration(ticks/scale)*time.Second + time.Duration(ticks%scale)*time.Second/time.Duration(scale)
+	})
+}
+
+// parameterSets returns those of an H.264 sample description as they stand in a sample (ISO 14496-15 5.3.3.1); nil for
+// any other.
+func parameterSets(description []byte) (sets []byte) {
+	_, p, _ := bytes.Cut(description, []byte("avcC"))
+	if len(p) < 6 || p[4]&3 != 3 { // lengths of four bytes
+		return nil
+	}
+	p = p[5:]
+	for _, mask := range []byte{0x1f, 0xff} { // sequence, then picture parameter sets
+		if len(p) == 0 {
+			return nil
+		}
+		n := p[0] & mask
+		for p = p[1:]; n > 0; n-- {
+			if len(p) < 2 || len(p) < 2+int(be.Uint16(p)) {
+				return nil
+			}
+			size := int(be.Uint16(p))
+			sets, p = append(be.AppendUint32(sets, uint32(size)), p[2:2+size]...), p[2+size:]
+		}
+	}
+	return sets
+}
+
+// rescaled returns ticks of the pictures' own time scale in videoScale.
+func (x *part) rescaled(ticks uint64) uint64 {
+	scale := uint64(x.scales[x.video])
+	return ticks/scale*videoScale + (ticks%scale*videoScale+scale/2)/scale
+}
+
+// rescale converts the signed field of size bytes at an offset, if p has it.
+func (x *part) rescale(p []byte, at, size int) {
+	switch {
+	case at+size > len(p):
+	case size == 8:
+		be.PutUint64(p[at:], x.rescaled(be.Uint64(p[at:])))
+	case int32(be.Uint32(p[at:])) < 0:
+		be.PutUint32(p[at:], -uint32(x.rescaled(uint64(-be.Uint32(p[at:])))))
+	default:
+		be.PutUint32(p[at:], uint32(x.rescaled(uint64(be.Uint32(p[at:])))))
+	}
+}
+
+// moveInit gives the pictures of an init segment the channel's time scale, in place.
+func (x *part) moveInit(init []byte) {
+	isVideo := func(p []byte, at int) bool { return x.video != 0 && len(p) >= at+4 && be.Uint32(p[at:]) == x.video }
+	within(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
+		if isVideo(trex, 4) {
+			x.rescale(trex, 12, 4)
+		}
+	})
+	within(init, []string{"moov", "trak"}, func(trak []byte) {
+		video := false
+		within(trak, []string{"tkhd"}, func(p []byte) { video = len(p) > 0 && isVideo(p, 12+8*int(p[0]&1)) })
+		if !video {
+			return
+		}
+		within(trak, []string{"mdia", "mdhd"}, func(p []byte) {
+			if len(p) >= 24 {
+				be.PutUint32(p[12+8*int(p[0]&1):], videoScale)
+			}
+		})
+		within(trak, []string{"edts", "elst"}, func(p []byte) {
+			for at := 8; at < len(p); {
+				size := 4 + 4*int(p[0]&1)
+				if at+size < len(p) && p[at+size] < 0x80 { // the media time; -1: an empty edit
+					x.rescale(p, at+size, size)
+				}
+				at += 2*size + 4
+			}
+		})
+	})
+}
+
+// move adds to the times of a segment, in place. Its index has the old times, and becomes free space.
+func (x *part) move(segment []byte, by time.Duration) {
+	decodeTimes(segment, func(id uint32, field []byte) {
+		scale := int64(x.scales[id])
+		if len(field) < 8 {
+			return
+		}
+		if id == x.video && id != 0 {
+			scale = videoScale
+			x.rescale(field, 0, 8)
+		}
+		be.PutUint64(field, be.Uint64(field)+uint64(int64(by/time.Second)*scale+int64(by%time.Second)*scale/int64(time.Second)))
+	})
+	within(segment, []string{"moof", "traf"}, func(traf []byte) {
+		flags, tfhd := x.videoHeader(traf)
+		if tfhd == nil {
+			return
+		}
+		if flags&8 != 0 { // default-sample-duration: ISO 14496-12 8.8.7
+			x.rescale(tfhd, 8+8*int(flags&1)+2*int(flags&2), 4)
+		}
+		within(traf, []string{"trun"}, func(trun []byte) {
+			flags, first := runFields(trun)
+			size := 4 * bits.OnesCount32(flags&0xf00)
+			for at := first; size > 0 && at+size <= len(trun); at += size {
+				if flags&0x100 != 0 { // the sample's duration: 8.8.8
+					x.rescale(trun, at, 4)
+				}
+				if flags&0x800 != 0 { // its composition time offset
+					x.rescale(trun, at+size-4, 4)
+				}
+			}
+		})
+	})
+	boxes(segment, "sidx", func(box, _ []byte) { copy(box[4:], "free") })
+}
+
+// videoHeader returns the flags and the body of a track fragment's header, if it is of the pictures.
+func (x *part) videoHeader(traf []byte) (flags uint32, tfhd []byte) {
+	within(traf, []string{"tfhd"}, func(p []byte) {
+		if len(p) >= 8 && x.video != 0 && be.Uint32(p[4:]) == x.video {
+			flags, tfhd = be.Uint32(p), p
+		}
+	})
+	return flags, tfhd
+}
+
+// runFields returns the flags of a track run, and the offset of its first sample's fields.
+func runFields(trun []byte) (flags uint32, first int) {
+	if len(trun) >= 8 {
+		flags = be.Uint32(trun)
+	}
+	return flags, 8 + 4*int(flags&1) + int(flags&4)
+}
+
+// withSets returns a segment whose first picture has the parameter sets. One that is not laid out as CMAF asks stays as
+// it is.
+func (x *part) withSets(segment []byte) []byte {
+	var moof, mdat []byte
+	first := func(into *[]byte) func(box, _ []byte) {
+		return func(box, _ []byte) {
+			if *into == nil {
+				*into = box
+			}
+		}
+	}
+	boxes(segment, "moof", first(&moof))
+	boxes(segment, "mdat", first(&mdat))
+	var offsets [][]byte // the data offset of each run
+	var size []byte      // of the first picture
+	start, relative := 0, true
+	within(moof, []string{"moof", "traf"}, func(traf []byte) {
+		within(traf, []string{"tfhd"}, func(p []byte) { relative = relative && len(p) >= 4 && be.Uint32(p)&0x20001 == 0x20000 })
+		_, video := x.videoHeader(traf)
+		within(traf, []string{"trun"}, func(trun []byte) {
+			flags, at := runFields(trun)
+			if relative = relative && flags&1 != 0 && len(trun) >= 12; !relative {
+				return
+			}
+			if at += int(flags & 0x100 >> 6); video != nil && size == nil && flags&0x200 != 0 && at+4 <= len(trun) {
+				size, start = trun[at:at+4], int(be.Uint32(trun[8:]))
+			}
+			offsets = append(offsets, trun[8:12])
+		})
+	})
+	if x.sets == nil || size == nil || mdat == nil || !relative || be.Uint32(mdat) < 8 {
+		return segment
+	}
+	at, body := cap(segment)-cap(moof)+start, cap(segment)-cap(mdat)+8
+	if at < body || at+8 > body+len(mdat)-8 {
+		return segment
+	}
+	if be.Uint32(segment[at:]) == 2 && segment[at+4]&0x1f == 9 { // an access unit delimiter stays first
+		at += 6
+	}
+	if at+4 < len(segment) && segment[at+4]&0x1f == 7 { // it has them
+		return segment
+	}
+	for _, field := range append(slices.DeleteFunc(offsets, func(p []byte) bool { return int(be.Uint32(p)) <= start }), size, mdat) {
+		be.PutUint32(field, be.Uint32(field)+uint32(len(x.sets)))
+	}
+	return slices.Insert(segment, at, x.sets...)
+}
+
+// within calls f with the body of each box that a path of types leads to.
+func within(p []byte, path []string, f func(body []byte)) {
+	if len(path) == 0 {
+		f(p)
+		return
+	}
+	boxes(p, path[0], func(_, body []byte) { within(body, path[1:], f) })
+}
+
+// decodeTimes calls f with the track and the field of each decode time in fragments (ISO 14496-12 8.8.12).
+func decodeTimes(fragments []byte, f func(track uint32, field []byte)) {
+	boxes(fragments, "moof", func(_, moof []byte) {
+		boxes(moof, "traf", func(_, traf []byte) {
+			var id uint32
+			boxes(traf, "tfhd", func(_, body []byte) {
+				if len(body) >= 8 {
+					id = be.Uint32(body[4:])
+				}
+			})
+			boxes(traf, "tfdt", func(_, body []byte) {
+				if len(body) >= 8 && body[0] <= 1 && len(body) >= 8+4*int(body[0]) {
+					f(id, body[4:8+4*body[0]])
+				}
+			})
+		})
+	})
+}
+
+// boxes calls f for the boxes of a type, up to the first box that is cut.
+func boxes(p []byte, name string, f func(box, body []byte)) {
+	for len(p) >= 8 {
+		size, header := uint64(be.Uint32(p)), uint64(8)
+		if size == 1 && len(p) >= 16 {
+			size, header = be.Uint64(p[8:]), 16
+		}
+		if size < header || size > uint64(len(p)) {
+			return
+		}
+		if string(p[4:8]) == name {
+			f(p[:size], p[header:size])
+		}
+		p = p[size:]
+	}
+}

@@ -1,0 +1,189 @@
+package playout
+
+import (
+	"iter"
+	"slices"
+	"sort"
+)
+
+// A history says what a channel has aired and will air. It never changes: the channel replaces it.
+type history struct {
+	born       int64     // the first segment that this origin has listed
+	editions   []edition // in order; at least one
+	renditions map[string]rendition
+}
+
+// An edition is the time during which one plan is in force.
+type edition struct {
+	From int64  `json:"from"` // its first segment
+	Plan string `json:"plan"` // the id of plan; "": the channel is off the air
+	// Offset is added to the plan's count of airings to give discontinuity numbers. It is all that depends on the
+	// editions before.
+	Offset int64 `json:"offset"`
+	// Seam is the date at which the plan before ends; 0: it has the same plan, or none. Dates are moved where they would
+	// overlap it.
+	Seam millis `json:"seam,omitempty"`
+
+	plan *plan
+}
+
+// A stretch is the segments from first to before next, which are of one airing and one edition.
+type stretch struct {
+	airing
+	first, next int64
+	edition     int
+	timeline    int64 // the discontinuity number
+}
+
+func (h *history) newest() *edition { return &h.editions[len(h.editions)-1] }
+
+// at returns the index of the edition that segment n is of; that of the first for any earlier one.
+func (h *history) at(n int64) int {
+	return max(0, sort.Search(len(h.editions), func(i int) bool { return h.editions[i].From > n })-1)
+}
+
+// end returns the segment after the last of an edition.
+func (h *history) end(i int) int64 {
+	if i+1 < len(h.editions) {
+		return h.editions[i+1].From
+	}
+	return int64(never)
+}
+
+// stretches yields the segments from first to last that are on the air, as far as plans are worked out.
+func (h *history) stretches(first, last int64) iter.Seq[stretch] {
+	return func(yield func(stretch) bool) {
+		for n := max(first, h.editions[0].From); n <= last; {
+			i := h.at(n)
+			e := &h.editions[i]
+			if e.plan == nil {
+				n = h.end(i)
+				continue
+			}
+			if since := e.plan.pace.from(e.plan.since); n < since {
+				n = min(since, h.end(i))
+				continue
+			}
+			if !e.plan.covers(n) {
+				return
+			}
+			a := e.plan.at(n)
+			s := stretch{a, n, min(e.plan.pace.from(a.end), h.end(i), last+1), i, max(0, a.count+e.Offset)}
+			if n = s.next; !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// stretch returns the one that begins with segment n.
+func (h *history) stretch(n int64) (stretch, bool) {
+	for s := range h.stretches(n, n) {
+		return s, true
+	}
+	return stretch{}, false
+}
+
+// follows reports whether one playlist can list b after a.
+func follows(a, b *stretch) bool { return a.next == b.first && a.of.Form == b.of.Form }
+
+// find returns the airing with an id that segment n is of, if that is from oldest to last. For an init segment n is the
+// airing's first, and any of its segments will do.
+func (h *history) find(id string, n int64, isInit bool, oldest, last int64) (stretch, bool) {
+	if !isInit {
+		s, ok := h.stretch(n)
+		return s, ok && n >= oldest && s.id(h.editions[s.edition].plan.pace) == id
+	}
+	for i := h.at(max(n, oldest)); i < len(h.editions) && h.editions[i].From <= last; i++ {
+		if s, ok := h.stretch(max(n, oldest, h.editions[i].From)); ok && s.id(h.editions[s.edition].plan.pace) == id {
+			return s, true
+		}
+	}
+	return stretch{}, false
+}
+
+// with returns the history with other editions. Renditions are never forgotten: a player keeps the multivariant
+// playlist that it began with.
+func (h *history) with(editions []edition) *history {
+	next := &history{born: h.born, editions: editions, renditions: map[string]rendition{}}
+	for i := range editions {
+		if x := editions[i].plan; x != nil {
+			for _, r := range x.renditions {
+				next.renditions[r.name()] = r
+			}
+		}
+	}
+	for name, r := range h.renditions {
+		if len(next.renditions) < 32*maxRenditions {
+			next.renditions[name] = r
+		}
+	}
+	return next
+}
+
+// lead is how many segments lie between the newest that is listed and the first that a change of plan may decide. The
+// change also ends the segment before that one, and has to be stored first.
+const lead = 3
+
+// changed returns the editions by which the channel changes to a plan, or to none. last is the newest listed segment.
+// The programme on air is shown to its end, unless hurry says otherwise of it or the new plan has a fixed time before.
+func (h *history) changed(to *plan, last, window int64, hurry func(*outline) bool) []edition {
+	from := last + lead
+	list := slices.Clone(h.editions[:h.at(from-1)+1]) // without a change that can still be taken back
+	old := list[len(list)-1]
+	next := edition{plan: to}
+	if to != nil {
+		next.Plan = to.id
+	}
+	switch {
+	case old.Plan == next.Plan:
+		return list
+	case old.plan == nil: // viewers get a whole window at once
+		if next.From = max(old.From, last-window); next.From == old.From {
+			list, next.Seam = list[:len(list)-1], old.Seam
+		}
+		next.Offset = old.Offset - to.at(max(next.From, to.pace.from(to.since))).count
+		return append(list, next)
+	}
+	p, on := old.plan.pace, old.plan.at(from-1)
+	if next.From = p.from(on.end); hurry(on.of) {
+		next.From = from
+	}
+	if to != nil {
+		if fixed := to.blockEnd(to.blockAt(from - 1)); fixed < p.at(next.From) {
+			next.From = p.from(fixed)
+		}
+	}
+	// Off the air, Offset is the number with which the channel goes on.
+	if next.Seam, next.Offset = min(on.end, p.at(next.From)), on.count+old.Offset+1; to != nil {
+		next.Offset -= to.at(next.From).count
+	}
+	return append(list, next)
+}
+
+// sewn returns the date at which segment n of an edition begins, or the one before ends, if its plan has t for it.
+// Where the plan changes, the programmes on both sides may overlap by a segment. The last one before is then dated
+// as if it were shorter, and so are the first ones after: dates that go back make players seek.
+func (h *history) sewn(edition int, n int64, t millis) millis {
+	if e := &h.editions[h.began(edition)]; e.Seam > 0 {
+		t = max(t, e.Seam+e.plan.pace.at(n-e.From)/4)
+	}
+	if n == h.end(edition) && h.editions[edition+1].Seam > 0 {
+		t = min(t, h.editions[edition+1].Seam)
+	}
+	return t
+}
+
+// began returns the edition with which the plan of another came into force.
+func (h *history) began(i int) int {
+	for i > 0 && h.editions[i].Seam == 0 && h.editions[i-1].Plan == h.editions[i].Plan {
+		i--
+	}
+	return i
+}
+
+// agrees reports whether h lists the segments up to n as was does, where that has any.
+func (h *history) agrees(was *history, n int64) bool {
+	a, b := was.editions[was.at(n)], h.editions[h.at(n)]
+	return a.plan == nil || a.From == b.From && a.Plan == b.Plan && a.Offset == b.Offset
+}

@@ -1,0 +1,142 @@
+package playout
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/internal/web"
+	"weir/origin/internal/response"
+)
+
+const (
+	initPrefix = "init-"
+	// mediaZero is the media time of the epoch. It leaves room for sound that begins before its picture.
+	mediaZero = time.Minute
+)
+
+func segmentName(id string, n int64, extension string) string {
+	return id + "-" + strconv.FormatInt(n, 10) + extension
+}
+
+// initName names the init segment of an airing by its first segment.
+func initName(id string, first int64) string { return initPrefix + segmentName(id, first, ".mp4") }
+
+// serveMedia responds with a segment that has been listed, or with its init segment.
+func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, r rendition, name string) (response.Kind, *web.Response, error) {
+	rest, isInit := strings.CutPrefix(name, initPrefix)
+	id, rest, _ := strings.Cut(rest, "-")
+	digits, _, _ := strings.Cut(rest, ".")
+	kind := response.Segment
+	if isInit {
+		kind = response.Init
+	}
+	unknown := func() (response.Kind, *web.Response, error) {
+		return kind, response.NotFound("no_such_file", "no such file, or no more: "+response.Quote(name), response.Soon), nil
+	}
+	n, err := strconv.ParseInt(digits, 10, 40)
+	last := c.last()
+	switch {
+	case err != nil:
+		return unknown()
+	case n > last:
+		return kind, response.NotFound("not_yet", "the segment is not published yet: "+response.Quote(name), response.Soon), nil
+	}
+	s, ok := h.find(id, n, isInit, last-c.depth, last)
+	if !ok {
+		return unknown()
+	}
+	select {
+	case c.reading <- struct{}{}:
+		defer func() { <-c.reading }()
+	case <-ctx.Done():
+		return kind, nil, context.Cause(ctx)
+	}
+	p, err := c.shelf.get(ctx, s.of)
+	if err != nil {
+		resp, err := c.unreadable(err)
+		return kind, resp, err
+	}
+	t, extension := p.trackFor(r)
+	var data []byte
+	switch first := c.pace.from(s.start); {
+	case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.parts[s.index].init.path != "":
+		data, err = c.reader.get(ctx, t.parts[s.index].init, maxInit)
+		if extension = ".mp4"; p.moves(s.index) {
+			t.parts[s.index].moveInit(data)
+		}
+	case name != segmentName(id, n, extension):
+		return unknown()
+	case r.Kind == kindSubtitles:
+		data, err = c.reader.subtitles(ctx, p, t, &s.airing, int(n-first))
+	case t != nil:
+		data, err = c.reader.segment(ctx, p, t, &s.airing, int(n-first))
+	}
+	if err != nil {
+		resp, err := c.unreadable(err)
+		return kind, resp, err
+	}
+	if len(data) == 0 {
+		return kind, response.NotFound("gap", "there are no media for this segment: "+response.Quote(name), response.Soon), nil
+	}
+	left := c.depth
+	if !isInit {
+		left -= last - n
+	}
+	header := response.MediaHeader(response.ContentType(extension, r.Kind == kindVariant && p.Form.Video != ""), name)
+	return kind, response.Media(req, web.Bytes(data), header, c.pace.at(left).duration()), nil
+}
+
+// unreadable returns the answer to a request for which a programme could not be read.
+func (c *channel) unreadable(err error) (*web.Response, error) {
+	if isGone(err) {
+		return response.NotFound("expired", "the programme's media are gone", response.Soon), nil
+	}
+	e := response.Errorf(http.StatusServiceUnavailable, "storage", "channel %s: %v", c.name, err)
+	e.RetryAfter = 2 * time.Second
+	return nil, e
+}
+
+// trackFor returns the track that plays in a rendition, nil if there is none, and the extension of its segments.
+func (p *programme) trackFor(r rendition) (*track, string) {
+	i := p.similar(r)
+	if i < 0 {
+		return nil, ".vtt"
+	}
+	return p.tracks[r.Kind][i], p.tracks[r.Kind][i].extension
+}
+
+// mediaStart returns the media time at which an airing begins.
+func (p *programme) mediaStart(a *airing) time.Duration {
+	if p.moves(a.index) {
+		return mediaZero + a.start.duration()
+	}
+	return p.lead().parts[a.index].base
+}
+
+// segment returns segment j of an airing: the track's own segments, one after the other.
+func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, j int) (data []byte, _ error) {
+	x, lead := t.parts[a.index], p.lead().parts[a.index]
+	cuts := a.cuts(r.pace, x.starts, lead.starts)
+	by := p.mediaStart(a) - lead.base
+	for _, f := range x.files[cuts[j]:cuts[j+1]] {
+		if f.path == "" {
+			continue
+		}
+		more, err := r.get(ctx, f, maxSegment-int64(len(data)))
+		if err != nil {
+			return nil, err
+		}
+		if p.moves(a.index) {
+			x.move(more, by)
+		}
+		if data == nil {
+			data = x.withSets(more)
+		} else {
+			data = append(data, more...)
+		}
+	}
+	return data, nil
+}

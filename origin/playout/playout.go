@@ -1,0 +1,231 @@
+// Package playout makes live channels of stored programmes, without an encoder.
+//
+// What a channel airs follows from its schedule, its programmes and the clock, and the numbers of its segments from
+// the clock alone. So origins agree without talking, and a request costs the same at any age of a channel. A change
+// takes effect after the segments that are listed, and a journal keeps it over a restart. The name of a segment stands
+// for its bytes, and only segments that have been listed can be fetched.
+package playout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/blob"
+	"weir/internal/web"
+	"weir/origin/internal/paths"
+	"weir/origin/internal/response"
+)
+
+// Bounds of a [Channel].
+const (
+	MaxSegment = 30 * time.Second
+	MaxDaily   = 300 // entries with a time and no date
+)
+
+const (
+	maxReading = 32 // segments that are read at once
+	maxAirings = 20_000
+)
+
+// Options configures a [Playout].
+type Options struct {
+	// Source serves the playlists and media of programmes, as it does to viewers.
+	Source web.Handler
+	// Find returns those of the named programmes that exist, without I/O. With an error that is not known, and no
+	// channel changes.
+	Find func(names []string) (map[string]Programme, error)
+	// Hold keeps a programme's files until release is called, also if it is replaced or removed. It may be nil.
+	Hold func(Programme) (release func())
+	// Journal is this origin's own store, for what channels have aired. Without one a restart forgets past changes.
+	Journal blob.Store
+	// Bucket is a store that origins share, by which they number discontinuities alike after a change. It may be nil.
+	Bucket     blob.Store
+	Log        *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// A Programme is one version of a film or an asset.
+type Programme struct {
+	Name    string `json:"name"`
+	Version string `json:"version"` // differs whenever the media do, and is the same on all origins
+	Path    string `json:"path"`    // of the directory with its index.m3u8, with a slash at the end
+}
+
+func (p Programme) key() string { return p.Name + "/" + p.Version }
+
+func nameIn(key string) string {
+	name, _, _ := strings.Cut(key, "/")
+	return name
+}
+
+// A Channel says what a channel airs. Entries without a time repeat in their order. One with a time cuts the programme
+// on air short, and the next of those follows it. If all have a time, all fill the time between.
+type Channel struct {
+	Schedule  []Entry
+	Zone      string        // of the entries' times, as Europe/Berlin; "": UTC
+	Segment   time.Duration // whole seconds; programmes must not have longer segments
+	Window    time.Duration // that playlists list at least
+	Retention time.Duration // for which segments can be fetched after that
+	DVR       time.Duration // how far back viewers can go; 0: no further than the window
+}
+
+// Check returns an error if the channel cannot be aired.
+func (c *Channel) Check() error {
+	daily := 0
+	for _, e := range c.Schedule {
+		if again, err := ParseEntry(e.String()); err != nil || again != e {
+			return fmt.Errorf("schedule: %q is not what ParseEntry returns", e)
+		}
+		if e.Time != "" && e.Date == "" {
+			daily++
+		}
+	}
+	switch _, err := time.LoadLocation(c.Zone); {
+	case len(c.Schedule) == 0:
+		return errors.New("the schedule is empty")
+	case daily > MaxDaily:
+		return fmt.Errorf("%d entries have a time of day: allowed are %d", daily, MaxDaily)
+	case err != nil || c.Zone == "Local":
+		return fmt.Errorf("%.80q is no time zone", c.Zone)
+	case c.Segment < time.Second || c.Segment > MaxSegment || c.Segment%time.Second != 0:
+		return fmt.Errorf("segments of %v: allowed are whole seconds from 1s to %v", c.Segment, MaxSegment)
+	case c.Window < 0 || c.Retention < 0 || c.DVR < 0:
+		return errors.New("Window, Retention and DVR must not be negative")
+	}
+	return nil
+}
+
+// A Playout airs the scheduled channels of an origin.
+type Playout struct {
+	*parts
+	channels atomic.Pointer[map[string]*channel] // replaced, never changed
+	changed  chan struct{}
+	dismiss  func()
+}
+
+// parts is what all channels share.
+type parts struct {
+	opts      Options
+	source    web.Handler
+	metrics   *metrics
+	reading   chan struct{}
+	dismissed chan struct{} // closed when no request may wait any more
+	peerNotes atomic.Pointer[map[string]note]
+}
+
+// New returns a Playout without channels.
+func New(o Options) (*Playout, error) {
+	if o.Source == nil || o.Find == nil {
+		return nil, errors.New("playout: Source and Find are required")
+	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	p := &Playout{changed: make(chan struct{}, 1),
+		parts: &parts{opts: o, source: o.Source, metrics: newMetrics(o.Registerer), reading: make(chan struct{}, maxReading), dismissed: make(chan struct{})}}
+	p.dismiss = sync.OnceFunc(func() { close(p.dismissed) })
+	p.channels.Store(&map[string]*channel{})
+	p.peerNotes.Store(&map[string]note{})
+	return p, nil
+}
+
+// Configure replaces the channels, or changes nothing. Calls must not overlap. A channel whose Segment changes gets
+// other numbers, so that its viewers have to begin again.
+func (p *Playout) Configure(all map[string]Channel) error {
+	for name, cfg := range all {
+		if !paths.ValidChannel(name) {
+			return fmt.Errorf("%s is no name of a channel", response.Quote(name))
+		}
+		if err := cfg.Check(); err != nil {
+			return fmt.Errorf("channel %s: %w", name, err)
+		}
+	}
+	next := map[string]*channel{}
+	for name, cfg := range all {
+		cfg.Schedule = slices.Clone(cfg.Schedule)
+		next[name] = newChannel(p.parts, name, cfg)
+		if c, is := p.channel(name), next[name]; c != nil && c.pace == is.pace && c.window == is.window && c.depth == is.depth && c.dvr == is.dvr {
+			next[name] = c
+			c.config.Store(&cfg)
+			c.wake()
+		}
+	}
+	p.channels.Store(&next)
+	select {
+	case p.changed <- struct{}{}:
+	default:
+	}
+	return nil
+}
+
+func (p *Playout) channel(name string) *channel { return (*p.channels.Load())[name] }
+
+// Run keeps the channels on the air until ctx is done.
+func (p *Playout) Run(ctx context.Context) error {
+	running := map[*channel]func(){}
+	defer func() {
+		for _, stop := range running {
+			stop()
+		}
+	}()
+	for {
+		for c, stop := range running {
+			if p.channel(c.name) != c { // before its successor begins, which has the same journal
+				stop()
+				delete(running, c)
+			}
+		}
+		for _, c := range *p.channels.Load() {
+			if running[c] == nil {
+				ctx, cancel := context.WithCancel(ctx)
+				var done sync.WaitGroup
+				done.Go(func() { c.run(ctx) })
+				running[c] = func() { cancel(); done.Wait() }
+			}
+		}
+		select {
+		case <-p.changed:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// Dismiss answers the requests that wait for a segment, and those that would.
+func (p *Playout) Dismiss() { p.dismiss() }
+
+// Viewers returns a handler that serves /live/NAME/ of scheduled channels, and leaves all else to next.
+func (p *Playout) Viewers(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		rest, live := strings.CutPrefix(req.Path, "/live/")
+		name, file, _ := strings.Cut(rest, "/")
+		c := p.channel(name)
+		if !live || c == nil || req.Method != http.MethodGet && req.Method != http.MethodHead {
+			return next.Serve(ctx, req)
+		}
+		kind, resp, err := c.serve(ctx, req, file)
+		if err != nil {
+			p.metrics.responses.WithLabelValues(kind.String(), strconv.Itoa(web.StatusOf(err))).Inc()
+			return nil, response.ErrorForPages(err)
+		}
+		p.metrics.responses.WithLabelValues(kind.String(), strconv.Itoa(resp.Status)).Inc()
+		return response.ForPages(resp), nil
+	})
+}
+
+// Has reports whether a channel is a scheduled one.
+func (p *Playout) Has(channel string) bool { return p.channel(channel) != nil }
+
+// Names returns the channels, in order.
+func (p *Playout) Names() []string { return slices.Sorted(maps.Keys(*p.channels.Load())) }

@@ -1,0 +1,431 @@
+package playout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/internal/mpegts"
+	"weir/internal/web"
+	"weir/origin/internal/media"
+	"weir/playlist"
+)
+
+const (
+	maxPlaylist = 64 << 20
+	maxInit     = 4 << 20
+	maxSegment  = 256 << 20
+	maxParts    = 1000       // of a programme
+	headBytes   = 1000 * 188 // of a segment, from which its tracks and times are read
+
+	// A programme's segment may be longer than the pace by tolerance, and all up to any point together by drift: so
+	// rounded durations keep the target duration, and dates never go back by more than players allow.
+	tolerance, drift millis = 400, 500
+)
+
+var (
+	errUnfit = errors.New("it cannot be aired")                 // trying again is useless
+	errGone  = errors.New("the origin no longer has its media") // of a programme that was read before
+)
+
+func unfit(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", errUnfit, fmt.Sprintf(format, args...))
+}
+
+// A programme is where the segments of one version of a film or an asset are. It never changes.
+type programme struct {
+	outline
+	tracks map[string][]*track // by kind, in the order of the outline's traits
+}
+
+// A track is a media playlist of a programme.
+type track struct {
+	trait
+	video     string // the family of its codec, as in a form
+	audio     string
+	hdr       string
+	extension string
+	parts     []*part
+}
+
+// A part is what a track has between two discontinuities.
+type part struct {
+	files  []file   // a gap has no path
+	starts []millis // of each file, and the end of the last
+	init   file
+	scales map[uint32]uint32 // ticks a second, by track of fragmented MP4
+	video  uint32            // the track with pictures; 0: none
+	sets   []byte            // its parameter sets, for its samples
+	base   time.Duration     // the media time at which it begins
+	fixed  bool              // its media times cannot be moved
+}
+
+// A file is a resource of the origin, or a range of one.
+type file struct {
+	path           string
+	offset, length int64
+}
+
+func (p *programme) lead() *track { return p.tracks[kindVariant][0] }
+
+// moves reports whether the media times of a part are moved to its air time, which all its tracks have to allow.
+func (p *programme) moves(part int) bool {
+	return !slices.ContainsFunc(slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]), func(t *track) bool { return t.parts[part].fixed })
+}
+
+// A reader reads programmes as viewers do.
+type reader struct {
+	source web.Handler
+	pace   pace
+}
+
+// get returns a file of at most limit bytes.
+func (r reader) get(ctx context.Context, f file, limit int64) ([]byte, error) {
+	req := &web.Request{Method: http.MethodGet, Path: f.path}
+	if f.length > 0 {
+		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", f.offset, f.offset+f.length-1))
+	}
+	resp, err := r.source.Serve(ctx, req)
+	if err != nil {
+		if status := web.StatusOf(err); status == http.StatusNotFound || status == http.StatusGone {
+			err = errGone
+		}
+		return nil, fmt.Errorf("read %s: %w", f.path, err)
+	}
+	defer resp.Close()
+	switch whole := resp.Status == http.StatusOK && f.offset == 0; {
+	case resp.Status == http.StatusNotFound, resp.Status == http.StatusGone:
+		return nil, fmt.Errorf("read %s: %w", f.path, errGone)
+	case resp.Body == nil, !whole && resp.Status != http.StatusPartialContent:
+		return nil, fmt.Errorf("read %s: status %d", f.path, resp.Status)
+	}
+	data, err := web.ReadAll(ctx, resp.Body, limit)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", f.path, err)
+	}
+	if f.length > 0 { // the range may have been ignored
+		data = data[:min(int64(len(data)), f.length)]
+	}
+	return data, nil
+}
+
+// resolve returns the file that a playlist names.
+func resolve(list, uri string, part *playlist.ByteRange) (file, error) {
+	u, err := url.Parse(uri)
+	if err != nil || u.Host != "" || u.Scheme != "" || u.Path == "" || u.Path[0] == '/' {
+		return file{}, unfit("%s names %.80q, which is not beside it", list, uri)
+	}
+	f := file{path: path.Join(path.Dir(list), u.Path)}
+	if part != nil {
+		f.offset, f.length = part.Offset, part.Length
+	}
+	return f, nil
+}
+
+// read reads the playlists of a programme, and the beginning of each of its tracks.
+func (r reader) read(ctx context.Context, is Programme) (*programme, error) {
+	index := is.Path + indexName
+	text, err := r.get(ctx, file{path: index}, playlist.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	m, err := playlist.ParseMultivariant(text)
+	if err != nil {
+		return nil, unfit("%s: %v", index, err)
+	}
+	p := &programme{outline: outline{Programme: is}, tracks: map[string][]*track{}}
+	best, err := r.addVariants(ctx, p, m)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.addRenditions(ctx, p, m, best); err != nil {
+		return nil, err
+	}
+	if err := p.align(r.pace); err != nil {
+		return nil, err
+	}
+	p.describe()
+	return p, nil
+}
+
+// addVariants adds the variants that have the form of the best of those that most players play, and returns that one.
+func (r reader) addVariants(ctx context.Context, p *programme, m *playlist.Multivariant) (best playlist.Variant, _ error) {
+	rarity := func(v playlist.Variant) (n int) {
+		for i, common := range []bool{strings.Contains(v.Codecs, "mp4a"), strings.Contains(v.Codecs, "avc"), v.Height > 0} {
+			if !common {
+				n += 1 << i
+			}
+		}
+		return n
+	}
+	slices.SortStableFunc(m.Variants, func(a, b playlist.Variant) int {
+		return cmp.Or(cmp.Compare(rarity(a), rarity(b)), cmp.Compare(b.Bandwidth, a.Bandwidth))
+	})
+	seen := map[string]bool{}
+	for _, v := range m.Variants {
+		if seen[v.URI] || len(p.tracks[kindVariant]) == maxRenditions {
+			continue
+		}
+		seen[v.URI] = true
+		t := &track{trait: trait{rendition: rendition{Kind: kindVariant, Width: v.Width, Height: v.Height}, Bandwidth: v.Bandwidth, FrameRate: v.FrameRate}}
+		if err := r.readTrack(ctx, t, p.Path+indexName, v.URI); err != nil {
+			return best, err
+		}
+		is := form{Video: t.video, Range: t.hdr, Audio: t.audio, Extension: t.extension}
+		if len(seen) == 1 {
+			p.Form, best = is, v
+		}
+		if is == p.Form {
+			p.add(t)
+		}
+	}
+	return best, nil
+}
+
+// addRenditions adds the sound and the subtitles of a variant. Where it has sound itself, that is the only one.
+func (r reader) addRenditions(ctx context.Context, p *programme, m *playlist.Multivariant, of playlist.Variant) error {
+	slices.SortStableFunc(m.Renditions, func(a, b playlist.Rendition) int {
+		return cmp.Compare(map[bool]int{false: 1}[a.Default], map[bool]int{false: 1}[b.Default])
+	})
+	muxed := p.Form.Audio != ""
+	for _, x := range m.Renditions {
+		kind := strings.ToLower(x.Type)
+		wanted := kind == kindAudio && x.GroupID == of.Audio && !muxed || kind == kindSubtitles && x.GroupID == of.Subtitles
+		if !wanted || x.URI == "" || len(p.tracks[kind]) == maxRenditions {
+			continue
+		}
+		t := &track{trait: trait{rendition: rendition{Kind: kind, Language: languageOf(x.Language), Forced: x.Forced && kind == kindSubtitles},
+			Title: x.Name, Channels: x.Channels, Characteristics: x.Characteristics}}
+		if err := r.readTrack(ctx, t, p.Path+indexName, x.URI); err != nil {
+			return err
+		}
+		if kind == kindAudio && p.Form.Apart == "" {
+			p.Form.Audio, p.Form.Apart = t.audio, t.extension
+		}
+		if kind == kindAudio && t.audio == p.Form.Audio && t.extension == p.Form.Apart || kind == kindSubtitles && t.extension == ".vtt" {
+			p.add(t)
+		}
+	}
+	return nil
+}
+
+func (p *programme) add(t *track) {
+	for _, other := range p.tracks[t.Kind] {
+		if other.rendition == t.rendition {
+			t.Rank++
+		}
+	}
+	p.tracks[t.Kind] = append(p.tracks[t.Kind], t)
+}
+
+// readTrack reads a media playlist.
+func (r reader) readTrack(ctx context.Context, t *track, index, uri string) error {
+	list, err := resolve(index, uri, nil)
+	if err != nil {
+		return err
+	}
+	text, err := r.get(ctx, list, maxPlaylist)
+	if err != nil {
+		return err
+	}
+	var at time.Duration
+	var last *part
+	_, err = playlist.WalkMedia(text, func(s *playlist.Segment) (err error) {
+		var init, f file
+		if s.Map != nil {
+			init, err = resolve(list.path, s.Map.URI, s.Map.ByteRange)
+		}
+		if !s.Gap && err == nil {
+			f, err = resolve(list.path, s.URI, s.ByteRange)
+		}
+		if s.Key != nil {
+			return unfit("%s is encrypted", list.path)
+		}
+		if last == nil || s.Discontinuity || !s.Gap && last.init.path != "" && init != last.init {
+			last, at = &part{starts: []millis{0}}, 0
+			t.parts = append(t.parts, last)
+		}
+		if at += s.Duration; !s.Gap {
+			last.init = init
+		}
+		last.files, last.starts = append(last.files, f), append(last.starts, millisOf(at))
+		return err
+	})
+	switch {
+	case errors.Is(err, errUnfit):
+		return err
+	case err != nil:
+		return unfit("%s: %v", list.path, err)
+	case len(t.parts) == 0 || len(t.parts) > maxParts:
+		return unfit("%s has no segments, or more than %d discontinuities", list.path, maxParts)
+	case t.Kind == kindSubtitles && last.init.path == "":
+		t.extension = ".vtt"
+		return nil
+	}
+	for _, p := range t.parts {
+		if err := r.probe(ctx, t, p); err != nil {
+			return err
+		}
+	}
+	if t.extension == "" {
+		return unfit("%s has only gaps", list.path)
+	}
+	return nil
+}
+
+// probe reads codecs and media times from the beginning of a part.
+func (r reader) probe(ctx context.Context, t *track, p *part) error {
+	i := slices.IndexFunc(p.files, func(f file) bool { return f.path != "" })
+	if i < 0 {
+		return nil
+	}
+	first := p.files[i]
+	first.length = min(cmp.Or(first.length, headBytes), headBytes)
+	head, err := r.get(ctx, first, maxSegment)
+	if err != nil {
+		return err
+	}
+	var tracks []cmaf.Track
+	format, extension := media.Sniff(head), ".m4s"
+	switch p.fixed = true; {
+	case format == media.TS:
+		info, err := mpegts.Inspect(head[:len(head)/188*188])
+		if err != nil {
+			return unfit("%s: %v", first.path, err)
+		}
+		tracks, p.base, extension = info.Tracks, info.FirstPTS, ".ts"
+	case p.init.path != "":
+		raw, err := r.get(ctx, p.init, maxInit)
+		if err != nil {
+			return err
+		}
+		init, err := cmaf.ParseInit(raw)
+		if err != nil {
+			return unfit("%s: %v", p.init.path, err)
+		}
+		tracks = init.Tracks
+		p.readTimes(head, tracks)
+	case format.IsPackedAudio():
+		extension = format.Extension(first.path)
+		tracks = []cmaf.Track{{Kind: cmaf.Audio, Codec: map[string]string{".aac": "mp4a.40.2", ".mp3": "mp4a.40.34", ".ac3": "ac-3", ".ec3": "ec-3"}[extension]}}
+	default:
+		return unfit("%s is neither MPEG-TS nor fragmented MP4", first.path)
+	}
+	p.base -= p.starts[i].duration()
+	return t.learn(tracks, extension, first.path)
+}
+
+// learn notes the codecs of a part. Those of all parts have to be of one family.
+func (t *track) learn(tracks []cmaf.Track, extension, name string) error {
+	var video, audio string
+	for _, x := range tracks {
+		switch {
+		case x.Protected:
+			return unfit("%s is encrypted", name)
+		case x.Kind == cmaf.Video && video == "":
+			kind, _, _ := strings.Cut(x.Codec, ".")
+			video = cmp.Or(map[string]string{"avc1": "h264", "avc3": "h264", "hvc1": "hevc", "hev1": "hevc", "av01": "av1"}[kind], kind)
+			t.Width, t.Height, t.hdr = cmp.Or(t.Width, x.Width), cmp.Or(t.Height, x.Height), strings.TrimPrefix(x.VideoRange, cmaf.SDR)
+		case x.Kind == cmaf.Audio && audio == "":
+			if x.Codec == "mp4a" { // its first frame is behind the head
+				x.Codec = "mp4a.40.2"
+			}
+			audio = media.Family(x.Codec)
+		default:
+			continue
+		}
+		if !slices.Contains(t.Codecs, x.Codec) {
+			t.Codecs = append(t.Codecs, x.Codec)
+		}
+	}
+	if t.extension != "" && (t.extension != extension || t.video != video || t.audio != audio) {
+		return unfit("its codecs or its container change at %s", name)
+	}
+	t.extension, t.video, t.audio = extension, video, audio
+	return nil
+}
+
+// align ends each part of all tracks where the leading track ends it, and sets the air times. Tracks that do not
+// match the leading one are left out, unless nothing is left.
+func (p *programme) align(every pace) error {
+	lead := p.lead()
+	for _, kind := range []string{kindVariant, kindAudio, kindSubtitles} {
+		var why error
+		p.tracks[kind] = slices.DeleteFunc(p.tracks[kind], func(t *track) bool {
+			err := t.alignTo(lead, every)
+			why = cmp.Or(why, err)
+			return err != nil
+		})
+		if none := len(p.tracks[kind]) == 0; why != nil && (kind == kindVariant && (none || p.lead() != lead) || kind == kindAudio && none) {
+			return why
+		}
+	}
+	var total millis
+	for i, x := range lead.parts {
+		length := x.starts[len(x.files)]
+		total += length
+		for _, t := range slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]) {
+			length = min(length, every.at(int64(len(t.parts[i].files))))
+		}
+		p.Parts = append(p.Parts, max(length, millis(every)))
+	}
+	if total < millis(every)/2 {
+		return unfit("it lasts %v, less than half of segment_duration", total.duration())
+	}
+	return nil
+}
+
+func (t *track) alignTo(lead *track, every pace) error {
+	if len(t.parts) != len(lead.parts) {
+		return unfit("its rendition %s has %d discontinuities, and %s has %d", t.name(), len(t.parts)-1, lead.name(), len(lead.parts)-1)
+	}
+	if t.Kind == kindSubtitles { // they are cut by their cues
+		return nil
+	}
+	for i, p := range t.parts {
+		end := lead.parts[i].starts[len(lead.parts[i].files)]
+		n, _ := slices.BinarySearch(p.starts[:len(p.files)], end)
+		if n == 0 || end-p.starts[n] > millis(every)/2 {
+			return unfit("its rendition %s is empty, or shorter than %s", t.name(), lead.name())
+		}
+		var longest millis
+		fits := true
+		for j := range n {
+			longest = max(longest, p.starts[j+1]-p.starts[j])
+			fits = fits && min(p.starts[j+1], end) <= every.at(int64(j+1))+drift
+		}
+		if !fits || longest > millis(every)+tolerance {
+			return unfit("it has segments of %v: set segment_duration to %ds, or store it with shorter ones", longest.duration(), max(int64(every.seconds())+1, int64((longest+second-1)/second)))
+		}
+		if end > every.at(int64(n))+drift {
+			return unfit("its rendition %s is shorter than %s", t.name(), lead.name())
+		}
+		p.files, p.starts = p.files[:n], append(p.starts[:n:n], end)
+	}
+	return nil
+}
+
+// describe completes the outline.
+func (p *programme) describe() {
+	of := []any{p.Version}
+	for _, into := range []struct {
+		kind   string
+		traits *[]trait
+	}{{kindVariant, &p.Variants}, {kindAudio, &p.Audio}, {kindSubtitles, &p.Subtitles}} {
+		for _, t := range p.tracks[into.kind] {
+			*into.traits, of = append(*into.traits, t.trait), append(of, t.name())
+			for _, x := range t.parts {
+				of = append(of, x.starts)
+			}
+		}
+	}
+	p.Digest = digest(of...)
+}

@@ -1,0 +1,71 @@
+package playout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+)
+
+// shelfLife is how long a programme stays in memory after its last use.
+const shelfLife = 10 * time.Minute
+
+// A shelf has the programmes of a channel that are in use.
+type shelf struct {
+	reader reader
+
+	mu    sync.Mutex // guards books
+	books map[string]*book
+}
+
+// A book is a programme that was read, or the news that it is gone.
+type book struct {
+	programme *programme
+	err       error
+	used      time.Time
+}
+
+var errNotRead = errors.New("the programme on air has not been read yet")
+
+func isGone(err error) bool { return errors.Is(err, errGone) }
+
+// peek returns a programme without reading it.
+func (s *shelf) peek(o *outline) (*programme, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := s.books[o.key()]
+	if b == nil {
+		return nil, errNotRead
+	}
+	if b.err == nil { // else it is looked for again in time
+		b.used = time.Now()
+	}
+	return b.programme, b.err
+}
+
+// get returns a programme, and reads it if need be.
+func (s *shelf) get(ctx context.Context, o *outline) (*programme, error) {
+	p, err := s.peek(o)
+	if !errors.Is(err, errNotRead) {
+		return p, err
+	}
+	p, err = s.reader.read(ctx, o.Programme)
+	if errors.Is(err, errUnfit) || err == nil && p.Digest != o.Digest { // an asset's name has gone to another
+		p, err = nil, fmt.Errorf("read %s: %w", o.Path, errGone)
+	}
+	if err == nil || isGone(err) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.books[o.key()] = &book{p, err, time.Now()}
+	}
+	return p, err
+}
+
+// sweep forgets the programmes that are not in use.
+func (s *shelf) sweep() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.books, func(_ string, b *book) bool { return time.Since(b.used) > shelfLife })
+}
