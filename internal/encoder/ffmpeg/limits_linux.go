@@ -50,13 +50,18 @@ func newLimits(root string, cpu float64, memory int64) (*Limits, error) {
 
 // apply makes cmd start in a control group of its own. release removes the group when the process has ended, and
 // returns an error if the OOM killer ended it.
-func (l *Limits) apply(cmd *exec.Cmd) (release func() error, err error) {
+func (l *Limits) apply(cmd *exec.Cmd, nice int) (release func() error, err error) {
 	if l == nil {
 		return func() error { return nil }, nil
 	}
 	g, err := l.group()
 	if err != nil {
 		return nil, fmt.Errorf("create its control group (encoder.cpu, encoder.memory): %w", err)
+	}
+	if nice > 0 && l.cpu > 0 { // with the cpu controller, a process's niceness counts only within its group
+		if err := set(g.dir.Name(), "cpu.weight.nice", fmt.Sprint(min(nice, 19))); err != nil {
+			return nil, fmt.Errorf("lower the priority of its control group (encoder.cpu): %w", errors.Join(err, g.release()))
+		}
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{UseCgroupFD: true, CgroupFD: int(g.dir.Fd())}
 	return g.release, nil

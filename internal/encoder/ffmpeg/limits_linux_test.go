@@ -79,7 +79,7 @@ func TestEachProcessGetsAControlGroupWithTheLimits(t *testing.T) {
 	var releases []func() error
 	for i := range 2 {
 		cmd := exec.Command("true")
-		release, err := l.apply(cmd)
+		release, err := l.apply(cmd, 19)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,7 +89,7 @@ func TestEachProcessGetsAControlGroupWithTheLimits(t *testing.T) {
 		if err != nil || !cmd.SysProcAttr.UseCgroupFD || filepath.Base(dir) != name {
 			t.Errorf("process %d starts in %s: %v", i, dir, err)
 		}
-		for file, want := range map[string]string{"cpu.max": "150000 100000", "memory.max": "536870912", "memory.swap.max": "0", "memory.oom.group": "1"} {
+		for file, want := range map[string]string{"cpu.max": "150000 100000", "cpu.weight.nice": "19", "memory.max": "536870912", "memory.swap.max": "0", "memory.oom.group": "1"} {
 			if got := m.read(filepath.Join("sys/fs/cgroup", name, file)); got != want {
 				t.Errorf("%s: %q", file, got)
 			}
@@ -126,7 +126,7 @@ func TestNewLimitsLeaveRunningProcessesAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	release, err := before.apply(exec.Command("true"))
+	release, err := before.apply(exec.Command("true"), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestNewLimitsLeaveRunningProcessesAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := after.apply(exec.Command("true"))
+	again, err := after.apply(exec.Command("true"), 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,6 @@ func NewLimits(cpu float64, memory int64) (*Limits, error) {
 	return nil, errors.New("FFmpeg runs without the limits encoder.cpu and encoder.memory: they need Linux")
 }
 
-func (l *Limits) apply(*exec.Cmd) (release func() error, err error) {
+func (l *Limits) apply(*exec.Cmd, int) (release func() error, err error) {
 	return func() error { return nil }, nil
 }

@@ -113,7 +113,7 @@ func Start(o Options) (*Process, error) {
 		return fail(err)
 	}
 	p.cmd.Stderr = their
-	release, err := o.Limits.apply(p.cmd)
+	release, err := o.Limits.apply(p.cmd, o.Nice)
 	if err != nil {
 		_ = errs.Close()
 		return fail(err)

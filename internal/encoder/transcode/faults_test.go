@@ -96,6 +96,14 @@ func TestDamageIsAnErrorUnlessAccepted(t *testing.T) {
 	f("a.ts", "", "encode video 0:00:0. to 0:00:0.: the file is damaged near 0:00:0[23]")
 }
 
+func TestDamagedSoundCountsExceptAtItsEnds(t *testing.T) {
+	t.Parallel()
+	s := Settings{Ladder: []string{"audio"}}
+	transcode(t, clip(t, "ends.mkv", "1/1", "-vn -c:a mp2 -bsf:a noise=amount=eq(n\\,0)+eq(n\\,249)"), s)
+	_, err := attempt(t, Source{Path: clip(t, "middle.mkv", "1/1", "-vn -c:a mp2 -bsf:a noise=amount=eq(n\\,140)")}, s)
+	refused(t, err, "middle.mkv: encode audio track 1 .*: the file is damaged near 0:00:03")
+}
+
 func gone(t testing.TB, dir string) {
 	t.Helper()
 	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {

@@ -17,12 +17,22 @@ const ragged = 1500 * time.Millisecond
 // A monitor reads FFmpeg's log for damage. A decoder also complains of the frames between a seek and the next key
 // frame, so complaints count only once the marks show that the piece has begun.
 type monitor struct {
-	plan      *Plan
-	fromStart bool
-	begun     bool
-	first     int64         // the first frame of video; -1: none yet
-	at        time.Duration // of the latest mark
-	damage    string        // the first; "": none
+	from, to time.Duration // on the film's clock: where complaints count
+	begun    bool
+	first    int64         // the first frame of video; -1: none yet
+	at       time.Duration // of the latest mark
+	damage   string        // the first; "": none
+}
+
+func newMonitor(p *Plan, x *Piece) *monitor {
+	m := &monitor{to: maxDuration, begun: x.From == 0, first: -1}
+	switch {
+	case p.Broadcast:
+		m.from, m.to = ragged, p.Duration-ragged
+	case len(x.Tracks) > 0 && p.Tracks[x.Tracks[0]].Sound: // many good files have a partial frame or a tag at an end of it
+		m.begun, m.to = false, p.Tracks[x.Tracks[0]].End-endSlack
+	}
+	return m
 }
 
 func (m *monitor) line(l ffmpeg.Line) {
@@ -34,8 +44,7 @@ func (m *monitor) line(l ffmpeg.Line) {
 	case m.damage != "":
 	case !containsAny(l.Text, "corrupt decoded frame", "rror while decoding", "Decoding error", "Error submitting packet to decoder", ": concealing "):
 	case l.Level == "info" && !strings.Contains(l.Text, " MV errors in "): // the file's tags are logged too
-	case m.plan.Broadcast && (m.at < ragged || m.at > m.plan.Duration-ragged):
-	case m.begun || m.fromStart:
+	case m.begun && m.at >= m.from && m.at <= m.to:
 		m.damage = "near " + clock(m.at) + " (FFmpeg: " + l.Text + ")"
 	}
 }

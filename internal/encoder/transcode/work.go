@@ -101,7 +101,7 @@ func (w *work) input(seek *time.Duration) *command {
 
 func (w *work) run(ctx context.Context, seek *time.Duration) error {
 	c := w.input(seek)
-	log := &monitor{plan: w.plan, fromStart: seek == nil && w.piece.From == 0, first: -1}
+	log := newMonitor(w.plan, w.piece)
 	c.line = log.line
 	w.result = result{Plan: w.result.Plan, Piece: w.result.Piece, Tracks: make([]trackResult, len(w.piece.Tracks))}
 	if err := w.addTracks(c); err != nil {
