@@ -49,6 +49,9 @@ func (c *Channel) servePastMultivariant(req *web.Request, s playlist.Span) *web.
 	if m == nil {
 		return notYet()
 	}
+	if until := c.overUntil(m.says); !s.Open() && s.End.After(until) {
+		return c.serveRunning(req, *m.says, s.Start, until)
+	}
 	text := m.text
 	if s.Open() {
 		says := *m.says
@@ -78,7 +81,7 @@ func parseSpan(channel, text string) (playlist.Span, error) {
 	s, err := playlist.ParseSpan(text)
 	if err != nil {
 		return s, response.Errorf(http.StatusBadRequest, "bad_time",
-			"channel %s: @%s %w: write @START to watch from there on, @START-END for what is over, each as 20261125T201500Z (UTC)", channel, response.Quote(text), err)
+			"channel %s: @%s %w: write @START to watch from there on, @START-END for what is over, both as 20261125T201500Z (UTC) or as Unix seconds", channel, response.Quote(text), err)
 	}
 	return s, nil
 }
