@@ -20,7 +20,7 @@ GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -n
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
-	crash chaos soak pair redundancy archive outage upgrade bench-ingest bench-pair bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
+	crash chaos soak pair redundancy archive outage upgrade ten-hours bench-ingest bench-pair bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
 	package install uninstall installed package-check manual kubernetes ahead
 
 help: ## print this list
@@ -188,6 +188,9 @@ upgrade: ## what another version stored opens whole in this tree, alone and as a
 
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
 	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/trial -soak $(SOAK)
+
+ten-hours: ## a film of ten hours is transcoded
+	@go test -count=1 ./internal/encoder/transcode -run TenHours -ten-hours -timeout 30m
 
 bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, and how soon they are published (FOR=30s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Ingest -benchtime 1x ./bench/trial -for $(or $(FOR),30s)

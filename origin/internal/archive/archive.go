@@ -37,6 +37,8 @@ const Reason = "archive_unavailable"
 
 const (
 	uploadsAtOnce = 4
+	// spansAtOnce bounds the playlists that are being made, each of which holds the indexes of its span.
+	spansAtOnce = 8
 	// openReach is how long the playlist of an open span grows, unless the DVR is deeper.
 	openReach = 6 * time.Hour
 	// longestSpan is how much of the bucket one playlist or programme may take in, unless the DVR is deeper.
@@ -102,6 +104,7 @@ type Archive struct {
 	removals *removals
 	faults   faultlog.Log
 	slots    chan struct{} // uploads at once
+	spans    chan struct{} // playlists at once
 	behind   atomic.Pointer[delay]
 
 	ctx  context.Context // of reads, which outlive the request that began them
@@ -123,7 +126,7 @@ func New(o Options) (*Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Archive{opts: o, removals: r, slots: make(chan struct{}, uploadsAtOnce), bucket: newBucket(o.Bucket, o.Metrics, o.Log)}
+	a := &Archive{opts: o, removals: r, slots: make(chan struct{}, uploadsAtOnce), spans: make(chan struct{}, spansAtOnce), bucket: newBucket(o.Bucket, o.Metrics, o.Log)}
 	a.ctx, a.stop = context.WithCancel(context.Background())
 	a.cache = newCache(a.ctx, o.Memory/16)
 	a.reader = recording.NewReader(o.Slab, o.Memory/2, recording.NewMetrics(nil, nil))

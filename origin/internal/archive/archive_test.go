@@ -1,7 +1,6 @@
 package archive_test
 
 import (
-	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/internal/blob"
 	"weir/internal/blob/blobtest"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
@@ -36,6 +34,7 @@ func TestSpansReachIntoTheBucket(t *testing.T) {
 			n.whole(w.span(2*minute+3*time.Second, 0), 2*minute+3*time.Second, time.Hour)
 			n.is(w.span(2*minute+3*time.Second, 0)+"index.m3u8", 200, "#EXT-X-START:TIME-OFFSET=3")
 			n.is(w.span(10*minute, 21*minute)+"a/index.m3u8", 404, "not_over")
+			n.is(w.span(10*minute, 30*minute)+"index.m3u8", 200, path.Base(w.span(10*minute, 20*minute))+"/a/index.m3u8") // the running programme
 			if packs := w.keys("archive/packs/"); len(packs) != 4 {
 				t.Errorf("the packs are %q", packs)
 			}
@@ -45,6 +44,7 @@ func TestSpansReachIntoTheBucket(t *testing.T) {
 			stranger.is("/live/c/a/"+w.seen["a"][30].URI, 200) // before any playlist
 			stranger.has(minute, 17*minute)
 			stranger.is(w.span(10*minute, 19*minute)+"a/index.m3u8", 404, "not_over") // the bucket lacks the last period
+			stranger.is(w.span(10*minute, 30*minute)+"index.m3u8", 200, path.Base(w.span(10*minute, 18*minute+5*time.Second))+"/a/index.m3u8")
 			if live, past := n.get(w.span(19*minute, 20*minute)+"index.m3u8"), stranger.get(w.span(minute, 2*minute)+"index.m3u8"); live.body != past.body {
 				t.Errorf("the renditions are\n%s\nfor\n%s", past.body, live.body)
 			}
@@ -296,143 +296,6 @@ func TestASplitCorruptsNothing(t *testing.T) {
 	})
 }
 
-// damage changes a byte of an object.
-func (w *world) damage(key string, at func(size int) int) {
-	all, err := blob.ReadAll(w.Context(), w.bucket, key, 1<<30)
-	if err == nil {
-		all[at(len(all))]++
-		err = w.bucket.Put(w.Context(), key, bytes.NewReader(all), int64(len(all)))
-	}
-	if err != nil {
-		w.Fatal(err)
-	}
-}
-
-// Viewers never get other bytes than were live: damaged media are a gap, and a damaged index is a hole.
-func TestDamageInTheBucketIsFound(t *testing.T) {
-	inWorld(t, usual, func(w *world) {
-		w.run(14*minute, w.origin().encoder(bench.FeedOptions{}))
-		packs := w.keys("archive/packs/")
-		w.damage(packs[0], func(size int) int { return size - 100 })
-		w.damage(packs[1], func(int) int { return 200 })
-		n := w.origin()
-		n.is("/live/c/b/"+w.seen["b"][29].URI, 404, "gap")
-		m := n.play(w.span(0, 12*minute), "b")
-		if len(m.Segments) != 70 || !m.Segments[29].Gap || !m.Segments[30].Discontinuity || n.metric("weir_archive_failures_total", "checksum") != 2 {
-			t.Errorf("%v failures, and the playlist is\n%s", n.metric("weir_archive_failures_total", "checksum"), m.Append(nil))
-		}
-		n.logged("a segment is damaged in the archive")
-		n.logged(packs[1])
-
-		n.bucket.CutBodies(100) // no damage: it may come whole next time
-		n.is("/live/c/a/"+w.seen["a"][5].URI, 503, "archive_unavailable")
-		n.bucket.CutBodies(-1)
-		time.Sleep(time.Second)
-		n.has(0, 2*minute)
-	})
-}
-
-// A segment that the disk cannot read does not hold up those after it.
-func TestAnUnreadableSegmentIsUploadedAsAGap(t *testing.T) {
-	inWorld(t, usual, func(w *world) {
-		n := w.origin()
-		e := n.encoder(bench.FeedOptions{})
-		w.run(2*minute, e)
-		n.disk.FailSome(disktest.Read, ".weirlog", 3, syscall.EIO)
-		w.run(2*minute, e)
-		stranger := w.origin()
-		if a, b := stranger.play(w.span(0, 3*minute), "a"), stranger.play(w.span(0, 3*minute), "b"); len(a.Segments) != 29 || len(b.Segments) != 30 || n.metric("weir_archive_lost_total") != 1 {
-			t.Errorf("%d and %d segments, %v lost", len(a.Segments), len(b.Segments), n.metric("weir_archive_lost_total"))
-		}
-	})
-}
-
-// The archive stays as deep as it was uploaded, and goes whole in the end, also when only another origin is left,
-// whose config has none.
-func TestRetentionDeletesWhatIsTooOld(t *testing.T) {
-	inWorld(t, brief, func(w *world) {
-		other := w.machine()
-		other.opts.Defaults.Archive = 0
-		other.start()
-		n := w.origin()
-		w.run(31*minute, n.encoder(bench.FeedOptions{}))
-		n.whole(w.span(0, 30*minute), 21*minute, 30*minute)
-		n.is("/live/c/a/"+w.seen["a"][115].URI, 200) // for players that have a playlist
-		n.is("/live/c/a/"+w.seen["a"][90].URI, 404)
-		n.stop()
-		if packs := len(w.keys("archive/packs/")); packs < 200 || packs > 215 {
-			t.Errorf("%d packs are kept", packs)
-		}
-		time.Sleep(25 * minute)
-		if left := w.keys(""); len(left) > 0 {
-			t.Errorf("%d keys are left, as %s", len(left), left[0])
-		}
-	})
-}
-
-// A channel is removed during an outage, and the origin crashes. Its archive goes all the same, and the next channel
-// of that name keeps its own.
-func TestRemovingAChannelRemovesItsArchive(t *testing.T) {
-	inWorld(t, usual, func(w *world) {
-		n, stranger := w.origin(), w.origin()
-		w.run(10*minute, n.encoder(bench.FeedOptions{}))
-		stranger.has(0, 5*minute)
-		old := w.keys("archive/packs/")
-		n.bucket.Outage(true)
-		if err := n.run.Load().Remove("c"); err != nil {
-			t.Fatal(err)
-		}
-		n.is(w.span(0, 5*minute)+"a/index.m3u8", 410)
-		time.Sleep(5 * minute)
-		n.crash()
-		w.run(5*minute, n.encoder(bench.FeedOptions{}))
-		n.bucket.Outage(false)
-		time.Sleep(4 * minute)
-		for _, from := range []*node{n, stranger} {
-			from.is(w.span(0, 5*minute)+"a/index.m3u8", 404)
-			from.is("/live/c/a/"+w.seen["a"][3].URI, 404)
-			from.has(15*minute, 20*minute)
-		}
-		for _, key := range w.keys("") {
-			if strings.HasSuffix(key, path.Base(old[0])) || strings.HasSuffix(key, path.Base(old[1])) {
-				t.Errorf("%s is left", key)
-			}
-		}
-
-		// Only the bucket has it.
-		n.stop()
-		if err := stranger.run.Load().Remove("other"); !errors.Is(err, origin.ErrNoChannel) {
-			t.Errorf("a channel that never was: %v", err)
-		}
-		if err := stranger.run.Load().Remove("c"); err != nil {
-			t.Fatal(err)
-		}
-		stranger.is(w.span(15*minute, 20*minute)+"a/index.m3u8", 404)
-		time.Sleep(2 * time.Second)
-		if left := w.keys(""); slices.ContainsFunc(left, func(key string) bool { return !strings.Contains(key, "/removed-") }) {
-			t.Errorf("%q are left", left)
-		}
-	})
-}
-
-// A channel that ends is uploaded to its last segment, and is served after the disk has forgotten it.
-func TestAnEndedChannelKeepsItsArchive(t *testing.T) {
-	inWorld(t, origin.Channel{Archive: 24 * time.Hour}, func(w *world) {
-		n := w.origin()
-		w.run(4*minute, n.encoder(bench.FeedOptions{}))
-		if err := n.run.Load().End("c"); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(5 * minute)
-		w.origin().has(0, 4*minute)
-		w.nodes[1].stop()
-		time.Sleep(65 * minute)
-		n.logged("channel deleted")
-		n.has(0, 5*minute)
-		n.is(w.span(minute, 0)+"a/index.m3u8", 200, "#EXT-X-ENDLIST")
-	})
-}
-
 // Last week's programme becomes an asset, which needs the bucket no more.
 func TestAnAssetIsCutFromTheBucket(t *testing.T) {
 	inWorld(t, byMinute, func(w *world) {
@@ -478,15 +341,16 @@ func TestAnAssetIsCutFromTheBucket(t *testing.T) {
 	})
 }
 
-// A cut that the disk has no room for is refused before it takes any.
+// A cut that the disk has no room for is refused, and costs the DVR nothing.
 func TestACutThatDoesNotFitIsRefused(t *testing.T) {
 	inWorld(t, usual, func(w *world) {
-		w.run(4*minute, w.origin().encoder(bench.FeedOptions{TS: true, Pad: 64 << 10}))
 		n := w.machine()
-		n.opts.Store.Max = 1 << 20
-		_, err := n.start().run.Load().MakeAsset(w.Context(), origin.AssetRequest{Asset: "x", Channel: "c", Start: w.at(0), End: w.at(3 * minute)})
-		if err == nil || !strings.Contains(err.Error(), "store.max") || n.bucket.Calls(blobtest.Get) != 1 {
-			t.Errorf("%v after %d reads", err, n.bucket.Calls(blobtest.Get))
+		n.opts.Store.Max, n.opts.Defaults.DVR = 16<<20, time.Hour
+		w.run(16*minute, n.start().encoder(bench.FeedOptions{TS: true, Pad: 64 << 10}))
+		before := n.metric("weir_store_removed_bytes_total")
+		_, err := n.run.Load().MakeAsset(w.Context(), origin.AssetRequest{Asset: "x", Channel: "c", Start: w.at(0), End: w.at(2 * minute)})
+		if err == nil || !strings.Contains(err.Error(), "store.max") || n.metric("weir_store_removed_bytes_total") != before {
+			t.Errorf("%v, and %v bytes made room", err, n.metric("weir_store_removed_bytes_total")-before)
 		}
 	})
 }

@@ -109,14 +109,17 @@ func parseIndex(id packID, text []byte) (*index, error) {
 	if x.Version != version {
 		return nil, fmt.Errorf("it is of version %d, and this release reads %d", x.Version, version)
 	}
+	if len(x.Renditions) == 0 {
+		return nil, errors.New("it has no rendition")
+	}
 	for name := range x.Inits {
 		if !strings.HasPrefix(name, dvr.InitPrefix) || !plain(name) {
 			return nil, fmt.Errorf("an init segment is named %s", response.Quote(name))
 		}
 	}
 	for _, r := range x.Renditions {
-		if !plain(r.Name) || r.Target <= 0 || r.Target > 3600 {
-			return nil, fmt.Errorf("rendition %s has the target duration %d", response.Quote(r.Name), r.Target)
+		if !plain(r.Name) || r.Target <= 0 || r.Target > 3600 || len(r.Segments) == 0 {
+			return nil, fmt.Errorf("rendition %s has %d segments and the target duration %d", response.Quote(r.Name), len(r.Segments), r.Target)
 		}
 		for i := range r.Segments {
 			s := &r.Segments[i]

@@ -89,23 +89,37 @@ func (a *Archive) sweep(ctx context.Context, channel string, m *marker) error {
 		left = true
 		return r.start < until.UnixMilli(), nil
 	})
-	if err == nil && !left { // a crash may have left keys that lead nowhere
-		err = a.bucket.each(ctx, namesPrefix(channel), func(key string) (bool, error) {
-			if r, ok := parseReference(key); ok && r.endsBy(until) {
-				return true, a.bucket.delete(ctx, key)
-			}
-			return true, nil
-		})
+	if err == nil && !left {
+		err = a.forget(ctx, channel, m, until)
 	}
-	if err != nil {
+	if err != nil || time.Since(m.removed) < removalKept {
 		return err
 	}
-	return a.bucket.delete(ctx, slices.DeleteFunc(m.keys, func(key string) bool {
-		if isDepthKey(key) {
-			return left
+	return a.bucket.delete(ctx, slices.DeleteFunc(m.keys, isDepthKey)...)
+}
+
+// forget deletes the depth of a channel that has no packs, and the keys that a crash has left, which lead nowhere.
+func (a *Archive) forget(ctx context.Context, channel string, m *marker, until time.Time) error {
+	err := a.bucket.each(ctx, namesPrefix(channel), func(key string) (bool, error) {
+		if r, ok := parseReference(key); ok && r.endsBy(until) {
+			return true, a.bucket.delete(ctx, key)
 		}
-		return time.Since(m.removed) < removalKept
-	})...)
+		return true, nil
+	})
+	if err != nil || m.depth == 0 {
+		return err
+	}
+	if err := a.bucket.delete(ctx, slices.DeleteFunc(slices.Clone(m.keys), func(key string) bool { return !isDepthKey(key) })...); err != nil {
+		return err
+	}
+	// A first pack may have come meanwhile. Its origin looks for the depth after the upload, and this one for packs
+	// after the deletion, so one of them restores it.
+	return a.bucket.each(ctx, packsPrefix(channel), func(key string) (bool, error) {
+		if r, ok := parseReference(key); !ok || r.key(channel) != key {
+			return true, nil
+		}
+		return false, a.bucket.touch(ctx, depthKey(channel, m.depth))
+	})
 }
 
 func (a *Archive) deletePack(ctx context.Context, channel string, id packID) error {

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -147,6 +148,12 @@ func (a *Archive) serveSpan(ctx context.Context, req *web.Request, c *Channel, s
 	if kind == response.Multivariant {
 		serve = a.serveMultivariant
 	}
+	select {
+	case a.spans <- struct{}{}:
+		defer func() { <-a.spans }()
+	case <-ctx.Done():
+		return kind, nil, context.Cause(ctx)
+	}
 	if resp, err := serve(ctx, q, name); resp != nil || err != nil {
 		return kind, resp, err
 	}
@@ -192,7 +199,7 @@ func (a *Archive) serveMedia(ctx context.Context, q *spanRequest, name string) (
 	l := dvr.List{Channel: q.c.Name, Rendition: name, Span: q.span, Independent: true}
 	var own []dvr.Segment
 	var edge time.Time
-	late := period(q.c.Depth) + 2*time.Minute // by how much a segment may come after its time
+	late := q.c.lateness()
 	if _, ok := q.c.begins(name); ok {
 		r := q.c.renditions()[name].Past()
 		own, l.Target = r.Between(q.from, q.to) // before the bucket is asked: what leaves the disk meanwhile is in both
@@ -240,6 +247,9 @@ func (a *Archive) serveMultivariant(ctx context.Context, q *spanRequest, _ strin
 	if m == nil {
 		return nil, nil
 	}
+	if until := q.c.overUntil(m, packs); !q.span.Open() && q.to.After(until) {
+		return playback.ServeRunning(q.Request, *m, q.span.Start, until, a.opts.Renderings), nil
+	}
 	if q.span.Open() {
 		first := q.from
 		if list := newChain(packs, renditionOf(m.Variants[0].URI), q.from, q.from.Add(time.Millisecond), nil).segments; len(list) > 0 {
@@ -250,6 +260,24 @@ func (a *Archive) serveMultivariant(ctx context.Context, q *spanRequest, _ strin
 	life := response.CacheFor(10*time.Second, ", stale-while-revalidate=60", ", stale-if-error=600")
 	return response.Render(m.Append, a.opts.Renderings)().Response(q.Request, life), nil
 }
+
+// overUntil returns the last whole second at which a span may end for all renditions of m to answer. packs are the span's.
+func (c *Channel) overUntil(m *playlist.Multivariant, packs []*pack) time.Time {
+	if _, ok := c.begins(""); ok {
+		return c.View.OverUntil(m)
+	}
+	ends := map[string]time.Time{}
+	for _, p := range packs {
+		for name, r := range p.renditions {
+			ends[name] = later(ends[name], end(&r.entries[len(r.entries)-1].Segment))
+		}
+	}
+	first := slices.MinFunc(slices.Collect(maps.Values(ends)), time.Time.Compare)
+	return later(first, time.Now().Add(-c.lateness())).Truncate(time.Second).UTC()
+}
+
+// lateness returns by how much a segment may come to the bucket after its time, while nothing fails.
+func (c *Channel) lateness() time.Duration { return period(c.Depth) + 2*time.Minute }
 
 func renditionOf(uri string) string { return strings.TrimSuffix(uri, "/index.m3u8") }
 

@@ -49,8 +49,8 @@ func (c *Channel) servePastMultivariant(req *web.Request, s playlist.Span) *web.
 	if m == nil {
 		return notYet()
 	}
-	if until := c.overUntil(m.says); !s.Open() && s.End.After(until) {
-		return c.serveRunning(req, *m.says, s.Start, until)
+	if until := c.OverUntil(m.says); !s.Open() && s.End.After(until) {
+		return ServeRunning(req, *m.says, s.Start, until, c.opts.Renderings)
 	}
 	text := m.text
 	if s.Open() {

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/origin/internal/dvr"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
 
-// overUntil returns the last whole second at which a span may end for all renditions of m to answer.
-func (c *Channel) overUntil(m *playlist.Multivariant) time.Time {
+// OverUntil returns the last whole second at which a span may end for all renditions of m to answer.
+func (c *Channel) OverUntil(m *playlist.Multivariant) time.Time {
 	now, all := time.Now(), *c.renditions.Load()
 	until := now
 	look := func(uri string) {
@@ -33,10 +34,10 @@ func (c *Channel) overUntil(m *playlist.Multivariant) time.Time {
 	return until.Truncate(time.Second).UTC()
 }
 
-// serveRunning responds for a span that is not over, as IPTV apps name the running programme. The renditions are those of
+// ServeRunning responds for a span that is not over, as IPTV apps name the running programme. The renditions are those of
 // the span that ends at until. Their playlists are finished, so that all players begin at the start: in one that grows,
 // those built on FFmpeg begin at the live edge. Kodi asks for the rest when it reaches the end.
-func (c *Channel) serveRunning(req *web.Request, m playlist.Multivariant, start, until time.Time) *web.Response {
+func ServeRunning(req *web.Request, m playlist.Multivariant, start, until time.Time, renderings dvr.Counter) *web.Response {
 	if !until.After(start) {
 		return response.NotFound("not_yet", "nothing of that time is published yet", response.Soon)
 	}
@@ -50,5 +51,5 @@ func (c *Channel) serveRunning(req *web.Request, m playlist.Multivariant, start,
 			r.URI = dir + r.URI
 		}
 	}
-	return response.Render(m.Append, c.opts.Renderings)().Response(req, response.CacheFor(response.Soon, "", response.WhileAway))
+	return response.Render(m.Append, renderings)().Response(req, response.CacheFor(response.Soon, "", response.WhileAway))
 }

@@ -30,15 +30,9 @@ func (s *Store) Fits(ctx context.Context, n int64) error {
 }
 
 // Take counts n bytes that the caller is about to write to the Store's directory, of rest that it has still to write
-// in all. Where they do not fit, it waits for MakeRoom, and returns [ErrNoRoom] if that does not help. Calls take
-// turns.
+// in all. Where they do not fit, it waits for MakeRoom, and returns [ErrNoRoom] if that does not help. Calls must not
+// overlap.
 func (s *Store) Take(ctx context.Context, n, rest int64) error {
-	select {
-	case s.taking <- struct{}{}:
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	defer func() { <-s.taking }()
 	defer s.wanted.Store(0)
 	var lacks error
 	err := s.await(ctx, func(free int64) bool {
@@ -51,6 +45,19 @@ func (s *Store) Take(ctx context.Context, n, rest int64) error {
 		return lacks
 	}
 	if err == nil {
+		s.bytes.Add(n)
+	}
+	return err
+}
+
+// Claim is Take without making room: it returns [ErrNoRoom] unless all the rest fits beside what channels have.
+func (s *Store) Claim(ctx context.Context, n, rest int64) error {
+	var err error
+	waited := s.await(ctx, func(free int64) bool {
+		err = s.fits(max(n, rest), free, 0)
+		return s.counted.Load() || s.dir.Max == 0
+	})
+	if err = cmp.Or(waited, err); err == nil {
 		s.bytes.Add(n)
 	}
 	return err

@@ -50,12 +50,11 @@ type Store struct {
 	opts    Options
 	dir     *directory
 	faults  faultlog.Log
-	pending atomic.Int64  // bytes that wait for the disk
-	bytes   atomic.Int64  // of all files, as last counted
-	spare   atomic.Int64  // of these, the bytes that MakeRoom may still remove
-	counted atomic.Bool   // MakeRoom has set both
-	wanted  atomic.Int64  // bytes for which Take waits
-	taking  chan struct{} // has an element during a call of Take
+	pending atomic.Int64 // bytes that wait for the disk
+	bytes   atomic.Int64 // of all files, as last counted
+	spare   atomic.Int64 // of these, the bytes that MakeRoom may still remove
+	counted atomic.Bool  // MakeRoom has set both
+	wanted  atomic.Int64 // bytes for which Take waits
 
 	mu     sync.Mutex             // guards what follows
 	ctx    context.Context        // of Run; nil: it does not run
@@ -80,7 +79,7 @@ func Open(o Options) (*Store, error) {
 		o.Log.Warn("the disk has less room than store.keep_free leaves alone: media are removed as soon as they may, whatever dvr says; free some room, or lower store.keep_free",
 			"dir", d.Dir, "bytes", free, "limit", d.KeepFree)
 	}
-	return &Store{opts: o, dir: d, taking: make(chan struct{}, 1), all: map[*Recorder]struct{}{}, newest: map[string]*Recorder{}, clean: true}, nil
+	return &Store{opts: o, dir: d, all: map[*Recorder]struct{}{}, newest: map[string]*Recorder{}, clean: true}, nil
 }
 
 // Close unlocks the directory.
