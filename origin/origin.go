@@ -24,7 +24,7 @@
 // Subtitles from FFmpeg get the X-TIMESTAMP-MAP that it leaves out. When an open segment is as long as
 // those before it and has as many parts, its last part is taken for its end, and the preload hint names
 // the first part of the next segment. A chunk whose time does not continue the last one starts a new
-// segment. docs/origin.md has the rules that span packages.
+// segment. Package sequence has the rules of publishing.
 package origin
 
 import (

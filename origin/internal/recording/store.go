@@ -10,6 +10,11 @@
 // 2 s. When the store exceeds its size, the oldest files are removed until it is at 97 %. A clean end
 // is marked by a file that is removed before anything is published again, because a name can be removed
 // even where nothing can be written.
+//
+// Publishing never waits for the disk: each channel appends to its log from a bounded queue, and channels
+// take turns to sync (decision 021). A segment that was not durable at a crash returns as a gap with its
+// number and name. The clock bounds the numbers while the disk hangs (decision 011). Memory holds only the
+// window, unwritten segments and an index.
 package recording
 
 import (

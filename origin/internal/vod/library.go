@@ -6,6 +6,10 @@
 // The origins of a pair keep their libraries the same through [Shared]. Each programme has a random ID, and its
 // removal leaves a tombstone of that ID, so a name can be used again and no clock decides what is removed. A copy
 // has log files of its own, with its segments alone.
+//
+// An asset's description is written last and removed first. A pair copies assets whole, with checksums. A
+// tombstone is an empty file in removed/; the newest 100,000 are kept. Of two assets that a pair made under
+// one name, the later wins.
 package vod
 
 import (
