@@ -163,6 +163,21 @@ groups:
           summary: "the disk of {{ $labels.instance }} is {{ $labels.state }}"
           action: "Live goes on; DVR and restarts lose what is published now. /-/ready has the error: give it room (df, weir vod remove), or replace the disk."
 
+      - alert: WeirGuideRunsOut
+        expr: (weir_catalog_guide_end_timestamp_seconds > 0) - time() < 6 * 3600
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the programme guide of {{ $labels.instance }} ends within six hours"
+          action: "Renew the file of catalog.guide. If the new one is broken, /-/ready names the line."
+
+      - alert: WeirRecordingFailed
+        expr: weir_catalog_recordings{state="failed"} > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} could not record a programme"
+          action: "weir vod recordings says why. Record it again while the channel keeps it, or cancel it."
+
       - alert: WeirStoreSlow
         expr: weir_store_state{state="slow"} == 1
         for: 2m
@@ -209,6 +224,13 @@ groups:
         annotations:
           summary: "segments are missing in the archive of {{ $labels.instance }}"
           action: "The disk gave them up before their upload, or the bucket has damaged them. The log names the channel."
+
+      - alert: WeirFilmNotAdded
+        expr: sum by (instance) (increase(weir_vod_jobs_total{result=~"failed|refused"}[15m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "a file did not become a film on {{ $labels.instance }}"
+          action: "weir vod jobs and the log name the file and the step. A film that it was to replace still plays."
 
       - alert: WeirStoreDamaged
         expr: |

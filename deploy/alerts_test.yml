@@ -730,3 +730,44 @@ tests:
             exp_annotations:
               summary: "no input of channel news delivers frames"
               action: "weir channel show news says of each input why. A slate as the last input keeps viewers there."
+
+  # The guide ends at 6:05 and is not renewed; an origin without one is left alone. A recording fails.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_catalog_guide_end_timestamp_seconds{instance="origin1"}', values: "21900x20"}
+      - {series: 'weir_catalog_guide_end_timestamp_seconds{instance="origin2"}', values: "0x20"}
+      - {series: 'weir_catalog_recordings{instance="origin1", state="pending"}', values: "1x9 0x10"}
+      - {series: 'weir_catalog_recordings{instance="origin1", state="failed"}', values: "0x9 1x10"}
+    alert_rule_test:
+      - {alertname: WeirGuideRunsOut, eval_time: 12m}
+      - {alertname: WeirRecordingFailed, eval_time: 8m}
+      - alertname: WeirGuideRunsOut
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin1}
+            exp_annotations:
+              summary: "the programme guide of origin1 ends within six hours"
+              action: "Renew the file of catalog.guide. If the new one is broken, /-/ready names the line."
+      - alertname: WeirRecordingFailed
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin1, state: failed}
+            exp_annotations:
+              summary: "origin1 could not record a programme"
+              action: "weir vod recordings says why. Record it again while the channel keeps it, or cancel it."
+
+  - name: a file that does not become a film
+    interval: 1m
+    input_series:
+      - {series: 'weir_vod_jobs_total{instance="origin", result="done"}', values: "0+1x20"}
+      - {series: 'weir_vod_jobs_total{instance="origin", result="failed"}', values: "0x10 1x10"}
+    alert_rule_test:
+      - alertname: WeirFilmNotAdded
+        eval_time: 9m
+      - alertname: WeirFilmNotAdded
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin}
+            exp_annotations:
+              summary: "a file did not become a film on origin"
+              action: "weir vod jobs and the log name the file and the step. A film that it was to replace still plays."

@@ -362,6 +362,35 @@ channels:
     #end: 2026-12-31T23:00:00Z
     # false: the channel's inputs are not read.                             (live)
     on_air: true
+    # Films and assets that are this channel, around the clock and without an
+    # encoder (docs/schedules.md). Names repeat in their order; a name after a
+    # time, or after a date and a time, begins then. Not in defaults.        (live)
+    #schedule: [sintel, spring, "20:15 tears", "2026-12-31 23:00 party"]
+    # The zone of those times. Not given: catalog.time_zone.                (live)
+    #time_zone: Europe/Berlin
+    # How long the segments of a scheduled channel are. Programmes with longer
+    # ones are left out; viewers are about seven times this behind. 0s is 6s.
+    segment_duration: 0s
+    # What apps call the channel (docs/apps.md); without it what catalog.guide
+    # says, or its name. Like number and guide_id, only below a channel's name. (live)
+    #title: News 24
+    # What it is about.                                                     (live)
+    #description: Around the clock
+    # An http or https URL, or a path as /vod/trailer/poster.jpg.           (live)
+    #logo: https://tv.example/news.png
+    # The groups in which apps show it.                                     (live)
+    tags: []
+    # Its place in apps' lists. 0: by title, after those with a number.     (live)
+    number: 0
+    # Its ID in catalog.guide and for apps. Without it the file is searched for
+    # the channel's name, and apps are told NAME.weir.                      (live)
+    #guide_id: news.example
+    # true leaves it out of the catalogue. It still plays.                  (live)
+    hidden: false
+    # Programmes that win over catalog.guide. start is a time of day in
+    # catalog.time_zone, on all days or those named, or one date, as
+    # 2026-12-31 20:15.                                                     (live)
+    #programmes: [{title: Weather, description: Rain, start: "20:15", length: 5m, days: [sat, sun]}]
   # A channel that differs says only what differs.
   #news: {target_duration: 2s, window: 2m, retention: 4m}
 
@@ -393,8 +422,9 @@ encoder:
 vod:
   # The renditions, written as for channels; none is larger than the file.     (live)
   ladder: [1080p, 720p, 480p, 360p]
-  # h264, hevc or av1. A slower preset gives better pictures at the same rate. (live)
+  # h264, hevc or av1.                                                         (live)
   codec: h264
+  # A slower one gives better pictures at the same rate.                       (live)
   preset: fast
   # Length of segments, in whole seconds.                                      (live)
   segment: 4s
@@ -414,6 +444,23 @@ vod:
   # must not have changed. Raise that if copies into it may pause for longer.
   #watch: /var/spool/films
   settle: 30s
+
+# What apps are told: /catalog.json, /playlist.m3u and /guide.xml (docs/apps.md).
+catalog:
+  # false: these paths are 404. Titles and recordings by the guide still work.
+  serve: true
+  # An XMLTV file, plain or gzip. It is read again when it changes.         (live)
+  #guide: /var/lib/weir/guide.xml.gz
+  # Of times that name no zone, there and in channels.*.programmes.         (live)
+  time_zone: UTC
+  # The longest that caches keep an answer, so how late a new film may show.
+  # Pages expire when a programme begins, whatever this says.               (live)
+  max_age: 10s
+  # What the URLs in /playlist.m3u begin with, where a proxy or CDN stands before
+  # the origin. Without it: the request's host. Edges put in their own.     (live)
+  #url: https://tv.example
+  # What apps are told of films and assets, in place of what those say.     (live)
+  #films: [{name: bunny, title: Bunny, description: A rabbit, poster: "https://tv.example/b.jpg", tags: [Kids], hidden: false}]
 
 # What one client, and all of them together, may cost listen.          (all live)
 limits:

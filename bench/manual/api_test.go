@@ -111,6 +111,8 @@ func apiRoutesAnswer(m *Machine, purge string) {
 		switch {
 		case strings.HasPrefix(path, "/channels"), strings.HasPrefix(path, "/vod"):
 			node = "$ORIGIN"
+		case strings.HasPrefix(path, "/catalog"), path == "/recordings":
+			node, path = "$ORIGIN", strings.NewReplacer("channels/{name}", "channels/news", "films/{name}", "films/bulletin").Replace(path)
 		case strings.HasPrefix(path, "/.well-known"):
 			node = "http://127.0.0.1:9190"
 		case path == "/tokens":

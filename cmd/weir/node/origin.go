@@ -140,7 +140,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveViewers); err != nil {
 		return err
 	}
-	b.life.onStop("blocked playlist requests", func(context.Context) error { b.origin.Dismiss(); return nil })
+	b.life.onStop("blocked playlist requests", func(context.Context) error { b.origin.Dismiss(); b.playout.Dismiss(); return nil })
 	if err := b.watchFolder(&cfg.Ingest); err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		Status:  b.status,
 		Reload:  func() (any, error) { return b.Reload() },
 		Debug:   map[string]func() any{"streams": func() any { return b.origin.Streams() }},
-		API:     slices.Concat(admin.ChannelRoutes(b.origin, b.transcoder), b.routes),
+		API:     slices.Concat(admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout), b.routes),
 		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.public,
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
 		Log: b.log,

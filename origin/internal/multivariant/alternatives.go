@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/cmaf"
+	"weir/internal/language"
 	"weir/playlist"
 )
 
@@ -54,7 +55,7 @@ func (says *Announced) alternative(kind, group string, r *Rendition) playlist.Re
 	told.Language = cmp.Or(told.Language, r.Language)
 	x.Default, x.Forced = told.Default, told.Forced && kind == "SUBTITLES"
 	x.Autoselect = !told.Manual // FFmpeg never says YES
-	x.AssocLanguage, _ = language(told.AssocLanguage)
+	x.AssocLanguage, _ = language.Tag(told.AssocLanguage)
 	x.Characteristics = told.Characteristics
 	code := told.Language
 	for _, t := range r.Tracks {
@@ -64,7 +65,7 @@ func (says *Announced) alternative(kind, group string, r *Rendition) playlist.Re
 		code = cmp.Or(code, t.Language)
 	}
 	var name string
-	x.Language, name = language(code)
+	x.Language, name = language.Tag(code)
 	if generic(told.Name) {
 		told.Name = ""
 	}

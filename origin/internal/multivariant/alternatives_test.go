@@ -3,6 +3,7 @@ package multivariant
 import (
 	"testing"
 
+	"weir/internal/language"
 	"weir/playlist"
 )
 
@@ -10,7 +11,7 @@ import (
 func TestAlternativesAreNamedForPeople(t *testing.T) {
 	f := func(code, tag, name string) {
 		t.Helper()
-		if gotTag, gotName := language(code); gotTag != tag || gotName != name {
+		if gotTag, gotName := language.Tag(code); gotTag != tag || gotName != name {
 			t.Errorf("%s: %s, %s", code, gotTag, gotName)
 		}
 	}

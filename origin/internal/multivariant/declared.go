@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/internal/cmaf"
+	"weir/internal/language"
 	"weir/playlist"
 )
 
@@ -60,7 +61,7 @@ func (x *Announced) captionsOf(group string) (list []playlist.Rendition) {
 			continue
 		}
 		var name string
-		r.Language, name = language(r.Language)
+		r.Language, name = language.Tag(r.Language)
 		if r.Name == r.InstreamID { // FFmpeg has no other
 			r.Name = cmp.Or(name, r.Name)
 		}

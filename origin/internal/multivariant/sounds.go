@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"weir/internal/cmaf"
+	"weir/internal/language"
 	"weir/origin/internal/media"
 	"weir/playlist"
 )
@@ -71,7 +72,7 @@ func (s *sound) within(video []*Rendition) {
 		}
 		is.Language, is.Channels = cmp.Or(is.Language, r.Tracks[i].Language), max(is.Channels, r.Tracks[i].Channels)
 	}
-	tag, name := language(is.Language)
+	tag, name := language.Tag(is.Language)
 	x := playlist.Rendition{Type: "AUDIO", GroupID: s.group, Name: cmp.Or(name, "Main"), Language: tag, Autoselect: true}
 	if is.Channels > 0 {
 		x.Channels = strconv.Itoa(is.Channels)
