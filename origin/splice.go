@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/cmaf"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
@@ -182,16 +183,18 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 	elapsed := began.Sub(pub.renditions.latest().Add(pub.air.Ahead))
 	restarted := pub.renditions.stopped() || slices.ContainsFunc(pub.renditions, func(r *rendition) bool { return r.restored })
 	var ends time.Time
-	var next uint64
+	// Players switch by number among renditions of pictures, and among the others. A gap for a number that only the
+	// other kind has used would stall hls.js.
+	next := map[bool]uint64{}
 	for _, r := range pub.renditions {
 		pub.closeOpen(r, now)
-		if r.placed && !r.gone {
-			ends, next = sequence.Later(ends, r.date), max(next, r.next)
+		if video := cmaf.HasVideo(r.tracks); r.placed && !r.gone {
+			ends, next[video] = sequence.Later(ends, r.date), max(next[video], r.next)
 		}
 	}
 	for _, r := range pub.renditions {
-		if r.placed && !r.gone && next-r.next <= maxOutOfStep {
-			r.skippedNumbers = max(r.skippedNumbers, next-r.next)
+		if lags := next[cmaf.HasVideo(r.tracks)] - r.next; r.placed && !r.gone && lags <= maxOutOfStep {
+			r.skippedNumbers = max(r.skippedNumbers, lags)
 		}
 		r.newWindow = r.newWindow || f.NewWindow
 		r.skipNumbers(max(r.next+r.skippedNumbers, f.Next[r.name]))
