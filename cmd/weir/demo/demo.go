@@ -1,6 +1,6 @@
 // Package demo is the whole system on this machine with no config: one origin or
-// a pair, edges in a gossip cluster, a live channel in three renditions, tokens, and a
-// page that plays it.
+// a pair, edges in a gossip cluster, a live channel in three renditions, a film, tokens, and
+// pages that play them.
 //
 // It promises that every part of it is the real one, over real sockets: what
 // the demo shows is what weir does.
@@ -95,6 +95,13 @@ func Run(ctx context.Context, o Options) (err error) {
 		fmt.Fprintf(o.Out, "playable   %.1f s after the start\n\n", time.Since(began).Seconds())
 		stage.startEncoder(ctx, 1, &all, cancel) // only now, or it might be on air first
 		stage.introduce(o.Out, o.Duration)
+		if stage.dir != "" { // only now, so that the start does not wait for it
+			all.Go(func() {
+				if err := stage.addFilm(ctx, o.FFmpeg); err != nil {
+					o.Log.Warn("the demo has no film", "error", err)
+				}
+			})
+		}
 		var swarm bench.Stats
 		stage.swarm(ctx, &all, o.Viewers, &swarm)
 		newStatus(stage, o, &swarm, began).run(ctx)

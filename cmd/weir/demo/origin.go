@@ -13,8 +13,8 @@ import (
 	"weir/cmd/weir/node"
 )
 
-// An origin is a part that serves the edges. It keeps nothing on a disk, so a restarted one has
-// only what it copies from its peer.
+// An origin is a part that serves the edges. Where the demo has no film it keeps nothing on a disk,
+// and a restarted one has only what it copies from its peer.
 type origin struct {
 	*part
 	config *config.Origin

@@ -23,15 +23,20 @@ var contentTypes = map[string]string{
 	".js":   "text/javascript; charset=utf-8",
 }
 
-// pagePolicy lets the page load what this cluster serves, and nothing from any
-// other host. blob: is how Media Source Extensions and hls.js's worker work.
-const pagePolicy = "default-src 'self'; connect-src http: https:; media-src http: https: blob:; worker-src blob:; img-src data:; style-src 'self'"
+// catalogPage lists and plays channels and films.
+const catalogPage = "/player/catalog.html"
+
+// pagePolicy lets the pages run only their own scripts, and load media and posters from any
+// edge. blob: is how Media Source Extensions and hls.js's worker work.
+const pagePolicy = "default-src 'self'; connect-src http: https:; media-src http: https: blob:; worker-src blob:; img-src http: https: data:; style-src 'self'"
 
 // A Session is what the page needs to play: the provider's back end would hand
 // it out in the world outside the demo.
 type Session struct {
 	Edges []string `json:"edges"` // base URLs, the one that served the page among them
 	Path  string   `json:"path"`  // of the multivariant playlist, token included
+	// Prefix is /t/TOKEN, for the paths that the catalogue lists; "": the page has no link to that.
+	Prefix string `json:"prefix,omitempty"`
 	// LowLatency has the page play parts and show how late it is, four times a second.
 	LowLatency bool `json:"lowLatency,omitempty"`
 	// CMCD has the page report its playback to the edges.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -28,6 +29,7 @@ import (
 type stage struct {
 	log     *slog.Logger
 	ffmpeg  bool   // FFmpeg encodes the channel
+	dir     string // temporary, for films; "": the demo has none
 	publish string // the encoders' key
 	shop    string // the key for viewers' tokens, which edges sign; it is on no page
 	admin   string // the admin token of all nodes, which the demo prints
@@ -61,6 +63,11 @@ func build(o Options) (_ *stage, err error) {
 			s.close()
 		}
 	}()
+	if s.ffmpeg {
+		if s.dir, missing = os.MkdirTemp("", "weir-demo-"); missing != nil {
+			o.Log.Warn("the demo has no film: TMPDIR must name a directory that it can write to", "error", missing)
+		}
+	}
 	private, public, err := token.GenerateKey(token.ES256, "demo")
 	if err != nil {
 		return nil, err
@@ -100,7 +107,7 @@ func build(o Options) (_ *stage, err error) {
 		ec.Tokens.Keys = []config.TokenKey{{ID: "demo", Alg: string(token.ES256), Key: check}}
 		ec.Tokens.Streams = config.StreamsRefuseNewest
 		ec.Issue.Key = config.IssueKey{ID: "demo", Alg: string(token.ES256), Key: sign}
-		ec.Issue.Clients = []config.IssueClient{{Name: "demo", Secret: s.shop, Paths: []string{"/live/" + Channel + "/"}, TTL: tokenLife}}
+		ec.Issue.Clients = []config.IssueClient{{Name: "demo", Secret: s.shop, Paths: viewerPaths(), TTL: tokenLife}}
 		ec.Drain = config.Drain{Timeout: drainTimeout}
 		if err := s.addEdge(ec, o); err != nil {
 			return nil, fmt.Errorf("the demo's %s: %w", ec.Name, err)
@@ -131,6 +138,9 @@ func (s *stage) addOrigins(o Options, pull string) error {
 			c.Channels.Named = map[string]config.Channel{Channel: ch}
 		} else if s.ffmpeg {
 			encode(c, o)
+		}
+		if describeChannel(c); s.dir != "" {
+			s.keepFilms(c, name, o)
 		}
 		x, err := newOrigin(name, c, o)
 		if err != nil {
@@ -257,6 +267,11 @@ func (s *stage) close() {
 	for _, n := range s.edges {
 		_ = n.Close()
 	}
+	if s.dir != "" {
+		if err := os.RemoveAll(s.dir); err != nil {
+			s.log.Warn("the demo leaves files behind", "error", err)
+		}
+	}
 }
 
 // encoder waits until FFmpeg has started, and says what that shows.
@@ -301,7 +316,7 @@ func (s *stage) encoded(ctx context.Context) (api.Channel, error) {
 
 // session returns what the page needs to play. In production the provider's back end does this.
 func (s *stage) session() (Session, error) {
-	path, err := s.path()
+	prefix, err := s.prefix()
 	if err != nil {
 		return Session{}, err
 	}
@@ -309,20 +324,34 @@ func (s *stage) session() (Session, error) {
 	for _, n := range s.edges {
 		edges = append(edges, "http://"+n.Addrs().Viewers)
 	}
-	return Session{Edges: edges, Path: path, LowLatency: s.low, CMCD: true, Operator: s.operator(), Parts: s.isPair()}, nil
+	return Session{Edges: edges, Path: prefix + channelPath, Prefix: prefix, LowLatency: s.low, CMCD: true, Operator: s.operator(), Parts: s.isPair()}, nil
 }
 
 // operator returns the URL of the operator's page. That of any edge shows the whole cluster.
 func (s *stage) operator() string { return "http://" + s.edges[0].Addrs().Admin + "/" }
 
-// path returns the path of the channel's multivariant playlist with a new token, signed by the first
-// edge that responds. The token is valid for one address at a time, so that it is of no use to others.
+const channelPath = "/live/" + Channel + "/index.m3u8"
+
+// viewerPaths returns what the demo's tokens open.
+func viewerPaths() []string { return []string{"/live/" + Channel + "/", "/vod/"} }
+
+// path returns the path of the channel's multivariant playlist with a new token.
 func (s *stage) path() (string, error) {
+	prefix, err := s.prefix()
+	if err != nil {
+		return "", err
+	}
+	return prefix + channelPath, nil
+}
+
+// prefix returns /t/TOKEN with a new token, signed by the first edge that responds. The token is valid
+// for one address at a time, so that it is of no use to others.
+func (s *stage) prefix() (string, error) {
 	var errs []error
 	for _, d := range s.desks {
-		t, err := d.Token(context.Background(), api.TokenRequest{Path: []string{"/live/" + Channel + "/"}, Subject: "demo-" + rand.Text(), Streams: 1})
+		t, err := d.Token(context.Background(), api.TokenRequest{Path: viewerPaths(), Subject: "demo-" + rand.Text(), Streams: 1})
 		if err == nil {
-			return "/t/" + t.Token + "/live/" + Channel + "/index.m3u8", nil
+			return token.PathPrefix + t.Token, nil
 		}
 		errs = append(errs, err)
 	}
@@ -346,6 +375,7 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) {
 	if s.low {
 		line("latency", "low: segments are delivered in parts of a third of a second while they are encoded; the page measures the latency")
 	}
+	line("catalogue", "http://%s%s", s.edges[0].Addrs().Viewers, catalogPage)
 	line("operator", "%s shows who watches, and how well it goes", s.operator())
 	line("", "its pictures and actions unlock with %s", s.admin)
 	if s.isPair() {

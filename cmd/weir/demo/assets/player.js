@@ -11,7 +11,7 @@ const started = performance.now();
 const state = window.weir = { engine: '', edge: '', moves: 0, recoveries: 0, stalls: 0, errors: [], firstFrame: null, latency: null, buffer: null, rendition: '',
   lowLatency: false, target: null, partTarget: null, p50: null, p95: null, loaded: 0 };
 
-let session = null; // {edges: [...], path: '/t/…/index.m3u8', lowLatency: bool, cmcd: bool, operator: url, parts: bool}
+let session = null; // {edges: [...], path: '/t/…/index.m3u8', prefix: '/t/…', lowLatency: bool, cmcd: bool, operator: url, parts: bool}
 let at = 0;         // which edge we play from
 let hls = null;
 let everPlayed = false;
@@ -220,6 +220,7 @@ function measure() {
   session = await answer.json();
   session.failed = new Set();
   if (session.operator) { $('operator').firstChild.href = session.operator; $('operator').hidden = false; }
+  $('catalog').hidden = !session.prefix;
   if (session.parts) watchParts();
   state.lowLatency = !!session.lowLatency;
   document.body.classList.toggle('low-latency', state.lowLatency);

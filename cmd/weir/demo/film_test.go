@@ -1,0 +1,62 @@
+package demo
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/playlist"
+)
+
+// With the token of the demo's page, the catalogue says what is on, and soon lists a film with all that the page shows.
+// The demo leaves no files.
+func TestTheDemoHasAGuideAndAFilm(t *testing.T) {
+	if _, err := exec.LookPath("ffmpeg"); err != nil {
+		t.Skip("no FFmpeg")
+	}
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	s := begin(t, Options{FFmpeg: "ffmpeg", Edges: 1})
+	defer func() {
+		s.stop()
+		s.ends()
+		if left, err := os.ReadDir(dir); len(left) > 0 || err != nil {
+			t.Errorf("left behind: %v, %v", left, err)
+		}
+	}()
+	edge := s.says(`catalogue +(http://\S+)` + catalogPage)
+	read := func(url string, into any) {
+		t.Helper()
+		if err := json.Unmarshal(fetch(t, url), into); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var session Session
+	read(edge+"/player/session.json", &session)
+	base := edge + session.Prefix
+	var page struct {
+		Channels []struct{ Now, Next struct{ Title string } }
+		Films    []struct{ URL, Poster string }
+	}
+	for end := time.Now().Add(3 * ample); len(page.Films) == 0; time.Sleep(200 * time.Millisecond) {
+		if read(base+"/catalog.json", &page); time.Now().After(end) {
+			t.Fatalf("no film in %+v", page)
+		}
+	}
+	if len(page.Channels) != 1 || page.Channels[0].Now.Title == "" || page.Channels[0].Next.Title == "" {
+		t.Errorf("channels %+v", page.Channels)
+	}
+	film, err := playlist.ParseMultivariant(fetch(t, base+page.Films[0].URL))
+	if err != nil || len(film.Variants) != 2 || len(film.Renditions) != 4 {
+		t.Errorf("%+v, %v; want two sizes, and sound and subtitles in two languages", film, err)
+	}
+	for path, part := range map[string]string{page.Films[0].Poster: "\xff\xd8", "/vod/" + filmName + "/chapters.json": "Middle",
+		"/vod/" + filmName + "/thumbnails.vtt": "#xywh=", "/guide.xml": "Colour bars", "/playlist.m3u": base + page.Films[0].URL} {
+		if !strings.Contains(string(fetch(t, base+path)), part) {
+			t.Errorf("%s lacks %q", path, part)
+		}
+	}
+}
