@@ -15,7 +15,7 @@ import (
 func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, resp *web.Response) (instead *web.Response, err error) {
 	base := resp.Get(request.CatalogField)
 	if base == "" && resp.Status < http.StatusBadRequest {
-		if err := q.CheckPath(); err != nil {
+		if err := e.access.EndBrowsing(ctx, req, &q.Request); err != nil {
 			resp.Close()
 			return e.reply.refuse(req, q.Class, err), nil
 		}

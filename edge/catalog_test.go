@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,7 +14,9 @@ import (
 
 	"weir/edge/internal/live"
 	"weir/edge/internal/playlistio"
+	"weir/edge/streams"
 	"weir/edge/visits"
+	"weir/internal/limit"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/token"
@@ -153,6 +156,9 @@ func TestTheListNamesTheHostThatWasAsked(t *testing.T) {
 	}
 	f("one.example", false, "http://one.example")
 	f("two.example:8443", true, "https://two.example:8443")
+	proxied := newEdge(t, Options{Clients: limit.New(limit.Rules{Proxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}})}, catalogOrigin(listAt(catalogBase, "", true, true)))
+	want(t, "behind a proxy", get(t, proxied, "/playlist.m3u", "X-Forwarded-Host", "tv.example, inner", "X-Forwarded-Proto", "https").text,
+		listAt("https://tv.example", "", true, true))
 	for _, host := range []string{"", `a" x="`, "a/b", "a b", "a@b", "a,b", "a|b", strings.Repeat("a", 300)} {
 		f(host, false, "")
 	}
@@ -207,14 +213,25 @@ func (d *closedDoor) Begins(context.Context, visits.Visit) error {
 
 // An app that loads its list and posters has not begun to watch.
 func TestBrowsingIsNoSession(t *testing.T) {
-	src, sign := signer(t)
-	door, prefix := new(closedDoor), "/t/"+sign(time.Hour, "/")
+	src, _, sign := signerOf(t)
+	prefix := "/t/" + sign(token.Claims{Expires: time.Now().Add(time.Hour), Paths: []string{"/"}, Subject: "ann", Streams: 1})
+	door, places := new(closedDoor), streams.NewPlaces(10)
 	e := newEdge(t, Options{Tokens: src, Doorkeeper: door}, catalogOrigin("#EXTM3U\n"))
+	limited := newEdge(t, Options{Tokens: src, Streams: places}, catalogOrigin("#EXTM3U\n"))
 	for _, path := range catalogPaths {
 		want(t, path, get(t, e, prefix+path).Status, 200)
+		want(t, path, get(t, limited, prefix+path).Status, 200)
 	}
+	want(t, "streams", places.Len(), 0)
+	get(t, limited, prefix+"/vod/bunny/index.m3u8")
+	want(t, "streams with a film", places.Len(), 1)
 	want(t, "status of a film", get(t, e, prefix+"/vod/bunny/index.m3u8").Status, 403)
 	want(t, "sessions", door.asked.Load(), 1)
+
+	foreign := newEdge(t, Options{Doorkeeper: door}, &fake{answer: media})
+	for _, path := range catalogPaths {
+		want(t, "another origin's "+path, get(t, foreign, path).Status, 403)
+	}
 }
 
 // A token for one evening opens no other, however the times are written.

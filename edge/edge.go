@@ -120,7 +120,7 @@ func New(o Options) (*Edge, error) {
 		opts: o, cache: o.Cache, parser: parser, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
 		cmsd:    newCMSD(&o),
 		writer:  personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
-		proxy:   &proxy{queryAll: o.QueryAll, headers: headers, origins: origins, cache: o.Cache, reply: reply},
+		proxy:   &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: o.Cache, reply: reply},
 		steerer: &steerer{opts: o.Steering, node: o.Node, access: access, reply: reply},
 		server: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger, vitals: o.Vitals, cache: o.Cache,
 			parser: parser, live: playlists, slices: slices, peers: peers, shedder: shedder, reply: reply},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cache"
+	"weir/edge/internal/access"
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
 	"weir/internal/web"
@@ -16,6 +17,7 @@ import (
 
 // A proxy passes requests that a cache does not handle through to an origin.
 type proxy struct {
+	access   *access.Control
 	queryAll bool // all methods are passed through; else none
 	headers  *request.HeaderPolicy
 	origins  *origins.Stage
@@ -72,7 +74,7 @@ func (p *proxy) passesOptions(req *web.Request) bool {
 // request may have changed is invalidated in the cache before the response is sent: a write is "written
 // through" (RFC 9111 section 4).
 func (p *proxy) pass(ctx context.Context, req *web.Request, q *parsedRequest) (*web.Response, error) {
-	if err := q.CheckPath(); err != nil {
+	if err := p.access.EndBrowsing(ctx, req, &q.Request); err != nil {
 		return p.reply.refuse(req, q.Class, err), nil
 	}
 	out := &web.Request{Method: req.Method, Path: q.Path, Sent: q.RawPath, Query: q.Query, Header: p.headers.ProxyHeader(req, &q.Target), Inform: req.Inform}

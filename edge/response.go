@@ -106,12 +106,13 @@ func (e *Edge) viewer(q *parsedRequest) *personal.Viewer {
 }
 
 // needsRewrite reports whether the response may be a playlist that has to be rewritten for the viewer
-// and is long or still arriving: that takes too much time for an event loop.
+// and is long or still arriving, or needs the like for the catalogue or a time bar: that takes too much
+// time for an event loop.
 func (q *parsedRequest) needsRewrite(o *cache.Object) bool {
 	if !q.HandsDownToken && !q.LimitsRenditions() && !q.Browses {
 		return false
 	}
-	if q.Browses && (!q.Gzip || q.Path == request.ListPath) || strings.HasSuffix(q.Path, request.ThumbnailsName) {
+	if q.Browses && (!q.Gzip || q.Path == request.ListPath || !o.Header().Has(request.CatalogField)) || strings.HasSuffix(q.Path, request.ThumbnailsName) {
 		return true
 	}
 	n := o.Len()

@@ -40,6 +40,13 @@ func (s *safeBuffer) String() string { s.mu.Lock(); defer s.mu.Unlock(); return 
 // ample is how long a test waits for what takes a few seconds on a quiet machine.
 const ample = time.Minute
 
+func needFFmpeg(t *testing.T) {
+	t.Helper()
+	if _, err := exec.LookPath("ffmpeg"); err != nil {
+		t.Skip("no FFmpeg")
+	}
+}
+
 // A show is a demo that runs until it is told to end.
 type show struct {
 	t    *testing.T
@@ -225,9 +232,7 @@ func TestADemoEndsByItselfAfterItsDuration(t *testing.T) {
 // The origin of the demo encodes its channel as its config says: three sizes, the sound apart, a clock where FFmpeg has
 // a font, and parts in low latency.
 func TestTheOriginEncodesTheDemosChannel(t *testing.T) {
-	if _, err := exec.LookPath("ffmpeg"); err != nil {
-		t.Skip("no FFmpeg")
-	}
+	needFFmpeg(t)
 	s := begin(t, Options{FFmpeg: "ffmpeg", LowLatency: true})
 	if said := s.says(`encoder +(.*)\n`); !strings.HasPrefix(said, "FFmpeg, testsrc2") {
 		t.Errorf("it said %s", said)

@@ -3,7 +3,6 @@ package demo
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -14,9 +13,7 @@ import (
 // With the token of the demo's page, the catalogue says what is on, and soon lists a film with all that the page shows.
 // The demo leaves no files.
 func TestTheDemoHasAGuideAndAFilm(t *testing.T) {
-	if _, err := exec.LookPath("ffmpeg"); err != nil {
-		t.Skip("no FFmpeg")
-	}
+	needFFmpeg(t)
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	s := begin(t, Options{FFmpeg: "ffmpeg", Edges: 1})

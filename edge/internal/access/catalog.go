@@ -1,27 +1,28 @@
 package access
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 
 	"weir/internal/web"
 	"weir/token"
 )
 
-// CheckPath returns why a viewer who was admitted for the catalogue must not have a response that is none of it.
-func (q *Request) CheckPath() error {
-	if !q.Browses || q.Grant.Claims == nil {
+// EndBrowsing checks a viewer who was admitted for the catalogue like any other, since the response is none of it: by
+// the token's paths and times, the session and the streams. It may block.
+func (a *Control) EndBrowsing(ctx context.Context, req *web.Request, q *Request) error {
+	if !q.Browses {
 		return nil
 	}
-	strict := *q
-	strict.Browses = false
-	if err := q.Grant.verifier.Allows(q.Grant.Claims, strict.tokenAsk(time.Now(), q.Grant.client)); err != nil {
-		return Forbidden(err)
+	q.Browses, req.Counted = false, true
+	t, err := a.authorizeToken(req, q)
+	if a.MayAdmitLater(err) {
+		_, err = a.AdmitAfterWait(ctx, req, q, t, err)
 	}
-	return nil
+	return err
 }
 
 // Opens reports whether the paths of the viewer's token include another path of this host.

@@ -77,7 +77,7 @@ func (q *Request) Parameter() string {
 func (q *Request) tokenAsk(now time.Time, client netip.Addr) token.Ask {
 	a := askOf(now, q.TokenPath(), q.Class, client)
 	a.Host, a.TLS, a.Query = q.host, q.tls, q.query
-	if q.Browses { // see [Request.CheckPath]
+	if q.Browses { // see [Control.EndBrowsing]
 		a.AnyPath, a.From, a.Until = true, time.Time{}, time.Time{}
 	}
 	return a
