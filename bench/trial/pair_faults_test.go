@@ -144,7 +144,7 @@ func (s *site) suffer(f fault) bool {
 	if f.then != "" {
 		s.record.note("%s %s", o.name, f.then)
 		repairs = append(repairs, s.superviseEncoders(), s.harmOrigin(fault{origin: f.then, which: f.which}))
-		if f.then == killed || f.then == terminated {
+		if f.then != isolated {
 			o.forgot.Add(1)
 		}
 		time.Sleep(f.lasts)

@@ -54,7 +54,7 @@ type originHost struct {
 	view, ingest, admin, peer string // where it listens
 	fromEdge, fromPeer        *relay
 	ways                      []*relay // all that lead to it
-	// forgot counts how often it was ended in a split. Its viewers have left, and it returns with the other's segments.
+	// forgot counts how often it was ended or frozen in a split. Its viewers have left, and it returns with the other's segments.
 	forgot    atomic.Int32
 	unwatched atomic.Bool // the judges do not ask it: it takes them for viewers
 }
