@@ -232,6 +232,21 @@ groups:
           summary: "a file did not become a film on {{ $labels.instance }}"
           action: "weir vod jobs and the log name the file and the step. A film that it was to replace still plays."
 
+      - alert: WeirFilmDamaged
+        expr: sum by (instance) (increase(weir_films_read_errors_total{reason="damaged"}[15m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged or missing files of films"
+          action: "/-/ready names the films. Adding one again repairs it."
+
+      - alert: WeirFilmsNotCopied
+        expr: weir_films_uncopied > 0 and delta(weir_films_uncopied[1h]) >= 0
+        for: 2h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} cannot copy films from the other origin, or into its bucket"
+          action: "They exist only once. /-/ready says why."
+
       - alert: WeirStoreDamaged
         expr: |
           sum by (instance) (increase(weir_store_reads_total{result=~"damaged|error"}[15m]))

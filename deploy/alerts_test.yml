@@ -287,6 +287,33 @@ tests:
               summary: "edge2 cannot renew the certificates of 2 of its names"
               action: "They are still valid. /-/ready and the log say why: docs/https.md."
 
+  # One origin finds a damaged film and cannot copy another; the second moves many films into its bucket.
+  - interval: 5m
+    input_series:
+      - {series: 'weir_films_read_errors_total{instance="origin1", reason="damaged"}', values: "0x2 1x27"}
+      - {series: 'weir_films_read_errors_total{instance="origin2", reason="storage"}', values: "0+1x30"}
+      - {series: 'weir_films_uncopied{instance="origin1"}', values: "1x30"}
+      - {series: 'weir_films_uncopied{instance="origin2"}', values: "100-1x30"}
+    alert_rule_test:
+      - alertname: WeirFilmDamaged
+        eval_time: 10m
+      - alertname: WeirFilmDamaged
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin1}
+            exp_annotations:
+              summary: "origin1 has found damaged or missing files of films"
+              action: "/-/ready names the films. Adding one again repairs it."
+      - alertname: WeirFilmsNotCopied
+        eval_time: 100m
+      - alertname: WeirFilmsNotCopied
+        eval_time: 140m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin1}
+            exp_annotations:
+              summary: "origin1 cannot copy films from the other origin, or into its bucket"
+              action: "They exist only once. /-/ready says why."
+
   # The bucket of an origin is away until its disk is full.
   - interval: 1m
     input_series:
