@@ -3,10 +3,15 @@ package manual
 import (
 	"encoding/json"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httputil"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 )
@@ -20,6 +25,8 @@ const (
 // vodJob is what the tests read of a job.
 type vodJob struct {
 	State, Error string
+	Received     int64
+	Progress     float64
 	Pieces       int
 	PiecesDone   int `json:"pieces_done"`
 }
@@ -61,14 +68,15 @@ func (m *Machine) playsFilm(url string, seconds int) {
 	}
 }
 
-// heldFFmpeg puts the program held-ffmpeg on the PATH. It notes in the file pieces each piece of video that it is asked for.
-// While there is a file named hold it goes on only with the first.
+// heldFFmpeg puts the program held-ffmpeg on the PATH. It notes each piece of video in the file pieces, and its
+// priority in niceness. While there is a file named hold it goes on only with the first piece.
 func (m *Machine) heldFFmpeg() {
 	m.Sh("rm -f pieces; touch pieces hold")
 	dir := strings.TrimSpace(m.Sh("pwd"))
 	m.Program("held-ffmpeg", `if [[ "$*" == *libx264* ]]; then
 	echo "$*" >> `+dir+`/pieces
 	while [[ -e `+dir+`/hold && $(wc -l < `+dir+`/pieces) -gt 1 ]]; do sleep 0.05; done
+	nice >> `+dir+`/niceness
 fi
 exec ffmpeg "$@"`)
 }
@@ -131,7 +139,6 @@ func TestAFilmsJobSurvivesAKill(t *testing.T) {
 		add := "weir vod add film.mkv" + vodToken
 		interrupted := m.Start(add)
 		m.Eventually("the second piece", func() error { return linesIn("pieces", 2) })
-		m.Contains(m.Sh(`ps -o ni= -p $(pgrep -o -f 'held-ffmpeg.*[l]ibx264')`), "19")
 		m.Eventually("progress", func() error { return hasText(interrupted.Log(), "x real time") })
 		if code := interrupted.Stop(syscall.SIGINT); code != 1 || !strings.Contains(interrupted.Log(), "the origin works on") {
 			m.Fatalf("exit code %d:\n%s", code, interrupted.Log())
@@ -159,11 +166,56 @@ func TestAFilmsJobSurvivesAKill(t *testing.T) {
 		}
 		m.Get("http://127.0.0.1:9180/metrics", fmt.Sprintf("weir_vod_pieces_total{result=\"local\"} %d\n", before.Pieces-before.PiecesDone))
 		m.Must(linesIn("pieces", 4)) // three pieces, and the one that was cut off
+		m.Contains(m.Sh("cat niceness"), "19")
 		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 36)
 		m.playsFilm("http://127.0.0.1:8080/vod/fourth/index.m3u8", 2)
 		m.noWorkIn("/var/lib/weir/jobs")
 	})
 }
+
+// An upload that is interrupted, and then outlives the origin, sends no byte twice that had arrived.
+func TestAnUploadOfAFilmGoesOn(t *testing.T) {
+	On(t, vodPage, func(m *Machine) {
+		m.smallFilm("film.mkv", 6)
+		config := []any{m.Block("yaml", "store:"), vodQuick}
+		origin := m.Origin(config...)
+		var rest atomic.Int64 // bytes of the last upload
+		cut := make(chan struct{})
+		proxy := http.Server{Handler: &httputil.ReverseProxy{ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
+			Rewrite: func(r *httputil.ProxyRequest) {
+				r.Out.URL.Scheme, r.Out.URL.Host = "http", "127.0.0.1:9180"
+				if r.In.Method == http.MethodPut && rest.Swap(r.In.ContentLength) == 0 {
+					r.Out.Body = io.NopCloser(io.MultiReader(io.LimitReader(r.In.Body, r.In.ContentLength/2), stalled(cut)))
+				}
+			}}}
+		ln, err := net.Listen("tcp", "127.0.0.1:9999")
+		m.Must(err)
+		go proxy.Serve(ln) // until Close
+		defer proxy.Close()
+
+		add := "weir vod add film.mkv --admin http://127.0.0.1:9999" + vodToken
+		first := m.Start(add)
+		m.jobWhere("film", func(j vodJob) bool { return j.Progress > 0.25 })
+		first.Stop(syscall.SIGINT)
+		m.Contains(first.Log(), "the same command goes on with the upload")
+		close(cut)
+		m.Eventually("the end of the upload", func() error { return hasText(origin.Log(), "it was interrupted") })
+		half, _ := m.jobWhere("film", func(j vodJob) bool { return j.Received > 0 })
+		size := rest.Load()
+		origin.Stop(syscall.SIGKILL)
+		m.Origin(config...)
+		m.Contains(m.Sh(add), "film is ready")
+		if rest.Load() != size-half.Received {
+			m.Errorf("%d of %d bytes had arrived, and %d more are sent", half.Received, size, rest.Load())
+		}
+		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 6)
+	})
+}
+
+// stalled is a connection that delivers nothing, and breaks when the channel is closed.
+type stalled chan struct{}
+
+func (s stalled) Read([]byte) (int, error) { <-s; return 0, io.ErrUnexpectedEOF }
 
 func linesIn(file string, want int) error {
 	text, err := os.ReadFile(file)

@@ -39,6 +39,9 @@ func (c *vodListCmd) Run(ctx context.Context, e env) error {
 	if c.JSON {
 		return printJSON(e, all)
 	}
+	if all.FilmsUnknown {
+		fmt.Fprintln(e.err, "Films may be missing here: the origin has not read their list yet, and its /-/ready says why.")
+	}
 	switch {
 	case len(all.Assets)+len(all.Films) == 0:
 		_, err := fmt.Fprintln(e.out, "No assets: weir vod cut makes one from a channel. No films: weir vod add makes one from a file.")

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,6 +78,7 @@ func (c *vodAddCmd) Run(ctx context.Context, e env) error {
 	}
 	a := &addition{client: client, src: src, job: j, wait: !c.NoWait, meter: newMeter(e.err)}
 	err = a.follow(ctx)
+	a.meter.note(a.job.Notes)
 	a.meter.clear()
 	if err != nil {
 		return err
@@ -90,9 +92,6 @@ func (c *vodAddCmd) print(e env, j api.Job) (err error) {
 	case c.JSON:
 		err = printJSON(e, j)
 	case j.State == api.JobDone:
-		for _, note := range j.Notes {
-			fmt.Fprintf(e.err, "note: %s\n", note)
-		}
 		how := span(j.Duration.Duration())
 		if j.Speed > 0 {
 			how += ", encoded at " + timesRealTime(j.Speed) + " real time"
@@ -229,6 +228,7 @@ type meter struct {
 	step     string
 	tenth    int
 	shown    time.Time
+	noted    []string
 }
 
 func newMeter(to io.Writer) *meter {
@@ -237,10 +237,11 @@ func newMeter(to io.Writer) *meter {
 }
 
 func (m *meter) job(j api.Job) {
+	m.note(j.Notes)
 	var details string
 	switch {
 	case j.State == api.JobQueued:
-		m.show(string(j.State), 0, "queued behind other films")
+		m.show(string(j.State), 0, "queued")
 		return
 	case j.State == api.JobEncoding && len(j.Machines) == 0:
 		details = "waiting for an encoder"
@@ -275,7 +276,18 @@ func (m *meter) show(step string, tenth int, line string) {
 	m.step, m.tenth, m.shown = step, tenth, time.Now()
 }
 
-// clear makes room for what the command prints last.
+// note prints the notes that are new.
+func (m *meter) note(all []string) {
+	for _, note := range all {
+		if !slices.Contains(m.noted, note) {
+			m.clear()
+			fmt.Fprintln(m.to, "note: "+note)
+			m.noted = append(m.noted, note)
+		}
+	}
+}
+
+// clear makes room for a line that stays.
 func (m *meter) clear() {
 	if m.terminal && m.step != "" {
 		fmt.Fprint(m.to, "\r\x1b[K")

@@ -221,6 +221,8 @@ type (
 	Assets struct {
 		Assets []Asset `json:"assets"`
 		Films  []Film  `json:"films,omitempty"`
+		// FilmsUnknown says that the store of films has not been read since the origin's start.
+		FilmsUnknown bool `json:"films_unknown,omitempty"`
 	}
 )
 

@@ -189,7 +189,9 @@ func TestThePairCopiesFilmsAndRemovals(t *testing.T) {
 	_, segments := storeFilm(t, library, "film", 1, 600_000)
 	storeFilm(t, library, "gone", 2, 16)
 	first, second := run(a), run(b)
-	eventually(t, "both films are copied", func() bool { return second.counter(t, "weir_films") == 2 && second.counter(t, "weir_films_uncopied") == 0 })
+	eventually(t, "both films are copied", func() bool {
+		return second.counter(t, "weir_films") == 2 && second.counter(t, "weir_films_uncopied") == 0
+	})
 	first.end(t)
 	second.playsFilm(t, "film", segments)
 	if err := library.Remove(t.Context(), "gone"); err != nil {

@@ -63,6 +63,7 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 	}
 	b.jobs = jobsPart{b.origin, b.films.library, q}
 	b.routes = append(b.routes, admin.AssetRoutes(b.jobs, b.jobs, q)...)
+	b.warners = append(b.warners, q.Warnings)
 	b.dispatchPieces(q)
 	return nil
 }
@@ -122,16 +123,20 @@ func (p jobsPart) Assets() []origin.AssetInfo { return p.origin.Assets() }
 func (p jobsPart) RemoveAsset(name string) error { return p.origin.RemoveAsset(name) }
 
 // Films implements [admin.Films].
-func (p jobsPart) Films() (all []api.Film) {
+func (p jobsPart) Films() (all []api.Film, known bool) {
+	known = p.library.Loaded()
 	for _, i := range p.library.List() {
 		all = append(all, api.Film{Name: i.Name, Path: api.FilmPath(i.Name), Version: i.Version, Title: i.Title, Duration: api.Seconds(i.Duration),
 			Bytes: i.Bytes, Renditions: append([]string{}, i.Renditions...), Languages: append([]string{}, i.Languages...), Made: i.Made})
 	}
-	return all
+	return all, known
 }
 
 // RemoveFilm implements [admin.Films].
 func (p jobsPart) RemoveFilm(ctx context.Context, name string) (bool, error) {
+	if !p.library.Loaded() && !slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name }) {
+		return false, api.Errorf(http.StatusServiceUnavailable, "storage", "the list of films has not been read yet: /-/ready says why")
+	}
 	if _, ok := p.library.Get(name); !ok {
 		return false, nil
 	}

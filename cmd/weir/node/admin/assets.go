@@ -17,7 +17,8 @@ type Assets interface {
 
 // Films is what the API needs of the library of films.
 type Films interface {
-	Films() []api.Film
+	// Films reports false while their store has not been read.
+	Films() (all []api.Film, known bool)
 	// RemoveFilm reports false if there is no film of that name.
 	RemoveFilm(ctx context.Context, name string) (bool, error)
 }
@@ -38,7 +39,8 @@ func AssetRoutes(assets Assets, films Films, jobs Jobs) []Route {
 }
 
 func (a assetAPI) list(*http.Request) (int, any, error) {
-	out := api.Assets{Assets: []api.Asset{}, Films: a.films.Films()}
+	films, known := a.films.Films()
+	out := api.Assets{Assets: []api.Asset{}, Films: films, FilmsUnknown: !known}
 	for _, i := range a.assets.Assets() {
 		out.Assets = append(out.Assets, assetOf(i))
 	}

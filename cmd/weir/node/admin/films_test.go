@@ -16,7 +16,7 @@ import (
 // noFilms is a library without films, and a queue that only counts the bytes of uploads.
 type noFilms struct{}
 
-func (noFilms) Films() []api.Film                                { return nil }
+func (noFilms) Films() ([]api.Film, bool)                        { return nil, true }
 func (noFilms) RemoveFilm(context.Context, string) (bool, error) { return false, nil }
 func (noFilms) List() []api.Job                                  { return nil }
 func (noFilms) Get(string) (api.Job, error)                      { return api.Job{}, nil }

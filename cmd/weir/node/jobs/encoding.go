@@ -29,6 +29,7 @@ type encoding struct {
 	film    string
 	source  transcode.Source
 	plan    *transcode.Plan
+	notes   []string
 	result  chan error     // gets nil after the last piece, or the first error
 	writing sync.WaitGroup // those who write into the job's directory
 
@@ -59,7 +60,7 @@ type lease struct {
 }
 
 func newEncoding(ctx context.Context, r *record, source string, plan *transcode.Plan, done func(n int) bool) *encoding {
-	e := &encoding{ctx: ctx, id: r.ID, film: r.Film, source: transcode.Source{Name: r.File, Path: source}, plan: plan,
+	e := &encoding{ctx: ctx, id: r.ID, film: r.Film, source: transcode.Source{Name: r.File, Path: source}, plan: plan, notes: plan.Warnings,
 		result: make(chan error, 1), pieces: make([]piece, len(plan.Pieces)), shunned: map[string]bool{}}
 	for n := range e.pieces {
 		if e.pieces[n].done = done(n); !e.pieces[n].done {
@@ -93,7 +94,7 @@ func (e *encoding) progress() float64 {
 
 // describe adds to s how the encoding stands.
 func (e *encoding) describe(s *api.Job) {
-	s.Progress, s.Duration, s.Notes = e.progress(), api.Seconds(e.plan.Duration), e.plan.Warnings
+	s.Progress, s.Duration, s.Notes = e.progress(), api.Seconds(e.plan.Duration), e.notes
 	s.Pieces, s.PiecesDone = len(e.pieces), len(e.pieces)-e.left
 	for _, p := range e.pieces {
 		if p.lease != nil && !slices.Contains(s.Machines, p.lease.machine) {

@@ -16,6 +16,9 @@ const (
 	pieceExpired   = "expired"
 )
 
+// notTaken is the result for a watched file whose job is refused.
+const notTaken = "refused"
+
 type metrics struct {
 	ended  *prometheus.CounterVec
 	pieces *prometheus.CounterVec
@@ -31,8 +34,8 @@ func newMetrics(reg prometheus.Registerer, count func(api.JobState) int) *metric
 	}
 	return &metrics{
 		ended: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_vod_jobs_total", Help: "Jobs that have ended, by result: done, failed, cancelled.",
-		}, []string{"result"}), string(api.JobDone), string(api.JobFailed), string(api.JobCancelled)),
+			Name: "weir_vod_jobs_total", Help: "Jobs that have ended, by result: done, failed, cancelled; refused is a watched file that gets none.",
+		}, []string{"result"}), string(api.JobDone), string(api.JobFailed), string(api.JobCancelled), notTaken),
 		pieces: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_vod_pieces_total", Help: "Pieces of films, by result: encoded by the origin (local) or another machine (remote), or failed or expired there.",
 		}, []string{"result"}), pieceHere, pieceElsewhere, pieceFailed, pieceExpired),

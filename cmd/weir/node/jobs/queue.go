@@ -24,6 +24,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -70,8 +71,9 @@ type Options struct {
 
 // A Queue has the jobs of an origin, at most one for each name.
 type Queue struct {
-	o       Options
-	metrics *metrics
+	o         Options
+	metrics   *metrics
+	unwatched atomic.Pointer[string] // why the watched folder cannot be read
 
 	mu       sync.Mutex // guards what follows, and the jobs
 	jobs     map[string]*job

@@ -26,7 +26,7 @@ func (r Room) check(n int64) error {
 		return fmt.Errorf("ask how much room the disk has: %w", err)
 	}
 	if left := free - r.KeepFree - roomSlack; free >= 0 && n > left {
-		return api.Errorf(http.StatusInsufficientStorage, "disk_full", "the disk of %s is full: store.keep_free leaves %d bytes, and %d are needed; free some room, or lower it", r.Dir, max(left, 0), n)
+		return api.Errorf(http.StatusInsufficientStorage, "disk_full", "there is no room in %s: store.keep_free leaves %d bytes, and %d are needed; free some room, or lower it", r.Dir, max(left, 0), n)
 	}
 	return nil
 }

@@ -174,6 +174,11 @@ func (q *Queue) encode(ctx context.Context, j *job, r *record, plan *transcode.P
 	if e.left == 0 {
 		return 0, nil
 	}
+	// It is only an estimate, so the job goes on. But an operator can make room before hours of encoding are lost.
+	if err := q.o.Room.check(int64(float64(plan.Bytes) * (1 - e.before))); err != nil {
+		e.notes = append(slices.Clone(e.notes), "the film may not fit: "+err.Error())
+		q.o.Log.Warn("film may not fit on the disk", "film", r.Film, "error", err)
+	}
 	q.mu.Lock()
 	j.step, j.encoding = api.JobEncoding, e
 	q.encoding = append(q.encoding, e)

@@ -48,7 +48,6 @@ type watcher struct {
 	ledger map[string]taken // by the name in the folder
 	dirty  bool             // the ledger differs from its file
 	seen   map[string]*sighting
-	fault  string // of the folder as a whole, as it was logged last
 }
 
 // taken is what the ledger says of a file whose job has ended for good.
@@ -62,7 +61,7 @@ type taken struct {
 type sighting struct {
 	fingerprint string
 	since       time.Time
-	said        string // what was logged of it
+	logged      bool // why it is not taken
 	tries       int
 	notBefore   time.Time
 }
@@ -83,12 +82,19 @@ func (q *Queue) Watch(ctx context.Context, dir string, settle time.Duration) err
 	for ctx.Err() == nil {
 		began := time.Now()
 		if err := w.scan(ctx); err == nil {
-			w.fault = ""
-		} else if err.Error() != w.fault {
-			w.fault = err.Error()
+			q.unwatched.Store(nil)
+		} else if was := q.unwatched.Swap(new(err.Error())); was == nil || *was != err.Error() {
 			q.o.Log.Warn("the folder of vod.watch cannot be watched", "dir", dir, "error", err)
 		}
 		pause(ctx, max(min(settle/2, 5*time.Second), min(10*time.Since(began), time.Minute))) // a large folder is read less often
+	}
+	return nil
+}
+
+// Warnings returns why the folder cannot be watched, if it cannot.
+func (q *Queue) Warnings() []string {
+	if why := q.unwatched.Load(); why != nil {
+		return []string{"the folder of vod.watch cannot be watched: " + *why}
 	}
 	return nil
 }
@@ -121,6 +127,12 @@ func (w *watcher) scan(ctx context.Context) error {
 		if !there[unescape(key)] && w.q.o.Library.Loaded() && !w.owns(t) {
 			delete(w.ledger, key)
 			w.dirty = true
+			_, _ = w.q.change(ctx, t.Film, func(j *job, r record) error { // it fails only if the job is gone
+				if r.Fingerprint == t.Fingerprint && r.Watched != "" && r.State.Ended() {
+					w.q.forget(j) // or the file would count as taken when it returns
+				}
+				return nil
+			})
 		}
 	}
 	if !w.dirty {
@@ -157,7 +169,10 @@ func (w *watcher) look(ctx context.Context, name string, there map[string]bool) 
 	film := NameOf(name, src.Folder)
 	j, r := w.q.find(film)
 	own := j != nil && r.Watched == escape(path)
-	if own && w.follow(ctx, name, s, &r) || now.Sub(s.since) < w.settle || now.Before(s.notBefore) || s.tries >= maxTries {
+	if j != nil && !own && !r.State.Ended() { // another file's job has the name
+		return
+	}
+	if own && err == nil && w.follow(ctx, name, s, &r) || now.Sub(s.since) < w.settle || now.Before(s.notBefore) || s.tries >= maxTries {
 		return
 	}
 	if err == nil {
@@ -168,11 +183,12 @@ func (w *watcher) look(ctx context.Context, name string, there map[string]bool) 
 	}
 	if err == nil {
 		asked := api.JobRequest{Film: film, File: name, Size: src.Size, Fingerprint: src.Fingerprint}
-		asked.Replace = (j == nil || own || r.State.Ended()) && w.mayReplace(name, film, there)
+		asked.Replace = w.mayReplace(name, film, there)
 		err = w.submit(ctx, s, asked, record{State: api.JobQueued, Watched: escape(path), Folder: src.Folder, Received: src.Size})
 	}
-	if err != nil && s.said == "" && ctx.Err() == nil {
-		s.said = err.Error()
+	if err != nil && !s.logged && ctx.Err() == nil {
+		s.logged = true
+		w.q.metrics.ended.WithLabelValues(notTaken).Inc()
 		w.q.o.Log.Warn("a file in the folder of vod.watch is not taken", "file", printable(name, 255), "error", err)
 	}
 }

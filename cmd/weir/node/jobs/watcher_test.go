@@ -68,6 +68,14 @@ func TestAWatchedFileIsTakenOnce(t *testing.T) {
 		r.put("My Film.mp4", "mp")
 		time.Sleep(later)
 		r.has("my-film=MP")
+
+		away := filepath.Join(t.TempDir(), "away")
+		r.must(os.Rename(filepath.Join(r.watched, "My Film.mp4"), away))
+		r.shelf.set(func() { clear(r.shelf.films) })
+		time.Sleep(later)
+		r.must(os.Rename(away, filepath.Join(r.watched, "My Film.mp4")))
+		time.Sleep(later)
+		r.has("my-film=MP")
 		r.noWork()
 	})
 }
@@ -106,11 +114,12 @@ func TestABadWatchedFileIsReportedOnce(t *testing.T) {
 		r.put("series/1.mkv", "e")
 		time.Sleep(10 * later)
 		r.has("mine=A", "twin=C")
-		for _, text := range []string{"file=mine.mkv", "file=twin.mp4", "series has no playlist"} {
-			if n := r.log.count(text + " error"); n != 1 && r.log.count(text) != 1 {
-				t.Errorf("%s is logged %d times", text, n)
+		for _, name := range []string{"mine.mkv", "twin.mp4", "series"} {
+			if n := r.log.count(`is not taken" file=` + name); n != 1 {
+				t.Errorf("%s is logged %d times", name, n)
 			}
 		}
+		r.counted("weir_vod_jobs_total", "refused", 3)
 		r.restart()
 		time.Sleep(10 * later)
 		if n := r.log.count("bad.mkv: probe"); n != 1 {
@@ -119,6 +128,27 @@ func TestABadWatchedFileIsReportedOnce(t *testing.T) {
 		r.put("bad.mkv", "ok")
 		time.Sleep(later)
 		r.has("bad=OK", "mine=A", "twin=C")
+	})
+}
+
+// A folder that is not mounted shows at /-/ready, and its files are not taken again when it is back.
+func TestAWatchedFolderMayBeAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, watching)
+		r.put("film.mkv", "a")
+		time.Sleep(later)
+		r.must(os.Rename(r.watched, r.watched+".away"))
+		time.Sleep(later)
+		if len(r.Warnings()) != 1 || r.log.count("cannot be watched") != 1 {
+			t.Errorf("%q %s", r.Warnings(), r.log.b.String())
+		}
+		r.must(os.Mkdir(r.watched, 0o700))
+		time.Sleep(later)
+		r.must(errors.Join(os.Remove(r.watched), os.Rename(r.watched+".away", r.watched)))
+		time.Sleep(later)
+		if len(r.Warnings()) > 0 || r.stored() != 1 {
+			t.Errorf("%q; %d films were stored", r.Warnings(), r.stored())
+		}
 	})
 }
 

@@ -80,7 +80,7 @@ func (w *Worker) serve(ctx context.Context, origin *url.URL, slots chan struct{}
 		}
 		wait, status := askEvery, http.StatusOK
 		if r, ok := errors.AsType[*refusal](err); ok {
-			if wait, status = askAgain, r.status; r.status/100 == 4 && !strings.Contains(r.text, "vod.encoders") {
+			if wait, status = askAgain, r.status; r.knowsNoPieces() {
 				wait = askOtherKind
 			}
 		} else if err != nil {
@@ -280,6 +280,11 @@ type refusal struct {
 
 // Error implements error.
 func (r *refusal) Error() string { return fmt.Sprintf("the origin answers %d: %s", r.status, r.text) }
+
+// knowsNoPieces reports whether the answer is that of an older weir, or of a proxy that passes on only /ingest/.
+func (r *refusal) knowsNoPieces() bool {
+	return r.status == http.StatusNotFound || r.status == http.StatusForbidden && !strings.Contains(r.text, "vod.encoders")
+}
 
 func isGone(err error) bool {
 	r, ok := errors.AsType[*refusal](err)
