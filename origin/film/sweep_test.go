@@ -144,7 +144,11 @@ func TestAFilmIsAddedAgainWhileAnotherOriginErasesIt(t *testing.T) {
 			}
 			return nil
 		})
-		<-erasing
+		select {
+		case <-erasing:
+		case <-time.After(erasedAfter):
+			t.Fatal("it is not being erased")
+		}
 		s := newSite(t, Options{Store: store})
 		s.add("film", short(1))
 		close(goOn)
