@@ -43,7 +43,7 @@ const (
 type Options struct {
 	Endpoint  string // as https://s3.example.com
 	Bucket    string
-	Region    string // if nothing says it: the one in the endpoint's name, else us-east-1
+	Region    string // the one in the endpoint's name comes before the environment's; if nothing says it, us-east-1
 	Prefix    string // the directory of the bucket that holds all objects; "": its top
 	PathStyle *bool  // the bucket's name goes into the path, not the host; nil: unless the provider is known to prefer the host
 
@@ -91,7 +91,7 @@ func New(o Options) (*Bucket, error) {
 		return nil, fmt.Errorf("store.s3.bucket: %q: %w", o.Bucket, err)
 	}
 	b := &Bucket{keys: &keySource{files: shared}, endpoint: endpoint.Scheme + "://" + endpoint.Host, name: o.Bucket,
-		region: cmp.Or(o.Region, s3utils.GetRegionFromURL(*endpoint), "us-east-1"), swept: o.Swept,
+		region: o.Region, swept: o.Swept,
 		buffers: semaphore.NewWeighted(uploadMemory), log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
 	if b.prefix = strings.Trim(o.Prefix, "/"); b.prefix != "" {
 		if err := blob.CheckKey(b.prefix); err != nil {
@@ -108,6 +108,7 @@ func New(o Options) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("store.s3.endpoint: %w", err)
 	}
+	b.client.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack.")) // else it changes Amazon's hosts
 	return b, nil
 }
 

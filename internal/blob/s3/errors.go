@@ -3,6 +3,7 @@ package s3
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"net"
@@ -38,7 +39,7 @@ func mayPass(err error) bool {
 	}
 	_, network := errors.AsType[*url.Error](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return network && !untrusted && !errors.Is(err, errStalled) && !errors.Is(err, http.ErrSchemeMismatch)
+	return network && !untrusted && !errors.Is(err, errStalled) && !errors.Is(err, errNotS3) && !errors.Is(err, http.ErrSchemeMismatch)
 }
 
 // explain turns the error of a request into one that says what to do.
@@ -54,7 +55,10 @@ func (b *Bucket) explain(op op, err error) error {
 	_, otherName := errors.AsType[x509.HostnameError](err)
 	_, invalid := errors.AsType[*tls.CertificateVerificationError](err)
 	_, lookup := errors.AsType[*net.DNSError](err)
+	_, malformed := errors.AsType[*xml.SyntaxError](err)
 	switch {
+	case errors.Is(err, errNotS3), malformed:
+		return fmt.Errorf("%s answers, and not as an S3 server does: check store.s3.endpoint and its port", b.endpoint)
 	case errors.Is(err, errStalled):
 		return fmt.Errorf("%s has made no progress for %v (store.s3.timeout)", b.endpoint, b.transport.timeout)
 	case untrusted:

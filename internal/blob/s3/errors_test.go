@@ -53,7 +53,7 @@ func TestMistakesNameTheirKnob(t *testing.T) {
 func TestAClockThatIsOffIsMeasured(t *testing.T) {
 	url, now := s3server.Start(t).URL, time.Now()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(now.Add(-3*time.Hour - 30*time.Minute)))
+		time.Sleep(time.Until(now.Add(-3*time.Hour - 32*time.Minute)))
 		b := open(t, url, Options{Timeout: time.Hour})
 		b.transport.next.(*http.Transport).DisableKeepAlives = true
 		allSay(t, b, "clock is 3h3", "behind", "NTP")
@@ -154,6 +154,10 @@ func TestWrongBodiesAreErrors(t *testing.T) {
 			w.Header().Set("Content-Length", "20")
 		case "/media/short":
 			w.Header().Set("Content-Range", "bytes 0-9/20")
+		case "/media/endless":
+			for _, err := fmt.Fprint(w, "<ListBucketResult>"); err == nil; {
+				_, err = fmt.Fprint(w, strings.Repeat(" ", 1<<16))
+			}
 		case "/media/":
 			fmt.Fprint(w, "<ListBucketResult><Contents><Key>b</Key></Contents><Contents><Key>a</Key></Contents></ListBucketResult>")
 			return
@@ -170,6 +174,20 @@ func TestWrongBodiesAreErrors(t *testing.T) {
 	for _, err = range b.List(t.Context(), "", "") {
 	}
 	says(t, err, "order")
+	for _, err = range b.List(t.Context(), "endless", "") {
+	}
+	says(t, err, "too large")
+}
+
+// An endpoint with the port of the server's console must not swallow uploads, or look like an empty bucket.
+func TestAWebPageIsNoBucket(t *testing.T) {
+	t.Parallel()
+	b := serve(t, Options{}, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html><body>Log in</body></html>") })
+	says(t, put(b, "a", []byte("x")), "not as an S3 server does", "store.s3.endpoint")
+	var err error
+	for _, err = range b.List(t.Context(), "", "") {
+	}
+	says(t, err, "not as an S3 server does")
 }
 
 func TestAServerThatHangsIsGivenUp(t *testing.T) {
@@ -205,6 +223,7 @@ func TestSlowTransfersAreNotGivenUp(t *testing.T) {
 				})
 			}
 			res := respond(200, "")
+			res.Header.Set("ETag", `"1"`)
 			if r.Body != nil {
 				_, err := io.ReadAll(slowly(r.Body))
 				return res, err

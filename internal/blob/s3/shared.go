@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"gopkg.in/ini.v1"
 
 	"weir/internal/textfile"
@@ -57,7 +58,6 @@ func (f sharedFiles) complete(o *Options) (*url.URL, error) {
 	more, errCredentials := f.read(f.credentials)
 	maps.Copy(settings, more)
 
-	o.Region = cmp.Or(o.Region, f.getenv("AWS_REGION"), f.getenv("AWS_DEFAULT_REGION"), settings["region"])
 	if file := cmp.Or(f.getenv("AWS_CA_BUNDLE"), settings["ca_bundle"]); o.Roots == nil && file != "" {
 		text, err := readFile(file)
 		if err == nil {
@@ -83,6 +83,7 @@ func (f sharedFiles) complete(o *Options) (*url.URL, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", given[0], err)
 		}
+		o.Region = cmp.Or(o.Region, s3utils.GetRegionFromURL(*u), f.getenv("AWS_REGION"), f.getenv("AWS_DEFAULT_REGION"), settings["region"], "us-east-1")
 		return u, nil
 	}
 	return nil, errors.Join(errors.New("store.s3.endpoint: is missing, and AWS_ENDPOINT_URL is not set: name the server, as in https://s3.eu-central-1.amazonaws.com"),

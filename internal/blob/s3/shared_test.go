@@ -75,6 +75,7 @@ func TestSettingsAreFoundAsTheAWSToolsFindThem(t *testing.T) {
 	f(Options{Profile: "tv"}, "tv.invalid/media/a TV tv-1 t/v+==", inEnvironment...)
 	f(Options{}, "env.invalid:9000/media/a HOME us-east-1", "AWS_ENDPOINT_URL", "http://env.invalid:9000/")
 	f(Options{}, "s3.invalid/media/a HOME us-east-1", "AWS_ENDPOINT_URL", "http://env.invalid", "AWS_ENDPOINT_URL_S3", "http://s3.invalid")
+	f(Options{Endpoint: "https://s3.eu-central-1.amazonaws.com"}, "media.s3.eu-central-1.amazonaws.com/a HOME eu-central-1", "AWS_REGION", "env-1")
 	f(Options{Endpoint: nowhere, PathStyle: new(false), Prefix: "tv"}, "media.s3.example.invalid/tv/a HOME us-east-1")
 }
 

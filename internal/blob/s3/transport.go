@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -21,6 +22,7 @@ const (
 
 var (
 	errStalled  = errors.New("no progress")
+	errNotS3    = errors.New("not an answer of S3")
 	errTooLarge = errors.New("the server's answer is too large")
 )
 
@@ -70,6 +72,10 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		t.ahead.Store(int64(time.Since(date)))
 	}
 	object := req.Method == http.MethodGet && req.URL.RawQuery == "" && res.StatusCode < http.StatusMultipleChoices
+	if req.Method == http.MethodGet && !object && res.StatusCode == http.StatusOK && strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") {
+		defer cancel(nil)
+		return nil, errors.Join(errNotS3, res.Body.Close()) // minio-go could take the page for an empty list
+	}
 	body := &responseBody{ReadCloser: res.Body, ctx: ctx, cancel: cancel, timeout: t.timeout, bounded: !object, watchdog: time.AfterFunc(t.timeout, stalled)}
 	body.watchdog.Stop()
 	res.Body = body

@@ -45,7 +45,10 @@ func (b *Bucket) Put(ctx context.Context, key string, r io.Reader, size int64) e
 
 func (b *Bucket) putWhole(ctx context.Context, key string, r io.Reader, size int64) error {
 	return b.failed("store", key, b.send(ctx, r, size, func(data io.Reader, sums checksums) error {
-		_, err := b.client.PutObject(ctx, b.name, b.prefix+key, data, size, sums.md5, sums.sha256, minio.PutObjectOptions{DisableContentSha256: true})
+		stored, err := b.client.PutObject(ctx, b.name, b.prefix+key, data, size, sums.md5, sums.sha256, minio.PutObjectOptions{DisableContentSha256: true})
+		if err == nil && stored.ETag == "" { // a web server that answers 200 to everything has stored nothing
+			return errNotS3
+		}
 		return err
 	}))
 }
