@@ -132,6 +132,10 @@ func (c *cluster) volume(p *pod, name string) string {
 		return dir
 	}
 	dir := filepath.Join(p.dir, name)
+	if p.Spec.Volumes[i].EmptyDir != nil {
+		shell(c.t, "/", fmt.Sprintf("install -d -m 2777 -g %d %q", group, dir))
+		return dir
+	}
 	check(c.t, os.MkdirAll(filepath.Join(dir, "..data"), 0o755))
 	files, mode := c.objects.files(c.t, p.Spec.Volumes[i])
 	for _, file := range slices.Sorted(maps.Keys(files)) {

@@ -195,6 +195,9 @@ func (w workload) sleep() int64 {
 func (all objects) files(t *testing.T, v core.Volume) (files map[string][]byte, mode os.FileMode) {
 	t.Helper()
 	files, mode = map[string][]byte{}, 0o644
+	if v.EmptyDir != nil {
+		return files, mode
+	}
 	if v.ConfigMap != nil {
 		for name, text := range named[*core.ConfigMap](t, all, v.ConfigMap.Name).Data {
 			files[name] = []byte(text)

@@ -60,7 +60,10 @@ spec:
             - {name: config, mountPath: /etc/weir, readOnly: true}
             - {name: keys, mountPath: /run/secrets/weir, readOnly: true}
             - {name: publishers, mountPath: /run/secrets/publishers, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
       volumes:
+        - name: tmp # for pieces of films
+          emptyDir: {sizeLimit: 4Gi}
         - name: config
           configMap: {name: weir-encoder}
         - name: keys
