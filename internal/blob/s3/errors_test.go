@@ -209,6 +209,24 @@ func TestAServerThatHangsIsGivenUp(t *testing.T) {
 	says(t, put(b, "a", make([]byte, partSize)), "no progress")
 }
 
+func TestSlowReadersDoNotHoldUpUploads(t *testing.T) {
+	t.Parallel()
+	b := serve(t, Options{}, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
+		w.Header().Set("ETag", `"1"`)
+		if r.Method == http.MethodGet {
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
+		}
+	})
+	for range 512 {
+		body, err := b.Get(t.Context(), "film", 0, -1)
+		must(t, err)
+		defer body.Close()
+	}
+	must(t, put(b, "a", []byte("x")))
+}
+
 // The timeout is for stalls: a slow line, or a viewer who pauses, may take much longer.
 func TestSlowTransfersAreNotGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 
 const (
 	// maxConnections is how many requests run at a time. Others wait, for the timeout at most.
-	maxConnections = 256
+	// Slow viewers of films can hold 512, and uploads must not wait for them.
+	maxConnections = 1024
 	// maxAnswer bounds answers that are no objects. A page of the longest keys has 3 MB.
 	maxAnswer = 16 << 20
 )
