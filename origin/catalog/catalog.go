@@ -8,12 +8,14 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -68,6 +70,8 @@ type Options struct {
 	Contents func() *Contents
 	// Dir keeps changes, recordings and the last good guide. "": they are lost at a restart.
 	Dir string
+	// KeepFree is how many bytes of that disk the copy of the guide must leave.
+	KeepFree int64
 
 	// Cut makes a film of what a channel published between two times. Contents has it when Cut returns.
 	Cut func(ctx context.Context, name, channel string, start, end time.Time) error
@@ -85,6 +89,7 @@ type Catalog struct {
 	file     *guide.File
 	recorder *recorder
 	metrics  *metrics
+	warning  atomic.Pointer[string] // about the guide
 
 	mu      sync.Mutex // held while a view is built, so that it is built once
 	current *view
@@ -116,7 +121,7 @@ func New(o Options) (*Catalog, error) {
 		return nil, fmt.Errorf("read the catalogue's changes: %w", err)
 	}
 	c := &Catalog{opts: o, journal: j, metrics: newMetrics(o.Registerer)}
-	c.file = guide.NewFile(lastGuide, o.Log, c.metrics.read)
+	c.file = guide.NewFile(lastGuide, o.KeepFree, o.Log, c.metrics.read)
 	c.recorder = &recorder{opts: o, journal: j, view: c.view, cutting: map[string]bool{}, failing: map[string]failure{}}
 	return c, nil
 }
@@ -137,7 +142,9 @@ func (c *Catalog) Run(ctx context.Context) error {
 	}
 	every(time.Second, func() {
 		c.file.Refresh(ctx, c.view().wants())
-		c.metrics.observe(c.view())
+		v := c.view()
+		c.warning.Store(new(cmp.Or(c.file.Warning(), v.unknownIDs())))
+		c.metrics.observe(v)
 	})
 	every(time.Second, func() { c.recorder.cutDue(ctx) })
 	every(time.Hour, func() {
@@ -175,8 +182,8 @@ func (c *Catalog) Shared() interface {
 
 // Warnings returns what operators should know about the guide and about recordings.
 func (c *Catalog) Warnings() (all []string) {
-	if w := c.file.Warning(); w != "" {
-		all = append(all, w)
+	if w := c.warning.Load(); w != nil && *w != "" {
+		all = append(all, *w)
 	}
 	if w := c.recorder.warning.Load(); w != nil {
 		all = append(all, *w)

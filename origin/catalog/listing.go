@@ -213,7 +213,7 @@ func (c *Catalog) changeProgrammes(channel string, add []Programme, remove func(
 			}
 		}
 		for _, p := range add {
-			changes = append(changes, change{Key: key(p), Value: &value{Programme: &p}, Expires: p.End.Add(ch.past())})
+			changes = append(changes, change{Key: key(p), Value: &value{Programme: &p}, Expires: p.End.Add(ch.past() + time.Hour)})
 		}
 		return changes, nil
 	})

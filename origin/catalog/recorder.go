@@ -94,16 +94,19 @@ func (rec *recorder) setFailure(name string, f failure) {
 
 // add cuts a recording that is over, and remembers one that is not.
 func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
+	v, old := rec.view(), rec.get(r.Name)
+	repeated := old != nil && old.Channel == r.Channel && v.follow(*old).Start.Equal(r.Start)
 	release, err := rec.claim(r.Name)
-	if err != nil {
+	if err != nil && repeated {
+		return *old, nil
+	} else if err != nil {
 		return r, err
 	}
 	defer release()
-	v := rec.view()
 	if f := v.films[r.Name]; f != nil && !(r.is(f) && time.Now().After(r.End)) {
 		return r, response.Errorf(http.StatusConflict, "asset_exists", "asset %s exists: choose another name", r.Name)
 	}
-	if old := rec.get(r.Name); old != nil && old.State == Pending && (old.Channel != r.Channel || !v.follow(*old).Start.Equal(r.Start)) {
+	if old != nil && old.State == Pending && !repeated {
 		return r, response.Errorf(http.StatusConflict, "asset_exists", "recording %s is pending for %.60q: cancel it, or choose another name", r.Name, old.Title)
 	}
 	if !rec.isOver(r, 0) {

@@ -54,7 +54,8 @@ type channel struct {
 	filed []Programme // by the file
 }
 
-// past returns for how long a channel's programmes stay in the guide.
+// past returns how far back the guide of a channel goes. It counts from the last whole hour, so programmes are kept
+// an hour longer.
 func (c *channel) past() time.Duration { return min(max(c.CatchUp, c.Keeps, minPast), maxPast) }
 
 type film struct {
@@ -256,11 +257,25 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
+// unknownIDs returns a warning about channels whose guide ID the file lacks, or "".
+func (v *view) unknownIDs() string {
+	var all []string
+	for _, c := range v.channels {
+		if v.guide != nil && c.GuideID != "" && len(c.filed) == 0 {
+			all = append(all, c.Name+" ("+c.GuideID+")")
+		}
+	}
+	if slices.Sort(all); len(all) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("catalog.guide %s has no programme for the guide_id of these channels (%d): %s", v.contents.Guide, len(all), strings.Join(all[:min(len(all), 5)], ", "))
+}
+
 // wants returns what the view needs of the XMLTV file.
 func (v *view) wants() guide.Wants {
 	w := guide.Wants{File: v.contents.Guide, Zone: cmp.Or(v.contents.Zone, time.UTC), Channels: map[string]time.Duration{}}
 	for _, c := range v.channels {
-		w.Channels[c.key] = max(w.Channels[c.key], c.past())
+		w.Channels[c.key] = max(w.Channels[c.key], c.past()+time.Hour)
 	}
 	return w
 }

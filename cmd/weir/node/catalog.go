@@ -53,7 +53,7 @@ func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
 			return err
 		}}
 	if cfg.Store.Dir != "" {
-		o.Dir = filepath.Join(cfg.Store.Dir, "catalog")
+		o.Dir, o.KeepFree = filepath.Join(cfg.Store.Dir, "catalog"), int64(cfg.Store.KeepFree)
 	}
 	if b.catalog.served, err = catalog.New(o); err != nil {
 		return err

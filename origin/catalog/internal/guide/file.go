@@ -12,6 +12,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/disk"
 )
 
 // Wants says what is to be read.
@@ -25,9 +27,10 @@ type Wants struct {
 
 // A File follows an XMLTV file, and has its last good guide.
 type File struct {
-	saved string // where a copy of the guide outlasts a restart; "": nowhere
-	log   *slog.Logger
-	count func(ok bool)
+	saved    string // where a copy of the guide outlasts a restart; "": nowhere
+	keepFree int64  // bytes of its disk
+	log      *slog.Logger
+	count    func(ok bool)
 
 	guide   atomic.Pointer[Guide]
 	warning atomic.Pointer[string]
@@ -42,8 +45,8 @@ type File struct {
 const retryAfter = 5 * time.Minute
 
 // NewFile returns a File that begins with the guide that an earlier one has saved. count is told of each reading.
-func NewFile(saved string, log *slog.Logger, count func(ok bool)) *File {
-	f := &File{saved: saved, log: log, count: count}
+func NewFile(saved string, keepFree int64, log *slog.Logger, count func(ok bool)) *File {
+	f := &File{saved: saved, keepFree: keepFree, log: log, count: count}
 	f.guide.Store(&Guide{})
 	if saved == "" {
 		return f
@@ -107,8 +110,9 @@ func (f *File) Refresh(ctx context.Context, w Wants) {
 	f.guide.Store(g)
 	f.log.Info("guide read", "file", w.File, "channels", len(g.Channels), "took", time.Since(began).Round(time.Millisecond))
 	if err := f.save(g); err != nil {
-		f.warn(fmt.Sprintf("the guide cannot be copied to store.dir, so a restart needs a good catalog.guide: %v", err))
-	} else if g.skipped > 0 {
+		f.log.Warn("the guide cannot be copied to store.dir, so a restart needs a good catalog.guide", "error", err)
+	}
+	if g.skipped > 0 {
 		f.warn(fmt.Sprintf("catalog.guide %s: programmes are left out (%d), the first on %v", w.File, g.skipped, g.why))
 	} else {
 		f.warning.Store(nil)
@@ -182,12 +186,20 @@ func (f *File) save(g *Guide) error {
 	if err := os.MkdirAll(filepath.Dir(f.saved), 0o750); err != nil {
 		return err
 	}
+	text, err := json.Marshal(g)
+	if err != nil {
+		return err
+	}
+	if free, err := disk.OS().Free(filepath.Dir(f.saved)); err == nil && free >= 0 && free-int64(len(text)) < f.keepFree {
+		return fmt.Errorf("its %d bytes would leave less than store.keep_free", len(text))
+	}
 	w, err := os.OpenFile(f.saved+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return err
 	}
 	defer os.Remove(w.Name()) // a no-op after the rename
-	if err := errors.Join(json.NewEncoder(w).Encode(g), w.Sync(), w.Close()); err != nil {
+	_, err = w.Write(text)
+	if err := errors.Join(err, w.Sync(), w.Close()); err != nil {
 		return err
 	}
 	return os.Rename(w.Name(), f.saved)

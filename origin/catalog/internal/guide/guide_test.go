@@ -218,7 +218,7 @@ func TestFileKeepsTheLastGoodGuide(t *testing.T) {
 	dir, reads := t.TempDir(), map[bool]int{}
 	w := Wants{File: filepath.Join(dir, "guide.xml"), Zone: time.UTC, Channels: map[string]time.Duration{"news.example": 48 * time.Hour}}
 	open := func() *File {
-		return NewFile(filepath.Join(dir, "store", "guide.json"), slog.New(slog.DiscardHandler), func(ok bool) { reads[ok]++ })
+		return NewFile(filepath.Join(dir, "store", "guide.json"), 0, slog.New(slog.DiscardHandler), func(ok bool) { reads[ok]++ })
 	}
 	f, today := open(), time.Now().UTC()
 	on := func(day int, title string) string {
@@ -258,6 +258,10 @@ func TestFileKeepsTheLastGoodGuide(t *testing.T) {
 	if step("", "yesterday later", "left out"); f.Guide().Channels["sport.example"] == nil {
 		t.Error("a channel that began has no programmes")
 	}
+	f.keepFree = 1 << 60
+	step(file("UTF-8", on(3, "unsaved")), "yesterday unsaved", "")
+	f = open()
+	step("broken", "yesterday later", "no <programme>")
 }
 
 func FuzzRead(f *testing.F) {
