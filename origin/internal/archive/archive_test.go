@@ -219,6 +219,21 @@ func TestAnOriginWithANewDiskServesThePast(t *testing.T) {
 	})
 }
 
+// The encoder has moved to an origin that is no peer. The first one still has the channel, and serves the other's time too.
+func TestAnOriginServesWhatAnotherHasPublishedSince(t *testing.T) {
+	inWorld(t, origin.Channel{DVR: time.Hour, Archive: 2 * time.Hour}, func(w *world) {
+		a, b := w.origin(), w.origin()
+		w.run(minute, a.encoder(bench.FeedOptions{}))
+		time.Sleep(minute)
+		w.run(3*minute, b.encoder(bench.FeedOptions{}))
+		a.has(150*time.Second, 210*time.Second)
+		if _, err := a.run.Load().MakeAsset(w.Context(), origin.AssetRequest{Asset: "x", Channel: "c", Start: w.at(150 * time.Second), End: w.at(210 * time.Second)}); err != nil {
+			t.Fatal(err)
+		}
+		a.whole("/vod/x/", 150*time.Second, 210*time.Second)
+	})
+}
+
 // The leader uploads and the follower does not, until the leader cannot.
 func TestAPairUploadsOnce(t *testing.T) {
 	inWorld(t, byMinute, func(w *world) {

@@ -29,13 +29,19 @@ const (
 func (a *Archive) Extend(ctx context.Context, c *Channel, own vod.Cut, from, to time.Time) (vod.Cut, vod.ReadFunc, error) {
 	from = later(from, time.Now().Add(-c.Depth))
 	until, kept := from, map[string]vod.Rendition{}
-	for _, r := range own.Renditions {
-		if kept[r.Name] = r; len(r.Segments) > 0 {
-			until = later(until, r.Segments[0].Date)
-		}
-	}
-	if c.removed() || c.hasAllFrom(from) {
+	switch {
+	case c.removed():
 		return own, nil, nil
+	case c.lacks("", from, to):
+		c = c.elsewhere()
+	case c.hasAllFrom(from):
+		return own, nil, nil
+	default:
+		for _, r := range own.Renditions {
+			if kept[r.Name] = r; len(r.Segments) > 0 {
+				until = later(until, r.Segments[0].Date)
+			}
+		}
 	}
 	if until.Equal(from) {
 		until = to

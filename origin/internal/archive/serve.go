@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -79,8 +80,14 @@ func (c *Channel) mayBeArchived(rendition, name string) bool {
 		return ok
 	}
 	epoch, _, _ := strings.Cut(name, "-")
-	first, _, ok := r.From(0)
-	return !ok || number < first.Number || epoch < first.Epoch // epochs begin with their date
+	if s, _, ok := r.From(number); ok && s.Number == number && s.Epoch == epoch {
+		return false
+	}
+	if first, _, ok := r.From(0); !ok || number < first.Number {
+		return true
+	}
+	// Epochs begin with their date. A young one is that of a new leader, which this origin is about to follow.
+	return epoch != r.Live.Latest().Epoch && epoch < strconv.FormatInt(time.Now().Add(-time.Minute).UnixMilli(), 36)
 }
 
 func (a *Archive) serveInit(ctx context.Context, req *web.Request, c *Channel, _, name string) (*web.Response, error) {
@@ -136,10 +143,16 @@ func (a *Archive) serveSpan(ctx context.Context, req *web.Request, c *Channel, s
 	}
 	if c.hasFrom(name, q.from) {
 		kind, resp, err := c.serve(ctx, req, file)
-		if err != nil || c.hasFrom(name, q.from) {
-			return kind, resp, err
+		switch {
+		case err != nil:
+			return kind, nil, err
+		case !c.hasFrom(name, q.from): // its beginning has left the disk meanwhile
+		case resp.Status == http.StatusNotFound && c.lacks(name, q.from, q.to): // another origin may have had the channel then
+			q.c = c.elsewhere()
+		default:
+			return kind, resp, nil
 		}
-		resp.Close() // its beginning has left the disk meanwhile
+		resp.Close()
 	}
 	if q.from.Before(oldest.Add(-grace(c.Depth))) {
 		return kind, response.NotFound("expired", "the channel's archive begins at "+oldest.UTC().Format(playlist.SpanTime)+" (channels.*.archive)", time.Minute), nil
@@ -174,6 +187,21 @@ func (c *Channel) hasFrom(rendition string, t time.Time) bool {
 	at, ok := c.begins(rendition)
 	return ok && !at.After(t)
 }
+
+// lacks reports whether this origin has no segment between two dates, although it would have by now.
+func (c *Channel) lacks(rendition string, from, to time.Time) bool {
+	for name, r := range c.renditions() {
+		if past := r.Past(); rendition == "" || name == rendition {
+			if list, _ := past.Between(from, to); len(dvr.Trim(list)) > 0 {
+				return false
+			}
+		}
+	}
+	return time.Since(from) > time.Minute
+}
+
+// elsewhere returns the channel as an origin sees it that does not have it.
+func (c *Channel) elsewhere() *Channel { return &Channel{Name: c.Name, DVR: c.DVR, Depth: c.Depth} }
 
 // earlier returns the packs for the time between two dates that lies before what this origin has.
 func (a *Archive) earlier(ctx context.Context, c *Channel, rendition string, from, to time.Time) ([]*pack, error) {
