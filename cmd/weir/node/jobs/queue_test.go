@@ -80,6 +80,17 @@ func TestFinishedPiecesAreNotEncodedAgain(t *testing.T) {
 	})
 }
 
+// One FFmpeg that is killed costs its piece, not the film.
+func TestAPieceIsTriedTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1)
+		r.capitals.killed.Store(true)
+		r.add("film", "ab")
+		r.ends("film", api.JobDone)
+		r.has("film=AB")
+	})
+}
+
 func cutAfter(text string) io.Reader {
 	return io.MultiReader(strings.NewReader(text), iotest.ErrReader(io.ErrUnexpectedEOF))
 }

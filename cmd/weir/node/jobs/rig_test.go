@@ -36,8 +36,9 @@ const pieceTime = 10 * time.Second
 // probed, and a ! cannot be encoded.
 type capitals struct {
 	mu      sync.Mutex
-	encoded []int // the pieces that it has finished
-	fault   error // of all pieces
+	encoded []int       // the pieces that it has finished
+	fault   error       // of all pieces
+	killed  atomic.Bool // the next piece fails
 }
 
 func (c *capitals) finished() []int {
@@ -90,6 +91,8 @@ func (c *capitals) EncodePiece(ctx context.Context, p *transcode.Plan, n int, sr
 	}
 	if err = o.Room(1); string(letter) == "!" {
 		err = transcode.ErrBadFile
+	} else if c.killed.Swap(false) {
+		err = errors.New("signal: terminated")
 	}
 	if err != nil {
 		return fmt.Errorf("%s: encode %s: %w", src.Name, p.Pieces[n].Name, err)
