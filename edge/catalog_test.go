@@ -164,20 +164,33 @@ func TestTheListNamesTheHostThatWasAsked(t *testing.T) {
 	}
 }
 
+func filmsAt(site string, n int) string {
+	var b strings.Builder
+	b.WriteString("#EXTM3U\n")
+	for i := range n {
+		fmt.Fprintf(&b, "#EXTINF:1 tvg-logo=\"%s/vod/f%d/poster.jpg\",F\n%[1]s/vod/f%[2]d/index.m3u8\n", site, i)
+	}
+	return b.String()
+}
+
+// BenchmarkList makes one viewer's list of 10,000 films from the cached one.
+func BenchmarkList(b *testing.B) {
+	src, sign := signer(b)
+	e, path := newEdge(b, Options{Tokens: src}, catalogOrigin(filmsAt(catalogBase, 10_000))), "/t/"+sign(time.Hour, "/vod/")+"/playlist.m3u"
+	b.ReportAllocs()
+	for b.Loop() {
+		if g := get(b, e, path, "Accept-Encoding", "gzip"); g.Status != 200 {
+			b.Fatal(g.text)
+		}
+	}
+}
+
 // A list of many films is whole, with and without gzip.
 func TestALongListIsRewrittenWhole(t *testing.T) {
 	src, sign := signer(t)
-	long := func(site string) string {
-		var b strings.Builder
-		b.WriteString("#EXTM3U\n")
-		for i := range 2000 {
-			fmt.Fprintf(&b, "#EXTINF:1 tvg-logo=\"%s/vod/f%d/poster.jpg\",F\n%[1]s/vod/f%[2]d/index.m3u8\n", site, i)
-		}
-		return b.String()
-	}
-	e := newEdge(t, Options{Tokens: src}, catalogOrigin(long(catalogBase)))
+	e := newEdge(t, Options{Tokens: src}, catalogOrigin(filmsAt(catalogBase, 2000)))
 	prefix := "/t/" + sign(time.Hour, "/vod/")
-	text := long("http://edge" + prefix)
+	text := filmsAt("http://edge"+prefix, 2000)
 	if g := get(t, e, prefix+"/playlist.m3u"); g.text != text {
 		t.Errorf("%d: %d bytes, want %d", g.Status, len(g.text), len(text))
 	}
