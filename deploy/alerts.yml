@@ -47,6 +47,22 @@ groups:
           summary: "channel {{ $labels.channel }} has published nothing at {{ $labels.instance }} for half a minute"
           action: "Is the encoder up? If it is, it may be refused and not know: weir_origin_refusals_total, and the origin's log."
 
+      - alert: WeirScheduleOffAir
+        expr: weir_playout_on_air == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "scheduled channel {{ $labels.channel }} airs nothing at {{ $labels.instance }}"
+          action: "weir channel show {{ $labels.channel }} says why: its programmes are missing, or their disk or bucket is away."
+
+      - alert: WeirScheduleSkipsProgrammes
+        expr: weir_playout_skipped_programmes > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "scheduled channel {{ $labels.channel }} leaves out {{ $value }} programmes at {{ $labels.instance }}"
+          action: "weir channel show {{ $labels.channel }} names them and the reason: add them, encode them as the others, or take them off the schedule."
+
       - alert: WeirPushToEndedChannel
         expr: sum by (instance, reason) (increase(weir_origin_refusals_total{reason=~"channel_ended|channel_removed"}[5m])) > 10
         for: 5m

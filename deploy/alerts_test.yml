@@ -631,6 +631,29 @@ tests:
               summary: "edge1 remembers as many viewers as it can, and does not count new ones"
               action: "They are served, but peaks and hours watched are too low. If so many watch, add edges. If not, a client makes up sessions: require tokens with a session, or lower clients.rate."
 
+  # The only film of a scheduled channel is removed after two minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_playout_on_air{instance="origin1", channel="cinema"}', values: "1 1 0x70"}
+      - {series: 'weir_playout_skipped_programmes{instance="origin1", channel="cinema"}', values: "0 0 1x70"}
+    alert_rule_test:
+      - {alertname: WeirScheduleOffAir, eval_time: 2m}
+      - alertname: WeirScheduleOffAir
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: origin1, channel: cinema}
+            exp_annotations:
+              summary: "scheduled channel cinema airs nothing at origin1"
+              action: "weir channel show cinema says why: its programmes are missing, or their disk or bucket is away."
+      - {alertname: WeirScheduleSkipsProgrammes, eval_time: 50m}
+      - alertname: WeirScheduleSkipsProgrammes
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin1, channel: cinema}
+            exp_annotations:
+              summary: "scheduled channel cinema leaves out 1 programmes at origin1"
+              action: "weir channel show cinema names them and the reason: add them, encode them as the others, or take them off the schedule."
+
   # viewers.dir of edge1 is full for ten minutes; that of edge2 fails once.
   - interval: 1m
     input_series:

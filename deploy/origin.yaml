@@ -225,7 +225,7 @@ store:
     # Its server; for Amazon https://s3.REGION.amazonaws.com. Without it
     # AWS_ENDPOINT_URL must be set: there is no default.
     #endpoint: https://s3.example.com
-    # Without it: AWS_REGION, the profile's, the one in the endpoint's name, us-east-1.
+    # Without it: the one in the endpoint's name, AWS_REGION, the profile's, us-east-1.
     #region: eu-central-1
     # A directory of the bucket for all that weir stores. Installations that share
     # a bucket need one each.

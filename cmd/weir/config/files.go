@@ -38,7 +38,6 @@ func (c *Origin) readFiles(s *source) {
 	}
 	if !s.encoder {
 		c.readStorage(s)
-		c.readSchedules(s)
 		c.readCatalog(s)
 	}
 	c.TLS.readFiles(s)

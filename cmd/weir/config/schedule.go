@@ -36,8 +36,6 @@ func (c *Origin) Scheduled() map[string]playout.Channel {
 	return all
 }
 
-func (c *Origin) readSchedules(*source) {}
-
 func (c *Origin) checkSchedules(s *source) {
 	if len(c.Channels.Defaults.Schedule) > 0 {
 		s.badf("channels.defaults.schedule", "a schedule belongs to one channel: move it to channels.NAME.schedule")

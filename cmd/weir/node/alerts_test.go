@@ -148,6 +148,7 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	encoded := oc.Channels.Defaults
 	encoded.Input, encoded.Ladder = []string{"test:160x90", "slate"}, []string{"90p"}
 	oc.Channels.Named = map[string]config.Channel{"encoded": encoded}
+	oc.Store.S3 = config.S3{Bucket: "media", Endpoint: "http://127.0.0.1:1", CredentialsFile: filepath.Join(dir, "none")} // without keys it is never asked
 	oc.Ingest.RTMP, oc.Ingest.SRT.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	origin := startOrigin(t, oc)
 	lines, err := logqueue.New(logqueue.Options{To: io.Discard, Registerer: origin.reg}) // as a process has it
