@@ -19,6 +19,7 @@ const (
 	indexName = "index.m3u8"
 	// blockFor is the longest that a request waits for a segment: players give up after 10 s.
 	blockFor = 9 * time.Second
+	slew     = 5 * time.Millisecond // by which a timer may be early, while the clock is being corrected
 	maxSpan  = 24 * time.Hour
 	maxSpans = 64 // playlists over the past that a channel keeps
 )
@@ -168,7 +169,7 @@ func (c *channel) await(ctx context.Context, n int64) error {
 	case n > last+2: // "the server SHOULD immediately return Bad Request": HLSbis 6.2.5.2
 		return response.Errorf(http.StatusBadRequest, "directive", "channel %s: _HLS_msn=%d is more than two segments ahead of %d", c.name, n, last)
 	}
-	timer := time.NewTimer(min(blockFor, time.Until(c.pace.at(n+1).time())))
+	timer := time.NewTimer(min(blockFor, time.Until(c.pace.at(n+1).time())+slew))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -203,7 +204,6 @@ func (c *channel) renderLive(h *history, r rendition, last int64) (*response.Pla
 	if c.pace.at(1).duration() < blockFor {
 		m.Control = &playlist.Control{CanBlockReload: true}
 	}
-	c.listed.Store(true)
 	return response.Render(m.Append, c.metrics.renderings, response.PublishingField, "schedule"+strconv.Itoa(c.pace.seconds()))(), nil
 }
 
@@ -241,6 +241,7 @@ func (c *channel) list(h *history, r rendition, prefix string, list []stretch, p
 			})
 		}
 	}
+	c.listed.Store(true)
 	return m, nil
 }
 
