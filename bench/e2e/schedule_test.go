@@ -136,7 +136,8 @@ func readyMade(t *testing.T, dir, picture string, sizes ...string) {
 }
 
 // seesFilmsChange waits until both players of film.html have gone from red to blue and from blue to red, without an
-// error or a jump. A busy machine may make them wait.
+// error. A busy machine makes them wait and catch up, and hls.js steps over the two frames by which B-frames delay a
+// film's first picture.
 func (b *browser) seesFilmsChange() {
 	b.t.Helper()
 	var seen [2]string
@@ -170,7 +171,7 @@ func (b *browser) seesFilmsChange() {
 		player := []string{"Chromium's own player", "hls.js"}[i]
 		b.t.Logf("%s: %d frames in %.1f s, %q", player, v.Frames, v.Time, v.Amiss)
 		for _, what := range v.Amiss {
-			if !strings.HasPrefix(what, "stalled") {
+			if !regexp.MustCompile(`^(stalled|jumped|bufferSeekOverHole|bufferNudgeOnStall)`).MatchString(what) || v.Failed {
 				b.t.Errorf("%s: %s", player, what)
 			}
 		}
