@@ -16,6 +16,8 @@ export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbi
 PKGS      = $$(go list ./... | grep -v -e '/bench/e2e$$' -e '/bench/hosts$$' -e '/bench/sim$$' -e '/bench/trial$$' -e '/bench/growth$$' \
 	-e '/bench/install$$' -e '/bench/manual$$')
 GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -not -path '*/node_modules/*')
+# Stories of origin/internal/archive that take a minute under the race detector: make plain runs them.
+LONG      = SpansReachIntoTheBucket|AnOutageOfHoursIsCaughtUp|WhatTheDiskCannotKeep|UploadsGoOnAfterACrash|APairUploadsOnce|ASplitCorruptsNothing|RetentionDeletesWhatIsTooOld|AGapOnDiskHides|ACutThatDoesNotFit|AnOpenSpanOnlyGrows
 
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
@@ -108,7 +110,7 @@ unit: ## every package once, no race detector: quick
 
 race: ## every package under the race detector
 	$(call step,"race tests")
-	@go test -race -timeout 30m $(PKGS)
+	@go test -race -timeout 30m -skip '^Test($(LONG))' $(PKGS)
 
 # The race tests wait much. Meanwhile this builds, at the lowest priority, what later stages need.
 ahead:
@@ -120,7 +122,7 @@ ahead:
 plain: ## what would take minutes under the race detector, without it
 	$(call step,"tests of bytes moved and of many nodes")
 	@go test -run 'CostsItsWindow|NothingIsEverUsedTwice|AnAssetHasGapsForWhat' ./origin
-	@go test ./origin/internal/pair ./cache
+	@go test ./origin/internal/pair ./origin/internal/archive ./cache
 	@go test -run 'NobodyIsDeclaredDead|DefaultsOfGossipFlap|GossipOfFifty' ./edge/cluster
 	@go test -run 'Scenarios/g' ./bench/sim
 	@go test ./bench/growth
