@@ -96,7 +96,8 @@ func newPlan(s script, outlines map[string]*outline, p pace, since, until millis
 	id := []any{p, s.Zone}
 	for _, e := range s.Entries {
 		o := outlines[s.Keys[e.Programme]]
-		if o == nil || len(o.Parts) == 0 || len(o.Variants) == 0 || slices.Min(o.Parts) < millis(p) {
+		if o == nil || len(o.Parts) == 0 || len(o.Variants) == 0 || slices.Min(o.Parts) < millis(p) ||
+			slices.ContainsFunc(o.Variants, func(t trait) bool { return t.Kind != kindVariant }) { // its journal is damaged
 			return nil, fmt.Errorf("nothing is known of programme %s", e.Programme)
 		}
 		x.outlines[e.Programme], x.form, all, id = o, o.Form, append(all, o), append(id, e, o.Digest)

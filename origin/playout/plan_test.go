@@ -1,0 +1,89 @@
+package playout
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Every segment of a programme is in one of the channel's, which is never empty or above the target duration.
+func FuzzCutsKeepTheTargetDuration(f *testing.F) {
+	for seed := range uint64(300) {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, seed uint64) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		p := paceOf(time.Duration(1+r.IntN(30)) * time.Second)
+		length := millis(1 + r.Int64N(60*int64(p)))
+		random := func() *part {
+			x, least := &part{starts: []millis{0}}, 1+r.Int64N(int64(p))
+			for x.starts[len(x.files)] < length {
+				x.starts = append(x.starts, x.starts[len(x.files)]+millis(least+r.Int64N(int64(p)+int64(tolerance)+1-least)))
+				x.files = append(x.files, file{})
+			}
+			return x
+		}
+		tracks := []*part{random(), random()}
+		film := &programme{tracks: map[string][]*track{kindVariant: {{parts: tracks[:1]}}, kindAudio: {{parts: tracks[1:]}}}}
+		if film.align(p) != nil {
+			return
+		}
+		for i := range 50 {
+			x := tracks[i%2]
+			a := airing{partRef: partRef{of: &film.outline}, start: millis(r.Int64N(1e9))}
+			a.end = a.start + film.Parts[0]
+			if fixed := p.at(p.from(a.start) + 1 + r.Int64N(60)); fixed < a.end {
+				a.end = fixed
+			}
+			end, cuts := a.shown(p, tracks[0].starts), a.cuts(p, x.starts, tracks[0].starts)
+			for j := range cuts[1:] {
+				length, listed := x.starts[cuts[j+1]]-x.starts[cuts[j]], millis(0)
+				if j+2 == len(cuts) {
+					listed = end - x.starts[cuts[j]]
+				}
+				if length <= 0 || max(length, listed) >= millis(p.target())*second+second/2 {
+					t.Fatalf("pace %d, starts %v, airing %d to %d: cuts %v", p, x.starts, a.start, a.end, cuts)
+				}
+			}
+			if a.end-a.start == film.Parts[0] && x.starts[cuts[len(cuts)-1]] < x.starts[len(x.files)]-2*drift {
+				t.Fatalf("pace %d, starts %v: the end is missing in %v", p, x.starts, cuts)
+			}
+		}
+	})
+}
+
+func TestEntriesAreReadOrRefused(t *testing.T) {
+	for text, want := range map[string]string{
+		"sintel": "sintel", " 8:05  sintel ": "08:05:00 sintel", "2026-12-31 23:59:59 1984": "2026-12-31 23:59:59 1984",
+		"": "is no entry", "a, b": "is no time of day", "sintel 20:00": "is no entry", "24:00 a": "is no time of day", "2026-12-31 a": "is no time of day",
+		"31.12.2026 20:00 a": "is no date", "2025-12-31 20:00 a": "is no date", "Sintel.mkv": "is no entry",
+	} {
+		if e, err := ParseEntry(text); err == nil && e.String() != want || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, %v; want %s", text, e, err, want)
+		}
+	}
+}
+
+// The cost of finding what is on, for a new channel of two programmes and for one of ten years and 10,000.
+func BenchmarkWhatIsOn(b *testing.B) {
+	for _, c := range []struct{ years, films int }{{0, 2}, {10, 10_000}} {
+		b.Run(fmt.Sprintf("years=%d,films=%d", c.years, c.films), func(b *testing.B) {
+			s, outlines := script{Keys: map[string]string{}, Entries: entries(b, "06:00 f0", "20:00 f1")}, map[string]*outline{}
+			for i := range c.films {
+				name := fmt.Sprint("f", i)
+				s.Entries, s.Keys[name] = append(s.Entries, Entry{Programme: name}), name
+				outlines[name] = &outline{Parts: []millis{5400*second + millis(i)}, Variants: []trait{{rendition: rendition{Kind: kindVariant}}}}
+			}
+			p, now := paceOf(6*time.Second), day*millis(1+365*c.years)
+			x, err := newPlan(s, outlines, p, now-day, now+horizon)
+			if err != nil {
+				b.Fatal(err)
+			}
+			for n := p.from(now); b.Loop(); {
+				x.at(n)
+			}
+		})
+	}
+}
