@@ -75,7 +75,7 @@ func infoOf(id versionID, f *intake.Folder) Info {
 		Poster: f.Has(intake.Poster), Thumbnails: f.Has(intake.Thumbnails), Chapters: f.Has(intake.Chapters)}
 }
 
-// store writes the files, and then the record, unless the film is published just so.
+// store writes the files, and then the record. A film that is published just so keeps its record.
 func (l *Library) store(ctx context.Context, u *upload, info Info) (*record, error) {
 	if err := l.Refresh(ctx); err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (l *Library) store(ctx context.Context, u *upload, info Info) (*record, err
 	l.mu.Unlock()
 	if r := l.main.index.get(info.Name); r.names(u.id) && r == l.view.Load().records[info.Name] &&
 		r.Title == info.Title && r.Description == info.Description && slices.Equal(r.Tags, info.Tags) {
-		return r, nil
+		return r, l.commit(ctx, r) // the store may have lost what this origin remembers
 	}
 	r := l.next(record{Info: info})
 	return r, l.commit(ctx, r)

@@ -294,3 +294,19 @@ func TestADamagedOrLostIndexErasesNoFilm(t *testing.T) {
 		}
 	})
 }
+
+// An expiry rule has emptied the bucket under a running origin, which still lists the film.
+func TestAddingAgainRestoresALostRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		s := newSite(t, Options{Store: store})
+		s.add("film", short(1))
+		for _, key := range keysOf(t, store, "") {
+			if err := store.Delete(t.Context(), key); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s.add("film", short(1))
+		newSite(t, Options{Store: store}).plays(filmPath, short(1))
+	})
+}
