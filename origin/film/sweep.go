@@ -80,15 +80,15 @@ func (l *Library) isUnlisted(name string) bool {
 	return slices.Contains(l.unlisted, name) && l.view.Load().records[name] == nil
 }
 
-// sweepDepot also returns the names of complete films that have no record. Those stay: the index may have been lost.
+// sweepDepot also returns the names of complete films that stay because their record may have been lost.
 func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]bool) (unlisted []string, failed error) {
-	idle := map[versionID]*idleVersion{}
+	idle, stored := map[versionID]*idleVersion{}, map[versionID]bool{}
 	for object, err := range d.store.List(ctx, manifestPrefix, "") {
 		if err != nil {
 			return nil, err
 		}
 		id, ok := parseID(strings.TrimPrefix(object.Key, manifestPrefix))
-		if !ok || used[id] || l.needs(d, id) {
+		if stored[id] = true; !ok || used[id] || l.needs(d, id) {
 			continue
 		}
 		if idle[id] = d.idle[id]; idle[id] == nil {
@@ -104,7 +104,7 @@ func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 		}
 		switch {
 		case v.keep == 0 || time.Since(v.since) < v.keep:
-		case v.complete && l.view.Load().records[id.name] == nil:
+		case v.complete && l.lacksRecord(d, id.name, stored):
 			unlisted = append(unlisted, id.name)
 		default:
 			if err := l.erase(ctx, d, id); err != nil && !errors.Is(err, errClaimed) {
@@ -113,6 +113,14 @@ func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 		}
 	}
 	return unlisted, failed
+}
+
+// lacksRecord reports whether the index has no record of a name, or only one whose version has been erased since.
+func (l *Library) lacksRecord(d *depot, name string, stored map[versionID]bool) bool {
+	if r := d.index.get(name); d == l.main && r != nil && !r.Removed {
+		return !stored[r.id()]
+	}
+	return l.view.Load().records[name] == nil
 }
 
 // judge finds out for how long an idle version stays.

@@ -159,3 +159,28 @@ func TestAFilmIsAddedAgainWhileAnotherOriginErasesIt(t *testing.T) {
 		}
 	})
 }
+
+// The index comes from a backup, and names a version that was replaced and erased since.
+func TestAnOldIndexErasesNoFilm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		s := newSite(t, Options{Store: store})
+		s.add("film", short(1))
+		backup := keysOf(t, store, indexPrefix)[0]
+		only := s.add("film", short(2))
+		pass(erasedAfter)
+		s.stop()
+		for _, key := range keysOf(t, store, indexPrefix) {
+			if key == backup {
+				continue
+			}
+			if err := store.Delete(t.Context(), key); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s = newSite(t, Options{Store: store})
+		pass(erasedAfter)
+		s.plays(only.Path()+"index.m3u8", short(2))
+		s.warns("its list of films lacks; add each again, or remove it: film")
+	})
+}
