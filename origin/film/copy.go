@@ -42,10 +42,14 @@ func (l *Library) copyFilms(ctx context.Context) {
 
 // moveFormer copies the former store's films, and then deletes its index. The sweep erases their files.
 func (l *Library) moveFormer(ctx context.Context) error {
-	records := l.formerRecords()
-	if len(records) == 0 {
+	if l.former == nil || len(l.former.index.all()) == 0 {
 		return nil
 	}
+	if err := l.Refresh(ctx); err != nil { // formerRecords depends on what the bucket has
+		return fmt.Errorf("from store.dir: %w", err)
+	}
+	records := l.formerRecords()
+	l.logContested(records)
 	if err := l.copyAll(ctx, l.former.store, records); err != nil {
 		return fmt.Errorf("from store.dir: %w", err)
 	}
@@ -54,6 +58,19 @@ func (l *Library) moveFormer(ctx context.Context) error {
 	}
 	l.opts.Log.Info("all films have moved from store.dir into the bucket: their files on disk go when nobody can be watching them")
 	return nil
+}
+
+// logContested warns of the former store's films that replace another film, or are replaced or removed, as they move.
+func (l *Library) logContested(records map[string]*record) {
+	var names []string
+	for name, r := range records {
+		if other := l.main.index.get(name); !r.Removed && other != nil && !other.names(r.id()) && (!other.Removed || other.beats(r)) {
+			names = append(names, name)
+		}
+	}
+	if len(names) > 0 {
+		l.faults.Any("contested").Warn(l.opts.Log, "store.dir and the bucket disagree about films: the later change wins, and the other film is erased after its duration and an hour", "film", some(names))
+	}
 }
 
 func (l *Library) copyPeer(ctx context.Context) error {

@@ -2,6 +2,7 @@ package film
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"reflect"
 	"strings"
@@ -54,6 +55,32 @@ func TestFilmsMoveIntoANewBucketAndPlayMeanwhile(t *testing.T) {
 		s.plays(filmPath, short(2))
 		if left := keysOf(t, disk, ""); left != nil {
 			t.Errorf("the disk has %v", left)
+		}
+	})
+}
+
+// Two origins that never knew of each other have used the same names.
+func TestAnOriginThatJoinsABucketRemovesNoFilmOfOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, bucket := blob.NewMemory(), blob.NewMemory()
+		joiner, other := newSite(t, Options{Store: disk, Exclusive: true}), newSite(t, Options{Store: bucket})
+		other.add("film", short(1))
+		joiner.add("both", short(2))
+		pass(time.Second)
+		other.add("both", short(3))
+		joiner.add("film", short(4))
+		joiner.remove("film")
+		joiner.stop()
+
+		var log strings.Builder
+		joiner = newSite(t, Options{Store: bucket, Former: disk, Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+		pass(erasedAfter)
+		other.plays(filmPath, short(1))
+		joiner.plays(filmPath, short(1))
+		joiner.plays("/vod/both/index.m3u8", short(3))
+		joiner.stop()
+		if left := keysOf(t, disk, ""); left != nil || !strings.Contains(log.String(), "film=both") {
+			t.Errorf("the disk has %v, the log %q", left, log.String())
 		}
 	})
 }

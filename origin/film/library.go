@@ -224,11 +224,17 @@ func (l *Library) publish() {
 	l.view.Store(v)
 }
 
+// formerRecords leaves out removals of names that the store has films for: those may be another origin's films.
 func (l *Library) formerRecords() map[string]*record {
 	if l.former == nil {
 		return nil
 	}
-	return l.former.index.all()
+	records := l.former.index.all()
+	maps.DeleteFunc(records, func(name string, r *record) bool {
+		other := l.main.index.get(name)
+		return r.Removed && other != nil && !other.Removed
+	})
+	return records
 }
 
 // List returns all films, sorted by name. The caller must not change the list.
