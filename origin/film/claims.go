@@ -17,6 +17,7 @@ const (
 	// claimLife is for how long an origin has to see a claim unchanged before it takes its writer for dead.
 	claimLife     = time.Hour
 	maxClaimBytes = 16 << 20
+	leaveWithin   = time.Second
 )
 
 // errClaimed says that a version is being erased when it should be written, or the reverse.
@@ -144,6 +145,23 @@ func (c *claims) withdraw(ctx context.Context, change func()) {
 	_ = c.renew(ctx)
 }
 
+// leave deletes this origin's claim as it stops. If the store fails, others delete it after claimLife.
+func (c *claims) leave(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
+	defer cancel()
+	_ = inTurn(ctx, c.turn, func() error { return c.delete(ctx) })
+}
+
+// delete deletes this origin's claim. The caller holds turn.
+func (c *claims) delete(ctx context.Context) error {
+	if !c.written {
+		return nil
+	}
+	err := deleteObject(ctx, c.store, c.key)
+	c.written = err != nil
+	return err
+}
+
 // renew stores this origin's claim, or deletes it if it is empty.
 func (c *claims) renew(ctx context.Context) error {
 	if c.store == nil {
@@ -165,12 +183,7 @@ func (c *claims) renew(ctx context.Context) error {
 			text, _ := json.Marshal(mine) // strings and numbers cannot fail
 			return writeObject(ctx, c.store, c.key, text)
 		}
-		if !c.written {
-			return nil
-		}
-		err := deleteObject(ctx, c.store, c.key)
-		c.written = err != nil
-		return err
+		return c.delete(ctx)
 	})
 }
 

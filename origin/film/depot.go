@@ -24,7 +24,10 @@ type depot struct {
 	store  blob.Store
 	index  *index
 	claims *claims
-	idle   map[versionID]*idleVersion // of the sweep alone
+
+	// Of the sweep alone.
+	idle      map[versionID]*idleVersion // nil: idleKey has not been read
+	idleSaved bool                       // the store may have idleKey
 }
 
 func newDepot(store blob.Store, run string, exclusive bool) *depot {

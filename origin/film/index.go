@@ -41,10 +41,9 @@ type index struct {
 	merged  map[string]bool      // keys of the objects whose records are in entries
 	damaged map[string]time.Time // keys of those that cannot be decoded, and when that was tried
 
-	mu       sync.Mutex // guards what follows
-	entries  map[string]entry
-	is       indexState
-	replaced []versionID // since the last sweep
+	mu      sync.Mutex // guards what follows
+	entries map[string]entry
+	is      indexState
 }
 
 // An entry is a record, and the count of changes at which it came.
@@ -110,22 +109,11 @@ func (x *index) merge(records []*record) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, r := range records {
-		if old := x.entries[r.Name].record; r.beats(old) {
-			if old != nil && !old.Removed {
-				x.replaced = append(x.replaced, old.id())
-			}
+		if r.beats(x.entries[r.Name].record) {
 			x.is.changes++
 			x.entries[r.Name] = entry{r, x.is.changes}
 		}
 	}
-}
-
-// takeReplaced returns the versions that have lost their record since the last call.
-func (x *index) takeReplaced() (ids []versionID) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	ids, x.replaced = x.replaced, nil
-	return ids
 }
 
 // refresh reads the objects that it has not read yet.

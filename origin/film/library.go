@@ -11,6 +11,7 @@
 //	film-manifests/NAME.VERSION   its files and checksums; written first and erased last
 //	film-index/...                the records of all films
 //	film-claims/...               which versions each origin is writing, holding or erasing
+//	film-idle.json                for how long old versions have been unused
 package film
 
 import (
@@ -129,6 +130,7 @@ func (l *Library) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
+	defer l.main.claims.leave(ctx)
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { l.copyFilms(ctx) })

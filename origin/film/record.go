@@ -41,12 +41,13 @@ func isVersion(s string) bool {
 	return len(s) == versionDigits && strings.Trim(s, "0123456789abcdef") == ""
 }
 
-// Prefixes of keys in a store.
+// Keys in a store, and their prefixes.
 const (
 	filesPrefix    = "films/"
 	manifestPrefix = "film-manifests/"
 	indexPrefix    = "film-index/"
 	claimPrefix    = "film-claims/"
+	idleKey        = "film-idle.json"
 )
 
 // A versionID names one version of a film.

@@ -21,16 +21,6 @@ const (
 	resumeWithin = 24 * time.Hour
 )
 
-// An idleVersion is one that no record names and nobody claims.
-//
-// Its time counts from when this process first saw it so, not from a date that another origin wrote: a wrong clock
-// erases nothing early, and a restart only makes a version stay longer.
-type idleVersion struct {
-	since    time.Time
-	keep     time.Duration // 0: its manifest was not read yet
-	complete bool
-}
-
 // sweep erases the versions whose time is over. It takes one request for each thousand versions in the store.
 func (l *Library) sweep(ctx context.Context) error {
 	if err := l.Refresh(ctx); err != nil {
@@ -47,9 +37,6 @@ func (l *Library) sweep(ctx context.Context) error {
 	others, err := l.main.claims.others(ctx)
 	if err != nil {
 		return err
-	}
-	for _, id := range l.main.index.takeReplaced() { // it may have been published and replaced again since the last sweep
-		used[id] = true
 	}
 	for _, text := range others.Using {
 		id, _ := parseID(text)
@@ -82,6 +69,9 @@ func (l *Library) isUnlisted(name string) bool {
 
 // sweepDepot also returns the names of complete films that stay because their record may have been lost.
 func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]bool) (unlisted []string, failed error) {
+	if err := d.loadIdle(ctx); err != nil {
+		return nil, err
+	}
 	idle, stored := map[versionID]*idleVersion{}, map[versionID]bool{}
 	for object, err := range d.store.List(ctx, manifestPrefix, "") {
 		if err != nil {
@@ -91,8 +81,8 @@ func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 		if stored[id] = true; !ok || used[id] || l.needs(d, id) {
 			continue
 		}
-		if idle[id] = d.idle[id]; idle[id] == nil {
-			idle[id] = &idleVersion{since: time.Now()}
+		if idle[id] = d.idle[id]; idle[id] == nil || !idle[id].written.Equal(object.Modified) {
+			idle[id] = &idleVersion{since: time.Now(), written: object.Modified}
 		}
 	}
 	d.idle = idle
@@ -107,10 +97,15 @@ func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 		case v.complete && l.lacksRecord(d, id.name, stored):
 			unlisted = append(unlisted, id.name)
 		default:
-			if err := l.erase(ctx, d, id); err != nil && !errors.Is(err, errClaimed) {
+			if err := l.erase(ctx, d, id); err == nil {
+				delete(idle, id)
+			} else if !errors.Is(err, errClaimed) {
 				failed = fmt.Errorf("film %s: %w", id.name, err)
 			}
 		}
+	}
+	if err := d.saveIdle(ctx); err != nil && ctx.Err() == nil {
+		l.faults.Any("idle").Warn(l.opts.Log, "cannot note since when old versions of films are unused: after a restart they stay longer", "error", err)
 	}
 	return unlisted, failed
 }

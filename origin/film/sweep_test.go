@@ -184,3 +184,36 @@ func TestAnOldIndexErasesNoFilm(t *testing.T) {
 		s.warns("its list of films lacks; add each again, or remove it: film")
 	})
 }
+
+func TestAnOriginThatRestartsOftenErasesToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		s := newSite(t, Options{Store: store})
+		old, again := s.add("film", short(1)), s.add("again", short(1))
+		s.add("film", short(2))
+		s.remove("again")
+		s.Hold("film", old.Version) // its claim must not outlive the process
+		pass(renewEvery)
+		restarts := func(n int) {
+			for range n {
+				s.stop()
+				pass(time.Hour) // which does not count
+				s = newSite(t, Options{Store: store})
+				pass(7 * sweepEvery) // of which the first does not count
+			}
+		}
+		restarts(3)
+		s.plays(old.Path()+"index.m3u8", short(1))
+		s.add("again", short(1)) // no sweep sees it published
+		s.remove("again")
+		restarts(2)
+		s.answers(200, again.Path()+"v/0.ts")
+		if n := stored(t, store, old); n != 0 {
+			t.Errorf("%d objects are left", n)
+		}
+		restarts(3)
+		if n := stored(t, store, again) + len(keysOf(t, store, idleKey)); n != 0 {
+			t.Errorf("%d objects are left", n)
+		}
+	})
+}
