@@ -59,6 +59,22 @@ func TestFilmsMoveIntoANewBucketAndPlayMeanwhile(t *testing.T) {
 	})
 }
 
+func TestABusyDiskIsWaitedForWhileTheBucketIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, bucket := via(blob.NewMemory()), via(blob.NewMemory())
+		s := newSite(t, Options{Store: disk, Exclusive: true})
+		s.add("film", short(1))
+		s.stop()
+		bucket.fail(refuse)
+		s = newSite(t, Options{Store: bucket, Former: disk})
+		disk.fail(func(ctx context.Context, _, _ string) error {
+			sleep(ctx, 2*shortPatience, nil)
+			return ctx.Err()
+		})
+		s.plays(filmPath, short(1))
+	})
+}
+
 // Two origins that never knew of each other have used the same names.
 func TestAnOriginThatJoinsABucketRemovesNoFilmOfOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

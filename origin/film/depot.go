@@ -38,6 +38,11 @@ func newDepot(store blob.Store, run string, exclusive bool) *depot {
 	return &depot{store: store, index: newIndex(store), claims: newClaims(shared, run)}
 }
 
+// Get implements source.
+func (d *depot) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
+	return d.store.Get(ctx, key, off, n)
+}
+
 // An upload is a version on its way into a store.
 type upload struct {
 	id       versionID

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// patience is how long a viewer waits for the store's next bytes, and shortPatience while the store fails.
+	// patience is how long a viewer waits for the store's next bytes, and shortPatience while that store fails.
 	patience      = 4 * time.Second
 	shortPatience = 500 * time.Millisecond
 
@@ -29,7 +29,7 @@ var (
 
 func (l *Library) localSources() (all []source) {
 	for _, d := range l.depots() {
-		all = append(all, d.store)
+		all = append(all, d)
 	}
 	return all
 }
@@ -45,7 +45,7 @@ func (l *Library) sources() []source {
 // open opens a range of an object for a viewer.
 func (l *Library) open(ctx context.Context, from source, key string, off, n int64) (io.ReadCloser, error) {
 	wait := patience
-	if s := l.main.index.state(); !s.loaded || s.err != nil {
+	if s := l.main.index.state(); from == source(l.main) && (!s.loaded || s.err != nil) {
 		wait = shortPatience
 	}
 	return openWatched(ctx, from, key, off, n, wait)

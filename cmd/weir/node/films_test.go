@@ -136,6 +136,7 @@ func TestAFilmThroughAnEdge(t *testing.T) {
 		}
 	}
 	o := startFilmOrigin(t, filmStore(dir, nil))
+	eventually(t, "the origin has read its films", o.filmIs(200, "film"))
 	e := startEdge(t, edgeConfig("http://"+o.Addrs().Viewers))
 	e.playsFilm(t, "film", segments)
 	e.playsFilm(t, "film/"+old.Version, oldSegments)
@@ -161,6 +162,7 @@ func TestFilmsMoveIntoABucketThatOtherOriginsServe(t *testing.T) {
 	_, segments := storeFilm(t, filmsIn(t, dir), "film", 1, 300_000)
 	bucket.Kill()
 	mover, other := startFilmOrigin(t, filmStore(dir, bucket)), startFilmOrigin(t, filmStore("", bucket))
+	eventually(t, "the origin has read the films on its disk", mover.filmIs(200, "film"))
 	mover.playsFilm(t, "film", segments)
 	if !other.filmIs(503, "film")() {
 		t.Error("a film is not 503 while the bucket is down")
