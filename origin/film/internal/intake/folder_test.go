@@ -203,6 +203,7 @@ func TestFolders(t *testing.T) {
 				t.Errorf("%q is another film", text)
 			}
 		}
+		taken(t, ts.edit("index.m3u8", "DURATION:2", "DURATION:1"), "\n#EXT-X-TARGETDURATION:2\n")
 		taken(t, ts.with("iframes.m3u8", frames), "#EXT-X-I-FRAME-STREAM-INF")
 		taken(t, ts.edit("index.m3u8", "2.000000", " 2"))
 		taken(t, ts.with("index.m3u8", "", "Film.M3U", ts["index.m3u8"]), "\nFilm-1.m3u8\n")
@@ -290,7 +291,6 @@ func TestFolders(t *testing.T) {
 		refused(t, ts.edit("index.m3u8", "2.000000", "4.0", "DURATION:2", "DURATION:4"), "index0.ts: its EXTINF is 4s")
 		refused(t, mp4.edit("a.m3u8", "2.000000", "2.9", "DURATION:2", "DURATION:3"), "a0.m4s: it is truncated, or its EXTINF is wrong")
 		refused(t, ts.edit("index.m3u8", "#EXTINF:2.000000,\nindex1.ts\n", ""), "index2.ts begins 4s after it")
-		refused(t, ts.edit("index.m3u8", "DURATION:2", "DURATION:1"), "above EXT-X-TARGETDURATION:1")
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/url"
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +19,8 @@ import (
 )
 
 const maxSubtitles = 16 << 20 // bytes of one file
+
+var targetTag = regexp.MustCompile(`(?m)^#EXT-X-TARGETDURATION:.*$`)
 
 // A mediaList is a media playlist of the film.
 type mediaList struct {
@@ -68,7 +71,9 @@ func (c *checker) parseMedia(at place) (*mediaList, error) {
 		return nil, err
 	}
 	l, first := &mediaList{name: at.name}, ""
+	var longest time.Duration
 	m, err := playlist.WalkMedia(text, func(s *playlist.Segment) error {
+		longest = max(longest, s.Duration)
 		if l.duration += s.Duration; first == "" && !s.Gap {
 			first = pathOf(dir, s.URI)
 		}
@@ -83,6 +88,12 @@ func (c *checker) parseMedia(at place) (*mediaList, error) {
 		return nil, fmt.Errorf("it begins with %s, and the folder has segments before that: give FFmpeg -hls_playlist_type vod, or it lists only the last ones", first)
 	}
 	l.target, l.sequence, l.iframes = m.TargetDuration, m.MediaSequence, m.IFramesOnly
+	// "The EXTINF duration of each Media Segment in a Playlist file, when rounded to the nearest integer, MUST be less
+	// than or equal to the Target Duration" (HLSbis 4.4.3.1). FFmpeg rounds a half to the even number.
+	if longest > time.Duration(l.target)*time.Second+time.Second/2 {
+		l.target = int(longest.Round(time.Second) / time.Second)
+		text = targetTag.ReplaceAllLiteral(text, fmt.Appendf(nil, "#EXT-X-TARGETDURATION:%d", l.target))
+	}
 	l.file = c.setText(c.playlistName(at.name), text)
 	return l, nil
 }

@@ -192,10 +192,5 @@ func (r *rendition) checkTimes(name string, said time.Duration, is *content) err
 	case said < is.shortest-slack:
 		return fmt.Errorf("%s: its EXTINF is %v, but it lasts %v", name, said, is.shortest.Round(time.Millisecond))
 	}
-	// "The EXTINF duration of each Media Segment in a Playlist file, when rounded to the nearest integer, MUST be less
-	// than or equal to the Target Duration" (HLSbis 4.4.3.1). FFmpeg rounds a half to the even number.
-	if said > time.Duration(r.list.target)*time.Second+time.Second/2 {
-		return fmt.Errorf("%s: its EXTINF of %v is above EXT-X-TARGETDURATION:%d", name, said, r.list.target)
-	}
 	return nil
 }
