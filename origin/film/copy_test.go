@@ -192,6 +192,32 @@ func TestAFilmPlaysFromThePeerUntilItIsCopied(t *testing.T) {
 	})
 }
 
+// The other origin comes back with an empty disk before its new version was copied.
+func TestAFilmThatThePeerHasLostHidesNoWholeOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCouple(t)
+		c.a.add("film", short(1))
+		c.settle()
+		c.wayB.fail(func(_ context.Context, op, _ string) error {
+			if op == "put" {
+				return blob.ErrNoSpace
+			}
+			return nil
+		})
+		c.a.add("film", short(2))
+		c.settle()
+		c.a.stop()
+		c.a = newSite(t, Options{Store: blob.NewMemory(), Exclusive: true})
+		c.ofA = c.a.Shared()
+		c.settle()
+		c.wayB.heal()
+		pass(maxCopyPause)
+		c.a.plays(filmPath, short(1))
+		c.b.plays(filmPath, short(1))
+		c.b.warns("")
+	})
+}
+
 func TestDamageIsCoveredByThePeerAndNeverCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCouple(t)

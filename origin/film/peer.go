@@ -59,6 +59,9 @@ func (s *Shared) Pull(ctx context.Context, other web.Handler) error {
 	if err != nil {
 		return fmt.Errorf("the other origin's list of films: %w", err)
 	}
+	if run, _, _ := strings.Cut(position, "-"); !strings.HasPrefix(s.position, run+"-") {
+		s.l.peer.drop(func(*record) bool { return true }) // it has restarted, and has sent all that it still has
+	}
 	s.l.peer.offer(other, slices.DeleteFunc(records, func(r *record) bool { return !r.beats(s.l.main.index.get(r.Name)) }))
 	s.position = position
 	s.l.publish()
