@@ -127,6 +127,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	if ro.leading && sw.onAir != nil && sw.onAir.begun {
 		e := sw.onAir.from.monitor.Encoder("", now)
 		s.Publishes, s.Steady = e.Health != failover.Stalled, e.Health == failover.Healthy && e.For > time.Duration(pub.targetSeconds())*time.Second
+		s.Returning = e.Health == failover.Healthy && !s.Steady
 	}
 	return s
 }

@@ -81,11 +81,15 @@ func (s *site) watch(first, second string) {
 	for _, e := range s.edges {
 		for _, r := range s.renditions {
 			for _, query := range queries {
-				v := &watcher{edge: seat{s.seat(), e.viewers}, name: e.name, path: "/live/cam/" + r + "/index.m3u8", query: query}
-				s.watchers, s.watching = append(s.watchers, v), append(s.watching, s.run(v.watch))
+				s.follow(&watcher{edge: seat{s.seat(), e.viewers}, name: e.name, path: "/live/cam/" + r + "/index.m3u8", query: query})
 			}
 		}
 	}
+}
+
+// follow starts a watcher.
+func (s *site) follow(v *watcher) {
+	s.watchers, s.watching = append(s.watchers, v), append(s.watching, s.run(v.watch))
 }
 
 var epochsOfHint = regexp.MustCompile(`^LL-07: part \d+ of segment \d+ is (\w+)-\S+, and (\w+)-\S+ was hinted at$`)

@@ -84,3 +84,41 @@ func (l loss) play(t *testing.T) {
 		}
 	}
 }
+
+// An encoder restarts again and again in a split, the last time just before the link returns. Its origin is several
+// discontinuities ahead, so as the loser it would stand still until the other has as many, or drop what it has listed.
+func TestAnOriginWhoseEncoderHasJustReturnedGoesOnAfterASplit(t *testing.T) {
+	for _, restarts := range []int{1, 3} {
+		t.Run(fmt.Sprint(restarts), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSite(t, false, 1, 625*time.Millisecond)
+				defer s.close()
+				s.wait(10 * time.Second)
+				s.must("sever")
+				s.wait(4 * time.Second)
+				for range restarts {
+					s.restartEncoder(1)
+					s.wait(3 * time.Second)
+				}
+				s.encoding[1]()
+				s.wait(4 * time.Second)
+				s.restartEncoder(1)
+				s.wait(bench.ClipSegment + 100*time.Millisecond)
+				for _, o := range s.origins {
+					s.follow(&watcher{edge: o.origin.Viewers(), name: o.name, path: "/live/cam/180p/index.m3u8"})
+				}
+				s.wait(200 * time.Millisecond)
+				s.must("link")
+				s.wait(14 * time.Second)
+				for _, v := range s.leave() {
+					if v.late > 2*bench.ClipSegment || len(v.broken) > 0 {
+						t.Errorf("%v: %v late, broken %v", v, v.late, v.broken)
+					}
+				}
+				if s.origins[0].counter("weir_origin_leader")+s.origins[1].counter("weir_origin_leader") != 1 {
+					t.Error("the split has not ended")
+				}
+			})
+		})
+	}
+}

@@ -15,6 +15,7 @@ type Standing struct {
 	Paused    bool `json:"-"`                    // its process did not run for so long that the peer may have taken over
 	Publishes bool `json:"publishes,omitempty"`  // it has an encoder on air that delivers
 	Steady    bool `json:"steady,omitempty"`     // and has been healthy for a target duration
+	Returning bool `json:"returning,omitempty"`  // or for less than that
 	Current   bool `json:"current,omitempty"`    // it has led or has been in sync since its process started
 	Outrun    bool `json:"outrun,omitempty"`     // it leads or follows with less than viewers have seen
 	Withdrawn bool `json:"withdrawn,omitempty"`
@@ -93,7 +94,8 @@ func progress(own, peer *Standing) int {
 // settleSplit chooses between two leaders: the one that publishes, and of two that do, the one that more viewers
 // ask, since the viewers of the winner notice least. If both have viewers, an encoder that has just come back loses,
 // since it may still be sending the past. Then the origin with more discontinuities wins, because the loser's
-// playlists can add some and take none back.
+// playlists can add some and take none back. Where the two rules disagree the split lasts until that encoder is steady,
+// a target duration at most: as a loser its origin would stand still for a segment for each discontinuity that it is ahead.
 func settleSplit(own, peer *Standing, arbiter bool) Verdict {
 	if !arbiter {
 		return Stay
@@ -104,6 +106,9 @@ func settleSplit(own, peer *Standing, arbiter bool) Verdict {
 	case !own.Publishes:
 		by = cmp.Compare(own.Next, peer.Next)
 	case own.Audience > 0 && peer.Audience > 0:
+		if own.winsSoon(peer) || peer.winsSoon(own) {
+			return Stay
+		}
 		by = cmp.Or(prefer(own.Steady, peer.Steady), cmp.Compare(own.Timeline, peer.Timeline), cmp.Compare(own.Audience, peer.Audience))
 	default:
 		by = cmp.Compare(own.Audience, peer.Audience)
@@ -112,6 +117,11 @@ func settleSplit(own, peer *Standing, arbiter bool) Verdict {
 		return Depose
 	}
 	return Yield
+}
+
+// winsSoon reports whether s loses a split now, and wins it once its encoder is steady.
+func (s *Standing) winsSoon(other *Standing) bool {
+	return s.Returning && other.Steady && s.Timeline > other.Timeline
 }
 
 func prefer(a, b bool) int {
