@@ -349,7 +349,8 @@ type channelRemoveCmd struct {
 func (channelRemoveCmd) Help() string {
 	return `Its playlists answer 410 at once. Media that were listed are served as long as players that have a
 playlist may need them; then the name can be used again. Until then uploads are refused (410
-channel_removed). To let viewers play to the end, use weir channel end instead.
+channel_removed). Its archive is deleted. To keep that, and to let viewers play to the end, use
+weir channel end instead.
 
 Examples:
   weir channel remove test --yes --admin-token /etc/weir/admin.token`

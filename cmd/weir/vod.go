@@ -87,7 +87,8 @@ type vodCutCmd struct {
 // Help implements kong's HelpProvider.
 func (vodCutCmd) Help() string {
 	return `The programme plays at /vod/ASSET/index.m3u8 as soon as the command has returned. It starts and ends at
-segment boundaries, and stays until it is removed. Media are shared with the channel's DVR, not copied.
+segment boundaries, and stays until it is removed. Media are shared with the channel's DVR, not copied,
+unless --start lies in the archive.
 The channel may still be live, or have ended. Times before now need a "=": --start=-2h.
 
 Examples:
