@@ -66,6 +66,7 @@ type Process struct {
 // Start starts a process.
 func Start(o Options) (*Process, error) {
 	p := &Process{cmd: exec.Command(o.Program, o.Args...), usual: o.Usual, secrets: newSecrets(o.Secrets), ended: make(chan struct{})}
+	p.cmd.Env = environment()
 	var theirs []*os.File // ends of pipes that the process has
 	fail := func(err error) (*Process, error) {
 		for _, f := range append(theirs, p.files()...) {
@@ -246,13 +247,21 @@ func (p *Process) Wait() error {
 	if p.killed != nil {
 		return fmt.Errorf("FFmpeg %w", p.killed)
 	}
-	if status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() { // the log does not explain a signal
+	if status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus); ok && (status.Signaled() || status.ExitStatus() == caughtSignal) { // the log does not explain a signal
 		return fmt.Errorf("FFmpeg: %w", p.err)
 	}
 	if said := p.Said(); len(said) > 0 {
 		return fmt.Errorf("FFmpeg: %s", mostSpecific(said))
 	}
 	return fmt.Errorf("FFmpeg: %w", p.err)
+}
+
+// caughtSignal is the exit code of an FFmpeg that SIGTERM or SIGINT has stopped.
+const caughtSignal = 255
+
+// environment is weir's without the credentials of its bucket.
+func environment() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "AWS_") })
 }
 
 const refused = "srt: the other side refuses: "

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -193,7 +192,7 @@ func output(ctx context.Context, program string, args ...string) ([]byte, error)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Cancel = func() error { return signalGroup(cmd.Process, syscall.SIGKILL) }
-	cmd.Env = append(os.Environ(), "AV_LOG_FORCE_NOCOLOR=1")
+	cmd.Env = append(environment(), "AV_LOG_FORCE_NOCOLOR=1")
 	var out, errs answer
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, time.Second
 	err := spawn(cmd)
