@@ -5,16 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -165,74 +162,49 @@ func TestFailuresLeaveNothingAndSpoilNoOtherPiece(t *testing.T) {
 	refused(t, EncodePiece(t.Context(), p, n, src, t.TempDir(), o), "the file has changed")
 }
 
-// A cutter breaks a response off after some bytes.
-type cutter struct {
-	http.ResponseWriter
-	left int
+// served is a Remote whose server reports an error, or none.
+type served struct {
+	path string
+	err  error
 }
 
-func (c *cutter) Write(p []byte) (int, error) {
-	n, err := c.ResponseWriter.Write(p[:min(len(p), c.left)])
-	if c.left -= n; n < len(p) {
-		_ = http.NewResponseController(c.ResponseWriter).Flush()
-		panic(http.ErrAbortHandler)
+func (s served) Open(context.Context) (string, int64, func() error, error) {
+	info, err := os.Stat(s.path)
+	if err != nil {
+		return "", 0, nil, err
 	}
-	return n, err
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, s.path) }))
+	return server.URL + "/a", info.Size(), func() error { server.Close(); return s.err }, nil
 }
 
-func TestSourceByURLKeepsItsSecretsAndSurvivesCuts(t *testing.T) {
+func TestRemoteFileIsEncodedLikeALocalOne(t *testing.T) {
 	t.Parallel()
-	const secret = "k9Zx71hush"
 	path := clip(t, "a.mp4", "25/1", x264+"-g 25")
-	var failFrom atomic.Int64
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var from int64
-		_, _ = fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &from)
-		switch {
-		case r.Header.Get("Authorization") != secret || r.URL.RawQuery != secret:
-			w.WriteHeader(http.StatusForbidden)
-		case failFrom.Load() > 0 && from >= failFrom.Load() && from < failFrom.Load()+20000:
-			w.WriteHeader(http.StatusBadGateway)
-		default:
-			http.ServeFile(&cutter{w, 20000}, r, path)
-		}
-	}))
-	server.Config.ErrorLog = log.New(io.Discard, "", 0)
-	server.StartTLS()
-	defer server.Close()
-	src := Source{Name: "far.mp4", URL: server.URL + "/file?" + secret, Header: http.Header{"Authorization": {secret}}, Client: server.Client()}
+	src := Source{Name: "far.mp4", Remote: served{path: path}}
 	film, err := attempt(t, src, quick())
 	must(t, err)
 	v := film.watch("90p", film.sound())
 	v.shows(t, "25/1", 150, same)
 	v.beepsAt(t, beepAt)
 
-	// This FFmpeg notes its arguments, and its niceness once weir has set it.
+	// This FFmpeg notes its niceness, once weir has set it.
 	dir, o := t.TempDir(), options(t)
 	tools := *o.Tools
-	tools.Program = write(t, dir, "ffmpeg", fmt.Sprintf("#!/bin/sh\n%s \"$@\"\necho \"$@\" nice $(nice) > %s/seen\n", tools.Program, dir))
+	tools.Program = write(t, dir, "ffmpeg", fmt.Sprintf("#!/bin/sh\n%s \"$@\"\necho nice $(nice) > %s/seen\n", tools.Program, dir))
 	must(t, os.Chmod(tools.Program, 0o755))
 	o.Tools, o.Nice = &tools, 19
 	for err = syscall.ETXTBSY; errors.Is(err, syscall.ETXTBSY); { // a child of another test may still have it open
 		err = EncodePiece(t.Context(), film.plan, 0, src, t.TempDir(), o)
 	}
 	seen, _ := os.ReadFile(filepath.Join(dir, "seen"))
-	if err != nil || bytes.Contains(seen, []byte(secret)) || !bytes.HasSuffix(seen, []byte("nice 19\n")) {
+	if err != nil || !bytes.HasSuffix(seen, []byte("nice 19\n")) {
 		t.Errorf("%v: %s", err, seen)
 	}
 
-	fails := func(src Source, expression string) {
-		t.Helper()
-		err := EncodePiece(t.Context(), film.plan, 0, src, t.TempDir(), options(t))
-		if err == nil || errors.Is(err, ErrBadFile) || strings.Contains(err.Error(), secret) {
-			t.Fatal(err)
-		}
-		matches(t, err.Error(), "^far.mp4: encode audio.*: fetch the file: .*"+expression)
+	src.Remote = served{path, syscall.ECONNRESET}
+	if err := EncodePiece(t.Context(), film.plan, 0, src, t.TempDir(), options(t)); !errors.Is(err, syscall.ECONNRESET) || errors.Is(err, ErrBadFile) {
+		t.Error(err)
 	}
-	failFrom.Store(15000)
-	fails(src, "502 Bad Gateway")
-	fails(Source{URL: src.URL, Client: src.Client}, "403 Forbidden")
-	fails(Source{URL: src.URL}, "certificate")
 }
 
 func TestSettingsAreCheckedWithoutAFile(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -14,13 +13,18 @@ import (
 	"weir/internal/encoder/ffmpeg"
 )
 
-// A Source says where a file is: at Path, or else at URL.
+// A Source says where a file is: at Path, or else it is Remote.
 type Source struct {
 	Name   string // what errors call it; "": the last element of Path
 	Path   string
-	URL    string      // of HTTP or HTTPS, at a server that answers ranges; it appears in no error and no process list
-	Header http.Header // of the requests to URL; likewise
-	Client *http.Client
+	Remote Remote
+}
+
+// A Remote is a file of another machine.
+type Remote interface {
+	// Open serves the file to one process, by plain HTTP with ranges, at an address that holds no secret. stop returns
+	// why the file could not be read.
+	Open(ctx context.Context) (address string, size int64, stop func() error, err error)
 }
 
 func (s *Source) name() string {
@@ -35,18 +39,19 @@ const containers = "matroska,mov,mpegts,mpeg,avi,flv,asf,mxf,ogg,nut,dv,ivf,yuv4
 
 // An opened source is ready for one process. FFmpeg never learns its name, so the content alone decides what it is.
 type opened struct {
-	size  int64
-	file  *os.File // nil: relay has it
-	relay *relay
+	size int64
+	file *os.File // nil: it is remote
+	url  string
+	stop func() error
 }
 
 func (s *Source) open(ctx context.Context) (*opened, error) {
-	if s.Path == "" {
-		r, err := startRelay(ctx, s)
+	if s.Remote != nil {
+		url, size, stop, err := s.Remote.Open(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return &opened{size: r.size, relay: r}, nil
+		return &opened{size: size, url: url, stop: stop}, nil
 	}
 	f, err := os.OpenFile(s.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe would block
 	if err != nil {
@@ -63,8 +68,8 @@ func (s *Source) open(ctx context.Context) (*opened, error) {
 }
 
 func (in *opened) address() string {
-	if in.relay != nil {
-		return in.relay.address
+	if in.file == nil {
+		return in.url
 	}
 	return ffmpeg.Stdin
 }
@@ -72,11 +77,11 @@ func (in *opened) address() string {
 // args are the last options of the input. All processes probe alike, so that they number the streams alike.
 func (in *opened) args() []string {
 	protocols := "file"
-	if in.relay != nil {
+	if in.file == nil {
 		protocols = "http,tcp"
 	}
 	args := []string{"-protocol_whitelist", protocols, "-format_whitelist", containers, "-probesize", "20M", "-analyzeduration", "10M"}
-	if in.relay != nil {
+	if in.file == nil {
 		args = append(args, "-http_proxy", "none") // anything but a URL overrides the environment
 	}
 	return append(args, "-i", in.address())
@@ -84,8 +89,8 @@ func (in *opened) args() []string {
 
 // close returns why the source could not be read, which FFmpeg may have taken for its end.
 func (in *opened) close() error {
-	if in.relay != nil {
-		return in.relay.close()
+	if in.file == nil {
+		return in.stop()
 	}
 	if err := in.file.Close(); err != nil {
 		return fmt.Errorf("close the file: %w", err)

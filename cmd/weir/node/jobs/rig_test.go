@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/api"
+	"weir/cmd/weir/relay"
 	"weir/internal/disk"
 	"weir/internal/encoder/transcode"
 	"weir/internal/web"
@@ -60,17 +61,17 @@ func (c *capitals) Plan(_ context.Context, src transcode.Source, _ transcode.Set
 }
 
 func letterOf(ctx context.Context, src transcode.Source, n int) ([]byte, error) {
-	if src.URL == "" {
+	if src.Remote == nil {
 		text, err := os.ReadFile(src.Path)
 		if n >= len(text) {
 			return nil, errors.Join(err, io.ErrUnexpectedEOF)
 		}
 		return text[n : n+1], nil
 	}
-	req, _ := http.NewRequestWithContext(ctx, http.MethodGet, src.URL, nil)
-	req.Header = src.Header.Clone()
+	req, _ := http.NewRequestWithContext(ctx, http.MethodGet, src.Remote.(relay.File).URL, nil)
+	req.Header = src.Remote.(relay.File).Header.Clone()
 	req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", n, n))
-	resp, err := src.Client.Do(req)
+	resp, err := src.Remote.(relay.File).Client.Do(req)
 	if err != nil {
 		return nil, err
 	}

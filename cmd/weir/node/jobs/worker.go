@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/cmd/weir/relay"
 	"weir/internal/encoder/transcode"
 )
 
@@ -181,7 +182,7 @@ func (w *Worker) encode(ctx context.Context, lease *url.URL, o *offer, progress 
 		return errors.Join(fmt.Errorf("%s: encode: %w", o.File, err), os.RemoveAll(work))
 	}
 	defer w.removeWork(work, unlock)
-	src := transcode.Source{Name: o.File, URL: lease.JoinPath("source").String(), Header: http.Header{"Authorization": {"Bearer " + w.Key}}, Client: w.Client}
+	src := transcode.Source{Name: o.File, Remote: relay.File{URL: lease.JoinPath("source").String(), Header: http.Header{"Authorization": {"Bearer " + w.Key}}, Client: w.Client}}
 	dir := filepath.Join(work, "piece-"+strconv.Itoa(o.Piece))
 	if err := w.Transcoder.EncodePiece(ctx, o.Plan, o.Piece, src, dir, transcode.Options{Room: w.Room.check, Progress: progress}); err != nil {
 		return err

@@ -1,4 +1,8 @@
-package transcode
+// Package relay lets FFmpeg read a file of another machine by way of loopback.
+//
+// It promises that the file's URL and credentials appear in no error and no process list, and that a file which
+// could not be read is never taken for one that has ended.
+package relay
 
 import (
 	"context"
@@ -20,10 +24,27 @@ const answerWithin = time.Minute
 
 var errSilent = fmt.Errorf("no answer for %v", answerWithin)
 
+// A File is at a server that answers ranges.
+type File struct {
+	URL    string // of HTTP or HTTPS
+	Header http.Header
+	Client *http.Client // nil: a default one
+}
+
+// Open starts a relay for one process, and returns its address and the size of the file. stop returns the first
+// failure of the file's server.
+func (f File) Open(ctx context.Context) (address string, size int64, stop func() error, err error) {
+	r, err := startRelay(ctx, &f)
+	if err != nil {
+		return "", 0, nil, err
+	}
+	return r.address, r.size, r.close, nil
+}
+
 // A relay lets one FFmpeg read a URL by way of loopback. By itself FFmpeg would show the URL and its credentials in
 // the process list, accept any certificate, follow redirects, and take a broken connection for the end of the file.
 type relay struct {
-	src     *Source
+	src     *File
 	client  http.Client
 	size    int64
 	address string // with a random path
@@ -34,9 +55,9 @@ type relay struct {
 	err error // the first failure of the source's server
 }
 
-func startRelay(ctx context.Context, src *Source) (*relay, error) {
+func startRelay(ctx context.Context, src *File) (*relay, error) {
 	if u, err := url.Parse(src.URL); err != nil || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New("the source has neither a path nor an http or https URL")
+		return nil, errors.New("the file has no http or https URL")
 	}
 	r := &relay{src: src, stopped: make(chan struct{})}
 	if src.Client != nil {

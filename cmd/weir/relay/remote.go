@@ -1,4 +1,4 @@
-package transcode
+package relay
 
 import (
 	"context"
