@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"weir/cmd/weir/config"
@@ -25,8 +26,9 @@ type catalogPart struct {
 	// for any other channel.
 	schedule func(channel string) (programmes func(from, to time.Time) []catalog.Programme, catchUp time.Duration)
 
-	served *catalog.Catalog
-	opened time.Time
+	served  *catalog.Catalog
+	opened  time.Time
+	reloads atomic.Uint64 // a config is in force a moment before its schedules are
 
 	// Only catalogContents uses what follows: the last contents, and what they were made of.
 	contents *catalog.Contents
@@ -37,6 +39,7 @@ type catalogPart struct {
 
 type catalogSources struct {
 	config      *config.Origin
+	reloads     uint64
 	films       uint64
 	unavailable error
 }
@@ -70,6 +73,10 @@ func (b *originNode) serveCatalog(cfg *config.Origin) error {
 	}
 	b.routes = append(b.routes, admin.CatalogRoutes(c)...)
 	b.warners = append(b.warners, c.Warnings)
+	b.preparers = append(b.preparers, func(c *changes, _, _ *config.Origin) error {
+		c.add(func() { b.catalog.reloads.Add(1) }, nil)
+		return nil
+	})
 	b.life.background("catalogue", c.Run)
 	return nil
 }
@@ -88,7 +95,7 @@ func (b *originNode) published(channel string) (until time.Time, follows bool) {
 // catalogContents returns what the origin has. The catalogue makes one call at a time.
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
-	from := catalogSources{config: b.live.get(), films: library.Revision()}
+	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), films: library.Revision()}
 	if b.link != nil && !b.origin.PeerStatus().Ready {
 		from.unavailable = errCatalogBehind
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
