@@ -140,7 +140,11 @@ type RestoredSegment struct {
 // gaps stand in for them, as what is on either side was published, so they were, too.
 func (r *Restored) Segments(rendition string) []RestoredSegment {
 	entries := r.entries[rendition]
-	out := make([]RestoredSegment, 0, len(entries))
+	all := make([]RestoredSegment, 0, len(entries))
+	var void uint64
+	if i := slices.IndexFunc(r.Renditions, func(s RenditionState) bool { return s.Name == rendition }); i >= 0 {
+		void = r.Renditions[i].Void
+	}
 	var last SegmentState
 	for _, e := range entries {
 		s := RestoredSegment{Number: e.Number, Date: e.Date.UTC(), Duration: e.Duration, Init: e.Blob, Body: e.Body}
@@ -151,8 +155,14 @@ func (r *Restored) Segments(rendition string) []RestoredSegment {
 			s.Body = seglog.Ref{} // nothing plays it without
 		}
 		s.Epoch = cmp.Or(s.Epoch, r.Channel.Epoch)
-		last = s.SegmentState
-		if out = s.withoutSkipped(out); len(out) > 0 {
+		if void > 0 && s.Number >= void {
+			s.Skips = 0 // it was taken back
+		}
+		last, all = s.SegmentState, append(all, s)
+	}
+	out := make([]RestoredSegment, 0, len(all))
+	for _, s := range withoutSkipped(all) {
+		if len(out) > 0 {
 			out = append(out, r.lost(&out[len(out)-1], &s)...)
 		}
 		out = append(out, s)
@@ -160,12 +170,17 @@ func (r *Restored) Segments(rendition string) []RestoredSegment {
 	return out
 }
 
-// withoutSkipped returns the segments before s without those whose numbers s says were left out.
-func (s *RestoredSegment) withoutSkipped(before []RestoredSegment) []RestoredSegment {
-	for s.Skips > 0 && len(before) > 0 && before[len(before)-1].Number >= s.Skips {
-		before = before[:len(before)-1]
+// withoutSkipped removes the segments whose numbers a later one says were left out. It begins with the last, because
+// a segment that is removed has no say: the numbers that it left out may have been recorded since.
+func withoutSkipped(all []RestoredSegment) []RestoredSegment {
+	first := len(all)
+	for _, s := range slices.Backward(all) {
+		if first == len(all) || s.Number < cmp.Or(all[first].Skips, all[first].Number) {
+			first--
+			all[first] = s
+		}
 	}
-	return before
+	return all[first:]
 }
 
 // lost returns gaps for the segments between two, if they can have been that many.
@@ -205,17 +220,16 @@ func ReadProgramme(o seglog.Options) (*Programme, error) {
 	return &Programme{l, rec.Blobs, rec.Unread, byRendition(rec.Entries)}, nil
 }
 
-// Segments returns the segments of a rendition, by number, but for those whose state cannot be read. Epoch is
-// empty where it is the channel's.
-func (p *Programme) Segments(rendition string) []RestoredSegment {
+// Segments returns the segments of a rendition up to the number last, but for those whose state cannot be read.
+// Epoch is empty where it is the channel's.
+func (p *Programme) Segments(rendition string, last uint64) []RestoredSegment {
 	out := make([]RestoredSegment, 0, len(p.entries[rendition]))
 	for _, e := range p.entries[rendition] {
-		if state, err := decode[SegmentState]("entry", e.Meta); err == nil {
-			s := RestoredSegment{SegmentState: state, Number: e.Number, Date: e.Date, Duration: e.Duration, Init: e.Blob, Body: e.Body}
-			out = append(s.withoutSkipped(out), s)
+		if state, err := decode[SegmentState]("entry", e.Meta); err == nil && e.Number <= last {
+			out = append(out, RestoredSegment{SegmentState: state, Number: e.Number, Date: e.Date, Duration: e.Duration, Init: e.Blob, Body: e.Body})
 		}
 	}
-	return out
+	return withoutSkipped(out)
 }
 
 // byRendition returns the entries of each rendition, by number. Of those with one number it keeps the latest pass.

@@ -228,8 +228,8 @@ func (p *programme) readLog() (*recording.Programme, map[string]*rendition, erro
 	for _, is := range p.is.Renditions {
 		r := &rendition{is, dvr.NewIndex()}
 		renditions[is.Name] = r
-		for _, s := range log.Segments(is.Name) {
-			if s.Number < is.First || s.Number > is.Last {
+		for _, s := range log.Segments(is.Name, is.Last) {
+			if s.Number < is.First {
 				continue
 			}
 			init, body := inits[s.Init], s.Body

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,7 +39,7 @@ func TestAssetsAreTheSameOnBothOrigins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := len(log.Segments("hi")); n != 300 || p.dir != "/data/vod/final" || info.Gaps != 2 {
+		if n := len(log.Segments("hi", math.MaxUint64)); n != 300 || p.dir != "/data/vod/final" || info.Gaps != 2 {
 			t.Errorf("the copy in %s has %d segments of a rendition, the asset %d gaps", p.dir, n, info.Gaps)
 		}
 		time.Sleep(3 * time.Second)
