@@ -17,6 +17,10 @@
 //
 // Waits above 10 minutes, latencies above an hour and bitrates above 1 Gbit/s are left out. An edge reads 4
 // KiB of each parameter, field or record.
+//
+// Bytes are those of bodies that went out, also of a download that was cut; over HTTP/3 and for unusual
+// requests the piece that was cut is left out. Headers, TLS and requests that are passed through are not in
+// them.
 package audience
 
 import (

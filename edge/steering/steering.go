@@ -23,6 +23,17 @@
 //
 // A viewer's turn to return lasts 90 s. It misses the turn if steering.ttl is too long for that, or the
 // former edge is at 80 %.
+//
+// # Where a player is sent
+//
+//   - One that starts: to an edge of its zone, drawn by free capacity; to another zone if all are at 90 %
+//     load.
+//   - One that plays well: nowhere, even if edges are added.
+//   - One that plays from a drained, stopping or dead edge: to another.
+//   - One that plays from an edge at 90 %: to one with room; only enough players move to bring the edge to
+//     80 %.
+//   - One that was sent to another zone: home, a tenth at a time, once an edge there is below 50 %.
+//   - One that asks an edge that does not know the player's edge, or is cut off from most others: nowhere.
 package steering
 
 import (

@@ -6,9 +6,6 @@
 // for segments that are about to be published, and answers 404 at once for segments that cannot
 // exist.
 //
-// A new playlist is shown when its segments are here, or after an eighth of a target duration.
-// Prefetching that turns out unwanted is limited to one byte in 25.
-//
 // A rendition is watched if a viewer has asked for its playlist within about a target duration, and for one
 // of its last segments.
 //
@@ -62,4 +59,19 @@
 //
 // Above 2 MiB the edge reads only the beginning and the last 512 KiB, and stops reading start-over
 // playlists (/@START/). It remembers the last 2,000 segments of a growing list, within playlists.memory.
+//
+// # Lifetimes and prefetching
+//
+// A playlist that comes from another cache and is already older than its lifetime here is still shared for
+// a second. Once a segment has left all playlists, the edge keeps it for its own duration plus that of the
+// longest playlist (HLSbis 6.2.2), and then evicts it. After ten target durations without a request, and at
+// least 30 s, the edge forgets a playlist and accepts whatever comes next.
+//
+// The edge holds a new playlist back for its segments. It waits for an eighth of a target duration at most,
+// and never more than 2 s; with low-latency viewers, for a quarter of the part target.
+//
+//   - The edge runs at most 64 prefetches, which may fill a quarter of cache.memory.
+//   - It pauses under overload, and while more than 4 % of the media it fetched went unused for four target
+//     durations.
+//   - It never fetches from another host, nor data: and skd: URIs, nor URIs with variables.
 package live

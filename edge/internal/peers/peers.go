@@ -10,6 +10,13 @@
 //
 // An edge that has just become the owner asks the former one for its copy. An overloaded owner refuses
 // media to its peers, which then ask the second owner.
+//
+// For a minute after a change (or cluster.ramp, if longer), a new owner first asks the former owner for a
+// copy. This does not cover blocking playlist requests, or objects that are only on disk.
+//
+// An edge skips a failed edge for 1 s, then 2 s, up to 30 s. It does not wait for gossip, which takes 7 s
+// or more. If no owner answers it asks the origin, within fetch.fallback. An object's owner and next owner
+// are exempt. A request beyond the allowance waits for up to half a second, then gets 503 with Retry-After.
 package peers
 
 import (
