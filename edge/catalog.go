@@ -21,7 +21,7 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 		}
 	}
 	if base != "" && q.Path == request.ListPath && resp.Status == http.StatusOK {
-		list := personal.List{Base: base, Opens: q.Opens, Gzip: q.Gzip}
+		list := personal.List{Base: base, Opens: q.Opens(), Gzip: q.Gzip}
 		if list.Site, err = e.access.Site(req, &q.Request); err != nil {
 			resp.Close()
 			return e.reply.refuse(req, q.Class, err), nil

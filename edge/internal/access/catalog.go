@@ -25,13 +25,18 @@ func (a *Control) EndBrowsing(ctx context.Context, req *web.Request, q *Request)
 	return err
 }
 
-// Opens reports whether the paths of the viewer's token include another path of this host.
-func (q *Request) Opens(path string) bool {
-	return q.Grant.Claims == nil || q.Grant.Claims.Opens(token.Ask{Path: path, Host: q.host, TLS: q.tls})
+// Opens returns a function that reports whether the paths of the viewer's token include another path of this host. It
+// does not refer to q, which would move every request to the heap.
+func (q *Request) Opens() func(path string) bool {
+	c, host, tls := q.Grant.Claims, q.host, q.tls
+	return func(path string) bool { return c == nil || c.Opens(token.Ask{Path: path, Host: host, TLS: tls}) }
 }
 
 // hostPattern matches a name or an address, and perhaps a port. Nothing in it can end a URL or an attribute of a list.
-var hostPattern = regexp.MustCompile(`^([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:.]{2,45}\])(:[0-9]{1,5})?$`)
+var hostPattern = regexp.MustCompile(`^([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]+)?$`)
+
+// maxHost is the length of the longest name with a port.
+const maxHost = 253 + len(":65535")
 
 var errHost = &web.Error{Status: http.StatusBadRequest, Reason: "bad_host",
 	Err: errors.New("the URLs of the list need a Host field with a name or an address")}
@@ -45,7 +50,7 @@ func (a *Control) Site(req *web.Request, q *Request) (string, error) {
 		host = strings.TrimSpace(host)
 	}
 	switch {
-	case !hostPattern.MatchString(host):
+	case len(host) > maxHost || !hostPattern.MatchString(host):
 		return "", errHost
 	case q.tls:
 		return "https://" + host, nil
