@@ -172,7 +172,10 @@ func (d *Dispatcher) report(req *web.Request, l *lease) error {
 		q.failedElsewhere(l, reported{printable(r.Error, 1000), r.BadFile})
 		return nil
 	}
-	return q.while(l, func() { l.progress, l.expires = min(max(r.Progress, 0), 1), time.Now().Add(leaseTime) })
+	return q.while(l, func() {
+		l.progress, l.expires = min(max(r.Progress, 0), 1), time.Now().Add(leaseTime)
+		q.machines[l.machine] = time.Now()
+	})
 }
 
 // reported is an error of another machine.

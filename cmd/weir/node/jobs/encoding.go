@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -18,7 +19,7 @@ import (
 
 const (
 	leaseTime   = 15 * time.Second // within which a machine must report, or lose its piece
-	maxFailures = 3                // of one piece on other machines, where the origin encodes none itself
+	maxFailures = 3                // of one piece, after which its job fails if no other machine can try
 	thisMachine = "origin"
 )
 
@@ -124,8 +125,11 @@ func (q *Queue) pieceDir(id string, n int) string {
 // pieces that read the whole file, and those that have failed elsewhere. The caller holds q.mu.
 func (q *Queue) take(machine, publisher string) *lease {
 	remote := publisher != ""
+	if remote {
+		q.machines[machine] = time.Now()
+	}
 	for _, e := range q.encoding {
-		if remote && e.shunned[machine] || len(e.result) > 0 {
+		if remote && e.shunned[machine] && q.othersCanTry(e) || len(e.result) > 0 {
 			continue
 		}
 		for n := range e.pieces {
@@ -148,6 +152,16 @@ func (q *Queue) take(machine, publisher string) *lease {
 		}
 	}
 	return nil
+}
+
+// othersCanTry reports whether a machine is there that has not failed at e. The caller holds q.mu.
+func (q *Queue) othersCanTry(e *encoding) bool {
+	for machine := range q.machines {
+		if !e.shunned[machine] {
+			return true
+		}
+	}
+	return q.o.Workers > 0
 }
 
 // release ends a lease. Its piece is done, or waits again. The caller holds q.mu.
@@ -217,7 +231,7 @@ func (q *Queue) encoded(l *lease, where string, err error) {
 }
 
 // failedElsewhere takes back a piece that another machine could not encode. Its FFmpeg may lack something, so its
-// word ends a job only where the origin cannot try itself.
+// word ends a job only if no other machine can try.
 func (q *Queue) failedElsewhere(l *lease, err error) {
 	e := l.encoding
 	q.metrics.pieces.WithLabelValues(pieceFailed).Inc()
@@ -228,9 +242,8 @@ func (q *Queue) failedElsewhere(l *lease, err error) {
 		return
 	}
 	e.pieces[l.n].failures++
-	if q.o.Workers > 0 {
-		e.shunned[l.machine] = true
-	} else if e.pieces[l.n].failures >= maxFailures || isBadFile(err) {
+	e.shunned[l.machine] = true
+	if !q.othersCanTry(e) && (e.pieces[l.n].failures >= maxFailures || isBadFile(err)) {
 		e.finish(fmt.Errorf("%w (on %s)", err, l.machine))
 	}
 	q.release(l, false)
@@ -240,6 +253,7 @@ func (q *Queue) failedElsewhere(l *lease, err error) {
 func (q *Queue) expireLeases(now time.Time) {
 	var expired []*lease
 	q.mu.Lock()
+	maps.DeleteFunc(q.machines, func(_ string, heard time.Time) bool { return now.Sub(heard) > leaseTime })
 	for _, l := range q.leases {
 		if now.After(l.expires) {
 			expired = append(expired, l)

@@ -80,12 +80,14 @@ type Queue struct {
 	held     map[string]chan struct{} // names that somebody is changing; closed when they have finished
 	encoding []*encoding              // oldest first
 	leases   map[string]*lease
-	changed  chan struct{} // closed and replaced when there may be something to start
+	machines map[string]time.Time // others that have asked for a piece or reported within leaseTime, and when
+	changed  chan struct{}        // closed and replaced when there may be something to start
 }
 
 // Open returns a queue with the jobs that are in o.Dir. The caller has the lock of that directory.
 func Open(o Options) (*Queue, error) {
-	q := &Queue{o: o, jobs: map[string]*job{}, held: map[string]chan struct{}{}, leases: map[string]*lease{}, changed: make(chan struct{})}
+	q := &Queue{o: o, jobs: map[string]*job{}, held: map[string]chan struct{}{}, leases: map[string]*lease{},
+		machines: map[string]time.Time{}, changed: make(chan struct{})}
 	q.metrics = newMetrics(o.Registerer, q.count)
 	if o.Dir == "" {
 		return q, nil

@@ -16,6 +16,7 @@ import (
 
 	"weir/cmd/weir/api"
 	"weir/internal/disk"
+	"weir/internal/encoder/transcode"
 	"weir/internal/synctest"
 )
 
@@ -91,11 +92,51 @@ func TestAJobFailsWhenNoMachineCanEncodeIt(t *testing.T) {
 		r.ends("film", api.JobFailed, "no libx264 (on farm@a)")
 		r.counted("weir_vod_pieces_total", "failed", maxFailures)
 		broken.stop()
+		time.Sleep(2 * leaseTime) // until the origin no longer counts on it
 		r.machine("b", "farm-key", nil)
 		r.add("film", "!")
 		r.ends("film", api.JobFailed, "film.mkv: encode letter 0")
 		r.counted("weir_vod_pieces_total", "failed", maxFailures+1)
 		r.noWork()
+	})
+}
+
+// Where the origin encodes nothing, a machine with a broken FFmpeg fails no film that a busy one can encode.
+func TestAnotherMachineEncodesWhatFailsOnOne(t *testing.T) {
+	f := func(fault error) {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, 0)
+			r.machine("good", "farm-key", nil)
+			r.add("film", "abcd")
+			time.Sleep(2 * askEvery)
+			for _, name := range []string{"a", "b", "c"} {
+				r.machine(name, "farm-key", fault)
+			}
+			r.ends("film", api.JobDone)
+			r.has("film=ABCD")
+			r.counted("weir_vod_pieces_total", "failed", 3)
+		})
+	}
+	f(errors.New("no libx264"))
+	f(transcode.ErrBadFile) // as of an FFmpeg that lacks the decoder
+}
+
+// A machine that has failed gets pieces again when the others are gone, and a file that none can encode is refused.
+func TestMachinesThatHaveFailedAreTheLastResort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 0)
+		r.machine("a", "farm-key", nil).killed.Store(true)
+		b := r.machine("b", "farm-key", nil)
+		r.add("film", "abcde")
+		time.Sleep(pieceTime + pieceTime/2)
+		b.stop()
+		r.ends("film", api.JobDone)
+		r.machine("c", "farm-key", nil)
+		synctest.Wait()
+		r.add("film", "!")
+		r.ends("film", api.JobFailed, "film.mkv: encode letter 0")
+		r.counted("weir_vod_pieces_total", "failed", 3)
+		r.has("film=ABCDE")
 	})
 }
 
