@@ -41,7 +41,7 @@ func (q *Queue) run(ctx context.Context, j *job) {
 	case ctx.Err() != nil: // it is cancelled, or goes on after a restart
 	default:
 		if changed := unchanged(&r); changed != nil { // that explains any error
-			q.fail(j, changed, false)
+			q.fail(j, changed, !errors.Is(changed, errChanged)) // a file that is away may return, as when its folder is mounted
 		} else {
 			q.fail(j, err, !isBadFile(err) && !isDiskFull(err))
 		}

@@ -152,6 +152,26 @@ func TestAWatchedFolderMayBeAway(t *testing.T) {
 	})
 }
 
+// A folder that is mounted only after the origin has started costs no piece that was encoded before.
+func TestWorkIsKeptWhileAWatchedFileIsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, watching)
+		r.put("film.mkv", "abcd")
+		for len(r.capitals.finished()) < 2 {
+			time.Sleep(time.Second)
+		}
+		r.stop()
+		r.must(os.Rename(r.watched, r.watched+".away"))
+		r.start()
+		r.ends("film", api.JobFailed, "film.mkv: read")
+		r.must(os.Rename(r.watched+".away", r.watched))
+		time.Sleep(later)
+		if r.has("film=ABCD"); len(r.capitals.finished()) != 4 {
+			t.Errorf("pieces %v were encoded", r.capitals.finished())
+		}
+	})
+}
+
 // A store that is away for some minutes costs no film and no encoding. One that stays away is left alone.
 func TestTheWatcherRetriesAFewTimes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
