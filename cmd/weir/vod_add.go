@@ -76,7 +76,7 @@ func (c *vodAddCmd) Run(ctx context.Context, e env) error {
 	} else if err != nil {
 		return withHint(err)
 	}
-	a := &addition{client: client, src: src, job: j, wait: !c.NoWait, meter: newMeter(e.err)}
+	a := &addition{client: client, src: src, job: j, wait: !c.NoWait, patience: originAway, meter: newMeter(e.err)}
 	err = a.follow(ctx)
 	a.meter.note(a.job.Notes)
 	a.meter.clear()
@@ -126,20 +126,23 @@ func reasonOf(err error) string {
 
 // An addition is the client's side of a job.
 type addition struct {
-	client *api.Client
-	src    *jobs.Source
-	job    api.Job // as the origin showed it last
-	wait   bool    // for the job's end
-	meter  *meter
+	client   *api.Client
+	src      *jobs.Source
+	job      api.Job       // as the origin showed it last
+	wait     bool          // for the job's end
+	patience time.Duration // with an origin that is away, or takes no upload
+	meter    *meter
 }
 
 // follow uploads what the origin lacks, and waits for the job to end. It outlasts a restart of the origin.
 func (a *addition) follow(ctx context.Context) error {
-	for advanced := time.Now(); !a.job.State.Ended() && (a.wait || a.job.State == api.JobUploading); {
+	var stuck time.Time // since when nothing advances; zero: it does
+	for !a.job.State.Ended() && (a.wait || a.job.State == api.JobUploading) {
 		was := a.job
 		var uploadErr error
 		if was.State == api.JobUploading {
 			if uploadErr = a.upload(ctx); uploadErr == nil && a.job.State != api.JobUploading {
+				stuck = time.Time{}
 				continue
 			} else if own, ok := errors.AsType[sourceError](uploadErr); ok {
 				return own
@@ -166,10 +169,13 @@ func (a *addition) follow(ctx context.Context) error {
 			return fmt.Errorf("%s: its job was replaced by that of %s", was.File, j.File)
 		default:
 			if a.job = j; j.State != api.JobUploading || j.Received > was.Received {
-				advanced = time.Now()
+				stuck = time.Time{}
+				continue
 			}
 		}
-		if time.Since(advanced) > originAway {
+		if stuck.IsZero() {
+			stuck = time.Now()
+		} else if time.Since(stuck) > a.patience {
 			return fmt.Errorf("%w; the same command goes on", cmp.Or(err, uploadErr, errors.New("the upload does not advance")))
 		}
 	}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/cmd/weir/api"
+	"weir/cmd/weir/node/jobs"
+)
+
+// The time that the command waits for an origin counts from the failure, however long the upload had lasted by then.
+func TestAnAdditionWaitsFromWhenTheOriginFails(t *testing.T) {
+	f := func(failures int64) error {
+		t.Helper()
+		var requests atomic.Int64
+		origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if _, _ = io.Copy(io.Discard, r.Body); requests.Add(1) <= failures {
+				panic(http.ErrAbortHandler)
+			}
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(api.Job{Film: "film", State: api.JobDone})
+		}))
+		defer origin.Close()
+		path := filepath.Join(t.TempDir(), "film.mkv")
+		if err := os.WriteFile(path, []byte("film"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		src, err := jobs.NewSource(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		client, err := api.New(api.Options{URL: origin.URL})
+		if err != nil {
+			t.Fatal(err)
+		}
+		a := &addition{client: client, src: src, job: api.Job{Film: "film", State: api.JobUploading, Size: src.Size}, patience: time.Nanosecond, meter: newMeter(io.Discard)}
+		return a.follow(t.Context())
+	}
+	if err := f(2); err != nil { // the upload, and the question after it
+		t.Errorf("the command gives up at the first failure: %v", err)
+	}
+	if f(4) == nil {
+		t.Error("the command never gives up")
+	}
+}
