@@ -134,13 +134,18 @@ func (p jobsPart) Films() (all []api.Film, known bool) {
 
 // RemoveFilm implements [admin.Films].
 func (p jobsPart) RemoveFilm(ctx context.Context, name string) (bool, error) {
-	if !p.library.Loaded() && !slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name }) {
+	return removeFilm(ctx, p.library, name, slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name }))
+}
+
+// removeFilm also removes a film that is not listed: its record is lost, or another origin has just written it.
+func removeFilm(ctx context.Context, library *film.Library, name string, isAsset bool) (bool, error) {
+	switch _, listed := library.Get(name); {
+	case isAsset && !listed: // an asset does not wait for the bucket
+		return false, nil
+	case !library.Loaded():
 		return false, api.Errorf(http.StatusServiceUnavailable, "storage", "the list of films has not been read yet: /-/ready says why")
 	}
-	if _, ok := p.library.Get(name); !ok {
-		return false, nil
-	}
-	err := p.library.Remove(ctx, name)
+	err := library.Remove(ctx, name)
 	if errors.Is(err, film.ErrNotFound) {
 		return false, nil
 	}
