@@ -1,6 +1,8 @@
 package manual
 
 import (
+	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -27,6 +29,7 @@ type vodJob struct {
 	State, Error string
 	Received     int64
 	Progress     float64
+	Machines     []string
 	Pieces       int
 	PiecesDone   int `json:"pieces_done"`
 }
@@ -119,6 +122,8 @@ func TestFilmsAreAddedAsThePageSays(t *testing.T) {
 		m.Contains(m.Sh("weir vod jobs"), "failed", "short.mkv: probe")
 		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 4)
 
+		m.addsADamagedDisc()
+
 		m.Channel("news")
 		m.Sh("weir vod cut news bulletin" + vodToken)
 		fails("weir vod cut news film"+vodToken, "a film has this name")
@@ -127,6 +132,39 @@ func TestFilmsAreAddedAsThePageSays(t *testing.T) {
 		m.Contains(m.Sh("weir vod list"), "ASSET", "FILM")
 		m.noWorkIn("/var/lib/weir/jobs")
 	})
+}
+
+// whiteBar returns subtitles of a Blu-ray (PGS) for a smallFilm: its top 20 lines are white from the start on.
+func whiteBar() string {
+	var b []byte
+	segment := func(kind byte, content ...byte) {
+		b = append(binary.BigEndian.AppendUint16(append(b, 'P', 'G', 0, 0, 0, 0, 0, 0, 0, 0, kind), uint16(len(content))), content...)
+	}
+	const w, h = 160, 20
+	lines := bytes.Repeat([]byte{0, 0xc0, w, 1, 0, 0}, h)
+	segment(0x16, 0, w, 0, 90, 0x10, 0, 0, 0x80, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0)                     // composition
+	segment(0x17, 1, 0, 0, 0, 0, 0, 0, w, 0, h)                                                       // window
+	segment(0x14, 0, 0, 1, 235, 128, 128, 255)                                                        // palette
+	segment(0x15, append([]byte{0, 0, 0, 0xc0, 0, 0, byte(len(lines) + 4), 0, w, 0, h}, lines...)...) // object
+	segment(0x80)
+	return string(b)
+}
+
+// addsADamagedDisc adds film.mkv with bitmap subtitles and a hole in it, which takes both flags.
+func (m *Machine) addsADamagedDisc() {
+	m.Write("bar.sup", whiteBar())
+	m.Sh("ffmpeg -v error -i film.mkv -i bar.sup -map 0 -map 1 -c copy -metadata:s:s language=ger -cluster_time_limit 300 disc.mkv")
+	m.Sh("dd if=/dev/zero of=disc.mkv bs=8k count=1 seek=$(($(stat -c %s disc.mkv) * 2 / 3)) oflag=seek_bytes conv=notrunc status=none")
+	add := "weir vod add disc.mkv --burn-subtitles de" + vodToken
+	out, _ := m.Try(add)
+	m.Contains(out, "weir: disc.mkv: ", "--accept-damage")
+	m.Contains(m.Sh(add+" --accept-damage 2>&1"), "note: the file is damaged", "disc is ready (4s")
+	const url = "http://127.0.0.1:8080/vod/disc/index.m3u8"
+	m.playsFilm(url, 4)
+	m.Sh("ffmpeg -v error -i " + url + " -vf 'select=eq(n\\,10),crop=160:12:0:2,scale=1:1:flags=area,format=gray' -frames:v 1 -f rawvideo top")
+	if top, err := os.ReadFile("top"); len(top) != 1 || top[0] < 235 {
+		m.Fatalf("where the subtitle goes the brightness is %v (%v)", top, err)
+	}
 }
 
 // An origin that is killed in the middle encodes only what is missing, and the operator's command follows it to the end.
@@ -232,7 +270,7 @@ func hasText(log, want string) error {
 	return nil
 }
 
-// Machines that the origin names encode a film, also when one of them dies. A key for live channels gets nothing.
+// Machines that the origin names encode a film, also when one of them is stopped. A key for live channels gets nothing.
 func TestMachinesEncodeAFilm(t *testing.T) {
 	On(t, vodPage, func(m *Machine) {
 		m.smallFilm("film.mkv", 24)
@@ -246,16 +284,16 @@ func TestMachinesEncodeAFilm(t *testing.T) {
 		studio := m.Start("weir encode -c studio.yaml")
 		m.Eventually("the refusal", func() error { return hasText(studio.Log(), "publisher studio may not see films") })
 
-		m.Write("dying.yaml", `{encoder: {origins: ["http://origin1:8081"], key_file: farm.key, ffmpeg: held-ffmpeg}, vod: {workers: 1}}`)
-		dying := m.Host("edge3").Start("weir encode -c dying.yaml")
+		m.Write("leaving.yaml", `{encoder: {origins: ["http://origin1:8081"], key_file: farm.key, ffmpeg: held-ffmpeg}, vod: {workers: 1}}`)
+		leaving := m.Host("edge3").Start("weir encode -c leaving.yaml")
 		m.Eventually("the second piece", func() error { return linesIn("pieces", 2) })
-		dying.Stop(syscall.SIGKILL)
+		m.jobWhere("film", func(j vodJob) bool { return slices.Equal(j.Machines, []string{"farm@edge3"}) })
+		leaving.Stop(syscall.SIGTERM) // it returns its piece; after a kill the test would wait for the lease to expire
 		m.Host("edge2").Run(m.Block("sh", "weir encode"))
 		m.jobEnds("film", "done")
 		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 24)
-		m.Get("http://127.0.0.1:9180/metrics", "{result=\"expired\"} 1\n", "{result=\"local\"} 0\n")
-		m.Contains(origin.Log(), "machine=farm@edge3")
-		if key := strings.TrimSpace(m.Sh("cat farm.key")); strings.Contains(m.Sh("cat pieces")+origin.Log()+dying.Log(), key) {
+		m.Get("http://127.0.0.1:9180/metrics", "{result=\"expired\"} 0\n", "{result=\"local\"} 0\n")
+		if key := strings.TrimSpace(m.Sh("cat farm.key")); strings.Contains(m.Sh("cat pieces")+origin.Log()+leaving.Log(), key) {
 			m.Fatal("the key is in a log, or among FFmpeg's arguments")
 		}
 		m.noWorkIn("/var/lib/weir/jobs")
