@@ -16,8 +16,6 @@ export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbi
 PKGS      = $$(go list ./... | grep -v -e '/bench/e2e$$' -e '/bench/hosts$$' -e '/bench/sim$$' -e '/bench/trial$$' -e '/bench/growth$$' \
 	-e '/bench/install$$' -e '/bench/manual$$')
 GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -not -path '*/node_modules/*')
-# Stories of origin/internal/archive that take a minute under the race detector: make plain runs them.
-LONG      = SpansReachIntoTheBucket|AnOutageOfHoursIsCaughtUp|WhatTheDiskCannotKeep|UploadsGoOnAfterACrash|APairUploadsOnce|ASplitCorruptsNothing|RetentionDeletesWhatIsTooOld|AGapOnDiskHides|ACutThatDoesNotFit|AnOpenSpanOnlyGrows
 
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
@@ -110,7 +108,7 @@ unit: ## every package once, no race detector: quick
 
 race: ## every package under the race detector
 	$(call step,"race tests")
-	@go test -race -timeout 30m -skip '^Test($(LONG))' $(PKGS)
+	@go test -race -timeout 30m $(PKGS)
 
 # The race tests wait much. Meanwhile this builds, at the lowest priority, what later stages need.
 ahead:

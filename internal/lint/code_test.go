@@ -119,6 +119,7 @@ var skips = map[string]string{
 	"bench/manual/machine.go":                      "namespaces, which a container may not let be made; in CI their lack is a failure",
 	"internal/encoder/ffmpeg/limits_linux_test.go": "a control group of its own for the test, or file attributes",
 	"internal/disk/sync_linux_test.go":             "asynchronous syncs (io_submit), which a sandbox may forbid",
+	"origin/internal/archive/world_test.go":        "a run without the race detector: make plain",
 	"origin/internal/pair/world_test.go":           "a run without the race detector: make plain",
 	"origin/slow_test.go":                          "a run without the race detector: make plain",
 }

@@ -73,6 +73,7 @@ func TestAnUnreadableSegmentIsUploadedAsAGap(t *testing.T) {
 // The archive stays as deep as it was uploaded, and goes whole in the end, also when only another origin is left,
 // whose config has none.
 func TestRetentionDeletesWhatIsTooOld(t *testing.T) {
+	slow(t)
 	inWorld(t, brief, func(w *world) {
 		other := w.machine()
 		other.opts.Defaults.Archive = 0
@@ -158,6 +159,7 @@ func TestAnEndedChannelKeepsItsArchive(t *testing.T) {
 
 // The disk is too small for its DVR, and its oldest entry is a gap. What made room behind that is served from the bucket.
 func TestAGapOnDiskHidesNothingOfTheBucket(t *testing.T) {
+	slow(t)
 	inWorld(t, usual, func(w *world) {
 		n := w.machine()
 		n.opts.Store.Max, n.opts.Defaults.DVR = 16<<20, time.Hour
