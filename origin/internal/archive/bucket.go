@@ -182,6 +182,16 @@ func (b *bucket) read(ctx context.Context, key string, off, n int64, w io.Writer
 	})
 }
 
+// modified returns when an object was written, by the bucket's clock.
+func (b *bucket) modified(ctx context.Context, key string) (at time.Time, err error) {
+	err = b.guard(ctx, func(ctx context.Context, _ func()) error {
+		info, err := b.store.Stat(ctx, key)
+		at = info.Modified
+		return err
+	})
+	return at, err
+}
+
 type progressReader struct {
 	r        io.Reader
 	progress func()

@@ -112,6 +112,12 @@ func (m *marker) add(key string) {
 
 func isDepthKey(key string) bool { return strings.HasPrefix(path.Base(key), depthMark) }
 
+func depthIn(key string) time.Duration {
+	var m marker
+	m.add(key)
+	return m.depth
+}
+
 func depthKey(channel string, depth time.Duration) string {
 	return markerPrefix(channel) + depthMark + strconv.FormatInt(int64((depth+time.Second-1)/time.Second), 10)
 }

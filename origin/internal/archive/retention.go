@@ -13,12 +13,14 @@ import (
 )
 
 // How an Archive deletes. Every origin does so for all channels in the bucket, also for those that no origin has any
-// more. It goes by the depth that the bucket says, so one that is configured otherwise destroys nothing.
+// more. It goes by the longest depth that the bucket says, so one that is configured otherwise destroys nothing.
 
 const (
 	sweepEvery = 5 * time.Minute
 	// removalKept is how long the bucket remembers a removal, for uploads that were under way elsewhere.
 	removalKept = 24 * time.Hour
+	// objections is how long a shorter depth waits for an origin that has the longer one, or for the operator.
+	objections = 24 * time.Hour
 )
 
 // retain deletes what is too old or was removed, until ctx is done.
@@ -89,13 +91,41 @@ func (a *Archive) sweep(ctx context.Context, channel string, m *marker) error {
 		left = true
 		return r.start < until.UnixMilli(), nil
 	})
-	if err == nil && !left {
+	if err == nil && left {
+		err = a.settleDepth(ctx, channel, m)
+	} else if err == nil {
 		err = a.forget(ctx, channel, m, until)
 	}
 	if err != nil || time.Since(m.removed) < removalKept {
 		return err
 	}
 	return a.bucket.delete(ctx, slices.DeleteFunc(m.keys, isDepthKey)...)
+}
+
+// settleDepth deletes the depths that the bucket says beside this origin's: shorter ones at once, and longer ones when
+// its own has stood for long enough.
+func (a *Archive) settleDepth(ctx context.Context, channel string, m *marker) error {
+	depth := a.opts.Depth(channel)
+	own := depthKey(channel, depth)
+	others := slices.DeleteFunc(slices.Clone(m.keys), func(key string) bool { return key == own || !isDepthKey(key) })
+	if len(others) == 0 || !slices.Contains(m.keys, own) {
+		return nil
+	}
+	since, err := a.bucket.modified(ctx, own)
+	if errors.Is(err, blob.ErrNotFound) { // another origin has objected
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if time.Since(since) < objections {
+		others = slices.DeleteFunc(others, func(key string) bool { return depthIn(key) > depth })
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	// Two origins may delete each other's depth at once. The one that finishes later leaves its own.
+	return errors.Join(a.bucket.delete(ctx, others...), a.bucket.touch(ctx, own))
 }
 
 // forget deletes the depth of a channel that has no packs, and the keys that a crash has left, which lead nowhere.

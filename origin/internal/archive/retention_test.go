@@ -201,3 +201,67 @@ func (b beforeDelete) Delete(ctx context.Context, key string) error {
 	b.do()
 	return b.Store.Delete(ctx, key)
 }
+
+// An origin with a shorter depth uploads too. That deletes nothing while another has the longer one, nor for a day after.
+func TestAShorterDepthWaitsForADayWithoutObjection(t *testing.T) {
+	inWorld(t, usual, func(w *world) {
+		long, short := w.origin(), w.machine()
+		w.run(2*minute, long.encoder(bench.FeedOptions{}))
+		time.Sleep(10 * minute)
+		long.stop()
+		long.disk = disktest.NewFake() // without the channel, hours cost the test little
+		long.start()
+		short.opts.Defaults.Archive = 10 * minute
+		w.run(minute, short.start().encoder(bench.FeedOptions{}))
+		time.Sleep(30 * minute)
+		long.has(0, minute)
+		if depths := w.keys("archive/channels/"); len(depths) != 1 {
+			t.Errorf("the bucket has %q", depths)
+		}
+
+		long.stop()
+		w.run(minute, short.encoder(bench.FeedOptions{}))
+		time.Sleep(minute)
+		kept := len(w.keys("archive/packs/"))
+		for _, pause := range []time.Duration{23 * time.Hour, time.Hour} {
+			if n := len(w.keys("archive/packs/")); n != kept {
+				t.Fatalf("%d packs of %d are left", n, kept)
+			}
+			short.stop()
+			time.Sleep(pause)
+			short.start()
+			time.Sleep(11 * minute)
+		}
+		if left := w.keys(""); len(left) > 0 {
+			t.Errorf("%d keys are left, as %s", len(left), left[0])
+		}
+	})
+}
+
+// The encoder leaves during an outage. The channel stays until the bucket has all of it, and is served at each step of its end.
+func TestAnIdleChannelLosesNothing(t *testing.T) {
+	slow(t)
+	inWorld(t, origin.Channel{DVR: 90 * minute, Archive: 24 * time.Hour}, func(w *world) {
+		n := w.origin()
+		w.run(minute, n.encoder(bench.FeedOptions{}))
+		time.Sleep(2 * time.Hour)
+		n.has(0, minute)
+		time.Sleep(time.Hour)
+		n.logged("channel deleted")
+	})
+	inWorld(t, usual, func(w *world) {
+		n := w.origin()
+		e := n.encoder(bench.FeedOptions{})
+		w.run(8*minute, e)
+		time.Sleep(minute)
+		n.bucket.Fail(blobtest.Put, "", -1, syscall.EIO)
+		w.run(minute, e)
+		time.Sleep(70 * minute)
+		n.logged("channel is withdrawn")
+		n.has(0, 11*minute)
+		n.bucket.Fail(blobtest.Put, "", 0, nil)
+		time.Sleep(minute)
+		n.logged("channel deleted")
+		n.has(0, 11*minute)
+	})
+}

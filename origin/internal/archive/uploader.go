@@ -348,16 +348,13 @@ func (u *uploader) write(w io.Writer, index []byte, bodies []seglog.Ref) error {
 	return err
 }
 
-// mark has the bucket say the channel's depth, and no other.
+// mark has the bucket say the channel's depth. Where it says another too, [Archive.settleDepth] decides.
 func (u *uploader) mark(ctx context.Context) error {
 	m, err := u.a.marker(ctx, u.c.Name, fresh)
 	key := depthKey(u.c.Name, u.c.Depth)
 	if err == nil && !slices.Contains(m.keys, key) {
 		err = u.a.bucket.touch(ctx, key)
 		u.a.cache.forget(markerPrefix(u.c.Name))
-	}
-	if err == nil {
-		err = u.a.bucket.delete(ctx, slices.DeleteFunc(slices.Clone(m.keys), func(k string) bool { return k == key || !isDepthKey(k) })...)
 	}
 	u.marked = err == nil
 	return err
