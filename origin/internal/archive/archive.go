@@ -106,6 +106,7 @@ type Archive struct {
 	slots    chan struct{} // uploads at once
 	spans    chan struct{} // playlists at once
 	behind   atomic.Pointer[delay]
+	clock    clock // of retain alone
 
 	ctx  context.Context // of reads, which outlive the request that began them
 	stop context.CancelFunc

@@ -21,6 +21,8 @@ const (
 	removalKept = 24 * time.Hour
 	// objections is how long a shorter depth waits for an origin that has the longer one, or for the operator.
 	objections = 24 * time.Hour
+	// warnAhead is by how much this machine's clock may be ahead of the bucket's before the log says so.
+	warnAhead = 15 * time.Minute
 )
 
 // retain deletes what is too old or was removed, until ctx is done.
@@ -41,6 +43,7 @@ func (a *Archive) retain(ctx context.Context) {
 }
 
 func (a *Archive) sweepAll(ctx context.Context) {
+	a.clock.compared = false
 	var channel string
 	var m marker
 	sweep := func() {
@@ -75,15 +78,21 @@ func (a *Archive) failedToRemove(ctx context.Context, channel string, err error)
 
 // sweep deletes the packs of a channel that are too old or were removed, and with the last one all its other keys.
 func (a *Archive) sweep(ctx context.Context, channel string, m *marker) error {
-	until := m.removed
-	if depth := max(m.depth, a.opts.Depth(channel)); m.depth > 0 {
-		until = later(until, time.Now().Add(-depth-grace(depth)))
+	depth := max(m.depth, a.opts.Depth(channel))
+	oldest := func(now time.Time) time.Time {
+		if m.depth == 0 {
+			return m.removed
+		}
+		return later(m.removed, now.Add(-depth-grace(depth)))
 	}
-	left := false
+	until, left := oldest(time.Now()), false
 	err := a.bucket.each(ctx, packsPrefix(channel), func(key string) (more bool, err error) {
 		r, ok := parseReference(key)
 		if !ok || r.key(channel) != key {
 			return true, nil
+		}
+		if r.endsBy(until) && !r.endsBy(m.removed) {
+			until = oldest(a.safeNow(ctx, channel, m))
 		}
 		if r.endsBy(until) {
 			return true, a.deletePack(ctx, channel, r.packID)
@@ -102,6 +111,35 @@ func (a *Archive) sweep(ctx context.Context, channel string, m *marker) error {
 	return a.bucket.delete(ctx, slices.DeleteFunc(m.keys, isDepthKey)...)
 }
 
+// A clock is what retention knows of the bucket's time. Not every S3 server refuses a machine whose clock is wrong.
+type clock struct {
+	ahead    time.Duration // of this machine's over the bucket's, when they were last compared; 0: it is not
+	compared bool          // in this sweep
+}
+
+// safeNow returns the earlier of this machine's time and the bucket's, which it learns once in a sweep by writing a
+// channel's depth again. If that fails the last comparison holds, because a full bucket needs retention most.
+func (a *Archive) safeNow(ctx context.Context, channel string, m *marker) time.Time {
+	if c := &a.clock; !c.compared {
+		c.compared = true
+		key, now := depthKey(channel, m.depth), time.Now()
+		var there time.Time
+		err := a.bucket.touch(ctx, key)
+		if err == nil {
+			there, err = a.bucket.modified(ctx, key)
+		}
+		if err == nil {
+			c.ahead = max(0, now.Sub(there))
+		} else if ctx.Err() == nil && !errors.Is(err, blob.ErrNotFound) { // else another origin has just deleted it
+			a.faults.Any("compare").Warn(a.opts.Log, "cannot compare this machine's clock with the bucket's (store.s3): retention goes on without", "error", explained(err))
+		}
+		if c.ahead > warnAhead {
+			a.faults.Any("clock").Warn(a.opts.Log, "this machine's clock is ahead of the bucket's (store.s3), by which retention goes: set both by NTP", "value", c.ahead.Round(time.Second))
+		}
+	}
+	return time.Now().Add(-a.clock.ahead)
+}
+
 // settleDepth deletes the depths that the bucket says beside this origin's: shorter ones at once, and longer ones when
 // its own has stood for long enough.
 func (a *Archive) settleDepth(ctx context.Context, channel string, m *marker) error {
@@ -118,7 +156,7 @@ func (a *Archive) settleDepth(ctx context.Context, channel string, m *marker) er
 	if err != nil {
 		return err
 	}
-	if time.Since(since) < objections {
+	if time.Since(since) < objections || a.safeNow(ctx, channel, m).Sub(since) < objections {
 		others = slices.DeleteFunc(others, func(key string) bool { return depthIn(key) > depth })
 	}
 	if len(others) == 0 {

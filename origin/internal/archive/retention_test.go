@@ -265,3 +265,40 @@ func TestAnIdleChannelLosesNothing(t *testing.T) {
 		n.has(0, 11*minute)
 	})
 }
+
+// An origin's clock is a year ahead of a bucket that does not refuse it for that. It deletes by the bucket's clock.
+func TestAClockThatIsAheadDeletesNothingEarly(t *testing.T) {
+	inWorld(t, brief, func(w *world) {
+		n := w.origin()
+		w.run(minute, n.encoder(bench.FeedOptions{}))
+		n.stop()
+		kept := w.keys("")
+		const year = 365 * 24 * time.Hour
+		time.Sleep(year)
+		wrong := w.machine()
+		wrong.opts.Bucket = behind{wrong.bucket, year}
+		wrong.start()
+		time.Sleep(16 * minute)
+		if left := w.keys(""); !slices.Equal(left, kept) {
+			t.Errorf("%d keys of %d are left", len(left), len(kept))
+		}
+		wrong.logged("clock is ahead")
+		wrong.bucket.Fail(blobtest.Put, "", -1, syscall.ENOSPC) // a full bucket needs retention most
+		time.Sleep(10 * minute)
+		if left := w.keys("archive/packs/"); len(left) > 0 {
+			t.Errorf("%d packs are left", len(left))
+		}
+	})
+}
+
+// behind is a store whose clock is behind.
+type behind struct {
+	blob.Store
+	by time.Duration
+}
+
+func (b behind) Stat(ctx context.Context, key string) (blob.Info, error) {
+	info, err := b.Store.Stat(ctx, key)
+	info.Modified = info.Modified.Add(-b.by)
+	return info, err
+}
