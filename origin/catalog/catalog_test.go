@@ -334,6 +334,37 @@ $/vod/e/index.m3u8
 	}
 }
 
+// A viewer who names a new host in each request gets the right list, makes the origin render none, and displaces none.
+func TestNewHostsCostNoRendering(t *testing.T) {
+	r := newRig(t, Contents{Films: library(300)})
+	v, n := r.view(), 0
+	ask := func() *web.Response {
+		n++
+		resp, err := v.respond(&web.Request{Method: "GET", Path: listPath, Host: fmt.Sprint("host", n), Header: web.NewHeader("Accept-Encoding", "gzip")}, "m3u")
+		r.must(err)
+		return resp
+	}
+	for range maxHosts {
+		same(t, ask().Get("Content-Encoding"), "gzip")
+	}
+	if allocs := testing.AllocsPerRun(10, func() { ask() }); allocs > 100 {
+		t.Errorf("a new host costs %v allocations: the list of 300 films was rendered", allocs)
+	}
+	same(t, v.documents["http://host1"+listPath] != nil, true)
+	other, resp := ask(), ask()
+	want := v.m3u(fmt.Sprint("http://host", n))
+	same(t, resp.Get("ETag") != other.Get("ETag"), true)
+	same(t, resp.Body.Len(), int64(len(want)))
+	text, err := web.ReadAll(t.Context(), resp.Body, 1<<30)
+	r.must(err)
+	same(t, bytes.Equal(text, want), true)
+	for off := len(want) - 400; off < len(want); off++ { // as a socket or a range may ask
+		if part, _ := resp.Body.View(int64(off)); len(part) == 0 || !bytes.HasPrefix(want[off:], part) {
+			t.Fatalf("at %d: %q", off, part)
+		}
+	}
+}
+
 // Whatever a title says, it adds no line, attribute or element.
 func FuzzTextStaysText(f *testing.F) {
 	f.Add("a\" tvg-logo=\"/x\", media=true\r\n#EXTINF:-1,b\nhttp://other.example/\u2028")

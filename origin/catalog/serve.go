@@ -32,7 +32,7 @@ const (
 	// renderEvery is how often a document with programmes is made anew: the sources of a channel do not say when they
 	// change.
 	renderEvery = time.Minute
-	maxHosts    = 4 // for which the list is kept
+	maxHosts    = 4 // for which the list is kept and compressed; others get it from the template
 )
 
 // markField tells an edge that a response is the catalogue's. That of the list has what its URLs begin with, which the
@@ -99,21 +99,22 @@ func (v *view) respond(req *web.Request, format string) (*web.Response, error) {
 		stale = staleIfError // it says what is on
 		render = func() ([]byte, time.Time) { return v.page(l, dir, n, now) }
 	}
-	r := v.document(key).rendering(now, render)
-	maxAge := cmp.Or(v.contents.MaxAge, usualMaxAge)
-	if !r.changes.IsZero() {
-		maxAge = min(maxAge, r.changes.Sub(now))
-	}
-	resp := web.NewResponse(http.StatusOK, nil, "Content-Type", contentType, "Vary", "Accept-Encoding", "X-Content-Type-Options", "nosniff", markField, mark,
-		"Cache-Control", "max-age="+strconv.Itoa(int((maxAge+time.Second-1)/time.Second))+stale)
-	if web.AcceptsGzip(&req.Header) {
-		resp.Header.Add("Content-Encoding", "gzip")
-		resp.Header.Add("ETag", `"`+r.hash+`-gzip"`)
-		resp.Body = web.Bytes(r.gzipped())
+	resp := web.NewResponse(http.StatusOK, nil, "Content-Type", contentType, "Vary", "Accept-Encoding", "X-Content-Type-Options", "nosniff", markField, mark)
+	maxAge, tag := cmp.Or(v.contents.MaxAge, usualMaxAge), ""
+	if d := v.document(key); d == nil {
+		resp.Body, tag = v.template().fill(mark)
 	} else {
-		resp.Header.Add("ETag", `"`+r.hash+`"`)
-		resp.Body = web.Bytes(r.text)
+		r := d.rendering(now, render)
+		if !r.changes.IsZero() {
+			maxAge = min(maxAge, r.changes.Sub(now))
+		}
+		if resp.Body, tag = web.Bytes(r.text), r.hash; web.AcceptsGzip(&req.Header) {
+			resp.Header.Add("Content-Encoding", "gzip")
+			resp.Body, tag = web.Bytes(r.gzipped()), tag+"-gzip"
+		}
 	}
+	resp.Header.Add("Cache-Control", "max-age="+strconv.Itoa(int((maxAge+time.Second-1)/time.Second))+stale)
+	resp.Header.Add("ETag", `"`+tag+`"`)
 	return web.Select(req, resp), nil
 }
 
@@ -145,19 +146,19 @@ type rendering struct {
 	changes time.Time // zero: only with its view
 }
 
-// document returns that of a key, which is a path or, for the list of one host, a URL.
+// document returns that of a key, which is a path or, for the list of one host, a URL. It returns nil for a host
+// too many.
 func (v *view) document(key string) *document {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.documents[key] == nil {
-		v.documents[key] = &document{}
 		if key[0] != '/' {
-			v.hosts = append(v.hosts, key)
+			if v.hosts == maxHosts {
+				return nil
+			}
+			v.hosts++
 		}
-		if len(v.hosts) > maxHosts {
-			delete(v.documents, v.hosts[0])
-			v.hosts = v.hosts[1:]
-		}
+		v.documents[key] = &document{}
 	}
 	return v.documents[key]
 }
@@ -169,8 +170,7 @@ func (d *document) rendering(now time.Time, render func() ([]byte, time.Time)) *
 		return r
 	}
 	text, changes := render()
-	sum := sha256.Sum256(text)
-	r := &rendering{text: text, hash: hex.EncodeToString(sum[:12]), made: now, changes: changes}
+	r := &rendering{text: text, hash: hashOf(text), made: now, changes: changes}
 	r.gzipped = sync.OnceValue(func() []byte {
 		var b bytes.Buffer
 		z := gzip.NewWriter(&b)
@@ -183,4 +183,9 @@ func (d *document) rendering(now time.Time, render func() ([]byte, time.Time)) *
 	}
 	d.last = r
 	return r
+}
+
+func hashOf(text []byte) string {
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:12])
 }

@@ -40,9 +40,11 @@ type view struct {
 	all  list             // what is not hidden
 	tags map[string]*list // by slug
 
+	template func() *template // made at the first call
+
 	mu        sync.Mutex           // guards documents and hosts
 	documents map[string]*document // by path
-	hosts     []string             // the keys of those that were made for one host, oldest first
+	hosts     int                  // how many of those are the list of one host
 }
 
 // A channel has the listing that results from all sources.
@@ -106,6 +108,7 @@ func newView(from sources, values map[string]*value) *view {
 	v.listChannels()
 	v.listFilms(films)
 	v.listTags()
+	v.template = sync.OnceValue(func() *template { return newTemplate(v) })
 	return v
 }
 
