@@ -51,6 +51,23 @@ func TestAProgrammeThatIsOverIsCutAtOnce(t *testing.T) {
 	})
 }
 
+// An asset that touches a programme is not taken for its recording.
+func TestANameIsNotUsedForTwoProgrammes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := news(programme("A", -60, -45), programme("B", -45, -30))
+		c.Films = []Film{{Name: "clip", Channel: "news", Start: at(-40), Duration: time.Minute}}
+		r := newRig(t, c)
+		r.record(RecordRequest{Title: "A", Name: "latest", After: time.Minute})
+		for _, name := range []string{"latest", "clip"} {
+			_, err := r.Record(t.Context(), RecordRequest{Channel: "news", Title: "B", Name: name})
+			same(t, err != nil && web.ReasonOf(err) == "asset_exists", true)
+		}
+		same(t, r.page("/catalog.json").Films[0].Title, "A")
+		same(t, r.record(RecordRequest{Title: "A", Name: "latest", After: 5 * time.Minute}).After, time.Minute)
+		r.hasCut("23:00-23:16 at 00:00:00")
+	})
+}
+
 // A recording outlasts a restart, follows a programme that overruns, and waits for its last segment.
 func TestAProgrammeToComeIsCutWhenItIsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -103,8 +103,11 @@ func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
 		return r, err
 	}
 	defer release()
-	if f := v.films[r.Name]; f != nil && !(r.is(f) && time.Now().After(r.End)) {
+	// The film of the programme before overlaps this one by its margin or its last segment, so r.is cannot tell.
+	if f := v.films[r.Name]; f != nil && !(repeated && r.is(f) && time.Now().After(r.End)) {
 		return r, response.Errorf(http.StatusConflict, "asset_exists", "asset %s exists: choose another name", r.Name)
+	} else if f != nil && old.State == Done {
+		return *old, nil // with the margins that it was cut with
 	}
 	if old != nil && old.State == Pending && !repeated {
 		return r, response.Errorf(http.StatusConflict, "asset_exists", "recording %s is pending for %.60q: cancel it, or choose another name", r.Name, old.Title)
