@@ -88,6 +88,18 @@ func TestAProgrammeToComeIsCutWhenItIsOver(t *testing.T) {
 	})
 }
 
+// A news flash splits a programme in the guide, and its recording still has all of it. The next episode is another's.
+func TestAnInterruptedProgrammeIsRecordedWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, news(programme("Match", 1, 10), programme("Match", 10, 15)))
+		r.record(RecordRequest{Title: "match", Next: true})
+		r.must(r.SetProgrammes("news", []Programme{programme("Flash", 3, 4), programme("Flash", 6, 7)}))
+		r.run()
+		time.Sleep(20 * time.Minute)
+		r.hasCut("00:01-00:10 at 00:10:00")
+	})
+}
+
 // Of a pair the leader cuts, whichever origin was asked; the other steps in if it does not.
 func TestAPairCutsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -153,7 +153,8 @@ func (rec *recorder) cut(ctx context.Context, r Recording) (Recording, error) {
 	return r, rec.put(r)
 }
 
-// follow returns a pending recording with the times that the guide has now: programmes overrun, and are postponed.
+// follow returns a pending recording with the times that the guide has now: programmes overrun, are postponed,
+// and are interrupted.
 func (v *view) follow(r Recording) Recording {
 	c := v.channels[r.Channel]
 	if c == nil {
@@ -161,10 +162,15 @@ func (v *view) follow(r Recording) Recording {
 	}
 	var best *Programme
 	for _, p := range v.programmes(c, r.Start.Add(-maxShift), r.End.Add(maxShift)) {
+		if r.Title != p.Title+": "+p.Subtitle && r.Title != p.Title {
+			continue
+		}
 		shift := p.Start.Sub(r.Start).Abs()
 		near := shift < maxShift || p.Start.Before(r.End) && p.End.After(r.Start)
-		if near && (r.Title == p.Title+": "+p.Subtitle || r.Title == p.Title) && (best == nil || shift < best.Start.Sub(r.Start).Abs()) {
+		if near && (best == nil || shift < best.Start.Sub(r.Start).Abs()) {
 			best = &p
+		} else if best != nil && p.Start.After(best.End) && p.Start.Before(r.End) { // it goes on after an interruption
+			best.End = p.End
 		}
 	}
 	if best != nil {
