@@ -276,6 +276,8 @@ func TestPrecedenceOfSources(t *testing.T) {
 		r.must(r.Reset(KindChannel, "news"))
 		r.must(r.RemoveProgrammes("news", at(29), at(31)))
 		f("Filed https://config/logo, 0 file, 5 Bunny, 10 config, 40 Bunny, 50 file")
+		time.Sleep(time.Hour)
+		same(t, strings.HasSuffix(r.view().unknownIDs(), "(2): news (n.example), news-hd (typo)"), true)
 	})
 }
 

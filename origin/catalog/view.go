@@ -260,18 +260,18 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// unknownIDs returns a warning about channels whose guide ID the file lacks, or "".
+// unknownIDs returns a warning about channels for whose guide ID the file has nothing that is still to end, or "".
 func (v *view) unknownIDs() string {
 	var all []string
 	for _, c := range v.channels {
-		if v.guide != nil && c.GuideID != "" && len(c.filed) == 0 {
+		if v.guide != nil && c.GuideID != "" && (len(c.filed) == 0 || c.filed[len(c.filed)-1].End.Before(time.Now())) {
 			all = append(all, c.Name+" ("+c.GuideID+")")
 		}
 	}
 	if slices.Sort(all); len(all) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("catalog.guide %s has no programme for the guide_id of these channels (%d): %s", v.contents.Guide, len(all), strings.Join(all[:min(len(all), 5)], ", "))
+	return fmt.Sprintf("catalog.guide %s has no programme from now on for the guide_id of these channels (%d): %s", v.contents.Guide, len(all), strings.Join(all[:min(len(all), 5)], ", "))
 }
 
 // wants returns what the view needs of the XMLTV file.

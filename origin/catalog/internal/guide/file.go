@@ -167,8 +167,14 @@ func (f *File) warn(text string) (isNew bool) {
 // today, and viewers find catch-up by the programmes of the days before.
 func (g *Guide) keepPast(old *Guide, keep map[string]time.Duration, now time.Time) {
 	for key, was := range old.Channels {
+		if was == nil {
+			continue
+		}
 		c := g.Channels[key]
-		if c == nil || was == nil {
+		if c == nil { // a grabber leaves out a channel that it could not fetch
+			if past := Between(was.Programmes, now.Add(-keep[key]), now); keep[key] > 0 && len(past) > 0 {
+				g.Channels[key] = &Channel{Title: was.Title, Logo: was.Logo, Programmes: slices.Clone(past)}
+			}
 			continue
 		}
 		until := now

@@ -258,6 +258,8 @@ func TestFileKeepsTheLastGoodGuide(t *testing.T) {
 	if step("", "yesterday later", "left out"); f.Guide().Channels["sport.example"] == nil {
 		t.Error("a channel that began has no programmes")
 	}
+	step(file("UTF-8", strings.Replace(on(1, "a day without the news"), "News.", "sport.", 1)), "yesterday", "")
+	step(file("UTF-8", on(2, "later")), "yesterday later", "")
 	f.keepFree = 1 << 60
 	step(file("UTF-8", on(3, "unsaved")), "yesterday unsaved", "")
 	f = open()
