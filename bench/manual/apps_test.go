@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -50,11 +50,16 @@ func appsAdd(m *Machine, origin *Shell, title string, start, end time.Time) {
 	origin.Sh(fmt.Sprintf("weir catalog programme news --title '%s' --start %s --end %s"+appsToken, title, start.Format(time.RFC3339), end.Format(time.RFC3339)))
 }
 
-// appsPlays has FFmpeg play a URL to its end, and fails unless that is about so many seconds of appsPush's pictures.
+// appsPictures has FFmpeg play a URL to its end, and returns a line with the checksum of each picture.
+func appsPictures(m *Machine, flags, url string) []string {
+	m.Helper()
+	return strings.Split(strings.TrimSpace(m.Sh("timeout 60 ffmpeg -v error "+flags+" -i '"+url+"' -map 0:v:0 -f framecrc -y pictures.txt && grep -v '^#' pictures.txt")), "\n")
+}
+
+// appsPlays fails unless a URL has about so many seconds of appsPush's pictures.
 func appsPlays(m *Machine, url string, seconds int) {
 	m.Helper()
-	frames, _ := strconv.Atoi(strings.TrimSpace(m.Sh("timeout 30 ffmpeg -v error -xerror -i '" + url + "' -map 0:v:0 -f framecrc - | grep -vc '^#'")))
-	if frames < 10*seconds || frames > 10*(seconds+2) { // whole segments
+	if frames := len(appsPictures(m, "-xerror", url)); frames < 10*seconds || frames > 10*(seconds+2) { // whole segments
 		m.Errorf("%s has %d pictures, want %d s", url, frames, seconds)
 	}
 }
@@ -130,6 +135,17 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		m.Contains(m.Sh("tv_validate_file --dtd xmltv.dtd got.xml"), "Validated ok")
 		m.Contains(m.Sh("xmllint --nonet --xpath '//programme/title/text()' got.xml"), "Later", "Café", `Tom &amp; "Jerry", &lt;b&gt;live&lt;/b&gt; media=true`)
 
+		// The origin keeps the list for four hosts, and fills in any other.
+		for i := range 6 {
+			host := fmt.Sprint("box", i)
+			m.Contains(m.Sh("curl -fsS --compressed -H 'Host: "+host+"' http://origin1:8080/playlist.m3u"), "\nhttp://"+host+"/vod/tom/index.m3u8")
+		}
+
+		// A reload renames a channel, and adds one whose guide is its schedule.
+		m.Sh(`f=$(ls -t config-*.yaml | head -n 1); sed -i 's/title: News 24/title: News 25/; s/^channels:/&\n  kids: {schedule: [bunny]}/' $f`)
+		m.Must(syscall.Kill(origin.PID, syscall.SIGHUP))
+		m.Get("http://origin1:8080/catalog.json", "News 25", `"url":"/live/kids/index.m3u8","now":{"title":"Big Buck Bunny"`)
+
 		// Kodi's README: {utc} is a programme's start and {utcend} its end, in Unix seconds.
 		m.Run(m.Block("sh", "weir token sign"))
 		url := strings.TrimSpace(m.Sh(`echo "$LIST"`))
@@ -138,9 +154,16 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		}
 		fill := strings.NewReplacer("{utc}", fmt.Sprint(start.Unix()), "{utcend}", fmt.Sprint(start.Unix()+2))
 		appsPlays(m, fill.Replace(list.Items[0].CatchUp.Source), 2)
+		// The running programme ends in the future. It plays from its start up to now, and then ends. The crash
+		// above may have cost it segments, of which FFmpeg may complain.
+		running := strings.NewReplacer("{utc}", fmt.Sprint(start.Unix()), "{utcend}", fmt.Sprint(start.Add(time.Hour).Unix()))
+		whole, first := appsPictures(m, "", running.Replace(list.Items[0].CatchUp.Source)), appsPictures(m, "-xerror", fill.Replace(list.Items[0].CatchUp.Source))
+		if len(whole) <= len(first) || !slices.Equal(whole[:len(first)], first) {
+			m.Errorf("the running programme has %d pictures, and must go on from the %d of its first seconds", len(whole), len(first))
+		}
 		m.Get(list.Header.Attrs["x-tvg-url"], "Café")
 		origin.Stop(syscall.SIGKILL)
-		m.Get(url, "News 24")
+		m.Get(url, "News 25")
 	})
 }
 
