@@ -41,6 +41,13 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 	return e.reply.fail(req, q, err), nil
 }
 
+// mayBeScript reports whether a page's script may have sent a request. Browsers send Sec-Fetch-Dest only to secure
+// origins.
+func mayBeScript(req *web.Request) bool {
+	dest := req.Header.Get("Sec-Fetch-Dest")
+	return req.Header.Has("Origin") || dest == "empty" || dest == "" && req.Header.Has("Referer")
+}
+
 // tokenInList returns how the URLs of a list carry the viewer's token. Apps send the header fields of the list's
 // request with no other, so a token from there goes into the path.
 func tokenInList(req *web.Request, q *parsedRequest) (prefix, query string) {
@@ -49,7 +56,7 @@ func tokenInList(req *web.Request, q *parsedRequest) (prefix, query string) {
 		return "", ""
 	case q.Carrier == token.Query, q.Carrier == token.SignedQuery:
 		return "", "?" + q.Parameter() + "=" + q.Token
-	case q.Carrier == token.Cookie && (req.Header.Has("Origin") || req.Header.Get("Sec-Fetch-Dest") == "empty"):
+	case q.Carrier == token.Cookie && mayBeScript(req):
 		return "", "" // a page's script asks: it must not learn an HttpOnly cookie, which the browser sends anyway
 	}
 	return token.PathPrefix + q.Token, ""

@@ -129,6 +129,7 @@ func TestTheListHasTheViewersTokenInEachURL(t *testing.T) {
 		f(inPath, "/t/"+all+"/playlist.m3u", "X-Forwarded-Host", "other.example", "X-Forwarded-Proto", "https") // of no trusted proxy
 		f(listAt("http://edge", "?token="+all, true, true), "/playlist.m3u?token="+all)
 		f(listAt("http://edge", "", true, true), "/playlist.m3u", "Cookie", "weir_token="+all, "Sec-Fetch-Dest", "empty")
+		f(listAt("http://edge", "", true, true), "/playlist.m3u", "Cookie", "weir_token="+all, "Referer", "http://edge/")
 		f(listAt("http://edge/t/"+films, "", false, true), "/t/"+films+"/playlist.m3u")
 		f(listAt("http://edge/t/"+none, "", false, false), "/t/"+none+"/playlist.m3u")
 		f(listAt("http://edge", "?URISigningPackage="+cdn, true, false), "/playlist.m3u?URISigningPackage="+cdn)
@@ -244,6 +245,19 @@ func TestBrowsingIsNoSession(t *testing.T) {
 	foreign := newEdge(t, Options{Doorkeeper: door}, &fake{answer: media})
 	for _, path := range catalogPaths {
 		want(t, "another origin's "+path, get(t, foreign, path).Status, 403)
+	}
+}
+
+// A token that is renewed while its viewer watches does not live on by browsing.
+func TestBrowsingRenewsNoToken(t *testing.T) {
+	src, key, sign := signerOf(t)
+	e := newEdge(t, Options{Tokens: src, RenewWith: func() token.Key { return key }}, catalogOrigin("#EXTM3U\n"))
+	query := "?URISigningPackage=" + sign(token.Claims{Expires: time.Now().Add(time.Minute),
+		Signed: token.Signed{Container: "regex:http://edge/live/.*", Renew: time.Hour, Transport: 1}})
+	for path, renews := range map[string]bool{"/catalog.json": false, "/live/news/hd/1.m4s": true} {
+		if g := get(t, e, path+query); g.Status != 200 || (g.Get("Set-Cookie") != "") != renews {
+			t.Errorf("%s: %d, Set-Cookie %q", path, g.Status, g.Get("Set-Cookie"))
+		}
 	}
 }
 

@@ -75,7 +75,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		}
 		return e.reply.fail(req, q, err), nil
 	}
-	if q.Renewable != nil {
+	if q.Renewable != nil && !q.Browses { // only watching prolongs a token
 		e.access.Renew(resp, &q.Request, now)
 	}
 	e.setMinRate(q, resp)
