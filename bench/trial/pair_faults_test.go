@@ -137,13 +137,13 @@ func (s *site) suffer(f fault) bool {
 	if f.origin != "" {
 		o.unwatched.Store(f.unwatched)
 		s.record.note("%s %s%s", o.name, f.origin, map[bool]string{true: ", and has no viewers"}[f.unwatched])
-		repairs = append(repairs, s.superviseEncoders(), s.harmOrigin(f))
+		repairs = append(repairs, s.superviseEncoders(o, f.origin), s.harmOrigin(f))
 	}
 	ending.Wait()
 	time.Sleep(f.lasts)
 	if f.then != "" {
 		s.record.note("%s %s", o.name, f.then)
-		repairs = append(repairs, s.superviseEncoders(), s.harmOrigin(fault{origin: f.then, which: f.which}))
+		repairs = append(repairs, s.superviseEncoders(o, f.then), s.harmOrigin(fault{origin: f.then, which: f.which}))
 		if f.then != isolated {
 			o.forgot.Add(1)
 		}
@@ -171,12 +171,12 @@ func (s *site) suffer(f fault) bool {
 	return ok
 }
 
-// superviseEncoders returns what restarts the encoders that have ended meanwhile, as a supervisor would. FFmpeg
-// exits if its origin goes away in the middle of an upload, whatever its options say.
-func (s *site) superviseEncoders() (restart func()) {
+// superviseEncoders returns what restarts the encoders that have ended with their only origin, as a supervisor would.
+// FFmpeg exits if that goes away in the middle of an upload, whatever its options say. Any other exit is a finding.
+func (s *site) superviseEncoders(o *originHost, h harm) (restart func()) {
 	var running []*encoder
 	for _, e := range s.encoders {
-		if len(e.ways) == 1 && !e.ended.Swap(true) {
+		if h != unlinked && len(e.ways) == 1 && e.ways[o] != nil && !e.ended.Swap(true) {
 			running = append(running, e)
 		}
 	}
