@@ -2,9 +2,8 @@ package playout
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
-	"math/bits"
-	"slices"
 	"time"
 
 	"weir/internal/cmaf"
@@ -18,30 +17,43 @@ const videoScale = 360_000
 
 var be = binary.BigEndian
 
-// readTimes sets the time scales and the base of a part of fragmented MP4, from the head of its first segment.
-func (x *part) readTimes(head []byte, tracks []cmaf.Track) {
-	x.scales = map[uint32]uint32{}
-	for _, t := range tracks {
-		if x.scales[t.ID] = t.Timescale; t.Kind == cmaf.Video && t.Timescale > 0 && x.video == 0 {
+// readTimes sets the time scales and the base of a part of fragmented MP4, from its init segment and the head of its
+// first segment. It returns the tracks.
+func (x *part) readTimes(init, head []byte) (tracks []cmaf.Track, _ error) {
+	singles, err := cmaf.Split(init, 0)
+	if err != nil || len(singles) == 0 {
+		return nil, err
+	}
+	x.scales, x.edits = map[uint32]uint32{}, map[uint32]time.Duration{}
+	for _, t := range singles {
+		tracks, x.scales[t.ID], x.edits[t.ID] = append(tracks, t.Track), t.Timescale, durationOf(t.Shift, t.Timescale)
+		if t.Kind == cmaf.Video && t.Timescale > 0 && x.video == 0 {
 			x.video, x.sets = t.ID, parameterSets(t.Config)
 		}
 	}
-	if len(tracks) == 0 {
-		return
-	}
-	lead, found := tracks[max(0, slices.IndexFunc(tracks, func(t cmaf.Track) bool { return t.Kind == cmaf.Video }))], false
+	within(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
+		if len(trex) >= 16 && be.Uint32(trex[4:]) == x.video {
+			x.frame = be.Uint32(trex[12:])
+		}
+	})
+	lead, found := cmp.Or(x.video, tracks[0].ID), false
 	decodeTimes(head, func(id uint32, field []byte) {
-		if found || id != lead.ID || lead.Timescale == 0 {
+		if found || id != lead || x.scales[lead] == 0 {
 			return
 		}
-		var ticks uint64
+		var ticks int64
 		for _, b := range field {
-			ticks = ticks<<8 | uint64(b)
+			ticks = ticks<<8 | int64(b)
 		}
-		scale := uint64(lead.Timescale)
 		found, x.fixed = true, len(field) < 8
-		x.base = time.Duration(ticks/scale)*time.Second + time.Duration(ticks%scale)*time.Second/time.Duration(scale)
+		x.base = durationOf(ticks+x.opening(head).delay(), x.scales[lead]) + x.edits[lead]
 	})
+	return tracks, nil
+}
+
+func durationOf(ticks int64, scale uint32) time.Duration {
+	n := max(1, int64(scale))
+	return time.Duration(ticks/n)*time.Second + time.Duration(ticks%n)*time.Second/time.Duration(n)
 }
 
 // parameterSets returns those of an H.264 sample description as they stand in a sample (ISO 14496-15 5.3.3.1); nil for
@@ -87,7 +99,8 @@ func (x *part) rescale(p []byte, at, size int) {
 	}
 }
 
-// moveInit gives the pictures of an init segment the channel's time scale, in place.
+// moveInit gives the pictures of an init segment the channel's time scale, in place. Edit lists become free space, and
+// move does what they say: browsers ignore most, and FFmpeg would apply those of one programme to all.
 func (x *part) moveInit(init []byte) {
 	isVideo := func(p []byte, at int) bool { return x.video != 0 && len(p) >= at+4 && be.Uint32(p[at:]) == x.video }
 	within(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
@@ -96,6 +109,7 @@ func (x *part) moveInit(init []byte) {
 		}
 	})
 	within(init, []string{"moov", "trak"}, func(trak []byte) {
+		boxes(trak, "edts", func(box, _ []byte) { copy(box[4:], "free") })
 		video := false
 		within(trak, []string{"tkhd"}, func(p []byte) { video = len(p) > 0 && isVideo(p, 12+8*int(p[0]&1)) })
 		if !video {
@@ -106,22 +120,13 @@ func (x *part) moveInit(init []byte) {
 				be.PutUint32(p[12+8*int(p[0]&1):], videoScale)
 			}
 		})
-		within(trak, []string{"edts", "elst"}, func(p []byte) {
-			for at := 8; at < len(p); {
-				size := 4 + 4*int(p[0]&1)
-				if at+size < len(p) && p[at+size] < 0x80 { // the media time; -1: an empty edit
-					x.rescale(p, at+size, size)
-				}
-				at += 2*size + 4
-			}
-		})
 	})
 }
 
 // move adds to the times of a segment, in place. Its index has the old times, and becomes free space.
 func (x *part) move(segment []byte, by time.Duration) {
 	decodeTimes(segment, func(id uint32, field []byte) {
-		scale := int64(x.scales[id])
+		scale, by := int64(x.scales[id]), by+x.edits[id]
 		if len(field) < 8 {
 			return
 		}
@@ -129,7 +134,7 @@ func (x *part) move(segment []byte, by time.Duration) {
 			scale = videoScale
 			x.rescale(field, 0, 8)
 		}
-		be.PutUint64(field, be.Uint64(field)+uint64(int64(by/time.Second)*scale+int64(by%time.Second)*scale/int64(time.Second)))
+		be.PutUint64(field, be.Uint64(field)+uint64(int64(by/time.Second)*scale+(int64(by%time.Second)*scale+int64(time.Second/2))/int64(time.Second)))
 	})
 	within(segment, []string{"moof", "traf"}, func(traf []byte) {
 		flags, tfhd := x.videoHeader(traf)
@@ -141,7 +146,7 @@ func (x *part) move(segment []byte, by time.Duration) {
 		}
 		within(traf, []string{"trun"}, func(trun []byte) {
 			flags, first := runFields(trun)
-			size := 4 * bits.OnesCount32(flags&0xf00)
+			size := sampleBytes(flags)
 			for at := first; size > 0 && at+size <= len(trun); at += size {
 				if flags&0x100 != 0 { // the sample's duration: 8.8.8
 					x.rescale(trun, at, 4)
@@ -171,55 +176,6 @@ func runFields(trun []byte) (flags uint32, first int) {
 		flags = be.Uint32(trun)
 	}
 	return flags, 8 + 4*int(flags&1) + int(flags&4)
-}
-
-// withSets returns a segment whose first picture has the parameter sets. One that is not laid out as CMAF asks stays as
-// it is.
-func (x *part) withSets(segment []byte) []byte {
-	var moof, mdat []byte
-	first := func(into *[]byte) func(box, _ []byte) {
-		return func(box, _ []byte) {
-			if *into == nil {
-				*into = box
-			}
-		}
-	}
-	boxes(segment, "moof", first(&moof))
-	boxes(segment, "mdat", first(&mdat))
-	var offsets [][]byte // the data offset of each run
-	var size []byte      // of the first picture
-	start, relative := 0, true
-	within(moof, []string{"moof", "traf"}, func(traf []byte) {
-		within(traf, []string{"tfhd"}, func(p []byte) { relative = relative && len(p) >= 4 && be.Uint32(p)&0x20001 == 0x20000 })
-		_, video := x.videoHeader(traf)
-		within(traf, []string{"trun"}, func(trun []byte) {
-			flags, at := runFields(trun)
-			if relative = relative && flags&1 != 0 && len(trun) >= 12; !relative {
-				return
-			}
-			if at += int(flags & 0x100 >> 6); video != nil && size == nil && flags&0x200 != 0 && at+4 <= len(trun) {
-				size, start = trun[at:at+4], int(be.Uint32(trun[8:]))
-			}
-			offsets = append(offsets, trun[8:12])
-		})
-	})
-	if x.sets == nil || size == nil || mdat == nil || !relative || be.Uint32(mdat) < 8 {
-		return segment
-	}
-	at, body := cap(segment)-cap(moof)+start, cap(segment)-cap(mdat)+8
-	if at < body || at+8 > body+len(mdat)-8 {
-		return segment
-	}
-	if be.Uint32(segment[at:]) == 2 && segment[at+4]&0x1f == 9 { // an access unit delimiter stays first
-		at += 6
-	}
-	if at+4 < len(segment) && segment[at+4]&0x1f == 7 { // it has them
-		return segment
-	}
-	for _, field := range append(slices.DeleteFunc(offsets, func(p []byte) bool { return int(be.Uint32(p)) <= start }), size, mdat) {
-		be.PutUint32(field, be.Uint32(field)+uint32(len(x.sets)))
-	}
-	return slices.Insert(segment, at, x.sets...)
 }
 
 // within calls f with the body of each box that a path of types leads to.

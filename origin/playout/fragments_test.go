@@ -13,12 +13,10 @@ import (
 func muxed(t testing.TB) (x *part, init, segment []byte) {
 	all := read(t, "../../internal/cmaf/testdata/h264-aac.mp4")
 	at := bytes.Index(all, []byte("moof")) - 4
-	is, err := cmaf.ParseInit(all[:at])
-	if err != nil {
+	x = &part{}
+	if _, err := x.readTimes(all[:at], all[at:]); err != nil {
 		t.Fatal(err)
 	}
-	x = &part{}
-	x.readTimes(all[at:], is.Tracks)
 	return x, all[:at:at], all[at:]
 }
 
@@ -57,9 +55,77 @@ func TestFragmentsGetTheChannelsClockAndTheirParameterSets(t *testing.T) {
 	}
 }
 
+// A film of FFmpeg with B-frames has edit lists, and pictures that are shown after their decode times. On the air its
+// first picture is decoded and shown when the airing begins, or else hls.js stalls at a hole. The sound keeps its place
+// without the edit lists, and so does each picture.
+func TestAnAiringBeginsWithoutAHole(t *testing.T) {
+	all := read(t, "testdata/bframes.mp4")
+	at := bytes.Index(all, []byte("moof")) - 4
+	x, init, segment := &part{}, all[:at:at], all[at:]
+	if _, err := x.readTimes(init, segment); err != nil {
+		t.Fatal(err)
+	}
+	type sample struct {
+		decoded, shown time.Duration
+		data           string
+	}
+	samples := func() (pictures, sound []sample) {
+		is, err := cmaf.ParseInit(init)
+		if err != nil {
+			t.Fatal(err)
+		}
+		within(segment, []string{"moof", "traf"}, func(traf []byte) {
+			tfhd, trun := firstBox(traf, "tfhd")[8:], firstBox(traf, "trun")[8:]
+			id, ticks, data := be.Uint32(tfhd[4:]), int64(be.Uint64(firstBox(traf, "tfdt")[12:])), segment[be.Uint32(trun[8:]):]
+			flags, first := runFields(trun)
+			fields := trun[first:]
+			field := func(flag, usual uint32) uint32 {
+				if flags&flag != 0 {
+					usual, fields = be.Uint32(fields), fields[4:]
+				}
+				return usual
+			}
+			for range be.Uint32(trun[4:]) {
+				duration, size, _, offset := field(0x100, be.Uint32(tfhd[8:])), field(0x200, 0), field(0x400, 0), field(0x800, 0)
+				scale := is.Track(id).Timescale
+				s := sample{durationOf(ticks, scale), durationOf(ticks+int64(offset), scale), string(data[:size])}
+				if ticks, data = ticks+int64(duration), data[size:]; id == x.video {
+					pictures = append(pictures, s)
+				} else {
+					sound = append(sound, s)
+				}
+			}
+		})
+		return pictures, sound
+	}
+	was, wasSound := samples()
+	x.moveInit(init)
+	x.move(segment, time.Hour-x.base)
+	segment = x.withSets(x.withoutDelay(segment))
+	is, sound := samples()
+	if was[0].shown != was[0].decoded+80*time.Millisecond || len(is) != len(was) || is[0].decoded != time.Hour || bytes.Contains(init, []byte("edts")) {
+		t.Fatalf("%d pictures became %d, of which the first is decoded at %v", len(was), len(is), is[0].decoded)
+	}
+	was[0].data = string(x.sets) + was[0].data
+	for i, s := range is {
+		if s.shown != time.Hour+was[i].shown-was[0].shown || s.data != was[i].data || i > 0 && s.decoded <= is[i-1].decoded {
+			t.Errorf("picture %d is decoded at %v and shown at %v, or has other bytes", i, s.decoded, s.shown)
+		}
+	}
+	if n := len(is) - 1; is[n].shown-is[n].decoded != was[n].shown-was[n].decoded {
+		t.Error("the decode times do not lead to those of the next segment")
+	}
+	for i, s := range sound { // the encoder's first 1024 samples come before the film
+		if want := time.Hour + durationOf(int64(i-1)*1024, 48000); (s.shown-want).Abs() > time.Millisecond || s.data != wasSound[i].data {
+			t.Errorf("frame %d of the sound is at %v, want %v, or has other bytes", i, s.shown, want)
+		}
+	}
+}
+
 func FuzzMediaOfAnyBytesNeverPanic(f *testing.F) {
 	x, init, segment := muxed(f)
 	f.Add(init)
+	f.Add(read(f, "testdata/bframes.mp4"))
 	f.Add(segment[:min(len(segment), 20_000)])
 	f.Add([]byte("WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:900000,LOCAL:00:00.000\n\nSTYLE\n::cue {}\n\n1\n00:01.000 --> 00:02.000\nHello\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -68,6 +134,6 @@ func FuzzMediaOfAnyBytesNeverPanic(f *testing.F) {
 		parameterSets(data)
 		x.moveInit(data)
 		x.move(data, time.Hour)
-		x.withSets(data)
+		x.withSets(x.withoutDelay(data))
 	})
 }

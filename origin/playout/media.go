@@ -130,7 +130,9 @@ func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, 
 			return nil, err
 		}
 		if p.moves(a.index) {
-			x.move(more, by)
+			if x.move(more, by); j == 0 && data == nil {
+				more = x.withoutDelay(more)
+			}
 		}
 		if data == nil {
 			data = x.withSets(more)

@@ -61,11 +61,13 @@ type part struct {
 	files  []file   // a gap has no path
 	starts []millis // of each file, and the end of the last
 	init   file
-	scales map[uint32]uint32 // ticks a second, by track of fragmented MP4
-	video  uint32            // the track with pictures; 0: none
-	sets   []byte            // its parameter sets, for its samples
-	base   time.Duration     // the media time at which it begins
-	fixed  bool              // its media times cannot be moved
+	scales map[uint32]uint32        // ticks a second, by track of fragmented MP4
+	edits  map[uint32]time.Duration // what the edit lists add to the times of each
+	frame  uint32                   // the ticks of a picture whose fragment names none
+	video  uint32                   // the track with pictures; 0: none
+	sets   []byte                   // its parameter sets, for its samples
+	base   time.Duration            // the media time at which its first picture is shown
+	fixed  bool                     // its media times cannot be moved
 }
 
 // A file is a resource of the origin, or a range of one.
@@ -307,12 +309,9 @@ func (r reader) probe(ctx context.Context, t *track, p *part) error {
 		if err != nil {
 			return err
 		}
-		init, err := cmaf.ParseInit(raw)
-		if err != nil {
+		if tracks, err = p.readTimes(raw, head); err != nil {
 			return unfit("%s: %v", p.init.path, err)
 		}
-		tracks = init.Tracks
-		p.readTimes(head, tracks)
 	case format.IsPackedAudio():
 		extension = format.Extension(first.path)
 		tracks = []cmaf.Track{{Kind: cmaf.Audio, Codec: map[string]string{".aac": "mp4a.40.2", ".mp3": "mp4a.40.34", ".ac3": "ac-3", ".ec3": "ec-3"}[extension]}}
