@@ -9,12 +9,14 @@ import (
 // restart, and takes no encoder.
 func TestSchedules(t *testing.T) {
 	On(t, "docs/schedules.md", func(m *Machine) {
-		m.Film("film.mp4", 7)
+		m.Film("film.mp4", 6)
 		m.Origin(m.Block("yaml", "cinema"))
 		m.Contains(m.Sh("weir channel list"), "scheduled, off the air")
 		m.Sh("weir vod add film.mp4 sintel --admin-token admin.token")
 		m.Get("http://origin1:8080/live/cinema/index.m3u8", "RESOLUTION=")
 		m.Contains(m.Run(m.Block("sh", "weir channel show")), "sintel until", "spring is left out")
+		// From one showing of the film into the next.
+		m.Sh("ffmpeg -v error -xerror -i http://origin1:8080/live/cinema/index.m3u8 -t 9 -f null -")
 		for _, command := range []string{"add cinema --input test", "end cinema", "remove cinema --yes"} {
 			out, _ := m.Try("weir channel " + command + " --admin-token admin.token")
 			m.Contains(out, "made of stored programmes")

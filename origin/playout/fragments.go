@@ -45,7 +45,7 @@ func (x *part) readTimes(init, head []byte) (tracks []cmaf.Track, _ error) {
 		for _, b := range field {
 			ticks = ticks<<8 | int64(b)
 		}
-		found, x.fixed = true, len(field) < 8
+		found, x.fixed = true, false
 		x.base = durationOf(ticks+x.opening(head).delay(), x.scales[lead]) + x.edits[lead]
 	})
 	return tracks, nil
@@ -123,13 +123,59 @@ func (x *part) moveInit(init []byte) {
 	})
 }
 
-// move adds to the times of a segment, in place. Its index has the old times, and becomes free space.
-func (x *part) move(segment []byte, by time.Duration) {
-	decodeTimes(segment, func(id uint32, field []byte) {
-		scale, by := int64(x.scales[id]), by+x.edits[id]
-		if len(field) < 8 {
+// widened returns a segment whose decode times have 64 bits: the channel's do not fit into 32.
+func widened(segment []byte) []byte {
+	narrow := false
+	decodeTimes(segment, func(_ uint32, field []byte) { narrow = narrow || len(field) < 8 })
+	if !narrow {
+		return segment
+	}
+	// with returns a box of a type in which f has replaced the boxes of another.
+	with := func(name string, body []byte, inner string, f func(body []byte) []byte) []byte {
+		out := append(make([]byte, 4), name...)
+		boxes(body, "", func(box, body []byte) {
+			if string(box[4:8]) == inner {
+				box = f(body)
+			}
+			out = append(out, box...)
+		})
+		be.PutUint32(out, uint32(len(out)))
+		return out
+	}
+	wide := func(tfdt []byte) []byte {
+		if len(tfdt) >= 8 && tfdt[0] == 0 {
+			tfdt = be.AppendUint64([]byte{1, 0, 0, 0}, uint64(be.Uint32(tfdt[4:])))
+		}
+		return append(append(be.AppendUint32(nil, uint32(8+len(tfdt))), "tfdt"...), tfdt...)
+	}
+	out := make([]byte, 0, len(segment)+1024)
+	boxes(segment, "", func(box, body []byte) {
+		if string(box[4:8]) != "moof" {
+			out = append(out, box...)
 			return
 		}
+		moof, first := with("moof", body, "traf", func(traf []byte) []byte { return with("traf", traf, "tfdt", wide) }), true
+		within(moof, []string{"moof", "traf"}, func(traf []byte) {
+			fromMoof := first // ISO 14496-12 8.8.7.1
+			within(traf, []string{"tfhd"}, func(p []byte) { fromMoof = fromMoof || len(p) >= 4 && be.Uint32(p)&0x20000 != 0 })
+			within(traf, []string{"trun"}, func(trun []byte) {
+				if flags, _ := runFields(trun); fromMoof && flags&1 != 0 && len(trun) >= 12 {
+					grow(len(moof)-len(box), trun[8:])
+				}
+			})
+			first = false
+		})
+		out = append(out, moof...)
+	})
+	return out
+}
+
+// move returns a segment with later times, and may change the one it gets. Its index has the old times, and becomes
+// free space.
+func (x *part) move(segment []byte, by time.Duration) []byte {
+	segment = widened(segment)
+	decodeTimes(segment, func(id uint32, field []byte) {
+		scale, by := int64(x.scales[id]), by+x.edits[id]
 		if id == x.video && id != 0 {
 			scale = videoScale
 			x.rescale(field, 0, 8)
@@ -158,6 +204,7 @@ func (x *part) move(segment []byte, by time.Duration) {
 		})
 	})
 	boxes(segment, "sidx", func(box, _ []byte) { copy(box[4:], "free") })
+	return segment
 }
 
 // videoHeader returns the flags and the body of a track fragment's header, if it is of the pictures.
@@ -206,7 +253,7 @@ func decodeTimes(fragments []byte, f func(track uint32, field []byte)) {
 	})
 }
 
-// boxes calls f for the boxes of a type, up to the first box that is cut.
+// boxes calls f for the boxes of a type, or for all if that is "", up to the first box that is cut.
 func boxes(p []byte, name string, f func(box, body []byte)) {
 	for len(p) >= 8 {
 		size, header := uint64(be.Uint32(p)), uint64(8)
@@ -216,7 +263,7 @@ func boxes(p []byte, name string, f func(box, body []byte)) {
 		if size < header || size > uint64(len(p)) {
 			return
 		}
-		if string(p[4:8]) == name {
+		if name == "" || string(p[4:8]) == name {
 			f(p[:size], p[header:size])
 		}
 		p = p[size:]

@@ -43,8 +43,7 @@ func TestFragmentsGetTheChannelsClockAndTheirParameterSets(t *testing.T) {
 	}
 	before, size := times(init, segment), len(segment)
 	x.moveInit(init)
-	x.move(segment, time.Hour)
-	segment = x.withSets(segment)
+	segment = x.withSets(x.move(segment, time.Hour))
 	for i, is := range times(init, segment) {
 		if is[0] != before[i][0]+time.Hour || is[1] != before[i][1] {
 			t.Errorf("track %d has %v, and had %v", i, is, before[i])
@@ -100,8 +99,7 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 	}
 	was, wasSound := samples()
 	x.moveInit(init)
-	x.move(segment, time.Hour-x.base)
-	segment = x.withSets(x.withoutDelay(segment))
+	segment = x.withSets(x.withoutDelay(x.move(segment, time.Hour-x.base)))
 	is, sound := samples()
 	if was[0].shown != was[0].decoded+80*time.Millisecond || len(is) != len(was) || is[0].decoded != time.Hour || bytes.Contains(init, []byte("edts")) {
 		t.Fatalf("%d pictures became %d, of which the first is decoded at %v", len(was), len(is), is[0].decoded)
@@ -122,6 +120,29 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 	}
 }
 
+// The sound of a film that weir has encoded has decode times of 32 bits where it was divided, and of 64 elsewhere. All
+// get the channel's clock, or else FFmpeg stands still at the end of the first film.
+func TestDecodeTimesOf32BitsAreMoved(t *testing.T) {
+	fragment := func(tfdt []byte, sample string) []byte {
+		moof := func(offset int) []byte {
+			return box("moof", box("mfhd", make([]byte, 8)), box("traf", box("tfhd", []byte{0, 2, 0, 0, 0, 0, 0, 1}), box("tfdt", tfdt),
+				box("trun", be.AppendUint32([]byte{0, 0, 0, 1, 0, 0, 0, 1}, uint32(offset)))))
+		}
+		return append(moof(len(moof(0))+8), box("mdat", []byte(sample))...)
+	}
+	narrow := func(ticks uint32) []byte { return be.AppendUint32(make([]byte, 4), ticks) }
+	wide := func(ticks uint64) []byte { return be.AppendUint64([]byte{1, 0, 0, 0}, ticks) }
+	x, segment := &part{fixed: true}, slices.Concat(fragment(narrow(48000), "a"), fragment(wide(49024), "b"), fragment(narrow(50048), "c"))
+	if _, err := x.readTimes(read(t, "testdata/audio.init"), segment); err != nil || x.fixed || x.base != time.Second {
+		t.Fatalf("%+v, %v", x, err)
+	}
+	const by = 1000 * 3600 * 48000
+	want := slices.Concat(fragment(wide(by+48000), "a"), fragment(wide(by+49024), "b"), fragment(wide(by+50048), "c"))
+	if got := x.move(segment, 1000*time.Hour); !bytes.Equal(got, want) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
+
 func FuzzMediaOfAnyBytesNeverPanic(f *testing.F) {
 	x, init, segment := muxed(f)
 	f.Add(init)
@@ -133,7 +154,6 @@ func FuzzMediaOfAnyBytesNeverPanic(f *testing.F) {
 		cuesOf(string(data), 0, 0, time.Hour, true)
 		parameterSets(data)
 		x.moveInit(data)
-		x.move(data, time.Hour)
-		x.withSets(x.withoutDelay(data))
+		x.withSets(x.withoutDelay(x.move(data, time.Hour)))
 	})
 }

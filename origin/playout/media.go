@@ -130,7 +130,7 @@ func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, 
 			return nil, err
 		}
 		if p.moves(a.index) {
-			if x.move(more, by); j == 0 && data == nil {
+			if more = x.move(more, by); j == 0 && data == nil {
 				more = x.withoutDelay(more)
 			}
 		}
