@@ -107,6 +107,7 @@ type filmViewer struct {
 	Frames int      `json:"frames"`
 	Amiss  []string `json:"amiss"` // stalls, jumps and errors
 	Failed bool     `json:"failed"`
+	Widths []int    `json:"widths"` // of the picture, at each change
 }
 
 // seesTheEnd waits until both players show the film's last scene, and fails the test where

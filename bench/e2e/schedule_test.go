@@ -1,13 +1,12 @@
 package e2e
 
 import (
-	"bytes"
 	"fmt"
-	"image/png"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -41,7 +40,7 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 		view, ingest, admin := port(), port(), port()
 		origins, ingests, h.admin[name] = append(origins, "http://"+view), append(ingests, "http://"+ingest), "http://"+admin
 		h.file(name+".yaml", fmt.Sprintf("listen: %s\ningest: {listen: %s}\nadmin: {listen: %s, token_file: admin.token}\nstore: {dir: %s, keep_free: 64MiB}\n"+
-			"channels:\n  tv: {segment_duration: 1s, dvr: 1h}\n", view, ingest, admin, name))
+			"channels:\n  tv: {segment_duration: 2s, dvr: 1h}\n", view, ingest, admin, name))
 		run("origin", name)
 		operate(name, "vod", "add", filepath.Join(h.dir, "red"))
 		operate(name, "vod", "add", filepath.Join(h.dir, "blue"))
@@ -74,17 +73,18 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 	w := watch(t, url)
 	frames := filepath.Join(h.dir, "frames")
 	ffmpeg := start(t, "ffmpeg playing", "ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", url, "-t", "9", "-map", "0:v:0", "-vf", "scale=1:1", "-fps_mode", "passthrough",
+		"-enc_time_base", "1:1000",
 		"-pix_fmt", "rgb24", "-f", "rawvideo", frames, "-t", "9", "-map", "0:a:0", "-f", "null", "-")
 	if _, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](fmt.Sprintf("play(%q)", url))); err != nil {
 		t.Fatal(err)
 	}
-	b.seesFilmsChange()
+	b.seesFilmsChange(1)
 	victim := "o1"
 	if served := `weir_playout_responses_total{code="200",kind="segment"}`; h.metric("o2", served) > h.metric("o1", served) {
 		victim = "o2"
 	}
 	h.nodes[victim].kill()
-	b.seesFilmsChange()
+	b.seesFilmsChange(2)
 	run("origin", victim)
 	inStep()
 	plays(t, ffmpeg, 30*time.Second, true)
@@ -114,14 +114,15 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 	guide, _ := h.get(origins[0] + "/guide.xml")
 	for want, got := range map[string]string{`tv +scheduled .* (red, then blue|blue, then red) at`: operate("o1", "channel", "list"),
 		`(?s)on air +(red|blue) until .*next .*warning +absent is left out`: operate("o1", "channel", "show", "tv"),
-		`channels.tv.schedule: absent is left out`:                          ready, `(?s)channel="tv".{1,40}<title>blue`: guide} {
+		`channels.tv.schedule: absent is left out`:                          ready, `channel="tv.weir"><title>blue`: guide} {
 		if !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%.2000s\ndoes not match %s", got, want)
 		}
 	}
 }
 
-// readyMade makes a folder of HLS as FFmpeg writes it: fragmented MP4 of a second, with the sound apart.
+// readyMade makes a folder of HLS as FFmpeg writes it: fragmented MP4 of a second, with B-frames and edit lists,
+// and the sound apart.
 func readyMade(t *testing.T, dir, picture string, sizes ...string) {
 	t.Helper()
 	args := []string{"-nostdin", "-v", "error", "-f", "lavfi", "-i", picture, "-f", "lavfi", "-i", "sine=r=48000", "-shortest", "-map", "1:a", "-c:a", "aac"}
@@ -135,43 +136,35 @@ func readyMade(t *testing.T, dir, picture string, sizes ...string) {
 	plays(t, start(t, "ffmpeg making a film", "ffmpeg", args...), 30*time.Second, false)
 }
 
-// seesFilmsChange waits until both players of film.html have gone from red to blue and from blue to red, without an
-// error. A busy machine makes them wait and catch up, and hls.js steps over the two frames by which B-frames delay a
-// film's first picture.
-func (b *browser) seesFilmsChange() {
+// seesFilmsChange waits until both players of film.html have gone from one film to the other so many more times. Neither
+// may run dry, meet a hole, jump or fail.
+func (b *browser) seesFilmsChange(times int) {
 	b.t.Helper()
-	var seen [2]string
 	var viewers []filmViewer
-	eventually(b.t, 40*time.Second, "both players show both changes of film", func() error {
-		shot, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
-		if err != nil {
-			return err
-		}
-		picture, err := png.Decode(bytes.NewReader(shot))
-		if err != nil {
-			return err
-		}
+	var before []int
+	eventually(b.t, 30*time.Second, "both players show the changes of film", func() (err error) {
 		if viewers, err = chromedp.Run(b.ctx, chromedp.Evaluate[[]filmViewer](`viewers.map(v => v())`)); err != nil {
 			return err
 		}
-		for i := range seen {
-			red, green, blue, _ := picture.At(160+320*i, 90).RGBA()
-			for letter, strength := range map[string]uint32{"r": red, "b": blue} {
-				if strength > 0xc000 && green < 0x4000 && !strings.HasSuffix(seen[i], letter) {
-					seen[i] += letter
-				}
+		for i, v := range viewers {
+			isBlue := func(width int) bool { return width == 256 }
+			changes := max(0, len(slices.CompactFunc(slices.Clone(v.Widths), func(a, b int) bool { return isBlue(a) == isBlue(b) }))-1)
+			if len(before) == i {
+				before = append(before, changes)
+			}
+			if changes < before[i]+times && !v.Failed {
+				err = fmt.Errorf("%+v", viewers)
 			}
 		}
-		if len(seen[0]) < 3 || len(seen[1]) < 3 {
-			return fmt.Errorf("they showed %q: %+v", seen, viewers)
-		}
-		return nil
+		return err
 	})
 	for i, v := range viewers {
 		player := []string{"Chromium's own player", "hls.js"}[i]
 		b.t.Logf("%s: %d frames in %.1f s, %q", player, v.Frames, v.Time, v.Amiss)
 		for _, what := range v.Amiss {
-			if !regexp.MustCompile(`^(stalled|jumped|bufferSeekOverHole|bufferNudgeOnStall)`).MatchString(what) || v.Failed {
+			// hls.js aborts its own requests when it changes variant. A player that waits with media in its buffer waits
+			// for the processor.
+			if v.Failed || !strings.HasPrefix(what, "aborted") && !strings.Contains(what, "with media in its buffer") {
 				b.t.Errorf("%s: %s", player, what)
 			}
 		}
