@@ -25,8 +25,8 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 	h.file("admin.token", "e2e-admin-token-0123456789\n")
 	h.weir("token", "keygen", "--alg", "ES256", "--id", "k1", "--out", filepath.Join(h.dir, "k1"))
 	h.token = strings.TrimSpace(h.weir("token", "sign", "--key", filepath.Join(h.dir, "k1.pem"), "--alg", "ES256", "--id", "k1", "--path", "/live/tv/", "--ttl", "1h"))
-	readyMade(t, filepath.Join(h.dir, "red"), "color=red:r=25:d=4.4", "320x180", "160x90")
-	readyMade(t, filepath.Join(h.dir, "blue"), "color=blue:r=30:d=3.6", "256x144")
+	readyMade(t, filepath.Join(h.dir, "red"), "color=red:r=25:d=4", "320x180", "160x90")
+	readyMade(t, filepath.Join(h.dir, "blue"), "color=blue:r=30:d=3.8", "256x144")
 	port := ports(t, 8)
 	var origins, ingests []string
 	operate := func(node string, args ...string) string {
@@ -88,13 +88,13 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 	run("origin", victim)
 	inStep()
 	plays(t, ffmpeg, 30*time.Second, true)
-	// Nine seconds have a whole round of 110 red and 108 blue frames.
+	// Nine seconds have a whole round of 100 red and 114 blue frames.
 	pixels, err := os.ReadFile(frames)
 	var red, blue int
 	for i := 0; i+2 < len(pixels); i += 3 {
 		red, blue = red+int(pixels[i]/200), blue+int(pixels[i+2]/200)
 	}
-	if err != nil || red < 105 || blue < 103 || red+blue != len(pixels)/3 || red+blue > 255 {
+	if err != nil || red < 95 || blue < 109 || red+blue != len(pixels)/3 || red+blue > 255 {
 		t.Errorf("FFmpeg showed %d red and %d blue frames of %d: %v", red, blue, len(pixels)/3, err)
 	}
 	w.verdict(t)
@@ -102,7 +102,8 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 
 	span := "@" + strconv.FormatInt(began.Unix(), 10) + "-" + strconv.FormatInt(began.Unix()+5, 10)
 	h.eventually(20*time.Second, "catch-up", func() error { _, err := h.get(h.url(0, "tv/"+span)); return err })
-	plays(t, start(t, "ffmpeg catching up", "ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", h.url(0, "tv/"+span), "-f", "null", "-"), 30*time.Second, true)
+	plays(t, start(t, "ffmpeg catching up", "ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", h.url(0, "tv/"+span),
+		"-enc_time_base:v", "1:1000", "-f", "null", "-"), 30*time.Second, true)
 	if _, err := h.get(h.edges[0] + "/t/" + h.token + "/vod/red/index.m3u8"); err == nil || !strings.Contains(err.Error(), "403") {
 		t.Errorf("the channel's token and a film: %v", err)
 	}
@@ -137,7 +138,7 @@ func readyMade(t *testing.T, dir, picture string, sizes ...string) {
 }
 
 // seesFilmsChange waits until both players of film.html have gone from one film to the other so many more times. Neither
-// may run dry, meet a hole, jump or fail.
+// may run dry for two seconds, meet a hole, jump or fail.
 func (b *browser) seesFilmsChange(times int) {
 	b.t.Helper()
 	var viewers []filmViewer
@@ -163,8 +164,9 @@ func (b *browser) seesFilmsChange(times int) {
 		b.t.Logf("%s: %d frames in %.1f s, %q", player, v.Frames, v.Time, v.Amiss)
 		for _, what := range v.Amiss {
 			// hls.js aborts its own requests when it changes variant. A player that waits with media in its buffer waits
-			// for the processor.
-			if v.Failed || !strings.HasPrefix(what, "aborted") && !strings.Contains(what, "with media in its buffer") {
+			// for the processor. Chromium's own begins three segments before the end and reloads after two, which leaves
+			// a busy machine less than a second.
+			if v.Failed || !regexp.MustCompile(`^aborted|with media in its buffer|^stalled for [01]\.`).MatchString(what) {
 				b.t.Errorf("%s: %s", player, what)
 			}
 		}
