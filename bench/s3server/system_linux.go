@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// reservePort returns a free address that the system gives to nobody else until release, also while the
+// reservePort returns a free address that the system gives to no other process until release, also while the
 // server is dead. A socket that is bound and does not listen lets the server bind too, and refuses connections.
 func reservePort() (address string, release func(), err error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)

@@ -42,7 +42,7 @@ const markField = "Weir-Catalog"
 var hostPattern = regexp.MustCompile(`^[A-Za-z0-9._:\[\]-]{1,260}$`)
 
 // Viewers serves /catalog.json, the pages below /catalog/, /playlist.m3u and /guide.xml, and passes all else to next.
-// It authorizes nobody.
+// It checks no authorization.
 func (c *Catalog) Viewers(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		format := formatOf(req.Path)

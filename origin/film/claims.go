@@ -93,7 +93,7 @@ func (c *claims) takeUsed() map[versionID]bool {
 	return used
 }
 
-// toWrite calls f while nobody erases the version.
+// toWrite calls f while no origin erases the version.
 func (c *claims) toWrite(ctx context.Context, id versionID, f func() error) error {
 	c.mu.Lock()
 	taken := c.erasing[id]
@@ -106,7 +106,7 @@ func (c *claims) toWrite(ctx context.Context, id versionID, f func() error) erro
 	return c.unless(ctx, func(others claim) bool { return slices.Contains(others.Erasing, id.String()) }, f)
 }
 
-// toErase calls f while nobody writes or holds the version.
+// toErase calls f while no origin writes or holds the version.
 func (c *claims) toErase(ctx context.Context, id versionID, f func() error) error {
 	c.mu.Lock()
 	taken := c.erasing[id] || c.writing[id]+c.held[id] > 0

@@ -56,7 +56,7 @@ func (l *Library) moveFormer(ctx context.Context) error {
 	if err := l.former.index.clear(ctx); err != nil {
 		return fmt.Errorf("from store.dir: %w", err)
 	}
-	l.opts.Log.Info("all films have moved from store.dir into the bucket: their files on disk go when nobody can be watching them")
+	l.opts.Log.Info("all films have moved from store.dir into the bucket: their files on disk go when their viewers have finished")
 	return nil
 }
 

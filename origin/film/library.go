@@ -123,7 +123,7 @@ func New(o Options) (*Library, error) {
 	return l, nil
 }
 
-// Run follows the changes of other origins, copies films that the store lacks, and erases what nobody needs any more.
+// Run follows the changes of other origins, copies films that the store lacks, and erases versions that are out of use.
 // It returns when ctx is done.
 func (l *Library) Run(ctx context.Context) error {
 	if l.main == nil {
@@ -184,7 +184,7 @@ func (l *Library) Refresh(ctx context.Context) error {
 		return nil
 	}
 	var formerErr error
-	if l.former != nil && !l.former.index.state().loaded { // nobody writes it
+	if l.former != nil && !l.former.index.state().loaded { // it is only read
 		formerErr = l.former.index.refresh(ctx)
 		l.publish() // before the bucket is waited for
 		signal(l.copy)

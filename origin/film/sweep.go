@@ -155,7 +155,7 @@ func (l *Library) needs(d *depot, id versionID) bool {
 	return own.names(id) || l.view.Load().records[id.name].names(id)
 }
 
-// erase erases a version, unless somebody has begun to use it.
+// erase erases a version, unless an origin has begun to use it.
 func (l *Library) erase(ctx context.Context, d *depot, id versionID) error {
 	return d.claims.toErase(ctx, id, func() error {
 		// A writer withdraws its claim after it has stored the record.

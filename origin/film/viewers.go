@@ -177,7 +177,7 @@ func contentType(file string) string {
 	}
 }
 
-// unavailable is what a viewer is told. The log has the cause, which may name the bucket.
+// unavailable is the answer to a viewer. The log has the cause, which may name the bucket.
 func unavailable(reason, name string) error {
 	e := response.Errorf(http.StatusServiceUnavailable, reason, "film %s cannot be read from the origin's store now", name)
 	e.RetryAfter = retryAfter

@@ -157,7 +157,7 @@ func (b *originNode) playoutWarnings() (all []string) {
 			all = append(all, fmt.Sprintf("channels.%s.schedule: %s", name, warning))
 		}
 		if b.encoded(name) { // from before the start, from the watched folder, or from the other origin
-			all = append(all, fmt.Sprintf("channels.%s.schedule: an encoder's channel has that name too, and nobody sees it: stop its encoder, and run weir channel remove %[1]s", name))
+			all = append(all, fmt.Sprintf("channels.%s.schedule: an encoder's channel has that name too, and viewers do not get it: stop its encoder, and run weir channel remove %[1]s", name))
 		}
 	}
 	return all

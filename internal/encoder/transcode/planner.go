@@ -190,7 +190,7 @@ func (p *planner) chooseTracks() {
 	}
 	tracks, notes := ladder.Tracks(&p.ladder, &m, p.Settings.Codec)
 	for _, note := range notes {
-		if len(p.Settings.Ladder) > 0 || len(p.sounds) == 0 && strings.Contains(note, "audio") { // nobody asked for the default
+		if len(p.Settings.Ladder) > 0 || len(p.sounds) == 0 && strings.Contains(note, "audio") { // the operator did not ask for the default
 			p.Warnings = append(p.Warnings, note)
 		}
 	}

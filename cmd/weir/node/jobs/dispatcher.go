@@ -63,7 +63,7 @@ var errLeaseEnded = api.Errorf(http.StatusGone, "lease_ended", "the piece is no 
 // A Dispatcher hands the pieces of a queue to other machines.
 type Dispatcher struct {
 	Queue *Queue
-	// Publisher returns whose a secret is, and whether they may see films. "": nobody's.
+	// Publisher returns the publisher that has a secret, and whether it may see films. "": none has.
 	Publisher func(secret string) (name string, allowed bool)
 }
 

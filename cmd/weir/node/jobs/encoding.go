@@ -224,7 +224,7 @@ func (q *Queue) encoded(l *lease, where string, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if err != nil {
-		e.finish(err) // the lease stays, so that nobody takes the piece
+		e.finish(err) // the lease stays, so that no worker takes the piece
 	} else {
 		q.release(l, true)
 	}

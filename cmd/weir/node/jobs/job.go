@@ -17,7 +17,7 @@ import (
 	"weir/internal/encoder/transcode"
 )
 
-// A record is what survives a restart of a job. Which pieces are encoded is told by their directories.
+// A record is what survives a restart of a job. Their directories say which pieces are encoded.
 type record struct {
 	ID          string             `json:"id"`
 	Film        string             `json:"film"`
@@ -27,7 +27,7 @@ type record struct {
 	Settings    transcode.Settings `json:"settings"`
 	Watched     string             `json:"watched,omitempty"` // the escaped path of a source that is read where it lies
 	Folder      bool               `json:"folder,omitempty"`  // the source is ready-made HLS
-	Once        bool               `json:"once,omitempty"`    // its upload is one request, which nobody resumes
+	Once        bool               `json:"once,omitempty"`    // its upload is one request, which cannot be resumed
 	Added       time.Time          `json:"added"`
 
 	State    api.JobState `json:"state"`    // uploading, queued, or how it ended
@@ -82,7 +82,7 @@ func (j *job) state() api.JobState {
 	return j.State
 }
 
-// stale reports whether the job has work on disk that nobody has come back for.
+// stale reports whether the job has work on disk that no retry has come for.
 func (j *job) stale(now time.Time) bool {
 	return j.Kept && now.Sub(j.Ended) > keepWork || j.State == api.JobUploading && !j.receiving && now.Sub(j.touched) > keepWork
 }

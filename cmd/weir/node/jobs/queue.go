@@ -77,7 +77,7 @@ type Queue struct {
 
 	mu       sync.Mutex // guards what follows, and the jobs
 	jobs     map[string]*job
-	held     map[string]chan struct{} // names that somebody is changing; closed when they have finished
+	held     map[string]chan struct{} // names that a request is changing; closed when it has finished
 	encoding []*encoding              // oldest first
 	leases   map[string]*lease
 	machines map[string]time.Time // others that have asked for a piece or reported within leaseTime, and when
@@ -148,7 +148,7 @@ func (q *Queue) wake() {
 	q.changed = make(chan struct{})
 }
 
-// hold waits until nobody else changes the job of a name, and keeps it so until release.
+// hold waits until no other request changes the job of a name, and keeps it so until release.
 func (q *Queue) hold(ctx context.Context, name string) (release func(), err error) {
 	for {
 		q.mu.Lock()
@@ -329,7 +329,7 @@ func (q *Queue) checkName(ctx context.Context, r *record) error {
 	return q.o.Library.CheckName(r.Film)
 }
 
-// abandoned reports whether a job waits for an upload that nobody sends.
+// abandoned reports whether a job waits for an upload that no client sends.
 func (q *Queue) abandoned(j *job) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -460,7 +460,7 @@ func (q *Queue) cancel(j *job) bool {
 	return !over
 }
 
-// tidy removes work that nobody has come back for, and the oldest records beyond maxEnded.
+// tidy removes work that no retry has come for, and the oldest records beyond maxEnded.
 func (q *Queue) tidy(ctx context.Context, now time.Time) {
 	var stale []string
 	var ended []record

@@ -54,7 +54,7 @@ func (q *Queue) run(ctx context.Context, j *job) {
 	q.wake()
 }
 
-// make does the steps of a job that are left, and notes in r what the operator is told of them.
+// make does the steps of a job that are left, and notes in r what to report to the operator.
 func (q *Queue) make(ctx context.Context, j *job, r *record) (film.Info, error) {
 	if err := unchanged(r); err != nil {
 		return film.Info{}, err

@@ -44,7 +44,7 @@ type File struct {
 // retryAfter is when a file that failed is read again although it looks the same: the disk may have failed.
 const retryAfter = 5 * time.Minute
 
-// NewFile returns a File that begins with the guide that an earlier one has saved. count is told of each reading.
+// NewFile returns a File that begins with the guide that an earlier one has saved. It calls count at each reading.
 func NewFile(saved string, keepFree int64, log *slog.Logger, count func(ok bool)) *File {
 	f := &File{saved: saved, keepFree: keepFree, log: log, count: count}
 	f.guide.Store(&Guide{})
