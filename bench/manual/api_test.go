@@ -91,6 +91,9 @@ func apiRoutesAnswer(m *Machine, purge string) {
 		}
 	}
 
+	called := apiJobRoutesAnswer(m)
+	routes = slices.DeleteFunc(routes, func(r string) bool { return called[r] })
+
 	bodies := map[string]string{
 		"PUT /channels/{channel}/encoder":     `{"input": ["test"], "on_air": false}`,
 		"POST /channels/{channel}/dateranges": `{"id": "break-7"}`,
@@ -134,6 +137,33 @@ func apiRoutesAnswer(m *Machine, purge string) {
 			apiFieldsAreNamed(m, route, answer)
 		}
 	}
+}
+
+// apiJobRoutesAnswer calls the routes of films' jobs, which depend on each other, and returns them.
+func apiJobRoutesAnswer(m *Machine) map[string]bool {
+	m.Helper()
+	called := map[string]bool{}
+	call := func(route, query, args, want string) string {
+		m.Helper()
+		method, path, _ := strings.Cut(strings.ReplaceAll(route, "{film}", "film"), " ")
+		out := m.Sh(fmt.Sprintf(`api -w '%%{http_code}' %s -X %s "$ORIGIN%s%s"`, args, method, path, query))
+		answer, code := out[:len(out)-3], out[len(out)-3:]
+		if called[route] = true; !strings.HasPrefix(code, want) {
+			m.Errorf("%s: %s %s", route, code, answer)
+		}
+		apiFieldsAreNamed(m, route, answer)
+		return answer
+	}
+	m.Sh("printf half > half")
+	var job struct{ ID string }
+	m.Must(json.Unmarshal([]byte(call("POST /jobs", "", `-d '{"film": "film", "size": 8, "fingerprint": "1"}'`, "20")), &job))
+	m.Contains(call("PUT /jobs/{film}/source", "?offset=0&id="+job.ID, "-T half", "20"), `"received": 4`)
+	call("GET /jobs", "", "", "200")
+	call("GET /jobs/{film}", "", "", "200")
+	call("DELETE /jobs/{film}", "", "", "200")
+	m.Contains(call("POST /jobs/{film}/retry", "", "", "409"), "job_state") // nothing is kept of a cancelled job
+	call("PUT /vod/{film}", "", "-T half", "202")
+	return called
 }
 
 // apiNames reports whether the page has a name in a sample or as code.
