@@ -88,6 +88,7 @@ func TestCommandsToTheFollowerReachBothOrigins(t *testing.T) {
 		}
 	}
 	pushSegments(t, pair[0], "news@a")
+	bothAnswer(200, "#EXTINF") // else b may be first, and a may never get a segment on air
 	pushSegments(t, pair[1], "news@b")
 	one("show news", `(?s)leader +this origin\n.*\na +this origin +on air, preferred +healthy .*\nb +the other origin +standby +healthy`)
 	two("show news", `(?s)leader +the other origin\n.*\na +the other origin +on air, preferred +healthy .*\nb +this origin +standby +healthy`)
