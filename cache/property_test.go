@@ -162,6 +162,7 @@ func (x *chaos) asker() {
 	case o = <-ready:
 	case <-leaves:
 		cancel()
+		time.Sleep(time.Nanosecond) // a call that is under way ends before the clock moves
 		select {
 		case o = <-ready: // it was on its way
 		default:

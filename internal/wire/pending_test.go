@@ -18,9 +18,10 @@ type pendingHandler struct {
 
 func (p *pendingHandler) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
 	ctx, cancel := context.WithCancel(context.Background())
-	h := &pendingRequest{handler: p, cancel: cancel, number: p.started.Add(1)}
+	h := &pendingRequest{handler: p, cancel: cancel, number: p.started.Add(1), served: make(chan struct{})}
 	go func() {
 		defer wake()
+		defer close(h.served)
 		defer func() { h.panicked = recover() }()
 		h.resp, h.err = p.Serve(ctx, req)
 	}()
@@ -30,6 +31,7 @@ func (p *pendingHandler) Start(req *web.Request, wake func()) (*web.Response, we
 type pendingRequest struct {
 	handler  *pendingHandler
 	cancel   func()
+	served   chan struct{} // closed when the handler has returned
 	number   int32
 	resp     *web.Response
 	err      error
@@ -52,9 +54,15 @@ func (h *pendingRequest) Answer(context.Context) (*web.Response, error) {
 	return h.resp, h.err
 }
 
+// Cancel closes the response, which the server will not take any more.
 func (h *pendingRequest) Cancel() {
 	h.handler.cancelled.Add(1)
 	h.cancel()
+	go func() {
+		if <-h.served; h.resp != nil {
+			h.resp.Close()
+		}
+	}()
 }
 
 // The pending request of a client that leaves is cancelled, others for the same object are not disturbed,
