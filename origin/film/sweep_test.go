@@ -10,7 +10,7 @@ import (
 	"weir/internal/synctest"
 )
 
-// By then a version of an hour that nobody uses has been erased.
+// By then an unused version of an hour has been erased.
 const erasedAfter = time.Hour + linger + 3*sweepEvery
 
 func stored(t *testing.T, s blob.Store, i Info) int {

@@ -236,7 +236,7 @@ func respond(status int, body string) *http.Response {
 	return &http.Response{StatusCode: status, Status: fmt.Sprint(status), Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
 }
 
-// The operator learns of an outage, and of its end, also while nobody asks for an object.
+// The operator learns of an outage, and of its end, also while no object is requested.
 func TestWarningsFollowAKilledServer(t *testing.T) {
 	t.Parallel()
 	server := s3server.Start(t)

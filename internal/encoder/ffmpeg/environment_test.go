@@ -22,7 +22,7 @@ func TestFFmpegGetsNoCredentialsOfTheBucket(t *testing.T) {
 	}
 }
 
-// A film would be given up as a bad file because somebody stopped its FFmpeg.
+// A film would be given up as a bad file because a signal stopped its FFmpeg.
 func TestACaughtSignalIsNotBlamedOnAnEarlierWarning(t *testing.T) {
 	p, err := Start(Options{Program: "sh", Args: []string{"-c", "echo '[warning] odd' >&2; exit 255"}})
 	if err != nil {

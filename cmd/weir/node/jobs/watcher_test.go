@@ -80,7 +80,7 @@ func TestAWatchedFileIsTakenOnce(t *testing.T) {
 	})
 }
 
-// Downloads, hidden files and what lies beside films bother nobody.
+// Downloads, hidden files and what lies beside films are ignored.
 func TestTheWatcherWaitsForDownloads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1, watching)

@@ -179,7 +179,7 @@ func BenchmarkRead300MB(b *testing.B) {
 	}
 }
 
-// At each minute a viewer is told the upper programme if there is one, else the lower.
+// At each minute the guide has the upper programme if there is one, else the lower.
 func TestOverlay(t *testing.T) {
 	minute := func(n int) time.Time { return time.Unix(int64(n)*60, 0).UTC() }
 	titleAt := func(all []Programme, n int) string {
