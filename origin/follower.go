@@ -55,7 +55,7 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		}
 	}
 	for _, r := range pub.renditions {
-		x := pair.RenditionHolding{Next: r.behindLast(), Open: r.open != nil, Timeline: r.timeline, Ends: r.ends(), Settled: r.settled}
+		x := pair.RenditionHolding{Next: r.behindLast(), Open: r.open != nil, Parts: len(r.parts), Timeline: r.timeline, Ends: r.ends(), Settled: r.settled}
 		if x.Open { // it may still be completed
 			x.Ends = sequence.Later(x.Ends, r.open.Date.Add(r.averageDuration()))
 		}
@@ -109,6 +109,10 @@ func (c paired) Apply(u *pair.Update) error {
 	}
 	ro, pub := c.role, c.pub
 	kept := now.Before(ro.watchedUntil)
+	if kept && u.Current && slices.ContainsFunc(u.Renditions, pub.losesParts) {
+		ro.session = "" // by the next session the leader has them, or lets this origin join
+		return pair.Conflict("it has listed parts in a split that the leader does not have yet")
+	}
 	if ro.inStep, ro.updatedAt = u.InStep, now; !u.Current && !c.servesOwn(now) {
 		ro.behind.Store(true)
 	}
@@ -237,6 +241,9 @@ func (pub *publication) applyState(r *rendition, x *pair.RenditionUpdate, now ti
 	from := r.position(s.From)
 	if x.Rewind != nil && from < r.from && r.log[from].Number+uint64(len(r.log)-from) == r.behindLast() {
 		r.delisted, r.from = r.delisted[:from], from
+	}
+	if s.From < r.settled { // its own segments of a split may be shorter than the leader's
+		from = min(from, r.shortestWindow())
 	}
 	r.delist(max(r.from, from), now)
 	if r.open == nil && s.Next > 0 {

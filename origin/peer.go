@@ -192,6 +192,12 @@ func (c *channel) servesOwn(now time.Time) bool {
 	return now.Before(c.role.watchedUntil) || forked && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
 }
 
+// losesParts reports whether an update would take back parts that this origin has listed.
+func (pub *publication) losesParts(x pair.RenditionUpdate) bool {
+	r := pub.renditions.named(x.Name)
+	return r != nil && r.open != nil && !x.Join && x.Rewind == nil && x.Parts(r.open.Number) < len(r.parts)
+}
+
 func isPart(file string) bool {
 	_, ok := live.ParsePart(path.Base(file))
 	return ok

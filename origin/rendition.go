@@ -291,21 +291,25 @@ func (r *rule) least() time.Duration {
 	return max(r.window-target/8, 3*target)
 }
 
-// slide removes as many segments from the front of the window as it may.
-func (r *rendition) slide(now time.Time) {
-	least := r.rule.least()
-	from := len(r.log)
-	var total time.Duration
-	for from > r.from && (total < least || len(r.log)-from < minWindow) && len(r.log)-from < maxWindow {
-		from--
-		total += r.log[from].Duration
-	}
-	// Segments that no version has listed yet stay for one version: more than a window of them is
-	// published at once when all have waited for a lost one.
-	for shown := r.newest.Next; from > r.from && r.log[from-1].Number >= shown; from-- {
+// shortestWindow returns the index in the log of the first segment that has to stay listed.
+func (r *rendition) shortestWindow() (from int) {
+	least, total := r.rule.least(), time.Duration(0)
+	for from = len(r.log); from > r.from && (total < least || len(r.log)-from < minWindow) && len(r.log)-from < maxWindow; from-- {
 		total += r.log[from-1].Duration
 	}
-	for _, s := range r.log[r.from:from] {
+	return from
+}
+
+// slide removes as many segments from the front of the window as it may.
+func (r *rendition) slide(now time.Time) {
+	from := r.shortestWindow()
+	// Segments that no version has listed yet stay for one version: more than a window of them is
+	// published at once when all have waited for a lost one.
+	for from > r.from && r.log[from-1].Number >= r.newest.Next {
+		from--
+	}
+	var total time.Duration
+	for _, s := range r.log[r.from:] {
 		total += s.Duration
 	}
 	r.longest = max(r.longest, total)

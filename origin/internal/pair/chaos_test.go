@@ -89,7 +89,7 @@ func randomFaults(w *world, k kind, dice *rand.Rand) {
 	for _, v := range viewers {
 		v.mu.Lock()
 		if longest := max(v.longest, time.Since(v.grew)); longest > k.every+target+polled {
-			w.Errorf("a playlist stood still for %v", longest)
+			w.Errorf("a playlist stood still for %v, until %s or the end", longest, v.longestUntil.Format("15:04:05.000"))
 		}
 		v.mu.Unlock()
 	}

@@ -86,6 +86,17 @@ type RenditionUpdate struct {
 	Open     *Segment        `json:"open,omitempty"` // the segment after them, as far as its parts go
 }
 
+// Parts returns how many parts the update has of the segment with that number.
+func (u *RenditionUpdate) Parts(number uint64) int {
+	if u.Open != nil && u.Open.Number == number {
+		return len(u.Open.Parts)
+	}
+	if i := slices.IndexFunc(u.Segments, func(s Segment) bool { return s.Number == number }); i >= 0 {
+		return len(u.Segments[i].Parts)
+	}
+	return 0
+}
+
 // A RenditionState is a rendition but for its segments.
 type RenditionState struct {
 	recording.RenditionState

@@ -55,8 +55,10 @@ type viewer struct {
 
 	nodes           []*node
 	last            *playlist.Media
+	text            string // of last
 	grew            time.Time
 	longest         time.Duration // for which the playlist stood still
+	longestUntil    time.Time
 	gaps, timelines map[uint64]bool
 	gapTimelines    int // how often it saw a discontinuity before a gap, which stops hls.js
 }
@@ -96,13 +98,17 @@ func (v *viewer) read(book *bench.Rulebook, from *node, text string) {
 		return strings.HasSuffix(s, "was hinted at") || strings.HasPrefix(s, "LL-27") && strings.Contains(s, "went back")
 	})
 	if (err != nil || len(broken) > 0) && !v.w.Failed() {
-		v.w.Errorf("%s at %s: %v %q\n%s", from.name, time.Now().Format("15:04:05.000"), err, broken, text)
+		v.w.Errorf("%s at %s: %v %q\n%s\nafter\n%s", from.name, time.Now().Format("15:04:05.000"), err, broken, text, v.text)
 	}
+	v.text = text
 	if err != nil {
 		return
 	}
 	if v.last == nil || edge(m) != edge(v.last) {
-		v.longest, v.grew = max(v.longest, time.Since(v.grew)), time.Now()
+		if still := time.Since(v.grew); still > v.longest {
+			v.longest, v.longestUntil = still, time.Now()
+		}
+		v.grew = time.Now()
 	}
 	v.last = m
 	timeline := m.DiscontinuitySequence
