@@ -55,7 +55,7 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		}
 	}
 	for _, r := range pub.renditions {
-		x := pair.RenditionHolding{Next: r.behindLast(), Open: r.open != nil, Parts: len(r.parts), Timeline: r.timeline, Ends: r.ends(), Settled: r.settled}
+		x := pair.RenditionHolding{Next: r.behindLast(), Open: r.open != nil, Timeline: r.timeline, Ends: r.ends(), Settled: r.settled}
 		if x.Open { // it may still be completed
 			x.Ends = sequence.Later(x.Ends, r.open.Date.Add(r.averageDuration()))
 		}
@@ -110,7 +110,7 @@ func (c paired) Apply(u *pair.Update) error {
 	ro, pub := c.role, c.pub
 	kept := now.Before(ro.watchedUntil)
 	if kept && u.Current && slices.ContainsFunc(u.Renditions, pub.losesParts) {
-		ro.session = "" // by the next session the leader has them, or lets this origin join
+		ro.session = "" // by a later session the leader has them too, or their segment is complete
 		return pair.Conflict("it has listed parts in a split that the leader does not have yet")
 	}
 	if ro.inStep, ro.updatedAt = u.InStep, now; !u.Current && !c.servesOwn(now) {

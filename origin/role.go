@@ -137,11 +137,7 @@ func (c *channel) audience(now time.Time) uint64 {
 	if !c.role.link.Sure() { // it has been paused, and they have left
 		c.role.audience.Forget(now)
 	}
-	return c.role.audience.Count(now, c.audiencePeriod())
-}
-
-func (c *channel) audiencePeriod() time.Duration {
-	return 2 * time.Duration(c.pub.targetSeconds()) * time.Second
+	return c.role.audience.Count(now, 2*time.Duration(c.pub.targetSeconds())*time.Second)
 }
 
 // Hear implements [pair.Channel].
@@ -241,7 +237,7 @@ func (c *channel) handOver(now time.Time) {
 func (c *channel) yield(now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = ro.handsOverBy.IsZero(); ro.split {
-		if (c.audience(now) > 0 || ro.audience.Recent(now, c.audiencePeriod()/4)) && !pub.borrowed {
+		if c.audience(now) > 0 && !pub.borrowed {
 			ro.watchedUntil, c.switcher.finishing = now.Add(joinWithin), c.switcher.onAir
 		} else {
 			ro.behind.Store(!c.servesOwn(now))

@@ -39,7 +39,8 @@ func TestTheLoserOfASplitKeepsItsWindowLong(t *testing.T) {
 	})
 }
 
-// The follower takes over in a split of a second, and ends the open segment with the parts that it has. The former leader has more.
+// The follower takes over in a split of a second, and ends the open segment with the parts that it has. The former
+// leader has more, and loses: it has fewer discontinuities, and both have viewers, though none has asked since the split.
 func TestTheLoserOfASplitKeepsPartsThatTheWinnerNeverGot(t *testing.T) {
 	slow(t)
 	for phase := range time.Duration(8) {
@@ -48,16 +49,10 @@ func TestTheLoserOfASplitKeepsPartsThatTheWinnerNeverGot(t *testing.T) {
 			time.Sleep(3700 * time.Millisecond)
 			low.push(w, "c@b", 1, w.b)
 			time.Sleep(7*time.Second + phase*230*time.Millisecond)
-			low.watch(w, w.a)
-			low.watch(w, w.b)
-			w.split(time.Second, func() {
-				w.tasks.Go(func() { // B wins, by its audience
-					for range 150 {
-						w.b.get("/live/c/media_0/index.m3u8")
-						time.Sleep(2 * time.Millisecond)
-					}
-				})
-			})
+			viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
+			w.split(time.Second, func() {})
+			is(t, "leader", w.leader(), w.b)
+			viewers.saw(1, 1, target)
 		})
 	}
 }

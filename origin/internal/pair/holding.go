@@ -48,9 +48,8 @@ type Holding struct {
 
 // A RenditionHolding is what a follower has of a rendition.
 type RenditionHolding struct {
-	Next     uint64    `json:"next"`            // the number behind its last segment; 0: it has none
-	Open     bool      `json:"open,omitempty"`  // it has parts of that one
-	Parts    int       `json:"parts,omitempty"` // so many
+	Next     uint64    `json:"next"`           // the number behind its last segment; 0: it has none
+	Open     bool      `json:"open,omitempty"` // it has parts of that one
 	Timeline uint64    `json:"timeline"`
 	Ends     time.Time `json:"ends"`
 	Segments []Held    `json:"segments"`          // those in memory, from Settled on
@@ -188,13 +187,11 @@ func (l Log) continues(h *RenditionHolding) bool {
 }
 
 // partsAtOpen reports whether the follower's open segment is the first that the leader does not have alike: one of
-// the two begins a timeline there, or the leader has ended it early.
+// the two begins a timeline there.
 func (l Log) partsAtOpen(h *RenditionHolding) bool {
 	n, ours := len(h.Segments), l.inMemory(h.Next)
 	if v := l.Live; v.Open != nil && v.Open.Number == h.Next {
 		ours = v.Open
-	} else if ours != nil && len(ours.Parts) < h.Parts {
-		return true
 	}
 	return h.Open && (n > 0 && h.Segments[n-1].Timeline != h.Timeline || ours != nil && ours.Timeline != h.Timeline)
 }
