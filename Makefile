@@ -20,7 +20,7 @@ GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -n
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
-	crash chaos soak pair redundancy archive outage upgrade ten-hours bench-ingest bench-pair bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
+	crash chaos soak pair redundancy archive outage upgrade ten-hours bench-ingest bench-pair bench-chromium bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
 	package install uninstall installed package-check manual kubernetes ahead
 
 help: ## print this list
@@ -197,6 +197,9 @@ bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, 
 
 bench-pair: ## the same load into a lone origin and into a pair, in turns: what replication costs (FOR=20s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/trial -for $(or $(FOR),20s)
+
+bench-chromium: ## how often Chromium's own player fails at discontinuities, by how sound and pictures are packed (20 minutes)
+	@go test -count=1 -timeout 1h -run '^$$' -bench Discontinuities -benchtime 1x ./bench/chromium
 
 bench-peers: build ## weir beside H2O, nginx, Varnish and Traffic Server on this machine, HTTPS first (ARGS=-quick)
 	@.ci/deps bench

@@ -171,7 +171,7 @@ func TestTwoOriginsWithoutAPeerAreAStandby(t *testing.T) {
 
 		const path = "/live/news/main/index.m3u8"
 		ffmpegSegments(m, "http://edge1:8090"+path)
-		two := regexp.MustCompile(`(?m)^(\w+-)\d+\.ts$`).FindStringSubmatch(ffmpegSegments(m, "http://origin2:8080"+path))[1]
+		two := regexp.MustCompile(`(?m)^(\w+-)\d+\.m4s$`).FindStringSubmatch(ffmpegSegments(m, "http://origin2:8080"+path))[1]
 		first.Stop(syscall.SIGKILL)
 		var before string
 		goesOn := func() error {
