@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"weir/internal/encoder/ffmpeg"
 )
@@ -23,6 +25,7 @@ type command struct {
 	stdout  func(io.Reader) error
 	pipes   []func(io.Reader) error // each reads one output, in a goroutine of its own
 	line    func(ffmpeg.Line)
+	silent  time.Duration // for which it may have nothing to write, beyond [Options.Patience]
 }
 
 // output adds an output with these options, and what reads it.
@@ -54,13 +57,24 @@ func (c *command) run(ctx context.Context, src *Source, o *Options) (size int64,
 
 func (c *command) runOn(ctx context.Context, in *opened, o *Options) error {
 	args := slices.Concat([]string{"-hide_banner", "-loglevel", "repeat+level+info"}, c.before, in.args(), c.after)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	patience := cmp.Or(o.Patience, 30*time.Minute) + c.silent
+	hung := time.AfterFunc(patience, func() {
+		cancel(fmt.Errorf("%s has written nothing for %v, and was ended", filepath.Base(c.program), patience.Round(time.Second)))
+	})
+	defer hung.Stop()
+	alive := func() { hung.Reset(patience) }
+	line := func(l ffmpeg.Line) {
+		if alive(); c.line != nil {
+			c.line(l)
+		}
+	}
 	p, err := ffmpeg.Start(ffmpeg.Options{Program: c.program, Args: args, Stdin: in.file, Nice: o.Nice, Pipes: len(c.pipes), Limits: o.Limits,
-		Secrets: []string{in.address()}, Line: c.line})
+		Secrets: []string{in.address()}, Line: line})
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	defer context.AfterFunc(ctx, p.Kill)()
 	reads := append([]func(io.Reader) error{c.stdout}, c.pipes...)
 	unfinished := make([]error, len(reads))
@@ -68,7 +82,7 @@ func (c *command) runOn(ctx context.Context, in *opened, o *Options) error {
 	for i, pipe := range append([]*os.File{p.Out}, p.Pipes...) {
 		readers.Go(func() {
 			if reads[i] != nil {
-				if err := reads[i](pipe); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+				if err := reads[i](watched{pipe, alive}); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 					unfinished[i] = fmt.Errorf("FFmpeg's output ends early: %w", err) // the process may know why
 				} else if err != nil {
 					cancel(err)
@@ -82,6 +96,17 @@ func (c *command) runOn(ctx context.Context, in *opened, o *Options) error {
 		err = refusal{errors.New(strings.ReplaceAll(err.Error(), "***: ", ""))}
 	}
 	return cmp.Or(context.Cause(ctx), err, cmp.Or(unfinished...))
+}
+
+// watched is a pipe that reports each read.
+type watched struct {
+	pipe io.Reader
+	read func()
+}
+
+func (w watched) Read(b []byte) (int, error) {
+	defer w.read()
+	return w.pipe.Read(b)
 }
 
 func containsAny(s string, parts ...string) bool {

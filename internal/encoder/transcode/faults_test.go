@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -205,6 +206,27 @@ func TestRemoteFileIsEncodedLikeALocalOne(t *testing.T) {
 	if err := EncodePiece(t.Context(), film.plan, 0, src, t.TempDir(), options(t)); !errors.Is(err, syscall.ECONNRESET) || errors.Is(err, ErrBadFile) {
 		t.Error(err)
 	}
+}
+
+// An FFmpeg that hangs would keep its job, and all that wait behind it, for ever. One that is only slow goes on.
+func TestASilentFFmpegIsEnded(t *testing.T) {
+	t.Parallel()
+	src := Source{Path: write(t, t.TempDir(), "a.mp4", "a film")}
+	f := func(script string) (err error) {
+		c := command{program: write(t, t.TempDir(), "ffmpeg", "#!/bin/sh\n"+script), stdout: func(r io.Reader) error {
+			_, err := io.ReadAll(r)
+			return err
+		}}
+		must(t, os.Chmod(c.program, 0o755))
+		for err = syscall.ETXTBSY; errors.Is(err, syscall.ETXTBSY); { // a child of another test may still have it open
+			_, err = c.run(t.Context(), &src, &Options{Patience: 3 * time.Second})
+		}
+		return err
+	}
+	if err := f("sleep 60"); fmt.Sprint(err) != "ffmpeg has written nothing for 3s, and was ended" || errors.Is(err, ErrBadFile) {
+		t.Error(err)
+	}
+	must(t, f("for to in 1 2; do for i in 1 2 3 4 5 6 7; do echo slow >&$to; sleep 0.5; done; done"))
 }
 
 func TestSettingsAreCheckedWithoutAFile(t *testing.T) {

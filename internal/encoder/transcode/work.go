@@ -108,6 +108,9 @@ func (w *work) run(ctx context.Context, seek *time.Duration) error {
 		return err
 	}
 	texts := w.addTexts(c)
+	if len(w.piece.Tracks) == 0 { // a few subtitles may all come at the end of the file, which is read at 1 MB/s or more
+		c.silent = time.Duration(w.plan.Size) * time.Microsecond
+	}
 	_, err := c.run(ctx, w.src, w.o)
 	if err != nil && !errors.As(err, &refusal{}) && !errors.Is(err, errNoFrames) {
 		return err
