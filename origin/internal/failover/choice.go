@@ -68,6 +68,9 @@ func Choose(air Air, all []Encoder, rule *Rule) (c Choice, ok bool) {
 		if air.Over && !goesOn || e.Health == Stalled && !unseen || onAir != nil && !mayReplace(e, onAir, rule) {
 			continue
 		}
+		if onAir != nil && e.Health == onAir.Health && inDoubt(e, all) {
+			continue
+		}
 		if best == nil || compare(e, best, last, rule) < 0 {
 			best = e
 		}
@@ -97,6 +100,13 @@ func mayReplace(e, onAir *Encoder, rule *Rule) bool {
 	}
 	return rule.rank(e.Name) < rule.rank(onAir.Name) &&
 		(e.For >= rule.ReturnAfter || rule.Now && e.Name == rule.Pinned)
+}
+
+// inDoubt reports whether e fails at the other origin, and what is known of it may be older than that.
+func inDoubt(e *Encoder, all []Encoder) bool {
+	return slices.ContainsFunc(all, func(twin Encoder) bool {
+		return twin.Name == e.Name && twin.Health != Healthy && (twin.For < Settle || twin.Health == Stalled && twin.Idle <= e.Idle+Settle)
+	})
 }
 
 // compare orders candidates, the best first. The same encoder comes before a preferred one, because viewers see

@@ -83,3 +83,20 @@ func TestSilenceAndPausesCount(t *testing.T) {
 		t.Errorf("after a pause that the origin slept through, with silence allowed: %+v", e)
 	}
 }
+
+// The preferred encoder has just stalled here, and the other origin's report is from the moment before.
+func TestAnOldReportDoesNotBringThePreferredEncoderBack(t *testing.T) {
+	returns := func(here Encoder, idleThere time.Duration) bool {
+		here.Name = "a"
+		all := []Encoder{{Name: "b", Health: Healthy, For: time.Hour}, here, {Name: "a", Remote: true, Health: Healthy, For: time.Hour, Idle: idleThere}}
+		_, ok := Choose(Air{Encoder: &all[0], Last: "b"}, all, &Rule{Order: []string{"a", "b"}})
+		return ok
+	}
+	stalled := Encoder{Health: Stalled, For: Settle, Idle: 3 * time.Second}
+	if returns(stalled, 3*time.Second) || returns(Encoder{Health: Faulty}, 0) {
+		t.Error("it returns")
+	}
+	if !returns(stalled, time.Second) || !returns(Encoder{Health: Faulty, For: Settle}, 0) {
+		t.Error("it stays off air, though only its way to this origin fails")
+	}
+}

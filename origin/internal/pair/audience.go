@@ -17,17 +17,16 @@ type Audience struct {
 // Add counts a request.
 func (a *Audience) Add() { a.now.Add(1) }
 
-// Count returns the requests of the last one to two periods. For a quarter of a period after a Reset the viewers
-// that it forgot count as one, since they may not have had the time to ask again.
+// Count returns the requests of the last one to two periods.
 func (a *Audience) Count(now time.Time, period time.Duration) uint64 {
 	if now.Sub(a.began) >= period {
 		a.before, a.began = a.now.Swap(0), now
 	}
-	if n := a.before + a.now.Load(); n > 0 || now.Sub(a.left) >= period/4 {
-		return n
-	}
-	return 1
+	return a.before + a.now.Load()
 }
+
+// Recent reports whether a Reset has forgotten viewers who may not have had the time to ask again.
+func (a *Audience) Recent(now time.Time, reload time.Duration) bool { return now.Sub(a.left) < reload }
 
 // Forget is Reset for viewers that have long since left.
 func (a *Audience) Forget(now time.Time) {
