@@ -110,7 +110,7 @@ func (c paired) Apply(u *pair.Update) error {
 	ro, pub := c.role, c.pub
 	kept := now.Before(ro.watchedUntil)
 	if kept && u.Current && slices.ContainsFunc(u.Renditions, pub.losesParts) {
-		ro.session = "" // by a later session the leader has them too, or their segment is complete
+		// By a later session the leader has them too, or their segment is complete.
 		return pair.Conflict("it has listed parts in a split that the leader does not have yet")
 	}
 	if ro.inStep, ro.updatedAt = u.InStep, now; !u.Current && !c.servesOwn(now) {
@@ -294,7 +294,8 @@ func (pub *publication) applySegment(r *rendition, x *pair.Segment, inits map[st
 	}
 	if r.open != nil && r.open.Number == x.Number && r.settled == x.Number && len(r.parts) <= len(x.Parts) &&
 		(x.Offset > 0 || !x.Gap && media.SamePrefix(r.open.Upload.Buffer, x.Media, r.parts[len(r.parts)-1].To)) {
-		copy(seg.Parts, live.Renamed(r.open.Name, r.parts)) // its viewers know them by the names of the split
+		copy(seg.Parts, live.Renamed(r.open.Name, r.parts)) // its viewers know the names and the date of the split
+		x.Date = r.open.Date
 	}
 	if x.Offset == 0 {
 		pub.moveTo(r, x, now)

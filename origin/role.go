@@ -118,6 +118,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: c.audience(now),
 		Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
 	}
+	s.Uncounted = s.Audience == 0 && c.mayBeWatched(now)
 	if pub.State() != StateLive {
 		s.State = pub.State().String()
 	}
@@ -126,7 +127,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	}
 	if ro.leading && sw.onAir != nil && sw.onAir.begun {
 		e := sw.onAir.from.monitor.Encoder("", now)
-		s.Publishes, s.Steady = e.Health != failover.Stalled, e.Health == failover.Healthy && e.For > time.Duration(pub.targetSeconds())*time.Second
+		s.Publishes, s.Steady = e.Health != failover.Stalled, e.Health == failover.Healthy && e.For > c.targetDuration()
 		s.Returning = e.Health == failover.Healthy && !s.Steady
 	}
 	return s
@@ -137,7 +138,16 @@ func (c *channel) audience(now time.Time) uint64 {
 	if !c.role.link.Sure() { // it has been paused, and they have left
 		c.role.audience.Forget(now)
 	}
-	return c.role.audience.Count(now, 2*time.Duration(c.pub.targetSeconds())*time.Second)
+	return c.role.audience.Count(now, 2*c.targetDuration())
+}
+
+func (c *channel) targetDuration() time.Duration {
+	return time.Duration(c.pub.targetSeconds()) * time.Second
+}
+
+// mayBeWatched reports whether viewers that asked before the peer was lost have had no time to ask again.
+func (c *channel) mayBeWatched(now time.Time) bool {
+	return c.role.audience.Recent(now, c.targetDuration()/2)
 }
 
 // Hear implements [pair.Channel].
@@ -237,8 +247,8 @@ func (c *channel) handOver(now time.Time) {
 func (c *channel) yield(now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = ro.handsOverBy.IsZero(); ro.split {
-		if c.audience(now) > 0 && !pub.borrowed {
-			ro.watchedUntil, c.switcher.finishing = now.Add(joinWithin), c.switcher.onAir
+		if (c.audience(now) > 0 || c.mayBeWatched(now)) && !pub.borrowed {
+			ro.watchedUntil, c.switcher.finishing = now.Add(c.targetDuration()+joinWithin), c.switcher.onAir // it may first complete its open segments
 		} else {
 			ro.behind.Store(!c.servesOwn(now))
 		}

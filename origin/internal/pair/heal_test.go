@@ -1,10 +1,14 @@
 package pair_test
 
 import (
+	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"weir/bench"
 	"weir/origin"
+	"weir/origin/internal/pair"
 )
 
 // The loser of a split takes back nothing that its viewers have seen. Each viewer fails the test for a broken rule of HLS.
@@ -67,6 +71,86 @@ func TestTheLoserOfASplitKeepsPartsThatOvertakeTheWinners(t *testing.T) {
 			low.watch(w, w.a)
 			low.watch(w, w.b)
 			w.split(4*time.Second+phase*530*time.Millisecond, func() { w.set(func() { w.delay = 300 * time.Millisecond }) })
+		})
+	}
+}
+
+// The same with segments of six seconds, for all of which the loser may be ahead.
+func TestTheLoserOfASplitCompletesALongSegment(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(8) {
+		inPair(t, origin.Channel{Window: 36 * time.Second}, func(w *world) {
+			feed, err := bench.NewChunkFeed(bench.ChunkOptions{Ingest: tee(w.a, w.b), Channel: "c@a", Sources: []string{"lo", "sound"}, Segment: 6 * time.Second})
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.launch(&encoder{}, func(ctx context.Context) { _ = feed.Run(ctx) })
+			time.Sleep(38 * time.Second)
+			low.watch(w, w.a)
+			low.watch(w, w.b)
+			w.set(func() { w.cut = true })
+			time.Sleep(8*time.Second + phase*400*time.Millisecond)
+			w.set(func() { w.cut, w.delay = false, 400*time.Millisecond })
+			time.Sleep(12 * time.Second)
+			w.leader()
+		})
+	}
+}
+
+// The link returns one way only. The loser, which does not hear the winner, stays its follower while it refuses updates.
+func TestTheLoserOfASplitDoesNotLeadAgain(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(4) {
+		inWorld(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+			var deaf atomic.Bool
+			w.a.start()
+			w.b.startDeaf(&deaf)
+			time.Sleep(time.Second)
+			low.push(w, "c@a", 0, w.a, w.b)
+			time.Sleep(9 * time.Second)
+			for _, n := range []*node{w.a, w.a, w.b} { // A wins, by its audience
+				low.watch(w, n)
+			}
+			deaf.Store(true)
+			w.split(4*time.Second+phase*530*time.Millisecond, func() { w.set(func() { w.delay = 400 * time.Millisecond }) })
+			is(t, "times that B has yielded", w.b.metric("weir_origin_lead_changes_total", string(pair.SplitHealed)), 1)
+		})
+	}
+}
+
+// Viewers leave the follower when it is cut off for a second. It has one more discontinuity, and loses all the same.
+func TestAShortSplitIsDecidedByTheViewersThatStayed(t *testing.T) {
+	inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+		low.push(w, "c@a", 0, w.a)
+		time.Sleep(3700 * time.Millisecond)
+		low.push(w, "c@b", 1, w.b)
+		time.Sleep(7 * time.Second)
+		viewers := low.watch(w, w.b)
+		time.Sleep(3 * time.Second)
+		viewers.use(w.a)
+		w.split(time.Second, func() {})
+		is(t, "leader", w.leader(), w.a)
+		viewers.saw(0, 0, low.every+polled)
+	})
+}
+
+// In a split both origins change to the same encoder, and each dates it by what it has seen. The loser's open segment keeps its date.
+func TestTheLoserOfASplitKeepsTheDateOfItsOpenSegment(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(4) {
+		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+			a := low.push(w, "c@a", 0, w.a, w.b)
+			time.Sleep(3700 * time.Millisecond)
+			low.push(w, "c@b", 1, w.a)
+			time.Sleep(11 * time.Millisecond) // the same bytes take longer to B
+			low.push(w, "c@b", 1, w.b)
+			time.Sleep(7*time.Second + phase*430*time.Millisecond)
+			low.watch(w, w.a)
+			low.watch(w, w.b)
+			w.set(func() { w.cut = true })
+			time.Sleep(200 * time.Millisecond)
+			a.stop()
+			w.split(6*time.Second, func() {})
 		})
 	}
 }

@@ -18,6 +18,7 @@ type Standing struct {
 	Returning bool `json:"returning,omitempty"`  // or for less than that
 	Current   bool `json:"current,omitempty"`    // it has led or has been in sync since its process started
 	Outrun    bool `json:"outrun,omitempty"`     // it leads or follows with less than viewers have seen
+	Uncounted bool `json:"uncounted,omitempty"`  // it had viewers, who have had no time to ask since it lost its peer
 	Withdrawn bool `json:"withdrawn,omitempty"`
 	Gone      bool `json:"gone,omitempty"` // it has deleted the channel, and remembers only State and StateAt
 
@@ -105,6 +106,8 @@ func settleSplit(own, peer *Standing, arbiter bool) Verdict {
 	case by != 0:
 	case !own.Publishes:
 		by = cmp.Compare(own.Next, peer.Next)
+	case own.Uncounted || peer.Uncounted:
+		return Stay // half a target duration at most
 	case own.Audience > 0 && peer.Audience > 0:
 		if own.winsSoon(peer) || peer.winsSoon(own) {
 			return Stay
