@@ -178,8 +178,8 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	return kind, resp, err
 }
 
-// justWoke reports whether the origin is catching up after a pause. That takes moments, for which its viewers wait:
-// the peer's playlists may contradict what they have seen of a split.
+// justWoke reports whether the origin is catching up after a pause, or after a restart soon after a split. That takes
+// moments, for which its viewers wait: the peer's playlists may contradict what they have seen of a split.
 func (ro *role) justWoke() bool {
 	at := ro.woke.Load()
 	return at != nil && time.Since(*at) < maxLag
@@ -188,8 +188,12 @@ func (ro *role) justWoke() bool {
 // servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split
 // that the leader's playlists contradict.
 func (c *channel) servesOwn(now time.Time) bool {
-	forked := slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > r.listedFrom() })
-	return now.Before(c.role.watchedUntil) || forked && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
+	return now.Before(c.role.watchedUntil) || c.forked() && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
+}
+
+// forked reports whether the channel still lists segments of a split that the other origin does not have.
+func (c *channel) forked() bool {
+	return slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > r.listedFrom() })
 }
 
 // losesParts reports whether an update would take back parts that this origin has listed.

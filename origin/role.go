@@ -116,7 +116,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	s := pair.Standing{
 		Leads: ro.leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.view.Withdrawn(),
 		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: c.audience(now),
-		Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
+		Forked: c.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
 	}
 	s.Uncounted = s.Audience == 0 && c.mayBeWatched(now)
 	if pub.State() != StateLive {
@@ -169,6 +169,8 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	c.switcher.remote, c.switcher.remoteAt = failover.Remote(peer.Encoders, n.Asked.Sub(ro.metAt)), n.Asked
 	if n.Paused && peer.Leads && ro.current {
 		ro.woke.Store(&now)
+	} else if peer.Forked && !ro.current {
+		ro.woke.CompareAndSwap(nil, &now)
 	}
 	if n.Paused && !ro.leading && peer.Leads { // updates that were on their way are old
 		ro.session, ro.inStep = "", false

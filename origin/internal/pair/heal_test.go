@@ -154,3 +154,27 @@ func TestTheLoserOfASplitKeepsTheDateOfItsOpenSegment(t *testing.T) {
 		})
 	}
 }
+
+// The winner restarts while the loser still lists its own segments of the split. It does not pass its viewers to the loser.
+func TestTheWinnerOfASplitRestarts(t *testing.T) {
+	inWorld(t, origin.Channel{Window: 30 * time.Second}, func(w *world) {
+		w.a.withDisk()
+		w.a.start()
+		w.b.start()
+		ts.push(w, "c@a", 0, w.a, w.b)
+		time.Sleep(11 * time.Second)
+		viewers := append(ts.watch(w, w.a), ts.watch(w, w.a)...) // A wins, by its audience
+		ts.watch(w, w.b)
+		w.set(func() { w.cut = true })
+		time.Sleep(6 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(6 * time.Second)
+		is(t, "leader", w.leader(), w.a)
+		w.a.kill()
+		time.Sleep(2 * time.Second)
+		w.set(func() { w.delay = 100 * time.Millisecond })
+		w.a.start()
+		time.Sleep(5 * time.Second)
+		viewers.saw(0, 0, 3*target)
+	})
+}
