@@ -138,6 +138,9 @@ func (s *site) suffer(f fault) bool {
 		o.unwatched.Store(f.unwatched)
 		s.record.note("%s %s%s", o.name, f.origin, map[bool]string{true: ", and has no viewers"}[f.unwatched])
 		repairs = append(repairs, s.superviseEncoders(o, f.origin), s.harmOrigin(f))
+		if (f.origin == killed || f.origin == terminated) && from.Sub(s.healed) < window { // it may have lost that split
+			o.forgot.Add(1)
+		}
 	}
 	ending.Wait()
 	time.Sleep(f.lasts)
@@ -156,7 +159,8 @@ func (s *site) suffer(f fault) bool {
 	mended := time.Now()
 	ok := s.await("the origins are in step again", s.paired)
 	if f.origin == isolated || f.origin == unlinked {
-		s.record.split(from, time.Now())
+		s.healed = time.Now()
+		s.record.split(from, s.healed)
 	}
 	// For a segment, an encoder's health may be that of before the fault. An origin needs a whole one
 	// more before it can tell that its peer's encoder is its own.

@@ -43,7 +43,8 @@ type site struct {
 	encoders  []*encoder
 	ffmpegs   uint8 // how many were started
 	record    *record
-	abandoned bool // a wait has failed
+	abandoned bool      // a wait has failed
+	healed    time.Time // the last split
 }
 
 // An originHost is an origin's machine.
@@ -54,7 +55,8 @@ type originHost struct {
 	view, ingest, admin, peer string // where it listens
 	fromEdge, fromPeer        *relay
 	ways                      []*relay // all that lead to it
-	// forgot counts how often it was ended or frozen in a split. Its viewers have left, and it returns with the other's segments.
+	// forgot counts how often it was ended or frozen in a split, or ended while that was listed. Its viewers have left,
+	// and it may return with the other's segments.
 	forgot    atomic.Int32
 	unwatched atomic.Bool // the judges do not ask it: it takes them for viewers
 }
