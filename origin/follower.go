@@ -109,7 +109,7 @@ func (c paired) Apply(u *pair.Update) error {
 	}
 	ro, pub := c.role, c.pub
 	kept := now.Before(ro.watchedUntil)
-	if kept && u.Current && slices.ContainsFunc(u.Renditions, pub.losesParts) {
+	if kept && u.Current && !u.HandOver && slices.ContainsFunc(u.Renditions, pub.losesParts) {
 		// By a later session the leader has them too, or their segment is complete.
 		return pair.Conflict("it has listed parts in a split that the leader does not have yet")
 	}
@@ -152,7 +152,7 @@ func (c paired) Apply(u *pair.Update) error {
 		pub.renditions.rankUrgency(pub.renditions.facts())
 	}
 	if ro.promised, ro.split, ro.outrun, ro.watchedUntil = nil, false, u.Outrun, (time.Time{}); u.Joining {
-		ro.watchedUntil = now.Add(joinWithin)
+		ro.watchedUntil = c.joinsBy(now)
 	}
 	if ro.current = ro.current || u.Current; u.InStep {
 		ro.syncedAt = now

@@ -21,7 +21,7 @@ import (
 type role struct {
 	link     *pair.Link
 	behind   atomic.Bool               // the peer has shown more than this origin has
-	woke     atomic.Pointer[time.Time] // from a pause; nil: it has caught up since
+	woke     atomic.Pointer[time.Time] // from a pause, or a restart soon after a split; nil: it has caught up since
 	audience pair.Audience
 	holeAt   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
 
@@ -55,7 +55,7 @@ const (
 	handOverWithin = 3 * time.Second
 	// maxLag is how far a follower may lag before it passes its viewers to the leader.
 	maxLag = time.Second
-	// joinWithin is how long the loser of a split serves its own playlists while it waits for the winner's session.
+	// joinWithin is how long the loser of a split waits for the winner's session, beyond the segment that is open.
 	joinWithin = 5 * time.Second
 	// maxMissed is how many segments of a lost leader a follower lists as gaps. Beyond, it begins a new window.
 	maxMissed = 3
@@ -233,6 +233,7 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 	pub.borrowed, pub.resumed, c.switcher.finishing = true, now, nil
 	pub.gate.Drop()
 	pub.gate.Touch()
+	ro.woke.Store(nil)
 	ro.link.Count(why)
 	ro.link.Kick()
 	c.env.faults.Of("lead "+string(why), c.name).Info(c.log, "this origin leads the channel", "reason", string(why))
@@ -250,7 +251,7 @@ func (c *channel) yield(now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = ro.handsOverBy.IsZero(); ro.split {
 		if (c.audience(now) > 0 || c.mayBeWatched(now)) && !pub.borrowed {
-			ro.watchedUntil, c.switcher.finishing = now.Add(c.targetDuration()+joinWithin), c.switcher.onAir // it may first complete its open segments
+			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
 		} else {
 			ro.behind.Store(!c.servesOwn(now))
 		}

@@ -36,6 +36,7 @@ type layout struct {
 	apart    bool // the sound is a rendition of its own
 	rate     int  // of the sound
 	bFrames  int
+	doubled  bool // 50 frames a second
 	restarts bool // each timeline begins with an encoder's first segment
 }
 
@@ -48,7 +49,10 @@ func BenchmarkDiscontinuities(b *testing.B) {
 		{name: "fmp4-44kHz", rate: 44100, bFrames: 3},
 		{name: "fmp4-no-B-frames", rate: 48000},
 		{name: "fmp4-no-B-frames-24kHz", rate: 24000},
+		{name: "fmp4-50fps", rate: 48000, bFrames: 3, doubled: true},
+		{name: "fmp4-no-B-frames-50fps", rate: 48000, doubled: true},
 		{name: "fmp4-apart", apart: true, rate: 48000, bFrames: 3},
+		{name: "fmp4-apart-no-B-frames-24kHz-50fps", apart: true, rate: 24000, doubled: true},
 		{name: "ts", ts: true, rate: 48000, bFrames: 3},
 		{name: "ts-restarts", ts: true, rate: 48000, bFrames: 3, restarts: true},
 		{name: "ts-apart", ts: true, apart: true, rate: 48000, bFrames: 3},
@@ -79,8 +83,8 @@ func (l layout) watch(b *testing.B) {
 	time.Sleep(watching)
 
 	players, err := chromedp.Run(tab, chromedp.Evaluate[[]struct {
-		Reached, Back float64 // seconds
-		Error         string
+		Reached, Back, Still float64 // seconds
+		Error                string
 	}]("players"))
 	if err != nil {
 		b.Fatal(err)
@@ -95,7 +99,7 @@ func (l layout) watch(b *testing.B) {
 			b.Logf("player %d at %.2f s: %s", i, p.Reached, p.Error)
 		case p.Back > target.Seconds():
 			wentBack++
-		case reached < watching*3/4:
+		case p.Still > target.Seconds():
 			stuck++
 		}
 	}
@@ -116,10 +120,14 @@ func (l layout) encode(b *testing.B, dir string, frames int) {
 	if l.apart {
 		renditions = "v:0 a:0"
 	}
-	args := strings.Fields(fmt.Sprintf(`-nostdin -v error -f lavfi -i testsrc=64x32:r=25 -f lavfi -i sine=sample_rate=%d -t %f -map 0:v -map 1:a
+	fps := 25
+	if l.doubled {
+		fps = 50
+	}
+	args := strings.Fields(fmt.Sprintf(`-nostdin -v error -f lavfi -i testsrc=64x32:r=%d -f lavfi -i sine=sample_rate=%d -t %f -map 0:v -map 1:a
 		-c:v libx264 -preset veryfast -pix_fmt yuv420p -bf %d -g %d -sc_threshold 0 -c:a aac -aac_coder fast -b:a 24k
 		-f hls -hls_time %f -hls_list_size 0 -hls_segment_type %s -hls_segment_filename %s`,
-		l.rate, ((perEncode + 1) * segment).Seconds(), l.bFrames, frames, segment.Seconds(), container, "%v-%d"+l.extension()))
+		fps, l.rate, ((perEncode + 1) * segment).Seconds(), l.bFrames, frames*fps/25, segment.Seconds(), container, "%v-%d"+l.extension()))
 	cmd := exec.Command("ffmpeg", append(args, "-var_stream_map", renditions, "%v.m3u8")...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
