@@ -71,6 +71,17 @@ func (a *audience) prove(proof, what string) {
 	}
 }
 
+// slidesThroughGaps reports whether a playlist is a full window that begins with a gap. After a restart the origin
+// may publish more than a window at once. It lists all of that until the next segment, which can come before the
+// next poll.
+func slidesThroughGaps(m *playlist.Media) bool {
+	var total time.Duration
+	for i := range m.Segments {
+		total += m.Segments[i].Duration
+	}
+	return total >= 3*time.Duration(m.TargetDuration)*time.Second && m.Segments[0].Gap
+}
+
 // watch polls the media playlist of a rendition until ctx is done.
 func (a *audience) watch(ctx context.Context, rendition string) {
 	base := a.n.view + "/live/" + a.channel + "/" + rendition + "/"
@@ -107,8 +118,8 @@ func (a *audience) watch(ctx context.Context, rendition string) {
 				a.n.mu.Unlock()
 				a.mu.Unlock()
 			}
-			// Who was kept from looking for a while may have missed a version.
-			rules.Strict = fresh || began.Sub(last) < time.Second
+			// A viewer that was kept from looking for a while may have missed a version.
+			rules.Strict = (fresh || began.Sub(last) < time.Second) && !slidesThroughGaps(m)
 			last = time.Now()
 			if string(body) != text || fresh {
 				was := rules.Turned
