@@ -28,6 +28,7 @@ type role struct {
 	leading     bool
 	changed     time.Time // when leading last did
 	handsOverBy time.Time // when a handover that is under way counts as failed; zero: none is
+	offered     bool      // it has begun a handover since it last followed: the peer may lack what it listed just before
 	took        bool      // see [pair.Standing] for this and the next two
 	current     bool
 	outrun      bool
@@ -242,7 +243,7 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 
 // handOver stops publishing. The session tells the follower to take over.
 func (c *channel) handOver(now time.Time) {
-	c.role.handsOverBy, c.pub.borrowed = now.Add(handOverWithin), true
+	c.role.handsOverBy, c.role.offered, c.pub.borrowed = now.Add(handOverWithin), true, true
 	c.pub.gate.Touch()
 }
 
@@ -250,7 +251,7 @@ func (c *channel) handOver(now time.Time) {
 func (c *channel) yield(now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = ro.handsOverBy.IsZero(); ro.split {
-		if (c.audience(now) > 0 || c.mayBeWatched(now)) && !pub.borrowed {
+		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.offered) {
 			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
 		} else {
 			ro.behind.Store(!c.servesOwn(now))
@@ -260,7 +261,7 @@ func (c *channel) yield(now time.Time) {
 		c.env.faults.Of("split", c.name).Info(c.log, "both origins led the channel: the other one goes on")
 	}
 	ro.leading, ro.took, ro.changed, ro.handsOverBy, ro.sending, ro.refused = false, false, now, time.Time{}, nil, ""
-	c.switcher.onAir, pub.borrowed = nil, true
+	c.switcher.onAir, ro.offered, pub.borrowed = nil, false, true
 	pub.gate.Open()
 	pub.gate.Touch() // the session ends
 }

@@ -178,3 +178,20 @@ func TestTheWinnerOfASplitRestarts(t *testing.T) {
 		viewers.saw(0, 0, 3*target)
 	})
 }
+
+// The encoder on air dies as the link breaks. Its origin lists the last short segment, and fails to hand over.
+func TestTheLoserOfASplitKeepsWhatItListedBeforeAFailedHandover(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(6) {
+		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+			b := low.push(w, "c@b", 1, w.b)
+			time.Sleep(3700 * time.Millisecond)
+			low.push(w, "c@a", 0, w.a)
+			time.Sleep(7*time.Second + phase*130*time.Millisecond)
+			low.watch(w, w.a)
+			low.watch(w, w.b)
+			b.stop()
+			w.split(3*time.Second, func() {})
+		})
+	}
+}
