@@ -67,11 +67,13 @@ test: ## all that CI runs: installs what is missing, then checks, race tests, sc
 	@$(MAKE) --no-print-directory check
 	@$(MAKE) --no-print-directory plain
 	@$(MAKE) --no-print-directory -j2 race ahead
+	@$(MAKE) --no-print-directory scenarios
 	@$(MAKE) --no-print-directory crash
 	@$(MAKE) --no-print-directory pair
 	@$(MAKE) --no-print-directory archive
 	@$(MAKE) --no-print-directory e2e
-	@$(MAKE) --no-print-directory -j2 NICE='nice -n 19' scenarios manual installed
+	@$(MAKE) --no-print-directory manual
+	@$(MAKE) --no-print-directory installed
 	@$(MAKE) --no-print-directory hosts
 	@$(MAKE) --no-print-directory kubernetes
 	$(call step,"all green")
@@ -127,10 +129,9 @@ plain: ## what would take minutes under the race detector, without it
 	$(call step,"HTTP/2 as on systems without epoll")
 	@go test -tags portable -run 'HTTP2Conforms/as_a_rule|RestsAndEnds|AStopCuts|Malformed|OP0[12]' ./internal/wire
 
-# A fake clock does not mind a busy machine, so make test runs them at the lowest priority beside stages that wait much.
 scenarios: ## whole clusters in one process under a fake clock
 	$(call step,"scenarios")
-	@$(NICE) go test -race -timeout 20m ./bench/sim/...
+	@go test -race -timeout 15m ./bench/sim/...
 
 e2e: ## whole binaries: FFmpeg in, real players out
 	$(call step,"end to end")
