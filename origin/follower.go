@@ -110,8 +110,8 @@ func (c paired) Apply(u *pair.Update) error {
 	ro, pub := c.role, c.pub
 	kept := now.Before(ro.watchedUntil)
 	if kept && u.Current && !u.HandOver && slices.ContainsFunc(u.Renditions, pub.losesParts) {
-		// By a later session the leader has them too, or their segment is complete.
-		return pair.Conflict("it has listed parts in a split that the leader does not have yet")
+		// The leader retries. By then it has those parts too, or this origin has completed their segment.
+		return pair.Conflict("the follower has listed parts in a split that the leader does not have yet")
 	}
 	if ro.inStep, ro.updatedAt = u.InStep, now; !u.Current && !c.servesOwn(now) {
 		ro.behind.Store(true)

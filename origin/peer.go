@@ -191,7 +191,7 @@ func (c *channel) servesOwn(now time.Time) bool {
 	return now.Before(c.role.watchedUntil) || c.forked() && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
 }
 
-// joinsBy returns until when the loser of a split keeps what it has published, if it hears nothing more.
+// joinsBy returns the deadline for the winner's next update. Until then the loser of a split keeps its own segments.
 func (c *channel) joinsBy(now time.Time) time.Time { return now.Add(c.targetDuration() + joinWithin) }
 
 // forked reports whether the channel still lists segments of a split that the other origin does not have.

@@ -44,7 +44,7 @@ type site struct {
 	ffmpegs   uint8 // how many were started
 	record    *record
 	abandoned bool      // a wait has failed
-	healed    time.Time // the last split
+	healed    time.Time // when the last split ended
 }
 
 // An originHost is an origin's machine.

@@ -25,7 +25,7 @@ type command struct {
 	stdout  func(io.Reader) error
 	pipes   []func(io.Reader) error // each reads one output, in a goroutine of its own
 	line    func(ffmpeg.Line)
-	silent  time.Duration // for which it may have nothing to write, beyond [Options.Patience]
+	silent  time.Duration // for which the process may have nothing to write, beyond [Options.Patience]
 }
 
 // output adds an output with these options, and what reads it.

@@ -26,7 +26,7 @@ type Options struct {
 	Room func(bytes int64) error
 	// Progress receives how much of the call is done, from 0 to 1, from one goroutine at a time. It may be nil.
 	Progress func(done float64)
-	// Patience is for how long FFmpeg may neither write nor log before it is ended. 0: half an hour.
+	// Patience is for how long FFmpeg may neither write nor log before the call kills it and fails. 0: half an hour.
 	Patience time.Duration
 }
 

@@ -110,7 +110,7 @@ func (w *work) run(ctx context.Context, seek *time.Duration) error {
 	texts := w.addTexts(c)
 	if len(w.piece.Tracks) == 0 { // a few subtitles may all come at the end of the file, which is read at 1 MB/s or more
 		c.silent = time.Duration(w.plan.Size) * time.Microsecond
-	} else if seek == nil { // it first decodes all before the piece, at a twentieth of real time or faster
+	} else if seek == nil { // FFmpeg first decodes all before the piece, at a twentieth of real time or faster
 		c.silent = 20 * w.plan.Rate.time(w.piece.From)
 	}
 	_, err := c.run(ctx, w.src, w.o)
