@@ -358,7 +358,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	defer r.endBatch()
 	for {
 		s, parts, complete := sp.peek(t)
-		if s == nil || !t.owns && !sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) {
+		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s)) {
 			break
 		}
 		if !fits && len(parts) > 0 {
@@ -393,6 +393,14 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 		pub.recordRendition(r, 0, now)
 	}
 	return completed || ends
+}
+
+// skipsLast reports whether s is the last segment of a stopped encoder, and is left out because a backup has the same
+// pictures. FFmpeg's sound outlasts its last picture, and hls.js stalls on that at the discontinuity. Renditions stay
+// in step: if one has published its last segment, all do.
+func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
+	published := func(other *track) bool { return other.begun.After(t.to.date.Add(-media.Continuity)) }
+	return sp.backed && t.from.drained() && !t.from.final && s.Number+1 == t.from.next && !slices.ContainsFunc(sp.tracks, published)
 }
 
 // inherit reports whether the source's segment begins with the parts of the channel's open segment, which the former
