@@ -55,8 +55,8 @@ func (s *site) startEncoder(e *encoder) {
 	m := e.channel.muxer
 	args := strings.Fields(fmt.Sprintf(`-nostdin -hide_banner -nostats -loglevel level+warning -filter_threads 1
 		-probesize 32 -f rawvideo -pixel_format gray -video_size %dx%d -framerate 25 -i pipe:0 -f lavfi -i sine=sample_rate=48000
-		-c:v libx264 -threads 1 -preset ultrafast -tune zerolatency -pix_fmt yuv420p -g 50 -sc_threshold 0 -b:v 100k
-		-c:a aac -aac_coder fast -b:a 24k -flags +global_header -map 0:v -map 1:a`, pictureWidth, pictureHeight))
+		-c:v libx264 -threads 1 -preset ultrafast -tune zerolatency -bf %d -pix_fmt yuv420p -g 50 -sc_threshold 0 -b:v 100k
+		-c:a aac -aac_coder fast -b:a 24k -flags +global_header -map 0:v -map 1:a`, pictureWidth, pictureHeight, e.channel.bFrames))
 	if m.videos > 1 {
 		args = append(args, "-map", "0:v", "-map", "1:a", "-s:v:1", "128x64", "-b:v:1", "200k")
 	}

@@ -23,14 +23,16 @@ type plan struct {
 }
 
 type channelPlan struct {
-	name  string
-	muxer muxer
-	both  bool // each encoder pushes to both origins; else a to the first and b to the second
+	name    string
+	muxer   muxer
+	both    bool // each encoder pushes to both origins; else a to the first and b to the second
+	bFrames int
 }
 
 func (p plan) String() (text string) {
 	for _, c := range p.channels {
-		text += fmt.Sprintf("%s by -f %s to %s, ", c.name, c.muxer.name, map[bool]string{true: "both origins", false: "one origin each"}[c.both])
+		text += fmt.Sprintf("%s by -f %s with %d B-frames to %s, ", c.name, c.muxer.name, c.bFrames,
+			map[bool]string{true: "both origins", false: "one origin each"}[c.both])
 	}
 	return text + fmt.Sprintf("disks %v, failback %v, b %v after a", p.disk, p.prefer, p.phase)
 }
@@ -64,7 +66,7 @@ type fault struct {
 func eachFaultOnce() plan {
 	const lasts = 3 * time.Second
 	return plan{
-		channels: []channelPlan{{"plain", segments, true}, {"low", lowDASH, false}},
+		channels: []channelPlan{{"plain", segments, true, 3}, {"low", lowDASH, false, 0}},
 		disk:     [2]bool{true, false}, phase: 700 * time.Millisecond, browser: *browser,
 		faults: inTurn(
 			fault{origin: killed, which: 0, lasts: lasts},
@@ -98,7 +100,7 @@ func byChance(seed uint64, length time.Duration) plan {
 		return time.Duration(dice.Int64N(int64(d))).Round(time.Millisecond)
 	}
 	p := plan{
-		channels: []channelPlan{{"plain", segments, oneIn(2)}, {"low", []muxer{lowDASH, lowPOST}[dice.IntN(2)], oneIn(2)}},
+		channels: []channelPlan{{"plain", segments, oneIn(2), []int{3, 0}[seed%2]}, {"low", []muxer{lowDASH, lowPOST}[dice.IntN(2)], oneIn(2), 0}},
 		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), browser: *browser,
 	}
 	p.disk[dice.IntN(2)] = true

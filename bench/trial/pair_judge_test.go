@@ -25,6 +25,7 @@ const (
 	timeGoesOn          rule = "timestamps never go back without a discontinuity"
 	oneDiscontinuity    rule = "each change of encoder or muxer has one discontinuity, and nothing else has"
 	noRepeat            rule = "no more than a segment is shown twice"
+	noShortEnd          rule = "a backup replaces the short last segment of a stopped encoder"
 	rulebook            rule = "playlists keep the rules of HLS"
 	neverLess           rule = "a ready origin never has less than the other has shown"
 	answers             rule = "the edge and a ready origin deliver playlists, and what they list"
@@ -40,8 +41,8 @@ const (
 	peerWait = 50 * time.Millisecond
 	// slowPeer is by how much a peer may lag that has let this time pass.
 	slowPeer = time.Second
-	// pageLooksEvery is by how much the page may notice a picture late. It decides where hls.js holds one for exactly a
-	// segment: a stopped FFmpeg's sound outlasts its pictures, and MSE then waits for the next key frame.
+	// pageLooksEvery is by how much the page may notice a picture late. It matters where hls.js holds one for exactly a
+	// segment, as it can after parts with both sound and pictures (docs/performance/chromium.md).
 	pageLooksEvery = 100 * time.Millisecond
 )
 
@@ -362,6 +363,12 @@ func (r *record) judgeJoin(of reader, a, b entry, before, now *reel, split bool)
 	if changed && marks < 1 || !split && (marks > 1 || !changed && marks != 0 && !before.countsAnew(now, step)) {
 		r.findAt(b.seen, oneDiscontinuity, "%s: %d discontinuities between %v and %v", where, marks, last, first)
 	}
+	// Parts are published before weir can know that they are the last. A backup may be out of reach with its origin.
+	around := period{b.seen.Add(-3 * target), b.seen}
+	backed := !split && !r.down("origin1", around) && !r.down("origin2", around)
+	if lasts := time.Duration(before.frames) * frame; changed && backed && lasts < target && of.node == edgeName && len(a.Parts) == 0 {
+		r.findAt(b.seen, noShortEnd, "%s: the first lasts %v", where, lasts)
+	}
 	if -step > target {
 		r.findAt(b.seen, noRepeat, "%s: %v follows %v", where, first, last)
 	}
@@ -386,7 +393,7 @@ func (r *record) judgeScreens() (figures []string) {
 			if !strings.HasPrefix(name, "ffmpeg") {
 				busy = max(busy, paused(r.pagePauses, around), pageLooksEvery)
 			}
-			if stood-busy > target {
+			if stood-frame-busy > target { // each picture is due for a frame
 				r.findAt(s.at, noStall, "%s showed %v for %v, and then %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), next, busy.Round(time.Millisecond))
 			} else if stood > target/2 {
 				r.timeline = append(r.timeline, finding{s.at, "", fmt.Sprintf("    %s showed %v for %v, and then %v", name, s.picture, stood.Round(time.Millisecond), next)})

@@ -57,7 +57,7 @@ func TestPairHidesEveryFault(t *testing.T) {
 func TestPairOfStrangersFailsTheTrial(t *testing.T) {
 	needPlayers(t)
 	t.Parallel()
-	p := plan{channels: []channelPlan{{"plain", segments, false}}, strangers: true, phase: 700 * time.Millisecond, browser: *browser && *faultsFor > 0,
+	p := plan{channels: []channelPlan{{"plain", segments, false, 0}}, strangers: true, phase: 700 * time.Millisecond, browser: *browser && *faultsFor > 0,
 		faults: inTurn(fault{origin: killed, lasts: 4 * target})}
 	found := try(t, p)
 	for _, want := range []rule{oneContentPerNumber, sameAtTheEnd} {

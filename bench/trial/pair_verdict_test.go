@@ -76,10 +76,11 @@ func TestPairJudgesCanFail(t *testing.T) {
 
 	// join follows a segment that ends with the timestamp and the picture of 10 s, from FFmpeg 1.
 	chunk := uint32(0) // the number of its first fragment, after 25 to 30; 0: they count on
+	frames := 50
 	join := func(timestamp time.Duration, taken float64, encoder picture, marks uint64, split bool) func() {
 		return func() {
-			r.judgeJoin(of(edgeName), entry{Segment: &playlist.Segment{}}, entry{Segment: &playlist.Segment{}, timeline: marks},
-				&reel{tracks: map[uint32]stretch{1: {to: 10 * time.Second}}, pictures: []picture{249<<8 | 1}, frames: 50, chunks: [2]uint32{25, 30}},
+			r.judgeJoin(of(edgeName), entry{Segment: &playlist.Segment{}}, entry{Segment: &playlist.Segment{}, timeline: marks, seen: at(10)},
+				&reel{tracks: map[uint32]stretch{1: {to: 10 * time.Second}}, pictures: []picture{249<<8 | 1}, frames: frames, chunks: [2]uint32{25, 30}},
 				&reel{tracks: map[uint32]stretch{1: {from: timestamp}}, pictures: []picture{picture(taken*25)<<8 | encoder}, chunks: [2]uint32{cmp.Or(chunk, 1+uint32(3*taken))}}, split)
 		}
 	}
@@ -92,6 +93,10 @@ func TestPairJudgesCanFail(t *testing.T) {
 	f("a mark and a repetition without a change", join(0, 8, 1, 1, false), oneDiscontinuity)
 	f("a split heals", join(0, 10, 1, 1, true))
 	f("more than a segment again", join(0, 7.9, 2, 1, true), noRepeat)
+	frames = 20
+	f("a short segment before a change", join(0, 10, 2, 1, false), noShortEnd)
+	f("the same while an origin is down", func() { r.outage("origin2", at(8), at(9)); join(0, 10, 2, 1, false)() })
+	frames = 50
 	chunk = 7
 	f("another muxer", join(10*time.Second, 10, 1, 1, false))
 }
