@@ -23,6 +23,13 @@ type Shared interface {
 	web.Handler
 }
 
+// A Copier is a [Shared] whose Pull only lists what is to be copied. Lacks reports whether some of that is still
+// missing, and why copying fails. The origin is unready until it has all, unless copying fails. Lacks must not block.
+type Copier interface{ Lacks() (bool, error) }
+
+// A Comparer is a [Shared] that finds differences which only the operator can remove. Warnings must not block.
+type Comparer interface{ Warnings() []string }
+
 const (
 	pullAgainAfter = time.Second // a failure; it doubles up to maxPullPause
 	maxPullPause   = time.Minute
@@ -93,6 +100,9 @@ func (s *share) behind(r *report) (behind bool, err error) {
 	defer s.mu.Unlock()
 	if ok && s.failures >= maxPullFailures {
 		return true, s.err
+	}
+	if c, copies := s.Shared.(Copier); ok && copies && s.pulled == version {
+		return c.Lacks()
 	}
 	return ok && s.pulled != version, nil
 }

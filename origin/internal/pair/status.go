@@ -96,6 +96,9 @@ func (l *Link) compare(r *report) (behind, warnings []string, waits bool) {
 		if waits = waits || lacks && err == nil; err != nil {
 			warnings = append(warnings, fmt.Sprintf("cannot copy the %s of the other origin: %v", s.Name(), err))
 		}
+		if c, ok := s.Shared.(Comparer); ok {
+			warnings = append(warnings, c.Warnings()...)
+		}
 	}
 	return behind, warnings, waits
 }
