@@ -235,6 +235,9 @@ func (c *channel) direct(now time.Time) {
 			c.flow(now)
 		}
 	}
+	if c.role.leads() && c.endedUnseen(now) {
+		c.finish(now, now)
+	}
 }
 
 // watch updates the health of a source.

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/origin/internal/advice"
+	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
@@ -455,6 +456,19 @@ func (c *channel) drain(now time.Time) {
 		c.flow(now)
 	}
 	c.dropSources(func(*source) bool { return true })
+}
+
+// endedUnseen reports whether the encoder that was chosen last has ended the stream before it had anything to add, and
+// no other delivers. That happens when encoders are stopped together: each hands over to the next.
+func (c *channel) endedUnseen(now time.Time) bool {
+	sw, s := c.switcher, c.switcher.source(c.pub.air.Encoder)
+	if s == nil || sw.onAir != nil && sw.onAir.begun {
+		return false
+	}
+	its := s.in.pub.renditions
+	return its.stopped() && slices.ContainsFunc(its, func(r *rendition) bool { return r.ended }) &&
+		c.pub.renditions.latest().Sub(its.latest()) < c.targetDuration() &&
+		!slices.ContainsFunc(c.encoders(now), func(e failover.Encoder) bool { return e.Health != failover.Stalled })
 }
 
 // finish is [channel.applyEnd] for the channel as it is spliced.

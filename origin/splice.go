@@ -81,8 +81,11 @@ func (c *channel) flow(now time.Time) {
 	pub.followRule(in)
 	sp.route(pub, sw.ladders != "")
 	changed := false
-	for _, t := range sp.tracks {
-		changed = sp.copyTrack(pub, t, now) || changed
+	for again := true; again; changed = changed || again { // what one track publishes can decide about another's last segment
+		again = false
+		for _, t := range sp.tracks {
+			again = sp.copyTrack(pub, t, now) || again
+		}
 	}
 	if list := in.ranges.List(); changed && len(pub.ranges.List()) > 0 || len(list) > 0 && (len(list) != len(sp.ranges) || &list[0] != &sp.ranges[0]) {
 		sp.ranges = list
@@ -397,10 +400,12 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 
 // skipsLast reports whether s is the last segment of a stopped encoder, and is left out because a backup has the same
 // pictures. FFmpeg's sound outlasts its last picture, and hls.js stalls on that at the discontinuity. Renditions stay
-// in step: if one has published its last segment, all do.
+// in step: if one has gone further, all publish their last. Nor does a timeline stay empty.
 func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
-	published := func(other *track) bool { return other.begun.After(t.to.date.Add(-media.Continuity)) }
-	return sp.backed && t.from.drained() && !t.from.final && s.Number+1 == t.from.next && !slices.ContainsFunc(sp.tracks, published)
+	further := func(other *track) bool {
+		return other.begun.After(t.to.date.Add(-media.Continuity)) || other.to.date.After(t.to.date.Add(media.Continuity))
+	}
+	return sp.backed && t.next > 0 && t.from.drained() && !t.from.final && s.Number+1 == t.from.next && !slices.ContainsFunc(sp.tracks, further)
 }
 
 // inherit reports whether the source's segment begins with the parts of the channel's open segment, which the former

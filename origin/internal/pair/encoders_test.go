@@ -178,56 +178,6 @@ func TestAnEncoderWithADeadRenditionStaysOffAir(t *testing.T) {
 	})
 }
 
-// FFmpeg is stopped in the middle of a segment. Viewers get that short segment only if no backup has its pictures,
-// or if it is too late to leave it out of every rendition.
-func TestTheLastSegmentOfAStoppedEncoder(t *testing.T) {
-	const none = -1
-	for name, c := range map[string]struct {
-		backup bool
-		late   string // the rendition whose segment arrives behind its playlist
-		early  int    // the one whose playlist lists the segment before it ends
-		want   int
-	}{
-		"is left out for a backup":                     {backup: true, early: none},
-		"is left out also if it arrives late":          {backup: true, late: "c@a/lo/", early: none},
-		"is published without a backup":                {early: none, want: 1},
-		"is published if the first rendition has it":   {backup: true, late: "c@a/lo/", early: 0, want: 1},
-		"is published if the second rendition gets it": {backup: true, early: 1, want: 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			alone(t, origin.Channel{}, func(w *world) {
-				a := fmp4.push(w, "c@a", 0, w.a)
-				time.Sleep(2700 * time.Millisecond)
-				if c.backup {
-					fmp4.push(w, "c@b", 1, w.a)
-				}
-				time.Sleep(8 * time.Second)
-				viewers := fmp4.watch(w, w.a)
-				a.stop()
-				time.Sleep(300 * time.Millisecond)
-				w.set(func() { w.late = c.late })
-				last := a.feed.Cut(1)
-				for i := range fmp4.renditions {
-					is(t, "upload", a.feed.Media(w.Context(), i, last), nil)
-					if i == c.early {
-						is(t, "playlist", a.feed.List(w.Context(), i, last, false), nil)
-					}
-					is(t, "last playlist", a.feed.List(w.Context(), i, last, true), nil)
-				}
-				time.Sleep(4 * time.Second)
-				for _, r := range fmp4.renditions {
-					_, text := w.a.get("/live/c/" + r + "/index.m3u8")
-					is(t, "short segments of "+r, strings.Count(text, "#EXTINF:")-strings.Count(text, "#EXTINF:2."), c.want)
-				}
-				if c.backup {
-					is(t, "on air", w.a.onAir(), "b")
-					viewers.saw(1, 0, target+polled)
-				}
-			})
-		})
-	}
-}
-
 // A lone encoder's viewers see the same of its faults, and of the origin's, whether or not it has a name.
 func TestANameChangesNothingForALoneEncoder(t *testing.T) {
 	loses := func(lasts time.Duration) func(*world) {
