@@ -35,7 +35,7 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	case ro.leading && ro.handsOverBy.IsZero() && !g.Depose:
 		return nil, pair.Conflict("both origins lead the channel")
 	case ro.leading:
-		c.yield(now)
+		c.yield(g.Took, now)
 	}
 	if pub.State() == StateRemoved && !g.Removed { // the leader has deleted it, and begun another under its name
 		ro.superseded = true
@@ -130,7 +130,7 @@ func (c paired) Apply(u *pair.Update) error {
 		}
 	}
 	if u.Skips {
-		ro.holeAt.Store(&now)
+		pub.noteHole(now)
 	}
 	settles := u.Channel != nil || u.Multivariant != nil
 	for i := range u.Renditions {
@@ -484,7 +484,7 @@ func (c *channel) raiseFloor(now time.Time) {
 			f.Next[r.name] = max(f.Next[r.name], r.next+r.skippedNumbers, r.numbers.Durable.Ceiling(now))
 		}
 		if f.Next[r.name] > r.behindLast()+maxMissed {
-			ro.holeAt.Store(&now)
+			pub.noteHole(now)
 		}
 	}
 	if missed > 0 && pub.rule != nil {

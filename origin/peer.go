@@ -3,6 +3,7 @@ package origin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"maps"
 	"net/http"
@@ -231,10 +232,36 @@ func (o *Origin) asked(path string) (c *channel, list, past bool) {
 	return o.channel(name), strings.HasSuffix(file, ".m3u8"), strings.HasPrefix(file, playlist.SpanMark)
 }
 
+// settings returns the keys on which both origins of a pair should agree, with their values.
+func (c *channel) settings() pair.Settings {
+	x, reloaded := &c.pub.config, c.env.config(c.name)
+	return pair.Settings{
+		"target_duration": x.TargetDuration.String(), "window": x.Window.String(), "retention": x.Retention.String(), "dvr": x.DVR.String(), "archive": x.Archive.String(),
+		"low_latency": fmt.Sprint(!x.NoParts), "part_target": x.PartTarget.String(), "end_with_encoder": fmt.Sprint(x.EndWithEncoder),
+		"ad_markers": [...]string{"daterange", "original", "both"}[min(x.AdMarkers, AdBoth)], "hold": x.HoldFor.String(), "renditions": fmt.Sprint(x.Renditions),
+		"encoders": fmt.Sprint(reloaded.Encoders), "return_after": c.preference().ReturnAfter.String(), "silent": reloaded.Silent.String(),
+	}
+}
+
+// compareSettings notes, and logs once, how the peer's config of the channel differs.
+func (c *channel) compareSettings(peer pair.Settings) {
+	mismatch := c.settings().Differences(peer)
+	if mismatch != "" && mismatch != c.role.mismatch {
+		c.log.Warn("the other origin has another config for the channel: playlists follow that of the origin which leads", "keys", mismatch)
+	}
+	c.role.mismatch = mismatch
+}
+
+// noteHole notes that the channel goes on without segments that the peer may have.
+func (pub *publication) noteHole(now time.Time) {
+	pub.holeAt.Store(&now)
+	pub.recordChannel()
+}
+
 // lostPast reports whether the channel's DVR has holes that the peer's may not have.
 func (o *Origin) lostPast(c *channel) bool {
 	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.config.DVR }
-	return within(o.diskFailed.Load()) || within(c.role.holeAt.Load())
+	return within(o.diskFailed.Load()) || within(c.pub.holeAt.Load())
 }
 
 // answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.

@@ -91,9 +91,10 @@ type publication struct {
 	preambles   preamble.Channel
 
 	// In a pair of origins.
-	gate                     *pair.Gate // nil: the origin is alone
-	borrowed                 bool       // the other origin may name segments by rule.epoch
-	revision, rangesRevision uint64     // count the changes of its state, and of its date ranges
+	gate                     *pair.Gate                // nil: the origin is alone
+	borrowed                 bool                      // the other origin may name segments by rule.epoch
+	holeAt                   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
+	revision, rangesRevision uint64                    // count the changes of its state, and of its date ranges
 }
 
 // learn sets the rule of the channel, by its config and the first playlist. Only the target

@@ -94,6 +94,9 @@ func (pub *publication) channelState() recording.ChannelState {
 	if x := pub.expected; x != nil {
 		s.Expected = &recording.Expected{Paths: x.Paths, Media: x.Renditions, Captions: x.Captions, Variants: x.Variants}
 	}
+	if at := pub.holeAt.Load(); at != nil {
+		s.HoleAt = *at
+	}
 	if s.Preambles = pub.preambles; pub.spliced {
 		s.Air = new(pub.air)
 	}

@@ -167,6 +167,9 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	for _, i := range re.inits { // the renditions that use one have references of their own
 		c.pub.store.Release(i.Upload)
 	}
+	if !s.HoleAt.IsZero() {
+		c.pub.holeAt.Store(&s.HoleAt)
+	}
 	if s.Air != nil {
 		c.pub.air, c.pub.spliced = *s.Air, true
 		c.beginSwitching(false, now)

@@ -3,7 +3,6 @@ package origin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -23,12 +22,11 @@ type role struct {
 	behind   atomic.Bool               // the peer has shown more than this origin has
 	woke     atomic.Pointer[time.Time] // from a pause, or a restart soon after a split; nil: it has caught up since
 	audience pair.Audience
-	holeAt   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
 
 	leading     bool
 	changed     time.Time // when leading last did
 	handsOverBy time.Time // when a handover that is under way counts as failed; zero: none is
-	offered     bool      // it has begun a handover since it last followed: the peer may lack what it listed just before
+	unshared    bool      // the peer may lack what it listed before a handover, or in a split that it has not joined yet
 	took        bool      // see [pair.Standing] for this and the next two
 	current     bool
 	outrun      bool
@@ -193,7 +191,7 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	case verdict == pair.Lead:
 		c.lead(pair.Elected, now)
 	case verdict == pair.Yield:
-		c.yield(now)
+		c.yield(peer.Took, now)
 	}
 	if ro.leads() {
 		c.adoptDecisions(peer, n.Skew, now)
@@ -229,6 +227,7 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 	ro, pub := c.role, c.pub
 	ro.listPromised(pub, now)
 	c.raiseFloor(now)
+	ro.unshared = ro.unshared || now.Before(ro.watchedUntil)
 	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
 	ro.session, ro.inStep, ro.peerNext, ro.split, ro.watchedUntil = "", false, 0, false, time.Time{}
 	pub.borrowed, pub.resumed, c.switcher.finishing = true, now, nil
@@ -243,15 +242,16 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 
 // handOver stops publishing. The session tells the follower to take over.
 func (c *channel) handOver(now time.Time) {
-	c.role.handsOverBy, c.role.offered, c.pub.borrowed = now.Add(handOverWithin), true, true
+	c.role.handsOverBy, c.role.unshared, c.pub.borrowed = now.Add(handOverWithin), true, true
 	c.pub.gate.Touch()
 }
 
-// yield makes this origin the follower, at the end of a handover or of a split.
-func (c *channel) yield(now time.Time) {
+// yield makes this origin the follower, at the end of a handover or of a split. took: the peer began to lead
+// by itself, so a handover that is under way has not reached it.
+func (c *channel) yield(took bool, now time.Time) {
 	ro, pub := c.role, c.pub
-	if ro.split = ro.handsOverBy.IsZero(); ro.split {
-		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.offered) {
+	if ro.split = took || ro.handsOverBy.IsZero(); ro.split {
+		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.unshared) {
 			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
 		} else {
 			ro.behind.Store(!c.servesOwn(now))
@@ -261,7 +261,7 @@ func (c *channel) yield(now time.Time) {
 		c.env.faults.Of("split", c.name).Info(c.log, "both origins led the channel: the other one goes on")
 	}
 	ro.leading, ro.took, ro.changed, ro.handsOverBy, ro.sending, ro.refused = false, false, now, time.Time{}, nil, ""
-	c.switcher.onAir, ro.offered, pub.borrowed = nil, false, true
+	c.switcher.onAir, ro.unshared, pub.borrowed = nil, false, true
 	pub.gate.Open()
 	pub.gate.Touch() // the session ends
 }
@@ -284,30 +284,11 @@ func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now ti
 	pub.recordChannel()
 }
 
-// settings returns the keys on which both origins of a pair should agree, with their values.
-func (c *channel) settings() pair.Settings {
-	x := &c.pub.config
-	return pair.Settings{
-		"target_duration": x.TargetDuration.String(), "window": x.Window.String(), "retention": x.Retention.String(), "dvr": x.DVR.String(), "archive": x.Archive.String(),
-		"low_latency": fmt.Sprint(!x.NoParts), "part_target": x.PartTarget.String(), "end_with_encoder": fmt.Sprint(x.EndWithEncoder),
-		"ad_markers": [...]string{"daterange", "original", "both"}[min(x.AdMarkers, AdBoth)], "encoders": fmt.Sprint(c.env.config(c.name).Encoders),
-	}
-}
-
-// compareSettings notes, and logs once, how the peer's config of the channel differs.
-func (c *channel) compareSettings(peer pair.Settings) {
-	mismatch := c.settings().Differences(peer)
-	if mismatch != "" && mismatch != c.role.mismatch {
-		c.log.Warn("the other origin has another config for the channel: playlists follow that of the origin which leads", "keys", mismatch)
-	}
-	c.role.mismatch = mismatch
-}
-
 // Greet implements [pair.Channel].
 func (c paired) Greet() pair.Greeting {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return pair.Greeting{Settings: c.settings(), Removed: c.pub.State() == StateRemoved}
+	return pair.Greeting{Settings: c.settings(), Took: c.role.took, Removed: c.pub.State() == StateRemoved}
 }
 
 // Fail implements [pair.Channel].
@@ -490,6 +471,6 @@ func (s *session) Ack(u *pair.Update) {
 		c.pub.gate.Open()
 	}
 	if u.HandOver && !c.role.handsOverBy.IsZero() {
-		c.yield(time.Now())
+		c.yield(false, time.Now())
 	}
 }

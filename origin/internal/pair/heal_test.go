@@ -195,3 +195,51 @@ func TestTheLoserOfASplitKeepsWhatItListedBeforeAFailedHandover(t *testing.T) {
 		})
 	}
 }
+
+// The link breaks for a moment, in which the follower takes the lead, and the leader lists a segment and begins a
+// handover. That is a split, although the leader has not noticed it.
+func TestAHandoverThatMeetsASplitKeepsWhatWasListed(t *testing.T) {
+	inWorld(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+		var deaf atomic.Bool
+		w.a.startDeaf(&deaf)
+		w.b.start()
+		time.Sleep(time.Second)
+		b := fmp4.push(w, "c@b", 1, w.b)
+		time.Sleep(3700 * time.Millisecond)
+		fmp4.push(w, "c@a", 0, w.a)
+		time.Sleep(7 * time.Second)
+		fmp4.watch(w, w.b)
+		time.Sleep(1290 * time.Millisecond)
+		deaf.Store(true)
+		w.set(func() { w.cut = true })
+		time.Sleep(100 * time.Millisecond)
+		w.quit(b, 2, 1)
+		time.Sleep(500 * time.Millisecond)
+		deaf.Store(false)
+		w.set(func() { w.cut = false })
+		time.Sleep(30 * time.Second)
+		w.same(fmp4.playlists()...)
+	})
+}
+
+// In a split both origins change to the backup at the same segment, but date it differently. The loser's dates may
+// jump to the winner's only at a discontinuity.
+func TestTheLoserOfASplitJoinsIfOnlyTheDatesDiffer(t *testing.T) {
+	inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+		a := fmp4.push(w, "c@a", 0, w.a, w.b)
+		time.Sleep(2700 * time.Millisecond)
+		for i, n := range []*node{w.a, w.b} {
+			w.whole("c@b", bench.FeedOptions{Start: time.Hour, Date: time.Now().Add(5*time.Second + time.Duration(i)*400*time.Millisecond)}, n)
+		}
+		time.Sleep(8 * time.Second)
+		viewers := append(fmp4.watch(w, w.a), fmp4.watch(w, w.b)...)
+		w.set(func() { w.cut = true })
+		time.Sleep(3 * time.Second)
+		a.stop()
+		time.Sleep(8 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(30 * time.Second)
+		w.same(fmp4.playlists()...)
+		viewers.saw(2, 0, 2*target)
+	})
+}

@@ -15,6 +15,7 @@ import (
 // A Greeting opens a session, in which a leader sends the updates of one channel.
 type Greeting struct {
 	Depose   bool     `json:"depose,omitempty"`  // the arbiter has decided that the other origin stops leading
+	Took     bool     `json:"took,omitempty"`    // as in [Standing]
 	Removed  bool     `json:"removed,omitempty"` // the operator has removed the channel
 	Settings Settings `json:"settings"`
 }
@@ -70,13 +71,14 @@ type Held struct {
 	Epoch    string        `json:"e"`
 	Timeline uint64        `json:"t"`
 	Start    time.Duration `json:"s"`
+	Date     int64         `json:"d"`           // Unix time in ms
 	Size     int64         `json:"b"`           // 0: it is a gap
 	Whole    bool          `json:"w,omitempty"` // it has no parts
 }
 
 // HeldOf describes a segment.
 func HeldOf(s *live.Segment) Held {
-	h := Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Start: s.Start, Whole: len(s.Parts) == 0}
+	h := Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Start: s.Start, Date: s.Date.UnixMilli(), Whole: len(s.Parts) == 0}
 	if s.Upload != nil {
 		h.Size = s.Upload.Buffer.Size()
 	}
@@ -172,15 +174,19 @@ func (l Log) lacksParts(h *RenditionHolding) (number uint64, ok bool) {
 	return 0, false
 }
 
+// sameDate is by how much two dates may differ and players still take them for one: less than a frame.
+const sameDate = 15 * time.Millisecond
+
 // continues reports whether the follower's segments, though named otherwise, have the same media under the same
-// numbers: one encoder pushed to both origins during a split.
+// numbers and dates: one encoder pushed to both origins during a split. If each put it on air by itself, the dates
+// can differ.
 func (l Log) continues(h *RenditionHolding) bool {
 	for i := len(h.Segments) - 1; i >= max(0, len(h.Segments)-1-inFlight); i-- {
 		theirs := h.Segments[i]
 		if s := l.inMemory(theirs.Number); s != nil {
 			ours := HeldOf(s)
-			ours.Epoch, ours.Whole = theirs.Epoch, theirs.Whole
-			return ours == theirs && ours.Size > 0 && ours.Timeline == h.Timeline // else it has changed encoders since
+			ours.Epoch, ours.Whole, ours.Date = theirs.Epoch, theirs.Whole, theirs.Date
+			return ours == theirs && s.Date.Sub(time.UnixMilli(theirs.Date)).Abs() < sameDate && ours.Size > 0 && ours.Timeline == h.Timeline // else it has changed encoders since
 		}
 	}
 	return false

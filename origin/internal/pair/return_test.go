@@ -318,14 +318,14 @@ func TestAFullDiskCostsViewersNothing(t *testing.T) {
 // Both origins publish by the leader's config, and each says where the other's differs.
 func TestOriginsWithDifferentConfigsPublishTheSame(t *testing.T) {
 	inWorld(t, origin.Channel{}, func(w *world) {
-		w.b.opts.Defaults = origin.Channel{Window: time.Minute, TargetDuration: 4 * time.Second}
+		w.b.opts.Defaults = origin.Channel{Window: time.Minute, TargetDuration: 4 * time.Second, ReturnAfter: time.Minute}
 		w.b.withDisk()
 		w.a.start()
 		w.b.start()
 		ts.push(w, "c", 0, w.a)
 		time.Sleep(91 * time.Second)
 		w.same(ts.playlists()...)
-		has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings, "\n"), "channel c", "window is 30s here and 1m0s there", "target_duration", "store.dir")
+		has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings, "\n"), "channel c", "window is 30s here and 1m0s there", "target_duration", "return_after is 30s here", "store.dir")
 		has(t, "the log", w.b.log.String(), "another config", "window is 1m0s here and 30s there")
 		is(t, "warnings", w.b.metric("weir_origin_peer_warnings"), 2)
 	})
@@ -393,5 +393,34 @@ func TestTwoLoneOriginsBecomeAPair(t *testing.T) {
 		if late := time.Since(w.b.stream().Renditions[0].LastPublished); late > target {
 			t.Errorf("nothing was published for %v", late)
 		}
+	})
+}
+
+// An origin has started alone, and lacks two minutes that its peer has recorded. Its viewers get them from there, also
+// after it has restarted again.
+func TestAHoleInTheDVRIsRememberedOverARestart(t *testing.T) {
+	inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second}, func(w *world) {
+		w.a.withDisk()
+		w.b.withDisk()
+		w.a.start()
+		w.b.start()
+		dvr := past(time.Now(), "hi")
+		e := ts.push(w, "c@a", 0, w.a)
+		time.Sleep(11 * time.Second)
+		w.b.kill()
+		time.Sleep(2 * time.Minute)
+		e.stop()
+		w.a.kill()
+		w.b.start()
+		ts.push(w, "c@b", 1, w.b)
+		time.Sleep(time.Minute)
+		w.a.start()
+		time.Sleep(time.Minute)
+		w.b.kill()
+		w.b.start()
+		w.b.awaitReady()
+		time.Sleep(10 * time.Second)
+		is(t, "gaps", w.b.count(dvr, "#EXT-X-GAP"), 0)
+		w.same(dvr)
 	})
 }

@@ -45,6 +45,9 @@ type ChannelState struct {
 	// Of a channel that can have several encoders.
 	Air       *Air             `json:"air,omitempty"`
 	Preambles preamble.Channel `json:"preambles,omitempty"`
+
+	// HoleAt is when an origin of a pair last went on without segments that its peer may have.
+	HoleAt time.Time `json:"hole_at,omitzero"`
 }
 
 // Air says which encoder of a channel is on air.
