@@ -21,9 +21,15 @@ const (
 // copyFilms copies the films of the former store and of the peer into the store, whenever there are any.
 func (l *Library) copyFilms(ctx context.Context) {
 	for pause := copyAgainAfter; ctx.Err() == nil; {
-		err := cmp.Or(l.moveFormer(ctx), l.copyPeer(ctx))
+		l.progress.move()
+		formerErr, peerErr := l.moveFormer(ctx), l.copyPeer(ctx)
 		if ctx.Err() != nil {
 			return
+		}
+		l.progress.endRound(peerErr)
+		err := formerErr
+		if err == nil && peerErr != nil {
+			err = fmt.Errorf("from the other origin: %w", peerErr)
 		}
 		l.report("copy", "films cannot be copied into this origin's store, retrying", err)
 		if err != nil {
@@ -80,10 +86,7 @@ func (l *Library) copyPeer(ctx context.Context) error {
 	}
 	err := l.copyAll(ctx, &l.peer, records)
 	l.peer.drop(func(r *record) bool { return !l.isNews(r) })
-	if err != nil {
-		return fmt.Errorf("from the other origin: %w", err)
-	}
-	return nil
+	return err
 }
 
 func (l *Library) isNews(r *record) bool { return r.beats(l.main.index.get(r.Name)) }
@@ -107,9 +110,11 @@ func (l *Library) copyAll(ctx context.Context, from source, records map[string]*
 		u, err := uploadOf(ctx, from, r.id())
 		if err == nil {
 			l.heardFrom(from, nil)
+			u.stored = func(int64) { l.progress.move() }
 			err = l.copyFilm(ctx, u, r)
 		}
 		if err == nil {
+			l.progress.copied()
 			continue
 		}
 		failed = fmt.Errorf("film %s: %w", r.Name, err)
@@ -136,7 +141,7 @@ func uploadOf(ctx context.Context, from source, id versionID) (*upload, error) {
 		return nil, err
 	}
 	defer in.Close()
-	u := &upload{id: id, stored: func(int64) {}, open: func(ctx context.Context, f manifest.File) (io.ReadCloser, error) {
+	u := &upload{id: id, open: func(ctx context.Context, f manifest.File) (io.ReadCloser, error) {
 		return openWatched(ctx, from, id.key(f.Path), 0, f.Size, objectTimeout)
 	}}
 	if u.manifest, err = io.ReadAll(io.LimitReader(in, manifest.MaxBytes)); err != nil {

@@ -66,17 +66,18 @@ type Options struct {
 
 // A Library has all films of an origin. Its methods are safe for concurrent use.
 type Library struct {
-	opts    Options
-	run     string // tells this process from others
-	main    *depot // nil: there is no store
-	former  *depot // nil: none
-	peer    peer
-	cache   cache
-	streams chan struct{} // files that are being read for viewers
-	look    chan struct{} // asks for an early look
-	copy    chan struct{} // says that there may be films to copy
-	faults  faultlog.Log
-	metrics *metrics
+	opts     Options
+	run      string // tells this process from others
+	main     *depot // nil: there is no store
+	former   *depot // nil: none
+	peer     peer
+	progress progress // of copyFilms
+	cache    cache
+	streams  chan struct{} // files that are being read for viewers
+	look     chan struct{} // asks for an early look
+	copy     chan struct{} // says that there may be films to copy
+	faults   faultlog.Log
+	metrics  *metrics
 
 	publishing sync.Mutex // orders the making of views
 	view       atomic.Pointer[view]

@@ -31,6 +31,7 @@ const (
 // Shared is a Library as a collection that both origins of a pair have (origin.Shared).
 //
 // An origin lists the other's films as soon as it has heard of them, and reads them from there until it has copied them.
+// [Shared.Lacks] keeps it from being in sync meanwhile.
 type Shared struct {
 	l        *Library
 	position string // up to where Pull has read the other origin's index
@@ -69,12 +70,33 @@ func (s *Shared) Pull(ctx context.Context, other web.Handler) error {
 	return nil
 }
 
+// Lacks reports whether the other origin has films or removals that this one has not stored yet. The error says why
+// waiting for them does not help.
+func (s *Shared) Lacks() (bool, error) {
+	offered, _ := s.l.peer.records()
+	for _, r := range offered {
+		if !s.l.isNews(r) || s.l.former != nil && !r.beats(s.l.former.index.get(r.Name)) {
+			continue
+		}
+		if err := s.l.main.index.state().err; err != nil && !s.l.opts.Exclusive { // live channels do not wait for a bucket
+			return true, fmt.Errorf("the list of films in the bucket (store.s3) cannot be read: %w", err)
+		}
+		return true, s.l.progress.failure()
+	}
+	return false, nil
+}
+
 // Serve answers a request of the other origin.
 func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	query, _ := url.ParseQuery(req.Query) // what is malformed is missing
 	switch {
 	case req.Method != http.MethodGet:
 	case req.Path == "/records":
+		if s.l.opts.Exclusive && !s.l.main.index.state().loaded { // an empty list would put the other origin in sync
+			if err := s.l.Refresh(ctx); err != nil {
+				return nil, response.Errorf(http.StatusServiceUnavailable, "storage", "the other origin's list of films: %w", err)
+			}
+		}
 		var after uint64
 		if count, ok := strings.CutPrefix(query.Get("after"), s.l.run+"-"); ok {
 			after, _ = strconv.ParseUint(count, 10, 64) // else all are sent

@@ -178,19 +178,54 @@ func TestFilmsMoveIntoABucketThatOtherOriginsServe(t *testing.T) {
 	}
 }
 
+// startWithFilms starts an origin of a pair whose store.dir is "store" in the site's directory.
+func (s *pairSite) startWithFilms() *running {
+	s.write("peer.key", pairKey)
+	n := startFilmOrigin(s.t, filmStore(filepath.Join(s.dir, "store"), nil),
+		"peer: {listen: 127.0.0.1:0, origins: ["+strings.Join(s.origins, ", ")+"], key_file: "+filepath.Join(s.dir, "peer.key")+"}")
+	s.target.Store(new(n.Addrs().Peers))
+	return n
+}
+
+// The operator stops the other origin as soon as the new one is ready, and viewers play on.
+func TestANewOriginIsReadyWhenItHasTheFilms(t *testing.T) {
+	a, b := newPairSites(t)
+	_, segments := storeFilm(t, filmsIn(t, filepath.Join(a.dir, "store")), "film", 1, 4_000_000)
+	first := a.startWithFilms()
+	a.delay.Store(int64(30 * time.Millisecond))
+	second := b.startWithFilms()
+	eventually(t, "the new origin is ready and in sync", func() bool {
+		status, body := ask(t, "GET", "http://"+second.Addrs().Admin+"/-/ready")
+		// On a busy machine the peer can count as away for a moment, which makes an origin ready.
+		if status == http.StatusOK && second.counter(t, "weir_films_uncopied") > 0 && !strings.Contains(second.log.String(), "the other origin is away") {
+			t.Fatalf("it is ready without the film: %s", body)
+		}
+		return status == http.StatusOK && strings.Contains(body, `"in_sync"`)
+	})
+	first.end(t)
+	second.playsFilm(t, "film", segments)
+}
+
+func TestAFilmThatCannotBeCopiedIsAWarningOfAReadyOrigin(t *testing.T) {
+	a, b := newPairSites(t)
+	bad, _ := storeFilm(t, filmsIn(t, filepath.Join(a.dir, "store")), "bad", 1, 16)
+	if err := os.Remove(filepath.Join(a.dir, "store/objects/films/bad", bad.Version, "Brücke (1) 100%.ts")); err != nil {
+		t.Fatal(err)
+	}
+	a.startWithFilms()
+	second := b.startWithFilms()
+	eventually(t, "the new origin is ready, and says what it lacks", func() bool {
+		status, body := ask(t, "GET", "http://"+second.Addrs().Admin+"/-/ready")
+		return status == http.StatusOK && strings.Contains(body, `"catching_up"`) && strings.Contains(body, "cannot copy the films of the other origin: film bad")
+	})
+}
+
 func TestThePairCopiesFilmsAndRemovals(t *testing.T) {
 	a, b := newPairSites(t)
-	run := func(s *pairSite) *running {
-		s.write("peer.key", pairKey)
-		n := startFilmOrigin(t, filmStore(filepath.Join(s.dir, "store"), nil),
-			"peer: {listen: 127.0.0.1:0, origins: ["+strings.Join(s.origins, ", ")+"], key_file: "+filepath.Join(s.dir, "peer.key")+"}")
-		s.target.Store(new(n.Addrs().Peers))
-		return n
-	}
 	library := filmsIn(t, filepath.Join(a.dir, "store"))
 	_, segments := storeFilm(t, library, "film", 1, 600_000)
 	storeFilm(t, library, "gone", 2, 16)
-	first, second := run(a), run(b)
+	first, second := a.startWithFilms(), b.startWithFilms()
 	eventually(t, "both films are copied", func() bool {
 		return second.counter(t, "weir_films") == 2 && second.counter(t, "weir_films_uncopied") == 0
 	})
@@ -199,7 +234,7 @@ func TestThePairCopiesFilmsAndRemovals(t *testing.T) {
 	if err := library.Remove(t.Context(), "gone"); err != nil {
 		t.Fatal(err)
 	}
-	run(a)
+	a.startWithFilms()
 	eventually(t, "the removal is copied", second.filmIs(410, "gone"))
 }
 
