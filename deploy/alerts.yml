@@ -135,9 +135,10 @@ groups:
           summary: "{{ $labels.instance }} does not reach the other origin of its pair"
           action: "It serves alone; /-/ready and its log say why. Start the other origin. If both report this, the pair is split: check the network, peer.origins and peer.key_file."
 
-      # A new origin copies the whole DVR, which takes a while.
+      # A new origin copies the whole DVR, which takes a while. Films can take hours: where they are all that it
+      # lacks, WeirPeerWarnings and WeirFilmsNotCopied report a copy that fails.
       - alert: WeirPeerBehind
-        expr: weir_origin_peer_behind > 0
+        expr: weir_origin_peer_behind > 0 unless (weir_origin_peer_behind == 1 and weir_films_uncopied > 0)
         for: 15m
         labels: {severity: ticket}
         annotations:

@@ -672,13 +672,16 @@ tests:
       - {alertname: WeirViewerTotalsDiskFails, eval_time: 16m}
 
   # origin1 misses its peer during a restart, which then catches up in ten minutes. Later the peer is gone for good.
-  # origin3 never catches up, and has warnings.
+  # origin3 never catches up with films and channels, and has warnings. origin4 copies many films.
   - interval: 1m
     input_series:
       - {series: 'weir_origin_peer_up{instance="origin1"}', values: "1 0 1x18 0x10"}
       - {series: 'weir_origin_peer_up{instance="origin3"}', values: "1x30"}
       - {series: 'weir_origin_peer_behind{instance="origin2"}', values: "0 _ 4x9 0x8"}
       - {series: 'weir_origin_peer_behind{instance="origin3"}', values: "0 3x30"}
+      - {series: 'weir_origin_peer_behind{instance="origin4"}', values: "0 1x30"}
+      - {series: 'weir_films_uncopied{instance="origin3"}', values: "0 5x30"}
+      - {series: 'weir_films_uncopied{instance="origin4"}', values: "0 900-1x30"}
       - {series: 'weir_origin_peer_warnings{instance="origin1"}', values: "0 1 1 0x27"}
       - {series: 'weir_origin_peer_warnings{instance="origin3"}', values: "0 2x30"}
     alert_rule_test:
