@@ -32,6 +32,8 @@ type role struct {
 	outrun      bool
 	alone       bool      // the peer is away
 	metAt       time.Time // when it last came back
+	pinThen     time.Time // the date of the operator's last switch, when the peer last went away
+	stateThen   time.Time // and of the last change of state
 	mismatch    string    // how the peer's config of the channel differs; "": it does not
 	superseded  bool      // the channel is to be deleted at once
 
@@ -209,7 +211,7 @@ func (c *channel) hearNothing(n pair.News, now time.Time) {
 	ro, sw := c.role, c.switcher
 	if !ro.alone {
 		ro.alone, sw.remote = true, failover.Lost(sw.remote)
-		sw.remoteAt = now
+		sw.remoteAt, ro.pinThen, ro.stateThen = now, c.pub.air.PinnedAt, c.pub.stateAt
 		ro.audience.Reset(now) // a split is decided by the viewers that stayed
 	}
 	c.audience(now) // its periods go on
@@ -269,6 +271,10 @@ func (c *channel) yield(took bool, now time.Time) {
 // adoptDecisions does what the operator has told the peer while the two were apart.
 func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now time.Time) {
 	pub := c.pub
+	c.role.order(&pub.air.PinnedAt, &peer.PinnedAt, c.role.pinThen, skew)
+	if parseState(peer.State) != StateRemoved {
+		c.role.order(&pub.stateAt, &peer.StateAt, c.role.stateThen, skew)
+	}
 	if peer.PinnedAt.After(pub.air.PinnedAt) {
 		pub.air.Pinned, pub.air.PinnedAt, c.switcher.pinned = peer.Pinned, peer.PinnedAt, peer.Pinned != ""
 		pub.recordChannel()
@@ -282,6 +288,18 @@ func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now ti
 	}
 	pub.stateAt = peer.StateAt
 	pub.recordChannel()
+}
+
+// order corrects for the skew of the clocks where both origins took a command in one split, which began after the
+// command dated before. It gives the later date to the one that really came later.
+func (ro *role) order(own, peer *time.Time, before time.Time, skew time.Duration) {
+	switch {
+	case !own.After(before) || !peer.After(before) || own.Equal(*peer) || own.After(ro.metAt):
+	case peer.Add(-skew).After(*own):
+		*peer = after(*own, *peer)
+	default:
+		*own = after(*peer, *own)
+	}
 }
 
 // Greet implements [pair.Channel].

@@ -164,3 +164,34 @@ func TestACommandOverridesOneThatAnotherClockDated(t *testing.T) {
 		}
 	})
 }
+
+// Both origins take a command in one split, so neither date builds on the other.
+func TestTheLaterSwitchInOneSplitHoldsWhateverTheClocksSay(t *testing.T) {
+	withTwoClocksAndEncoders(t, func(w *world) {
+		w.set(func() { w.cut = true })
+		time.Sleep(3 * time.Second)
+		is(w, "switch at A", w.a.process().Switch("c", "b"), nil)
+		time.Sleep(20 * time.Second)
+		is(w, "switch at B", w.b.process().Switch("c", "c"), nil)
+		time.Sleep(5 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(20 * time.Second)
+		is(w, "on air", w.a.onAir()+w.b.onAir(), "cc")
+	})
+}
+
+func TestTheLaterStateInOneSplitHoldsWhateverTheClocksSay(t *testing.T) {
+	withTwoClocksAndEncoders(t, func(w *world) {
+		w.set(func() { w.cut = true })
+		time.Sleep(3 * time.Second)
+		is(w, "end at A", w.a.process().End("c"), nil)
+		time.Sleep(time.Second)
+		is(w, "resume at A", w.a.process().Resume("c"), nil)
+		time.Sleep(20 * time.Second)
+		is(w, "end at B", w.b.process().End("c"), nil)
+		time.Sleep(5 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(20 * time.Second)
+		is(w, "state", w.a.stream().State.String()+" "+w.b.stream().State.String(), "ended ended")
+	})
+}
