@@ -128,7 +128,8 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	}
 	if ro.leading && sw.onAir != nil && sw.onAir.begun {
 		e := sw.onAir.from.monitor.Encoder("", now)
-		s.Publishes, s.Steady = e.Health != failover.Stalled, e.Health == failover.Healthy && e.For > c.targetDuration()
+		s.Publishes = e.Health != failover.Stalled
+		s.Steady = e.Health == failover.Healthy && e.For > c.targetDuration() && e.Idle <= c.targetDuration()+failover.Settle
 		s.Returning = e.Health == failover.Healthy && !s.Steady
 	}
 	return s

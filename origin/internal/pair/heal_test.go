@@ -243,3 +243,23 @@ func TestTheLoserOfASplitJoinsIfOnlyTheDatesDiffer(t *testing.T) {
 		viewers.saw(2, 0, 2*target)
 	})
 }
+
+// The backup dies as the link breaks, and the follower puts it on air. At the heal its next segment is overdue, though
+// it does not count as stalled yet. Its origin must not win: viewers of the other would wait for it.
+func TestAnOverdueEncoderDoesNotWinASplit(t *testing.T) {
+	inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+		ts.push(w, "c@a", 0, w.a)
+		time.Sleep(3500 * time.Millisecond)
+		b := ts.push(w, "c@b", 1, w.b)
+		time.Sleep(10410 * time.Millisecond)
+		viewers := ts.watch(w, w.a)
+		ts.watch(w, w.b)
+		b.stop()
+		w.set(func() { w.cut = true })
+		time.Sleep(1900 * time.Millisecond)
+		w.set(func() { w.cut = false })
+		time.Sleep(8 * time.Second)
+		is(t, "leader", w.leader(), w.a)
+		viewers.saw(2, 0, target+polled) // one to reach the loser's discontinuity number, and one at which it joins
+	})
+}

@@ -14,8 +14,8 @@ type Standing struct {
 	Took      bool `json:"took,omitempty"`       // it leads because it lost its peer, which led
 	Paused    bool `json:"-"`                    // its process did not run for so long that the peer may have taken over
 	Publishes bool `json:"publishes,omitempty"`  // it has an encoder on air that delivers
-	Steady    bool `json:"steady,omitempty"`     // and has been healthy for a target duration
-	Returning bool `json:"returning,omitempty"`  // or for less than that
+	Steady    bool `json:"steady,omitempty"`     // and has been healthy for a target duration, and is not overdue
+	Returning bool `json:"returning,omitempty"`  // or is healthy, but not steady
 	Current   bool `json:"current,omitempty"`    // it has led or has been in sync since its process started
 	Outrun    bool `json:"outrun,omitempty"`     // it leads or follows with less than viewers have seen
 	Uncounted bool `json:"uncounted,omitempty"`  // it had viewers, who have had no time to ask since it lost its peer
