@@ -19,7 +19,6 @@ import (
 )
 
 const (
-	viewers  = 48
 	watching = 100 * time.Second
 	target   = 2 * time.Second
 	frame    = time.Second / 25
@@ -38,6 +37,15 @@ type layout struct {
 	bFrames  int
 	doubled  bool // 50 frames a second
 	restarts bool // each timeline begins with an encoder's first segment
+	// If outlasts is not zero, each timeline ends with an encoder's last segment, whose sound is longer by that much.
+	outlasts time.Duration
+}
+
+// A player is what the page has noticed of one. Times are in seconds.
+type player struct {
+	Reached, Back, Still float64
+	Holds                []float64 // of pictures that hls.js showed for over a second
+	Error                string
 }
 
 // BenchmarkDiscontinuities counts how often Chromium's own player fails at the discontinuities of a
@@ -58,11 +66,49 @@ func BenchmarkDiscontinuities(b *testing.B) {
 		{name: "ts-apart", ts: true, apart: true, rate: 48000, bFrames: 3},
 		{name: "ts-apart-restarts", ts: true, apart: true, rate: 48000, bFrames: 3, restarts: true},
 	} {
-		b.Run(l.name, l.watch)
+		b.Run(l.name, func(b *testing.B) {
+			var wentBack, stuck float64
+			for _, p := range l.watch(b, 48, false) {
+				if p.Back > target.Seconds() {
+					wentBack++
+				} else if p.Still > target.Seconds() {
+					stuck++
+				}
+			}
+			b.ReportMetric(wentBack, "went-back")
+			b.ReportMetric(stuck, "stuck")
+		})
 	}
 }
 
-func (l layout) watch(b *testing.B) {
+// BenchmarkHeldPictures counts how often hls.js holds a picture at a discontinuity, by where the sound ends before it.
+func BenchmarkHeldPictures(b *testing.B) {
+	const stopped, early = 80 * time.Millisecond, -40 * time.Millisecond
+	for _, l := range []layout{
+		{name: "fmp4", rate: 48000, bFrames: 3},
+		{name: "fmp4-late-sound", rate: 48000, bFrames: 3, outlasts: stopped},
+		{name: "fmp4-no-B-frames", rate: 48000},
+		{name: "fmp4-no-B-frames-late-sound", rate: 48000, outlasts: stopped},
+		{name: "fmp4-no-B-frames-early-end", rate: 48000, outlasts: early},
+		{name: "fmp4-apart-late-sound", apart: true, rate: 48000, bFrames: 3, outlasts: stopped},
+		{name: "fmp4-apart-no-B-frames-early-end", apart: true, rate: 48000, outlasts: early},
+	} {
+		b.Run(l.name, func(b *testing.B) {
+			var held, longest float64
+			for _, p := range l.watch(b, 12, true) {
+				for _, hold := range p.Holds {
+					held, longest = held+1, max(longest, hold)
+				}
+			}
+			b.ReportMetric(held, "held")
+			b.ReportMetric(longest, "s-longest")
+		})
+	}
+}
+
+// watch has viewers play streams of the layout, reports how many discontinuities they met and how many gave up, and
+// returns the others.
+func (l layout) watch(b *testing.B, viewers int, hlsJS bool) (played []player) {
 	dir, streams := b.TempDir(), make([]stream, viewers)
 	for frames := shortest; frames <= longest; frames++ {
 		l.encode(b, filepath.Join(dir, strconv.Itoa(frames)), frames)
@@ -70,42 +116,40 @@ func (l layout) watch(b *testing.B) {
 	mux := http.NewServeMux()
 	mux.Handle("/media/", http.StripPrefix("/media", http.FileServer(http.Dir(dir))))
 	mux.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "discontinuity.html") })
+	mux.HandleFunc("/hls.js", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFile(w, r, "../../cmd/weir/demo/vendor/hls.min.js")
+	})
 	server := httptest.NewServer(mux)
 	b.Cleanup(server.Close)
 	tab, _ := chromium.Open(b, server.URL)
 	for i := range streams {
 		streams[i] = l.stream(uint64(i))
 		url := l.serve(mux, fmt.Sprintf("/%d/", i), streams[i])
-		if _, err := chromedp.Run(tab, chromedp.Evaluate[bool](fmt.Sprintf("play(%q)", url))); err != nil {
+		if _, err := chromedp.Run(tab, chromedp.Evaluate[bool](fmt.Sprintf("play(%q, %t)", url, hlsJS))); err != nil {
 			b.Fatal(err)
 		}
 	}
 	time.Sleep(watching)
 
-	players, err := chromedp.Run(tab, chromedp.Evaluate[[]struct {
-		Reached, Back, Still float64 // seconds
-		Error                string
-	}]("players"))
+	players, err := chromedp.Run(tab, chromedp.Evaluate[[]player]("players"))
 	if err != nil {
 		b.Fatal(err)
 	}
-	var met, wentBack, stuck, gaveUp float64
+	var met, gaveUp float64
 	for i, p := range players {
 		reached := time.Duration(p.Reached * float64(time.Second))
 		met += float64(streams[i][streams[i].at(reached+target)].timeline)
-		switch {
-		case p.Error != "":
-			gaveUp++
-			b.Logf("player %d at %.2f s: %s", i, p.Reached, p.Error)
-		case p.Back > target.Seconds():
-			wentBack++
-		case p.Still > target.Seconds():
-			stuck++
+		if p.Error == "" {
+			played = append(played, p)
+			continue
 		}
+		gaveUp++
+		b.Logf("player %d at %.2f s: %s", i, p.Reached, p.Error)
 	}
-	for unit, n := range map[string]float64{"ns/op": 0, "discontinuities": met, "went-back": wentBack, "stuck": stuck, "gave-up": gaveUp} {
+	for unit, n := range map[string]float64{"ns/op": 0, "discontinuities": met, "gave-up": gaveUp} {
 		b.ReportMetric(n, unit)
 	}
+	return played
 }
 
 // encode writes the renditions 0 and, for sound that is apart, 1 into dir.
@@ -124,10 +168,11 @@ func (l layout) encode(b *testing.B, dir string, frames int) {
 	if l.doubled {
 		fps = 50
 	}
-	args := strings.Fields(fmt.Sprintf(`-nostdin -v error -f lavfi -i testsrc=64x32:r=%d -f lavfi -i sine=sample_rate=%d -t %f -map 0:v -map 1:a
+	length := (perEncode + 1) * segment
+	args := strings.Fields(fmt.Sprintf(`-nostdin -v error -f lavfi -i testsrc=64x32:r=%d:d=%f -f lavfi -i sine=sample_rate=%d:d=%f -map 0:v -map 1:a
 		-c:v libx264 -preset veryfast -pix_fmt yuv420p -bf %d -g %d -sc_threshold 0 -c:a aac -aac_coder fast -b:a 24k
 		-f hls -hls_time %f -hls_list_size 0 -hls_segment_type %s -hls_segment_filename %s`,
-		fps, l.rate, ((perEncode + 1) * segment).Seconds(), l.bFrames, frames*fps/25, segment.Seconds(), container, "%v-%d"+l.extension()))
+		fps, length.Seconds(), l.rate, (length + l.outlasts).Seconds(), l.bFrames, frames*fps/25, segment.Seconds(), container, "%v-%d"+l.extension()))
 	cmd := exec.Command("ffmpeg", append(args, "-var_stream_map", renditions, "%v.m3u8")...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -197,6 +242,8 @@ func (l layout) stream(seed uint64) (s stream) {
 		first := 1 + dice.IntN(perEncode-length)
 		if l.restarts {
 			first = 0
+		} else if l.outlasts != 0 {
+			first = perEncode + 1 - length
 		}
 		for i := range length {
 			s = append(s, segment{timeline, frames, first + i})
