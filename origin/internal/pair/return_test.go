@@ -365,7 +365,7 @@ func TestDatesContinueWhateverTheClocksSay(t *testing.T) {
 			t.Errorf("the dates moved by %v", off)
 		}
 		has(t, "the log", w.b.log.String(), "the encoder's dates differ from the channel's")
-		has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings, "\n"), "clock differs", "7m0s")
+		has(t, "the warnings", strings.Join(w.a.process().PeerStatus().Warnings, "\n"), "clock differs", "7m0s", "scheduled channels are that far apart")
 	})
 }
 

@@ -122,7 +122,7 @@ func (l *Link) machineWarnings(h *hearing) (list []string) {
 		}
 	}
 	if h.skew.Abs() > maxSkew {
-		warn("clock", fmt.Sprintf("the other origin's clock differs from this one's by %v: dates continue as they began, but run NTP on both", h.skew.Round(time.Second)))
+		warn("clock", fmt.Sprintf("the other origin's clock differs from this one's by %v: encoders' channels keep their dates, but scheduled channels are that far apart, so run NTP on both", h.skew.Round(time.Second)))
 	}
 	if h.report.Deaf {
 		warn("one_way", "the other origin answers, but does not reach this one: check peer.listen here, peer.origins there, and firewalls between")
