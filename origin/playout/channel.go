@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,9 +44,17 @@ type channel struct {
 	highest  atomic.Int64 // of the segments that the clock has made due
 	tried    atomic.Bool  // the schedule has been worked out
 	listed   atomic.Bool  // players may know its numbers
+	listing  sync.Mutex   // held to set listed, and to replace a history because that is not set
+
+	// For the other origin of a pair.
+	settings   atomic.Pointer[settings]
+	restored   atomic.Pointer[past]   // of the journal, until there is a history; nil: it has not been read
+	programmes atomic.Pointer[string] // as in an account
+	begun      atomic.Bool            // it has taken what there was, and has read the programmes that are due
+	untaken    atomic.Pointer[error]  // why the other's history could not be taken
 
 	// Of run alone.
-	restored   bool
+	marking    sync.WaitGroup
 	unsaved    error
 	outlines   map[string]*outline // by key
 	failures   map[string]*failure // by key
@@ -78,9 +87,15 @@ func newChannel(shared *parts, name string, cfg Channel) *channel {
 	c.depth = max(2*c.window+2, c.window+p.from(millisOf(cfg.Retention)), p.from(millisOf(cfg.DVR))) // HLSbis 6.2.2
 	c.shelf.reader, c.shelf.books = c.reader, map[string]*book{}
 	c.versions.live, c.versions.spans, c.versions.shown = map[string]*version{}, map[string]*version{}, map[string]*response.Playlist{}
-	c.config.Store(&cfg)
+	c.configure(&cfg)
 	c.warnings.Store(new([]string))
+	c.programmes.Store(new(string))
 	return c
+}
+
+func (c *channel) configure(cfg *Channel) {
+	c.config.Store(cfg)
+	c.settings.Store(settingsOf(cfg))
 }
 
 // last returns the newest segment that is listed. A clock that is set back by a little makes it stand still.
@@ -107,6 +122,7 @@ func (c *channel) wake() {
 func (c *channel) run(ctx context.Context) {
 	defer c.metrics.forget(c.name)
 	defer c.hold(nil)
+	defer c.marking.Wait()
 	ticker := time.NewTicker(min(tendEvery, c.pace.at(1).duration()))
 	defer ticker.Stop()
 	for {
@@ -123,22 +139,23 @@ func (c *channel) run(ctx context.Context) {
 // tend brings the history up to date and reads the programmes that are due. It returns what hinders that.
 func (c *channel) tend(ctx context.Context) (hindrance error) {
 	if c.last() < 2*c.window {
+		c.begun.Store(true)
 		return fmt.Errorf("this machine's clock is before %d: set it", epochYear)
 	}
-	if !c.restored {
-		h, err := c.restore(ctx)
-		if c.restored = true; err != nil {
-			c.opts.Log.Error("the journal of a scheduled channel cannot be read (store.dir): its catch-up and its discontinuity numbers begin anew", "channel", c.name, "error", err)
-		} else if h != nil {
-			c.hold(h)
-			c.listed.Store(true)
-			c.history.Store(h)
+	if c.restored.Load() == nil {
+		if c.begin(ctx); ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if c.opts.Pair != nil && c.opts.Journal != nil {
+			c.marking.Go(func() { c.keepMark(ctx) })
 		}
 	}
 	if err := c.exchange(ctx); err != nil {
 		c.faults.Of("note", c.name).Warn(c.opts.Log, "a scheduled channel cannot compare its numbers with those of other origins (store.s3)", "channel", c.name, "error", err)
 	}
 	unread := c.readDue(ctx, c.history.Load()) // before the survey, which may take long
+	c.begun.Store(true)
+	c.takePast(ctx)
 	hindrance = c.survey(ctx)
 	if h := c.revised(hindrance == nil); h != c.history.Load() {
 		unread = c.readDue(ctx, h)
@@ -148,6 +165,9 @@ func (c *channel) tend(ctx context.Context) (hindrance error) {
 	}
 	if hindrance == nil {
 		c.tried.Store(true)
+	}
+	if c.opts.Pair != nil {
+		c.tellProgrammes()
 	}
 	c.shelf.sweep()
 	return errors.Join(hindrance, unread)
@@ -183,13 +203,7 @@ func (c *channel) fresh(x *plan, last int64) *plan {
 // survey finds out which plan the channel should have. With an error that is not known yet.
 func (c *channel) survey(ctx context.Context) error {
 	cfg := c.config.Load()
-	var names []string
-	seen := map[string]bool{}
-	for _, e := range cfg.Schedule {
-		if !seen[e.Programme] {
-			seen[e.Programme], names = true, append(names, e.Programme)
-		}
-	}
+	names := cfg.names()
 	found, err := c.opts.Find(names)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
 	"os"
@@ -162,6 +163,8 @@ type site struct {
 	cfg     Channel
 	journal blob.Store
 	bucket  blob.Store
+	pair    func() (bool, []string)
+	log     *slog.Logger
 	stop    func()
 	rules   map[string]*bench.Rulebook
 	lists   map[string]*playlist.Media
@@ -192,7 +195,7 @@ func entries(t testing.TB, lines ...string) (list []Entry) {
 
 func (s *site) start() {
 	l := s.l
-	p, err := New(Options{Source: l, Journal: s.journal, Bucket: s.bucket,
+	p, err := New(Options{Source: l, Journal: s.journal, Bucket: s.bucket, Pair: s.pair, Log: s.log,
 		Find: func(names []string) (found map[string]Programme, _ error) {
 			l.with(func() { found = maps.Clone(l.current) })
 			maps.DeleteFunc(found, func(name string, _ Programme) bool { return !slices.Contains(names, name) })

@@ -2,13 +2,14 @@ package playout
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"sort"
 )
 
 // A history says what a channel has aired and will air. It never changes: the channel replaces it.
 type history struct {
-	born       int64     // the first segment that this origin has listed
+	born       int64     // the first segment that this origin, or the other of its pair, has listed
 	editions   []edition // in order; at least one
 	renditions map[string]rendition
 }
@@ -119,6 +120,29 @@ func (h *history) with(editions []edition) *history {
 		}
 	}
 	return next
+}
+
+// joined returns the history that is h before segment n, and next from there on.
+func (h *history) joined(next *history, n int64, p pace) *history {
+	list := slices.Clone(h.editions[:sort.Search(len(h.editions), func(i int) bool { return h.editions[i].From >= n })])
+	rest := slices.Clone(next.editions[next.at(n):])
+	switch e := &rest[0]; {
+	case len(list) == 0, e.From >= n:
+	case list[len(list)-1].continues(e):
+		rest = rest[1:]
+	case list[len(list)-1].Plan == e.Plan:
+		e.From, e.Seam = n, 0
+	default:
+		e.From, e.Seam = n, p.at(n)
+	}
+	renditions := maps.Clone(h.renditions)
+	maps.Copy(renditions, next.renditions)
+	return (&history{born: min(h.born, next.born), renditions: renditions}).with(append(list, rest...))
+}
+
+// continues reports whether two editions list a segment alike.
+func (e *edition) continues(other *edition) bool {
+	return e.Plan == other.Plan && e.Offset == other.Offset
 }
 
 // lead is how many segments lie between the newest that is listed and the first that a change of plan may decide. The

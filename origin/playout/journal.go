@@ -2,17 +2,32 @@ package playout
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
+	"strings"
+	"time"
 
 	"weir/internal/blob"
+	"weir/origin/internal/paths"
+	"weir/origin/internal/response"
 )
 
 const maxJournal = 256 << 20
+
+// Bounds of a journal that the other origin sends.
+const (
+	maxSentJournal = 64 << 20
+	maxPlans       = 2000
+	maxReels       = 4 << 20   // parts of programmes, in the entries of all plans together
+	maxCount       = 1 << 40   // of segments and discontinuities
+	maxAirTime     = 400 * day // of a part
+)
 
 // A journal is a history as it is stored. It changes with the editions, not with the airings.
 type journal struct {
@@ -31,13 +46,17 @@ func (c *channel) store(ctx context.Context, h *history) error {
 	if c.opts.Journal == nil {
 		return nil
 	}
-	j := journal{c.pace, h.born, h.editions, map[string]script{}, h.outlines(), h.renditions}
+	return putJSON(ctx, c.opts.Journal, c.journalKey(), c.journalOf(h))
+}
+
+func (c *channel) journalOf(h *history) *journal {
+	j := &journal{c.pace, h.born, h.editions, map[string]script{}, h.outlines(), h.renditions}
 	for _, e := range h.editions {
 		if e.plan != nil {
 			j.Scripts[e.Plan] = e.plan.script
 		}
 	}
-	return putJSON(ctx, c.opts.Journal, c.journalKey(), j)
+	return j
 }
 
 // outlines returns those of all plans, by their keys.
@@ -59,6 +78,15 @@ func (c *channel) restore(ctx context.Context) (*history, error) {
 	if ok, err := getJSON(ctx, c.opts.Journal, c.journalKey(), &j); !ok || j.Pace != c.pace {
 		return nil, err
 	}
+	h, err := c.historyOf(ctx, &j)
+	if err == nil {
+		maps.Copy(c.outlines, h.outlines())
+	}
+	return h, err
+}
+
+// historyOf works out the plans of a journal.
+func (c *channel) historyOf(ctx context.Context, j *journal) (*history, error) {
 	if len(j.Editions) == 0 || !slices.IsSortedFunc(j.Editions, func(a, b edition) int { return int(a.From - b.From) }) {
 		return nil, errors.New("its editions are missing or out of order")
 	}
@@ -66,16 +94,75 @@ func (c *channel) restore(ctx context.Context) (*history, error) {
 	for i, e := range j.Editions {
 		if _, made := plans[e.Plan]; !made {
 			x, err := c.plan(j.Scripts[e.Plan], j.Outlines)
-			if err != nil {
+			if err = cmp.Or(err, ctx.Err()); err != nil {
 				return nil, err
 			}
 			plans[e.Plan] = x
 		}
 		j.Editions[i].plan = plans[e.Plan]
 	}
-	h := (&history{born: j.Born, renditions: j.Renditions}).with(j.Editions)
-	maps.Copy(c.outlines, h.outlines())
-	return h, nil
+	return (&history{born: j.Born, renditions: j.Renditions}).with(j.Editions), nil
+}
+
+// check returns an error if no origin with that pace writes such a journal, or its plans would take too much work.
+func (j *journal) check(p pace) error {
+	bad := func(what string) error {
+		return fmt.Errorf("the other origin's journal is %w or too large: %s", errDamaged, what)
+	}
+	if j.Pace != p || !counts(j.Born) || len(j.Scripts) > maxPlans {
+		return bad("its pace, its beginning or the number of its plans")
+	}
+	for _, e := range j.Editions {
+		if !counts(e.From, max(e.Offset, -e.Offset)) || e.Seam < 0 || e.Seam > p.at(e.From) {
+			return bad("an edition")
+		}
+	}
+	for name, r := range j.Renditions {
+		if !r.valid() || r.name() != name {
+			return bad("rendition " + response.Quote(name))
+		}
+	}
+	for key, o := range j.Outlines {
+		if o == nil || o.key() != key || !o.valid() {
+			return bad("programme " + response.Quote(key))
+		}
+	}
+	reels := 0
+	for id, s := range j.Scripts {
+		for _, e := range s.Entries {
+			if o := j.Outlines[s.Keys[e.Programme]]; o != nil { // else newPlan refuses it
+				reels += len(o.Parts)
+			}
+		}
+		if cfg := (Channel{Schedule: s.Entries, Zone: s.Zone, Segment: time.Second}); reels > maxReels || cfg.Check() != nil {
+			return bad("plan " + response.Quote(id))
+		}
+	}
+	return nil
+}
+
+func counts(all ...int64) bool { return slices.Min(all) >= 0 && slices.Max(all) < maxCount }
+
+func (r rendition) valid() bool {
+	return slices.Contains([]string{kindVariant, kindAudio, kindSubtitles}, r.Kind) && (r.Language == "" || languageTag.MatchString(r.Language)) &&
+		counts(int64(r.Width), int64(r.Height), int64(r.Rank))
+}
+
+// valid reports whether an outline names a programme of the origin, and has nothing that would break a playlist.
+func (o *outline) valid() bool {
+	dir := "/vod/" + o.Name + "/"
+	if !paths.ValidChannel(o.Name) || !strings.HasPrefix(o.Path, dir) || path.Clean(o.Path)+"/" != o.Path ||
+		len(o.Parts) == 0 || len(o.Parts) > maxParts || slices.Max(o.Parts) > maxAirTime || !slices.Contains([]string{"", "HLG", "PQ"}, o.Form.Range) {
+		return false
+	}
+	for _, kind := range []string{kindVariant, kindAudio, kindSubtitles} {
+		if len(o.traits(kind)) > maxRenditions || slices.ContainsFunc(o.traits(kind), func(t trait) bool {
+			return t.Kind != kind || !t.valid() || !counts(t.Bandwidth) || strings.ContainsAny(t.Title+t.Channels+t.Characteristics+strings.Join(t.Codecs, ""), "\"\r\n")
+		}) {
+			return false
+		}
+	}
+	return true
 }
 
 func putJSON(ctx context.Context, s blob.Store, key string, v any) error {

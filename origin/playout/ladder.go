@@ -91,6 +91,11 @@ type outline struct {
 	Subtitles []trait  `json:"subtitles,omitempty"` // in WebVTT
 }
 
+// is reports whether segments are found in both outlines at the same times.
+func (o *outline) is(other *outline) bool {
+	return o.Digest == other.Digest && slices.Equal(o.Parts, other.Parts)
+}
+
 func (o *outline) traits(kind string) []trait {
 	switch kind {
 	case kindVariant:

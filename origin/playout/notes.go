@@ -2,14 +2,9 @@ package playout
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"net/http"
 	"slices"
 	"time"
-
-	"weir/internal/web"
 )
 
 const (
@@ -32,8 +27,12 @@ func (c *channel) note() (note, bool) {
 	if h == nil || !c.listed.Load() {
 		return note{}, false
 	}
+	return h.note(), h.newest().plan != nil
+}
+
+func (h *history) note() note {
 	e := h.newest()
-	return note{e.Plan, e.From, e.Offset}, e.plan != nil
+	return note{e.Plan, e.From, e.Offset}
 }
 
 // exchange reads the bucket's note, and replaces it if the channel's own is of a later plan or has higher numbers.
@@ -58,7 +57,11 @@ func (c *channel) exchange(ctx context.Context) error {
 
 // others returns the note with the highest numbers that other origins have for a plan.
 func (c *channel) others(plan string) (n note, ok bool) {
-	for _, theirs := range []note{c.bucketNote, (*c.peerNotes.Load())[c.name]} {
+	notes := []note{c.bucketNote}
+	if a := c.heard.Load().accounts[c.name]; a.Listed {
+		notes = append(notes, a.Newest)
+	}
+	for _, theirs := range notes {
 		if plan != "" && theirs.Plan == plan && (!ok || theirs.Offset > n.Offset) {
 			n, ok = theirs, true
 		}
@@ -97,52 +100,4 @@ func (c *channel) canBreak(a airing, n int64) bool {
 		begins = append(begins, starts[a.cuts(c.pace, starts, p.lead().parts[a.index].starts)[j]])
 	}
 	return slices.Max(begins)-slices.Min(begins) <= second/10
-}
-
-// Shared is the notes of all channels, as a collection that the origins of a pair exchange.
-type Shared struct{ p *Playout }
-
-// Shared returns what to add to origin.Peer.Shared.
-func (p *Playout) Shared() Shared { return Shared{p} }
-
-// Name returns the name of the collection.
-func (Shared) Name() string { return "schedules" }
-
-func (s Shared) notes() map[string]note {
-	all := map[string]note{}
-	for name, c := range *s.p.channels.Load() {
-		if n, ok := c.note(); ok {
-			all[name] = n
-		}
-	}
-	return all
-}
-
-// Digest changes whenever a note does.
-func (s Shared) Digest() string { return digest(s.notes()) }
-
-// Serve answers the other origin's Pull.
-func (s Shared) Serve(context.Context, *web.Request) (*web.Response, error) {
-	text, err := json.Marshal(s.notes())
-	if err != nil {
-		return nil, err
-	}
-	return web.NewResponse(http.StatusOK, web.Bytes(text)), nil
-}
-
-// Pull reads the notes of the other origin.
-func (s Shared) Pull(ctx context.Context, peer web.Handler) error {
-	text, err := reader{source: peer}.get(ctx, file{path: "/notes"}, 4<<20)
-	if err != nil {
-		return err
-	}
-	var all map[string]note
-	if err := json.Unmarshal(text, &all); err != nil {
-		return fmt.Errorf("read the other origin's schedules: %w", err)
-	}
-	s.p.peerNotes.Store(&all)
-	for _, c := range *s.p.channels.Load() {
-		c.wake()
-	}
-	return nil
 }

@@ -85,6 +85,9 @@ func (c *channel) serve(ctx context.Context, req *web.Request, file string) (res
 		_, err := c.unreadable(errNotRead)
 		return response.Other, nil, err
 	}
+	if strings.HasSuffix(file, "/"+indexName) {
+		h = c.toList()
+	}
 	name, rest, _ := strings.Cut(file, "/")
 	if text, ok := strings.CutPrefix(name, playlist.SpanMark); ok {
 		return c.servePast(ctx, req, h, text, rest)
@@ -221,6 +224,8 @@ func (c *channel) list(h *history, r rendition, prefix string, list []stretch, p
 		x, id, first := t.parts[s.index], s.id(c.pace), c.pace.from(s.start)
 		lead := p.lead().parts[s.index].starts
 		end, cuts := s.shown(c.pace, lead), s.cuts(c.pace, x.starts, lead)
+		// Where the histories of two origins are joined, two plans may have one number.
+		breaks := i > 0 && (s.timeline != list[i-1].timeline || h.editions[s.edition].Plan != h.editions[list[i-1].edition].Plan)
 		var init *playlist.Map
 		if x.init.path != "" && r.Kind != kindSubtitles {
 			init = &playlist.Map{URI: prefix + initName(id, first)}
@@ -236,12 +241,11 @@ func (c *channel) list(h *history, r rendition, prefix string, list []stretch, p
 			files := x.files[cuts[n-first]:cuts[n-first+1]]
 			m.Segments = append(m.Segments, playlist.Segment{
 				URI: prefix + segmentName(id, n, extension), Map: init, ProgramDateTime: date(n).time(), Duration: max(1, date(n+1)-date(n)).duration(),
-				Discontinuity: n == s.first && i > 0 && s.timeline != list[i-1].timeline,
+				Discontinuity: n == s.first && breaks,
 				Gap:           r.Kind != kindSubtitles && !slices.ContainsFunc(files, func(f file) bool { return f.path != "" }),
 			})
 		}
 	}
-	c.listed.Store(true)
 	return m, nil
 }
 

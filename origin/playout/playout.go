@@ -3,7 +3,8 @@
 // What a channel airs follows from its schedule, its programmes and the clock, and the numbers of its segments from
 // the clock alone. So origins agree without talking, and a request costs the same at any age of a channel. A change
 // takes effect after the segments that are listed, and a journal keeps it over a restart. The name of a segment stands
-// for its bytes, and only segments that have been listed can be fetched.
+// for its bytes, and only segments that have been listed can be fetched. An origin of a pair takes from the other's
+// journal what was aired before it began or while it was down.
 package playout
 
 import (
@@ -52,7 +53,10 @@ type Options struct {
 	// Journal is this origin's own store, for what channels have aired. Without one a restart forgets past changes.
 	Journal blob.Store
 	// Bucket is a store that origins share, by which they number discontinuities alike after a change. It may be nil.
-	Bucket     blob.Store
+	Bucket blob.Store
+	// Pair returns Ready and Behind of origin.PeerStatus; nil: the origin is alone. In a pair a channel begins when
+	// it has heard of the other origin through [Playout.Shared], or when this one is ready without that.
+	Pair       func() (ready bool, behind []string)
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -108,12 +112,24 @@ func (c *Channel) Check() error {
 	return nil
 }
 
+// names returns the programmes of the schedule, each once.
+func (c *Channel) names() (names []string) {
+	seen := map[string]bool{}
+	for _, e := range c.Schedule {
+		if !seen[e.Programme] {
+			seen[e.Programme], names = true, append(names, e.Programme)
+		}
+	}
+	return names
+}
+
 // A Playout airs the scheduled channels of an origin.
 type Playout struct {
 	*parts
-	channels atomic.Pointer[map[string]*channel] // replaced, never changed
-	changed  chan struct{}
-	dismiss  func()
+	channels   atomic.Pointer[map[string]*channel] // replaced, never changed
+	changed    chan struct{}
+	dismiss    func()
+	mismatches mismatches
 }
 
 // parts is what all channels share.
@@ -123,7 +139,7 @@ type parts struct {
 	metrics   *metrics
 	reading   chan struct{}
 	dismissed chan struct{} // closed when no request may wait any more
-	peerNotes atomic.Pointer[map[string]note]
+	heard     atomic.Pointer[hearing]
 }
 
 // New returns a Playout without channels.
@@ -136,7 +152,7 @@ func New(o Options) (*Playout, error) {
 		parts: &parts{opts: o, source: o.Source, metrics: newMetrics(o.Registerer), reading: make(chan struct{}, maxReading), dismissed: make(chan struct{})}}
 	p.dismiss = sync.OnceFunc(func() { close(p.dismissed) })
 	p.channels.Store(&map[string]*channel{})
-	p.peerNotes.Store(&map[string]note{})
+	p.heard.Store(&hearing{})
 	return p, nil
 }
 
@@ -157,7 +173,7 @@ func (p *Playout) Configure(all map[string]Channel) error {
 		next[name] = newChannel(p.parts, name, cfg)
 		if c, is := p.channel(name), next[name]; c != nil && c.pace == is.pace && c.window == is.window && c.depth == is.depth && c.dvr == is.dvr {
 			next[name] = c
-			c.config.Store(&cfg)
+			c.configure(&cfg)
 			c.wake()
 		}
 	}

@@ -39,6 +39,9 @@ func (s *shelf) peek(o *outline) (*programme, error) {
 	if b == nil {
 		return nil, errNotRead
 	}
+	if b.err == nil && !b.programme.is(o) { // an asset's name has gone to another, or the other origin errs
+		return nil, fmt.Errorf("read %s: %w", o.Path, errGone)
+	}
 	if b.err == nil { // else it is looked for again in time
 		b.used = time.Now()
 	}
@@ -52,15 +55,16 @@ func (s *shelf) get(ctx context.Context, o *outline) (*programme, error) {
 		return p, err
 	}
 	p, err = s.reader.read(ctx, o.Programme)
-	if errors.Is(err, errUnfit) || err == nil && p.Digest != o.Digest { // an asset's name has gone to another
+	if errors.Is(err, errUnfit) { // an asset's name has gone to another
 		p, err = nil, fmt.Errorf("read %s: %w", o.Path, errGone)
 	}
 	if err == nil || isGone(err) {
 		s.mu.Lock()
-		defer s.mu.Unlock()
 		s.books[o.key()] = &book{p, err, time.Now()}
+		s.mu.Unlock()
+		return s.peek(o)
 	}
-	return p, err
+	return nil, err
 }
 
 // sweep forgets the programmes that are not in use.

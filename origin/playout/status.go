@@ -13,7 +13,7 @@ type Airing struct {
 
 // A Status says how a channel is.
 type Status struct {
-	Since          time.Time // when this origin first had it on the air; zero: never
+	Since          time.Time // when this origin, or the other of its pair, first had it on the air; zero: never
 	Changes        time.Time // when another plan takes effect; zero: none waits
 	Published      time.Time // when the newest segment was listed; zero: it is off the air
 	TargetDuration time.Duration

@@ -36,6 +36,12 @@ func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
 			}
 			return b.films.library.Hold(p.Name, p.Version)
 		}}
+	if cfg.Peer.On() {
+		o.Pair = func() (ready bool, behind []string) {
+			s := b.origin.PeerStatus()
+			return s.Ready, s.Behind
+		}
+	}
 	if cfg.Store.Dir != "" {
 		// It is small, and has to be written also when the DVR has filled the disk up to store.keep_free.
 		if b.playout.journal, err = blob.NewDisk(blob.DiskOptions{Dir: filepath.Join(cfg.Store.Dir, "schedules")}); err != nil {

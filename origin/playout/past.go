@@ -1,0 +1,245 @@
+package playout
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+)
+
+const (
+	lookEvery = 20 * time.Millisecond // at the other origin, while a channel waits to begin
+	markEvery = 10 * time.Second
+)
+
+// A past is a history, and how far it is what the origin has aired. After that it is only what it would have aired.
+type past struct {
+	*history       // nil: there is none
+	until    int64 // the last segment that the origin may have listed
+}
+
+// known returns the channel's past; nil: its journal has not been read yet.
+func (c *channel) known() *past {
+	if h := c.history.Load(); h != nil {
+		return &past{h, int64(never)}
+	}
+	return c.restored.Load()
+}
+
+// begin puts the history in force with which the channel starts: that of its journal, and in a pair what the other
+// origin has aired before and since.
+func (c *channel) begin(ctx context.Context) {
+	own := &past{until: c.last()}
+	var err error
+	if own.history, err = c.restore(ctx); err != nil {
+		c.opts.Log.Error("the journal of a scheduled channel cannot be read (store.dir): its catch-up and its discontinuity numbers begin anew", "channel", c.name, "error", err)
+	}
+	c.hold(own.history)
+	if c.opts.Pair != nil {
+		own.until = min(own.until, c.readMark(ctx))
+	}
+	c.restored.Store(own)
+	h := own.history
+	if theirs := c.awaitPeer(ctx, own); theirs != nil {
+		if h = c.resumed(own, theirs); h != own.history {
+			c.unsaved = c.store(ctx, h)
+			c.hold(h)
+			c.opts.Log.Info("a scheduled channel goes on from what the other origin has aired", "channel", c.name)
+		}
+	}
+	if h != nil && ctx.Err() == nil {
+		c.listed.Store(true)
+		c.history.Store(h)
+		c.restored.Store(&past{}) // lets go of the old plans
+	}
+}
+
+// awaitPeer returns the other origin's history if that has aired more; nil if it has not, or is away. It waits only
+// while the origin is unready: for the other to answer, and for programmes that may be on their way from there.
+func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
+	if c.opts.Pair == nil {
+		return nil
+	}
+	ticker := time.NewTicker(lookEvery)
+	defer ticker.Stop()
+	for began, asked := time.Now(), (account{}); ; {
+		ready, behind := c.opts.Pair()
+		heard := c.heard.Load()
+		a, done := heard.accounts[c.name], ready
+		switch {
+		case heard.peer == nil, a.Unread:
+			done = done || time.Since(began) > askFor
+		case !c.canTake(a), own.history != nil && (a.Until <= own.until || a.Newest == own.note()):
+			return nil
+		default:
+			if a != asked { // at once, since the other origin may go away
+				h, err := c.fetch(ctx, heard)
+				if err == nil && h.editions[0].From > c.last() {
+					err = errors.New("it begins after the time of this machine's clock")
+				}
+				if err != nil {
+					c.cannotTake(ctx, err)
+					return theirs
+				}
+				theirs, asked = h, a
+			}
+			// What is behind may stay so, as films do on a full disk.
+			done = done || slices.Equal(behind, []string{sharedName}) || c.finds(a.Programmes) || time.Since(began) > patience
+		}
+		if done {
+			return theirs
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// canTake reports whether the other origin has a history whose numbers mean the same here.
+func (c *channel) canTake(a account) bool { return a.Aired && paceOf(a.Settings.Segment) == c.pace }
+
+// finds reports whether the programmes of the channel's schedule have that digest.
+func (c *channel) finds(programmes string) bool {
+	found, err := c.opts.Find(c.config.Load().names())
+	return err == nil && digest(found) == programmes
+}
+
+// tellProgrammes notes the digest by which the other origin knows that it has all programmes of the history.
+func (c *channel) tellProgrammes() {
+	all := digest(c.surveyed.found)
+	if h := c.history.Load(); h != nil {
+		for key, o := range h.outlines() {
+			if c.surveyed.found[o.Name].key() != key {
+				all = ""
+			}
+		}
+	}
+	c.programmes.Store(&all)
+}
+
+// fetch asks the other origin for its history.
+func (c *channel) fetch(ctx context.Context, from *hearing) (*history, error) {
+	var j journal
+	if err := from.ask(ctx, journalPath+c.name, maxSentJournal, &j); err != nil {
+		return nil, err
+	}
+	if err := j.check(c.pace); err != nil {
+		return nil, err
+	}
+	h, err := c.historyOf(ctx, &j)
+	if err == nil && slices.ContainsFunc(h.editions, func(e edition) bool { return e.plan != nil && e.plan.id != e.Plan }) {
+		return nil, errors.New("a schedule in its journal gives another plan here: run one release of weir on both")
+	}
+	return h, err
+}
+
+func (c *channel) cannotTake(ctx context.Context, err error) {
+	if ctx.Err() == nil {
+		c.untaken.Store(&err)
+		c.faults.Of("past", c.name).Warn(c.opts.Log, "a scheduled channel cannot take what the other origin has aired", "channel", c.name, "error", err)
+	}
+}
+
+// resumed returns the history that keeps what this origin has listed, and goes on as the other origin's. If the two
+// differ where playlists still list it, that is this origin's own, which then changes as at a reload.
+func (c *channel) resumed(own *past, theirs *history) *history {
+	oldest := c.last() - c.window
+	if own.history == nil {
+		theirs.born = min(theirs.born, oldest) // its clock may be ahead
+		return theirs
+	}
+	switch n := own.until + 1; {
+	case own.editions[own.at(n)].continues(&theirs.editions[theirs.at(n)]):
+		return own.joined(theirs, n, c.pace)
+	case n <= oldest-lead:
+		return own.joined(theirs, max(n, min(theirs.born, oldest)-lead), c.pace)
+	}
+	return own.history
+}
+
+// lacksPast reports whether the other origin has aired what is older than the channel is here, and not too old.
+func (c *channel) lacksPast(heard *hearing) bool {
+	h, a := c.history.Load(), heard.accounts[c.name]
+	return h != nil && c.canTake(a) && a.Born < h.born && h.born > c.last()-c.depth
+}
+
+// takePast puts the other origin's older history before the channel's own, or in its place if nothing of that has
+// been listed.
+func (c *channel) takePast(ctx context.Context) {
+	heard, own := c.heard.Load(), c.history.Load()
+	if !c.lacksPast(heard) {
+		return
+	}
+	theirs, err := c.fetch(ctx, heard)
+	if err == nil && theirs.born >= own.born {
+		err = errors.New("its journal begins later than it has said")
+	}
+	if err != nil {
+		c.cannotTake(ctx, err)
+		return
+	}
+	h := theirs.joined(own, own.born-lead, c.pace) // a seam moves the dates of the segments after it
+	if !c.listed.Load() && heard.accounts[c.name].Until == int64(never) && theirs.editions[0].From <= own.born && c.readDue(ctx, theirs) == nil {
+		c.listing.Lock()
+		if !c.listed.Load() {
+			h = theirs
+			c.history.Store(h)
+			c.listed.Store(true)
+		}
+		c.listing.Unlock()
+	}
+	c.unsaved = c.store(ctx, h)
+	c.hold(h)
+	c.history.Store(h)
+	c.untaken.Store(nil)
+}
+
+// toList returns the history for a media playlist. From then on its numbers are never replaced.
+func (c *channel) toList() *history {
+	if !c.listed.Load() {
+		c.listing.Lock()
+		defer c.listing.Unlock()
+		c.listed.Store(true)
+	}
+	return c.history.Load()
+}
+
+func (c *channel) markKey() string { return "playout/" + c.name + "/until.json" }
+
+// readMark returns the last segment that the origin may have listed before it stopped. If that is not known, any.
+func (c *channel) readMark(ctx context.Context) int64 {
+	var until millis
+	ok, err := getJSON(ctx, c.opts.Journal, c.markKey(), &until)
+	if err != nil {
+		c.opts.Log.Warn("a scheduled channel cannot read when it stopped (store.dir), so it keeps to its own journal", "channel", c.name, "error", err)
+	}
+	if !ok {
+		return int64(never)
+	}
+	return c.pace.from(until)
+}
+
+// keepMark stores how far the channel has got, until ctx is done: ahead of time, since the origin may be killed.
+func (c *channel) keepMark(ctx context.Context) {
+	mark := func(ahead time.Duration) {
+		if c.history.Load() == nil {
+			return
+		}
+		if err := putJSON(context.WithoutCancel(ctx), c.opts.Journal, c.markKey(), c.pace.at(c.last())+millisOf(ahead)); err != nil {
+			c.faults.Of("mark", c.name).Warn(c.opts.Log, "a scheduled channel cannot store how far it has got (store.dir), so a restart may disturb its viewers", "channel", c.name, "error", err)
+		}
+	}
+	defer mark(0)
+	ticker := time.NewTicker(markEvery)
+	defer ticker.Stop()
+	for {
+		mark(markEvery * 3 / 2)
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
