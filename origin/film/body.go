@@ -3,11 +3,13 @@ package film
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
 	"time"
 
+	"weir/internal/blob"
 	"weir/internal/web"
 	"weir/origin/film/internal/manifest"
 )
@@ -104,6 +106,7 @@ func (b *body) sum() (uint32, bool) {
 
 func (b *body) reopen(at int64, block []byte, want uint32) (failed error) {
 	end := min(b.size, (b.off+b.n+manifest.BlockBytes-1)/manifest.BlockBytes*manifest.BlockBytes)
+	stored := b.l.main.index.get(b.id.name).names(b.id) // else a missing file is no damage, even if its copy ends meanwhile
 	for _, from := range b.l.sources() {
 		b.closeSource()
 		in, err := b.l.open(b.life, from, b.id.key(b.path), at, end-at)
@@ -111,7 +114,7 @@ func (b *body) reopen(at int64, block []byte, want uint32) (failed error) {
 			b.from, err = in, manifest.ReadBlock(in, block, want)
 		}
 		if err == nil {
-			if failed != nil {
+			if failed != nil && (stored || !errors.Is(failed, blob.ErrNotFound)) {
 				b.l.noteDamage(b.id, b.path, failed)
 			}
 			return nil

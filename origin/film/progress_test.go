@@ -174,3 +174,28 @@ func TestAPeerThatHasJustStartedListsItsFilms(t *testing.T) {
 		c.b.lacks(true, "")
 	})
 }
+
+// A viewer misses a file here and gets it from the other origin, and the copy ends in between. Nothing is damaged.
+func TestAFileThatIsCopiedWhileItIsReadIsNoDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCouple(t)
+		c.a.add("film", short(1))
+		c.wayB.fail(func(ctx context.Context, op, key string) error {
+			switch {
+			case !strings.HasPrefix(key, filesPrefix):
+			case op == "put":
+				sleep(ctx, 100*time.Millisecond, nil)
+			case op == "get":
+				sleep(ctx, time.Second, nil)
+				return blob.ErrNotFound
+			}
+			return nil
+		})
+		if err := c.ofB.Pull(t.Context(), c.ofA); err != nil {
+			t.Fatal(err)
+		}
+		c.b.answers(200, filmPath)
+		c.b.lacks(false, "")
+		c.b.warns("")
+	})
+}
