@@ -41,9 +41,14 @@ func (o *Stage) paceOf(r *request.Request) (stitch.Pace, bool) {
 	return o.opts.Shown.Pace(r.Path)
 }
 
-// stalled returns when a playlist counts as standing still.
+// stalled returns when a playlist counts as standing still. With parts that is sooner: their players have less in hand,
+// and an origin replaces a stalled encoder after a second.
 func stalled(p stitch.Pace) time.Time {
-	return p.Grew.Add(time.Duration(stallTargets * float64(p.Target)))
+	limit := time.Duration(stallTargets * float64(p.Target))
+	if p.ByParts {
+		limit = min(limit, max(p.Target, p.Part+time.Second+hedgeFloor))
+	}
+	return p.Grew.Add(limit)
 }
 
 // homeFirst moves the origin that the channel of r stays with to the front of the healthy ones, and has

@@ -233,6 +233,7 @@ type Pace struct {
 	Publishing string        // as the origin names it
 	Target     time.Duration // of segments
 	Part       time.Duration // 0: there are no parts
+	ByParts    bool          // its newest segment has parts
 	Grew       time.Time     // when it got its last segment or part
 	Renumbered bool          // its numbers are not the origin's
 }
@@ -254,7 +255,9 @@ func (s *Stitcher) Pace(path string) (Pace, bool) {
 	if r == nil || r.list.EndList {
 		return Pace{}, false
 	}
-	return Pace{r.publishing, r.target(), r.list.PartTarget, r.grew, r.offset != 0}, true
+	n := len(r.list.Segments)
+	byParts := r.list.Partial != nil || n > 0 && len(r.list.Segments[n-1].Parts) > 0
+	return Pace{r.publishing, r.target(), r.list.PartTarget, byParts, r.grew, r.offset != 0}, true
 }
 
 // Compare tells how an origin's version of a playlist stands to what was shown, and remembers nothing.
