@@ -89,6 +89,30 @@ func (l *Library) copyPeer(ctx context.Context) error {
 	return err
 }
 
+// copyUrgent interrupts the move of the former store for what only the peer has, since readiness waits for that.
+func (l *Library) copyUrgent(ctx context.Context) {
+	select {
+	case <-l.copy:
+	default:
+		return
+	}
+	offered, _ := l.peer.records()
+	urgent := maps.Clone(offered)
+	if maps.DeleteFunc(urgent, func(_ string, r *record) bool { return !l.lacks(r) }); len(urgent) == 0 {
+		return
+	}
+	err := l.copyAll(ctx, &l.peer, urgent)
+	if l.progress.endRound(err); err != nil {
+		signal(l.copy) // again after the next film
+	}
+	l.progress.move()
+}
+
+// lacks reports whether a record is newer than those of the store and of the former store.
+func (l *Library) lacks(r *record) bool {
+	return l.isNews(r) && (l.former == nil || r.beats(l.former.index.get(r.Name)))
+}
+
 func (l *Library) isNews(r *record) bool { return r.beats(l.main.index.get(r.Name)) }
 
 // copyAll takes over the records that are newer than the store's, each after its files, the smallest film first. A film
@@ -104,6 +128,9 @@ func (l *Library) copyAll(ctx context.Context, from source, records map[string]*
 		}
 	}
 	for _, r := range news {
+		if from != source(&l.peer) {
+			l.copyUrgent(ctx)
+		}
 		if offered, _ := l.peer.records(); !l.isNews(r) || from == source(&l.peer) && offered[r.Name] != r {
 			continue // it has been replaced meanwhile
 		}

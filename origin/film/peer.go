@@ -75,7 +75,7 @@ func (s *Shared) Pull(ctx context.Context, other web.Handler) error {
 func (s *Shared) Lacks() (bool, error) {
 	offered, _ := s.l.peer.records()
 	for _, r := range offered {
-		if !s.l.isNews(r) || s.l.former != nil && !r.beats(s.l.former.index.get(r.Name)) {
+		if !s.l.lacks(r) {
 			continue
 		}
 		if err := s.l.main.index.state().err; err != nil && !s.l.opts.Exclusive { // live channels do not wait for a bucket

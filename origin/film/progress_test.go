@@ -199,3 +199,23 @@ func TestAFileThatIsCopiedWhileItIsReadIsNoDamage(t *testing.T) {
 		c.b.warns("")
 	})
 }
+
+// An origin restarts with a bucket, and misses a removal. It is ready long before its films have moved.
+func TestWhatOnlyThePeerHasDoesNotWaitForAMoveIntoABucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, bucket := newCouple(t), via(blob.NewMemory())
+		for i := range byte(8) {
+			c.a.add(fmt.Sprint("film", i), short(i))
+		}
+		c.settle()
+		c.b.stop()
+		c.a.remove("film7")
+		bucket.fail(onPut(slowly))
+		c.b = newSite(t, Options{Store: bucket, Former: c.wayB})
+		c.ofB = c.b.Shared()
+		c.settle()
+		pass(3 * time.Minute)
+		c.b.lacks(false, "")
+		c.b.answers(410, "/vod/film7/index.m3u8")
+	})
+}

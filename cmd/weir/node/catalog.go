@@ -96,7 +96,8 @@ func (b *originNode) published(channel string) (until time.Time, follows bool) {
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
 	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), films: library.Revision()}
-	if b.link != nil && !b.origin.PeerStatus().Ready {
+	// Films can take hours to copy, and are listed before that.
+	if s := b.origin.PeerStatus(); b.link != nil && !s.Ready && !slices.Equal(s.Behind, []string{new(film.Shared).Name()}) {
 		from.unavailable = errCatalogBehind
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
