@@ -420,6 +420,9 @@ func (pub *publication) inTime(r *rendition, u *media.Upload) *media.Upload {
 // sameSegment returns the newest segment that both renditions have; nil: there is none, or other lags by so much
 // that viewers would wait for it, or is far ahead, like a second FFmpeg that plays the same file.
 func (r *rendition) sameSegment(other *rendition) (ours, theirs *live.Segment) {
+	if n := len(r.log); r.open != nil && n > 0 && r.open.Timeline != r.log[n-1].Timeline { // its timeline has no whole one yet
+		return r.sameParts(other)
+	}
 	for _, ours := range slices.Backward(r.log[max(r.from, len(r.log)-maxOutOfStep):]) {
 		newest := ours.Number+1 == r.behindLast()
 		for _, theirs := range other.log {
@@ -433,6 +436,19 @@ func (r *rendition) sameSegment(other *rendition) (ours, theirs *live.Segment) {
 		}
 	}
 	return nil, nil
+}
+
+// sameParts returns the open segment and other's newest, if they begin with the same bytes.
+func (r *rendition) sameParts(other *rendition) (ours, theirs *live.Segment) {
+	s, parts := other.open, other.parts
+	if n := len(other.log); n > 0 && other.log[n-1].Start == r.open.Start {
+		s, parts = other.log[n-1], other.log[n-1].Parts
+	}
+	n := min(len(r.parts), len(parts))
+	if s == nil || s.Upload == nil || n == 0 || r.parts[n-1].To != parts[n-1].To || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, parts[n-1].To) {
+		return nil, nil
+	}
+	return r.open, s
 }
 
 // resumes reports whether the source's encoder has gone on while the origin restarted, by the rules that hold for one

@@ -72,3 +72,25 @@ func TestPublishingHardlyWaitsForASilentPeer(t *testing.T) {
 		}
 	})
 }
+
+// The leader dies in the first segment after a failover. The encoder pushes to both, and that segment goes on.
+func TestOneEncoderContinuesWithinItsFirstSegment(t *testing.T) {
+	for phase := range 5 {
+		inPair(t, origin.Channel{}, func(w *world) {
+			low.push(w, "c@a", 0, w.a, w.b)
+			time.Sleep(3500 * time.Millisecond)
+			low.push(w, "c@b", 1, w.a, w.b)
+			time.Sleep(9 * time.Second)
+			dies := w.leader()
+			viewers := low.watch(w, dies.other())
+			is(t, "switch", dies.process().Switch("c", "b"), nil)
+			for dies.metric("weir_origin_failovers_total") == 0 {
+				time.Sleep(10 * time.Millisecond)
+			}
+			time.Sleep(time.Duration(1+phase) * 300 * time.Millisecond)
+			dies.kill()
+			time.Sleep(10 * time.Second)
+			viewers.saw(1, 0, target/2)
+		})
+	}
+}
