@@ -18,6 +18,8 @@ import (
 	"weir/origin/internal/sequence"
 )
 
+const defaultSilent = 30 * time.Second
+
 // A switcher has the encoders of a channel that may have several: one whose encoders have names, or whose origin
 // has a peer. The channel's lock guards it.
 type switcher struct {
@@ -235,8 +237,9 @@ func (c *channel) direct(now time.Time) {
 			c.flow(now)
 		}
 	}
-	if c.role.leads() && c.endedUnseen(now) {
-		c.finish(now, now)
+	if c.role.leads() && c.endedUnseen(now) && c.finish(now, now) {
+		pub.air.Over = sw.source(pub.air.Encoder).in.pub.renditions.final() // else any encoder may go on
+		pub.recordChannel()
 	}
 }
 
@@ -256,7 +259,7 @@ func (c *channel) watch(s *source, now time.Time) {
 	}
 	c.switcher.sound = c.switcher.sound || c.pub.renditions.haveSound()
 	facts := in.health(c.pub.renditions, c.switcher.sound)
-	if !s.monitor.Observe(&facts, cmp.Or(c.env.config(c.name).Silent, 30*time.Second), now) || facts.Newest.IsZero() {
+	if !s.monitor.Observe(&facts, cmp.Or(c.env.config(c.name).Silent, defaultSilent), now) || facts.Newest.IsZero() {
 		return
 	}
 	if e := s.monitor.Encoder(s.name, now); e.Health == failover.Healthy {
@@ -364,7 +367,7 @@ func (c *channel) choose(now time.Time) {
 	}
 	air := failover.Air{Last: pub.air.Encoder, Idle: now.Sub(pub.renditions.latest()), Over: pub.air.Over}
 	if sw.onAir != nil {
-		air.Over = air.Over || slices.ContainsFunc(sw.onAir.from.in.pub.renditions, func(r *rendition) bool { return r.final })
+		air.Over = air.Over || sw.onAir.from.in.pub.renditions.final()
 		air.Encoder = &all[slices.Index(sw.sources, sw.onAir.from)]
 	}
 	choice, ok := failover.Choose(air, all, c.preference())
@@ -426,6 +429,7 @@ func (c *channel) pin(name string, now time.Time) (changed bool, err error) {
 		return false, nil
 	}
 	c.pub.air.Pinned, c.pub.air.PinnedAt, c.switcher.pinned = name, after(c.pub.air.PinnedAt, now), name != ""
+	c.pub.tookPin = pair.Taken{Date: c.pub.air.PinnedAt, At: now}
 	c.pub.recordChannel()
 	c.direct(now)
 	return true, nil

@@ -191,10 +191,10 @@ func New(opts Options) (*Origin, error) {
 		faults: &faultlog.Log{}, slab: opts.Slab, seed: maphash.MakeSeed(), full: o.memoryFull, unstoredBytes: &atomic.Int64{}, shuttingDown: &atomic.Bool{},
 		preambles: preamble.NewStore(opts.MaxChannels), config: o.channelConfig, newEpoch: o.epoch,
 	}
+	o.channels.Store(&map[string]*channel{})
 	if err := o.Configure(opts.Defaults, opts.Channels); err != nil {
 		return nil, fmt.Errorf("origin.Options: %w", err)
 	}
-	o.channels.Store(&map[string]*channel{})
 	o.closed.Store(&map[string]time.Time{})
 	o.metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: results, Deletions: deletions, Refusals: refusals})
 	var status func() recording.Status // nil: there is no store
@@ -391,5 +391,8 @@ func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 		return fmt.Errorf("channel defaults: %w", err)
 	}
 	o.rules.Store(&rules{defaults, maps.Clone(named)})
+	for _, c := range *o.channels.Load() {
+		c.compareAgain()
+	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,7 +163,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 			return response.Part, resp, nil
 		}
 	}
-	kind, resp, err := o.answerAlone(ctx, req)
+	kind, resp, err := o.answerAlone(ctx, req, false)
 	if kind == response.MediaPlaylist && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
 		c.role.audience.Add()
 	}
@@ -179,8 +180,8 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	return kind, resp, err
 }
 
-// justWoke reports whether the origin is catching up after a pause, or after a restart soon after a split. That takes
-// moments, for which its viewers wait: the peer's playlists may contradict what they have seen of a split.
+// justWoke reports whether the origin is catching up after a pause or a split. That takes moments, for which its viewers
+// wait: the peer's playlists may contradict what they have seen of a split, and the link may not be back both ways.
 func (ro *role) justWoke() bool {
 	at := ro.woke.Load()
 	return at != nil && time.Since(*at) < maxLag
@@ -235,21 +236,37 @@ func (o *Origin) asked(path string) (c *channel, list, past bool) {
 // settings returns the keys on which both origins of a pair should agree, with their values.
 func (c *channel) settings() pair.Settings {
 	x, reloaded := &c.pub.config, c.env.config(c.name)
+	silent := cmp.Or(reloaded.Silent, defaultSilent).String()
+	if reloaded.Silent < 0 {
+		silent = "off"
+	}
 	return pair.Settings{
 		"target_duration": x.TargetDuration.String(), "window": x.Window.String(), "retention": x.Retention.String(), "dvr": x.DVR.String(), "archive": x.Archive.String(),
 		"low_latency": fmt.Sprint(!x.NoParts), "part_target": x.PartTarget.String(), "end_with_encoder": fmt.Sprint(x.EndWithEncoder),
-		"ad_markers": [...]string{"daterange", "original", "both"}[min(x.AdMarkers, AdBoth)], "hold": x.HoldFor.String(), "renditions": fmt.Sprint(x.Renditions),
-		"encoders": fmt.Sprint(reloaded.Encoders), "return_after": c.preference().ReturnAfter.String(), "silent": reloaded.Silent.String(),
+		"ad_markers": [...]string{"daterange", "original", "both"}[min(x.AdMarkers, AdBoth)], "hold": x.HoldFor.String(), "renditions": fmt.Sprint(slices.Sorted(slices.Values(x.Renditions))),
+		"encoders": fmt.Sprint(reloaded.Encoders), "return_after": c.preference().ReturnAfter.String(), "silent": silent,
 	}
 }
 
 // compareSettings notes, and logs once, how the peer's config of the channel differs.
 func (c *channel) compareSettings(peer pair.Settings) {
-	mismatch := c.settings().Differences(peer)
+	c.role.compared = c.settings()
+	mismatch := c.role.compared.Differences(peer)
 	if mismatch != "" && mismatch != c.role.mismatch {
 		c.log.Warn("the other origin has another config for the channel: playlists follow that of the origin which leads", "keys", mismatch)
 	}
 	c.role.mismatch = mismatch
+}
+
+// compareAgain ends the session if a reload has changed the settings. The origins compare them as the next one opens.
+func (c *channel) compareAgain() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ro := c.role; ro != nil && ro.compared != nil && !maps.Equal(ro.compared, c.settings()) {
+		ro.session, ro.sending = "", nil
+		c.pub.gate.Touch()
+		ro.kick()
+	}
 }
 
 // noteHole notes that the channel goes on without segments that the peer may have.
@@ -265,8 +282,9 @@ func (o *Origin) lostPast(c *channel) bool {
 }
 
 // answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.
-func (o *Origin) answerAlone(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
-	if c, list, past := o.asked(req.Path); c != nil && list && !past && c.role.behind.Load() {
+// forPeer: nor with one of the past, since the peer then has more of that too.
+func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool) (response.Kind, *web.Response, error) {
+	if c, list, past := o.asked(req.Path); c != nil && list && (!past || forPeer) && c.role.behind.Load() {
 		e := response.Errorf(http.StatusServiceUnavailable, "catching_up", "channel %s: the other origin has published more of it than this one has, and does not answer", c.name)
 		e.RetryAfter = time.Second
 		return response.MediaPlaylist, nil, e
@@ -388,7 +406,7 @@ func (e end) View(ctx context.Context, req *web.Request) (*web.Response, error) 
 	if err := e.o.link.Await(ctx); err != nil {
 		return nil, err
 	}
-	_, resp, err := e.o.answerAlone(ctx, req)
+	_, resp, err := e.o.answerAlone(ctx, req, true)
 	return resp, err
 }
 

@@ -94,7 +94,8 @@ type publication struct {
 	gate                     *pair.Gate                // nil: the origin is alone
 	borrowed                 bool                      // the other origin may name segments by rule.epoch
 	holeAt                   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
-	revision, rangesRevision uint64                    // count the changes of its state, and of its date ranges
+	tookPin, tookState       pair.Taken
+	revision, rangesRevision uint64 // count the changes of its state, and of its date ranges
 }
 
 // learn sets the rule of the channel, by its config and the first playlist. Only the target
@@ -184,6 +185,7 @@ func (pub *publication) State() State { return State(pub.state.Load()) }
 func (pub *publication) setState(s State, now time.Time) {
 	pub.state.Store(uint32(s))
 	pub.stateAt = after(pub.stateAt, now)
+	pub.tookState = pair.Taken{Date: pub.stateAt, At: now}
 	if s == StateRemoved {
 		pub.view.Remove()
 	}

@@ -125,6 +125,11 @@ func (all renditions) stopped() bool {
 	return len(all) > 0
 }
 
+// final reports whether the encoder has declared the end of any rendition final.
+func (all renditions) final() bool {
+	return slices.ContainsFunc(all, func(r *rendition) bool { return r.final })
+}
+
 // listedSince returns the earliest and the latest date at which a playlist begins.
 func (all renditions) listedSince() (x daterange.Listed) {
 	for _, r := range all {

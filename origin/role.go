@@ -20,7 +20,7 @@ import (
 type role struct {
 	link     *pair.Link
 	behind   atomic.Bool               // the peer has shown more than this origin has
-	woke     atomic.Pointer[time.Time] // from a pause, or a restart soon after a split; nil: it has caught up since
+	woke     atomic.Pointer[time.Time] // from a pause or a split, or a restart soon after one; nil: it has caught up since
 	audience pair.Audience
 
 	leading     bool
@@ -30,12 +30,11 @@ type role struct {
 	took        bool      // see [pair.Standing] for this and the next two
 	current     bool
 	outrun      bool
-	alone       bool      // the peer is away
-	metAt       time.Time // when it last came back
-	pinThen     time.Time // the date of the operator's last switch, when the peer last went away
-	stateThen   time.Time // and of the last change of state
-	mismatch    string    // how the peer's config of the channel differs; "": it does not
-	superseded  bool      // the channel is to be deleted at once
+	alone       bool          // the peer is away
+	metAt       time.Time     // when it last came back
+	compared    pair.Settings // its own, when they were last compared with the peer's
+	mismatch    string        // how the peer's config of the channel differs; "": it does not
+	superseded  bool          // the channel is to be deleted at once
 
 	// Of a leader.
 	sending *session // nil: the follower gets nothing at present
@@ -119,6 +118,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: c.audience(now),
 		Forked: c.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
 	}
+	s.PinnedAge, s.StateAge = pub.tookPin.Age(s.PinnedAt, now), pub.tookState.Age(s.StateAt, now)
 	s.Uncounted = s.Audience == 0 && c.mayBeWatched(now)
 	if pub.State() != StateLive {
 		s.State = pub.State().String()
@@ -212,7 +212,7 @@ func (c *channel) hearNothing(n pair.News, now time.Time) {
 	ro, sw := c.role, c.switcher
 	if !ro.alone {
 		ro.alone, sw.remote = true, failover.Lost(sw.remote)
-		sw.remoteAt, ro.pinThen, ro.stateThen = now, c.pub.air.PinnedAt, c.pub.stateAt
+		sw.remoteAt = now
 		ro.audience.Reset(now) // a split is decided by the viewers that stayed
 	}
 	c.audience(now) // its periods go on
@@ -256,8 +256,8 @@ func (c *channel) yield(took bool, now time.Time) {
 	if ro.split = took || ro.handsOverBy.IsZero(); ro.split {
 		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.unshared) {
 			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
-		} else {
-			ro.behind.Store(!c.servesOwn(now))
+		} else if ro.behind.Store(!c.servesOwn(now)); ro.alone { // so it cannot pass viewers on yet
+			ro.woke.Store(&now)
 		}
 		pub.gate.Drop()
 		ro.link.Count(pair.SplitHealed)
@@ -272,9 +272,9 @@ func (c *channel) yield(took bool, now time.Time) {
 // adoptDecisions does what the operator has told the peer while the two were apart.
 func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now time.Time) {
 	pub := c.pub
-	c.role.order(&pub.air.PinnedAt, &peer.PinnedAt, c.role.pinThen, skew)
+	pair.Order(&pub.air.PinnedAt, &peer.PinnedAt, pub.tookPin.Age(pub.air.PinnedAt, now), peer.PinnedAge)
 	if parseState(peer.State) != StateRemoved {
-		c.role.order(&pub.stateAt, &peer.StateAt, c.role.stateThen, skew)
+		pair.Order(&pub.stateAt, &peer.StateAt, pub.tookState.Age(pub.stateAt, now), peer.StateAge)
 	}
 	if peer.PinnedAt.After(pub.air.PinnedAt) {
 		pub.air.Pinned, pub.air.PinnedAt, c.switcher.pinned = peer.Pinned, peer.PinnedAt, peer.Pinned != ""
@@ -289,18 +289,6 @@ func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now ti
 	}
 	pub.stateAt = peer.StateAt
 	pub.recordChannel()
-}
-
-// order corrects for the skew of the clocks where both origins took a command in one split, which began after the
-// command dated before. It gives the later date to the one that really came later.
-func (ro *role) order(own, peer *time.Time, before time.Time, skew time.Duration) {
-	switch {
-	case !own.After(before) || !peer.After(before) || own.Equal(*peer) || own.After(ro.metAt):
-	case peer.Add(-skew).After(*own):
-		*peer = after(*own, *peer)
-	default:
-		*own = after(*peer, *own)
-	}
 }
 
 // Greet implements [pair.Channel].

@@ -94,7 +94,7 @@ func (c *channel) flow(now time.Time) {
 	if changed {
 		pub.lowerTarget()
 		c.role.published()
-		if over := pub.renditions.stopped() && slices.ContainsFunc(in.renditions, func(r *rendition) bool { return r.final }); over != pub.air.Over {
+		if over := pub.renditions.stopped() && in.renditions.final(); over != pub.air.Over {
 			pub.air.Over = over
 			pub.recordChannel()
 		}

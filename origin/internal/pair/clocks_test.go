@@ -195,3 +195,21 @@ func TestTheLaterStateInOneSplitHoldsWhateverTheClocksSay(t *testing.T) {
 		is(w, "state", w.a.stream().State.String()+" "+w.b.stream().State.String(), "ended ended")
 	})
 }
+
+// A's command is dated just after an earlier one of B, and so by B's clock.
+func TestTheLaterSwitchHoldsAfterAnEarlierOneByTheOtherClock(t *testing.T) {
+	withTwoClocksAndEncoders(t, func(w *world) {
+		cut := func(is bool, lasts time.Duration) { w.set(func() { w.cut = is }); time.Sleep(lasts) }
+		cut(true, 3*time.Second)
+		is(w, "the earlier switch", w.b.process().Switch("c", "a"), nil)
+		cut(false, 30*time.Second)
+		cut(true, 3*time.Second)
+		ts.watch(w, w.b)
+		is(w, "switch at A", w.a.process().Switch("c", "b"), nil)
+		time.Sleep(20 * time.Second)
+		is(w, "switch at B", w.b.process().Switch("c", "c"), nil)
+		time.Sleep(5 * time.Second)
+		cut(false, 20*time.Second)
+		is(w, "on air", w.a.onAir()+w.b.onAir(), "cc")
+	})
+}

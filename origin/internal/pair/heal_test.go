@@ -263,3 +263,29 @@ func TestAnOverdueEncoderDoesNotWinASplit(t *testing.T) {
 		viewers.saw(2, 0, target+polled) // one to reach the loser's discontinuity number, and one at which it joins
 	})
 }
+
+// The winner's greeting reaches an origin that still takes its peer for away. Viewers who come just then get a playlist.
+func TestTheLoserOfASplitAnswersBeforeItHearsItsPeer(t *testing.T) {
+	for phase := range 5 {
+		inPair(t, origin.Channel{}, func(w *world) {
+			ts.push(w, "c@a", 0, w.a)
+			time.Sleep(3700 * time.Millisecond)
+			ts.push(w, "c@b", 1, w.b)
+			time.Sleep(9 * time.Second)
+			w.b.kill()
+			time.Sleep(time.Duration(phase) * 210 * time.Millisecond) // so that the two ask at different times
+			w.b.start()
+			time.Sleep(9 * time.Second)
+			ts.watch(w, w.a)
+			w.set(func() { w.cut = true })
+			time.Sleep(9*time.Second + time.Duration(phase)*210*time.Millisecond)
+			w.set(func() { w.cut, w.delay = false, 30*time.Millisecond })
+			for i := 0; i < 3000 && w.b.metric("weir_origin_lead_changes_total", "split_healed") == 0; i++ {
+				time.Sleep(time.Millisecond)
+			}
+			status, text := w.b.get("/live/c/hi/index.m3u8")
+			is(t, text, status, 200)
+			is(t, "leader", w.leader(), w.a)
+		})
+	}
+}

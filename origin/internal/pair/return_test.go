@@ -397,7 +397,7 @@ func TestTwoLoneOriginsBecomeAPair(t *testing.T) {
 }
 
 // An origin has started alone, and lacks two minutes that its peer has recorded. Its viewers get them from there, also
-// after it has restarted again.
+// after it has restarted again, but not while the peer itself catches up.
 func TestAHoleInTheDVRIsRememberedOverARestart(t *testing.T) {
 	inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second}, func(w *world) {
 		w.a.withDisk()
@@ -414,7 +414,16 @@ func TestAHoleInTheDVRIsRememberedOverARestart(t *testing.T) {
 		w.b.start()
 		ts.push(w, "c@b", 1, w.b)
 		time.Sleep(time.Minute)
+		_, own := w.b.get("/live/c/" + dvr)
+		newest := own[strings.LastIndex(own, "#EXTINF"):]
+		w.set(func() { w.delay = 500 * time.Millisecond })
 		w.a.start()
+		for range 30 {
+			time.Sleep(100 * time.Millisecond)
+			_, text := w.b.get("/live/c/" + dvr)
+			has(t, "B's past", text, newest)
+		}
+		w.set(func() { w.delay = 0 })
 		time.Sleep(time.Minute)
 		w.b.kill()
 		w.b.start()
@@ -423,4 +432,26 @@ func TestAHoleInTheDVRIsRememberedOverARestart(t *testing.T) {
 		is(t, "gaps", w.b.count(dvr, "#EXT-X-GAP"), 0)
 		w.same(dvr)
 	})
+}
+
+// The operator changes a key at one origin and then at the other. The warning comes and goes, and viewers notice nothing.
+func TestAReloadComparesTheConfigsAgain(t *testing.T) {
+	for _, leaderFirst := range []bool{true, false} {
+		inPair(t, origin.Channel{}, func(w *world) {
+			low.push(w, "c@a", 0, w.a)
+			time.Sleep(10 * time.Second)
+			viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
+			first := map[bool]*node{true: w.a, false: w.b}[leaderFirst]
+			warnings := func(n *node) string { return strings.Join(n.process().PeerStatus().Warnings, "\n") }
+			is(t, "reload", first.process().Configure(origin.Channel{Silent: -1}, nil), nil)
+			time.Sleep(2 * time.Second)
+			has(t, "the warnings", warnings(first), "silent is off here and 30s there")
+			has(t, "the peer's", warnings(first.other()), "silent is 30s here and off there")
+			is(t, "reload", first.other().process().Configure(origin.Channel{Silent: -1}, nil), nil)
+			time.Sleep(2 * time.Second)
+			is(t, "warnings", warnings(w.a)+warnings(w.b), "")
+			w.same(low.playlists()...)
+			viewers.saw(0, 0, target/2)
+		})
+	}
 }

@@ -37,6 +37,9 @@ type Standing struct {
 	StateAt  time.Time `json:"state_at,omitzero"`
 	Pinned   string    `json:"pinned,omitempty"`
 	PinnedAt time.Time `json:"pinned_at,omitzero"`
+	// See [Taken.Age].
+	StateAge  time.Duration `json:"state_age,omitempty"`
+	PinnedAge time.Duration `json:"pinned_age,omitempty"`
 
 	Encoders []failover.Encoder `json:"encoders,omitempty"` // that push to this origin
 }

@@ -147,3 +147,22 @@ func TestEncodersThatAreStoppedTogetherEndTheChannel(t *testing.T) {
 		}
 	}
 }
+
+// Two encoders are stopped while a third has a hiccup. The channel ends, and goes on when that one is back.
+func TestAThirdEncoderGoesOnAfterTwoHaveEnded(t *testing.T) {
+	alone(t, origin.Channel{EndWithEncoder: true}, func(w *world) {
+		a := fmp4.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		b := fmp4.push(w, "c@b", 1, w.a)
+		fmp4.push(w, "c@c", 2, w.a)
+		time.Sleep(4 * time.Second)
+		w.set(func() { w.drop = "c@c/" })
+		time.Sleep(3500 * time.Millisecond)
+		w.quit(a, 2, 1)
+		w.quit(b, 2, 4)
+		time.Sleep(time.Second)
+		w.set(func() { w.drop = "" })
+		time.Sleep(20 * time.Second)
+		is(t, "on air", w.a.onAir(), "c")
+	})
+}
