@@ -42,15 +42,16 @@ type channel struct {
 	history  atomic.Pointer[history] // nil: nothing has been on the air
 	warnings atomic.Pointer[[]string]
 	highest  atomic.Int64 // of the segments that the clock has made due
+	floor    atomic.Int64 // live playlists list no segment before it
 	tried    atomic.Bool  // the schedule has been worked out
 	listed   atomic.Bool  // players may know its numbers
-	listing  sync.Mutex   // held to set listed, and to replace a history because that is not set
+	listing  sync.Mutex   // held to set listed, and to replace a history while listed is false
 
-	// For the other origin of a pair.
+	// In a pair.
 	settings   atomic.Pointer[settings]
 	restored   atomic.Pointer[past]   // of the journal, until there is a history; nil: it has not been read
 	programmes atomic.Pointer[string] // as in an account
-	begun      atomic.Bool            // it has taken what there was, and has read the programmes that are due
+	begun      atomic.Bool            // it waits for the other origin no more, and has read the programmes that are due
 	untaken    atomic.Pointer[error]  // why the other's history could not be taken
 
 	// Of run alone.
@@ -243,11 +244,30 @@ func (c *channel) survey(ctx context.Context) error {
 			return err
 		}
 	}
+	c.noteArrivals(found)
 	c.surveyed = next
 	current := func(key string) bool { return found[nameIn(key)].key() == key }
 	maps.DeleteFunc(c.outlines, func(key string, _ *outline) bool { return !current(key) })
 	maps.DeleteFunc(c.failures, func(key string, _ *failure) bool { return !current(key) })
 	return nil
+}
+
+// noteArrivals has the programmes that the last survey did not find read again, if they were taken for gone. Live
+// playlists have left out their airings that are over, and must not go back to list them.
+func (c *channel) noteArrivals(found map[string]Programme) {
+	arrived := func(p Programme) bool { return found[p.Name] == p && c.surveyed.found[p.Name] != p }
+	if h, last := c.history.Load(), c.last(); h != nil {
+		for s := range h.stretches(last-c.window+1, last) {
+			if _, err := c.shelf.peek(s.of); isGone(err) && s.next <= last && arrived(s.of.Programme) {
+				c.floor.Store(max(c.floor.Load(), s.next))
+			}
+		}
+	}
+	for _, p := range found {
+		if arrived(p) {
+			c.shelf.forgetGone(p.key())
+		}
+	}
 }
 
 // outline returns that of a programme, or why there is none. Each version is read once.

@@ -45,6 +45,7 @@ type library struct {
 	holds   map[Programme]int
 	down    bool
 	reads   int
+	finds   int
 }
 
 func read(t testing.TB, name string) []byte {
@@ -197,7 +198,7 @@ func (s *site) start() {
 	l := s.l
 	p, err := New(Options{Source: l, Journal: s.journal, Bucket: s.bucket, Pair: s.pair, Log: s.log,
 		Find: func(names []string) (found map[string]Programme, _ error) {
-			l.with(func() { found = maps.Clone(l.current) })
+			l.with(func() { found, l.finds = maps.Clone(l.current), l.finds+1 })
 			maps.DeleteFunc(found, func(name string, _ Programme) bool { return !slices.Contains(names, name) })
 			return found, nil
 		},

@@ -8,11 +8,12 @@ import (
 )
 
 const (
-	lookEvery = 20 * time.Millisecond // at the other origin, while a channel waits to begin
-	markEvery = 10 * time.Second
+	lookEvery = 20 * time.Millisecond // a channel that waits to begin checks what the other origin has told
+	findEvery = time.Second           // and searches for its programmes, which takes a pass over all assets
+	markEvery = 10 * time.Second      // a channel stores its mark: the last segment that it may have listed
 )
 
-// A past is a history, and how far it is what the origin has aired. After that it is only what it would have aired.
+// A past is a history with the segment up to which the origin has aired it. The rest is what it would have aired.
 type past struct {
 	*history       // nil: there is none
 	until    int64 // the last segment that the origin may have listed
@@ -20,10 +21,11 @@ type past struct {
 
 // known returns the channel's past; nil: its journal has not been read yet.
 func (c *channel) known() *past {
+	restored := c.restored.Load() // first: begin empties it after it has set the history
 	if h := c.history.Load(); h != nil {
 		return &past{h, int64(never)}
 	}
-	return c.restored.Load()
+	return restored
 }
 
 // begin puts the history in force with which the channel starts: that of its journal, and in a pair what the other
@@ -31,12 +33,14 @@ func (c *channel) known() *past {
 func (c *channel) begin(ctx context.Context) {
 	own := &past{until: c.last()}
 	var err error
-	if own.history, err = c.restore(ctx); err != nil {
+	if own.history, err = c.restore(ctx); err != nil && ctx.Err() == nil {
 		c.opts.Log.Error("the journal of a scheduled channel cannot be read (store.dir): its catch-up and its discontinuity numbers begin anew", "channel", c.name, "error", err)
 	}
 	c.hold(own.history)
 	if c.opts.Pair != nil {
 		own.until = min(own.until, c.readMark(ctx))
+	} else if err := c.removeMark(ctx); err != nil {
+		c.cannotMark(err)
 	}
 	c.restored.Store(own)
 	h := own.history
@@ -56,10 +60,15 @@ func (c *channel) begin(ctx context.Context) {
 
 // awaitPeer returns the other origin's history if that has aired more; nil if it has not, or is away. It waits only
 // while the origin is unready: for the other to answer, and for programmes that may be on their way from there.
+// A channel that a reload has replaced has missed nothing, and does not ask.
 func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
 	if c.opts.Pair == nil {
 		return nil
 	}
+	if ready, _ := c.opts.Pair(); ready && own.history != nil && own.until+1 >= c.last() {
+		return nil
+	}
+	var searched time.Time
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
 	for began, asked := time.Now(), (account{}); ; {
@@ -83,8 +92,11 @@ func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
 				}
 				theirs, asked = h, a
 			}
-			// What is behind may stay so, as films do on a full disk.
-			done = done || slices.Equal(behind, []string{sharedName}) || c.finds(a.Programmes) || time.Since(began) > patience
+			// Copying may never end, as on a full disk.
+			done = done || slices.Equal(behind, []string{sharedName}) || time.Since(began) > patience
+			if !done && time.Since(searched) >= findEvery {
+				done, searched = c.hasProgrammes(a.Programmes), time.Now()
+			}
 		}
 		if done {
 			return theirs
@@ -100,13 +112,13 @@ func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
 // canTake reports whether the other origin has a history whose numbers mean the same here.
 func (c *channel) canTake(a account) bool { return a.Aired && paceOf(a.Settings.Segment) == c.pace }
 
-// finds reports whether the programmes of the channel's schedule have that digest.
-func (c *channel) finds(programmes string) bool {
+// hasProgrammes reports whether the programmes that this origin has for the schedule have that digest.
+func (c *channel) hasProgrammes(programmes string) bool {
 	found, err := c.opts.Find(c.config.Load().names())
 	return err == nil && digest(found) == programmes
 }
 
-// tellProgrammes notes the digest by which the other origin knows that it has all programmes of the history.
+// tellProgrammes sets the digest of the programmes for the other origin, which waits until it has the same.
 func (c *channel) tellProgrammes() {
 	all := digest(c.surveyed.found)
 	if h := c.history.Load(); h != nil {
@@ -159,7 +171,7 @@ func (c *channel) resumed(own *past, theirs *history) *history {
 	return own.history
 }
 
-// lacksPast reports whether the other origin has aired what is older than the channel is here, and not too old.
+// lacksPast reports whether the other origin began to air the channel earlier, at a time that viewers can still reach.
 func (c *channel) lacksPast(heard *hearing) bool {
 	h, a := c.history.Load(), heard.accounts[c.name]
 	return h != nil && c.canTake(a) && a.Born < h.born && h.born > c.last()-c.depth
@@ -184,7 +196,7 @@ func (c *channel) takePast(ctx context.Context) {
 	if !c.listed.Load() && heard.accounts[c.name].Until == int64(never) && theirs.editions[0].From <= own.born && c.readDue(ctx, theirs) == nil {
 		c.listing.Lock()
 		if !c.listed.Load() {
-			h = theirs
+			h = (&history{born: theirs.born, renditions: h.renditions}).with(theirs.editions) // with the renditions of both
 			c.history.Store(h)
 			c.listed.Store(true)
 		}
@@ -208,11 +220,11 @@ func (c *channel) toList() *history {
 
 func (c *channel) markKey() string { return "playout/" + c.name + "/until.json" }
 
-// readMark returns the last segment that the origin may have listed before it stopped. If that is not known, any.
+// readMark returns the last segment that the origin may have listed before it stopped; never, if that is not known.
 func (c *channel) readMark(ctx context.Context) int64 {
 	var until millis
 	ok, err := getJSON(ctx, c.opts.Journal, c.markKey(), &until)
-	if err != nil {
+	if err != nil && ctx.Err() == nil {
 		c.opts.Log.Warn("a scheduled channel cannot read when it stopped (store.dir), so it keeps to its own journal", "channel", c.name, "error", err)
 	}
 	if !ok {
@@ -228,7 +240,7 @@ func (c *channel) keepMark(ctx context.Context) {
 			return
 		}
 		if err := putJSON(context.WithoutCancel(ctx), c.opts.Journal, c.markKey(), c.pace.at(c.last())+millisOf(ahead)); err != nil {
-			c.faults.Of("mark", c.name).Warn(c.opts.Log, "a scheduled channel cannot store how far it has got (store.dir), so a restart may disturb its viewers", "channel", c.name, "error", err)
+			c.cannotMark(errors.Join(err, c.removeMark(ctx)))
 		}
 	}
 	defer mark(0)
@@ -242,4 +254,17 @@ func (c *channel) keepMark(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// removeMark is for a channel that airs without keeping its mark: by an old one, the other origin's history would
+// replace what it has listed since.
+func (c *channel) removeMark(ctx context.Context) error {
+	if c.opts.Journal == nil {
+		return nil
+	}
+	return c.opts.Journal.Delete(context.WithoutCancel(ctx), c.markKey())
+}
+
+func (c *channel) cannotMark(err error) {
+	c.faults.Of("mark", c.name).Warn(c.opts.Log, "a scheduled channel cannot store how far it has got (store.dir), so a restart may disturb its viewers", "channel", c.name, "error", err)
 }

@@ -230,14 +230,14 @@ func TestANewOriginWaitsOnlyForItsProgrammes(t *testing.T) {
 		two.text("audio-en/index.m3u8") // although the link has told it nothing
 
 		two.stop()
-		two.l = &library{t: t, files: map[string][]byte{}, current: map[string]Programme{}, holds: map[Programme]int{}}
+		two.l = emptyLibrary(t)
 		two.journal = blob.NewMemory()
 		two.startUnready("films", "news")
 		two.pull(one.Shared())
 		time.Sleep(patience / 2)
 		two.lacks(true)
 		two.l.twoFilms()
-		time.Sleep(2 * lookEvery)
+		time.Sleep(findEvery + lookEvery)
 		two.lacks(false)
 		same(one, two)
 		samePast(one, two)
@@ -367,7 +367,7 @@ func TestConfigsThatDifferForAMinuteAreNamed(t *testing.T) {
 		l.twoFilms()
 		one, two := l.paired("a", "c"), l.paired("a", "c")
 		two.stop()
-		two.l = &library{t: t, holds: map[Programme]int{}}
+		two.l = emptyLibrary(t)
 		var log strings.Builder
 		two.log = slog.New(slog.NewTextHandler(&log, nil))
 		two.start()

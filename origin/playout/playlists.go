@@ -185,7 +185,11 @@ func (c *channel) await(ctx context.Context, n int64) error {
 
 // renderLive renders the window that ends with segment last. It reads nothing, so that no request waits for storage.
 func (c *channel) renderLive(h *history, r rendition, last int64) (*response.Playlist, error) {
-	list := slices.Collect(h.stretches(last-c.window+1, last))
+	first := last - c.window + 1
+	if floor := c.floor.Load(); floor <= last { // else the clock was set back
+		first = max(first, floor)
+	}
+	list := slices.Collect(h.stretches(first, last))
 	if len(list) == 0 || list[len(list)-1].next != last+1 {
 		return nil, errNothing
 	}

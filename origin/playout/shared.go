@@ -30,12 +30,12 @@ const (
 type account struct {
 	Settings settings `json:"settings"`
 	Unread   bool     `json:"unread,omitempty"` // the origin has not read its journal yet
-	Aired    bool     `json:"aired,omitempty"`  // it has a history, of which the following tell
+	Aired    bool     `json:"aired,omitempty"`  // it has a history, which the next fields describe
 	Newest   note     `json:"newest"`
 	Born     int64    `json:"born,omitempty"`
 	Until    int64    `json:"until,omitempty"`  // as in a [past]; never, once the origin airs the channel
 	Listed   bool     `json:"listed,omitempty"` // players may know its numbers
-	// Programmes is the digest of those that it finds for its schedule; "": its history has others too.
+	// Programmes is the digest of the programmes that it has for its schedule; "": its history needs others too.
 	Programmes string `json:"programmes,omitempty"`
 }
 

@@ -67,6 +67,15 @@ func (s *shelf) get(ctx context.Context, o *outline) (*programme, error) {
 	return nil, err
 }
 
+// forgetGone has a programme that was gone read again at its next use.
+func (s *shelf) forgetGone(key string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if b := s.books[key]; b != nil && b.err != nil {
+		delete(s.books, key)
+	}
+}
+
 // sweep forgets the programmes that are not in use.
 func (s *shelf) sweep() {
 	s.mu.Lock()
