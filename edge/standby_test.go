@@ -126,3 +126,19 @@ func TestALateAnswerOfTheFormerOriginIsNotShown(t *testing.T) {
 		want(w.T, "stitched", counted(w.e, "weir_edge_stitched_total"), 0)
 	})
 }
+
+// A player without parts reloads once a target duration, so the edge sees no growth in between. In a split it stays
+// with an origin that is a little slower than the other.
+func TestSeldomReloadsAreNoStall(t *testing.T) {
+	withPair(t, 0, func(w *pairWorld) {
+		get(w.T, w.e, "/live/c/r0/index.m3u8")
+		w.two.lead("b")
+		for range 20 {
+			w.air(4, w.one, w.two)
+			wait(20 * time.Millisecond)
+			w.one.change(func() { w.one.paused = time.Now().Add(130 * time.Millisecond) })
+			get(w.T, w.e, "/live/c/r0/index.m3u8")
+		}
+		want(w.T, "stitched", counted(w.e, "weir_edge_stitched_total"), 0)
+	})
+}

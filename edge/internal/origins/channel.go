@@ -41,14 +41,19 @@ func (o *Stage) paceOf(r *request.Request) (stitch.Pace, bool) {
 	return o.opts.Shown.Pace(r.Path)
 }
 
-// stalled returns when a playlist counts as standing still. With parts that is sooner: their players have less in hand,
-// and an origin replaces a stalled encoder after a second.
+// stalled returns when a playlist counts as standing still.
 func stalled(p stitch.Pace) time.Time {
-	limit := time.Duration(stallTargets * float64(p.Target))
-	if p.ByParts {
-		limit = min(limit, max(p.Target, p.Part+time.Second+hedgeFloor))
+	return p.Grew.Add(time.Duration(stallTargets * float64(p.Target)))
+}
+
+// stalledFor is stalled, but sooner for a blocking request where there are parts. Its player has less in hand, the edge
+// sees each part as it comes, and an origin replaces a stalled encoder after a second.
+func stalledFor(r *request.Request, p stitch.Pace) time.Time {
+	soon := p.Grew.Add(max(p.Target, p.Part+time.Second+hedgeFloor))
+	if r.Blocking && p.ByParts && soon.Before(stalled(p)) {
+		return soon
 	}
-	return p.Grew.Add(limit)
+	return stalled(p)
 }
 
 // homeFirst moves the origin that the channel of r stays with to the front of the healthy ones, and has
@@ -225,5 +230,5 @@ func patience(r *request.Request, p stitch.Pace, resp *web.Response) time.Durati
 	if p.Publishing == "" || r.Class != cache.Playlist || resp.Get(request.PublishingField) == p.Publishing {
 		return 0
 	}
-	return max(time.Until(stalled(p)), time.Until(r.Started.Add(p.Target/2)))
+	return max(time.Until(stalledFor(r, p)), time.Until(r.Started.Add(p.Target/2)))
 }

@@ -75,7 +75,7 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		also.Inform = nil
 		resp, err := o.sendSecond(ctx, second, r, also, pace, &c.second)
 		// A publishing that has nothing newer yet may have when the channel counts as standing still.
-		if d := time.Until(stalled(pace)); errors.Is(err, errUnfit) && r.Class == cache.Playlist && d > 0 && !c.awaitFirst(d) {
+		if d := time.Until(stalledFor(r, pace)); errors.Is(err, errUnfit) && r.Class == cache.Playlist && d > 0 && !c.awaitFirst(d) {
 			resp, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
 		}
 		won := wins(r, resp, err)
