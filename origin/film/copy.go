@@ -56,6 +56,7 @@ func (l *Library) moveFormer(ctx context.Context) error {
 	}
 	records := l.formerRecords()
 	l.logContested(records)
+	signal(l.copy) // for copyUrgent: the pause after a failure may have taken the last signal
 	if err := l.copyAll(ctx, l.former.store, records); err != nil {
 		return fmt.Errorf("from store.dir: %w", err)
 	}
@@ -127,11 +128,12 @@ func (l *Library) copyAll(ctx context.Context, from source, records map[string]*
 			return err
 		}
 	}
+	fromPeer := from == source(&l.peer)
 	for _, r := range news {
-		if from != source(&l.peer) {
+		if !fromPeer {
 			l.copyUrgent(ctx)
 		}
-		if offered, _ := l.peer.records(); !l.isNews(r) || from == source(&l.peer) && offered[r.Name] != r {
+		if offered, _ := l.peer.records(); !l.isNews(r) || fromPeer && offered[r.Name] != r {
 			continue // it has been replaced meanwhile
 		}
 		u, err := uploadOf(ctx, from, r.id())
@@ -141,7 +143,9 @@ func (l *Library) copyAll(ctx context.Context, from source, records map[string]*
 			err = l.copyFilm(ctx, u, r)
 		}
 		if err == nil {
-			l.progress.copied()
+			if fromPeer {
+				l.progress.copied()
+			}
 			continue
 		}
 		failed = fmt.Errorf("film %s: %w", r.Name, err)

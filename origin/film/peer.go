@@ -40,6 +40,12 @@ type Shared struct {
 // Shared returns the Library as a collection of a pair. It needs [Options.Store].
 func (l *Library) Shared() *Shared { return &Shared{l: l} }
 
+// ListsPeer reports whether the Library has heard of the other origin's films, and lists them.
+func (l *Library) ListsPeer() bool {
+	_, reachable := l.peer.records()
+	return reachable
+}
+
 // Name returns the name of the collection.
 func (*Shared) Name() string { return "films" }
 

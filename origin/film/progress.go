@@ -28,7 +28,7 @@ func (p *progress) move() {
 	p.moved = time.Now()
 }
 
-// copied notes that a whole film is stored, so earlier failures may be over.
+// copied notes that a whole film of the peer is stored, so earlier failures may be over.
 func (p *progress) copied() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -200,22 +200,54 @@ func TestAFileThatIsCopiedWhileItIsReadIsNoDamage(t *testing.T) {
 	})
 }
 
-// An origin restarts with a bucket, and misses a removal. It is ready long before its films have moved.
+// moveIntoABucket gives a couple eight films, and restarts B with a bucket. Meanwhile runs while B is down.
+func moveIntoABucket(t *testing.T, bucket blob.Store, meanwhile func(*couple)) *couple {
+	c := newCouple(t)
+	for i := range byte(8) {
+		c.a.add(fmt.Sprint("film", i), short(i))
+	}
+	c.settle()
+	c.b.stop()
+	meanwhile(c)
+	c.b = newSite(t, Options{Store: bucket, Former: c.wayB})
+	c.ofB = c.b.Shared()
+	if c.b.ListsPeer() {
+		t.Error("B lists films that it has not heard of")
+	}
+	if c.settle(); !c.b.ListsPeer() {
+		t.Error("B does not list A's films")
+	}
+	return c
+}
+
+// An origin restarts with a bucket, and misses a removal. It is ready long before its films have moved, also if the
+// bucket is away at first.
 func TestWhatOnlyThePeerHasDoesNotWaitForAMoveIntoABucket(t *testing.T) {
+	for _, away := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			bucket := via(blob.NewMemory())
+			if bucket.fail(onPut(slowly)); away {
+				bucket.fail(refuse)
+			}
+			c := moveIntoABucket(t, bucket, func(c *couple) { c.a.remove("film7") })
+			pass(5 * time.Second)
+			bucket.fail(onPut(slowly))
+			pass(5 * time.Minute)
+			c.b.lacks(false, "")
+			c.b.answers(410, "/vod/film7/index.m3u8")
+		})
+	}
+}
+
+// Films that move into the bucket do not hide that one of the peer's cannot be copied.
+func TestAMoveIntoABucketHidesNoFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, bucket := newCouple(t), via(blob.NewMemory())
-		for i := range byte(8) {
-			c.a.add(fmt.Sprint("film", i), short(i))
-		}
-		c.settle()
-		c.b.stop()
-		c.a.remove("film7")
+		bucket := via(blob.NewMemory())
 		bucket.fail(onPut(slowly))
-		c.b = newSite(t, Options{Store: bucket, Former: c.wayB})
-		c.ofB = c.b.Shared()
-		c.settle()
-		pass(3 * time.Minute)
-		c.b.lacks(false, "")
-		c.b.answers(410, "/vod/film7/index.m3u8")
+		c := moveIntoABucket(t, bucket, func(c *couple) {
+			flip(t, c.wayA, versionID{"bad", c.a.add("bad", folderOf(2, 1, 16)).Version}.manifestKey(), 0)
+		})
+		pass(11 * time.Minute)
+		c.b.lacks(true, "film bad")
 	})
 }

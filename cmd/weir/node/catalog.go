@@ -92,12 +92,18 @@ func (b *originNode) published(channel string) (until time.Time, follows bool) {
 	return until, s.Role == "follower"
 }
 
+// catalogIsBehind reports whether the other origin may list more. Films can take hours to copy, but are listed before that.
+func (b *originNode) catalogIsBehind() bool {
+	s, library := b.origin.PeerStatus(), b.films.library
+	copiesFilms := slices.Equal(s.Behind, []string{library.Shared().Name()}) && library.ListsPeer()
+	return !s.Ready && !copiesFilms
+}
+
 // catalogContents returns what the origin has. The catalogue makes one call at a time.
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
 	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), films: library.Revision()}
-	// Films can take hours to copy, and are listed before that.
-	if s := b.origin.PeerStatus(); b.link != nil && !s.Ready && !slices.Equal(s.Behind, []string{new(film.Shared).Name()}) {
+	if b.link != nil && b.catalogIsBehind() {
 		from.unavailable = errCatalogBehind
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
