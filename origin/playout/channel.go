@@ -170,6 +170,7 @@ func (c *channel) tend(ctx context.Context) (hindrance error) {
 	if c.opts.Pair != nil {
 		c.tellProgrammes()
 	}
+	c.raiseFloor()
 	c.shelf.sweep()
 	return errors.Join(hindrance, unread)
 }
@@ -252,19 +253,23 @@ func (c *channel) survey(ctx context.Context) error {
 	return nil
 }
 
-// noteArrivals has the programmes that the last survey did not find read again, if they were taken for gone. Live
-// playlists have left out their airings that are over, and must not go back to list them.
-func (c *channel) noteArrivals(found map[string]Programme) {
-	arrived := func(p Programme) bool { return found[p.Name] == p && c.surveyed.found[p.Name] != p }
+// raiseFloor goes before the shelf forgets that a programme is gone. Live playlists have left out its airings that are
+// over, and must not go back to list them.
+func (c *channel) raiseFloor() {
 	if h, last := c.history.Load(), c.last(); h != nil {
 		for s := range h.stretches(last-c.window+1, last) {
-			if _, err := c.shelf.peek(s.of); isGone(err) && s.next <= last && arrived(s.of.Programme) {
+			if _, err := c.shelf.peek(s.of); isGone(err) && s.next <= last {
 				c.floor.Store(max(c.floor.Load(), s.next))
 			}
 		}
 	}
+}
+
+// noteArrivals has the programmes that the last survey did not find read again, if they were taken for gone.
+func (c *channel) noteArrivals(found map[string]Programme) {
+	c.raiseFloor()
 	for _, p := range found {
-		if arrived(p) {
+		if c.surveyed.found[p.Name] != p {
 			c.shelf.forgetGone(p.key())
 		}
 	}

@@ -161,3 +161,28 @@ func TestAChannelThatWaitsSearchesOnceASecond(t *testing.T) {
 		})
 	})
 }
+
+// The film arrives just as the shelf forgets that it was gone. A long window does not go back to its earlier airing.
+func TestAProgrammeThatArrivesAtASweepMovesNoPlaylistBack(t *testing.T) {
+	for late := 596 * time.Second; late <= 610*time.Second; late += 2 * time.Second {
+		at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
+			l.twoFilms()
+			one := l.paired("a", "b")
+			watch(3*time.Minute, time.Minute, one)
+			two := l.joining("a", "b")
+			two.stop()
+			two.cfg.Window = 20 * time.Minute
+			two.l = emptyLibrary(t)
+			two.l.add(film{name: "b", version: "2", length: 10 * time.Minute})
+			two.startUnready("films")
+			two.pull(one.Shared())
+			time.Sleep(patience + late + 500*time.Millisecond - time.Minute)
+			two.look()
+			time.Sleep(time.Minute)
+			two.look()
+			two.l.twoFilms()
+			time.Sleep(tendEvery)
+			watch(30*time.Second, 6*time.Second, two)
+		})
+	}
+}
