@@ -259,10 +259,11 @@ func (c *channel) compareSettings(peer pair.Settings) {
 }
 
 // compareAgain ends the session if a reload has changed the settings. The origins compare them as the next one opens.
+// Where the link works only one way the session stays, since a follower without one would lead.
 func (c *channel) compareAgain() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if ro := c.role; ro != nil && ro.compared != nil && !maps.Equal(ro.compared, c.settings()) {
+	if ro := c.role; ro != nil && !ro.alone && ro.compared != nil && !maps.Equal(ro.compared, c.settings()) {
 		ro.session, ro.sending = "", nil
 		c.pub.gate.Touch()
 		ro.kick()

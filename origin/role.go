@@ -256,7 +256,7 @@ func (c *channel) yield(took bool, now time.Time) {
 	if ro.split = took || ro.handsOverBy.IsZero(); ro.split {
 		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.unshared) {
 			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
-		} else if ro.behind.Store(!c.servesOwn(now)); ro.alone { // so it cannot pass viewers on yet
+		} else if ro.behind.Store(!c.servesOwn(now)); ro.behind.Load() && ro.alone { // so it cannot pass viewers on yet
 			ro.woke.Store(&now)
 		}
 		pub.gate.Drop()

@@ -336,6 +336,8 @@ func (sp *splice) peek(t *track) (s *live.Segment, parts []live.Part, complete b
 			return false
 		case t.to.placed && line == t.to.timeline: // media times must not go back
 			return s.Date.Add(t.shift + min(lasts/4, media.Continuity)).After(t.to.date)
+		case t.to.placed && sp.twin && line == sp.base+sp.lines: // subtitles begin a timeline later than the rest
+			return s.Date.Add(t.shift + lasts/2).After(t.to.date)
 		}
 		return sp.first == nil || s.Date.Add(t.shift+lasts/2).After(sp.begins)
 	}

@@ -409,3 +409,25 @@ func TestASplitThatReturnsBeforeItHasHealed(t *testing.T) {
 		})
 	}
 }
+
+// A follower that cannot reach its leader, but is reached by it, goes on following after a reload.
+func TestAReloadCausesNoSplitWhereTheLinkWorksOneWay(t *testing.T) {
+	inWorld(t, origin.Channel{}, func(w *world) {
+		var deaf atomic.Bool
+		w.a.start()
+		w.b.startDeaf(&deaf)
+		low.push(w, "c@a", 0, w.a)
+		time.Sleep(5 * time.Second)
+		low.push(w, "c@b", 1, w.b)
+		time.Sleep(5 * time.Second)
+		deaf.Store(true)
+		time.Sleep(12 * time.Second)
+		viewers := low.watch(w, w.b)
+		time.Sleep(3 * time.Second)
+		changes := w.b.metric("weir_origin_lead_changes_total")
+		is(t, "reload", w.b.process().Configure(origin.Channel{Silent: -1}, nil), nil)
+		time.Sleep(15 * time.Second)
+		is(t, "changes of the lead", w.b.metric("weir_origin_lead_changes_total"), changes)
+		viewers.saw(0, 0, target/2)
+	})
+}
