@@ -32,6 +32,7 @@ type feed struct {
 	init          *media.Upload // init segment of the newest segment
 	number        uint64        // in the path of the newest segment's upload
 	numberKnown   bool          // number is valid
+	skippedAfter  uint64        // the number after which uploads were left out lately; 0: none were
 	lastPublished time.Time
 
 	recent recentChunks
@@ -244,6 +245,25 @@ func (f *feed) remember(x *media.Chunk) {
 	}
 	f.recent.ring[f.recent.next] = m
 	f.recent.next = (f.recent.next + 1) % maxMarks
+}
+
+// maxOvertaken is by how many segments an upload can be late: what a network has held up comes in any order.
+const maxOvertaken = 16
+
+// isOvertaken reports whether a later segment of the same run was published in the place of an upload.
+func (f *feed) isOvertaken(a *arrival) bool {
+	return a.stream == nil && f.skippedAfter > 0 && f.skippedAfter < a.number && a.number < f.number
+}
+
+// noteNumber notes the number in the path of the next segment's upload.
+func (f *feed) noteNumber(n uint64) {
+	if n < f.number || n > f.skippedAfter+maxOvertaken { // the encoder has restarted, or those uploads are lost
+		f.skippedAfter = 0
+	}
+	if f.numberKnown && f.skippedAfter == 0 && n > f.number+1 && n <= f.number+maxOvertaken {
+		f.skippedAfter = f.number
+	}
+	f.number, f.numberKnown = n, true
 }
 
 // maxResent is how many segments an encoder sends again at most after it lost its connection.

@@ -43,8 +43,8 @@ func (pub *publication) publishChunks(f *feed, now time.Time) (closed bool) {
 	}
 	for len(f.queue) > 0 {
 		p := f.queue[0]
-		if f.open == nil && len(p.chunks) == 0 {
-			if !p.ended && !f.overdue(p, now) {
+		if late := f.isOvertaken(p.a); f.open == nil && (len(p.chunks) == 0 || late) {
+			if !late && !p.ended && !f.overdue(p, now) {
 				return false
 			}
 			f.dropFirst()
@@ -182,7 +182,8 @@ func (f *feed) recordSource(p *piece, init *media.Upload) {
 	if n := p.a.number; f.numberKnown && n != f.number+1 && n != f.number || f.init != nil && f.init.Digest != init.Digest {
 		f.r.unproven = true
 	}
-	f.init, f.number, f.numberKnown = init, p.a.number, true
+	f.init = init
+	f.noteNumber(p.a.number)
 }
 
 // publishWhole makes a piece that is not published by parts a step, once it is complete or overdue:

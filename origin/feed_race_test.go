@@ -216,3 +216,47 @@ func TestAnUploadOfAnotherTrackThatGoesOnBlind(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 	})
 }
+
+// A network holds up three uploads, and then delivers the newest first. The others come too late, and viewers see no
+// older pictures. A restart of the encoder is still published.
+func TestAnUploadThatIsOvertakenIsLeftOut(t *testing.T) {
+	for _, order := range [][]int{{2, 0, 1}, {1, 2, 0}, {2, 1, 0}} {
+		underClock(t, Options{}, func(r *rig) {
+			e := r.chunker("v", "hi")
+			e.init()
+			e.segment(5)
+			e.segment(5)
+			var held [3][]byte
+			for i := range 15 {
+				held[i/5] = append(held[i/5], e.unit()...)
+			}
+			for _, i := range order {
+				r.put(e.path(e.n+i), string(held[i]))
+			}
+			e.n, e.names = e.n+3, nil
+			e.segment(5)
+			var end time.Duration
+			for _, s := range r.snap("v").Window {
+				if s.Upload == nil {
+					continue
+				}
+				if s.Start < end {
+					t.Errorf("order %v: segment %d begins at %v, after one that ends at %v", order, s.Number, s.Start, end)
+				}
+				end = s.Start + s.Duration
+			}
+			if end != e.clock {
+				t.Errorf("order %v: the playlist ends at %v, want %v", order, end, e.clock)
+			}
+			next := r.snap("v").Next
+			e.n, e.clock, e.names = 1, 40*time.Millisecond, nil
+			e.init()
+			for range 5 {
+				e.segment(5)
+			}
+			if n := r.snap("v").Next - next; n != 5 {
+				t.Errorf("order %v: %d of 5 segments after a restart", order, n)
+			}
+		})
+	}
+}
