@@ -479,11 +479,13 @@ func (sp *splice) resumes(pub *publication) (found bool) {
 
 // fillSkipped lists a gap of that epoch for each number that may have been used, as far as possible up to a date.
 func (pub *publication) fillSkipped(r *rendition, epoch string, until, now time.Time) {
-	n := time.Duration(r.skippedNumbers)
+	n, own := time.Duration(r.skippedNumbers), pub.rule.epoch
 	if n == 0 {
 		return
 	}
-	own := pub.rule.epoch
+	if pub.rule.part > 0 { // hls.js would stall before a hole; the discontinuity that follows has a date of its own
+		until = r.date
+	}
 	pub.rule.epoch = epoch
 	r.gap(max(n*time.Millisecond, min(until.Sub(r.date), n*r.targetDuration())), now)
 	pub.rule.epoch = own
