@@ -362,7 +362,7 @@ func (c *channel) choose(now time.Time) {
 	sw, pub := c.switcher, c.pub
 	all := c.encoders(now)
 	// A follower that catches up takes over only from an encoder that fails: it would lack the rest of the past.
-	if !c.role.mayHandOver(sw.onAir == nil || all[slices.Index(sw.sources, sw.onAir.from)].Health != failover.Healthy, now) {
+	if !c.role.mayHandOver(sw.onAir == nil || all[slices.Index(sw.sources, sw.onAir.from)].Health != failover.Healthy) {
 		all = all[:len(sw.sources)]
 	}
 	air := failover.Air{Last: pub.air.Encoder, Idle: now.Sub(pub.renditions.latest()), Over: pub.air.Over}

@@ -37,8 +37,9 @@ type role struct {
 	superseded  bool          // the channel is to be deleted at once
 
 	// Of a leader.
-	sending *session // nil: the follower gets nothing at present
-	refused string
+	sending    *session // nil: the follower gets nothing at present
+	peerCounts bool     // the follower's discontinuity numbers may be below its own
+	refused    string
 
 	// Of a follower.
 	session                string
@@ -67,14 +68,14 @@ func (ro *role) leads() bool { return ro == nil || ro.leading && ro.handsOverBy.
 // publishes is leads, but false for the moment after a pause in which the peer may have taken over.
 func (ro *role) publishes() bool { return ro == nil || ro.leads() && ro.link.Sure() }
 
-// mayHandOver reports whether the follower can take over. urgent: also if it has not caught up, or has waited in
-// vain to join after a split.
-func (ro *role) mayHandOver(urgent bool, now time.Time) bool {
+// mayHandOver reports whether the follower can take over. urgent: also if it has not caught up after its start
+// or a split.
+func (ro *role) mayHandOver(urgent bool) bool {
 	if ro == nil || ro.sending == nil || !ro.sending.acked {
 		return false
 	}
 	s := ro.sending
-	return s.inStep && !s.joining || urgent && (!s.joining || now.Sub(s.opened) > joinWithin)
+	return s.inStep && !s.joining && !ro.peerCounts || urgent
 }
 
 // published notes that the leader has published something of its own.
@@ -119,6 +120,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 		Forked: c.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
 	}
 	s.PinnedAge, s.StateAge = pub.tookPin.Age(s.PinnedAt, now), pub.tookState.Age(s.StateAt, now)
+	s.CountsUp = !ro.leading && (s.Forked || !ro.watchedUntil.IsZero()) && pub.renditions.timeline() < s.Timeline
 	s.Uncounted = s.Audience == 0 && c.mayBeWatched(now)
 	if pub.State() != StateLive {
 		s.State = pub.State().String()
@@ -168,6 +170,7 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	if ro.alone {
 		ro.alone, ro.metAt = false, n.Asked
 	}
+	ro.peerCounts = peer.CountsUp || peer.Leads && ro.leads()
 	c.switcher.remote, c.switcher.remoteAt = failover.Remote(peer.Encoders, n.Asked.Sub(ro.metAt)), n.Asked
 	if n.Paused && peer.Leads && ro.current {
 		ro.woke.Store(&now)
@@ -250,10 +253,11 @@ func (c *channel) handOver(now time.Time) {
 }
 
 // yield makes this origin the follower, at the end of a handover or of a split. took: the peer began to lead
-// by itself, so a handover that is under way has not reached it.
+// by itself, so a handover that is under way has not reached it. A handover to a follower with lower discontinuity
+// numbers ends like a split.
 func (c *channel) yield(took bool, now time.Time) {
 	ro, pub := c.role, c.pub
-	if ro.split = took || ro.handsOverBy.IsZero(); ro.split {
+	if ro.split = took || ro.handsOverBy.IsZero() || ro.peerCounts; ro.split {
 		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.unshared) {
 			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
 		} else if ro.behind.Store(!c.servesOwn(now)); ro.behind.Load() && ro.alone { // so it cannot pass viewers on yet
@@ -478,6 +482,7 @@ func (s *session) Ack(u *pair.Update) {
 		c.pub.gate.Open()
 	}
 	if u.HandOver && !c.role.handsOverBy.IsZero() {
+		c.role.peerCounts = c.role.peerCounts || u.Joining
 		c.yield(false, time.Now())
 	}
 }

@@ -69,9 +69,11 @@ func (c *Cursor) Join(timeline uint64, h *RenditionHolding) {
 func (c *Cursor) Joining() bool { return c.joins }
 
 // Hurry skips the segments that only the leader's disk has, because the follower has to take over. It reports
-// whether there were any.
+// whether there were any. A rendition that has not joined yet goes on from its own segments.
 func (c *Cursor) Hurry(l Log) (skips bool) {
-	c.joins = false
+	if c.joins {
+		return false
+	}
 	if _, skips = l.Index.From(c.next); skips && len(l.Memory) > 0 {
 		c.next = max(c.next, l.Memory[0].Number)
 	}

@@ -2,6 +2,8 @@ package pair_test
 
 import (
 	"context"
+	"fmt"
+	"regexp"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -288,4 +290,66 @@ func TestTheLoserOfASplitAnswersBeforeItHearsItsPeer(t *testing.T) {
 			is(t, "leader", w.leader(), w.a)
 		})
 	}
+}
+
+// A wins a split with three discontinuities more, and B counts up to them with a segment each. Meanwhile B's encoder
+// is to go on air, by a command or because A's dies. In the end both have the same numbers, and none has gone back.
+func TestAHandoverSoonAfterASplitKeepsDiscontinuityNumbers(t *testing.T) {
+	slow(t)
+	for _, dies := range []bool{false, true} {
+		for phase := range 6 {
+			t.Run(fmt.Sprint(dies, phase), func(t *testing.T) {
+				inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+					a := low.push(w, "c@a", 0, w.a)
+					time.Sleep(3700 * time.Millisecond)
+					low.push(w, "c@b", 1, w.b)
+					time.Sleep(7 * time.Second)
+					low.watch(w, w.a)
+					low.watch(w, w.b)
+					w.set(func() { w.cut = true })
+					for i := range 4 {
+						time.Sleep(5 * time.Second)
+						a.stop()
+						a = low.push(w, "c@a", 2*i+2, w.a)
+					}
+					time.Sleep(7 * time.Second)
+					w.set(func() { w.cut = false })
+					time.Sleep(300*time.Millisecond + time.Duration(phase)*1130*time.Millisecond)
+					if is(t, "winner", w.leader(), w.a); dies {
+						a.stop()
+					} else {
+						is(t, "switch", w.a.process().Switch("c", "b"), nil)
+					}
+					time.Sleep(40 * time.Second)
+					is(t, "leader", w.leader(), w.b)
+					w.same(low.playlists()...)
+				})
+			})
+		}
+	}
+}
+
+// The loser of a split fills numbers with gaps. With parts these leave no hole, before which hls.js would stall.
+func TestTheGapsOfAJoinStandForNoTime(t *testing.T) {
+	gap, seen := regexp.MustCompile(`#EXT-X-GAP\n#EXTINF:(.*),`), 0
+	for phase := range time.Duration(4) {
+		inPair(t, origin.Channel{}, func(w *world) {
+			low.push(w, "c@a", 0, w.a)
+			time.Sleep(2500 * time.Millisecond)
+			low.push(w, "c@b", 1, w.b)
+			time.Sleep(7*time.Second + phase*530*time.Millisecond)
+			low.watch(w, w.a)
+			low.watch(w, w.b)
+			w.set(func() { w.cut = true })
+			time.Sleep(5 * time.Second)
+			w.set(func() { w.cut = false })
+			time.Sleep(5 * time.Second)
+			_, text := w.leader().other().get("/live/c/media_0/index.m3u8")
+			for _, m := range gap.FindAllStringSubmatch(text, -1) {
+				is(t, "the gap's duration", m[1], "0.001")
+				seen++
+			}
+		})
+	}
+	is(t, "there were gaps", seen > 0, true)
 }

@@ -105,6 +105,16 @@ func (l Log) differs(h Held) bool {
 	return len(l.Memory) == 0 && h.Number >= l.Live.Next || len(l.Memory) > 0 && h.Number >= l.Memory[0].Number
 }
 
+// countsLess reports whether the leader's segment of that number has a lower discontinuity number than timeline. The
+// leader has then taken over before it had counted up to the winner of a split.
+func (l Log) countsLess(number, timeline uint64) bool {
+	s := l.inMemory(number)
+	if open := l.Live.Open; open != nil && open.Number == number {
+		s = open
+	}
+	return s != nil && s.Timeline < timeline
+}
+
 // maxReplaced is how many of a follower's segments may give way to the leader's gaps.
 const maxReplaced = 3
 
@@ -145,9 +155,10 @@ func (l Log) firstMedia(number uint64) uint64 {
 
 // diverges returns the first number at which the follower differs from the leader; ok is false if it only lags.
 func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
-	spared := l.skipped(h) > maxReplaced
+	spared, above := l.skipped(h) > maxReplaced, l.countsLess(h.Behind()-1, h.Timeline)
 	for i, s := range h.Segments {
-		if s.Number < l.Settled || !l.differs(s) || spared && l.lacks(s.Number) {
+		differs := l.differs(s) || above && l.countsLess(s.Number, s.Timeline)
+		if s.Number < l.Settled || !differs || spared && l.lacks(s.Number) {
 			continue
 		}
 		// The whole window is replaced if nothing shows where they parted, or if the follower lacks its beginning.
