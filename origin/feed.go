@@ -250,9 +250,10 @@ func (f *feed) remember(x *media.Chunk) {
 // maxOvertaken is by how many segments an upload can be late: what a network has held up comes in any order.
 const maxOvertaken = 16
 
-// isOvertaken reports whether a later segment of the same run was published in the place of an upload.
-func (f *feed) isOvertaken(a *arrival) bool {
-	return a.stream == nil && f.skippedAfter > 0 && f.skippedAfter < a.number && a.number < f.number
+// isOvertaken reports whether a later segment of the same run was published in the place of an upload. If nothing else
+// comes for a target duration, the upload is of another run.
+func (f *feed) isOvertaken(a *arrival, now time.Time) bool {
+	return a.stream == nil && f.skippedAfter > 0 && f.skippedAfter < a.number && a.number < f.number && now.Sub(f.lastPublished) < f.r.targetDuration()
 }
 
 // noteNumber notes the number in the path of the next segment's upload.

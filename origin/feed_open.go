@@ -43,8 +43,13 @@ func (pub *publication) publishChunks(f *feed, now time.Time) (closed bool) {
 	}
 	for len(f.queue) > 0 {
 		p := f.queue[0]
-		if late := f.isOvertaken(p.a); f.open == nil && (len(p.chunks) == 0 || late) {
-			if !late && !p.ended && !f.overdue(p, now) {
+		if f.open == nil && f.isOvertaken(p.a, now) {
+			pub.env.faults.Of("overtaken", pub.name).Warn(pub.log, "an upload came after a later segment, and is left out", "rendition", r.name, "file", p.a.path)
+			f.dropFirst()
+			continue
+		}
+		if f.open == nil && len(p.chunks) == 0 {
+			if !p.ended && !f.overdue(p, now) {
 				return false
 			}
 			f.dropFirst()
@@ -101,7 +106,7 @@ func (f *feed) overdue(p *piece, now time.Time) bool {
 		return true
 	}
 	for _, x := range f.queue[1:] {
-		if len(x.chunks) > 0 {
+		if len(x.chunks) > 0 && !f.isOvertaken(x.a, now) {
 			return true
 		}
 	}

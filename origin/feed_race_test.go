@@ -260,3 +260,58 @@ func TestAnUploadThatIsOvertakenIsLeftOut(t *testing.T) {
 		})
 	}
 }
+
+// An upload is lost, and the encoder later restarts with the next number. Those uploads are not late ones.
+func TestARestartIsNotOvertaken(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		e := r.chunker("v", "hi")
+		e.init()
+		for range 3 {
+			e.segment(5)
+		}
+		for range 5 {
+			e.unit()
+		}
+		e.n, e.names = e.n+1, nil
+		for range 12 {
+			e.segment(5)
+		}
+		time.Sleep(8 * time.Second)
+		next := r.snap("v").Next
+		e.n, e.clock, e.names = 5, time.Hour, nil
+		e.init()
+		for range 12 {
+			e.segment(5)
+		}
+		if n := r.snap("v").Next - next; n != 12 {
+			t.Errorf("%d of 12 segments after the restart", n)
+		}
+	})
+}
+
+// An overtaken upload waits behind the open segment, whose next chunk is a little late. That segment stays whole.
+func TestAnOvertakenUploadCutsNoSegment(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		e := r.chunker("v", "hi")
+		e.init()
+		e.segment(5)
+		e.segment(5)
+		var held []byte
+		for range 5 {
+			held = append(held, e.unit()...)
+		}
+		late := e.path(e.n)
+		e.n, e.names = e.n+1, nil
+		f := e.open()
+		e.chunk(f)
+		r.put(late, string(held))
+		time.Sleep(150 * time.Millisecond)
+		for range 4 {
+			e.chunk(f)
+		}
+		e.close(f, 5)
+		if w := r.snap("v").Window; w[len(w)-1].Duration != 5*bench.Unit || !strings.Contains(r.log.String(), "came after a later segment") {
+			t.Errorf("the last segment lasts %v\n%s", w[len(w)-1].Duration, r.log.String())
+		}
+	})
+}
