@@ -201,6 +201,11 @@ func (c *channel) forked() bool {
 	return slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > r.listedFrom() })
 }
 
+// lostSplit reports whether the channel has ever kept its own segments of a split that it lost, or still keeps them.
+func (c *channel) lostSplit() bool {
+	return !c.role.watchedUntil.IsZero() || slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > 0 })
+}
+
 // losesParts reports whether an update would take back parts that this origin has listed.
 func (pub *publication) losesParts(x pair.RenditionUpdate) bool {
 	r := pub.renditions.named(x.Name)

@@ -120,7 +120,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 		Forked: c.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
 	}
 	s.PinnedAge, s.StateAge = pub.tookPin.Age(s.PinnedAt, now), pub.tookState.Age(s.StateAt, now)
-	s.CountsUp = !ro.leading && (s.Forked || !ro.watchedUntil.IsZero()) && pub.renditions.timeline() < s.Timeline
+	s.CountsUp = !ro.leading && c.lostSplit() && pub.renditions.timeline() < s.Timeline
 	s.Uncounted = s.Audience == 0 && c.mayBeWatched(now)
 	if pub.State() != StateLive {
 		s.State = pub.State().String()
@@ -170,7 +170,9 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	if ro.alone {
 		ro.alone, ro.metAt = false, n.Asked
 	}
-	ro.peerCounts = peer.CountsUp || peer.Leads && ro.leads()
+	if ro.handsOverBy.IsZero() { // else it is about to decide how the handover ends
+		ro.peerCounts = peer.CountsUp || peer.Leads && !peer.HandsOver && ro.leading
+	}
 	c.switcher.remote, c.switcher.remoteAt = failover.Remote(peer.Encoders, n.Asked.Sub(ro.metAt)), n.Asked
 	if n.Paused && peer.Leads && ro.current {
 		ro.woke.Store(&now)
@@ -451,6 +453,7 @@ func (s *session) collect() (*pair.Update, error) {
 		u.Renditions = append(u.Renditions, *x)
 	}
 	u.InStep, u.HandOver = s.current && u.Current, handsOver && u.Current
+	c.role.peerCounts = c.role.peerCounts || u.HandOver && u.Joining
 	if s.inStep && u.Empty() {
 		pub.gate.Ack(s.serial)
 		return nil, nil
@@ -482,7 +485,6 @@ func (s *session) Ack(u *pair.Update) {
 		c.pub.gate.Open()
 	}
 	if u.HandOver && !c.role.handsOverBy.IsZero() {
-		c.role.peerCounts = c.role.peerCounts || u.Joining
 		c.yield(false, time.Now())
 	}
 }

@@ -292,41 +292,49 @@ func TestTheLoserOfASplitAnswersBeforeItHearsItsPeer(t *testing.T) {
 	}
 }
 
-// A wins a split with three discontinuities more, and B counts up to them with a segment each. Meanwhile B's encoder
-// is to go on air, by a command or because A's dies. In the end both have the same numbers, and none has gone back.
+// A wins a split with more discontinuities, and B counts up to them, one per segment. Meanwhile B's encoder is to go on
+// air, by a command or because A's dies. In the end both have the same numbers, and none has gone back.
 func TestAHandoverSoonAfterASplitKeepsDiscontinuityNumbers(t *testing.T) {
 	slow(t)
-	for _, dies := range []bool{false, true} {
-		for phase := range 6 {
-			t.Run(fmt.Sprint(dies, phase), func(t *testing.T) {
-				inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
-					a := low.push(w, "c@a", 0, w.a)
-					time.Sleep(3700 * time.Millisecond)
-					low.push(w, "c@b", 1, w.b)
-					time.Sleep(7 * time.Second)
-					low.watch(w, w.a)
-					low.watch(w, w.b)
-					w.set(func() { w.cut = true })
-					for i := range 4 {
-						time.Sleep(5 * time.Second)
-						a.stop()
-						a = low.push(w, "c@a", 2*i+2, w.a)
-					}
-					time.Sleep(7 * time.Second)
-					w.set(func() { w.cut = false })
-					time.Sleep(300*time.Millisecond + time.Duration(phase)*1130*time.Millisecond)
-					if is(t, "winner", w.leader(), w.a); dies {
-						a.stop()
-					} else {
-						is(t, "switch", w.a.process().Switch("c", "b"), nil)
-					}
-					time.Sleep(40 * time.Second)
-					is(t, "leader", w.leader(), w.b)
-					w.same(low.playlists()...)
-				})
+	f := func(restarts int, after, ack time.Duration, dies bool) {
+		t.Run(fmt.Sprint(restarts, after, ack, dies), func(t *testing.T) {
+			inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+				a := low.push(w, "c@a", 0, w.a)
+				time.Sleep(3700 * time.Millisecond)
+				low.push(w, "c@b", 1, w.b)
+				time.Sleep(7 * time.Second)
+				low.watch(w, w.a)
+				low.watch(w, w.b)
+				w.set(func() { w.cut = true })
+				for i := range restarts {
+					time.Sleep(5 * time.Second)
+					a.stop()
+					a = low.push(w, "c@a", 2*i+2, w.a)
+				}
+				time.Sleep(7 * time.Second)
+				w.set(func() { w.cut = false })
+				time.Sleep(after)
+				w.set(func() { w.lateAck = ack })
+				if is(t, "winner", w.leader(), w.a); dies {
+					a.stop()
+				} else {
+					is(t, "switch", w.a.process().Switch("c", "b"), nil)
+				}
+				time.Sleep(40 * time.Second)
+				w.set(func() { w.lateAck = 0 })
+				time.Sleep(time.Second)
+				is(t, "leader", w.leader(), w.b)
+				w.same(low.playlists()...)
 			})
-		}
+		})
 	}
+	for phase := range time.Duration(4) {
+		after := 300*time.Millisecond + phase*1130*time.Millisecond
+		f(4, after, 0, false)
+		f(4, after, 0, true)
+		f(4, after/3, 5*time.Millisecond, true)
+	}
+	f(10, time.Second, 0, false) // for longer than the window lasts
 }
 
 // The loser of a split fills numbers with gaps. With parts these leave no hole, before which hls.js would stall.

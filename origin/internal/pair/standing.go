@@ -20,7 +20,7 @@ type Standing struct {
 	Outrun    bool `json:"outrun,omitempty"`     // it leads or follows with less than viewers have seen
 	Uncounted bool `json:"uncounted,omitempty"`  // it had viewers, who have had no time to ask since it lost its peer
 	Forked    bool `json:"forked,omitempty"`     // it lost a split, and still lists its own segments of that
-	CountsUp  bool `json:"counts_up,omitempty"`  // and its discontinuity numbers have not reached the winner's yet
+	CountsUp  bool `json:"counts_up,omitempty"`  // it lost a split, and its discontinuity numbers are still below the winner's
 	Withdrawn bool `json:"withdrawn,omitempty"`
 	Gone      bool `json:"gone,omitempty"` // it has deleted the channel, and remembers only State and StateAt
 

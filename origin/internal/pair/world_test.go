@@ -33,6 +33,7 @@ type world struct {
 	cut      bool          // the link drops everything
 	delay    time.Duration // of each update
 	slow     time.Duration // and of large ones on top
+	lateAck  time.Duration // of the answer to each update
 	cutMedia bool          // updates break off behind their description
 	skew     time.Duration // by which the clock of each origin's peer is ahead
 	drop     string        // uploads whose path has this in it are lost
@@ -213,7 +214,7 @@ func (n *node) serve(ctx context.Context, req *web.Request, handler func(*proces
 func (n *node) callPeer(ctx context.Context, req *web.Request) (*web.Response, error) {
 	w := n.w
 	w.mu.Lock()
-	cut, delay, bulk, cutMedia, skew := w.cut, w.delay, w.slow, w.cutMedia, w.skew
+	cut, delay, bulk, lateAck, cutMedia, skew := w.cut, w.delay, w.slow, w.lateAck, w.cutMedia, w.skew
 	w.mu.Unlock()
 	if n.process() == nil || cut {
 		<-ctx.Done()
@@ -228,6 +229,7 @@ func (n *node) callPeer(ctx context.Context, req *web.Request) (*web.Response, e
 			delay += bulk
 		}
 		time.Sleep(delay)
+		defer time.Sleep(lateAck)
 	}
 	resp, err := n.other().serve(ctx, req, (*process).PeerHandler)
 	if err == nil && skew != 0 && strings.HasSuffix(req.Path, "/report") {
