@@ -361,7 +361,7 @@ func (r *record) judgeJoin(of reader, a, b entry, before, now *reel, split bool)
 	// continue from segment to segment unless a discontinuity is signalled (HLSbis 3), so another muxer needs one.
 	changed, marks := last.encoder() != first.encoder(), int64(b.timeline-a.timeline)
 	if changed && marks < 1 || !split && (marks > 1 || !changed && marks != 0 && !before.countsAnew(now, step)) {
-		r.findAt(b.seen, oneDiscontinuity, "%s: %d discontinuities between %v and %v", where, marks, last, first)
+		r.findAt(b.seen, oneDiscontinuity, "%s: %d discontinuities between %v (fragment %d) and %v (fragment %d)", where, marks, last, before.chunks[1], first, now.chunks[0])
 	}
 	// Parts are published before weir can know that they are the last. A backup may be out of reach with its origin.
 	around := period{b.seen.Add(-3 * target), b.seen}

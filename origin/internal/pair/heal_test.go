@@ -332,7 +332,7 @@ func TestAHandoverSoonAfterASplitKeepsDiscontinuityNumbers(t *testing.T) {
 		after := 300*time.Millisecond + phase*1130*time.Millisecond
 		f(4, after, 0, false)
 		f(4, after, 0, true)
-		f(4, after/3, 5*time.Millisecond, true)
+		f(4, (300+phase*130)*time.Millisecond, 5*time.Millisecond, true)
 	}
 	f(10, time.Second, 0, false) // for longer than the window lasts
 }
