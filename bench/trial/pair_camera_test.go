@@ -119,11 +119,11 @@ func unwind(init, segment []byte) (*reel, error) {
 }
 
 // countsAnew reports whether the fragments of the next segment are numbered by another muxer than those of r. FFmpeg
-// begins one for an origin that it had lost, so two origins can get the same pictures under different numbers.
+// begins one for an origin that it had lost, or drops packets for it, so two origins can get the same pictures under different numbers.
 func (r *reel) countsAnew(next *reel, step time.Duration) bool {
 	each := time.Duration(r.frames) * frame / time.Duration(r.chunks[1]-r.chunks[0]+1)
 	off := int64(next.chunks[0]) - int64(r.chunks[1]) - 1 - int64(step/max(frame, each))
-	return off < -2 || off > 2
+	return off < -2 || off > 2 || step == 0 && off != 0 // without a step the count is exact
 }
 
 func annexB(config *mp4.AvcCBox, samples []mp4.FullSample) (stream []byte) {

@@ -99,6 +99,8 @@ func TestPairJudgesCanFail(t *testing.T) {
 	frames = 50
 	chunk = 7
 	f("another muxer", join(10*time.Second, 10, 1, 1, false))
+	chunk = 29
+	f("a muxer that has missed two fragments", join(10*time.Second, 10, 1, 1, false))
 }
 
 // Only a new leader may publish a part under another name than was hinted at, and a report may lag by one segment.
