@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/origin/internal/grid"
+	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/sequence"
@@ -335,6 +336,15 @@ func (f *feed) active(now time.Time) bool {
 // receiving reports whether a segment is open and more chunks of it may come.
 func (f *feed) receiving(now time.Time) bool {
 	return f != nil && f.open != nil && !f.open.ended && now.Sub(time.Unix(0, f.open.lastReceived.Load())) < f.r.targetDuration()
+}
+
+// openedAt returns when the encoder began the segment behind the last complete one. In an endless body a segment is
+// complete only when the first chunk of the next one comes.
+func (r *rendition) openedAt() time.Time {
+	if r.feed != nil && r.stream != nil && r.stream.endless && len(r.parts) == 0 {
+		return r.last.Add(-r.rule.part)
+	}
+	return r.last.Add(-live.Total(r.parts))
 }
 
 // hasPending reports whether the feed has media that the passing of time alone can make publishable.

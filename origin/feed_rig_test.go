@@ -26,11 +26,14 @@ type flow struct {
 }
 
 // begin opens a PUT of a file of channel c.
-func (r *rig) begin(path string, header ...string) *flow {
+func (r *rig) begin(path string, header ...string) *flow { return r.beginAs("", path, header...) }
+
+// beginAs is begin for an encoder with a name, such as "@a".
+func (r *rig) beginAs(encoder, path string, header ...string) *flow {
 	pr, pw := io.Pipe()
 	f := &flow{r, path, pw, make(chan error, 1)}
 	go func() {
-		_, err := r.send("PUT", "/ingest/c/"+path, pr, header...)
+		_, err := r.send("PUT", "/ingest/c"+encoder+"/"+path, pr, header...)
 		pr.CloseWithError(errors.New("answered"))
 		f.done <- err
 	}()

@@ -163,7 +163,7 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 	seen := pub.renditions.latest().Add(failover.Settle) // an encoder that stops sends its last media early
 	since := seen.Add(max(0, min(pub.air.Ahead-target, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
-	at := lead.last.Add(-live.Total(lead.parts))
+	at := lead.openedAt()
 	if len(lead.parts) > 0 && seen.Sub(at) < target { // players of parts cannot wait long for the next one
 		first, began = lead.open, at
 	}

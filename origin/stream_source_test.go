@@ -1,12 +1,14 @@
 package origin
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"weir/bench"
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin/internal/live"
 )
 
 // IN-11: of two sources that push the same, one is taken. The other goes on without a gap and
@@ -240,4 +242,32 @@ func TestAStreamThatStartsOver(t *testing.T) {
 			r.media("v")
 		})
 	}
+}
+
+// The encoder on air stops when the backup has sent all of a segment. In an endless body that segment ends only with the
+// next chunk. Viewers still see less than a segment twice.
+func TestABackupsEndlessBodyRepeatsLessThanASegment(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		const path = "Streams(v.cmfv)"
+		a, b := r.caster(path, "hi"), r.caster(path, "hi")
+		b.clock = time.Hour
+		onAir, backup := r.beginAs("@a", path), r.beginAs("@b", path)
+		onAir.send(a.src.Init())
+		a.cast(7, onAir)
+		backup.send(b.src.Init())
+		for range 20 {
+			a.cast(1, onAir)
+			backup.send(b.chunk())
+		}
+		time.Sleep(50 * time.Millisecond)
+		onAir.send(a.chunk())
+		onAir.send([]byte("\x00\x00\x00\x08mfra")) // the end of the stream
+		_ = onAir.end()
+		stopped := b.clock
+		b.cast(15, backup)
+		w := r.snap("v").Window
+		if i := slices.IndexFunc(w, func(s *live.Segment) bool { return s.Start >= time.Hour }); i < 0 || w[i].Start != stopped {
+			t.Errorf("the backup does not begin at %v: segment %d of %d\n%s", stopped, i, len(w), r.log.String())
+		}
+	})
 }

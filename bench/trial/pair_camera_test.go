@@ -119,7 +119,8 @@ func unwind(init, segment []byte) (*reel, error) {
 }
 
 // countsAnew reports whether the fragments of the next segment are numbered by another muxer than those of r. FFmpeg
-// begins one for an origin that it had lost, or drops packets for it, so two origins can get the same pictures under different numbers.
+// begins one for an origin that it had lost, or drops packets for it. Two origins then get the same pictures under
+// different numbers.
 func (r *reel) countsAnew(next *reel, step time.Duration) bool {
 	each := time.Duration(r.frames) * frame / time.Duration(r.chunks[1]-r.chunks[0]+1)
 	off := int64(next.chunks[0]) - int64(r.chunks[1]) - 1 - int64(step/max(frame, each))
