@@ -265,7 +265,7 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 			return destination{skip: true}
 		}
 		return ss.keepBackup(a, x)
-	case s.isDuplicate(x, sum, false, ss.pub, now):
+	case s.isLate(a, x, now), s.isDuplicate(x, sum, false, ss.pub, now):
 		return destination{skip: true}
 	}
 	return ss.takeOver(a, frag, now)
@@ -287,7 +287,7 @@ func (ss *streams) takeOver(a *arrival, frag *cmaf.Fragment, now time.Time) dest
 	if old := s.leader; old != nil && old != a {
 		ss.demote(old, now)
 	}
-	s.leader, a.hasLed = a, true
+	s.leader, s.newest, a.hasLed = a, max(s.newest, a.gen), true
 	changed := ss.useInlineInit(a, now)
 	dst := destination{}
 	p := a.piece

@@ -251,10 +251,15 @@ func (f *feed) remember(x *media.Chunk) {
 // maxOvertaken is by how many segments an upload can be late: what a network has held up comes in any order.
 const maxOvertaken = 16
 
-// isOvertaken reports whether a later segment of the same run was published in the place of an upload. If nothing else
-// comes for a target duration, the upload is of another run.
+// isOvertaken reports whether a later segment was published in the place of an upload. Streams judge their own.
 func (f *feed) isOvertaken(a *arrival, now time.Time) bool {
-	return a.stream == nil && f.skippedAfter > 0 && f.skippedAfter < a.number && a.number < f.number && now.Sub(f.lastPublished) < f.r.targetDuration()
+	return a.stream == nil && f.hasSkipped(a.number, now)
+}
+
+// hasSkipped reports whether the feed has lately gone past that number. If it has published nothing for a target
+// duration, the number is of another run of the encoder.
+func (f *feed) hasSkipped(number uint64, now time.Time) bool {
+	return f.skippedAfter > 0 && f.skippedAfter < number && number < f.number && now.Sub(f.lastPublished) < f.r.targetDuration()
 }
 
 // noteNumber notes the number in the path of the next segment's upload.

@@ -110,3 +110,47 @@ func TestAnMPDBesidePlaylistsIsNothing(t *testing.T) {
 		}
 	})
 }
+
+// A network holds up an upload, whole or after its first chunk, and delivers it between two later segments. Viewers see
+// no older pictures. A restart of the encoder is still published.
+func TestALateUploadOfAnMPDIsLeftOut(t *testing.T) {
+	for _, begun := range []bool{false, true} {
+		underClock(t, long, func(r *rig) {
+			v, mpd := r.caster("chunk-stream0", "mute"), mpdOf("dynamic", "0")
+			open := func(n int) *flow { return r.begin(fmt.Sprintf("%s-%05d.m4s", v.path, n)) }
+			segments := func(from, to int) {
+				for n := from; n <= to; n++ {
+					f := open(n)
+					v.cast(5, f)
+					_ = f.end()
+				}
+			}
+			r.put("init-stream0.m4s", string(v.src.Init()))
+			r.dashed(4, mpd, v)
+			var late *flow
+			if begun {
+				late = open(5)
+				v.cast(1, late)
+			}
+			var held []byte
+			for v.clock < 10*time.Second {
+				time.Sleep(bench.Unit)
+				held = append(held, v.chunk()...)
+			}
+			if segments(6, 9); !begun {
+				late = open(5)
+			}
+			late.send(held)
+			_ = late.end()
+			segments(10, 11)
+			r.counts("weir_origin_discontinuities_total", 0)
+
+			next := r.snap("stream0").Next
+			v.clock = 40 * time.Millisecond
+			r.dashed(7, mpd, v)
+			if n := r.snap("stream0").Next - next; n != 7 {
+				t.Errorf("%d of 7 segments after a restart", n)
+			}
+		})
+	}
+}

@@ -284,6 +284,7 @@ type stream struct {
 	endless      bool                 // its bodies bring their own init segments, and are cut into segments
 
 	leader           *arrival        // the leading source; nil: the next one to send a chunk will lead
+	newest           uint64          // the generation of the newest request that has led
 	requests         uint64          // uploads so far, which are numbered by it
 	waiting          []*media.Upload // complete segments that are not published yet
 	backups          []*piece        // of other sources, whose bodies have ended
@@ -384,6 +385,15 @@ func (s *stream) isDuplicate(x cmaf.Span, sum uint64, otherLeads bool, pub *publ
 		return false
 	}
 	return true
+}
+
+// isLate reports whether a chunk is of a segment that later ones have replaced: the network has held up its upload. A
+// restarted encoder sends older media times too, but in a new request and not under a number that was just left out.
+func (s *stream) isLate(a *arrival, x cmaf.Span, now time.Time) bool {
+	if s.rep == nil || !s.endKnown || !x.Timed || x.Start+x.Dur > s.end+x.Dur/4 {
+		return false
+	}
+	return a.gen < s.newest || s.r != nil && s.r.feed != nil && s.r.feed.hasSkipped(a.number, now)
 }
 
 // alreadyHas reports whether the stream has got the media of a's chunk x by now. A chunk without
