@@ -26,11 +26,12 @@ type players struct {
 	close   func()
 	ffmpegs []*process
 	count   int
+	said    map[string][]byte // hls.js's own log, by player
 }
 
 // newPlayers starts the browser.
 func newPlayers(s *site) *players {
-	p := &players{site: s}
+	p := &players{site: s, said: map[string][]byte{}}
 	if s.plan.browser {
 		files := http.NewServeMux()
 		files.HandleFunc("/hls.js", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, hlsJS) })
@@ -134,6 +135,7 @@ func (p *players) collect() {
 		At      int64 // ms
 		Picture picture
 		Paused  time.Duration // ms, until At, for which the page did not run
+		Log     string
 		Error   string
 		Fatal   bool
 	}
@@ -148,6 +150,8 @@ func (p *players) collect() {
 		switch at := time.UnixMilli(e.At); {
 		case e.Paused > 0:
 			r.add(func() { r.pagePauses = append(r.pagePauses, period{at.Add(-e.Paused * time.Millisecond), at}) })
+		case e.Log != "":
+			p.said[e.Player] = fmt.Appendf(p.said[e.Player], "%s %s\n", r.clock(at), e.Log)
 		case e.Fatal:
 			r.findAt(at, plays, "%s: %s", e.Player, e.Error)
 		case e.Error != "":
@@ -161,6 +165,9 @@ func (p *players) collect() {
 func (p *players) stop() {
 	p.record.add(func() { p.record.over = time.Now() })
 	p.collect()
+	for name, text := range p.said {
+		p.keep(name+".log", string(text))
+	}
 	if p.tab != nil {
 		p.close()
 	}
