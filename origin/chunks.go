@@ -265,7 +265,10 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 			return destination{skip: true}
 		}
 		return ss.keepBackup(a, x)
-	case s.isLate(a, x, now), s.isDuplicate(x, sum, false, ss.pub, now):
+	case s.isOvertaken(a, x, now):
+		ss.pub.warnOvertaken(s.r, a)
+		return destination{skip: true}
+	case s.isDuplicate(x, sum, false, ss.pub, now):
 		return destination{skip: true}
 	}
 	return ss.takeOver(a, frag, now)
@@ -287,7 +290,7 @@ func (ss *streams) takeOver(a *arrival, frag *cmaf.Fragment, now time.Time) dest
 	if old := s.leader; old != nil && old != a {
 		ss.demote(old, now)
 	}
-	s.leader, s.newest, a.hasLed = a, max(s.newest, a.gen), true
+	s.leader, s.leaderGen, a.hasLed = a, max(s.leaderGen, a.gen), true
 	changed := ss.useInlineInit(a, now)
 	dst := destination{}
 	p := a.piece

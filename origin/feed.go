@@ -251,15 +251,15 @@ func (f *feed) remember(x *media.Chunk) {
 // maxOvertaken is by how many segments an upload can be late: what a network has held up comes in any order.
 const maxOvertaken = 16
 
-// isOvertaken reports whether a later segment was published in the place of an upload. Streams judge their own.
+// isOvertaken reports whether the feed has published a later segment in the place of an upload. After a target duration
+// without media, the upload comes from an encoder that has restarted. For streams see [stream.isOvertaken].
 func (f *feed) isOvertaken(a *arrival, now time.Time) bool {
-	return a.stream == nil && f.hasSkipped(a.number, now)
+	skipped := f.skippedAfter > 0 && f.skippedAfter < a.number && a.number < f.number
+	return skipped && a.stream == nil && now.Sub(f.lastPublished) < f.r.targetDuration()
 }
 
-// hasSkipped reports whether the feed has lately gone past that number. If it has published nothing for a target
-// duration, the number is of another run of the encoder.
-func (f *feed) hasSkipped(number uint64, now time.Time) bool {
-	return f.skippedAfter > 0 && f.skippedAfter < number && number < f.number && now.Sub(f.lastPublished) < f.r.targetDuration()
+func (pub *publication) warnOvertaken(r *rendition, a *arrival) {
+	pub.env.faults.Of("overtaken", pub.name).Warn(pub.log, "an upload came after a later segment, and is left out", "rendition", r.name, "file", a.path)
 }
 
 // noteNumber notes the number in the path of the next segment's upload.

@@ -44,7 +44,7 @@ func (pub *publication) publishChunks(f *feed, now time.Time) (closed bool) {
 	for len(f.queue) > 0 {
 		p := f.queue[0]
 		if f.open == nil && f.isOvertaken(p.a, now) {
-			pub.env.faults.Of("overtaken", pub.name).Warn(pub.log, "an upload came after a later segment, and is left out", "rendition", r.name, "file", p.a.path)
+			pub.warnOvertaken(r, p.a)
 			f.dropFirst()
 			continue
 		}

@@ -114,10 +114,10 @@ func TestAnMPDBesidePlaylistsIsNothing(t *testing.T) {
 // A network holds up an upload, whole or after its first chunk, and delivers it between two later segments. Viewers see
 // no older pictures. A restart of the encoder is still published.
 func TestALateUploadOfAnMPDIsLeftOut(t *testing.T) {
-	for _, begun := range []bool{false, true} {
+	f := func(begun bool, step int) {
 		underClock(t, long, func(r *rig) {
 			v, mpd := r.caster("chunk-stream0", "mute"), mpdOf("dynamic", "0")
-			open := func(n int) *flow { return r.begin(fmt.Sprintf("%s-%05d.m4s", v.path, n)) }
+			open := func(n int) *flow { return r.begin(fmt.Sprintf("%s-%05d.m4s", v.path, n*step)) }
 			segments := func(from, to int) {
 				for n := from; n <= to; n++ {
 					f := open(n)
@@ -144,6 +144,9 @@ func TestALateUploadOfAnMPDIsLeftOut(t *testing.T) {
 			_ = late.end()
 			segments(10, 11)
 			r.counts("weir_origin_discontinuities_total", 0)
+			if !strings.Contains(r.log.String(), "came after a later segment") {
+				t.Errorf("the log does not name the upload:\n%s", r.log.String())
+			}
 
 			next := r.snap("stream0").Next
 			v.clock = 40 * time.Millisecond
@@ -153,4 +156,7 @@ func TestALateUploadOfAnMPDIsLeftOut(t *testing.T) {
 			}
 		})
 	}
+	f(false, 1)
+	f(true, 1)
+	f(false, 25600) // names step like $Time$
 }

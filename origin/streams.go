@@ -284,19 +284,20 @@ type stream struct {
 	endless      bool                 // its bodies bring their own init segments, and are cut into segments
 
 	leader           *arrival        // the leading source; nil: the next one to send a chunk will lead
-	newest           uint64          // the generation of the newest request that has led
+	leaderGen        uint64          // the generation of the newest request that has led
 	requests         uint64          // uploads so far, which are numbered by it
 	waiting          []*media.Upload // complete segments that are not published yet
 	backups          []*piece        // of other sources, whose bodies have ended
 	initMissingSince time.Time       // since when segments wait for it; zero: none do
 	endSignalled     bool            // the encoder marked its end
 
-	recent       []chunkID     // the newest chunks, a ring
-	oldest       int           // index in recent that the next chunk overwrites once recent is full
-	end          time.Duration // media time at which the newest chunk ends
-	endKnown     bool          // end is known
-	skipped      time.Duration // duration of the duplicates since the last new chunk
-	skippedSince time.Time     // when the first of them came
+	recent           []chunkID     // the newest chunks, a ring
+	oldest           int           // index in recent that the next chunk overwrites once recent is full
+	end              time.Duration // media time at which the newest chunk ends
+	endKnown         bool          // end is known
+	gapStart, gapEnd time.Duration // media times that were left out lately; both 0: none were
+	skipped          time.Duration // duration of the duplicates since the last new chunk
+	skippedSince     time.Time     // when the first of them came
 }
 
 // storePath is the path of upload n in the channel's store. No encoder can push there.
@@ -336,6 +337,7 @@ func (s *stream) remember(x *media.Chunk, t cmaf.Span) {
 		return
 	}
 	m := chunkID{t.Start, t.Dur, x.Sum}
+	s.noteGap(t)
 	s.end, s.endKnown, s.skipped = t.Start+t.Dur, true, 0
 	if len(s.recent) < maxMarks {
 		s.recent = append(s.recent, m)
@@ -363,7 +365,7 @@ func (s *stream) beginsNextSegment(a *arrival, x cmaf.Span) bool {
 // make the very same chunks again, but not all at once: what goes on like that for a target duration is
 // new media, unless another source leads.
 func (s *stream) isDuplicate(x cmaf.Span, sum uint64, otherLeads bool, pub *publication, now time.Time) bool {
-	if !s.endKnown || !x.Timed || x.Start+x.Dur > s.end+x.Dur/4 {
+	if !x.Timed || !s.endsAfter(x) {
 		return false
 	}
 	if otherLeads {
@@ -387,20 +389,34 @@ func (s *stream) isDuplicate(x cmaf.Span, sum uint64, otherLeads bool, pub *publ
 	return true
 }
 
-// isLate reports whether a chunk is of a segment that later ones have replaced: the network has held up its upload. A
-// restarted encoder sends older media times too, but in a new request and not under a number that was just left out.
-func (s *stream) isLate(a *arrival, x cmaf.Span, now time.Time) bool {
-	if s.rep == nil || !s.endKnown || !x.Timed || x.Start+x.Dur > s.end+x.Dur/4 {
-		return false
+// noteGap updates the range of missing media times for a chunk that the stream takes.
+func (s *stream) noteGap(x cmaf.Span) {
+	if !s.endKnown || s.endsAfter(x) || s.end-s.gapEnd > maxGapAge { // the encoder has restarted, or that media is lost
+		s.gapStart, s.gapEnd = 0, 0
 	}
-	return a.gen < s.newest || s.r != nil && s.r.feed != nil && s.r.feed.hasSkipped(a.number, now)
+	if s.endKnown && x.Start-s.end > media.Continuity {
+		s.gapStart, s.gapEnd = cmp.Or(s.gapStart, s.end), x.Start
+	}
 }
+
+// maxGapAge is for how much media time a stream remembers a gap.
+const maxGapAge = time.Minute
+
+// isOvertaken reports whether a chunk belongs into a gap that the stream has published: the network has held up its
+// upload. A new request after a target duration without media comes from an encoder that has restarted.
+func (s *stream) isOvertaken(a *arrival, x cmaf.Span, now time.Time) bool {
+	inGap := x.Timed && s.gapStart < x.Start+x.Dur/2 && x.Start+x.Dur/2 < s.gapEnd
+	return inGap && s.rep != nil && s.r != nil && (a.gen < s.leaderGen || now.Sub(s.r.last) < s.r.targetDuration())
+}
+
+// endsAfter reports whether the stream has reached the end of a chunk's media times.
+func (s *stream) endsAfter(x cmaf.Span) bool { return s.endKnown && x.Start+x.Dur <= s.end+x.Dur/4 }
 
 // alreadyHas reports whether the stream has got the media of a's chunk x by now. A chunk without
 // timestamps counts as such.
 func (s *stream) alreadyHas(a *arrival, x *media.Chunk) bool {
 	t := x.Fragment.Span(a.initSegment())
-	return !t.Timed || s.endKnown && t.Start+t.Dur <= s.end+t.Dur/4
+	return !t.Timed || s.endsAfter(t)
 }
 
 // endPiece closes a piece that no feed takes, and queues it for publishing as a complete segment.
