@@ -288,7 +288,7 @@ func (o *Origin) lostPast(c *channel) bool {
 }
 
 // answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.
-// forPeer: nor with one of the past, since the peer then has more of that too.
+// If the peer has forwarded the request, an origin that is behind refuses playlists of the past too.
 func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool) (response.Kind, *web.Response, error) {
 	if c, list, past := o.asked(req.Path); c != nil && list && (!past || forPeer) && c.role.behind.Load() {
 		e := response.Errorf(http.StatusServiceUnavailable, "catching_up", "channel %s: the other origin has published more of it than this one has, and does not answer", c.name)

@@ -94,8 +94,8 @@ type publication struct {
 	gate                     *pair.Gate                // nil: the origin is alone
 	borrowed                 bool                      // the other origin may name segments by rule.epoch
 	holeAt                   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
-	tookPin, tookState       pair.Taken
-	revision, rangesRevision uint64 // count the changes of its state, and of its date ranges
+	tookPin, tookState       pair.Taken                // when this origin took the last switch, and the last change of state
+	revision, rangesRevision uint64                    // count the changes of its state, and of its date ranges
 }
 
 // learn sets the rule of the channel, by its config and the first playlist. Only the target

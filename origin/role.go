@@ -37,9 +37,9 @@ type role struct {
 	superseded  bool          // the channel is to be deleted at once
 
 	// Of a leader.
-	sending    *session // nil: the follower gets nothing at present
-	peerCounts bool     // the follower's discontinuity numbers may be below its own
-	refused    string
+	sending      *session // nil: the follower gets nothing at present
+	peerCountsUp bool     // the follower's discontinuity numbers may be below its own
+	refused      string
 
 	// Of a follower.
 	session                string
@@ -75,7 +75,7 @@ func (ro *role) mayHandOver(urgent bool) bool {
 		return false
 	}
 	s := ro.sending
-	return s.inStep && !s.joining && !ro.peerCounts || urgent
+	return s.inStep && !s.joining && !ro.peerCountsUp || urgent
 }
 
 // published notes that the leader has published something of its own.
@@ -170,8 +170,8 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	if ro.alone {
 		ro.alone, ro.metAt = false, n.Asked
 	}
-	if ro.handsOverBy.IsZero() { // else it is about to decide how the handover ends
-		ro.peerCounts = peer.CountsUp || peer.Leads && !peer.HandsOver && ro.leading
+	if ro.handsOverBy.IsZero() { // during a handover the value stays, for yield
+		ro.peerCountsUp = peer.CountsUp || peer.Leads && !peer.HandsOver && ro.leading
 	}
 	c.switcher.remote, c.switcher.remoteAt = failover.Remote(peer.Encoders, n.Asked.Sub(ro.metAt)), n.Asked
 	if n.Paused && peer.Leads && ro.current {
@@ -259,11 +259,14 @@ func (c *channel) handOver(now time.Time) {
 // numbers ends like a split.
 func (c *channel) yield(took bool, now time.Time) {
 	ro, pub := c.role, c.pub
-	if ro.split = took || ro.handsOverBy.IsZero() || ro.peerCounts; ro.split {
+	if ro.split = took || ro.handsOverBy.IsZero() || ro.peerCountsUp; ro.split {
 		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.unshared) {
 			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
-		} else if ro.behind.Store(!c.servesOwn(now)); ro.behind.Load() && ro.alone { // so it cannot pass viewers on yet
-			ro.woke.Store(&now)
+		} else {
+			behind := !c.servesOwn(now)
+			if ro.behind.Store(behind); behind && ro.alone { // viewers wait, since the link cannot forward their requests yet
+				ro.woke.Store(&now)
+			}
 		}
 		pub.gate.Drop()
 		ro.link.Count(pair.SplitHealed)
@@ -453,7 +456,7 @@ func (s *session) collect() (*pair.Update, error) {
 		u.Renditions = append(u.Renditions, *x)
 	}
 	u.InStep, u.HandOver = s.current && u.Current, handsOver && u.Current
-	c.role.peerCounts = c.role.peerCounts || u.HandOver && u.Joining
+	c.role.peerCountsUp = c.role.peerCountsUp || u.HandOver && u.Joining
 	if s.inStep && u.Empty() {
 		pub.gate.Ack(s.serial)
 		return nil, nil

@@ -253,8 +253,8 @@ func (c *channel) survey(ctx context.Context) error {
 	return nil
 }
 
-// raiseFloor goes before the shelf forgets that a programme is gone. Live playlists have left out its airings that are
-// over, and must not go back to list them.
+// raiseFloor moves the floor behind the finished airings of programmes that are gone. Live playlists have left those out,
+// and must not list them again when the shelf forgets that the programme was gone.
 func (c *channel) raiseFloor() {
 	if h, last := c.history.Load(), c.last(); h != nil {
 		for s := range h.stretches(last-c.window+1, last) {

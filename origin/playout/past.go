@@ -256,8 +256,8 @@ func (c *channel) keepMark(ctx context.Context) {
 	}
 }
 
-// removeMark is for a channel that airs without keeping its mark: by an old one, the other origin's history would
-// replace what it has listed since.
+// removeMark deletes the mark of a channel that no longer updates it. With an old mark, the other origin's history
+// would replace what the channel has listed since.
 func (c *channel) removeMark(ctx context.Context) error {
 	if c.opts.Journal == nil {
 		return nil

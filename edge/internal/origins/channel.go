@@ -46,7 +46,7 @@ func stalled(p stitch.Pace) time.Time {
 	return p.Grew.Add(time.Duration(stallTargets * float64(p.Target)))
 }
 
-// stalledFor is stalled, but sooner for a blocking request where there are parts. Its player has less in hand, the edge
+// stalledFor is stalled, but sooner for a blocking request where there are parts. Its player has a short buffer, the edge
 // sees each part as it comes, and an origin replaces a stalled encoder after a second.
 func stalledFor(r *request.Request, p stitch.Pace) time.Time {
 	soon := p.Grew.Add(max(p.Target, p.Part+time.Second+hedgeFloor))

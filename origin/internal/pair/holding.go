@@ -105,9 +105,9 @@ func (l Log) differs(h Held) bool {
 	return len(l.Memory) == 0 && h.Number >= l.Live.Next || len(l.Memory) > 0 && h.Number >= l.Memory[0].Number
 }
 
-// countsLess reports whether the leader's segment of that number has a lower discontinuity number than timeline. The
+// belowTimeline reports whether the leader's segment of that number has a lower discontinuity number than timeline. The
 // leader has then taken over before it had counted up to the winner of a split.
-func (l Log) countsLess(number, timeline uint64) bool {
+func (l Log) belowTimeline(number, timeline uint64) bool {
 	s := l.inMemory(number)
 	if open := l.Live.Open; open != nil && open.Number == number {
 		s = open
@@ -155,9 +155,9 @@ func (l Log) firstMedia(number uint64) uint64 {
 
 // diverges returns the first number at which the follower differs from the leader; ok is false if it only lags.
 func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
-	spared, above := l.skipped(h) > maxReplaced, l.countsLess(h.Behind()-1, h.Timeline)
+	spared, above := l.skipped(h) > maxReplaced, l.belowTimeline(h.Behind()-1, h.Timeline)
 	for i, s := range h.Segments {
-		differs := l.differs(s) || above && l.countsLess(s.Number, s.Timeline)
+		differs := l.differs(s) || above && l.belowTimeline(s.Number, s.Timeline)
 		if s.Number < l.Settled || !differs || spared && l.lacks(s.Number) {
 			continue
 		}
