@@ -162,6 +162,10 @@ func TestPairIsCutInSilence(t *testing.T) {
 		_, err := server.Read(make([]byte, 1))
 		return err == nil
 	}
+	// The relay accepts and dials before it can filter a connection. Once a byte has passed, it can.
+	if _, _ = client.Write([]byte{0}); !arrives(time.Minute) {
+		t.Fatal("no byte passed before the cut")
+	}
 	mend := r.cut()
 	_, _ = client.Write([]byte{1})
 	if arrives(100 * time.Millisecond) {
