@@ -117,12 +117,18 @@ func (all renditions) until() (t time.Time) {
 
 // stopped reports whether every rendition has ended or is gone.
 func (all renditions) stopped() bool {
+	return len(all) > 0 && !slices.ContainsFunc(all, func(r *rendition) bool { return !r.ended && !r.gone })
+}
+
+// lead returns the rendition that decides where a splice begins: one with pictures, if any has them. hls.js plays no
+// sound of a timeline that has no pictures, and waits until that has left the playlist.
+func (all renditions) lead() (lead *rendition) {
 	for _, r := range all {
-		if !r.ended && !r.gone {
-			return false
+		if !r.gone && len(r.log) > r.from && r.format != media.WebVTT && (lead == nil || !cmaf.HasVideo(lead.tracks) && cmaf.HasVideo(r.tracks)) {
+			lead = r
 		}
 	}
-	return len(all) > 0
+	return cmp.Or(lead, all[0])
 }
 
 // final reports whether the encoder has declared the end of any rendition final.
@@ -479,19 +485,12 @@ func (all renditions) haveSound() bool {
 // mostLike returns the rendition that players of r can continue with, and whose pictures are nearest in size; nil:
 // there is none.
 func (all renditions) mostLike(r *rendition) (best *rendition) {
-	families := func(r *rendition) (list []string) {
-		for _, codec := range media.Codecs(r.tracks, cmaf.Video, cmaf.Audio) {
-			family, _, _ := strings.Cut(codec, ".")
-			list = append(list, family)
-		}
-		return list
-	}
 	distance := func(x *rendition) int {
 		d := media.Height(x.tracks) - media.Height(r.tracks)
 		return max(d, -d)
 	}
 	for _, x := range all {
-		if !x.gone && len(x.log) > 0 && x.format == r.format && r.format != media.WebVTT && slices.Equal(families(x), families(r)) && (best == nil || distance(x) < distance(best)) {
+		if !x.gone && len(x.log) > 0 && x.format == r.format && r.format != media.WebVTT && slices.Equal(media.BareCodecs(x.tracks), media.BareCodecs(r.tracks)) && (best == nil || distance(x) < distance(best)) {
 			best = x
 		}
 	}

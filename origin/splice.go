@@ -157,9 +157,7 @@ func (sp *splice) findTwin(pub *publication) bool {
 // began. So viewers miss nothing, and see less than a segment twice. Each repetition moves the channel's dates
 // ahead, until a later segment is chosen to make up for it. Only this origin's clock is used.
 func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began time.Time) {
-	in := sp.from.in.pub
-	i := slices.IndexFunc(in.renditions, func(r *rendition) bool { return !r.gone && len(r.log) > r.from && r.format != media.WebVTT })
-	lead, target := in.renditions[max(0, i)], pub.rule.targetDuration()
+	lead, target := sp.from.in.pub.renditions.lead(), pub.rule.targetDuration()
 	seen := pub.renditions.latest().Add(failover.Settle) // an encoder that stops sends its last media early
 	since := seen.Add(max(0, min(pub.air.Ahead-target, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.

@@ -52,6 +52,15 @@ func Codecs(tracks []cmaf.Track, kinds ...string) (list []string) {
 	return list
 }
 
+// BareCodecs returns the codecs of pictures and sound without their profiles and levels: "avc1", "mp4a".
+func BareCodecs(tracks []cmaf.Track) (list []string) {
+	for _, codec := range Codecs(tracks, cmaf.Video, cmaf.Audio) {
+		family, _, _ := strings.Cut(codec, ".")
+		list = append(list, family)
+	}
+	return list
+}
+
 func Merge(list, more []string) []string {
 	for _, s := range more {
 		if !slices.Contains(list, s) {
