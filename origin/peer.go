@@ -18,6 +18,7 @@ import (
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
+	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -445,4 +446,29 @@ func (c paired) Warnings() (list []string) {
 		list = append(list, "the other origin does not copy a channel: "+why)
 	}
 	return list
+}
+
+// What a splice does with open segments when the lead changes.
+
+// finish publishes the rest of the open segments, and begins no others. It bridges the time until the winner of a
+// split has a segment for the loser's viewers.
+func (sp *splice) finish(pub *publication, now time.Time) {
+	sp.until = time.Unix(0, 0)
+	for _, t := range sp.tracks {
+		if t.owns {
+			sp.copyTrack(pub, t, now)
+		}
+	}
+}
+
+// inherit reports whether the source's segment begins with the parts of the channel's open segment, which the former
+// leader has published. If so, it continues that segment.
+func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
+	r, n := t.to, len(t.to.parts)
+	same := func(a, b live.Part) bool { return a.To == b.To && a.Duration == b.Duration }
+	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.parts, parts[:n], same) || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, r.parts[n-1].To) {
+		return false
+	}
+	t.inherited = live.Renamed(r.open.Name, r.parts)
+	return true
 }

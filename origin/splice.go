@@ -313,17 +313,6 @@ func (sp *splice) finishes(planned bool, now time.Time) bool {
 	})
 }
 
-// finish publishes the rest of the open segments, and begins no others. It bridges the time until the winner of a
-// split has a segment for the loser's viewers.
-func (sp *splice) finish(pub *publication, now time.Time) {
-	sp.until = time.Unix(0, 0)
-	for _, t := range sp.tracks {
-		if t.owns {
-			sp.copyTrack(pub, t, now)
-		}
-	}
-}
-
 // peek returns the source's next segment, and its parts so far; nil: it has none yet.
 func (sp *splice) peek(t *track) (s *live.Segment, parts []live.Part, complete bool) {
 	wanted := func(s *live.Segment, lasts time.Duration) bool {
@@ -406,18 +395,6 @@ func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
 		return other.begun.After(t.to.date.Add(-media.Continuity)) || other.to.date.After(t.to.date.Add(media.Continuity))
 	}
 	return sp.backed && t.next > 0 && t.from.drained() && !t.from.final && s.Number+1 == t.from.next && !slices.ContainsFunc(sp.tracks, further)
-}
-
-// inherit reports whether the source's segment begins with the parts of the channel's open segment, which the former
-// leader has published. If so, it continues that segment.
-func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
-	r, n := t.to, len(t.to.parts)
-	same := func(a, b live.Part) bool { return a.To == b.To && a.Duration == b.Duration }
-	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.parts, parts[:n], same) || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, r.parts[n-1].To) {
-		return false
-	}
-	t.inherited = live.Renamed(r.open.Name, r.parts)
-	return true
 }
 
 // makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the
