@@ -61,7 +61,7 @@ func TestAnotherFFmpegTakesOverWhenSoundEnds(t *testing.T) {
 			s := newStation(t, Options{Defaults: Channel{Window: time.Minute, Silent: time.Second}})
 			s.pushes("a", sound, output)
 			s.await("a is published", func(StreamInfo) bool { return s.get("/live/c/v/index.m3u8").status == 200 })
-			s.pushes("b", "sine", output)
+			s.pushes("b", "sine=f=880", output) // with the same bytes it could continue without a discontinuity
 			s.await("a is off air for its fault", func(info StreamInfo) bool {
 				return slices.ContainsFunc(info.Encoders, func(e EncoderInfo) bool { return e.Name == "a" && !e.OnAir && e.Fault == fault })
 			})

@@ -120,11 +120,12 @@ func (all renditions) stopped() bool {
 	return len(all) > 0 && !slices.ContainsFunc(all, func(r *rendition) bool { return !r.ended && !r.gone })
 }
 
-// lead returns the rendition that decides where a splice begins: one with pictures, if any has them. hls.js plays no
-// sound of a timeline that has no pictures, and waits until that has left the playlist.
+// lead returns the rendition that decides where a splice begins: one with pictures, unless they have stalled. See
+// [splice.awaitsPictures] for why.
 func (all renditions) lead() (lead *rendition) {
 	for _, r := range all {
-		if !r.gone && len(r.log) > r.from && r.format != media.WebVTT && (lead == nil || !cmaf.HasVideo(lead.tracks) && cmaf.HasVideo(r.tracks)) {
+		delivers := !r.gone && len(r.log) > r.from && all.latest().Sub(r.last) < 2*r.targetDuration()
+		if delivers && r.format != media.WebVTT && (lead == nil || !cmaf.HasVideo(lead.tracks) && cmaf.HasVideo(r.tracks)) {
 			lead = r
 		}
 	}

@@ -269,7 +269,11 @@ func (sp *splice) connect(from, to *rendition) {
 			t.adrift = (t.shift - sp.shift).Abs() > media.Continuity
 		}
 	}
-	sp.tracks = append(sp.tracks, t)
+	i := len(sp.tracks)
+	for i > 0 && cmaf.HasVideo(from.tracks) && !cmaf.HasVideo(sp.tracks[i-1].from.tracks) {
+		i-- // pictures are copied first: see awaitsPictures
+	}
+	sp.tracks = slices.Insert(sp.tracks, i, t)
 }
 
 // beside returns the segment of a rendition that has the media times of the first one, or the one before it, and by
@@ -350,7 +354,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	defer r.endBatch()
 	for {
 		s, parts, complete := sp.peek(t)
-		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s)) {
+		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s) || sp.awaitsPictures(t, s, now)) {
 			break
 		}
 		if !fits && len(parts) > 0 {
@@ -395,6 +399,17 @@ func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
 		return other.begun.After(t.to.date.Add(-media.Continuity)) || other.to.date.After(t.to.date.Add(media.Continuity))
 	}
 	return sp.backed && t.next > 0 && t.from.drained() && !t.from.final && s.Number+1 == t.from.next && !slices.ContainsFunc(sp.tracks, further)
+}
+
+// awaitsPictures reports whether s would begin a timeline that a rendition with pictures has not begun. If the encoder
+// is replaced before those come, the timeline has sound alone. hls.js then waits for the pictures' timestamps until that
+// sound has left the playlist. The wait is longer than a failover takes.
+func (sp *splice) awaitsPictures(t *track, s *live.Segment, now time.Time) bool {
+	line := sp.timeline(t, s)
+	lags := func(x *track) bool {
+		return cmaf.HasVideo(x.from.tracks) && !x.from.gone && !x.from.ended && x.to.timeline < line
+	}
+	return t.to.placed && line > t.to.timeline && !cmaf.HasVideo(t.from.tracks) && now.Sub(s.Listed) < 2*t.to.targetDuration() && slices.ContainsFunc(sp.tracks, lags)
 }
 
 // makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the

@@ -2,7 +2,6 @@ package origin
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -270,62 +269,5 @@ func TestABackupsEndlessBodyRepeatsLessThanASegment(t *testing.T) {
 		if i := slices.IndexFunc(w, func(s *live.Segment) bool { return s.Start >= time.Hour }); i < 0 || w[i].Start != stopped {
 			t.Errorf("the backup does not begin at %v: segment %d of %d\n%s", stopped, i, len(w), r.log.String())
 		}
-	})
-}
-
-// A backup goes on air when its sound has begun a segment and its pictures have not, and then its clock jumps. Viewers
-// get one discontinuity, and no timeline with sound alone, at which hls.js would stand until that has left the playlist.
-func TestABackupGoesOnAirWithItsPictures(t *testing.T) {
-	underClock(t, Options{}, func(r *rig) {
-		type track struct {
-			*caster
-			encoder string
-			upload  *flow
-		}
-		begin := func(encoder, path, source string, clock time.Duration) *track {
-			x := &track{caster: r.caster(path, source), encoder: encoder}
-			x.clock, x.upload = clock, r.beginAs(encoder, path)
-			x.upload.send(x.src.Init())
-			_ = x.upload.end()
-			return x
-		}
-		send := func(tracks ...*track) {
-			for _, x := range tracks {
-				if x.clock%(5*bench.Unit) == 0 {
-					x.upload = r.beginAs(x.encoder, x.path)
-				}
-				if x.upload.send(x.chunk()); x.clock%(5*bench.Unit) == 0 {
-					_ = x.upload.end()
-				}
-			}
-		}
-		run := func(chunks int, tracks ...*track) {
-			for range chunks {
-				time.Sleep(bench.Unit)
-				send(tracks...)
-			}
-		}
-		v, a := begin("@a", "Streams(v.cmfv)", "mute", 0), begin("@a", "Streams(a.cmfa)", "sound", 0)
-		run(10, v, a)
-		sound, pictures := begin("@b", "Streams(a.cmfa)", "sound", time.Hour), begin("@b", "Streams(v.cmfv)", "mute", time.Hour)
-		run(19, v, a, sound, pictures)
-		send(v, a)
-		time.Sleep(200 * time.Millisecond)
-		send(sound, pictures)
-		run(1, sound)
-		time.Sleep(750 * time.Millisecond)
-		if !strings.Contains(r.log.String(), "encoder b goes on air") {
-			t.Fatalf("no failover:\n%s", r.log.String())
-		}
-		_ = sound.upload.end()
-		sound.clock, pictures.clock = 2*time.Hour, 2*time.Hour
-		run(10, sound, pictures)
-		for _, name := range []string{"v", "a"} {
-			w := r.snap(name).Window
-			if n := w[len(w)-1].Timeline - w[0].Timeline; n != 1 || slices.ContainsFunc(w, func(s *live.Segment) bool { return s.Upload == nil }) {
-				t.Errorf("%s has %d discontinuities, or a gap:\n%s", name, n, r.log.String())
-			}
-		}
-		r.counts("weir_origin_failovers_total", 1)
 	})
 }

@@ -1,0 +1,146 @@
+package origin
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/bench"
+	"weir/origin/internal/live"
+)
+
+// A trackEncoder sends one track of a named encoder, with a request for each segment of five chunks.
+type trackEncoder struct {
+	*caster
+	encoder string
+	upload  *flow
+}
+
+func (r *rig) trackEncoder(encoder, path, source string, clock time.Duration) *trackEncoder {
+	p := &trackEncoder{caster: r.caster(path, source), encoder: encoder, upload: r.beginAs(encoder, path)}
+	p.upload.send(p.src.Init())
+	p.restart(clock)
+	return p
+}
+
+// restart ends the open request. The next chunk has that media time.
+func (p *trackEncoder) restart(clock time.Duration) {
+	if p.upload != nil {
+		_ = p.upload.end()
+	}
+	p.upload, p.clock = nil, clock
+}
+
+// pushNow sends the next chunk of each.
+func pushNow(all ...*trackEncoder) {
+	for _, p := range all {
+		if p.upload == nil {
+			p.upload = p.r.beginAs(p.encoder, p.path)
+		}
+		if p.upload.send(p.chunk()); p.clock%(5*bench.Unit) == 0 {
+			p.restart(p.clock)
+		}
+	}
+}
+
+// pushLive sends n chunks of each, as they are made.
+func pushLive(n int, all ...*trackEncoder) {
+	for range n {
+		time.Sleep(bench.Unit)
+		pushNow(all...)
+	}
+}
+
+// withSoundApart has encoder a on air for 12 s. Its backup's sound was the first of that to come.
+func withSoundApart(t *testing.T, f func(r *rig, pictures, sound, backupPictures, backupSound *trackEncoder)) {
+	underClock(t, Options{}, func(r *rig) {
+		v, a := r.trackEncoder("@a", "Streams(v.cmfv)", "mute", 0), r.trackEncoder("@a", "Streams(a.cmfa)", "sound", 0)
+		pushLive(10, v, a)
+		ba, bv := r.trackEncoder("@b", "Streams(a.cmfa)", "sound", time.Hour), r.trackEncoder("@b", "Streams(v.cmfv)", "mute", time.Hour)
+		pushLive(19, v, a, ba, bv)
+		pushNow(v, a)
+		time.Sleep(200 * time.Millisecond)
+		pushNow(ba, bv)
+		f(r, v, a, bv, ba)
+	})
+}
+
+// changedOnce demands one discontinuity and no gap in pictures and sound, and so many failovers. At a timeline with
+// sound alone hls.js would stand until that has left the playlist.
+func (r *rig) changedOnce(failovers float64) {
+	r.Helper()
+	for _, name := range []string{"v", "a"} {
+		w := r.snap(name).Window
+		if n := w[len(w)-1].Timeline - w[0].Timeline; n != 1 || slices.ContainsFunc(w, func(s *live.Segment) bool { return s.Upload == nil }) {
+			r.Errorf("%s has %d discontinuities, or a gap:\n%s", name, n, r.log.String())
+		}
+	}
+	r.counts("weir_origin_failovers_total", failovers)
+}
+
+// A backup goes on air when its sound has begun a segment and its pictures have not, and then its clock jumps.
+func TestABackupGoesOnAirWithItsPictures(t *testing.T) {
+	withSoundApart(t, func(r *rig, _, _, pictures, sound *trackEncoder) {
+		pushLive(1, sound)
+		time.Sleep(750 * time.Millisecond)
+		if !strings.Contains(r.log.String(), "encoder b goes on air") {
+			t.Fatalf("no failover:\n%s", r.log.String())
+		}
+		sound.restart(2 * time.Hour)
+		pictures.restart(2 * time.Hour)
+		pushLive(10, sound, pictures)
+		r.changedOnce(1)
+	})
+}
+
+// A supervisor restarts the encoder on air at once. Its sound comes before the failover, and its pictures after it.
+func TestTheSoundOfAnEncoderThatIsReplacedAsItRestartsIsLeftOut(t *testing.T) {
+	withSoundApart(t, func(r *rig, pictures, sound, backupPictures, backupSound *trackEncoder) {
+		pictures.restart(2 * time.Hour)
+		sound.restart(2 * time.Hour)
+		pushLive(4, sound, backupSound, backupPictures)
+		pushLive(8, sound, pictures, backupSound, backupPictures)
+		r.changedOnce(1)
+	})
+}
+
+// The pictures come in time, and the sound that has waited is published with them.
+func TestTheSoundOfARestartedEncoderComesWithItsPictures(t *testing.T) {
+	withSoundApart(t, func(r *rig, pictures, sound, backupPictures, backupSound *trackEncoder) {
+		pictures.restart(2 * time.Hour)
+		sound.restart(2 * time.Hour)
+		pushLive(1, sound, backupSound, backupPictures)
+		if n := len(r.snap("a").Parts); n != 0 {
+			t.Errorf("%d parts of sound come before the pictures", n)
+		}
+		pushNow(pictures)
+		if v, a := len(r.snap("v").Parts), len(r.snap("a").Parts); v != 1 || a != 1 {
+			t.Errorf("%d parts of pictures and %d of sound, want one each", v, a)
+		}
+		pushLive(10, sound, pictures, backupSound, backupPictures)
+		r.changedOnce(0)
+	})
+}
+
+// The only encoder that is left has no pictures. Its sound waits for them for two target durations.
+func TestSoundWaitsForPicturesOnlyAsLongAsAFailoverTakes(t *testing.T) {
+	f := func(what string, left func(pictures, sound, backupSound *trackEncoder) *trackEncoder) {
+		withSoundApart(t, func(r *rig, pictures, sound, _, backupSound *trackEncoder) {
+			sound = left(pictures, sound, backupSound)
+			before := r.snap("a").Next
+			if pushLive(8, sound); r.snap("a").Next != before {
+				t.Errorf("%s: the sound does not wait", what)
+			}
+			if pushLive(8, sound); r.snap("a").Next < before+2 {
+				t.Errorf("%s: the sound still waits\n%s", what, r.log.String())
+			}
+		})
+	}
+	f("a restart", func(pictures, sound, _ *trackEncoder) *trackEncoder {
+		pushLive(5, pictures, sound)
+		sound.restart(2 * time.Hour)
+		return sound
+	})
+	f("a failover", func(_, _, backupSound *trackEncoder) *trackEncoder { return backupSound })
+}
