@@ -249,11 +249,13 @@ func newOperable(t *testing.T, config string) *node {
 func (n *node) tokenFile() string { return filepath.Join(n.dir, "admin.token") }
 
 // command runs a command of weir against the node's admin listener.
-func (n *node) command(args ...string) {
+func (n *node) command(args ...string) (said string) {
 	n.Helper()
-	if out, err := exec.Command(binary, append(args, "--admin", n.admin, "--admin-token", n.tokenFile())...).CombinedOutput(); err != nil {
+	out, err := exec.Command(binary, append(args, "--admin", n.admin, "--admin-token", n.tokenFile())...).CombinedOutput()
+	if err != nil {
 		n.Fatalf("weir %q: %v\n%s", args, err, out)
 	}
+	return string(out)
 }
 
 // eventually reports whether a condition comes true within the time that a busy machine may take.

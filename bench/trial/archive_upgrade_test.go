@@ -32,16 +32,6 @@ var (
 func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	old := cmp.Or(*oldBinary, binary)
 	const channels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
-	key := filepath.Join(t.TempDir(), "peer.key")
-	if err := os.WriteFile(key, []byte(peerKey), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	pair := func(config string) (a, b *node) {
-		port := ports(t, 2)
-		one, other := port(), port()
-		peer := "peer: {listen: %s, origins: [%s], key_file: " + key + "}\n"
-		return newOperable(t, config+fmt.Sprintf(peer, one, other)), newOperable(t, config+fmt.Sprintf(peer, other, one))
-	}
 	plain := fmt.Sprintf(channels, "")
 
 	first := newOperable(t, plain)
@@ -54,7 +44,7 @@ func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	server := s3server.Start(t)
 	archived := "store: {s3: " + server.Config() + "}\n" + fmt.Sprintf(channels, ", archive: 10m")
 	alone, stranger := newOperable(t, plain), newOperable(t, archived)
-	a, b := pair(archived)
+	a, b := newPair(t, archived, archived)
 	for _, n := range []*node{alone, a} {
 		if err := os.CopyFS(n.data(), os.DirFS(first.data())); err != nil {
 			t.Fatal(err)
@@ -75,7 +65,7 @@ func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	if help, _ := exec.Command(old, "origin", "--help").CombinedOutput(); !bytes.Contains(help, []byte("--peer")) {
 		return
 	}
-	a, b = pair(plain)
+	a, b = newPair(t, plain, plain)
 	a.startAs(old)
 	b.startAs(old)
 	stored = a.fill()

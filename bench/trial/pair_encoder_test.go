@@ -9,6 +9,7 @@ import (
 // A muxer is one of the ways in which the manual has FFmpeg push.
 type muxer struct {
 	name, file string
+	soundFile  string   // takes the sound, by a muxer of its own; "": file takes all
 	options    []string // names and values in turn
 	videos     int
 	parts      bool
@@ -26,6 +27,7 @@ var (
 		"adaptation_sets", "id=0,streams=v id=1,streams=a", "use_timeline", "0", "window_size", "10", "method", "PUT", "ignore_io_errors", "1"}}
 	lowPOST = muxer{name: "mp4", file: "Streams(av.cmfv)", videos: 1, parts: true, endless: true, options: []string{
 		"movflags", "cmaf+delay_moov+frag_keyframe+frag_discont", "frag_duration", "333000", "method", "POST"}}
+	lowPOSTs = muxer{name: "mp4", file: "Streams(v.cmfv)", soundFile: "Streams(a.cmfa)", videos: 1, parts: true, apart: true, endless: true, options: lowPOST.options}
 )
 
 // An encoder is a stock FFmpeg that encodes the camera's pictures and a tone.
@@ -64,13 +66,13 @@ func (s *site) startEncoder(e *encoder) {
 	if s.plan.strangers {
 		path = e.channel.name
 	}
-	var urls []string
+	var folders []string
 	for _, o := range s.origins {
 		if way := e.ways[o]; way != nil {
-			urls = append(urls, "http://"+way.addr+"/ingest/"+path+"/"+m.file)
+			folders = append(folders, "http://"+way.addr+"/ingest/"+path+"/")
 		}
 	}
-	cmd := exec.Command("ffmpeg", append(args, m.output(urls)...)...)
+	cmd := exec.Command("ffmpeg", append(args, m.output(folders)...)...)
 	camera, err := cmd.StdinPipe()
 	if err != nil {
 		s.Fatal(err)
@@ -83,19 +85,24 @@ func (s *site) startEncoder(e *encoder) {
 
 // output returns FFmpeg's arguments for pushing to one origin or to both. Each has a queue that
 // overflows rather than hold up the other.
-func (m muxer) output(urls []string) (args []string) {
-	if len(urls) == 1 && !m.endless {
+func (m muxer) output(folders []string) (args []string) {
+	if len(folders) == 1 && !m.endless {
 		for i := 0; i < len(m.options); i += 2 {
 			args = append(args, "-"+m.options[i], m.options[i+1])
 		}
-		return append(args, "-f", m.name, urls[0])
+		return append(args, "-f", m.name, folders[0]+m.file)
 	}
 	options := "f=" + m.name
 	for i := 0; i < len(m.options); i += 2 {
 		options += fmt.Sprintf(`:%s=\'%s\'`, m.options[i], m.options[i+1])
 	}
-	for i := range urls {
-		urls[i] = "[" + options + "]" + urls[i]
+	var urls []string
+	for _, folder := range folders {
+		if m.soundFile == "" {
+			urls = append(urls, "["+options+"]"+folder+m.file)
+		} else {
+			urls = append(urls, "[select=v:"+options+"]"+folder+m.file, "[select=a:"+options+"]"+folder+m.soundFile)
+		}
 	}
 	return []string{"-f", "tee", "-use_fifo", "1", "-fifo_options",
 		"queue_size=600:drop_pkts_on_overflow=1:restart_with_keyframe=1:attempt_recovery=1:recover_any_error=1:recovery_wait_time=1",

@@ -31,7 +31,7 @@ type channelPlan struct {
 
 func (p plan) String() (text string) {
 	for _, c := range p.channels {
-		text += fmt.Sprintf("%s by -f %s with %d B-frames to %s, ", c.name, c.muxer.name, c.bFrames,
+		text += fmt.Sprintf("%s by -f %s as %s with %d B-frames to %s, ", c.name, c.muxer.name, c.muxer.file, c.bFrames,
 			map[bool]string{true: "both origins", false: "one origin each"}[c.both])
 	}
 	return text + fmt.Sprintf("disks %v, failback %v, b %v after a", p.disk, p.prefer, p.phase)
@@ -100,7 +100,7 @@ func byChance(seed uint64, length time.Duration) plan {
 		return time.Duration(dice.Int64N(int64(d))).Round(time.Millisecond)
 	}
 	p := plan{
-		channels: []channelPlan{{"plain", segments, oneIn(2), []int{3, 0}[seed%2]}, {"low", []muxer{lowDASH, lowPOST}[dice.IntN(2)], oneIn(2), 0}},
+		channels: []channelPlan{{"plain", segments, oneIn(2), []int{3, 0}[seed%2]}, {"low", []muxer{lowDASH, lowPOST, lowPOSTs}[dice.IntN(3)], oneIn(2), 0}},
 		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), browser: *browser,
 	}
 	p.disk[dice.IntN(2)] = true
