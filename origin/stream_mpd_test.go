@@ -114,7 +114,7 @@ func TestAnMPDBesidePlaylistsIsNothing(t *testing.T) {
 // A network holds up an upload, whole or after its first chunk, and delivers it between two later segments. Viewers see
 // no older pictures. A restart of the encoder is still published.
 func TestALateUploadOfAnMPDIsLeftOut(t *testing.T) {
-	f := func(begun bool, step int) {
+	f := func(begun, step int, hole time.Duration) {
 		underClock(t, long, func(r *rig) {
 			v, mpd := r.caster("chunk-stream0", "mute"), mpdOf("dynamic", "0")
 			open := func(n int) *flow { return r.begin(fmt.Sprintf("%s-%05d.m4s", v.path, n*step)) }
@@ -128,16 +128,19 @@ func TestALateUploadOfAnMPDIsLeftOut(t *testing.T) {
 			r.put("init-stream0.m4s", string(v.src.Init()))
 			r.dashed(4, mpd, v)
 			var late *flow
-			if begun {
+			if begun > 0 {
 				late = open(5)
-				v.cast(1, late)
+				v.cast(begun, late)
 			}
 			var held []byte
+			resume := v.clock + hole
 			for v.clock < 10*time.Second {
 				time.Sleep(bench.Unit)
 				held = append(held, v.chunk()...)
 			}
-			if segments(6, 9); !begun {
+			v.clock = resume
+			time.Sleep(700 * time.Millisecond)
+			if segments(6, 9); begun == 0 {
 				late = open(5)
 			}
 			late.send(held)
@@ -156,7 +159,8 @@ func TestALateUploadOfAnMPDIsLeftOut(t *testing.T) {
 			}
 		})
 	}
-	f(false, 1)
-	f(true, 1)
-	f(false, 25600) // names step like $Time$
+	f(0, 1, 5*bench.Unit)
+	f(1, 1, 4*bench.Unit)
+	f(4, 1, 120*time.Millisecond) // too little is missing for a gap
+	f(0, 25600, 5*bench.Unit)     // names step like $Time$
 }

@@ -295,7 +295,7 @@ type stream struct {
 	oldest           int           // index in recent that the next chunk overwrites once recent is full
 	end              time.Duration // media time at which the newest chunk ends
 	endKnown         bool          // end is known
-	gapStart, gapEnd time.Duration // media times that were left out lately; both 0: none were
+	gapStart, gapEnd time.Duration // from the first to the last media time that was left out lately; both 0: none was
 	skipped          time.Duration // duration of the duplicates since the last new chunk
 	skippedSince     time.Time     // when the first of them came
 }
@@ -402,11 +402,12 @@ func (s *stream) noteGap(x cmaf.Span) {
 // maxGapAge is for how much media time a stream remembers a gap.
 const maxGapAge = time.Minute
 
-// isOvertaken reports whether a chunk belongs into a gap that the stream has published: the network has held up its
-// upload. A new request after a target duration without media comes from an encoder that has restarted.
+// isOvertaken reports whether the stream has published later media than a chunk, whose upload the network has held up.
+// A new request after a target duration without media comes from an encoder that has restarted.
 func (s *stream) isOvertaken(a *arrival, x cmaf.Span, now time.Time) bool {
 	inGap := x.Timed && s.gapStart < x.Start+x.Dur/2 && x.Start+x.Dur/2 < s.gapEnd
-	return inGap && s.rep != nil && s.r != nil && (a.gen < s.leaderGen || now.Sub(s.r.last) < s.r.targetDuration())
+	older := x.Timed && a.gen < s.leaderGen && s.endsAfter(x) // also where too little is missing for a gap
+	return s.rep != nil && s.r != nil && (older || inGap && now.Sub(s.r.last) < s.r.targetDuration())
 }
 
 // endsAfter reports whether the stream has reached the end of a chunk's media times.
