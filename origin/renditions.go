@@ -121,7 +121,7 @@ func (all renditions) stopped() bool {
 }
 
 // lead returns the rendition that decides where a splice begins: one with pictures, unless they have stalled. See
-// [splice.awaitsPictures] for why.
+// [splice.awaitsCompanion] for why.
 func (all renditions) lead() (lead *rendition) {
 	for _, r := range all {
 		delivers := !r.gone && len(r.log) > r.from && all.latest().Sub(r.last) < 2*r.targetDuration()

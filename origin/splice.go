@@ -269,11 +269,7 @@ func (sp *splice) connect(from, to *rendition) {
 			t.adrift = (t.shift - sp.shift).Abs() > media.Continuity
 		}
 	}
-	i := len(sp.tracks)
-	for i > 0 && cmaf.HasVideo(from.tracks) && !cmaf.HasVideo(sp.tracks[i-1].from.tracks) {
-		i-- // pictures are copied first: see awaitsPictures
-	}
-	sp.tracks = slices.Insert(sp.tracks, i, t)
+	sp.tracks = append(sp.tracks, t)
 }
 
 // beside returns the segment of a rendition that has the media times of the first one, or the one before it, and by
@@ -354,7 +350,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	defer r.endBatch()
 	for {
 		s, parts, complete := sp.peek(t)
-		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s) || sp.awaitsPictures(t, s, now)) {
+		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s) || sp.awaitsCompanion(pub, t, s, now)) {
 			break
 		}
 		if !fits && len(parts) > 0 {
@@ -401,15 +397,25 @@ func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
 	return sp.backed && t.next > 0 && t.from.drained() && !t.from.final && s.Number+1 == t.from.next && !slices.ContainsFunc(sp.tracks, further)
 }
 
-// awaitsPictures reports whether s would begin a timeline that a rendition with pictures has not begun. If the encoder
-// is replaced before those come, the timeline has sound alone. hls.js then waits for the pictures' timestamps until that
-// sound has left the playlist. The wait is longer than a failover takes.
-func (sp *splice) awaitsPictures(t *track, s *live.Segment, now time.Time) bool {
-	line := sp.timeline(t, s)
-	lags := func(x *track) bool {
-		return cmaf.HasVideo(x.from.tracks) && !x.from.gone && !x.from.ended && x.to.timeline < line
+// awaitsCompanion reports whether s would begin a timeline for which the source has pictures and no sound yet, or the
+// reverse. If the encoder is replaced before the rest comes, that gets a gap, and hls.js can stand until the timeline
+// has left the playlist. A failover takes less than the two target durations for which s waits. A companion that still
+// delivers is not waited for: it joins with its next segment.
+func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, now time.Time) (waits bool) {
+	line, began := sp.timeline(t, s), s.Listed.Add(-live.Total(s.Parts[min(1, len(s.Parts)):])) // when its first media came
+	if !t.to.placed || line <= pub.lines.Latest.Number || now.Sub(began) >= 2*t.to.targetDuration() {
+		return false
 	}
-	return t.to.placed && line > t.to.timeline && !cmaf.HasVideo(t.from.tracks) && now.Sub(s.Listed) < 2*t.to.targetDuration() && slices.ContainsFunc(sp.tracks, lags)
+	for _, x := range sp.tracks {
+		if x.from.gone || x.from.ended || !media.Needs(t.from.tracks, x.from.tracks) {
+			continue
+		}
+		if next, _, _ := sp.peek(x); x.from.last.After(began) || next != nil && sp.timeline(x, next) >= line {
+			return false
+		}
+		waits = true
+	}
+	return waits
 }
 
 // makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the

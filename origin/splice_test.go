@@ -94,37 +94,57 @@ func TestABackupGoesOnAirWithItsPictures(t *testing.T) {
 	})
 }
 
-// A supervisor restarts the encoder on air at once. Its sound comes before the failover, and its pictures after it.
-func TestTheSoundOfAnEncoderThatIsReplacedAsItRestartsIsLeftOut(t *testing.T) {
-	withSoundApart(t, func(r *rig, pictures, sound, backupPictures, backupSound *trackEncoder) {
-		pictures.restart(2 * time.Hour)
-		sound.restart(2 * time.Hour)
-		pushLive(4, sound, backupSound, backupPictures)
-		pushLive(8, sound, pictures, backupSound, backupPictures)
+// eitherFirst restarts the encoder on air, as a supervisor does at once. One of its tracks will come before the other.
+func eitherFirst(t *testing.T, f func(r *rig, first, second *trackEncoder, backup []*trackEncoder)) {
+	for _, soundFirst := range []bool{true, false} {
+		withSoundApart(t, func(r *rig, first, second, backupPictures, backupSound *trackEncoder) {
+			if soundFirst {
+				first, second = second, first
+			}
+			first.restart(2 * time.Hour)
+			second.restart(2 * time.Hour)
+			f(r, first, second, []*trackEncoder{backupPictures, backupSound})
+		})
+	}
+}
+
+// The backup takes over between the first sound and the first pictures of a restarted encoder. Viewers get neither.
+func TestHalfOfARestartedEncoderIsLeftOut(t *testing.T) {
+	eitherFirst(t, func(r *rig, first, second *trackEncoder, backup []*trackEncoder) {
+		pushLive(4, append(backup, first)...)
+		pushLive(8, append(backup, first, second)...)
 		r.changedOnce(1)
 	})
 }
 
-// The pictures come in time, and the sound that has waited is published with them.
-func TestTheSoundOfARestartedEncoderComesWithItsPictures(t *testing.T) {
-	withSoundApart(t, func(r *rig, pictures, sound, backupPictures, backupSound *trackEncoder) {
-		pictures.restart(2 * time.Hour)
-		sound.restart(2 * time.Hour)
-		pushLive(1, sound, backupSound, backupPictures)
-		if n := len(r.snap("a").Parts); n != 0 {
-			t.Errorf("%d parts of sound come before the pictures", n)
+// Both come before the backup takes over, and are published together.
+func TestSoundAndPicturesOfARestartedEncoderBeginTogether(t *testing.T) {
+	eitherFirst(t, func(r *rig, first, second *trackEncoder, backup []*trackEncoder) {
+		parts := func() [2]int { return [2]int{len(r.snap("v").Parts), len(r.snap("a").Parts)} }
+		if pushLive(1, append(backup, first)...); parts() != [2]int{} {
+			t.Errorf("%s alone: pictures and sound have %v parts", first.path, parts())
 		}
-		pushNow(pictures)
-		if v, a := len(r.snap("v").Parts), len(r.snap("a").Parts); v != 1 || a != 1 {
-			t.Errorf("%d parts of pictures and %d of sound, want one each", v, a)
+		if pushNow(second); parts() != [2]int{1, 1} {
+			t.Errorf("with %s: pictures and sound have %v parts", second.path, parts())
 		}
-		pushLive(10, sound, pictures, backupSound, backupPictures)
+		pushLive(10, append(backup, first, second)...)
 		r.changedOnce(0)
 	})
 }
 
-// The only encoder that is left has no pictures. Its sound waits for them for two target durations.
-func TestSoundWaitsForPicturesOnlyAsLongAsAFailoverTakes(t *testing.T) {
+// Only the sound's clock jumps. The pictures join it with their next segment, and it goes on long before that.
+func TestSoundDoesNotWaitForPicturesThatGoOn(t *testing.T) {
+	withSoundApart(t, func(r *rig, pictures, sound, backupPictures, backupSound *trackEncoder) {
+		sound.restart(2 * time.Hour)
+		pushLive(2, pictures, sound, backupPictures, backupSound)
+		if n := len(r.snap("a").Parts); n != 2 {
+			t.Errorf("%d parts of sound, want 2", n)
+		}
+	})
+}
+
+// The only encoder that is left has no pictures. Its sound goes on without them.
+func TestSoundWaitsForPicturesForTwoTargetDurations(t *testing.T) {
 	f := func(what string, left func(pictures, sound, backupSound *trackEncoder) *trackEncoder) {
 		withSoundApart(t, func(r *rig, pictures, sound, _, backupSound *trackEncoder) {
 			sound = left(pictures, sound, backupSound)
@@ -132,7 +152,7 @@ func TestSoundWaitsForPicturesOnlyAsLongAsAFailoverTakes(t *testing.T) {
 			if pushLive(8, sound); r.snap("a").Next != before {
 				t.Errorf("%s: the sound does not wait", what)
 			}
-			if pushLive(8, sound); r.snap("a").Next < before+2 {
+			if pushLive(3, sound); r.snap("a").Next == before {
 				t.Errorf("%s: the sound still waits\n%s", what, r.log.String())
 			}
 		})
@@ -143,4 +163,18 @@ func TestSoundWaitsForPicturesOnlyAsLongAsAFailoverTakes(t *testing.T) {
 		return sound
 	})
 	f("a failover", func(_, _, backupSound *trackEncoder) *trackEncoder { return backupSound })
+}
+
+// The encoder restarts without one of its renditions. The others go on at once.
+func TestSoundWaitsForOneRenditionOfPictures(t *testing.T) {
+	withSoundApart(t, func(r *rig, pictures, sound, _, _ *trackEncoder) {
+		small := r.trackEncoder("@a", "Streams(w.cmfv)", "mute", pictures.clock)
+		pushLive(15, pictures, small, sound)
+		pictures.restart(2 * time.Hour)
+		sound.restart(2 * time.Hour)
+		pushLive(1, sound, pictures)
+		if v, a := len(r.snap("v").Parts), len(r.snap("a").Parts); v != 1 || a != 1 {
+			t.Errorf("%d parts of pictures and %d of sound, want one each", v, a)
+		}
+	})
 }
