@@ -212,7 +212,7 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 	}
 	sp.first, sp.begins, sp.shift = first, date, date.Sub(first.Date)
 	for _, r := range sp.from.in.pub.renditions {
-		if s, _ := sp.beside(r); s != nil {
+		if s, _ := live.Beside(sp.first, r.log[r.from:], r.format, r.targetDuration()); s != nil {
 			sp.line = max(sp.line, s.Timeline)
 		}
 	}
@@ -260,7 +260,8 @@ func (sp *splice) route(pub *publication, substitutes bool) {
 // connect adds a track.
 func (sp *splice) connect(from, to *rendition) {
 	t := &track{from: from, to: to, shift: sp.shift}
-	if s, off := sp.beside(from); s != nil && sp.line == sp.base && (off.Abs() > from.targetDuration()/2 || s.Timeline != sp.base) {
+	s, off := live.Beside(sp.first, from.log[from.from:], from.format, from.targetDuration())
+	if s != nil && sp.line == sp.base && (off.Abs() > from.targetDuration()/2 || s.Timeline != sp.base) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
 	}
 	if sp.twin && sp.line == sp.base {
@@ -270,21 +271,6 @@ func (sp *splice) connect(from, to *rendition) {
 		}
 	}
 	sp.tracks = append(sp.tracks, t)
-}
-
-// beside returns the segment of a rendition that has the media times of the first one, or the one before it, and by
-// how much its dates are off; nil: there is none.
-func (sp *splice) beside(r *rendition) (s *live.Segment, off time.Duration) {
-	if sp.first == nil || !sp.first.Timed {
-		return nil, 0
-	}
-	for _, s := range slices.Backward(r.log[r.from:]) {
-		apart := media.TimeDifference(s.Start, sp.first.Start, r.format.Wraps())
-		if s.Timed && apart < s.Duration/2 && apart > -r.targetDuration()*3/2 && s.Listed.After(sp.first.Listed.Add(-2*r.targetDuration())) {
-			return s, s.Date.Sub(sp.first.Date) - apart
-		}
-	}
-	return nil, 0
 }
 
 // timeline returns the channel's timeline for a segment of a track.

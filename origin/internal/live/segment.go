@@ -144,3 +144,18 @@ func partList(segment string, parts []Part) []playlist.Part {
 	}
 	return out
 }
+
+// Beside returns the segment in another rendition's window that has the media times of first, or the one before it,
+// and by how much its dates are off; nil: there is none, or first is nil.
+func Beside(first *Segment, window []*Segment, format media.Format, target time.Duration) (s *Segment, off time.Duration) {
+	if first == nil || !first.Timed {
+		return nil, 0
+	}
+	for _, s := range slices.Backward(window) {
+		apart := media.TimeDifference(s.Start, first.Start, format.Wraps())
+		if s.Timed && apart < s.Duration/2 && apart > -target*3/2 && s.Listed.After(first.Listed.Add(-2*target)) {
+			return s, s.Date.Sub(first.Date) - apart
+		}
+	}
+	return nil, 0
+}
