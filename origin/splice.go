@@ -50,6 +50,7 @@ type track struct {
 	begun     time.Time   // the channel's date of the last segment that was begun
 	owns      bool        // the open segment of to is from's
 	inherited []live.Part // parts of it that were listed before the splice began
+	due       time.Time   // when it begins the next timeline, if it trails the pictures; zero: that is not in sight
 }
 
 const (
@@ -59,6 +60,9 @@ const (
 	afresh = time.Minute
 	// maxOutOfStep is how many numbers a rendition that lags behind the others makes up for with gaps.
 	maxOutOfStep = 3
+	// soundTrails is by how much separate sound in parts begins a timeline after the pictures. hls.js can lose the first
+	// part and stand for seconds if it finds the discontinuity in the sound's playlist first.
+	soundTrails = 100 * time.Millisecond
 )
 
 // flow publishes what the source on air has delivered.
@@ -336,7 +340,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	defer r.endBatch()
 	for {
 		s, parts, complete := sp.peek(t)
-		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s) || sp.awaitsCompanion(pub, t, s, now)) {
+		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s) || sp.awaitsCompanion(pub, t, s, now) || sp.trails(pub, t, s, now)) {
 			break
 		}
 		if !fits && len(parts) > 0 {
@@ -402,6 +406,16 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 		waits = true
 	}
 	return waits
+}
+
+// trails reports whether s is sound that begins a timeline, and has not waited for [soundTrails] yet.
+func (sp *splice) trails(pub *publication, t *track, s *live.Segment, now time.Time) bool {
+	if pub.rule.part == 0 || !t.to.placed || sp.timeline(t, s) == t.to.timeline || cmaf.HasVideo(t.from.tracks) {
+		t.due = time.Time{}
+		return false
+	}
+	t.due = cmp.Or(t.due, now.Add(soundTrails))
+	return now.Before(t.due)
 }
 
 // makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the

@@ -117,15 +117,19 @@ func TestHalfOfARestartedEncoderIsLeftOut(t *testing.T) {
 	})
 }
 
-// Both come before the backup takes over, and are published together.
-func TestSoundAndPicturesOfARestartedEncoderBeginTogether(t *testing.T) {
+// Both come before the backup takes over. The pictures are published at once, and the sound just after them.
+func TestARestartedEncoderBeginsWithItsPictures(t *testing.T) {
 	eitherFirst(t, func(r *rig, first, second *trackEncoder, backup []*trackEncoder) {
 		parts := func() [2]int { return [2]int{len(r.snap("v").Parts), len(r.snap("a").Parts)} }
 		if pushLive(1, append(backup, first)...); parts() != [2]int{} {
 			t.Errorf("%s alone: pictures and sound have %v parts", first.path, parts())
 		}
-		if pushNow(second); parts() != [2]int{1, 1} {
+		pushNow(second)
+		if time.Sleep(soundTrails - time.Millisecond); parts() != [2]int{1, 0} {
 			t.Errorf("with %s: pictures and sound have %v parts", second.path, parts())
+		}
+		if time.Sleep(2 * tickEvery); parts() != [2]int{1, 1} {
+			t.Errorf("after the wait: pictures and sound have %v parts", parts())
 		}
 		pushLive(10, append(backup, first, second)...)
 		r.changedOnce(0)
@@ -136,9 +140,9 @@ func TestSoundAndPicturesOfARestartedEncoderBeginTogether(t *testing.T) {
 func TestSoundDoesNotWaitForPicturesThatGoOn(t *testing.T) {
 	withSoundApart(t, func(r *rig, pictures, sound, backupPictures, backupSound *trackEncoder) {
 		sound.restart(2 * time.Hour)
-		pushLive(2, pictures, sound, backupPictures, backupSound)
-		if n := len(r.snap("a").Parts); n != 2 {
-			t.Errorf("%d parts of sound, want 2", n)
+		pushLive(3, pictures, sound, backupPictures, backupSound)
+		if n := len(r.snap("a").Parts); n != 3 {
+			t.Errorf("%d parts of sound, want 3", n)
 		}
 	})
 }
@@ -152,7 +156,7 @@ func TestSoundWaitsForPicturesForTwoTargetDurations(t *testing.T) {
 			if pushLive(8, sound); r.snap("a").Next != before {
 				t.Errorf("%s: the sound does not wait", what)
 			}
-			if pushLive(3, sound); r.snap("a").Next == before {
+			if pushLive(4, sound); r.snap("a").Next == before {
 				t.Errorf("%s: the sound still waits\n%s", what, r.log.String())
 			}
 		})
@@ -172,9 +176,9 @@ func TestSoundWaitsForOneRenditionOfPictures(t *testing.T) {
 		pushLive(15, pictures, small, sound)
 		pictures.restart(2 * time.Hour)
 		sound.restart(2 * time.Hour)
-		pushLive(1, sound, pictures)
-		if v, a := len(r.snap("v").Parts), len(r.snap("a").Parts); v != 1 || a != 1 {
-			t.Errorf("%d parts of pictures and %d of sound, want one each", v, a)
+		pushLive(2, sound, pictures)
+		if v, a := len(r.snap("v").Parts), len(r.snap("a").Parts); v != 2 || a != 2 {
+			t.Errorf("%d parts of pictures and %d of sound, want two each", v, a)
 		}
 	})
 }

@@ -58,7 +58,9 @@ func TestTheLoserOfASplitKeepsPartsThatTheWinnerNeverGot(t *testing.T) {
 			viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
 			w.split(time.Second, func() {})
 			is(t, "leader", w.leader(), w.b)
-			viewers.saw(1, 1, target)
+			// One for the failover, and one for the link's return if the loser's dates are too far ahead to join without.
+			each := int(w.b.metric("weir_origin_discontinuities_total")) / len(low.renditions)
+			viewers.saw(min(each, 2), 1, target)
 		})
 	}
 }
