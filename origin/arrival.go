@@ -283,6 +283,7 @@ type destination struct {
 	offset    int64  // of the chunk in piece
 	stripInit bool   // the init segment in front of the chunk is not stored
 	skip      bool   // the chunk is discarded
+	unusable  bool   // and is no repetition
 	err       error  // why the chunk and the rest of the body are refused
 }
 
@@ -305,6 +306,7 @@ type chunkReader struct {
 	inMdat      bool         // the next byte belongs to an mdat
 	unparseable bool         // the rest of the body cannot be split into chunks
 	skip        bool         // the current chunk is discarded
+	unusable    bool         // and is no repetition
 	stopErr     error        // why the rest of the body is refused
 	sum         maphash.Hash // of the current chunk
 }
@@ -395,7 +397,7 @@ func (x *chunkReader) moofComplete(now time.Time) {
 		x.scan.Rebase(dst.offset)
 		x.t.restart(dst.offset + int64(len(x.buffered)))
 	}
-	if x.inMdat, x.skip = true, dst.skip; !x.skip {
+	if x.inMdat, x.skip, x.unusable = true, dst.skip, dst.unusable; !x.skip {
 		x.p.write(x.buffered, now)
 	}
 	if x.buffered = x.buffered[:0]; cap(x.buffered) > maxIdleBuffer {
@@ -425,7 +427,9 @@ func (x *chunkReader) chunkComplete(now time.Time) {
 		x.skip = false
 		x.scan.Forget()
 		x.t.discard(frag.End() - frag.Begin())
-		x.c.env.metrics.Repeated.WithLabelValues(x.c.name).Inc()
+		if !x.unusable {
+			x.c.env.metrics.Repeated.WithLabelValues(x.c.name).Inc()
+		}
 		return
 	}
 	if p := x.c.chunkComplete(x.a, media.Chunk{Fragment: frag, End: frag.End(), At: now, Sum: x.sum.Sum64()}, x.scan.Init(), now); p != nil {

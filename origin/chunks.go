@@ -251,6 +251,8 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 	s, p := a.stream, a.piece
 	x := frag.Span(a.initSegment())
 	switch {
+	case x.Negative && a.inline.init != nil: // FFmpeg's first chunk of AAC with frag_discont: no segment could be cut behind it
+		return destination{skip: true, unusable: true}
 	case s.leader == a:
 		if s.isDuplicate(x, sum, false, ss.pub, now) {
 			return destination{skip: true}

@@ -1,6 +1,8 @@
 package origin
 
 import (
+	"bytes"
+	"encoding/binary"
 	"slices"
 	"testing"
 	"time"
@@ -269,5 +271,25 @@ func TestABackupsEndlessBodyRepeatsLessThanASegment(t *testing.T) {
 		if i := slices.IndexFunc(w, func(s *live.Segment) bool { return s.Start >= time.Hour }); i < 0 || w[i].Start != stopped {
 			t.Errorf("the backup does not begin at %v: segment %d of %d\n%s", stopped, i, len(w), r.log.String())
 		}
+	})
+}
+
+// With frag_discont, FFmpeg dates the first chunk of AAC before zero. Sound in an endless body of its own is published
+// from the next chunk on.
+func TestAnEndlessBodyThatBeginsBeforeZeroIsPublished(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		e := r.caster("Streams(a.cmfa)", "sound")
+		f, first := e.open(), e.chunk()
+		tfdt := first[bytes.Index(first, []byte("tfdt"))+4:]
+		if tfdt[0] != 1 {
+			t.Fatal("the decode time has 32 bits")
+		}
+		binary.BigEndian.PutUint64(tfdt[4:], 1<<64-1024)
+		f.send(first)
+		e.cast(15, f)
+		if w := r.snap("a").Window; len(w) != 3 || (w[0].Start-bench.Unit).Abs() > 30*time.Millisecond {
+			t.Errorf("%d segments are listed, want 3 from the second chunk on\n%s", len(w), r.log.String())
+		}
+		r.counts("weir_origin_chunks_repeated_total", 0)
 	})
 }

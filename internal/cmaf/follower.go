@@ -32,6 +32,7 @@ type Span struct {
 	Dur   time.Duration // of its samples
 	// Timed says that Start and Dur are known: the track is of the init segment, and has samples.
 	Timed       bool
+	Negative    bool // it is not timed because its decode time is below zero, which the format does not allow
 	Independent bool // a decoder can start here
 }
 
@@ -50,7 +51,7 @@ func (f *Fragment) Span(init *Init) Span {
 		from, ok := mediaTime(t.BaseTime, lead.Timescale)
 		to, ok2 := mediaTime(t.BaseTime+t.Duration, lead.Timescale)
 		return Span{
-			Start: from, Dur: to - from, Timed: ok && ok2 && to > from,
+			Start: from, Dur: to - from, Timed: ok && ok2 && to > from, Negative: !ok && int64(t.BaseTime) < 0,
 			Independent: init.startsIndependent(f.shares),
 		}
 	}
