@@ -163,10 +163,10 @@ func (sp *splice) findTwin(pub *publication) bool {
 func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began time.Time) {
 	lead, target := sp.from.in.pub.renditions.lead(), pub.rule.targetDuration()
 	seen := pub.renditions.latest().Add(failover.Settle) // an encoder that stops sends its last media early
-	since := seen.Add(max(0, min(pub.air.Ahead-target, target-2*failover.Settle)))
+	since := seen.Add(max(0, min(pub.air.Ahead-target/2, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
 	at := lead.openedAt()
-	if len(lead.parts) > 0 && seen.Sub(at) < target { // players of parts cannot wait long for the next one
+	if len(lead.parts) > 0 && since.Sub(at) < target {
 		first, began = lead.open, at
 	}
 	for _, s := range slices.Backward(lead.log[lead.from:]) {
