@@ -288,6 +288,24 @@ func TestParkedRequestsMoveToTheOtherOrigin(t *testing.T) {
 	f("without an encoder", 2*time.Second, func(*twin) {})
 }
 
+// The second origin has failed and come back, and nothing has needed it since. It is ready when the first falls silent.
+func TestAnOriginThatIsNotPreferredLeavesItsBackoff(t *testing.T) {
+	withPair(t, 2, func(w *pairWorld) {
+		for _, o := range []*twin{w.one, w.two} {
+			o.change(func() { o.down = true })
+			o.breakOff()
+			w.air(2, w.one, w.two)
+			o.change(func() { o.down = false })
+			w.air(1, w.one, w.two)
+		}
+		w.air(21, w.one, w.two)
+		want(w.T, "healthy origins", counted(w.e, "weir_edge_origins_up"), 2)
+		w.one.change(func() { w.one.mute = true })
+		w.air(20, w.two)
+		w.all("aaaaaaaa", 700*time.Millisecond)
+	})
+}
+
 // A follower that is cut off from its leader responds, but has nothing new: the leader's parts come
 // within a low-latency player's buffer.
 func TestAnOriginThatStandsStillIsLeft(t *testing.T) {

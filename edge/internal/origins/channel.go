@@ -67,14 +67,19 @@ func (o *Stage) homeFirst(well []request.Origin, r *request.Request, pace stitch
 	defer o.mu.Unlock()
 	h := o.homeOf(r.Path)
 	i := max(0, slices.IndexFunc(well, func(one request.Origin) bool { return one.Name == h.origin }))
-	// If the backoff of the preferred origin is over, this request is the one to try it. It does so in the
-	// background, unless the channel has nothing to lose.
-	trial, stands := i > 0 && o.stateOf(well[0].Name).backoff != nil, now.After(stalled(pace))
-	if trial && stands {
+	// If the backoff of another origin is over, this request is the one to try it: else it would not count as healthy
+	// when this one fails. It does so in the background, unless that is preferred and the channel has nothing to lose.
+	trial, stands := func(one request.Origin) bool { return o.stateOf(one.Name).backoff != nil }, now.After(stalled(pace))
+	if i > 0 && trial(well[0]) && stands {
 		return
 	}
 	toFront(well, i)
-	if trial || r.Class == cache.Playlist && now.Sub(h.compared) >= compareEvery && (i > 0 || !r.Blocking && stands) {
+	for _, other := range well[2:] {
+		if trial(other) {
+			go o.compare(other, r.Path, false)
+		}
+	}
+	if trial(well[1]) || r.Class == cache.Playlist && now.Sub(h.compared) >= compareEvery && (i > 0 || !r.Blocking && stands) {
 		h.compared = now
 		go o.compare(well[1], r.Path, i > 0)
 	}
