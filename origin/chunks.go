@@ -333,7 +333,7 @@ func (ss *streams) useInlineInit(a *arrival, now time.Time) (changed bool) {
 
 // nextPiece ends the current piece of the leading source, and begins another.
 func (ss *streams) nextPiece(a *arrival, now time.Time) *piece {
-	p := a.piece
+	p := ss.trimFirstSound(a)
 	switch {
 	case len(p.chunks) == 0 && !p.ended:
 		return a.startPiece(ss.pub.env.slab)

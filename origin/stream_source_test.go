@@ -293,3 +293,23 @@ func TestAnEndlessBodyThatBeginsBeforeZeroIsPublished(t *testing.T) {
 		r.counts("weir_origin_chunks_repeated_total", 0)
 	})
 }
+
+// After a restart of the origin, sound comes back at once and pictures with their next key frame. Sound waits for the
+// pictures' first cut, and its beginning is left out rather than raise the target duration for good.
+func TestSoundThatBeginsLongBeforeThePicturesKeepsTheTarget(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		sound, pictures := r.caster("Streams(a.cmfa)", "sound"), r.caster("Streams(v.cmfv)", "mute")
+		a := sound.open()
+		sound.cast(4, a)
+		pictures.clock = sound.clock
+		v := pictures.open()
+		for range 26 {
+			pictures.cast(1, v)
+			a.send(sound.chunk())
+		}
+		r.steady("v", 5)
+		if s := r.snap("a"); s.Target != 2 || len(s.Window) != 5 {
+			t.Errorf("the target duration is %d s, and the sound has %d segments\n%s", s.Target, len(s.Window), r.log.String())
+		}
+	})
+}

@@ -179,6 +179,23 @@ func (ss *streams) publishWaiting(s *stream, now time.Time) {
 	}
 }
 
+// trimFirstSound returns the piece that a is about to end. Sound in an endless body waits for the first cut of the
+// pictures, which may have begun much later. Its beginning is then left out, or it would raise the target duration.
+func (ss *streams) trimFirstSound(a *arrival) *piece {
+	p, init := a.piece, a.inline.init
+	if a.stream.r != nil || ss.pub.rule == nil || p.ended || init == nil || cmaf.HasVideo(init.Tracks) {
+		return p
+	}
+	n := 0
+	for lasts := p.totalDuration(init); n < len(p.chunks)-1 && sequence.Seconds(lasts) > ss.pub.rule.target; n++ {
+		lasts -= p.chunks[n].Fragment.Span(init).Dur
+	}
+	if n == 0 {
+		return p
+	}
+	return a.dropChunks(ss.pub.env.slab, n)
+}
+
 // discardFirst discards the first segment that waits.
 func (ss *streams) discardFirst(s *stream) {
 	ss.pub.env.metrics.Uploads.WithLabelValues(string(resultUnused)).Inc()
