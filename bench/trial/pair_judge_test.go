@@ -188,8 +188,10 @@ var (
 func excused(broken string) bool {
 	// "A server MAY choose not to publish previously-hinted resources if the planned segmentation
 	// changes" (HLSbis 6.2.6), and a new leader uses no name that the former one may have used.
+	// Nor can an origin know that a segment will be longer than those before: the hinted part then comes one later.
 	if m := otherThanHinted.FindStringSubmatch(broken); m != nil {
-		return partNumber.ReplaceAllString(m[1], "") != partNumber.ReplaceAllString(m[2], "")
+		number, _ := strconv.Atoi(numberOfMedia.FindStringSubmatch(m[1])[1]) // an edge may list it under another one
+		return partNumber.ReplaceAllString(m[1], "") != partNumber.ReplaceAllString(m[2], "") || strings.Contains(m[2], fmt.Sprintf("-%d.p0.", number+1))
 	}
 	// A report says where another rendition was when the origin rendered this playlist, which each
 	// origin does at its own time. It may be as old as the playlist.

@@ -103,11 +103,13 @@ func TestPairJudgesCanFail(t *testing.T) {
 	f("a muxer that has missed two fragments", join(10*time.Second, 10, 1, 1, false))
 }
 
-// Only a new leader may publish a part under another name than was hinted at, and a report may lag by one segment.
+// Another part than was hinted at may come only from a new leader or in a longer segment, and a report may lag by one segment.
 func TestPairIsExcusedLittle(t *testing.T) {
 	for said, want := range map[string]bool{
 		"LL-07: part 2 of segment 7 is new-7.p2.m4s, and old-7.p2.m4s was hinted at": true,
 		"LL-07: part 2 of segment 7 is old-7.p3.m4s, and old-7.p2.m4s was hinted at": false,
+		"LL-07: part 5 of segment 7 is old-7.p5.m4s, and old-8.p0.m4s was hinted at": true,
+		"LL-07: part 5 of segment 7 is old-7.p5.m4s, and old-9.p0.m4s was hinted at": false,
 		"LL-27: ../v/index.m3u8 went back from 8.-1 to 7.-1":                         true,
 		"LL-27: ../v/index.m3u8 went back from 9.0 to 7.4":                           false,
 		"LL-27: the end went back from part 3 of segment 7 to part 2":                false,
