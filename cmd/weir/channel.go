@@ -226,6 +226,9 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 		t.line("low latency", parts(&x))
 		t.line("memory", bytesOf(x.Bytes))
 	}
+	for _, warning := range x.Warnings {
+		t.line("warning", warning)
+	}
 	if err := t.print(e.out); err != nil {
 		return err
 	}

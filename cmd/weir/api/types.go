@@ -71,6 +71,7 @@ type Channel struct {
 	Failover       *Failover   `json:"failover,omitempty"` // nil: one encoder without a name pushes to a lone origin
 	Role           string      `json:"role,omitempty"`     // Leader or Follower; "": the origin has no peer
 	Schedule       *Schedule   `json:"schedule,omitempty"` // nil: the channel is not made of stored programmes
+	Warnings       []string    `json:"warnings,omitempty"` // encoder settings that should be changed
 }
 
 // The roles of an origin of a pair, for one channel.

@@ -101,6 +101,12 @@ func channelOf(s origin.StreamInfo) api.Channel {
 		TargetDuration: api.Seconds(s.TargetDuration), LowLatency: s.PartTarget > 0, PartTarget: api.Seconds(s.PartTarget), Since: s.Since, LastPush: s.LastPush, Bytes: s.Bytes,
 		Renditions: []api.Rendition{}, Failover: failoverOf(&s), Role: s.Role,
 	}
+	for _, w := range s.Warnings {
+		if w.Rendition != "" {
+			w.Text = "rendition " + w.Rendition + ": " + w.Text
+		}
+		c.Warnings = append(c.Warnings, w.Text)
+	}
 	for _, r := range s.Renditions {
 		c.Renditions = append(c.Renditions, api.Rendition{
 			Name: r.Name, Codecs: r.Codecs, First: r.First, Last: r.Last, Gaps: r.Gaps, Bandwidth: r.Bandwidth,
