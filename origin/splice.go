@@ -60,8 +60,8 @@ const (
 	afresh = time.Minute
 	// maxOutOfStep is how many numbers a rendition that lags behind the others makes up for with gaps.
 	maxOutOfStep = 3
-	// soundTrails is by how much separate sound in parts begins a timeline after the pictures. hls.js can lose the first
-	// part and stand for seconds if it finds the discontinuity in the sound's playlist first.
+	// soundTrails is by how much separate sound begins a timeline after the pictures. If hls.js finds the discontinuity
+	// in the sound's playlist first, it can lose the first of several parts and stand for seconds.
 	soundTrails = 100 * time.Millisecond
 )
 
@@ -166,7 +166,7 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 	since := seen.Add(max(0, min(pub.air.Ahead-target/2, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
 	at := lead.openedAt()
-	if len(lead.parts) > 0 && since.Sub(at) < target {
+	if len(lead.parts) > 0 && seen.Sub(at) < target { // it cannot wait for the next: hls.js times out after 0.8 target durations
 		first, began = lead.open, at
 	}
 	for _, s := range slices.Backward(lead.log[lead.from:]) {
@@ -340,7 +340,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	defer r.endBatch()
 	for {
 		s, parts, complete := sp.peek(t)
-		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s) || sp.awaitsCompanion(pub, t, s, now) || sp.trails(pub, t, s, now)) {
+		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s) || sp.awaitsCompanion(pub, t, s, now) || sp.trails(t, s, len(parts), now)) {
 			break
 		}
 		if !fits && len(parts) > 0 {
@@ -408,9 +408,9 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 	return waits
 }
 
-// trails reports whether s is sound that begins a timeline, and has not waited for [soundTrails] yet.
-func (sp *splice) trails(pub *publication, t *track, s *live.Segment, now time.Time) bool {
-	if pub.rule.part == 0 || !t.to.placed || sp.timeline(t, s) == t.to.timeline || cmaf.HasVideo(t.from.tracks) {
+// trails reports whether s is sound that begins a timeline with several parts, and has not waited for [soundTrails] yet.
+func (sp *splice) trails(t *track, s *live.Segment, parts int, now time.Time) bool {
+	if parts < 2 || !t.to.placed || sp.timeline(t, s) == t.to.timeline || cmaf.HasVideo(t.from.tracks) {
 		t.due = time.Time{}
 		return false
 	}

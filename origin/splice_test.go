@@ -79,6 +79,28 @@ func (r *rig) changedOnce(failovers float64) {
 	r.counts("weir_origin_failovers_total", failovers)
 }
 
+// openParts demands so many parts in the open segments of pictures and sound.
+func (r *rig) openParts(pictures, sound int) {
+	r.Helper()
+	if v, a := len(r.snap("v").Parts), len(r.snap("a").Parts); v != pictures || a != sound {
+		r.Errorf("%d parts of pictures and %d of sound are open, want %d and %d", v, a, pictures, sound)
+	}
+}
+
+// A backup goes on air in the middle of a segment. Players find the discontinuity in the pictures' playlist first.
+func TestSoundTrailsThePicturesAtAFailover(t *testing.T) {
+	withSoundApart(t, func(r *rig, _, _, pictures, sound *trackEncoder) {
+		pushLive(2, pictures, sound)
+		for len(r.snap("v").Parts) == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(soundTrails / 2)
+		r.openParts(2, 0)
+		time.Sleep(soundTrails/2 + tickEvery)
+		r.openParts(2, 2)
+	})
+}
+
 // A backup goes on air when its sound has begun a segment and its pictures have not, and then its clock jumps.
 func TestABackupGoesOnAirWithItsPictures(t *testing.T) {
 	withSoundApart(t, func(r *rig, _, _, pictures, sound *trackEncoder) {
@@ -117,20 +139,13 @@ func TestHalfOfARestartedEncoderIsLeftOut(t *testing.T) {
 	})
 }
 
-// Both come before the backup takes over. The pictures are published at once, and the sound just after them.
-func TestARestartedEncoderBeginsWithItsPictures(t *testing.T) {
+// Both come before the backup takes over, and are published together.
+func TestSoundAndPicturesOfARestartedEncoderBeginTogether(t *testing.T) {
 	eitherFirst(t, func(r *rig, first, second *trackEncoder, backup []*trackEncoder) {
-		parts := func() [2]int { return [2]int{len(r.snap("v").Parts), len(r.snap("a").Parts)} }
-		if pushLive(1, append(backup, first)...); parts() != [2]int{} {
-			t.Errorf("%s alone: pictures and sound have %v parts", first.path, parts())
-		}
+		pushLive(1, append(backup, first)...)
+		r.openParts(0, 0)
 		pushNow(second)
-		if time.Sleep(soundTrails - time.Millisecond); parts() != [2]int{1, 0} {
-			t.Errorf("with %s: pictures and sound have %v parts", second.path, parts())
-		}
-		if time.Sleep(2 * tickEvery); parts() != [2]int{1, 1} {
-			t.Errorf("after the wait: pictures and sound have %v parts", parts())
-		}
+		r.openParts(1, 1)
 		pushLive(10, append(backup, first, second)...)
 		r.changedOnce(0)
 	})
@@ -177,8 +192,6 @@ func TestSoundWaitsForOneRenditionOfPictures(t *testing.T) {
 		pictures.restart(2 * time.Hour)
 		sound.restart(2 * time.Hour)
 		pushLive(2, sound, pictures)
-		if v, a := len(r.snap("v").Parts), len(r.snap("a").Parts); v != 2 || a != 2 {
-			t.Errorf("%d parts of pictures and %d of sound, want two each", v, a)
-		}
+		r.openParts(2, 2)
 	})
 }

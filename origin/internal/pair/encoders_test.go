@@ -420,28 +420,48 @@ func TestTheSameEncoderContinuesWhereItsRenditionsHaveOtherDates(t *testing.T) {
 // Each failover may repeat some media, which leaves a viewer of whole segments further behind. Chromium's own player
 // skips segments once it has buffered much, so later failovers make up for it.
 func TestRepetitionsDoNotAddUp(t *testing.T) {
-	eachKind(t, func(t *testing.T, k kind) {
-		alone(t, origin.Channel{}, func(w *world) {
-			names := []string{"c@a", "c@b"}
-			onAir := k.push(w, names[0], 0, w.a)
-			for i := 1; i <= 8; i++ {
-				time.Sleep(4700 * time.Millisecond)
-				backup := k.push(w, names[i%2], i, w.a)
-				time.Sleep(6900 * time.Millisecond)
-				onAir.stop()
-				onAir = backup
-			}
-			time.Sleep(10 * time.Second)
-			is(t, "failovers", w.a.metric("weir_origin_failovers_total"), 8)
-			_, text := w.a.get("/live/c/" + k.renditions[0] + "/index.m3u8")
-			m, err := playlist.ParseMedia([]byte(text))
-			if err != nil {
-				t.Fatal(err)
-			}
-			last := m.Segments[len(m.Segments)-1]
-			if ahead := time.Until(last.ProgramDateTime.Add(last.Duration)); ahead > target*3/2+failover.Settle {
-				t.Errorf("the playlist ends %v ahead of the clock", ahead)
-			}
-		})
+	alone(t, origin.Channel{}, func(w *world) {
+		names := []string{"c@a", "c@b"}
+		onAir := fmp4.push(w, names[0], 0, w.a)
+		for i := 1; i <= 8; i++ {
+			time.Sleep(4700 * time.Millisecond)
+			backup := fmp4.push(w, names[i%2], i, w.a)
+			time.Sleep(6900 * time.Millisecond)
+			onAir.stop()
+			onAir = backup
+		}
+		time.Sleep(10 * time.Second)
+		is(t, "failovers", w.a.metric("weir_origin_failovers_total"), 8)
+		_, text := w.a.get("/live/c/hi/index.m3u8")
+		m, err := playlist.ParseMedia([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		last := m.Segments[len(m.Segments)-1]
+		if ahead := time.Until(last.ProgramDateTime.Add(last.Duration)); ahead > target*3/2+failover.Settle {
+			t.Errorf("the playlist ends %v ahead of the clock", ahead)
+		}
+	})
+}
+
+// hls.js gives up a blocking request after 0.8 target durations, and asks again only a second later. However many
+// failovers there were, and whatever the backup's phase, parts pause for less.
+func TestPartsPauseBrieflyAtEveryFailover(t *testing.T) {
+	slow(t)
+	alone(t, origin.Channel{}, func(w *world) {
+		const failovers = 20
+		names := []string{"c@a", "c@b"}
+		onAir := low.push(w, names[0], 0, w.a)
+		time.Sleep(7 * time.Second)
+		viewers := low.watch(w, w.a)
+		for i := 1; i <= failovers; i++ {
+			time.Sleep(4700 * time.Millisecond)
+			backup := low.push(w, names[i%2], i, w.a)
+			time.Sleep(6*time.Second + time.Duration(i)*170*time.Millisecond)
+			onAir.stop()
+			onAir = backup
+		}
+		time.Sleep(4 * time.Second)
+		viewers.saw(failovers, 0, target*8/10)
 	})
 }
