@@ -158,9 +158,12 @@ func (s *site) suffer(f fault) bool {
 	for _, repair := range slices.Backward(repairs) {
 		repair()
 	}
-	mended := time.Now()
+	mended, cut := time.Now(), f.origin == isolated || f.origin == unlinked
+	if cut { // a request that the cut has lost may still time out, and begin a split
+		time.Sleep(1200 * time.Millisecond)
+	}
 	ok := s.await("the origins are in step again", s.paired)
-	if f.origin == isolated || f.origin == unlinked {
+	if cut {
 		s.healed = time.Now()
 		s.record.split(from, s.healed)
 	}
