@@ -252,6 +252,7 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 	x := frag.Span(a.initSegment())
 	switch {
 	case x.Negative && a.inline.init != nil: // FFmpeg's first chunk of AAC with frag_discont: no segment could be cut behind it
+		ss.pub.env.faults.Of("negative", ss.pub.name).Info(ss.pub.log, "a chunk has a decode time below zero, and is left out", "file", a.path)
 		return destination{skip: true, unusable: true}
 	case s.leader == a:
 		if s.isDuplicate(x, sum, false, ss.pub, now) {
@@ -267,11 +268,11 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 			return destination{skip: true}
 		}
 		return ss.keepBackup(a, x)
-	case s.isOvertaken(a, x, now):
-		ss.pub.warnOvertaken(s.r, a)
-		return destination{skip: true}
 	case s.isDuplicate(x, sum, false, ss.pub, now):
 		return destination{skip: true}
+	case s.isOvertaken(a, x, now):
+		ss.pub.warnOvertaken(s.r, a)
+		return destination{skip: true, unusable: true}
 	}
 	return ss.takeOver(a, frag, now)
 }

@@ -159,7 +159,7 @@ func (sp *splice) findTwin(pub *publication) bool {
 
 // firstSegment returns the source's segment that was being encoded when the channel's last media came, and when it
 // began. So viewers miss nothing, and see less than a segment twice. Each repetition moves the channel's dates
-// ahead, until a later segment is chosen to make up for it. Only this origin's clock is used.
+// ahead, until a later segment can be chosen to make up for it. Only this origin's clock is used.
 func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began time.Time) {
 	lead, target := sp.from.in.pub.renditions.lead(), pub.rule.targetDuration()
 	seen := pub.renditions.latest().Add(failover.Settle) // an encoder that stops sends its last media early
@@ -400,7 +400,8 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 		if x.from.gone || x.from.ended || !media.Needs(t.from.tracks, x.from.tracks) {
 			continue
 		}
-		if next, _, _ := sp.peek(x); x.from.last.After(began) || next != nil && sp.timeline(x, next) >= line {
+		delivers := x.from.last.After(began) && (x.from.open != nil || x.from.feed == nil) // closing a cut upload moves last too
+		if next, _, _ := sp.peek(x); delivers || next != nil && sp.timeline(x, next) >= line {
 			return false
 		}
 		waits = true
@@ -410,7 +411,7 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 
 // trails reports whether s is sound that begins a timeline with several parts, and has not waited for [soundTrails] yet.
 func (sp *splice) trails(t *track, s *live.Segment, parts int, now time.Time) bool {
-	if parts < 2 || !t.to.placed || sp.timeline(t, s) == t.to.timeline || cmaf.HasVideo(t.from.tracks) {
+	if parts < 2 || !t.to.placed || sp.timeline(t, s) == t.to.timeline || cmaf.HasVideo(t.from.tracks) || !cmaf.HasVideo(sp.from.in.pub.renditions.lead().tracks) {
 		t.due = time.Time{}
 		return false
 	}

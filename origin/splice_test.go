@@ -91,7 +91,7 @@ func (r *rig) openParts(pictures, sound int) {
 func TestSoundTrailsThePicturesAtAFailover(t *testing.T) {
 	withSoundApart(t, func(r *rig, _, _, pictures, sound *trackEncoder) {
 		pushLive(2, pictures, sound)
-		for len(r.snap("v").Parts) == 0 {
+		for began := time.Now(); len(r.snap("v").Parts) == 0 && time.Since(began) < 2*time.Second; {
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(soundTrails / 2)
@@ -135,6 +135,19 @@ func TestHalfOfARestartedEncoderIsLeftOut(t *testing.T) {
 	eitherFirst(t, func(r *rig, first, second *trackEncoder, backup []*trackEncoder) {
 		pushLive(4, append(backup, first)...)
 		pushLive(8, append(backup, first, second)...)
+		r.changedOnce(1)
+	})
+}
+
+// The origin sees the old request for pictures end only after the new sound has come. That is no sign of life.
+func TestSoundWaitsForPicturesWhoseUploadEndsLate(t *testing.T) {
+	withSoundApart(t, func(r *rig, pictures, sound, backupPictures, backupSound *trackEncoder) {
+		pushLive(2, pictures, sound, backupPictures, backupSound)
+		sound.restart(2 * time.Hour)
+		pushLive(1, sound, backupPictures, backupSound)
+		time.Sleep(20 * time.Millisecond)
+		pictures.restart(2 * time.Hour)
+		pushLive(12, sound, backupPictures, backupSound)
 		r.changedOnce(1)
 	})
 }

@@ -60,7 +60,7 @@ func TestTheLoserOfASplitKeepsPartsThatTheWinnerNeverGot(t *testing.T) {
 			is(t, "leader", w.leader(), w.b)
 			// One for the failover, and one for the link's return if the loser's dates are too far ahead to join without.
 			each := int(w.b.metric("weir_origin_discontinuities_total")) / len(low.renditions)
-			viewers.saw(min(each, 2), 1, target)
+			viewers.saw(max(1, min(each, 2)), 1, target)
 		})
 	}
 }
