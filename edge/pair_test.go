@@ -285,7 +285,7 @@ func TestParkedRequestsMoveToTheOtherOrigin(t *testing.T) {
 	f("killed", 500*time.Millisecond, func(o *twin) { o.change(func() { o.down = true }); o.breakOff() })
 	f("silent", 700*time.Millisecond, func(o *twin) { o.change(func() { o.mute = true }) })
 	f("catching up", 500*time.Millisecond, func(o *twin) { o.change(func() { o.refuse = true }); o.breakOff() })
-	f("without an encoder", 2*time.Second, func(*twin) {})
+	f("without an encoder", 1600*time.Millisecond, func(*twin) {})
 }
 
 // The second origin has failed and come back, and nothing has needed it since. It is ready when the first falls silent.

@@ -47,9 +47,10 @@ func stalled(p stitch.Pace) time.Time {
 }
 
 // stalledFor is stalled, but sooner for a blocking request where there are parts. Its player has a short buffer, the edge
-// sees each part as it comes, and an origin replaces a stalled encoder after a second.
+// sees each part as it comes, and an origin replaces a stalled encoder after a second. hls.js gives such a request up
+// after 0.8 target durations.
 func stalledFor(r *request.Request, p stitch.Pace) time.Time {
-	soon := p.Grew.Add(max(p.Target, p.Part+time.Second+hedgeFloor))
+	soon := p.Grew.Add(max(p.Target*3/4, p.Part+time.Second+hedgeFloor))
 	if r.Blocking && p.ByParts && soon.Before(stalled(p)) {
 		return soon
 	}
