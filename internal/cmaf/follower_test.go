@@ -68,7 +68,7 @@ func TestFollowerSplitsAnywhere(t *testing.T) {
 			}
 		}
 		a, b := frags[0].Span(init), frags[1].Span(init)
-		if (a != Span{time.Second, time.Second / 2, true, true}) || (b != Span{1500 * time.Millisecond, 400 * time.Millisecond, true, false}) {
+		if (a != Span{Start: time.Second, Dur: time.Second / 2, Timed: true, Independent: true}) || (b != Span{Start: 1500 * time.Millisecond, Dur: 400 * time.Millisecond, Timed: true}) {
 			t.Fatalf("%+v %+v", a, b)
 		}
 		if frags[0].Begin() != 0 || frags[1].Begin() != frags[0].End() || frags[1].End() != int64(len(stream)-8) {
