@@ -411,7 +411,8 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 
 // trails reports whether s is sound that begins a timeline with several parts, and has not waited for [soundTrails] yet.
 func (sp *splice) trails(t *track, s *live.Segment, parts int, now time.Time) bool {
-	if parts < 2 || !t.to.placed || sp.timeline(t, s) == t.to.timeline || cmaf.HasVideo(t.from.tracks) || !cmaf.HasVideo(sp.from.in.pub.renditions.lead().tracks) {
+	continues := t.to.placed && !t.to.newWindow // else viewers may have seen more than it lists
+	if parts < 2 || !continues || sp.timeline(t, s) == t.to.timeline || cmaf.HasVideo(t.from.tracks) || !cmaf.HasVideo(sp.from.in.pub.renditions.lead().tracks) {
 		t.due = time.Time{}
 		return false
 	}

@@ -15,7 +15,13 @@ var seeds = flag.Int("seeds", 3, "how many seeds TestRandomFaults tries")
 // Origins and encoders die and come back, and the link breaks, in random order. A viewer that prefers one origin sees
 // valid playlists that never stand still for long, no URL has two contents, and the origins end up the same.
 func TestRandomFaults(t *testing.T) {
+	list := []uint64{143} // a follower that is far behind takes over, and must not show its old window of sound
 	for seed := range uint64(*seeds) {
+		if seed != list[0] {
+			list = append(list, seed)
+		}
+	}
+	for _, seed := range list {
 		k := []kind{ts, fmp4, low}[seed%3]
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, origin.Channel{Window: 12 * time.Second, DVR: time.Minute}, func(w *world) { randomFaults(w, k, rand.New(rand.NewPCG(seed, 25))) })
