@@ -50,7 +50,7 @@ type track struct {
 	begun     time.Time   // the channel's date of the last segment that was begun
 	owns      bool        // the open segment of to is from's
 	inherited []live.Part // parts of it that were listed before the splice began
-	due       time.Time   // when it begins the next timeline, if it trails the pictures; zero: that is not in sight
+	due       time.Time   // when its sound may begin the next timeline; zero: it does not wait
 }
 
 const (
@@ -166,7 +166,7 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 	since := seen.Add(max(0, min(pub.air.Ahead-target/2, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
 	at := lead.openedAt()
-	if len(lead.parts) > 0 && seen.Sub(at) < target { // it cannot wait for the next: hls.js times out after 0.8 target durations
+	if len(lead.parts) > 0 && seen.Sub(at) < target { // the splice cannot wait for the next: hls.js times out after 0.8 target durations
 		first, began = lead.open, at
 	}
 	for _, s := range slices.Backward(lead.log[lead.from:]) {

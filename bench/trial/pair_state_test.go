@@ -68,8 +68,8 @@ func TestPairHasCopiedAllWhenItIsReady(t *testing.T) {
 	}
 }
 
-// The origins have different windows, and their encoders different ladders. The operator is told of both, and
-// viewers of either origin get the same.
+// The origins have different windows, and their encoders different ladders. Each origin warns of both, and
+// viewers of either get the same.
 func TestPairNamesWhatDiffers(t *testing.T) {
 	a, b := newPair(t, fmt.Sprintf(shortChannels, "3s"), fmt.Sprintf(shortChannels, "9s"))
 	a.start()
