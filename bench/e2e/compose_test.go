@@ -114,6 +114,7 @@ type composition struct {
 	admin      string // edge1's
 	adminToken string
 	token      string
+	awaited    string // and why it did not come, for the end of a long log
 }
 
 func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
@@ -181,7 +182,7 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 		defer cancel()
 		if t.Failed() {
 			out, _ := c.compose(ctx, "logs", "--no-color", "--tail=40").CombinedOutput()
-			t.Logf("the containers said:\n%s", masked(string(out), c.token))
+			t.Logf("the containers said:\n%s\nthe test last waited for %s", masked(string(out), c.token), c.awaited)
 		}
 		if out, err := c.compose(ctx, "down", "-v", "-t", "3").CombinedOutput(); err != nil {
 			t.Errorf("compose down: %v\n%s", err, out)
@@ -249,6 +250,7 @@ func (c *composition) eventually(within time.Duration, what string, ok func() er
 	began := time.Now()
 	for {
 		err := ok()
+		c.awaited = masked(fmt.Sprintf("%s: %.600v", what, err), c.token)
 		switch {
 		case err == nil:
 			c.t.Logf("%s after %.1f s", what, time.Since(began).Seconds())

@@ -162,7 +162,7 @@ var sockets = map[string][]string{
 
 func socketsAtTheRim(t *tree) (out []string) {
 	for _, f := range t.gos {
-		if f.test || slices.Contains([]string{"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/blob/s3", "edge/cluster", "edge/cluster/internal/hostaddr"}, f.dir) ||
+		if f.test || slices.Contains([]string{"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/dns", "internal/blob/s3", "edge/cluster", "edge/cluster/internal/hostaddr"}, f.dir) ||
 			strings.HasPrefix(f.dir, "cmd/") || strings.HasPrefix(f.dir, "bench") {
 			continue
 		}
@@ -183,7 +183,7 @@ func socketsAtTheRim(t *tree) (out []string) {
 				return true
 			}
 			if x, ok := sel.X.(*ast.Ident); ok && slices.Contains(names[x.Name], sel.Sel.Name) {
-				out = append(out, t.at(n.Pos(), "%s.%s: sockets live at the rim, in internal/wire, internal/upstream, internal/blob/s3, edge/cluster and cmd", x.Name, sel.Sel.Name))
+				out = append(out, t.at(n.Pos(), "%s.%s: sockets live at the rim, in internal/wire, internal/upstream, internal/dns, internal/blob/s3, edge/cluster and cmd", x.Name, sel.Sel.Name))
 			}
 			return true
 		})

@@ -23,6 +23,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/dns"
 	"weir/internal/faultlog"
 	"weir/internal/spool"
 	"weir/internal/web"
@@ -107,7 +108,7 @@ func New(o Options) (*Client, error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if o.Lookup == nil {
-		o.Lookup = systemLookup
+		o.Lookup = dns.Lookup
 	}
 	if o.Dial == nil {
 		o.Dial = (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext

@@ -30,11 +30,6 @@ type resolver struct {
 	next     int          // guarded by mu; counts connections
 }
 
-// systemLookup asks the system's resolver.
-func systemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-}
-
 // resolve returns the addresses of host in the order in which to try them. It makes a DNS lookup for each
 // connection, but not twice within lookupInterval. If DNS says that the name does not exist resolve fails; if the
 // lookup itself fails the known addresses are used.

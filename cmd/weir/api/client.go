@@ -9,11 +9,12 @@ import (
 	"fmt"
 	"io"
 	"mime"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"weir/internal/dns"
 )
 
 // Limits of a client.
@@ -57,7 +58,7 @@ func New(o Options) (*Client, error) {
 		c.timeout = 15 * time.Second
 	}
 	c.http.Transport = &http.Transport{ // without a proxy: an admin listener is asked directly
-		DialContext:            (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
+		DialContext:            dns.Dial(5 * time.Second),
 		TLSHandshakeTimeout:    5 * time.Second,
 		MaxResponseHeaderBytes: 64 << 10,
 		DisableKeepAlives:      true,

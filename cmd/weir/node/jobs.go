@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -21,6 +20,7 @@ import (
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/jobs"
 	"weir/internal/disk"
+	"weir/internal/dns"
 	"weir/internal/encoder/transcode"
 	"weir/internal/keyring"
 	"weir/internal/web"
@@ -162,7 +162,7 @@ func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 		return fmt.Errorf("this machine's name: %w", err)
 	}
 	transport := &http.Transport{ // without a proxy, as channels are pushed
-		DialContext:            (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
+		DialContext:            dns.Dial(5 * time.Second),
 		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout:    5 * time.Second,
 		MaxResponseHeaderBytes: 64 << 10,

@@ -6,11 +6,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/dns"
 )
 
 const (
@@ -38,7 +39,7 @@ type transport struct {
 func newTransport(roots *x509.CertPool, timeout time.Duration) *transport {
 	t := &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
-		DialContext:            (&net.Dialer{Timeout: 2 * timeout}).DialContext, // these two outlive the request that began them
+		DialContext:            dns.Dial(2 * timeout), // these two outlive the request that began them
 		TLSHandshakeTimeout:    2 * timeout,
 		TLSClientConfig:        &tls.Config{RootCAs: roots},
 		MaxConnsPerHost:        maxConnections,

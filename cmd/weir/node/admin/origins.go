@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/api"
+	"weir/internal/dns"
 )
 
 // OriginsPath is where an edge shows and changes the channels of its origins.
@@ -193,7 +194,7 @@ func statusOf(ctx context.Context, origin string) *Status {
 	if err != nil {
 		return nil
 	}
-	resp, err := (&http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxStatus}).RoundTrip(req)
+	resp, err := (&http.Transport{DialContext: dns.Dial(originTimeout), DisableKeepAlives: true, MaxResponseHeaderBytes: maxStatus}).RoundTrip(req)
 	if err != nil {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/dns"
 	"weir/internal/web"
 )
 
@@ -60,7 +61,7 @@ func New(o Options) (*Link, error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if o.Dial == nil {
-		o.Dial = new(net.Dialer).DialContext
+		o.Dial = dns.Dial(dialTimeout)
 	}
 	id, err := newIdentity()
 	if err != nil {

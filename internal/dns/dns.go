@@ -1,0 +1,48 @@
+// Package dns looks up host names so that a lost query does not hold up the lookups after it.
+//
+// A [net.Resolver] lets each lookup of a name join the one under way, and keeps that for as long as any caller waits.
+// A node that retries all the time would wait for one lost query through all timeouts of resolv.conf: 40 s or more.
+package dns
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+// shareFor is how long lookups share a resolver. A surge of connections still makes only one query.
+const shareFor = time.Second
+
+var system resolvers
+
+// Lookup returns the addresses of host.
+func Lookup(ctx context.Context, host string) ([]netip.Addr, error) {
+	return system.get().LookupNetIP(ctx, "ip", host)
+}
+
+// Dial returns a function that connects within timeout, the lookup included.
+func Dial(timeout time.Duration) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		return (&net.Dialer{Timeout: timeout, Resolver: system.get()}).DialContext(ctx, network, address)
+	}
+}
+
+// resolvers hands out a resolver, and replaces it after [shareFor].
+type resolvers struct {
+	dial func(ctx context.Context, network, address string) (net.Conn, error) // to a name server; nil: by the system
+
+	mu      sync.Mutex // guards what follows
+	current *net.Resolver
+	since   time.Time
+}
+
+func (r *resolvers) get() *net.Resolver {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.since) >= shareFor {
+		r.current, r.since = &net.Resolver{Dial: r.dial, PreferGo: r.dial != nil}, time.Now()
+	}
+	return r.current
+}
