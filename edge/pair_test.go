@@ -289,13 +289,18 @@ func TestParkedRequestsMoveToTheOtherOrigin(t *testing.T) {
 }
 
 // The second origin has failed and come back, and nothing has needed it since. It is ready when the first falls silent.
+// Requests for films, which ask only the first origin, do not use up its trial.
 func TestAnOriginThatIsNotPreferredLeavesItsBackoff(t *testing.T) {
 	withPair(t, 2, func(w *pairWorld) {
+		for i := range 1200 {
+			time.AfterFunc(time.Duration(i)*11*time.Millisecond, func() { get(t, w.e, fmt.Sprintf("/vod/film/%d.ts", i)) })
+		}
 		for _, o := range []*twin{w.one, w.two} {
 			o.change(func() { o.down = true })
 			o.breakOff()
 			w.air(2, w.one, w.two)
 			o.change(func() { o.down = false })
+			wait(130 * time.Millisecond) // so that the backoff ends between two parts
 			w.air(1, w.one, w.two)
 		}
 		w.air(21, w.one, w.two)

@@ -34,8 +34,8 @@ func (o *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Obje
 
 // fetchWhole sets early if the response is that of [Stage.look].
 func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Request, early *bool) (*web.Response, error) {
-	well, resting := o.byHealth(time.Now())
 	pace, live := o.paceOf(r)
+	well, resting := o.byHealth(time.Now(), live) // see homeFirst
 	home, lister := o.homeName(r.Path), o.listerOf(r)
 	resting, silent := o.splitSilent(resting, r.Path)
 	if live {
@@ -167,7 +167,7 @@ const refusalTargets = 2
 // fetchPart tries the origins in order. An origin with another version of the object is skipped, and
 // only reported if no other has the right one: they may be in the middle of an update.
 func (o *Stage) fetchPart(ctx context.Context, r *request.Request, req *web.Request) (*web.Response, error) {
-	well, resting := o.byHealth(time.Now())
+	well, resting := o.byHealth(time.Now(), false)
 	resting, silent := o.splitSilent(resting, r.Path)
 	var verdict error
 	for _, one := range slices.Concat(well, resting, silent) {
@@ -295,7 +295,7 @@ func (o *Stage) reportFailure(name string, err error) {
 // TryEach sends req to one origin after the other until use reports that it is done with a response. Use
 // owns the response, and returns an error if its body was cut short.
 func (o *Stage) TryEach(ctx context.Context, req *web.Request, use func(*web.Response) (done bool, cut error)) error {
-	well, resting := o.byHealth(time.Now())
+	well, resting := o.byHealth(time.Now(), false)
 	for _, one := range append(well, resting...) {
 		rctx, cancel := context.WithCancelCause(ctx)
 		resp, err := o.opts.Sender.Send(rctx, cancel, one.Handler, "origin", req, o.opts.Timeouts.Head)
@@ -333,7 +333,7 @@ const recoveryTimeout = time.Second
 // backoff come last: one may have recovered before its backoff ends, and where all others are behind no
 // other can help.
 func (o *Stage) Candidates(r *request.Request, asked, lags bool) (all []request.Candidate) {
-	well, resting := o.byHealth(time.Now())
+	well, resting := o.byHealth(time.Now(), false)
 	home := o.homeName(r.Path)
 	if i := slices.IndexFunc(well, func(one request.Origin) bool { return one.Name == home }); i > 0 {
 		toFront(well, i) // another origin's version may contradict what viewers have seen

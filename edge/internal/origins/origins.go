@@ -112,8 +112,8 @@ func (o *Stage) stateOf(name string) *originState {
 }
 
 // byHealth returns the healthy origins, in the configured order, and the unhealthy ones, to be used if
-// no other responds. Where the backoff of an origin is over, the caller is the one to try it.
-func (o *Stage) byHealth(now time.Time) (well, resting []request.Origin) {
+// no other responds. If the backoff of the first is over, the caller is the one to try it; with triesAll, of any.
+func (o *Stage) byHealth(now time.Time, triesAll bool) (well, resting []request.Origin) {
 	all := o.opts.List()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -124,7 +124,7 @@ func (o *Stage) byHealth(now time.Time) (well, resting []request.Origin) {
 			resting = append(resting, origin)
 			continue
 		}
-		if s != nil && s.backoff != nil {
+		if s != nil && s.backoff != nil && (triesAll || len(well) == 0) {
 			s.backoff.until, s.backoff.trying = now.Add(s.backoff.delay), true
 		}
 		well = append(well, origin)
