@@ -67,8 +67,7 @@ const (
 
 // flow publishes what the source on air has delivered.
 func (c *channel) flow(now time.Time) {
-	sw, pub := c.switcher, c.pub
-	sp := sw.onAir
+	sw, pub, sp := c.switcher, c.pub, c.switcher.onAir
 	if sp == nil || sp.from.in.pub.renditions.alive() == 0 {
 		return
 	}
@@ -207,7 +206,7 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 	// The encoder's clock, or this origin's, may differ by minutes from the one that dated the channel so far.
 	date := ends.Add(max(0, elapsed))
 	if ends.IsZero() || !first.Date.Before(ends) && (first.Date.Sub(date) < clocksAgree || elapsed > afresh) {
-		date, elapsed = first.Date, 0
+		date = first.Date
 	} else if off := first.Date.Sub(date); off.Abs() > clocksAgree {
 		pub.env.faults.Of("clocks", pub.name).Warn(sp.from.in.log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
 	}
@@ -335,15 +334,14 @@ func (sp *splice) peek(t *track) (s *live.Segment, parts []live.Part, complete b
 // copyTrack publishes a track's new segments and parts as one version, and reports whether a segment was completed.
 func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (completed bool) {
 	r, in := t.to, sp.from.in.pub
-	fits := in.rule.part <= pub.rule.part
 	r.beginBatch()
 	defer r.endBatch()
 	for {
 		s, parts, complete := sp.peek(t)
-		if s == nil || !t.owns && (!sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until) || sp.skipsLast(t, s) || sp.awaitsCompanion(pub, t, s, now) || sp.trails(t, s, len(parts), now)) {
+		if s == nil || !t.owns && !sp.admit(pub, t, s, len(parts), now) {
 			break
 		}
-		if !fits && len(parts) > 0 {
+		if in.rule.part > pub.rule.part && len(parts) > 0 {
 			parts = nil
 			pub.env.faults.Of("parts", pub.name).Warn(in.log, "the encoder's chunks are longer than the channel's parts: its segments are published whole (give all encoders the same chunk duration)", "part_target", pub.rule.part, "chunk", in.rule.part)
 		}
@@ -377,6 +375,21 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	return completed || ends
 }
 
+// admit reports whether a track may begin s. If s is sound that begins a timeline with several parts, it starts the wait
+// of [soundTrails]; but not for a new window, since viewers may have seen more than that lists.
+func (sp *splice) admit(pub *publication, t *track, s *live.Segment, parts int, now time.Time) bool {
+	sound := !cmaf.HasVideo(t.from.tracks) && cmaf.HasVideo(sp.from.in.pub.renditions.lead().tracks)
+	switch {
+	case !sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until), sp.skipsLast(t, s), sp.awaitsCompanion(pub, t, s, now):
+		return false
+	case !sound || parts < 2 || !t.to.placed || t.to.newWindow || sp.timeline(t, s) == t.to.timeline:
+		t.due = time.Time{}
+	case t.due.IsZero():
+		t.due = now.Add(soundTrails)
+	}
+	return !now.Before(t.due)
+}
+
 // skipsLast reports whether s is the last segment of a stopped encoder, and is left out because a backup has the same
 // pictures. FFmpeg's sound outlasts its last picture, and hls.js stalls on that at the discontinuity. Renditions stay
 // in step: if one has gone further, all publish their last. Nor does a timeline stay empty.
@@ -407,17 +420,6 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 		waits = true
 	}
 	return waits
-}
-
-// trails reports whether s is sound that begins a timeline with several parts, and has not waited for [soundTrails] yet.
-func (sp *splice) trails(t *track, s *live.Segment, parts int, now time.Time) bool {
-	continues := t.to.placed && !t.to.newWindow // else viewers may have seen more than it lists
-	if parts < 2 || !continues || sp.timeline(t, s) == t.to.timeline || cmaf.HasVideo(t.from.tracks) || !cmaf.HasVideo(sp.from.in.pub.renditions.lead().tracks) {
-		t.due = time.Time{}
-		return false
-	}
-	t.due = cmp.Or(t.due, now.Add(soundTrails))
-	return now.Before(t.due)
 }
 
 // makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the

@@ -9,7 +9,6 @@ import (
 	"weir/bench"
 	"weir/internal/web"
 	"weir/origin"
-	"weir/origin/internal/failover"
 	"weir/playlist"
 )
 
@@ -417,30 +416,30 @@ func TestTheSameEncoderContinuesWhereItsRenditionsHaveOtherDates(t *testing.T) {
 	}
 }
 
-// Each failover may repeat some media, which leaves a viewer of whole segments further behind. Chromium's own player
-// skips segments once it has buffered much, so later failovers make up for it.
+// Each failover may repeat some media, which leaves viewers further behind. Later failovers make up for it, whatever
+// the phases of the encoders, and although their clocks run ever faster.
 func TestRepetitionsDoNotAddUp(t *testing.T) {
-	alone(t, origin.Channel{}, func(w *world) {
-		names := []string{"c@a", "c@b"}
-		onAir := fmp4.push(w, names[0], 0, w.a)
-		for i := 1; i <= 8; i++ {
-			time.Sleep(4700 * time.Millisecond)
-			backup := fmp4.push(w, names[i%2], i, w.a)
+	slow(t)
+	alone(t, origin.Channel{Window: time.Hour}, func(w *world) {
+		const failovers = 24
+		push := func(i int) *encoder {
+			date := time.Now().Add(time.Duration(i) * target)
+			return w.whole([]string{"c@a", "c@b"}[i%2], bench.FeedOptions{TS: true, Start: time.Duration(i) * time.Hour, Date: date}, w.a)
+		}
+		began, onAir := time.Now(), push(0)
+		for i := 1; i <= failovers; i++ {
+			time.Sleep(time.Duration(i%12) * 370 * time.Millisecond)
+			backup := push(i)
 			time.Sleep(6900 * time.Millisecond)
 			onAir.stop()
 			onAir = backup
+			time.Sleep(6 * time.Second)
+			published := time.Duration(w.a.count("hi/index.m3u8", "#EXTINF:2.0")) * target
+			if behind := published - w.a.stream().Renditions[0].LastPublished.Sub(began); behind > target*3/2 || behind < -target/2 {
+				t.Errorf("after %d failovers viewers are %v further behind", i, behind)
+			}
 		}
-		time.Sleep(10 * time.Second)
-		is(t, "failovers", w.a.metric("weir_origin_failovers_total"), 8)
-		_, text := w.a.get("/live/c/hi/index.m3u8")
-		m, err := playlist.ParseMedia([]byte(text))
-		if err != nil {
-			t.Fatal(err)
-		}
-		last := m.Segments[len(m.Segments)-1]
-		if ahead := time.Until(last.ProgramDateTime.Add(last.Duration)); ahead > target*3/2+failover.Settle {
-			t.Errorf("the playlist ends %v ahead of the clock", ahead)
-		}
+		is(t, "failovers", w.a.metric("weir_origin_failovers_total"), failovers)
 	})
 }
 
