@@ -282,10 +282,10 @@ func (pub *publication) noteHole(now time.Time) {
 	pub.recordChannel()
 }
 
-// lostPast reports whether the channel's DVR has holes that the peer's may not have.
+// lostPast reports whether the channel's DVR lacks segments that the peer's may have.
 func (o *Origin) lostPast(c *channel) bool {
 	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.config.DVR }
-	return within(o.diskFailed.Load()) || within(c.pub.holeAt.Load())
+	return within(o.diskFailed.Load()) || within(c.pub.holeAt.Load()) || o.link.PeerKeepsMore(c.pub.config.DVR)
 }
 
 // answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.
@@ -424,6 +424,14 @@ func (e end) Disk() recording.State {
 		e.o.diskFailed.Store(new(time.Now()))
 	}
 	return state
+}
+
+// LackedRoom implements [pair.Origin].
+func (e end) LackedRoom() time.Duration {
+	if e.o.store == nil {
+		return 0
+	}
+	return e.o.store.LackedRoom()
 }
 
 // Full implements [pair.Origin].

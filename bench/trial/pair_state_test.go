@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -103,5 +104,30 @@ func TestPairNamesWhatDiffers(t *testing.T) {
 		pushUntil("the warning of the ladders", func() bool {
 			return strings.Contains(n.command("channel", "show", "c"), "Give all encoders the same renditions")
 		})
+	}
+}
+
+// The second origin's disk has less room than keep_free. The first one warns of it, and viewers of the second get the
+// channel and its DVR all the same.
+func TestPairServesAllWithOneDiskFull(t *testing.T) {
+	config := fmt.Sprintf(shortChannels, "3s")
+	a, b := newPair(t, config, config+"store: {keep_free: 16TiB}\n")
+	a.start()
+	b.start()
+	a.ready(10 * time.Second)
+	b.ready(10 * time.Second)
+	ctx, stop := context.WithTimeout(t.Context(), 20*shortSegment)
+	defer stop()
+	w := &witness{n: a, channel: "c", sums: map[string]uint32{}}
+	w.pushAndWatch(ctx, a.feed(bench.FeedOptions{Channel: "c", Units: int(shortSegment / bench.Unit), Rungs: []bench.Rung{{Path: "lo", Source: "lo"}}}))
+
+	a.until("the warning", func() bool {
+		return strings.Contains(a.text(a.admin+"/-/ready"), "other origin's disk is full")
+	})
+	for _, dir := range []string{"/live/c/lo/", "/live/c/" + w.span().String() + "/lo/"} {
+		want, _ := a.played(dir)
+		if got, err := b.played(dir); len(want) < 3 || !maps.Equal(got, want) {
+			t.Errorf("%s has %d files for %d, or other bytes (%v)", dir, len(got), len(want), err)
+		}
 	}
 }

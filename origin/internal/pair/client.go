@@ -40,8 +40,9 @@ type report struct {
 	ID       string              `json:"id"`
 	Clock    time.Time           `json:"clock"`
 	Disk     recording.State     `json:"disk"`
-	Full     bool                `json:"full,omitempty"` // it cannot create channels
-	Deaf     bool                `json:"deaf,omitempty"` // it is asked, and gets no answers
+	Lacked   time.Duration       `json:"lacked,omitempty"` // see [Origin.LackedRoom]
+	Full     bool                `json:"full,omitempty"`   // it cannot create channels
+	Deaf     bool                `json:"deaf,omitempty"`   // it is asked, and gets no answers
 	Channels map[string]Standing `json:"channels"`
 	Shared   map[string]string   `json:"shared,omitempty"` // digests by name
 }

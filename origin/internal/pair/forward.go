@@ -24,6 +24,18 @@ func (l *Link) PeerRecords() bool {
 	return r != nil && r.Disk == recording.StateOK
 }
 
+// PeerKeepsMore reports whether this origin has lacked room for its recordings within dvr, and the peer has not.
+func (l *Link) PeerKeepsMore(dvr time.Duration) bool {
+	r := l.current().report
+	return r != nil && lackedAlone(l.opts.Origin.LackedRoom(), r.Lacked, dvr)
+}
+
+// lackedAlone reports whether only the first of two origins has lacked room within that time. If both have, the
+// operator bounds the DVR by size.
+func lackedAlone(one, other, within time.Duration) bool {
+	return one > 0 && one < within && (other == 0 || other >= within)
+}
+
 // viewerFields are the fields of a viewer's request that an origin's response depends on.
 var viewerFields = [...]string{"Accept-Encoding", "Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since"}
 

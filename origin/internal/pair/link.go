@@ -58,6 +58,8 @@ type Origin interface {
 	View(ctx context.Context, req *web.Request) (*web.Response, error)
 	// Disk returns the state of the store.
 	Disk() recording.State
+	// LackedRoom is [recording.Store.LackedRoom].
+	LackedRoom() time.Duration
 	// Full reports whether it has as many channels as it may.
 	Full() bool
 	// HasRoom reports whether so many more bytes fit into memory.

@@ -315,6 +315,33 @@ func TestAFullDiskCostsViewersNothing(t *testing.T) {
 	}
 }
 
+// An origin removes its oldest recordings to keep within a bound. Its viewers get them from the peer, which warns of
+// it, unless that has the same bound.
+func TestAnOriginThatLacksRoomAnswersWithThePeersDVR(t *testing.T) {
+	slow(t)
+	for _, both := range []bool{false, true} {
+		inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second, Retention: time.Second}, func(w *world) {
+			w.a.withDisk()
+			w.b.withDisk()
+			if w.b.opts.Store.Max = 1 << 20; both {
+				w.a.opts.Store.Max = 1 << 20
+			}
+			w.a.start()
+			w.b.start()
+			began := time.Now()
+			ts.push(w, "c", 0, w.a)
+			time.Sleep(5*time.Minute + time.Second)
+			warnings := strings.Join(w.a.process().PeerStatus().Warnings, "\n")
+			is(t, "a warning of store.max", strings.Contains(warnings, "store.max"), !both)
+			w.b.playsAll(past(time.Now().Add(-10*time.Second), "hi"), "hi")
+			is(t, "B passed a viewer on", w.b.metric("weir_origin_peer_forwarded_total") > 0, !both)
+			if !both {
+				is(t, "segments", w.b.playsAll(past(began, "hi"), "hi"), 150)
+			}
+		})
+	}
+}
+
 // Both origins publish by the leader's config, and each says where the other's differs.
 func TestOriginsWithDifferentConfigsPublishTheSame(t *testing.T) {
 	inWorld(t, origin.Channel{}, func(w *world) {

@@ -91,7 +91,7 @@ func decode(body io.Reader, v any) error {
 
 func (l *Link) report() *report {
 	o, now := l.opts.Origin, time.Now()
-	r := &report{ID: l.id, Clock: now, Disk: o.Disk(), Full: o.Full(), Deaf: l.noteCall(now), Channels: map[string]Standing{}, Shared: map[string]string{}}
+	r := &report{ID: l.id, Clock: now, Disk: o.Disk(), Lacked: o.LackedRoom(), Full: o.Full(), Deaf: l.noteCall(now), Channels: map[string]Standing{}, Shared: map[string]string{}}
 	for name, s := range o.Gone() {
 		r.Channels[name] = s
 	}

@@ -33,6 +33,8 @@ type Status struct {
 const (
 	// maxSkew is by how much the clocks of the origins may differ without a warning.
 	maxSkew = 5 * time.Second
+	// warnOfRoom is for how long the warning stays after the peer has lacked room. It makes room only now and then.
+	warnOfRoom = 10 * time.Minute
 	// maxWarnings bounds the list: a wrong default gives one for each channel.
 	maxWarnings = 20
 )
@@ -132,6 +134,8 @@ func (l *Link) machineWarnings(h *hearing) (list []string) {
 		warn("store", "only one of the two origins has store.dir: DVR and assets are lost with it")
 	case peer > recording.StateOK:
 		warn("disk", fmt.Sprintf("the other origin's disk (store.dir) is %v: what is published now is recorded here alone", peer))
+	case lackedAlone(h.report.Lacked, l.opts.Origin.LackedRoom(), warnOfRoom):
+		warn("room", "the other origin's disk is full up to store.max or store.keep_free: it removes recordings early, and this one answers for them")
 	}
 	return list
 }

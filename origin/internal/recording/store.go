@@ -55,11 +55,12 @@ type Store struct {
 	opts    Options
 	dir     *directory
 	faults  faultlog.Log
-	pending atomic.Int64 // bytes that wait for the disk
-	bytes   atomic.Int64 // of all files, as last counted
-	spare   atomic.Int64 // of these, the bytes that MakeRoom may still remove
-	counted atomic.Bool  // MakeRoom has set both
-	wanted  atomic.Int64 // bytes for which Take waits
+	pending atomic.Int64              // bytes that wait for the disk
+	bytes   atomic.Int64              // of all files, as last counted
+	spare   atomic.Int64              // of these, the bytes that MakeRoom may still remove
+	counted atomic.Bool               // MakeRoom has set both
+	wanted  atomic.Int64              // bytes for which Take waits
+	lacked  atomic.Pointer[time.Time] // when MakeRoom last found a bound broken
 
 	mu     sync.Mutex             // guards what follows
 	ctx    context.Context        // of Run; nil: it does not run
@@ -284,12 +285,14 @@ func (s *Store) MakeRoom(f Files) {
 		old = old[1:]
 	}
 	if most := s.dir.Max; most > 0 && total+wanted > most {
+		s.lacked.Store(new(time.Now()))
 		for len(old) > 0 && total+wanted > most/100*lowMax {
 			remove(removedByTotal)
 		}
 	}
 	free := s.dir.free.Load()
 	if least := s.dir.KeepFree; free >= 0 && free-wanted < least {
+		s.lacked.Store(new(time.Now()))
 		for len(old) > 0 && free-wanted < least/100*(100+moreOut) {
 			free += f.frees(old[0])
 			remove(removedByFree)
@@ -302,6 +305,14 @@ func (s *Store) MakeRoom(f Files) {
 	s.bytes.Store(total)
 	s.spare.Store(spare)
 	s.counted.Store(true)
+}
+
+// LackedRoom returns how long ago the Store last had to remove media early, or had no more to remove; 0: it never had.
+func (s *Store) LackedRoom() time.Duration {
+	if at := s.lacked.Load(); at != nil {
+		return max(1, time.Since(*at))
+	}
+	return 0
 }
 
 // Status returns how the disk does now.
