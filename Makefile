@@ -172,8 +172,8 @@ pair: player ## two origins and two encoders a channel suffer each fault once wh
 	$(call step,"a pair of origins")
 	@go test -count=1 -v -timeout 20m -parallel 3 -run TestPair ./bench/trial
 
-redundancy: player ## pair, with faults in random order for as long as you like (FOR=2m, SEED=7)
-	@go test -count=1 -v -timeout 24h -parallel 3 -run TestPair ./bench/trial -faults $(or $(FOR),2m) -seed $(SEED)
+redundancy: player ## pair, with faults in random order for as long as you like (FOR=2m, SEED=7; SKEW=7m: one clock is ahead)
+	@go test -count=1 -v -timeout 24h -parallel 3 -run TestPair ./bench/trial -faults $(or $(FOR),2m) -seed $(SEED) -skew $(or $(SKEW),0)
 
 archive: ## the S3 server killed for twenty seconds under 20 live channels
 	$(call step,"the archive")

@@ -18,6 +18,7 @@ type plan struct {
 	prefer    bool          // channels fail back to encoder a
 	strangers bool          // the origins are no pair, and each has an encoder of its own
 	phase     time.Duration // by which b starts after a
+	skew      time.Duration // by which the second origin's clock is ahead
 	browser   bool
 	faults    func(elapsed time.Duration) (fault, bool)
 }
@@ -34,7 +35,7 @@ func (p plan) String() (text string) {
 		text += fmt.Sprintf("%s by -f %s as %s with %d B-frames to %s, ", c.name, c.muxer.name, c.muxer.file, c.bFrames,
 			map[bool]string{true: "both origins", false: "one origin each"}[c.both])
 	}
-	return text + fmt.Sprintf("disks %v, failback %v, b %v after a", p.disk, p.prefer, p.phase)
+	return text + fmt.Sprintf("disks %v, failback %v, b %v after a, clocks %v apart", p.disk, p.prefer, p.phase, p.skew)
 }
 
 // A harm is what is done to an origin or an encoder.
@@ -101,7 +102,7 @@ func byChance(seed uint64, length time.Duration) plan {
 	}
 	p := plan{
 		channels: []channelPlan{{"plain", segments, oneIn(2), []int{3, 0}[seed%2]}, {"low", []muxer{lowDASH, lowPOST, lowPOSTs}[dice.IntN(3)], oneIn(2), 0}},
-		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), browser: *browser,
+		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), skew: *skew, browser: *browser,
 	}
 	p.disk[dice.IntN(2)] = true
 	var deck []fault // so that each kind has its turn

@@ -26,7 +26,7 @@ type players struct {
 	close   func()
 	ffmpegs []*process
 	count   int
-	said    map[string][]byte // hls.js's own log, by player
+	said    map[string][]byte // the log of each player in the browser
 }
 
 // newPlayers starts the browser.

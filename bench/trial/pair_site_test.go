@@ -51,7 +51,7 @@ type site struct {
 type originHost struct {
 	*process
 	name                      string
-	config                    string
+	binary, config            string
 	view, ingest, admin, peer string // where it listens
 	fromEdge, fromPeer        *relay
 	ways                      []*relay // all that lead to it
@@ -63,6 +63,10 @@ type originHost struct {
 
 // newSite starts everything, and returns when every push arrives.
 func newSite(t testing.TB, p plan, logs string) *site {
+	second := binary
+	if p.skew != 0 {
+		second = buildSkewed(t, p.skew)
+	}
 	s := &site{TB: t, plan: p, logs: logs, began: time.Now(), port: ports(t, 24),
 		client: &http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 32}}}
 	s.record = newRecord(s.began)
@@ -76,10 +80,11 @@ func newSite(t testing.TB, p plan, logs string) *site {
 	}
 	write("peer.key", peerKey)
 	for i := range s.origins {
-		o := &originHost{name: fmt.Sprint("origin", i+1), view: s.port(), ingest: s.port(), admin: s.port(), peer: s.port()}
+		o := &originHost{name: fmt.Sprint("origin", i+1), binary: binary, view: s.port(), ingest: s.port(), admin: s.port(), peer: s.port()}
 		o.fromEdge, o.fromPeer = s.wayTo(o, o.view), s.wayTo(o, o.peer)
 		s.origins[i] = o
 	}
+	s.origins[1].binary = second
 	for _, c := range p.channels {
 		s.addEncoders(c)
 	}
@@ -93,6 +98,9 @@ func newSite(t testing.TB, p plan, logs string) *site {
 		"listen: %s\norigins: [http://%s, http://%s]\ncache: {memory: 64MiB}\nadmin: {listen: %s}\n",
 		view, s.origins[0].fromEdge.addr, s.origins[1].fromEdge.addr, admin))))
 	s.await("the origins are ready", s.paired)
+	if p.skew != 0 {
+		s.await("the origins warn of their clocks", s.warnsOfClocks)
+	}
 	for _, name := range []string{"a", "b"} {
 		for _, e := range s.encoders {
 			if e.name == name {
@@ -130,7 +138,7 @@ func (s *site) originConfig(i int) string {
 
 // startOrigin returns when the origin listens.
 func (s *site) startOrigin(o *originHost) {
-	o.process = s.start(o.name, exec.Command(binary, "origin", "--config", o.config))
+	o.process = s.start(o.name, exec.Command(o.binary, "origin", "--config", o.config))
 	s.await(o.name+" listens", func() error {
 		c, err := net.Dial("tcp", o.view)
 		if err == nil {
