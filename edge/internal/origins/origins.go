@@ -91,11 +91,18 @@ type backoff struct {
 	until  time.Time
 	delay  time.Duration
 	trying bool // one request is trying whether the origin is back
+	// untried: that request asks a healthy origin first, and so probably never asks this one.
+	untried bool
 }
 
 // unhealthy reports whether an origin is only to be used if no other responds.
 func (s *originState) unhealthy(now time.Time) bool {
 	return s != nil && (s.probe.down || s.liveness.silent || s.backoff != nil && now.Before(s.backoff.until))
+}
+
+// awaitsTrial reports whether an origin is unhealthy only because no request has tried it since its backoff ended.
+func (s *originState) awaitsTrial() bool {
+	return s.backoff != nil && s.backoff.untried && !s.probe.down && !s.liveness.silent
 }
 
 // stateOf returns the state of the named origin. The caller holds mu.
@@ -112,7 +119,8 @@ func (o *Stage) stateOf(name string) *originState {
 }
 
 // byHealth returns the healthy origins, in the configured order, and the unhealthy ones, to be used if
-// no other responds. If the backoff of the first is over, the caller is the one to try it; with triesAll, of any.
+// no other responds. If the backoff of one is over, the caller is the one to try it. A caller that triesAll also
+// takes over the trial from one that does not.
 func (o *Stage) byHealth(now time.Time, triesAll bool) (well, resting []request.Origin) {
 	all := o.opts.List()
 	o.mu.Lock()
@@ -120,12 +128,12 @@ func (o *Stage) byHealth(now time.Time, triesAll bool) (well, resting []request.
 	well = make([]request.Origin, 0, len(all))
 	for _, origin := range all {
 		s := o.states[origin.Name]
-		if s.unhealthy(now) {
+		if s.unhealthy(now) && !(triesAll && s.awaitsTrial()) {
 			resting = append(resting, origin)
 			continue
 		}
-		if s != nil && s.backoff != nil && (triesAll || len(well) == 0) {
-			s.backoff.until, s.backoff.trying = now.Add(s.backoff.delay), true
+		if s != nil && s.backoff != nil {
+			s.backoff.until, s.backoff.trying, s.backoff.untried = now.Add(s.backoff.delay), true, !triesAll && len(well) > 0
 		}
 		well = append(well, origin)
 	}
@@ -171,7 +179,7 @@ func (s *originState) failed(now time.Time) (news bool) {
 		s.backoff = &backoff{until: now.Add(minBackoff), delay: minBackoff}
 		return true
 	case m.trying || !now.Before(m.until):
-		m.delay, m.trying = min(2*m.delay, maxBackoff), false
+		m.delay, m.trying, m.untried = min(2*m.delay, maxBackoff), false, false
 		m.until = now.Add(m.delay)
 	}
 	return false
