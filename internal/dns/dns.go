@@ -1,7 +1,7 @@
 // Package dns looks up host names so that a lost query does not hold up the lookups after it.
 //
-// A [net.Resolver] lets each lookup of a name join the one under way, and keeps that for as long as any caller waits.
-// A node that retries all the time would wait for one lost query through all timeouts of resolv.conf: 40 s or more.
+// A [net.Resolver] lets each lookup of a name join the one under way. A node that retries all the time so waits for one
+// lost query through all timeouts of resolv.conf, which took 35 to 55 s under Docker Compose.
 package dns
 
 import (

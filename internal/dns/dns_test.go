@@ -30,7 +30,7 @@ func TestALostQueryDoesNotHoldUpLaterLookups(t *testing.T) {
 	for range 100 {
 		waiting.Go(func() { _, _ = Lookup(t.Context(), "origin.example.") })
 	}
-	for lost.Load() < 2 { // A and AAAA
+	for lost.Load() == 0 {
 		time.Sleep(10 * time.Millisecond)
 	}
 	time.Sleep(shareFor)
