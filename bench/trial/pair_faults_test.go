@@ -102,7 +102,7 @@ func byChance(seed uint64, length time.Duration) plan {
 	}
 	p := plan{
 		channels: []channelPlan{{"plain", segments, oneIn(2), []int{3, 0}[seed%2]}, {"low", []muxer{lowDASH, lowPOST, lowPOSTs}[dice.IntN(3)], oneIn(2), 0}},
-		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), skew: *skew, browser: *browser,
+		disk:     [2]bool{oneIn(2), oneIn(2)}, prefer: oneIn(2), phase: upTo(target), skew: skew.Truncate(time.Second), browser: *browser,
 	}
 	p.disk[dice.IntN(2)] = true
 	var deck []fault // so that each kind has its turn

@@ -98,7 +98,7 @@ func newSite(t testing.TB, p plan, logs string) *site {
 		"listen: %s\norigins: [http://%s, http://%s]\ncache: {memory: 64MiB}\nadmin: {listen: %s}\n",
 		view, s.origins[0].fromEdge.addr, s.origins[1].fromEdge.addr, admin))))
 	s.await("the origins are ready", s.paired)
-	if p.skew != 0 {
+	if p.skew.Abs() > 5*time.Second { // below, origins do not warn
 		s.await("the origins warn of their clocks", s.warnsOfClocks)
 	}
 	for _, name := range []string{"a", "b"} {

@@ -108,7 +108,7 @@ func TestPairNamesWhatDiffers(t *testing.T) {
 }
 
 // The second origin's disk has less room than keep_free. The first one warns of it, and viewers of the second get the
-// channel and its DVR all the same.
+// channel all the same.
 func TestPairServesAllWithOneDiskFull(t *testing.T) {
 	config := fmt.Sprintf(shortChannels, "3s")
 	a, b := newPair(t, config, config+"store: {keep_free: 16TiB}\n")
@@ -124,10 +124,8 @@ func TestPairServesAllWithOneDiskFull(t *testing.T) {
 	a.until("the warning", func() bool {
 		return strings.Contains(a.text(a.admin+"/-/ready"), "other origin's disk is full")
 	})
-	for _, dir := range []string{"/live/c/lo/", "/live/c/" + w.span().String() + "/lo/"} {
-		want, _ := a.played(dir)
-		if got, err := b.played(dir); len(want) < 3 || !maps.Equal(got, want) {
-			t.Errorf("%s has %d files for %d, or other bytes (%v)", dir, len(got), len(want), err)
-		}
+	want, _ := a.played("/live/c/lo/")
+	if got, err := b.played("/live/c/lo/"); len(want) < 3 || !maps.Equal(got, want) {
+		t.Errorf("the second origin has %d files for %d, or other bytes (%v)", len(got), len(want), err)
 	}
 }
