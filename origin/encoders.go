@@ -223,7 +223,7 @@ func (c *channel) direct(now time.Time) {
 	if sw.finishing != nil {
 		sw.finishing.finish(pub, now)
 	}
-	if !c.role.publishes() {
+	if !c.role.publishes() || c.awaitsPeer(now) {
 		return
 	}
 	if sp := sw.onAir; sp != nil && sp.begun && sp.from.monitor.Encoder("", now).Health == failover.Stalled {

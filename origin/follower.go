@@ -55,14 +55,10 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		}
 	}
 	for _, r := range pub.renditions {
-		x := pair.RenditionHolding{Next: r.behindLast(), Open: r.open != nil, Timeline: r.timeline, Ends: r.ends(), Settled: r.settled}
+		x := r.whole().Holding()
+		x.Next, x.Open, x.Timeline, x.Ends = r.behindLast(), r.open != nil, r.timeline, r.ends()
 		if x.Open { // it may still be completed
 			x.Ends = sequence.Later(x.Ends, r.open.Date.Add(r.averageDuration()))
-		}
-		for _, s := range r.log {
-			if s.Number >= r.settled {
-				x.Segments = append(x.Segments, pair.HeldOf(s))
-			}
 		}
 		h.Renditions[r.name] = x
 	}
@@ -144,6 +140,9 @@ func (c paired) Apply(u *pair.Update) error {
 		}
 		settles = settles || x.State != nil
 	}
+	if target := pub.followedTarget(ro.peerTarget); ro.peerTarget > 0 && target < pub.rule.target {
+		pub.retarget(target)
+	}
 	if u.Multivariant != nil {
 		withdrawn := pub.view.Withdrawn()
 		if pub.view.Publish(u.Multivariant); withdrawn {
@@ -176,7 +175,8 @@ func (c *channel) applyChannel(x *pair.ChannelUpdate, now time.Time) {
 		if pub.rule == nil {
 			pub.setRule(x.Target, x.First)
 		}
-		pub.rule.setTarget(x.Target, &pub.config)
+		c.role.peerTarget = x.Target
+		pub.rule.setTarget(pub.followedTarget(x.Target), &pub.config)
 		pub.rule.first, pub.rule.part, pub.rule.block, pub.rule.epoch = x.First, x.Part, x.Block, x.Names
 	}
 	pub.lines.Opened, pub.lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}

@@ -153,7 +153,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		}
 	}
 	behind := c != nil && c.role.behind.Load()
-	forwarded := list && c != nil && (behind || past && o.lostPast(c) && o.link.PeerRecords())
+	forwarded := list && c != nil && (behind || past && o.lostPast(c, req.Path) && o.link.PeerRecords())
 	if forwarded {
 		if resp := o.link.Forward(ctx, req); resp != nil {
 			return response.MediaPlaylist, resp, nil
@@ -186,6 +186,20 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 func (ro *role) justWoke() bool {
 	at := ro.woke.Load()
 	return at != nil && time.Since(*at) < maxLag
+}
+
+// awaitsPeer reports whether an encoder that has just returned waits for the peer's report. An origin that has lost its
+// peer and its encoders at once was probably cut off itself. The peer has then gone on, and the encoder brings the past.
+func (c *channel) awaitsPeer(now time.Time) bool {
+	ro := c.role
+	if ro == nil || !ro.alone && !now.Before(ro.asksUntil) {
+		return false
+	}
+	if ro.alone && failover.LostFor(c.localEncoders(now), now.Sub(ro.lostAt)) {
+		ro.asksUntil = now.Add(maxLag)
+		return false // what came before the loss may be unpublished
+	}
+	return now.Before(ro.asksUntil)
 }
 
 // servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split
@@ -282,10 +296,10 @@ func (pub *publication) noteHole(now time.Time) {
 	pub.recordChannel()
 }
 
-// lostPast reports whether the channel's DVR lacks segments that the peer's may have.
-func (o *Origin) lostPast(c *channel) bool {
+// lostPast reports whether the playlist at that path may lack segments that the peer's DVR has.
+func (o *Origin) lostPast(c *channel, path string) bool {
 	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.config.DVR }
-	return within(o.diskFailed.Load()) || within(c.pub.holeAt.Load()) || o.link.PeerKeepsMore(c.pub.config.DVR)
+	return within(o.diskFailed.Load()) || within(c.pub.holeAt.Load()) || o.link.PeerKeepsMore(c.pub.config.DVR) && c.pub.view.Clips(path)
 }
 
 // answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.

@@ -31,7 +31,9 @@ type role struct {
 	current     bool
 	outrun      bool
 	alone       bool          // the peer is away
+	lostAt      time.Time     // when it last went away
 	metAt       time.Time     // when it last came back
+	asksUntil   time.Time     // see [channel.awaitsPeer]
 	compared    pair.Settings // its own, when they were last compared with the peer's
 	mismatch    string        // how the peer's config of the channel differs; "": it does not
 	superseded  bool          // the channel is to be deleted at once
@@ -48,6 +50,7 @@ type role struct {
 	inStep                 bool                      // it had everything with the last update
 	syncedAt, updatedAt    time.Time                 // when it last had, and when that update came
 	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
+	peerTarget             int                       // the leader's target duration, in seconds; 0: not known
 	split                  bool                      // it has led beside the peer, and has had no update since
 	watchedUntil           time.Time                 // until when it may keep what it published then
 }
@@ -128,7 +131,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	if ro.leading {
 		s.Lag, s.Refused = pub.gate.Lag(now), ro.refused
 	}
-	if ro.leading && sw.onAir != nil && sw.onAir.begun {
+	if ro.leading && sw.onAir != nil && sw.onAir.begun && !now.Before(ro.asksUntil) {
 		e := sw.onAir.from.monitor.Encoder("", now)
 		s.Publishes = e.Health != failover.Stalled
 		s.Steady = e.Health == failover.Healthy && e.For > c.targetDuration() && e.Idle <= c.targetDuration()+failover.Settle
@@ -216,7 +219,7 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 func (c *channel) hearNothing(n pair.News, now time.Time) {
 	ro, sw := c.role, c.switcher
 	if !ro.alone {
-		ro.alone, sw.remote = true, failover.Lost(sw.remote)
+		ro.alone, ro.lostAt, sw.remote = true, now, failover.Lost(sw.remote)
 		sw.remoteAt = now
 		ro.audience.Reset(now) // a split is decided by the viewers that stayed
 	}
@@ -237,7 +240,7 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 	c.raiseFloor(now)
 	ro.unshared = ro.unshared || now.Before(ro.watchedUntil)
 	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
-	ro.session, ro.inStep, ro.peerNext, ro.split, ro.watchedUntil = "", false, 0, false, time.Time{}
+	ro.session, ro.inStep, ro.peerNext, ro.peerTarget, ro.split, ro.watchedUntil = "", false, 0, 0, false, time.Time{}
 	pub.borrowed, pub.resumed, c.switcher.finishing = true, now, nil
 	pub.gate.Drop()
 	pub.gate.Touch()

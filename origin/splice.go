@@ -54,10 +54,6 @@ type track struct {
 }
 
 const (
-	// clocksAgree is by how much an encoder's dates may be ahead of the channel's and still be published.
-	clocksAgree = 10 * time.Second
-	// afresh is after how long without media the channel takes an encoder's dates as they are.
-	afresh = time.Minute
 	// maxOutOfStep is how many numbers a rendition that lags behind the others makes up for with gaps.
 	maxOutOfStep = 3
 	// soundTrails is by how much separate sound begins a timeline after the pictures. If hls.js finds the discontinuity
@@ -157,8 +153,8 @@ func (sp *splice) findTwin(pub *publication) bool {
 }
 
 // firstSegment returns the source's segment that was being encoded when the channel's last media came, and when it
-// began. So viewers miss nothing, and see less than a segment twice. Each repetition moves the channel's dates
-// ahead, until a later segment can be chosen to make up for it. Only this origin's clock is used.
+// began. So viewers miss nothing, and see less than a segment twice. Each repetition leaves them further
+// behind, until a later segment can be chosen to make up for it. Only this origin's clock is used.
 func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began time.Time) {
 	lead, target := sp.from.in.pub.renditions.lead(), pub.rule.targetDuration()
 	seen := pub.renditions.latest().Add(failover.Settle) // an encoder that stops sends its last media early
@@ -203,14 +199,11 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 		r.newWindow = r.newWindow || f.NewWindow
 		r.skipNumbers(max(r.next+r.skippedNumbers, f.Next[r.name]))
 	}
-	// The encoder's clock, or this origin's, may differ by minutes from the one that dated the channel so far.
-	date := ends.Add(max(0, elapsed))
-	if ends.IsZero() || !first.Date.Before(ends) && (first.Date.Sub(date) < clocksAgree || elapsed > afresh) {
-		date = first.Date
-	} else if off := first.Date.Sub(date); off.Abs() > clocksAgree {
+	date := timeline.Seam{Ends: ends, Elapsed: elapsed, Own: first.Date, Began: began}.Date()
+	if off := first.Date.Sub(date); off.Abs() > timeline.ClocksAgree {
 		pub.env.faults.Of("clocks", pub.name).Warn(sp.from.in.log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
 	}
-	if f.Date.After(date) && f.Date.Sub(date) < clocksAgree {
+	if f.Date.After(date) && f.Date.Sub(date) < timeline.ClocksAgree {
 		date = f.Date
 	}
 	sp.first, sp.begins, sp.shift = first, date, date.Sub(first.Date)
@@ -427,9 +420,8 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.Time) bool {
 	r, line := t.to, sp.timeline(t, s)
 	if line > pub.lines.Latest.Number {
-		if sp.line = s.Timeline; sp.shift > 0 { // the encoder has restarted, perhaps with its clock set right
-			sp.shift = max(0, r.date.Sub(s.Date))
-		}
+		began := s.Listed.Add(-s.Duration)
+		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: r.date, Elapsed: began.Sub(r.last), Own: s.Date, Began: began}.Reshift(sp.shift)
 		pub.openTimeline(s, sp)
 	}
 	switch {

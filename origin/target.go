@@ -144,6 +144,24 @@ func (pub *publication) lowerTarget() {
 	pub.retarget(least)
 }
 
+// followedTarget returns the target duration of a follower, in seconds: that of the leader, or a longer one while it
+// lists a segment that needs it. After a split the leader may never have had that segment.
+func (pub *publication) followedTarget(leaders int) int {
+	if leaders == 0 || leaders >= pub.rule.target {
+		return leaders
+	}
+	target := leaders
+	for _, r := range pub.renditions {
+		if r.gone && r.newWindow {
+			continue
+		}
+		for _, s := range r.log[r.from:] {
+			target = max(target, sequence.Seconds(s.Duration))
+		}
+	}
+	return target
+}
+
 // retarget changes the target duration, in seconds, in the playlists of all renditions.
 func (pub *publication) retarget(target int) {
 	rule := pub.rule

@@ -66,6 +66,17 @@ func Lost(list []Encoder) []Encoder {
 	return list
 }
 
+// LostFor reports whether there have been media, and all encoders have stalled and delivered none for d.
+func LostFor(all []Encoder, d time.Duration) (lost bool) {
+	for _, e := range all {
+		if e.Health != Stalled || e.Idle < d {
+			return false
+		}
+		lost = lost || e.Idle < never
+	}
+	return lost
+}
+
 // CompareLadders returns a warning if two encoders push different renditions; "": none do.
 func CompareLadders(all []Encoder) string {
 	var first *Encoder

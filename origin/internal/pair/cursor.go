@@ -32,8 +32,7 @@ func NewCursor(l Log, h *RenditionHolding, depth time.Duration) *Cursor {
 	c := &Cursor{next: h.Next}
 	if number, ok := l.diverges(h); ok {
 		c.next, c.rewind = number, &number
-		if len(h.Segments) > 0 && l.differs(h.Segments[0]) && l.Settled+h.Settled == 0 {
-			// They parted long ago. A missing number makes a discontinuity in playlists over the past.
+		if l.partedLongAgo(h, number) { // a missing number makes a discontinuity in playlists over the past
 			c.rewind = new(number - 1)
 		}
 	} else if l.skipped(h) > maxReplaced && l.lacks(h.Next-1) {

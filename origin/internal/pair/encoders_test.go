@@ -340,12 +340,8 @@ func TestABackupThatCatchesUpRepeatsNothing(t *testing.T) {
 			for _, n := range units {
 				if i < 2 {
 					_ = b.feed.StepOf(w.Context(), n)
-					continue
-				}
-				cut := b.feed.Cut(n) // with bytes that cannot be split, like FFmpeg's fragmented MP4
-				for k, r := range ts.renditions {
-					_ = b.feed.Put(w.Context(), fmt.Sprintf("%s/seg_%05d.ts", r, cut.Number), b.feed.Bytes(k, bench.Cut{At: cut.At, Units: 1}))
-					_ = b.feed.List(w.Context(), k, cut, false)
+				} else {
+					w.outage(b.feed, n)
 				}
 			}
 			for range 6 {
@@ -417,7 +413,7 @@ func TestTheSameEncoderContinuesWhereItsRenditionsHaveOtherDates(t *testing.T) {
 }
 
 // Each failover may repeat some media, which leaves viewers further behind. Later failovers make up for it, whatever
-// the phases of the encoders, and although their clocks run ever faster.
+// the phases of the encoders, and although the clock of each is 2 s ahead of the last one's.
 func TestRepetitionsDoNotAddUp(t *testing.T) {
 	slow(t)
 	alone(t, origin.Channel{Window: time.Hour}, func(w *world) {

@@ -24,17 +24,15 @@ func (l *Link) PeerRecords() bool {
 	return r != nil && r.Disk == recording.StateOK
 }
 
-// PeerKeepsMore reports whether this origin has lacked room for its recordings within dvr, and the peer has not.
+// PeerKeepsMore reports whether this origin has lacked room for its recordings within dvr, and the peer has not. If both
+// have, the operator bounds the DVR by size.
 func (l *Link) PeerKeepsMore(dvr time.Duration) bool {
 	r := l.current().report
-	return r != nil && lackedAlone(l.opts.Origin.LackedRoom(), r.Lacked, dvr)
+	return r != nil && within(l.opts.Origin.LackedRoom(), dvr) && !within(r.Lacked, dvr)
 }
 
-// lackedAlone reports whether only the first of two origins has lacked room within that time. If both have, the
-// operator bounds the DVR by size.
-func lackedAlone(one, other, within time.Duration) bool {
-	return one > 0 && one < within && (other == 0 || other >= within)
-}
+// within reports whether something happened less than d ago. An age of 0 is never.
+func within(age, d time.Duration) bool { return 0 < age && age < d }
 
 // viewerFields are the fields of a viewer's request that an origin's response depends on.
 var viewerFields = [...]string{"Accept-Encoding", "Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since"}

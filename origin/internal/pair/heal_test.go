@@ -233,7 +233,7 @@ func TestTheLoserOfASplitJoinsIfOnlyTheDatesDiffer(t *testing.T) {
 		a := fmp4.push(w, "c@a", 0, w.a, w.b)
 		time.Sleep(2700 * time.Millisecond)
 		for i, n := range []*node{w.a, w.b} {
-			w.whole("c@b", bench.FeedOptions{Start: time.Hour, Date: time.Now().Add(5*time.Second + time.Duration(i)*400*time.Millisecond)}, n)
+			w.whole("c@b", bench.FeedOptions{Start: time.Hour, Date: time.Now().Add(3*time.Second + time.Duration(i)*400*time.Millisecond)}, n)
 		}
 		time.Sleep(8 * time.Second)
 		viewers := append(fmp4.watch(w, w.a), fmp4.watch(w, w.b)...)

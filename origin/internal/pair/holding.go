@@ -54,7 +54,24 @@ type RenditionHolding struct {
 	Timeline uint64    `json:"timeline"`
 	Ends     time.Time `json:"ends"`
 	Segments []Held    `json:"segments"`          // those in memory, from Settled on
+	Before   *Held     `json:"before,omitempty"`  // the one before those, if its disk has it
 	Settled  uint64    `json:"settled,omitempty"` // as in [Log]
+}
+
+// Holding describes the segments of a follower.
+func (l Log) Holding() RenditionHolding {
+	h := RenditionHolding{Settled: l.Settled}
+	for _, s := range l.Memory {
+		if s.Number >= l.Settled {
+			h.Segments = append(h.Segments, HeldOf(s))
+		}
+	}
+	if len(h.Segments) > 0 {
+		if s, ok := l.Index.Find(h.Segments[0].Number - 1); ok {
+			h.Before = &Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Size: s.Body.Size}
+		}
+	}
+	return h
 }
 
 // Behind returns the first number that the follower has not used.
@@ -85,7 +102,14 @@ func HeldOf(s *live.Segment) Held {
 	return h
 }
 
-// A Log is all segments that the leader has of a rendition.
+// sameMedia reports whether s has the same media and date, whatever its name.
+func (h Held) sameMedia(s *live.Segment) bool {
+	ours := HeldOf(s)
+	ours.Epoch, ours.Whole, ours.Date = h.Epoch, h.Whole, h.Date
+	return ours == h && h.Size > 0 && s.Date.Sub(time.UnixMilli(h.Date)).Abs() < sameDate
+}
+
+// A Log is all segments that an origin has of a rendition: the leader, unless a method says otherwise.
 type Log struct {
 	Live   *live.Version   // the newest
 	Memory []*live.Segment // by number; unlike Live.Log it lacks those whose media were released since
@@ -103,6 +127,19 @@ func (l Log) differs(h Held) bool {
 		return s.Epoch != h.Epoch || !s.Gap && h.Size == 0
 	}
 	return len(l.Memory) == 0 && h.Number >= l.Live.Next || len(l.Memory) > 0 && h.Number >= l.Memory[0].Number
+}
+
+// partedLongAgo reports whether the leader's segment of that number may follow other media on the follower's disk, with
+// no discontinuity between them.
+func (l Log) partedLongAgo(h *RenditionHolding, number uint64) bool {
+	if len(h.Segments) == 0 || !l.differs(h.Segments[0]) || l.Settled+h.Settled > 0 {
+		return false
+	}
+	if h.Before == nil || number != h.Before.Number+1 {
+		return true
+	}
+	s := l.inMemory(number)
+	return l.differs(*h.Before) && (s == nil || s.Timeline == h.Before.Timeline && !h.Segments[0].sameMedia(s))
 }
 
 // belowTimeline reports whether the leader's segment of that number has a lower discontinuity number than timeline. The
@@ -195,9 +232,7 @@ func (l Log) continues(h *RenditionHolding) bool {
 	for i := len(h.Segments) - 1; i >= max(0, len(h.Segments)-1-inFlight); i-- {
 		theirs := h.Segments[i]
 		if s := l.inMemory(theirs.Number); s != nil {
-			ours := HeldOf(s)
-			ours.Epoch, ours.Whole, ours.Date = theirs.Epoch, theirs.Whole, theirs.Date
-			return ours == theirs && s.Date.Sub(time.UnixMilli(theirs.Date)).Abs() < sameDate && ours.Size > 0 && ours.Timeline == h.Timeline // else it has changed encoders since
+			return theirs.sameMedia(s) && s.Timeline == h.Timeline // else it has changed encoders since
 		}
 	}
 	return false

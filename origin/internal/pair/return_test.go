@@ -334,10 +334,9 @@ func TestAnOriginThatLacksRoomAnswersWithThePeersDVR(t *testing.T) {
 			warnings := strings.Join(w.a.process().PeerStatus().Warnings, "\n")
 			is(t, "a warning of store.max", strings.Contains(warnings, "store.max"), !both)
 			w.b.playsAll(past(time.Now().Add(-10*time.Second), "hi"), "hi")
-			is(t, "B passed a viewer on", w.b.metric("weir_origin_peer_forwarded_total") > 0, !both)
-			if !both {
-				is(t, "segments", w.b.playsAll(past(began, "hi"), "hi"), 150)
-			}
+			is(t, "viewers of the recent past that B passed on", w.b.metric("weir_origin_peer_forwarded_total"), 0)
+			span := playlist.Span{Start: began, End: began.Add(290 * time.Second)}.String() + "/hi/index.m3u8"
+			is(t, "B has all", w.b.playsAll(span, "hi") == 144, !both)
 		})
 	}
 }

@@ -54,7 +54,7 @@ type ChannelState struct {
 type Air struct {
 	Encoder   string        `json:"encoder,omitempty"`
 	Why       string        `json:"why,omitempty"`       // "": none has been
-	Ahead     time.Duration `json:"ahead,omitempty"`     // by how much repeated media have moved the dates
+	Ahead     time.Duration `json:"ahead,omitempty"`     // by how much repeated media have delayed viewers
 	Failovers uint64        `json:"failovers,omitempty"` // so far
 	Over      bool          `json:"over,omitempty"`      // it has ended its event
 	Pinned    string        `json:"pinned,omitempty"`    // the encoder that the operator prefers

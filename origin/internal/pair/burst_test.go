@@ -1,0 +1,159 @@
+package pair_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/bench"
+	"weir/origin"
+)
+
+// An encoder that could not reach its origin delivers the past at once: in many segments, or in a long one.
+
+// outage pushes one segment of so many units, with bytes that cannot be split. FFmpeg makes such a segment while
+// it cannot connect, and leaves its key frames out.
+func (w *world) outage(f *bench.Feed, units int) {
+	cut := f.Cut(units)
+	for k, r := range ts.renditions {
+		_ = f.Put(w.Context(), fmt.Sprintf("%s/seg_%05d.ts", r, cut.Number), f.Bytes(k, bench.Cut{At: cut.At, Units: 1}))
+		_ = f.List(w.Context(), k, cut, false)
+	}
+}
+
+// A burst has dated the backup ahead. It goes on air, and restarts with true dates. The channel's never go back.
+func TestAnEncoderThatWasDatedAheadRestartsOnAir(t *testing.T) {
+	slow(t)
+	for _, burst := range []int{4, 5, 8} {
+		alone(t, origin.Channel{}, func(w *world) {
+			a := ts.push(w, "c@a", 0, w.a)
+			time.Sleep(2700 * time.Millisecond)
+			b := w.whole("c@b", bench.FeedOptions{TS: true, Start: time.Hour, Undated: true}, w.a)
+			b.do(func(f *bench.Feed) {
+				for range burst {
+					_ = f.Step(w.Context())
+				}
+			})
+			time.Sleep(9 * time.Second)
+			viewers := ts.watch(w, w.a)
+			a.stop()
+			time.Sleep(9 * time.Second)
+			b.stop()
+			ts.push(w, "c@b", 2, w.a)
+			time.Sleep(9 * time.Second)
+			viewers.saw(2, 0, 2*target)
+			if off := time.Until(w.a.stream().Renditions[0].Ends); off.Abs() > 2*target {
+				t.Errorf("after a burst of %d the dates are %v ahead", burst, off)
+			}
+		})
+	}
+}
+
+// An origin is cut off from its peer and its encoder, which comes back first. The origin asks its peer before it
+// publishes the outage, and loses the split.
+func TestAnOriginThatWasCutOffAsksItsPeerFirst(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(4) {
+		inPair(t, origin.Channel{}, func(w *world) {
+			encoders := map[*node]*encoder{w.a: ts.push(w, "c@a", 0, w.a)}
+			time.Sleep(2700 * time.Millisecond)
+			encoders[w.b] = ts.push(w, "c@b", 1, w.b)
+			time.Sleep(9 * time.Second)
+			lost := []*node{w.a, w.b}[phase%2]
+			ts.watch(w, w.a)
+			ts.watch(w, w.b)
+			e := encoders[lost]
+			e.stop()
+			w.set(func() { w.cut = true })
+			time.Sleep(6*time.Second + phase*230*time.Millisecond)
+			w.set(func() { w.cut = false })
+			w.outage(e.feed, 15)
+			for range 10 {
+				time.Sleep(target)
+				_ = e.feed.Step(w.Context())
+			}
+			is(t, "leader", w.leader(), lost.other())
+			is(t, "target duration", w.leader().stream().TargetDuration, target)
+		})
+	}
+}
+
+// Where the peer stays away, the encoder goes on air a moment later.
+func TestAnOriginThatWasCutOffGoesOnWithoutItsPeer(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		a := ts.push(w, "c@a", 0, w.a)
+		time.Sleep(9 * time.Second)
+		a.stop()
+		w.b.kill()
+		time.Sleep(6 * time.Second)
+		before := w.a.stream().Renditions[0].Last
+		_ = a.feed.Step(w.Context())
+		time.Sleep(1500 * time.Millisecond)
+		is(t, "the last segment", w.a.stream().Renditions[0].Last, before+1)
+	})
+}
+
+// The loser of a split keeps a long segment, and the target duration that this needs, until it has left the playlist.
+func TestTheLoserOfASplitKeepsItsTargetDuration(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		ts.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		b := ts.push(w, "c@b", 1, w.b)
+		time.Sleep(9 * time.Second)
+		w.set(func() { w.cut = true })
+		time.Sleep(4 * time.Second)
+		b.stop()
+		time.Sleep(4 * time.Second)
+		w.outage(b.feed, 10)
+		ts.watch(w, w.a)
+		time.Sleep(7 * time.Second)
+		asks := func(want time.Duration) {
+			for range 30 {
+				_, text := w.b.get("/live/c/hi/index.m3u8")
+				is(t, text, strings.Contains(text, fmt.Sprintf("TARGETDURATION:%v\n", want.Seconds())), true)
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+		asks(2 * target)
+		w.set(func() { w.cut = false })
+		asks(2 * target)
+		is(t, "leader", w.leader(), w.a)
+		time.Sleep(time.Minute)
+		w.same(ts.playlists()...)
+	})
+}
+
+// The loser of a split restarts just as its own segments begin its window. Its DVR keeps the segment before them.
+func TestARestartAfterASplitLeavesNoHoleInTheDVR(t *testing.T) {
+	slow(t)
+	for i := range time.Duration(7) {
+		inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second}, func(w *world) {
+			w.a.withDisk()
+			w.b.withDisk()
+			w.a.start()
+			w.b.start()
+			began := time.Now()
+			if i%2 == 0 {
+				ts.push(w, "c@a", 0, w.a, w.b)
+			} else { // B begins a timeline in the split, and loses
+				ts.push(w, "c@a", 0, w.a)
+				time.Sleep(2700 * time.Millisecond)
+				b := ts.push(w, "c@b", 1, w.b)
+				time.AfterFunc(22*time.Second, b.stop)
+			}
+			time.Sleep(21 * time.Second)
+			viewers := append(ts.watch(w, w.a), ts.watch(w, w.b)...)
+			w.set(func() { w.cut = true })
+			time.Sleep(4 * time.Second)
+			w.set(func() { w.cut = false })
+			time.Sleep(6*time.Second + i/2*target)
+			viewers.use()
+			loser := w.leader().other()
+			loser.kill()
+			loser.start()
+			time.Sleep(20 * time.Second)
+			is(t, "segments", w.a.count(past(began, "hi"), "#EXTINF"), w.b.count(past(began, "hi"), "#EXTINF"))
+		})
+	}
+}
