@@ -311,6 +311,30 @@ func TestAnOriginThatIsNotPreferredLeavesItsBackoff(t *testing.T) {
 	})
 }
 
+// With only films asked for, the second origin has had no trial since it failed. It does not count as healthy, but is
+// asked when the first one refuses.
+func TestAnUntriedOriginIsAskedWhenTheFirstRefuses(t *testing.T) {
+	withPair(t, 0, func(w *pairWorld) {
+		n := 0
+		film := func(refused bool) int {
+			w.one.change(func() { w.one.refuse = refused })
+			n++
+			return get(t, w.e, fmt.Sprintf("/vod/film/%d.ts", n)).Status
+		}
+		served := film(false)
+		w.two.change(func() { w.two.mute = true })
+		want(t, "with both failing", film(true), 503)
+		w.two.change(func() { w.two.mute = false })
+		for range 20 {
+			wait(300 * time.Millisecond)
+			film(false)
+		}
+		want(t, "healthy origins", counted(w.e, "weir_edge_origins_up"), 1)
+		film(false)
+		want(t, "with the first refusing", film(true), served)
+	})
+}
+
 // A follower that is cut off from its leader responds, but has nothing new: the leader's parts come
 // within a low-latency player's buffer.
 func TestAnOriginThatStandsStillIsLeft(t *testing.T) {

@@ -60,7 +60,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 		}
 		// The other origin of a pair has what this one refuses while it stops or catches up.
 		final := last != nil && !(live && last.Status == http.StatusServiceUnavailable && time.Since(r.Started) < refusalTargets*pace.Target)
-		if i >= len(well) && final && !missing() || i > 0 && (final && r.HeldUntilTimeout(last) || !o.opts.Timeouts.Leave(r)) {
+		if i >= len(well) && final && !missing() && !o.awaitsTrial(all[i].Name) || i > 0 && (final && r.HeldUntilTimeout(last) || !o.opts.Timeouts.Leave(r)) {
 			break
 		}
 		var resp *web.Response

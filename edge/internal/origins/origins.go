@@ -105,6 +105,13 @@ func (s *originState) awaitsTrial() bool {
 	return s.backoff != nil && s.backoff.untried && !s.probe.down && !s.liveness.silent
 }
 
+// awaitsTrial is [originState.awaitsTrial] of the named origin.
+func (o *Stage) awaitsTrial(name string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.stateOf(name).awaitsTrial()
+}
+
 // stateOf returns the state of the named origin. The caller holds mu.
 func (o *Stage) stateOf(name string) *originState {
 	s := o.states[name]
