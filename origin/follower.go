@@ -140,8 +140,8 @@ func (c paired) Apply(u *pair.Update) error {
 		}
 		settles = settles || x.State != nil
 	}
-	if target := pub.followedTarget(ro.peerTarget); ro.peerTarget > 0 && target < pub.rule.target {
-		pub.retarget(target)
+	if ro.peerTarget > 0 && pub.followTarget(ro.peerTarget, ro.peerBlock) {
+		pub.publishTarget()
 	}
 	if u.Multivariant != nil {
 		withdrawn := pub.view.Withdrawn()
@@ -175,9 +175,9 @@ func (c *channel) applyChannel(x *pair.ChannelUpdate, now time.Time) {
 		if pub.rule == nil {
 			pub.setRule(x.Target, x.First)
 		}
-		c.role.peerTarget = x.Target
-		pub.rule.setTarget(pub.followedTarget(x.Target), &pub.config)
-		pub.rule.first, pub.rule.part, pub.rule.block, pub.rule.epoch = x.First, x.Part, x.Block, x.Names
+		c.role.peerTarget, c.role.peerBlock = x.Target, x.Block
+		pub.followTarget(x.Target, x.Block)
+		pub.rule.first, pub.rule.part, pub.rule.epoch = x.First, x.Part, x.Names
 	}
 	pub.lines.Opened, pub.lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
 	pub.expected, c.switcher.floor = announced(x.Expected), x.Floor

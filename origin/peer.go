@@ -188,15 +188,15 @@ func (ro *role) justWoke() bool {
 	return at != nil && time.Since(*at) < maxLag
 }
 
-// awaitsPeer reports whether an encoder that has just returned waits for the peer's report. An origin that has lost its
-// peer and its encoders at once was probably cut off itself. The peer has then gone on, and the encoder brings the past.
+// awaitsPeer reports whether an encoder that has just returned waits for the peer's report. If its encoders have been
+// silent since it lost its peer, the origin may have been cut off itself. The peer has then gone on without it.
 func (c *channel) awaitsPeer(now time.Time) bool {
 	ro := c.role
 	if ro == nil || !ro.alone && !now.Before(ro.asksUntil) {
 		return false
 	}
 	if ro.alone && failover.LostFor(c.localEncoders(now), now.Sub(ro.lostAt)) {
-		ro.asksUntil = now.Add(maxLag)
+		ro.asksUntil = now.Add(pair.HeardWithin)
 		return false // what came before the loss may be unpublished
 	}
 	return now.Before(ro.asksUntil)

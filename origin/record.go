@@ -452,3 +452,13 @@ func (all renditions) timeline() (number uint64) {
 	}
 	return number
 }
+
+// ends returns the latest date at which the whole segments of a live rendition end; zero: none has any.
+func (all renditions) ends() (date time.Time) {
+	for _, r := range all {
+		if r.placed && !r.gone && r.date.After(date) {
+			date = r.date
+		}
+	}
+	return date
+}

@@ -51,6 +51,7 @@ type role struct {
 	syncedAt, updatedAt    time.Time                 // when it last had, and when that update came
 	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
 	peerTarget             int                       // the leader's target duration, in seconds; 0: not known
+	peerBlock              time.Duration             // and for how long it holds a blocking request
 	split                  bool                      // it has led beside the peer, and has had no update since
 	watchedUntil           time.Time                 // until when it may keep what it published then
 }
@@ -276,7 +277,7 @@ func (c *channel) yield(took bool, now time.Time) {
 		c.env.faults.Of("split", c.name).Info(c.log, "both origins led the channel: the other one goes on")
 	}
 	ro.leading, ro.took, ro.changed, ro.handsOverBy, ro.sending, ro.refused = false, false, now, time.Time{}, nil, ""
-	c.switcher.onAir, ro.unshared, pub.borrowed = nil, false, true
+	c.switcher.onAir, ro.unshared, ro.asksUntil, pub.borrowed = nil, false, time.Time{}, true
 	pub.gate.Open()
 	pub.gate.Touch() // the session ends
 }

@@ -182,14 +182,13 @@ func (sp *splice) firstSegment(pub *publication) (first *live.Segment, began tim
 func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, began, now time.Time) {
 	elapsed := began.Sub(pub.renditions.latest().Add(pub.air.Ahead))
 	restarted := pub.renditions.stopped() || slices.ContainsFunc(pub.renditions, func(r *rendition) bool { return r.restored })
-	var ends time.Time
 	// Players switch by number among renditions of pictures, and among the others. A gap for a number that only the
 	// other kind has used would stall hls.js.
 	next := map[bool]uint64{}
 	for _, r := range pub.renditions {
 		pub.closeOpen(r, now)
 		if video := cmaf.HasVideo(r.tracks); r.placed && !r.gone {
-			ends, next[video] = sequence.Later(ends, r.date), max(next[video], r.next)
+			next[video] = max(next[video], r.next)
 		}
 	}
 	for _, r := range pub.renditions {
@@ -199,7 +198,7 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 		r.newWindow = r.newWindow || f.NewWindow
 		r.skipNumbers(max(r.next+r.skippedNumbers, f.Next[r.name]))
 	}
-	date := timeline.Seam{Ends: ends, Elapsed: elapsed, Own: first.Date, Began: began}.Date()
+	date := timeline.Seam{Ends: pub.renditions.ends(), Elapsed: elapsed, Own: first.Date, Began: began}.Date()
 	if off := first.Date.Sub(date); off.Abs() > timeline.ClocksAgree {
 		pub.env.faults.Of("clocks", pub.name).Warn(sp.from.in.log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
 	}
@@ -421,7 +420,7 @@ func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.
 	r, line := t.to, sp.timeline(t, s)
 	if line > pub.lines.Latest.Number {
 		began := s.Listed.Add(-s.Duration)
-		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: r.date, Elapsed: began.Sub(r.last), Own: s.Date, Began: began}.Reshift(sp.shift)
+		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: pub.renditions.ends(), Elapsed: began.Sub(pub.renditions.latest()), Own: s.Date, Began: began}.Reshift(sp.shift)
 		pub.openTimeline(s, sp)
 	}
 	switch {

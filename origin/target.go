@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"weir/origin/internal/daterange"
+	"weir/origin/internal/live"
 	"weir/origin/internal/media"
 	"weir/origin/internal/remux"
 	"weir/origin/internal/sequence"
@@ -144,31 +145,47 @@ func (pub *publication) lowerTarget() {
 	pub.retarget(least)
 }
 
-// followedTarget returns the target duration of a follower, in seconds: that of the leader, or a longer one while it
-// lists a segment that needs it. After a split the leader may never have had that segment.
-func (pub *publication) followedTarget(leaders int) int {
-	if leaders == 0 || leaders >= pub.rule.target {
-		return leaders
+// followTarget gives a follower the leader's target duration and time to block, and reports whether the former has
+// changed. It keeps a longer one while it lists a segment that needs it: after a split the leader may never have had that.
+func (pub *publication) followTarget(leaders int, block time.Duration) (changed bool) {
+	rule, target := pub.rule, leaders
+	if leaders < rule.target {
+		target = max(target, pub.longestListed())
 	}
-	target := leaders
+	changed = target != rule.target
+	if rule.setTarget(target, &pub.config); target == leaders {
+		rule.block = block
+	}
+	return changed
+}
+
+// longestListed returns the seconds of the longest segment in the playlists, except those that have stood still for a
+// window. The leader never moves one that only this origin has.
+func (pub *publication) longestListed() (seconds int) {
+	since := pub.renditions.latest().Add(-max(pub.rule.window, 3*pub.rule.targetDuration()))
 	for _, r := range pub.renditions {
-		if r.gone && r.newWindow {
+		if r.gone && r.newWindow || r.last.Before(since) {
 			continue
 		}
+		seconds = max(seconds, sequence.Seconds(live.Total(r.parts)))
 		for _, s := range r.log[r.from:] {
-			target = max(target, sequence.Seconds(s.Duration))
+			seconds = max(seconds, sequence.Seconds(s.Duration))
 		}
 	}
-	return target
+	return seconds
 }
 
 // retarget changes the target duration, in seconds, in the playlists of all renditions.
 func (pub *publication) retarget(target int) {
-	rule := pub.rule
-	pub.log.Info("target duration of the playlists changes", "from", time.Duration(rule.target)*time.Second, "to", time.Duration(target)*time.Second)
-	rule.setTarget(target, &pub.config)
+	pub.log.Info("target duration of the playlists changes", "from", pub.rule.targetDuration(), "to", time.Duration(target)*time.Second)
+	pub.rule.setTarget(target, &pub.config)
+	pub.publishTarget()
+}
+
+// publishTarget brings a new target duration into the playlists of all renditions.
+func (pub *publication) publishTarget() {
 	for _, r := range pub.renditions {
-		r.in.Hold = rule.hold
+		r.in.Hold = pub.rule.hold
 		r.bw.Target, r.iframeBandwidth.Target = r.rule.targetDuration(), r.rule.targetDuration()
 		if len(r.log) > r.from && !r.gone && !r.ended {
 			r.publishVersion()

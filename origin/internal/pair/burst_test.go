@@ -71,10 +71,10 @@ func TestAnOriginThatWasCutOffAsksItsPeerFirst(t *testing.T) {
 			w.outage(e.feed, 15)
 			for range 10 {
 				time.Sleep(target)
+				is(t, "its target duration", lost.stream().TargetDuration, target)
 				_ = e.feed.Step(w.Context())
 			}
 			is(t, "leader", w.leader(), lost.other())
-			is(t, "target duration", w.leader().stream().TargetDuration, target)
 		})
 	}
 }
@@ -105,19 +105,20 @@ func TestTheLoserOfASplitKeepsItsTargetDuration(t *testing.T) {
 		time.Sleep(4 * time.Second)
 		b.stop()
 		time.Sleep(4 * time.Second)
-		w.outage(b.feed, 10)
+		w.outage(b.feed, 15)
 		ts.watch(w, w.a)
 		time.Sleep(7 * time.Second)
 		asks := func(want time.Duration) {
 			for range 30 {
 				_, text := w.b.get("/live/c/hi/index.m3u8")
 				is(t, text, strings.Contains(text, fmt.Sprintf("TARGETDURATION:%v\n", want.Seconds())), true)
+				has(t, "the playlist", text, "CAN-BLOCK-RELOAD")
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
-		asks(2 * target)
+		asks(3 * target)
 		w.set(func() { w.cut = false })
-		asks(2 * target)
+		asks(3 * target)
 		is(t, "leader", w.leader(), w.a)
 		time.Sleep(time.Minute)
 		w.same(ts.playlists()...)
@@ -127,16 +128,16 @@ func TestTheLoserOfASplitKeepsItsTargetDuration(t *testing.T) {
 // The loser of a split restarts just as its own segments begin its window. Its DVR keeps the segment before them.
 func TestARestartAfterASplitLeavesNoHoleInTheDVR(t *testing.T) {
 	slow(t)
-	for i := range time.Duration(7) {
+	for i := range time.Duration(14) {
 		inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second}, func(w *world) {
 			w.a.withDisk()
 			w.b.withDisk()
 			w.a.start()
 			w.b.start()
 			began := time.Now()
-			if i%2 == 0 {
+			if i%7%2 == 0 {
 				ts.push(w, "c@a", 0, w.a, w.b)
-			} else { // B begins a timeline in the split, and loses
+			} else { // B begins a timeline in the split
 				ts.push(w, "c@a", 0, w.a)
 				time.Sleep(2700 * time.Millisecond)
 				b := ts.push(w, "c@b", 1, w.b)
@@ -147,13 +148,16 @@ func TestARestartAfterASplitLeavesNoHoleInTheDVR(t *testing.T) {
 			w.set(func() { w.cut = true })
 			time.Sleep(4 * time.Second)
 			w.set(func() { w.cut = false })
-			time.Sleep(6*time.Second + i/2*target)
+			time.Sleep(6*time.Second + i%7/2*target)
 			viewers.use()
 			loser := w.leader().other()
 			loser.kill()
+			time.Sleep(i / 7 * 20 * time.Second) // the leader then has that part of the past on its disk only
 			loser.start()
 			time.Sleep(20 * time.Second)
-			is(t, "segments", w.a.count(past(began, "hi"), "#EXTINF"), w.b.count(past(began, "hi"), "#EXTINF"))
+			for _, n := range []*node{w.a, w.b} {
+				is(t, "segments at "+n.name, n.count(past(began, "hi"), "#EXTINF"), int(time.Since(began)/target))
+			}
 		})
 	}
 }

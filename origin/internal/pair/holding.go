@@ -54,9 +54,12 @@ type RenditionHolding struct {
 	Timeline uint64    `json:"timeline"`
 	Ends     time.Time `json:"ends"`
 	Segments []Held    `json:"segments"`          // those in memory, from Settled on
-	Before   *Held     `json:"before,omitempty"`  // the one before those, if its disk has it
+	Before   []Held    `json:"before,omitempty"`  // a few before those, from its disk
 	Settled  uint64    `json:"settled,omitempty"` // as in [Log]
 }
+
+// maxBefore bounds [RenditionHolding.Before]. It covers the case that the leader's window is longer than the follower's.
+const maxBefore = 8
 
 // Holding describes the segments of a follower.
 func (l Log) Holding() RenditionHolding {
@@ -66,9 +69,9 @@ func (l Log) Holding() RenditionHolding {
 			h.Segments = append(h.Segments, HeldOf(s))
 		}
 	}
-	if len(h.Segments) > 0 {
-		if s, ok := l.Index.Find(h.Segments[0].Number - 1); ok {
-			h.Before = &Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Size: s.Body.Size}
+	for back := uint64(maxBefore); back > 0 && len(h.Segments) > 0; back-- {
+		if s, ok := l.held(h.Segments[0].Number - back); ok {
+			h.Before = append(h.Before, s)
 		}
 	}
 	return h
@@ -102,11 +105,10 @@ func HeldOf(s *live.Segment) Held {
 	return h
 }
 
-// sameMedia reports whether s has the same media and date, whatever its name.
-func (h Held) sameMedia(s *live.Segment) bool {
-	ours := HeldOf(s)
-	ours.Epoch, ours.Whole, ours.Date = h.Epoch, h.Whole, h.Date
-	return ours == h && h.Size > 0 && s.Date.Sub(time.UnixMilli(h.Date)).Abs() < sameDate
+// sameMedia reports whether two segments have the same size, timeline and date, whatever their names.
+func (h Held) sameMedia(other Held) bool {
+	apart := time.Duration(h.Date-other.Date) * time.Millisecond
+	return h.Size > 0 && h.Size == other.Size && h.Timeline == other.Timeline && apart.Abs() < sameDate
 }
 
 // A Log is all segments that an origin has of a rendition: the leader, unless a method says otherwise.
@@ -129,17 +131,31 @@ func (l Log) differs(h Held) bool {
 	return len(l.Memory) == 0 && h.Number >= l.Live.Next || len(l.Memory) > 0 && h.Number >= l.Memory[0].Number
 }
 
+// held describes the segment of that number, from memory or from the index.
+func (l Log) held(number uint64) (h Held, ok bool) {
+	if s := l.inMemory(number); s != nil {
+		return HeldOf(s), true
+	}
+	s, ok := l.Index.Find(number)
+	return Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Date: s.Date.UnixMilli(), Size: s.Body.Size}, ok
+}
+
 // partedLongAgo reports whether the leader's segment of that number may follow other media on the follower's disk, with
 // no discontinuity between them.
 func (l Log) partedLongAgo(h *RenditionHolding, number uint64) bool {
 	if len(h.Segments) == 0 || !l.differs(h.Segments[0]) || l.Settled+h.Settled > 0 {
 		return false
 	}
-	if h.Before == nil || number != h.Before.Number+1 {
+	all := slices.Concat(h.Before, h.Segments)
+	i := slices.IndexFunc(all, func(s Held) bool { return s.Number == number })
+	if i <= 0 || all[i-1].Number != number-1 {
 		return true
 	}
-	s := l.inMemory(number)
-	return l.differs(*h.Before) && (s == nil || s.Timeline == h.Before.Timeline && !h.Segments[0].sameMedia(s))
+	if before, ok := l.held(number - 1); ok && before.Epoch == all[i-1].Epoch {
+		return false
+	}
+	ours, ok := l.held(number)
+	return !ok || ours.Timeline == all[i-1].Timeline && !ours.sameMedia(all[i])
 }
 
 // belowTimeline reports whether the leader's segment of that number has a lower discontinuity number than timeline. The
@@ -232,7 +248,7 @@ func (l Log) continues(h *RenditionHolding) bool {
 	for i := len(h.Segments) - 1; i >= max(0, len(h.Segments)-1-inFlight); i-- {
 		theirs := h.Segments[i]
 		if s := l.inMemory(theirs.Number); s != nil {
-			return theirs.sameMedia(s) && s.Timeline == h.Timeline // else it has changed encoders since
+			return theirs.sameMedia(HeldOf(s)) && s.Start == theirs.Start && s.Timeline == h.Timeline // else it has changed encoders since
 		}
 	}
 	return false

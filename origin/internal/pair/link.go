@@ -31,6 +31,8 @@ import (
 const (
 	askEvery  = 200 * time.Millisecond
 	awayAfter = time.Second // without an answer
+	// HeardWithin is how soon an origin hears its peer after the link has returned.
+	HeardWithin = awayAfter + askEvery
 	// pauseAfter is how long a process must not have run to fear that its peer took it for away.
 	pauseAfter = 700 * time.Millisecond
 	// deafAfter is longer than a request that was lost in a split takes to fail: both origins are never deaf at once.

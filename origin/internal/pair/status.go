@@ -134,7 +134,7 @@ func (l *Link) machineWarnings(h *hearing) (list []string) {
 		warn("store", "only one of the two origins has store.dir: DVR and assets are lost with it")
 	case peer > recording.StateOK:
 		warn("disk", fmt.Sprintf("the other origin's disk (store.dir) is %v: what is published now is recorded here alone", peer))
-	case within(h.report.Lacked, warnOfRoom) && l.opts.Origin.LackedRoom() == 0:
+	case within(h.report.Lacked, warnOfRoom) && !within(l.opts.Origin.LackedRoom(), 24*time.Hour): // else both bound the DVR by size
 		warn("room", "the other origin's disk is full up to store.max or store.keep_free: it removes recordings early, and this one answers for them")
 	}
 	return list

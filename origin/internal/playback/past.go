@@ -76,18 +76,20 @@ func (c *Channel) firstOf(m *playlist.Multivariant, at time.Time) time.Time {
 	return at
 }
 
-// Clips reports whether a viewer's path is that of a rendition over a span which begins before its oldest recording.
+// Clips reports whether a viewer's path has a span that begins before the oldest recording of a rendition.
 func (c *Channel) Clips(path string) bool {
 	_, file, _ := strings.Cut(path, "/"+playlist.SpanMark)
-	text, file, _ := strings.Cut(file, "/")
-	name, _, _ := strings.Cut(file, "/")
+	text, _, _ := strings.Cut(file, "/")
 	s, err := playlist.ParseSpan(text)
-	r := (*c.renditions.Load())[name]
-	if err != nil || r == nil {
+	if err != nil {
 		return false
 	}
-	oldest, _, ok := r.Index.Span()
-	return !ok || s.Start.Before(oldest)
+	for _, r := range *c.renditions.Load() {
+		if oldest, _, ok := r.Index.Span(); !ok || s.Start.Before(oldest) {
+			return true
+		}
+	}
+	return false
 }
 
 // parseSpan reads what follows the mark.
