@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/cmaf"
 	"weir/internal/web"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/failover"
@@ -313,9 +314,12 @@ func (pub *publication) health(published renditions, sound bool) failover.Facts 
 	if pub.usualTarget == 0 {
 		f.Target = pub.rule.targetDuration()
 	}
+	f.Blind = slices.ContainsFunc(published, func(r *rendition) bool { return !r.gone && r.hasPictures() }) && !slices.ContainsFunc(pub.renditions, (*rendition).hasPictures)
 	f.Mute, f.Silent = f.Mute || lost && !apart || sound && audible == 0, audible > 0 && silent == audible
 	return f
 }
+
+func (r *rendition) hasPictures() bool { return cmaf.HasVideo(r.tracks) }
 
 // sound returns what can be heard of the newest segments. When FFmpeg's sound ends, its last frames come a segment
 // or two later; and a tiny segment may have none by chance.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/cmaf"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
@@ -129,11 +128,12 @@ func (c *channel) begin(sp *splice, now time.Time) bool {
 
 // findTwin reports whether the source has one of the newest segments of each rendition, byte for byte: its encoder
 // is the one that was on air, and it continues without a discontinuity. One rendition proves nothing, since two
-// encoders can make the same silence.
+// encoders can make the same silence. Sound that has not begun the newest timeline yet follows its pictures.
 func (sp *splice) findTwin(pub *publication) bool {
 	var ours, theirs *live.Segment
 	for _, r := range pub.renditions {
-		if r.gone || len(r.log) == r.from || r.format == media.WebVTT {
+		trails := r.timeline < pub.lines.Latest.Number && !r.hasPictures() && pub.renditions.lead().hasPictures()
+		if r.gone || len(r.log) == r.from || r.format == media.WebVTT || trails {
 			continue
 		}
 		from := sp.from.in.pub.renditions.named(r.name)
@@ -187,12 +187,12 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 	next := map[bool]uint64{}
 	for _, r := range pub.renditions {
 		pub.closeOpen(r, now)
-		if video := cmaf.HasVideo(r.tracks); r.placed && !r.gone {
+		if video := r.hasPictures(); r.placed && !r.gone {
 			next[video] = max(next[video], r.next)
 		}
 	}
 	for _, r := range pub.renditions {
-		if lags := next[cmaf.HasVideo(r.tracks)] - r.next; r.placed && !r.gone && lags <= maxOutOfStep {
+		if lags := next[r.hasPictures()] - r.next; r.placed && !r.gone && lags <= maxOutOfStep {
 			r.skippedNumbers = max(r.skippedNumbers, lags)
 		}
 		r.newWindow = r.newWindow || f.NewWindow
@@ -260,7 +260,7 @@ func (sp *splice) connect(from, to *rendition) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
 	}
 	if sp.twin && sp.line == sp.base {
-		if ours, theirs := to.sameSegment(from); ours != nil {
+		if ours, theirs := to.sameSegment(from); ours != nil && ours.Timeline == sp.base+sp.lines {
 			t.line, t.shift = theirs.Timeline, ours.Date.Sub(theirs.Date)
 			t.adrift = (t.shift - sp.shift).Abs() > media.Continuity
 		}
@@ -370,7 +370,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 // admit reports whether a track may begin s. If s is sound that begins a timeline with several parts, it starts the wait
 // of [soundTrails]; but not for a new window, since viewers may have seen more than that lists.
 func (sp *splice) admit(pub *publication, t *track, s *live.Segment, parts int, now time.Time) bool {
-	sound := !cmaf.HasVideo(t.from.tracks) && cmaf.HasVideo(sp.from.in.pub.renditions.lead().tracks)
+	sound := !t.from.hasPictures() && sp.from.in.pub.renditions.lead().hasPictures()
 	switch {
 	case !sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until), sp.skipsLast(t, s), sp.awaitsCompanion(pub, t, s, now):
 		return false

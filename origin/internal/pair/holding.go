@@ -209,6 +209,9 @@ func (l Log) firstMedia(number uint64) uint64 {
 // diverges returns the first number at which the follower differs from the leader; ok is false if it only lags.
 func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 	spared, above := l.skipped(h) > maxReplaced, l.belowTimeline(h.Behind()-1, h.Timeline)
+	if w := l.Live.Window; above && len(w) > 0 && l.cannotFollow(h) {
+		return min(w[0].Number, l.Settled), true
+	}
 	for i, s := range h.Segments {
 		differs := l.differs(s) || above && l.belowTimeline(s.Number, s.Timeline)
 		if s.Number < l.Settled || !differs || spared && l.lacks(s.Number) {
@@ -226,12 +229,25 @@ func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 	return 0, false
 }
 
+// cannotFollow reports whether the follower keeps segments of a split that the leader's next one cannot follow, because
+// its discontinuity number is no higher.
+func (l Log) cannotFollow(h *RenditionHolding) bool {
+	for _, s := range slices.Backward(h.Segments) {
+		if s.Number < l.Settled {
+			return l.differs(s) && l.belowTimeline(s.Number+1, s.Timeline+1)
+		}
+	}
+	return false
+}
+
 // lacksParts returns the first of the follower's segments whose parts the leader may still list and the follower
-// lacks, as after a restart: the disk does not keep them.
+// lacks, as after a restart: the disk does not keep them. One that has a higher discontinuity number than the leader's
+// stays without them, since it would take the leader's number too.
 func (l Log) lacksParts(h *RenditionHolding) (number uint64, ok bool) {
 	listed := l.Live.Edge.Add(-live.PartsKept * l.Live.TargetDuration())
 	for _, theirs := range h.Segments {
-		if s := l.inMemory(theirs.Number); theirs.Whole && s != nil && len(s.Parts) > 0 && s.Date.Add(s.Duration).After(listed) && !l.differs(theirs) {
+		s := l.inMemory(theirs.Number)
+		if theirs.Whole && s != nil && len(s.Parts) > 0 && s.Date.Add(s.Duration).After(listed) && !l.differs(theirs) && s.Timeline >= theirs.Timeline {
 			return s.Number, true
 		}
 	}

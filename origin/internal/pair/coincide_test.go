@@ -1,0 +1,91 @@
+package pair_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"weir/origin"
+)
+
+// A second fault comes while the first one still shows.
+
+// An origin restarts while it lists its own segments of a split. A discontinuity stays between those and its peer's.
+func TestARestartSoonAfterASplitKeepsTheDiscontinuityOfTheJoin(t *testing.T) {
+	slow(t)
+	for i := range time.Duration(16) {
+		t.Run(fmt.Sprint(int(i)), func(t *testing.T) {
+			inWorld(t, origin.Channel{Window: 20 * time.Second}, func(w *world) {
+				w.a.withDisk()
+				w.b.withDisk()
+				w.a.start()
+				w.b.start()
+				low.push(w, "c@a", 0, w.a)
+				time.Sleep(3700 * time.Millisecond)
+				b := low.push(w, "c@b", 1, w.b)
+				time.Sleep(9 * time.Second)
+				viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
+				w.set(func() { w.cut = true })
+				time.Sleep(5*time.Second + i/4%2*500*time.Millisecond)
+				for k := range 1 + int(i/8) {
+					b.stop()
+					b = low.push(w, "c@b", 2*k+3, w.b)
+					time.Sleep(5 * time.Second)
+				}
+				w.set(func() { w.cut = false })
+				time.Sleep(time.Second + i%4*1100*time.Millisecond)
+				viewers.use()
+				n := w.b // it has won, and A counts up to its discontinuities
+				n.kill()
+				time.Sleep(3 * time.Second)
+				n.start()
+				n.awaitReady()
+				low.watch(w, n)
+				time.Sleep(30 * time.Second)
+				w.same(low.playlists()...)
+			})
+		})
+	}
+}
+
+// The leader stops just after a failover, when the pictures have begun the backup's timeline and the sound has not.
+// The backup continues at the other origin.
+func TestAHandoverRightAfterAFailoverAddsNoDiscontinuity(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(6) {
+		t.Run(fmt.Sprint(int(phase)), func(t *testing.T) {
+			inPair(t, origin.Channel{}, func(w *world) {
+				a := low.push(w, "c@a", 0, w.a, w.b)
+				time.Sleep(3700 * time.Millisecond)
+				low.push(w, "c@b", 1, w.a, w.b)
+				time.Sleep(7*time.Second + phase*400*time.Millisecond)
+				stops := w.leader()
+				viewers := low.watch(w, stops.other())
+				time.Sleep(time.Second)
+				a.stop()
+				for stops.onAir() != "b" {
+					time.Sleep(10 * time.Millisecond)
+				}
+				time.Sleep(20 * time.Millisecond)
+				stops.process().Leave()
+				time.Sleep(6 * time.Second)
+				is(t, "leader", w.leader(), stops.other())
+				viewers.saw(1, 0, target)
+			})
+		})
+	}
+}
+
+// The preferred encoder returns with its sound alone, to an origin that has never had its pictures.
+func TestAnEncoderWithoutPicturesStaysOffAir(t *testing.T) {
+	alone(t, origin.Channel{Encoders: []string{"a", "b"}, ReturnAfter: 4 * time.Second}, func(w *world) {
+		low.push(w, "c@b", 1, w.a)
+		time.Sleep(7 * time.Second)
+		viewers := low.watch(w, w.a)
+		w.chunks("c@a", []string{"sound"}, w.a)
+		time.Sleep(15 * time.Second)
+		is(t, "on air", w.a.onAir(), "b")
+		is(t, "the fault of a", w.a.stream().Encoders[0].Fault, "no pictures")
+		viewers.saw(0, 0, low.every+polled)
+	})
+}
