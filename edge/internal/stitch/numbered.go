@@ -81,6 +81,11 @@ func before(a, b *playlist.Media) bool {
 // identical reports whether two complete segments are the same one.
 func identical(a, b *playlist.Segment) bool { return a.URI == b.URI && a.Duration == b.Duration }
 
+// sameStart reports whether one origin began both segments.
+func sameStart(a, b *playlist.Segment) bool {
+	return nameOf(a) == nameOf(b) || len(a.Parts) > 0 && len(b.Parts) > 0 && a.Parts[0].URI == b.Parts[0].URI
+}
+
 // sameParts reports whether the parts that both segments list are the same ones.
 func sameParts(a, b *playlist.Segment) bool {
 	for i := range min(len(a.Parts), len(b.Parts)) {

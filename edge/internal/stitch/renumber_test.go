@@ -108,6 +108,38 @@ func TestEqualDiscontinuityNumbersByChance(t *testing.T) {
 	e.loads("v", b, Broken)
 }
 
+// Each origin of a split has changed its encoder, at the same segment. Their dates continue, so they are equal whichever
+// muxer each has taken, and from which of its segments on. Viewers get no segment with the other origin's parts.
+func TestTimelinesThatBeganInASplitDoNotContinue(t *testing.T) {
+	f := func(parts int, want string) {
+		t.Helper()
+		e, a := newEdge(t), newOrigin("a", true)
+		a.air(2)
+		b := a.fork("b")
+		a.changeEncoder()
+		b.changeEncoder()
+		a.air(parts)
+		b.air(parts + 1)
+		e.loads("v", a, Passed)
+		e.loads("v", b, Broken)
+		e.has("v", 110, want)
+	}
+	f(2, "|5 a|6 _|7 (bbb)")
+	f(perSegment+2, "|5 a|6 a_|7 (bbb)")
+}
+
+// The split begins within the first segment of a timeline, so both origins have the same encoder on air.
+func TestATimelineThatBeganBeforeASplitContinues(t *testing.T) {
+	e, a := newEdge(t), newOrigin("a", true)
+	a.changeEncoder()
+	a.air(1)
+	b := a.fork("b")
+	a.air(perSegment)
+	b.air(perSegment + 1)
+	e.loads("v", a, Passed)
+	e.loads("v", b, Continued)
+}
+
 // One encoder feeds both origins, and the other lags by a segment: the edge waits, and repeats nothing.
 func TestATwinThatLagsIsNotRenumbered(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", true)

@@ -225,16 +225,15 @@ func (s *seam) twins(n uint64) bool {
 			return false
 		}
 	}
-	if !s.up.fromOrigin && s.ours.timeline(n) == s.up.timeline(n) { // its shift may be one that begins later
-		return s.sameDate(n)
-	}
-	// Two origins may come to the same discontinuity number by different ways.
-	for i := n; i > max(s.ours.First(), s.up.First()) && nameOf(s.ours.at(i)) != nameOf(s.up.at(i)); i-- {
-		if s.ours.at(i).Discontinuity != s.up.at(i).Discontinuity {
+	sameShift := !s.up.fromOrigin && s.ours.timeline(n) == s.up.timeline(n) // an edge's shift may be one that begins later
+	// Two origins may come to the same discontinuity number by different ways. Where each has begun a timeline of its
+	// own, their dates continue from the same past, whatever media they have put on air.
+	for i := n; i > max(s.ours.First(), s.up.First()) && !sameStart(s.ours.at(i), s.up.at(i)); i-- {
+		if a, b := s.ours.at(i).Discontinuity, s.up.at(i).Discontinuity; a && b || a != b && !sameShift {
 			return false
 		}
 	}
-	return s.ours.timeline(n)-s.was.shift == s.up.timeline(n)-s.up.shift && s.sameDate(n)
+	return (sameShift || s.ours.timeline(n)-s.was.shift == s.up.timeline(n)-s.up.shift) && s.sameDate(n)
 }
 
 func (s *seam) sameDate(n uint64) bool {
