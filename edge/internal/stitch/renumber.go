@@ -65,7 +65,7 @@ func (s *seam) otherMedia() bool {
 //
 // It prefers a segment that needs neither another number nor another date. Viewers do not wait for that one,
 // though: they get the segment that was being encoded when their last media came, as after a change of encoder.
-func (s *seam) resume(now time.Time) (from uint64, ok bool) {
+func (s *seam) resume(now time.Time, others []resumption) (from uint64, ok bool) {
 	unlisted, next := s.firstUnlisted(), s.ours.last()+1
 	from = s.firstUnseen(max(unlisted, next+uint64(s.up.offset)), next+uint64(s.up.offset))
 	if from >= s.up.Next() {
@@ -77,7 +77,7 @@ func (s *seam) resume(now time.Time) (from uint64, ok bool) {
 			from = min(from, current)
 		}
 	}
-	if s.up.at(from) == nil {
+	if from = s.inStep(from, unlisted, others); s.up.at(from) == nil {
 		return 0, false
 	}
 	by := max(int64(next)-int64(from), -s.up.offset)

@@ -52,7 +52,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	var from uint64
 	switch ok := false; {
 	case up.fromOrigin && !up.EndList && (repeats || s.otherMedia()):
-		if from, ok = s.resume(now); !ok {
+		if from, ok = s.resume(now, others.resumed); !ok {
 			is, res := s.awaitNext()
 			if left := was.target() - now.Sub(was.grew); up.PartTarget == 0 && left > 0 && left < was.target()/2 {
 				res.Soon = left
@@ -75,6 +75,9 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	is := show(was, m, up, by, now)
 	if ours, theirs := number(m).at(up.last()), up.at(up.last()); ours != nil && nameOf(ours) == nameOf(theirs) {
 		is.lead = ours.ProgramDateTime.Sub(theirs.ProgramDateTime)
+	}
+	if from > 0 && up.PartTarget > 0 && up.publishing != was.publishing {
+		is.resumed = resumption{up.at(from).ProgramDateTime, now, up.isSound()}
 	}
 	is.joined = true
 	return is, Result{Outcome: outcome, List: m, Publishing: is.name()}
@@ -139,6 +142,9 @@ func show(was *shown, m *playlist.Media, up upstream, by int64, now time.Time) *
 		leads: up.fromOrigin || by == 0, seen: now, grew: now}
 	if was != nil && up.Skip != nil { // the skipped segments are from an earlier text
 		is.textBytes = max(is.textBytes, was.textBytes)
+	}
+	if was != nil && was.publishing == up.publishing {
+		is.resumed = was.resumed
 	}
 	if was != nil && !before(was.list, m) {
 		is.grew = was.grew

@@ -65,6 +65,7 @@ type shown struct {
 	lead       time.Duration        // of its newest date against upstream's
 	joined     bool                 // it has entries that upstream lists otherwise
 	await      *playlist.Directives // the next version of an origin that has nothing yet to follow, by its own numbers
+	resumed    resumption           // where it went on with this publishing
 	leads      bool                 // other renditions of the channel catch up with its shift
 	seen       time.Time            // when upstream had it last
 	grew       time.Time            // when it got its last segment or part
@@ -125,10 +126,11 @@ func (s *Stitcher) Stitch(v Version) Result {
 	}
 }
 
-// siblings is what the other watched renditions of a channel say about the shift for one publishing.
+// siblings is what the other watched renditions of a channel say about the shift and the seam for one publishing.
 type siblings struct {
 	any, leading     bool
-	shift, leadShift int64 // the highest of all, and of those that lead
+	shift, leadShift int64        // the highest of all, and of those that lead
+	resumed          []resumption // the recent ones
 }
 
 // recall returns what was shown of a playlist, or nil, and the shifts of the channel's other renditions.
@@ -142,6 +144,9 @@ func (s *Stitcher) recall(path, publishing string, now time.Time) (was *shown, o
 		}
 		if r.publishing != publishing || !r.watched(now) || r.list.IFramesOnly {
 			continue
+		}
+		if !r.resumed.at.IsZero() && now.Sub(r.resumed.at) <= followTargets*r.target() {
+			others.resumed = append(others.resumed, r.resumed)
 		}
 		if !others.any || r.shift > others.shift {
 			others.any, others.shift = true, r.shift
