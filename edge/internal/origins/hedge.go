@@ -78,11 +78,14 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		if d := time.Until(stalledFor(r, pace)); errors.Is(err, errUnfit) && r.Class == cache.Playlist && d > 0 && !c.awaitFirst(d) {
 			resp, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
 		}
-		won := wins(r, resp, err)
-		if won {
-			c.awaitFirst(patience(r, pace, resp))
+		// The stitcher takes a playlist for current when it chooses where viewers resume. So one that has waited is fetched anew.
+		if wins(r, resp, err) {
+			if d := patience(r, pace, resp); d > 0 && !c.firstWinsWithin(d) {
+				resp.Close()
+				resp, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
+			}
 		}
-		switch {
+		switch won := wins(r, resp, err); {
 		case won && !c.win():
 			resp.Close()
 			resp, err = nil, exchange.ErrCancelled
@@ -244,6 +247,14 @@ func (r *race) awaitFirst(d time.Duration) (over bool) {
 	case <-time.After(d):
 		return false
 	}
+}
+
+// firstWinsWithin is awaitFirst, but reports whether the first request has won.
+func (r *race) firstWinsWithin(d time.Duration) bool {
+	r.awaitFirst(d)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.decided
 }
 
 // win reports whether the caller is the first to respond.

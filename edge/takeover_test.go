@@ -1,0 +1,40 @@
+package edge
+
+import (
+	"testing"
+	"time"
+)
+
+// The first origin of a split stands still, and the other's response waits for it in vain. Viewers then get what the
+// other has by now. With what it had before the wait they would resume a segment early, and see too much twice.
+func TestTheOtherOriginIsAskedAgainAfterTheWait(t *testing.T) {
+	f := func(name string, then func(o *twin)) {
+		t.Run(name, func(t *testing.T) {
+			withPair(t, 1, func(w *pairWorld) {
+				w.two.lead("b")
+				w.two.change(func() { w.two.late = 40 * time.Millisecond })
+				w.air(6, w.one, w.two)
+				w.two.air()
+				w.air(3, w.two)
+				wait(50 * time.Millisecond)
+				then(w.one)
+				w.air(1, w.two)
+				want(w.T, "the segment after the discontinuity", w.viewers[0].afterDiscontinuity(), "b-103.m4s")
+			})
+		})
+	}
+	f("it goes on holding", func(*twin) {})
+	f("it stops", func(o *twin) { o.change(func() { o.refuse = true }); o.breakOff() })
+}
+
+// afterDiscontinuity returns the URI of the first segment that follows a discontinuity.
+func (v *pairedViewer) afterDiscontinuity() string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, s := range v.list.Segments {
+		if s.Discontinuity {
+			return s.URI
+		}
+	}
+	return ""
+}
