@@ -38,3 +38,21 @@ func (v *pairedViewer) afterDiscontinuity() string {
 	}
 	return ""
 }
+
+// One origin was down for long, and is back. The other falls silent long before that backoff ends. Held
+// requests move all the same, and there are more of them than the retry budget has room for.
+func TestHeldRequestsMoveToAnOriginInBackoff(t *testing.T) {
+	withPair(t, 14, func(w *pairWorld) {
+		w.one.change(func() { w.one.down = true })
+		w.one.breakOff()
+		w.air(34, w.one, w.two)
+		w.one.change(func() { w.one.down = false })
+		w.air(2, w.one, w.two)
+		want(w.T, "healthy origins", counted(w.e, "weir_edge_origins_up"), 1)
+		w.two.change(func() { w.two.mute = true })
+		w.one.lead("b")
+		wait(500 * time.Millisecond) // so that it holds them all
+		w.air(31, w.one)
+		w.all("bbbbbbbb", time.Second)
+	})
+}

@@ -55,6 +55,9 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	// A silent origin may only have paused. A hinted part is not worth the wait: it may never exist.
 	worthWaiting := func() bool { return missing() && (liveList || !r.Blocking) }
 	for i := 0; i < len(all); i++ {
+		if live && i > 0 && i == len(well) && o.isHealthy(all[i].Name) { // it came back while another one held the request
+			well = all[:i+1]
+		}
 		if live && len(well) > 0 && i >= len(all)-len(silent) && !worthWaiting() && o.isSilent(all[i].Name) {
 			break
 		}
@@ -277,8 +280,15 @@ func (o *Stage) recordResult(one request.Origin, resp *web.Response, err error) 
 		o.reportFailure(one.Name, err)
 	case resp.Status == http.StatusBadGateway, resp.Status == http.StatusGatewayTimeout:
 		o.reportFailure(one.Name, fmt.Errorf("it answered %d", resp.Status))
-	case o.markHealthy(one.Name):
-		o.faults.Of("origin answers", one.Name).Info(o.opts.Log, "origin answers again", "origin", one.Name)
+	default:
+		o.reportSuccess(one.Name)
+	}
+}
+
+// reportSuccess ends the backoff of an origin.
+func (o *Stage) reportSuccess(name string) {
+	if o.markHealthy(name) {
+		o.faults.Of("origin answers", name).Info(o.opts.Log, "origin answers again", "origin", name)
 	}
 }
 

@@ -104,24 +104,55 @@ func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
 		select {
 		case <-time.After(pauseGrace):
 			o.markSilent(one.Name, began)
+			for _, other := range o.lastResorts(one.Name, began) {
+				go func() {
+					if o.responds(ctx, other, path) {
+						o.reportSuccess(other.Name)
+						o.markSilent(one.Name, began)
+					}
+				}()
+			}
 		case <-ctx.Done():
 		}
 	})
 	defer late.Stop()
+	responded := o.responds(ctx, one, path)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	l := &o.stateOf(one.Name).liveness
+	l.checking = false
+	if responded {
+		l.heard, l.silent, l.took = time.Now(), false, max(time.Since(began), time.Nanosecond)
+	}
+}
+
+// responds sends an origin OPTIONS, and reports whether it responds before ctx ends.
+func (o *Stage) responds(ctx context.Context, one request.Origin, path string) bool {
 	// It goes over the connections for held requests, which no transfer of media keeps busy.
 	resp, err := one.Handler.Serve(ctx, &web.Request{Method: http.MethodOptions, Path: path, Blocks: true,
 		Header: web.NewHeader("CDN-Loop", o.opts.Loop.Add(""))})
 	if err == nil {
 		resp.Close()
 	}
+	// A Handler in this process returns an error where one across the network responds with a status.
+	return err == nil || web.StatusOf(err) < http.StatusInternalServerError && ctx.Err() == nil
+}
+
+// lastResorts returns the other origins, if the named one has sent nothing since that time and keeps its requests
+// only because none of them is healthy. One may be back long before its backoff ends.
+func (o *Stage) lastResorts(name string, since time.Time) (others []request.Origin) {
+	all := o.opts.List()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	l := &o.stateOf(one.Name).liveness
-	l.checking = false
-	// A Handler in this process returns an error where one across the network responds with a status.
-	if err == nil || web.StatusOf(err) < http.StatusInternalServerError && ctx.Err() == nil {
-		l.heard, l.silent, l.took = time.Now(), false, max(time.Since(began), time.Nanosecond)
+	if l := &o.stateOf(name).liveness; l.silent || l.heard.After(since) {
+		return nil
 	}
+	for _, other := range all {
+		if other.Name != name && !o.stateOf(other.Name).probe.down {
+			others = append(others, other)
+		}
+	}
+	return others
 }
 
 // markSilent moves the requests of an origin that has sent nothing since that time, if another origin is

@@ -100,6 +100,14 @@ func (s *originState) unhealthy(now time.Time) bool {
 	return s != nil && (s.probe.down || s.liveness.silent || s.backoff != nil && now.Before(s.backoff.until))
 }
 
+// isHealthy reports whether the named origin is healthy now, and needs no trial.
+func (o *Stage) isHealthy(name string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	s := o.stateOf(name)
+	return s.backoff == nil && !s.unhealthy(time.Now())
+}
+
 // awaitsTrial reports whether an origin is unhealthy only because no request has tried it since its backoff ended.
 func (s *originState) awaitsTrial() bool {
 	return s.backoff != nil && s.backoff.untried && !s.probe.down && !s.liveness.silent
