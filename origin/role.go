@@ -48,7 +48,7 @@ type role struct {
 	deep                   bool                      // the session brings the DVR
 	promised               map[string][]pair.Segment // by rendition: their media are on their way
 	inStep                 bool                      // it had everything with the last update
-	syncedAt, updatedAt    time.Time                 // when it last had, and when that update came
+	syncedAt, updatedAt    time.Time                 // when it last had, and when that update came or a split ended
 	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
 	peerTarget             int                       // the leader's target duration, in seconds; 0: not known
 	peerBlock              time.Duration             // and for how long it holds a blocking request
@@ -267,10 +267,12 @@ func (c *channel) yield(took bool, now time.Time) {
 		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.unshared) {
 			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
 		} else {
+			ro.updatedAt = now // no update could come during the split
 			behind := !c.servesOwn(now)
-			if ro.behind.Store(behind); behind && ro.alone { // viewers wait, since the link cannot forward their requests yet
+			if behind && ro.alone || c.forked() { // viewers wait: see [role.justWoke]
 				ro.woke.Store(&now)
 			}
+			ro.behind.Store(behind)
 		}
 		pub.gate.Drop()
 		ro.link.Count(pair.SplitHealed)

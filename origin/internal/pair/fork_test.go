@@ -1,0 +1,73 @@
+package pair_test
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/origin"
+)
+
+// splitTwice runs f at the end of a second split, in which neither origin reaches the other while it is deaf. B has lost
+// the first, still lists its own segments of that, and has no encoder any more.
+func splitTwice(t *testing.T, f func(w *world, deafA, deafB *atomic.Bool)) {
+	slow(t)
+	inWorld(t, origin.Channel{Window: 40 * time.Second}, func(w *world) {
+		var deafA, deafB atomic.Bool
+		w.a.startDeaf(&deafA)
+		w.b.startDeaf(&deafB)
+		time.Sleep(time.Second)
+		fmp4.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		b := fmp4.push(w, "c@b", 1, w.b)
+		time.Sleep(9 * time.Second)
+		fmp4.watch(w, w.a)
+		fmp4.watch(w, w.b)
+		w.set(func() { w.cut = true })
+		time.Sleep(4 * time.Second)
+		b.stop()
+		time.Sleep(4 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(8 * time.Second)
+		is(t, "winner", w.leader(), w.a)
+
+		deafA.Store(true)
+		deafB.Store(true)
+		time.Sleep(9 * time.Second)
+		f(w, &deafA, &deafB)
+		time.Sleep(50 * time.Second)
+		w.same(fmp4.playlists()...)
+	})
+}
+
+// While the loser catches up, the winner's playlists would give its viewers other segments under the numbers of the
+// first split.
+func TestTheLoserOfTwoSplitsKeepsItsSegmentsOfTheFirst(t *testing.T) {
+	for _, delay := range []time.Duration{150 * time.Millisecond, 1500 * time.Millisecond} {
+		splitTwice(t, func(w *world, deafA, deafB *atomic.Bool) {
+			w.set(func() { w.delay = delay })
+			deafB.Store(false)
+			time.Sleep(500 * time.Millisecond)
+			deafA.Store(false)
+			time.Sleep(4 * time.Second)
+			w.set(func() { w.delay = 0 })
+		})
+	}
+}
+
+// A viewer who comes from the winner meanwhile waits for a moment, and does not get an old playlist.
+func TestTheLoserOfTwoSplitsCatchesUpBeforeItAnswers(t *testing.T) {
+	splitTwice(t, func(w *world, deafA, deafB *atomic.Bool) {
+		w.set(func() { w.delay = 150 * time.Millisecond })
+		deafA.Store(false)
+		deafB.Store(false)
+		for i := 0; i < 100 && w.b.stream().Role == "leader"; i++ {
+			time.Sleep(10 * time.Millisecond)
+		}
+		newest := fmt.Sprintf("-%d.m4s", w.a.stream().Renditions[0].Last)
+		_, text := w.b.get("/live/c/hi/index.m3u8")
+		has(t, "the playlist", text, newest)
+		w.set(func() { w.delay = 0 })
+	})
+}
