@@ -16,8 +16,8 @@ import (
 // An audit reads all playlists at both origins and the edge, and fetches what they list, for the record.
 type audit struct {
 	*site
-	playlists []string  // paths of the media playlists
-	since     time.Time // when they all had segments
+	playlists []string             // paths of the media playlists
+	since     map[string]time.Time // by path: its date when the audit began, by the clock that dated the channel
 	crew      sync.WaitGroup
 }
 
@@ -25,7 +25,7 @@ const edgeName = "edge"
 
 // newAudit returns when viewers can begin to watch every channel.
 func newAudit(s *site) *audit {
-	a := &audit{site: s}
+	a := &audit{site: s, since: map[string]time.Time{}}
 	for _, c := range s.plan.channels {
 		base := "/live/" + c.name + "/"
 		var paths []string
@@ -50,12 +50,12 @@ func newAudit(s *site) *audit {
 				if r.err != nil || len(r.media.Segments) < 3 || (r.media.PartTarget > 0) != c.muxer.parts {
 					return fmt.Errorf("%s: %v\n%s", p, r.err, r.text)
 				}
+				a.since[p] = r.media.Segments[len(r.media.Segments)-1].ProgramDateTime
 			}
 			return nil
 		})
 		a.playlists = append(a.playlists, paths...)
 	}
-	a.since = time.Now()
 	return a
 }
 
@@ -228,7 +228,7 @@ func (a *audit) recall() {
 				continue
 			}
 			channel := path.Dir(path.Dir(p))
-			past := channel + "/@" + a.since.UTC().Format("20060102T150405Z") + p[len(channel):]
+			past := channel + "/@" + a.since[p].UTC().Format("20060102T150405Z") + p[len(channel):]
 			r := a.read(a.Context(), "http://"+o.view+past, reading{})
 			r.ready = true
 			a.record.readings[reader{node: o.name, path: past}] = []reading{r}
