@@ -294,9 +294,7 @@ func (pub *publication) health(published renditions, sound bool) failover.Facts 
 		if n := len(r.log); r.feed == nil || r.open == nil && (n < 2 || len(r.log[n-1].Parts) == 0 || len(r.log[n-2].Parts) == 0) {
 			f.Part = 0
 		}
-		for _, s := range r.log[max(r.from, len(r.log)-2):] {
-			f.Target = max(f.Target, time.Duration(sequence.Seconds(s.Duration))*time.Second)
-		}
+		f.Target = max(f.Target, r.usualLength())
 		f.Stopped = f.Stopped && (r.ended || r.drained() && r.open == nil)
 		if !media.HasAudio(r.tracks) {
 			lost = lost || r.hadSound

@@ -10,6 +10,7 @@ import (
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
+	"weir/origin/internal/media"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/vod"
 )
@@ -451,6 +452,20 @@ func (all renditions) timeline() (number uint64) {
 		number = max(number, r.timeline)
 	}
 	return number
+}
+
+// reached reports whether all that deliver pictures or sound have begun their segment beside s, by media time.
+func (all renditions) reached(s *live.Segment) bool {
+	return !s.Timed || !slices.ContainsFunc(all, func(r *rendition) bool {
+		if r.gone || r.ended || len(r.log) == 0 || r.format == media.WebVTT {
+			return false
+		}
+		last := r.log[len(r.log)-1]
+		if r.open != nil && len(r.parts) > 0 {
+			last = r.open
+		}
+		return last.Timed && media.TimeDifference(last.Start, s.Start, r.format.Wraps()) <= -cmp.Or(last.Duration, r.averageDuration())/2
+	})
 }
 
 // ends returns the latest date at which the whole segments of a live rendition end; zero: none has any.

@@ -114,7 +114,10 @@ func (c *channel) begin(sp *splice, now time.Time) bool {
 		return true
 	}
 	first, began := sp.firstSegment(pub)
-	if first == nil {
+	// If the encoder freezes between two renditions, one gets a gap with a discontinuity, which stops hls.js. So where
+	// another encoder could go on, the splice waits for all. A failover takes less than two target durations.
+	backs := func(e failover.Encoder) bool { return e.Health == failover.Healthy && e.Name != sp.from.name }
+	if first == nil || pub.lines.Opened && now.Sub(began) < 2*c.targetDuration() && !in.renditions.reached(first) && slices.ContainsFunc(c.encoders(now), backs) {
 		return false
 	}
 	pub.renewEpoch(now)
@@ -185,14 +188,15 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 	// Players switch by number among renditions of pictures, and among the others. A gap for a number that only the
 	// other kind has used would stall hls.js.
 	next := map[bool]uint64{}
+	free := func(r *rendition) uint64 { return r.next + max(pub.lines.Latest.Number, r.timeline) - r.timeline } // each missed timeline takes a number
 	for _, r := range pub.renditions {
 		pub.closeOpen(r, now)
 		if video := r.hasPictures(); r.placed && !r.gone {
-			next[video] = max(next[video], r.next)
+			next[video] = max(next[video], free(r))
 		}
 	}
 	for _, r := range pub.renditions {
-		if lags := next[r.hasPictures()] - r.next; r.placed && !r.gone && lags <= maxOutOfStep {
+		if lags := next[r.hasPictures()] - free(r); r.placed && !r.gone && lags <= maxOutOfStep {
 			r.skippedNumbers = max(r.skippedNumbers, lags)
 		}
 		r.newWindow = r.newWindow || f.NewWindow

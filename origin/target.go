@@ -284,6 +284,20 @@ func canMerge(before, s *sequence.Step) bool {
 	return media.TimeDifference(s.Upload.Start, before.Upload.Start+before.Duration, s.Upload.Format.Wraps()).Abs() <= media.Continuity
 }
 
+// usualLength returns the second longest of the last four segments' durations, in whole seconds. A single long one is
+// an outage of the encoder, and says nothing about when its next segment is due.
+func (r *rendition) usualLength() time.Duration {
+	log := r.log[max(r.from, len(r.log)-4):]
+	var longest, second time.Duration
+	for _, s := range log {
+		longest, second = max(longest, s.Duration), max(second, min(longest, s.Duration))
+	}
+	if len(log) == 1 {
+		second = longest
+	}
+	return time.Duration(sequence.Seconds(second)) * time.Second
+}
+
 // followRule takes over what the source says of all renditions.
 func (pub *publication) followRule(in *publication) {
 	if pub.rule.part == 0 && in.rule.part > 0 {

@@ -69,8 +69,8 @@ func TestTheLastSegmentOfAStoppedEncoder(t *testing.T) {
 	}
 }
 
-// An encoder is stopped while the channel waits for its first segment. Without its last one its timeline would be a gap
-// with a discontinuity, which stops hls.js.
+// An encoder is stopped while the channel waits for its first segment. The former one goes on, and viewers get no
+// gap with a discontinuity, which stops hls.js.
 func TestAnEncoderThatStopsAsItGoesOnAirLeavesNoGap(t *testing.T) {
 	alone(t, origin.Channel{Window: time.Minute}, func(w *world) {
 		fmp4.push(w, "c@a", 0, w.a)
@@ -81,7 +81,8 @@ func TestAnEncoderThatStopsAsItGoesOnAirLeavesNoGap(t *testing.T) {
 		time.Sleep(time.Second)
 		w.quit(b, 2, 3)
 		time.Sleep(8 * time.Second)
-		is(t, "the playlist", w.a.shape("hi"), "ssssss|s|ssss")
+		is(t, "the playlist", w.a.shape("hi"), "ssssssssss")
+		is(t, "on air", w.a.onAir(), "a")
 	})
 }
 
