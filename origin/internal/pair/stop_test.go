@@ -69,21 +69,27 @@ func TestTheLastSegmentOfAStoppedEncoder(t *testing.T) {
 	}
 }
 
-// An encoder is stopped while the channel waits for its first segment. The former one goes on, and viewers get no
-// gap with a discontinuity, which stops hls.js.
+// An encoder is stopped while the channel waits for its first segment. Viewers get its last one if all renditions have
+// that before they end, and else the former encoder. A gap with a discontinuity would stop hls.js.
 func TestAnEncoderThatStopsAsItGoesOnAirLeavesNoGap(t *testing.T) {
-	alone(t, origin.Channel{Window: time.Minute}, func(w *world) {
-		fmp4.push(w, "c@a", 0, w.a)
-		time.Sleep(3900 * time.Millisecond)
-		b := fmp4.push(w, "c@b", 1, w.a)
-		time.Sleep(8200 * time.Millisecond)
-		is(t, "switch", w.a.process().Switch("c", "b"), nil)
-		time.Sleep(time.Second)
-		w.quit(b, 2, 3)
-		time.Sleep(8 * time.Second)
-		is(t, "the playlist", w.a.shape("hi"), "ssssssssss")
-		is(t, "on air", w.a.onAir(), "a")
-	})
+	for early, want := range map[bool]string{true: "ssssss|s|ssss", false: "ssssssssss"} {
+		alone(t, origin.Channel{Window: time.Minute}, func(w *world) {
+			fmp4.push(w, "c@a", 0, w.a)
+			time.Sleep(3900 * time.Millisecond)
+			b := fmp4.push(w, "c@b", 1, w.a)
+			time.Sleep(8200 * time.Millisecond)
+			is(t, "switch", w.a.process().Switch("c", "b"), nil)
+			time.Sleep(time.Second)
+			b.stop()
+			last := b.feed.Cut(3)
+			for i := range 2 {
+				_, _ = b.feed.Media(w.Context(), i, last), b.feed.List(w.Context(), i, last, !early || i == 0)
+			}
+			_ = b.feed.List(w.Context(), 1, last, true)
+			time.Sleep(8 * time.Second)
+			is(t, "the playlist", w.a.shape("hi"), want)
+		})
+	}
 }
 
 var soundApart = []bench.Rung{{Path: "hi", Source: "hi"}, {Path: "sound", Source: "sound"}}
