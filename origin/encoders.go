@@ -312,7 +312,7 @@ func (pub *publication) health(published renditions, sound bool) failover.Facts 
 	if pub.usualTarget == 0 {
 		f.Target = pub.rule.targetDuration()
 	}
-	f.Blind = slices.ContainsFunc(published, func(r *rendition) bool { return !r.gone && r.hasPictures() }) && !slices.ContainsFunc(pub.renditions, (*rendition).hasPictures)
+	f.NoVideo = slices.ContainsFunc(published, func(r *rendition) bool { return !r.gone && r.hasPictures() }) && !slices.ContainsFunc(pub.renditions, (*rendition).hasPictures)
 	f.Mute, f.Silent = f.Mute || lost && !apart || sound && audible == 0, audible > 0 && silent == audible
 	return f
 }

@@ -156,7 +156,7 @@ func (pub *publication) openSegment(f *feed, p *piece, now time.Time) bool {
 	f.grid = grid.PartBuilder{Target: r.rule.part}
 	ext := u.Format.Extension(u.Path)
 	seg := &live.Segment{Number: r.next, Timeline: r.timeline, Date: r.date, Listed: now, Epoch: r.rule.epoch, Name: dvr.SegmentName(r.rule.epoch, r.next, ext), Init: described, Upload: u, Start: s.Start, Timed: true}
-	seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
+	seg.Header = response.MediaHeader(response.ContentType(ext, r.hasPictures()), seg.Name)
 	r.open, r.parts = seg, nil
 	r.last, f.lastPublished = now, now
 	if len(r.fresh) > 0 { // gaps before it

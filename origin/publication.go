@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/cmaf"
 	"weir/internal/web"
 	"weir/origin/internal/archive"
 	"weir/origin/internal/daterange"
@@ -485,7 +484,7 @@ func (pub *publication) setOpen(r *rendition, seg *live.Segment, now time.Time) 
 	pub.dropOpen(r)
 	ext := media.FMP4.Extension("")
 	seg.Number, seg.Timeline, seg.Date, seg.Listed, seg.Name = r.next, r.timeline, r.date, now, dvr.SegmentName(seg.Epoch, r.next, ext)
-	seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
+	seg.Header = response.MediaHeader(response.ContentType(ext, r.hasPictures()), seg.Name)
 	r.open, r.parts, r.last = seg, seg.Parts, now
 	seg.Parts = nil
 	r.publishVersion()

@@ -172,7 +172,7 @@ func (r *rendition) appendSegment(seg *live.Segment, now time.Time) {
 	}
 	seg.Name = dvr.SegmentName(seg.Epoch, seg.Number, ext)
 	if seg.Upload != nil {
-		seg.Header = response.MediaHeader(response.ContentType(ext, cmaf.HasVideo(r.tracks)), seg.Name)
+		seg.Header = response.MediaHeader(response.ContentType(ext, r.hasPictures()), seg.Name)
 	}
 	if seg.Upload != nil {
 		r.restored, r.gone = false, false

@@ -125,7 +125,7 @@ func (all renditions) stopped() bool {
 func (all renditions) lead() (lead *rendition) {
 	for _, r := range all {
 		delivers := !r.gone && len(r.log) > r.from && all.latest().Sub(r.last) < 2*r.targetDuration()
-		if delivers && r.format != media.WebVTT && (lead == nil || !cmaf.HasVideo(lead.tracks) && cmaf.HasVideo(r.tracks)) {
+		if delivers && r.format != media.WebVTT && (lead == nil || !lead.hasPictures() && r.hasPictures()) {
 			lead = r
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/cmaf"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
@@ -356,7 +355,7 @@ func (re *restorer) loadMedia(r *rendition, seg *live.Segment, x *recording.Rest
 		seg.Upload.Complete(seg.Init.Upload.Init)
 	}
 	seg.KeyFrame = leadingKeyFrame(seg.Upload)
-	seg.Header = response.MediaHeader(response.ContentType(x.Ext, cmaf.HasVideo(r.tracks)), seg.Name)
+	seg.Header = response.MediaHeader(response.ContentType(x.Ext, r.hasPictures()), seg.Name)
 }
 
 // verifyRate is how many bytes a second verify reads at most, of all channels together.

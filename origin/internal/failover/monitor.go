@@ -11,7 +11,7 @@ type Facts struct {
 	Slowest string        // which that is
 	Stopped bool          // it has ended its playlists
 	Gaps    uint64        // so far
-	Blind   bool          // it has never delivered pictures, and the channel has some
+	NoVideo bool          // it has never delivered pictures, and the channel has some
 	Mute    bool          // its newest segments lack the sound that the channel has
 	Silent  bool          // their sound is silence
 	Reports string        // the fault that the encoder itself reports
@@ -83,7 +83,7 @@ func (m *Monitor) judge(f *Facts, silent time.Duration, now time.Time) (Health, 
 		return Faulty, "rendition " + f.Slowest + " stalled"
 	case f.Reports != "":
 		return Faulty, f.Reports
-	case f.Blind:
+	case f.NoVideo:
 		return Faulty, "no pictures"
 	case f.Mute:
 		return Faulty, "no sound"
