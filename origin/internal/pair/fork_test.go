@@ -56,7 +56,7 @@ func TestTheLoserOfTwoSplitsKeepsItsSegmentsOfTheFirst(t *testing.T) {
 	}
 }
 
-// A viewer who comes from the winner meanwhile waits for a moment, and does not get an old playlist.
+// The loser holds a playlist request until it has caught up, so a viewer who changes origins gets no old playlist.
 func TestTheLoserOfTwoSplitsCatchesUpBeforeItAnswers(t *testing.T) {
 	splitTwice(t, func(w *world, deafA, deafB *atomic.Bool) {
 		w.set(func() { w.delay = 150 * time.Millisecond })
