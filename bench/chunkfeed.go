@@ -23,6 +23,7 @@ type ChunkOptions struct {
 	Clock   *Clock        // is told when each chunk goes out; nil: nobody is
 	Drip    bool          // bytes are sent one at a time
 	Pad     int           // each H.264 picture is filled up to so many bytes, as at a constant bit rate
+	Endless bool          // each stream is one body with its init segment, as from FFmpeg's mp4 muxer; no playlists are pushed
 }
 
 // A ChunkFeed pushes live media by chunks, as FFmpeg's dash muxer does with -streaming 1
@@ -169,6 +170,9 @@ func (f *ChunkFeed) Stop(ctx context.Context) error {
 		f.end(s)
 	}
 	f.wg.Wait()
+	if f.opts.Endless {
+		return f.failures()
+	}
 	f.put(ctx, "x.mpd", f.mpd("static"))
 	for _, s := range f.streams {
 		f.put(ctx, s.list(), f.text(s, len(s.segments), true))
@@ -192,6 +196,13 @@ func (f *ChunkFeed) Segment(i int) (number, samples int) {
 
 // start is what FFmpeg sends before any media.
 func (f *ChunkFeed) start(ctx context.Context) {
+	if f.opts.Endless {
+		for _, s := range f.streams {
+			s.up = f.upload(ctx, fmt.Sprintf("Streams(media_%d.mp4)", s.index))
+			_, _ = s.up.Write(s.init)
+		}
+		return
+	}
 	for _, s := range f.streams {
 		f.put(ctx, fmt.Sprintf("init-stream%d.m4s", s.index), s.init)
 	}
@@ -206,9 +217,13 @@ func (f *ChunkFeed) start(ctx context.Context) {
 func (f *ChunkFeed) due(s *stream) time.Duration { return s.begins(s.next + f.length(s)) }
 
 // length is how many samples the stream's next chunk has: those that reach the part duration,
-// or the segment's last.
+// or the segment's last. Sound in an endless body has no segments.
 func (f *ChunkFeed) length(s *stream) int {
-	return min(max(1, s.at(f.opts.Part)), s.at(time.Duration(s.segment)*f.opts.Segment)-s.next)
+	n := max(1, s.at(f.opts.Part))
+	if f.opts.Endless && !s.video {
+		return n
+	}
+	return min(n, s.at(time.Duration(s.segment)*f.opts.Segment)-s.next)
 }
 
 // push sends the stream's next chunk, and ends the segment with its last.
@@ -227,6 +242,10 @@ func (f *ChunkFeed) push(ctx context.Context, s *stream) {
 	s.next += n
 	f.now = max(f.now, s.begins(s.next))
 	if s.next < s.at(time.Duration(s.segment)*f.opts.Segment) {
+		return
+	}
+	if f.opts.Endless {
+		s.first, s.segment = s.next, s.segment+1
 		return
 	}
 	f.end(s)

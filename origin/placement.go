@@ -1,7 +1,6 @@
 package origin
 
 import (
-	"slices"
 	"time"
 
 	"weir/internal/cmaf"
@@ -417,38 +416,10 @@ func (pub *publication) inTime(r *rendition, u *media.Upload) *media.Upload {
 	return pub.remuxer.WithTimestampMap(u, pub.cues.Delay)
 }
 
-// sameSegment returns the newest segment that both renditions have; nil: there is none, or other lags by so much
-// that viewers would wait for it, or is far ahead, like a second FFmpeg that plays the same file.
-func (r *rendition) sameSegment(other *rendition) (ours, theirs *live.Segment) {
-	if n := len(r.log); r.open != nil && n > 0 && r.open.Timeline != r.log[n-1].Timeline { // its timeline has no whole one yet
-		return r.sameParts(other)
-	}
-	for _, ours := range slices.Backward(r.log[max(r.from, len(r.log)-maxOutOfStep):]) {
-		newest := ours.Number+1 == r.behindLast()
-		for _, theirs := range other.log {
-			if ours.Upload == nil || theirs.Upload == nil || ours.Start != theirs.Start || ours.Listed.Sub(theirs.Listed) > 2*r.targetDuration() {
-				continue
-			}
-			a, b := ours.Upload.Buffer, theirs.Upload.Buffer
-			if a.Size() == b.Size() && media.SamePrefix(a, b, a.Size()) && (newest || theirs.Listed.Sub(ours.Listed) < r.targetDuration()/2) {
-				return ours, theirs
-			}
-		}
-	}
-	return nil, nil
-}
-
-// sameParts returns the open segment and other's newest, if they begin with the same bytes.
-func (r *rendition) sameParts(other *rendition) (ours, theirs *live.Segment) {
-	s, parts := other.open, other.parts
-	if n := len(other.log); n > 0 && other.log[n-1].Start == r.open.Start {
-		s, parts = other.log[n-1], other.log[n-1].Parts
-	}
-	n := min(len(r.parts), len(parts))
-	if s == nil || s.Upload == nil || n == 0 || r.parts[n-1].To != parts[n-1].To || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, parts[n-1].To) {
-		return nil, nil
-	}
-	return r.open, s
+// sameSegment returns the newest segment that the rendition shares with a source's, as [live.Tail.Match] does.
+func (r *rendition) sameSegment(from *rendition) (ours, theirs *live.Segment) {
+	listed := live.Tail{Whole: r.log[max(r.from, len(r.log)-maxOutOfStep):], Open: r.open, Parts: r.parts}
+	return listed.Match(live.Tail{Whole: from.log, Open: from.open, Parts: from.parts}, r.targetDuration())
 }
 
 // resumes reports whether the source's encoder has gone on while the origin restarted, by the rules that hold for one

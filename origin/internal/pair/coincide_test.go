@@ -76,6 +76,33 @@ func TestAHandoverRightAfterAFailoverAddsNoDiscontinuity(t *testing.T) {
 	}
 }
 
+// The same, with a backup that has restarted twice: the last segment of its short run has the media times of the one
+// that is on air.
+func TestAHandoverKnowsABackupThatHasJustRestarted(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		both := func() ways { return ways{w.wayTo(w.a, 0), w.wayTo(w.b, 0)} }
+		a := w.endless("c@a", 0, both())
+		time.Sleep(7 * time.Second)
+		b := w.endless("c@b", 1, both())
+		time.Sleep(3400 * time.Millisecond)
+		b.stop()
+		time.Sleep(3 * time.Second)
+		w.endless("c@b", 2, both())
+		stops := w.leader()
+		viewers := low.watch(w, stops.other())
+		time.Sleep(2600 * time.Millisecond)
+		a.stop()
+		for stops.onAir() != "b" {
+			time.Sleep(10 * time.Millisecond)
+		}
+		time.Sleep(50 * time.Millisecond)
+		stops.process().Leave()
+		time.Sleep(6 * time.Second)
+		is(t, "leader", w.leader(), stops.other())
+		viewers.saw(1, 0, target)
+	})
+}
+
 // The preferred encoder returns with its sound alone, to an origin that has never had its pictures.
 func TestAnEncoderWithoutPicturesStaysOffAir(t *testing.T) {
 	alone(t, origin.Channel{Encoders: []string{"a", "b"}, ReturnAfter: 4 * time.Second}, func(w *world) {

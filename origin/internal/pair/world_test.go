@@ -302,7 +302,9 @@ type encoder struct {
 
 // whole starts an encoder of whole segments of 2 s, whose media times begin at start.
 func (w *world) whole(channel string, o bench.FeedOptions, to ...*node) *encoder {
-	o.Ingest, o.Channel = tee(to...), channel
+	if o.Channel = channel; o.Ingest == nil {
+		o.Ingest = tee(to...)
+	}
 	f, err := bench.NewFeed(o)
 	if err != nil {
 		w.Fatal(err)
@@ -328,7 +330,11 @@ func (e *encoder) do(f func(*bench.Feed)) {
 
 // chunks starts a low-latency encoder.
 func (w *world) chunks(channel string, sources []string, to ...*node) *encoder {
-	f, err := bench.NewChunkFeed(bench.ChunkOptions{Ingest: tee(to...), Channel: channel, Sources: sources})
+	return w.chunked(bench.ChunkOptions{Ingest: tee(to...), Channel: channel, Sources: sources})
+}
+
+func (w *world) chunked(o bench.ChunkOptions) *encoder {
+	f, err := bench.NewChunkFeed(o)
 	if err != nil {
 		w.Fatal(err)
 	}
