@@ -43,7 +43,7 @@ func (b *Book) Due(key string, now time.Time) (Due, bool) {
 	defer b.mu.RUnlock()
 	if o := b.objects[key]; o != nil {
 		r := o.of
-		if o.refs == 0 || r.kind != Live || !o.hint && now.Sub(o.listed) >= r.target || !r.isCurrent(now) {
+		if o.refs == 0 || o.gap || r.kind != Live || !o.hint && now.Sub(o.listed) >= r.target || !r.isCurrent(now) {
 			return Due{}, false
 		}
 		if o.hint && r.blocks { // upstream has held the request, so it will not come
@@ -303,10 +303,10 @@ func (b *Book) Hinted(key string) bool {
 	return o != nil && o.hint && o.refs > 0 && o.of.blocks
 }
 
-// Lists reports whether any playlist lists an object.
+// Lists reports whether any playlist lists an object, other than as a gap.
 func (b *Book) Lists(key string) bool {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	o := b.objects[key]
-	return o != nil && o.refs > 0 && !o.hint
+	return o != nil && o.refs > 0 && !o.hint && !o.gap
 }

@@ -218,3 +218,16 @@ func TestALongLastSegmentRulesNothingOut(t *testing.T) {
 		}
 	}
 }
+
+// FFmpeg requests gaps. The edge waits for one only once a playlist has listed media under its name.
+func TestAGapIsNeitherListedNorDue(t *testing.T) {
+	b := New(Options{})
+	tell(t, b, 0, window(10, 5, "#EXT-X-GAP\n#EXTINF:2,\nseg15.ts\n"))
+	_, due := b.Due("/v/seg15.ts", at(0))
+	expect(t, "due", due, false)
+	expect(t, "listed", b.Lists("/v/seg15.ts"), false)
+	tell(t, b, 2, window(10, 7))
+	expect(t, "listed with media", b.Lists("/v/seg15.ts"), true)
+	tell(t, b, 2, window(10, 5, "#EXT-X-GAP\n#EXTINF:2,\nseg15.ts\n"), as("/v/iframes.m3u8"))
+	expect(t, "listed, and a gap in another playlist", b.Lists("/v/seg15.ts"), true)
+}

@@ -14,6 +14,7 @@ type object struct {
 	longest time.Duration // duration of the longest playlist that listed it
 	listed  time.Time     // for the first time
 	hint    bool          // it is announced, and not there yet
+	gap     bool          // playlists have only ever listed it as a gap
 	shared  bool          // several segments are parts of it
 
 	expires   time.Time // when it is not needed any more; zero: it is listed

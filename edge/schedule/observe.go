@@ -221,7 +221,9 @@ func (b *Book) list(r *rendition, v *Version, rep *Report) {
 		var e entry
 		if n >= first && n-first < uint64(len(was)) && was[n-first].uri == s.URI && rep.Verdict != Restarted && kept == len(now) {
 			e = was[n-first]
-			kept++
+			if kept++; e.gap && !s.Gap && e.obj != nil { // another origin has its media
+				e.gap, e.obj.gap = false, false
+			}
 		} else {
 			e = names.entry(s)
 		}
@@ -351,6 +353,7 @@ func (n *entryBuilder) entry(s *Segment) entry {
 	e.keyFile = n.referAgain(s.Key, &n.keyURI, &n.secret)
 	if e.obj = n.refer(s.URI, s.Duration); e.obj != nil {
 		e.obj.shared = e.obj.shared || e.obj == n.last
+		e.obj.gap = s.Gap && (e.obj.gap || e.obj.refs == 1) // a gap in an I-frame playlist may be a segment in another
 		n.last = e.obj
 	}
 	if s.Gap && e.obj != nil { // a gap has no object
