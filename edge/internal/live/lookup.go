@@ -33,11 +33,24 @@ func (a *Stage) Lookup(q *request.Target) (*cache.Object, bool) {
 	case ok:
 		o.Release()
 		q.Validate = !found
+	case q.Query != "" && !q.Blocking:
+		q.Validate = q.Validate || a.hasOutdated(q)
 	}
 	if !found {
 		q.MinVersion = a.versions.newestVersion(q.Path)
 	}
 	return newest, found
+}
+
+// hasOutdated reports whether the cache has a stale delta update for q, and a newer version has arrived since. It must
+// not be served while it is revalidated: a player that polls would get its last one again.
+func (a *Stage) hasOutdated(q *request.Target) bool {
+	o, _ := a.opts.Cache.Peek(q.CacheQuery())
+	if o == nil {
+		return false
+	}
+	defer o.Release()
+	return a.versions.isOutdated(q, o)
 }
 
 // lookupNewest finds the newest cached version of a playlist that is requested without directives.
