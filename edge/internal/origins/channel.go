@@ -230,11 +230,8 @@ func overdue(r *request.Request, p stitch.Pace, now time.Time) time.Duration {
 	return max(hedgeFloor, usual+min(usual, minSilence)-now.Sub(r.Started))
 }
 
-// patience returns how long the response of a second origin waits for that of the first. It is 0 unless
-// the response is a playlist of another publishing, which may contradict what viewers have seen.
-func patience(r *request.Request, p stitch.Pace, resp *web.Response) time.Duration {
-	if p.Publishing == "" || r.Class != cache.Playlist || resp.Get(request.PublishingField) == p.Publishing {
-		return 0
-	}
+// patience returns how long a second origin's playlist waits for that of the first, if it may contradict what viewers
+// have seen.
+func patience(r *request.Request, p stitch.Pace) time.Duration {
 	return max(time.Until(stalledFor(r, p)), time.Until(r.Started.Add(p.Target/2)))
 }

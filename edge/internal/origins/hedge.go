@@ -73,17 +73,15 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		// Informational responses (1xx) are taken from the first origin only.
 		also := req.Clone()
 		also.Inform = nil
-		resp, err := o.sendSecond(ctx, second, r, also, pace, &c.second)
+		resp, fit, err := o.sendSecond(ctx, second, r, also, pace, &c.second)
 		// A publishing that has nothing newer yet may have when the channel counts as standing still.
 		if d := time.Until(stalledFor(r, pace)); errors.Is(err, errUnfit) && r.Class == cache.Playlist && d > 0 && !c.awaitFirst(d) {
-			resp, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
+			resp, fit, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
 		}
 		// The stitcher takes a playlist for current when it chooses where viewers resume. So one that has waited is fetched anew.
-		if wins(r, resp, err) {
-			if d := patience(r, pace, resp); d > 0 && !c.firstWinsWithin(d) {
-				resp.Close()
-				resp, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
-			}
+		if d := patience(r, pace); fit == stitch.Forked && d > 0 && !c.firstWinsWithin(d) {
+			resp.Close()
+			resp, _, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
 		}
 		switch won := wins(r, resp, err); {
 		case won && !c.win():
@@ -140,33 +138,47 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 }
 
 // sendSecond sends a hedged request. For a live channel it returns errUnfit in place of a refusal, and of
-// another publishing's playlist that has ended or has nothing newer.
-func (o *Stage) sendSecond(ctx context.Context, one request.Origin, r *request.Request, req *web.Request, pace stitch.Pace, s *racer) (*web.Response, error) {
-	resp, err := o.send(ctx, one, r, req, s)
-	if pace.Publishing == "" || !good(resp, err) {
-		return resp, err
+// another publishing's playlist that has ended or has nothing newer. A fit of Forked always comes with a response.
+func (o *Stage) sendSecond(ctx context.Context, one request.Origin, r *request.Request, req *web.Request, pace stitch.Pace, s *racer) (resp *web.Response, fit stitch.Fit, err error) {
+	resp, err = o.send(ctx, one, r, req, s)
+	switch {
+	case pace.Publishing == "" || !good(resp, err):
+	case resp.Status >= http.StatusBadRequest:
+		fit = stitch.Unfit
+	case r.Class == cache.Playlist:
+		resp, fit, err = o.readFit(ctx, r, resp, pace)
 	}
-	if resp.Status >= http.StatusBadRequest {
+	if fit == stitch.Unfit {
 		resp.Close()
-		return nil, errUnfit
+		return nil, fit, errUnfit
 	}
-	publishing := resp.Get(request.PublishingField)
-	if r.Class != cache.Playlist || publishing == pace.Publishing || resp.Status != http.StatusOK || resp.Body == nil {
-		return resp, nil
+	return resp, fit, err
+}
+
+// readFit reads a second origin's playlist, and returns how it fits what viewers have seen.
+func (o *Stage) readFit(ctx context.Context, r *request.Request, resp *web.Response, pace stitch.Pace) (*web.Response, stitch.Fit, error) {
+	publishing, fit := resp.Get(request.PublishingField), stitch.Seamless
+	if publishing != pace.Publishing {
+		fit = stitch.Forked
+	}
+	if resp.Status != http.StatusOK || resp.Body == nil {
+		return resp, fit, nil
 	}
 	text, resp, err := o.reader.Whole(ctx, resp, playlist.MaxBytes)
-	if err != nil || text == nil {
-		return resp, err
+	if err != nil {
+		return nil, stitch.Seamless, err
+	}
+	if text == nil {
+		return resp, fit, nil
 	}
 	resp.Body = web.Bytes(text)
 	if strings.EqualFold(resp.Get("Content-Encoding"), "gzip") {
 		text, err = playlistio.Gunzip(text, playlist.MaxBytes) // the live stage counts one that is damaged or too long
 	}
-	if err == nil && o.opts.Shown.Unfit(stitch.Version{Path: r.Path, Publishing: publishing, Text: text}) {
-		resp.Close()
-		return nil, errUnfit
+	if err == nil {
+		fit = max(fit, o.opts.Shown.Fit(stitch.Version{Path: r.Path, Publishing: publishing, Text: text}))
 	}
-	return resp, nil
+	return resp, fit, nil
 }
 
 // hedgeDelay returns how long to wait for the named origin before the next one is asked as well.

@@ -57,7 +57,7 @@ func nameOf(s *playlist.Segment) string {
 // otherMedia reports whether upstream ends with media that neither lag behind those shown nor continue them.
 func (s *seam) otherMedia() bool {
 	n := min(s.ours.last(), s.up.last())
-	return nameOf(s.ours.at(n)) != nameOf(s.up.at(n)) && !s.twins(n)
+	return !sameStart(s.ours.at(n), s.up.at(n)) && !s.twins(n)
 }
 
 // resume chooses the segment of upstream's other media that follows what was shown, and renumbers upstream if

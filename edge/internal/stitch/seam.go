@@ -311,7 +311,20 @@ func (s *seam) join(chosen uint64) (m *playlist.Media, by int64, outcome Outcome
 	if chosen > 0 || continues && ours.ProgramDateTime.After(theirs.ProgramDateTime) {
 		redate(all, kept)
 	}
-	return s.playlist(first, all), by, outcome
+	return s.playlist(s.lengthened(first, all)), by, outcome
+}
+
+// lengthened prepends entries that were shown to a list that begins with the number first, until it lasts three
+// target durations (HLSbis 6.2.2). Gaps and short segments at a seam last less than upstream's of the same numbers.
+func (s *seam) lengthened(first uint64, all []playlist.Segment) (uint64, []playlist.Segment) {
+	lacks, from := 3*time.Duration(max(s.ours.TargetDuration, s.up.TargetDuration))*time.Second, first
+	for i := range all {
+		lacks -= all[i].Duration
+	}
+	for ; lacks > 0 && from > s.ours.First(); from-- {
+		lacks -= s.ours.at(from - 1).Duration
+	}
+	return from, slices.Insert(all, 0, s.ours.Segments[from-s.ours.First():first-s.ours.First()]...)
 }
 
 // sameName reports whether upstream has the last entry that was shown under the same name.

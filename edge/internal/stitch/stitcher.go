@@ -288,11 +288,47 @@ func (s *Stitcher) Below(v Version) bool {
 	return was != nil && ok && was.align(up).last() < was.list.First()
 }
 
-// Unfit reports whether an origin's version is no reason to leave the publishing that was shown.
-func (s *Stitcher) Unfit(v Version) bool {
+// A Fit says what it costs viewers if the edge changes to the origin of a version.
+type Fit uint8
+
+// The fits, the best first.
+const (
+	Seamless Fit = iota // viewers notice nothing
+	Forked              // they may get a discontinuity, in this rendition or in another
+	Unfit               // another publishing that has ended, or has nothing newer
+)
+
+// Fit tells how another origin's version fits the channel as it was shown, and remembers nothing.
+//
+// The name of the publishing alone cannot tell. Each rendition takes a new name only with its next version, and the
+// loser of a split names the winner's before it has joined.
+func (s *Stitcher) Fit(v Version) Fit {
 	was := s.shownOf(v.Path)
 	up, ok := parse(v.Text, v.Publishing)
-	return was != nil && ok && !was.mayYield(up)
+	if was == nil || !ok {
+		return Seamless
+	}
+	at := seam{was: was, ours: number(was.list), up: was.align(up)}
+	overlaps := at.up.First() <= at.ours.last() && at.ours.First() <= at.up.last()
+	switch {
+	case !was.mayYield(up):
+		return Unfit
+	case up.publishing != was.publishing, s.movedOn(v.Path, was), overlaps && at.otherMedia():
+		return Forked
+	}
+	return Seamless
+}
+
+// movedOn reports whether another rendition has grown under another publishing after this one last grew.
+func (s *Stitcher) movedOn(path string, was *shown) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.channels[Channel(path)] {
+		if r.publishing != was.publishing && r.grew.After(was.grew) {
+			return true
+		}
+	}
+	return false
 }
 
 // mayYield reports whether up is of the same publishing, or of one that goes on and has later media. The
