@@ -142,7 +142,9 @@ func (s *Version) media() *playlist.Media {
 // delta returns the Playlist Delta Update of m, the whole playlist; ok is false where there is nothing
 // to skip.
 func (s *Version) delta(m *playlist.Media, form int) (*playlist.Media, bool) {
-	if m.Control == nil {
+	// In an update hls.js 1.7.4 overlooks a discontinuity before the open segment. If it overlooks that of the pictures
+	// and sees that of the sound, it loads no sound until the segment is complete. So it gets the whole playlist.
+	if m.Control == nil || m.Partial != nil && m.Partial.Discontinuity {
 		return nil, false
 	}
 	// It is rendered once, for all requests while this is the newest version: what is young, or was

@@ -17,6 +17,7 @@ func TestDeltaUpdateNeverSkipsADiscontinuity(t *testing.T) {
 		for i := range 15 {
 			m.Segments = append(m.Segments, playlist.Segment{URI: "x.ts", Duration: 2 * time.Second, Discontinuity: i == at})
 		}
+		m.Partial = &playlist.Segment{Discontinuity: at == 15}
 		for form := range deltaForms {
 			if _, ok := (&Version{made: time.Now()}).delta(m, form); ok != want {
 				t.Errorf("a discontinuity before segment %d: an update is %v", at, ok)
@@ -26,7 +27,8 @@ func TestDeltaUpdateNeverSkipsADiscontinuity(t *testing.T) {
 	f(-1, true) // there is none
 	f(1, false)
 	f(7, false)
-	f(8, true) // it is told again
+	f(8, true)   // it is told again
+	f(15, false) // before the open segment hls.js overlooks it, and its sound waits
 }
 
 // Who waits for a part of a window that begins anew is told that there is another.
