@@ -127,16 +127,28 @@ func (l *Link) fetchReport(ctx context.Context) (*report, error) {
 	return &r, nil
 }
 
+// A sender runs the session of a channel. Link.mu guards it.
+type sender struct {
+	cancel  context.CancelFunc
+	session string
+	opened  time.Time // zero: the peer has not answered the greeting yet
+}
+
 // startSending starts a session for a channel, unless it has one. One that fails is started again at the next
-// report.
-func (l *Link) startSending(ctx context.Context, name string, c Channel, depose bool) {
+// report. It cancels a session that the peer has left, since an update that hangs would prolong a split.
+func (l *Link) startSending(ctx context.Context, name string, c Channel, n News, depose bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.sending[c] {
+	if s := l.sending[c]; s != nil {
+		if !s.opened.IsZero() && n.Asked.After(s.opened) && n.Peer.Session != s.session {
+			s.cancel()
+		}
 		return
 	}
-	l.sending[c] = true
+	ctx, cancel := context.WithCancel(ctx)
+	l.sending[c] = &sender{cancel: cancel}
 	l.tasks.Go(func() {
+		defer cancel()
 		if err := l.send(ctx, name, c, depose); Refusal(err) != "" {
 			l.faults.Of("send", name).Warn(l.opts.Log, "the other origin does not take the channel", "channel", name, "error", err)
 		} else if ctx.Err() == nil && !errors.Is(err, ErrFollows) {
@@ -156,6 +168,9 @@ func (l *Link) send(ctx context.Context, name string, c Channel, depose bool) (e
 		c.Fail(err)
 		return err
 	}
+	l.mu.Lock()
+	l.sending[c].session, l.sending[c].opened = h.Session, time.Now()
+	l.mu.Unlock()
 	s, err := c.Begin(h)
 	if err != nil {
 		return err

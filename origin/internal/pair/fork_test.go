@@ -1,11 +1,14 @@
 package pair_test
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"weir/internal/web"
 	"weir/origin"
 )
 
@@ -70,4 +73,33 @@ func TestTheLoserOfTwoSplitsCatchesUpBeforeItAnswers(t *testing.T) {
 		has(t, "the playlist", text, newest)
 		w.set(func() { w.delay = 0 })
 	})
+}
+
+// The link loses one connection with an update for good, and the follower misses a report and begins to lead. The
+// split ends with the next report, long before that update times out.
+func TestALostUpdateDoesNotProlongASplit(t *testing.T) {
+	for range 4 { // either may be the arbiter
+		inWorld(t, origin.Channel{}, func(w *world) {
+			var lost atomic.Bool
+			w.a.startWith(&origin.Peer{Client: web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+				if lost.Load() && strings.Contains(req.Path, "/update/") {
+					<-ctx.Done()
+				}
+				return w.a.callPeer(ctx, req)
+			})})
+			var deaf atomic.Bool
+			w.b.startDeaf(&deaf)
+			ts.push(w, "c", 0, w.a)
+			time.Sleep(5 * time.Second)
+			lost.Store(true)
+			time.Sleep(target)
+			lost.Store(false)
+			deaf.Store(true)
+			time.Sleep(300 * time.Millisecond)
+			deaf.Store(false)
+			time.Sleep(target)
+			is(t, "leader", w.leader(), w.a)
+			is(t, "the follower's last segment", w.b.stream().Renditions[0].Last, w.a.stream().Renditions[0].Last)
+		})
+	}
 }

@@ -143,7 +143,7 @@ type Link struct {
 	warned   []string // the kinds of warning that are logged and still hold; of Run alone
 
 	mu      sync.Mutex // guards what follows
-	sending map[Channel]bool
+	sending map[Channel]*sender
 	woke    time.Time // from the last pause
 	status  Status
 }
@@ -176,7 +176,7 @@ func (l *Link) noteCall(now time.Time) (deaf bool) {
 
 // New returns a Link. It starts nothing.
 func New(o Options) *Link {
-	l := &Link{opts: o, id: rand.Text(), kick: make(chan struct{}, 1), slots: make(chan struct{}, maxForwarded), loading: make(chan struct{}, maxPast), sending: map[Channel]bool{}}
+	l := &Link{opts: o, id: rand.Text(), kick: make(chan struct{}, 1), slots: make(chan struct{}, maxForwarded), loading: make(chan struct{}, maxPast), sending: map[Channel]*sender{}}
 	l.status = Status{State: Starting, Since: time.Now()}
 	l.pulse.Store(new(time.Now()))
 	l.calls.Store(&calls{})
@@ -353,7 +353,7 @@ func (l *Link) tellChannels(h *hearing, asked time.Time, paused bool) {
 			n.Peer, n.Arbiter = &s, n.Arbiter || s.Gone && s.State == "ended" || !has && h.report.Full
 		}
 		if v := c.Hear(n); v == Send || v == Depose {
-			l.startSending(h.contact, name, c, v == Depose)
+			l.startSending(h.contact, name, c, n, v == Depose)
 		}
 	}
 }
