@@ -259,6 +259,9 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 			return destination{skip: true}
 		}
 		changed := ss.useInlineInit(a, now)
+		if ss.findsKeyFrame(a, x) {
+			return destination{piece: a.startPiece(ss.pub.env.slab)}
+		}
 		if p.ended || len(p.chunks) > 0 && (changed || ss.startsSegment(a, frag)) {
 			return destination{piece: ss.nextPiece(a, now)}
 		}
@@ -485,14 +488,4 @@ func (ss *streams) startsAudioSegment(first, next cmaf.Span, target time.Duratio
 		cuts = grid.Cuts{At: 0, Period: target}
 	}
 	return next.Start+next.Dur/2 >= cuts.Next(first.Start)
-}
-
-// receivesVideo reports whether an endless body with video is being received.
-func (ss *streams) receivesVideo() bool {
-	for _, a := range ss.pub.arrivals {
-		if a.inline.init != nil && cmaf.HasVideo(a.inline.init.Tracks) {
-			return true
-		}
-	}
-	return false
 }

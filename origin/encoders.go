@@ -291,7 +291,7 @@ func (pub *publication) health(published renditions, sound bool) failover.Facts 
 		if f.Newest = sequence.Later(f.Newest, r.last); f.Oldest.IsZero() || r.last.Before(f.Oldest) {
 			f.Oldest, f.Slowest = r.last, r.name
 		}
-		if n := len(r.log); r.feed == nil || r.open == nil && (n < 2 || len(r.log[n-1].Parts) == 0 || len(r.log[n-2].Parts) == 0) {
+		if !r.comesByChunks() {
 			f.Part = 0
 		}
 		f.Target = max(f.Target, r.usualLength())

@@ -343,6 +343,15 @@ func (f *feed) receiving(now time.Time) bool {
 	return f != nil && f.open != nil && !f.open.ended && now.Sub(time.Unix(0, f.open.lastReceived.Load())) < f.r.targetDuration()
 }
 
+// comesByChunks reports whether the encoder sends chunks while it makes them. One segment with parts does not show
+// that, since a short one fits a part. The upload that started the feed may have been published without any.
+func (r *rendition) comesByChunks() bool {
+	whole := func(s *live.Segment) bool {
+		return len(s.Parts) == 0 && (s.Upload == nil || s.Upload.Feed != 0 || s.Upload.Generation != r.incremental.gen)
+	}
+	return r.feed != nil && (r.open != nil || !slices.ContainsFunc(r.log[max(0, len(r.log)-2):], whole))
+}
+
 // openedAt returns when the encoder began the segment behind the last complete one. In an endless body a segment is
 // complete only when the first chunk of the next one comes.
 func (r *rendition) openedAt() time.Time {

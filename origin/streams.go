@@ -196,6 +196,24 @@ func (ss *streams) trimFirstSound(a *arrival) *piece {
 	return a.dropChunks(ss.pub.env.slab, n)
 }
 
+// receivesVideo reports whether an endless body with video is being received.
+func (ss *streams) receivesVideo() bool {
+	for _, a := range ss.pub.arrivals {
+		if a.inline.init != nil && cmaf.HasVideo(a.inline.init.Tracks) {
+			return true
+		}
+	}
+	return false
+}
+
+// findsKeyFrame reports whether a chunk has the first key frame of an endless body that began within a group of
+// pictures, before its source has any media. The chunks before it are dropped: no splice can begin with them, and the
+// sound would be cut at other points than at the other origin.
+func (ss *streams) findsKeyFrame(a *arrival, next cmaf.Span) bool {
+	p, init := a.piece, a.inline.init
+	return ss.pub.hidden && ss.pub.rule == nil && init != nil && next.Independent && len(p.chunks) > 0 && !p.chunks[0].Fragment.Span(init).Independent
+}
+
 // discardFirst discards the first segment that waits.
 func (ss *streams) discardFirst(s *stream) {
 	ss.pub.env.metrics.Uploads.WithLabelValues(string(resultUnused)).Inc()

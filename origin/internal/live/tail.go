@@ -31,7 +31,7 @@ func (t Tail) Match(other Tail, target time.Duration) (ours, theirs *Segment) {
 			}
 		}
 	}
-	return nil, nil
+	return t.matchOpen(other) // other may have begun within the last whole one
 }
 
 // matchOpen is Match for the open segment. Media times cannot tell which of other's two newest it is, since an encoder
