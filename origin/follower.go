@@ -45,7 +45,7 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	c.compareSettings(g.Settings)
 	ro.session, ro.deep = rand.Text(), pub.recorder != nil && disk == recording.StateOK && pub.config.DVR > 0
 	h := &pair.Holding{Session: ro.session, Settings: c.settings(), Depth: pub.config.Window + pub.config.Retention, Batch: c.o.opts.Memory / 32,
-		Watched: now.Before(ro.watchedUntil), Renditions: map[string]pair.RenditionHolding{}}
+		Watched: now.Before(ro.watchedUntil), Idle: now.Sub(pub.renditions.latest()), Renditions: map[string]pair.RenditionHolding{}}
 	if ro.deep {
 		h.Depth = max(h.Depth, pub.config.DVR)
 	}

@@ -18,7 +18,6 @@ import (
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -216,9 +215,30 @@ func (c *channel) forked() bool {
 	return slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > r.listedFrom() })
 }
 
-// lostSplit reports whether the channel has ever kept its own segments of a split that it lost, or still keeps them.
-func (c *channel) lostSplit() bool {
-	return !c.role.watchedUntil.IsZero() || slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > 0 })
+// countsUp reports whether the channel has lost a split, and its discontinuity numbers are still below the winner's.
+func (c *channel) countsUp() bool {
+	lost := !c.role.watchedUntil.IsZero() || slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > 0 })
+	return lost && !c.role.leading && c.pub.renditions.timeline() < c.pub.lines.Latest.Number
+}
+
+// unseenSince returns a date half a segment before the one that was being encoded at seen, by this origin's clock;
+// zero: there is none. If the loser of a split got its last media then and joins behind that date, its viewers see
+// less than a segment twice. The loser's dates cannot tell: a failover in the split shifts those of one origin.
+func (all renditions) unseenSince(seen time.Time) time.Time {
+	if all.alive() == 0 {
+		return time.Time{}
+	}
+	lead := all.lead()
+	at, begins := lead.ends().Add(seen.Sub(lead.last)+failover.Settle), lead.date
+	if next := begins.Add(lead.averageDuration()); !next.After(at) {
+		begins = next
+	}
+	for _, s := range slices.Backward(lead.log[lead.from:]) {
+		if begins.After(at) {
+			begins = s.Date
+		}
+	}
+	return begins.Add(-lead.averageDuration() / 2) // other renditions begin that segment a little earlier or later
 }
 
 // losesParts reports whether an update would take back parts that this origin has listed.
@@ -468,29 +488,4 @@ func (c paired) Warnings() (list []string) {
 		list = append(list, "the other origin does not copy a channel: "+why)
 	}
 	return list
-}
-
-// What a splice does with open segments when the lead changes.
-
-// finish publishes the rest of the open segments, and begins no others. It bridges the time until the winner of a
-// split has a segment for the loser's viewers.
-func (sp *splice) finish(pub *publication, now time.Time) {
-	sp.until = time.Unix(0, 0)
-	for _, t := range sp.tracks {
-		if t.owns {
-			sp.copyTrack(pub, t, now)
-		}
-	}
-}
-
-// inherit reports whether the source's segment begins with the parts of the channel's open segment, which the former
-// leader has published. If so, it continues that segment.
-func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
-	r, n := t.to, len(t.to.parts)
-	same := func(a, b live.Part) bool { return a.To == b.To && a.Duration == b.Duration }
-	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.parts, parts[:n], same) || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, r.parts[n-1].To) {
-		return false
-	}
-	t.inherited = live.Renamed(r.open.Name, r.parts)
-	return true
 }

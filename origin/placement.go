@@ -416,6 +416,32 @@ func (pub *publication) inTime(r *rendition, u *media.Upload) *media.Upload {
 	return pub.remuxer.WithTimestampMap(u, pub.cues.Delay)
 }
 
+// findTwin reports whether the source has one of the newest segments of each rendition, byte for byte: its encoder
+// is the one that was on air, and it continues without a discontinuity. One rendition proves nothing, since two
+// encoders can make the same silence. Sound that has not begun the newest timeline yet follows its pictures.
+func (sp *splice) findTwin(pub *publication) bool {
+	var ours, theirs *live.Segment
+	for _, r := range pub.renditions {
+		trails := r.timeline < pub.lines.Latest.Number && !r.hasPictures() && pub.renditions.lead().hasPictures()
+		if r.gone || len(r.log) == r.from || r.format == media.WebVTT || trails {
+			continue
+		}
+		from := sp.from.in.pub.renditions.named(r.name)
+		if from == nil || r.newWindow || r.skippedNumbers > 0 {
+			return false
+		}
+		other := theirs // of the rendition before
+		if ours, theirs = r.sameSegment(from); ours == nil || ours.Timeline != pub.lines.Latest.Number || other != nil && other.Timeline != theirs.Timeline {
+			return false
+		}
+	}
+	if ours != nil {
+		sp.line, sp.lines, sp.shift = theirs.Timeline, ours.Timeline-theirs.Timeline, ours.Date.Sub(theirs.Date)
+		sp.base, sp.twin = sp.line, true
+	}
+	return ours != nil
+}
+
 // sameSegment returns the newest segment that the rendition shares with a source's, as [live.Tail.Match] does.
 func (r *rendition) sameSegment(from *rendition) (ours, theirs *live.Segment) {
 	listed := live.Tail{Whole: r.log[max(r.from, len(r.log)-maxOutOfStep):], Open: r.open, Parts: r.parts}

@@ -11,6 +11,7 @@ import (
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/vod"
 )
@@ -428,6 +429,11 @@ func (r *rendition) behindLast() uint64 {
 		return last + 1
 	}
 	return 0
+}
+
+// whole returns all segments of the rendition.
+func (r *rendition) whole() pair.Log {
+	return pair.Log{Live: r.newest, Memory: r.log, Index: r.index, Settled: r.settled}
 }
 
 // position returns the index in the log of the first segment at or above a number.

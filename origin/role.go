@@ -106,7 +106,8 @@ type paired struct {
 func (c paired) Behind() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.role.behind.Load() || c.role.split || !c.role.watchedUntil.IsZero()
+	counting := c.countsUp() && time.Since(c.pub.renditions.latest()) < 3*c.targetDuration() // without segments it would never end
+	return c.role.behind.Load() || c.role.split || !c.role.watchedUntil.IsZero() || counting
 }
 
 // Standing implements [pair.Channel].
@@ -124,7 +125,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 		Forked: c.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
 	}
 	s.PinnedAge, s.StateAge = pub.tookPin.Age(s.PinnedAt, now), pub.tookState.Age(s.StateAt, now)
-	s.CountsUp = !ro.leading && c.lostSplit() && pub.renditions.timeline() < s.Timeline
+	s.CountsUp = c.countsUp()
 	s.Uncounted = s.Audience == 0 && c.mayBeWatched(now)
 	if pub.State() != StateLive {
 		s.State = pub.State().String()
@@ -357,7 +358,7 @@ func (c paired) Begin(h *pair.Holding) (pair.Session, error) {
 		}
 	}
 	s := &session{c: c, holding: h, opened: now, cursors: map[*rendition]*cursor{}}
-	if sp := c.switcher.onAir; h.Watched && sp != nil && sp.begun {
+	if h.Watched && c.switcher.onAir != nil {
 		s.spareFork()
 	}
 	c.role.sending, c.role.took = s, false
@@ -384,20 +385,15 @@ func (s *session) spareFork() {
 	if continues {
 		return
 	}
-	above := f.Timeline
+	above, unseen := f.Timeline, pub.renditions.unseenSince(s.opened.Add(-s.holding.Idle))
 	if lags {
 		s.c.switcher.floor, above = s.c.switcher.floor.Raised(f), max(f.Timeline, pub.lines.Latest.Number)
 	}
 	for _, r := range pub.renditions {
 		if h := s.holding.Renditions[r.name]; h.Next > 0 {
-			s.cursor(r).Join(above, &h)
+			s.cursor(r).Join(above, &h, unseen)
 		}
 	}
-}
-
-// whole returns all segments of the rendition.
-func (r *rendition) whole() pair.Log {
-	return pair.Log{Live: r.newest, Memory: r.log, Index: r.index, Settled: r.settled}
 }
 
 func (s *session) cursor(r *rendition) *cursor {

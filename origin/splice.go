@@ -129,32 +129,6 @@ func (c *channel) begin(sp *splice, now time.Time) bool {
 	return true
 }
 
-// findTwin reports whether the source has one of the newest segments of each rendition, byte for byte: its encoder
-// is the one that was on air, and it continues without a discontinuity. One rendition proves nothing, since two
-// encoders can make the same silence. Sound that has not begun the newest timeline yet follows its pictures.
-func (sp *splice) findTwin(pub *publication) bool {
-	var ours, theirs *live.Segment
-	for _, r := range pub.renditions {
-		trails := r.timeline < pub.lines.Latest.Number && !r.hasPictures() && pub.renditions.lead().hasPictures()
-		if r.gone || len(r.log) == r.from || r.format == media.WebVTT || trails {
-			continue
-		}
-		from := sp.from.in.pub.renditions.named(r.name)
-		if from == nil || r.newWindow || r.skippedNumbers > 0 {
-			return false
-		}
-		other := theirs // of the rendition before
-		if ours, theirs = r.sameSegment(from); ours == nil || ours.Timeline != pub.lines.Latest.Number || other != nil && other.Timeline != theirs.Timeline {
-			return false
-		}
-	}
-	if ours != nil {
-		sp.line, sp.lines, sp.shift = theirs.Timeline, ours.Timeline-theirs.Timeline, ours.Date.Sub(theirs.Date)
-		sp.base, sp.twin = sp.line, true
-	}
-	return ours != nil
-}
-
 // firstSegment returns the source's segment that was being encoded when the channel's last media came, and when it
 // began. So viewers miss nothing, and see less than a segment twice. Each repetition leaves them further
 // behind, until a later segment can be chosen to make up for it. Only this origin's clock is used.
@@ -294,8 +268,26 @@ func (sp *splice) finishes(planned bool, now time.Time) bool {
 		sp.deadline = now.Add(sp.from.in.pub.rule.targetDuration() * 3 / 2)
 	}
 	return now.After(sp.deadline) || !slices.ContainsFunc(sp.tracks, func(t *track) bool {
-		return t.owns || !t.from.gone && t.from.format != media.WebVTT && !t.to.date.After(sp.until)
+		next, _, _ := sp.peek(t)
+		done := t.to.date.After(sp.until) || next != nil && sp.endsBefore(t, next) // the encoder may have restarted
+		return t.owns || !t.from.gone && t.from.format != media.WebVTT && !done
 	})
+}
+
+// finish publishes the rest of the open segments, and begins no others. It bridges the time until the winner of a
+// split has a segment for the loser's viewers.
+func (sp *splice) finish(pub *publication, now time.Time) {
+	sp.until = time.Unix(0, 0)
+	for _, t := range sp.tracks {
+		if t.owns {
+			sp.copyTrack(pub, t, now)
+		}
+	}
+}
+
+// endsBefore reports whether the splice is planned to end before a segment of the source.
+func (sp *splice) endsBefore(t *track, s *live.Segment) bool {
+	return !sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until)
 }
 
 // peek returns the source's next segment, and its parts so far; nil: it has none yet.
@@ -371,12 +363,24 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	return completed || ends
 }
 
+// inherit reports whether the source's segment begins with the parts of the channel's open segment, which the former
+// leader has published. If so, it continues that segment.
+func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
+	r, n := t.to, len(t.to.parts)
+	same := func(a, b live.Part) bool { return a.To == b.To && a.Duration == b.Duration }
+	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.parts, parts[:n], same) || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, r.parts[n-1].To) {
+		return false
+	}
+	t.inherited = live.Renamed(r.open.Name, r.parts)
+	return true
+}
+
 // admit reports whether a track may begin s. If s is sound that begins a timeline with several parts, it starts the wait
 // of [soundTrails]; but not for a new window, since viewers may have seen more than that lists.
 func (sp *splice) admit(pub *publication, t *track, s *live.Segment, parts int, now time.Time) bool {
 	sound := !t.from.hasPictures() && sp.from.in.pub.renditions.lead().hasPictures()
 	switch {
-	case !sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until), sp.skipsLast(t, s), sp.awaitsCompanion(pub, t, s, now):
+	case sp.endsBefore(t, s), sp.skipsLast(t, s), sp.awaitsCompanion(pub, t, s, now):
 		return false
 	case !sound || parts < 2 || !t.to.placed || t.to.newWindow || sp.timeline(t, s) == t.to.timeline:
 		t.due = time.Time{}

@@ -20,6 +20,7 @@ type Cursor struct {
 	joins   bool    // nothing is sent before the first segment that is above line and after ends
 	line    uint64
 	ends    time.Time
+	unseen  time.Time     // the leader's date before which no such segment may begin
 	version *live.Version // that the follower has whole; nil: none
 
 	open string // name of the open segment of which the follower has bytes
@@ -59,9 +60,9 @@ func (c *Cursor) Keep(l Log, h *RenditionHolding) bool {
 const MaxOverlap = time.Second
 
 // Join holds the rendition back until the leader has a segment above that timeline, and behind all that the
-// follower has published. The follower continues there.
-func (c *Cursor) Join(timeline uint64, h *RenditionHolding) {
-	c.joins, c.line, c.next, c.ends, c.rewind = true, timeline, h.Behind(), h.Ends, nil
+// follower has published. The follower continues there, though not before the leader's date unseen.
+func (c *Cursor) Join(timeline uint64, h *RenditionHolding, unseen time.Time) {
+	c.joins, c.line, c.next, c.ends, c.unseen, c.rewind = true, timeline, h.Behind(), h.Ends, unseen, nil
 }
 
 // Joining reports whether the rendition is still held back by Join.
@@ -122,7 +123,7 @@ func (c *Cursor) reachJoin(l Log) bool {
 	v := l.Live
 	fits := func(s *live.Segment) bool {
 		early := c.ends.Sub(s.Date) // by more than a segment or two, the clocks differ: waiting does not help
-		return s.Timeline > c.line && s.Number >= c.next && (early < MaxOverlap || early > 2*v.TargetDuration())
+		return s.Timeline > c.line && s.Number >= c.next && !s.Date.Before(c.unseen) && (early < MaxOverlap || early > 2*v.TargetDuration())
 	}
 	if i := slices.IndexFunc(l.Memory, fits); i >= 0 {
 		c.next, c.joins = l.Memory[i].Number, false

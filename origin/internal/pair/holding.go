@@ -2,6 +2,7 @@ package pair
 
 import (
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -44,6 +45,7 @@ type Holding struct {
 
 	// After a split:
 	Watched bool                 `json:"watched,omitempty"` // viewers have seen what it published alone
+	Idle    time.Duration        `json:"idle,omitempty"`    // since its last media
 	Ranges  []playlist.DateRange `json:"ranges,omitempty"`  // that its operator added
 }
 
@@ -94,16 +96,22 @@ type Held struct {
 	Date     int64         `json:"d"`           // Unix time in ms
 	Size     int64         `json:"b"`           // 0: it is a gap
 	Whole    bool          `json:"w,omitempty"` // it has no parts
+	Head     uint32        `json:"h,omitempty"` // checksum of its first bytes, if they are in memory
 }
 
 // HeldOf describes a segment.
 func HeldOf(s *live.Segment) Held {
 	h := Held{Number: s.Number, Epoch: s.Epoch, Timeline: s.Timeline, Start: s.Start, Date: s.Date.UnixMilli(), Whole: len(s.Parts) == 0}
 	if s.Upload != nil {
-		h.Size = s.Upload.Buffer.Size()
+		head, _ := s.Upload.Buffer.View(0)
+		h.Size, h.Head = s.Upload.Buffer.Size(), crc32.ChecksumIEEE(head[:min(len(head), headBytes)])
 	}
 	return h
 }
+
+// headBytes cover the first fragment's number, or the first continuity counters. Two muxers of one encoder make
+// segments that differ only in those.
+const headBytes = 512
 
 // sameMedia reports whether two segments have the same size, timeline and date, whatever their names.
 func (h Held) sameMedia(other Held) bool {
@@ -264,7 +272,8 @@ func (l Log) continues(h *RenditionHolding) bool {
 	for i := len(h.Segments) - 1; i >= max(0, len(h.Segments)-1-inFlight); i-- {
 		theirs := h.Segments[i]
 		if s := l.inMemory(theirs.Number); s != nil {
-			return theirs.sameMedia(HeldOf(s)) && s.Start == theirs.Start && s.Timeline == h.Timeline // else it has changed encoders since
+			ours := HeldOf(s)
+			return theirs.sameMedia(ours) && theirs.Head == ours.Head && s.Start == theirs.Start && s.Timeline == h.Timeline // else it has changed encoders since
 		}
 	}
 	return false
