@@ -2,6 +2,7 @@ package pair_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -114,5 +115,36 @@ func TestAnEncoderWithoutPicturesStaysOffAir(t *testing.T) {
 		is(t, "on air", w.a.onAir(), "b")
 		is(t, "the fault of a", w.a.stream().Encoders[0].Fault, "no pictures")
 		viewers.saw(0, 0, low.every+polled)
+	})
+}
+
+// An encoder of chunks dies in its second segment. It is replaced as soon as an older one would be.
+func TestAYoungEncoderOfChunksIsReplacedWithinASecond(t *testing.T) {
+	alone(t, origin.Channel{}, func(w *world) {
+		a := low.push(w, "c@a", 0, w.a)
+		time.Sleep(300 * time.Millisecond)
+		low.push(w, "c@b", 1, w.a)
+		time.Sleep(2900 * time.Millisecond)
+		is(t, "on air", w.a.onAir(), "a")
+		a.stop()
+		time.Sleep(1200 * time.Millisecond)
+		is(t, "on air after its death", w.a.onAir(), "b")
+	})
+}
+
+// An endless body reaches a restarted origin within a group of pictures. The origin begins at the next key frame, and
+// soon continues its peer's segments.
+func TestAnOriginJoinsAnEndlessBodyAtAKeyFrame(t *testing.T) {
+	inWorld(t, origin.Channel{}, func(w *world) {
+		w.a.start()
+		w.endless("c@a", 0, ways{w.wayTo(w.a, 0), w.wayTo(w.b, 0)})
+		time.Sleep(8700 * time.Millisecond)
+		viewers := low.watch(w, w.a, w.b)
+		w.b.start()
+		time.Sleep(6500 * time.Millisecond)
+		w.a.kill()
+		time.Sleep(2 * target)
+		viewers.saw(0, 0, target/2)
+		is(t, "segments without a key frame", strings.Contains(w.b.log.String(), "no_key_frame"), false)
 	})
 }

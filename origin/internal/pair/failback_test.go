@@ -60,3 +60,22 @@ func TestARenditionThatMissedATimelineStaysInStep(t *testing.T) {
 		is(t, "the last number", renditions[1].Last, renditions[0].Last)
 	})
 }
+
+// The encoder on air restarts while it finishes its last segment before a planned change. The change does not wait
+// for the rest of that segment.
+func TestAPlannedChangeDoesNotWaitForAnEncoderThatRestarted(t *testing.T) {
+	alone(t, origin.Channel{}, func(w *world) {
+		b := low.push(w, "c@b", 1, w.a)
+		time.Sleep(3700 * time.Millisecond)
+		low.push(w, "c@a", 0, w.a)
+		time.Sleep(7050 * time.Millisecond)
+		viewers := low.watch(w, w.a)
+		is(t, "switch", w.a.process().Switch("c", "a"), nil)
+		b.stop()
+		time.Sleep(550 * time.Millisecond)
+		low.push(w, "c@b", 1, w.a)
+		time.Sleep(6 * time.Second)
+		is(t, "on air", w.a.onAir(), "a")
+		viewers.saw(1, 0, target*3/4)
+	})
+}

@@ -20,10 +20,11 @@ import (
 // get returns the status and body of a viewer's request; 0: the origin is down.
 func (n *node) get(path string) (int, string) {
 	path, query, _ := strings.Cut(path, "?")
-	resp, err := n.serve(context.Background(), &web.Request{Method: "GET", Path: path, Query: query}, (*process).Viewers)
+	resp, err := n.view(&web.Request{Method: "GET", Path: path, Query: query})
 	if err != nil {
 		return 0, err.Error()
 	}
+	defer resp.Close()
 	if resp.Body == nil {
 		return resp.Status, ""
 	}
@@ -48,7 +49,7 @@ func (n *node) fetch(path string) error {
 }
 
 // A viewer reloads the playlist of one rendition of channel c ten times a second, from the first of its origins that
-// has it, and holds it to the rules of HLS.
+// has it, and holds it to the rules of HLS. At an edge its reloads block, if there are parts.
 type viewer struct {
 	w  *world
 	mu sync.Mutex
@@ -76,7 +77,7 @@ func (w *world) watch(rendition string, nodes ...*node) *viewer {
 			nodes := v.nodes
 			v.mu.Unlock()
 			for _, from = range nodes {
-				if status, text := from.get(dir + "index.m3u8"); status == 200 {
+				if status, text := from.get(dir + "index.m3u8" + v.query(from)); status == 200 {
 					if from.name+text != seen {
 						v.read(book, from, text)
 					}
@@ -87,6 +88,13 @@ func (w *world) watch(rendition string, nodes ...*node) *viewer {
 		}
 	})
 	return v
+}
+
+func (v *viewer) query(from *node) string {
+	if from.edge == nil || v.last == nil || v.last.PartTarget == 0 {
+		return ""
+	}
+	return "?" + next(v.last)
 }
 
 func (v *viewer) read(book *bench.Rulebook, from *node, text string) {
@@ -104,7 +112,7 @@ func (v *viewer) read(book *bench.Rulebook, from *node, text string) {
 	if err != nil {
 		return
 	}
-	if v.last == nil || edge(m) != edge(v.last) {
+	if v.last == nil || next(m) != next(v.last) {
 		if still := time.Since(v.grew); still > v.longest {
 			v.longest, v.longestUntil = still, time.Now()
 		}
@@ -114,7 +122,7 @@ func (v *viewer) read(book *bench.Rulebook, from *node, text string) {
 	timeline := m.DiscontinuitySequence
 	for i, s := range m.Segments {
 		if s.Discontinuity {
-			if timeline++; s.Gap {
+			if timeline++; s.Gap && (from.edge == nil || len(s.Parts) == 0 && !v.timelines[timeline]) { // an edge lists the parts of a lost origin as a gap
 				v.gapTimelines++
 			}
 		}
@@ -124,13 +132,13 @@ func (v *viewer) read(book *bench.Rulebook, from *node, text string) {
 	}
 }
 
-// edge says where a playlist ends.
-func edge(m *playlist.Media) string {
+// next returns the query that asks for the part after a playlist's end.
+func next(m *playlist.Media) string {
 	parts := 0
 	if m.Partial != nil {
 		parts = len(m.Partial.Parts)
 	}
-	return fmt.Sprint(m.MediaSequence+uint64(len(m.Segments)), parts)
+	return fmt.Sprintf("_HLS_msn=%d&_HLS_part=%d", m.Next(), parts)
 }
 
 // use has the viewer ask other origins.

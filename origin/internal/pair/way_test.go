@@ -49,7 +49,7 @@ func (w *world) wayTo(n *node, delay time.Duration) *way {
 func (y *way) hold(d time.Duration) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	y.held = time.Now().Add(d)
+	y.held = time.Now().Add(max(d, time.Until(y.held)))
 }
 
 // An upload is a request on one way. An endless one connects again when its origin is back.
@@ -106,8 +106,17 @@ func (all ways) Serve(_ context.Context, req *web.Request) (*web.Response, error
 	return web.NewResponse(200, nil), nil
 }
 
-// endless starts an encoder that pushes one body for its pictures and one for its sound. Those with another nth have
-// other pictures. Its renditions are those of [low].
+// segments starts an encoder with the renditions of [fmp4]. Those with another nth have other media.
+func (w *world) segments(channel string, nth int, by web.Handler) *encoder {
+	return w.whole(channel, bench.FeedOptions{Ingest: by, Start: time.Duration(nth) * time.Hour})
+}
+
+// dash is segments with the renditions of [low].
+func (w *world) dash(channel string, nth int, by web.Handler) *encoder {
+	return w.chunked(bench.ChunkOptions{Ingest: by, Channel: channel, Sources: []string{"lo", "sound"}, Pad: 300 + nth})
+}
+
+// endless is dash with one body for the pictures and one for the sound.
 func (w *world) endless(channel string, nth int, by web.Handler) *encoder {
 	return w.chunked(bench.ChunkOptions{Ingest: by, Channel: channel, Sources: []string{"lo", "sound"}, Pad: 300 + nth, Endless: true})
 }

@@ -42,15 +42,17 @@ type world struct {
 	contents map[string][32]byte
 }
 
-// A node is a machine with an origin.
+// A node is a machine with an origin, or with an edge that only viewers ask.
 type node struct {
 	w    *world
 	name string
 	opts origin.Options
 	log  lockedBuffer
+	edge web.Handler // nil: it has an origin
 
-	mu  sync.Mutex
-	run *process // nil: it is down
+	mu     sync.Mutex
+	run    *process  // nil: it is down
+	hidden time.Time // until when edges do not reach it
 }
 
 // A process is one life of an origin.

@@ -1,0 +1,174 @@
+package pair_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"testing"
+	"time"
+
+	"weir/internal/web"
+	"weir/origin"
+)
+
+// Where the loser of a split joins the winner.
+
+// A failover in the split has put the winner's numbers and dates ahead. By those the loser could join at a segment whose
+// pictures its viewers have seen to the end.
+func TestTheLoserOfASplitRepeatsLessThanASegment(t *testing.T) {
+	inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+		tape := &tape{world: w, edge: w.a, shots: map[string]shot{}}
+		w.dash("c@a", 1, tape.record(1, tee(w.a)))
+		time.Sleep(1760 * time.Millisecond)
+		w.dash("c@b", 2, tape.record(2, tee(w.b)))
+		time.Sleep(7900 * time.Millisecond)
+		low.watch(w, w.b)
+		tape.follow(low.watch(w, w.a)[0], low.renditions[0])
+		tape.excuse(time.Minute)
+		w.split(1900*time.Millisecond, func() {})
+		is(t, "leader", w.leader(), w.b)
+	})
+}
+
+// renumbered is a second muxer of an encoder: its fragments differ only in their sequence numbers.
+func renumbered(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		req.Body = io.TeeReader(req.Body, writerFunc(func(p []byte) {
+			if i := bytes.Index(p, []byte("mfhd")); i >= 0 && i+8 < len(p) { // each read has one chunk
+				p[i+8]++
+			}
+		}))
+		return next.Serve(ctx, req)
+	})
+}
+
+// Each origin puts the same backup on air in a split, from a muxer of its own. Sizes, times and dates agree, and
+// bytes do not. The loser keeps the parts that it has listed.
+func TestTheLoserOfASplitTellsTwoMuxersApart(t *testing.T) {
+	inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+		a := low.push(w, "c@a", 0, w.a, w.b)
+		time.Sleep(2500 * time.Millisecond)
+		w.dash("c@b", 1, tee(w.a))
+		w.dash("c@b", 1, renumbered(tee(w.b)))
+		time.Sleep(8600 * time.Millisecond)
+		low.watch(w, w.a)
+		low.watch(w, w.b)
+		a.stop()
+		w.split(6*time.Second, func() {})
+	})
+}
+
+// The split heals when both origins have chosen the preferred encoder, and wait for its first segment.
+func TestASplitHealsDuringAChangeOfEncoder(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(4) {
+		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+			fmp4.push(w, "c@b", 1, w.a, w.b)
+			time.Sleep(2100 * time.Millisecond)
+			fmp4.push(w, "c@a", 0, w.a, w.b)
+			time.Sleep(7 * time.Second)
+			fmp4.watch(w, w.a)
+			fmp4.watch(w, w.b)
+			w.set(func() { w.cut = true })
+			time.Sleep(5100 * time.Millisecond)
+			is(t, "switch at A", w.a.process().Switch("c", "a"), nil)
+			is(t, "switch at B", w.b.process().Switch("c", "a"), nil)
+			time.Sleep(phase * 300 * time.Millisecond)
+			w.set(func() { w.cut = false })
+			time.Sleep(24 * time.Second)
+			w.same(fmp4.playlists()...)
+		})
+	}
+}
+
+// The winner has more discontinuities, and the loser adds one with each segment. An operator who waits for in_sync does
+// not restart the winner before that is over, nor wait in vain if the event ends first.
+func TestTheLoserOfASplitIsInSyncOnceItHasCountedUp(t *testing.T) {
+	for _, ends := range []bool{false, true} {
+		inPair(t, origin.Channel{}, func(w *world) {
+			fmp4.push(w, "c@a", 0, w.a)
+			time.Sleep(2700 * time.Millisecond)
+			b := fmp4.push(w, "c@b", 1, w.b)
+			time.Sleep(7 * time.Second)
+			fmp4.watch(w, w.a)
+			fmp4.watch(w, w.b)
+			w.set(func() { w.cut = true })
+			time.Sleep(3100 * time.Millisecond)
+			b.stop()
+			fmp4.push(w, "c@b", 2, w.b)
+			time.Sleep(5 * time.Second)
+			const tag = "#EXT-X-DISCONTINUITY\n"
+			is(t, "discontinuities in the split", w.b.count("hi/index.m3u8", tag)-w.a.count("hi/index.m3u8", tag), 2)
+			w.set(func() { w.cut = false })
+			for i := 0; w.a.process().PeerStatus().State != origin.PeerInSync; i++ {
+				if ends && w.a.count("hi/index.m3u8", tag) == 1 {
+					is(t, "end", w.b.process().End("c"), nil)
+				}
+				if time.Sleep(100 * time.Millisecond); i > 150 {
+					t.Fatal("the loser is never in sync")
+				}
+			}
+			is(t, "the loser has counted up", w.a.count("hi/index.m3u8", tag) == w.b.count("hi/index.m3u8", tag), !ends)
+		})
+	}
+}
+
+// The encoder on air freezes as the link breaks, and each origin replaces it within moments of the other. The edge
+// takes pictures and sound from the same one.
+func TestAnEdgeKeepsAChannelAtOneOriginOfASplit(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(12) {
+		t.Run(fmt.Sprint(int(phase)), func(t *testing.T) {
+			inWorld(t, origin.Channel{}, func(w *world) {
+				w.b.start()
+				freezes := ways{w.wayTo(w.a, 0), w.wayTo(w.b, 0)}
+				w.endless("c@a", 0, freezes)
+				time.Sleep(3*time.Second + phase*17*time.Millisecond)
+				w.a.start()
+				w.endless("c@b", 1, ways{w.wayTo(w.a, 0), w.wayTo(w.b, 0)})
+				time.Sleep(6 * time.Second)
+				edge := w.startEdge()
+				viewers := low.watch(w, edge)
+				time.Sleep(2450*time.Millisecond - phase*17*time.Millisecond)
+				for _, y := range freezes {
+					y.hold(4 * target)
+				}
+				w.set(func() { w.cut = true })
+				time.Sleep(4 * target)
+				viewers.saw(1, 0, target)
+			})
+		})
+	}
+}
+
+// An edge loses an origin in a split, and lists its open segment as a gap. FFmpeg requests gaps, and must not wait for
+// the silent origin.
+func TestAnEdgeDoesNotWaitForAGap(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		low.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		low.push(w, "c@b", 1, w.b)
+		time.Sleep(6 * time.Second)
+		edge := w.startEdge()
+		v := w.watch("media_0", edge)
+		w.set(func() { w.cut = true })
+		time.Sleep(4200 * time.Millisecond)
+		w.a.hide(5 * target)
+		time.Sleep(target)
+		v.mu.Lock()
+		segments := v.last.Segments
+		v.mu.Unlock()
+		gaps, began := 0, time.Now()
+		for _, s := range segments {
+			if s.Gap && len(s.Parts) > 0 {
+				status, _ := edge.get("/live/c/media_0/" + s.URI)
+				is(t, "status", status, 404)
+				gaps++
+			}
+		}
+		if took := time.Since(began); gaps != 1 || took > polled {
+			t.Errorf("%d gaps took %v", gaps, took)
+		}
+	})
+}

@@ -1,0 +1,112 @@
+package pair_test
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/web"
+)
+
+// A tape knows which run of an encoder made each fragment, and judges by that the discontinuities that a viewer meets.
+type tape struct {
+	*world
+	edge    *node
+	mu      sync.Mutex
+	shots   map[string]shot // by moof box
+	excuses [][2]time.Time
+}
+
+type shot struct {
+	run  int
+	sent time.Time
+}
+
+// firstMoof returns the first moof box in p; "": there is none.
+func firstMoof(p []byte) string {
+	_, p, _ = bytes.Cut(p, []byte("moof"))
+	p, _, _ = bytes.Cut(p, []byte("mdat"))
+	return string(p)
+}
+
+type writerFunc func([]byte)
+
+func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
+
+// record notes what a run pushes to next.
+func (t *tape) record(run int, next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		req.Body = io.TeeReader(req.Body, writerFunc(func(p []byte) {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			t.shots[firstMoof(p)] = shot{run, time.Now()}
+		}))
+		return next.Serve(ctx, req)
+	})
+}
+
+// ends returns the first and the last fragment of a segment of channel c.
+func (t *tape) ends(path string) (first, last shot) {
+	_, body := t.edge.get("/live/c/" + path)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.shots[firstMoof([]byte(body))], t.shots[firstMoof([]byte(body[max(0, strings.LastIndex(body, "moof")):]))]
+}
+
+// excuse allows further discontinuities before what is sent from a segment ago until d from now.
+func (t *tape) excuse(d time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.excuses = append(t.excuses, [2]time.Time{time.Now().Add(-target), time.Now().Add(d)})
+}
+
+func (t *tape) excused(at time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.ContainsFunc(t.excuses, func(p [2]time.Time) bool { return at.After(p[0]) && at.Before(p[1]) })
+}
+
+// follow fails the test unless the viewer of a rendition meets one discontinuity at each change of run and no other,
+// and sees no more than a segment twice.
+func (t *tape) follow(v *viewer, rendition string) {
+	t.launch(&encoder{}, func(ctx context.Context) {
+		var last shot
+		next, marks := uint64(0), 0
+		for time.Sleep(time.Second); ctx.Err() == nil; time.Sleep(time.Second) {
+			v.mu.Lock()
+			m, text := v.last, v.text
+			v.mu.Unlock()
+			if m == nil {
+				continue // the viewer reports that
+			}
+			for i, s := range m.Segments {
+				if m.MediaSequence+uint64(i) < next {
+					continue
+				}
+				if s.Discontinuity {
+					marks++
+				}
+				if s.Gap {
+					continue
+				}
+				this, end := t.ends(rendition + "/" + s.URI)
+				want := 0
+				if this.run != last.run {
+					want = 1
+				}
+				if last.run > 0 && (marks < want || marks > want && !t.excused(this.sent) || marks == 0 && !this.sent.After(last.sent)) {
+					t.Errorf("%d discontinuities between runs %d and %d, before %s, sent at %s:\n%s", marks, last.run, this.run, s.URI, this.sent.Format("15:04:05.000"), text)
+				}
+				if twice := last.sent.Sub(this.sent) + m.PartTarget; twice > target {
+					t.Errorf("%v are shown twice before %s:\n%s", twice, s.URI, text)
+				}
+				last, marks = end, 0
+			}
+			next = m.Next()
+		}
+	})
+}
