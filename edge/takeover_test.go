@@ -56,3 +56,21 @@ func TestHeldRequestsMoveToAnOriginInBackoff(t *testing.T) {
 		w.all("bbbbbbbb", time.Second)
 	})
 }
+
+// The same, but the other origin stops, or dies.
+func TestHeldRequestsLeaveAnEndingOriginForOneInBackoff(t *testing.T) {
+	for _, dies := range []bool{false, true} {
+		withPair(t, 14, func(w *pairWorld) {
+			w.one.change(func() { w.one.down = true })
+			w.one.breakOff()
+			w.air(34, w.one, w.two)
+			w.one.change(func() { w.one.down = false })
+			w.air(2, w.one, w.two)
+			w.two.change(func() { w.two.down, w.two.refuse = dies, !dies })
+			w.two.breakOff()
+			w.one.lead("b")
+			w.air(32, w.one)
+			w.all("bbbbbbbb", time.Second)
+		})
+	}
+}

@@ -38,6 +38,8 @@ type liveness struct {
 	silent   bool
 	spell    context.Context // ends when it turns silent; nil: no request has needed one since
 	end      context.CancelFunc
+	recalled time.Time       // when the last check of [Stage.isBack] began
+	recall   <-chan struct{} // closed when that is over
 }
 
 // watch cancels a request, and the transfer of its body, if the origin turns silent before ctx ends. It
@@ -136,6 +138,27 @@ func (o *Stage) responds(ctx context.Context, one request.Origin, path string) b
 	}
 	// A Handler in this process returns an error where one across the network responds with a status.
 	return err == nil || web.StatusOf(err) < http.StatusInternalServerError && ctx.Err() == nil
+}
+
+// isBack reports whether an origin in backoff responds within minSilence, and ends the backoff if so. All callers of
+// that time share one check.
+func (o *Stage) isBack(one request.Origin, path string) bool {
+	o.mu.Lock()
+	l := &o.stateOf(one.Name).liveness
+	if time.Since(l.recalled) >= minSilence {
+		ctx, cancel := context.WithTimeout(context.Background(), minSilence)
+		l.recalled, l.recall = time.Now(), ctx.Done()
+		go func() {
+			defer cancel()
+			if o.responds(ctx, one, path) {
+				o.reportSuccess(one.Name)
+			}
+		}()
+	}
+	done := l.recall
+	o.mu.Unlock()
+	<-done
+	return o.isHealthy(one.Name)
 }
 
 // lastResorts returns the other origins, if the named one has sent nothing since that time and keeps its requests
