@@ -204,7 +204,7 @@ func (c *channel) awaitsPeer(now time.Time) bool {
 // servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split
 // that the leader's playlists contradict.
 func (c *channel) servesOwn(now time.Time) bool {
-	return now.Before(c.role.watchedUntil) || c.forked() && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
+	return now.Before(c.role.watchedUntil) || (c.forked() || c.role.peerForked) && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
 }
 
 // joinsBy returns the deadline for the winner's next update. Until then the loser of a split keeps its own segments.
@@ -239,6 +239,16 @@ func (all renditions) unseenSince(seen time.Time) time.Time {
 		}
 	}
 	return begins.Add(-lead.averageDuration() / 2) // other renditions begin that segment a little earlier or later
+}
+
+// holdsSound reports whether separate sound with parts has yet to wait with its join after a split: see [soundTrails].
+func (s *session) holdsSound(r *rendition, now time.Time) bool {
+	pub := s.c.pub
+	if !s.cursor(r).Joining() || pub.partTarget() == 0 || r.hasPictures() || !pub.renditions.lead().hasPictures() {
+		return false
+	}
+	pictures := s.cursor(pub.renditions.lead())
+	return pictures.Joining() || now.Sub(pictures.Joined()) < soundTrails
 }
 
 // losesParts reports whether an update would take back parts that this origin has listed.
@@ -387,21 +397,6 @@ func (e end) Bury(name string, s *pair.Standing) {
 		reg.rememberEnded(name, s.StateAt)
 	} else {
 		reg.forgetEnded(name)
-	}
-}
-
-// rememberGone remembers what the operator last decided about a deleted channel, so that a peer which was away
-// does not bring it back. Beyond MaxChannels of them the oldest are forgotten. The caller holds reg.mu.
-func (reg *registry) rememberGone(name string, state State, at, since time.Time) {
-	if reg.link == nil {
-		return
-	}
-	s := pair.Standing{Gone: true, StateAt: at, Since: since}
-	if state != StateLive {
-		s.State = state.String()
-	}
-	if reg.gone[name] = s; len(reg.gone) > reg.opts.MaxChannels {
-		delete(reg.gone, slices.MinFunc(slices.Collect(maps.Keys(reg.gone)), func(a, b string) int { return reg.gone[a].StateAt.Compare(reg.gone[b].StateAt) }))
 	}
 }
 

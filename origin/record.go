@@ -3,11 +3,13 @@ package origin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"weir/internal/cmaf"
 	"weir/internal/seglog"
+	"weir/internal/spool"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
@@ -429,6 +431,15 @@ func (r *rendition) behindLast() uint64 {
 		return last + 1
 	}
 	return 0
+}
+
+// load reads a segment from the disk; nil: that fails, and the follower gets a gap.
+func (s *session) load(at seglog.Ref) *spool.Buffer {
+	buf, err := recording.Load(s.c.env.slab, s.c.pub.recorder, at)
+	if err != nil && !errors.Is(err, seglog.ErrGone) {
+		s.c.env.faults.Of("unreadable segment", s.c.name).Warn(s.c.log, "cannot read a segment's media from disk (store.dir): the other origin gets a gap", "error", err)
+	}
+	return buf
 }
 
 // whole returns all segments of the rendition.

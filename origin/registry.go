@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -298,6 +299,21 @@ func (reg *registry) rememberEnded(name string, at time.Time) {
 		delete(m, oldest)
 	}
 	reg.closed.Store(&m)
+}
+
+// rememberGone remembers what the operator last decided about a deleted channel, so that a peer which was away
+// does not bring it back. Beyond MaxChannels of them the oldest are forgotten. The caller holds reg.mu.
+func (reg *registry) rememberGone(name string, state State, at, since time.Time) {
+	if reg.link == nil {
+		return
+	}
+	s := pair.Standing{Gone: true, StateAt: at, Since: since}
+	if state != StateLive {
+		s.State = state.String()
+	}
+	if reg.gone[name] = s; len(reg.gone) > reg.opts.MaxChannels {
+		delete(reg.gone, slices.MinFunc(slices.Collect(maps.Keys(reg.gone)), func(a, b string) int { return reg.gone[a].StateAt.Compare(reg.gone[b].StateAt) }))
+	}
 }
 
 // inUse returns how many bytes of memory uploads, media (also those read from disk or bucket) and pushed playlists take.

@@ -2,12 +2,9 @@ package origin
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
-	"weir/internal/seglog"
-	"weir/internal/spool"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
@@ -36,6 +33,7 @@ type role struct {
 	asksUntil   time.Time     // see [channel.awaitsPeer]
 	compared    pair.Settings // its own, when they were last compared with the peer's
 	mismatch    string        // how the peer's config of the channel differs; "": it does not
+	peerForked  bool          // see [pair.Standing.Forked]
 	superseded  bool          // the channel is to be deleted at once
 
 	// Of a leader.
@@ -172,7 +170,7 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 		c.hearNothing(n, now)
 		return pair.Stay
 	}
-	if ro.alone {
+	if ro.peerForked = peer.Forked; ro.alone {
 		ro.alone, ro.metAt = false, n.Asked
 	}
 	if ro.handsOverBy.IsZero() { // during a handover the value stays, for yield
@@ -270,7 +268,7 @@ func (c *channel) yield(took bool, now time.Time) {
 		} else {
 			ro.updatedAt = now // no update could come during the split
 			behind := !c.servesOwn(now)
-			if behind && ro.alone || c.forked() { // viewers wait: see [role.justWoke]
+			if behind && ro.alone || c.forked() || ro.peerForked { // viewers wait: see [role.justWoke]
 				ro.woke.Store(&now)
 			}
 			ro.behind.Store(behind)
@@ -410,7 +408,12 @@ func (s *session) Next(ctx context.Context) (*pair.Update, error) {
 		if u, err := s.collect(); u != nil || err != nil {
 			return u, err
 		}
+		var poll <-chan time.Time
+		if s.joining { // sound may wait for time alone
+			poll = time.After(soundTrails / 4)
+		}
 		select {
+		case <-poll:
 		case <-s.c.pub.gate.Changes():
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
@@ -443,6 +446,10 @@ func (s *session) collect() (*pair.Update, error) {
 	}
 	in := pair.Reading{Update: u, Budget: min(s.holding.Batch, pair.MaxBytes) / int64(max(1, len(pub.renditions))), Load: s.load, Now: now}
 	for _, r := range pub.renditions {
+		if !handsOver && s.holdsSound(r, now) {
+			u.Joining = true
+			continue
+		}
 		cur := s.cursor(r)
 		u.Skips = handsOver && cur.Hurry(r.whole()) || u.Skips
 		x, more := cur.Advance(r.whole(), in)
@@ -465,15 +472,6 @@ func (s *session) collect() (*pair.Update, error) {
 	}
 	s.current, s.inStep, s.joining = u.Current, u.InStep, u.Joining
 	return u, nil
-}
-
-// load reads a segment from the disk; nil: that fails, and the follower gets a gap.
-func (s *session) load(at seglog.Ref) *spool.Buffer {
-	buf, err := recording.Load(s.c.env.slab, s.c.pub.recorder, at)
-	if err != nil && !errors.Is(err, seglog.ErrGone) {
-		s.c.env.faults.Of("unreadable segment", s.c.name).Warn(s.c.log, "cannot read a segment's media from disk (store.dir): the other origin gets a gap", "error", err)
-	}
-	return buf
 }
 
 // Ack implements [pair.Session].

@@ -20,7 +20,8 @@ type Cursor struct {
 	joins   bool    // nothing is sent before the first segment that is above line and after ends
 	line    uint64
 	ends    time.Time
-	unseen  time.Time     // the leader's date before which no such segment may begin
+	unseen  time.Time // the leader's date before which no such segment may begin
+	joined  time.Time
 	version *live.Version // that the follower has whole; nil: none
 
 	open string // name of the open segment of which the follower has bytes
@@ -68,6 +69,9 @@ func (c *Cursor) Join(timeline uint64, h *RenditionHolding, unseen time.Time) {
 // Joining reports whether the rendition is still held back by Join.
 func (c *Cursor) Joining() bool { return c.joins }
 
+// Joined returns when Join let the rendition go on; zero: it has not.
+func (c *Cursor) Joined() time.Time { return c.joined }
+
 // Hurry skips the segments that only the leader's disk has, because the follower has to take over. It reports
 // whether there were any. A rendition that has not joined yet goes on from its own segments.
 func (c *Cursor) Hurry(l Log) (skips bool) {
@@ -99,7 +103,9 @@ func (c *Cursor) Advance(l Log, in Reading) (u *RenditionUpdate, more bool) {
 	if c.joins && !c.reachJoin(l) {
 		return nil, false
 	}
-	c.rewind, c.version = nil, nil
+	if c.rewind, c.version = nil, nil; u.Join {
+		c.joined = in.Now
+	}
 	for {
 		s, ok := c.segment(l, &in)
 		if !ok {

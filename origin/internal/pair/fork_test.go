@@ -103,3 +103,29 @@ func TestALostUpdateDoesNotProlongASplit(t *testing.T) {
 		})
 	}
 }
+
+// The loser of one split wins the next. Its playlists still differ, so the other origin does not pass viewers to it.
+func TestTheLoserOfASplitDoesNotShowTheWinnersEarlierFork(t *testing.T) {
+	inPair(t, origin.Channel{Window: 40 * time.Second}, func(w *world) {
+		fmp4.push(w, "c@a", 0, w.a)
+		time.Sleep(2700 * time.Millisecond)
+		b := fmp4.push(w, "c@b", 1, w.b)
+		time.Sleep(9 * time.Second)
+		fmp4.watch(w, w.a)
+		fmp4.watch(w, w.b)
+		w.set(func() { w.cut = true })
+		time.Sleep(6 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(8 * time.Second)
+		is(t, "winner of the first", w.leader(), w.b)
+		b.stop()
+		time.Sleep(5 * time.Second)
+		w.set(func() { w.cut = true })
+		time.Sleep(5 * time.Second)
+		w.set(func() { w.cut, w.delay = false, 1500*time.Millisecond })
+		time.Sleep(4 * time.Second)
+		w.set(func() { w.delay = 0 })
+		time.Sleep(50 * time.Second)
+		w.same(fmp4.playlists()...)
+	})
+}

@@ -172,3 +172,30 @@ func TestAnEdgeDoesNotWaitForAGap(t *testing.T) {
 		}
 	})
 }
+
+// hls.js can lose its sound for good if that reaches a discontinuity before the pictures do.
+func TestSoundJoinsAfterThePictures(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		low.push(w, "c@a", 0, w.a)
+		time.Sleep(3700 * time.Millisecond)
+		low.push(w, "c@b", 1, w.b)
+		time.Sleep(7 * time.Second)
+		low.watch(w, w.a)
+		low.watch(w, w.b)
+		w.set(func() { w.cut = true })
+		time.Sleep(5 * time.Second)
+		w.set(func() { w.cut = false })
+		var before [2]time.Duration
+		for range 500 {
+			time.Sleep(10 * time.Millisecond)
+			for i, name := range low.renditions {
+				if w.a.count(name+"/index.m3u8", "#EXT-X-DISCONTINUITY\n") == 0 {
+					before[i] += 10 * time.Millisecond
+				}
+			}
+		}
+		if by := before[1] - before[0]; by < 90*time.Millisecond || by > 140*time.Millisecond {
+			t.Errorf("the sound trails by %v", by)
+		}
+	})
+}
