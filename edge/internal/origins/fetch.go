@@ -89,7 +89,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 			}
 			resp, err = o.retry(ctx, one, r, req, nil)
 			// Held requests use the budget up before the first response can end the backoff.
-			if errors.Is(err, errRetryBudget) && live && i > 0 && i >= len(well) && !final && o.isBack(one, r.Path) {
+			if errors.Is(err, errRetryBudget) && live && !again && i >= len(well) && !final && o.isBack(ctx, one, r.Path) {
 				resp, err = o.send(ctx, one, r, req, nil)
 			}
 		case len(well) > 1 && o.hedgeable(r, live):

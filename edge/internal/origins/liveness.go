@@ -23,6 +23,8 @@ const (
 	maxSilence = time.Second            // however slow it has been: low-latency players have no more in hand
 	// checkTimeout is well above maxSilence, so that a busy edge does not end a check before it has judged.
 	checkTimeout = 2 * time.Second
+	// recallEvery bounds how often an origin that responds to OPTIONS and fails all else gets more than its retry budget.
+	recallEvery = 10 * time.Second
 	// pauseGrace lets an edge that was paused itself read the response that has arrived meanwhile.
 	pauseGrace = 50 * time.Millisecond
 )
@@ -108,7 +110,7 @@ func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
 			o.markSilent(one.Name, began)
 			for _, other := range o.lastResorts(one.Name, began) {
 				go func() {
-					if o.responds(ctx, other, path) {
+					if o.ping(ctx, other, path) > 0 {
 						o.reportSuccess(other.Name)
 						o.markSilent(one.Name, began)
 					}
@@ -118,7 +120,7 @@ func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
 		}
 	})
 	defer late.Stop()
-	responded := o.responds(ctx, one, path)
+	responded := o.ping(ctx, one, path) > 0
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	l := &o.stateOf(one.Name).liveness
@@ -128,37 +130,46 @@ func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
 	}
 }
 
-// responds sends an origin OPTIONS, and reports whether it responds before ctx ends.
-func (o *Stage) responds(ctx context.Context, one request.Origin, path string) bool {
+// ping sends an origin OPTIONS, and returns the status; 0: it has not responded before ctx ended.
+func (o *Stage) ping(ctx context.Context, one request.Origin, path string) int {
 	// It goes over the connections for held requests, which no transfer of media keeps busy.
 	resp, err := one.Handler.Serve(ctx, &web.Request{Method: http.MethodOptions, Path: path, Blocks: true,
 		Header: web.NewHeader("CDN-Loop", o.opts.Loop.Add(""))})
 	if err == nil {
-		resp.Close()
+		defer resp.Close()
+		return resp.Status
 	}
 	// A Handler in this process returns an error where one across the network responds with a status.
-	return err == nil || web.StatusOf(err) < http.StatusInternalServerError && ctx.Err() == nil
+	if status := web.StatusOf(err); status < http.StatusInternalServerError && ctx.Err() == nil {
+		return status
+	}
+	return 0
 }
 
-// isBack reports whether an origin in backoff responds within minSilence, and ends the backoff if so. All callers of
-// that time share one check.
-func (o *Stage) isBack(one request.Origin, path string) bool {
+// isBack reports whether an origin in backoff responds, and ends the backoff if so. Calls within recallEvery share
+// one check.
+func (o *Stage) isBack(ctx context.Context, one request.Origin, path string) bool {
+	now := time.Now()
 	o.mu.Lock()
-	l := &o.stateOf(one.Name).liveness
-	if time.Since(l.recalled) >= minSilence {
-		ctx, cancel := context.WithTimeout(context.Background(), minSilence)
-		l.recalled, l.recall = time.Now(), ctx.Done()
+	s := o.stateOf(one.Name)
+	if l := &s.liveness; now.Sub(l.recalled) >= recallEvery {
+		check, cancel := context.WithTimeout(context.Background(), s.silenceLimit(now))
+		l.recalled, l.recall = now, check.Done()
 		go func() {
 			defer cancel()
-			if o.responds(ctx, one, path) {
+			if status := o.ping(check, one, path); status > 0 && status < http.StatusInternalServerError {
 				o.reportSuccess(one.Name)
 			}
 		}()
 	}
-	done := l.recall
+	done := s.liveness.recall
 	o.mu.Unlock()
-	<-done
-	return o.isHealthy(one.Name)
+	select {
+	case <-done:
+		return o.isHealthy(one.Name)
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // lastResorts returns the other origins, if the named one has sent nothing since that time and keeps its requests
