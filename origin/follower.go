@@ -103,13 +103,14 @@ func (c paired) Apply(u *pair.Update) error {
 	if err := c.checkSession(u); err != nil {
 		return err
 	}
-	ro, pub := c.role, c.pub
-	kept := now.Before(ro.watchedUntil)
+	ro, pub, kept := c.role, c.pub, now.Before(c.role.watchedUntil)
 	if kept && u.Current && !u.HandOver && slices.ContainsFunc(u.Renditions, pub.losesParts) {
 		// The leader retries. By then it has those parts too, or this origin has completed their segment.
 		return pair.Conflict("the follower has listed parts in a split that the leader does not have yet")
 	}
-	if ro.inStep, ro.updatedAt = u.InStep, now; !u.Current && !c.servesOwn(now) {
+	if ro.inStep = u.InStep; u.Current {
+		ro.updatedAt = now
+	} else if !c.servesOwn(now) {
 		ro.behind.Store(true)
 	}
 	if u.Channel != nil {

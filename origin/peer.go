@@ -201,8 +201,8 @@ func (c *channel) awaitsPeer(now time.Time) bool {
 	return now.Before(ro.asksUntil)
 }
 
-// servesOwn reports whether a follower that lags answers its viewers itself: they have seen segments of a split
-// that the leader's playlists contradict.
+// servesOwn reports whether a follower that lags answers its viewers itself: either origin still lists its own
+// segments of a split, so the leader's playlists contradict what they have seen.
 func (c *channel) servesOwn(now time.Time) bool {
 	return now.Before(c.role.watchedUntil) || (c.forked() || c.role.peerForked) && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
 }
@@ -221,9 +221,9 @@ func (c *channel) countsUp() bool {
 	return lost && !c.role.leading && c.pub.renditions.timeline() < c.pub.lines.Latest.Number
 }
 
-// unseenSince returns a date half a segment before the one that was being encoded at seen, by this origin's clock;
-// zero: there is none. If the loser of a split got its last media then and joins behind that date, its viewers see
-// less than a segment twice. The loser's dates cannot tell: a failover in the split shifts those of one origin.
+// unseenSince returns the earliest date at which the loser of a split may join, if its last media came at seen by this
+// origin's clock; zero: any. That admits the segment that was being encoded a moment later, so viewers see less than
+// a segment twice. The loser's dates cannot tell: a failover in the split shifts those of one origin.
 func (all renditions) unseenSince(seen time.Time) time.Time {
 	if all.alive() == 0 {
 		return time.Time{}
@@ -241,14 +241,14 @@ func (all renditions) unseenSince(seen time.Time) time.Time {
 	return begins.Add(-lead.averageDuration() / 2) // other renditions begin that segment a little earlier or later
 }
 
-// holdsSound reports whether separate sound with parts has yet to wait with its join after a split: see [soundTrails].
-func (s *session) holdsSound(r *rendition, now time.Time) bool {
+// awaitsPictures reports whether a rendition without pictures waits with its join after a split, until those with
+// pictures have joined: see [soundTrails].
+func (s *session) awaitsPictures(r *rendition, now time.Time) bool {
 	pub := s.c.pub
-	if !s.cursor(r).Joining() || pub.partTarget() == 0 || r.hasPictures() || !pub.renditions.lead().hasPictures() {
-		return false
-	}
-	pictures := s.cursor(pub.renditions.lead())
-	return pictures.Joining() || now.Sub(pictures.Joined()) < soundTrails
+	return s.cursor(r).Joining() && pub.partTarget() > 0 && !r.hasPictures() && slices.ContainsFunc(pub.renditions, func(x *rendition) bool {
+		delivers := x.hasPictures() && r.last.Sub(x.last) < r.targetDuration()
+		return delivers && (s.cursor(x).Joining() || now.Sub(s.cursor(x).Joined()) < soundTrails)
+	})
 }
 
 // losesParts reports whether an update would take back parts that this origin has listed.

@@ -46,7 +46,7 @@ type role struct {
 	deep                   bool                      // the session brings the DVR
 	promised               map[string][]pair.Segment // by rendition: their media are on their way
 	inStep                 bool                      // it had everything with the last update
-	syncedAt, updatedAt    time.Time                 // when it last had, and when that update came or a split ended
+	syncedAt, updatedAt    time.Time                 // when it last had, and when the last current update came or a split ended
 	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
 	peerTarget             int                       // the leader's target duration, in seconds; 0: not known
 	peerBlock              time.Duration             // and for how long it holds a blocking request
@@ -263,10 +263,10 @@ func (c *channel) handOver(now time.Time) {
 func (c *channel) yield(took bool, now time.Time) {
 	ro, pub := c.role, c.pub
 	if ro.split = took || ro.handsOverBy.IsZero() || ro.peerCountsUp; ro.split {
+		ro.updatedAt = now // no update could come during the split
 		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.unshared) {
 			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
 		} else {
-			ro.updatedAt = now // no update could come during the split
 			behind := !c.servesOwn(now)
 			if behind && ro.alone || c.forked() || ro.peerForked { // viewers wait: see [role.justWoke]
 				ro.woke.Store(&now)
@@ -409,7 +409,7 @@ func (s *session) Next(ctx context.Context) (*pair.Update, error) {
 			return u, err
 		}
 		var poll <-chan time.Time
-		if s.joining { // sound may wait for time alone
+		if s.joining { // no change signals the end of soundTrails; only this goroutine writes the field
 			poll = time.After(soundTrails / 4)
 		}
 		select {
@@ -446,7 +446,7 @@ func (s *session) collect() (*pair.Update, error) {
 	}
 	in := pair.Reading{Update: u, Budget: min(s.holding.Batch, pair.MaxBytes) / int64(max(1, len(pub.renditions))), Load: s.load, Now: now}
 	for _, r := range pub.renditions {
-		if !handsOver && s.holdsSound(r, now) {
+		if !handsOver && s.awaitsPictures(r, now) {
 			u.Joining = true
 			continue
 		}

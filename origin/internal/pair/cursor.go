@@ -20,7 +20,7 @@ type Cursor struct {
 	joins   bool    // nothing is sent before the first segment that is above line and after ends
 	line    uint64
 	ends    time.Time
-	unseen  time.Time // the leader's date before which no such segment may begin
+	unseen  time.Time // the leader's date before which the follower does not join
 	joined  time.Time
 	version *live.Version // that the follower has whole; nil: none
 

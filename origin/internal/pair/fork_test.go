@@ -124,6 +124,7 @@ func TestTheLoserOfASplitDoesNotShowTheWinnersEarlierFork(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		w.set(func() { w.cut, w.delay = false, 1500*time.Millisecond })
 		time.Sleep(4 * time.Second)
+		is(t, "winner of the second", w.leader(), w.a)
 		w.set(func() { w.delay = 0 })
 		time.Sleep(50 * time.Second)
 		w.same(fmp4.playlists()...)
