@@ -43,11 +43,7 @@ func (v *pairedViewer) afterDiscontinuity() string {
 // requests move all the same, and there are more of them than the retry budget has room for.
 func TestHeldRequestsMoveToAnOriginInBackoff(t *testing.T) {
 	withPair(t, 14, func(w *pairWorld) {
-		w.one.change(func() { w.one.down = true })
-		w.one.breakOff()
-		w.air(34, w.one, w.two)
-		w.one.change(func() { w.one.down = false })
-		w.air(2, w.one, w.two)
+		w.firstReturnsInBackoff()
 		want(w.T, "healthy origins", counted(w.e, "weir_edge_origins_up"), 1)
 		w.two.change(func() { w.two.mute = true })
 		w.one.lead("b")
@@ -61,11 +57,7 @@ func TestHeldRequestsMoveToAnOriginInBackoff(t *testing.T) {
 func TestHeldRequestsLeaveAnEndingOriginForOneInBackoff(t *testing.T) {
 	for _, dies := range []bool{false, true} {
 		withPair(t, 14, func(w *pairWorld) {
-			w.one.change(func() { w.one.down = true })
-			w.one.breakOff()
-			w.air(34, w.one, w.two)
-			w.one.change(func() { w.one.down = false })
-			w.air(2, w.one, w.two)
+			w.firstReturnsInBackoff()
 			w.two.change(func() { w.two.down, w.two.refuse = dies, !dies })
 			w.two.breakOff()
 			w.one.lead("b")
@@ -73,4 +65,13 @@ func TestHeldRequestsLeaveAnEndingOriginForOneInBackoff(t *testing.T) {
 			w.all("bbbbbbbb", time.Second)
 		})
 	}
+}
+
+// firstReturnsInBackoff keeps the first origin down until its backoff is long, and brings it back.
+func (w *pairWorld) firstReturnsInBackoff() {
+	w.one.change(func() { w.one.down = true })
+	w.one.breakOff()
+	w.air(34, w.one, w.two)
+	w.one.change(func() { w.one.down = false })
+	w.air(2, w.one, w.two)
 }

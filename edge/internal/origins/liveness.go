@@ -23,8 +23,8 @@ const (
 	maxSilence = time.Second            // however slow it has been: low-latency players have no more in hand
 	// checkTimeout is well above maxSilence, so that a busy edge does not end a check before it has judged.
 	checkTimeout = 2 * time.Second
-	// recallEvery bounds how often an origin that responds to OPTIONS and fails all else gets more than its retry budget.
-	recallEvery = 10 * time.Second
+	// recheckEvery bounds how often an origin that responds to OPTIONS and fails all else gets more than its retry budget.
+	recheckEvery = 10 * time.Second
 	// pauseGrace lets an edge that was paused itself read the response that has arrived meanwhile.
 	pauseGrace = 50 * time.Millisecond
 )
@@ -33,15 +33,15 @@ var errSilent = &web.Error{Status: http.StatusGatewayTimeout, Reason: request.Re
 
 // liveness is whether an origin responds at all. Stage.mu guards it.
 type liveness struct {
-	heard    time.Time     // its last response
-	checked  time.Time     // when the last check began
-	took     time.Duration // of the last check that was answered; 0: none was
-	checking bool
-	silent   bool
-	spell    context.Context // ends when it turns silent; nil: no request has needed one since
-	end      context.CancelFunc
-	recalled time.Time       // when the last check of [Stage.isBack] began
-	recall   <-chan struct{} // closed when that is over
+	heard     time.Time     // its last response
+	checked   time.Time     // when the last check began
+	took      time.Duration // of the last check that was answered; 0: none was
+	checking  bool
+	silent    bool
+	spell     context.Context // ends when it turns silent; nil: no request has needed one since
+	end       context.CancelFunc
+	rechecked time.Time       // when the last check of [Stage.isBack] began
+	recheck   <-chan struct{} // closed when that is over
 }
 
 // watch cancels a request, and the transfer of its body, if the origin turns silent before ctx ends. It
@@ -146,15 +146,15 @@ func (o *Stage) ping(ctx context.Context, one request.Origin, path string) int {
 	return 0
 }
 
-// isBack reports whether an origin in backoff responds, and ends the backoff if so. Calls within recallEvery share
+// isBack reports whether an origin in backoff responds, and ends the backoff if so. Calls within recheckEvery share
 // one check.
 func (o *Stage) isBack(ctx context.Context, one request.Origin, path string) bool {
 	now := time.Now()
 	o.mu.Lock()
 	s := o.stateOf(one.Name)
-	if l := &s.liveness; now.Sub(l.recalled) >= recallEvery {
+	if l := &s.liveness; now.Sub(l.rechecked) >= recheckEvery {
 		check, cancel := context.WithTimeout(context.Background(), s.silenceLimit(now))
-		l.recalled, l.recall = now, check.Done()
+		l.rechecked, l.recheck = now, check.Done()
 		go func() {
 			defer cancel()
 			if status := o.ping(check, one, path); status > 0 && status < http.StatusInternalServerError {
@@ -162,7 +162,7 @@ func (o *Stage) isBack(ctx context.Context, one request.Origin, path string) boo
 			}
 		}()
 	}
-	done := s.liveness.recall
+	done := s.liveness.recheck
 	o.mu.Unlock()
 	select {
 	case <-done:
