@@ -24,17 +24,17 @@ const defaultSilent = 30 * time.Second
 // A switcher has the encoders of a channel that may have several: one whose encoders have names, or whose origin
 // has a peer. The channel's lock guards it.
 type switcher struct {
-	sources   []*source
-	remote    []failover.Encoder // that push to the other origin, as they were at remoteAt
-	remoteAt  time.Time
-	onAir     *splice // nil: none at this origin
-	finishing *splice // that was on air when this origin lost a split: it completes its open segments
-	since     time.Time
-	floor     *pair.Floor // that the next splice has to begin above; nil: none
-	pinned    bool        // the operator has just chosen an encoder, which need not wait for its turn
-	sound     bool        // the channel has had sound
-	shown     []string    // the encoders that metrics show
-	ladders   string      // what is to be said of encoders with different renditions; "": they are alike
+	sources  []*source
+	remote   []failover.Encoder // that push to the other origin, as they were at remoteAt
+	remoteAt time.Time
+	onAir    *splice // nil: none at this origin
+	forked   *splice // that was on air when this origin lost a split; nil: none
+	since    time.Time
+	floor    *pair.Floor // that the next splice has to begin above; nil: none
+	pinned   bool        // the operator has just chosen an encoder, which need not wait for its turn
+	sound    bool        // the channel has had sound
+	shown    []string    // the encoders that metrics show
+	ladders  string      // what is to be said of encoders with different renditions; "": they are alike
 }
 
 // A source is one encoder's push to this origin. A hidden channel takes it in, under the lock of the published one.
@@ -133,7 +133,9 @@ func (c *channel) dropSources(gone func(*source) bool) {
 		if sw.onAir != nil && sw.onAir.from == s {
 			sw.onAir = nil
 		}
-		sw.finishing = nil
+		if sw.forked != nil && sw.forked.from == s {
+			sw.forked = nil
+		}
 		s.in.release()
 		return true
 	})
@@ -221,9 +223,7 @@ func (c *channel) direct(now time.Time) {
 	if pub.closed || pub.sealed || pub.State() != StateLive {
 		return
 	}
-	if sw.finishing != nil {
-		sw.finishing.finish(pub, now)
-	}
+	c.flowFork(now)
 	if !c.role.publishes() || c.awaitsPeer(now) {
 		return
 	}
@@ -294,7 +294,7 @@ func (pub *publication) health(published renditions, sound bool) failover.Facts 
 		if !r.comesByChunks() {
 			f.Part = 0
 		}
-		f.Target = max(f.Target, r.usualLength())
+		f.Target = max(f.Target, time.Duration(sequence.Seconds(r.usualDuration()))*time.Second)
 		f.Stopped = f.Stopped && (r.ended || r.drained() && r.open == nil)
 		if !media.HasAudio(r.tracks) {
 			lost = lost || r.hadSound

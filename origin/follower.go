@@ -58,9 +58,13 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		x := r.whole().Holding()
 		x.Next, x.Open, x.Timeline, x.Ends = r.behindLast(), r.open != nil, r.timeline, r.ends()
 		if x.Open { // it may still be completed
-			x.Ends = sequence.Later(x.Ends, r.open.Date.Add(r.averageDuration()))
+			x.Ends = sequence.Later(x.Ends, r.open.Date.Add(max(r.averageDuration(), r.usualDuration())))
 		}
 		h.Renditions[r.name] = x
+	}
+	if sp := c.switcher.forked; sp != nil {
+		sp.resetFork(sp.fork.epoch) // the winner plans anew
+		h.Pace = sp.pace(now)
 	}
 	return h, nil
 }
@@ -132,7 +136,7 @@ func (c paired) Apply(u *pair.Update) error {
 	settles := u.Channel != nil || u.Multivariant != nil
 	for i := range u.Renditions {
 		x := &u.Renditions[i]
-		if sp := c.switcher.finishing; sp != nil {
+		if sp := c.switcher.forked; sp != nil {
 			sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.to.name == x.Name })
 		}
 		if err := pub.applyRendition(x, u.Inits, now); err != nil {
@@ -153,6 +157,10 @@ func (c paired) Apply(u *pair.Update) error {
 	}
 	if ro.promised, ro.split, ro.outrun, ro.watchedUntil = nil, false, u.Outrun, (time.Time{}); u.Joining {
 		ro.watchedUntil = c.joinsBy(now)
+	}
+	if sp := c.switcher.forked; sp != nil && pub.State() == StateLive {
+		sp.fork.bridge = u.Bridge
+		c.flowFork(now)
 	}
 	if ro.current = ro.current || u.Current; u.InStep {
 		ro.syncedAt = now
@@ -230,6 +238,9 @@ func (pub *publication) applyRendition(x *pair.RenditionUpdate, inits map[string
 	}
 	if x.Open != nil {
 		return pub.applySegment(r, x.Open, inits, x.Join && len(x.Segments) == 0, true, now)
+	}
+	if x.Join { // the winner's rendition may have ended before it had a segment to join at
+		pub.closeFork(r, now)
 	}
 	pub.dropOpen(r)
 	return nil
@@ -351,24 +362,6 @@ func (pub *publication) moveTo(r *rendition, x *pair.Segment, now time.Time) {
 		pub.env.metrics.Discontinuities.WithLabelValues(pub.name).Inc()
 	}
 	r.next, r.timeline, r.date, r.placed, r.newWindow = x.Number, line, x.Date, true, false
-}
-
-// join fills the numbers between what the rendition published in a split and the leader's segment with gaps.
-func (pub *publication) join(r *rendition, x *pair.Segment, now time.Time) {
-	if r.open != nil && x.Number > r.open.Number {
-		leaders := pub.rule.epoch
-		pub.closeOpen(r, now)
-		pub.rule.epoch, pub.borrowed = leaders, true
-	}
-	r.settled, r.next = x.Number, r.behindLast()
-	switch {
-	case len(r.log) == r.from || x.Number < r.next:
-	case x.Number-r.next > maxGaps || r.date.Sub(x.Date) > r.targetDuration():
-		r.delist(len(r.log), now)
-	default:
-		r.skippedNumbers = x.Number - r.next
-		pub.fillSkipped(r, r.log[len(r.log)-1].Epoch, x.Date, now)
-	}
 }
 
 // initOf returns the rendition's init segment of that name, and adds it if there is none.

@@ -201,62 +201,6 @@ func (c *channel) awaitsPeer(now time.Time) bool {
 	return now.Before(ro.asksUntil)
 }
 
-// servesOwn reports whether a follower that lags answers its viewers itself: either origin still lists its own
-// segments of a split, so the leader's playlists contradict what they have seen.
-func (c *channel) servesOwn(now time.Time) bool {
-	return now.Before(c.role.watchedUntil) || (c.forked() || c.role.peerForked) && !c.role.behind.Load() && now.Sub(c.role.updatedAt) < joinWithin
-}
-
-// joinsBy returns the deadline for the winner's next update. Until then the loser of a split keeps its own segments.
-func (c *channel) joinsBy(now time.Time) time.Time { return now.Add(c.targetDuration() + joinWithin) }
-
-// forked reports whether the channel still lists segments of a split that the other origin does not have.
-func (c *channel) forked() bool {
-	return slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > r.listedFrom() })
-}
-
-// countsUp reports whether the channel has lost a split, and its discontinuity numbers are still below the winner's.
-func (c *channel) countsUp() bool {
-	lost := !c.role.watchedUntil.IsZero() || slices.ContainsFunc(c.pub.renditions, func(r *rendition) bool { return r.settled > 0 })
-	return lost && !c.role.leading && c.pub.renditions.timeline() < c.pub.lines.Latest.Number
-}
-
-// unseenSince returns the earliest date at which the loser of a split may join, if its last media came at seen by this
-// origin's clock; zero: any. That admits the segment that was being encoded a moment later, so viewers see less than
-// a segment twice. The loser's dates cannot tell: a failover in the split shifts those of one origin.
-func (all renditions) unseenSince(seen time.Time) time.Time {
-	if all.alive() == 0 {
-		return time.Time{}
-	}
-	lead := all.lead()
-	at, begins := lead.ends().Add(seen.Sub(lead.last)+failover.Settle), lead.date
-	if next := begins.Add(lead.averageDuration()); !next.After(at) {
-		begins = next
-	}
-	for _, s := range slices.Backward(lead.log[lead.from:]) {
-		if begins.After(at) {
-			begins = s.Date
-		}
-	}
-	return begins.Add(-lead.averageDuration() / 2) // other renditions begin that segment a little earlier or later
-}
-
-// awaitsPictures reports whether a rendition without pictures waits with its join after a split, until those with
-// pictures have joined: see [soundTrails].
-func (s *session) awaitsPictures(r *rendition, now time.Time) bool {
-	pub := s.c.pub
-	return s.cursor(r).Joining() && pub.partTarget() > 0 && !r.hasPictures() && slices.ContainsFunc(pub.renditions, func(x *rendition) bool {
-		delivers := x.hasPictures() && r.last.Sub(x.last) < r.targetDuration()
-		return delivers && (s.cursor(x).Joining() || now.Sub(s.cursor(x).Joined()) < soundTrails)
-	})
-}
-
-// losesParts reports whether an update would take back parts that this origin has listed.
-func (pub *publication) losesParts(x pair.RenditionUpdate) bool {
-	r := pub.renditions.named(x.Name)
-	return r != nil && r.open != nil && !x.Join && x.Rewind == nil && x.Parts(r.open.Number) < len(r.parts)
-}
-
 func isPart(file string) bool {
 	_, ok := live.ParsePart(path.Base(file))
 	return ok

@@ -8,7 +8,6 @@ import (
 	"weir/origin/internal/failover"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
-	"weir/origin/internal/sequence"
 	"weir/playlist"
 )
 
@@ -241,7 +240,7 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 	ro.unshared = ro.unshared || now.Before(ro.watchedUntil)
 	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
 	ro.session, ro.inStep, ro.peerNext, ro.peerTarget, ro.split, ro.watchedUntil = "", false, 0, 0, false, time.Time{}
-	pub.borrowed, pub.resumed, c.switcher.finishing = true, now, nil
+	pub.borrowed, pub.resumed, c.switcher.forked = true, now, nil
 	pub.gate.Drop()
 	pub.gate.Touch()
 	ro.woke.Store(nil)
@@ -265,7 +264,8 @@ func (c *channel) yield(took bool, now time.Time) {
 	if ro.split = took || ro.handsOverBy.IsZero() || ro.peerCountsUp; ro.split {
 		ro.updatedAt = now // no update could come during the split
 		if (c.audience(now) > 0 || c.mayBeWatched(now)) && (!pub.borrowed || ro.unshared) {
-			ro.watchedUntil, c.switcher.finishing = c.joinsBy(now), c.switcher.onAir
+			ro.watchedUntil = c.joinsBy(now)
+			c.beginFork()
 		} else {
 			behind := !c.servesOwn(now)
 			if behind && ro.alone || c.forked() || ro.peerForked { // viewers wait: see [role.justWoke]
@@ -328,6 +328,7 @@ type session struct {
 	holding *pair.Holding
 	opened  time.Time
 	cursors map[*rendition]*cursor
+	bridge  *pair.Bridge
 	acked   bool // the follower has taken an update
 
 	// What the follower has, or is being sent.
@@ -361,37 +362,6 @@ func (c paired) Begin(h *pair.Holding) (pair.Session, error) {
 	}
 	c.role.sending, c.role.took = s, false
 	return s, nil
-}
-
-// spareFork lets the follower keep the segments that its viewers have seen during a split. Unless one encoder fed
-// both origins, it joins after a discontinuity, and above its own numbers and dates.
-func (s *session) spareFork() {
-	pub, f, continues := s.c.pub, pair.Floor{Next: map[string]uint64{}}, true
-	for name, h := range s.holding.Renditions {
-		f.Timeline, f.Next[name], f.Date = max(f.Timeline, h.Timeline), h.Behind(), sequence.Later(f.Date, h.Ends)
-	}
-	if f.Timeline > pub.lines.Latest.Number+maxMissed {
-		return // its viewers would wait too long for a higher discontinuity number
-	}
-	lags := f.Timeline >= pub.lines.Latest.Number
-	for _, r := range pub.renditions {
-		h := s.holding.Renditions[r.name]
-		continues = s.cursor(r).Keep(r.whole(), &h) && continues
-		begins := r.date.Add(time.Duration(h.Behind()-min(h.Behind(), r.next)) * r.averageDuration()) // of the first free number
-		lags = lags || r.next+1 < h.Behind() || h.Ends.Sub(begins) >= pair.MaxOverlap
-	}
-	if continues {
-		return
-	}
-	above, unseen := f.Timeline, pub.renditions.unseenSince(s.opened.Add(-s.holding.Idle))
-	if lags {
-		s.c.switcher.floor, above = s.c.switcher.floor.Raised(f), max(f.Timeline, pub.lines.Latest.Number)
-	}
-	for _, r := range pub.renditions {
-		if h := s.holding.Renditions[r.name]; h.Next > 0 {
-			s.cursor(r).Join(above, &h, unseen)
-		}
-	}
 }
 
 func (s *session) cursor(r *rendition) *cursor {
@@ -465,6 +435,9 @@ func (s *session) collect() (*pair.Update, error) {
 		u.Renditions = append(u.Renditions, *x)
 	}
 	u.InStep, u.HandOver = s.current && u.Current, handsOver && u.Current
+	if u.Joining {
+		u.Bridge = s.bridge
+	}
 	c.role.peerCountsUp = c.role.peerCountsUp || u.HandOver && u.Joining
 	if s.inStep && u.Empty() {
 		pub.gate.Ack(s.serial)

@@ -32,6 +32,7 @@ type splice struct {
 	tracks []*track
 	backed bool              // another encoder is healthy, and will go on if this one stops
 	ranges []daterange.Range // of the source, as they were passed on
+	fork   *fork             // nil unless its origin has lost a split
 
 	until    time.Time // the channel's date after which no segment is begun; zero: there is no end in sight
 	deadline time.Time // for the segments before it
@@ -274,17 +275,6 @@ func (sp *splice) finishes(planned bool, now time.Time) bool {
 	})
 }
 
-// finish publishes the rest of the open segments, and begins no others. It bridges the time until the winner of a
-// split has a segment for the loser's viewers.
-func (sp *splice) finish(pub *publication, now time.Time) {
-	sp.until = time.Unix(0, 0)
-	for _, t := range sp.tracks {
-		if t.owns {
-			sp.copyTrack(pub, t, now)
-		}
-	}
-}
-
 // endsBefore reports whether the splice is planned to end before a segment of the source.
 func (sp *splice) endsBefore(t *track, s *live.Segment) bool {
 	return !sp.until.IsZero() && s.Date.Add(t.shift).After(sp.until)
@@ -326,7 +316,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 	defer r.endBatch()
 	for {
 		s, parts, complete := sp.peek(t)
-		if s == nil || !t.owns && !sp.admit(pub, t, s, len(parts), now) {
+		if s == nil || sp.exceedsFork(t, s, parts) || !t.owns && !sp.admit(pub, t, s, len(parts), now) {
 			break
 		}
 		if in.rule.part > pub.rule.part && len(parts) > 0 {
@@ -352,7 +342,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 			break
 		}
 	}
-	ends := t.from.ended && (t.from.final || !sp.backed) && t.next == t.from.next && !r.ended && len(r.log) > r.from
+	ends := t.from.ended && (t.from.final || !sp.backed) && t.next == t.from.next && !r.ended && len(r.log) > r.from && sp.fork == nil
 	if ends {
 		r.ended, r.newWindow = true, true
 	}
@@ -380,6 +370,8 @@ func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
 func (sp *splice) admit(pub *publication, t *track, s *live.Segment, parts int, now time.Time) bool {
 	sound := !t.from.hasPictures() && sp.from.in.pub.renditions.lead().hasPictures()
 	switch {
+	case sp.fork != nil:
+		return true
 	case sp.endsBefore(t, s), sp.skipsLast(t, s), sp.awaitsCompanion(pub, t, s, now):
 		return false
 	case !sound || parts < 2 || !t.to.placed || t.to.newWindow || sp.timeline(t, s) == t.to.timeline:
@@ -426,7 +418,7 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 // segment's. It reports false while numbers have to be reserved.
 func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.Time) bool {
 	r, line := t.to, sp.timeline(t, s)
-	if line > pub.lines.Latest.Number {
+	if line > pub.lines.Latest.Number && sp.fork == nil {
 		began := s.Listed.Add(-s.Duration)
 		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: pub.renditions.ends(), Elapsed: began.Sub(pub.renditions.latest()), Own: s.Date, Began: began}.Reshift(sp.shift)
 		pub.openTimeline(s, sp)

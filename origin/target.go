@@ -284,9 +284,9 @@ func canMerge(before, s *sequence.Step) bool {
 	return media.TimeDifference(s.Upload.Start, before.Upload.Start+before.Duration, s.Upload.Format.Wraps()).Abs() <= media.Continuity
 }
 
-// usualLength returns the second longest of the last four segments' durations, in whole seconds. A single long one is
-// an outage of the encoder, and says nothing about when its next segment is due.
-func (r *rendition) usualLength() time.Duration {
+// usualDuration returns the second longest of the last four segments' durations. A single long one is an outage of the
+// encoder, and says nothing about when its next segment is due.
+func (r *rendition) usualDuration() time.Duration {
 	log := r.log[max(r.from, len(r.log)-4):]
 	var longest, second time.Duration
 	for _, s := range log {
@@ -295,7 +295,7 @@ func (r *rendition) usualLength() time.Duration {
 	if len(log) == 1 {
 		second = longest
 	}
-	return time.Duration(sequence.Seconds(second)) * time.Second
+	return second
 }
 
 // followRule takes over what the source says of all renditions.

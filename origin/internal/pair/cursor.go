@@ -46,9 +46,9 @@ func NewCursor(l Log, h *RenditionHolding, depth time.Duration) *Cursor {
 	return c
 }
 
-// Keep has the follower keep the segments that it published in a split, because viewers have seen them. It
-// reports false if the leader's next segments cannot follow these without a discontinuity: see Join.
-func (c *Cursor) Keep(l Log, h *RenditionHolding) bool {
+// keep has the follower keep the segments that it published in a split, because viewers have seen them. It
+// reports false if the leader's next segments cannot follow these without a discontinuity: see join.
+func (c *Cursor) keep(l Log, h *RenditionHolding) bool {
 	if c.rewind == nil {
 		return !l.partsAtOpen(h)
 	}
@@ -56,20 +56,16 @@ func (c *Cursor) Keep(l Log, h *RenditionHolding) bool {
 	return l.continues(h) && !l.partsAtOpen(h)
 }
 
-// MaxOverlap is by how much the dates of two segments may overlap at a join: "The Server MAY introduce small
-// (sub-second) overlaps" (HLSbis 6.2.1).
-const MaxOverlap = time.Second
-
-// Join holds the rendition back until the leader has a segment above that timeline, and behind all that the
+// join holds the rendition back until the leader has a segment above that timeline, and behind all that the
 // follower has published. The follower continues there, though not before the leader's date unseen.
-func (c *Cursor) Join(timeline uint64, h *RenditionHolding, unseen time.Time) {
+func (c *Cursor) join(timeline uint64, h *RenditionHolding, unseen time.Time) {
 	c.joins, c.line, c.next, c.ends, c.unseen, c.rewind = true, timeline, h.Behind(), h.Ends, unseen, nil
 }
 
-// Joining reports whether the rendition is still held back by Join.
+// Joining reports whether the rendition is still held back by join.
 func (c *Cursor) Joining() bool { return c.joins }
 
-// Joined returns when Join let the rendition go on; zero: it has not.
+// Joined returns when join let the rendition go on; zero: it has not.
 func (c *Cursor) Joined() time.Time { return c.joined }
 
 // Hurry skips the segments that only the leader's disk has, because the follower has to take over. It reports
@@ -124,7 +120,7 @@ func (c *Cursor) Advance(l Log, in Reading) (u *RenditionUpdate, more bool) {
 	return u, false
 }
 
-// reachJoin moves the cursor to the segment that Join waits for; false: there is none yet.
+// reachJoin moves the cursor to the segment that join waits for; false: there is none yet.
 func (c *Cursor) reachJoin(l Log) bool {
 	v := l.Live
 	fits := func(s *live.Segment) bool {

@@ -338,7 +338,7 @@ func TestTheLoserOfASplitGetsTheChannelBack(t *testing.T) {
 			time.Sleep(22 * time.Second)
 			is(t, "leader", w.leader(), w.a)
 			w.same(low.playlists()...)
-			viewers.saw([]int{2, 3, 3, 2}[phase], 3, target+low.every) // 3: the winner has begun a timeline for the join
+			viewers.saw(2, 1, target)
 		})
 	}
 }

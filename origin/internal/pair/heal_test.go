@@ -345,7 +345,7 @@ func TestTheGapsOfAJoinStandForNoTime(t *testing.T) {
 	for phase := range time.Duration(4) {
 		inPair(t, origin.Channel{}, func(w *world) {
 			low.push(w, "c@a", 0, w.a)
-			time.Sleep(2500 * time.Millisecond)
+			time.Sleep(3700 * time.Millisecond)
 			low.push(w, "c@b", 1, w.b)
 			time.Sleep(7*time.Second + phase*530*time.Millisecond)
 			low.watch(w, w.a)

@@ -46,6 +46,7 @@ type Holding struct {
 	// After a split:
 	Watched bool                 `json:"watched,omitempty"` // viewers have seen what it published alone
 	Idle    time.Duration        `json:"idle,omitempty"`    // since its last media
+	Pace    Pace                 `json:"pace,omitzero"`     // zero: it cannot use a [Bridge]
 	Ranges  []playlist.DateRange `json:"ranges,omitempty"`  // that its operator added
 }
 

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand/v2"
+	"regexp"
 	"testing"
 	"time"
 
@@ -198,4 +200,91 @@ func TestSoundJoinsAfterThePictures(t *testing.T) {
 			t.Errorf("the sound trails by %v", by)
 		}
 	})
+}
+
+// Each origin has an encoder of its own, and viewers. Whenever the link returns, the loser lists parts until it joins.
+func TestTheLoserOfASplitPublishesUntilItJoins(t *testing.T) {
+	slow(t)
+	for seed := range uint64(*seeds) * 4 {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
+				dice := rand.New(rand.NewPCG(seed, 167))
+				pause := func(least time.Duration) { time.Sleep(least + time.Duration(dice.Int64N(int64(target)))) }
+				tape, start := &tape{world: w, edge: w.a, shots: map[string]shot{}}, muxers[1+seed%2].start
+				a := start(w, "c@a", 1, tape.record(1, tee(w.a)))
+				pause(target)
+				start(w, "c@b", 2, tape.record(2, tee(w.b)))
+				pause(3 * target)
+				w.set(func() { w.cut = true })
+				if pause(target); seed/2%2 == 1 { // then A is ahead in numbers and discontinuities
+					a.stop()
+					start(w, "c@a", 3, tape.record(3, tee(w.a)))
+					pause(3 * target)
+				}
+				viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
+				tape.inStep(viewers)
+				w.split(target, func() {})
+				for _, v := range viewers {
+					v.mu.Lock()
+					if v.longest >= time.Second {
+						t.Errorf("a playlist stood still for %v", v.longest)
+					}
+					v.mu.Unlock()
+				}
+			})
+		})
+	}
+}
+
+// The operator ends the channel while the loser waits to join. Its viewers keep the media that they have seen.
+func TestAChannelEndsBeforeTheLoserOfASplitHasJoined(t *testing.T) {
+	for phase := range time.Duration(3) {
+		inPair(t, origin.Channel{}, func(w *world) {
+			low.push(w, "c@a", 0, w.a)
+			time.Sleep(3700 * time.Millisecond)
+			low.push(w, "c@b", 1, w.b)
+			time.Sleep(7 * time.Second)
+			low.watch(w, w.a)
+			low.watch(w, w.b)
+			w.set(func() { w.cut = true })
+			time.Sleep(5*time.Second + phase*700*time.Millisecond)
+			w.set(func() { w.cut = false })
+			for w.a.stream().Role == w.b.stream().Role {
+				time.Sleep(50 * time.Millisecond)
+			}
+			time.Sleep(300 * time.Millisecond)
+			_, text := w.a.get("/live/c/media_0/index.m3u8")
+			parts := regexp.MustCompile(`#EXT-X-PART:.*(-\d+)\.p`).FindAllStringSubmatch(text, -1)
+			is(t, "end", w.b.process().End("c"), nil)
+			time.Sleep(target)
+			is(t, "the segment of the newest part", w.a.count("media_0/index.m3u8", parts[len(parts)-1][1]+".m4s"), 1)
+			is(t, "ends at the loser", w.a.count("media_0/index.m3u8", "#EXT-X-ENDLIST"), 1)
+		})
+	}
+}
+
+// An encoder restarts or freezes within moments of the heal, so the winner's next segment is not where it was planned.
+func TestAnEncoderFailsAsASplitHeals(t *testing.T) {
+	slow(t)
+	for seed := range uint64(*seeds) * 2 {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			inPair(t, origin.Channel{Window: 12 * time.Second, TargetDuration: target}, func(w *world) {
+				s := newSite(w, seed/2*3+seed%2+1)
+				for _, n := range s.nodes {
+					s.tape.inStep(low.watch(w, n))
+				}
+				mend, i := s.unlink(time.Minute), s.dice.IntN(2)
+				time.Sleep(target + s.upTo(target))
+				time.AfterFunc(s.upTo(target), mend)
+				if time.Sleep(s.upTo(2 * target)); s.dice.IntN(2) == 0 {
+					s.encoders[i].stop()
+					s.start(i)
+				} else {
+					s.freeze(i, s.upTo(target))
+				}
+				time.Sleep(7 * target)
+				s.judge()
+			})
+		})
+	}
 }

@@ -79,6 +79,9 @@ func newSite(w *world, seed uint64) *site {
 	time.Sleep(4 * target)
 	s.viewers = s.kind.watch(w, s.tape.edge)
 	s.tape.follow(s.viewers[0], s.kind.renditions[0])
+	if s.every < target {
+		s.tape.inStep(s.viewers)
+	}
 	return s
 }
 
@@ -95,6 +98,13 @@ func (s *site) start(i int) {
 	s.encoders[i] = s.muxer.start(s.world, channel, s.runs, s.tape.record(s.runs, s.ways[i]))
 }
 
+func (s *site) freeze(i int, d time.Duration) {
+	s.note("ab"[i:i+1], fmt.Sprint("is frozen for ", d))
+	for _, y := range s.ways[i] {
+		y.hold(d)
+	}
+}
+
 // suffer harms an encoder, an origin or both, and returns soon after both are back.
 func (s *site) suffer() {
 	time.Sleep(s.upTo(target))
@@ -106,10 +116,7 @@ func (s *site) suffer() {
 		s.note("ab"[i:i+1], "is killed")
 		s.encoders[i].stop()
 	case 1:
-		s.note("ab"[i:i+1], fmt.Sprint("is frozen for ", apart+lasts))
-		for _, y := range s.ways[i] {
-			y.hold(apart + lasts)
-		}
+		s.freeze(i, apart+lasts)
 	}
 	time.Sleep(apart)
 	if s.dice.IntN(3) == 0 {

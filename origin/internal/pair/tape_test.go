@@ -41,6 +41,9 @@ func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
 func (t *tape) record(run int, next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		req.Body = io.TeeReader(req.Body, writerFunc(func(p []byte) {
+			if i := bytes.Index(p, []byte("mfhd")); i >= 0 && i+8 < len(p) {
+				p[i+8] = byte(run) // else all runs would have the same sound
+			}
 			t.mu.Lock()
 			defer t.mu.Unlock()
 			t.shots[firstMoof(p)] = shot{run, time.Now()}
@@ -107,6 +110,45 @@ func (t *tape) follow(v *viewer, rendition string) {
 				last, marks = end, 0
 			}
 			next = m.Next()
+		}
+	})
+}
+
+// beginnings adds the first fragment of each timeline that begins in a viewer's playlist of parts.
+func (t *tape) beginnings(v *viewer, rendition string, all map[uint64]shot) (text string) {
+	v.mu.Lock()
+	m, text := v.last, v.text
+	v.mu.Unlock()
+	if m == nil {
+		return text
+	}
+	timeline := m.DiscontinuitySequence
+	for _, s := range m.Segments {
+		if !s.Discontinuity {
+			continue
+		}
+		if timeline++; len(s.Parts) > 0 && all[timeline].run == 0 {
+			all[timeline], _ = t.ends(rendition + "/" + s.Parts[0].URI)
+		}
+	}
+	return text
+}
+
+// inStep fails the test unless each timeline of [low] has the sound for its first pictures, from the same run.
+// Players take the timestamps for both from the pictures.
+func (t *tape) inStep(viewers audience) {
+	t.launch(&encoder{}, func(ctx context.Context) {
+		pictures, sound := map[uint64]shot{}, map[uint64]shot{}
+		for ; ctx.Err() == nil && !t.Failed(); time.Sleep(time.Second) {
+			texts := t.beginnings(viewers[0], low.renditions[0], pictures) + t.beginnings(viewers[1], low.renditions[1], sound)
+			for timeline, p := range pictures {
+				s, next := sound[timeline], sound[timeline+1]
+				apart := s.sent.Sub(p.sent) > target/2 || next.run == p.run && next.sent.Sub(p.sent) < target/2 && p.sent.Sub(s.sent) > target/2
+				if p.run > 0 && s.run > 0 && (p.run != s.run || apart) {
+					t.Errorf("timeline %d begins with pictures of run %d, sent at %s, and sound of run %d, sent %v later:\n%s",
+						timeline, p.run, p.sent.Format("15:04:05.000"), s.run, s.sent.Sub(p.sent), texts)
+				}
+			}
 		}
 	})
 }

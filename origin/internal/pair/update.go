@@ -42,6 +42,7 @@ type Update struct {
 	InStep       bool                   `json:"in_step,omitempty"`   // and the leader shows nothing newer without waiting for it
 	Outrun       bool                   `json:"outrun,omitempty"`    // the leader itself lacks what viewers have seen
 	Joining      bool                   `json:"joining,omitempty"`   // a rendition still waits to join after a split
+	Bridge       *Bridge                `json:"bridge,omitempty"`    // what the follower may publish until then
 	Skips        bool                   `json:"skips,omitempty"`     // some of the past is left out
 	HandOver     bool                   `json:"hand_over,omitempty"` // it leads from then on
 }
