@@ -79,10 +79,14 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 			resp, fit, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
 		}
 		// The stitcher takes a playlist for current when it chooses where viewers resume. So one that has waited is fetched anew.
-		if d := patience(r, pace); fit == stitch.Forked && d > 0 && !c.firstWinsWithin(d) {
-			resp.Close()
-			resp, _, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
+		outwait := func(d time.Duration) {
+			if fit == stitch.Forked && d > 0 && !c.firstWinsWithin(d) {
+				resp.Close()
+				resp, fit, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
+			}
 		}
+		outwait(patience(r, pace))
+		outwait(o.grace(r, second))
 		switch won := wins(r, resp, err); {
 		case won && !c.win():
 			resp.Close()

@@ -251,11 +251,7 @@ func (s *Stitcher) Pace(path string) (Pace, bool) {
 	renditions := s.channels[Channel(path)]
 	r := renditions[path]
 	if r == nil {
-		for _, other := range renditions {
-			if r == nil || other.grew.After(r.grew) {
-				r = other
-			}
-		}
+		r = grewLast(renditions)
 	}
 	if r == nil || r.list.EndList {
 		return Pace{}, false
@@ -263,6 +259,25 @@ func (s *Stitcher) Pace(path string) (Pace, bool) {
 	n := len(r.list.Segments)
 	byParts := r.list.Partial != nil || n > 0 && len(r.list.Segments[n-1].Parts) > 0
 	return Pace{r.publishing, r.target(), r.list.PartTarget, byParts, r.grew, r.offset != 0}, true
+}
+
+// Grew returns when any playlist of the channel that path belongs to last grew; zero: none is remembered.
+func (s *Stitcher) Grew(path string) (at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := grewLast(s.channels[Channel(path)]); r != nil {
+		at = r.grew
+	}
+	return at
+}
+
+func grewLast(renditions map[string]*shown) (last *shown) {
+	for _, r := range renditions {
+		if last == nil || r.grew.After(last.grew) {
+			last = r
+		}
+	}
+	return last
 }
 
 // Compare tells how an origin's version of a playlist stands to what was shown, and remembers nothing.

@@ -2,6 +2,7 @@ package pair_test
 
 import (
 	"context"
+	"math/rand/v2"
 	"syscall"
 	"testing"
 	"time"
@@ -89,5 +90,28 @@ func TestAnEdgeServesNoOutdatedDeltaUpdate(t *testing.T) {
 			}
 			last = text
 		}
+	})
+}
+
+// The encoder on air freezes just before the link breaks, so the origins replace it about when the edge gives up on
+// its own. Pictures and sound come from the same one, though the sound resumes later.
+func TestAnEdgeWaitsForSoundThatTrailsThePictures(t *testing.T) {
+	inWorld(t, origin.Channel{}, func(w *world) {
+		s := &site{world: w, dice: rand.New(rand.NewPCG(93, 311)), muxer: muxers[1]} // one seed in 200 has this timing
+		s.tape = &tape{world: w, edge: w.startEdge(), shots: map[string]shot{}}
+		for i, n := range []*node{w.b, w.a} {
+			n.start()
+			s.ways[i] = ways{w.wayTo(w.a, 0), w.wayTo(w.b, 0)}
+			s.start(i)
+			time.Sleep(2*target + s.upTo(target))
+		}
+		viewers := low.watch(w, s.tape.edge)
+		s.tape.inStep(viewers)
+		time.Sleep(target)
+		s.freeze(0, 4*target)
+		time.Sleep(s.upTo(target / 4))
+		s.unlink(4 * target)
+		time.Sleep(4 * target)
+		viewers.saw(1, 1, s.pause)
 	})
 }

@@ -240,13 +240,17 @@ func TestTheLoserOfASplitPublishesUntilItJoins(t *testing.T) {
 func TestAChannelEndsBeforeTheLoserOfASplitHasJoined(t *testing.T) {
 	for phase := range time.Duration(3) {
 		inPair(t, origin.Channel{}, func(w *world) {
-			low.push(w, "c@a", 0, w.a)
-			time.Sleep(3700 * time.Millisecond)
+			a := low.push(w, "c@a", 0, w.a)
+			time.Sleep(2500 * time.Millisecond)
 			low.push(w, "c@b", 1, w.b)
 			time.Sleep(7 * time.Second)
-			low.watch(w, w.a)
-			low.watch(w, w.b)
+			for _, n := range []*node{w.a, w.b, w.b} { // B wins, by its audience
+				low.watch(w, n)
+			}
 			w.set(func() { w.cut = true })
+			time.Sleep(3 * time.Second)
+			a.stop()
+			low.push(w, "c@a", 2, w.a)
 			time.Sleep(5*time.Second + phase*700*time.Millisecond)
 			w.set(func() { w.cut = false })
 			for w.a.stream().Role == w.b.stream().Role {
