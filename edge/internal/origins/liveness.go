@@ -33,15 +33,15 @@ var errSilent = &web.Error{Status: http.StatusGatewayTimeout, Reason: request.Re
 
 // liveness is whether an origin responds at all. Stage.mu guards it.
 type liveness struct {
-	heard     time.Time     // its last response
-	checked   time.Time     // when the last check began
-	took      time.Duration // of the last check that was answered; 0: none was
-	checking  bool
-	silent    bool
-	spell     context.Context // ends when it turns silent; nil: no request has needed one since
-	end       context.CancelFunc
-	rechecked time.Time       // when the last check of [Stage.isBack] began
-	recheck   <-chan struct{} // closed when that is over
+	heard       time.Time     // its last response
+	checked     time.Time     // when the last check began
+	took        time.Duration // of the last check that was answered; 0: none was
+	checking    bool
+	silent      bool
+	spell       context.Context // ends when it turns silent; nil: no request has needed one since
+	end         context.CancelFunc
+	nextRecheck time.Time       // before which [Stage.isBack] begins no check
+	recheck     <-chan struct{} // closed when its last check is over
 }
 
 // watch cancels a request, and the transfer of its body, if the origin turns silent before ctx ends. It
@@ -146,18 +146,21 @@ func (o *Stage) ping(ctx context.Context, one request.Origin, path string) int {
 	return 0
 }
 
-// isBack reports whether an origin in backoff responds, and ends the backoff if so. Calls within recheckEvery share
-// one check.
+// isBack reports whether an origin in backoff responds, and ends the backoff if so. Calls share one check for
+// maxSilence, or for recheckEvery if it has ended a backoff.
 func (o *Stage) isBack(ctx context.Context, one request.Origin, path string) bool {
 	now := time.Now()
 	o.mu.Lock()
 	s := o.stateOf(one.Name)
-	if l := &s.liveness; now.Sub(l.rechecked) >= recheckEvery {
+	if l := &s.liveness; !now.Before(l.nextRecheck) {
 		check, cancel := context.WithTimeout(context.Background(), s.silenceLimit(now))
-		l.rechecked, l.recheck = now, check.Done()
+		l.nextRecheck, l.recheck = now.Add(maxSilence), check.Done()
 		go func() {
 			defer cancel()
 			if status := o.ping(check, one, path); status > 0 && status < http.StatusInternalServerError {
+				o.mu.Lock()
+				l.nextRecheck = now.Add(recheckEvery)
+				o.mu.Unlock()
 				o.reportSuccess(one.Name)
 			}
 		}()

@@ -1,11 +1,16 @@
 package origins
 
 import (
+	"context"
+	"log/slog"
+	"net/http"
 	"testing"
 	"time"
 
 	"weir/cache"
 	"weir/edge/internal/request"
+	"weir/internal/synctest"
+	"weir/internal/web"
 )
 
 func twoOrigins() *Stage {
@@ -57,4 +62,27 @@ func TestTheSilenceLimitFollowsWhatIsKnown(t *testing.T) {
 		s.headTimes[headKind(cache.Playlist)].add(time.Millisecond, now)
 	}
 	f(minSilence, minSilence)
+}
+
+func TestOnlyARecheckThatEndsABackoffDelaysTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		status := http.StatusBadGateway
+		one := request.Origin{Name: "one", Handler: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
+			return web.NewResponse(status, nil), nil
+		})}
+		o := New(Options{List: func() []request.Origin { return []request.Origin{one} }, Log: slog.New(slog.DiscardHandler)})
+		f := func(after time.Duration, want bool) {
+			t.Helper()
+			time.Sleep(after)
+			o.markFailed(one.Name, time.Now())
+			if got := o.isBack(t.Context(), one, "/"); got != want {
+				t.Errorf("after %v: back: %v, want %v", after, got, want)
+			}
+		}
+		f(0, false)
+		status = http.StatusNoContent
+		f(maxSilence, true)
+		f(maxSilence, false)
+		f(recheckEvery, true)
+	})
 }
