@@ -236,10 +236,10 @@ func patience(r *request.Request, p stitch.Pace) time.Duration {
 	return max(time.Until(stalledFor(r, p)), time.Until(r.Started.Add(p.Target/2)))
 }
 
-// trailing is how long after the pictures an origin may resume the sound: it holds that back for 100 ms.
+// trailing is how long after the pictures the sound may resume: the origin's soundTrails, and a margin for the network.
 const trailing = 250 * time.Millisecond
 
-// grace returns how much longer than [patience] the second origin's playlist waits, because another rendition has just
+// grace returns how much longer than [patience] the second origin's playlist waits, because the channel has just
 // grown at the first. Else pictures and sound would come from different sides of a split.
 func (o *Stage) grace(r *request.Request, second request.Origin) time.Duration {
 	if o.opts.Shown == nil || o.homeName(r.Path) == second.Name {

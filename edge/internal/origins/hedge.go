@@ -86,7 +86,11 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 			}
 		}
 		outwait(patience(r, pace))
-		outwait(o.grace(r, second))
+		select {
+		case <-c.firstDone:
+		default:
+			outwait(o.grace(r, second))
+		}
 		switch won := wins(r, resp, err); {
 		case won && !c.win():
 			resp.Close()
