@@ -33,9 +33,9 @@ type Cursor struct {
 func NewCursor(l Log, h *RenditionHolding, depth time.Duration) *Cursor {
 	c := &Cursor{next: h.Next}
 	if number, ok := l.diverges(h); ok {
-		c.next, c.rewind = number, &number
+		c.next, c.rewind = number, new(l.overlapsFrom(h, number))
 		if l.partedLongAgo(h, number) { // a missing number makes a discontinuity in playlists over the past
-			c.rewind = new(number - 1)
+			c.rewind = new(min(*c.rewind, number-1))
 		}
 	} else if l.skipped(h) > maxReplaced && l.lacks(h.Next-1) {
 		c.next = l.firstMedia(h.Next) // the leader's gaps are dated like the follower's media

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench"
 	"weir/internal/web"
 	"weir/origin"
 )
@@ -129,4 +130,38 @@ func TestTheLoserOfASplitDoesNotShowTheWinnersEarlierFork(t *testing.T) {
 		time.Sleep(50 * time.Second)
 		w.same(fmp4.playlists()...)
 	})
+}
+
+// The loser restarts when the beginning of the split has left its memory, and takes the rest from the winner. Its
+// recording has no overlap there, though the winner's numbers were ahead.
+func TestTheLoserOfASplitRestartsAndRecordsNothingTwice(t *testing.T) {
+	slow(t)
+	for phase := range time.Duration(*seeds) {
+		inWorld(t, origin.Channel{Window: 12 * time.Second, Retention: 2 * time.Second, DVR: time.Hour}, func(w *world) {
+			for _, n := range []*node{w.a, w.b} {
+				n.withDisk()
+				n.start()
+			}
+			past := "/live/c/@" + time.Now().UTC().Format("20060102T150405Z") + "/media_0/index.m3u8"
+			low.push(w, "c@a", 0, w.a)
+			time.Sleep(3300 * time.Millisecond)
+			low.push(w, "c@b", 1, w.b)
+			time.Sleep(7200 * time.Millisecond)
+			viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
+			w.set(func() { w.cut = true })
+			time.Sleep(12 * time.Second)
+			w.set(func() { w.cut = false })
+			time.Sleep(5*time.Second + phase*3*time.Second)
+			is(t, "winner", w.leader(), w.b)
+			viewers.use()
+			w.a.kill()
+			w.a.start()
+			time.Sleep(3 * target)
+			w.same(low.playlists()...)
+			_, text := w.a.get(past)
+			if _, broken, err := new(bench.Rulebook).Read([]byte(text)); err != nil || len(broken) > 0 {
+				t.Errorf("phase %d: %v %q\n%s", phase, err, broken, text)
+			}
+		})
+	}
 }

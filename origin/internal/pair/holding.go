@@ -167,6 +167,25 @@ func (l Log) partedLongAgo(h *RenditionHolding, number uint64) bool {
 	return !ok || ours.Timeline == all[i-1].Timeline && !ours.sameMedia(all[i])
 }
 
+// overlapsFrom returns the first of the follower's own segments that end after the leader's segment of that number
+// begins, or else that number. Both origins may have recorded a split, under other dates for the same numbers.
+func (l Log) overlapsFrom(h *RenditionHolding, number uint64) uint64 {
+	ours, ok := l.held(number)
+	if !ok || len(h.Segments) == 0 || !l.differs(h.Segments[0]) {
+		return number
+	}
+	all := slices.Concat(h.Before, h.Segments)
+	for i := slices.IndexFunc(all, func(s Held) bool { return s.Number == number }); i > 0; i-- {
+		theirs, overlap := all[i-1], time.Duration(all[i].Date-ours.Date)*time.Millisecond
+		before, _ := l.held(theirs.Number)
+		if overlap < MaxOverlap/4 || before.Epoch == theirs.Epoch || theirs.Number != number-1 || theirs.Number < max(l.Settled, h.Settled) {
+			break
+		}
+		number--
+	}
+	return number
+}
+
 // belowTimeline reports whether the leader's segment of that number has a lower discontinuity number than timeline. The
 // leader has then taken over before it had counted up to the winner of a split.
 func (l Log) belowTimeline(number, timeline uint64) bool {
