@@ -24,17 +24,17 @@ const defaultSilent = 30 * time.Second
 // A switcher has the encoders of a channel that may have several: one whose encoders have names, or whose origin
 // has a peer. The channel's lock guards it.
 type switcher struct {
-	sources  []*source
-	remote   []failover.Encoder // that push to the other origin, as they were at remoteAt
-	remoteAt time.Time
-	onAir    *splice // nil: none at this origin
-	forked   *splice // that was on air when this origin lost a split; nil: none
-	since    time.Time
-	floor    *pair.Floor // that the next splice has to begin above; nil: none
-	pinned   bool        // the operator has just chosen an encoder, which need not wait for its turn
-	sound    bool        // the channel has had sound
-	shown    []string    // the encoders that metrics show
-	ladders  string      // what is to be said of encoders with different renditions; "": they are alike
+	sources   []*source
+	remote    []failover.Encoder // that push to the other origin, as they were at remoteAt
+	remoteAt  time.Time
+	onAir     *splice // nil: none at this origin
+	finishing *splice // that was on air when this origin lost a split; nil: none
+	since     time.Time
+	floor     *pair.Floor // that the next splice has to begin above; nil: none
+	pinned    bool        // the operator has just chosen an encoder, which need not wait for its turn
+	sound     bool        // the channel has had sound
+	shown     []string    // the encoders that metrics show
+	ladders   string      // what is to be said of encoders with different renditions; "": they are alike
 }
 
 // A source is one encoder's push to this origin. A hidden channel takes it in, under the lock of the published one.
@@ -133,8 +133,8 @@ func (c *channel) dropSources(gone func(*source) bool) {
 		if sw.onAir != nil && sw.onAir.from == s {
 			sw.onAir = nil
 		}
-		if sw.forked != nil && sw.forked.from == s {
-			sw.forked = nil
+		if sw.finishing != nil && sw.finishing.from == s {
+			sw.finishing = nil
 		}
 		s.in.release()
 		return true

@@ -62,7 +62,7 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		}
 		h.Renditions[r.name] = x
 	}
-	if sp := c.switcher.forked; sp != nil {
+	if sp := c.switcher.finishing; sp != nil {
 		sp.resetFork(sp.fork.epoch) // the winner plans anew
 		h.Pace = sp.pace(now)
 	}
@@ -136,7 +136,7 @@ func (c paired) Apply(u *pair.Update) error {
 	settles := u.Channel != nil || u.Multivariant != nil
 	for i := range u.Renditions {
 		x := &u.Renditions[i]
-		if sp := c.switcher.forked; sp != nil {
+		if sp := c.switcher.finishing; sp != nil {
 			sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.to.name == x.Name })
 		}
 		if err := pub.applyRendition(x, u.Inits, now); err != nil {
@@ -158,7 +158,7 @@ func (c paired) Apply(u *pair.Update) error {
 	if ro.promised, ro.split, ro.outrun, ro.watchedUntil = nil, false, u.Outrun, (time.Time{}); u.Joining {
 		ro.watchedUntil = c.joinsBy(now)
 	}
-	if sp := c.switcher.forked; sp != nil && pub.State() == StateLive {
+	if sp := c.switcher.finishing; sp != nil && pub.State() == StateLive {
 		sp.fork.bridge = u.Bridge
 		c.flowFork(now)
 	}
@@ -239,8 +239,9 @@ func (pub *publication) applyRendition(x *pair.RenditionUpdate, inits map[string
 	if x.Open != nil {
 		return pub.applySegment(r, x.Open, inits, x.Join && len(x.Segments) == 0, true, now)
 	}
-	if x.Join { // the winner's rendition may have ended before it had a segment to join at
+	if x.Join && len(x.Segments) == 0 { // the winner's rendition has ended before it had a segment to join at
 		pub.closeFork(r, now)
+		r.settled = r.behindLast()
 	}
 	pub.dropOpen(r)
 	return nil

@@ -25,7 +25,7 @@ func (c *channel) beginFork() {
 	if sp := c.switcher.onAir; sp != nil && sp.begun {
 		sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.next == 0 })
 		sp.resetFork(c.pub.rule.epoch)
-		c.switcher.forked = sp
+		c.switcher.finishing = sp
 	}
 }
 
@@ -41,7 +41,7 @@ func (sp *splice) resetFork(epoch string) {
 
 // flowFork publishes what the source of the fork has delivered, if there is one.
 func (c *channel) flowFork(now time.Time) {
-	sp, pub := c.switcher.forked, c.pub
+	sp, pub := c.switcher.finishing, c.pub
 	if sp == nil {
 		return
 	}
@@ -66,8 +66,8 @@ func (sp *splice) exceedsFork(t *track, s *live.Segment, parts []live.Part) bool
 	return !follows || !sp.fork.bridge.Allows(r.name, r.next, r.date.Add(max(s.Duration, live.Total(parts))))
 }
 
-// pace returns where the splice's encoder is, if a bridge helps: it delivers parts, and no sound within the pictures'
-// rendition. A bridge ends in mid-segment, where hls.js would hold such a picture for longer than the pause lasts.
+// pace returns where the splice's encoder is, if a bridge helps: it delivers parts, and its sound is not muxed with
+// pictures. A bridge ends in mid-segment, where muxed sound makes hls.js hold a picture until the next key frame.
 func (sp *splice) pace(now time.Time) pair.Pace {
 	for _, t := range sp.tracks {
 		delivers := t.to.whole().HasParts() && now.Sub(t.from.last) < t.to.rule.part+maxLag
@@ -143,7 +143,7 @@ func (s *session) spareFork() {
 		w.Renditions = append(w.Renditions, pair.Position{Name: r.name, Log: r.whole(), Cursor: s.cursor(r).Cursor, Next: r.next, Date: r.date, Average: r.averageDuration()})
 	}
 	var floor *pair.Floor
-	if floor, s.bridge = w.Spare(s.holding); floor != nil {
+	if floor, s.bridge = w.PlanJoin(s.holding); floor != nil {
 		sw.floor = sw.floor.Raised(*floor)
 	}
 }

@@ -240,7 +240,7 @@ func (c *channel) lead(why pair.Reason, now time.Time) {
 	ro.unshared = ro.unshared || now.Before(ro.watchedUntil)
 	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
 	ro.session, ro.inStep, ro.peerNext, ro.peerTarget, ro.split, ro.watchedUntil = "", false, 0, 0, false, time.Time{}
-	pub.borrowed, pub.resumed, c.switcher.forked = true, now, nil
+	pub.borrowed, pub.resumed, c.switcher.finishing = true, now, nil
 	pub.gate.Drop()
 	pub.gate.Touch()
 	ro.woke.Store(nil)

@@ -106,7 +106,7 @@ func TestAnEdgeWaitsForSoundThatTrailsThePictures(t *testing.T) {
 			time.Sleep(2*target + s.upTo(target))
 		}
 		viewers := low.watch(w, s.tape.edge)
-		s.tape.inStep(viewers)
+		s.tape.matchSound(viewers)
 		time.Sleep(target)
 		s.freeze(0, 4*target)
 		time.Sleep(s.upTo(target / 4))

@@ -22,7 +22,7 @@ const (
 )
 
 // A Bridge is how far the loser of a split goes on with its own encoder, until the winner begins the segment at which
-// it joins. Players of parts buffer too little to wait for that. The winner joins above these numbers and this date.
+// it joins. Players of parts buffer too little to wait for that. That segment is above these numbers and this date.
 type Bridge struct {
 	Next  map[string]uint64 `json:"next"`  // by rendition: the first number that the loser must not use
 	Until time.Time         `json:"until"` // the date at which its media end at the latest
@@ -49,7 +49,7 @@ type Winner struct {
 	Timeline   uint64
 	Pace       Pace // zero: it grants no bridge
 	Part       time.Duration
-	Unseen     time.Time // the loser's viewers have seen the media before this date
+	Unseen     time.Time // the date from which the loser's viewers lack its media
 	Renditions []Position
 }
 
@@ -70,10 +70,10 @@ type plan struct {
 	floor  *Floor    // nil: the winner need not begin a timeline
 }
 
-// Spare sets the cursors so that the loser keeps the segments that its viewers have seen during the split. Unless one
+// PlanJoin sets the cursors so that the loser keeps the segments that its viewers have seen during the split. Unless one
 // encoder fed both origins, it joins after a discontinuity, and above its own numbers and dates. If the winner has to
 // begin a timeline for that, floor is not nil.
-func (w *Winner) Spare(loser *Holding) (floor *Floor, bridge *Bridge) {
+func (w *Winner) PlanJoin(loser *Holding) (floor *Floor, bridge *Bridge) {
 	p := plan{held: loser.Renditions, unseen: w.Unseen}
 	above := p.held.floor().Timeline
 	if above > w.Timeline+maxTimelinesAhead || w.keep(p.held) {
@@ -101,7 +101,7 @@ func (w *Winner) Spare(loser *Holding) (floor *Floor, bridge *Bridge) {
 }
 
 // bridged plans a join at the winner's next segment, and one later for each discontinuity that the loser is ahead. The
-// loser, which is on that timeline, publishes until then.
+// loser publishes until then. timeline is the loser's newest.
 func (w *Winner) bridged(loser *Holding, timeline uint64) plan {
 	boundary, ahead := w.nextBoundary(), timeline-min(timeline, w.Timeline)
 	until := loser.Pace.Reached.Add(boundary.Sub(w.Pace.Reached) + w.Part/2) // to the nearest end of a part

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"regexp"
 	"testing"
@@ -36,11 +35,11 @@ func TestTheLoserOfASplitRepeatsLessThanASegment(t *testing.T) {
 // renumbered is a second muxer of an encoder: its fragments differ only in their sequence numbers.
 func renumbered(next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		req.Body = io.TeeReader(req.Body, writerFunc(func(p []byte) {
+		req.Body = tap{req.Body, func(p []byte) {
 			if i := bytes.Index(p, []byte("mfhd")); i >= 0 && i+8 < len(p) { // each read has one chunk
 				p[i+8]++
 			}
-		}))
+		}}
 		return next.Serve(ctx, req)
 	})
 }
@@ -222,7 +221,8 @@ func TestTheLoserOfASplitPublishesUntilItJoins(t *testing.T) {
 					pause(3 * target)
 				}
 				viewers := append(low.watch(w, w.a), low.watch(w, w.b)...)
-				tape.inStep(viewers)
+				tape.matchSound(viewers[:2])
+				tape.matchSound(viewers[2:])
 				w.split(target, func() {})
 				for _, v := range viewers {
 					v.mu.Lock()
@@ -253,7 +253,7 @@ func TestAChannelEndsBeforeTheLoserOfASplitHasJoined(t *testing.T) {
 			low.push(w, "c@a", 2, w.a)
 			time.Sleep(5*time.Second + phase*700*time.Millisecond)
 			w.set(func() { w.cut = false })
-			for w.a.stream().Role == w.b.stream().Role {
+			for i := 0; i < 100 && w.a.stream().Role == w.b.stream().Role; i++ {
 				time.Sleep(50 * time.Millisecond)
 			}
 			time.Sleep(300 * time.Millisecond)
@@ -263,6 +263,11 @@ func TestAChannelEndsBeforeTheLoserOfASplitHasJoined(t *testing.T) {
 			time.Sleep(target)
 			is(t, "the segment of the newest part", w.a.count("media_0/index.m3u8", parts[len(parts)-1][1]+".m4s"), 1)
 			is(t, "ends at the loser", w.a.count("media_0/index.m3u8", "#EXT-X-ENDLIST"), 1)
+			is(t, "leader", w.leader(), w.b)
+			w.set(func() { w.cut = true }) // a new session takes nothing back
+			time.Sleep(target)
+			w.set(func() { w.cut = false })
+			time.Sleep(target)
 		})
 	}
 }
@@ -275,7 +280,7 @@ func TestAnEncoderFailsAsASplitHeals(t *testing.T) {
 			inPair(t, origin.Channel{Window: 12 * time.Second, TargetDuration: target}, func(w *world) {
 				s := newSite(w, seed/2*3+seed%2+1)
 				for _, n := range s.nodes {
-					s.tape.inStep(low.watch(w, n))
+					s.tape.matchSound(low.watch(w, n))
 				}
 				mend, i := s.unlink(time.Minute), s.dice.IntN(2)
 				time.Sleep(target + s.upTo(target))

@@ -80,7 +80,7 @@ func newSite(w *world, seed uint64) *site {
 	s.viewers = s.kind.watch(w, s.tape.edge)
 	s.tape.follow(s.viewers[0], s.kind.renditions[0])
 	if s.every < target {
-		s.tape.inStep(s.viewers)
+		s.tape.matchSound(s.viewers)
 	}
 	return s
 }

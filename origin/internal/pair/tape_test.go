@@ -33,28 +33,38 @@ func firstMoof(p []byte) string {
 	return string(p)
 }
 
-type writerFunc func([]byte)
+// A tap passes what is read to a function, which may change it.
+type tap struct {
+	io.Reader
+	each func([]byte)
+}
 
-func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
+func (t tap) Read(p []byte) (int, error) {
+	n, err := t.Reader.Read(p)
+	if n > 0 {
+		t.each(p[:n])
+	}
+	return n, err
+}
 
 // record notes what a run pushes to next.
 func (t *tape) record(run int, next web.Handler) web.Handler {
 	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		req.Body = io.TeeReader(req.Body, writerFunc(func(p []byte) {
+		req.Body = tap{req.Body, func(p []byte) {
 			if i := bytes.Index(p, []byte("mfhd")); i >= 0 && i+8 < len(p) {
 				p[i+8] = byte(run) // else all runs would have the same sound
 			}
 			t.mu.Lock()
 			defer t.mu.Unlock()
 			t.shots[firstMoof(p)] = shot{run, time.Now()}
-		}))
+		}}
 		return next.Serve(ctx, req)
 	})
 }
 
 // ends returns the first and the last fragment of a segment of channel c.
-func (t *tape) ends(path string) (first, last shot) {
-	_, body := t.edge.get("/live/c/" + path)
+func (t *tape) ends(n *node, path string) (first, last shot) {
+	_, body := n.get("/live/c/" + path)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.shots[firstMoof([]byte(body))], t.shots[firstMoof([]byte(body[max(0, strings.LastIndex(body, "moof")):]))]
@@ -96,7 +106,7 @@ func (t *tape) follow(v *viewer, rendition string) {
 				if s.Gap {
 					continue
 				}
-				this, end := t.ends(rendition + "/" + s.URI)
+				this, end := t.ends(t.edge, rendition+"/"+s.URI)
 				want := 0
 				if this.run != last.run {
 					want = 1
@@ -128,15 +138,15 @@ func (t *tape) beginnings(v *viewer, rendition string, all map[uint64]shot) (tex
 			continue
 		}
 		if timeline++; len(s.Parts) > 0 && all[timeline].run == 0 {
-			all[timeline], _ = t.ends(rendition + "/" + s.Parts[0].URI)
+			all[timeline], _ = t.ends(v.nodes[0], rendition+"/"+s.Parts[0].URI)
 		}
 	}
 	return text
 }
 
-// inStep fails the test unless each timeline of [low] has the sound for its first pictures, from the same run.
+// matchSound fails the test unless each timeline of [low] has the sound for its first pictures, from the same run.
 // Players take the timestamps for both from the pictures.
-func (t *tape) inStep(viewers audience) {
+func (t *tape) matchSound(viewers audience) {
 	t.launch(&encoder{}, func(ctx context.Context) {
 		pictures, sound := map[uint64]shot{}, map[uint64]shot{}
 		for ; ctx.Err() == nil && !t.Failed(); time.Sleep(time.Second) {
