@@ -12,7 +12,8 @@ import (
 )
 
 // An encoder and an origin fail within moments of each other, soon after the last fault, as in `make redundancy` but
-// without players. Viewers of an edge see one discontinuity for each change of encoder, and no long pause.
+// without players. Viewers of an edge see one discontinuity for each change of encoder, and no long pause. Half the
+// seeds have disks, whose recordings are judged too.
 func TestFaultsThatOverlap(t *testing.T) {
 	slow(t)
 	for seed := range uint64(*seeds) * uint64(len(muxers)) {
@@ -21,11 +22,26 @@ func TestFaultsThatOverlap(t *testing.T) {
 			if seed/3%2 == 1 {
 				config.Encoders, config.ReturnAfter = []string{"a", "b"}, 4*time.Second
 			}
-			inPair(t, config, func(w *world) {
+			if seed/6%2 == 1 {
+				config.DVR = time.Hour
+			}
+			inWorld(t, config, func(w *world) {
+				for _, n := range []*node{w.a, w.b} {
+					if config.DVR > 0 {
+						n.withDisk()
+					}
+					n.start()
+				}
+				time.Sleep(time.Second)
 				s := newSite(w, seed)
+				began := time.Now()
 				for i := 0; i < 8 && !t.Failed(); i++ {
 					s.suffer()
 					s.judge()
+				}
+				if config.DVR > 0 {
+					s.tape.replay(w.a, began, s.kind.renditions[0])
+					s.tape.replay(w.b, began, s.kind.renditions[0])
 				}
 			})
 		})
@@ -178,7 +194,7 @@ func (s *site) split(n *node, d time.Duration) {
 			}
 		})
 	}
-	time.Sleep(d)
+	time.Sleep(d + 50*time.Millisecond) // an origin cannot tell the beginning of a thawed encoder's backlog from new media
 	s.harm(n, d)
 }
 

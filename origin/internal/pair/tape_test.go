@@ -2,6 +2,7 @@ package pair_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/bench"
 	"weir/internal/web"
 )
 
@@ -67,7 +69,8 @@ func (t *tape) ends(n *node, path string) (first, last shot) {
 	_, body := n.get("/live/c/" + path)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.shots[firstMoof([]byte(body))], t.shots[firstMoof([]byte(body[max(0, strings.LastIndex(body, "moof")):]))]
+	first, last = t.shots[firstMoof([]byte(body))], t.shots[firstMoof([]byte(body[max(0, strings.LastIndex(body, "moof")):]))]
+	return first, cmp.Or(last, first) // a segment that was sent whole has only one shot
 }
 
 // excuse allows further discontinuities before what is sent from a segment ago until d from now.
@@ -161,4 +164,26 @@ func (t *tape) matchSound(viewers audience) {
 			}
 		}
 	})
+}
+
+// replay fails the test unless an origin's recording keeps the rules of HLS, marks each change of run, and has no
+// more than a segment twice.
+func (t *tape) replay(n *node, from time.Time, rendition string) {
+	_, text := n.get("/live/c/@" + from.UTC().Format("20060102T150405Z") + "/" + rendition + "/index.m3u8")
+	m, broken, err := new(bench.Rulebook).Read([]byte(text))
+	if err != nil || len(broken) > 0 {
+		t.Fatalf("the recording of %s: %v %q\n%s", n.name, err, broken, text)
+	}
+	var last shot
+	marked := true
+	for _, s := range m.Segments {
+		if marked = marked || s.Discontinuity; s.Gap {
+			continue
+		}
+		this, end := t.ends(n, strings.TrimPrefix(s.URI, "../../"))
+		if twice := last.sent.Sub(this.sent); twice > target || !marked && (this.run != last.run || twice >= 0) {
+			t.Fatalf("the recording of %s goes back by %v from run %d to %d at %s, marked: %v\n%s", n.name, twice, last.run, this.run, s.URI, marked, text)
+		}
+		last, marked = end, false
+	}
 }

@@ -34,10 +34,10 @@ func (w *world) wayTo(n *node, delay time.Duration) *way {
 			case <-w.ctx.Done():
 				return
 			case p := <-y.queue:
-				y.mu.Lock()
-				held := y.held
-				y.mu.Unlock()
-				time.Sleep(max(time.Until(held), time.Until(p.sent.Add(delay)), 100*time.Microsecond))
+				time.Sleep(max(time.Until(p.sent.Add(delay)), 100*time.Microsecond))
+				for y.heldFor() > 0 { // a second fault may prolong it
+					time.Sleep(y.heldFor())
+				}
 				p.deliver()
 			}
 		}
@@ -50,6 +50,12 @@ func (y *way) hold(d time.Duration) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	y.held = time.Now().Add(max(d, time.Until(y.held)))
+}
+
+func (y *way) heldFor() time.Duration {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	return time.Until(y.held)
 }
 
 // An upload is a request on one way. An endless one connects again when its origin is back.
