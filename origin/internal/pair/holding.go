@@ -238,7 +238,7 @@ func (l Log) firstMedia(number uint64) uint64 {
 func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 	spared, above := l.skipped(h) > maxReplaced, l.belowTimeline(h.Behind()-1, h.Timeline)
 	if w := l.Live.Window; above && len(w) > 0 && l.cannotFollow(h) {
-		return min(w[0].Number, l.Settled), true
+		return l.partedAt(h, min(w[0].Number, l.Settled)), true
 	}
 	for i, s := range h.Segments {
 		differs := l.differs(s) || above && l.belowTimeline(s.Number, s.Timeline)
@@ -255,6 +255,16 @@ func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 		return l.Live.Window[0].Number, true
 	}
 	return 0, false
+}
+
+// partedAt returns the first number of the follower's segments that differ from the leader's, up to that number.
+func (l Log) partedAt(h *RenditionHolding, number uint64) uint64 {
+	for _, s := range slices.Backward(slices.Concat(h.Before, h.Segments)) {
+		if s.Number == number-1 && l.differs(s) {
+			number--
+		}
+	}
+	return number
 }
 
 // cannotFollow reports whether the follower keeps segments of a split that the leader's next one cannot follow, because
