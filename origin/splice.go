@@ -395,21 +395,24 @@ func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
 // awaitsCompanion reports whether s would begin a timeline for which the source has pictures and no sound yet, or the
 // reverse. If the encoder is replaced before the rest comes, that gets a gap, and hls.js can stand until the timeline
 // has left the playlist. A failover takes less than the two target durations for which s waits. A companion that still
-// delivers is not waited for: it joins with its next segment.
+// delivers is not waited for: it joins with its next segment. Where a backup can take over, all renditions of sound and
+// pictures are companions, and s waits for each.
 func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, now time.Time) (waits bool) {
 	line, began := sp.timeline(t, s), s.Listed.Add(-live.Total(s.Parts[min(1, len(s.Parts)):])) // when its first media came
 	if !t.to.placed || line <= pub.lines.Latest.Number || now.Sub(began) >= 2*t.to.targetDuration() {
 		return false
 	}
 	for _, x := range sp.tracks {
-		if x.from.gone || x.from.ended || !media.Needs(t.from.tracks, x.from.tracks) {
+		needed := media.Needs(t.from.tracks, x.from.tracks) || sp.backed && x != t && x.from.format != media.WebVTT
+		if x.from.gone || x.from.ended || !needed {
 			continue
 		}
 		delivers := x.from.last.After(began) && (x.from.open != nil || x.from.feed == nil) // closing a cut upload moves last too
-		if next, _, _ := sp.peek(x); delivers || next != nil && sp.timeline(x, next) >= line {
+		if next, _, _ := sp.peek(x); !delivers && (next == nil || sp.timeline(x, next) < line) {
+			waits = true
+		} else if !sp.backed {
 			return false
 		}
-		waits = true
 	}
 	return waits
 }

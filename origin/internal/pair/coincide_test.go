@@ -1,11 +1,13 @@
 package pair_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/internal/web"
 	"weir/origin"
 )
 
@@ -146,5 +148,27 @@ func TestAnOriginJoinsAnEndlessBodyAtAKeyFrame(t *testing.T) {
 		time.Sleep(2 * target)
 		viewers.saw(0, 0, target/2)
 		is(t, "segments without a key frame", strings.Contains(w.b.log.String(), "no_key_frame"), false)
+	})
+}
+
+// The encoder on air restarts, and only one of its renditions is back when the backup takes over. The other gets no gap
+// for a timeline that it has missed.
+func TestAHalfRestartedEncoderBeginsNoTimeline(t *testing.T) {
+	alone(t, origin.Channel{}, func(w *world) {
+		a := w.segments("c@a", 0, tee(w.a))
+		time.Sleep(2700 * time.Millisecond)
+		w.segments("c@b", 1, tee(w.a))
+		time.Sleep(7700 * time.Millisecond)
+		viewers := fmp4.watch(w, w.a)
+		a.stop()
+		late, timely := w.wayTo(w.a, 1500*time.Millisecond), w.wayTo(w.a, 0)
+		w.segments("c@a", 2, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			if strings.Contains(req.Path, "/hi") {
+				return ways{late}.Serve(ctx, req)
+			}
+			return ways{timely}.Serve(ctx, req)
+		}))
+		time.Sleep(5 * target)
+		viewers.saw(1, 0, 3*target/2+polled)
 	})
 }
