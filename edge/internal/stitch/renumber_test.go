@@ -153,3 +153,22 @@ func TestATwinThatLagsIsNotRenumbered(t *testing.T) {
 	e.loads("v", b, Continued)
 	e.has("v", 110, "|5 aa(ab)")
 }
+
+// The loser of a split began a segment that the winner completed. Both list it by one name, and a few milliseconds apart.
+func TestASegmentKeepsItsDateAtTheOtherOrigin(t *testing.T) {
+	for _, by := range []time.Duration{-6 * time.Millisecond, 6 * time.Millisecond} {
+		e, winner := newEdge(t), newOrigin("a", true)
+		loser := winner.fork("a")
+		s := &loser.entries[window-2]
+		s.ProgramDateTime = s.ProgramDateTime.Add(by)
+		e.load("video", loser, false)
+		var last Outcome
+		for range window * perSegment {
+			winner.air(1)
+			last = e.load("video", winner, false)
+		}
+		if last != Passed || e.outcomes[Broken] > 0 {
+			t.Errorf("%v off: outcomes %v, the last %v", by, e.outcomes, last)
+		}
+	}
+}

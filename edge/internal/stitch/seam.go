@@ -182,7 +182,7 @@ func (s *seam) agreement() (by int64, agrees bool) {
 		switch {
 		case s.ours.timeline(n) != s.up.timeline(n)+by, !sameParts(a, b), a.Gap && !b.Gap && n < s.up.Next():
 			return by, false
-		case a.ProgramDateTime.After(b.ProgramDateTime) && !b.Gap && !b.ProgramDateTime.IsZero(): // see redate
+		case keepsDate(a, b):
 			return by, false
 		case n == s.up.Next(): // upstream has only parts of it
 		case n == s.ours.Next() && !s.continues(), n < s.ours.Next() && !identical(a, b):
@@ -190,6 +190,13 @@ func (s *seam) agreement() (by int64, agrees bool) {
 		}
 	}
 	return by, true
+}
+
+// keepsDate reports whether a segment that was shown has a date of its own: [redate] has raised it, or the loser of a
+// split dated it a few milliseconds off.
+func keepsDate(ours, theirs *playlist.Segment) bool {
+	by := ours.ProgramDateTime.Sub(theirs.ProgramDateTime)
+	return !theirs.Gap && !theirs.ProgramDateTime.IsZero() && (by > 0 || -maxDrift <= by && by <= -time.Millisecond)
 }
 
 // partsLeaveInOrder reports whether upstream lists no parts that were shown to be gone, and lacks only the
