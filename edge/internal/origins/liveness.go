@@ -147,22 +147,23 @@ func (o *Stage) ping(ctx context.Context, one request.Origin, path string) int {
 }
 
 // isBack reports whether an origin in backoff responds, and ends the backoff if so. Calls share one check for
-// maxSilence, or for recheckEvery if it has ended a backoff.
+// recheckEvery, or until maxSilence after it has failed.
 func (o *Stage) isBack(ctx context.Context, one request.Origin, path string) bool {
 	now := time.Now()
 	o.mu.Lock()
 	s := o.stateOf(one.Name)
 	if l := &s.liveness; !now.Before(l.nextRecheck) {
 		check, cancel := context.WithTimeout(context.Background(), s.silenceLimit(now))
-		l.nextRecheck, l.recheck = now.Add(maxSilence), check.Done()
+		l.nextRecheck, l.recheck = now.Add(recheckEvery), check.Done()
 		go func() {
 			defer cancel()
 			if status := o.ping(check, one, path); status > 0 && status < http.StatusInternalServerError {
-				o.mu.Lock()
-				l.nextRecheck = now.Add(recheckEvery)
-				o.mu.Unlock()
 				o.reportSuccess(one.Name)
+				return
 			}
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			l.nextRecheck = time.Now().Add(maxSilence)
 		}()
 	}
 	done := s.liveness.recheck
