@@ -392,18 +392,19 @@ func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
 	return sp.backed && t.next > 0 && t.from.drained() && !t.from.final && s.Number+1 == t.from.next && !slices.ContainsFunc(sp.tracks, further)
 }
 
-// awaitsCompanion reports whether s would begin a timeline for which the source has pictures and no sound yet, or the
+// awaitsCompanion reports whether s would begin a timeline that a companion has not reached: sound for pictures, or the
 // reverse. If the encoder is replaced before the rest comes, that gets a gap, and hls.js can stand until the timeline
 // has left the playlist. A failover takes less than the two target durations for which s waits. A companion that still
-// delivers is not waited for: it joins with its next segment. Where a backup can take over, all renditions of sound and
-// pictures are companions, and s waits for each.
+// delivers is not waited for: it joins with its next segment. With a backup, s waits for each rendition that is due with it.
 func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, now time.Time) (waits bool) {
 	line, began := sp.timeline(t, s), s.Listed.Add(-live.Total(s.Parts[min(1, len(s.Parts)):])) // when its first media came
 	if !t.to.placed || line <= pub.lines.Latest.Number || now.Sub(began) >= 2*t.to.targetDuration() {
 		return false
 	}
 	for _, x := range sp.tracks {
-		needed := media.Needs(t.from.tracks, x.from.tracks) || sp.backed && x != t && x.from.format != media.WebVTT
+		parts := x.to.whole().HasParts()
+		due := parts == t.to.whole().HasParts() && (parts || began.Sub(x.from.last) > t.to.targetDuration()/2)
+		needed := media.Needs(t.from.tracks, x.from.tracks) || sp.backed && x != t && due && x.from.format != media.WebVTT
 		if x.from.gone || x.from.ended || !needed {
 			continue
 		}
