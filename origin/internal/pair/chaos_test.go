@@ -10,7 +10,7 @@ import (
 	"weir/origin"
 )
 
-var seeds = flag.Int("seeds", 3, "how many seeds TestRandomFaults tries, and TestFaultsThatOverlap with each muxer")
+var seeds = flag.Int("seeds", 3, "how many seeds TestRandomFaults tries, and other random tests for each of their set-ups")
 
 // Origins and encoders die and come back, and the link breaks, in random order. A viewer that prefers one origin sees
 // valid playlists that never stand still for long, no URL has two contents, and the origins end up the same.

@@ -136,7 +136,7 @@ func TestTheLoserOfASplitDoesNotShowTheWinnersEarlierFork(t *testing.T) {
 // recording has no overlap there, though the winner's numbers were ahead.
 func TestTheLoserOfASplitRestartsAndRecordsNothingTwice(t *testing.T) {
 	slow(t)
-	for phase := range time.Duration(*seeds) {
+	for phase := range time.Duration(3) {
 		inWorld(t, origin.Channel{Window: 12 * time.Second, Retention: 2 * time.Second, DVR: time.Hour}, func(w *world) {
 			for _, n := range []*node{w.a, w.b} {
 				n.withDisk()

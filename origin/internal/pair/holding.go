@@ -152,7 +152,7 @@ func (l Log) held(number uint64) (h Held, ok bool) {
 // partedLongAgo reports whether the leader's segment of that number may follow other media on the follower's disk, with
 // no discontinuity between them.
 func (l Log) partedLongAgo(h *RenditionHolding, number uint64) bool {
-	if len(h.Segments) == 0 || !l.differs(h.Segments[0]) || l.Settled+h.Settled > 0 {
+	if len(h.Segments) == 0 || !l.differs(h.Segments[0]) || l.Settled+h.Settled > 0 && number >= l.Settled {
 		return false
 	}
 	all := slices.Concat(h.Before, h.Segments)
@@ -167,10 +167,14 @@ func (l Log) partedLongAgo(h *RenditionHolding, number uint64) bool {
 	return !ok || ours.Timeline == all[i-1].Timeline && !ours.sameMedia(all[i])
 }
 
-// overlapsFrom returns the first of the follower's own segments that end after the leader's segment of that number
+// keptOverlap is the overlap of dates that a recording keeps. It is far below [MaxOverlap], because the media overlap
+// by more: a failover in the split has repeated some.
+const keptOverlap = MaxOverlap / 4
+
+// overlapsFrom returns the first of the follower's own segments that end well after the leader's segment of that number
 // begins, or else that number. Both origins may have recorded a split, under other dates for the same numbers.
 func (l Log) overlapsFrom(h *RenditionHolding, number uint64) uint64 {
-	ours, ok := l.held(number)
+	ours, ok := l.held(l.firstMedia(number))
 	if !ok || len(h.Segments) == 0 || !l.differs(h.Segments[0]) {
 		return number
 	}
@@ -178,7 +182,7 @@ func (l Log) overlapsFrom(h *RenditionHolding, number uint64) uint64 {
 	for i := slices.IndexFunc(all, func(s Held) bool { return s.Number == number }); i > 0; i-- {
 		theirs, overlap := all[i-1], time.Duration(all[i].Date-ours.Date)*time.Millisecond
 		before, _ := l.held(theirs.Number)
-		if overlap < MaxOverlap/4 || before.Epoch == theirs.Epoch || theirs.Number != number-1 || theirs.Number < max(l.Settled, h.Settled) {
+		if overlap < keptOverlap || before.Epoch == theirs.Epoch || theirs.Number != number-1 || theirs.Number < max(l.Settled, h.Settled) {
 			break
 		}
 		number--
@@ -238,7 +242,7 @@ func (l Log) firstMedia(number uint64) uint64 {
 func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 	spared, above := l.skipped(h) > maxReplaced, l.belowTimeline(h.Behind()-1, h.Timeline)
 	if w := l.Live.Window; above && len(w) > 0 && l.cannotFollow(h) {
-		return l.partedAt(h, min(w[0].Number, l.Settled)), true
+		return l.partedAt(h, min(w[0].Number, l.Settled), spared), true
 	}
 	for i, s := range h.Segments {
 		differs := l.differs(s) || above && l.belowTimeline(s.Number, s.Timeline)
@@ -257,10 +261,11 @@ func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 	return 0, false
 }
 
-// partedAt returns the first number of the follower's segments that differ from the leader's, up to that number.
-func (l Log) partedAt(h *RenditionHolding, number uint64) uint64 {
+// partedAt returns where the follower's run of differing segments just before that number begins. Media that the
+// leader lacks end the run, if they are spared.
+func (l Log) partedAt(h *RenditionHolding, number uint64, spared bool) uint64 {
 	for _, s := range slices.Backward(slices.Concat(h.Before, h.Segments)) {
-		if s.Number == number-1 && l.differs(s) {
+		if s.Number == number-1 && l.differs(s) && !(spared && l.lacks(s.Number)) {
 			number--
 		}
 	}

@@ -2,6 +2,7 @@ package pair
 
 import (
 	"testing"
+	"time"
 
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
@@ -18,9 +19,18 @@ func TestAFollowerThatCannotFollowDropsItsWholeFork(t *testing.T) {
 		l.Live = &live.Version{Window: l.Memory[4:], Next: uint64(20 + len(epochs))}
 		return l
 	}
-	leader, held := log("aabbbbcc", "00000011"), log("aaaacccc", "00001222").Holding()
-	leader.Settled, held.Next, held.Timeline = 26, 28, 2
-	if number, ok := leader.diverges(&held); !ok || number != 22 {
-		t.Errorf("it drops from %d (%v), want 22", number, ok)
+	f := func(name, epochs string, size int64, want uint64) {
+		t.Helper()
+		leader, held := log(epochs, "00000011"), log("aaaacccc", "00001222").Holding()
+		leader.Settled, held.Next, held.Timeline = 26, 28, 2
+		for i := range held.Segments[2:6] {
+			held.Segments[2+i].Size = size
+		}
+		if got := *NewCursor(leader, &held, time.Hour).rewind; got != want {
+			t.Errorf("%s: it drops from %d, want %d", name, got, want)
+		}
 	}
+	f("from where they parted", "aabbbbcc", 0, 22)
+	f("a missing number marks an older fork", "bbbbbbcc", 0, 19)
+	f("media stay where the leader has gaps", "aabbbbcc", 1, 24)
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // A Bridge is how far the loser of a split goes on with its own encoder, until the winner begins the segment at which
-// it joins. Players of parts buffer too little to wait for that. That segment is above these numbers and this date.
+// it joins. Players of parts buffer too little to wait. The winner's segment is above these numbers and this date.
 type Bridge struct {
 	Next  map[string]uint64 `json:"next"`  // by rendition: the first number that the loser must not use
 	Until time.Time         `json:"until"` // the date at which its media end at the latest
@@ -49,7 +49,7 @@ type Winner struct {
 	Timeline   uint64
 	Pace       Pace // zero: it grants no bridge
 	Part       time.Duration
-	Unseen     time.Time // the date from which the loser's viewers lack its media
+	Unseen     time.Time // the date from which the loser's viewers lack the winner's media
 	Renditions []Position
 }
 

@@ -22,7 +22,7 @@ func TestFaultsThatOverlap(t *testing.T) {
 			if seed/3%2 == 1 {
 				config.Encoders, config.ReturnAfter = []string{"a", "b"}, 4*time.Second
 			}
-			if seed/6%2 == 1 {
+			if seed%2 == 1 {
 				config.DVR = time.Hour
 			}
 			inWorld(t, config, func(w *world) {
