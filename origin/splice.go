@@ -24,6 +24,7 @@ type splice struct {
 	twin   bool          // its encoder has pushed the channel's last segments too
 	first  *live.Segment // of the source, with which all renditions begin; nil: each goes on where it ends
 	begins time.Time     // the channel's date of that
+	run    uint64        // the source's lowest timeline that may be of the same run of its encoder
 	base   uint64        // the source's newest timeline among the renditions at that moment
 	lines  uint64        // added to the source's timelines; it may wrap around
 	line   uint64        // the source's newest timeline so far
@@ -184,9 +185,10 @@ func (sp *splice) cut(pub *publication, f *pair.Floor, first *live.Segment, bega
 	if f.Date.After(date) && f.Date.Sub(date) < timeline.ClocksAgree {
 		date = f.Date
 	}
-	sp.first, sp.begins, sp.shift = first, date, date.Sub(first.Date)
+	lead := sp.from.in.pub.renditions.lead()
+	sp.first, sp.begins, sp.shift, sp.run = first, date, date.Sub(first.Date), live.AfterFormerRuns(first, lead.log[lead.from:], lead.format)
 	for _, r := range sp.from.in.pub.renditions {
-		if s, _ := live.Beside(sp.first, r.log[r.from:], r.format, r.targetDuration()); s != nil {
+		if s, _ := live.Beside(sp.first, sp.run, r.log[r.from:], r.format, r.targetDuration()); s != nil {
 			sp.line = max(sp.line, s.Timeline)
 		}
 	}
@@ -234,7 +236,7 @@ func (sp *splice) route(pub *publication, substitutes bool) {
 // connect adds a track.
 func (sp *splice) connect(from, to *rendition) {
 	t := &track{from: from, to: to, shift: sp.shift}
-	s, off := live.Beside(sp.first, from.log[from.from:], from.format, from.targetDuration())
+	s, off := live.Beside(sp.first, sp.run, from.log[from.from:], from.format, from.targetDuration())
 	if s != nil && sp.line == sp.base && (off.Abs() > from.targetDuration()/2 || s.Timeline != sp.base) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
 	}

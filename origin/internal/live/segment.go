@@ -145,15 +145,26 @@ func partList(segment string, parts []Part) []playlist.Part {
 	return out
 }
 
+// AfterFormerRuns returns the first timeline after those of a rendition's window that have already passed the media
+// times of its segment first. An encoder that restarts uses the same times again.
+func AfterFormerRuns(first *Segment, window []*Segment, format media.Format) (timeline uint64) {
+	for _, s := range window {
+		if s.Timed && s.Timeline < first.Timeline && media.TimeDifference(s.Start, first.Start, format.Wraps())+s.Duration/2 > 0 {
+			timeline = s.Timeline + 1
+		}
+	}
+	return timeline
+}
+
 // Beside returns the segment in another rendition's window that has the media times of first, or the one before it,
-// and by how much its dates are off; nil: there is none, or first is nil.
-func Beside(first *Segment, window []*Segment, format media.Format, target time.Duration) (s *Segment, off time.Duration) {
+// and by how much its dates are off; nil: there is none from that timeline on, or first is nil.
+func Beside(first *Segment, timeline uint64, window []*Segment, format media.Format, target time.Duration) (s *Segment, off time.Duration) {
 	if first == nil || !first.Timed {
 		return nil, 0
 	}
 	for _, s := range slices.Backward(window) {
 		apart := media.TimeDifference(s.Start, first.Start, format.Wraps())
-		if s.Timed && apart < s.Duration/2 && apart > -target*3/2 && s.Listed.After(first.Listed.Add(-2*target)) {
+		if s.Timed && s.Timeline >= timeline && apart < s.Duration/2 && apart > -target*3/2 && s.Listed.After(first.Listed.Add(-2*target)) {
 			return s, s.Date.Sub(first.Date) - apart
 		}
 	}

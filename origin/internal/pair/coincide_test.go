@@ -3,6 +3,7 @@ package pair_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -171,4 +172,31 @@ func TestAHalfRestartedEncoderBeginsNoTimeline(t *testing.T) {
 		time.Sleep(5 * target)
 		viewers.saw(1, 0, 3*target/2+polled)
 	})
+}
+
+// The backup restarts after a short run, about when the encoder on air dies. Its former run has the same media times,
+// and is neither published again nor joined to the new one.
+func TestABackupInACrashLoopTakesOverWithItsNewRun(t *testing.T) {
+	slow(t)
+	for seed := range uint64(*seeds) * uint64(len(muxers)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			alone(t, origin.Channel{TargetDuration: target}, func(w *world) {
+				s := &site{world: w, dice: rand.New(rand.NewPCG(seed, 218)), muxer: muxers[seed%3], tape: &tape{world: w, edge: w.a, shots: map[string]shot{}}}
+				for i := range s.encoders {
+					s.ways[i] = ways{w.wayTo(w.a, 0)}
+					s.start(i)
+					time.Sleep(2*target + s.upTo(target))
+				}
+				s.tape.follow(s.kind.watch(w, w.a)[0], s.kind.renditions[0])
+				for range 2 {
+					time.Sleep(s.upTo(3 * target))
+					s.encoders[1].stop()
+					s.start(1)
+				}
+				time.Sleep(s.upTo(target))
+				s.encoders[0].stop()
+				time.Sleep(5 * target)
+			})
+		})
+	}
 }
