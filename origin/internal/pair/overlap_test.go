@@ -231,3 +231,30 @@ func (s *site) judge() {
 		v.mu.Unlock()
 	}
 }
+
+// Both encoders restart and freeze at random, faster than the channel recovers. Pauses and repetitions are then
+// unavoidable. Playlists still keep the rules, and media never change their run or go back without a discontinuity.
+func TestEncodersThatNeverRecover(t *testing.T) {
+	slow(t)
+	for seed := range uint64(*seeds) * uint64(len(muxers)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			inPair(t, origin.Channel{Window: 20 * time.Second, TargetDuration: target}, func(w *world) {
+				s := newSite(w, seed)
+				s.tape.overlook()
+				var started [2]time.Time
+				for range 20 {
+					time.Sleep(s.upTo(2 * target))
+					// An endless body that begins again within its first segment counts as a reconnection.
+					if i := s.dice.IntN(2); s.dice.IntN(2) == 0 || s.joins > 0 && time.Since(started[i]) < 3*target/2 {
+						s.freeze(i, s.upTo(2*target))
+					} else {
+						s.encoders[i].stop()
+						s.start(i)
+						started[i] = time.Now()
+					}
+				}
+				time.Sleep(5 * target)
+			})
+		})
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/bench"
@@ -21,6 +22,7 @@ type tape struct {
 	mu      sync.Mutex
 	shots   map[string]shot // by moof box
 	excuses [][2]time.Time
+	lenient atomic.Bool
 }
 
 type shot struct {
@@ -80,6 +82,12 @@ func (t *tape) excuse(d time.Duration) {
 	t.excuses = append(t.excuses, [2]time.Time{time.Now().Add(-target), time.Now().Add(d)})
 }
 
+// overlook allows any repetition and further discontinuities, and sound that begins a timeline late.
+func (t *tape) overlook() {
+	t.excuse(time.Hour)
+	t.lenient.Store(true)
+}
+
 func (t *tape) excused(at time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -117,7 +125,7 @@ func (t *tape) follow(v *viewer, rendition string) {
 				if last.run > 0 && (marks < want || marks > want && !t.excused(this.sent) || marks == 0 && !this.sent.After(last.sent)) {
 					t.Errorf("%d discontinuities between runs %d and %d, before %s, sent at %s:\n%s", marks, last.run, this.run, s.URI, this.sent.Format("15:04:05.000"), text)
 				}
-				if twice := last.sent.Sub(this.sent) + m.PartTarget; twice > target {
+				if twice := last.sent.Sub(this.sent) + m.PartTarget; twice > target && !t.lenient.Load() {
 					t.Errorf("%v are shown twice before %s:\n%s", twice, s.URI, text)
 				}
 				last, marks = end, 0
@@ -157,7 +165,7 @@ func (t *tape) matchSound(viewers audience) {
 			for timeline, p := range pictures {
 				s, next := sound[timeline], sound[timeline+1]
 				apart := s.sent.Sub(p.sent) > target/2 || next.run == p.run && next.sent.Sub(p.sent) < target/2 && p.sent.Sub(s.sent) > target/2
-				if p.run > 0 && s.run > 0 && (p.run != s.run || apart) {
+				if p.run > 0 && s.run > 0 && (p.run != s.run || apart && !t.lenient.Load()) {
 					t.Errorf("timeline %d begins with pictures of run %d, sent at %s, and sound of run %d, sent %v later:\n%s",
 						timeline, p.run, p.sent.Format("15:04:05.000"), s.run, s.sent.Sub(p.sent), texts)
 				}
