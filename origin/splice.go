@@ -237,7 +237,7 @@ func (sp *splice) route(pub *publication, substitutes bool) {
 func (sp *splice) connect(from, to *rendition) {
 	t := &track{from: from, to: to, shift: sp.shift}
 	s, off := live.Beside(sp.first, sp.run, from.log[from.from:], from.format, from.targetDuration())
-	if s != nil && sp.line == sp.base && (off.Abs() > from.targetDuration()/2 || s.Timeline != sp.base) {
+	if s != nil && sp.line == sp.base && (off.Abs() > media.Continuity || s.Timeline != sp.base) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
 	}
 	if sp.twin && sp.line == sp.base {
