@@ -208,3 +208,19 @@ func TestSoundWaitsForOneRenditionOfPictures(t *testing.T) {
 		r.openParts(2, 2)
 	})
 }
+
+// An outage has left a backup's sound with other dates than its pictures for the same media times. On air they agree,
+// since hls.js aligns renditions by their dates.
+func TestASpliceGivesRenditionsTheSameDates(t *testing.T) {
+	now := time.Now()
+	for _, off := range []time.Duration{0, 560 * time.Millisecond, -200 * time.Millisecond, 3 * time.Second} {
+		pictures := live.Segment{Timed: true, Start: time.Minute, Duration: 2 * time.Second, Date: now, Listed: now}
+		sound := pictures
+		sound.Date = now.Add(off)
+		sp := &splice{first: &pictures, shift: time.Hour}
+		sp.connect(&rendition{rule: &rule{target: 2}, log: []*live.Segment{&sound}}, &rendition{})
+		if apart := sound.Date.Add(sp.tracks[0].shift).Sub(pictures.Date.Add(sp.shift)); apart != 0 {
+			t.Errorf("dates that were %v apart are %v apart on air", off, apart)
+		}
+	}
+}
