@@ -68,14 +68,15 @@ func (s *seam) otherMedia() bool {
 func (s *seam) resume(now time.Time, others []resumption) (from uint64, ok bool) {
 	unlisted, next := s.firstUnlisted(), s.ours.last()+1
 	from = s.firstUnseen(max(unlisted, next+uint64(s.up.offset)), next+uint64(s.up.offset))
-	if from >= s.up.Next() {
-		current, due := s.current(now.Sub(s.was.grew))
-		for current = max(current, unlisted); s.up.at(current) != nil && s.up.at(current).Gap; {
-			current++
-		}
-		if due {
-			from = min(from, current)
-		}
+	current, due := s.current(now.Sub(s.was.grew))
+	for current = max(current, unlisted); s.up.at(current) != nil && s.up.at(current).Gap; {
+		current++
+	}
+	switch {
+	case due && from >= s.up.Next():
+		from = min(from, current)
+	case s.up.PartTarget > 0 && current > from && s.up.at(current) != nil:
+		from++ // viewers have seen all of it: a failover in the split has put upstream's dates ahead
 	}
 	if from = s.inStep(from, unlisted, others); s.up.at(from) == nil {
 		return 0, false

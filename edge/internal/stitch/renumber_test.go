@@ -172,3 +172,22 @@ func TestASegmentKeepsItsDateAtTheOtherOrigin(t *testing.T) {
 		}
 	}
 }
+
+// A failover in the split has put the other origin's dates ahead. Its segment with the next number and date was
+// complete when viewers got their last part, so they would see more than a segment twice.
+func TestASegmentThatWasOverIsNotRepeated(t *testing.T) {
+	f := func(since time.Duration, want string) {
+		t.Helper()
+		e, a := newEdge(t), newOrigin("a", true)
+		b := a.fork("b")
+		b.changeEncoder()
+		a.air(perSegment)
+		b.air(2*perSegment + 1)
+		e.loads("v", a, Passed)
+		e.now = e.now.Add(since)
+		e.loads("v", b, Broken)
+		e.has("v", 110, want)
+	}
+	f(partTime, "|5 a_|6 (b)")
+	f(3*partTime, "|5 a|6 b(b)")
+}
