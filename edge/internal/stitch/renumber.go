@@ -65,6 +65,7 @@ func (s *seam) otherMedia() bool {
 //
 // It prefers a segment that needs neither another number nor another date. Viewers do not wait for that one,
 // though: they get the segment that was being encoded when their last media came, as after a change of encoder.
+// With parts it skips one that was complete by then.
 func (s *seam) resume(now time.Time, others []resumption) (from uint64, ok bool) {
 	unlisted, next := s.firstUnlisted(), s.ours.last()+1
 	from = s.firstUnseen(max(unlisted, next+uint64(s.up.offset)), next+uint64(s.up.offset))
@@ -76,7 +77,10 @@ func (s *seam) resume(now time.Time, others []resumption) (from uint64, ok bool)
 	case due && from >= s.up.Next():
 		from = min(from, current)
 	case s.up.PartTarget > 0 && current > from && s.up.at(current) != nil:
-		from++ // viewers have seen all of it: a failover in the split has put upstream's dates ahead
+		// Viewers have seen all of it: a failover in the split has put upstream's dates ahead, by less than a segment.
+		for from++; s.up.at(from).Gap; {
+			from++
+		}
 	}
 	if from = s.inStep(from, unlisted, others); s.up.at(from) == nil {
 		return 0, false

@@ -176,18 +176,22 @@ func TestASegmentKeepsItsDateAtTheOtherOrigin(t *testing.T) {
 // A failover in the split has put the other origin's dates ahead. Its segment with the next number and date was
 // complete when viewers got their last part, so they would see more than a segment twice.
 func TestASegmentThatWasOverIsNotRepeated(t *testing.T) {
-	f := func(since time.Duration, want string) {
+	f := func(since time.Duration, gaps int, want string) {
 		t.Helper()
 		e, a := newEdge(t), newOrigin("a", true)
 		b := a.fork("b")
 		b.changeEncoder()
 		a.air(perSegment)
-		b.air(2*perSegment + 1)
+		b.air((2+gaps)*perSegment + 1)
+		if s := &b.entries[len(b.entries)-2]; gaps > 0 {
+			s.Gap, s.Parts = true, nil
+		}
 		e.loads("v", a, Passed)
 		e.now = e.now.Add(since)
 		e.loads("v", b, Broken)
 		e.has("v", 110, want)
 	}
-	f(partTime, "|5 a_|6 (b)")
-	f(3*partTime, "|5 a|6 b(b)")
+	f(partTime, 0, "|5 a_|6 (b)")
+	f(partTime, 1, "|5 a__|6 (b)")
+	f(3*partTime, 0, "|5 a|6 b(b)")
 }
