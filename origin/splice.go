@@ -397,7 +397,8 @@ func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
 // awaitsCompanion reports whether s would begin a timeline that a companion has not reached: sound for pictures, or the
 // reverse. If the encoder is replaced before the rest comes, that gets a gap, and hls.js can stand until the timeline
 // has left the playlist. A failover takes less than the two target durations for which s waits. A companion that still
-// delivers is not waited for: it joins with its next segment. With a backup, s waits for each rendition that is due with it.
+// delivers is not waited for: it joins with its next segment. With a backup, s also waits for every other rendition
+// if both have parts, or if neither has and the other has delivered nothing for half a target duration.
 func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, now time.Time) (waits bool) {
 	line, began := sp.timeline(t, s), s.Listed.Add(-live.Total(s.Parts[min(1, len(s.Parts)):])) // when its first media came
 	if !t.to.placed || line <= pub.lines.Latest.Number || now.Sub(began) >= 2*t.to.targetDuration() {

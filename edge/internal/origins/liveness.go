@@ -146,8 +146,8 @@ func (o *Stage) ping(ctx context.Context, one request.Origin, path string) int {
 	return 0
 }
 
-// isBack reports whether an origin in backoff responds, and ends the backoff if so. Calls share one check for
-// recheckEvery, or until maxSilence after it has failed.
+// isBack reports whether an origin in backoff responds, and ends the backoff if so. A successful check holds for
+// recheckEvery, a failed one for maxSilence after its end.
 func (o *Stage) isBack(ctx context.Context, one request.Origin, path string) bool {
 	now := time.Now()
 	o.mu.Lock()

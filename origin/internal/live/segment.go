@@ -145,8 +145,8 @@ func partList(segment string, parts []Part) []playlist.Part {
 	return out
 }
 
-// AfterFormerRuns returns the first timeline after those of a rendition's window that have already passed the media
-// times of its segment first. An encoder that restarts uses the same times again.
+// AfterFormerRuns returns the lowest timeline that can be of the same encoder run as first; 0 if the window of its
+// rendition shows no restart. An encoder that restarts uses the same media times again.
 func AfterFormerRuns(first *Segment, window []*Segment, format media.Format) (timeline uint64) {
 	for _, s := range window {
 		if s.Timed && s.Timeline < first.Timeline && media.TimeDifference(s.Start, first.Start, format.Wraps())+s.Duration/2 > 0 {
@@ -157,7 +157,7 @@ func AfterFormerRuns(first *Segment, window []*Segment, format media.Format) (ti
 }
 
 // Beside returns the segment in another rendition's window that has the media times of first, or the one before it,
-// and by how much its dates are off; nil: there is none from that timeline on, or first is nil.
+// and by how much its dates are off; nil: there is none, or first is nil. It ignores segments below timeline.
 func Beside(first *Segment, timeline uint64, window []*Segment, format media.Format, target time.Duration) (s *Segment, off time.Duration) {
 	if first == nil || !first.Timed {
 		return nil, 0

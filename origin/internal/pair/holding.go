@@ -152,7 +152,7 @@ func (l Log) held(number uint64) (h Held, ok bool) {
 // partedLongAgo reports whether the leader's segment of that number may follow other media on the follower's disk, with
 // no discontinuity between them.
 func (l Log) partedLongAgo(h *RenditionHolding, number uint64) bool {
-	if len(h.Segments) == 0 || !l.differs(h.Segments[0]) || l.Settled+h.Settled > 0 && number >= l.Settled {
+	if len(h.Segments) == 0 || !l.differs(h.Segments[0]) || l.Settled+h.Settled > 0 && number >= l.Settled { // a join has marked the seam
 		return false
 	}
 	all := slices.Concat(h.Before, h.Segments)
@@ -261,8 +261,8 @@ func (l Log) diverges(h *RenditionHolding) (number uint64, ok bool) {
 	return 0, false
 }
 
-// partedAt returns where the follower's run of differing segments just before that number begins. Media that the
-// leader lacks end the run, if they are spared.
+// partedAt returns where the follower's differing segments just before that number begin. With spared, it stops at media
+// that the leader lacks.
 func (l Log) partedAt(h *RenditionHolding, number uint64, spared bool) uint64 {
 	for _, s := range slices.Backward(slices.Concat(h.Before, h.Segments)) {
 		if s.Number == number-1 && l.differs(s) && !(spared && l.lacks(s.Number)) {
