@@ -26,14 +26,15 @@ func (o *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Obje
 	var err error
 	if r.Range != nil {
 		a.Response, err = o.fetchPart(ctx, r, req)
-	} else if a.Response, err = o.fetchWhole(ctx, r, req, &a.Early); errors.Is(err, errOvertaken) {
-		a.Response, err = o.fetchWhole(ctx, r, req, &a.Early)
+	} else if a.Response, err = o.fetchWhole(ctx, r, req, &a.Early, true); errors.Is(err, errOvertaken) {
+		a.Response, err = o.fetchWhole(ctx, r, req, &a.Early, false)
 	}
 	return a, err
 }
 
-// fetchWhole sets early if the response is that of [Stage.look].
-func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Request, early *bool) (*web.Response, error) {
+// fetchWhole sets early if the response is that of [Stage.look]. Only the first attempt returns errOvertaken: if the
+// channel moves again, a playlist that needs stitching is better than an error.
+func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Request, early *bool, first bool) (*web.Response, error) {
 	pace, live := o.paceOf(r)
 	well, resting := o.byHealth(time.Now(), live) // see homeFirst
 	home, lister := o.homeName(r.Path), o.listerOf(r)
@@ -155,7 +156,7 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	if last == nil {
 		return nil, lastErr
 	}
-	if liveList && o.overtaken(r, last, from, home) {
+	if first && liveList && o.overtaken(r, last, from, home) {
 		last.Close()
 		return nil, errOvertaken
 	}
@@ -163,9 +164,8 @@ func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Req
 	return last, nil
 }
 
-// errOvertaken has Fetch ask the channel's new origin. Viewers get it only if the channel moves twice.
-var errOvertaken = &web.Error{Status: http.StatusServiceUnavailable, Reason: request.ReasonBehind, RetryAfter: time.Second,
-	Err: errors.New("the channel has moved to another origin")}
+// errOvertaken has Fetch ask the channel's new origin.
+var errOvertaken = errors.New("the channel has moved to another origin")
 
 // refusalTargets is within how many target durations a 503 is a refusal. Later the origin has held the
 // request in vain, as another one would.
