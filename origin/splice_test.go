@@ -215,8 +215,7 @@ func TestASpliceGivesRenditionsTheSameDates(t *testing.T) {
 	now := time.Now()
 	for _, off := range []time.Duration{0, 560 * time.Millisecond, -200 * time.Millisecond, 3 * time.Second} {
 		pictures := live.Segment{Timed: true, Start: time.Minute, Duration: 2 * time.Second, Date: now, Listed: now}
-		sound := pictures
-		sound.Date = now.Add(off)
+		sound := live.Segment{Timed: true, Start: time.Minute, Duration: 2 * time.Second, Date: now.Add(off), Listed: now}
 		sp := &splice{first: &pictures, shift: time.Hour}
 		sp.connect(&rendition{rule: &rule{target: 2}, log: []*live.Segment{&sound}}, &rendition{})
 		if apart := sound.Date.Add(sp.tracks[0].shift).Sub(pictures.Date.Add(sp.shift)); apart != 0 {
