@@ -55,6 +55,10 @@ type Options struct {
 	PassHost bool        // the Host field is that of the request, if it has one
 	TLS      *tls.Config // for https; nil: the system's roots, TLS 1.2 and newer
 
+	// BodiesReady says that a request's body of a known length can be read without waiting. The header then goes in
+	// one write with its first bytes, which spares both ends a system call and the upstream a wake-up.
+	BodiesReady bool
+
 	// Lookup resolves host names, and Dial connects to an address. nil: by the system.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -156,6 +160,7 @@ func (c *Client) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 		cancel(err)
 		return nil, err
 	}
+	x.joins = c.opts.BodiesReady && out.ContentLength > 0
 	stop := context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })
 	var timeout *time.Timer
 	if c.opts.HeadTimeout > 0 {

@@ -24,6 +24,7 @@ type exchange struct {
 	conn     atomic.Pointer[conn] // the connection it has; net/http may retry on another
 	rejected atomic.Pointer[conn] // one on which a response came before the request was sent
 	reused   bool                 // conn had been used, or idle, before
+	joins    bool                 // the header goes with the first bytes of the body
 	inform   func(status int, h *web.Header)
 	interims int // interim responses so far
 }
@@ -44,6 +45,7 @@ func (x *exchange) gotConn(info httptrace.GotConnInfo) {
 	c := info.Conn.(*conn) // the dialer makes no other
 	x.conn.Store(c)
 	x.reused = info.Reused
+	c.joins.Store(x.joins)
 	c.socket.startDraining()
 }
 

@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"errors"
-	"io"
 	"net"
 	"sync"
 	"syscall"
@@ -171,32 +170,4 @@ func (s *socket) Close() error {
 	s.markClosed()
 	s.once.Do(s.onClose)
 	return s.Conn.Close()
-}
-
-// A conn is a connection as net/http sees it: a socket, or TLS over one.
-type conn struct {
-	net.Conn
-	socket *socket
-}
-
-// Write implements [net.Conn]. The first one of a request waits until the connection is idle.
-func (c *conn) Write(p []byte) (int, error) {
-	if err := c.socket.startRequest(); err != nil {
-		return 0, err
-	}
-	return c.Conn.Write(p)
-}
-
-// ReadFrom implements [io.ReaderFrom], by which net/http sends a request's body. Without it each body would cost a new
-// buffer, and a write for each 32 KiB.
-func (c *conn) ReadFrom(r io.Reader) (int64, error) {
-	buf := drainBuffers.Get().(*[drainSize]byte)
-	defer drainBuffers.Put(buf)
-	return io.CopyBuffer(struct{ io.Writer }{c}, r, buf[:])
-}
-
-// Close implements [net.Conn].
-func (c *conn) Close() error {
-	c.socket.markClosed()
-	return c.Conn.Close()
 }

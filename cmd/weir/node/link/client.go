@@ -34,7 +34,7 @@ func newClient(d *dialer) (*client, error) {
 			return conn, nil
 		},
 
-		MaxConns: maxRequests, MaxHeld: maxRequests, MaxHeader: maxHeader, MaxBody: maxBody,
+		MaxConns: maxRequests, MaxHeld: maxRequests, MaxHeader: maxHeader, MaxBody: maxBody, BodiesReady: true,
 		DialTimeout: 2 * dialTimeout, IdleTimeout: keepIdle, ConnLifetime: 24 * time.Hour, StallTimeout: stallAfter,
 	})
 	return &client{upstream: u}, err
