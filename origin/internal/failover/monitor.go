@@ -63,7 +63,7 @@ func (m *Monitor) Observe(f *Facts, silent time.Duration, now time.Time) (change
 	if health != m.health || health != Stalled && f.Newest.Sub(m.newest) > f.limit() {
 		m.since = now
 	}
-	if m.fault == stopped || f.Newest.Sub(m.newest) > restartsAfter {
+	if m.fault == stopped && (fault != stopped || f.Newest.After(m.newest)) || f.Newest.Sub(m.newest) > restartsAfter {
 		m.began = now
 	}
 	changed = health != m.health || fault != m.fault

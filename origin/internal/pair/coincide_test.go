@@ -200,3 +200,23 @@ func TestABackupInACrashLoopTakesOverWithItsNewRun(t *testing.T) {
 		})
 	}
 }
+
+// The follower's only encoder stops just as the link breaks. If its last segment went on air, viewers would get a
+// discontinuity into it, one out of it, and two more when the split heals.
+func TestAStoppedBackupDoesNotGoOnAirInASplit(t *testing.T) {
+	inPair(t, origin.Channel{}, func(w *world) {
+		fmp4.push(w, "c@b", 0, w.b)
+		time.Sleep(2*target + 400*time.Millisecond)
+		a := fmp4.push(w, "c@a", 1, w.a)
+		time.Sleep(3 * target)
+		viewers := fmp4.watch(w, w.startEdge())
+		time.Sleep(target + 100*time.Millisecond)
+		w.set(func() { w.cut = true })
+		a.stop()
+		is(t, "error", a.feed.End(w.Context()), nil)
+		time.Sleep(3 * time.Second)
+		w.set(func() { w.cut = false })
+		time.Sleep(5 * target)
+		viewers.saw(0, 0, 2*target)
+	})
+}
