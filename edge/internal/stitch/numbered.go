@@ -81,9 +81,15 @@ func before(a, b *playlist.Media) bool {
 // identical reports whether two complete segments are the same one.
 func identical(a, b *playlist.Segment) bool { return a.URI == b.URI && a.Duration == b.Duration }
 
-// sameStart reports whether one origin began both segments.
+// sameStart reports whether both segments begin with the same media: they have one name, or a part in common. That
+// need not be the first, if the edge has continued a segment with the other origin's parts.
 func sameStart(a, b *playlist.Segment) bool {
-	return nameOf(a) == nameOf(b) || len(a.Parts) > 0 && len(b.Parts) > 0 && a.Parts[0].URI == b.Parts[0].URI
+	for i := range min(len(a.Parts), len(b.Parts)) {
+		if a.Parts[i].URI == b.Parts[i].URI {
+			return true
+		}
+	}
+	return nameOf(a) == nameOf(b)
 }
 
 // sameParts reports whether the parts that both segments list are the same ones.

@@ -66,14 +66,22 @@ func (s *seam) otherMedia() bool {
 // It prefers a segment that needs neither another number nor another date. Viewers do not wait for that one,
 // though: they get the segment that was being encoded when their last media came, as after a change of encoder.
 // With parts it skips one that was complete by then.
-func (s *seam) resume(now time.Time, others []resumption) (from uint64, ok bool) {
+func (s *seam) resume(now time.Time, others siblings) (from uint64, ok bool) {
 	unlisted, next := s.firstUnlisted(), s.ours.last()+1
 	from = s.firstUnseen(max(unlisted, next+uint64(s.up.offset)), next+uint64(s.up.offset))
-	current, due := s.current(now.Sub(s.was.grew))
+	together, grew := s.up.PartTarget > 0 && s.up.publishing != s.was.publishing, s.was.grew
+	if together && others.grew.After(grew) {
+		grew = others.grew
+	}
+	current, due := s.current(now.Sub(grew))
 	for current = max(current, unlisted); s.up.at(current) != nil && s.up.at(current).Gap; {
 		current++
 	}
 	switch {
+	case together && !others.resumed.at.IsZero():
+		from = s.nearest(others.resumed.date, unlisted)
+	case grew.Sub(s.was.grew) > s.was.target(): // it was not asked for lately, and would take the others back
+		from = current
 	case due && from >= s.up.Next():
 		from = min(from, current)
 	case s.up.PartTarget > 0 && current > from && s.up.at(current) != nil:
@@ -82,7 +90,7 @@ func (s *seam) resume(now time.Time, others []resumption) (from uint64, ok bool)
 			from++
 		}
 	}
-	if from = s.inStep(from, unlisted, others); s.up.at(from) == nil {
+	if s.up.at(from) == nil {
 		return 0, false
 	}
 	by := max(int64(next)-int64(from), -s.up.offset)

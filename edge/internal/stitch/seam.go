@@ -52,7 +52,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	var from uint64
 	switch ok := false; {
 	case up.fromOrigin && !up.EndList && (repeats || s.otherMedia()):
-		if from, ok = s.resume(now, others.resumed); !ok {
+		if from, ok = s.resume(now, others); !ok {
 			is, res := s.awaitNext()
 			if left := was.target() - now.Sub(was.grew); up.PartTarget == 0 && left > 0 && left < was.target()/2 {
 				res.Soon = left
@@ -77,7 +77,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 		is.lead = ours.ProgramDateTime.Sub(theirs.ProgramDateTime)
 	}
 	if from > 0 && up.PartTarget > 0 && up.publishing != was.publishing {
-		is.resumed = resumption{up.at(from).ProgramDateTime, now, up.isSound()}
+		is.resumed = resumption{up.at(from).ProgramDateTime, now}
 	}
 	is.joined = true
 	return is, Result{Outcome: outcome, List: m, Publishing: is.name()}

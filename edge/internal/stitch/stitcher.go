@@ -48,6 +48,8 @@ const (
 // A Stitcher remembers the newest version that an edge has shown of each live playlist. The zero
 // Stitcher is ready, and safe for concurrent use.
 type Stitcher struct {
+	moving sync.Mutex // renditions change their publishing one at a time, since each follows the one before
+
 	mu       sync.Mutex                   // guards the rest
 	channels map[string]map[string]*shown // by channel, and by path of the playlist
 	bytes    int
@@ -117,6 +119,10 @@ func (s *Stitcher) Stitch(v Version) Result {
 		return Result{} // what was shown still holds for the next version
 	}
 	up.fromOrigin = v.FromOrigin
+	if was := s.shownOf(v.Path); was != nil && was.publishing != up.publishing {
+		s.moving.Lock()
+		defer s.moving.Unlock()
+	}
 	for {
 		was, others := s.recall(v.Path, up.publishing, v.Now)
 		now, res := next(was, up, others, v.Now)
@@ -129,8 +135,9 @@ func (s *Stitcher) Stitch(v Version) Result {
 // siblings is what the other watched renditions of a channel say about the shift and the seam for one publishing.
 type siblings struct {
 	any, leading     bool
-	shift, leadShift int64        // the highest of all, and of those that lead
-	resumed          []resumption // the recent ones
+	shift, leadShift int64      // the highest of all, and of those that lead
+	resumed          resumption // the newest, if it is recent
+	grew             time.Time  // when one with parts last grew under another publishing
 }
 
 // recall returns what was shown of a playlist, or nil, and the shifts of the channel's other renditions.
@@ -142,11 +149,14 @@ func (s *Stitcher) recall(path, publishing string, now time.Time) (was *shown, o
 			was = r
 			continue
 		}
+		if r.publishing != publishing && r.list.PartTarget > 0 && r.grew.After(others.grew) {
+			others.grew = r.grew
+		}
 		if r.publishing != publishing || !r.watched(now) || r.list.IFramesOnly {
 			continue
 		}
-		if !r.resumed.at.IsZero() && now.Sub(r.resumed.at) <= followTargets*r.target() {
-			others.resumed = append(others.resumed, r.resumed)
+		if r.resumed.at.After(others.resumed.at) && now.Sub(r.resumed.at) <= followTargets*r.target() {
+			others.resumed = r.resumed
 		}
 		if !others.any || r.shift > others.shift {
 			others.any, others.shift = true, r.shift

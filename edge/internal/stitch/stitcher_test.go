@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -33,15 +32,10 @@ func newEdge(t *testing.T) *edge {
 	return &edge{t: t, now: start, viewers: map[string]*viewer{}, outcomes: map[Outcome]int{}}
 }
 
-var partLine = regexp.MustCompile(`#EXT-X-PART:.*`)
-
 // load has the viewer of a rendition reload its playlist from an origin.
 func (e *edge) load(rendition string, from *origin, delta bool) Outcome {
 	e.t.Helper()
 	text := from.text(delta && e.viewers[rendition] != nil)
-	if rendition == "audio" {
-		text = partLine.ReplaceAll(text, []byte("$0,INDEPENDENT=YES"))
-	}
 	how := e.take(rendition, Version{Publishing: from.epoch, Text: text, FromOrigin: true})
 	if how == NeedWhole {
 		return e.load(rendition, from, false)

@@ -163,8 +163,8 @@ func (t *tape) matchSound(viewers audience) {
 		for ; ctx.Err() == nil && !t.Failed(); time.Sleep(time.Second) {
 			texts := t.beginnings(viewers[0], low.renditions[0], pictures) + t.beginnings(viewers[1], low.renditions[1], sound)
 			for timeline, p := range pictures {
-				s, next := sound[timeline], sound[timeline+1]
-				apart := s.sent.Sub(p.sent) > target/2 || next.run == p.run && next.sent.Sub(p.sent) < target/2 && p.sent.Sub(s.sent) > target/2
+				s := sound[timeline]
+				apart := s.sent.Sub(p.sent).Abs() > target/2
 				if p.run > 0 && s.run > 0 && (p.run != s.run || apart && !t.lenient.Load()) {
 					t.Errorf("timeline %d begins with pictures of run %d, sent at %s, and sound of run %d, sent %v later:\n%s",
 						timeline, p.run, p.sent.Format("15:04:05.000"), s.run, s.sent.Sub(p.sent), texts)
