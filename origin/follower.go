@@ -139,7 +139,7 @@ func (c paired) Apply(u *pair.Update) error {
 		if sp := c.switcher.finishing; sp != nil {
 			sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.to.name == x.Name })
 		}
-		if err := pub.applyRendition(x, u.Inits, now); err != nil {
+		if err := pub.applyRendition(x, u, now); err != nil {
 			ro.session = ""
 			return pair.Conflict("rendition " + x.Name + ": " + err.Error())
 		}
@@ -210,7 +210,7 @@ func (c *channel) applyChannel(x *pair.ChannelUpdate, now time.Time) {
 }
 
 // applyRendition publishes one version of a rendition's playlist.
-func (pub *publication) applyRendition(x *pair.RenditionUpdate, inits map[string][]byte, now time.Time) error {
+func (pub *publication) applyRendition(x *pair.RenditionUpdate, u *pair.Update, now time.Time) error {
 	r := pub.renditions.named(x.Name)
 	if r == nil {
 		if pub.rule == nil || x.State == nil || len(pub.renditions) >= uploads.MaxRenditions {
@@ -232,12 +232,12 @@ func (pub *publication) applyRendition(x *pair.RenditionUpdate, inits map[string
 		defer func() { pub.applyState(r, x, now) }()
 	}
 	for i := range x.Segments {
-		if err := pub.applySegment(r, &x.Segments[i], inits, x.Join && i == 0, false, now); err != nil {
+		if err := pub.applySegment(r, &x.Segments[i], u, x.Join && i == 0, false, now); err != nil {
 			return err
 		}
 	}
 	if x.Open != nil {
-		return pub.applySegment(r, x.Open, inits, x.Join && len(x.Segments) == 0, true, now)
+		return pub.applySegment(r, x.Open, u, x.Join && len(x.Segments) == 0, true, now)
 	}
 	if x.Join && len(x.Segments) == 0 { // the winner's rendition has ended before it had a segment to join at
 		pub.closeFork(r, now)
@@ -294,7 +294,7 @@ func (pub *publication) rewind(r *rendition, number uint64) {
 }
 
 // applySegment appends a segment of the leader, or makes it the open one. join: it is the first after a split.
-func (pub *publication) applySegment(r *rendition, x *pair.Segment, inits map[string][]byte, join, open bool, now time.Time) error {
+func (pub *publication) applySegment(r *rendition, x *pair.Segment, u *pair.Update, join, open bool, now time.Time) error {
 	if x.Number < r.settled && x.Number < r.behindLast() && !join {
 		return nil // it has completed that one itself since the session began
 	}
@@ -327,7 +327,7 @@ func (pub *publication) applySegment(r *rendition, x *pair.Segment, inits map[st
 	if writer != nil {
 		media.EachView(x.Media, func(v []byte) bool { _, err := writer.Write(v); return err == nil })
 	}
-	if raw := inits[x.Init]; x.Offset == 0 && raw != nil {
+	if raw := u.Init(x.Init); x.Offset == 0 && raw != nil {
 		seg.Init = pub.initOf(r, x.Init, raw)
 	}
 	if open {

@@ -3,7 +3,6 @@ package pair_test
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"io"
 	"regexp"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"weir/bench"
 	"weir/internal/web"
 	"weir/origin"
+	"weir/origin/internal/pair"
 	"weir/playlist"
 )
 
@@ -45,9 +45,7 @@ func (n *node) startAhead(by time.Duration) {
 				return nil, err
 			}
 			if strings.Contains(req.Path, "/update/") {
-				end := 4 + binary.BigEndian.Uint32(body)
-				head := shifted(string(body[4:end]), by)
-				body = append(append(binary.BigEndian.AppendUint32(nil, uint32(len(head))), head...), body[end:]...)
+				body = pair.ShiftUpdate(body, by, shifted)
 			} else {
 				body = []byte(shifted(string(body), by))
 			}

@@ -183,10 +183,9 @@ func (c *Cursor) describe(s *live.Segment, in *Reading, open []live.Part) Segmen
 
 // needs adds an init segment to the update, and returns its name.
 func (in *Reading) needs(name string, raw []byte) string {
-	if in.Update.Inits == nil {
-		in.Update.Inits = map[string][]byte{}
+	if in.Update.Init(name) == nil {
+		in.Update.Inits = append(in.Update.Inits, Init{name, raw})
 	}
-	in.Update.Inits[name] = raw
 	return name
 }
 

@@ -48,7 +48,7 @@ func TestAnEncoderThatHasJustReturnedLosesASplit(t *testing.T) {
 func FuzzReadUpdate(f *testing.F) {
 	slab := spool.NewSlab(spool.SlabOptions{})
 	whole := Segment{Number: 7, Epoch: "e1", Ext: ".m4s", Size: 5, Init: "i", Parts: []live.Part{{To: 2}, {From: 2, To: 5}}, Media: slab.NewBuffer([]byte("media"))}
-	u := &Update{Inits: map[string][]byte{"i": {1}}, Renditions: []RenditionUpdate{{Name: "hd", State: &RenditionState{}, Segments: []Segment{whole}}}}
+	u := &Update{Inits: []Init{{"i", []byte{1}}}, Renditions: []RenditionUpdate{{Name: "hd", State: &RenditionState{}, Segments: []Segment{whole}}}}
 	r, _, err := u.encode(context.Background())
 	if err != nil {
 		f.Fatal(err)
@@ -57,8 +57,8 @@ func FuzzReadUpdate(f *testing.F) {
 	u.Close()
 	f.Add(seed)
 	f.Add(seed[:len(seed)-1])
-	f.Add(bytes.Replace(seed, []byte(`"size":5`), []byte(`"size":4`), 1))
-	f.Add(bytes.Replace(seed, []byte(`"e1"`), []byte(`".."`), 1))
+	f.Add(bytes.Replace(seed, []byte{0, 2 * 5, 0}, []byte{0, 2 * 4, 0}, 1)) // its size
+	f.Add(bytes.Replace(seed, []byte("e1"), []byte(".."), 1))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		body := bytes.NewReader(text)
 		u, size, err := readHead(body)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -22,29 +21,41 @@ import (
 	"weir/origin/internal/paths"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
-	"weir/origin/internal/uploads"
 	"weir/playlist"
 )
 
 // An Update brings a follower's channel to where the leader's is.
 //
-// On the wire it is its length in four bytes, itself as JSON, and then the media of its segments in order. So the
-// follower knows which numbers the leader uses long before a large segment has arrived. Fields may be added; a
-// missing one has its zero value.
+// On the wire it is its head (see head.go), and then the media of its segments in order. So the follower knows
+// which numbers the leader uses long before a large segment has arrived.
 type Update struct {
-	Session      string                 `json:"session"`
-	Channel      *ChannelUpdate         `json:"channel,omitempty"` // nil: unchanged, like the next two
-	Ranges       *daterange.State       `json:"ranges,omitempty"`
-	Multivariant *playlist.Multivariant `json:"multivariant,omitempty"`
-	Renditions   []RenditionUpdate      `json:"renditions,omitempty"`
-	Inits        map[string][]byte      `json:"inits,omitempty"`     // that its segments need, by name
-	Current      bool                   `json:"current,omitempty"`   // with it the follower has everything
-	InStep       bool                   `json:"in_step,omitempty"`   // and the leader shows nothing newer without waiting for it
-	Outrun       bool                   `json:"outrun,omitempty"`    // the leader itself lacks what viewers have seen
-	Joining      bool                   `json:"joining,omitempty"`   // a rendition still waits to join after a split
-	Bridge       *Bridge                `json:"bridge,omitempty"`    // what the follower may publish until then
-	Skips        bool                   `json:"skips,omitempty"`     // some of the past is left out
-	HandOver     bool                   `json:"hand_over,omitempty"` // it leads from then on
+	Session      string
+	Channel      *ChannelUpdate // nil: unchanged, like the next two
+	Ranges       *daterange.State
+	Multivariant *playlist.Multivariant
+	Renditions   []RenditionUpdate
+	Inits        []Init  // that its segments need
+	Current      bool    // with it the follower has everything
+	InStep       bool    // and the leader shows nothing newer without waiting for it
+	Outrun       bool    // the leader itself lacks what viewers have seen
+	Joining      bool    // a rendition still waits to join after a split
+	Bridge       *Bridge // what the follower may publish until then
+	Skips        bool    // some of the past is left out
+	HandOver     bool    // it leads from then on
+}
+
+// An Init is an init segment.
+type Init struct {
+	Name string
+	Raw  []byte
+}
+
+// Init returns the bytes of the init segment of that name; nil: the update lacks it.
+func (u *Update) Init(name string) []byte {
+	if i := slices.IndexFunc(u.Inits, func(x Init) bool { return x.Name == name }); i >= 0 {
+		return u.Inits[i].Raw
+	}
+	return nil
 }
 
 // A ChannelUpdate is what all renditions of a channel have in common.
@@ -79,12 +90,12 @@ func (f *Floor) Raised(g Floor) *Floor {
 
 // A RenditionUpdate is one new version of a rendition's playlist, or several.
 type RenditionUpdate struct {
-	Name     string          `json:"name"`
-	State    *RenditionState `json:"state,omitempty"`  // nil: unchanged
-	Rewind   *uint64         `json:"rewind,omitempty"` // the follower first drops its segments from this number on
-	Join     bool            `json:"join,omitempty"`   // the follower keeps what it published in a split, and joins with gaps
-	Segments []Segment       `json:"segments,omitempty"`
-	Open     *Segment        `json:"open,omitempty"` // the segment after them, as far as its parts go
+	Name     string
+	State    *RenditionState // nil: unchanged
+	Rewind   *uint64         // the follower first drops its segments from this number on
+	Join     bool            // the follower keeps what it published in a split, and joins with gaps
+	Segments []Segment
+	Open     *Segment // the segment after them, as far as its parts go
 }
 
 // Parts returns how many parts the update has of the segment with that number.
@@ -109,28 +120,28 @@ type RenditionState struct {
 
 // A Segment is a published segment or gap.
 type Segment struct {
-	Number   uint64                `json:"number"`
-	Timeline uint64                `json:"timeline"`
-	Epoch    string                `json:"epoch"`
-	Ext      string                `json:"ext"`
-	Date     time.Time             `json:"date"`
-	Duration time.Duration         `json:"duration,omitempty"`
-	Age      time.Duration         `json:"age,omitempty"` // since it was published
-	Start    time.Duration         `json:"start,omitempty"`
-	Timed    bool                  `json:"timed,omitempty"`
-	Init     string                `json:"init,omitempty"`
-	KeyFrame cmaf.KeyFrame         `json:"key_frame,omitzero"`
-	Parts    Parts                 `json:"parts,omitempty"`
-	Tags     *playlist.SegmentTags `json:"tags,omitempty"`
-	Gap      bool                  `json:"gap,omitempty"`
-	Size     int64                 `json:"size,omitempty"`
-	Offset   int64                 `json:"offset,omitempty"` // the follower has the bytes before it, from the open segment
+	Number   uint64
+	Timeline uint64
+	Epoch    string
+	Ext      string
+	Date     time.Time
+	Duration time.Duration
+	Age      time.Duration // since it was published
+	Start    time.Duration
+	Timed    bool
+	Init     string
+	KeyFrame cmaf.KeyFrame
+	Parts    []live.Part
+	Tags     *playlist.SegmentTags
+	Gap      bool
+	Size     int64
+	Offset   int64 // the follower has the bytes before it, from the open segment
 
 	// Media has a reference, which [Update.Close] gives up. It holds the segment's bytes from the first at the
 	// leader, and from Offset at the follower.
-	Media *spool.Buffer `json:"-"`
+	Media *spool.Buffer
 	// Load reads the media from the leader's disk, if memory lacks them. It returns nil where the disk does too.
-	Load func() *spool.Buffer `json:"-"`
+	Load func() *spool.Buffer
 }
 
 // Bounds of an update. The leader fills one to MaxBytes, but with a segment of each rendition at least.
@@ -213,13 +224,12 @@ func (u *Update) encode(ctx context.Context) (io.Reader, int64, error) {
 			body, size = append(body, io.LimitReader(web.NewReader(ctx, s.Media, s.Offset), n)), size+n
 		}
 	}
-	head := bytes.NewBuffer(make([]byte, 4, 2<<10))
-	if err := json.NewEncoder(head).Encode(u); err != nil {
-		return nil, 0, err
+	head := codec{buf: make([]byte, 0, 1<<10)}
+	if record(&head, u, updateFields); head.err != nil {
+		return nil, 0, head.err
 	}
-	binary.BigEndian.PutUint32(head.Bytes(), uint32(head.Len()-4))
-	body[0] = head
-	return filler{io.MultiReader(body...)}, size + int64(head.Len()), nil
+	body[0] = bytes.NewReader(head.buf)
+	return filler{io.MultiReader(body...)}, size + int64(len(head.buf)), nil
 }
 
 // A filler fills each buffer from a reader that never waits. The link makes a system call for each read, and each
@@ -238,26 +248,27 @@ func (f filler) Read(p []byte) (n int, err error) {
 
 // readHead reads an update without its media, and returns how many bytes it has with them.
 func readHead(r io.Reader) (u *Update, size int64, err error) {
-	var length [4]byte
+	var length [lengthSize]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
 		return nil, 0, err
 	}
 	n := int64(binary.BigEndian.Uint32(length[:]))
 	if n > maxHead {
-		return nil, 0, fmt.Errorf("its description has %d bytes, at most %d are read", n, maxHead)
+		return nil, 0, fmt.Errorf("its head has %d bytes, at most %d are read", n, maxHead)
 	}
 	head := bytes.NewBuffer(make([]byte, 0, min(n, 64<<10)+bytes.MinRead))
 	if _, err := io.CopyN(head, r, n); err != nil {
 		return nil, 0, err
 	}
 	u = &Update{}
-	if err := json.Unmarshal(head.Bytes(), u); err != nil {
-		return nil, 0, err
+	c := codec{reads: true, buf: head.Bytes()}
+	if updateFields(&c, u); c.err != nil {
+		return nil, 0, c.err
 	}
 	if err := u.check(); err != nil {
 		return nil, 0, err
 	}
-	size = 4 + n
+	size = lengthSize + n
 	for s := range u.segments() {
 		size += s.Size - s.Offset
 	}
@@ -293,18 +304,15 @@ func (u *Update) check() error {
 	if c := u.Channel; c != nil && (c.Target < 0 || c.Target > sequence.MaxRaised || c.Part < 0 || c.Block < 0 || !isWord(c.Names, maxEpoch)) {
 		return errors.New("the channel's target duration or epoch is invalid")
 	}
-	if len(u.Renditions) > uploads.MaxRenditions {
-		return fmt.Errorf("it has %d renditions", len(u.Renditions))
-	}
 	for i := range u.Renditions {
 		r := &u.Renditions[i]
-		if !paths.ValidRendition(r.Name) || len(r.Segments) > MaxSegments || r.Open != nil && (r.Open.Gap || len(r.Open.Parts) == 0) ||
+		if !paths.ValidRendition(r.Name) || r.Open != nil && (r.Open.Gap || len(r.Open.Parts) == 0) ||
 			r.State == nil && (len(r.Segments) > 0 || r.Rewind != nil) {
 			return fmt.Errorf("rendition %d is invalid", i)
 		}
 	}
 	for s := range u.segments() {
-		if !s.valid() || s.Init != "" && s.Offset == 0 && len(u.Inits[s.Init]) == 0 {
+		if !s.valid() || s.Init != "" && s.Offset == 0 && len(u.Init(s.Init)) == 0 {
 			return fmt.Errorf("segment %d is invalid", s.Number)
 		}
 	}
