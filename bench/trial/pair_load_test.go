@@ -47,14 +47,14 @@ func BenchmarkPair(b *testing.B) {
 func replicate(b *testing.B, parts bool) {
 	sender, receiver := bareCopy(b, parts)
 	alone, stop := loadedOrigins(b, parts, 1)
-	lone := shares(alone[0].pid())[0]
+	lone := shares(alone)[0]
 	stop()
 	pair, stop := loadedOrigins(b, parts, 2)
 	defer stop()
 	var leaders, followers []float64
 	for b.Loop() {
 		l, f, began := pair[0].series(), pair[1].series(), time.Now()
-		cpu := shares(pair[0].pid(), pair[1].pid(), sender, receiver)
+		cpu := shares(pair, sender, receiver)
 		l, f = pair[0].series().less(l), pair[1].series().less(f)
 		seconds := time.Since(began).Seconds()
 		leader, follower := cpu[0]-lone-cpu[2], cpu[1]-cpu[3]
@@ -162,11 +162,24 @@ func paced(ctx context.Context, every time.Duration, f func()) {
 	}
 }
 
-// shares measures for -for how many per cent of a core each process takes.
-func shares(pids ...int) (cpu []float64) {
+// shares measures for -for how many per cent of a core each origin takes, and each other process.
+//
+// The origins first collect their garbage, and that counts. Parts lie in Go's heap, which is so large that it would
+// take new pages for two more minutes, until the runtime collects by itself.
+func shares(origins []*node, others ...int) (cpu []float64) {
+	var pids []int
+	for _, n := range origins {
+		pids = append(pids, n.pid())
+	}
+	pids = append(pids, others...)
 	began := time.Now()
 	for _, pid := range pids {
 		cpu = append(cpu, cpuOf(pid).Seconds())
+	}
+	for _, n := range origins {
+		if status, _, _, err := n.get(n.admin + "/debug/pprof/heap?gc=1"); err != nil || status != http.StatusOK {
+			n.Fatalf("collect garbage: status %d: %v", status, err)
+		}
 	}
 	time.Sleep(*loadFor)
 	for i, pid := range pids {
