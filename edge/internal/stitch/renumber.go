@@ -65,22 +65,18 @@ func (s *seam) otherMedia() bool {
 //
 // It prefers a segment that needs neither another number nor another date. Viewers do not wait for that one,
 // though: they get the segment that was being encoded when their last media came, as after a change of encoder.
-// With parts it skips one that was complete by then.
-func (s *seam) resume(now time.Time, others siblings) (from uint64, ok bool) {
+// With parts it skips one that was complete by then, and the [resumption] of another rendition overrules all this.
+func (s *seam) resume(now time.Time) (from uint64, ok bool) {
 	unlisted, next := s.firstUnlisted(), s.ours.last()+1
 	from = s.firstUnseen(max(unlisted, next+uint64(s.up.offset)), next+uint64(s.up.offset))
-	together, grew := s.up.PartTarget > 0 && s.up.publishing != s.was.publishing, s.was.grew
-	if together && others.grew.After(grew) {
-		grew = others.grew
-	}
-	current, due := s.current(now.Sub(grew))
+	current, due := s.current(now.Sub(s.was.grew) - s.others.ahead)
 	for current = max(current, unlisted); s.up.at(current) != nil && s.up.at(current).Gap; {
 		current++
 	}
 	switch {
-	case together && !others.resumed.at.IsZero():
-		from = s.nearest(others.resumed.date, unlisted)
-	case grew.Sub(s.was.grew) > s.was.target(): // it was not asked for lately, and would take the others back
+	case !s.others.resumed.at.IsZero():
+		from = s.nearest(s.others.resumed.date, unlisted)
+	case s.others.ahead > s.was.target(): // this playlist is stale: resuming where it stood would make the others repeat media
 		from = current
 	case due && from >= s.up.Next():
 		from = min(from, current)

@@ -17,8 +17,22 @@ type resumption struct {
 	at   time.Time // when; zero: it has not
 }
 
-// followTargets is for how many target durations other renditions follow a resumption.
-const followTargets = 3
+// moves reports whether up takes a rendition with parts to another origin's publishing. r may be nil.
+func (r *shown) moves(up upstream) bool {
+	return r != nil && up.fromOrigin && up.PartTarget > 0 && up.publishing != r.publishing
+}
+
+// mayFollow reports whether r has not gone on for long at the former origin: its viewers would see all that twice.
+func (r *shown) mayFollow(first resumption) bool { return r.grew.Sub(first.at) <= r.target() }
+
+// trails returns for how long another rendition has gone on at the same origin after r last grew. The time of the
+// fetch alone does not tell, since a playlist that stands still is new to the edge when a viewer first asks for it.
+func (r *shown) trails(other *shown) time.Duration {
+	if other.publishing != r.publishing || other.list.PartTarget == 0 {
+		return 0
+	}
+	return min(other.grew.Sub(r.grew), number(other.list).end().Sub(number(r.list).end()))
+}
 
 // nearest returns upstream's segment from n on that begins closest to a date, and is no gap.
 func (s *seam) nearest(date time.Time, n uint64) uint64 {

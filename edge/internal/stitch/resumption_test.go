@@ -5,6 +5,28 @@ import (
 	"time"
 )
 
+// resumes moves a rendition to an origin, and checks which segment begins its newest timeline.
+func (e *edge) resumes(rendition string, at *origin, want string) {
+	e.t.Helper()
+	e.loads(rendition, at, Broken)
+	l := number(e.viewers[rendition].list)
+	n := l.last()
+	for !l.at(n).Discontinuity {
+		n--
+	}
+	if got := nameOf(l.at(n)); got != want {
+		e.t.Errorf("%s resumes with %s, want %s", rendition, got, want)
+	}
+}
+
+// pass lets the time of so many parts pass, in which these origins publish.
+func (e *edge) pass(parts int, origins ...*origin) {
+	e.now = e.now.Add(time.Duration(parts) * partTime)
+	for _, o := range origins {
+		o.air(parts)
+	}
+}
+
 // One rendition changes origins just before the other origin begins a segment, and the next just after. Both resume with
 // the same segment: else hls.js stalls for want of sound.
 func TestRenditionsResumeWithTheSameSegment(t *testing.T) {
@@ -46,10 +68,7 @@ func TestTheFirstRenditionResumesWhereTheChannelStood(t *testing.T) {
 		e.loads("video", a, Passed)
 		e.now = e.now.Add(partTime)
 		for _, name := range []string{"audio", "video"} {
-			e.loads(name, b, Broken)
-			if open := e.viewers[name].list.Partial; !open.Discontinuity || nameOf(open) != want {
-				t.Errorf("%s does not resume with %s:\n%s", name, want, e.viewers[name].list.Append(nil))
-			}
+			e.resumes(name, b, want)
 		}
 	}
 	f(2, "b-111.m4s")
@@ -70,4 +89,57 @@ func TestAContinuedSegmentOutlastsTheProofOfItsEncoder(t *testing.T) {
 	b.air(1)
 	b.dropParts(1)
 	e.loads("v", b, Kept)
+}
+
+// split returns two origins that have just parted, so many parts into segment 110.
+func split(parts int) (a, b *origin) {
+	a = newOrigin("a", true)
+	a.air(parts)
+	b = a.fork("b")
+	b.changeEncoder()
+	return a, b
+}
+
+// A second language follows however late a viewer asks for it. Pictures that have gone on at the former origin do not.
+func TestALateRenditionFollowsUnlessItHasGoneOn(t *testing.T) {
+	e := newEdge(t)
+	a, b := split(0)
+	e.pass(1, a, b)
+	e.loads("french", a, Passed)
+	e.pass(2*perSegment, a, b)
+	e.loads("audio", a, Passed)
+	e.resumes("audio", b, "b-112.m4s")
+	e.pass(4*perSegment, a, b)
+	e.loads("video", a, Passed)
+	e.resumes("french", b, "b-112.m4s")
+	e.resumes("video", b, "b-116.m4s")
+}
+
+// A stalling player tries another quality at an origin that stands still. The other viewers skip nothing for that.
+func TestAFirstFetchIsNoGrowth(t *testing.T) {
+	e := newEdge(t)
+	a, b := split(0)
+	e.pass(perSegment, a, b)
+	e.loads("video", a, Passed)
+	e.pass(perSegment+1, b)
+	e.loads("small", a, Passed)
+	e.resumes("video", b, "b-111.m4s")
+}
+
+// The pictures are still in the segment in which the origins parted, and the sound has begun the next.
+func TestRenditionsOnBothSidesOfABoundaryResumeTogether(t *testing.T) {
+	f := func(first, second, want string) {
+		t.Helper()
+		e := newEdge(t)
+		a, b := split(2)
+		e.pass(1, a, b)
+		e.loads("video", a, Passed)
+		e.pass(2, a, b)
+		e.loads("audio", a, Passed)
+		b.air(2)
+		e.resumes(first, b, want)
+		e.resumes(second, b, want)
+	}
+	f("video", "audio", "b-111.m4s")
+	f("audio", "video", "b-112.m4s")
 }

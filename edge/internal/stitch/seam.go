@@ -1,6 +1,7 @@
 package stitch
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 		return begin(sent, others, sent.shift, now)
 	}
 	up := was.align(sent)
-	s := seam{was: was, ours: number(was.list), up: up}
+	s := seam{was: was, ours: number(was.list), up: up, others: others}
 	watched := was.watched(now)
 	switch {
 	case up.First() > s.ours.last() && watched: // nothing in common, and ahead
@@ -52,7 +53,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	var from uint64
 	switch ok := false; {
 	case up.fromOrigin && !up.EndList && (repeats || s.otherMedia()):
-		if from, ok = s.resume(now, others); !ok {
+		if from, ok = s.resume(now); !ok {
 			is, res := s.awaitNext()
 			if left := was.target() - now.Sub(was.grew); up.PartTarget == 0 && left > 0 && left < was.target()/2 {
 				res.Soon = left
@@ -76,8 +77,8 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	if ours, theirs := number(m).at(up.last()), up.at(up.last()); ours != nil && nameOf(ours) == nameOf(theirs) {
 		is.lead = ours.ProgramDateTime.Sub(theirs.ProgramDateTime)
 	}
-	if from > 0 && up.PartTarget > 0 && up.publishing != was.publishing {
-		is.resumed = resumption{up.at(from).ProgramDateTime, now}
+	if was.moves(up) && !s.resumes.IsZero() {
+		is.resumed = cmp.Or(others.resumed, resumption{s.resumes, now})
 	}
 	is.joined = true
 	return is, Result{Outcome: outcome, List: m, Publishing: is.name()}
@@ -167,9 +168,11 @@ func addDiscontinuity(m *playlist.Media, last uint64) bool {
 
 // A seam is where upstream's version has to follow the one that was shown. They have numbers in common.
 type seam struct {
-	was  *shown
-	ours numbered
-	up   upstream
+	was     *shown
+	ours    numbered
+	up      upstream
+	others  siblings
+	resumes time.Time // upstream's date of the segment before which join has put a discontinuity
 }
 
 // agreement reports whether upstream lists all common numbers as they were shown, if by is added to its
@@ -297,13 +300,15 @@ func (s *seam) join(chosen uint64) (m *playlist.Media, by int64, outcome Outcome
 		end.URI, end.Duration, end.Gap = segmentOf(end.Parts[0].URI), total(end.Parts), true
 		fallthrough
 	default:
-		if from = chosen; chosen == 0 {
+		if from = chosen; chosen == 0 && s.others.resumed.at.IsZero() {
 			from = s.firstUnseen(last+1, last+1)
+		} else if chosen == 0 {
+			from = s.nearest(s.others.resumed.date, last+1)
 		}
 		all = s.fill(all, from)
 		switch outcome = Broken; {
 		case s.up.at(from) != nil:
-			by = s.ours.timeline(last) + 1 - s.up.timeline(from)
+			by, s.resumes = s.ours.timeline(last)+1-s.up.timeline(from), s.up.at(from).ProgramDateTime
 		case !s.up.EndList:
 			return nil, 0, Held
 		}
@@ -315,7 +320,7 @@ func (s *seam) join(chosen uint64) (m *playlist.Media, by int64, outcome Outcome
 			all[len(all)-1].Discontinuity = true
 		}
 	}
-	if chosen > 0 || continues && ours.ProgramDateTime.After(theirs.ProgramDateTime) {
+	if chosen > 0 || !continues && !s.others.resumed.at.IsZero() || continues && ours.ProgramDateTime.After(theirs.ProgramDateTime) {
 		redate(all, kept)
 	}
 	return s.playlist(s.lengthened(first, all)), by, outcome

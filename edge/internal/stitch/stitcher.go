@@ -48,7 +48,7 @@ const (
 // A Stitcher remembers the newest version that an edge has shown of each live playlist. The zero
 // Stitcher is ready, and safe for concurrent use.
 type Stitcher struct {
-	moving sync.Mutex // renditions change their publishing one at a time, since each follows the one before
+	moving sync.Mutex // renditions move one at a time, so that each finds the [resumption] of the first
 
 	mu       sync.Mutex                   // guards the rest
 	channels map[string]map[string]*shown // by channel, and by path of the playlist
@@ -119,12 +119,12 @@ func (s *Stitcher) Stitch(v Version) Result {
 		return Result{} // what was shown still holds for the next version
 	}
 	up.fromOrigin = v.FromOrigin
-	if was := s.shownOf(v.Path); was != nil && was.publishing != up.publishing {
+	if s.shownOf(v.Path).moves(up) {
 		s.moving.Lock()
 		defer s.moving.Unlock()
 	}
 	for {
-		was, others := s.recall(v.Path, up.publishing, v.Now)
+		was, others := s.recall(v.Path, up, v.Now)
 		now, res := next(was, up, others, v.Now)
 		if now == was || s.replace(v.Path, was, now, v.Now) {
 			return res
@@ -132,30 +132,31 @@ func (s *Stitcher) Stitch(v Version) Result {
 	}
 }
 
-// siblings is what the other watched renditions of a channel say about the shift and the seam for one publishing.
+// siblings is what the other renditions of a channel say about the shift and the seam for one publishing.
 type siblings struct {
 	any, leading     bool
-	shift, leadShift int64      // the highest of all, and of those that lead
-	resumed          resumption // the newest, if it is recent
-	grew             time.Time  // when one with parts last grew under another publishing
+	shift, leadShift int64 // the highest of all, and of those that lead
+
+	// These are zero unless the rendition moves.
+	resumed resumption    // the newest that it may follow
+	ahead   time.Duration // for how long they have gone on without it at the former origin
 }
 
 // recall returns what was shown of a playlist, or nil, and the shifts of the channel's other renditions.
-func (s *Stitcher) recall(path, publishing string, now time.Time) (was *shown, others siblings) {
+func (s *Stitcher) recall(path string, up upstream, now time.Time) (was *shown, others siblings) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for p, r := range s.channels[Channel(path)] {
-		if p == path {
-			was = r
+	renditions := s.channels[Channel(path)]
+	was = renditions[path]
+	moves := was.moves(up)
+	for _, r := range renditions {
+		if moves {
+			others.ahead = max(others.ahead, was.trails(r))
+		}
+		if r == was || r.publishing != up.publishing || !r.watched(now) || r.list.IFramesOnly {
 			continue
 		}
-		if r.publishing != publishing && r.list.PartTarget > 0 && r.grew.After(others.grew) {
-			others.grew = r.grew
-		}
-		if r.publishing != publishing || !r.watched(now) || r.list.IFramesOnly {
-			continue
-		}
-		if r.resumed.at.After(others.resumed.at) && now.Sub(r.resumed.at) <= followTargets*r.target() {
+		if moves && r.resumed.at.After(others.resumed.at) && was.mayFollow(r.resumed) {
 			others.resumed = r.resumed
 		}
 		if !others.any || r.shift > others.shift {
