@@ -160,7 +160,7 @@ func (c *Client) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 		cancel(err)
 		return nil, err
 	}
-	x.joins = c.opts.BodiesReady && out.ContentLength > 0
+	x.holdsHeader = c.opts.BodiesReady && out.ContentLength > 0
 	stop := context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })
 	var timeout *time.Timer
 	if c.opts.HeadTimeout > 0 {

@@ -12,13 +12,13 @@ type conn struct {
 	net.Conn
 	socket *socket
 
-	joins  atomic.Bool // the next request's header waits for its body: see [Options.BodiesReady]
-	header []byte      // that waits; only net/http's writer uses it
+	holdsHeader atomic.Bool // the next request's header waits for its body: see [Options.BodiesReady]
+	header      []byte      // that waits; only net/http's writer uses it
 }
 
 // Write implements [net.Conn]. The first one of a request waits until the connection is idle.
 func (c *conn) Write(p []byte) (int, error) {
-	if c.joins.Swap(false) && isHeader(p) {
+	if c.holdsHeader.Swap(false) && isHeader(p) {
 		c.header = append(c.header[:0], p...)
 		return len(p), nil
 	}

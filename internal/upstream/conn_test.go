@@ -53,6 +53,30 @@ func TestAReadyBodySharesAWriteWithItsHeader(t *testing.T) {
 	f(false, "media", 2)
 	f(true, "media", 1)
 	f(true, "", 1)
-	f(true, "\r\n\r\n", 1)
 	f(true, strings.Repeat("media", drainSize/4), 2)
+}
+
+// However net/http cuts a request into writes, none of it stays behind.
+func TestAHeldHeaderIsAlwaysSent(t *testing.T) {
+	f := func(writes ...string) {
+		t.Helper()
+		ours, theirs := net.Pipe()
+		s := newSocket(ours, func() {})
+		c := &conn{Conn: s, socket: s}
+		c.holdsHeader.Store(true)
+		go func() {
+			defer c.Close()
+			for _, w := range writes {
+				if n, err := io.WriteString(c, w); n != len(w) || err != nil {
+					t.Errorf("wrote %d bytes of %q: %v", n, w, err)
+				}
+			}
+		}()
+		if got, _ := io.ReadAll(theirs); string(got) != strings.Join(writes, "") {
+			t.Errorf("%q arrived as %q", writes, got)
+		}
+	}
+	f("header\r\n\r\n", "me", "dia")
+	f("header\r\n\r\nmedia\r\n\r\n")
+	f("hea", "der\r\n\r\n", "media")
 }

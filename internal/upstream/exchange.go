@@ -20,13 +20,13 @@ var errTooManyInterim = errors.New("too many interim responses (1xx)")
 // An exchange follows one request by the hooks of net/http: it tells the connection when the exchange begins and
 // ends, and passes interim responses on.
 type exchange struct {
-	trace    httptrace.ClientTrace
-	conn     atomic.Pointer[conn] // the connection it has; net/http may retry on another
-	rejected atomic.Pointer[conn] // one on which a response came before the request was sent
-	reused   bool                 // conn had been used, or idle, before
-	joins    bool                 // the header goes with the first bytes of the body
-	inform   func(status int, h *web.Header)
-	interims int // interim responses so far
+	trace       httptrace.ClientTrace
+	conn        atomic.Pointer[conn] // the connection it has; net/http may retry on another
+	rejected    atomic.Pointer[conn] // one on which a response came before the request was sent
+	reused      bool                 // conn had been used, or idle, before
+	holdsHeader bool                 // the header goes with the first bytes of the body
+	inform      func(status int, h *web.Header)
+	interims    int // interim responses so far
 }
 
 // withTrace returns a ctx under which net/http calls the methods of x.
@@ -45,7 +45,7 @@ func (x *exchange) gotConn(info httptrace.GotConnInfo) {
 	c := info.Conn.(*conn) // the dialer makes no other
 	x.conn.Store(c)
 	x.reused = info.Reused
-	c.joins.Store(x.joins)
+	c.holdsHeader.Store(x.holdsHeader)
 	c.socket.startDraining()
 }
 
