@@ -63,7 +63,7 @@ func Choose(air Air, all []Encoder, rule *Rule) (c Choice, ok bool) {
 			return Choice{}, false // the other origin's next report tells whether the fault is the encoder's or that of the way here
 		}
 		// One that has stopped may have media that the channel lacks, as when a whole programme is pushed at once. But
-		// the last moments of a backup are not worth two discontinuities.
+		// the last moments of a backup, which began before the channel last published, are not worth two discontinuities.
 		unseen := onAir == nil && e.Idle < never && e.Idle+Settle < air.Idle && (e.Name == last || e.Age < air.Idle)
 		goesOn := e.Health != Stalled && (e.Age+Settle < air.Idle || e.Name == last && e.Idle+Settle < air.Idle)
 		if air.Over && !goesOn || e.Health == Stalled && !unseen || onAir != nil && !mayReplace(e, onAir, rule) {

@@ -83,13 +83,9 @@ func (c *codec) flags(fields ...*bool) {
 }
 
 func (c *codec) date(f *time.Time) {
-	var room [16]byte
-	p, err := f.AppendBinary(room[:0])
-	if p = c.bytes(p); len(p) > 0 {
-		err = f.UnmarshalBinary(p)
-	}
-	if err != nil {
-		c.fail(err)
+	zero := time.Time{}.Unix()
+	if seconds, nanoseconds := c.varint(f.Unix()-zero), c.varint(int64(f.Nanosecond())); c.reads {
+		*f = time.Unix(zero+seconds, nanoseconds).UTC()
 	}
 }
 

@@ -8,13 +8,13 @@ import (
 const (
 	// busyAbove is how many new versions of playlists in a second make an origin gather them.
 	busyAbove = 300
-	// gatherFor is a third of maxWait, towards which it counts.
-	gatherFor = 15 * time.Millisecond
+	// gatherFor counts towards maxWait, and leaves the rest for the round trip.
+	gatherFor = maxWait / 3
 )
 
 // A gatherer wakes the sessions of a link. On a busy origin it waits for gatherFor first, so that the parts of a
-// channel's renditions share one update, and several channels one wake-up of the follower. Each of those costs
-// more than a part's bytes do.
+// channel's renditions share one update, and several channels one wake-up of the follower. Updates and wake-ups
+// cost more than a part's bytes do.
 type gatherer struct {
 	mu       sync.Mutex // guards what follows
 	second   time.Time  // when the one that versions counts began

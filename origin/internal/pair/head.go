@@ -12,7 +12,7 @@ import (
 //
 // A head is a record: its length in four bytes, and then its fields in order. Numbers are varints; text and lists
 // begin with their length, and the items of a list are records. A release may add fields at the end of any record,
-// since a reader skips those that it does not know and takes missing ones for zero.
+// and flags behind the others: a reader skips those that it does not know and takes missing ones for zero.
 
 // Bounds of the lists in a head.
 const (

@@ -1,12 +1,14 @@
 package pair
 
 import (
+	"encoding/hex"
 	"math/rand/v2"
 	"reflect"
 	"strconv"
 	"testing"
 	"time"
 
+	"weir/internal/cmaf"
 	"weir/origin/internal/live"
 )
 
@@ -94,4 +96,20 @@ func TestADamagedListIsRefused(t *testing.T) {
 	f("\x02\x00\x00\x00\x02\x00", errHeadCut.Error())
 	f("\x02\x00\x00\x00\x02\x04ab", errHeadCut.Error()) // text that runs beyond its record
 	f("\x02\x00\x00\x00\x01\x01", errHeadCut.Error())
+}
+
+// Both ends share the description of a record, so only these bytes notice a field that has moved.
+func TestTheHeadKeepsItsFormat(t *testing.T) {
+	const text = "000000460273440000000002000000310272040002390000000026020406080a0c0e101214160265042e78026998dc8ff9ce031a020002000000061c1e2002026f020000000402690201"
+	open := &Segment{Number: 1, Timeline: 2, Duration: 3, Age: 4, Start: 5, Size: 7, Offset: 8, Epoch: "e", Ext: ".x", Init: "i", Timed: true,
+		KeyFrame: cmaf.KeyFrame{At: 6, Offset: 9, Length: 10, Cut: 11}, Date: time.Unix(12, 13).UTC(),
+		Parts: []live.Part{{Duration: 14, From: 15, To: 16, Independent: true, Of: "o"}}}
+	want := Update{Session: "s", InStep: true, HandOver: true, Inits: []Init{{"i", []byte{1}}},
+		Renditions: []RenditionUpdate{{Name: "r", Rewind: new(uint64(9)), Open: open}}}
+	head, err := hex.DecodeString(text)
+	var got Update
+	c := codec{reads: true, buf: head, err: err}
+	if record(&c, &got, updateFields); c.err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v: %v", got, c.err)
+	}
 }
