@@ -3,6 +3,7 @@ package pair_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"io"
 	"log/slog"
 	"slices"
@@ -225,7 +226,7 @@ func (n *node) callPeer(ctx context.Context, req *web.Request) (*web.Response, e
 	if strings.Contains(req.Path, "/update/") {
 		all, _ := io.ReadAll(req.Body)
 		if cutMedia {
-			all = all[:bytes.Index(all, []byte("}\n"))+2]
+			all = all[:4+binary.BigEndian.Uint32(all)]
 		}
 		if req.Body = bytes.NewReader(all); len(all) > 30<<10 {
 			delay += bulk
