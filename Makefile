@@ -21,7 +21,7 @@ step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
 	crash chaos soak pair redundancy archive outage upgrade ten-hours bench-ingest bench-pair bench-chromium bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
-	package install uninstall installed package-check manual kubernetes ahead
+	package install uninstall installed package-check manual kubernetes ahead waiting
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -67,12 +67,9 @@ test: ## all that CI runs: installs what is missing, then checks, race tests, sc
 	@$(MAKE) --no-print-directory check
 	@$(MAKE) --no-print-directory plain
 	@$(MAKE) --no-print-directory -j2 race ahead
-	@$(MAKE) --no-print-directory scenarios
-	@$(MAKE) --no-print-directory crash
+	@$(MAKE) --no-print-directory -j2 scenarios waiting
 	@$(MAKE) --no-print-directory pair
-	@$(MAKE) --no-print-directory archive
 	@$(MAKE) --no-print-directory e2e
-	@$(MAKE) --no-print-directory manual
 	@$(MAKE) --no-print-directory installed
 	@$(MAKE) --no-print-directory hosts
 	@$(MAKE) --no-print-directory kubernetes
@@ -117,6 +114,12 @@ ahead:
 	@if [ "$$(id -u)" = 0 ] && command -v debootstrap >/dev/null; then \
 		nice -n 19 .ci/rootfs; ARCHS=$$(go env GOARCH) DIST=bin/dist nice -n 19 deploy/package/build; fi
 
+# These stages mostly wait, so the scenarios run beside them on one core and at the lowest priority.
+waiting:
+	@$(MAKE) --no-print-directory crash
+	@$(MAKE) --no-print-directory archive
+	@$(MAKE) --no-print-directory manual
+
 plain: ## what would take minutes under the race detector, without it
 	$(call step,"tests of bytes moved and of many nodes")
 	@go test -run 'CostsItsWindow|NothingIsEverUsedTwice|AnAssetHasGapsForWhat' ./origin
@@ -131,7 +134,7 @@ plain: ## what would take minutes under the race detector, without it
 
 scenarios: ## whole clusters in one process under a fake clock
 	$(call step,"scenarios")
-	@go test -race -timeout 15m ./bench/sim/...
+	@nice -n 19 go test -race -timeout 20m ./bench/sim/...
 
 e2e: ## whole binaries: FFmpeg in, real players out
 	$(call step,"end to end")
