@@ -13,8 +13,9 @@ import (
 // A channel has three inputs: a publisher, a sender, and a slate. The publisher dies, the sender freezes, comes back
 // and turns black, and the publisher returns. Viewers see the next one each time, soon and with one discontinuity, and
 // no buffer runs dry.
+//
+// It runs alone: beside another test it fills two slow cores, and misses its bounds.
 func TestViewersOutliveTheSourcesOfAChannel(t *testing.T) {
-	t.Parallel()
 	need(t, "ffmpeg")
 	bestOfThree(t, func() (missed []string) {
 		t.Run("run", func(t *testing.T) { missed = failOver(t) })
@@ -67,8 +68,9 @@ channels:
 
 // The same in low latency, with the source as the top rendition, and the other kinds of input: a publisher by SRT is
 // killed, the picture of an HLS source freezes, and a file takes over. Players have only a second in hand, and go on.
+//
+// It runs alone: beside another test it fills two slow cores, and misses its bounds.
 func TestLowLatencyViewersOutliveSRTAndHLSSources(t *testing.T) {
-	t.Parallel()
 	need(t, "ffmpeg")
 	bestOfThree(t, func() (missed []string) {
 		t.Run("run", func(t *testing.T) {
