@@ -225,14 +225,20 @@ func name(r *rendition) string {
 	return r.Name
 }
 
-// open begins a segment of a rendition.
+// open begins a segment of a rendition, but not its upload.
 func (o *Output) open(r *rendition, at time.Duration, zero time.Time) {
 	n := r.next()
 	r.open = &segment{number: n, start: at, file: &file{path: r.Name + "/" + r.file(n), body: newBody(), made: time.Now(), needs: r.needs}}
 	r.open.file.header.Set(web.MediaDate, zero.Add(at).UTC().Format(time.RFC3339Nano))
-	for _, p := range r.pushers {
-		p.media.add(r.open.file)
+}
+
+// upload begins the upload of a rendition's open segment, if it has one that is not under way.
+func (o *Output) upload(r *rendition) {
+	if r.open == nil || r.open.pushed {
+		return
 	}
+	r.open.pushed = true
+	r.push(r.open.file)
 	o.bound()
 }
 

@@ -17,10 +17,13 @@ const minPartTarget = 343 * time.Millisecond
 // Duration" (HLSbis 4.4.4.9). FFmpeg, however, ends the chunks of all tracks at each key frame of any of them.
 type part struct{ filled time.Duration }
 
+// shortestPart is how much media an origin needs before it publishes a part.
+func shortestPart(target time.Duration) time.Duration { return target * 85 / 100 }
+
 // fit returns the next chunk of a segment, divided where a part would else be too short or too long. With an error the
 // rest of it is undivided.
 func (p *part) fit(c *fragment.Chunk, timescale uint32, target time.Duration) (chunks [][]byte, err error) {
-	least, scale := target*85/100, time.Duration(timescale)
+	least, scale := shortestPart(target), time.Duration(timescale)
 	rest, length := c.Bytes, c.Duration
 	for p.filled+length > target && scale > 0 {
 		if p.filled < least {

@@ -40,12 +40,13 @@ type rendition struct {
 	needs    []*file // what an origin has to have before it gets segments
 }
 
-// A segment is being uploaded.
+// A segment is being made.
 type segment struct {
 	number uint64
 	file   *file
 	start  time.Duration
 	end    time.Duration
+	pushed bool // its upload has begun
 }
 
 // next returns the number of the rendition's next segment.

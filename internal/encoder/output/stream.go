@@ -15,6 +15,10 @@ import (
 //
 // Its leading track says where segments end, and the others follow. A segment of which a track has nothing is a gap,
 // so that those that have the same number are always of the same time.
+//
+// FFmpeg writes a segment's first chunks of the tracks one after the other, and the stream can end between them. So a
+// segment is committed, and its uploads begin, only when all tracks have reached it or one has a whole part of it. A
+// last segment that is not committed is left out, and needs no gaps.
 type Stream struct {
 	o      *Output
 	header *fragment.Header
@@ -24,16 +28,17 @@ type Stream struct {
 	exact  bool      // key frames are exactly a segment apart, so that its end is known when it comes
 	zero   time.Time // date of time 0 on the stream's clock
 
-	starts []time.Duration // where the newest segments begin
-	first  uint64          // number of the first of them
-	made   []int           // how many of them each track has completed
-	parts  []part          // by track
-	newest time.Duration   // end of the leading track's newest chunk
-	key    time.Duration   // its last key frame
-	gop    time.Duration   // duration of its last complete GOP
-	usual  time.Duration   // duration of its longest recent GOP that fits a segment
-	seen   time.Duration   // when it had one of about that duration last
-	held   []fragment.Chunk
+	starts    []time.Duration // where the newest segments begin
+	first     uint64          // number of the first of them
+	made      []int           // how many of them each track has completed
+	committed int             // how many of them will be published
+	parts     []part          // by track
+	newest    time.Duration   // end of the leading track's newest chunk
+	key       time.Duration   // its last key frame
+	gop       time.Duration   // duration of its last complete GOP
+	usual     time.Duration   // duration of its longest recent GOP that fits a segment
+	seen      time.Duration   // when it had one of about that duration last
+	held      []fragment.Chunk
 }
 
 // Limits of what a stream buffers.
@@ -126,11 +131,54 @@ func (s *Stream) write(c *fragment.Chunk) {
 		r.open.file.body.add(pieces...)
 		r.open.end = c.End()
 	}
+	if s.isReady(c.Track) {
+		s.commit(c.Track)
+	}
+	s.upload()
 	if s.isLast(c) {
 		s.close(c.Track)
 	}
 	if c.Track == s.leader {
 		s.publishTexts(c.End() - textDelay)
+	}
+}
+
+// open returns the open segment of a track; nil: it has none, or is not published.
+func (s *Stream) open(track int) *segment {
+	if r := s.tracks[track]; len(r) > 0 {
+		return r[0].open
+	}
+	return nil
+}
+
+// isReady reports whether a track's open segment has a whole part, or all other tracks have reached it.
+func (s *Stream) isReady(track int) bool {
+	g := s.open(track)
+	if g == nil {
+		return false
+	}
+	if g.end-g.start >= shortestPart(s.o.opts.PartTarget) {
+		return true
+	}
+	for other, list := range s.tracks {
+		if len(list) > 0 && (s.made[other] < s.made[track] || s.made[other] == s.made[track] && s.open(other) == nil) {
+			return false
+		}
+	}
+	return true
+}
+
+// commit decides that a track's current segment is published, in all tracks.
+func (s *Stream) commit(track int) { s.committed = max(s.committed, s.made[track]+1) }
+
+// upload begins the uploads of all open segments that are committed.
+func (s *Stream) upload() {
+	for track, list := range s.tracks {
+		for _, r := range list {
+			if s.made[track] < s.committed {
+				s.o.upload(r)
+			}
+		}
 	}
 }
 
@@ -193,10 +241,8 @@ func (s *Stream) begins(c *fragment.Chunk) bool {
 	if len(s.starts) == 0 {
 		return false
 	}
-	full := false
-	if r := s.tracks[c.Track]; len(r) > 0 && r[0].open != nil {
-		full = r[0].open.file.body.length() > maxSegment
-	}
+	g := s.open(c.Track)
+	full := g != nil && g.file.body.length() > maxSegment
 	if c.Key {
 		s.measureGOP(c.Start)
 	}
@@ -255,6 +301,7 @@ func (s *Stream) forget(n int) {
 	for track := range s.made {
 		s.made[track] -= n
 	}
+	s.committed -= n
 	s.first += uint64(n)
 }
 
@@ -264,6 +311,8 @@ func (s *Stream) close(track int) {
 	if at, ok := s.due(track); ok {
 		to = at
 	}
+	s.commit(track)
+	s.upload()
 	s.made[track]++
 	s.parts[track] = part{}
 	s.noteTexts(track)
@@ -301,19 +350,17 @@ func (s *Stream) end() {
 		s.held = nil // a few frames of audio after the last segment would give the video a gap
 	}
 	s.release(true)
-	last := 0
 	for track, list := range s.tracks {
-		n := s.made[track]
-		if len(list) > 0 && list[0].open != nil {
-			n++
-		}
-		last = max(last, n)
-	}
-	for track := range s.tracks {
-		for s.made[track] < last {
+		for s.made[track] < s.committed {
 			s.close(track)
+		}
+		if g := s.open(track); g != nil && track == s.leader {
+			s.newest = g.start
+		}
+		for _, r := range list {
+			r.open = nil
 		}
 	}
 	s.publishTexts(math.MaxInt64)
-	s.o.number = s.first + uint64(last)
+	s.o.number = s.first + uint64(s.committed)
 }

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -179,6 +180,57 @@ func TestAudioAfterTheLastSegmentIsLeftOut(t *testing.T) {
 			if m := g.media(t, r.Name); len(m.Segments) != 2 {
 				t.Errorf("%s: %+v", r.Name, m.Segments)
 			}
+		}
+	})
+}
+
+// FFmpeg writes the key frame of the leading track a fragment before the other tracks reach that segment. If another
+// input goes on air just then, viewers of the other renditions get no gap: all end with the segment before.
+func TestAChangeOfInputAtAKeyFrameLeavesNoGap(t *testing.T) {
+	const ms = time.Millisecond
+	f := func(name string, segments int, gaps []string, last ...piece) {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := &ingest{}
+				c := start(t, g)
+				s := c.Begin(header, three, time.Now(), true)
+				c.play(s, 0, 4*time.Second, 0)
+				for _, p := range last {
+					s.Write(fragment.Chunk{Track: p.track, Start: fragment.Zero + time.Duration(p.from)*ms, Duration: time.Duration(p.to-p.from) * ms, Key: p.key, Bytes: []byte("x")})
+				}
+				c.play(c.Begin(header, three, time.Now(), true), 0, 2*time.Second, 0)
+				synctest.Wait()
+				files := 0
+				for _, r := range three {
+					m := g.media(t, r.Name)
+					if len(m.Segments) != segments+1 || !m.Segments[segments].Discontinuity ||
+						slices.ContainsFunc(m.Segments, func(x playlist.Segment) bool { return x.Gap }) != slices.Contains(gaps, r.Name) {
+						t.Errorf("%s, want %d segments before the discontinuity:\n%s", r.Name, segments, g.texts[r.Name+"/index.m3u8"])
+					}
+					files += len(m.Segments)
+				}
+				if got := g.files(".m4s"); len(got) != files-len(gaps) {
+					t.Errorf("uploads that no playlist names: %q", got)
+				}
+			})
+		})
+	}
+	f("only the leading track", 2, nil, piece{0, 4000, 4040, true}, piece{0, 4040, 4160, false})
+	f("no sound yet", 2, nil, piece{0, 4000, 4080, true}, piece{1, 4000, 4080, true})
+	f("all tracks", 3, nil, piece{0, 4000, 4080, true}, piece{1, 4000, 4080, true}, piece{2, 4000, 4064, true})
+	f("a whole part without sound", 3, []string{"en"}, piece{0, 4000, 4320, true}, piece{1, 4000, 4080, true})
+}
+
+// Viewers of low latency do not wait for a track that is late: a segment's upload begins with its first part at the latest.
+func TestAPartDoesNotWaitForALateTrack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := &ingest{}
+		c := start(t, g)
+		s := c.Begin(header, three, time.Now(), true)
+		s.Write(fragment.Chunk{Start: fragment.Zero, Duration: 292 * time.Millisecond, Key: true, Bytes: []byte("x")})
+		synctest.Wait()
+		if name := fmt.Sprintf("720p/%d-1-%[1]d.m4s", c.number); g.tries[name] != 1 {
+			t.Errorf("%s is not under way: %v", name, g.tries)
 		}
 	})
 }

@@ -29,8 +29,8 @@ type span struct{ start, end time.Duration }
 
 // noteTexts notes that the open segment of a track ends.
 func (s *Stream) noteTexts(track int) {
-	if r := s.tracks[track]; track == s.leader && len(r) > 0 && r[0].open != nil {
-		s.texts.spans = append(s.texts.spans, span{r[0].open.start, r[0].open.end})
+	if g := s.open(track); track == s.leader && g != nil {
+		s.texts.spans = append(s.texts.spans, span{g.start, g.end})
 	}
 }
 
