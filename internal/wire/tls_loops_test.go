@@ -129,9 +129,10 @@ func TestAConnectionOverTLSComesBackFromFasthttp(t *testing.T) {
 			t.Errorf("%s: %q, %v", host, b, resp.Header)
 		}
 	}
-	if in, open := s.fast.loops.Connections(), s.fast.open.Load(); in != 1 || open != 1 {
-		t.Errorf("the loops have %d connections of %d", in, open)
-	}
+	// The loop that handed the connection over may still count it while another loop already answers on it.
+	eventually(t, "the loops to have the one open connection", func() bool {
+		return s.fast.loops.Connections() == 1 && s.fast.open.Load() == 1
+	})
 }
 
 // In a storm of reconnects half of the processors are left to the viewers who watch, and nobody is turned away.
