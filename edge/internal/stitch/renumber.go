@@ -76,7 +76,7 @@ func (s *seam) resume(now time.Time) (from uint64, ok bool) {
 	switch {
 	case !s.others.resumed.at.IsZero():
 		from = s.nearest(s.others.resumed.date, unlisted)
-	case s.others.ahead > s.was.target(): // this playlist is stale: resuming where it stood would make the others repeat media
+	case s.isStale():
 		from = current
 	case due && from >= s.up.Next():
 		from = min(from, current)

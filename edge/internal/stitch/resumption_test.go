@@ -143,3 +143,31 @@ func TestRenditionsOnBothSidesOfABoundaryResumeTogether(t *testing.T) {
 	f("video", "audio", "b-111.m4s")
 	f("audio", "video", "b-112.m4s")
 }
+
+// Nobody has asked for a quality for 10 s. It changes origins first, and the other viewers do not see those 10 s again.
+func TestAStaleRenditionDoesNotTakeTheChannelBack(t *testing.T) {
+	t.Run("in the segment in which the origins parted", func(t *testing.T) {
+		e := newEdge(t)
+		a, b := split(2)
+		e.pass(1, a, b)
+		e.loads("small", a, Passed)
+		e.pass(5*perSegment, a, b)
+		e.loads("video", a, Passed)
+		e.pass(1, b)
+		e.loads("small", b, Broken)
+		e.resumes("video", b, "b-116.m4s")
+	})
+	t.Run("from before the former origin's last epoch", func(t *testing.T) {
+		e := newEdge(t)
+		a, b := split(0)
+		e.pass(1, a, b)
+		e.loads("small", a, Passed)
+		e.pass(3, a, b)
+		later := a.fork("c")
+		e.pass(4*perSegment+1, later, b)
+		e.loads("video", later, Passed)
+		e.pass(1, b)
+		e.resumes("small", b, "b-115.m4s")
+		e.resumes("video", b, "b-115.m4s")
+	})
+}

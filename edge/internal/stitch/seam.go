@@ -77,7 +77,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	if ours, theirs := number(m).at(up.last()), up.at(up.last()); ours != nil && nameOf(ours) == nameOf(theirs) {
 		is.lead = ours.ProgramDateTime.Sub(theirs.ProgramDateTime)
 	}
-	if was.moves(up) && !s.resumes.IsZero() {
+	if was.moves(up) && !s.resumes.IsZero() && (from > 0 || !s.isStale()) { // a stale one leads only by resume's choice
 		is.resumed = cmp.Or(others.resumed, resumption{s.resumes, now})
 	}
 	is.joined = true

@@ -150,7 +150,7 @@ func (s *Stitcher) recall(path string, up upstream, now time.Time) (was *shown, 
 	was = renditions[path]
 	moves := was.moves(up)
 	for _, r := range renditions {
-		if moves {
+		if moves && r.publishing != up.publishing {
 			others.ahead = max(others.ahead, was.trails(r))
 		}
 		if r == was || r.publishing != up.publishing || !r.watched(now) || r.list.IFramesOnly {
