@@ -18,7 +18,8 @@ import (
 //
 // FFmpeg writes a segment's first chunks of the tracks one after the other, and the stream can end between them. So a
 // segment is committed, and its uploads begin, only when all tracks have reached it or one has a whole part of it. A
-// last segment that is not committed is left out, and needs no gaps.
+// last segment that is not committed is left out, and needs no gaps. A whole part never waits, so a stream that ends
+// right after one can still leave a gap in another track.
 type Stream struct {
 	o      *Output
 	header *fragment.Header
@@ -143,8 +144,8 @@ func (s *Stream) write(c *fragment.Chunk) {
 	}
 }
 
-// open returns the open segment of a track; nil: it has none, or is not published.
-func (s *Stream) open(track int) *segment {
+// openSegment returns the open segment of a track; nil: it has none, or is not published.
+func (s *Stream) openSegment(track int) *segment {
 	if r := s.tracks[track]; len(r) > 0 {
 		return r[0].open
 	}
@@ -153,7 +154,7 @@ func (s *Stream) open(track int) *segment {
 
 // isReady reports whether a track's open segment has a whole part, or all other tracks have reached it.
 func (s *Stream) isReady(track int) bool {
-	g := s.open(track)
+	g := s.openSegment(track)
 	if g == nil {
 		return false
 	}
@@ -161,7 +162,7 @@ func (s *Stream) isReady(track int) bool {
 		return true
 	}
 	for other, list := range s.tracks {
-		if len(list) > 0 && (s.made[other] < s.made[track] || s.made[other] == s.made[track] && s.open(other) == nil) {
+		if len(list) > 0 && (s.made[other] < s.made[track] || s.made[other] == s.made[track] && s.openSegment(other) == nil) {
 			return false
 		}
 	}
@@ -241,7 +242,7 @@ func (s *Stream) begins(c *fragment.Chunk) bool {
 	if len(s.starts) == 0 {
 		return false
 	}
-	g := s.open(c.Track)
+	g := s.openSegment(c.Track)
 	full := g != nil && g.file.body.length() > maxSegment
 	if c.Key {
 		s.measureGOP(c.Start)
@@ -354,8 +355,8 @@ func (s *Stream) end() {
 		for s.made[track] < s.committed {
 			s.close(track)
 		}
-		if g := s.open(track); g != nil && track == s.leader {
-			s.newest = g.start
+		if g := s.openSegment(track); g != nil && track == s.leader {
+			s.newest = g.start // viewers never get that segment
 		}
 		for _, r := range list {
 			r.open = nil

@@ -200,6 +200,9 @@ func TestAChangeOfInputAtAKeyFrameLeavesNoGap(t *testing.T) {
 				}
 				c.play(c.Begin(header, three, time.Now(), true), 0, 2*time.Second, 0)
 				synctest.Wait()
+				if dropped, newest := segments == 2, s.Newest()-fragment.Zero; dropped != (newest == 4*time.Second) {
+					t.Errorf("%d segments end at %v", segments, newest)
+				}
 				files := 0
 				for _, r := range three {
 					m := g.media(t, r.Name)

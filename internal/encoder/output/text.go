@@ -29,7 +29,7 @@ type span struct{ start, end time.Duration }
 
 // noteTexts notes that the open segment of a track ends.
 func (s *Stream) noteTexts(track int) {
-	if g := s.open(track); track == s.leader && g != nil {
+	if g := s.openSegment(track); track == s.leader && g != nil {
 		s.texts.spans = append(s.texts.spans, span{g.start, g.end})
 	}
 }
