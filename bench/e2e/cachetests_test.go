@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // The edge as a general cache, judged by strangers: the tests that browsers and
@@ -35,7 +37,7 @@ func TestTheCacheTestsOfTheWebPass(t *testing.T) {
 		t.Fatalf("%d tests: %v", len(tests), err)
 	}
 
-	port := ports(t, 3)
+	port := testport.Loopback(t, 3)
 	upstream, view, admin := port(), port(), port()
 	settings := append(os.Environ(), "npm_config_protocol=http", "npm_config_base=http://"+view, "npm_package_config_id=",
 		"npm_config_port="+upstream[strings.LastIndexByte(upstream, ':')+1:], "npm_config_pidfile="+filepath.Join(t.TempDir(), "pid"))

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/testport"
 )
 
 // playerPage is a page with hls.js as people write it, of another host than the stream's:
@@ -56,7 +58,7 @@ func TestPagesOfOtherHostsPlayWithoutAnEdge(t *testing.T) {
 	h.encode(t, "live", transport, separate)
 	h.eventually(20*time.Second, "the channel", func() error { _, err := h.get(h.origin + "/live/live/360p/index.m3u8"); return err })
 	p := newTap(t, h.origin)
-	listen := ports(t, 1)()
+	listen := testport.Loopback(t, 1)()
 	startNginx(t, t.TempDir(), listen, p.addr)
 	eventually(t, 30*time.Second, "nginx answers", func() error { _, err := get(t.Context(), "http://"+listen+"/live/live/index.m3u8"); return err })
 	page := servePlayer(t)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/playlist"
 )
 
@@ -36,7 +37,7 @@ func TestPlayersThroughCDNsOfOthers(t *testing.T) {
 
 func playThrough(t *testing.T, h *house, c cdn, clock *originClock) {
 	p := newTap(t, h.origin)
-	listen := ports(t, 1)()
+	listen := testport.Loopback(t, 1)()
 	dir := t.TempDir()
 	c.start(t, dir, listen, p.addr)
 	base := "http://" + listen + "/live/live/"

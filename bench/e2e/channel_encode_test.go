@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/testport"
 )
 
 // weir encode pushes a channel to two origins. It is killed, and leaves no FFmpeg behind; another one takes over with
@@ -18,7 +19,7 @@ func TestAnEncoderTakesOverFromADeadOne(t *testing.T) {
 	t.Parallel()
 	need(t, "ffmpeg")
 	h := build(t, 1)
-	port := ports(t, 4)
+	port := testport.Loopback(t, 4)
 	view, ingest, admin := port(), port(), port()
 	start(t, "second origin", weirBinary, "origin", "--listen", view, "--ingest", ingest, "--admin", admin)
 	eventually(t, 20*time.Second, "the second origin", func() error { _, err := get(t.Context(), "http://"+admin+"/-/ready"); return err })

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // A channel has three inputs: a publisher, a sender, and a slate. The publisher dies, the sender freezes, comes back
@@ -25,7 +27,7 @@ func TestViewersOutliveTheSourcesOfAChannel(t *testing.T) {
 
 // failOver plays that once, and returns the time limits that it missed, as it may on a busy machine.
 func failOver(t *testing.T) (missed []string) {
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	rtmp, udp := port(), port()
 	slate := filepath.Join(t.TempDir(), "slate.png")
 	if code := start(t, "ffmpeg painting", "ffmpeg", "-nostdin", "-v", "error", "-f", "lavfi", "-i", "color=yellow:size=320x180", "-frames:v", "1", slate).wait(10 * time.Second); code != 0 {
@@ -74,7 +76,7 @@ func TestLowLatencyViewersOutliveSRTAndHLSSources(t *testing.T) {
 	need(t, "ffmpeg")
 	bestOfThree(t, func() (missed []string) {
 		t.Run("run", func(t *testing.T) {
-			dir, srt := t.TempDir(), ports(t, 1)()
+			dir, srt := t.TempDir(), testport.Loopback(t, 1)()
 			partner := httptest.NewServer(http.FileServer(http.Dir(dir)))
 			t.Cleanup(partner.Close)
 			second := film(t, "blue", "hls", "-hls_time", "1", "-hls_flags", "temp_file", filepath.Join(dir, "a.m3u8"))

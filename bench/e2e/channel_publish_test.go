@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/testport"
 )
 
 // Encoders push to one port for all channels by RTMP, and to one by SRT. A wrong key is refused. The
@@ -14,7 +15,7 @@ import (
 func TestPublishersBeginChannelsByRTMPAndSRT(t *testing.T) {
 	// Not parallel: the margin is a few tenths of a second.
 	need(t, "ffmpeg")
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	rtmp, srt := port(), port()
 	h := site{edges: 1, ingest: fmt.Sprintf(", rtmp: %s, srt: {listen: %s}", rtmp, srt),
 		origin: "channels: {defaults: {ladder: [source, 180p, 90p]}}\n"}.build(t)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/testport"
 )
 
 // One channel loops a file, and another one is the HLS of another weir. A reload changes the ladder of the second, and
@@ -18,7 +19,7 @@ func TestAReloadTouchesTheChannelsThatChange(t *testing.T) {
 	t.Parallel()
 	need(t, "ffmpeg")
 	red, blue := reel(t, "red"), reel(t, "blue")
-	port := ports(t, 3)
+	port := testport.Loopback(t, 3)
 	view, ingest, admin := port(), port(), port()
 	h := build(t, 1)
 	h.file("other.yaml", fmt.Sprintf("listen: %s\ningest: {listen: %s}\nadmin: {listen: %s}\nchannels: {news: {input: 'loop:%s', ladder: copy}}\n", view, ingest, admin, blue))

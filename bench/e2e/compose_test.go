@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/playlist"
 )
 
@@ -162,7 +162,10 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 	e.build(ctx, c, "-f", filepath.Join(root, "Dockerfile"), "--target", "local",
 		"--build-arg", "BASE="+e.tag("weir-e2e-base"), "-t", e.tag("weir-e2e"), filepath.Join(dir, "context"))
 
-	ports := composePorts(t, 7)
+	var ports []string
+	for _, port := range testport.Reserve(t, "", 7) {
+		ports = append(ports, fmt.Sprint(port))
+	}
 	c.edges, c.prometheus, c.admin = ports[:3], ports[3], ports[5]
 	c.env = append(os.Environ(), e.env...)
 	c.env = append(c.env, "WEIR_KEYS="+keys, "WEIR_IMAGE="+e.tag("weir-e2e"), "PROMETHEUS_IMAGE="+e.tag("weir-e2e-prometheus"),
@@ -341,20 +344,6 @@ func (c *composition) fetch(ctx context.Context, url string, authorization ...st
 		err = fmt.Errorf("%s: %s", resp.Status, body)
 	}
 	return string(body), err
-}
-
-// composePorts returns n ports of loopback that nobody listened on a moment ago.
-func composePorts(t *testing.T, n int) (ports []string) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		_, port, _ := net.SplitHostPort(l.Addr().String())
-		ports = append(ports, port)
-	}
-	return ports
 }
 
 func masked(s, token string) string { return strings.ReplaceAll(s, token, "***") }

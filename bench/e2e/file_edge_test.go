@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // The files of a fileEdge.
@@ -30,7 +32,7 @@ type fileEdge struct {
 
 func buildFileEdge(t *testing.T) *fileEdge {
 	t.Helper()
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	admin := port()
 	e := &fileEdge{
 		house:   &house{t: t, dir: t.TempDir(), admin: map[string]string{"edge": "http://" + admin}, nodes: map[string]*process{}},

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // With as many viewers as there are files for, a node still asks its origin, takes in what encoders
@@ -22,7 +24,7 @@ func TestLastOpenFilesAreNotForViewers(t *testing.T) {
 	t.Cleanup(origin.Close)
 	f := func(node string, then func(t *testing.T, viewer func() int), flags ...string) {
 		t.Run(node, func(t *testing.T) {
-			port := ports(t, 2)
+			port := testport.Loopback(t, 2)
 			viewers, admin := port(), port()
 			p := start(t, node, "/bin/sh", append([]string{"-c", `ulimit -n 128; exec "$0" "$@"`, weirBinary, node, "--listen", viewers, "--admin", admin}, flags...)...)
 			eventually(t, 10*time.Second, "it is up", func() error { _, err := get(t.Context(), "http://"+admin+"/-/healthy"); return err })
@@ -74,7 +76,7 @@ func TestLastOpenFilesAreNotForViewers(t *testing.T) {
 			t.Errorf("a viewer who is in asks for a segment that the origin has: %d", status)
 		}
 	}, "--origin", origin.URL)
-	ingest := ports(t, 1)()
+	ingest := testport.Loopback(t, 1)()
 	f("origin", func(t *testing.T, _ func() int) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+ingest+"/ingest/news/x0.ts", strings.NewReader("a segment"))
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench"
+	"weir/bench/testport"
 )
 
 // A film is pushed as it is, by the shortest command that does so, and watched to its end in hls.js and
@@ -25,7 +26,7 @@ import (
 func TestAFilmWithItsOwnKeyFramesPlaysToItsEnd(t *testing.T) {
 	need(t, "ffmpeg")
 	film := makeFilm(t)
-	port := ports(t, 5)
+	port := testport.Loopback(t, 5)
 	origin, ingest, edge, admins := port(), port(), port(), []string{port(), port()}
 	start(t, "origin", weirBinary, "origin", "--listen", origin, "--ingest", ingest, "--admin", admins[0])
 	start(t, "edge", weirBinary, "edge", "--listen", edge, "--admin", admins[1], "--origin", "http://"+origin)

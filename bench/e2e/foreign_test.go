@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/playlist"
 )
 
@@ -23,7 +24,7 @@ func TestAnEdgeBeforeNginxThatLiesAboutLifetimes(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(dir, "www/live"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	port := ports(t, 3)
+	port := testport.Loopback(t, 3)
 	server, view, admin := port(), port(), port()
 	conf := fmt.Sprintf(`daemon off; master_process off; worker_processes 1; pid %[1]s/pid; error_log stderr crit;
 events { worker_connections 256; }

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // An operator who opens the dashboards sees data in every panel: a real Prometheus with the shipped config and rules
@@ -123,7 +125,7 @@ const onlyBesideTheDemo = `weir_(store|cache_disk|tls_certificate|publish)_.+|we
 
 // nodesWithDisksAndTLS starts an origin and an edge that have onlyBesideTheDemo, and the origin's peer.
 func nodesWithDisksAndTLS(t *testing.T) *house {
-	port := ports(t, 9)
+	port := testport.Loopback(t, 9)
 	key := filepath.Join(t.TempDir(), "peer.key")
 	if err := os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600); err != nil {
 		t.Fatal(err)
@@ -246,7 +248,7 @@ func startPrometheus(t *testing.T, h *house, demo map[string]string) prometheusS
 `, role, strings.TrimPrefix(h.admin[role], "http://"), onlyBesideTheDemo)
 	}
 	h.file("prometheus.yml", config)
-	address := ports(t, 1)()
+	address := testport.Loopback(t, 1)()
 	start(t, "prometheus", "prometheus", "--config.file", filepath.Join(h.dir, "prometheus.yml"),
 		"--storage.tsdb.path", filepath.Join(h.dir, "tsdb"), "--web.listen-address", address)
 	return prometheusServer{t, "http://" + address}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // busy is how many times as long as on a quiet machine a test waits for something before it
@@ -155,7 +155,7 @@ func (s site) build(t *testing.T) *house {
 	if keygen != "" {
 		t.Log(strings.TrimSpace(keygen))
 	}
-	port := ports(t, 3+4*n)
+	port := testport.Loopback(t, 3+4*n)
 	view, ingest, admin := port(), port(), port()
 	h.origin, h.ingest, h.admin["origin"] = "http://"+view, "http://"+ingest, "http://"+admin
 	h.file("origin.yaml", fmt.Sprintf(`
@@ -330,26 +330,6 @@ func eventually(t *testing.T, bound time.Duration, what string, f func() error) 
 		}
 	}
 	t.Fatalf("%s: not within %v: %v", what, bound, err)
-}
-
-// ports returns a function that yields n different free loopback addresses. They are none that
-// the kernel gives to whoever asks for any: nobody takes one before a node has it, nor while the
-// node is started again.
-func ports(t *testing.T, n int) func() string {
-	t.Helper()
-	var addrs []string
-	for tries := 1; len(addrs) < n; tries++ {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 20_000+rand.IntN(10_000)))
-		if err != nil && tries > 100*n {
-			t.Fatal(err)
-		}
-		if err != nil {
-			continue
-		}
-		defer l.Close() // all at the end, so that none comes twice
-		addrs = append(addrs, l.Addr().String())
-	}
-	return func() string { a := addrs[0]; addrs = addrs[1:]; return a }
 }
 
 var tokenPattern = regexp.MustCompile(`/t/[^/]+/`)

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // The log goes into a pipe (journald, a container's shim, "| logger"), and its reader hangs or is
@@ -131,7 +133,7 @@ func logged(t *testing.T, kind string) *loggedNode {
 // loggedTo is logged for another file than a pipe, which it closes.
 func loggedTo(t *testing.T, kind string, w *os.File) *loggedNode {
 	t.Helper()
-	port := ports(t, 3)
+	port := testport.Loopback(t, 3)
 	viewers, admin := port(), port()
 	n := &loggedNode{house: &house{t: t, dir: t.TempDir(), admin: map[string]string{"node": "http://" + admin}}, viewers: viewers}
 	more := "ingest: {listen: " + port() + "}"

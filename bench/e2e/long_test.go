@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/playlist"
 	"weir/playlist/rewrite"
 )
@@ -46,7 +47,7 @@ func TestATokenInTheQueryOfALongPlaylist(t *testing.T) {
 
 	h := &house{t: t, dir: t.TempDir(), admin: map[string]string{}, nodes: map[string]*process{}}
 	h.weir("token", "keygen", "--alg", "ES256", "--id", "k1", "--out", filepath.Join(h.dir, "k1"))
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	view, admin := port(), port()
 	h.file("edge.yaml", fmt.Sprintf("listen: %s\norigins: [%s]\ncache: {memory: 64MiB}\ntokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}\nadmin: {listen: %s}\n", view, origin.URL, admin))
 	h.run("edge", "edge", "--config", filepath.Join(h.dir, "edge.yaml"))

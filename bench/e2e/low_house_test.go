@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/cmd/weir/demo"
 	"weir/playlist"
 )
@@ -16,7 +17,7 @@ import (
 // doors are called.
 func buildLow(t *testing.T, n int) (h *house, encrypted []string) {
 	t.Helper()
-	port := ports(t, n)
+	port := testport.Loopback(t, n)
 	h = buildWith(t, n, func(h *house, i int) string {
 		if i == 0 {
 			h.selfSigned("edges", "edges.example")

@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench/chromium"
+	"weir/bench/testport"
 )
 
 // The recipe of docs/tokens.md for cookies plays in a browser as it is typed. A page of another site
@@ -20,7 +21,7 @@ import (
 func TestPagePlaysByCookie(t *testing.T) {
 	header, page := tokenRecipe(t, "By cookie", "http"), tokenRecipe(t, "By cookie", "html")
 	need(t, chromium.Program())
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	var secure []string
 	h := buildWith(t, 2, func(h *house, edge int) string {
 		h.selfSigned("tls", "edge.example.com")

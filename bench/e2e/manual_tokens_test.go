@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/bench/manual"
+	"weir/bench/testport"
 )
 
 // tokenRecipe returns the one block of docs/tokens.md in that language, below that heading or with that text.
@@ -53,7 +54,7 @@ func TestCommandsOfTokensWork(t *testing.T) {
 		fmt.Fprint(w, "#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXTINF:4,\n1.ts\n#EXT-X-ENDLIST\n")
 	}))
 	defer origin.Close()
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	view, admin := port(), port()
 	d := newDesk(t, "http://origin1:8080", origin.URL, "edge1:8090", view, "127.0.0.1:9190", admin,
 		"--admin-token admin.token", "--admin-token admin.token --admin http://"+admin, "weir token revoked", "weir token revoked --admin http://"+admin)

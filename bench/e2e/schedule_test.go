@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/testport"
 )
 
 // Two origins that know nothing of each other air a red and a blue film, which differ in size, frame rate and ladder.
@@ -27,7 +29,7 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 	h.token = strings.TrimSpace(h.weir("token", "sign", "--key", filepath.Join(h.dir, "k1.pem"), "--alg", "ES256", "--id", "k1", "--path", "/live/tv/", "--ttl", "1h"))
 	readyMade(t, filepath.Join(h.dir, "red"), "color=red:r=25:d=4", "320x180", "160x90")
 	readyMade(t, filepath.Join(h.dir, "blue"), "color=blue:r=30:d=3.8", "256x144")
-	port := ports(t, 8)
+	port := testport.Loopback(t, 8)
 	var origins, ingests []string
 	operate := func(node string, args ...string) string {
 		return h.weir(append(args, "--admin", h.admin[node], "--admin-token", filepath.Join(h.dir, "admin.token"))...)

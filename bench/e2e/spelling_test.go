@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // Two edges in front of an origin that tells "a%2Bb" from "a+b", as S3 does: viewers of both get
@@ -24,7 +26,7 @@ func TestPathsReachTheOriginAsTheyWereSent(t *testing.T) {
 	origin.Config.DisableGeneralOptionsHandler = true
 	origin.Start()
 	defer origin.Close()
-	dir, port := t.TempDir(), ports(t, 8)
+	dir, port := t.TempDir(), testport.Loopback(t, 8)
 	if err := os.WriteFile(filepath.Join(dir, "cluster.key"), []byte("e2e-cluster-secret-0123456789abcdef\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // selfSigned writes FILE.pem and FILE.key into the house.
@@ -48,7 +50,7 @@ func TestPlayersOverTLS(t *testing.T) {
 	need(t, "ffmpeg", "mpv")
 	h := build(t, 0)
 	h.selfSigned("edge", "one.example")
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	view, admin := port(), port()
 	file := func(name string) string { return filepath.Join(h.dir, name) }
 	h.run("edge", "edge", "--listen", "none", "--tls-listen", view, "--tls-cert", file("edge.pem"), "--tls-key", file("edge.key"),

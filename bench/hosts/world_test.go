@@ -2,8 +2,6 @@ package hosts
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/url"
 	"os"
 	"os/exec"
@@ -14,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/internal/upstream"
 )
 
@@ -65,7 +64,7 @@ const (
 func build(t testing.TB, p plan) *world {
 	t.Helper()
 	w := &world{TB: t, dir: t.TempDir(), nth: int(worlds.Add(1))}
-	w.ports = free(t)
+	w.ports = [5]int(testport.Reserve(t, "", 5))
 	w.file("cluster.key", secret+"\n")
 	w.file("admin.token", adminToken+"\n")
 	w.file("publishers", "hosts "+publishKey+" *\n")
@@ -224,23 +223,4 @@ func eventually(t testing.TB, bound time.Duration, what string, f func() error) 
 	}
 	t.Fatalf("%s: not within %v: %v", what, bound, err)
 	return 0
-}
-
-// free are ports that nobody listens on, at any address, and that the kernel does not give to
-// whoever asks for any.
-func free(t testing.TB) (ports [5]int) {
-	t.Helper()
-	for i, tries := 0, 1; i < len(ports); tries++ {
-		l, err := net.Listen("tcp", fmt.Sprint(":", 20_000+rand.IntN(10_000)))
-		if err != nil && tries > 500 {
-			t.Fatal(err)
-		}
-		if err != nil {
-			continue
-		}
-		defer l.Close() // all at the end, so that none comes twice
-		ports[i] = l.Addr().(*net.TCPAddr).Port
-		i++
-	}
-	return ports
 }

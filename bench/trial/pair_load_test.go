@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/testport"
 )
 
 // replicationBar is what replication may cost an origin beside the bytes themselves, in per cent
@@ -88,7 +89,7 @@ func loadedOrigins(b *testing.B, parts bool, origins int) (nodes []*node, stop f
 	if err := os.WriteFile(key, []byte(peerKey), 0o600); err != nil {
 		b.Fatal(err)
 	}
-	port := ports(b, 2)
+	port := testport.Loopback(b, 2)
 	links := []string{port(), port()}
 	for i := range origins {
 		config := "store: {memory: 8GiB}\nchannels: {defaults: {window: 12s, retention: 12s}}\n"

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/origin"
 )
 
@@ -67,7 +68,7 @@ func newSite(t testing.TB, p plan, logs string) *site {
 	if p.skew != 0 {
 		second = buildSkewed(t, p.skew)
 	}
-	s := &site{TB: t, plan: p, logs: logs, began: time.Now(), port: ports(t, 24),
+	s := &site{TB: t, plan: p, logs: logs, began: time.Now(), port: testport.Loopback(t, 24),
 		client: &http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 32}}}
 	s.record = newRecord(s.began)
 	t.Cleanup(s.client.CloseIdleConnections)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/testport"
 )
 
 // newPair returns two nodes that are each other's peer.
@@ -21,7 +22,7 @@ func newPair(t *testing.T, configA, configB string) (a, b *node) {
 	if err := os.WriteFile(key, []byte(peerKey), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	one, other := port(), port()
 	const peer = "peer: {listen: %s, origins: [%s], key_file: %s}\n"
 	return newOperable(t, configA+fmt.Sprintf(peer, one, other, key)), newOperable(t, configB+fmt.Sprintf(peer, other, one, key))

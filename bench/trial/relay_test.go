@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
 )
 
 // A relay is the network on the way to one listener. While it is cut, packets are lost without a
@@ -139,7 +141,7 @@ func pass(to, from *net.TCPConn) {
 // An origin that is cut off must learn it from silence alone, and get late what was sent meanwhile.
 func TestPairIsCutInSilence(t *testing.T) {
 	needLinux(t)
-	port := ports(t, 2)
+	port := testport.Loopback(t, 2)
 	r := newRelay(t, port(), port())
 	l, err := net.Listen("tcp", r.to)
 	if err != nil {

@@ -12,8 +12,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -27,6 +25,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/testport"
 	"weir/internal/upstream"
 	"weir/internal/web"
 )
@@ -85,7 +84,7 @@ type node struct {
 // media on disk where persist is set.
 func newNode(t testing.TB, persist bool, config string) *node {
 	t.Helper()
-	port := ports(t, 3)
+	port := testport.Loopback(t, 3)
 	n := &node{TB: t, dir: t.TempDir(), client: &http.Client{Timeout: 30 * time.Second,
 		Transport: &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}}}
 	view, ingest, admin := port(), port(), port()
@@ -249,23 +248,4 @@ func (n *node) uplink() web.Handler {
 	}
 	n.Cleanup(c.Close)
 	return c
-}
-
-// ports returns a function that yields n different free loopback addresses. They are none that
-// the kernel gives to whoever asks for any: nobody takes one while its node is started again.
-func ports(t testing.TB, n int) func() string {
-	t.Helper()
-	var addrs []string
-	for tries := 1; len(addrs) < n; tries++ {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 20_000+rand.IntN(10_000)))
-		if err != nil && tries > 100*n {
-			t.Fatal(err)
-		}
-		if err != nil {
-			continue
-		}
-		defer l.Close() // all at the end, so that none comes twice
-		addrs = append(addrs, l.Addr().String())
-	}
-	return func() string { a := addrs[0]; addrs = addrs[1:]; return a }
 }
