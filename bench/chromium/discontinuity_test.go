@@ -26,6 +26,9 @@ const (
 	// Encodes have segments of 38 to 50 frames, so that discontinuities meet the player's reloads at any phase.
 	shortest, longest = 38, 50
 	perEncode         = 24 // segments
+
+	// The sound outlasts the pictures by that much where FFmpeg was stopped, and where it died between two chunks.
+	stopped, early = 80 * time.Millisecond, -40 * time.Millisecond
 )
 
 // A layout is how encoders pack sound and pictures, and where they take over.
@@ -56,6 +59,8 @@ func BenchmarkDiscontinuities(b *testing.B) {
 		{name: "fmp4-restarts", rate: 48000, bFrames: 3, restarts: true},
 		{name: "fmp4-44kHz", rate: 44100, bFrames: 3},
 		{name: "fmp4-no-B-frames", rate: 48000},
+		{name: "fmp4-no-B-frames-late-sound", rate: 48000, outlasts: stopped},
+		{name: "fmp4-no-B-frames-early-end", rate: 48000, outlasts: early},
 		{name: "fmp4-no-B-frames-24kHz", rate: 24000},
 		{name: "fmp4-50fps", rate: 48000, bFrames: 3, doubled: true},
 		{name: "fmp4-no-B-frames-50fps", rate: 48000, doubled: true},
@@ -83,7 +88,6 @@ func BenchmarkDiscontinuities(b *testing.B) {
 
 // BenchmarkHeldPictures counts how often hls.js holds a picture at a discontinuity, by where the sound ends before it.
 func BenchmarkHeldPictures(b *testing.B) {
-	const stopped, early = 80 * time.Millisecond, -40 * time.Millisecond
 	for _, l := range []layout{
 		{name: "fmp4", rate: 48000, bFrames: 3},
 		{name: "fmp4-late-sound", rate: 48000, bFrames: 3, outlasts: stopped},
