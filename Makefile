@@ -21,7 +21,7 @@ step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
 .PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
 	crash chaos soak pair redundancy archive outage upgrade ten-hours bench-ingest bench-pair bench-chromium bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
-	package install uninstall installed package-check manual kubernetes ahead waiting
+	package install uninstall installed package-check manual kubernetes warm ahead waiting
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -61,8 +61,10 @@ uninstall: ## remove what make install installed, except configs and recordings
 
 ## ---- test it -----------------------------------------------------------
 
+# check vets everything once, so the later stages need not.
+test: export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -vet=off
 test: ## all that CI runs: installs what is missing, then checks, race tests, scenarios, end to end
-	@$(MAKE) --no-print-directory deps
+	@$(MAKE) --no-print-directory -j2 deps warm
 	@$(MAKE) --no-print-directory player node-tools
 	@$(MAKE) --no-print-directory check
 	@$(MAKE) --no-print-directory plain
@@ -86,6 +88,10 @@ deps: ## install what the tests need (Debian, Ubuntu), or say what to install (m
 	$(call step,"what the tests need")
 	@.ci/deps
 
+# While apt installs, this fills Go's cache for check, which reports whatever fails here.
+warm:
+	@{ go vet ./... && go tool staticcheck -version; } >/dev/null 2>&1 || true
+
 node-tools: ## npm packages that the end-to-end tests judge by
 	@.ci/node-tools
 
@@ -103,9 +109,10 @@ vet:
 unit: ## every package once, no race detector: quick
 	@go test $(PKGS) ./bench/sim/...
 
+# The house rules only read files, and check has run them.
 race: ## every package under the race detector
 	$(call step,"race tests")
-	@go test -race -timeout 30m $(PKGS)
+	@GORACE=atexit_sleep_ms=0 go test -race -timeout 30m $$(printf '%s\n' $(PKGS) | grep -v '/internal/lint$$')
 
 # The race tests wait much. Meanwhile this builds, at the lowest priority, what later stages need.
 ahead:
@@ -201,7 +208,7 @@ bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, 
 bench-pair: ## the same load into a lone origin and into a pair, in turns: what replication costs (FOR=20s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/trial -for $(or $(FOR),20s)
 
-bench-chromium: player ## how often Chromium's own player and hls.js fail at discontinuities, by how sound and pictures are packed (40 minutes; BENCH=Held)
+bench-chromium: player ## how often Chromium's own player and hls.js fail at discontinuities, by how sound and pictures are packed (45 minutes; BENCH=Held)
 	@go test -count=1 -timeout 1h -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x ./bench/chromium
 
 bench-peers: build ## weir beside H2O, nginx, Varnish and Traffic Server on this machine, HTTPS first (ARGS=-quick)
