@@ -69,10 +69,7 @@ func (s *seam) otherMedia() bool {
 func (s *seam) resume(now time.Time) (from uint64, ok bool) {
 	unlisted, next := s.firstUnlisted(), s.ours.last()+1
 	from = s.firstUnseen(max(unlisted, next+uint64(s.up.offset)), next+uint64(s.up.offset))
-	current, due := s.current(now.Sub(s.was.grew) - s.others.ahead)
-	for current = max(current, unlisted); s.up.at(current) != nil && s.up.at(current).Gap; {
-		current++
-	}
+	current, due := s.whereChannelStood(now, unlisted)
 	switch {
 	case !s.others.resumed.at.IsZero():
 		from = s.nearest(s.others.resumed.date, unlisted)
@@ -106,6 +103,16 @@ func (s *seam) firstUnlisted() uint64 {
 		n--
 	}
 	return n + 1
+}
+
+// whereChannelStood is [seam.current] for the time when the channel's last media came. It returns no gap, and no
+// number below least.
+func (s *seam) whereChannelStood(now time.Time, least uint64) (n uint64, known bool) {
+	n, known = s.current(now.Sub(s.was.grew) - s.others.ahead)
+	for n = max(n, least); s.up.at(n) != nil && s.up.at(n).Gap; {
+		n++
+	}
+	return n, known
 }
 
 // current returns upstream's segment that was being encoded so long ago. Without parts that is the

@@ -154,7 +154,7 @@ func TestAStaleRenditionDoesNotTakeTheChannelBack(t *testing.T) {
 		e.pass(5*perSegment, a, b)
 		e.loads("video", a, Passed)
 		e.pass(1, b)
-		e.loads("small", b, Broken)
+		e.resumes("small", b, "b-116.m4s")
 		e.resumes("video", b, "b-116.m4s")
 	})
 	t.Run("from before the former origin's last epoch", func(t *testing.T) {

@@ -66,7 +66,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	case behind:
 		return was, s.hold()
 	}
-	m, by, outcome := s.join(from)
+	m, by, outcome := s.join(from, now)
 	if outcome == Held {
 		return was, s.hold()
 	}
@@ -77,7 +77,7 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	if ours, theirs := number(m).at(up.last()), up.at(up.last()); ours != nil && nameOf(ours) == nameOf(theirs) {
 		is.lead = ours.ProgramDateTime.Sub(theirs.ProgramDateTime)
 	}
-	if was.moves(up) && !s.resumes.IsZero() && (from > 0 || !s.isStale()) { // a stale one leads only by resume's choice
+	if was.moves(up) && !s.resumes.IsZero() {
 		is.resumed = cmp.Or(others.resumed, resumption{s.resumes, now})
 	}
 	is.joined = true
@@ -275,7 +275,7 @@ func (s *seam) hold() Result {
 // join returns the playlist that has the entries that were shown, as far as upstream's window reaches
 // back, and upstream's after them; and what is added to the discontinuity numbers of those. Upstream's
 // version is whole, and not behind. If resume has chosen its first segment, that is the number chosen; else 0.
-func (s *seam) join(chosen uint64) (m *playlist.Media, by int64, outcome Outcome) {
+func (s *seam) join(chosen uint64, now time.Time) (m *playlist.Media, by int64, outcome Outcome) {
 	last := s.ours.last()
 	ours, theirs := s.ours.at(last), s.up.at(last)
 	open, from := last == s.ours.Next(), last+1
@@ -300,10 +300,15 @@ func (s *seam) join(chosen uint64) (m *playlist.Media, by int64, outcome Outcome
 		end.URI, end.Duration, end.Gap = segmentOf(end.Parts[0].URI), total(end.Parts), true
 		fallthrough
 	default:
-		if from = chosen; chosen == 0 && s.others.resumed.at.IsZero() {
-			from = s.firstUnseen(last+1, last+1)
-		} else if chosen == 0 {
+		switch {
+		case chosen > 0:
+			from = chosen
+		case !s.others.resumed.at.IsZero():
 			from = s.nearest(s.others.resumed.date, last+1)
+		case s.isStale():
+			from, _ = s.whereChannelStood(now, s.firstUnseen(last+1, last+1))
+		default:
+			from = s.firstUnseen(last+1, last+1)
 		}
 		all = s.fill(all, from)
 		switch outcome = Broken; {
