@@ -62,7 +62,7 @@ uninstall: ## remove what make install installed, except configs and recordings
 ## ---- test it -----------------------------------------------------------
 
 # check vets everything once, so the later stages need not.
-test: export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -vet=off
+test: export GOFLAGS = $(shell go env GOFLAGS) -vet=off
 test: ## all that CI runs: installs what is missing, then checks, race tests, scenarios, end to end
 	@$(MAKE) --no-print-directory -j2 deps warm
 	@$(MAKE) --no-print-directory player node-tools
@@ -105,6 +105,7 @@ fmt-check:
 vet:
 	$(call step,"go vet")
 	@go vet ./...
+	@go vet -tags portable ./internal/wire/...
 
 unit: ## every package once, no race detector: quick
 	@go test $(PKGS) ./bench/sim/...
