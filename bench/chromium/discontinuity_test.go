@@ -27,7 +27,7 @@ const (
 	shortest, longest = 38, 50
 	perEncode         = 24 // segments
 
-	// The sound outlasts the pictures by that much where FFmpeg was stopped, and where it died between two chunks.
+	// The sound ends after the pictures where FFmpeg was stopped, and before them where it died between two chunks.
 	stopped, early = 80 * time.Millisecond, -40 * time.Millisecond
 )
 

@@ -1,7 +1,6 @@
 // Package testport reserves TCP ports for the processes that a test starts.
 //
-// It promises that neither the kernel nor another test hands out such a port until the test ends, not even while its
-// process is restarted.
+// It promises that no other test gets such a port until the test ends, not even while its process is restarted.
 package testport
 
 import (
@@ -11,7 +10,7 @@ import (
 	"testing"
 )
 
-// The ports lie below those that the kernel picks itself. A test holds one by listening count ports above it.
+// The ports lie below the range from which a kernel picks by default. A test holds one by listening count ports above it.
 const first, count = 20_000, 5_000
 
 // Reserve returns n ports that are free on host; "": on every address.
