@@ -19,7 +19,7 @@ GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -n
 
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
-.PHONY: help demo test check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
+.PHONY: help demo test test-all check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
 	crash chaos soak pair redundancy archive outage upgrade ten-hours bench-ingest bench-pair bench-chromium bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
 	package install uninstall installed package-check manual kubernetes warm ahead waiting
 
@@ -63,10 +63,14 @@ uninstall: ## remove what make install installed, except configs and recordings
 
 # check vets everything once, so the later stages need not.
 test: export GOFLAGS = $(shell go env GOFLAGS) -vet=off
-test: ## all that CI runs: installs what is missing, then checks, race tests, scenarios, end to end
+test: ## all that CI runs: installs what is missing, then checks and runs every package once
 	@$(MAKE) --no-print-directory -j2 deps warm
 	@$(MAKE) --no-print-directory player node-tools
 	@$(MAKE) --no-print-directory check
+	@$(MAKE) --no-print-directory unit
+	$(call step,"all green")
+
+test-all: test ## make test, and then the long stages
 	@$(MAKE) --no-print-directory plain
 	@$(MAKE) --no-print-directory -j2 race ahead
 	@$(MAKE) --no-print-directory -j2 scenarios waiting
