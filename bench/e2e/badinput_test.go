@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 const (
@@ -24,7 +26,7 @@ const (
 // which object it was and never a key, the channel keeps what it had and goes
 // on, and the viewers of another one notice nothing.
 func TestBadUploadsHarmNobody(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.file("publishers", "e2e "+publishKey+" *\nsport "+sportKey+" sport-*\n")
 	mark := h.bookmark("origin")

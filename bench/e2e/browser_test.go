@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench/chromium"
+	"weir/bench/tier"
 	"weir/cmd/weir/demo"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -86,7 +87,7 @@ func servePageOf(t *testing.T, s demo.Session) (base string) {
 // open starts a Chromium with more flags and opens url in it.
 func open(t *testing.T, url string, more ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
-	need(t, chromium.Program())
+	tier.Need(t, chromium.Program())
 	ctx, end := chromium.Open(t, url, more...)
 	return &browser{t, ctx, end}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // The edge as a general cache, judged by strangers: the tests that browsers and
@@ -20,7 +21,7 @@ import (
 // What it does otherwise than they expect is listed, with its reason, and
 // nothing else may be; what is listed and holds after all must leave the list.
 func TestTheCacheTestsOfTheWebPass(t *testing.T) {
-	need(t, "node")
+	tier.Need(t, "node")
 	const suite = "judge-cache/node_modules/http-cache-tests"
 	if _, err := os.Stat(suite); err != nil {
 		if os.Getenv("CI") != "" {

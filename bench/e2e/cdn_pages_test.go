@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // playerPage is a page with hls.js as people write it, of another host than the stream's:
@@ -53,7 +54,7 @@ func servePlayer(t *testing.T) string {
 // through a cache of another make: no browser lets it read what does not say that it may.
 func TestPagesOfOtherHostsPlayWithoutAnEdge(t *testing.T) {
 	t.Parallel()
-	need(t, "ffmpeg", "nginx")
+	tier.Need(t, "ffmpeg", "nginx")
 	h := build(t, 0)
 	h.encode(t, "live", transport, separate)
 	h.eventually(20*time.Second, "the channel", func() error { _, err := h.get(h.origin + "/live/live/360p/index.m3u8"); return err })

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -19,7 +20,7 @@ import (
 // of them, nothing is shown for longer than it lives, and whoever watches, the origin sends
 // each segment to each cache once.
 func TestPlayersThroughCDNsOfOthers(t *testing.T) {
-	need(t, "ffmpeg", "mpv")
+	tier.Need(t, "ffmpeg", "mpv")
 	h := build(t, 0)
 	h.encode(t, "live", transport, separate)
 	h.eventually(20*time.Second, "the channel", func() error { _, err := h.get(h.origin + "/live/live/360p/index.m3u8"); return err })
@@ -27,7 +28,7 @@ func TestPlayersThroughCDNsOfOthers(t *testing.T) {
 	t.Run("each", func(t *testing.T) {
 		for _, c := range cdns {
 			t.Run(c.name, func(t *testing.T) {
-				need(t, c.program)
+				tier.Need(t, c.program)
 				t.Parallel()
 				playThrough(t, h, c, clock)
 			})

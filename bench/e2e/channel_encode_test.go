@@ -11,13 +11,14 @@ import (
 
 	"weir/bench"
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // weir encode pushes a channel to two origins. It is killed, and leaves no FFmpeg behind; another one takes over with
 // the same file, and viewers of both origins go on with one discontinuity.
 func TestAnEncoderTakesOverFromADeadOne(t *testing.T) {
 	t.Parallel()
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	port := testport.Loopback(t, 4)
 	view, ingest, admin := port(), port(), port()

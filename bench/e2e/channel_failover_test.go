@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // A channel has three inputs: a publisher, a sender, and a slate. The publisher dies, the sender freezes, comes back
@@ -18,7 +19,7 @@ import (
 //
 // It runs alone: beside another test it fills two slow cores, and misses its bounds.
 func TestViewersOutliveTheSourcesOfAChannel(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	bestOfThree(t, func() (missed []string) {
 		t.Run("run", func(t *testing.T) { missed = failOver(t) })
 		return missed
@@ -73,7 +74,7 @@ channels:
 //
 // It runs alone: beside another test it fills two slow cores, and misses its bounds.
 func TestLowLatencyViewersOutliveSRTAndHLSSources(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	bestOfThree(t, func() (missed []string) {
 		t.Run("run", func(t *testing.T) {
 			dir, srt := t.TempDir(), testport.Loopback(t, 1)()

@@ -8,13 +8,14 @@ import (
 
 	"weir/bench"
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // Encoders push to one port for all channels by RTMP, and to one by SRT. A wrong key is refused. The
 // right one begins a channel, which viewers can play 3 s after its first key frame.
 func TestPublishersBeginChannelsByRTMPAndSRT(t *testing.T) {
 	// Not parallel: the margin is a few tenths of a second.
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	port := testport.Loopback(t, 2)
 	rtmp, srt := port(), port()
 	h := site{edges: 1, ingest: fmt.Sprintf(", rtmp: %s, srt: {listen: %s}", rtmp, srt),

@@ -11,13 +11,14 @@ import (
 
 	"weir/bench"
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // One channel loops a file, and another one is the HLS of another weir. A reload changes the ladder of the second, and
 // begins an event that ends by itself; another reload takes it away. Viewers of the first see nothing of it.
 func TestAReloadTouchesTheChannelsThatChange(t *testing.T) {
 	t.Parallel()
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	red, blue := reel(t, "red"), reel(t, "blue")
 	port := testport.Loopback(t, 3)
 	view, ingest, admin := port(), port(), port()

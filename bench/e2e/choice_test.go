@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/tier"
 )
 
 // push runs FFmpeg as a live encoder of a small picture and a tone. args say what of it is pushed.
@@ -22,7 +24,7 @@ func (h *house) push(t *testing.T, to string, args ...string) *process {
 // plays the other.
 func TestChromiumPlaysTheAudioCodecThatItHas(t *testing.T) {
 	t.Parallel()
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.push(t, "apart/%v", "-map", "0:v", "-map", "1:a", "-map", "1:a", "-c:a:0", "ac3", "-master_pl_name", "master.m3u8",
 		"-var_stream_map", "v:0,agroup:a,name:hi a:0,agroup:a,name:surround,default:yes a:1,agroup:a,name:stereo")
@@ -56,7 +58,7 @@ func TestChromiumPlaysTheAudioCodecThatItHas(t *testing.T) {
 // The better of two renditions dies while somebody watches it with hls.js: he goes on with the other.
 func TestViewersLeaveARenditionThatDied(t *testing.T) {
 	t.Parallel()
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	hi := h.push(t, "live/hi", "-b:v", "600k")
 	h.push(t, "live/lo", "-s", "160x90", "-b:v", "100k")

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // engines are the two ways a browser plays HLS.
@@ -14,7 +16,7 @@ var engines = []string{"native", "hls"}
 // Then the encoder is killed and started again, and the viewer goes on; then
 // the viewer's edge is killed, and the viewer goes on from another.
 func TestChromiumPlaysThroughEverything(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	for _, engine := range engines {
 		t.Run(engine, func(t *testing.T) {
 			h := build(t, 3)

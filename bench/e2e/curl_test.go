@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // A transfer is one request of curl and the answer that it is to get.
@@ -25,7 +27,7 @@ type transfer struct {
 // HTTP/1.1, by TLS 1.2 and 1.3. Each run keeps one connection: after a refused POST, and after
 // requests that the event loops pass on as unusual, the next usual one is answered on it.
 func TestCurlOverTLS(t *testing.T) {
-	need(t, "curl")
+	tier.Need(t, "curl")
 	e := buildFileEdge(t)
 	small, large := e.files[smallFile], e.files[largeFile]
 	usual := transfer{"a usual GET", smallFile, nil, 200, fmt.Sprint("content-length: ", len(small)), small}

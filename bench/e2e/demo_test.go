@@ -9,12 +9,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // `weir demo` on a machine with FFmpeg is playable within six seconds, ends by
 // itself with exit code 0, and leaves no encoder behind.
 func TestDemoIsPlayableWithinSixSeconds(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	bestOfThree(t, func() []string { return demoRuns(t) })
 }
 

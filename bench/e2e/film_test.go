@@ -17,6 +17,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // A film is pushed as it is, by the shortest command that does so, and watched to its end in hls.js and
@@ -24,7 +25,7 @@ import (
 // where there is none, so that segments last from 2 to 10 s. Viewers see all of it, without a
 // stall, a jump or an error, and no playlist lists a gap or a discontinuity.
 func TestAFilmWithItsOwnKeyFramesPlaysToItsEnd(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	film := makeFilm(t)
 	port := testport.Loopback(t, 5)
 	origin, ingest, edge, admins := port(), port(), port(), []string{port(), port()}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -19,7 +20,7 @@ import (
 // asked for each segment once, however many watch. Then the encoder is started
 // anew and uses its old names again: viewers get the new bytes, not the old.
 func TestAnEdgeBeforeNginxThatLiesAboutLifetimes(t *testing.T) {
-	need(t, "ffmpeg", "mpv", "nginx")
+	tier.Need(t, "ffmpeg", "mpv", "nginx")
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "www/live"), 0o755); err != nil {
 		t.Fatal(err)

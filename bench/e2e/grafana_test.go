@@ -16,12 +16,13 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // An operator who opens the dashboards sees data in every panel: a real Prometheus with the shipped config and rules
 // scrapes `weir demo`, and is asked what Grafana would ask.
 func TestEveryPanelShowsDataOfTheDemo(t *testing.T) {
-	need(t, "ffmpeg", "prometheus")
+	tier.Need(t, "ffmpeg", "prometheus")
 	demo := start(t, "demo", weirBinary, "demo", "--low-latency", "--viewers", "6")
 	h := nodesWithDisksAndTLS(t)
 	var playlist string

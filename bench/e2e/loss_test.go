@@ -3,13 +3,15 @@ package e2e
 import (
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // The encoder is killed without a word and started again, names and numbers
 // from zero: players that decode every frame and stop at any error go on, and
 // no playlist breaks a rule.
 func TestPlayersGoOnWhenTheEncoderRestarts(t *testing.T) {
-	need(t, "ffmpeg", "mpv")
+	tier.Need(t, "ffmpeg", "mpv")
 	for _, c := range []struct{ kind, connections string }{{transport, persistent}, {fmp4, separate}} {
 		t.Run(c.kind, func(t *testing.T) {
 			h := build(t, 2)
@@ -36,7 +38,7 @@ func TestPlayersGoOnWhenTheEncoderRestarts(t *testing.T) {
 // A node is told to stop while viewers play: it says so, finishes what it is
 // doing and exits with 0.
 func TestNodesDrainOnSIGTERM(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 2)
 	h.encode(t, "live", fmp4, persistent)
 	h.eventually(15*time.Second, "the channel", func() error { _, err := h.get(h.url(0, "live")); return err })

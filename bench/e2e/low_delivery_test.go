@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // parts is how many of each of four renditions are followed, at most three a second.
@@ -26,7 +28,7 @@ const deliveredWithin = 30 * time.Millisecond
 // park on the hinted part at the origin and at an edge, as players with preload hints do, get
 // it within 30 ms of one another. So does the playlist that lists it.
 func TestPartsTakeTwoHopsInNoTime(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 2)
 	h.encodeLow(t, "live", "0.333")
 	h.settled(t, 0, "live", 3)

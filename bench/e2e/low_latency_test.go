@@ -10,6 +10,8 @@ import (
 
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/tier"
 )
 
 // What a viewer is promised with parts of a third of a second, and of one second.
@@ -23,7 +25,7 @@ var (
 // picture is little more than a second old, the first one is there within a second, and
 // nothing stalls. With parts of a second it is three and a half seconds old at most.
 func TestLowLatencyInHLSJS(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h, encrypted := buildLow(t, 2)
 	encoder := h.encodeLow(t, "live", "0.333")
 	h.settled(t, 0, "live", 4)

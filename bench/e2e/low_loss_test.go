@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // recovers bounds how late a viewer is some seconds after something died.
@@ -13,7 +15,7 @@ const recovers = 2.0
 // plays, is killed. The viewer plays on and is as close to live as before. Then the encoder is
 // killed and started again: the viewer goes on from there, and is close to live again.
 func TestLowLatencyOutlivesEdgeAndEncoder(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	bestOfThree(t, func() []string { return outlivesEdgeAndEncoder(t) })
 }
 

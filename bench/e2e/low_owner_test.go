@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // withoutOwner bounds how long a viewer may wait for the next part when the edge that was asked
@@ -17,7 +19,7 @@ const withoutOwner = 2500 * time.Millisecond
 // Viewers who wait at one edge for what another edge was asked for wait on, and get it, when
 // that one is killed.
 func TestWhoWaitsOutlivesTheOwner(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	bestOfThree(t, func() []string { return outlivesTheOwner(t) })
 }
 

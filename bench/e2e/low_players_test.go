@@ -3,6 +3,8 @@ package e2e
 import (
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // Players that know nothing of low latency play the same channel: FFmpeg, which stops at the
@@ -10,7 +12,7 @@ import (
 // origin and at two edges, with directives and without, and hls-parser in strict mode accepts
 // them all.
 func TestPlainPlayersIgnoreLowLatency(t *testing.T) {
-	need(t, "ffmpeg", "mpv")
+	tier.Need(t, "ffmpeg", "mpv")
 	h := build(t, 2)
 	h.encodeLow(t, "live", "0.333")
 	h.settled(t, 0, "live", 3)

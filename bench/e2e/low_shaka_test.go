@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/tier"
 )
 
 // shakaState is what the page of judge-shaka says.
@@ -27,7 +29,7 @@ type shakaState struct {
 // Another player, written by others: Shaka plays the channel for 20 seconds in its mode for low
 // latency, by parts and blocking reloads, without a gap or an error: over HTTP/1.1 and over HTTP/2.
 func TestLowLatencyInShaka(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	const player = "judge-shaka/node_modules/shaka-player/dist/shaka-player.compiled.js"
 	if _, err := os.Stat(player); err != nil {
 		if os.Getenv("CI") != "" {

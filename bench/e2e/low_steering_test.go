@@ -9,13 +9,15 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/tier"
 )
 
 // With low latency a player has less than a second in store, and here sound that has renditions
 // of its own. It is sent from edge to edge all the same and plays on: now and then it stands for
 // a moment (docs/steering.md), and never for so long that it falls far behind.
 func TestPlayersMoveInLowLatency(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := steeredEdges(t, 3, "2s")
 	h.encodeLow(t, "steer", "0.333333")
 	h.settled(t, 0, "steer", 6)

@@ -14,13 +14,14 @@ import (
 
 	"weir/bench/chromium"
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // The recipe of docs/tokens.md for cookies plays in a browser as it is typed. A page of another site
 // plays with a cookie once cors.origins names it, and reads nothing before, whatever cookie there is.
 func TestPagePlaysByCookie(t *testing.T) {
 	header, page := tokenRecipe(t, "By cookie", "http"), tokenRecipe(t, "By cookie", "html")
-	need(t, chromium.Program())
+	tier.Need(t, chromium.Program())
 	port := testport.Loopback(t, 2)
 	var secure []string
 	h := buildWith(t, 2, func(h *house, edge int) string {

@@ -14,6 +14,7 @@ import (
 
 	"weir/bench/manual"
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // tokenRecipe returns the one block of docs/tokens.md in that language, below that heading or with that text.
@@ -31,7 +32,7 @@ func TestExamplesOfTokensAreGood(t *testing.T) {
 	d.sh(first + "\n" + tokenRecipe(t, "--alg HS256", "sh"))
 	for program, sample := range samples {
 		t.Run(program, func(t *testing.T) {
-			need(t, program, "openssl")
+			tier.Need(t, program, "openssl")
 			d := &desk{t, d.dir, d.hosts}
 			d.file("example", sample)
 			d.file("token", d.sh(program+" example"))
@@ -48,7 +49,7 @@ func TestCommandsOfTokensWork(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(tokenRecipe(t, "--token-key", "sh")), "\n")
 	sign, revoke := tokenRecipe(t, "--url http://edge1", "sh"), tokenRecipe(t, "Take one back", "sh")
 	issue, ask := tokenRecipe(t, "Have weir sign", "yaml"), tokenRecipe(t, "Have weir sign", "sh")
-	need(t, "curl", "jq")
+	tier.Need(t, "curl", "jq")
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/vnd.apple.mpegurl")
 		fmt.Fprint(w, "#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXTINF:4,\n1.ts\n#EXT-X-ENDLIST\n")

@@ -13,6 +13,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"weir/bench/tier"
 )
 
 const (
@@ -27,9 +29,9 @@ const findKey = "/" + kb.Backspace
 // An operator opens the page of one edge in Chromium, under its strict policy, and runs the whole cluster
 // from it. All parts share one cluster and one browser.
 func TestTheOperatorsPageInChromium(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	if _, err := os.Stat("../../cmd/weir/node/admin/vendor/licences.txt"); err != nil {
-		need(t, "uPlot and hls.js, which make player fetches,")
+		tier.Need(t, "uPlot and hls.js, which make player fetches,")
 	}
 	h := site{edges: 2, origin: "channels: {news: {input: 'test:320x180', ladder: [144p]}}\nencoder: {hardware: 'off'}\n"}.build(t)
 	h.file("origin.token", pageOriginToken+"\n")

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -13,7 +14,7 @@ import (
 // connecting. Nobody meets an error or a gap, every playlist is in order, and
 // the origin is asked once for each segment.
 func TestFFmpegToPlayersThroughThreeEdges(t *testing.T) {
-	need(t, "ffmpeg", "mpv")
+	tier.Need(t, "ffmpeg", "mpv")
 	for _, c := range []struct{ kind, connections string }{{transport, separate}, {fmp4, persistent}} {
 		t.Run(c.kind, func(t *testing.T) {
 			h := build(t, 3)

@@ -4,12 +4,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // A token in the query reaches segments in both ways: written into each URI, as any player
 // takes it, and by a variable, as hls.js does.
 func TestHLSJSPlaysWithATokenInTheQuery(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.encode(t, "live", fmp4, persistent)
 	h.eventually(15*time.Second, "the channel", func() error { _, err := h.get(h.url(0, "live")); return err })

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/internal/web"
 )
@@ -135,7 +136,7 @@ func (h *house) awaitCensus(edge string, bound time.Duration, want string) {
 // buildRelease builds the binary of the last release from the repository's history, and returns its path.
 func buildRelease(t *testing.T) string {
 	t.Helper()
-	need(t, "git", "tar")
+	tier.Need(t, "git", "tar")
 	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil {
 		t.Skipf("this copy of the repository lacks commit %s (git fetch --unshallow)", release)
 	}

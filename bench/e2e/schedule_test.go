@@ -16,13 +16,14 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // Two origins that know nothing of each other air a red and a blue film, which differ in size, frame rate and ladder.
 // Viewers with a token for the channel alone watch through an edge, from one film into the next and while the origin
 // that served them is killed. The restarted origin lists what the other does.
 func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := &house{t: t, dir: t.TempDir(), admin: map[string]string{}, nodes: map[string]*process{}}
 	h.file("admin.token", "e2e-admin-token-0123456789\n")
 	h.weir("token", "keygen", "--alg", "ES256", "--id", "k1", "--out", filepath.Join(h.dir, "k1"))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -15,7 +16,7 @@ import (
 // programme has grown by, not all of it again and again.
 func TestStartOverBeginsAtTheStart(t *testing.T) {
 	t.Parallel()
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.onDisk(t)
 	h.encode(t, "live", fmp4, persistent)

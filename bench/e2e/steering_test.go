@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/cmd/weir/demo"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -147,7 +148,7 @@ func watchSteered(t *testing.T, h *house, config string) (look func() *steeringS
 		t.Fatal(err)
 	}
 	if !page.HasHLSJS() {
-		need(t, "hls.js")
+		tier.Need(t, "hls.js")
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -278,7 +279,7 @@ func (h *house) authority(edge int) string { return strings.TrimPrefix(h.edges[e
 
 // Players that do not know Content Steering play as before: Chromium's own, FFmpeg and mpv.
 func TestPlayersWithoutSteeringPlayOn(t *testing.T) {
-	need(t, "ffmpeg", "mpv")
+	tier.Need(t, "ffmpeg", "mpv")
 	h := steeredHouse(t, 2, "2s")
 	b := open(t, servePage(t, h.edges, "/t/"+h.token+"/live/steer/index.m3u8")+"/?engine=native")
 	if p := b.advance(4*time.Second, 40*time.Second); p.Engine != "native" || p.Moves > 0 || len(p.Errors) > 0 {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -18,7 +19,7 @@ import (
 // shown can be played again, as catch-up and as a programme that was cut of it: the same files
 // under the same names before and after, and nothing but a gap in between.
 func TestAKilledOriginGoesOnFromDisk(t *testing.T) {
-	need(t, "ffmpeg")
+	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	again := h.onDisk(t)
 	h.encode(t, "live", fmp4, separate, "-ignore_io_errors", "1") // on persistent connections FFmpeg ends with the origin

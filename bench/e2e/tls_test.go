@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // selfSigned writes FILE.pem and FILE.key into the house.
@@ -47,7 +48,7 @@ func (h *house) selfSigned(file, name string) {
 // of HTTP/2 gets the same, a certificate that was renewed is shown after SIGHUP, and the
 // edge ends in good order under its viewers.
 func TestPlayersOverTLS(t *testing.T) {
-	need(t, "ffmpeg", "mpv")
+	tier.Need(t, "ffmpeg", "mpv")
 	h := build(t, 0)
 	h.selfSigned("edge", "one.example")
 	port := testport.Loopback(t, 2)

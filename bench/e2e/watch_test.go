@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -143,7 +144,7 @@ func (w *watcher) verdict(t *testing.T) {
 		}
 		t.Errorf("broken: %s", b)
 	}
-	need(t, "node")
+	tier.Need(t, "node")
 	if _, err := os.Stat("judge/node_modules/hls-parser"); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatal("hls-parser is not installed, and CI installs it")

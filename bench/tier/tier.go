@@ -1,0 +1,63 @@
+// Package tier lets a test say when it runs, what it needs and what it has measured.
+//
+// A test belongs to the tier of its package, and to those that it names with [In]. The command in
+// bench/tier/run reads these marks from the source, so they stand in the test function itself.
+// docs/testing.md describes the tiers.
+package tier
+
+import (
+	"os/exec"
+	"testing"
+)
+
+// A Name is a tier: an area of weir whose tests run together.
+type Name string
+
+// The tiers. Timing is no area: it runs the tests of other tiers that call [AtMost], one at a time.
+const (
+	Origin  Name = "origin"
+	Edge    Name = "edge"
+	Wire    Name = "wire"
+	Encoder Name = "encoder"
+	Players Name = "players"
+	Deploy  Name = "deploy"
+	Docs    Name = "docs"
+	Timing  Name = "timing"
+)
+
+// The reasons for which [Long] and [Unraced] skip a test. The runner tells them from other skips.
+const (
+	SkipLong    = "tier: runs without -short"
+	SkipUnraced = "tier: runs without the race detector"
+)
+
+// In adds a test to tiers besides that of its package. It has no effect while the test runs.
+func In(testing.TB, ...Name) {}
+
+// Long leaves a test out of make test. It is for a test that computes or waits for more than about
+// half a second, or needs root or another tool than FFmpeg.
+func Long(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip(SkipLong)
+	}
+}
+
+// Unraced skips a test under the race detector, which would slow it tenfold or change what it
+// counts. The runner then runs it without the detector.
+func Unraced(t testing.TB) {
+	t.Helper()
+	if Racing {
+		t.Skip(SkipUnraced)
+	}
+}
+
+// Need fails the test unless the programs are on the PATH.
+func Need(t testing.TB, programs ...string) {
+	t.Helper()
+	for _, program := range programs {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Fatalf("%s is not installed: make deps installs the tools of all tiers", program)
+		}
+	}
+}
