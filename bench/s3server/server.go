@@ -17,6 +17,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // What each server has.
@@ -85,9 +88,10 @@ func Start(t testing.TB) *Server {
 	return StartWith(t, Options{})
 }
 
-// StartWith runs a server until the test ends.
+// StartWith runs a server until the test ends. It leaves the test out of make test, which lacks versitygw.
 func StartWith(t testing.TB, o Options) *Server {
 	t.Helper()
+	tier.Long(t)
 	program, dir := Program(t), t.TempDir()
 	data, sidecar := filepath.Join(dir, "data"), filepath.Join(dir, "sidecar")
 	s := &Server{t: t, address: o.Address, Dir: filepath.Join(data, Bucket),
@@ -95,10 +99,7 @@ func StartWith(t testing.TB, o Options) *Server {
 	keys := fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", AccessKey, SecretKey)
 	s.must(errors.Join(os.MkdirAll(s.Dir, 0o755), os.Mkdir(sidecar, 0o755), os.WriteFile(s.CredentialsFile, []byte(keys), 0o600)))
 	if s.address == "" {
-		address, release, err := reservePort()
-		s.must(err)
-		t.Cleanup(release)
-		s.address = address
+		s.address = testport.Loopback(t, 1)()
 	}
 	s.URL = "http://" + s.address
 	s.command = []string{program, "--quiet", "--keep-alive", "--port", s.address, "--region", cmp.Or(o.Region, "us-east-1")}
