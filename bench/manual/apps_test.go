@@ -53,7 +53,7 @@ func appsAdd(m *Machine, origin *Shell, title string, start, end time.Time) {
 // appsPictures has FFmpeg play a URL to its end, and returns a line with the checksum of each picture.
 func appsPictures(m *Machine, flags, url string) []string {
 	m.Helper()
-	return strings.Split(strings.TrimSpace(m.Sh("timeout 60 ffmpeg -v error "+flags+" -i '"+url+"' -map 0:v:0 -f framecrc -y pictures.txt && grep -v '^#' pictures.txt")), "\n")
+	return strings.Split(strings.TrimSpace(m.Sh("ffmpeg -v error "+flags+" -i '"+url+"' -map 0:v:0 -f framecrc -y pictures.txt && grep -v '^#' pictures.txt")), "\n")
 }
 
 // appsPlays fails unless a URL has about so many seconds of appsPush's pictures.

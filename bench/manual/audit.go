@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 )
 
 // Use returns the text of the one block that matches as for [Page.All]. The block counts as run
-// unless the test fails. Call it before anything that can skip the test.
+// unless the test fails.
 func Use(t testing.TB, page, language, hint string) string {
 	t.Helper()
 	b := Read(t, page).Block(t, language, hint)
@@ -67,7 +69,7 @@ func credit(t testing.TB, blocks ...Block) {
 }
 
 // Audit runs the tests of a package and returns their exit code, or 1 if they have left out a block
-// that the package has to run.
+// that the package has to run. Under -short it demands none; with -run or -skip, only in the docs tier.
 func Audit(run func() int) int {
 	if os.Getenv(ledgerKey) != "" { // the process that started this one audits
 		return run()
@@ -98,17 +100,17 @@ func audit(run func() int) (code int, err error) {
 	if err := os.Setenv(ledgerKey, ledger.Name()); err != nil {
 		return 0, err
 	}
-	if code = run(); code != 0 {
+	flag.Parse()
+	if code = run(); code != 0 || testing.Short() || hasFlag("test.list") {
 		return code, nil
 	}
 	noted, err := os.ReadFile(ledger.Name())
 	if err != nil {
 		return 0, err
 	}
-	flag.Parse()
-	whole := !slices.ContainsFunc([]string{"test.run", "test.skip", "test.list"}, func(name string) bool {
-		return flag.Lookup(name).Value.String() != ""
-	})
+	// For the docs tier the runner selects every test that runs a block.
+	docs := slices.Contains(strings.Split(os.Getenv(tier.TiersKey), ","), string(tier.Docs))
+	whole := docs || !hasFlag("test.run") && !hasFlag("test.skip")
 	ran := strings.Fields(string(noted))
 	for _, b := range owed[here] {
 		if !slices.Contains(ran, b.String()) && (whole || strings.Contains(string(noted), b.Page+":")) {
@@ -121,6 +123,8 @@ func audit(run func() int) (code int, err error) {
 	}
 	return code, nil
 }
+
+func hasFlag(name string) bool { return flag.Lookup(name).Value.String() != "" }
 
 // packageDir returns the working directory, from the root of the repository.
 func packageDir() (string, error) {

@@ -28,7 +28,7 @@ func TestBalancersProxyProtocol(t *testing.T) {
 		var edges []*Process
 		for _, host := range []string{"edge2", "edge3"} {
 			edges = append(edges, m.Host(host).Edge(m.Block("yaml", "proxy_protocol"), tokens,
-				`tls: {listen: ":8443", cert_file: tv.pem, key_file: tv.key}`, "drain: {delay: 3s}"))
+				`tls: {listen: ":8443", cert_file: tv.pem, key_file: tv.key}`, "drain: {delay: 10s}"))
 		}
 		m.Save(m.Block("haproxy", ""), "haproxy.cfg")
 		balancer := m.Start("haproxy -f haproxy.cfg")

@@ -1,8 +1,9 @@
 // Package manual runs the code in weir's pages as it stands there.
 //
 // It promises that a block which no test runs fails the build. [Audit] notes each block that a passing
-// test has run, and compares after the last test. A whole run is needed for that: with -run only the
-// pages of the chosen tests are compared, and what is missing is printed without failing.
+// test has run, and compares after the last test. That takes a whole run, or one of the docs tier.
+// Otherwise -run compares only the pages of the chosen tests, and prints what is missing without failing.
+// Under -short nothing is compared.
 //
 // # A page's test
 //
@@ -45,6 +46,7 @@
 //	docs/tokens.md html By cookie
 //
 // Its TestMain calls os.Exit(manual.Audit(m.Run)), and its tests take the blocks by [Use] or [UseAll].
+// Those tests name the docs tier, by tier.In(t, tier.Docs), unless that tier runs the whole package.
 // The list is a debt, not a proof: that package fails unless it runs all that it lists.
 // A module of its own (bench/kubernetes) cannot import this package: its tests walk the whole page themselves.
 package manual

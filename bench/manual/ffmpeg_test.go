@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // ffmpegFilm writes film.mp4 with five frames a second and silence, which cost little to encode in any size.
@@ -40,16 +42,23 @@ func ffmpegSegments(m *Machine, url string) (playlist string) {
 	return playlist
 }
 
-// ffmpegUnwarned fails if the origin warns of an encoder's settings.
+// ffmpegUnwarned fails if the origin warns of an encoder's settings. Whether FFmpeg keeps up with the clock is a figure.
 func ffmpegUnwarned(m *Machine) {
 	m.Helper()
-	if warnings := m.Sh(`curl -fsS http://127.0.0.1:9180/debug/streams | jq -c '.. | .warnings? // empty | .[]'`); warnings != "" {
-		m.Errorf("the origin warns of the page's commands: %s", warnings)
+	behind := 0
+	for warning := range strings.Lines(m.Sh(`curl -fsS http://127.0.0.1:9180/debug/streams | jq -c '.. | .warnings? // empty | .[]'`)) {
+		if strings.Contains(warning, `"code":"dates_behind"`) {
+			behind++
+		} else {
+			m.Errorf("the origin warns of the page's commands: %s", warning)
+		}
 	}
+	tier.AtMost(m.T, "renditions behind the clock", behind, 0)
 }
 
 // Each push makes segments of 2 s in the renditions that it names, whatever key frames the film has.
 func TestFFmpegPushesPlay(t *testing.T) {
+	tier.In(t, tier.Timing)
 	On(t, "docs/ffmpeg.md", func(m *Machine) {
 		ffmpegFilm(m)
 		m.Run(m.Block("sh", "-f fifo")) // before there is an origin

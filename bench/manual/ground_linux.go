@@ -8,6 +8,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"weir/bench/tier"
 )
 
 // namespaces gives a process its own network, mounts, processes, host name and, without root, users.
@@ -26,12 +28,17 @@ func namespaces() *syscall.SysProcAttr {
 }
 
 // layGround makes all files and the kernel's settings read-only, but for those of this network. Then it
-// lays memory over the directories that an operator writes to.
+// lays memory over the directories that an operator writes to, and puts weir at /run/bin/weir.
 func layGround() error {
 	if os.Getpid() != 1 {
 		return errors.New("this process has no namespaces of its own")
 	}
-	err := unix.MountSetattr(unix.AT_FDCWD, "/", unix.AT_RECURSIVE, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY, Propagation: unix.MS_PRIVATE})
+	weir, err := os.Open(os.Getenv(tier.BinaryKey)) // before a mount covers it
+	if err != nil {
+		return err
+	}
+	defer weir.Close()
+	err = unix.MountSetattr(unix.AT_FDCWD, "/", unix.AT_RECURSIVE, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY, Propagation: unix.MS_PRIVATE})
 	if err != nil {
 		return fmt.Errorf("make / read-only: %w", err)
 	}
@@ -51,6 +58,11 @@ func layGround() error {
 	}
 	if err := unix.MountSetattr(unix.AT_FDCWD, "/proc/sys", 0, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}); err != nil {
 		return fmt.Errorf("make /proc/sys read-only: %w", err)
+	}
+	// Other users could not follow a link into a closed directory.
+	const program = "/run/bin/weir"
+	if err := errors.Join(os.Mkdir("/run/bin", 0o755), os.WriteFile(program, nil, 0o755), unix.Mount(fmt.Sprint("/proc/self/fd/", weir.Fd()), program, "", unix.MS_BIND, "")); err != nil {
+		return fmt.Errorf("mount %s: %w", program, err)
 	}
 	for _, dir := range []string{"/etc", "/tmp"} {
 		if err := overlay(dir); err != nil {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 var (
@@ -36,7 +38,7 @@ func newSpeller(t *testing.T) *speller {
 
 func (s *speller) help(command string) string {
 	if _, asked := s.helps[command]; !asked {
-		out, _ := exec.Command(os.Getenv(binaryKey), append(strings.Fields(command), "--help")...).Output()
+		out, _ := exec.Command(os.Getenv(tier.BinaryKey), append(strings.Fields(command), "--help")...).Output()
 		if s.helps[command] = ""; regexp.MustCompile(`^Usage: weir` + command + `\s`).Match(out) {
 			s.helps[command] = string(out)
 		}
@@ -86,7 +88,7 @@ func (s *speller) learnKeys(lines ...string) {
 		}
 	}
 	for _, kind := range []string{"edge", "origin"} {
-		check := exec.Command(os.Getenv(binaryKey), append([]string{"check", "--quiet", "--kind", kind}, keys...)...)
+		check := exec.Command(os.Getenv(tier.BinaryKey), append([]string{"check", "--quiet", "--kind", kind}, keys...)...)
 		check.Dir = dir
 		out, _ := check.CombinedOutput() // it fails, since no file is a whole config
 		refused := map[string]bool{}
@@ -114,6 +116,7 @@ func (s *speller) code(line string) (wrong []string) {
 
 // The commands, flags and config keys that a page names in its sentences, or in blocks that are not run, exist.
 func TestInlineCodeNamesWhatExists(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	all, err := pages(os.DirFS(Root()))
 	if err != nil {
@@ -144,6 +147,7 @@ func TestInlineCodeNamesWhatExists(t *testing.T) {
 }
 
 func TestWrongInlineCodeIsFound(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := newSpeller(t)
 	f := func(line, want string) {

@@ -6,11 +6,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // Both pushes are published in parts of a third of a second, and the page's check works on an origin
 // that wants a key.
 func TestLowLatencyPushesHaveParts(t *testing.T) {
+	tier.In(t, tier.Timing)
 	On(t, "docs/low-latency.md", func(m *Machine) {
 		ffmpegFilm(m)
 		m.Sh("PULL_KEY=0123456789abcdef; echo edges $PULL_KEY >pull.keys; chmod 600 pull.keys")

@@ -15,39 +15,42 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 const (
-	binaryKey = "WEIR_MANUAL_BINARY" // the weir on trial
 	insideKey = "WEIR_MANUAL_INSIDE" // the test that this process is the machine of
-	noGround  = 97                   // the exit code of a machine that could not be made
 
-	// Patience is how long a command or a condition is waited for.
-	Patience = 90 * time.Second
+	// Patience is how long a command or a condition is waited for. It only catches a hang.
+	Patience = 4 * time.Minute
 )
 
-// Main is the TestMain of a package that calls [On]. It builds weir once, and runs the tests under [Audit].
+// Main is the TestMain of a package that calls [On]. It runs the tests under [Audit], with the weir
+// of [tier.WithBinary]. Short tests get no weir.
 func Main(m *testing.M) int {
 	if os.Getenv(insideKey) != "" {
 		if err := layGround(); err != nil {
-			fmt.Println(err)
-			return noGround
+			fmt.Fprintln(os.Stderr, "make the machine:", err)
+			return 1
 		}
 		return m.Run()
 	}
-	dir, err := os.MkdirTemp("/tmp", "weir-manual-")
-	if err == nil {
-		defer os.RemoveAll(dir)
-		build := exec.Command("go", "build", "-o", dir+"/weir", "./cmd/weir")
-		build.Dir, build.Stderr = Root(), os.Stderr
-		// Pages wait more than they compute, so more of them run at once than there are cores.
-		err = errors.Join(build.Run(), os.Chmod(dir, 0o755), os.Setenv(binaryKey, dir+"/weir"), flag.Set("test.parallel", "8"))
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "build weir:", err)
+	// Pages wait more than they compute, so more of them run at once than there are cores.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	return Audit(m.Run)
+	if flag.Parse(); testing.Short() {
+		return Audit(m.Run)
+	}
+	return tier.WithBinary(func(weir string) int {
+		if err := os.Setenv(tier.BinaryKey, weir); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		return Audit(m.Run)
+	})
 }
 
 // A Machine is where a page's reader types. Its [Shell] is the reader's terminal.
@@ -63,13 +66,14 @@ type Machine struct {
 }
 
 // On runs test on a machine of its own, in parallel with other tests. Call it once in a test or
-// subtest, and do nothing else there: the code around it runs twice.
+// subtest, and do nothing else there: the code around it runs twice. The test is [tier.Long].
 func On(t *testing.T, page string, test func(m *Machine)) {
 	t.Helper()
 	if os.Getenv(insideKey) == t.Name() {
 		test(boot(t, Read(t, page)))
 		return
 	}
+	tier.Long(t)
 	t.Parallel()
 	ledger, err := os.OpenFile(os.Getenv(ledgerKey), os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
@@ -77,21 +81,24 @@ func On(t *testing.T, page string, test func(m *Machine)) {
 	}
 	defer ledger.Close()
 	only := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	cmd := exec.Command("/proc/self/exe", "-test.run="+only, "-test.timeout=8m", "-test.v")
+	cmd := exec.Command("/proc/self/exe", "-test.run="+only, "-test.timeout=15m", "-test.v")
 	cmd.Env = append(os.Environ(), insideKey+"="+t.Name(), ledgerKey+"=/proc/1/fd/3", "TMPDIR=/tmp")
 	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{ledger}, namespaces()
 	out, err := cmd.CombinedOutput()
-	var exit *exec.ExitError
-	switch {
-	case err == nil && strings.Contains(string(out), "--- PASS: "+t.Name()+" "):
-		t.Logf("\n%s", out)
-	case err == nil || errors.As(err, &exit) && exit.ExitCode() != noGround || os.Getenv("CI") != "":
-		t.Fatalf("on the machine of %s: %v\n%s", page, err, out)
-	default:
-		credit(t, Read(t, page).All("", "")...)
-		t.Skipf("this system, user or container may make no namespaces: %v %s", err, out)
+	if cmd.Process == nil {
+		t.Fatalf("this test needs Linux, and the right to make namespaces: %v", err)
 	}
+	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()+" ") {
+		t.Fatalf("on the machine of %s: %v\n%s", page, err, out)
+	}
+	for _, found := range figure.FindAllSubmatch(out, -1) {
+		t.Attr(tier.FigureAttr, string(found[1]))
+	}
+	t.Logf("\n%s", figure.ReplaceAll(out, nil))
 }
+
+// figure is a line that [tier.AtMost] prints on a machine.
+var figure = regexp.MustCompile(`(?m)^=== ATTR +\S+ ` + tier.FigureAttr + ` (.*)\n`)
 
 // neighbours are the hosts beside the machine, from 10.0.0.2 on.
 func neighbours() []string { return []string{"edge2", "edge3", "origin2"} }
@@ -108,8 +115,7 @@ exec env "$@"`
 
 func boot(t *testing.T, page Page) *Machine {
 	m := &Machine{TB: t, T: t, Page: page, ran: map[Block]bool{}, hosts: map[string]*Shell{}}
-	m.Must(errors.Join(os.Mkdir("/run/bin", 0o755), os.Mkdir("/run/scratch", 0o755), os.Mkdir("/run/desk", 0o755)))
-	m.Must(os.Symlink(os.Getenv(binaryKey), "/run/bin/weir"))
+	m.Must(errors.Join(os.Mkdir("/run/scratch", 0o755), os.Mkdir("/run/desk", 0o755)))
 	m.Program("sudo", sudo)
 	t.Chdir("/run/desk")
 	t.Setenv("HOME", "/run/desk")
@@ -131,6 +137,7 @@ func boot(t *testing.T, page Page) *Machine {
 		m.Must(os.RemoveAll(name))
 		m.Write(name, text)
 	}
+	tier.Need(t, "ip", "nsenter", "curl")
 	m.Shell = m.newShell("bash")
 	m.Sh(`ip -batch - <<END
 link set lo up

@@ -87,7 +87,8 @@ func (m *Machine) Check(kind string, parts ...any) string {
 func (m *Machine) Edges(n int, parts ...any) (edges []*Process) {
 	m.Helper()
 	m.Keys()
-	parts = []any{m.read(m.config(parts, `cluster: {secret_file: cluster.key, join: ["edge1:7946"]}`))}
+	parts = []any{m.read(m.config(parts, `cluster: {secret_file: cluster.key, join: ["edge1:7946"]}`,
+		"fetch: {dial_timeout: 20s, peer_timeout: 20s, head_timeout: 1m, block_timeout: 1m}"))} // a starved peer is not given up
 	for i := range n {
 		edges = append(edges, m.Host(fmt.Sprint("edge", i+1)).Edge(parts...))
 	}
@@ -116,7 +117,7 @@ func (m *Machine) Cluster(parts ...any) {
 // 8 s ahead of the clock.
 func (m *Machine) Channel(name string) {
 	m.Helper()
-	ingest, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: "http", Host: "127.0.0.1:8081"}})
+	ingest, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: "http", Host: "127.0.0.1:8081"}, DialTimeout: Patience})
 	m.Must(err)
 	e, err := bench.NewEncoder(bench.EncoderOptions{Ingest: ingest, Channel: name, Key: PublishKey, Continuous: true})
 	m.Must(err)

@@ -42,7 +42,7 @@ func TestABackupRestoresAnOriginWithoutReusingNames(t *testing.T) {
 				m.Write("/etc/weir/origin.yaml", "ingest: {keys_file: publishers.keys}\nadmin: {token_file: admin.token}\n"+
 					"store: {dir: /var/lib/weir/origin, keep_free: 16MiB}\nchannels: {defaults: {dvr: 2h, window: 10m, retention: 10m}}\n")
 				start := func() *Process { return m.Start("weir origin --config /etc/weir/origin.yaml") }
-				ingest, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: "http", Host: "127.0.0.1:8081"}})
+				ingest, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: "http", Host: "127.0.0.1:8081"}, DialTimeout: Patience})
 				m.Must(err)
 				defer ingest.Close()
 				encoder, err := bench.NewEncoder(bench.EncoderOptions{Ingest: ingest, Channel: "news", Key: PublishKey, Rungs: 1, Continuous: true})

@@ -14,6 +14,8 @@ import (
 	"testing/fstest"
 
 	"go.yaml.in/yaml/v3"
+
+	"weir/bench/tier"
 )
 
 var typed = regexp.MustCompile(`^(\$|sudo|weir|curl|ffmpeg|make|go|systemctl|docker|kubectl) +[^ \d]`)
@@ -75,6 +77,7 @@ func brackets(text string) error {
 // A reader can tell commands from output, and is told why a command is not tried. That all other blocks
 // are run, Audit checks after the last test.
 func TestEveryBlockIsWellFormed(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	all, err := pages(os.DirFS(Root()))
 	if err != nil {

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"weir/bench/s3server"
+	"weir/bench/tier"
 )
 
 // onStorage runs a test of docs/storage.md, with the page's credentials file and its server https://s3.example.com.
 func onStorage(t *testing.T, test func(m *Machine, server *s3server.Server)) {
+	tier.Long(t)
 	// The machine could not build the server.
 	if err := os.Setenv(s3server.ProgramKey, s3server.Program(t)); err != nil {
 		t.Fatal(err)
