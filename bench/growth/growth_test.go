@@ -1,19 +1,31 @@
 package main
 
 import (
-	"os/exec"
-	"path/filepath"
+	"flag"
+	"os"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
+
+// weir is the binary under test.
+var weir string
+
+func TestMain(m *testing.M) {
+	if flag.Parse(); testing.Short() {
+		os.Exit(m.Run())
+	}
+	os.Exit(tier.WithBinary(func(path string) int {
+		weir = path
+		return m.Run()
+	}))
+}
 
 // The tables are made rarely: this test notices a config key or an answer that changed before an
 // engineer needs them.
 func TestTablesAreMade(t *testing.T) {
-	weir := filepath.Join(t.TempDir(), "weir")
-	if out, err := exec.Command("go", "build", "-o", weir, "../../cmd/weir").CombinedOutput(); err != nil {
-		t.Fatalf("build weir: %v\n%s", err, out)
-	}
+	tier.Long(t)
 	text, err := run(t.Context(), "before="+weir+",after="+weir, "viewers,publishers,revocations", "2")
 	if err != nil {
 		t.Error(err)

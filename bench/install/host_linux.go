@@ -9,32 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"weir/bench/tier"
 )
-
-// lack skips a test that this host cannot run.
-func lack(t testing.TB, what string) {
-	t.Helper()
-	t.Skipf("this test needs %s", what)
-}
-
-// miss skips a test for want of something that CI has. In CI the test fails.
-func miss(t testing.TB, what string) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatalf("this test needs %s, and CI must run it", what)
-	}
-	lack(t, what)
-}
-
-// need is miss for programs that make deps installs.
-func need(t testing.TB, programs ...string) {
-	t.Helper()
-	for _, p := range programs {
-		if _, err := exec.LookPath(p); err != nil {
-			miss(t, p+", which make deps installs on Debian")
-		}
-	}
-}
 
 // checkout returns the root of the repository.
 func checkout(t testing.TB) string {
@@ -57,12 +34,13 @@ func host(t testing.TB, dir string, command ...string) string {
 // rootFS returns the directory of a root file system, which .ci/rootfs makes if it is missing.
 func rootFS(t testing.TB, name string) string {
 	t.Helper()
+	tier.Long(t)
 	if os.Geteuid() != 0 {
-		miss(t, "root")
+		t.Fatal("this test needs root")
 	}
-	need(t, "ip", "nsenter", "apt-get")
-	if exec.Command("unshare", "--mount", "--net", "--pid", "--fork", "true").Run() != nil {
-		miss(t, "namespaces, which a container may forbid")
+	tier.Need(t, "ip", "nsenter", "apt-get")
+	if err := exec.Command("unshare", "--mount", "--net", "--pid", "--fork", "true").Run(); err != nil {
+		t.Fatalf("this test needs namespaces, which a container may forbid: %v", err)
 	}
 	if os.Getenv("WEIR_DIST") == "" {
 		go build() // Deb reports its error; meanwhile debootstrap has the other processor
@@ -91,6 +69,7 @@ func archs() []string { return strings.Fields(cmp.Or(os.Getenv("ARCHS"), runtime
 // packaged returns the one file of make package that matches a pattern.
 func packaged(t testing.TB, pattern string) string {
 	t.Helper()
+	tier.Long(t)
 	dist := os.Getenv("WEIR_DIST")
 	if dist == "" {
 		if out, err := build(); err != nil {

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"weir/bench/tier"
 )
 
 // A Machine is a Debian that ends with its test.
@@ -40,7 +42,7 @@ func Boot(t testing.TB) *Machine {
 }
 
 // Bare starts a machine with the least that Debian installs: no systemd and no FFmpeg. It needs
-// only namespaces, so in CI it is never skipped.
+// only namespaces, and no control group.
 func Bare(t testing.TB) *Machine {
 	t.Helper()
 	cmd := exec.Command("sh", "-c", overlay+chroot, "sh", rootFS(t, "bare"))
@@ -89,7 +91,7 @@ exec systemd-nspawn --quiet --directory /run/root --machine tv1 --register=no --
 func boot(t testing.TB) *Machine {
 	t.Helper()
 	lower := rootFS(t, "server")
-	need(t, "systemd-nspawn")
+	tier.Need(t, "systemd-nspawn")
 	mount, group := newGroup(t)
 	cmd := exec.Command("sh", "-c", overlay+nspawn, "sh", lower, mount)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNS, UseCgroupFD: true, CgroupFD: int(group.Fd())}
@@ -150,7 +152,7 @@ func newGroup(t testing.TB) (mount string, group *os.File) {
 		}
 	}
 	if mount == "" {
-		lack(t, "a writable cgroup2 at /sys/fs/cgroup, to boot systemd")
+		t.Fatal("this test needs a writable cgroup2 at /sys/fs/cgroup, to boot systemd")
 	}
 	list, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -164,7 +166,7 @@ func newGroup(t testing.TB) (mount string, group *os.File) {
 	}
 	if unix.Access(dir+"/cgroup.kill", unix.F_OK) != nil {
 		_ = os.Remove(dir)
-		lack(t, "Linux 5.14 or later, to end a booted systemd")
+		t.Fatal("this test needs Linux 5.14 or later, to end a booted systemd")
 	}
 	watch := exec.Command("sh", "-c", watcher, dir)
 	watch.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // out of reach of Ctrl-C
@@ -217,7 +219,7 @@ func firstProcess(group string) int {
 
 const (
 	searchPath = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-	patience   = 3 * time.Minute // for anything on a machine
+	patience   = 6 * time.Minute // for anything on a machine; it only catches a hang
 )
 
 // Command returns a command that runs a script of bash as root in /root, and stops at its first error.

@@ -11,14 +11,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // Whoever gets a package can build it again and compare. The second build has another directory,
 // umask, time zone and dates of files, and no repository.
 func TestPackagesBuiltTwiceAreTheSame(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	page := step(t, "make package")
-	need(t, "git")
+	tier.Need(t, "git")
 	first, root, again := filepath.Dir(Deb(t)), checkout(t), t.TempDir()
 	version := regexp.MustCompile(`weir_(.*)_`).FindStringSubmatch(filepath.Base(Deb(t)))[1]
 	date := host(t, "", "sh", "-c", `date -d "$(TZ=UTC tar --full-time -tvzf "$0" | awk 'NR == 1 {print $4, $5}') UTC" +%s`, archive(t, archs()[0]))
@@ -39,8 +42,9 @@ func TestPackagesBuiltTwiceAreTheSame(t *testing.T) {
 
 // lintian also finds a program of the wrong architecture.
 func TestLintianHasNoComplaint(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	need(t, "lintian")
+	tier.Need(t, "lintian")
 	for _, arch := range archs() {
 		t.Log(host(t, "", "lintian", "--fail-on", "error,warning", packaged(t, "weir_*_"+arch+".deb")))
 	}
@@ -48,8 +52,9 @@ func TestLintianHasNoComplaint(t *testing.T) {
 
 // The three formats have the same files, and the program of their architecture.
 func TestRPMHasWhatDebAndArchiveHave(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	need(t, "rpm", "dpkg-deb")
+	tier.Need(t, "rpm", "dpkg-deb")
 	for _, arch := range archs() {
 		deb, tar := t.TempDir(), t.TempDir()
 		host(t, "", "dpkg-deb", "--extract", packaged(t, "weir_*_"+arch+".deb"), deb)
@@ -88,8 +93,9 @@ func TestRPMHasWhatDebAndArchiveHave(t *testing.T) {
 
 // apt and dnf take each later build for an upgrade.
 func TestVersionsAreValidAndRise(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	need(t, "git", "dpkg", "rpm")
+	tier.Need(t, "git", "dpkg", "rpm")
 	dir, last := t.TempDir(), "0"
 	host(t, dir, "install", "-D", checkout(t)+"/deploy/package/version", "deploy/package/version")
 	const prelude = `unset VERSION; export GIT_CONFIG_GLOBAL=/dev/null

@@ -21,6 +21,7 @@ import (
 
 	"weir/bench/manual"
 	"weir/bench/testca"
+	"weir/bench/tier"
 )
 
 // The first screen of README.md leads from a checkout to a channel that plays.
@@ -39,10 +40,11 @@ func TestTheReadmeLeadsToTheDemo(t *testing.T) {
 // A reader who types docs/quickstart.md from top to bottom sees the channel in a page, over HTTPS, and has
 // opened no other ports than the page names. With the first block of docs/tokens.md, the page needs a token to play.
 func TestTheQuickstartLeadsToAPageThatPlays(t *testing.T) {
+	tier.Long(t)
 	blocks := manual.UseAll(t, "docs/quickstart.md", "", "")
 	tokens := manual.Use(t, "docs/tokens.md", "sh", "systemctl reload")
 	t.Parallel()
-	need(t, "chromium", "nft")
+	tier.Need(t, "chromium", "nft")
 	m := Boot(t)
 	m.Run("useradd -m -d /srv/reader reader && echo 'reader ALL=NOPASSWD: ALL' >/etc/sudoers.d/reader")
 	m.Copy(Deb(t), "/srv/reader/")

@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,11 +19,18 @@ const (
 	insideKey  = "WEIR_KUBERNETES_ISOLATED" // set where the tests have namespaces of their own
 )
 
+// Copies of tier.BinaryKey and tier.SkipLong. To import bench/tier, this module would have to take
+// weir's versions of its libraries.
+const (
+	binaryKey = "WEIR_TEST_BINARY"
+	skipLong  = "tier: runs without -short"
+)
+
 func TestMain(m *testing.M) {
-	if os.Getenv(insideKey) != "" {
+	if flag.Parse(); testing.Short() || os.Getenv(insideKey) != "" {
 		os.Exit(m.Run())
 	}
-	code, err := buildAndRun(m)
+	code, err := runIsolated(m)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
@@ -30,15 +38,15 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// buildAndRun builds weir and runs the tests, in namespaces of their own where it may make them: their
+// runIsolated provides weir and runs the tests, in namespaces of their own where it may make them: their
 // addresses, mounts and processes then end with them.
-func buildAndRun(m *testing.M) (code int, err error) {
+func runIsolated(m *testing.M) (code int, err error) {
 	dir, err := os.MkdirTemp("", "weir-kubernetes-")
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if _, err := output(exec.Command("go", "build", "-C", repository, "-o", filepath.Join(dir, "weir"), "./cmd/weir")); err != nil {
+	if err := provide(filepath.Join(dir, "weir")); err != nil {
 		return 0, err
 	}
 	if err := errors.Join(os.Chmod(dir, 0o755), os.Setenv(binKey, dir)); err != nil {
@@ -62,23 +70,38 @@ func buildAndRun(m *testing.M) (code int, err error) {
 	}
 }
 
-// needPods skips a test that runs pods on a machine that cannot. In CI that is a failure.
-func needPods(t *testing.T) {
-	t.Helper()
-	var lacks []string
-	if os.Getenv(insideKey) == "" {
-		lacks = append(lacks, "the right to make namespaces (root on Linux)")
+// provide copies the weir under test into a file. Under plain go test it builds one.
+func provide(file string) error {
+	cmd := exec.Command("go", "build", "-C", repository, "-o", file, "./cmd/weir")
+	if weir := os.Getenv(binaryKey); weir != "" {
+		cmd = exec.Command("cp", weir, file)
 	}
-	for _, program := range []string{"ip", "nft", "nsenter", "setpriv", "ffmpeg", "promtool"} {
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if _, err := output(cmd); err != nil {
+		return err
+	}
+	return os.Chmod(file, 0o755)
+}
+
+// need skips a test under -short, and otherwise fails it unless the programs are on the PATH.
+func need(t *testing.T, programs ...string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip(skipLong)
+	}
+	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
-			lacks = append(lacks, program)
+			t.Fatalf("%s is not installed: make deps installs the tools of all tiers", program)
 		}
 	}
-	switch {
-	case len(lacks) > 0 && os.Getenv("CI") != "":
-		t.Fatalf("pods need %s", strings.Join(lacks, ", "))
-	case len(lacks) > 0:
-		t.Skipf("pods need %s", strings.Join(lacks, ", "))
+}
+
+// needPods is need for a test that runs pods.
+func needPods(t *testing.T) {
+	t.Helper()
+	need(t, "ip", "nft", "nsenter", "setpriv", "ffmpeg", "promtool")
+	if os.Getenv(insideKey) == "" {
+		t.Fatal("pods need the right to make namespaces: root on Linux")
 	}
 }
 
@@ -111,12 +134,15 @@ func check(t *testing.T, err error) {
 	}
 }
 
+// patience bounds a wait or a request. It only catches a hang.
+const patience = 3 * time.Minute
+
 // eventually waits until f returns nil.
 func eventually(t *testing.T, what string, f func() error) {
 	t.Helper()
 	began := time.Now()
 	for err := f(); err != nil; err = f() {
-		if time.Since(began) > time.Minute {
+		if time.Since(began) > patience {
 			t.Fatalf("%s: %v", what, err)
 		}
 		time.Sleep(200 * time.Millisecond)

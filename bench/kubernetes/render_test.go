@@ -34,6 +34,7 @@ var fenced = regexp.MustCompile("(?ms)^(<!-- not run: [^\n]+ -->\n)?```(\\w*)\n(
 // followPage runs the blocks of the page as they stand, and checks the syntax of those that are marked.
 func followPage(t *testing.T) *checkout {
 	t.Helper()
+	need(t, "openssl", "git")
 	root := t.TempDir()
 	c := &checkout{dir: filepath.Join(root, "deploy/kubernetes")}
 	shell(t, repository, fmt.Sprintf("mkdir -p %[1]q; cp -r deploy/kubernetes/{base,components,example,keygen} %[1]q", c.dir))

@@ -39,7 +39,7 @@ func (b *balancer) dial(ctx context.Context, _, to string) (net.Conn, error) {
 }
 
 func (b *balancer) client(keepAlive bool) *http.Client {
-	return &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{
+	return &http.Client{Timeout: patience, Transport: &http.Transport{
 		DialContext: b.dial, DisableKeepAlives: !keepAlive, TLSClientConfig: &tls.Config{RootCAs: b.roots}, ForceAttemptHTTP2: keepAlive,
 	}}
 }
