@@ -4,8 +4,9 @@
 //
 //	go run ./internal/lint/released COMMIT
 //
-// names the release that the tests hold from then on. Types of internal
-// packages have no name outside; their names of today stand in types_test.go.
+// adds a release to those that the tests hold. Each has its own files, whose
+// names start with COMMIT. Types of internal packages have no name outside;
+// their names of today stand in types_test.go.
 package main
 
 import (
@@ -32,7 +33,7 @@ const (
 	target = "internal/lint/released"
 )
 
-// packages are those that other programs may import, each with all below it.
+// packages are those that other programs may import, each with all below it that is not internal.
 var packages = []string{"cache", "playlist", "token", "origin", "edge"}
 
 func main() {
@@ -46,7 +47,7 @@ func main() {
 	}
 }
 
-// write replaces the generated tests by those of the given commit.
+// write generates the tests of the given commit. Those of other releases stay.
 func write(commit string) error {
 	dir, err := os.MkdirTemp("", "released")
 	if err != nil {
@@ -60,22 +61,13 @@ func write(commit string) error {
 	if err != nil {
 		return fmt.Errorf("compile %s: %w", commit, err)
 	}
-	old, err := filepath.Glob(filepath.Join(target, "*_released_test.go"))
-	if err != nil {
-		return err
-	}
-	for _, name := range old {
-		if err := os.Remove(name); err != nil {
-			return err
-		}
-	}
 	for _, pkg := range released {
 		src, err := format.Source(render(pkg, commit))
 		if err != nil {
 			return fmt.Errorf("render %s: %w", pkg.Path(), err)
 		}
 		src = fmt.Appendf(src, "\n// sha256 of the lines above: %x\n", sha256.Sum256(src))
-		name := strings.ReplaceAll(strings.TrimPrefix(pkg.Path(), module+"/"), "/", "_") + "_released_test.go"
+		name := commit + strings.ReplaceAll(strings.TrimPrefix(pkg.Path(), module), "/", "_") + "_released_test.go"
 		if err := os.WriteFile(filepath.Join(target, name), src, 0o644); err != nil {
 			return err
 		}
@@ -136,9 +128,14 @@ func load(dir string) ([]*types.Package, error) {
 }
 
 func isReleased(path string) bool {
-	return slices.ContainsFunc(packages, func(p string) bool {
+	return !isInternal(path) && slices.ContainsFunc(packages, func(p string) bool {
 		return path == module+"/"+p || strings.HasPrefix(path, module+"/"+p+"/")
 	})
+}
+
+// isInternal reports whether a package is weir's, and closed to programs outside.
+func isInternal(path string) bool {
+	return strings.HasPrefix(path, module+"/") && strings.Contains(path+"/", "/internal/")
 }
 
 // withStderr adds to the error of a command what it wrote about it.

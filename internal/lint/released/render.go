@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"go/constant"
 	"go/types"
@@ -15,12 +16,18 @@ import (
 type renderer struct {
 	pkg     *types.Package
 	imports map[string]bool
+	aliases map[string]string // the package's exported aliases, by the type that they stand for
 	body    bytes.Buffer
 }
 
 // render returns a test file that uses every exported name of pkg.
 func render(pkg *types.Package, commit string) []byte {
-	r := &renderer{pkg: pkg, imports: map[string]bool{pkg.Path(): true}}
+	r := &renderer{pkg: pkg, imports: map[string]bool{pkg.Path(): true}, aliases: map[string]string{}}
+	for _, name := range pkg.Scope().Names() {
+		if alias, ok := pkg.Scope().Lookup(name).Type().(*types.Alias); ok && alias.Obj().Pkg() == pkg && alias.Obj().Exported() {
+			r.aliases[alias.Rhs().String()] = pkg.Name() + "." + alias.Obj().Name()
+		}
+	}
 	for _, name := range pkg.Scope().Names() {
 		if obj := pkg.Scope().Lookup(name); obj.Exported() {
 			r.object(obj)
@@ -44,11 +51,20 @@ func (r *renderer) object(obj types.Object) {
 	case *types.Const:
 		r.constant(name, obj)
 	case *types.Var:
-		r.printf("var _ *%s = &%s\n", r.typ(obj.Type()), name)
+		r.use(types.NewPointer(obj.Type()), "&"+name)
 	case *types.Func:
-		r.printf("var _ %s = %s\n", r.typ(obj.Type()), name)
+		r.use(signature(obj.Signature()), name)
 	case *types.TypeName:
 		r.typeName(name, obj.Type())
+	}
+}
+
+// use holds a value and its type. If this package cannot name the type, it holds only the value.
+func (r *renderer) use(t types.Type, value string) {
+	if r.canName(t) {
+		r.printf("var _ %s = %s\n", r.typ(t), value)
+	} else {
+		r.printf("var _ = %s\n", value)
 	}
 }
 
@@ -84,18 +100,32 @@ func (r *renderer) typeName(name string, t types.Type) {
 
 // fields reads each exported field by its address, which tells its exact type, and names it in a literal.
 func (r *renderer) fields(name string, s *types.Struct) {
-	var literal, reads []string
+	var literal []string
 	for f := range s.Fields() {
 		if f.Exported() {
 			literal = append(literal, fmt.Sprintf("%[1]s: v.%[1]s", f.Name()))
-			reads = append(reads, fmt.Sprintf("var _ *%s = &v.%s\n", r.typ(f.Type()), f.Name()))
 		}
 	}
-	if len(reads) == 0 {
+	if len(literal) == 0 {
 		r.printf("var _ %s\n", name)
 		return
 	}
-	r.printf("func _(v *%s) {\n%s_ = %s{%s}\n}\n", name, strings.Join(reads, ""), name, strings.Join(literal, ", "))
+	r.printf("func _(v *%s) {\n", name)
+	r.read("&v", s)
+	r.printf("_ = %s{%s}\n}\n", name, strings.Join(literal, ", "))
+}
+
+// read holds the exported fields of a value, and those of each field whose type has no name here.
+func (r *renderer) read(value string, s *types.Struct) {
+	for f := range s.Fields() {
+		if !f.Exported() {
+			continue
+		}
+		r.use(types.NewPointer(f.Type()), value+"."+f.Name())
+		if inner, ok := f.Type().Underlying().(*types.Struct); ok && !r.canName(f.Type()) {
+			r.read(value+"."+f.Name(), inner)
+		}
+	}
 }
 
 // methods holds the methods of t, and of *t, promoted ones among them.
@@ -110,11 +140,15 @@ func (r *renderer) methods(name string, t types.Type) {
 		if values.Lookup(fn.Pkg(), fn.Name()) != nil {
 			recv = t
 		}
-		sig := fn.Type().(*types.Signature)
-		params := append([]*types.Var{types.NewParam(0, nil, "", recv)}, unnamed(sig.Params())...)
-		r.printf("var _ %s = (%s).%s\n", r.typ(types.NewSignatureType(nil, nil, nil,
-			types.NewTuple(params...), types.NewTuple(unnamed(sig.Results())...), sig.Variadic())), r.typ(recv), fn.Name())
+		r.use(signature(fn.Type().(*types.Signature), types.NewParam(0, nil, "", recv)), fmt.Sprintf("(%s).%s", r.typ(recv), fn.Name()))
 	}
+}
+
+// signature returns a function's type, with more parameters before its own. It leaves out their names,
+// some of which the compiler made up.
+func signature(sig *types.Signature, first ...*types.Var) types.Type {
+	params := append(first, unnamed(sig.Params())...)
+	return types.NewSignatureType(nil, nil, nil, types.NewTuple(params...), types.NewTuple(unnamed(sig.Results())...), sig.Variadic())
 }
 
 // unnamed returns parameters or results without their names.
@@ -126,16 +160,28 @@ func unnamed(vars *types.Tuple) (out []*types.Var) {
 }
 
 // internal is a type that has no name outside, as typ first writes it.
-var internal = regexp.MustCompile(module + `/internal/(?:\w+/)*(\w+)\.`)
+var internal = regexp.MustCompile(module + `/(?:\w+/)*(\w+)\.(\w+)`)
 
-// typ writes a type as this package names it.
+// typ writes a type as this package names it. An internal type gets the name of its exported alias,
+// or the one that it has in types_test.go. One that is closed to this package too keeps its path.
 func (r *renderer) typ(t types.Type) string {
 	s := types.TypeString(t, func(p *types.Package) string {
-		if strings.HasPrefix(p.Path(), module+"/internal/") {
+		if isInternal(p.Path()) {
 			return p.Path()
 		}
 		r.imports[p.Path()] = true
 		return p.Name()
 	})
-	return internal.ReplaceAllString(s, "$1")
+	return internal.ReplaceAllStringFunc(s, func(name string) string {
+		if strings.HasPrefix(name, module+"/internal/") {
+			return internal.ReplaceAllString(name, "$1$2")
+		}
+		return cmp.Or(r.aliases[name], name)
+	})
+}
+
+// canName reports whether what typ writes compiles. It adds no imports.
+func (r *renderer) canName(t types.Type) bool {
+	trial := renderer{imports: map[string]bool{}, aliases: r.aliases}
+	return !internal.MatchString(trial.typ(t))
 }

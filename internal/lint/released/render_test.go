@@ -88,3 +88,24 @@ func TestProgramsThatUseAReleaseKeepCompiling(t *testing.T) {
 	bad("func New(Options)", "func New(*Options)")
 	bad("func New(Options)", "func New(Options, ...int)")
 }
+
+// Internal types below a released package are closed to the generated tests too.
+func TestInternalTypesAreHeldByAliasOrByTheirFields(t *testing.T) {
+	inner, err := compile(t, "weir/p/internal/q", "package q; type Open int; type Closed struct{ Size int }", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	outer, err := compile(t, "weir/p", `package p; import "weir/p/internal/q"; type Mode = q.Open; type T struct{ A q.Open; B q.Closed }`, only{inner})
+	if err != nil {
+		t.Fatal(err)
+	}
+	uses := string(render(outer, "v1"))
+	if _, err := compile(t, "main", uses, only{outer}); err != nil {
+		t.Errorf("%v in\n%s", err, uses)
+	}
+	for _, want := range []string{"*p.Mode = &v.A\n", "_ = &v.B\n", "*int = &v.B.Size\n"} {
+		if !strings.Contains(uses, want) {
+			t.Errorf("%q is not in\n%s", want, uses)
+		}
+	}
+}

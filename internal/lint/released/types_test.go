@@ -1,6 +1,7 @@
 package main
 
 import (
+	"weir/internal/blob"
 	"weir/internal/disk"
 	"weir/internal/limit"
 	"weir/internal/spool"
@@ -11,14 +12,17 @@ import (
 // tests call them. Programs outside cannot name them, so that they may be
 // renamed and replaced: write here what stands in their place.
 type (
-	diskFS       = disk.FS
-	limitClients = limit.Clients
-	spoolSlab    = spool.Slab
-	webFreshness = web.Freshness
-	webHandler   = web.Handler
-	webHeader    = web.Header
-	webHeld      = web.Held
-	webRange     = web.Range
-	webRequest   = web.Request
-	webResponse  = web.Response
+	blobInfo          = blob.Info
+	blobStore         = blob.Store
+	diskFS            = disk.FS
+	limitClients      = limit.Clients
+	spoolSlab         = spool.Slab
+	webFreshness      = web.Freshness
+	webHandler        = web.Handler
+	webHeader         = web.Header
+	webHeld           = web.Held
+	webPendingRequest = web.PendingRequest
+	webRange          = web.Range
+	webRequest        = web.Request
+	webResponse       = web.Response
 )
