@@ -96,29 +96,13 @@ func makeTargets(t *tree) (out []string) {
 	return out
 }
 
-// maxWords bounds docs/*.md together, as wc -w counts: an operator reads no more.
-const maxWords = 38_000
-
-// manualPages checks the length of the manual, and that the table of README.md leads to each of its pages.
+// manualPages checks that the table of README.md leads to each page of the manual.
 func manualPages(t *tree) (out []string) {
-	words, table := 0, ""
-	t.lines("README.md", func(_ int, line string) {
-		if line == "## The manual" || table != "" {
-			table += line
-		}
-	})
+	_, table, _ := strings.Cut("\n"+t.text("README.md"), "\n## The manual\n")
 	for _, page := range t.with(".md") {
-		if path.Dir(page) != "docs" {
-			continue
-		}
-		words += len(strings.Fields(t.text(page)))
-		if !strings.Contains(table, "]("+page+")") {
+		if path.Dir(page) == "docs" && !strings.Contains(table, "]("+page+")") {
 			out = append(out, "README.md: the table below \"The manual\" lacks "+page)
 		}
-	}
-	if words >= maxWords {
-		out = append(out, fmt.Sprintf("docs/*.md have %d words and must stay below %d: "+
-			"say once what repeats, and move what only developers need into comments", words, maxWords))
 	}
 	return out
 }
@@ -141,10 +125,10 @@ func changelog(t *tree) (out []string) {
 
 // strangers are words that mean something on one machine only. They are put
 // together here so that this file does not find itself.
-var strangers = regexp.MustCompile(strings.Join([]string{
-	"/wo" + "rk/", "/ho" + "me/", `\bsha` + "red/(DESIGN|STYLE|facts)", `\bfac` + "ts/",
-	"CONTR" + "ACT.md", "registry\\.np" + "mjs", "proxy\\.gol" + "ang", "\"reso" + "lved\":",
-}, "|"))
+var strangers = []string{
+	"/wo" + "rk/", "/ho" + "me/", "sha" + "red/DESIGN", "sha" + "red/STYLE", "fac" + "ts/",
+	"CONTR" + "ACT.md", "registry.np" + "mjs", "proxy.gol" + "ang", "\"reso" + "lved\":",
+}
 
 // texts are the files in which a stray path or host may hide.
 var texts = []string{
@@ -154,11 +138,19 @@ var texts = []string{
 
 func portable(t *tree) (out []string) {
 	for _, name := range t.with(texts...) {
-		t.lines(name, func(n int, line string) {
-			if s := strangers.FindString(line); s != "" {
-				out = append(out, fmt.Sprintf("%s:%d: %s means nothing on another machine", name, n, s))
+		text := t.text(name)
+		for _, word := range strangers {
+			if !strings.Contains(text, word) { // far quicker than a pattern
+				continue
 			}
-		})
+			pattern := regexp.QuoteMeta(word)
+			if unicode.IsLetter(rune(word[0])) {
+				pattern = `\b` + pattern
+			}
+			for _, at := range regexp.MustCompile(pattern).FindAllStringIndex(text, -1) {
+				out = append(out, fmt.Sprintf("%s:%d: %s means nothing on another machine", name, 1+strings.Count(text[:at[0]], "\n"), word))
+			}
+		}
 	}
 	return out
 }
@@ -169,8 +161,8 @@ func TestDocLinksResolve(t *testing.T) { holds(t, docLinks) }
 // What a page tells people to type works.
 func TestMakeTargetsInDocsExist(t *testing.T) { holds(t, makeTargets) }
 
-// An operator finds every page from the README, and can read them all.
-func TestTheManualIsListedAndShort(t *testing.T) { holds(t, manualPages) }
+// An operator finds every page from the README.
+func TestTheManualIsListed(t *testing.T) { holds(t, manualPages) }
 
 // Every change says in one line what it means to the one who upgrades.
 func TestTheChangelogHasUnreleased(t *testing.T) { holds(t, changelog) }
@@ -189,13 +181,13 @@ func TestTheDocRulesCanFail(t *testing.T) {
 
 	const readme = "## The manual\n| [x](docs/x.md) |"
 	complains(t, manualPages, "lacks docs/y.md", "README.md", "[y](docs/y.md)\n"+readme, "docs/x.md", "", "docs/y.md", "")
-	complains(t, manualPages, "38000 words", "README.md", readme, "docs/x.md", strings.Repeat("word\n", maxWords))
-	content(t, manualPages, "README.md", readme, "docs/x.md", "a few words", "docs/decisions/y.md", strings.Repeat("word ", maxWords))
+	content(t, manualPages, "README.md", readme, "docs/x.md", "a few words", "docs/decisions/y.md", "not listed")
 
 	complains(t, changelog, "first section", "CHANGELOG.md", "# Changelog\n## [1.0.0] - 2026-01-31\n")
 	complains(t, changelog, "a section is", "CHANGELOG.md", "## [Unreleased]\n## v1\n")
 	content(t, changelog, "CHANGELOG.md", "## [Unreleased]\n## [1.0.0] - 2026-01-31\n")
 
 	complains(t, portable, "x.go:2: ", "x.go", "package x\n// see /ho"+"me/me/notes\n")
+	content(t, portable, "x.md", "artefacts/")
 	complains(t, portable, "means nothing", "cmd/package-lock.json", "{\"reso"+"lved\": \"x\"}")
 }

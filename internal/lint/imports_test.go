@@ -1,174 +1,64 @@
 package lint
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 )
 
-// mayImport says which packages of ours each package may import. Tests may
-// import any but cmd. docs/DESIGN.md says what each package is.
-var mayImport = map[string][]string{
-	"internal/web":                           {},
-	"internal/spool":                         {"internal/web"},
-	"internal/cmaf":                          {},
-	"internal/audio":                         {"internal/cmaf"},
-	"internal/mpegts":                        {"internal/cmaf", "internal/audio"},
-	"internal/metric":                        {},
-	"internal/upstream":                      {"internal/dns", "internal/web", "internal/spool", "internal/faultlog", "internal/metric"},
-	"internal/wire":                          {"internal/web", "internal/metric", "internal/wire/adapter", "internal/wire/eventloop", "internal/wire/h2", "internal/wire/proxied"},
-	"internal/wire/proxied":                  {},
-	"internal/wire/eventloop":                {"internal/web", "internal/wire/adapter", "internal/wire/h2"},
-	"internal/wire/h2":                       {"internal/web", "internal/wire/adapter"},
-	"internal/wire/adapter":                  {"internal/web", "internal/faultlog", "internal/metric"},
-	"internal/wire/h3":                       {"internal/web", "internal/metric", "internal/wire/adapter"},
-	"internal/wire/wiretest":                 {"internal/web", "internal/spool"},
-	"internal/limit":                         {"internal/web"},
-	"internal/disk":                          {},
-	"internal/disk/disktest":                 {"internal/disk"},
-	"internal/blob":                          {"internal/disk"},
-	"internal/blob/blobtest":                 {"internal/blob"},
-	"internal/blob/s3":                       {"internal/dns", "internal/blob", "internal/faultlog", "internal/textfile"},
-	"internal/seglog":                        {"internal/disk"},
-	"internal/synctest":                      {},
-	"internal/textfile":                      {},
-	"internal/keyring":                       {},
-	"internal/dns":                           {},
-	"internal/faultlog":                      {},
-	"internal/encoder/publish":               {"internal/faultlog", "internal/metric"},
-	"internal/lint":                          {},
-	"internal/lint/released":                 {},
-	"internal/encoder":                       {"internal/cmaf", "internal/encoder/ffmpeg", "internal/encoder/fragment", "internal/encoder/hlstext", "internal/encoder/input", "internal/encoder/ladder", "internal/encoder/output", "internal/encoder/subtitle", "internal/encoder/teletext", "internal/upstream", "internal/web"},
-	"internal/encoder/ffmpeg":                {},
-	"internal/encoder/fragment":              {"internal/cmaf"},
-	"internal/encoder/input":                 {"internal/encoder/fragment"},
-	"internal/encoder/ladder":                {"internal/encoder/ffmpeg", "internal/encoder/fragment"},
-	"internal/encoder/output":                {"internal/cmaf", "internal/encoder/fragment", "internal/encoder/subtitle", "internal/web", "playlist"},
-	"internal/encoder/subtitle":              {},
-	"internal/encoder/hlstext":               {"internal/encoder/subtitle", "internal/web", "playlist"},
-	"internal/encoder/transcode":             {"internal/cmaf", "internal/encoder/ffmpeg", "internal/encoder/fragment", "internal/encoder/ladder", "internal/encoder/subtitle", "internal/encoder/teletext", "internal/language", "playlist"},
-	"internal/language":                      {},
-	"internal/encoder/teletext":              {},
-	"internal/encoder/teletext/teletexttest": {},
-	"playlist":                               {"playlist/rewrite", "playlist/internal/syntax"},
-	"token":                                  {"internal/textfile", "internal/metric"},
-	"playlist/rewrite":                       {"playlist/internal/syntax"},
-	"playlist/internal/syntax":               {},
-	"cache":                                  {"internal/web", "internal/spool", "internal/disk", "internal/faultlog", "cache/internal/header", "cache/internal/purge", "cache/shelf"},
-	"cache/internal/header":                  {"internal/web"},
-	"cache/internal/purge":                   {"internal/web", "internal/disk"},
-	"cache/shelf":                            {"internal/disk", "internal/spool", "internal/faultlog"},
-	"edge":                                   {"cache", "edge/audience", "edge/internal/cmcd", "edge/internal/access", "edge/internal/exchange", "edge/internal/live", "edge/internal/origins", "edge/internal/overload", "edge/internal/peers", "edge/internal/personal", "edge/internal/request", "edge/internal/slicing", "edge/internal/stitch", "edge/steering", "edge/streams", "internal/faultlog", "internal/limit", "internal/metric", "internal/web", "token", "playlist", "playlist/rewrite", "edge/schedule", "edge/visits"},
-	"edge/cluster":                           {"edge/cluster/ledger", "internal/web", "edge/cluster/auth", "edge/cluster/internal/gossiplog", "edge/cluster/internal/hostaddr", "edge/cluster/memnet", "edge/cluster/internal/nodename"},
-	"edge/cluster/ledger":                    {"internal/web", "edge/cluster/internal/nodename"},
-	"edge/internal/access":                   {"cache", "edge/internal/overload", "edge/internal/request", "edge/streams", "edge/visits", "internal/faultlog", "internal/limit", "internal/web", "playlist", "token"},
-	"edge/internal/exchange":                 {"edge/internal/request", "internal/metric", "internal/web"},
-	"edge/internal/live":                     {"cache", "edge/internal/playlistio", "edge/internal/request", "edge/internal/stitch", "edge/schedule", "internal/faultlog", "internal/metric", "internal/web", "playlist", "token"},
-	"edge/internal/origins":                  {"cache", "edge/internal/exchange", "edge/internal/playlistio", "edge/internal/request", "edge/internal/stitch", "internal/faultlog", "internal/metric", "internal/web", "playlist"},
-	"edge/internal/stitch":                   {"playlist"},
-	"edge/internal/overload":                 {},
-	"edge/internal/peers":                    {"cache", "edge/internal/exchange", "edge/internal/request", "internal/faultlog", "internal/metric", "internal/web"},
-	"edge/internal/personal":                 {"edge/internal/playlistio", "edge/internal/request", "internal/web", "playlist", "playlist/rewrite", "token"},
-	"edge/internal/playlistio":               {"edge/internal/request", "internal/web", "playlist", "playlist/rewrite"},
-	"edge/internal/request":                  {"cache", "internal/web", "playlist", "token"},
-	"edge/internal/slicing":                  {"cache", "edge/internal/exchange", "edge/internal/request", "internal/metric", "internal/web"},
-	"edge/audience":                          {"edge/internal/cmcd", "internal/web", "token"},
-	"edge/internal/cmcd":                     {"internal/web"},
-	"edge/schedule":                          {},
-	"edge/steering":                          {},
-	"edge/streams":                           {},
-	"edge/visits":                            {},
-	"edge/cluster/auth":                      {"internal/web", "edge/cluster/internal/nodename"},
-	"edge/cluster/internal/gossiplog":        {},
-	"edge/cluster/internal/hostaddr":         {},
-	"edge/cluster/memnet":                    {},
-	"edge/cluster/internal/nodename":         {},
-
-	"origin":                          {"internal/blob", "origin/internal/archive", "internal/cmaf", "internal/faultlog", "internal/seglog", "internal/spool", "internal/web", "origin/internal/access", "origin/internal/advice", "origin/internal/coding", "origin/internal/failover", "origin/internal/pair", "origin/internal/preamble", "origin/internal/dash", "origin/internal/daterange", "origin/internal/dvr", "origin/internal/grid", "origin/internal/live", "origin/internal/media", "origin/internal/metrics", "origin/internal/multivariant", "origin/internal/paths", "origin/internal/playback", "origin/internal/publishers", "origin/internal/recording", "origin/internal/remux", "origin/internal/response", "origin/internal/sequence", "origin/internal/timeline", "origin/internal/uploads", "origin/internal/vod", "playlist"},
-	"origin/internal/access":          {"internal/faultlog", "internal/keyring", "internal/web", "origin/internal/response"},
-	"origin/internal/advice":          {"internal/cmaf"},
-	"origin/internal/archive":         {"internal/blob", "internal/cmaf", "internal/disk", "internal/faultlog", "internal/seglog", "internal/spool", "internal/web", "origin/internal/dvr", "origin/internal/live", "origin/internal/paths", "origin/internal/playback", "origin/internal/recording", "origin/internal/response", "origin/internal/vod", "playlist"},
-	"origin/internal/coding":          {"internal/web"},
-	"origin/internal/dash":            {"internal/cmaf", "origin/internal/paths"},
-	"origin/internal/daterange":       {"origin/internal/response", "playlist"},
-	"origin/internal/dvr":             {"internal/cmaf", "internal/seglog", "internal/web", "origin/internal/response", "playlist"},
-	"origin/internal/grid":            {"origin/internal/live"},
-	"origin/film":                     {"internal/blob", "internal/faultlog", "internal/metric", "internal/web", "origin/film/internal/intake", "origin/film/internal/manifest", "origin/internal/paths", "origin/internal/response"},
-	"origin/film/internal/intake":     {"internal/audio", "internal/cmaf", "internal/mpegts", "internal/textfile", "internal/web", "origin/film/internal/manifest", "playlist"},
-	"origin/film/internal/manifest":   {},
-	"origin/playout":                  {"internal/blob", "internal/cmaf", "internal/faultlog", "internal/mpegts", "internal/web", "origin/internal/media", "origin/internal/multivariant", "origin/internal/paths", "origin/internal/response", "playlist"},
-	"origin/catalog":                  {"internal/disk", "internal/metric", "internal/web", "origin/catalog/internal/guide", "origin/catalog/internal/journal", "origin/internal/response"},
-	"origin/catalog/internal/guide":   {"internal/disk"},
-	"origin/catalog/internal/journal": {"internal/disk", "internal/web"},
-	"origin/folder":                   {"internal/web", "playlist"},
-	"origin/internal/live":            {"internal/cmaf", "internal/seglog", "internal/web", "origin/internal/daterange", "origin/internal/dvr", "origin/internal/media", "origin/internal/response", "playlist"},
-	"origin/internal/media":           {"internal/audio", "internal/cmaf", "internal/mpegts", "internal/spool", "internal/web"},
-	"origin/internal/failover":        {},
-	"origin/internal/pair":            {"internal/cmaf", "internal/faultlog", "internal/seglog", "internal/spool", "internal/web", "origin/internal/daterange", "origin/internal/dvr", "origin/internal/failover", "origin/internal/live", "origin/internal/media", "origin/internal/paths", "origin/internal/recording", "origin/internal/response", "origin/internal/sequence", "origin/internal/uploads", "playlist"},
-	"origin/internal/preamble":        {"internal/web", "origin/internal/multivariant"},
-	"origin/internal/metrics":         {"origin/internal/daterange", "origin/internal/failover", "origin/internal/live", "origin/internal/response", "origin/internal/sequence"},
-	"origin/internal/multivariant":    {"internal/cmaf", "internal/language", "origin/internal/media", "origin/internal/paths", "origin/internal/response", "playlist"},
-	"origin/internal/paths":           {"origin/internal/response"},
-	"origin/internal/playback":        {"internal/faultlog", "internal/seglog", "internal/web", "origin/internal/dvr", "origin/internal/live", "origin/internal/recording", "origin/internal/response", "playlist"},
-	"origin/internal/publishers":      {"internal/keyring", "internal/web", "origin/internal/response"},
-	"origin/internal/recording":       {"internal/cmaf", "internal/disk", "internal/faultlog", "internal/seglog", "internal/spool", "origin/internal/daterange", "origin/internal/paths", "origin/internal/preamble", "origin/internal/response", "playlist"},
-	"origin/internal/remux":           {"internal/cmaf", "internal/mpegts", "internal/spool", "internal/web", "origin/internal/daterange", "origin/internal/media", "origin/internal/sequence", "origin/internal/uploads"},
-	"origin/internal/response":        {"internal/web", "playlist"},
-	"origin/internal/sequence":        {"origin/internal/media", "origin/internal/paths", "origin/internal/response", "playlist"},
-	"origin/internal/timeline":        {"origin/internal/media", "origin/internal/sequence"},
-	"origin/internal/uploads":         {"internal/cmaf", "origin/internal/media", "origin/internal/paths", "origin/internal/sequence", "playlist"},
-	"origin/internal/vod":             {"internal/cmaf", "internal/disk", "internal/faultlog", "internal/seglog", "internal/web", "origin/internal/dvr", "origin/internal/paths", "origin/internal/recording", "origin/internal/response", "playlist"},
+// layers lists the areas of the repository from the top down. An area is a directory with all below
+// it. A package may import its own layer and those below, but edge and origin not each other.
+// docs/DESIGN.md says what each package is.
+var layers = [][]string{
+	{"cmd"},
+	{"bench"},
+	{"edge", "origin"},
+	{"cache", "internal/encoder"},
+	{"playlist", "token"},
+	{"internal"},
 }
 
-// benches returns what the packages of the roof may import: all that stands below them.
-func benches() []string {
-	return append(slices.Sorted(maps.Keys(mayImport)), "bench", "bench/sim", "bench/s3server")
-}
+// testHelpers may also be imported by the packages that exist for tests, whose names end in "test".
+var testHelpers = []string{"bench/tier", "bench/testport", "bench/s3server"}
 
-// allowed returns what a package of ours may import of ours; false when the
-// table does not know the package.
-func allowed(dir string) ([]string, bool) {
-	switch {
-	case dir == "bench" || strings.HasPrefix(dir, "bench/"):
-		return benches(), true
-	case strings.HasPrefix(dir, "cmd/"):
-		return nil, true // everything below, and one another
+// within reports whether dir is top or below it.
+func within(dir, top string) bool { return strings.HasPrefix(dir+"/", top+"/") }
+
+// areaOf returns the highest area that holds a package and the index of its layer; "" if it is in none.
+func areaOf(dir string) (area string, layer int) {
+	for i, areas := range layers {
+		for _, a := range areas {
+			if within(dir, a) {
+				return a, i
+			}
+		}
 	}
-	list, ok := mayImport[dir]
-	return list, ok
+	return "", 0
 }
 
-// The parts of a node are below nodeParts. Each gets what it needs from
-// cmd/weir/node, which alone knows all of them and the config.
-const nodeParts = "cmd/weir/node/"
-
-// partOfNode reports whether dir is a part of a node that must not import target.
-func partOfNode(dir, target string) bool {
-	return strings.HasPrefix(dir, nodeParts) && (strings.HasPrefix(target+"/", nodeParts) && target != dir || target == "cmd/weir/config")
-}
-
+// importTable checks the layers. Tests may import any package but those of cmd.
 func importTable(t *tree) (out []string) {
 	for _, f := range t.gos {
-		list, known := allowed(f.dir)
-		if !known {
-			out = append(out, t.at(f.syntax.Package,
-				"package %s is not in the import table: add it to internal/lint and docs/DESIGN.md", f.dir))
+		area, layer := areaOf(f.dir)
+		if area == "" {
+			out = append(out, t.at(f.syntax.Package, "package %s is in no layer: add its area to internal/lint and docs/DESIGN.md", f.dir))
 			continue
 		}
 		for _, imp := range f.syntax.Imports {
 			p, _ := strconv.Unquote(imp.Path.Value)
 			target, ours := strings.CutPrefix(p, module+"/")
+			targetArea, targetLayer := areaOf(target)
 			switch {
-			case ours && partOfNode(f.dir, target):
-				out = append(out, t.at(imp.Pos(), "%s must not import %s: parts of a node know neither each other nor its config", f.dir, target))
-			case !ours || strings.HasPrefix(f.dir, "cmd/"):
-			case strings.HasPrefix(target, "cmd/") && f.dir == "bench/e2e": // looks at the whole from outside
-			case strings.HasPrefix(target, "cmd/"):
-				out = append(out, t.at(imp.Pos(), "%s imports %s: cmd is the roof, nothing stands on it", f.dir, target))
-			case !f.test && !slices.Contains(list, target):
-				out = append(out, t.at(imp.Pos(), "%s must not import %s: no arrow points up the house", f.dir, target))
+			case !ours || targetArea == area || targetLayer > layer:
+			case targetArea == "cmd" && f.dir == "bench/e2e": // looks at the whole from outside
+			case targetArea == "cmd":
+				out = append(out, t.at(imp.Pos(), "%s must not import %s: cmd is the top layer, for tests too", f.dir, target))
+			case f.test || strings.HasSuffix(f.dir, "test") && slices.Contains(testHelpers, target): // a suite, such as wiretest
+			case targetLayer < layer:
+				out = append(out, t.at(imp.Pos(), "%s must not import %s: imports point down", f.dir, target))
+			case area == "edge" || area == "origin":
+				out = append(out, t.at(imp.Pos(), "%s must not import %s: edges and origins meet only by HTTP", f.dir, target))
 			}
 		}
 	}
@@ -230,7 +120,7 @@ func (fe fence) admits(f *goFile) bool {
 	}
 	for _, p := range fe.places {
 		under, all := strings.CutSuffix(p, "/...")
-		if p == f.dir || p == f.path || all && strings.HasPrefix(f.dir+"/", under+"/") {
+		if p == f.dir || p == f.path || all && within(f.dir, under) {
 			return true
 		}
 	}
@@ -255,7 +145,7 @@ func thirdParties(t *tree) (out []string) {
 	return out
 }
 
-// An arrow up the house is how a clean tree begins to tangle.
+// An import that points up is how a clean tree begins to tangle.
 func TestNoImportPointsUpTheHouse(t *testing.T) { holds(t, importTable) }
 
 // A library that only one file knows can be replaced in one day.
@@ -263,14 +153,19 @@ func TestThirdPartiesStayBehindTheirFences(t *testing.T) { holds(t, thirdParties
 
 func TestTheImportTableCanFail(t *testing.T) {
 	complains(t, importTable, "cache must not import edge", "cache/x.go", "package cache\nimport _ \"weir/edge\"")
-	complains(t, importTable, "cmd is the roof", "edge/x_test.go", "package edge\nimport _ \"weir/cmd/weir/node\"")
-	complains(t, importTable, "not in the import table", "util/x.go", "package util")
-	complains(t, importTable, "parts of a node", "cmd/weir/node/keys/x.go", "package keys\nimport _ \"weir/cmd/weir/node/listen\"")
-	complains(t, importTable, "parts of a node", "cmd/weir/node/keys/x.go", "package keys\nimport _ \"weir/cmd/weir/config\"")
-	complains(t, importTable, "parts of a node", "cmd/weir/node/keys/x_test.go", "package keys\nimport _ \"weir/cmd/weir/node\"")
+	complains(t, importTable, "imports point down", "internal/web/x.go", "package web\nimport _ \"weir/internal/encoder/ffmpeg\"")
+	complains(t, importTable, "imports point down", "origin/x.go", "package origin\nimport _ \"weir/bench/tier\"")
+	complains(t, importTable, "only by HTTP", "edge/cluster/x.go", "package cluster\nimport _ \"weir/origin/film\"")
+	complains(t, importTable, "only by HTTP", "origin/x.go", "package origin\nimport _ \"weir/edge\"")
+	complains(t, importTable, "cmd is the top layer", "edge/x_test.go", "package edge\nimport _ \"weir/cmd/weir/node\"")
+	complains(t, importTable, "in no layer", "util/x.go", "package util")
 	content(t, importTable,
 		"edge/x.go", "package edge\nimport _ \"weir/cache\"",
 		"edge/x_test.go", "package edge\nimport _ \"weir/origin\"",
+		"origin/internal/new/x.go", "package new\nimport _ \"weir/origin/film\"",
+		"token/x.go", "package token\nimport _ \"weir/playlist\"",
+		"internal/web/x_test.go", "package web\nimport _ \"weir/bench/tier\"",
+		"internal/blob/blobtest/x.go", "package blobtest\nimport _ \"weir/bench/s3server\"",
 		"cmd/weir/main.go", "package main\nimport _ \"weir/cmd/weir/node\"")
 }
 

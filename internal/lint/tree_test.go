@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -31,7 +30,6 @@ type goFile struct {
 	path, dir string
 	test      bool
 	syntax    *ast.File
-	lines     int
 }
 
 // A rule reads the tree and returns its complaints, each "file:line: what is wrong".
@@ -66,10 +64,7 @@ func load(fsys fs.FS) (*tree, error) {
 		if err != nil {
 			return err
 		}
-		t.gos = append(t.gos, &goFile{
-			path: p, dir: path.Dir(p), test: strings.HasSuffix(p, "_test.go"),
-			syntax: f, lines: bytes.Count(src, []byte("\n")),
-		})
+		t.gos = append(t.gos, &goFile{path: p, dir: path.Dir(p), test: strings.HasSuffix(p, "_test.go"), syntax: f})
 		return nil
 	})
 	return t, err
@@ -108,6 +103,7 @@ var house = sync.OnceValues(func() (*tree, error) { return load(os.DirFS("../.."
 // holds fails the test with every complaint that the rule has about this repository.
 func holds(t *testing.T, r rule) {
 	t.Helper()
+	t.Parallel()
 	h, err := house()
 	if err != nil {
 		t.Fatal(err)
