@@ -46,6 +46,8 @@ type Options[C config.Origin | config.Edge] struct {
 
 	// Warnings are added to those that /-/ready shows; nil: none.
 	Warnings func() []string
+
+	toPeer func(web.Handler) web.Handler // for tests: wraps the client of the other origin of a pair
 }
 
 // Addrs are the addresses that a node listens on, host:port each, "" where it does not.

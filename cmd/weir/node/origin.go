@@ -27,6 +27,14 @@ const ingestIdle = 2 * time.Minute
 
 // NewOrigin assembles an origin and opens its listeners; Run serves them.
 func NewOrigin(o Options[config.Origin]) (*Node, error) {
+	b, err := newOrigin(o)
+	if err != nil {
+		return nil, err
+	}
+	return b.Node, nil
+}
+
+func newOrigin(o Options[config.Origin]) (*originNode, error) {
 	n, err := newNode(&o)
 	if err != nil {
 		return nil, err
@@ -43,7 +51,7 @@ func NewOrigin(o Options[config.Origin]) (*Node, error) {
 	if err := b.assemble(o.Config); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	return n, nil
+	return b, nil
 }
 
 // originNode assembles the parts of an origin, and changes them at a reload. The parts do not know it.
@@ -183,7 +191,11 @@ func (b *originNode) openLink(cfg *config.Peer, shared ...origin.Shared) (_ *ori
 		return nil, err
 	}
 	b.life.onStop("peer link", func(context.Context) error { b.link.Close(); return nil })
-	return &origin.Peer{Client: b.link, Shared: shared}, nil
+	peer := &origin.Peer{Client: b.link, Shared: shared}
+	if b.o.toPeer != nil {
+		peer.Client = b.o.toPeer(b.link)
+	}
+	return peer, nil
 }
 
 func linkSettings(cfg *config.Peer) link.Settings {
