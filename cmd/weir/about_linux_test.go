@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // installed puts weir first into the PATH of what the test starts.
@@ -26,6 +28,8 @@ func installed(t *testing.T) {
 
 // An operator presses Tab in an interactive bash, which splits words at = and : before weir sees them.
 func TestBashCompletesAtTab(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "bash")
 	installed(t)
 	t.Chdir(t.TempDir())
 	keys := "mkdir data; touch dat.txt 'my edge.yaml'; . <(weir completion bash)\n"

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"weir/bench/tier"
 )
 
 // visible returns the command line's root and all commands that users see.
@@ -96,6 +98,7 @@ func flagNames(command string) (names []string) {
 
 // The examples in every --help are command lines that weir accepts.
 func TestTheExamplesOfHelpParse(t *testing.T) {
+	tier.Long(t)
 	example := regexp.MustCompile(`(?m)^  (?:sudo )?weir (.*?)(?:  | [|&<>#]|;|$)`)
 	word := regexp.MustCompile(`(?:[^ "']|"[^"]*"|'[^']*')+`)
 	found := 0

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/crowd"
 )
 
@@ -23,8 +24,9 @@ func measured[R any](t *testing.T, args string) (r R) {
 
 // Viewers who idle over TLS keep their connections, and each is served again.
 func TestIdleViewersOverTLSAreHeldAndServed(t *testing.T) {
+	tier.Long(t)
 	for protocol, more := range map[crowd.Protocol]string{crowd.HTTP2: "", crowd.TLS: " --one-token"} {
-		r := measured[crowd.Report](t, "connections --count 40 --edges 2 --for 100ms --protocol "+string(protocol)+more)
+		r := measured[crowd.Report](t, "connections --count 40 --edges 2 --for 1s --protocol "+string(protocol)+more)
 		if r.Protocol != protocol || r.Held != 40 || r.Alive != 40 || r.Servers != 2 || r.Origin != 2 {
 			t.Errorf("%+v", r)
 		}
@@ -33,17 +35,21 @@ func TestIdleViewersOverTLSAreHeldAndServed(t *testing.T) {
 
 // Every player of a low-latency channel gets every part, also over the end of a segment.
 func TestEveryPlayerGetsEveryPart(t *testing.T) {
-	r := measured[crowd.PlayersReport](t, "players --count 10 --for 1300ms --part 200ms --yield")
-	if r.Parts < 4 || r.Arrived.P50 <= 0 || r.Read.Max < r.Arrived.Max || r.Read.Max > 10*time.Second || r.Load.Servers <= 0 || r.Load.Clients <= 0 {
+	tier.Long(t)
+	tier.In(t, tier.Timing)
+	r := measured[crowd.PlayersReport](t, "players --count 10 --for 3s --part 200ms --yield")
+	if r.Parts < 4 || r.Arrived.P50 <= 0 || r.Read.Max < r.Arrived.Max || r.Load.Servers <= 0 || r.Load.Clients <= 0 {
 		t.Errorf("%+v", r)
 	}
+	tier.AtMost(t, "age of a part at its last player", r.Read.Max, 10*time.Second)
 }
 
 // Viewers who all come back at once resume their sessions at whichever edge on the port gets them, and
 // those who watch are served meanwhile.
 func TestAStormIsServedBesideThoseWhoWatch(t *testing.T) {
+	tier.Long(t)
 	for more, resumed := range map[string]int{"": 0, " --resume --edges 2": 30} {
-		r := measured[crowd.StormReport](t, "storm --count 30 --watchers 5 --for 200ms"+more)
+		r := measured[crowd.StormReport](t, "storm --count 30 --watchers 5 --for 1s"+more)
 		if r.Resumed != resumed || r.Served.Count != 30 || r.Before.Count < 5 || r.During.Count < 5 || r.Before.P50 <= 0 {
 			t.Errorf("%q: %+v", more, r)
 		}

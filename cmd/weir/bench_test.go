@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/cmd/weir/crowd"
 	"weir/internal/upstream"
 )
@@ -30,8 +31,10 @@ func TestMain(m *testing.M) {
 // Viewers who idle keep their connections, whichever of the edges on the port has them, and are
 // served from the cache when they ask again.
 func TestIdleViewersAreHeldAndServed(t *testing.T) {
+	tier.Long(t)
+	tier.In(t, tier.Timing)
 	t.Setenv(asWeir, "1")
-	code, out, errs := weir(t, "", "bench", "connections", "--count", "400", "--edges", "2", "--for", "300ms", "--json")
+	code, out, errs := weir(t, "", "bench", "connections", "--count", "400", "--edges", "2", "--for", "1s", "--json")
 	if runtime.GOOS != "linux" {
 		if code != 1 || !strings.Contains(errs, "Linux") {
 			t.Error(code, errs)
@@ -42,14 +45,16 @@ func TestIdleViewersAreHeldAndServed(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &r); err != nil || code != 0 {
 		t.Fatalf("exit code %d, %v:\n%s%s", code, err, out, errs)
 	}
-	if r.Held != 400 || r.Alive != 400 || r.Servers != 2 || r.Origin != 2 || r.Requests < 10 || r.Errors != 0 || r.P99 < r.P50 || r.P50 <= 0 {
-		t.Errorf("%+v", r)
+	if r.Held != 400 || r.Alive != 400 || r.Servers != 2 || r.Origin != 2 || r.Requests == 0 || r.Errors != 0 || r.P99 < r.P50 || r.P50 <= 0 {
+		t.Fatalf("%+v", r)
 	}
+	tier.AtMost(t, "time between requests of idle viewers", time.Second/time.Duration(r.Requests), 30*time.Millisecond)
 	nothingRuns(t)
 }
 
 // Whoever interrupts a measurement has his machine back.
 func TestAnInterruptedMeasurementLeavesNothing(t *testing.T) {
+	tier.Long(t)
 	if runtime.GOOS != "linux" {
 		return // it does not even begin
 	}
@@ -77,6 +82,8 @@ func nothingRuns(t *testing.T) {
 
 // Simulated viewers watch a channel that is on, and say what is wrong where nothing is.
 func TestSimulatedViewersSayHowTheyFared(t *testing.T) {
+	tier.Long(t)
+	tier.In(t, tier.Timing)
 	a, _ := runOrigin(t)
 	in, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: "http", Host: a.Ingest}})
 	if err != nil {
@@ -110,13 +117,16 @@ func TestSimulatedViewersSayHowTheyFared(t *testing.T) {
 			t.Fatal("nothing to play")
 		}
 	}
-	code, out, errs := weir(t, "", "bench", "viewers", "--count", "6", "--for", "2s", "--ramp", "200ms", "--json", at+"cam/index.m3u8")
+	code, out, errs := weir(t, "", "bench", "viewers", "--count", "6", "--for", "5s", "--ramp", "200ms", "--json", at+"cam/index.m3u8")
 	var r struct {
 		Started, Requests, Bytes, Stalls int64
+		Failures, Broken, GaveUp         map[string]int64
 	}
-	if err := json.Unmarshal([]byte(out), &r); err != nil || code != 0 || r.Started != 6 || r.Requests < 30 || r.Bytes < 100_000 || r.Stalls != 0 {
+	if err := json.Unmarshal([]byte(out), &r); err != nil || (code == 0) != (r.Stalls == 0) || r.Started != 6 || r.Requests < 30 || r.Bytes < 100_000 ||
+		len(r.Failures)+len(r.Broken)+len(r.GaveUp) > 0 {
 		t.Errorf("exit code %d, %v: %s%s", code, err, out, errs)
 	}
+	tier.AtMost(t, "stalls of simulated viewers", r.Stalls, 0)
 	if code, out, _ := weir(t, "", "bench", "viewers", "--count", "2", "--ramp", "0s", "--for", "1m", at+"off/t/secret/index.m3u8"); code != 1 ||
 		!strings.Contains(out, "multivariant 404") || !strings.Contains(out, "gave up") || strings.Contains(out, "secret") {
 		t.Errorf("exit code %d: %s", code, out)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
 )
@@ -38,7 +39,7 @@ func channelCommand(t *testing.T, a node.Addrs) func(command string, want ...str
 		t.Helper()
 		args := append(strings.Split(command, " "), "--admin", "http://"+a.Admin, "--admin-token", token)
 		said := ""
-		for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			_, out, errs := weir(t, "", append([]string{"channel"}, args...)...)
 			if said = out + errs; regexp.MustCompile(want[0]).MatchString(said) {
 				break
@@ -70,6 +71,8 @@ func hasMetrics(t *testing.T, a node.Addrs, want ...string) {
 
 // An operator adds a channel without the config file, and sees how it does and what FFmpeg runs for it.
 func TestAnAddedChannelGoesOnAir(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
 	a, f := operate(t, func(c *config.Origin) { c.Encoder.Hardware, c.Channels.Defaults.Preset = "off", "ultrafast" })
 	f("add news --input test:160x90 --input slate --ladder 90p:100kbit/s", "news is added")
 	f("show news", `speed +\d\.\d\dx, \d+\.\d pictures/s`, `encoder +on air since`, `frames +\d+, 0 dropped`, `restarts +0`, `test:160x90 +on air`)
@@ -114,6 +117,8 @@ func TestMistakesWithChannelsThatWeirEncodes(t *testing.T) {
 
 // Before a config goes on air, an operator reads for each input what is wrong with it, under its key.
 func TestCheckReadsInputs(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"ffmpeg": "#!/bin/sh\ncase \"$*\" in *-encoders) ffmpeg \"$@\" | grep -v libx265 ;; *) exec ffmpeg \"$@\" ;; esac\n",

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
 )
@@ -78,6 +79,7 @@ func pushSegments(t *testing.T, origin node.Addrs, name string) {
 
 // An operator need not know which origin leads: what the follower is told, the viewers of both origins get.
 func TestCommandsToTheFollowerReachBothOrigins(t *testing.T) {
+	tier.Long(t)
 	pair := runPair(t)
 	one, two := channelCommand(t, pair[0]), channelCommand(t, pair[1])
 	const media = "/live/news/main/index.m3u8"

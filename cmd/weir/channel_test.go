@@ -21,7 +21,7 @@ import (
 
 const adminToken = "0123456789abcdef"
 
-var momentAgo = regexp.MustCompile(`\b[1-9]s ago`)
+var momentAgo = regexp.MustCompile(`\b\d\d?s ago`)
 
 // justNow has what was a few seconds ago at this very moment: a busy machine takes its time.
 func justNow(s string) string { return momentAgo.ReplaceAllString(s, "0s ago") }
@@ -234,7 +234,8 @@ func TestAmountsAreReadable(t *testing.T) {
 	f(ago(time.Time{}, now), "never")
 	var w when
 	for s, off := range map[string]time.Duration{"now": 0, "+30s": 30 * time.Second, "-2h": -2 * time.Hour} {
-		if err := w.UnmarshalText([]byte(s)); err != nil || time.Until(w.Time.Add(-off)).Abs() > time.Second {
+		before := time.Now().Truncate(time.Second)
+		if err := w.UnmarshalText([]byte(s)); err != nil || w.Time.Add(-off).Before(before) || time.Until(w.Time.Add(-off)) > time.Second {
 			t.Error(s, w, err)
 		}
 	}

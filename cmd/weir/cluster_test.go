@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
@@ -39,6 +40,7 @@ func runEdge(t *testing.T, name, join string, more ...func(*config.Edge)) node.A
 // A night with a cluster: an operator looks, asks who owns an object, drains an
 // edge, sees that the other has taken over, and takes it back.
 func TestAnOperatorAndACluster(t *testing.T) {
+	tier.Long(t)
 	one := runEdge(t, "e1", "")
 	two := runEdge(t, "e2", one.Gossip)
 	file := filepath.Join(t.TempDir(), "admin.token")
@@ -148,6 +150,7 @@ func containsAll(s string, want []string) bool {
 
 // What is wrong with a cluster is said in words, beside the member.
 func TestAClustersTroublesAreSaid(t *testing.T) {
+	tier.Long(t)
 	answers := map[string]any{
 		api.ClusterPath: api.Cluster{Node: "e1", Zone: "eu", On: true, Hash: "1", Agree: api.Disagreed, Members: []api.Member{
 			{Name: "e1", Self: true, State: "alive", Zone: "eu", Weight: 10, Share: 1, Vitals: &api.Vitals{Hash: "1", Load: 0.034}},
@@ -200,11 +203,12 @@ func TestAClustersTroublesAreSaid(t *testing.T) {
 // What waits for an edge before it restarts the next one waits for as long as /-/ready warns
 // that this one is not in its cluster, and is told why.
 func TestStatusCheckFailsWhereReadyWarns(t *testing.T) {
+	tier.Long(t)
 	one := runEdge(t, "e1", "")
 	f := func(a node.Addrs, want string) {
 		t.Helper()
 		var errs, ready string
-		for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			var code int
 			code, _, errs = weir(t, "", "cluster", "status", "--check", "--admin", "http://"+a.Admin)
 			if resp, err := http.Get("http://" + a.Admin + "/-/ready"); err == nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/maxmind/mmdbwriter"
 	"github.com/maxmind/mmdbwriter/mmdbtype"
 
+	"weir/bench/tier"
 	"weir/token"
 )
 
@@ -401,6 +402,7 @@ func TestHangupReloads(t *testing.T) {
 // The disk with the config hangs, as a reload finds out (a pipe that nobody writes to hangs like
 // it): the node serves on, and ends when it is told to.
 func TestAReloadThatHangsDoesNotHoldUpTheEnd(t *testing.T) {
+	tier.Long(t)
 	file := filepath.Join(t.TempDir(), "origin.yaml")
 	if err := os.WriteFile(file, []byte("drain: {delay: 0s}\n"), 0o644); err != nil {
 		t.Fatal(err)
@@ -437,6 +439,7 @@ func TestAReloadThatHangsDoesNotHoldUpTheEnd(t *testing.T) {
 
 // Somebody stops the terminal of a demo (^S): it plays on, and ends.
 func TestADemoDoesNotNeedItsTerminal(t *testing.T) {
+	tier.Long(t)
 	read, stopped := io.Pipe()
 	defer read.Close()
 	done := make(chan int, 1)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
@@ -94,6 +95,7 @@ func TestAnOperatorPurges(t *testing.T) {
 // An edge that does not follow is named, and the command fails; what follows meanwhile
 // is shown once each.
 func TestAPurgeThatNotAllFollowFails(t *testing.T) {
+	tier.Long(t)
 	var looks atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		second := r.Method == "GET" && looks.Add(1) > 1

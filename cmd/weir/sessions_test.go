@@ -8,12 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/token"
 )
 
 // An operator sees through any edge who watches through all of them, and throws somebody out.
 func TestAnOperatorAndTheSessions(t *testing.T) {
+	tier.Long(t)
 	private, public, err := token.GenerateKey(token.ES256, "k1")
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
@@ -72,13 +73,14 @@ func runStoppableEdge(t *testing.T, name, join, stateDir string, origin func(*co
 // An operator asks either edge, and sees each viewer once, where they watch now. What was sent is on the bill after
 // one edge has gone for good and the other has restarted.
 func TestAnOperatorAndTheViewers(t *testing.T) {
+	tier.Long(t)
 	origin, dir := segmentOrigin(t), t.TempDir()
 	one, stopOne := runStoppableEdge(t, "e1", "", "", origin)
 	two, stopTwo := runStoppableEdge(t, "e2", one.Gossip, dir, origin)
 	until := func(at node.Addrs, args string, done func(out string) bool) {
 		t.Helper()
 		var out, errs string
-		for end := time.Now().Add(25 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 			if _, out, errs = weir(t, "", append(strings.Fields("viewers "+args), "--admin", "http://"+at.Admin)...); done(out) {
 				return
 			}

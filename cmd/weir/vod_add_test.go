@@ -11,12 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/node/jobs"
 )
 
 // The time that the command waits for an origin counts from the failure, however long the upload had lasted by then.
 func TestAnAdditionWaitsFromWhenTheOriginFails(t *testing.T) {
+	tier.Long(t)
 	f := func(failures int64) error {
 		t.Helper()
 		var requests atomic.Int64

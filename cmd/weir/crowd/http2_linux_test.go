@@ -187,7 +187,7 @@ func TestArrivalIsTheKernelsTime(t *testing.T) {
 	h := holderOf(t, 1, 0, func(http.ResponseWriter, *http.Request) {})
 	openAll(t, h)
 	v := h.viewers[0]
-	for range 20 { // the kernel may take a moment to begin stamping
+	for end := time.Now().Add(patience); time.Now().Before(end); { // the kernel may take a moment to begin stamping
 		v.h2.get("/", false)
 		if err := v.h2.flush(); err != nil {
 			t.Fatal(err)

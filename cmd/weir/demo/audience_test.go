@@ -6,10 +6,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // Someone who opens the operator's page of a demo finds its simulated viewers there, with what their players report.
 func TestTheDemosViewersReportToTheOperator(t *testing.T) {
+	tier.Long(t)
 	s := begin(t, Options{Viewers: 6})
 	defer s.ends()
 	defer s.stop()

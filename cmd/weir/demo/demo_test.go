@@ -9,8 +9,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os/exec"
 	"regexp"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -40,13 +41,6 @@ func (s *safeBuffer) String() string { s.mu.Lock(); defer s.mu.Unlock(); return 
 // ample is how long a test waits for what takes a few seconds on a quiet machine.
 const ample = time.Minute
 
-func needFFmpeg(t *testing.T) {
-	t.Helper()
-	if _, err := exec.LookPath("ffmpeg"); err != nil {
-		t.Skip("no FFmpeg")
-	}
-}
-
 // A show is a demo that runs until it is told to end.
 type show struct {
 	t    *testing.T
@@ -61,6 +55,7 @@ func begin(t *testing.T, o Options) *show {
 	ctx, stop := context.WithCancel(t.Context())
 	s.stop = stop
 	o.FFmpeg, o.Out = cmp.Or(o.FFmpeg, "no-such-program"), &s.out
+	o.portShift = 10_000 // the demos of other packages take the usual ports
 	go func() { s.done <- Run(ctx, o) }()
 	return s
 }
@@ -92,26 +87,10 @@ func (s *show) ends() {
 
 // On a machine without FFmpeg the demo still shows the whole system: a channel
 // that plays, with a discontinuity where the clip begins again, and simulated
-// viewers who never stall: in the best of three runs, as they play as time goes by,
-// for which a machine may be too busy.
+// viewers whose requests never fail.
 func TestDemoWithoutFFmpegLoopsAClip(t *testing.T) {
-	for run := 1; ; run++ {
-		wrong := clipLoops(t)
-		if wrong == "" || t.Failed() {
-			return
-		}
-		t.Logf("run %d: %s", run, wrong)
-		if run == 3 {
-			t.Fatal("somebody was disturbed in each run")
-		}
-	}
-}
-
-// tooSlow is what nodes say of each other where the machine keeps them from answering in time.
-var tooSlow = regexp.MustCompile(`timeout|deadline exceeded|peer failed|others are asked first|gossip: Suspect`)
-
-// clipLoops is one run, and returns what disturbed somebody.
-func clipLoops(t *testing.T) (wrong string) {
+	tier.Long(t)
+	tier.In(t, tier.Timing)
 	var log safeBuffer
 	s := begin(t, Options{Viewers: 20, Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
 	url := s.says(`(http://\S+/t/\S+/index\.m3u8)`)
@@ -134,6 +113,7 @@ func clipLoops(t *testing.T) (wrong string) {
 			t.Fatalf("%d segments, %d discontinuities of a clip of 8 s", len(m.Segments), discontinuities)
 		}
 	}
+	s.says(`(edges 2 of 2 .* swarm 20,)`)
 	s.stop()
 	s.ends()
 	text := s.out.String()
@@ -142,19 +122,29 @@ func clipLoops(t *testing.T) (wrong string) {
 			t.Errorf("it did not say %q:\n%s", want, text)
 		}
 	}
+	timeouts := 0
 	for line := range strings.Lines(log.String()) {
-		if !tooSlow.MatchString(line) {
+		if tooSlow.MatchString(line) {
+			timeouts++
+		} else {
 			t.Errorf("a good day and its end are worth no warning: %s", line)
 		}
 	}
-	if !strings.Contains(text, "edges 2 of 2") || !strings.Contains(text, "swarm 20, stalls 0, failures 0") {
-		return text
+	tier.AtMost(t, "timeouts between the demo's nodes", timeouts, 0)
+	var stalls, failures int
+	last := text[strings.LastIndex(text, "swarm 20,"):]
+	if _, err := fmt.Sscanf(last, "swarm 20, stalls %d, failures %d", &stalls, &failures); err != nil || failures > 0 {
+		t.Errorf("viewers were disturbed (%v):\n%s", err, text)
 	}
-	return ""
+	tier.AtMost(t, "stalls of the demo's viewers", stalls, 0)
 }
+
+// tooSlow is what nodes say of each other where the machine keeps them from answering in time.
+var tooSlow = regexp.MustCompile(`timeout|deadline exceeded|peer failed|others are asked first|gossip: Suspect`)
 
 // In low latency there are parts also without FFmpeg, and the page is told to play them.
 func TestLowLatencyDemoWithoutFFmpeg(t *testing.T) {
+	tier.Long(t)
 	s := begin(t, Options{LowLatency: true})
 	if said := string(fetch(t, s.says(`open\s+(http://\S+/)\n`)+"player/session.json")); !strings.Contains(said, `"lowLatency":true`) {
 		t.Errorf("the response to the page is %s", said)
@@ -181,6 +171,10 @@ func TestLowLatencyDemoWithoutFFmpeg(t *testing.T) {
 // A link of the demo that is passed on is refused as the second stream, and plays on for whom it
 // was made.
 func TestALinkOfTheDemoIsOneStream(t *testing.T) {
+	tier.Long(t)
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has 127.0.0.2 on loopback")
+	}
 	s := begin(t, Options{})
 	url := s.says(`(http://\S+/t/\S+/index\.m3u8)`)
 	plays := func(from string) (int, string) {
@@ -189,7 +183,7 @@ func TestALinkOfTheDemoIsOneStream(t *testing.T) {
 		c := http.Client{Transport: &http.Transport{DialContext: d.DialContext, DisableKeepAlives: true}, Timeout: ample}
 		resp, err := c.Get(url)
 		if err != nil {
-			t.Skipf("a machine with one loopback address: %v", err)
+			t.Fatal(err)
 		}
 		defer resp.Body.Close()
 		text, _ := io.ReadAll(resp.Body)
@@ -222,6 +216,7 @@ func deref(s *playlist.Segment) playlist.Segment {
 }
 
 func TestADemoEndsByItselfAfterItsDuration(t *testing.T) {
+	tier.Long(t)
 	s := begin(t, Options{Duration: 3 * time.Second})
 	s.ends()
 	if !strings.Contains(s.out.String(), "stopped") {
@@ -232,7 +227,8 @@ func TestADemoEndsByItselfAfterItsDuration(t *testing.T) {
 // The origin of the demo encodes its channel as its config says: three sizes, the sound apart, a clock where FFmpeg has
 // a font, and parts in low latency.
 func TestTheOriginEncodesTheDemosChannel(t *testing.T) {
-	needFFmpeg(t)
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
 	s := begin(t, Options{FFmpeg: "ffmpeg", LowLatency: true})
 	if said := s.says(`encoder +(.*)\n`); !strings.HasPrefix(said, "FFmpeg, testsrc2") {
 		t.Errorf("it said %s", said)

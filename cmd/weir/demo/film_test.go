@@ -7,13 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
 // With the token of the demo's page, the catalogue says what is on, and soon lists a film with all that the page shows.
 // The demo leaves no files.
 func TestTheDemoHasAGuideAndAFilm(t *testing.T) {
-	needFFmpeg(t)
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	s := begin(t, Options{FFmpeg: "ffmpeg", Edges: 1})

@@ -13,13 +13,15 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
 // A visitor stops the encoder on air and each origin in turn. The page's figures say who took over, and the
 // channel goes on by the rules of HLS.
 func TestThePairPlaysOnWhileAVisitorStopsItsParts(t *testing.T) {
-	s := begin(t, Options{Origins: 2, Edges: 1, portShift: 10_000})
+	tier.Long(t)
+	s := begin(t, Options{Origins: 2, Edges: 1})
 	defer s.ends()
 	defer s.stop()
 	url := s.says(`(http://\S+/t/\S+/index\.m3u8)`)

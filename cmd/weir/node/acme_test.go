@@ -22,6 +22,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"weir/bench/testca"
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/acme"
 	"weir/edge/cluster"
@@ -32,6 +33,7 @@ const tv = "tv.example.com"
 
 // The cases run at once, whatever -parallel says: they mostly wait.
 func TestACME(t *testing.T) {
+	tier.Long(t)
 	var all sync.WaitGroup
 	for name, f := range map[string]func(*testing.T){
 		"TenEdgesPlaceOneOrder":        acmeTenEdgesPlaceOneOrder,

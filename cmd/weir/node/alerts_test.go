@@ -20,6 +20,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"weir/bench/testca"
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/logqueue"
 )
@@ -129,6 +130,8 @@ func picks(selector string, series map[string]string) bool {
 // An alert sees the first outage: increase() knows nothing of the value with which a series appears,
 // and so all counters, and all that rules and dashboards ask for, are there before anything happened.
 func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
 	dir := t.TempDir()
 	a := newAuthority(t, dir, "ca")
 	a.pair("node", "node.example", time.Now().Add(time.Hour))

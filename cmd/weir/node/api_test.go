@@ -48,6 +48,7 @@ func say(t *testing.T, method, url, token, body string, answer any) int {
 // An operator ends a channel, opens it again and removes it, over the API of a whole node:
 // what viewers and encoders get follows at once.
 func TestChannelAPI(t *testing.T) {
+	t.Parallel()
 	c := originConfig()
 	c.Admin.Token = adminToken
 	n := startOrigin(t, c)
@@ -57,6 +58,7 @@ func TestChannelAPI(t *testing.T) {
 	if code := say(t, "GET", url, "", "", &all); code != 200 || all.Channels == nil || len(all.Channels) != 0 {
 		t.Error(code, all)
 	}
+	began := time.Now()
 	pushClip(t, a.Ingest, "", "news")
 	eventually(t, "the multivariant playlist", func() bool { code, _, _ := try("GET", viewers+"index.m3u8"); return code == 200 })
 	if code := say(t, "GET", url, "", "", &all); code != 200 || len(all.Channels) != 1 || all.Channels[0].Name != "news" {
@@ -66,7 +68,7 @@ func TestChannelAPI(t *testing.T) {
 	if code := say(t, "GET", url+"/news", "", "", &one); code != 200 || one.State != api.Live || one.TargetDuration.Duration() != 2*time.Second || len(one.Renditions) != 1 || one.Complete {
 		t.Errorf("%d %+v", code, one)
 	}
-	if one.LowLatency || one.PartTarget != 0 || one.Renditions[0].Parts != 0 || one.Renditions[0].Latency > api.Seconds(10*time.Second) {
+	if one.LowLatency || one.PartTarget != 0 || one.Renditions[0].Parts != 0 || one.Renditions[0].Latency > api.Seconds(time.Since(began)+time.Second) {
 		t.Errorf("segments pushed whole: %+v", one)
 	}
 	playlist := func(end bool, status int) {

@@ -8,11 +8,15 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // The origin is down: an operator says for how long viewers go on with what they
 // were shown, whatever the origin had allowed.
 func TestStaleLimitsWhileOriginIsDown(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	var down atomic.Bool
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if down.Load() {

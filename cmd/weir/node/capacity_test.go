@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 )
 
@@ -95,6 +96,7 @@ func TestReloadChangesClientLimits(t *testing.T) {
 // A line that is full serves those who watch; whoever comes is told so, and the
 // operator sees it.
 func TestOverloadRefusesNewSessionsFirst(t *testing.T) {
+	tier.Long(t)
 	url, _ := webServer(t, strings.Repeat("x", 25<<10))
 	cfg := edgeConfig(url)
 	cfg.Overload.Bandwidth = 100 * config.KiB

@@ -3,12 +3,14 @@ package node
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 )
@@ -60,6 +62,7 @@ func memberOf(c api.Cluster, name string) api.Member {
 // give its keys to others, and its viewers are served as before. Nothing but
 // taking it back, or a restart, changes that: a reload does not.
 func TestDrainAndUndrainEdge(t *testing.T) {
+	tier.Long(t)
 	origin, asked := webServer(t, "here")
 	var r *rereader
 	var edges []*running
@@ -80,11 +83,11 @@ func TestDrainAndUndrainEdge(t *testing.T) {
 	}
 	e1, e2 := edges[0], edges[1]
 	e := "http://" + e2.Addrs().Admin
+	var c api.Cluster
 	eventually(t, "both say that they agree", func() bool {
-		c := clusterOf(t, e1)
+		c = clusterOf(t, e1)
 		return len(c.Members) == 2 && c.Agree == api.Agreed && memberOf(c, "e2").Vitals != nil
 	})
-	c := clusterOf(t, e1)
 	m := memberOf(c, "e2")
 	if c.Node != "e1" || !c.On || !c.Ready || c.Draining || len(c.Hash) != 16 || m.State != "alive" || m.Weight != 30 || m.Share != 0.75 || m.Protocol != 1 ||
 		m.Peer != e2.Addrs().Peers || m.Gossip != e2.Addrs().Gossip || m.Trouble != "" || !memberOf(c, "e1").Self {
@@ -138,7 +141,8 @@ func TestDrainAndUndrainEdge(t *testing.T) {
 	}
 	eventually(t, "all is as it was", func() bool {
 		c := clusterOf(t, e1)
-		return memberOf(c, "e2").Share == 0.75 && c.Agree == api.Agreed && memberOf(c, "e2").Vitals.Ready
+		m := memberOf(c, "e2")
+		return m.Share == 0.75 && c.Agree == api.Agreed && m.Vitals != nil && m.Vitals.Ready
 	})
 	if code, body := ask(t, "GET", e+"/-/ready"); code != 200 || !strings.Contains(body, `"ready"`) || e2.counter(t, "weir_node_draining") != 0 {
 		t.Errorf("%d %s", code, body)
@@ -155,10 +159,16 @@ func TestDrainAndUndrainEdge(t *testing.T) {
 
 // Who stops is not taken back: load balancers would send it viewers whom it refuses.
 func TestStoppingEdgeCannotBeUndrained(t *testing.T) {
-	origin, _ := webServer(t, "here")
-	c := edgeConfig(origin)
+	rest := make(chan struct{})
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.(http.Flusher).Flush()
+		<-rest
+	}))
+	defer origin.Close()
+	defer close(rest)
+	c := edgeConfig(origin.URL)
 	c.Name, c.Admin.Token, c.Cluster.Bind = "e1", adminToken, ""
-	c.Drain = config.Drain{Delay: 5 * time.Second, Timeout: 5 * time.Second}
+	c.Drain = config.Drain{Timeout: time.Minute}
 	e := startEdge(t, c)
 	admin := "http://" + e.Addrs().Admin
 	var d api.Drained
@@ -168,6 +178,11 @@ func TestStoppingEdgeCannotBeUndrained(t *testing.T) {
 	if c := clusterOf(t, e); c.On || !c.Draining || c.Ready || len(c.Members) != 1 || c.Members[0].State != "draining" || c.Members[0].Share != 1 {
 		t.Errorf("%+v", c)
 	}
+	resp, err := http.Get("http://" + e.Addrs().Viewers + "/live/a.ts") // keeps the edge draining
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
 	e.stop()
 	eventually(t, "it is told to stop", func() bool { _, body := ask(t, "GET", admin+"/-/ready"); return strings.Contains(body, "told to stop") })
 	for _, what := range []string{"/undrain", "/drain"} {
@@ -180,6 +195,8 @@ func TestStoppingEdgeCannotBeUndrained(t *testing.T) {
 
 // Where another zone is the shield the way that is shown is the one that a question goes.
 func TestOwnerRouteIncludesShield(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	origin, _ := webServer(t, "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\na.ts\n")
 	edges := edgesOf(t, 4, origin, func(i int, c *config.Edge) {
 		c.Cluster.Zone, c.Cluster.Shield = [...]string{"eu", "eu", "us", "us"}[i], "us"
@@ -214,6 +231,8 @@ func TestOwnerRouteIncludesShield(t *testing.T) {
 
 // A shield that is a zone of nobody, as by a slip of the pen, is no harm, and is told of.
 func TestShieldZoneWithoutEdgesIsWarnedOf(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	origin, _ := webServer(t, "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\na.ts\n")
 	e := edgesOf(t, 2, origin, func(_ int, c *config.Edge) { c.Cluster.Zone, c.Cluster.Shield = "eu", "uss" })[0]
 	if code, _ := ask(t, "GET", "http://"+e.Addrs().Viewers+"/live/x/main/seg1.ts"); code != 200 {
@@ -227,6 +246,8 @@ func TestShieldZoneWithoutEdgesIsWarnedOf(t *testing.T) {
 // Who owns an object is the same whichever edge is asked, and it is the edge
 // that asks the origin: the operator can go and look there.
 func TestReportedOwnerAsksTheOrigin(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	origin, _ := webServer(t, "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\na.ts\n")
 	edges := edgesOf(t, 3, origin, func(i int, c *config.Edge) {
 		if i == 2 {
@@ -263,7 +284,7 @@ func TestReportedOwnerAsksTheOrigin(t *testing.T) {
 		if code, _ := ask(t, "GET", "http://"+edges[0].Addrs().Viewers+target); code != 200 {
 			t.Fatal(code)
 		}
-		if filled(first) != before+1 && calm(t, edges) {
+		if filled(first) != before+1 {
 			t.Errorf("%s: %s owns it and asked the origin %v times", target, first.Name(), filled(first)-before)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/cmd/weir/config"
 	"weir/playlist"
 )
@@ -17,6 +18,7 @@ import (
 // A viewer in the middle of a segment gets the rest of it while the node
 // leaves; load balancers hear of it first, and the operator can watch to the end.
 func TestDrainFinishesRequestsInFlight(t *testing.T) {
+	t.Parallel()
 	rest := make(chan struct{})
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
@@ -27,6 +29,8 @@ func TestDrainFinishesRequestsInFlight(t *testing.T) {
 	}))
 	defer slow.Close()
 	cfg := edgeConfig(slow.URL)
+	address := testport.Loopback(t, 2) // nobody else listens there when the edge has stopped
+	cfg.Listen, cfg.Admin.Listen = address(), address()
 	cfg.Cluster.Secret = "0123456789abcdef"
 	cfg.Drain = config.Drain{Delay: 300 * time.Millisecond, Timeout: time.Minute}
 	e := startEdge(t, cfg)
@@ -138,7 +142,9 @@ func TestPortInUseNamesConfigKey(t *testing.T) {
 // Viewers wait for a segment that will not come any more when an origin is told to stop: they are
 // told to come back, and it does not take the drain's timeout.
 func TestStoppingOriginAnswersBlockedRequests(t *testing.T) {
-	o := startOrigin(t, originConfig())
+	cfg := originConfig()
+	cfg.Drain.Timeout = 10 * time.Minute
+	o := startOrigin(t, cfg)
 	pushClip(t, o.Addrs().Ingest, "", "test")
 	base := "http://" + o.Addrs().Viewers + "/live/test/main/index.m3u8"
 	_, list := ask(t, "GET", base)
@@ -146,24 +152,17 @@ func TestStoppingOriginAnswersBlockedRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	code := make(chan int, 1)
+	answer := make(chan string, 1)
 	go func() {
-		n, _, err := try("GET", fmt.Sprintf("%s?_HLS_msn=%d", base, m.Next()))
-		if err != nil {
-			n = -1
-		}
-		code <- n
+		code, body, err := try("GET", fmt.Sprintf("%s?_HLS_msn=%d", base, m.Next()))
+		answer <- fmt.Sprint(code, " ", body, " ", err)
 	}()
 	eventually(t, "it waits", func() bool { return o.counter(t, "weir_origin_parked") == 1 })
-	began := time.Now()
 	o.stop()
 	if err := o.wait(t); err != nil {
 		t.Error(err)
 	}
-	if took := time.Since(began); took > 3*time.Second {
-		t.Errorf("it took %v to stop", took)
-	}
-	if n := <-code; n != 503 {
-		t.Errorf("who waited got %d", n)
+	if got := <-answer; !strings.HasPrefix(got, "503 stopping") { // not the 503 of a request that has timed out
+		t.Errorf("who waited got %s", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/internal/encoder"
 	"weir/internal/encoder/ffmpeg"
@@ -22,6 +23,8 @@ import (
 
 // An encoder with a name pushes under it, and tells the origin that it has only a substitute for its input.
 func TestANamedEncoderReportsAFailedInput(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
 	var faults sync.Map
 	ingest := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)

@@ -13,9 +13,8 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"weir/bench/s3server"
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/internal/blob"
 	"weir/origin/film"
@@ -72,12 +71,7 @@ func startFilmOrigin(t testing.TB, lines ...string) *running {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, reg := &record{}, prometheus.NewRegistry()
-	n, err := NewOrigin(Options[config.Origin]{Config: c, Registry: reg, Log: log.logger()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return start(t, n, log, reg)
+	return startOrigin(t, c)
 }
 
 // filmStore returns the config of a store; "" and nil leave the disk and the bucket out.
@@ -158,6 +152,8 @@ func TestAFilmThroughAnEdge(t *testing.T) {
 }
 
 func TestFilmsMoveIntoABucketThatOtherOriginsServe(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	dir, bucket := t.TempDir(), s3server.Start(t)
 	_, segments := storeFilm(t, filmsIn(t, dir), "film", 1, 300_000)
 	bucket.Kill()
@@ -189,6 +185,8 @@ func (s *pairSite) startWithFilms() *running {
 
 // The operator stops the other origin as soon as the new one is ready, and viewers play on.
 func TestANewOriginIsReadyWhenItHasTheFilms(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	a, b := newPairSites(t)
 	_, segments := storeFilm(t, filmsIn(t, filepath.Join(a.dir, "store")), "film", 1, 4_000_000)
 	first := a.startWithFilms()
@@ -196,8 +194,7 @@ func TestANewOriginIsReadyWhenItHasTheFilms(t *testing.T) {
 	second := b.startWithFilms()
 	eventually(t, "the new origin is ready and in sync", func() bool {
 		status, body := ask(t, "GET", "http://"+second.Addrs().Admin+"/-/ready")
-		// On a busy machine the peer can count as away for a moment, which makes an origin ready.
-		if status == http.StatusOK && second.counter(t, "weir_films_uncopied") > 0 && !strings.Contains(second.log.String(), "the other origin is away") {
+		if status == http.StatusOK && second.counter(t, "weir_films_uncopied") > 0 {
 			t.Fatalf("it is ready without the film: %s", body)
 		}
 		return status == http.StatusOK && strings.Contains(body, `"in_sync"`)
@@ -207,6 +204,8 @@ func TestANewOriginIsReadyWhenItHasTheFilms(t *testing.T) {
 }
 
 func TestAFilmThatCannotBeCopiedIsAWarningOfAReadyOrigin(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	a, b := newPairSites(t)
 	bad, _ := storeFilm(t, filmsIn(t, filepath.Join(a.dir, "store")), "bad", 1, 16)
 	if err := os.Remove(filepath.Join(a.dir, "store/objects/films/bad", bad.Version, "Brücke (1) 100%.ts")); err != nil {
@@ -221,6 +220,8 @@ func TestAFilmThatCannotBeCopiedIsAWarningOfAReadyOrigin(t *testing.T) {
 }
 
 func TestThePairCopiesFilmsAndRemovals(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	a, b := newPairSites(t)
 	library := filmsIn(t, filepath.Join(a.dir, "store"))
 	_, segments := storeFilm(t, library, "film", 1, 600_000)

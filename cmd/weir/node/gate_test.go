@@ -1,11 +1,13 @@
 package node
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/bench/testport"
 	"weir/cmd/weir/config"
 	"weir/internal/encoder/publish"
 	"weir/internal/synctest"
@@ -75,7 +77,7 @@ func TestSRTPortInUseNamesConfigKey(t *testing.T) {
 		}
 		return n, err
 	}
-	first, err := open("localhost:0")
+	first, err := open(fmt.Sprint("localhost:", testport.Reserve(t, "127.0.0.1", 1)[0])) // it is opened again below
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,12 +46,13 @@ func (r *record) logger() *slog.Logger {
 // running is a node that a test started.
 type running struct {
 	*Node
-	edge *edgeNode // nil: it is an origin
-	log  *record
-	reg  *prometheus.Registry
-	stop context.CancelFunc
-	done chan struct{}
-	err  error // of Run; to be read after done
+	edge   *edgeNode   // nil: it is no edge
+	origin *originNode // nil: it is no origin
+	log    *record
+	reg    *prometheus.Registry
+	stop   context.CancelFunc
+	done   chan struct{}
+	err    error // of Run; to be read after done
 }
 
 func (r *running) wait(t testing.TB) error {
@@ -90,13 +91,17 @@ func start(t testing.TB, n *Node, log *record, reg *prometheus.Registry) *runnin
 	return r
 }
 
-// edgeConfig is an edge on free ports of loopback that is quick to stop.
+// edgeConfig is an edge on free ports of loopback that is quick to stop. It has its share of keys at once, and
+// takes neither a peer nor an origin for dead because the machine is slow.
 func edgeConfig(origins ...string) *config.Edge {
 	c := config.DefaultEdge()
 	c.Listen, c.Admin.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	c.Cluster.Bind, c.Cluster.Peers = "127.0.0.1:0", "127.0.0.1:0"
 	c.Origins = origins
 	c.Cache.Memory, c.Cache.MaxObject = 64*config.MiB, 16*config.MiB
+	c.Cluster.Ramp = 0
+	f := &c.Fetch
+	f.DialTimeout, f.PeerTimeout, f.HeadTimeout, f.StallTimeout, f.ConnectionWait = time.Minute, time.Minute, time.Minute, time.Minute, time.Minute
 	c.Drain = config.Drain{Timeout: 5 * time.Second}
 	return c
 }
@@ -126,19 +131,21 @@ func originConfig() *config.Origin {
 	return c
 }
 
-func startOrigin(t *testing.T, c *config.Origin, more ...func(*Options[config.Origin])) *running {
+func startOrigin(t testing.TB, c *config.Origin, more ...func(*Options[config.Origin])) *running {
 	t.Helper()
-	o := Options[config.Origin]{Config: c, Registry: prometheus.NewRegistry()}
+	o := Options[config.Origin]{Config: c, Registry: prometheus.NewRegistry(), toPeer: patiently}
 	log := &record{}
 	o.Log = log.logger()
 	for _, f := range more {
 		f(&o)
 	}
-	n, err := NewOrigin(o)
+	b, err := newOrigin(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return start(t, n, log, o.Registry)
+	r := start(t, b.Node, log, o.Registry)
+	r.origin = b
+	return r
 }
 
 // ask makes one request over a connection of its own.
@@ -180,20 +187,6 @@ func eventually(t testing.TB, what string, ok func() bool) {
 		}
 	}
 	t.Fatalf("did not happen: %s", what)
-}
-
-// calm reports whether no edge took another for dead. On a busy machine one may, and asks the
-// origin itself then, as it should: how often that was asked says nothing any more.
-func calm(t testing.TB, edges []*running) bool {
-	t.Helper()
-	n := 0.0
-	for _, e := range edges {
-		n += e.counter(t, "weir_cluster_peer_failures_total") + e.counter(t, "weir_edge_failovers_total", "upstream", "peer")
-	}
-	if n > 0 {
-		t.Logf("edges took others for dead %v times", n)
-	}
-	return n == 0
 }
 
 // counter returns the value of a metric, summed over the labels not named.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/hooks"
 )
@@ -70,6 +71,8 @@ func (s *shop) count() int {
 // The shop is asked once for each session, whoever it refuses is told why, and when it is down
 // the config decides.
 func TestAuthorizeHookDecidesSessions(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	media, _ := webServer(t, "media")
 	s := &shop{status: 200, deaf: 2}
 	service := httptest.NewServer(s)
@@ -131,12 +134,14 @@ func TestAuthorizeHookDecidesSessions(t *testing.T) {
 // Lists that are too long for somebody are told in pieces, and an event that he never takes does
 // not keep him from the others.
 func TestRefusedEventBatchesAreSplit(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	s := &shop{}
 	service := httptest.NewServer(s)
 	defer service.Close()
 	e := startEdge(t, func() *config.Edge {
 		c := edgeConfig("http://127.0.0.1:1")
-		c.Hooks = config.Hooks{Events: service.URL + "/events", Timeout: time.Second, OnFailure: "allow", Secret: "0123456789abcdef"}
+		c.Hooks = config.Hooks{Events: service.URL + "/events", Timeout: 10 * time.Second, OnFailure: "allow", Secret: "0123456789abcdef"}
 		return c
 	}())
 	for i := range 9 {

@@ -12,15 +12,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
+	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/listen"
 )
 
 // overQUIC is as authority.client, over HTTP/3.
 func overQUIC(t *testing.T, ca *authority, file string) *http.Client {
-	tr := &http3.Transport{TLSClientConfig: ca.client(false, file).Transport.(*http.Transport).TLSClientConfig}
+	tr := &http3.Transport{TLSClientConfig: ca.client(false, file).Transport.(*http.Transport).TLSClientConfig,
+		QUICConfig: &quic.Config{HandshakeIdleTimeout: ample}}
 	t.Cleanup(func() { _ = tr.Close() })
 	return &http.Client{Transport: tr, Timeout: ample}
 }
@@ -97,6 +101,8 @@ func TestHTTP3IsOffUnlessAskedFor(t *testing.T) {
 
 // Behind a port mapping viewers are told the outer port. A ticket of one edge resumes at another.
 func TestHTTP3OverTheCluster(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	origin, _ := webServer(t, "here")
 	ca, cfg := http3Edge(t, origin)
 	cfg.TLS.HTTP3Port, cfg.Cluster.Secret = 443, "a secret for tests only"
@@ -191,7 +197,7 @@ func TestHTTP3SaysWhyItCannotStart(t *testing.T) {
 	cfg.SharePort = true
 	f("contradicts share_port")
 
-	tcp, taken, err := openTLSSockets(newLifecycle(nil), listen.Options{Address: "127.0.0.1:0"}, &cfg.TLS)
+	tcp, taken, err := openTLSSockets(newLifecycle(nil), listen.Options{Address: testport.Loopback(t, 1)()}, &cfg.TLS)
 	if err != nil {
 		t.Fatal(err)
 	}

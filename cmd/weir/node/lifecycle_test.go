@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/purge"
 	"weir/internal/synctest"
@@ -101,6 +102,8 @@ func TestStopAbandonsHangingTasks(t *testing.T) {
 
 // The same for what the edge knows of purges, which it writes down at its end.
 func TestEdgeStopsWhenDiskHangs(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	cfg := edgeConfig("http://127.0.0.1:1")
 	cfg.Cluster.Secret, cfg.Cache.Disk.Dir = "cluster-secret-16", t.TempDir()
 	e := startEdge(t, cfg)

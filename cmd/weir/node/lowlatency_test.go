@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/upstream"
 	"weir/internal/web"
 )
@@ -31,25 +32,13 @@ func client(t *testing.T, addr string) *upstream.Client {
 }
 
 // Two channels come by parts through an origin and two edges, all over sockets, and
-// three times all connections to the origin break. Nobody stalls, no playlist lies,
+// three times all connections to the origin break. No request fails, no playlist lies,
 // the origin is asked for each version and part mostly once, again only where a
-// connection broke, and nothing is left in the end. All that takes place as time goes by,
-// for which the machine may be too busy: the best of three runs counts. No run may lie.
+// connection broke, and nothing is left in the end.
 func TestLowLatencyOverFailingConnections(t *testing.T) {
-	for run := 1; ; run++ {
-		wrong := lowLatencyThatBreaks(t)
-		if len(wrong) == 0 || t.Failed() {
-			return
-		}
-		t.Logf("run %d: %s", run, strings.Join(wrong, "; "))
-		if run == 3 {
-			t.Fatal("somebody was disturbed in each run")
-		}
-	}
-}
-
-// lowLatencyThatBreaks is one run, and returns what was wrong with it.
-func lowLatencyThatBreaks(t *testing.T) (wrong []string) {
+	tier.Long(t)
+	t.Parallel()
+	tier.In(t, tier.Timing)
 	o := startOrigin(t, originConfig())
 	ingest := client(t, o.Addrs().Ingest)
 	way := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: o.Addrs().Viewers})
@@ -107,11 +96,20 @@ func lowLatencyThatBreaks(t *testing.T) (wrong []string) {
 			viewers.Go(func() { _ = v.Play(ctx) })
 		}
 	}
+	// play waits for progress, not for time: a cut repeats about a dozen requests, however slow the machine is.
+	play := func() {
+		requested := func() int { mu.Lock(); defer mu.Unlock(); return len(asked) }
+		parts, objects := stats.Report().Parts, requested()
+		eventually(t, "viewers play on", func() bool {
+			time.Sleep(50 * time.Millisecond) // a report is costly
+			return stats.Report().Parts >= parts+100 && requested() >= objects+100
+		})
+	}
 	for range 3 {
-		time.Sleep(1500 * time.Millisecond)
+		play()
 		tap.CloseClientConnections()
 	}
-	time.Sleep(1500 * time.Millisecond)
+	play()
 	stop()
 	viewers.Wait()
 	feeds.Wait()
@@ -120,10 +118,10 @@ func lowLatencyThatBreaks(t *testing.T) (wrong []string) {
 	for what := range r.Broken {
 		t.Error("a playlist lied: ", what)
 	}
-	slow := r.Part[0] > 100*time.Millisecond // this machine, so that players wait for it
-	if r.Stalls > 0 && !slow || len(r.Failures) > 0 || r.Parts < 100 {
-		wrong = append(wrong, "somebody was disturbed, or nothing was tested")
+	if len(r.Failures) > 0 {
+		t.Errorf("requests failed: %v", r.Failures)
 	}
+	tier.AtMost(t, "stalls over failing connections", r.Stalls, 0)
 	again := 0
 	mu.Lock()
 	for what, n := range asked {
@@ -131,12 +129,12 @@ func lowLatencyThatBreaks(t *testing.T) (wrong []string) {
 			again++
 		}
 		if n > 3 { // the edge asks again once, and so does net/http where a kept connection breaks
-			wrong = append(wrong, fmt.Sprintf("%s was asked for %d times", what, n))
+			t.Errorf("%s was asked for %d times", what, n)
 		}
 	}
 	t.Logf("%d questions, %d of them twice", len(asked), again)
 	if again > len(asked)/5 {
-		wrong = append(wrong, fmt.Sprintf("of %d questions %d were asked twice", len(asked), again))
+		t.Errorf("of %d questions %d were asked twice", len(asked), again)
 	}
 	mu.Unlock()
 	for _, e := range edges {
@@ -144,5 +142,4 @@ func lowLatencyThatBreaks(t *testing.T) (wrong []string) {
 			eventually(t, name+" to be 0", func() bool { return e.counter(t, name) == 0 })
 		}
 	}
-	return wrong
 }

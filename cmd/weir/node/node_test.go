@@ -58,6 +58,7 @@ func play(t *testing.T, master string) (segments []string) {
 // keys of both sides, two edges that found each other serve it to viewers with
 // tokens, and the origin sees each segment once.
 func TestOriginAndEdgesServeWhatIsPushed(t *testing.T) {
+	t.Parallel()
 	oc := originConfig()
 	oc.Ingest.Publishers = []config.Publisher{{Name: "studio", Secret: "studio-secret", Channels: []string{"news*"}}}
 	oc.Access.Mode, oc.Access.Keys = config.AccessPullKey, []config.Secret{{Name: "edges", Secret: "edges-secret"}}
@@ -123,12 +124,16 @@ func TestOriginAndEdgesServeWhatIsPushed(t *testing.T) {
 		t.Error("metrics are missing")
 	}
 	segmentsAsked := 0
-	for line := range strings.Lines(o.log.String()) {
-		if strings.Contains(line, "listener=viewers") && strings.Contains(line, ".m4s") && strings.Contains(line, "200") {
-			segmentsAsked++
+	eventually(t, "the origin has logged the segments", func() bool { // it logs after it has responded
+		segmentsAsked = 0
+		for line := range strings.Lines(o.log.String()) {
+			if strings.Contains(line, "listener=viewers") && strings.Contains(line, ".m4s") && strings.Contains(line, "200") {
+				segmentsAsked++
+			}
 		}
-	}
-	if segmentsAsked != 4 && calm(t, edges) {
+		return segmentsAsked >= 4
+	})
+	if segmentsAsked != 4 {
 		t.Errorf("the origin was asked for %d segments, there are 4", segmentsAsked)
 	}
 	if _, body := ask(t, "GET", "http://"+o.Addrs().Admin+"/debug/streams"); !strings.Contains(body, `"news1"`) {
@@ -139,6 +144,7 @@ func TestOriginAndEdgesServeWhatIsPushed(t *testing.T) {
 // Without publisher keys whoever is on this machine may push, and the whole is
 // open: two commands and it plays.
 func TestOpenIngestAcceptsLocalEncoders(t *testing.T) {
+	t.Parallel()
 	oc := originConfig()
 	oc.Ingest.Listen = ":0"
 	o := startOrigin(t, oc)

@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 )
 
@@ -77,7 +78,8 @@ func (a *issuer) issue(name string, c *x509.Certificate) (pair tls.Certificate) 
 // fromFile is an edge's config from a file, on free ports of loopback.
 func fromFile(t *testing.T, file, text string) *config.Edge {
 	t.Helper()
-	const rest = "\nlisten: 127.0.0.1:0\nadmin: {listen: \"127.0.0.1:0\"}\ndrain: {delay: 0s, timeout: 5s}\ncache: {memory: 64MiB, max_object: 16MiB}\n"
+	const rest = "\nlisten: 127.0.0.1:0\nadmin: {listen: \"127.0.0.1:0\"}\ndrain: {delay: 0s, timeout: 5s}\ncache: {memory: 64MiB, max_object: 16MiB}\n" +
+		"fetch: {dial_timeout: 1m, head_timeout: 1m}\n"
 	if err := os.WriteFile(file, []byte(text+rest), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -91,6 +93,8 @@ func fromFile(t *testing.T, file, text string) *config.Edge {
 // An origin behind TLS, which wants a certificate of its edges and serves many
 // names: all from the operator's file, and changed by a reload.
 func TestAnEdgeAsksAnOriginBehindMutualTLS(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	dir := t.TempDir()
 	ca := newIssuer(t, dir, "ca")
 	newIssuer(t, dir, "stranger")
@@ -170,6 +174,8 @@ func TestInsecureIsSaidAndWarnedOf(t *testing.T) {
 // Probes run in the node: an origin that is down is known to be before anybody
 // asks for anything, and /metrics says so.
 func TestProbesRunInTheNode(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	well, _ := webServer(t, "well")
 	c := edgeConfig("http://127.0.0.1:1", well)
 	c.Fetch.Probe = config.Probe{Path: "/health", Every: 3 * time.Second, Timeout: 3 * time.Second, Status: 200, Down: 2, Up: 1}
@@ -244,7 +250,7 @@ func TestViewersCannotChooseTheUpstreamHost(t *testing.T) {
 				t.Fatal(err)
 			}
 			fmt.Fprintf(conn, "%s\r\nHost: %s\r\nConnection: close\r\n\r\n", line, host)
-			_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+			_ = conn.SetReadDeadline(time.Now().Add(ample))
 			_, _ = io.Copy(io.Discard, conn)
 			_ = conn.Close()
 		}

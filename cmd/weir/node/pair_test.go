@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net"
@@ -14,15 +15,39 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/internal/web"
 )
 
 const (
 	pairKey     = "the-key-of-the-pair-of-origins-no-1"
 	nextPairKey = "the-key-of-the-pair-of-origins-no-2"
 )
+
+// patiently gives the other origin a minute for its report, where an origin allows a second. So it is away only when it
+// refuses connections, however slow the machine is.
+func patiently(peer web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if !strings.HasSuffix(req.Path, "/report") {
+			return peer.Serve(ctx, req)
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+		defer cancel()
+		resp, err := peer.Serve(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		defer resp.Close()
+		text, err := web.ReadAll(ctx, resp.Body, 1<<20)
+		if err != nil {
+			return nil, err
+		}
+		return web.NewResponse(resp.Status, web.Bytes(text)), nil
+	})
+}
 
 // A pairSite is the place of one origin of a pair. It has an address before the origin starts, and keeps it over
 // restarts.
@@ -104,7 +129,7 @@ func (s *pairSite) start(key string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	o, log := Options[config.Origin]{Config: c, Reread: s.load}, &record{}
+	o, log := Options[config.Origin]{Config: c, Reread: s.load, toPeer: patiently}, &record{}
 	o.Log = log.logger()
 	n, err := NewOrigin(o)
 	if err != nil {
@@ -157,6 +182,7 @@ func (s *pairSite) becomes(state string, warnings ...string) {
 
 // A load balancer sends no viewer to an origin that has less than the other has shown, and keeps one whose peer is away.
 func TestAnOriginOfAPairIsReadyWhenItHasCaughtUp(t *testing.T) {
+	t.Parallel()
 	a, b := newPairSites(t)
 	a.start(pairKey)
 	a.becomes("away", "the other origin is away")
@@ -171,8 +197,7 @@ func TestAnOriginOfAPairIsReadyWhenItHasCaughtUp(t *testing.T) {
 	b.start(pairKey)
 	eventually(t, "the second origin is ready", func() bool { code, _ := b.readiness(); return code == http.StatusOK })
 	got, err := b.Channel(t.Context(), "c")
-	calm := !strings.Contains(b.log.String(), "is away") // on a busy machine the first may not answer in time
-	if calm && (err != nil || len(got.Renditions) != 1 || got.Renditions[0].Last != want.Renditions[0].Last) {
+	if err != nil || len(got.Renditions) != 1 || got.Renditions[0].Last != want.Renditions[0].Last {
 		t.Errorf("ready with %+v, %v; the other has %+v", got.Renditions, err, want.Renditions)
 	}
 	b.delay.Store(0)
@@ -206,6 +231,8 @@ func TestReadinessWaitsForTheCatchUpAlone(t *testing.T) {
 }
 
 func TestAPairNamesAWrongKeyAndChangesItsKeyByReloads(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	a, b := newPairSites(t)
 	a.start(pairKey)
 	b.start("some-other-key-of-some-other-pair")
@@ -229,6 +256,8 @@ func TestAPairNamesAWrongKeyAndChangesItsKeyByReloads(t *testing.T) {
 
 // Whichever origin the operator asks, both run the same encoders, also after one was down.
 func TestBothOriginsRunAnAddedChannel(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
 	a, b := newPairSites(t)
 	both := func(want string) {
 		t.Helper()

@@ -41,6 +41,7 @@ func proof(c *cluster.Cluster, method, path string) string {
 // no field do they get past their token, choose what is asked upstream, or read
 // what is kept of others; nor do they get at the peer listener by their token.
 func TestPeerListenerRequiresProofOfMembership(t *testing.T) {
+	t.Parallel()
 	var fetched atomic.Int64
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fetched.Add(1)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/keys"
 	"weir/cmd/weir/node/members"
@@ -19,6 +20,8 @@ import (
 // limits.header, and grows on its way, by the proof of membership and because what a viewer
 // wrote as it is has to be encoded, is no reason to take the other edge for dead.
 func TestLongestViewerRequestReachesPeers(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 		fmt.Fprint(w, "here")

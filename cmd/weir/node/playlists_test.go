@@ -9,12 +9,15 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // An origin that is not weir's keeps a live playlist for a day, and sends it in
 // chunks of gzip: over real sockets an edge reads it, unless it is told not to,
 // holds who asks early, and lets a playlist through that is too large to be read.
 func TestAnEdgeReadsPlaylistsOfAnyOrigin(t *testing.T) {
+	tier.Long(t)
 	var last, lists, early atomic.Int64
 	last.Store(14)
 	large := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n" + strings.Repeat("#EXTINF:2,\nlarge.ts\n", 200_000)
@@ -49,7 +52,9 @@ func TestAnEdgeReadsPlaylistsOfAnyOrigin(t *testing.T) {
 	}))
 	defer srv.Close()
 
-	e := startEdge(t, edgeConfig(srv.URL))
+	c := edgeConfig(srv.URL)
+	c.Playlists.Hold = ample
+	e := startEdge(t, c)
 	at := "http://" + e.Addrs().Viewers
 	if code, text := ask(t, "GET", at+"/v/large.m3u8"); code != 200 || text != large {
 		t.Errorf("a large playlist: %d, %d bytes of %d", code, len(text), len(large))
@@ -73,7 +78,7 @@ func TestAnEdgeReadsPlaylistsOfAnyOrigin(t *testing.T) {
 		t.Errorf("the playlist was asked for %d times: it lives for a day", n)
 	}
 
-	c := edgeConfig(srv.URL)
+	c = edgeConfig(srv.URL)
 	c.Playlists.Read = false
 	e = startEdge(t, c)
 	at = "http://" + e.Addrs().Viewers

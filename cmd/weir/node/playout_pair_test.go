@@ -10,6 +10,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -49,6 +50,8 @@ func (s *pairSite) storeClip(name string, segments int) {
 // A new origin knows only the new schedule and has no film. Once it is ready, a viewer gets from it what the other has
 // aired by the old one.
 func TestANewOriginOfAPairHasWhatAScheduledChannelAired(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	a, b := newPairSites(t)
 	a.storeClip("old", 3)
 	a.storeClip("new", 4)
@@ -81,10 +84,6 @@ func TestANewOriginOfAPairHasWhatAScheduledChannelAired(t *testing.T) {
 	a.delay.Store(int64(5 * time.Millisecond))
 	b.airs("new")
 	eventually(t, "the new origin is ready", func() bool { code, _ := b.readiness(); return code == http.StatusOK })
-	if strings.Contains(b.log.String(), "is away") { // on a busy machine the first may not answer in time
-		t.Log("the new origin has begun alone")
-		return
-	}
 	for _, file := range []string{past, segment} {
 		if want, got := get(a, file), get(b, file); got != want {
 			t.Errorf("%s is\n%.2000q\nand on the new origin\n%.2000q", file, want, got)

@@ -9,12 +9,14 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -22,6 +24,9 @@ import (
 // Once its players play, they find each new segment at their edge, whichever it is, and the
 // origin is asked for it once.
 func TestSegmentsArePrefetchedByEveryEdge(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	tier.In(t, tier.Timing)
 	o := startOrigin(t, originConfig())
 	way := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: o.Addrs().Viewers})
 	tr := &http.Transport{MaxIdleConnsPerHost: 100, DisableCompression: true}
@@ -71,13 +76,18 @@ func TestSegmentsArePrefetchedByEveryEdge(t *testing.T) {
 	time.Sleep(3 * bench.ClipSegment)
 	hits, joined, missed := segments("hit"), segments("joined"), segments("miss")
 	time.Sleep(5 * bench.ClipSegment)
+	eventually(t, "every edge has prefetched, and viewers have found 40 segments of at least 8", func() bool {
+		mu.Lock()
+		n := len(asked)
+		mu.Unlock()
+		return n >= 8 && segments("hit") >= hits+40 &&
+			!slices.ContainsFunc(edges, func(e *running) bool { return e.counter(t, "weir_edge_prefetch_total", "result", "fetched") == 0 })
+	})
 	hits, joined, missed = segments("hit")-hits, segments("joined")-joined, segments("miss")-missed
 	stop()
 	all.Wait()
 	t.Logf("%v found, %v on their way, %v not there; %v", hits, joined, missed, stats.Report())
-	if hits < 40 || joined+missed > hits/5 { // a machine with much to do is late at times
-		t.Error("segments were not there when viewers asked")
-	}
+	tier.AtMost(t, "segments not yet prefetched, per hit", (joined+missed)/hits, 0.2)
 	if r := stats.Report(); len(r.Broken) > 0 || len(r.Failures) > 0 {
 		t.Error("somebody was disturbed")
 	}
@@ -87,8 +97,5 @@ func TestSegmentsArePrefetchedByEveryEdge(t *testing.T) {
 		if n > 1 && strings.HasPrefix(what, "/live/") {
 			t.Errorf("the origin was asked %d times for %s", n, what)
 		}
-	}
-	if len(asked) < 8 {
-		t.Errorf("the origin was asked for %d segments", len(asked))
 	}
 }

@@ -152,7 +152,7 @@ func TestEdgeAsReverseProxy(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+		_ = conn.SetDeadline(time.Now().Add(ample))
 		_, _ = io.WriteString(conn, "GET /hints HTTP/1.1\r\nHost: x\r\n\r\n")
 		r := bufio.NewReader(conn)
 		resp, err := http.ReadResponse(r, nil)

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/purge"
@@ -60,6 +61,7 @@ func versions(t *testing.T) (url string, version, asked *atomic.Int64) {
 // operator tells one of them: when the call is back no viewer of any of them gets what
 // was there before, and the origin was asked for each object once.
 func TestPurgeReachesAllEdges(t *testing.T) {
+	t.Parallel()
 	url, version, asked := versions(t)
 	dir := filepath.Join(t.TempDir(), "cache")
 	var edges []*running
@@ -95,17 +97,17 @@ func TestPurgeReachesAllEdges(t *testing.T) {
 	for i, body := range []string{`{"channel": "news"}`, `{"prefix": "/live/news/v"}`, `{"tag": "show-7"}`, `{"everything": true}`, `{"tag": "all", "soft": true}`} {
 		version.Add(1)
 		before := asked.Load()
-		code, p, text := purgeBody(t, edges[i%3], body)
+		code, p, text := purgeBody(t, edges[i%3], `{"wait": 60, `+body[1:])
 		if code != 200 || !p.Done || len(p.Members) != 3 || p.Node != edges[i%3].Name() || p.Warning != "" {
 			t.Fatalf("%s: %d %s", body, code, text)
 		}
 		all(fmt.Sprintf("v%d", version.Load()))
-		if n := asked.Load() - before; n != objects && calm(t, edges) {
+		if n := asked.Load() - before; n != objects {
 			t.Errorf("%s: the origin was asked %d times for %d objects", body, n, objects)
 		}
 	}
 	version.Add(1)
-	if code, p, text := purgeBody(t, edges[1], `{"url": "http://cdn.example/live/news/v/0.ts?x=1"}`); code != 200 || p.Value != path(0) {
+	if code, p, text := purgeBody(t, edges[1], `{"url": "http://cdn.example/live/news/v/0.ts?x=1", "wait": 60}`); code != 200 || p.Value != path(0) {
 		t.Errorf("%d %s", code, text)
 	}
 	if _, got := ask(t, "GET", "http://"+edges[2].Addrs().Viewers+path(0)); got != fmt.Sprintf("v%d", version.Load()) {
@@ -133,6 +135,8 @@ func TestPurgeReachesAllEdges(t *testing.T) {
 
 // A member that cannot be asked is named, the call is back in time, and gossip does the rest.
 func TestPurgeNamesEdgesThatHaveNotAppliedIt(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	url, _, _ := versions(t)
 	c := edgeConfig(url)
 	c.Name, c.Admin.Token, c.Cluster.Secret = "edge0", purgeToken, "cluster-secret-16"

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/cluster"
 )
 
@@ -31,6 +32,8 @@ func (r *running) lacks(name string) int {
 // An edge comes to its share bit by bit once it serves, and hands it on bit by bit
 // while it drains and serves still: cluster.ramp and drain.delay.
 func TestShareOfKeysRampsUpAndDown(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	var edges []*running
 	for i := range 2 {
 		c := edgeConfig("http://127.0.0.1:1")

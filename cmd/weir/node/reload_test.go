@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/token"
 )
@@ -248,6 +249,7 @@ func TestReloadOfLimitsDropsNoConnection(t *testing.T) {
 // film over each way in: none of them is cut, however short drain.timeout is; only the
 // node's end does that.
 func TestReloadLetsDownloadsFinish(t *testing.T) {
+	tier.Long(t)
 	const size = 24 << 20
 	film := bytes.Repeat([]byte("film"), size/4)
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -259,7 +261,7 @@ func TestReloadLetsDownloadsFinish(t *testing.T) {
 	ca := newAuthority(t, dir, "ca")
 	ca.pair("edge", "edge.example", time.Now().Add(30*24*time.Hour))
 	cfg := edgeConfig(slow.URL)
-	cfg.Drain.Timeout = 100 * time.Millisecond
+	cfg.Drain.Timeout, cfg.Limits.WriteStall = 100*time.Millisecond, 10*time.Minute
 	cfg.TLS.Listen = "127.0.0.1:0"
 	cfg.TLS.CertFile, cfg.TLS.KeyFile = filepath.Join(dir, "edge.pem"), filepath.Join(dir, "edge.key")
 	src := &rereader{cfg: cfg}

@@ -34,6 +34,7 @@ func returningViewer(t *testing.T, ca *authority, h2 bool, version uint16) func(
 // A viewer whose edge has gone resumes their session at another edge of the cluster, also at one that
 // started after the ticket was issued, and while the cluster's secret is changed.
 func TestSessionsResumeOverTheCluster(t *testing.T) {
+	t.Parallel()
 	origin, _ := webServer(t, "here")
 	dir := t.TempDir()
 	ca := newAuthority(t, dir, "ca")

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/keys"
@@ -42,6 +43,7 @@ func revokeBy(t *testing.T, r *running, body string) (int, api.Revocation, strin
 // A customer is thrown out at one edge: when the call is back no edge serves him, nor does
 // one that joins later, nor one that was away, nor all of them after a restart.
 func TestRevocationReachesAllEdges(t *testing.T) {
+	t.Parallel()
 	media, _ := webServer(t, "media")
 	key, signer := tokenKey(t, "k1")
 	signed := func(subject string) string {
@@ -96,7 +98,7 @@ func TestRevocationReachesAllEdges(t *testing.T) {
 		}
 	}
 	began := time.Now()
-	code, x, text := revokeBy(t, edges[1], `{"subject": "ann"}`)
+	code, x, text := revokeBy(t, edges[1], `{"subject": "ann", "wait": 60}`)
 	if code != 200 || !x.Done || len(x.Members) != 2 || x.By != "subject" {
 		t.Fatalf("%d %s", code, text)
 	}
@@ -158,6 +160,8 @@ func TestBrokenRevocationFileIsReportedAtStart(t *testing.T) {
 // together know nothing: they hear of it from the one that does, also if each asks the other
 // first.
 func TestJoiningEdgesPullOldRevocations(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	now := time.Now()
 	old := token.Revocation{By: token.BySubject, Value: "ann", Before: now, Until: now.Add(time.Hour), Made: now.Add(-time.Hour)}
 	text, err := json.Marshal([]token.Revocation{old})
@@ -200,6 +204,8 @@ func TestJoiningEdgesPullOldRevocations(t *testing.T) {
 // Where the disk takes nothing the operator hears that a restart forgets what he revoked, and it is
 // written as soon as it can be.
 func TestUnsavedRevocationIsReported(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	for _, secret := range []string{"", "cluster-secret-16"} { // without a cluster, and as the only member of one
 		revocationIsNotWritten(t, secret)
 	}

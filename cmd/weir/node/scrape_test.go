@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // watchedEdge returns an edge on which players report on 100 channels, and a function that scrapes it and returns the
@@ -39,6 +41,7 @@ func watchedEdge(t testing.TB) (e *running, scrape func() int64) {
 
 // An edge counts viewers without any setting, warns of nothing, and its scrape stays small.
 func TestViewersOfAHundredChannelsAreInASmallScrape(t *testing.T) {
+	tier.Long(t)
 	e, scrape := watchedEdge(t)
 	eventually(t, "the viewers are counted", func() bool {
 		_, text, _ := try("GET", "http://"+e.Addrs().Admin+"/metrics")

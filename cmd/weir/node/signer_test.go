@@ -41,6 +41,11 @@ func signs(t *testing.T, e *running, key, body string) (token api.Token) {
 	return token
 }
 
+// lasts reports whether a token that was signed since began is good for ttl. Its expiry is in whole seconds.
+func lasts(x api.Token, began time.Time, ttl time.Duration) bool {
+	return x.Expires.Sub(began) > ttl-time.Second && time.Until(x.Expires) <= ttl
+}
+
 // refuses asks an edge for a token that it must not sign.
 func refuses(t *testing.T, e *running, key, body string, status int, reason, words string) {
 	t.Helper()
@@ -62,11 +67,11 @@ func plays(t *testing.T, e *running, raw, path string, want int) {
 // it said, and none opens more than the operator let it have, however that is written.
 func TestSignTokensForClients(t *testing.T) {
 	media, _ := webServer(t, "media")
-	e := startEdge(t, issuing(t, media))
+	e, began := startEdge(t, issuing(t, media)), time.Now()
 	got := signs(t, e, shopKey, `{"path": ["/live/news/hd/"], "ttl": 60, "subject": "ann", "session": "tv", "ip": ["127.0.0.0/8"], "streams": 2,
 		"from": "2023-11-14T22:13:20Z", "until": "2096-10-02T07:06:40Z"}`)
-	if left := time.Until(got.Expires); left < 50*time.Second || left > time.Minute {
-		t.Errorf("good for %v", left)
+	if !lasts(got, began, time.Minute) {
+		t.Errorf("good for %v", time.Until(got.Expires))
 	}
 	plays(t, e, got.Token, "/live/news/hd/1.ts", 200)
 	plays(t, e, got.Token, "/live/news/1.ts", 403)
@@ -79,7 +84,7 @@ func TestSignTokensForClients(t *testing.T) {
 		}
 	}
 	plays(t, e, signs(t, e, shopKey, `{"path": ["/vod/f%C3%BCr/"]}`).Token, "/vod/f%C3%BCr/1.ts", 200)
-	if whole := signs(t, e, shopKey, `{"path": ["/live/news"]}`); time.Until(whole.Expires) < 59*time.Minute || whole.ID == got.ID {
+	if whole := signs(t, e, shopKey, `{"path": ["/live/news"]}`); !lasts(whole, began, time.Hour) || whole.ID == got.ID {
 		t.Errorf("%+v", whole)
 	}
 
@@ -101,7 +106,8 @@ func TestSignTokensForClients(t *testing.T) {
 		t.Errorf("%v tokens are counted", n)
 	}
 	log := e.log.String()
-	if n := strings.Count(log, "a client was refused a token"); n != 2 || !strings.Contains(log, "client=shop") || !strings.Contains(log, "reason=client_key") {
+	most := 2 * (1 + int(time.Since(began)/(10*time.Second))) // each client is logged once in ten seconds
+	if n := strings.Count(log, "a client was refused a token"); n < 2 || n > most || !strings.Contains(log, "client=shop") || !strings.Contains(log, "reason=client_key") {
 		t.Errorf("%d lines tell of two clients who were refused again and again", n)
 	}
 	if strings.Contains(log, shopKey) || strings.Contains(log, got.Token) {
@@ -145,10 +151,11 @@ func TestTokensAreRefreshed(t *testing.T) {
 	e := startEdge(t, cfg, func(o *Options[config.Edge]) { o.Reread = src.read })
 	refresh := func(raw string) string { return `{"refresh": "` + raw + `"}` }
 
+	began := time.Now()
 	first := signs(t, e, shopKey, `{"path": ["/live/news/"], "subject": "ann", "ttl": 600}`)
 	second := signs(t, e, shopKey, refresh(first.Token))
 	_, claims, _ := token.Inspect(second.Token)
-	if left := time.Until(second.Expires); second.ID == first.ID || left < 590*time.Second || left > 600*time.Second || claims["sub"] != "ann" {
+	if second.ID == first.ID || !lasts(second, began, 600*time.Second) || claims["sub"] != "ann" {
 		t.Errorf("%+v %v", second, claims)
 	}
 	plays(t, e, second.Token, "/live/news/1.ts", 200)
@@ -156,7 +163,7 @@ func TestTokensAreRefreshed(t *testing.T) {
 	if _, c, _ := token.Inspect(third.Token); fmt.Sprint(c["weir_root"]) != fmt.Sprint(claims["weir_root"]) || time.Until(third.Expires) > 600*time.Second {
 		t.Errorf("of a row of tokens the first counts: %v, then %v", claims, c)
 	}
-	if long := signs(t, e, shopKey, `{"refresh": "`+first.Token+`", "ttl": 3600}`); time.Until(long.Expires) < 3590*time.Second {
+	if long := signs(t, e, shopKey, `{"refresh": "`+first.Token+`", "ttl": 3600}`); !lasts(long, began, time.Hour) {
 		t.Errorf("%+v", long)
 	}
 	plays(t, e, signs(t, e, shopKey, refresh(tokenFor(t, cfg.Issue.Key.Key, "/live/news/"))).Token, "/live/news/1.ts", 200) // from weir token sign

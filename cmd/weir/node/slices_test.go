@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 )
 
@@ -19,6 +20,8 @@ import (
 // server, through two edges of a cluster over real sockets: viewers at
 // different places get its bytes, and the origin sends each of them once.
 func TestLargeFilesAreCachedInSlices(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	film := make([]byte, 5<<20+12345)
 	r := rand.NewChaCha8([32]byte{1})
 	_, _ = r.Read(film)
@@ -69,7 +72,7 @@ func TestLargeFilesAreCachedInSlices(t *testing.T) {
 	}
 	// 21 slices, of which the first comes with the question for the whole. Both
 	// edges may ask for that before either knows that it is large.
-	if calm(t, edges) && (whole.Load() > 2 || parts.Load() < 20 || parts.Load() > 22 || sent.Load() > int64(len(film))+512<<10) {
+	if whole.Load() > 2 || parts.Load() < 20 || parts.Load() > 22 || sent.Load() > int64(len(film))+512<<10 {
 		t.Errorf("the origin was asked for the whole %d times, for %d slices, and sent %d bytes of those", whole.Load(), parts.Load(), sent.Load())
 	}
 	if n := edges[0].counter(t, "weir_edge_slices_total", "result", "ok"); n < 10 {

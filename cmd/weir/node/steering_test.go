@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/edge/cluster"
 )
@@ -37,6 +38,8 @@ func TestSteeringNeedsSameSchemeAndPort(t *testing.T) {
 // An edge that is asked to stop sends its players away while it still serves them: they
 // hear it from this edge, and from the others.
 func TestDrainingEdgeSteersPlayersAway(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	var edges []*running
 	for i := range 2 {
 		c := edgeConfig("http://127.0.0.1:1")
@@ -62,6 +65,8 @@ func TestDrainingEdgeSteersPlayersAway(t *testing.T) {
 // Players of one network report stalls to edge0 and none to edge1. Both edges learn of it by gossip and
 // send some of that network's players from edge0 to edge1, until a reload switches that off.
 func TestStallsOnOneEdgeMovePlayersOfThatNetwork(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	origin, _ := webServer(t, "a segment")
 	var edges []*running
 	var sources []*rereader

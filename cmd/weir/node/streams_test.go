@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/token"
 )
@@ -14,6 +15,8 @@ import (
 // A link that may be used at one place is passed on: wherever in the cluster the second viewer
 // comes, one of the two is refused within seconds, and nobody else.
 func TestStreamLimitAppliesAcrossEdges(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	media, _ := webServer(t, "media")
 	key, signer := tokenKey(t, "k1")
 	signed := func(subject string, streams int) string {

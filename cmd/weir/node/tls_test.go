@@ -23,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 )
 
@@ -324,6 +325,8 @@ func TestReloadOfLimitsDropsNoTLSConnection(t *testing.T) {
 // only whoever shows a certificate of its authority. An edge without one, or with another's,
 // serves nobody and says which keys to give; one that renews its own goes on.
 func TestEdgeSendsClientCertificateToOrigin(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	dir := t.TempDir()
 	ca, other := newAuthority(t, dir, "ca"), newAuthority(t, dir, "other")
 	ca.pair("origin", "origin.example", time.Now().Add(30*24*time.Hour))

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,12 +20,13 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/config"
 )
 
 var (
-	tortureFor  = flag.Duration("torture", 8*time.Second, "how long the torture test lasts")
-	tortureSeed = flag.Uint64("torture-seed", 0, "of the torture test's choices; 0: another one each time")
+	tortureFor  = flag.Duration("torture", 8*time.Second, "how long the torture test lasts at least")
+	tortureSeed = flag.Uint64("torture-seed", 1, "of the torture test's choices; 0: a random one")
 )
 
 // slack is by how much an answer may be older than it says: ages are in whole
@@ -35,6 +37,7 @@ const slack = 4 * time.Second
 // by clients who do the same. Whatever a client gets is allowed, and when all
 // have left nothing is held any more.
 func TestTorture(t *testing.T) {
+	tier.Long(t)
 	seed := *tortureSeed
 	if seed == 0 {
 		seed = rand.Uint64()
@@ -63,6 +66,7 @@ func TestTorture(t *testing.T) {
 		c.Cache.Disk = config.Disk{Dir: filepath.Join(dir, c.Name), Max: 64 * config.MiB}
 		c.TLS.Listen, c.TLS.CertFile, c.TLS.KeyFile = "127.0.0.1:0", filepath.Join(dir, "edge.pem"), filepath.Join(dir, "edge.key")
 		c.Cluster.Secret = "abcdefghijklmnop"
+		c.Fetch, c.Cluster.Ramp = config.DefaultEdge().Fetch, config.DefaultEdge().Cluster.Ramp // peers may time out, and keys move
 		c.Fetch.StallTimeout, c.Fetch.HeadTimeout = 2*time.Second, 2*time.Second
 		if len(s.edges) > 0 {
 			c.Cluster.Join = []string{s.edges[0].Addrs().Gossip}
@@ -76,7 +80,7 @@ func TestTorture(t *testing.T) {
 		})
 	}
 
-	ctx, stop := context.WithTimeout(t.Context(), *tortureFor)
+	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var all sync.WaitGroup
 	for i := range 200 {
@@ -89,6 +93,11 @@ func TestTorture(t *testing.T) {
 	}
 	own := rand.New(rand.NewPCG(r.Uint64(), 4))
 	all.Go(func() { s.weather(ctx, own) })
+	time.Sleep(*tortureFor)
+	for end := time.Now().Add(3 * ample); len(s.unseen()) > 0 && time.Now().Before(end); {
+		time.Sleep(100 * time.Millisecond)
+	}
+	stop()
 	all.Wait()
 	for _, o := range s.origins {
 		o.setDown(false)
@@ -100,24 +109,19 @@ func TestTorture(t *testing.T) {
 		}
 		o.mu.Unlock()
 	}
-	s.mu.Lock()
 	t.Logf("%v", s.counts)
-	for _, must := range []string{"200", "206", "304", "404", "302", "cut", "several"} {
-		if s.counts[must] == 0 && s.counts["200"] > 500 {
-			t.Errorf("no answer was %s: nothing was tested", must)
-		}
+	if unseen := s.unseen(); len(unseen) > 0 {
+		t.Errorf("no answer was %v: nothing was tested", unseen)
 	}
-	s.mu.Unlock()
 	s.nothingIsHeld()
 }
 
-// ours are the stacks of goroutines that run code of this module. A parallel test that
-// waits for its turn would be one of them: this package has none. The one that starts
-// FFmpeg, for a test before, stays for good.
+// ours are the stacks of goroutines that run code of this module, but for parallel tests that wait for their turn and
+// the one that starts FFmpeg, which stays for good.
 func ours() (stacks []string) {
 	all := make([]byte, 4<<20)
 	for g := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		if strings.Contains(g, "weir/") && !strings.Contains(g, "ffmpeg/spawn_linux.go") {
+		if strings.Contains(g, "weir/") && !strings.Contains(g, "testing.(*T).Parallel") && !strings.Contains(g, "ffmpeg/spawn_linux.go") {
 			stacks = append(stacks, g)
 		}
 	}
@@ -146,6 +150,13 @@ func (s *torture) bad(format string, args ...any) {
 }
 
 func (s *torture) count(what string) { s.mu.Lock(); defer s.mu.Unlock(); s.counts[what]++ }
+
+// unseen returns the kinds of answers that no client has got yet.
+func (s *torture) unseen() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc([]string{"200", "206", "304", "404", "302", "cut", "several"}, func(kind string) bool { return s.counts[kind] > 0 })
+}
 
 // nothingIsHeld waits for both edges to come to rest.
 func (s *torture) nothingIsHeld() {

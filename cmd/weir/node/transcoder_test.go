@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/internal/encoder"
@@ -25,6 +26,7 @@ type operator struct {
 
 func newOperator(t *testing.T, cfg *config.Origin) operator {
 	t.Helper()
+	tier.Need(t, "ffmpeg")
 	cfg.Admin.Token, cfg.Encoder.Hardware = adminToken, "off"
 	n := startOrigin(t, cfg)
 	client, err := api.New(api.Options{URL: "http://" + n.Addrs().Admin, Token: adminToken, Kind: "origin"})
@@ -51,8 +53,11 @@ func (o operator) sees(want string) {
 // findsFFmpeg waits until the encoder runs the channels.
 func (o operator) findsFFmpeg() {
 	o.t.Helper()
-	eventually(o.t, "FFmpeg is found", func() bool { return strings.Contains(o.log.String(), "found FFmpeg") })
-	time.Sleep(100 * time.Millisecond) // the line comes just before the channels are set
+	select {
+	case <-o.origin.transcoder.opened:
+	case <-time.After(ample):
+		o.t.Fatal("FFmpeg is not found")
+	}
 }
 
 // does changes the channel, and checks the states in the response.
@@ -90,6 +95,7 @@ func (o operator) disconnects(publisher <-chan struct{}) {
 // An operator who ends a channel that weir encodes ends its FFmpeg too, also over a restart, and both go on when it is
 // resumed.
 func TestAnEndedChannelIsNotEncoded(t *testing.T) {
+	tier.Long(t)
 	cfg := originConfig()
 	cfg.Store.Dir = t.TempDir()
 	c := cfg.Channels.Defaults
@@ -117,6 +123,7 @@ func TestAnEndedChannelIsNotEncoded(t *testing.T) {
 // OBS has created a channel. An operator who stops, ends or removes it disconnects OBS, and no FFmpeg goes on encoding
 // what the origin would refuse.
 func TestOperatorsControlChannelsThatPublishersCreated(t *testing.T) {
+	tier.Long(t)
 	cfg := originConfig()
 	cfg.Ingest.RTMP = "127.0.0.1:0"
 	o := newOperator(t, cfg)
@@ -144,6 +151,7 @@ func TestOperatorsControlChannelsThatPublishersCreated(t *testing.T) {
 
 // OBS has the wrong key. The log and the channel's status name the channel and the file, and not what OBS sent.
 func TestAWrongKeyShowsInItsChannel(t *testing.T) {
+	tier.Long(t)
 	cfg := originConfig()
 	cfg.Ingest.RTMP = "127.0.0.1:0"
 	cfg.Ingest.Publishers = []config.Publisher{{Name: "studio", Secret: "the-right-secret"}}
@@ -167,6 +175,8 @@ func TestAWrongKeyShowsInItsChannel(t *testing.T) {
 // The first channel is added, and FFmpeg has yet to be found. An operator sees the channel at once, and a publisher
 // waits for it: one created for the publisher would be replaced at once, and the publisher disconnected.
 func TestChannelsAreKnownWhileFFmpegIsLookedFor(t *testing.T) {
+	tier.Long(t)
+	tier.Need(t, "ffmpeg")
 	cfg := originConfig()
 	cfg.Encoder.Hardware = "off"
 	log := &record{}

@@ -23,6 +23,7 @@ import (
 	rfc "github.com/mholt/acmez/v3/acme"
 
 	"weir/bench/testca"
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -84,8 +85,9 @@ func (s *site) attempt(want time.Duration) string {
 	s.t.Helper()
 	e := s.names[tv]
 	e.retryAt, e.renewAt = time.Time{}, time.Time{}
+	began := time.Now()
 	s.claim(s.t.Context(), s.current(), tv)
-	if got := max(time.Until(e.retryAt), 0); got > want || got < want-want/4-time.Second || (want == 0) != (e.problem == "") {
+	if got := max(time.Until(e.retryAt), 0); got > want || max(e.retryAt.Sub(began), 0) < want-want/4 || (want == 0) != (e.problem == "") {
 		s.t.Fatalf("the next attempt is in %v, want %v: %s", got, want, e.problem)
 	}
 	return e.problem
@@ -93,6 +95,7 @@ func (s *site) attempt(want time.Duration) string {
 
 // The cases run at once, whatever -parallel says: they mostly wait.
 func TestOrders(t *testing.T) {
+	tier.Long(t)
 	var all sync.WaitGroup
 	for name, f := range map[string]func(*testing.T){
 		"LostCertificatesAreNotOrderedInARow": lostCertificatesAreNotOrderedInARow,

@@ -16,6 +16,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"weir/bench/testport"
 	"weir/internal/web"
 )
 
@@ -51,7 +52,8 @@ func listenAt(t testing.TB, name, addr string) *end {
 	return &end{name: name, addr: ln.Addr().String(), ln: ln}
 }
 
-func listen(t testing.TB, name string) *end { return listenAt(t, name, "127.0.0.1:0") }
+// listen takes a port on which nobody else listens when the end has stopped.
+func listen(t testing.TB, name string) *end { return listenAt(t, name, testport.Loopback(t, 1)()) }
 
 func (e *end) start(t testing.TB, key string, origins ...string) *end {
 	t.Helper()

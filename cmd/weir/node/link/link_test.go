@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -319,6 +320,7 @@ func (c lossy) Write(p []byte) (int, error) {
 }
 
 func TestDeadConnectionsDoNotDelayThePeersReturn(t *testing.T) {
+	tier.Long(t)
 	const kept = 8
 	var n network
 	var all sync.WaitGroup
