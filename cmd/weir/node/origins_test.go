@@ -215,7 +215,7 @@ func TestViewersCannotChooseTheUpstreamHost(t *testing.T) {
 			port := inside.URL[strings.LastIndexByte(inside.URL, ':')+1:]
 			for _, uri := range []string{"//127.0.0.1:%s/a.m4s", "http://origin@127.0.0.1:%s/b.m4s", "http://2130706433:%s/c.m4s", "http://0x7f.1:%s/d.m4s", "http://0177.0.0.1:%s/e.m4s",
 				"http://[::ffff:127.0.0.1]:%s/f.m4s", "http://localhost:%s/g.m4s", "\\\\127.0.0.1:%s\\h.m4s", "/\\127.0.0.1:%s/i.m4s", "http:/127.0.0.1:%s/j.m4s", "http:127.0.0.1:%s/k.m4s",
-				"/@127.0.0.1:%s/l.m4s", "//169.254.169.254:%s/latest/m.m4s", "http://[fe80::1]:%s/n.m4s", "file:///etc/passwd?%s", "gopher://127.0.0.1:%s/o.m4s"} {
+				"/@127.0.0.1:%s/l.m4s", "//localhost:%s/latest/m.m4s", "http://[::ffff:7f00:1]:%s/n.m4s", "file:///n.m4s?%s", "gopher://127.0.0.1:%s/o.m4s"} {
 				fmt.Fprintf(w, "#EXTINF:2,\n"+uri+"\n", port)
 			}
 			return
