@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,7 @@ const (
 // which object it was and never a key, the channel keeps what it had and goes
 // on, and the viewers of another one notice nothing.
 func TestBadUploadsHarmNobody(t *testing.T) {
+	story(t, tier.Origin)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.file("publishers", "e2e "+publishKey+" *\nsport "+sportKey+" sport-*\n")
@@ -176,9 +178,11 @@ func badPlaylists(t *testing.T, h *house) {
 	huge := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n" + strings.Repeat("#EXTINF:2,\nsegment.m4s\n", 1_600_000) // 37 MB, beyond playlist.MaxPushed
 	head := "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:9\n"
 	noise := make([]byte, 64<<10)
-	for i := range noise {
-		noise[i] = byte(rand.Uint32())
-	}
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	stranger := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("the origin asked another host for %s", r.URL)
+	}))
+	defer stranger.Close()
 	path := rendition + "/index.m3u8"
 	n := 0
 	f := func(what string, body string, status int, reason string) {
@@ -205,8 +209,8 @@ func badPlaylists(t *testing.T, h *house) {
 	f("noise after the tag", "#EXTM3U\n"+string(noise), 400, "bad_playlist")
 	f("no number", "#EXTM3U\n#EXT-X-TARGETDURATION:two\n#EXTINF:2,\na.m4s\n", 400, "bad_playlist")
 	f("out of the channel", head+"#EXTINF:2,\n../../good/360p/seg_00000.m4s\n", 400, "uri_outside")
-	f("to another host", head+"#EXTINF:2,\nhttp://169.254.169.254/latest/a.m4s\n", 400, "uri_outside")
-	f("a file", head+"#EXTINF:2,\nfile:///etc/passwd\n", 400, "uri_outside")
+	f("to another host", head+"#EXTINF:2,\n"+stranger.URL+"/a.m4s\n", 400, "uri_outside")
+	f("a file", head+"#EXTINF:2,\nfile://"+h.dir+"/origin.yaml\n", 400, "uri_outside")
 	f("encrypted", head+"#EXT-X-KEY:METHOD=AES-128,URI=\"k\"\n#EXTINF:2,\na.m4s\n", 415, "unsupported")
 	if now, err := h.get(h.origin + media("victim")); now != was {
 		t.Errorf("the live playlist changed: %v\n%s\nwas\n%s", err, now, was)
@@ -245,7 +249,7 @@ func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
 func flood(t *testing.T, h *house) {
 	mark, began := h.bookmark("origin"), time.Now()
 	held := h.metric("origin", "weir_origin_bytes")
-	c := &http.Client{Timeout: busy * 15 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
+	c := &http.Client{Timeout: patience(15 * time.Second), Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
 	var next atomic.Int64
 	var mu sync.Mutex
 	answers := map[int]int{}
@@ -293,11 +297,12 @@ func cutUploads(t *testing.T, h *house, listed string) {
 		t.Helper()
 		cut := h.metric("origin", `weir_origin_uploads_total{result="cut"}`)
 		l := dial(t, h.ingest)
-		l.say("PUT /ingest/victim/%s/%s HTTP/1.1\nHost: x\nAuthorization: Bearer %s\n%s\n\n%s", rendition, name, publishKey, framing, part)
-		time.Sleep(50 * time.Millisecond)
+		l.say("PUT /ingest/victim/%s/%s HTTP/1.1\nHost: x\nAuthorization: Bearer %s\nExpect: 100-continue\n%s\n\n", rendition, name, publishKey, framing)
+		l.hear().is(t, http.StatusContinue, "") // the origin reads the body
+		l.say("%s", part)
 		_ = l.Close()
 		h.refusal(t, "upload_cut")
-		if n := h.metric("origin", `weir_origin_uploads_total{result="cut"}`) - cut; n != 1 {
+		if n := h.awaitCount(t, "origin", `weir_origin_uploads_total{result="cut"}`, cut+1) - cut; n != 1 {
 			t.Errorf("%s: %v uploads counted as cut", name, n)
 		}
 	}

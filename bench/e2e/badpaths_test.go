@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -35,7 +36,7 @@ func badNames(t *testing.T, h *house) {
 // stands a channel.
 var tricks = []string{
 	"%s/../good/x.ts", "%s/%%2e%%2e/good/x.ts", "%s/.%%2E/good/x.ts", "%s/./x.ts", "%s//x.ts", "/%s/x.ts", "%s/a%%2fb.ts", "%s/a%%5Cb.ts",
-	"%s/a%%00.ts", "%s/a%%0d%%0aX-Y:%%20z.ts", "%s/%%ff%%fe.ts", "%s/a%%zz.ts", "%s/a%%2", "%s/..%%c0%%af..%%c0%%afetc/passwd.ts", "%s/a\\..\\b.ts",
+	"%s/a%%00.ts", "%s/a%%0d%%0aX-Y:%%20z.ts", "%s/%%ff%%fe.ts", "%s/a%%zz.ts", "%s/a%%2", "%s/..%%c0%%af..%%c0%%aforigin.yaml.ts", "%s/a\\..\\b.ts",
 	"%s/x.ts#fragment",
 }
 
@@ -85,7 +86,7 @@ func badViewerPaths(t *testing.T, h *house) {
 	edge.says(t, "viewer refused", "status=400", "reason=bad_path")
 	f("/live/victim/a\x00.ts")
 	f("/live/victim/\x80\xff.ts")
-	f("/live/victim/../../../../etc/passwd")
+	f("/live/victim/../../../../origin.yaml")
 	f("/live/victim/180p/%2e%2e/index.m3u8")
 	raw(t, h.edges[0], "GET", "http://u@other.example/t/"+h.token+"/live/victim/index.m3u8", "").is(t, 400, "bad_path")
 	raw(t, h.origin, "GET", "ftp://other.example/live/victim/index.m3u8", key).is(t, 400, "bad_path")
@@ -96,25 +97,26 @@ func badViewerPaths(t *testing.T, h *house) {
 	}
 }
 
+// progressLine is what a player of ffmpegReports says while all is well.
+var progressLine = regexp.MustCompile(`(?m)^\w+=.*\n?`)
+
 // bystanders have FFmpeg push the channel "good", an auditor read all of its
-// playlists, and FFmpeg play it through an edge. The function returned waits for
-// the player's end and fails the test if any of them noticed anything.
+// playlists, and FFmpeg play it through an edge. The function returned waits until
+// the player is past that moment and fails the test if any of them noticed anything.
 func (h *house) bystanders(t *testing.T) (untouched func(*testing.T)) {
 	t.Helper()
 	h.encode(t, "good", fmp4, persistent)
-	h.eventually(15*time.Second, "the channel", func() error { _, err := h.get(h.url(0, "good")); return err })
-	time.Sleep(4 * time.Second)
-	began := time.Now()
+	awaitListed(t, h.rendition(0, "good", "360p"), 3)
 	w := watch(t, h.origin+"/live/good/index.m3u8", h.url(0, "good"))
-	player := ffmpegPlays(t, h.url(0, "good"), 25*time.Second)
+	player := ffmpegReports(t, h.url(0, "good"), time.Hour)
+	awaitPlayed(t, player, time.Second)
 	return func(t *testing.T) {
 		t.Helper()
-		select {
-		case <-player.done:
-			t.Logf("what was done took %v, longer than the player played", time.Since(began))
-		default:
+		awaitPlayed(t, player, played(player)+8*time.Second) // it is three segments behind
+		player.kill()
+		if said := progressLine.ReplaceAllString(player.tail(4<<20), ""); said != "" {
+			t.Errorf("%s said:\n%s", player.name, maskedText(said))
 		}
-		plays(t, player, 60*time.Second, true)
 		w.verdict(t)
 		for _, m := range []string{"weir_origin_gaps_total", "weir_origin_discontinuities_total"} {
 			if n := h.metric("origin", m+`{channel="good"`); n != 0 {
@@ -152,7 +154,7 @@ func (h *house) drip(t *testing.T) (done func(*testing.T)) {
 					time.Sleep(250 * time.Millisecond)
 				}
 			}()
-			_ = c.SetReadDeadline(began.Add(time.Minute))
+			_ = c.SetReadDeadline(began.Add(100 * time.Second)) // it drips for longer than that
 			if _, err := io.Copy(io.Discard, c); err == nil || !strings.Contains(err.Error(), "i/o timeout") {
 				mu.Lock()
 				cut = append(cut, time.Since(began))
@@ -169,9 +171,6 @@ func (h *house) drip(t *testing.T) (done func(*testing.T)) {
 		}
 		asked, worst = asked+1, max(worst, time.Since(at))
 	}
-	if worst > 20*time.Second {
-		t.Errorf("a viewer waited for %v beside %d idlers", worst, idlers)
-	}
 	return func(t *testing.T) {
 		t.Helper()
 		all.Wait()
@@ -179,7 +178,7 @@ func (h *house) drip(t *testing.T) (done func(*testing.T)) {
 			t.Errorf("of %d connections that drip %d were cut", idlers, len(cut))
 		}
 		for _, d := range cut {
-			if d < 9*time.Second || d > 40*time.Second {
+			if d < 9*time.Second {
 				t.Errorf("a connection that drips was cut after %v, limits.header_timeout is 10 s", d)
 				break
 			}

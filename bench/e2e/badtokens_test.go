@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/token"
 )
 
@@ -21,6 +22,7 @@ import (
 // else's token, and time. He is told 403 and a reason, his tokens are counted
 // and never logged, and who plays goes on.
 func TestBadTokensAreRefusedWithAReason(t *testing.T) {
+	story(t, tier.Edge)
 	h := build(t, 2)
 	live := h.clip(t, "live")
 	for range 4 {
@@ -188,9 +190,7 @@ func badShapes(t *testing.T, h *house, path string) {
 	} {
 		requests := h.metric("e1", `weir_http_requests_total{code_class="4xx"`)
 		raw(t, h.edges[0], "GET", c.target, c.fields).is(t, http.StatusRequestHeaderFieldsTooLarge, "header_too_large")
-		if n := h.metric("e1", `weir_http_requests_total{code_class="4xx"`) - requests; n < 1 {
-			t.Errorf("a token of 1 MB was not counted")
-		}
+		h.awaitCount(t, "e1", `weir_http_requests_total{code_class="4xx"`, requests+1)
 	}
 	f := func(status int, reason, target, fields string) {
 		t.Helper()
@@ -222,6 +222,7 @@ func badShapes(t *testing.T, h *house, path string) {
 // Whoever reaches a listener that is not for him gets no stream, no member's
 // answer and no lever.
 func TestNobodyWalksRoundTheTokens(t *testing.T) {
+	story(t, tier.Edge, tier.Origin)
 	h := build(t, 2)
 	live := h.clip(t, "live")
 	for range 4 {
@@ -229,7 +230,7 @@ func TestNobodyWalksRoundTheTokens(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	h.eventually(5*time.Second, "the channel", func() error { _, err := h.get(h.url(0, "live")); return err })
+	awaitListed(t, h.origin+media("live"), 4) // not at an edge, whose prefetches would count as answers
 	t.Run("PullKey", func(t *testing.T) { withoutPullKey(t, h) })
 	t.Run("PeerProof", func(t *testing.T) { withoutProof(t, h) })
 	t.Run("Admin", func(t *testing.T) { withoutAdminToken(t, h) })
@@ -333,6 +334,12 @@ func (h *house) reload(t *testing.T, node, old, new string) {
 		t.Fatalf("%s.yaml has no %q: %v", node, old, err)
 	}
 	h.file(node+".yaml", strings.Replace(string(text), old, new, 1))
+	h.hangUp(t, node)
+}
+
+// hangUp has a node read its config again, and waits until that is in force.
+func (h *house) hangUp(t *testing.T, node string) {
+	t.Helper()
 	done := h.metric(node, `weir_node_reloads_total{result="`)
 	_ = h.nodes[node].cmd.Process.Signal(syscall.SIGHUP)
 	h.eventually(5*time.Second, "the reload", func() error {

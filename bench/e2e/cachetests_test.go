@@ -21,14 +21,9 @@ import (
 // What it does otherwise than they expect is listed, with its reason, and
 // nothing else may be; what is listed and holds after all must leave the list.
 func TestTheCacheTestsOfTheWebPass(t *testing.T) {
-	tier.Need(t, "node")
+	story(t, tier.Edge)
 	const suite = "judge-cache/node_modules/http-cache-tests"
-	if _, err := os.Stat(suite); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("the cache tests are not installed, and CI installs them (make node-tools)")
-		}
-		t.Skip("the cache tests are not installed (make node-tools)")
-	}
+	needPackage(t, suite)
 	out, err := exec.Command("node", "judge-cache/kinds.mjs").Output()
 	if err != nil {
 		t.Fatal(err)
@@ -86,8 +81,10 @@ func TestTheCacheTestsOfTheWebPass(t *testing.T) {
 		}
 	}
 	t.Logf("passed: %v of %d tests", passed, len(tests))
-	if server.cmd.ProcessState != nil {
+	select {
+	case <-server.done:
 		t.Errorf("the upstream of the cache tests has ended:\n%s", server.tail(2000))
+	default:
 	}
 }
 

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -8,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,20 +23,23 @@ import (
 // of them, nothing is shown for longer than it lives, and whoever watches, the origin sends
 // each segment to each cache once.
 func TestPlayersThroughCDNsOfOthers(t *testing.T) {
+	story(t, tier.Origin, tier.Timing)
 	tier.Need(t, "ffmpeg", "mpv")
 	h := build(t, 0)
 	h.encode(t, "live", transport, separate)
 	h.eventually(20*time.Second, "the channel", func() error { _, err := h.get(h.origin + "/live/live/360p/index.m3u8"); return err })
 	clock := watchClock(t, h)
-	t.Run("each", func(t *testing.T) {
-		for _, c := range cdns {
-			t.Run(c.name, func(t *testing.T) {
+	// Not t.Parallel: they would queue behind all other stories while the encoder runs.
+	var each sync.WaitGroup
+	for _, c := range cdns {
+		each.Go(func() {
+			t.Run("each/"+c.name, func(t *testing.T) {
 				tier.Need(t, c.program)
-				t.Parallel()
 				playThrough(t, h, c, clock)
 			})
-		}
-	})
+		})
+	}
+	each.Wait()
 }
 
 func playThrough(t *testing.T, h *house, c cdn, clock *originClock) {
@@ -45,10 +51,10 @@ func playThrough(t *testing.T, h *house, c cdn, clock *originClock) {
 	eventually(t, 30*time.Second, c.name+" answers", func() error { _, err := get(t.Context(), base+"index.m3u8"); return err })
 
 	w := watch(t, base+"index.m3u8")
-	age := clock.hold(t, base+"360p/index.m3u8")
+	age := clock.hold(t, c.name, base+"360p/index.m3u8")
 	players := []*process{ffmpegPlays(t, base+"index.m3u8", 12*time.Second), mpvPlays(t, base+"index.m3u8", 12*time.Second)}
-	crowd(t, base, 20, 8*time.Second)
-	directives(t, base, p)
+	crowd(t, base, 20, 5)
+	directives(t, h, "http://"+listen, c.name, p)
 	notKept(t, base, p)
 	pages(t, base, p)
 	ranges(t, base)
@@ -83,7 +89,7 @@ func askCDN(t *testing.T, url string, header ...string) (*http.Response, string)
 	for i := 0; i < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}
-	resp, err := (&http.Client{Timeout: 30 * time.Second}).Do(req)
+	resp, err := (&http.Client{Timeout: patience(15 * time.Second)}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,11 +125,10 @@ func watchClock(t *testing.T, h *house) *originClock {
 	ctx := t.Context()
 	go func() {
 		for ctx.Err() == nil {
-			at := time.Now() // before it is asked: it may know more then, never less
 			if text, err := get(ctx, h.origin+"/live/live/360p/index.m3u8"); err == nil {
 				if m, err := playlist.ParseMedia([]byte(text)); err == nil {
 					c.mu.Lock()
-					c.end[at] = m.MediaSequence + uint64(len(m.Segments))
+					c.end[time.Now()] = m.MediaSequence + uint64(len(m.Segments)) // by now for sure
 					c.mu.Unlock()
 				}
 			}
@@ -149,18 +154,21 @@ func (c *originClock) was(at time.Time) (end uint64) {
 // rounds down, and the machine is busy.
 const slack = 3 * time.Second
 
-// hold reads a playlist through a cache all the time, until it is stopped: it advances,
-// never goes back, and is never older than the origin allows.
-func (c *originClock) hold(t *testing.T, url string) (stop func()) {
+// hold reads a playlist through the cache called name all the time, until it has advanced and is stopped: it
+// never goes back. How much older it is than the origin allows depends on how fast the cache can fetch the next.
+func (c *originClock) hold(t *testing.T, name, url string) (stop func()) {
 	t.Helper()
-	done, ended := make(chan struct{}), make(chan struct{})
-	var worst time.Duration
-	var first, last uint64
-	go func() {
-		defer close(ended)
+	ctx, cancel := context.WithCancel(t.Context())
+	var reader sync.WaitGroup
+	t.Cleanup(reader.Wait)
+	var overAge time.Duration // by the cache's own header
+	var outdated int          // answers that lacked a segment of more than their lifetime and slack ago
+	var advanced atomic.Uint64
+	reader.Go(func() {
+		var first, last uint64
 		for {
 			select {
-			case <-done:
+			case <-ctx.Done():
 				return
 			case <-time.After(150 * time.Millisecond):
 			}
@@ -168,36 +176,34 @@ func (c *originClock) hold(t *testing.T, url string) (stop func()) {
 			resp, text := askCDN(t, url)
 			life := lifetime(t, resp)
 			if s := resp.Header.Get("Age"); s != "" {
-				if age, err := strconv.Atoi(s); err != nil || time.Duration(age)*time.Second > life+time.Second {
-					t.Errorf("%s: Age %s, lifetime %v", url, s, life)
+				age, err := strconv.Atoi(s)
+				if err != nil {
+					t.Errorf("%s: Age %s", url, s)
 				}
+				overAge = max(overAge, time.Duration(age)*time.Second-life)
 			}
 			end := endOf(t, text)
 			if end < last {
 				t.Errorf("%s went back from %d to %d", url, last, end)
 			}
-			if first == 0 {
-				first = end
-			}
-			last = end
-			if must := c.was(asked.Add(-life - slack)); end < must {
-				t.Errorf("%s ends with %d: the origin's went up to %d more than %v ago", url, end, must, life+slack)
-			}
-			for d := time.Duration(0); d < 10*time.Second; d += 100 * time.Millisecond {
-				if c.was(asked.Add(-d)) <= end {
-					worst = max(worst, d)
-					break
-				}
+			first, last = cmp.Or(first, end), end
+			advanced.Store(max(first, last) - first)
+			if end < c.was(asked.Add(-life-slack)) {
+				outdated++
 			}
 		}
-	}()
+	})
 	return func() {
-		close(done)
-		<-ended
-		t.Logf("it advanced by %d segments and was at most %v old", last-first, worst)
-		if last < first+4 {
-			t.Errorf("%s advanced from %d to %d only", url, first, last)
-		}
+		eventually(t, 20*time.Second, url+" advances", func() error {
+			if n := advanced.Load(); n < 4 {
+				return fmt.Errorf("by %d segments only", n)
+			}
+			return nil
+		})
+		cancel()
+		reader.Wait()
+		tier.AtMost(t, name+": Age beyond the lifetime", overAge, time.Second)
+		tier.AtMost(t, name+": outdated playlists", outdated, 0)
 	}
 }
 
@@ -217,11 +223,11 @@ func lifetime(t *testing.T, resp *http.Response) time.Duration {
 }
 
 // crowd are n viewers who get each segment of a rendition as soon as it is listed, all at
-// the same moment.
-func crowd(t *testing.T, base string, n int, d time.Duration) {
+// the same moment, until they have so many.
+func crowd(t *testing.T, base string, n, segments int) {
 	t.Helper()
 	got := map[string]bool{}
-	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(patience(25 * time.Second)); len(got) < segments && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		_, text := askCDN(t, base+"240p/index.m3u8")
 		for line := range strings.Lines(text) {
 			name := strings.TrimSpace(line)
@@ -248,24 +254,45 @@ func crowd(t *testing.T, base string, n int, d time.Duration) {
 			}
 		}
 	}
-	if len(got) < 4 {
+	if len(got) < segments {
 		t.Errorf("the crowd saw %d segments", len(got))
 	}
 }
 
-// directives of HLS are a part of what is asked for: each is an object of its own, and kept.
-func directives(t *testing.T, base string, p *tap) {
+// directives of HLS are a part of what is asked for: each is an object of its own, and kept. They go to a
+// channel of that name which the test pushes itself: the origin would not wait for an FFmpeg that is late.
+func directives(t *testing.T, h *house, cache, channel string, p *tap) {
 	t.Helper()
-	_, text := askCDN(t, base+"144p/index.m3u8")
-	next := endOf(t, text)
-	for _, n := range []uint64{next, next + 1} { // not there yet: the origin holds the request
-		q := fmt.Sprintf("144p/index.m3u8?_HLS_msn=%d", n)
-		for range 3 {
-			resp, text := askCDN(t, base+q)
-			if end := endOf(t, text); resp.StatusCode != 200 || end <= n {
-				t.Errorf("%s: %d, ends with %d", q, resp.StatusCode, end)
-			}
+	encoder := h.clip(t, channel)
+	step := func() {
+		if err := encoder.Step(t.Context()); err != nil {
+			t.Error(err)
 		}
+	}
+	for range 4 {
+		step()
+	}
+	next := awaitListed(t, h.origin+media(channel), 4).Next()
+	for _, n := range []uint64{next, next + 1} { // not there yet: the origin holds the request
+		q := fmt.Sprintf("%s?_HLS_msn=%d", media(channel), n)
+		var viewer sync.WaitGroup
+		t.Cleanup(viewer.Wait)
+		viewer.Go(func() {
+			for range 3 {
+				resp, text := askCDN(t, cache+q)
+				if end := endOf(t, text); resp.StatusCode != 200 || end <= n {
+					t.Errorf("%s: %d, ends with %d", q, resp.StatusCode, end)
+				}
+			}
+		})
+		eventually(t, 5*time.Second, q+" reaches the origin", func() error {
+			if all, _, _ := p.count(q); all == 0 {
+				return errNotYet
+			}
+			return nil
+		})
+		step()
+		viewer.Wait()
 		if all, _, _ := p.count(q); all != 1 {
 			t.Errorf("%s was asked of the origin %d times", q, all)
 		}
@@ -291,7 +318,7 @@ func notKept(t *testing.T, base string, p *tap) {
 // lull: a playlist that nobody asked for in a while is not shown to who comes first.
 func lull(t *testing.T, h *house, base string) {
 	t.Helper()
-	time.Sleep(2500 * time.Millisecond) // a segment longer than since it was asked for last
+	awaitFurther(t, h.origin+"/live/live/360p/index.m3u8", 1) // than when it was asked for last
 	before, err := get(t.Context(), h.origin+"/live/live/360p/index.m3u8")
 	if err != nil {
 		t.Fatal(err)

@@ -17,8 +17,8 @@ import (
 // weir encode pushes a channel to two origins. It is killed, and leaves no FFmpeg behind; another one takes over with
 // the same file, and viewers of both origins go on with one discontinuity.
 func TestAnEncoderTakesOverFromADeadOne(t *testing.T) {
-	t.Parallel()
-	tier.Need(t, "ffmpeg")
+	story(t, tier.Encoder)
+	tier.Need(t, "ffmpeg", "ps")
 	h := build(t, 1)
 	port := testport.Loopback(t, 4)
 	view, ingest, admin := port(), port(), port()
@@ -29,7 +29,7 @@ func TestAnEncoderTakesOverFromADeadOne(t *testing.T) {
 encoder: {origins: [%s, http://%s], key_file: encoder.key}
 admin: {listen: %s}
 channels:
-  news: {input: "test:320x180@25", ladder: [180p, 90p], preset: ultrafast}
+  news: {input: "test:320x180@25", ladder: [180p, 90p], preset: ultrafast, stall: 1m}
 `, h.ingest, ingest, port()))
 	encode := func(name string) *process {
 		return start(t, name, weirBinary, "encode", "--config", filepath.Join(h.dir, "channels.yaml"))
@@ -38,17 +38,13 @@ channels:
 	playlists := []string{h.origin + "/live/news/", "http://" + view + "/live/news/"}
 	var segments []*pace
 	for _, at := range playlists {
-		h.eventually(20*time.Second, "three segments", func() error {
-			m, err := h.media(at, "180p/index.m3u8")
-			if err == nil && len(m.Segments) < 3 {
-				err = fmt.Errorf("there are %d", len(m.Segments))
-			}
-			return err
-		})
+		awaitListed(t, at+"180p/index.m3u8", 3)
 		segments = append(segments, measure(t, at+"180p/index.m3u8"))
 	}
 	w := watchBy(t, bench.Rulebook{}, playlists[0]+"index.m3u8", playlists[1]+"index.m3u8", h.url(0, "news"))
-	player := ffmpegPlayer(t, h.url(0, "news"), 18*time.Second, "-xerror", "-progress", "pipe:1")
+	const length = 12 * time.Second // well beyond what is listed at first
+	player := ffmpegReports(t, h.url(0, "news"), length)
+	awaitPlayed(t, player, time.Second)
 
 	children := childrenOf(t, first)
 	if len(children) < 2 {
@@ -65,15 +61,11 @@ channels:
 	})
 	encode("another encoder")
 	plays(t, player, 40*time.Second, false)
-	if got := played(player); got < 17*time.Second { // FFmpeg exits with 0 where a playlist cannot be reloaded
+	if got := played(player); got < length-time.Second { // FFmpeg exits with 0 where a playlist cannot be reloaded
 		t.Errorf("FFmpeg ended after %v", got)
 	}
 	for i, s := range segments {
-		s.end()
-		t.Logf("origin %d: %d segments, at most %.2f s from one to the next", i+1, s.segments, s.latest.Seconds())
-		if s.discontinuities != 1 {
-			t.Errorf("origin %d: %d discontinuities", i+1, s.discontinuities)
-		}
+		s.endsWith(t, fmt.Sprint("origin ", i+1), 1)
 	}
 	w.verdict(t)
 }

@@ -14,12 +14,12 @@ import (
 // Encoders push to one port for all channels by RTMP, and to one by SRT. A wrong key is refused. The
 // right one begins a channel, which viewers can play 3 s after its first key frame.
 func TestPublishersBeginChannelsByRTMPAndSRT(t *testing.T) {
-	// Not parallel: the margin is a few tenths of a second.
+	story(t, tier.Encoder, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	port := testport.Loopback(t, 2)
 	rtmp, srt := port(), port()
 	h := site{edges: 1, ingest: fmt.Sprintf(", rtmp: %s, srt: {listen: %s}", rtmp, srt),
-		origin: "channels: {defaults: {ladder: [source, 180p, 90p]}}\n"}.build(t)
+		origin: "channels: {defaults: {ladder: [source, 180p, 90p], stall: 1m}}\n"}.build(t)
 	push := map[string]func(colour, channel, key string) *camera{
 		"rtmp": func(colour, channel, key string) *camera {
 			return film(t, colour, "flv", "rtmp://"+rtmp+"/live/"+channel+"?key="+key)
@@ -32,35 +32,23 @@ func TestPublishersBeginChannelsByRTMPAndSRT(t *testing.T) {
 		if code := push[protocol]("red", "bad", "not-"+publishKey).wait(10 * time.Second); code == 0 {
 			t.Errorf("%s: a wrong key is taken", protocol)
 		}
-		n := 0
-		var channel string
-		var publisher *camera
-		bestOfThree(t, func() (missed []string) {
-			if n++; n > 1 {
-				publisher.kill()
-			}
-			channel = fmt.Sprint(protocol, n)
-			publisher = push[protocol]("lime", channel, publishKey)
-			var playable time.Time
-			h.eventually(20*time.Second, "the playlist of "+channel, func() error {
-				// An edge would remember for a second that the channel was not there.
-				_, err := h.get(h.origin + "/live/" + channel + "/index.m3u8")
-				playable = time.Now()
-				return err
-			})
-			took := playable.Sub(h.connected(t, channel)) // its first key frame comes no sooner
-			if protocol == "srt" {
-				took -= 200 * time.Millisecond // the protocol delivers it after ingest.srt.latency
-			}
-			t.Logf("%s: a playlist after %.2f s", channel, took.Seconds())
-			if took > 3*time.Second {
-				missed = append(missed, fmt.Sprintf("%s: viewers could play after %v", channel, took))
-			}
-			return missed
+		channel := protocol + "1"
+		publisher := push[protocol]("lime", channel, publishKey)
+		var playable time.Time
+		h.eventually(20*time.Second, "the playlist of "+channel, func() error {
+			// An edge would remember for a second that the channel was not there.
+			_, err := h.get(h.origin + "/live/" + channel + "/index.m3u8")
+			playable = time.Now()
+			return err
 		})
+		took := playable.Sub(h.connected(t, channel)) // its first key frame comes no sooner
+		if protocol == "srt" {
+			took -= 200 * time.Millisecond // the protocol delivers it after ingest.srt.latency
+		}
+		tier.AtMost(t, protocol+": from the first key frame to a playlist", took, 3*time.Second)
 		w := watchBy(t, bench.Rulebook{}, h.url(0, channel))
 		look(t, h.url(0, channel)).waitFor("lime", 10*time.Second)
-		time.Sleep(2 * time.Second) // for a segment with parts
+		awaitFurther(t, h.rendition(0, channel, "180p"), 2) // for a segment with parts
 		w.verdict(t)
 		publisher.kill()
 	}

@@ -1,8 +1,8 @@
 package e2e
 
 import (
-	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -29,7 +30,6 @@ type viewers struct {
 	audit    *watcher
 	segments *pace
 	changes  uint64
-	missed   []string // time limits
 }
 
 // newViewers returns when both players show the first input, which has a colour.
@@ -41,7 +41,7 @@ func newViewers(t *testing.T, h *house, colour string) *viewers {
 	v.segments = measure(t, h.origin+"/live/news/180p/index.m3u8")
 	v.browser = open(t, servePage(t, h.edges, "/t/"+h.token+"/live/news/index.m3u8")+"/?engine=hls")
 	v.browser.firstFrame(20 * time.Second)
-	v.browser.advance(4*time.Second, 20*time.Second)
+	v.browser.advance(lasting(time.Second, 4*time.Second), 20*time.Second)
 	if _, err := chromedp.Run(v.browser.ctx, chromedp.Evaluate[int](watchStops)); err != nil {
 		t.Fatal(err)
 	}
@@ -61,36 +61,28 @@ func (v *viewers) see(colour, why string, bound time.Duration) (took time.Durati
 func (v *viewers) seeSoon(colour, why string) {
 	v.t.Helper()
 	const soon = 5 * time.Second
-	if took := v.see(colour, why, soon); took > soon {
-		v.missed = append(v.missed, fmt.Sprintf("viewers of a source that was killed saw the next one after %v", took))
-	}
+	tier.AtMost(v.t, "from a killed source to the next", v.see(colour, why, soon), soon)
 }
 
-// verdict checks what viewers got. It returns the time limits that were missed, and the seconds for which hls.js stood
-// still.
-func (v *viewers) verdict() (missed []string, stops []float64) {
+// verdict checks what viewers got. It returns the most seconds for which hls.js stalled.
+func (v *viewers) verdict() (longestStall float64) {
 	t, segments := v.t, v.segments
 	t.Helper()
 	p := v.browser.advance(8*time.Second, 20*time.Second)
 	v.browser.screenshot("after-all")
-	segments.end()
+	segments.endsWith(t, "the changes of input", v.changes)
 	stops, err := chromedp.Run(v.browser.ctx, chromedp.Evaluate[[]float64](`stops`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%d segments, at most %.2f s from one to the next; hls.js: %d frames, stood still for %.2f s", segments.segments, segments.latest.Seconds(), p.Frames, stops)
-	if len(segments.late) > 0 {
-		v.missed = append(v.missed, fmt.Sprintf("the newest segment was %v old, more than two target durations", segments.late))
-	}
-	if segments.discontinuities != v.changes {
-		t.Errorf("%d discontinuities for %d changes", segments.discontinuities, v.changes)
-	}
+	t.Logf("hls.js: %d frames, stalled for %.2f s", p.Frames, stops)
+	tier.AtMost(t, "segments later than two target durations", len(segments.late), 0)
 	if p.Recoveries > 0 || p.Moves > 0 {
 		t.Errorf("hls.js had %d recoveries, %d moves, errors %q", p.Recoveries, p.Moves, p.Errors)
 	}
 	v.checkRenditions()
 	v.audit.verdict(t)
-	return v.missed, stops
+	return slices.Max(append(stops, 0))
 }
 
 // checkRenditions demands that a player can switch renditions at each segment of the window, before and after a change

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // An engine runs containers: Docker as it is found, or a podman of the test's
@@ -32,23 +34,19 @@ func (e *engine) build(ctx context.Context, c *composition, args ...string) {
 	c.must(cmd)
 }
 
-// startEngine finds an engine that can run a container, or skips the test with
+// startEngine finds an engine that can run a container, or fails the test with
 // the reason.
 func startEngine(t *testing.T, ctx context.Context) *engine {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("images are made of this machine's FFmpeg and libraries, which needs Linux")
 	}
-	for _, program := range []string{"ffmpeg", "prometheus"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("no %s on this machine to make an image of", program)
-		}
-	}
+	tier.Need(t, "ffmpeg", "prometheus") // to make images of
 	e := docker(ctx)
 	if e == nil {
 		var why string
 		if e, why = podman(t, ctx); e == nil {
-			t.Skip("no container engine at hand: no Docker daemon answers, and " + why)
+			t.Fatal("no container engine at hand: no Docker daemon answers, and " + why)
 		}
 	}
 	e.project = fmt.Sprintf("weir-e2e-%d", os.Getpid())
@@ -61,7 +59,7 @@ func startEngine(t *testing.T, ctx context.Context) *engine {
 		}
 	})
 	if why := e.probe(t, ctx); why != "" {
-		t.Skip("the container engine cannot run a container here: " + why)
+		t.Fatal("the container engine cannot run a container here: " + why)
 	}
 	return e
 }
@@ -130,7 +128,7 @@ network_config_dir = %q
 		umount := exec.Command("umount", filepath.Join(dir, "root", "overlay"))
 		umount.Run() // podman binds it upon itself; not everywhere
 	})
-	for range 100 {
+	for end := time.Now().Add(patience(10 * time.Second)); time.Now().Before(end); {
 		if _, err := os.Stat(sock); err == nil {
 			return e, ""
 		}

@@ -12,11 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -26,7 +28,8 @@ import (
 // edges sees the test channel, also while either origin is dead, and Prometheus
 // sees every node.
 func TestTheComposeFilePlays(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 330*time.Second)
+	story(t, tier.Deploy, tier.Timing)
+	ctx, cancel := context.WithTimeout(t.Context(), patience(330*time.Second))
 	defer cancel()
 	engine := startEngine(t, ctx)
 	c := newComposition(t, ctx, engine)
@@ -61,17 +64,21 @@ func TestTheComposeFilePlays(t *testing.T) {
 	for _, origin := range []string{"origin1", "origin2"} {
 		c.eventually(40*time.Second, "the origins in sync", func() error { return c.inSync(ctx) })
 		c.must(c.compose(ctx, "kill", origin))
+		began := time.Now()
 		was, err := c.newest(ctx, playlists[0])
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.eventually(20*time.Second, "the channel to go on without "+origin, func() error {
-			is, err := c.newest(ctx, playlists[0])
-			if err == nil && (is.number < was.number+2 || is.number > was.number+15) {
+		var is place
+		c.eventually(20*time.Second, "the channel to go on without "+origin, func() (err error) {
+			if is, err = c.newest(ctx, playlists[0]); err == nil && is.number < was.number+2 {
 				err = fmt.Errorf("it is at %v, before it was at %v", is, was)
 			}
 			return err
 		})
+		if most := max(15, uint64(time.Since(began).Seconds())+2); is.number > was.number+most { // no segment is shorter than a second
+			t.Errorf("without %s the channel jumped from %v to %v", origin, was, is)
+		}
 		c.must(c.compose(ctx, "start", origin))
 	}
 	c.eventually(40*time.Second, "the origins in sync", func() error { return c.inSync(ctx) })
@@ -99,7 +106,19 @@ func TestTheComposeFilePlays(t *testing.T) {
 	})
 
 	c.eventually(40*time.Second, "six nodes up in Prometheus", func() error { return c.nodesUp(ctx, 6) })
-	c.eventually(20*time.Second, "no alert firing but that of gaps", func() error { return c.rulesHealthy(ctx) })
+
+	// The first origin back has listed gaps for numbers that the other may have used. That is all that fires.
+	var firing []string
+	c.eventually(20*time.Second, "the alert of the restart's gaps", func() (err error) {
+		if firing, err = c.alerts(ctx); err != nil {
+			return err
+		}
+		if rest := slices.DeleteFunc(slices.Clone(firing), judgesSpeed); !slices.Equal(rest, []string{"WeirGaps restart"}) {
+			return fmt.Errorf("these fire: %q", firing)
+		}
+		return nil
+	})
+	tier.AtMost(t, "alerts about speed", len(firing)-1, 0)
 }
 
 // A composition is the compose file, up.
@@ -127,9 +146,7 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 
 	// The binary, and the keys it makes.
 	bin := filepath.Join(dir, "context", "bin", "weir")
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", bin, "./cmd/weir")
-	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
-	c.must(build)
+	c.must(exec.CommandContext(ctx, "install", "-D", weirBinary, bin))
 	keys := filepath.Join(dir, "keys")
 	c.must(exec.CommandContext(ctx, filepath.Join(root, "deploy/compose/keygen"), bin, keys))
 	token, err := os.ReadFile(filepath.Join(keys, "token"))
@@ -181,7 +198,7 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 		return cmd
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), patience(60*time.Second))
 		defer cancel()
 		if t.Failed() {
 			out, _ := c.compose(ctx, "logs", "--no-color", "--tail=40").CombinedOutput()
@@ -250,7 +267,7 @@ func (c *composition) closure(ctx context.Context, image, program string) {
 // eventually polls until ok has no error, and fails the test with its last one.
 func (c *composition) eventually(within time.Duration, what string, ok func() error) {
 	c.t.Helper()
-	began := time.Now()
+	began, within := time.Now(), patience(within)
 	for {
 		err := ok()
 		c.awaited = masked(fmt.Sprintf("%s: %.600v", what, err), c.token)
@@ -300,34 +317,49 @@ func (c *composition) nodesUp(ctx context.Context, n int) error {
 	return nil
 }
 
-// rulesHealthy checks that Prometheus can evaluate every alert and that none fires.
-func (c *composition) rulesHealthy(ctx context.Context) error {
+// alerts returns those that fire, each with its reason if it has one. It is an error if Prometheus cannot evaluate a rule.
+func (c *composition) alerts(ctx context.Context) (firing []string, err error) {
 	var answer struct {
 		Data struct {
 			Groups []struct {
-				Rules []struct{ Name, Health, State, LastError string }
+				Rules []struct {
+					Name, Health, LastError string
+					Alerts                  []struct {
+						State  string
+						Labels struct{ Reason string }
+					}
+				}
 			}
 		}
 	}
 	if err := c.query(ctx, "/api/v1/rules", &answer); err != nil {
-		return err
+		return nil, err
 	}
 	if len(answer.Data.Groups) == 0 {
-		return fmt.Errorf("no rules are loaded")
+		return nil, errors.New("no rules are loaded")
 	}
 	for _, g := range answer.Data.Groups {
 		for _, r := range g.Rules {
-			// When both origins have been down, the first one back lists gaps for numbers that the other may have used.
-			if r.Health != "ok" || r.State == "firing" && r.Name != "WeirGaps" {
-				return fmt.Errorf("rule %s is %s and %s: %s", r.Name, r.Health, r.State, r.LastError)
+			if r.Health != "ok" {
+				return nil, fmt.Errorf("rule %s is %s: %s", r.Name, r.Health, r.LastError)
+			}
+			for _, a := range r.Alerts {
+				if a.State == "firing" {
+					firing = append(firing, strings.TrimSpace(r.Name+" "+a.Labels.Reason))
+				}
 			}
 		}
 	}
-	return nil
+	return firing, nil
+}
+
+// judgesSpeed reports whether an alert says that the machine is too slow.
+func judgesSpeed(alert string) bool {
+	return slices.Contains([]string{"WeirEncoderSlow", "WeirEncoderDropsFrames", "WeirPartsLate", "WeirStoreSlow"}, alert)
 }
 
 func (c *composition) fetch(ctx context.Context, url string, authorization ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, patience(5*time.Second))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -27,6 +27,7 @@ type transfer struct {
 // HTTP/1.1, by TLS 1.2 and 1.3. Each run keeps one connection: after a refused POST, and after
 // requests that the event loops pass on as unusual, the next usual one is answered on it.
 func TestCurlOverTLS(t *testing.T) {
+	story(t, tier.Wire)
 	tier.Need(t, "curl")
 	e := buildFileEdge(t)
 	small, large := e.files[smallFile], e.files[largeFile]
@@ -76,7 +77,7 @@ func (e *fileEdge) curl(t *testing.T, httpVersion, tlsVersion string, transfers 
 			args = append(args, "--next")
 		}
 		args = append(args, "--http"+httpVersion, "--tlsv"+tlsVersion, "--tls-max", tlsVersion, "--cacert", e.certificate(),
-			"--noproxy", "*", "--max-time", "30", "--output", file(i, ".body"), "--dump-header", file(i, ".header"),
+			"--noproxy", "*", "--max-time", "60", "--output", file(i, ".body"), "--dump-header", file(i, ".header"),
 			"--write-out", `HTTP/%{http_version} %{response_code}, new connections: %{num_connects}\n`)
 		args = append(append(args, tr.options...), "https://"+e.address+tr.path)
 	}

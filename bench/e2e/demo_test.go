@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,43 +12,44 @@ import (
 	"weir/bench/tier"
 )
 
-// `weir demo` on a machine with FFmpeg is playable within six seconds, ends by
-// itself with exit code 0, and leaves no encoder behind.
+// `weir demo` on a machine with FFmpeg is playable within six seconds and refuses no viewer. It stops with
+// exit code 0, by a signal or by itself, and leaves no encoder behind.
 func TestDemoIsPlayableWithinSixSeconds(t *testing.T) {
+	story(t, tier.Deploy, tier.Timing)
 	tier.Need(t, "ffmpeg")
-	bestOfThree(t, func() []string { return demoRuns(t) })
-}
-
-// demoRuns is one run, and returns what a busy machine may have kept it from.
-func demoRuns(t *testing.T) (missed []string) {
-	p := start(t, "demo", weirBinary, "demo", "--duration", "15s", "--viewers", "50")
+	stopped := func(p *process, code int) {
+		t.Helper()
+		if said := p.tail(1 << 20); code != 0 || !strings.Contains(said, "stopped") {
+			t.Errorf("%s: exit code %d, said:\n%s", p.name, code, maskedText(said))
+		}
+		if left := groupOf(t, p.cmd.Process.Pid); len(left) > 0 {
+			t.Errorf("%s left behind: %q", p.name, left)
+		}
+	}
+	p := start(t, "demo", weirBinary, "demo", "--viewers", "50")
+	playing := regexp.MustCompile(`(?s)FFmpeg, testsrc2.*playable\s+([0-9.]+) s after the start.*edges 2 of 2 [^\n]*swarm [1-9]\d*, stalls \d+, failures (\d+)\n`)
+	var m []string
+	eventually(t, 30*time.Second, "viewers play through two edges", func() error {
+		if m = playing.FindStringSubmatch(p.tail(1 << 20)); m == nil {
+			return errNotYet
+		}
+		return nil
+	})
+	seconds, err := strconv.ParseFloat(m[1], 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tier.AtMost(t, "seconds until the demo is playable", seconds, 5.9) // it prints tenths
+	if m[2] != "0" {
+		t.Errorf("%s requests of viewers failed", m[2])
+	}
 	if during := groupOf(t, p.cmd.Process.Pid); len(during) == 0 {
 		t.Error("its own processes are not seen: this test could not fail")
 	}
-	if code := p.wait(40 * time.Second); code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-	said := p.tail(1 << 20)
-	m := regexp.MustCompile(`playable\s+([0-9.]+) s after the start`).FindStringSubmatch(said)
-	if m == nil {
-		t.Fatalf("it was never playable:\n%s", maskedText(said))
-	}
-	if s, err := strconv.ParseFloat(m[1], 64); err != nil || s >= 6 {
-		missed = append(missed, fmt.Sprintf("playable after %s s, want under 6", m[1]))
-	}
-	if !strings.Contains(said, "failures 0") {
-		missed = append(missed, "viewers were refused: "+maskedText(said))
-	}
-	for _, want := range []string{"FFmpeg, testsrc2", "edges 2 of 2", "stopped"} {
-		if !strings.Contains(said, want) {
-			t.Errorf("it did not say %q:\n%s", want, maskedText(said))
-		}
-	}
-	t.Logf("playable %s s after the start", m[1])
-	if left := groupOf(t, p.cmd.Process.Pid); len(left) > 0 {
-		t.Errorf("left behind: %q", left)
-	}
-	return missed
+	stopped(p, p.end(20*time.Second))
+
+	p = start(t, "demo with a duration", weirBinary, "demo", "--duration", lasting(5*time.Second, 15*time.Second).String(), "--viewers", "50")
+	stopped(p, p.wait(40*time.Second))
 }
 
 // groupOf returns the processes that are of the group pid leads, or led.

@@ -26,7 +26,7 @@ func (h *house) encode(t *testing.T, channel, kind, connections string, more ...
 		"-b:v:0", "600k", "-maxrate:v:0", "600k", "-bufsize:v:0", "600k",
 		"-b:v:1", "300k", "-maxrate:v:1", "300k", "-bufsize:v:1", "300k",
 		"-b:v:2", "150k", "-maxrate:v:2", "150k", "-bufsize:v:2", "150k",
-		"-c:a", "aac", "-b:a", "64k", "-ac", "2",
+		"-c:a", "aac", "-aac_coder", "fast", "-b:a", "64k", "-ac", "2",
 		"-f", "hls", "-hls_time", "2", "-hls_list_size", "6", "-hls_segment_type", kind,
 		"-hls_flags", "independent_segments+program_date_time+delete_segments", "-master_pl_name", "master.m3u8",
 		"-var_stream_map", "v:0,a:0,name:360p v:1,a:1,name:240p v:2,a:2,name:144p",

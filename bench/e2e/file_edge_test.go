@@ -68,7 +68,7 @@ func (e *fileEdge) certificate() string { return filepath.Join(e.dir, "edge.pem"
 // serves fails the test unless a new connection of HTTP/2 gets the file at path.
 func (e *fileEdge) serves(t *testing.T, path string) {
 	t.Helper()
-	client := &http.Client{Timeout: 30 * time.Second,
+	client := &http.Client{Timeout: patience(time.Second),
 		Transport: &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer client.CloseIdleConnections()
 	resp, err := client.Get("https://" + e.address + path)

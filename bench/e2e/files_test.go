@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // With as many viewers as there are files for, a node still asks its origin, takes in what encoders
 // push, and tells its operator. Each viewer beyond that is told 503.
 func TestLastOpenFilesAreNotForViewers(t *testing.T) {
+	story(t, tier.Wire)
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
 		fmt.Fprint(w, "a segment")
@@ -32,7 +34,7 @@ func TestLastOpenFilesAreNotForViewers(t *testing.T) {
 			ask := func(c net.Conn) int {
 				t.Helper()
 				n++
-				_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+				_ = c.SetDeadline(time.Now().Add(patience(5 * time.Second)))
 				_, _ = fmt.Fprintf(c, "GET /live/%d.ts HTTP/1.1\r\nHost: weir\r\n\r\n", n)
 				resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 				if err == nil {
@@ -66,9 +68,7 @@ func TestLastOpenFilesAreNotForViewers(t *testing.T) {
 			if want := fmt.Sprintf(`weir_http_connections_refused_total{listener="viewers",reason="files"} %d`, refused); !strings.Contains(page, want) {
 				t.Errorf("the operator asks and gets no %s: %v", want, err)
 			}
-			if n := strings.Count(p.tail(1<<20), "connections cannot be accepted"); n == 0 {
-				t.Error("the log says nothing of it")
-			}
+			bookmark{p, 0}.says(t, "connections cannot be accepted")
 		})
 	}
 	f("edge", func(t *testing.T, viewer func() int) {

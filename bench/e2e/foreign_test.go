@@ -20,6 +20,7 @@ import (
 // asked for each segment once, however many watch. Then the encoder is started
 // anew and uses its old names again: viewers get the new bytes, not the old.
 func TestAnEdgeBeforeNginxThatLiesAboutLifetimes(t *testing.T) {
+	story(t, tier.Edge)
 	tier.Need(t, "ffmpeg", "mpv", "nginx")
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "www/live"), 0o755); err != nil {
@@ -44,13 +45,7 @@ http {
 	encoder := encodeTo(t, filepath.Join(dir, "www/live"))
 	url := "http://" + view + "/live/master.m3u8"
 	eventually(t, 20*time.Second, "the multivariant playlist", func() error { _, err := get(t.Context(), url); return err })
-	eventually(t, 20*time.Second, "three segments", func() error {
-		m, err := mediaOf(t, "http://"+view+"/live/240p/index.m3u8")
-		if err == nil && len(m.Segments) < 3 {
-			err = fmt.Errorf("%d segments", len(m.Segments))
-		}
-		return err
-	})
+	awaitListed(t, "http://"+view+"/live/240p/index.m3u8", 3)
 	w := watch(t, url, url)
 	for i, p := range []*process{ffmpegPlays(t, url, 12*time.Second), mpvPlays(t, url, 12*time.Second), mpvPlays(t, url, 12*time.Second)} {
 		plays(t, p, 60*time.Second, i == 0)
@@ -75,10 +70,11 @@ http {
 		t.Errorf("nginx sent %d segments: nobody played", len(asked))
 	}
 
-	encoder.kill()
-	time.Sleep(time.Second)
-	encodeTo(t, filepath.Join(dir, "www/live"))
 	media := "http://" + view + "/live/360p/index.m3u8"
+	awaitMedia(t, media, "numbers that tell the first run from the next", func(m *playlist.Media) bool { return m.MediaSequence > 2 })
+	encoder.kill()
+	time.Sleep(time.Second) // nginx dates files in whole seconds
+	encodeTo(t, filepath.Join(dir, "www/live"))
 	eventually(t, 30*time.Second, "the encoder's new run at the edge", func() error {
 		m, err := mediaOf(t, media)
 		switch {
@@ -120,7 +116,7 @@ func encodeTo(t *testing.T, dir string) *process {
 		"-re", "-f", "lavfi", "-i", "testsrc2=size=640x360:rate=25", "-f", "lavfi", "-i", "sine=frequency=440:beep_factor=4:sample_rate=48000",
 		"-filter_complex", "[0:v]split=2[v0][b];[b]scale=426:240[v1]", "-map", "[v0]", "-map", "1:a", "-map", "[v1]", "-map", "1:a",
 		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-pix_fmt", "yuv420p", "-g", "50", "-keyint_min", "50", "-sc_threshold", "0",
-		"-b:v:0", "600k", "-b:v:1", "300k", "-c:a", "aac", "-b:a", "64k",
+		"-b:v:0", "600k", "-b:v:1", "300k", "-c:a", "aac", "-aac_coder", "fast", "-b:a", "64k",
 		"-f", "hls", "-hls_time", "2", "-hls_list_size", "6", "-hls_flags", "independent_segments+delete_segments+temp_file",
 		"-master_pl_name", "master.m3u8", "-var_stream_map", "v:0,a:0,name:360p v:1,a:1,name:240p",
 		"-hls_segment_filename", dir+"/%v/seg_%05d.ts", dir+"/%v/index.m3u8")

@@ -22,6 +22,7 @@ import (
 // An operator who opens the dashboards sees data in every panel: a real Prometheus with the shipped config and rules
 // scrapes `weir demo`, and is asked what Grafana would ask.
 func TestEveryPanelShowsDataOfTheDemo(t *testing.T) {
+	story(t, tier.Deploy)
 	tier.Need(t, "ffmpeg", "prometheus")
 	demo := start(t, "demo", weirBinary, "demo", "--low-latency", "--viewers", "6")
 	h := nodesWithDisksAndTLS(t)
@@ -86,20 +87,27 @@ func TestEveryPanelShowsDataOfTheDemo(t *testing.T) {
 			Rules []struct{ Name, Health, LastError string }
 		}
 	}
-	if err := p.api("rules", &rules); err != nil || len(rules.Groups) < 2 {
-		t.Fatalf("%d groups of rules: %v", len(rules.Groups), err)
-	}
-	for _, g := range rules.Groups {
-		for _, r := range g.Rules {
-			if r.Health != "ok" {
-				t.Errorf("rule %s is %s: %s", r.Name, r.Health, r.LastError)
+	eventually(t, 15*time.Second, "every rule is evaluated", func() error {
+		if err := p.api("rules", &rules); err != nil || len(rules.Groups) < 2 {
+			t.Fatalf("%d groups of rules: %v", len(rules.Groups), err)
+		}
+		for _, g := range rules.Groups {
+			for _, r := range g.Rules {
+				if r.Health == "unknown" {
+					return fmt.Errorf("%s is not", r.Name)
+				}
+				if r.Health != "ok" {
+					t.Fatalf("rule %s is %s: %s", r.Name, r.Health, r.LastError)
+				}
 			}
 		}
-	}
+		return nil
+	})
 }
 
 // Bookmarks and links lead to a dashboard by its uid, and Grafana moves panels that overlap.
 func TestDashboardsAreWellFormed(t *testing.T) {
+	story(t, tier.Deploy)
 	var uids []string
 	for _, d := range dashboards(t) {
 		uids = append(uids, d.UID)
@@ -163,7 +171,7 @@ admin: {listen: %s}
 func startAndStall(t *testing.T, playlist string, n int) {
 	t.Helper()
 	report := fmt.Sprintf("v=2,e=ps,sta=p,sid=\"panels-%d\",ts=%d,msd=700,bs,bsd=(400)\n", n, time.Now().UnixMilli())
-	client := http.Client{Timeout: 30 * time.Second}
+	client := http.Client{Timeout: patience(time.Second)}
 	resp, err := client.Post(strings.TrimSuffix(playlist, "index.m3u8")+"_cmcd", "application/cmcd", strings.NewReader(report))
 	if err != nil {
 		t.Fatal(maskedText(err.Error()))

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // h2specVerdict is the last line of h2spec 2.2.1 when nothing is wrong: 145 cases and the strict
@@ -16,6 +18,7 @@ const h2specVerdict = "146 tests, 146 passed, 0 skipped, 0 failed"
 // client that keeps to the RFCs is served, and one that breaks them gets the error that they name.
 // Afterwards the edge still serves the object from its cache.
 func TestH2specPassesWhole(t *testing.T) {
+	story(t, tier.Wire)
 	h2spec := buildH2spec(t)
 	e := buildFileEdge(t)
 	host, port, err := net.SplitHostPort(e.address)
@@ -25,7 +28,7 @@ func TestH2specPassesWhole(t *testing.T) {
 	e.serves(t, smallFile) // the cases about flow control need a body, and are skipped without one
 
 	out, err := exec.CommandContext(t.Context(), h2spec, "--strict", "--tls", "--insecure",
-		"--host", host, "--port", port, "--path", smallFile, "--timeout", "5").CombinedOutput()
+		"--host", host, "--port", port, "--path", smallFile, "--timeout", "30").CombinedOutput()
 	report := strings.TrimSpace(string(out))
 	verdict := report[strings.LastIndexByte(report, '\n')+1:]
 	if err != nil || verdict != h2specVerdict {

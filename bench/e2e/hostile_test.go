@@ -42,7 +42,7 @@ func (b bookmark) text() string {
 // the bookmark and soon.
 func (b bookmark) says(t *testing.T, parts ...string) {
 	t.Helper()
-	for end := time.Now().Add(busy * 2 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(patience(2 * time.Second)); ; time.Sleep(20 * time.Millisecond) {
 	lines:
 		for line := range strings.Lines(b.text()) {
 			for _, p := range parts {
@@ -64,6 +64,18 @@ func (b bookmark) says(t *testing.T, parts ...string) {
 func (h *house) refusal(t *testing.T, reason string) {
 	t.Helper()
 	bookmark{h.nodes["origin"], 0}.says(t, "ingest refused", "reason="+reason)
+}
+
+// awaitCount waits until a node's counter has reached n, and returns it. A request may be counted after its answer.
+func (h *house) awaitCount(t *testing.T, node, counter string, n float64) (got float64) {
+	t.Helper()
+	eventually(t, 5*time.Second, counter+" of "+node, func() error {
+		if got = h.metric(node, counter); got < n {
+			return fmt.Errorf("it is %v, want %v", got, n)
+		}
+		return nil
+	})
+	return got
 }
 
 // A reply is an answer that was read to its end.
@@ -96,7 +108,7 @@ func dial(t *testing.T, base string) *line {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	_ = c.SetDeadline(time.Now().Add(busy * 15 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(patience(15 * time.Second)))
 	return &line{t, c, bufio.NewReader(c)}
 }
 
@@ -144,7 +156,7 @@ func send(t *testing.T, method, url string, body io.Reader, pairs ...string) rep
 		}
 		req.Header.Set(pairs[i], pairs[i+1])
 	}
-	c := &http.Client{Timeout: busy * 15 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
+	c := &http.Client{Timeout: patience(15 * time.Second), Transport: &http.Transport{DisableKeepAlives: true, DisableCompression: true}}
 	resp, err := c.Do(req)
 	if err != nil {
 		t.Errorf("%s %s: %v", method, maskedText(url), err)
@@ -168,7 +180,7 @@ func (h *house) clip(t *testing.T, channel string) *bench.Encoder {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := upstream.New(upstream.Options{Base: base})
+	c, err := upstream.New(upstream.Options{Base: base, HeadTimeout: patience(time.Second)})
 	if err != nil {
 		t.Fatal(err)
 	}

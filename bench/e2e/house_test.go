@@ -18,11 +18,24 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // busy is how many times as long as on a quiet machine a test waits for something before it
 // gives up.
 const busy = 4
+
+// patience is the deadline for something that takes at most bound on a quiet machine, and usually a
+// third of that. It only catches a hang: the stories share the machine.
+func patience(bound time.Duration) time.Duration { return max(busy*bound, time.Minute) }
+
+// lasting is how long a story watches: briefly for its facts, or in full for the figures of make timing.
+func lasting(brief, full time.Duration) time.Duration {
+	if tier.Timed() {
+		return full
+	}
+	return brief
+}
 
 // A process is a child of the test: a node, an encoder or a player. Its output
 // is kept, and it is ended with the test.
@@ -94,7 +107,7 @@ func (p *process) end(bound time.Duration) int {
 // wait returns the exit code.
 func (p *process) wait(bound time.Duration) int {
 	p.t.Helper()
-	bound *= busy
+	bound = patience(bound)
 	select {
 	case <-p.done:
 	case <-time.After(bound):
@@ -140,6 +153,17 @@ type site struct {
 	more   func(h *house, edge int) string // of each edge's config; may be nil
 	origin string                          // more of the origin's config
 	ingest string                          // and of what it says of ingest
+	hasty  bool                            // the edges keep their default timeouts: the story is about those
+}
+
+// patientFetch is the line of an edge's config by which it takes no peer or origin for failed that only waits
+// for a processor. One that was killed refuses connections, and is given up at once. Figures are measured with
+// the defaults.
+func patientFetch() string {
+	if tier.Timed() {
+		return ""
+	}
+	return "fetch: {dial_timeout: 1m, peer_timeout: 1m, head_timeout: 1m, block_timeout: 1m, stall_timeout: 1m}\n"
 }
 
 func (s site) build(t *testing.T) *house {
@@ -178,6 +202,9 @@ log: {level: info}
 		added := ""
 		if s.more != nil {
 			added = s.more(h, i)
+		}
+		if !s.hasty {
+			added = patientFetch() + added
 		}
 		h.file(name+".yaml", fmt.Sprintf(`
 listen: %s
@@ -245,6 +272,11 @@ func (h *house) url(edge int, channel string) string {
 	return h.edges[edge] + "/t/" + h.token + "/live/" + channel + "/index.m3u8"
 }
 
+// rendition is where that viewer finds the media playlist of a rendition.
+func (h *house) rendition(edge int, channel, name string) string {
+	return strings.TrimSuffix(h.url(edge, channel), "index.m3u8") + name + "/index.m3u8"
+}
+
 // get returns the body of a 200 answer.
 func (h *house) get(url string) (string, error) { return get(h.t.Context(), url) }
 
@@ -257,7 +289,7 @@ func get(ctx context.Context, url string) (string, error) {
 	if strings.Contains(url, "/t/") {
 		req.Header.Del("Authorization")
 	}
-	resp, err := (&http.Client{Timeout: 30 * time.Second}).Do(req)
+	resp, err := (&http.Client{Timeout: patience(15 * time.Second)}).Do(req)
 	if err != nil {
 		return "", err
 	}
@@ -322,7 +354,7 @@ func (h *house) eventually(bound time.Duration, what string, f func() error) {
 
 func eventually(t *testing.T, bound time.Duration, what string, f func() error) {
 	t.Helper()
-	bound *= busy
+	bound = patience(bound)
 	var err error
 	for end := time.Now().Add(bound); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if err = f(); err == nil {

@@ -16,12 +16,14 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // The log goes into a pipe (journald, a container's shim, "| logger"), and its reader hangs or is
 // gone: each of a thousand viewers is answered all the same, what is lost is counted, and the node ends
 // when it is told to. A reader that goes on gets whole lines, and is told how many are missing.
 func TestViewersDoNotNeedTheLogsReader(t *testing.T) {
+	story(t, tier.Deploy)
 	for _, kind := range []string{"edge", "origin"} {
 		t.Run(kind+", stuck for a while", func(t *testing.T) {
 			t.Parallel()
@@ -85,7 +87,7 @@ func TestViewersDoNotNeedTheLogsReader(t *testing.T) {
 // A shell opened the log, and logrotate moves or deletes it: the node cannot open another one, but its
 // operator hears where the lines go before he needs them.
 func TestALogThatWasMovedIsMissed(t *testing.T) {
-	t.Parallel()
+	story(t, tier.Deploy)
 	file := filepath.Join(t.TempDir(), "weir.log")
 	w, err := os.Create(file)
 	if err != nil {
@@ -133,12 +135,12 @@ func logged(t *testing.T, kind string) *loggedNode {
 // loggedTo is logged for another file than a pipe, which it closes.
 func loggedTo(t *testing.T, kind string, w *os.File) *loggedNode {
 	t.Helper()
-	port := testport.Loopback(t, 3)
+	port := testport.Loopback(t, 4)
 	viewers, admin := port(), port()
 	n := &loggedNode{house: &house{t: t, dir: t.TempDir(), admin: map[string]string{"node": "http://" + admin}}, viewers: viewers}
 	more := "ingest: {listen: " + port() + "}"
 	if kind == "edge" {
-		more = "origins: [http://" + viewers[:len(viewers)-1] + "]" // where nobody listens
+		more = "origins: [http://" + port() + "]" // where nobody listens
 	}
 	n.file("node.yaml", fmt.Sprintf("listen: %s\nadmin: {listen: %s}\nlog: {requests: true, format: json}\ndrain: {delay: 0s}\n%s\n", viewers, admin, more))
 	n.cmd = exec.Command(weirBinary, kind, "--config", filepath.Join(n.dir, "node.yaml"))
@@ -156,7 +158,7 @@ func loggedTo(t *testing.T, kind string, w *os.File) *loggedNode {
 func (n *loggedNode) audience(t *testing.T) int {
 	t.Helper()
 	const viewers, times = 1000, 3
-	client := &http.Client{Timeout: 10 * time.Second * busy, Transport: &http.Transport{MaxIdleConnsPerHost: viewers}}
+	client := &http.Client{Timeout: patience(10 * time.Second), Transport: &http.Transport{MaxIdleConnsPerHost: viewers}}
 	defer client.CloseIdleConnections()
 	var all sync.WaitGroup
 	failed := make(chan error, viewers)
@@ -213,7 +215,7 @@ func (n *loggedNode) endsBy(t *testing.T, sig syscall.Signal) (code int) {
 	t.Helper()
 	began := time.Now()
 	_ = n.cmd.Process.Signal(sig)
-	kill := time.AfterFunc(10*time.Second*busy, func() { _ = n.cmd.Process.Kill() })
+	kill := time.AfterFunc(patience(10*time.Second), func() { _ = n.cmd.Process.Kill() })
 	defer kill.Stop()
 	_ = n.cmd.Wait()
 	t.Logf("ended within %v", time.Since(began).Round(time.Millisecond))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/playlist"
 	"weir/playlist/rewrite"
 )
@@ -22,7 +23,7 @@ import (
 // Whoever starts an event over after four hours gets its playlist with his token in each URI, whatever his
 // player can: gzip or none, HTTP/1.1 or 1.0.
 func TestATokenInTheQueryOfALongPlaylist(t *testing.T) {
-	t.Parallel()
+	story(t, tier.Edge)
 	var text bytes.Buffer
 	text.WriteString("#EXTM3U\n#EXT-X-VERSION:6\n#EXT-X-TARGETDURATION:1\n#EXT-X-MEDIA-SEQUENCE:7\n#EXT-X-PLAYLIST-TYPE:EVENT\n#EXT-X-MAP:URI=\"../../v/init.mp4\"\n")
 	for i := range 4 * 3600 {
@@ -49,7 +50,7 @@ func TestATokenInTheQueryOfALongPlaylist(t *testing.T) {
 	h.weir("token", "keygen", "--alg", "ES256", "--id", "k1", "--out", filepath.Join(h.dir, "k1"))
 	port := testport.Loopback(t, 2)
 	view, admin := port(), port()
-	h.file("edge.yaml", fmt.Sprintf("listen: %s\norigins: [%s]\ncache: {memory: 64MiB}\ntokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}\nadmin: {listen: %s}\n", view, origin.URL, admin))
+	h.file("edge.yaml", fmt.Sprintf("listen: %s\norigins: [%s]\ncache: {memory: 64MiB}\ntokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}\nadmin: {listen: %s}\n", view, origin.URL, admin)+patientFetch())
 	h.run("edge", "edge", "--config", filepath.Join(h.dir, "edge.yaml"))
 	h.eventually(20*time.Second, "the edge", func() error { _, err := h.get("http://" + admin + "/-/ready"); return err })
 
@@ -63,7 +64,7 @@ func TestATokenInTheQueryOfALongPlaylist(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				_ = conn.SetDeadline(time.Now().Add(busy * 10 * time.Second))
+				_ = conn.SetDeadline(time.Now().Add(patience(10 * time.Second)))
 				fmt.Fprintf(conn, "GET %s HTTP/%s\r\nHost: edge\r\nAccept-Encoding: %s\r\nConnection: close\r\n\r\n", path, version, coding)
 				resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 				if err != nil {

@@ -26,6 +26,7 @@ func tokenRecipe(t *testing.T, hint, language string) string {
 // What docs/tokens.md tells a provider to sign with makes tokens that an edge takes, also when they
 // follow the whole page in one folder.
 func TestExamplesOfTokensAreGood(t *testing.T) {
+	story(t, tier.Edge, tier.Docs)
 	samples := map[string]string{"sh": tokenRecipe(t, "openssl dgst", "sh"), "node": tokenRecipe(t, "", "js"), "python3": tokenRecipe(t, "", "python")}
 	first, _, _ := strings.Cut(tokenRecipe(t, "--token-key", "sh"), "\n")
 	d := newDesk(t)
@@ -46,6 +47,7 @@ func TestExamplesOfTokensAreGood(t *testing.T) {
 // The commands of docs/tokens.md do what it says, as they are typed: keys and a first token, tokens
 // that an edge signs, and tokens taken back.
 func TestCommandsOfTokensWork(t *testing.T) {
+	story(t, tier.Edge, tier.Docs)
 	lines := strings.Split(strings.TrimSpace(tokenRecipe(t, "--token-key", "sh")), "\n")
 	sign, revoke := tokenRecipe(t, "--url http://edge1", "sh"), tokenRecipe(t, "Take one back", "sh")
 	issue, ask := tokenRecipe(t, "Have weir sign", "yaml"), tokenRecipe(t, "Have weir sign", "sh")

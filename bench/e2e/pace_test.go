@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"context"
+	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,48 +12,37 @@ import (
 
 // A pace is how evenly the segments of a rendition come.
 type pace struct {
-	cancel context.CancelFunc
-	done   chan struct{}
+	cancel          context.CancelFunc
+	done            chan struct{}
+	discontinuities atomic.Uint64 // since the beginning
 
 	// Read after the end.
-	segments        int
-	latest          time.Duration   // longest time without a new segment
-	late            []time.Duration // all that were longer than two target durations
-	discontinuities uint64          // since the beginning
+	segments int
+	latest   time.Duration   // longest time without a new segment
+	late     []time.Duration // all that were longer than two target durations
 }
 
-// measure reads the media playlist at url over and over.
+// measure reads the media playlist at url over and over. It returns after the first time.
 func measure(t *testing.T, url string) *pace {
 	t.Helper()
+	first := awaitListed(t, url, 1)
 	ctx, cancel := context.WithCancel(t.Context())
-	p := &pace{cancel: cancel, done: make(chan struct{})}
+	p := &pace{cancel: cancel, done: make(chan struct{}), segments: 1}
 	go func() {
 		defer close(p.done)
-		var last, before uint64
-		var came time.Time
+		last, came := first.Next(), time.Now()
 		for ctx.Err() == nil {
 			if m, err := mediaAt(ctx, url); err == nil && len(m.Segments) > 0 {
-				now := time.Now()
-				all := m.DiscontinuitySequence
-				for _, s := range m.Segments {
-					if s.Discontinuity {
-						all++
+				if now := time.Now(); m.Next() != last {
+					waited := now.Sub(came)
+					p.latest = max(p.latest, waited)
+					if waited > 2*time.Duration(m.TargetDuration)*time.Second {
+						p.late = append(p.late, waited)
 					}
-				}
-				if last == 0 {
-					before = all
-				}
-				if end := m.MediaSequence + uint64(len(m.Segments)); end != last {
-					if waited := now.Sub(came); last > 0 {
-						p.latest = max(p.latest, waited)
-						if waited > 2*time.Duration(m.TargetDuration)*time.Second {
-							p.late = append(p.late, waited)
-						}
-					}
-					last, came = end, now
+					last, came = m.Next(), now
 					p.segments++
 				}
-				p.discontinuities = all - before
+				p.discontinuities.Store(discontinuitiesOf(m) - discontinuitiesOf(first))
 			}
 			select {
 			case <-time.After(100 * time.Millisecond):
@@ -61,6 +52,33 @@ func measure(t *testing.T, url string) *pace {
 	}()
 	t.Cleanup(p.end)
 	return p
+}
+
+// discontinuitiesOf counts those of a rendition up to its newest segment.
+func discontinuitiesOf(m *playlist.Media) uint64 {
+	all := m.DiscontinuitySequence
+	for _, s := range m.Segments {
+		if s.Discontinuity {
+			all++
+		}
+	}
+	return all
+}
+
+// endsWith waits for so many discontinuities, ends the measurement, and fails the test if there were more.
+func (p *pace) endsWith(t *testing.T, what string, discontinuities uint64) {
+	t.Helper()
+	eventually(t, 15*time.Second, "the discontinuities of "+what, func() error {
+		if n := p.discontinuities.Load(); n < discontinuities {
+			return fmt.Errorf("%d of %d", n, discontinuities)
+		}
+		return nil
+	})
+	p.end()
+	if n := p.discontinuities.Load(); n != discontinuities {
+		t.Errorf("%s: %d discontinuities, want %d", what, n, discontinuities)
+	}
+	t.Logf("%s: %d segments, at most %.2f s from one to the next", what, p.segments, p.latest.Seconds())
 }
 
 // end ends the measurement.
@@ -75,4 +93,29 @@ func mediaAt(ctx context.Context, url string) (*playlist.Media, error) {
 		return nil, err
 	}
 	return playlist.ParseMedia([]byte(text))
+}
+
+// awaitMedia returns the media playlist at url once ok accepts it.
+func awaitMedia(t *testing.T, url, what string, ok func(*playlist.Media) bool) (m *playlist.Media) {
+	t.Helper()
+	eventually(t, 25*time.Second, what+" in "+maskedText(url), func() (err error) {
+		if m, err = mediaAt(t.Context(), url); err == nil && !ok(m) {
+			err = fmt.Errorf("it lists %d segments from %d", len(m.Segments), m.MediaSequence)
+		}
+		return err
+	})
+	return m
+}
+
+// awaitListed returns the media playlist at url once it lists n segments. Players want three to begin with.
+func awaitListed(t *testing.T, url string, n int) *playlist.Media {
+	t.Helper()
+	return awaitMedia(t, url, fmt.Sprint(n, " segments"), func(m *playlist.Media) bool { return len(m.Segments) >= n })
+}
+
+// awaitFurther waits until the media playlist at url has gone on by n segments.
+func awaitFurther(t *testing.T, url string, n uint64) {
+	t.Helper()
+	from := awaitListed(t, url, 1).Next()
+	awaitMedia(t, url, fmt.Sprint(n, " more segments"), func(m *playlist.Media) bool { return m.Next() >= from+n })
 }

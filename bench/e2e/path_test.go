@@ -14,6 +14,7 @@ import (
 // connecting. Nobody meets an error or a gap, every playlist is in order, and
 // the origin is asked once for each segment.
 func TestFFmpegToPlayersThroughThreeEdges(t *testing.T) {
+	story(t, tier.Edge)
 	tier.Need(t, "ffmpeg", "mpv")
 	for _, c := range []struct{ kind, connections string }{{transport, separate}, {fmp4, persistent}} {
 		t.Run(c.kind, func(t *testing.T) {
@@ -23,11 +24,14 @@ func TestFFmpegToPlayersThroughThreeEdges(t *testing.T) {
 			h.eventually(15*time.Second, "the multivariant playlist", func() (err error) { text, err = h.get(h.url(0, "live")); return err })
 			checkMultivariant(t, text)
 			w := watch(t, h.origin+"/live/live/index.m3u8", h.url(0, "live"), h.url(1, "live"), h.url(2, "live"))
-			time.Sleep(4 * time.Second) // three segments, as any player wants to begin with
+			for edge := range h.edges {
+				awaitListed(t, h.rendition(edge, "live", "360p"), 3)
+			}
+			const length = 10 * time.Second // beyond what is listed at first
 			players := []*process{
-				ffmpegPlays(t, h.url(0, "live"), 20*time.Second),
-				mpvPlays(t, h.url(1, "live"), 20*time.Second),
-				mpvPlays(t, h.url(2, "live"), 20*time.Second),
+				ffmpegPlays(t, h.url(0, "live"), length),
+				mpvPlays(t, h.url(1, "live"), length),
+				mpvPlays(t, h.url(2, "live"), length),
 			}
 			for i, p := range players {
 				plays(t, p, 60*time.Second, i == 0)
@@ -66,8 +70,8 @@ func checkMultivariant(t *testing.T, text string) {
 // lost none.
 func (h *house) askedOnce(t *testing.T) {
 	t.Helper()
-	published := h.metric("origin", "weir_origin_segments_total")
 	sent := h.metric("origin", `weir_origin_answers_total{code_class="2xx",kind="segment"}`)
+	published := h.metric("origin", "weir_origin_segments_total") // second: both rise meanwhile
 	if published == 0 || sent == 0 || sent > published {
 		t.Errorf("the origin published %v segments and sent %v: more than each once", published, sent)
 	}

@@ -29,6 +29,23 @@ func ffmpegPlayer(t *testing.T, url string, length time.Duration, options ...str
 		"-t", fmt.Sprint(length.Seconds()), "-map", "0:v:0", "-map", "0:a:0", "-f", "null", "-")...)
 }
 
+// ffmpegReports is ffmpegPlays that says how far it has come: see played.
+func ffmpegReports(t *testing.T, url string, length time.Duration) *process {
+	t.Helper()
+	return ffmpegPlayer(t, url, length, "-xerror", "-progress", "pipe:1")
+}
+
+// awaitPlayed waits until a player of ffmpegReports has played so much.
+func awaitPlayed(t *testing.T, p *process, length time.Duration) {
+	t.Helper()
+	eventually(t, 20*time.Second, p.name, func() error {
+		if got := played(p); got < length {
+			return fmt.Errorf("it has played %v of %v", got, length)
+		}
+		return nil
+	})
+}
+
 // mpvPlays starts mpv as a player without a screen.
 func mpvPlays(t *testing.T, url string, length time.Duration) *process {
 	t.Helper()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -16,14 +15,16 @@ import (
 	"weir/internal/web"
 )
 
-// release is the commit of the last release, whose edges must form one cluster with today's. It does not count viewers.
-const release = "7712784"
-
-// In the middle of an upgrade the edge with the lowest name, which would be the keeper, is still of the last release.
-// Viewers play through all edges, the logs stay quiet, and operators are told whose viewers are missing until that
-// edge is upgraded too.
+// In the middle of an upgrade the edge with the lowest name, which would be the keeper, is still of the first release,
+// which does not count viewers. Viewers play through all edges, the logs stay quiet, and operators are told whose
+// viewers are missing until that edge is upgraded too.
 func TestEdgesOfTheReleaseAndOfTodayFormOneCluster(t *testing.T) {
-	old := buildRelease(t)
+	story(t, tier.Edge, tier.Timing)
+	tier.Need(t, "git", "tar")
+	old, err := tier.Release(tier.FirstRelease)
+	if err != nil {
+		t.Fatal(err)
+	}
 	h := build(t, 3)
 	began := time.Now()
 	h.replace("e1", old)
@@ -106,7 +107,9 @@ func TestEdgesOfTheReleaseAndOfTodayFormOneCluster(t *testing.T) {
 	if refused == 0 || refused > most {
 		t.Errorf("e1 has refused %d requests, want one a minute of each other edge", refused)
 	}
-	if r := stats.Report(); r.Started != 18 || len(r.Failures)+len(r.Broken) > 0 || r.Stalls > 0 {
+	r := stats.Report()
+	tier.AtMost(t, "stalls", r.Stalls, 0)
+	if r.Started != 18 || len(r.Failures)+len(r.Broken) > 0 {
 		t.Errorf("viewers noticed: %v", r)
 	}
 	stop()
@@ -131,25 +134,4 @@ func (h *house) awaitCensus(edge string, bound time.Duration, want string) {
 		}
 		return nil
 	})
-}
-
-// buildRelease builds the binary of the last release from the repository's history, and returns its path.
-func buildRelease(t *testing.T) string {
-	t.Helper()
-	tier.Need(t, "git", "tar")
-	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil {
-		t.Skipf("this copy of the repository lacks commit %s (git fetch --unshallow)", release)
-	}
-	dir := t.TempDir()
-	archive := filepath.Join(dir, "source.tar")
-	for _, args := range [][]string{
-		{"git", "-C", "../..", "archive", "--output", archive, release},
-		{"tar", "-C", dir, "-xf", archive},
-		{"go", "-C", dir, "build", "-buildvcs=false", "-o", "weir", "./cmd/weir"},
-	} {
-		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("build release %s, which needs a clone with its history (git fetch --unshallow): %s: %v\n%s", release, args[0], err, out)
-		}
-	}
-	return filepath.Join(dir, "weir")
 }

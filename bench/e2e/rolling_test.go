@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/upstream"
 	"weir/internal/web"
 )
@@ -25,6 +25,7 @@ import (
 // balancer that asks /-/ready notice nothing: no request of theirs fails, none
 // stalls, and an edge that is new takes its place again.
 func TestRollingRestart(t *testing.T) {
+	story(t, tier.Edge, tier.Timing)
 	next := buildVersion(t, "v-next")
 	h := build(t, 3)
 	ctx, stop := context.WithCancel(t.Context())
@@ -57,7 +58,7 @@ func TestRollingRestart(t *testing.T) {
 		}
 		return nil
 	})
-	time.Sleep(2 * bench.ClipSegment) // until they have what a player keeps in store
+	time.Sleep(lasting(0, 2*bench.ClipSegment)) // for the count of stalls: until they have what a player keeps in store
 
 	for i := range h.edges {
 		name := fmt.Sprintf("e%d", i+1)
@@ -78,12 +79,13 @@ func TestRollingRestart(t *testing.T) {
 		h.replace(fmt.Sprintf("e%d", i+1), next)
 		f.takes(i)
 	}
-	time.Sleep(2 * bench.ClipSegment)
+	awaitFurther(t, h.rendition(0, "roll", rendition), 2)
 	stop()
 	running.Wait()
 	r := stats.Report()
 	t.Logf("%v; requests to each edge %v", r, f.counts())
-	if len(r.Failures) > 0 || r.Stalls > 0 {
+	tier.AtMost(t, "stalls", r.Stalls, 0)
+	if len(r.Failures) > 0 {
 		t.Error("viewers noticed")
 	}
 	for i := range h.edges {
@@ -101,9 +103,7 @@ func TestRollingRestart(t *testing.T) {
 func buildVersion(t *testing.T, version string) string {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "weir")
-	build := exec.Command("go", "build", "-ldflags", "-X main.version="+version, "-o", out, "../../cmd/weir")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
+	if err := tier.Build("", out, "-ldflags", "-X main.version="+version); err != nil {
 		t.Fatal(err)
 	}
 	return out
@@ -163,7 +163,7 @@ func client(t *testing.T, base string) *upstream.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := upstream.New(upstream.Options{Base: u, HeadTimeout: 30 * time.Second})
+	c, err := upstream.New(upstream.Options{Base: u, HeadTimeout: patience(time.Second)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func client(t *testing.T, base string) *upstream.Client {
 
 // watch asks edges whether they are ready until ctx is done.
 func (f *front) watch(ctx context.Context) {
-	probe := &http.Client{Timeout: time.Second}
+	probe := &http.Client{Timeout: patience(time.Second)}
 	for ctx.Err() == nil {
 		for i := range f.edges {
 			resp, err := probe.Get(f.h.admin[fmt.Sprintf("e%d", i+1)] + "/-/ready")

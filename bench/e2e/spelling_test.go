@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // Two edges in front of an origin that tells "a%2Bb" from "a+b", as S3 does: viewers of both get
 // what they name, to the letter, and the origin is asked once for each.
 func TestPathsReachTheOriginAsTheyWereSent(t *testing.T) {
+	story(t, tier.Edge)
 	asked := make(chan string, 100)
 	origin := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked <- r.Method + " " + r.RequestURI
@@ -46,7 +48,7 @@ query: all
 cluster: {bind: %s, advertise: %s, peers: %s, join: [%s], secret_file: cluster.key}
 admin: {listen: %s}
 drain: {delay: 0s}
-`, view, i+1, origin.URL, gossip, gossip, peers, seed, admin), 0o600); err != nil {
+%s`, view, i+1, origin.URL, gossip, gossip, peers, seed, admin, patientFetch()), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		start(t, fmt.Sprintf("e%d", i+1), weirBinary, "edge", "--config", file)

@@ -1,10 +1,10 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,27 +19,21 @@ import (
 // shown can be played again, as catch-up and as a programme that was cut of it: the same files
 // under the same names before and after, and nothing but a gap in between.
 func TestAKilledOriginGoesOnFromDisk(t *testing.T) {
+	story(t, tier.Origin)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	again := h.onDisk(t)
 	h.encode(t, "live", fmp4, separate, "-ignore_io_errors", "1") // on persistent connections FFmpeg ends with the origin
-	var first playlist.Segment
-	h.eventually(20*time.Second, "three segments", func() error {
-		m, err := h.media(h.edges[0]+"/t/"+h.token+"/live/live/", "360p/index.m3u8")
-		if err != nil || len(m.Segments) < 3 {
-			return fmt.Errorf("%d segments, %w", len(m.Segments), err)
-		}
-		first = m.Segments[0]
-		return nil
-	})
+	first := awaitListed(t, h.rendition(0, "live", "360p"), 3).Segments[0]
 	// FFmpeg catches up with one segment of six seconds, and the target duration follows it.
 	w := watchBy(t, bench.Rulebook{Follows: true}, h.origin+"/live/live/index.m3u8", h.url(0, "live"))
 	const length = 20 * time.Second
-	player := ffmpegPlayer(t, h.url(0, "live"), length, "-xerror", "-progress", "pipe:1")
-	time.Sleep(4 * time.Second)
+	player := ffmpegReports(t, h.url(0, "live"), length)
+	awaitPlayed(t, player, 4*time.Second)
 	h.nodes["origin"].kill()
 	time.Sleep(3 * time.Second) // so that the player asks meanwhile: it ends at a 502
 	again()
+	resumed := awaitListed(t, h.origin+"/live/live/360p/index.m3u8", 1).Next()
 	plays(t, player, 60*time.Second, false)
 	if got := played(player); got < length { // FFmpeg exits with 0 where a playlist cannot be reloaded
 		t.Errorf("the player ended after %v of %v", got, length)
@@ -49,7 +43,11 @@ func TestAKilledOriginGoesOnFromDisk(t *testing.T) {
 		t.Errorf("%v discontinuities: the channel began anew", n)
 	}
 
-	from, to := first.ProgramDateTime.UTC(), time.Now().UTC().Add(-4*time.Second)
+	// The past ends where the newest segment begins, behind the gap.
+	now := awaitMedia(t, h.origin+"/live/live/360p/index.m3u8", "three segments behind the gap", func(m *playlist.Media) bool {
+		return m.Next() >= resumed+3 && !slices.ContainsFunc(m.Segments[len(m.Segments)-3:], func(s playlist.Segment) bool { return s.Gap })
+	})
+	from, to := first.ProgramDateTime.UTC(), now.Segments[len(now.Segments)-1].ProgramDateTime.UTC()
 	const form = "20060102T150405Z"
 	past := h.edges[0] + "/t/" + h.token + "/live/live/@" + from.Format(form) + "-" + to.Format(form) + "/"
 	m, err := h.media(past, "360p/index.m3u8")
@@ -121,7 +119,7 @@ func (h *house) oneRun(t *testing.T, m *playlist.Media, first playlist.Segment) 
 	}
 }
 
-// playsAgain decodes all of what a playlist over the past has, in less than its time.
+// playsAgain decodes all of what a playlist over the past has, as fast as it can.
 func (h *house) playsAgain(t *testing.T, url string, m *playlist.Media) {
 	t.Helper()
 	p := start(t, "ffmpeg playing the past", "ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", url, "-map", "0:v:0", "-map", "0:a:0",

@@ -131,9 +131,8 @@ func (w *watcher) lacks(t *testing.T, tags ...string) {
 	}
 }
 
-// verdict ends the audit: no rule was broken, and hls-parser in strict mode
-// accepts every playlist that was seen.
-func (w *watcher) verdict(t *testing.T) {
+// keptRules ends the audit: no rule was broken. It needs no tool.
+func (w *watcher) keptRules(t *testing.T) {
 	t.Helper()
 	w.cancel()
 	w.done.Wait()
@@ -144,17 +143,25 @@ func (w *watcher) verdict(t *testing.T) {
 		}
 		t.Errorf("broken: %s", b)
 	}
-	tier.Need(t, "node")
-	if _, err := os.Stat("judge/node_modules/hls-parser"); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("hls-parser is not installed, and CI installs it")
-		}
-		t.Log("hls-parser is not installed (make node-tools): playlists were held to our own rules only")
-		return
-	}
+}
+
+// verdict is keptRules, and hls-parser in strict mode accepts every playlist that was seen.
+func (w *watcher) verdict(t *testing.T) {
+	t.Helper()
+	w.keptRules(t)
+	needPackage(t, "judge/node_modules/hls-parser")
 	out, err := exec.Command("node", "judge/judge.mjs", w.dir).CombinedOutput()
 	if err != nil {
 		t.Errorf("hls-parser, strict: %v\n%s", err, out)
 	}
 	t.Logf("hls-parser, strict: %s", strings.TrimSpace(string(out)))
+}
+
+// needPackage fails the test unless Node.js is installed, and the npm package at dir.
+func needPackage(t *testing.T, dir string) {
+	t.Helper()
+	tier.Need(t, "node")
+	if _, err := os.Stat(dir); err != nil {
+		t.Fatalf("%s is not installed: make deps installs the tools of all tiers", dir)
+	}
 }
