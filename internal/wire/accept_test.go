@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -35,6 +36,7 @@ func (l *scarce) Accept() (net.Conn, error) {
 // A node that has as many files open as it may goes on when some are closed again, whoever
 // listens, and its operator is told once. A listener that is broken ends.
 func TestRunningOutOfFilesEndsNoListener(t *testing.T) {
+	tier.Long(t)
 	f := func(start func(*testing.T, web.Handler, *slog.Logger) server, ask func(*testing.T, string)) {
 		t.Helper()
 		var book logBook

@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -180,6 +181,7 @@ func TestABalancerWithoutTheHeaderIsRefusedAndNamed(t *testing.T) {
 }
 
 func TestConnectionsThatWaitForTheirHeaderAreBounded(t *testing.T) {
+	tier.Long(t)
 	behindABalancer(t, FastOptions{Concurrency: 2, HeaderTimeout: 2 * time.Second}, func(b *balanced) {
 		var silent [2]*bufio.Reader
 		for i := range silent {
@@ -200,6 +202,7 @@ func TestConnectionsThatWaitForTheirHeaderAreBounded(t *testing.T) {
 
 // A reload replaces the server while a header is on its way: that viewer is served, and a silent one is not waited for.
 func TestAStopWaitsASecondForHeaders(t *testing.T) {
+	tier.Long(t)
 	behindABalancer(t, FastOptions{HeaderTimeout: time.Hour}, func(b *balanced) {
 		late, _ := dialRaw(b.T, b.addr)
 		dialRaw(b.T, b.addr)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -60,6 +61,7 @@ func TestAHandlersContextEndsWithTheAnswer(t *testing.T) {
 
 // A client that leaves while a body waits to be drained is noticed.
 func TestAClientThatLeavesADrainedBodyIsNoticed(t *testing.T) {
+	tier.Long(t)
 	ended := make(chan struct{}, 1)
 	onEngines(t, FastOptions{Handler: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
 		return web.NewResponse(200, piecemeal{web.String("abc"), func(ctx context.Context, _ io.Writer) (int64, error) {
@@ -116,6 +118,7 @@ func TestAConnectionAcceptedLastIsAnswered(t *testing.T) {
 
 // A handler that does not heed its context holds up no shutdown beyond its time.
 func TestAShutdownEndsInTime(t *testing.T) {
+	tier.Long(t)
 	for name, loops := range map[string]int{"loops": 1, "fasthttp": -1} {
 		t.Run(name, func(t *testing.T) {
 			release, in := make(chan struct{}), make(chan struct{})
@@ -165,6 +168,7 @@ func TestABodyThatPanicsAtOnceIsA500(t *testing.T) {
 
 // One who sends requests without an end and takes all answers leaves room for others.
 func TestAFloodOfRequestsDoesNotStopOthers(t *testing.T) {
+	tier.Long(t)
 	onEngines(t, FastOptions{Handler: immediateHandler(func(*web.Request) *web.Response { return web.NewResponse(204, nil) })},
 		func(t *testing.T, _ *Fast, addr string, _ func()) {
 			flood, _ := dialRaw(t, addr)

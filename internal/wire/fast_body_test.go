@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -17,6 +18,7 @@ import (
 // that: the next hears 503, and those who send little are served on. What went away, was
 // late or has come is there for others again.
 func TestBodiesThatAreOnlyAnnouncedAreBounded(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const size = 1 << 20
 	h := web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {

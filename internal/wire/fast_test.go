@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/web"
 )
@@ -69,6 +70,7 @@ func TestImmediateResponseIsNotServedAgain(t *testing.T) {
 // A client that pipelined another request, or garbage, before it left is found
 // out as well: its bytes hide the end of the connection from a plain peek.
 func TestClientThatLeavesBehindAPipelinedRequestIsNoticed(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	in, out := make(chan struct{}, 2), make(chan error, 2)
 	f := newFast(t, FastOptions{Handler: web.HandlerFunc(func(ctx context.Context, _ *web.Request) (*web.Response, error) {
@@ -265,21 +267,26 @@ func TestOptionsAreChecked(t *testing.T) {
 
 // A connection that drips its header, or sends none, is not held for long.
 func TestSlowHeaderIsCut(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	t.Parallel()
 	addr, stop := run(t, newFast(t, FastOptions{Handler: hitOrServe{}, HeaderTimeout: 300 * time.Millisecond, IdleTimeout: 300 * time.Millisecond}))
 	defer stop()
+	var longest time.Duration
 	for _, text := range []string{"", "G", "GET / HTTP/1.1\n", "POST / HTTP/1.1\nHost: weir\nContent-Length: 10\n\nabc"} {
 		c, r := dialRaw(t, addr)
 		say(t, c, text)
 		start := time.Now()
 		got, err := io.ReadAll(r)
-		if d := time.Since(start); errors.Is(err, os.ErrDeadlineExceeded) || d > 8*time.Second { // without the options it would be 10 s
-			t.Errorf("%q: open for %v, %v", text, d, err)
+		longest = max(longest, time.Since(start))
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("%q: it stays open", text)
 		}
 		if len(got) > 0 && !strings.HasPrefix(string(got), "HTTP/1.1 408 ") {
 			t.Errorf("%q: answered %.80q", text, got)
 		}
 	}
+	tier.AtMost(t, "a slow header is cut after", longest, 8*time.Second) // without the options it would be 10 s
 }
 
 // A stored hit through the adapter: what the wire itself costs.

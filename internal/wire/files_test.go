@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -85,18 +84,18 @@ func TestReserveOfFiles(t *testing.T) {
 	f(1<<20, false, 1024)
 	f(1<<20, true, 512)
 
-	first, err := os.Open(os.DevNull)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer first.Close()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer ln.Close()
 	c, _ := dialRaw(t, ln.Addr().String())
-	if n := descriptor(c); n <= int(first.Fd()) {
-		t.Errorf("a connection's descriptor is %d, and %d was open before", n, first.Fd())
+	raw, err := c.(*net.TCPConn).SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := -1
+	if err := raw.Control(func(fd uintptr) { want = int(fd) }); err != nil || descriptor(c) != want {
+		t.Errorf("a connection's descriptor is %d, want %d: %v", descriptor(c), want, err)
 	}
 }

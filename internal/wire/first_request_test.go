@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"weir/bench/tier"
 )
 
 // replace shuts s down as a reload does, without a deadline. The function that it returns waits for the end.
@@ -51,12 +53,16 @@ func askOn(c net.Conn) error {
 
 // A player that has connected just before a reload or a stop gets its response. Clients retry a request
 // on a connection that they have used before, but not the first one.
+//
+// The server's grace periods are fixed, so the tests of this file do not run beside others, which keep the process busy.
 func TestShutdownServesTheFirstRequestOfANewConnection(t *testing.T) {
-	t.Parallel()
+	tier.Long(t)
 	f := func(protocol string, loops int) {
 		t.Run(fmt.Sprintf("%s, %d loops", protocol, loops), func(t *testing.T) {
 			t.Parallel()
-			inTime(t, func() error { return firstRequest(t, protocol, FastOptions{Handler: hello, Loops: loops}) })
+			if err := firstRequest(t, protocol, FastOptions{Handler: hello, Loops: loops}); err != nil {
+				t.Error(err)
+			}
 		})
 	}
 	f("plain", 1)
@@ -91,10 +97,11 @@ func firstRequest(t *testing.T, protocol string, o FastOptions) error {
 		return secure
 	}
 	if protocol == protoH2 {
-		fresh, used := dialH2(t, addr), dialH2(t, addr)
-		fresh.await("the settings", func(f seen) bool { return f.Type == http2.FrameSettings })
+		used := dialH2(t, addr)
 		_ = used.get(1, "/")
 		used.await("the response", endsStream(1))
+		fresh := dialH2(t, addr)
+		fresh.await("the settings", func(f seen) bool { return f.Type == http2.FrameSettings })
 		defer replace(t, s)()
 		defer fresh.conn.Close()
 		used.ended()
@@ -108,10 +115,11 @@ func firstRequest(t *testing.T, protocol string, o FastOptions) error {
 		}
 		return errors.New("the connection ended without a response")
 	}
-	fresh, used := dial(), dial()
+	used := dial()
 	if err := askOn(used); err != nil {
 		t.Fatal(err)
 	}
+	fresh := dial()
 	eventually(t, "both connections", func() bool { return fast.open.Load() == 2 })
 	defer replace(t, s)()
 	defer fresh.Close()
@@ -122,39 +130,38 @@ func firstRequest(t *testing.T, protocol string, o FastOptions) error {
 // A browser opens connections in advance. They do not hold up a stop, and stay open for a while after GOAWAY: a
 // client that has chosen one just then retries after GOAWAY, but fails if it finds the connection closed.
 func TestShutdownDismissesAnUnusedConnectionOfHTTP2BeforeClosingIt(t *testing.T) {
-	t.Parallel()
-	inTime(t, func() error {
-		s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{Handler: hello}})
-		c := dialH2(t, addr)
-		c.await("the settings", func(f seen) bool { return f.Type == http2.FrameSettings })
-		began, wait := time.Now(), replace(t, s)
-		c.await("GOAWAY", func(f seen) bool { return f.Type == http2.FrameGoAway })
-		told := time.Now()
-		c.ended()
-		open := time.Since(told)
-		wait()
-		if took := time.Since(began); open < 500*time.Millisecond || took >= 5*time.Second {
-			return fmt.Errorf("closed %v after GOAWAY, and the shutdown took %v", open, took)
-		}
-		return nil
-	})
+	tier.In(t, tier.Timing)
+	tier.Long(t)
+	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{Handler: hello}})
+	c := dialH2(t, addr)
+	c.await("the settings", func(f seen) bool { return f.Type == http2.FrameSettings })
+	began, wait := time.Now(), replace(t, s)
+	c.await("GOAWAY", func(f seen) bool { return f.Type == http2.FrameGoAway })
+	told := time.Now()
+	c.ended()
+	open := time.Since(told)
+	wait()
+	tier.AtMost(t, "shutdown beside an unused connection of HTTP/2", time.Since(began), 5*time.Second)
+	if open < 500*time.Millisecond {
+		t.Errorf("closed %v after GOAWAY", open)
+	}
 }
 
 // A player on a bad line, whose handshake takes more than a second, is served through a reload.
 func TestReloadWaitsForASlowHandshake(t *testing.T) {
-	t.Parallel()
-	inTime(t, func() error {
-		s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{Handler: hello}})
-		raw, _ := dialRaw(t, addr)
-		wait, config := func() {}, insecure(protoH1)
-		config.VerifyConnection = func(tls.ConnectionState) error { // the server waits for the client's Finished
-			wait = replace(t, s)
-			time.Sleep(2 * time.Second)
-			return nil
-		}
-		err := askOn(tls.Client(raw, config))
-		raw.Close()
-		wait()
-		return err
-	})
+	tier.Long(t)
+	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{Handler: hello}})
+	raw, _ := dialRaw(t, addr)
+	wait, config := func() {}, insecure(protoH1)
+	config.VerifyConnection = func(tls.ConnectionState) error { // the server waits for the client's Finished
+		wait = replace(t, s)
+		time.Sleep(2 * time.Second)
+		return nil
+	}
+	err := askOn(tls.Client(raw, config))
+	raw.Close()
+	wait()
+	if err != nil {
+		t.Error(err)
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/upstream"
 	"weir/internal/web"
 )
@@ -73,6 +74,7 @@ func statusOf(t *testing.T, c net.Conn) int {
 // 503 for the rest; another is not touched by that; places that are given back
 // are there again, also at a listener that took the first one's place.
 func TestConnectionsOfOneAddressAreBounded(t *testing.T) {
+	tier.Long(t)
 	gate, reg := &doorman{most: 3}, prometheus.NewRegistry()
 	var book logBook
 	start := func() (string, *Fast, func()) {
@@ -148,6 +150,7 @@ func TestConnectionsOfOneAddressAreBounded(t *testing.T) {
 // The bound of all connections is heard of as well: fasthttp's own answers
 // without a word to the operator.
 func TestViewersBeyondAllConnectionsAreTurnedAway(t *testing.T) {
+	tier.Long(t)
 	gate := &doorman{most: 100}
 	f := newFast(t, FastOptions{Handler: ok200("in"), Concurrency: 2, Gate: gate})
 	addr, stop := run(t, f)
@@ -202,6 +205,7 @@ func TestMeterShowsWhatIsUnderWay(t *testing.T) {
 // Who asks a listener that has no room is told so, and takes it for an answer: it came
 // after the request.
 func TestClientGetsThe503OfAFullListener(t *testing.T) {
+	tier.Long(t)
 	f := newFast(t, FastOptions{Handler: ok200("in"), Concurrency: 1})
 	addr, stop := run(t, f)
 	defer stop()

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"golang.org/x/net/http2"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/internal/wire/h2"
 )
@@ -33,6 +34,7 @@ func (c *h2Client) ended() {
 // table. The connection is ended after a bounded number, and told so. A flood of requests
 // is too much work for a busy machine: h2.TestFloodsEndTheConnection has none.
 func TestAbusesOfHTTP2EndTheirConnection(t *testing.T) {
+	tier.Long(t)
 	f := func(name string, what h2.Abuse, bound int, one func(c *h2Client, i int) error) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -117,6 +119,7 @@ func TestAbusesOfHTTP2EndTheirConnection(t *testing.T) {
 // A header that is small on the wire and huge behind it (HPACK), or that never ends, is
 // refused without being built, and reaches no handler.
 func TestHeaderBombsAreRefused(t *testing.T) {
+	tier.Long(t)
 	f := func(name string, bomb func(c *h2Client) func() error) {
 		t.Run(name, func(t *testing.T) {
 			_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{Handler: unreached(t)}})

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/internal/wire/adapter"
@@ -188,6 +189,7 @@ func endsStream(id uint32) func(seen) bool {
 // OP-02: one connection with 64 blocked streams still serves a segment in < 100 ms and
 // answers PING.
 func TestOP02BlockedStreamsDoNotHoldUpASegment(t *testing.T) {
+	tier.In(t, tier.Timing)
 	segment := bytes.Repeat([]byte("x"), 60<<10)
 	parked := make(chan struct{}, 64)
 	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{Handler: web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -207,24 +209,15 @@ func TestOP02BlockedStreamsDoNotHoldUpASegment(t *testing.T) {
 	for range 64 {
 		<-parked
 	}
-	for i := uint32(0); ; i++ { // the best of ten: the machine may be busy, and is not for ever
-		start := time.Now()
-		_ = c.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, uint32(len(segment))) })
-		if err := c.get(201+2*i, "/segment"); err != nil {
-			t.Fatal(err)
-		}
-		if s := c.await("the segment", endsStream(201+2*i)); s.Type != http2.FrameData {
-			t.Fatalf("the segment's stream ended with %v", s)
-		}
-		d := time.Since(start)
-		t.Logf("the segment took %v", d)
-		if d < 100*time.Millisecond {
-			break
-		}
-		if i == 9 {
-			t.Fatal("each took 100 ms and more")
-		}
+	start := time.Now()
+	_ = c.do(func(fr *http2.Framer) error { return fr.WriteWindowUpdate(0, uint32(len(segment))) })
+	if err := c.get(201, "/segment"); err != nil {
+		t.Fatal(err)
 	}
+	if s := c.await("the segment", endsStream(201)); s.Type != http2.FrameData {
+		t.Fatalf("the segment's stream ended with %v", s)
+	}
+	tier.AtMost(t, "a segment beside 64 blocked streams", time.Since(start), 100*time.Millisecond)
 	_ = c.do(func(fr *http2.Framer) error { return fr.WritePing(false, [8]byte{7}) })
 	c.await("the answer to PING", func(s seen) bool {
 		return s.Type == http2.FramePing && s.Flags.Has(http2.FlagPingAck) && s.ping == [8]byte{7}
@@ -258,6 +251,7 @@ func TestAbortedBodyResetsItsStream(t *testing.T) {
 // A body that trickles, each byte in good time, is held no longer than one over HTTP/1.1:
 // as a whole it has the time that a request has. One that is long and quick is none of it.
 func TestABodyOverHTTP2HasTheTimeOfARequest(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const patience, most = 3 * time.Second, 128 << 10
 	h := web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
@@ -286,7 +280,7 @@ func TestABodyOverHTTP2HasTheTimeOfARequest(t *testing.T) {
 		}
 	}
 	for _, h2 := range []bool{false, true} {
-		ctx, stop := context.WithTimeout(t.Context(), 3*patience) // and then it is whole
+		ctx, stop := context.WithTimeout(t.Context(), soon) // and then it is whole
 		f(h2, trickle{ctx, patience / 20}, http.StatusRequestTimeout)
 		stop()
 		f(h2, bytes.NewReader(make([]byte, most)), http.StatusOK)
@@ -313,6 +307,7 @@ func (r trickle) Read(p []byte) (int, error) {
 // A client that never opens the window of a stream pins a segment no longer than one that
 // reads nothing: the stream is reset. Its other streams, with windows, go on.
 func TestStreamWithoutWindowIsCut(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	var bodies [16]*spool.Buffer
 	var closed atomic.Int32
@@ -363,12 +358,10 @@ func (c closing) Close() { c.n.Add(1); c.Body.Close() }
 
 // A client may have so many requests at once and no more; those it has go on.
 func TestStreamsOfAConnectionAreBounded(t *testing.T) {
-	var running, most atomic.Int32
+	var running, most atomic.Int64
 	let := make(chan struct{})
 	_, addr := startTLS(t, TLSOptions{Streams: 10, FastOptions: FastOptions{Handler: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {
-		if n := running.Add(1); n > most.Load() {
-			most.Store(n)
-		}
+		raise(&most, running.Add(1))
 		<-let
 		running.Add(-1)
 		return web.Text(200, "ok"), nil

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -23,7 +24,11 @@ type slowPlayer struct {
 }
 
 func newSlowPlayer(t *testing.T, sizes map[string]int, window uint32, rate int64) *slowPlayer {
-	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{MinSendRate: rate, WriteStall: 3 * time.Second, Handler: web.HandlerFunc(func(_ context.Context, r *web.Request) (*web.Response, error) {
+	stall := time.Hour // only a test that demands a rate is about who is cut
+	if rate > 0 {
+		stall = 3 * time.Second
+	}
+	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{MinSendRate: rate, WriteStall: stall, Handler: web.HandlerFunc(func(_ context.Context, r *web.Request) (*web.Response, error) {
 		return web.NewResponse(200, web.Bytes(make([]byte, sizes[r.Path])), "Priority", "u="+r.Path[1:]), nil
 	})}})
 	raw, err := net.Dial("tcp", addr)
@@ -67,6 +72,7 @@ func (p *slowPlayer) sum(streams ...uint32) (n int) {
 
 // On a slow line sound overtakes the pictures that are on their way, and these come all the same.
 func TestSoundOvertakesPictures(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const sound, picture = 256 << 10, 2 << 20
 	p := newSlowPlayer(t, map[string]int{"/3": picture, "/2": sound}, 4<<20, 0)
@@ -85,6 +91,7 @@ func TestSoundOvertakesPictures(t *testing.T) {
 
 // A client that reads enough for one stream keeps no others, with all that they hold.
 func TestStreamsThatShareTooLittleAreCut(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	p := newSlowPlayer(t, map[string]int{"/3": 8 << 20}, 16<<20, 1<<20)
 	for i := range uint32(16) {
@@ -96,6 +103,7 @@ func TestStreamsThatShareTooLittleAreCut(t *testing.T) {
 // Three segments that a player fetches at once come one after the other, and no one waits for so long
 // that he is cut for it: each has to come at 256 KiB a second, and all share 2 MB.
 func TestWhoWaitsForHisTurnIsNotCut(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const size = 8 << 20
 	p := newSlowPlayer(t, map[string]int{"/3": size}, 16<<20, 256<<10)
@@ -105,6 +113,7 @@ func TestWhoWaitsForHisTurnIsNotCut(t *testing.T) {
 
 // A player that takes no more of what is urgent gets the rest.
 func TestAStreamWithoutWindowHoldsUpNobody(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const picture = 1 << 20
 	p := newSlowPlayer(t, map[string]int{"/1": 3 * picture, "/3": picture}, picture, 0)
@@ -117,6 +126,7 @@ func TestAStreamWithoutWindowHoldsUpNobody(t *testing.T) {
 // A phone that loses its slow line in the middle of a segment loses its connection after WriteStall, as it would
 // on a fast line.
 func TestASlowReaderThatStopsLosesItsConnection(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{WriteStall: 2 * time.Second, IdleTimeout: time.Hour, Handler: immediateHandler(func(*web.Request) *web.Response {
 		return web.NewResponse(200, web.Bytes(make([]byte, 32<<20)))
@@ -161,6 +171,7 @@ func (c slowly) Read(p []byte) (int, error) {
 
 // A viewer over HTTP/2 who is in the middle of a segment when the node stops gets the rest of it.
 func TestAStopCutsNobodyWhoTakesHisSegmentSlowly(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	want := bytes.Repeat([]byte("0123456789abcdef"), 6<<20/16)
 	addr, stop := run(t, newTLSFor(t, TLSOptions{FastOptions: FastOptions{Handler: immediateHandler(func(*web.Request) *web.Response {

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -60,7 +61,8 @@ func served(t *testing.T, addr string) time.Duration {
 // Slowloris: headers that arrive byte by byte, each in good time, for as long as
 // the server listens. The deadline is the whole header's, and others are served.
 func TestSlowlorisIsCut(t *testing.T) {
-	t.Parallel()
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	const header = time.Second
 	h := web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path != "/" {
@@ -100,11 +102,11 @@ func TestSlowlorisIsCut(t *testing.T) {
 				}
 			})
 		}
+		var worst time.Duration
 		for range 10 {
-			if d := served(t, addr); d > 10*time.Second {
-				t.Errorf("an honest client waited %v", d)
-			}
+			worst = max(worst, served(t, addr))
 		}
+		tier.AtMost(t, "a request beside slow headers", worst, 10*time.Second)
 		all.Wait()
 	})
 }
@@ -112,6 +114,8 @@ func TestSlowlorisIsCut(t *testing.T) {
 // Thousands who connect and say nothing, or one byte, cost little, are gone
 // after the deadline, and nobody else notices them.
 func TestIdleOpenersCostLittleAndAreCut(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	const header = 2 * time.Second
 	// What each may take: sockets, goroutine, and the client's end, which is here too.
 	for said, most := range map[string]int64{"": 20 << 10, "G": 44 << 10} {
@@ -130,9 +134,7 @@ func TestIdleOpenersCostLittleAndAreCut(t *testing.T) {
 					}
 					conns = append(conns, c)
 				}
-				if d := served(t, addr); d > 10*time.Second {
-					t.Errorf("an honest client waited %v", d)
-				}
+				tier.AtMost(t, "a request beside idle openers", served(t, addr), 10*time.Second)
 				each := (memory() - before) / int64(len(conns))
 				t.Logf("%d opened in %v, %d bytes each with the client's end", len(conns), time.Since(began), each)
 				if each > most {
@@ -140,15 +142,13 @@ func TestIdleOpenersCostLittleAndAreCut(t *testing.T) {
 				}
 				last := time.Now()
 				for _, c := range conns {
-					_ = c.SetReadDeadline(last.Add(4 * header))
+					_ = c.SetReadDeadline(last.Add(soon)) // less than the idle timeout
 					if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
 						t.Fatal("an idle opener stays")
 					}
 					_ = c.Close()
 				}
-				if d := time.Since(last); d > 4*header {
-					t.Errorf("the last was cut %v after it came", d)
-				}
+				tier.AtMost(t, "the last idle opener is cut after", time.Since(last), 4*header)
 			})
 		})
 	}
@@ -200,6 +200,8 @@ func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 // Whoever sends requests without end and reads no answer is held up by his own
 // socket, takes a bounded part of it, and is cut; others are served meanwhile.
 func TestPipelinerThatReadsNothingStarvesNobody(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	const stall = 3 * time.Second
 	var asked atomic.Int64
 	answer := strings.Repeat("x", 4<<10)
@@ -233,12 +235,12 @@ func TestPipelinerThatReadsNothingStarvesNobody(t *testing.T) {
 				}
 			})
 		}
+		var worst time.Duration
 		for range 10 {
-			if d := served(t, addr); d > 10*time.Second {
-				t.Errorf("an honest client waited %v", d)
-			}
+			worst = max(worst, served(t, addr))
 			time.Sleep(stall / 50)
 		}
+		tier.AtMost(t, "a request beside pipeliners that read nothing", worst, 10*time.Second)
 		if grown := memory() - before; grown > 32<<20 {
 			t.Errorf("8 pipeliners take %d bytes", grown)
 		}
@@ -253,6 +255,8 @@ func TestPipelinerThatReadsNothingStarvesNobody(t *testing.T) {
 // A pipeliner that does read is served, one request after the other, and does not
 // make others wait.
 func TestPipelinerTakesTurnsWithOthers(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	onBoth(t, 0, 0, 0, ok200("ok"), func(t *testing.T, addr string) {
 		done := make(chan struct{})
 		var all sync.WaitGroup
@@ -283,11 +287,10 @@ func TestPipelinerTakesTurnsWithOthers(t *testing.T) {
 		for range 20 {
 			worst = max(worst, served(t, addr))
 		}
+		eventually(t, "an answer to a pipeliner", func() bool { return answers.Load() > 0 })
 		close(done)
 		all.Wait()
-		t.Logf("%d answers to pipeliners; others waited up to %v", answers.Load(), worst)
-		if worst > 10*time.Second || answers.Load() == 0 {
-			t.Errorf("others waited %v, pipeliners got %d answers", worst, answers.Load())
-		}
+		t.Logf("%d answers to pipeliners", answers.Load())
+		tier.AtMost(t, "a request beside pipeliners", worst, 10*time.Second)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
+	"weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/web"
 )
@@ -23,6 +24,7 @@ import (
 // What the kernel sends from our memory lies in the queue of a socket when the body is long gone,
 // until its client reads it. Nothing that is kept meanwhile may show through.
 func TestWhatIsSentWithoutACopyIsNeverWrittenTo(t *testing.T) {
+	tier.Long(t)
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: 16 << 20})
 	if !slab.Sends() {
 		t.Fatal("this system has no such memory")
@@ -81,6 +83,7 @@ func (b *told) Close() {
 // Most viewers' connections are idle most of the time: each costs a few hundred bytes, and no
 // goroutine.
 func TestIdleConnectionsCostLittle(t *testing.T) {
+	tier.Long(t)
 	const many, most = 2000, 512
 	f := newFast(t, FastOptions{Loops: 2, Handler: immediateHandler(func(*web.Request) *web.Response { return web.Text(200, "here") })})
 	addr, stop := run(t, f)

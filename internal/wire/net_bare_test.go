@@ -2,19 +2,20 @@ package wire
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
 // Whoever sets up an encoder learns from the answer what is wrong with its requests, also where they
 // are so wrong that no handler sees them, and the log says it too.
 func TestWhatIsRefusedUnreadSaysWhy(t *testing.T) {
+	tier.Long(t)
 	var book logBook
 	addr, _ := startNet(t, NetOptions{MaxHeader: 20 << 10, Log: slog.New(slog.NewTextHandler(&book, nil)),
 		Handler: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(200, "read"), nil })})
@@ -62,25 +63,26 @@ func TestAnswersWithinAFileStay(t *testing.T) {
 
 // Encoders that are refused, and still send, keep no others out.
 func TestTheRefusedGiveUpTheirPlaces(t *testing.T) {
+	tier.Long(t)
 	addr, _ := startNet(t, NetOptions{MaxConns: 3, Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
 		if req.Path == "/bad" {
 			return nil, web.Errorf(http.StatusForbidden, "no")
 		}
 		return web.Text(200, "in"), nil
 	})})
-	ask := func(path, more string, want int) error {
+	ask := func(path, more string, want int) {
+		t.Helper()
 		c, r := dialRaw(t, addr)
 		say(t, c, "PUT "+path+" HTTP/1.1\nHost: weir\n"+more+"Content-Length: 1000000\n\n")
 		resp, err := http.ReadResponse(r, nil)
 		if err != nil || resp.StatusCode != want {
-			return fmt.Errorf("%s: %v %v, want %d", path, resp, err, want)
+			t.Fatalf("%s: %v %v, want %d", path, resp, err, want)
 		}
-		_, _ = io.Copy(io.Discard, resp.Body)
-		return nil
+		_, _ = io.Copy(io.Discard, r) // the server frees the place before it closes its half
 	}
 	for _, more := range []string{"", "Connection: close\n"} {
 		for range 6 {
-			inTime(t, func() error { return ask("/bad", more, 403) })
+			ask("/bad", more, 403)
 		}
 	}
 }

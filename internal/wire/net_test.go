@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -166,6 +167,9 @@ func TestUploadOutlivesASenderThatClosesAtOnce(t *testing.T) {
 func TestUploadEndsWellOnlyAtItsEnd(t *testing.T) {
 	f := func(name, body string, pause time.Duration, half bool, status int, reason string) {
 		t.Run(name, func(t *testing.T) {
+			if pause > 0 {
+				tier.Long(t)
+			}
 			t.Parallel()
 			result := make(chan error, 1)
 			progress := soon

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/wire/h2"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -17,6 +18,7 @@ import (
 // A load balancer that speaks otherwise than weir gets all viewers refused: its operator finds one
 // line that says what to switch where, however often that happens.
 func TestOtherProtocolsAreNamed(t *testing.T) {
+	tier.Long(t)
 	const (
 		v1       = "PROXY TCP4 192.0.2.1 192.0.2.2 40000 443\r\n"
 		v2       = proxyV2 + "\x21\x11\x00\x0c\xc0\x00\x02\x01\xc0\x00\x02\x02\x9c\x40\x01\xbb"

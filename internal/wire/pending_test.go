@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -68,6 +69,7 @@ func (h *pendingRequest) Cancel() {
 // The pending request of a client that leaves is cancelled, others for the same object are not disturbed,
 // and a shutdown waits for them.
 func TestClientThatLeavesCancelsItsPendingRequest(t *testing.T) {
+	tier.Long(t)
 	release := make(chan struct{})
 	p := &pendingHandler{Handler: web.HandlerFunc(func(ctx context.Context, _ *web.Request) (*web.Response, error) {
 		select {
@@ -107,6 +109,7 @@ func TestClientThatLeavesCancelsItsPendingRequest(t *testing.T) {
 
 // The exchange of a request that timed out is used again, also for one that has to wait for its response.
 func TestPendingRequestAfterRequestTimeout(t *testing.T) {
+	tier.Long(t)
 	p := &pendingHandler{Handler: web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(200, "here"), nil })}
 	addr, stop := run(t, newFast(t, FastOptions{Loops: 1, Handler: p, HeaderTimeout: time.Second}))
 	defer stop()

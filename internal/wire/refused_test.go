@@ -3,7 +3,6 @@ package wire
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -11,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/internal/wire/adapter"
 )
@@ -93,19 +93,18 @@ func TestSecretInARefusedPathIsNotLogged(t *testing.T) {
 // An encoder that sends the length, says "Connection: close" and goes on sending
 // is told why its upload is refused, and is not met by a reset.
 func TestRefusalReachesASenderThatClosesAfterwards(t *testing.T) {
+	tier.Long(t)
 	addr, _ := startNet(t, NetOptions{Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
 		_, _ = io.CopyN(io.Discard, req.Body, 1000)
 		return nil, web.Errorf(http.StatusRequestEntityTooLarge, "too much")
 	})})
-	inTime(t, func() error { // which is linger
-		c, r := dialRaw(t, addr)
-		say(t, c, "PUT /x HTTP/1.1\nHost: weir\nConnection: close\nContent-Length: 10485760\n\n")
-		if _, err := c.Write(make([]byte, 10<<20)); err != nil {
-			return fmt.Errorf("the sender was cut: %w", err)
-		}
-		if resp, err := http.ReadResponse(r, nil); err != nil || resp.StatusCode != 413 {
-			return fmt.Errorf("answered %v, %v", resp, err)
-		}
-		return nil
-	})
+	c, r := dialRaw(t, addr)
+	body := make([]byte, 10<<20) // beforehand: the server reads on for linger only
+	say(t, c, "PUT /x HTTP/1.1\nHost: weir\nConnection: close\nContent-Length: 10485760\n\n")
+	if _, err := c.Write(body); err != nil {
+		t.Fatal("the sender was cut:", err)
+	}
+	if resp, err := http.ReadResponse(r, nil); err != nil || resp.StatusCode != 413 {
+		t.Errorf("answered %v, %v", resp, err)
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -23,6 +24,7 @@ import (
 // turned away hears why, those that are in are served on, and a place that is given back is
 // there for the next.
 func TestConnectionsAreBounded(t *testing.T) {
+	tier.Long(t)
 	var book logBook
 	reg := prometheus.NewRegistry()
 	addr, _ := startNet(t, NetOptions{MaxConns: 3, Name: "ingest", Registerer: reg, Log: slog.New(slog.NewTextHandler(&book, nil)),
@@ -87,6 +89,8 @@ func TestConnectionsAreBounded(t *testing.T) {
 
 // A flood of connections that are turned away is not a flood of goroutines.
 func TestTurnedAwayConnectionsCostLittle(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	addr, _ := startNet(t, NetOptions{MaxConns: 1, Handler: unreached(t)})
 	held, _ := dialRaw(t, addr)
 	say(t, held, "GET / HTTP/1.1\n") // never ends
@@ -106,9 +110,8 @@ func TestTurnedAwayConnectionsCostLittle(t *testing.T) {
 		}
 		_ = c.Close()
 	}
-	if d := time.Since(began); d > maxLeaving*linger/2 { // one after the other they would take four times that
-		t.Errorf("turning away took %v", d)
-	}
+	// One after the other they would take four times that.
+	tier.AtMost(t, "turning a flood away", time.Since(began), maxLeaving*linger/2)
 }
 
 // An encoder is told 403 of a path it may not write: DASH-IF Ingest 1.2.

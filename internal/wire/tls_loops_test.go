@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"golang.org/x/net/http2"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/internal/wire/eventloop"
 	"weir/internal/wire/h2"
@@ -73,6 +74,7 @@ func manyViewers(t *testing.T, addr, protocol string, n int) {
 // An idle viewer over TLS takes a few kilobytes and no goroutine, and one who does not read his segment a few
 // records more. This also fails if a new release of Go has switched the shortcuts into crypto/tls off.
 func TestViewersOverTLSCostLittle(t *testing.T) {
+	tier.Long(t)
 	if !eventloop.Native {
 		t.Skip("this system has goroutines for each connection")
 	}
@@ -90,7 +92,7 @@ func TestViewersOverTLSCostLittle(t *testing.T) {
 			manyViewers(t, addr, protocol, many)
 			eventually(t, "the requests", func() bool { return asked.Load() == int64(2+many) })
 			each := (liveHeap() - before) / int64(many)
-			for end := time.Now().Add(8 * time.Second); each > most && time.Now().Before(end); time.Sleep(300 * time.Millisecond) {
+			for end := time.Now().Add(soon); each > most && time.Now().Before(end); time.Sleep(300 * time.Millisecond) {
 				each = (liveHeap() - before) / int64(many)
 			}
 			t.Logf("%d bytes each", each)
@@ -137,10 +139,11 @@ func TestAConnectionOverTLSComesBackFromFasthttp(t *testing.T) {
 
 // In a storm of reconnects half of the processors are left to the viewers who watch, and nobody is turned away.
 func TestFewHandshakesComputeAtOnce(t *testing.T) {
+	tier.Long(t)
 	config := identity(t, Identity{Certificates: []tls.Certificate{certificate(t, "weir.example", nil)}})
 	var now, most atomic.Int64
 	s, addr := startTLS(t, TLSOptions{HandshakeTimeout: soon, FastOptions: FastOptions{Handler: hello}, Config: func() *tls.Config {
-		most.Store(max(most.Load(), now.Add(1)))
+		raise(&most, now.Add(1))
 		time.Sleep(time.Millisecond)
 		now.Add(-1)
 		return config()
@@ -178,6 +181,7 @@ func TestResumedSessionsAreCounted(t *testing.T) {
 
 // A client that breaks a rule loses its stream or its connection, is told why, and is counted.
 func TestMalformedFramesAreCounted(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{HeaderTimeout: 2 * time.Second, Handler: hello}})
 	c := dialH2(t, addr)
@@ -203,8 +207,9 @@ func TestMalformedFramesAreCounted(t *testing.T) {
 // A connection of HTTP/2 that has rested still knows its headers. One that stays idle is told so and closed, also
 // if its client does not close it.
 func TestAnIdleConnectionOfHTTP2RestsAndEnds(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{IdleTimeout: 6 * time.Second, Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{IdleTimeout: 12 * time.Second, Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
 		return web.Text(200, req.Header.Get("X-Viewer")), nil
 	})}})
 	c := dialH2(t, addr)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -186,6 +187,7 @@ func TestAFloodOfKeyUpdatesDoesNotStopOthers(t *testing.T) {
 
 // A record that comes byte by byte does not keep its connection beyond the time that a request has.
 func TestARecordThatDripsIsCut(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	_, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{HeaderTimeout: time.Second, Handler: unreached(t)}})
 	c := dialRecords(t, addr, "http/1.1")

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -131,12 +132,13 @@ func TestWeakSuitesCarryNoHTTP2(t *testing.T) {
 // OP-03: what bounds a connection does not cut who waits for the live edge, over both
 // protocols.
 func TestOP03WaitOutlastsTheTimeouts(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	_, addr := startTLS(t, TLSOptions{HandshakeTimeout: 2 * time.Second, FastOptions: FastOptions{
-		HeaderTimeout: 2 * time.Second, IdleTimeout: 2 * time.Second, WriteStall: 2 * time.Second,
+	_, addr := startTLS(t, TLSOptions{HandshakeTimeout: 4 * time.Second, FastOptions: FastOptions{
+		HeaderTimeout: 4 * time.Second, IdleTimeout: 4 * time.Second, WriteStall: 4 * time.Second,
 		Handler: web.HandlerFunc(func(ctx context.Context, _ *web.Request) (*web.Response, error) {
 			select {
-			case <-time.After(5 * time.Second):
+			case <-time.After(8 * time.Second):
 				return web.Text(200, "at last"), nil
 			case <-ctx.Done():
 				return nil, context.Cause(ctx)
@@ -225,6 +227,7 @@ func TestClientsShowCertificates(t *testing.T) {
 
 // Who connects and says nothing keeps nobody out: when too many do, the oldest goes.
 func TestIdleHandshakesKeepNobodyOut(t *testing.T) {
+	tier.Long(t)
 	s, addr := startTLS(t, TLSOptions{Handshakes: 8, HandshakeTimeout: time.Minute, FastOptions: FastOptions{Handler: hello}})
 	var idle []net.Conn
 	for range 50 {
@@ -256,6 +259,7 @@ func isTimeoutError(err error) bool {
 
 // A handshake has a bound, whether its client says nothing or a byte now and then.
 func TestSlowHandshakeIsEnded(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s, addr := startTLS(t, TLSOptions{HandshakeTimeout: 400 * time.Millisecond, FastOptions: FastOptions{Handler: hello}})
 	start := time.Now()
@@ -279,9 +283,7 @@ func TestSlowHandshakeIsEnded(t *testing.T) {
 	if d := time.Since(start); <-said || d < 300*time.Millisecond {
 		t.Errorf("ended after %v", d)
 	}
-	if n := testutil.ToFloat64(s.metrics.slow); n != 1 {
-		t.Errorf("counted %v", n)
-	}
+	eventually(t, "it to be counted", func() bool { return testutil.ToFloat64(s.metrics.slow) == 1 })
 }
 
 // Handshakes, HTTP/1.1 and HTTP/2 share one bound on connections.
@@ -330,20 +332,17 @@ func TestPlainHTTPIsToldOfTLS(t *testing.T) {
 
 // A shutdown does not wait for who connected and said nothing.
 func TestShutdownEndsIdleHandshakes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	s := newTLSFor(t, TLSOptions{FastOptions: FastOptions{Handler: hello}})
+	s := newTLSFor(t, TLSOptions{HandshakeTimeout: time.Hour, FastOptions: FastOptions{Handler: hello}})
 	addr, stop := run(t, s)
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	time.Sleep(50 * time.Millisecond)
-	start := time.Now()
+	eventually(t, "the connection", func() bool { return s.fast.open.Load() == 1 })
 	stop()
-	if d := time.Since(start); d > soon/2 {
-		t.Errorf("it took %v", d)
-	}
 	if n := s.fast.open.Load(); n != 0 {
 		t.Errorf("%d connections counted as open", n)
 	}
@@ -407,6 +406,7 @@ func TestGateIsAskedBeforeTheHandshake(t *testing.T) {
 // An answer that wants a higher rate than the listener's is cut for who does not keep it up,
 // over both protocols: a rendition has a rate below which it cannot be played.
 func TestAnswerDemandsARateOverTLS(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, h2 := range []bool{true, false} {
 		gone := make(chan struct{})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -18,6 +19,7 @@ import (
 // nowhere and clients that take nothing: who is parked hears why, who is in the middle of a
 // body is cut, each body is closed, and each place at the gate given back.
 func TestShutdownOutOfPatienceEndsTLS(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	gate := &doorman{most: 1000}
 	parked, causes := make(chan bool, 8), make(chan error, 8)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,19 +30,9 @@ func TestMain(m *testing.M) {
 // happens fails all the same; what a busy machine does late does not.
 const soon = 30 * time.Second
 
-// inTime tries until nothing is wrong, ten times at most: for what somebody has a second or
-// less to do, which a busy machine does not always do in that.
-func inTime(t *testing.T, try func() error) {
-	t.Helper()
-	for i := 1; ; i++ {
-		err := try()
-		if err == nil || t.Failed() {
-			return
-		}
-		if i == 10 {
-			t.Fatal(err)
-		}
-		t.Logf("try %d: %v", i, err)
+// raise sets most to n if that is more.
+func raise(most *atomic.Int64, n int64) {
+	for old := most.Load(); n > old && !most.CompareAndSwap(old, n); old = most.Load() {
 	}
 }
 

@@ -106,7 +106,7 @@ func sourceSum(t *testing.T, names []string) string {
 	files := token.NewFileSet()
 	conn, err := parser.ParseFile(files, filepath.Join(build.Default.GOROOT, "src/crypto/tls/conn.go"), nil, 0)
 	if err != nil {
-		t.Skip("this machine lacks the source of Go: ", err)
+		t.Fatal("this test needs the source of Go in GOROOT: ", err)
 	}
 	var source strings.Builder
 	for _, d := range conn.Decls {

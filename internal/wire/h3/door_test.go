@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
+
+	"weir/bench/tier"
 )
 
 // oneEach is a Gate with room for one connection.
@@ -84,6 +86,7 @@ func TestUnprovenAddressesTakeNoPlace(t *testing.T) {
 
 // Clients that begin a handshake and stop are bounded in number and in time.
 func TestHandshakesAreBounded(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := start(t, Options{Limits: Limits{Handshakes: 2, HeaderTimeout: 8 * time.Second}})
 	for n := range int64(2) {

@@ -107,6 +107,10 @@ type client struct {
 }
 
 func (r *running) try(config *quic.Config) (*client, error) {
+	if config == nil {
+		config = new(quic.Config)
+	}
+	config.HandshakeIdleTimeout = soon
 	qc, err := quic.DialAddr(r.t.Context(), r.addr, clientConfig(), config)
 	if err != nil {
 		return nil, err

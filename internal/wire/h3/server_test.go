@@ -16,6 +16,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/internal/wire/adapter"
 )
@@ -111,6 +112,7 @@ func TestInterimResponsesAreBounded(t *testing.T) {
 
 // A request whose header or body never comes holds nothing for long, and neither does an idle connection.
 func TestSilentClientsAreCut(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := start(t, Options{Limits: Limits{HeaderTimeout: 4 * time.Second, IdleTimeout: 2 * time.Second},
 		Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
@@ -150,6 +152,7 @@ func long(_ context.Context, req *web.Request) (*web.Response, error) {
 
 // A player that stops reading one segment keeps its connection and its other requests.
 func TestSlowReaderLosesOnlyItsStream(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := start(t, Options{Handler: web.HandlerFunc(long), Limits: Limits{WriteStall: 2 * time.Second}})
 	c := s.dial(&quic.Config{InitialStreamReceiveWindow: 64 << 10, InitialConnectionReceiveWindow: 1 << 20})
@@ -170,6 +173,7 @@ func TestSlowReaderLosesOnlyItsStream(t *testing.T) {
 // On a slow line the response that the handler marks as urgent, as it does playlists and sound, overtakes an
 // earlier one; and the earlier one is not starved until it is cut.
 func TestUrgentResponsesGoFirst(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const size, stall = 256 << 10, 6 * time.Second
 	s := start(t, Options{Limits: Limits{WriteStall: stall}, Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
@@ -230,7 +234,7 @@ func resetting(t *testing.T, release <-chan struct{}) (s *running, abandon func(
 
 // A client that opens and resets streams without end loses its connection, and others keep theirs.
 func TestRapidResetEndsTheConnection(t *testing.T) {
-	t.Parallel()
+	tier.Long(t)
 	released := make(chan struct{})
 	close(released)
 	s, abandon := resetting(t, released)
@@ -246,6 +250,7 @@ func TestRapidResetEndsTheConnection(t *testing.T) {
 
 // Handlers that are slow to give up do not pile up behind streams that were reset.
 func TestResetStreamsCountUntilTheirHandlersReturn(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	release := make(chan struct{})
 	defer close(release)
@@ -284,6 +289,7 @@ func TestSessionsResumeWithout0RTT(t *testing.T) {
 
 // A node stops although a client ignores GOAWAY.
 func TestShutdownClosesIdleConnections(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := start(t, Options{})
 	qc, err := quic.DialAddr(t.Context(), s.addr, clientConfig(), nil) // it reads no stream
@@ -322,26 +328,23 @@ func TestShutdownCutsWhatOutlastsIt(t *testing.T) {
 	}
 }
 
-// A player that has connected just before a stop gets its response.
+// A player that has connected just before a stop gets its response. A connection is new for 2 s only, so the test does
+// not run beside others, which keep the process busy.
 func TestShutdownServesTheFirstRequestOfANewConnection(t *testing.T) {
-	t.Parallel()
-	for try := 1; ; try++ { // a busy machine may take longer than a connection counts as new
-		s := start(t, Options{})
-		fresh, used := s.dial(nil), s.dial(nil)
-		if status := used.status("/"); status != 200 {
-			t.Fatalf("status %d", status)
-		}
-		reaches(t, "both connections", s.metrics.open, 2)
-		stopped := make(chan struct{})
-		go func() { defer close(stopped); s.stop() }()
-		eventually(t, "the used connection to be dismissed", func() bool { return used.qc.Context().Err() != nil })
-		time.Sleep(100 * time.Millisecond) // for a GOAWAY to arrive, if one was sent
-		status := fresh.status("/")
-		if <-stopped; status == 200 {
-			return
-		}
-		if try == 5 {
-			t.Fatalf("status %d", status)
-		}
+	tier.Long(t)
+	s := start(t, Options{})
+	used := s.dial(nil)
+	if status := used.status("/"); status != 200 {
+		t.Fatalf("status %d", status)
+	}
+	fresh := s.dial(nil)
+	reaches(t, "both connections", s.metrics.open, 2)
+	stopped := make(chan struct{})
+	go func() { defer close(stopped); s.stop() }()
+	eventually(t, "the used connection to be dismissed", func() bool { return used.qc.Context().Err() != nil })
+	time.Sleep(100 * time.Millisecond) // for a GOAWAY to arrive, if one was sent
+	status := fresh.status("/")
+	if <-stopped; status != 200 {
+		t.Errorf("status %d", status)
 	}
 }

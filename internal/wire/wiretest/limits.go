@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -147,12 +148,13 @@ func take(c net.Conn, rate int, d time.Duration) (n int) {
 // A hundred thousand clients that read a byte now and then must not pin as
 // many segments in memory.
 func slowReader(t *testing.T, start Start) {
+	tier.Long(t)
 	body := &watched{Body: web.Bytes(make([]byte, 32<<20))}
 	c := dial(t, serve(t, start, always(func() *web.Response { return web.NewResponse(200, body) })))
 	_ = c.tcp().SetReadBuffer(128 << 10)
+	began := time.Now()
 	c.get("/", "")
 	go take(c, MinSendRate/8, 2*soon)
-	began := time.Now()
 	for body.closed.Load() == 0 && time.Since(began) < soon {
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -163,10 +165,11 @@ func slowReader(t *testing.T, start Start) {
 }
 
 func stuckReader(t *testing.T, start Start) {
+	tier.Long(t)
 	body := &watched{Body: web.Bytes(make([]byte, 32<<20))}
 	c := dial(t, serve(t, start, always(func() *web.Response { return web.NewResponse(200, body) })))
-	c.get("/", "")
 	began := time.Now()
+	c.get("/", "")
 	body.closedOnce(t)
 	if d := time.Since(began); d > soon || d < WriteStall {
 		t.Errorf("the reader that takes nothing was cut after %v", d)
@@ -176,12 +179,13 @@ func stuckReader(t *testing.T, start Start) {
 // A viewer on a slow but sufficient line gets the whole segment, although that
 // takes several times as long as a client may stall.
 func steadyReader(t *testing.T, start Start) {
+	tier.Long(t)
 	const size = 6 << 20
 	body := &watched{Body: web.Bytes(make([]byte, size))}
 	c := dial(t, serve(t, start, always(func() *web.Response { return web.NewResponse(200, body) })))
 	_ = c.tcp().SetReadBuffer(128 << 10)
-	c.get("/", "Connection: close\n")
 	began := time.Now()
+	c.get("/", "Connection: close\n")
 	if n := take(c, 10*MinSendRate, 2*soon); n < size {
 		t.Errorf("the steady reader got %d bytes of %d in %v", n, size, time.Since(began))
 	}
@@ -194,14 +198,15 @@ func steadyReader(t *testing.T, start Start) {
 // A viewer with a quarter of the bandwidth that the rendition needs can never play it, and keeps segments in memory
 // meanwhile: they are cut.
 func belowMinRate(t *testing.T, start Start) {
+	tier.Long(t)
 	body := &watched{Body: web.Bytes(make([]byte, 32<<20))}
 	c := dial(t, serve(t, start, always(func() *web.Response {
 		return &web.Response{Status: 200, Body: body, MinRate: 8 * MinSendRate}
 	})))
 	_ = c.tcp().SetReadBuffer(128 << 10)
+	began := time.Now()
 	c.get("/", "")
 	go take(c, 2*MinSendRate, 2*soon) // enough for the listener
-	began := time.Now()
 	for body.closed.Load() == 0 && time.Since(began) < soon {
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -214,6 +219,7 @@ func belowMinRate(t *testing.T, start Start) {
 // A viewer who reads fast enough is not cut, nor one who pauses while the end of a segment lies in their own socket
 // buffer. Time in which upstream has nothing does not count.
 func atMinRate(t *testing.T, start Start) {
+	tier.Long(t)
 	w, body := growing(-1)
 	c := dial(t, serve(t, start, always(func() *web.Response {
 		return &web.Response{Status: 200, Body: body, MinRate: 4 * MinSendRate}
@@ -239,6 +245,7 @@ func atMinRate(t *testing.T, start Start) {
 
 // What one answer demands, the next on its connection does not.
 func nextMinRate(t *testing.T, start Start) {
+	tier.Long(t)
 	const size = 8 << 20 // more than the kernel takes at once
 	first := true
 	c := dial(t, serve(t, start, always(func() *web.Response {
@@ -259,6 +266,7 @@ func nextMinRate(t *testing.T, start Start) {
 
 // A viewer at the live edge waits for the encoder, and is not blamed for it.
 func pausingBody(t *testing.T, start Start) {
+	tier.Long(t)
 	w, body := growing(-1)
 	c := dial(t, serve(t, start, always(func() *web.Response { return web.NewResponse(200, body) })))
 	c.get("/", "")

@@ -29,6 +29,7 @@ func (b *bridge) overQUIC(t *testing.T) http.RoundTripper {
 		DisableCompression: true,
 		Dial: func(ctx context.Context, _ string, _ *tls.Config, _ *quic.Config) (*quic.Conn, error) {
 			return transport.Dial(ctx, server, clientConfig("h3"), &quic.Config{
+				HandshakeIdleTimeout:       soon,
 				InitialStreamReceiveWindow: window, MaxStreamReceiveWindow: window,
 				InitialConnectionReceiveWindow: window, MaxConnectionReceiveWindow: window,
 			})
