@@ -11,14 +11,18 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/web"
 )
@@ -135,6 +139,7 @@ func TestUpstreamFailuresHaveStatusAndReason(t *testing.T) {
 			t.Parallel()
 			o := Options{Name: "o1", HeadTimeout: soon, DialTimeout: soon, MaxHeader: 8 << 10, MaxBody: 1000, Lookup: nowhere}
 			if reason == "upstream_timeout" {
+				tier.Long(t)
 				o.HeadTimeout = 300 * time.Millisecond
 			}
 			c := newClient(t, base, o)
@@ -155,7 +160,7 @@ func TestUpstreamFailuresHaveStatusAndReason(t *testing.T) {
 		})
 	}
 	silent := func(c net.Conn) { _, _ = c.Read(make([]byte, 1)) }
-	f("nobody listens", "http://127.0.0.1:1", 502, "upstream_unreachable")
+	f("nobody listens", "http://"+testport.Loopback(t, 1)(), 502, "upstream_unreachable")
 	f("no such name", "http://nowhere.invalid", 502, "upstream_unreachable")
 	f("closed at once", upstream(t, func(net.Conn) {}), 502, "upstream_closed")
 	f("reset", upstream(t, func(c net.Conn) { _ = c.(*net.TCPConn).SetLinger(0) }), 502, "upstream_closed")
@@ -203,6 +208,7 @@ func TestIncompleteBodyIsAborted(t *testing.T) {
 				slab := spool.NewSlab(spool.SlabOptions{Poison: true})
 				o := Options{Slab: slab, StallTimeout: soon, MaxBody: 1000}
 				if f.fate == "upstream_timeout" {
+					tier.Long(t)
 					o.StallTimeout = time.Second
 				}
 				c := newClient(t, upstream(t, f.script), o)
@@ -298,22 +304,43 @@ func connections(t *testing.T, h http.HandlerFunc) (base string, n *atomic.Int32
 	return srv.URL, n
 }
 
-// kept tries until no more connections were opened than should be. On a busy machine net/http closes one now and
-// then, whatever the client does: if its writer does not report within 50 ms that it is done.
-func kept(t *testing.T, try func(t *testing.T) (opened, most int32)) {
-	t.Helper()
-	inTime(t, func() error {
-		if opened, most := try(t); opened > most {
-			return fmt.Errorf("%d connections, want %d", opened, most)
+// keeping returns o for a test that counts connections. net/http closes a sound connection if its writer has not
+// reported within 50 ms of the response that it is done, as happens when a busy machine suspends it in its system call.
+// Here a read waits for that call, and on one processor the writer then reports before the reader goes on.
+func keeping(t *testing.T, o Options) Options {
+	before := runtime.GOMAXPROCS(1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
+	o.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
 		}
-		return nil
-	})
+		return &orderedConn{TCPConn: c.(*net.TCPConn)}, nil
+	}
+	return o
+}
+
+// An orderedConn returns what it has read once no write is under way.
+type orderedConn struct {
+	*net.TCPConn
+	writing sync.Mutex
+}
+
+func (c *orderedConn) Write(p []byte) (int, error) {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	return c.TCPConn.Write(p)
+}
+
+func (c *orderedConn) Read(p []byte) (int, error) {
+	n, err := c.TCPConn.Read(p)
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	return n, err
 }
 
 // Segments of one rendition come over one connection.
-func TestConnectionIsReused(t *testing.T) { kept(t, keepsItsConnection) }
-
-func keepsItsConnection(t *testing.T) (opened, most int32) {
+func TestConnectionIsReused(t *testing.T) {
 	base, n := connections(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/304":
@@ -326,7 +353,7 @@ func keepsItsConnection(t *testing.T) (opened, most int32) {
 			_, _ = w.Write(make([]byte, 1000))
 		}
 	})
-	c := newClient(t, base, Options{})
+	c := newClient(t, base, keeping(t, Options{}))
 	for _, req := range []*web.Request{get("/"), get("/304"), {Method: "HEAD", Path: "/"}, get("/chunked"), get("/")} {
 		for _, how := range []string{"drained", "followed"} {
 			resp, err := c.Serve(context.Background(), req)
@@ -350,7 +377,9 @@ func keepsItsConnection(t *testing.T) (opened, most int32) {
 			await(t, "the exchange to end", func() bool { return testutil.ToFloat64(c.metrics.inFlight) == 0 })
 		}
 	}
-	return n.Load(), 1
+	if n := n.Load(); n > 1 {
+		t.Errorf("%d connections, want 1", n)
+	}
 }
 
 // What no viewer wants any more is not fetched to its end.
@@ -440,6 +469,7 @@ func TestBodyOutlivesTheContextOfServe(t *testing.T) {
 
 // A viewer who reads slowly does not make the upstream look stalled.
 func TestSlowReaderIsNoStall(t *testing.T) {
+	tier.Long(t)
 	c := newClient(t, upstream(t, sends("HTTP/1.1 200 OK\nContent-Length: 10\n\n0123456789")), Options{StallTimeout: time.Second})
 	resp, err := c.Serve(context.Background(), get("/"))
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -54,6 +55,7 @@ func TestHostileResponseHeadersAreRefused(t *testing.T) {
 			t.Parallel()
 			o := Options{HeadTimeout: soon, MaxHeader: 16 << 10}
 			if reason == "upstream_timeout" {
+				tier.Long(t)
 				o.HeadTimeout = time.Second
 			}
 			c := newClient(t, upstream(t, script), o)
@@ -212,7 +214,7 @@ func TestOnlySafeRequestsAreRetried(t *testing.T) {
 					}(first)
 				}
 			}()
-			c := newClient(t, "http://"+ln.Addr().String(), Options{})
+			c := newClient(t, "http://"+ln.Addr().String(), keeping(t, Options{}))
 			warm, err := c.Serve(context.Background(), get("/warm"))
 			if err != nil {
 				t.Fatal(err)

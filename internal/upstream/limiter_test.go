@@ -19,12 +19,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
 // While an upstream hangs a bounded number of requests waits for it, and a few more for a connection. All others
 // fail at once.
 func TestExhaustedPoolQueuesFewRequestsAndRefusesTheRest(t *testing.T) {
+	tier.Long(t)
 	release := make(chan struct{})
 	var once sync.Once
 	base, opened := connections(t, func(http.ResponseWriter, *http.Request) { <-release })
@@ -72,9 +74,7 @@ func TestExhaustedPoolQueuesFewRequestsAndRefusesTheRest(t *testing.T) {
 
 // Blocking playlist requests wait at the origin all the time. However many there are, segments are fetched, and
 // when all are answered at once their connections are reused.
-func TestBlockingRequestsTakeNoConnectionsFromOthers(t *testing.T) { kept(t, heldOnPurpose) }
-
-func heldOnPurpose(t *testing.T) (n, most int32) {
+func TestBlockingRequestsTakeNoConnectionsFromOthers(t *testing.T) {
 	let := make(chan struct{})
 	defer close(let) // nobody stays held where this fails
 	base, opened := connections(t, func(w http.ResponseWriter, r *http.Request) {
@@ -83,7 +83,7 @@ func heldOnPurpose(t *testing.T) (n, most int32) {
 		}
 		_, _ = io.WriteString(w, "x")
 	})
-	c := newClient(t, base, Options{MaxConns: 1, MaxIdle: 1, MaxHeld: 8, MaxWaiting: 1, WaitTimeout: 50 * time.Millisecond})
+	c := newClient(t, base, keeping(t, Options{MaxConns: 1, MaxIdle: 1, MaxHeld: 8, MaxWaiting: 1, WaitTimeout: 50 * time.Millisecond}))
 	ask := func(path string, blocks bool) error {
 		req := get(path)
 		req.Blocks = blocks
@@ -121,21 +121,19 @@ func heldOnPurpose(t *testing.T) (n, most int32) {
 				t.Fatal("who was let go has no answer")
 			}
 		}
-		if n = opened.Load(); n != 9 {
-			break
-		}
+		await(t, "the places to be free", func() bool { return len(c.plain.limiter.slots)+len(c.held.limiter.slots) == 0 })
 	}
-	return n, 9
+	if n := opened.Load(); n > 9 {
+		t.Errorf("%d connections, want 9", n)
+	}
 }
 
-func TestQueuedRequestTakesTheNextFreeConnection(t *testing.T) { kept(t, waitsForTheNext) }
-
-func waitsForTheNext(t *testing.T) (n, most int32) {
+func TestQueuedRequestTakesTheNextFreeConnection(t *testing.T) {
 	base, opened := connections(t, func(w http.ResponseWriter, _ *http.Request) {
 		time.Sleep(5 * time.Millisecond)
 		_, _ = w.Write(make([]byte, 100))
 	})
-	c := newClient(t, base, Options{MaxConns: 2, WaitTimeout: soon})
+	c := newClient(t, base, keeping(t, Options{MaxConns: 2, WaitTimeout: soon}))
 	var all sync.WaitGroup
 	for range 50 {
 		all.Go(func() {
@@ -154,7 +152,9 @@ func waitsForTheNext(t *testing.T) (n, most int32) {
 	}
 	c.Close()
 	await(t, "the connections to close", func() bool { return testutil.ToFloat64(c.metrics.connections) == 0 })
-	return opened.Load(), 2
+	if n := opened.Load(); n > 2 {
+		t.Errorf("%d connections, want 2", n)
+	}
 }
 
 // A request that is cancelled in the queue leaves it, and fails with the reason for which it was cancelled.
@@ -186,9 +186,8 @@ func TestRequestCancelledInTheQueueDoesNotBlameTheUpstream(t *testing.T) {
 }
 
 // The connection is reused after an error page that nobody read.
-func TestConnectionIsReusedAfterAnUnreadShortBody(t *testing.T) { kept(t, shortBodyGivenUp) }
-
-func shortBodyGivenUp(t *testing.T) (n, most int32) {
+func TestConnectionIsReusedAfterAnUnreadShortBody(t *testing.T) {
+	tier.Long(t)
 	base, opened := connections(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/chunked":
@@ -202,7 +201,7 @@ func shortBodyGivenUp(t *testing.T) (n, most int32) {
 			_, _ = w.Write(make([]byte, 1000))
 		}
 	})
-	c := newClient(t, base, Options{})
+	c := newClient(t, base, keeping(t, Options{}))
 	f := func(path string) int32 {
 		t.Helper()
 		resp, err := c.Serve(context.Background(), get(path))
@@ -216,22 +215,21 @@ func shortBodyGivenUp(t *testing.T) (n, most int32) {
 	f("/404")
 	f("/chunked")
 	if n := f("/long"); n != 1 {
-		return n, 1
+		t.Fatalf("%d connections, want 1", n)
 	}
 	if n := f("/404"); n < 2 {
 		t.Error("a megabyte is read for a connection")
 	}
-	n = f("/404")
+	if n := f("/404"); n > 2 {
+		t.Errorf("%d connections, want 2", n)
+	}
 	if n := testutil.ToFloat64(c.metrics.requests.WithLabelValues("cancelled")); n != 5 {
 		t.Errorf("%v counted as given up", n)
 	}
-	return n, 2
 }
 
 // Old connections are replaced, and no response is cut by that.
-func TestConnectionsAreReplacedWhenTheyAreOld(t *testing.T) { kept(t, replacedWhenOld) }
-
-func replacedWhenOld(t *testing.T) (n, most int32) {
+func TestConnectionsAreReplacedWhenTheyAreOld(t *testing.T) {
 	var c *Client
 	base, opened := connections(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
@@ -242,7 +240,7 @@ func replacedWhenOld(t *testing.T) (n, most int32) {
 		}
 		_, _ = io.WriteString(w, "whole")
 	})
-	c = newClient(t, base, Options{})
+	c = newClient(t, base, keeping(t, Options{}))
 	fetch := func(path string) {
 		t.Helper()
 		resp, err := c.Serve(context.Background(), get(path))
@@ -257,7 +255,7 @@ func replacedWhenOld(t *testing.T) (n, most int32) {
 	fetch("/")
 	fetch("/")
 	if n := opened.Load(); n != 1 {
-		return n, 1
+		t.Fatalf("%d connections, want 1", n)
 	}
 	fetch("/slow") // older than its connection may be, and whole
 	fetch("/")
@@ -265,7 +263,9 @@ func replacedWhenOld(t *testing.T) (n, most int32) {
 		t.Error("the old connection is used on")
 	}
 	await(t, "the old connection to close", func() bool { return testutil.ToFloat64(c.metrics.connections) == 1 })
-	return opened.Load(), 2
+	if n := opened.Load(); n > 2 {
+		t.Errorf("%d connections, want 2", n)
+	}
 }
 
 func TestIdleConnectionsAreBounded(t *testing.T) {

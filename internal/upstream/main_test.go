@@ -18,19 +18,3 @@ func TestMain(m *testing.M) {
 // soon is how long a test waits for what takes a moment on a quiet machine. What never
 // happens fails all the same; what a busy machine does late does not.
 const soon = 30 * time.Second
-
-// inTime tries until nothing is wrong, ten times at most: for what somebody has a second or
-// less to do, which a busy machine does not always do in that.
-func inTime(t *testing.T, try func() error) {
-	t.Helper()
-	for i := 1; ; i++ {
-		err := try()
-		if err == nil || t.Failed() {
-			return
-		}
-		if i == 10 {
-			t.Fatal(err)
-		}
-		t.Logf("try %d: %v", i, err)
-	}
-}

@@ -165,7 +165,7 @@ func (k *talker) race(t *testing.T, secure bool, second *web.Request) (string, e
 		return given || ended.Load() && testutil.ToFloat64(c.metrics.connections) == 0
 	})
 	close(k.speak)
-	if !given && !t.Failed() { // net/http gave its connection up: see kept
+	if !given && !t.Failed() { // net/http gave its connection up (see keeping), so the scene is not set yet
 		return k.race(t, secure, second)
 	}
 	if k.more != "" {
@@ -357,7 +357,7 @@ func TestARequestWaitsForTheReaderOfItsConnection(t *testing.T) {
 // tickets, are no unsolicited data.
 func TestConnectionWithoutUnsolicitedDataIsReused(t *testing.T) {
 	f := func(name string, version uint16) {
-		serves := func(t *testing.T) (opened, most int32) {
+		t.Run(name, func(t *testing.T) {
 			var conns atomic.Int32
 			srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				_, _ = io.WriteString(w, "ok")
@@ -367,7 +367,7 @@ func TestConnectionWithoutUnsolicitedDataIsReused(t *testing.T) {
 					conns.Add(1)
 				}
 			}
-			o := Options{}
+			o := keeping(t, Options{})
 			if version == 0 {
 				srv.Start()
 			} else {
@@ -394,9 +394,10 @@ func TestConnectionWithoutUnsolicitedDataIsReused(t *testing.T) {
 					}
 				}
 			}
-			return conns.Load(), 5
-		}
-		t.Run(name, func(t *testing.T) { kept(t, serves) })
+			if n := conns.Load(); n > 5 {
+				t.Errorf("%d connections, want 5 at most", n)
+			}
+		})
 	}
 	f("plain", 0)
 	f("TLS 1.2", tls.VersionTLS12)
