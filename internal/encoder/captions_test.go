@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -49,6 +50,7 @@ func odd(b byte) byte {
 
 // Players offer the closed captions of a source, and show the same text, whether its pictures are copied or encoded.
 func TestClosedCaptionsStayInThePictures(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	run := func(args ...string) []byte {
@@ -73,7 +75,7 @@ func TestClosedCaptionsStayInThePictures(t *testing.T) {
 	}
 	for _, channel := range []string{"c", "d"} {
 		film, base := "", "/live/"+channel+"/180p/"
-		for range 100 {
+		for range soon / (100 * time.Millisecond) {
 			if _, text := h.get(base + "index.m3u8"); strings.Contains(text, "#EXTINF") {
 				m, err := playlist.ParseMedia([]byte(text))
 				if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/input"
 	"weir/internal/encoder/ladder"
@@ -20,6 +21,12 @@ import (
 	"weir/origin"
 	"weir/playlist"
 )
+
+// soon is how long a test waits for what takes some seconds of media. It only catches a hang.
+const soon = 2 * time.Minute
+
+// quickStall is the stall timeout of a test in which something must be found to have stalled.
+const quickStall = 1800 * time.Millisecond
 
 // A house is an origin whose channels weir encodes.
 type house struct {
@@ -30,6 +37,7 @@ type house struct {
 
 func newHouse(t *testing.T) *house {
 	t.Helper()
+	tier.Long(t)
 	tools, _, err := ffmpeg.Detect(t.Context(), "ffmpeg", "off")
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +61,10 @@ func newHouse(t *testing.T) *house {
 
 func (h *house) channel(inputs string, words ...string) Channel {
 	h.t.Helper()
-	c := Channel{Name: "c", Codec: "h264", Preset: "ultrafast", Segment: 2 * time.Second, Stall: 1800 * time.Millisecond, Return: 3 * time.Second}
+	c := Channel{Name: "c", Codec: "h264", Preset: "ultrafast", Segment: 2 * time.Second, Stall: time.Hour, Return: 3 * time.Second}
+	if strings.Contains(inputs, "://") { // a file or a test pattern stalls only on a busy machine
+		c.Stall = quickStall
+	}
 	for text := range strings.SplitSeq(inputs, " ") {
 		in, err := input.Parse(text)
 		if err != nil {
@@ -101,15 +112,10 @@ type camera struct {
 	url string
 }
 
-// port returns a UDP port that is free.
+// port returns a port that no other test uses.
 func (h *house) port() int {
 	h.t.Helper()
-	c, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		h.t.Fatal(err)
-	}
-	defer c.Close()
-	return c.LocalAddr().(*net.UDPAddr).Port
+	return testport.Reserve(h.t, "127.0.0.1", 1)[0]
 }
 
 func (h *house) camera(port int, args ...string) *camera {
@@ -145,7 +151,7 @@ func (h *house) set(channels ...Channel) {
 // until waits until a condition holds.
 func (h *house) until(what string, holds func() bool) {
 	h.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !holds(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(soon); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			h.t.Fatalf("timed out waiting until %s: %+v", what, h.e.All())
 		}
@@ -156,7 +162,7 @@ func (h *house) until(what string, holds func() bool) {
 func (h *house) shows(what string, index int) Status {
 	h.t.Helper()
 	var s Status
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(soon); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		if s, _ = h.e.Status("c"); s.Input == index {
 			return s
 		}
@@ -169,7 +175,7 @@ func (h *house) shows(what string, index int) Status {
 func (h *house) publishes(name string, n int) *playlist.Media {
 	h.t.Helper()
 	var from uint64
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(soon); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		m := h.media(name)
 		if m == nil {
 			continue
@@ -230,9 +236,9 @@ func TestTheNextInputTakesOver(t *testing.T) {
 func TestAnEncoderThatHangsIsReplaced(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
-	if err := h.e.Set([]Channel{h.channel("test:320x180", "180p")}); err != nil {
-		t.Fatal(err)
-	}
+	c := h.channel("test:320x180", "180p")
+	c.Stall = quickStall
+	h.set(c)
 	h.shows("at first", 0)
 	h.publishes("180p", 1)
 	h.e.mu.Lock()
@@ -244,7 +250,7 @@ func TestAnEncoderThatHangsIsReplaced(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(soon); ; time.Sleep(50 * time.Millisecond) {
 		if s, _ := h.e.Status("c"); s.Restarts == 1 && s.State == OnAir {
 			break
 		} else if time.Now().After(end) {
@@ -294,7 +300,7 @@ func filmInWaiting(t *testing.T, length time.Duration) {
 	h.publishes("180p", 3)
 	a.kill()
 	var film time.Duration
-	for end := time.Now().Add(30 * time.Second); (film - length).Abs() > 100*time.Millisecond; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(soon); (film - length).Abs() > 100*time.Millisecond; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%v of a film of %v were published", film, length)
 		}
@@ -314,9 +320,9 @@ func filmInWaiting(t *testing.T, length time.Duration) {
 func TestAFilmGoesOnWhenItsEncoderDies(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
-	if err := h.e.Set([]Channel{h.channel(flash(t, "film.mp4", 60, 1, 50), "90p")}); err != nil {
-		t.Fatal(err)
-	}
+	film := h.channel(flash(t, "film.mp4", 60, 1, 50), "90p")
+	film.Stall = quickStall // a second restart shows that viewers waited
+	h.set(film)
 	h.publishes("90p", 8)
 	h.e.mu.Lock()
 	c := h.e.channels["c"].channel

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/fragment"
@@ -41,6 +42,7 @@ func addGOP(f *feed, n time.Duration) {
 // The detector starts before the first key frame, as it does where audio is the first track. The input is a standby file
 // that opens with a black frame: it stays usable while it is paused, and is faulty once it has played black for too long.
 func TestFaultsAreMeasuredInMediaTime(t *testing.T) {
+	tier.Long(t)
 	program := filepath.Join(t.TempDir(), "ffmpeg")
 	if err := os.WriteFile(program, []byte("#!/bin/sh\necho lavfi.black_start=0 >&2\nexec cat >/dev/null\n"), 0o700); err != nil {
 		t.Fatal(err)

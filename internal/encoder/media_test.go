@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/encoder/ffmpeg"
 	"weir/playlist"
 )
@@ -19,6 +20,7 @@ import (
 // clip has FFmpeg make a file. The words V and A stand for test pictures and a tone.
 func clip(t *testing.T, name, args string) string {
 	t.Helper()
+	tier.Long(t)
 	name = filepath.Join(t.TempDir(), name)
 	args = strings.NewReplacer("V ", "-f lavfi -i testsrc2=size=320x180:rate=25 ", "A ", "-f lavfi -i sine=sample_rate=48000 ").Replace(args)
 	if out, err := exec.Command("ffmpeg", append(strings.Fields("-nostdin -v error "+args), name)...).CombinedOutput(); err != nil {

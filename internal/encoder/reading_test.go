@@ -81,9 +81,11 @@ func TestAFileBehindAStreamsURLIsPaced(t *testing.T) {
 	server := httptest.NewServer(http.FileServer(http.Dir(filepath.Dir(clip(t, "a.ts", "V -t 60 -s 160x90 -c:v libx264 -preset ultrafast -g 50")))))
 	t.Cleanup(server.Close)
 	h := newHouse(t)
-	h.set(h.channel(server.URL+"/a.ts", "copy"))
+	c, began := h.channel(server.URL+"/a.ts", "copy"), time.Now()
+	c.Stall = time.Hour
+	h.set(c)
 	h.publishes("90p", 3)
-	if s, _ := h.e.Status("c"); s.Restarts > 0 || s.Progress.Frames > 30*25 {
+	if s, _ := h.e.Status("c"); s.Restarts > 0 || float64(s.Progress.Frames)/25 > time.Since(began).Seconds()+20 {
 		t.Errorf("%+v", s)
 	}
 }

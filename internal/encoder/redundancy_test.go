@@ -34,7 +34,8 @@ func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 	a, b := h.beside("a"), h.beside("b")
 	run := func(x *house, input string) {
 		c := h.channel(input, "90p")
-		c.Segment, c.Stall, c.Reported = time.Second, 10*time.Second, Faults{Black: time.Second}
+		// The origin takes an encoder for stalled after three parts: with long ones a busy machine does not cause that.
+		c.Segment, c.PartTarget, c.Reported = 4*time.Second, 2*time.Second, Faults{Black: time.Second}
 		x.set(c)
 	}
 	var reasons []string // for each change of the encoder on air
@@ -51,7 +52,7 @@ func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 			})
 		}
 	}
-	run(a, clip(t, "a.mp4", "-f lavfi -i testsrc2=size=160x90:rate=25 A -vf drawbox=t=fill:enable='gte(t,4)' -t 40 -preset ultrafast -g 25"))
+	run(a, clip(t, "a.mp4", "-f lavfi -i testsrc2=size=160x90:rate=25 A -vf drawbox=t=fill:enable='gte(t,10)' -t 150 -preset ultrafast -g 25"))
 	h.until("a is published", func() bool { return h.media("90p") != nil })
 	is(origin.EncoderInfo{})()
 	run(b, "test:160x90")
@@ -60,10 +61,6 @@ func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 	h.until("b is on air", is(origin.EncoderInfo{Name: "b", OnAir: true}))
 	if s, _ := a.e.Status("c"); s.State != OnAir || s.Inputs[0].Fault != black || s.Restarts != 0 {
 		t.Errorf("a has given up its input: %+v", s)
-	}
-	if slices.ContainsFunc(reasons, func(why string) bool { return strings.Contains(why, "stalled") }) {
-		t.Logf("the machine held an encoder up, so the origin had more reasons to change: %q", reasons)
-		return
 	}
 	if len(reasons) != 1 || !strings.Contains(reasons[0], black) {
 		t.Errorf("the origin changed encoders because %q", reasons)
@@ -80,7 +77,7 @@ func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 		}
 	}
 	last := video.Segments[len(video.Segments)-1]
-	if _, media := h.get("/live/c/90p/" + last.URI); len(media) < 5000 || h.decodes("90p", last) == "" { // black has 2 KB
+	if _, media := h.get("/live/c/90p/" + last.URI); len(media) < 20_000 || h.decodes("90p", last) == "" { // black has 2 KB a second
 		t.Errorf("the newest segment has %d bytes", len(media))
 	}
 }

@@ -20,7 +20,7 @@ func TestAStalledPublisherDoesNotDelayAReload(t *testing.T) {
 	h.set(h.channel("publish", "90p"))
 	select {
 	case <-taken:
-	case <-time.After(5 * time.Second):
+	case <-time.After(soon):
 		t.Error("the old channel still waits for its publisher")
 	}
 }

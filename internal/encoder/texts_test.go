@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/encoder/input"
 	"weir/internal/encoder/teletext/teletexttest"
 	"weir/playlist"
@@ -24,6 +25,7 @@ import (
 // name a third input.
 func flash(t *testing.T, name string, length, white, group int, args ...string) string {
 	t.Helper()
+	tier.Long(t)
 	name = filepath.Join(t.TempDir(), name)
 	all := append([]string{"-v", "error", "-f", "lavfi", "-i", fmt.Sprintf("color=black:size=320x180:rate=25:d=%d,drawbox=t=fill:c=white:enable='gte(t,%d)'", length, white),
 		"-f", "lavfi", "-i", fmt.Sprint("sine=sample_rate=48000:d=", length)}, args...)
@@ -44,7 +46,7 @@ var cueForm = regexp.MustCompile(`(?m)^([0-9:.]+) --> ([0-9:.]+).*\n((?:.+\n)+)`
 // cues waits until a rendition of subtitles has a text, and returns all that are shown up to it.
 func (h *house) cues(channel, rendition, until string) (list []shown) {
 	h.t.Helper()
-	for range 300 {
+	for range soon / (100 * time.Millisecond) {
 		list = nil
 		if _, text := h.get("/live/" + channel + "/" + rendition + "/index.m3u8"); strings.HasPrefix(text, "#EXTM3U") {
 			m, err := playlist.ParseMedia([]byte(text))
@@ -211,7 +213,7 @@ func TestSubtitlesGoOnWhenTheInputChanges(t *testing.T) {
 func (h *house) emptyAfterChange(channel, rendition string) {
 	h.t.Helper()
 	text := ""
-	for range 100 {
+	for range soon / (100 * time.Millisecond) {
 		_, text = h.get("/live/" + channel + "/" + rendition + "/index.m3u8")
 		m, err := playlist.ParseMedia([]byte(text))
 		if err != nil {

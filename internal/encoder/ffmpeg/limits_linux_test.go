@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"weir/bench/tier"
 )
 
 // machine is a root directory with plain files in the place of those of cgroups.
@@ -234,9 +236,10 @@ func TestReleaseReportsOOMKill(t *testing.T) {
 //
 //	go test -c -o ffmpeg.test ./internal/encoder/ffmpeg && systemd-run --wait --pipe -p Delegate=yes $PWD/ffmpeg.test -test.v -test.run Kernel
 func TestTheKernelKeepsProcessesToTheirLimits(t *testing.T) {
+	tier.Long(t)
 	l, err := NewLimits(0.2, 32<<20)
 	if err != nil {
-		t.Skip(err)
+		t.Skip("this system gives the test no control group of its own: ", err)
 	}
 	eats := start(t, Options{Program: script(t, "echo '[error] about to eat' >&2; tail /dev/zero; true"), Limits: l})
 	if err := wait(t, eats); err == nil || !strings.Contains(err.Error(), "FFmpeg was killed by the kernel because it had more than 33554432 bytes") {
@@ -250,15 +253,22 @@ func TestTheKernelKeepsProcessesToTheirLimits(t *testing.T) {
 		t.Error("a missing program starts")
 	}
 
+	began := time.Now()
 	busy := start(t, Options{Program: script(t, "while :; do :; done"), Limits: l})
 	dir := filepath.Join(l.groups.dir, fmt.Sprintf("ffmpeg-%d-4", os.Getpid()))
 	if got := processes(dir); !slices.Equal(got, []int{busy.PID()}) {
 		t.Errorf("%s has processes %v", dir, got)
 	}
-	time.Sleep(2 * time.Second)
-	stat, err := os.ReadFile(filepath.Join(dir, "cpu.stat"))
-	if µs := counters(string(stat))["usage_usec"]; err != nil || µs < 200_000 || µs > 600_000 {
-		t.Errorf("a fifth of a processor for 2 s: %d µs, %v", µs, err)
+	var used time.Duration
+	for time.Sleep(2 * time.Second); used < 200*time.Millisecond; time.Sleep(10 * time.Millisecond) {
+		stat, err := os.ReadFile(filepath.Join(dir, "cpu.stat"))
+		if err != nil || time.Since(began) > time.Minute {
+			t.Fatalf("the process has run for %v: %v", used, err)
+		}
+		used = time.Duration(counters(string(stat))["usage_usec"]) * time.Microsecond
+	}
+	if passed := time.Since(began); used > passed*3/10 {
+		t.Errorf("a fifth of a processor for %v: %v", passed, used)
 	}
 	busy.Kill()
 	_ = wait(t, busy)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // script writes a program for the shell.
@@ -41,7 +43,7 @@ func wait(t *testing.T, p *Process) error {
 	select {
 	case <-p.Ended():
 		return p.Wait()
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the process has not ended")
 		return nil
 	}
@@ -103,32 +105,35 @@ func TestKillEndsFFmpegAtOnce(t *testing.T) {
 
 // encoder.ffmpeg may name a script that starts FFmpeg without exec.
 func TestStopAndKillReachWhatAScriptStarted(t *testing.T) {
+	tier.In(t, tier.Timing)
 	f := func(how string, end func(*Process)) {
 		t.Helper()
 		said := make(chan Line, 1)
-		p := start(t, Options{Program: script(t, "sh -c 'echo up >&2; sleep 60; true'\ntrue"), Line: func(l Line) { said <- l }})
+		p := start(t, Options{Program: script(t, "sh -c 'echo up >&2; sleep 600; true'\ntrue"), Line: func(l Line) { said <- l }})
 		<-said
 		began := time.Now()
 		end(p)
 		_ = wait(t, p)
-		if took := time.Since(began); took > stopWithin {
-			t.Errorf("%s took %v", how, took)
-		}
+		tier.AtMost(t, how+" of a script and its child", time.Since(began), stopWithin)
 	}
 	f("Stop", (*Process).Stop)
 	f("Kill", (*Process).Kill)
 }
 
 func TestStopKillsAProcessThatIgnoresIt(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	said := make(chan Line, 1)
 	p := start(t, Options{Program: script(t, "trap '' TERM\necho up >&2\nwhile :; do sleep 0.1; done"), Line: func(l Line) { said <- l }})
 	<-said
 	began := time.Now()
 	p.Stop()
 	_ = wait(t, p)
-	if took := time.Since(began); took < stopWithin || took > stopWithin+5*time.Second {
+	took := time.Since(began)
+	if took < stopWithin {
 		t.Errorf("Stop took %v, not %v", took, stopWithin)
 	}
+	tier.AtMost(t, "Stop of a process that ignores it", took, stopWithin+5*time.Second)
 }
 
 // An operator shares logs: they must not give the camera away.

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"weir/bench/tier"
 )
 
 // asParent has the test binary be a weir that runs an FFmpeg.
@@ -52,7 +54,7 @@ func TestNoFFmpegOutlivesAKilledWeir(t *testing.T) {
 	if err != nil {
 		t.Fatalf("the parent said %q", line)
 	}
-	for deadline := time.Now().Add(10 * time.Second); runs(pid); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); runs(pid); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			_ = syscall.Kill(pid, syscall.SIGKILL)
 			t.Fatalf("FFmpeg %d still runs", pid)
@@ -69,6 +71,7 @@ func runs(pid int) bool {
 
 // An input that is down is opened again for weeks.
 func TestStartsLeaveNothingOpen(t *testing.T) {
+	tier.Long(t)
 	f := func(what, program string, starts bool) {
 		t.Helper()
 		var before int

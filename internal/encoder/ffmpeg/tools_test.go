@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // imitation is an FFmpeg with these encoders.
@@ -26,6 +28,7 @@ esac`)
 }
 
 func TestDetectListsWhatFFmpegHas(t *testing.T) {
+	tier.Long(t)
 	tools, why, err := Detect(t.Context(), imitation(t, "mpeg4", "libx265"), "off")
 	if err != nil || why != nil {
 		t.Fatal(err, why)
@@ -69,6 +72,7 @@ func TestDetectSaysWhatIsNoFFmpeg(t *testing.T) {
 
 // weir starts all the same: with an error, and in time.
 func TestDetectDoesNotWaitForAProgramThatHangs(t *testing.T) {
+	tier.In(t, tier.Timing)
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	began := time.Now()
@@ -76,9 +80,8 @@ func TestDetectDoesNotWaitForAProgramThatHangs(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "gave no answer in time") {
 		t.Error(err)
 	}
-	if took := time.Since(began); took > 900*time.Millisecond { // WaitDelay would be a second: its sleep is ended too
-		t.Errorf("it took %v", took)
-	}
+	// WaitDelay would be a second: its sleep is ended too.
+	tier.AtMost(t, "giving up a program that hangs", time.Since(began), 900*time.Millisecond)
 }
 
 func TestWhyThereIsNoHardwareIsOneLine(t *testing.T) {

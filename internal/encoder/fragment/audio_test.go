@@ -7,11 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // Broadcasters change between stereo and surround from one programme to the next. Under the old init segment that
 // would end each browser's playback.
 func TestAChangeOfTheAudioFormatIsNoticed(t *testing.T) {
+	tier.Long(t)
 	run := func(in []byte, args string) []byte {
 		cmd := exec.CommandContext(t.Context(), "ffmpeg", strings.Fields("-nostdin -v quiet "+args+" pipe:1")...)
 		cmd.Stdin = bytes.NewReader(in)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // stream is a second of a transport stream with pictures of a codec.
@@ -25,6 +27,7 @@ func stream(t *testing.T, codec string, args ...string) []byte {
 // cannot decode. One that goes on as it was is not disturbed. Behind MPEG-2 FFmpeg finds no other codec, and ends what
 // it writes: an input that brings nothing is read anew, too.
 func TestAChangeOfTheCodecIsNoticed(t *testing.T) {
+	tier.Long(t)
 	codecs := map[string][]byte{
 		"H.264":  stream(t, "libx264", "-preset", "veryfast"),
 		"H.265":  stream(t, "libx265", "-preset", "ultrafast", "-x265-params", "log-level=error"),

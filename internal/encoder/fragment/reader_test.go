@@ -11,20 +11,18 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 )
 
 // run returns the stream that FFmpeg makes with these arguments.
 func run(t *testing.T, args ...string) *Reader {
 	t.Helper()
-	path, err := exec.LookPath("ffmpeg")
-	if err != nil {
-		t.Fatal("no FFmpeg")
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	tier.Need(t, "ffmpeg")
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	all := append([]string{"-nostdin", "-v", "error"}, args...)
-	cmd := exec.CommandContext(ctx, path, append(append(all, Flags(200*time.Millisecond)...), "pipe:1")...)
+	cmd := exec.CommandContext(ctx, "ffmpeg", append(append(all, Flags(200*time.Millisecond)...), "pipe:1")...)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

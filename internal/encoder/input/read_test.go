@@ -5,20 +5,25 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 	"weir/internal/encoder/fragment"
 )
+
+// soon is how long a test waits for what takes a few seconds. It only catches a hang.
+const soon = 2 * time.Minute
 
 // start runs FFmpeg until the test is over.
 func start(t *testing.T, args ...string) {
@@ -60,22 +65,30 @@ func film(t *testing.T) string {
 	return dir
 }
 
-// port returns a free port.
-func port(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+// listens waits until a process has bound a port, and reports whether that was before the test's end. It looks into
+// the kernel's tables, since FFmpeg accepts one connection only. Without them it gives the process a second.
+func listens(t *testing.T, port int) bool {
+	bound := regexp.MustCompile(fmt.Sprintf(`(?m)^ *\d+: \w+:%04X 0+:0000 `, port))
+	for end := time.Now().Add(soon); t.Context().Err() == nil && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		for _, name := range []string{"tcp", "udp", "udp6"} {
+			table, err := os.ReadFile("/proc/net/" + name)
+			if err != nil && name == "tcp" {
+				time.Sleep(time.Second)
+				return true
+			}
+			if bound.Match(table) {
+				return true
+			}
+		}
 	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	return false
 }
 
 // read has FFmpeg read an input as a channel does: a second time, with what is known then, where the first does not
 // fit. It returns what came first of each track, and when the first byte did.
 func read(t *testing.T, in *Input, stdin io.Reader) (h *fragment.Header, first time.Duration, err error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), soon)
 	defer cancel()
 	began := time.Now()
 	var found []Stream
@@ -146,6 +159,7 @@ func (f *firstByte) Read(p []byte) (int, error) {
 
 // Each kind of input becomes fragmented MP4 by the FFmpeg that is installed, with pictures and sound.
 func TestFFmpegReadsEachKind(t *testing.T) {
+	tier.Long(t)
 	dir := film(t)
 	web := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	t.Cleanup(web.Close)
@@ -187,14 +201,18 @@ func TestFFmpegReadsEachKind(t *testing.T) {
 		}, 320},
 		{"RTMP", "rtmp://" + local + ":%d/live/news?a=b&&c", func(t *testing.T, port int) {
 			send(t, "film.mp4", "flv", fmt.Sprintf("rtmp://%s:%d/live/news", local, port), "-listen", "1")
+			listens(t, port)
 		}, 320},
 		{"SRT from a listener", "srt://" + local + ":%d?passphrase=one+two%%26three&streamid=#!::r=live/news,m=request", func(t *testing.T, port int) {
 			send(t, "film.ts", "mpegts", fmt.Sprintf("srt://%s:%d?mode=listener", local, port), "-passphrase", "one+two&three")
+			listens(t, port)
 		}, 320},
 		{"SRT to a listener", "srt://:%d?passphrase=one+two%%26three", func(t *testing.T, port int) {
-			time.AfterFunc(300*time.Millisecond, func() {
-				send(t, "film.ts", "mpegts", fmt.Sprintf("srt://%s:%d", local, port), "-passphrase", "one+two&three")
-			})
+			go func() {
+				if listens(t, port) {
+					send(t, "film.ts", "mpegts", fmt.Sprintf("srt://%s:%d", local, port), "-passphrase", "one+two&three")
+				}
+			}()
 		}, 320},
 		{"RTSP", "rtsp://admin:p@ss%%23@" + local + ":%d/ch0", func(t *testing.T, port int) { serveRTSP(t, port, dir+"/film.ts", "admin:p@ss#") }, 320},
 	} {
@@ -202,10 +220,9 @@ func TestFFmpegReadsEachKind(t *testing.T) {
 			t.Parallel()
 			text := x.text
 			if x.begin != nil {
-				n := port(t)
+				n := testport.Reserve(t, local, 2)[0] // RTP takes the next one too
 				text = fmt.Sprintf(text, n)
 				x.begin(t, n)
-				time.Sleep(300 * time.Millisecond)
 			}
 			in, err := Parse(text)
 			if err != nil {

@@ -11,11 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/encoder/fragment"
 )
 
 // TestLoopsLoseNoPicture reads files three times over: each second begins with a key frame.
 func TestLoopsLoseNoPicture(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const length = 4 // seconds
 	dir := t.TempDir()

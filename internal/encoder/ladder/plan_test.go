@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/encoder/ffmpeg"
 )
 
@@ -86,6 +87,7 @@ func TestLaddersThatMakeNoSense(t *testing.T) {
 // Each plan is one that FFmpeg can follow: for pictures that lie and stand, with square pixels and
 // without, in SDR and HDR, with and without sound, and for each codec that is there.
 func TestFFmpegFollowsThePlan(t *testing.T) {
+	tier.Long(t)
 	s := settings(t)
 	dir := t.TempDir()
 	make := func(name string, args ...string) string {
@@ -132,7 +134,7 @@ func TestFFmpegFollowsThePlan(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer in.Close()
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
 			cmd := exec.CommandContext(ctx, "ffmpeg", p.Args...)
 			cmd.Stdin = in

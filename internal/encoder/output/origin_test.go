@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/fragment"
@@ -109,6 +110,7 @@ func asChannelsRead(t *testing.T, in []byte) (out []byte) {
 // What viewers get from an origin obeys HLS: while encoders copy or encode, when a source follows on another one, and
 // when sound begins late.
 func TestViewersGetPlaylistsInOrder(t *testing.T) {
+	tier.Long(t)
 	source := func(rate, late, options string) string {
 		return fmt.Sprintf("-f lavfi -i testsrc2=size=320x180:rate="+rate+":duration=7 %s -f lavfi -i sine=sample_rate=48000:duration=7 %s", late, options)
 	}

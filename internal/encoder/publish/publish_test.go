@@ -2,6 +2,7 @@ package publish
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -15,7 +16,12 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/bench/tier"
 )
+
+// soon is how long a test waits for what takes a moment on a quiet machine. It only catches a hang.
+const soon = time.Minute
 
 // secret is that of the publisher anna, who may push the channel news alone.
 const secret = "s3cret-of.anna"
@@ -64,7 +70,7 @@ func (j *journal) String() string {
 	return j.text.String()
 }
 
-// newTestServer starts to listen. It provides Admit and Take if they are nil.
+// newTestServer starts to listen. It provides Admit and Take if they are nil. RTMP times out only where a test says when.
 func newTestServer(t *testing.T, protocol string, o Options) *testServer {
 	t.Helper()
 	st := &testServer{t: t, log: &journal{}, sessions: make(chan Session, 10), streams: make(chan stream, 10)}
@@ -85,6 +91,7 @@ func newTestServer(t *testing.T, protocol string, o Options) *testServer {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	if protocol == "rtmp" {
+		o.HandshakeTimeout, o.StallTimeout = cmp.Or(o.HandshakeTimeout, time.Hour), cmp.Or(o.StallTimeout, time.Hour)
 		r, err := NewRTMP(o)
 		if err != nil {
 			t.Fatal(err)
@@ -114,8 +121,8 @@ func newTestServer(t *testing.T, protocol string, o Options) *testServer {
 			if err != nil {
 				t.Error("Serve:", err)
 			}
-		case <-time.After(10 * time.Second):
-			t.Error("Serve has not returned within 10 s")
+		case <-time.After(soon):
+			t.Error("Serve does not return")
 		}
 	})
 	t.Cleanup(func() {
@@ -135,8 +142,8 @@ func next[T any](t *testing.T, c <-chan T, what string) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(15 * time.Second):
-		t.Fatalf("no %s within 15 s", what)
+	case <-time.After(soon):
+		t.Fatalf("no %s within %v", what, soon)
 	}
 	return v
 }
@@ -151,8 +158,9 @@ const (
 // ffmpeg returns an FFmpeg that pushes. Its arguments are separated by spaces.
 func ffmpeg(t *testing.T, url string, args ...string) *exec.Cmd {
 	t.Helper()
+	tier.Long(t)
 	words := strings.Fields("-nostdin -hide_banner -v warning " + strings.Join(args, " "))
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*soon)
 	t.Cleanup(cancel)
 	return exec.CommandContext(ctx, "ffmpeg", append(words, url)...)
 }
@@ -168,7 +176,7 @@ func push(t *testing.T, url string, args ...string) {
 // probe returns what ffprobe says of the streams, a line each: codec, and start time in seconds.
 func probe(t *testing.T, media []byte, entries string) []string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), soon)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "ffprobe", "-v", "error", "-show_entries", entries, "-of", "csv=p=0", "-f", "mpegts", "-")
 	cmd.Stdin = bytes.NewReader(media)

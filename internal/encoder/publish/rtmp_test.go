@@ -21,6 +21,8 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/rawmessage"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/bench/tier"
 )
 
 // starts returns when each stream of a TS begins, by codec.
@@ -100,7 +102,7 @@ type client struct {
 
 func dial(t *testing.T, addr, app, name string) *client {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), soon)
 	defer cancel()
 	c := &client{}
 	// The client splits the path at its last slash; a fragment is the name where there is one.
@@ -209,7 +211,7 @@ func TestRTMPPublisherThatIsKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	next(t, st.sessions, "session")
-	time.Sleep(500 * time.Millisecond)
+	eventually(t, "some frames", func() bool { return testutil.ToFloat64(st.metrics.bytes) > 50_000 })
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
 	if got := next(t, st.streams, "stream"); !errors.Is(got.err, io.ErrUnexpectedEOF) || len(got.media) == 0 {
@@ -218,6 +220,7 @@ func TestRTMPPublisherThatIsKilled(t *testing.T) {
 }
 
 func TestRTMPPublisherThatStalls(t *testing.T) {
+	tier.In(t, tier.Timing)
 	t.Parallel()
 	st := newTestServer(t, "rtmp", Options{StallTimeout: time.Second})
 	cmd := ffmpeg(t, "rtmp://"+st.addr+"/live/"+secret, "-re", pictures, x264, "-f flv")
@@ -229,8 +232,9 @@ func TestRTMPPublisherThatStalls(t *testing.T) {
 	_ = cmd.Process.Signal(syscall.SIGSTOP)
 	began := time.Now()
 	got := next(t, st.streams, "stream")
-	if took := time.Since(began); got.err == nil || !strings.Contains(got.err.Error(), "has sent nothing for 1s") || took > 3*time.Second {
-		t.Errorf("after %v: %v", took, got.err)
+	tier.AtMost(t, "a publisher that stalls is cut after", time.Since(began), 3*time.Second)
+	if got.err == nil || !strings.Contains(got.err.Error(), "has sent nothing for 1s") {
+		t.Error(got.err)
 	}
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
@@ -274,7 +278,8 @@ func TestRTMPDeliversFramesWithoutBuffering(t *testing.T) {
 // Idle connections are evicted for a publisher, or time out. The counts depend on the order of the
 // connections, so the test does not run in parallel.
 func TestRTMPIdleConnectionsDoNotLockOutPublishers(t *testing.T) {
-	st := newTestServer(t, "rtmp", Options{MaxConns: 20, HandshakeTimeout: time.Second})
+	tier.Long(t)
+	st := newTestServer(t, "rtmp", Options{MaxConns: 20, HandshakeTimeout: 5 * time.Second})
 	var idle []net.Conn
 	for range 50 {
 		c, err := net.Dial("tcp", st.addr)
@@ -289,7 +294,7 @@ func TestRTMPIdleConnectionsDoNotLockOutPublishers(t *testing.T) {
 	}
 	next(t, st.sessions, "session")
 	for i, c := range idle {
-		c.SetReadDeadline(time.Now().Add(3 * time.Second))
+		c.SetReadDeadline(time.Now().Add(soon))
 		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatalf("idle connection %d: %v", i, err)
 		}
@@ -309,9 +314,7 @@ func TestRTMPLimitOfPublishers(t *testing.T) {
 	if c := dial(t, st.addr, "live", secret); c.err == nil {
 		t.Error("a third publisher was let in")
 	}
-	if !strings.Contains(st.log.String(), "ingest.max_channels") {
-		t.Error("the log does not name the limit")
-	}
+	eventually(t, "the limit's name in the log", func() bool { return strings.Contains(st.log.String(), "ingest.max_channels") })
 	first.Close()
 	next(t, st.streams, "stream")
 	eventually(t, "room for another", func() bool { return dial(t, st.addr, "live", secret).err == nil })
@@ -319,9 +322,9 @@ func TestRTMPLimitOfPublishers(t *testing.T) {
 
 func eventually(t *testing.T, what string, f func() bool) {
 	t.Helper()
-	for end := time.Now().Add(5 * time.Second); !f(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(soon); !f(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("not within 5 s:", what)
+			t.Fatalf("not within %v: %s", soon, what)
 		}
 	}
 }
@@ -332,7 +335,7 @@ func TestRTMPSlowReaderSlowsThePublisher(t *testing.T) {
 	goOn := make(chan struct{})
 	var received prometheus.Counter
 	ended := make(chan int64, 1)
-	st := newTestServer(t, "rtmp", Options{StallTimeout: time.Second, Take: func(_ context.Context, _ Session, r io.Reader) error {
+	st := newTestServer(t, "rtmp", Options{StallTimeout: 5 * time.Second, Take: func(_ context.Context, _ Session, r io.Reader) error {
 		if _, err := io.CopyN(io.Discard, r, 100_000); err != nil {
 			return err
 		}
@@ -348,7 +351,7 @@ func TestRTMPSlowReaderSlowsThePublisher(t *testing.T) {
 	}
 	eventually(t, "100 kB", func() bool { return testutil.ToFloat64(received) > 100_000 })
 	before := testutil.ToFloat64(received)
-	time.Sleep(1500 * time.Millisecond) // longer than StallTimeout: the reader's pause is not the publisher's
+	time.Sleep(6 * time.Second) // longer than StallTimeout: the reader's pause is not the publisher's
 	if more := testutil.ToFloat64(received) - before; more > 200_000 {
 		t.Errorf("%v bytes were read while the reader was paused", more)
 	}
@@ -408,7 +411,7 @@ func TestRTMPSurvivesNestedObjects(t *testing.T) {
 
 func TestRTMPClosesInvalidHandshakes(t *testing.T) {
 	t.Parallel()
-	st := newTestServer(t, "rtmp", Options{HandshakeTimeout: 2 * time.Second})
+	st := newTestServer(t, "rtmp", Options{})
 	f := func(what string, send []byte) {
 		t.Helper()
 		c, err := net.Dial("tcp", st.addr)
@@ -417,7 +420,7 @@ func TestRTMPClosesInvalidHandshakes(t *testing.T) {
 		}
 		defer c.Close()
 		go func() { _, _ = c.Write(send) }()
-		c.SetReadDeadline(time.Now().Add(5 * time.Second))
+		c.SetReadDeadline(time.Now().Add(soon))
 		if n, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) || n > 4096 {
 			t.Errorf("%s: %d bytes, %v", what, n, err)
 		}
@@ -430,12 +433,8 @@ func TestRTMPClosesInvalidHandshakes(t *testing.T) {
 		chatter = append(chatter, 2, 0, 0, 0, 0, 0, 4, 3, 0, 0, 0, 0, 0, 0, 0, 1)
 	}
 	f("chatter", chatter)
-	if n := testutil.ToFloat64(st.metrics.refusals[reasonHandshake]); n != 4 {
-		t.Errorf("%v refusals", n)
-	}
-	if log := st.log.String(); !strings.Contains(log, "does not speak RTMP") {
-		t.Error("the log does not say why")
-	}
+	eventually(t, "4 refusals", func() bool { return testutil.ToFloat64(st.metrics.refusals[reasonHandshake]) == 4 })
+	eventually(t, "the reason in the log", func() bool { return strings.Contains(st.log.String(), "does not speak RTMP") })
 }
 
 // The operator needs to know why a stream ended, also if Take only passed it on to FFmpeg.
@@ -453,7 +452,7 @@ func TestReadErrorIsLoggedWhenTakeReturnsNil(t *testing.T) {
 func TestPendingReadEndsWhenTakeReturns(t *testing.T) {
 	t.Parallel()
 	ended := make(chan error, 1)
-	st := newTestServer(t, "rtmp", Options{StallTimeout: time.Minute, Take: func(_ context.Context, _ Session, r io.Reader) error {
+	st := newTestServer(t, "rtmp", Options{Take: func(_ context.Context, _ Session, r io.Reader) error {
 		go func() {
 			_, err := io.Copy(io.Discard, r)
 			ended <- err

@@ -15,6 +15,8 @@ import (
 	srt "github.com/datarhei/gosrt"
 	"github.com/datarhei/gosrt/packet"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"weir/bench/tier"
 )
 
 // srtPush returns an FFmpeg that pushes 2 s in real time.
@@ -28,7 +30,7 @@ func srtPush(t *testing.T, st *testServer, streamid string, options ...string) *
 func dialSRT(t *testing.T, st *testServer) srt.Conn {
 	t.Helper()
 	c := srt.DefaultConfig()
-	c.StreamId = secret
+	c.StreamId, c.ConnectionTimeout = secret, soon
 	conn, err := srt.Dial("srt", st.addr, c)
 	if err != nil {
 		t.Fatal("the server does not accept a publisher:", err)
@@ -58,7 +60,7 @@ func TestSRTTakesEachFormOfStreamID(t *testing.T) {
 	st := newTestServer(t, "srt", Options{})
 	for _, id := range []string{secret, " news/" + secret + "\n", "news?key=" + secret, "#!::r=news,s=" + secret} {
 		c := srt.DefaultConfig()
-		c.StreamId = id
+		c.StreamId, c.ConnectionTimeout = id, soon
 		conn, err := srt.Dial("srt", st.addr, c)
 		if err != nil {
 			t.Errorf("%q: %v", id, err)
@@ -107,7 +109,7 @@ func TestSRTWithPassphrase(t *testing.T) {
 func TestSRTPublisherThatStalls(t *testing.T) {
 	t.Parallel()
 	st := newTestServer(t, "srt", Options{StallTimeout: time.Second})
-	cmd := srtPush(t, st, secret)
+	cmd := srtPush(t, st, secret, "-t 600")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -122,6 +124,7 @@ func TestSRTPublisherThatStalls(t *testing.T) {
 }
 
 func TestSRTLimitOfPublishers(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	st := newTestServer(t, "srt", Options{MaxConns: 1})
 	first := dialSRT(t, st)
@@ -137,9 +140,12 @@ func TestSRTLimitOfPublishers(t *testing.T) {
 // SRT has no backpressure.
 func TestSRTDropsPacketsForSlowReader(t *testing.T) {
 	t.Parallel()
-	taken := make(chan int64, 1)
+	taken, pushed := make(chan int64, 1), make(chan struct{})
 	st := newTestServer(t, "srt", Options{Take: func(ctx context.Context, _ Session, r io.Reader) error {
-		time.Sleep(3 * time.Second)
+		select {
+		case <-pushed:
+		case <-t.Context().Done():
+		}
 		n, err := io.Copy(io.Discard, r)
 		taken <- n
 		return err
@@ -149,6 +155,7 @@ func TestSRTDropsPacketsForSlowReader(t *testing.T) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+	close(pushed)
 	if n := next(t, taken, "end"); n > srtQueue*1316*5/4 || n < srtQueue*1316/2 {
 		t.Errorf("%d bytes were kept", n)
 	}
@@ -169,6 +176,7 @@ func TestSRTRefusesWhatIsNotMPEGTS(t *testing.T) {
 
 // Without the guard, one unauthenticated packet would crash the process.
 func TestSRTSurvivesHandshakesThatCannotBeRead(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	st := newTestServer(t, "srt", Options{})
 	c, err := net.Dial("udp", st.addr)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/encoder/teletext"
 	"weir/internal/encoder/teletext/teletexttest"
 )
@@ -86,6 +87,7 @@ func TestDamagedHeaderEndsThePreviousPage(t *testing.T) {
 
 // All characters of all sets are those that FFmpeg's decoder, libzvbi, reads.
 func TestCharactersAreThoseOfLibzvbi(t *testing.T) {
+	tier.Long(t)
 	var captions []teletexttest.Caption
 	for option := range byte(8) {
 		for from := byte(0x21); from < 0x7f; from += 32 {

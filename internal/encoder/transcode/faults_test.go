@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 func refused(t testing.TB, err error, expression string) {
@@ -210,6 +212,7 @@ func TestRemoteFileIsEncodedLikeALocalOne(t *testing.T) {
 
 // An FFmpeg that hangs would keep its job, and all that wait behind it, for ever. One that is only slow goes on.
 func TestASilentFFmpegIsEnded(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	src := Source{Path: write(t, t.TempDir(), "a.mp4", "a film")}
 	f := func(script string) (err error) {

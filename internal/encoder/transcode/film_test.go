@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/encoder/ffmpeg"
 )
 
@@ -43,6 +44,7 @@ func must(t testing.TB, err error) {
 // run runs FFmpeg in a directory, with arguments that have no spaces, and returns its output and its log.
 func run(t testing.TB, dir string, stdin []byte, args string) ([]byte, string) {
 	t.Helper()
+	tier.Long(t)
 	cmd := exec.CommandContext(t.Context(), "ffmpeg", strings.Fields("-hide_banner -nostats -y "+args)...)
 	var log strings.Builder
 	cmd.Dir, cmd.Stdin, cmd.Stderr = dir, bytes.NewReader(stdin), &log
@@ -68,6 +70,7 @@ func clip(t testing.TB, name, rate, args string) string {
 
 func clipIn(t testing.TB, dir, name, rate, args string) string {
 	t.Helper()
+	tier.Long(t)
 	var frames []byte
 	for n := range int(math.Round(6 * ratio(rate))) {
 		row := make([]byte, clipWidth)

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 var tenHours = flag.Bool("ten-hours", false, "also encode a tiny film of ten hours, which takes minutes")
@@ -56,6 +58,7 @@ func TestFrameRateIsWhatTheFramesHave(t *testing.T) {
 }
 
 func TestTenHoursArePlannedAndAssembledInLittleMemory(t *testing.T) {
+	tier.Long(t)
 	const frames = 10 * 3600 * 24
 	p, err := NewPlan(scanned(t, "24000/1001", frames, func(n int) float64 { return float64(n) * 1001 / 24000 }),
 		Settings{Ladder: []string{"108p: 100kbit/s"}, Segment: 30 * time.Second, Piece: 10 * time.Minute})
