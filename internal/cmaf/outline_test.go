@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 func outline(t testing.TB, p []byte, size int) *Outline {
@@ -120,17 +122,18 @@ func TestTheKeyFrameIsTheFirstSampleOfItsTrack(t *testing.T) {
 
 // 64 MiB of chunks of 16 bytes, or of empty boxes, cost no more than what is looked at.
 func TestAnOutlineIsBounded(t *testing.T) {
+	tier.In(t, tier.Timing)
 	moof := makeBox("moof", makeBox("traf", makeBox("tfhd", []byte{0, 0, 0, 0, 0, 0, 0, 1}), makeBox("trun", []byte{0, 0, 0, 0, 0, 0, 0, 1})))
 	init := &Init{Tracks: []Track{{ID: 1, Kind: Video, Timescale: 10}}}
+	var longest time.Duration
+	defer func() { tier.AtMost(t, "an outline of 64 MiB of tiny boxes", longest, 10*time.Second) }()
 	f := func(unit []byte) {
 		t.Helper()
 		p := bytes.Repeat(unit, (64<<20)/len(unit))
 		began := time.Now()
 		o := outline(t, p, 1<<20)
 		got := o.Segment(init)
-		if took := time.Since(began); took > 10*time.Second { // half a second where the machine is ours, hours if each box were looked at from the start
-			t.Errorf("took %v", took)
-		}
+		longest = max(longest, time.Since(began)) // hours if each box were looked at from the start
 		if !o.full || len(o.chunks) > maxShares || got.End != got.Start {
 			t.Errorf("%d chunks, %+v", len(o.chunks), got)
 		}

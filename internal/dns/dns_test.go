@@ -9,11 +9,14 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // The name server loses the first queries, and refuses later ones at once. A real clock: package net has state that
 // no bubble may share.
 func TestALostQueryDoesNotHoldUpLaterLookups(t *testing.T) {
+	tier.Long(t)
 	var answers atomic.Bool
 	var lost atomic.Int32
 	over := make(chan struct{})

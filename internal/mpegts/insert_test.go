@@ -10,15 +10,14 @@ import (
 	"strings"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 )
 
 // run runs a program of FFmpeg's in dir and returns what it complains about.
 func run(t testing.TB, dir, name string, args ...string) string {
 	t.Helper()
-	if _, err := exec.LookPath(name); err != nil {
-		t.Fatalf("this test needs %s, and there is none: apt-get install ffmpeg, brew install ffmpeg", name)
-	}
+	tier.Need(t, name)
 	cmd := exec.Command(name, append([]string{"-hide_banner", "-v", "warning"}, args...)...)
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
@@ -98,6 +97,7 @@ func continuous(t testing.TB, parts ...[]byte) {
 // A viewer who joined an open-GOP or intra-refresh channel after its first segment saw no
 // picture: the parameter sets were only in that segment.
 func TestSegmentsWithInsertedSetsPlayAlone(t *testing.T) {
+	tier.Long(t)
 	f := func(name string, encoder ...string) {
 		t.Helper()
 		parts := segments(t, encoder...)

@@ -14,8 +14,8 @@ import (
 // again, whole, or as a gap; never another one, never a part of one. Hundreds of
 // lives of a log end by kill -9 at a random byte or by a power cut.
 func TestWhatWasSyncedSurvivesEveryCrash(t *testing.T) {
-	lives := 0
-	for seed := range uint64(300) {
+	lives, n := uint64(0), seeds(300)
+	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g := newRig(t, seed)
 			for range 4 {
@@ -43,9 +43,17 @@ func TestWhatWasSyncedSurvivesEveryCrash(t *testing.T) {
 			}
 		})
 	}
-	if lives < 1200 {
+	if lives < 4*n {
 		t.Error(lives, "lives")
 	}
+}
+
+// seeds returns how many seeds a test tries: all, or with -short a tenth.
+func seeds(all uint64) uint64 {
+	if testing.Short() {
+		return all / 10
+	}
+	return all
 }
 
 // live does what an origin does, in random order, until it dies or is done.

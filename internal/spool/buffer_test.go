@@ -24,7 +24,7 @@ func pattern(n int) []byte {
 // whatever sizes it arrives in, and its memory is given back at the end.
 func TestManyFollowOneWriter(t *testing.T) {
 	s := NewSlab(SlabOptions{Poison: true})
-	want := pattern(3 << 20)
+	want, sizes := pattern(3<<20), rand.New(rand.NewPCG(1, 2))
 	for _, hint := range []int64{0, 100, int64(len(want))} {
 		w, b := s.New(hint)
 		var wg sync.WaitGroup
@@ -42,7 +42,7 @@ func TestManyFollowOneWriter(t *testing.T) {
 			})
 		}
 		for p := want; len(p) > 0; {
-			n := min(len(p), 1+rand.IntN(100_000))
+			n := min(len(p), 1+sizes.IntN(100_000))
 			if _, err := w.Write(p[:n]); err != nil {
 				t.Fatal(err)
 			}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weir/bench/s3server"
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/synctest"
 )
@@ -191,6 +192,7 @@ func TestAWebPageIsNoBucket(t *testing.T) {
 }
 
 func TestAServerThatHangsIsGivenUp(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	over := make(chan struct{})
 	defer close(over)
@@ -210,6 +212,7 @@ func TestAServerThatHangsIsGivenUp(t *testing.T) {
 }
 
 func TestSlowReadersDoNotHoldUpUploads(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := serve(t, Options{}, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
