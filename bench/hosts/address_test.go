@@ -12,7 +12,8 @@ import (
 
 // Where two edges are that are configured as docs/cluster.md says: nothing in the config tells how
 // others reach them, and what their machines have beside that address is the same on both.
-func TestEdgesAdvertiseWhereOthersReachThem(t *testing.T) {
+func TestEdgesAdvertiseWhereOthersReachThem(test *testing.T) {
+	t := story(test)
 	needHosts(t)
 	const docker = "link add docker0 type bridge, addr add 172.17.0.1/16 dev docker0, link set docker0 up"
 	f := func(name, net, more, join, want string) {
@@ -22,7 +23,7 @@ func TestEdgesAdvertiseWhereOthersReachThem(t *testing.T) {
 			p := newPair(t, net, more)
 			p.start(0, join)
 			p.start(1, strings.ReplaceAll(join, "none", "$1"))
-			p.meets(10*time.Second, want)
+			p.meets(want)
 		})
 	}
 	f("public", "11.0.#.$/24", "", "$1 $2", "$1 $2")
@@ -35,18 +36,17 @@ func TestEdgesAdvertiseWhereOthersReachThem(t *testing.T) {
 
 // A machine gets another address while its edge runs, as by DHCP: the others find it there.
 func TestAnEdgeThatMovesIsFollowed(test *testing.T) {
-	t := recorder{test}
+	t := story(test)
 	needHosts(t)
-	t.Parallel()
 	p := newPair(t, "11.0.#.$/24", "")
 	p.start(0, "$1")
 	p.start(1, "$1")
-	p.meets(10*time.Second, "$1 $2")
+	p.meets("$1 $2")
 	host := p.nodes[1].host
 	if err := ip("-n "+host+" addr del "+p.own("11.0.#.2/24 dev eth0"), "-n "+host+" addr add "+p.own("11.0.#.9/24 dev eth0")); err != nil {
 		t.Fatal(err)
 	}
-	p.meets(15*time.Second, "$1 11.0.#.9")
+	p.meets("$1 11.0.#.9")
 }
 
 // A pair is two machines of one network, $1 and $2.
@@ -117,14 +117,14 @@ func joinPort(addr string) string {
 }
 
 // meets waits until both edges find nothing wrong, and each other where they are wanted.
-func (p *pair) meets(bound time.Duration, want string) {
+func (p *pair) meets(want string) {
 	p.Helper()
 	var at []string
 	for _, addr := range p.at(want) {
 		at = append(at, joinPort(addr))
 	}
 	for _, n := range p.nodes {
-		took := eventually(p, bound, n.name+" has met the other", func() error {
+		took := eventually(p, n.name+" has met the other", func() error {
 			out, err := onHost(n.host, binary, "cluster", "status", "--check", "--json").Output()
 			var c struct {
 				Members []struct{ Gossip, Peer string }

@@ -60,7 +60,7 @@ func (w *world) encode(name string, units int, pad int64) *channel {
 		step(w.Context()) // so that a channel is there
 	}
 	origin := w.client(w.origin.view)
-	eventually(w, 10*time.Second, "the origin serves "+name, func() error {
+	eventually(w, "the origin serves "+name, func() error {
 		_, err := get(w.Context(), origin, "/live/"+name+"/index.m3u8")
 		return err
 	})
@@ -77,6 +77,18 @@ func (w *world) encode(name string, units int, pad int64) *channel {
 		}
 	})
 	return c
+}
+
+// goesOn waits until the encoder has pushed n more segments.
+func (c *channel) goesOn(n int64) {
+	c.Helper()
+	want := c.steps.Load() + n
+	eventually(c, "the encoder goes on", func() error {
+		if is := c.steps.Load(); is < want {
+			return fmt.Errorf("it has pushed %d segments of %d", is, want)
+		}
+		return nil
+	})
 }
 
 // crew runs f until the test ends, and waits for it then, before nodes are ended.
@@ -109,10 +121,10 @@ func (c *channel) right() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, what := range c.wrong[:min(len(c.wrong), 5)] {
-		hard(c.TB).Error(what)
+		c.Error(what)
 	}
 	if len(c.wrong) > 5 {
-		hard(c.TB).Errorf("and %d more", len(c.wrong)-5)
+		c.Errorf("and %d more", len(c.wrong)-5)
 	}
 }
 

@@ -5,5 +5,5 @@
 // It promises nothing to importers: it holds tests only. Hosts are network namespaces inside one
 // that the tests run in themselves, so that all of them are gone with the tests, however those
 // end. Where namespaces cannot be had, a host is a loopback address, and what needs a network
-// that loses or cuts is skipped.
+// that loses or cuts fails.
 package hosts

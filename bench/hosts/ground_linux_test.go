@@ -26,7 +26,7 @@ func enter() (code int, err error) {
 		return 0, err
 	}
 	cmd := exec.Command(self, os.Args[1:]...)
-	cmd.Env = append(os.Environ(), binaryKey+"="+binary)
+	cmd.Env = append(os.Environ(), amongKey+"="+binary)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS}
 	if uid, gid := os.Getuid(), os.Getgid(); uid != 0 {
@@ -54,7 +54,8 @@ func among(m *testing.M) int {
 		err = os.MkdirAll("/run/netns", 0o755)
 	}
 	if err == nil {
-		err = ip("link set lo up", "link add br0 type bridge", "addr add "+groundAddr+"/16 dev br0", "link set br0 up",
+		// A bridge without a MAC address takes that of a port, and so changes it as other worlds come and go.
+		err = ip("link set lo up", "link add br0 address 02:00:00:00:00:01 type bridge", "addr add "+groundAddr+"/16 dev br0", "link set br0 up",
 			"netns add probe", "netns del probe")
 	}
 	if err == nil {

@@ -2,11 +2,14 @@ package hosts
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -14,12 +17,10 @@ import (
 const crowd = 20
 
 // One of five edges is killed under load. Requests to the others do not fail, and the viewers of
-// the dead one, who ask elsewhere once, stand still for 2 s at most: they play segments of 2 s.
-func TestTheDeathOfAnEdgeIsNoticedByItsViewersAlone(t *testing.T) {
-	bestOfThree(t, deathOfAnEdge)
-}
-
-func deathOfAnEdge(t testing.TB) {
+// the dead one, who ask elsewhere once, stall for 2 s at most: they play segments of 2 s.
+func TestTheDeathOfAnEdgeIsNoticedByItsViewersAlone(test *testing.T) {
+	tier.In(test, tier.Timing)
+	t := story(test)
 	w := build(t, plan{edges: 5})
 	c := w.encode("cam", 5, 60_000)
 	dead := w.edges[1]
@@ -33,28 +34,39 @@ func deathOfAnEdge(t testing.TB) {
 		}
 	}
 	time.Sleep(6 * time.Second)
-	before := moved.Report()
-	if before.Playing != crowd || others.Report().Playing != 4*crowd {
-		t.Fatalf("not all are playing: %v; %v", before, others.Report())
-	}
+	eventually(t, "all viewers play", func() error {
+		if o, m := others.Report(), moved.Report(); o.Playing != 4*crowd || m.Playing != crowd {
+			return fmt.Errorf("%v; %v", o, m)
+		}
+		return nil
+	})
 	dead.kill()
 	killed := time.Now()
-	noticed := eventually(t, 20*time.Second, "the others count four", func() error { return w.edges[0].sees(4) })
+	noticed := eventually(t, "the others count four", func() error { return w.edges[0].sees(4) })
 	time.Sleep(time.Until(killed.Add(12 * time.Second)))
+	eventually(t, "the viewers of the dead edge move", func() error {
+		if m := moved.Report(); m.Moves < crowd {
+			return errors.New(m.String())
+		}
+		return nil
+	})
 
 	o, m := others.Report(), moved.Report()
 	t.Logf("killed %s; gossip noticed after %v", dead.name, noticed.Round(10*time.Millisecond))
 	t.Logf("viewers of the others: %v; longest wait %v", o, o.Waited.Round(time.Millisecond))
 	t.Logf("viewers of the dead one: %v; stood still for %v at most, longest wait %v", m, m.Stood, m.Waited.Round(time.Millisecond))
-	if len(o.Failures) > 0 || len(o.Broken) > 0 || o.Stalls > 0 || o.Playing != 4*crowd {
+	if len(o.Failures) > 0 || len(o.Broken) > 0 || o.Playing != 4*crowd {
 		t.Errorf("viewers of the others: %v", o)
 	}
 	if lost() > 0 || m.Playing != crowd || m.Moves != crowd {
 		t.Errorf("of %d viewers of the dead edge %d gave up, %d play; %d moves", crowd, lost(), m.Playing, m.Moves)
 	}
-	if m.Stood > 2*time.Second || m.Waited > 2*time.Second || len(m.Broken) > 0 {
-		t.Errorf("viewers of the dead edge: %v; stood still for %v, waited %v", m, m.Stood, m.Waited)
+	if len(m.Broken) > 0 {
+		t.Errorf("viewers of the dead edge: %v", m)
 	}
+	tier.AtMost(t, "stalls of the other edges' viewers", o.Stalls, 0)
+	tier.AtMost(t, "longest stall of the dead edge's viewers", m.Stood, 2*time.Second)
+	tier.AtMost(t, "longest wait of the dead edge's viewers", m.Waited, 2*time.Second)
 	var alive []*node
 	for _, e := range w.edges {
 		if e != dead {

@@ -1,44 +1,39 @@
 package hosts
 
 import (
-	"fmt"
+	"flag"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"runtime"
 	"testing"
 
 	"weir/bench/manual"
+	"weir/bench/tier"
 )
 
-// binary is the weir on trial, built once for all tests; the variable of the environment hands
-// it to the tests that run among hosts.
-var binary = os.Getenv(binaryKey)
+// binary is the weir on trial.
+var binary = os.Getenv(amongKey)
 
-const binaryKey = "WEIR_HOSTS_BINARY"
+// amongKey names the variable of the environment that tells the tests that they run in namespaces
+// of their own, and which binary. It is not [tier.BinaryKey]: the runner sets that outside them.
+const amongKey = "WEIR_HOSTS_BINARY"
 
 func TestMain(m *testing.M) {
-	if binary != "" { // among hosts already
+	flag.Parse()
+	switch {
+	case testing.Short():
+		os.Exit(runTests(m))
+	case binary != "":
 		os.Exit(among(m))
 	}
-	dir, err := os.MkdirTemp("", "weir-hosts-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	binary = filepath.Join(dir, "weir")
-	build := exec.Command("go", "build", "-o", binary, "../../cmd/weir")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
-		fmt.Fprintln(os.Stderr, "build weir:", err)
-		os.Exit(1)
-	}
-	code, err := enter()
-	if err != nil {
-		why = err.Error()
-		code = runTests(m)
-	}
-	_ = os.RemoveAll(dir)
-	os.Exit(code)
+	os.Exit(tier.WithBinary(func(weir string) int {
+		binary = weir
+		code, err := enter()
+		if err != nil {
+			why = err.Error()
+			return runTests(m)
+		}
+		return code
+	}))
 }
 
 // runTests runs the tests, and then repeats their failures.
@@ -47,14 +42,25 @@ func runTests(m *testing.M) int {
 	return manual.Audit(m.Run)
 }
 
+// story begins a test that starts processes. It mostly waits, so it runs beside the others.
+func story(t *testing.T) recorder {
+	t.Helper()
+	tier.Long(t)
+	t.Parallel()
+	return recorder{t}
+}
+
 // why there are no hosts but loopback addresses; "": there are.
 var why string
 
-// needHosts skips a test of what a loopback address cannot do.
+// needHosts ends a test of what a loopback address cannot do.
 func needHosts(t testing.TB) {
 	t.Helper()
-	if why != "" {
-		t.Skipf("no hosts to cut off from each other: %s", why)
+	switch {
+	case runtime.GOOS != "linux":
+		t.Skip(why)
+	case why != "":
+		t.Fatalf("no hosts to cut off from each other: %s", why)
 	}
 }
 

@@ -28,11 +28,12 @@ type audience struct {
 	failed  map[string][]string // the same: what was not answered well
 	broken  map[string][]string // the same: rules of HLS that its playlists broke
 	slowest map[string]time.Duration
+	over    map[[2]string]bool // by edge and path: a request has ended
 }
 
 func newAudience(c *channel) *audience {
 	return &audience{TB: c.TB, c: c, asked: map[string]int{}, failed: map[string][]string{}, broken: map[string][]string{},
-		slowest: map[string]time.Duration{}}
+		slowest: map[string]time.Duration{}, over: map[[2]string]bool{}}
 }
 
 // read has a reader of each rendition poll edge e so often, and get what is new, until the test
@@ -91,6 +92,7 @@ func (a *audience) get(ctx context.Context, c *upstream.Client, who, target stri
 	}
 	a.mu.Lock()
 	a.asked[who]++
+	a.over[[2]string{who, target}] = true
 	a.slowest[who] = max(a.slowest[who], time.Since(began))
 	a.mu.Unlock()
 	if err != nil {
@@ -120,6 +122,41 @@ func (a *audience) note(where map[string][]string, who, what string) {
 	where[who] = append(where[who], time.Now().Format("15:04:05.000 ")+what)
 }
 
+// follows waits for n more segments, and until all edges have delivered those that the origin was
+// first asked for since from. It returns the end of their span, for [tally]: whatever happens to the
+// edges next, no reader that lags requests one of them.
+func (a *audience) follows(w *world, from time.Time, n int64) (to time.Time) {
+	a.Helper()
+	a.c.goesOn(n)
+	var span []string
+	eventually(a, "the origin is asked for new segments", func() error {
+		known := map[string]bool{}
+		for _, f := range w.fetches() {
+			if !known[f.path] && !f.at.Before(from) {
+				span, to = append(span, f.path), f.at.Add(time.Nanosecond)
+			}
+			known[f.path] = true
+		}
+		if span == nil {
+			return errors.New("its log names none")
+		}
+		return nil
+	})
+	eventually(a, "all edges deliver them", func() error {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		for _, e := range w.edges {
+			for _, p := range span {
+				if !a.over[[2]string{e.name, p}] {
+					return fmt.Errorf("%s has not delivered %s", e.name, p)
+				}
+			}
+		}
+		return nil
+	})
+	return to
+}
+
 // content fails the test where anything was answered badly, by the edges named or by all.
 func (a *audience) content(edges ...*node) {
 	a.Helper()
@@ -135,7 +172,7 @@ func (a *audience) content(edges ...*node) {
 			a.Errorf("%s: %d failed, the first: %s", e.name, len(list), list[0])
 		}
 		if list := a.broken[e.name]; len(list) > 0 {
-			hard(a.TB).Errorf("%s: %d broken, the first: %s", e.name, len(list), list[0])
+			a.Errorf("%s: %d broken, the first: %s", e.name, len(list), list[0])
 		}
 	}
 	a.Logf("%d edges were asked %d times by readers, the slowest answer took %v", len(edges), asked, slowest.Round(time.Millisecond))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"weir/bench/manual"
+	"weir/bench/tier"
 )
 
 // The machines that the recipes of docs/channels.md name.
@@ -29,9 +31,11 @@ var (
 // Each recipe of docs/channels.md is a config with which its channels play, as it stands there, on a machine where
 // there are the sources that it names.
 func TestRecipesOfChannelsPlay(test *testing.T) {
-	t := recorder{test}
+	tier.In(test, tier.Docs)
+	t := story(test)
 	recipes := manual.UseAll(test, "docs/channels.md", "yaml", "")
 	needHosts(t)
+	tier.Need(t, "ffmpeg", "timeout")
 	names := "127.0.0.1 localhost\n"
 	for name, addr := range recipeHosts {
 		names += addr + " " + name + "\n"
@@ -48,23 +52,23 @@ func TestRecipesOfChannelsPlay(test *testing.T) {
 	listen := func(host string) []string {
 		return []string{"-f", "mpegts", "srt://" + recipeHosts[host] + ":9000?mode=listener"}
 	}
-	sources := map[string]func(w *world, host string){
-		"OBS with a ladder": func(w *world, host string) {
+	const obs = "OBS with a ladder"
+	sources := map[string]func(w *world){
+		obs: func(w *world) {
 			w.file("publishers.keys", "studio 4f1c2b9a8e7d news\n")
-			time.AfterFunc(2*time.Second, func() { w.ffmpeg(camera, encoded, []string{"-f", "flv", "rtmp://" + host + "/live/4f1c2b9a8e7d"}) })
 		},
-		"A stadium by SRT, with a backup and a slate": func(w *world, _ string) {
+		"A stadium by SRT, with a backup and a slate": func(w *world) {
 			w.ffmpeg(camera, encoded, listen("stadium.example"))
 			w.ffmpeg(camera, encoded, listen("backup.example"))
 		},
-		"Programmes of a satellite by multicast": func(w *world, _ string) {
+		"Programmes of a satellite by multicast": func(w *world) {
 			w.ffmpeg(camera, camera, encoded, strings.Fields("-map 0 -map 1 -map 2 -map 3 -s:v:1 160x90 -program program_num=1:st=0:st=1 -program program_num=2:st=2:st=3"),
 				[]string{"-f", "mpegts", "udp://239.1.1.1:5000?pkt_size=1316&ttl=2"})
 		},
-		"A film as an event": func(w *world, _ string) {
+		"A film as an event": func(w *world) {
 			<-w.ffmpeg(camera[1:], encoded, []string{"-t", "8", filepath.Join(w.dir, "film.mp4")})
 		},
-		"HLS of another server": func(w *world, _ string) {
+		"HLS of another server": func(w *world) {
 			w.file("partner.yaml", "channels: {feed7: {input: 'test:320x180', ladder: [180p], preset: ultrafast}}\n")
 			w.recipe("partner", recipeHosts["partner.example"], "partner.yaml")
 		},
@@ -82,9 +86,19 @@ func TestRecipesOfChannelsPlay(test *testing.T) {
 			if begin == nil {
 				t.Fatal("nothing sends what it reads")
 			}
-			begin(w, addr)
+			begin(w)
 			w.file("recipe.yaml", r.Text)
 			origin := w.recipe("recipe", addr, "recipe.yaml")
+			if r.Section == obs { // it publishes, and does not try again
+				eventually(t, "the origin takes RTMP", func() error {
+					c, err := net.DialTimeout("tcp", addr+":1935", time.Second)
+					if err != nil {
+						return err
+					}
+					return c.Close()
+				})
+				w.ffmpeg(camera, encoded, []string{"-f", "flv", "rtmp://" + addr + "/live/4f1c2b9a8e7d"})
+			}
 			for _, m := range regexp.MustCompile(`(?m)^  (\w+):`).FindAllStringSubmatch(r.Text[strings.Index(r.Text, "channels:"):], -1) {
 				w.plays("http://" + addr + ":8080/live/" + m[1] + "/index.m3u8")
 				w.airs(origin, m[1], r.Text)
@@ -123,7 +137,7 @@ func (w *world) airs(origin *node, channel, recipe string) {
 	w.Helper()
 	preferred := regexp.MustCompile(`(?s)  ` + channel + `:.*?input: \[?"?([^",\n]+)`).FindStringSubmatch(recipe)[1]
 	line := regexp.MustCompile(`"input is on air" channel=` + channel + ` input=\S*` + regexp.QuoteMeta(preferred))
-	eventually(w, 20*time.Second, preferred+" on air", func() error {
+	eventually(w, preferred+" on air", func() error {
 		if !line.MatchString(origin.said()) {
 			return errors.New("the log does not say so")
 		}
@@ -158,7 +172,7 @@ func (w *world) ffmpeg(args ...[]string) <-chan struct{} {
 // plays waits until FFmpeg plays three seconds of pictures and sound without an error.
 func (w *world) plays(url string) {
 	w.Helper()
-	eventually(w, 20*time.Second, url, func() error {
+	eventually(w, url, func() error {
 		out, err := exec.Command("timeout", "30", "ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", url, "-map", "0:v:0", "-map", "0:a:0", "-t", "3", "-f", "null", "-").CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)
@@ -170,7 +184,7 @@ func (w *world) plays(url string) {
 // lists waits until a playlist has a text.
 func (w *world) lists(url, want string) {
 	w.Helper()
-	eventually(w, 20*time.Second, url, func() error {
+	eventually(w, url, func() error {
 		resp, err := adminClient.Get(url)
 		if err != nil {
 			return err

@@ -3,6 +3,9 @@ package hosts
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,46 +16,48 @@ const badFor = 35 * time.Second
 
 // Three in ten packets of gossip get lost, of requests none. No edge takes another for dead, and
 // no request fails.
-func TestNobodyIsDeclaredDeadThoughGossipIsLost(t *testing.T) {
+func TestNobodyIsDeclaredDeadThoughGossipIsLost(test *testing.T) {
+	t := story(test)
 	needHosts(t)
-	t.Parallel()
-	bestOfThree(t, gossipIsLost)
-}
-
-func gossipIsLost(t testing.TB) {
 	w := build(t, plan{edges: 5, debug: true})
-	for _, e := range w.edges {
-		port := w.ports[2]
-		w.must(rules(e.host,
-			fmt.Sprintf("udp dport %d numgen random mod 100 < 30 counter drop", port),
-			fmt.Sprintf("tcp dport %d numgen random mod 100 < 30 counter drop", port),
-			fmt.Sprintf("tcp sport %d numgen random mod 100 < 30 counter drop", port)))
-	}
-	w.endures("30 % of gossip is lost")
-	for _, e := range w.edges {
-		if n, err := dropped(e.host); n < 20 {
-			t.Errorf("%s lost %d packets of gossip: %v", e.name, n, err)
+	dice := rand.New(rand.NewPCG(1, 3))
+	// lose drops the same 300 of each 1,000 packets in every run.
+	lose := func(match string) string {
+		var places []string
+		for _, n := range dice.Perm(1000)[:300] {
+			places = append(places, strconv.Itoa(n))
 		}
+		return fmt.Sprintf("%s %d numgen inc mod 1000 { %s } counter drop", match, w.ports[2], strings.Join(places, ", "))
 	}
+	for _, e := range w.edges {
+		w.must(rules(e.host, lose("udp dport"), lose("tcp dport"), lose("tcp sport")))
+	}
+	w.endures("30 % of gossip is lost", func() error {
+		for _, e := range w.edges {
+			if n, err := dropped(e.host); n < 20 {
+				return fmt.Errorf("%s lost %d packets of gossip: %v", e.name, n, err)
+			}
+		}
+		return nil
+	})
 }
 
 // Each packet of gossip takes 200 ms longer, each way.
-func TestNobodyIsDeclaredDeadThoughGossipIsSlow(t *testing.T) {
-	t.Parallel()
-	bestOfThree(t, gossipIsSlow)
-}
-
-func gossipIsSlow(t testing.TB) {
+func TestNobodyIsDeclaredDeadThoughGossipIsSlow(test *testing.T) {
+	t := story(test)
 	var late atomic.Int64
 	w := build(t, plan{edges: 5, debug: true, advertise: func(w *world, e *node) string { return w.relay(e, 200*time.Millisecond, &late) }})
-	w.endures("gossip is 200 ms late")
-	if late.Load() < 150 {
-		t.Errorf("%d packets of gossip came late: it goes another way", late.Load())
-	}
+	w.endures("gossip is 200 ms late", func() error {
+		if late.Load() < 150 {
+			return fmt.Errorf("%d packets of gossip came late: it goes another way", late.Load())
+		}
+		return nil
+	})
 }
 
-// endures watches a world under bad gossip: all edges see all edges all the time.
-func (w *world) endures(what string) {
+// endures watches a world under bad gossip: all edges see all edges all the time. It watches for
+// badFor, and until harmed finds that enough packets have suffered.
+func (w *world) endures(what string, harmed func() error) {
 	w.Helper()
 	c := w.encode("cam", 2, 30_000)
 	a := newAudience(c)
@@ -73,6 +78,7 @@ func (w *world) endures(what string) {
 		}
 	})
 	time.Sleep(badFor)
+	eventually(w, what, harmed)
 	over.Store(true)
 	died, failures, suspects := 0, 0, 0
 	for _, e := range w.edges {

@@ -1,12 +1,13 @@
 package hosts
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // How long a ring is in two, and within what it has to be one again.
@@ -19,41 +20,30 @@ const (
 // viewers reach all. Viewers notice nothing: all they ask for is answered, rightly, and no edge
 // goes back behind what it served before. The origin is asked once for each object before and
 // after, and once by each half in between.
-func TestACutRingServesAndHeals(t *testing.T) {
+func TestACutRingServesAndHeals(test *testing.T) {
+	tier.In(test, tier.Timing)
+	t := story(test)
 	needHosts(t)
-	t.Parallel()
-	bestOfThree(t, cutRing)
-}
-
-func cutRing(t testing.TB) {
-	w := build(t, plan{edges: 5, noRamp: true})
+	w := build(t, plan{edges: 5, noRamp: true, cuts: true})
 	c := w.encode("cam", 2, 30_000)
 	a := newAudience(c)
 	var over atomic.Bool
 	for _, e := range w.edges {
 		a.read(w, e, 250*time.Millisecond, &over)
 	}
-	time.Sleep(6 * time.Second)
+	before := a.follows(w, time.Time{}, 8)
 
 	cut := time.Now()
 	w.split(w.edges[:2], w.edges[2:])
-	time.Sleep(splitFor)
-	healed := time.Now()
-	noticed, all := w.noticed(cut, []int{3, 3, 2, 2, 2})
+	noticed := w.noticed(cut, []int{3, 3, 2, 2, 2})
+	tier.AtMost(t, "until all edges have noticed the cut", noticed.Sub(cut), 2*splitFor/3)
+	time.Sleep(time.Until(cut.Add(splitFor - 8*time.Second)))
+	halves := noticed.Add(time.Second)
+	apart := a.follows(w, halves, 10) // 8 s
 	w.heal()
-	whole := eventually(t, 3*wholeSoon, "the ring is whole", func() error {
-		var errs []error
-		for _, e := range w.edges {
-			errs = append(errs, e.sees(len(w.edges)))
-		}
-		return errors.Join(errs...)
-	})
-	back := time.Now()
-	if whole > wholeSoon {
-		t.Errorf("whole %v after the cut was healed, want %v", whole, wholeSoon)
-	}
-	t.Logf("every edge sees five again %v after the cut was healed", whole.Round(10*time.Millisecond))
-	time.Sleep(6 * time.Second)
+	tier.AtMost(t, "until the healed ring is whole", eventually(t, "the ring is whole", w.whole), wholeSoon)
+	back := time.Now().Add(time.Second)
+	a.follows(w, back, 8)
 	over.Store(true)
 	a.content(w.edges...)
 	c.right()
@@ -67,37 +57,34 @@ func cutRing(t testing.TB) {
 			t.Errorf("%s: an object was asked for %d times, want at most %d%s", what, most, bound, dwell(fetches, from, to, bound, cut))
 		}
 	}
-	f("before the cut", time.Time{}, cut.Add(-time.Second), 1)
-	f("while it is noticed", cut.Add(-time.Second), noticed, len(w.edges))
-	if !all || healed.Sub(noticed) < splitFor/3 {
-		t.Errorf("the cut was noticed after %v, want %v", noticed.Sub(cut).Round(100*time.Millisecond), 2*splitFor/3)
-	}
-	f("cut", noticed.Add(time.Second), healed.Add(-time.Second), 2)
-	f("while it heals", healed.Add(-time.Second), back.Add(time.Second), len(w.edges))
-	f("whole again", back.Add(time.Second), time.Now(), 1)
+	f("before the cut", time.Time{}, before, 1)
+	f("while it is noticed", before, halves, len(w.edges))
+	f("cut", halves, apart, 2)
+	f("while it heals", apart, back, len(w.edges))
+	f("whole again", back, time.Now(), 1)
 }
 
-// noticed is when the last edge had declared dead as many others as it was cut off from; all is
-// false where one has not.
-func (w *world) noticed(cut time.Time, others []int) (last time.Time, all bool) {
+// noticed waits until each edge has declared dead as many others as it was cut off from, and
+// returns when the last one did. It does not wait for an edge with 0.
+func (w *world) noticed(cut time.Time, others []int) (last time.Time) {
 	w.Helper()
-	all = true
 	for i, e := range w.edges {
-		at := e.times("cluster member unreachable")
-		if len(at) == 0 {
-			w.Errorf("%s noticed nothing of being cut off", e.name)
-		}
-		if len(at) < others[i] {
-			w.Logf("%s noticed %d of %d that it was cut off from", e.name, len(at), others[i])
-			last, all = time.Now(), false
+		if others[i] == 0 {
 			continue
 		}
+		var at []time.Time
+		eventually(w, e.name+" notices the cut", func() error {
+			if at = e.times("cluster member unreachable"); len(at) < others[i] {
+				return fmt.Errorf("it has lost %d of the %d that it was cut off from", len(at), others[i])
+			}
+			return e.sees(len(w.edges) - others[i])
+		})
 		w.Logf("%s had noticed all after %v", e.name, at[len(at)-1].Sub(cut).Round(100*time.Millisecond))
 		if at[len(at)-1].After(last) {
 			last = at[len(at)-1]
 		}
 	}
-	return last, all
+	return last
 }
 
 // dwell says when, counted from the cut on, objects were asked for too often.

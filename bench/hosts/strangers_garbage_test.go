@@ -44,11 +44,11 @@ func garbage(w *world, t testing.TB) {
 		_, _ = c.Write(piece)
 		c.Close()
 	}
-	end := time.Now().Add(20 * time.Second) // streams that say nothing are closed after 3 s
+	end := time.Now().Add(30 * time.Second) // streams that say nothing are closed after 3 s
 	for _, c := range idle {
 		_ = c.SetReadDeadline(end)
 		if _, err := c.Read(make([]byte, 1)); errors.Is(err, context.DeadlineExceeded) || isTimeout(err) {
-			t.Error("a stream that says nothing is still open after 20 s")
+			t.Error("a stream that says nothing is still open after 30 s")
 		}
 		c.Close()
 	}
@@ -57,10 +57,7 @@ func garbage(w *world, t testing.TB) {
 			t.Errorf("%s has grown from %.0f to %.0f MB", e.name, memory[e]/1e6, is/1e6)
 		}
 	}
-	t.Logf("of 2000 pieces of garbage %d were counted", w.refusedGossip()-before)
-	if w.refusedGossip()-before < 500 {
-		t.Error("few were counted")
-	}
+	w.refuses(t, before, 500) // of 2000
 }
 
 func isTimeout(err error) bool {

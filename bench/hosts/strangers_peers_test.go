@@ -97,7 +97,7 @@ func signedFor(t testing.TB, to, path string) (proof string) {
 		all = append(all, c)
 		running.Go(func() { _ = c.Run(ctx) })
 	}
-	eventually(t, 5*time.Second, "two members", func() error {
+	eventually(t, "two members", func() error {
 		for _, owner := range all[0].Owners("x", 2) {
 			if owner.Peer != nil {
 				_, err := owner.Peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path})

@@ -2,8 +2,10 @@ package hosts
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,7 +17,7 @@ import (
 // What comes from strangers is refused, counted and told in a few lines, and viewers notice none
 // of it.
 func TestStrangersAreRefused(test *testing.T) {
-	t := recorder{test}
+	t := story(test)
 	p := plan{edges: 3, tokens: true}
 	w := build(t, p)
 	c := w.encode("cam", 2, 30_000)
@@ -69,6 +71,18 @@ func (w *world) refusedGossip() (n int) {
 	return n
 }
 
+// refuses waits until edges have counted at least n pieces of gossip as refused, beyond those of before.
+func (w *world) refuses(t testing.TB, before, n int) {
+	t.Helper()
+	eventually(t, "gossip is counted as refused", func() error {
+		if is := w.refusedGossip() - before; is < n {
+			return fmt.Errorf("%d pieces were, want %d", is, n)
+		}
+		return nil
+	})
+	t.Logf("%d pieces of gossip were counted as refused", w.refusedGossip()-before)
+}
+
 // An edge with another key knocks for as long as it lives, at all seeds, and stays alone.
 func wrongKey(w *world, t testing.TB) {
 	x := w.node("x", 99)
@@ -77,14 +91,11 @@ func wrongKey(w *world, t testing.TB) {
 	x.args = []string{"edge", "--config", filepath.Join(w.dir, "x.yaml")}
 	before := w.refusedGossip()
 	x.start()
-	eventually(t, 20*time.Second, "it is ready", x.ready)
+	eventually(t, "it is ready", x.ready)
 	time.Sleep(4 * time.Second)
+	w.refuses(t, before, 1)
 	if err := x.sees(1); err != nil {
 		t.Error(err)
-	}
-	t.Logf("%d pieces of gossip were counted as refused", w.refusedGossip()-before)
-	if w.refusedGossip() == before {
-		t.Error("nothing was counted")
 	}
 	x.kill()
 }
@@ -98,16 +109,19 @@ func otherCluster(w *world, t testing.TB) {
 		t.Fatal(err)
 	}
 	before := w.refusedGossip()
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
 	defer cancel()
-	if err := y.Run(ctx); err != nil {
-		t.Error(err)
-	}
+	running.Go(func() {
+		if err := y.Run(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	time.Sleep(4 * time.Second)
+	w.refuses(t, before, 1)
 	if n := y.Alive(); n != 1 {
 		t.Errorf("it sees %d members", n)
-	}
-	if w.refusedGossip() == before {
-		t.Error("nothing was counted")
 	}
 }
 

@@ -14,17 +14,14 @@ import (
 // Twelve edges find each other within seconds. All of them are asked for each segment at one
 // moment, and the origin is asked once. Three are killed one after the other and come back; the
 // others go on without a failure.
-func TestTwelveEdgesAskTheOriginOnce(t *testing.T) {
-	bestOfThree(t, twelveEdges)
-}
-
-func twelveEdges(t testing.TB) {
+func TestTwelveEdgesAskTheOriginOnce(test *testing.T) {
+	t := story(test)
 	began := time.Now()
-	w := build(t, plan{edges: 12})
+	w := build(t, plan{edges: 12, noRamp: true})
 	t.Logf("twelve edges see each other %v after the first was made", time.Since(began).Round(10*time.Millisecond))
 	c := w.encode("cam", 2, 30_000)
 	a := newAudience(c)
-	time.Sleep(4 * time.Second)
+	c.goesOn(5)
 	asked := w.together(a)
 	objects, most := tally(w.fetches(), time.Time{}, time.Now())
 	t.Logf("each of %d segments asked for at all edges at one moment: %s", asked, times(objects))
@@ -36,8 +33,7 @@ func twelveEdges(t testing.TB) {
 		stop[e] = new(atomic.Bool)
 		a.read(w, e, 400*time.Millisecond, stop[e])
 	}
-	time.Sleep(4 * time.Second)
-	first := time.Now()
+	first := a.follows(w, time.Time{}, 5)
 	objects, most = tally(w.fetches(), time.Time{}, first)
 	t.Logf("with viewers at all: %s", times(objects))
 	if most > 1 {
@@ -54,17 +50,10 @@ func twelveEdges(t testing.TB) {
 		time.Sleep(500 * time.Millisecond) // its readers are gone
 		e.kill()
 		killed := time.Now()
-		noticed := eventually(t, 15*time.Second, "the others count eleven", func() error { return w.edges[0].sees(11) })
+		noticed := eventually(t, "the others count eleven", func() error { return w.edges[0].sees(11) })
 		time.Sleep(time.Until(killed.Add(3 * time.Second)))
 		e.start()
-		back := eventually(t, 15*time.Second, "the others count twelve", func() error {
-			for _, other := range w.edges {
-				if err := other.sees(12); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
+		back := eventually(t, "the others count twelve", w.whole)
 		t.Logf("%s was killed, which was noticed after %v; %v after its next start all see twelve", e.name, noticed.Round(10*time.Millisecond), back.Round(10*time.Millisecond))
 	}
 	a.content(alive...)
@@ -100,7 +89,7 @@ func (w *world) together(a *audience) (asked int) {
 		}
 	}
 	// The origin logs a request after it has answered it.
-	eventually(w, 2*time.Second, "the origin's log names all segments", func() error {
+	eventually(w, "the origin's log names all segments", func() error {
 		logged := map[string]bool{}
 		for _, f := range w.fetches() {
 			logged[f.path] = true

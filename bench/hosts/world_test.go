@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -35,6 +36,7 @@ type plan struct {
 	tokens bool   // viewers need some
 	zones  int    // a, b, c, ..., of as many edges each, for which a is the shield; 0: there are none
 	noRamp bool   // edges have their full share at once: else keys move 30 s after the start, when edges end their ramps
+	cuts   bool   // packets between edges get lost, so they keep the default fetch.peer_timeout; else it is long
 	more   string // lines of each edge's config
 	debug  bool   // edges say more
 	// advertise says how others reach an edge's gossip, where that is not where it listens.
@@ -90,7 +92,7 @@ drain: {delay: 0s, timeout: 2s}
 	for i := range p.edges {
 		w.edge(i, p).start()
 	}
-	w.settled(20 * time.Second)
+	w.settled()
 	return w
 }
 
@@ -123,6 +125,11 @@ func (w *world) config(n *node, p plan, advertise string, seeds []string, key st
 	if p.noRamp {
 		cluster += ", ramp: 0s"
 	}
+	peerTimeout := "peer_timeout: 20s, "
+	if p.cuts {
+		peerTimeout = ""
+	}
+	p.more += "fetch: {" + peerTimeout + "head_timeout: 1m, stall_timeout: 5m}\n" // no body is given up within patience
 	if p.tokens {
 		p.more += "tokens: {keys: [{id: k1, alg: HS256, file: k1.secret}]}\n"
 	}
@@ -164,18 +171,25 @@ func (w *world) node(name string, last int) *node {
 }
 
 // settled waits until all nodes are ready and all edges see all edges.
-func (w *world) settled(bound time.Duration) {
+func (w *world) settled() {
 	w.Helper()
 	all := w.edges
 	if w.origin != nil {
 		all = append([]*node{w.origin}, all...)
 	}
 	for _, n := range all {
-		eventually(w, bound, n.name+" ready", n.ready)
+		eventually(w, n.name+" ready", n.ready)
 	}
-	for _, n := range w.edges {
-		eventually(w, bound, "the edges know each other", func() error { return n.sees(len(w.edges)) })
+	eventually(w, "the edges know each other", w.whole)
+}
+
+// whole returns an error unless all edges see all edges.
+func (w *world) whole() error {
+	var errs []error
+	for _, e := range w.edges {
+		errs = append(errs, e.sees(len(w.edges)))
 	}
+	return errors.Join(errs...)
 }
 
 // weir runs a command to its end and returns what it says.
@@ -198,7 +212,8 @@ func (w *world) file(name, text string) {
 // client is a way to a listener that goes with the test.
 func (w *world) client(addr string) *upstream.Client {
 	w.Helper()
-	c, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: "http", Host: addr}, HeadTimeout: 30 * time.Second})
+	c, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: "http", Host: addr},
+		WaitTimeout: patience, HeadTimeout: patience, StallTimeout: patience})
 	if err != nil {
 		w.Fatal(err)
 	}
@@ -206,21 +221,19 @@ func (w *world) client(addr string) *upstream.Client {
 	return c
 }
 
-// busy is how many times as long as on a quiet machine a test waits for something before it
-// gives up.
-const busy = 4
+// patience only catches a hang: the slowest thing, gossip that notices a cut, takes about 15 s.
+const patience = 2 * time.Minute
 
-func eventually(t testing.TB, bound time.Duration, what string, f func() error) (took time.Duration) {
+func eventually(t testing.TB, what string, f func() error) (took time.Duration) {
 	t.Helper()
 	began := time.Now()
-	bound *= busy
 	var err error
-	for time.Since(began) < bound {
+	for time.Since(began) < patience {
 		if err = f(); err == nil {
 			return time.Since(began)
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	t.Fatalf("%s: not within %v: %v", what, bound, err)
+	t.Fatalf("%s: not within %v: %v", what, patience, err)
 	return 0
 }
