@@ -19,6 +19,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/s3server"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -29,14 +30,17 @@ const shortSegment = 2 * bench.Unit
 // The S3 server is killed under 20 live channels. Live viewers get every segment meanwhile, and afterwards an origin
 // with an empty disk serves all of them from the bucket.
 func TestTheArchiveOutlivesItsServer(t *testing.T) {
+	tier.In(t, tier.Timing)
+	story(t)
 	server := s3server.Start(t)
 	config := fmt.Sprintf("store: {s3: %s}\nchannels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 3s, archive: %v}}\n",
 		server.Config(), 10*time.Minute+2**outageFor)
 	n, stranger := newOperable(t, config), newOperable(t, config)
 	for _, n := range []*node{n, stranger} {
 		n.start()
-		n.ready(10 * time.Second)
+		n.ready()
 	}
+	tier.AtMost(t, "start until ready", max(n.slowestStart, stranger.slowestStart), readyBar)
 	ctx, stop := context.WithCancel(t.Context())
 	var crew sync.WaitGroup
 	defer crew.Wait()
@@ -67,9 +71,7 @@ func TestTheArchiveOutlivesItsServer(t *testing.T) {
 		time.Sleep(time.Second)
 	}
 	slices.Sort(refusals)
-	if median := refusals[len(refusals)/2]; median > time.Second {
-		t.Errorf("refusals take %v", median)
-	}
+	tier.AtMost(t, "median refusal of what only the bucket has", refusals[len(refusals)/2], time.Second)
 	n.until("what the disk keeps beyond dvr", func() bool { list, _ := n.played("/live/ch00/" + recent.String() + "/lo/"); return len(list) > 0 })
 	if _, _, body, _ := n.get(n.admin + "/-/ready"); !strings.Contains(string(body), "the archive (store.s3) cannot be read") {
 		t.Errorf("readiness says %s", body)
@@ -120,16 +122,17 @@ func TestTheArchiveOutlivesItsServer(t *testing.T) {
 type witness struct {
 	n       *node
 	channel string
+	pushes  int // after which pushAndWatch returns; 0: when its context is done
 	listed  []playlist.Segment
 	sums    map[string]uint32 // of media, by name
 	slowest time.Duration
 }
 
-// pushAndWatch pushes segments in real time until ctx is done, and fetches each as a live viewer.
+// pushAndWatch pushes segments in real time, and fetches each as a live viewer.
 func (w *witness) pushAndWatch(ctx context.Context, f *bench.Feed) {
 	tick := time.NewTicker(shortSegment)
 	defer tick.Stop()
-	for pushed := 1; ; pushed++ {
+	for pushed := 1; w.pushes == 0 || pushed <= w.pushes; pushed++ {
 		err := f.Step(context.WithoutCancel(ctx))
 		if err == nil && !eventually(func() bool { err = w.watch(); return err != nil || len(w.listed) == pushed }) {
 			err = fmt.Errorf("%d segments of %d are listed", len(w.listed), pushed)

@@ -3,8 +3,6 @@ package trial
 import (
 	"archive/zip"
 	"bytes"
-	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -20,22 +18,31 @@ import (
 
 	"weir/bench"
 	"weir/bench/s3server"
+	"weir/bench/tier"
 )
 
 var (
-	oldBinary = flag.String("old", "", "an older weir, whose store this one has to open; empty: this one")
+	oldBinary = flag.String("old", "", "an older weir, whose store this one has to open; empty: the last release")
 	specimen  = flag.String("specimen", "", "a zip file to keep that store in, for origin/internal/archive/testdata")
 )
 
 // What an older weir has stored opens whole: in a lone origin, in a pair whose other disk is empty, and in a bucket
 // that comes later. If the older one can be a pair, that is upgraded one origin after the other.
 func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
-	old := cmp.Or(*oldBinary, binary)
+	story(t)
+	old := *oldBinary
+	if old == "" {
+		var err error
+		if old, err = tier.Release(tier.LastRelease); err != nil {
+			t.Fatal(err)
+		}
+	}
 	const channels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
 	plain := fmt.Sprintf(channels, "")
 
 	first := newOperable(t, plain)
 	first.startAs(old)
+	first.ready()
 	stored := first.fill()
 	first.end(syscall.SIGTERM)
 	if *specimen != "" {
@@ -52,12 +59,13 @@ func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	}
 	for _, n := range []*node{alone, a, b, stranger} {
 		n.start()
+		n.ready()
 	}
 	stored.demand(alone, "")
 	stored.demand(a, "")
 	stored.demand(stranger, "/live/")
 	b.until("the copy of the asset", func() bool { _, err := os.Stat(filepath.Join(b.data(), "vod", "kept")); return err == nil })
-	b.ready(10 * time.Second)
+	b.ready()
 	a.end(syscall.SIGTERM)
 	server.Kill()
 	stored.demand(b, "")
@@ -66,29 +74,21 @@ func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 		return
 	}
 	a, b = newPair(t, plain, plain)
-	a.startAs(old)
-	b.startAs(old)
+	for _, n := range []*node{a, b} {
+		n.startAs(old)
+		n.ready()
+	}
 	stored = a.fill()
 	b.until("the copy of the asset", func() bool { _, err := os.Stat(filepath.Join(b.data(), "vod", "kept")); return err == nil })
 	for _, n := range [][2]*node{{a, b}, {b, a}} {
 		n[0].end(syscall.SIGTERM)
 		stored.demand(n[1], "")
 		n[0].start()
-		n[0].ready(10 * time.Second)
+		n[0].ready()
 		stored.demand(n[0], "")
 	}
 	a.end(syscall.SIGTERM)
 	stored.demand(b, "")
-}
-
-// startAs starts the node as another program, and waits until it is ready. No other test runs meanwhile.
-func (n *node) startAs(program string) {
-	n.Helper()
-	was := binary
-	binary = program
-	n.start()
-	binary = was
-	n.ready(10 * time.Second)
 }
 
 // A stock is what an origin served when it stopped.
@@ -100,14 +100,12 @@ type stock struct {
 // fill pushes a channel in fragmented MP4 and one in MPEG-TS, and cuts an asset.
 func (n *node) fill() *stock {
 	n.Helper()
-	ctx, stop := context.WithTimeout(n.Context(), 12*shortSegment)
-	defer stop()
 	done := make(chan *witness)
 	for _, name := range []string{"mp4", "ts"} {
 		f := n.feed(bench.FeedOptions{Channel: name, TS: name == "ts", Units: int(shortSegment / bench.Unit), Rungs: []bench.Rung{{Path: "lo", Source: "lo"}}})
 		go func() {
-			w := &witness{n: n, channel: name, sums: map[string]uint32{}}
-			w.pushAndWatch(ctx, f)
+			w := &witness{n: n, channel: name, pushes: 12, sums: map[string]uint32{}}
+			w.pushAndWatch(n.Context(), f)
 			done <- w
 		}()
 	}

@@ -25,9 +25,9 @@ type audience struct {
 	n       *node
 	channel string
 	every   time.Duration // between two polls of a playlist
-	back    time.Duration // within which playlists must be there after a start
 
 	mu       sync.Mutex
+	dice     *rand.Rand
 	broken   map[string]int          // by what, the first of each kind in words
 	first    map[string]string       // the first case of each kind
 	sums     map[string][32]byte     // of every file ever seen whole, by path
@@ -42,10 +42,39 @@ type audience struct {
 	parts    map[string]bool         // seen listed
 }
 
+// backBar is within what playlists are there after a start, on a quiet machine. From then on a
+// life that has served a playlist owes it to every request.
+const backBar = 10 * time.Second
+
 func newAudience(n *node, channel string) *audience {
-	return &audience{n: n, channel: channel, every: 80 * time.Millisecond, back: 10 * time.Second,
+	return &audience{n: n, channel: channel, every: 80 * time.Millisecond, dice: rand.New(rand.NewPCG(1, 3)),
 		broken: map[string]int{}, first: map[string]string{}, sums: map[string][32]byte{}, waits: map[int64]time.Duration{},
 		turned: map[string]int{}, newest: map[string]uint64{}, opened: map[string]uint64{}, parts: map[string]bool{}}
+}
+
+// roll returns a number below n.
+func (a *audience) roll(n int) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.dice.IntN(n)
+}
+
+// meets notes that a playlist was read in a life.
+func (a *audience) meets(life int64) {
+	age := a.n.age()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, ok := a.waits[life]; !ok {
+		a.waits[life] = age
+	}
+}
+
+// met reports whether a playlist was read in the present life, and at least so many parts in all lives.
+func (a *audience) met(parts int) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	_, ok := a.waits[a.n.life.Load()]
+	return ok && len(a.parts) >= parts
 }
 
 // say notes what was broken, by the words before the colon, and the first time of each keeps
@@ -96,10 +125,7 @@ func (a *audience) watch(ctx context.Context, rendition string) {
 		switch {
 		case now%2 == 0 || a.n.life.Load() != now: // it was killed meanwhile, or is
 		case err != nil || status != http.StatusOK:
-			a.n.mu.Lock()
-			since := time.Since(a.n.born)
-			a.n.mu.Unlock()
-			if life > 0 && since > a.back {
+			if since := a.n.age(); life == now && since > backBar {
 				a.say("no playlist: %s, %v after a start: %d %v", rendition, since.Round(time.Millisecond), status, err)
 			}
 		default:
@@ -110,13 +136,7 @@ func (a *audience) watch(ctx context.Context, rendition string) {
 			}
 			fresh := now != life
 			if fresh {
-				a.mu.Lock()
-				a.n.mu.Lock()
-				if _, ok := a.waits[now]; !ok {
-					a.waits[now] = time.Since(a.n.born)
-				}
-				a.n.mu.Unlock()
-				a.mu.Unlock()
+				a.meets(now)
 			}
 			// A viewer that was kept from looking for a while may have missed a version.
 			rules.Strict = (fresh || began.Sub(last) < time.Second) && !slidesThroughGaps(m)
@@ -154,7 +174,7 @@ func (a *audience) watch(ctx context.Context, rendition string) {
 
 // read fetches what is listed and was not seen yet, something that was, and after a start all.
 func (a *audience) read(base string, m *playlist.Media, life int64, all bool) {
-	again := rand.IntN(max(1, len(m.Segments)))
+	again := a.roll(max(1, len(m.Segments)))
 	sections := map[string]bool{}
 	for i := range m.Segments {
 		s := &m.Segments[i]

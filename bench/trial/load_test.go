@@ -39,9 +39,6 @@ func BenchmarkIngest50Channels(b *testing.B)         { ingest(b, false) }
 func BenchmarkIngest50ChannelsWithData(b *testing.B) { ingest(b, true) }
 
 func ingest(b *testing.B, persist bool) {
-	if persist && !data {
-		b.Fatal("weir origin has no --data")
-	}
 	extra := ""
 	if persist {
 		extra = ", dvr: 60s"
@@ -53,7 +50,7 @@ channels: {defaults: {target_duration: 6s, window: 36s, retention: 42s%s}}
 `, extra))
 		n.client.Transport.(*http.Transport).MaxIdleConnsPerHost = 2 * loadChannels * loadRungs
 		n.start()
-		n.ready(10 * time.Second)
+		n.ready()
 		ctx, stop := context.WithTimeout(b.Context(), *loadFor+12*time.Second)
 		var crew sync.WaitGroup
 		var seen delays

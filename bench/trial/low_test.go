@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"strings"
@@ -33,7 +32,7 @@ func (a *audience) watchLow(ctx context.Context, rendition string) {
 	for ctx.Err() == nil {
 		now := a.n.life.Load()
 		query := ""
-		if now == life && was != nil && rand.IntN(4) > 0 {
+		if now == life && was != nil && a.roll(4) > 0 {
 			query = "?" + after(was).Canonical()
 		}
 		began := time.Now()
@@ -45,10 +44,7 @@ func (a *audience) watchLow(ctx context.Context, rendition string) {
 		case err == nil && status == http.StatusServiceUnavailable && query != "" && time.Since(began) > 2*time.Second:
 			continue // the encoder stands still
 		case err != nil || status != http.StatusOK:
-			a.n.mu.Lock()
-			since := time.Since(a.n.born)
-			a.n.mu.Unlock()
-			if life > 0 && since > a.back {
+			if since := a.n.age(); life == now && since > backBar {
 				a.say("no low-latency playlist: %s%s, %v after a start: %d %v", rendition, query, since.Round(time.Millisecond), status, err)
 			}
 			time.Sleep(50 * time.Millisecond)
@@ -70,6 +66,7 @@ func (a *audience) watchLow(ctx context.Context, rendition string) {
 			a.say("answered too early: %s%s is at %d.%d", rendition, query, m.Next(), open(m))
 		}
 		life, was, text = now, m, string(body)
+		a.meets(now)
 		a.mu.Lock()
 		a.versions++
 		if n := len(m.Segments); n > 0 && !m.Segments[n-1].Gap {
@@ -114,7 +111,7 @@ func after(m *playlist.Media) playlist.Directives {
 func (a *audience) readParts(base string, m *playlist.Media, life int64, all bool) {
 	each := func(s *playlist.Segment) {
 		for i := range s.Parts {
-			a.fetch(base+s.Parts[i].URI, life, all || rand.IntN(40) == 0)
+			a.fetch(base+s.Parts[i].URI, life, all || a.roll(40) == 0)
 			a.mu.Lock()
 			a.parts[s.Parts[i].URI] = true
 			a.mu.Unlock()

@@ -179,25 +179,50 @@ func (r *record) judgeNumbers() (split map[place]bool) {
 
 var (
 	otherThanHinted = regexp.MustCompile(`^LL-07: part \d+ of segment \d+ is (\S+), and (\S+) was hinted at`)
-	olderReport     = regexp.MustCompile(`^LL-27: \S+ went back from (\d+)\.\S+ to (\d+)\.`)
+	olderReport     = regexp.MustCompile(`^LL-27: (\S+) went back from (\d+)\.\S+ to (\d+)\.`)
 	partNumber      = regexp.MustCompile(`\d+\.p\d+\.\w+$`)
 )
 
-// excused reports whether HLS allows what the rulebook has found. A split excuses nothing: hls.js
-// ends when a number that it knows gets another meaning.
-func excused(broken string) bool {
-	// "A server MAY choose not to publish previously-hinted resources if the planned segmentation
-	// changes" (HLSbis 6.2.6), and a new leader uses no name that the former one may have used.
-	// Nor can an origin know that a segment will be longer than those before: the hinted part then comes one later.
+// expected reports whether a finding of the rulebook is one of three cases that HLS allows, and the
+// reader's playlists go on as that case demands. They begin with the one that has the finding.
+// A split is no such case: hls.js ends when a number that it knows gets another meaning.
+func expected(broken string, playlists []reading) bool {
 	if m := otherThanHinted.FindStringSubmatch(broken); m != nil {
-		number, _ := strconv.Atoi(numberOfMedia.FindStringSubmatch(m[1])[1]) // an edge may list it under another one
-		return partNumber.ReplaceAllString(m[1], "") != partNumber.ReplaceAllString(m[2], "") || strings.Contains(m[2], fmt.Sprintf("-%d.p0.", number+1))
+		came, hinted := m[1], m[2]
+		var parts []string
+		for _, x := range playlists {
+			for _, e := range entries(x) {
+				for _, p := range e.Parts {
+					parts = append(parts, p.URI)
+				}
+			}
+		}
+		// "A server MAY choose not to publish previously-hinted resources if the planned segmentation
+		// changes" (HLSbis 6.2.6), and a new leader uses no name that the former one may have used.
+		name := partNumber.ReplaceAllString(came, "")
+		if name != partNumber.ReplaceAllString(hinted, "") {
+			return !slices.Contains(parts, hinted)
+		}
+		// An origin cannot know that a segment will be longer than those before. The hinted part then
+		// begins the next segment, unless that has another leader.
+		number, _ := strconv.Atoi(numberOfMedia.FindStringSubmatch(came)[1]) // an edge may list it under another one
+		next := fmt.Sprintf("%s%d.p", name, number+1)
+		first := slices.IndexFunc(parts, func(uri string) bool { return strings.HasPrefix(uri, next) })
+		return strings.HasPrefix(hinted, next+"0.") && (first < 0 || parts[first] == hinted)
 	}
 	// A report says where another rendition was when the origin rendered this playlist, which each
-	// origin does at its own time. It may be as old as the playlist.
+	// origin does at its own time. It may be as old as the playlist, so it has caught up two segments later.
 	if m := olderReport.FindStringSubmatch(broken); m != nil {
-		was, _ := strconv.Atoi(m[1])
-		is, _ := strconv.Atoi(m[2])
+		was, _ := strconv.ParseInt(m[2], 10, 64)
+		is, _ := strconv.ParseInt(m[3], 10, 64)
+		later := slices.IndexFunc(playlists, func(x reading) bool { return x.media.Next() >= playlists[0].media.Next()+2 })
+		if later >= 0 {
+			for _, report := range playlists[later].media.Reports {
+				if report.URI == m[1] && int64(report.LastMSN) < was {
+					return false
+				}
+			}
+		}
 		return was-is <= 1
 	}
 	return false
@@ -207,11 +232,13 @@ func (r *record) judgePlaylists() string {
 	read, let := 0, 0
 	for _, of := range r.readers() {
 		rules := bench.Rulebook{Remember: 1 << 40}
-		for _, x := range r.versions(of) {
+		versions := r.versions(of)
+		for i, x := range versions {
 			read++
 			for _, broken := range rules.Check(x.media) {
-				if excused(broken) {
+				if expected(broken, versions[i:]) {
 					let++
+					r.timeline = append(r.timeline, finding{x.to, "", fmt.Sprintf("    %v: %s", of, broken)})
 					continue
 				}
 				r.findAt(x.to, rulebook, "%v: %s", of, broken)
@@ -228,7 +255,7 @@ func (r *record) judgePlaylists() string {
 			r.findAt(m.to, answers, "%s%s, asked at %s: %v", m.node, m.path, r.clock(m.from), m.err)
 		}
 	}
-	return fmt.Sprintf("%d versions of playlists and %d files; %d hints or reports were excused", read, len(r.files), let)
+	return fmt.Sprintf("%d versions of playlists and %d files; %d hints or reports changed as expected", read, len(r.files), let)
 }
 
 // judgeLag compares each answer of a ready origin with what the other had shown before the request.
@@ -395,7 +422,9 @@ func (r *record) judgeScreens() (figures []string) {
 			if !strings.HasPrefix(name, "ffmpeg") {
 				busy = max(busy, paused(r.pagePauses, around), pageLooksEvery)
 			}
-			if stood-frame-busy > target { // each picture is due for a frame
+			stall := stood - frame - busy // each picture is due for a frame
+			r.longestStall = max(r.longestStall, stall)
+			if stall > target {
 				r.findAt(s.at, noStall, "%s showed %v for %v, and then %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), next, busy.Round(time.Millisecond))
 			} else if stood > target/2 {
 				r.timeline = append(r.timeline, finding{s.at, "", fmt.Sprintf("    %s showed %v for %v, and then %v", name, s.picture, stood.Round(time.Millisecond), next)})

@@ -101,7 +101,7 @@ func loadedOrigins(b *testing.B, parts bool, origins int) (nodes []*node, stop f
 		nodes = append(nodes, n)
 	}
 	for _, n := range nodes {
-		n.ready(10 * time.Second)
+		n.ready()
 	}
 	ctx, cancel := context.WithCancel(b.Context())
 	var crew sync.WaitGroup

@@ -29,6 +29,8 @@ type record struct {
 	misses     []miss
 	screens    map[string][]sight // by player
 	over       time.Time          // when the players were stopped
+
+	longestStall time.Duration // of any player, less the pauses of the machine; set by judge
 }
 
 // A finding is a broken rule.
@@ -108,6 +110,17 @@ func (r *record) find(broken rule, format string, args ...any) {
 
 func (r *record) findAt(at time.Time, broken rule, format string, args ...any) {
 	r.add(func() { r.findings = append(r.findings, finding{at, broken, fmt.Sprintf(format, args...)}) })
+}
+
+// broken returns how often each rule was broken.
+func (r *record) broken() map[rule]int {
+	count := map[rule]int{}
+	r.add(func() {
+		for _, f := range r.findings {
+			count[f.rule]++
+		}
+	})
+	return count
 }
 
 // split notes from when the origins could not reach each other until they were in step again. The

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -13,6 +12,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // newPair returns two nodes that are each other's peer.
@@ -43,10 +43,12 @@ const shortChannels = "channels: {defaults: {target_duration: 1s, window: %s, re
 // An origin with an empty disk joins, and its peer dies as soon as it is ready. Viewers still get the DVR, the asset,
 // the ended channel and the ad break.
 func TestPairHasCopiedAllWhenItIsReady(t *testing.T) {
+	tier.In(t, tier.Timing)
+	story(t)
 	config := fmt.Sprintf(shortChannels, "3s")
 	a, b := newPair(t, config, config)
 	a.start()
-	a.ready(10 * time.Second)
+	a.ready()
 	stored := a.fill()
 	a.command("channel", "daterange", "mp4", "--id", "break-7", "--start", "+1s", "--planned-duration", "90s")
 	shown := map[string]string{}
@@ -56,8 +58,9 @@ func TestPairHasCopiedAllWhenItIsReady(t *testing.T) {
 	}
 
 	b.start()
-	b.ready(10 * time.Second)
+	b.ready()
 	a.end(syscall.SIGKILL)
+	tier.AtMost(t, "start until ready, with the copy", b.slowestStart, readyBar)
 	for path, want := range shown {
 		if got := b.text(b.view + path); got != want {
 			t.Errorf("%s is\n%s\nand was at the peer\n%s", path, got, want)
@@ -73,11 +76,12 @@ func TestPairHasCopiedAllWhenItIsReady(t *testing.T) {
 // The origins have different windows, and their encoders different ladders. Each origin warns of both, and
 // viewers of either get the same.
 func TestPairNamesWhatDiffers(t *testing.T) {
+	story(t)
 	a, b := newPair(t, fmt.Sprintf(shortChannels, "3s"), fmt.Sprintf(shortChannels, "9s"))
 	a.start()
 	b.start()
-	a.ready(10 * time.Second)
-	b.ready(10 * time.Second)
+	a.ready()
+	b.ready()
 	units := int(shortSegment / bench.Unit)
 	feeds := []*bench.Feed{
 		a.feed(bench.FeedOptions{Channel: "c@a", Units: units}),
@@ -111,22 +115,23 @@ func TestPairNamesWhatDiffers(t *testing.T) {
 // The second origin's disk has less room than keep_free. The first one warns of it, and viewers of the second get the
 // channel all the same.
 func TestPairServesAllWithOneDiskFull(t *testing.T) {
+	story(t)
 	config := fmt.Sprintf(shortChannels, "3s")
 	a, b := newPair(t, config, config+"store: {keep_free: 16TiB}\n")
 	a.start()
 	b.start()
-	a.ready(10 * time.Second)
-	b.ready(10 * time.Second)
-	ctx, stop := context.WithTimeout(t.Context(), 20*shortSegment)
-	defer stop()
-	w := &witness{n: a, channel: "c", sums: map[string]uint32{}}
-	w.pushAndWatch(ctx, a.feed(bench.FeedOptions{Channel: "c", Units: int(shortSegment / bench.Unit), Rungs: []bench.Rung{{Path: "lo", Source: "lo"}}}))
+	a.ready()
+	b.ready()
+	w := &witness{n: a, channel: "c", pushes: 20, sums: map[string]uint32{}}
+	w.pushAndWatch(t.Context(), a.feed(bench.FeedOptions{Channel: "c", Units: int(shortSegment / bench.Unit), Rungs: []bench.Rung{{Path: "lo", Source: "lo"}}}))
 
 	a.until("the warning", func() bool {
 		return strings.Contains(a.text(a.admin+"/-/ready"), "other origin's disk is full")
 	})
 	want, _ := a.played("/live/c/lo/")
-	if got, err := b.played("/live/c/lo/"); len(want) < 3 || !maps.Equal(got, want) {
+	var got map[string]uint32
+	var err error
+	if len(want) < 3 || !eventually(func() bool { got, err = b.played("/live/c/lo/"); return maps.Equal(got, want) }) {
 		t.Errorf("the second origin has %d files for %d, or other bytes (%v)", len(got), len(want), err)
 	}
 }

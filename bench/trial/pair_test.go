@@ -1,12 +1,10 @@
 package trial
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -16,6 +14,7 @@ import (
 	"time"
 
 	"weir/bench/chromium"
+	"weir/bench/tier"
 )
 
 var (
@@ -26,49 +25,47 @@ var (
 // Two origins, each channel from two encoders, and any of them is killed, stopped, frozen or cut
 // off. Viewers of the edge see one discontinuity where the encoder changes, and nothing else.
 func TestPairHidesEveryFault(t *testing.T) {
+	tier.In(t, tier.Timing)
+	story(t)
 	needPlayers(t)
-	t.Parallel()
-	if *faultsFor > 0 {
-		s := cmp.Or(*seed, uint64(time.Now().UnixNano()))
-		t.Logf("seed %d", s)
+	if *faultsFor > 0 { // a long run has the machine to itself, so the rules of real time count too
+		s := chosenSeed(t)
 		t.Run(fmt.Sprint("seed-", s), func(t *testing.T) {
-			if found := try(t, byChance(s, *faultsFor)); len(found) > 0 {
-				t.Errorf("broken: %q", found)
+			if found := try(t, byChance(s, *faultsFor)).broken(); len(found) > 0 {
+				t.Errorf("times that rules were broken: %v", found)
 			}
 		})
 		return
 	}
-	// A busy machine can hold up one process for so long that it is lost to the others, which is a
-	// second fault. That never gives a URL two contents; all else counts when it happens in three runs.
-	var found []rule
-	for i := 1; i <= 3 && !t.Failed(); i++ {
-		t.Run(fmt.Sprint("run-", i), func(t *testing.T) { found = try(t, eachFaultOnce()) })
-		if len(found) == 0 {
-			return
-		}
-		if slices.Contains(found, oneContentPerURL) {
-			break
-		}
+	r := try(t, eachFaultOnce())
+	found := r.broken()
+	tier.AtMost(t, "longest stall of a player", r.longestStall, target)
+	tier.AtMost(t, "answers of an origin that lag its peer beyond the wait", found[neverLess], 0)
+	tier.AtMost(t, "short last segments that no backup replaced in time", found[noShortEnd], 0)
+	for _, realTime := range []rule{noStall, neverLess, noShortEnd} {
+		delete(found, realTime)
 	}
-	t.Errorf("broken: %q", found)
+	if len(found) > 0 {
+		t.Errorf("times that rules were broken: %v", found)
+	}
 }
 
 // Two origins that know nothing of each other do not pass for a pair.
 func TestPairOfStrangersFailsTheTrial(t *testing.T) {
+	story(t)
 	needPlayers(t)
-	t.Parallel()
 	p := plan{channels: []channelPlan{{"plain", segments, false, 0}}, strangers: true, phase: 700 * time.Millisecond, browser: *browser && *faultsFor > 0,
 		faults: inTurn(fault{origin: killed, lasts: 4 * target})}
-	found := try(t, p)
+	found := try(t, p).broken()
 	for _, want := range []rule{oneContentPerNumber, sameAtTheEnd} {
-		if !slices.Contains(found, want) {
-			t.Errorf("no judge missed that %s; they found %q", want, found)
+		if found[want] == 0 {
+			t.Errorf("no judge missed that %s; they found %v", want, found)
 		}
 	}
 }
 
-// try runs a trial and returns the rules that were broken. Its logs stay in artefacts.
-func try(t *testing.T, p plan) []rule {
+// try runs a trial and returns its judged record. Its logs stay in artefacts.
+func try(t *testing.T, p plan) *record {
 	logs, err := filepath.Abs(filepath.Join("artefacts", t.Name()))
 	if err == nil {
 		_ = os.RemoveAll(logs)
@@ -101,17 +98,19 @@ func try(t *testing.T, p plan) []rule {
 	crew.Wait()
 	s.record.note("the players have stopped")
 	audit.recall()
-	return s.report(s.record.judge())
+	s.report(s.record.judge())
+	return s.record
 }
 
-// report logs the trial with the first findings of each rule, keeps all of it and every playlist
-// in the folder of logs, and returns the rules that were broken.
-func (s *site) report(figures []string) (broken []rule) {
+// report logs the trial with the first findings of each rule, and keeps all of it and every playlist
+// in the folder of logs.
+func (s *site) report(figures []string) {
 	r := s.record
 	var all []finding
 	r.add(func() { all = slices.Concat(r.timeline, r.findings) })
 	slices.SortStableFunc(all, func(a, b finding) int { return a.at.Compare(b.at) })
 	var long, short strings.Builder
+	var broken []rule
 	count := map[rule]int{}
 	for _, f := range all {
 		line := fmt.Sprintf("%s %s\n", r.clock(f.at), f.text)
@@ -144,7 +143,6 @@ func (s *site) report(figures []string) (broken []rule) {
 		}
 		s.keep(strings.NewReplacer("/live/", "-", "/index.m3u8", "", "/", "-", " (", "-", ")", "").Replace(of.String())+".txt", texts.String())
 	}
-	return broken
 }
 
 func (s *site) keep(name, text string) {
@@ -160,18 +158,12 @@ func needLinux(t *testing.T) {
 	}
 }
 
-// needPlayers skips the test where a player is missing. CI installs them all.
+// needPlayers fails the test where a player is missing.
 func needPlayers(t *testing.T) {
 	t.Helper()
 	needLinux(t)
-	_, noFFmpeg := exec.LookPath("ffmpeg")
-	_, noChromium := exec.LookPath(chromium.Program())
-	_, noHLSJS := os.Stat(hlsJS)
-	switch err := cmp.Or(noFFmpeg, noChromium, noHLSJS); {
-	case err == nil:
-	case os.Getenv("CI") != "":
-		t.Fatalf("%v, and CI installs it", err)
-	default:
-		t.Skipf("%v (make deps player installs it)", err)
+	tier.Need(t, "ffmpeg", chromium.Program())
+	if _, err := os.Stat(hlsJS); err != nil {
+		t.Fatalf("%v: make deps installs hls.js", err)
 	}
 }

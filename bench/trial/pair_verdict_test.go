@@ -103,19 +103,36 @@ func TestPairJudgesCanFail(t *testing.T) {
 	f("a muxer that has missed two fragments", join(10*time.Second, 10, 1, 1, false))
 }
 
-// Another part than was hinted at may come only from a new leader or in a longer segment, and a report may lag by one segment.
+// Another part than was hinted at may come only from a new leader, who never lists the hinted one, or in a longer
+// segment, after which the hint comes true. A report may lag by one segment, and must catch up.
 func TestPairIsExcusedLittle(t *testing.T) {
-	for said, want := range map[string]bool{
-		"LL-07: part 2 of segment 7 is new-7.p2.m4s, and old-7.p2.m4s was hinted at": true,
-		"LL-07: part 2 of segment 7 is old-7.p3.m4s, and old-7.p2.m4s was hinted at": false,
-		"LL-07: part 5 of segment 7 is old-7.p5.m4s, and old-8.p0.m4s was hinted at": true,
-		"LL-07: part 5 of segment 7 is old-7.p5.m4s, and old-9.p0.m4s was hinted at": false,
-		"LL-27: ../v/index.m3u8 went back from 8.-1 to 7.-1":                         true,
-		"LL-27: ../v/index.m3u8 went back from 9.0 to 7.4":                           false,
-		"LL-27: the end went back from part 3 of segment 7 to part 2":                false,
-	} {
-		if got := excused(said); got != want {
-			t.Errorf("%s: excused is %v", said, got)
+	f := func(said string, want bool, later ...*playlist.Media) {
+		t.Helper()
+		playlists := []reading{{media: &playlist.Media{}}}
+		for _, m := range later {
+			playlists = append(playlists, reading{media: m})
+		}
+		if got := expected(said, playlists); got != want {
+			t.Errorf("%s: expected is %v", said, got)
 		}
 	}
+	lists := func(uri string) *playlist.Media {
+		return &playlist.Media{Partial: &playlist.Segment{Parts: []playlist.Part{{URI: uri}}}}
+	}
+	const newLeader = "LL-07: part 2 of segment 7 is new-7.p2.m4s, and old-7.p2.m4s was hinted at"
+	f(newLeader, true, lists("new-7.p3.m4s"))
+	f(newLeader, false, lists("old-7.p2.m4s"))
+	f("LL-07: part 2 of segment 7 is old-7.p3.m4s, and old-7.p2.m4s was hinted at", false)
+
+	const longer = "LL-07: part 5 of segment 7 is old-7.p5.m4s, and old-8.p0.m4s was hinted at"
+	f(longer, true, lists("old-8.p0.m4s"))
+	f(longer, true, lists("new-8.p0.m4s"))
+	f(longer, false, lists("old-8.p1.m4s"))
+	f("LL-07: part 5 of segment 7 is old-7.p5.m4s, and old-9.p0.m4s was hinted at", false)
+
+	const lags = "LL-27: ../v/index.m3u8 went back from 8.-1 to 7.-1"
+	f(lags, true, &playlist.Media{MediaSequence: 2, Reports: []playlist.Report{{URI: "../v/index.m3u8", LastMSN: 8}}})
+	f(lags, false, &playlist.Media{MediaSequence: 2, Reports: []playlist.Report{{URI: "../v/index.m3u8", LastMSN: 7}}})
+	f("LL-27: ../v/index.m3u8 went back from 9.0 to 7.4", false)
+	f("LL-27: the end went back from part 3 of segment 7 to part 2", false)
 }

@@ -20,8 +20,11 @@ import (
 
 var soakFor = flag.Duration("soak", time.Minute, "how long the soak lasts: what is kept for 20 s has to go again")
 
+// The store takes about what the channels may have together, guests and all. The larger channels
+// make 30 MiB in 20 s, and so meet dvr_max.
 const soakConfig = `
-channels: {defaults: {target_duration: 1s, window: 4s, retention: 4s, end_with_encoder: true%s}}
+store: {max: 64MiB}
+channels: {defaults: {target_duration: 1s, window: 4s, retention: 4s, end_with_encoder: true, dvr: 20s, dvr_max: 16MiB}}
 `
 
 // A gauge is what a soak samples, and how much of it may be gained from the
@@ -54,14 +57,10 @@ func gauges() []*gauge {
 // as others, channels that end and new ones that begin, disks that are always
 // full. Nothing may grow, and no viewer may see a rule broken.
 func TestSoak(t *testing.T) {
-	store, extra := "", ""
-	if data {
-		store = "store: {max: 64MiB}\n"      // about what the channels may have together, guests and all
-		extra = ", dvr: 20s, dvr_max: 16MiB" // of which the larger channels make 30 in 20 s
-	}
-	n := newNode(t, data, store+fmt.Sprintf(soakConfig, extra))
+	story(t)
+	n := newNode(t, true, soakConfig)
 	n.start()
-	n.ready(10 * time.Second)
+	n.ready()
 	ctx, stop := context.WithTimeout(t.Context(), *soakFor)
 	defer stop()
 	var crew sync.WaitGroup

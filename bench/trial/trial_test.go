@@ -1,10 +1,10 @@
 // Package trial puts whole origins on trial: killed at any moment, for hours,
 // under the load of fifty channels, and as a pair before real players.
 //
-// It promises nothing to importers: it holds tests only, which build the
-// binary once, run it as processes on loopback and end what they started. How
-// long and how much is said by flags; `make crash`, `make chaos`, `make soak`,
-// `make redundancy`, `make outage`, `make bench-ingest` and `make bench-pair` say it.
+// It promises nothing to importers: it holds tests only, which run the binary as
+// processes on loopback and end what they started. Flags say how long and how much. Their
+// defaults are those of `make test-origin`; `make chaos`, `make soak`, `make redundancy`,
+// `make outage`, `make bench-ingest` and `make bench-pair` set others.
 package trial
 
 import (
@@ -26,40 +26,37 @@ import (
 
 	"weir/bench"
 	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/internal/upstream"
 	"weir/internal/web"
 )
 
-// binary is the weir under trial, built once for all tests, and data whether it
-// can keep media on disk.
-var (
-	binary string
-	data   bool
-)
+// binary is the weir under trial. There is none under -short.
+var binary string
 
 func TestMain(m *testing.M) {
 	if addr := os.Getenv(sinkAddr); addr != "" {
 		os.Exit(sink(addr))
 	}
 	flag.Parse()
-	dir, err := os.MkdirTemp("", "weir-trial-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+	if testing.Short() {
+		os.Exit(m.Run())
 	}
-	binary = filepath.Join(dir, "weir")
-	build := exec.Command("go", "build", "-o", binary, "../../cmd/weir")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
-		fmt.Fprintln(os.Stderr, "build weir:", err)
-		os.Exit(1)
-	}
-	help, _ := exec.Command(binary, "origin", "--help").CombinedOutput()
-	data = bytes.Contains(help, []byte("--data"))
-	code := m.Run()
-	_ = os.RemoveAll(dir)
-	os.Exit(code)
+	os.Exit(tier.WithBinary(func(weir string) int {
+		binary = weir
+		return m.Run()
+	}))
 }
+
+// story begins a test that starts processes. It mostly waits, so it runs beside the others.
+func story(t *testing.T) {
+	t.Helper()
+	tier.Long(t)
+	t.Parallel()
+}
+
+// readyBar is within what an origin is ready after its start, on a quiet machine.
+const readyBar = 10 * time.Second
 
 // A node is an origin as a process, in one life after the other: its addresses
 // and its directory stay.
@@ -69,6 +66,8 @@ type node struct {
 	args                []string
 	view, ingest, admin string // base URLs
 	client              *http.Client
+
+	slowestStart time.Duration // from a start until ready returned
 
 	life atomic.Int64 // counts lives; odd while the process runs
 	mu   sync.Mutex   // guards what follows
@@ -115,9 +114,15 @@ func (n *node) data() string { return filepath.Join(n.dir, "data") }
 // start begins a life.
 func (n *node) start() {
 	n.Helper()
+	n.startAs(binary)
+}
+
+// startAs begins a life as another weir.
+func (n *node) startAs(program string) {
+	n.Helper()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	cmd := exec.Command(binary, n.args...)
+	cmd := exec.Command(program, n.args...)
 	cmd.Stdout, cmd.Stderr = n, n
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the terminal's signals are not for it
 	if err := cmd.Start(); err != nil {
@@ -159,6 +164,13 @@ func (n *node) pid() int {
 	return n.cmd.Process.Pid
 }
 
+// age is the time since the last start.
+func (n *node) age() time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return time.Since(n.born)
+}
+
 // gone reports whether the process ended though nobody ended it.
 func (n *node) gone() bool {
 	n.mu.Lock()
@@ -174,11 +186,10 @@ func (n *node) gone() bool {
 	}
 }
 
-// ready waits until the origin says that it is: for bound, and where a machine is busy for six
-// times as long.
-func (n *node) ready(bound time.Duration) {
+// ready waits until the origin says that it is.
+func (n *node) ready() {
 	n.Helper()
-	bound *= 6
+	const bound = 10 * readyBar
 	var last string
 	for end := time.Now().Add(bound); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		if n.gone() {
@@ -192,6 +203,7 @@ func (n *node) ready(bound time.Duration) {
 		b, _ := io.ReadAll(io.LimitReader(resp.Body, 4096))
 		resp.Body.Close()
 		if resp.StatusCode == http.StatusOK {
+			n.slowestStart = max(n.slowestStart, n.age())
 			return
 		}
 		last = resp.Status + " " + strings.TrimSpace(string(b))
@@ -242,7 +254,7 @@ func (n *node) uplink() web.Handler {
 	if err != nil {
 		n.Fatal(err)
 	}
-	c, err := upstream.New(upstream.Options{Base: u, HeadTimeout: 5 * time.Second})
+	c, err := upstream.New(upstream.Options{Base: u, HeadTimeout: time.Minute})
 	if err != nil {
 		n.Fatal(err)
 	}
