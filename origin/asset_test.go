@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/web"
 	"weir/playlist"
@@ -325,7 +326,8 @@ func TestMakeAssetOnAStalledDisk(t *testing.T) {
 // What the disk could not take in time is a gap of the asset, although a window that is long
 // still shows it live: a programme is not refused for the moments it lacks.
 func TestSegmentsTheDiskLostAreGapsInAssets(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	onDisk(t, 24, Options{Memory: 32 << 20, Defaults: Channel{Window: 10 * time.Minute, DVR: time.Hour}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true})
 		m.run(e, 10)

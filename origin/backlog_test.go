@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -13,6 +14,7 @@ import (
 // While a disk stalls, what waits for it in all channels together leaves live its memory: no
 // upload is refused, and all that is pushed is listed.
 func TestStalledDiskLeavesMemoryForLive(t *testing.T) {
+	tier.Long(t)
 	const memory = 48 << 20
 	onDisk(t, 51, Options{Memory: memory, Defaults: Channel{Window: 12 * time.Second, Retention: 12 * time.Second, DVR: time.Hour}}, func(m *machine) {
 		var es []*bench.Encoder

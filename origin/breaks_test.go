@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -26,6 +27,7 @@ func markedWindow(prefix string, t0 time.Time, n int, marks map[int]string) stri
 // An advertising break that an encoder marks is one date range, the same in all renditions,
 // whichever tells of it first, and whatever its encoder writes. What was said of it stays.
 func TestMarkedBreaksAreDateRanges(t *testing.T) {
+	tier.Long(t)
 	f := func(name, want string, marks map[int]string) {
 		t.Helper()
 		t.Run(name, func(t *testing.T) {
@@ -159,6 +161,8 @@ func TestMarksArePassedOnAsTheyCame(t *testing.T) {
 // Segments are divided where they are too long, and gathered where they are short: a break is
 // where it was all the same.
 func TestBreaksSurviveDividingAndGathering(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	dir := ffmpeg(t, append(lavfi(36), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "four%d.ts", "index.m3u8")...)
 	short := ffmpeg(t, append(lavfi(36), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "two%d.ts", "index.m3u8")...)
 	f := func(name, dir string, seconds, target int, o Channel, marks map[int]string, want, at string) {
@@ -200,6 +204,7 @@ var dateLine = regexp.MustCompile("#EXT-X-PROGRAM-DATE-TIME.*\n")
 // Segments that lack parameter sets are published with those of the first one. A break begins with
 // the segment that it stands before there, too.
 func TestABreakBeginsWithASegmentThatLacksParameterSets(t *testing.T) {
+	tier.Long(t)
 	clip := ffmpeg(t, append(pictures("-c:v", "libx264", "-preset", "veryfast", "-x264-params", "open-gop=1:bframes=3:keyint=50:min-keyint=50:scenecut=0"),
 		"-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	underClock(t, Options{}, func(r *rig) {

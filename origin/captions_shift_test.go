@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/mpegts"
 	"weir/internal/spool"
 	"weir/origin/internal/media"
@@ -15,6 +16,7 @@ import (
 // are told other delays, and an origin may hear of a stream long after it began: captions are
 // shown at the picture that they are for all the same.
 func TestCaptionsAreInTimeWhateverBeginsFirst(t *testing.T) {
+	tier.Long(t)
 	film := filepath.Join(ffmpeg(t, append(lavfi(9), "film.mp4")...), "film.mp4")
 	subs := filepath.Join(t.TempDir(), "subs.srt")
 	if err := os.WriteFile(subs, []byte(srt), 0o600); err != nil {
@@ -59,6 +61,7 @@ func TestCaptionsAreInTimeWhateverBeginsFirst(t *testing.T) {
 // The operator is told, with the option that has it write the true times: then captions, which
 // have no map there, are in time with pictures and sound.
 func TestFragmentsThatBeginLaterAreToldOf(t *testing.T) {
+	tier.Long(t)
 	film := filepath.Join(ffmpeg(t, append(lavfi(3), "film.mp4")...), "film.mp4")
 	f := func(late, start time.Duration, option ...string) {
 		t.Helper()

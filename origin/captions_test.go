@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/mpegts"
 	"weir/internal/spool"
 	"weir/origin/internal/media"
@@ -51,6 +52,7 @@ func shownAt(t testing.TB, text string) (time.Duration, bool) {
 // though it says nothing of how their times belong together, in MPEG-TS and in fragmented
 // MP4; with the language that it was told, and with a name that people can read.
 func TestFFmpegsCaptionsAreInTime(t *testing.T) {
+	tier.Long(t)
 	f := func(kind string, args ...string) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
@@ -63,7 +65,7 @@ func TestFFmpegsCaptionsAreInTime(t *testing.T) {
 				"-t", "7", "-map", "0:v", "-map", "1:a", "-map", "2:s", "-c:v", "libx264", "-preset", "ultrafast", "-g", "50", "-b:v", "300k", "-c:a", "aac", "-c:s", "webvtt",
 				"-f", "hls", "-hls_time", "2", "-method", "PUT", "-master_pl_name", "master.m3u8", "-var_stream_map", "v:0,a:0,s:0,sgroup:subs,language:ger,name:hi"},
 				append(args, s.base+"/ingest/c/%v/index.m3u8")...)...)
-			time.Sleep(500 * time.Millisecond)
+			s.settle()
 			m := s.multi()
 			if len(m.Renditions) != 1 || len(m.Variants) != 1 || m.Variants[0].Subtitles != m.Renditions[0].GroupID {
 				t.Fatal(s.get("/live/c/index.m3u8").body)
@@ -114,6 +116,7 @@ func TestFFmpegsCaptionsAreInTime(t *testing.T) {
 // that we do not know are published as they are, and so are those for which nothing tells:
 // but only when there was time for something to.
 func TestCaptionsOfOthersStayAsTheyAre(t *testing.T) {
+	tier.Long(t)
 	dir := ffmpeg(t, append(lavfi(4), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	media := read(t, dir, "x0.ts")
 	unmapped := "WEBVTT\r\n\r\n01:00:01.250 --> 01:00:03.000\r\none\r\n"

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/playlist"
 )
@@ -12,6 +13,8 @@ import (
 // Whatever rots on disk while the origin is down: it starts, and lists nothing that it has
 // not, neither live nor in DVR nor in an asset. What it serves are the bytes that were pushed.
 func FuzzDamagedDisk(f *testing.F) {
+	tier.Long(f)
+	tier.Unraced(f)
 	for seed := range uint64(24) {
 		f.Add(seed, uint16(seed*97), uint8(seed))
 	}

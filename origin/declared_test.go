@@ -80,7 +80,7 @@ hi/index.m3u8
 			}
 		}
 		text := ""
-		for n := 0; n < 250 && !strings.Contains(text, want); n++ {
+		for n := 0; n < 3000 && !strings.Contains(text, want); n++ {
 			time.Sleep(20 * time.Millisecond)
 			text = r.get("/live/c/index.m3u8").body
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/playlist"
 )
@@ -119,6 +120,8 @@ func TestStoreDirectoryIsLocked(t *testing.T) {
 
 // Bytes are bounded for a channel and in all: the oldest go, and nothing lists them.
 func TestStoreMaxAndKeepFree(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(store Store, c Channel, why string) {
 		t.Helper()
 		c.Window, c.DVR = 12*time.Second, time.Hour
@@ -162,7 +165,8 @@ func TestWarningOfADiskSmallerThanKeepFree(t *testing.T) {
 
 // With a disk, what a channel costs in memory is its window, however deep its DVR is.
 func TestRecordedChannelNeedsMemoryForItsWindow(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	onDisk(t, 36, Options{Defaults: Channel{Window: 30 * time.Second, DVR: time.Hour}}, func(m *machine) {
 		e, err := bench.NewFeed(bench.FeedOptions{Ingest: m.o.Ingest(), Channel: "c", TS: true})
 		if err != nil {

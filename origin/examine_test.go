@@ -6,12 +6,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // Real FFmpeg, with the mistakes that everybody makes once: each is told once, with the
 // option that mends it, can be seen where operators look, and is told again when it comes
 // back.
 func TestWhatFFmpegGetsWrongIsToldOnce(t *testing.T) {
+	tier.Long(t)
 	hevc := func(args ...string) string {
 		return ffmpeg(t, append([]string{"-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25", "-f", "lavfi", "-i", "sine=440:sample_rate=48000", "-t", "4",
 			"-c:v", "libx265", "-preset", "ultrafast", "-x265-params", "log-level=none:keyint=50:min-keyint=50:scenecut=0", "-c:a", "aac"}, args...)...)
@@ -78,6 +81,7 @@ func TestWhatFFmpegGetsWrongIsToldOnce(t *testing.T) {
 
 // An encoder that does all as it should is left in peace.
 func TestAHealthyEncoderIsNotWarnedOf(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := newStation(t, Options{})
 	s.encode(t.Context(), 8, 2, 440, "-master_pl_name", "master.m3u8", "-var_stream_map", "v:0,a:0,name:hi v:1,a:1,name:lo",

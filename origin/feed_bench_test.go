@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/internal/synctest"
 	"weir/origin/internal/live"
 )
 
@@ -84,25 +85,27 @@ func BenchmarkPartDelay(b *testing.B) {
 
 // A part costs few allocations, however many there are of its segment and in the window.
 func TestAPartCostsFewAllocations(t *testing.T) {
-	r := newRig(t, Options{Defaults: Channel{TargetDuration: 60 * time.Second}})
-	defer r.close()
-	src, clock, w, end := r.low(t)
-	defer end()
-	chain := r.o.channel("c").pub.renditions.named("v").live
-	var chunks [][]byte
-	for range 120 {
-		chunks = append(chunks, src.MP4(clock, 1))
-		clock += bench.Unit
-	}
-	n := 0
-	allocs := testing.AllocsPerRun(100, func() {
-		was := chain.Latest()
-		_, _ = w.Write(chunks[n])
-		_, _ = chain.Await(t.Context(), live.Goal{MSN: was.Next, Part: len(was.Parts)}, time.Now(), time.Second)
-		n++
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, Options{Defaults: Channel{TargetDuration: 60 * time.Second}})
+		defer r.close()
+		src, clock, w, end := r.low(t)
+		defer end()
+		chain := r.o.channel("c").pub.renditions.named("v").live
+		var chunks [][]byte
+		for range 120 {
+			chunks = append(chunks, src.MP4(clock, 1))
+			clock += bench.Unit
+		}
+		n := 0
+		allocs := testing.AllocsPerRun(100, func() {
+			was := chain.Latest()
+			_, _ = w.Write(chunks[n])
+			_, _ = chain.Await(t.Context(), live.Goal{MSN: was.Next, Part: len(was.Parts)}, time.Now(), time.Second)
+			n++
+		})
+		t.Logf("%v allocations a part", allocs)
+		if allocs > 60 {
+			t.Errorf("a part costs %v allocations", allocs)
+		}
 	})
-	t.Logf("%v allocations a part", allocs)
-	if allocs > 60 {
-		t.Errorf("a part costs %v allocations", allocs)
-	}
 }

@@ -5,8 +5,8 @@ import (
 	"context"
 	"os/exec"
 	"testing"
-	"time"
 
+	"weir/bench/tier"
 	"weir/origin/internal/grid"
 )
 
@@ -31,9 +31,10 @@ func (s *station) dash(ctx context.Context, seconds string) {
 
 // Plain FFmpeg is published by parts, in all renditions, and what is published decodes.
 func TestFFmpegIsPublishedByParts(t *testing.T) {
+	tier.Long(t)
 	s := newStation(t, Options{})
 	s.dash(t.Context(), "11")
-	time.Sleep(200 * time.Millisecond)
+	s.settle()
 	for _, name := range []string{"media_0", "media_1", "media_2"} {
 		x := s.snap(name)
 		t.Log(name, x.PartTarget, len(x.Window))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin/internal/paths"
 )
@@ -17,6 +18,7 @@ import (
 // Whoever ends a channel while a chunk that is whole waits for its lock ends the segment before
 // that chunk: what is not listed must not be readable either.
 func TestAChannelEndsWhileAChunkWaitsForItsLock(t *testing.T) {
+	tier.Long(t)
 	r := newRig(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second}})
 	defer r.close()
 	src, clock, w, end := r.low(t)

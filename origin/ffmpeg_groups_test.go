@@ -5,13 +5,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"weir/bench/tier"
 )
 
 // Pictures in two qualities, sound in two languages and captions, as docs/ffmpeg.md has them
 // pushed: viewers choose from what there is, by names that they can read, and drag the time
 // bar over the pictures.
 func TestFFmpegPushesSoundAndCaptionsApart(t *testing.T) {
+	tier.Long(t)
 	f := func(kind string, args ...string) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
@@ -26,7 +28,7 @@ func TestFFmpegPushesSoundAndCaptionsApart(t *testing.T) {
 				"-f", "hls", "-hls_time", "2", "-method", "PUT", "-master_pl_name", "master.m3u8",
 				"-var_stream_map", "v:0,agroup:a,s:0,sgroup:subs,language:eng,name:720p v:1,agroup:a,name:480p a:0,agroup:a,name:en,language:eng,default:yes a:1,agroup:a,name:de,language:ger"},
 				append(args, s.base+"/ingest/c/%v/index.m3u8")...)...)
-			time.Sleep(500 * time.Millisecond)
+			s.settle()
 			m, text := s.multi(), s.get("/live/c/index.m3u8").body
 			if len(m.Variants) != 2 || len(m.Renditions) != 3 || len(m.IFrames) != 2 {
 				t.Fatal(text)
@@ -66,13 +68,14 @@ func TestFFmpegPushesSoundAndCaptionsApart(t *testing.T) {
 // FFmpeg declares the closed captions in its pictures, and a surround sound beside the stereo: as
 // docs/ffmpeg.md has them pushed.
 func TestFFmpegDeclaresClosedCaptionsAndTwoCodecs(t *testing.T) {
+	tier.Long(t)
 	s := newStation(t, Options{})
 	ffmpeg(t, "-re", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=25", "-f", "lavfi", "-i", "sine=440:sample_rate=48000", "-t", "6",
 		"-map", "0:v", "-map", "1:a", "-map", "1:a", "-c:v", "libx264", "-preset", "ultrafast", "-g", "50", "-c:a:0", "aac", "-c:a:1", "eac3",
 		"-f", "hls", "-hls_time", "2", "-method", "PUT", "-master_pl_name", "master.m3u8", "-cc_stream_map", "ccgroup:cc,instreamid:CC1,language:en",
 		"-var_stream_map", "v:0,agroup:a,ccgroup:cc,name:hi a:0,agroup:a,name:stereo,language:eng,default:yes a:1,agroup:a,name:surround,language:eng",
 		s.base+"/ingest/c/%v/index.m3u8")
-	time.Sleep(500 * time.Millisecond)
+	s.settle()
 	text := s.get("/live/c/index.m3u8").body
 	for _, want := range []string{
 		`TYPE=CLOSED-CAPTIONS,GROUP-ID="cc",NAME="English",LANGUAGE="en",INSTREAM-ID="CC1"`,

@@ -5,12 +5,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // FFmpeg is killed without a word, in the middle of whatever it does, and comes back under the
 // same names with the same picture, another resolution or fewer tracks: one channel, one
 // discontinuity, and everything that is listed decodes.
 func TestFFmpegIsKilledAndComesBack(t *testing.T) {
+	tier.Long(t)
 	f := func(name string, as ...string) {
 		for _, kind := range []string{"mpegts", "fmp4"} {
 			t.Run(name+" as "+kind, func(t *testing.T) {
@@ -25,7 +28,7 @@ func TestFFmpegIsKilledAndComesBack(t *testing.T) {
 				}()
 				s.encode(ctx, 60, 1, 440, to...) // a connection each: playlists and media overtake each other
 				s.encode(t.Context(), 4, 1, 880, append(as[:len(as):len(as)], to...)...)
-				time.Sleep(2500 * time.Millisecond) // what is held comes out
+				s.settle()
 				m := s.media("main")
 				broken := discontinuities(m)
 				for i, seg := range m.Segments[1:] { // i counts those before

@@ -4,14 +4,18 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/wire"
 	"weir/playlist"
 )
@@ -20,22 +24,47 @@ import (
 type station struct {
 	*rig
 	base string // of ingest: http://host:port
+	ln   *countingListener
+}
+
+// A countingListener counts the connections that it has accepted and that are not closed yet.
+type countingListener struct {
+	net.Listener
+	open atomic.Int64
+}
+
+func (l *countingListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	l.open.Add(1)
+	return countedConn{c.(*net.TCPConn), sync.OnceFunc(func() { l.open.Add(-1) })}, nil
+}
+
+type countedConn struct {
+	*net.TCPConn
+	closed func()
+}
+
+func (c countedConn) Close() error {
+	defer c.closed()
+	return c.TCPConn.Close()
 }
 
 func newStation(t *testing.T, o Options) *station {
 	t.Helper()
-	if _, err := exec.LookPath("ffmpeg"); err != nil {
-		t.Fatal("this test pushes with FFmpeg, and there is none: apt-get install ffmpeg, brew install ffmpeg")
-	}
+	tier.Need(t, "ffmpeg")
 	r := newRig(t, o)
 	n, err := wire.NewNet(wire.NetOptions{Handler: r.o.Ingest(), BeforeBody: r.o.BeforeBody, BadPath: 403, Name: "ingest", Log: slog.New(slog.NewTextHandler(r.log, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	ln := &countingListener{Listener: tcp}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() { defer close(done); _ = r.o.Run(ctx) }()
@@ -51,7 +80,32 @@ func newStation(t *testing.T, o Options) *station {
 			t.Log(r.log.String())
 		}
 	})
-	return &station{r, "http://" + ln.Addr().String()}
+	return &station{r, "http://" + ln.Addr().String(), ln}
+}
+
+// drain waits until the origin has handled all that an encoder sent before it exited: FFmpeg does not
+// wait for responses.
+func (s *station) drain() {
+	s.Helper()
+	// Connections are accepted in order: once this one is closed, all of the encoder's are counted.
+	c, err := net.Dial("tcp", s.ln.Addr().String())
+	if err != nil {
+		s.Fatal(err)
+	}
+	defer c.Close()
+	_ = c.(*net.TCPConn).CloseWrite()
+	_, _ = io.Copy(io.Discard, c)
+	s.await("all connections are closed", func(StreamInfo) bool { return s.ln.open.Load() == 0 })
+}
+
+// settle is drain, and then waits until all that the encoder listed is published.
+func (s *station) settle() {
+	s.Helper()
+	s.drain()
+	s.await("all is published", func(info StreamInfo) bool {
+		return !slices.ContainsFunc(info.Renditions, func(r RenditionInfo) bool { return r.Pending > 0 }) &&
+			s.get("/live/c/index.m3u8").status == 200
+	})
 }
 
 // encode runs FFmpeg on test sources in real time, with three renditions where a
@@ -119,6 +173,7 @@ func (s *station) decode(name string) {
 // fragmented MP4, over one connection each and over one for each file, through the auth that
 // it can do; it is stopped and started again under the same names.
 func TestFFmpegPushesThreeRenditions(t *testing.T) {
+	tier.Long(t)
 	keys := func() []Publisher {
 		return []Publisher{{Name: "studio", Secret: "s3cret", Channels: []string{"c*"}}}
 	}
@@ -139,7 +194,7 @@ func TestFFmpegPushesThreeRenditions(t *testing.T) {
 				"-hls_segment_filename", url+"/%v/seg_%05d."+ext, url+"/%v/index.m3u8")
 			s.encode(t.Context(), 5, 3, 440, args...)
 			s.encode(t.Context(), 3.5, 3, 660, args...)
-			time.Sleep(time.Second) // what is still on its way, FFmpeg does not wait for
+			s.settle()
 			var first *playlist.Media
 			for _, name := range []string{"hi", "mid", "lo"} {
 				m := s.media(name)
@@ -212,10 +267,11 @@ func (s *station) decodeParts(name string) {
 
 // One rendition, sound and picture apart, a rate-limited network: each comes out.
 func TestFFmpegPushesOneRendition(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := newStation(t, Options{})
 	s.encode(t.Context(), 3, 1, 440, s.base+"/ingest/c/index.m3u8")
-	time.Sleep(500 * time.Millisecond)
+	s.settle()
 	if m := s.media("main"); len(m.Segments) != 3 {
 		t.Errorf("%d segments", len(m.Segments))
 	}
@@ -224,7 +280,7 @@ func TestFFmpegPushesOneRendition(t *testing.T) {
 	}
 	// append_list reads back what was pushed and goes on with names and numbers.
 	s.encode(t.Context(), 3, 1, 440, "-hls_flags", "append_list+omit_endlist+discont_start+program_date_time+delete_segments", s.base+"/ingest/c/index.m3u8")
-	time.Sleep(500 * time.Millisecond)
+	s.settle()
 	if m := s.media("main"); len(m.Segments) != 6 || discontinuities(m) != 1 || !m.Segments[3].Discontinuity {
 		t.Errorf("after append_list:\n%s", s.get("/live/c/main/index.m3u8").body)
 	}
@@ -232,12 +288,13 @@ func TestFFmpegPushesOneRendition(t *testing.T) {
 
 // Renditions of sound beside pictures without any are their alternatives.
 func TestFFmpegPushesSoundApart(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := newStation(t, Options{})
 	s.encode(t.Context(), 3, 2, 440, "-hls_segment_type", "fmp4", "-master_pl_name", "master.m3u8",
 		"-var_stream_map", "v:0,agroup:a,name:hi v:1,agroup:a,name:lo a:0,agroup:a,name:en,language:eng,default:yes a:1,agroup:a,name:de,language:ger",
 		"-hls_segment_filename", s.base+"/ingest/c/%v/seg_%05d.m4s", s.base+"/ingest/c/%v/index.m3u8")
-	time.Sleep(500 * time.Millisecond)
+	s.settle()
 	a := s.get("/live/c/index.m3u8")
 	m, err := playlist.ParseMultivariant([]byte(a.body))
 	if err != nil {

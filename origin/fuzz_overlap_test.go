@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/origin/internal/sequence"
 	"weir/playlist"
 )
@@ -17,6 +18,7 @@ import (
 // order in which media were pushed, and to each other; and in the end, when one of the two is
 // left, viewers see it.
 func FuzzOverlap(f *testing.F) {
+	tier.Long(f)
 	f.Add([]byte{0, 1, 2, 3, 0, 1, 2, 3, 0, 1, 2, 3})
 	f.Add([]byte("\x00\x01\x00\x01\x00\x01\x06\x01\x01\x01\x01\x07\x01\x01"))
 	f.Add([]byte("\x80\x00\x01\x00\x14\x01\x24\x00\x35\x01\x04\x01\x05\x01\x01"))

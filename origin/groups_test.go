@@ -6,12 +6,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // The sound, the captions or the pictures of a channel go while the rest goes on: viewers are
 // not offered what nobody makes any more, a group without members is named by nobody, those
 // who are there are told, and all of it comes back with its encoder.
 func TestADeadRenditionLeavesItsGroup(t *testing.T) {
+	tier.Long(t)
 	const count = 30
 	low := []string{"-f", "lavfi", "-i", "testsrc2=size=64x36:rate=5", "-f", "lavfi", "-i", "sine=440:sample_rate=48000", "-t", fmt.Sprint(2 * count)}
 	hls := []string{"-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8"}

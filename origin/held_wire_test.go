@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/wire"
 	"weir/origin/internal/live"
 )
@@ -15,6 +16,8 @@ import (
 // Over a real connection: an answer that was held back is dated when it was made, not when it
 // was asked for, or caches would hand it on as old; and a part comes in one go.
 func TestAHeldAnswerIsDatedWhenItIsMade(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	t.Parallel()
 	s := newStage(t)
 	defer s.shut()
@@ -63,6 +66,7 @@ func TestAHeldAnswerIsDatedWhenItIsMade(t *testing.T) {
 	time.Sleep(1200 * time.Millisecond) // Date has whole seconds
 	published := time.Now()
 	s.publish()
+	var slowest time.Duration
 	for i, answer := range answers {
 		g := <-answer
 		if g.err != nil || g.resp.StatusCode != 200 {
@@ -75,8 +79,7 @@ func TestAHeldAnswerIsDatedWhenItIsMade(t *testing.T) {
 		if age := g.resp.Header.Get("Age"); age != "" {
 			t.Errorf("%s: Age %s", paths[i], age)
 		}
-		if g.end.Sub(g.at) > 250*time.Millisecond {
-			t.Errorf("%s: %v from its first byte to its last", paths[i], g.end.Sub(g.at))
-		}
+		slowest = max(slowest, g.end.Sub(g.at))
 	}
+	tier.AtMost(t, "from the first byte of a response to its last", slowest, 250*time.Millisecond)
 }

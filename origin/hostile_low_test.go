@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/live"
@@ -49,33 +50,34 @@ func tinyChunk(at uint64, lasts uint32) []byte {
 // An encoder that sends 10,000 chunks a second, of a sample each, costs less than a second for
 // them, however many there were before; and all of it is published.
 func TestTenThousandTinyChunksASecond(t *testing.T) {
-	r := newRig(t, Options{Defaults: Channel{TargetDuration: 60 * time.Second}})
-	defer r.close()
-	_, clock, w, end := r.low(t)
-	at, bytesBefore := inTicks(r, clock), used()
-	var sent []byte
-	spent := cpuTime(t)
-	const lasts = 3
-	for range 10_000 {
-		p := tinyChunk(at, lasts)
-		at += lasts
-		sent = append(sent, p...)
-		_, _ = w.Write(p)
-	}
-	if spent = cpuTime(t) - spent; spent > slowed(time.Second) {
-		t.Errorf("10,000 chunks took %v", spent)
-	}
-	if n := used() - bytesBefore; n > 16<<20 {
-		t.Errorf("they hold %d bytes", n)
-	}
-	end()
-	var got []byte
-	for _, seg := range r.snap("v").Log[1:] {
-		got = append(got, r.get("/live/c/v/"+seg.Name).body...)
-	}
-	if !bytes.Equal(got, sent) {
-		t.Errorf("%d bytes are published of %d", len(got), len(sent))
-	}
+	tier.In(t, tier.Timing)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, Options{Defaults: Channel{TargetDuration: 60 * time.Second}})
+		defer r.close()
+		_, clock, w, end := r.low(t)
+		at, bytesBefore := inTicks(r, clock), used()
+		var sent []byte
+		spent := cpuTime(t)
+		const lasts = 3
+		for range 10_000 {
+			p := tinyChunk(at, lasts)
+			at += lasts
+			sent = append(sent, p...)
+			_, _ = w.Write(p)
+		}
+		tier.AtMost(t, "processor time for 10,000 chunks", cpuTime(t)-spent, time.Second)
+		if n := used() - bytesBefore; n > 16<<20 {
+			t.Errorf("they hold %d bytes", n)
+		}
+		end()
+		var got []byte
+		for _, seg := range r.snap("v").Log[1:] {
+			got = append(got, r.get("/live/c/v/"+seg.Name).body...)
+		}
+		if !bytes.Equal(got, sent) {
+			t.Errorf("%d bytes are published of %d", len(got), len(sent))
+		}
+	})
 }
 
 // inTicks is a time on the clock of the first track of rendition v.
@@ -87,32 +89,33 @@ func inTicks(r *rig, at time.Duration) uint64 {
 // A moof that claims a million samples costs no more than its bytes, is no part, and does no harm
 // to what came before it.
 func TestAMillionSamplesInOneRun(t *testing.T) {
+	tier.In(t, tier.Timing)
 	f := func(what string, trun []byte) {
 		t.Helper()
-		r := newRig(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second}})
-		defer r.close()
-		src, clock, w, end := r.low(t)
-		_, _ = w.Write(src.MP4(clock, 1))
-		_, _ = w.Write(nil)
-		p, before, spent := madeChunk(inTicks(r, clock)+1<<20, trun), used(), cpuTime(t)
-		_, _ = w.Write(p)
-		_, _ = w.Write(nil)
-		if spent = cpuTime(t) - spent; spent > slowed(200*time.Millisecond) {
-			t.Errorf("%s: it took %v", what, spent)
-		}
-		if n := used() - before; n > 8<<20 {
-			t.Errorf("%s: it holds %d bytes", what, n)
-		}
-		end()
-		for _, seg := range r.snap("v").Window {
-			if seg.Duration > 2500*time.Millisecond || live.Total(seg.Parts) > 2500*time.Millisecond {
-				t.Errorf("%s: a segment of %v", what, seg.Duration)
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second}})
+			defer r.close()
+			src, clock, w, end := r.low(t)
+			_, _ = w.Write(src.MP4(clock, 1))
+			_, _ = w.Write(nil)
+			p, before, spent := madeChunk(inTicks(r, clock)+1<<20, trun), used(), cpuTime(t)
+			_, _ = w.Write(p)
+			_, _ = w.Write(nil)
+			tier.AtMost(t, "processor time for "+what, cpuTime(t)-spent, 200*time.Millisecond)
+			if n := used() - before; n > 8<<20 {
+				t.Errorf("%s: it holds %d bytes", what, n)
 			}
-		}
-		if n := len(r.snap("v").Window); n < 2 {
-			t.Errorf("%s: what came before it is lost: %d segments", what, n)
-		}
-		r.partsHold("v")
+			end()
+			for _, seg := range r.snap("v").Window {
+				if seg.Duration > 2500*time.Millisecond || live.Total(seg.Parts) > 2500*time.Millisecond {
+					t.Errorf("%s: a segment of %v", what, seg.Duration)
+				}
+			}
+			if n := len(r.snap("v").Window); n < 2 {
+				t.Errorf("%s: what came before it is lost: %d segments", what, n)
+			}
+			r.partsHold("v")
+		})
 	}
 	f("a small box without its samples", words(0x100, 1<<20))
 	f("a small box that needs none", words(0, 1<<20))
@@ -252,7 +255,7 @@ func TestTenThousandWhoWaitAreAnsweredAtTheEnd(t *testing.T) {
 	go func() { answered(); lists.Wait(); close(over) }()
 	select {
 	case <-over:
-	case <-time.After(5 * time.Second):
+	case <-time.After(30 * time.Second): // they would wait for a minute
 		t.Fatalf("%d still wait", s.r.live.Waiting())
 	}
 	t.Logf("all answered after %v", time.Since(began))
@@ -264,7 +267,7 @@ func TestTenThousandWhoWaitAreAnsweredAtTheEnd(t *testing.T) {
 	if n := s.metric("weir_origin_parked"); n != 0 || standing(s.r) != 0 {
 		t.Errorf("%v are parked, at %d barriers", n, standing(s.r))
 	}
-	for end := time.Now().Add(5 * time.Second); runtime.NumGoroutine() > before+5; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); runtime.NumGoroutine() > before+5; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), before)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 	"weir/origin/internal/media"
 	"weir/playlist"
@@ -64,6 +65,8 @@ func (r *rig) framesOf(name string) *playlist.Media {
 // A viewer drags the time bar of a live channel and sees one picture a segment, fetched by
 // byte range from the very files that are played, in MPEG-TS and in fragmented MP4.
 func TestIFramePlaylistsShowOnePictureASegment(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	ts := ffmpeg(t, append(lavfi(12), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	mp4 := ffmpeg(t, append(lavfi(12), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_type", "fmp4", "-hls_segment_filename", "x%d.m4s", "index.m3u8")...)
 	f := func(ext, dir, section string, version int) {
@@ -172,6 +175,7 @@ func TestAPictureShowsTheBeginningOfItsSegment(t *testing.T) {
 // without a key frame and a discontinuity, no number changes its meaning, and what has no
 // picture is a gap.
 func TestIFramePlaylistsKeepTheirNumbers(t *testing.T) {
+	tier.Long(t)
 	dir := ffmpeg(t, append(lavfi(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	other := ffmpeg(t, append(lavfi(4), "-s", "160x90", "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	media := []string{read(t, dir, "x0.ts"), read(t, dir, "x1.ts"), read(t, dir, "x2.ts"), read(t, dir, "x3.ts")}
@@ -217,6 +221,7 @@ func TestIFramePlaylistsKeepTheirNumbers(t *testing.T) {
 
 // Sound alone has no pictures, and nobody is told of any.
 func TestSoundHasNoIFramePlaylist(t *testing.T) {
+	tier.Long(t)
 	dir := ffmpeg(t, "-f", "lavfi", "-i", "sine=440:sample_rate=48000", "-t", "4", "-c:a", "aac", "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")
 	underClock(t, Options{}, func(r *rig) {
 		r.put("x0.ts", read(t, dir, "x0.ts"))

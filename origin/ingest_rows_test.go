@@ -113,17 +113,19 @@ func TestIN04ACutConnectionLeavesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	fmt.Fprint(c, "PUT /ingest/c/x1.ts HTTP/1.1\r\nHost: weir\r\nTransfer-Encoding: chunked\r\n\r\n8\r\nhalf of \r\n")
-	time.Sleep(100 * time.Millisecond)
+	s.await("the upload has begun", func(StreamInfo) bool {
+		ch := s.o.channel("c")
+		ch.mu.Lock()
+		defer ch.mu.Unlock()
+		return ch.pub.store.Uploading == 1
+	})
 	if resp, err := s.send("GET", "/ingest/c/x1.ts", nil); err == nil {
 		t.Errorf("what is under way can be read back: %d", resp.Status)
 	}
 	_ = c.Close()
 	s.put("index.m3u8", list(0, "x0.ts", "x1.ts"))
-	for end := time.Now().Add(5 * time.Second); s.shown("main") != "0 -"; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal(s.shown("main"))
-		}
-	}
+	s.await("it is a gap", func(StreamInfo) bool { return s.shown("main") == "0 -" })
+	s.drain()
 	if resp, err := s.send("GET", "/ingest/c/x1.ts", nil); err == nil {
 		t.Errorf("half a file can be read back: %d", resp.Status)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/sequence"
@@ -307,6 +308,7 @@ func playlistText(r *rig) string { return r.get("/live/c/main/index.m3u8").body 
 
 // There is an end to channels, renditions, uploads at once, files nobody lists and memory.
 func TestIngestIsBounded(t *testing.T) {
+	tier.Long(t)
 	underClock(t, Options{MaxChannels: 3, Memory: 64 << 20, MaxUpload: 1 << 20}, func(r *rig) {
 		for i := range 3 {
 			if _, err := r.send("PUT", fmt.Sprintf("/ingest/c%d/x.ts", i), strings.NewReader("x")); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/origin/internal/recording"
 	"weir/playlist"
@@ -120,6 +121,8 @@ func TestReportsNeverGoBack(t *testing.T) {
 // Whoever reads each version misses no number: also where an origin is killed again and again, and
 // stands in for all numbers that may have been used with gaps, more than a window has room for.
 func TestEachNumberIsListedOnceOverKills(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	onDisk(t, 36, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 5 * time.Minute}}, func(m *machine) {
 		e := m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1})
 		m.run(e, 6)

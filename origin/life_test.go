@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // ladder pushes segments of two seconds of several renditions, and tells what is listed.
@@ -84,6 +86,7 @@ func TestAnEncoderThatComesBackWithOtherRenditions(t *testing.T) {
 
 // An encoder that cuts its segments rarely is not dead between two of them, nor when one is lost.
 func TestARenditionOfLongSegmentsIsNotDeadBetweenThem(t *testing.T) {
+	tier.Long(t)
 	dir := ffmpeg(t, "-f", "lavfi", "-i", "testsrc2=size=64x36:rate=5", "-t", "120", "-c:v", "libx264", "-preset", "ultrafast", "-g", "10",
 		"-f", "hls", "-hls_time", "20", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")
 	underClock(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second}}, func(r *rig) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/sequence"
@@ -42,6 +43,7 @@ func (p *pieces) Read(b []byte) (int, error) {
 // in one burst; above it the encoder feels what TCP makes of a reader that takes its time,
 // and nothing is lost.
 func TestAPublisherAboveItsRateIsSlowedDown(t *testing.T) {
+	tier.Long(t)
 	const rate = 1 << 20 // bytes a second
 	underClock(t, limited(Limits{Rate: rate}), func(r *rig) {
 		took := func(n int64) time.Duration {
@@ -97,6 +99,7 @@ func TestUploadsAtOnceShareTheRate(t *testing.T) {
 // Who does not slow down is told 429 in the end, with a time at which it is taken again; an
 // upload that is slowed down ends with the server and not after it.
 func TestWhoIsFarAboveItsRateIsRefused(t *testing.T) {
+	tier.Long(t)
 	const rate = 1 << 20
 	underClock(t, limited(Limits{Rate: rate}), func(r *rig) {
 		var wg sync.WaitGroup

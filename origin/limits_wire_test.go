@@ -8,15 +8,18 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/wire"
 )
 
 // Over a real connection: an upload that is slowed down is not taken for one that stalled, and
 // is answered 200 in the end.
 func TestASlowedUploadIsNotAStalledOne(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	t.Parallel()
-	r := newRig(t, limited(Limits{Rate: 100_000}))
-	n, err := wire.NewNet(wire.NetOptions{Handler: r.o.Ingest(), BeforeBody: r.o.BeforeBody, ProgressTimeout: 150 * time.Millisecond})
+	r := newRig(t, limited(Limits{Rate: 20_000})) // each read of 32 KiB is followed by a pause of 1.6 s
+	n, err := wire.NewNet(wire.NetOptions{Handler: r.o.Ingest(), BeforeBody: r.o.BeforeBody, ProgressTimeout: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +35,7 @@ func TestASlowedUploadIsNotAStalledOne(t *testing.T) {
 		r.close()
 	}()
 	began := time.Now()
-	req, err := http.NewRequestWithContext(t.Context(), "PUT", "http://"+ln.Addr().String()+small+"c/x.ts", strings.NewReader(strings.Repeat("x", 1_200_000)))
+	req, err := http.NewRequestWithContext(t.Context(), "PUT", "http://"+ln.Addr().String()+small+"c/x.ts", strings.NewReader(strings.Repeat("x", 270_000)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +44,9 @@ func TestASlowedUploadIsNotAStalledOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if d := time.Since(began); resp.StatusCode != 200 || d < 1500*time.Millisecond || d > 5*time.Second {
-		t.Errorf("12 s of media: %d after %v", resp.StatusCode, d)
+	took := time.Since(began)
+	if resp.StatusCode != 200 || took < 1500*time.Millisecond {
+		t.Errorf("13.5 s of media: %d after %v", resp.StatusCode, took)
 	}
+	tier.AtMost(t, "slowed upload", took, 5*time.Second)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -22,6 +23,8 @@ func event(n int, end string) string {
 // A channel whose encoder lists all since its beginning goes on after two days as after two
 // minutes, also over the restart of an encoder that reads its list back (append_list).
 func TestEventGoesOnForDays(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	underClock(t, Options{}, func(r *rig) {
 		from, want := 2*43_200, ""
 		for i := from; i < from+8; i++ {

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // Two segments in a row may have one name, as with -strftime 1 and %s: neither is lost, and
 // nothing begins anew.
 func TestTwoSegmentsInARowMayHaveOneName(t *testing.T) {
+	tier.Long(t)
 	clip := ffmpeg(t, append(lavfi(8), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	f := func(what string, push func(r *rig, name func(i int) string, body func(i int) string)) {
 		t.Helper()
@@ -49,6 +52,7 @@ func TestTwoSegmentsInARowMayHaveOneName(t *testing.T) {
 // Two playlists may list the same files, as a live one and one of the whole event: both play, also
 // where what is published of the files is a copy.
 func TestTwoPlaylistsOverTheSameFiles(t *testing.T) {
+	tier.Long(t)
 	clip := ffmpeg(t, append(pictures("-c:v", "libx264", "-preset", "veryfast", "-x264-params", "open-gop=1:bframes=3:keyint=50:min-keyint=50:scenecut=0"),
 		"-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	underClock(t, Options{}, func(r *rig) {

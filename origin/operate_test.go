@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -216,6 +217,8 @@ func TestAResumedChannelTakesAnotherEncoder(t *testing.T) {
 // An encoder that nobody stopped pushes on for days to a channel that was ended. It does not
 // come back by itself, whatever became of its media; what it cost goes.
 func TestWhatWasEndedStaysEnded(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	underClock(t, Options{MaxChannels: 2}, func(r *rig) {
 		r.put("x0.ts", "0")
 		r.put("index.m3u8", list(0, "x0.ts"))

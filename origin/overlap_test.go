@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 )
 
 // Two encoders push the same names at once: the new one was started before the old one was
@@ -140,6 +141,8 @@ func TestOverlappingEncodersOverwriteEachOther(t *testing.T) {
 // Every playlist of the old one comes late, at any moment of the new one's beginning: nothing
 // is made of it.
 func TestTheLastWordComesLateAtAnyMoment(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	for last := range 5 {
 		for after := range 4 {
 			overlaps(t, func(p *twoEncoders) {

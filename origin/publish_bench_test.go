@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/web"
 	"weir/playlist"
@@ -88,7 +89,8 @@ func publishLatency(b *testing.B, store *Store, pause time.Duration, begun func(
 // What a channel costs is what it holds: its memory stays within 1.3 times the bytes that
 // viewers may still ask for, and gives back what they may not.
 func TestAChannelCostsItsWindow(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(what string, size func(i int) int64) {
 		t.Helper()
 		underClock(t, Options{Defaults: Channel{Window: 30 * time.Second, Retention: 31 * time.Second}}, func(r *rig) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -39,6 +40,7 @@ func decrypted(t *testing.T, s *playlist.Segment, body string) []byte {
 // initialization vector follows from the encoder's number of a segment where it says none, and
 // ours is another.
 func TestEncryptedMediaArePassedOn(t *testing.T) {
+	tier.Long(t)
 	dir := t.TempDir()
 	info := filepath.Join(dir, "info")
 	for name, text := range map[string]string{"key": contentKey, "info": "https://keys.example/1\n" + filepath.Join(dir, "key") + "\n"} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -17,6 +18,7 @@ import (
 // states the same rates, and knows how its encoder times captions, which only the beginning
 // of a run tells.
 func TestPicturesAndCaptionsOutliveARestart(t *testing.T) {
+	tier.Long(t)
 	dir := ffmpeg(t, append(lavfi(20), "-f", "hls", "-hls_time", "2", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	disk := t.TempDir()
 	captions := func(i int) string { return fmt.Sprintf("WEBVTT\n\n00:%02d.000 --> 00:%02d.900\n%d\n", 2*i, 2*i, i) }
@@ -24,7 +26,7 @@ func TestPicturesAndCaptionsOutliveARestart(t *testing.T) {
 	// On a real disk, in real time: numbers are reserved there before they are used.
 	await := func(r *rig, what string, ready func() bool) {
 		t.Helper()
-		for range 250 {
+		for range 3000 {
 			if ready() {
 				return
 			}

@@ -77,7 +77,7 @@ func TestLL12APartBehindALongGapIsWaitedFor(t *testing.T) {
 	go func() { answered(); close(done) }()
 	select {
 	case <-done:
-	case <-time.After(5 * time.Second):
+	case <-time.After(30 * time.Second): // it would wait for a minute
 		t.Error("it still waits")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin/internal/live"
 	"weir/playlist"
@@ -75,6 +76,7 @@ func TestPL14TheEndOfTheEncoderIsTheLastChange(t *testing.T) {
 // while each segment that they listed serves for its Availability Duration at least, so that
 // a viewer who has the playlist plays it to its end, also where memory is short.
 func TestPL28ARemovedChannelServesWhatItListed(t *testing.T) {
+	tier.Long(t)
 	f := func(end, short bool, least time.Duration) {
 		t.Helper()
 		underClock(t, Options{Defaults: Channel{Retention: time.Second}}, func(r *rig) {

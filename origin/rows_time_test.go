@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -47,6 +48,7 @@ func TestPL10ASteadyEncoderMakesASteadyList(t *testing.T) {
 // goes. Every reader of these rows does so under a clock that stands still meanwhile; this one
 // does so over a socket.
 func TestPL11AListedSegmentIsThereAtOnce(t *testing.T) {
+	tier.In(t, tier.Timing)
 	r := newRig(t, Options{})
 	t.Cleanup(r.close)
 	s := &show{rig: r, labels: map[[32]byte]string{}}
@@ -55,7 +57,7 @@ func TestPL11AListedSegmentIsThereAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seen := map[string]bool{}
+	seen, slowest := map[string]bool{}, 0.0
 	for range 6 {
 		if err := f.Step(t.Context()); err != nil {
 			t.Fatal(err)
@@ -80,11 +82,10 @@ func TestPL11AListedSegmentIsThereAtOnce(t *testing.T) {
 			if err != nil || resp.StatusCode != 200 || n != resp.ContentLength || n < 4_000_000 {
 				t.Errorf("%s: %s, %d bytes of %d, %v", seg.URI, resp.Status, n, resp.ContentLength, err)
 			}
-			if took := time.Since(began); took > seg.Duration/10 {
-				t.Errorf("%s lasts %v and took %v", seg.URI, seg.Duration, took)
-			}
+			slowest = max(slowest, float64(time.Since(began))/float64(seg.Duration))
 		}
 	}
+	tier.AtMost(t, "slowest download, as a share of the segment's duration", slowest, 0.1)
 	if len(seen) != 6 {
 		t.Errorf("%d segments were seen", len(seen))
 	}
@@ -118,11 +119,17 @@ func availability(x *reader) (uris []string, until map[string]time.Time) {
 
 // A player that paused comes back to segments that have left the list: they stay for as long
 // as was promised.
-func TestPL12MediaStayAsLongAsPromised(t *testing.T) { stay(t, true) }
+func TestPL12MediaStayAsLongAsPromised(t *testing.T) {
+	tier.Long(t)
+	stay(t, true)
+}
 
 // And when nobody can need them any more they are gone, never before: a full memory would harm
 // those who can.
-func TestPL13MediaGoWhenTheyMay(t *testing.T) { stay(t, false) }
+func TestPL13MediaGoWhenTheyMay(t *testing.T) {
+	tier.Long(t)
+	stay(t, false)
+}
 
 func stay(t *testing.T, promised bool) {
 	for _, o := range []Channel{{}, {Window: 12 * time.Second, Retention: time.Second}, {Window: 40 * time.Second, Retention: 5 * time.Second}} {

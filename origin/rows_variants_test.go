@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -136,7 +137,7 @@ func TestPL24UpdatesAreAtomic(t *testing.T) {
 	texts := map[string]bool{}
 	for i := range readers {
 		wg.Go(func() {
-			for n := 0; n < each || versions.Load() < 10; n++ { // however slow the machine
+			for n, seen := 0, 0; n < each || seen < 10 && versions.Load() < 2000 && !t.Failed(); n++ { // however slow the machine
 				var body string
 				if i%2 == 0 {
 					body = r.get("/live/c/hi/index.m3u8").body
@@ -145,6 +146,7 @@ func TestPL24UpdatesAreAtomic(t *testing.T) {
 				}
 				mu.Lock()
 				texts[body] = true
+				seen = len(texts)
 				mu.Unlock()
 			}
 		})
@@ -242,6 +244,8 @@ func TestPL26VariantsAreDescribed(t *testing.T) {
 // could: over five minutes of an uneven encoder the peak stays below 125 % of BANDWIDTH and the
 // average below 110 % of AVERAGE-BANDWIDTH.
 func TestPL27BitRatesAreWhatIsMeasured(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	onShow(t, Options{Defaults: Channel{Window: 10 * time.Minute}}, func(s *show) {
 		e := s.encoder(bench.FeedOptions{TS: true})
 		var told []playlist.Variant

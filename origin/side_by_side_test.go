@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -259,10 +260,19 @@ func sideBySide(t *testing.T, seeds int, runs int, kill bool) {
 }
 
 // In whatever order the uploads and playlists of a run come, all its segments are published once.
-func TestUploadsSideBySideAreAllPublished(t *testing.T) { sideBySide(t, 40, 1, false) }
+func TestUploadsSideBySideAreAllPublished(t *testing.T) {
+	tier.Long(t)
+	sideBySide(t, 40, 1, false)
+}
 
 // An encoder that is started again uses its names and numbers again: both runs are published whole.
-func TestUploadsSideBySideOfTwoRuns(t *testing.T) { sideBySide(t, 40, 2, false) }
+func TestUploadsSideBySideOfTwoRuns(t *testing.T) {
+	tier.Long(t)
+	sideBySide(t, 40, 2, false)
+}
 
 // It was killed before, with files under way and files that no playlist told of.
-func TestUploadsSideBySideAfterAKill(t *testing.T) { sideBySide(t, 40, 2, true) }
+func TestUploadsSideBySideAfterAKill(t *testing.T) {
+	tier.Long(t)
+	sideBySide(t, 40, 2, true)
+}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/origin/internal/media"
 )
 
@@ -65,6 +66,7 @@ func (r *rig) offers() string {
 // find all qualities without. Both groups begin with the same language, and their names stay when
 // the sound in AAC ends.
 func TestEachAudioCodecHasAGroup(t *testing.T) {
+	tier.Long(t)
 	hi, lo := clips(t, "-map", "0:v", "-b:v", "60k"), clips(t, "-map", "0:v", "-b:v", "20k")
 	aac, ac3 := clips(t, "-map", "1:a", "-c:a", "aac"), clips(t, "-map", "1:a", "-c:a", "ac3", "-b:a", "192k")
 	underClock(t, Options{}, func(r *rig) {
@@ -95,6 +97,7 @@ func TestEachAudioCodecHasAGroup(t *testing.T) {
 
 // One codec is one group, by the name that it always had, whatever codec it is.
 func TestOneAudioCodecIsOneGroup(t *testing.T) {
+	tier.Long(t)
 	pictures := clips(t, "-map", "0:v")
 	f := func(codec, want string) {
 		t.Helper()
@@ -109,6 +112,7 @@ func TestOneAudioCodecIsOneGroup(t *testing.T) {
 
 // The encoder of the only sound dies: viewers go on with the pictures.
 func TestPicturesGoOnWithoutTheirOnlySound(t *testing.T) {
+	tier.Long(t)
 	pictures, aac := clips(t, "-map", "0:v"), clips(t, "-map", "1:a", "-c:a", "aac")
 	underClock(t, Options{}, func(r *rig) {
 		r.publish(map[string]string{"hi": pictures, "en": aac})
@@ -124,6 +128,7 @@ func TestPicturesGoOnWithoutTheirOnlySound(t *testing.T) {
 
 // Both codecs in one transport stream: players take the one that they play.
 func TestAVariantIsListedForEachAudioCodecInIt(t *testing.T) {
+	tier.Long(t)
 	both := clips(t, "-map", "0:v", "-map", "1:a", "-map", "2:a", "-c:a:0", "ac3", "-c:a:1", "aac")
 	underClock(t, Options{}, func(r *rig) {
 		r.publish(map[string]string{"hi": both, "lo": both})
@@ -140,6 +145,7 @@ func TestAVariantIsListedForEachAudioCodecInIt(t *testing.T) {
 // One language lies in the pictures' own files, another comes apart: viewers can choose between
 // them, and hear the first unless the encoder says otherwise.
 func TestSoundInThePicturesIsInItsGroup(t *testing.T) {
+	tier.Long(t)
 	both, apart, mute := clips(t, "-map", "0:v", "-map", "1:a", "-c:a", "aac", "-metadata:s:a", "language=fra"), clips(t, "-map", "2:a", "-c:a", "aac"), clips(t, "-map", "0:v")
 	f := func(more string, dirs map[string]string, want string) {
 		t.Helper()

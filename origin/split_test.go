@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -69,6 +70,8 @@ func decodesOnly(t testing.TB, what string, file []byte, args ...string) int {
 // viewers nothing as long as there are key frames within: they come out in pieces, each of
 // which plays by itself, and the target duration stays.
 func TestASegmentTooLongIsDividedAtItsKeyFrames(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	ts := ffmpeg(t, append(lavfi(12), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	mp4 := ffmpeg(t, append(lavfi(12), "-f", "mp4", "-movflags", "frag_keyframe+empty_moov+default_base_moof", "a.mp4")...)
 	init, chunks := fragments(t, read(t, mp4, "a.mp4"))
@@ -144,6 +147,7 @@ func fragments(t testing.TB, p string) (init string, chunks []string) {
 // A segment that is too long and has one key frame has nothing to be cut at: it is published as it
 // is, and the target duration with it.
 func TestASegmentWithoutKeyFramesWithinStaysWhole(t *testing.T) {
+	tier.Long(t)
 	dir := ffmpeg(t, append(lavfi(8), "-g", "100", "-keyint_min", "100", "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	r := newRig(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second}})
 	r.put("y.ts", "G")
@@ -161,10 +165,11 @@ func TestASegmentWithoutKeyFramesWithinStaysWhole(t *testing.T) {
 
 // FFmpeg really pushes segments that are too long: viewers see short ones.
 func TestFFmpegPushesSegmentsThatAreTooLong(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := newStation(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second}})
 	s.encode(t.Context(), 8, 1, 440, "-hls_time", "4", s.base+"/ingest/c/index.m3u8")
-	time.Sleep(500 * time.Millisecond)
+	s.settle()
 	m := s.media("main")
 	if len(m.Segments) != 4 || m.TargetDuration != 2 || discontinuities(m) != 0 {
 		t.Error(s.get("/live/c/main/index.m3u8").body)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -295,12 +296,14 @@ func TestBlockingReloadSkipsTheOldWindow(t *testing.T) {
 // Whatever becomes of the process, the power and the disk, at any moment: no number is used
 // twice, no name has other bytes, nothing is listed that is not there.
 func TestNoSegmentNumberIsReused(t *testing.T) {
-	seeds := 24
-	if testing.Short() || underRace {
-		seeds = 6
-	}
-	for seed := range seeds {
+	for seed := range 24 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if seed >= 4 {
+				tier.Long(t)
+			}
+			if seed >= 6 {
+				tier.Unraced(t)
+			}
 			onDisk(t, uint64(seed), Options{Defaults: Channel{Window: 20 * time.Second, DVR: time.Minute}}, func(m *machine) {
 				e := m.encoder(bench.EncoderOptions{Continuous: seed%2 == 0})
 				down := func() {

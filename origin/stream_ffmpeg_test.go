@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -76,6 +77,7 @@ func (s *station) partDelay() float64 {
 
 // IN-10 with the real thing: pictures and sound in one body, and apart.
 func TestIN10FFmpegPostsEndlessBodies(t *testing.T) {
+	tier.Long(t)
 	mp4 := func(file string) []string {
 		return []string{"-f", "mp4", "-movflags", "cmaf+delay_moov+frag_keyframe", "-frag_duration", "333000", "-method", "POST", "URL/" + file}
 	}
@@ -83,7 +85,7 @@ func TestIN10FFmpegPostsEndlessBodies(t *testing.T) {
 		t.Parallel()
 		s := newStation(t, Options{})
 		s.stream(t.Context(), 7, append([]string{"-map", "0:v", "-map", "1:a", "ENCODE"}, mp4("Streams(av.cmfv)")...)...)
-		time.Sleep(300 * time.Millisecond)
+		s.settle()
 		s.flawless("av", 7)
 		if v := s.variants(); len(v) != 1 || v[0].Codecs != "avc1.42c00d,mp4a.40.2" && v[0].Codecs != "avc1.42c00c,mp4a.40.2" {
 			t.Errorf("%+v", v)
@@ -95,7 +97,7 @@ func TestIN10FFmpegPostsEndlessBodies(t *testing.T) {
 		args := append([]string{"-map", "0:v", "ENCODE"}, mp4("Streams(v.cmfv)")...)
 		args = append(append(args, "-t", "7", "-map", "1:a", "ENCODE", "-metadata:s:a", "language=ger"), mp4("Streams(a.cmfa)")...)
 		s.stream(t.Context(), 7, args...)
-		time.Sleep(300 * time.Millisecond)
+		s.settle()
 		s.flawless("v", 7)
 		s.flawless("a", 7)
 		m, err := playlist.ParseMultivariant([]byte(s.get("/live/c/index.m3u8").body))
@@ -107,20 +109,20 @@ func TestIN10FFmpegPostsEndlessBodies(t *testing.T) {
 
 // IN-09 with the real thing: the dash muxer without -hls_playlist, a ladder of three and sound.
 func TestIN09FFmpegPushesDASHAlone(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	s := newStation(t, Options{})
 	s.stream(t.Context(), 8,
 		"-filter_complex", "[0:v]split=3[v0][b][c];[b]scale=240:136[v1];[c]scale=160:90[v2]", "-map", "[v0]", "-map", "[v1]", "-map", "[v2]", "-map", "1:a", "ENCODE",
 		"-f", "dash", "-streaming", "1", "-ldash", "1", "-seg_duration", "2", "-frag_type", "duration", "-frag_duration", "0.333",
 		"-adaptation_sets", "id=0,streams=v id=1,streams=a", "-use_template", "1", "-use_timeline", "0", "-ignore_io_errors", "1", "-window_size", "10",
 		"-method", "PUT", "URL/x.mpd")
-	time.Sleep(300 * time.Millisecond)
+	s.settle()
 	for _, name := range []string{"stream0", "stream1", "stream2", "stream3"} {
 		s.flawless(name, 8)
 	}
 	if v := s.variants(); len(v) != 3 || v[0].Audio == "" {
 		t.Errorf("%+v", v)
 	}
-	if mean := s.partDelay(); mean > 0.05 {
-		t.Errorf("a part takes %v s from its last byte to its playlist", mean)
-	}
+	tier.AtMost(t, "mean from the last byte of a part to its playlist", time.Duration(s.partDelay()*float64(time.Second)), 50*time.Millisecond)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -143,6 +144,7 @@ func TestAConfiguredTargetDurationLosesNoPicture(t *testing.T) {
 // What the operator configured since holds after a restart, though another target duration was
 // published before it: a greater one at once, a lesser one as soon as what is listed allows it.
 func TestAConfiguredTargetDurationHoldsAfterARestart(t *testing.T) {
+	tier.Long(t)
 	f := func(before, after time.Duration, atOnce, later int) {
 		t.Helper()
 		onDisk(t, 81, Options{Defaults: Channel{TargetDuration: before}}, func(m *machine) {
@@ -238,6 +240,7 @@ func TestWhatIsGatheredIsPublishedAtTheEnd(t *testing.T) {
 // Where the operator lowers the target duration, segments are cut to it after a restart, as soon as
 // the longer ones that are listed allow it.
 func TestALowerTargetDurationCutsWhatALongerOneLetPass(t *testing.T) {
+	tier.Long(t)
 	for _, before := range []int{6, 10} {
 		onDisk(t, 83, Options{Defaults: Channel{TargetDuration: time.Duration(before) * time.Second}}, func(m *machine) {
 			ingest := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -273,6 +276,8 @@ func TestALowerTargetDurationCutsWhatALongerOneLetPass(t *testing.T) {
 // One segment without key frames to cut at raises the operator's target duration while it is listed.
 // Those behind it, which can be cut, do not keep it up.
 func TestAConfiguredTargetDurationHoldsAgainAfterASegmentThatCannotBeCut(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	clip := ffmpeg(t, append(lavfi(72), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
 	underClock(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second, Window: 12 * time.Second}}, func(r *rig) {
 		r.retargets = true

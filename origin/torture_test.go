@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/playlist"
 )
@@ -155,7 +156,12 @@ func (c *crowd) load(base string, m *playlist.Media, hinted map[string]bool) {
 // well; and nothing is held in the end.
 func TestTortureOfChunks(t *testing.T) {
 	for seed := range uint64(6) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { torture(t, seed) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if seed > 0 {
+				tier.Long(t)
+			}
+			torture(t, seed)
+		})
 	}
 }
 

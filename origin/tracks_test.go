@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 	"weir/origin/internal/media"
 	"weir/playlist"
@@ -52,6 +53,8 @@ func shows(t testing.TB, segment string) (frames int) {
 // With open groups of pictures, or intra refresh, FFmpeg writes parameter sets into the first
 // segment alone. Nothing changes in the stream, and what is known of it stays.
 func TestParameterSetsInTheFirstSegmentAlone(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(codec string, least int, args ...string) {
 		t.Helper()
 		underClock(t, Options{}, func(r *rig) {
@@ -80,6 +83,8 @@ func TestParameterSetsInTheFirstSegmentAlone(t *testing.T) {
 
 // Two languages in one segment, in stereo and mono: one run of one encoder.
 func TestTwoTracksOfOneKind(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	sound := []string{"-f", "lavfi", "-i", "testsrc2=s=320x180:r=25", "-f", "lavfi", "-i", "sine=r=48000", "-f", "lavfi", "-i", "sine=f=880:r=48000",
 		"-t", "10", "-map", "0:v", "-map", "1:a", "-map", "2:a", "-c:v", "libx264", "-preset", "ultrafast", "-pix_fmt", "yuv420p", "-g", "50", "-c:a", "aac"}
 	for _, more := range [][]string{
@@ -156,6 +161,7 @@ func TestTheFrameRateFollowsTheSegments(t *testing.T) {
 // Sound without a container says what it is as well: a variant without CODECS is one that players
 // try and fail at.
 func TestPackedAudioHasCodecs(t *testing.T) {
+	tier.Long(t)
 	f := func(ext, muxer, codec, want string) {
 		t.Helper()
 		dir := ffmpeg(t, "-f", "lavfi", "-i", "sine=r=48000", "-t", "8", "-map", "0:a", "-c:a", codec, "-f", "segment", "-segment_time", "2", "-segment_format", muxer, "x%d"+ext)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/origin/internal/recording"
@@ -18,6 +19,7 @@ import (
 // takes the same goroutines for an hour as for a minute. When it goes on, all that was published
 // is durable, by a few syncs a channel.
 func TestHungSyncsDelayNoChannel(t *testing.T) {
+	tier.Long(t)
 	const channels = recording.SyncsAtOnce + 16
 	onDisk(t, 39, Options{Defaults: Channel{Window: 12 * time.Second, DVR: 5 * time.Minute}}, func(m *machine) {
 		var feeds []*bench.Feed

@@ -10,12 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/origin/internal/paths"
 )
 
 // FFmpeg does not report that its push makes no channel: the origin logs once what came, what
 // is missing and what to do.
 func TestChannelThatNeverBeginsSaysWhy(t *testing.T) {
+	tier.Long(t)
 	f := func(name string, push func(r *rig, i int), words ...string) {
 		t.Run(name, func(t *testing.T) {
 			underClock(t, Options{MaxUpload: 1 << 20}, func(r *rig) {
@@ -128,6 +130,7 @@ func TestFolderOfAnotherRenditionIsNotTaken(t *testing.T) {
 
 // What encoders other than FFmpeg do with names, texts and codings.
 func TestFormsOfUpload(t *testing.T) {
+	tier.Long(t)
 	zip := func(s string) string {
 		var b bytes.Buffer
 		z := gzip.NewWriter(&b)
@@ -184,6 +187,7 @@ func TestFormsOfUpload(t *testing.T) {
 
 // A channel that was on air and whose encoder went for good began all right.
 func TestAChannelThatIsOverIsNotSaidNotToBegin(t *testing.T) {
+	tier.Long(t)
 	underClock(t, Options{Defaults: Channel{Retention: 10 * time.Minute}}, func(r *rig) {
 		for i := range 10 {
 			r.put(fmt.Sprintf("x%d.ts", i), fmt.Sprint(i))

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -51,6 +52,7 @@ func BenchmarkVersion(b *testing.B) {
 // A channel of low latency has a dozen versions a second, and each is compressed: that must not
 // take new tables every time.
 func TestVersionsAreCompressedWithoutNewTables(t *testing.T) {
+	tier.Unraced(t) // the detector has pools forget a quarter of what they are given
 	s := newStage(t)
 	defer s.shut()
 	const versions = 50
@@ -67,10 +69,7 @@ func TestVersionsAreCompressedWithoutNewTables(t *testing.T) {
 		resp.Close()
 	}
 	runtime.ReadMemStats(&after)
-	most := uint64(200 << 10)
-	if underRace {
-		most *= 2 // new tables are some 830 KB
-	}
+	const most = 200 << 10 // new tables are some 830 KB
 	if each := (after.TotalAlloc - before.TotalAlloc) / versions; each > most {
 		t.Errorf("%d bytes for each version", each)
 	}

@@ -13,6 +13,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -147,6 +148,7 @@ func TestAnAddThatCannotGoOnLeavesNothing(t *testing.T) {
 }
 
 func TestOriginsOfOneBucketEndTheSame(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		store := blob.NewMemory()
 		sites := []*site{newSite(t, Options{Store: store}), newSite(t, Options{Store: store}), newSite(t, Options{Store: store})}
@@ -198,6 +200,7 @@ func TestAClockThatIsAheadDecidesNothing(t *testing.T) {
 }
 
 func TestTenThousandFilmsCostFewRequestsAndLittleMemory(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		store := blob.NewMemory()
 		first := newSite(t, Options{Store: store})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/synctest"
 )
@@ -91,6 +92,7 @@ func TestAHeldVersionIsErasedByNoOrigin(t *testing.T) {
 }
 
 func TestLeftoversAreErasedButNoRunningUpload(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		store := blob.NewMemory()
 		deadWay, slowWay, goOn := via(store), via(store), make(chan struct{})

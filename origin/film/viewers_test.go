@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -182,6 +183,8 @@ func TestOnlySoManyFilesAreReadAtOnce(t *testing.T) {
 
 // A viewer costs as much memory in a long film as in a short one, and in a huge file as in a small one.
 func TestMemoryDoesNotGrowWithAFilm(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, Options{Store: blob.NewMemory()})
 		huge := folderOf(1, 1, 513*block) // more than one row of the manifest has

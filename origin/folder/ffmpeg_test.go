@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/folder"
@@ -43,9 +44,7 @@ func (b *safeBuffer) Write(p []byte) (int, error) {
 
 func newStudio(t *testing.T) *studio {
 	t.Helper()
-	if _, err := exec.LookPath("ffmpeg"); err != nil {
-		t.Fatal("this test writes with FFmpeg, and there is none: apt-get install ffmpeg, brew install ffmpeg")
-	}
+	tier.Need(t, "ffmpeg")
 	s := &studio{T: t, dir: t.TempDir(), reg: prometheus.NewRegistry()}
 	log := slog.New(slog.NewTextHandler(&s.log, nil))
 	var err error
@@ -195,6 +194,7 @@ func (s *studio) counter(name string) (n float64) {
 // and without temp_file, deleting what it lists no more, its renditions in folders of their
 // own. It is killed in the middle and started again under the same names: one discontinuity.
 func TestFFmpegWritesIntoTheFolder(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := newStudio(t)
 	channels := map[string][]string{

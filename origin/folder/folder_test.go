@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -353,6 +354,8 @@ func TestAFolderThatIsNotThereIsAnError(t *testing.T) {
 // Where the kernel tells of changes, a playlist is pushed a moment after it was renamed into
 // place, in directories too that were not there before.
 func TestAChangeIsSeenAtOnce(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
 	d := newDesk(t, t.TempDir())
 	d.f.opts.Poll = time.Hour // only events
 	defer d.run()()
@@ -383,8 +386,5 @@ func TestAChangeIsSeenAtOnce(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	slices.Sort(took)
-	t.Logf("from rename to push: median %v, most %v", took[5], took[9])
-	if took[5] > time.Second { // a few milliseconds; polls alone would take an hour
-		t.Errorf("from rename to push: median %v", took[5])
-	}
+	tier.AtMost(t, "median from rename to push", took[5], time.Second)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/origin"
 	"weir/origin/folder"
 )
@@ -18,6 +19,7 @@ import (
 // An origin that keeps what it publishes is started again while an encoder writes on: what
 // the folder still holds is published already, and is not published twice.
 func TestAnOriginStartedAgainTakesNothingTwice(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	dir, data := t.TempDir(), t.TempDir()
 	s := &studio{T: t, dir: dir}

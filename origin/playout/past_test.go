@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -254,6 +255,7 @@ func TestANewOriginWaitsOnlyForItsProgrammes(t *testing.T) {
 
 // Whenever schedules change and origins stop, no playlist contradicts itself and no URL changes its bytes.
 func TestOriginsThatComeAndGoContradictNothing(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(*seeds / 2) {
 		at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 			r := rand.New(rand.NewPCG(seed, 2))

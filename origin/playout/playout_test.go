@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/synctest"
 	"weir/playlist"
@@ -108,6 +109,8 @@ func TestSubtitlesAndPicturesShareTheChannelsClock(t *testing.T) {
 // The news is at eight by the viewers' clocks, also on the days on which these are set, and an entry in the hour that is
 // skipped or repeated is aired once.
 func TestFixedTimesKeepToTheZoneOverDays(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(from string, want ...string) {
 		at(t, from, func(t *testing.T, l *library) {
 			l.add(film{name: "one", length: 97*time.Minute + 1234*time.Millisecond})
@@ -169,6 +172,7 @@ func TestOriginsAgreeWithoutTalking(t *testing.T) {
 // Whatever changes, and whenever each origin learns of it, no playlist contradicts itself, no URL changes its bytes, and
 // the origins of a bucket or a pair end with the same playlists. Others differ only in the discontinuity number.
 func TestChangesContradictNothingAndOriginsEndInStep(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(*seeds) {
 		at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 			r := rand.New(rand.NewPCG(seed, 1))
@@ -328,6 +332,7 @@ func TestWhatCannotBeMixedIsLeftOutWithItsReason(t *testing.T) {
 
 // The channel's path opens what has aired lately, and nothing else of its films.
 func TestOnlyWhatHasAiredCanBeFetched(t *testing.T) {
+	tier.Long(t)
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 		l.add(film{name: "a", length: 5 * time.Hour, ts: true})
 		s := l.origin(Channel{}, nil, "a")
@@ -448,6 +453,8 @@ func TestAnOutageOfStorageCostsOnlyItsMedia(t *testing.T) {
 
 // A restart reads only the programmes that are due, and a damaged journal does not keep a channel off the air.
 func TestARestartReadsLittleAndSurvivesADamagedJournal(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 		var schedule []string
 		for i := range 40 {

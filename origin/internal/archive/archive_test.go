@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/blob/blobtest"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
@@ -25,7 +26,8 @@ const minute = time.Minute
 
 // A viewer who goes back beyond the disk gets the segments that were live, under their names, from any origin.
 func TestSpansReachIntoTheBucket(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, ts := range []bool{false, true} {
 		inWorld(t, usual, func(w *world) {
 			n := w.origin()
@@ -60,7 +62,7 @@ func TestSpansReachIntoTheBucket(t *testing.T) {
 
 // A start-over goes on growing while its beginning leaves the disk, and players that update it by deltas agree.
 func TestAnOpenSpanOnlyGrows(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	inWorld(t, brief, func(w *world) {
 		n := w.origin()
 		e := n.encoder(bench.FeedOptions{})
@@ -104,7 +106,8 @@ func TestAnOpenSpanOnlyGrows(t *testing.T) {
 // The bucket is away for hours, at first silent and then refusing. Live viewers notice nothing, what the disk has is
 // served, and afterwards the archive is whole.
 func TestAnOutageOfHoursIsCaughtUp(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	inWorld(t, usual, func(w *world) {
 		n := w.origin()
 		e := n.encoder(bench.FeedOptions{})
@@ -148,7 +151,8 @@ func TestAnOutageOfHoursIsCaughtUp(t *testing.T) {
 
 // The disk fills during an outage: the oldest segments are lost and counted, and the rest is uploaded.
 func TestWhatTheDiskCannotKeepIsACountedHole(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	inWorld(t, usual, func(w *world) {
 		n := w.machine()
 		n.opts.Store.Max = 16 << 20
@@ -175,7 +179,7 @@ func TestWhatTheDiskCannotKeepIsACountedHole(t *testing.T) {
 
 // Whichever step of an upload a crash or a lost answer interrupts, the archive has each segment once.
 func TestUploadsGoOnAfterACrash(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	inWorld(t, usual, func(w *world) {
 		n := w.origin()
 		e := n.encoder(bench.FeedOptions{})
@@ -241,7 +245,8 @@ func TestAnOriginServesWhatAnotherHasPublishedSince(t *testing.T) {
 
 // The leader uploads and the follower does not, until the leader cannot.
 func TestAPairUploadsOnce(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	inWorld(t, byMinute, func(w *world) {
 		a, b := w.pair()
 		e := a.encoder(bench.FeedOptions{TS: true})
@@ -276,7 +281,7 @@ func TestAPairUploadsOnce(t *testing.T) {
 // In a split each origin publishes its own encoder. All that viewers saw stays under its name, and a playlist has each
 // moment once, the same in all renditions.
 func TestASplitCorruptsNothing(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	inWorld(t, byMinute, func(w *world) {
 		a, b := w.pair()
 		ea, eb := a.encoder(bench.FeedOptions{}), b.encoder(bench.FeedOptions{Start: time.Hour})
@@ -365,7 +370,7 @@ func TestAnAssetIsCutFromTheBucket(t *testing.T) {
 
 // A cut that the disk has no room for is refused, and costs the DVR nothing.
 func TestACutThatDoesNotFitIsRefused(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	inWorld(t, usual, func(w *world) {
 		n := w.machine()
 		n.opts.Store.Max, n.opts.Defaults.DVR = 16<<20, time.Hour

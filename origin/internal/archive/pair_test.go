@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 )
 
 func TestRemovingAChannelOfAPairRemovesItsArchive(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, where := range []string{"at the leader", "at the follower", "at the follower in a split"} {
 		t.Run(where, func(t *testing.T) {
 			inWorld(t, byMinute, func(w *world) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/blob/blobtest"
 	"weir/internal/disk/disktest"
@@ -73,7 +74,8 @@ func TestAnUnreadableSegmentIsUploadedAsAGap(t *testing.T) {
 // The archive stays as deep as it was uploaded, and goes whole in the end, also when only another origin is left,
 // whose config has none.
 func TestRetentionDeletesWhatIsTooOld(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	inWorld(t, brief, func(w *world) {
 		other := w.machine()
 		other.opts.Defaults.Archive = 0
@@ -159,7 +161,7 @@ func TestAnEndedChannelKeepsItsArchive(t *testing.T) {
 
 // The disk is too small for its DVR, and its oldest entry is a gap. What made room behind that is served from the bucket.
 func TestAGapOnDiskHidesNothingOfTheBucket(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	inWorld(t, usual, func(w *world) {
 		n := w.machine()
 		n.opts.Store.Max, n.opts.Defaults.DVR = 16<<20, time.Hour
@@ -240,7 +242,8 @@ func TestAShorterDepthWaitsForADayWithoutObjection(t *testing.T) {
 
 // The encoder leaves during an outage. The channel stays until the bucket has all of it, and is served at each step of its end.
 func TestAnIdleChannelLosesNothing(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	inWorld(t, origin.Channel{DVR: 90 * minute, Archive: 24 * time.Hour}, func(w *world) {
 		n := w.origin()
 		w.run(minute, n.encoder(bench.FeedOptions{}))

@@ -58,14 +58,6 @@ const segment = 15 * bench.Unit
 
 var renditions = []string{"a", "b"}
 
-// slow leaves a long story to the run without the race detector, which would take ten times as long.
-func slow(t *testing.T) {
-	t.Helper()
-	if underRace {
-		t.Skip("without the race detector: make plain")
-	}
-}
-
 func inWorld(t *testing.T, config origin.Channel, f func(w *world)) {
 	t.Helper()
 	inWorldAt(t, time.Date(2027, 3, 1, 11, 52, 0, 0, time.UTC), config, f)

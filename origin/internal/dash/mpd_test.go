@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/origin/internal/paths"
 )
 
@@ -111,6 +112,8 @@ func TestTemplatesOfAnMPD(t *testing.T) {
 
 // An MPD is refused where it is none, and costs what its bytes do.
 func TestHostileMPDs(t *testing.T) {
+	tier.In(t, tier.Timing)
+	var slowest time.Duration
 	f := func(want, text string) {
 		t.Helper()
 		begun := time.Now()
@@ -118,9 +121,7 @@ func TestHostileMPDs(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
-		if took := time.Since(begun); took > 5*time.Second {
-			t.Errorf("it took %v", took)
-		}
+		slowest = max(slowest, time.Since(begun))
 	}
 	f("no MPD", "")
 	f("no MPD", "#EXTM3U\n")
@@ -139,6 +140,7 @@ func TestHostileMPDs(t *testing.T) {
 	if err != nil || len(m.Representations) != 0 {
 		t.Errorf("%+v %v", m, err)
 	}
+	tier.AtMost(t, "slowest MPD", slowest, 5*time.Second)
 }
 
 // FuzzMPD: what is read of an MPD is within bounds, and a path that it names lies in the

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/seglog"
 	"weir/internal/web"
 	"weir/playlist"
@@ -297,6 +298,8 @@ func (h *history) get(s playlist.Span, query, coding string) (text, tag string) 
 // A playlist over the segment_ that is put together from what others share is to the byte what it would be
 // if all of it was rendered for it alone, whatever became of its segments.
 func TestPlaylistOfBlocksEqualsOneRenderedWhole(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := newHistory(t, seed)

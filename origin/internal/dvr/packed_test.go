@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -13,6 +14,7 @@ import (
 // An edge whose download of a packed playlist is cut goes on at the same byte of what has the same strong
 // tag, also where its segments have gone from memory to disk since, or another origin answers.
 func TestCompressedPlaylistsWithOneETagAreTheSameBytes(t *testing.T) {
+	tier.Long(t)
 	p := newPastRig(1, 32<<20)
 	from, _, _ := p.r.Index.Span()
 	s := playlist.Span{Start: from.Add(time.Minute).UTC(), End: p.at.Add(-8 * time.Second)}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/cmaf"
 	"weir/internal/spool"
 )
@@ -71,6 +72,7 @@ func divide(p []byte) (init, segment []byte) {
 
 // An encoder is taken off air for silence. A quiet passage, or a click in it, must not be taken for that.
 func TestOnlyDigitalSilenceIsSilent(t *testing.T) {
+	tier.Long(t)
 	for source, want := range map[string]Sound{
 		"anullsrc=r=48000":                                   SoundSilent,
 		"sine=r=44100,volume=0":                              SoundSilent,

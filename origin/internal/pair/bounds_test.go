@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/origin"
 )
@@ -13,7 +14,7 @@ import (
 // The phase of the backup's segments does not matter. If one of them ends just after the faulty one, viewers would see
 // nearly all of it twice, so they get the next.
 func TestTheBackupIsOnAirWithinATargetDurationOfAFault(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for fault, spoil := range map[string]func(w *world, f *bench.Feed){
 		"gaps":     func(_ *world, f *bench.Feed) { f.Jump(target) },
 		"no sound": func(_ *world, f *bench.Feed) { _, _ = f.Use(0, "mute"), f.Use(1, "mute") },
@@ -75,6 +76,7 @@ func TestPublishingHardlyWaitsForASilentPeer(t *testing.T) {
 
 // The leader dies in the first segment after a failover. The encoder pushes to both, and that segment goes on.
 func TestOneEncoderContinuesWithinItsFirstSegment(t *testing.T) {
+	tier.Long(t)
 	for phase := range 5 {
 		inPair(t, origin.Channel{}, func(w *world) {
 			low.push(w, "c@a", 0, w.a, w.b)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/origin"
 )
 
@@ -24,7 +25,7 @@ func (w *world) outage(f *bench.Feed, units int) {
 
 // A burst has dated the backup ahead. It goes on air, and restarts with true dates. The channel's never go back.
 func TestAnEncoderThatWasDatedAheadRestartsOnAir(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for _, burst := range []int{4, 5, 8} {
 		alone(t, origin.Channel{}, func(w *world) {
 			a := ts.push(w, "c@a", 0, w.a)
@@ -53,7 +54,7 @@ func TestAnEncoderThatWasDatedAheadRestartsOnAir(t *testing.T) {
 // An origin is cut off from its peer and its encoder, which comes back first. The origin asks its peer before it
 // publishes the outage, and loses the split.
 func TestAnOriginThatWasCutOffAsksItsPeerFirst(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(4) {
 		inPair(t, origin.Channel{}, func(w *world) {
 			encoders := map[*node]*encoder{w.a: ts.push(w, "c@a", 0, w.a)}
@@ -127,7 +128,8 @@ func TestTheLoserOfASplitKeepsItsTargetDuration(t *testing.T) {
 
 // The loser of a split restarts just as its own segments begin its window. Its DVR keeps the segment before them.
 func TestARestartAfterASplitLeavesNoHoleInTheDVR(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for i := range time.Duration(14) {
 		inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second}, func(w *world) {
 			w.a.withDisk()

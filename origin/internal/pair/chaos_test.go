@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/origin"
 )
 
@@ -15,6 +16,7 @@ var seeds = flag.Int("seeds", 3, "how many seeds TestRandomFaults tries, and oth
 // Origins and encoders die and come back, and the link breaks, in random order. A viewer that prefers one origin sees
 // valid playlists that never stand still for long, no URL has two contents, and the origins end up the same.
 func TestRandomFaults(t *testing.T) {
+	tier.Long(t)
 	list := []uint64{143} // a follower that is far behind takes over, and must not show its old window of sound
 	for seed := range uint64(*seeds) {
 		if seed != list[0] {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/internal/pair"
@@ -63,7 +64,7 @@ func (n *node) startAhead(by time.Duration) {
 
 // withOtherClocks runs f with origins whose clocks differ: once with B's ahead, once with it behind. A is started.
 func withOtherClocks(t *testing.T, config origin.Channel, f func(w *world, ahead time.Duration)) {
-	slow(t)
+	tier.Unraced(t)
 	for _, ahead := range []time.Duration{7 * time.Minute, -7 * time.Minute} {
 		t.Run(ahead.String(), func(t *testing.T) {
 			inWorld(t, config, func(w *world) {
@@ -141,6 +142,7 @@ func withTwoClocksAndEncoders(t *testing.T, f func(w *world)) {
 
 // The operator gives one command in each split, so the other origin brings back an older one that its clock has dated.
 func TestACommandOverridesOneThatAnotherClockDated(t *testing.T) {
+	tier.Long(t)
 	withTwoClocksAndEncoders(t, func(w *world) {
 		apart := func(command func() error) {
 			w.set(func() { w.cut = true })
@@ -196,6 +198,7 @@ func TestTheLaterStateInOneSplitHoldsWhateverTheClocksSay(t *testing.T) {
 
 // A's command is dated just after an earlier one of B, and so by B's clock.
 func TestTheLaterSwitchHoldsAfterAnEarlierOneByTheOtherClock(t *testing.T) {
+	tier.Long(t)
 	withTwoClocksAndEncoders(t, func(w *world) {
 		cut := func(is bool, lasts time.Duration) { w.set(func() { w.cut = is }); time.Sleep(lasts) }
 		cut(true, 3*time.Second)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 )
@@ -16,7 +17,8 @@ import (
 
 // An origin restarts while it lists its own segments of a split. A discontinuity stays between those and its peer's.
 func TestARestartSoonAfterASplitKeepsTheDiscontinuityOfTheJoin(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for i := range time.Duration(16) {
 		t.Run(fmt.Sprint(int(i)), func(t *testing.T) {
 			inWorld(t, origin.Channel{Window: 20 * time.Second}, func(w *world) {
@@ -55,7 +57,7 @@ func TestARestartSoonAfterASplitKeepsTheDiscontinuityOfTheJoin(t *testing.T) {
 // The leader stops just after a failover, when the pictures have begun the backup's timeline and the sound has not.
 // The backup continues at the other origin.
 func TestAHandoverRightAfterAFailoverAddsNoDiscontinuity(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(6) {
 		t.Run(fmt.Sprint(int(phase)), func(t *testing.T) {
 			inPair(t, origin.Channel{}, func(w *world) {
@@ -177,7 +179,7 @@ func TestAHalfRestartedEncoderBeginsNoTimeline(t *testing.T) {
 // The backup restarts after a short run, about when the encoder on air dies. Its former run has the same media times,
 // and is neither published again nor joined to the new one.
 func TestABackupInACrashLoopTakesOverWithItsNewRun(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for seed := range uint64(*seeds) * uint64(len(muxers)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			alone(t, origin.Channel{TargetDuration: target}, func(w *world) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/internal/pair"
@@ -82,7 +83,7 @@ func TestSkippedNumbersOutliveAHandover(t *testing.T) {
 
 // The link works one way. The origins settle on one leader, both serve its playlists, and the operator is told.
 func TestALinkThatWorksOneWay(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for i := range 6 { // either may be the arbiter
 		inWorld(t, origin.Channel{}, func(w *world) {
 			var deaf atomic.Bool
@@ -226,7 +227,7 @@ func TestARecordingOutlivesTheGapsOfALeaderThatMissedIt(t *testing.T) {
 
 // The past of many channels is copied a few batches at a time, so that the leader's uploads still find memory.
 func TestACatchUpTakesLittleOfTheLeadersMemory(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	inWorld(t, origin.Channel{DVR: time.Hour, Window: 6 * time.Second, Retention: time.Second}, func(w *world) {
 		w.a.withDisk()
 		w.b.withDisk()
@@ -324,7 +325,8 @@ func TestALeaderThatWasPausedShowsWhatItsPeerDoes(t *testing.T) {
 // The origin of the preferred encoder loses a split, and gets the channel back at once. It first joins the winner, at
 // whatever moment the split heals.
 func TestTheLoserOfASplitGetsTheChannelBack(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(4) {
 		inPair(t, origin.Channel{Window: 12 * time.Second, Encoders: []string{"a", "b"}, ReturnAfter: time.Millisecond}, func(w *world) {
 			low.push(w, "c@a", 0, w.a)
@@ -386,7 +388,8 @@ func TestTheLoserOfASplitAnswersItselfWhileItLags(t *testing.T) {
 
 // The link breaks again while the loser of a split waits to join. It goes on from its own segments.
 func TestASplitThatReturnsBeforeItHasHealed(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(4) {
 		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
 			low.push(w, "c@a", 0, w.a)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/playlist"
@@ -24,7 +25,8 @@ func alone(t *testing.T, config origin.Channel, f func(w *world)) {
 // A backup takes over whatever the phase of its segments, also from an encoder that pushes to the plain name, and
 // stays on air. However often that happens, the dates stay near the clock.
 func TestTheBackupTakesOverAtOneOrigin(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, first := range []string{"c", "c@a"} {
 		eachKind(t, func(t *testing.T, k kind) {
 			alone(t, origin.Channel{}, func(w *world) {
@@ -273,7 +275,7 @@ func TestAnAdBreakGoesOnThroughAFailover(t *testing.T) {
 
 // A channel's memory holds for all that it publishes, whichever encoder that came from.
 func TestTheMemoryOfAChannelBoundsItsEncoders(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	alone(t, origin.Channel{Memory: 3 << 20, Window: 10 * time.Minute}, func(w *world) {
 		w.whole("c@a", bench.FeedOptions{TS: true, Pad: 30 << 10}, w.a)
 		time.Sleep(3 * time.Minute)
@@ -361,7 +363,7 @@ func TestABackupThatCatchesUpRepeatsNothing(t *testing.T) {
 // The renditions of a backup have come apart: one was dated ahead by a burst. After the failover both go on at once,
 // under the same numbers and dates.
 func TestABackupWhoseRenditionsHaveOtherDatesTakesOverInStep(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for _, ahead := range []string{"hi", "lo", "hi", "lo"} { // either may begin first
 		alone(t, origin.Channel{}, func(w *world) {
 			a := ts.push(w, "c@a", 0, w.a)
@@ -415,7 +417,7 @@ func TestTheSameEncoderContinuesWhereItsRenditionsHaveOtherDates(t *testing.T) {
 // Each failover may repeat some media, which leaves viewers further behind. Later failovers make up for it, whatever
 // the phases of the encoders, and although the clock of each is 2 s ahead of the last one's.
 func TestRepetitionsDoNotAddUp(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	alone(t, origin.Channel{Window: time.Hour}, func(w *world) {
 		const failovers = 24
 		push := func(i int) *encoder {
@@ -442,7 +444,8 @@ func TestRepetitionsDoNotAddUp(t *testing.T) {
 // hls.js gives up a blocking request after 0.8 target durations, and asks again only a second later. However many
 // failovers there were, and whatever the backup's phase, parts pause for less.
 func TestPartsPauseBrieflyAtEveryFailover(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	alone(t, origin.Channel{}, func(w *world) {
 		const failovers = 20
 		names := []string{"c@a", "c@b"}

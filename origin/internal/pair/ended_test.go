@@ -4,12 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/origin"
 )
 
 // Viewers can watch an event that is over at an origin that never saw it.
 func TestANewOriginGetsAChannelThatHasEnded(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for by, end := range map[string]func(w *world, e *encoder) error{
 		"operator": func(w *world, _ *encoder) error { return w.a.process().End("c") },
 		"encoder":  func(w *world, e *encoder) error { return e.feed.End(w.Context()) },

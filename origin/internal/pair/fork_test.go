@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 )
@@ -16,7 +17,7 @@ import (
 // splitTwice runs f at the end of a second split, in which neither origin reaches the other while it is deaf. B has lost
 // the first, still lists its own segments of that, and has no encoder any more.
 func splitTwice(t *testing.T, f func(w *world, deafA, deafB *atomic.Bool)) {
-	slow(t)
+	tier.Unraced(t)
 	inWorld(t, origin.Channel{Window: 40 * time.Second}, func(w *world) {
 		var deafA, deafB atomic.Bool
 		w.a.startDeaf(&deafA)
@@ -135,7 +136,7 @@ func TestTheLoserOfASplitDoesNotShowTheWinnersEarlierFork(t *testing.T) {
 // The loser restarts when the beginning of the split has left its memory, and takes the rest from the winner. Its
 // recording has no overlap there, though the winner's numbers were ahead.
 func TestTheLoserOfASplitRestartsAndRecordsNothingTwice(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(3) {
 		inWorld(t, origin.Channel{Window: 12 * time.Second, Retention: 2 * time.Second, DVR: time.Hour}, func(w *world) {
 			for _, n := range []*node{w.a, w.b} {

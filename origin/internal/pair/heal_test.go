@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/origin"
 	"weir/origin/internal/pair"
 )
@@ -48,7 +49,8 @@ func TestTheLoserOfASplitKeepsItsWindowLong(t *testing.T) {
 // The follower takes over in a split of a second, and ends the open segment with the parts that it has. The former
 // leader has more, and loses: it has fewer discontinuities, and both have viewers, though none has asked since the split.
 func TestTheLoserOfASplitKeepsPartsThatTheWinnerNeverGot(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(8) {
 		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
 			low.push(w, "c@a", 0, w.a)
@@ -67,7 +69,8 @@ func TestTheLoserOfASplitKeepsPartsThatTheWinnerNeverGot(t *testing.T) {
 
 // One encoder feeds both origins, and the loser lists its next part while the winner's first update is on its way.
 func TestTheLoserOfASplitKeepsPartsThatOvertakeTheWinners(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(4) {
 		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
 			low.push(w, "c@a", 0, w.a, w.b)
@@ -81,7 +84,8 @@ func TestTheLoserOfASplitKeepsPartsThatOvertakeTheWinners(t *testing.T) {
 
 // The same with segments of six seconds, for all of which the loser may be ahead.
 func TestTheLoserOfASplitCompletesALongSegment(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(8) {
 		inPair(t, origin.Channel{Window: 36 * time.Second}, func(w *world) {
 			feed, err := bench.NewChunkFeed(bench.ChunkOptions{Ingest: tee(w.a, w.b), Channel: "c@a", Sources: []string{"lo", "sound"}, Segment: 6 * time.Second})
@@ -103,7 +107,8 @@ func TestTheLoserOfASplitCompletesALongSegment(t *testing.T) {
 
 // The link returns one way only. The loser, which does not hear the winner, stays its follower while it refuses updates.
 func TestTheLoserOfASplitDoesNotLeadAgain(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(4) {
 		inWorld(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
 			var deaf atomic.Bool
@@ -140,7 +145,8 @@ func TestAShortSplitIsDecidedByTheViewersThatStayed(t *testing.T) {
 
 // In a split both origins change to the same encoder, and each dates it by what it has seen. The loser's open segment keeps its date.
 func TestTheLoserOfASplitKeepsTheDateOfItsOpenSegment(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(4) {
 		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
 			a := low.push(w, "c@a", 0, w.a, w.b)
@@ -185,7 +191,8 @@ func TestTheWinnerOfASplitRestarts(t *testing.T) {
 
 // The encoder on air dies as the link breaks. Its origin lists the last short segment, and fails to hand over.
 func TestTheLoserOfASplitKeepsWhatItListedBeforeAFailedHandover(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(6) {
 		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
 			b := low.push(w, "c@b", 1, w.b)
@@ -270,6 +277,7 @@ func TestAnOverdueEncoderDoesNotWinASplit(t *testing.T) {
 
 // The winner's greeting reaches an origin that still takes its peer for away. Viewers who come just then get a playlist.
 func TestTheLoserOfASplitAnswersBeforeItHearsItsPeer(t *testing.T) {
+	tier.Long(t)
 	for phase := range 5 {
 		inPair(t, origin.Channel{}, func(w *world) {
 			ts.push(w, "c@a", 0, w.a)
@@ -297,7 +305,8 @@ func TestTheLoserOfASplitAnswersBeforeItHearsItsPeer(t *testing.T) {
 // A wins a split with more discontinuities, and B counts up to them, one per segment. Meanwhile B's encoder is to go on
 // air, by a command or because A's dies. In the end both have the same numbers, and none has gone back.
 func TestAHandoverSoonAfterASplitKeepsDiscontinuityNumbers(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(restarts int, after, ack time.Duration, dies bool) {
 		t.Run(fmt.Sprint(restarts, after, ack, dies), func(t *testing.T) {
 			inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
@@ -341,6 +350,7 @@ func TestAHandoverSoonAfterASplitKeepsDiscontinuityNumbers(t *testing.T) {
 
 // The loser of a split fills numbers with gaps. With parts these leave no hole, before which hls.js would stall.
 func TestTheGapsOfAJoinStandForNoTime(t *testing.T) {
+	tier.Long(t)
 	gap, seen := regexp.MustCompile(`#EXT-X-GAP\n#EXTINF:(.*),`), 0
 	for phase := range time.Duration(4) {
 		inPair(t, origin.Channel{}, func(w *world) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 )
@@ -62,7 +63,8 @@ func TestTheLoserOfASplitTellsTwoMuxersApart(t *testing.T) {
 
 // The split heals when both origins have chosen the preferred encoder, and wait for its first segment.
 func TestASplitHealsDuringAChangeOfEncoder(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(4) {
 		inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
 			fmp4.push(w, "c@b", 1, w.a, w.b)
@@ -118,7 +120,8 @@ func TestTheLoserOfASplitIsInSyncOnceItHasCountedUp(t *testing.T) {
 // The encoder on air freezes as the link breaks, and each origin replaces it within moments of the other. The edge
 // takes pictures and sound from the same one.
 func TestAnEdgeKeepsAChannelAtOneOriginOfASplit(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for phase := range time.Duration(12) {
 		t.Run(fmt.Sprint(int(phase)), func(t *testing.T) {
 			inWorld(t, origin.Channel{}, func(w *world) {
@@ -203,7 +206,8 @@ func TestSoundJoinsAfterThePictures(t *testing.T) {
 
 // Each origin has an encoder of its own, and viewers. Whenever the link returns, the loser lists parts until it joins.
 func TestTheLoserOfASplitPublishesUntilItJoins(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for seed := range uint64(*seeds) * 4 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
@@ -238,6 +242,7 @@ func TestTheLoserOfASplitPublishesUntilItJoins(t *testing.T) {
 
 // The operator ends the channel while the loser waits to join. Its viewers keep the media that they have seen.
 func TestAChannelEndsBeforeTheLoserOfASplitHasJoined(t *testing.T) {
+	tier.Long(t)
 	for phase := range time.Duration(3) {
 		inPair(t, origin.Channel{}, func(w *world) {
 			a := low.push(w, "c@a", 0, w.a)
@@ -274,7 +279,8 @@ func TestAChannelEndsBeforeTheLoserOfASplitHasJoined(t *testing.T) {
 
 // An encoder restarts or freezes within moments of the heal, so the winner's next segment is not where it was planned.
 func TestAnEncoderFailsAsASplitHeals(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for seed := range uint64(*seeds) * 2 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inPair(t, origin.Channel{Window: 12 * time.Second, TargetDuration: target}, func(w *world) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/origin"
 )
 
@@ -40,6 +41,7 @@ func TestALongSegmentOfAStandbyDoesNotDelayAFailover(t *testing.T) {
 
 // A standby whose segments are often longer than the channel's is healthy all the same.
 func TestAStandbyWithLongSegmentsIsHealthy(t *testing.T) {
+	tier.Long(t)
 	for _, units := range [][]int{{15}, {15, 15, 2}, {15, 5}} {
 		alone(t, origin.Channel{}, func(w *world) {
 			ts.push(w, "c@a", 0, w.a)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 )
@@ -15,7 +16,8 @@ import (
 // without players. Viewers of an edge see one discontinuity for each change of encoder, and no long pause. Half the
 // seeds have disks, whose recordings are judged too.
 func TestFaultsThatOverlap(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for seed := range uint64(*seeds) * uint64(len(muxers)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			config := origin.Channel{Window: 12 * time.Second, TargetDuration: target}
@@ -235,7 +237,8 @@ func (s *site) judge() {
 // Both encoders restart and freeze at random, faster than the channel recovers. Pauses and repetitions are then
 // unavoidable. Playlists still keep the rules, and media never change their run or go back without a discontinuity.
 func TestEncodersThatNeverRecover(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for seed := range uint64(*seeds) * uint64(len(muxers)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inPair(t, origin.Channel{Window: 20 * time.Second, TargetDuration: target}, func(w *world) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/origin"
 )
 
@@ -33,12 +34,13 @@ var (
 )
 
 func eachKind(t *testing.T, f func(t *testing.T, k kind)) {
-	kinds := []kind{ts, fmp4, low}
-	if underRace {
-		kinds = []kind{low}
-	}
-	for _, k := range kinds {
-		t.Run(k.name, func(t *testing.T) { f(t, k) })
+	for _, k := range []kind{ts, fmp4, low} {
+		t.Run(k.name, func(t *testing.T) {
+			if k.name != low.name {
+				tier.Unraced(t) // parts take the same locks, and more often
+			}
+			f(t, k)
+		})
 	}
 }
 
@@ -81,7 +83,7 @@ const (
 
 // A player or CDN may change between the origins at any request.
 func TestBothOriginsPublishWhatIsPushedToEither(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	eachKind(t, func(t *testing.T, k kind) {
 		inPair(t, origin.Channel{}, func(w *world) {
 			k.push(w, "c", 0, w.b)
@@ -105,7 +107,7 @@ func TestBothOriginsPublishWhatIsPushedToEither(t *testing.T) {
 // One encoder pushes to both. Viewers notice nothing of the leader's death, wherever in a segment it comes, nor of
 // its return without a disk and the death of the other.
 func TestOneEncoderContinuesAtTheOtherOrigin(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	eachKind(t, func(t *testing.T, k kind) {
 		inPair(t, origin.Channel{}, func(w *world) {
 			k.push(w, "c", 0, w.a, w.b)
@@ -128,7 +130,8 @@ func TestOneEncoderContinuesAtTheOtherOrigin(t *testing.T) {
 // Each origin has an encoder of its own, under the same name or not. Viewers get one discontinuity, less than a
 // target duration late.
 func TestAnotherEncoderTakesOverWithItsOrigin(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, names := range [][2]string{{"c", "c"}, {"c@a", "c@b"}} {
 		eachKind(t, func(t *testing.T, k kind) {
 			inPair(t, origin.Channel{}, func(w *world) {
@@ -151,6 +154,7 @@ func TestAnotherEncoderTakesOverWithItsOrigin(t *testing.T) {
 
 // The origin lives, and its encoder dies: the channel moves to the origin of the other encoder.
 func TestTheLeaderHandsOverToTheOriginOfTheBetterEncoder(t *testing.T) {
+	tier.Long(t)
 	eachKind(t, func(t *testing.T, k kind) {
 		inPair(t, origin.Channel{Encoders: []string{"a", "b"}, ReturnAfter: 10 * time.Second}, func(w *world) {
 			a := k.push(w, "c@a", 0, w.a)
@@ -231,6 +235,7 @@ func TestASegmentThatWasOnlyAnnouncedBecomesAGap(t *testing.T) {
 // Both origins publish during a split, and have viewers. Each one's playlists stay valid through the heal, and are the
 // same once the split has left the window.
 func TestViewersOfBothOriginsSurviveASplit(t *testing.T) {
+	tier.Long(t)
 	for _, encoders := range []int{1, 2} {
 		eachKind(t, func(t *testing.T, k kind) {
 			inPair(t, origin.Channel{Window: 12 * time.Second}, func(w *world) {
@@ -243,7 +248,7 @@ func TestViewersOfBothOriginsSurviveASplit(t *testing.T) {
 				}
 				time.Sleep(9 * time.Second)
 				viewers := append(k.watch(w, w.a), k.watch(w, w.b)...)
-				time.Sleep(time.Second)
+				time.Sleep(1030 * time.Millisecond) // not in the instant of a push, where the scheduler decides which updates pass
 				w.set(func() { w.cut = true })
 				time.Sleep(9 * time.Second)
 				is(t, "role of A", w.a.stream().Role, "leader")
@@ -263,6 +268,7 @@ func TestViewersOfBothOriginsSurviveASplit(t *testing.T) {
 // The origin that viewers ask wins a split, whichever it is. The other takes over its playlists at once, so viewers
 // may change to it.
 func TestTheOriginWithTheViewersWinsASplit(t *testing.T) {
+	tier.Long(t)
 	for _, stay := range []bool{true, false} {
 		eachKind(t, func(t *testing.T, k kind) {
 			inPair(t, origin.Channel{}, func(w *world) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/web"
 	"weir/origin"
@@ -65,6 +66,7 @@ func TestARestartedOriginListsThePartsThatItsPeerDoes(t *testing.T) {
 // A new origin, and one that was away, has the DVR, the date ranges and the assets when it is ready. Until then its
 // viewers get the other's playlists.
 func TestAnOriginCatchesUpBeforeItIsReady(t *testing.T) {
+	tier.Long(t)
 	for _, wasThere := range []bool{false, true} {
 		eachKind(t, func(t *testing.T, k kind) {
 			inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second}, func(w *world) {
@@ -167,6 +169,7 @@ func TestTheOriginThatKnowsMoreLeadsAfterBothRestarted(t *testing.T) {
 
 // A command given to either origin has reached both when it returns.
 func TestCommandsReachBothOrigins(t *testing.T) {
+	tier.Long(t)
 	eachKind(t, func(t *testing.T, k kind) {
 		inPair(t, origin.Channel{}, func(w *world) {
 			k.push(w, "c@a", 0, w.a, w.b)
@@ -244,7 +247,8 @@ func TestCommandsInASplitOutliveIt(t *testing.T) {
 // An origin that was away does not bring back a channel that was removed or ended meanwhile, even when nothing is left
 // of that; and the name can be used again.
 func TestAReturningOriginLearnsOfChannelsThatAreGone(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, to := range []origin.State{origin.StateRemoved, origin.StateEnded} {
 		inWorld(t, origin.Channel{}, func(w *world) {
 			w.b.withDisk()
@@ -276,7 +280,7 @@ func TestAReturningOriginLearnsOfChannelsThatAreGone(t *testing.T) {
 
 // A push that never publishes leaves nothing behind on either origin.
 func TestAChannelThatNeverBeganIsDeletedOnBoth(t *testing.T) {
-	slow(t)
+	tier.Unraced(t)
 	inPair(t, origin.Channel{}, func(w *world) {
 		for _, n := range []*node{w.a, w.b} {
 			_, _ = tee(n).Serve(w.Context(), &web.Request{Method: "PUT", Path: "/ingest/at-" + strings.ToLower(n.name) + "/0.ts", Body: strings.NewReader("media")})
@@ -293,7 +297,8 @@ func TestAChannelThatNeverBeganIsDeletedOnBoth(t *testing.T) {
 
 // Live viewers notice nothing of a full disk, and those of the past get it from the other origin.
 func TestAFullDiskCostsViewersNothing(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, atLeader := range []bool{true, false} {
 		inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second, Retention: time.Second}, func(w *world) {
 			disks := map[*node]*disktest.Fake{w.a: w.a.withDisk(), w.b: w.b.withDisk()}
@@ -318,7 +323,8 @@ func TestAFullDiskCostsViewersNothing(t *testing.T) {
 // An origin removes its oldest recordings to keep within a bound. Its viewers get them from the peer, which warns of
 // it, unless that has the same bound.
 func TestAnOriginThatLacksRoomAnswersWithThePeersDVR(t *testing.T) {
-	slow(t)
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, both := range []bool{false, true} {
 		inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second, Retention: time.Second}, func(w *world) {
 			w.a.withDisk()
@@ -397,6 +403,7 @@ func TestDatesContinueWhateverTheClocksSay(t *testing.T) {
 
 // Two origins that published a channel alone become a pair.
 func TestTwoLoneOriginsBecomeAPair(t *testing.T) {
+	tier.Long(t)
 	inWorld(t, origin.Channel{DVR: time.Hour}, func(w *world) {
 		w.a.withDisk()
 		w.b.withDisk()
@@ -425,6 +432,7 @@ func TestTwoLoneOriginsBecomeAPair(t *testing.T) {
 // An origin has started alone, and lacks two minutes that its peer has recorded. Its viewers get them from there, also
 // after it has restarted again, but not while the peer itself catches up.
 func TestAHoleInTheDVRIsRememberedOverARestart(t *testing.T) {
+	tier.Long(t)
 	inWorld(t, origin.Channel{DVR: time.Hour, Window: 12 * time.Second}, func(w *world) {
 		w.a.withDisk()
 		w.b.withDisk()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/origin"
 )
 
@@ -134,6 +135,7 @@ func TestPicturesKeepTheirLastSegmentIfTheSoundComesLate(t *testing.T) {
 
 // A script stops both encoders of an event. The first hands over to the second, which has nothing to add.
 func TestEncodersThatAreStoppedTogetherEndTheChannel(t *testing.T) {
+	tier.Long(t)
 	for _, apart := range []bool{false, true} {
 		for phase := range time.Duration(5) {
 			inPair(t, origin.Channel{EndWithEncoder: true}, func(w *world) {

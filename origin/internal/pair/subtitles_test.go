@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/web"
 	"weir/origin"
 )
@@ -46,6 +47,7 @@ func (w *world) subtitled(channel, pictures string) {
 // The leader dies after a failover, before the subtitles have begun the new timeline. They keep their window, and the
 // backup's older cues stay off the air.
 func TestSubtitlesGoOnWhenTheLeaderDiesAfterAFailover(t *testing.T) {
+	tier.Long(t)
 	inPair(t, origin.Channel{}, func(w *world) {
 		w.subtitled("c@a", "hi")
 		time.Sleep(3500 * time.Millisecond)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/origin"
 	"weir/playlist"
 )
@@ -12,6 +13,8 @@ import (
 // The first leader dates an encoder that states no dates. A viewer finds the past at the other origin by the dates of the
 // playlist, and not by that origin's clock.
 func TestTheDVRGoesByTheDatesOfTheFirstLeader(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	withOtherClocks(t, origin.Channel{DVR: time.Hour}, func(w *world, ahead time.Duration) {
 		w.whole("c@a", bench.FeedOptions{TS: true, Undated: true}, w.a)
 		time.Sleep(7 * time.Second)

@@ -105,14 +105,6 @@ func inWorld(t *testing.T, config origin.Channel, f func(w *world)) {
 	})
 }
 
-// slow leaves a long story to the run without the race detector, which would take ten times as long.
-func slow(t *testing.T) {
-	t.Helper()
-	if underRace {
-		t.Skip("without the race detector: make plain")
-	}
-}
-
 // inPair is inWorld with both origins running.
 func inPair(t *testing.T, config origin.Channel, f func(w *world)) {
 	t.Helper()

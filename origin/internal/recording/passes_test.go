@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/spool"
 )
@@ -16,6 +17,8 @@ import (
 // A follower records numbers again, while the disk fails and the process dies. A name never gets the media of
 // another record, and the latest record counts once it is durable.
 func TestLaterRecordOfANumberWinsWhole(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	for seed := range uint64(25) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { recordAgain(t, rand.New(rand.NewPCG(seed, 25))) })
 	}

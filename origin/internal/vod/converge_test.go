@@ -8,12 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
 // Assets are made and removed on both origins while disks fail, links break and the power is cut. What is served is
 // always whole; in the end both have the same, nothing that was removed, and all that was not removed or beaten.
 func TestAssetsConverge(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(30) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { twoNodes(t, seed, converge) })
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -398,6 +399,7 @@ func TestInvalidAnswersAreRefused(t *testing.T) {
 
 // Origins with 100,000 assets compare them once. After that a change costs what it would with one asset.
 func TestPullReadsEachChangeOnce(t *testing.T) {
+	tier.Long(t)
 	twoNodes(t, 13, func(a, b *node) {
 		for i := range maxProgrammes - 1 {
 			p := &programme{is: description{ID: fmt.Sprintf("%032x", i), Info: Info{Asset: fmt.Sprint("a", i)}}}

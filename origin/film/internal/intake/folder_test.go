@@ -16,6 +16,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"weir/bench/tier"
 	"weir/playlist"
 )
 
@@ -160,6 +161,7 @@ func refused(t *testing.T, d dir, words ...string) {
 
 // What packagers write is taken, and what would stop a player in the middle of a film is refused by the name of the file.
 func TestFolders(t *testing.T) {
+	tier.Long(t)
 	const av = "-map 0 -map 1 "
 	all := packaged(t, av+"@/index.m3u8", av+"-hls_segment_type fmp4 @/a.m3u8", av+"-hls_flags single_file @/a.m3u8",
 		av+"-hls_segment_type fmp4 -hls_flags single_file @/a.m3u8", av+"-hls_key_info_file key.info @/a.m3u8", av+"-map 2 @/a.m3u8", "-map 1 @/a.m3u8",
