@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	testtier "weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -72,6 +73,7 @@ func (u *slowly) fill(size int, header ...string) Fill {
 // All players of a large download give up: upstream is not made to send the
 // rest for nobody. At the live edge it is: the next viewer is a moment away.
 func TestAFillThatNobodyWantsEndsByRule(t *testing.T) {
+	testtier.Long(t)
 	f := func(name string, class Class, size int, at time.Duration, ends bool, header ...string) {
 		t.Helper()
 		bubble(t, func(t *testing.T) {
@@ -244,6 +246,7 @@ func TestAPassedFillEndsWithItsAsker(t *testing.T) {
 // leaves is not cut off for it: either he finds it and it goes on, or he does not
 // and it begins anew.
 func TestNobodyIsGivenWhatIsBeingAbandoned(t *testing.T) {
+	testtier.Long(t)
 	c := newCache(t, Options{})
 	query := q("/a")
 	query.Class = Other
@@ -267,7 +270,7 @@ func TestNobodyIsGivenWhatIsBeingAbandoned(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range 8 {
 		all.Go(func() {
-			for n := range 100 {
+			for n := 0; n < 100 || n < 5000 && testutil.ToFloat64(c.metrics.abandoned) == 0; n++ { // whoever runs first
 				o, ok := c.Lookup(query)
 				if !ok {
 					var err error

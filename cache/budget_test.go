@@ -186,7 +186,9 @@ func TestBudgetIsNeverExceeded(t *testing.T) {
 			if n := max(slab.InUse(), c.budget.used.Load()); n > limit {
 				peak.Store(n)
 			}
-			if slab.InUse() > c.budget.used.Load()+largestPiece { // the two are read one after the other
+			// The two are read one after the other, so they compare only if the charge stood still meanwhile.
+			charged, inUse := c.budget.used.Load(), slab.InUse()
+			if inUse > charged+largestPiece && charged == c.budget.used.Load() {
 				wrong.Add(1)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	testtier "weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/spool"
 	"weir/internal/synctest"
@@ -339,6 +340,7 @@ func TestMemoryOutlivesAnOrderlyEnd(t *testing.T) {
 // Reading, evicting, promoting, purging and restarting at once, on the real
 // file system: every body is right, and the budget holds.
 func TestDiskUnderLoad(t *testing.T) {
+	testtier.Long(t)
 	dir := t.TempDir()
 	const limit = 6 << 20
 	for round := range 3 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	testtier "weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -43,6 +44,7 @@ func full(t testing.TB, o Options) *Cache {
 // With ristretto alone 100 new segments for 200 viewers each cost about 15,000
 // fetches, because it refuses what it does not know. Here it is 100.
 func TestNewSegmentsNeverDependOnThePolicy(t *testing.T) {
+	testtier.Long(t)
 	bubble(t, func(t *testing.T) {
 		c := full(t, Options{Bytes: 2 << 20})
 		body := string(make([]byte, 20<<10))
@@ -198,6 +200,7 @@ func TestReplacingWhatTheMemoryHolds(t *testing.T) {
 // Many viewers, few bytes: eviction, refresh and reading at the same time. Run
 // with -race; every body is checked.
 func TestStormOfReadersAndEvictions(t *testing.T) {
+	testtier.Long(t)
 	c := newCache(t, Options{Bytes: 1 << 20, Young: 300 << 10})
 	var wg sync.WaitGroup
 	for g := range 16 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	testtier "weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/web"
 )
@@ -19,6 +20,8 @@ const maxOverhead = 600
 // is what it takes: a budget that counts too little ends in the system's
 // killer, one that counts too much keeps too little.
 func TestAnObjectTakesLittleBesideItsBody(t *testing.T) {
+	testtier.Long(t)
+	testtier.Unraced(t)
 	const n, size = 100_000, 1 << 10
 	slab := spool.NewSlab(spool.SlabOptions{})
 	c, err := New(Options{Bytes: 1 << 30, Slab: slab})

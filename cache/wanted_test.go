@@ -1,20 +1,17 @@
-//go:build !race
-
-// Under the race detector sync.Pool throws a quarter of what it is given away,
-// and with that nearly all that ristretto notes about use.
-
 package cache
 
 import (
 	"fmt"
 	"testing"
 
+	testtier "weir/bench/tier"
 	"weir/internal/synctest"
 )
 
 // A crowd that watches live does not wash out what others come back for:
 // objects that were wanted again and again stay in memory.
 func TestWhatIsWantedStaysInMemory(t *testing.T) {
+	testtier.Unraced(t) // under the detector sync.Pool drops nearly all that ristretto notes about use
 	bubble(t, func(t *testing.T) {
 		c := full(t, Options{Bytes: 2 << 20})
 		body := string(make([]byte, 20<<10))

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/edge/internal/playlistio"
 	"weir/edge/schedule"
@@ -102,6 +103,7 @@ func TestATooLargePlaylistThatNobodyReadsIsLetGo(t *testing.T) {
 }
 
 func TestPlaylistsThatAreNoneGoThrough(t *testing.T) {
+	tier.Long(t)
 	f := func(text string, pairs ...string) {
 		t.Helper()
 		s := newStudio()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -126,6 +127,8 @@ func cutPlaces(size, step int) []int {
 // Wherever an upstream cuts a body, viewers see a pause and get the whole object: both those who wait
 // and those who come later.
 func TestBodyCutAnywhereIsResumed(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	text := noise(100_000)
 	places := cutPlaces(len(text), 1000)
 	synctest.Test(t, func(t *testing.T) {
@@ -184,6 +187,8 @@ func TestBodyCutAnywhereIsResumed(t *testing.T) {
 // If no upstream has the rest, the response is cut, and nothing of it is stored: the next viewer gets
 // the whole object.
 func TestBodyThatCannotBeResumedIsCut(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	text, other := noise(100_000), strings.Repeat("x", 100_000)
 	lying := func(contentRange string, body string, pairs ...string) func(*rotten) {
 		return func(r *rotten) {
@@ -263,6 +268,7 @@ func TestBodyThatCannotBeResumedIsCut(t *testing.T) {
 // An upstream that cuts the body again and again is used as long as it makes progress, and given up
 // otherwise.
 func TestBodyIsResumedWhileItMakesProgress(t *testing.T) {
+	tier.Long(t)
 	text := noise(20 << 20)
 	synctest.Test(t, func(t *testing.T) {
 		c, err := cache.New(cache.Options{Bytes: 128 << 20})

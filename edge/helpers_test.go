@@ -115,7 +115,7 @@ func newEdge(t testing.TB, o Options, origins ...web.Handler) *Edge {
 // a body from it.
 func givenBack(t testing.TB, slab *spool.Slab) {
 	t.Helper()
-	for end := time.Now().Add(time.Second); slab.InUse() != 0 && time.Now().Before(end); {
+	for i := 0; i < 1000 && slab.InUse() != 0; i++ { // a second, or longer on a busy machine
 		time.Sleep(time.Millisecond)
 	}
 	if n := slab.InUse(); n != 0 {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/live"
 	"weir/internal/spool"
@@ -106,6 +107,7 @@ func (w *weather) arrive(text string) web.Body {
 // Viewers who leave at any moment, whatever they wait for or read, leave nothing allocated, and nobody
 // reads wrong bytes.
 func TestViewersMayLeaveAtAnyMoment(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(8) {
 		synctest.Test(t, func(t *testing.T) {
 			slab := spool.NewSlab(spool.SlabOptions{Poison: true})

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -74,6 +75,7 @@ func announced(text string) int {
 // Nobody is told less than he asked for, or has seen, and nobody of trouble; and the
 // origin is asked for no version twice in one coding.
 func TestNothingGoesBackWhileEverybodyAsks(t *testing.T) {
+	tier.Long(t)
 	w := newTower(20, 2)
 	edges, _ := towerCluster(t, 3, coded(w), Options{HopTimeout: time.Minute}) // a machine under load is no dead peer
 	over, silence := make(chan struct{}), make(chan struct{})

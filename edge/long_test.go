@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/live"
 	"weir/internal/web"
@@ -84,6 +85,7 @@ func plainOf(t testing.TB, g got) string {
 // The playlist of a recording of many hours is rewritten like one of a single hour: with the token in
 // the query, in the path or in a cookie, compressed and not, stored or not.
 func TestTokenIsAddedToPlaylistsOfAnyLength(t *testing.T) {
+	tier.Long(t)
 	src, sign := signer(t)
 	tok := sign(time.Hour, "/live/")
 	text := pastOf(4, 2)
@@ -158,6 +160,7 @@ func TestLongPlaylistIsCompressedOnce(t *testing.T) {
 
 // A thousand viewers of a long playlist need little memory of their own, however slowly they read.
 func TestLongPlaylistIsSharedInMemory(t *testing.T) {
+	tier.Long(t)
 	src, sign := signer(t)
 	o := &recorder{}
 	o.put(pastOf(24, 2))

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/live"
 	"weir/edge/internal/request"
 	"weir/internal/spool"
@@ -270,6 +271,7 @@ func (w *pairWorld) all(sketch string, most time.Duration) {
 // However the origin fails at which blocking requests are parked, they move to the other one. There are
 // more of them than the retry budget has room for.
 func TestParkedRequestsMoveToTheOtherOrigin(t *testing.T) {
+	tier.Long(t)
 	f := func(name string, most time.Duration, fail func(o *twin)) {
 		t.Run(name, func(t *testing.T) {
 			withPair(t, 14, func(w *pairWorld) {

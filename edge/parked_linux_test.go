@@ -9,12 +9,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weir/bench/tier"
 	"weir/internal/wire"
 )
 
 // A viewer who waits for the next version of a playlist, as all do who play with low latency,
 // takes less than 2 KiB with his connection, his token and his place among those who wait.
 func TestMemoryOfAWaitingViewer(t *testing.T) {
+	tier.Long(t)
 	const many, most = 2000, 2 << 10
 	w := newTower(20, 2)
 	w.cap = time.Minute

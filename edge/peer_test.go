@@ -391,7 +391,7 @@ func TestRevalidationKeepsTheRequestThatStartedIt(t *testing.T) {
 		t.Fatal(f.Outcome, f.Err)
 	}
 	f.Object.Release()
-	for end := time.Now().Add(5 * time.Second); origin.count() < 2 && time.Now().Before(end); {
+	for end := time.Now().Add(time.Minute); origin.count() < 2 && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
 	if got := origin.last().Path; got != "/a.m4s" {

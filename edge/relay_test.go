@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/internal/request"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -43,6 +44,7 @@ func (s *slowly) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 // When the owner dies in the middle of a body, viewers of two other edges see a pause, and one edge
 // requests the rest from the origin (CO-11).
 func TestBodyIsResumedFromNextOwner(t *testing.T) {
+	tier.Long(t)
 	text := noise(100_000)
 	synctest.Test(t, func(t *testing.T) {
 		rows := 0

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -145,6 +146,7 @@ func TestCA10WhatIsStaleAtOnceIsNotReused(t *testing.T) {
 }
 
 func TestCA11HugeLifetimesAreLongOnes(t *testing.T) {
+	tier.Long(t)
 	row(t, func(t *testing.T, e *Edge, o *fo) {
 		var paths []string
 		for _, value := range []string{"2147483647", "2147483648", "4294967296", "99999999999", "9223372036854775808", "99999999999999999999999999"} {

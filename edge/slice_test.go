@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/internal/synctest"
@@ -325,6 +326,7 @@ func TestSlicesSurviveRevalidationOfTheObject(t *testing.T) {
 
 // An upstream that cuts slices again and again costs viewers a pause.
 func TestSlicesAreResumedAfterFaults(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		rows := 0
 		for _, place := range cutPlaces(testSlice, 5000) {

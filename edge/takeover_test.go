@@ -3,6 +3,8 @@ package edge
 import (
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // The first origin of a split stands still, and the other's response waits for it in vain. Viewers then get what the
@@ -42,6 +44,7 @@ func (v *pairedViewer) afterDiscontinuity() string {
 // One origin was down for long, and is back. The other falls silent long before that backoff ends. Held
 // requests move all the same, and there are more of them than the retry budget has room for.
 func TestHeldRequestsMoveToAnOriginInBackoff(t *testing.T) {
+	tier.Long(t)
 	withPair(t, 14, func(w *pairWorld) {
 		w.firstReturnsInBackoff()
 		want(w.T, "healthy origins", counted(w.e, "weir_edge_origins_up"), 1)
@@ -55,6 +58,7 @@ func TestHeldRequestsMoveToAnOriginInBackoff(t *testing.T) {
 
 // The same, but the other origin stops, or dies.
 func TestHeldRequestsLeaveAnEndingOriginForOneInBackoff(t *testing.T) {
+	tier.Long(t)
 	for _, dies := range []bool{false, true} {
 		withPair(t, 14, func(w *pairWorld) {
 			w.firstReturnsInBackoff()

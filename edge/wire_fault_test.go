@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/upstream"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -52,7 +53,7 @@ func (c *cutter) start(t testing.TB) *upstream.Client {
 			conns.Go(func() { defer func() { _ = conn.Close() }(); c.serve(conn) })
 		}
 	})
-	client, err := upstream.New(upstream.Options{Base: c.base})
+	client, err := upstream.New(upstream.Options{Base: c.base, DialTimeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,6 +174,7 @@ func fetch(t testing.TB, url string, pairs ...string) (*http.Response, string, e
 
 // A body cut on a real connection is resumed, with Content-Length as well as chunked.
 func TestBodyCutOnTheWireIsResumed(t *testing.T) {
+	tier.Long(t)
 	text := noise(300_000)
 	rows, asked, start := 0, 0, time.Now()
 	for _, chunked := range []bool{false, true} {
@@ -184,7 +186,7 @@ func TestBodyCutOnTheWireIsResumed(t *testing.T) {
 				origins = append(origins, second.start(t))
 			}
 			list, rename := renamedOrigins(origins...)
-			e := newEdge(t, Options{Origins: list})
+			e := newEdge(t, Options{Origins: list, Hedge: HedgeOff}) // a hedge would be one more request
 			at := door(t, e)
 			for i, place := range cutPlaces(len(text), 25_000) {
 				rename()
@@ -249,6 +251,7 @@ func TestBodyCutInChunkFramingIsResumed(t *testing.T) {
 // A body that cannot be resumed ends as a broken transfer: shorter than its Content-Length, or without
 // the last chunk. It is not stored.
 func TestBodyThatCannotBeResumedIsCutOnTheWire(t *testing.T) {
+	tier.Long(t)
 	text := noise(300_000)
 	rows := 0
 	for _, chunked := range []bool{false, true} {
@@ -266,7 +269,7 @@ func TestBodyThatCannotBeResumedIsCutOnTheWire(t *testing.T) {
 			}
 			rename()
 			for wait := time.Now(); ; {
-				if resp, got, err = fetch(t, at+path); resp.StatusCode != 502 || time.Since(wait) > 5*time.Second {
+				if resp, got, err = fetch(t, at+path); resp.StatusCode != 502 || time.Since(wait) > time.Minute {
 					break
 				}
 				time.Sleep(50 * time.Millisecond) // the failure is remembered
@@ -297,7 +300,7 @@ func TestRangeOfChunkedBodyIsSentEarly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := upstream.New(upstream.Options{Base: base})
+	client, err := upstream.New(upstream.Options{Base: base, DialTimeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"weir/bench/tier"
 )
 
 // diffModels compares two playlists, less the version, which rises to what is needed.
@@ -154,6 +156,8 @@ func TestASegmentWithoutURIIsAGap(t *testing.T) {
 // Ten megabytes of anything cost a look at their length; what is within the limits costs
 // no more than its size.
 func TestHugePlaylistsAreRefusedWithTheReason(t *testing.T) {
+	tier.In(t, tier.Timing)
+	var slowest time.Duration
 	f := func(want string, p []byte) {
 		t.Helper()
 		began := time.Now()
@@ -162,9 +166,7 @@ func TestHugePlaylistsAreRefusedWithTheReason(t *testing.T) {
 		if err == nil || err2 == nil || !strings.Contains(err.Error()+err2.Error(), want) {
 			t.Errorf("errors %v and %v, want %q", err, err2, want)
 		}
-		if d := time.Since(began); d > 5*time.Second {
-			t.Errorf("took %v", d)
-		}
+		slowest = max(slowest, time.Since(began))
 	}
 	f("playlist too large: 10485760 bytes, at most 524288 are read", bytes.Repeat([]byte("#"), 10<<20))
 	f("line 2 has 500000 bytes, at most 16384 are read", []byte("#EXTM3U\n"+strings.Repeat("a", 500000)))
@@ -176,6 +178,7 @@ func TestHugePlaylistsAreRefusedWithTheReason(t *testing.T) {
 	if _, err := ParseMedia([]byte("#EXTM3U\n#EXT-X-SKIP:SKIPPED-SEGMENTS=1\n")); !errors.Is(err, ErrDelta) {
 		t.Errorf("%v is not ErrDelta", err)
 	}
+	tier.AtMost(t, "slowest playlist", slowest, 5*time.Second)
 }
 
 func manyAttributes() string {
@@ -237,6 +240,8 @@ func TestBandwidthsBeyond32BitsAreKept(t *testing.T) {
 // The longest window that fits is read in order and in full: grafov's ring turns over at its
 // capacity.
 func TestManySegmentsKeepTheirOrder(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	m := Media{TargetDuration: 2}
 	for i := range 9000 {
 		m.Segments = append(m.Segments, Segment{URI: fmt.Sprintf("s%d.ts", i), Duration: 2 * time.Second})

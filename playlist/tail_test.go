@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // longList is a playlist of n segments as an encoder writes it that lists all since its
@@ -27,6 +29,8 @@ func longList(n int, odd func(b *strings.Builder, i int)) string {
 // An event that lists all since its beginning goes on: the end of the list says the same as
 // it does in the whole one, whatever stands between the segments.
 func TestEndOfALongListMeansTheSame(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		now := time.Date(2026, 11, 25, 20, 0, 0, 0, time.UTC)
@@ -105,6 +109,8 @@ func TestShortListIsReadAsItIs(t *testing.T) {
 }
 
 func TestWhatIsNoListIsNotReadToItsEnd(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(what string, text string, most int) {
 		t.Helper()
 		r := strings.NewReader(text)

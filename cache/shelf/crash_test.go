@@ -16,7 +16,11 @@ import (
 func TestACrashAtAnyWrite(t *testing.T) {
 	f := func(name string, power bool) {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(30) {
+			seeds := uint64(30)
+			if testing.Short() {
+				seeds = 4
+			}
+			for seed := range seeds {
 				bubble(t, func(t *testing.T, d *disktest.Fake) {
 					rng := rand.New(rand.NewPCG(seed, 7))
 					size := map[string]int{}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 )
@@ -103,6 +104,8 @@ func FuzzOpen(f *testing.F) {
 
 // Each byte of a file may be wrong, and each length may be what is left of it.
 func TestAnyByteMayBeWrong(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, done := range []bool{true, false} {
 		file := written(t, done)
 		if n := check(t, file); n != 3 {
@@ -129,6 +132,8 @@ func TestAnyByteMayBeWrong(t *testing.T) {
 
 // A footer that lies within its checksum cannot make a body of other bytes.
 func TestALyingFooterFindsNothing(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	file := written(t, true)
 	records := append([]byte(nil), file...)
 	off := int(binary.LittleEndian.Uint32(file[len(file)-12:]))

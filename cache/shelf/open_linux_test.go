@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"weir/bench/tier"
 	"weir/internal/disk"
 )
 
@@ -105,24 +106,16 @@ func BenchmarkOpen(b *testing.B) {
 
 // A large disk is open before anybody notices.
 func TestTenGigabytesOpenInTwoSeconds(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
+	tier.Unraced(t)
 	o := Options{FS: disk.Private(), Dir: t.TempDir(), Max: 16 << 30, FileSize: 160 << 20}
 	synthetic(t, o, 20_000, 512<<10, true, false)
-	var s *Shelf
-	for try := 1; ; try++ { // the best of three: others may keep the machine busy
-		start := time.Now()
-		s = open(t, o)
-		took := time.Since(start)
-		t.Logf("opened in %v: %+v", took, s.Usage())
-		if s.Usage().Objects != 20_000 {
-			t.Fatalf("%+v", s.Usage())
-		}
-		if took <= 2*time.Second {
-			break
-		}
-		if try == 3 {
-			t.Fatalf("after %v", took)
-		}
-		shut(t, s)
+	start := time.Now()
+	s := open(t, o)
+	tier.AtMost(t, "opening 10 GB", time.Since(start), 2*time.Second)
+	if s.Usage().Objects != 20_000 {
+		t.Fatalf("%+v", s.Usage())
 	}
 	if n := s.Usage().Index / 20_000; n > 110 {
 		t.Errorf("%d bytes of memory an object", n)

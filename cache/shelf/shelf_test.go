@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/disk"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
@@ -368,6 +369,7 @@ func TestWhatIsWantedOnceIsNotWritten(t *testing.T) {
 // The files never take more than they may; the oldest goes, with what is in it,
 // and what is put again in time stays.
 func TestTheOldestFileGoes(t *testing.T) {
+	tier.Long(t)
 	bubble(t, func(t *testing.T, d *disktest.Fake) {
 		o := options(d.FS())
 		s := open(t, o)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/token"
@@ -61,6 +62,7 @@ func (f fleet) news(t *testing.T) *Merged {
 
 // An operator sees the same number while a third of the audience moves to another edge, and sees them there.
 func TestViewersWhoMoveAreCountedOnce(t *testing.T) {
+	tier.Long(t)
 	f := func(viewers int, exact bool) {
 		synctest.Test(t, func(t *testing.T) {
 			edges := newFleet(2)

@@ -4,10 +4,13 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // While crowds come and go, a table has the same sessions as a map.
 func TestATableKeepsWhatAMapKeeps(t *testing.T) {
+	tier.Long(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	var table table
 	want := map[uint64]time.Duration{}

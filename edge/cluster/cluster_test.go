@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
@@ -86,6 +87,7 @@ func (s silence) DialAddressTimeout(a memberlist.Address, timeout time.Duration)
 // 30 s) the cluster becomes whole within a few seconds of the network. Without
 // our own rejoining it stays two clusters, each with its own owners, for ever.
 func TestHealedPartitionBecomesWhole(t *testing.T) {
+	tier.Long(t)
 	names := []string{"a", "b", "c", "d", "e", "f"}
 	cut := func(t *testing.T, rejoin time.Duration) *world {
 		w := newWorld(t)

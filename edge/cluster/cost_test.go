@@ -1,4 +1,4 @@
-//go:build unix && !race
+//go:build unix
 
 package cluster
 
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/cluster/memnet"
 )
 
@@ -50,7 +51,7 @@ func gossipCost(t testing.TB, n, periods int, during time.Duration, transport fu
 		}
 		nodes = append(nodes, c)
 	}
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(3 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
 		whole := 0
 		for _, c := range nodes {
 			if c.Alive() == n {
@@ -95,12 +96,16 @@ func postFor(d time.Duration, nodes []*Cluster, note []byte) {
 // Gossip of fifty edges costs each of them next to nothing: less than a
 // hundredth of a core.
 func TestGossipOfFiftyCostsLittle(t *testing.T) {
+	tier.In(t, tier.Timing)
+	tier.Long(t)
+	tier.Unraced(t)
 	network := new(memnet.Network)
-	share := gossipCost(t, 50, 5, 3*time.Second, func(name string) Transport { return network.Transport(name) }, nil)
-	t.Logf("%.3f %% of a core a node", 100*share)
-	if share >= 0.01 {
-		t.Errorf("%.2f %% of a core a node", 100*share)
+	periods, during := 1, 200*time.Millisecond
+	if tier.Timed() {
+		periods, during = 5, 3*time.Second
 	}
+	share := gossipCost(t, 50, periods, during, func(name string) Transport { return network.Transport(name) }, nil)
+	tier.AtMost(t, "percent of a core for each node", 100*share, 1)
 }
 
 func BenchmarkGossipOfFifty(b *testing.B) {

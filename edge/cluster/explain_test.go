@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/cluster/auth"
 	"weir/internal/synctest"
 )
@@ -13,6 +14,8 @@ import (
 // nothing and knows whom to ask, afterwards each key is where it was. Viewers
 // notice nothing, since it never stopped.
 func TestADrainedNodeComesBack(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()
@@ -95,6 +98,7 @@ func TestANodeAloneIsDrainedAtOnce(t *testing.T) {
 // What the operator is told of a key's owners is what requests go by: the same
 // order, and those who may not own it behind, each with why.
 func TestClaimsAreWhatOwnersGoBy(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
@@ -41,6 +42,7 @@ func (w *world) rotate(names []string, done func(KeyReport) bool, secrets ...[]b
 // steps goes from edge to edge, and no edge refuses another at any moment nor
 // takes it for dead.
 func TestSecretsRotateWithoutARefusal(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()

@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
 // In a rolling update one edge hands its share on and leaves while a new one comes to its share, and their
 // names are equally long. The others must not search for the one that left, nor warn of it.
 func TestLeavingWhileAnotherRampsIsNoCrash(t *testing.T) {
+	tier.Long(t)
 	for after := time.Duration(0); after < 400*time.Millisecond; after += 20 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)

@@ -1,8 +1,3 @@
-//go:build !race
-
-// Fifty nodes that answer each other for a minute take the race detector half a
-// minute: these run with "make plain".
-
 package cluster
 
 import (
@@ -12,6 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
@@ -51,6 +47,8 @@ func (w *world) deaths() (died int) {
 // is noticed all the same, once the network is well again: within ten seconds as a
 // rule, and within fifteen where it takes long until somebody probes the dead node.
 func TestNobodyIsDeclaredDeadUnderLoss(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(n int, trouble time.Duration) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
@@ -77,6 +75,8 @@ func TestNobodyIsDeclaredDeadUnderLoss(t *testing.T) {
 // What memberlist does of itself does not do: this is why there are other knobs.
 // If it passes one day they may go.
 func TestDefaultsOfGossipFlapUnderLoss(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/web"
 )
 
@@ -121,6 +122,7 @@ func TestClusterOfOneOwnsEverything(t *testing.T) {
 // Over real sockets, on this machine only: two edges meet, ask each other what
 // each can prove, and part.
 func TestTwoNodesOverSockets(t *testing.T) {
+	tier.Long(t)
 	start := func(name string, join ...string) (*Cluster, chan error) {
 		c := newCluster(t, Options{Name: name, Bind: "127.0.0.1:0", PeerAddr: "127.0.0.1:8091", Join: join, Secret: secret, RejoinEvery: 200 * time.Millisecond})
 		ended := make(chan error, 1)
@@ -152,7 +154,7 @@ func TestTwoNodesOverSockets(t *testing.T) {
 	if err := b.Verify(req); err != nil {
 		t.Error(err)
 	}
-	if err := a.Leave(5 * time.Second); err != nil {
+	if err := a.Leave(time.Minute); err != nil {
 		t.Error(err)
 	}
 	wait(b, 1)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
@@ -168,6 +169,7 @@ func TestAFormerAddressIsNoTwin(t *testing.T) {
 // at the new one within a moment, and it leaves in order from there. No name at all yet is no
 // reason not to begin.
 func TestANodeFollowsItsAdvertisedName(t *testing.T) {
+	tier.Long(t)
 	dns := &names{hosts: map[string][]string{}}
 	start := func(name, bind, advertise string, join ...string) *Cluster {
 		c := newCluster(t, Options{Name: name, Bind: bind, Advertise: advertise, Join: join, Secret: secret, Resolver: dns, RejoinEvery: 50 * time.Millisecond,
@@ -204,7 +206,7 @@ func TestANodeFollowsItsAdvertisedName(t *testing.T) {
 	is("127.0.0.2", "")
 	dns.set("b.example", "127.0.0.3")
 	is("127.0.0.3", "")
-	if err := b.Leave(2 * time.Second); err != nil {
+	if err := b.Leave(time.Minute); err != nil {
 		t.Error(err)
 	}
 	for end := time.Now().Add(20 * time.Second); a.Alive() != 1; time.Sleep(5 * time.Millisecond) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
@@ -45,6 +46,7 @@ func (w *world) owning(t *testing.T, ks []string, by ...string) []string {
 // share grows step by step, all see it alike, and at each step a part of a tenth of
 // what it will own moves, all of it to it.
 func TestAJoiningNodesShareGrows(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()
@@ -249,6 +251,7 @@ func count(owners []string, name string) (n int) {
 // Who owned a key before this node did is known for a minute, at each step of a
 // ramp, and only as long as it lives: it is asked for what it has.
 func TestTheFormerOwnerIsKnownForAWhile(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		defer w.end()

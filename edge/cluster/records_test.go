@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/edge/cluster/ledger"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -140,6 +141,8 @@ func TestARecordReachesEveryMember(t *testing.T) {
 // Nobody can be asked directly and a third of all packets gets lost: of a burst of five
 // hundred each arrives everywhere all the same, in order.
 func TestABurstArrivesWhateverGossipLoses(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newTalk(t)
 		defer w.end()
@@ -188,6 +191,7 @@ func TestABurstArrivesWhateverGossipLoses(t *testing.T) {
 // A member that was cut off hears of what it missed when it is back; one that missed
 // more than anybody remembers is told that.
 func TestWhoWasAwayCatchesUp(t *testing.T) {
+	tier.Long(t)
 	f := func(records, want, lost int) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {

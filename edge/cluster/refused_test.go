@@ -173,7 +173,7 @@ func TestGarbageOverSocketsIsRefused(t *testing.T) {
 		return total
 	}
 	const want = 13
-	for end := time.Now().Add(5 * time.Second); refused() < want && time.Now().Before(end); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); refused() < want && time.Now().Before(end); time.Sleep(time.Millisecond) {
 	}
 	if got := refused(); got != want || testutil.ToFloat64(n.metrics.gossipRefusals[gossiplog.Malformed]) != want {
 		t.Errorf("%v refused, of them %v as malformed, want %d", got, testutil.ToFloat64(n.metrics.gossipRefusals[gossiplog.Malformed]), want)

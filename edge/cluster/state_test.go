@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
@@ -51,6 +52,7 @@ func TestRestartFindsPeersWithoutSeeds(t *testing.T) {
 // The disk of state_dir hangs (a pipe that nobody writes to hangs like it): a node begins all the same,
 // finds the others, and ends.
 func TestADiskThatHangsHoldsUpNoNode(t *testing.T) {
+	tier.Long(t)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "peers-b")
 	if err := syscall.Mkfifo(file, 0o600); err != nil {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // A viewer may still play what left the playlist while it was listed: the
@@ -82,6 +84,8 @@ func TestForgettingARenditionGivesNothingUp(t *testing.T) {
 // A hundred thousand renditions, each with names of its own: bounded, and the
 // newest are known.
 func TestRenditionsWithoutEndAreBounded(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	b := New(Options{Bytes: 1 << 20})
 	l, _ := Scan([]byte(window(10, 5)))
 	for i := range 100_000 {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 func TestAPlaylistMayBeginWithAByteOrderMark(t *testing.T) {
@@ -42,15 +44,15 @@ func TestAMultivariantPlaylistNamesItsRenditions(t *testing.T) {
 // What a player may put up with is read; what makes no sense at all, or too much,
 // is not.
 func TestHostilePlaylistsAreNotRead(t *testing.T) {
+	tier.In(t, tier.Timing)
+	var slowest time.Duration
 	f := func(text string, want error) {
 		t.Helper()
 		begin := time.Now()
 		if _, err := Scan([]byte(text)); !errors.Is(err, want) {
 			t.Errorf("%.60q: %v, want %v", text, err, want)
 		}
-		if d := time.Since(begin); d > time.Second {
-			t.Errorf("%.60q took %v", text, d)
-		}
+		slowest = max(slowest, time.Since(begin))
 	}
 	const head = "#EXTM3U\n#EXT-X-TARGETDURATION:2\n"
 	f("", ErrMalformed)
@@ -76,6 +78,7 @@ func TestHostilePlaylistsAreNotRead(t *testing.T) {
 	f(head+strings.Repeat("#X\n", 600_000), nil)
 	f(head+"stray.ts\n#EXTINF:2,\na.ts\n", nil)
 	f("#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=99999999999999999999999\nv.m3u8\n", nil)
+	tier.AtMost(t, "slowest playlist", slowest, time.Second)
 }
 
 // Of a rendition that is cut in parts, and reported by another that ends with a whole segment,

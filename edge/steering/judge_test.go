@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 var provider = netip.MustParsePrefix("203.0.0.0/16")
@@ -199,6 +201,8 @@ func manyNetworks() map[string][]Tally {
 
 // Where more networks are in question than a note holds the worst are judged.
 func TestAFullNoteHasTheWorstNetworks(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	c, tallies := newCourt(), manyNetworks()
 	bad := &tallies["e7"][255]
 	bad.Stalling = 900

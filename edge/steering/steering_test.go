@@ -82,8 +82,9 @@ func TestViewersSpreadByCapacity(t *testing.T) {
 	edges := []Edge{{Name: "big", Weight: 30}, {Name: "small", Weight: 10}, {Name: "half", Weight: 20, Used: 45}, {Name: "new", Weight: 10, Lacks: 100}}
 	got := map[string]float64{}
 	const n = 50_000
+	dice := rand.New(rand.NewPCG(1, 25))
 	for range n {
-		v := Viewer{Key: rand.Uint64()}
+		v := Viewer{Key: dice.Uint64()}
 		first, _ := Choose(edges, v, 1)
 		if again, _ := Choose(edges, v, 1); again[0] != first[0] {
 			t.Fatal("another answer to the same question")

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 var start = time.Date(2026, 11, 25, 20, 0, 0, 0, time.UTC)
@@ -152,6 +154,8 @@ func TestAPlayerMayHaveAnAddressOfEachKind(t *testing.T) {
 // Of any number of viewers with any limit exactly the allowed ones go on, and each counter
 // that hears of them all says the same.
 func TestAsManyAsTheLimitGoOn(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 500 {
 		limit, n, newest := 1+rng.IntN(MaxLimit), 1+rng.IntN(300), rng.IntN(2) == 0

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // aPast is a playlist over a channel's past, from one segment to another.
@@ -39,6 +41,8 @@ func cutAll(text []byte) (all [][]byte) {
 // Whoever unpacks a long playlist, which was packed in stretches, gets byte for byte what he would
 // have got plain, from whichever place he reads on.
 func TestStretchesMakeTheSplicedPlaylist(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 3 {
 		text := append([]byte([...]string{"", "\ufeff"}[r.IntN(2)]), aPast(r, 0, 3000+r.IntN(9000))...)
@@ -48,8 +52,8 @@ func TestStretchesMakeTheSplicedPlaylist(t *testing.T) {
 			list = append(list, Pack(lines, Marks(lines), n))
 		}
 		z := Join(list...)
-		for range 2 {
-			query := aQuery(n)
+		for seed := range uint64(2) {
+			query := aQuery(n, seed)
 			packed, want := z.Append(nil, query), AppendQuery(nil, text, query)
 			if got := unzip(t, packed); !bytes.Equal(got, want) || len(packed) != z.Len() || z.Plain() != len(want) {
 				t.Fatalf("%d stretches, a query of %d bytes: %d bytes are %d, want %d", len(list), n, len(packed), len(got), len(want))
@@ -71,6 +75,8 @@ func TestStretchesMakeTheSplicedPlaylist(t *testing.T) {
 // An edge packs a playlist that somebody watches from its start anew with each segment: what was
 // packed of the version before has to do, whether it grew or lost its beginning too.
 func TestVersionsShareTheirStretches(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	known := map[string]bool{}
 	for _, lines := range cutAll(aPast(nil, 1000, 60_000)) {
 		known[string(lines)] = true

@@ -23,12 +23,12 @@ func unzip(t testing.TB, b []byte) []byte {
 	return text
 }
 
-// aQuery is as random as a token's signature.
-func aQuery(n int) string {
+// aQuery is as random as a token's signature, and the same for the same seed.
+func aQuery(n int, seed uint64) string {
 	const chars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-	b := []byte("token=")
+	b, dice := []byte("token="), rand.New(rand.NewPCG(uint64(n), seed))
 	for len(b) < n {
-		b = append(b, chars[rand.IntN(len(chars))])
+		b = append(b, chars[dice.IntN(len(chars))])
 	}
 	return string(b[:n])
 }
@@ -53,8 +53,8 @@ func TestZippedIsTheSplicedPlaylist(t *testing.T) {
 		marks := Marks([]byte(text))
 		for _, n := range lengths {
 			z := Zip([]byte(text), marks, n)
-			for range 2 {
-				query := aQuery(n)
+			for seed := range uint64(2) {
+				query := aQuery(n, seed)
 				packed := z.Append([]byte("before"), query)[len("before"):]
 				want := AppendQuery(nil, []byte(text), query)
 				if got := unzip(t, packed); !bytes.Equal(got, want) {
@@ -87,7 +87,7 @@ func FuzzZipped(f *testing.F) {
 		if n < 1 || n > 5000 || len(text) > 1<<16 {
 			t.Skip()
 		}
-		query := aQuery(n)
+		query := aQuery(n, 0)
 		packed := Zip([]byte(text), Marks([]byte(text)), n).Append(nil, query)
 		if got := unzip(t, packed); !bytes.Equal(got, AppendQuery(nil, []byte(text), query)) {
 			t.Error("it unpacks to something else")
@@ -103,7 +103,7 @@ func BenchmarkPersonalPlaylist(b *testing.B) {
 		segments, parts int
 	}{{"live", 10, 0}, {"low-latency", 10, 8}, {"film", 900, 0}} {
 		text := []byte(liveWindow(c.segments, c.parts))
-		marks, query := Marks(text), aQuery(350)
+		marks, query := Marks(text), aQuery(350, 0)
 		spliced := func() []byte {
 			return Splice(make([]byte, 0, len(text)+len(marks)*(len(query)+1)), text, marks, query)
 		}

@@ -36,8 +36,9 @@ func TestAQuantileIsWhatFewExceed(t *testing.T) {
 
 // Each duration falls into the bucket that ends at or above it, by a fifth at most.
 func TestBucketsRoundUpByAFifth(t *testing.T) {
+	dice := rand.New(rand.NewPCG(1, 25))
 	for range 10_000 {
-		d := time.Millisecond + rand.N(40*time.Second)
+		d := time.Millisecond + time.Duration(dice.Int64N(int64(40*time.Second)))
 		if end := endOf(bucketOf(d)); end < d-time.Microsecond || float64(end) > 1.19*float64(d)+1000 {
 			t.Fatalf("%v ends at %v", d, end)
 		}

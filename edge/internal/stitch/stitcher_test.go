@@ -254,7 +254,11 @@ func TestMemoryIsBounded(t *testing.T) {
 // get the origin's newest segment, with one discontinuity number in all renditions.
 func TestNoOrderOfEventsBreaksARule(t *testing.T) {
 	all := map[Outcome]int{}
-	for seed := range *seeds {
+	n := *seeds
+	if testing.Short() {
+		n = 6
+	}
+	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			for how, n := range playSeed(t, seed) {
 				all[how] += n
