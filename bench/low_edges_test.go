@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"
 	"weir/internal/synctest"
@@ -157,6 +158,8 @@ func (s *studio) most() (what string, times int) {
 // each part once, and players see no rule broken and no stall; parts are there as
 // soon as they are made. In the middle an edge dies that holds viewers of others.
 func TestLowLatencyThroughFiveEdges(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	for _, dies := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStudio(t, 5)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/cache"
 	"weir/edge"
 	"weir/edge/schedule"
@@ -343,6 +344,9 @@ func TestNobodyGoesBackInATroubledCluster(t *testing.T) {
 	for seed := range uint64(6) {
 		for _, chunked := range []bool{false, true} {
 			t.Run(fmt.Sprint(seed, chunked), func(t *testing.T) {
+				if seed > 0 {
+					tier.Long(t)
+				}
 				synctest.Test(t, func(t *testing.T) { troubledPlay(t, seed, chunked) })
 			})
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -60,6 +61,8 @@ func lowWorld(t *testing.T, o ChunkOptions, viewers int, f func(ctx context.Cont
 // A low-latency audience plays for a minute without a stall and without a rule broken, and has
 // each part the moment it is there.
 func TestALowLatencyAudiencePlays(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(o ChunkOptions, parts int64) {
 		t.Helper()
 		lowWorld(t, o, 4, func(ctx context.Context, feed *ChunkFeed, stats *Stats) {
@@ -87,6 +90,8 @@ func TestALowLatencyAudiencePlays(t *testing.T) {
 // What an encoder does that is in trouble breaks no rule for anybody: it stands still in the
 // middle of a part, it dies there and begins anew under its old names.
 func TestALowLatencyAudienceOutlivesItsEncoder(t *testing.T) {
+	tier.Long(t)
+	tier.Unraced(t)
 	f := func(trouble func(ctx context.Context, feed *ChunkFeed) error) {
 		t.Helper()
 		lowWorld(t, ChunkOptions{}, 4, func(ctx context.Context, feed *ChunkFeed, stats *Stats) {

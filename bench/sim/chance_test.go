@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
@@ -19,11 +20,14 @@ func TestNoOrderOfFaultsChangesWhatAnEdgeHasListed(t *testing.T) {
 	for seed := range *seeds {
 		all = append(all, seed)
 	}
-	if raceDetector {
-		all = all[:1]
-	}
-	for _, seed := range all {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { playSeed(t, seed) }) })
+	for i, seed := range all {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if i > 0 {
+				tier.Long(t)
+				tier.Unraced(t)
+			}
+			synctest.Test(t, func(t *testing.T) { playSeed(t, seed) })
+		})
 	}
 }
 

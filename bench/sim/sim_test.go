@@ -4,17 +4,22 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
 var update = flag.Bool("update", false, "rewrite the transcripts in testdata")
 
-// slow are the scenarios with thousands of requests, which take minutes with the race
-// detector.
-var slow = map[string]bool{"g02-owner-lost.txt": true, "g04-rolling-restart.txt": true, "g05-fifty-edges.txt": true,
-	"g22-a-shield.txt": true, "g23-a-shield-is-lost.txt": true, "s02-a-lossy-path.txt": true, "s03-no-reason-to-move.txt": true}
+// Scenarios by the beginning of their names. Large ones make thousands of requests, which take minutes under the race
+// detector; smaller ones take the same ways.
+var (
+	large  = strings.Fields("c01 c03 c05 g02 g03 g04 g05 g22 g23 g24 l06 l07 p07 s02 s03")
+	medium = strings.Fields("c04 d03 e01 g01 g21 l01 p02")
+)
 
 // TestScenarios plays every scenario of testdata and compares its transcript,
 // to the letter, with what the file says.
@@ -24,10 +29,14 @@ func TestScenarios(t *testing.T) {
 		t.Fatalf("no scenarios: %v", err)
 	}
 	for _, file := range files {
-		if raceDetector && slow[filepath.Base(file)] {
-			continue // others take the same ways; `make plain` plays these
-		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
+			switch id, _, _ := strings.Cut(filepath.Base(file), "-"); {
+			case slices.Contains(large, id):
+				tier.Long(t)
+				tier.Unraced(t)
+			case slices.Contains(medium, id):
+				tier.Long(t)
+			}
 			want, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)

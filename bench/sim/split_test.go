@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/internal/synctest"
 )
 
@@ -43,13 +44,17 @@ func losses() (all []loss) {
 // numbers are ahead of the other's or behind. Each viewer gets new media within a target duration of when
 // they were due, after one discontinuity, and no rule is broken.
 func TestLosingAnOriginOfASplitCostsAtMostATargetDuration(t *testing.T) {
-	every := *everyLoss
-	if raceDetector {
-		every = every*10 + 3
-	}
 	for i, l := range losses() {
-		if i%every == 0 {
-			t.Run(fmt.Sprintf("parts=%v,edges=%d,%s-%s,apart=%v,restarts=%d,split=%v,after=%v", l.parts, l.edges, l.fault, l.lost, l.apart, l.restarts, l.split, l.after), func(t *testing.T) { synctest.Test(t, l.play) })
+		if i%*everyLoss == 0 {
+			t.Run(fmt.Sprintf("parts=%v,edges=%d,%s-%s,apart=%v,restarts=%d,split=%v,after=%v", l.parts, l.edges, l.fault, l.lost, l.apart, l.restarts, l.split, l.after), func(t *testing.T) {
+				if i > 0 {
+					tier.Long(t)
+				}
+				if i%(*everyLoss*10) != 0 {
+					tier.Unraced(t)
+				}
+				synctest.Test(t, l.play)
+			})
 		}
 	}
 }

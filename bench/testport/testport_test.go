@@ -26,8 +26,12 @@ func TestAPortIsReservedUntilItsTestEnds(t *testing.T) {
 // A process that has outlived its test keeps its port.
 func TestAPortInUseIsNotReserved(t *testing.T) {
 	var port int
-	t.Run("holder", func(t *testing.T) { port = Reserve(t, "127.0.0.1", 1)[0] })
-	l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+	var l net.Listener
+	var err error
+	t.Run("holder", func(t *testing.T) {
+		port = Reserve(t, "127.0.0.1", 1)[0]
+		l, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

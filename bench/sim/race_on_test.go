@@ -1,6 +1,0 @@
-//go:build race
-
-package sim
-
-// raceDetector: requests take ten times as long.
-const raceDetector = true
