@@ -65,8 +65,12 @@ channels:
 
 // The same in low latency, with the source as the top rendition, and the other kinds of input: a publisher by SRT is
 // killed, the picture of an HLS source freezes, and a file takes over. Players have only a second in hand, and go on.
+//
+// It runs alone: only a stall tells that a publisher by SRT is dead. The default stall takes a camera that waits for a
+// processor for dead too, and during a longer one the blocking requests of hls.js time out.
 func TestLowLatencyViewersOutliveSRTAndHLSSources(t *testing.T) {
-	story(t, tier.Encoder, tier.Timing)
+	tier.Long(t)
+	tier.In(t, tier.Encoder, tier.Timing)
 	tier.Need(t, "ffmpeg", "ffprobe")
 	dir, srt := t.TempDir(), testport.Loopback(t, 1)()
 	partner := httptest.NewServer(http.FileServer(http.Dir(dir)))
@@ -76,8 +80,8 @@ func TestLowLatencyViewersOutliveSRTAndHLSSources(t *testing.T) {
 	eventually(t, 20*time.Second, "the HLS source", func() error { _, err := get(t.Context(), partner.URL+"/a2.ts"); return err })
 	h := site{edges: 1, ingest: ", srt: {listen: " + srt + "}", origin: fmt.Sprintf(`
 channels:
-  news: {input: [publish, "%s/a.m3u8", "loop:%s"], ladder: [source, 180p, 90p], preset: ultrafast, frozen: 2s, return_after: 1s, stall: %v, retention: 10m}
-`, partner.URL, file, inputStall())}.build(t)
+  news: {input: [publish, "%s/a.m3u8", "loop:%s"], ladder: [source, 180p, 90p], preset: ultrafast, frozen: 2s, return_after: 1s, retention: 10m}
+`, partner.URL, file)}.build(t)
 	first := film(t, "red", "mpegts", "-muxdelay", "0", "srt://"+srt+"?streamid=news?key="+publishKey)
 	v := newViewers(t, h, "red")
 	first.kill()
