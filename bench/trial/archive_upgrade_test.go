@@ -66,6 +66,11 @@ func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	stored.demand(stranger, "/live/")
 	b.until("the copy of the asset", func() bool { _, err := os.Stat(filepath.Join(b.data(), "vod", "kept")); return err == nil })
 	b.ready()
+	// A span begins up to a second before its first segment, and only the bucket can tell b that nothing lies there.
+	// Playlists make b remember that. The media must then come from its own disk.
+	for dir := range stored.Lists {
+		b.until(dir, func() bool { return strings.HasPrefix(b.text(b.view+dir+"index.m3u8"), "#EXTM3U") })
+	}
 	a.end(syscall.SIGTERM)
 	server.Kill()
 	stored.demand(b, "")
