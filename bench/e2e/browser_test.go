@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -90,6 +93,43 @@ func open(t *testing.T, url string, more ...chromedp.ExecAllocatorOption) *brows
 	tier.Need(t, chromium.Program())
 	ctx, end := chromium.Open(t, url, more...)
 	return &browser{t, ctx, end}
+}
+
+// navigate loads another page, which costs far less than another browser.
+func (b *browser) navigate(url string) {
+	b.t.Helper()
+	if err := chromedp.Do(b.ctx, chromedp.Navigate(url)); err != nil {
+		b.t.Fatalf("open %s: %v", maskedText(url), err)
+	}
+}
+
+// hiccup matches the errors that hls.js reports on any server when it lacks processor time.
+var hiccup = regexp.MustCompile(`bufferStalledError|bufferNudgeOnStall|TimeOut|aborted`)
+
+// playerFaults returns those of a player's errors that a slow machine does not explain.
+func playerFaults(errors []string) []string {
+	return slices.DeleteFunc(slices.Clone(errors), func(e string) bool {
+		return hiccup.MatchString(e) && !strings.HasSuffix(e, " fatal")
+	})
+}
+
+// awaitListed waits until the first edge lists so many segments of each rendition of a channel.
+func (h *house) awaitListed(channel string, segments int) {
+	h.t.Helper()
+	base := strings.TrimSuffix(h.url(0, channel), "index.m3u8")
+	h.eventually(30*time.Second, fmt.Sprint(segments, " segments of ", channel), func() error {
+		text, err := h.get(base + "index.m3u8")
+		if err != nil {
+			return err
+		}
+		uris, err := renditions(text)
+		for _, uri := range uris {
+			if m, err := h.media(base, uri); err != nil || len(m.Segments) < segments {
+				return fmt.Errorf("%s: too few, %v", uri, err)
+			}
+		}
+		return err
+	})
 }
 
 func (b *browser) playback() playback {

@@ -44,6 +44,7 @@ const senses = `
 // A file that weir vod add has taken is in the catalogue with its poster. Through an edge that wants tokens, a viewer
 // plays it, seeks, reads subtitles and hears the second language, and still browses when the origin is dead.
 func TestABrowserPlaysAFilmFromTheCatalogue(t *testing.T) {
+	story(t, tier.Players)
 	tier.Need(t, "ffmpeg")
 	h := site{edges: 1, origin: `
 vod: {preset: ultrafast, segment: 2s}

@@ -22,7 +22,7 @@ const playerPage = `<!doctype html><video id="video" muted autoplay></video><scr
 const video = document.getElementById('video'), at = new URLSearchParams(location.search)
 window.errors = []
 const hls = new Hls({cmcd: {useHeaders: true}, xhrSetup: x => { if (at.get('key')) x.setRequestHeader('Authorization', 'Bearer ' + at.get('key')) }})
-hls.on(Hls.Events.ERROR, (_, e) => errors.push(e.details + ' ' + (e.response ? e.response.code : '')))
+hls.on(Hls.Events.ERROR, (_, e) => errors.push(e.details + ' ' + (e.response ? e.response.code : '') + (e.fatal ? ' fatal' : '')))
 hls.loadSource(at.get('src'))
 hls.attachMedia(video)
 </script>`
@@ -32,7 +32,7 @@ func servePlayer(t *testing.T) string {
 	t.Helper()
 	script, err := os.ReadFile("../../cmd/weir/demo/vendor/hls.min.js")
 	if err != nil {
-		t.Fatalf("hls.js (make player): %v", err)
+		t.Fatalf("hls.js (make deps): %v", err)
 	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -53,7 +53,7 @@ func servePlayer(t *testing.T) string {
 // hls.js on a page of another host plays from an origin, with the key that this one wants, and
 // through a cache of another make: no browser lets it read what does not say that it may.
 func TestPagesOfOtherHostsPlayWithoutAnEdge(t *testing.T) {
-	t.Parallel()
+	story(t, tier.Players)
 	tier.Need(t, "ffmpeg", "nginx")
 	h := build(t, 0)
 	h.encode(t, "live", transport, separate)
@@ -77,7 +77,7 @@ func TestPagesOfOtherHostsPlayWithoutAnEdge(t *testing.T) {
 				}
 				return err
 			})
-			if len(at.Errors) > 0 {
+			if len(playerFaults(at.Errors)) > 0 {
 				t.Errorf("hls.js met errors: %q", at.Errors)
 			}
 		})

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/bench/tier"
 	"weir/cmd/weir/api"
 	"weir/token"
 )
@@ -23,6 +24,7 @@ import (
 // Ten thousand viewers watch through three edges, and a third of them move to another. The edges' own counts add up
 // to a third too many; the operator and the bill get ten thousand from whichever edge they ask.
 func TestViewersWhoMoveBetweenEdgesAreCountedOnce(t *testing.T) {
+	story(t, tier.Edge)
 	const all = 10_000
 	h := build(t, 3)
 	segment := h.firstSegment("match")

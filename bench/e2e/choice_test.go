@@ -23,7 +23,7 @@ func (h *house) push(t *testing.T, to string, args ...string) *process {
 // Sound comes in AC-3 and in AAC, apart and in the pictures' own files. Chromium has no AC-3: it
 // plays the other.
 func TestChromiumPlaysTheAudioCodecThatItHas(t *testing.T) {
-	t.Parallel()
+	story(t, tier.Players)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.push(t, "apart/%v", "-map", "0:v", "-map", "1:a", "-map", "1:a", "-c:a:0", "ac3", "-master_pl_name", "master.m3u8",
@@ -38,11 +38,12 @@ func TestChromiumPlaysTheAudioCodecThatItHas(t *testing.T) {
 			return err
 		})
 	}
-	time.Sleep(6 * time.Second) // Chromium's own player wants three segments
+	b := open(t, "about:blank")
 	for _, channel := range []string{"apart", "inside"} {
+		h.awaitListed(channel, 3) // Chromium's own player wants so many
 		page := servePage(t, h.edges, "/t/"+h.token+"/live/"+channel+"/index.m3u8")
 		for _, engine := range engines {
-			b := open(t, page+"/?engine="+engine)
+			b.navigate(page + "/?engine=" + engine)
 			b.firstFrame(40 * time.Second)
 			b.advance(time.Second, 40*time.Second) // it may begin anywhere
 			p := b.advance(3*time.Second, 40*time.Second)
@@ -50,14 +51,13 @@ func TestChromiumPlaysTheAudioCodecThatItHas(t *testing.T) {
 			if err != nil || heard == 0 || p.Frames == 0 {
 				t.Errorf("%s, %s: %d bytes of sound, %d frames, errors %q, %v", channel, engine, heard, p.Frames, p.Errors, err)
 			}
-			b.close()
 		}
 	}
 }
 
-// The better of two renditions dies while somebody watches it with hls.js: he goes on with the other.
+// The better of two renditions dies while somebody watches it with hls.js: they go on with the other.
 func TestViewersLeaveARenditionThatDied(t *testing.T) {
-	t.Parallel()
+	story(t, tier.Players)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	hi := h.push(t, "live/hi", "-b:v", "600k")
@@ -84,11 +84,20 @@ func TestViewersLeaveARenditionThatDied(t *testing.T) {
 		return nil
 	})
 	hi.kill()
-	p := b.advance(25*time.Second, 60*time.Second) // of which it has some ten seconds
-	if n := height(); n != 90 {
-		t.Errorf("%d lines, errors %q", n, p.Errors)
-	}
-	if text, err := h.get(h.url(0, "live")); err != nil || strings.Contains(text, "hi/") {
-		t.Errorf("who begins now is offered %s %v", text, err)
+	h.eventually(40*time.Second, "new viewers are offered the other alone", func() error {
+		text, err := h.get(h.url(0, "live"))
+		if err == nil && strings.Contains(text, "hi/") {
+			err = fmt.Errorf("there is\n%s", text)
+		}
+		return err
+	})
+	h.eventually(40*time.Second, "the other picture", func() error {
+		if n := height(); n != 90 {
+			return fmt.Errorf("%d lines, errors %q", n, b.playback().Errors)
+		}
+		return nil
+	})
+	if p := b.advance(4*time.Second, 40*time.Second); height() != 90 {
+		t.Errorf("%d lines, errors %q", height(), p.Errors)
 	}
 }

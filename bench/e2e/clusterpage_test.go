@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/tier"
 )
 
 // clusterPage is what /debug/cluster shows in a browser.
@@ -31,6 +33,7 @@ const readClusterPage = `(() => { const rows = id => [...document.querySelectorA
 // the members with their shares are there, change by themselves when an edge is
 // drained, and a URL that is typed says who owns it. What is typed stays text.
 func TestTheClusterPageInChromium(t *testing.T) {
+	story(t, tier.Edge)
 	h := build(t, 2)
 	b := open(t, h.admin["e1"]+"/debug/cluster")
 	look := func() clusterPage {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/bench/manual"
+	"weir/bench/tier"
 )
 
 // A reportingPlayer is a player with one way to send CMCD, and what an edge can learn that way. Each has a channel of
@@ -45,47 +46,43 @@ var nativePlayer = reportingPlayer{name: "demo-native", page: "/?engine=native",
 // The operator sees each of them once, with its first frame. Then their network is throttled until all stand still:
 // within 10 s after they play again, metrics, API and the operator's page have that stall of each, once.
 func TestPlayersReportTheirStartAndAStall(t *testing.T) {
+	story(t, tier.Players, tier.Docs, tier.Timing)
 	recipes := map[string]string{
 		"hls":   manual.Use(t, "docs/audience.md", "js", "new Hls("),
 		"shaka": manual.Use(t, "docs/audience.md", "js", "player.configure("),
 	}
-	h, run := build(t, 2), 0
-	bestOfThree(t, func() []string {
-		run++
-		w := openWall(t, h, fmt.Sprint("-", run), recipes)
-		defer w.close()
-		return w.startAndStall()
-	})
-}
-
-// startAndStall is one run, and returns what a busy machine may have kept it from.
-func (w *wall) startAndStall() (missed []string) {
-	t := w.t
+	w := openWall(t, build(t, 2), recipes)
 	for _, players := range [][]reportingPlayer{{nativePlayer}, reportingPlayers} {
 		w.show(players...)
-		if err := w.agrees(20*time.Second, w.start); err != nil {
-			return []string{"after the start: " + err.Error()}
+		for _, s := range w.agrees("the operator sees each start", w.start) {
+			if s.starts {
+				tier.AtMost(t, s.name+": error of the first frame, s", math.Abs(deref(s.api.Quality.FirstFrame)-s.own.FirstFrame), 0.25)
+			}
 		}
 	}
 	w.throttle(true)
 	w.openOperatorsPage()
-	w.waitUntilAll("stand still", func(s screen) bool { return s.Stands && s.Stalls > 0 })
-	time.Sleep(shortestStall)
+	w.waitUntilAllStall()
 	w.throttle(false)
-	w.waitUntilAll("play again", func(s screen) bool { return !s.Stands })
+	w.waitUntilAllPlay()
 	ended := time.Now()
-	if err := w.agrees(10*time.Second, w.stall); err != nil {
-		return []string{"10 s after the stall: " + err.Error()}
-	}
-	t.Logf("metrics, API and page had all stalls %.1f s after the last had ended", time.Since(ended).Seconds())
+	w.agrees("the operator sees each stall", w.stall)
+	tier.AtMost(t, "from the end of the stalls until the operator sees all", time.Since(ended), 10*time.Second)
 
 	// Players tell of a stall once more with their next segment, and sound and pictures each do.
 	time.Sleep(time.Until(ended.Add(4 * time.Second)))
-	if err := w.agrees(3*time.Second, w.stall); err != nil {
-		missed = append(missed, "later: "+err.Error())
+	var stalled, latency float64
+	for _, s := range w.agrees("the operator still sees each stall once", w.stall) {
+		if s.length {
+			stalled = max(stalled, s.api.Quality.Stalled)
+		}
+		if s.late {
+			latency = max(latency, *s.api.Quality.Latency)
+		}
 	}
+	tier.AtMost(t, "most time stalled, s", stalled, 30)
+	tier.AtMost(t, "highest latency, s", latency, 60)
 	w.operator.screenshot("operator")
-	return missed
 }
 
 // shortestStall is for how long the players stand still at least.
@@ -114,7 +111,6 @@ type sighting struct {
 	reportingPlayer
 	own     screen
 	api     channelAudience
-	channel string
 	scraped string // the metrics of both edges
 	red     bool   // the operator's page marks its channel
 }
@@ -122,7 +118,7 @@ type sighting struct {
 // metric returns a count of the player's channel, summed over the edges.
 func (s sighting) metric(name string) (sum int) {
 	for line := range strings.Lines(s.scraped) {
-		if value, ok := strings.CutPrefix(line, fmt.Sprintf("%s{channel=%q} ", name, s.channel)); ok {
+		if value, ok := strings.CutPrefix(line, fmt.Sprintf("%s{channel=%q} ", name, s.name)); ok {
 			n, _ := strconv.Atoi(strings.TrimSpace(value))
 			sum += n
 		}
@@ -130,9 +126,11 @@ func (s sighting) metric(name string) (sum int) {
 	return sum
 }
 
-// agrees waits until check finds nothing wrong with any player, and returns what is wrong after the time given.
-func (w *wall) agrees(within time.Duration, check func(sighting) error) error {
-	for end := time.Now().Add(within); ; time.Sleep(250 * time.Millisecond) {
+// agrees waits until check finds nothing wrong with any player, and returns what it saw then.
+func (w *wall) agrees(what string, check func(sighting) error) (seen []sighting) {
+	w.t.Helper()
+	eventually(w.t, 20*time.Second, what, func() error {
+		seen = nil
 		var all struct{ Channels []channelAudience }
 		text, err := w.h.viewersAPI("e2")
 		if err == nil {
@@ -147,20 +145,19 @@ func (w *wall) agrees(within time.Duration, check func(sighting) error) error {
 		red := w.redChannels()
 		for i, own := range w.screens() { // last, so that no player knows less than was counted
 			p := w.players[i]
-			channel := p.name + w.suffix
-			s := sighting{reportingPlayer: p, own: own, channel: channel, scraped: scraped, red: slices.Contains(red, channel)}
-			if at := slices.IndexFunc(all.Channels, func(c channelAudience) bool { return c.Channel == channel }); at >= 0 {
+			s := sighting{reportingPlayer: p, own: own, scraped: scraped, red: slices.Contains(red, p.name)}
+			if at := slices.IndexFunc(all.Channels, func(c channelAudience) bool { return c.Channel == p.name }); at >= 0 {
 				s.api = all.Channels[at]
 			}
+			seen = append(seen, s)
 			if err := check(s); err != nil {
 				said, _ := json.Marshal(s.api)
 				wrong = append(wrong, fmt.Errorf("%s: %w; the player says %+v, the API %s", p.name, err, own, said))
 			}
 		}
-		if err := errors.Join(wrong...); err == nil || time.Now().After(end) {
-			return err
-		}
-	}
+		return errors.Join(wrong...)
+	})
+	return seen
 }
 
 // start checks a player that has begun.
@@ -170,7 +167,7 @@ func (w *wall) start(s sighting) error {
 	switch {
 	case s.rate && (q.Bitrate == nil || *q.Bitrate < 100e3 || *q.Bitrate > 400e3):
 		return errors.New("no bitrate of about 200 kbit/s")
-	case s.starts && math.Abs(deref(q.FirstFrame)-s.own.FirstFrame) > 0.25:
+	case s.starts && (deref(q.FirstFrame) <= 0 || *q.FirstFrame > w.age()):
 		return errors.New("not its first frame")
 	case q.Errors != s.errors || s.metric("weir_player_errors_total") != s.errors:
 		return fmt.Errorf("want %d errors in API and metric", s.errors)
@@ -186,12 +183,12 @@ func (w *wall) stall(s sighting) error {
 		return errors.New("not its stall")
 	case !s.red:
 		return errors.New("its stall is not on the operator's page")
-	case s.length && (q.Stalled < 0.9*shortestStall.Seconds() || q.Stalled > 30):
+	case s.length && (q.Stalled < 0.9*shortestStall.Seconds() || q.Stalled > w.age()):
 		return errors.New("not the length of its stall")
-	case s.late && (q.Latency == nil || *q.Latency < 2 || *q.Latency > 60):
+	case s.late && (q.Latency == nil || *q.Latency < 2 || *q.Latency > w.age()):
 		return errors.New("not its latency")
 	}
-	if n := s.metric("weir_player_stall_seconds_count"); s.length && (n <= w.before[s.name] || n > s.own.Stalls) {
+	if n := s.metric("weir_player_stall_seconds_count"); s.length && (n <= w.before[s.name] || n > s.own.waits()) {
 		return fmt.Errorf("the metric has the lengths of %v stalls", n)
 	}
 	return s.counted()
@@ -210,7 +207,7 @@ func (s sighting) counted() error {
 		return errors.New("it is not one viewer")
 	case q.Starts != starts || frames != starts:
 		return fmt.Errorf("the metric has %d first frames, want %d there and in the API", frames, starts)
-	case q.Stalls > stalls || stalls > s.own.Stalls:
+	case q.Stalls > stalls || stalls > s.own.waits():
 		return fmt.Errorf("the metric has %d stalls", stalls)
 	case len(s.own.Errors) > 0:
 		return errors.New("it has failed")

@@ -26,31 +26,37 @@ import (
 type wall struct {
 	t        *testing.T
 	h        *house
-	suffix   string // of the names of its channels
+	began    time.Time // before the first frame of its channels
 	browser  *browser
 	operator *browser // another window of it, with the operator's page; nil: not yet
 	sessions chan demo.Session
 	players  []reportingPlayer // that it shows
 	before   map[string]int    // the stalls that were counted of each player before the throttling
-	close    func()
 }
+
+// age is in seconds. Nothing that a player measures can be longer.
+func (w *wall) age() float64 { return time.Since(w.began).Seconds() }
 
 // A screen is what a player says of itself.
 type screen struct {
 	FirstFrame float64  `json:"firstFrame"` // seconds; 0: not yet
 	Stalls     int      `json:"stalls"`
+	Seeks      int      `json:"seeks"` // after the first frame
 	Stands     bool     `json:"stands"`
 	Errors     []string `json:"errors"` // fatal ones
 }
 
+// waits is how often the player can have reported a stall. It seeks by itself when it lacks processor time, and
+// CMCD version 1 does not tell that from a stall.
+func (s screen) waits() int { return s.Stalls + s.Seeks }
+
 // openWall pushes a channel for each player, and opens a page that has none yet.
-func openWall(t *testing.T, h *house, suffix string, recipes map[string]string) *wall {
+func openWall(t *testing.T, h *house, recipes map[string]string) *wall {
 	t.Helper()
-	w := &wall{t: t, h: h, suffix: suffix, sessions: make(chan demo.Session), before: map[string]int{}}
+	w := &wall{t: t, h: h, began: time.Now().Add(-bench.ClipSegment), sessions: make(chan demo.Session), before: map[string]int{}}
 	pages := serveWall(t, w.sessions, recipes)
-	stop := w.push()
+	w.push()
 	w.browser = open(t, pages+"/wall")
-	w.close = func() { w.browser.close(); stop() }
 	return w
 }
 
@@ -60,7 +66,7 @@ func (w *wall) show(players ...reportingPlayer) {
 	w.do(`document.body.replaceChildren()`)
 	w.players = players
 	for i, p := range players {
-		channel := p.name + w.suffix
+		channel := p.name
 		eventually(w.t, 15*time.Second, "three segments of "+channel, func() error {
 			m, err := w.h.media(w.h.origin+"/live/"+channel+"/", "180p/index.m3u8")
 			if err == nil && len(m.Segments) < 3 {
@@ -103,7 +109,7 @@ func serveWall(t *testing.T, sessions <-chan demo.Session, recipes map[string]st
 	const shaka = "judge-shaka/node_modules/shaka-player/dist"
 	for _, file := range []string{shaka, "../../cmd/weir/demo/vendor/hls.min.js"} {
 		if _, err := os.Stat(file); err != nil {
-			t.Fatalf("a player is not installed (make node-tools player): %v", err)
+			t.Fatalf("a player is not installed (make deps): %v", err)
 		}
 	}
 	demoPage, err := url.Parse(servePage(t, nil, ""))
@@ -128,8 +134,8 @@ func serveWall(t *testing.T, sessions <-chan demo.Session, recipes map[string]st
 	return server.URL
 }
 
-// push pushes the embedded clip to each player's channel until stop is called.
-func (w *wall) push() (stop func()) {
+// push pushes the embedded clip to each player's channel until the test ends.
+func (w *wall) push() {
 	base, err := url.Parse(w.h.ingest)
 	if err != nil {
 		w.t.Fatal(err)
@@ -140,16 +146,14 @@ func (w *wall) push() (stop func()) {
 	}
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var encoders sync.WaitGroup
-	stop = sync.OnceFunc(func() { cancel(); encoders.Wait(); ingest.Close() })
-	w.t.Cleanup(stop)
+	w.t.Cleanup(func() { cancel(); encoders.Wait(); ingest.Close() })
 	for _, p := range append([]reportingPlayer{nativePlayer}, reportingPlayers...) {
-		e, err := bench.NewEncoder(bench.EncoderOptions{Ingest: ingest, Channel: p.name + w.suffix, Key: publishKey, Rungs: 1, Continuous: true})
+		e, err := bench.NewEncoder(bench.EncoderOptions{Ingest: ingest, Channel: p.name, Key: publishKey, Rungs: 1, Continuous: true})
 		if err != nil {
 			w.t.Fatal(err)
 		}
 		encoders.Go(func() { _ = e.Run(ctx) })
 	}
-	return stop
 }
 
 // screens returns what the players say, in the order of their frames.
@@ -157,7 +161,8 @@ func (w *wall) screens() []screen {
 	w.t.Helper()
 	all, err := chromedp.Run(w.browser.ctx, chromedp.Evaluate[[]screen](`Array.from(document.querySelectorAll('iframe'), ({contentWindow: f}) => {
 		const s = f.weir || {errors: []}, video = f.document.getElementById('video');
-		return {firstFrame: s.firstFrame, stalls: s.stalls, stands: s.stands ?? (!!video && !!video.src && video.readyState < 3),
+		if (video && f.seeks === undefined) { f.seeks = 0; video.addEventListener('seeking', () => { if (f.weir?.firstFrame) f.seeks++; }); }
+		return {firstFrame: s.firstFrame, stalls: s.stalls, seeks: f.seeks, stands: s.stands ?? (!!video && !!video.src && video.readyState < 3),
 			errors: s.engine ? s.errors.filter((e) => e.endsWith('fatal')) : s.errors};
 	})`))
 	if err != nil {
@@ -190,13 +195,28 @@ func (w *wall) redChannels() []string {
 	return names
 }
 
-// waitUntilAll waits until each player has been as wanted at some time.
-func (w *wall) waitUntilAll(what string, wanted func(screen) bool) {
+// waitUntilAllStall waits until each player has been in one stall for shortestStall.
+func (w *wall) waitUntilAllStall() {
+	w.t.Helper()
+	eventually(w.t, 15*time.Second, "all players stall", func() error {
+		before := w.screens()
+		time.Sleep(shortestStall)
+		for i, s := range w.screens() {
+			if !before[i].Stands || !s.Stands || s.Stalls == 0 || s.Stalls != before[i].Stalls {
+				return fmt.Errorf("%s says %+v", w.players[i].name, s)
+			}
+		}
+		return nil
+	})
+}
+
+// waitUntilAllPlay waits until each player has played at some time.
+func (w *wall) waitUntilAllPlay() {
 	w.t.Helper()
 	was := make([]bool, len(w.players))
-	eventually(w.t, 15*time.Second, "all players "+what, func() (err error) {
+	eventually(w.t, 15*time.Second, "all players play again", func() (err error) {
 		for i, s := range w.screens() {
-			if was[i] = was[i] || wanted(s); !was[i] {
+			if was[i] = was[i] || !s.Stands; !was[i] {
 				err = fmt.Errorf("%s says %+v", w.players[i].name, s)
 			}
 		}

@@ -25,6 +25,7 @@ import (
 // where there is none, so that segments last from 2 to 10 s. Viewers see all of it, without a
 // stall, a jump or an error, and no playlist lists a gap or a discontinuity.
 func TestAFilmWithItsOwnKeyFramesPlaysToItsEnd(t *testing.T) {
+	story(t, tier.Origin, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	film := makeFilm(t)
 	port := testport.Loopback(t, 5)
@@ -93,7 +94,7 @@ func openPlayers(t *testing.T) *browser {
 	t.Helper()
 	const player = "../../cmd/weir/demo/vendor/hls.min.js"
 	if _, err := os.Stat(player); err != nil {
-		t.Fatalf("hls.js is not there (make player fetches it): %v", err)
+		t.Fatalf("hls.js is not there (make deps): %v", err)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "film.html") })
@@ -112,8 +113,21 @@ type filmViewer struct {
 	Widths []int    `json:"widths"` // of the picture, at each change
 }
 
+// sorted splits what was amiss into what a slow machine explains and what it does not.
+func (v filmViewer) sorted() (hiccups, faults []string) {
+	for i, what := range v.Amiss {
+		nudged := i > 0 && strings.HasPrefix(v.Amiss[i-1], "bufferNudgeOnStall") && strings.HasPrefix(what, "jumped")
+		if !v.Failed && (nudged || strings.HasPrefix(what, "stalled") || hiccup.MatchString(what)) {
+			hiccups = append(hiccups, what)
+		} else {
+			faults = append(faults, what)
+		}
+	}
+	return hiccups, faults
+}
+
 // seesTheEnd waits until both players show the film's last scene, and fails the test where
-// anything was amiss on the way there.
+// one jumped or met an error on the way there. Stalls are figures.
 func (b *browser) seesTheEnd() {
 	b.t.Helper()
 	defer b.screenshot("end")
@@ -137,9 +151,11 @@ func (b *browser) seesTheEnd() {
 				continue
 			}
 			ended[i] = true
-			b.t.Logf("%s: %d frames in %.1f s", players[i], v.Frames, v.Time)
-			if len(v.Amiss) > 0 {
-				b.t.Errorf("%s: %q", players[i], v.Amiss)
+			b.t.Logf("%s: %d frames in %.1f s, %q", players[i], v.Frames, v.Time, v.Amiss)
+			hiccups, faults := v.sorted()
+			tier.AtMost(b.t, players[i]+": stalls", len(hiccups), 0)
+			if len(faults) > 0 {
+				b.t.Errorf("%s: %q", players[i], faults)
 			}
 			if want := int(v.Time * 25 * 0.9); v.Frames < want {
 				b.t.Errorf("%s showed %d frames in %.1f s of 25 a second", players[i], v.Frames, v.Time)

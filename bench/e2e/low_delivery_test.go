@@ -11,14 +11,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"weir/bench/tier"
 )
-
-// parts is how many of each of four renditions are followed, at most three a second.
-const parts = 150
 
 // deliveredWithin bounds how much later than at the origin's own door a part may be with a
 // viewer behind two hops, for 99 of 100 parts.
@@ -28,6 +26,7 @@ const deliveredWithin = 30 * time.Millisecond
 // park on the hinted part at the origin and at an edge, as players with preload hints do, get
 // it within 30 ms of one another. So does the playlist that lists it.
 func TestPartsTakeTwoHopsInNoTime(t *testing.T) {
+	story(t, tier.Edge, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 2)
 	h.encodeLow(t, "live", "0.333")
@@ -40,14 +39,14 @@ func TestPartsTakeTwoHopsInNoTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bestOfThree(t, func() []string { return h.deliver(t, uris) })
+	h.deliver(t, uris, 3*int(lasting(6*time.Second, 50*time.Second).Seconds()))
 	h.shared(t)
 }
 
-// deliver is one run, and returns what came too late.
-func (h *house) deliver(t *testing.T, uris []string) (missed []string) {
+// deliver follows so many parts of each rendition, which come three a second, and reports how late they are.
+func (h *house) deliver(t *testing.T, uris []string, parts int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), parts*400*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(parts)*4*time.Second)
 	defer cancel()
 	var clients sync.WaitGroup
 	at := map[string]*follower{}
@@ -64,19 +63,14 @@ func (h *house) deliver(t *testing.T, uris []string) (missed []string) {
 	for _, uri := range uris {
 		first, behind := at["origin "+uri], at["edge "+uri]
 		for door, f := range map[string]*follower{"the origin": first, "the edge": behind} {
-			if f.err != nil {
-				t.Errorf("%s of %s: %v", uri, door, f.err)
+			if f.err != nil || len(f.parts) < parts {
+				t.Errorf("%s of %s: %d of %d parts, %v", uri, door, len(f.parts), parts, f.err)
 			}
 		}
 		m, l := delays(behind.parts, first.parts, nil), delays(behind.lists, first.lists, nil)
-		if len(m) < parts*9/10 {
-			missed = append(missed, fmt.Sprintf("%s: only %d parts were had at both", uri, len(m)))
-			continue
-		}
+		tier.AtMost(t, uri+": parts that one client skipped", parts-len(m), parts/10)
 		fmt.Fprintf(&table, "%-20s parts %s | playlists %s\n", uri, spread(m), spread(l))
-		if d := atQuantile(m, 0.99); d > deliveredWithin {
-			missed = append(missed, fmt.Sprintf("%s: 99 %% of parts within %v of the origin's door, want %v", uri, d, deliveredWithin))
-		}
+		tier.AtMost(t, uri+": delay of parts, p99", atQuantile(m, 0.99), deliveredWithin)
 		media, lists = append(media, m...), append(lists, l...)
 		relayed = append(relayed, delays(behind.parts, first.parts, behind.relayed)...)
 	}
@@ -86,14 +80,11 @@ func (h *house) deliver(t *testing.T, uris []string) (missed []string) {
 	fmt.Fprintf(&table, "%-20s parts %s | playlists %s\n%-20s parts %s\n", "all", spread(media), spread(lists), "through the other", spread(relayed))
 	// Few say that they came through the other edge: it was asked for nearly all of them, by
 	// their hints, before this client's question came. That it was asked is what shared finds.
-	if d := atQuantile(relayed, 0.99); d > deliveredWithin {
-		missed = append(missed, fmt.Sprintf("of %d parts that came through the other edge 99 %% within %v, want %v", len(relayed), d, deliveredWithin))
-	}
+	tier.AtMost(t, "delay of parts through the other edge, p99", atQuantile(relayed, 0.99), deliveredWithin)
 	t.Logf("later at the viewer's edge than at the origin:\n%s", table.String())
 	if err := os.WriteFile(filepath.Join(artefacts(t), "two-hops.txt"), table.Bytes(), 0o644); err != nil {
 		t.Error(err)
 	}
-	return missed
 }
 
 // spread says how sorted delays are spread.
@@ -117,6 +108,7 @@ type follower struct {
 	lists    map[string]time.Time // by the name of the last part hinted at: when the playlist was here
 	relayed  map[string]bool      // parts that came through the edge that owns them
 	err      error
+	count    atomic.Int64 // len(parts), for others to read while it follows
 }
 
 func newFollower(playlist string) *follower {
@@ -163,6 +155,7 @@ func (f *follower) follow(ctx context.Context, parts int) {
 			return
 		default:
 			f.parts[hint], f.relayed[hint] = at, strings.Contains(status, "e2;")
+			f.count.Store(int64(len(f.parts)))
 		}
 	}
 }

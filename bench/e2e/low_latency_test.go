@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -25,29 +26,25 @@ var (
 // picture is little more than a second old, the first one is there within a second, and
 // nothing stalls. With parts of a second it is three and a half seconds old at most.
 func TestLowLatencyInHLSJS(t *testing.T) {
+	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h, encrypted := buildLow(t, 2)
 	encoder := h.encodeLow(t, "live", "0.333")
 	h.settled(t, 0, "live", 4)
+	length := lasting(4*time.Second, time.Minute)
 	t.Run("HTTP/1.1", func(t *testing.T) {
-		bestOfThree(t, func() []string {
-			return h.playLow(t, "hls.js, HTTP/1.1", "live", time.Minute, h.edges[0], "http/1.1").misses(thirds)
-		})
+		h.playLow(t, "hls.js, HTTP/1.1", "live", length, h.edges[0], "http/1.1").report(t, thirds)
 		h.shared(t)
 	})
 	t.Run("HTTP/2", func(t *testing.T) {
-		bestOfThree(t, func() []string {
-			return h.playLow(t, "hls.js, HTTP/2", "live", time.Minute, encrypted[0], "h2").misses(thirds)
-		})
+		h.playLow(t, "hls.js, HTTP/2", "live", length, encrypted[0], "h2").report(t, thirds)
 		h.sawNoAbuse(t, "e1")
 	})
 	encoder.kill()
 	h.encodeLow(t, "second", "1.0")
 	h.settled(t, 0, "second", 5)
 	t.Run("parts of a second", func(t *testing.T) {
-		bestOfThree(t, func() []string {
-			return h.playLow(t, "hls.js, HTTP/1.1, 1 s", "second", 20*time.Second, h.edges[0], "http/1.1").misses(seconds)
-		})
+		h.playLow(t, "hls.js, HTTP/1.1, 1 s", "second", min(length, 20*time.Second), h.edges[0], "http/1.1").report(t, seconds)
 	})
 }
 
@@ -68,21 +65,20 @@ func (h *house) playLow(t *testing.T, name, channel string, length time.Duration
 	t.Helper()
 	b := open(t, "about:blank", chromedp.Flag("ignore-certificate-errors", true))
 	defer b.close()
-	time.Sleep(3 * time.Second) // a viewer's browser has been started before
+	loads := 1
+	if tier.Timed() {
+		loads = 3
+		time.Sleep(3 * time.Second) // a viewer's browser has been started before
+	}
 	seen := watchAnswers(t, b, edge+h.path(channel))
 	page := h.lowPage(t, channel, edge) + "/?engine=hls"
 	var firsts []float64 // a single one says more of what else the machine did
-	for range 3 {
-		if err := chromedp.Do(b.ctx, chromedp.Navigate(page)); err != nil {
-			t.Fatal(err)
-		}
+	for range loads {
+		b.navigate(page)
 		firsts = append(firsts, b.firstFrame(20*time.Second))
 	}
 	t.Logf("%s: first frames %.2f s", name, firsts)
-	first := slices.Sorted(slices.Values(firsts))[1]
-	b.startSampling()
-	time.Sleep(length)
-	run := &lowRun{name: name, series: b.samples(), first: first}
+	run := &lowRun{name: name, series: b.sampleFor(length), first: quantile(slices.Sorted(slices.Values(firsts)), 0.5)}
 	p := b.playback()
 	run.stalls, run.partTarget = p.Stalls, deref(p.PartTarget)
 	run.figures()
@@ -91,16 +87,16 @@ func (h *house) playLow(t *testing.T, name, channel string, length time.Duration
 	b.screenshot(file)
 	// "aborted" is hls.js itself, which gave up a load for another rendition's.
 	errors := slices.DeleteFunc(p.Errors, func(e string) bool { return strings.HasSuffix(e, "networkError aborted") })
-	if len(errors) > 0 || p.Moves > 0 || p.Recoveries > 0 {
-		run.wrong = append(run.wrong, fmt.Sprintf("%s: %d moves, %d recoveries, errors %q", name, p.Moves, p.Recoveries, errors))
+	tier.AtMost(t, name+": errors of the player", len(errors), 0)
+	// hls.js, when it was held up, jumps over the parts that it did not load. It may also throw an
+	// exception of its own as it starts, which it survives.
+	faults := slices.DeleteFunc(playerFaults(errors), func(e string) bool {
+		return !strings.HasSuffix(e, " fatal") && (strings.Contains(e, "bufferSeekOverHole") || strings.Contains(e, "internalException"))
+	})
+	if len(faults) > 0 || p.Moves > 0 || p.Recoveries > 0 {
+		t.Errorf("%s: %d moves, %d recoveries, errors %q", name, p.Moves, p.Recoveries, errors)
 	}
-	// What is played is the minute that passed, whatever the player says of it.
-	if n := len(run.series); n < int(length.Seconds()*4)*9/10 {
-		run.wrong = append(run.wrong, fmt.Sprintf("%s: only %d samples in %v", name, n, length))
-	} else if played := run.series[n-1].Time - run.series[0].Time; played < length.Seconds()*0.97 {
-		run.wrong = append(run.wrong, fmt.Sprintf("%s: %.1f s were played in %v", name, played, length))
-	}
-	run.wrong = append(run.wrong, seen.verdict(t, protocol, length)...)
+	seen.verdict(t, name, protocol, length)
 	return run
 }
 
@@ -109,6 +105,7 @@ type answers struct {
 	mu        sync.Mutex
 	protocols map[string]int // by which protocol, how many answers
 	failed    []string       // status and path of those that were none
+	withdrawn int            // parts that got 404, as one does that was hinted at when its segment ended
 	priority  map[string]int // by kind and urgency
 	parts     int            // partial segments that came
 	blocking  int            // media playlists that came for _HLS_msn and _HLS_part
@@ -138,16 +135,16 @@ func watchAnswers(t *testing.T, b *browser, src string) *answers {
 
 func (a *answers) note(r *network.Response, multivariant string) {
 	a.protocols[r.Protocol]++
-	if r.Status >= 400 {
-		a.failed = append(a.failed, fmt.Sprint(r.Status, " ", maskedText(r.URL)))
-	}
 	path, query, _ := strings.Cut(r.URL, "?")
 	kind := "media"
 	if strings.HasSuffix(path, ".m3u8") {
 		kind = "playlist"
 	}
 	switch {
+	case r.Status == http.StatusNotFound && partName.MatchString(path):
+		a.withdrawn++
 	case r.Status >= 400:
+		a.failed = append(a.failed, fmt.Sprint(r.Status, " ", maskedText(r.URL)))
 	case path == multivariant: // the player starts anew
 		a.unblocked = 0
 	case partName.MatchString(path):
@@ -168,24 +165,33 @@ func (a *answers) note(r *network.Response, multivariant string) {
 
 // verdict holds the answers of a run of that length to one protocol, media to parts, playlists to
 // blocking reload and, over HTTP/2, all to the urgencies of the profile: u=1 for playlists, 2 to 6
-// for media (LL-33). What a player that was held up may cause itself is returned.
-func (a *answers) verdict(t *testing.T, protocol string, length time.Duration) (wrong []string) {
+// for media (LL-33). What a player that was held up may cause itself becomes figures of that name.
+func (a *answers) verdict(t *testing.T, name, protocol string, length time.Duration) {
 	t.Helper()
+	// Pictures and sound have a part a second each, or more: half of that is no accident.
+	lacking := func() int {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return max(0, int(length.Seconds())-min(a.parts, a.blocking))
+	}
+	tier.AtMost(t, name+": parts or blocking reloads short of one a second", lacking(), 0)
+	eventually(t, 30*time.Second, "the player loads parts by blocking reloads", func() error {
+		if n := lacking(); n > 0 {
+			return fmt.Errorf("%d too few", n)
+		}
+		return nil
+	})
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.protocols) != 1 || a.protocols[protocol] == 0 {
 		t.Errorf("answers came by %v, want %s alone", a.protocols, protocol)
 	}
 	if len(a.failed) > 0 {
-		wrong = append(wrong, fmt.Sprintf("refused: %q", a.failed))
+		t.Errorf("refused: %q", a.failed)
 	}
-	if a.unblocked > 8 { // the first of each of four, and again where a rendition is switched to
-		wrong = append(wrong, fmt.Sprintf("%d playlists were asked for without _HLS_msn, %d with it", a.unblocked, a.blocking))
-	}
-	// Pictures and sound have a part a second each, or more: half of that is no accident.
-	if least := int(length.Seconds()); a.parts < least || a.blocking < least {
-		wrong = append(wrong, fmt.Sprintf("%d parts and %d blocking reloads in %v, want %d of each at least", a.parts, a.blocking, length, least))
-	}
+	tier.AtMost(t, name+": parts not found", a.withdrawn, 0)
+	// The first of each of four, and again where a rendition is switched to.
+	tier.AtMost(t, name+": playlists requested without _HLS_msn", a.unblocked, 8)
 	t.Logf("answers by %v, urgencies %v, %d parts, %d blocking reloads, %d playlists unblocked", a.protocols, a.priority, a.parts, a.blocking, a.unblocked)
 	for what := range a.priority {
 		kind, urgency, _ := strings.Cut(what, " ")
@@ -197,5 +203,4 @@ func (a *answers) verdict(t *testing.T, protocol string, length time.Duration) (
 			t.Errorf("a %s came with priority %s", kind, urgency)
 		}
 	}
-	return wrong
 }

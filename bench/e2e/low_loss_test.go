@@ -1,7 +1,7 @@
 package e2e
 
 import (
-	"fmt"
+	"math"
 	"testing"
 	"time"
 
@@ -15,59 +15,55 @@ const recovers = 2.0
 // plays, is killed. The viewer plays on and is as close to live as before. Then the encoder is
 // killed and started again: the viewer goes on from there, and is close to live again.
 func TestLowLatencyOutlivesEdgeAndEncoder(t *testing.T) {
+	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg")
-	bestOfThree(t, func() []string { return outlivesEdgeAndEncoder(t) })
-}
-
-// outlivesEdgeAndEncoder is one run, and returns what disturbed the viewer.
-func outlivesEdgeAndEncoder(t *testing.T) (missed []string) {
 	h := build(t, 3)
-	defer h.kill()
 	encoder := h.encodeLow(t, "live", "0.333")
 	h.settled(t, 0, "live", 4)
 	b := open(t, h.lowPage(t, "live", h.edges[0])+"/?engine=hls")
-	defer b.close()
 	b.firstFrame(20 * time.Second)
-	p := b.advance(6*time.Second, 30*time.Second)
-	if p.Stalls > 0 || p.Latency == nil || *p.Latency > recovers {
-		missed = append(missed, fmt.Sprintf("while all was well: %d stalls, latency %.2f s", p.Stalls, deref(p.Latency)))
-	}
+	p := b.advance(lasting(2*time.Second, 6*time.Second), 30*time.Second)
+	tier.AtMost(t, "while all is well: stalls", p.Stalls, 0)
+	tier.AtMost(t, "while all is well: latency, s", p.latency(), recovers)
 
 	before := p
 	h.nodes["e2"].kill()
 	h.nodes["e3"].kill() // whoever owned what: now it is the viewer's own edge
-	p = b.advance(8*time.Second, 30*time.Second)
-	missed = append(missed, b.freshAgain("after the edges' death", 15*time.Second)...)
-	t.Logf("the edges died at %.0f ms: %d stalls, latency %.2f s before, %.2f s after, errors %q", before.Now, p.Stalls-before.Stalls, deref(before.Latency), deref(b.playback().Latency), p.Errors)
-	if p.Stalls-before.Stalls > 1 || p.Moves > 0 || p.Recoveries > 0 {
-		missed = append(missed, fmt.Sprintf("after the edges' death: %d stalls, %d moves, %d recoveries", p.Stalls-before.Stalls, p.Moves, p.Recoveries))
+	p = b.advance(lasting(5*time.Second, 8*time.Second), 30*time.Second)
+	tier.AtMost(t, "after the edges' death: stalls", p.Stalls-before.Stalls, 1)
+	tier.AtMost(t, "after the edges' death: latency, s", b.freshAgain(15*time.Second), recovers)
+	if p.Moves > 0 || p.Recoveries > 0 {
+		t.Fatalf("after the edges' death at %.0f ms: %d moves, %d recoveries, errors %q", before.Now, p.Moves, p.Recoveries, p.Errors)
 	}
 
 	before = b.playback()
 	encoder.kill()
-	time.Sleep(time.Second)
-	defer h.encodeLow(t, "live", "0.333").kill()
+	time.Sleep(time.Second) // the outage
+	h.encodeLow(t, "live", "0.333")
 	p = b.advance(8*time.Second, 40*time.Second)
-	missed = append(missed, b.freshAgain("after the encoder's restart", 25*time.Second)...)
+	tier.AtMost(t, "after the encoder's restart: latency, s", b.freshAgain(25*time.Second), recovers)
 	b.screenshot("after-encoder-restart")
-	t.Logf("the encoder died at %.0f ms and was started again: %d stalls, latency %.2f s, errors %q", before.Now, p.Stalls-before.Stalls, deref(b.playback().Latency), p.Errors)
+	t.Logf("the encoder died at %.0f ms and was started again: %d stalls, errors %q", before.Now, p.Stalls-before.Stalls, p.Errors)
 	if p.Moves > 0 || p.Recoveries > 0 {
-		missed = append(missed, fmt.Sprintf("after the encoder's restart: %d moves, %d recoveries", p.Moves, p.Recoveries))
+		t.Errorf("after the encoder's restart: %d moves, %d recoveries", p.Moves, p.Recoveries)
 	}
-	return missed
 }
 
-// freshAgain waits until the picture is fresh again, and returns how late it is if it is not:
-// hls.js stays further behind after each stall.
-func (b *browser) freshAgain(when string, bound time.Duration) (missed []string) {
+// freshAgain returns the latency. A timed test first gives the player so long to catch up: hls.js
+// stays further behind after each stall.
+func (b *browser) freshAgain(within time.Duration) (latency float64) {
 	b.t.Helper()
-	for end := time.Now().Add(bound); ; time.Sleep(100 * time.Millisecond) {
-		p := b.playback()
-		if p.Latency != nil && *p.Latency <= recovers {
-			return nil
-		}
-		if time.Now().After(end) {
-			return []string{fmt.Sprintf("%s: latency %.2f s, %v later: %+v", when, deref(p.Latency), bound, p)}
+	for end := time.Now().Add(within); ; time.Sleep(100 * time.Millisecond) {
+		if latency = b.playback().latency(); latency <= recovers || !tier.Timed() || time.Now().After(end) {
+			return latency
 		}
 	}
+}
+
+// latency is in seconds. It is NaN, which misses every bar, if the page cannot tell.
+func (p playback) latency() float64 {
+	if p.Latency == nil {
+		return math.NaN()
+	}
+	return *p.Latency
 }

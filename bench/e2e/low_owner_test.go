@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -19,15 +20,10 @@ const withoutOwner = 2500 * time.Millisecond
 // Viewers who wait at one edge for what another edge was asked for wait on, and get it, when
 // that one is killed.
 func TestWhoWaitsOutlivesTheOwner(t *testing.T) {
+	story(t, tier.Edge, tier.Timing)
 	tier.Need(t, "ffmpeg")
-	bestOfThree(t, func() []string { return outlivesTheOwner(t) })
-}
-
-// outlivesTheOwner is one run, and returns who waited for too long.
-func outlivesTheOwner(t *testing.T) (missed []string) {
 	h := build(t, 3)
-	defer h.kill()
-	defer h.encodeLow(t, "live", "0.333").kill()
+	h.encodeLow(t, "live", "0.333")
 	h.settled(t, 0, "live", 3)
 	text, err := h.get(h.url(0, "live"))
 	if err != nil {
@@ -38,37 +34,47 @@ func outlivesTheOwner(t *testing.T) (missed []string) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
 	var viewers sync.WaitGroup
+	defer func() { cancel(); viewers.Wait() }()
 	var all []*follower
 	for _, uri := range uris {
 		f := newFollower(strings.TrimSuffix(h.url(0, "live"), "index.m3u8") + uri)
 		all = append(all, f)
-		viewers.Go(func() { f.follow(ctx, 1000) })
+		viewers.Go(func() {
+			if f.follow(ctx, math.MaxInt); f.err != nil {
+				t.Errorf("%s: %v", uri, maskedText(f.err.Error()))
+			}
+		})
 	}
-	time.Sleep(3 * time.Second)
+	allGet := func(parts int64) {
+		t.Helper()
+		var wanted []int64
+		for _, f := range all {
+			wanted = append(wanted, f.count.Load()+parts)
+		}
+		h.eventually(15*time.Second, "all viewers get more parts", func() error {
+			for i, f := range all {
+				if n := f.count.Load(); n < wanted[i] && !t.Failed() {
+					return fmt.Errorf("%s: %d of %d", uris[i], n, wanted[i])
+				}
+			}
+			return nil
+		})
+	}
+	allGet(9)
 	for _, name := range []string{"e2", "e3"} {
 		h.nodes[name].kill()
-		time.Sleep(5 * time.Second)
+		allGet(15)
 	}
 	cancel()
 	viewers.Wait()
 	for i, f := range all {
-		if f.err != nil {
-			t.Errorf("%s: %v", uris[i], maskedText(f.err.Error()))
-		}
-		gap, n := longest(f.lists)
-		if parts, m := longest(f.parts); n < 30 || m < 30 || max(gap, parts) > withoutOwner {
-			missed = append(missed, fmt.Sprintf("%s: %d playlists, %v between two of them at most; %d parts, %v", uris[i], n, gap, m, parts))
-		} else {
-			t.Logf("%s: at most %v between two playlists, %v between two parts", uris[i], gap.Round(time.Millisecond), parts.Round(time.Millisecond))
-		}
+		tier.AtMost(t, uris[i]+": longest wait for a playlist or part", max(longest(f.lists), longest(f.parts)), withoutOwner)
 	}
-	return missed
 }
 
 // longest is the longest time between two of those moments.
-func longest(moments map[string]time.Time) (gap time.Duration, n int) {
+func longest(moments map[string]time.Time) (gap time.Duration) {
 	var at []time.Time
 	for _, m := range moments {
 		at = append(at, m)
@@ -77,5 +83,5 @@ func longest(moments map[string]time.Time) (gap time.Duration, n int) {
 	for i := 1; i < len(at); i++ {
 		gap = max(gap, at[i].Sub(at[i-1]))
 	}
-	return gap, len(at)
+	return gap
 }

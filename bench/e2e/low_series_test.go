@@ -8,8 +8,11 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"weir/bench/tier"
 )
 
 // A sample is what a player said at one moment. Times are in seconds; -1: it could not tell.
@@ -53,8 +56,38 @@ func (b *browser) samples() series {
 	return s
 }
 
+// sampleFor returns the samples from now until the player has played so much media.
+func (b *browser) sampleFor(length time.Duration) (s series) {
+	b.t.Helper()
+	b.startSampling()
+	if tier.Timed() {
+		time.Sleep(length) // questions would disturb the page
+	}
+	eventually(b.t, length+30*time.Second, "playback goes on", func() error {
+		if s = b.samples(); s.played() < length.Seconds() {
+			return fmt.Errorf("%.1f s in %d samples", s.played(), len(s))
+		}
+		return nil
+	})
+	return s
+}
+
 // A series is what a player said over time.
 type series []sample
+
+// played is how many seconds of media lie between the first sample and the last.
+func (s series) played() float64 {
+	if len(s) == 0 {
+		return 0
+	}
+	return s[len(s)-1].Time - s[0].Time
+}
+
+// lost returns the shares of its time in which no media was played, and in which no sample was taken.
+func (s series) lost() (unplayed, unsampled float64) {
+	passed := s[len(s)-1].At - s[0].At
+	return max(0, 1-s.played()/passed), max(0, 1-float64(len(s)-1)/(4*passed))
+}
 
 // latencies are those that were told, in ascending order.
 func (s series) latencies() (sorted []float64) {
@@ -84,7 +117,6 @@ type lowRun struct {
 	p50, p95   float64
 	most       float64
 	partTarget float64
-	wrong      []string // what else disturbed the viewer
 }
 
 func (r *lowRun) figures() {
@@ -122,36 +154,19 @@ type bar struct {
 	p50, p95, first float64 // seconds; 0: anything will do
 }
 
-// misses returns what a run did not reach, stalls among them.
-func (r *lowRun) misses(b bar) (missed []string) {
-	missed = append(missed, r.wrong...)
-	f := func(what string, got, most float64) {
-		if most > 0 && !(got <= most) { // NaN misses too
-			missed = append(missed, fmt.Sprintf("%s: %s %.3f s, want at most %.2f", r.name, what, got, most))
-		}
-	}
-	f("latency p50", r.p50, b.p50)
-	f("latency p95", r.p95, b.p95)
-	f("first frame", r.first, b.first)
-	if r.stalls > 0 {
-		missed = append(missed, fmt.Sprintf("%s: %d stalls", r.name, r.stalls))
-	}
-	return missed
-}
-
-// bestOfThree runs something that has to reach a bar until it does, three times at most: on a
-// machine that others use a second of theirs is a stall of ours. All runs are logged.
-func bestOfThree(t *testing.T, run func() (missed []string)) {
+// report gives a run's figures to make timing.
+func (r *lowRun) report(t *testing.T, b bar) {
 	t.Helper()
-	for i := 1; ; i++ {
-		missed := run()
-		if len(missed) == 0 || t.Failed() {
-			return
-		}
-		t.Logf("run %d missed: %q", i, missed)
-		if i == 3 {
-			t.Errorf("each of three runs missed something, the last %q", missed)
-			return
+	f := func(what string, got, most float64) {
+		if most > 0 {
+			tier.AtMost(t, r.name+": "+what, got, most)
 		}
 	}
+	f("latency p50, s", r.p50, b.p50)
+	f("latency p95, s", r.p95, b.p95)
+	f("first frame, s", r.first, b.first)
+	tier.AtMost(t, r.name+": stalls", r.stalls, 0)
+	unplayed, unsampled := r.series.lost()
+	f("share of time not played", unplayed, 0.03)
+	f("share of samples missing", unsampled, 0.1)
 }

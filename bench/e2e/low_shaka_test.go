@@ -29,13 +29,11 @@ type shakaState struct {
 // Another player, written by others: Shaka plays the channel for 20 seconds in its mode for low
 // latency, by parts and blocking reloads, without a gap or an error: over HTTP/1.1 and over HTTP/2.
 func TestLowLatencyInShaka(t *testing.T) {
+	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	const player = "judge-shaka/node_modules/shaka-player/dist/shaka-player.compiled.js"
 	if _, err := os.Stat(player); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("Shaka is not installed, and CI installs it")
-		}
-		t.Skip("Shaka is not installed (make node-tools)")
+		t.Fatalf("Shaka is not installed (make deps): %v", err)
 	}
 	h, encrypted := buildLow(t, 2)
 	h.encodeLow(t, "live", "0.333")
@@ -47,24 +45,22 @@ func TestLowLatencyInShaka(t *testing.T) {
 	defer page.Close()
 
 	t.Run("HTTP/1.1", func(t *testing.T) {
-		bestOfThree(t, func() []string { return shakaPlays(t, page.URL, h.url(0, "live"), "http/1.1") })
+		shakaPlays(t, page.URL, h.url(0, "live"), "http/1.1")
 	})
 	t.Run("HTTP/2", func(t *testing.T) {
-		bestOfThree(t, func() []string { return shakaPlays(t, page.URL, encrypted[0]+h.path("live"), "h2") })
+		shakaPlays(t, page.URL, encrypted[0]+h.path("live"), "h2")
 		h.sawNoAbuse(t, "e1")
 	})
 }
 
-// shakaPlays is one run, whose answers must all come by protocol, and returns what disturbed the viewer.
-func shakaPlays(t *testing.T, page, src, protocol string) (missed []string) {
+// shakaPlays plays src in a fresh Chromium. All responses must come by protocol.
+func shakaPlays(t *testing.T, page, src, protocol string) {
 	t.Helper()
-	const length = 20 * time.Second
+	length := lasting(4*time.Second, 20*time.Second)
 	b := open(t, "about:blank", chromedp.Flag("ignore-certificate-errors", true))
 	defer b.close()
 	seen := watchAnswers(t, b, src)
-	if err := chromedp.Do(b.ctx, chromedp.Navigate(page+"/?src="+url.QueryEscape(src))); err != nil {
-		t.Fatal(err)
-	}
+	b.navigate(page + "/?src=" + url.QueryEscape(src))
 	state := func() shakaState {
 		t.Helper()
 		s, err := chromedp.Run(b.ctx, chromedp.Evaluate[shakaState](`(() => { const v = document.getElementById('video'), q = v.getVideoPlaybackQuality();
@@ -80,24 +76,21 @@ func shakaPlays(t *testing.T, page, src, protocol string) (missed []string) {
 		}
 		return nil
 	})
-	b.startSampling()
-	time.Sleep(length)
-	s, run := state(), &lowRun{name: "Shaka, " + protocol, series: b.samples()}
+	run := &lowRun{name: "Shaka, " + protocol, series: b.sampleFor(length)}
+	s := state()
 	run.first, run.stalls = deref(s.FirstFrame), s.Stalls
 	run.figures()
 	run.keep(t, "shaka")
 	b.screenshot("shaka")
-	if s.Gaps > 0 || len(s.Errors) > 0 {
-		missed = append(missed, fmt.Sprintf("%s jumped over %d gaps, errors %q", s.Engine, s.Gaps, s.Errors))
+	if len(s.Errors) > 0 || s.Frames == 0 {
+		t.Errorf("%s: %d frames, errors %q", s.Engine, s.Frames, s.Errors)
 	}
-	if n := len(run.series); n < 70 {
-		missed = append(missed, fmt.Sprintf("only %d samples", n))
-	} else if played := run.series[n-1].Time - run.series[0].Time; played < 19 {
-		missed = append(missed, fmt.Sprintf("%.1f s were played in 20", played))
-	}
-	if s.Frames < 550 || s.Dropped > s.Frames/10 {
-		missed = append(missed, fmt.Sprintf("%d frames, %d of them dropped, in 20 s of 30 a second", s.Frames, s.Dropped))
-	}
+	unplayed, unsampled := run.series.lost()
+	tier.AtMost(t, run.name+": gaps jumped", s.Gaps, 0)
+	tier.AtMost(t, run.name+": share of time not played", unplayed, 0.05)
+	tier.AtMost(t, run.name+": share of samples missing", unsampled, 0.125)
+	tier.AtMost(t, run.name+": frames short of 30 a second", max(0, int(30*length.Seconds())-s.Frames), 50)
+	tier.AtMost(t, run.name+": share of frames dropped", float64(s.Dropped)/float64(s.Frames), 0.1)
 	t.Logf("%s: %d frames, %d dropped, %d stalls", s.Engine, s.Frames, s.Dropped, s.Stalls)
-	return append(missed, seen.verdict(t, protocol, length)...)
+	seen.verdict(t, run.name, protocol, length)
 }

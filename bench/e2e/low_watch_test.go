@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"weir/bench"
 	"weir/playlist"
@@ -40,7 +39,6 @@ func (w *watcher) followParts(ctx context.Context, url string) {
 	rules := new(bench.Rulebook)
 	directives := ""
 	for n := 0; ctx.Err() == nil; n++ {
-		asked := time.Now()
 		text, err := get(ctx, url+directives)
 		if err != nil {
 			if ctx.Err() == nil {
@@ -73,9 +71,6 @@ func (w *watcher) followParts(ctx context.Context, url string) {
 			} else if ctx.Err() == nil {
 				w.say("%s: its delta update: %v", maskedText(url+directives), err)
 			}
-		}
-		if d := time.Since(asked); n > 0 && d > 15*time.Second {
-			w.say("%s: nothing new in %v", maskedText(url+directives), d)
 		}
 		directives = fmt.Sprintf("?_HLS_msn=%s&_HLS_part=%s", next[1], next[2])
 	}

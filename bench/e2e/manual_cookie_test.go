@@ -20,6 +20,7 @@ import (
 // The recipe of docs/tokens.md for cookies plays in a browser as it is typed. A page of another site
 // plays with a cookie once cors.origins names it, and reads nothing before, whatever cookie there is.
 func TestPagePlaysByCookie(t *testing.T) {
+	story(t, tier.Players, tier.Docs)
 	header, page := tokenRecipe(t, "By cookie", "http"), tokenRecipe(t, "By cookie", "html")
 	tier.Need(t, chromium.Program())
 	port := testport.Loopback(t, 2)
@@ -92,22 +93,16 @@ func TestPagePlaysByCookie(t *testing.T) {
 	ticket := func(kind string) string {
 		return `await fetch('https://www.example.com/ticket?for=` + url.QueryEscape(kind) + `', {credentials: 'include', mode: 'no-cors'})`
 	}
-	at := func(page string) {
-		t.Helper()
-		if err := chromedp.Do(b.ctx, chromedp.Navigate(page)); err != nil {
-			t.Fatal(err)
-		}
-	}
 	is := func(what, got, want string) {
 		t.Helper()
 		if got != want {
 			t.Errorf("%s: read %q, want %q", what, got, want)
 		}
 	}
-	at("https://www.named.test/")
+	b.navigate("https://www.named.test/")
 	is("not named", read(1, ticket("SameSite=None; Partitioned")), "nothing")
 	is("named", read(2, ""), "200 #EXTM3U")
-	at("https://www.evil.test/")
+	b.navigate("https://www.evil.test/")
 	is("a page that another one's cookie is not for", read(2, ""), "nothing")
 	is("a page with a cookie for all sites", read(1, ticket("SameSite=None")), "nothing")
 }

@@ -29,9 +29,10 @@ const findKey = "/" + kb.Backspace
 // An operator opens the page of one edge in Chromium, under its strict policy, and runs the whole cluster
 // from it. All parts share one cluster and one browser.
 func TestTheOperatorsPageInChromium(t *testing.T) {
+	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	if _, err := os.Stat("../../cmd/weir/node/admin/vendor/licences.txt"); err != nil {
-		tier.Need(t, "uPlot and hls.js, which make player fetches,")
+		t.Fatalf("uPlot and hls.js are not installed (make deps): %v", err)
 	}
 	h := site{edges: 2, origin: "channels: {news: {input: 'test:320x180', ladder: [144p]}}\nencoder: {hardware: 'off'}\n"}.build(t)
 	h.file("origin.token", pageOriginToken+"\n")
@@ -121,15 +122,19 @@ func browseThousandChannels(h *house, p operatorPage) {
 	p.keys(strings.Repeat(kb.Backspace, 8))
 
 	// The quickest of some updates is what the page costs; the others waited for the processor.
+	const budget = 100 * time.Millisecond
+	p.shows("#pager", "of 1,000")
 	quickest := time.Hour
-	eventually(p.t, 10*time.Second, "an update takes less than 100 ms", func() error {
-		ms, err := chromedp.Run(p.ctx, chromedp.Evaluate[float64](`document.querySelector('#filter').value ? 1e6 : performance.getEntriesByName('render')[0].duration`))
-		if quickest = min(quickest, time.Duration(ms*1e6)); err != nil || quickest >= 100*time.Millisecond {
-			return fmt.Errorf("%v, %v", quickest, err)
+	for end := time.Now().Add(40 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+		ms, err := chromedp.Run(p.ctx, chromedp.Evaluate[float64](`performance.getEntriesByName('render')[0].duration`))
+		if err != nil {
+			p.t.Fatal(err)
 		}
-		return nil
-	})
-	p.t.Logf("an update with 1,000 channels took %v", quickest)
+		if quickest = min(quickest, time.Duration(ms*1e6)); quickest <= budget || !tier.Timed() || time.Now().After(end) {
+			break
+		}
+	}
+	tier.AtMost(p.t, "an update with 1,000 channels", quickest, budget)
 
 	p.do(chromedp.EmulateViewport(390, 844, chromedp.EmulateScale(2), chromedp.EmulateMobile, chromedp.EmulateTouch))
 	const fits = `document.documentElement.scrollWidth <= 390 && ['channels', 'members'].every(id => document.getElementById(id).scrollWidth <= 370)`
@@ -234,18 +239,8 @@ func (p operatorPage) do(steps ...chromedp.Action[chromedp.Void]) {
 // visit opens a page, and from then on notes its exceptions and what its policy refuses.
 func (p operatorPage) visit(url string, width, height int64) {
 	p.t.Helper()
-	// A browser does not ask again for a script whose connection failed, as one may on a starved machine.
-	for try := 1; ; try++ {
-		p.do(chromedp.Navigate("about:blank"), chromedp.EmulateViewport(width, height), chromedp.Navigate(url))
-		err := p.check(`!document.getElementById('loading')`)
-		if err == nil {
-			break
-		}
-		p.t.Logf("the page's scripts did not start: %v", err)
-		if try == 3 {
-			p.t.FailNow()
-		}
-	}
+	p.do(chromedp.Navigate("about:blank"), chromedp.EmulateViewport(width, height), chromedp.Navigate(url))
+	p.holds(`!document.getElementById('loading')`)
 	p.holds(`(window.faults = [], addEventListener('error', e => faults.push(e.message)), addEventListener('unhandledrejection', e => faults.push(String(e.reason))),
 		new ReportingObserver(all => faults.push(...all.map(r => JSON.stringify(r.body))), {types: ['csp-violation'], buffered: true}).observe(), true)`)
 }

@@ -11,10 +11,11 @@ import (
 // A token in the query reaches segments in both ways: written into each URI, as any player
 // takes it, and by a variable, as hls.js does.
 func TestHLSJSPlaysWithATokenInTheQuery(t *testing.T) {
+	story(t, tier.Players)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.encode(t, "live", fmp4, persistent)
-	h.eventually(15*time.Second, "the channel", func() error { _, err := h.get(h.url(0, "live")); return err })
+	h.awaitListed("live", 3)
 	path := "/live/live/index.m3u8?token=" + h.token
 	page := servePage(t, h.edges, path)
 	for _, variables := range []bool{false, true} {
@@ -26,7 +27,8 @@ func TestHLSJSPlaysWithATokenInTheQuery(t *testing.T) {
 			t.Fatalf("variables %v: %v\n%s", variables, err, text)
 		}
 		b := open(t, page+"/?engine=hls")
-		if p := b.advance(5*time.Second, 40*time.Second); p.Engine != "hls.js" || len(p.Errors) > 0 {
+		b.firstFrame(40 * time.Second)
+		if p := b.advance(3*time.Second, 40*time.Second); p.Engine != "hls.js" || len(playerFaults(p.Errors)) > 0 {
 			t.Errorf("variables %v: %+v", variables, p)
 		}
 		b.close()

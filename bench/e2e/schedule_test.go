@@ -23,6 +23,7 @@ import (
 // Viewers with a token for the channel alone watch through an edge, from one film into the next and while the origin
 // that served them is killed. The restarted origin lists what the other does.
 func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
+	story(t, tier.Origin, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h := &house{t: t, dir: t.TempDir(), admin: map[string]string{}, nodes: map[string]*process{}}
 	h.file("admin.token", "e2e-admin-token-0123456789\n")
@@ -87,7 +88,8 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 		victim = "o2"
 	}
 	h.nodes[victim].kill()
-	b.seesFilmsChange(2)
+	judgeFilmChanges(t, b.seesFilmsChange(2))
+	b.close()
 	run("origin", victim)
 	inStep()
 	plays(t, ffmpeg, 30*time.Second, true)
@@ -140,11 +142,10 @@ func readyMade(t *testing.T, dir, picture string, sizes ...string) {
 	plays(t, start(t, "ffmpeg making a film", "ffmpeg", args...), 30*time.Second, false)
 }
 
-// seesFilmsChange waits until both players of film.html have gone from one film to the other so many more times. Neither
-// may run dry for two seconds, meet a hole, jump or fail.
-func (b *browser) seesFilmsChange(times int) {
+// seesFilmsChange waits until both players of film.html have gone from one film to the other so many more times, or
+// have failed, and returns what they say of all their playback.
+func (b *browser) seesFilmsChange(times int) (viewers []filmViewer) {
 	b.t.Helper()
-	var viewers []filmViewer
 	var before []int
 	eventually(b.t, 30*time.Second, "both players show the changes of film", func() (err error) {
 		if viewers, err = chromedp.Run(b.ctx, chromedp.Evaluate[[]filmViewer](`viewers.map(v => v())`)); err != nil {
@@ -162,16 +163,23 @@ func (b *browser) seesFilmsChange(times int) {
 		}
 		return err
 	})
+	return viewers
+}
+
+// judgeFilmChanges fails the test if a player met a hole, jumped or failed. Running dry for two seconds is a figure.
+func judgeFilmChanges(t *testing.T, viewers []filmViewer) {
+	t.Helper()
+	// hls.js aborts its own requests when it changes variant. A player that waits with media in its buffer waits
+	// for the processor. Chromium's own begins three segments before the end and reloads after two, which leaves
+	// a busy machine less than a second.
+	harmless := regexp.MustCompile(`^aborted|with media in its buffer|^stalled for [01]\.`)
 	for i, v := range viewers {
 		player := []string{"Chromium's own player", "hls.js"}[i]
-		b.t.Logf("%s: %d frames in %.1f s, %q", player, v.Frames, v.Time, v.Amiss)
-		for _, what := range v.Amiss {
-			// hls.js aborts its own requests when it changes variant. A player that waits with media in its buffer waits
-			// for the processor. Chromium's own begins three segments before the end and reloads after two, which leaves
-			// a busy machine less than a second.
-			if v.Failed || !regexp.MustCompile(`^aborted|with media in its buffer|^stalled for [01]\.`).MatchString(what) {
-				b.t.Errorf("%s: %s", player, what)
-			}
+		t.Logf("%s: %d frames in %.1f s, %q", player, v.Frames, v.Time, v.Amiss)
+		hiccups, faults := v.sorted()
+		tier.AtMost(t, player+": long stalls", len(slices.DeleteFunc(hiccups, harmless.MatchString)), 0)
+		if len(faults) > 0 {
+			t.Errorf("%s: %q", player, faults)
 		}
 	}
 }

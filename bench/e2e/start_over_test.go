@@ -12,16 +12,16 @@ import (
 )
 
 // A viewer who starts over sees the programme from its beginning, though it is still live: also
-// where the edge writes the playlists anew for their token in the query. His player loads what the
+// where the edge writes the playlists anew for their token in the query. Their player loads what the
 // programme has grown by, not all of it again and again.
 func TestStartOverBeginsAtTheStart(t *testing.T) {
-	t.Parallel()
+	story(t, tier.Players)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.onDisk(t)
 	h.encode(t, "live", fmp4, persistent)
 	var start time.Time
-	h.eventually(60*time.Second, "half a minute of the channel", func() error {
+	h.eventually(60*time.Second, "twelve segments of the channel", func() error {
 		m, err := h.media(h.edges[0]+"/t/"+h.token+"/live/live/", "360p/index.m3u8")
 		if err != nil || len(m.Segments) == 0 {
 			return fmt.Errorf("%d segments, %w", len(m.Segments), err)
@@ -29,38 +29,45 @@ func TestStartOverBeginsAtTheStart(t *testing.T) {
 		if start.IsZero() {
 			start = m.Segments[0].ProgramDateTime.Add(time.Second).Truncate(time.Second)
 		}
-		if since := time.Since(start); since < 30*time.Second {
-			return fmt.Errorf("it is on for %v", since)
+		if len(m.Segments) < 12 {
+			return fmt.Errorf("it has %d", len(m.Segments))
 		}
 		return nil
 	})
 	span := playlist.Span{Start: start.UTC()}.String()
+	b := open(t, "about:blank")
 	for _, path := range []string{"/t/" + h.token + "/live/live/" + span + "/index.m3u8", "/live/live/" + span + "/index.m3u8?token=" + h.token} {
-		b := open(t, servePage(t, h.edges, path)+"/?engine=hls")
+		b.navigate(servePage(t, h.edges, path) + "/?engine=hls")
+		b.firstFrame(40 * time.Second)
 		p := b.advance(3*time.Second, 40*time.Second)
-		ms, err := chromedp.Run(b.ctx, chromedp.Evaluate[float64](`window.weir.hls.playingDate.getTime() - 1000 * document.getElementById('video').currentTime`))
+		// The date of the place where it began, or where it last jumped to.
+		ms, err := chromedp.Run(b.ctx, chromedp.Evaluate[float64](
+			`window.weir.hls.playingDate.getTime() - 1000 * (video.currentTime - video.played.start(video.played.length - 1))`))
 		if err != nil {
 			t.Fatal(err)
 		}
-		shown := time.UnixMilli(int64(ms)).Add(time.Duration(p.Time * float64(time.Second))).Sub(start)
-		t.Logf("after %.1f s of playing it shows what was %v after the start", p.Time, shown)
-		if shown > 10*time.Second || p.Moves > 0 || p.Recoveries > 0 {
-			t.Errorf("it did not begin at the start: %+v", p)
+		if began := time.UnixMilli(int64(ms)).Sub(start); began > 7*time.Second || p.Moves > 0 || p.Recoveries > 0 {
+			t.Errorf("it began %v after the start: %+v", began, p)
 		}
-		p = b.advance(5*time.Second, 60*time.Second)
-		updates, err := chromedp.Run(b.ctx, chromedp.Evaluate[int](`performance.getEntriesByType('resource').filter(e => e.name.includes('_HLS_skip=YES')).length`))
-		if err != nil || updates < 2 || p.Moves > 0 || p.Recoveries > 0 {
-			t.Errorf("%d delta updates were loaded (%v): %+v", updates, err, p)
+		h.eventually(30*time.Second, "the player loads delta updates", func() error {
+			updates, err := chromedp.Run(b.ctx, chromedp.Evaluate[int](`performance.getEntriesByType('resource').filter(e => e.name.includes('_HLS_skip=YES')).length`))
+			if err == nil && updates < 2 {
+				err = fmt.Errorf("%d so far", updates)
+			}
+			return err
+		})
+		if p = b.advance(2*time.Second, 40*time.Second); p.Moves > 0 || p.Recoveries > 0 {
+			t.Errorf("after delta updates: %+v", p)
 		}
-		b.close()
 	}
+	b.close()
 	h.followUpdates(h.edges[0] + "/live/live/" + span + "/360p/index.m3u8?token=" + h.token)
 }
 
 // followUpdates has a playlist over the past updated, as players do, and compares it with the whole.
 func (h *house) followUpdates(url string) {
 	h.t.Helper()
-	var held *playlist.Media
+	var held, whole *playlist.Media
 	skipped := 0
 	for n := range 5 {
 		from := url
@@ -81,15 +88,15 @@ func (h *house) followUpdates(url string) {
 		if held, err = playlist.Merge(held, m); err != nil {
 			h.t.Fatalf("%v of\n%s", err, text)
 		}
-		time.Sleep(1500 * time.Millisecond)
+		h.eventually(15*time.Second, "the programme grows", func() (err error) {
+			if whole, err = h.media(url, ""); err == nil && len(whole.Segments) <= len(held.Segments) {
+				err = errNotYet
+			}
+			return err
+		})
 	}
-	text, err := h.get(url)
-	if err != nil {
-		h.t.Fatal(err)
-	}
-	whole, err := playlist.ParseMedia([]byte(text))
-	if err != nil || skipped < 4 || len(whole.Segments) < len(held.Segments) {
-		h.t.Fatalf("%d updates, which make %d segments of %d: %v", skipped, len(held.Segments), len(whole.Segments), err)
+	if skipped < 4 {
+		h.t.Fatalf("%d of 4 updates skipped segments", skipped)
 	}
 	whole.Segments, held.Version = whole.Segments[:len(held.Segments)], whole.Version
 	if a, b := string(held.Append(nil)), string(whole.Append(nil)); a != b {

@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"weir/bench"
+	"weir/bench/testport"
 	"weir/bench/tier"
 	"weir/cmd/weir/demo"
 	"weir/internal/web"
@@ -88,10 +89,10 @@ func steeredHouse(t *testing.T, n int, ttl string) *house {
 // steeredEdges is a house whose edges differ by their host alone.
 func steeredEdges(t *testing.T, n int, ttl string) *house {
 	t.Helper()
-	port := commonPort(t, n)
-	h := buildWith(t, n, func(_ *house, i int) string {
+	port := commonPort(t)
+	h := site{edges: n, hasty: true, more: func(_ *house, i int) string { // an edge that vanishes must be given up
 		return fmt.Sprintf("steering: {public: \"http://127.0.0.%d:%s\", ttl: %s}\n", i+1, port, ttl)
-	})
+	}}.build(t)
 	for i := range n { // the house knows one address only
 		name, at := fmt.Sprintf("e%d", i+1), fmt.Sprintf("127.0.0.%d:%s", i+1, port)
 		h.rewrite(name, "listen: "+strings.TrimPrefix(h.edges[i], "http://")+"\n", "listen: "+at+"\n")
@@ -111,32 +112,19 @@ func (h *house) rewrite(node, old, new string) {
 	h.file(node+".yaml", strings.Replace(string(text), old, new, 1))
 }
 
-// commonPort is free on the first n addresses of loopback.
-func commonPort(t *testing.T, n int) string {
+// commonPort reserves a port on all addresses of loopback.
+func commonPort(t *testing.T) string {
 	t.Helper()
 	if l, err := net.Listen("tcp", "127.0.0.2:0"); err != nil {
 		t.Skipf("loopback has one address here: %v", err)
 	} else {
 		_ = l.Close()
 	}
-next:
-	for range 100 {
-		port := "0"
-		for i := range n {
-			l, err := net.Listen("tcp", net.JoinHostPort(fmt.Sprintf("127.0.0.%d", i+1), port))
-			if err != nil {
-				continue next
-			}
-			defer l.Close()
-			_, port, _ = net.SplitHostPort(l.Addr().String())
-		}
-		return port
-	}
-	t.Fatal("no port is free on all addresses")
-	return ""
+	return fmt.Sprint(testport.Reserve(t, "", 1)[0])
 }
 
-// watchSteered opens a player, with hls.js set up as config says, and returns what it sees.
+// watchSteered opens a player, with hls.js set up as config says. Once that has a segment and a
+// steering manifest, it returns a function that tells what the player sees.
 func watchSteered(t *testing.T, h *house, config string) (look func() *steeringSeen) {
 	t.Helper()
 	source, _ := json.Marshal(h.url(0, "steer"))
@@ -148,7 +136,7 @@ func watchSteered(t *testing.T, h *house, config string) (look func() *steeringS
 		t.Fatal(err)
 	}
 	if !page.HasHLSJS() {
-		tier.Need(t, "hls.js")
+		t.Fatal("hls.js is not installed (make deps)")
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -169,7 +157,7 @@ func watchSteered(t *testing.T, h *house, config string) (look func() *steeringS
 		lines, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string]("["+media+", ...window.lines]"))
 		t.Logf("the player said (%v):\n%s", err, strings.Join(lines, "\n"))
 	})
-	return func() *steeringSeen {
+	look = func() *steeringSeen {
 		t.Helper()
 		s, err := chromedp.Run(b.ctx, chromedp.Evaluate[steeringSeen]("window.seen"))
 		if err != nil {
@@ -177,6 +165,13 @@ func watchSteered(t *testing.T, h *house, config string) (look func() *steeringS
 		}
 		return &s
 	}
+	h.eventually(30*time.Second, "the player starts", func() error {
+		if s := look(); s.Time == 0 || len(s.Hosts) == 0 || len(s.Manifests) == 0 {
+			return fmt.Errorf("%+v", *s)
+		}
+		return nil
+	})
+	return look
 }
 
 // longestStill is how long a picture may stand at most when its player moves. What it has
@@ -187,9 +182,10 @@ const longestStill = 1.0 // seconds
 // A browser that plays from them directly, with hls.js and without a load balancer, moves
 // each time before its edge goes, and so does its steering: no request of it fails.
 func TestPlayersMoveWhenTheirEdgeDrains(t *testing.T) {
+	story(t, tier.Edge, tier.Timing)
 	h := steeredHouse(t, 3, "2s")
 	look := watchSteered(t, h, "{}")
-	h.plays(look, 4)
+	h.plays(look, 2)
 	for i := range h.edges {
 		name := fmt.Sprintf("e%d", i+1)
 		h.weir("cluster", "drain", "--admin", h.admin[name], "--admin-token", filepath.Join(h.dir, "admin.token"))
@@ -206,9 +202,10 @@ func TestPlayersMoveWhenTheirEdgeDrains(t *testing.T) {
 	s := h.plays(look, 4)
 	t.Logf("%+v", *s)
 	failed := func(e string) bool { return strings.Contains(e, "Load") }
-	if slices.ContainsFunc(s.Errors, failed) || s.Still > longestStill || len(s.Hosts) < 2 || len(s.Manifests) < 2 {
+	if slices.ContainsFunc(s.Errors, failed) || len(s.Hosts) < 2 || len(s.Manifests) < 2 {
 		t.Error("the viewer noticed")
 	}
+	tier.AtMost(t, "longest stall, s", s.Still, longestStill)
 }
 
 // The edge that a browser plays from is killed, three times in a row: hls.js goes on from
@@ -216,18 +213,25 @@ func TestPlayersMoveWhenTheirEdgeDrains(t *testing.T) {
 // refuses a request, and hls.js by itself would wait for more than a minute. The edge that
 // steers it tells it to leave, as soon as gossip knows.
 func TestPlayersMoveWhenTheirEdgeDies(t *testing.T) {
+	story(t, tier.Edge, tier.Timing)
 	h := steeredHouse(t, 3, "2s")
 	look := watchSteered(t, h, "{}")
-	h.plays(look, 4)
+	h.plays(look, 2)
+	leaves := func(before *steeringSeen, bound time.Duration) {
+		t.Helper()
+		h.eventually(bound, "the player leaves "+h.serving(before), func() error {
+			if s := look(); s.host() == before.host() {
+				return fmt.Errorf("%+v", *s)
+			}
+			return nil
+		})
+	}
 	for range h.edges {
 		before := look()
 		name := h.serving(before)
 		h.nodes[name].kill()
-		s := h.plays(look, 4)
-		t.Logf("%s was killed: %+v", name, *s)
-		if s.host() == before.host() || s.Still > longestStill {
-			t.Fatal("the viewer noticed")
-		}
+		leaves(before, 30*time.Second)
+		t.Logf("%s was killed: %+v", name, *h.plays(look, 4))
 		h.run(name, "edge", "--config", filepath.Join(h.dir, name+".yaml"))
 		h.eventually(20*time.Second, name+" is back, and players hear of it", func() error {
 			if s := look(); s.Steered < before.Steered+4 || h.metric(name, `weir_cluster_members{state="alive"}`) != 3 {
@@ -238,22 +242,14 @@ func TestPlayersMoveWhenTheirEdgeDies(t *testing.T) {
 	}
 
 	before := look()
+	tier.AtMost(t, "longest stall when edges are killed, s", before.Still, longestStill)
 	gone := h.nodes[h.serving(before)].cmd.Process
 	if err := gone.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = gone.Signal(syscall.SIGCONT) }()
-	h.eventually(25*time.Second, "the player is told to leave", func() error {
-		if s := look(); s.host() == before.host() {
-			return fmt.Errorf("%+v", *s)
-		}
-		return nil
-	})
-	if s := h.plays(look, 2); s.Still > 15 {
-		t.Errorf("the picture stood: %+v", *s)
-	} else {
-		t.Logf("an edge vanished: the picture stood for %.1f s", s.Still)
-	}
+	leaves(before, 15*time.Second) // a minute at most: sooner than hls.js would by itself
+	tier.AtMost(t, "longest stall when an edge vanishes, s", h.plays(look, 2).Still, 15)
 }
 
 // serving returns the name of the edge that a player has its last segment from.
@@ -279,6 +275,7 @@ func (h *house) authority(edge int) string { return strings.TrimPrefix(h.edges[e
 
 // Players that do not know Content Steering play as before: Chromium's own, FFmpeg and mpv.
 func TestPlayersWithoutSteeringPlayOn(t *testing.T) {
+	story(t, tier.Players)
 	tier.Need(t, "ffmpeg", "mpv")
 	h := steeredHouse(t, 2, "2s")
 	b := open(t, servePage(t, h.edges, "/t/"+h.token+"/live/steer/index.m3u8")+"/?engine=native")

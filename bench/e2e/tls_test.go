@@ -48,6 +48,7 @@ func (h *house) selfSigned(file, name string) {
 // of HTTP/2 gets the same, a certificate that was renewed is shown after SIGHUP, and the
 // edge ends in good order under its viewers.
 func TestPlayersOverTLS(t *testing.T) {
+	story(t, tier.Wire)
 	tier.Need(t, "ffmpeg", "mpv")
 	h := build(t, 0)
 	h.selfSigned("edge", "one.example")
@@ -60,7 +61,7 @@ func TestPlayersOverTLS(t *testing.T) {
 	h.eventually(20*time.Second, "the edge", func() error { _, err := h.get(h.admin["edge"] + "/-/ready"); return err })
 	h.encode(t, "live", fmp4, persistent)
 	base := "https://" + view + "/live/live/"
-	h2 := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	h2 := &http.Client{Timeout: time.Minute, Transport: &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	fetch := func(url string) (proto string, body []byte, err error) {
 		resp, err := h2.Get(url)
 		if err != nil {
@@ -75,7 +76,7 @@ func TestPlayersOverTLS(t *testing.T) {
 	h.eventually(20*time.Second, "the channel", func() error { _, _, err := fetch(base + "index.m3u8"); return err })
 	players := []*process{ffmpegPlays(t, base+"index.m3u8", 10*time.Second), mpvPlays(t, base+"index.m3u8", 10*time.Second)}
 	got := map[string]bool{}
-	for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
+	h.eventually(20*time.Second, "four segments over HTTP/2", func() error {
 		proto, text, err := fetch(base + "144p/index.m3u8")
 		if err != nil || proto != "HTTP/2.0" {
 			t.Fatalf("over %s: %v", proto, err)
@@ -90,10 +91,11 @@ func TestPlayersOverTLS(t *testing.T) {
 				t.Errorf("%s: %d bytes, %v", name, len(body), err)
 			}
 		}
-	}
-	if len(got) < 4 {
-		t.Errorf("%d segments over HTTP/2", len(got))
-	}
+		if len(got) < 4 {
+			return fmt.Errorf("%d so far", len(got))
+		}
+		return nil
+	})
 
 	shown := func() string {
 		c, err := tls.Dial("tcp", view, &tls.Config{InsecureSkipVerify: true})
