@@ -36,6 +36,8 @@ func Open(t testing.TB, url string, more ...chromedp.ExecAllocatorOption) (tab c
 		chromedp.ExecPath(Program()), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.Env(home(t)...),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("no-first-run", true), chromedp.Flag("disable-background-networking", true),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true),
+		// The last three render parts of the browser's own window, which costs a processor second.
+		chromedp.Flag("disable-features", "Translate,BlinkGenPropertyTrees,WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI"),
 		chromedp.Flag("autoplay-policy", "no-user-gesture-required"), chromedp.WindowSize(1280, 760))
 	options = append(options, more...)
 	ctx, cancelAllocator := chromedp.NewExecAllocator(context.Background(), options...)
