@@ -13,32 +13,36 @@ COUNT    ?= 10
 ARGS     ?=
 PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
-PKGS      = $$(go list ./... | grep -v -e '/bench/e2e$$' -e '/bench/hosts$$' -e '/bench/sim$$' -e '/bench/trial$$' -e '/bench/growth$$' \
-	-e '/bench/install$$' -e '/bench/manual$$')
+# weir has no C in it. With one setting all builds, tests and checks share Go's cache.
+export CGO_ENABLED = 0
+TIERS     = origin edge wire encoder players deploy docs
+tests     = go run ./bench/tier/run -run '$(value RUN)'
+submake   = $(MAKE) --no-print-directory
+PKGS      = $$(go list ./... | grep -vE '/bench/(chromium|e2e|growth|hosts|install|manual|sim|trial)$$')
 GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -not -path '*/node_modules/*')
 
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
 
-.PHONY: help demo test test-all check build player deps node-tools fmt fmt-check vet unit plain race scenarios e2e h2spec hosts \
-	crash chaos soak pair redundancy archive outage upgrade ten-hours bench-ingest bench-pair bench-chromium bench-peers profile bench-growth compose bench bench-compare fuzz cover compose-keys compose-check clean \
-	package install uninstall installed package-check manual kubernetes warm ahead waiting
+.PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' $(MAKEFILE_LIST))
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ## ---- run it ------------------------------------------------------------
 
-demo: build ## an origin, two edges and a live channel on this machine (ARGS="--duration 30s")
+demo: quick ## an origin, two edges and a live channel on this machine (ARGS="--duration 30s")
 	@bin/weir demo $(ARGS)
 
-build: player ## bin/weir: one static binary
-	@mkdir -p bin
-	CGO_ENABLED=0 go build -trimpath -pgo=cmd/weir/hits.pprof -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
+quick: player ## bin/weir, built the quick way: without the profile, from the packages that the tests have compiled
+	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
+
+build: player ## bin/weir as the packages have it: one static binary, optimised by a profile
+	go build -trimpath -pgo=cmd/weir/hits.pprof -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
 
 player: ## fetch hls.js and uPlot for the demo's and the operator's page; without npm they do without
 	@.ci/player
 
-compose-keys: build ## keys for docker-compose.yml, into deploy/compose/keys (never committed)
+compose-keys: quick ## keys for docker-compose.yml, into deploy/compose/keys (never committed)
 	@deploy/compose/keygen bin/weir deploy/compose/keys
 
 compose: compose-keys ## the same as containers, with three edges, Prometheus and Grafana
@@ -47,7 +51,7 @@ compose: compose-keys ## the same as containers, with three edges, Prometheus an
 
 ## ---- install it --------------------------------------------------------
 
-package: player ## dist/: .deb, .rpm and .tar.gz, and their checksums (ARCHS="amd64 arm64", VERSION=1.2.0)
+package: player ## dist/: .deb, .rpm and .tar.gz, and their checksums, for this machine (ARCHS="amd64 arm64", VERSION=1.2.0)
 	@deploy/package/build
 
 install: ## the same files without a package (PREFIX=/usr/local, DESTDIR=); under sudo, make build comes first
@@ -61,43 +65,71 @@ uninstall: ## remove what make install installed, except configs and recordings
 
 ## ---- test it -----------------------------------------------------------
 
-# check vets everything once, so the later stages need not.
-test: export GOFLAGS = $(shell go env GOFLAGS) -vet=off
-test: ## all that CI runs: installs what is missing, then checks and runs every package once
-	@$(MAKE) --no-print-directory -j2 deps warm
-	@$(MAKE) --no-print-directory player node-tools
-	@$(MAKE) --no-print-directory check
-	@$(MAKE) --no-print-directory unit
-	$(call step,"all green")
+test: ## the short tests of every package and the smoke stories; installs FFmpeg and Chromium (RUN=regexp)
+	@$(submake) -j2 deps precompile TOOLS=test
+	@$(tests) short
 
-test-all: test ## make test, and then the long stages
-	@$(MAKE) --no-print-directory plain
-	@$(MAKE) --no-print-directory -j2 race ahead
-	@$(MAKE) --no-print-directory -j2 scenarios waiting
-	@$(MAKE) --no-print-directory pair
-	@$(MAKE) --no-print-directory e2e
-	@$(MAKE) --no-print-directory installed
-	@$(MAKE) --no-print-directory hosts
-	@$(MAKE) --no-print-directory kubernetes
-	$(call step,"all green")
+check: lint ## gofmt, vet, staticcheck, scripts, Prometheus files and the house rules
+	$(call step,"house rules")
+	@go test -count=1 -vet=off ./internal/lint/...
 
-check: fmt-check vet ## gofmt, vet, staticcheck, house rules, scripts, compose and Prometheus files
+race: ## the short tests of the concurrent packages under the race detector
+	@.ci/deps race
+	@$(tests) race
+
+changed: ## test, check, and the tiers that the changes since a commit call for (BASE=origin/main)
+	@tiers=$$($(tests) changed '$(or $(BASE),$(error name the commit to compare with: BASE=origin/main))'); \
+	echo "tiers for the changes since $(BASE): $${tiers:-none}"; \
+	$(submake) test check; [ -z "$$tiers" ] || $(submake) tiers TIERS="$$tiers"
+
+test-origin: ## tier: ingest, storage, crashes, the pair, older stores
+test-edge: ## tier: caching, tokens, the cluster, other CDNs
+test-wire: ## tier: HTTP, TLS, slow and hostile clients
+test-encoder: ## tier: FFmpeg, RTMP, SRT, transcoding
+test-players: ## tier: hls.js, Shaka, Chromium, mpv, the pages
+test-deploy: ## tier: packages, systemd, compose, Kubernetes, dashboards; as root
+test-docs: ## tier: the commands, and the code in the manual
+$(TIERS:%=test-%):
+	@$(submake) tiers TIERS=$(@:test-%=%)
+
+test-all: ## every test once, and the linters; as root
+	@$(submake) tiers AHEAD=lint
+
+timing: ## the figures that depend on the machine, beside those of the last release; on an idle machine
+	@$(submake) deps
+	@$(tests) timing
+
+deps: ## install the tools of all tiers (Debian, Ubuntu), or say what to install
+	$(call step,"what the tests need")
+	@.ci/deps $(or $(TOOLS),$(TIERS))
+
+# Go compiles while apt installs. The tests report whatever fails here.
+precompile:
+	@go build ./cmd/weir/config ./edge/... ./origin/... >/dev/null 2>&1 || true
+
+tiers:
+	@$(submake) deps
+	@$(submake) -j2 run-tiers ahead
+
+run-tiers:
+	@$(tests) tiers $(TIERS)
+
+# The first stories mostly wait. Meanwhile this builds, at the lowest priority, what later ones need.
+ahead:
+	@nice -n 19 .ci/ahead $(TIERS)
+	@$(if $(AHEAD),nice -n 19 $(submake) $(AHEAD))
+
+lint: fmt-check
+	$(call step,"go vet")
+	@go vet ./...
+	@go vet -tags portable ./internal/wire/...
+	@go vet -C bench/kubernetes ./...
 	$(call step,"staticcheck")
 	@go tool staticcheck ./...
-	$(call step,"house rules")
-	@go test -count=1 ./internal/lint
-	@$(MAKE) --no-print-directory compose-check
-
-deps: ## install what the tests need (Debian, Ubuntu), or say what to install (macOS)
-	$(call step,"what the tests need")
-	@.ci/deps
-
-# While apt installs, this fills Go's cache for check, which reports whatever fails here.
-warm:
-	@{ go vet ./... && go tool staticcheck -version; } >/dev/null 2>&1 || true
-
-node-tools: ## npm packages that the end-to-end tests judge by
-	@.ci/node-tools
+	@staticcheck=$$(go tool -n staticcheck); cd bench/kubernetes; "$$staticcheck" ./...
+	$(call step,"scripts and Prometheus files")
+	@.ci/deps check
+	@.ci/files
 
 fmt: ## gofmt -w
 	@gofmt -s -w $(GOFILES)
@@ -106,95 +138,18 @@ fmt-check:
 	$(call step,"gofmt")
 	@out=$$(gofmt -s -l $(GOFILES)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 
-vet:
-	$(call step,"go vet")
-	@go vet ./...
-	@go vet -tags portable ./internal/wire/...
-
-unit: ## every package once, no race detector: quick
-	@go test $(PKGS) ./bench/sim/...
-
-# The house rules only read files, and check has run them.
-race: ## every package under the race detector
-	$(call step,"race tests")
-	@GORACE=atexit_sleep_ms=0 go test -race -timeout 30m $$(printf '%s\n' $(PKGS) | grep -v '/internal/lint$$')
-
-# The race tests wait much. Meanwhile this builds, at the lowest priority, what later stages need.
-ahead:
-	@nice -n 19 .ci/versitygw >/dev/null
-	@nice -n 19 go test -C bench/kubernetes -run '^$$' ./... >/dev/null
-	@if [ "$$(id -u)" = 0 ] && command -v debootstrap >/dev/null; then \
-		nice -n 19 .ci/rootfs; ARCHS=$$(go env GOARCH) DIST=bin/dist nice -n 19 deploy/package/build; fi
-
-# These stages mostly wait, so the scenarios run beside them on one core and at the lowest priority.
-waiting:
-	@$(MAKE) --no-print-directory crash
-	@$(MAKE) --no-print-directory archive
-	@$(MAKE) --no-print-directory manual
-
-plain: ## what would take minutes under the race detector, without it
-	$(call step,"tests of bytes moved and of many nodes")
-	@go test -run 'CostsItsWindow|NothingIsEverUsedTwice|AnAssetHasGapsForWhat' ./origin
-	@go test ./origin/internal/pair ./origin/internal/archive ./cache
-	@go test -run 'NobodyIsDeclaredDead|DefaultsOfGossipFlap|GossipOfFifty' ./edge/cluster
-	@go test -run 'Scenarios/g' ./bench/sim
-	@go test ./bench/growth
-	$(call step,"an edge whose viewers are called back")
-	@go test ./edge -held
-	$(call step,"HTTP/2 as on systems without epoll")
-	@go test -tags portable -run 'HTTP2Conforms/as_a_rule|RestsAndEnds|AStopCuts|Malformed|OP0[12]' ./internal/wire
-
-scenarios: ## whole clusters in one process under a fake clock
-	$(call step,"scenarios")
-	@nice -n 19 go test -race -timeout 20m ./bench/sim/...
-
-e2e: ## whole binaries: FFmpeg in, real players out
-	$(call step,"end to end")
-	@go test -count=1 -v -timeout 40m ./bench/e2e/...
-
-manual: ## every block of code in README and docs, as it stands
-	$(call step,"the manual")
-	@go test -count=1 -timeout 15m ./bench/manual
-
-installed: ## the packages and make install, on throw-away Debian machines with systemd (as root)
-	$(call step,"packages")
-	@go test -count=1 -v -timeout 20m -parallel 6 ./bench/install
+## ---- try it for longer -------------------------------------------------
 
 package-check: ## both architectures built twice, compared, and inspected by lintian and rpm
 	@ARCHS="amd64 arm64" go test -count=1 -v -timeout 40m -run 'BuiltTwice|Lintian|RPMHas' ./bench/install
 
-h2spec: ## of those, the conformance suite for HTTP/2 against an edge's TLS port
-	@go test -count=1 -v -run TestH2specPassesWhole ./bench/e2e
-
-hosts: ## edges on hosts of their own (network namespaces), killed, cut off, slowed down and lied to
-	$(call step,"hosts")
-	@go test -count=1 -v -timeout 10m -parallel 3 ./bench/hosts
-
-kubernetes: ## deploy/kubernetes: rendered, decoded strictly, and its pods run in namespaces
-	$(call step,"Kubernetes")
-	@go vet -C bench/kubernetes ./...
-	@go test -C bench/kubernetes -count=1 -v -timeout 10m ./...
-
-crash: ## an origin killed 200 times while viewers watch, and a minute's soak
-	$(call step,"crash")
-	@go test -count=1 -v -timeout 20m -run 'TestViewersSurvive|TestTheAudience' ./bench/trial -kills 200
-	@go test -count=1 -v -timeout 10m -run TestSoak ./bench/trial -soak 1m
-
-chaos: ## crash, as often as you like (N=2000, SEED=7)
+chaos: ## an origin killed over and over while viewers watch (N=2000, SEED=7)
 	@go test -count=1 -v -timeout 24h -run TestViewersSurvive ./bench/trial -kills $(N) -seed $(SEED)
 
-pair: player ## two origins and two encoders a channel suffer each fault once while real players watch
-	$(call step,"a pair of origins")
-	@go test -count=1 -v -timeout 20m -parallel 3 -run TestPair ./bench/trial
-
-redundancy: player ## pair, with faults in random order for as long as you like (FOR=2m, SEED=7; SKEW=7m: one clock is ahead)
+redundancy: player ## a pair of origins suffers faults in random order while real players watch (FOR=2m, SEED=7; SKEW=7m: one clock is ahead)
 	@go test -count=1 -v -timeout 24h -parallel 3 -run TestPair ./bench/trial -faults $(or $(FOR),2m) -seed $(SEED) -skew $(or $(SKEW),0)
 
-archive: ## the S3 server killed for twenty seconds under 20 live channels
-	$(call step,"the archive")
-	@go test -count=1 -v -timeout 20m -run TestTheArchive ./bench/trial
-
-outage: ## archive, for as long as you like (FOR=10m)
+outage: ## the S3 server killed under 20 live channels (FOR=10m)
 	@go test -count=1 -v -timeout 24h -run TestTheArchive ./bench/trial -outage $(or $(FOR),10m)
 
 upgrade: ## what another version stored opens whole in this tree, alone and as a pair (REF=v1 ARGS="-specimen /tmp/v1.zip")
@@ -247,10 +202,6 @@ cover: ## coverage of the whole, as coverage/index.html
 	@go test -coverpkg=./... -coverprofile=coverage/profile $(PKGS) ./bench/sim/...
 	@go tool cover -html=coverage/profile -o coverage/index.html
 	@go tool cover -func=coverage/profile | tail -1
-
-compose-check:
-	$(call step,"scripts compose and Prometheus files")
-	@.ci/files
 
 clean: ## what was built
 	rm -rf bin dist coverage bench/e2e/artefacts bench/trial/artefacts

@@ -17,11 +17,10 @@ const (
 // Release returns the path of the weir of a commit. It builds it into bin/releases of this checkout
 // unless it is there.
 func Release(commit string) (weir string, err error) {
-	top, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
+	root, err := checkout()
 	if err != nil {
-		return "", fmt.Errorf("release %s needs a clone of the repository: %w", commit, err)
+		return "", err
 	}
-	root := strings.TrimSpace(string(top))
 	weir = filepath.Join(root, "bin", "releases", "weir-"+commit)
 	if _, err := os.Stat(weir); err == nil {
 		return weir, nil
@@ -31,13 +30,36 @@ func Release(commit string) (weir string, err error) {
 		return "", err
 	}
 	defer os.RemoveAll(dir)
-	unpack := exec.Command("bash", "-o", "pipefail", "-c", `git -C "$1" archive "$2" | tar -x -C "$3"`, "unpack", root, commit, dir)
-	if text, err := unpack.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("unpack commit %s (a shallow clone needs git fetch --unshallow): %w\n%s", commit, err, text)
+	if err := Unpack(commit, dir); err != nil {
+		return "", err
 	}
-	building := fmt.Sprint(weir, ".", os.Getpid()) // no other test sees half a file
+	building := fmt.Sprint(weir, ".", filepath.Base(dir)) // no other test sees half a file
 	if err := Build(dir, building); err != nil {
 		return "", err
 	}
 	return weir, os.Rename(building, weir)
+}
+
+// Unpack writes the source of a commit into a directory, with the scripts that npm has fetched for
+// this checkout's pages.
+func Unpack(commit, dir string) error {
+	root, err := checkout()
+	if err != nil {
+		return err
+	}
+	const script = `git archive "$1" | tar -x -C "$2"; tar -c cmd/weir/demo/vendor cmd/weir/node/admin/vendor | tar -x -C "$2"`
+	unpack := exec.Command("bash", "-eo", "pipefail", "-c", script, "unpack", commit, dir)
+	unpack.Dir = root
+	if text, err := unpack.CombinedOutput(); err != nil {
+		return fmt.Errorf("unpack commit %s (a shallow clone needs git fetch --unshallow): %w\n%s", commit, err, text)
+	}
+	return nil
+}
+
+func checkout() (string, error) {
+	top, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
+	if err != nil {
+		return "", fmt.Errorf("a release is built from a clone of the repository, by git: %w", err)
+	}
+	return strings.TrimSpace(string(top)), nil
 }

@@ -25,6 +25,10 @@ const (
 	Timing  Name = "timing"
 )
 
+// TiersKey names the variable of the environment in which the runner lists the tiers that it runs,
+// with commas between them.
+const TiersKey = "WEIR_TEST_TIERS"
+
 // The reasons for which [Long] and [Unraced] skip a test. The runner tells them from other skips.
 const (
 	SkipLong    = "tier: runs without -short"

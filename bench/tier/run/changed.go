@@ -1,0 +1,40 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"weir/bench/tier"
+)
+
+// printChanged prints the tiers for all that differs from a commit, whether committed or not.
+func printChanged(base string) error {
+	var files []string
+	for _, args := range [][]string{
+		{"diff", "-z", "--name-only", "--no-renames", "--end-of-options", base, "--"},
+		{"ls-files", "-z", "--others", "--exclude-standard"},
+	} {
+		git := exec.Command("git", args...)
+		git.Stderr = os.Stderr
+		out, err := git.Output()
+		if err != nil {
+			return fmt.Errorf("list the changes since %q (BASE): %w", base, err)
+		}
+		files = append(files, strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 })...)
+	}
+	fmt.Println(join(pick(files), " "))
+	return nil
+}
+
+// pick returns the tiers that changes to files call for.
+func pick(files []string) []tier.Name {
+	return slices.DeleteFunc(areas(), func(area tier.Name) bool {
+		return !slices.ContainsFunc(files, func(file string) bool {
+			tiers := tiersOf(file)
+			return tiers == nil || slices.Contains(tiers, area)
+		})
+	})
+}

@@ -1,0 +1,97 @@
+// Command run runs weir's tests for the Makefile, from the root of the repository.
+//
+//	run short            the short tests of every package, then the smoke stories
+//	run race             the short tests of the concurrent packages, under the race detector
+//	run tiers TIER...    each test of these tiers once; "all" stands for every tier
+//	run timing           the tests that measure, against this tree and against the last release
+//	run changed COMMIT   prints the tiers that the changes since a commit call for
+//
+// It builds weir once for all tests, and ends with the slowest tests and the counts. The flag -run
+// takes a regular expression, and leaves out the tests whose names do not match.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"go/build"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"weir/bench/tier"
+)
+
+func main() {
+	only := flag.String("run", "", "run only the tests whose names match this regular expression")
+	flag.Parse()
+	if flag.Arg(0) == "changed" {
+		os.Exit(exitCode(printChanged(flag.Arg(1))))
+	}
+	os.Exit(tier.WithBinary(func(weir string) int { return exitCode(run(weir, *only, flag.Args())) }))
+}
+
+func exitCode(err error) int {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "tests:", err)
+		return 1
+	}
+	return 0
+}
+
+func run(weir, only string, args []string) error {
+	if len(args) == 0 {
+		return errors.New("name what to run: short, race, tiers, timing or changed")
+	}
+	pattern, err := regexp.Compile(only)
+	if err != nil {
+		return fmt.Errorf("-run: %w", err)
+	}
+	all, err := scan(os.DirFS("."), build.Default)
+	if err != nil {
+		return err
+	}
+	r := &runner{all: all, report: newReport(os.Stdout), env: []string{tier.BinaryKey + "=" + weir}}
+	tests := all.where(func(t test) bool { return pattern.MatchString(t.name) })
+
+	switch args[0] {
+	case "short":
+		r.short(tests)
+	case "race":
+		r.race(tests)
+	case "tiers":
+		tiers, err := parseTiers(args[1:])
+		if err != nil {
+			return err
+		}
+		r.tiers(tiers, tests)
+	case "timing":
+		r.timing(tests)
+	default:
+		return fmt.Errorf("%q is none of short, race, tiers, timing and changed", args[0])
+	}
+	return r.report.close()
+}
+
+func parseTiers(words []string) (tiers []tier.Name, err error) {
+	for _, word := range words {
+		switch name := tier.Name(word); {
+		case word == "all":
+			return areas(), nil
+		case slices.Contains(areas(), name):
+			tiers = append(tiers, name)
+		default:
+			return nil, fmt.Errorf("%q is none of the tiers %s", word, join(areas(), ", "))
+		}
+	}
+	return tiers, nil
+}
+
+func join(tiers []tier.Name, separator string) string {
+	var words []string
+	for _, name := range tiers {
+		words = append(words, string(name))
+	}
+	return strings.Join(words, separator)
+}

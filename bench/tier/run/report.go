@@ -1,0 +1,244 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/bench/tier"
+)
+
+// An outcome is how a test ended.
+type outcome uint8
+
+const (
+	unfinished outcome = iota
+	passed
+	failed
+	skipped
+	leftToTier     // by tier.Long
+	leftToPlainRun // by tier.Unraced
+)
+
+// A result is what one run of a test or subtest has said. That of a package has no name.
+type result struct {
+	id
+	variant string
+	outcome outcome
+	seconds float64
+	output  []string // kept only if it has not passed
+	figures []tier.Figure
+}
+
+func (r *result) String() string {
+	if r.variant == "" {
+		return r.id.String()
+	}
+	return fmt.Sprintf("%s (%s)", r.id, r.variant)
+}
+
+func (r *result) isTopLevel() bool { return r.name != "" && !strings.Contains(r.name, "/") }
+
+// A report collects the results of all calls of go test. It prints each package and each failure at
+// once, and a summary at the end.
+type report struct {
+	began time.Time
+
+	mu      sync.Mutex // guards what follows
+	out     io.Writer
+	results map[string]*result // by their String; a later run replaces an earlier one
+	faults  []string           // failures that no result shows
+}
+
+func newReport(out io.Writer) *report {
+	return &report{began: time.Now(), out: out, results: map[string]*result{}}
+}
+
+func (r *report) step(name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fmt.Fprintf(r.out, "\n=== %s  %s\n", time.Now().Format(time.TimeOnly), name)
+}
+
+func (r *report) fail(fault string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.faults = append(r.faults, fault)
+}
+
+// An event is a line of go test -json.
+type event struct {
+	Action, Package, Test, Output, Key, Value string
+	Elapsed                                   float64
+}
+
+// read takes in the events of one call of go test, and reports whether they show a failure.
+func (r *report) read(events io.Reader, variant string) (anyFailed bool) {
+	running := map[id]*result{}
+	lines := bufio.NewReader(events)
+	for {
+		line, err := lines.ReadBytes('\n')
+		if err != nil {
+			return anyFailed
+		}
+		var e event
+		if json.Unmarshal(line, &e) != nil {
+			e = event{Action: "build-output", Output: string(line)}
+		}
+		anyFailed = anyFailed || e.Action == "fail"
+		r.take(e, variant, running)
+	}
+}
+
+func (r *report) take(e event, variant string, running map[id]*result) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e.Package == "" { // the compiler's
+		fmt.Fprint(r.out, e.Output)
+		return
+	}
+	key := id{strings.TrimPrefix(e.Package, "weir/"), e.Test}
+	if running[key] == nil {
+		running[key] = &result{id: key, variant: variant}
+	}
+	switch res := running[key]; e.Action {
+	case "output":
+		if !strings.HasPrefix(e.Output, "=== ") {
+			res.output = append(res.output, e.Output)
+		}
+	case "attr":
+		var figure tier.Figure
+		if e.Key == tier.FigureAttr && json.Unmarshal([]byte(e.Value), &figure) == nil {
+			res.figures = append(res.figures, figure)
+		}
+	case "pass", "fail", "skip":
+		if e.Test == "" { // a panic or a timeout leaves tests unfinished
+			for _, other := range running {
+				if other.dir == key.dir && other != res && other.outcome == unfinished {
+					r.end(other, e.Action, 0)
+				}
+			}
+		}
+		r.end(res, e.Action, e.Elapsed)
+	}
+}
+
+// end records a result, and prints it if it is a failure or that of a package.
+func (r *report) end(res *result, action string, seconds float64) {
+	said := strings.Join(res.output, "")
+	switch res.seconds = seconds; {
+	case action == "fail":
+		res.outcome = failed
+		fmt.Fprint(r.out, said)
+	case action == "pass":
+		res.outcome, res.output = passed, nil
+	case strings.Contains(said, tier.SkipLong):
+		res.outcome = leftToTier
+	case strings.Contains(said, tier.SkipUnraced):
+		res.outcome = leftToPlainRun
+	default:
+		res.outcome = skipped
+	}
+	if res.name == "" && res.outcome == passed {
+		fmt.Fprintf(r.out, "ok  \t%s\t%.1fs\n", res, seconds)
+	}
+	if earlier := r.results[res.String()]; earlier != nil && earlier.outcome == failed {
+		return // a test whose other subtests pass in the run without the race detector has still failed
+	}
+	r.results[res.String()] = res
+}
+
+// where returns results in the order of their names.
+func (r *report) where(keep func(*result) bool) (found []*result) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(r.results)) {
+		if keep(r.results[name]) {
+			found = append(found, r.results[name])
+		}
+	}
+	return found
+}
+
+func (r *report) failed() bool { return len(r.failures()) > 0 }
+
+// failures lists the tests and packages that have failed, and the other faults.
+func (r *report) failures() (names []string) {
+	for _, res := range r.where(func(res *result) bool { return res.outcome == failed && !strings.Contains(res.name, "/") }) {
+		names = append(names, res.String())
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return append(names, r.faults...)
+}
+
+// unraced returns the tests and subtests of a package that have asked to run without the race detector.
+func (r *report) unraced(dir string) (names []string) {
+	for _, res := range r.where(func(res *result) bool { return res.dir == dir && res.outcome == leftToPlainRun }) {
+		names = append(names, res.name)
+	}
+	return names
+}
+
+// expect fails the run unless each of the tests has run, and those that measure are in the tier
+// that judges their figures.
+func (r *report) expect(tests set) {
+	ran, measured := map[id]bool{}, map[id]bool{}
+	for _, res := range r.where(func(res *result) bool { return res.variant == "" }) {
+		ran[res.id] = res.outcome != leftToTier && res.outcome != leftToPlainRun
+		if top, _, _ := strings.Cut(res.name, "/"); len(res.figures) > 0 {
+			measured[id{res.dir, top}] = true
+		}
+	}
+	for _, t := range tests {
+		if !ran[t.id] {
+			r.fail(fmt.Sprint(t.id, " did not run"))
+		} else if measured[t.id] && !t.in(tier.Timing) {
+			r.fail(fmt.Sprint(t.id, " calls tier.AtMost, but does not name tier.Timing"))
+		}
+	}
+}
+
+// close prints the summary, and returns an error unless tests have run and all is well.
+func (r *report) close() error {
+	tests := r.where((*result).isTopLevel)
+	count := map[outcome]int{}
+	for _, res := range tests {
+		count[res.outcome]++
+	}
+	r.step("the slowest tests")
+	slices.SortStableFunc(tests, func(a, b *result) int { return cmp.Compare(b.seconds, a.seconds) })
+	for _, res := range tests[:min(20, len(tests))] {
+		fmt.Fprintf(r.out, "%7.1fs  %s\n", res.seconds, res)
+	}
+	fmt.Fprintln(r.out)
+	for _, res := range r.where(func(res *result) bool {
+		return res.outcome == skipped && res.name != "" && !strings.HasPrefix(res.name, "Fuzz")
+	}) {
+		fmt.Fprintf(r.out, "skipped: %s: %s\n", res, strings.TrimSpace(res.output[max(0, len(res.output)-2)]))
+	}
+	failures := r.failures()
+	for _, name := range failures {
+		fmt.Fprintln(r.out, "FAILED:", name)
+	}
+	fmt.Fprintf(r.out, "The run took %v.", time.Since(r.began).Round(time.Second))
+	if left := count[leftToTier] + count[leftToPlainRun]; left > 0 {
+		fmt.Fprintf(r.out, " It left %d tests to the tiers.", left)
+	}
+	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", count[passed], count[failed], count[skipped])
+	switch {
+	case len(failures) > 0:
+		return errors.New("the run has failed")
+	case count[passed] == 0:
+		return errors.New("no test has run")
+	}
+	return nil
+}

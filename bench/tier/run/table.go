@@ -1,0 +1,155 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"weir/bench/tier"
+)
+
+const (
+	origin  = tier.Origin
+	edge    = tier.Edge
+	wire    = tier.Wire
+	encoder = tier.Encoder
+	players = tier.Players
+	deploy  = tier.Deploy
+	docs    = tier.Docs
+)
+
+// areas returns the tiers that together hold every test.
+func areas() []tier.Name { return []tier.Name{origin, edge, wire, encoder, players, deploy, docs} }
+
+// paths gives the tiers of a file, or of a directory and all below it; the longest path counts. The
+// tests there belong to these tiers, and a change there calls for them. A change to a path that is
+// not listed calls for every tier, and a test there must name its own.
+var paths = map[string][]tier.Name{
+	"origin":                       {origin},
+	"origin/catalog":               {origin, players, docs},
+	"origin/film":                  {origin, encoder},
+	"origin/playout":               {origin, players},
+	"origin/internal/live":         {origin, players},
+	"origin/internal/multivariant": {origin, players},
+	"origin/internal/playback":     {origin, players},
+	"edge":                         {edge},
+	"edge/internal/live":           {edge, players},
+	"edge/internal/stitch":         {edge, origin},
+	"edge/steering":                {edge, players},
+	"cache":                        {edge},
+	"token":                        {edge, docs},
+	"playlist":                     {players, origin, edge},
+
+	"internal/audio":    {encoder, origin},
+	"internal/blob":     {origin},
+	"internal/cmaf":     {encoder, origin},
+	"internal/disk":     {origin, edge},
+	"internal/dns":      {wire},
+	"internal/encoder":  {encoder},
+	"internal/faultlog": {wire},
+	"internal/keyring":  {origin},
+	"internal/language": {encoder},
+	"internal/limit":    {wire},
+	"internal/lint":     {docs},
+	"internal/metric":   {deploy},
+	"internal/mpegts":   {encoder, origin},
+	"internal/seglog":   {origin},
+	"internal/spool":    {wire, origin, edge},
+	"internal/synctest": {origin, edge},
+	"internal/textfile": {docs},
+	"internal/upstream": {wire, edge},
+	"internal/web":      {wire, origin, edge},
+	"internal/wire":     {wire},
+
+	"cmd/weir":            {docs, encoder},
+	"cmd/weir/config":     {docs, deploy},
+	"cmd/weir/demo":       {players, deploy},
+	"cmd/weir/doctor":     {docs, deploy},
+	"cmd/weir/hits.pprof": {deploy},
+	"cmd/weir/node":       {origin, edge, encoder, docs},
+	"cmd/weir/node/admin": {players, docs},
+	"cmd/weir/node/jobs":  {encoder},
+	"cmd/weir/node/link":  {origin},
+
+	"bench":            areas(),
+	"bench/e2e":        nil,
+	"bench/growth":     {edge},
+	"bench/hosts":      {edge},
+	"bench/install":    {deploy},
+	"bench/kubernetes": {deploy},
+	"bench/manual":     {docs},
+	"bench/peers":      {wire},
+	"bench/sim":        {edge},
+	"bench/trial":      {origin},
+
+	"deploy":             {deploy, docs},
+	"Dockerfile":         {deploy},
+	"docker-compose.yml": {deploy},
+	"docs":               {docs},
+	"CHANGELOG.md":       {},
+	"CONTRIBUTING.md":    {},
+	// bench/install and bench/kubernetes run blocks of these pages.
+	"README.md":          {docs, deploy},
+	"docs/install.md":    {docs, deploy},
+	"docs/kubernetes.md": {docs, deploy},
+	"docs/operations.md": {docs, deploy},
+	"docs/quickstart.md": {docs, deploy},
+	"docs/tokens.md":     {docs, deploy},
+}
+
+// tiersOf returns the tiers of a path, or nil if it is not listed.
+func tiersOf(path string) []tier.Name {
+	for {
+		if tiers, ok := paths[path]; ok {
+			return tiers
+		}
+		i := strings.LastIndexByte(path, '/')
+		if i < 0 {
+			return nil
+		}
+		path = path[:i]
+	}
+}
+
+// A suite is a package of stories through the binary. The race detector would watch only the
+// tests' own code, so they run without it. They mostly wait, so several run side by side.
+type suite struct {
+	dir      string
+	parallel int
+}
+
+// smokeDir is the suite whose short tests are the smoke stories.
+const smokeDir = "bench/e2e"
+
+// suites run in this order: those that need a long build come last.
+var suites = []suite{
+	{smokeDir, 4}, {"bench/hosts", 4}, {"bench/trial", 4}, {"bench/manual", 8}, {"bench/growth", 1}, {"bench/install", 6}, {"bench/kubernetes", 2},
+}
+
+func isSuite(dir string) bool {
+	return slices.ContainsFunc(suites, func(s suite) bool { return s.dir == dir })
+}
+
+// concurrent are the packages, with those below them, whose short tests make race runs.
+var concurrent = []string{
+	"cache", "edge", "origin", "token", "cmd/weir/node",
+	"internal/limit", "internal/seglog", "internal/spool", "internal/upstream", "internal/web", "internal/wire",
+}
+
+// patient are the packages, with those below them, that never look at the real clock. They run at
+// the lowest priority, on the processor time that the other tests leave.
+var patient = []string{"bench/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}
+
+func within(dir string, roots []string) bool {
+	return slices.ContainsFunc(roots, func(root string) bool { return dir == root || strings.HasPrefix(dir, root+"/") })
+}
+
+// A variant is a further run of a package, in which its tests reach other code.
+type variant struct {
+	dir, name string
+	flags     []string
+}
+
+var variants = []variant{
+	{"edge", "viewers are called back", []string{"-held"}},
+	{"internal/wire", "without epoll", []string{"-tags", "portable", "-run", "HTTP2Conforms/as_a_rule|RestsAndEnds|AStopCuts|Malformed|OP0[12]"}},
+}

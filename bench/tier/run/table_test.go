@@ -1,0 +1,108 @@
+package main
+
+import (
+	"go/build"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"weir/bench/tier"
+)
+
+func repository() fs.FS { return os.DirFS("../../..") }
+
+// strays returns the tests that no tier runs, because they are in none or no build has them.
+func strays(t *testing.T, files fs.FS) (names []string) {
+	t.Helper()
+	inTier := map[id]bool{}
+	for _, target := range []struct{ os, tag string }{{"linux", "race"}, {"linux", "portable"}, {"darwin", "race"}} {
+		context := build.Default
+		context.GOOS, context.BuildTags = target.os, []string{target.tag}
+		tests, err := scan(files, context)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, test := range tests {
+			inTier[test.id] = test.in(areas()...)
+		}
+	}
+	err := eachTestFile(files, func(file string) error {
+		tests, err := scanFile(files, file)
+		for _, test := range tests {
+			if !inTier[test.id] {
+				names = append(names, test.String())
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
+// A test that is in no tier would never run.
+func TestEveryTestBelongsToATier(t *testing.T) {
+	for _, name := range strays(t, repository()) {
+		t.Errorf("%s is in no tier: list its package in table.go, or have it name a tier", name)
+	}
+}
+
+func TestATestOutsideTheTiersIsFound(t *testing.T) {
+	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text)} }
+	got := strays(t, fstest.MapFS{
+		"edge/new/a_test.go":  file("package a\nfunc TestListed() {}"),
+		"edge/new/b_test.go":  file("//go:build slow\n\npackage a\nfunc TestTagged() {}"),
+		"fresh/a_test.go":     file("package a\nfunc FuzzNew() {}\nfunc TestMain() {}\nfunc Testify() {}\nfunc Example() {}\nfunc ExampleRun() {\n// Output: 1\n}"),
+		"bench/e2e/a_test.go": file("package a\nfunc TestNamed() { story(t, tier.Wire) }\nfunc TestTimed() { story(t, tier.Timing) }"),
+	})
+	if want := []string{"bench/e2e TestTimed", "edge/new TestTagged", "fresh FuzzNew", "fresh ExampleRun"}; !slices.Equal(got, want) {
+		t.Errorf("found %q, want %q", got, want)
+	}
+}
+
+// After a package has moved, its old row would pick nothing.
+func TestTheTablesNameOnlyWhatExists(t *testing.T) {
+	named := slices.Concat(slices.Collect(maps.Keys(paths)), concurrent, patient)
+	for _, s := range suites {
+		named = append(named, s.dir)
+	}
+	for _, v := range variants {
+		named = append(named, v.dir)
+	}
+	for _, path := range named {
+		if _, err := fs.Stat(repository(), path); err != nil {
+			t.Errorf("table.go: %v", err)
+		}
+	}
+}
+
+func TestChangesPickTheirTiers(t *testing.T) {
+	f := func(files, want string) {
+		t.Helper()
+		if got := join(pick(strings.Fields(files)), " "); got != want {
+			t.Errorf("%s picks %q, want %q", files, got, want)
+		}
+	}
+	const all = "origin edge wire encoder players deploy docs"
+	f("", "")
+	f("CHANGELOG.md", "")
+	f("origin/ingest.go", "origin")
+	f("origin/internal/live/playlist.go", "origin players")
+	f("docs/purge.md cache/shelf/new.go", "edge docs")
+	f("docs/install.md", "deploy docs")
+	f("origins/new.go", all)
+	f("go.mod", all)
+	f("Makefile", all)
+	f("bench/e2e/house_test.go", all)
+}
+
+func TestAnUnknownTierIsRefused(t *testing.T) {
+	if _, err := parseTiers([]string{string(tier.Edge), "egde"}); err == nil || !strings.Contains(err.Error(), `"egde"`) {
+		t.Errorf("the error is %v", err)
+	}
+}

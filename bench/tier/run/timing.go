@@ -1,0 +1,92 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"text/tabwriter"
+
+	"weir/bench/tier"
+)
+
+// timing runs each test that measures alone, first against the last release and then against this
+// tree. The run fails if a figure of this tree misses its bar.
+func (r *runner) timing(tests set) {
+	tests = tests.where(func(t test) bool { return t.in(tier.Timing) })
+	r.report.step("release " + tier.LastRelease)
+	weir, err := tier.Release(tier.LastRelease)
+	if err != nil {
+		r.report.fail(err.Error())
+		return
+	}
+	tree, err := os.MkdirTemp("", "weir-timing-")
+	if err == nil {
+		defer os.RemoveAll(tree)
+		err = transplant(tree)
+	}
+	if err != nil {
+		r.report.fail(err.Error())
+		return
+	}
+
+	// The release may fail a newer test, or lack what it needs to compile. It then has no figure.
+	release := &runner{all: r.all, report: newReport(io.Discard), env: []string{tier.BinaryKey + "=" + weir}}
+	for _, t := range tests {
+		r.report.step(t.String())
+		alone := call{flags: []string{"-parallel", "1"}, env: []string{tier.TimingKey + "=1"}}
+		old := alone
+		if !isSuite(t.dir) {
+			old.tree = tree
+		}
+		release.goTest(old, []string{t.dir}, "-run", exactly([]string{t.name}))
+		r.goTest(alone, []string{t.dir}, "-run", exactly([]string{t.name}))
+	}
+	r.report.expect(tests)
+	r.report.step("figures")
+	compare(r.report, release.report)
+}
+
+// transplant fills a directory with the code of the last release and the tests of this tree, for
+// the tests that measure within their own process.
+func transplant(dir string) error {
+	if err := tier.Unpack(tier.LastRelease, dir); err != nil {
+		return err
+	}
+	const script = `find "$1" -name '*_test.go' -delete
+		git ls-files -z --cached --others --exclude-standard -- '*_test.go' '*/testdata/*' '*test/*.go' bench |
+			tar -c --null --ignore-failed-read -T - | tar -x -C "$1"`
+	if text, err := exec.Command("bash", "-eo", "pipefail", "-c", script, "transplant", dir).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy the tests into the release's tree: %w\n%s", err, text)
+	}
+	return nil
+}
+
+// compare prints the figures of a run beside those of the release, and fails it for each that misses its bar.
+func compare(now, release *report) {
+	measured := func(res *result) bool { return len(res.figures) > 0 }
+	before := map[string][]string{} // a test may report a figure more than once
+	for _, res := range release.where(measured) {
+		for _, f := range res.figures {
+			before[res.String()+f.Name] = append(before[res.String()+f.Name], f.Value)
+		}
+	}
+	table := tabwriter.NewWriter(now.out, 0, 0, 2, ' ', 0)
+	for _, res := range now.where(measured) {
+		fmt.Fprintf(table, "\n%s\n\tbar\t%s\tthis tree\n", res, tier.LastRelease)
+		for _, f := range res.figures {
+			key, old, verdict := res.String()+f.Name, "", ""
+			if len(before[key]) > 0 {
+				old, before[key] = before[key][0], before[key][1:]
+			}
+			if f.Missed {
+				verdict = "  MISSED"
+				now.fail(fmt.Sprintf("%s: %s is %s, and the bar is %s", res, f.Name, f.Value, f.Bar))
+			}
+			fmt.Fprintln(table, strings.Join([]string{"  " + f.Name, f.Bar, cmp.Or(old, "-"), f.Value + verdict}, "\t"))
+		}
+	}
+	_ = table.Flush() // like the report's other lines
+}
