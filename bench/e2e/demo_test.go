@@ -2,10 +2,12 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,7 +28,7 @@ func TestDemoIsPlayableWithinSixSeconds(t *testing.T) {
 			t.Errorf("%s left behind: %q", p.name, left)
 		}
 	}
-	p := start(t, "demo", weirBinary, "demo", "--viewers", "50")
+	p := startDemo(t, exec.Command(weirBinary, "demo", "--viewers", "50"))
 	playing := regexp.MustCompile(`(?s)FFmpeg, testsrc2.*playable\s+([0-9.]+) s after the start.*edges 2 of 2 [^\n]*swarm [1-9]\d*, stalls \d+, failures (\d+)\n`)
 	var m []string
 	eventually(t, 30*time.Second, "viewers play through two edges", func() error {
@@ -48,8 +50,30 @@ func TestDemoIsPlayableWithinSixSeconds(t *testing.T) {
 	}
 	stopped(p, p.end(20*time.Second))
 
-	p = start(t, "demo with a duration", weirBinary, "demo", "--duration", lasting(5*time.Second, 15*time.Second).String(), "--viewers", "50")
+	p = startDemo(t, exec.Command(weirBinary, "demo", "--duration", lasting(5*time.Second, 15*time.Second).String(), "--viewers", "50"))
 	stopped(p, p.wait(40*time.Second))
+}
+
+// demoPorts is held while a demo chooses its ports: two at once would find the same ones free.
+var demoPorts sync.Mutex
+
+// startDemo returns once the demo has printed its addresses, or has ended.
+func startDemo(t *testing.T, cmd *exec.Cmd) *process {
+	t.Helper()
+	demoPorts.Lock()
+	defer demoPorts.Unlock()
+	p := launch(t, "demo", cmd)
+	eventually(t, 2*time.Minute, "the demo starts", func() error { // make demo builds first
+		select {
+		case <-p.done:
+		default:
+			if !strings.Contains(p.tail(1<<20), "\nffplay ") {
+				return errNotYet
+			}
+		}
+		return nil
+	})
+	return p
 }
 
 // groupOf returns the processes that are of the group pid leads, or led.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -24,7 +25,7 @@ import (
 func TestEveryPanelShowsDataOfTheDemo(t *testing.T) {
 	story(t, tier.Deploy)
 	tier.Need(t, "ffmpeg", "prometheus")
-	demo := start(t, "demo", weirBinary, "demo", "--low-latency", "--viewers", "6")
+	demo := startDemo(t, exec.Command(weirBinary, "demo", "--low-latency", "--viewers", "6"))
 	h := nodesWithDisksAndTLS(t)
 	var playlist string
 	eventually(t, 30*time.Second, "the demo", func() error {

@@ -235,13 +235,6 @@ drain: {delay: 0s}
 	return h
 }
 
-// kill ends all nodes.
-func (h *house) kill() {
-	for _, p := range h.nodes {
-		p.kill()
-	}
-}
-
 func (h *house) file(name, text string) {
 	h.t.Helper()
 	if err := os.WriteFile(filepath.Join(h.dir, name), []byte(text), 0o600); err != nil {
