@@ -69,22 +69,26 @@ func (a *audit) run(ctx context.Context) {
 		}
 	}
 	for _, o := range a.origins {
-		a.crew.Go(func() { a.countWaits(ctx, o) })
+		a.crew.Go(func() { a.noteRises(ctx, o, expiredWaits, &a.record.expiries) })
+		a.crew.Go(func() { a.noteRises(ctx, o, healedSplits, &a.record.heals) })
 	}
 	a.crew.Wait()
 }
 
-var expiredWaits = regexp.MustCompile(`(?m)^weir_origin_peer_waits_expired_total (.*)`)
+var (
+	expiredWaits = regexp.MustCompile(`(?m)^weir_origin_peer_waits_expired_total (.*)`)
+	healedSplits = regexp.MustCompile(`(?m)^weir_origin_lead_changes_total\{reason="split_healed"\} (.*)`)
+)
 
-// countWaits notes when an origin has given up waiting for its peer.
-func (a *audit) countWaits(ctx context.Context, o *originHost) {
+// noteRises adds to a list of the record when a counter of an origin has risen.
+func (a *audit) noteRises(ctx context.Context, o *originHost, counter *regexp.Regexp, rises *[]period) {
 	was, since := "0", time.Now()
 	paced(ctx, time.Second, func() {
 		asked := time.Now()
 		page, _ := a.get(ctx, "http://"+o.admin+"/metrics") // the origin may be down
-		if m := expiredWaits.FindSubmatch(page); m != nil {
+		if m := counter.FindSubmatch(page); m != nil {
 			if is := string(m[1]); is != was && is != "0" {
-				a.record.add(func() { a.record.expiries = append(a.record.expiries, period{since, time.Now()}) })
+				a.record.add(func() { *rises = append(*rises, period{since, time.Now()}) })
 			}
 			was, since = string(m[1]), asked
 		}

@@ -2,6 +2,7 @@ package trial
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -73,6 +74,22 @@ func (p *players) play() {
 			}
 			if playing < p.count {
 				err = fmt.Errorf("%d of %d do", playing, p.count)
+			}
+		})
+		return err
+	})
+}
+
+// reach returns when each player has shown a picture that was taken after a time.
+func (p *players) reach(t time.Time) {
+	r := p.record
+	p.await("all players get past the last fault", func() (err error) {
+		p.collect()
+		r.add(func() {
+			for name, seen := range r.screens {
+				if last := seen[len(seen)-1].picture; last.taken() <= t.Sub(r.began) {
+					err = errors.Join(err, fmt.Errorf("%s shows %v", name, last))
+				}
 			}
 		})
 		return err

@@ -23,6 +23,7 @@ type record struct {
 	pauses     []period            // of the machine
 	pagePauses []period            // of the browser
 	expiries   []period            // in each, an origin showed a change that its peer had not acknowledged
+	heals      []period            // in each, an origin found that both had led
 	outages    map[string][]period // by origin
 	readings   map[reader][]reading
 	files      map[string]file // by path
@@ -171,10 +172,12 @@ func paused(pauses []period, p period) (sum time.Duration) {
 }
 
 // inSplit reports whether the origins may both have led at a time: by a fault, or because the
-// machine stood still for nearly the second after which each takes the other for lost.
+// machine stood still for nearly the second after which each takes the other for lost, and an origin then
+// reported a split. A report alone explains nothing: a frozen leader makes one too, and so would a bug.
 func (r *record) inSplit(t time.Time) bool {
 	return slices.ContainsFunc(r.splits, period{t, t}.meets) || slices.ContainsFunc(r.pauses, func(p period) bool {
-		return p.to.Sub(p.from) > 700*time.Millisecond && period{t.Add(-2 * target), t}.meets(p)
+		return p.to.Sub(p.from) > 700*time.Millisecond && period{t.Add(-2 * target), t}.meets(p) &&
+			slices.ContainsFunc(r.heals, period{p.from, p.to.Add(2 * target)}.meets)
 	})
 }
 

@@ -26,7 +26,7 @@ var (
 // off. Viewers of the edge see one discontinuity where the encoder changes, and nothing else.
 func TestPairHidesEveryFault(t *testing.T) {
 	tier.In(t, tier.Timing)
-	story(t)
+	tier.Long(t) // not beside the other stories: an origin that they hold up for a second is a second fault
 	needPlayers(t)
 	if *faultsFor > 0 { // a long run has the machine to itself, so the rules of real time count too
 		s := chosenSeed(t)
@@ -92,7 +92,7 @@ func try(t *testing.T, p plan) *record {
 	}
 	last := time.Now()
 	audit.compare()
-	time.Sleep(time.Until(last.Add(target))) // until players have reached the last fault
+	players.reach(last)
 	players.stop()
 	stop()
 	crew.Wait()

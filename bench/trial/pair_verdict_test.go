@@ -49,6 +49,12 @@ func TestPairJudgesCanFail(t *testing.T) {
 
 	f("two names", func() { shows("origin1", 2, "a"); shows("origin2", 2, "b") }, oneContentPerNumber)
 	f("two names in a split", func() { split(); shows("origin1", 2, "a"); shows("origin2", 2, "b") })
+	pause := func() { r.pauses = []period{{at(0.5), at(1.5)}} }
+	heal := func() { r.heals = []period{{at(2), at(3)}} }
+	twoNames := func() { shows("origin1", 2, "a"); shows("origin2", 2, "b") }
+	f("two names after a pause", func() { pause(); twoNames() }, oneContentPerNumber)
+	f("two names in a split without a cause", func() { heal(); twoNames() }, oneContentPerNumber)
+	f("two names in a split after a pause", func() { pause(); heal(); twoNames() })
 	f("a split changes the past", func() { split(); shows("origin1", 0, "a"); shows("origin2", 2, "b") }, oneContentPerNumber)
 	f("an edge changes origins in a split", func() { split(); shows(edgeName, 2, "a"); shows(edgeName, 3, "b") }, rulebook)
 	f("an origin takes back what it listed", func() { split(); shows("origin1", 2, "a"); shows("origin1", 3, "b") }, rulebook)
