@@ -40,16 +40,17 @@ type audience struct {
 	newest   map[string]uint64       // number of the newest segment with media, by rendition
 	opened   map[string]uint64       // number of the newest segment seen by parts before it was whole
 	parts    map[string]bool         // seen listed
+	uploads  map[string][]period     // of segments by chunks that the origin accepted, by rendition
 }
 
-// backBar is within what playlists are there after a start, on a quiet machine. From then on a
-// life that has served a playlist owes it to every request.
+// backBar is within what playlists are there after a start, on a quiet machine.
 const backBar = 10 * time.Second
 
 func newAudience(n *node, channel string) *audience {
 	return &audience{n: n, channel: channel, every: 80 * time.Millisecond, dice: rand.New(rand.NewPCG(1, 3)),
 		broken: map[string]int{}, first: map[string]string{}, sums: map[string][32]byte{}, waits: map[int64]time.Duration{},
-		turned: map[string]int{}, newest: map[string]uint64{}, opened: map[string]uint64{}, parts: map[string]bool{}}
+		turned: map[string]int{}, newest: map[string]uint64{}, opened: map[string]uint64{}, parts: map[string]bool{},
+		uploads: map[string][]period{}}
 }
 
 // roll returns a number below n.
@@ -100,15 +101,13 @@ func (a *audience) prove(proof, what string) {
 	}
 }
 
-// slidesThroughGaps reports whether a playlist is a full window that begins with a gap. After a restart the origin
-// may publish more than a window at once. It lists all of that until the next segment, which can come before the
-// next poll.
-func slidesThroughGaps(m *playlist.Media) bool {
+// full reports whether a playlist is long enough to have dropped segments. Only then can a viewer have missed some.
+func full(m *playlist.Media) bool {
 	var total time.Duration
 	for i := range m.Segments {
 		total += m.Segments[i].Duration
 	}
-	return total >= 3*time.Duration(m.TargetDuration)*time.Second && m.Segments[0].Gap
+	return total >= 3*time.Duration(m.TargetDuration)*time.Second
 }
 
 // watch polls the media playlist of a rendition until ctx is done.
@@ -117,16 +116,15 @@ func (a *audience) watch(ctx context.Context, rendition string) {
 	rules := &bench.Rulebook{Strict: true, Remember: 1 << 40}
 	var life int64 // in which the last playlist was read
 	var text string
-	var last time.Time // when a playlist was read
-	var heard uint64   // the number behind the newest
+	var heard uint64 // the number behind the newest
 	for ctx.Err() == nil {
 		began, now := time.Now(), a.n.life.Load()
 		status, _, body, err := a.n.get(base + "index.m3u8")
 		switch {
 		case now%2 == 0 || a.n.life.Load() != now: // it was killed meanwhile, or is
 		case err != nil || status != http.StatusOK:
-			if since := a.n.age(); life == now && since > backBar {
-				a.say("no playlist: %s, %v after a start: %d %v", rendition, since.Round(time.Millisecond), status, err)
+			if life == now { // a life that has served a playlist owes it to every request
+				a.say("no playlist: %s, %v after a start: %d %v", rendition, a.n.age().Round(time.Millisecond), status, err)
 			}
 		default:
 			m, err := playlist.ParseMedia(body)
@@ -138,9 +136,9 @@ func (a *audience) watch(ctx context.Context, rendition string) {
 			if fresh {
 				a.meets(now)
 			}
-			// A viewer that was kept from looking for a while may have missed a version.
-			rules.Strict = (fresh || began.Sub(last) < time.Second) && !slidesThroughGaps(m)
-			last = time.Now()
+			// After a restart the origin may publish more than a window of gaps at once. It lists all of
+			// that until the next segment, which can come before the next poll.
+			rules.Strict = !full(m) || fresh && !m.Segments[0].Gap
 			if string(body) != text || fresh {
 				was := rules.Turned
 				for _, broken := range rules.Check(m) {
@@ -261,6 +259,13 @@ func (a *audience) at(rendition string) uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.newest[rendition]
+}
+
+// sawNumbersBreak reports whether a sequence number was skipped, taken back or given another meaning.
+func (a *audience) sawNumbersBreak() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.ContainsFunc([]string{"P4", "P5", "P6, P7, P20", "LL-03", "LL-28"}, func(kind string) bool { return a.broken[kind] > 0 })
 }
 
 func (a *audience) violations() (n int) {

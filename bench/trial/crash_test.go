@@ -36,17 +36,30 @@ const crashConfig = `
 channels: {defaults: {target_duration: 1s, window: 4s, retention: 4s}}
 `
 
-// crash kills an origin n times at random moments while an encoder pushes two
-// renditions, another pushes two by chunks, and an audience watches each. It returns both, and
+// segmentBySegment pushes whole segments until ctx is done. again has the encoder restarted.
+func segmentBySegment(ctx context.Context, feed *bench.Feed, again func() bool) {
+	clock := time.Duration(0)
+	paced(ctx, bench.Unit, func() {
+		if again() {
+			clock += time.Hour
+			feed.Restart(clock)
+		}
+		_ = feed.Step(ctx) // a push that fails is lost, as FFmpeg loses it
+	})
+}
+
+// crash kills an origin n times at random moments while three encoders push two renditions each: as whole
+// segments of MPEG-TS and of fMP4, and by chunks. An audience watches each. It returns them, and
 // how long after the last start each rendition had three new segments.
 //
 // An origin without a disk loses the init segments, which encoders send only when they start. They
 // are then restarted for each life but the last, and the audience sees each.
-func crash(t *testing.T, disk bool, times int) (a, low *audience, wentOn time.Duration) {
+func crash(t *testing.T, disk bool, times int) (whole []*audience, low *audience, wentOn time.Duration) {
 	t.Helper()
 	n := newNode(t, disk, crashConfig)
 	dice := rand.New(rand.NewPCG(chosenSeed(t), 1))
-	a, low = newAudience(n, "c"), newAudience(n, "low")
+	whole, low = []*audience{newAudience(n, "ts"), newAudience(n, "mp4")}, newAudience(n, "low")
+	ts, mp4 := whole[0], whole[1]
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var crew sync.WaitGroup
@@ -55,41 +68,36 @@ func crash(t *testing.T, disk bool, times int) (a, low *audience, wentOn time.Du
 
 	n.start()
 	n.ready()
-	feed := n.feed(bench.FeedOptions{Channel: "c", TS: dice.IntN(2) == 0, Units: 1})
-	var again atomic.Bool // the encoder is to be restarted
-	crew.Go(func() {
-		tick := time.NewTicker(bench.Unit)
-		defer tick.Stop()
-		clock := time.Duration(0)
-		for {
-			if again.CompareAndSwap(true, false) {
-				clock += time.Hour
-				feed.Restart(clock)
-			}
-			_ = feed.Step(ctx) // a push that fails is lost, as FFmpeg loses it
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
-				return
-			}
+	var restarts atomic.Int64 // counts how often the encoders were to be restarted
+	again := func() func() bool {
+		var done int64
+		return func() bool {
+			was := done
+			done = restarts.Load()
+			return done != was
 		}
-	})
-	var again2 atomic.Bool
-	crew.Go(func() { chunks(ctx, n, "low", func() bool { return again2.CompareAndSwap(true, false) }) })
+	}
+	for _, a := range whole {
+		feed, again := n.feed(bench.FeedOptions{Channel: a.channel, TS: a.channel == "ts", Units: 1}), again()
+		crew.Go(func() { segmentBySegment(ctx, feed, again) })
+		for _, rendition := range []string{"hi", "lo"} {
+			crew.Go(func() { a.watch(ctx, rendition) })
+		}
+	}
+	crew.Go(func() { low.chunks(ctx, again()) })
 	for _, rendition := range []string{"media_0", "media_1"} {
 		crew.Go(func() { low.watchLow(ctx, rendition) })
 	}
-	for _, rendition := range []string{"hi", "lo"} {
-		crew.Go(func() { a.watch(ctx, rendition) })
-	}
 	time.Sleep(3 * time.Second) // a window
-	n.until("parts of both renditions", func() bool { return len(low.openedAt()) == 2 })
+	n.until("media of all renditions", func() bool {
+		return min(ts.at("hi"), ts.at("lo"), mp4.at("hi"), mp4.at("lo")) > 0 && len(low.openedAt()) == 2
+	})
 	ends := map[string]int{}
 	began := time.Now()
 	for i := range times {
 		time.Sleep(time.Duration(100+dice.IntN(900)) * time.Millisecond)
 		if i%2 == 0 || !disk { // the other lives may end before anybody has seen them
-			n.until("a playlist after a start", func() bool { return a.met(0) && low.met(i+2) })
+			n.until("a playlist after a start", func() bool { return ts.met(0) && mp4.met(0) && low.met(i+2) })
 		}
 		sig, how := syscall.SIGKILL, "SIGKILL"
 		if dice.IntN(5) == 0 {
@@ -97,25 +105,24 @@ func crash(t *testing.T, disk bool, times int) (a, low *audience, wentOn time.Du
 		}
 		ends[how]++
 		if dice.IntN(6) == 0 && disk {
-			again.Store(true)
-			again2.Store(true)
+			restarts.Add(1)
 			ends["encoder"]++
 		}
 		n.end(sig)
 		n.start()
 		n.ready()
 		if !disk && i < times-1 {
-			again.Store(true)
-			again2.Store(true)
+			restarts.Add(1)
 		}
 		if i%50 == 49 {
-			fmt.Printf("%3d kills in %v, %d violations\n", i+1, time.Since(began).Round(time.Second), a.violations()+low.violations())
+			fmt.Printf("%3d kills in %v, %d violations\n", i+1, time.Since(began).Round(time.Second), ts.violations()+mp4.violations()+low.violations())
 		}
 	}
 	// What came back is looked at; and the encoder, which noticed nothing, is published again.
-	hi, lo := a.at("hi"), a.at("lo")
+	hi := map[*audience]uint64{ts: ts.at("hi"), mp4: mp4.at("hi")}
+	lo := map[*audience]uint64{ts: ts.at("lo"), mp4: mp4.at("lo")}
 	opened := low.openedAt()
-	goesOn := func() bool { return a.at("hi") >= hi+3 && a.at("lo") >= lo+3 }
+	goesOn := func(a *audience) bool { return a.at("hi") >= hi[a]+3 && a.at("lo") >= lo[a]+3 }
 	lowGoesOn := func() bool {
 		for rendition, was := range opened {
 			if low.openedAt()[rendition] < was+3 {
@@ -125,20 +132,22 @@ func crash(t *testing.T, disk bool, times int) (a, low *audience, wentOn time.Du
 		return true
 	}
 	if disk {
-		eventually(func() bool { return goesOn() && lowGoesOn() })
+		eventually(func() bool { return goesOn(ts) && goesOn(mp4) && lowGoesOn() })
 	}
 	wentOn = n.age()
 	time.Sleep(backBar + 2*time.Second - wentOn)
-	if !goesOn() {
-		a.say("stalls: %v after the last start hi went from %d to %d, lo from %d to %d", n.age(), hi, a.at("hi"), lo, a.at("lo"))
+	for _, a := range whole {
+		if !goesOn(a) {
+			a.say("stalls: %v after the last start hi went from %d to %d, lo from %d to %d", n.age(), hi[a], a.at("hi"), lo[a], a.at("lo"))
+		}
 	}
 	if !lowGoesOn() {
 		low.say("stalls: %v after the last start parts went from %v to %v", n.age(), opened, low.openedAt())
 	}
 	stop()
 	crew.Wait()
-	t.Logf("%d ends in %v: %v\n%s\nby parts: %s", times, time.Since(began).Round(time.Millisecond), ends, a.report(), low.report())
-	return a, low, wentOn
+	t.Logf("%d ends in %v: %v\nMPEG-TS: %s\nfMP4: %s\nby parts: %s", times, time.Since(began).Round(time.Millisecond), ends, ts.report(), mp4.report(), low.report())
+	return whole, low, wentOn
 }
 
 // The origin is killed at any moment, again and again, with SIGKILL and with
@@ -148,13 +157,17 @@ func crash(t *testing.T, disk bool, times int) (a, low *audience, wentOn time.Du
 func TestViewersSurviveCrashesOfTheOrigin(t *testing.T) {
 	tier.In(t, tier.Timing)
 	story(t)
-	a, low, wentOn := crash(t, true, *kills)
-	tier.AtMost(t, "slowest start until ready", a.n.slowestStart, readyBar)
-	tier.AtMost(t, "slowest first playlist after a start", slices.Max(slices.AppendSeq(slices.Collect(maps.Values(a.waits)), maps.Values(low.waits))), backBar)
-	tier.AtMost(t, "three new segments after the last start", wentOn, backBar+2*time.Second)
-	if a.violations() > 0 || a.files < *kills/2 || len(a.waits) < *kills/2 {
-		t.Errorf("%s", a.report())
+	whole, low, wentOn := crash(t, true, *kills)
+	tier.AtMost(t, "slowest start until ready", low.n.slowestStart, readyBar)
+	waits := slices.Collect(maps.Values(low.waits))
+	for _, a := range whole {
+		waits = slices.AppendSeq(waits, maps.Values(a.waits))
+		if a.violations() > 0 || a.files < *kills/2 || len(a.waits) < *kills/2 {
+			t.Errorf("%s: %s", a.channel, a.report())
+		}
 	}
+	tier.AtMost(t, "slowest first playlist after a start", slices.Max(waits), backBar)
+	tier.AtMost(t, "three new segments after the last start", wentOn, backBar+2*time.Second)
 	if low.violations() > 0 || len(low.parts) < *kills || len(low.opened) < 2 {
 		t.Errorf("by parts: %s", low.report())
 	}
@@ -165,14 +178,16 @@ func TestViewersSurviveCrashesOfTheOrigin(t *testing.T) {
 // nothing at all.
 func TestTheAudienceSeesWhatIsLost(t *testing.T) {
 	story(t)
-	a, low, _ := crash(t, false, 6)
-	if low.violations() == 0 {
-		t.Error("an origin without a memory broke no rule of parts")
+	whole, low, _ := crash(t, false, 6)
+	if !low.sawNumbersBreak() {
+		t.Error("an origin without a memory broke no rule of the numbers of parts")
 	}
-	if a.violations() == 0 {
-		t.Error("an origin without a memory broke no rule")
-	}
-	if a.files < 20 {
-		t.Errorf("only %d files were fetched", a.files)
+	for _, a := range whole {
+		if !a.sawNumbersBreak() {
+			t.Errorf("%s: an origin without a memory broke no rule of numbers", a.channel)
+		}
+		if a.files < 20 {
+			t.Errorf("%s: only %d files were fetched", a.channel, a.files)
+		}
 	}
 }

@@ -5,14 +5,20 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"weir/bench"
+	"weir/internal/web"
 	"weir/playlist"
 )
+
+// held is well within the three target durations for which an origin holds a blocking request.
+const held = 2 * time.Second
 
 // watchLow follows a playlist of parts as low-latency players do, through all lives: by blocking
 // requests and by plain ones, each part as it is listed and what is hinted at before it is. It
@@ -22,8 +28,9 @@ import (
 // be a gap, or have the very same bytes.
 func (a *audience) watchLow(ctx context.Context, rendition string) {
 	base := a.n.view + "/live/" + a.channel + "/" + rendition + "/"
-	rules := &bench.Rulebook{Remember: 1 << 40}
+	rules := &bench.Rulebook{Strict: true, Remember: 1 << 40}
 	var life int64
+	var flowing int64 // the last life that has listed parts of an open segment
 	var was *playlist.Media
 	var text string
 	var hints sync.WaitGroup
@@ -41,11 +48,15 @@ func (a *audience) watchLow(ctx context.Context, rendition string) {
 		case now%2 == 0 || a.n.life.Load() != now: // it was killed meanwhile, or is
 			time.Sleep(20 * time.Millisecond)
 			continue
-		case err == nil && status == http.StatusServiceUnavailable && query != "" && time.Since(began) > 2*time.Second:
-			continue // the encoder stands still
+		case err == nil && status == http.StatusServiceUnavailable && query != "" && time.Since(began) > held:
+			// Until parts flow again after a start, the origin may hold back what it accepts.
+			if flowing == now && a.uploaded(rendition, period{began, began.Add(held)}) {
+				a.say("held in vain: %s%s is 503, though a whole segment was pushed meanwhile", rendition, query)
+			}
+			continue
 		case err != nil || status != http.StatusOK:
-			if since := a.n.age(); life == now && since > backBar {
-				a.say("no low-latency playlist: %s%s, %v after a start: %d %v", rendition, query, since.Round(time.Millisecond), status, err)
+			if life == now {
+				a.say("no low-latency playlist: %s%s, %v after a start: %d %v", rendition, query, a.n.age().Round(time.Millisecond), status, err)
 			}
 			time.Sleep(50 * time.Millisecond)
 			continue
@@ -60,6 +71,9 @@ func (a *audience) watchLow(ctx context.Context, rendition string) {
 			if fresh && strings.HasPrefix(what, "LL-27: the end went back") {
 				continue // parts of the open segment were in memory alone
 			}
+			if full(m) && strings.HasSuffix(what, "were never listed") {
+				continue // the viewer was away for a window
+			}
 			a.prove("\nwas, in life "+fmt.Sprint(life/2+1)+":\n"+text+"\nis:\n"+string(body), fmt.Sprintf("%s (%s, life %d)", what, rendition, now/2+1))
 		}
 		if query != "" && !fresh && m.Next() == was.Next() && open(m) <= open(was) && !m.EndList {
@@ -73,7 +87,7 @@ func (a *audience) watchLow(ctx context.Context, rendition string) {
 			a.newest[rendition] = m.Next() - 1
 		}
 		if open(m) > 0 {
-			a.opened[rendition] = m.Next()
+			a.opened[rendition], flowing = m.Next(), now
 		}
 		a.mu.Unlock()
 		a.read(base, m, now, fresh)
@@ -142,10 +156,35 @@ func (a *audience) ahead(target string, life int64) {
 	}
 }
 
-// chunks pushes a channel by chunks until ctx is done. again has the encoder restarted.
-func chunks(ctx context.Context, n *node, channel string, again func() bool) {
+var segmentUpload = regexp.MustCompile(`/chunk-stream(\d+)-`)
+
+// noteUploads returns an uplink that notes each segment which the origin accepts.
+func (a *audience) noteUploads(uplink web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		from, stream := time.Now(), segmentUpload.FindStringSubmatch(req.Path)
+		resp, err := uplink.Serve(ctx, req)
+		if stream != nil && err == nil && resp.Status < 300 {
+			rendition := "media_" + stream[1]
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			a.uploads[rendition] = append(a.uploads[rendition], period{from, time.Now()})
+		}
+		return resp, err
+	})
+}
+
+// uploaded reports whether the upload of a segment both began and was accepted within a period.
+func (a *audience) uploaded(rendition string, p period) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.ContainsFunc(a.uploads[rendition], func(u period) bool { return u.from.After(p.from) && u.to.Before(p.to) })
+}
+
+// chunks pushes the audience's channel by chunks until ctx is done. again has the encoder restarted.
+func (a *audience) chunks(ctx context.Context, again func() bool) {
+	n := a.n
 	feed, err := bench.NewChunkFeed(bench.ChunkOptions{
-		Ingest: n.uplink(), Channel: channel, Sources: []string{"hi", "sound"}, Segment: 2 * bench.Unit, Part: 200 * time.Millisecond,
+		Ingest: a.noteUploads(n.uplink()), Channel: a.channel, Sources: []string{"hi", "sound"}, Segment: 2 * bench.Unit, Part: 200 * time.Millisecond,
 	})
 	if err != nil {
 		n.Error(err)
