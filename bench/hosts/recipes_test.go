@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 
 	"weir/bench/manual"
 	"weir/bench/tier"
+	"weir/playlist"
 )
 
 // The machines that the recipes of docs/channels.md name.
@@ -100,8 +102,8 @@ func TestRecipesOfChannelsPlay(test *testing.T) {
 				w.ffmpeg(camera, encoded, []string{"-f", "flv", "rtmp://" + addr + "/live/4f1c2b9a8e7d"})
 			}
 			for _, m := range regexp.MustCompile(`(?m)^  (\w+):`).FindAllStringSubmatch(r.Text[strings.Index(r.Text, "channels:"):], -1) {
-				w.plays("http://" + addr + ":8080/live/" + m[1] + "/index.m3u8")
 				w.airs(origin, m[1], r.Text)
+				w.plays("http://" + addr + ":8080/live/" + m[1] + "/")
 			}
 			if strings.Contains(r.Text, "program=2") {
 				w.lists("http://"+addr+":8080/live/two/index.m3u8", "RESOLUTION=160x90")
@@ -169,16 +171,59 @@ func (w *world) ffmpeg(args ...[]string) <-chan struct{} {
 	return ended
 }
 
-// plays waits until FFmpeg plays three seconds of pictures and sound without an error.
-func (w *world) plays(url string) {
+// plays fails unless FFmpeg plays three seconds of a channel's pictures and sound without an error. FFmpeg begins three
+// segments from the end, so each rendition first gets three new ones: those before may be a slate's.
+func (w *world) plays(base string) {
 	w.Helper()
-	eventually(w, url, func() error {
-		out, err := exec.Command("timeout", "30", "ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", url, "-map", "0:v:0", "-map", "0:a:0", "-t", "3", "-f", "null", "-").CombinedOutput()
+	first := map[string]uint64{} // by rendition: the number that was next when it was first read
+	eventually(w, "three segments in each rendition of "+base, func() error {
+		top, err := readPlaylist(base+"index.m3u8", playlist.ParseMultivariant)
 		if err != nil {
-			return fmt.Errorf("%w: %s", err, out)
+			return err
 		}
-		return nil
+		var uris []string
+		for _, v := range top.Variants {
+			uris = append(uris, v.URI)
+		}
+		for _, r := range top.Renditions {
+			if r.URI != "" {
+				uris = append(uris, r.URI)
+			}
+		}
+		var short error
+		for _, uri := range uris {
+			m, err := readPlaylist(base+uri, playlist.ParseMedia)
+			if err != nil {
+				return err
+			}
+			if _, ok := first[uri]; !ok {
+				first[uri] = m.Next()
+			}
+			if !m.EndList && (m.Next() < first[uri]+3 || len(m.Segments) < 3) {
+				short = fmt.Errorf("%s went from %d to %d", uri, first[uri], m.Next())
+			}
+		}
+		return short
 	})
+	out, err := exec.Command("timeout", fmt.Sprint(patience.Seconds()), "ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", base+"index.m3u8",
+		"-map", "0:v:0", "-map", "0:a:0", "-t", "3", "-f", "null", "-").CombinedOutput()
+	if err != nil {
+		w.Fatalf("play %s: %v: %s", base, err, out)
+	}
+}
+
+// readPlaylist gets a playlist and parses it.
+func readPlaylist[T any](url string, parse func([]byte) (*T, error)) (*T, error) {
+	resp, err := adminClient.Get(url)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s, %v: %s", url, resp.Status, err, text)
+	}
+	return parse(text)
 }
 
 // lists waits until a playlist has a text.
