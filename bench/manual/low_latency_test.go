@@ -1,13 +1,12 @@
 package manual
 
 import (
-	"errors"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 
 	"weir/bench/tier"
+	"weir/playlist"
 )
 
 // Both pushes are published in parts of a third of a second, and the page's check works on an origin
@@ -25,24 +24,25 @@ func TestLowLatencyPushesHaveParts(t *testing.T) {
 		for _, rendition := range []string{"news/stream0", "news/stream1", "news/stream2", "sport/av"} {
 			url := "http://edge1:8090/live/" + rendition + "/index.m3u8"
 			ffmpegSegments(m, url)
-			playlist := m.Get(url, "#EXT-X-PART:", "#EXT-X-PRELOAD-HINT", "PART-TARGET=")
-			target, err := strconv.ParseFloat(regexp.MustCompile(`PART-TARGET=([\d.]+)`).FindStringSubmatch(playlist)[1], 64)
+			text := m.Get(url, "#EXT-X-PART:", "#EXT-X-PRELOAD-HINT", "PART-TARGET=")
+			target, err := strconv.ParseFloat(regexp.MustCompile(`PART-TARGET=([\d.]+)`).FindStringSubmatch(text)[1], 64)
 			if err != nil || target < 0.3 || target > 0.4 {
-				m.Errorf("%s has no parts of a third of a second:\n%s", rendition, playlist)
+				m.Errorf("%s has no parts of a third of a second:\n%s", rendition, text)
 			}
 		}
 		m.Get("http://edge1:8090/live/news/index.m3u8", "RESOLUTION=640x360", "RESOLUTION=426x240", "TYPE=AUDIO")
 
-		// The request waits, unless a busy machine sends it late.
-		check := m.Block("sh", "_HLS_msn")
-		m.Eventually("a request that waits", func() error {
-			out := m.Run(check)
-			m.Contains(out, "PART-INF", "PRELOAD-HINT", "waited ")
-			if strings.Contains(out, "waited 0.0") {
-				return errors.New(out)
-			}
-			return nil
-		})
+		// The page discards the last response, so this curl keeps it. It must list the part that was asked for.
+		m.Sh(`curl() { command curl "${@/#\/dev\/null/held.m3u8}"; }`)
+		m.Contains(m.Run(m.Block("sh", "_HLS_msn")), "PART-INF", "PRELOAD-HINT", "waited ")
+		next, err := strconv.ParseUint(m.Sh(`unset -f curl; printf %s "$next"`), 10, 64)
+		m.Must(err)
+		text := m.Sh("cat held.m3u8")
+		held, err := playlist.ParseMedia([]byte(text))
+		m.Must(err)
+		if held.Next() < next || held.Next() == next && (held.Partial == nil || len(held.Partial.Parts) == 0) {
+			m.Errorf("the response lacks part 0 of segment %d:\n%s", next, text)
+		}
 		ffmpegUnwarned(m)
 	})
 }
