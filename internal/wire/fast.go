@@ -46,6 +46,8 @@ type FastOptions struct {
 	Gate  Gate   // asked about each connection; nil: all pass
 	Meter *Meter // measures what goes out; nil: nobody looks
 	Vital bool   // its connections go before those of others where the process may hardly open any more files
+
+	stretch int // for tests: multiplies how long a shutdown waits for first requests, and a reload for handshakes. 0: 1
 }
 
 // A Fast serves a Handler over HTTP/1.1: many connections, small requests, answers of any size.
@@ -70,10 +72,11 @@ type Fast struct {
 	base     context.Context // parent of every exchange's
 	abandon  context.CancelCauseFunc
 
-	nloops int                    // as FastOptions.Loops
-	http2  eventloop.HTTP2Options // zero: it is not behind a TLS
-	open   atomic.Int64           // connections, wherever they are
-	leaves atomic.Bool            // Shutdown was called
+	stretch int                    // as FastOptions.stretch, at least 1
+	nloops  int                    // as FastOptions.Loops
+	http2   eventloop.HTTP2Options // zero: it is not behind a TLS
+	open    atomic.Int64           // connections, wherever they are
+	leaves  atomic.Bool            // Shutdown was called
 
 	mu       sync.Mutex
 	conns    map[net.Conn]netip.Addr // guarded by mu; those that fasthttp has, with what gate let in
@@ -111,6 +114,7 @@ func NewFast(o FastOptions) (*Fast, error) {
 		balancer: o.Balancer,
 		conns:    make(map[net.Conn]netip.Addr),
 		nloops:   o.Loops,
+		stretch:  max(o.stretch, 1),
 		none:     newIdleListener(),
 		drained:  make(chan struct{}),
 	}
@@ -186,7 +190,7 @@ func (f *Fast) start(looped bool) (err error) {
 	f.loops, err = eventloop.Start(eventloop.Options{
 		Handler: f.handler, Account: f.acc, Targets: f.targets, Base: f.base, Loops: f.nloops,
 		MaxHeader: f.server.ReadBufferSize, HeaderTimeout: f.server.ReadTimeout, IdleTimeout: f.server.IdleTimeout,
-		MinSendRate: f.rate, WriteStall: f.stall, HTTP2: f.http2,
+		MinSendRate: f.rate, WriteStall: f.stall, HTTP2: f.http2, Stretch: f.stretch,
 		Scarce: f.room.scarce, HandOver: f.handOver, Closed: f.leave, Lost: f.room.lost,
 	})
 	if err == nil {

@@ -270,7 +270,9 @@ func TestSlowHeaderIsCut(t *testing.T) {
 	tier.In(t, tier.Timing)
 	tier.Long(t)
 	t.Parallel()
-	addr, stop := run(t, newFast(t, FastOptions{Handler: hitOrServe{}, HeaderTimeout: 300 * time.Millisecond, IdleTimeout: 300 * time.Millisecond}))
+	const header = 300 * time.Millisecond
+	f := newFast(t, FastOptions{Handler: hitOrServe{}, HeaderTimeout: header, IdleTimeout: header})
+	addr, stop := run(t, f)
 	defer stop()
 	var longest time.Duration
 	for _, text := range []string{"", "G", "GET / HTTP/1.1\n", "POST / HTTP/1.1\nHost: weir\nContent-Length: 10\n\nabc"} {
@@ -287,6 +289,20 @@ func TestSlowHeaderIsCut(t *testing.T) {
 		}
 	}
 	tier.AtMost(t, "a slow header is cut after", longest, 8*time.Second) // without the options it would be 10 s
+	checkHeaderTimeout(t, f, header)
+}
+
+// checkHeaderTimeout checks that the engines of f, which has served, go by want. The default cuts connections too, only later.
+func checkHeaderTimeout(t *testing.T, f *Fast, want time.Duration) {
+	t.Helper()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if got := f.server.ReadTimeout; got != want {
+		t.Errorf("fasthttp waits %v for a header, want %v", got, want)
+	}
+	if f.loops != nil && f.loops.HeaderTimeout != want {
+		t.Errorf("the loops wait %v for a header, want %v", f.loops.HeaderTimeout, want)
+	}
 }
 
 // A stored hit through the adapter: what the wire itself costs.

@@ -54,13 +54,13 @@ func askOn(c net.Conn) error {
 // A player that has connected just before a reload or a stop gets its response. Clients retry a request
 // on a connection that they have used before, but not the first one.
 //
-// The server's grace periods are fixed, so the tests of this file do not run beside others, which keep the process busy.
+// Without loops the grace period is fasthttp's, a fixed 5 s, so the test does not run beside others, which keep the process busy.
 func TestShutdownServesTheFirstRequestOfANewConnection(t *testing.T) {
 	tier.Long(t)
 	f := func(protocol string, loops int) {
 		t.Run(fmt.Sprintf("%s, %d loops", protocol, loops), func(t *testing.T) {
 			t.Parallel()
-			if err := firstRequest(t, protocol, FastOptions{Handler: hello, Loops: loops}); err != nil {
+			if err := firstRequest(t, protocol, FastOptions{Handler: hello, Loops: loops, HeaderTimeout: 2 * soon, stretch: 60}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -142,20 +142,22 @@ func TestShutdownDismissesAnUnusedConnectionOfHTTP2BeforeClosingIt(t *testing.T)
 	open := time.Since(told)
 	wait()
 	tier.AtMost(t, "shutdown beside an unused connection of HTTP/2", time.Since(began), 5*time.Second)
-	if open < 500*time.Millisecond {
-		t.Errorf("closed %v after GOAWAY", open)
-	}
+	tier.AtMost(t, "an unused connection of HTTP/2 is closed too soon after GOAWAY by", max(500*time.Millisecond-open, 0), 0)
 }
 
 // A player on a bad line, whose handshake takes more than a second, is served through a reload.
 func TestReloadWaitsForASlowHandshake(t *testing.T) {
 	tier.Long(t)
-	s, addr := startTLS(t, TLSOptions{FastOptions: FastOptions{Handler: hello}})
+	const slow = 2 * time.Second
+	if lastHandshakesOfReload <= slow {
+		t.Errorf("a reload waits only %v for handshakes", lastHandshakesOfReload)
+	}
+	s, addr := startTLS(t, TLSOptions{HandshakeTimeout: 2 * soon, FastOptions: FastOptions{Handler: hello, HeaderTimeout: 2 * soon, stretch: 60}})
 	raw, _ := dialRaw(t, addr)
 	wait, config := func() {}, insecure(protoH1)
 	config.VerifyConnection = func(tls.ConnectionState) error { // the server waits for the client's Finished
 		wait = replace(t, s)
-		time.Sleep(2 * time.Second)
+		time.Sleep(slow)
 		return nil
 	}
 	err := askOn(tls.Client(raw, config))

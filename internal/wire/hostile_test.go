@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -27,12 +28,22 @@ var openers = flag.Int("openers", 2000, "connections that say nothing")
 // onBoth runs a test over both adapters with the same deadlines.
 func onBoth(t *testing.T, header, idle, stall time.Duration, h web.Handler, test func(t *testing.T, addr string)) {
 	t.Run("fast", func(t *testing.T) {
-		addr, stop := run(t, newFast(t, FastOptions{Handler: h, HeaderTimeout: header, IdleTimeout: idle, WriteStall: stall}))
+		f := newFast(t, FastOptions{Handler: h, HeaderTimeout: header, IdleTimeout: idle, WriteStall: stall})
+		addr, stop := run(t, f)
 		t.Cleanup(stop)
 		test(t, addr)
+		checkHeaderTimeout(t, f, cmp.Or(header, defaultHeaderTimeout))
 	})
 	t.Run("net", func(t *testing.T) {
-		addr, _ := startNet(t, NetOptions{Handler: h, HeaderTimeout: header, IdleTimeout: idle, WriteStall: stall})
+		n, err := NewNet(NetOptions{Handler: h, HeaderTimeout: header, IdleTimeout: idle, WriteStall: stall})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := n.server.ReadHeaderTimeout, cmp.Or(header, defaultHeaderTimeout); got != want {
+			t.Errorf("net/http waits %v for a header, want %v", got, want)
+		}
+		addr, stop := run(t, n)
+		t.Cleanup(stop)
 		test(t, addr)
 	})
 }

@@ -44,6 +44,8 @@ type NetOptions struct {
 	// An error is answered at once and the connection is closed. What it leaves in the
 	// request's Admitted the Handler finds there. nil: all pass.
 	BeforeBody func(*web.Request) error
+
+	linger time.Duration // for tests. 0: the constant
 }
 
 // A Net serves a Handler over net/http: uploads of unknown length. A request's
@@ -59,6 +61,7 @@ type Net struct {
 	maxBody   int64
 	maxHeader int
 	progress  time.Duration
+	linger    time.Duration
 	targets   adapter.TargetReader
 	rate      int64
 	stall     time.Duration
@@ -87,6 +90,7 @@ func NewNet(o NetOptions) (*Net, error) {
 		maxBody:   cmp.Or(o.MaxBody, 64<<20),
 		maxHeader: cmp.Or(o.MaxHeader, defaultMaxHeader),
 		progress:  cmp.Or(o.ProgressTimeout, 30*time.Second),
+		linger:    cmp.Or(o.linger, linger),
 		rate:      cmp.Or(o.MinSendRate, defaultMinSendRate),
 		stall:     cmp.Or(o.WriteStall, defaultWriteStall),
 		badPath:   cmp.Or(o.BadPath, http.StatusBadRequest),

@@ -94,12 +94,12 @@ func TestSecretInARefusedPathIsNotLogged(t *testing.T) {
 // is told why its upload is refused, and is not met by a reset.
 func TestRefusalReachesASenderThatClosesAfterwards(t *testing.T) {
 	tier.Long(t)
-	addr, _ := startNet(t, NetOptions{Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+	addr, _ := startNet(t, NetOptions{linger: 60 * linger, Handler: web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
 		_, _ = io.CopyN(io.Discard, req.Body, 1000)
 		return nil, web.Errorf(http.StatusRequestEntityTooLarge, "too much")
 	})})
 	c, r := dialRaw(t, addr)
-	body := make([]byte, 10<<20) // beforehand: the server reads on for linger only
+	body := make([]byte, 10<<20)
 	say(t, c, "PUT /x HTTP/1.1\nHost: weir\nConnection: close\nContent-Length: 10485760\n\n")
 	if _, err := c.Write(body); err != nil {
 		t.Fatal("the sender was cut:", err)

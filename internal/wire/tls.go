@@ -273,7 +273,7 @@ func (t *TLS) Shutdown(ctx context.Context) error {
 		_ = ln.Close()
 		<-served
 	}
-	patience := lastHandshakesOfReload
+	patience := lastHandshakesOfReload * time.Duration(t.fast.stretch)
 	if _, ok := ctx.Deadline(); ok {
 		patience = lastHandshakesOfStop
 	}

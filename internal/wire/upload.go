@@ -73,7 +73,7 @@ const linger = time.Second
 // hangUp makes the connection end with the answer that is about to be sent.
 func (x *netExchange) hangUp() {
 	x.close()
-	until := time.Now().Add(linger)
+	until := time.Now().Add(x.n.linger)
 	_ = x.rc.SetReadDeadline(until)
 	x.conn.hungUp.Store(until.UnixNano())
 }

@@ -153,7 +153,7 @@ func (l *loop) check(c *conn, now time.Time) {
 		h.check(now)
 	case c.exchange != nil:
 		l.checkExchange(c.exchange, now)
-	case l.Base.Err() != nil, l.closing.Load() && !c.begun && (!c.young || idle >= youth):
+	case l.Base.Err() != nil, l.closing.Load() && !c.begun && (!c.young || idle >= l.stretched(youth)):
 		l.goodbye(c)
 	case c.begun:
 		if idle > l.HeaderTimeout {

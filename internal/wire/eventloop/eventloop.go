@@ -41,6 +41,8 @@ type Options struct {
 	MinSendRate   int64         // bytes/s a client must take on average while it is sent to
 	WriteStall    time.Duration // how long a client may take nothing, or lag behind MinSendRate
 
+	Stretch int // for tests: multiplies how long a drain waits for a connection's first request. 0: 1
+
 	HTTP2 HTTP2Options // zero: no connection speaks it
 
 	Scarce   func(fd int) bool     // reports whether a new descriptor is one that must be left to others
@@ -103,6 +105,9 @@ func Start(o Options) (*Group, error) {
 	g.running.Go(g.clock)
 	return g, nil
 }
+
+// stretched applies Options.Stretch to d.
+func (g *Group) stretched(d time.Duration) time.Duration { return d * time.Duration(max(g.Stretch, 1)) }
 
 // clock tells all loops when to look at their connections, for what ends by itself.
 func (g *Group) clock() {

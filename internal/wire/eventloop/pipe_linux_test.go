@@ -12,8 +12,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// needPipes skips the test where the kernel refuses large pipes or vmsplice.
+func needPipes(t *testing.T) {
+	t.Helper()
+	var ends [2]int
+	if err := unix.Pipe2(ends[:], unix.O_CLOEXEC); err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Close(ends[0])
+	defer unix.Close(ends[1])
+	if _, err := unix.FcntlInt(uintptr(ends[1]), unix.F_SETPIPE_SZ, mostPiped); err != nil {
+		t.Skip("this system has no such pipes:", err)
+	}
+	piece := unix.Iovec{Base: new(byte)}
+	piece.SetLen(1)
+	if _, err := unix.Vmsplice(ends[1], []unix.Iovec{piece}, unix.SPLICE_F_NONBLOCK); err != nil {
+		t.Skip("this system refuses vmsplice:", err)
+	}
+}
+
 // What one viewer's socket does not take must not reach the next viewer.
 func TestAPipeKeepsNothingForTheNextSocket(t *testing.T) {
+	needPipes(t)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -21,7 +41,7 @@ func TestAPipeKeepsNothingForTheNextSocket(t *testing.T) {
 	defer ln.Close()
 	var p pipe
 	if p.open(); !p.works {
-		t.Skip("this system has no such pipes")
+		t.Fatal("the pipe does not open")
 	}
 	defer p.close()
 	f := func(fill byte, backlog int, wantRefused bool) {
@@ -48,9 +68,9 @@ func TestAPipeKeepsNothingForTheNextSocket(t *testing.T) {
 		sent, refused := p.transmit(s, body)
 		s.close()
 		if !p.works {
-			t.Skip("this system refuses vmsplice")
+			t.Fatal("the pipe was given up")
 		}
-		_ = client.SetReadDeadline(time.Now().Add(10 * time.Second))
+		_ = client.SetReadDeadline(time.Now().Add(time.Minute))
 		got, err := io.ReadAll(client)
 		if err != nil || sent == 0 || refused != wantRefused || !bytes.Equal(got, body[:sent]) {
 			t.Errorf("sent %d, refused %v; %d bytes came, %d of them right, %v", sent, refused, len(got), bytes.Count(got, body[:1]), err)

@@ -1,6 +1,7 @@
 package h3
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"sync"
@@ -50,7 +51,7 @@ type conn struct {
 func newConn(s *Server, qc *quic.Conn) *conn {
 	c := &conn{s: s, qc: qc, limits: &s.settings.Load().Limits, idleSince: time.Now()}
 	c.ctx, c.abandon = context.WithCancelCause(qc.Context())
-	c.young, c.mature = context.WithTimeout(c.ctx, youth)
+	c.young, c.mature = context.WithTimeout(c.ctx, cmp.Or(s.o.youth, youth))
 	return c
 }
 

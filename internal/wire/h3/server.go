@@ -39,6 +39,8 @@ type Options struct {
 	AltSvc  string         // the Alt-Svc field of every response; "": none
 	Gate    Gate           // asked about each connection; nil: all pass
 	Meter   *adapter.Meter // measures what goes out; nil: nobody looks
+
+	youth time.Duration // for tests. 0: the constant
 }
 
 // A Gate bounds the connections of each address.

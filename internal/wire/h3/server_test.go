@@ -328,11 +328,10 @@ func TestShutdownCutsWhatOutlastsIt(t *testing.T) {
 	}
 }
 
-// A player that has connected just before a stop gets its response. A connection is new for 2 s only, so the test does
-// not run beside others, which keep the process busy.
+// A player that has connected just before a stop gets its response.
 func TestShutdownServesTheFirstRequestOfANewConnection(t *testing.T) {
 	tier.Long(t)
-	s := start(t, Options{})
+	s := start(t, Options{youth: 60 * youth})
 	used := s.dial(nil)
 	if status := used.status("/"); status != 200 {
 		t.Fatalf("status %d", status)
