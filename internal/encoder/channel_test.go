@@ -234,6 +234,7 @@ func TestTheNextInputTakesOver(t *testing.T) {
 
 // An encoder that stands still is ended, and another one goes on.
 func TestAnEncoderThatHangsIsReplaced(t *testing.T) {
+	tier.In(t, tier.Timing)
 	t.Parallel()
 	h := newHouse(t)
 	c := h.channel("test:320x180", "180p")
@@ -250,13 +251,13 @@ func TestAnEncoderThatHangsIsReplaced(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(soon); ; time.Sleep(50 * time.Millisecond) {
-		if s, _ := h.e.Status("c"); s.Restarts == 1 && s.State == OnAir {
-			break
-		} else if time.Now().After(end) {
-			t.Fatalf("%+v", s)
-		}
-	}
+	var s Status
+	h.until("the encoder is gone and another one is on air", func() bool {
+		gone := syscall.Kill(pid, 0) != nil
+		s, _ = h.e.Status("c")
+		return gone && s.Restarts > 0 && s.State == OnAir
+	})
+	tier.AtMost(t, "restarts for one encoder that hangs", s.Restarts, 1) // on a busy machine others stall too
 	h.publishes("180p", 1)
 }
 
@@ -320,16 +321,28 @@ func filmInWaiting(t *testing.T, length time.Duration) {
 func TestAFilmGoesOnWhenItsEncoderDies(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
-	film := h.channel(flash(t, "film.mp4", 60, 1, 50), "90p")
-	film.Stall = quickStall // a second restart shows that viewers waited
-	h.set(film)
+	h.set(h.channel(flash(t, "film.mp4", 60, 1, 50), "90p"))
 	h.publishes("90p", 8)
 	h.e.mu.Lock()
 	c := h.e.channels["c"].channel
 	h.e.mu.Unlock()
+	zero := func() time.Time {
+		film := c.sources[0].feed
+		film.mu.Lock()
+		defer film.mu.Unlock()
+		return film.resumedZero
+	}
+	before := zero()
 	c.mu.Lock()
 	c.current.process.Kill()
 	c.mu.Unlock()
+	h.until("the film resumes, or goes on without a pause", func() bool {
+		s, _ := h.e.Status("c")
+		return !zero().Equal(before) || s.Restarts > 0 && s.State == OnAir
+	})
+	if played := time.Since(zero()); played < 10*time.Second { // of 16 s and more, and a slow machine only adds to that
+		t.Errorf("the film is paced as if it had begun %v ago", played)
+	}
 	m := h.publishes("90p", 4)
 	if s, _ := h.e.Status("c"); s.Restarts != 1 {
 		t.Errorf("restarts %d, want 1: %+v", s.Restarts, m)

@@ -55,6 +55,7 @@ type Process struct {
 	cmd     *exec.Cmd
 	secrets secrets
 	usual   []string
+	grace   time.Duration // stopWithin, unless a test lengthens it
 	ended   chan struct{}
 	err     error // of its end, set before ended is closed
 	killed  error // why the kernel killed it, as err is
@@ -65,7 +66,7 @@ type Process struct {
 
 // Start starts a process.
 func Start(o Options) (*Process, error) {
-	p := &Process{cmd: exec.Command(o.Program, o.Args...), usual: o.Usual, secrets: newSecrets(o.Secrets), ended: make(chan struct{})}
+	p := &Process{cmd: exec.Command(o.Program, o.Args...), usual: o.Usual, grace: stopWithin, secrets: newSecrets(o.Secrets), ended: make(chan struct{})}
 	p.cmd.Env = environment()
 	var theirs []*os.File // ends of pipes that the process has
 	fail := func(err error) (*Process, error) {
@@ -296,7 +297,7 @@ var general = []string{"Conversion failed", "Error opening output file", "Error 
 // Stop ends the process: in good order, if it does not take too long.
 func (p *Process) Stop() {
 	p.signal(syscall.SIGTERM)
-	t := time.NewTimer(stopWithin)
+	t := time.NewTimer(p.grace)
 	defer t.Stop()
 	select {
 	case <-p.ended:

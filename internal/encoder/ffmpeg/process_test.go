@@ -83,6 +83,7 @@ func TestStopEndsFFmpegInGoodOrder(t *testing.T) {
 		_, err := io.Copy(io.Discard, p.Out)
 		rest <- err
 	}()
+	p.grace = time.Minute
 	p.Stop()
 	if err := <-rest; err != nil {
 		t.Error(err)
@@ -111,8 +112,9 @@ func TestStopAndKillReachWhatAScriptStarted(t *testing.T) {
 		said := make(chan Line, 1)
 		p := start(t, Options{Program: script(t, "sh -c 'echo up >&2; sleep 600; true'\ntrue"), Line: func(l Line) { said <- l }})
 		<-said
+		p.grace = time.Hour // the child holds the log open, so the process ends only if the first signal reaches it
 		began := time.Now()
-		end(p)
+		go end(p)
 		_ = wait(t, p)
 		tier.AtMost(t, how+" of a script and its child", time.Since(began), stopWithin)
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -73,15 +74,43 @@ func TestDetectSaysWhatIsNoFFmpeg(t *testing.T) {
 // weir starts all the same: with an error, and in time.
 func TestDetectDoesNotWaitForAProgramThatHangs(t *testing.T) {
 	tier.In(t, tier.Timing)
+	pipe := filepath.Join(t.TempDir(), "pipe") // the program's child holds it open while it lives
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	fd, err := syscall.Open(pipe, syscall.O_RDONLY|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer syscall.Close(fd)
+	program := script(t, "sleep 600 >'"+pipe+"'\ntrue")
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	began := time.Now()
-	_, _, err := Detect(ctx, script(t, "sleep 60\ntrue"), "off")
-	if err == nil || !strings.Contains(err.Error(), "gave no answer in time") {
-		t.Error(err)
+	began, late, done := time.Now(), time.After(time.Minute), make(chan error, 1)
+	go func() {
+		_, _, err := Detect(ctx, program, "off")
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if err == nil || !strings.Contains(err.Error(), "gave no answer in time") {
+			t.Error(err)
+		}
+	case <-late:
+		t.Fatal("Detect waits for the program")
 	}
 	// WaitDelay would be a second: its sleep is ended too.
 	tier.AtMost(t, "giving up a program that hangs", time.Since(began), 900*time.Millisecond)
+	for {
+		if _, err := syscall.Read(fd, make([]byte, 1)); err == nil { // end of file
+			return
+		}
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-late:
+			t.Fatal("the program's child lives on")
+		}
+	}
 }
 
 func TestWhyThereIsNoHardwareIsOneLine(t *testing.T) {
