@@ -24,7 +24,7 @@ func runPair(t *testing.T) [2]node.Addrs {
 		})
 	}
 	var a [2]node.Addrs
-	first, err := node.NewOrigin(node.Options[config.Origin]{Config: with("127.0.0.1:1"), Reread: func() (*config.Origin, error) { return with(a[1].Peers), nil }})
+	first, err := node.NewOrigin(node.Options[config.Origin]{Config: with(unusedAddr(t)), Reread: func() (*config.Origin, error) { return with(a[1].Peers), nil }})
 	a[0] = running(t, first, err)
 	second, err := node.NewOrigin(node.Options[config.Origin]{Config: with(a[0].Peers)})
 	a[1] = running(t, second, err)

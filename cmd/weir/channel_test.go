@@ -159,7 +159,7 @@ func TestRemovingAsksForYes(t *testing.T) {
 	f := func(code int, args ...string) {
 		t.Helper()
 		var out, errs bytes.Buffer
-		got := run(t.Context(), env{screen, &out, &errs}, append(args, "--admin", "http://127.0.0.1:1"))
+		got := run(t.Context(), env{screen, &out, &errs}, append(args, "--admin", "http://"+unusedAddr(t)))
 		if got != code || (code == 2) != strings.Contains(errs.String(), "confirm with --yes") {
 			t.Errorf("%v: exit code %d: %s", args, got, &errs)
 		}
@@ -168,7 +168,7 @@ func TestRemovingAsksForYes(t *testing.T) {
 	f(2, "vod", "remove", "show")
 	f(1, "channel", "remove", "news", "--yes")
 	f(1, "vod", "remove", "show", "-y")
-	if code, _, errs := weir(t, "", "channel", "remove", "news", "--admin", "http://127.0.0.1:1"); code != 1 || strings.Contains(errs, "--yes") {
+	if code, _, errs := weir(t, "", "channel", "remove", "news", "--admin", "http://"+unusedAddr(t)); code != 1 || strings.Contains(errs, "--yes") {
 		t.Errorf("%d %s", code, errs)
 	}
 }

@@ -22,7 +22,7 @@ import (
 func runEdge(t *testing.T, name, join string, more ...func(*config.Edge)) node.Addrs {
 	t.Helper()
 	c := config.DefaultEdge()
-	c.Name, c.Origins = name, []string{"http://127.0.0.1:1"}
+	c.Name, c.Origins = name, []string{"http://" + unusedAddr(t)}
 	c.Listen, c.Admin.Listen, c.Cluster.Bind, c.Cluster.Peers = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	c.Cluster.Secret, c.Admin.Token = "cluster-secret-16", adminToken
 	if join != "" {
@@ -87,11 +87,8 @@ func TestAnOperatorAndACluster(t *testing.T) {
 	if code, _, errs := cmd(two, "cluster drain"); code != 1 || !strings.Contains(errs, "(--admin-token FILE sends it)") {
 		t.Errorf("%d %s", code, errs)
 	}
-	began := time.Now()
-	does(two, "e2 is drained: not ready, owns no keys, still serves its viewers.\nweir cluster undrain undoes that.\n", "cluster drain --wait 1m --admin-token", file)
-	if time.Since(began) > 30*time.Second {
-		t.Error("it waits although nothing is under way")
-	}
+	// Nothing is under way, so it does not wait.
+	does(two, "e2 is drained: not ready, owns no keys, still serves its viewers.\nweir cluster undrain undoes that.\n", "cluster drain --wait 1h --admin-token", file)
 	settles(one, "e1 alive - 10 100%", "e2 draining - 10 0%", "agreement yes:")
 	settles(two, "state draining: not ready", "e1 alive - 10 100%")
 	if code, _, _ := cmd(one, "cluster status --check"); code != 1 {
@@ -227,6 +224,6 @@ func TestStatusCheckFailsWhereReadyWarns(t *testing.T) {
 		t.Errorf("want %q in\n%s%s", want, errs, ready)
 	}
 	f(runEdge(t, "e2", one.Gossip, func(c *config.Edge) { c.Cluster.Secret = "another-secret-16" }), "another secret than cluster.secret_file")
-	f(runEdge(t, "e3", "127.0.0.1:1"), "alone in the cluster: none of cluster.join answers")
+	f(runEdge(t, "e3", unusedAddr(t)), "alone in the cluster: none of cluster.join answers")
 	f(runEdge(t, "e1", one.Gossip), "not admitted to the cluster: the edge at "+one.Gossip+" has the same name")
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/maxmind/mmdbwriter"
 	"github.com/maxmind/mmdbwriter/mmdbtype"
 
+	"weir/bench/testport"
 	"weir/bench/tier"
 	"weir/token"
 )
@@ -34,9 +35,16 @@ func weir(t *testing.T, stdin string, args ...string) (code int, out, errs strin
 	return code, o.String(), e.String()
 }
 
+// unusedAddr returns an address on which nothing listens until the test ends.
+func unusedAddr(t testing.TB) string {
+	t.Helper()
+	return testport.Loopback(t, 1)()
+}
+
 // What an operator reads first at night is written down: every --help, and what
 // is said to common mistakes (testdata/*.txt).
 func TestHelpAndMistakes(t *testing.T) {
+	unused := unusedAddr(t)
 	cases := map[string][]string{
 		"help":                {"--help"},
 		"help-none":           {},
@@ -81,10 +89,10 @@ func TestHelpAndMistakes(t *testing.T) {
 		"help-cluster-owner":  {"cluster", "owner", "--help"},
 		"help-cluster-drain":  {"cluster", "drain", "--help"},
 		"help-cluster-keys":   {"cluster", "keys", "--help"},
-		"bad-cluster":         {"cluster", "status", "--admin", "http://127.0.0.1:1"},
+		"bad-cluster":         {"cluster", "status", "--admin", "http://" + unused},
 		"bad-cluster-owner":   {"cluster", "owner"},
 		"bad-when":            {"vod", "cut", "news", "a", "--start", "20:15"},
-		"bad-unreachable":     {"channel", "list", "--admin", "http://127.0.0.1:1"},
+		"bad-unreachable":     {"channel", "list", "--admin", "http://" + unused},
 		"bad-admin-url":       {"channel", "list", "--admin", "origin1:9180"},
 		"bad-admin-token":     {"channel", "list", "--admin-token", "testdata/right.yaml"},
 		"bad-set":             {"channel", "daterange", "news", "--id", "a", "--set", "TITLE=x"},
@@ -122,6 +130,7 @@ func TestHelpAndMistakes(t *testing.T) {
 				got += "--- standard error\n" + errs
 			}
 			got += "--- exit code " + string(rune('0'+code)) + "\n"
+			got = strings.ReplaceAll(got, unused, "127.0.0.1:1") // the port differs from run to run
 			golden := filepath.Join("testdata", name+".txt")
 			if *update {
 				if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
@@ -365,9 +374,9 @@ func (l *lines) await(t *testing.T, words ...string) {
 // SIGHUP is how an operator's tools reload a node: the log says what it did.
 func TestHangupReloads(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "edge.yaml")
+	rest := "listen: 127.0.0.1:0\nadmin: {listen: 127.0.0.1:0}\norigins: [http://" + unusedAddr(t) + "]\ndrain: {delay: 0s}\n"
 	write := func(text string) {
 		t.Helper()
-		const rest = "listen: 127.0.0.1:0\nadmin: {listen: 127.0.0.1:0}\norigins: [http://127.0.0.1:1]\ndrain: {delay: 0s}\n"
 		if err := os.WriteFile(file, []byte(rest+text), 0o644); err != nil {
 			t.Fatal(err)
 		}

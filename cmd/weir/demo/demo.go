@@ -40,6 +40,8 @@ type Options struct {
 
 	// portShift is added to the usual ports. A test that restarts parts needs ports that no other demo takes meanwhile.
 	portShift int
+	// fetchTimeout replaces the edges' timeouts for origins and peers, which a test on a busy machine would meet. 0: the defaults.
+	fetchTimeout time.Duration
 }
 
 // Channel is the name of the demo's channel.

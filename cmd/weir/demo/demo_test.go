@@ -92,7 +92,7 @@ func TestDemoWithoutFFmpegLoopsAClip(t *testing.T) {
 	tier.Long(t)
 	tier.In(t, tier.Timing)
 	var log safeBuffer
-	s := begin(t, Options{Viewers: 20, Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+	s := begin(t, Options{Viewers: 20, fetchTimeout: ample, Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
 	url := s.says(`(http://\S+/t/\S+/index\.m3u8)`)
 	var rules bench.Rulebook
 	for end := time.Now().Add(ample); ; time.Sleep(time.Second) {
@@ -139,8 +139,8 @@ func TestDemoWithoutFFmpegLoopsAClip(t *testing.T) {
 	tier.AtMost(t, "stalls of the demo's viewers", stalls, 0)
 }
 
-// tooSlow is what nodes say of each other where the machine keeps them from answering in time.
-var tooSlow = regexp.MustCompile(`timeout|deadline exceeded|peer failed|others are asked first|gossip: Suspect`)
+// tooSlow is what gossip logs where the machine keeps an edge from answering a probe in time. No setting lengthens that time.
+var tooSlow = regexp.MustCompile(`gossip: (Suspect|.*(timeout|deadline exceeded))`)
 
 // In low latency there are parts also without FFmpeg, and the page is told to play them.
 func TestLowLatencyDemoWithoutFFmpeg(t *testing.T) {

@@ -98,6 +98,9 @@ func build(o Options) (_ *stage, err error) {
 		}
 		ec.OriginKey, ec.Admin.Token, ec.Admin.OriginToken = pull, s.admin, s.admin
 		ec.Cache.Memory = 256 * config.MiB
+		if f, d := &ec.Fetch, o.fetchTimeout; d > 0 {
+			f.DialTimeout, f.PeerTimeout, f.HeadTimeout, f.StallTimeout, f.ConnectionWait = d, d, d, d, d
+		}
 		ec.Cluster.Bind, ec.Cluster.Peers, ec.Cluster.Secret = s.free(7946+10*i), s.free(8091+10*i), secret
 		if gossip == "" {
 			gossip = ec.Cluster.Bind

@@ -181,7 +181,7 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 
 	// One of a pair, whose peer is away, with the same channel. Its encoder a has not come yet.
 	pc := originConfig()
-	pc.Peer = config.Peer{Listen: "127.0.0.1:0", Origins: []string{"127.0.0.1:1"}, Keys: []string{strings.Repeat("k", 32)}}
+	pc.Peer = config.Peer{Listen: "127.0.0.1:0", Origins: []string{unusedAddr(t)}, Keys: []string{strings.Repeat("k", 32)}}
 	pc.Ingest.Watch.Dir, pc.Channels.Defaults.Encoders = oc.Ingest.Watch.Dir, []string{"a"}
 	paired := startOrigin(t, pc)
 	eventually(t, "the paired origin publishes and reports its encoders", func() bool {

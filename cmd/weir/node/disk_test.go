@@ -80,7 +80,7 @@ func TestUnusableDiskCacheIsReportedAtStart(t *testing.T) {
 	f("below a file", filepath.Join(file, "x"), file)
 	f("somebody else's", filepath.Dir(file), `"file"`)
 
-	cfg := edgeConfig("http://127.0.0.1:1")
+	cfg := edgeConfig("http://" + unusedAddr(t))
 	cfg.Cache.Disk.Dir = filepath.Join(t.TempDir(), "cache")
 	startEdge(t, cfg)
 	f("another edge's", cfg.Cache.Disk.Dir, "locked by another process")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/bench/testport"
 	"weir/cmd/weir/config"
 )
 
@@ -89,6 +90,12 @@ func start(t testing.TB, n *Node, log *record, reg *prometheus.Registry) *runnin
 		t.Fatalf("not up:\n%s", log)
 	}
 	return r
+}
+
+// unusedAddr returns an address on which nothing listens until the test ends.
+func unusedAddr(t testing.TB) string {
+	t.Helper()
+	return testport.Loopback(t, 1)()
 }
 
 // edgeConfig is an edge on free ports of loopback that is quick to stop. It has its share of keys at once, and

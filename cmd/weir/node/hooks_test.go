@@ -140,7 +140,7 @@ func TestRefusedEventBatchesAreSplit(t *testing.T) {
 	service := httptest.NewServer(s)
 	defer service.Close()
 	e := startEdge(t, func() *config.Edge {
-		c := edgeConfig("http://127.0.0.1:1")
+		c := edgeConfig("http://" + unusedAddr(t))
 		c.Hooks = config.Hooks{Events: service.URL + "/events", Timeout: 10 * time.Second, OnFailure: "allow", Secret: "0123456789abcdef"}
 		return c
 	}())

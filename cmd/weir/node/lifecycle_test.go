@@ -104,7 +104,7 @@ func TestStopAbandonsHangingTasks(t *testing.T) {
 func TestEdgeStopsWhenDiskHangs(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	cfg := edgeConfig("http://127.0.0.1:1")
+	cfg := edgeConfig("http://" + unusedAddr(t))
 	cfg.Cluster.Secret, cfg.Cache.Disk.Dir = "cluster-secret-16", t.TempDir()
 	e := startEdge(t, cfg)
 	file := filepath.Join(cfg.Cache.Disk.Dir, purge.LedgerFile+".new")

@@ -177,11 +177,12 @@ func TestProbesRunInTheNode(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	well, _ := webServer(t, "well")
-	c := edgeConfig("http://127.0.0.1:1", well)
+	dead := "http://" + unusedAddr(t)
+	c := edgeConfig(dead, well)
 	c.Fetch.Probe = config.Probe{Path: "/health", Every: 3 * time.Second, Timeout: 3 * time.Second, Status: 200, Down: 2, Up: 1}
 	r := startEdge(t, c)
 	eventually(t, "the dead origin to be found", func() bool {
-		return r.counter(t, "weir_edge_origin_up", "origin", "http://127.0.0.1:1") == 0 && r.counter(t, "weir_edge_origin_up", "origin", well) == 1
+		return r.counter(t, "weir_edge_origin_up", "origin", dead) == 0 && r.counter(t, "weir_edge_origin_up", "origin", well) == 1
 	})
 	before := r.counter(t, "weir_edge_failovers_total")
 	if status, body := ask(t, "GET", "http://"+r.Addrs().Viewers+"/a.m4s"); status != 200 || body != "well" {

@@ -143,7 +143,7 @@ func TestPurgeNamesEdgesThatHaveNotAppliedIt(t *testing.T) {
 	e := startEdge(t, c)
 	other := edgeConfig(url)
 	other.Name, other.Cluster.Secret, other.Cluster.Join = "edge1", "cluster-secret-16", []string{e.Addrs().Gossip}
-	other.Cluster.AdvertisePeers = "127.0.0.1:1" // it gossips, and cannot be asked
+	other.Cluster.AdvertisePeers = unusedAddr(t) // it gossips, and cannot be asked
 	deaf := startEdge(t, other)
 	eventually(t, "they find each other", func() bool {
 		_, body, err := try("GET", "http://"+e.Addrs().Admin+"/-/ready")

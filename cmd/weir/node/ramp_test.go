@@ -36,7 +36,7 @@ func TestShareOfKeysRampsUpAndDown(t *testing.T) {
 	t.Parallel()
 	var edges []*running
 	for i := range 2 {
-		c := edgeConfig("http://127.0.0.1:1")
+		c := edgeConfig("http://" + unusedAddr(t))
 		c.Name, c.Cluster.Secret, c.Cluster.Ramp = fmt.Sprintf("edge%d", i), "cluster-secret-16", 3*time.Second
 		c.Drain.Delay = 8 * time.Second
 		if i > 0 {

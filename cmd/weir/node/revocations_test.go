@@ -144,7 +144,7 @@ func TestBrokenRevocationFileIsReportedAtStart(t *testing.T) {
 	if err := os.WriteFile(file, []byte(`[{"by":"subject"`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := edgeConfig("http://127.0.0.1:1")
+	c := edgeConfig("http://" + unusedAddr(t))
 	key, _ := tokenKey(t, "k1")
 	c.Tokens.Keys, c.Tokens.RevokedFile = []config.TokenKey{key}, file
 	n, err := NewEdge(Options[config.Edge]{Config: c})
@@ -175,7 +175,7 @@ func TestJoiningEdgesPullOldRevocations(t *testing.T) {
 	key, _ := tokenKey(t, "k1")
 	var edges []*running
 	for i := range 3 { // the one that knows comes last
-		c := edgeConfig("http://127.0.0.1:1")
+		c := edgeConfig("http://" + unusedAddr(t))
 		c.Name, c.Admin.Token, c.Cluster.Secret = fmt.Sprintf("edge%d", i), purgeToken, "cluster-secret-16"
 		c.Tokens.Keys = []config.TokenKey{key}
 		if i > 0 {
@@ -213,7 +213,7 @@ func TestUnsavedRevocationIsReported(t *testing.T) {
 
 func revocationIsNotWritten(t *testing.T, secret string) {
 	dir := filepath.Join(t.TempDir(), "later")
-	c := edgeConfig("http://127.0.0.1:1")
+	c := edgeConfig("http://" + unusedAddr(t))
 	c.Cluster.Secret = secret
 	key, _ := tokenKey(t, "k1")
 	c.Tokens.Keys, c.Tokens.RevokedFile, c.Admin.Token = []config.TokenKey{key}, filepath.Join(dir, "revoked.json"), purgeToken

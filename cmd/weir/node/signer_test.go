@@ -117,7 +117,8 @@ func TestSignTokensForClients(t *testing.T) {
 
 // A client who asks in a loop is told when to come back, and nobody else waits for him.
 func TestTokenClientRateLimit(t *testing.T) {
-	e := startEdge(t, issuing(t, "http://127.0.0.1:1"))
+	e := startEdge(t, issuing(t, "http://"+unusedAddr(t)))
+	began := time.Now()
 	signs(t, e, clubKey, `{"path": ["/live/"]}`)
 	req, err := http.NewRequest("POST", "http://"+e.Addrs().Admin+api.TokensPath, strings.NewReader(`{"path": ["/live/"]}`))
 	if err != nil {
@@ -125,7 +126,7 @@ func TestTokenClientRateLimit(t *testing.T) {
 	}
 	req.Header.Set("Authorization", "Bearer "+clubKey)
 	var resp *http.Response
-	for range 100 { // a machine that stands still for a second gives another one
+	for i := range 100 { // a machine that stands still for a second gives another one
 		req.Body, _ = req.GetBody()
 		if resp, err = http.DefaultClient.Do(req); err != nil {
 			t.Fatal(err)
@@ -134,6 +135,9 @@ func TestTokenClientRateLimit(t *testing.T) {
 			break
 		}
 		resp.Body.Close()
+		if passed, took := i+2, time.Since(began); passed > 1+int(took/time.Second) {
+			t.Fatalf("%d requests passed in %v at a rate of 1", passed, took)
+		}
 	}
 	text, _ := io.ReadAll(resp.Body)
 	if resp.Body.Close(); resp.StatusCode != 429 || resp.Header.Get("Retry-After") != "1" || !strings.Contains(string(text), `"rate"`) {
@@ -192,7 +196,7 @@ func TestTokensAreRefreshed(t *testing.T) {
 // The operator changes who may ask, and then the key, while everybody asks: nobody who may is
 // refused, and who may not any more is.
 func TestReloadChangesTokenClients(t *testing.T) {
-	cfg := issuing(t, "http://127.0.0.1:1")
+	cfg := issuing(t, "http://"+unusedAddr(t))
 	src := &rereader{cfg: cfg}
 	e := startEdge(t, cfg, func(o *Options[config.Edge]) { o.Reread = src.read })
 	const body = `{"path": ["/live/news/"]}`

@@ -42,7 +42,7 @@ func TestDrainingEdgeSteersPlayersAway(t *testing.T) {
 	t.Parallel()
 	var edges []*running
 	for i := range 2 {
-		c := edgeConfig("http://127.0.0.1:1")
+		c := edgeConfig("http://" + unusedAddr(t))
 		c.Name, c.Cluster.Secret, c.Cluster.Ramp = fmt.Sprintf("edge%d", i), "cluster-secret-16", 0
 		c.Steering.Public = fmt.Sprintf("http://127.0.0.%d:8090", i+1)
 		c.Drain.Delay = time.Duration(1-i) * 5 * time.Second
