@@ -128,7 +128,6 @@ func cutPlaces(size, step int) []int {
 // and those who come later.
 func TestBodyCutAnywhereIsResumed(t *testing.T) {
 	tier.Long(t)
-	tier.Unraced(t)
 	text := noise(100_000)
 	places := cutPlaces(len(text), 1000)
 	synctest.Test(t, func(t *testing.T) {
@@ -188,7 +187,6 @@ func TestBodyCutAnywhereIsResumed(t *testing.T) {
 // the whole object.
 func TestBodyThatCannotBeResumedIsCut(t *testing.T) {
 	tier.Long(t)
-	tier.Unraced(t)
 	text, other := noise(100_000), strings.Repeat("x", 100_000)
 	lying := func(contentRange string, body string, pairs ...string) func(*rotten) {
 		return func(r *rotten) {

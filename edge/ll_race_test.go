@@ -77,7 +77,7 @@ func announced(text string) int {
 func TestNothingGoesBackWhileEverybodyAsks(t *testing.T) {
 	tier.Long(t)
 	w := newTower(20, 2)
-	edges, _ := towerCluster(t, 3, coded(w), Options{HopTimeout: time.Minute}) // a machine under load is no dead peer
+	edges, _ := towerCluster(t, 3, coded(w), Options{HopTimeout: time.Minute, OriginTimeout: time.Minute}) // a machine under load is no dead peer
 	over, silence := make(chan struct{}), make(chan struct{})
 	go func() { // until nobody waits any more
 		defer close(silence)
@@ -86,7 +86,6 @@ func TestNothingGoesBackWhileEverybodyAsks(t *testing.T) {
 			w.publish(w.onward)
 		}
 	}()
-	end := time.Now().Add(time.Second)
 	var all sync.WaitGroup
 	for i := range 24 {
 		v := racer{t: t, e: edges[i%len(edges)], rnd: rand.New(rand.NewPCG(uint64(i), 7)), skips: i%5 == 0}
@@ -94,7 +93,7 @@ func TestNothingGoesBackWhileEverybodyAsks(t *testing.T) {
 			v.accept = []string{"Accept-Encoding", "gzip"}
 		}
 		all.Go(func() {
-			for time.Now().Before(end) && v.step() {
+			for n := 0; n < 200 && v.step(); n++ {
 			}
 		})
 	}
@@ -140,7 +139,11 @@ func (v *racer) step() bool {
 	}
 	resp, err := v.e.Serve(ctx, newRequest("GET", target, v.accept...))
 	if err != nil {
-		return ctx.Err() != nil
+		left := ctx.Err() != nil
+		if !left {
+			v.t.Errorf("%s after %s: %v", target, v.last, err)
+		}
+		return left
 	}
 	g := read(resp)
 	at := announced(plain(g))

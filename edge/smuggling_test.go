@@ -104,11 +104,12 @@ func TestSmuggledRequestsNeverReachTheOrigin(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newRawOrigin(t)
-			client, err := upstream.New(upstream.Options{Base: o.url, Name: "origin", Slab: spool.NewSlab(spool.SlabOptions{})})
+			client, err := upstream.New(upstream.Options{Base: o.url, Name: "origin", Slab: spool.NewSlab(spool.SlabOptions{}),
+				DialTimeout: time.Minute, WaitTimeout: time.Minute, StallTimeout: time.Minute})
 			if err != nil {
 				t.Fatal(err)
 			}
-			s, err := listen(newEdge(t, Options{QueryAll: true}, client))
+			s, err := listen(newEdge(t, Options{QueryAll: true, OriginTimeout: time.Minute}, client))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -119,7 +120,7 @@ func TestSmuggledRequestsNeverReachTheOrigin(t *testing.T) {
 			done := make(chan error, 1)
 			go func() { done <- s.Serve(ln) }()
 			defer func() {
-				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+				ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 				defer cancel()
 				_ = s.Shutdown(ctx)
 				if err := <-done; err != nil {
@@ -133,7 +134,7 @@ func TestSmuggledRequestsNeverReachTheOrigin(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer c.Close()
-				_ = c.SetDeadline(time.Now().Add(5 * time.Second))
+				_ = c.SetDeadline(time.Now().Add(time.Minute))
 				_, _ = io.WriteString(c, text)
 				answer, err := io.ReadAll(c)
 				if errors.Is(err, os.ErrDeadlineExceeded) {

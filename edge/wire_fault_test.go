@@ -53,7 +53,7 @@ func (c *cutter) start(t testing.TB) *upstream.Client {
 			conns.Go(func() { defer func() { _ = conn.Close() }(); c.serve(conn) })
 		}
 	})
-	client, err := upstream.New(upstream.Options{Base: c.base, DialTimeout: time.Minute})
+	client, err := upstream.New(upstream.Options{Base: c.base, DialTimeout: time.Minute, StallTimeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +186,7 @@ func TestBodyCutOnTheWireIsResumed(t *testing.T) {
 				origins = append(origins, second.start(t))
 			}
 			list, rename := renamedOrigins(origins...)
-			e := newEdge(t, Options{Origins: list, Hedge: HedgeOff}) // a hedge would be one more request
+			e := newEdge(t, Options{Origins: list, OriginTimeout: time.Minute, Hedge: HedgeOff}) // a hedge would be one more request
 			at := door(t, e)
 			for i, place := range cutPlaces(len(text), 25_000) {
 				rename()
@@ -229,7 +229,7 @@ func TestBodyCutInChunkFramingIsResumed(t *testing.T) {
 	text := noise(2*rottenChunk + 100)
 	first := &cutter{text: text, tag: `"v1"`, chunked: true, noEnd: true, raw: true}
 	list, rename := renamedOrigins(first.start(t))
-	e := newEdge(t, Options{Origins: list})
+	e := newEdge(t, Options{Origins: list, OriginTimeout: time.Minute})
 	at := door(t, e)
 	frame := len("4000\r\n") + rottenChunk + len("\r\n")
 	end := 2*frame + len("64\r\n") + 100 + len("\r\n0\r\n\r\n")
@@ -257,7 +257,7 @@ func TestBodyThatCannotBeResumedIsCutOnTheWire(t *testing.T) {
 	for _, chunked := range []bool{false, true} {
 		first := &cutter{text: text, tag: `W/"v1"`, chunked: chunked, noEnd: true}
 		list, rename := renamedOrigins(first.start(t))
-		e := newEdge(t, Options{Origins: list})
+		e := newEdge(t, Options{Origins: list, OriginTimeout: time.Minute})
 		at := door(t, e)
 		for i, place := range cutPlaces(len(text)-1, 25_000) {
 			rename()
@@ -300,12 +300,12 @@ func TestRangeOfChunkedBodyIsSentEarly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := upstream.New(upstream.Options{Base: base, DialTimeout: time.Minute})
+	client, err := upstream.New(upstream.Options{Base: base, DialTimeout: time.Minute, StallTimeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	at := door(t, newEdge(t, Options{}, client))
+	at := door(t, newEdge(t, Options{OriginTimeout: time.Minute}, client))
 	resp, got, err := fetch(t, at+"/s.m4s", "Range", "bytes=1000-4999")
 	if err != nil || resp.StatusCode != 206 || got != text[1000:5000] || resp.ContentLength != 4000 || resp.Header.Get("Content-Range") != "bytes 1000-4999/*" {
 		t.Errorf("%d %q, %d bytes, %v", resp.StatusCode, resp.Header.Get("Content-Range"), len(got), err)

@@ -1,11 +1,11 @@
 package origin
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -340,34 +340,22 @@ func TestAnEndedChannelDoesNotStandStill(t *testing.T) {
 // Whoever reads a channel's state sees it whole while operators, encoders and viewers race.
 func TestOperatorsEncodersAndViewersAtOnce(t *testing.T) {
 	r := newRig(t, Options{})
-	ctx, stop := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer stop()
-	loop := func(f func(i int)) func() {
-		return func() {
-			for i := 0; ctx.Err() == nil; i++ {
-				f(i)
+	for i := range 200 {
+		var all sync.WaitGroup
+		all.Go(func() {
+			_, _ = r.send("PUT", fmt.Sprintf("/ingest/c/x%d.ts", i), strings.NewReader("x"))
+			_, _ = r.send("PUT", "/ingest/c/index.m3u8", strings.NewReader(window("x", i+1)))
+		})
+		all.Go(func() { _ = r.o.End("c") })
+		all.Go(func() { _ = r.o.Resume("c") })
+		all.Go(func() {
+			if i%50 == 0 {
+				_ = r.o.Remove("c")
 			}
-		}
-	}
-	var group = make(chan struct{}, 8)
-	run := func(f func(i int)) {
-		go func() { loop(f)(); group <- struct{}{} }()
-	}
-	run(func(i int) {
-		_, _ = r.send("PUT", fmt.Sprintf("/ingest/c/x%d.ts", i), strings.NewReader("x"))
-		_, _ = r.send("PUT", "/ingest/c/index.m3u8", strings.NewReader(window("x", i+1)))
-	})
-	run(func(int) { _ = r.o.End("c") })
-	run(func(int) { _ = r.o.Resume("c") })
-	run(func(i int) {
-		if i%50 == 0 {
-			_ = r.o.Remove("c")
-		}
-		r.o.tick(time.Now().Add(time.Duration(i) * time.Second))
-	})
-	run(func(int) { r.o.Streams(); r.get("/live/c/index.m3u8"); r.get("/live/c/main/index.m3u8") })
-	for range 5 {
-		<-group
+			r.o.tick(time.Now().Add(time.Duration(i) * time.Second))
+		})
+		all.Go(func() { r.o.Streams(); r.get("/live/c/index.m3u8"); r.get("/live/c/main/index.m3u8") })
+		all.Wait()
 	}
 	r.close()
 }

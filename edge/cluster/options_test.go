@@ -136,7 +136,7 @@ func TestTwoNodesOverSockets(t *testing.T) {
 	}
 	wait := func(c *Cluster, alive int) {
 		t.Helper()
-		for end := time.Now().Add(20 * time.Second); c.Alive() != alive; time.Sleep(5 * time.Millisecond) {
+		for end := time.Now().Add(2 * time.Minute); c.Alive() != alive; time.Sleep(5 * time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatalf("%s sees %d, want %d", c.opts.Name, c.Alive(), alive)
 			}

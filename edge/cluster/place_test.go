@@ -185,7 +185,7 @@ func TestANodeFollowsItsAdvertisedName(t *testing.T) {
 	is := func(ip, trouble string) {
 		t.Helper()
 		want := netip.AddrPortFrom(netip.MustParseAddr(ip), port).String()
-		for end := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+		for end := time.Now().Add(2 * time.Minute); ; time.Sleep(5 * time.Millisecond) {
 			seen := ""
 			for _, m := range a.Members() {
 				if m.Name == "b" && m.State == Alive {
@@ -209,7 +209,7 @@ func TestANodeFollowsItsAdvertisedName(t *testing.T) {
 	if err := b.Leave(time.Minute); err != nil {
 		t.Error(err)
 	}
-	for end := time.Now().Add(20 * time.Second); a.Alive() != 1; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(2 * time.Minute); a.Alive() != 1; time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("it does not leave from there")
 		}

@@ -142,7 +142,6 @@ func TestARecordReachesEveryMember(t *testing.T) {
 // hundred each arrives everywhere all the same, in order.
 func TestABurstArrivesWhateverGossipLoses(t *testing.T) {
 	tier.Long(t)
-	tier.Unraced(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newTalk(t)
 		defer w.end()

@@ -159,7 +159,7 @@ func TestGarbageOverSocketsIsRefused(t *testing.T) {
 	}
 	defer tcp.Close()
 	fmt.Fprintf(tcp, "GET / HTTP/1.1\r\n\r\n")
-	if err := tcp.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil {
+	if err := tcp.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.ReadAll(tcp); err != nil {

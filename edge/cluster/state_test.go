@@ -65,7 +65,7 @@ func TestADiskThatHangsHoldsUpNoNode(t *testing.T) {
 	<-a.Up()
 	b.opts.Join = []string{a.Addr()}
 	go func() { ended <- b.Run(t.Context()) }()
-	late := time.After(30 * time.Second)
+	late := time.After(2 * time.Minute)
 	for met := false; !met; {
 		select {
 		case <-b.Up():

@@ -32,6 +32,7 @@ type talker struct {
 
 	speak chan struct{} // closed: more is said
 	asked atomic.Int32  // further requests, which should not have been sent
+	lost  int           // how often race began anew
 }
 
 func (k *talker) serve(raw net.Conn, config *tls.Config) {
@@ -166,6 +167,9 @@ func (k *talker) race(t *testing.T, secure bool, second *web.Request) (string, e
 	})
 	close(k.speak)
 	if !given && !t.Failed() { // net/http gave its connection up (see keeping), so the scene is not set yet
+		if k.lost++; k.lost > 10 {
+			t.Fatal("the first connection is never kept")
+		}
 		return k.race(t, secure, second)
 	}
 	if k.more != "" {
