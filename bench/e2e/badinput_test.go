@@ -27,7 +27,7 @@ const (
 // which object it was and never a key, the channel keeps what it had and goes
 // on, and the viewers of another one notice nothing.
 func TestBadUploadsHarmNobody(t *testing.T) {
-	story(t, tier.Origin)
+	story(t, tier.Origin, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.file("publishers", "e2e "+publishKey+" *\nsport "+sportKey+" sport-*\n")

@@ -5,10 +5,13 @@ import (
 	"io"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // Names that no channel or file may have.
@@ -183,6 +186,7 @@ func (h *house) drip(t *testing.T) (done func(*testing.T)) {
 				break
 			}
 		}
-		t.Logf("%d idlers were cut, viewers waited at most %v", len(cut), worst.Round(time.Millisecond))
+		tier.AtMost(t, "longest wait of a viewer beside idlers", worst, 20*time.Second)
+		tier.AtMost(t, "until the last idler is cut", slices.Max(append(cut, 0)), 40*time.Second)
 	}
 }

@@ -104,7 +104,7 @@ func (b *browser) navigate(url string) {
 }
 
 // hiccup matches the errors that hls.js reports on any server when it lacks processor time.
-var hiccup = regexp.MustCompile(`bufferStalledError|bufferNudgeOnStall|TimeOut|aborted`)
+var hiccup = regexp.MustCompile(`bufferStalledError|bufferNudgeOnStall|aborted`)
 
 // playerFaults returns those of a player's errors that a slow machine does not explain.
 func playerFaults(errors []string) []string {

@@ -53,7 +53,7 @@ func servePlayer(t *testing.T) string {
 // hls.js on a page of another host plays from an origin, with the key that this one wants, and
 // through a cache of another make: no browser lets it read what does not say that it may.
 func TestPagesOfOtherHostsPlayWithoutAnEdge(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg", "nginx")
 	h := build(t, 0)
 	h.encode(t, "live", transport, separate)
@@ -77,6 +77,7 @@ func TestPagesOfOtherHostsPlayWithoutAnEdge(t *testing.T) {
 				}
 				return err
 			})
+			tier.AtMost(t, name+": errors of the player", len(at.Errors), 0)
 			if len(playerFaults(at.Errors)) > 0 {
 				t.Errorf("hls.js met errors: %q", at.Errors)
 			}

@@ -55,11 +55,15 @@ func TestAReloadTouchesTheChannelsThatChange(t *testing.T) {
 	awaitListed(t, event, 1)
 	end := time.Now().Add(5 * time.Second).Truncate(time.Second)
 	eventUntil(end)
+	due := end.Add(max(0, time.Since(end))) // a slow reload may be in force only after the end
 	m := awaitMedia(t, event, "the end of the event", func(m *playlist.Media) bool { return m.EndList })
 	if early := time.Until(end); early > 2*time.Second {
 		t.Errorf("the event was over %v before its end", early)
 	}
 	last := m.Segments[len(m.Segments)-1]
+	if late := last.ProgramDateTime.Sub(due); last.ProgramDateTime.IsZero() || late > time.Duration(m.TargetDuration)*time.Second {
+		t.Errorf("the last segment of the event begins at %v, its end was due at %v", last.ProgramDateTime, due)
+	}
 	tier.AtMost(t, "between the last frame of an event and its end", last.ProgramDateTime.Add(last.Duration).Sub(end).Abs(), 2*time.Second)
 	reload(news + "[180p, 90p]}\n")
 	awaitFurther(t, h.origin+"/live/steady/180p/index.m3u8", 3)

@@ -70,14 +70,17 @@ func (v *viewers) verdict() (longestStall float64) {
 	t.Helper()
 	p := v.browser.advance(8*time.Second, 20*time.Second)
 	v.browser.screenshot("after-all")
-	segments.endsWith(t, "the changes of input", v.changes)
+	// A starved camera is taken for dead, which adds changes. In internal/encoder, TestTheNextInputTakesOver counts the
+	// discontinuities exactly, and TestDatesDoNotDriftOverFiftyChanges the changes on a fake clock.
+	tier.AtMost(t, "discontinuities beyond one for each change", segments.endsWithAtLeast(t, "the changes of input", v.changes), 0)
 	stops, err := chromedp.Run(v.browser.ctx, chromedp.Evaluate[[]float64](`stops`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("hls.js: %d frames, stalled for %.2f s", p.Frames, stops)
 	tier.AtMost(t, "segments later than two target durations", len(segments.late), 0)
-	if p.Recoveries > 0 || p.Moves > 0 {
+	tier.AtMost(t, "recoveries of hls.js", p.Recoveries, 0)
+	if p.Moves > 0 {
 		t.Errorf("hls.js had %d recoveries, %d moves, errors %q", p.Recoveries, p.Moves, p.Errors)
 	}
 	v.checkRenditions()

@@ -26,9 +26,9 @@ func TestChromiumPlaysThroughEverything(t *testing.T) {
 			b := open(t, servePage(t, h.edges, h.path("live"))+"/?engine="+engine)
 			tier.AtMost(t, engine+": first frame, s", b.firstFrame(40*time.Second), 2)
 			p := b.advance(lasting(2*time.Second, 10*time.Second), 40*time.Second)
-			// The page loads a native player anew when it has stalled for long: that is a recovery.
-			tier.AtMost(t, engine+": stalls, recoveries and errors while all is well", p.Stalls+p.Recoveries+len(p.Errors), 0)
-			if p.Moves > 0 || len(playerFaults(p.Errors)) > 0 {
+			// The page loads a native player anew when it has stalled for long: a recovery, and the second time a move.
+			tier.AtMost(t, engine+": stalls, recoveries, moves and errors while all is well", p.Stalls+p.Recoveries+p.Moves+len(p.Errors), 0)
+			if engine == "hls" && p.Moves > 0 || len(playerFaults(p.Errors)) > 0 {
 				t.Errorf("while all was well: %d moves, errors %q", p.Moves, p.Errors)
 			}
 			b.screenshot("playing")
@@ -44,7 +44,9 @@ func TestChromiumPlaysThroughEverything(t *testing.T) {
 			p = b.advance(15*time.Second, 60*time.Second)
 			b.screenshot("after-encoder-restart")
 			// Chromium's own player may need the page to load anew; hls.js does not.
-			if p.Moves > 0 || p.Recoveries > before.Recoveries+1 || engine == "hls" && p.Recoveries > 0 {
+			tier.AtMost(t, engine+": recoveries after the encoder's restart", p.Recoveries-before.Recoveries, map[string]int{"native": 1, "hls": 0}[engine])
+			tier.AtMost(t, engine+": moves after the encoder's restart", p.Moves-before.Moves, 0)
+			if engine == "hls" && p.Moves > 0 {
 				t.Errorf("after the encoder's restart: %d moves, %d recoveries, errors %q", p.Moves, p.Recoveries, p.Errors)
 			}
 			t.Logf("after the encoder's restart: %d stalls, %d recoveries, errors %q", p.Stalls, p.Recoveries, p.Errors)

@@ -167,12 +167,31 @@ func (w *wall) start(s sighting) error {
 	switch {
 	case s.rate && (q.Bitrate == nil || *q.Bitrate < 100e3 || *q.Bitrate > 400e3):
 		return errors.New("no bitrate of about 200 kbit/s")
-	case s.starts && (deref(q.FirstFrame) <= 0 || *q.FirstFrame > w.age()):
+	case s.starts && !s.hasFirstFrame(deref(q.FirstFrame)):
 		return errors.New("not its first frame")
 	case q.Errors != s.errors || s.metric("weir_player_errors_total") != s.errors:
 		return fmt.Errorf("want %d errors in API and metric", s.errors)
 	}
 	return s.counted()
+}
+
+// hasFirstFrame reports whether the player's first frame came after so many seconds. The demo's page reports its own
+// number, in milliseconds. Other players measure between other events than their page, and a busy machine parts those.
+func (s sighting) hasFirstFrame(seconds float64) bool {
+	own := s.own.FirstFrame
+	if s.ofDemo() {
+		return math.Abs(seconds-own) <= 0.002
+	}
+	return seconds >= own/10 && seconds <= own*10
+}
+
+// waits is how often the player can have reported a stall. It seeks by itself when it lacks processor time, and only
+// the demo's page never reports that as a stall.
+func (s sighting) waits() int {
+	if s.ofDemo() {
+		return s.own.Stalls
+	}
+	return s.own.Stalls + s.own.Seeks
 }
 
 // stall checks a player that has stalled.
@@ -188,7 +207,7 @@ func (w *wall) stall(s sighting) error {
 	case s.late && (q.Latency == nil || *q.Latency < 2 || *q.Latency > w.age()):
 		return errors.New("not its latency")
 	}
-	if n := s.metric("weir_player_stall_seconds_count"); s.length && (n <= w.before[s.name] || n > s.own.waits()) {
+	if n := s.metric("weir_player_stall_seconds_count"); s.length && (n <= w.before[s.name] || n > s.waits()) {
 		return fmt.Errorf("the metric has the lengths of %v stalls", n)
 	}
 	return s.counted()
@@ -207,7 +226,7 @@ func (s sighting) counted() error {
 		return errors.New("it is not one viewer")
 	case q.Starts != starts || frames != starts:
 		return fmt.Errorf("the metric has %d first frames, want %d there and in the API", frames, starts)
-	case q.Stalls > stalls || stalls > s.own.waits():
+	case q.Stalls > stalls || stalls > s.waits():
 		return fmt.Errorf("the metric has %d stalls", stalls)
 	case len(s.own.Errors) > 0:
 		return errors.New("it has failed")

@@ -46,10 +46,6 @@ type screen struct {
 	Errors     []string `json:"errors"` // fatal ones
 }
 
-// waits is how often the player can have reported a stall. It seeks by itself when it lacks processor time, and
-// CMCD version 1 does not tell that from a stall.
-func (s screen) waits() int { return s.Stalls + s.Seeks }
-
 // openWall pushes a channel for each player, and opens a page that has none yet.
 func openWall(t *testing.T, h *house, recipes map[string]string) *wall {
 	t.Helper()

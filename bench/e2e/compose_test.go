@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -107,18 +108,30 @@ func TestTheComposeFilePlays(t *testing.T) {
 
 	c.eventually(40*time.Second, "six nodes up in Prometheus", func() error { return c.nodesUp(ctx, 6) })
 
-	// The first origin back has listed gaps for numbers that the other may have used. That is all that fires.
-	var firing []string
-	c.eventually(20*time.Second, "the alert of the restart's gaps", func() (err error) {
-		if firing, err = c.alerts(ctx); err != nil {
+	// The first origin back lists gaps for numbers that the other may have used. Their alert fires if and only if they
+	// exceed its threshold, and no other does.
+	var aboutSpeed int
+	c.eventually(20*time.Second, "alerts that agree with the restart's gaps", func() error {
+		gaps, err := c.value(ctx, `max(increase(weir_origin_gaps_total{reason="restart"}[5m]))`)
+		if err != nil {
 			return err
 		}
-		if rest := slices.DeleteFunc(slices.Clone(firing), judgesSpeed); !slices.Equal(rest, []string{"WeirGaps restart"}) {
-			return fmt.Errorf("these fire: %q", firing)
+		var want []string
+		if gaps > 3 {
+			want = []string{"WeirGaps restart"}
 		}
+		firing, err := c.alerts(ctx)
+		if err != nil {
+			return err
+		}
+		rest := slices.DeleteFunc(slices.Clone(firing), judgesSpeed)
+		if !slices.Equal(rest, want) {
+			return fmt.Errorf("after %v gaps these fire: %q", gaps, firing)
+		}
+		aboutSpeed = len(firing) - len(rest)
 		return nil
 	})
-	tier.AtMost(t, "alerts about speed", len(firing)-1, 0)
+	tier.AtMost(t, "alerts about speed", aboutSpeed, 0)
 }
 
 // A composition is the compose file, up.
@@ -302,19 +315,32 @@ func (c *composition) inSync(ctx context.Context) error {
 // nodesUp checks that Prometheus scrapes n nodes and finds metrics of ours in each.
 func (c *composition) nodesUp(ctx context.Context, n int) error {
 	for _, expr := range []string{`count(up == 1)`, `count(count by (instance) (weir_http_requests_total or weir_encoder_inputs_ready))`} {
-		var answer struct {
-			Data struct {
-				Result []struct{ Value [2]any }
-			}
-		}
-		if err := c.query(ctx, "/api/v1/query?query="+url.QueryEscape(expr), &answer); err != nil {
+		got, err := c.value(ctx, expr)
+		if err != nil {
 			return err
 		}
-		if r := answer.Data.Result; len(r) != 1 || r[0].Value[1] != fmt.Sprint(n) {
-			return fmt.Errorf("%s is %v, want %d", expr, r, n)
+		if got != float64(n) {
+			return fmt.Errorf("%s is %v, want %d", expr, got, n)
 		}
 	}
 	return nil
+}
+
+// value has Prometheus evaluate an expression that yields one series.
+func (c *composition) value(ctx context.Context, expr string) (float64, error) {
+	var answer struct {
+		Data struct {
+			Result []struct{ Value [2]any }
+		}
+	}
+	if err := c.query(ctx, "/api/v1/query?query="+url.QueryEscape(expr), &answer); err != nil {
+		return 0, err
+	}
+	r := answer.Data.Result
+	if len(r) != 1 {
+		return 0, fmt.Errorf("%s is %v, want one series", expr, r)
+	}
+	return strconv.ParseFloat(fmt.Sprint(r[0].Value[1]), 64)
 }
 
 // alerts returns those that fire, each with its reason if it has one. It is an error if Prometheus cannot evaluate a rule.

@@ -31,7 +31,11 @@ func TestAFilmWithItsOwnKeyFramesPlaysToItsEnd(t *testing.T) {
 	port := testport.Loopback(t, 5)
 	origin, ingest, edge, admins := port(), port(), port(), []string{port(), port()}
 	start(t, "origin", weirBinary, "origin", "--listen", origin, "--ingest", ingest, "--admin", admins[0])
-	start(t, "edge", weirBinary, "edge", "--listen", edge, "--admin", admins[1], "--origin", "http://"+origin)
+	config := filepath.Join(t.TempDir(), "edge.yaml")
+	if err := os.WriteFile(config, []byte("listen: "+edge+"\n"+patientFetch()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start(t, "edge", weirBinary, "edge", "--config", config, "--admin", admins[1], "--origin", "http://"+origin)
 	for _, addr := range admins {
 		eventually(t, 20*time.Second, addr+" ready", func() error { _, err := get(t.Context(), "http://"+addr+"/-/ready"); return err })
 	}

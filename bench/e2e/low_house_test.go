@@ -60,6 +60,7 @@ func renditions(text string) (uris []string, err error) {
 var (
 	partTargetLine = regexp.MustCompile(`(?m)^#EXT-X-PART-INF:PART-TARGET=([0-9.]+)`)
 	hintLine       = regexp.MustCompile(`(?m)^#EXT-X-PRELOAD-HINT:TYPE=PART,URI="([^"]+)"`)
+	partLine       = regexp.MustCompile(`(?m)^#EXT-X-PART:.*URI="([^"]+)".*`)
 	partName       = regexp.MustCompile(`-(\d+)\.p(\d+)\.m4s$`)
 )
 

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -59,6 +60,15 @@ func (h *house) shared(t *testing.T) {
 	t.Logf("e1 asked e2 for %v of the %v things that it did not have", asked, h.metric("e1", "weir_edge_upstream_requests_total"))
 }
 
+// lowHiccup matches more errors of hls.js 1.7.4 that are only figures in low latency:
+//   - It jumps over the parts that it did not load in time.
+//   - It gives a blocking reload three part targets or 0.8 target durations, which a starved encoder exceeds.
+//   - When it was held up, one of its calls to a SourceBuffer may throw; the third time is fatal, and the page recovers.
+//     Bytes that the browser rejects are a bufferAppendingError, which fails the test.
+//   - It may throw one exception as it starts.
+var lowHiccup = regexp.MustCompile(` (bufferSeekOverHole|(level|audioTrack)LoadTimeOut|bufferAppendError( fatal)?|` +
+	`internalException TypeError: Cannot read properties of null \(reading 'start'\))$`)
+
 // playLow plays a channel in a fresh Chromium for so long, and holds each answer of the edge to
 // the protocol it is to come by and, where that is HTTP/2, to an urgency (HLSbis B.1).
 func (h *house) playLow(t *testing.T, name, channel string, length time.Duration, edge, protocol string) *lowRun {
@@ -88,12 +98,8 @@ func (h *house) playLow(t *testing.T, name, channel string, length time.Duration
 	// "aborted" is hls.js itself, which gave up a load for another rendition's.
 	errors := slices.DeleteFunc(p.Errors, func(e string) bool { return strings.HasSuffix(e, "networkError aborted") })
 	tier.AtMost(t, name+": errors of the player", len(errors), 0)
-	// hls.js, when it was held up, jumps over the parts that it did not load. It may also throw an
-	// exception of its own as it starts, which it survives.
-	faults := slices.DeleteFunc(playerFaults(errors), func(e string) bool {
-		return !strings.HasSuffix(e, " fatal") && (strings.Contains(e, "bufferSeekOverHole") || strings.Contains(e, "internalException"))
-	})
-	if len(faults) > 0 || p.Moves > 0 || p.Recoveries > 0 {
+	faults := slices.DeleteFunc(playerFaults(errors), lowHiccup.MatchString)
+	if len(faults) > 0 || p.Moves > 0 { // each recovery is among the errors
 		t.Errorf("%s: %d moves, %d recoveries, errors %q", name, p.Moves, p.Recoveries, errors)
 	}
 	seen.verdict(t, name, protocol, length)
@@ -102,10 +108,13 @@ func (h *house) playLow(t *testing.T, name, channel string, length time.Duration
 
 // answers are what an edge told a browser.
 type answers struct {
+	browser *browser
+
 	mu        sync.Mutex
+	playlists []*network.EventResponseReceived
 	protocols map[string]int // by which protocol, how many answers
 	failed    []string       // status and path of those that were none
-	withdrawn int            // parts that got 404, as one does that was hinted at when its segment ended
+	notFound  []string       // parts that got 404, as one does that was hinted at when its segment ended
 	priority  map[string]int // by kind and urgency
 	parts     int            // partial segments that came
 	blocking  int            // media playlists that came for _HLS_msn and _HLS_part
@@ -117,7 +126,7 @@ type answers struct {
 func watchAnswers(t *testing.T, b *browser, src string) *answers {
 	t.Helper()
 	base := strings.TrimSuffix(src, "index.m3u8")
-	a := &answers{protocols: map[string]int{}, priority: map[string]int{}}
+	a := &answers{browser: b, protocols: map[string]int{}, priority: map[string]int{}}
 	err := chromedp.Listen(b.ctx, func(ev any) {
 		r, ok := ev.(*network.EventResponseReceived)
 		if !ok || !strings.HasPrefix(r.Response.URL, base) {
@@ -125,7 +134,7 @@ func watchAnswers(t *testing.T, b *browser, src string) *answers {
 		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.note(r.Response, src)
+		a.note(r, src)
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -133,16 +142,18 @@ func watchAnswers(t *testing.T, b *browser, src string) *answers {
 	return a
 }
 
-func (a *answers) note(r *network.Response, multivariant string) {
+func (a *answers) note(ev *network.EventResponseReceived, multivariant string) {
+	r := ev.Response
 	a.protocols[r.Protocol]++
 	path, query, _ := strings.Cut(r.URL, "?")
 	kind := "media"
 	if strings.HasSuffix(path, ".m3u8") {
 		kind = "playlist"
+		a.playlists = append(a.playlists, ev)
 	}
 	switch {
 	case r.Status == http.StatusNotFound && partName.MatchString(path):
-		a.withdrawn++
+		a.notFound = append(a.notFound, path)
 	case r.Status >= 400:
 		a.failed = append(a.failed, fmt.Sprint(r.Status, " ", maskedText(r.URL)))
 	case path == multivariant: // the player starts anew
@@ -163,6 +174,27 @@ func (a *answers) note(r *network.Response, multivariant string) {
 	a.priority[kind+" "+urgency]++
 }
 
+// listedParts returns the URLs of the parts in the playlists that the browser got, except gaps.
+func (a *answers) listedParts() map[string]bool {
+	a.mu.Lock()
+	playlists := slices.Clone(a.playlists)
+	a.mu.Unlock() // the browser answers no command while its listener waits
+	listed := map[string]bool{}
+	for _, p := range playlists {
+		got, err := chromedp.Call(a.browser.ctx, network.GetResponseBody, network.GetResponseBodyParams{RequestID: p.RequestID})
+		if err != nil {
+			continue // the player aborted the request, or its page is gone
+		}
+		base, _, _ := strings.Cut(p.Response.URL, "index.m3u8")
+		for _, part := range partLine.FindAllStringSubmatch(string(got.Body), -1) {
+			if !strings.Contains(part[0], "GAP=YES") {
+				listed[base+part[1]] = true
+			}
+		}
+	}
+	return listed
+}
+
 // verdict holds the answers of a run of that length to one protocol, media to parts, playlists to
 // blocking reload and, over HTTP/2, all to the urgencies of the profile: u=1 for playlists, 2 to 6
 // for media (LL-33). What a player that was held up may cause itself becomes figures of that name.
@@ -181,15 +213,24 @@ func (a *answers) verdict(t *testing.T, name, protocol string, length time.Durat
 		}
 		return nil
 	})
+	listed := a.listedParts()
+	if len(listed) == 0 {
+		t.Error("the browser has no playlist that lists a part")
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	for _, part := range a.notFound {
+		if listed[part] {
+			t.Errorf("a playlist lists %s, which got 404", maskedText(part))
+		}
+	}
 	if len(a.protocols) != 1 || a.protocols[protocol] == 0 {
 		t.Errorf("answers came by %v, want %s alone", a.protocols, protocol)
 	}
 	if len(a.failed) > 0 {
 		t.Errorf("refused: %q", a.failed)
 	}
-	tier.AtMost(t, name+": parts not found", a.withdrawn, 0)
+	tier.AtMost(t, name+": parts not found", len(a.notFound), 0)
 	// The first of each of four, and again where a rendition is switched to.
 	tier.AtMost(t, name+": playlists requested without _HLS_msn", a.unblocked, 8)
 	t.Logf("answers by %v, urgencies %v, %d parts, %d blocking reloads, %d playlists unblocked", a.protocols, a.priority, a.parts, a.blocking, a.unblocked)

@@ -65,8 +65,16 @@ func discontinuitiesOf(m *playlist.Media) uint64 {
 	return all
 }
 
-// endsWith waits for so many discontinuities, ends the measurement, and fails the test if there were more.
+// endsWith is endsWithAtLeast, and fails the test if there were more discontinuities.
 func (p *pace) endsWith(t *testing.T, what string, discontinuities uint64) {
+	t.Helper()
+	if surplus := p.endsWithAtLeast(t, what, discontinuities); surplus != 0 {
+		t.Errorf("%s: %d discontinuities, want %d", what, p.discontinuities.Load(), discontinuities)
+	}
+}
+
+// endsWithAtLeast waits for so many discontinuities, ends the measurement, and returns how many more there were.
+func (p *pace) endsWithAtLeast(t *testing.T, what string, discontinuities uint64) (surplus int) {
 	t.Helper()
 	eventually(t, 15*time.Second, "the discontinuities of "+what, func() error {
 		if n := p.discontinuities.Load(); n < discontinuities {
@@ -75,10 +83,8 @@ func (p *pace) endsWith(t *testing.T, what string, discontinuities uint64) {
 		return nil
 	})
 	p.end()
-	if n := p.discontinuities.Load(); n != discontinuities {
-		t.Errorf("%s: %d discontinuities, want %d", what, n, discontinuities)
-	}
 	t.Logf("%s: %d segments, at most %.2f s from one to the next", what, p.segments, p.latest.Seconds())
+	return int(p.discontinuities.Load()) - int(discontinuities)
 }
 
 // end ends the measurement.

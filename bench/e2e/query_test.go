@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +12,7 @@ import (
 // A token in the query reaches segments in both ways: written into each URI, as any player
 // takes it, and by a variable, as hls.js does.
 func TestHLSJSPlaysWithATokenInTheQuery(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg")
 	h := build(t, 1)
 	h.encode(t, "live", fmp4, persistent)
@@ -28,7 +29,9 @@ func TestHLSJSPlaysWithATokenInTheQuery(t *testing.T) {
 		}
 		b := open(t, page+"/?engine=hls")
 		b.firstFrame(40 * time.Second)
-		if p := b.advance(3*time.Second, 40*time.Second); p.Engine != "hls.js" || len(playerFaults(p.Errors)) > 0 {
+		p := b.advance(3*time.Second, 40*time.Second)
+		tier.AtMost(t, fmt.Sprintf("variables %v: errors of the player", variables), len(p.Errors), 0)
+		if p.Engine != "hls.js" || len(playerFaults(p.Errors)) > 0 {
 			t.Errorf("variables %v: %+v", variables, p)
 		}
 		b.close()

@@ -72,8 +72,10 @@ func TestRollingRestart(t *testing.T) {
 		h.replace(name, next)
 		f.takes(i)
 	}
-	for i := range h.edges { // now each waits for the balancer by itself
-		h.reload(t, fmt.Sprintf("e%d", i+1), "drain: {delay: 0s}", "drain: {delay: 3s}")
+	// Now each waits for the balancer by itself. An edge cannot wait for a probe, so the delay is a hundred of them.
+	delay := lasting(100*probeEvery, 3*time.Second)
+	for i := range h.edges {
+		h.reload(t, fmt.Sprintf("e%d", i+1), "drain: {delay: 0s}", fmt.Sprintf("drain: {delay: %v}", delay))
 	}
 	for i := range h.edges {
 		h.replace(fmt.Sprintf("e%d", i+1), next)

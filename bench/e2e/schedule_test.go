@@ -69,7 +69,7 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 	inStep()
 	view, admin := port(), port()
 	h.edges, h.admin["edge"] = []string{"http://" + view}, "http://"+admin
-	h.file("edge.yaml", fmt.Sprintf("listen: %s\norigins: [%s]\ntokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}\nadmin: {listen: %s}\n", view, strings.Join(origins, ", "), admin))
+	h.file("edge.yaml", fmt.Sprintf("listen: %s\norigins: [%s]\ntokens: {keys: [{id: k1, alg: ES256, file: k1.pub.pem}]}\nadmin: {listen: %s}\n", view, strings.Join(origins, ", "), admin)+patientFetch())
 	run("edge", "edge")
 	url, began := h.url(0, "tv"), time.Now().Truncate(time.Second)
 

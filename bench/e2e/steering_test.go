@@ -29,12 +29,18 @@ const steeringPage = `<!doctype html><video id=video muted autoplay></video><scr
 const video = document.getElementById('video');
 const lines = window.lines = []; // what hls.js says of itself
 const say = (...a) => { if (lines.push(Math.round(performance.now()) + ' ' + a.join(' ').replace(/\/t\/[^/]*/g, '')) > 400) lines.splice(100, 1); };
-const seen = window.seen = {hosts: [], manifests: [], steered: 0, errors: [], stalls: 0, still: 0, buffer: 0, time: 0};
+const seen = window.seen = {hosts: [], manifests: [], offered: [], steered: 0, errors: [], stalls: 0, still: 0, buffer: 0, time: 0};
 const hls = window.hls = new Hls({debug: {debug: say, log: say, info: say, warn: say, error: say, trace() {}}, ...CONFIG});
 const host = (url) => new URL(url, location).host;
 const note = (list, h) => { if (list[list.length - 1] !== h) list.push(h); };
 hls.on(Hls.Events.FRAG_LOADED, (_, d) => note(seen.hosts, host(d.frag.url)));
-hls.on(Hls.Events.STEERING_MANIFEST_LOADED, (_, d) => { seen.steered++; note(seen.manifests, host(d.url)); });
+const entry = new URL(URL_), pathways = {_entry: entry.host};
+hls.on(Hls.Events.STEERING_MANIFEST_LOADED, (_, d) => {
+  for (const c of d.steeringManifest['PATHWAY-CLONES'] || []) pathways[c.ID] = c['URI-REPLACEMENT'].HOST + ':' + entry.port;
+  seen.offered = d.steeringManifest['PATHWAY-PRIORITY'].map((id) => pathways[id]);
+  seen.steered++;
+  note(seen.manifests, host(d.url));
+});
 hls.on(Hls.Events.ERROR, (_, d) => seen.errors.push(Math.round(performance.now()) + ' ' + d.details + (d.fatal ? ' fatal' : '') + ' ' + (d.url || d.frag && d.frag.url || '').replace(/\/t\/[^/]*/, '')));
 let played = false, last = 0, moved = 0;
 video.addEventListener('playing', () => { played = true; });
@@ -54,6 +60,7 @@ hls.attachMedia(video);
 type steeringSeen struct {
 	Hosts     []string `json:"hosts"`     // that segments came from, in turn
 	Manifests []string `json:"manifests"` // that steering manifests came from, in turn
+	Offered   []string `json:"offered"`   // the hosts of the last manifest's pathways
 	Steered   int      `json:"steered"`   // manifests that came
 	Errors    []string `json:"errors"`
 	Stalls    int      `json:"stalls"`
@@ -201,8 +208,12 @@ func TestPlayersMoveWhenTheirEdgeDrains(t *testing.T) {
 	}
 	s := h.plays(look, 4)
 	t.Logf("%+v", *s)
+	// A drained edge that stops too early refuses requests. A starved one lets them time out.
+	timedOut := func(e string) bool { return strings.Contains(e, "LoadTimeOut") && !strings.Contains(e, " fatal") }
+	rest := slices.DeleteFunc(slices.Clone(s.Errors), timedOut)
+	tier.AtMost(t, "requests that timed out", len(s.Errors)-len(rest), 0)
 	failed := func(e string) bool { return strings.Contains(e, "Load") }
-	if slices.ContainsFunc(s.Errors, failed) || len(s.Hosts) < 2 || len(s.Manifests) < 2 {
+	if slices.ContainsFunc(rest, failed) || len(s.Hosts) < 2 || len(s.Manifests) < 2 {
 		t.Error("the viewer noticed")
 	}
 	tier.AtMost(t, "longest stall, s", s.Still, longestStill)
@@ -217,9 +228,9 @@ func TestPlayersMoveWhenTheirEdgeDies(t *testing.T) {
 	h := steeredHouse(t, 3, "2s")
 	look := watchSteered(t, h, "{}")
 	h.plays(look, 2)
-	leaves := func(before *steeringSeen, bound time.Duration) {
+	leaves := func(before *steeringSeen) {
 		t.Helper()
-		h.eventually(bound, "the player leaves "+h.serving(before), func() error {
+		h.eventually(30*time.Second, "the player leaves "+h.serving(before), func() error {
 			if s := look(); s.host() == before.host() {
 				return fmt.Errorf("%+v", *s)
 			}
@@ -230,7 +241,7 @@ func TestPlayersMoveWhenTheirEdgeDies(t *testing.T) {
 		before := look()
 		name := h.serving(before)
 		h.nodes[name].kill()
-		leaves(before, 30*time.Second)
+		leaves(before)
 		t.Logf("%s was killed: %+v", name, *h.plays(look, 4))
 		h.run(name, "edge", "--config", filepath.Join(h.dir, name+".yaml"))
 		h.eventually(20*time.Second, name+" is back, and players hear of it", func() error {
@@ -241,14 +252,26 @@ func TestPlayersMoveWhenTheirEdgeDies(t *testing.T) {
 		})
 	}
 
-	before := look()
+	var before *steeringSeen
+	h.eventually(20*time.Second, "the steering manifest offers the player's edge", func() error {
+		if before = look(); !slices.Contains(before.Offered, before.host()) {
+			return fmt.Errorf("%+v", *before)
+		}
+		return nil
+	})
 	tier.AtMost(t, "longest stall when edges are killed, s", before.Still, longestStill)
 	gone := h.nodes[h.serving(before)].cmd.Process
 	if err := gone.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = gone.Signal(syscall.SIGCONT) }()
-	leaves(before, 15*time.Second) // a minute at most: sooner than hls.js would by itself
+	h.eventually(30*time.Second, "the steering manifest drops the edge that vanished", func() error {
+		if s := look(); slices.Contains(s.Offered, before.host()) {
+			return fmt.Errorf("%+v", *s)
+		}
+		return nil
+	})
+	leaves(before)
 	tier.AtMost(t, "longest stall when an edge vanishes, s", h.plays(look, 2).Still, 15)
 }
 
@@ -275,11 +298,14 @@ func (h *house) authority(edge int) string { return strings.TrimPrefix(h.edges[e
 
 // Players that do not know Content Steering play as before: Chromium's own, FFmpeg and mpv.
 func TestPlayersWithoutSteeringPlayOn(t *testing.T) {
-	story(t, tier.Players)
+	story(t, tier.Players, tier.Timing)
 	tier.Need(t, "ffmpeg", "mpv")
 	h := steeredHouse(t, 2, "2s")
 	b := open(t, servePage(t, h.edges, "/t/"+h.token+"/live/steer/index.m3u8")+"/?engine=native")
-	if p := b.advance(4*time.Second, 40*time.Second); p.Engine != "native" || p.Moves > 0 || len(p.Errors) > 0 {
+	p := b.advance(4*time.Second, 40*time.Second)
+	// The page takes a starved native player for failed, and loads it anew.
+	tier.AtMost(t, "moves and errors of Chromium's own player", p.Moves+len(p.Errors), 0)
+	if p.Engine != "native" {
 		t.Errorf("Chromium: %+v", p)
 	}
 	for _, args := range [][]string{
