@@ -11,6 +11,7 @@ SEED     ?= 0
 SOAK     ?= 10m
 COUNT    ?= 10
 ARGS     ?=
+RUN       =
 PREFIX   ?= /usr/local
 export PATH := $(PATH):$(CURDIR)/bin/debian/usr/bin:$(CURDIR)/bin/debian/usr/sbin:/usr/sbin
 # weir has no C in it. With one setting all builds, tests and checks share Go's cache.
@@ -31,10 +32,10 @@ help: ## print this list
 ## ---- run it ------------------------------------------------------------
 
 demo: quick ## an origin, two edges and a live channel on this machine (ARGS="--duration 30s")
-	@bin/weir demo $(ARGS)
+	@bin/quick/weir demo $(ARGS)
 
-quick: player ## bin/weir, built the quick way: without the profile, from the packages that the tests have compiled
-	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
+quick: player ## bin/quick/weir: built without the profile, from the packages that the tests have compiled
+	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/quick/weir ./cmd/weir
 
 build: player ## bin/weir as the packages have it: one static binary, optimised by a profile
 	go build -trimpath -pgo=cmd/weir/hits.pprof -ldflags '-s -w -X main.version=$(VERSION)' -o bin/weir ./cmd/weir
@@ -43,7 +44,7 @@ player: ## fetch hls.js and uPlot for the demo's and the operator's page; withou
 	@.ci/player
 
 compose-keys: quick ## keys for docker-compose.yml, into deploy/compose/keys (never committed)
-	@deploy/compose/keygen bin/weir deploy/compose/keys
+	@deploy/compose/keygen bin/quick/weir deploy/compose/keys
 
 compose: compose-keys ## the same as containers, with three edges, Prometheus and Grafana
 	@export WEIR_USER=$$(id -u):$$(id -g); [ "$$WEIR_USER" != 0:0 ] || unset WEIR_USER; \
@@ -65,7 +66,7 @@ uninstall: ## remove what make install installed, except configs and recordings
 
 ## ---- test it -----------------------------------------------------------
 
-test: ## the short tests of every package and the smoke stories; installs FFmpeg and Chromium (RUN=regexp)
+test: ## the short tests of every package and the smoke stories; installs FFmpeg, Chromium and npm (RUN=regexp)
 	@$(submake) -j2 deps precompile TOOLS=test
 	@$(tests) short
 
@@ -78,9 +79,9 @@ race: ## the short tests of the concurrent packages under the race detector
 	@$(tests) race
 
 changed: ## test, check, and the tiers that the changes since a commit call for (BASE=origin/main)
-	@tiers=$$($(tests) changed '$(or $(BASE),$(error name the commit to compare with: BASE=origin/main))'); \
-	echo "tiers for the changes since $(BASE): $${tiers:-none}"; \
-	$(submake) test check; [ -z "$$tiers" ] || $(submake) tiers TIERS="$$tiers"
+	@tiers=$$($(tests) changed '$(or $(BASE),$(error name the commit to compare with: BASE=origin/main))') && \
+	echo "tiers for the changes since $(BASE): $${tiers:-none}" && \
+	$(submake) test check && if [ -n "$$tiers" ]; then $(submake) tiers TIERS="$$tiers"; fi
 
 test-origin: ## tier: ingest, storage, crashes, the pair, older stores
 test-edge: ## tier: caching, tokens, the cluster, other CDNs
@@ -117,7 +118,7 @@ run-tiers:
 # The first stories mostly wait. Meanwhile this builds, at the lowest priority, what later ones need.
 ahead:
 	@nice -n 19 .ci/ahead $(TIERS)
-	@$(if $(AHEAD),nice -n 19 $(submake) $(AHEAD))
+	+@$(if $(AHEAD),nice -n 19 $(submake) $(AHEAD))
 
 lint: fmt-check
 	$(call step,"go vet")
@@ -142,6 +143,10 @@ fmt-check:
 
 package-check: ## both architectures built twice, compared, and inspected by lintian and rpm
 	@ARCHS="amd64 arm64" go test -count=1 -v -timeout 40m -run 'BuiltTwice|Lintian|RPMHas' ./bench/install
+
+seeds: ## the property tests and a node's torture test, with random seeds (FOR=1m)
+	@RAPID_SEED=0 go test -count=1 ./cache ./origin/catalog/internal/guide
+	@go test -count=1 -timeout 24h -run TestTorture ./cmd/weir/node -torture-seed 0 -torture $(or $(FOR),1m)
 
 chaos: ## an origin killed over and over while viewers watch (N=2000, SEED=7)
 	@go test -count=1 -v -timeout 24h -run TestViewersSurvive ./bench/trial -kills $(N) -seed $(SEED)

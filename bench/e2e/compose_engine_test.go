@@ -39,7 +39,7 @@ func (e *engine) build(ctx context.Context, c *composition, args ...string) {
 func startEngine(t *testing.T, ctx context.Context) *engine {
 	t.Helper()
 	if runtime.GOOS != "linux" {
-		t.Skip("images are made of this machine's FFmpeg and libraries, which needs Linux")
+		tier.Unsupported(t, "images are made of this machine's FFmpeg and libraries, which needs Linux")
 	}
 	tier.Need(t, "ffmpeg", "prometheus") // to make images of
 	e := docker(ctx)

@@ -63,10 +63,8 @@ func (h *house) shared(t *testing.T) {
 // lowHiccup matches more errors of hls.js 1.7.4 that are only figures in low latency:
 //   - It jumps over the parts that it did not load in time.
 //   - It gives a blocking reload three part targets or 0.8 target durations, which a starved encoder exceeds.
-//   - When it was held up, one of its calls to a SourceBuffer may throw; the third time is fatal, and the page recovers.
-//     Bytes that the browser rejects are a bufferAppendingError, which fails the test.
 //   - It may throw one exception as it starts.
-var lowHiccup = regexp.MustCompile(` (bufferSeekOverHole|(level|audioTrack)LoadTimeOut|bufferAppendError( fatal)?|` +
+var lowHiccup = regexp.MustCompile(` (bufferSeekOverHole|(level|audioTrack)LoadTimeOut|` +
 	`internalException TypeError: Cannot read properties of null \(reading 'start'\))$`)
 
 // playLow plays a channel in a fresh Chromium for so long, and holds each answer of the edge to

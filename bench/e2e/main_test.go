@@ -2,11 +2,12 @@
 // players out.
 //
 // It promises nothing to importers: it holds tests only, which run nodes of weir as
-// processes on loopback and end what they started. Those that run with -short are the
-// smoke stories of make test.
+// processes on loopback and end what they started. make test runs those whose names
+// begin with TestSmoke.
 package e2e
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"testing"
@@ -19,6 +20,9 @@ import (
 var weirBinary string
 
 func TestMain(m *testing.M) {
+	if flag.Parse(); testing.Short() { // no story runs, so no weir is built
+		os.Exit(manual.Audit(m.Run))
+	}
 	os.Exit(tier.WithBinary(func(weir string) int {
 		weirBinary = weir
 		return manual.Audit(m.Run)
@@ -29,12 +33,6 @@ func TestMain(m *testing.M) {
 func story(t *testing.T, tiers ...tier.Name) {
 	t.Helper()
 	tier.Long(t)
-	smoke(t, tiers...)
-}
-
-// smoke begins a story that make test runs too.
-func smoke(t *testing.T, tiers ...tier.Name) {
-	t.Helper()
 	tier.In(t, tiers...)
 	t.Parallel()
 }

@@ -21,7 +21,7 @@ import (
 // FFmpeg pushes a channel of TS and one of fMP4. Viewers with a token get every frame and the same bytes from
 // two edges, and the origin sends each segment once. An expired token opens nothing, not even what is cached.
 func TestSmokePushedChannelsPlayThroughTwoEdges(t *testing.T) {
-	smoke(t, tier.Edge)
+	story(t, tier.Edge)
 	const segments = 5
 	h := smokeHouse(t, site{edges: 2}, "window: 10m")
 	for _, name := range []string{"e1", "e2"} { // at the end of a ramp objects change their owner
@@ -87,7 +87,7 @@ func (h *house) expiredToken() string {
 
 // FFmpeg publishes by RTMP. Viewers of an edge get a ladder: each rendition decodes at its size, with the audio.
 func TestSmokeRTMPBecomesALadder(t *testing.T) {
-	smoke(t, tier.Encoder)
+	story(t, tier.Encoder)
 	rtmp := testport.Loopback(t, 1)()
 	h := smokeHouse(t, site{edges: 1, ingest: ", rtmp: " + rtmp}, "window: 10m, ladder: [144p, 90p], preset: ultrafast")
 	launch(t, "ffmpeg publishing", smokeFFmpeg(smokeSource("-re", "256x144")+"-f flv rtmp://"+rtmp+"/live/news?key="+publishKey))
@@ -125,7 +125,7 @@ func TestSmokeRTMPBecomesALadder(t *testing.T) {
 
 // hls.js plays a low-latency channel with a token: by parts and blocking reloads, all over HTTP/2.
 func TestSmokeHLSJSPlaysLowLatencyOverHTTP2(t *testing.T) {
-	smoke(t, tier.Players, tier.Wire)
+	story(t, tier.Players, tier.Wire)
 	encrypted := testport.Loopback(t, 1)()
 	h := smokeHouse(t, site{edges: 1, more: func(h *house, _ int) string {
 		h.selfSigned("edge", "edge.example")
@@ -162,7 +162,7 @@ func TestSmokeHLSJSPlaysLowLatencyOverHTTP2(t *testing.T) {
 // The origin is killed under its encoder and a viewer, and restarts on its store. It serves every durable segment
 // with the same bytes, no playlist goes back, and the viewer misses no frame. Catch-up plays across the restart.
 func TestSmokeAKilledOriginLosesNothing(t *testing.T) {
-	smoke(t, tier.Origin)
+	story(t, tier.Origin)
 	const before, all = 8, 11 // the window has six segments, so some are only on disk
 	h := smokeHouse(t, site{edges: 1, origin: "store: {dir: data, keep_free: 16MiB}\n"}, "window: 6s, dvr: 1h")
 	encoder := h.steppedEncoder("live", fmp4, separate)
@@ -222,7 +222,7 @@ func TestSmokeAKilledOriginLosesNothing(t *testing.T) {
 
 // The edge that a browser plays from is killed. The player page moves to the other edge, and plays on.
 func TestSmokeAPlayerLeavesAKilledEdge(t *testing.T) {
-	smoke(t, tier.Edge)
+	story(t, tier.Edge)
 	h := smokeHouse(t, site{edges: 2}, "window: 30s")
 	launch(t, "ffmpeg pushing", smokeFFmpeg(smokeSource("-re", "128x72")+h.pushHLS("live", fmp4, persistent)))
 	const list = "/live/live/main/index.m3u8"
@@ -246,7 +246,7 @@ func TestSmokeAPlayerLeavesAKilledEdge(t *testing.T) {
 
 // weir vod add makes a film of a file. An edge serves all of its frames and its audio, and hls.js plays it to the end.
 func TestSmokeAFileBecomesAFilm(t *testing.T) {
-	smoke(t, tier.Encoder)
+	story(t, tier.Encoder)
 	tier.Need(t, "ffmpeg", "ffprobe")
 	const length = 3 // seconds
 	h := site{edges: 1, origin: "store: {keep_free: 16MiB}\nencoder: {hardware: off}\nvod: {preset: ultrafast, segment: 1s, ladder: [90p]}\n"}.build(t)

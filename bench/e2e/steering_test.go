@@ -123,7 +123,7 @@ func (h *house) rewrite(node, old, new string) {
 func commonPort(t *testing.T) string {
 	t.Helper()
 	if l, err := net.Listen("tcp", "127.0.0.2:0"); err != nil {
-		t.Skipf("loopback has one address here: %v", err)
+		tier.Unsupported(t, "loopback has one address:", err)
 	} else {
 		_ = l.Close()
 	}

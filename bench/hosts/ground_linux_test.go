@@ -127,8 +127,3 @@ func run(program string, args ...string) error {
 	}
 	return nil
 }
-
-// leashed ties a process to the tests: it dies with them.
-func leashed() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-}

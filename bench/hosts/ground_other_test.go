@@ -5,7 +5,6 @@ package hosts
 import (
 	"errors"
 	"os/exec"
-	"syscall"
 	"testing"
 )
 
@@ -18,5 +17,3 @@ func rules(string, ...string) error      { return errGround }
 func endHost(string) error               { return errGround }
 func dropped(string) (int, error)        { return 0, errGround }
 func onHost(string, ...string) *exec.Cmd { panic("BUG: hosts: there are none") }
-
-func leashed() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

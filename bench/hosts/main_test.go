@@ -58,7 +58,7 @@ func needHosts(t testing.TB) {
 	t.Helper()
 	switch {
 	case runtime.GOOS != "linux":
-		t.Skip(why)
+		tier.Unsupported(t, why)
 	case why != "":
 		t.Fatalf("no hosts to cut off from each other: %s", why)
 	}

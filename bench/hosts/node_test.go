@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"weir/bench/tier"
 )
 
 // A node is a weir as a process, in one life after the other: its host, its addresses and its
@@ -42,7 +44,7 @@ func (n *node) start() {
 		n.cmd = onHost(n.host, argv...)
 	}
 	n.cmd.Stdout, n.cmd.Stderr = n, n
-	n.cmd.SysProcAttr = leashed()
+	n.cmd.SysProcAttr = tier.Leash()
 	if err := n.cmd.Start(); err != nil {
 		n.Fatalf("start %s: %v", n.name, err)
 	}

@@ -154,7 +154,7 @@ func (w *world) ffmpeg(args ...[]string) <-chan struct{} {
 		cmd.Args = append(cmd.Args, a...)
 	}
 	var said bytes.Buffer
-	cmd.Stderr, cmd.SysProcAttr = &said, leashed()
+	cmd.Stderr, cmd.SysProcAttr = &said, tier.Leash()
 	ended := make(chan struct{})
 	if err := cmd.Start(); err != nil {
 		w.Errorf("ffmpeg: %v", err)

@@ -35,7 +35,7 @@ func WithBinary(run func(weir string) int) int {
 }
 
 // Build builds the weir of the checkout that contains dir ("": the working directory) into the
-// file out, with more flags for go build. Like make build it uses no profile, and so shares Go's
+// file out, with more flags for go build. Like make quick it uses no profile, and so shares Go's
 // cache with the tests.
 func Build(dir, out string, flags ...string) error {
 	cmd := exec.Command("go", append(append([]string{"build", "-o", out}, flags...), "weir/cmd/weir")...)

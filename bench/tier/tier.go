@@ -29,10 +29,11 @@ const (
 // with commas between them.
 const TiersKey = "WEIR_TEST_TIERS"
 
-// The reasons for which [Long] and [Unraced] skip a test. The runner tells them from other skips.
+// The reasons for which this package skips a test. The runner takes any other skip for a failure.
 const (
-	SkipLong    = "tier: runs without -short"
-	SkipUnraced = "tier: runs without the race detector"
+	SkipLong        = "tier: runs without -short"
+	SkipUnraced     = "tier: runs without the race detector"
+	SkipUnsupported = "tier: unsupported here:"
 )
 
 // In adds a test to tiers besides that of its package. It has no effect while the test runs.
@@ -54,6 +55,13 @@ func Unraced(t testing.TB) {
 	if Racing {
 		t.Skip(SkipUnraced)
 	}
+}
+
+// Unsupported skips a test for what the operating system or the processor cannot do. A tool that
+// could be installed is a case for [Need].
+func Unsupported(t testing.TB, why ...any) {
+	t.Helper()
+	t.Skip(append([]any{SkipUnsupported}, why...)...)
 }
 
 // Need fails the test unless the programs are on the PATH.

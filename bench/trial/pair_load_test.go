@@ -24,6 +24,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/testport"
+	"weir/bench/tier"
 )
 
 // replicationBar is what replication may cost an origin beside the bytes themselves, in per cent
@@ -268,7 +269,7 @@ func bareCopy(b *testing.B, parts bool) (sender, receiver int) {
 	start := func(env ...string) int {
 		cmd := exec.CommandContext(b.Context(), os.Args[0])
 		cmd.Env = slices.Concat(os.Environ(), env, []string{sinkAddr + "=" + l.Addr().String()})
-		cmd.Stderr, cmd.ExtraFiles, cmd.SysProcAttr = os.Stderr, []*os.File{socket}, leashed()
+		cmd.Stderr, cmd.ExtraFiles, cmd.SysProcAttr = os.Stderr, []*os.File{socket}, tier.Leash()
 		if err := cmd.Start(); err != nil {
 			b.Fatal(err)
 		}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"weir/bench/testport"
+	"weir/bench/tier"
 	"weir/origin"
 )
 
@@ -272,7 +273,7 @@ func (s *site) start(name string, cmd *exec.Cmd) *process {
 	}
 	defer log.Close()
 	fmt.Fprintf(log, "---- %s: %s\n", s.record.clock(time.Now()), strings.Join(cmd.Args, " "))
-	cmd.Stderr, cmd.SysProcAttr = log, leashed()
+	cmd.Stderr, cmd.SysProcAttr = log, tier.Leash()
 	if err := cmd.Start(); err != nil {
 		s.Fatal(err)
 	}

@@ -154,7 +154,7 @@ func (s *site) keep(name, text string) {
 func needLinux(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
-		t.Skip("only Linux drops the packets of a socket")
+		tier.Unsupported(t, "only Linux drops the packets of a socket")
 	}
 }
 

@@ -23,6 +23,3 @@ func dropPackets(c syscall.Conn, drop bool) error {
 	})
 	return errors.Join(err, refused)
 }
-
-// leashed ties a process to the test, also when that is killed.
-func leashed() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }

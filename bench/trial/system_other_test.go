@@ -8,5 +8,3 @@ import (
 )
 
 func dropPackets(syscall.Conn, bool) error { return errors.ErrUnsupported }
-
-func leashed() *syscall.SysProcAttr { return nil }

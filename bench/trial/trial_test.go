@@ -124,7 +124,7 @@ func (n *node) startAs(program string) {
 	defer n.mu.Unlock()
 	cmd := exec.Command(program, n.args...)
 	cmd.Stdout, cmd.Stderr = n, n
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // the terminal's signals are not for it
+	cmd.SysProcAttr = tier.Leash()
 	if err := cmd.Start(); err != nil {
 		n.Fatal(err)
 	}

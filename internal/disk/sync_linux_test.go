@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"weir/bench/tier"
 )
 
 // Where a sandbox forbids asynchronous calls a thread does it, and answers the same.
@@ -79,7 +81,7 @@ func TestSyncWithoutTheNetpoller(t *testing.T) {
 	s := newSyncer()
 	r, err := s.get()
 	if err != nil {
-		t.Skip("this kernel has no asynchronous calls:", err)
+		tier.Unsupported(t, "this kernel has no asynchronous calls:", err)
 	}
 	over := r.over
 	defer over.Close()

@@ -76,7 +76,7 @@ func manyViewers(t *testing.T, addr, protocol string, n int) {
 func TestViewersOverTLSCostLittle(t *testing.T) {
 	tier.Long(t)
 	if !eventloop.Native {
-		t.Skip("this system has goroutines for each connection")
+		tier.Unsupported(t, "this system has goroutines for each connection")
 	}
 	f := func(protocol string, many, size int, most int64) {
 		t.Run(protocol, func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestViewersOverTLSCostLittle(t *testing.T) {
 // An unusual request over TLS is answered by fasthttp, and its connection comes back to a loop.
 func TestAConnectionOverTLSComesBackFromFasthttp(t *testing.T) {
 	if !eventloop.Native {
-		t.Skip("this system has no loops for HTTP/1.1")
+		tier.Unsupported(t, "this system has no loops for HTTP/1.1")
 	}
 	s, addr := startTLS(t, TLSOptions{AltSvc: `h3=":443"`, FastOptions: FastOptions{Handler: hello}})
 	c, err := tls.Dial("tcp", addr, insecure("http/1.1"))

@@ -68,7 +68,7 @@ func dialRecords(t *testing.T, addr, protocol string) *recordClient {
 		t.Fatal(err)
 	}
 	if shake.ConnectionState().CipherSuite != tls.TLS_AES_128_GCM_SHA256 {
-		t.Skip("this machine has no instructions for AES")
+		tier.Unsupported(t, "this machine has no instructions for AES")
 	}
 	secrets := map[string][]byte{}
 	for line := range strings.Lines(log.String()) {

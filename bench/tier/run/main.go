@@ -2,7 +2,7 @@
 //
 //	run short            the short tests of every package, then the smoke stories
 //	run race             the short tests of the concurrent packages, under the race detector
-//	run tiers TIER...    each test of these tiers once; "all" stands for every tier
+//	run tiers TIER...    each test of these tiers once
 //	run timing           the tests that measure, against this tree and against the last release
 //	run changed COMMIT   prints the tiers that the changes since a commit call for
 //
@@ -11,11 +11,13 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"go/build"
 	"os"
+	"os/signal"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,7 +54,10 @@ func run(weir, only string, args []string) error {
 	if err != nil {
 		return err
 	}
-	r := &runner{all: all, report: newReport(os.Stdout), env: []string{tier.BinaryKey + "=" + weir}}
+	// Ctrl-C reaches go test by itself. The runner stays to remove its files.
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	r := &runner{interrupted: ctx.Done(), all: all, report: newReport(os.Stdout), env: []string{tier.BinaryKey + "=" + weir}}
 	tests := all.where(func(t test) bool { return pattern.MatchString(t.name) })
 
 	switch args[0] {
@@ -71,19 +76,18 @@ func run(weir, only string, args []string) error {
 	default:
 		return fmt.Errorf("%q is none of short, race, tiers, timing and changed", args[0])
 	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	return r.report.close()
 }
 
 func parseTiers(words []string) (tiers []tier.Name, err error) {
 	for _, word := range words {
-		switch name := tier.Name(word); {
-		case word == "all":
-			return areas(), nil
-		case slices.Contains(areas(), name):
-			tiers = append(tiers, name)
-		default:
+		if !slices.Contains(areas(), tier.Name(word)) {
 			return nil, fmt.Errorf("%q is none of the tiers %s", word, join(areas(), ", "))
 		}
+		tiers = append(tiers, tier.Name(word))
 	}
 	return tiers, nil
 }

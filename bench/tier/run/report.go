@@ -47,6 +47,8 @@ func (r *result) String() string {
 
 func (r *result) isTopLevel() bool { return r.name != "" && !strings.Contains(r.name, "/") }
 
+func (r *result) hasFigures() bool { return len(r.figures) > 0 }
+
 // A report collects the results of all calls of go test. It prints each package and each failure at
 // once, and a summary at the end.
 type report struct {
@@ -123,7 +125,7 @@ func (r *report) take(e event, variant string, running map[id]*result) {
 		if e.Test == "" { // a panic or a timeout leaves tests unfinished
 			for _, other := range running {
 				if other.dir == key.dir && other != res && other.outcome == unfinished {
-					r.end(other, e.Action, 0)
+					r.end(other, "fail", 0)
 				}
 			}
 		}
@@ -144,8 +146,11 @@ func (r *report) end(res *result, action string, seconds float64) {
 		res.outcome = leftToTier
 	case strings.Contains(said, tier.SkipUnraced):
 		res.outcome = leftToPlainRun
+	case strings.Contains(said, tier.SkipUnsupported) || strings.HasPrefix(res.name, "Fuzz"): // a fuzzer passes over some inputs
+		res.outcome = skipped
 	default:
 		res.outcome = skipped
+		r.faults = append(r.faults, fmt.Sprint(res, " was skipped, and not by package tier"))
 	}
 	if res.name == "" && res.outcome == passed {
 		fmt.Fprintf(r.out, "ok  \t%s\t%.1fs\n", res, seconds)
@@ -188,20 +193,22 @@ func (r *report) unraced(dir string) (names []string) {
 	return names
 }
 
-// expect fails the run unless each of the tests has run, and those that measure are in the tier
-// that judges their figures.
-func (r *report) expect(tests set) {
-	ran, measured := map[id]bool{}, map[id]bool{}
+// expect fails the run unless each of the tests has run with all its subtests, or was left out in
+// one of the allowed ways. Those that measure must be in the tier that judges their figures.
+func (r *report) expect(tests set, allowed ...outcome) {
+	family := map[id][]*result{}
 	for _, res := range r.where(func(res *result) bool { return res.variant == "" }) {
-		ran[res.id] = res.outcome != leftToTier && res.outcome != leftToPlainRun
-		if top, _, _ := strings.Cut(res.name, "/"); len(res.figures) > 0 {
-			measured[id{res.dir, top}] = true
-		}
+		top, _, _ := strings.Cut(res.name, "/")
+		family[id{res.dir, top}] = append(family[id{res.dir, top}], res)
+	}
+	missing := func(res *result) bool {
+		return (res.outcome == leftToTier || res.outcome == leftToPlainRun) && !slices.Contains(allowed, res.outcome)
 	}
 	for _, t := range tests {
-		if !ran[t.id] {
+		switch results := family[t.id]; {
+		case len(results) == 0 || slices.ContainsFunc(results, missing):
 			r.fail(fmt.Sprint(t.id, " did not run"))
-		} else if measured[t.id] && !t.in(tier.Timing) {
+		case slices.ContainsFunc(results, (*result).hasFigures) && !t.in(tier.Timing):
 			r.fail(fmt.Sprint(t.id, " calls tier.AtMost, but does not name tier.Timing"))
 		}
 	}

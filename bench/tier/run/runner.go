@@ -20,6 +20,8 @@ type runner struct {
 	all    set // every test of the repository
 	report *report
 	env    []string // of each call
+
+	interrupted <-chan struct{} // closed by Ctrl-C
 }
 
 // A call is how go test is called.
@@ -35,17 +37,25 @@ type call struct {
 // short runs the short tests, and then the smoke stories alone on the machine.
 func (r *runner) short(tests set) {
 	r.report.step("short tests")
-	r.run(call{flags: []string{"-short", "-p", twiceTheCores()}}, tests.where(func(t test) bool { return t.dir != smokeDir && !isModule(t.dir) }))
+	// The modules beside weir's have only long tests, and large libraries to compile.
+	r.runShort(call{}, tests.where(func(t test) bool { return !isModule(t.dir) }))
 	if r.report.failed() {
 		return
 	}
 	r.report.step("smoke stories")
-	r.run(call{flags: []string{"-short", "-parallel", "6"}}, tests.of(smokeDir))
+	r.run(call{flags: []string{"-timeout=10m", "-parallel=6"}}, tests.where(isSmoke))
+	r.report.expect(tests.where(isSmoke))
 }
 
 func (r *runner) race(tests set) {
 	r.report.step("short tests under the race detector")
-	r.run(call{race: true, flags: []string{"-short", "-p", twiceTheCores()}}, tests.where(func(t test) bool { return within(t.dir, concurrent) }))
+	r.runShort(call{race: true}, tests.where(func(t test) bool { return within(t.dir, concurrent) }))
+}
+
+func (r *runner) runShort(c call, tests set) {
+	c.flags = []string{"-short", "-timeout=10m", "-p", twiceTheCores()}
+	r.run(c, tests)
+	r.report.expect(tests, leftToTier, leftToPlainRun)
 }
 
 // tiers runs each test of the tiers once. Tests on the real clock take turns, by suite. Those that
@@ -113,6 +123,11 @@ func (r *runner) complete(tests set, dir string) bool {
 
 // goTest calls go test for packages of one module, and hands its events to the report.
 func (r *runner) goTest(c call, dirs []string, flags ...string) {
+	select {
+	case <-r.interrupted:
+		return
+	default:
+	}
 	args := []string{"go", "test", "-json", "-count=1", "-vet=off", "-timeout=45m"}
 	// Without a seed, rapid's property tests draw another one in each run.
 	env := []string{"CGO_ENABLED=0", "RAPID_SEED=" + cmp.Or(os.Getenv("RAPID_SEED"), "1"), "RAPID_NOFAILFILE=true"}

@@ -71,8 +71,8 @@ func mixed() map[string]string {
 				t.Run("small", func(t *testing.T) { ran(t) })
 				t.Run("large (1+)", func(t *testing.T) { tier.Long(t); tier.Unraced(t); ran(t) })
 			}`,
-		"cache": `func TestOtherTier(t *testing.T) { t.Skip("no epoll") }`,
-		"bench/e2e": `func TestSmoke(t *testing.T) { tier.In(t, tier.Edge); ran(t) }
+		"cache": `func TestOtherTier(t *testing.T) { tier.Unsupported(t, "no epoll") }`,
+		"bench/e2e": `func TestSmoke(t *testing.T) { tier.Long(t); tier.In(t, tier.Edge); ran(t) }
 			func TestStory(t *testing.T) { tier.Long(t); tier.In(t, tier.Origin, tier.Players); ran(t) }`,
 	}
 }
@@ -99,7 +99,7 @@ func TestTheShortRunLeavesLongTestsToTheTiers(t *testing.T) {
 	if got, want := runs(), []string{"TestQuick:false", "TestSizes/small:false", "TestSmoke:false"}; !slices.Equal(got, want) {
 		t.Errorf("ran %q, want %q", got, want)
 	}
-	says(t, printed, "s  origin TestQuick\n", "skipped: cache TestOtherTier: a_test.go:7: no epoll\n", "It left 3 tests to the tiers.\n3 passed, 0 failed, 1 skipped\n")
+	says(t, printed, "s  origin TestQuick\n", "skipped: cache TestOtherTier: a_test.go:7: tier: unsupported here: no epoll\n", "It left 3 tests to the tiers.\n3 passed, 0 failed, 1 skipped\n")
 }
 
 func TestEveryKindOfFailureFailsTheRun(t *testing.T) {
@@ -109,6 +109,7 @@ func TestEveryKindOfFailureFailsTheRun(t *testing.T) {
 		"origin/broken":  `func TestBroken(t *testing.T) { undefined() }`,
 		"origin/leaves":  `func TestMain(*testing.M) {}; func TestNeverRuns(t *testing.T) {}`,
 		"origin/lacks":   `func TestLacks(t *testing.T) { tier.Need(t, "no-such-player") }`,
+		"origin/skips":   `func TestSkips(t *testing.T) { t.Skip("no mpv") }`,
 		"origin/untimed": `func TestUntimed(t *testing.T) { tier.AtMost(t, "stalls", 0, 0) }`,
 		"origin/half":    `func TestHalf(t *testing.T) { t.Run("raced", func(t *testing.T) { t.Fail() }); t.Run("plain", func(t *testing.T) { tier.Unraced(t) }) }`,
 	})
@@ -118,7 +119,7 @@ func TestEveryKindOfFailureFailsTheRun(t *testing.T) {
 	}
 	says(t, printed, "the playlist went back", "panic: nil map", "undefined: undefined", "no-such-player is not installed",
 		"FAILED: origin/fails TestFails\n", "FAILED: origin/panics TestPanics\n", "FAILED: origin/broken\n", "FAILED: origin/half TestHalf\n",
-		"FAILED: origin/leaves TestNeverRuns did not run\n", "FAILED: origin/untimed TestUntimed calls tier.AtMost")
+		"FAILED: origin/skips TestSkips was skipped", "FAILED: origin/leaves TestNeverRuns did not run\n", "FAILED: origin/untimed TestUntimed calls tier.AtMost")
 }
 
 // A slow machine fails no tier. Only make timing judges figures.

@@ -117,12 +117,12 @@ type suite struct {
 	parallel int
 }
 
-// smokeDir is the suite whose short tests are the smoke stories.
-const smokeDir = "bench/e2e"
+// isSmoke reports whether a test is one of the smoke stories of make test.
+func isSmoke(t test) bool { return t.dir == "bench/e2e" && strings.HasPrefix(t.name, "TestSmoke") }
 
 // suites run in this order: those that need a long build come last.
 var suites = []suite{
-	{smokeDir, 4}, {"bench/hosts", 4}, {"bench/trial", 4}, {"bench/manual", 8}, {"bench/growth", 1}, {"bench/install", 6}, {"bench/kubernetes", 2},
+	{"bench/e2e", 3}, {"bench/hosts", 4}, {"bench/trial", 4}, {"bench/manual", 8}, {"bench/growth", 1}, {"bench/install", 6}, {"bench/kubernetes", 2},
 }
 
 func isSuite(dir string) bool {

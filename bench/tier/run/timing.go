@@ -33,7 +33,7 @@ func (r *runner) timing(tests set) {
 	}
 
 	// The release may fail a newer test, or lack what it needs to compile. It then has no figure.
-	release := &runner{all: r.all, report: newReport(io.Discard), env: []string{tier.BinaryKey + "=" + weir}}
+	release := &runner{interrupted: r.interrupted, all: r.all, report: newReport(io.Discard), env: []string{tier.BinaryKey + "=" + weir}}
 	for _, t := range tests {
 		r.report.step(t.String())
 		alone := call{flags: []string{"-parallel", "1"}, env: []string{tier.TimingKey + "=1"}}
@@ -66,15 +66,14 @@ func transplant(dir string) error {
 
 // compare prints the figures of a run beside those of the release, and fails it for each that misses its bar.
 func compare(now, release *report) {
-	measured := func(res *result) bool { return len(res.figures) > 0 }
 	before := map[string][]string{} // a test may report a figure more than once
-	for _, res := range release.where(measured) {
+	for _, res := range release.where((*result).hasFigures) {
 		for _, f := range res.figures {
 			before[res.String()+f.Name] = append(before[res.String()+f.Name], f.Value)
 		}
 	}
 	table := tabwriter.NewWriter(now.out, 0, 0, 2, ' ', 0)
-	for _, res := range now.where(measured) {
+	for _, res := range now.where((*result).hasFigures) {
 		fmt.Fprintf(table, "\n%s\n\tbar\t%s\tthis tree\n", res, tier.LastRelease)
 		for _, f := range res.figures {
 			key, old, verdict := res.String()+f.Name, "", ""

@@ -173,7 +173,7 @@ func TestLowLatencyDemoWithoutFFmpeg(t *testing.T) {
 func TestALinkOfTheDemoIsOneStream(t *testing.T) {
 	tier.Long(t)
 	if runtime.GOOS != "linux" {
-		t.Skip("only Linux has 127.0.0.2 on loopback")
+		tier.Unsupported(t, "only Linux has 127.0.0.2 on loopback")
 	}
 	s := begin(t, Options{})
 	url := s.says(`(http://\S+/t/\S+/index\.m3u8)`)

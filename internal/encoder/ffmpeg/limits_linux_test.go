@@ -205,7 +205,7 @@ func TestRootNeedsDelegationBySystemd(t *testing.T) {
 		t.Error(err)
 	}
 	if err := unix.Setxattr(filepath.Join(m.root, m.own("")), "user.delegate", []byte("1"), 0); err != nil {
-		t.Skip("this file system keeps no attributes: ", err)
+		tier.Unsupported(t, "this file system keeps no attributes:", err)
 	}
 	if _, err := newLimits(m.root, 1, 0); err != nil {
 		t.Error(err)
@@ -239,7 +239,7 @@ func TestTheKernelKeepsProcessesToTheirLimits(t *testing.T) {
 	tier.Long(t)
 	l, err := NewLimits(0.2, 32<<20)
 	if err != nil {
-		t.Skip("this system gives the test no control group of its own: ", err)
+		tier.Unsupported(t, "this system gives the test no control group of its own:", err)
 	}
 	eats := start(t, Options{Program: script(t, "echo '[error] about to eat' >&2; tail /dev/zero; true"), Limits: l})
 	if err := wait(t, eats); err == nil || !strings.Contains(err.Error(), "FFmpeg was killed by the kernel because it had more than 33554432 bytes") {

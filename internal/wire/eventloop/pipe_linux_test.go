@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"weir/bench/tier"
 )
 
 // needPipes skips the test where the kernel refuses large pipes or vmsplice.
@@ -22,12 +24,12 @@ func needPipes(t *testing.T) {
 	defer unix.Close(ends[0])
 	defer unix.Close(ends[1])
 	if _, err := unix.FcntlInt(uintptr(ends[1]), unix.F_SETPIPE_SZ, mostPiped); err != nil {
-		t.Skip("this system has no such pipes:", err)
+		tier.Unsupported(t, "this system has no such pipes:", err)
 	}
 	piece := unix.Iovec{Base: new(byte)}
 	piece.SetLen(1)
 	if _, err := unix.Vmsplice(ends[1], []unix.Iovec{piece}, unix.SPLICE_F_NONBLOCK); err != nil {
-		t.Skip("this system refuses vmsplice:", err)
+		tier.Unsupported(t, "this system refuses vmsplice:", err)
 	}
 }
 
@@ -61,7 +63,7 @@ func TestAPipeKeepsNothingForTheNextSocket(t *testing.T) {
 		}
 		if s.room() < mostPiped {
 			s.close()
-			t.Skip("sockets are small here")
+			tier.Unsupported(t, "sockets are small here")
 		}
 		_ = unix.SetsockoptInt(int(s), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, backlog)
 		body := bytes.Repeat([]byte{fill}, mostPiped)
