@@ -144,8 +144,9 @@ func (x *torture) look(c *Cache, query Query, o *Object, how Outcome, floor int,
 	if !strings.HasPrefix(g.key, "/m") && how != Pass && c == x.c {
 		x.seen[g.key+query.Header.Get("X")] = max(g.version, x.seen[g.key+query.Header.Get("X")])
 		for _, m := range x.said[g] {
-			// What is said to one who identified himself need not be kept.
-			if how == Revalidated && !query.Header.Has("Authorization") && !m.at.After(given) && m.at.After(x.last[g.key+query.Header.Get("X")]) {
+			// What is said to one who identified himself need not be kept, and a version that was purged meanwhile is not.
+			kept := !query.Header.Has("Authorization") && g.version >= x.floor[g.key]
+			if how == Revalidated && kept && !m.at.After(given) && m.at.After(x.last[g.key+query.Header.Get("X")]) {
 				x.last[g.key+query.Header.Get("X")] = m.at
 			}
 		}

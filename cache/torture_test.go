@@ -360,9 +360,6 @@ func TestTruthUnderTorture(t *testing.T) {
 	seeds := *tortureSeeds
 	if seeds == 0 {
 		seeds = 12
-		if testing.Short() {
-			seeds = 2
-		}
 	}
 	checked, old := map[Outcome]int{}, 0
 	for seed := *tortureFirst; seed < *tortureFirst+uint64(seeds); seed++ {
