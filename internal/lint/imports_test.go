@@ -110,7 +110,7 @@ var fences = []fence{
 	{path: "github.com/fsnotify/fsnotify", places: []string{"origin/folder"}},
 	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/..."}, tests: true},
 	{path: "testing/synctest", places: []string{"internal/synctest"}}, // used directly, it can crash the race detector
-	{path: "os/signal", places: []string{"cmd/..."}, tests: true},
+	{path: "os/signal", places: []string{"cmd/...", "bench/tier/run"}, tests: true},
 	{path: "os/exec", places: []string{"cmd/...", "bench/...", "internal/encoder/ffmpeg", "internal/lint/released"}, tests: true},
 }
 

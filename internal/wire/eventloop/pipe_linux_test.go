@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"runtime"
 	"testing"
 	"time"
 
@@ -33,9 +34,28 @@ func needPipes(t *testing.T) {
 	}
 }
 
+// blockSignals keeps signals from the test's thread. One that arrives during splice, such as the
+// runtime's for preemption, ends the call early, and transmit then leaves the rest to sendfile.
+func blockSignals(t *testing.T) {
+	t.Helper()
+	runtime.LockOSThread()
+	var all, before unix.Sigset_t
+	for i := range all.Val {
+		all.Val[i] = ^all.Val[i]
+	}
+	if err := unix.PthreadSigmask(unix.SIG_BLOCK, &all, &before); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = unix.PthreadSigmask(unix.SIG_SETMASK, &before, nil)
+		runtime.UnlockOSThread()
+	})
+}
+
 // What one viewer's socket does not take must not reach the next viewer.
 func TestAPipeKeepsNothingForTheNextSocket(t *testing.T) {
 	needPipes(t)
+	blockSignals(t)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
