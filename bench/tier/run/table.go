@@ -135,8 +135,8 @@ var concurrent = []string{
 	"internal/limit", "internal/seglog", "internal/spool", "internal/upstream", "internal/web", "internal/wire",
 }
 
-// patient are the packages, with those below them, that never look at the real clock. They run at
-// the lowest priority, on the processor time that the other tests leave.
+// patient are the packages, with those below them, whose tests use a fake clock or wait for minutes.
+// They run at the lowest priority, on the processor time that the other tests leave.
 var patient = []string{"bench/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}
 
 func within(dir string, roots []string) bool {
