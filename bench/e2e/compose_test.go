@@ -108,25 +108,27 @@ func TestTheComposeFilePlays(t *testing.T) {
 
 	c.eventually(40*time.Second, "six nodes up in Prometheus", func() error { return c.nodesUp(ctx, 6) })
 
-	// The first origin back lists gaps for numbers that the other may have used. Their alert fires if and only if they
-	// exceed its threshold, and no other does.
+	// The first origin back lists gaps for numbers that the other may have used, and for the time in which no upload
+	// reached either. The alert for each of these reasons fires if and only if they exceed its threshold, and no other does.
 	var aboutSpeed int
-	c.eventually(20*time.Second, "alerts that agree with the restart's gaps", func() error {
-		gaps, err := c.value(ctx, `max(increase(weir_origin_gaps_total{reason="restart"}[5m]))`)
-		if err != nil {
-			return err
-		}
+	c.eventually(20*time.Second, "alerts that agree with the outage's gaps", func() error {
 		var want []string
-		if gaps > 3 {
-			want = []string{"WeirGaps restart"}
+		for _, reason := range []string{"restart", "silence"} {
+			gaps, err := c.value(ctx, fmt.Sprintf(`max(increase(weir_origin_gaps_total{reason=%q}[5m]))`, reason))
+			if err != nil {
+				return err
+			}
+			if gaps > 3 {
+				want = append(want, "WeirGaps "+reason)
+			}
 		}
 		firing, err := c.alerts(ctx)
 		if err != nil {
 			return err
 		}
 		rest := slices.DeleteFunc(slices.Clone(firing), judgesSpeed)
-		if !slices.Equal(rest, want) {
-			return fmt.Errorf("after %v gaps these fire: %q", gaps, firing)
+		if slices.Sort(rest); !slices.Equal(rest, want) {
+			return fmt.Errorf("%q fire, want %q", firing, want)
 		}
 		aboutSpeed = len(firing) - len(rest)
 		return nil
