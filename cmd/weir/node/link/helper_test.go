@@ -161,6 +161,22 @@ func (e *end) isQuiet(t *testing.T) {
 	}
 }
 
+// settle waits until no handshake is under way. An attempt to connect goes on after another has won,
+// with the keys that were in force when it began.
+func settle(t *testing.T, ends ...*end) {
+	t.Helper()
+	for _, e := range ends {
+		e.dialer.attempts.Wait()
+	}
+	for _, e := range ends {
+		until(t, e.name+" has ended its handshakes", func() bool {
+			e.gate.mu.Lock()
+			defer e.gate.mu.Unlock()
+			return len(e.gate.unproved) == 0
+		})
+	}
+}
+
 func until(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	for limit := time.Now().Add(ample); !ok(); time.Sleep(2 * time.Millisecond) {

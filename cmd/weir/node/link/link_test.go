@@ -159,6 +159,7 @@ func TestAKeyIsRotatedWithoutAFailedRequest(t *testing.T) {
 		at   *end
 		keys []string
 	}{{a, []string{oldKey, newKey}}, {b, []string{newKey, oldKey}}, {a, []string{newKey}}, {b, []string{newKey}}} {
+		settle(t, a, b)
 		if i == 2 {
 			until(t, "a has no connection that showed the old key alone", func() bool {
 				a.gate.mu.Lock()
