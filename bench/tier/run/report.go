@@ -206,6 +206,8 @@ func (r *report) expect(tests set, allowed ...outcome) {
 	}
 	for _, t := range tests {
 		switch results := family[t.id]; {
+		case slices.ContainsFunc(family[id{dir: t.dir}], func(pkg *result) bool { return pkg.outcome == failed }):
+			// After a panic the rest of a package does not run, and that failure is listed already.
 		case len(results) == 0 || slices.ContainsFunc(results, missing):
 			r.fail(fmt.Sprint(t.id, " did not run"))
 		case slices.ContainsFunc(results, (*result).hasFigures) && !t.in(tier.Timing):
