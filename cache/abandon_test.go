@@ -270,7 +270,7 @@ func TestNobodyIsGivenWhatIsBeingAbandoned(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range 8 {
 		all.Go(func() {
-			for n := 0; n < 100 || n < 5000 && testutil.ToFloat64(c.metrics.abandoned) == 0; n++ { // whoever runs first
+			for n := 0; n < 100 || n < 5000 && testutil.ToFloat64(c.metrics.abandoned) == 0; n++ { // until the scheduler has let a fill be abandoned
 				o, ok := c.Lookup(query)
 				if !ok {
 					var err error

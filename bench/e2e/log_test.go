@@ -140,7 +140,7 @@ func loggedTo(t *testing.T, kind string, w *os.File) *loggedNode {
 	n := &loggedNode{house: &house{t: t, dir: t.TempDir(), admin: map[string]string{"node": "http://" + admin}}, viewers: viewers}
 	more := "ingest: {listen: " + port() + "}"
 	if kind == "edge" {
-		more = "origins: [http://" + port() + "]" // where nobody listens
+		more = "origins: [http://" + port() + "]" // a closed port
 	}
 	n.file("node.yaml", fmt.Sprintf("listen: %s\nadmin: {listen: %s}\nlog: {requests: true, format: json}\ndrain: {delay: 0s}\n%s\n", viewers, admin, more))
 	n.cmd = exec.Command(weirBinary, kind, "--config", filepath.Join(n.dir, "node.yaml"))

@@ -125,7 +125,7 @@ func follow(ctx context.Context, h web.Handler, target string, begun func()) ([]
 // firstToAskOrigin waits until an edge has a response from the origin, and returns that edge.
 func (w *world) firstToAskOrigin() (first *node) {
 	w.Helper()
-	eventually(w, "somebody asks the origin", func() error {
+	eventually(w, "an edge sends a request to the origin", func() error {
 		for _, e := range w.edges {
 			if e.count(`weir_edge_upstream_requests_total{result="2xx",upstream="origin"}`) > 0 {
 				first = e

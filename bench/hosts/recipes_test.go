@@ -171,7 +171,7 @@ func (w *world) ffmpeg(args ...[]string) <-chan struct{} {
 	return ended
 }
 
-// plays fails unless FFmpeg plays three seconds of a channel's pictures and sound without an error. FFmpeg begins three
+// plays fails unless FFmpeg plays three seconds of a channel's video and audio without an error. FFmpeg begins three
 // segments from the end, so each rendition first gets three new ones: those before may be a slate's.
 func (w *world) plays(base string) {
 	w.Helper()

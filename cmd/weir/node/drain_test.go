@@ -29,7 +29,7 @@ func TestDrainFinishesRequestsInFlight(t *testing.T) {
 	}))
 	defer slow.Close()
 	cfg := edgeConfig(slow.URL)
-	address := testport.Loopback(t, 2) // nobody else listens there when the edge has stopped
+	address := testport.Loopback(t, 2) // reserved also after the edge has stopped
 	cfg.Listen, cfg.Admin.Listen = address(), address()
 	cfg.Cluster.Secret = "0123456789abcdef"
 	cfg.Drain = config.Drain{Delay: 300 * time.Millisecond, Timeout: time.Minute}

@@ -126,7 +126,7 @@ func TestTokenClientRateLimit(t *testing.T) {
 	}
 	req.Header.Set("Authorization", "Bearer "+clubKey)
 	var resp *http.Response
-	for i := range 100 { // a machine that stands still for a second gives another one
+	for i := range 100 { // the limiter admits one more request for each second that has passed
 		req.Body, _ = req.GetBody()
 		if resp, err = http.DefaultClient.Do(req); err != nil {
 			t.Fatal(err)

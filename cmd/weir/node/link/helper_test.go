@@ -52,7 +52,7 @@ func listenAt(t testing.TB, name, addr string) *end {
 	return &end{name: name, addr: ln.Addr().String(), ln: ln}
 }
 
-// listen takes a port on which nobody else listens when the end has stopped.
+// listen takes a port that stays reserved after the end has stopped.
 func listen(t testing.TB, name string) *end { return listenAt(t, name, testport.Loopback(t, 1)()) }
 
 func (e *end) start(t testing.TB, key string, origins ...string) *end {
