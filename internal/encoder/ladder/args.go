@@ -203,7 +203,8 @@ func (p *plan) soundEncoder(n int, t *Track) []string {
 	if t.Codec == aac {
 		args = append(args, fmt.Sprint("-ac:a:", n), "2")
 	}
-	return append(args, fmt.Sprint("-filter:a:", n), "aresample=async=1000:first_pts=0")
+	// No first_pts: FFmpeg applies it again whenever it sets the resampler up anew, and pads from the channel's start.
+	return append(args, fmt.Sprint("-filter:a:", n), "aresample=async=1000:min_hard_comp=0.03")
 }
 
 // rational writes a frame rate as FFmpeg reads it without a loss.
