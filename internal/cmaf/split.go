@@ -25,6 +25,8 @@ type Single struct {
 	Interlaced bool
 	// Shape is how many times as wide as high a pixel is shown, before the picture is turned; 0: not declared.
 	Shape float64
+	// Role is what an audio track is for. Split does not read it: the source's own tables say.
+	Role Role
 }
 
 // Split takes an init segment apart. The shifted tracks begin at time zero or later, where zero is

@@ -91,3 +91,6 @@ func (c *clock) frameRate(told float64, pid uint16) float64 {
 	}
 	return cmaf.CommonFrameRate(measured)
 }
+
+// Since returns a-b for timestamps of 33 bits, the nearest way round.
+func Since(a, b int64) int64 { return (a - b) << 31 >> 31 }

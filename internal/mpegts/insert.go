@@ -21,7 +21,7 @@ const sixteen = 16
 // sixteen packets the counter is back where it was, at the price of 3 KB a segment.
 type Inserter struct {
 	pid    uint16
-	stream stream
+	coding Coding
 	sets   []byte
 	out    func([]byte)
 	done   bool
@@ -42,8 +42,8 @@ func NewInserter(info *Info, sets []byte, out func([]byte)) *Inserter {
 	}
 	for _, t := range info.Tracks {
 		if t.Kind == cmaf.Video {
-			s.pid, s.stream = uint16(t.ID), streamOfCodec(t.Codec)
-			s.done = len(sets) == 0 || s.stream != h264 && s.stream != h265
+			s.pid, s.coding = uint16(t.ID), streamOfCodec(t.Codec)
+			s.done = len(sets) == 0 || s.coding != H264 && s.coding != HEVC
 			break
 		}
 	}
@@ -100,7 +100,7 @@ func (s *Inserter) take(b []byte) {
 		return
 	}
 	at := packetSize - len(k.payload) + s.header
-	s.insert(b, at+delimiter(s.stream, b[at:]))
+	s.insert(b, at+delimiter(s.coding, b[at:]))
 	s.done = true
 }
 
@@ -140,13 +140,13 @@ func (s *Inserter) fill(counter byte, payload []byte) {
 
 // delimiter is the length of the access unit delimiter that p begins with, its start code
 // included, or 0. It must come first of its unit (H.264 7.4.1.2.3, H.265 7.4.2.4.4).
-func delimiter(s stream, p []byte) int {
+func delimiter(s Coding, p []byte) int {
 	i := bytes.Index(p, mark[:])
 	if i < 0 || len(bytes.TrimLeft(p[:i], "\x00")) > 0 {
 		return 0
 	}
-	n, is := i+5, s == h264 && len(p) > i+3 && p[i+3]&0x1f == 9
-	if s == h265 {
+	n, is := i+5, s == H264 && len(p) > i+3 && p[i+3]&0x1f == 9
+	if s == HEVC {
 		n, is = i+6, len(p) > i+3 && p[i+3]>>1 == 35
 	}
 	if !is || n > len(p) {

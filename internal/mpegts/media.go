@@ -42,18 +42,18 @@ func (t *track) describe() {
 		return
 	}
 	payload, _, _ := unit(t.buf)
-	switch t.stream {
-	case h264, h265:
+	switch t.coding {
+	case H264, HEVC:
 		t.described = t.picture(payload)
-	case mpeg2:
+	case MPEG2:
 		// A sequence header comes with each key frame that one can start at.
 		t.independent = t.units == 0 && !t.cut && bytes.Contains(payload, []byte{0, 0, 1, 0xb3})
 		t.described = true
-	case adts:
+	case ADTS:
 		t.described = t.sound(audio.ADTS, payload)
-	case ac3, eac3:
+	case AC3, EAC3:
 		t.described = t.sound(audio.Dolby, payload)
-	case mpegAudio:
+	case MPEGAudio:
 		t.described = t.sound(audio.MPEG, payload)
 	default:
 		t.described = true
@@ -76,7 +76,7 @@ func (t *track) picture(p []byte) bool {
 	var preferred cmaf.Transfer
 	var pps, recovers bool
 	nals(p, func(n []byte) bool {
-		switch what := classify(t.stream, n); what {
+		switch what := classify(t.coding, n); what {
 		case parameters, sequence, pictures:
 			if what == sequence && sps == nil {
 				sps = n
@@ -85,7 +85,7 @@ func (t *track) picture(p []byte) bool {
 			config, sets = append(config, n...), append(append(sets, 0, 0, 0, 1), n...)
 			return true
 		case message:
-			cmaf.Messages(n[min(t.stream.header(), len(n)):], func(kind int, payload []byte) {
+			cmaf.Messages(n[min(t.coding.header(), len(n)):], func(kind int, payload []byte) {
 				switch {
 				case kind == cmaf.RecoveryPoint:
 					recovers = true
@@ -96,7 +96,7 @@ func (t *track) picture(p []byte) bool {
 		case keySlice, slice:
 			if t.units == 0 && !t.cut {
 				// A recovery point, or one that is flagged as random access, is as good.
-				starts := what == keySlice || t.random || recovers || t.stream == h264 && len(n) > 4 && intra(n[1:])
+				starts := what == keySlice || t.random || recovers || t.coding == H264 && len(n) > 4 && intra(n[1:])
 				t.independent, t.lacks = starts && sps != nil && pps, starts && (sps == nil || !pps)
 			}
 			return false
@@ -107,7 +107,7 @@ func (t *track) picture(p []byte) bool {
 		return false
 	}
 	parse := cmaf.ParametersH264
-	if t.stream == h265 {
+	if t.coding == HEVC {
 		parse = cmaf.ParametersH265
 	}
 	s, err := parse(sps)
@@ -126,8 +126,8 @@ func (t *track) picture(p []byte) bool {
 }
 
 // header is the length of a NAL unit's header.
-func (s stream) header() int {
-	if s == h265 {
+func (s Coding) header() int {
+	if s == HEVC {
 		return 2
 	}
 	return 1
@@ -147,8 +147,8 @@ const (
 )
 
 // classify reads a NAL unit's type (H.264 table 7-1, H.265 table 7-1).
-func classify(s stream, n []byte) content {
-	if s == h265 {
+func classify(s Coding, n []byte) content {
+	if s == HEVC {
 		switch kind := n[0] >> 1 & 0x3f; {
 		case kind == 33:
 			return sequence

@@ -1,7 +1,8 @@
-// Package mpegts says what a segment of an MPEG transport stream holds: its tracks with codec strings, its times, and whether a decoder can start with it.
+// Package mpegts reads MPEG transport streams. It says what a segment holds: its tracks with codec strings, its times,
+// and whether a decoder can start with it. A [Demuxer] reads a programme of an endless stream, and measures its health.
 //
-// It promises that bytes from anywhere never panic, and that a call reads no more than the
-// first and the last mebibyte.
+// It promises that bytes from anywhere never panic, that [Inspect] reads no more than the first and the last mebibyte,
+// and that a Demuxer continues after any damage.
 package mpegts
 
 import (
@@ -90,7 +91,7 @@ func InspectPieces(size int64, at func(off int64) []byte) (info *Info, err error
 			t.track.FrameRate = span.frameRate(t.track.FrameRate, t.pid)
 		}
 		if t.track.Kind == cmaf.Audio {
-			info.audio = append(info.audio, audioTrack{pid: t.pid, measured: t.stream == adts && !t.encrypted})
+			info.audio = append(info.audio, audioTrack{pid: t.pid, measured: t.coding == ADTS && !t.encrypted})
 		}
 		t.track.Guessed = !t.described
 		info.Tracks = append(info.Tracks, t.track)

@@ -12,7 +12,7 @@ import (
 // track is an elementary stream while it is being found out about.
 type track struct {
 	pid         uint16
-	stream      stream
+	coding      Coding
 	track       cmaf.Track
 	encrypted   bool // by SAMPLE-AES; set only for AAC
 	described   bool
@@ -24,22 +24,6 @@ type track struct {
 	buf         []byte // of the unit being collected
 	random      bool   // random access is flagged on it
 }
-
-// stream is the coding of an elementary stream, as far as it makes a difference here.
-type stream uint8
-
-const (
-	other stream = iota
-	h264
-	h265
-	mpeg2
-	adts
-	latm
-	mpegAudio
-	ac3
-	eac3
-	opus
-)
 
 // maxTables bounds the packets that table sections are read from: astits copies what it has
 // of a section again with each packet.
@@ -84,28 +68,15 @@ func tracksOf(pmt *astits.PMTData) []*track {
 	var tracks []*track
 	for _, es := range pmt.ElementaryStreams {
 		t := &track{pid: es.ElementaryPID, track: cmaf.Track{ID: uint32(es.ElementaryPID), Timescale: 90000}}
-		t.stream, t.track.Kind, t.track.Codec = streamOf(es)
+		t.coding, t.track.Kind, t.track.Codec = streamOf(es)
 		t.encrypted = es.StreamType == encryptedADTS
-		if t.stream == other || len(tracks) == maxTracks {
+		if t.coding == Other || len(tracks) == maxTracks {
 			continue
 		}
-		for _, d := range es.ElementaryStreamDescriptors {
-			if l := d.ISO639LanguageAndAudioType; l != nil && len(l.Language) == 3 && isLower(l.Language) && string(l.Language) != "und" {
-				t.track.Language = string(l.Language)
-			}
-		}
+		t.track.Language = describeStream(es).Language
 		tracks = append(tracks, t)
 	}
 	return tracks
-}
-
-func isLower(p []byte) bool {
-	for _, c := range p {
-		if c < 'a' || c > 'z' {
-			return false
-		}
-	}
-	return true
 }
 
 // Stream types of SAMPLE-AES (MPEG-2 Stream Encryption Format for HTTP Live Streaming, 3.0). What
@@ -120,42 +91,42 @@ const (
 
 // streamOf tells the coding by stream_type (ISO 13818-1 table 2-34) or, for private data, by
 // its descriptors. The codec string is what is known without looking at the media.
-func streamOf(es *astits.PMTElementaryStream) (stream, string, string) {
+func streamOf(es *astits.PMTElementaryStream) (Coding, string, string) {
 	switch es.StreamType {
 	case astits.StreamTypeH264Video, encryptedH264:
-		return h264, cmaf.Video, "avc1"
+		return H264, cmaf.Video, "avc1"
 	case astits.StreamTypeH265Video:
-		return h265, cmaf.Video, "hvc1"
+		return HEVC, cmaf.Video, "hvc1"
 	case astits.StreamTypeMPEG1Video, astits.StreamTypeMPEG2Video:
-		return mpeg2, cmaf.Video, "mp4v.61"
+		return MPEG2, cmaf.Video, "mp4v.61"
 	case astits.StreamTypeADTS, encryptedADTS:
-		return adts, cmaf.Audio, "mp4a.40.2"
+		return ADTS, cmaf.Audio, "mp4a.40.2"
 	case astits.StreamTypeAACLATMAudio:
-		return latm, cmaf.Audio, "mp4a.40.2"
+		return LATM, cmaf.Audio, "mp4a.40.2"
 	case astits.StreamTypeMPEG1Audio, astits.StreamTypeMPEG2Audio:
-		return mpegAudio, cmaf.Audio, "mp4a.40.34"
+		return MPEGAudio, cmaf.Audio, "mp4a.40.34"
 	case astits.StreamTypeAC3Audio, encryptedAC3:
-		return ac3, cmaf.Audio, "ac-3"
+		return AC3, cmaf.Audio, "ac-3"
 	case astits.StreamTypeEAC3Audio, encryptedEAC3:
-		return eac3, cmaf.Audio, "ec-3"
+		return EAC3, cmaf.Audio, "ec-3"
 	case astits.StreamTypePrivateData:
 		for _, d := range es.ElementaryStreamDescriptors {
 			switch {
 			case d.AC3 != nil:
-				return ac3, cmaf.Audio, "ac-3"
+				return AC3, cmaf.Audio, "ac-3"
 			case d.EnhancedAC3 != nil:
-				return eac3, cmaf.Audio, "ec-3"
+				return EAC3, cmaf.Audio, "ec-3"
 			case d.Registration == nil:
 			case d.Registration.FormatIdentifier == 0x4f707573: // "Opus"
-				return opus, cmaf.Audio, "Opus"
+				return Opus, cmaf.Audio, "Opus"
 			case d.Registration.FormatIdentifier == 0x41432d33: // "AC-3"
-				return ac3, cmaf.Audio, "ac-3"
+				return AC3, cmaf.Audio, "ac-3"
 			case d.Registration.FormatIdentifier == 0x45414333: // "EAC3"
-				return eac3, cmaf.Audio, "ec-3"
+				return EAC3, cmaf.Audio, "ec-3"
 			case d.Registration.FormatIdentifier == 0x48455643: // "HEVC"
-				return h265, cmaf.Video, "hvc1"
+				return HEVC, cmaf.Video, "hvc1"
 			}
 		}
 	}
-	return other, "", ""
+	return Other, "", ""
 }

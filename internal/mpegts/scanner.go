@@ -19,7 +19,7 @@ const (
 // audio frame. It holds no media. It is for one goroutine.
 type Scanner struct {
 	pid    uint16
-	stream stream
+	coding Coding
 	video  bool
 
 	pos  int64 // of the next packet
@@ -57,7 +57,7 @@ func NewScanner(info *Info) *Scanner {
 	s := &Scanner{audio: slices.Clone(info.audio)}
 	for _, t := range info.Tracks {
 		if t.Kind == cmaf.Video {
-			s.pid, s.stream, s.video = uint16(t.ID), streamOfCodec(t.Codec), true
+			s.pid, s.coding, s.video = uint16(t.ID), streamOfCodec(t.Codec), true
 			break
 		}
 	}
@@ -69,16 +69,16 @@ func NewScanner(info *Info) *Scanner {
 }
 
 // streamOfCodec tells a video coding from its codec string.
-func streamOfCodec(codec string) stream {
+func streamOfCodec(codec string) Coding {
 	switch {
 	case len(codec) >= 4 && codec[:4] == "avc1":
-		return h264
+		return H264
 	case len(codec) >= 4 && codec[:4] == "hvc1":
-		return h265
+		return HEVC
 	case codec == "mp4v.61":
-		return mpeg2
+		return MPEG2
 	}
-	return other
+	return Other
 }
 
 // Write takes the next bytes of the segment. Packets that are not in their place are passed
@@ -212,21 +212,21 @@ var mark = [3]byte{0, 0, 1}
 // judge tells by the first bytes of a NAL unit, or what follows a start code of MPEG-2,
 // whether the picture shows itself without any other.
 func (s *Scanner) judge(n []byte) verdict {
-	switch s.stream {
-	case h264, h265:
-		switch classify(s.stream, n) {
+	switch s.coding {
+	case H264, HEVC:
+		switch classify(s.coding, n) {
 		case sequence:
 			s.sets = true
 		case keySlice:
 			return isKey
 		case slice:
 			// A recovery point can be all of intra slices: an open group of pictures.
-			if s.stream == h264 && (s.random || s.sets) && intra(n[1:]) {
+			if s.coding == H264 && (s.random || s.sets) && intra(n[1:]) {
 				return isKey
 			}
 			return isNone
 		}
-	case mpeg2:
+	case MPEG2:
 		switch {
 		case n[0] == 0xb3: // sequence header
 			s.sets = true
