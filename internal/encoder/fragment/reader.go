@@ -20,7 +20,8 @@ import (
 
 // Flags returns the output options with which FFmpeg writes what a Reader expects.
 func Flags(chunk time.Duration) []string {
-	return []string{"-f", "mp4", "-movflags", "+delay_moov+separate_moof+default_base_moof+frag_keyframe+skip_trailer",
+	// Chapters would become a further track.
+	return []string{"-map_chapters", "-1", "-f", "mp4", "-movflags", "+delay_moov+separate_moof+default_base_moof+frag_keyframe+skip_trailer",
 		"-frag_duration", fmt.Sprint(chunk.Microseconds()), "-flush_packets", "1"}
 }
 
