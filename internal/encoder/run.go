@@ -6,18 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"weir/internal/cmaf"
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/fragment"
 	"weir/internal/encoder/ladder"
 	"weir/internal/encoder/output"
-	"weir/internal/encoder/subtitle"
 )
 
 // A run publishes the chunks of one follower: copied, or encoded by its own FFmpeg.
@@ -71,19 +68,6 @@ func (r *run) copy(ctx context.Context, a airFunc) error {
 		return nil
 	}
 	return err
-}
-
-// renditions returns the plan's video and audio, each with the track that FFmpeg writes it as.
-func (r *run) renditions() []output.Rendition {
-	list := make([]output.Rendition, len(r.plan.Tracks))
-	firstAudio := slices.IndexFunc(r.plan.Tracks, func(t ladder.Track) bool { return t.Kind == cmaf.Audio })
-	for i, t := range r.plan.Tracks {
-		list[i] = output.Rendition{Name: t.Name, Title: t.Title, Track: i, Kind: t.Kind, Language: t.Language, Group: t.Codec, Rate: t.Rate, Default: i == firstAudio}
-		if t.Captions {
-			list[i].Captions = "en"
-		}
-	}
-	return list
 }
 
 // encode publishes what FFmpeg makes of the input.
@@ -227,31 +211,6 @@ func (r *run) readProgress(from io.Reader) {
 			r.mu.Unlock()
 		}
 	}
-}
-
-// subtitles returns the run's subtitle renditions. later is how far the run's media time is ahead of the input's.
-func (r *run) subtitles(later time.Duration) (list []output.Rendition) {
-	for _, t := range r.follower.texts {
-		x := output.Rendition{Kind: cmaf.Text, Name: "subtitles", Language: t.language, Title: t.title, Text: subtitle.View{Track: t.track, Later: later}}
-		if t.language != "" {
-			x.Name += "-" + t.language
-		}
-		if t.impaired {
-			x.Name += "-impaired"
-			x.Characteristics = "public.accessibility.transcribes-spoken-dialog,public.accessibility.describes-music-and-sound"
-		}
-		if x.Title == "" {
-			if x.Title = t.language; t.impaired {
-				x.Title = strings.TrimSpace(t.language + " (hearing impaired)")
-			}
-		}
-		name := x.Name
-		for n := 2; slices.ContainsFunc(list, func(o output.Rendition) bool { return o.Name == x.Name }); n++ {
-			x.Name = name + "-" + strconv.Itoa(n)
-		}
-		list = append(list, x)
-	}
-	return list
 }
 
 // describe adds the run's progress and renditions to s.

@@ -1,20 +1,13 @@
 package config
 
 import (
-	"errors"
-	"io/fs"
 	"maps"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
-	"weir/internal/encoder/input"
 	"weir/internal/encoder/ladder"
 )
 
@@ -50,15 +43,6 @@ type Encoder struct {
 	Key string `yaml:"-" file:"key_file"` // the secret in KeyFile
 }
 
-// SRT is where encoders push by SRT. It is off while Listen is not given.
-type SRT struct {
-	Listen         string        `yaml:"listen" kind:"listen"`
-	Latency        time.Duration `yaml:"latency" min:"20ms" max:"10s"`
-	PassphraseFile string        `yaml:"passphrase_file" kind:"file"`
-
-	Passphrase string `yaml:"-" file:"passphrase_file"`
-}
-
 // The words of Black, Frozen and Silent besides a duration.
 const (
 	FaultAuto = "auto"
@@ -70,47 +54,6 @@ func defaultEncoding() Encoding {
 		ReturnAfter: 30 * time.Second, Standby: true, OnAir: true}
 }
 
-// words decodes a list whose items are words: a single one needs no brackets, and a pair is the word that it
-// looks like.
-func (s *source) words(n *yaml.Node, v reflect.Value, key string, tag reflect.StructTag) {
-	items := []*yaml.Node{n}
-	switch {
-	case n.Kind == yaml.SequenceNode:
-		items = n.Content
-	case n.Kind == yaml.MappingNode && tag.Get("kind") == "ladder": // 720p: 3Mbit/s, one a line
-		items = nil
-		for i := 0; i < len(n.Content); i += 2 {
-			items = append(items, &yaml.Node{Kind: yaml.MappingNode, Line: n.Content[i].Line, Content: n.Content[i : i+2]})
-		}
-	}
-	out, wrong := make([]string, 0, len(items)), len(s.bad)
-	for i, x := range items {
-		at := key
-		if n.Kind == yaml.SequenceNode {
-			at = item(key, i)
-			s.lines[at] = x.Line
-		}
-		if x.Kind == yaml.MappingNode && len(x.Content) == 2 && x.Content[1].Kind == yaml.ScalarNode {
-			x = &yaml.Node{Kind: yaml.ScalarNode, Line: x.Line, Tag: "!!str", Value: x.Content[0].Value + ":" + x.Content[1].Value}
-		}
-		if tag.Get("kind") == "ladder" && n.Kind == yaml.ScalarNode {
-			list, err := ladder.Expand(x.Value)
-			if err != nil {
-				s.badAt(x.Line, at, "%v", err)
-				continue
-			}
-			out = append(out, list...)
-			continue
-		}
-		var word string
-		s.scalar(x, reflect.ValueOf(&word).Elem(), at, tag)
-		out = append(out, word)
-	}
-	if len(s.bad) == wrong { // else what is left would be found wrong too
-		v.Set(reflect.ValueOf(out))
-	}
-}
-
 // checkRung checks one word of a ladder: whether they fit together is checked with the channel.
 func checkRung(s string) error {
 	if strings.EqualFold(s, ladder.Source) {
@@ -120,58 +63,12 @@ func checkRung(s string) error {
 	return err
 }
 
-func checkInput(s string) (string, error) {
-	in, err := input.Parse(s)
-	return in.Text, err
-}
-
 // CheckChannelName returns an error that says what a channel may be called, if that is no name for one.
 func CheckChannelName(name string) error {
 	if channelName.MatchString(name) {
 		return nil
 	}
 	return errorf("%.80q is not a channel name: allowed are 1 to 64 of a-z, 0-9, _ and -, beginning with a letter or digit", name)
-}
-
-// input returns an input as it is to be kept. A single word that is no file is a mistake: a file with a longer name
-// may still come.
-func (s *source) input(text string) (string, error) {
-	in, _ := input.Parse(text)
-	full := inputIn(s.dir, text)
-	if in.Kind != input.File || strings.ContainsAny(text, `./\:`) {
-		return full, nil
-	}
-	if _, err := os.Stat(full); err == nil {
-		return full, nil
-	}
-	err := errorf("%q is no file that is there, and no other input: allowed is %s", text, input.Forms)
-	if near := nearest(text, []string{string(input.Test), string(input.Publish), string(input.Slate)}); near != "" {
-		err = errorf("%w; did you mean %s?", err, near)
-	}
-	if strings.Contains(text, ",") {
-		err = errorf("%w; several stand in brackets, as in [publish, slate]", err)
-	}
-	return "", err
-}
-
-// withoutSecrets returns inputs as they may be shown. Those without a secret still mean the same.
-func withoutSecrets(inputs []string) []string {
-	out := slices.Clone(inputs)
-	for i, text := range inputs {
-		if in, err := input.Parse(text); err != nil || len(in.Secrets()) > 0 {
-			out[i] = in.String()
-		}
-	}
-	return out
-}
-
-// inputIn returns an input with the file that it names, if it names one, relative to a directory.
-func inputIn(dir, text string) string {
-	in, err := input.Parse(text)
-	if name := in.FileName(); err == nil && name != "" && !filepath.IsAbs(name) {
-		return strings.TrimSuffix(text, name) + filepath.Join(dir, name)
-	}
-	return text
 }
 
 func checkFault(s string) error {
@@ -227,29 +124,7 @@ func (s *source) encoding(key string, ch *Channel, own func(...string) bool) {
 	} else if err == nil && l.Copies() && ch.Codec != "h264" && own("codec") {
 		s.warnf(key+".codec", "does nothing: ladder: copy encodes no pictures")
 	}
-	for i, text := range ch.Input {
-		in, err := input.Parse(text)
-		if err != nil || !own("input") {
-			continue // reported already, during decoding or for the defaults
-		}
-		at := key + ".input"
-		if len(ch.Input) > 1 {
-			at = item(at, i)
-		}
-		if in.Kind == input.Slate && i < len(ch.Input)-1 {
-			s.badf(at, "the slate is for when no input is left: it stands last")
-		}
-		if name := in.FileName(); name != "" {
-			if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
-				s.warnf(at, "there is no file %s: the input has no pictures until it is there", name)
-			} else if err != nil {
-				s.warnf(at, "%v", err)
-			}
-		}
-		if j := slices.Index(ch.Input, text); j < i {
-			s.badf(at, "is given twice, first as input[%d]", j)
-		}
-	}
+	s.inputs(key, ch, own)
 	start, _ := Date(ch.Start)
 	end, _ := Date(ch.End)
 	if !start.IsZero() && !end.IsZero() && !end.After(start) {
@@ -275,7 +150,7 @@ func (s *source) tuning(key string, ch *Channel, own func(...string) bool) {
 // to fail over to.
 func (c *Origin) checkChannelsWithoutInput(s *source) {
 	unused := []string{"standby"}
-	if c.Ingest.RTMP == "" && c.Ingest.SRT.Listen == "" {
+	if !c.Ingest.takesStreams() {
 		unused = append(unused, "start", "end", "on_air", "stall")
 	}
 	for _, channel := range slices.Sorted(maps.Keys(c.Channels.Named)) {
@@ -295,16 +170,7 @@ func (c *Origin) checkChannelsWithoutInput(s *source) {
 // checkEncoder checks what concerns all channels that weir encodes.
 func (c *Origin) checkEncoder(s *source) {
 	c.checkChannelsWithoutInput(s)
-	if (c.Ingest.RTMP != "" || c.Ingest.SRT.Listen != "") && !c.Ingest.Keyed() {
-		for key, address := range map[string]string{"ingest.rtmp": c.Ingest.RTMP, "ingest.srt.listen": c.Ingest.SRT.Listen} {
-			if address != "" && !Loopback(c.Ingest.reached(address)) {
-				s.badf(key, "%s can be reached from other machines, and without publisher keys all of them could push: name a file of them in ingest.keys_file (--publish-key FILE), or listen on 127.0.0.1", address)
-			}
-		}
-	}
-	if n := len(c.Ingest.SRT.Passphrase); n > 0 && (n < 10 || n > 79) {
-		s.badf("ingest.srt.passphrase_file", "the passphrase has %d characters: SRT wants 10 to 79", n)
-	}
+	c.checkStreamPublishers(s)
 	if _, err := exec.LookPath(c.Encoder.FFmpeg); err != nil && c.Encodes() {
 		s.warnf("encoder.ffmpeg", "there is no program %s: channels with inputs have no pictures until it is installed, as with apt-get install ffmpeg", c.Encoder.FFmpeg)
 	}
@@ -315,7 +181,7 @@ func (c *Origin) checkEncoder(s *source) {
 
 // Encodes reports whether any channel needs FFmpeg.
 func (c *Origin) Encodes() bool {
-	if c.Ingest.RTMP != "" || c.Ingest.SRT.Listen != "" || len(c.Channels.Defaults.Input) > 0 {
+	if c.Ingest.takesStreams() || len(c.Channels.Defaults.Input) > 0 {
 		return true
 	}
 	for name := range maps.Keys(c.Channels.Named) {

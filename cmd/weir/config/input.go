@@ -1,0 +1,130 @@
+package config
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"weir/internal/encoder/input"
+	"weir/internal/encoder/ladder"
+)
+
+// words decodes a list whose items are words: a single one needs no brackets, and a pair is the word that it
+// looks like.
+func (s *source) words(n *yaml.Node, v reflect.Value, key string, tag reflect.StructTag) {
+	items := []*yaml.Node{n}
+	switch {
+	case n.Kind == yaml.SequenceNode:
+		items = n.Content
+	case n.Kind == yaml.MappingNode && tag.Get("kind") == "ladder": // 720p: 3Mbit/s, one a line
+		items = nil
+		for i := 0; i < len(n.Content); i += 2 {
+			items = append(items, &yaml.Node{Kind: yaml.MappingNode, Line: n.Content[i].Line, Content: n.Content[i : i+2]})
+		}
+	}
+	out, wrong := make([]string, 0, len(items)), len(s.bad)
+	for i, x := range items {
+		at := key
+		if n.Kind == yaml.SequenceNode {
+			at = item(key, i)
+			s.lines[at] = x.Line
+		}
+		if x.Kind == yaml.MappingNode && len(x.Content) == 2 && x.Content[1].Kind == yaml.ScalarNode {
+			x = &yaml.Node{Kind: yaml.ScalarNode, Line: x.Line, Tag: "!!str", Value: x.Content[0].Value + ":" + x.Content[1].Value}
+		}
+		if tag.Get("kind") == "ladder" && n.Kind == yaml.ScalarNode {
+			list, err := ladder.Expand(x.Value)
+			if err != nil {
+				s.badAt(x.Line, at, "%v", err)
+				continue
+			}
+			out = append(out, list...)
+			continue
+		}
+		var word string
+		s.scalar(x, reflect.ValueOf(&word).Elem(), at, tag)
+		out = append(out, word)
+	}
+	if len(s.bad) == wrong { // else what is left would be found wrong too
+		v.Set(reflect.ValueOf(out))
+	}
+}
+
+func checkInput(s string) (string, error) {
+	in, err := input.Parse(s)
+	return in.Text, err
+}
+
+// input returns an input as it is to be kept. A single word that is no file is a mistake: a file with a longer name
+// may still come.
+func (s *source) input(text string) (string, error) {
+	in, _ := input.Parse(text)
+	full := inputIn(s.dir, text)
+	if in.Kind != input.File || strings.ContainsAny(text, `./\:`) {
+		return full, nil
+	}
+	if _, err := os.Stat(full); err == nil {
+		return full, nil
+	}
+	err := errorf("%q is no file that is there, and no other input: allowed is %s", text, input.Forms)
+	if near := nearest(text, []string{string(input.Test), string(input.Publish), string(input.Slate)}); near != "" {
+		err = errorf("%w; did you mean %s?", err, near)
+	}
+	if strings.Contains(text, ",") {
+		err = errorf("%w; several stand in brackets, as in [publish, slate]", err)
+	}
+	return "", err
+}
+
+// withoutSecrets returns inputs as they may be shown. Those without a secret still mean the same.
+func withoutSecrets(inputs []string) []string {
+	out := slices.Clone(inputs)
+	for i, text := range inputs {
+		if in, err := input.Parse(text); err != nil || len(in.Secrets()) > 0 {
+			out[i] = in.String()
+		}
+	}
+	return out
+}
+
+// inputIn returns an input with the file that it names, if it names one, relative to a directory.
+func inputIn(dir, text string) string {
+	in, err := input.Parse(text)
+	if name := in.FileName(); err == nil && name != "" && !filepath.IsAbs(name) {
+		return strings.TrimSuffix(text, name) + filepath.Join(dir, name)
+	}
+	return text
+}
+
+// inputs checks the inputs of a channel. own reports whether the channel sets a key itself.
+func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
+	for i, text := range ch.Input {
+		in, err := input.Parse(text)
+		if err != nil || !own("input") {
+			continue // reported already, during decoding or for the defaults
+		}
+		at := key + ".input"
+		if len(ch.Input) > 1 {
+			at = item(at, i)
+		}
+		if in.Kind == input.Slate && i < len(ch.Input)-1 {
+			s.badf(at, "the slate is for when no input is left: it stands last")
+		}
+		if name := in.FileName(); name != "" {
+			if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
+				s.warnf(at, "there is no file %s: the input has no pictures until it is there", name)
+			} else if err != nil {
+				s.warnf(at, "%v", err)
+			}
+		}
+		if j := slices.Index(ch.Input, text); j < i {
+			s.badf(at, "is given twice, first as input[%d]", j)
+		}
+	}
+}
