@@ -13,6 +13,7 @@ type Chunk struct {
 	Duration time.Duration
 	Samples  int
 	Key      bool   // a decoder can begin with it
+	Splice   bool   // it is a key frame at which an ad break starts or ends
 	Bytes    []byte // moof and mdat; never changed
 }
 

@@ -2,7 +2,6 @@ package input
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -91,16 +90,4 @@ func textFlags(s Stream) []string {
 		return []string{"-c:s", "copy", "-f", "mpegts", "-muxdelay", "0", "-muxpreload", "0", "-mpegts_copyts", "1"}
 	}
 	return []string{"-c:s", "webvtt", "-f", "webvtt"}
-}
-
-// Address returns the URL of a source that is read by HTTP; nil: it is none.
-func (in *Input) Address() *url.URL {
-	if in.Kind != HLS && in.Kind != HTTP {
-		return nil
-	}
-	u, err := url.Parse(in.source[len(in.source)-1])
-	if err != nil {
-		return nil
-	}
-	return u
 }

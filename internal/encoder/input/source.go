@@ -1,0 +1,43 @@
+package input
+
+import (
+	"net/url"
+	"strings"
+)
+
+// URL returns the address of a stream, without the options that are weir's own; "": the input is none.
+func (in *Input) URL() string {
+	switch in.Kind {
+	case HTTP, HLS, RTMP, SRT, RTSP, UDP, RTP:
+		return in.source[len(in.source)-1]
+	}
+	return ""
+}
+
+// Address returns the URL of a source that is read by HTTP; nil: it is none.
+func (in *Input) Address() *url.URL {
+	if in.Kind != HLS && in.Kind != HTTP {
+		return nil
+	}
+	u, _ := url.Parse(in.URL())
+	return u
+}
+
+// Host returns the name or address of the server that weir connects to; "": there is none.
+func (in *Input) Host() string {
+	address, _, _ := strings.Cut(in.URL(), "?")
+	u, err := url.Parse(address)
+	if err != nil || in.Kind == UDP || in.Kind == RTP || in.Listens() {
+		return ""
+	}
+	return strings.ToLower(u.Hostname())
+}
+
+// Multiplex returns what the inputs have in common that are programmes of one transport stream, which weir receives
+// once; "": the input has a connection of its own. It may contain secrets.
+func (in *Input) Multiplex() string {
+	if in.Kind != UDP && in.Kind != RTP && in.Kind != SRT {
+		return ""
+	}
+	return strings.Join(in.source, " ")
+}
