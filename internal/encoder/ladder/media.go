@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"weir/internal/cmaf"
 )
 
 // A Media describes a source.
@@ -87,17 +89,19 @@ func (pic *Picture) whyEncoded() string {
 type Sound struct {
 	Language, Codec string
 	Channels        int
+	Role            cmaf.Role
 	Apart           bool // it is not another track of its language in a second codec: it may be a commentary
 }
 
 // encoder returns FFmpeg's name for the codec; "": weir does not publish that codec.
 func (s Sound) encoder() string {
-	switch {
-	case strings.HasPrefix(s.Codec, "mp4a"):
+	switch s.Codec {
+	// Main, LC, SSR, LTP, HE, HE v2 and xHE, then MPEG-2's first three. MP2, MP3 and DTS are mp4a, too.
+	case "mp4a.40.1", "mp4a.40.2", "mp4a.40.3", "mp4a.40.4", "mp4a.40.5", "mp4a.40.29", "mp4a.40.42", "mp4a.66", "mp4a.67", "mp4a.68":
 		return aac
-	case s.Codec == "ac-3":
+	case "ac-3":
 		return AC3
-	case s.Codec == "ec-3":
+	case "ec-3":
 		return EAC3
 	}
 	return ""

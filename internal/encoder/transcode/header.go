@@ -129,7 +129,7 @@ func (s *stream) picture(rate float64) *ladder.Picture {
 func (s *stream) sound() ladder.Sound {
 	codec := map[string]string{"ac3": "ac-3", "eac3": "ec-3"}[s.Codec]
 	if s.Codec == "aac" && (s.Profile == "LC" || strings.HasPrefix(s.Profile, "HE-AAC")) {
-		codec = "mp4a"
+		codec = "mp4a.40.2"
 	}
 	return ladder.Sound{Language: s.Tags.language(), Codec: codec, Channels: s.Channels}
 }
