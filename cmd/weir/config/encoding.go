@@ -24,6 +24,8 @@ type Encoding struct {
 	Silent      string        `yaml:"silent" kind:"fault" live:"true"`
 	ReturnAfter time.Duration `yaml:"return_after" min:"1s" max:"24h" live:"true"`
 	Standby     bool          `yaml:"standby" live:"true"`
+	OnDemand    bool          `yaml:"on_demand" live:"true"`
+	Linger      time.Duration `yaml:"linger" min:"1s" max:"24h" live:"true"`
 	Start       string        `yaml:"start" kind:"date" live:"true"`
 	End         string        `yaml:"end" kind:"date" live:"true"`
 	OnAir       bool          `yaml:"on_air" live:"true"`
@@ -51,7 +53,7 @@ const (
 
 func defaultEncoding() Encoding {
 	return Encoding{Ladder: []string{ladder.Copy}, Codec: "h264", Preset: "veryfast", Tune: "none", Black: FaultAuto, Frozen: FaultAuto, Silent: FaultAuto,
-		ReturnAfter: 30 * time.Second, Standby: true, OnAir: true}
+		ReturnAfter: 30 * time.Second, Standby: true, Linger: 30 * time.Second, OnAir: true}
 }
 
 // checkRung checks one word of a ladder: whether they fit together is checked with the channel.
@@ -149,7 +151,7 @@ func (s *source) tuning(key string, ch *Channel, own func(...string) bool) {
 // checkChannelsWithoutInput warns of keys that need an input. A publisher by RTMP or SRT is one, but there is no other
 // to fail over to.
 func (c *Origin) checkChannelsWithoutInput(s *source) {
-	unused := []string{"standby"}
+	unused := []string{"standby", "on_demand", "linger"}
 	if !c.Ingest.takesStreams() {
 		unused = append(unused, "start", "end", "on_air", "stall")
 	}
