@@ -50,6 +50,8 @@ type Input struct {
 	filter  string   // fits a slate into the channel's frame
 	source  []string // options of FFmpeg, from the format to -i and what is behind it
 	secrets []string
+
+	settings settings
 }
 
 // Forms says what may be written, for errors.
@@ -70,7 +72,7 @@ func Parse(text string) (Input, error) {
 	switch {
 	case text == "":
 		return in, fmt.Errorf("it is empty: allowed is %s", Forms)
-	case len(text) > maxLength || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f }):
+	case len(text) > maxLength || strings.ContainsFunc(text, isControl):
 		return in, fmt.Errorf("it is too long or has characters that cannot be printed: allowed is %s", Forms)
 	}
 	switch kind := Kind(strings.ToLower(text)); kind {
@@ -220,7 +222,13 @@ func (in Input) url(name string) (Input, error) {
 	if !ok {
 		return in, fmt.Errorf("%s: is no protocol that is read: allowed is %s; a file of that name is written file:%[1]s:…", name, Forms)
 	}
-	address, query, _ := strings.Cut(in.Text, "?") // of which nothing is decoded: it may begin with a #
+	text, given := Cut(in.Text)
+	for _, o := range given {
+		if err := in.settings.set(name, o); err != nil {
+			return in, fmt.Errorf("%s: %w", in.String(), err)
+		}
+	}
+	address, query, _ := strings.Cut(text, "?") // of which nothing is decoded: it may begin with a #
 	u, err := url.Parse(address)
 	if err != nil { // it is not in the error, for it may have a password
 		return in, fmt.Errorf("%s: is followed by no URL: allowed is %s; in a password, @ is written %%40, : %%3A, / %%2F, # %%23, ? %%3F and %% %%25", name, Forms)
@@ -241,7 +249,7 @@ func (in Input) url(name string) (Input, error) {
 	case datagrams:
 		err = in.datagrams(u, query)
 	case kind == RTMP: // its servers get the key as it is written
-		in.source = append(options(kind), "-i", name+in.Text[len(name):])
+		in.source = append(append(options(kind), in.settings.args(name)...), "-i", name+text[len(name):])
 	default:
 		if kind == HTTP && strings.HasSuffix(strings.ToLower(u.Path), ".m3u8") {
 			in.Kind = HLS
@@ -250,7 +258,7 @@ func (in Input) url(name string) (Input, error) {
 		if query != "" {
 			source += "?" + query
 		}
-		in.source = append(options(in.Kind), "-i", source)
+		in.source = append(append(in.settings.args(name), options(in.Kind)...), "-i", source)
 	}
 	in.secrets = secretsOf(append([]string{in.Text}, in.source...))
 	return in, err
@@ -326,7 +334,7 @@ func options(kind Kind) []string {
 	case UDP, SRT: // without it FFmpeg waits 5 s for programmes that do not come
 		return []string{"-f", "mpegts", "-scan_all_pmts", "0", "-fpsprobesize", "0"}
 	case RTSP:
-		return []string{"-rtsp_transport", "tcp", "-fpsprobesize", "0", "-analyzeduration", "2000000"}
+		return []string{"-fpsprobesize", "0", "-analyzeduration", "2000000"}
 	case RTMP:
 		return []string{"-rtmp_live", "live", "-fpsprobesize", "0", "-analyzeduration", "1500000"}
 	case RTP:

@@ -141,9 +141,27 @@ func keyOffset(protocol, path string) (at int, ends string) {
 	return -1, ""
 }
 
-// secretParts finds the secrets of a URL, in order: a password, keys in the path, and parameters with secret names.
+// secretParts finds the secrets of a URL and of the options behind it, in order.
+func secretParts(text string) []part {
+	end, options := optionParts(text)
+	parts := urlSecrets(text[:end])
+	for _, o := range options {
+		name, value, _ := strings.Cut(text[o.from:o.to], "=")
+		at := o.to - len(value)
+		if !isPublic(canonical(name)) && value != "" {
+			parts = append(parts, part{at, o.to})
+			continue
+		}
+		for _, p := range urlSecrets(value) { // of a Referer
+			parts = append(parts, part{at + p.from, at + p.to})
+		}
+	}
+	return parts
+}
+
+// urlSecrets finds the secrets of a URL, in order: a password, keys in the path, and parameters with secret names.
 // It scans the text instead of parsing it, so that it also finds the secrets of a malformed URL.
-func secretParts(text string) (parts []part) {
+func urlSecrets(text string) (parts []part) {
 	name, _, ok := strings.Cut(text, "://")
 	if !ok {
 		return nil

@@ -1,0 +1,209 @@
+package input
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// defaultAgent is FFmpeg's, since many sources admit only players that they know.
+	defaultAgent = "Lavf/61.7.100"
+
+	connectTimeout = 10 * time.Second // for the connection, and again for TLS
+	headerTimeout  = 20 * time.Second // a source may tune in before it answers
+	maxRedirects   = 8
+	maxCookies     = 200
+)
+
+// Client returns a new client for an input that is read by HTTP. It sends the input's user agent and headers, but its
+// password and secret headers only to the input's own server. Only a request's context limits the time for the body.
+// Pass its errors through Explain, and call CloseIdleConnections when the input is closed.
+func (in *Input) Client() *http.Client {
+	config := &tls.Config{InsecureSkipVerify: !in.settings.verify, Renegotiation: tls.RenegotiateOnceAsClient}
+	if !in.settings.verify { // cameras and old servers have nothing newer
+		config.MinVersion = tls.VersionTLS10
+		for _, suite := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
+			config.CipherSuites = append(config.CipherSuites, suite.ID)
+		}
+	}
+	cookies, _ := cookiejar.New(nil) // it never fails
+	return &http.Client{
+		Jar: &jar{Jar: cookies, known: map[[3]string]bool{}},
+		Transport: &transport{settings: in.settings, own: cmp.Or(in.Address(), &url.URL{}), Transport: &http.Transport{
+			Proxy: proxy, DialContext: dial, TLSClientConfig: config, DisableCompression: true, MaxIdleConns: 16, MaxIdleConnsPerHost: 4,
+			TLSHandshakeTimeout: connectTimeout, ResponseHeaderTimeout: headerTimeout, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
+		}},
+		CheckRedirect: func(req *http.Request, via []*http.Request) error {
+			switch {
+			case len(via) > maxRedirects:
+				return fmt.Errorf("the source redirects more than %d times", maxRedirects)
+			case kindOf[req.URL.Scheme] != HTTP:
+				return fmt.Errorf("the source redirects to %.12s:, and weir follows only to http and https", req.URL.Scheme)
+			}
+			req.Header.Del("Referer") // net/http would tell the next server the URL, with its token
+			return nil
+		},
+	}
+}
+
+// A transport adds an input's options to each request, also after a redirect.
+type transport struct {
+	*http.Transport
+	settings settings
+	own      *url.URL
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	req = req.Clone(req.Context())
+	req.Header.Set("User-Agent", cmp.Or(t.settings.userAgent, defaultAgent))
+	req.Header.Set("Accept", cmp.Or(req.Header.Get("Accept"), "*/*"))
+	own := t.isOwn(req.URL)
+	if own && t.own.User != nil {
+		password, _ := t.own.User.Password()
+		req.SetBasicAuth(t.own.User.Username(), password)
+	}
+	for _, h := range t.settings.headers {
+		switch name := http.CanonicalHeaderKey(h.Name); {
+		case !own && !isPublic(name):
+		case name == "Host":
+			req.Host = h.Value
+		case name == "Cookie" && req.Header.Get(name) != "":
+			req.Header.Set(name, req.Header.Get(name)+"; "+h.Value)
+		default:
+			req.Header.Set(name, h.Value)
+		}
+	}
+	resp, err := t.Transport.RoundTrip(req)
+	if err != nil || resp.StatusCode != http.StatusOK || !strings.EqualFold(resp.Header.Get("Content-Encoding"), "gzip") {
+		return resp, err
+	}
+	plain, err := gzip.NewReader(resp.Body) // buckets serve gzipped playlists unasked
+	if err != nil {
+		_ = resp.Body.Close()
+		return nil, err
+	}
+	resp.ContentLength, resp.Body = -1, struct {
+		io.Reader
+		io.Closer
+	}{plain, resp.Body}
+	return resp, nil
+}
+
+// isOwn reports whether a URL is on the input's own server, which may have moved from http to https.
+func (t *transport) isOwn(u *url.URL) bool {
+	port := func(u *url.URL) string {
+		return cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+	}
+	return strings.EqualFold(u.Hostname(), t.own.Hostname()) &&
+		(u.Scheme == t.own.Scheme && port(u) == port(t.own) || u.Scheme == "https" && port(u) == "443" && port(t.own) == "80")
+}
+
+// proxy follows FFmpeg's rule: http_proxy is for http and https alike, except for the domains in no_proxy.
+func proxy(req *http.Request) (*url.URL, error) {
+	address := os.Getenv("http_proxy")
+	if !strings.HasPrefix(address, "http://") {
+		return nil, nil
+	}
+	for _, domain := range strings.Fields(strings.ReplaceAll(os.Getenv("no_proxy"), ",", " ")) {
+		if domain == "*" || strings.HasSuffix("."+req.URL.Hostname(), "."+strings.TrimLeft(domain, "*.")) {
+			return nil, nil
+		}
+	}
+	u, err := url.Parse(address)
+	if err != nil {
+		return nil, errors.New("the environment's http_proxy is no URL")
+	}
+	return u, nil
+}
+
+func dial(ctx context.Context, network, address string) (net.Conn, error) {
+	c, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return &icyConn{Conn: c}, nil
+}
+
+// An icyConn turns SHOUTcast's status line, ICY 200 OK, into that of HTTP.
+type icyConn struct {
+	net.Conn
+	rest io.Reader
+}
+
+// Read implements io.Reader.
+func (c *icyConn) Read(p []byte) (int, error) {
+	if c.rest == nil {
+		start := make([]byte, len("ICY"))
+		if _, err := io.ReadFull(c.Conn, start); err != nil {
+			return 0, err
+		}
+		if string(start) == "ICY" {
+			start = []byte("HTTP/1.0")
+		}
+		c.rest = io.MultiReader(bytes.NewReader(start), c.Conn)
+	}
+	return c.rest.Read(p)
+}
+
+// A jar keeps a bounded number of cookies.
+type jar struct {
+	*cookiejar.Jar
+	mu    sync.Mutex
+	known map[[3]string]bool // by host, path and name
+}
+
+// SetCookies implements http.CookieJar.
+func (j *jar) SetCookies(u *url.URL, cookies []*http.Cookie) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, c := range cookies {
+		key := [3]string{u.Host, cmp.Or(c.Path, u.Path[:strings.LastIndexByte(u.Path, '/')+1]), c.Name}
+		if j.known[key] || len(j.known) < maxCookies {
+			j.known[key] = true
+			j.Jar.SetCookies(u, []*http.Cookie{c})
+		}
+	}
+}
+
+// quotedURL matches a URL or a path with a query in an error.
+var quotedURL = regexp.MustCompile(`"[^"]*[/?][^"]*"|\b[a-z]+://\S+`)
+
+// Explain returns an error of the input's Client without URLs and secrets. errors.Is and errors.As still find its cause.
+func (in *Input) Explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	text := err.Error()
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		text = strings.Replace(text, e.Error(), e.Err.Error(), 1)
+	}
+	text = in.Mask([]string{quotedURL.ReplaceAllString(text, hidden)})[0]
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		text += " (the input has verify_tls)"
+	}
+	return &explained{text, err}
+}
+
+type explained struct {
+	text  string
+	cause error
+}
+
+func (e *explained) Error() string { return e.text }
+func (e *explained) Unwrap() error { return e.cause }
