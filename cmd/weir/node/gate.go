@@ -49,7 +49,7 @@ func (g *gate) limit(p publish.Session, stream io.Reader, read func(io.Reader) e
 	}
 	defer end()
 	s := &admittedStream{source: stream, paced: paced, gate: g, secret: who.Secret, channel: p.Channel}
-	err = read(s)
+	err = read(publish.WithDatagrams(s, stream))
 	if failure := s.failure.Load(); err == nil && failure != nil {
 		return *failure
 	}

@@ -38,7 +38,7 @@ type Options struct {
 	// Take gets the stream of an admitted publisher and returns when it is over, or not wanted any more:
 	// then the connection is closed. The stream ends with io.EOF where the publisher ended it, and with
 	// another error where it stalled or was cut off. The server logs that error. When Take has returned,
-	// pending and later reads fail with net.ErrClosed.
+	// pending and later reads fail with net.ErrClosed. The stream of an SRT publisher is a [DatagramCounter].
 	Take func(ctx context.Context, s Session, stream io.Reader) error
 
 	MaxConns         int           // concurrent connections, including up to 200 in the handshake; 0: 200
@@ -50,6 +50,23 @@ type Options struct {
 
 	Log        *slog.Logger          // nil: nothing is logged
 	Registerer prometheus.Registerer // nil: metrics are not registered
+}
+
+// A DatagramCounter is a stream that arrives in datagrams.
+type DatagramCounter interface {
+	// Datagrams returns how many the stream lacks so far, and how many arrived after their time. Any goroutine may call it.
+	Datagrams() (lost, late int64)
+}
+
+// WithDatagrams returns stream with the counts of source, if that is a [DatagramCounter].
+func WithDatagrams(stream, source io.Reader) io.Reader {
+	if counter, ok := source.(DatagramCounter); ok {
+		return struct {
+			io.Reader
+			DatagramCounter
+		}{stream, counter}
+	}
+	return stream
 }
 
 // A server is what RTMP and SRT share: admission, logging and metrics.
@@ -125,7 +142,7 @@ func (sv *server) take(ctx context.Context, s Session, stream *reader) {
 	log := sv.Log.With("channel", s.Channel, "publisher", s.Publisher, "protocol", s.Protocol, "remote", s.Remote)
 	sv.faults.Of("began", s.Channel).Info(log, "publisher connected")
 	began := time.Now()
-	err := sv.Take(ctx, s, stream)
+	err := sv.Take(ctx, s, WithDatagrams(stream, stream.stream))
 	if readErr := stream.close(); err == nil {
 		err = readErr
 	}

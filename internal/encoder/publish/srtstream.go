@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	srt "github.com/datarhei/gosrt"
+	"github.com/datarhei/gosrt/circular"
 	"github.com/datarhei/gosrt/packet"
 )
 
@@ -29,6 +31,8 @@ type srtStream struct {
 	over    context.Context    // done at the end; Read returns its cause
 	end     context.CancelCauseFunc
 
+	lost, late atomic.Int64 // packets
+
 	// Only Read changes these.
 	now   packet.Packet
 	rest  []byte // of now
@@ -47,17 +51,24 @@ func newSRTStream(conn srt.Conn, m *metrics) *srtStream {
 func (p *srtStream) receive() {
 	defer close(p.packets)
 	defer p.conn.Close()
-	for {
+	var last circular.Number
+	for first := true; ; first = false {
 		pkt, err := p.conn.ReadPacket()
 		if err != nil {
 			p.end(err)
 			return
 		}
+		number := pkt.Header().PacketSequenceNumber
+		if !first {
+			p.lost.Add(int64(number.Distance(last.Inc())))
+		}
+		last = number
 		p.metrics.bytes.Add(float64(pkt.Len()))
 		select {
 		case p.packets <- pkt:
 		default:
 			p.metrics.dropped.Inc()
+			p.lost.Add(1)
 			pkt.Decommission()
 		}
 	}
@@ -80,6 +91,7 @@ func (p *srtStream) watch(stall time.Duration) {
 		p.metrics.lost.Add(float64(a.PktRecvLoss - b.PktRecvLoss))
 		p.metrics.repeated.Add(float64(a.PktRecvRetrans - b.PktRecvRetrans))
 		p.metrics.late.Add(float64(a.PktRecvBelated - b.PktRecvBelated))
+		p.late.Store(int64(a.PktRecvBelated))
 		if a.PktRecv != b.PktRecv {
 			lastPacket = time.Now()
 		}
@@ -94,6 +106,9 @@ func (p *srtStream) watch(stall time.Duration) {
 		}
 	}
 }
+
+// Datagrams implements [DatagramCounter].
+func (p *srtStream) Datagrams() (lost, late int64) { return p.lost.Load(), p.late.Load() }
 
 // Read returns as many packets as there are, and waits for the first.
 func (p *srtStream) Read(b []byte) (n int, err error) {
