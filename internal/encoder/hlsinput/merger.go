@@ -1,0 +1,245 @@
+package hlsinput
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/internal/mpegts"
+)
+
+const (
+	near = second      // a longer step of the timestamps is a jump
+	far  = 30 * second // audio that is further from the video is on another timeline
+)
+
+// A merger passes on the variant, and before each of its frames the audio of the renditions up to that time. It goes by
+// timestamps, since many sources do not number their discontinuities, or do not mark them.
+type merger struct {
+	to    mpegts.Sink
+	video *track // the variant, which may have only audio
+	audio []*alternative
+	wait  time.Duration // for a segment of audio, before the video goes on without it
+
+	streams *[]mpegts.Stream // of the variant
+	told    []mpegts.Stream  // to the sink
+	clock   uint16           // PID of the frames that set the time
+
+	timed  bool
+	now    int64         // DTS of the last frame
+	floor  int64         // audio up to this time has been passed on, or is too late
+	offset time.Duration // of the variant's segment
+}
+
+// An alternative is an audio rendition.
+type alternative struct {
+	*track   // nil: it is in the variant
+	pid      uint16
+	language string
+	role     cmaf.Role
+
+	queue    batch
+	stream   mpegts.Stream // as the sink knows it; without a PID until the first unit
+	expected bool          // the video waits for its next segment
+	inStep   bool          // its last unit was passed on
+	last     int64         // DTS of that unit
+}
+
+// start waits for the first audio of each rendition, so that the sink gets all streams at once.
+func (m *merger) start(ctx context.Context) error {
+	ctx, stop := context.WithTimeout(ctx, min(max(m.wait, 4*time.Second), maxSilence))
+	defer stop()
+	for _, a := range m.audio {
+		if u := a.head(ctx, maxSilence); u != nil {
+			a.stream = a.describe(u)
+		} else if errors.Is(a.queue.err, ErrUnsupported) {
+			return a.queue.err
+		}
+	}
+	return nil
+}
+
+// resume says up to which time an earlier Read has passed on the audio.
+func (m *merger) resume(dts int64) { m.timed, m.now, m.floor = true, dts, dts }
+
+// pass passes on a segment of the variant.
+func (m *merger) pass(ctx context.Context, b batch) {
+	m.offset = b.begin
+	for i := range b.units {
+		u := &b.units[i]
+		if ctx.Err() != nil {
+			return
+		}
+		if u.streams != m.streams {
+			if m.streams != nil && len(m.audio) > 0 {
+				m.finishBefore(ctx, b.units[i:])
+			}
+			m.streams, m.clock = u.streams, clockOf(*u.streams)
+			m.announce()
+		}
+		if u.PID == m.clock && u.Timed {
+			m.advance(ctx, u.DTS)
+		}
+		if slices.ContainsFunc(m.told, func(s mpegts.Stream) bool { return s.PID == u.PID }) {
+			m.to.Unit(&u.Unit)
+		}
+	}
+}
+
+// clockOf returns the PID of the video, or else of the first audio.
+func clockOf(streams []mpegts.Stream) uint16 {
+	for _, is := range []func(mpegts.Coding) bool{mpegts.Coding.IsVideo, mpegts.Coding.IsAudio} {
+		for _, s := range streams {
+			if is(s.Coding) {
+				return s.PID
+			}
+		}
+	}
+	return 0
+}
+
+// finishBefore passes on the rest of the audio before the streams change, if the timestamps jump there.
+func (m *merger) finishBefore(ctx context.Context, next []unit) {
+	if i := slices.IndexFunc(next, func(u unit) bool { return u.Timed }); i >= 0 && abs(mpegts.Since(next[i].DTS, m.now)) > near {
+		m.finish(ctx)
+	}
+}
+
+// advance passes on the audio that belongs before a frame.
+func (m *merger) advance(ctx context.Context, dts int64) {
+	step := mpegts.Since(dts, m.now)
+	if abs(step) > near {
+		m.finish(ctx)
+	}
+	if !m.timed || step < 0 || step > far {
+		m.floor = dts - near
+	}
+	m.timed, m.now = true, dts
+	m.catchUp(ctx, dts)
+	m.floor = dts - near
+}
+
+// finish passes on the audio that outlasts the last frame of a timeline.
+func (m *merger) finish(ctx context.Context) {
+	if m.timed {
+		m.catchUp(ctx, m.now+near)
+	}
+}
+
+// catchUp passes on the audio up to a time.
+func (m *merger) catchUp(ctx context.Context, until int64) {
+	for _, a := range m.audio {
+		for u := a.head(ctx, m.wait); u != nil && !m.isEarly(a, u, until); u = a.head(ctx, m.wait) {
+			ahead := mpegts.Since(u.DTS, until)
+			a.queue.units = a.queue.units[1:]
+			a.expected = abs(ahead) < far
+			if a.inStep, a.last = ahead <= 0 && mpegts.Since(u.DTS, m.floor) > 0, u.DTS; !a.inStep {
+				continue
+			}
+			if s := a.describe(u); s.Coding != a.stream.Coding || s.Channels != a.stream.Channels {
+				a.stream = s
+				m.announce()
+			}
+			u.PID, u.PCR = a.pid, -1
+			m.to.Unit(&u.Unit)
+		}
+	}
+}
+
+// isEarly reports whether the video has yet to reach a unit of audio.
+func (m *merger) isEarly(a *alternative, u *unit, now int64) bool {
+	ahead := mpegts.Since(u.DTS, now)
+	if ahead > 0 {
+		return ahead < far || a.queue.end > m.offset
+	}
+	// The audio has jumped back, and the video is about to.
+	return a.inStep && ahead < -near && mpegts.Since(u.DTS, a.last) < -near && abs(mpegts.Since(now, a.last)) < 3*near
+}
+
+// head returns the next unit of audio; nil: there is none now.
+func (a *alternative) head(ctx context.Context, wait time.Duration) *unit {
+	for a.track != nil {
+		for ; len(a.queue.units) > 0; a.queue.units = a.queue.units[1:] {
+			if u := &a.queue.units[0]; u.PID == firstAudio(*u.streams).PID {
+				if !u.Timed {
+					u.DTS, u.PTS = a.last, a.last
+				}
+				return u
+			}
+		}
+		select {
+		case a.queue = <-a.batches:
+			continue
+		default:
+		}
+		if !a.expected || a.queue.err != nil {
+			break
+		}
+		select {
+		case a.queue = <-a.batches:
+			continue
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+		a.expected = false
+	}
+	return nil
+}
+
+func firstAudio(streams []mpegts.Stream) mpegts.Stream {
+	if i := slices.IndexFunc(streams, func(s mpegts.Stream) bool { return s.Coding.IsAudio() }); i >= 0 {
+		return streams[i]
+	}
+	return mpegts.Stream{}
+}
+
+// describe returns the stream of a unit as the sink gets it.
+func (a *alternative) describe(u *unit) mpegts.Stream {
+	s := a.label(firstAudio(*u.streams))
+	s.PID = a.pid
+	return s
+}
+
+// label gives a stream the language and the role that the playlist declares.
+func (a *alternative) label(s mpegts.Stream) mpegts.Stream {
+	s.Language, s.Role = cmp.Or(a.language, s.Language), cmp.Or(a.role, s.Role)
+	return s
+}
+
+// announce tells the sink the streams if they have changed. As in players, renditions replace the variant's own audio,
+// unless one of them stands for it.
+func (m *merger) announce() {
+	var list, own []mpegts.Stream
+	for _, s := range *m.streams {
+		switch {
+		case len(m.audio) == 0:
+			list = append(list, s)
+		case s.PID >= firstAudioPID && s.PID < firstAudioPID+maxAudio:
+		case s.Coding.IsAudio():
+			own = append(own, s)
+		default:
+			list = append(list, s)
+		}
+	}
+	replaced := true
+	others := len(list)
+	for _, a := range m.audio {
+		switch {
+		case a.track == nil && len(own) > 0:
+			list, own, replaced = append(list, a.label(own[0])), own[1:], false
+		case a.stream.PID != 0:
+			list = append(list, a.stream)
+		}
+	}
+	if !replaced || len(list) == others {
+		list = append(list, own...)
+	}
+	if !reflect.DeepEqual(list, m.told) {
+		m.told = list
+		m.to.Streams(list)
+	}
+}

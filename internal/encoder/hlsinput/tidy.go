@@ -1,0 +1,94 @@
+package hlsinput
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"weir/playlist"
+)
+
+// Bounds of a playlist. A day of segments of a second has a third as many.
+const (
+	maxPlaylist = 16 << 20
+	maxListed   = 1 << 18
+)
+
+// Detect reports whether the first KiB of a response is that of an HLS playlist.
+func Detect(head []byte) bool {
+	return bytes.HasPrefix(bytes.TrimLeft(head, "\ufeff \t\r\n"), []byte("#EXTM3U"))
+}
+
+var (
+	decimal   = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?`)
+	bandwidth = regexp.MustCompile(`(^|,) *BANDWIDTH=[1-9]`)
+)
+
+// tidy leaves only what a follower needs of a playlist. Package playlist is strict, and players accept titles in
+// Latin-1, malformed dates, repeated tags and variants without a bandwidth.
+func tidy(text []byte) ([]byte, error) {
+	if !Detect(text) {
+		return nil, errors.New("the response is no HLS playlist")
+	}
+	var body []byte
+	header := map[string]string{}
+	awaitsURI, media := false, false
+	for line := range strings.Lines(strings.ToValidUTF8(string(text), "\ufffd")) {
+		line = strings.Trim(line, "\ufeff\x00 \t\r\n")
+		tag, value, _ := strings.Cut(line, ":")
+		value = strings.TrimSpace(value)
+		switch tag {
+		case "#EXT-X-TARGETDURATION", "#EXT-X-MEDIA-SEQUENCE":
+			whole, _, _ := strings.Cut(decimal.FindString(value), ".")
+			header[tag], media = cmp.Or(header[tag], whole), true
+			continue
+		case "#EXT-X-PLAYLIST-TYPE":
+			if value != "VOD" {
+				continue
+			}
+			line = "#EXT-X-ENDLIST"
+		case "#EXTINF":
+			line, awaitsURI, media = "#EXTINF:"+cmp.Or(decimal.FindString(value), "0")+",", true, true
+		case "#EXT-X-STREAM-INF":
+			if awaitsURI = true; !strings.Contains(value, "BANDWIDTH=") {
+				line = strings.TrimSuffix(tag+":BANDWIDTH=1,"+value, ",")
+			} else if !bandwidth.MatchString(value) {
+				line = strings.Replace(line, "BANDWIDTH=0", "BANDWIDTH=1", 1)
+			}
+		case "#EXT-X-MEDIA", "#EXT-X-BYTERANGE", "#EXT-X-DISCONTINUITY", "#EXT-X-GAP", "#EXT-X-KEY", "#EXT-X-MAP", "#EXT-X-ENDLIST":
+		default:
+			if line == "" || line[0] == '#' || !awaitsURI {
+				continue
+			}
+			awaitsURI = false
+		}
+		body = append(append(body, line...), '\n')
+	}
+	head := []byte("#EXTM3U\n")
+	switch {
+	case awaitsURI || !media && len(body) == 0:
+		return nil, errors.New("it is incomplete")
+	case media:
+		head = fmt.Appendf(head, "#EXT-X-TARGETDURATION:%s\n#EXT-X-MEDIA-SEQUENCE:%s\n", cmp.Or(header["#EXT-X-TARGETDURATION"], "1"), cmp.Or(header["#EXT-X-MEDIA-SEQUENCE"], "0"))
+	}
+	return append(head, body...), nil
+}
+
+// parseMedia parses a tidy media playlist, which may be longer than playlist.ParseMedia allows.
+func parseMedia(text []byte) (*playlist.Media, error) {
+	var segments []playlist.Segment
+	m, err := playlist.WalkMedia(text, func(g *playlist.Segment) error {
+		if segments = append(segments, *g); len(segments) > maxListed {
+			return fmt.Errorf("it has more than %d segments", maxListed)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, withoutQuotes(err)
+	}
+	m.Segments = segments
+	return m, nil
+}
