@@ -356,6 +356,11 @@ channels:
     # true: the next input is read too, so that viewers see it at once when it is
     # needed. false saves its bandwidth, and costs them some seconds.        (live)
     standby: true
+    # true: the inputs are read only while the channel has viewers or a recording.
+    # The first viewer waits for them. dvr and archive keep them open.      (live)
+    on_demand: false
+    # For how long after the last viewer's request they stay open.          (live)
+    linger: 30s
     # When an event begins: its inputs are read from then on.               (live)
     #start: 2026-12-31T20:00:00Z
     # When it ends: the playlists say so, and viewers play to the end.      (live)
