@@ -83,7 +83,7 @@ func ParametersH264(sps []byte) (Parameters, error) {
 	}
 	s := Parameters{Codec: codec, Width: w, Height: h, Interlaced: fields == 2}
 	if r.flag() { // vui_parameters_present_flag
-		s.Transfer = vuiColour(r)
+		s.readVUI(r)
 		s.FrameRate = timing264(r)
 	}
 	return s, nil

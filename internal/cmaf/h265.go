@@ -46,7 +46,7 @@ func ParametersH265(sps []byte) (Parameters, error) {
 	}
 	s := Parameters{Codec: codec, Width: w, Height: h}
 	if reachVUI265(r, layers) {
-		s.Transfer = vuiColour(r)
+		s.readVUI(r)
 		s.FrameRate = timing265(r)
 	}
 	return s, nil

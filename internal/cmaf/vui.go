@@ -41,13 +41,25 @@ type Parameters struct {
 	Transfer Transfer
 	// Interlaced says that pictures of H.264 may be coded as fields.
 	Interlaced bool
+	// PixelWidth and PixelHeight are the aspect ratio of a pixel; 0: not told.
+	PixelWidth, PixelHeight uint32
 }
 
-// vuiColour reads the beginning of the video usability information, which H.264 (E.1.1) and
+// pixelShapes are the aspect ratios of pixels by aspect_ratio_idc (H.264 table E-1).
+var pixelShapes = [...][2]uint32{{}, {1, 1}, {12, 11}, {10, 11}, {16, 11}, {40, 33}, {24, 11}, {20, 11}, {32, 11}, {80, 33}, {18, 11}, {15, 11},
+	{64, 33}, {160, 99}, {4, 3}, {3, 2}, {2, 1}}
+
+// readVUI reads the beginning of the video usability information, which H.264 (E.1.1) and
 // H.265 (E.2.1) have in common: up to chroma_loc_info.
-func vuiColour(r *bitReader) (t Transfer) {
-	if r.flag() && r.bits(8) == 255 { // aspect_ratio_info_present_flag, Extended_SAR
-		r.skip(32)
+func (s *Parameters) readVUI(r *bitReader) {
+	var t Transfer
+	var shape [2]uint32
+	if r.flag() { // aspect_ratio_info_present_flag
+		if idc := int(r.bits(8)); idc == 255 { // Extended_SAR
+			shape = [2]uint32{r.bits(16), r.bits(16)}
+		} else if idc < len(pixelShapes) {
+			shape = pixelShapes[idc]
+		}
 	}
 	if r.flag() { // overscan_info_present_flag
 		r.skip(1)
@@ -64,10 +76,9 @@ func vuiColour(r *bitReader) (t Transfer) {
 		r.ue(5)
 		r.ue(5)
 	}
-	if r.bad {
-		return 0
+	if !r.bad {
+		s.Transfer, s.PixelWidth, s.PixelHeight = t, shape[0], shape[1]
 	}
-	return t
 }
 
 // maxSEI is how much of a unit of supplemental enhancement information is read.

@@ -90,7 +90,7 @@ var fences = []fence{
 	{path: "github.com/asticode/go-astits", places: []string{"internal/mpegts"}, tests: true},
 	{path: "github.com/bluenviron/gohlslib/v2", tests: true},
 	{path: "github.com/bluenviron/gortmplib", places: []string{"internal/encoder/publish"}},
-	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"internal/encoder/publish"}},
+	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"internal/encoder/publish", "internal/audio/splitter.go"}},
 	{path: "github.com/abema/go-mp4", places: []string{"internal/encoder/publish"}}, // of gortmplib's messages
 	{path: "github.com/datarhei/gosrt", places: []string{"internal/encoder/publish"}},
 	{path: "github.com/caddyserver/certmagic", places: []string{"cmd/weir/node/acme"}},

@@ -43,7 +43,6 @@ type Stream struct {
 	Coding   Coding
 	Language string // ISO 639-2; "": not declared
 	Role     cmaf.Role
-	Channels int    // of Opus, whose frames do not tell
 	Pages    []Page // of teletext: those with subtitles
 }
 
@@ -69,10 +68,6 @@ func describeStream(es *astits.PMTElementaryStream) Stream {
 		}
 		if s.Coding.IsAudio() {
 			s.Role = cmp.Or(s.Role, roleOf(d))
-		}
-		const opusAudio = 0x80 // channel_config_code follows
-		if x := d.Extension; s.Coding == Opus && x != nil && x.Tag == opusAudio && x.Unknown != nil && len(*x.Unknown) > 0 {
-			s.Channels = int((*x.Unknown)[0])
 		}
 		if d.Teletext != nil {
 			s.addPages(d.Teletext)

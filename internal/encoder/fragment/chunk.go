@@ -11,6 +11,7 @@ type Chunk struct {
 	Track    int           // index in Header.Tracks
 	Start    time.Duration // on the clock of all tracks
 	Duration time.Duration
+	Delay    time.Duration // from its start to when its first frame is presented; 0 in what a Reader returns
 	Samples  int
 	Key      bool   // a decoder can begin with it
 	Splice   bool   // it is a key frame at which an ad break starts or ends

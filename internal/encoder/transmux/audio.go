@@ -1,0 +1,313 @@
+package transmux
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"weir/internal/audio"
+	"weir/internal/cmaf"
+	"weir/internal/mpegts"
+)
+
+// An audioTrack holds the frames of an audio stream until they are cut.
+type audioTrack struct {
+	stream   mpegts.Stream
+	splitter audio.Splitter
+	queue    []audioFrame
+	missing  int64 // how much the leading track has advanced since its last frame
+
+	// Where its frames belong.
+	begun         bool
+	era           int
+	offset        int64 // the timeline's in that era
+	bias          int64 // its own beyond that: it has another clock than the leading track
+	stamp         int64 // media time of the last frame that had a timestamp
+	since, perSec int64 // samples since then, and their rate
+	skew          int64 // how far it arrived behind the leading track then
+	drift         drift // against the video
+	pcrDrift      drift // against the programme's clock
+	wallDrift     drift
+	corrected     int64 // how much of the bias is for drift
+
+	// What is written.
+	config  *audio.Config // in the header; nil: the track is in none
+	named   mpegts.Stream // as the header has it
+	latest  *audio.Config // of the last frame that was written
+	silence []byte        // a frame of that; nil: not made yet
+	cursor  int64         // in samples: where the next frame goes
+	off     int64         // for how long frames have been written too late; negative: too early
+	fixing  bool          // frames are added or dropped until one fits
+	sounded bool          // a frame of the source was written since the header began
+}
+
+type audioFrame struct {
+	at      int64
+	samples int64
+	config  *audio.Config
+	data    []byte
+	lost    bool // frames before it were
+}
+
+// maxQueued bounds the frames that wait for video: half a minute.
+const maxQueued = 1500
+
+func (a *audioTrack) String() string {
+	if a.stream.Language == "" {
+		return fmt.Sprintf("the audio on PID %d", a.stream.PID)
+	}
+	return fmt.Sprintf("the audio on PID %d (%s)", a.stream.PID, a.stream.Language)
+}
+
+// next returns the media time at which the newest frame ends.
+func (a *audioTrack) next() int64 { return a.stamp + a.since*second/max(1, a.perSec) }
+
+func (a *audioTrack) rate() int64 { return int64(a.config.Entry.Timescale) }
+
+// add queues the frames of a unit.
+func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
+	lost := u.Lost
+	if lost {
+		a.splitter.Reset()
+	}
+	leads := m.video == nil && m.audio[0] == a
+	err := a.splitter.Write(u.Data, func(p audio.Piece) {
+		if p.Samples == 0 {
+			if n := len(a.queue); n > 0 && len(a.queue[n-1].data) < 1<<16 {
+				a.queue[n-1].data = append(a.queue[n-1].data, p.Data...)
+			}
+			return
+		}
+		if rate := int64(p.Config.Entry.Timescale); rate != a.perSec {
+			a.stamp, a.since, a.perSec = a.next(), 0, rate
+		}
+		placed := false
+		if timestamp, ok := m.timestampOf(u, !a.begun || lost); ok && p.First {
+			m.timeline.anchor(timestamp, m.opts.Anchored)
+			if placed = leads; leads {
+				m.push(frame{at: m.lead(timestamp), key: true})
+			}
+			a.place(&m.timeline, timestamp)
+		}
+		if !a.begun {
+			return
+		}
+		if leads && !placed {
+			m.push(frame{at: m.lead(a.next() - a.offset - a.bias), key: true})
+		}
+		if len(a.queue) == maxQueued {
+			a.queue = slices.Delete(a.queue, 0, maxQueued/4)
+		}
+		a.queue = append(a.queue, audioFrame{at: a.next(), samples: int64(p.Samples), config: p.Config, data: slices.Clone(p.Data), lost: lost})
+		a.since += int64(p.Samples)
+		a.missing, lost = 0, false
+	})
+	if err != nil {
+		m.err = fmt.Errorf("%w: %w", ErrConvert, err)
+	}
+	if m.opts.RealTime && a.begun && m.video != nil && m.timeline.begun && a.era == m.timeline.era {
+		a.followDrift(m, u)
+	}
+}
+
+// place decides at which media time the frame with a timestamp belongs. When a source's timestamps jump, those of one
+// track do so up to a second before the other's, and sometimes only one jumps. So the track continues by itself until
+// the leading track's new offset fits it.
+func (a *audioTrack) place(t *timeline, timestamp int64) {
+	next, own := a.next(), t.time(timestamp, a.offset+a.bias)
+	misfit := func(at int64) int64 { return abs(t.newest - at - a.skew) }
+	fits := func(at int64) bool { return misfit(at) < 2*second }
+	// The same offset as the leading track's is right for a source that has restarted, and the same jump after an outage.
+	bias := int64(0)
+	if misfit(t.time(timestamp, t.offset+a.bias)) < misfit(t.time(timestamp, t.offset)) && a.bias == a.corrected {
+		bias = a.bias
+	}
+	shared := t.time(timestamp, t.offset+bias)
+	continues := abs(own-next) < second/2
+	switch behind := a.era != t.era; {
+	case !a.begun && misfit(shared) <= maxSkew, a.begun && behind && (!continues || own >= t.eraStart) && fits(shared):
+		a.adopt(t, bias)
+	case !a.begun:
+		a.adopt(t, t.newest-shared)
+	case continues && behind && own >= t.eraStart: // only the leading track has jumped
+		a.adopt(t, own-shared+bias)
+	case continues, fits(own) && own > next-maxBack: // frames may have been lost
+	case fits(shared) && shared > next-maxBack: // it was off for a moment
+		a.adopt(t, bias)
+	default:
+		a.adopt(t, max(next, t.newest-a.skew-second/2)-shared+bias)
+	}
+	a.begun, a.stamp, a.since = true, t.time(timestamp, a.offset+a.bias), 0
+	a.skew = t.newest - a.stamp
+	for n := len(a.queue); n > 0 && a.queue[n-1].at >= a.stamp+second/2; n-- { // those were placed too late
+		a.queue = a.queue[:n-1]
+	}
+}
+
+func (a *audioTrack) adopt(t *timeline, bias int64) {
+	if bias != a.bias {
+		a.drift, a.pcrDrift, a.corrected = drift{}, drift{}, 0
+	}
+	if a.era != t.era {
+		a.wallDrift = drift{}
+	}
+	a.era, a.offset, a.bias = t.era, t.offset, bias
+}
+
+// followDrift corrects the track's clock if it drifts against the video and the programme's clock alike. Against one
+// of them it also seems to where a multiplexer has too little room.
+func (a *audioTrack) followDrift(m *Muxer, u *mpegts.Unit) {
+	t, own := &m.timeline, a.next()-a.corrected
+	a.wallDrift.observe(m.wall(u), m.wall(u)-own)
+	pcr := t.newest
+	if u.PCR >= 0 {
+		pcr = t.time(u.PCR, t.offset)
+	}
+	a.pcrDrift.observe(t.newest, pcr-own)
+	if !a.drift.observe(t.newest, t.newest-own) {
+		return
+	}
+	least := float64(second/30 + t.usual()) // the lag varies by a frame of each track
+	// A programme's clock that is nonsense, as that of some cameras, has no say.
+	agrees := a.drift.lag*a.pcrDrift.lag > 0 && math.Abs(a.pcrDrift.lag) > least/2 || abs(pcr-t.newest) > maxSkew
+	if a.drift.judge(math.Abs(a.drift.lag) > least && agrees) && !m.video.drift.found {
+		m.report(Drifted, 0, "the clock of %v runs %s against the video: weir adds or drops audio frames to keep them together", a, pace(a.drift.slope()))
+	}
+	correction := a.drift.correction(t.newest)
+	if m.video.drift.found { // it is the video's clock that is wrong
+		correction = 0
+	}
+	a.bias += correction - a.corrected
+	a.stamp += correction - a.corrected
+	a.corrected = correction
+}
+
+// pace says how a clock runs whose lag grows by that share of the time.
+func pace(slope float64) string {
+	if slope < 0 {
+		return fmt.Sprintf("%.2g %% fast", -100*slope)
+	}
+	return fmt.Sprintf("%.2g %% slow", 100*slope)
+}
+
+// configAt returns the format that the track has by a time; nil: it has had no frame.
+func (a *audioTrack) configAt(at int64) *audio.Config {
+	c := a.latest
+	for i := range a.queue {
+		if c != nil && a.queue[i].at >= at {
+			break
+		}
+		c = a.queue[i].config
+	}
+	return c
+}
+
+func (a *audioTrack) isRenamed() bool {
+	return a.named.Language != a.stream.Language || a.named.Role != a.stream.Role
+}
+
+// start makes the track part of a new header from a time on, and returns its entry.
+func (a *audioTrack) start(c *audio.Config, at int64) cmaf.Entry {
+	a.config, a.latest, a.silence, a.named, a.fixing, a.sounded = c, c, nil, a.stream, true, false
+	a.queue = slices.DeleteFunc(a.queue, func(f audioFrame) bool { return f.at+f.samples*second/int64(f.config.Entry.Timescale)/2 < at })
+	a.cursor = at * a.rate() / second
+	if i := slices.IndexFunc(a.queue, func(f audioFrame) bool { return f.config.Continues(c) }); i >= 0 { // in step with the source's frames
+		n := int64(c.Samples)
+		a.cursor += (a.queue[i].at*a.rate()/second-a.cursor+n/2)%n - n/2
+	}
+	e := c.Entry
+	e.Language = a.stream.Language
+	return e
+}
+
+// take puts the track's frames up to a time into m.samples and m.scratch. Players play audio frames back to back, so it
+// adds silence where frames are missing, and drops those that there is no time for.
+func (a *audioTrack) take(m *Muxer, until int64) {
+	m.samples, m.scratch = m.samples[:0], m.scratch[:0]
+	write := func(data []byte, samples int64) {
+		m.samples, m.scratch = append(m.samples, cmaf.Frame{Duration: uint32(samples), Size: uint32(len(data)), Key: true}), append(m.scratch, data...)
+		a.cursor += samples
+	}
+	length := int64(a.config.Samples) * second / a.rate()
+	var filled, dropped int64
+	rest := a.queue
+	for {
+		at := a.cursor * second / a.rate()
+		if at+length/2 >= until || len(rest) == 0 && a.next() >= until {
+			break
+		}
+		verdict := fill
+		if len(rest) > 0 {
+			verdict = a.judge(&rest[0], at, length)
+		}
+		switch verdict {
+		case fill:
+			if a.silence == nil {
+				a.silence = a.latest.Silence()
+			}
+			write(a.silence, int64(a.latest.Samples))
+			filled, a.fixing = filled+length, true
+			continue
+		case keep:
+			if write(rest[0].data, rest[0].samples); a.latest != rest[0].config {
+				a.latest, a.silence = rest[0].config, nil
+			}
+			a.sounded = true
+		case drop:
+			dropped += length
+		}
+		rest = rest[1:]
+	}
+	a.queue = slices.Delete(a.queue, 0, len(a.queue)-len(rest))
+	a.report(m, filled, dropped)
+}
+
+// report reports the repairs of a chunk. Silence before a track's first frame repairs nothing.
+func (a *audioTrack) report(m *Muxer, filled, dropped int64) {
+	switch {
+	case !a.sounded:
+	case filled > 0 && a.missing > maxMissing:
+		m.report(Filled, duration(filled), "%v has stopped: viewers get silence", a)
+	case filled > 0:
+		m.report(Filled, duration(filled), "frames of %v are missing: weir adds silence", a)
+	}
+	if dropped > 0 && a.sounded {
+		m.report(Dropped, duration(dropped), "frames of %v overlap, or come too late: weir drops them", a)
+	}
+}
+
+// A verdict is what becomes of an audio frame.
+type verdict int
+
+const (
+	keep verdict = iota
+	fill         // silence comes before it
+	drop
+)
+
+// judge decides about the next frame, which would be written at a time. Timestamps may jitter by several frames, so a
+// small error counts only when it lasts, or when packets were lost.
+func (a *audioTrack) judge(f *audioFrame, at, length int64) verdict {
+	early := f.at - at
+	if !f.config.Continues(a.config) { // a new header has to wait for a key frame
+		if early > 0 {
+			return fill
+		}
+		return drop
+	}
+	if abs(early) <= length*6/10 {
+		a.off, a.fixing = 0, false
+		return keep
+	}
+	if a.off*early < 0 {
+		a.off = 0
+	}
+	a.off += length * early / abs(early)
+	switch a.fixing = a.fixing || f.lost || abs(early) > second/10 || abs(a.off) > second/2; {
+	case !a.fixing:
+		return keep
+	case early > 0:
+		return fill
+	}
+	return drop
+}
