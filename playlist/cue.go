@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"weir/internal/scte35"
 	"weir/playlist/internal/syntax"
 )
 
@@ -17,10 +18,11 @@ import (
 // segment that they apply to: EXT-X-CUE-OUT, -CONT and -IN, Adobe's EXT-X-CUE, and SCTE 35 messages
 // in base64, with those or alone. [Segment.Marks] has them unchanged, [ReadCues] interprets them.
 // The standard has EXT-X-DATERANGE for the same purpose (HLSbis 4.4.5.1).
+// weir's own encoder adds EXT-X-SPLICE-LATE after a mark whose splice had no key frame.
 
 // Limits of the marks of one segment.
 const (
-	maxMarks     = 8
+	maxMarks     = 16
 	maxMarkBytes = 2048 // of one tag
 )
 
@@ -40,15 +42,19 @@ type Cue struct {
 	Kind     CueKind
 	Duration time.Duration // planned duration of the whole break; 0: not known
 	Elapsed  time.Duration // duration of the break before the segment; only for CueCont
+	Late     time.Duration // how long before the segment the splice was
 	// Splice is the SCTE 35 message, as a hexadecimal sequence (HLSbis 4.2); "": none.
 	Splice string
 }
+
+// lateTag has the seconds of [Cue.Late], for the cue before it.
+const lateTag = "EXT-X-SPLICE-LATE"
 
 // isMark reports whether a tag of this name marks a break.
 func isMark(name string) bool {
 	switch name {
 	case "EXT-X-CUE-OUT", "EXT-X-CUE-OUT-CONT", "EXT-X-CUE-IN", "EXT-X-CUE",
-		"EXT-OATCLS-SCTE35", "EXT-X-SCTE35", "EXT-X-SPLICEPOINT-SCTE35", "EXT-X-ASSET":
+		"EXT-OATCLS-SCTE35", "EXT-X-SCTE35", "EXT-X-SPLICEPOINT-SCTE35", "EXT-X-ASSET", lateTag:
 		return true
 	}
 	return false
@@ -76,16 +82,24 @@ func appendMarks(dst []byte, marks []string) []byte {
 // belongs to that tag.
 func ReadCues(marks []string) (cues []Cue) {
 	message := ""
+	flush := func() {
+		if message != "" {
+			cues, message = append(cues, aloneCue(message)), ""
+		}
+	}
 	for _, tag := range marks {
 		name, value := syntax.SplitTag(tag)
+		if name == lateTag {
+			if flush(); len(cues) > 0 {
+				cues[len(cues)-1].Late, _ = readSeconds(value)
+			}
+		}
 		c, ok := readCue(name, value)
 		if !ok {
 			continue
 		}
 		if c.Kind == CueOther {
-			if message != "" {
-				cues = append(cues, aloneCue(message))
-			}
+			flush()
 			message = c.Splice
 			continue
 		}
@@ -95,9 +109,7 @@ func ReadCues(marks []string) (cues []Cue) {
 		message = ""
 		cues = append(cues, c)
 	}
-	if message != "" {
-		cues = append(cues, aloneCue(message))
-	}
+	flush()
 	return cues
 }
 
@@ -188,138 +200,24 @@ func messageOf(s string) string {
 	if rest, isHex := strings.CutPrefix(strings.ToLower(s), "0x"); isHex {
 		raw, err = hex.DecodeString(rest)
 	}
-	if err != nil || len(raw) < 15 || raw[0] != spliceTable {
+	if err != nil || len(raw) < 15 || raw[0] != scte35.TableID {
 		return ""
 	}
 	return "0x" + string(bytes.ToUpper([]byte(hex.EncodeToString(raw))))
 }
 
-// spliceTable is the table_id of a splice_info_section, the only message of SCTE 35.
-const spliceTable = 0xfc
-
-// readSplice returns whether a message begins or ends a break, and its planned duration. It
-// understands splice_insert, and time_signal with segmentation descriptors; encrypted, damaged and
-// other messages are CueOther.
+// readSplice returns whether a message begins or ends a break, and its planned duration. Encrypted,
+// damaged and other messages are CueOther.
 func readSplice(message string) (kind CueKind, length time.Duration) {
-	raw, err := hex.DecodeString(message[min(2, len(message)):])
-	b := bits{p: raw}
-	b.skip(8 + 16 + 8) // table_id, section_length, protocol_version
-	encrypted := b.read(1)
-	b.skip(6 + 33 + 8 + 12) // algorithm, pts_adjustment, cw_index, tier
-	size, command := b.read(12), b.read(8)
-	if err != nil || encrypted == 1 {
-		return CueOther, 0
-	}
-	from := b.at
-	switch command {
-	case 5:
-		return b.insert()
-	case 6:
-		b.spliceTime()
-	default:
-		if size == 0xfff { // old encoders do not set it
-			return CueOther, 0
+	raw, _ := hex.DecodeString(strings.TrimPrefix(message, "0x"))
+	m, _ := scte35.Decode(raw)
+	for _, e := range m.Events {
+		switch e.Kind {
+		case scte35.Out:
+			return CueOut, e.Duration
+		case scte35.In:
+			return CueIn, 0
 		}
-	}
-	if size != 0xfff {
-		b.at = from + 8*size
-	}
-	return b.descriptors()
-}
-
-// insert reads a splice_insert.
-func (b *bits) insert() (kind CueKind, length time.Duration) {
-	b.skip(32)             // splice_event_id
-	if b.read(8)>>7 == 1 { // it cancels an earlier one
-		return CueOther, 0
-	}
-	out, program, lasts, immediate := b.read(1), b.read(1), b.read(1), b.read(1)
-	b.skip(4)
-	if program == 1 && immediate == 0 {
-		b.spliceTime()
-	}
-	if program == 0 {
-		for n := b.read(8); n > 0 && !b.over; n-- {
-			if b.skip(8); immediate == 0 {
-				b.spliceTime()
-			}
-		}
-	}
-	if lasts == 1 {
-		b.skip(7) // auto_return
-		length = ticks(b.read(33))
-	}
-	switch {
-	case b.over:
-		return CueOther, 0
-	case out == 1:
-		return CueOut, length
-	}
-	return CueIn, 0
-}
-
-// descriptors looks for a segmentation_descriptor that begins or ends a break.
-func (b *bits) descriptors() (kind CueKind, length time.Duration) {
-	size := b.read(16)
-	for end := b.at + 8*size; b.at < end && !b.over; {
-		tag, size := b.read(8), b.read(8)
-		next := b.at + 8*size
-		b.skip(32 + 32) // "CUEI", segmentation_event_id
-		if tag == 2 && b.read(8)>>7 == 0 {
-			program, lasts := b.read(1), b.read(1)
-			b.skip(6)
-			if program == 0 {
-				b.skip(48 * b.read(8))
-			}
-			if lasts == 1 {
-				length = ticks(b.read(40))
-			}
-			b.skip(8) // segmentation_upid_type
-			b.skip(8 * b.read(8))
-			switch id := b.read(8); {
-			case b.over:
-				return CueOther, 0
-			case id == 0x22, id >= 0x30 && id < 0x38 && id%2 == 0, id == 0x44, id == 0x46:
-				return CueOut, length // a break, advertisement, placement opportunity or ad block starts
-			case id == 0x23, id >= 0x30 && id < 0x38, id == 0x45, id == 0x47:
-				return CueIn, 0 // and ends
-			}
-		}
-		b.at, length = next, 0
 	}
 	return CueOther, 0
-}
-
-// spliceTime skips a splice_time.
-func (b *bits) spliceTime() {
-	if b.read(1) == 1 {
-		b.skip(6 + 33)
-	} else {
-		b.skip(7)
-	}
-}
-
-// ticks is a duration in units of 90 kHz, of at most a day.
-func ticks(n int) time.Duration {
-	return time.Duration(min(n/90, syntax.MaxSeconds*1000)) * time.Millisecond
-}
-
-// bits reads numbers from the front of p.
-type bits struct {
-	p    []byte
-	at   int
-	over bool // a read was beyond the end
-}
-
-func (b *bits) skip(n int) { b.at += n }
-
-func (b *bits) read(n int) (v int) {
-	for ; n > 0; n-- {
-		if b.over = b.over || b.at < 0 || b.at >= 8*len(b.p); b.over {
-			return 0
-		}
-		v = v<<1 | int(b.p[b.at/8]>>(7-b.at%8))&1
-		b.at++
-	}
-	return v
 }

@@ -12,7 +12,7 @@ import (
 
 // message is an SCTE 35 message of this command and these descriptors, without its sum.
 func message(command byte, body string, descriptors string) string {
-	p := []byte{spliceTable, 0x30, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xf0 | byte(len(body)>>8), byte(len(body)), command}
+	p := []byte{0xfc, 0x30, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xf0 | byte(len(body)>>8), byte(len(body)), command}
 	p = append(append(p, body...), 0, byte(len(descriptors)))
 	p = append(append(p, descriptors...), 0, 0, 0, 0)
 	return base64.StdEncoding.EncodeToString(p)
@@ -61,6 +61,8 @@ func TestMarksOfEncodersAreUnderstood(t *testing.T) {
 	out.Splice = hexOf(insert(true))
 	f("#EXT-OATCLS-SCTE35:"+insert(true)+"\n#EXT-X-ASSET:CAID=0x1\n#EXT-X-CUE-OUT:30", out)
 	f("#EXT-OATCLS-SCTE35:"+insert(false)+"\n#EXT-X-CUE-IN\n#EXT-OATCLS-SCTE35:"+insert(true)+"\n#EXT-X-CUE-OUT:30", Cue{Kind: CueIn, Splice: hexOf(insert(false))}, out)
+	f("#EXT-X-CUE-IN\n#EXT-X-SPLICE-LATE:0.4\n#EXT-OATCLS-SCTE35:"+signal(0x10)+"\n#EXT-X-SPLICE-LATE:1.5",
+		Cue{Kind: CueIn, Late: 400 * time.Millisecond}, Cue{Splice: hexOf(signal(0x10)), Late: 1500 * time.Millisecond})
 	// a message alone
 	f("#EXT-X-SPLICEPOINT-SCTE35:"+insert(true), out)
 	f(`#EXT-X-SCTE35:CUE="`+insert(true)+`"`, out)

@@ -5,6 +5,9 @@ const (
 	// MediaDate is when the first frame of a segment was captured, in the form of RFC 3339. The playlist with
 	// that date is uploaded only after the segment.
 	MediaDate = "Media-Date"
+	// MediaMarks, with a segment, has the tags of ad breaks that its playlist will have before it, separated by
+	// spaces. Viewers get its parts before that playlist is uploaded.
+	MediaMarks = "Media-Marks"
 	// MediaPartTarget, with a playlist, is the PART-TARGET that the encoder's chunks will fit, as 343ms. One that
 	// is learned from the first input may be too short for the next.
 	MediaPartTarget = "Media-Part-Target"

@@ -12,11 +12,13 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"weir/internal/cmaf"
 	"weir/internal/encoder/fragment"
+	"weir/internal/encoder/splice"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -47,12 +49,13 @@ type Output struct {
 	ctx        context.Context // of uploads; nil before Run and after it
 	uploads    sync.WaitGroup
 	renditions map[string]*rendition
-	stream     *Stream   // on air; nil: none
-	number     uint64    // of the segment that the next stream begins with
-	streams    uint64    // how many there have been
-	chunks     uint32    // likewise
-	published  time.Time // when the newest segment was complete
-	fault      string    // what is wrong with the media on air; "": nothing
+	stream     *Stream       // on air; nil: none
+	number     uint64        // of the segment that the next stream begins with
+	streams    uint64        // how many there have been
+	chunks     uint32        // likewise
+	published  time.Time     // when the newest segment was complete
+	fault      string        // what is wrong with the media on air; "": nothing
+	marker     splice.Marker // after the newest segment that is committed
 }
 
 // New returns an Output that has published nothing.
@@ -130,7 +133,7 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 	}
 	s := &Stream{o: o, header: h, tracks: make([][]*rendition, len(h.Tracks)), leader: max(0, h.Video()),
 		made: make([]int, len(h.Tracks)), parts: make([]part, len(h.Tracks)), first: o.number, zero: at.Add(-fragment.Zero), exact: exact}
-	o.stream = s
+	o.stream, s.breaks.marker = s, o.marker
 	o.streams++
 	o.assign(list)
 	master := complete("master.m3u8", o.multivariant())
@@ -153,11 +156,17 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 	return s
 }
 
+// maxMarksField is how many bytes of marks an upload has in its header. Longer ones come only with the playlist.
+const maxMarksField = 2 << 10
+
 // open begins a segment of a rendition, but not its upload.
-func (o *Output) open(r *rendition, at time.Duration, zero time.Time) {
+func (o *Output) open(r *rendition, at time.Duration, zero time.Time, marks []string) {
 	n := r.next()
 	r.open = &segment{number: n, start: at, file: &file{path: r.Name + "/" + r.file(n), body: newBody(), made: time.Now(), needs: r.needs}}
 	r.open.file.header.Set(web.MediaDate, zero.Add(at).UTC().Format(time.RFC3339Nano))
+	if field := strings.Join(marks, " "); field != "" && len(field) <= maxMarksField {
+		r.open.file.header.Set(web.MediaMarks, field)
+	}
 }
 
 // upload begins the upload of a rendition's open segment, if it has one that is not under way.
@@ -171,22 +180,22 @@ func (o *Output) upload(r *rendition) {
 }
 
 // close ends a rendition's segment, and lists it.
-func (o *Output) close(r *rendition, zero time.Time) {
+func (o *Output) close(r *rendition, zero time.Time, marks []string) {
 	g := r.open
 	r.open = nil
-	r.list(playlist.Segment{URI: r.file(g.number), Map: &playlist.Map{URI: r.initName}, Duration: g.end - g.start, ProgramDateTime: zero.Add(g.start)})
+	r.list(playlist.Segment{URI: r.file(g.number), Map: &playlist.Map{URI: r.initName}, Duration: g.end - g.start, ProgramDateTime: zero.Add(g.start), Marks: marks})
 	o.published = time.Now()
 	g.file.list = o.playlist(r, false)
 	g.file.body.end()
 }
 
 // miss lists a gap in the place of a segment.
-func (o *Output) miss(r *rendition, at time.Time, length time.Duration) {
+func (o *Output) miss(r *rendition, at time.Time, length time.Duration, marks []string) {
 	if len(r.segments) == 0 { // it begins later
 		r.first++
 		return
 	}
-	r.list(playlist.Segment{URI: r.file(r.next()), Map: &playlist.Map{URI: r.initName}, Gap: true, Duration: max(length, time.Millisecond), ProgramDateTime: at})
+	r.list(playlist.Segment{URI: r.file(r.next()), Map: &playlist.Map{URI: r.initName}, Gap: true, Duration: max(length, time.Millisecond), ProgramDateTime: at, Marks: marks})
 	r.push(&file{list: o.playlist(r, false)})
 }
 

@@ -25,6 +25,7 @@ type Stream struct {
 	header *fragment.Header
 	tracks [][]*rendition // that each track is published as
 	texts  texts
+	breaks breaks
 	leader int
 	exact  bool      // key frames are exactly a segment apart, so that its end is known when it comes
 	zero   time.Time // date of time 0 on the stream's clock
@@ -84,7 +85,7 @@ func (s *Stream) waits(c *fragment.Chunk) bool {
 	}
 	_, due := s.due(c.Track)
 	at := c.Start + s.tolerance()
-	return !due && at >= s.newest && s.isEnough(at-s.starts[len(s.starts)-1])
+	return !due && at >= s.newest && (s.isEnough(at-s.starts[len(s.starts)-1]) || s.splices(c))
 }
 
 // overtakes reports whether a chunk belongs to a segment that the leading track has not begun.
@@ -114,6 +115,7 @@ func (s *Stream) write(c *fragment.Chunk) {
 		if len(s.starts) == 0 {
 			s.starts, s.key = append(s.starts, c.Start), c.Start
 		}
+		s.noteMarks(c)
 		s.newest = max(s.newest, c.End())
 	}
 	chunks, err := s.parts[c.Track].fit(c, s.header.Tracks[c.Track].Timescale, s.o.opts.PartTarget)
@@ -127,7 +129,7 @@ func (s *Stream) write(c *fragment.Chunk) {
 	}
 	for _, r := range s.tracks[c.Track] {
 		if r.open == nil {
-			s.o.open(r, c.Start, s.zero)
+			s.o.open(r, c.Start, s.zero, s.tags(c.Track))
 		}
 		r.open.file.body.add(pieces...)
 		r.open.end = c.End()
@@ -170,7 +172,12 @@ func (s *Stream) isReady(track int) bool {
 }
 
 // commit decides that a track's current segment is published, in all tracks.
-func (s *Stream) commit(track int) { s.committed = max(s.committed, s.made[track]+1) }
+func (s *Stream) commit(track int) {
+	s.committed = max(s.committed, s.made[track]+1)
+	if s.committed <= len(s.breaks.marks) {
+		s.o.marker = s.breaks.marks[s.committed-1].After
+	}
+}
 
 // upload begins the uploads of all open segments that are committed.
 func (s *Stream) upload() {
@@ -247,7 +254,7 @@ func (s *Stream) begins(c *fragment.Chunk) bool {
 	if c.Key {
 		s.measureGOP(c.Start)
 	}
-	if !full && (!c.Key || !s.isEnough(c.Start-s.starts[len(s.starts)-1])) {
+	if !full && (!c.Key || !s.isEnough(c.Start-s.starts[len(s.starts)-1]) && !s.splices(c)) {
 		return false
 	}
 	s.cut(c.Start)
@@ -298,7 +305,7 @@ func (s *Stream) cut(at time.Duration) {
 
 // forget drops the first n segments, which all tracks have completed: a stream may last for months.
 func (s *Stream) forget(n int) {
-	s.starts = slices.Delete(s.starts, 0, n)
+	s.starts, s.breaks.marks = slices.Delete(s.starts, 0, n), slices.Delete(s.breaks.marks, 0, n)
 	for track := range s.made {
 		s.made[track] -= n
 	}
@@ -314,14 +321,15 @@ func (s *Stream) close(track int) {
 	}
 	s.commit(track)
 	s.upload()
+	marks := s.tags(track)
 	s.made[track]++
 	s.parts[track] = part{}
-	s.noteTexts(track)
+	s.noteTexts(track, marks)
 	for _, r := range s.tracks[track] {
 		if r.open != nil {
-			s.o.close(r, s.zero)
+			s.o.close(r, s.zero, marks)
 		} else {
-			s.o.miss(r, s.zero.Add(from), to-from)
+			s.o.miss(r, s.zero.Add(from), to-from, marks)
 		}
 	}
 }

@@ -24,13 +24,16 @@ type texts struct {
 	spans []span // are not published yet
 }
 
-// A span is the time of a segment.
-type span struct{ start, end time.Duration }
+// A span is the time of a segment, and its marks of ad breaks.
+type span struct {
+	start, end time.Duration
+	marks      []string
+}
 
 // noteTexts notes that the open segment of a track ends.
-func (s *Stream) noteTexts(track int) {
+func (s *Stream) noteTexts(track int, marks []string) {
 	if g := s.openSegment(track); track == s.leader && g != nil {
-		s.texts.spans = append(s.texts.spans, span{g.start, g.end})
+		s.texts.spans = append(s.texts.spans, span{g.start, g.end, marks})
 	}
 }
 
@@ -53,7 +56,7 @@ func (s *Stream) publishTexts(until time.Duration) {
 func (o *Output) publishText(r *rendition, x span, zero time.Time, text []byte) {
 	name := fmt.Sprintf("%d.vtt", r.next())
 	f := complete(r.Name+"/"+name, text)
-	r.list(playlist.Segment{URI: name, Duration: x.end - x.start, ProgramDateTime: zero.Add(x.start)})
+	r.list(playlist.Segment{URI: name, Duration: x.end - x.start, ProgramDateTime: zero.Add(x.start), Marks: x.marks})
 	f.needs, f.list = r.needs, o.playlist(r, false)
 	r.push(f)
 }
