@@ -95,9 +95,6 @@ func (s *Source) send(ctx context.Context, r request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if req.URL.User == nil && sameServer(req.URL, s.Address) {
-		req.URL.User = s.Address.User
-	}
 	if r.part != nil {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", r.part.Offset, r.part.Offset+r.part.Length-1))
 	}
@@ -184,8 +181,7 @@ type resource struct {
 // download returns a segment and its init segment in the clear.
 func (f *follower) download(ctx context.Context, g *playlist.Segment) (data, init []byte, err error) {
 	if m := g.Map; m != nil {
-		// A packager that restarts may write another one under the same name.
-		if name := fmt.Sprint(m.URI, m.ByteRange); name != f.init.name || g.Discontinuity || f.broken {
+		if name := fmt.Sprint(m.URI, m.ByteRange); name != f.init.name {
 			if init, err = f.getClear(ctx, m.URI, m.ByteRange, m.Key, maxInit); err != nil {
 				return nil, nil, fmt.Errorf("its init segment: %w", err)
 			}

@@ -48,6 +48,7 @@ type follower struct {
 	next      uint64        // media sequence number
 	offset    time.Duration // where that segment begins, from the start
 	continues bool          // it began where the last Read stopped
+	proven    bool          // a segment was read
 	broken    bool          // the segment before next was not read
 	key, init resource
 
@@ -60,6 +61,7 @@ type segment struct {
 	number           uint64
 	offset, duration time.Duration
 	discontinuity    bool
+	gap              bool // it has no data
 	data, init       []byte
 }
 
@@ -82,7 +84,7 @@ func (f *follower) resume(ctx context.Context, x *index, at position) (start, er
 	case m.EndList && (at.ended || at.begun && (!listed || at.next == m.Next())):
 		return start{}, ErrEnded
 	case listed && (m.EndList || !at.ended && m.Next()-at.next <= farSegments):
-		f.next, f.continues = at.next, true
+		f.next, f.continues, f.proven = at.next, true, true
 	case m.EndList:
 		f.next = m.First()
 	default:
@@ -147,9 +149,12 @@ func (f *follower) read(ctx context.Context, use func(*segment) error) error {
 		switch m := f.list; {
 		case m != nil && f.next < m.Next():
 			g := &m.Segments[f.next-m.First()]
-			if g.Gap || f.tries >= attempts && (m.EndList || f.next+1 < m.Next()) {
+			if g.Gap {
+				defer f.advance(g, true)
+				return use(&segment{number: f.next, offset: f.offset, duration: g.Duration, gap: true})
+			}
+			if f.tries >= attempts && (f.next+1 < m.Next() || m.EndList && f.proven) {
 				f.advance(g, true)
-				began = time.Now()
 				continue
 			}
 			if err = f.readSegment(ctx, g, use); err == nil {
@@ -173,7 +178,7 @@ func (f *follower) read(ctx context.Context, use func(*segment) error) error {
 
 func (f *follower) readSegment(ctx context.Context, g *playlist.Segment, use func(*segment) error) error {
 	if g.Discontinuity || f.broken || f.tries > 0 {
-		f.key = resource{} // the same name may stand for another key now
+		f.key, f.init = resource{}, resource{} // a packager that restarts writes others under the same names
 	}
 	data, init, err := f.download(ctx, g)
 	if err == nil {
@@ -184,7 +189,7 @@ func (f *follower) readSegment(ctx context.Context, g *playlist.Segment, use fun
 		return fmt.Errorf("segment %d of %s: %w", f.next, f.name, err)
 	}
 	f.advance(g, false)
-	f.failures, f.hasty = 0, false
+	f.failures, f.proven = 0, true
 	return nil
 }
 
@@ -198,7 +203,7 @@ func (f *follower) retry(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case errors.Is(err, ErrUnsupported), f.failures >= maxFailures, f.hasty && f.failures > attempts:
+	case errors.Is(err, ErrUnsupported), f.failures >= maxFailures, f.hasty && !f.proven && f.failures > attempts:
 		return err
 	case f.tries == attempts:
 		f.warn(err)
@@ -236,6 +241,7 @@ func (f *follower) persist(ctx context.Context, use func(*segment) error) error 
 			return err
 		}
 		f.warn(err)
+		f.failures = 0
 		sleep(ctx, maxReload)
 	}
 }

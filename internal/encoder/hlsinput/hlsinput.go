@@ -11,8 +11,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"weir/internal/encoder/subtitle"
 	"weir/internal/mpegts"
@@ -131,20 +133,29 @@ func (s *Source) readVariant(ctx context.Context, x *index, v playlist.Variant, 
 	if f.continues {
 		m.resume(s.position.dts)
 	}
-	texts := x.subtitles(v)
-	to.Subtitles(describe(texts))
-	running.Go(func() { s.readTexts(ctx, texts, start, to) })
-	for ; ; b = video.receive(ctx) {
-		m.pass(ctx, b)
+	texts := s.announceTexts(x, v, to)
+	textsEnded := make(chan struct{})
+	for first := true; ; b, first = video.receive(ctx), false {
+		if m.pass(ctx, b); first { // the sink can place cues once it has frames
+			running.Go(func() {
+				s.readTexts(ctx, texts, start, to)
+				close(textsEnded)
+			})
+		}
 		if b.err != nil {
-			if errors.Is(b.err, ErrEnded) {
-				m.finish(ctx)
-			}
-			s.position.dts = m.now
-			return true, s.end(b.err)
+			break
 		}
 		s.position = position{begun: true, next: b.number + 1}
 	}
+	s.position.dts = m.now
+	if errors.Is(b.err, ErrEnded) {
+		m.finish(ctx)
+		select {
+		case <-textsEnded:
+		case <-time.After(min(m.wait, lastCues)):
+		}
+	}
+	return true, s.end(b.err)
 }
 
 // end returns the result of a Read whose variant has stopped.
@@ -158,6 +169,6 @@ func (s *Source) end(err error) error {
 
 // follow returns a follower for a rendition, which joins its playlist where the variant was joined.
 func (s *Source) follow(r playlist.Rendition, limit int64, at start) *follower {
-	return &follower{source: s, name: fmt.Sprintf("rendition %.60q", r.Name), limit: limit, start: at, ownServer: r.Type == "SUBTITLES",
+	return &follower{source: s, name: fmt.Sprintf("%s %.60q", strings.ToLower(r.Type), r.Name), limit: limit, start: at, ownServer: r.Type == "SUBTITLES",
 		locate: func(x *index) string { return x.renditionLike(r).URI }}
 }

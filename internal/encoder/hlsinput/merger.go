@@ -140,7 +140,7 @@ func (m *merger) catchUp(ctx context.Context, until int64) {
 			if a.inStep, a.last = ahead <= 0 && mpegts.Since(u.DTS, m.floor) > 0, u.DTS; !a.inStep {
 				continue
 			}
-			if s := a.describe(u); s.Coding != a.stream.Coding || s.Channels != a.stream.Channels {
+			if s := a.describe(u); s.Coding != a.stream.Coding {
 				a.stream = s
 				m.announce()
 			}
@@ -164,31 +164,42 @@ func (m *merger) isEarly(a *alternative, u *unit, now int64) bool {
 func (a *alternative) head(ctx context.Context, wait time.Duration) *unit {
 	for a.track != nil {
 		for ; len(a.queue.units) > 0; a.queue.units = a.queue.units[1:] {
-			if u := &a.queue.units[0]; u.PID == firstAudio(*u.streams).PID {
+			if u := &a.queue.units[0]; isAudio(*u) {
 				if !u.Timed {
 					u.DTS, u.PTS = a.last, a.last
 				}
 				return u
 			}
 		}
-		select {
-		case a.queue = <-a.batches:
-			continue
-		default:
-		}
-		if !a.expected || a.queue.err != nil {
+		received := a.await(ctx, wait)
+		a.expected = a.expected && slices.ContainsFunc(a.queue.units, isAudio)
+		if !received {
 			break
 		}
-		select {
-		case a.queue = <-a.batches:
-			continue
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
-		a.expected = false
 	}
 	return nil
 }
+
+// await takes the next segment. It waits for one that is expected, and longer if they are longer than the video's.
+func (a *alternative) await(ctx context.Context, wait time.Duration) bool {
+	select {
+	case a.queue = <-a.batches:
+		return true
+	default:
+	}
+	if a.expected && a.queue.err == nil {
+		select {
+		case a.queue = <-a.batches:
+			return true
+		case <-time.After(min(max(wait, 2*(a.queue.end-a.queue.begin)), minStall)):
+		case <-ctx.Done():
+		}
+	}
+	return false
+}
+
+// isAudio reports whether a unit is of the stream that a rendition stands for.
+func isAudio(u unit) bool { return u.PID == firstAudio(*u.streams).PID }
 
 func firstAudio(streams []mpegts.Stream) mpegts.Stream {
 	if i := slices.IndexFunc(streams, func(s mpegts.Stream) bool { return s.Coding.IsAudio() }); i >= 0 {

@@ -3,6 +3,7 @@ package hlsinput
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -20,7 +21,8 @@ type Rendition struct {
 
 const (
 	maxText   = 1 << 20          // bytes of a segment
-	readAhead = 20 * time.Second // how far ahead of playback the subtitles of VOD are read
+	readAhead = 90 * time.Second // how far ahead of playback the subtitles of VOD are read: further than the video
+	lastCues  = 3 * time.Second  // how long the end of the source waits for them
 
 	// manyCues is the number of cues above which a segment of VOD is passed on cue by cue. One segment may hold a whole
 	// movie, and a subtitle.Track keeps only the newest cues.
@@ -34,18 +36,25 @@ func (s *Source) ReadSubtitles(ctx context.Context, to TextSink) error {
 		to.Subtitles(nil)
 		return err
 	}
-	texts := x.subtitles(x.variants()[0])
-	to.Subtitles(describe(texts))
+	texts := s.announceTexts(x, x.variants()[0], to)
 	// FFmpeg starts three segments behind live, which may be longer than those of the subtitles.
 	s.readTexts(ctx, texts, start{after: 24 * time.Second}, to)
 	return nil
 }
 
-func describe(texts []playlist.Rendition) (list []Rendition) {
-	for _, r := range texts {
-		list = append(list, Rendition{Name: r.Name, Language: r.Language, Impaired: strings.Contains(r.Characteristics, "public.accessibility.transcribes-spoken-dialog")})
+// announceTexts tells the sink which subtitles of a variant are read, and returns them.
+func (s *Source) announceTexts(x *index, v playlist.Variant, to TextSink) (texts []playlist.Rendition) {
+	var list []Rendition
+	for _, r := range x.subtitles(v) {
+		if at, err := x.base.Parse(r.URI); err == nil && sameServer(at, x.base) {
+			texts = append(texts, r)
+			list = append(list, Rendition{Name: r.Name, Language: r.Language, Impaired: strings.Contains(r.Characteristics, "public.accessibility.transcribes-spoken-dialog")})
+		} else if s.Warn != nil {
+			s.Warn(fmt.Errorf("the playlist of subtitles %.60q: %w", r.Name, errOtherServer))
+		}
 	}
-	return list
+	to.Subtitles(list)
+	return texts
 }
 
 func (s *Source) readTexts(ctx context.Context, texts []playlist.Rendition, at start, to TextSink) {

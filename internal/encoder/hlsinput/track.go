@@ -2,8 +2,10 @@ package hlsinput
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -41,6 +43,9 @@ type track struct {
 	follower *follower
 	demuxer  *mpegts.Demuxer
 	mapped   *[]mpegts.Stream // those of the demuxer
+	unpacker *cmaf.Unpacker
+	init     []byte           // of the unpacker
+	tracks   *[]mpegts.Stream // likewise
 	units    []unit
 	packed   int64 // where the last segment of packed audio ended
 }
@@ -75,12 +80,14 @@ func (t *track) fetch(ctx context.Context) {
 }
 
 func (t *track) receive(ctx context.Context) batch {
-	select {
-	case b := <-t.batches:
-		return b
-	case <-ctx.Done():
-		return batch{err: context.Cause(ctx)}
+	if ctx.Err() == nil {
+		select {
+		case b := <-t.batches:
+			return b
+		case <-ctx.Done():
+		}
 	}
+	return batch{err: context.Cause(ctx)}
 }
 
 // Streams takes the streams from the demuxer.
@@ -96,28 +103,71 @@ func (t *track) Unit(u *mpegts.Unit) {
 
 // demux reads a segment by its content: names and media types may be anything.
 func (t *track) demux(g *segment) error {
-	if g.discontinuity {
+	if g.discontinuity || g.gap {
 		t.demuxer.Flush()
 	}
-	if packets := transportStream(g.data); packets != nil {
-		t.demuxer.Restart()
-		t.demuxer.Write(g.init, time.Now())
-		t.demuxer.Restart()
-		t.demuxer.Write(packets, time.Now())
-		return t.demuxer.Problem()
+	if g.gap {
+		return nil
 	}
 	if isMP4(g.data) {
-		return ErrUnsupported
+		err := t.demuxMP4(g)
+		if errors.Is(err, cmaf.ErrNoFraming) {
+			return fmt.Errorf("%w: %w", err, ErrUnsupported)
+		}
+		return err
 	}
-	return t.demuxPacked(g.data)
+	packets := transportStream(g.data)
+	if packets == nil {
+		return t.demuxPacked(g.data)
+	}
+	before := len(t.units)
+	for _, p := range [][]byte{g.init, packets} {
+		t.demuxer.Restart()
+		t.demuxer.Write(p, time.Now())
+	}
+	err := t.demuxer.Problem()
+	if err != nil {
+		t.units = t.units[:before]
+	}
+	return err
+}
+
+// demuxMP4 reads fragmented MP4. A segment without EXT-X-MAP has to begin with its own init segment.
+func (t *track) demuxMP4(g *segment) error {
+	init := g.init
+	if init == nil {
+		init = g.data
+	}
+	if t.unpacker == nil || !bytes.Equal(init, t.init) {
+		u, err := cmaf.NewUnpacker(init)
+		if err != nil {
+			return err
+		}
+		t.unpacker, t.init, t.tracks = u, init, streamsOf(u)
+	}
+	samples, err := t.unpacker.Unpack(g.data)
+	slices.SortStableFunc(samples, func(a, b cmaf.AccessUnit) int { return cmp.Compare(a.DTS, b.DTS) })
+	arrived := time.Now()
+	for _, s := range samples {
+		u := mpegts.Unit{PID: mediaPID + uint16(s.Track), PTS: s.PTS & clockMask, DTS: s.DTS & clockMask, Timed: true, Random: s.Key, PCR: -1, Arrived: arrived, Data: s.Data}
+		t.units = append(t.units, unit{u, t.tracks})
+	}
+	return err
+}
+
+func streamsOf(u *cmaf.Unpacker) *[]mpegts.Stream {
+	codings := map[cmaf.Framing]mpegts.Coding{cmaf.FramingH264: mpegts.H264, cmaf.FramingH265: mpegts.HEVC, cmaf.FramingADTS: mpegts.ADTS,
+		cmaf.FramingLATM: mpegts.LATM, cmaf.FramingMPEG: mpegts.MPEGAudio, cmaf.FramingAC3: mpegts.AC3, cmaf.FramingEAC3: mpegts.EAC3}
+	var list []mpegts.Stream
+	for i, e := range u.Tracks {
+		list = append(list, mpegts.Stream{PID: mediaPID + uint16(i), Coding: codings[e.Framing], Language: e.Language})
+	}
+	return &list
 }
 
 // transportStream returns the packets of a segment; nil: it has none. Some servers put an image before them.
 func transportStream(p []byte) []byte {
 	const size, syncByte, maxJunk = 188, 0x47, 1 << 20
-	if isMP4(p) {
-		return nil
-	}
 	for at := 0; at < maxJunk && at+size <= len(p); at++ {
 		n := 0
 		for n < 5 && at+(n+1)*size <= len(p) && p[at+n*size] == syncByte {
@@ -145,10 +195,9 @@ func (t *track) demuxPacked(p []byte) error {
 	case g.Timed:
 		t.packed = ticks(g.Start)
 	}
-	stream := mpegts.Stream{PID: mediaPID}
-	streams, arrived, samples := &[]mpegts.Stream{stream}, time.Now(), int64(0)
+	coding := map[string]mpegts.Coding{"ac-3": mpegts.AC3, "ec-3": mpegts.EAC3, "mp4a.40.32": mpegts.MPEGAudio, "mp4a.40.33": mpegts.MPEGAudio, "mp4a.40.34": mpegts.MPEGAudio}[g.Track.Codec]
+	streams, arrived, samples := &[]mpegts.Stream{{PID: mediaPID, Coding: cmp.Or(coding, mpegts.ADTS)}}, time.Now(), int64(0)
 	for f, data := range audio.Frames(p) {
-		(*streams)[0].Coding = map[audio.Format]mpegts.Coding{audio.ADTS: mpegts.ADTS, audio.MPEG: mpegts.MPEGAudio, audio.Dolby: mpegts.AC3}[f.Format]
 		if f.Samples == 0 && samples > 0 { // more channels of the frame before
 			last := &t.units[len(t.units)-1]
 			last.Data = append(last.Data, data...)
@@ -157,9 +206,6 @@ func (t *track) demuxPacked(p []byte) error {
 		at := (t.packed + samples*second/int64(g.Track.SampleRate)) & clockMask
 		t.units = append(t.units, unit{mpegts.Unit{PID: mediaPID, PTS: at, DTS: at, Timed: true, Random: true, PCR: -1, Arrived: arrived, Data: data}, streams})
 		samples += int64(f.Samples)
-	}
-	if g.Track.Codec == "ec-3" {
-		(*streams)[0].Coding = mpegts.EAC3
 	}
 	t.packed += ticks(g.Duration)
 	return nil
