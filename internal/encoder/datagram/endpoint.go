@@ -45,7 +45,8 @@ func resolve(ctx context.Context, address string) (*endpoint, error) {
 	}
 	e := &endpoint{buffer: defaultBuffer}
 	e.port, _ = strconv.Atoi(u.Port())
-	hosts, err := lookUp(ctx, u.Hostname())
+	host, zone, _ := strings.Cut(u.Hostname(), "%")
+	hosts, err := lookUp(ctx, host)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +54,7 @@ func resolve(ctx context.Context, address string) (*endpoint, error) {
 	switch {
 	case len(hosts) == 0:
 	case hosts[0].IsMulticast():
-		e.addr, e.reuse, local = hosts[0].WithZone(""), true, hosts[0].Zone()
+		e.addr, e.reuse, local = hosts[0], true, zone
 	case !slices.ContainsFunc(hosts, netip.Addr.Is6):
 		e.addr = netip.IPv4Unspecified()
 	}
@@ -209,7 +210,7 @@ func (e *endpoint) bind() (*os.File, error) {
 	if e.reuse {
 		err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
 	}
-	prepare(fd, e.addr.IsMulticast())
+	e.prepare(fd)
 	if err = cmp.Or(err, unix.Bind(fd, local)); err != nil {
 		file.Close()
 		return nil, err

@@ -12,10 +12,15 @@ import (
 const batch = 32
 
 // prepare sets the options that only Linux has. A kernel that lacks one still delivers the datagrams.
-func prepare(fd int, group bool) {
+func (e *endpoint) prepare(fd int) {
 	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1)
-	if group { // otherwise the group also arrives from the interfaces at which other sockets have joined it
+	// By default a group also arrives from the interfaces at which other sockets have joined it.
+	switch {
+	case !e.addr.IsMulticast():
+	case e.addr.Is4():
 		_ = unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_MULTICAST_ALL, 0)
+	case e.via != nil:
+		_ = unix.BindToDevice(fd, e.via.Name)
 	}
 }
 

@@ -12,7 +12,12 @@ import (
 // batch is how many datagrams one system call reads.
 const batch = 1
 
-func prepare(fd int, group bool) {}
+// prepare lets other programs share a group, for which SO_REUSEADDR is not enough everywhere.
+func (e *endpoint) prepare(fd int) {
+	if e.reuse && e.addr.IsMulticast() {
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) // bind reports a port that is taken
+	}
+}
 
 // A reader reads the datagrams of a socket one by one, as they arrive.
 type reader struct {
