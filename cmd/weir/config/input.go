@@ -35,6 +35,16 @@ func (s *source) words(n *yaml.Node, v reflect.Value, key string, tag reflect.St
 			at = item(key, i)
 			s.lines[at] = x.Line
 		}
+		if x.Kind == yaml.AliasNode {
+			x = x.Alias
+		}
+		if x.Kind == yaml.MappingNode && tag.Get("kind") == "input" && (len(x.Content) != 2 || slices.Contains(inputKeys, x.Content[0].Value)) {
+			text, ok := s.inputMapping(x, at)
+			if !ok {
+				continue
+			}
+			x = &yaml.Node{Kind: yaml.ScalarNode, Line: x.Line, Tag: "!!str", Value: text}
+		}
 		if x.Kind == yaml.MappingNode && len(x.Content) == 2 && x.Content[1].Kind == yaml.ScalarNode {
 			x = &yaml.Node{Kind: yaml.ScalarNode, Line: x.Line, Tag: "!!str", Value: x.Content[0].Value + ":" + x.Content[1].Value}
 		}
@@ -54,6 +64,71 @@ func (s *source) words(n *yaml.Node, v reflect.Value, key string, tag reflect.St
 	if len(s.bad) == wrong { // else what is left would be found wrong too
 		v.Set(reflect.ValueOf(out))
 	}
+}
+
+// inputKeys are the keys of an input that is written as a mapping.
+var inputKeys = []string{"url", input.UserAgent, "headers", input.VerifyTLS, input.RTSPTransport}
+
+// inputMapping returns the text of an input that is written as a mapping.
+func (s *source) inputMapping(n *yaml.Node, key string) (text string, ok bool) {
+	wrong := len(s.bad)
+	var options []input.Option
+	for _, p := range s.pairs(n, key) {
+		switch name := p.name.Value; {
+		case name == "transport":
+			s.badAt(p.name.Line, join(key, name), "unknown key, did you mean %s?", input.RTSPTransport)
+		case !slices.Contains(inputKeys, name): // it may be the rest of a URL with a comma, so only a plain word is shown
+			if !renditionName.MatchString(name) {
+				name = ""
+			}
+			s.badAt(p.name.Line, strings.TrimSuffix(join(key, name), "."), "unknown key. Allowed here: %s. Within {}, quote a value that has a comma", strings.Join(inputKeys, ", "))
+		case name == "headers" && p.value.Kind != yaml.MappingNode:
+			s.badAt(p.name.Line, join(key, name), "must be a mapping of headers, as in {Referer: https://example.com/}")
+		case name == "headers":
+			for _, h := range s.pairs(p.value, join(key, name)) {
+				options = append(options, input.Option{Name: h.name.Value, Value: s.plain(h.value, join(key, name))})
+			}
+		case name == "url":
+			text = strings.TrimSpace(s.plain(p.value, join(key, name)))
+		default:
+			options = append(options, input.Option{Name: name, Value: s.plain(p.value, join(key, name))})
+		}
+	}
+	switch in, err := input.Parse(text); {
+	case len(s.bad) > wrong:
+	case text == "":
+		s.badAt(n.Line, key, "url is missing: an input with options is {url: URL, user_agent: NAME}")
+	case len(options) > 0 && err == nil && in.URL() == "":
+		s.badAt(n.Line, key, "options are for inputs that are URLs, and this one is of the kind %s", in.Kind)
+	}
+	return input.Join(text, options...), len(s.bad) == wrong
+}
+
+type pair struct{ name, value *yaml.Node }
+
+// pairs returns the entries of a mapping, whose keys must differ.
+func (s *source) pairs(n *yaml.Node, key string) (all []pair) {
+	first := map[string]int{}
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		p := pair{n.Content[i], n.Content[i+1]}
+		if p.value.Kind == yaml.AliasNode {
+			p.value = p.value.Alias
+		}
+		if line, twice := first[strings.ToLower(p.name.Value)]; twice {
+			s.badAt(p.name.Line, key, "a key is given twice, first on line %d: delete one", line)
+		}
+		first[strings.ToLower(p.name.Value)] = p.name.Line
+		all = append(all, p)
+	}
+	return all
+}
+
+// plain returns a single value. It may be a secret, so no problem shows it.
+func (s *source) plain(n *yaml.Node, key string) string {
+	if n.Kind != yaml.ScalarNode || n.ShortTag() == "!!null" || n.ShortTag() == "!!binary" {
+		s.badAt(n.Line, key, "needs a single value: within {}, quote one that has a comma")
+	}
+	return n.Value
 }
 
 func checkInput(s string) (string, error) {
@@ -115,6 +190,9 @@ func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
 		}
 		if in.Kind == input.Slate && i < len(ch.Input)-1 {
 			s.badf(at, "the slate is for when no input is left: it stands last")
+		}
+		for _, advice := range in.Advice() {
+			s.warnf(at, "%s", advice)
 		}
 		if name := in.FileName(); name != "" {
 			if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {

@@ -272,6 +272,12 @@ func mostSpecific(said []string) string {
 	if slices.Contains(said, "mp4: dimensions not set") {
 		return "the source announces video, but sent no key frame"
 	}
+	// Status 461 is no cause, since FFmpeg tries another transport then.
+	if i := slices.IndexFunc(said, func(line string) bool {
+		return strings.Contains(line, "Nonmatching transport") || strings.Contains(line, "SETUP failed") && !strings.Contains(line, "461")
+	}); i >= 0 {
+		return said[i]
+	}
 	const unknown = "Input/output error"
 	for i := len(said) - 1; i >= 0 && strings.HasSuffix(said[len(said)-1], unknown); i-- {
 		switch line := said[i]; {

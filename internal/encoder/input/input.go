@@ -225,8 +225,14 @@ func (in Input) url(name string) (Input, error) {
 	text, given := Cut(in.Text)
 	for _, o := range given {
 		if err := in.settings.set(name, o); err != nil {
-			return in, fmt.Errorf("%s: %w", in.String(), err)
+			return in, fmt.Errorf("%s: %w", hide(text), err)
 		}
+	}
+	switch _, rest, _ := strings.Cut(text, "://"); {
+	case kind == RTMP && strings.Contains(rest[:max(0, passwordEnd(rest))], "#"):
+		return in, fmt.Errorf("%s: FFmpeg cannot send a password with a # by RTMP: choose another one", in.String())
+	case kind == HTTP, kind == RTSP:
+		text = escapePassword(kind, text)
 	}
 	address, query, _ := strings.Cut(text, "?") // of which nothing is decoded: it may begin with a #
 	u, err := url.Parse(address)
@@ -263,6 +269,26 @@ func (in Input) url(name string) (Input, error) {
 	in.secrets = secretsOf(append([]string{in.Text}, in.source...))
 	return in, err
 }
+
+// hostAfterAt matches the end of a password in front of a host.
+var hostAfterAt = regexp.MustCompile(`@[\w-]+(\.[\w-]+)+(:\d+)?(/|$)`)
+
+// escapePassword encodes a user and password that were typed as they are, as in admin:1234#abcd@HOST.
+func escapePassword(kind Kind, text string) string {
+	protocol, rest, _ := strings.Cut(text, "://")
+	end := passwordEnd(rest)
+	if end < 0 || mayBePath(rest) && (kind != RTSP || !hostAfterAt.MatchString(rest) || strings.Contains(rest[:end], "://")) {
+		return text
+	}
+	if _, err := url.Parse(protocol + "://" + rest[:end] + "@host"); err == nil && !strings.ContainsAny(rest[:end], "/?#") {
+		return text
+	}
+	user, password, _ := strings.Cut(rest[:end], ":")
+	return protocol + "://" + url.UserPassword(unescape(user), unescape(password)).String() + rest[end:]
+}
+
+// mayBePath matches a URL without its scheme that starts like HOST:PORT/PATH, whatever follows.
+var mayBePath = regexp.MustCompile(`^[^/?#@:]*:\d*[/?]`).MatchString
 
 // datagrams takes the URL of what comes by UDP, RTP or SRT.
 func (in *Input) datagrams(u *url.URL, query string) error {

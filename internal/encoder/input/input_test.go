@@ -86,8 +86,8 @@ func TestInputsThatAreRefused(t *testing.T) {
 	f("my-cam://me:hunter2@host/", "allowed is a URL")
 	f("//me:hunter2@host://x", "allowed is a URL")
 	f("srt//me:hunter2@host:9000", "no protocol that is read")
-	f("rtsp://me:hunter2%@host/", "allowed is a URL")
-	f("rtsp://me:hunter2#x@host/", "%23")
+	f("rtsp://me:hunter2@ho%st/", "allowed is a URL")
+	f("rtmp://me:hunter2/x@host/", "%2F")
 	f("rtsp://", "names no host")
 	f("rtsp:cam/1", "names no host")
 	f("srt://host?passphrase=hunter2hunter2", "names no port")
@@ -153,6 +153,7 @@ func FuzzSecrets(f *testing.F) {
 	f.Add("rtmp://h/live/", "abcd-efgh-ijkl-mnop", "?a=b&c")
 	f.Add("http://h:80/x.m3u8?token=", "a%2fb", "&e=1")
 	f.Add("args: -headers '", "Cookie: a", "' -i http://a:b@h/")
+	f.Add("http://h/a|User-Agent=P&Cookie=", "a%3Dhunter2", "&Referer=http://r/")
 	f.Add("udp://@239.1.1.1:5000?", "sources", "=10.0.0.1")
 	f.Fuzz(func(t *testing.T, before, secret, after string) {
 		text := strings.TrimSpace(before + secret + after)

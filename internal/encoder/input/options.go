@@ -84,6 +84,18 @@ func Join(text string, options ...Option) string {
 	return text
 }
 
+// With returns the text of an input with those of the options that it can use.
+func (in *Input) With(options []Option) string {
+	protocol, _, _ := strings.Cut(in.Text, ":")
+	var kept []Option
+	for _, o := range options {
+		if o.Name = canonical(o.Name); o.Value != "" && new(settings).set(strings.ToLower(protocol), o) == nil {
+			kept = append(slices.DeleteFunc(kept, func(k Option) bool { return strings.EqualFold(k.Name, o.Name) }), o)
+		}
+	}
+	return Join(in.Text, kept...)
+}
+
 // canonical returns the one spelling of an option's name.
 func canonical(name string) string {
 	name = unescape(strings.TrimPrefix(strings.TrimSpace(name), "!"))
@@ -203,6 +215,28 @@ func (s *settings) args(protocol string) (args []string) {
 	}
 	return args
 }
+
+// Advice returns what the operator should know about an input that is valid.
+func (in *Input) Advice() (advice []string) {
+	text, _ := Cut(in.Text)
+	protocol, rest, _ := strings.Cut(text, "://")
+	protocol = strings.ToLower(protocol)
+	if usesTLS(protocol) && !in.settings.verifySet {
+		advice = append(advice, "the source's certificate is not verified: write the input as {url: URL, verify_tls: true}, or with false to accept any certificate")
+	}
+	if kindOf[protocol] != HTTP {
+		return advice
+	}
+	if mayBePath(rest) && passwordEnd(rest) >= 0 && hostAfterAt.MatchString(rest) && !strings.Contains(rest, "/@") {
+		advice = append(advice, "the URL is read as HOST:PORT with an @ in its path: if it starts with a user and password, write / as %2F and ? as %3F in the password")
+	}
+	if m := misplacedOption.FindStringSubmatch(rest); m != nil {
+		advice = append(advice, m[1]+"= behind the ? goes to the server as a part of the URL: to set an option, write the input as {url: URL, user_agent: NAME, headers: {NAME: VALUE}, verify_tls: true}")
+	}
+	return advice
+}
+
+var misplacedOption = regexp.MustCompile(`[?&](user[-_]agent|headers|tls_verify|verify_tls)=`)
 
 func (s *settings) verifyArgs() []string {
 	if s.verify {

@@ -228,15 +228,28 @@ func passwordEnd(s string) int {
 	if n := strings.IndexAny(s, "/?#"); n >= 0 {
 		host = s[:n]
 	}
+	if fragment := s[len(host):]; strings.Contains(host, ":") && strings.HasPrefix(fragment, "#") && strings.Contains(fragment, "@") {
+		return lastAt(s, len(host)) // no server gets a fragment, so it is none
+	}
 	if at := strings.LastIndexByte(host, '@'); at >= 0 {
 		return at
 	}
 	name, port, ok := strings.Cut(host, ":")
 	isHost := strings.Contains(name, "[") || strings.Contains(name, ".") && strings.Trim(port, "0123456789") == ""
 	if ok && !isHost { // HOST.example:80/@news has no password
-		return strings.LastIndexByte(s, '@')
+		return lastAt(s, len(host))
 	}
 	return -1
+}
+
+// lastAt returns the last @ in front of the first path that follows an @ behind from; -1: there is no @.
+func lastAt(s string, from int) int {
+	if first := strings.IndexByte(s[from:], '@'); first >= 0 {
+		if path := strings.IndexByte(s[from+first:], '/'); path >= 0 {
+			s = s[:from+first+path]
+		}
+	}
+	return strings.LastIndexByte(s, '@')
 }
 
 // isSecret reports whether a value of that name in a URL is a secret.
