@@ -16,6 +16,7 @@ const (
 	Starting State = "starting" // an input delivers frames, or is being opened
 	Failing  State = "failing"  // no input does
 	Waiting  State = "waiting"  // for the beginning of its event
+	Idle     State = "idle"     // it is on demand, and has no viewers
 	Stopped  State = "stopped"  // by the operator
 	Ended    State = "ended"
 )
@@ -24,6 +25,7 @@ const (
 type Status struct {
 	Channel    string
 	State      State
+	OnDemand   bool      // its inputs are open only while it has viewers
 	Since      time.Time // when the current run went on air
 	Input      int       // index of the input on air; -1: none
 	Inputs     []InputStatus
