@@ -208,8 +208,14 @@ func (s *Stream) number(chunk []byte) (moof, mdat []byte) {
 // isEnough reports whether a key frame ends a segment of this length. It also ends a short segment that one more GOP
 // could make too long. The last GOP alone does not tell: a scene cut may have ended it early.
 func (s *Stream) isEnough(length time.Duration) bool {
+	if s.o.opts.QuickStart && s.o.published.IsZero() && s.header.Video() >= 0 && length >= shortestFirst {
+		return true
+	}
 	return length >= s.least() || length > min(s.o.opts.Segment/2, rounding) && length+max(s.gop, s.usual) > s.most()
 }
+
+// shortestFirst is how long the first segment is at least with [Options.QuickStart].
+const shortestFirst = 600 * time.Millisecond
 
 // rounding is how much longer than the target duration a segment may be (HLSbis 4.4.3.1: "rounded to the nearest
 // integer").
