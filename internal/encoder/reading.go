@@ -120,6 +120,12 @@ func (r *reading) open(pushed bool) (err error) {
 		r.in = r.in.Clock(r.opened.Add(-f.lead))
 	}
 	f.mu.Lock()
+	failures, lastError := f.restarts, f.failure
+	f.mu.Unlock()
+	if r.in, err = r.in.Attempt(failures, lastError, f.tools.DemuxerHas); err != nil {
+		return err
+	}
+	f.mu.Lock()
 	r.in.ShortGOPs = f.failure == "" && f.gops.keys > 1 && f.gops.longest < 2100*time.Millisecond
 	f.mu.Unlock()
 	r.how = r.in.Read(f.found, f.chunk)
