@@ -17,7 +17,7 @@ type Rulebook struct {
 	// Strict is for a reader that misses no version of one publishing: what is new follows
 	// directly on what was.
 	Strict bool
-	// Follows lets the target duration change, as it does where an encoder's segments turn out
+	// Follows lets the target duration rise, as it does where an encoder's segments turn out
 	// longer than it told.
 	Follows bool
 	// Frame is how far a date may be from where the one before it and its duration put it.
@@ -113,7 +113,7 @@ func (r *Rulebook) Check(m *playlist.Media) (broken []string) {
 // edits are what may change from one version to the next.
 func (r *Rulebook) edits(m *playlist.Media, say func(string, ...any)) {
 	end := m.MediaSequence + uint64(len(m.Segments))
-	if m.TargetDuration != r.target && !r.Follows {
+	if m.TargetDuration < r.target || m.TargetDuration > r.target && !r.Follows {
 		say("P2: TARGETDURATION went from %d to %d", r.target, m.TargetDuration)
 	}
 	if m.MediaSequence < r.sequence {

@@ -252,8 +252,13 @@ func (c *channel) watch(s *source, now time.Time) {
 		s.versions = in.rule.versions
 	}
 	if c.pub.rule != nil && in.hidden {
-		in.usualTarget, in.standby = c.pub.rule.target, c.switcher.onAir == nil || c.switcher.onAir.from != s
-		in.env.metrics.ShowGaps(c.env.metrics, !in.standby)
+		if in.usualTarget = c.pub.rule.target; c.pub.hasEndedAll() {
+			in.usualTarget = 0
+		}
+		if in.rule != nil && in.rule.target < in.usualTarget {
+			in.retarget(in.usualTarget)
+		}
+		in.env.metrics.ShowGaps(c.env.metrics, c.switcher.onAir != nil && c.switcher.onAir.from == s)
 	}
 	if part := c.pub.partTarget(); in.partTarget() == 0 && part > 0 && s.in != c {
 		in.config.PartTarget = part // parts of all encoders have to fit one playlist

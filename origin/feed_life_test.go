@@ -445,8 +445,8 @@ func TestChunksAreChargedOnce(t *testing.T) {
 	})
 }
 
-// A target duration that the operator lowered over a restart holds as soon as what is listed allows
-// it, also where all that is pushed is published by parts.
+// A target duration that the operator lowered over a restart holds,
+// also where all that is pushed is published by parts.
 func TestATargetDurationFallsWhereThereAreParts(t *testing.T) {
 	onDisk(t, 34, Options{Defaults: Channel{TargetDuration: 6 * time.Second}}, func(m *machine) {
 		all := []*chunker{m.chunker("v", "hi"), m.chunker("w", "lo")}

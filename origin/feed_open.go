@@ -25,9 +25,6 @@ func (pub *publication) advance(r *rendition, steps []sequence.Step, now time.Ti
 		closed = true
 		pub.apply(r, nil, now)
 	}
-	if closed {
-		pub.lowerTarget()
-	}
 	return closed
 }
 

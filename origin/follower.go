@@ -46,6 +46,9 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	ro.session, ro.deep = rand.Text(), pub.recorder != nil && disk == recording.StateOK && pub.config.DVR > 0
 	h := &pair.Holding{Session: ro.session, Settings: c.settings(), Depth: pub.config.Window + pub.config.Retention, Batch: c.o.opts.Memory / 32,
 		Watched: now.Before(ro.watchedUntil), Idle: now.Sub(pub.renditions.latest()), Renditions: map[string]pair.RenditionHolding{}}
+	if pub.rule != nil {
+		h.Target, h.TargetChosen = pub.rule.target, pub.rule.chosen
+	}
 	if ro.deep {
 		h.Depth = max(h.Depth, pub.config.DVR)
 	}
@@ -145,9 +148,6 @@ func (c paired) Apply(u *pair.Update) error {
 		}
 		settles = settles || x.State != nil
 	}
-	if ro.peerTarget > 0 && pub.followTarget(ro.peerTarget, ro.peerBlock) {
-		pub.publishTarget()
-	}
 	if u.Multivariant != nil {
 		withdrawn := pub.view.Withdrawn()
 		if pub.view.Publish(u.Multivariant); withdrawn {
@@ -184,8 +184,7 @@ func (c *channel) applyChannel(x *pair.ChannelUpdate, now time.Time) {
 		if pub.rule == nil {
 			pub.setRule(x.Target, x.First)
 		}
-		c.role.peerTarget, c.role.peerBlock = x.Target, x.Block
-		pub.followTarget(x.Target, x.Block)
+		pub.followTarget(&x.ChannelState, x.Block)
 		pub.rule.first, pub.rule.part, pub.rule.epoch = x.First, x.Part, x.Names
 	}
 	pub.lines.Opened, pub.lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}

@@ -279,7 +279,7 @@ func TestIN08TheTargetDurationDoesNotFlap(t *testing.T) {
 		r.put("x0.ts", "0")
 		say(2, "x0.ts")
 		r.put("x1.ts", "1")
-		want = 5
+		want = 8
 		say(5, "x0.ts", "x1.ts:5.000000")
 		r.put("x2.ts", "2")
 		say(5, "x0.ts", "x1.ts:5.000000", "x2.ts")

@@ -43,6 +43,8 @@ type publication struct {
 	recorder *recording.Recorder // nil: memory only
 	state    atomic.Uint32       // a [State], which the operator sets
 
+	splitAbove atomic.Int32 // the target duration, for uploads that are split outside the lock; 0: not known yet
+
 	store    *uploads.Store
 	remuxer  remux.Remuxer
 	arrivals arrivals         // uploads in progress, oldest first
@@ -50,15 +52,14 @@ type publication struct {
 	lastFeed uint64           // id of the newest feed
 	learnBy  time.Time        // by when PART-TARGET is set; zero: there is nothing to learn it from
 
-	renditions  renditions
-	byPath      map[string]*rendition
-	rule        *rule                   // nil: the target duration is not known yet
-	expected    *multivariant.Announced // in the encoder's own multivariant playlist; nil: there is none
-	lastUnsplit time.Time               // date of the newest segment longer than configured that could not be split
-	lines       timeline.Lines
-	cues        media.CueClock
-	ranges      *daterange.Set
-	breaks      *daterange.Breaks
+	renditions renditions
+	byPath     map[string]*rendition
+	rule       *rule                   // nil: the target duration is not known yet
+	expected   *multivariant.Announced // in the encoder's own multivariant playlist; nil: there is none
+	lines      timeline.Lines
+	cues       media.CueClock
+	ranges     *daterange.Set
+	breaks     *daterange.Breaks
 
 	first           time.Time // when it began to publish; zero: it has not
 	resumed         time.Time // when publishing began again after all were silent
@@ -79,9 +80,8 @@ type publication struct {
 	fault     string        // that the encoder reported with it; "": none
 
 	// Where a channel can have several encoders.
-	hidden  bool // it takes in one of them for another publication
-	standby bool // and that one is not on air
-	// usualTarget is the target duration of the channel that a hidden one feeds; 0: it has none yet. FFmpeg makes one
+	hidden bool // it takes in one of them for another publication
+	// usualTarget is the target duration of the channel that a hidden one feeds; 0: it has none, or has ended. FFmpeg makes one
 	// long segment while it cannot reach an origin, and states that in its playlists.
 	usualTarget int
 	usualWindow time.Duration // of that channel
@@ -105,6 +105,7 @@ func (pub *publication) learn(p *sequence.Playlist) {
 		target = min(p.TargetDuration, cmp.Or(pub.usualTarget, p.TargetDuration))
 	}
 	pub.setRule(target, secondsSince2025(pub.since))
+	pub.rule.chosen, pub.rule.configured = time.Now(), pub.configuredTarget()
 	pub.recordChannel()
 	pub.log.Info("channel begins to publish", "target_duration", time.Duration(target)*time.Second, "learned", pub.configuredTarget() == 0, "epoch", pub.epoch)
 }
@@ -114,7 +115,7 @@ func (pub *publication) learn(p *sequence.Playlist) {
 func (pub *publication) setRule(target int, first uint64) {
 	d := &pub.config
 	pub.rule = &rule{epoch: pub.epoch, end: d.EndWithEncoder, first: first, window: d.Window, retention: d.Retention, dvr: archive.Reach(d.DVR, d.Archive), archived: d.Archive > 0}
-	pub.rule.setTarget(target, d)
+	pub.setTarget(target)
 }
 
 func (pub *publication) addRendition(path string) *rendition { return pub.addRenditionAs(path, path) }
@@ -133,7 +134,6 @@ func (pub *publication) addRenditionAs(path, playlist string) *rendition {
 func (pub *publication) addNamed(name, path string) *rendition {
 	r := newRendition(name, path, pub.rule, &pub.group, pub.env.metrics)
 	r.order, r.gate = len(pub.renditions), pub.gate
-	r.asks.told = pub.rule.target
 	r.numbers.Durable = recording.FirstReservation(r.next, pub.since)
 	if pub.restored { // before the restart there may have been one of that name that was not recorded
 		r.next = max(r.numbers.Ceiling(time.Now()), pub.firstUnused[name])
@@ -216,8 +216,11 @@ func (pub *publication) apply(r *rendition, steps []sequence.Step, now time.Time
 			if r.open != nil { // the open segment has the next number
 				break
 			}
-			if s.Upload != nil && sequence.Seconds(s.Duration) > pub.maxSegment(r) {
-				pub.splitOrRaiseTarget(r)
+			if s.Upload != nil {
+				pub.relearnTarget(max(1, r.in.FirstTarget, sequence.Seconds(s.Duration)), now)
+				if sequence.Seconds(s.Duration) > pub.maxSegment() {
+					pub.splitOrRaiseTarget(r)
+				}
 			}
 			if !pub.mergeShort(r, now) {
 				break
@@ -244,7 +247,6 @@ func (pub *publication) apply(r *rendition, steps []sequence.Step, now time.Time
 	if changed {
 		r.publish(now)
 		pub.recordRendition(r, 0, now)
-		pub.lowerTarget()
 	}
 	r.endBatch()
 }
@@ -332,9 +334,6 @@ func (pub *publication) publishGap(r *rendition, s *sequence.Step, now time.Time
 // publishSegment publishes a segment with its media, or a gap where these cannot be played.
 func (pub *publication) publishSegment(r *rendition, s *sequence.Step, now time.Time) (changed, ok bool) {
 	r.unproven = r.unproven || s.NewRun || s.Discontinuity
-	if s.NewRun && r.in.FirstTarget > 0 {
-		r.asks = targetNeed{told: min(r.in.FirstTarget, pub.rule.target)}
-	}
 	u := s.Upload
 	if s.NewRun && !r.restored {
 		r.parameterSets = nil // they may be another encoder's

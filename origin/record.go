@@ -90,7 +90,7 @@ func (pub *publication) channelState() recording.ChannelState {
 		Timeline: pub.lines.Latest.Number, At: pub.lines.Latest.At, Timed: pub.lines.Latest.Timed, Date: pub.lines.Latest.Date,
 	}
 	if pub.rule != nil {
-		s.Target, s.Part = pub.rule.target, pub.rule.part
+		s.Target, s.TargetChosen, s.TargetConfigured, s.Part = pub.rule.target, pub.rule.chosen, pub.rule.configured, pub.rule.part
 	}
 	if s.StateAt, s.Withdrawn = pub.stateAt, pub.view.Withdrawn(); pub.State() != StateLive {
 		s.State = pub.State().String()

@@ -62,7 +62,7 @@ type rendition struct {
 	open           *live.Segment         // follows the log while it is published by parts; nil: none is
 	parts          []live.Part           // of open, only ever appended to
 	feed           *feed                 // publishes uploads chunk by chunk; nil: only whole segments are published
-	asks           targetNeed            // target duration that the present run of its encoder asks for
+	managed        bool                  // weir's own encoder pushes it, so the operator has no FFmpeg options to set
 	incremental    incrementalSource     // the newest listed upload that came chunk by chunk
 	lastTags       *playlist.SegmentTags // of the newest segment
 	chunk          time.Duration         // the longest chunk so far; 0: none came
@@ -135,6 +135,9 @@ type rule struct {
 	end       bool          // EXT-X-ENDLIST of the encoder ends the rendition
 	first     uint64        // media sequence number of the first segment
 	versions  uint64        // of all renditions so far
+
+	chosen     time.Time // when the target duration was learned or configured; since then it has only risen
+	configured int       // the target duration in the config at that time; 0: none
 
 	target int           // seconds
 	hold   time.Duration // how long a listed segment may be missing before it becomes a gap
@@ -426,7 +429,7 @@ func (r *rendition) publishVersion() {
 	s := &live.Version{
 		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)],
 		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.part, Epoch: r.rule.epoch,
-		Inits: r.inits, Target: r.rule.target, Block: r.rule.block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun, Ranges: r.ranges,
+		Inits: r.inits, Target: r.listedTarget(), Block: r.rule.block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun, Ranges: r.ranges,
 	}
 	r.newest = s
 	r.rule.versions++

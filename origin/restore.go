@@ -108,7 +108,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	c.pub.lines = timeline.Lines{First: firstTimeline(s.Since), Opened: s.Opened, Latest: timeline.Line{Number: s.Timeline, At: s.At, Timed: s.Timed, Date: s.Date}}
 	c.pub.cues = media.CueClock{Seen: s.CueKnown, Known: s.CueKnown, Delay: s.CueDelay}
 	c.pub.setRule(s.Target, s.First)
-	c.pub.rule.part = max(0, s.Part)
+	c.pub.rule.part, c.pub.rule.chosen, c.pub.rule.configured = max(0, s.Part), s.TargetChosen, s.TargetConfigured
 	c.pub.expected = announced(s.Expected)
 	for encoder, p := range s.Preambles {
 		c.pub.preambles = reg.preambles.Put(name, encoder, p)
@@ -160,8 +160,8 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 		c.pub.lastPush = last // the latest push that is known
 		reg.metrics.PublishedAt(c.name, last)
 	}
-	if c.pub.configuredTarget() > c.pub.rule.target { // the operator raised it since; a lower one takes effect as the window moves on
-		c.pub.retarget(c.pub.configuredTarget())
+	if reg.opts.Peer == nil { // in a pair the origin does so when it takes the lead
+		c.pub.applyConfiguredTarget(now)
 	}
 	for _, i := range re.inits { // the renditions that use one have references of their own
 		c.pub.store.Release(i.Upload)
@@ -226,7 +226,6 @@ func (re *restorer) rendition(r *rendition, s *recording.RenditionState) {
 	if r.rule.archived {
 		r.index.Hold(s.Archived)
 	}
-	r.asks.told = pub.rule.target
 	r.newWindow = s.Gone || s.Ended
 	segments := log.Segments(s.Name)
 	if i := slices.IndexFunc(segments, func(x recording.RestoredSegment) bool { return x.Number >= s.Void }); s.Void > 0 && i >= 0 {

@@ -47,8 +47,6 @@ type role struct {
 	inStep                 bool                      // it had everything with the last update
 	syncedAt, updatedAt    time.Time                 // when it last had, and when the last current update came or a split ended
 	peerNext, peerTimeline uint64                    // as the leader last reported them; 0: it has not led
-	peerTarget             int                       // the leader's target duration, in seconds; 0: not known
-	peerBlock              time.Duration             // and for how long it holds a blocking request
 	split                  bool                      // it has led beside the peer, and has had no update since
 	watchedUntil           time.Time                 // until when it may keep what it published then
 }
@@ -232,15 +230,17 @@ func (c *channel) hearNothing(n pair.News, now time.Time) {
 	}
 }
 
-// lead makes this origin the channel's leader. It changes nothing that viewers see before an encoder goes on air.
+// lead makes this origin the channel's leader. Apart from a newly configured target duration, it changes nothing that
+// viewers see before an encoder goes on air.
 func (c *channel) lead(why pair.Reason, now time.Time) {
 	ro, pub := c.role, c.pub
 	ro.listPromised(pub, now)
 	c.raiseFloor(now)
 	ro.unshared = ro.unshared || now.Before(ro.watchedUntil)
 	ro.leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
-	ro.session, ro.inStep, ro.peerNext, ro.peerTarget, ro.split, ro.watchedUntil = "", false, 0, 0, false, time.Time{}
+	ro.session, ro.inStep, ro.peerNext, ro.split, ro.watchedUntil = "", false, 0, false, time.Time{}
 	pub.borrowed, pub.resumed, c.switcher.finishing = true, now, nil
+	pub.applyConfiguredTarget(now)
 	pub.gate.Drop()
 	pub.gate.Touch()
 	ro.woke.Store(nil)
@@ -351,6 +351,7 @@ func (c paired) Begin(h *pair.Holding) (pair.Session, error) {
 		return nil, pair.ErrFollows
 	}
 	c.compareSettings(h.Settings)
+	c.pub.adoptTarget(h)
 	for _, d := range h.Ranges {
 		if _, _, err := c.addRange(d); err != nil {
 			c.log.Warn("date range that was added at the other origin during a split is lost", "error", err)

@@ -92,7 +92,6 @@ func (c *channel) flow(now time.Time) {
 		pub.pushRanges(pub.ranges.Adopt(list, sp.shift, pub.rule.targetDuration()), sp.shift, now)
 	}
 	if changed {
-		pub.lowerTarget()
 		c.role.published()
 		if over := pub.renditions.stopped() && in.renditions.final(); over != pub.air.Over {
 			pub.air.Over = over
@@ -333,9 +332,9 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 			completed = true
 			continue
 		}
-		if lasts := sequence.Seconds(max(s.Duration, live.Total(parts))); lasts > pub.rule.target {
-			pub.retarget(lasts) // the source's own may be higher, for a segment that is not on air
-		}
+		r.managed = t.from.managed
+		pub.relearnTarget(in.rule.target, now)
+		pub.makeRoom(r, s.Name, max(s.Duration, live.Total(parts)))
 		if r.open == nil && !sp.makeWay(pub, t, s, now) {
 			break
 		}
@@ -470,7 +469,7 @@ func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.
 func (sp *splice) copySegment(pub *publication, t *track, s *live.Segment, parts []live.Part, complete bool, now time.Time) {
 	r, from := t.to, t.from
 	r.tracks, r.format, r.rate, r.language, r.bw.Planned = from.tracks, from.format, from.rate, from.languageTag(), from.bw.Planned
-	r.independent, r.asks = r.independent && from.independent, targetNeed{told: min(from.asks.told, pub.rule.target), needed: min(from.asks.needed, pub.rule.target)}
+	r.independent = r.independent && from.independent
 	r.in.Patience = from.in.Patience
 	if len(t.inherited) > 0 {
 		parts = slices.Concat(t.inherited, parts[len(t.inherited):])

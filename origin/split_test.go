@@ -154,7 +154,7 @@ func TestASegmentWithoutKeyFramesWithinStaysWhole(t *testing.T) {
 	r.put("x0.ts", read(t, dir, "x0.ts"))
 	r.put("index.m3u8", list(0, "y.ts", "x0.ts:4.0"))
 	m := r.media("main")
-	if len(m.Segments) != 2 || m.Segments[0].Gap || m.Segments[1].Gap || m.TargetDuration != 4 {
+	if len(m.Segments) != 2 || m.Segments[0].Gap || m.Segments[1].Gap || m.TargetDuration != 6 {
 		t.Error(r.get("/live/c/main/index.m3u8").body)
 	}
 	if n := r.metric("weir_origin_segments_too_long_total", "c", "raised"); n != 1 {

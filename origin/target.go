@@ -1,104 +1,44 @@
 package origin
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"weir/origin/internal/daterange"
-	"weir/origin/internal/live"
 	"weir/origin/internal/media"
-	"weir/origin/internal/remux"
+	"weir/origin/internal/pair"
+	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 )
 
 // The target duration is the one that the operator configured, else the one in the encoder's first
-// playlist. Either can turn out to be too short: copied films, cameras and x264's defaults have
-// irregular key frames, and an encoder may restart with another -hls_time. No picture is dropped
-// for that. The target duration rises with the segment that needs it, as it does in FFmpeg's own
-// playlists, and falls again when no listed segment needs it ([decision 018]). Segments are split
-// at key frames instead where the operator configured a shorter target duration, and where the
-// first segment that is too long makes only a few pieces.
+// playlist. Apple's players stop when it changes, so a longer segment is split at its key frames.
+// Only where that is impossible does the target duration rise, since frames would be lost otherwise.
+// It never falls while the channel runs. It is set anew when a channel that has ended starts again,
+// and when the operator has configured another value ([decision 018]).
 //
 // [decision 018]: docs/decisions/018-the-target-follows-the-encoder.md
-
-// longSegmentsExpire is how long an encoder must make no segment that is too long before earlier
-// ones stop counting.
-const longSegmentsExpire = 10 * time.Minute
-
-// An targetNeed is the target duration, in seconds, that one run of an encoder needs.
-type targetNeed struct {
-	told         int       // in its first playlist
-	needed       int       // by its segments, once more than one was too long
-	longSegments int       // how many were too long
-	lastLong     time.Time // the date of the last of them
-}
-
-// expire forgets segments that were too long if the last of them is long before date.
-func (a *targetNeed) expire(date time.Time) {
-	if a.longSegments > 0 && date.Sub(a.lastLong) > longSegmentsExpire {
-		a.longSegments, a.needed = 0, 0
-	}
-}
 
 // configuredTarget returns the operator's target duration in whole seconds; 0: it is learned.
 func (pub *publication) configuredTarget() int {
 	return int((pub.config.TargetDuration + time.Second - 1) / time.Second)
 }
 
-// maxSegment returns how many seconds r's next segment may last without being split. After the
-// target duration had to rise above the configured one, the latter counts again once the segment
-// that needed it has left the window: otherwise segments that can be split would keep it up.
-func (pub *publication) maxSegment(r *rendition) int {
-	target := r.targetDuration()
-	listed := max(pub.rule.window, 3*target) + target + time.Second/2 // half a second off, so that all renditions decide alike
-	if n := pub.configuredTarget(); n > 0 && r.date.Sub(pub.lastUnsplit) > listed {
-		return n
-	}
-	return pub.rule.target
-}
+// maxSegment returns how many seconds a segment may last without changing the target duration that viewers get.
+func (pub *publication) maxSegment() int { return cmp.Or(pub.usualTarget, pub.rule.target) }
 
 // splitOrRaiseTarget makes room for r's next step, which is longer than [publication.maxSegment].
-// Where the operator configured the target duration and the segment can be split at key frames, it
-// is published in pieces; otherwise the target duration rises.
 func (pub *publication) splitOrRaiseTarget(r *rendition) {
 	s := r.held[0]
-	r.asks.expire(r.date)
-	var steps []sequence.Step
-	switch {
-	case pub.configuredTarget() > 0:
-		if steps = pub.remuxer.Split(&s, pub.configuredTarget(), remux.MaxPieces); steps == nil {
-			pub.lastUnsplit = sequence.Later(pub.lastUnsplit, r.date)
-		}
-		if steps == nil && sequence.Seconds(s.Duration) <= pub.rule.target {
-			return // it has room already
-		}
-	case pub.standby: // viewers get none of the pieces at once, and its later segments stay as they are
-		steps = pub.remuxer.Split(&s, pub.rule.target, remux.MaxPieces)
-	case r.asks.longSegments == 0: // it may be the only one, of an encoder that caught up after a pause
-		steps = pub.remuxer.Split(&s, pub.rule.target, maxPerTarget)
-	}
-	if steps == nil || pub.configuredTarget() == 0 && !pub.standby {
-		r.asks.longSegments, r.asks.lastLong = r.asks.longSegments+1, r.date
-	}
-	became := "raised"
-	if steps != nil {
-		became = "split"
-	}
-	pub.env.metrics.TooLong.WithLabelValues(pub.name, became).Inc()
-	if line := pub.env.faults.Of("too long "+became, pub.name); line != nil {
-		what := "the target duration rises (see channels.*.target_duration and -hls_time, and -g for more frequent key frames)"
-		if steps != nil {
-			what = "it is published in pieces (raise channels.*.target_duration, or lower -hls_time)"
-		}
-		line.Warn(pub.log, "segment is longer than the target duration: "+what,
-			"rendition", r.name, "file", s.Path, "duration", s.Duration, "target_duration", r.targetDuration(), "pieces", len(steps))
-	}
+	steps := pub.remuxer.Split(&s, pub.maxSegment())
 	if steps == nil {
-		if r.asks.longSegments > 1 {
-			r.asks.needed = max(r.asks.needed, sequence.Seconds(s.Duration))
-		}
-		pub.retarget(sequence.Seconds(s.Duration))
+		pub.makeRoom(r, s.Path, s.Duration)
 		return
 	}
+	pub.env.metrics.TooLong.WithLabelValues(pub.name, "split").Inc()
+	pub.env.faults.Of("too long split", pub.name).Warn(pub.log, "segment is longer than the target duration: it is published in pieces (if that recurs, raise channels.*.target_duration"+r.orEncoder("lower -hls_time")+")",
+		"rendition", r.name, "file", s.Path, "duration", s.Duration, "target_duration", r.targetDuration(), "pieces", len(steps))
 	for i := range steps {
 		steps[i].EachUpload(pub.store.Retain)
 	}
@@ -107,78 +47,108 @@ func (pub *publication) splitOrRaiseTarget(r *rendition) {
 	s.EachUpload(pub.store.Release)
 }
 
-// neededTarget returns the target duration, in seconds, that the config and the present runs of the
-// encoders need.
-func (pub *publication) neededTarget() int {
-	n := pub.configuredTarget()
-	for _, r := range pub.renditions {
-		if !r.gone {
-			r.asks.expire(r.date)
-			if n = max(n, r.asks.needed); pub.configuredTarget() == 0 {
-				n = max(n, r.asks.told)
-			}
-		}
+// maxSpare bounds the seconds by which the target duration rises beyond the segment that needs it. Viewers start three
+// target durations behind live.
+const maxSpare = 6
+
+// makeRoom raises the target duration if a segment of r does not fit. It adds half of the segment's duration, so that
+// one rise also covers the somewhat longer segments that tend to follow.
+func (pub *publication) makeRoom(r *rendition, file string, lasts time.Duration) {
+	needed := sequence.Seconds(lasts)
+	if needed <= pub.rule.target {
+		return
 	}
-	return n
+	if pub.hidden { // the channel makes room if the segment goes on air
+		pub.retarget(needed)
+		return
+	}
+	pub.env.metrics.TooLong.WithLabelValues(pub.name, "raised").Inc()
+	pub.raiseTarget(min(needed+min((needed+1)/2, maxSpare), max(needed, sequence.MaxRaised)),
+		"a segment is too long and has no key frame to split it at", r.orEncoder("lower -g and -hls_time"), "rendition", r.name, "file", file, "duration", lasts)
 }
 
-// lowerTarget lowers the target duration to what the config, the encoders and the listed segments
-// still need.
-func (pub *publication) lowerTarget() {
-	least := pub.neededTarget()
-	if least == 0 || least >= pub.rule.target {
+// raiseTarget raises the target duration that viewers get, and warns the operator.
+func (pub *publication) raiseTarget(target int, why, remedy string, args ...any) {
+	pub.log.Warn("the target duration rises, which stops Apple's players: "+why+" (set channels.*.target_duration to the longest distance of the source's key frames"+remedy+")",
+		append(args, "from", pub.rule.targetDuration(), "to", time.Duration(target)*time.Second)...)
+	pub.retarget(target)
+}
+
+// orEncoder returns a remedy in FFmpeg's options as the end of a warning, unless r comes from weir's own encoder.
+func (r *rendition) orEncoder(remedy string) string {
+	if r.managed {
+		return ""
+	}
+	return ", or " + remedy
+}
+
+// hasEndedAll reports whether the channel has ended for its viewers, and has published nothing since.
+func (pub *publication) hasEndedAll() bool {
+	ended := func(r *rendition) bool { return r.ended }
+	runs := func(r *rendition) bool { return !r.ended && !r.gone && len(r.log) > 0 }
+	return slices.ContainsFunc(pub.renditions, ended) && !slices.ContainsFunc(pub.renditions, runs)
+}
+
+// relearnTarget forgets what a channel learned before it ended. It is called before each segment, with the target
+// duration that the encoder asks for.
+func (pub *publication) relearnTarget(asked int, now time.Time) {
+	if pub.hasEndedAll() && !pub.rule.chosen.After(pub.renditions.latest()) {
+		pub.resetTarget(cmp.Or(pub.configuredTarget(), asked), now)
+	}
+}
+
+// applyConfiguredTarget replaces the target duration if the operator has configured another value since it was chosen.
+func (pub *publication) applyConfiguredTarget(now time.Time) {
+	if n := pub.configuredTarget(); pub.rule != nil && n > 0 && n != pub.rule.configured {
+		pub.resetTarget(n, now)
+	}
+}
+
+// resetTarget chooses the target duration anew. A lower one begins new windows, since it cannot be in one playlist with
+// the segments so far.
+func (pub *publication) resetTarget(target int, now time.Time) {
+	pub.rule.chosen, pub.rule.configured = after(sequence.Later(pub.rule.chosen, pub.renditions.latest()), now), pub.configuredTarget()
+	if target == pub.rule.target {
+		pub.recordChannel()
 		return
 	}
 	for _, r := range pub.renditions {
-		if r.gone && r.newWindow {
-			continue // if it comes back, it lists none of its old segments
-		}
-		for _, s := range r.log[r.from:] {
-			if least = max(least, sequence.Seconds(s.Duration)); least >= pub.rule.target {
-				return
-			}
-		}
-		if r.open != nil {
-			return // it began under the present target duration
+		if target < pub.rule.target && len(r.log) > 0 {
+			pub.closeFeed(r, now)
+			r.newWindow = true
 		}
 	}
-	pub.retarget(least)
+	pub.log.Info("the target duration is set anew", "from", pub.rule.targetDuration(), "to", time.Duration(target)*time.Second)
+	pub.retarget(target)
 }
 
-// followTarget gives a follower the leader's target duration and time to block, and reports whether the former has
-// changed. It keeps a longer one while it lists a segment that needs it: after a split the leader may never have had that.
-func (pub *publication) followTarget(leaders int, block time.Duration) (changed bool) {
-	rule, target := pub.rule, leaders
-	if leaders < rule.target {
-		target = max(target, pub.longestListed())
+// followTarget gives a follower the leader's target duration and time to block. It keeps a longer one of its own unless
+// the leader has chosen anew since: the leader adopts it in [publication.adoptTarget].
+func (pub *publication) followTarget(leader *recording.ChannelState, block time.Duration) {
+	rule, was := pub.rule, pub.rule.target
+	target := max(was, leader.Target)
+	if leader.TargetChosen.After(rule.chosen) {
+		target = leader.Target
 	}
-	changed = target != rule.target
-	if rule.setTarget(target, &pub.config); target == leaders {
+	rule.chosen, rule.configured = leader.TargetChosen, leader.TargetConfigured
+	if pub.setTarget(target); target == leader.Target {
 		rule.block = block
 	}
-	return changed
+	if target != was {
+		pub.publishTarget()
+	}
 }
 
-// longestListed returns the seconds of the longest segment in the playlists, except those that have stood still for a
-// window. The leader never moves one that only this origin has.
-func (pub *publication) longestListed() (seconds int) {
-	since := pub.renditions.latest().Add(-max(pub.rule.window, 3*pub.rule.targetDuration()))
-	for _, r := range pub.renditions {
-		if r.gone && r.newWindow || r.last.Before(since) {
-			continue
-		}
-		seconds = max(seconds, sequence.Seconds(live.Total(r.parts)))
-		for _, s := range r.log[r.from:] {
-			seconds = max(seconds, sequence.Seconds(s.Duration))
-		}
+// adoptTarget gives a leader the target duration of its follower, if that has risen while the two were apart.
+func (pub *publication) adoptTarget(follower *pair.Holding) {
+	if pub.rule != nil && follower.Target > pub.rule.target && follower.Target <= sequence.MaxRaised && !pub.rule.chosen.After(follower.TargetChosen) {
+		pub.raiseTarget(follower.Target, "the other origin has raised it while the two were apart", "")
 	}
-	return seconds
 }
 
 // retarget changes the target duration, in seconds, in the playlists of all renditions.
 func (pub *publication) retarget(target int) {
-	pub.log.Info("target duration of the playlists changes", "from", pub.rule.targetDuration(), "to", time.Duration(target)*time.Second)
-	pub.rule.setTarget(target, &pub.config)
+	pub.setTarget(target)
 	pub.publishTarget()
 }
 
@@ -195,12 +165,24 @@ func (pub *publication) publishTarget() {
 }
 
 // setTarget sets the target duration, in seconds, and what is derived from it.
-func (x *rule) setTarget(target int, d *Channel) {
+func (pub *publication) setTarget(target int) {
+	x, d := pub.rule, &pub.config
+	pub.splitAbove.Store(int32(target))
 	x.target = target
 	if x.hold = d.HoldFor; x.hold == 0 {
 		x.hold = x.targetDuration() * 3 / 2
 	}
 	x.block = d.blockFor(target)
+}
+
+// listedTarget returns the target duration of r's playlist. It exceeds the channel's only while a window from before
+// [publication.resetTarget] is still listed.
+func (r *rendition) listedTarget() int {
+	var longest time.Duration
+	for _, s := range r.log[r.from:] {
+		longest = max(longest, s.Duration)
+	}
+	return max(r.rule.target, sequence.Seconds(longest))
 }
 
 // silence is how long a rendition may publish nothing and still count as running.
@@ -236,15 +218,12 @@ const (
 // step has to wait for more of them.
 func (pub *publication) mergeShort(r *rendition, now time.Time) bool {
 	r.joinBy = time.Time{}
-	first, target := &r.held[0], r.targetDuration()
-	if target < minMergeTarget || pub.rule.target == pub.configuredTarget() || r.feed != nil || first.Duration >= target/maxPerTarget || !isMergeable(first) {
+	first, target := &r.held[0], time.Duration(pub.maxSegment())*time.Second
+	if target < minMergeTarget || pub.maxSegment() == pub.configuredTarget() || r.feed != nil || first.Duration >= target/maxPerTarget || !isMergeable(first) {
 		return true
 	}
-	if 0 < pub.usualTarget && pub.usualTarget < pub.rule.target {
-		return true // the segment that raised it was never on air, and viewers have a shorter one
-	}
 	n, lasts := 1, first.Duration
-	for n < len(r.held) && lasts < target/2 && canMerge(&r.held[n-1], &r.held[n]) && sequence.Seconds(lasts+r.held[n].Duration) <= pub.rule.target {
+	for n < len(r.held) && lasts < target/2 && canMerge(&r.held[n-1], &r.held[n]) && sequence.Seconds(lasts+r.held[n].Duration) <= pub.maxSegment() {
 		lasts += r.held[n].Duration
 		n++
 	}

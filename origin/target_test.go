@@ -27,7 +27,7 @@ func (r *rig) target(name string) int {
 }
 
 // A film's key frames lie farther apart than those of its titles, so that segments are longer
-// than the first ones were: viewers see all of them.
+// than the first ones were: viewers see all of them, and one rise has room for the next too.
 func TestTheTargetDurationRisesWithTheSegmentThatNeedsIt(t *testing.T) {
 	underClock(t, Options{}, func(r *rig) {
 		r.retargets = true
@@ -37,93 +37,126 @@ func TestTheTargetDurationRisesWithTheSegmentThatNeedsIt(t *testing.T) {
 		r.put("x1.ts", "1")
 		r.put("index.m3u8", list(0, "x0.ts", "x1.ts:5.2"))
 		r.put("x2.ts", "2")
-		r.put("index.m3u8", list(0, "x0.ts", "x1.ts:5.2", "x2.ts"))
+		r.put("index.m3u8", list(0, "x0.ts", "x1.ts:5.2", "x2.ts:7"))
 		r.is("shown", r.shown("main"), "0 1 2")
 		// "All Media Playlists [...] MUST have the same Target Duration" (HLSbis 6.2.4).
-		if a, b := r.target("main"), r.target("lo"); a != 5 || b != 5 {
+		if a, b := r.target("main"), r.target("lo"); a != 8 || b != 8 {
 			t.Errorf("the target durations are %d and %d", a, b)
 		}
-		r.logged("channel=c", "target_duration", "file=x1.ts", "level=WARN")
+		r.logged("channel=c", "channels.*.target_duration", "Apple", "file=x1.ts", "level=WARN")
 		if n := r.metric("weir_origin_segments_too_long_total", "c", "raised"); n != 1 {
 			t.Errorf("%v too long segments were counted", n)
 		}
 	})
 }
 
-// One segment with all that was missed during a pause raises the target duration for as long as
-// it is listed; an encoder that makes such segments again and again raises it for good, and one
-// that is started again with shorter ones is believed as well.
-func TestTheTargetDurationFallsWhenNothingNeedsIt(t *testing.T) {
-	underClock(t, Options{}, func(r *rig) {
-		r.retargets = true
-		n := 0
-		push := func(many int, each string) {
-			t.Helper()
-			for range many {
-				r.put(fmt.Sprintf("x%d.ts", n), fmt.Sprint(n))
-				r.put("index.m3u8", list(n, fmt.Sprintf("x%d.ts:%s", n, each)))
-				n++
-				time.Sleep(2 * time.Second)
-			}
-		}
-		push(3, "2")
-		push(1, "7")
-		if got := r.target("main"); got != 7 {
-			t.Errorf("beside a segment of 7 s it is %d", got)
-		}
-		push(20, "2")
-		if got := r.target("main"); got != 2 {
-			t.Errorf("after the only segment of 7 s left it is %d", got)
-		}
-		push(2, "7")
-		push(20, "2")
-		if got := r.target("main"); got != 7 {
-			t.Errorf("of an encoder that makes such segments again and again it is %d", got)
-		}
-		push(320, "2")
-		if got := r.target("main"); got != 2 {
-			t.Errorf("ten minutes after the last of them it is %d", got)
-		}
-		push(2, "7")
-		n = 0
-		r.put("x0.ts", "anew")
-		r.put("index.m3u8", list(0, "x0.ts"))
-		n++
-		push(20, "2")
-		if got := r.target("main"); got != 2 {
-			t.Errorf("after the encoder was started again with short segments it is %d", got)
-		}
-	})
+// A plainEncoder pushes segments that cannot be split, as one encoder under a name such as "@a", or without one.
+type plainEncoder struct {
+	r       *rig
+	encoder string
+	n       int
 }
 
-// A rendition that comes back within the window lists what it had before. The target duration does
-// not fall below that while it is away.
-func TestTheTargetDurationFitsARenditionThatComesBack(t *testing.T) {
-	underClock(t, Options{Defaults: Channel{Window: 5 * time.Minute}}, func(r *rig) {
-		r.retargets = true
-		n := 0
-		push := func(many int, each string, names ...string) {
-			t.Helper()
-			for range many {
-				for _, name := range names {
-					r.put(fmt.Sprintf("%s%d.ts", name, n), fmt.Sprint(n))
-					r.put(name+".m3u8", list(n, fmt.Sprintf("%s%d.ts:%s", name, n, each)))
-				}
-				n++
-				time.Sleep(2 * time.Second)
+// push pushes so many segments of so many seconds, in real time.
+func (p *plainEncoder) push(many, seconds int, header ...string) {
+	p.r.Helper()
+	for range many {
+		name := fmt.Sprintf("x%d.ts", p.n)
+		for _, file := range [][2]string{{name, fmt.Sprint(p.encoder, time.Now())}, {"index.m3u8", list(p.n, fmt.Sprintf("%s:%d", name, seconds))}} {
+			if _, err := p.r.send("PUT", "/ingest/c"+p.encoder+"/"+file[0], strings.NewReader(file[1]), header...); err != nil {
+				p.r.Fatal(err)
 			}
 		}
-		push(3, "2", "hi", "lo")
-		push(1, "12", "lo")
-		push(50, "2", "hi")
-		if status := r.get("/live/c/lo/index.m3u8").status; status != 410 {
-			t.Errorf("the rendition that went is %d", status)
+		p.n++
+		time.Sleep(time.Duration(seconds) * time.Second)
+	}
+}
+
+func (r *rig) hasTarget(when string, want int) {
+	r.Helper()
+	if got := r.target("main"); got != want {
+		r.Errorf("%s the target duration is %d, want %d\n%s", when, got, want, r.log)
+	}
+}
+
+// Apple's players stop at a fall as they do at a rise. Only a channel that was ended forgets what it has learned.
+func TestTheTargetDurationStaysUntilTheChannelIsEnded(t *testing.T) {
+	for _, encoder := range []string{"", "@a"} {
+		for _, configured := range []time.Duration{0, 2 * time.Second} {
+			underClock(t, Options{Defaults: Channel{TargetDuration: configured}}, func(r *rig) {
+				p := &plainEncoder{r: r, encoder: encoder}
+				p.push(6, 2)
+				p.push(1, 7)
+				r.hasTarget("beside a segment of 7 s", 11)
+				p.push(330, 2)
+				r.hasTarget("eleven minutes later", 11)
+				p.n = 0
+				p.push(30, 2)
+				r.hasTarget("after a restart of the encoder", 11)
+				if n := r.metric("weir_origin_segments_too_long_total", "c", "raised"); n != 1 {
+					t.Errorf("%v rises were counted", n)
+				}
+				if err := r.o.End("c"); err != nil {
+					t.Fatal(err)
+				}
+				r.hasTarget("at the end", 11)
+				if err := r.o.Resume("c"); err != nil {
+					t.Fatal(err)
+				}
+				clear(r.books)
+				p.push(6, 2)
+				r.hasTarget("in the next stream", 2)
+			})
 		}
-		push(3, "2", "hi", "lo")
-		if a, b := r.target("hi"), r.target("lo"); a != 12 || b != 12 {
-			t.Errorf("beside a segment of 12 s the target durations are %d and %d", a, b)
+	}
+}
+
+// Viewers play on through a restart of the origin, so what it has learned is kept, also beyond a configured value. A
+// value that the operator has configured since holds at once, or with the next segment where longer ones are listed.
+func TestTheTargetDurationOutlastsARestart(t *testing.T) {
+	f := func(before, after time.Duration, atOnce, later int) {
+		t.Helper()
+		onDisk(t, 81, Options{Defaults: Channel{TargetDuration: before * time.Second}}, func(m *machine) {
+			p := &plainEncoder{r: m.rig}
+			p.push(3, 2)
+			p.push(1, 7)
+			p.push(3, 2)
+			for i, want := range []int{atOnce, later} {
+				m.halt()
+				m.opts.Defaults.TargetDuration = after * time.Second
+				m.again()
+				p.r, m.retargets = m.rig, true
+				m.hasTarget(fmt.Sprintf("from %d to %d, after restart %d", before, after, i), want)
+				p.push(6, 2)
+				m.hasTarget(fmt.Sprintf("from %d to %d, later", before, after), later)
+			}
+		})
+	}
+	f(0, 0, 11, 11)
+	f(2, 2, 11, 11)
+	f(2, 0, 11, 11)
+	f(0, 20, 20, 20)
+	f(0, 8, 8, 8)
+	f(0, 2, 7, 2)
+	f(10, 2, 7, 2)
+}
+
+// The operator of a channel that weir encodes or copies has no FFmpeg to give options to.
+func TestWeirsOwnEncoderGetsNoAdviceForFFmpeg(t *testing.T) {
+	for _, encoder := range []string{"", "@a"} {
+		for _, header := range [][]string{nil, {web.MediaPartTarget, "343ms"}} {
+			underClock(t, Options{}, func(r *rig) {
+				p := &plainEncoder{r: r, encoder: encoder}
+				p.push(6, 2, header...)
+				p.push(3, 12, header...)
+				r.logged("the target duration rises", "channels.*.target_duration")
+				r.logged("reason=target_duration", "channels.*.target_duration")
+				if got, want := strings.Count(r.log.String(), "-hls_time"), 2-len(header); got != want {
+					t.Errorf("-hls_time is advised %d times, want %d:\n%s", got, want, r.log)
+				}
+			})
 		}
-	})
+	}
 }
 
 // The operator's target duration holds where segments can be cut to it; where they cannot, no
@@ -135,37 +168,10 @@ func TestAConfiguredTargetDurationLosesNoPicture(t *testing.T) {
 		r.put("x1.ts", "1")
 		r.put("index.m3u8", list(0, "x0.ts", "x1.ts:8.4"))
 		r.is("shown", r.shown("main"), "0 1")
-		if got := r.target("main"); got != 8 {
+		if got := r.target("main"); got != 12 {
 			t.Errorf("the target duration is %d", got)
 		}
 	})
-}
-
-// What the operator configured since holds after a restart, though another target duration was
-// published before it: a greater one at once, a lesser one as soon as what is listed allows it.
-func TestAConfiguredTargetDurationHoldsAfterARestart(t *testing.T) {
-	tier.Long(t)
-	f := func(before, after time.Duration, atOnce, later int) {
-		t.Helper()
-		onDisk(t, 81, Options{Defaults: Channel{TargetDuration: before}}, func(m *machine) {
-			e := m.encoder(bench.EncoderOptions{Continuous: true})
-			m.run(e, 8)
-			m.halt()
-			m.opts.Defaults.TargetDuration = after
-			m.again()
-			m.retargets = true
-			if got := m.target("180p"); got != atOnce {
-				t.Errorf("from %v to %v: at once it is %d, want %d", before, after, got, atOnce)
-			}
-			m.run(e, 25)
-			if got := m.target("180p"); got != later {
-				t.Errorf("from %v to %v: later it is %d, want %d", before, after, got, later)
-			}
-		})
-	}
-	f(2*time.Second, 6*time.Second, 6, 6)
-	f(6*time.Second, 2*time.Second, 6, 2)
-	f(0, 4*time.Second, 4, 4)
 }
 
 // Chromium's own player reloads once in a target duration and goes on with the last three
@@ -173,7 +179,6 @@ func TestAConfiguredTargetDurationHoldsAfterARestart(t *testing.T) {
 // a time. They come as one, without a picture less.
 func TestShortSegmentsAreGatheredBesideLongOnes(t *testing.T) {
 	inBoth(t, Options{}, func(s *show, e *encoder) {
-		s.follows()
 		step := func(units int) {
 			c := e.Cut(units)
 			e.push(c)
@@ -182,9 +187,6 @@ func TestShortSegmentsAreGatheredBesideLongOnes(t *testing.T) {
 			}
 			e.tell(c)
 			s.pass(time.Duration(units) * bench.Unit)
-		}
-		for range 3 {
-			step(5) // 2 s
 		}
 		for range 3 {
 			step(25) // 10 s
@@ -219,7 +221,6 @@ func TestShortSegmentsAreGatheredBesideLongOnes(t *testing.T) {
 // The last words of an encoder wait for nobody.
 func TestWhatIsGatheredIsPublishedAtTheEnd(t *testing.T) {
 	inBoth(t, Options{Defaults: Channel{EndWithEncoder: true}}, func(s *show, e *encoder) {
-		s.follows()
 		for _, units := range []int{25, 25, 25, 5} {
 			c := e.Cut(units)
 			e.push(c)
@@ -237,8 +238,7 @@ func TestWhatIsGatheredIsPublishedAtTheEnd(t *testing.T) {
 	})
 }
 
-// Where the operator lowers the target duration, segments are cut to it after a restart, as soon as
-// the longer ones that are listed allow it.
+// Where the operator lowers the target duration, segments are cut to it after a restart.
 func TestALowerTargetDurationCutsWhatALongerOneLetPass(t *testing.T) {
 	tier.Long(t)
 	for _, before := range []int{6, 10} {
@@ -273,25 +273,25 @@ func TestALowerTargetDurationCutsWhatALongerOneLetPass(t *testing.T) {
 	}
 }
 
-// One segment without key frames to cut at raises the operator's target duration while it is listed.
-// Those behind it, which can be cut, do not keep it up.
-func TestAConfiguredTargetDurationHoldsAgainAfterASegmentThatCannotBeCut(t *testing.T) {
-	tier.Long(t)
-	tier.Unraced(t)
-	clip := ffmpeg(t, append(lavfi(72), "-f", "hls", "-hls_time", "4", "-hls_list_size", "0", "-hls_segment_filename", "x%d.ts", "index.m3u8")...)
-	underClock(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second, Window: 12 * time.Second}}, func(r *rig) {
-		r.retargets = true
-		for i := range 18 {
-			body, dur := read(t, clip, fmt.Sprintf("x%d.ts", i)), "4.000000"
-			if i == 2 {
-				body, dur = "no media", "8.400000"
+// An encoder is started again with a longer -hls_time. Its segments have key frames to split them at, so the target
+// duration that was learned stays.
+func TestALearnedTargetDurationStaysWhereSegmentsCanBeSplit(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		feed, err := bench.NewFeed(bench.FeedOptions{Ingest: r.o.Ingest(), Channel: "c", TS: true, Units: 5, Rungs: []bench.Rung{{Path: "hi", Source: "hi"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, units := range []int{5, 5, 15, 15, 25, 15} {
+			time.Sleep(time.Duration(units) * bench.Unit)
+			if err := feed.StepOf(t.Context(), units); err != nil {
+				t.Fatal(err)
 			}
-			r.put(fmt.Sprintf("x%d.ts", i), body)
-			r.put("index.m3u8", list(i, fmt.Sprintf("x%d.ts:%s", i, dur)))
-			if got, want := r.target("main"), map[int]int{1: 2, 2: 8, 17: 2}[i]; want != 0 && got != want {
-				t.Errorf("after segment %d it is %d, want %d", i, got, want)
+			if got := r.target("hi"); got != 2 {
+				t.Errorf("after a segment of %d units it is %d", units, got)
 			}
-			time.Sleep(4 * time.Second)
+		}
+		if n := r.metric("weir_origin_segments_too_long_total", "c", "split"); n != 4 {
+			t.Errorf("%v segments were split", n)
 		}
 	})
 }

@@ -79,7 +79,7 @@ func (c *channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 		r = c.pub.addRendition(path)
 	}
 	c.pub.lastPush, r.lastPush, r.final = now, now, p.Final
-	r.bw.Planned = p.BitRate
+	r.bw.Planned, r.managed = p.BitRate, p.PartTarget > 0
 	c.missingInits.Note(path, p, c.pub.store, now)
 	if r.in.NothingUploaded(p) {
 		c.findAlias(path, p)

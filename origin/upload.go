@@ -226,7 +226,7 @@ func (rcv *receiver) receive(ctx context.Context, c *channel, t target, req *web
 	u := &media.Upload{Path: t.path, Generation: gen, Buffer: buf, Cost: buf.Cost(), Digest: taker.digest(), Begun: begun, Done: time.Now(), Probe: media.Inspect(buf)}
 	c.pub.store.Charge(u.Cost)
 	u.FromFFmpeg = u.FromFFmpeg || strings.HasPrefix(req.Header.Get("User-Agent"), "Lavf/")
-	c.pub.remuxer.SplitOnArrival(u, c.pub.configuredTarget())
+	c.pub.remuxer.SplitOnArrival(u, cmp.Or(int(c.pub.splitAbove.Load()), c.pub.configuredTarget()))
 	return u, nil
 }
 

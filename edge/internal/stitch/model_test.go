@@ -20,6 +20,7 @@ var start = time.Date(2026, 3, 1, 20, 0, 0, 0, time.UTC)
 type origin struct {
 	epoch   string
 	low     bool // it lists parts
+	raised  int  // seconds by which its target duration has risen
 	first   uint64
 	entries []entry // the last one is open
 }
@@ -103,8 +104,8 @@ func (o *origin) dropParts(keep int) {
 
 // text returns the playlist, or its delta update.
 func (o *origin) text(delta bool) []byte {
-	m := &playlist.Media{TargetDuration: 2, MediaSequence: o.first, DiscontinuitySequence: o.entries[0].timeline, EmitDiscontinuitySequence: true,
-		Control: &playlist.Control{CanBlockReload: true, CanSkipUntil: 12 * time.Second, PartHoldBack: 3 * partTime}}
+	m := &playlist.Media{TargetDuration: 2 + o.raised, MediaSequence: o.first, DiscontinuitySequence: o.entries[0].timeline, EmitDiscontinuitySequence: true,
+		Control: &playlist.Control{CanBlockReload: true, CanSkipUntil: time.Duration(12+6*o.raised) * time.Second, PartHoldBack: 3 * partTime}}
 	end := o.open().ProgramDateTime.Add(total(o.open().Parts))
 	for i, e := range o.entries {
 		e.Discontinuity = i > 0 && e.timeline != o.entries[i-1].timeline

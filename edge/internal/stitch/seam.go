@@ -126,15 +126,33 @@ func shifted(was *shown, up upstream, by int64, now time.Time) (*shown, Result, 
 		return nil, Result{}, false
 	}
 	m.DiscontinuitySequence = uint64(sequence)
+	kept := keepTarget(&m, was.list)
 	whole, err := playlist.Merge(was.list, &m)
 	if err != nil {
 		return nil, Result{}, false
 	}
 	is := show(was, whole, up, by, now)
+	if kept { // upstream's delta update skips more than viewers were promised
+		return is, Result{Outcome: Kept, List: whole, Publishing: is.name()}, true
+	}
 	if by == 0 && up.added == 0 {
 		return is, Result{}, true
 	}
 	return is, Result{Outcome: Kept, List: &m, Publishing: is.name()}, true
+}
+
+// keepTarget gives m the target duration that was shown if that is longer, and reports whether it is. One origin of a
+// split may have raised it, and Apple's players stop at each change. An origin lowers it only with a new window.
+func keepTarget(m, shown *playlist.Media) bool {
+	if m.TargetDuration >= shown.TargetDuration {
+		return false
+	}
+	if m.TargetDuration = shown.TargetDuration; m.Control != nil && shown.Control != nil {
+		c := *m.Control
+		c.HoldBack, c.CanSkipUntil = shown.Control.HoldBack, shown.Control.CanSkipUntil
+		m.Control = &c
+	}
+	return true
 }
 
 // show returns what is remembered of m, which was made of up by adding by to its discontinuity numbers.
@@ -410,7 +428,7 @@ const partsListed = 3
 func (s *seam) playlist(first uint64, all []playlist.Segment) *playlist.Media {
 	m := *s.up.Media
 	m.MediaSequence, m.DiscontinuitySequence, all[0].Discontinuity = first, uint64(s.ours.timeline(first)), false
-	m.TargetDuration = max(m.TargetDuration, s.ours.TargetDuration)
+	keepTarget(&m, s.ours.Media)
 	m.Segments, m.Partial = all, nil
 	var behind time.Duration
 	if end := len(all) - 1; all[end].URI == "" {

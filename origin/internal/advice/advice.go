@@ -1,7 +1,8 @@
 // Package advice warns about encoder settings that play badly.
 //
 // It warns only of what the pushed media prove, so that an encoder without a warning needs no
-// attention, and each warning names the FFmpeg option that mends it.
+// attention, and each warning names a fix that the channel's operator can apply: an FFmpeg option for their own
+// encoder, and a config key or a setting of the source where weir encodes or copies the channel.
 package advice
 
 import (
@@ -19,7 +20,7 @@ import (
 type Warning struct {
 	Code      string `json:"code"`                // stable, for alerts and scripts
 	Rendition string `json:"rendition,omitempty"` // "": the channel as a whole
-	Text      string `json:"text"`                // what is wrong, and FFmpeg's option that mends it
+	Text      string `json:"text"`                // what is wrong, and how to fix it
 }
 
 const (
@@ -31,6 +32,7 @@ const (
 // A Rendition is what the encoder pushes for one rendition.
 type Rendition struct {
 	Name            string
+	Managed         bool // weir's own encoder pushes it
 	TS              bool // MPEG-TS
 	Packed          bool // audio without a container
 	AAC             bool // and that is AAC
@@ -57,14 +59,39 @@ type Segment struct {
 	Known       bool          // Independent and OpenGOP are known
 }
 
+// A report collects the warnings of a channel.
+type report struct {
+	managed bool
+	found   []Warning
+}
+
+// A fix is what the operator can do about a fault: with an FFmpeg of their own, and where weir's encoder pushes. If
+// the latter is empty they can do nothing there, and get no warning.
+type fix struct{ ffmpeg, managed string }
+
+func (r *report) warn(code, rendition string, f fix, format string, args ...any) {
+	how := f.ffmpeg
+	if r.managed {
+		how = f.managed
+	}
+	if how != "" {
+		r.found = append(r.found, Warning{code, rendition, fmt.Sprintf(format, args...) + how})
+	}
+}
+
+const (
+	orEncode = ", or have weir encode the video (channels.*.ladder with heights, without source)"
+	// maxBurst is how far ahead weir's encoder may date a healthy source that starts with a burst, as Icecast does.
+	maxBurst = time.Minute
+)
+
 // Check returns the warnings for a channel's renditions, ordered by rendition and code. target is
 // the target duration in seconds.
-func Check(all []Rendition, target int) (found []Warning) {
-	warn := func(code, rendition, format string, args ...any) {
-		found = append(found, Warning{code, rendition, fmt.Sprintf(format, args...)})
-	}
+func Check(all []Rendition, target int) []Warning {
+	r := &report{managed: slices.ContainsFunc(all, func(p Rendition) bool { return p.Managed })}
 	if target > 10 {
-		warn("target_duration", "", "the target duration is %d s, and players start late and switch late: Apple recommends 6 s (-hls_time 6)", target)
+		r.warn("target_duration", "", fix{" (-hls_time 6, and then channels.*.target_duration)", ": set channels.*.target_duration, and have the source send key frames that often" + orEncode},
+			"the target duration is %d s, and players start late and switch late: Apple recommends 6 s", target)
 	}
 	sound, aac, pictures := false, false, false
 	for i := range all {
@@ -76,64 +103,70 @@ func Check(all []Rendition, target int) (found []Warning) {
 				aac = aac || strings.HasPrefix(t.Codec, "mp4a.40") && t.Codec != "mp4a.40.34" && t.Codec != "mp4a.40.33"
 			case cmaf.Video:
 				pictures = true
-				p.video(&t, warn)
+				p.video(&t, r)
 			}
 		}
 		if p.LongParts > 0 {
-			warn("part_too_long", p.Name, "%d parts were longer than PART-TARGET, %v, since a chunk was, and players may stall: give all chunks one duration (-frag_duration), or set part_target", p.LongParts, p.PartTarget)
+			r.warn("part_too_long", p.Name, fix{": give all chunks one duration (-frag_duration), or set part_target", ": the source has lost frames or sends few; if that recurs, raise channels.*.part_target or turn channels.*.low_latency off"},
+				"%d parts were longer than PART-TARGET, %v, since a chunk was, and players may stall", p.LongParts, p.PartTarget)
 		}
-		if p.Ahead > 0 {
-			warn("dates_ahead", p.Name, "what is live is dated %v ahead of the clock, so that ad breaks and start-over by time miss: the encoder pushes faster than time passes (-re before -i), or its clock was fast; dates are right again when it is started anew", p.Ahead.Round(time.Second))
+		if p.Ahead > maxBurst || p.Ahead > 0 && !r.managed {
+			r.warn("dates_ahead", p.Name, fix{": the encoder pushes faster than time passes (-re before -i), or its clock was fast; dates are right again when it is started anew", ": have the source send in real time, and run NTP on the machine that encodes"},
+				"what is live is dated %v ahead of the clock, so that ad breaks and start-over by time miss", p.Ahead.Round(time.Second))
 		}
 		if p.Behind > 0 {
-			warn("dates_behind", p.Name, "what is live is dated %v behind the clock, and ad breaks, start-over and recordings go by these dates: set the clock of the encoder's machine, or give it less to encode if it is too slow, unless it is meant so", p.Behind.Round(time.Second))
+			r.warn("dates_behind", p.Name, fix{": set the clock of the encoder's machine, or give it less to encode if it is too slow, unless it is meant so", ": run NTP on the machine that encodes or, if it is too slow, choose a faster channels.*.preset or a smaller channels.*.ladder"},
+				"what is live is dated %v behind the clock, and ad breaks, start-over and recordings go by these dates", p.Behind.Round(time.Second))
 		}
 		sound = sound || p.Packed
 		aac = aac || p.AAC
-		p.segments(target, warn)
+		p.segments(target, r)
 		if p.TrackDelay >= outOfStep {
-			warn("edit_list", p.Name, "a track begins %v later than its fragments say, which browsers do not heed: picture, sound and captions are out of step by as much; have FFmpeg write the true times (-hls_segment_options movflags=+frag_discont)", p.TrackDelay.Round(10*time.Millisecond))
+			r.warn("edit_list", p.Name, fix{ffmpeg: "; have FFmpeg write the true times (-hls_segment_options movflags=+frag_discont)"},
+				"a track begins %v later than its fragments say, which browsers do not heed: picture, sound and captions are out of step by as much", p.TrackDelay.Round(10*time.Millisecond))
 		}
 		if p.UntimedCaptions {
-			warn("captions_untimed", p.Name, "captions do not say when they are to be shown (no X-TIMESTAMP-MAP), and the media do not tell: they may be shown too early; have the encoder write it, or push fragmented MP4 (-hls_segment_type fmp4)")
+			r.warn("captions_untimed", p.Name, fix{ffmpeg: "; have the encoder write it, or push fragmented MP4 (-hls_segment_type fmp4)"},
+				"captions do not say when they are to be shown (no X-TIMESTAMP-MAP), and the media do not tell: they may be shown too early")
 		}
 	}
 	switch {
 	case pictures && !sound:
-		warn("no_audio", "", "no rendition has sound: if it is not meant so, map it (-map 0:a -c:a aac)")
+		r.warn("no_audio", "", fix{"map it (-map 0:a -c:a aac)", "turn on the source's audio"}, "no rendition has sound: if it is not meant so, ")
 	case sound && !aac:
-		warn("no_aac", "", "no rendition has AAC sound, which is what every player plays: add one (-c:a aac)")
+		r.warn("no_aac", "", fix{ffmpeg: ": add one (-c:a aac)"}, "no rendition has AAC sound, which is what every player plays")
 	}
-	found = append(found, unaligned(all, target)...)
-	slices.SortStableFunc(found, func(a, b Warning) int {
+	unaligned(all, target, r)
+	slices.SortStableFunc(r.found, func(a, b Warning) int {
 		return cmp.Or(cmp.Compare(a.Rendition, b.Rendition), cmp.Compare(a.Code, b.Code))
 	})
-	return slices.CompactFunc(found, func(a, b Warning) bool { return a.Code == b.Code && a.Rendition == b.Rendition })
+	return slices.CompactFunc(r.found, func(a, b Warning) bool { return a.Code == b.Code && a.Rendition == b.Rendition })
 }
 
 // video checks a video track.
-func (p *Rendition) video(t *cmaf.Track, warn func(code, rendition, format string, args ...any)) {
+func (p *Rendition) video(t *cmaf.Track, r *report) {
 	kind, _, _ := strings.Cut(t.Codec, ".")
 	switch {
 	case kind == "hev1" || kind == "avc3":
 		want := map[string]string{"hev1": "hvc1", "avc3": "avc1"}[kind]
-		warn("sample_entry", p.Name, "the sample entry is %s, which Apple's players do not play: use %s (-tag:v %s)", kind, want, want)
+		r.warn("sample_entry", p.Name, fix{" (-tag:v " + want + ")", " at the source" + orEncode}, "the sample entry is %s, which Apple's players do not play: use %s", kind, want)
 	case kind == "hvc1" && p.TS:
-		warn("hevc_in_ts", p.Name, "HEVC is in MPEG-TS, which Apple's players do not play: use fragmented MP4 (-hls_segment_type fmp4 -tag:v hvc1)")
+		r.warn("hevc_in_ts", p.Name, fix{ffmpeg: ": use fragmented MP4 (-hls_segment_type fmp4 -tag:v hvc1)"}, "HEVC is in MPEG-TS, which Apple's players do not play")
 	}
 	if t.Protected && !p.HasKey {
-		warn("no_key", p.Name, "the media are encrypted, and no EXT-X-KEY in the encoder's playlist says where players get the key")
+		r.warn("no_key", p.Name, fix{", and no EXT-X-KEY in the encoder's playlist says where players get the key", ": turn off encryption at the source"}, "the media are encrypted")
 	}
 	if t.Width%2 != 0 || t.Height%2 != 0 {
-		warn("odd_resolution", p.Name, "the resolution is %dx%d, and decoders in hardware want even numbers (-vf \"scale=trunc(iw/2)*2:trunc(ih/2)*2\")", t.Width, t.Height)
+		r.warn("odd_resolution", p.Name, fix{` (-vf "scale=trunc(iw/2)*2:trunc(ih/2)*2")`, ": change it at the source" + orEncode},
+			"the resolution is %dx%d, and decoders in hardware want even numbers", t.Width, t.Height)
 	}
 	if p.FrameRate == 0 && t.FrameRate == 0 && len(p.Segments) >= 3 {
-		warn("no_frame_rate", p.Name, "the frame rate is not told, and the multivariant playlist has no FRAME-RATE (-r 25)")
+		r.warn("no_frame_rate", p.Name, fix{ffmpeg: " (-r 25)"}, "the frame rate is not told, and the multivariant playlist has no FRAME-RATE")
 	}
 }
 
 // segments checks key frames and durations.
-func (p *Rendition) segments(target int, warn func(code, rendition, format string, args ...any)) {
+func (p *Rendition) segments(target int, r *report) {
 	dependent, open, off := 0, 0, 0
 	var worst Segment
 	for _, s := range p.Segments {
@@ -150,7 +183,8 @@ func (p *Rendition) segments(target int, warn func(code, rendition, format strin
 		}
 	}
 	if open > 0 {
-		warn("open_gop", p.Name, "%d of the newest %d segments begin with pictures that refer to the segment before, and browsers can neither start nor switch there (-flags +cgop, -x264-params open-gop=0)", open, len(p.Segments))
+		r.warn("open_gop", p.Name, fix{" (-flags +cgop, -x264-params open-gop=0)", ": have the source send closed GOPs" + orEncode},
+			"%d of the newest %d segments begin with pictures that refer to the segment before, and browsers can neither start nor switch there", open, len(p.Segments))
 	}
 	if dependent > 0 {
 		options := "-sc_threshold 0 -force_key_frames \"expr:gte(t,n_forced*T)\", with T of -hls_time"
@@ -158,17 +192,19 @@ func (p *Rendition) segments(target int, warn func(code, rendition, format strin
 			g := int(p.FrameRate*float64(target) + 0.5)
 			options = fmt.Sprintf("-sc_threshold 0 -g %d -keyint_min %d -hls_time %d", g, g, target)
 		}
-		warn("no_key_frame", p.Name, "%d of the newest %d segments do not begin with a key frame, and players can neither start nor switch there (%s)", dependent, len(p.Segments), options)
+		r.warn("no_key_frame", p.Name, fix{" (" + options + ")", fmt.Sprintf(": unless key frames were lost on their way, have the source send one every %d s, raise channels.*.target_duration", target) + orEncode},
+			"%d of the newest %d segments do not begin with a key frame, and players can neither start nor switch there", dependent, len(p.Segments))
 	}
 	if off > 0 {
-		warn("durations", p.Name, "%d of the newest %d segments do not last what the encoder says, by up to %v (%v instead of %v): mend the input's time stamps (-fps_mode cfr, -fflags +genpts)",
+		r.warn("durations", p.Name, fix{ffmpeg: ": fix the input's time stamps (-fps_mode cfr, -fflags +genpts)"},
+			"%d of the newest %d segments do not last what the encoder says, by up to %v (%v instead of %v)",
 			off, len(p.Segments), (worst.Declared - worst.Measured).Abs().Round(time.Millisecond), worst.Measured.Round(time.Millisecond), worst.Declared.Round(time.Millisecond))
 	}
 }
 
 // unaligned compares where the segments of renditions with pictures begin: players switch
 // between them there.
-func unaligned(all []Rendition, target int) (found []Warning) {
+func unaligned(all []Rendition, target int, r *report) {
 	var first *Rendition
 	for i := range all {
 		p := &all[i]
@@ -194,10 +230,8 @@ func unaligned(all []Rendition, target int) (found []Warning) {
 			}
 		}
 		if apart > 0 {
-			found = append(found, Warning{"unaligned", p.Name, fmt.Sprintf(
-				"%d of %d segments begin elsewhere than those of %s, and switching between them stutters: give all the same key frames (-sc_threshold 0 -force_key_frames \"expr:gte(t,n_forced*%d)\")",
-				apart, of, first.Name, target)})
+			r.warn("unaligned", p.Name, fix{ffmpeg: fmt.Sprintf(`: give all the same key frames (-sc_threshold 0 -force_key_frames "expr:gte(t,n_forced*%d)")`, target)},
+				"%d of %d segments begin elsewhere than those of %s, and switching between them stutters", apart, of, first.Name)
 		}
 	}
-	return found
 }

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +38,12 @@ func TestWarningsNameTheFaultAndItsOption(t *testing.T) {
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%v, want %s", got, want)
+		}
+		a.Managed, b.Managed = true, true
+		for _, w := range Check([]Rendition{a, b}, target) {
+			if regexp.MustCompile(`[ (]-[a-z]|FFmpeg`).MatchString(w.Text) {
+				t.Errorf("where weir encodes: %s", w.Text)
+			}
 		}
 	}
 	both := func(change func(p *Rendition)) func(a, b *Rendition) {
@@ -82,4 +89,13 @@ func TestWarningsNameTheFaultAndItsOption(t *testing.T) {
 	})
 	f("", 2, shift(time.Minute)) // they have nothing in common yet
 	f("", 2, func(a, b *Rendition) { shift(time.Second)(a, b); b.Tracks = b.Tracks[1:] })
+}
+
+// A radio station that starts with a burst is healthy, and the operator who relays it cannot change it.
+func TestABurstIsNoFaultWhereWeirEncodes(t *testing.T) {
+	for ahead, want := range map[time.Duration]int{6 * time.Second: 0, time.Hour: 1} {
+		if got := Check([]Rendition{{Name: "a", Managed: true, Ahead: ahead}}, 2); len(got) != want {
+			t.Errorf("%v ahead: %v", ahead, got)
+		}
+	}
 }

@@ -95,7 +95,7 @@ func TestAnOriginThatWasCutOffGoesOnWithoutItsPeer(t *testing.T) {
 	})
 }
 
-// The loser of a split keeps a long segment, and the target duration that this needs, until it has left the playlist.
+// The loser of a split has raised its target duration. That never falls, so the winner adopts it.
 func TestTheLoserOfASplitKeepsItsTargetDuration(t *testing.T) {
 	inPair(t, origin.Channel{}, func(w *world) {
 		ts.push(w, "c@a", 0, w.a)
@@ -107,21 +107,56 @@ func TestTheLoserOfASplitKeepsItsTargetDuration(t *testing.T) {
 		b.stop()
 		time.Sleep(4 * time.Second)
 		w.outage(b.feed, 15)
+		w.rises = true
 		ts.watch(w, w.a)
 		time.Sleep(7 * time.Second)
 		asks := func(want time.Duration) {
 			for range 30 {
 				_, text := w.b.get("/live/c/hi/index.m3u8")
 				is(t, text, strings.Contains(text, fmt.Sprintf("TARGETDURATION:%v\n", want.Seconds())), true)
-				has(t, "the playlist", text, "CAN-BLOCK-RELOAD")
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
-		asks(3 * target)
+		asks(9 * time.Second)
+		is(t, "the winner's target duration", w.a.stream().TargetDuration, target)
 		w.set(func() { w.cut = false })
-		asks(3 * target)
-		is(t, "leader", w.leader(), w.a)
+		asks(9 * time.Second)
 		time.Sleep(time.Minute)
+		is(t, "leader", w.leader(), w.a)
+		asks(9 * time.Second)
+		w.same(ts.playlists()...)
+	})
+}
+
+// What a pair has learned outlasts a restart of each origin. A value that the operator configures, with one restart
+// after the other, replaces it on both.
+func TestAPairKeepsItsTargetDurationUntilOneIsConfigured(t *testing.T) {
+	inWorld(t, origin.Channel{}, func(w *world) {
+		for _, n := range []*node{w.a, w.b} {
+			n.withDisk()
+			n.start()
+		}
+		e := ts.push(w, "c@a", 0, w.a, w.b)
+		time.Sleep(9 * time.Second)
+		e.stop()
+		time.Sleep(6 * time.Second)
+		w.outage(e.feed, 15)
+		ts.push(w, "c@a", 1, w.a, w.b)
+		for _, configured := range []time.Duration{0, target} {
+			for _, n := range []*node{w.a, w.b} {
+				time.Sleep(time.Minute)
+				if configured == 0 || n == w.a {
+					is(t, "the target duration", n.stream().TargetDuration, 9*time.Second)
+					w.same(ts.playlists()...)
+				}
+				n.kill()
+				n.opts.Defaults.TargetDuration = configured
+				n.start()
+			}
+		}
+		time.Sleep(time.Minute)
+		_, text := w.a.get("/live/c/hi/index.m3u8")
+		has(t, "the playlist", text, "TARGETDURATION:2\n")
 		w.same(ts.playlists()...)
 	})
 }

@@ -43,6 +43,10 @@ type Holding struct {
 	Batch      int64                       `json:"batch"` // bytes of media that it takes in one update
 	Renditions map[string]RenditionHolding `json:"renditions,omitempty"`
 
+	// As in [recording.ChannelState]. Older releases send neither.
+	Target       int       `json:"target,omitempty"`
+	TargetChosen time.Time `json:"target_chosen,omitzero"`
+
 	// After a split:
 	Watched bool                 `json:"watched,omitempty"` // viewers have seen what it published alone
 	Idle    time.Duration        `json:"idle,omitempty"`    // since its last media

@@ -69,7 +69,7 @@ func (w *world) watch(rendition string, nodes ...*node) *viewer {
 	dir := "/live/c/" + rendition + "/"
 	var from *node
 	var seen string
-	book := &bench.Rulebook{Fetch: func(uri string) error { return from.fetch(dir + uri) }}
+	book := &bench.Rulebook{Follows: w.rises, Fetch: func(uri string) error { return from.fetch(dir + uri) }}
 	w.launch(&encoder{}, func(ctx context.Context) {
 		time.Sleep(71 * time.Millisecond) // between the moments at which anything else happens
 		for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {

@@ -29,6 +29,7 @@ type world struct {
 	a, b  *node
 	ctx   context.Context
 	tasks sync.WaitGroup
+	rises bool // viewers put up with a target duration that rises
 
 	mu       sync.Mutex
 	cut      bool          // the link drops everything

@@ -37,6 +37,10 @@ type ChannelState struct {
 	CueKnown bool          `json:"cue_known,omitempty"`
 	Expected *Expected     `json:"expected,omitempty"`
 
+	// When Target was last learned or configured, and the seconds that the config had then (0: none).
+	TargetChosen     time.Time `json:"target_chosen,omitzero"`
+	TargetConfigured int       `json:"target_configured,omitempty"`
+
 	// What the operator made of it.
 	State     string    `json:"state,omitempty"` // "": live
 	StateAt   time.Time `json:"state_at,omitzero"`

@@ -1,6 +1,6 @@
 // Package remux makes publishable copies of uploads that cannot be published as they are.
 //
-// A segment that is longer than a configured target duration is split at its key frames. Each piece
+// A segment that is longer than the target duration is split at its key frames. Each piece
 // starts with the program tables in force (MPEG-TS) or at a moof (fragmented MP4), and holds whole
 // units of every track.
 package remux
@@ -30,8 +30,8 @@ type Remuxer struct {
 	Store *uploads.Store // of the channel, which is charged for the copies
 }
 
-// MaxPieces bounds the pieces into which a segment that is too long is split.
-const MaxPieces = 64
+// maxPieces bounds the pieces into which a segment that is too long is split.
+const maxPieces = 64
 
 // planCuts plans how to split a segment of duration dur into as few pieces as possible, each of which begins
 // with a key frame and is no longer than target seconds, rounded as in HLS. nil: it is not possible. The
@@ -54,7 +54,7 @@ func planCuts(keys []cmaf.KeyFrame, start, dur time.Duration, target int) []medi
 				next = media.Cut{Offset: keys[i].Cut, Start: from}
 			}
 		}
-		if next.Start == 0 || len(pieces) == MaxPieces {
+		if next.Start == 0 || len(pieces) == maxPieces {
 			return nil
 		}
 		last.Duration = next.Start - last.Start
@@ -111,9 +111,9 @@ func (m *Remuxer) pieces(u *media.Upload, cuts []media.Cut) []*media.Upload {
 	return pieces
 }
 
-// SplitOnArrival splits an upload that is longer than the configured target duration as soon as it is complete,
-// before a viewer can wait for it, by the duration that its bytes tell. target is in seconds; 0: none
-// is configured.
+// SplitOnArrival splits an upload that is longer than the target duration as soon as it is complete,
+// before a viewer can wait for it, by the duration that its bytes tell. target is in seconds; 0: it is
+// not known.
 func (m *Remuxer) SplitOnArrival(u *media.Upload, target int) {
 	if target == 0 || sequence.Seconds(u.End-u.Start) <= target {
 		return
@@ -123,15 +123,14 @@ func (m *Remuxer) SplitOnArrival(u *media.Upload, target int) {
 	}
 }
 
-// Split returns the step in pieces no longer than target seconds; nil: it cannot be split, or only into
-// more than most.
-func (m *Remuxer) Split(s *sequence.Step, target, most int) []sequence.Step {
+// Split returns the step in pieces no longer than target seconds; nil: it cannot be split.
+func (m *Remuxer) Split(s *sequence.Step, target int) []sequence.Step {
 	u := s.Upload
 	if s.Init != nil && u.Format == media.FMP4 {
 		u.Complete(s.Init.Probe.Init)
 	}
 	cuts := planCuts(u.KeyFrames, u.Start, s.Duration, target)
-	if !u.Timed || s.Tags.Encrypted() || cuts == nil || len(cuts) > most {
+	if !u.Timed || s.Tags.Encrypted() || cuts == nil {
 		return nil
 	}
 	same := func(a, b media.Cut) bool { return a.Offset == b.Offset }

@@ -64,7 +64,7 @@ func FuzzDivide(f *testing.F) {
 			}
 			total += c.Duration
 		}
-		if pieces != nil && total != dur || len(pieces) > MaxPieces {
+		if pieces != nil && total != dur || len(pieces) > maxPieces {
 			t.Errorf("%d pieces of %v in all, of %v", len(pieces), total, dur)
 		}
 	})
