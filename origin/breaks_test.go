@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"encoding/base64"
 	"fmt"
 	"regexp"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/scte35/scte35test"
 	"weir/playlist"
 )
 
@@ -95,7 +97,33 @@ func TestMarkedBreaksAreDateRanges(t *testing.T) {
 	f("two without ends", "8s(4s)+4s 20s(4s)+4s", map[int]string{4: "#EXT-X-CUE-OUT:4", 10: "#EXT-X-CUE-OUT:4"})
 	f("joined in the middle", "2s(8s)+8s", cont(map[int]string{5: "#EXT-X-CUE-IN"}, 2, 5))
 	f("a message alone", "8s(30s)+8s 0xFC 0xFC", map[int]string{4: strings.TrimSpace(out), 8: strings.TrimSpace(in)})
+	f("splices without key frames", "7.5s(8s)+9s", map[int]string{4: "#EXT-X-CUE-OUT:8\n#EXT-X-SPLICE-LATE:0.5", 9: "#EXT-X-CUE-IN\n#EXT-X-SPLICE-LATE:1.5"})
+	f("a short one", "8s+1s", map[int]string{4: "#EXT-X-CUE-OUT", 5: "#EXT-X-CUE-IN\n#EXT-X-SPLICE-LATE:1.2"})
+	f("an end before its last mark", "8s(8s)+8s", cont(map[int]string{4: "#EXT-X-CUE-OUT:8", 10: "#EXT-X-CUE-IN\n#EXT-X-SPLICE-LATE:4"}, 5, 10))
+	signal := func(id uint32) string {
+		return "#EXT-OATCLS-SCTE35:" + base64.StdEncoding.EncodeToString(scte35test.Signal(0, scte35test.Segmentation(id, 0x10, 0)))
+	}
+	f("two other messages", "8s+0s 0xFC 8s+0s 0xFC", map[int]string{4: signal(1) + "\n" + signal(2)})
 	f("still on", "40s(30s)", map[int]string{20: "#EXT-X-CUE-OUT:30"})
+}
+
+// A feed has so many other messages that a long window cannot list them all. Its breaks are listed all the same.
+func TestOtherMessagesLeaveRoomForBreaks(t *testing.T) {
+	underClock(t, Options{Defaults: Channel{Window: time.Hour, Retention: time.Hour}}, func(r *rig) {
+		t0, marks := time.Now(), map[int]string{30: "#EXT-X-CUE-OUT:8"}
+		for id := range 300 {
+			marks[id/10] = strings.TrimSpace(marks[id/10] + "\n#EXT-OATCLS-SCTE35:" + base64.StdEncoding.EncodeToString(scte35test.Signal(0, scte35test.Segmentation(uint32(id), 0x10, 0))))
+		}
+		for n := 1; n <= 31; n++ {
+			r.put(fmt.Sprintf("x%d.ts", n-1), fmt.Sprint(n-1))
+			r.put("index.m3u8", markedWindow("x", t0, n, marks))
+			time.Sleep(2 * time.Second)
+		}
+		if d := r.media("main").DateRanges; d[len(d)-1].Planned == nil {
+			t.Errorf("the last of %d ranges is %+v", len(d), d[len(d)-1])
+		}
+		r.logged("level=WARN", "reason=too_many_date_ranges")
+	})
 }
 
 // A break that is on while the origin dies is one break afterwards, though its encoder pushes the

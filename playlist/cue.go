@@ -68,6 +68,16 @@ func markOf(name, value string) string {
 	return "#" + name + ":" + value
 }
 
+// SplitMarks returns the marks among tags that are separated by spaces, within the limits of one segment.
+func SplitMarks(tags string) (marks []string) {
+	for tag := range strings.FieldsSeq(tags) {
+		if name, value := syntax.SplitTag(tag); isMark(name) && len(marks) < maxMarks && len(tag) <= maxMarkBytes {
+			marks = append(marks, strings.Clone(markOf(name, value)))
+		}
+	}
+	return marks
+}
+
 // appendMarks writes the marks that can be read again.
 func appendMarks(dst []byte, marks []string) []byte {
 	for _, m := range marks[:min(len(marks), maxMarks)] {

@@ -86,7 +86,6 @@ type inForce struct {
 // appendSegment writes a complete segment, with its parts if they are listed.
 func (now *inForce) appendSegment(dst []byte, s *Segment, parts bool) []byte {
 	dst = now.appendHead(dst, s)
-	dst = appendMarks(dst, s.Marks)
 	if parts {
 		dst = appendParts(dst, s.Parts)
 	}
@@ -133,7 +132,7 @@ func (now *inForce) appendHead(dst []byte, s *Segment) []byte {
 		dst = appendLine(dst, "#EXT-X-BITRATE:", uint64(s.Bitrate))
 		now.bitrate = s.Bitrate
 	}
-	return dst
+	return appendMarks(dst, s.Marks)
 }
 
 // appendKeys writes the tags that make want apply.

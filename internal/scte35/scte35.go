@@ -64,7 +64,7 @@ func Decode(section []byte) (m Message, err error) {
 			m, err = Message{}, fmt.Errorf("the message is malformed: %v", r)
 		}
 	}()
-	silence.Do(func() { scte35.Logger = log.New(io.Discard, "", 0) })
+	silence()
 	// The library returns what it has read along with an error. It takes spare bytes for a fault, and also a
 	// splice_insert that cancels, from which it reads four bytes too many.
 	s, err := scte35.DecodeBytes(section)
@@ -85,7 +85,7 @@ func Decode(section []byte) (m Message, err error) {
 }
 
 // silence keeps the library from writing to standard error.
-var silence sync.Once
+var silence = sync.OnceFunc(func() { scte35.Logger = log.New(io.Discard, "", 0) })
 
 // levels has the segmentation_type_id of each start of a break, with its Level. The next ID is its end.
 var levels = map[uint32]int{

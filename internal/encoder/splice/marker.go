@@ -43,7 +43,10 @@ func (m Marker) Mark(b Boundary) Marks {
 	events := x.After.follow(b)
 	on := &x.After
 	for _, e := range events {
-		late := max(0, b.At-e.at)
+		late := b.At - e.at
+		if late < oneFrame {
+			late = 0
+		}
 		switch date := b.Date.Add(-late); {
 		case e.Kind == scte35.In && !on.began.IsZero() && date.After(on.began):
 			x.end(e.message, late)

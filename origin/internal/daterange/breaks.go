@@ -2,6 +2,7 @@ package daterange
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -60,8 +61,10 @@ func (b *Breaks) Mark(m Marking, list []Marked) (changed bool, ignored []error) 
 			x.unmarked(s.At)
 			continue
 		}
-		for _, cue := range playlist.ReadCues(s.Marks) {
-			x.cue(s.At, &cue)
+		cues := playlist.ReadCues(s.Marks)
+		for i := range cues {
+			another := slices.ContainsFunc(cues[i+1:], func(c playlist.Cue) bool { return c.Kind == playlist.CueOut })
+			x.cue(s.At.Add(-cues[i].Late), &cues[i], another)
 		}
 	}
 	return x.changed, x.ignored
@@ -75,8 +78,8 @@ type marking struct {
 	ignored []error
 }
 
-// cue takes in one mark of a segment that begins at at.
-func (x *marking) cue(at time.Time, cue *playlist.Cue) {
+// cue takes in one mark of a splice at that date. another: a later mark of its segment begins a break.
+func (x *marking) cue(at time.Time, cue *playlist.Cue, another bool) {
 	on := x.breakAt(at)
 	switch cue.Kind {
 	case playlist.CueOut:
@@ -90,15 +93,37 @@ func (x *marking) cue(at time.Time, cue *playlist.Cue) {
 		x.begin(on, at, cue)
 	case playlist.CueCont:
 		x.b.by, x.b.steps, x.Speaks = x.Rendition, true, true
-		x.begin(on, at.Add(-cue.Elapsed), cue)
+		began := at.Add(-cue.Elapsed)
+		if was := x.breakAt(began); cue.Elapsed > 0 && was != nil && was.Start.Sub(began).Abs() <= x.near() {
+			on = was // another rendition may have ended it, if this is its last segment and short
+		}
+		x.begin(on, began, cue)
 	case playlist.CueIn:
-		if on != nil && on.Start.Before(at.Add(-x.near())) && on.Duration == nil {
+		if on != nil && on.Duration == nil && (on.Start.Before(at.Add(-x.near())) || on.Start.Before(at) && !another) {
 			x.end(on, at, cue.Splice)
 		}
 	default:
-		point := time.Duration(0)
-		x.put(playlist.DateRange{ID: signalID + at.UTC().Format(breakForm), Class: breakClass, Start: at, Duration: &point, SCTE35Cmd: cue.Splice})
+		x.signal(at, cue.Splice)
 	}
+}
+
+// signal lists a message that is not about a break, once for all renditions. Such messages can come every few seconds,
+// and leave half of the set to breaks.
+func (x *marking) signal(at time.Time, message string) {
+	set := x.b.set
+	if slices.ContainsFunc(set.list, func(d Range) bool { return d.SCTE35Cmd == message && d.Start.Sub(at).Abs() <= x.near() }) {
+		return
+	}
+	if len(set.list) >= maxRanges/2 || size(set.list) >= maxBytes/2 {
+		x.ignored = append(x.ignored, set.errFull(set.list))
+		return
+	}
+	stem := signalID + at.UTC().Format(breakForm)
+	id := stem
+	for n := 2; indexOf(set.list, id) >= 0; n++ {
+		id = stem + "-" + strconv.Itoa(n)
+	}
+	x.put(playlist.DateRange{ID: id, Class: breakClass, Start: at, Duration: new(time.Duration), SCTE35Cmd: message})
 }
 
 // unmarked takes in a segment without marks: it says that a break is over whose encoder marks it no more.

@@ -23,6 +23,7 @@ type Upload struct {
 	Begun      time.Time // when the upload began
 	Done       time.Time // when its last byte arrived
 	Date       time.Time // of its first frame, by an encoder that says it with the upload; zero: none
+	Marks      []string  // tags of ad breaks before it, likewise
 	Probe
 	Cuts     []Cut     // where it is split, if it is too long
 	Pieces   []*Upload // what it is split into
