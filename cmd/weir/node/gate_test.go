@@ -66,6 +66,27 @@ func TestReloadAppliesToRunningStream(t *testing.T) {
 	})
 }
 
+type countingStream struct{ io.Reader }
+
+func (countingStream) Datagrams() (lost, late int64) { return 3, 1 }
+
+// An input's health has the counts of an SRT publisher, and none of an RTMP publisher.
+func TestLimitedStreamKeepsItsDatagramCounts(t *testing.T) {
+	g := &gate{publishers: func() []origin.Publisher { return []origin.Publisher{{Name: "studio", Secret: "s1"}} }}
+	for stream, want := range map[io.Reader]string{countingStream{}: "3 1", strings.NewReader(""): ""} {
+		got := ""
+		err := g.limit(publish.Session{Channel: "news", Publisher: "studio"}, stream, func(r io.Reader) error {
+			if c, ok := r.(publish.DatagramCounter); ok {
+				got = fmt.Sprint(c.Datagrams())
+			}
+			return nil
+		})
+		if err != nil || got != want {
+			t.Errorf("%T: %q, %v", stream, got, err)
+		}
+	}
+}
+
 // A second weir on the same SRT port would receive the packets of the first one's publishers.
 func TestSRTPortInUseNamesConfigKey(t *testing.T) {
 	open := func(address string) (*Node, error) {

@@ -1,10 +1,12 @@
 package publish
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -22,60 +24,103 @@ var (
 // errPlay is the error for a client that wants to watch.
 var errPlay = errors.New("weir accepts only publishers by this protocol: viewers use HLS")
 
-// ParseKey reads SECRET, CHANNEL/SECRET, CHANNEL?key=SECRET, and the access control syntax of SRT,
-// #!::r=CHANNEL,s=SECRET,m=publish. It ignores surrounding white space. Errors do not
-// quote the key.
-func ParseKey(s string) (Key, error) {
+// streamIDForms is for errors about a streamid.
+const streamIDForms = "a streamid is KEY, #!::r=KEY,m=publish, #!::r=CHANNEL,s=SECRET, publish:KEY or publish/live/KEY, " +
+	"where KEY is SECRET, CHANNEL/SECRET or CHANNEL?key=SECRET"
+
+// parseKey returns what a stream key or streamid may mean, the likeliest first: vendors fill the same fields in
+// different ways, and only the secret shows which is meant. Errors do not quote the key.
+func parseKey(s string) ([]Key, error) {
 	if plain, err := url.PathUnescape(s); err == nil {
 		s = plain // FFmpeg 5 sends the streamid as it stands in the URL
 	}
 	s = strings.TrimSpace(s)
-	k := Key{Secret: s}
-	if list, ok := strings.CutPrefix(s, "#!::"); ok {
-		var err error
-		if k, err = parseAccessControl(list); err != nil {
-			return Key{}, err
-		}
-	} else if path, query, ok := strings.Cut(s, "?"); ok {
-		k = Key{Channel: strings.Trim(path, "/")}
-		for field := range strings.SplitSeq(query, "&") {
-			if value, ok := strings.CutPrefix(field, "key="); ok {
-				k.Secret = value
-			}
-		}
-	} else if channel, secret, ok := strings.Cut(s, "/"); ok {
-		k = Key{channel, secret}
+	f := streamIDFields(s)
+	if mode, ok := f["m"]; ok && !strings.EqualFold(mode, "publish") {
+		return nil, fmt.Errorf("the mode must be publish (m=publish): %w", errPlay)
 	}
-	switch {
-	case k.Secret == "":
-		return Key{}, errors.New("there is no secret in the stream key: SECRET, CHANNEL/SECRET or CHANNEL?key=SECRET")
-	case !secretText.MatchString(k.Secret):
-		return Key{}, errors.New("the secret in the stream key has other characters than letters, digits and . _ ~ -, or more than 256")
-	case k.Channel != "" && !channelName.MatchString(k.Channel):
-		return Key{}, errors.New("the channel in the stream key is not a name of lower-case letters, digits, - and _, 64 at most")
+	secret := cmp.Or(secretOf(f), f["s"])
+	resource := f["r"]
+	if resource == "" && (strings.Contains(f["h"], "/") || secret == "" && f["u"] == "") {
+		resource = f["h"] // older SRS servers ask for it there
 	}
-	return k, nil
+	path, query, hasQuery := strings.Cut(resource, "?")
+	if hasQuery {
+		secret, path = cmp.Or(secretOf(splitFields(query, "&")), secret), strings.Trim(path, "/")
+	}
+	// What precedes the last two elements of the path is a host or an application.
+	elements := strings.Split("/"+path, "/")
+	before, last := elements[len(elements)-2], elements[len(elements)-1]
+
+	var all []Key
+	if secret != "" || hasQuery {
+		all = append(all, Key{last, secret})
+	}
+	if !hasQuery {
+		// The manuals of other servers have these applications where weir has the channel.
+		isApp := before == "live" || before == "_definst_"
+		if !isApp || s == "live/"+last {
+			all = append(all, Key{before, last})
+		}
+		if isApp {
+			all = append(all, Key{"", last})
+		}
+		if user := f["u"]; user != "" {
+			all = append(all, Key{last, user})
+		}
+	}
+	err := all[0].check()
+	if all = slices.DeleteFunc(all, func(k Key) bool { return k.check() != nil }); len(all) == 0 {
+		return nil, err
+	}
+	return all, nil
 }
 
-// parseAccessControl reads what follows #!:: in a streamid. Of the standard keys only r (resource), s
-// (session ID) and m (mode) matter here.
+// streamIDFields returns the fields of a streamid by their names in SRT's access control: r (resource), s (session,
+// which servers use for the password), u (user), h (host) and m (mode). Any other text is a resource.
 // https://github.com/Haivision/srt/blob/master/docs/features/access-control.md
-func parseAccessControl(list string) (k Key, err error) {
-	for field := range strings.SplitSeq(list, ",") {
-		name, value, ok := strings.Cut(field, "=")
-		if !ok {
-			return Key{}, errors.New("a field of the streamid is not NAME=VALUE")
+func streamIDFields(s string) map[string]string {
+	if list, ok := strings.CutPrefix(s, "#!:"); ok { // a flat list follows a colon, and a nested one is in braces
+		return splitFields(strings.NewReplacer("#!:", ",", "{", ",", "}", ",").Replace(strings.TrimPrefix(list, ":")), ",")
+	}
+	if list := strings.NewReplacer(",mode:", ",m=", ",token:", ",s=").Replace(s); list != s { // of Restreamer
+		return splitFields("r="+list, ",")
+	}
+	switch words := strings.Split(s, ":"); {
+	case len(words) > 1 && (words[0] == "publish" || words[0] == "read"): // of MediaMTX: MODE:PATH[:USER:PASSWORD][:QUERY]
+		f := splitFields(words[len(words)-1], "&")
+		f["m"], f["r"] = words[0], words[1]
+		if len(words) > 2 {
+			f["s"] = words[min(3, len(words)-1)]
 		}
-		switch value = strings.TrimSpace(value); strings.TrimSpace(name) {
-		case "r":
-			k.Channel = value
-		case "s":
-			k.Secret = value
-		case "m":
-			if value != "publish" {
-				return Key{}, fmt.Errorf("the streamid must say m=publish: %w", errPlay)
-			}
+		return f
+	case strings.HasPrefix(s, "play/") && strings.Count(s, "/") == 2: // of SRT Live Server and srtrelay
+		return map[string]string{"m": "play"}
+	}
+	return map[string]string{"r": s}
+}
+
+// splitFields reads a list of NAME=VALUE. It skips other items, such as the rest of a device's name with a comma.
+func splitFields(list, separator string) map[string]string {
+	f := map[string]string{}
+	for item := range strings.SplitSeq(list, separator) {
+		if name, value, ok := strings.Cut(item, "="); ok {
+			f[strings.TrimSpace(name)] = strings.TrimSpace(value)
 		}
 	}
-	return k, nil
+	return f
+}
+
+func secretOf(f map[string]string) string { return cmp.Or(f["key"], f["secret"], f["token"]) }
+
+func (k Key) check() error {
+	switch {
+	case k.Secret == "":
+		return errors.New("there is no secret in the stream key: SECRET, CHANNEL/SECRET or CHANNEL?key=SECRET")
+	case !secretText.MatchString(k.Secret):
+		return errors.New("the secret in the stream key has other characters than letters, digits and . _ ~ -, or more than 256")
+	case k.Channel != "" && !channelName.MatchString(k.Channel):
+		return errors.New("the channel in the stream key is not a name of lower-case letters, digits, - and _, 64 at most")
+	}
+	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -15,21 +14,23 @@ import (
 )
 
 const (
-	// trackWait is how long, in media time, the muxer waits for the tracks that the encoder announced. It leaves out
-	// tracks that start later, since FFmpeg probes for tracks only at the start.
+	// trackWait is how long, in media time, the muxer waits for the tracks that the encoder announced. A track that
+	// starts later costs a discontinuity, and players that have loaded the channel before do not learn of it.
 	trackWait = 2 * time.Second
 	maxTracks = 32
 )
 
 // A muxer remuxes the messages of an RTMP publisher to MPEG-TS, without buffering frames. The stream starts at the
-// first key frame after the sequence headers of all announced tracks, which encoders send before any media.
+// first key frame after the sequence headers of all announced tracks, which encoders send before any media. A
+// track that starts later, or changes its codec, joins at the next key frame with a new PMT.
 type muxer struct {
-	log *slog.Logger
-	out bytes.Buffer // unread MPEG-TS
+	out      bytes.Buffer    // unread MPEG-TS
+	counters map[uint16]byte // the next continuity_counter of each PID
 
 	announced struct{ known, pictures, sound bool } // by metadata
 	tracks    map[trackID]*track
 	ts        *mpegts.Writer // nil: the stream has not begun
+	stale     bool           // ts lacks a track
 	clock     clock
 	first     time.Duration // time of the first frame
 	waiting   bool          // first is set
@@ -42,7 +43,7 @@ type trackID struct {
 }
 
 func newMuxer() *muxer {
-	return &muxer{log: slog.New(slog.DiscardHandler), tracks: map[trackID]*track{}}
+	return &muxer{counters: map[uint16]byte{}, tracks: map[trackID]*track{}}
 }
 
 // add takes a message.
@@ -78,32 +79,39 @@ func (m *muxer) addTo(id trackID, msg message.Message) error {
 		return nil
 	}
 	f.at = m.clock.since(f.at)
-	if m.ts == nil {
-		if !m.mayBegin(id, t, f) {
-			return nil
-		}
+	if m.stale && m.mayBegin(id, t, f) {
 		if err := m.begin(); err != nil {
 			return err
 		}
 	}
 	if !t.written {
-		return nil // the track started too late
+		return nil
 	}
-	return t.write(m.ts, f)
+	from := m.out.Len()
+	err = t.write(m.ts, f)
+	m.renumber(m.out.Bytes()[from:])
+	return err
+}
+
+// renumber continues the continuity counters of packets, which each new writer would start from 0.
+func (m *muxer) renumber(packets []byte) {
+	for p := range slices.Chunk(packets, 188) {
+		if len(p) == 188 && p[3]&0x10 != 0 { // it has a payload: ISO/IEC 13818-1, 2.4.3.3
+			pid := uint16(p[1]&0x1f)<<8 | uint16(p[2])
+			p[3] = p[3]&0xf0 | m.counters[pid]&0xf
+			m.counters[pid]++
+		}
+	}
 }
 
 // header handles the sequence header of a track.
 func (m *muxer) header(id trackID, h *track) error {
-	if t := m.tracks[id]; t != nil {
-		return t.update(h)
-	}
-	if len(m.tracks) >= maxTracks {
+	switch t := m.tracks[id]; {
+	case t == nil && len(m.tracks) >= maxTracks:
 		return fmt.Errorf("the encoder sends more than %d tracks", maxTracks)
+	case t == nil || !t.update(h):
+		m.tracks[id], m.stale = h, true
 	}
-	if m.ts != nil {
-		m.log.Warn("a track is left out, since the encoder began it later than the others: restart the encoder")
-	}
-	m.tracks[id] = h
 	return nil
 }
 
@@ -130,7 +138,7 @@ func (m *muxer) metadata(words amf0.Data) {
 	}
 }
 
-// mayBegin reports whether the stream may begin with a frame.
+// mayBegin reports whether a new PMT may precede a frame.
 func (m *muxer) mayBegin(id trackID, t *track, f frame) bool {
 	if !m.waiting {
 		m.waiting, m.first = true, f.at
@@ -166,13 +174,13 @@ func (m *muxer) begin() error {
 	ts := &mpegts.Writer{W: &m.out}
 	for _, id := range ids {
 		t := m.tracks[id]
-		t.written = true
+		t.written, t.ts = true, mpegts.Track{Codec: t.ts.Codec} // without the state of the former writer
 		ts.Tracks = append(ts.Tracks, &t.ts)
 	}
 	if err := ts.Initialize(); err != nil {
 		return fmt.Errorf("make MPEG-TS of the publisher's tracks: %w", err)
 	}
-	m.ts = ts
+	m.ts, m.stale = ts, false
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/abema/go-mp4"
 	"github.com/bluenviron/gortmplib"
 	"github.com/bluenviron/gortmplib/pkg/amf0"
 	"github.com/bluenviron/gortmplib/pkg/codecs"
@@ -18,6 +20,8 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/mpegts"
 )
 
 // A recording is a connection that plays back what a client sent, and forgets the answers.
@@ -31,13 +35,13 @@ func (r recording) Write(p []byte) (int, error) { return len(p), nil }
 func (r recording) SetDeadline(time.Time) error { return nil }
 
 // request is what a client sends until it may push.
-func request() []byte {
+func request(key string) []byte {
 	out := bytes.NewBuffer(append([]byte{3}, make([]byte, handshakeBytes-1)...))
 	w := message.NewWriter(out, nil, false)
 	for _, words := range []amf0.Data{
 		{"connect", 1.0, amf0.Object{{Key: "app", Value: "live"}}},
 		{"createStream", 2.0, nil},
-		{"publish", 3.0, nil, secret},
+		{"publish", 3.0, nil, key},
 	} {
 		_ = w.Write(&message.CommandAMF0{ChunkStreamID: 3, Name: words[0].(string), CommandID: int(words[1].(float64)), Arguments: words[2:]})
 	}
@@ -84,12 +88,12 @@ var (
 // read reads what a client sends after its request, as a Take would.
 func read(t testing.TB, messages []byte) ([]byte, error) {
 	t.Helper()
-	in := recording{Reader: bytes.NewReader(append(request(), messages...))}
+	in := recording{Reader: bytes.NewReader(append(request(secret), messages...))}
 	p := newRTMPStream(&limitedConn{Conn: in, received: prometheus.NewCounter(prometheus.CounterOpts{}), left: bytesBeforeKey})
 	if err := p.accept(); err != nil {
 		t.Fatal(err)
 	}
-	if k, err := p.in.key(); err != nil || k.Secret != secret {
+	if k, err := p.in.key(); err != nil || k[0].Secret != secret {
 		t.Fatal(k, err)
 	}
 	p.in.admit(time.Second)
@@ -141,6 +145,59 @@ func TestWaitForAnnouncedAudioTimesOut(t *testing.T) {
 		if got := bytes.Contains(media, []byte{0x65, 0x88, byte(i)}); got != want {
 			t.Errorf("the key frame of second %d: %v, want %v", i, got, want)
 		}
+	}
+}
+
+// A transcript lists the PMTs and the frames of a transport stream.
+type transcript struct{ strings.Builder }
+
+func (s *transcript) Streams(all []mpegts.Stream) {
+	for _, stream := range all {
+		s.WriteString(map[mpegts.Coding]string{mpegts.H264: "[h264]", mpegts.ADTS: "[aac]", mpegts.MPEGAudio: "[mp3]"}[stream.Coding])
+	}
+}
+
+func (s *transcript) Unit(u *mpegts.Unit) { fmt.Fprintf(s, "%c", u.Data[len(u.Data)-1]) }
+
+// The encoder starts its audio late, and then changes the codec. The reader misses no video frame, and counts no error.
+func TestLateAndChangedTracksJoinAtAKeyFrame(t *testing.T) {
+	video := func(key bool, name byte) message.Message {
+		return &message.Video{Type: message.VideoTypeAU, IsKeyFrame: key, AU: []byte{0, 0, 0, 2, map[bool]byte{true: 0x65, false: 0x41}[key], name}}
+	}
+	aac := func(name byte) message.Message { return &message.Audio{AU: []byte{name}} }
+	mp3 := func(name byte) message.Message {
+		return &message.Audio{Codec: message.CodecMPEG1Audio, AU: []byte{0xff, 0xfb, 0x90, 0x64, 0, name}}
+	}
+	m := newMuxer()
+	for _, msg := range []message.Message{
+		&message.DataAMF0{Payload: amf0.Data{amf0.Object{{Key: "videocodecid", Value: 7.0}}}},
+		&message.Video{AVCConfig: &mp4.AVCDecoderConfiguration{}}, video(true, 'A'),
+		&message.Audio{AACConfig: lc}, aac('1'), video(false, 'B'), video(true, 'C'), aac('2'),
+		mp3('3'), video(true, 'D'), mp3('4'),
+	} {
+		if err := m.add(msg); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var got transcript
+	var health mpegts.Health
+	d := mpegts.NewDemuxer(&got, mpegts.DemuxerOptions{Health: &health})
+	d.Write(m.out.Bytes(), time.Now())
+	d.Flush()
+	// A video frame ends where the next one starts.
+	if want := "[h264]A[h264][aac]B2[h264][mp3]C4D"; got.String() != want || health.Report().ContinuityErrors != 0 {
+		t.Errorf("%s, want %s; %+v", &got, want, health.Report())
+	}
+}
+
+// Encoders that fit each slice into a datagram make hundreds of a frame.
+func TestRTMPFramesWithManySlices(t *testing.T) {
+	t.Parallel()
+	st := newTestServer(t, "rtmp", Options{})
+	push(t, "rtmp://"+st.addr+"/live/"+secret, pictures, x264, "-x264-params slice-max-mbs=1 -t 1 -f flv")
+	got := next(t, st.streams, "stream")
+	if n := len(probe(t, got.media, "frame=width")); got.err != nil || n != 25 || bytes.Count(got.media, []byte{0, 0, 0, 1}) < 25*200 {
+		t.Errorf("%d frames, %v", n, got.err)
 	}
 }
 

@@ -1,5 +1,5 @@
-// Package publish accepts the streams that encoders such as OBS, FFmpeg and hardware encoders push by RTMP and
-// SRT. All channels share one port for each protocol.
+// Package publish accepts the streams that encoders such as OBS, FFmpeg and hardware encoders push by RTMP,
+// RTMPS and SRT. All channels share one port for each protocol.
 //
 // It passes each stream on as MPEG-TS, frame by frame without buffering. It bounds the bytes, memory and time that
 // a client may use, most tightly before the client has sent its key. A slow reader applies backpressure to an RTMP
@@ -7,6 +7,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,14 +26,14 @@ import (
 type Session struct {
 	Channel, Publisher string
 	Remote             netip.AddrPort
-	Protocol           string // "rtmp" or "srt"
+	Protocol           string // "rtmp", "rtmps" or "srt"
 }
 
-// Options of [NewRTMP] and [NewSRT].
+// Options of [NewRTMP], [NewRTMPS] and [NewSRT].
 type Options struct {
 	// Admit decides who may push, before a byte of media is read. It returns the channel and the name of
-	// the publisher, or an error, which is logged. The server calls it concurrently, and it must not
-	// wait for anything slow.
+	// the publisher, or an error, which is logged. The server calls it concurrently, and for each reading of
+	// an ambiguous key. It must not wait for anything slow.
 	Admit func(k Key, protocol string, remote netip.AddrPort) (Session, error)
 
 	// Take gets the stream of an admitted publisher and returns when it is over, or not wanted any more:
@@ -115,14 +116,18 @@ func (sv *server) full() *refusal {
 	return &refusal{reasonLimit, fmt.Errorf("there are %d publishers already, the most that ingest.max_channels allows", sv.MaxConns)}
 }
 
-// admit authenticates a key.
-func (sv *server) admit(k Key, remote netip.AddrPort) (Session, *refusal) {
-	s, err := sv.Admit(k, sv.protocol, remote)
-	if err != nil {
-		return Session{}, &refusal{reasonUnauthorized, err}
+// admit authenticates the readings of a key in turn. If none is valid, the refusal is that of the first.
+func (sv *server) admit(keys []Key, remote netip.AddrPort) (Session, *refusal) {
+	var first error
+	for _, k := range keys {
+		s, err := sv.Admit(k, sv.protocol, remote)
+		if err == nil {
+			s.Remote, s.Protocol = remote, sv.protocol
+			return s, nil
+		}
+		first = cmp.Or(first, err)
 	}
-	s.Remote, s.Protocol = remote, sv.protocol
-	return s, nil
+	return Session{}, &refusal{reasonUnauthorized, first}
 }
 
 // refused counts and logs a refusal. remote is zero if the SRT library does not report it.

@@ -81,6 +81,9 @@ func newTestServer(t *testing.T, protocol string, o Options) *testServer {
 	}
 	if o.Take == nil {
 		o.Take = func(_ context.Context, s Session, r io.Reader) error {
+			if _, counts := r.(DatagramCounter); counts != (protocol == "srt") {
+				t.Errorf("the stream of %s counts datagrams: %v", protocol, counts)
+			}
 			st.sessions <- s
 			var all bytes.Buffer
 			_, err := all.ReadFrom(r)

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -16,19 +17,27 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/message"
 )
 
-// RTMP accepts streams by RTMP.
+// RTMP accepts streams by RTMP or RTMPS.
 type RTMP struct {
 	*server
 	gate gate
+	tls  func() *tls.Config // nil: plain RTMP
 }
 
 // NewRTMP returns an RTMP server that does not listen yet.
-func NewRTMP(o Options) (*RTMP, error) {
-	sv, err := newServer(o, "rtmp")
+func NewRTMP(o Options) (*RTMP, error) { return newRTMP(o, "rtmp", nil) }
+
+// NewRTMPS is NewRTMP for RTMP within TLS. The server calls config for each connection.
+func NewRTMPS(o Options, config func() *tls.Config) (*RTMP, error) {
+	return newRTMP(o, "rtmps", config)
+}
+
+func newRTMP(o Options, protocol string, config func() *tls.Config) (*RTMP, error) {
+	sv, err := newServer(o, protocol)
 	if err != nil {
 		return nil, err
 	}
-	return &RTMP{server: sv, gate: gate{most: sv.MaxConns}}, nil
+	return &RTMP{server: sv, gate: gate{most: sv.MaxConns}, tls: config}, nil
 }
 
 // Serve accepts publishers until ctx is done. Then it closes ln and all connections, and returns nil when
@@ -81,7 +90,11 @@ func (r *RTMP) serve(ctx context.Context, conn net.Conn) {
 	defer r.gate.giveUp(conn)
 
 	conn.SetDeadline(time.Now().Add(r.HandshakeTimeout))
-	p := newRTMPStream(&limitedConn{Conn: conn, received: r.metrics.bytes, left: bytesBeforeKey})
+	in := &limitedConn{Conn: conn, received: r.metrics.bytes, left: bytesBeforeKey}
+	if r.tls != nil { // conn stays the one to close, since closing TLS may wait for the client
+		in.Conn = tls.Server(conn, r.tls())
+	}
+	p := newRTMPStream(in)
 	session, why := r.authenticate(p, remote)
 	if why == nil && !r.gate.pass(conn) {
 		why = r.handshakeRefusal(net.ErrClosed)
@@ -94,7 +107,6 @@ func (r *RTMP) serve(ctx context.Context, conn net.Conn) {
 	}
 	defer r.gate.leave()
 	p.in.admit(r.StallTimeout)
-	p.mux.log = r.Log.With("channel", session.Channel, "publisher", session.Publisher, "remote", remote)
 	if p.status("status", "NetStream.Publish.Start", "publishing") != nil {
 		return // the client disconnected
 	}
@@ -115,16 +127,19 @@ func (r *RTMP) authenticate(p *rtmpStream, remote netip.AddrPort) (Session, *ref
 	if !p.conn.Publish {
 		return Session{}, &refusal{reasonPlay, errPlay}
 	}
-	key, err := p.in.key()
+	keys, err := p.in.key()
 	if err != nil {
 		return Session{}, &refusal{reasonKey, err}
 	}
-	return r.admit(key, remote)
+	return r.admit(keys, remote)
 }
 
 // handshakeRefusal returns the refusal that an error of a handshake stands for.
 func (r *RTMP) handshakeRefusal(err error) *refusal {
+	record, _ := errors.AsType[tls.RecordHeaderError](err)
 	switch {
+	case record.RecordHeader[0] == 3: // the version of RTMP
+		err = errors.New("the client speaks plain RTMP on the port of ingest.rtmps: its URL must start with rtmps://")
 	case errors.Is(err, net.ErrClosed):
 		err = fmt.Errorf("the client was evicted before it sent a stream key: the limits are %d connections in the handshake, and %d in all (ingest.max_channels)", maxHandshakes, r.MaxConns)
 		return &refusal{reasonLimit, err}
@@ -140,10 +155,10 @@ func (r *RTMP) handshakeRefusal(err error) *refusal {
 func (r *RTMP) reject(p *rtmpStream, why *refusal, remote netip.AddrPort) {
 	r.refused(why, remote)
 	switch why.reason {
-	case reasonUnauthorized: // only the operator may see the error of Admit
-		p.dismiss("NetStream.Publish.Unauthorized", "the stream key is not valid")
+	case reasonUnauthorized: // only the operator may see the error of Admit; OBS knows Denied, but not Unauthorized
+		p.dismiss("NetStream.Publish.Denied", "the stream key is not valid")
 	case reasonKey:
-		p.dismiss("NetStream.Publish.Unauthorized", why.Error())
+		p.dismiss("NetStream.Publish.Denied", why.Error())
 	case reasonPlay:
 		p.dismiss("NetStream.Play.Failed", why.Error())
 	case reasonFormat:

@@ -87,6 +87,7 @@ func TestRTMPTakesEachFormOfKey(t *testing.T) {
 	f("live", "  news/"+secret+"\r\n")
 	f("any/_definst_", secret)      // the application is free
 	f("any/other", "news/"+secret)  // also a longer one
+	f("a/b/c", secret)              // and one of three parts
 	f("live/news", secret)          // FFmpeg, of rtmp://HOST/live/news/SECRET
 	f("live/news/"+secret, "")      // OBS, with all of it in the field "server"
 	f("live/news", "?key="+secret)  // the same in two fields
@@ -138,6 +139,24 @@ func TestRTMPRefusesBeforeMedia(t *testing.T) {
 	}
 	if n := testutil.ToFloat64(st.metrics.bytes); n > 20_000 {
 		t.Errorf("%v bytes were read of three clients", n)
+	}
+}
+
+// OBS shows the server's text only for the codes that it knows.
+func TestRTMPDeniesAWrongKey(t *testing.T) {
+	t.Parallel()
+	st := newTestServer(t, "rtmp", Options{})
+	for _, key := range []string{"wrong", "no key"} {
+		c, err := net.Dial("tcp", st.addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		c.SetDeadline(time.Now().Add(soon))
+		_, _ = c.Write(request(key))
+		if answer, err := io.ReadAll(c); !bytes.Contains(answer, []byte("NetStream.Publish.Denied")) {
+			t.Errorf("%s: %q, %v", key, answer[min(len(answer), handshakeBytes):], err)
+		}
 	}
 }
 

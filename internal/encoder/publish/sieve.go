@@ -60,7 +60,7 @@ func (s *sieve) Read(p []byte) (int, error) {
 	if s.handshake > 0 {
 		n, err := s.count.Read(p[:min(len(p), s.handshake)])
 		if s.handshake == handshakeBytes && n > 0 && p[0] != 3 {
-			return 0, errors.New("the client does not speak RTMP version 3; RTMPE is not supported")
+			return 0, errors.New("the client does not speak RTMP version 3; RTMPS needs the port of ingest.rtmps, and RTMPE is not supported")
 		}
 		if s.handshake -= n; s.handshake == 0 {
 			return n, errors.Join(err, s.enlargeChunks())
@@ -191,14 +191,15 @@ func (s *sieve) command(m *rawmessage.Message) (ok bool, err error) {
 // key extracts the key from the application and stream name. Any application is allowed, such as live in
 // rtmp://HOST/live. FFmpeg splits rtmp://HOST/live/CHANNEL/SECRET into the application live/CHANNEL and the name
 // SECRET; OBS sends an empty name if the whole URL is in its Server field.
-func (s *sieve) key() (Key, error) {
+func (s *sieve) key() ([]Key, error) {
 	app, _, _ := strings.Cut(s.app, "?")
-	if _, more, ok := strings.Cut(strings.Trim(app, "/"), "/"); ok {
-		if k, err := ParseKey(strings.TrimSuffix(more+"/"+strings.TrimSpace(s.name), "/")); err == nil {
+	name := strings.TrimSpace(s.name)
+	if _, more, ok := strings.Cut(strings.Trim(app, "/"), "/"); ok && (name == "" || !strings.Contains(more, "/")) {
+		if k, err := parseKey(strings.TrimSuffix(more+"/"+name, "/")); err == nil {
 			return k, nil
 		}
 	}
-	return ParseKey(s.name)
+	return parseKey(name)
 }
 
 // A limitedConn is the connection of an RTMP client. Until the client has sent its key, one deadline and a byte

@@ -29,7 +29,7 @@ func chunked(size uint32, messages ...*rawmessage.Message) []byte {
 
 // afterHandshake returns the stream of a client that sends these bytes after its handshake.
 func afterHandshake(sent ...[]byte) *rtmpStream {
-	in := recording{Reader: bytes.NewReader(append(request()[:handshakeBytes], slices.Concat(sent...)...))}
+	in := recording{Reader: bytes.NewReader(append(request(secret)[:handshakeBytes], slices.Concat(sent...)...))}
 	return newRTMPStream(&limitedConn{Conn: in, received: prometheus.NewCounter(prometheus.CounterOpts{}), left: bytesBeforeKey})
 }
 
@@ -70,7 +70,7 @@ func TestRTMPKeepsTheChunkSizeThatWasSetBeforeTheKey(t *testing.T) {
 	for _, size := range []uint32{4096, 60_000, bytesBeforeKey + 1, maxMessage} {
 		frame := &rawmessage.Message{ChunkStreamID: 6, Type: byte(message.TypeVideo), Body: bytes.Repeat([]byte{0x27, 1}, 100_000)}
 		setSize := chunked(size)
-		p := afterHandshake(setSize, request()[handshakeBytes:], chunked(size, frame)[len(setSize):])
+		p := afterHandshake(setSize, request(secret)[handshakeBytes:], chunked(size, frame)[len(setSize):])
 		if err := p.accept(); err != nil {
 			t.Fatal(size, err)
 		}

@@ -18,6 +18,7 @@ type SRT struct {
 	*server
 	config     srt.Config
 	publishers atomic.Int64
+	clocks     sync.Map // an *srtClock by the socket ID of each connection
 }
 
 // NewSRT returns an SRT server that does not listen yet.
@@ -29,15 +30,16 @@ func NewSRT(o Options) (*SRT, error) {
 	if l := len(o.Passphrase); l > 0 && (l < 10 || l > 79) {
 		return nil, errors.New("publish: the passphrase of SRT must have 10 to 79 characters")
 	}
-	c := srt.DefaultConfig()
+	s, c := &SRT{server: sv}, srt.DefaultConfig()
 	c.Latency = sv.Latency
 	c.ListenerControl = bindExclusively
-	c.Logger = srtLog{sv}
+	c.Logger = srtLog{s}
 	c.PeerIdleTimeout = 2 * sv.StallTimeout // srtStream times out first, with a clearer error
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("publish: %w", err)
 	}
-	return &SRT{server: sv, config: c}, nil
+	s.config = c
+	return s, nil
 }
 
 // An SRTListener is the UDP socket that SRT publishers connect to.
@@ -59,6 +61,9 @@ func (s *SRT) Listen(addr string) (*SRTListener, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The library's config allows only its own version, 1.4.1. The handshake has been the same since 1.3.0. Only
+	// Accept2 reads the field.
+	private[srt.Config](ln, "config").MinVersion = 0x010300
 	return &SRTListener{ln}, nil
 }
 
@@ -140,16 +145,19 @@ func (s *SRT) authenticate(req srt.ConnRequest, remote netip.AddrPort) (Session,
 	if s.publishers.Load() >= int64(s.MaxConns) {
 		return Session{}, s.full()
 	}
-	key, err := ParseKey(req.StreamId())
+	if req.StreamId() == "" {
+		return Session{}, &refusal{reasonKey, errors.New("the client sends no streamid: set it to the stream key, or " + ownPort)}
+	}
+	keys, err := parseKey(req.StreamId())
 	if errors.Is(err, errPlay) {
 		return Session{}, &refusal{reasonPlay, err}
 	}
 	if err != nil {
-		return Session{}, &refusal{reasonKey, fmt.Errorf("streamid: %w", err)}
+		return Session{}, &refusal{reasonKey, fmt.Errorf("%w; %s", err, streamIDForms)}
 	}
-	session, why := s.admit(key, remote)
+	session, why := s.admit(keys, remote)
 	if why != nil {
-		return Session{}, why
+		return Session{}, &refusal{why.reason, fmt.Errorf("%w; %s", why.error, streamIDForms)}
 	}
 	switch {
 	case s.Passphrase == "" && req.IsEncrypted():
@@ -171,6 +179,8 @@ func (s *SRT) publish(ctx context.Context, session Session, conn srt.Conn) {
 	defer tasks.Wait()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	s.clocks.Store(conn.SocketId(), newSRTClock(conn))
+	defer s.clocks.Delete(conn.SocketId())
 	p := newSRTStream(conn, s.metrics)
 	tasks.Go(p.receive)
 	tasks.Go(func() { p.watch(s.StallTimeout) })

@@ -27,11 +27,11 @@ func srtPush(t *testing.T, st *testServer, streamid string, options ...string) *
 }
 
 // dialSRT connects a publisher that sends no media.
-func dialSRT(t *testing.T, st *testServer) srt.Conn {
+func dialSRT(t *testing.T, addr string) srt.Conn {
 	t.Helper()
 	c := srt.DefaultConfig()
 	c.StreamId, c.ConnectionTimeout = secret, soon
-	conn, err := srt.Dial("srt", st.addr, c)
+	conn, err := srt.Dial("srt", addr, c)
 	if err != nil {
 		t.Fatal("the server does not accept a publisher:", err)
 	}
@@ -58,7 +58,10 @@ func TestSRTArrivesAsItIs(t *testing.T) {
 func TestSRTTakesEachFormOfStreamID(t *testing.T) {
 	t.Parallel()
 	st := newTestServer(t, "srt", Options{})
-	for _, id := range []string{secret, " news/" + secret + "\n", "news?key=" + secret, "#!::r=news,s=" + secret} {
+	for _, id := range []string{
+		"KEY", " news/KEY\n", "news?key=KEY", "#!::r=news,s=KEY", "#!::r=KEY,s=1234", "#!::u=KEY,r=news", "live/KEY", "publish/live/KEY",
+	} {
+		id = strings.Replace(id, "KEY", secret, 1)
 		c := srt.DefaultConfig()
 		c.StreamId, c.ConnectionTimeout = id, soon
 		conn, err := srt.Dial("srt", st.addr, c)
@@ -76,22 +79,27 @@ func TestSRTTakesEachFormOfStreamID(t *testing.T) {
 
 func TestSRTRefuses(t *testing.T) {
 	t.Parallel()
-	f := func(reason, passphrase, id string, options ...string) {
+	f := func(reason, says, passphrase, id string, options ...string) {
 		t.Helper()
 		st := newTestServer(t, "srt", Options{Passphrase: passphrase})
 		if out, err := srtPush(t, st, id, options...).CombinedOutput(); err == nil {
 			t.Errorf("%s: FFmpeg was let in: %s", reason, out)
 		}
+		eventually(t, says+" in the log", func() bool { return strings.Contains(st.log.String(), says) })
 		if n := testutil.ToFloat64(st.metrics.refusals[reason]); n != 1 || len(st.sessions) > 0 {
 			t.Errorf("%q: %v refusals for %s", id, n, reason)
 		}
 	}
-	f(reasonUnauthorized, "", "news/wrong")
-	f(reasonKey, "", "")
-	f(reasonPlay, "", "#!::r=news,s="+secret+",m=request")
-	f(reasonPassphrase, "", secret, "-passphrase 0123456789")
-	f(reasonPassphrase, "0123456789", secret)
-	f(reasonPassphrase, "0123456789", secret, "-passphrase 9876543210")
+	f(reasonUnauthorized, "#!::r=KEY,m=publish", "", "news/wrong")
+	f(reasonUnauthorized, "may not push", "", "#!::r=sport/"+secret)
+	f(reasonKey, "#!::r=KEY,m=publish", "", "#!::m=publish")
+	f(reasonKey, "srt://:PORT", "", "")
+	f(reasonPlay, "m=publish", "", "#!::r=news,s="+secret+",m=request")
+	f(reasonHandshake, "srt://:PORT", "", secret, "-tlpktdrop 0")
+	f(reasonHandshake, "nakreport", "", secret, "-nakreport 0")
+	f(reasonPassphrase, "no passphrase", "", secret, "-passphrase 0123456789")
+	f(reasonPassphrase, "does not encrypt", "0123456789", secret)
+	f(reasonPassphrase, "differs", "0123456789", secret, "-passphrase 9876543210")
 }
 
 // Senders rotate their key every 16 million packets, which takes hours; this one does so every 40.
@@ -127,7 +135,7 @@ func TestSRTLimitOfPublishers(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	st := newTestServer(t, "srt", Options{MaxConns: 1})
-	first := dialSRT(t, st)
+	first := dialSRT(t, st.addr)
 	next(t, st.sessions, "session")
 	if srtPush(t, st, secret).Run() == nil || testutil.ToFloat64(st.metrics.refusals[reasonLimit]) != 1 {
 		t.Error("a second publisher was let in")

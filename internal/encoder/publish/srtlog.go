@@ -3,23 +3,39 @@ package publish
 import (
 	"errors"
 	"net/netip"
+	"time"
 
 	srt "github.com/datarhei/gosrt"
 )
 
-// An srtLog counts and logs the clients that the library itself refuses, such as those with SRT older than 1.4.1.
-// The library does not report their addresses.
-type srtLog struct{ *server }
+// An srtLog takes from the library's debug log what it reports nowhere else: the clients that it refuses by itself,
+// though not their addresses, and the arrival of packets.
+type srtLog struct{ *SRT }
 
-const badHandshake = "handshake:recv:error"
+const (
+	badHandshake = "handshake:recv:error"
+	dataPacket   = "data:recv:dump"
+)
+
+// ownPort is the advice for an encoder that cannot use the listener.
+const ownPort = "give the channel the input srt://:PORT, which takes any caller on a port of its own"
 
 // HasTopic implements [srt.Logger].
-func (srtLog) HasTopic(topic string) bool { return topic == badHandshake }
+func (srtLog) HasTopic(topic string) bool { return topic == badHandshake || topic == dataPacket }
 
 // Print implements [srt.Logger].
-func (l srtLog) Print(topic string, _ uint32, _ int, message func() string) {
-	if topic == badHandshake {
-		l.refused(&refusal{reasonHandshake, errors.New(message())}, netip.AddrPort{})
+func (l srtLog) Print(topic string, socket uint32, _ int, message func() string) {
+	switch topic {
+	case dataPacket:
+		if c, ok := l.clocks.Load(socket); ok {
+			c.(*srtClock).sample(time.Now(), message)
+		}
+	case badHandshake:
+		why := message()
+		if why == "not all required flags are set" {
+			why = "the client has turned off SRT's tlpktdrop, nakreport or tsbpd: turn them on, or " + ownPort
+		}
+		l.refused(&refusal{reasonHandshake, errors.New(why)}, netip.AddrPort{})
 	}
 }
 

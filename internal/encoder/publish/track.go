@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -120,25 +121,45 @@ func aac(c *mpeg4audio.AudioSpecificConfig) (*track, error) {
 
 func mp3() *track { return &track{ts: mpegts.Track{Codec: &codecs.MPEG1Audio{}}} }
 
-// update takes another header of the same track, as encoders send when their settings change.
-func (t *track) update(h *track) error {
+// update takes another header of the same track, as encoders send when their settings change. It returns false if
+// the header is of another codec.
+func (t *track) update(h *track) bool {
 	if reflect.TypeOf(t.ts.Codec) != reflect.TypeOf(h.ts.Codec) {
-		return errors.New("the encoder changed the codec of a track: it must reconnect")
+		return false
 	}
 	t.parameters = h.parameters
 	if now, ok := h.ts.Codec.(*codecs.MPEG4Audio); ok {
 		*t.ts.Codec.(*codecs.MPEG4Audio) = *now // each frame of ADTS repeats it
 	}
-	return nil
+	return true
 }
 
 // isKey reports whether a player can begin with a frame.
 func (t *track) isKey(f frame) bool {
-	var units h264.AVCC
-	if f.key || units.Unmarshal(f.data) != nil {
-		return f.key
+	units, _ := splitUnits(f.data) // write reports the error
+	return f.key || t.isRandomAccess(units)
+}
+
+// maxUnits bounds the NAL units of a frame. Slices of one datagram each make 7,000 of the largest message.
+const maxUnits = 1 << 14
+
+// splitUnits returns the NAL units of a frame of H.264 or HEVC, each of which follows its length. The library's own
+// function allows only 50, which encoders that limit the size of slices exceed.
+func splitUnits(data []byte) (units [][]byte, err error) {
+	for len(data) > 0 {
+		if len(data) < 4 || uint64(binary.BigEndian.Uint32(data)) > uint64(len(data)-4) {
+			return nil, errors.New("a NAL unit is longer than its video frame")
+		}
+		if len(units) == maxUnits {
+			return nil, fmt.Errorf("a video frame has more than %d NAL units", maxUnits)
+		}
+		end := 4 + int(binary.BigEndian.Uint32(data))
+		if end > 4 {
+			units = append(units, data[4:end])
+		}
+		data = data[end:]
 	}
-	return t.isRandomAccess(units)
+	return units, nil
 }
 
 func (t *track) isRandomAccess(units [][]byte) bool {
@@ -185,13 +206,9 @@ func (t *track) write(to *mpegts.Writer, f frame) error {
 // pictureUnits returns the NAL units of a picture as MPEG-TS has them: RTMP has the parameter sets in
 // the header of the track, and MPEG-TS before each key frame.
 func (t *track) pictureUnits(f frame) ([][]byte, error) {
-	var units h264.AVCC // HEVC uses the same framing
-	err := units.Unmarshal(f.data)
-	if errors.Is(err, h264.ErrAVCCNoNALUs) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read a picture: %w", err)
+	units, err := splitUnits(f.data)
+	if len(units) == 0 {
+		return nil, err
 	}
 	_, isHEVC := t.ts.Codec.(*codecs.H265)
 	own := slices.DeleteFunc(units, func(u []byte) bool { return isDelimiter(u, isHEVC) }) // the writer adds them
