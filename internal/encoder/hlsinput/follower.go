@@ -94,13 +94,12 @@ func (f *follower) resume(ctx context.Context, x *index, at position) (start, er
 	return start{before: length(m.Segments[:i]), after: length(m.Segments[i:]), target: f.target()}, nil
 }
 
-// join chooses the first segment of a rendition. In a live playlist that is a segment early, as it may have been loaded
-// later than the variant's.
+// join chooses the first segment of a rendition. That is a segment early, as its playlist may be ahead of the variant's.
 func (f *follower) join() {
 	m, margin := f.list, f.target()
 	f.next, f.offset = m.First(), f.start.after-length(m.Segments)
 	if m.EndList {
-		f.offset, margin = -f.start.before, 0
+		f.offset = -f.start.before
 	}
 	for _, g := range m.Segments {
 		if f.offset+g.Duration > -margin || f.next+1 == m.Next() {
@@ -203,7 +202,7 @@ func (f *follower) retry(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case errors.Is(err, ErrUnsupported), f.failures >= maxFailures, f.hasty && !f.proven && f.failures > attempts:
+	case errors.Is(err, ErrUnsupported) && (f.leads || !f.proven), f.failures >= maxFailures, f.hasty && !f.proven && f.failures > attempts:
 		return err
 	case f.tries == attempts:
 		f.warn(err)
@@ -227,9 +226,9 @@ func (f *follower) retry(ctx context.Context, err error) error {
 
 // warn reports a failure that does not end the Read.
 func (f *follower) warn(err error) {
-	if f.source.Warn != nil && time.Since(f.warned) >= time.Minute {
+	if time.Since(f.warned) >= time.Minute {
 		f.warned = time.Now()
-		f.source.Warn(err)
+		f.source.warn(err)
 	}
 }
 

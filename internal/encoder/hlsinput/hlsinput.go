@@ -167,6 +167,12 @@ func (s *Source) end(err error) error {
 	return err
 }
 
+func (s *Source) warn(err error) {
+	if s.Warn != nil {
+		s.Warn(err)
+	}
+}
+
 // follow returns a follower for a rendition, which joins its playlist where the variant was joined.
 func (s *Source) follow(r playlist.Rendition, limit int64, at start) *follower {
 	return &follower{source: s, name: fmt.Sprintf("%s %.60q", strings.ToLower(r.Type), r.Name), limit: limit, start: at, ownServer: r.Type == "SUBTITLES",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
@@ -46,6 +47,7 @@ type alternative struct {
 	stream   mpegts.Stream // as the sink knows it; without a PID until the first unit
 	expected bool          // the video waits for its next segment
 	inStep   bool          // its last unit was passed on
+	warned   bool          // of its timestamps
 	last     int64         // DTS of that unit
 }
 
@@ -136,7 +138,11 @@ func (m *merger) catchUp(ctx context.Context, until int64) {
 		for u := a.head(ctx, m.wait); u != nil && !m.isEarly(a, u, until); u = a.head(ctx, m.wait) {
 			ahead := mpegts.Since(u.DTS, until)
 			a.queue.units = a.queue.units[1:]
-			a.expected = abs(ahead) < far
+			// A rendition may have been joined before a jump, and the variant after it.
+			if a.expected = abs(ahead) < far || a.queue.begin < 2*a.patience(m.wait); !a.expected && !a.inStep && !a.warned {
+				a.warned = true
+				a.follower.source.warn(fmt.Errorf("the timestamps of %s do not match those of the variant", a.follower.name))
+			}
 			if a.inStep, a.last = ahead <= 0 && mpegts.Since(u.DTS, m.floor) > 0, u.DTS; !a.inStep {
 				continue
 			}
@@ -153,11 +159,16 @@ func (m *merger) catchUp(ctx context.Context, until int64) {
 // isEarly reports whether the video has yet to reach a unit of audio.
 func (m *merger) isEarly(a *alternative, u *unit, now int64) bool {
 	ahead := mpegts.Since(u.DTS, now)
-	if ahead > 0 {
-		return ahead < far || a.queue.end > m.offset
+	if a.inStep && abs(ahead) > near && abs(mpegts.Since(u.DTS, a.last)) > near && abs(mpegts.Since(now, a.last)) < 3*near {
+		return true // the audio has jumped, and the video is about to
 	}
-	// The audio has jumped back, and the video is about to.
-	return a.inStep && ahead < -near && mpegts.Since(u.DTS, a.last) < -near && abs(mpegts.Since(now, a.last)) < 3*near
+	// Audio that is much further ahead than the playlists say is of a timeline that the video has left.
+	return ahead > 0 && ahead < ticks(max(0, a.queue.begin-m.offset)+2*a.patience(m.wait))
+}
+
+// patience returns how long the video waits for a segment of audio, which may be longer than its own.
+func (a *alternative) patience(wait time.Duration) time.Duration {
+	return min(max(wait, 2*(a.queue.end-a.queue.begin), time.Second), minStall)
 }
 
 // head returns the next unit of audio; nil: there is none now.
@@ -180,7 +191,7 @@ func (a *alternative) head(ctx context.Context, wait time.Duration) *unit {
 	return nil
 }
 
-// await takes the next segment. It waits for one that is expected, and longer if they are longer than the video's.
+// await takes the next segment, and waits for it if it is expected.
 func (a *alternative) await(ctx context.Context, wait time.Duration) bool {
 	select {
 	case a.queue = <-a.batches:
@@ -191,7 +202,7 @@ func (a *alternative) await(ctx context.Context, wait time.Duration) bool {
 		select {
 		case a.queue = <-a.batches:
 			return true
-		case <-time.After(min(max(wait, 2*(a.queue.end-a.queue.begin)), minStall)):
+		case <-time.After(a.patience(wait)):
 		case <-ctx.Done():
 		}
 	}

@@ -49,8 +49,8 @@ func (s *Source) announceTexts(x *index, v playlist.Variant, to TextSink) (texts
 		if at, err := x.base.Parse(r.URI); err == nil && sameServer(at, x.base) {
 			texts = append(texts, r)
 			list = append(list, Rendition{Name: r.Name, Language: r.Language, Impaired: strings.Contains(r.Characteristics, "public.accessibility.transcribes-spoken-dialog")})
-		} else if s.Warn != nil {
-			s.Warn(fmt.Errorf("the playlist of subtitles %.60q: %w", r.Name, errOtherServer))
+		} else {
+			s.warn(fmt.Errorf("the playlist of subtitles %.60q: %w", r.Name, errOtherServer))
 		}
 	}
 	to.Subtitles(list)
