@@ -86,15 +86,38 @@ func AudioConfig(p []byte) (object, rate, channels int) {
 	} else {
 		rate = SampleRate(int(i))
 	}
-	if i := r.bits(4); i == 7 {
-		channels = 8
-	} else if i < 7 {
-		channels = int(i)
-	}
+	channels = [16]int{0, 1, 2, 3, 4, 5, 6, 8, 11: 7, 8, 24, 8}[r.bits(4)] // table 1.19
 	if r.bad {
 		return object, 0, 0
 	}
 	return object, rate, channels
+}
+
+// Audio object types (ISO 14496-3 table 1.17).
+const (
+	aacLC  = 2
+	aacSBR = 5  // HE-AAC
+	aacPS  = 29 // HE-AAC v2
+)
+
+// extendedObject returns the audio object type of an AudioSpecificConfig of AAC-LC, whose end may declare HE-AAC to the
+// decoders that know it (ISO 14496-3 1.6.5.2).
+func extendedObject(p []byte) int {
+	r := bitReader{p: p, pos: 5}
+	skipRate := func() {
+		if r.bits(4) == 15 {
+			r.skip(24)
+		}
+	}
+	skipRate()
+	// A programme config element, a core coder or an extension flag would move what follows.
+	if r.bits(4) == 0 || r.bits(3)&3 != 0 || r.bits(11) != 0x2b7 || r.bits(5) != aacSBR || !r.flag() {
+		return aacLC
+	}
+	if skipRate(); r.bits(11) == 0x548 && r.flag() {
+		return aacPS
+	}
+	return aacSBR
 }
 
 // SampleRate is the rate in Hz of a sampling frequency index (ISO 14496-3 table 1.18), 0

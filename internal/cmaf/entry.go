@@ -200,6 +200,12 @@ func (t *Track) mpegAudio(esds *mp4.EsdsBox) {
 		return
 	}
 	object, rate, channels := AudioConfig(config)
+	if object == aacLC {
+		object = extendedObject(config)
+	}
+	if object == aacPS && channels == 1 { // parametric stereo makes two channels of one
+		channels = 2
+	}
 	t.Codec = fmt.Sprintf("mp4a.40.%d", object)
 	if rate > 0 {
 		t.SampleRate = rate

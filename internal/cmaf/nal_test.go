@@ -90,6 +90,7 @@ func FuzzParameterSets(f *testing.F) {
 			}
 		}
 		AudioConfig(p)
+		extendedObject(p)
 		Messages(p, func(int, []byte) {})
 	})
 }
