@@ -21,7 +21,9 @@ type Tools struct {
 	Hardware Hardware // what encodes; "": software
 	Device   string   // of Hardware, where it has a file
 	Writes   bool     // the drawtext filter exists and finds a font
-	encoders map[string]bool
+	// DropsCaptions is set if Hardware cannot write closed captions, as VAAPI in FFmpeg 5.1.
+	DropsCaptions bool
+	encoders      map[string]bool
 }
 
 // Hardware is a family of hardware encoders, by the name that FFmpeg's encoders have behind the codec.
@@ -78,14 +80,14 @@ func Detect(ctx context.Context, program, hardware string) (t *Tools, why error,
 		}
 	}
 	if hardware != "off" {
-		why = t.findHardware(ctx, hardware)
+		why = t.findHardware(ctx, hardware, "/dev")
 	}
 	return t, why, nil
 }
 
 // Software returns the same FFmpeg without its hardware encoder.
 func (t Tools) Software() *Tools {
-	t.Hardware, t.Device = "", ""
+	t.Hardware, t.Device, t.DropsCaptions = "", "", false
 	return &t
 }
 
@@ -118,16 +120,17 @@ func (t *Tools) Need(encoder string) error {
 	return fmt.Errorf("%s has no encoder %s: install a complete FFmpeg, or name another one in encoder.ffmpeg", t.Program, encoder)
 }
 
-// findHardware tries families by encoding a picture.
-func (t *Tools) findHardware(ctx context.Context, wanted string) error {
+// findHardware tries families by encoding a picture. dev is the directory of devices.
+func (t *Tools) findHardware(ctx context.Context, wanted, dev string) error {
 	var whys []string
 	for _, h := range []Hardware{NVENC, QSV, VAAPI} {
 		if wanted != "auto" && wanted != string(h) {
 			continue
 		}
-		device, err := t.try(ctx, h)
+		device, err := t.try(ctx, h, dev)
 		if err == nil {
-			t.Hardware, t.Device = h, device
+			options, err := output(ctx, t.Program, "-hide_banner", "-h", "encoder=h264_"+string(h))
+			t.Hardware, t.Device, t.DropsCaptions = h, device, err == nil && !bytes.Contains(options, []byte("a53"))
 			return nil
 		}
 		whys = append(whys, fmt.Sprintf("%s: %v", h, err))
@@ -138,24 +141,30 @@ func (t *Tools) findHardware(ctx context.Context, wanted string) error {
 	return errors.New(strings.Join(whys, "; "))
 }
 
-func (t *Tools) try(ctx context.Context, h Hardware) (device string, err error) {
+// try returns the first device with which a family encodes.
+func (t *Tools) try(ctx context.Context, h Hardware, dev string) (device string, err error) {
 	encoder := "h264_" + string(h)
 	if !t.Has(encoder) {
 		return "", fmt.Errorf("this FFmpeg has no %s", encoder)
 	}
-	pattern := "/dev/dri/renderD*"
+	pattern := dev + "/dri/renderD*"
 	if h == NVENC {
-		pattern = "/dev/nvidia[0-9]*"
+		pattern = dev + "/nvidia[0-9]*"
 	}
 	devices, _ := filepath.Glob(pattern)
 	if len(devices) == 0 {
 		return "", fmt.Errorf("no device %s", pattern)
 	}
-	args := []string{"-nostdin", "-v", "error"}
-	args = append(args, DeviceArgs(h, devices[0])...)
-	args = append(args, "-f", "lavfi", "-i", "color=size=320x240:rate=25", "-vf", Upload(h, false), "-frames:v", "5", "-c:v", encoder, "-f", "null", "-")
-	_, err = output(ctx, t.Program, args...)
-	return devices[0], err
+	var whys []string
+	for _, device := range devices {
+		args := append([]string{"-nostdin", "-v", "error"}, DeviceArgs(h, device)...)
+		args = append(args, "-f", "lavfi", "-i", "color=size=320x240:rate=25", "-vf", Upload(h, false), "-frames:v", "5", "-c:v", encoder, "-f", "null", "-")
+		if _, err = output(ctx, t.Program, args...); err == nil || h == NVENC { // NVENC tries all cards by itself
+			return device, err
+		}
+		whys = append(whys, device+": "+err.Error())
+	}
+	return "", errors.New(strings.Join(whys, ", "))
 }
 
 // DeviceArgs are the options that open a hardware device.

@@ -134,3 +134,29 @@ func TestWhyThereIsNoHardwareIsOneLine(t *testing.T) {
 	f(imitation(t, "libx264"), "vaapi", "vaapi: this FFmpeg has no h264_vaapi")
 	f(imitation(t, "libx264"), "cuda", `no "cuda"`)
 }
+
+// A machine's first render node may be that of a card without an encoder.
+func TestEachRenderNodeIsTried(t *testing.T) {
+	dev := t.TempDir()
+	for _, node := range []string{"renderD128", "renderD129"} {
+		if err := os.MkdirAll(filepath.Join(dev, "dri", node), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	find := func(node, sei string) (*Tools, error) {
+		tools := &Tools{encoders: map[string]bool{"h264_vaapi": true}, Program: script(t, `case "$*" in
+*"-h encoder=h264_vaapi") echo "-sei <flags> (default `+sei+`)" ;;
+*/`+node+`*) ;;
+*) echo "no usable entrypoint" >&2; exit 1 ;;
+esac`)}
+		return tools, tools.findHardware(t.Context(), "auto", dev)
+	}
+	for sei, drops := range map[string]bool{"identifier+timing": true, "identifier+timing+a53_cc": false} {
+		if tools, why := find("renderD129", sei); why != nil || filepath.Base(tools.Device) != "renderD129" || tools.DropsCaptions != drops {
+			t.Errorf("%s: %+v, %v", sei, tools, why)
+		}
+	}
+	if _, why := find("renderD130", ""); why == nil || strings.Count(why.Error(), ": no usable entrypoint") != 2 {
+		t.Error(why)
+	}
+}
