@@ -60,7 +60,8 @@ type Rendition struct {
 	// InstreamID is that of closed captions: CC1 to CC4, or SERVICE1 to SERVICE63.
 	InstreamID                  string
 	Default, Autoselect, Forced bool
-	// Manual: AUTOSELECT=NO was said, and not only nothing. It is not written: both mean the same.
+	// Manual: AUTOSELECT=NO is said, and not only nothing. Both mean the same to players, but an origin takes an
+	// encoder's silence for YES.
 	Manual bool
 }
 
@@ -107,6 +108,8 @@ func (r *Rendition) append(dst []byte) []byte {
 	// "If the DEFAULT attribute is YES, the value of AUTOSELECT MUST be YES if present."
 	if r.Default || r.Autoselect {
 		dst = append(dst, ",AUTOSELECT=YES"...)
+	} else if r.Manual {
+		dst = append(dst, ",AUTOSELECT=NO"...)
 	}
 	if r.Forced {
 		dst = append(dst, ",FORCED=YES"...)

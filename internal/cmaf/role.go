@@ -9,3 +9,17 @@ const (
 	Dialogue    Role = "dialogue"    // has clearer speech, for people who are hard of hearing
 	Commentary  Role = "commentary"
 )
+
+// Characteristics returns the CHARACTERISTICS of a rendition with this role, by which players find it for the viewers
+// who want it.
+func (r Role) Characteristics() string {
+	switch r {
+	case Description:
+		return "public.accessibility.describes-video"
+	case Dialogue:
+		return "public.accessibility.enhances-speech-intelligibility"
+	case Commentary:
+		return "public.auxiliary-content"
+	}
+	return ""
+}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
-	"weir/internal/encoder/ladder"
 	"weir/internal/encoder/output"
 	"weir/internal/encoder/subtitle"
 )
@@ -15,9 +14,8 @@ import (
 // renditions returns the plan's video and audio, each with the track that FFmpeg writes it as.
 func (r *run) renditions() []output.Rendition {
 	list := make([]output.Rendition, len(r.plan.Tracks))
-	firstAudio := slices.IndexFunc(r.plan.Tracks, func(t ladder.Track) bool { return t.Kind == cmaf.Audio })
 	for i, t := range r.plan.Tracks {
-		list[i] = output.Rendition{Name: t.Name, Title: t.Title, Track: i, Kind: t.Kind, Language: t.Language, Group: t.Codec, Rate: t.Rate, Default: i == firstAudio}
+		list[i] = output.Rendition{Name: t.Name, Title: t.Title, Track: i, Kind: t.Kind, Language: t.Language, Role: t.Role, Group: t.Codec, Rate: t.Rate}
 		if t.Captions {
 			list[i].Captions = "en"
 		}

@@ -25,6 +25,13 @@ func Tag(code string) (tag, name string) {
 	return code, ""
 }
 
+// Same reports whether two codes stand for one language, as ger and deu do.
+func Same(a, b string) bool {
+	a, _ = Tag(a)
+	b, _ = Tag(b)
+	return strings.EqualFold(a, b)
+}
+
 // languages are those with speakers enough to be met: the ISO 639-1 code and those of
 // ISO 639-2, and the name.
 const languages = `ar,ara العربية

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"weir/internal/cmaf"
+	"weir/internal/language"
 )
 
 // The audio codecs that are published, by FFmpeg's names.
@@ -16,12 +19,14 @@ const (
 // A choice is an entry of a player's audio menu, with the source's tracks for its two codecs.
 type choice struct{ aac, dolby int }
 
-// choices returns one for each track, but for a language that a broadcaster sends both in AC-3 and otherwise.
+// choices returns one for each track, but only one for two tracks of equal language and role that a broadcaster sends in
+// AC-3 and otherwise.
 func choices(sounds []Sound) (list []choice) {
 	for i, s := range sounds {
 		pair := slices.IndexFunc(list, func(c choice) bool {
 			other := sounds[c.aac]
-			return c.aac == c.dolby && !s.Apart && !other.Apart && s.Language != "" && other.Language == s.Language && other.isDolby() != s.isDolby()
+			return c.aac == c.dolby && !s.Apart && !other.Apart && s.Language != "" && language.Same(other.Language, s.Language) &&
+				other.Role == s.Role && other.isDolby() != s.isDolby()
 		})
 		switch {
 		case pair < 0:
@@ -35,10 +40,36 @@ func choices(sounds []Sound) (list []choice) {
 	return list
 }
 
+// withLanguages gives a track with a role the language of the programme if it declares none, or only one of the codes
+// that broadcasters use for audio description. Players choose by language first.
+func withLanguages(sounds []Sound) []Sound {
+	sounds = slices.Clone(sounds)
+	own := slices.IndexFunc(sounds, func(s Sound) bool { return s.Role == "" })
+	for i, s := range sounds {
+		if own >= 0 && s.Role != "" && (s.Language == "" || s.Language == "qad" || s.Language == "nar") {
+			sounds[i].Language = sounds[own].Language
+		}
+	}
+	return sounds
+}
+
+// names returns the name of a track's rendition, and its title in menus.
+func (s Sound) names() (name, title string) {
+	name = cmp.Or(s.Language, "audio")
+	if s.Role == "" {
+		return name, name
+	}
+	title = map[cmaf.Role]string{cmaf.Description: "audio description", cmaf.Dialogue: "hard of hearing", cmaf.Commentary: "commentary"}[s.Role]
+	if s.Language != "" {
+		title = s.Language + " (" + title + ")"
+	}
+	return name + "-" + string(s.Role), title
+}
+
 // sounds plans AAC for each choice, and AC-3 for all or for none: "each Group of the same TYPE MUST have the same set of
 // members" (RFC 8216 4.3.4.1.1).
 func (p *plan) sounds() {
-	sounds := p.m.Sounds
+	sounds := withLanguages(p.m.Sounds)
 	if len(sounds) == 0 {
 		if p.l.copy && !p.s.Published.Audio {
 			p.note("the source has no audio, and ladder: copy publishes none")
@@ -51,15 +82,15 @@ func (p *plan) sounds() {
 	var group []Track
 	dolby := p.dolby()
 	for _, c := range choices(sounds) {
-		language := sounds[c.aac].Language
-		own := cmp.Or(language, "audio")
-		name, title := own, own
+		s := sounds[c.aac]
+		firstName, firstTitle := s.names()
+		name, title := firstName, firstTitle
 		for n := 2; slices.Contains(names, name); n++ {
-			name, title = fmt.Sprint(own, "-", n), fmt.Sprint(own, " ", n)
+			name, title = fmt.Sprint(firstName, "-", n), fmt.Sprint(firstTitle, " ", n)
 		}
 		names = append(names, name)
-		t := Track{Name: name, Title: title, Kind: "audio", Language: language, Codec: aac, Rate: 128_000, Source: c.aac}
-		t.Copied = p.l.copy && sounds[c.aac].encoder() == aac
+		t := Track{Name: name, Title: title, Kind: "audio", Language: s.Language, Role: s.Role, Codec: aac, Rate: 128_000, Source: c.aac}
+		t.Copied = p.l.copy && s.encoder() == aac
 		p.tracks = append(p.tracks, t)
 		if dolby == "" {
 			continue

@@ -90,7 +90,7 @@ type Sound struct {
 	Language, Codec string
 	Channels        int
 	Role            cmaf.Role
-	Apart           bool // it is not another track of its language in a second codec: it may be a commentary
+	Apart           bool // it is not another track of its language and role in a second codec
 }
 
 // encoder returns FFmpeg's name for the codec; "": weir does not publish that codec.
@@ -122,7 +122,7 @@ func (m *Media) String() string {
 		out = append(out, "no pictures")
 	}
 	for _, s := range m.Sounds {
-		out = append(out, fmt.Sprintf("%s, %d channels", strings.TrimSpace(s.Codec+" "+s.Language), s.Channels))
+		out = append(out, fmt.Sprintf("%s, %d channels", strings.Join(strings.Fields(s.Codec+" "+s.Language+" "+string(s.Role)), " "), s.Channels))
 	}
 	if len(m.Sounds) == 0 {
 		out = append(out, "no sound")

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/cmaf"
 	"weir/internal/encoder/ffmpeg"
 )
 
@@ -56,6 +57,7 @@ type Track struct {
 	Height   int
 	Rate     int64
 	Language string
+	Role     cmaf.Role
 	Codec    string // of sound
 	Copied   bool
 	Captions bool
@@ -92,6 +94,9 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 		return nil, fmt.Errorf("the source has video of codec %s, which no HLS player plays: ladder: copy cannot publish it, ladder: 1080p encodes it", pic.Codec)
 	}
 	p.sounds()
+	if s.Tools.DropsCaptions {
+		p.dropCaptions()
+	}
 	for i, t := range p.tracks {
 		if l.copy && t.Copied {
 			p.tracks[i].Rate = 0 // the origin measures it
@@ -181,6 +186,19 @@ func (p *plan) add(height int) {
 		}
 	}
 	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Rate: p.l.rate(height, p.usual), Captions: p.m.Picture.Captions && p.s.Codec == "h264"})
+}
+
+// dropCaptions declares no closed captions in the video that is encoded, so that menus offer none.
+func (p *plan) dropCaptions() {
+	dropped := false
+	for i, t := range p.tracks {
+		if t.Captions && !t.Copied {
+			p.tracks[i].Captions, dropped = false, true
+		}
+	}
+	if dropped {
+		p.note("the encoded renditions have no closed captions, which this FFmpeg's %s cannot write: install FFmpeg 7.1 or later, or set encoder.hardware: off", p.s.Tools.Encoder(p.s.Codec))
+	}
 }
 
 // usual is the bit rate of a height where the ladder has none.

@@ -170,3 +170,22 @@ func TestZeroLatencyKeepsNoPictureBack(t *testing.T) {
 		}
 	}
 }
+
+// A player's menu offers no captions that the card has dropped, and the operator reads how to get them.
+func TestCaptionsAreDeclaredOnlyWhereTheyAreWritten(t *testing.T) {
+	l, err := Parse([]string{Source, "360p", "180p"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &Media{&Picture{Width: 640, Height: 360, FrameRate: 25, Codec: "avc1.64001e", Captions: true}, []Sound{{}}}
+	card := &ffmpeg.Tools{Hardware: ffmpeg.VAAPI, DropsCaptions: true}
+	for tools, written := range map[*ffmpeg.Tools]bool{card: false, card.Software(): true, {Hardware: ffmpeg.VAAPI}: true} {
+		p, err := New(&l, m, &Settings{Codec: "h264", Segment: time.Second, Chunk: time.Second, Tools: tools})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !p.Tracks[0].Captions || p.Tracks[1].Captions != written || strings.Contains(strings.Join(p.Notes, ""), "encoder.hardware") == written {
+			t.Errorf("%+v: %+v, %q", tools, p.Tracks, p.Notes)
+		}
+	}
+}

@@ -1,31 +1,56 @@
 package output
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
+	"weir/internal/cmaf"
+	"weir/internal/language"
 	"weir/playlist"
 )
 
-// sorted returns the renditions, video first and highest bit rate first.
+// sorted returns the renditions: video from the highest bit rate down, then audio and subtitles in the source's order.
 func (o *Output) sorted() []*rendition {
-	rank := map[string]int{"video": 0, "audio": 1, "text": 2}
+	rank := map[string]int{cmaf.Video: 0, cmaf.Audio: 1, cmaf.Text: 2}
 	return slices.SortedFunc(maps.Values(o.renditions), func(a, b *rendition) int {
-		switch {
-		case a.Kind != b.Kind:
-			return rank[a.Kind] - rank[b.Kind]
-		case a.Default != b.Default:
-			if a.Default {
-				return -1
-			}
-			return 1
-		case a.Rate != b.Rate:
-			return int(b.Rate - a.Rate)
-		case a.Name < b.Name:
-			return -1
+		if a.Kind == cmaf.Video && b.Kind == cmaf.Video {
+			return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(a.Name, b.Name))
 		}
-		return 1
+		return cmp.Or(rank[a.Kind]-rank[b.Kind], a.order-b.order, cmp.Compare(a.Name, b.Name))
 	})
+}
+
+// audioGroups returns the audio renditions by codec. The first of a group is its default: the programme's own audio,
+// wherever the source has it.
+func (o *Output) audioGroups() (groups [][]*rendition) {
+	for _, r := range o.sorted() {
+		if r.Kind != cmaf.Audio {
+			continue
+		}
+		switch i := slices.IndexFunc(groups, func(g []*rendition) bool { return g[0].Group == r.Group }); {
+		case i < 0:
+			groups = append(groups, []*rendition{r})
+		case r.Role == "" && groups[i][0].Role != "":
+			groups[i] = slices.Insert(groups[i], 0, r)
+		default:
+			groups[i] = append(groups[i], r)
+		}
+	}
+	return groups
+}
+
+// audioMenu describes a group of audio renditions.
+func audioMenu(id string, group []*rendition) (menu []playlist.Rendition) {
+	for i, r := range group {
+		// Members with AUTOSELECT=YES "SHOULD have a distinct combination of LANGUAGE, ASSOC-LANGUAGE, FORCED, and
+		// CHARACTERISTICS" (RFC 8216 4.3.4.1.1). No setting of a player asks for a commentary.
+		manual := i > 0 && r.Role == cmaf.Commentary ||
+			slices.ContainsFunc(group[:i], func(x *rendition) bool { return x.Role == r.Role && language.Same(x.Language, r.Language) })
+		menu = append(menu, playlist.Rendition{Type: "AUDIO", GroupID: id, Name: name(r), Language: r.Language, URI: r.Name + "/index.m3u8",
+			Default: i == 0, Autoselect: !manual, Manual: manual, Characteristics: r.Role.Characteristics()})
+	}
+	return menu
 }
 
 // multivariant returns the playlist from which origins learn which renditions to expect, their groups and their
@@ -33,15 +58,17 @@ func (o *Output) sorted() []*rendition {
 func (o *Output) multivariant() []byte {
 	m := &playlist.Multivariant{IndependentSegments: true}
 	var sounds, texts string
+	var audioOnly []playlist.Variant
+	for _, group := range o.audioGroups() {
+		id := cmp.Or(group[0].Group, "audio")
+		sounds = cmp.Or(sounds, id)
+		m.Renditions = append(m.Renditions, audioMenu(id, group)...)
+		audioOnly = append(audioOnly, playlist.Variant{URI: group[0].Name + "/index.m3u8", Bandwidth: max(1, group[0].Rate), Audio: id})
+	}
 	for _, r := range o.sorted() {
-		uri := r.Name + "/index.m3u8"
-		switch r.Kind {
-		case "audio":
-			sounds = "audio"
-			m.Renditions = append(m.Renditions, playlist.Rendition{Type: "AUDIO", GroupID: sounds, Name: name(r), Language: r.Language, URI: uri, Default: r.Default, Autoselect: true})
-		case "text":
+		if r.Kind == cmaf.Text {
 			texts = "subs"
-			m.Renditions = append(m.Renditions, playlist.Rendition{Type: "SUBTITLES", GroupID: texts, Name: name(r), Language: r.Language, URI: uri, Autoselect: true, Characteristics: r.Characteristics})
+			m.Renditions = append(m.Renditions, playlist.Rendition{Type: "SUBTITLES", GroupID: texts, Name: name(r), Language: r.Language, URI: r.Name + "/index.m3u8", Autoselect: true, Characteristics: r.Characteristics})
 		}
 	}
 	captions := ""
@@ -59,13 +86,8 @@ func (o *Output) multivariant() []byte {
 		}
 		m.Variants = append(m.Variants, v)
 	}
-	if len(m.Variants) == 0 { // audio only
-		for _, r := range o.sorted() {
-			if r.Kind == "audio" {
-				m.Variants = append(m.Variants, playlist.Variant{URI: r.Name + "/index.m3u8", Bandwidth: max(1, r.Rate)})
-			}
-		}
-		m.Renditions = slices.DeleteFunc(m.Renditions, func(r playlist.Rendition) bool { return r.Type == "AUDIO" })
+	if len(m.Variants) == 0 {
+		m.Variants = audioOnly
 	}
 	return m.Append(nil)
 }
@@ -87,17 +109,21 @@ func (o *Output) assign(list []Rendition) {
 	orphans := slices.DeleteFunc(o.sorted(), func(r *rendition) bool {
 		return slices.ContainsFunc(list, func(x Rendition) bool { return x.Name == r.Name })
 	})
-	for _, want := range list {
-		if r := o.renditions[want.Name]; r != nil {
+	for order, want := range list {
+		r := o.renditions[want.Name]
+		if r != nil {
 			r.continueWith(want)
 		} else if i := slices.IndexFunc(orphans, want.canContinue); i >= 0 {
-			orphans[i].continueWith(want)
+			r = orphans[i]
+			r.continueWith(want)
 			orphans = slices.Delete(orphans, i, i+1)
 		} else {
-			o.add(want)
+			r = o.add(want)
 		}
+		r.order = order
 	}
-	for _, r := range slices.Backward(orphans) { // subtitles are the first to go
+	for i, r := range slices.Backward(orphans) { // subtitles are the first to go
+		r.order = len(list) + i
 		if len(o.renditions) > maxRenditions || !r.substitute(list) {
 			delete(o.renditions, r.Name)
 			for _, p := range r.pushers {
@@ -108,13 +134,14 @@ func (o *Output) assign(list []Rendition) {
 }
 
 // add begins a rendition.
-func (o *Output) add(want Rendition) {
+func (o *Output) add(want Rendition) *rendition {
 	r := &rendition{Rendition: want, first: o.number}
 	for _, t := range o.targets {
 		r.pushers = append(r.pushers, newPusher(t))
 	}
 	o.renditions[want.Name] = r
 	o.startPushers(r)
+	return r
 }
 
 // Inherit takes over the renditions of the channel's former Output, which has ended, so that their viewers can go on.
@@ -122,6 +149,6 @@ func (o *Output) Inherit(former *Output) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, r := range former.renditions {
-		o.add(r.Rendition)
+		o.add(r.Rendition).order = r.order
 	}
 }

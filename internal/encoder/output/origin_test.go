@@ -78,7 +78,7 @@ func record(t *testing.T, copied bool, rate float64, source string) *recording {
 		rec.chunks = append(rec.chunks, c)
 	}
 	for i, x := range plan.Tracks {
-		rec.list = append(rec.list, Rendition{Name: x.Name, Track: i, Kind: x.Kind, Language: x.Language, Group: x.Codec, Rate: x.Rate, Default: x.Kind == cmaf.Audio})
+		rec.list = append(rec.list, Rendition{Name: x.Name, Track: i, Kind: x.Kind, Language: x.Language, Group: x.Codec, Rate: x.Rate})
 	}
 	return rec
 }

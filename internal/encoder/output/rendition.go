@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/internal/language"
 	"weir/playlist"
 )
 
@@ -15,19 +16,20 @@ type Rendition struct {
 	Track    int    // index in the stream that it is made of
 	Kind     string // as in package cmaf
 	Language string
-	Title    string // for menus; "": by the language
-	Default  bool
-	Group    string // of audio: its codec
-	Captions string // language of the closed captions in the pictures; "": there are none
-	Rate     int64  // bits a second, as far as is known
+	Title    string    // for menus; "": by the language
+	Role     cmaf.Role // of audio
+	Group    string    // of audio: its codec
+	Captions string    // language of the closed captions in the pictures; "": there are none
+	Rate     int64     // bits a second, as far as is known
 
 	Text            Text   // of subtitles, which are no track
-	Characteristics string // as CHARACTERISTICS has it
+	Characteristics string // of subtitles, as CHARACTERISTICS has it
 }
 
 // rendition is a Rendition that has been published.
 type rendition struct {
 	Rendition
+	order    int // its place in the source on air; those that the source lacks come last
 	pushers  []*pusher
 	segments []playlist.Segment
 	first    uint64 // number of the first of them
@@ -80,7 +82,26 @@ func (x *Rendition) canContinue(r *rendition) bool {
 	if x.Kind != r.Kind || x.Kind == cmaf.Text {
 		return false
 	}
-	return x.Kind == cmaf.Video || x.Group == r.Group && (x.Language == "" || r.Language == "" || x.Language == r.Language)
+	return x.Kind == cmaf.Video || x.Group == r.Group && x.Role == r.Role && x.speaks(r.Language)
+}
+
+// speaks reports whether the audio may be in that language: it is, or one of the two is not declared.
+func (x *Rendition) speaks(code string) bool {
+	return x.Language == "" || code == "" || language.Same(x.Language, code)
+}
+
+// distance ranks audio as a substitute for the rendition; the lowest is best. The viewers of the programme get its own
+// audio in any language before a track with a role. Other viewers keep their language before their role.
+func (r *rendition) distance(x *Rendition) (n int) {
+	if x.Role != r.Role {
+		if n = 1; x.Role != "" {
+			n = 4
+		}
+	}
+	if !x.speaks(r.Language) {
+		n += 2
+	}
+	return n
 }
 
 // continueWith gives the rendition another track. It keeps its name, and what the track does not declare, as a slate's.
@@ -96,7 +117,7 @@ func (r *rendition) continueWith(x Rendition) {
 }
 
 // substitute makes the rendition a copy of the nearest track: for video the best one that has no higher bit rate, for
-// audio one of the same codec and, if possible, language. Subtitles stay empty. It returns false if no track fits.
+// audio the first of the same codec with the least distance. Subtitles stay empty. It returns false if no track fits.
 func (r *rendition) substitute(list []Rendition) bool {
 	if r.Kind == cmaf.Text {
 		r.Text = nil
@@ -112,7 +133,7 @@ func (r *rendition) substitute(list []Rendition) bool {
 		switch {
 		case nearer:
 		case r.Kind != cmaf.Video:
-			nearer = x.Language == r.Language && best.Language != r.Language
+			nearer = r.distance(x) < r.distance(best)
 		case best.Rate > r.Rate:
 			nearer = x.Rate < best.Rate
 		default:
@@ -125,6 +146,6 @@ func (r *rendition) substitute(list []Rendition) bool {
 	if best == nil {
 		return false
 	}
-	r.Track, r.Default = best.Track, false
+	r.Track = best.Track
 	return true
 }

@@ -61,7 +61,7 @@ func TestFilmKeepsAllThatItsFileHas(t *testing.T) {
 		`GROUP-ID="aac",NAME="Deutsch",LANGUAGE="de",AUTOSELECT=YES,CHANNELS="2"`,
 		`GROUP-ID="aac",NAME="English",LANGUAGE="en",DEFAULT=YES,AUTOSELECT=YES,CHANNELS="2"`,
 		`GROUP-ID="ac3",NAME="English",LANGUAGE="en",DEFAULT=YES,AUTOSELECT=YES,CHANNELS="6"`,
-		`GROUP-ID="aac",NAME="'Director'",LANGUAGE="en",CHANNELS="2"`,
+		`GROUP-ID="aac",NAME="'Director'",LANGUAGE="en",CHARACTERISTICS="public.auxiliary-content",CHANNELS="2"`,
 		`NAME="Deutsch",LANGUAGE="de",AUTOSELECT=YES,URI="subtitles-1/`,
 		`NAME="Deutsch \(forced\)",LANGUAGE="de",AUTOSELECT=YES,FORCED=YES`,
 		`NAME="Deutsch \(SDH\)".*describes-music-and-sound`,
@@ -268,5 +268,15 @@ func TestClosedCaptionsAreKeptAndDeclared(t *testing.T) {
 	film.has("index.m3u8", `TYPE=CLOSED-CAPTIONS,GROUP-ID="captions".*INSTREAM-ID="CC1"`, `CLOSED-CAPTIONS="captions"`)
 	if !strings.Contains(film.read("90p/0.m4s"), "\xfc\xc8\x49") {
 		t.Error("the captions are gone")
+	}
+}
+
+// A recording starts with the programme's own audio, though the broadcaster lists the description first.
+func TestTheDescriptionOfARecordingIsNotItsDefault(t *testing.T) {
+	t.Parallel()
+	film := transcode(t, clip(t, "a.ts", "25/1", "-map 0 -map 1 -map 1"+x264+"-c:a:0 mp2 -c:a:1 ac3 -metadata:s:a language=eng -disposition:a:0 visual_impaired"), quick())
+	for _, group := range []string{"aac", "ac3"} {
+		film.has("index.m3u8", group+`",NAME="English \(AD\)",LANGUAGE="en",AUTOSELECT=YES,CHARACTERISTICS="public.accessibility.describes-video"`,
+			group+`",NAME="English",LANGUAGE="en",DEFAULT=YES`)
 	}
 }

@@ -184,8 +184,8 @@ func (p *planner) chooseTracks() {
 		p.setVideo(m.Picture)
 	}
 	for _, s := range p.sounds {
-		sound, l := s.sound(), s.label()
-		sound.Apart = !p.Broadcast || l.Describes || l.Impaired || l.Comment // only broadcasters send one track in two codecs
+		sound := s.sound()
+		sound.Role, sound.Apart = s.label().role(), !p.Broadcast // only broadcasters send one track in two codecs
 		m.Sounds = append(m.Sounds, sound)
 	}
 	tracks, notes := ladder.Tracks(&p.ladder, &m, p.Settings.Codec)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/cmaf"
 	"weir/internal/language"
 	"weir/playlist"
 )
@@ -105,7 +106,7 @@ func (a *assembly) multivariant() []byte {
 	for _, g := range sounds {
 		rates, codecs := g.dearest()
 		if videos == nil {
-			m.Variants = append(m.Variants, playlist.Variant{URI: g.members[preferred(g.members)].name + "/index.m3u8", Bandwidth: rates.peak, AverageBandwidth: rates.average,
+			m.Variants = append(m.Variants, playlist.Variant{URI: g.members[preferred("AUDIO", g.members)].name + "/index.m3u8", Bandwidth: rates.peak, AverageBandwidth: rates.average,
 				Codecs: strings.Join(codecs, ","), Audio: g.id})
 		}
 		for _, r := range videos {
@@ -129,24 +130,27 @@ func (a *assembly) multivariant() []byte {
 	return text
 }
 
-// preferred returns the first member that the file marks as its default, or else 0.
-func preferred(members []*rendition) int {
-	return max(0, slices.IndexFunc(members, func(r *rendition) bool { return r.label.Default }))
+// preferred returns the first member that the file marks as its default, or else the first. Of audio, only the
+// programme's own counts, if there is any.
+func preferred(kind string, members []*rendition) int {
+	own := func(r *rendition) bool { return kind != "AUDIO" || r.label.role() == "" }
+	if i := slices.IndexFunc(members, func(r *rendition) bool { return own(r) && r.label.Default }); i >= 0 {
+		return i
+	}
+	return max(0, slices.IndexFunc(members, own))
 }
 
 // menu lists the members under the labels of like: corresponding members of groups "MUST have identical attributes
 // with the exception of the URI and CHANNELS attributes" (RFC 8216 4.3.4.1.1).
 func (g *group) menu(kind string, like []*rendition) (list []playlist.Rendition) {
-	first := preferred(like)
+	first := preferred(kind, like)
 	for i, r := range g.members {
 		l := like[i].label
 		x := playlist.Rendition{Type: kind, GroupID: g.id, URI: r.name + "/index.m3u8", Default: i == first && (kind == "AUDIO" || l.Default)}
 		x.Language, _ = language.Tag(languageCode(l.Language))
 		switch {
 		case kind == "AUDIO":
-			if l.Forced, x.Channels = false, fmt.Sprint(r.Channels); l.Describes {
-				x.Characteristics = "public.accessibility.describes-video"
-			}
+			l.Forced, x.Channels, x.Characteristics = false, fmt.Sprint(r.Channels), l.role().Characteristics()
 		case l.Impaired:
 			x.Characteristics = "public.accessibility.transcribes-spoken-dialog,public.accessibility.describes-music-and-sound"
 		}
@@ -165,6 +169,19 @@ func (g *group) menu(kind string, like []*rendition) (list []playlist.Rendition)
 		})
 	}
 	return list
+}
+
+// role returns what an audio track is for.
+func (l Label) role() cmaf.Role {
+	switch {
+	case l.Describes:
+		return cmaf.Description
+	case l.Impaired:
+		return cmaf.Dialogue
+	case l.Comment:
+		return cmaf.Commentary
+	}
+	return ""
 }
 
 // name returns the title that the file gives a track, or else its language and purpose.

@@ -26,7 +26,10 @@ func (x *Announced) alternatives(kind, group string, renditions []*Rendition, li
 	find := func(what func(x playlist.Rendition) bool) int { return slices.IndexFunc(list, what) }
 	first := find(func(x playlist.Rendition) bool { return x.Default })
 	if first < 0 && kind == "AUDIO" {
-		first = find(func(x playlist.Rendition) bool { return x.Autoselect && like != "" && x.Language == like })
+		first = find(func(x playlist.Rendition) bool { return isProgramme(x) && like != "" && x.Language == like })
+	}
+	if first < 0 && kind == "AUDIO" {
+		first = find(isProgramme)
 	}
 	if first < 0 && kind == "AUDIO" {
 		first = max(0, find(func(x playlist.Rendition) bool { return x.Autoselect }))
@@ -35,6 +38,11 @@ func (x *Announced) alternatives(kind, group string, renditions []*Rendition, li
 		list[i].Default = i == first
 	}
 	return list
+}
+
+// isProgramme reports whether a player may choose an audio rendition for a viewer who has asked for nothing special.
+func isProgramme(x playlist.Rendition) bool {
+	return x.Autoselect && !strings.Contains(x.Characteristics, "public.accessibility.")
 }
 
 // distinct returns x by a name that none of list has: "All EXT-X-MEDIA tags in the same Group MUST

@@ -40,3 +40,16 @@ func TestAlternativesAreNamedForPeople(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// An encoder that marks no default, or only one for all groups, does not make viewers hear the audio description.
+func TestTheDefaultIsTheProgramme(t *testing.T) {
+	says := &Announced{Renditions: map[string]playlist.Rendition{
+		"a": {Language: "eng", Characteristics: "public.accessibility.describes-video"},
+		"b": {Language: "eng"},
+	}}
+	for _, like := range []string{"", "en", "de"} {
+		if got := says.alternatives("AUDIO", "g", []*Rendition{{Name: "a", Path: "a"}, {Name: "b", Path: "b"}}, like); got[0].Default || !got[1].Default {
+			t.Errorf("like %q: %+v", like, got)
+		}
+	}
+}

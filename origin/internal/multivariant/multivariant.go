@@ -82,24 +82,28 @@ func Describe(all []Rendition, says *Announced) *playlist.Multivariant {
 	slices.SortStableFunc(audio, says.byRank)
 	slices.SortStableFunc(text, says.byRank)
 	var groups []*sound
-	if len(video) > 0 && len(audio) > 0 && says.grouped(video, audio) {
+	switch {
+	case len(video) > 0 && len(audio) > 0 && says.grouped(video, audio), len(video) == 0 && says.hasMenu(audio):
 		groups = sounds(audio, all)
-	} else {
+	default:
 		video = append(video, audio...)
 	}
 	language := ""
+	var variants []variant
 	for _, s := range groups {
-		s.within(video)
+		if len(video) > 0 {
+			s.within(video)
+		}
 		list := says.alternatives("AUDIO", s.group, s.renditions, language, s.inside...)
-		for _, x := range list {
-			if x.Default {
-				language = x.Language
-			}
+		chosen := slices.IndexFunc(list, func(x playlist.Rendition) bool { return x.Default })
+		language = list[chosen].Language
+		if len(video) == 0 { // a player loads one member, so the group's rate is the variant's
+			r := &Rendition{Name: s.renditions[chosen].Name, Tracks: s.renditions[chosen].Tracks}
+			variants = append(variants, variant{r, s.family, r.variant(s, text)})
 		}
 		m.Renditions = append(m.Renditions, list...)
 	}
 	m.Renditions = append(m.Renditions, says.alternatives("SUBTITLES", subtitleGroup, text, "")...)
-	var variants []variant
 	for _, r := range video {
 		for i, s := range r.choices(groups) {
 			v := r.variant(s, text)
@@ -187,6 +191,16 @@ func (x *Announced) grouped(video, audio []*Rendition) bool {
 	}
 	return slices.ContainsFunc(video, func(v *Rendition) bool {
 		return len(v.Tracks) > 0 && !slices.ContainsFunc(v.Tracks, func(t cmaf.Track) bool { return t.Kind == cmaf.Audio })
+	})
+}
+
+// hasMenu reports whether the audio renditions of a channel without video are the viewer's to choose from. As variants,
+// players would switch between languages by bandwidth.
+func (x *Announced) hasMenu(audio []*Rendition) bool {
+	return x != nil && slices.ContainsFunc(audio, func(a *Rendition) bool {
+		_, isVariant := x.Variants[a.Path]
+		return !isVariant && x.Renditions[a.Path].Type == "AUDIO" &&
+			slices.ContainsFunc(audio, func(b *Rendition) bool { return b != a && b.family() == a.family() })
 	})
 }
 
