@@ -184,3 +184,27 @@ func TestPackedAudioHasTheTimeOfItsTag(t *testing.T) {
 		same(t, "end of the audio", next, int64(7+first(15)*frame))
 	})
 }
+
+// The programme's last audio comes before the advertisement's streams, as it would in one transport stream.
+func TestAudioEndsBeforeTheStreamsChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, to := separate(), &sink{}
+		for _, l := range o.lists {
+			l.last, l.pid = 20, func(n int) int { return 0x100 + n/15 }
+			l.clock = func(n int) int { return 2*n + n/15*1000 }
+		}
+		video := *o.lists["v"]
+		o.lists["v"].body = func(n int) []byte { // without its last frames, which the audio outlasts
+			p := video.segment(n)
+			return p[:len(p)-3*188]
+		}
+		same(t, "end", to.read(t, o.source("/index"), time.Hour), io.EOF)
+		same(t, "audio", to.spans("en"), "13.1-40")
+		same(t, "lists of streams", len(to.streams), 2)
+		for _, u := range to.units {
+			if n, _ := strconv.Atoi(string(u.Data)); u.lists != 1+n/300 {
+				t.Fatalf("frame %d of PID %d came after %d lists of streams", n, u.PID, u.lists)
+			}
+		}
+	})
+}

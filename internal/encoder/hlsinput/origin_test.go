@@ -202,6 +202,7 @@ type received struct {
 	mpegts.Unit
 	stream mpegts.Stream
 	at     time.Time
+	lists  int // of streams before it
 }
 
 func (s *sink) Streams(list []mpegts.Stream) { s.streams = append(s.streams, list) }
@@ -209,7 +210,7 @@ func (s *sink) Subtitles(list []Rendition)   { s.texts = list }
 
 func (s *sink) Unit(u *mpegts.Unit) {
 	now := s.streams[len(s.streams)-1]
-	s.units = append(s.units, received{*u, now[slices.IndexFunc(now, func(x mpegts.Stream) bool { return x.PID == u.PID })], time.Now()})
+	s.units = append(s.units, received{*u, now[slices.IndexFunc(now, func(x mpegts.Stream) bool { return x.PID == u.PID })], time.Now(), len(s.streams)})
 }
 
 func (s *sink) Cue(_ int, c subtitle.Cue) {
