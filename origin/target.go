@@ -219,16 +219,17 @@ const (
 func (pub *publication) mergeShort(r *rendition, now time.Time) bool {
 	r.joinBy = time.Time{}
 	first, target := &r.held[0], time.Duration(pub.maxSegment())*time.Second
-	if target < minMergeTarget || pub.maxSegment() == pub.configuredTarget() || r.feed != nil || first.Duration >= target/maxPerTarget || !isMergeable(first) {
+	short, enough := target/maxPerTarget-roundOff, target/2-roundOff // audio is up to a frame shorter, and has to be merged like its video
+	if target < minMergeTarget || pub.maxSegment() == pub.configuredTarget() || r.feed != nil || first.Duration >= short || !isMergeable(first) {
 		return true
 	}
 	n, lasts := 1, first.Duration
-	for n < len(r.held) && lasts < target/2 && canMerge(&r.held[n-1], &r.held[n]) && sequence.Seconds(lasts+r.held[n].Duration) <= pub.maxSegment() {
+	for n < len(r.held) && lasts < enough && canMerge(&r.held[n-1], &r.held[n]) && sequence.Seconds(lasts+r.held[n].Duration) <= pub.maxSegment() {
 		lasts += r.held[n].Duration
 		n++
 	}
 	until := first.Upload.Done.Add(target)
-	if lasts < target/2 && n == len(r.held) && !r.ending && !pub.leaving && !r.in.Drained() && now.Before(until) {
+	if lasts < enough && n == len(r.held) && !r.ending && !pub.leaving && !r.in.Drained() && now.Before(until) {
 		r.joinBy = until
 		return false
 	}

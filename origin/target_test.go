@@ -218,6 +218,32 @@ func TestShortSegmentsAreGatheredBesideLongOnes(t *testing.T) {
 	})
 }
 
+// Audio segments are a few milliseconds shorter than their video's now and then. Both are merged alike, or the same
+// number would stand for different times.
+func TestAudioIsGatheredLikeItsVideo(t *testing.T) {
+	for target, want := range map[int]int{6: 6, 8: 3, 12: 2} {
+		underClock(t, Options{}, func(r *rig) {
+			for name, lasts := range map[string]string{"video": "2", "audio": "1.984"} {
+				src, err := bench.NewSource("hi")
+				if err != nil {
+					t.Fatal(err)
+				}
+				r.put(name+".mp4", string(src.Init()))
+				words := []string{"map=" + name + ".mp4"}
+				for i := range time.Duration(6) {
+					file := fmt.Sprintf("%s%d.m4s", name, i)
+					r.put(file, string(src.MP4(i*2*time.Second, 5)))
+					words = append(words, file+":"+lasts)
+					r.put(name+".m3u8", strings.Replace(list(0, words...), "DURATION:2", fmt.Sprint("DURATION:", target), 1))
+				}
+				if got := len(r.media(name).Segments); got != want {
+					t.Errorf("with a target duration of %d s, %s has %d segments, want %d", target, name, got, want)
+				}
+			}
+		})
+	}
+}
+
 // The last words of an encoder wait for nobody.
 func TestWhatIsGatheredIsPublishedAtTheEnd(t *testing.T) {
 	inBoth(t, Options{Defaults: Channel{EndWithEncoder: true}}, func(s *show, e *encoder) {

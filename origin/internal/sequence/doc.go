@@ -38,8 +38,8 @@
 //     channel end", end_with_encoder, and an event's end, which weir's encoder marks by Media-End on an
 //     upload or a DELETE. Any other DELETE only hides a file from the encoder. An ended channel stays
 //     closed even when only its name is left: FFmpeg does not notice refusals and would bring it back.
-//   - TARGETDURATION changes only when a segment needs it (decision 018). If the operator configured it,
-//     package remux splits longer segments at key frames instead. Much shorter segments are merged.
+//   - TARGETDURATION never falls, and rises only for a segment that package remux cannot split at key
+//     frames (decision 018). Much shorter segments are merged.
 //   - Tracks are taken from all segments of a run, since only the first may have parameter sets and sound
 //     may start late.
 package sequence
