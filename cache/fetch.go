@@ -171,7 +171,9 @@ func (f *flight) shareFailure(a response) error {
 	if again := retryAfter(a); again > 0 {
 		err.RetryAfter = again
 	}
-	if stale := f.usableStale(); stale != nil && web.HiddenByStale(status) && stale.stored.staleFor(a.received, stale.stored.ifError) {
+	if a.resp.Get(web.OffAirField) != "" {
+		f.c.Evict(f.q.Key)
+	} else if stale := f.usableStale(); stale != nil && web.HiddenByStale(status) && stale.stored.staleFor(a.received, stale.stored.ifError) {
 		a.resp.Close()
 		return err
 	}

@@ -46,6 +46,7 @@ type channel struct {
 	startup      startup
 	missingInits sequence.MissingInits
 	oversized    uploads.Oversized
+	onDemand     bool // [Origin.Rest] was called for it
 
 	multivariantDue time.Time        // when the multivariant playlist is published at the latest
 	described       described        // what the multivariant playlist was built from
@@ -191,7 +192,9 @@ func (c *channel) tick(now time.Time, short bool) (over bool) {
 		if c.tickSources(now, short); now.UnixNano() < c.nextDue.Load() {
 			return false
 		}
-		c.reviewEncoders(now)
+		if !c.rests() {
+			c.reviewEncoders(now)
+		}
 	}
 	return c.maintain(now, short)
 }
@@ -242,6 +245,9 @@ func (c *channel) settle(now time.Time) {
 	c.pub.changed = false
 	if c.role.leads() {
 		c.refreshMulti(now)
+	}
+	if c.switcher != nil && c.rests() { // no alert on encoders that have stopped on purpose
+		c.switcher.shown = c.env.metrics.SetEncoders(c.name, c.switcher.shown, nil)
 	}
 	c.env.metrics.Renditions.WithLabelValues(c.name).Set(float64(c.pub.renditions.alive()))
 	if c.pub.renditions.stopped() { // ended or removed: no alert on a channel that stands still
@@ -312,6 +318,9 @@ func (c *channel) windDown(now time.Time, short bool) bool {
 
 // isEmpty reports whether a withdrawn channel has nothing left.
 func (c *channel) isEmpty() bool {
+	if c.rests() && time.Since(c.pub.renditions.latest()) < idleFor { // its numbers have to continue for returning viewers
+		return false
+	}
 	for _, r := range c.pub.renditions {
 		if _, indexed := r.index.First(); indexed || len(r.delisted) > 0 {
 			return false

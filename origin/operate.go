@@ -294,6 +294,9 @@ func (c *channel) info() StreamInfo {
 	defer c.mu.Unlock()
 	s := StreamInfo{Channel: c.name, Warnings: c.warnings, Since: c.pub.since, LastPush: c.pub.lastPush, Bytes: c.pub.store.Bytes + c.pub.renditions.bytes(), Ended: len(c.pub.renditions) > 0,
 		State: c.pub.State(), StateSince: c.pub.stateAt}
+	if c.rests() {
+		s.Warnings = nil
+	}
 	if c.pub.view.Withdrawn() {
 		s.GoneAt = c.pub.renditions.until()
 	}
@@ -311,7 +314,7 @@ func (c *channel) info() StreamInfo {
 			Pending: c.pending(r), Waiting: r.live.Waiting(), LastPublished: r.last, Dead: r.gone,
 		})
 	}
-	if sw := c.switcher; sw != nil {
+	if sw := c.switcher; sw != nil && !c.rests() {
 		s.Encoders, s.OnAirWhy, s.Pinned = c.encoderInfos(time.Now()), c.pub.air.Why, c.pub.air.Pinned
 		if s.OnAirWhy != "" {
 			s.OnAirAt = sw.since

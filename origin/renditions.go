@@ -301,14 +301,16 @@ func (c *channel) missing() (names []string) {
 			names = append(names, name)
 		}
 	}
+	// A channel that was withdrawn waits for those of its former renditions that are expected again.
+	absent := func(r *rendition) bool { return r == nil || r.gone && r.newWindow }
 	for _, r := range c.pub.renditions {
-		if len(r.log) == 0 {
+		if len(r.log) == 0 && !absent(r) {
 			add(r.name)
 		}
 	}
 	if len(c.pub.config.Renditions) > 0 {
 		for _, name := range c.pub.config.Renditions {
-			if c.pub.renditions.named(name) == nil {
+			if absent(c.pub.renditions.named(name)) {
 				add(name)
 			}
 		}
@@ -319,7 +321,7 @@ func (c *channel) missing() (names []string) {
 	}
 	if c.pub.expected != nil {
 		for _, p := range c.pub.expected.Paths {
-			if c.pub.byPath[p] == nil {
+			if absent(c.pub.byPath[p]) {
 				add(paths.Rendition(p))
 			}
 		}

@@ -248,6 +248,9 @@ func printEncoder(e env, c *api.Channel, now time.Time) error {
 	if c.Failover != nil { // it may be the standby, while viewers see another encoder
 		label, state = "own encoder", strings.Replace(state, "on air", "pushes", 1)
 	}
+	if x.OnDemand {
+		state += " (on demand)"
+	}
 	if !x.Since.IsZero() {
 		state += " since " + at(x.Since, now)
 	}

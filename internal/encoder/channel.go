@@ -34,6 +34,7 @@ type channel struct {
 	throttle logThrottle
 	out      *output.Output
 	sources  []*source // in the order of Channel.Inputs
+	demand   *demand   // nil: the channel is always open
 
 	runs sync.WaitGroup
 
@@ -45,6 +46,7 @@ type channel struct {
 	switches      int
 	crashes       int  // runs that failed
 	over          bool // it has ended for viewers
+	displaced     bool // it lingered, and another channel has taken its connection
 	published     ladder.Published
 	softwareUntil time.Time // runs that begin before it do without the hardware encoder, which has failed
 }
@@ -53,6 +55,8 @@ type channel struct {
 type env struct {
 	tools  *ffmpeg.Tools
 	limits *ffmpeg.Limits
+	origin Origin
+	hosts  hosts
 }
 
 func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channel {
@@ -103,22 +107,43 @@ func (c *channel) inherit(former *channel) {
 	c.out.Inherit(former.out)
 }
 
-// run runs the channel until ctx is done.
+// publish runs the channel and its uploads, until ctx is done or the channel goes idle.
+func (c *channel) publish(ctx context.Context) {
+	uploads, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var out sync.WaitGroup
+	out.Go(func() { c.out.Run(uploads) })
+	c.run(ctx)
+	c.out.Flush()
+	stop()
+	out.Wait()
+}
+
+// run runs the channel until ctx is done or it goes idle.
 func (c *channel) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	defer c.runs.Wait()
 	defer cancel()
+	defer c.closeSources()
 	c.began = time.Now()
 	t := time.NewTicker(tick)
 	defer t.Stop()
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !c.goesIdle(time.Now()) {
 		c.step(ctx, time.Now(), &workers)
 		select {
 		case <-t.C:
 		case <-ctx.Done():
 		}
+	}
+}
+
+// closeSources lets other channels take this one's connections, as its successor does after a reload.
+func (c *channel) closeSources() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.sources {
+		s.close()
 	}
 }
 
@@ -194,23 +219,28 @@ func (c *channel) stop() {
 // and standbys up to the first that could take over.
 func (c *channel) open(ctx context.Context, now time.Time, on int, state []condition, workers *sync.WaitGroup) {
 	settled := c.current != nil || now.Sub(c.began) > openGrace/2 // the preferred input gets a head start
-	standby := on >= 0 && (!c.Cold || state[on].fault)
+	spare := on >= 0 && (!c.Cold || state[on].fault)
 	for i, f := range c.sources {
-		wanted := i <= max(on, 0) || on < 0 && settled
-		if !wanted && standby && f.in.Kind != input.Slate && !state[i].over {
-			wanted, standby = true, !state[i].fresh && (!c.isUsable(state[i]) || state[i].fault || f.fails > 1)
+		skipsFirst := c.sources[0].refused != "" || c.demand != nil && state[0].failing
+		wanted := i <= max(on, 0) || on < 0 && (settled || skipsFirst)
+		if !wanted && spare && f.in.Kind != input.Slate && !state[i].over {
+			wanted, spare = true, !state[i].fresh && (!c.isUsable(state[i]) || state[i].fault || f.fails > 1)
 		}
 		switch f.in.Kind {
 		case input.Slate: // a failover to the slate must not wait for FFmpeg
-			wanted = settled
+			wanted = settled && !c.withholdsSlate(now, state)
 		case input.Publish: // no FFmpeg runs until a publisher connects
 			wanted = true
 		}
 		switch {
 		case !wanted:
 			f.close()
-		case !state[i].over:
+			f.refused = ""
+		case state[i].over:
+		case c.mayConnect(f, c.priorityOf(i, on, state, now), now):
 			f.open(ctx, now, workers)
+		default:
+			f.close()
 		}
 	}
 }
@@ -379,11 +409,11 @@ func (c *channel) status() Status {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := Status{Channel: c.Name, State: Failing, Input: -1, Switches: c.switches, Restarts: c.crashes}
+	s := Status{Channel: c.Name, State: Failing, OnDemand: c.demand != nil, Input: -1, Switches: c.switches, Restarts: c.crashes}
 	for _, f := range c.sources {
 		x := f.status()
-		x.Error, x.Notes = cmp.Or(x.Error, f.crash), slices.Concat(f.notes, x.Notes)
-		if (x.State == "ready" || x.State == "opening") && x.Error == "" {
+		x.Error, x.Notes = cmp.Or(f.refused, x.Error, f.crash), slices.Concat(f.notes, x.Notes)
+		if (x.State == "ready" || x.State == "opening" || x.State == "closed" && f.cancel != nil) && x.Error == "" {
 			s.State = Starting
 		}
 		if f.crashed != nil && s.Command == nil {
@@ -404,12 +434,14 @@ func (c *channel) status() Status {
 		}
 	}
 	switch {
-	case c.over:
+	case c.over, s.OnDemand && !c.End.IsZero() && !now.Before(c.End):
 		s.State = Ended
 	case c.Stopped:
 		s.State = Stopped
 	case now.Before(c.Start):
 		s.State = Waiting
+	case s.OnDemand && c.demand.openedAt().IsZero():
+		s.State = Idle
 	}
 	return s
 }

@@ -31,6 +31,9 @@ type Channel struct {
 
 	Start, End time.Time // of an event; zero: it has none
 	Stopped    bool
+	// Linger makes the channel on demand: its inputs are open from the first viewer until so long after the last.
+	// 0: they are always open.
+	Linger time.Duration
 }
 
 // settings returns how one of the inputs is encoded.

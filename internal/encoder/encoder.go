@@ -13,6 +13,8 @@
 //
 //   - A channel is the control loop. At every tick it opens and closes sources, and chooses the one to put on air.
 //   - A source is one of the channel's inputs: a feed, and the channel's backoff for failed runs of it.
+//   - A demand tracks the viewers of an on-demand channel, whose loop runs only while it has some.
+//   - A lease lets a source connect to a host that allows only so many connections.
 //   - A feed keeps an input open. It starts one reading after another, and buffers the latest GOPs.
 //   - A reading is one FFmpeg that remuxes the input to fragmented MP4. For RTMP and SRT pushes it reads a session.
 //   - A follower is one consumer's queue of a feed's chunks. It starts at a key frame and ends with the reading.
@@ -33,6 +35,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/encoder/ffmpeg"
@@ -50,13 +53,19 @@ type Options struct {
 	// Pushed returns the definition of a channel that a publisher creates by pushing to it; nil: publishers create
 	// none.
 	Pushed func(channel string) (Channel, error)
-	Log    *slog.Logger
+	// Origin serves the channels' viewers; nil: the encoder sees none, and all channels are always open.
+	Origin Origin
+	// Connections returns how many connections inputs may have to a host; 0 or nil: any number.
+	Connections func(host string) int
+	Log         *slog.Logger
 }
 
 // An Encoder runs channels.
 type Encoder struct {
 	opts Options
 	env  *env
+
+	onDemand atomic.Pointer[map[string]*channel] // for viewers' requests; Set replaces it
 
 	mu       sync.Mutex
 	ctx      context.Context // nil before Run, and after it
@@ -81,7 +90,8 @@ func New(o Options) (*Encoder, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits}, channels: map[string]*running{}, latest: map[string]*running{}}
+	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}}
+	e.onDemand.Store(&map[string]*channel{})
 	return e, nil
 }
 
@@ -118,6 +128,9 @@ func (e *Encoder) Set(list []Channel) error {
 		if err != nil {
 			return err
 		}
+		if e.opts.Origin != nil {
+			x.demand = demandOf(&c, e.channels[c.Name])
+		}
 		next[c.Name] = x
 	}
 	for name, was := range e.channels {
@@ -140,17 +153,26 @@ func (e *Encoder) Set(list []Channel) error {
 			c.cancel()
 		}
 	}
+	onDemand := map[string]*channel{}
 	for name, c := range next {
 		if c != former[name] && e.ctx != nil {
 			e.start(c)
 		}
+		if c.demand != nil {
+			onDemand[name] = c.channel
+		}
 	}
+	e.onDemand.Store(&onDemand)
 	return nil
 }
 
-func (e *Encoder) make(c Channel) (*running, error) {
-	out, err := output.New(output.Options{Channel: c.Name, Encoder: e.opts.Name, Ingest: e.opts.Ingest, Segment: c.Segment, PartTarget: c.PartTarget,
+func (e *Encoder) newOutput(c *Channel) (*output.Output, error) {
+	return output.New(output.Options{Channel: c.Name, Encoder: e.opts.Name, Ingest: e.opts.Ingest, Segment: c.Segment, PartTarget: c.PartTarget, QuickStart: c.Linger > 0,
 		Report: func(err error) { e.opts.Log.Warn("upload to the origin failed", "channel", c.Name, "error", err) }})
+}
+
+func (e *Encoder) make(c Channel) (*running, error) {
+	out, err := e.newOutput(&c)
 	if err != nil {
 		return nil, err
 	}
@@ -169,13 +191,11 @@ func (e *Encoder) start(c *running) {
 			<-before.ended
 			c.inherit(before.channel)
 		}
-		uploads, stop := context.WithCancel(context.WithoutCancel(ctx))
-		var out sync.WaitGroup
-		out.Go(func() { c.out.Run(uploads) })
-		c.run(ctx)
-		c.out.Flush()
-		stop()
-		out.Wait()
+		if c.demand != nil {
+			e.serveViewers(ctx, c.channel)
+		} else {
+			c.publish(ctx)
+		}
 	})
 }
 

@@ -17,6 +17,10 @@ type source struct {
 	openedAt time.Time          // when the channel opened it
 	notes    []string           // of the plan that was on air last
 
+	lease       *lease    // nil: the source is closed, or connects to no host
+	refused     string    // why its host's limit keeps it closed; "": it does not
+	yieldsUntil time.Time // it failed, and leaves its connection to another input until then
+
 	crashed *run      // the last run, if it failed
 	crash   string    // that run's error
 	fails   int       // consecutive failed runs
@@ -31,12 +35,16 @@ func (s *source) open(ctx context.Context, now time.Time, workers *sync.WaitGrou
 	}
 	s.openedAt = now
 	ctx, s.cancel = context.WithCancel(ctx)
-	before, closed := s.closed, make(chan struct{})
+	before, closed, lease := s.closed, make(chan struct{}), s.lease
 	s.closed = closed
 	workers.Go(func() {
 		defer close(closed)
 		if before != nil {
 			<-before
+		}
+		if lease != nil {
+			defer lease.release()
+			lease.await()
 		}
 		s.run(ctx)
 	})
@@ -47,6 +55,10 @@ func (s *source) close() {
 	if s.cancel != nil {
 		s.cancel()
 		s.cancel = nil
+	}
+	if l := s.lease; l != nil {
+		l.hosts.renew(l, unused)
+		s.lease = nil
 	}
 }
 

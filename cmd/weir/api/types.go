@@ -51,6 +51,7 @@ const (
 	Ended   = "ended"   // by the operator: uploads are refused until it is resumed
 	Removed = "removed" // its playlists are gone, its media follow
 	Waiting = "waiting" // weir encodes it, and nothing is published yet
+	Idle    = "idle"    // weir reads it on demand, and it has no viewers
 )
 
 // A Channel is what is published under one name.
@@ -120,9 +121,10 @@ type SwitchRequest struct {
 
 // An Encoder is what weir has FFmpeg do for a [Channel]. No secret is in it.
 type Encoder struct {
-	State      string    `json:"state"`           // on_air, starting, failing, waiting, stopped, ended
-	Since      time.Time `json:"since,omitzero"`  // when the current input went on air
-	Input      string    `json:"input,omitempty"` // that is on air
+	State      string    `json:"state"`               // on_air, starting, failing, waiting, idle, stopped, ended
+	OnDemand   bool      `json:"on_demand,omitempty"` // its inputs are open only while it has viewers
+	Since      time.Time `json:"since,omitzero"`      // when the current input went on air
+	Input      string    `json:"input,omitempty"`     // that is on air
 	Inputs     []Input   `json:"inputs"`
 	Renditions []string  `json:"renditions,omitempty"` // that are encoded; none: the input is published as it is
 	FPS        float64   `json:"fps"`

@@ -33,14 +33,15 @@ type Encoding struct {
 
 // Encoder is how weir runs FFmpeg.
 type Encoder struct {
-	FFmpeg       string   `yaml:"ffmpeg" kind:"text"`
-	Hardware     string   `yaml:"hardware" enum:"auto,off,vaapi,nvenc,qsv"`
-	CPU          int      `yaml:"cpu" min:"0" max:"100000"`
-	Memory       Size     `yaml:"memory" min:"0B" max:"16TiB"`
-	ChannelsFile string   `yaml:"channels_file" kind:"file"`
-	Name         string   `yaml:"name" kind:"encoder"`
-	Origins      []string `yaml:"origins" kind:"url"`
-	KeyFile      string   `yaml:"key_file" kind:"file"`
+	FFmpeg       string       `yaml:"ffmpeg" kind:"text"`
+	Hardware     string       `yaml:"hardware" enum:"auto,off,vaapi,nvenc,qsv"`
+	CPU          int          `yaml:"cpu" min:"0" max:"100000"`
+	Memory       Size         `yaml:"memory" min:"0B" max:"16TiB"`
+	ChannelsFile string       `yaml:"channels_file" kind:"file"`
+	Name         string       `yaml:"name" kind:"encoder"`
+	SourceHosts  []SourceHost `yaml:"source_hosts" live:"true"`
+	Origins      []string     `yaml:"origins" kind:"url"`
+	KeyFile      string       `yaml:"key_file" kind:"file"`
 
 	Key string `yaml:"-" file:"key_file"` // the secret in KeyFile
 }
@@ -173,6 +174,7 @@ func (c *Origin) checkChannelsWithoutInput(s *source) {
 func (c *Origin) checkEncoder(s *source) {
 	c.checkChannelsWithoutInput(s)
 	c.checkStreamPublishers(s)
+	c.checkDemand(s)
 	if _, err := exec.LookPath(c.Encoder.FFmpeg); err != nil && c.Encodes() {
 		s.warnf("encoder.ffmpeg", "there is no program %s: channels with inputs have no pictures until it is installed, as with apt-get install ffmpeg", c.Encoder.FFmpeg)
 	}

@@ -110,6 +110,7 @@ func (b *originNode) catalogContents() *catalog.Contents {
 	}
 	cfg, assets := from.config, b.origin.Assets()
 	channels := slices.AppendSeq(b.origin.RunningChannels(), maps.Keys(cfg.Channels.InFile()))
+	channels = append(channels, b.transcoder.lineup.added.Names()...) // the origin lacks those that wait for a viewer
 	slices.Sort(channels)
 	channels = slices.Compact(channels)
 	if from == p.from && slices.Equal(channels, p.channels) && slices.EqualFunc(assets, p.assets, func(x, y origin.AssetInfo) bool {

@@ -72,6 +72,7 @@ type originNode struct {
 	jobs    jobsPart
 	playout playoutPart
 	catalog catalogPart
+	demand  demandPart
 
 	// What those parts add to the origin.
 	shared     []origin.Shared // that a pair keeps the same
@@ -113,7 +114,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err := inTurn(cfg, b.openStorage, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
-	peer, err := b.openLink(&cfg.Peer, append(b.shared, byAPI)...)
+	peer, err := b.openLink(&cfg.Peer, append(b.shared, byAPI, &b.demand)...)
 	if err != nil {
 		return err
 	}
@@ -139,6 +140,11 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	b.live.running = b.origin.RunningChannels
 	b.warners = append(b.warners, b.origin.ArchiveWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
+	b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: byAPI, origin: b.origin}, b.origin.EncoderIngest())
+	if err != nil {
+		return err
+	}
+	b.demand.transcoder = b.transcoder
 	// The other origin takes over when this listener closes, so it closes after all that publishes.
 	if err := b.servePeer(&cfg.Peer); err != nil {
 		return err
@@ -155,11 +161,8 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err := b.serveIngest(&cfg.Ingest); err != nil {
 		return err
 	}
-	b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: byAPI, origin: b.origin}, b.origin.EncoderIngest())
-	if err != nil {
-		return err
-	}
 	if b.link != nil {
+		b.life.background("viewers of the other origin", func(ctx context.Context) error { return b.demand.followPeer(ctx, b.origin) })
 		b.life.background("encoder", b.transcoder.runPaired)
 	} else {
 		b.life.background("encoder", b.transcoder.run)
@@ -226,7 +229,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.viewers.addrs()
-	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.public))
+	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.demand.viewers(b.public)))
 	var h web.Handler = &b.guarded
 	if b.o.Viewers != nil {
 		h = b.o.Viewers(h)
@@ -305,7 +308,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 		c.add(apply, nil)
 	}
 	c.add(func() {
-		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.public))
+		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.demand.viewers(b.public)))
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
 			b.setPublishers(new.Ingest.Publishers)
 		}

@@ -95,9 +95,14 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	if err != nil {
 		t.log.Warn("FFmpeg runs without CPU and memory limits", "error", err)
 	}
-	e, err := encoder.New(encoder.Options{
+	o := encoder.Options{
 		Tools: tools, Ingest: t.ingest, Name: cfg.Name, Pushed: t.lineup.pushed, Log: t.log, Limits: limits,
-	})
+		Connections: func(host string) int { return t.lineup.config().Encoder.Connections(host) },
+	}
+	if t.lineup.origin != nil {
+		o.Origin = t.lineup.origin
+	}
+	e, err := encoder.New(o)
 	if err != nil {
 		return nil, err
 	}
@@ -290,6 +295,9 @@ func (t *transcoder) All() (out []encoder.Status) {
 // unencoded returns the status of a channel while FFmpeg is being looked for, or is missing.
 func (t *transcoder) unencoded(name string, c *config.Channel) encoder.Status {
 	x := encoder.Status{Channel: name, State: encoder.Starting, Input: -1}
+	if x.OnDemand = t.lineup.origin != nil && lingerOf(t.lineup.config(), c) > 0; x.OnDemand {
+		x.State = encoder.Idle
+	}
 	if why := t.failure.Load(); why != nil {
 		x.State, x.Error = encoder.Failing, *why
 	}
@@ -313,24 +321,35 @@ func (t *transcoder) refused(channel string, err error) error {
 	return err
 }
 
-// findWithin is how long a publisher waits until FFmpeg is found: not every encoder comes back by itself.
+// findWithin is how long a publisher or a viewer waits until FFmpeg is found: not every encoder comes back by itself.
 const findWithin = 10 * time.Second
 
-// take has a publisher's stream encoded.
-func (t *transcoder) take(ctx context.Context, p publish.Session, stream io.Reader) error {
-	if t.failure.Load() == nil {
+// awaitEncoder returns the encoder, and waits for it while FFmpeg is being looked for.
+func (t *transcoder) awaitEncoder(ctx context.Context) (*encoder.Encoder, error) {
+	if t.encoder.Load() == nil && t.failure.Load() == nil {
 		select {
 		case <-t.opened:
 		case <-time.After(findWithin):
 		case <-ctx.Done():
-			return nil
+			return nil, context.Cause(ctx)
 		}
 	}
 	if e := t.encoder.Load(); e != nil {
-		return e.Take(ctx, p.Channel, p.Publisher, stream)
+		return e, nil
 	}
 	if why := t.failure.Load(); why != nil {
-		return errors.New(*why)
+		return nil, errors.New(*why)
 	}
-	return errors.New("FFmpeg is still being started: try again in a moment")
+	return nil, errors.New("FFmpeg is still being started: try again in a moment")
+}
+
+// take has a publisher's stream encoded.
+func (t *transcoder) take(ctx context.Context, p publish.Session, stream io.Reader) error {
+	e, err := t.awaitEncoder(ctx)
+	if ctx.Err() != nil {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return e.Take(ctx, p.Channel, p.Publisher, stream)
 }

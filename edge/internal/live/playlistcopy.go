@@ -49,7 +49,7 @@ func (f *attempt) serveCopyOnError(resp *web.Response, err error) (*web.Response
 		return nil, false // the request names a version
 	case err != nil && web.StatusOf(request.StatusError(err)) < http.StatusInternalServerError:
 		return nil, false
-	case err == nil && !web.HiddenByStale(resp.Status):
+	case err == nil && (!web.HiddenByStale(resp.Status) || resp.Get(web.OffAirField) != ""):
 		return nil, false
 	}
 	held, ok := f.schedule.CopyToServe(f.r.Key, time.Now()).(*playlistCopy)

@@ -268,7 +268,7 @@ func (o *Stage) send(ctx context.Context, one request.Origin, r *request.Request
 	if err != nil {
 		return nil, err
 	}
-	if now := time.Now(); !r.Blocking && resp.Status < 500 {
+	if now := time.Now(); !r.Blocking && resp.Status < 500 && !wasHeld(resp) {
 		o.recordHeadTime(one.Name, r.Class, now.Sub(start), now)
 	}
 	if h, ok := resp.Body.(*exchange.UpstreamBody); ok {

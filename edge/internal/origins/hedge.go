@@ -122,7 +122,7 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		if resp != nil {
 			resp.Close()
 		}
-		if !r.Blocking && errors.Is(err, exchange.ErrCancelled) && o.lostHedge(first.Name, r.Class, time.Since(start), time.Now()) {
+		if !r.Blocking && !wasHeld(c.resp) && errors.Is(err, exchange.ErrCancelled) && o.lostHedge(first.Name, r.Class, time.Since(start), time.Now()) {
 			o.faults.Of("origin failed", first.Name).Warn(o.opts.Log, "origin failed, asking others first", "origin", first.Name, "error", errHedgesLost)
 		}
 		return c.resp, nil, secondWon
@@ -218,6 +218,10 @@ func (o *Stage) recordHeadTime(name string, class cache.Class, took time.Duratio
 func wins(r *request.Request, resp *web.Response, err error) bool {
 	return good(resp, err) && !r.ListedButMissing(resp)
 }
+
+// wasHeld reports whether an origin delayed a response on purpose, as while it opens an on-demand channel. Its time says
+// nothing about the origin.
+func wasHeld(resp *web.Response) bool { return strings.HasPrefix(resp.Get(web.HeldField), "ht=") }
 
 func good(resp *web.Response, err error) bool { return err == nil && resp.Status < 500 }
 

@@ -37,8 +37,7 @@ func (a channelAPI) list(*http.Request) (int, any, error) {
 	out := api.Channels{Channels: []api.Channel{}}
 	encoded := a.all()
 	for _, s := range a.origin.Streams() {
-		c := channelOf(s)
-		c.Encoder = encoded[c.Name]
+		c := withEncoder(channelOf(s), encoded[s.Channel])
 		delete(encoded, c.Name)
 		out.Channels = append(out.Channels, c)
 	}

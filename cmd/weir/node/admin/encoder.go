@@ -102,9 +102,24 @@ func (a encoderAPI) channel(name string) (api.Channel, error) {
 	if err != nil && e != nil { // nothing is published yet
 		return unpublished(map[string]*api.Encoder{name: e})[0], nil
 	}
-	c := channelOf(s)
+	return withEncoder(channelOf(s), e), err
+}
+
+// withEncoder adds what the encoder does to a channel; e may be nil. A withdrawn on-demand channel shows as one that has
+// published nothing yet.
+func withEncoder(c api.Channel, e *api.Encoder) api.Channel {
 	c.Encoder = e
-	return c, err
+	if e == nil || !e.OnDemand || c.State != api.Live && c.State != api.Waiting {
+		return c
+	}
+	idle := e.State == string(encoder.Idle)
+	if idle || !slices.ContainsFunc(c.Renditions, func(r api.Rendition) bool { return !r.Dead }) {
+		c = api.Channel{Name: c.Name, State: api.Waiting, LastPush: c.LastPush, Bytes: c.Bytes, Renditions: []api.Rendition{}, Encoder: e}
+	}
+	if idle {
+		c.State = api.Idle
+	}
+	return c
 }
 
 // stream returns what the origin publishes under a name.
@@ -153,14 +168,14 @@ func (a encoderAPI) all() map[string]*api.Encoder {
 func unpublished(all map[string]*api.Encoder) []api.Channel {
 	out := []api.Channel{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		out = append(out, api.Channel{Name: name, State: api.Waiting, Renditions: []api.Rendition{}, Encoder: all[name]})
+		out = append(out, withEncoder(api.Channel{Name: name, State: api.Waiting, Renditions: []api.Rendition{}}, all[name]))
 	}
 	return out
 }
 
 func encoderOf(s *encoder.Status) *api.Encoder {
 	e := &api.Encoder{
-		State: string(s.State), Since: s.Since, Renditions: s.Renditions, FPS: s.Progress.FPS, Speed: s.Progress.Speed, Frames: s.Progress.Frames,
+		State: string(s.State), OnDemand: s.OnDemand, Since: s.Since, Renditions: s.Renditions, FPS: s.Progress.FPS, Speed: s.Progress.Speed, Frames: s.Progress.Frames,
 		Dropped: s.Progress.Dropped, Duplicated: s.Progress.Duplicated, Restarts: s.Restarts, Switches: s.Switches, Error: s.Error, Command: s.Command, Said: s.Said,
 		Inputs: []api.Input{},
 	}

@@ -44,7 +44,8 @@ export function showChannels(s) {
   return rows;
 }
 
-const pictureOf = c => h('canvas', { width: 144, height: 80, 'aria-hidden': 'true', 'data-picture': c.playable ? c.name : '/' });
+// Fetching a picture through an edge would keep an on-demand channel open.
+const pictureOf = c => h('canvas', { width: 144, height: 80, 'aria-hidden': 'true', 'data-picture': c.playable && !c.main?.encoder?.on_demand ? c.name : '/' });
 const warningOf = ({ warnings: w }) => w.length > 0 && h('small', 'warn', w[0], w.length > 1 && ` (+${w.length - 1})`);
 
 function namedOnAir(c) {
@@ -68,7 +69,7 @@ export function showChosen(s) {
   fill($('channel-state'), c && state(c.state, c.tone));
   const changes = s.has('origins') || s.has('vod'); // a node that only encodes cannot end a channel
   fill($('channel-tools'),
-    changes && c?.copies.some(copy => copy.state === 'live' || copy.state === 'waiting') && button('End…', 'end', c.name),
+    changes && c?.copies.some(copy => ['live', 'waiting', 'idle'].includes(copy.state)) && button('End…', 'end', c.name),
     changes && c?.copies.some(copy => copy.state === 'ended') && button('Resume…', 'resume', c.name),
     s.has('purge') && isLive(s.chosen) && button('Purge…', 'purge', s.chosen),
     button('Close', 'close'));

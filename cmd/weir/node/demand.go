@@ -1,0 +1,146 @@
+package node
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weir/cmd/weir/config"
+	"weir/internal/encoder"
+	"weir/internal/web"
+	"weir/origin"
+	"weir/playlist"
+)
+
+// demandPart opens on-demand channels for their viewers. The origins of a pair tell each other which channels have
+// viewers, so that both read those, as they do channels that are always open.
+type demandPart struct {
+	transcoder *transcoder
+	remote     atomic.Pointer[[]string] // the channels that have viewers at the other origin
+}
+
+// viewers returns a handler that holds requests for live playlists until their channel is open, and passes all on to next.
+func (d *demandPart) viewers(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		rest, live := strings.CutPrefix(req.Path, "/live/")
+		name, file, _ := strings.Cut(rest, "/")
+		if !live || !strings.HasSuffix(file, ".m3u8") || strings.HasPrefix(file, playlist.SpanMark) || req.Method != http.MethodGet && req.Method != http.MethodHead {
+			return next.Serve(ctx, req)
+		}
+		held, err := d.await(ctx, name, req)
+		if err != nil && ctx.Err() != nil {
+			return nil, err
+		} else if err != nil {
+			return nil, offAir(name, err)
+		}
+		resp, err := next.Serve(ctx, req)
+		if err == nil && held > 0 {
+			resp.Header.Set(web.HeldField, "ht="+strconv.FormatInt(held.Milliseconds(), 10))
+		}
+		return resp, err
+	})
+}
+
+var errNoEncoder = errors.New("the origin cannot read its source")
+
+// await waits until a channel can answer a request, and returns how long that took.
+func (d *demandPart) await(ctx context.Context, name string, req *web.Request) (time.Duration, error) {
+	t := d.transcoder
+	if t.encoder.Load() == nil && !t.lineup.isOnDemand(name) {
+		return 0, nil
+	}
+	e, err := t.awaitEncoder(ctx)
+	if err != nil {
+		return 0, errNoEncoder
+	}
+	// An edge's own blocking reloads ask for whole segments.
+	ahead := req.Header.Has("CDN-Loop") && strings.Contains(req.Query, "_HLS_msn") && !strings.Contains(req.Query, "_HLS_part")
+	return e.Await(ctx, name, ahead)
+}
+
+// offAir returns the response for a viewer of a channel that does not open.
+func offAir(name string, why error) error {
+	e := web.Errorf(http.StatusServiceUnavailable, "channel %s: %w", name, why)
+	if e.Reason = "source_failed"; errors.Is(why, encoder.ErrNoConnection) {
+		e.Reason = "source_busy"
+	}
+	e.RetryAfter = time.Second
+	e.Header = web.NewHeader(web.OffAirField, "?1", web.AllowOrigin, "*", web.ExposeHeaders, web.ExposedHeaders)
+	return e
+}
+
+// isOnDemand reports whether a channel is read only while it has viewers.
+func (l *lineup) isOnDemand(name string) bool {
+	c, err := l.settings(name), error(nil)
+	if !l.isConfigured(name) && l.added.Definition(name) != nil {
+		c, err = l.definition(name)
+	}
+	return err == nil && c.OnAir && lingerOf(l.config(), &c) > 0
+}
+
+// lingerOf returns how long a channel stays open after its last viewer; 0: it is always open.
+func lingerOf(cfg *config.Origin, c *config.Channel) time.Duration {
+	if !c.OnDemand || len(c.Input) == 0 || cfg.WhyAlwaysOpen(c) != "" {
+		return 0
+	}
+	return c.Linger
+}
+
+// watched returns the names of the channels that have viewers here, one a line.
+func (d *demandPart) watched() []byte {
+	if e := d.transcoder.encoder.Load(); e != nil {
+		return []byte(strings.Join(e.Watched(), "\n"))
+	}
+	return nil
+}
+
+// Name implements [origin.Shared].
+func (d *demandPart) Name() string { return "watched channels" }
+
+// Digest implements [origin.Shared].
+func (d *demandPart) Digest() string { return fmt.Sprintf("%.12x", sha256.Sum256(d.watched())) }
+
+// Serve implements [origin.Shared].
+func (d *demandPart) Serve(context.Context, *web.Request) (*web.Response, error) {
+	return web.NewResponse(http.StatusOK, web.Bytes(d.watched())), nil
+}
+
+// Pull implements [origin.Shared].
+func (d *demandPart) Pull(ctx context.Context, peer web.Handler) error {
+	resp, err := peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: "/all"})
+	if err != nil {
+		return err
+	}
+	defer resp.Close()
+	if resp.Status != http.StatusOK {
+		return fmt.Errorf("the other origin answers with status %d", resp.Status)
+	}
+	var text []byte
+	if resp.Body != nil {
+		if text, err = web.ReadAll(ctx, resp.Body, 8<<20); err != nil {
+			return err
+		}
+	}
+	d.remote.Store(new(strings.Fields(string(text))))
+	return nil
+}
+
+// followPeer keeps the channels open that have viewers at the other origin of o's pair, until ctx is done.
+func (d *demandPart) followPeer(ctx context.Context, o *origin.Origin) error {
+	for tick := time.Tick(100 * time.Millisecond); ; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return nil
+		}
+		if e, names := d.transcoder.encoder.Load(), d.remote.Load(); e != nil && names != nil && len(*names) > 0 && o.PeerStatus().State != origin.PeerAway {
+			e.KeepOpen(*names)
+		}
+	}
+}

@@ -1,0 +1,10 @@
+package web
+
+// Fields by which an origin tells caches about a request that waited for a live channel.
+const (
+	// HeldField says for how many milliseconds the origin held the request, as "ht=1200" (CTA-5006).
+	HeldField = "CMSD-Static"
+	// OffAirField, on a 503, says that the channel's earlier playlists are over. A cache must not serve them in its
+	// place, whatever their stale-if-error allows.
+	OffAirField = "Weir-Off-Air"
+)
