@@ -134,13 +134,10 @@ func languageOf(r playlist.Rendition) string {
 
 // roleOf returns what an audio rendition is for (HLSbis 4.4.6.1).
 func roleOf(r playlist.Rendition) cmaf.Role {
-	switch {
-	case strings.Contains(r.Characteristics, "public.accessibility.describes-video"):
-		return cmaf.Description
-	case strings.Contains(r.Characteristics, "public.accessibility.enhances-speech-intelligibility"):
-		return cmaf.Dialogue
-	case strings.Contains(r.Characteristics, "commentary"), strings.Contains(r.Characteristics, "public.auxiliary-content"):
-		return cmaf.Commentary
+	for _, role := range []cmaf.Role{cmaf.Description, cmaf.Dialogue, cmaf.Commentary} {
+		if strings.Contains(r.Characteristics, role.Characteristics()) {
+			return role
+		}
 	}
 	return ""
 }

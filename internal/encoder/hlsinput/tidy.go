@@ -17,9 +17,11 @@ const (
 	maxListed   = 1 << 18
 )
 
-// Detect reports whether the first KiB of a response is that of an HLS playlist.
-func Detect(head []byte) bool {
-	return bytes.HasPrefix(bytes.TrimLeft(head, "\ufeff \t\r\n"), []byte("#EXTM3U"))
+// Detect reports whether the first KiB of a response is that of an HLS playlist. A list of channels has no tag of HLS.
+func Detect(head []byte) bool { return isM3U(head) && bytes.Contains(head, []byte("#EXT-X-")) }
+
+func isM3U(text []byte) bool {
+	return bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff \t\r\n"), []byte("#EXTM3U"))
 }
 
 var (
@@ -30,7 +32,7 @@ var (
 // tidy leaves only what a follower needs of a playlist. Package playlist is strict, and players accept titles in
 // Latin-1, malformed dates, repeated tags and variants without a bandwidth.
 func tidy(text []byte) ([]byte, error) {
-	if !Detect(text) {
+	if !isM3U(text) {
 		return nil, errors.New("the response is no HLS playlist")
 	}
 	var body []byte
