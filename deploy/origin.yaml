@@ -356,8 +356,8 @@ channels:
     # true: the next input is read too, so that viewers see it at once when it is
     # needed. false saves its bandwidth, and costs them some seconds.        (live)
     standby: true
-    # true: the inputs are read only while the channel has viewers or a recording.
-    # The first viewer waits for them. dvr and archive keep them open.      (live)
+    # true: the inputs are read only while the channel has viewers. The first
+    # viewer waits for them. dvr and archive keep them open.                (live)
     on_demand: false
     # For how long after the last viewer's request they stay open.          (live)
     linger: 30s
@@ -418,6 +418,9 @@ encoder:
   # Where a channel has two encoders: the name of this one, which then pushes to
   # /ingest/CHANNEL@NAME/. Give each its own; channels.*.encoders ranks them.
   #name: a
+  # How many connections the inputs of all channels may have to a host, as a provider
+  # allows. Each origin of a pair counts its own. Other hosts have no limit.   (live)
+  #source_hosts: [{host: iptv.example, connections: 2}]
   # For weir encode, which runs the channels of this file on a machine of its own: the
   # ingest listeners to push to, and the publisher key to show there.
   #origins: [http://origin1:8081]
