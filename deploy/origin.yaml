@@ -153,6 +153,9 @@ ingest:
   # has several channels. Keys and patterns are those of keys_file; see
   # docs/channels.md. Needs FFmpeg.
   #rtmp: :1935
+  # The same within TLS, which hides the stream key: rtmps://THIS:1936/live. It has
+  # the certificates of tls, whose files need no tls.listen for this.
+  #rtmps: :1936
   # The same by SRT: srt://THIS:9710?streamid=CHANNEL?key=SECRET
   srt:
     #listen: :9710

@@ -306,8 +306,8 @@ func (encodeCmd) Help() string {
 	return `Runs the channels of a config file as weir origin does, and pushes them to one or more origins: on a
 machine of its own a heavy ladder takes nothing from viewers, and a dead encoder is replaced by starting
 another one with the same file. It also encodes pieces of films for origins whose vod.encoders names
-its key, and needs no channel for that. Of the file it heeds channels, encoder, ingest.rtmp, ingest.srt,
-ingest.keys_file, vod.workers, store.keep_free, admin, log and drain.
+its key, and needs no channel for that. Of the file it heeds channels, encoder, ingest.rtmp, ingest.rtmps
+with the files of tls, ingest.srt, ingest.keys_file, vod.workers, store.keep_free, admin, log and drain.
 Two that run at once need a name each (--as): the origin keeps one
 on air, and changes to the other when that stops or reports a black, frozen or silent input.
 

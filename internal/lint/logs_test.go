@@ -47,7 +47,7 @@ var logKeys = map[string]string{
 	"publisher":   "name of whom a publisher key belongs to",
 	"key":         "cache key",
 	"method":      "HTTP method",
-	"protocol":    "protocol by which an encoder pushes: rtmp or srt",
+	"protocol":    "protocol by which an encoder pushes: rtmp, rtmps or srt",
 	"path":        "path of a request, without secrets",
 	"url":         "address of a service that the config names",
 	"remote":      "network address of whoever sent a request or opened a connection",

@@ -47,7 +47,7 @@ func (c *Origin) check(s *source) {
 	c.checkVOD(s)
 	c.checkSchedules(s)
 	c.checkCatalog(s)
-	c.TLS.check(s)
+	c.TLS.check(s, c.Ingest.RTMPS != "")
 	c.TLS.checkACME(s, c.Listen, nil)
 	s.checkListen(c.Listen, &c.TLS)
 	s.checkProxies("proxy_protocol", c.Balancers)
@@ -203,6 +203,9 @@ func (i *Ingest) reached(address string) string {
 // RTMPAddress is where RTMP is really listened to, as [Ingest.Address]; "": nowhere.
 func (i *Ingest) RTMPAddress() string { return i.reached(i.RTMP) }
 
+// RTMPSAddress is likewise for RTMPS.
+func (i *Ingest) RTMPSAddress() string { return i.reached(i.RTMPS) }
+
 // SRTAddress is likewise for SRT.
 func (i *Ingest) SRTAddress() string { return i.reached(i.SRT.Listen) }
 
@@ -239,7 +242,7 @@ func (c *Edge) check(s *source) {
 	}
 	c.checkOrigins(s)
 	c.checkPlaylists(s)
-	c.TLS.check(s)
+	c.TLS.check(s, false)
 	c.TLS.checkACME(s, c.Listen, &c.Cluster)
 	if c.SharePort && c.TLS.ACME.On() && !c.Cluster.On() {
 		s.warnf("tls.acme.names", "orders can fail with share_port: the CA may reach a process that does not know the challenge; join the processes in a cluster")

@@ -78,6 +78,7 @@ type Ingest struct {
 	Connections  int           `yaml:"connections" min:"16" max:"10000000"`
 	StallTimeout time.Duration `yaml:"stall_timeout" min:"1s" max:"10m"`
 	RTMP         string        `yaml:"rtmp" kind:"listen"`
+	RTMPS        string        `yaml:"rtmps" kind:"listen"`
 	SRT          SRT           `yaml:"srt"`
 	Watch        Watch         `yaml:"watch"`
 

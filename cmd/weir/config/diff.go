@@ -46,6 +46,12 @@ func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 			out[i].Live = out[i].Live && !strings.HasPrefix(out[i].Key, "tls.") && !strings.HasPrefix(out[i].Key, "access.")
 		}
 	}
+	// Where only RTMPS uses the certificates, they come and go with it.
+	if a, ok := any(old).(*Origin); ok && !a.TLS.On() && (a.Ingest.RTMPS == "") != (any(new).(*Origin).Ingest.RTMPS == "") {
+		for i := range out {
+			out[i].Live = out[i].Live && !strings.HasPrefix(out[i].Key, "tls.")
+		}
+	}
 	return out
 }
 

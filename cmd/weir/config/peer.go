@@ -114,7 +114,8 @@ func (c *Origin) checkPeerPort(s *source, i int) {
 
 // listeners returns the TCP listeners of an origin.
 func (c *Origin) listeners() []listener {
-	all := []listener{{"listen", c.Listen}, {"ingest.rtmp", c.Ingest.RTMPAddress()}, {"tls.listen", c.TLS.Listen}, {"ingest.listen", c.Ingest.Address()}, {"admin.listen", c.Admin.Listen}}
+	all := []listener{{"listen", c.Listen}, {"ingest.rtmp", c.Ingest.RTMPAddress()}, {"ingest.rtmps", c.Ingest.RTMPSAddress()},
+		{"tls.listen", c.TLS.Listen}, {"ingest.listen", c.Ingest.Address()}, {"admin.listen", c.Admin.Listen}}
 	if c.Peer.On() {
 		all = append(all, listener{"peer.listen", c.Peer.Listen})
 	}

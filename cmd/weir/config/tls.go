@@ -204,10 +204,19 @@ func (s *source) certificate(at string, p KeyPair) Certificate {
 	return c
 }
 
-// check reports keys that contradict each other.
-func (t *TLS) check(s *source) {
+// check reports keys that contradict each other. RTMPS uses the certificates also without the listener.
+func (t *TLS) check(s *source, rtmps bool) {
+	idle := []string{"client_ca_file", "ticket_key_file"}
+	switch {
+	case !t.On() && !rtmps:
+		idle = append([]string{"cert_file", "key_file", "certificates"}, idle...)
+	case t.KeyFile == "" && t.CertFile != "":
+		s.badf("tls.cert_file", "needs its key: name it in tls.key_file (--tls-key FILE)")
+	case t.CertFile == "" && t.KeyFile != "":
+		s.badf("tls.key_file", "needs its certificate: name it in tls.cert_file (--tls-cert FILE)")
+	}
 	if !t.On() {
-		for _, key := range []string{"cert_file", "key_file", "certificates", "client_ca_file", "ticket_key_file"} {
+		for _, key := range idle {
 			if s.given("tls." + key) {
 				s.warnf("tls."+key, "does nothing: there is no encrypted listener while tls.listen is not given (--tls-listen ADDR)")
 			}
@@ -223,13 +232,8 @@ func (t *TLS) check(s *source) {
 	if t.TicketKeyFile != "" && t.ClientCAFile != "" {
 		s.warnf("tls.ticket_key_file", "does nothing: no session is resumed while tls.client_ca_file makes clients show a certificate")
 	}
-	switch {
-	case t.CertFile == "" && t.KeyFile == "" && len(t.Certificates) == 0 && !t.ACME.On() && !s.given("tls.acme.names[0]"):
+	if len(t.Pairs()) == 0 && !t.ACME.On() && !s.given("tls.acme.names[0]") {
 		s.badf("tls.listen", "%s needs a certificate: name its files in tls.cert_file and tls.key_file (--tls-cert FILE --tls-key FILE), or have one ordered by tls.acme", t.Listen)
-	case t.KeyFile == "" && t.CertFile != "":
-		s.badf("tls.cert_file", "needs its key: name it in tls.key_file (--tls-key FILE)")
-	case t.CertFile == "" && t.KeyFile != "":
-		s.badf("tls.key_file", "needs its certificate: name it in tls.cert_file (--tls-cert FILE)")
 	}
 }
 

@@ -465,10 +465,11 @@ func acmeOriginRenews(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := originConfig()
-	c.TLS, c.Access = loaded.TLS, loaded.Access
+	c.TLS, c.Access, c.Ingest.RTMPS = loaded.TLS, loaded.Access, "127.0.0.1:0"
 	o := startOrigin(t, c)
 	s.add(o)
 	s.shared(s.shared(nil, o), o)
+	eventually(t, "publishers get it too", func() bool { c := s.shown(o, tv); return c != nil && c.Equal(rtmpsCertificate(o, tv)) })
 	if s.Replacements.Load() == 0 {
 		t.Error("no order named the former certificate")
 	}

@@ -47,6 +47,7 @@ type encodeNode struct {
 	live       live[config.Origin]
 	publishers atomic.Pointer[[]origin.Publisher]
 	transcoder *transcoder
+	listeners  viewerListeners // none: it has only the certificates for RTMPS
 }
 
 func (b *encodeNode) assemble(cfg *config.Origin) error {
@@ -78,7 +79,7 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	g := &gate{publishers: func() []origin.Publisher { return *b.publishers.Load() }, open: !cfg.Ingest.Keyed(), transcoder: b.transcoder}
-	if err := servePublishers(b.Node, b.o.Registry, &cfg.Ingest, g); err != nil {
+	if err := servePublishers(b.Node, b.o.Registry, cfg, g, &b.listeners); err != nil {
 		return err
 	}
 	return adminListener.Replace(admin.New(admin.Options{
@@ -123,5 +124,5 @@ func (b *encodeNode) prepare(c *changes, old, new *config.Origin) error {
 		}
 		setLogLevel(b.o.Level, new.Log)
 	}, nil)
-	return nil
+	return b.listeners.prepare(c, serverLimits{}, serverLimits{}, identity{tls: &new.TLS})
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -107,21 +108,36 @@ func (g *gate) admit(k publish.Key, _ string, _ netip.AddrPort) (publish.Session
 // connection has timed out.
 const spareConns = 200
 
-// servePublishers serves the listeners that encoders push to by RTMP and SRT, if there are any.
-func servePublishers(n *Node, reg prometheus.Registerer, cfg *config.Ingest, g *gate) error {
+// servePublishers serves the listeners that encoders push to by RTMP, RTMPS and SRT, if there are any. RTMPS has the
+// certificates of v.
+func servePublishers(n *Node, reg prometheus.Registerer, all *config.Origin, g *gate, v *viewerListeners) error {
+	cfg := &all.Ingest
 	o := publish.Options{Admit: g.admit, Take: g.take, MaxConns: cfg.MaxChannels + spareConns, StallTimeout: cfg.StallTimeout, Latency: cfg.SRT.Latency, Passphrase: cfg.SRT.Passphrase, Log: n.log, Registerer: reg}
 	if address := cfg.RTMPAddress(); address != "" {
 		r, err := publish.NewRTMP(o)
 		if err != nil {
 			return err
 		}
-		ln, err := net.Listen("tcp", address)
-		if err != nil {
-			return fmt.Errorf("ingest.rtmp: %w", err)
+		if n.addrs.RTMP, err = serveRTMP(n, "ingest.rtmp", address, r); err != nil {
+			return err
 		}
-		n.addrs.RTMP = ln.Addr().String()
-		n.life.onStop("RTMP socket", func(context.Context) error { _ = ln.Close(); return nil })
-		n.life.background("RTMP listener", func(ctx context.Context) error { return r.Serve(ctx, ln) })
+	}
+	if address := cfg.RTMPSAddress(); address != "" {
+		if v.certificates == nil { // no viewer needs them, and no listener answers the challenges of ACME
+			files := all.TLS
+			files.ACME = config.ACME{}
+			if err := v.openCertificates(identity{tls: &files}, n.log, reg); err != nil {
+				return err
+			}
+			n.life.background("certificates", v.certificates.Run)
+		}
+		r, err := publish.NewRTMPS(o, func() *tls.Config { return publisherTLS(v.certificates.Config()) })
+		if err != nil {
+			return err
+		}
+		if n.addrs.RTMPS, err = serveRTMP(n, "ingest.rtmps", address, r); err != nil {
+			return err
+		}
 	}
 	if address := cfg.SRTAddress(); address != "" {
 		r, err := publish.NewSRT(o)
@@ -137,4 +153,21 @@ func servePublishers(n *Node, reg prometheus.Registerer, cfg *config.Ingest, g *
 		n.life.background("SRT listener", func(ctx context.Context) error { return r.Serve(ctx, ln) })
 	}
 	return nil
+}
+
+// serveRTMP serves r at the address of a config key, and returns the address that it is bound to.
+func serveRTMP(n *Node, key, address string, r *publish.RTMP) (string, error) {
+	ln, err := net.Listen("tcp", address)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", key, err)
+	}
+	n.life.onStop(key+" socket", func(context.Context) error { _ = ln.Close(); return nil })
+	n.life.background(key+" listener", func(ctx context.Context) error { return r.Serve(ctx, ln) })
+	return ln.Addr().String(), nil
+}
+
+// publisherTLS returns a config with the certificates of the viewers' one. Publishers speak no HTTP, resume no
+// sessions, and show a stream key where edges show a certificate.
+func publisherTLS(viewers *tls.Config) *tls.Config {
+	return &tls.Config{Certificates: viewers.Certificates, GetCertificate: viewers.GetCertificate, MinVersion: viewers.MinVersion, SessionTicketsDisabled: true}
 }

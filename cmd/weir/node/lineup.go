@@ -132,7 +132,7 @@ func (l *lineup) exists(name string) bool {
 // takesPublishers reports whether there is a listener for RTMP or SRT.
 func (l *lineup) takesPublishers() bool {
 	in := &l.config().Ingest
-	return in.RTMPAddress() != "" || in.SRTAddress() != ""
+	return in.RTMPAddress() != "" || in.RTMPSAddress() != "" || in.SRTAddress() != ""
 }
 
 // overridden returns the channels that were added by the API, and whose inputs the config file names now.

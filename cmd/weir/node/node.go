@@ -52,13 +52,14 @@ type Options[C config.Origin | config.Edge] struct {
 
 // Addrs are the addresses that a node listens on, host:port each, "" where it does not.
 type Addrs struct {
-	Viewers, ViewersTLS, Ingest, RTMP, SRT, Peers, Gossip, Admin string
+	Viewers, ViewersTLS, Ingest, RTMP, RTMPS, SRT, Peers, Gossip, Admin string
 }
 
 // logFields returns the addresses that there are.
 func (a Addrs) logFields() (fields []any) {
 	for _, l := range []struct{ name, addr string }{
-		{"viewers", a.Viewers}, {"viewers_tls", a.ViewersTLS}, {"ingest", a.Ingest}, {"rtmp", a.RTMP}, {"srt", a.SRT}, {"peers", a.Peers}, {"gossip", a.Gossip}, {"admin", a.Admin},
+		{"viewers", a.Viewers}, {"viewers_tls", a.ViewersTLS}, {"ingest", a.Ingest}, {"rtmp", a.RTMP}, {"rtmps", a.RTMPS}, {"srt", a.SRT},
+		{"peers", a.Peers}, {"gossip", a.Gossip}, {"admin", a.Admin},
 	} {
 		if l.addr != "" {
 			fields = append(fields, l.name, l.addr)

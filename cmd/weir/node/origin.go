@@ -168,7 +168,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		b.life.background("encoder", b.transcoder.run)
 	}
 	g := &gate{publishers: func() []origin.Publisher { return *b.publishers.Load() }, open: !cfg.Ingest.Keyed(), transcoder: b.transcoder}
-	if err := servePublishers(b.Node, b.o.Registry, &cfg.Ingest, g); err != nil {
+	if err := servePublishers(b.Node, b.o.Registry, cfg, g, b.viewers); err != nil {
 		return err
 	}
 	return adminListener.Replace(admin.New(admin.Options{
