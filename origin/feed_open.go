@@ -134,7 +134,7 @@ func (pub *publication) openSegment(f *feed, p *piece, now time.Time) bool {
 		f.publishWhole(p, init, now)
 		return false
 	}
-	st := &sequence.Step{Entry: sequence.Entry{Path: p.a.path, InitPath: f.initPath, Duration: s.Dur, Date: x.At.Add(-s.Dur), Listed: x.At, Init: init}, Upload: u, Exact: true}
+	st := &sequence.Step{Entry: sequence.Entry{Path: p.a.path, InitPath: f.initPath, Duration: s.Dur, Date: x.At.Add(-s.Dur), Listed: x.At, Init: init, Marks: u.Marks}, Upload: u, Exact: true}
 	if !u.Date.IsZero() {
 		st.Date = u.Date
 	}
@@ -153,12 +153,17 @@ func (pub *publication) openSegment(f *feed, p *piece, now time.Time) bool {
 	f.grid = grid.PartBuilder{Target: r.rule.part}
 	ext := u.Format.Extension(u.Path)
 	seg := &live.Segment{Number: r.next, Timeline: r.timeline, Date: r.date, Listed: now, Epoch: r.rule.epoch, Name: dvr.SegmentName(r.rule.epoch, r.next, ext), Init: described, Upload: u, Start: s.Start, Timed: true}
+	seg.Tags = r.sharedTags(pub.viewerTags(st))
 	seg.Header = response.MediaHeader(response.ContentType(ext, r.hasPictures()), seg.Name)
 	r.open, r.parts = seg, nil
 	r.last, f.lastPublished = now, now
 	if len(r.fresh) > 0 { // gaps before it
 		r.publish(now)
 		pub.recordRendition(r, 0, now)
+	}
+	if len(u.Marks) > 0 { // viewers play its parts before the encoder's playlist lists it
+		pub.queueMarks(r, st)
+		pub.applyMarks(r, now)
 	}
 	return true
 }
@@ -206,7 +211,7 @@ func (f *feed) publishWhole(p *piece, init *media.Upload, now time.Time) {
 		u.Done = last.At
 	}
 	st := sequence.Step{
-		Entry:  sequence.Entry{Path: u.Path, InitPath: f.initPath, Duration: (u.End - u.Start).Truncate(time.Microsecond), Listed: last.At, Init: init},
+		Entry:  sequence.Entry{Path: u.Path, InitPath: f.initPath, Duration: (u.End - u.Start).Truncate(time.Microsecond), Listed: last.At, Init: init, Marks: u.Marks},
 		Upload: u, Exact: true, FromFeed: true,
 	}
 	st.Date = first.At.Add(-first.Fragment.Span(init.Probe.Init).Dur)
@@ -259,7 +264,7 @@ func (pub *publication) closeSegment(f *feed, now time.Time) {
 	r.updateFrameRate(u.FrameRate)
 	key := leadingKeyFrame(u)
 	u.KeyFrames = u.KeyFrames[:min(1, len(u.KeyFrames)):min(1, len(u.KeyFrames))]
-	seg := &live.Segment{Epoch: open.Epoch, Duration: live.Total(r.parts), Init: open.Init, Upload: u, KeyFrame: key, Start: open.Start, Timed: open.Timed, Parts: r.parts}
+	seg := &live.Segment{Epoch: open.Epoch, Duration: live.Total(r.parts), Init: open.Init, Upload: u, KeyFrame: key, Start: open.Start, Timed: open.Timed, Parts: r.parts, Tags: open.Tags}
 	r.open, r.parts = nil, nil
 	r.appendSegment(seg, now)
 	r.measure(u.Buffer.Size(), key.Length, seg.Duration, now)

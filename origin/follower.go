@@ -442,7 +442,7 @@ func (pub *publication) closeOpen(r *rendition, now time.Time) {
 		u.Complete(open.Init.Upload.Init)
 	}
 	pub.appendWhole(r, &live.Segment{Duration: live.Total(r.parts), Init: open.Init, Upload: u, KeyFrame: leadingKeyFrame(u), Start: open.Start, Timed: open.Timed,
-		Parts: live.Renamed(open.Name, r.parts)}, now)
+		Parts: live.Renamed(open.Name, r.parts), Tags: open.Tags}, now)
 	r.last = last // no media came
 	r.publish(now)
 	pub.recordRendition(r, 0, now)

@@ -220,8 +220,8 @@ func notPlaylist(channel, path string) *web.Error {
 // AdMarkers selects the tags by which playlists signal the ad breaks that an encoder marks.
 type AdMarkers uint8
 
-// The encoder's own tags stay before the same segment. One that is published by parts has none: it
-// is already listed when the encoder's playlist comes.
+// The encoder's own tags stay before the same segment. One that is published by parts has them only
+// from weir's own encoder: it is already listed when the encoder's playlist comes.
 const (
 	AdDateRanges AdMarkers = iota // as EXT-X-DATERANGE
 	AdOriginal                    // as the encoder's own tags
@@ -354,6 +354,9 @@ func (pub *publication) viewerTags(s *sequence.Step) *playlist.SegmentTags {
 func (pub *publication) queueMarks(r *rendition, s *sequence.Step) {
 	if len(s.Marks) == 0 && len(pub.ranges.List()) == 0 || pub.config.AdMarkers == AdOriginal {
 		return
+	}
+	if pub.askedPart > 0 && !r.hasPictures() && pub.renditions.lead().hasPictures() {
+		return // weir's encoder marks all renditions alike, and the splice is a frame of the video
 	}
 	at := r.date
 	if s.Upload == nil {

@@ -253,6 +253,7 @@ func (rcv *receiver) bodyError(c *channel, t target, n int64, err error) error {
 func (rcv *receiver) receiveChunks(c *channel, t target, req *web.Request, taker *bodyReader, gen uint64, begun time.Time, first []byte) (*media.Upload, error) {
 	a, p := c.beginArrival(t.path, gen, begun, max(0, coding.Length(req)))
 	p.up.Date, _ = time.Parse(time.RFC3339Nano, req.Header.Get(web.MediaDate))
+	p.up.Marks = playlist.SplitMarks(req.Header.Get(web.MediaMarks))
 	x := &chunkReader{c: c, t: taker, a: a, p: p, scan: cmaf.NewFollower()}
 	x.sum.SetSeed(rcv.seed)
 	defer x.charge(0)
