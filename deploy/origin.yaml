@@ -300,7 +300,7 @@ channels:
     # (EXT-X-CUE-OUT, SCTE 35 messages; docs/api.md). daterange: as EXT-X-DATERANGE,
     # the standard. original: by the encoder's own tags, before the segments that
     # they stood before, for ad services that read those (AWS MediaTailor); not in
-    # what is published by parts. both: in both ways.
+    # what another encoder than weir's publishes by parts. both: in both ways.
     ad_markers: daterange
     # What this one channel may take of store.memory, so that it cannot starve the
     # others: uploads beyond it get 507. 0B: all of it. Take what store.memory

@@ -88,6 +88,7 @@ var fences = []fence{
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/cmaf"}, tests: true},
 	{path: "github.com/asticode/go-astits", places: []string{"internal/mpegts"}, tests: true},
+	{path: "github.com/Comcast/scte35-go", places: []string{"internal/scte35"}, tests: true},
 	{path: "github.com/bluenviron/gohlslib/v2", tests: true},
 	{path: "github.com/bluenviron/gortmplib", places: []string{"internal/encoder/publish"}},
 	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"internal/encoder/publish", "internal/audio/splitter.go"}},

@@ -52,6 +52,7 @@ var paths = map[string][]tier.Name{
 	"internal/lint":     {docs},
 	"internal/metric":   {deploy},
 	"internal/mpegts":   {encoder, origin},
+	"internal/scte35":   {encoder, origin},
 	"internal/seglog":   {origin},
 	"internal/spool":    {wire, origin, edge},
 	"internal/synctest": {origin, edge},
