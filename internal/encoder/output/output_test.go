@@ -306,7 +306,7 @@ func TestASlowOriginIsNoneThatHangs(t *testing.T) {
 			return nil
 		}}
 		c := start(t, g)
-		s := c.Begin(header, three, time.Now(), false)
+		s := c.Begin(header, three[:1], time.Now(), false)
 		for at := time.Duration(0); at < 40*time.Second; at += 500 * time.Millisecond { // one long segment
 			time.Sleep(500 * time.Millisecond)
 			s.Write(fragment.Chunk{Start: fragment.Zero + at, Duration: 500 * time.Millisecond, Key: at == 0, Bytes: []byte("x")})

@@ -40,6 +40,7 @@ type Stream struct {
 	gop       time.Duration   // duration of its last complete GOP
 	usual     time.Duration   // duration of its longest recent GOP that fits a segment
 	seen      time.Duration   // when it had one of about that duration last
+	overlong  overlong
 	held      []fragment.Chunk
 }
 
@@ -75,6 +76,9 @@ func (s *Stream) waits(c *fragment.Chunk) bool {
 		return false
 	}
 	if slices.ContainsFunc(s.held, func(o fragment.Chunk) bool { return o.Track == c.Track }) {
+		return true
+	}
+	if _, due := s.due(c.Track); !due && c.End() > s.newest && s.mustCut(c) {
 		return true
 	}
 	if s.exact {
@@ -247,6 +251,9 @@ func (s *Stream) due(track int) (at time.Duration, ok bool) {
 func (s *Stream) begins(c *fragment.Chunk) bool {
 	if c.Track != s.leader {
 		at, ok := s.due(c.Track)
+		if ok && s.overflows(c) {
+			return true
+		}
 		if s.header.Tracks[c.Track].Kind == cmaf.Audio { // the nearest boundary gives even segments
 			return ok && c.Start+c.Duration/2 >= at
 		}
@@ -256,13 +263,14 @@ func (s *Stream) begins(c *fragment.Chunk) bool {
 		return false
 	}
 	g := s.openSegment(c.Track)
-	full := g != nil && g.file.body.length() > maxSegment
+	full := g != nil && g.file.body.length() > maxSegment || s.mustCut(c)
 	if c.Key {
 		s.measureGOP(c.Start)
 	}
 	if !full && (!c.Key || !s.isEnough(c.Start-s.starts[len(s.starts)-1]) && !s.splices(c)) {
 		return false
 	}
+	s.overlong.noteCut(c.Start-s.starts[len(s.starts)-1], c.Key)
 	s.cut(c.Start)
 	return true
 }
@@ -364,6 +372,7 @@ func (s *Stream) end() {
 	if s.exact {
 		s.held = nil // a few frames of audio after the last segment would give the video a gap
 	}
+	s.held = slices.DeleteFunc(s.held, func(c fragment.Chunk) bool { return c.End() > s.newest && s.overflows(&c) }) // the video has stalled
 	s.release(true)
 	for track, list := range s.tracks {
 		for s.made[track] < s.committed {

@@ -68,7 +68,7 @@ func TestRenditionsAreCutTogether(t *testing.T) {
 	grid := map[int]bool{0: true, 2000: true, 4000: true, 6000: true, 8000: true, 10000: true, 12000: true}
 	f("exact", true, steady(8000, grid, 0, 8000), 0, 0, 2000, 4000, 6000)
 	f("exact, with a short end", true, steady(5000, grid, 0, 8000), 0, 0, 2000, 4000)
-	f("irregular", false, steady(10000, map[int]bool{0: true, 500: true, 3500: true, 4500: true, 5500: true, 9000: true}, 0, 10000), 0, 0, 3500, 5500, 9000)
+	f("irregular", false, steady(10000, map[int]bool{0: true, 500: true, 3500: true, 4500: true, 5500: true, 9000: true}, 0, 10000), 0, 0, 2000, 3500, 5500, 7500, 9000)
 	f("a key frame each second", false, steady(8000, map[int]bool{0: true, 1000: true, 2000: true, 3000: true, 4000: true, 5000: true, 6000: true, 7000: true}, 0, 8000), 0, 0, 2000, 4000, 6000)
 	f("a key frame each 1.5 s", false, steady(6000, map[int]bool{0: true, 1500: true, 3000: true, 4500: true}, 0, 6000), 0, 0, 1500, 3000, 4500)
 	f("sound that begins within the first segment", true, steady(6000, grid, 500, 6000), 500, 0, 2000, 4000)
@@ -80,8 +80,8 @@ func TestRenditionsAreCutTogether(t *testing.T) {
 		{0, 2000, 2020, false}, {1, 2020, 2100, true}, {2, 1950, 2010, true}, {0, 2020, 3980, true}, {1, 2100, 4020, false}, {2, 2010, 3960, true},
 		{0, 3980, 4020, false}, {1, 4020, 4100, true}, {0, 4020, 5000, true}, {1, 4100, 5000, false}, {2, 3960, 5000, true}}, 110, 0, 2000, 4000)
 	// An encoder's own key frame, which the source does not have, is none to cut at.
-	f("a key frame that only one has", false, []piece{{0, 0, 1500, true}, {1, 0, 1500, true}, {2, 0, 1500, true}, {1, 1500, 1900, false}, {1, 1900, 2100, true}, {0, 1500, 2200, false}, {0, 2200, 3000, false},
-		{1, 2100, 3000, false}, {2, 1500, 3000, true}, {0, 3000, 4000, true}, {1, 3000, 4000, true}, {2, 3000, 4000, true}}, 0, 0, 3000)
+	f("a key frame that only one has", false, []piece{{0, 0, 1500, true}, {1, 0, 1500, true}, {2, 0, 1500, true}, {1, 1500, 1900, false}, {1, 1900, 2100, true}, {0, 1500, 2200, false}, {0, 2200, 2400, false},
+		{1, 2100, 2400, false}, {2, 1500, 2400, true}, {0, 2400, 4000, true}, {1, 2400, 4000, true}, {2, 2400, 4000, true}}, 0, 0, 2400)
 }
 
 // A source has key frames at its scene cuts, too, and no GOP longer than a segment. No segment exceeds the target duration,
