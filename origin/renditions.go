@@ -436,7 +436,7 @@ const (
 // facts returns what [advice.Check] needs to check the encoder's settings.
 func (r *rendition) facts(now time.Time) advice.Rendition {
 	p := advice.Rendition{
-		Name: r.name, TS: r.format == media.TS, Packed: r.format.IsPackedAudio(), AAC: r.format == media.AAC, Tracks: r.tracks, FrameRate: r.rate,
+		Name: r.name, Managed: r.managed, TS: r.format == media.TS, Packed: r.format.IsPackedAudio(), AAC: r.format == media.AAC, Tracks: r.tracks, FrameRate: r.rate,
 		UntimedCaptions: r.untimed, HasKey: r.lastTags.Encrypted(), PartTarget: r.rule.part, LongParts: r.longParts,
 	}
 	if r.ahead(now) {
