@@ -252,10 +252,10 @@ store:
 channels:
   defaults:
     # The longest segment, as players are told (EXT-X-TARGETDURATION): whole
-    # seconds. 0s learns it from the encoder's first playlist, and later from longer
-    # segments. Set it to the longest distance of your encoder's key frames to be
-    # independent of what it pushes first; longer segments are cut to it at key
-    # frames, or raise it.
+    # seconds. 0s learns it from the encoder's first playlist. Longer segments are
+    # split at key frames, or else raise it until the channel is ended or this
+    # value is changed. A rise stops Apple's players, so set it to the longest
+    # distance of the source's key frames.
     target_duration: 0s
     # How much a playlist lists. Longer lets viewers pause and rewind further;
     # shorter saves bytes in each playlist. At least three segments.
