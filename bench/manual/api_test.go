@@ -98,6 +98,7 @@ func apiRoutesAnswer(m *Machine, purge string) {
 		"PUT /channels/{channel}/encoder":     `{"input": ["test"], "on_air": false}`,
 		"POST /channels/{channel}/dateranges": `{"id": "break-7"}`,
 		"POST /channels/{channel}/switch":     `{"auto": true}`,
+		"POST /import":                        `{"entries": [{"title": "Radio", "input": "http://radio.example/1"}], "dry_run": true}`,
 		"POST /vod":                           `{"asset": "other", "channel": "news"}`,
 		"POST /purge":                         `{"everything": true}`,
 		"POST /revocations":                   `{"subject": "bob", "lift": true}`,
@@ -112,7 +113,7 @@ func apiRoutesAnswer(m *Machine, purge string) {
 		method, path, _ := strings.Cut(route, " ")
 		command, node, channel := "api", "$EDGE", "trial"
 		switch {
-		case strings.HasPrefix(path, "/channels"), strings.HasPrefix(path, "/vod"):
+		case strings.HasPrefix(path, "/channels"), strings.HasPrefix(path, "/vod"), path == "/import":
 			node = "$ORIGIN"
 		case strings.HasPrefix(path, "/catalog"), path == "/recordings":
 			node, path = "$ORIGIN", strings.NewReplacer("channels/{name}", "channels/news", "films/{name}", "films/bulletin").Replace(path)

@@ -15,6 +15,7 @@ type channelCmd struct {
 	List      channelListCmd   `cmd:"" help:"List the channels and their states."`
 	Show      channelShowCmd   `cmd:"" help:"Show one channel: its encoders, renditions, gaps and date ranges."`
 	Add       channelAddCmd    `cmd:"" help:"Have weir read and encode a channel, or change how it does."`
+	Import    channelImportCmd `cmd:"" help:"Add or update the channels of an IPTV list (M3U)."`
 	Start     channelStartCmd  `cmd:"" help:"Start a channel again that was stopped."`
 	Stop      channelStopCmd   `cmd:"" help:"Stop encoding a channel: its playlists stand still."`
 	Switch    channelSwitchCmd `cmd:"" help:"Put another of a channel's encoders on air."`

@@ -70,6 +70,7 @@ func TestHelpAndMistakes(t *testing.T) {
 		"bad-revoke":          {"token", "revoke"},
 		"help-channel":        {"channel", "--help"},
 		"help-channel-list":   {"channel", "list", "--help"},
+		"help-channel-import": {"channel", "import", "--help"},
 		"help-channel-end":    {"channel", "end", "--help"},
 		"help-channel-show":   {"channel", "show", "--help"},
 		"help-channel-switch": {"channel", "switch", "--help"},

@@ -145,13 +145,37 @@ func (c *Catalog) Edit(kind Kind, name string, e Edit) error {
 	if err := new(e.apply(Listing{})).Check(); err != nil {
 		return badRequest("%s %s: %w", kind, name, err)
 	}
-	return c.journal.Update(func() ([]change, error) {
-		next := &e
-		if old := c.journal.Get(kind.key(name)); old != nil && old.Edit != nil {
-			next = e.over(old.Edit)
+	return c.journal.Update(func() ([]change, error) { return []change{c.change(kind.key(name), e)}, nil })
+}
+
+// Edited returns what edits say of a channel, which need not be listed.
+func (c *Catalog) Edited(channel string) Listing {
+	if v := c.journal.Get(KindChannel.key(channel)); v != nil && v.Edit != nil {
+		return v.Edit.apply(Listing{})
+	}
+	return Listing{}
+}
+
+// EditChannels makes the edits of many channels in one write. The channels need not be listed yet.
+func (c *Catalog) EditChannels(edits map[string]Edit) error {
+	return c.journal.Update(func() (changes []change, _ error) {
+		for name, e := range edits {
+			if err := new(e.apply(Listing{})).Check(); err != nil {
+				return nil, badRequest("channel %s: %w", name, err)
+			}
+			changes = append(changes, c.change(KindChannel.key(name), e))
 		}
-		return []change{{Key: kind.key(name), Value: &value{Edit: next}}}, nil
+		return changes, nil
 	})
+}
+
+// change returns the change that lays an edit over the earlier ones.
+func (c *Catalog) change(key string, e Edit) change {
+	next := &e
+	if old := c.journal.Get(key); old != nil && old.Edit != nil {
+		next = e.over(old.Edit)
+	}
+	return change{Key: key, Value: &value{Edit: next}}
 }
 
 // Reset takes back all edits of a channel or film, also of one that is gone.

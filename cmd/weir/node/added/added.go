@@ -99,6 +99,17 @@ func (c *Channels) Define(name string, text json.RawMessage) error {
 	return c.change(name, true, func(json.RawMessage) (json.RawMessage, error) { return text, nil })
 }
 
+// DefineAll adds or replaces many channels in one write.
+func (c *Channels) DefineAll(texts map[string]json.RawMessage) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.put(texts)
+	if err == nil && c.pair != nil {
+		c.note(true, slices.Collect(maps.Keys(texts))...)
+	}
+	return err
+}
+
 // Remove deletes a channel's definition and its stopped state.
 func (c *Channels) Remove(name string) error { return c.Define(name, nil) }
 
@@ -126,20 +137,22 @@ func (c *Channels) change(name string, defines bool, edit func(json.RawMessage) 
 	defer c.mu.Unlock()
 	text, err := edit(c.entries[name])
 	if err == nil && (text != nil || c.entries[name] != nil) {
-		err = c.put(name, text)
+		err = c.put(map[string]json.RawMessage{name: text})
 	}
 	if err == nil && c.pair != nil { // also if nothing changes here: the other origin may differ
-		c.note(name, defines)
+		c.note(defines, name)
 	}
 	return err
 }
 
-// put replaces a channel's entry. The caller holds c.mu.
-func (c *Channels) put(name string, text json.RawMessage) error {
+// put replaces entries. The caller holds c.mu.
+func (c *Channels) put(texts map[string]json.RawMessage) error {
 	next := map[string]json.RawMessage{}
 	maps.Copy(next, c.entries)
-	if next[name] = text; text == nil {
-		delete(next, name)
+	for name, text := range texts {
+		if next[name] = text; text == nil {
+			delete(next, name)
+		}
 	}
 	if c.file != "" {
 		if err := write(c.file, next); err != nil {

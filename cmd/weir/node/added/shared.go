@@ -86,12 +86,14 @@ func (p *pairing) set(h history) {
 	p.digest.Store(new(hex.EncodeToString(sum[:16])))
 }
 
-// note records an operator's change of a channel, whose entry is in force. The caller holds c.mu.
-func (c *Channels) note(name string, defined bool) {
+// note records an operator's change of channels, whose entries are in force. The caller holds c.mu.
+func (c *Channels) note(defined bool, names ...string) {
 	h, now := maps.Clone(c.pair.history), c.pair.now()
-	definition, onAir := split(c.entries[name])
-	if h.set(name+onAirSuffix, onAir, now); defined {
-		h.set(name, definition, now)
+	for _, name := range names {
+		definition, onAir := split(c.entries[name])
+		if h.set(name+onAirSuffix, onAir, now); defined {
+			h.set(name, definition, now)
+		}
 	}
 	c.pair.set(h)
 	c.save(false)

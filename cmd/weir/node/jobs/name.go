@@ -23,6 +23,11 @@ func NameOf(path string, folder bool) string {
 	if !folder {
 		title = strings.TrimSuffix(title, filepath.Ext(title))
 	}
+	return Slug(title, "film")
+}
+
+// Slug returns a title as a name for URLs. kind stands for a title of which no letter is left.
+func Slug(title, kind string) string {
 	title = norm.NFKD.String(title) // and macOS spells names otherwise than Linux
 	var name []byte
 	lost := false
@@ -45,7 +50,7 @@ func NameOf(path string, folder bool) string {
 	sum := sha256.Sum256([]byte(title))
 	mark := "-" + hex.EncodeToString(sum[:4])
 	if plain == "" {
-		return "film" + mark
+		return kind + mark
 	}
 	return strings.TrimRight(plain[:min(len(plain), maxName-len(mark))], "-") + mark
 }

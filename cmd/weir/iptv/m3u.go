@@ -1,0 +1,242 @@
+// Package iptv reads IPTV lists, and finds the channel that belongs to each entry.
+//
+// It promises that an entry is a stream from the network and nothing on this machine, that no error or reason shows
+// a URL, and that its work grows no faster than the list.
+package iptv
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"weir/cmd/weir/api"
+	"weir/internal/encoder/input"
+	"weir/internal/textfile"
+)
+
+// An Entry is an entry of a list.
+type Entry struct {
+	api.Entry
+	Skip string // why it is no channel; "": it is one
+}
+
+// Parse reads an extended M3U list, or one of bare URLs. A stream that is listed in several groups is one entry.
+func Parse(text []byte) ([]Entry, error) {
+	var all []Entry
+	var next pending
+	var group string // of EXTGRP in front of an entry, which holds until the next one
+	seen := map[[2]string]int{}
+	isList := false
+	for line := range strings.FieldsFuncSeq(string(textfile.UTF8(text)), func(r rune) bool { return r == '\n' || r == '\r' }) {
+		line = strings.TrimSpace(asUTF8(line))
+		tag, value, _ := strings.Cut(line, ":")
+		switch tag = strings.ToUpper(tag); {
+		case tag == "#EXT-X-TARGETDURATION", tag == "#EXT-X-STREAM-INF":
+			return nil, errors.New("this is the HLS playlist of one stream, and no list of channels: weir channel add NAME --input URL takes it")
+		case tag == "#EXTINF":
+			if isList = true; next.described { // the one before has no URL
+				all, next = append(all, next.entry("", group)), pending{}
+			}
+			next.describe(value)
+		case tag == "#EXTGRP" && next.described:
+			next.group = value
+		case tag == "#EXTGRP":
+			group = value
+		case line == "", line[0] == '#':
+			next.option(tag, value)
+		case next.described || bareURL.MatchString(line):
+			e := next.entry(line, group)
+			isList, next = true, pending{}
+			if i, twice := seen[[2]string{e.Title, e.Input}]; twice && e.Skip == "" {
+				all[i].Tags = tags(append(all[i].Tags, e.Tags...))
+				continue
+			}
+			seen[[2]string{e.Title, e.Input}] = len(all)
+			all = append(all, e)
+		case isList: // it may be a part of a URL, so it is not shown
+			all = append(all, Entry{api.Entry{Title: "(no name)"}, notAStream})
+		}
+	}
+	if !isList {
+		return nil, errors.New("this is no M3U list of channels: it has no line that starts with #EXTINF or is a URL")
+	}
+	if next.described {
+		all = append(all, next.entry("", group))
+	}
+	return all, nil
+}
+
+// asUTF8 reads a line that is not UTF-8 as Windows-1252, which includes Latin-1. Joined lists have both.
+func asUTF8(line string) string {
+	if !utf8.ValidString(line) {
+		line, _ = charmap.Windows1252.NewDecoder().String(line) // every byte has a character
+	}
+	return line
+}
+
+// pending is what the lines in front of a URL say.
+type pending struct {
+	described  bool // by EXTINF
+	title      string
+	group      string
+	attributes map[string]string
+	options    []input.Option
+	encrypted  bool
+}
+
+var (
+	bareURL = regexp.MustCompile(`^[A-Za-z]+://`)
+
+	// Not every quote ends a value, since names have quotes of their own.
+	attribute = regexp.MustCompile(`^([\w-]+)\s*=\s*(?:"([^"]*)"(?:[\s,]|$)|"(.*?)"\s*(?:,|$|[\w-]+\s*=)|'(.*?)'\s*(?:,|$|[\w-]+\s*=)|([^\s,]*))`)
+	// Some lists have a comma behind the duration, and then their attributes.
+	earlyComma = regexp.MustCompile(`^,\s*(?:tvg|group)-\w+=`)
+
+	webPage = regexp.MustCompile(`^(www\.|m\.)?(youtube\.com|youtu\.be|twitch\.tv|dailymotion\.com)$`)
+
+	// IPTV servers have /movie/USER/PASSWORD/123.mkv.
+	filmPath = regexp.MustCompile(`(?i)^/(movie|series)/[^/]+/[^/]+/\d+|\.(mp4|mkv|avi|mov|m4v|wmv)$`)
+)
+
+// describe reads the duration, the attributes and the title of EXTINF.
+func (p *pending) describe(rest string) {
+	p.described, p.attributes = true, map[string]string{}
+	rest = strings.TrimLeft(rest[:min(len(rest), maxLine)], "-+.0123456789 \t")
+	if earlyComma.MatchString(rest) {
+		rest = rest[1:]
+	}
+	for range maxAttributes {
+		if rest = strings.TrimSpace(rest); rest == "" || rest[0] == ',' {
+			break
+		}
+		m := attribute.FindStringSubmatchIndex(rest)
+		if m == nil { // a stray word
+			rest = rest[1+max(0, strings.IndexAny(rest[1:]+",", " \t,")):]
+			continue
+		}
+		from, to := max(m[4], m[6], m[8], m[10]), max(m[5], m[7], m[9], m[11])
+		p.attributes[strings.ToLower(rest[:m[3]])] = strings.TrimSpace(rest[from:to])
+		if m[10] < 0 {
+			to++ // the quote
+		}
+		rest = rest[to:]
+	}
+	p.title = strings.TrimPrefix(rest, ",")
+}
+
+// How much of EXTINF is read. Some lists have whole logos in it.
+const (
+	maxLine       = 256 << 10
+	maxAttributes = 64
+)
+
+// vlcOptions are the headers that VLC's options and the attributes of the same names set.
+var vlcOptions = map[string]string{"http-user-agent": input.UserAgent, "user-agent": input.UserAgent, "http-referrer": "Referer", "http-referer": "Referer",
+	"referrer": "Referer", "http-origin": "Origin", "http-cookie": "Cookie"}
+
+// option reads a line by which a player is given headers.
+func (p *pending) option(tag, text string) {
+	name, value, _ := strings.Cut(text, "=")
+	switch name = strings.ToLower(strings.TrimSpace(name)); {
+	case (tag == "#EXTVLCOPT" || tag == "#KODIPROP") && vlcOptions[name] != "":
+		p.options = append(p.options, input.Option{Name: vlcOptions[name], Value: strings.Trim(value, `" `)})
+	case tag == "#EXTHTTP":
+		var headers map[string]string
+		_ = json.Unmarshal([]byte(text), &headers) // it keeps those that are strings
+		for _, name := range slices.Sorted(maps.Keys(headers)) {
+			p.options = append(p.options, input.Option{Name: name, Value: headers[name]})
+		}
+	case tag == "#KODIPROP" && strings.HasSuffix(name, "_headers"):
+		_, options := input.Cut("|!" + strings.TrimPrefix(value, "!"))
+		p.options = append(p.options, options...)
+	case tag == "#KODIPROP" && (strings.HasSuffix(name, ".license_key") || strings.Contains(name, ".drm")):
+		p.encrypted = true
+	}
+}
+
+// entry returns the entry that ends with a line that names its stream.
+func (p *pending) entry(line, group string) Entry {
+	a := p.attributes
+	var e Entry
+	e.Logo, e.GuideID = cmp.Or(a["tvg-logo"], a["logo"]), printable(a["tvg-id"])
+	e.Tags = tags(strings.Split(cmp.Or(a["group-title"], p.group, group), ";"))
+	e.Number, _ = strconv.Atoi(cmp.Or(a["tvg-chno"], a["channel-number"], a["tvg-num"], a["ch-number"]))
+	address, own := input.Cut(line)
+	in, err := Check(address)
+	e.Title = cmp.Or(printable(p.title), printable(a["tvg-name"]), e.GuideID)
+	if e.Title == "" || strings.Contains(e.Title, "://") { // players save the URL as the title
+		e.Title = "(no name)"
+		if err == nil {
+			shown, _, _ := strings.Cut(in.String(), "?")
+			e.Title = printable(path.Base(shown[strings.LastIndexByte(shown, '@')+1:]))
+		}
+	}
+	switch u := in.Address(); {
+	case line == "":
+		e.Skip = "it has no URL"
+	case err != nil:
+		e.Skip = err.Error()
+	case webPage.MatchString(in.Host()):
+		e.Skip = "its URL is that of a web page"
+	case p.encrypted:
+		e.Skip = "it needs DRM"
+	case a["media"] == "true", slices.Contains([]string{"movie", "movies", "serie", "series", "vod"}, strings.ToLower(a["tvg-type"])), u != nil && filmPath.MatchString(u.Path):
+		e.Skip = "it is a movie or an episode"
+	default:
+		var options []input.Option
+		for _, name := range slices.Sorted(maps.Keys(a)) {
+			if vlcOptions[name] != "" {
+				options = append(options, input.Option{Name: vlcOptions[name], Value: a[name]})
+			}
+		}
+		e.Input = in.With(slices.Concat(options, p.options, own))
+	}
+	return e
+}
+
+const notAStream = "it is no URL of a stream (http, rtmp, rtsp, srt, udp, rtp)"
+
+// Check parses the input of an entry. A list comes from somebody else, so it names no file, device or option of FFmpeg,
+// and opens no listener.
+func Check(text string) (input.Input, error) {
+	in, err := input.Parse(text)
+	switch {
+	case err != nil && in.Kind != "" && bareURL.MatchString(text): // the error has the URL, with its user
+		return input.Input{}, errors.New(strings.Replace(err.Error(), in.String(), "its URL", 1))
+	case err != nil, in.URL() == "", in.Listens():
+		return input.Input{}, errors.New(notAStream)
+	}
+	return in, nil
+}
+
+// maxTags is how many groups of a channel are kept.
+const maxTags = 32
+
+// tags returns groups without empty and repeated ones.
+func tags(groups []string) (out []string) {
+	for _, g := range groups {
+		if g = printable(g); g != "" && len(out) < maxTags && !slices.Contains(out, g) {
+			out = append(out, g)
+		}
+	}
+	return out
+}
+
+// maxText bounds a title, in bytes.
+const maxText = 256
+
+// printable returns a text on one line, without what would control a terminal.
+func printable(s string) string {
+	s = strings.ToValidUTF8(s[:min(len(s), maxText)], "")
+	return strings.Join(strings.FieldsFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
+}

@@ -1,0 +1,169 @@
+package node
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+
+	"weir/cmd/weir/api"
+	"weir/cmd/weir/config"
+	"weir/cmd/weir/iptv"
+	"weir/cmd/weir/node/admin"
+	"weir/origin"
+	"weir/origin/catalog"
+)
+
+// An importer makes channels of the entries of one IPTV list.
+type importer struct {
+	*lineup
+	catalog *catalog.Catalog
+	list    *api.ImportRequest
+	known   map[string]api.Entry // the channels that were added earlier
+
+	definitions map[string]json.RawMessage // that change
+	edits       map[string]catalog.Edit    // likewise
+}
+
+// importList adds and updates the channels of a list. It writes once however long the list is, and nothing if there
+// would be too many channels.
+func (b *originNode) importList(list *api.ImportRequest) (api.Import, error) {
+	if err := config.CheckChannelName(list.Prefix); list.Prefix != "" && (err != nil || len(list.Prefix) > iptv.MaxPrefix) {
+		return api.Import{}, api.BadRequest("prefix: allowed are up to %d of a-z, 0-9, _ and -, with a letter or digit first", iptv.MaxPrefix)
+	}
+	m := &importer{lineup: b.transcoder.lineup, catalog: b.catalog.served, list: list,
+		known: map[string]api.Entry{}, definitions: map[string]json.RawMessage{}, edits: map[string]catalog.Edit{}}
+	names, err := m.names()
+	if err != nil {
+		return api.Import{}, err
+	}
+	out := api.Import{Entries: []api.Imported{}}
+	for i, e := range list.Entries {
+		if !e.Omit {
+			x := api.Imported{Title: e.Title, Channel: names[i]}
+			if x.Result, err = m.plan(names[i], e); err != nil {
+				x.Result, x.Why = api.Skipped, err.Error()
+			}
+			out.Entries = append(out.Entries, x)
+		}
+	}
+	if m.config().Encoder.ChannelsFile == "" {
+		out.Warnings = append(out.Warnings, "a restart forgets these channels: set encoder.channels_file")
+	}
+	if m.config().Store.Dir == "" {
+		out.Warnings = append(out.Warnings, "a restart forgets their titles, logos and groups: set store.dir")
+	}
+	if list.DryRun {
+		return out, nil
+	}
+	// The titles come first: by them a second attempt knows its channels.
+	if err := m.catalog.EditChannels(m.edits); err != nil || len(m.definitions) == 0 {
+		return out, err
+	}
+	return out, b.transcoder.after(kept(m.added.DefineAll(m.definitions)))
+}
+
+// names returns the channel of each entry; "": it would be one of the config file.
+func (m *importer) names() ([]string, error) {
+	cfg := m.config()
+	all := map[string]bool{}
+	for _, name := range slices.AppendSeq(m.origin.RunningChannels(), maps.Keys(cfg.Channels.InFile())) {
+		all[name] = true
+	}
+	for _, name := range m.added.Names() {
+		all[name] = true
+		if c, err := m.definition(name); err == nil && !m.isConfigured(name) {
+			l := m.catalog.Edited(name)
+			m.known[name] = api.Entry{Input: c.Input[0], Title: l.Title, Logo: l.Image, Tags: l.Tags, GuideID: l.GuideID}
+		}
+	}
+	inFile := cfg.Channels.InFile()
+	names := iptv.Match(m.list.Entries, m.list.Prefix, m.known, func(name string) bool {
+		_, named := inFile[name]
+		return !named && (all[name] || m.state(name) == origin.StateEnded)
+	})
+	before := len(all)
+	for i, name := range names {
+		_, named := inFile[name]
+		if _, known := m.known[name]; named && !known {
+			names[i] = ""
+		} else if !m.list.Entries[i].Omit {
+			all[name] = true
+		}
+	}
+	if len(all) > max(before, cfg.Ingest.MaxChannels) {
+		return nil, api.Errorf(http.StatusConflict, "too_many", "the list has %d new channels and the origin %d others, but ingest.max_channels is %d: nothing is imported",
+			len(all)-before, before, cfg.Ingest.MaxChannels)
+	}
+	return names, nil
+}
+
+// plan notes what an entry changes in its channel, and returns the result.
+func (m *importer) plan(name string, e api.Entry) (string, error) {
+	if name == "" {
+		return "", errors.New("the config file has a channel of that name, and wins")
+	}
+	in, err := iptv.Check(e.Input)
+	if err != nil {
+		return "", err
+	}
+	_, known := m.known[name]
+	if err := admin.CheckLive(name, m.state(name)); err != nil && !known {
+		return "", err
+	}
+	// Backup inputs, the ladder and a stop stay as the operator set them.
+	var before map[string]any
+	_ = json.Unmarshal(m.added.Definition(name), &before) // a new channel has none
+	after := map[string]any{"on_demand": true}
+	if known {
+		after = maps.Clone(before)
+	}
+	if m.list.OnDemand != nil {
+		after["on_demand"] = *m.list.OnDemand
+	}
+	inputs, _ := before["input"].([]any)
+	if m.known[name].Input != in.Text {
+		after["input"] = append([]any{in.Text}, inputs[min(1, len(inputs)):]...)
+	}
+	result := api.Unchanged
+	if !reflect.DeepEqual(before, after) {
+		text, _ := json.Marshal(after) // it came from JSON
+		if _, err := readDefinition(text, m.settings(name)); err != nil || m.isScheduled(name) {
+			return "", cmp.Or(err, errScheduled(name))
+		}
+		m.definitions[name], result = text, api.Updated
+	}
+	if edit := m.edit(name, e); edit != (catalog.Edit{}) {
+		m.edits[name], result = edit, api.Updated
+	}
+	if !known {
+		result = api.Added
+	}
+	return result, nil
+}
+
+// edit returns the fields of an entry that are news to the catalogue. It leaves out those that the config file sets for
+// the channel, and those that the catalogue refuses: a broken logo costs no channel.
+func (m *importer) edit(name string, e api.Entry) (edit catalog.Edit) {
+	old, own := m.catalog.Edited(name), m.config().Channels.Named[name].Listing
+	valid := func(l catalog.Listing) bool { return l.Check() == nil }
+	if e.Title != "" && e.Title != old.Title && own.Title == "" && valid(catalog.Listing{Title: e.Title}) {
+		edit.Title = &e.Title
+	}
+	if e.Logo != "" && e.Logo != old.Image && own.Logo == "" && e.Logo[0] != '/' && valid(catalog.Listing{Image: e.Logo}) {
+		edit.Image = &e.Logo
+	}
+	if len(e.Tags) > 0 && !slices.Equal(e.Tags, old.Tags) && len(own.Tags) == 0 && valid(catalog.Listing{Tags: e.Tags}) {
+		edit.Tags = &e.Tags
+	}
+	if e.Number != 0 && e.Number != old.Number && own.Number == 0 && valid(catalog.Listing{Number: e.Number}) {
+		edit.Number = &e.Number
+	}
+	if e.GuideID != "" && e.GuideID != old.GuideID && own.GuideID == "" && valid(catalog.Listing{GuideID: e.GuideID}) {
+		edit.GuideID = &e.GuideID
+	}
+	return edit
+}
