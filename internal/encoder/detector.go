@@ -3,6 +3,8 @@ package encoder
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -86,15 +88,18 @@ func (d *detector) fault(now time.Duration) string {
 // args returns FFmpeg's arguments. It decodes only key frames and scales them down, which costs 1 % of a processor.
 func (d *detector) args(x *follower) []string {
 	args := []string{"-nostdin", "-hide_banner", "-nostats", "-loglevel", "level+info", "-skip_frame:v", "nokey", "-f", "mp4", "-probesize", "200000", "-analyzeduration", "0", "-fpsprobesize", "0", "-i", "pipe:0"}
-	sound := false
+	var roles []cmaf.Role // of the audio tracks
 	for i := range x.header.Tracks {
-		sound = sound || x.header.Tracks[i].Kind == cmaf.Audio
+		if t := &x.header.Tracks[i]; t.Kind == cmaf.Audio {
+			roles = append(roles, t.Role)
+		}
 	}
 	if x.header.Video() >= 0 && d.limits.Black+d.limits.Frozen+d.reported.Black+d.reported.Frozen > 0 {
 		args = append(args, "-map", "0:v:0", "-vf", "scale=160:-2,blackdetect=d=0.1:pix_th=0.1,freezedetect=n=-60dB:d=1,metadata=mode=print")
 	}
-	if sound && d.limits.Silent+d.reported.Silent > 0 {
-		args = append(args, "-map", "0:a:0", "-af", "silencedetect=n=-60dB:d=1,ametadata=mode=print")
+	if len(roles) > 0 && d.limits.Silent+d.reported.Silent > 0 {
+		programme := max(0, slices.Index(roles, "")) // an audio description may be silent for minutes
+		args = append(args, "-map", "0:a:"+strconv.Itoa(programme), "-af", "silencedetect=n=-60dB:d=1,ametadata=mode=print")
 	}
 	return append(args, "-f", "null", "-")
 }
