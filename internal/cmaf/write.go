@@ -36,8 +36,11 @@ func WriteInit(entries []Entry) (init []byte, err error) {
 	for i := range entries {
 		e := &entries[i]
 		if e.Channels > 0 {
-			e.describeAudio(segment.AddEmptyTrack(e.Timescale, Audio, cmp.Or(e.Language, "und")))
-		} else if err := e.describeVideo(segment.AddEmptyTrack(e.Timescale, Video, "und")); err != nil {
+			err = e.describeAudio(segment.AddEmptyTrack(e.Timescale, Audio, cmp.Or(e.Language, "und")))
+		} else {
+			err = e.describeVideo(segment.AddEmptyTrack(e.Timescale, Video, "und"))
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", e.Name, err)
 		}
 	}
@@ -75,16 +78,19 @@ func (e *Entry) describeVideo(trak *mp4.TrakBox) (err error) {
 	return nil
 }
 
-func (e *Entry) describeAudio(trak *mp4.TrakBox) {
+func (e *Entry) describeAudio(trak *mp4.TrakBox) (err error) {
 	var config mp4.Box = e.esds()
 	if name := map[string]string{"ac-3": "dac3", "ec-3": "dec3"}[e.Name]; name != "" {
-		config = mp4.CreateUnknownBox(name, uint64(8+len(e.Config)), e.Config)
+		if config, err = decodeConfig(box{name: name, body: e.Config}); err != nil {
+			return err
+		}
 	}
 	rate := uint16(e.Timescale)
 	if e.Timescale > 1<<16-1 { // decoders go by the configuration
 		rate = 0
 	}
 	trak.Mdia.Minf.Stbl.Stsd.AddChild(mp4.CreateAudioSampleEntryBox(e.Name, uint16(e.Channels), 16, rate, config))
+	return nil
 }
 
 func (e *Entry) esds() *mp4.EsdsBox {

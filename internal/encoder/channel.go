@@ -53,15 +53,16 @@ type channel struct {
 
 // env is what all channels share.
 type env struct {
-	tools  *ffmpeg.Tools
-	limits *ffmpeg.Limits
-	origin Origin
-	hosts  hosts
+	tools       *ffmpeg.Tools
+	limits      *ffmpeg.Limits
+	origin      Origin
+	hosts       hosts
+	multiplexes multiplexes
 }
 
 func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channel {
 	x := &channel{Channel: c, env: e, out: out, log: log.With("channel", c.Name)}
-	// FFmpeg ends a chunk after 15 audio frames, which gives 290 to 334 ms of video at all usual frame rates. That is
+	// A chunk ends with the frame that reaches this, which gives 290 to 334 ms of video at all usual frame rates. That is
 	// 85 to 100 % of the origin's PART-TARGET, as RFC 8216bis requires.
 	chunk := 310 * time.Millisecond
 	if !c.Ladder.Copies() {
@@ -75,7 +76,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 		if in.Kind == input.Slate {
 			in, faults, reported = in.Slate(c.Name, c.Ladder.Top(), e.tools.Writes), Faults{}, Faults{}
 		}
-		x.sources = append(x.sources, &source{feed: &feed{in: in, tools: e.tools, limits: e.limits, chunk: chunk, lead: c.Segment + 500*time.Millisecond, keep: c.Segment + 200*time.Millisecond,
+		x.sources = append(x.sources, &source{feed: &feed{in: in, tools: e.tools, limits: e.limits, multiplexes: &e.multiplexes, chunk: chunk, lead: c.Segment + 500*time.Millisecond, keep: c.Segment + 200*time.Millisecond,
 			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), faults: faults, reported: reported, log: x.log, session: make(chan *session)}})
 	}
 	return x
@@ -301,7 +302,7 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 		return nil, true
 	}
 	date := r.zero().Add(first.Start - fragment.Zero)
-	c.awaitDrain(date)
+	c.awaitDrain(r, date)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.next != r {
@@ -335,7 +336,11 @@ func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first
 	r.mu.Lock()
 	r.onAir = time.Now()
 	r.mu.Unlock()
-	c.log.Info("input is on air", "input", r.feed.in.String(), "renditions", len(list), "took", time.Since(r.began).Round(time.Millisecond))
+	log := c.log
+	if r.why != "" {
+		log = log.With("reason", r.why)
+	}
+	log.Info("input is on air", "input", r.feed.in.String(), "renditions", len(list), "took", time.Since(r.began).Round(time.Millisecond))
 	return r.stream, true
 }
 
@@ -345,11 +350,11 @@ const drainTimeout = 4 * time.Second
 
 // awaitDrain waits for the current run to publish the rest of an ended input, if viewers would otherwise miss media.
 // begins is the date of the next run's first frame.
-func (c *channel) awaitDrain(begins time.Time) {
+func (c *channel) awaitDrain(next *run, begins time.Time) {
 	c.mu.Lock()
 	was, missing := c.current, begins.Sub(c.publishedUntil())
 	c.mu.Unlock()
-	if was == nil || missing < 100*time.Millisecond || !was.follower.isEnded() {
+	if was == nil || missing < 100*time.Millisecond && was.feed != next.feed || !was.follower.isEnded() {
 		return
 	}
 	t := time.NewTimer(drainTimeout)

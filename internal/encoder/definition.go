@@ -67,7 +67,7 @@ func (c *Channel) probe(ctx context.Context, tools *ffmpeg.Tools, in input.Input
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
 	defer func() { cancel(); <-ended }()
-	f := &feed{in: in, tools: tools, chunk: 200 * time.Millisecond, lead: time.Second, keep: time.Second, stall: openTimeout, log: slog.New(slog.DiscardHandler)}
+	f := &feed{in: in, tools: tools, multiplexes: &multiplexes{}, chunk: 200 * time.Millisecond, lead: time.Second, keep: time.Second, stall: openTimeout, log: slog.New(slog.DiscardHandler)}
 	go func() { defer close(ended); f.run(ctx) }()
 	for t := time.NewTicker(20 * time.Millisecond); ; {
 		select {

@@ -117,8 +117,8 @@ func (f *feed) detect(ctx context.Context) {
 		}
 		err := f.runDetector(ctx, x)
 		f.leave(x)
-		if err == nil {
-			return
+		if err == nil { // the source has changed, or the reading is over
+			continue
 		}
 		f.log.Warn("detector of black, frozen and silent input failed: restarting it", "input", f.in.String(), "error", err, "retry_in", maxBackoff)
 		select {

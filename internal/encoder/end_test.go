@@ -22,17 +22,17 @@ func TestTheNextInputWaitsForTheEndOfAFilm(t *testing.T) {
 			c, h, now := &channel{}, &fragment.Header{}, time.Now()
 			film := newFollower(h, &clock{zero: now}, []fragment.Chunk{{Start: fragment.Zero}})
 			c.current, c.seen = &run{follower: film, stream: out.Begin(h, nil, now, true), ended: make(chan struct{})}, now
-			c.awaitDrain(now.Add(time.Hour))
+			c.awaitDrain(&run{feed: &feed{}}, now.Add(time.Hour))
 			if time.Since(now) != 0 {
 				t.Error("it waits for an input that goes on")
 			}
 			film.end()
 			time.AfterFunc(takes, func() { close(c.current.ended) })
-			c.awaitDrain(now)
+			c.awaitDrain(&run{feed: &feed{}}, now)
 			if time.Since(now) != 0 {
 				t.Error("it waits though viewers miss nothing")
 			}
-			c.awaitDrain(now.Add(2 * time.Second))
+			c.awaitDrain(&run{feed: &feed{}}, now.Add(2*time.Second))
 			if waited := time.Since(now); waited != min(takes, drainTimeout) {
 				t.Errorf("it waits for %v", waited)
 			}

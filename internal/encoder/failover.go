@@ -1,7 +1,9 @@
 package encoder
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -64,8 +66,38 @@ func (c *channel) prepare(ctx context.Context, now time.Time, on int, state []co
 		}
 	}
 	if best >= 0 && best != on && c.next == nil && !now.Before(c.sources[best].retryAt) {
-		c.next = c.startRun(ctx, best)
+		if c.next = c.startRun(ctx, best); c.next != nil {
+			c.next.why = c.whyChanged(best, state)
+		}
 	}
+}
+
+// whyChanged says why an input takes the place of the one that was on air last; "": it is that one, or the first.
+func (c *channel) whyChanged(to int, state []condition) string {
+	from := 0
+	if c.current != nil {
+		from = c.current.index
+	}
+	s, is := c.sources[from], state[from]
+	status := s.status()
+	why := fmt.Sprintf("it has sent no frame for %v (stall)", c.Stall)
+	switch {
+	case from == to:
+		return ""
+	case is.over:
+		why = "it was played to its end"
+	case is.fault:
+		why = "it is " + status.Fault
+	case to < from && c.isUsable(is):
+		return "it is preferred, and healthy again"
+	case status.Error != "" || s.crash != "":
+		why = cmp.Or(status.Error, s.crash)
+	case !is.live && c.current == nil:
+		why = "it has sent no frame yet"
+	case !is.live:
+		why = "its stream has ended"
+	}
+	return fmt.Sprintf("it replaces %s: %s", s.in.String(), why)
 }
 
 // cancelNext ends the run that is being prepared. A file has advanced although viewers saw none of it, so cancelNext

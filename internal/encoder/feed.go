@@ -5,17 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
 
-	"weir/internal/cmaf"
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/fragment"
+	"weir/internal/encoder/hlsinput"
 	"weir/internal/encoder/input"
 	"weir/internal/encoder/ladder"
+	"weir/internal/encoder/splice"
+	"weir/internal/mpegts"
 )
 
 // The backoff before an input is reopened or a run restarted. It doubles with each failure, and resets after a stable
@@ -31,28 +33,36 @@ type feed struct {
 	in       input.Input
 	tools    *ffmpeg.Tools
 	limits   *ffmpeg.Limits
-	chunk    time.Duration // duration of the chunks that FFmpeg writes
+	chunk    time.Duration // duration of its chunks
 	lead     time.Duration // how far a paced input is read ahead
 	keep     time.Duration // how much media is buffered for new followers
 	overlap  time.Duration // how much published media a new follower may repeat
 	gap      time.Duration // a longer pause between frames restarts healthySince
-	stall    time.Duration // a longer pause between frames restarts FFmpeg
+	stall    time.Duration // a longer pause between frames ends the reading
 	faults   Faults
 	reported Faults
 	log      *slog.Logger
-	throttle logThrottle
 	session  chan *session // hands over publishers as they connect
+
+	multiplexes *multiplexes
+	health      mpegts.Health
 
 	// Only run and its readings use these.
 	detecting sync.WaitGroup
-	found     []input.Stream // that FFmpeg listed last; nil: none yet
-	played    bool           // an HLS source was live, or read to its end
-	audio     audioBackoff
-	kept      *session // the publisher that the next reading continues with
+	found     input.Listing    // what FFmpeg listed last
+	finite    bool             // the source is a file, whatever its URL says
+	played    bool             // an HLS source that FFmpeg reads was live, or read to its end
+	client    *http.Client     // of an input by HTTP
+	hls       *hlsinput.Source // likewise; it knows where to continue
+	kept      *session         // the publisher that the next reading continues with
 
 	mu            sync.Mutex
-	streams       []input.Stream // the streams that are read
+	throttle      logThrottle
 	texts         []text
+	splices       *splice.Schedule // nil: the source cannot have any
+	bitmaps       bool             // it has subtitles that are pictures, which was logged
+	repairs       Repairs
+	drift         string     // what is wrong with its clocks; "": nothing
 	buffer        *gopBuffer // nil: nothing is read
 	followers     []*follower
 	opened        time.Time               // start of the current reading; zero: there is none
@@ -96,10 +106,10 @@ func (f *feed) run(ctx context.Context) {
 			continue
 		}
 		if isSourceChange(err) && time.Since(began) > time.Second {
-			f.noteChange(err)
+			f.noteChange("source changed: reopening the input", err.Error())
 			continue
 		}
-		if err == nil && f.in.Ends() {
+		if err == nil && f.in.Ends() && (f.finite || f.in.Kind == input.File) {
 			f.mu.Lock()
 			f.over = true
 			f.mu.Unlock()
@@ -120,7 +130,10 @@ func (f *feed) run(ctx context.Context) {
 		}
 		wait = nextBackoff(wait, time.Since(began))
 		f.noteFailure(err)
-		f.throttle.logger(f.log, err.Error(), time.Now()).Warn("input ended: opening it again", "input", f.in.String(), "error", err, "retry_in", wait)
+		f.mu.Lock()
+		log := f.throttle.logger(f.log, err.Error(), time.Now())
+		f.mu.Unlock()
+		log.Warn("input ended: opening it again", "input", f.in.String(), "error", err, "retry_in", wait)
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -153,50 +166,35 @@ func (f *feed) noteFailure(err error) {
 	f.failure = err.Error()
 }
 
-// noteChange logs and records why a source that continues needs a new reading.
-func (f *feed) noteChange(why error) {
-	f.log.Info("source changed: reopening the input", "input", f.in.String(), "reason", why.Error())
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.change = fmt.Sprintf("reopened at %s: %v", time.Now().UTC().Format(time.RFC3339), why)
-}
-
 // end disconnects a publisher that was kept for the next reading, and clears the status.
 func (f *feed) end() {
 	if f.kept != nil {
 		f.kept.end()
 		f.kept = nil
 	}
+	f.hls = nil // a later opening starts at the live edge
 	f.mu.Lock()
 	f.failure, f.process = "", nil // the status is closed, not resting
 	f.mu.Unlock()
 }
 
-// hasJumped reports whether a chunk's timestamp goes back, or advances much more than the wall clock.
-func (f *feed) hasJumped(c *fragment.Chunk, now time.Time) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.buffer == nil || f.last.IsZero() {
-		return false
-	}
-	// A multiplex may carry audio seconds behind its video. MP4 turns a jump forward into one long frame.
-	back := c.Track == max(0, f.buffer.header.Video()) && f.buffer.newest-c.Start > maxJump
-	return back || c.End()-f.buffer.newest-now.Sub(f.last) > maxJump
-}
-
-// add buffers a chunk and passes it to all followers.
+// add buffers a chunk and passes it to all followers. Under a new header it ends them: the channel starts another run
+// with this chunk.
 func (f *feed) add(h *fragment.Header, c fragment.Chunk) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
 	if f.buffer == nil {
-		f.buffer, f.healthySince = &gopBuffer{header: h, keep: f.keep}, now
-		f.gops, f.failure, f.last = gopStats{}, "", now
+		f.healthySince, f.failure, f.last = now, "", now
 	} else if now.Sub(f.last) > f.gap {
 		f.healthySince = now
-		if f.in.Kind == input.HLS { // the pacer does not catch up, so the delay lasts
-			f.buffer.clock.set(now.Add(fragment.Zero - c.End()))
-		}
+	}
+	if f.buffer == nil || f.buffer.header != h {
+		f.endFollowers()
+		f.buffer, f.gops = &gopBuffer{header: h, keep: f.keep}, gopStats{}
+	} else if c.Splice && slices.ContainsFunc(f.followers, func(x *follower) bool { return x.onGrid.Load() }) {
+		f.endFollowers() // only a new encoder makes a key frame here
+		f.buffer = &gopBuffer{header: h, keep: f.keep}
 	}
 	if c.Track == max(0, h.Video()) {
 		f.last = now
@@ -213,11 +211,26 @@ func (f *feed) add(h *fragment.Header, c fragment.Chunk) {
 func (f *feed) reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.endFollowers()
+	f.buffer, f.drift = nil, ""
+	f.opened, f.healthySince, f.fault, f.paused = time.Time{}, time.Time{}, "", false
+}
+
+// endFollowers ends all followers. The caller holds f.mu.
+func (f *feed) endFollowers() {
 	for _, x := range f.followers {
 		x.end()
 	}
-	f.buffer, f.followers = nil, nil
-	f.opened, f.healthySince, f.fault, f.paused = time.Time{}, time.Time{}, "", false
+	f.followers = nil
+}
+
+// delay dates a buffered source anew after a pause, since the pacer does not catch up.
+func (f *feed) delay(next *fragment.Chunk) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if now := time.Now(); f.buffer != nil && now.Sub(f.last) > f.gap {
+		f.buffer.clock.set(now.Add(fragment.Zero - next.End()))
+	}
 }
 
 // join returns a follower that starts as near to the date seen as key frames allow; nil: no key frame is buffered. airs
@@ -238,7 +251,7 @@ func (f *feed) join(seen time.Time, airs bool) *follower {
 		g.clock.set(f.resumedZero)
 	}
 	x := f.buffer.follow(seen.Add(-f.overlap))
-	x.texts, x.airs = f.texts, airs
+	x.texts, x.splices, x.airs = f.texts, f.splices, airs
 	f.followers = append(f.followers, x)
 	return x
 }
@@ -314,40 +327,6 @@ func (f *feed) pause(ctx context.Context) time.Time {
 	}
 }
 
-// repeat loops a slate that FFmpeg renders once, so that a slate on standby needs no process.
-func (f *feed) repeat(ctx context.Context, h *fragment.Header, first fragment.Chunk, r *fragment.Reader) error {
-	reel := []fragment.Chunk{first}
-	for {
-		c, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return err
-		}
-		reel = append(reel, c)
-	}
-	began := time.Now()
-	for n := time.Duration(0); ; n++ {
-		for _, c := range reel {
-			later := n * input.ReelLength
-			c.Start += later
-			c.Bytes = slices.Clone(c.Bytes)
-			if err := cmaf.Shift(c.Bytes, int64(later/time.Second)*int64(h.Tracks[c.Track].Timescale)); err != nil {
-				return err
-			}
-			if ahead := time.Until(began.Add(c.End() - fragment.Zero - f.lead)); ahead > 0 {
-				select {
-				case <-time.After(ahead):
-				case <-ctx.Done():
-					return context.Cause(ctx)
-				}
-			}
-			f.add(h, c)
-		}
-	}
-}
-
 // mayCopy reports whether the input's video can be the top rendition: its GOPs are closed and fit a segment, and its
 // bit rate is moderate. A negative result holds until the channel restarts.
 func (f *feed) mayCopy(segment time.Duration) bool {
@@ -384,31 +363,12 @@ func (f *feed) media(x *follower) *ladder.Media {
 	return describe(x.header, first, uncopied)
 }
 
-// setStreams records the input's streams, and warns once of bitmap subtitles.
-func (f *feed) setStreams(streams []input.Stream) {
-	f.mu.Lock()
-	news := !slices.Equal(streams, f.streams)
-	f.streams = streams
-	f.mu.Unlock()
-	if news && slices.ContainsFunc(streams, input.Stream.IsBitmap) {
-		f.log.Warn("subtitles of the input are pictures, which viewers of HLS cannot get: they are left out; have the source send them as teletext or text", "input", f.in.String())
-	}
-}
-
-// setTexts sets the subtitles that new followers get.
-func (f *feed) setTexts(list []text) {
-	f.mu.Lock()
-	f.texts = list
-	f.mu.Unlock()
-}
-
 func (f *feed) status() InputStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := InputStatus{Input: f.in.String(), State: "closed", Fault: f.fault, Rate: f.gops.rate(), Restarts: f.restarts, Error: cmp.Or(f.refusal, f.failure), Detector: f.detector}
-	if f.change != "" {
-		s.Notes = []string{f.change}
-	}
+	s.Notes = slices.DeleteFunc([]string{f.change, f.drift}, func(note string) bool { return note == "" })
+	s.Health, s.Repairs = f.health.Report(), f.repairs
 	switch {
 	case f.over:
 		s.State = "played"

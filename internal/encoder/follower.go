@@ -4,9 +4,11 @@ import (
 	"context"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/encoder/fragment"
+	"weir/internal/encoder/splice"
 )
 
 // maxBehind is how many bytes may wait for a follower: seconds of a contribution feed.
@@ -16,10 +18,12 @@ const maxBehind = 64 << 20
 type follower struct {
 	airs bool // the consumer is a run
 
-	header *fragment.Header
-	clock  *clock
-	first  time.Duration // media time of the first chunk
-	texts  []text        // the input's subtitles
+	header  *fragment.Header
+	clock   *clock
+	first   time.Duration    // media time of the first chunk
+	texts   []text           // the input's subtitles
+	splices *splice.Schedule // its ad breaks; nil: it cannot have any
+	onGrid  atomic.Bool      // the consumer encodes the video, with key frames of its own
 
 	mu     sync.Mutex
 	newest time.Duration // media time at which the newest chunk ends
@@ -64,7 +68,7 @@ func (f *follower) add(c fragment.Chunk) {
 	f.newest = max(f.newest, c.End())
 	f.queue = append(f.queue, c)
 	f.bytes += len(c.Bytes)
-	f.wake()
+	wake(f.filled)
 }
 
 // end closes the queue. The consumer can still read the chunks in it.
@@ -72,7 +76,7 @@ func (f *follower) end() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.ended = true
-	f.wake()
+	wake(f.filled)
 }
 
 // isEnded reports whether the queue is closed.
@@ -80,13 +84,6 @@ func (f *follower) isEnded() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.ended
-}
-
-func (f *follower) wake() {
-	select {
-	case f.filled <- struct{}{}:
-	default:
-	}
 }
 
 // next waits for a chunk; [io.EOF] at the end.

@@ -46,7 +46,7 @@ func describe(h *fragment.Header, first []fragment.Chunk, uncopied string) *ladd
 			p.Captions = slices.ContainsFunc(first, func(c fragment.Chunk) bool { return c.Track == i && c.HasCaptions() })
 			m.Picture = p
 		case cmaf.Audio:
-			m.Sounds = append(m.Sounds, ladder.Sound{Language: t.Language, Codec: t.Codec, Channels: t.Channels})
+			m.Sounds = append(m.Sounds, ladder.Sound{Language: t.Language, Codec: t.Codec, Channels: t.Channels, Role: t.Role})
 		}
 	}
 	return m

@@ -2,18 +2,34 @@ package encoder
 
 import (
 	"context"
-	"sync/atomic"
+	"io"
+	"sync"
 	"time"
 
 	"weir/internal/encoder/fragment"
-	"weir/internal/encoder/input"
+)
+
+// A pace says when the chunks of a source are passed on.
+type pace int
+
+const (
+	asItComes pace = iota // a live source never waits
+	limited               // likewise, but it may as well be a generator that is read as fast as the machine allows
+	buffered              // a live source that delivers in bursts is passed on evenly
+	played                // a file or a generator is played in real time
+	paused                // likewise, but only while it is on air
 )
 
 // A pacer slows an input down to real time that can be read faster than it plays.
 type pacer struct {
+	pace  pace
 	began time.Time
-	end   time.Duration // media time of the newest chunk, from the start
+	start time.Duration // media time at which the source starts
+	end   time.Duration // of the newest chunk, from the start
 	gain  time.Duration // how far a live source is played ahead of the local clock; negative: behind
+
+	arrived time.Time // the last chunk
+	stalled time.Time // when the source last paused for longer than the channel waits
 }
 
 // probeBacklog is how much of a live source FFmpeg may collect while it probes, and then write at once.
@@ -23,20 +39,28 @@ const probeBacklog = 5 * time.Second
 const driftRatio = 5000
 
 // wait blocks until a chunk is due, and while a file is paused. That time does not count against the stall timer.
-func (p *pacer) wait(ctx context.Context, f *feed, c *fragment.Chunk, stalled *time.Timer) error {
-	due := c.End() - fragment.Zero
-	switch {
-	case f.in.Kind == input.HLS:
-		p.followDrift(due, f.lead)
-		due -= p.gain
-	case f.in.MayRace(): // a live source never waits
+func (p *pacer) wait(ctx context.Context, f *feed, c *arrival, stalled *time.Timer) error {
+	due := c.End() - p.start
+	if p.pace < buffered && p.isBursty(c.at, f.gap) {
+		p.pace, p.gain = buffered, due-f.lead-time.Since(p.began)
+		f.warn("input delivers in bursts: it gets a buffer, and viewers see it that much later", "it has paused for longer than stall")
+	}
+	switch p.pace {
+	case asItComes:
+		return nil
+	case limited:
 		due -= due/driftRatio + probeBacklog
+	case buffered:
+		if late := p.followDrift(due, f.lead); late > time.Second {
+			f.delay(&c.Chunk)
+		}
+		due -= p.gain
 	}
 	ahead := time.Until(p.began.Add(due - f.lead))
-	if ahead > 0 && f.in.Waits() {
+	if ahead > 0 && p.pace == paused {
 		stalled.Stop()
 		if at := f.pause(ctx); !at.IsZero() {
-			p.began = at.Add(f.lead)
+			p.began = at.Add(f.lead + p.start - fragment.Zero)
 			ahead = time.Until(at.Add(c.End() - fragment.Zero))
 		}
 		stalled.Reset(f.stall)
@@ -54,12 +78,24 @@ func (p *pacer) wait(ctx context.Context, f *feed, c *fragment.Chunk, stalled *t
 	}
 }
 
+// isBursty reports whether a source that is passed on at once has stalled twice within a minute. A single stall should
+// not cost its viewers their low latency.
+func (p *pacer) isBursty(arrived time.Time, gap time.Duration) bool {
+	last := p.arrived
+	if p.arrived = arrived; last.IsZero() || gap == 0 || arrived.Sub(last) <= gap {
+		return false
+	}
+	again := arrived.Sub(p.stalled) < time.Minute
+	p.stalled = arrived
+	return again || p.pace == limited
+}
+
 // followDrift adjusts the gain to a live source whose next chunk ends at end. The gain grows steadily, in case the source's
-// clock is fast. When a chunk is late, all that follow are delayed as much. Otherwise HLS would be passed on in bursts of
-// one segment once the buffer is used up, and the pauses between them would count as stalls.
-func (p *pacer) followDrift(end, lead time.Duration) {
+// clock is fast. When a chunk is late, all that follow are delayed as much, which it returns. Otherwise the source would be
+// passed on in bursts once the buffer is used up, and the pauses between them would count as stalls.
+func (p *pacer) followDrift(end, lead time.Duration) (late time.Duration) {
 	if end <= p.end {
-		return
+		return 0
 	}
 	const (
 		jitter  = 100 * time.Millisecond
@@ -67,58 +103,95 @@ func (p *pacer) followDrift(end, lead time.Duration) {
 	)
 	p.gain += (end - p.end) / driftRatio
 	p.end = end
-	if late := time.Since(p.began.Add(end - p.gain - lead)); late > jitter && time.Since(p.began) > startup {
-		p.gain -= late
+	if late = time.Since(p.began.Add(end - p.gain - lead)); late <= jitter || time.Since(p.began) <= startup {
+		return 0
 	}
+	p.gain -= late
+	return late
 }
 
-// A readAhead holds the chunks of a live HLS source until the pacer releases them. FFmpeg thus stays at the source's live
-// edge however far the pacer is behind it, and a pause of the network is bridged.
+// An arrival is a chunk that waits for the pacer.
+type arrival struct {
+	fragment.Chunk
+	header *fragment.Header
+	at     time.Time
+}
+
+// A readAhead holds the chunks of a source until the pacer releases them. The reading thus stays at the source's live
+// edge however far the pacer is behind it, and a pause of the network is bridged. One goroutine puts, and one takes.
 type readAhead struct {
-	chunks chan fragment.Chunk // closed after the last one
-	err    error               // why there are no more; set before chunks is closed
-	bytes  atomic.Int64        // in chunks
-	taken  chan struct{}
+	most time.Duration // media above which the source has to wait; only the goroutine that puts uses it
+
+	mu            sync.Mutex
+	chunks        []arrival
+	bytes         int
+	closed        bool
+	filled, taken chan struct{}
 }
 
 func newReadAhead() *readAhead {
-	const most = 4096 // two minutes of video with one audio track
-	return &readAhead{chunks: make(chan fragment.Chunk, most), taken: make(chan struct{}, 1)}
+	return &readAhead{most: time.Minute, filled: make(chan struct{}, 1), taken: make(chan struct{}, 1)}
 }
 
-// fill reads chunks until that fails or ctx is done. It pauses while maxBehind bytes are held.
-func (a *readAhead) fill(ctx context.Context, read func() (fragment.Chunk, error)) {
-	defer close(a.chunks)
-	for a.err == nil {
-		var c fragment.Chunk
-		var to chan<- fragment.Chunk
-		taken := a.taken
-		if a.bytes.Load() < maxBehind {
-			if c, a.err = read(); a.err != nil {
-				return
-			}
-			a.bytes.Add(int64(len(c.Bytes)))
-			to, taken = a.chunks, nil
+func (a *readAhead) isFull() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	n := len(a.chunks)
+	return n > 0 && (a.bytes >= maxBehind || n >= 1<<16 || a.most == 0 || a.chunks[n-1].Start-a.chunks[0].Start >= a.most)
+}
+
+// put adds a chunk as soon as there is room. It drops the chunk if ctx is done.
+func (a *readAhead) put(ctx context.Context, h *fragment.Header, c fragment.Chunk) {
+	arrived := time.Now()
+	for a.isFull() {
+		select {
+		case <-a.taken:
+		case <-ctx.Done():
+			return
+		}
+	}
+	a.mu.Lock()
+	a.chunks, a.bytes = append(a.chunks, arrival{c, h, arrived}), a.bytes+len(c.Bytes)
+	a.mu.Unlock()
+	wake(a.filled)
+}
+
+// close says that no more chunks will come.
+func (a *readAhead) close() {
+	a.mu.Lock()
+	a.closed = true
+	a.mu.Unlock()
+	wake(a.filled)
+}
+
+// next waits for a chunk; [io.EOF] after the last.
+func (a *readAhead) next(ctx context.Context) (c arrival, err error) {
+	for ctx.Err() == nil {
+		a.mu.Lock()
+		if len(a.chunks) > 0 {
+			c, a.chunks[0] = a.chunks[0], arrival{} // so that its bytes can be freed
+			a.chunks, a.bytes = a.chunks[1:], a.bytes-len(c.Bytes)
+			a.mu.Unlock()
+			wake(a.taken)
+			return c, nil
+		}
+		closed := a.closed
+		a.mu.Unlock()
+		if closed {
+			return c, io.EOF
 		}
 		select {
-		case to <- c:
-		case <-taken:
+		case <-a.filled:
 		case <-ctx.Done():
-			a.err = context.Cause(ctx)
 		}
 	}
+	return c, context.Cause(ctx)
 }
 
-// next waits for a chunk.
-func (a *readAhead) next() (fragment.Chunk, error) {
-	c, ok := <-a.chunks
-	if !ok {
-		return c, a.err
-	}
-	a.bytes.Add(-int64(len(c.Bytes)))
+// wake signals a channel with room for one, unless it is signalled already.
+func wake(c chan struct{}) {
 	select {
-	case a.taken <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
-	return c, nil
 }

@@ -16,6 +16,7 @@ import (
 	"testing/iotest"
 	"time"
 
+	"weir/internal/encoder/hlsinput"
 	"weir/playlist"
 )
 
@@ -48,7 +49,7 @@ func TestAnEndedPlaylistIsPlayedOnce(t *testing.T) {
 	h := newHouse(t)
 	h.set(h.channel(partner.URL+"/a.m3u8", "copy"))
 	h.publishes("180p", 0)
-	h.until("the input is known to have ended", func() bool { s, _ := h.e.Status("c"); return s.Error == errPlaylistEnded.Error() })
+	h.until("the input is known to have ended", func() bool { s, _ := h.e.Status("c"); return s.Error == hlsinput.ErrEnded.Error() })
 	if m := h.media("180p"); len(m.Segments) > 2 {
 		t.Errorf("%d segments of a source that has 2", len(m.Segments))
 	}
@@ -106,7 +107,7 @@ func TestTimestampsMayJump(t *testing.T) {
 	if ahead := time.Until(m.Segments[len(m.Segments)-1].ProgramDateTime); ahead > 0 || m.TargetDuration != 2 {
 		t.Errorf("the newest segment begins in %v; target duration %d", ahead, m.TargetDuration)
 	}
-	if s, _ := h.e.Status("c"); !strings.Contains(fmt.Sprint(s.Inputs[0].Notes), errJumped.Error()) {
+	if s, _ := h.e.Status("c"); !strings.Contains(fmt.Sprint(s.Inputs[0].Notes), "timestamps jumped") {
 		t.Errorf("the status does not say why: %q", s.Inputs[0].Notes)
 	}
 }

@@ -23,6 +23,7 @@ type run struct {
 	feed     *feed
 	follower *follower
 	plan     *ladder.Plan // is set before it gets on air
+	why      string       // it replaces another input; "": it does not
 	hardware bool         // a hardware encoder is used
 	ended    chan struct{}
 	began    time.Time
@@ -73,6 +74,7 @@ func (r *run) copy(ctx context.Context, a airFunc) error {
 // encode publishes what FFmpeg makes of the input.
 func (r *run) encode(ctx context.Context, a airFunc) error {
 	r.skipped = r.plan.Skipped
+	r.follower.onGrid.Store(r.plan.Encoder != "" && !r.copiesTop())
 	start := newStartTime()
 	f := r.feed
 	proc, err := ffmpeg.Start(ffmpeg.Options{Program: f.tools.Program, Args: r.plan.Args, Input: true, Pipes: 1, Limits: f.limits, Secrets: f.in.Secrets(), Line: start.read})
@@ -180,6 +182,7 @@ func (r *run) forward(h *fragment.Header, list []output.Rendition, a airFunc, ne
 			} else if s == nil {
 				continue
 			}
+			s.Mark(r.follower.splices, fragment.Zero-r.from-r.skipped)
 		}
 		if !s.Write(c) {
 			return errOffAir

@@ -7,16 +7,19 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"weir/internal/mpegts"
 )
 
 // A session is one connection of a publisher to a channel.
 type session struct {
-	publisher string
-	stream    io.Reader
-	replaced  chan struct{} // closed when the publisher has reconnected
-	ended     chan struct{}
-	endOnce   sync.Once
-	failure   error // of the stream; read after the copy has ended
+	publisher  string
+	stream     io.Reader
+	replaced   chan struct{} // closed when the publisher has reconnected
+	ended      chan struct{}
+	endOnce    sync.Once
+	failure    error // of the stream; read after the copy has ended
+	lost, late int64 // datagrams that were counted
 }
 
 // takeWithin is how long a publisher waits for its channel to read it.
@@ -36,22 +39,36 @@ func (s *session) end() { s.endOnce.Do(func() { close(s.ended) }) }
 // errReplaced ends a reading whose publisher has reconnected.
 var errReplaced = errors.New("the publisher has reconnected")
 
-// copyTo passes the publisher's stream to FFmpeg, and cancels the reading if the publisher reconnects. wait returns when
-// the copy has ended, which takes the publisher's next bytes or its disconnection.
-func (s *session) copyTo(ctx context.Context, to io.WriteCloser, cancel context.CancelCauseFunc) (wait func()) {
-	var copying sync.WaitGroup
-	copying.Go(func() {
-		_, _ = io.Copy(to, s) // s.failure has an error of the stream, and FFmpeg reports its own
-		_ = to.Close()
-	})
-	go func() {
-		select {
-		case <-s.replaced:
-			cancel(errReplaced)
-		case <-ctx.Done():
+// A datagramCounter is the stream of an SRT publisher.
+type datagramCounter interface{ Datagrams() (lost, late int64) }
+
+// copyTo passes on the publisher's stream, and cancels the reading if the publisher reconnects. Once ctx is done, it
+// returns with the publisher's next bytes or its disconnection.
+func (s *session) copyTo(ctx context.Context, to *receiver, cancel context.CancelCauseFunc) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	watching.Go(func() {
+		for t := time.NewTicker(time.Second); ctx.Err() == nil; s.count(to.health) {
+			select {
+			case <-s.replaced:
+				cancel(errReplaced)
+			case <-t.C:
+			case <-ctx.Done():
+			}
 		}
-	}()
-	return copying.Wait
+	})
+	return to.copyFrom(ctx, s)
+}
+
+// count adds what the publisher's transport has lost since the last call.
+func (s *session) count(to *mpegts.Health) {
+	if counter, ok := s.stream.(datagramCounter); ok {
+		lost, late := counter.Datagrams()
+		to.AddDatagrams(lost-s.lost, late-s.late)
+		s.lost, s.late = lost, late
+	}
 }
 
 // Read implements [io.Reader].

@@ -5,6 +5,7 @@ import (
 
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/input"
+	"weir/internal/mpegts"
 )
 
 // A State is what a channel does.
@@ -46,10 +47,12 @@ type InputStatus struct {
 	Rate     int64  // video bit rate; 0: unknown
 	Restarts int
 	Error    string   // of the last failure
-	Notes    []string // where it does not fit the ladder, and how it changed last
+	Notes    []string // where it does not fit the ladder, how it changed last, and what is wrong with its clocks
 	Command  []string
 	Detector []string // command of the FFmpeg that checks it for faults
 	Said     []string
+	Health   mpegts.Report // zero where the input is a file
+	Repairs  Repairs
 }
 
 // commandOf returns the command line of a process, with secrets masked.

@@ -3,21 +3,18 @@ package encoder
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
-	"log/slog"
-	"net/url"
-	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"weir/internal/encoder/fragment"
-	"weir/internal/encoder/hlstext"
+	"weir/internal/encoder/hlsinput"
 	"weir/internal/encoder/input"
 	"weir/internal/encoder/subtitle"
 	"weir/internal/encoder/teletext"
-	"weir/internal/upstream"
+	"weir/internal/mpegts"
 )
 
 // A text is subtitles in one language.
@@ -28,45 +25,176 @@ type text struct {
 	track    *subtitle.Track
 }
 
-// texts reads the subtitles of an input.
-type texts struct {
-	streams []*textStream
-	ended   sync.WaitGroup
-}
-
-// A textStream is read from a pipe of FFmpeg's.
-type textStream struct {
-	first text        // as FFmpeg lists it
-	found chan []text // receives the stream's own list, once
-}
-
-// listWithin is how long an input's video waits for its list of subtitles, which broadcasters repeat continuously.
-const listWithin = 500 * time.Millisecond
-
 // maxTexts is how many languages are published: films may have dozens.
 const maxTexts = 20
 
-// readTexts starts a goroutine for each pipe that reads its subtitle stream.
-func readTexts(streams []input.Stream, pipes []*os.File) *texts {
-	x := &texts{}
-	for i, s := range streams {
-		t := &textStream{first: text{language: language(s.Language), title: s.Title, impaired: s.Impaired, track: &subtitle.Track{}}, found: make(chan []text, 1)}
-		x.streams = append(x.streams, t)
-		x.ended.Go(func() {
-			if s.IsTeletext() {
-				t.readTeletext(pipes[i])
-			} else {
-				t.found <- []text{t.first}
-				_ = t.first.track.Read(pipes[i])
-			}
-			_, _ = io.Copy(io.Discard, pipes[i]) // a full pipe would block FFmpeg
-		})
-	}
-	return x
+// liveTexts collects the subtitles of a reading, and tells its feed which there are. As a [mpegts.Sink] it reads teletext.
+type liveTexts struct {
+	feed *feed
+	time func(timestamp int64) (time.Duration, bool) // converts the source's; false: not yet
+
+	mu       sync.Mutex
+	others   []text // that are no teletext of this transport stream
+	teletext []teletextStream
 }
 
-// readTeletext reads the pages with subtitles.
-func (t *textStream) readTeletext(pipe io.Reader) {
+type teletextStream struct {
+	pid     uint16
+	decoder *teletext.Decoder
+	pages   []text
+}
+
+// add lists further subtitles.
+func (x *liveTexts) add(list ...text) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.others = append(x.others, list...)
+	x.publish()
+}
+
+// publish sets the subtitles that the feed's new followers get. The caller holds x.mu.
+func (x *liveTexts) publish() {
+	all := slices.Clone(x.others)
+	for _, s := range x.teletext {
+		all = append(all, s.pages...)
+	}
+	x.feed.mu.Lock()
+	defer x.feed.mu.Unlock()
+	x.feed.texts = all[:min(len(all), maxTexts)]
+}
+
+// Streams implements [mpegts.Sink]. A page that moves to another PID stays in its rendition.
+func (x *liveTexts) Streams(list []mpegts.Stream) {
+	if slices.ContainsFunc(list, func(s mpegts.Stream) bool { return s.Coding == mpegts.Bitmaps }) {
+		x.feed.noteBitmaps(true)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	var former []text
+	for _, s := range x.teletext {
+		former = append(former, s.pages...)
+	}
+	x.teletext = nil
+	for _, s := range list {
+		if s.Coding != mpegts.Teletext {
+			continue
+		}
+		t := teletextStream{pid: s.PID, decoder: teletext.NewDecoder(s.Pages)}
+		for _, p := range t.decoder.Pages() {
+			page := text{language: cmp.Or(p.Language, s.Language), impaired: p.Impaired, track: &subtitle.Track{}}
+			if i := slices.IndexFunc(former, func(o text) bool { return o.language == page.language && o.impaired == page.impaired }); i >= 0 {
+				page = former[i]
+				former = slices.Delete(former, i, i+1)
+			}
+			t.pages = append(t.pages, page)
+		}
+		x.teletext = append(x.teletext, t)
+	}
+	x.publish()
+}
+
+// Unit implements [mpegts.Sink].
+func (x *liveTexts) Unit(u *mpegts.Unit) {
+	for _, s := range x.teletext { // only this goroutine changes it
+		if s.pid != u.PID {
+			continue
+		}
+		// Some broadcasters give teletext no timestamps, or those of another clock: it is shown as it arrives.
+		timestamp := u.PTS
+		if u.PCR >= 0 && (!u.Timed || ticks(mpegts.Since(u.PTS, u.PCR)).Abs() > 10*time.Second) {
+			timestamp = u.PCR
+		}
+		at, ok := x.time(timestamp)
+		if !ok {
+			return
+		}
+		for _, c := range s.decoder.Decode(at, u.Data) {
+			s.pages[c.Page].track.Add(subtitle.Cue{Start: c.At, End: subtitle.Open, Text: c.Text})
+		}
+	}
+}
+
+// ticks converts the 90 kHz of MPEG-TS.
+func ticks(n int64) time.Duration { return time.Duration(n * 100000 / 9) }
+
+// hlsTexts takes the subtitles of an HLS source.
+type hlsTexts struct {
+	*liveTexts
+	done <-chan struct{}
+	time func(timestamp int64) (time.Duration, bool)
+	list []text
+}
+
+func (x *liveTexts) ofHLS(ctx context.Context) *hlsTexts {
+	return &hlsTexts{liveTexts: x, done: ctx.Done(), time: x.time}
+}
+
+// Subtitles implements [hlsinput.TextSink].
+func (x *hlsTexts) Subtitles(list []hlsinput.Rendition) {
+	for _, r := range list {
+		x.list = append(x.list, text{language: language(r.Language), title: r.Name, impaired: r.Impaired, track: &subtitle.Track{}})
+	}
+	x.add(x.list...)
+}
+
+// Cue implements [hlsinput.TextSink]. A cue that comes before the first frame waits for that.
+func (x *hlsTexts) Cue(rendition int, c subtitle.Cue) {
+	for end := time.Now().Add(openTimeout); time.Now().Before(end); {
+		if at, ok := x.time(c.Start.Microseconds() * 9 / 100); ok {
+			c.Start, c.End = at, at+c.End-c.Start
+			x.list[rendition].track.Add(c)
+			return
+		}
+		select {
+		case <-time.After(tick):
+		case <-x.done:
+			return
+		}
+	}
+}
+
+// listWithin is how long the video waits for a list of subtitles that FFmpeg does not have.
+const listWithin = 500 * time.Millisecond
+
+// readTexts starts reading the subtitles that FFmpeg writes on pipes of their own, and those of HLS, which it ignores.
+func (x *ffmpegReading) readTexts(ctx context.Context, texts *liveTexts) {
+	for i, s := range x.how.Text {
+		pipe, listed := x.proc.Pipes[i], make(chan []text, 1)
+		first := text{language: language(s.Language), title: s.Title, impaired: s.Impaired, track: &subtitle.Track{}}
+		x.tasks.Go(func() {
+			if s.IsTeletext() {
+				readTeletext(pipe, first, listed)
+			} else {
+				listed <- []text{first}
+				_ = first.track.Read(pipe)
+			}
+			_, _ = io.Copy(io.Discard, pipe) // a full pipe would block FFmpeg
+		})
+		select {
+		case list := <-listed:
+			texts.add(list...)
+		case <-time.After(listWithin):
+			texts.add(first)
+		}
+	}
+	if f := x.feed; f.hls != nil && x.in.Kind == input.HLS {
+		zero, began := x.zero.get(x.proc, 0), time.Now()
+		sink := texts.ofHLS(ctx)
+		sink.time = func(timestamp int64) (time.Duration, bool) { // FFmpeg's output starts where it joined the source
+			passed := time.Since(began)
+			return fragment.Zero + passed + ticks(mpegts.Since(timestamp, (zero+passed).Microseconds()*9/100)), true
+		}
+		x.tasks.Go(func() {
+			if err := f.hls.ReadSubtitles(ctx, sink); err != nil && ctx.Err() == nil {
+				f.hls.Warn(err)
+			}
+		})
+		time.Sleep(listWithin)
+	}
+}
+
+// readTeletext reads the pages with subtitles from a pipe. first is the stream as FFmpeg lists it.
+func readTeletext(pipe io.Reader, first text, listed chan<- []text) {
 	r := teletext.NewReader(pipe)
 	pages, err := r.Pages()
 	if err != nil {
@@ -74,108 +202,13 @@ func (t *textStream) readTeletext(pipe io.Reader) {
 	}
 	list := make([]text, len(pages))
 	for i, p := range pages {
-		list[i] = text{language: cmp.Or(language(p.Language), t.first.language), title: t.first.title, impaired: p.Impaired, track: &subtitle.Track{}}
+		list[i] = text{language: cmp.Or(p.Language, first.language), title: first.title, impaired: p.Impaired, track: &subtitle.Track{}}
 	}
-	list[0].track = t.first.track
-	t.found <- list
-	for {
-		c, err := r.Next()
-		if err != nil {
-			return
-		}
+	list[0].track = first.track
+	listed <- list
+	for c, err := r.Next(); err == nil; c, err = r.Next() {
 		list[c.Page].track.Add(subtitle.Cue{Start: c.At, End: subtitle.Open, Text: c.Text})
 	}
-}
-
-// readHLS starts reading the subtitles of an HLS source, until ctx is done. start waits for the media time at which
-// FFmpeg joined the source.
-func (x *texts) readHLS(ctx context.Context, in *input.Input, log *slog.Logger, start func() time.Duration) {
-	t := &textStream{found: make(chan []text, 1)}
-	x.streams = append(x.streams, t)
-	x.ended.Go(func() {
-		err := t.readHLS(ctx, in.Address(), start)
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done(): // the whole input failed, which the feed logs
-		case <-time.After(2 * time.Second):
-			log.Warn("subtitles of the input cannot be read: it goes on without them", "input", in.String(), "error", in.Mask([]string{err.Error()})[0])
-		}
-	})
-}
-
-func (t *textStream) readHLS(ctx context.Context, address *url.URL, start func() time.Duration) error {
-	client, err := upstream.New(upstream.Options{Base: &url.URL{Scheme: address.Scheme, Host: address.Host}, MaxConns: 2, HeadTimeout: 10 * time.Second, MaxBody: 1 << 20})
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	source := &hlstext.Source{Server: client, Address: address}
-	found, err := source.Renditions(ctx)
-	list := make([]text, len(found))
-	for i, r := range found {
-		list[i] = text{language: language(r.Language), title: r.Name, impaired: r.Impaired, track: &subtitle.Track{}}
-	}
-	t.found <- list
-	if len(list) == 0 && err == nil {
-		return nil
-	}
-	zero, began := start(), time.Now()
-	if err != nil {
-		select { // FFmpeg may fail too, and then its error is the one to log
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
-		return err
-	}
-	errs := make([]error, len(found))
-	var all sync.WaitGroup
-	for i := range found {
-		all.Go(func() {
-			errs[i] = source.Read(ctx, &found[i], func(c subtitle.Cue) {
-				length := c.End - c.Start
-				c.Start = fragment.Zero + since(zero, c.Start, time.Since(began))
-				c.End = c.Start + length
-				list[i].track.Add(c)
-			})
-		})
-	}
-	all.Wait()
-	return errors.Join(errs...)
-}
-
-// since returns at-zero for MPEG-TS timestamps, which wrap after 26.5 hours. It picks the result nearest to passed.
-func since(zero, at, passed time.Duration) time.Duration {
-	const wrap = (1 << 33) * time.Second / 90000
-	d := (at - zero - passed) % wrap
-	switch {
-	case d > wrap/2:
-		d -= wrap
-	case d < -wrap/2:
-		d += wrap
-	}
-	return passed + d
-}
-
-// list returns the input's subtitles.
-func (x *texts) list(ctx context.Context) (all []text) {
-	defer func() { all = all[:min(len(all), maxTexts)] }()
-	late := time.After(listWithin)
-	for _, t := range x.streams {
-		select {
-		case list := <-t.found:
-			all = append(all, list...)
-			continue
-		case <-late:
-			late = time.After(0)
-		case <-ctx.Done():
-		}
-		if t.first.track != nil {
-			all = append(all, t.first)
-		}
-	}
-	return all
 }
 
 // language returns a code that can be part of a name: sources may say anything.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/internal/encoder/input"
 	"weir/internal/encoder/teletext/teletexttest"
+	"weir/internal/mpegts"
 	"weir/playlist"
 )
 
@@ -269,23 +269,9 @@ func TestSubtitlesThatArePicturesAreLoggedOnce(t *testing.T) {
 	var log strings.Builder
 	f := &feed{log: slog.New(slog.NewTextHandler(&log, nil))}
 	for range 3 {
-		f.setStreams([]input.Stream{{Type: "Video", Codec: "h264"}, {Index: 1, Type: "Subtitle", Codec: "dvb_subtitle"}})
+		(&liveTexts{feed: f}).Streams([]mpegts.Stream{{Coding: mpegts.H264}, {PID: 1, Coding: mpegts.Bitmaps}})
 	}
 	if n := strings.Count(log.String(), "\n"); n != 1 || !strings.Contains(log.String(), "they are left out") {
 		t.Errorf("%d lines: %s", n, log.String())
-	}
-}
-
-// Subtitles of a source that has been on air for days are as much in time as at first.
-func TestTimesOfMPEGTSBeginAgain(t *testing.T) {
-	const wrap = (1 << 33) * time.Second / 90000
-	for _, zero := range []time.Duration{0, 10 * time.Second, wrap - time.Second} {
-		for _, want := range []time.Duration{0, time.Minute, 14 * time.Hour, 27 * time.Hour, 240 * time.Hour} {
-			for _, late := range []time.Duration{-time.Minute, 0, time.Minute} {
-				if got := since(zero, (zero+want)%wrap, want+late); got != want {
-					t.Errorf("%v after %v, when %v have passed: %v", want, zero, want+late, got)
-				}
-			}
-		}
 	}
 }

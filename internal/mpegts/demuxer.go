@@ -13,6 +13,14 @@ type Sink interface {
 	Unit(*Unit)
 }
 
+// Discard is a Sink for a Demuxer that only measures.
+var Discard Sink = discard{}
+
+type discard struct{}
+
+func (discard) Streams([]Stream) {}
+func (discard) Unit(*Unit)       {}
+
 // A Unit is the payload of a PES packet, or a section of SCTE 35.
 type Unit struct {
 	PID      uint16

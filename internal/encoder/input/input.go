@@ -43,9 +43,6 @@ type Input struct {
 	Kind    Kind
 	Program int // of a transport stream with several; 0: the first
 
-	// ShortGOPs says that a key frame comes every 2 s, so that FFmpeg need not probe for longer.
-	ShortGOPs bool
-
 	reel    bool
 	filter  string   // fits a slate into the channel's frame
 	source  []string // options of FFmpeg, from the format to -i and what is behind it
@@ -382,10 +379,6 @@ func (in *Input) Paced() bool {
 	}
 	return false
 }
-
-// MayRace reports whether the input is usually live, but may as well be a file or a generator that is read as fast
-// as the machine allows.
-func (in *Input) MayRace() bool { return !in.Paced() && (in.Kind == HTTP || in.Kind == Args) }
 
 // Listens reports whether weir waits for the source to connect.
 func (in *Input) Listens() bool {

@@ -1,7 +1,6 @@
 package input
 
 import (
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -179,21 +178,6 @@ func FuzzSecrets(f *testing.F) {
 			}
 		}
 	})
-}
-
-func TestGroupsAreJoinedByAddress(t *testing.T) {
-	loopback, err := net.InterfaceByIndex(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	in, err := Parse("udp://239.1.1.1:5000?interface=" + loopback.Name + "&ttl=1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, err := in.Resolve()
-	if err != nil || !strings.Contains(got.source[len(got.source)-1], "?localaddr=127.0.0.1&ttl=1&") {
-		t.Error(got.source, err)
-	}
 }
 
 // The clock of a test picture has the date of the first one, and goes on by its frames.

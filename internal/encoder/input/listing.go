@@ -9,8 +9,14 @@ import (
 
 // A Listing collects what FFmpeg says of the streams of its first input, before it begins to write.
 type Listing struct {
-	Streams []Stream
-	Finite  bool // the input has a duration: it is no live stream
+	Streams   []Stream
+	Finite    bool // the input has a duration: it is no live stream
+	Segmented bool // it is HLS or DASH, which arrive in bursts
+
+	// The reader of the input sets these.
+	Mute   bool // it announces audio and sends none
+	Sized  bool // its server says how long it is
+	Recode bool // weir cannot read a track as it is
 
 	transport     bool // it is a transport stream
 	program, rate int  // of the streams that follow
@@ -40,7 +46,9 @@ func (l *Listing) Add(line string) bool {
 	case f[0] == "variant_bitrate":
 		l.rate, _ = strconv.Atoi(f[len(f)-1])
 	case f[0] == "Duration:":
-		l.Finite = f[1] != "N/A,"
+		l.Finite = f[1] != "N/A," && f[1] != "00:00:00.00," // as live FLV has it
+	case strings.HasPrefix(line, "Input #0, hls,"), strings.HasPrefix(line, "Input #0, dash,"):
+		l.Segmented = true
 	case strings.HasPrefix(line, "Input #0, mpegts,"):
 		l.transport = true
 	}
@@ -59,14 +67,24 @@ func (l *Listing) Add(line string) bool {
 }
 
 // Chosen returns the streams that are read, all of one programme.
-func (in *Input) Chosen(all []Stream) (list []Stream) {
-	program := cmp.Or(in.Program, defaultProgram(all))
-	for _, s := range all {
-		if s.Program == program && !s.Idle && (in.Kind != HLS || s.Type != "Subtitle") { // package hlstext reads those
+func (in *Input) Chosen(l *Listing) (list []Stream) {
+	program := cmp.Or(in.Program, defaultProgram(l.Streams))
+	for _, s := range l.Streams {
+		if s.Program == program && !in.isIdle(l, s) && (in.Kind != HLS || s.Type != "Subtitle") { // package hlsinput reads those
 			list = append(list, s)
 		}
 	}
 	return list
+}
+
+// IsFile reports whether the input can be read faster than it plays: by what FFmpeg has found, or before that by its
+// name.
+func (in *Input) IsFile(l *Listing) bool {
+	switch in.Kind {
+	case HTTP, HLS, Args:
+		return l.Finite || in.Kind == HTTP && in.Paced() && (len(l.Streams) == 0 || l.Sized)
+	}
+	return in.Paced()
 }
 
 // defaultProgram returns the best variant of HLS, or the first programme of a transport stream that has video.
@@ -83,7 +101,7 @@ func defaultProgram(all []Stream) int {
 	return slices.MaxFunc(all, func(a, b Stream) int { return slices.Compare(rank(a), rank(b)) }).Program
 }
 
-// textFlags are how a stream of subtitles is written, in time with the pictures: teletext as it is, since FFmpeg tells
+// textFlags are how a stream of subtitles is written, in time with the video: teletext as it is, since FFmpeg tells
 // neither its pages nor when they are cleared.
 func textFlags(s Stream) []string {
 	if s.IsTeletext() {

@@ -39,7 +39,7 @@ func TestListingHasTheStreamsOfAProgramme(t *testing.T) {
 				complete++
 			}
 		}
-		if got := in.Chosen(l.Streams); complete != 1 || !slices.Equal(got, want) {
+		if got := in.Chosen(&l); complete != 1 || !slices.Equal(got, want) {
 			t.Errorf("%d, %+v, want %+v", complete, got, want)
 		}
 	}
@@ -59,7 +59,7 @@ func TestStreamsOfAMultiplexAreMappedByPID(t *testing.T) {
 		l.Add(strings.TrimSpace(line))
 	}
 	in := Input{Kind: UDP, Program: 2}
-	args := strings.Join(in.Read(l.Streams, time.Second).Args, " ")
+	args := strings.Join(in.Read(&l, time.Second).Args, " ")
 	if maps := regexp.MustCompile(`-map \S+`).FindAllString(args, -1); strings.Join(maps, " ") != "-map 0:i:0x102 -map 0:i:0x101 -map 0:i:0x103" {
 		t.Error(args)
 	}

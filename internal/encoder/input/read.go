@@ -11,45 +11,44 @@ import (
 	"weir/internal/encoder/fragment"
 )
 
-// What fragmented MP4 can carry and players of HLS can play, by the names of FFmpeg.
+// The codecs that are copied, by FFmpeg's names: into a transport stream, and into fragmented MP4.
 var (
-	soundThatFits   = []string{"aac", "ac3", "eac3", "opus", "flac"}
-	pictureThatFits = []string{"h264", "hevc", "av1", "vp9", "mpeg2video", "mpeg4", "mjpeg"}
-	textThatFits    = []string{"dvb_teletext", "subrip", "webvtt", "mov_text", "ass", "text"}
+	transportVideo = []string{"h264", "hevc", "mpeg2video"}
+	transportAudio = []string{"aac", "aac_latm", "mp2", "mp3", "ac3", "eac3"}
+	mp4Video       = []string{"h264", "hevc", "av1", "vp9", "mpeg2video", "mpeg4", "mjpeg"}
+	mp4Audio       = []string{"aac", "ac3", "eac3", "opus", "flac"}
+	textThatFits   = []string{"dvb_teletext", "subrip", "webvtt", "mov_text", "ass", "text"}
 )
 
-// A Reading is how an input is read: as fragmented MP4 on pipe:1, and its subtitles as WebVTT or as
-// teletext in MPEG-TS, each on a pipe of its own from pipe:3 on. Their times are those of package fragment.
+// A Reading is how FFmpeg reads an input. It writes video and audio on pipe:1, and other subtitles than those of a
+// transport stream as WebVTT or as teletext in MPEG-TS, each on a pipe of its own from pipe:3 on. Their times are those of
+// package fragment.
 type Reading struct {
-	Args   []string
-	Text   []Stream
-	Repeat string // the file that FFmpeg reads from pipe:0, over and over; "": none
+	Args      []string
+	Transport bool // pipe:1 has a transport stream; or else fragmented MP4
+	Text      []Stream
+	Repeat    string // the file that FFmpeg reads from pipe:0, over and over; "": none
 }
 
-// Read returns how to read the input. found are the streams that an earlier attempt listed. Without them FFmpeg copies
-// all streams and assumes that audio is AAC, as most is.
-func (in *Input) Read(found []Stream, chunk time.Duration) Reading {
-	r := Reading{Args: []string{"-nostdin", "-hide_banner", "-nostats", "-loglevel", "level+info"}}
-	r.Repeat = in.repeats()
-	switch {
-	case in.Kind == Publish:
-		r.Args = append(r.Args, "-f", "mpegts", "-scan_all_pmts", "0", "-fpsprobesize", "0", "-i", "pipe:0")
-	case r.Repeat != "":
+// quietly are the options of every FFmpeg that reads an input.
+func quietly() []string {
+	return []string{"-nostdin", "-hide_banner", "-nostats", "-loglevel", "level+info"}
+}
+
+// Read returns how to read the input. found is what an earlier attempt listed. Without that FFmpeg copies all streams
+// and assumes that audio is AAC, as most is.
+func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
+	r := Reading{Args: quietly(), Repeat: in.repeats()}
+	if r.Repeat != "" {
 		r.Args = append(append(r.Args, repeated(r.Repeat)...), "-i", "pipe:0")
-	default:
+	} else {
 		r.Args = append(r.Args, in.source...)
 	}
-	idle := in.idleOutputs(found)
-	if idle != nil && in.ShortGOPs { // FFmpeg would wait 7 s for the stream, and needs only a key frame
-		r.Args = slices.Insert(r.Args, len(r.Args)-2, "-analyzeduration", "2200000")
+	chosen := in.Chosen(found)
+	r.Transport = !in.IsFile(found) && (in.Raw() || !slices.ContainsFunc(chosen, func(s Stream) bool { return s.Codec == "av1" || s.Codec == "vp9" }))
+	if r.fits(in, found, chosen) {
+		chosen = nil
 	}
-	if in.WatchesAudio() { // FFmpeg would hold the video back for 10 s when audio stops
-		r.Args = append(r.Args, "-max_interleave_delta", "1000000")
-	}
-	if in.fits(found) {
-		found = nil
-	}
-	found = in.Chosen(found)
 	from, inputs := "0:", 0
 	for _, w := range in.source {
 		if w == "-i" {
@@ -69,21 +68,50 @@ func (in *Input) Read(found []Stream, chunk time.Duration) Reading {
 		r.Args = append(r.Args, in.mezzanine()...)
 		r.Args = append(r.Args, "-c:a", "aac", "-b:a", "192k")
 	case in.Kind == Args && inputs > 1:
-		r.Args = append(r.Args, in.several(inputs, found)...)
-	case found == nil && in.Kind == Loop:
+		r.Args = append(r.Args, in.several(inputs, chosen)...)
+	case chosen == nil && in.Kind == Loop:
 		r.Args = append(r.Args, "-map", from+"V:0?", "-map", from+"a?", "-c:v", "copy", "-c:a", "aac", "-b:a", "192k")
-	case found == nil:
-		r.Args = append(r.Args, "-map", from+"V:0?", "-map", from+"a?", "-c", "copy", "-bsf:a", "aac_adtstoasc")
+	case chosen == nil:
+		r.Args = append(r.Args, "-map", from+"V:0?", "-map", from+"a?", "-c", "copy")
+		if !r.Transport {
+			r.Args = append(r.Args, "-bsf:a", "aac_adtstoasc")
+		}
 	default:
-		r.choose(in, found)
+		r.choose(in, chosen, found.Recode)
 	}
-	r.Args = append(append(r.Args, fragment.Flags(chunk)...), "pipe:1")
+	zero := fmt.Sprint(fragment.Zero.Seconds())
+	if r.Transport {
+		// Each frame is written as it arrives, since weir tells a clock that drifts by that. Bare video has no PTS.
+		r.Args = append(r.Args, "-bsf:v", `setts=pts=if(eq(PTS\,NOPTS)\,DTS\,PTS)`, "-max_interleave_delta", "1", "-f", "mpegts", "-muxdelay", "0", "-pes_payload_size", "0",
+			"-omit_video_pes_length", "0", "-mpegts_copyts", "1", "-output_ts_offset", zero, "-flush_packets", "1", "pipe:1")
+	} else {
+		r.Args = append(append(r.Args, fragment.Flags(chunk)...), "pipe:1")
+	}
 	for i, s := range r.Text {
 		r.Args = append(append(r.Args, "-map", s.specifier()), textFlags(s)...)
-		r.Args = append(r.Args, "-output_ts_offset", fmt.Sprint(fragment.Zero.Seconds()), "-flush_packets", "1", fmt.Sprint("pipe:", 3+i))
+		r.Args = append(r.Args, "-output_ts_offset", zero, "-flush_packets", "1", fmt.Sprint("pipe:", 3+i))
 	}
-	r.Args = append(r.Args, idle...)
+	r.Args = append(r.Args, in.idleOutputs(found)...)
 	return r
+}
+
+// Relay returns the arguments with which FFmpeg passes on the bytes of an srt:// input as they are.
+func (in *Input) Relay() []string {
+	own := in.source[len(options(SRT)):]
+	return slices.Concat(quietly(), []string{"-f", "data", "-raw_packet_size", "1456", "-probesize", "32", "-analyzeduration", "1"}, own,
+		[]string{"-map", "0", "-c", "copy", "-f", "data", "-flush_packets", "1", "pipe:1"})
+}
+
+// Piped returns the input as FFmpeg reads it from pipe:0, with these options.
+func (in Input) Piped(options ...string) Input {
+	in.source = slices.Concat([]string{"-protocol_whitelist", "pipe"}, options, []string{"-i", "pipe:0"})
+	return in
+}
+
+// AsHLS returns an input by HTTP that has turned out to be HLS.
+func (in Input) AsHLS() Input {
+	in.Kind, in.source = HLS, append([]string{"-f", "hls"}, in.source...)
+	return in
 }
 
 // several reads several inputs, as -f v4l2 -i /dev/video0 -f alsa -i hw:0. found has the streams of the first: all
@@ -100,34 +128,43 @@ func (in *Input) several(inputs int, found []Stream) (args []string) {
 	return append(args, "-c:a", "aac", "-b:a", "192k")
 }
 
-// choose copies the streams that fit, and encodes the others. AAC of a file that is looped is encoded again: FFmpeg's
-// aac_adtstoasc takes nothing any more after the file's first end.
-func (r *Reading) choose(in *Input, found []Stream) {
-	sounds := 0
-	pictures := false
-	for _, s := range found {
+// copies reports whether a stream is copied, and otherwise encoded. AAC of a file that is looped is encoded again:
+// FFmpeg's aac_adtstoasc takes nothing any more after the file's first end.
+func (r *Reading) copies(in *Input, s Stream, recode bool) bool {
+	if r.Transport {
+		return slices.Contains(transportVideo, s.Codec) || slices.Contains(transportAudio, s.Codec) && !(recode && strings.HasPrefix(s.Codec, "aac"))
+	}
+	return slices.Contains(mp4Video, s.Codec) || slices.Contains(mp4Audio, s.Codec) && !(in.Kind == Loop && s.Codec == "aac")
+}
+
+// choose maps each stream, to be copied or encoded.
+func (r *Reading) choose(in *Input, chosen []Stream, recode bool) {
+	audio, video := 0, false
+	for _, s := range chosen {
 		source := s.specifier()
 		switch {
-		case s.Type == "Video" && !s.Picture && !pictures:
-			pictures = true
+		case s.Type == "Video" && !s.Picture && !video:
+			video = true
 			r.Args = append(r.Args, "-map", source)
-			if slices.Contains(pictureThatFits, s.Codec) {
+			if r.copies(in, s, recode) {
 				r.Args = append(r.Args, "-c:v", "copy")
 			} else {
 				r.Args = append(r.Args, in.mezzanine()...)
 			}
 		case s.Type == "Audio":
 			r.Args = append(r.Args, "-map", source)
-			codec := fmt.Sprint("-c:a:", sounds)
+			option := func(name string) string { return fmt.Sprint("-", name, ":a:", audio) }
 			switch {
-			case s.Codec == "aac" && in.Kind != Loop:
-				r.Args = append(r.Args, codec, "copy", fmt.Sprint("-bsf:a:", sounds), "aac_adtstoasc")
-			case s.Codec != "aac" && slices.Contains(soundThatFits, s.Codec):
-				r.Args = append(r.Args, codec, "copy")
+			case !r.copies(in, s, recode): // cameras have 8 kHz, and other layouts than these need a configuration of their own
+				r.Args = append(r.Args, option("c"), "aac", option("b"), "192k", option("ar"), "48000", option("filter"), "aformat=channel_layouts=mono|stereo|5.1")
+			case s.Codec == "aac" && !r.Transport:
+				r.Args = append(r.Args, option("c"), "copy", option("bsf"), "aac_adtstoasc")
 			default:
-				r.Args = append(r.Args, codec, "aac", fmt.Sprint("-b:a:", sounds), "192k", fmt.Sprint("-ar:a:", sounds), "48000") // cameras have 8 kHz
+				r.Args = append(r.Args, option("c"), "copy")
 			}
-			sounds++
+			audio++
+		case s.IsTeletext() && r.Transport:
+			r.Args = append(r.Args, "-map", source, "-c:s", "copy")
 		case s.Type == "Subtitle" && slices.Contains(textThatFits, s.Codec) && len(r.Text) < maxTexts:
 			r.Text = append(r.Text, s)
 		}
@@ -147,9 +184,8 @@ func (in *Input) mezzanine() []string {
 }
 
 // fits reports whether an input with these streams is read right without knowing them.
-func (in *Input) fits(found []Stream) bool {
-	chosen := in.Chosen(found)
-	for _, s := range found {
+func (r *Reading) fits(in *Input, found *Listing, chosen []Stream) bool {
+	for _, s := range found.Streams {
 		mapped := (s.Type == "Video" || s.Type == "Audio") && (in.Program == 0 || s.Program == in.Program)
 		if mapped && !slices.Contains(chosen, s) {
 			return false
@@ -157,8 +193,9 @@ func (in *Input) fits(found []Stream) bool {
 	}
 	for _, s := range chosen {
 		switch {
-		case s.Type == "Audio" && s.Codec != "aac",
-			s.Type == "Video" && !s.Picture && !slices.Contains(pictureThatFits, s.Codec),
+		case s.Type == "Audio" && !r.Transport && s.Codec != "aac",
+			s.Type == "Audio" && r.Transport && !r.copies(in, s, found.Recode),
+			s.Type == "Video" && !s.Picture && !r.copies(in, s, found.Recode),
 			s.Type == "Subtitle" && slices.Contains(textThatFits, s.Codec):
 			return false
 		}

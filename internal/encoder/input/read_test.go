@@ -20,6 +20,8 @@ import (
 	"weir/bench/tier"
 	"weir/internal/cmaf"
 	"weir/internal/encoder/fragment"
+	"weir/internal/encoder/transmux"
+	"weir/internal/mpegts"
 )
 
 // soon is how long a test waits for what takes a few seconds. It only catches a hang.
@@ -43,6 +45,7 @@ func film(t *testing.T) string {
 		"-f lavfi -i testsrc2=size=320x180:rate=25 -f lavfi -i sine -t 8 -c:v libx264 -preset ultrafast -g 25 -pix_fmt yuv420p -c:a aac -f mpegts film.ts",
 		"-i film.ts -c copy -bsf:a aac_adtstoasc film.mp4",
 		"-i film.ts -c copy -hls_time 2 -hls_list_size 0 film.m3u8",
+		"-i film.ts -c copy bare.h264",
 		"-i film.ts -c:v copy -c:a mp2 -f mpegts mp2.ts",
 		"-f lavfi -i testsrc=size=501x333 -frames:v 1 logo.png",
 		"-i film.ts -s 160x90 -preset ultrafast -c:a copy -hls_list_size 0 small.m3u8",
@@ -85,15 +88,16 @@ func listens(t *testing.T, port int) bool {
 }
 
 // read has FFmpeg read an input as a channel does: a second time, with what is known then, where the first does not
-// fit. It returns what came first of each track, and when the first byte did.
+// fit. It returns the tracks that come of it, and when the first byte did.
 func read(t *testing.T, in *Input, stdin io.Reader) (h *fragment.Header, first time.Duration, err error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), soon)
 	defer cancel()
 	began := time.Now()
-	var found []Stream
+	var found Listing
 	for {
-		cmd := exec.CommandContext(ctx, "ffmpeg", in.Read(found, 200*time.Millisecond).Args...)
+		how := in.Read(&found, 200*time.Millisecond)
+		cmd := exec.CommandContext(ctx, "ffmpeg", how.Args...)
 		cmd.Stdin, cmd.WaitDelay = stdin, time.Second
 		out, errs, err := pipes(cmd)
 		if err != nil {
@@ -104,28 +108,27 @@ func read(t *testing.T, in *Input, stdin io.Reader) (h *fragment.Header, first t
 		}
 		said := make(chan []string, 1)
 		var listing Listing
+		fits := func() bool {
+			return found.Streams != nil || listing.Streams == nil || slices.Equal(in.Read(&listing, 200*time.Millisecond).Args, how.Args)
+		}
 		go func() {
 			var all []string
 			for lines := bufio.NewScanner(errs); lines.Scan(); {
 				all = append(all, lines.Text())
 				_, line, _ := strings.Cut(lines.Text(), "[info] ")
-				if listing.Add(line) && found == nil && !in.fits(listing.Streams) {
+				if listing.Add(line) && !fits() {
 					_ = cmd.Process.Kill()
 				}
 			}
 			said <- all
 		}()
 		watched := &firstByte{r: out}
-		r := fragment.NewReader(watched)
-		h, err := r.Header()
-		if err == nil {
-			_, err = r.Next()
-		}
+		h, err := header(watched, how.Transport)
 		_ = cmd.Process.Kill()
 		lines := <-said
 		_ = cmd.Wait()
-		if found == nil && !in.fits(listing.Streams) {
-			found = listing.Streams
+		if !fits() {
+			found = listing
 			continue
 		}
 		if err != nil {
@@ -133,6 +136,23 @@ func read(t *testing.T, in *Input, stdin io.Reader) (h *fragment.Header, first t
 		}
 		return h, watched.at.Sub(began), err
 	}
+}
+
+// header reads what FFmpeg writes up to the first chunk.
+func header(from io.Reader, transport bool) (h *fragment.Header, err error) {
+	if !transport {
+		r := fragment.NewReader(from)
+		if h, err = r.Header(); err == nil {
+			_, err = r.Next()
+		}
+		return h, err
+	}
+	mux := transmux.New(transmux.Options{Report: func(transmux.Event) {}, Write: func(x *fragment.Header, _ fragment.Chunk) { h = x }})
+	d, buf := mpegts.NewDemuxer(mux, mpegts.DemuxerOptions{}), make([]byte, 4096)
+	for n := 0; h == nil && err == nil; d.Write(buf[:n], time.Now()) {
+		n, err = from.Read(buf)
+	}
+	return h, err
 }
 
 func pipes(cmd *exec.Cmd) (out, errs io.Reader, err error) {
@@ -157,7 +177,8 @@ func (f *firstByte) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Each kind of input becomes fragmented MP4 by the FFmpeg that is installed, with pictures and sound.
+// Each kind of input is read by the FFmpeg that is installed, with video and audio. It reads a transport stream or HLS
+// only where weir cannot.
 func TestFFmpegReadsEachKind(t *testing.T) {
 	tier.Long(t)
 	dir := film(t)
@@ -183,6 +204,7 @@ func TestFFmpegReadsEachKind(t *testing.T) {
 		{"a slate that is a clip", "slate:" + dir + "/film.mp4", nil, 320},
 		{"a slate of weir's", "slate", nil, 320},
 		{"args", "args: -re -i '" + dir + "/film.ts'", nil, 320},
+		{"bare video without timestamps, and audio", "args: -re -i " + dir + "/bare.h264 -f lavfi -i sine", nil, 320},
 		{"args with two inputs", "args: -f lavfi -i testsrc2=size=320x180:rate=25 -f lavfi -i sine", nil, 320},
 		{"a file of a web server", web.URL + "/film.mp4", nil, 320},
 		{"a transport stream of a web server", web.URL + "/film.ts", nil, 320},

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// A radio station of MP3, a camera of G.711 and a broadcast of MP2 are heard in every browser, also where nothing is
-// encoded that need not be.
+// A camera of G.711 and a radio station of Opus are heard in every browser, and nothing is encoded twice: a ladder
+// converts MP2 and MP3 itself.
 func TestSoundThatFewPlayersHaveBecomesAAC(t *testing.T) {
-	in, err := Parse("http://radio.example/live.mp3")
+	in, err := Parse("http://radio.example/live")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for codec, want := range map[string]string{"mp3": "aac", "pcm_alaw": "aac", "mp2": "aac", "aac": "copy", "ac3": "copy"} {
-		args := in.Read([]Stream{{Type: "Audio", Codec: codec}, {Index: 1, Type: "Audio", Codec: "mp2"}}, time.Second).Args
+	for codec, want := range map[string]string{"mp3": "copy", "pcm_alaw": "aac", "opus": "aac", "mp2": "copy", "aac": "copy", "ac3": "copy"} {
+		args := in.Read(&Listing{Streams: []Stream{{Type: "Audio", Codec: codec}, {Index: 1, Type: "Audio", Codec: "dts"}}}, time.Second).Args
 		if i := slices.Index(args, "-c:a:0"); i < 0 || args[i+1] != want {
 			t.Errorf("%s: %q, want %s", codec, args, want)
 		}

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"weir/internal/cmaf"
 )
 
 // A Stream is one of those that FFmpeg found in an input.
@@ -17,10 +19,11 @@ type Stream struct {
 	Height   int // of video; 0: not known
 	Rate     int // BANDWIDTH of its HLS variant
 	Language string
-	Title    string // as the source has it
-	Impaired bool   // for people who are hard of hearing
-	Picture  bool   // a cover, not a film
-	Idle     bool   // audio that is announced and not sent, as a commentary between matches
+	Title    string    // as the source has it
+	Impaired bool      // for people who are hard of hearing
+	Role     cmaf.Role // of audio
+	Picture  bool      // a cover, not a film
+	Idle     bool      // audio that is announced and not sent, as a commentary between matches
 }
 
 var (
@@ -42,6 +45,15 @@ func parseStream(line string) (s Stream, ok bool) {
 	}
 	s.Picture = strings.Contains(details, "attached pic")
 	s.Impaired = strings.Contains(details, "hearing impaired")
+	switch {
+	case s.Type != "Audio":
+	case strings.Contains(details, "(visual impaired)"), strings.Contains(details, "(descriptions)"):
+		s.Role = cmaf.Description
+	case s.Impaired:
+		s.Role = cmaf.Dialogue
+	case strings.Contains(details, "(comment)"):
+		s.Role = cmaf.Commentary
+	}
 	s.Idle = s.Type == "Audio" && !strings.Contains(details, " Hz")
 	return s, true
 }

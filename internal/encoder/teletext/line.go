@@ -3,7 +3,8 @@ package teletext
 import (
 	"math/bits"
 	"slices"
-	"time"
+
+	"weir/internal/mpegts"
 )
 
 // A magazine sends one page after the other.
@@ -45,7 +46,7 @@ func triplet(b []byte) (n int, ok bool) {
 }
 
 // line takes a line of teletext. Its bits come in the order in which they are sent.
-func (r *Reader) line(p *[42]byte) {
+func (r *Decoder) line(p *[42]byte) {
 	for i := range p {
 		p[i] = bits.Reverse8(p[i])
 	}
@@ -90,7 +91,7 @@ func regionIn(data []byte) (region int, ok bool) {
 }
 
 // header begins a page, and so ends the one before.
-func (r *Reader) header(in int, data []byte) {
+func (r *Decoder) header(in int, data []byte) {
 	var h [8]int
 	for i := range h {
 		n, ok := nibble(data[i])
@@ -111,8 +112,8 @@ func (r *Reader) header(in int, data []byte) {
 		}
 	}
 	number := in<<8 | h[1]<<4 | h[0]
-	wanted := slices.IndexFunc(r.pages, func(p Page) bool {
-		return p.number == number || p.number == marked && h[5]&subtitle != 0 && number&0xff != 0xff
+	wanted := slices.IndexFunc(r.pages, func(p mpegts.Page) bool {
+		return p.Number == number || p.Number == marked && h[5]&subtitle != 0 && number&0xff != 0xff
 	})
 	if wanted < 0 {
 		return
@@ -122,7 +123,7 @@ func (r *Reader) header(in int, data []byte) {
 		s = newScreen(number)
 		r.kept[wanted] = s
 	}
-	s.index, s.at = wanted, time.Duration(r.clock)*100000/9
+	s.index, s.at = wanted, r.now
 	s.boxed = h[5]&subtitle != 0
 	s.national = h[7]>>1&1<<2 | h[7]>>2&1<<1 | h[7]>>3
 	s.region = r.magazines[in].region
@@ -133,7 +134,7 @@ func (r *Reader) header(in int, data []byte) {
 }
 
 // complete publishes the page that a magazine has sent.
-func (r *Reader) complete(m *magazine) {
+func (r *Decoder) complete(m *magazine) {
 	if s := m.page; s != nil {
 		r.ready = append(r.ready, Caption{Page: s.index, At: s.at, Text: s.text()})
 		m.page = nil

@@ -117,11 +117,14 @@ func (m *Muxer) describe(key *frame, sight int64) error {
 	m.format, m.listed = key.format, listed
 	init, err := cmaf.WriteInit(entries)
 	if err != nil {
-		return fmt.Errorf("the source's video cannot be described: %w", err)
+		return fmt.Errorf("the source's tracks cannot be described: %w", err)
 	}
 	tracks, err := cmaf.Split(init, 0)
 	if err != nil {
 		return fmt.Errorf("the source's tracks cannot be described: %w", err)
+	}
+	if key.format != nil {
+		tracks[0].FrameRate = key.format.Parameters.FrameRate
 	}
 	for i, a := range listed {
 		tracks[len(tracks)-len(listed)+i].Role = a.stream.Role
