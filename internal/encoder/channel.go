@@ -38,17 +38,17 @@ type channel struct {
 
 	runs sync.WaitGroup
 
-	mu            sync.Mutex // guards what follows, the sources, and Start, End and Return
-	began         time.Time
-	current       *run      // on air
-	next          *run      // being prepared to replace current
-	seen          time.Time // date up to which media was published before the current run
-	switches      int
-	crashes       int  // runs that failed
-	over          bool // it has ended for viewers
-	displaced     bool // it lingered, and another channel has taken its connection
-	published     ladder.Published
-	softwareUntil time.Time // runs that begin before it do without the hardware encoder, which has failed
+	mu        sync.Mutex // guards what follows, the sources, and Start, End and Return
+	began     time.Time
+	current   *run      // on air
+	next      *run      // being prepared to replace current
+	seen      time.Time // date up to which media was published before the current run
+	switches  int
+	crashes   int  // runs that failed
+	over      bool // it has ended for viewers
+	displaced bool // it lingered, and another channel has taken its connection
+	published ladder.Published
+	card      card
 }
 
 // env is what all channels share.
@@ -179,6 +179,9 @@ func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGro
 		c.warnIfSlow(c.current, c.publishedUntil())
 	}
 	c.prepare(ctx, now, on, state)
+	if on >= 0 && c.next == nil && c.card.isDue(c.current, now) {
+		c.next = c.startRun(ctx, on) // if the card refuses again, viewers notice nothing
+	}
 }
 
 // isWanted reports whether the channel should be on air, and ends it when its event is over.
@@ -246,8 +249,11 @@ func (c *channel) open(ctx context.Context, now time.Time, on int, state []condi
 	}
 }
 
-// startRun starts a run of an input. It returns nil if the feed has no key frame buffered.
+// startRun starts a run of an input. It returns nil if the feed has no key frame buffered, or the card is not free yet.
 func (c *channel) startRun(ctx context.Context, index int) *run {
+	if c.card.isFreeing() {
+		return nil
+	}
 	f := c.sources[index].feed
 	seen := c.seen
 	if c.current != nil {
@@ -258,14 +264,12 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 		return nil
 	}
 	f.mayCopy(c.Segment) // deciding now saves restarting the run
-	settings := c.settings(c.env.tools, &f.in)
-	if settings.Published = c.published; time.Now().Before(c.softwareUntil) {
-		settings.Tools = settings.Tools.Software()
-	}
+	r := &run{index: index, feed: f, follower: x, ended: make(chan struct{}), began: time.Now()}
+	settings := c.settings(c.card.tools(c.env.tools, r), &f.in)
+	settings.Published = c.published
 	if late := seen.Sub(x.startDate()); late > c.overlap() && late < maxGOP {
 		settings.Skip = late
 	}
-	r := &run{index: index, feed: f, follower: x, ended: make(chan struct{}), began: time.Now()}
 	c.runs.Go(func() {
 		var err error
 		switch r.plan, err = plan(&c.Ladder, f.media(x), settings); {
@@ -382,8 +386,13 @@ func (c *channel) runEnded(r *run, err error) {
 	}
 	c.crashes++
 	if r.hardware && onAir.IsZero() { // a card has a few sessions only, and not every codec
-		c.softwareUntil = now.Add(hardwareBackoff)
-		c.log.Warn("hardware encoder failed: the channel is encoded by software (encoder.hardware)", "input", r.feed.in.String(), "error", err)
+		suspect := source.crashed != nil && source.crashed.stream == nil // the input may be at fault: viewers keep what they have
+		if c.next != r || !suspect && c.card.free() {
+			c.log.Info("hardware encoder failed while the channel changed its run: trying again", "input", r.feed.in.String(), "error", err)
+			return
+		}
+		c.card.softwareUntil = now.Add(hardwareBackoff)
+		c.log.Warn("hardware encoder failed: the channel is encoded by software (encoder.hardware)", "input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
 		return
 	}
 	wait := source.fail(now, !onAir.IsZero())
