@@ -60,7 +60,7 @@ func encode(ctx context.Context, weir string, size int, ladder string) (c cost, 
 		return c, err
 	}
 	defer n.stop()
-	from, err := newHeadend(ctx, size)
+	from, err := newHeadend(ctx, size, 2_000_000, 3*settled+measured)
 	if err != nil {
 		return c, err
 	}
@@ -98,7 +98,7 @@ func encode(ctx context.Context, weir string, size int, ladder string) (c cost, 
 	for pid := range shares {
 		before[pid] = cpuOf(pid)
 	}
-	c.longest, err = n.longestWait(ctx, size)
+	c.longest, err = longestWait(ctx, "http://"+n.view+"/live", size, nil)
 	for pid, share := range shares {
 		took := cpuOf(pid) - before[pid]
 		if took <= 0 {
@@ -110,18 +110,19 @@ func encode(ctx context.Context, weir string, size int, ladder string) (c cost, 
 }
 
 // longestWait follows each channel as a viewer does, and returns the longest time from one segment to the next.
-func (n *node) longestWait(ctx context.Context, channels int) (time.Duration, error) {
+// check, if there is one, judges each playlist.
+func longestWait(ctx context.Context, base string, channels int, check func(*playlist.Media) error) (time.Duration, error) {
 	waits, errs := make([]time.Duration, channels), make([]error, channels)
 	var viewers sync.WaitGroup
 	for i := range channels {
-		viewers.Go(func() { waits[i], errs[i] = follow(ctx, fmt.Sprintf("http://%s/live/ch%d/", n.view, i)) })
+		viewers.Go(func() { waits[i], errs[i] = follow(ctx, fmt.Sprintf("%s/ch%d/", base, i), check) })
 	}
 	viewers.Wait()
 	return slices.Max(waits), errors.Join(errs...)
 }
 
 // follow is longestWait for the first variant of one channel.
-func follow(ctx context.Context, base string) (longest time.Duration, err error) {
+func follow(ctx context.Context, base string, check func(*playlist.Media) error) (longest time.Duration, err error) {
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	text, err := playlistAt(ctx, client, base+"index.m3u8")
@@ -133,7 +134,7 @@ func follow(ctx context.Context, base string) (longest time.Duration, err error)
 		return 0, err
 	}
 	query := ""
-	for end := time.Now().Add(measured); time.Now().Before(end); {
+	for i, end := 0, time.Now().Add(measured); time.Now().Before(end); i++ {
 		asked := time.Now()
 		m, err := listed(ctx, client, base+all.Variants[0].URI+query)
 		if err != nil {
@@ -142,7 +143,16 @@ func follow(ctx context.Context, base string) (longest time.Duration, err error)
 		if last := m.Segments[len(m.Segments)-1]; last.Gap || last.Discontinuity {
 			return 0, fmt.Errorf("%s: a gap or a discontinuity", base)
 		}
-		longest, query = max(longest, time.Since(asked)), fmt.Sprint("?_HLS_msn=", m.Next())
+		if check != nil {
+			if err := check(m); err != nil {
+				return 0, fmt.Errorf("%s: %w", base, err)
+			}
+		}
+		if i > 1 { // the first two requests start anywhere in a segment
+			longest = max(longest, time.Since(asked))
+		}
+		// MediaMTX answers a request without _HLS_part at the segment's first part, and weir at its end.
+		query = fmt.Sprintf("?_HLS_msn=%d&_HLS_part=0", m.Next()+1)
 	}
 	return longest, nil
 }

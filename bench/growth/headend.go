@@ -10,22 +10,20 @@ import (
 	"time"
 )
 
-// muxRate is the constant bit rate of what a headend sends.
-const muxRate = 2_000_000
-
 // A headend sends one transport stream in real time to ports on loopback. All get their key frames at once, which is
 // the worst case for their reader.
 type headend struct {
 	stream []byte
+	rate   int // constant, in bits a second
 	from   net.PacketConn
 	to     []net.Addr
 }
 
-// newHeadend encodes the stream, and finds so many free ports.
-func newHeadend(ctx context.Context, ports int) (h *headend, err error) {
-	h = &headend{}
+// newHeadend encodes a stream of that rate and length, and finds so many free ports.
+func newHeadend(ctx context.Context, ports, rate int, length time.Duration) (h *headend, err error) {
+	h = &headend{rate: rate}
 	args := fmt.Sprintf("-nostdin -v error -f lavfi -i testsrc2=size=1280x720:rate=25 -f lavfi -i sine=sample_rate=48000 -t %g -c:v libx264 -preset ultrafast "+
-		"-g 50 -b:v 1700k -maxrate 1700k -bufsize 800k -c:a aac -muxrate %d -f mpegts -", (3*settled + measured).Seconds(), muxRate)
+		"-g 50 -b:v %d -maxrate %[2]d -bufsize %d -c:a aac -muxrate %d -f mpegts -", length.Seconds(), rate-300_000, rate*2/5, rate)
 	if h.stream, err = exec.CommandContext(ctx, "ffmpeg", strings.Fields(args)...).Output(); err != nil {
 		return nil, fmt.Errorf("ffmpeg %s: %w", args, err)
 	}
@@ -52,7 +50,7 @@ func (h *headend) send(ctx context.Context) {
 		for _, to := range h.to {
 			_, _ = h.from.WriteTo(datagram, to) // a loss shows as a late segment
 		}
-		due = due.Add(time.Duration(len(datagram)) * 8 * time.Second / muxRate)
+		due = due.Add(time.Duration(len(datagram)) * 8 * time.Second / time.Duration(h.rate))
 		time.Sleep(time.Until(due))
 	}
 }

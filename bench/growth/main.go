@@ -35,6 +35,7 @@ func tables() []table {
 		{"revocations", "Revocations that an edge alone keeps in `tokens.revoked_file`", []int{1000, 10_000, 90_000}, revocations},
 		{"copies", "Channels with `ladder: copy` in low latency, each 720p at 2 Mbit/s by UDP", []int{5, 50}, copies},
 		{"ladders", "Channels with `ladder: 720p` of the same source", []int{1}, ladders},
+		{"mediamtx", besideTitle(), []int{20}, besideMediaMTX},
 	}
 }
 
@@ -62,7 +63,7 @@ type program struct{ name, file string }
 func main() {
 	var binaries, names, sizes, out string
 	flag.StringVar(&binaries, "weir", "bin/weir", "the binary to measure; more, as NAME=FILE, by commas")
-	flag.StringVar(&names, "tables", "channels,viewers,dvr,publishers,revocations,copies,ladders", "which tables to make")
+	flag.StringVar(&names, "tables", "channels,viewers,dvr,publishers,revocations,copies,ladders,mediamtx", "which tables to make")
 	flag.StringVar(&sizes, "sizes", "", "other sizes than the usual ones, by commas")
 	flag.StringVar(&out, "out", "", "a directory for growth.md; without it the tables are printed")
 	flag.Parse()

@@ -59,13 +59,9 @@ func (n *node) start(ctx context.Context, weir, role, config string) error {
 	if err := os.WriteFile(n.file("weir.yaml"), []byte(text), 0o600); err != nil {
 		return err
 	}
-	n.done = make(chan struct{})
-	n.cmd = exec.Command(weir, role, "--config", n.file("weir.yaml"))
-	n.cmd.Stdout, n.cmd.Stderr = &n.said, &n.said
-	if err := n.cmd.Start(); err != nil {
+	if err := n.launch(weir, role, "--config", n.file("weir.yaml")); err != nil {
 		return err
 	}
-	go func() { _ = n.cmd.Wait(); close(n.done) }()
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		select {
 		case <-n.done:
@@ -82,6 +78,18 @@ func (n *node) start(ctx context.Context, weir, role, config string) error {
 		}
 	}
 	return fmt.Errorf("weir %s is not ready after a minute", role)
+}
+
+// launch starts the node's process.
+func (n *node) launch(program string, args ...string) error {
+	n.cmd = exec.Command(program, args...)
+	n.cmd.Stdout, n.cmd.Stderr = &n.said, &n.said
+	if err := n.cmd.Start(); err != nil {
+		return err
+	}
+	n.done = make(chan struct{})
+	go func() { _ = n.cmd.Wait(); close(n.done) }()
+	return nil
 }
 
 func tail(s string) string { return s[max(0, len(s)-1000):] }
@@ -150,8 +158,11 @@ func cpuOf(pid int) time.Duration {
 }
 
 // memory is what the node has in memory, in MiB.
-func (n *node) memory() float64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", n.cmd.Process.Pid))
+func (n *node) memory() float64 { return memoryOf(n.cmd.Process.Pid) }
+
+// memoryOf is the resident memory of a process, in MiB.
+func memoryOf(pid int) float64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if err != nil {
 		return 0
 	}
