@@ -14,7 +14,7 @@ type pace int
 
 const (
 	asItComes pace = iota // a live source never waits
-	limited               // likewise, but it may as well be a generator that is read as fast as the machine allows
+	capped                // likewise, but it may as well be a generator that is read as fast as the machine allows
 	buffered              // a live source that delivers in bursts is passed on evenly
 	played                // a file or a generator is played in real time
 	paused                // likewise, but only while it is on air
@@ -48,7 +48,7 @@ func (p *pacer) wait(ctx context.Context, f *feed, c *arrival, stalled *time.Tim
 	switch p.pace {
 	case asItComes:
 		return nil
-	case limited:
+	case capped:
 		due -= due/driftRatio + probeBacklog
 	case buffered:
 		if late := p.followDrift(due, f.lead); late > time.Second {
@@ -87,7 +87,7 @@ func (p *pacer) isBursty(arrived time.Time, gap time.Duration) bool {
 	}
 	again := arrived.Sub(p.stalled) < time.Minute
 	p.stalled = arrived
-	return again || p.pace == limited
+	return again || p.pace == capped
 }
 
 // followDrift adjusts the gain to a live source whose next chunk ends at end. The gain grows steadily, in case the source's

@@ -175,7 +175,7 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 	case x.segmented:
 		x.pace = buffered
 	case x.in.Kind == input.HTTP, x.in.Kind == input.Args:
-		x.pace = limited
+		x.pace = capped
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
