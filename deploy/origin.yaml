@@ -320,6 +320,8 @@ channels:
     # it fails. docs/channels.md has recipes. None: an encoder pushes the channel.
     #   srt://HOST:9000 rtmp://HOST/live/x rtsp://CAMERA/1 http://HOST/x.m3u8
     #   udp://@239.1.1.1:5000?interface=eth1     FILE, loop:FILE, v4l2:/dev/video0
+    #   {url: URL, user_agent: NAME, headers: {Referer: URL}, verify_tls: true}
+    #   {url: rtsp://CAMERA/1, rtsp_transport: udp}     or URL|User-Agent=NAME&...
     #   publish   an encoder that pushes to ingest.rtmp or ingest.srt
     #   slate     a picture with the channel's name; slate:FILE for your own
     #   test      a test picture                 args: FFmpeg's own, up to -i X  (live)

@@ -68,7 +68,7 @@ var sockets = map[string][]string{
 func socketsAtTheRim(t *tree) (out []string) {
 	for _, f := range t.gos {
 		if f.test || slices.Contains([]string{"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/dns", "internal/blob/s3", "edge/cluster", "edge/cluster/internal/hostaddr"}, f.dir) ||
-			strings.HasPrefix(f.dir, "cmd/") || strings.HasPrefix(f.dir, "bench") {
+			f.path == "internal/encoder/input/client.go" || strings.HasPrefix(f.dir, "cmd/") || strings.HasPrefix(f.dir, "bench") {
 			continue
 		}
 		names := map[string][]string{} // by the local name of the import

@@ -72,6 +72,7 @@ func (b *originNode) serveCatalog(cfg *config.Origin) error {
 		b.public = c.Viewers(b.public)
 	}
 	b.routes = append(b.routes, admin.CatalogRoutes(c)...)
+	b.routes = append(b.routes, admin.ImportRoute(b.importList))
 	b.warners = append(b.warners, c.Warnings)
 	b.preparers = append(b.preparers, func(c *changes, _, _ *config.Origin) error {
 		c.add(func() { b.catalog.reloads.Add(1) }, nil)
