@@ -7,6 +7,7 @@ import (
 
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/media"
+	"weir/origin/internal/metrics"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
@@ -36,7 +37,7 @@ func (pub *publication) splitOrRaiseTarget(r *rendition) {
 		pub.makeRoom(r, s.Path, s.Duration)
 		return
 	}
-	pub.env.metrics.TooLong.WithLabelValues(pub.name, "split").Inc()
+	pub.env.metrics.TooLong.WithLabelValues(pub.name, metrics.Split).Inc()
 	pub.env.faults.Of("too long split", pub.name).Warn(pub.log, "segment is longer than the target duration: it is published in pieces (if that recurs, raise channels.*.target_duration"+r.orEncoder("lower -hls_time")+")",
 		"rendition", r.name, "file", s.Path, "duration", s.Duration, "target_duration", r.targetDuration(), "pieces", len(steps))
 	for i := range steps {
@@ -62,7 +63,7 @@ func (pub *publication) makeRoom(r *rendition, file string, lasts time.Duration)
 		pub.retarget(needed)
 		return
 	}
-	pub.env.metrics.TooLong.WithLabelValues(pub.name, "raised").Inc()
+	pub.env.metrics.TooLong.WithLabelValues(pub.name, metrics.Raised).Inc()
 	pub.raiseTarget(min(needed+min((needed+1)/2, maxSpare), max(needed, sequence.MaxRaised)),
 		"a segment is too long and has no key frame to split it at", r.orEncoder("lower -g and -hls_time"), "rendition", r.name, "file", file, "duration", lasts)
 }

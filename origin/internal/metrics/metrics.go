@@ -200,6 +200,12 @@ func (m *Set) Answered(k response.Kind, status int) {
 	}
 }
 
+// What became of a segment that was too long, as a label of Set.TooLong.
+const (
+	Raised = "raised"
+	Split  = "split"
+)
+
 // Begin creates a channel's series with the value 0. One that appeared with its first event would
 // hide that event from alerts: increase() does not know that there was a zero before.
 func (m *Set) Begin(channel, state string) {
@@ -217,7 +223,7 @@ func (m *Set) Begin(channel, state string) {
 	for _, reason := range daterange.Reasons {
 		m.RangesIgnored.WithLabelValues(channel, reason)
 	}
-	for _, became := range []string{"raised", "split"} {
+	for _, became := range []string{Raised, Split} {
 		m.TooLong.WithLabelValues(channel, became)
 	}
 }
