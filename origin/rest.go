@@ -31,8 +31,13 @@ func (o *Origin) Rest(name, encoder string) {
 			sw.remote = nil // the other origin's encoder stops too, and must not take over for its last moments
 		}
 		c.withdraw(now)
-		c.pub.silent = true
 		c.settle(now)
+	}
+	if c.pub.view.Withdrawn() && c.pub.renditions.alive() == 0 { // also if it was restored so, or the peer withdrew it
+		c.pub.first, c.pub.silent = time.Time{}, true
+		for _, r := range c.pub.renditions {
+			r.skipNumbers(r.next + r.skippedNumbers) // the new window needs no gaps for what a restart has lost
+		}
 	}
 }
 

@@ -25,6 +25,7 @@ type Origin interface {
 var (
 	ErrNoConnection = errors.New("its source allows no further connection (encoder.source_hosts)")
 	ErrNoMedia      = errors.New("its source delivers no media")
+	ErrOpening      = errors.New("its source is still being opened: try again")
 )
 
 const (
@@ -247,18 +248,25 @@ func (c *channel) refusal(came, now time.Time) error {
 		}
 		return s.cancel == nil || now.Sub(s.openedAt) < retryWait || !s.condition(now).failing
 	}
+	// An input is opened late if it has to wait for the connection of another channel.
+	opening := func(s *source) bool {
+		is := s.condition(now)
+		return s.cancel != nil && !is.failing && (is.live || now.Sub(s.openedAt) < slateWait)
+	}
 	switch {
 	case !late && slices.ContainsFunc(c.sources, hopeful):
 		return nil
 	case refused:
 		return ErrNoConnection
+	case slices.ContainsFunc(c.sources, opening):
+		return ErrOpening
 	}
 	return ErrNoMedia
 }
 
 // Await records a viewer's request for a playlist. If the channel is on demand, it opens the inputs and waits until the
 // origin has the playlist. ahead: an edge may have sent the request on its own, ahead of its viewers. Await returns how
-// long it has waited. Its error is [ErrNoConnection], [ErrNoMedia] or the cause of ctx.
+// long it has waited. Its error is [ErrNoConnection], [ErrNoMedia], [ErrOpening] or the cause of ctx.
 func (e *Encoder) Await(ctx context.Context, channel string, ahead bool) (time.Duration, error) {
 	came := time.Now()
 	for now := came; ; now = time.Now() {

@@ -67,8 +67,13 @@ func (d *demandPart) await(ctx context.Context, name string, req *web.Request) (
 // offAir returns the response for a viewer of a channel that does not open.
 func offAir(name string, why error) error {
 	e := web.Errorf(http.StatusServiceUnavailable, "channel %s: %w", name, why)
-	if e.Reason = "source_failed"; errors.Is(why, encoder.ErrNoConnection) {
+	switch {
+	case errors.Is(why, encoder.ErrNoConnection):
 		e.Reason = "source_busy"
+	case errors.Is(why, encoder.ErrOpening):
+		e.Reason = "source_opening"
+	default:
+		e.Reason = "source_failed"
 	}
 	e.RetryAfter = time.Second
 	e.Header = web.NewHeader(web.OffAirField, "?1", web.AllowOrigin, "*", web.ExposeHeaders, web.ExposedHeaders)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -108,10 +109,10 @@ func (p *provider) origin(t *testing.T, lines ...string) (o operator, reload fun
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "pull.key"), "edge "+pairKey)
 	load := func() (*config.Origin, error) {
-		text := "listen: 127.0.0.1:0\ningest: {listen: 127.0.0.1:0}\nadmin: {listen: 127.0.0.1:0}\nstore: {memory: 64MiB}\ndrain: {delay: 0s}\n" + strings.Join(lines, "\n")
+		text := "listen: 127.0.0.1:0\ningest: {listen: 127.0.0.1:0}\nadmin: {listen: 127.0.0.1:0}\ndrain: {delay: 0s}\n" + strings.Join(lines, "\n")
 		c, _, err := config.LoadOrigin(write(t, filepath.Join(dir, "origin.yaml"), strings.ReplaceAll(text, "URL", p.url)))
 		if err == nil {
-			c.Admin.Token, c.Encoder.Hardware = adminToken, "off"
+			c.Admin.Token, c.Encoder.Hardware, c.Store.Memory = adminToken, "off", 64*config.MiB
 		}
 		return c, err
 	}
@@ -320,6 +321,33 @@ func TestViewersStayWhenAReloadMakesTheirChannelOnDemand(t *testing.T) {
 		}
 	}
 	o.sees("idle, idle")
+}
+
+// The origin is killed while the channel has viewers, for which a copy of its disk stands. Later it restarts while the
+// channel is idle.
+func TestAnOnDemandChannelStartsAfreshAfterACrash(t *testing.T) {
+	p := newProvider(t, 1, 0)
+	dir := t.TempDir()
+	var last *playlist.Media
+	for _, state := range []string{"live, on_air", "idle, idle", "live, on_air"} {
+		o, _ := p.origin(t, "store: {dir: "+dir+", keep_free: 16MiB}", "channels: {c: {input: URL/c, on_demand: true, linger: 1s}}")
+		variant := tuneIn(t, o.running, "c")
+		m := mediaAt(t, variant)
+		if m.Segments[0].Gap || last != nil && m.MediaSequence < afterLast(last) || strings.Contains(o.log.String(), "without renditions") {
+			t.Errorf("%s\n%s", m.Append(nil), o.log)
+		}
+		last = watchFor(t, variant, 2)
+		if o.sees(state); state == "idle, idle" {
+			o.end(t)
+			continue
+		}
+		image := t.TempDir()
+		if err := os.CopyFS(image, os.DirFS(dir)); err != nil {
+			t.Fatal(err)
+		}
+		o.end(t)
+		dir = image
+	}
 }
 
 // Both origins read the channel while either has viewers, so that one can fail. Both close it, and neither warns.
