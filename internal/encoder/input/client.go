@@ -18,6 +18,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"weir/internal/dns"
 )
 
 const (
@@ -133,7 +135,7 @@ func proxy(req *http.Request) (*url.URL, error) {
 }
 
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	c, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
+	c, err := dns.Dial(connectTimeout)(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
