@@ -165,7 +165,7 @@ func FuzzSecrets(f *testing.F) {
 			}
 			return
 		}
-		shown, masked := in.String(), strings.Join(in.Mask(in.Read(nil, 1).Args), "\x00")
+		shown, masked := in.String(), strings.Join(in.Mask(in.source), "\x00")
 		for _, s := range in.Secrets() {
 			if len(s) < 4 || strings.Contains(s, "*") || strings.Count(text, s) != 1 {
 				continue
@@ -173,7 +173,7 @@ func FuzzSecrets(f *testing.F) {
 			if strings.Contains(shown, s) {
 				t.Errorf("%q is shown as %q with the secret %q", text, shown, s)
 			}
-			if plain := strings.Join(in.Read(nil, 1).Args, "\x00"); strings.Count(plain, s) == 1 && strings.Contains(masked, s) {
+			if plain := strings.Join(in.source, "\x00"); strings.Count(plain, s) == 1 && strings.Contains(masked, s) {
 				t.Errorf("%q is masked as %q with the secret %q", text, masked, s)
 			}
 		}
