@@ -52,9 +52,9 @@ func TestSegmentsStartAtSplices(t *testing.T) {
 		h.Tracks[0].Timescale = 1000
 		began := time.Now()
 		s := start(t, g).Begin(h, append(three[:3:3], Rendition{Name: "text", Kind: cmaf.Text}), began.Add(-later), false)
-		s.Mark(scheduled(t, 2600*time.Millisecond, 3*time.Second), later)
+		s.Mark(scheduled(t, 2200*time.Millisecond, 3*time.Second), later)
 		for i := range 80 {
-			at, key := fragment.Zero+later+time.Duration(i)*frame, i%20 == 0 || i == 26 || i == 56
+			at, key := fragment.Zero+later+time.Duration(i)*frame, i%20 == 0 || i == 22 || i == 52
 			copied, err := cmaf.WriteFragment(1, 0, []cmaf.Frame{{Duration: 100, Size: 1, Delay: 40, Key: key}}, []byte("x"))
 			if err != nil {
 				t.Fatal(err)
@@ -66,7 +66,7 @@ func TestSegmentsStartAtSplices(t *testing.T) {
 		s.End()
 		synctest.Wait()
 		for _, name := range []string{"720p", "360p", "en", "text"} {
-			if got, want := sketchMarks(g.media(t, name), began), "0 20 26out 40cont 56in"; got != want {
+			if got, want := sketchMarks(g.media(t, name), began), "0 20 22out 40cont 52in 60"; got != want {
 				t.Errorf("%s: %s, want %s", name, got, want)
 			}
 		}
@@ -101,7 +101,7 @@ func TestABreakStartsWithTheNextStream(t *testing.T) {
 // at its start, and none at its end.
 func TestViewersGetBreaksInEachMode(t *testing.T) {
 	tier.Long(t)
-	rec := record(t, true, 25, "-f lavfi -i testsrc2=size=320x180:rate=25:duration=14 -f lavfi -i sine=sample_rate=48000:duration=14 -g 50 -bf 2 -sc_threshold 0 -force_key_frames 6.6")
+	rec := record(t, true, 25, "-f lavfi -i testsrc2=size=320x180:rate=25:duration=14 -f lavfi -i sine=sample_rate=48000:duration=14 -g 50 -bf 2 -sc_threshold 0 -force_key_frames 6.4")
 	for _, config := range []origin.Channel{{}, {AdMarkers: origin.AdOriginal}, {AdMarkers: origin.AdBoth}, {AdMarkers: origin.AdBoth, NoParts: true}} {
 		synctest.Test(t, func(t *testing.T) {
 			config.Window, config.Retention = 30*time.Second, time.Minute
@@ -132,7 +132,7 @@ func TestViewersGetBreaksInEachMode(t *testing.T) {
 			began := time.Now()
 			s := out.Begin(rec.header, rec.list, began, false)
 			first := rec.chunks[slices.IndexFunc(rec.chunks, func(c fragment.Chunk) bool { return c.Track == 0 })]
-			s.Mark(scheduled(t, 6600*time.Millisecond, 3*time.Second), first.Start+cmaf.CompositionOffset(first.Bytes, rec.header.Tracks[0].Timescale)-fragment.Zero)
+			s.Mark(scheduled(t, 6400*time.Millisecond, 3*time.Second), first.Start+cmaf.CompositionOffset(first.Bytes, rec.header.Tracks[0].Timescale)-fragment.Zero)
 			for _, c := range rec.chunks {
 				time.Sleep(time.Until(began.Add(c.End() - fragment.Zero)))
 				s.Write(c)
@@ -151,7 +151,7 @@ func TestViewersGetBreaksInEachMode(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				want := map[bool]string{true: "0 20 40 60 66out 86cont 106in 126", false: "0 20 40 60 66 86 106 126"}[tags]
+				want := map[bool]string{true: "0 20 40 60 64out 84cont 104in 124", false: "0 20 40 60 64 84 104 124"}[tags]
 				if got := sketchMarks(m, m.Segments[0].ProgramDateTime); got != want || (len(m.DateRanges) == 1) != ranges {
 					t.Fatalf("%+v, %s: %s, want %s\n%s", config, r.Name, got, want, text)
 				}
