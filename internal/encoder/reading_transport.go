@@ -71,7 +71,12 @@ func (r *reading) newProgram(ctx context.Context, anchored bool) *program {
 	f.splices = p.splices
 	f.mu.Unlock()
 	shared := f.in.Multiplex() != ""
-	p.mux = transmux.New(transmux.Options{Chunk: f.chunk, RealTime: r.pace <= buffered && !r.segmented, Anchored: anchored, Report: f.noteEvent,
+	report := func(e transmux.Event) {
+		if !errors.Is(context.Cause(ctx), context.Canceled) { // the frames that weir cuts off by closing the input are no loss
+			f.noteEvent(e)
+		}
+	}
+	p.mux = transmux.New(transmux.Options{Chunk: f.chunk, RealTime: r.pace <= buffered && !r.segmented, Anchored: anchored, Report: report,
 		Write: func(h *fragment.Header, c fragment.Chunk) {
 			if p.chunks++; shared && r.queue.isFull() { // the other programmes must not wait
 				r.cancel(errors.New("the source sends faster than it can be played"))
