@@ -127,7 +127,8 @@ func (m *Muxer) describe(key *frame, sight int64) error {
 		tracks[0].FrameRate = key.format.Parameters.FrameRate
 	}
 	for i, a := range listed {
-		tracks[len(tracks)-len(listed)+i].Role = a.stream.Role
+		t := &tracks[len(tracks)-len(listed)+i]
+		t.Language, t.Role = a.stream.Language, a.stream.Role // a media header has no room for the "pt-br" of HLS
 	}
 	m.header = &fragment.Header{Init: init, Tracks: tracks}
 	return nil
