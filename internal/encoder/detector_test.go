@@ -36,6 +36,9 @@ func TestFrozenAndSilentInputsGiveWay(t *testing.T) {
 // addGOP gives a feed its nth second of video.
 func addGOP(f *feed, n time.Duration) {
 	h := &fragment.Header{Tracks: []cmaf.Single{{Track: cmaf.Track{Kind: cmaf.Video}}}}
+	if f.buffer != nil { // only this goroutine sets it
+		h = f.buffer.header
+	}
 	f.add(h, fragment.Chunk{Start: fragment.Zero + n*time.Second, Duration: time.Second, Key: true})
 }
 

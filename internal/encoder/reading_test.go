@@ -35,8 +35,8 @@ func TestBadInputsArePassedOverAndExplained(t *testing.T) {
 	for i, want := range []string{"403 Forbidden", "No such file", "interface=missing0", "has no video"} {
 		h.until("an error says "+want, func() bool { s, _ = h.e.Status("c"); return strings.Contains(s.Inputs[i].Error, want) })
 	}
-	h.until("the first input rests", func() bool { s, _ = h.e.Status("c"); return s.Inputs[0].State == "resting" })
-	if in := s.Inputs[0]; len(in.Command) == 0 || len(in.Said) == 0 || strings.Contains(fmt.Sprint(s), "s3cr3t") {
+	h.until("the missing file rests", func() bool { s, _ = h.e.Status("c"); return s.Inputs[1].State == "resting" })
+	if in := s.Inputs[1]; len(in.Command) == 0 || len(in.Said) == 0 || strings.Contains(fmt.Sprint(s), "s3cr3t") {
 		t.Errorf("%+v", s)
 	}
 }
@@ -127,7 +127,7 @@ func TestTheStatusSaysWhyAPublisherLeft(t *testing.T) {
 	h.until("the status has the reason", func() bool { s, _ := h.e.Status("c"); return s.Inputs[0].Error == "revoked" })
 }
 
-// The second language stops for a while. Video and the first go on without it, and viewers get it back.
+// The second language stops for a while. Its viewers get silence meanwhile, and those of the first notice nothing.
 func TestAnAudioTrackMayStopAndReturn(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -138,11 +138,13 @@ func TestAnAudioTrackMayStopAndReturn(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = sender.Wait() })
-	h.set(h.channel(url, "copy"))
-	for _, idle := range []bool{false, true, false} {
-		h.until(fmt.Sprint("it is on air with the track idle: ", idle), func() bool {
-			s, _ := h.e.Status("c")
-			return s.State == OnAir && s.Inputs[0].Error == "" && slices.Contains(s.Command, "ashowinfo@idle0x102") == idle && h.media("audio-2") != nil
-		})
+	c := h.channel(url, "copy")
+	c.Stall = time.Hour
+	h.set(c)
+	h.until("the pause is filled", func() bool { return h.shows("on air", 0).Inputs[0].Repairs.Silence > 8*time.Second })
+	m := h.publishes("audio-2", 3)
+	in := h.shows("on air", 0).Inputs[0]
+	if in.Repairs.Silence > 10*time.Second || in.Repairs.Changes > 0 || slices.ContainsFunc(m.Segments[1:], func(s playlist.Segment) bool { return s.Gap || s.Discontinuity }) {
+		t.Errorf("%+v\n%s", in, m.Append(nil))
 	}
 }

@@ -30,6 +30,21 @@ const (
 	Suffix // stays with the one before
 )
 
+// CutStartCode cuts off the end of a unit that may be the beginning of a start code, or too little of a NAL unit to
+// tell its kind. It belongs before the next unit.
+func CutStartCode(p []byte) (whole, rest []byte) {
+	const header = 3
+	end := p[max(0, len(p)-len(mark)-header+1):]
+	n := len(end) - bytes.LastIndex(end, mark[:])
+	if n > len(end) {
+		n = len(end) - len(bytes.TrimRight(end, "\x00"))
+	}
+	if n > 0 && n < len(p) && p[len(p)-n-1] == 0 { // a start code may have four bytes
+		n++
+	}
+	return p[:len(p)-n], p[len(p)-n:]
+}
+
 // NALs yields the NAL units of a unit of video.
 func NALs(c Coding, p []byte) iter.Seq[NAL] {
 	return func(yield func(NAL) bool) {

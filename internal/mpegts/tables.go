@@ -268,7 +268,7 @@ func (d *Demuxer) Problem() error {
 	case t.chosen == nil && slices.ContainsFunc(t.programs, func(p *program) bool { return p.section != nil }) && t.wanted == 0:
 		return fmt.Errorf("none of the programmes %v has video or audio", numbers)
 	case t.chosen == nil:
-		return errors.New("the programme's map (PMT) does not come")
+		return errors.New("the programme's map (PMT) does not come, or only damaged")
 	}
 	lead := slices.IndexFunc(d.active, func(l *lane) bool { return l.Coding.IsVideo() })
 	if lead < 0 {

@@ -123,7 +123,7 @@ func TestCharactersAreThoseOfLibzvbi(t *testing.T) {
 				want = append(want, line)
 			}
 		}
-		r := teletext.NewReader(bytes.NewReader(bytes.ReplaceAll(stream, []byte("deu\x11"), []byte(language+"\x11"))))
+		r := teletext.NewReader(bytes.NewReader(teletexttest.InLanguage(stream, language)))
 		for i := 0; ; i++ {
 			c, err := r.Next()
 			if err != nil {

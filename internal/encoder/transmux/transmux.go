@@ -75,6 +75,7 @@ type Muxer struct {
 	anchor   atomic.Pointer[anchor]
 	began    time.Time // when the first unit arrived
 	untimed  bool      // a unit had no timestamp, which was reported
+	flushing bool
 	err      error
 }
 
@@ -170,6 +171,7 @@ func (m *Muxer) Unit(u *mpegts.Unit) {
 // Flush writes all that is left, at the end of the source.
 func (m *Muxer) Flush() {
 	m.interrupt("", m.timeline.usual())
+	m.flushing = true
 	for m.cut(true) {
 	}
 }
@@ -259,5 +261,7 @@ func (m *Muxer) Newest() (timestamp int64, at time.Duration) {
 }
 
 func (m *Muxer) report(kind EventKind, amount time.Duration, format string, args ...any) {
-	m.opts.Report(Event{Kind: kind, Amount: amount, Text: fmt.Sprintf(format, args...)})
+	if kind == Changed || !m.flushing { // a source that ends has sent more video than audio
+		m.opts.Report(Event{Kind: kind, Amount: amount, Text: fmt.Sprintf(format, args...)})
+	}
 }

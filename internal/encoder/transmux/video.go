@@ -28,11 +28,12 @@ type videoTrack struct {
 	corrected int64 // what is added to its timestamps for that
 
 	// The access unit that is being read.
-	size     int  // its bytes at the end of Muxer.media, while it has no slice
-	sliced   bool // it has one
-	queued   bool // it is the last frame of the queue; or else it is dropped
-	unpaired bool // it may be a first field
-	recovers bool // it has a recovery point
+	rest     []byte // of the last unit: the beginning of a start code
+	size     int    // its bytes at the end of Muxer.media, while it has no slice
+	sliced   bool   // it has one
+	queued   bool   // it is the last frame of the queue; or else it is dropped
+	unpaired bool   // it may be a first field
+	recovers bool   // it has a recovery point
 	transfer cmaf.Transfer
 	news     parameterSets
 	lastNAL  int         // length of the last NAL unit in Muxer.media; 0: what continues it is dropped
@@ -52,13 +53,20 @@ const (
 func (v *videoTrack) add(m *Muxer, u *mpegts.Unit) {
 	if u.Lost {
 		v.abandon(m)
+		v.rest = v.rest[:0]
 	}
+	data := u.Data
+	if len(v.rest) > 0 {
+		data = slices.Concat(v.rest, data)
+	}
+	data, rest := mpegts.CutStartCode(data)
+	v.rest = append(v.rest[:0], rest...)
 	if u.Timed || !v.unit.Timed || v.sliced {
 		v.unit = *u
 		v.unit.Data = nil
 	}
 	starts := true // no access unit has started in this unit
-	for n := range mpegts.NALs(v.coding, u.Data) {
+	for n := range mpegts.NALs(v.coding, data) {
 		if v.sliced && (n.Kind >= mpegts.Delimiter && n.Kind <= mpegts.Prefix || n.First) {
 			// Two fields are one frame, unless each has a timestamp.
 			if v.unpaired && (!starts || !u.Timed) && (n.First || n.Kind != mpegts.SPS) {

@@ -80,6 +80,19 @@ func Stream(captions ...Caption) []byte {
 	return out
 }
 
+// InLanguage returns a stream whose programme map gives the first page another language.
+func InLanguage(stream []byte, language string) (out []byte) {
+	for p := range slices.Chunk(stream, 188) {
+		if int(p[1]&0x1f)<<8|int(p[2]) == tablePID {
+			counter := p[3]
+			p = table(tablePID, bytes.Replace(p[5:4+p[7]], []byte("deu"), []byte(language), 1))
+			p[3] = counter
+		}
+		out = append(out, p...)
+	}
+	return out
+}
+
 // timeOf reads the PTS at the beginning of a PES packet.
 func timeOf(packet []byte) int64 {
 	p := packet[4:]

@@ -1,0 +1,203 @@
+package encoder
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/playlist"
+)
+
+// send has FFmpeg send a file in real time, over and over, with these output options.
+func (h *house) send(file, output string) {
+	h.t.Helper()
+	cmd := exec.CommandContext(h.t.Context(), "ffmpeg", append([]string{"-nostdin", "-v", "fatal", "-re", "-stream_loop", "-1", "-i", file, "-map", "0", "-c", "copy"}, strings.Fields(output)...)...)
+	if err := cmd.Start(); err != nil {
+		h.t.Fatal(err)
+	}
+	h.t.Cleanup(func() { _ = cmd.Wait() })
+}
+
+// streamer serves a file as an endless stream that is sent once, and counts its requests.
+func streamer(t *testing.T, file string) (url string, requests *atomic.Int32) {
+	t.Helper()
+	content, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	requests = &atomic.Int32{}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		_, _ = w.Write(content)
+		w.(http.Flusher).Flush()
+		<-r.Context().Done()
+	}))
+	t.Cleanup(server.Close)
+	return server.URL, requests
+}
+
+const usualClip = "V A -t 30 -s 160x90 -c:v libx264 -preset ultrafast -g 25 -c:a aac"
+
+// H.264 with AAC is copied by weir alone, whatever the URL looks like. FFmpeg runs only as the transport of SRT, and to
+// read or convert what weir cannot.
+func TestFFmpegRunsOnlyWhereItIsNeeded(t *testing.T) {
+	t.Parallel()
+	usual := clip(t, "a.ts", usualClip)
+	sent := func(file, scheme, output string) func(*house) string {
+		return func(h *house) string {
+			url := fmt.Sprintf("%s://127.0.0.1:%d", scheme, h.port())
+			h.send(file, fmt.Sprintf(output, url))
+			return url
+		}
+	}
+	served := func(file, path string) func(*house) string {
+		return func(h *house) string {
+			url, requests := streamer(h.t, file)
+			h.t.Cleanup(func() {
+				if n := requests.Load(); n != 1 {
+					h.t.Errorf("%d requests for a URL that may work only once", n)
+				}
+			})
+			return url + path
+		}
+	}
+	for name, x := range map[string]struct {
+		source func(*house) string
+		want   string // in the command of the FFmpeg that reads; "": there is none
+	}{
+		"UDP":                           {sent(usual, "udp", "-f mpegts %s"), ""},
+		"RTP":                           {sent(usual, "rtp", "-f rtp_mpegts -rtp_muxer_options rtpflags=skip_rtcp %s"), ""},
+		"HTTP under the name of a film": {served(usual, "/live.mpg"), ""},
+		"HEVC and LATM":                 {served(clip(t, "a.ts", usualClip+" -c:v libx265 -x265-params log-level=error -mpegts_flags latm"), "/play.php"), ""},
+		"SRT":                           {sent(usual, "srt", "-f mpegts %s?mode=listener"), "-f data"},
+		"FLV":                           {served(clip(t, "a.flv", usualClip+" -flvflags no_duration_filesize"), "/"), "pipe:0"},
+		"Opus":                          {sent(clip(t, "a.ts", usualClip+" -c:a libopus"), "udp", "-f mpegts %s"), "-c:a:0 aac"},
+		"AAC of a rare layout":          {sent(clip(t, "a.ts", usualClip+" -channel_layout 2.1"), "udp", "-f mpegts %s"), "-c:a:0 aac"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			source := &house{t: t}
+			url := x.source(source) // before the house, so that it ends after that
+			h := newHouse(t)
+			c := h.channel(url, "copy")
+			c.Stall = time.Hour
+			h.set(c)
+			m := h.publishes("90p", 1)
+			if got := h.decodes("90p", m.Segments[0]); !strings.Contains(got, ",160,90,") {
+				t.Errorf("video: %s", got)
+			}
+			if got := h.decodes("audio", h.publishes("audio", 0).Segments[0]); !strings.HasPrefix(got, "aac,") {
+				t.Errorf("audio: %s", got)
+			}
+			s := h.shows("on air", 0)
+			if command := strings.Join(s.Command, " "); (command == "") != (x.want == "") || !strings.Contains(command, x.want) || s.Inputs[0].Health.Packets == 0 {
+				t.Errorf("%+v", s)
+			}
+		})
+	}
+}
+
+// Two channels are programmes of one multiplex, on a port that only one socket can have. A third names a programme that is
+// not there: its status says so, and the others notice nothing.
+func TestAMultiplexIsReceivedOnce(t *testing.T) {
+	t.Parallel()
+	const programs = "-program program_num=1:st=0:st=1 -program program_num=2:st=2:st=3"
+	h := newHouse(t)
+	url := fmt.Sprint("udp://127.0.0.1:", h.port())
+	h.send(clip(t, "a.ts", usualClip+" -map 0 -map 1 -map 0 -map 1 -s:v:1 128x72"), programs+" -f mpegts "+url)
+	var channels []Channel
+	for name, query := range map[string]string{"first": "", "c": "?program=2", "missing": "?program=9"} {
+		c := h.channel(url+query, "copy")
+		c.Name, c.Stall = name, time.Hour
+		channels = append(channels, c)
+	}
+	h.set(channels...)
+	h.until("the missing programme is named", func() bool {
+		s, _ := h.e.Status("missing")
+		return s.Restarts > 1 && s.Error == "programme 9 is not in the multiplex, which has [1 2] (program=)"
+	})
+	m := h.publishes("72p", 2)
+	first, _ := h.e.Status("first")
+	second, _ := h.e.Status("c")
+	if status, _ := h.get("/live/first/90p/index.m3u8"); status != 200 || first.Restarts+second.Restarts > 0 || bytes.Contains(m.Append(nil), []byte("DISCONTINUITY\n")) {
+		t.Errorf("%d, %+v, %+v", status, first, second)
+	}
+}
+
+// What an operator has entered is no stream. The status says what it is.
+func TestWhatIsNoStreamIsNamed(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, map[string]string{"/a.m3u8": "\n<!DOCTYPE html><p>Sign in", "/b.m3u8": "#EXTM3U\n#EXTINF:-1 tvg-id=\"one\",One\nhttp://127.0.0.1/1.ts\n"}[r.URL.Path])
+	}))
+	t.Cleanup(server.Close)
+	address := fmt.Sprint("127.0.0.1:", h.port())
+	conn, err := net.Dial("udp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	h.set(h.channel(fmt.Sprintf("udp://%s %s/a.m3u8 %[2]s/b.m3u8 %[2]s/c.ts", address, server.URL), "copy"))
+	for i, want := range []string{"sends no MPEG-TS", "sends a web page", "weir channel import", "sends nothing"} {
+		h.until("an error says "+want, func() bool {
+			_, _ = conn.Write(bytes.Repeat([]byte("garbage "), 100)) // refused while the input rests
+			s, _ := h.e.Status("c")
+			return strings.Contains(s.Inputs[i].Error, want)
+		})
+	}
+}
+
+// An advertisement has another size, other PIDs and other timestamps. Viewers get each frame once, and a discontinuity at
+// each end of it, whether the video is copied or encoded.
+func TestAnAdvertisementCostsNoContent(t *testing.T) {
+	t.Parallel()
+	var stream []byte
+	for _, part := range []string{"-t 5", "-t 3 -s 128x90 -mpegts_start_pid 600 -output_ts_offset 900", "-t 40"} {
+		p, err := os.ReadFile(clip(t, "a.ts", usualClip+" "+part))
+		if err != nil {
+			t.Fatal(err)
+		}
+		stream = append(stream, p...)
+	}
+	file := t.TempDir() + "/all.ts"
+	if err := os.WriteFile(file, stream, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, ladder := range []string{"copy", "90p"} {
+		t.Run(ladder, func(t *testing.T) {
+			t.Parallel()
+			url, _ := streamer(t, file)
+			h := newHouse(t)
+			c := h.channel(url, ladder)
+			c.Stall = time.Hour
+			h.set(c)
+			var lengths []time.Duration
+			h.until("the programme is back", func() bool {
+				lengths = []time.Duration{0}
+				if m := h.media("90p"); m != nil {
+					for i, s := range m.Segments {
+						if s.Discontinuity && i > 0 {
+							lengths = append(lengths, 0)
+						}
+						lengths[len(lengths)-1] += s.Duration
+					}
+				}
+				return len(lengths) > 2
+			})
+			gap := slices.ContainsFunc(slices.Concat(h.media("90p").Segments, h.media("audio").Segments), func(s playlist.Segment) bool { return s.Gap })
+			if s := h.shows("on air", 0); lengths[0] != 5*time.Second || lengths[1] != 3*time.Second || gap || s.Restarts > 0 || s.Inputs[0].Repairs.Changes != 2 {
+				t.Errorf("%v between discontinuities; gaps: %v; %+v", lengths, gap, s)
+			}
+		})
+	}
+}
