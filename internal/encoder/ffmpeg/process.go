@@ -281,7 +281,7 @@ func mostSpecific(said []string) string {
 	const unknown = "Input/output error"
 	for i := len(said) - 1; i >= 0 && strings.HasSuffix(said[len(said)-1], unknown); i-- {
 		switch line := said[i]; {
-		case strings.Contains(line, "Failed to resolve hostname"), strings.HasPrefix(line, refused):
+		case strings.Contains(line, "Failed to resolve hostname"), strings.HasPrefix(line, refused), strings.HasPrefix(line, "tls: ") && strings.Contains(line, "certificate"):
 			return line
 		case strings.HasPrefix(line, "srt: Connection to ") && (i == 0 || !strings.HasPrefix(said[i-1], refused)):
 			return strings.TrimSuffix(line, unknown) + "no response (is the port right, and does a firewall let UDP through?)"

@@ -10,11 +10,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"weir/bench/tier"
+	"weir/internal/encoder/ffmpeg"
 )
 
 func serveHTTP(t *testing.T, h http.HandlerFunc) (host string) {
@@ -116,9 +116,12 @@ func TestWeirAndFFmpegAgreeOnOptions(t *testing.T) {
 		if got := fetched(t, text); !strings.Contains(got, want) {
 			t.Errorf("%s: %q", text, got)
 		}
-		out, err := exec.CommandContext(t.Context(), "ffmpeg", append(parsed(t, text).source, "-v", "error", "-nostdin", "-f", "null", "-")...).CombinedOutput()
-		if (err == nil) != (more == "") {
-			t.Errorf("%s: FFmpeg: %v %s", text, err, out)
+		p, err := ffmpeg.Start(ffmpeg.Options{Program: "ffmpeg", Args: append(parsed(t, text).source, "-loglevel", "level+info", "-nostdin", "-f", "null", "-")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := p.Wait(); (err == nil) != (more == "") || err != nil && !strings.Contains(err.Error(), "certificate") {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }
