@@ -252,7 +252,9 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 			if write(rest[0].data, rest[0].samples); a.latest != rest[0].config {
 				a.latest, a.silence = rest[0].config, nil
 			}
-			a.sounded = true
+			if !a.sounded { // what came before only aligned the track
+				filled, dropped, a.sounded = 0, 0, true
+			}
 		case drop:
 			dropped += length
 		}
