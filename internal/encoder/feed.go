@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -52,8 +51,7 @@ type feed struct {
 	found     input.Listing    // what FFmpeg listed last
 	finite    bool             // the source is a file, whatever its URL says
 	played    bool             // an HLS source that FFmpeg reads was live, or read to its end
-	client    *http.Client     // of an input by HTTP
-	hls       *hlsinput.Source // likewise; it knows where to continue
+	hls       *hlsinput.Source // of an input by HTTP; it knows where to continue
 	kept      *session         // the publisher that the next reading continues with
 
 	mu            sync.Mutex
@@ -102,7 +100,7 @@ func (f *feed) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if reopened = errors.Is(err, errStreamsChanged) && !reopened; reopened {
+		if reopened = errors.Is(err, errStreamsChanged) && !reopened; reopened || errors.Is(err, errRecode) {
 			continue
 		}
 		if isSourceChange(err) && time.Since(began) > time.Second {

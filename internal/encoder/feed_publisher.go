@@ -75,7 +75,7 @@ func (f *feed) readPublisher(ctx context.Context) error {
 	f.kept = nil
 	defer context.AfterFunc(ctx, s.end)() // only its disconnection ends a read from a stalled publisher
 	err := f.read(ctx, s)
-	if s.failure == nil && (errors.Is(err, errStreamsChanged) || errors.Is(err, errStalled) || isSourceChange(err)) {
+	if s.failure == nil && (errors.Is(err, errStreamsChanged) || errors.Is(err, errRecode) || errors.Is(err, errStalled) || isSourceChange(err)) {
 		f.kept = s // the publisher stays connected
 	} else {
 		s.end()

@@ -21,6 +21,7 @@ const openTimeout = 15 * time.Second
 // The reasons for which weir ends a reading although the source may continue.
 var (
 	errStreamsChanged = errors.New("the source's streams have changed")
+	errRecode         = errors.New("the source has a track that FFmpeg has to convert")
 	errStalled        = errors.New("timed out waiting for a frame")
 	errAudioReturned  = errors.New("an audio track of the source has started")
 	// The source may have changed in a way that only a decoder notices.
@@ -68,7 +69,7 @@ func (f *feed) read(ctx context.Context, from *session) error {
 	switch _, explains := errors.AsType[problem](err); {
 	case errors.Is(cmp.Or(cause, err), transmux.ErrConvert) && !f.found.Recode:
 		f.found = input.Listing{Recode: true}
-		return errStreamsChanged
+		return errRecode
 	case errors.Is(err, errStreamsChanged), explains && errors.Is(cause, errStalled):
 		return err
 	}

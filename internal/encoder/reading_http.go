@@ -22,26 +22,25 @@ const sniffLength = 1 << 10
 func (r *reading) readHTTP(ctx context.Context) error {
 	f := r.feed
 	if f.hls == nil {
-		f.client = r.in.Client()
-		f.hls = &hlsinput.Source{Client: f.client, Address: r.in.Address(), Health: &f.health, Warn: func(err error) {
+		f.hls = &hlsinput.Source{Address: r.in.Address(), Health: &f.health, Warn: func(err error) {
 			f.warn("a part of the input cannot be read: it continues without", f.in.Explain(err).Error())
 		}}
 	}
-	defer f.client.CloseIdleConnections() // a provider may count them
+	client := r.in.Client()
+	f.hls.Client = client
+	defer client.CloseIdleConnections() // a provider may count them
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.in.URL(), nil)
 	if err != nil {
 		return r.in.Explain(err)
 	}
-	resp, err := f.client.Do(req)
-	if err != nil && strings.Contains(err.Error(), "malformed") { // SHOUTcast answers ICY 200 OK
-		return r.readByFFmpeg(ctx, nil)
-	} else if err != nil {
+	resp, err := client.Do(req)
+	if err != nil {
 		return r.in.Explain(err)
 	}
 	defer resp.Body.Close()
 	leave := func() error {
 		_ = resp.Body.Close()
-		f.client.CloseIdleConnections()
+		client.CloseIdleConnections()
 		return r.readByFFmpeg(ctx, nil)
 	}
 	switch digest := strings.Contains(strings.ToLower(strings.Join(resp.Header.Values("WWW-Authenticate"), " ")), "digest"); {

@@ -39,7 +39,7 @@ func TestLoopsLoseNoPicture(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			how := in.Read(nil, 200*time.Millisecond)
+			how := in.Read(&Listing{}, 200*time.Millisecond)
 			cmd := exec.CommandContext(t.Context(), "ffmpeg", how.Args...)
 			out, err := cmd.StdoutPipe()
 			if err != nil {
@@ -100,7 +100,7 @@ func TestOnlyTransportStreamsAreRepeatedByWeir(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := in.Read(nil, time.Second).Repeat; got != strings.ReplaceAll(want, "DIR", dir) {
+		if got := in.Read(&Listing{}, time.Second).Repeat; got != strings.ReplaceAll(want, "DIR", dir) {
 			t.Errorf("%s: weir repeats %q, want %q", text, got, want)
 		}
 	}
