@@ -266,7 +266,7 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	f.mayCopy(c.Segment) // deciding now saves restarting the run
 	r := &run{index: index, feed: f, follower: x, ended: make(chan struct{}), began: time.Now()}
 	settings := c.settings(c.card.tools(c.env.tools, r), &f.in)
-	settings.Published = c.published
+	settings.Published, settings.Skip = c.published, x.leadIn // the run before has shown the video up to a splice
 	if late := seen.Sub(x.startDate()); late > c.overlap() && late < maxGOP {
 		settings.Skip = late
 	}
