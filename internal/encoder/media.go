@@ -46,7 +46,8 @@ func describe(h *fragment.Header, first []fragment.Chunk, uncopied string) *ladd
 			p.Captions = slices.ContainsFunc(first, func(c fragment.Chunk) bool { return c.Track == i && c.HasCaptions() })
 			m.Picture = p
 		case cmaf.Audio:
-			m.Sounds = append(m.Sounds, ladder.Sound{Language: t.Language, Codec: t.Codec, Channels: t.Channels, Role: t.Role})
+			late := len(first) > 0 && float64(t.Shift) > (first[0].Start.Seconds()+0.2)*float64(t.Timescale) // by a file's edit list
+			m.Sounds = append(m.Sounds, ladder.Sound{Language: t.Language, Codec: t.Codec, Channels: t.Channels, Role: t.Role, Late: late})
 		}
 	}
 	return m

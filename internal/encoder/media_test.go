@@ -225,3 +225,14 @@ func TestEncodedRenditionsKeepTheTimesOfACopiedOne(t *testing.T) {
 		t.Errorf("key frames %v and %v, at\n%v\n%v", copiedKeys, encodedKeys, copied, encoded)
 	}
 }
+
+// The audio of a file starts 2.5 s after its video. Viewers get silence until then, and audio segments from the first on.
+func TestAudioThatStartsLateIsPadded(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	h.set(h.channel(clip(t, "a.mkv", "V -itsoffset 2.5 A -t 30 -c:v libx264 -preset ultrafast -g 25 -c:a aac"), "90p"))
+	video, audio := h.publishes("90p", 1).Segments[0], h.publishes("audio", 0).Segments[0]
+	if audio.Gap || audio.ProgramDateTime.Sub(video.ProgramDateTime).Abs() > 100*time.Millisecond || (audio.Duration-video.Duration).Abs() > 200*time.Millisecond {
+		t.Errorf("the first segments are %+v and %+v", video, audio)
+	}
+}

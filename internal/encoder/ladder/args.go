@@ -203,8 +203,13 @@ func (p *plan) soundEncoder(n int, t *Track) []string {
 	if t.Codec == aac {
 		args = append(args, fmt.Sprint("-ac:a:", n), "2")
 	}
-	// No first_pts: FFmpeg applies it again whenever it sets the resampler up anew, and pads from the channel's start.
-	return append(args, fmt.Sprint("-filter:a:", n), "aresample=async=1000:min_hard_comp=0.03")
+	// FFmpeg applies first_pts again whenever it sets the resampler up anew, and then pads from the channel's start. So
+	// only a track that needs it gets it, with a resampler that is set up for corrections from the start.
+	resample := "aresample=async=1000:min_hard_comp=0.03"
+	if !p.silence && p.m.Sounds[t.Source].Late {
+		resample += ":first_pts=0:flags=res"
+	}
+	return append(args, fmt.Sprint("-filter:a:", n), resample)
 }
 
 // rational writes a frame rate as FFmpeg reads it without a loss.

@@ -90,6 +90,7 @@ type Sound struct {
 	Language, Codec string
 	Channels        int
 	Role            cmaf.Role
+	Late            bool // it starts after the video, as in some files
 	Apart           bool // it is not another track of its language and role in a second codec
 }
 

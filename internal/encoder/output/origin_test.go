@@ -46,7 +46,7 @@ func record(t *testing.T, copied bool, rate float64, source string) *recording {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := ladder.New(&l, &ladder.Media{Picture: &ladder.Picture{Width: 320, Height: 180, FrameRate: rate, Codec: "avc1.42c00d", Interlaced: !copied}, Sounds: []ladder.Sound{{Codec: "mp4a.40.2", Channels: 1, Language: "en"}}},
+	plan, err := ladder.New(&l, &ladder.Media{Picture: &ladder.Picture{Width: 320, Height: 180, FrameRate: rate, Codec: "avc1.42c00d", Interlaced: !copied}, Sounds: []ladder.Sound{{Codec: "mp4a.40.2", Channels: 1, Language: "en", Late: true}}},
 		&ladder.Settings{Codec: "h264", Preset: "ultrafast", Segment: 2 * time.Second, Chunk: 167 * time.Millisecond, Tools: &ffmpeg.Tools{}})
 	if err != nil {
 		t.Fatal(err)
