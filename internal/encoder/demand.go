@@ -287,6 +287,8 @@ func (e *Encoder) Await(ctx context.Context, channel string, ahead bool) (time.D
 		}
 		select {
 		case <-time.After(20 * time.Millisecond):
+		case <-e.stopped: // the viewer must not delay a restart
+			return now.Sub(came), ErrOpening
 		case <-ctx.Done():
 			return now.Sub(came), context.Cause(ctx)
 		}

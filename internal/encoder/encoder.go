@@ -66,6 +66,7 @@ type Encoder struct {
 	env  *env
 
 	onDemand atomic.Pointer[map[string]*channel] // for viewers' requests; Set replaces it
+	stopped  chan struct{}                       // closed when Run's context is done
 
 	mu       sync.Mutex
 	ctx      context.Context // nil before Run, and after it
@@ -90,7 +91,7 @@ func New(o Options) (*Encoder, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}}
+	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
 	e.onDemand.Store(&map[string]*channel{})
 	return e, nil
 }
@@ -104,6 +105,7 @@ func (e *Encoder) Run(ctx context.Context) error {
 	}
 	e.mu.Unlock()
 	<-ctx.Done()
+	close(e.stopped)
 	e.mu.Lock()
 	e.ctx = nil
 	e.mu.Unlock()
