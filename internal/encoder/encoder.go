@@ -1,4 +1,4 @@
-// Package encoder runs channels: it supervises the FFmpeg processes that read and encode their inputs, fails over
+// Package encoder runs channels: it reads their inputs, supervises the FFmpeg processes that encode them, fails over
 // between inputs, and publishes the result.
 //
 // It promises that a channel continues as long as one of its inputs does, that no channel is disturbed by another one
@@ -16,11 +16,13 @@
 //   - A demand tracks the viewers of an on-demand channel, whose loop runs only while it has some.
 //   - A lease lets a source connect to a host that allows only so many connections.
 //   - A feed keeps an input open. It starts one reading after another, and buffers the latest GOPs.
-//   - A reading is one FFmpeg that remuxes the input to fragmented MP4. For RTMP and SRT pushes it reads a session.
-//   - A follower is one consumer's queue of a feed's chunks. It starts at a key frame and ends with the reading.
-//   - A run publishes a follower's chunks, copied or encoded by a second FFmpeg. A channel has one run on air, and
+//   - A reading is one connection to the input, or a publisher's session, as chunks of fragmented MP4. Package transmux
+//     makes them of a live source, which an FFmpeg first turns into MPEG-TS if weir does not speak its protocol.
+//   - A follower is one consumer's queue of a feed's chunks. It starts at a key frame and ends with the reading,
+//     or where the source changes its format.
+//   - A run publishes a follower's chunks, copied or encoded by FFmpeg. A channel has one run on air, and
 //     prepares a second one during a failover.
-//   - A detector has a third FFmpeg check a follower's chunks for black, frozen and silent media.
+//   - A detector has another FFmpeg check a follower's chunks for black, frozen and silent media.
 //
 // Media time is a [time.Duration] on a stream's own timeline, and a date is wall-clock time; a clock converts the one
 // to the other. Locks are taken in the order Encoder, channel, feed or run, follower.
