@@ -263,7 +263,7 @@ func (pub *publication) closeSegment(f *feed, now time.Time) {
 	u.Complete(f.init.Probe.Init)
 	r.updateFrameRate(u.FrameRate)
 	key := leadingKeyFrame(u)
-	u.KeyFrames = u.KeyFrames[:min(1, len(u.KeyFrames)):min(1, len(u.KeyFrames))]
+	u.KeyFrames, u.AudioCuts = u.KeyFrames[:min(1, len(u.KeyFrames)):min(1, len(u.KeyFrames))], nil
 	seg := &live.Segment{Epoch: open.Epoch, Duration: live.Total(r.parts), Init: open.Init, Upload: u, KeyFrame: key, Start: open.Start, Timed: open.Timed, Parts: r.parts, Tags: open.Tags}
 	r.open, r.parts = nil, nil
 	r.appendSegment(seg, now)

@@ -376,7 +376,7 @@ func (pub *publication) publishSegment(r *rendition, s *sequence.Step, now time.
 	}
 	pub.store.Retain(u)
 	key := leadingKeyFrame(u)
-	u.KeyFrames = slices.Clone(u.KeyFrames[:min(1, len(u.KeyFrames))]) // only the first is used from here on
+	u.KeyFrames, u.AudioCuts = slices.Clone(u.KeyFrames[:min(1, len(u.KeyFrames))]), nil // only the first is used from here on
 	r.appendSegment(&live.Segment{Duration: dur, Init: init, Upload: u, KeyFrame: key, Start: m.start, Timed: m.timed, Parts: parts, Tags: r.sharedTags(pub.viewerTags(s))}, now)
 	r.recordSkew(s.Clock)
 	r.measure(u.Buffer.Size(), key.Length, dur, now)

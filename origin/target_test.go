@@ -244,6 +244,28 @@ func TestAudioIsGatheredLikeItsVideo(t *testing.T) {
 	}
 }
 
+// The video of a source stalls while its audio goes on, which makes one long segment of audio. That is split between
+// its chunks, and the target duration stays.
+func TestALongSegmentOfAudioIsSplit(t *testing.T) {
+	dir := ffmpeg(t, "-f", "lavfi", "-i", "sine=sample_rate=48000:duration=5", "-c:a", "aac", "-frag_duration", "200000", "-movflags", "empty_moov+default_base_moof", "a.mp4")
+	init, chunks := fragments(t, read(t, dir, "a.mp4"))
+	underClock(t, Options{Defaults: Channel{TargetDuration: 2 * time.Second, NoParts: true}}, func(r *rig) {
+		r.put("init.mp4", init)
+		r.put("x0.m4s", strings.Join(chunks, ""))
+		r.put("index.m3u8", list(0, "map=init.mp4", "x0.m4s:5.02"))
+		m, all := r.media("main"), ""
+		for _, s := range m.Segments {
+			all += r.get("/live/c/main/" + s.URI).body
+		}
+		if m.TargetDuration != 2 || len(m.Segments) != 3 || discontinuities(m) != 0 || all != strings.Join(chunks, "") {
+			t.Error(r.get("/live/c/main/index.m3u8").body)
+		}
+		if status := r.get("/live/c/main/iframes.m3u8").status; status != 404 {
+			t.Errorf("the I-frame playlist of audio is %d", status)
+		}
+	})
+}
+
 // The last words of an encoder wait for nobody.
 func TestWhatIsGatheredIsPublishedAtTheEnd(t *testing.T) {
 	inBoth(t, Options{Defaults: Channel{EndWithEncoder: true}}, func(s *show, e *encoder) {

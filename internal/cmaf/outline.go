@@ -35,6 +35,7 @@ type Segment struct {
 	Independent bool
 	FrameRate   float64 // in frames a second, not rounded; 0: not told, or no video
 	Keys        []KeyFrame
+	AudioCuts   []KeyFrame // where fragments of audio alone can be cut: at each chunk
 	Sound       Sound
 }
 
@@ -109,6 +110,8 @@ func (o *Outline) Segment(init *Init) Segment {
 			}
 			if ok && t.Independent && lead.Kind == Video {
 				s.Keys = append(s.Keys, c.key(x, init, at))
+			} else if ok && lead.Kind == Audio {
+				s.AudioCuts = append(s.AudioCuts, KeyFrame{Cut: c.start, At: at})
 			}
 			last = t
 			samples += uint64(t.Samples)

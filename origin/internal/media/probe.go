@@ -76,6 +76,7 @@ type Probe struct {
 	Independent   bool    // a decoder can start with this segment
 	FrameRate     float64 // frames per second; 0: fragments do not tell
 	KeyFrames     []cmaf.KeyFrame
+	AudioCuts     []cmaf.KeyFrame // as in [cmaf.Segment]
 	Sound         Sound
 	Outline       *cmaf.Outline // of fragments, until Complete is called
 	Captions      *Captions     // of WebVTT; nil: they cannot be read
@@ -111,7 +112,7 @@ func (p *Probe) Complete(init *cmaf.Init) {
 
 func (p *Probe) setSegment(s cmaf.Segment) {
 	p.Start, p.End, p.Timed, p.Independent, p.FrameRate, p.KeyFrames = s.Start, s.End, s.Timed, s.Independent, s.FrameRate, s.Keys
-	p.Sound = s.Sound
+	p.Sound, p.AudioCuts = s.Sound, s.AudioCuts
 }
 
 // Inspect probes a complete payload without copying its media.

@@ -129,7 +129,7 @@ func (m *Remuxer) Split(s *sequence.Step, target int) []sequence.Step {
 	if s.Init != nil && u.Format == media.FMP4 {
 		u.Complete(s.Init.Probe.Init)
 	}
-	cuts := planCuts(u.KeyFrames, u.Start, s.Duration, target)
+	cuts := planCuts(slices.Concat(u.KeyFrames, u.AudioCuts), u.Start, s.Duration, target)
 	if !u.Timed || s.Tags.Encrypted() || cuts == nil {
 		return nil
 	}
