@@ -21,14 +21,15 @@ type audioTrack struct {
 	begun         bool
 	era           int
 	offset        int64 // the timeline's in that era
-	bias          int64 // its own beyond that: it has another clock than the leading track
+	bias, former  int64 // its own beyond that, if it has another clock than the leading track; and the one before
+	corrected     int64 // what is added to its timestamps for drift
 	stamp         int64 // media time of the last frame that had a timestamp
 	since, perSec int64 // samples since then, and their rate
-	skew          int64 // how far it arrived behind the leading track then
-	drift         drift // against the video
-	pcrDrift      drift // against the programme's clock
+	skew          int64 // how far it usually arrives behind the leading track
+	led, alone    int64 // the leading track's newest time, and how much of this one has come since
+	drift         drift // against the programme's clock
+	videoDrift    drift
 	wallDrift     drift
-	corrected     int64 // how much of the bias is for drift
 
 	// What is written.
 	config  *audio.Config // in the header; nil: the track is in none
@@ -70,6 +71,10 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 	if lost {
 		a.splitter.Reset()
 	}
+	if a.led != m.timeline.newest {
+		a.led, a.alone = m.timeline.newest, 0
+	}
+	stalls := a.alone > 2*m.timeline.usual() // the video does, which says nothing about clocks
 	leads := m.video == nil && m.audio[0] == a
 	err := a.splitter.Write(u.Data, func(p audio.Piece) {
 		if p.Samples == 0 {
@@ -82,7 +87,7 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 			a.stamp, a.since, a.perSec = a.next(), 0, rate
 		}
 		placed := false
-		if timestamp, ok := m.timestampOf(u, !a.begun || lost); ok && p.First {
+		if timestamp, ok := m.timestampOf(u, (!a.begun || lost) && (m.video == nil || m.timeline.begun)); ok && p.First {
 			m.timeline.anchor(timestamp, m.opts.Anchored)
 			if placed = leads; leads {
 				m.push(frame{at: m.lead(timestamp), key: true})
@@ -93,19 +98,19 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 			return
 		}
 		if leads && !placed {
-			m.push(frame{at: m.lead(a.next() - a.offset - a.bias), key: true})
+			m.push(frame{at: m.lead(a.next() - a.offset - a.bias - a.corrected), key: true})
 		}
 		if len(a.queue) == maxQueued {
 			a.queue = slices.Delete(a.queue, 0, maxQueued/4)
 		}
 		a.queue = append(a.queue, audioFrame{at: a.next(), samples: int64(p.Samples), config: p.Config, data: slices.Clone(p.Data), lost: lost})
 		a.since += int64(p.Samples)
-		a.missing, lost = 0, false
+		a.missing, a.alone, lost = 0, a.alone+int64(p.Samples)*second/a.perSec, false
 	})
 	if err != nil {
 		m.err = fmt.Errorf("%w: %w", ErrConvert, err)
 	}
-	if m.opts.RealTime && a.begun && m.video != nil && m.timeline.begun && a.era == m.timeline.era {
+	if m.opts.RealTime && a.begun && m.video != nil && m.timeline.begun && a.era == m.timeline.era && !stalls {
 		a.followDrift(m, u)
 	}
 }
@@ -114,72 +119,77 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 // track do so up to a second before the other's, and sometimes only one jumps. So the track continues by itself until
 // the leading track's new offset fits it.
 func (a *audioTrack) place(t *timeline, timestamp int64) {
-	next, own := a.next(), t.time(timestamp, a.offset+a.bias)
-	misfit := func(at int64) int64 { return abs(t.newest - at - a.skew) }
-	fits := func(at int64) bool { return misfit(at) < 2*second }
-	// The same offset as the leading track's is right for a source that has restarted, and the same jump after an outage.
-	bias := int64(0)
-	if misfit(t.time(timestamp, t.offset+a.bias)) < misfit(t.time(timestamp, t.offset)) && a.bias == a.corrected {
-		bias = a.bias
-	}
-	shared := t.time(timestamp, t.offset+bias)
+	next, own := a.next(), t.time(timestamp+a.corrected, a.offset+a.bias)
+	shared := t.time(timestamp+a.corrected, t.offset)
+	fits := func(at int64) bool { return abs(t.newest-at-a.skew) < 2*second }
+	// A source that has restarted has lost its drift too. After an outage, a track with its own clock keeps its distance.
+	biases := []int64{0, -a.corrected, a.former, a.bias}
+	i := slices.IndexFunc(biases, func(bias int64) bool { return fits(t.time(shared, bias)) })
 	continues := abs(own-next) < second/2
 	switch behind := a.era != t.era; {
-	case !a.begun && misfit(shared) <= maxSkew, a.begun && behind && (!continues || own >= t.eraStart) && fits(shared):
-		a.adopt(t, bias)
+	case !a.begun && abs(t.newest-shared) <= maxSkew:
+		a.adopt(t, 0)
 	case !a.begun:
 		a.adopt(t, t.newest-shared)
-	case continues && behind && own >= t.eraStart: // only the leading track has jumped
-		a.adopt(t, own-shared+bias)
-	case continues, fits(own) && own > next-maxBack: // frames may have been lost
-	case fits(shared) && shared > next-maxBack: // it was off for a moment
-		a.adopt(t, bias)
+	case continues && (!behind || own < t.eraStart):
+	case !behind && fits(own) && own > next-maxBack: // frames were lost
+	case i >= 0 && (behind || t.time(shared, biases[i]) > next-maxBack):
+		if i == 1 {
+			biases[i], a.corrected, a.drift, a.videoDrift = 0, 0, drift{}, drift{}
+		}
+		a.adopt(t, biases[i])
+	case continues, fits(own) && own > next-maxBack: // only the leading track has jumped
+		a.adopt(t, own-shared)
 	default:
-		a.adopt(t, max(next, t.newest-a.skew-second/2)-shared+bias)
+		a.adopt(t, max(next, t.newest-a.skew-second/2)-shared)
 	}
-	a.begun, a.stamp, a.since = true, t.time(timestamp, a.offset+a.bias), 0
-	a.skew = t.newest - a.stamp
-	for n := len(a.queue); n > 0 && a.queue[n-1].at >= a.stamp+second/2; n-- { // those were placed too late
+	a.stamp, a.since = t.time(timestamp+a.corrected, a.offset+a.bias), 0
+	if skew := t.newest - a.stamp; !a.begun {
+		a.begun, a.skew = true, skew
+	} else if a.alone == 0 { // or else the video stalls
+		a.skew += max(-second/10, min(second/10, skew-a.skew))
+	}
+	overlap := int64(second / 2) // which timestamps that jitter stay below
+	if a.stamp != own {
+		overlap = 0
+	}
+	for n := len(a.queue); n > 0 && a.queue[n-1].at >= a.stamp+overlap; n-- { // those were placed too late
 		a.queue = a.queue[:n-1]
 	}
 }
 
+// adopt gives the track the timeline's offset, and a bias of its own.
 func (a *audioTrack) adopt(t *timeline, bias int64) {
-	if bias != a.bias {
-		a.drift, a.pcrDrift, a.corrected = drift{}, drift{}, 0
-	}
 	if a.era != t.era {
 		a.wallDrift = drift{}
 	}
-	a.era, a.offset, a.bias = t.era, t.offset, bias
+	a.drift.jump()
+	a.videoDrift.jump()
+	a.era, a.offset, a.bias, a.former = t.era, t.offset, bias, a.bias
 }
 
-// followDrift corrects the track's clock if it drifts against the video and the programme's clock alike. Against one
-// of them it also seems to where a multiplexer has too little room.
+// followDrift corrects the track's clock if it drifts against the programme's clock and the video alike. The first has
+// the say, since a multiplexer sends video ahead by a varying time. But it may be wrong itself.
 func (a *audioTrack) followDrift(m *Muxer, u *mpegts.Unit) {
-	t, own := &m.timeline, a.next()-a.corrected
-	a.wallDrift.observe(m.wall(u), m.wall(u)-own)
-	pcr := t.newest
-	if u.PCR >= 0 {
-		pcr = t.time(u.PCR, t.offset)
+	t, now, own := &m.timeline, m.wall(u), a.next()-a.corrected
+	a.wallDrift.observe(now, now-own)
+	a.videoDrift.observe(now, t.newest-own)
+	pcr := t.time(u.PCR, t.offset)
+	if u.PCR < 0 || abs(pcr-t.newest) > maxSkew { // that of some cameras is nonsense
+		pcr = t.newest
 	}
-	a.pcrDrift.observe(t.newest, pcr-own)
-	if !a.drift.observe(t.newest, t.newest-own) {
-		return
+	if a.drift.observe(now, pcr-own) {
+		// The clock may tick only once a frame. Unless audio arrives at all times between, its lag is that uncertain.
+		least := float64(minDrift + max(0, t.usual()-a.drift.spread))
+		// Another clock may be the wrong one, and the video's gets one window more to show that.
+		if m.video.drift.found || a.drift.n <= minWindows || math.Abs(a.videoDrift.lag-a.drift.lag) > 2*second {
+			a.drift.found = false
+		} else if a.drift.judge(math.Abs(a.drift.lag) > least && a.videoDrift.lag/a.drift.lag > 0.5) {
+			m.report(Drifted, 0, "the clock of %v runs %s against the video: weir adds or drops audio frames to keep them together", a, pace(a.drift.slope()))
+		}
 	}
-	least := float64(second/30 + t.usual()) // the lag varies by a frame of each track
-	// A programme's clock that is nonsense, as that of some cameras, has no say.
-	agrees := a.drift.lag*a.pcrDrift.lag > 0 && math.Abs(a.pcrDrift.lag) > least/2 || abs(pcr-t.newest) > maxSkew
-	if a.drift.judge(math.Abs(a.drift.lag) > least && agrees) && !m.video.drift.found {
-		m.report(Drifted, 0, "the clock of %v runs %s against the video: weir adds or drops audio frames to keep them together", a, pace(a.drift.slope()))
-	}
-	correction := a.drift.correction(t.newest)
-	if m.video.drift.found { // it is the video's clock that is wrong
-		correction = 0
-	}
-	a.bias += correction - a.corrected
-	a.stamp += correction - a.corrected
-	a.corrected = correction
+	correction := a.drift.correction(now)
+	a.stamp, a.corrected = a.stamp+correction-a.corrected, correction
 }
 
 // pace says how a clock runs whose lag grows by that share of the time.
@@ -233,7 +243,7 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 	rest := a.queue
 	for {
 		at := a.cursor * second / a.rate()
-		if at+length/2 >= until || len(rest) == 0 && a.next() >= until {
+		if at+length/2 >= until || len(rest) == 0 && a.next() >= until && until-at <= maxJitter {
 			break
 		}
 		verdict := fill
@@ -246,7 +256,9 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 				a.silence = a.latest.Silence()
 			}
 			write(a.silence, int64(a.latest.Samples))
-			filled, a.fixing = filled+length, true
+			if a.fixing = true; a.sounded || a.missing > maxMissing { // silence before a track's first frame repairs nothing
+				filled += length
+			}
 			continue
 		case keep:
 			if write(rest[0].data, rest[0].samples); a.latest != rest[0].config {
@@ -264,10 +276,9 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 	a.report(m, filled, dropped)
 }
 
-// report reports the repairs of a chunk. Silence before a track's first frame repairs nothing.
+// report reports the repairs of a chunk.
 func (a *audioTrack) report(m *Muxer, filled, dropped int64) {
 	switch {
-	case !a.sounded:
 	case filled > 0 && a.missing > maxMissing:
 		m.report(Filled, duration(filled), "%v has stopped: viewers get silence", a)
 	case filled > 0:
@@ -277,6 +288,9 @@ func (a *audioTrack) report(m *Muxer, filled, dropped int64) {
 		m.report(Dropped, duration(dropped), "frames of %v overlap, or come too late: weir drops them", a)
 	}
 }
+
+// maxJitter is how far a frame may be from its timestamp for a moment.
+const maxJitter = second / 10
 
 // A verdict is what becomes of an audio frame.
 type verdict int
@@ -305,7 +319,7 @@ func (a *audioTrack) judge(f *audioFrame, at, length int64) verdict {
 		a.off = 0
 	}
 	a.off += length * early / abs(early)
-	switch a.fixing = a.fixing || f.lost || abs(early) > second/10 || abs(a.off) > second/2; {
+	switch a.fixing = a.fixing || f.lost || abs(early) > maxJitter || abs(a.off) > second/2; {
 	case !a.fixing:
 		return keep
 	case early > 0:

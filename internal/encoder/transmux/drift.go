@@ -1,6 +1,9 @@
 package transmux
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // A drift finds out whether a track's clock runs at another rate than a reference, from how far the track lags behind
 // that as it arrives. The lag of a healthy track wanders too, with the buffers of a multiplexer, and steps when the
@@ -8,70 +11,86 @@ import "math"
 type drift struct {
 	open       bool // a window is
 	began, end int64
-	least      int64 // lag in it: that of the frame with the least delay
+	lags       []int64 // in it; their median counts, since losses and bursts make some of them wild
+	spread     int64   // of those in the last window
+	jumped     bool    // the timestamps have since then
 
-	// The line through the windows so far, by least squares.
-	n, meanX, meanY, xx, xy, yy float64
+	line            // through the windows, without the steps
+	recent  line    // likewise through the last minutes, for a clock that goes wrong later
+	stepped float64 // by how much the lag has stepped at jumps
+	based   bool    // the base is final
 
 	found bool    // the clock is wrong
 	base  float64 // lag at the start
-	lag   float64 // since the start, smoothed
+	lag   float64 // since the start, smoothed, in the middle of the last window
 }
 
 const (
-	driftWindow = 2 * second
-	minWindows  = 8
+	driftWindow   = 2 * second
+	minWindows    = 8
+	recentWindows = 150
+	maxLags       = 512 // in a window
+
+	// minDrift is the least lag that is corrected. Audio is placed to the nearest frame, which adds up to 13 ms for AAC.
+	minDrift = second / 40
 )
 
 // observe records the lag at a time. It returns true when a window has ended.
 func (d *drift) observe(now, lag int64) (ended bool) {
-	switch {
-	case !d.open:
-		d.open, d.began, d.end, d.least = true, now, now+driftWindow, lag
-	case now < d.end:
-		d.least = min(d.least, lag)
-	default:
-		d.add(float64(d.end-d.began), float64(d.least), float64(now+driftWindow-d.end))
-		d.end, d.least, ended = now+driftWindow, lag, true
+	if !d.open {
+		d.open, d.began, d.end = true, now, now+driftWindow
+	}
+	if n := len(d.lags); now >= d.end || n == 0 {
+		if ended = n > 0; ended {
+			slices.Sort(d.lags)
+			d.spread = 2 * (d.lags[n*3/4] - d.lags[n/4])
+			d.add(float64(d.end-driftWindow/2-d.began), float64(d.lags[n/2]))
+		}
+		d.lag += d.slope() * float64(now-d.end) // the windows do not always adjoin
+		d.end, d.lags = now+driftWindow, d.lags[:0]
+	}
+	if len(d.lags) < maxLags {
+		d.lags = append(d.lags, lag)
 	}
 	return ended
 }
 
-func (d *drift) add(x, y, passed float64) {
-	d.n++
-	dx, dy := x-d.meanX, y-d.meanY
-	d.meanX, d.meanY = d.meanX+dx/d.n, d.meanY+dy/d.n
-	d.xx, d.xy, d.yy = d.xx+dx*(x-d.meanX), d.xy+dx*(y-d.meanY), d.yy+dy*(y-d.meanY)
-	if !d.found {
-		d.base, d.lag = d.meanY-d.slope()*d.meanX, d.slope()*x
+// jump says that the timestamps have jumped. The source may have restarted, or another has taken its place.
+func (d *drift) jump() { d.jumped, d.lags = d.n > 0, d.lags[:0] }
+
+// add takes the lag of a window.
+func (d *drift) add(x, y float64) {
+	d.lag += d.slope() * driftWindow
+	if step := y - d.base - d.lag; d.jumped && (math.Abs(step) > second/10 || d.found && math.Abs(step) > minDrift) {
+		if d.stepped += step; d.found { // a wrong clock starts anew with its source
+			d.lag += step
+		} else {
+			d.base += step
+		}
+	}
+	d.jumped = false
+	d.line.add(x, y-d.stepped)
+	if d.recent.add(x, y-d.stepped); d.recent.n == recentWindows {
+		if !d.isStraight() && d.recent.isStraight() && math.Abs(d.recent.slope())*recentWindows*driftWindow > minDrift {
+			d.line = d.recent
+		}
+		d.recent, d.based = line{}, true
+	}
+	if d.found { // a real clock changes its rate with the temperature; one window may be wild
+		limit := second/10 + math.Abs(d.slope())*driftWindow
+		d.lag += max(-limit, min(limit, y-d.base-d.lag)) / 8
 		return
 	}
-	// A real clock changes its rate with the temperature, so the lag follows the windows; slowly, since one may be wild.
-	d.lag += d.slope() * passed
-	limit := second/10 + math.Abs(d.slope())*passed
-	d.lag += max(-limit, min(limit, y-d.base-d.lag)) / 8
-}
-
-// slope returns by how much of the time the lag grows.
-func (d *drift) slope() float64 {
-	if d.xx == 0 {
-		return 0
+	if !d.based {
+		d.base = d.at(0) + d.stepped
 	}
-	return d.xy / d.xx
-}
-
-// straightness returns how much of the lag's variance the line explains. A single step reaches 0.75.
-func (d *drift) straightness() float64 {
-	if d.n < minWindows || d.yy == 0 {
-		return 0
-	}
-	return d.xy * d.xy / (d.xx * d.yy)
+	d.lag = d.at(x) + d.stepped - d.base
 }
 
 // judge decides whether the clock is wrong, given that the lag is large enough to matter. It reports whether that is news.
 func (d *drift) judge(matters bool) (news bool) {
 	was := d.found
-	d.found = matters && d.straightness() > 0.9 || was && d.straightness() > 0.5
+	d.found = matters && d.isStraight() || was && d.straightness() > 0.5
 	return d.found && !was
 }
 
@@ -80,5 +99,35 @@ func (d *drift) correction(now int64) int64 {
 	if !d.found {
 		return 0
 	}
-	return int64(d.lag + d.slope()*float64(now-d.end+driftWindow))
+	return int64(d.lag + d.slope()*float64(now-d.end+driftWindow*3/2))
 }
+
+// A line is the one through some points, by least squares.
+type line struct{ n, meanX, meanY, xx, xy, yy float64 }
+
+func (l *line) add(x, y float64) {
+	l.n++
+	dx, dy := x-l.meanX, y-l.meanY
+	l.meanX, l.meanY = l.meanX+dx/l.n, l.meanY+dy/l.n
+	l.xx, l.xy, l.yy = l.xx+dx*(x-l.meanX), l.xy+dx*(y-l.meanY), l.yy+dy*(y-l.meanY)
+}
+
+func (l *line) slope() float64 {
+	if l.xx == 0 {
+		return 0
+	}
+	return l.xy / l.xx
+}
+
+func (l *line) at(x float64) float64 { return l.meanY + l.slope()*(x-l.meanX) }
+
+// straightness returns how much of the points' variance the line explains. A single step reaches 0.75.
+func (l *line) straightness() float64 {
+	if l.n < minWindows || l.yy == 0 {
+		return 0
+	}
+	return l.xy * l.xy / (l.xx * l.yy)
+}
+
+// isStraight asks more of a few points, which may line up by chance.
+func (l *line) isStraight() bool { return l.straightness() > max(0.9, 1-l.n/400) }
