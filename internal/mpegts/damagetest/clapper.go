@@ -39,7 +39,7 @@ func (c Clapper) Clip(t testing.TB) Clip {
 	video := fmt.Sprintf("testsrc2=s=%s:r=%s,trim=end=%f,drawbox=c=white:t=fill:enable='%s'", cmp.Or(c.Size, "64x36"), cmp.Or(c.FrameRate, "25"), length.Seconds()-0.005, now)
 	audio := fmt.Sprintf("aevalsrc='0.6*%s*sin(6283*t)+0.01*sin(2000*t+90*t*t)':s=%d,atrim=end_sample=%d", now, rate, samples)
 	stream, _ := ffmpeg(t, nil, fmt.Sprintf("-v error -f lavfi -i %s -f lavfi -i %s -threads 1 -c:v libx264 -preset ultrafast -crf 32 -g 24 -sc_threshold 0 -c:a %s -ac %d -b:a %dk "+
-		"-avoid_negative_ts disabled -pes_payload_size 0 -pcr_period 10 -pat_period 0.3 -sdt_period 60 %s -f mpegts -", video, audio, codec, max(1, c.Channels), 32*max(1, c.Channels), c.Options))
+		"-avoid_negative_ts disabled -muxdelay 0.02 -pcr_period 10 -pat_period 0.3 -sdt_period 60 %s -f mpegts -", video, audio, codec, max(1, c.Channels), 32*max(1, c.Channels), c.Options))
 	return Clip{Data: stream, Length: length}
 }
 

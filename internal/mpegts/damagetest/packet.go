@@ -14,7 +14,9 @@ const (
 // Wrap is the time after which timestamps start again at 0.
 const Wrap = wrap * 100000 / 9 * time.Nanosecond
 
-func ticks(d time.Duration) int64 { return int64((9*d + 50*time.Microsecond) / (100 * time.Microsecond)) }
+func ticks(d time.Duration) int64 {
+	return int64((9*d + 50*time.Microsecond) / (100 * time.Microsecond))
+}
 
 func duration(ticks int64) time.Duration { return time.Duration(ticks * 100000 / 9) }
 
