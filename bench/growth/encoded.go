@@ -26,9 +26,9 @@ func copies(ctx context.Context, weir string, size int) ([]figure, error) {
 	both.Go(func() { pushed, errPushed = encode(ctx, weir, size, "") })
 	both.Wait()
 	return []figure{
-		{"processor of weir, of one core", own.weir, "%"}, {"of its FFmpegs", own.readers, "%"},
+		{"processor of weir with its children, of one core", own.weir + own.readers, "%"},
 		{"where FFmpeg pushes instead: of weir", pushed.weir, "%"}, {"of those FFmpegs", pushed.readers, "%"},
-		{"in all, as a share of that", 100 * (own.weir + own.readers) / (pushed.weir + pushed.readers), "%"},
+		{"weir, as a share of those two", 100 * (own.weir + own.readers) / (pushed.weir + pushed.readers), "%"},
 		{"longest wait for a segment of 2 s", own.longest.Seconds(), "s"},
 	}, errors.Join(errOwn, errPushed)
 }
@@ -37,8 +37,8 @@ func copies(ctx context.Context, weir string, size int) ([]figure, error) {
 func ladders(ctx context.Context, weir string, size int) ([]figure, error) {
 	own, err := encode(ctx, weir, size, "720p")
 	return []figure{
-		{"processor of the FFmpeg that encodes, of one core", own.encoders, "%"}, {"of the FFmpeg that reads", own.readers, "%"}, {"of weir", own.weir, "%"},
-		{"weir, as a share of its FFmpegs", 100 * own.weir / (own.readers + own.encoders), "%"},
+		{"processor of the FFmpeg that encodes, of one core", own.encoders, "%"}, {"of weir with its other children", own.weir + own.readers, "%"},
+		{"weir, as a share of that FFmpeg", 100 * (own.weir + own.readers) / own.encoders, "%"},
 		{"longest wait for a segment of 2 s", own.longest.Seconds(), "s"},
 	}, err
 }

@@ -3,10 +3,13 @@ package main
 import (
 	"flag"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/bench/tier"
+	"weir/playlist"
 )
 
 // weir is the binary under test.
@@ -20,6 +23,20 @@ func TestMain(m *testing.M) {
 		weir = path
 		return m.Run()
 	}))
+}
+
+// A server that makes fewer parts or keeps less would look cheaper than it is.
+func TestAServerThatDoesLessWorkIsNotCompared(t *testing.T) {
+	for _, c := range []struct {
+		segments, parts int
+		gap, want       bool
+	}{{14, 7, false, true}, {14, 6, false, true}, {14, 0, false, false}, {14, 10, false, false}, {13, 7, false, false}, {14, 7, true, false}} {
+		segment := playlist.Segment{Duration: 2 * time.Second, Parts: make([]playlist.Part, c.parts), Gap: c.gap}
+		err := (&rival{listed: kept}).check(&playlist.Media{Segments: slices.Repeat([]playlist.Segment{segment}, c.segments)})
+		if (err == nil) != c.want {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
 }
 
 // The tables are made rarely: this test notices a config key or an answer that changed before an

@@ -167,7 +167,7 @@ func (r *rival) check(m *playlist.Media) error {
 	case parts < 6 || parts > 7:
 		return fmt.Errorf("a segment has %d parts, not 6 or 7", parts)
 	case m.Segments[0].Gap:
-		return errors.New("the playlist is not full yet")
+		return errors.New("the playlist is not full yet: the machine may be too busy to send in real time")
 	case (listed - r.listed).Abs() > time.Second:
 		return fmt.Errorf("the playlist lists %v, not %v", listed, r.listed)
 	}
