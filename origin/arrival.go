@@ -163,7 +163,7 @@ type piece struct {
 }
 
 func newPiece(a *arrival, slab *spool.Slab, hint int64) *piece {
-	w, buf := slab.New(hint)
+	w, buf := slab.NewStandby(hint) // many renditions have no viewer, or only some by TLS
 	p := &piece{a: a, w: w, up: &media.Upload{Path: a.storePath, Generation: a.gen, Buffer: buf, Begun: a.begun}}
 	p.lastReceived.Store(a.begun.UnixNano())
 	return p
