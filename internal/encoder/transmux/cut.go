@@ -28,7 +28,7 @@ func (m *Muxer) cut(last bool) bool {
 	}
 	first, end := &span[0], span[len(span)-1].at+span[len(span)-1].duration
 	// Audio changes with the key frame's presentation, give or take a few frames.
-	sight := max(end, first.at+first.delay+second/8)
+	sight := max((first.at+end)/2, first.at+first.delay+second/8)
 	starts := m.header == nil || first.breaks != "" || !first.format.equal(m.format)
 	if !last && len(m.media) < maxHeld && (m.waits(end) || starts && m.waits(sight)) {
 		return false

@@ -74,6 +74,7 @@ type Muxer struct {
 	scratch  []byte       // likewise, of audio
 	anchor   atomic.Pointer[anchor]
 	began    time.Time // when the first unit arrived
+	ahead    int64     // of the last timestamp against the clock
 	untimed  bool      // a unit had no timestamp, which was reported
 	flushing bool
 	err      error
@@ -159,9 +160,13 @@ func (m *Muxer) Unit(u *mpegts.Unit) {
 	if m.err != nil {
 		return
 	}
-	if m.video != nil && u.PID == m.video.pid {
+	video, i := m.video != nil && u.PID == m.video.pid, slices.IndexFunc(m.audio, func(a *audioTrack) bool { return a.stream.PID == u.PID })
+	if u.Timed && (video || i >= 0) {
+		m.ahead = mpegts.Since(u.DTS, m.clock(u))
+	}
+	if video {
 		m.video.add(m, u)
-	} else if i := slices.IndexFunc(m.audio, func(a *audioTrack) bool { return a.stream.PID == u.PID }); i >= 0 {
+	} else if i >= 0 {
 		m.audio[i].add(m, u)
 	}
 	for m.cut(false) {
@@ -228,10 +233,15 @@ func (m *Muxer) timestampOf(u *mpegts.Unit, needed bool) (int64, bool) {
 		m.untimed = true
 		m.report(Drifted, 0, "the source sends frames without timestamps: weir times them by their arrival")
 	}
+	return m.clock(u) + m.ahead, true
+}
+
+// clock returns the programme's clock when a unit began, or else its arrival.
+func (m *Muxer) clock(u *mpegts.Unit) int64 {
 	if u.PCR >= 0 {
-		return u.PCR, true
+		return u.PCR
 	}
-	return m.wall(u), true
+	return m.wall(u)
 }
 
 // wall returns when a unit arrived, in ticks since the first.
