@@ -16,7 +16,7 @@ func TestLongGOPsAreCutBetweenKeyFrames(t *testing.T) {
 	copied := &fragment.Header{Tracks: []cmaf.Single{header.Tracks[0], header.Tracks[2]}}
 	text := Rendition{Name: "text", Kind: cmaf.Text}
 	lists := map[*fragment.Header][]Rendition{header: append(slices.Clone(three), text), copied: {three[0], {Name: "en", Track: 1, Kind: cmaf.Audio}, text}}
-	f := func(name string, h *fragment.Header, exact bool, stall time.Duration, want int, gops ...time.Duration) {
+	f := func(name string, h *fragment.Header, exact bool, want int, gops ...time.Duration) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const chunk = 200 * time.Millisecond
@@ -32,9 +32,6 @@ func TestLongGOPsAreCutBetweenKeyFrames(t *testing.T) {
 						}
 						at += chunk
 					}
-				}
-				for end := at + stall; at < end; at += chunk {
-					write(audio, true)
 				}
 				s.End()
 				synctest.Wait()
@@ -53,11 +50,10 @@ func TestLongGOPsAreCutBetweenKeyFrames(t *testing.T) {
 			})
 		})
 	}
-	f("a copy loses one key frame, then two", copied, false, 0, 2, 2, 2, 4, 2, 6, 2)
-	f("a copy loses every third", copied, false, 0, 2, slices.Repeat([]time.Duration{2, 4}, 30)...)
-	f("a copy with long GOPs loses one", copied, false, 0, 5, 5, 5, 10, 5)
-	f("a copy whose GOPs get long", copied, false, 0, 10, 2, 2, 10, 10, 10)
-	f("a copy whose video stalls", copied, false, 3*time.Second, 2, 2, 2, 2)
-	f("a ladder with a copy on top", header, false, 0, 2, 4, 2, 10, 10, 10, 2)
-	f("a ladder whose encoder misses a key frame", header, true, 0, 2, 2, 4, 2)
+	f("a copy loses one key frame, then two", copied, false, 2, 2, 2, 4, 2, 6, 2)
+	f("a copy loses every third", copied, false, 2, slices.Repeat([]time.Duration{2, 4}, 30)...)
+	f("a copy with long GOPs loses one", copied, false, 5, 5, 5, 10, 5)
+	f("a copy whose GOPs get long", copied, false, 10, 2, 2, 10, 10, 10)
+	f("a ladder with a copy on top", header, false, 2, 4, 2, 10, 10, 10, 2)
+	f("a ladder whose encoder misses a key frame", header, true, 2, 2, 4, 2)
 }

@@ -369,10 +369,9 @@ func (s *Stream) End() {
 
 // end has all renditions end at the same segment.
 func (s *Stream) end() {
-	if s.exact {
-		s.held = nil // a few frames of audio after the last segment would give the video a gap
+	if s.exact { // a few frames of audio after the last segment would give the video a gap
+		s.held = slices.DeleteFunc(s.held, func(c fragment.Chunk) bool { return s.overtakes(&c) })
 	}
-	s.held = slices.DeleteFunc(s.held, func(c fragment.Chunk) bool { return c.End() > s.newest && s.overflows(&c) }) // the video has stalled
 	s.release(true)
 	for track, list := range s.tracks {
 		for s.made[track] < s.committed {
