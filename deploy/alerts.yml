@@ -418,6 +418,15 @@ groups:
           summary: "channel {{ $labels.channel }} is black, frozen or silent, and has no better input"
           action: "weir channel show {{ $labels.channel }} says which. If the programme is meant to be so, raise its black, frozen or silent."
 
+      # One glitch has left the window long before this fires. Broadcasters list audio that they send only at times (pid).
+      - alert: WeirInputDamaged
+        expr: sum by (instance, channel, input) (increase(weir_encoder_input_errors_total{indicator!="pid"}[2m])) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "input {{ $labels.input }} of channel {{ $labels.channel }} keeps losing packets or tables at {{ $labels.instance }}"
+          action: "weir channel show {{ $labels.channel }} has its errors. Check the reception, the sender, and the network from there."
+
       - alert: WeirEncoderDropsFrames
         expr: increase(weir_encoder_dropped_frames_total[10m]) > 100
         labels: {severity: ticket}

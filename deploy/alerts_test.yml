@@ -555,6 +555,29 @@ tests:
               summary: "FFmpeg ends again and again for channel news"
               action: "weir channel show news has its last words."
 
+  # The backup of news loses a packet a minute, and sport has no PMT any more. Nothing fires for one bad minute (news),
+  # for a glitch every five minutes (film), or for audio that is listed and not sent (film).
+  - interval: 1m
+    input_series:
+      - {series: 'weir_encoder_input_errors_total{instance="origin1", channel="news", input="1", indicator="continuity"}', values: "0x4 5000x15"}
+      - {series: 'weir_encoder_input_errors_total{instance="origin1", channel="news", input="2", indicator="continuity"}', values: "0+1x20"}
+      - {series: 'weir_encoder_input_errors_total{instance="origin1", channel="sport", input="1", indicator="pmt"}', values: "0+100x20"}
+      - {series: 'weir_encoder_input_errors_total{instance="origin1", channel="film", input="1", indicator="continuity"}', values: "0x4 9x4 18x4 27x5"}
+      - {series: 'weir_encoder_input_errors_total{instance="origin1", channel="film", input="1", indicator="pid"}', values: "0+12x20"}
+    alert_rule_test:
+      - {alertname: WeirInputDamaged, eval_time: 9m}
+      - alertname: WeirInputDamaged
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin1, channel: news, input: "2"}
+            exp_annotations:
+              summary: "input 2 of channel news keeps losing packets or tables at origin1"
+              action: "weir channel show news has its errors. Check the reception, the sender, and the network from there."
+          - exp_labels: {severity: ticket, instance: origin1, channel: sport, input: "1"}
+            exp_annotations:
+              summary: "input 1 of channel sport keeps losing packets or tables at origin1"
+              action: "weir channel show sport has its errors. Check the reception, the sender, and the network from there."
+
   # Players of one channel stall at both edges alike.
   - interval: 15s
     input_series:

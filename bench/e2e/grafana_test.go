@@ -146,7 +146,7 @@ func nodesWithDisksAndTLS(t *testing.T) *house {
 	}
 	h := site{
 		ingest: fmt.Sprintf(", rtmp: %s, srt: {listen: %s}", port(), port()),
-		origin: "store: {dir: store, keep_free: 16MiB}\nchannels: {kept: {input: 'test:160x90', ladder: [90p]}}\nencoder: {name: a}\n" + pair(first),
+		origin: "store: {dir: store, keep_free: 16MiB}\nchannels: {kept: {input: 'test:160x90', ladder: [90p]}, measured: {input: 'args: -re -f lavfi -i testsrc2=s=64x36'}}\nencoder: {name: a}\n" + pair(first),
 	}.build(t)
 	admin := port()
 	h.admin["peer"] = "http://" + admin

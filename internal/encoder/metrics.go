@@ -1,6 +1,8 @@
 package encoder
 
 import (
+	"strconv"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -11,12 +13,15 @@ type collector struct {
 
 	onAir, input, faulty, ready, speed, fps *prometheus.Desc
 	restarts, switches, dropped             *prometheus.Desc
+
+	// These are by input.
+	bitRate, jitter, errors, lost, datagrams, repaired *prometheus.Desc
 }
 
 // NewCollector returns the metrics of the channels that all describes.
 func NewCollector(all func() []Status) prometheus.Collector {
-	desc := func(name, help string) *prometheus.Desc {
-		return prometheus.NewDesc(name, help, []string{"channel"}, nil)
+	desc := func(name, help string, labels ...string) *prometheus.Desc {
+		return prometheus.NewDesc(name, help, append([]string{"channel"}, labels...), nil)
 	}
 	return &collector{
 		all:      all,
@@ -29,12 +34,20 @@ func NewCollector(all func() []Status) prometheus.Collector {
 		restarts: desc("weir_encoder_restarts_total", "Failures of the channel's inputs and encoders, after which weir tried again."),
 		switches: desc("weir_encoder_switches_total", "Changes of the input that is on air."),
 		dropped:  desc("weir_encoder_dropped_frames_total", "Video frames that the current encoder dropped."),
+
+		bitRate:   desc("weir_encoder_input_bits_per_second", "Bit rate of the input's programme, over the last 5 s.", "input"),
+		jitter:    desc("weir_encoder_input_pcr_jitter_seconds", "How far the arrival of the input's PCRs varied from peak to peak, over the last 5 s.", "input"),
+		errors:    desc("weir_encoder_input_errors_total", "Errors of the input's transport stream, by the indicators of ETSI TR 101 290.", "input", "indicator"),
+		lost:      desc("weir_encoder_input_lost_packets_total", "Transport packets of the input that its continuity counters show as missing.", "input"),
+		datagrams: desc("weir_encoder_input_missed_datagrams_total", "Datagrams of the input that were lost, or came too late.", "input", "reason"),
+		repaired:  desc("weir_encoder_input_repaired_seconds_total", "Silence that weir added to the input's audio, and audio that it dropped.", "input", "kind"),
 	}
 }
 
 // Describe implements [prometheus.Collector].
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.onAir, c.input, c.faulty, c.ready, c.speed, c.fps, c.restarts, c.switches, c.dropped} {
+	for _, d := range []*prometheus.Desc{c.onAir, c.input, c.faulty, c.ready, c.speed, c.fps, c.restarts, c.switches, c.dropped,
+		c.bitRate, c.jitter, c.errors, c.lost, c.datagrams, c.repaired} {
 		to <- d
 	}
 }
@@ -49,7 +62,10 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 			emit(c.onAir, prometheus.GaugeValue, oneIf(s.State == OnAir))
 		}
 		ready := 0
-		for _, in := range s.Inputs {
+		for i, in := range s.Inputs {
+			if in.Measured() {
+				c.collectHealth(to, s.Channel, strconv.Itoa(i+1), &in)
+			}
 			if (in.State == "on_air" || in.State == "ready") && in.Fault == "" && in.Error == "" {
 				ready++
 			}
@@ -65,6 +81,26 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		emit(c.switches, prometheus.CounterValue, float64(s.Switches))
 		emit(c.dropped, prometheus.CounterValue, float64(s.Progress.Dropped))
 	}
+}
+
+// collectHealth names an input by its position, since its URL may have secrets.
+func (c *collector) collectHealth(to chan<- prometheus.Metric, channel, position string, in *InputStatus) {
+	count := func(d *prometheus.Desc, v float64, labels ...string) {
+		to <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, append([]string{channel, position}, labels...)...)
+	}
+	h := &in.Health
+	to <- prometheus.MustNewConstMetric(c.bitRate, prometheus.GaugeValue, float64(h.BitRate), channel, position)
+	if h.PCRJitter > 0 {
+		to <- prometheus.MustNewConstMetric(c.jitter, prometheus.GaugeValue, h.PCRJitter.Seconds(), channel, position)
+	}
+	for indicator, n := range in.Errors() {
+		count(c.errors, float64(n), indicator)
+	}
+	count(c.lost, float64(h.LostPackets))
+	count(c.datagrams, float64(h.LostDatagrams), "lost")
+	count(c.datagrams, float64(h.LateDatagrams), "late")
+	count(c.repaired, in.Repairs.Silence.Seconds(), "silence")
+	count(c.repaired, in.Repairs.Dropped.Seconds(), "dropped")
 }
 
 func oneIf(b bool) float64 {

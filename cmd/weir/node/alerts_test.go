@@ -148,10 +148,11 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	for name, text := range map[string]string{"x0.ts": "a segment", "index.m3u8": "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\nx0.ts\n"} {
 		write(t, filepath.Join(oc.Ingest.Watch.Dir, "news", name), text)
 	}
-	encoded, scheduled := oc.Channels.Defaults, oc.Channels.Defaults
+	encoded, measured, scheduled := oc.Channels.Defaults, oc.Channels.Defaults, oc.Channels.Defaults
+	measured.Input = []string{"args: -re -f lavfi -i testsrc2=s=64x36"} // a test picture is not measured
 	scheduled.Schedule = []string{"film"}
 	encoded.Input, encoded.Ladder = []string{"test:160x90", "slate"}, []string{"90p"}
-	oc.Channels.Named = map[string]config.Channel{"encoded": encoded, "scheduled": scheduled}
+	oc.Channels.Named = map[string]config.Channel{"encoded": encoded, "measured": measured, "scheduled": scheduled}
 	oc.Store.S3 = config.S3{Bucket: "media", Endpoint: "http://127.0.0.1:1", CredentialsFile: filepath.Join(dir, "none")} // without keys it is never asked
 	oc.Ingest.RTMP, oc.Ingest.SRT.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	origin := startOrigin(t, oc)
@@ -174,9 +175,10 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 		return err == nil && code == 200
 	})
 
-	eventually(t, "the speed of an encoded channel and the state of a scheduled one are known", func() bool {
+	eventually(t, "the speed of an encoded channel, the health of an input and the state of a scheduled one are known", func() bool {
 		_, text, err := try("GET", "http://"+origin.Addrs().Admin+"/metrics")
-		return err == nil && strings.Contains(text, "weir_encoder_speed{") && strings.Contains(text, "weir_playout_skipped_programmes{")
+		return err == nil && strings.Contains(text, "weir_encoder_speed{") && strings.Contains(text, "weir_encoder_input_errors_total{") &&
+			strings.Contains(text, "weir_playout_skipped_programmes{")
 	})
 
 	// One of a pair, whose peer is away, with the same channel. Its encoder a has not come yet.
