@@ -92,6 +92,9 @@ func (a *audioTrack) add(m *Muxer, u *mpegts.Unit) {
 			if placed = leads; leads {
 				m.push(frame{at: m.lead(timestamp), key: true})
 			}
+			if !u.Timed { // it is made up from the video's clock
+				timestamp -= a.corrected
+			}
 			a.place(&m.timeline, timestamp)
 		}
 		if !a.begun {
@@ -122,8 +125,11 @@ func (a *audioTrack) place(t *timeline, timestamp int64) {
 	next, own := a.next(), t.time(timestamp+a.corrected, a.offset+a.bias)
 	shared := t.time(timestamp+a.corrected, t.offset)
 	fits := func(at int64) bool { return abs(t.newest-at-a.skew) < 2*second }
-	// A source that has restarted has lost its drift too. After an outage, a track with its own clock keeps its distance.
-	biases := []int64{0, -a.corrected, a.former, a.bias}
+	if jump := mpegts.Since(a.offset, t.offset); (jump < 0 || jump > maxOutage) && !fits(shared) && fits(shared-a.corrected) {
+		shared -= a.corrected // the source has restarted, which has undone its drift
+		a.bias, a.corrected, a.drift, a.videoDrift = a.bias+a.corrected, 0, drift{}, drift{}
+	}
+	biases := []int64{0, a.former, a.bias} // after an outage, a track with a clock of its own keeps its distance
 	i := slices.IndexFunc(biases, func(bias int64) bool { return fits(t.time(shared, bias)) })
 	continues := abs(own-next) < second/2
 	switch behind := a.era != t.era; {
@@ -134,9 +140,6 @@ func (a *audioTrack) place(t *timeline, timestamp int64) {
 	case continues && (!behind || own < t.eraStart):
 	case !behind && fits(own) && own > next-maxBack: // frames were lost
 	case i >= 0 && (behind || t.time(shared, biases[i]) > next-maxBack):
-		if i == 1 {
-			biases[i], a.corrected, a.drift, a.videoDrift = 0, 0, drift{}, drift{}
-		}
 		a.adopt(t, biases[i])
 	case continues, fits(own) && own > next-maxBack: // only the leading track has jumped
 		a.adopt(t, own-shared)
@@ -188,6 +191,7 @@ func (a *audioTrack) followDrift(m *Muxer, u *mpegts.Unit) {
 			m.report(Drifted, 0, "the clock of %v runs %s against the video: weir adds or drops audio frames to keep them together", a, pace(a.drift.slope()))
 		}
 	}
+	a.videoDrift.found = a.drift.found
 	correction := a.drift.correction(now)
 	a.stamp, a.corrected = a.stamp+correction-a.corrected, correction
 }

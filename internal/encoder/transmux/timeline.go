@@ -19,8 +19,9 @@ func scaled(n, scale int64) time.Duration {
 
 // Steps from one frame to the next beyond which the timestamps have jumped, or the source was interrupted.
 const (
-	maxGap  = 3 * second / 2 // a frame that lasts longer would make its segment too long
-	maxBack = second         // up to this, frames are squeezed together
+	maxGap    = 3 * second / 2 // a frame that lasts longer would make its segment too long
+	maxBack   = second         // up to this, frames are squeezed together
+	maxOutage = 60 * second    // beyond this, it was no outage
 )
 
 // maxSkew is how far apart the first timestamps of two tracks may be if they have the same clock.
