@@ -209,6 +209,7 @@ func (pub *publication) apply(r *rendition, steps []sequence.Step, now time.Time
 		steps[i].EachUpload(pub.store.Retain)
 	}
 	r.held = append(r.held, steps...)
+	r.updateHold()
 	changed := false
 	for len(r.held) > 0 && !pub.sealed {
 		s := r.held[0]

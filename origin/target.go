@@ -156,13 +156,21 @@ func (pub *publication) retarget(target int) {
 // publishTarget brings a new target duration into the playlists of all renditions.
 func (pub *publication) publishTarget() {
 	for _, r := range pub.renditions {
-		r.in.Hold = pub.rule.hold
+		r.updateHold()
 		r.bw.Target, r.iframeBandwidth.Target = r.rule.targetDuration(), r.rule.targetDuration()
 		if len(r.log) > r.from && !r.gone && !r.ended {
 			r.publishVersion()
 		}
 	}
 	pub.recordChannel()
+}
+
+// updateHold has r wait for missing segments as long as the target duration allows. A wait that is under way keeps its
+// deadline, or r would stall while the rendition that raised the target duration goes on.
+func (r *rendition) updateHold() {
+	if r.in.Due().IsZero() {
+		r.in.Hold = r.rule.hold
+	}
 }
 
 // setTarget sets the target duration, in seconds, and what is derived from it.

@@ -266,6 +266,25 @@ func TestALongSegmentOfAudioIsSplit(t *testing.T) {
 	})
 }
 
+// One rendition raises the target duration while another waits for a lost upload, as after an outage. That wait does
+// not get longer, or its viewers would stall.
+func TestARiseDoesNotProlongTheWaitForALostSegment(t *testing.T) {
+	underClock(t, Options{}, func(r *rig) {
+		for _, name := range []string{"hi", "lo"} {
+			r.put(name+"0.ts", "0")
+			r.put(name+".m3u8", list(0, name+"0.ts"))
+		}
+		r.put("lo2.ts", "2")
+		r.put("lo.m3u8", list(0, "lo0.ts", "lo1.ts", "lo2.ts"))
+		r.put("hi1.ts", "1")
+		r.put("hi.m3u8", list(0, "hi0.ts", "hi1.ts:6"))
+		time.Sleep(3500 * time.Millisecond)
+		if m := r.media("lo"); len(m.Segments) != 3 || m.TargetDuration != 9 {
+			t.Error(r.get("/live/c/lo/index.m3u8").body)
+		}
+	})
+}
+
 // The last words of an encoder wait for nobody.
 func TestWhatIsGatheredIsPublishedAtTheEnd(t *testing.T) {
 	inBoth(t, Options{Defaults: Channel{EndWithEncoder: true}}, func(s *show, e *encoder) {
