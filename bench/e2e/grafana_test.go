@@ -131,7 +131,7 @@ func TestDashboardsAreWellFormed(t *testing.T) {
 }
 
 // onlyBesideTheDemo are the metrics of what the demo has not switched on.
-const onlyBesideTheDemo = `weir_(store|cache_disk|tls_certificate|publish)_.+|weir_origin_(channels|channel_state|(peer|encoder)_.+|lead.+|failovers_total)|weir_edge_origins_up`
+const onlyBesideTheDemo = `weir_(encoder_input_(errors|bits)|store|cache_disk|tls_certificate|publish)_.+|weir_origin_(channels|channel_state|(peer|encoder)_.+|lead.+|failovers_total)|weir_edge_origins_up`
 
 // nodesWithDisksAndTLS starts an origin and an edge that have onlyBesideTheDemo, and the origin's peer.
 func nodesWithDisksAndTLS(t *testing.T) *house {
