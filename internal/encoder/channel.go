@@ -77,7 +77,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 			in, faults, reported = in.Slate(c.Name, c.Ladder.Top(), e.tools.Writes), Faults{}, Faults{}
 		}
 		x.sources = append(x.sources, &source{feed: &feed{in: in, tools: e.tools, limits: e.limits, multiplexes: &e.multiplexes, chunk: chunk, lead: c.Segment + 500*time.Millisecond, keep: c.Segment + 200*time.Millisecond,
-			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), faults: faults, reported: reported, log: x.log, session: make(chan *session)}})
+			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), copied: c.Ladder.KeepsSource(), faults: faults, reported: reported, log: x.log, session: make(chan *session)}})
 	}
 	return x
 }

@@ -38,6 +38,7 @@ type feed struct {
 	overlap  time.Duration // how much published media a new follower may repeat
 	gap      time.Duration // a longer pause between frames restarts healthySince
 	stall    time.Duration // a longer pause between frames ends the reading
+	copied   bool          // viewers can get its video as it is
 	faults   Faults
 	reported Faults
 	log      *slog.Logger

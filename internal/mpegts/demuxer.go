@@ -30,6 +30,7 @@ type Unit struct {
 	// Lost says that packets of the stream were lost since the unit before it, whose end may be missing. A unit itself
 	// never has a hole.
 	Lost    bool
+	Cut     bool  // packets were lost before it was known to be complete
 	PCR     int64 // the programme's clock when the unit began, like PTS; -1: it has none
 	Arrived time.Time
 	Data    []byte
@@ -72,6 +73,7 @@ type lane struct {
 	scrambled bool // its last payload was
 	open      bool // buf has the beginning of a unit or section
 	lost      bool // for the next unit
+	stuffed   bool // its last packet was not full, so it ended a unit
 	seen      int64
 	next      Unit
 	buf       []byte
@@ -207,6 +209,7 @@ func (d *Demuxer) packet(b []byte) {
 	case l.open:
 		d.collect(l, k.payload)
 	}
+	l.stuffed = b[3]&0x20 != 0 && flags == 0
 }
 
 // continues checks a packet's continuity counter. It returns false for a duplicate: "duplicate packets may be sent as
@@ -230,6 +233,7 @@ func (d *Demuxer) continues(l *lane, counter int, mayJump bool) bool {
 
 // lose ends a lane's unit where packets are missing: what follows the hole may belong to another one.
 func (d *Demuxer) lose(l *lane) {
+	l.next.Cut = !l.stuffed
 	d.end(l)
 	l.lost = true
 }

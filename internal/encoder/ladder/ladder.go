@@ -156,6 +156,9 @@ func Parse(words []string) (l Ladder, err error) {
 // Copies reports whether nothing is encoded.
 func (l *Ladder) Copies() bool { return l.copy }
 
+// KeepsSource reports whether viewers can get the source's video as it is.
+func (l *Ladder) KeepsSource() bool { return l.copy || l.source }
+
 // SoundAlone reports whether there are no pictures.
 func (l *Ladder) SoundAlone() bool { return l.audio }
 

@@ -27,6 +27,8 @@ type Options struct {
 	RealTime bool
 	// Anchored says that the source's timestamps are media times already. Otherwise media starts at [fragment.Zero].
 	Anchored bool
+	// Copied says that players get the video as it is, so frames that they could fail on are dropped.
+	Copied bool
 
 	// Write takes each chunk. Its header differs from the last where the source has changed or was interrupted.
 	Write func(*fragment.Header, fragment.Chunk)
@@ -74,7 +76,7 @@ type Muxer struct {
 	scratch  []byte       // likewise, of audio
 	anchor   atomic.Pointer[anchor]
 	began    time.Time // when the first unit arrived
-	ahead    int64     // of the last timestamp against the clock
+	ahead    int64     // of the video's last timestamp against the clock, or else of the audio's
 	untimed  bool      // a unit had no timestamp, which was reported
 	flushing bool
 	err      error
@@ -161,7 +163,7 @@ func (m *Muxer) Unit(u *mpegts.Unit) {
 		return
 	}
 	video, i := m.video != nil && u.PID == m.video.pid, slices.IndexFunc(m.audio, func(a *audioTrack) bool { return a.stream.PID == u.PID })
-	if u.Timed && (video || i >= 0) {
+	if u.Timed && (video || i >= 0 && (m.video == nil || m.video.timed == 0)) {
 		m.ahead = mpegts.Since(u.DTS, m.clock(u))
 	}
 	if video {

@@ -12,17 +12,18 @@ import (
 
 // A videoTrack puts access units together. A PES packet usually has one, but it may have several, or a part of one.
 //
-// A frame joins the Muxer's queue with its first slice, and grows there until the next starts. One that lost packets is
-// passed on as far as it came: decoders conceal the rest, and a key frame keeps its place between two segments.
+// A frame joins the Muxer's queue with its first slice, and grows there until the next starts. For an encoder, one that
+// lost packets is passed on as far as it came: FFmpeg conceals the rest.
 type videoTrack struct {
-	pid    uint16
-	coding mpegts.Coding
-	skips  bool // frames are dropped up to a key frame
-	sets   parameterSets
-	format *videoFormat // of the last key frame
-	delay  int64        // of the last frame that had timestamps
-	stamp  int64        // timestamp of the last frame
-	timed  int64        // media time of the last frame that had one
+	pid      uint16
+	coding   mpegts.Coding
+	skips    bool // frames are dropped up to a key frame
+	reorders bool // it has B-frames
+	sets     parameterSets
+	format   *videoFormat // of the last key frame
+	delay    int64        // of the last frame that had timestamps
+	stamp    int64        // timestamp of the last frame
+	timed    int64        // media time of the last frame that had one
 
 	drift     drift // against the wall clock
 	corrected int64 // what is added to its timestamps for that
@@ -55,6 +56,10 @@ func (v *videoTrack) add(m *Muxer, u *mpegts.Unit) {
 		v.abandon(m)
 		v.rest = v.rest[:0]
 	}
+	if m.opts.Copied && v.coding != mpegts.MPEG2 && v.isHarmful(u) {
+		v.abandon(m)
+		return
+	}
 	data := u.Data
 	if len(v.rest) > 0 {
 		data = slices.Concat(v.rest, data)
@@ -78,6 +83,17 @@ func (v *videoTrack) add(m *Muxer, u *mpegts.Unit) {
 		starts = starts && v.sliced
 		v.read(m, &n)
 	}
+}
+
+// isHarmful reports whether a unit is incomplete or late. Chromium stops at such a frame. Among B-frames it also stops
+// where one is missing, so there the video continues with the next key frame.
+func (v *videoTrack) isHarmful(u *mpegts.Unit) bool {
+	step := mpegts.Since(u.DTS, v.stamp)
+	if u.Timed && !u.Lost && step > 0 && step+mpegts.Since(u.PTS, u.DTS) < v.delay {
+		v.reorders = true
+	}
+	v.skips = v.skips || v.reorders && (u.Lost || u.Cut)
+	return u.Cut || u.Lost && u.Timed && step <= 0 && step > -maxBack
 }
 
 // abandon ends the access unit that is being read, and drops it if it has no slice.
