@@ -90,8 +90,8 @@ func (c *channel) whyChanged(to int, state []condition) string {
 		why = "it is " + status.Fault
 	case to < from && c.isUsable(is):
 		return "it is preferred, and healthy again"
-	case status.Error != "" || s.crash != "":
-		why = cmp.Or(status.Error, s.crash)
+	case cmp.Or(s.refused, status.Error, s.crash) != "":
+		why = cmp.Or(s.refused, status.Error, s.crash)
 	case !is.live && c.current == nil:
 		why = "it has sent no frame yet"
 	case !is.live:

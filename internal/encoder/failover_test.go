@@ -58,6 +58,25 @@ func TestTheBestInputIsChosen(t *testing.T) {
 	f("no input will come", -1, 2, closed, closed, fine)
 }
 
+// The log says why an input lost its place, also where it never had it.
+func TestEachFailoverHasAReason(t *testing.T) {
+	f := func(want string, current *run, first *source, is condition) {
+		t.Helper()
+		first.in.Text = "udp://127.0.0.1:1"
+		c := &channel{Channel: Channel{Stall: 2 * time.Second}, current: current, sources: []*source{first, {feed: &feed{}}}}
+		if got := c.whyChanged(1, []condition{is, {live: true, ready: true}}); got != "it replaces udp://127.0.0.1:1: "+want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	f("it has sent no frame for 2s (stall)", &run{}, &source{feed: &feed{}}, condition{live: true, ready: true, quiet: 3 * time.Second})
+	f("its stream has ended", &run{}, &source{feed: &feed{}}, condition{})
+	f("connection reset", &run{}, &source{feed: &feed{failure: "connection reset"}}, condition{failing: true})
+	f("the encoder failed", &run{}, &source{feed: &feed{}, crash: "the encoder failed"}, condition{live: true, ready: true})
+	f("it is frozen", &run{}, &source{feed: &feed{fault: frozen}}, condition{live: true, ready: true, fault: true})
+	f("it has sent no frame yet", nil, &source{feed: &feed{}}, condition{open: true})
+	f("its host has no connection left", nil, &source{feed: &feed{}, refused: "its host has no connection left"}, condition{})
+}
+
 // An origin prefers another encoder to one that shows a substitute, but not to one whose programme is a slate.
 func TestOriginsAreToldWhatIsWrongOnAir(t *testing.T) {
 	f := func(want string, on int, inputs ...*feed) {

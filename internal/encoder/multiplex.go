@@ -18,7 +18,7 @@ func (r *reading) readMultiplex(ctx context.Context) error {
 	err := r.readTransport(ctx, true, func(to *receiver) error { return f.multiplexes.receive(ctx, f.in.Multiplex(), f.receive, to) })
 	if errors.Is(err, datagram.ErrNotTS) {
 		r.in = f.in
-		return r.readByFFmpeg(ctx, nil)
+		return r.readUnknown(ctx, nil)
 	}
 	return err
 }

@@ -99,6 +99,15 @@ func (r *reading) readByFFmpeg(ctx context.Context, piped func(*receiver) error)
 	return x.outcome(ctx, err, failure)
 }
 
+// readUnknown has FFmpeg try a source that sends something which weir does not recognise.
+func (r *reading) readUnknown(ctx context.Context, piped func(*receiver) error) error {
+	err := r.readByFFmpeg(ctx, piped)
+	if errors.Is(context.Cause(ctx), errStalled) && !errors.Is(err, errStreamsChanged) && !r.feed.condition(time.Now()).live {
+		return problem{errors.New("the source sends no MPEG-TS, and FFmpeg finds no frame in what it sends")}
+	}
+	return err
+}
+
 // pipe passes bytes of the source to FFmpeg, which reports its own failure.
 func (x *ffmpegReading) pipe(p []byte, arrived time.Time) {
 	if x.feed.in.Multiplex() != "" { // the other programmes must not wait

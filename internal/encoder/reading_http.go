@@ -80,7 +80,7 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		return leave()
 	}
 	r.in = r.in.Piped("-analyzeduration", "2000000") // a URL may work only once
-	return r.readByFFmpeg(ctx, receive)
+	return r.readUnknown(ctx, receive)
 }
 
 // statusOf returns a status without the server's own words.

@@ -36,10 +36,16 @@ func (r *receiver) copyFrom(ctx context.Context, from io.Reader) error {
 	return nil
 }
 
+// restreamTables is how far apart tables may be by HTTP: a restream of HLS has them once a segment.
+const restreamTables = 12 * time.Second
+
 // readTransport reads the transport stream that receive passes on. broadcast: it is as the source's multiplexer made it.
 func (r *reading) readTransport(ctx context.Context, broadcast bool, receive func(*receiver) error) error {
 	f := r.feed
 	options := mpegts.DemuxerOptions{Program: r.in.Program, Health: &f.health, Broadcast: broadcast}
+	if r.in.Address() != nil {
+		options.TableInterval = restreamTables
+	}
 	if !f.found.Recode {
 		return r.newProgram(ctx, false).demux(options, receive)
 	}
@@ -146,7 +152,7 @@ func (p *program) demux(o mpegts.DemuxerOptions, receive func(*receiver) error) 
 		d.Write(b, arrived)
 		if chunks != p.chunks {
 			chunks, since = p.chunks, arrived
-		} else if arrived.Sub(since) > problemAfter {
+		} else if arrived.Sub(since) > problemAfter && (p.streams != nil || arrived.Sub(since) > o.TableInterval) {
 			since = arrived
 			return d.Problem()
 		}
@@ -159,7 +165,7 @@ func (p *program) demux(o mpegts.DemuxerOptions, receive func(*receiver) error) 
 	}})
 	d.Flush()
 	p.mux.Flush()
-	if why := cmp.Or(d.Problem(), p.mux.Problem()); why != nil && (err == nil || errors.Is(err, context.Canceled)) {
+	if why := cmp.Or(d.Problem(), p.mux.Problem()); why != nil && (err == nil || errors.Is(err, context.Canceled) || errors.Is(err, errStalled)) {
 		return problem{why}
 	}
 	return err

@@ -2,6 +2,7 @@ package mpegts
 
 import (
 	"bytes"
+	"cmp"
 	"time"
 )
 
@@ -46,6 +47,8 @@ type DemuxerOptions struct {
 	// Broadcast says that packets arrive as their multiplexer sent them, so that the intervals of tables and the jitter
 	// of the clock mean something. They do not in HLS segments.
 	Broadcast bool
+	// TableInterval is how far apart the tables of a broadcast may be; 0: the half second of ETSI TR 101 290.
+	TableInterval time.Duration
 }
 
 // A Demuxer reads one programme of a transport stream as its bytes arrive. It follows changes of the tables, and finds
@@ -84,7 +87,7 @@ func NewDemuxer(sink Sink, o DemuxerOptions) *Demuxer {
 	if o.Health == nil {
 		o.Health = &Health{}
 	}
-	d := &Demuxer{sink: sink, monitor: monitor{health: o.Health, broadcast: o.Broadcast, pcr: -1}, tables: tables{wanted: o.Program}}
+	d := &Demuxer{sink: sink, monitor: monitor{health: o.Health, broadcast: o.Broadcast, interval: cmp.Or(o.TableInterval, time.Second/2), pcr: -1}, tables: tables{wanted: o.Program}}
 	d.lanes[0] = &lane{counter: -1, table: true}
 	return d
 }

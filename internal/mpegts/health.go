@@ -23,9 +23,9 @@ type Report struct {
 
 	Packets          int64 // of 188 bytes
 	SyncLosses       int64 // (1.1 and 1.2)
-	MissingPAT       int64 // half seconds without the association table (1.3)
+	MissingPAT       int64 // intervals without the association table (1.3)
 	ContinuityErrors int64 // (1.4)
-	MissingPMT       int64 // half seconds without the programme's map (1.5)
+	MissingPMT       int64 // intervals without the programme's map (1.5)
 	MissingPID       int64 // times that a video or audio stream was absent for 5 s (1.6)
 	TransportErrors  int64 // packets that a demodulator marked as damaged (2.1)
 	TableErrors      int64 // tables with a wrong CRC (2.2)
@@ -61,6 +61,7 @@ const window = 5 * time.Second
 type monitor struct {
 	health    *Health
 	broadcast bool
+	interval  time.Duration // of tables
 
 	pcr      int64 // the last; -1: none
 	elapsed  int64 // of that clock, without its jumps
@@ -91,8 +92,9 @@ func (m *monitor) clock(b []byte, arrived time.Time, streams []*lane) {
 	}
 	delay := arrived.Sub(m.arrived) - ticks(m.elapsed-m.first)
 	m.earliest, m.slowest = min(m.earliest, delay), max(m.slowest, delay)
-	m.expect(&m.pat, second/2+step, &m.health.missingPAT) // it may have come just before this PCR's step
-	m.expect(&m.pmt, second/2+step, &m.health.missingPMT)
+	interval := m.interval.Milliseconds()*second/1000 + step // a table may have come just before this PCR's step
+	m.expect(&m.pat, interval, &m.health.missingPAT)
+	m.expect(&m.pmt, interval, &m.health.missingPMT)
 	for _, l := range streams {
 		if l.Coding.IsVideo() || l.Coding.IsAudio() {
 			m.expect(&l.seen, 5*second, &m.health.missingPID)
