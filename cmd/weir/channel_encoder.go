@@ -267,6 +267,7 @@ func printEncoder(e env, c *api.Channel, now time.Time) error {
 		t.line("FFmpeg", line)
 	}
 	for _, in := range x.Inputs {
+		addHealth(t, &in)
 		for _, note := range in.Notes {
 			t.line("note", in.Input+": "+note)
 		}

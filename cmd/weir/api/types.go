@@ -151,6 +151,7 @@ type Input struct {
 	Command  []string `json:"command,omitempty"`
 	Detector []string `json:"detector_command,omitempty"` // of the FFmpeg that checks it for faults
 	Said     []string `json:"said,omitempty"`
+	Health   *Health  `json:"health,omitempty"` // nil: it is not measured
 }
 
 // A Rendition is one media playlist of a [Channel].

@@ -183,7 +183,20 @@ func encoderOf(s *encoder.Status) *api.Encoder {
 		if i == s.Input {
 			e.Input = in.Input
 		}
-		e.Inputs = append(e.Inputs, api.Input{Input: in.Input, State: in.State, Fault: in.Fault, Rate: in.Rate, Restarts: in.Restarts, Error: in.Error, Notes: in.Notes, Command: in.Command, Detector: in.Detector, Said: in.Said})
+		e.Inputs = append(e.Inputs, api.Input{Input: in.Input, State: in.State, Fault: in.Fault, Rate: in.Rate, Restarts: in.Restarts, Error: in.Error, Notes: in.Notes, Command: in.Command, Detector: in.Detector, Said: in.Said,
+			Health: healthOf(&in)})
 	}
 	return e
+}
+
+// healthOf returns an input's measurements; nil: it has none.
+func healthOf(in *encoder.InputStatus) *api.Health {
+	if !in.Measured() {
+		return nil
+	}
+	h, r := &in.Health, &in.Repairs
+	return &api.Health{
+		Rate: h.BitRate, PCRJitter: api.Seconds(h.PCRJitter), Errors: in.Errors(), Packets: h.Packets, LostPackets: h.LostPackets, ScrambledPackets: h.Scrambled,
+		LostDatagrams: h.LostDatagrams, LateDatagrams: h.LateDatagrams, SilenceAdded: api.Seconds(r.Silence), AudioDropped: api.Seconds(r.Dropped), Changes: r.Changes,
+	}
 }

@@ -115,6 +115,11 @@ function failoverOf({ failover, role, origin }) {
 
 const since = time => f.age(Math.max(0, now() - Date.parse(time)) / 1000);
 
+function healthOf({ rate, errors }) {
+  const counts = Object.entries(errors).filter(([, n]) => n).map(([name, n]) => f.plural(n, (name.length === 3 ? name.toUpperCase() : name) + ' error'));
+  return `${f.bitrate(rate)}, ${counts.join(', ') || 'no errors'}`;
+}
+
 function encoderOf(c) {
   const e = c.encoder;
   const segments = c.target_duration > 0 && h('span', 'dim', `Segments of up to ${f.seconds(c.target_duration)}`,
@@ -127,7 +132,7 @@ function encoderOf(c) {
     segments,
     e.error && h('span', 'bad', e.error),
     ...e.inputs.map((input, i) => [`Input ${i + 1}: `, h('code', null, input.input), ' ', state(input.fault || input.state, input.fault ? 'bad' : tones[input.state] ?? 'dim'),
-      [input.error !== e.error && input.error, ...input.notes ?? []].filter(Boolean).map(text => h('div', 'dim', text))]),
+      [input.error !== e.error && input.error, input.health && healthOf(input.health), ...input.notes ?? []].filter(Boolean).map(text => h('div', 'dim', text))]),
     ...(e.said ?? []).slice(-3).map(text => h('code', 'dim', text)),
   ]);
 }
