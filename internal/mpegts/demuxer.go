@@ -61,7 +61,8 @@ type Demuxer struct {
 
 	size   int    // of a packet with what stands between two; 0: not in sync
 	rest   []byte // less than a packet, or than it takes to find them
-	synced bool   // it has been in sync
+	run    int    // packets since it lost sync
+	synced bool   // five have come in a row (ETSI TR 101 290 5.2.1): garbage has three by chance
 	lanes  [1 << 13]*lane
 	active []*lane // the programme's streams
 	unit   Unit    // that the sink has
@@ -114,6 +115,8 @@ func (d *Demuxer) Write(p []byte, arrived time.Time) {
 			p, d.size = p[1:], 0
 			continue
 		}
+		d.run++
+		d.synced = d.synced || d.run >= 5
 		d.packet(p[:packetSize])
 		p = p[d.size:]
 	}
@@ -135,7 +138,7 @@ func (d *Demuxer) sync(p []byte) []byte {
 				return p
 			}
 			if p[size] == syncByte && p[2*size] == syncByte {
-				d.size, d.synced = size, true
+				d.size, d.run = size, 0
 				return p
 			}
 		}

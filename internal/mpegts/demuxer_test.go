@@ -179,6 +179,7 @@ func TestProblemsAreNamed(t *testing.T) {
 		packets [][]byte
 	}{
 		"sends no MPEG-TS":            {0, [][]byte{bytes.Repeat([]byte("Garbage"), 500)}},
+		"the source sends no MPEG-TS": {0, [][]byte{bytes.Repeat([]byte("G"+strings.Repeat("x", 187)), 3), make([]byte, 500)}},
 		"association table (PAT)":     {0, only(func(pid int) bool { return pid != 0 })},
 		"map (PMT) does not come":     {0, only(func(pid int) bool { return pid != 0x1000 })},
 		"programme 1 is scrambled":    {0, scrambled},
