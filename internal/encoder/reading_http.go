@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"weir/internal/encoder/hlsinput"
+	"weir/internal/encoder/input"
 	"weir/internal/mpegts"
 )
 
@@ -43,8 +44,8 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		client.CloseIdleConnections()
 		return r.readByFFmpeg(ctx, nil)
 	}
-	switch digest := strings.Contains(strings.ToLower(strings.Join(resp.Header.Values("WWW-Authenticate"), " ")), "digest"); {
-	case resp.StatusCode == http.StatusUnauthorized && digest:
+	switch {
+	case input.WantsDigest(resp):
 		return leave()
 	case resp.StatusCode == http.StatusUnauthorized, resp.StatusCode == http.StatusForbidden:
 		return fmt.Errorf("the server answered %s: check the URL, and whether it wants a user_agent or headers", statusOf(resp))

@@ -17,6 +17,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/dns"
@@ -68,15 +69,25 @@ type transport struct {
 	*http.Transport
 	settings settings
 	own      *url.URL
+	asked    atomic.Bool // the own server has asked for the password by Basic authentication
+}
+
+// WantsDigest reports whether a server asks for Digest authentication, which only FFmpeg speaks.
+func WantsDigest(resp *http.Response) bool {
+	return resp.StatusCode == http.StatusUnauthorized && containsAny(strings.Join(resp.Header.Values("WWW-Authenticate"), " "), "digest")
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	req = req.Clone(req.Context())
+func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
+	req := given.Clone(given.Context())
 	req.Header.Set("User-Agent", cmp.Or(t.settings.userAgent, defaultAgent))
 	req.Header.Set("Accept", cmp.Or(req.Header.Get("Accept"), "*/*"))
 	own := t.isOwn(req.URL)
-	if own && t.own.User != nil {
+	// A camera that wants Digest keeps its password off the network, so without TLS the server has to ask first.
+	withheld := own && t.own.User != nil && req.URL.Scheme != "https" && !t.asked.Load()
+	if withheld {
+		req.Header.Del("Authorization") // net/http has set it from the URL
+	} else if own && t.own.User != nil {
 		password, _ := t.own.User.Password()
 		req.SetBasicAuth(t.own.User.Username(), password)
 	}
@@ -92,6 +103,11 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 	}
 	resp, err := t.Transport.RoundTrip(req)
+	if err == nil && withheld && resp.StatusCode == http.StatusUnauthorized && !WantsDigest(resp) {
+		_ = resp.Body.Close()
+		t.asked.Store(true)
+		return t.RoundTrip(given)
+	}
 	if err != nil || resp.StatusCode != http.StatusOK || !strings.EqualFold(resp.Header.Get("Content-Encoding"), "gzip") {
 		return resp, err
 	}

@@ -50,7 +50,15 @@ func TestSecretsStayWithTheInputsOwnServer(t *testing.T) {
 		switch r.URL.Path {
 		case "/away":
 			http.Redirect(w, r, "http://"+other, http.StatusFound)
+		case "/camera":
+			w.Header().Set("WWW-Authenticate", `Digest realm="camera", nonce="1"`)
+			w.WriteHeader(http.StatusUnauthorized)
+			echo(w, r)
 		case "/login":
+			if _, _, ok := r.BasicAuth(); !ok {
+				w.WriteHeader(http.StatusUnauthorized)
+				return
+			}
 			http.SetCookie(w, &http.Cookie{Name: "session", Value: "1"})
 			http.Redirect(w, r, "http://"+r.Host+"/echo", http.StatusFound)
 		default:
@@ -60,6 +68,7 @@ func TestSecretsStayWithTheInputsOwnServer(t *testing.T) {
 	const options = "|User-Agent=P&Referer=http://r/&X-Key=k&Cookie=a=b"
 	for text, want := range map[string]string{
 		own + "/echo":                          defaultAgent + "||||||",
+		"me:a@" + own + "/camera":              defaultAgent + "||||||",
 		own + "/away?token=hunter2":            defaultAgent + "||||||",
 		"me:1#a@" + own + "/login" + options:   "P|http://r/|Basic bWU6MSNh|k|session=1; a=b||",
 		"me:1#a@" + own + "/away" + options:    "P|http://r/|||||",
