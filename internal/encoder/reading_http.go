@@ -35,7 +35,9 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		return r.in.Explain(err)
 	}
 	resp, err := client.Do(req)
-	if err != nil {
+	if err != nil && strings.Contains(err.Error(), "transport connection broken") { // net/http refuses headers that FFmpeg accepts
+		return r.readByFFmpeg(ctx, nil)
+	} else if err != nil {
 		return r.in.Explain(err)
 	}
 	defer resp.Body.Close()

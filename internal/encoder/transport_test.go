@@ -204,3 +204,22 @@ func TestAnAdvertisementCostsNoContent(t *testing.T) {
 		})
 	}
 }
+
+// Small devices send headers that net/http refuses.
+func TestFFmpegReadsAServerWithMalformedHeaders(t *testing.T) {
+	t.Parallel()
+	content, err := os.ReadFile(clip(t, "a.ts", usualClip))
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		c, _, _ := http.NewResponseController(w).Hijack()
+		defer c.Close()
+		fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n%s", content)
+		<-t.Context().Done()
+	}))
+	t.Cleanup(server.Close)
+	h := newHouse(t)
+	h.set(h.channel(server.URL, "copy"))
+	h.publishes("90p", 1)
+}
