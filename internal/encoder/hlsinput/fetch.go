@@ -154,7 +154,7 @@ func (f *follower) get(ctx context.Context, base *url.URL, uri string, part *pla
 	at, err := base.Parse(uri)
 	switch {
 	case err != nil:
-		return nil, nil, errors.New("its URI is invalid")
+		return nil, nil, fmt.Errorf("its URI is invalid: %w", ErrUnsupported) // FFmpeg sends a stray % as it is
 	case at.Scheme != "http" && at.Scheme != "https":
 		return nil, nil, errors.New("its URI is neither http nor https")
 	case f.ownServer && !sameServer(at, base):

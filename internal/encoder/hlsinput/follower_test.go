@@ -91,6 +91,9 @@ func TestFaultsOfASourceCostNoMoreThanTheirSegments(t *testing.T) {
 			return reply(http.StatusOK, o.lists["v"].text(o.passed()-by*time.Second))
 		}
 	}
+	unfinished := func(o *origin, _ *http.Request) *http.Response {
+		return reply(http.StatusOK, o.lists["v"].text(o.passed())+"#EXTINF:2,\n")
+	}
 	hang := func(_ *origin, r *http.Request) *http.Response { <-r.Context().Done(); return nil }
 	for name, c := range map[string]struct {
 		fault
@@ -113,6 +116,7 @@ func TestFaultsOfASourceCostNoMoreThanTheirSegments(t *testing.T) {
 		"playlist hangs":      {lists(10, 11, hang), "14-80", 0},
 		"playlist is empty":   {lists(10, 13, always(http.StatusOK, "")), "14-80", 0},
 		"playlist is cut":     {lists(10, 11, always(http.StatusOK, "#EXTM3U\n#EXT-X-MEDIA-SEQUENCE:99\n#EXTINF:2,\n")), "14-80", 0},
+		"unfinished entry":    {lists(0, 50, unfinished), "14-80", 0},
 		"stale playlists":     {lists(10, 15, older(8)), "14-80", 0},
 		"very stale playlist": {lists(40, 41, older(40)), "14-80", 0},
 	} {
@@ -271,6 +275,13 @@ func TestSloppyPlaylistsPlay(t *testing.T) {
 		same(t, "a list of channels is detected", Detect([]byte("#EXTM3U\n#EXTINF:-1,One\nhttp://a/1\n")), false)
 		same(t, "end", to.read(t, o.source("/index"), time.Hour), io.EOF)
 		same(t, "video", to.spans("video"), "0-6")
+	})
+}
+
+func TestAURIWithAStrayPercentIsLeftToFFmpeg(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := &origin{files: map[string]string{"/list": "#EXTM3U\n#EXTINF:2,\n100%/1\n"}}
+		same(t, "unsupported", errors.Is((&sink{}).read(t, o.source("/list"), time.Minute), ErrUnsupported), true)
 	})
 }
 

@@ -38,6 +38,7 @@ func tidy(text []byte) ([]byte, error) {
 	var body []byte
 	header := map[string]string{}
 	awaitsURI, media := false, false
+	whole := 0 // the length of body up to its last URI
 	for line := range strings.Lines(strings.ToValidUTF8(string(text), "\ufffd")) {
 		line = strings.Trim(line, "\ufeff\x00 \t\r\n")
 		tag, value, _ := strings.Cut(line, ":")
@@ -65,9 +66,12 @@ func tidy(text []byte) ([]byte, error) {
 			if line == "" || line[0] == '#' || !awaitsURI {
 				continue
 			}
-			awaitsURI = false
+			awaitsURI, whole = false, len(body)+len(line)+1
 		}
 		body = append(append(body, line...), '\n')
+	}
+	if awaitsURI && media && whole > 0 { // the packager has begun to list the next segment
+		body, awaitsURI = body[:whole], false
 	}
 	head := []byte("#EXTM3U\n")
 	switch {
