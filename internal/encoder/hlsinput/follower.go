@@ -175,7 +175,13 @@ func (f *follower) read(ctx context.Context, use func(*segment) error) error {
 	return context.Cause(ctx)
 }
 
-func (f *follower) readSegment(ctx context.Context, g *playlist.Segment, use func(*segment) error) error {
+func (f *follower) readSegment(ctx context.Context, g *playlist.Segment, use func(*segment) error) (err error) {
+	defer func() { // a follower has a goroutine of its own, where a parser's panic would end all channels
+		if p := recover(); p != nil {
+			f.tries++
+			err = fmt.Errorf("BUG: reading segment %d of %s panicked: %v", f.next, f.name, p)
+		}
+	}()
 	if g.Discontinuity || f.broken || f.tries > 0 {
 		f.key, f.init = resource{}, resource{} // a packager that restarts writes others under the same names
 	}

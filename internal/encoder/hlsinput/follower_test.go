@@ -103,6 +103,7 @@ func TestFaultsOfASourceCostNoMoreThanTheirSegments(t *testing.T) {
 		"late segment":    {segment(2, always(http.StatusNotFound, "")), "14-80", 0},
 		"missing segment": {segment(99, always(http.StatusNotFound, "")), "14-24 26-80", 1},
 		"error page":      {segment(1, always(http.StatusOK, "<html>busy</html>")), "14-80", 0},
+		"a bug panics":    {segment(99, func(*origin, *http.Request) *http.Response { panic("bug") }), "14-24 26-80", 1},
 		"segment hangs":   {segment(1, hang), "14-80", 0},
 		"cut segment": {segment(2, func(o *origin, _ *http.Request) *http.Response {
 			r := o.serve("/v/12")
