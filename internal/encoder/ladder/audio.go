@@ -3,6 +3,7 @@ package ladder
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"weir/internal/cmaf"
@@ -41,17 +42,20 @@ func choices(sounds []Sound) (list []choice) {
 }
 
 // withLanguages gives a track with a role the language of the programme if it declares none, or only one of the codes
-// that broadcasters use for audio description. Players choose by language first.
+// that name no language, which broadcasters use to keep receivers from choosing it. Players choose by language first.
 func withLanguages(sounds []Sound) []Sound {
 	sounds = slices.Clone(sounds)
 	own := slices.IndexFunc(sounds, func(s Sound) bool { return s.Role == "" })
 	for i, s := range sounds {
-		if own >= 0 && s.Role != "" && (s.Language == "" || s.Language == "qad" || s.Language == "nar") {
+		if own >= 0 && s.Role != "" && noLanguage.MatchString(s.Language) {
 			sounds[i].Language = sounds[own].Language
 		}
 	}
 	return sounds
 }
+
+// noLanguage matches the codes of ISO 639-2 for local use and for special cases, and nar for narration.
+var noLanguage = regexp.MustCompile(`^(q[a-t][a-z]|mis|mul|nar|)$`)
 
 // names returns the name of a track's rendition, and its title in menus.
 func (s Sound) names() (name, title string) {

@@ -30,6 +30,7 @@ func TestAudioKeepsItsRoleInEachCodec(t *testing.T) {
 	f("eng-description:0 eng:1 eng-description-ac3:3* eng-ac3:2*", s("eng", mp2, cmaf.Description), s("eng", mp2, ""), s("eng", ac3, ""), s("eng", ac3, cmaf.Description))
 	f("ger:0* ger-ac3:1*", s("ger", lc, ""), s("deu", ac3, ""))
 	f("fra-description:0* fra:1* fra-commentary:2*", s("qad", lc, cmaf.Description), s("fra", lc, ""), s("", lc, cmaf.Commentary))
+	f("deu:0* deu-description:1* deu-dialogue:2* qaa:3*", s("deu", lc, ""), s("mis", lc, cmaf.Description), s("qks", lc, cmaf.Dialogue), s("qaa", lc, ""))
 	f("audio:0* audio-dialogue:1* audio-dialogue-2:2*", s("", lc, ""), s("", lc, cmaf.Dialogue), s("", lc, cmaf.Dialogue))
 	for _, codec := range []string{mp2, "mp4a.69", "mp4a.40.32", "mp4a.40.33", "mp4a.40.34", "mp4a.A9"} {
 		f("audio:0", s("", codec, ""))
