@@ -72,6 +72,9 @@ func TestHeadersThatMayBeSecretsAreHidden(t *testing.T) {
 	if got, want := in.String(), "http://h/a?token=***|User-Agent=P&Authorization=***&Referer=http://r/?key=***&!id=***"; got != want {
 		t.Errorf("shown as %s", got)
 	}
+	if got := parsed(t, Join("http://h/a", Option{"Referer", "http://r/?id=1&token=hunter3"})).String(); got != "http://h/a|Referer=***" {
+		t.Errorf("shown as %s", got)
+	}
 	if got := strings.Join(in.Mask(in.source), " "); strings.Contains(got, "hunter") || !slices.Contains(in.Secrets(), "Bearer hunter2") {
 		t.Errorf("FFmpeg is shown with %s, and the secrets are %q", got, in.Secrets())
 	}

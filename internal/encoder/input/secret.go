@@ -148,7 +148,8 @@ func secretParts(text string) []part {
 	for _, o := range options {
 		name, value, _ := strings.Cut(text[o.from:o.to], "=")
 		at := o.to - len(value)
-		if !isPublic(canonical(name)) && value != "" {
+		encodesSecret := unescape(value) != value && len(urlSecrets(unescape(value))) > 0
+		if !isPublic(canonical(name)) && value != "" || encodesSecret {
 			parts = append(parts, part{at, o.to})
 			continue
 		}
