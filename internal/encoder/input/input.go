@@ -382,7 +382,7 @@ func (in *Input) Paced() bool {
 
 // Listens reports whether weir waits for the source to connect.
 func (in *Input) Listens() bool {
-	return in.Kind == Publish || slices.ContainsFunc(in.source, func(s string) bool {
+	return in.Kind == Publish || in.Address() == nil && slices.ContainsFunc(in.source, func(s string) bool {
 		return strings.Contains(s, "mode=listener") || strings.Contains(s, "listen=1") || s == "-listen"
 	})
 }

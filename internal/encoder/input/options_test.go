@@ -46,6 +46,12 @@ func TestOptionsFollowTheURL(t *testing.T) {
 	}
 }
 
+func TestTheQueryOfAnHTTPSourceIsTheServers(t *testing.T) {
+	if parsed(t, "http://h/radio?listen=128").Listens() {
+		t.Error("weir waits for the source to connect")
+	}
+}
+
 func TestOptionsThatAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"http://h/a|X-Key=hunter2%0D%0AHost: x":   "line break",
