@@ -17,7 +17,7 @@ func (r *reading) readMultiplex(ctx context.Context) error {
 	f := r.feed
 	err := r.readTransport(ctx, true, func(to *receiver) error { return f.multiplexes.receive(ctx, f.in.Multiplex(), f.receive, to) })
 	if errors.Is(err, datagram.ErrNotTS) {
-		r.in = f.in
+		r.in = f.in.WithInterfaceAddress()
 		return r.readUnknown(ctx, nil)
 	}
 	return err

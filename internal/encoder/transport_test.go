@@ -223,3 +223,17 @@ func TestFFmpegReadsAServerWithMalformedHeaders(t *testing.T) {
 	h.set(h.channel(server.URL, "copy"))
 	h.publishes("90p", 1)
 }
+
+// Radio stations send MPEG audio in RTP without a transport stream.
+func TestFFmpegReadsOtherPayloadsOfRTPAtTheNamedInterface(t *testing.T) {
+	t.Parallel()
+	loopback, err := net.InterfaceByIndex(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := newHouse(t)
+	url := fmt.Sprintf("rtp://127.0.0.1:%d", h.port())
+	h.send(clip(t, "a.ts", "A -t 30 -c:a mp2"), "-f rtp -rtpflags skip_rtcp "+url)
+	h.set(h.channel(url+"?interface="+loopback.Name, "copy"))
+	h.publishes("audio", 1)
+}

@@ -1,7 +1,10 @@
 package input
 
 import (
+	"net"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -40,4 +43,25 @@ func (in *Input) Multiplex() string {
 		return ""
 	}
 	return strings.Join(in.source, " ")
+}
+
+var localAddress = regexp.MustCompile(`[?&]localaddr=([^&]+)`)
+
+// WithInterfaceAddress returns an input by RTP with the IPv4 address of its interface, whose name FFmpeg does not take.
+func (in Input) WithInterfaceAddress() Input {
+	m := localAddress.FindStringSubmatchIndex(in.URL())
+	if m == nil {
+		return in
+	}
+	var all []net.Addr
+	if via, err := net.InterfaceByName(in.URL()[m[2]:m[3]]); err == nil {
+		all, _ = via.Addrs()
+	}
+	for _, a := range all {
+		if n, ok := a.(*net.IPNet); ok && n.IP.To4() != nil {
+			in.source = append(slices.Clone(in.source[:len(in.source)-1]), in.URL()[:m[2]]+n.IP.String()+in.URL()[m[3]:])
+			break
+		}
+	}
+	return in
 }
