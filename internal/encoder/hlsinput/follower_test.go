@@ -270,8 +270,9 @@ func TestSloppyPlaylistsPlay(t *testing.T) {
 		o, to := muxed(), &sink{}
 		o.files["/index"] = "\ufeff\r\n #EXTM3U x=\"1\"\r\n#EXT-X-STREAM-INF:BANDWIDTH=0\r\nv/list\r\n#EXT-X-STREAM-INF:PROGRAM-ID=1, RESOLUTION=1x1\r\n#comment\r\nv/list\r\n"
 		o.files["/v/list"] = "#EXTM3U\n#EXTM3U\n#EXT-X-TARGETDURATION:2.5\n#EXT-X-TARGETDURATION:3\n#EXT-X-PLAYLIST-TYPE:VOD\n#EXT-X-PROGRAM-DATE-TIME:today\n" +
-			"#EXTINF:2.0 tvg-id=\"x\",Caf\xe9\t\n0\n#EXT-X-PART:URI=\"p\"\n#EXT-X-DISCONTINUITY\n#EXTINF:-1\n/v/1\n" + strings.Repeat("#EXT-X-GAP\n#EXTINF:2,\n9\n", 30000) + "#EXTINF: 2\n//b/v/2"
+			"#EXTINF:2.0 tvg-id=\"x\",Caf\xe9\t\n0\n#EXT-X-PART:URI=\"p\"\n#EXT-X-DISCONTINUITY\n#EXTINF:-1\n/v/1\n" + strings.Repeat("#EXT-X-GAP\n#EXTINF:2,\n9\n", 30000) + "#EXTINF: 2\n//b/v/2\n#EXT-X-ENDLIST"
 		same(t, "detected", Detect([]byte(o.files["/index"])), true)
+		same(t, "detected behind comments", Detect([]byte("#EXTM3U\n"+strings.Repeat("# licence\n", 102))), true)
 		same(t, "a page is detected", Detect([]byte("<html>#EXTM3U\n#EXT-X-VERSION:3")), false)
 		same(t, "a list of channels is detected", Detect([]byte("#EXTM3U\n#EXTINF:-1,One\nhttp://a/1\n")), false)
 		same(t, "end", to.read(t, o.source("/index"), time.Hour), io.EOF)

@@ -18,7 +18,9 @@ const (
 )
 
 // Detect reports whether the first KiB of a response is that of an HLS playlist. A list of channels has no tag of HLS.
-func Detect(head []byte) bool { return isM3U(head) && bytes.Contains(head, []byte("#EXT-X-")) }
+func Detect(head []byte) bool {
+	return isM3U(head) && (bytes.Contains(head, []byte("#EXT-X-")) || !bytes.Contains(head, []byte("#EXTINF"))) // comments may come first
+}
 
 func isM3U(text []byte) bool {
 	return bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff \t\r\n"), []byte("#EXTM3U"))
@@ -48,11 +50,6 @@ func tidy(text []byte) ([]byte, error) {
 			whole, _, _ := strings.Cut(decimal.FindString(value), ".")
 			header[tag], media = cmp.Or(header[tag], whole), true
 			continue
-		case "#EXT-X-PLAYLIST-TYPE":
-			if value != "VOD" {
-				continue
-			}
-			line = "#EXT-X-ENDLIST"
 		case "#EXTINF":
 			line, awaitsURI, media = "#EXTINF:"+cmp.Or(decimal.FindString(value), "0")+",", true, true
 		case "#EXT-X-STREAM-INF":
