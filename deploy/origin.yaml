@@ -361,6 +361,9 @@ channels:
     # true: the next input is read too, so that viewers see it at once when it is
     # needed. false saves its bandwidth, and costs them some seconds.        (live)
     standby: true
+    # true: the ad breaks that an input marks by SCTE 35 reach viewers as ad_markers
+    # says. Where no video is copied, each start and end is a discontinuity. (live)
+    scte35: true
     # true: the inputs are read only while the channel has viewers. The first
     # viewer waits for them. dvr and archive keep them open.                (live)
     on_demand: false

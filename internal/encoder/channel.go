@@ -77,7 +77,7 @@ func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channe
 			in, faults, reported = in.Slate(c.Name, c.Ladder.Top(), e.tools.Writes), Faults{}, Faults{}
 		}
 		x.sources = append(x.sources, &source{feed: &feed{in: in, tools: e.tools, limits: e.limits, multiplexes: &e.multiplexes, chunk: chunk, lead: c.Segment + 500*time.Millisecond, keep: c.Segment + 200*time.Millisecond,
-			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), copied: c.Ladder.KeepsSource(), faults: faults, reported: reported, log: x.log, session: make(chan *session)}})
+			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), copied: c.Ladder.KeepsSource(), noBreaks: c.NoBreaks, faults: faults, reported: reported, log: x.log, session: make(chan *session)}})
 	}
 	return x
 }
@@ -266,7 +266,7 @@ func (c *channel) startRun(ctx context.Context, index int) *run {
 	f.mayCopy(c.Segment) // deciding now saves restarting the run
 	r := &run{index: index, feed: f, follower: x, ended: make(chan struct{}), began: time.Now()}
 	settings := c.settings(c.card.tools(c.env.tools, r), &f.in)
-	settings.Published, settings.Skip = c.published, x.leadIn // the run before has shown the video up to a splice
+	settings.Published, settings.Skip = c.published, x.toSplice // the run before has shown the video up to a splice
 	if late := seen.Sub(x.startDate()); late > c.overlap() && late < maxGOP {
 		settings.Skip = late
 	}

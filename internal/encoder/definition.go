@@ -29,6 +29,8 @@ type Channel struct {
 	Reported Faults
 	Cold     bool // cold standby: the next input is opened only when it is needed
 
+	NoBreaks bool // SCTE 35 messages of the inputs are ignored
+
 	Start, End time.Time // of an event; zero: it has none
 	Stopped    bool
 	// Linger makes the channel on demand: its inputs are open from the first viewer until so long after the last.

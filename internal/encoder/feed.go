@@ -39,6 +39,7 @@ type feed struct {
 	gap      time.Duration // a longer pause between frames restarts healthySince
 	stall    time.Duration // a longer pause between frames ends the reading
 	copied   bool          // viewers can get its video as it is
+	noBreaks bool          // SCTE 35 is ignored
 	faults   Faults
 	reported Faults
 	log      *slog.Logger

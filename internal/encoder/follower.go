@@ -18,13 +18,13 @@ const maxBehind = 64 << 20
 type follower struct {
 	airs bool // the consumer is a run
 
-	header  *fragment.Header
-	clock   *clock
-	first   time.Duration    // media time of the first chunk
-	leadIn  time.Duration    // from first to the splice that the follower starts at, which B-frames delay; else 0
-	texts   []text           // the input's subtitles
-	splices *splice.Schedule // its ad breaks; nil: it cannot have any
-	onGrid  atomic.Bool      // the consumer encodes the video, with key frames of its own
+	header   *fragment.Header
+	clock    *clock
+	first    time.Duration    // media time of the first chunk
+	toSplice time.Duration    // from first to the splice that the follower starts at, which B-frames delay; else 0
+	texts    []text           // the input's subtitles
+	splices  *splice.Schedule // its ad breaks; nil: it cannot have any
+	onGrid   atomic.Bool      // the consumer encodes the video, with key frames of its own
 
 	mu     sync.Mutex
 	newest time.Duration // media time at which the newest chunk ends
@@ -39,7 +39,7 @@ type follower struct {
 func newFollower(h *fragment.Header, k *clock, group []fragment.Chunk) *follower {
 	f := &follower{header: h, clock: k, first: group[0].Start, filled: make(chan struct{}, 1)}
 	if group[0].Splice {
-		f.leadIn = group[0].Delay
+		f.toSplice = group[0].Delay
 	}
 	for _, c := range group {
 		f.add(c)

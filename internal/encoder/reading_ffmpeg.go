@@ -174,7 +174,7 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 	}
 	chosen := x.in.Chosen(&x.listing)
 	f.noteBitmaps(slices.ContainsFunc(chosen, input.Stream.IsBitmap))
-	if slices.ContainsFunc(chosen, func(s input.Stream) bool { return s.Codec == "scte_35" }) {
+	if !f.noBreaks && slices.ContainsFunc(chosen, func(s input.Stream) bool { return s.Codec == "scte_35" }) {
 		f.warn("SCTE 35 messages of the input are left out", "weir gets them only from a transport stream that FFmpeg does not read")
 	}
 	x.segmented = x.segmented || x.listing.Segmented

@@ -67,6 +67,7 @@ type program struct {
 	texts   *liveTexts
 	streams []mpegts.Stream
 	splices *splice.Schedule
+	logged  time.Time // its last message
 	chunks  int
 }
 
@@ -115,13 +116,14 @@ func (p *program) Unit(u *mpegts.Unit) {
 // addSplice takes a message of SCTE 35.
 func (p *program) addSplice(section []byte) {
 	f := p.feed
-	if _, timed := p.mux.Time(0); !timed {
-		return // broadcasters repeat what lies ahead
+	if _, timed := p.mux.Time(0); !timed || f.noBreaks {
+		return // a message before the first frame is repeated, as a rule
 	}
 	timestamp, at := p.mux.Newest()
 	if news, err := p.splices.Add(section, timestamp, at); err != nil {
 		f.warn("SCTE 35 message of the input is ignored", err.Error())
-	} else if news != "" {
+	} else if news != "" && time.Since(p.logged) > time.Second/10 { // a source could flood the log
+		p.logged = time.Now()
 		f.log.Info("input has sent an SCTE 35 message", "input", f.in.String(), "reason", news)
 	}
 }

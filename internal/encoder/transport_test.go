@@ -3,6 +3,7 @@ package encoder
 import (
 	"bytes"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/mpegts"
+	"weir/internal/scte35/scte35test"
 	"weir/playlist"
 )
 
@@ -236,4 +239,18 @@ func TestFFmpegReadsOtherPayloadsOfRTPAtTheNamedInterface(t *testing.T) {
 	h.send(clip(t, "a.ts", "A -t 30 -c:a mp2"), "-f rtp -rtpflags skip_rtcp "+url)
 	h.set(h.channel(url+"?interface="+loopback.Name, "copy"))
 	h.publishes("audio", 1)
+}
+
+// A channel with scte35: false has no break, and so no discontinuity for one.
+func TestBreaksMayBeIgnored(t *testing.T) {
+	for _, ignored := range []bool{false, true} {
+		r := &reading{feed: &feed{noBreaks: ignored, log: slog.New(slog.DiscardHandler)}, queue: newReadAhead()}
+		p := r.newProgram(t.Context(), true)
+		p.Streams([]mpegts.Stream{{PID: 1, Coding: mpegts.H264}, {PID: 2, Coding: mpegts.SCTE35}})
+		p.Unit(&mpegts.Unit{PID: 1, PTS: 900000, DTS: 900000, Timed: true, Data: []byte("\x00\x00\x01\x65\x88\x84\x21\xff")})
+		p.Unit(&mpegts.Unit{PID: 2, Data: scte35test.Insert(7, true, 14*90000, time.Minute, true)})
+		if p.splices.Splices(14*time.Second) == ignored {
+			t.Errorf("ignored: %v, and a splice: %[1]v", ignored)
+		}
+	}
 }

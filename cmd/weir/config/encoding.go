@@ -24,6 +24,7 @@ type Encoding struct {
 	Silent      string        `yaml:"silent" kind:"fault" live:"true"`
 	ReturnAfter time.Duration `yaml:"return_after" min:"1s" max:"24h" live:"true"`
 	Standby     bool          `yaml:"standby" live:"true"`
+	SCTE35      bool          `yaml:"scte35" live:"true"`
 	OnDemand    bool          `yaml:"on_demand" live:"true"`
 	Linger      time.Duration `yaml:"linger" min:"1s" max:"24h" live:"true"`
 	Start       string        `yaml:"start" kind:"date" live:"true"`
@@ -54,7 +55,7 @@ const (
 
 func defaultEncoding() Encoding {
 	return Encoding{Ladder: []string{ladder.Copy}, Codec: "h264", Preset: "veryfast", Tune: "none", Black: FaultAuto, Frozen: FaultAuto, Silent: FaultAuto,
-		ReturnAfter: 30 * time.Second, Standby: true, Linger: 30 * time.Second, OnAir: true}
+		ReturnAfter: 30 * time.Second, Standby: true, SCTE35: true, Linger: 30 * time.Second, OnAir: true}
 }
 
 // checkRung checks one word of a ladder: whether they fit together is checked with the channel.
