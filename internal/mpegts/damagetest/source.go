@@ -105,37 +105,50 @@ func (f Feed) Lag(of Tracks, by Curve) Feed {
 // It repeats or removes PES packets, which must each be one frame of that length, so content moves by up to half of that.
 func (f Feed) Resample(share float64, frame time.Duration) Feed {
 	type track struct {
-		ahead   float64 // of the content, in frames
+		ahead   float64 // of the timestamps against the content, in frames
 		removed bool
 		repeat  []byte // the packets of the frame, if it is to be sent again
 		counter byte
+		lead    int64 // of its first timestamp against the PCR
+		due     time.Duration
 	}
 	return func(yield func(time.Duration, []byte) bool) {
 		var tracks kinds
 		var audio [1 << 13]*track
-		var out []byte
-		send := func(t *track, p packet) {
+		var held queue
+		var pcr int64
+		var ticked time.Duration
+		// Frames arrive as evenly as their new timestamps are spaced, a little later than before.
+		send := func(at time.Duration, t *track, p packet) {
+			p.restamp(func(pts int64) int64 {
+				t.due = max(t.due, at, ticked+duration((pts-pcr-t.lead)<<31>>31)+3*frame)
+				return pts
+			})
 			if p.hasPayload() {
 				t.counter++
 			}
 			p[3] = p[3]&0xf0 | t.counter&15
-			out = append(out, p...)
+			held.put(max(at, t.due), p)
 		}
 		for at, datagram := range f {
-			out = out[:0]
 			for p := range packets(datagram) {
+				if now, ok := p.pcr(); ok {
+					pcr, ticked = now, at
+				}
 				if tracks.of(p) != Audio {
-					out = append(out, p...)
+					held.put(at, p)
 					continue
 				}
-				if audio[p.pid()] == nil {
-					audio[p.pid()] = &track{}
-				}
 				t := audio[p.pid()]
+				if t == nil {
+					t = &track{}
+					p.restamp(func(pts int64) int64 { t.lead = pts - pcr; return pts })
+					audio[p.pid()] = t
+				}
 				if p.pes() != nil {
 					for again := range packets(t.repeat) {
 						again.shift(ticks(time.Duration(float64(frame) / (1 + share))))
-						send(t, again)
+						send(at, t, again)
 					}
 					if len(t.repeat) > 0 {
 						t.ahead += 1 / (1 + share)
@@ -152,13 +165,14 @@ func (f Feed) Resample(share float64, frame time.Duration) Feed {
 					t.repeat = append(t.repeat, p...)
 				}
 				if !t.removed {
-					send(t, p)
+					send(at, t, p)
 				}
 			}
-			if len(out) > 0 && !yield(at, out) {
+			if !held.release(at, yield) {
 				return
 			}
 		}
+		held.release(math.MaxInt64, yield)
 	}
 }
 
