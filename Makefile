@@ -164,6 +164,9 @@ upgrade: ## what another version stored opens whole in this tree, alone and as a
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
 	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/trial -soak $(SOAK)
 
+damage: ## a ladder gets a damaged feed by UDP, and each flash and its beep must stay within 40 ms (FOR=10m)
+	@go test -count=1 -v -timeout 24h -run DamagedFeed ./bench/e2e -damage $(or $(FOR),10m)
+
 ten-hours: ## a film of ten hours is transcoded
 	@go test -count=1 ./internal/encoder/transcode -run TenHours -ten-hours -timeout 30m
 
