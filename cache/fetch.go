@@ -171,7 +171,8 @@ func (f *flight) shareFailure(a response) error {
 	if again := retryAfter(a); again > 0 {
 		err.RetryAfter = again
 	}
-	if a.resp.Get(web.OffAirField) != "" {
+	if offAir := a.resp.Get(web.OffAirField); offAir != "" {
+		err.Header = web.NewHeader(web.OffAirField, offAir) // a waiter may be another cache
 		f.c.Evict(f.q.Key)
 	} else if stale := f.usableStale(); stale != nil && web.HiddenByStale(status) && stale.stored.staleFor(a.received, stale.stored.ifError) {
 		a.resp.Close()

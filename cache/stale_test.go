@@ -162,6 +162,37 @@ func TestCA21StaleIfError(t *testing.T) {
 	f("panic", func() (*web.Response, error) { panic("no") }, 500)
 }
 
+// Every waiter learns that a channel is off air, or an edge that asks this one would serve its own stale playlist.
+func TestAllWaitersLearnThatAChannelIsOffAir(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := newCache(t, Options{})
+		u := &upstream{answer: func(n int64, _ *Object) (*web.Response, error) {
+			if n == 1 {
+				return web.NewResponse(200, web.String("body"), "Cache-Control", "max-age=10, stale-if-error=20"), nil
+			}
+			time.Sleep(time.Second)
+			return web.NewResponse(503, web.String("off"), "Cache-Control", "no-store", web.OffAirField, "?1"), nil
+		}}
+		get(t, c, q("/a"), u, Miss, "body")
+		time.Sleep(15 * time.Second)
+		told := 0
+		for _, r := range crowd(c, 10, func(int) (Query, Fill) { return q("/a"), u.fill }) {
+			if r.err == nil {
+				if r.o.Status() == 503 {
+					told++
+				}
+				r.o.Release()
+			} else if web.ErrorResponse(r.err).Get(web.OffAirField) != "" {
+				told++
+			}
+		}
+		if told != 10 {
+			t.Errorf("%d of 10 waiters are told", told)
+		}
+		u.wants(t, 2)
+	})
+}
+
 // What upstream forbids to serve stale is never served stale, whatever else it
 // says: 504 if it cannot be asked (CA-19, CA-22).
 func TestCA19MustRevalidateIsNeverStale(t *testing.T) {
