@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 )
 
 // Channels are the channels that operators added or stopped.
@@ -22,14 +23,14 @@ type Channels struct {
 	file string   // "": in memory alone
 	pair *pairing // nil: the node is alone
 
-	mu      sync.Mutex
-	entries map[string]json.RawMessage // in the form of the config file; replaced, never changed
+	mu      sync.Mutex                                 // is held through writes to the file, so viewers must not wait for it
+	entries atomic.Pointer[map[string]json.RawMessage] // in the form of the config file; replaced under mu, never changed
 }
 
 // Read loads the channels from a file. A missing file has no channels. With an empty name, channels are kept in
 // memory only.
 func Read(file string) (*Channels, error) {
-	c := &Channels{file: file, entries: map[string]json.RawMessage{}}
+	c := &Channels{file: file}
 	if file == "" {
 		return c, nil
 	}
@@ -38,7 +39,8 @@ func Read(file string) (*Channels, error) {
 		return c, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(text, &c.entries)
+		c.entries.Store(&map[string]json.RawMessage{})
+		err = json.Unmarshal(text, c.entries.Load())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -47,9 +49,10 @@ func Read(file string) (*Channels, error) {
 }
 
 func (c *Channels) all() map[string]json.RawMessage {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.entries
+	if all := c.entries.Load(); all != nil {
+		return *all
+	}
+	return nil
 }
 
 // Names returns the channels that were added, in order.
@@ -66,7 +69,7 @@ func (c *Channels) Names() (names []string) {
 // Definition returns how a channel is to be encoded; nil: it was not added.
 func (c *Channels) Definition(name string) json.RawMessage {
 	text := c.all()[name]
-	if isStopAlone(text) {
+	if text == nil || isStopAlone(text) {
 		return nil
 	}
 	return text
@@ -135,8 +138,8 @@ func (c *Channels) SetOnAir(name string, on bool) error {
 func (c *Channels) change(name string, defines bool, edit func(json.RawMessage) (json.RawMessage, error)) error {
 	c.mu.Lock() // held during the write, so that the file ends up with the last change
 	defer c.mu.Unlock()
-	text, err := edit(c.entries[name])
-	if err == nil && (text != nil || c.entries[name] != nil) {
+	text, err := edit(c.all()[name])
+	if err == nil && (text != nil || c.all()[name] != nil) {
 		err = c.put(map[string]json.RawMessage{name: text})
 	}
 	if err == nil && c.pair != nil { // also if nothing changes here: the other origin may differ
@@ -148,7 +151,7 @@ func (c *Channels) change(name string, defines bool, edit func(json.RawMessage) 
 // put replaces entries. The caller holds c.mu.
 func (c *Channels) put(texts map[string]json.RawMessage) error {
 	next := map[string]json.RawMessage{}
-	maps.Copy(next, c.entries)
+	maps.Copy(next, c.all())
 	for name, text := range texts {
 		if next[name] = text; text == nil {
 			delete(next, name)
@@ -159,7 +162,7 @@ func (c *Channels) put(texts map[string]json.RawMessage) error {
 			return err
 		}
 	}
-	c.entries = next
+	c.entries.Store(&next)
 	return nil
 }
 

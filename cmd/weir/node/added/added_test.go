@@ -69,3 +69,13 @@ func TestFileWithNullHasNoChannels(t *testing.T) {
 		t.Error("the channel was not stopped:", err)
 	}
 }
+
+// An origin that encodes nothing looks a channel up for each request of a live playlist.
+func TestALookupTakesNoLockAndAllocatesNothing(t *testing.T) {
+	c, _ := Read("")
+	c.mu.Lock() // as during a write to a slow disk
+	defer c.mu.Unlock()
+	if n := testing.AllocsPerRun(10, func() { c.Definition("pushed") }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}

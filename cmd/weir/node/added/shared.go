@@ -52,7 +52,7 @@ func ReadShared(file string, log *slog.Logger) (*Channels, error) {
 		if h, err = readHistory(file + historySuffix); err != nil {
 			log.Warn("when added channels were changed is not known: all count as changed when encoder.channels_file was written", "file", file+historySuffix, "error", err)
 		}
-		h.adopt(c.entries, info.ModTime())
+		h.adopt(c.all(), info.ModTime())
 	}
 	c.pair.set(h)
 	return c, nil
@@ -90,7 +90,7 @@ func (p *pairing) set(h history) {
 func (c *Channels) note(defined bool, names ...string) {
 	h, now := maps.Clone(c.pair.history), c.pair.now()
 	for _, name := range names {
-		definition, onAir := split(c.entries[name])
+		definition, onAir := split(c.all()[name])
 		if h.set(name+onAirSuffix, onAir, now); defined {
 			h.set(name, definition, now)
 		}
@@ -107,7 +107,7 @@ func (c *Channels) save(entries bool) {
 	}
 	var err error
 	if _, missing := os.Stat(c.file); entries || missing != nil || c.pair.unsaved.Load() != nil {
-		err = write(c.file, c.entries)
+		err = write(c.file, c.all())
 	}
 	if err == nil {
 		err = write(c.file+historySuffix, c.pair.history)
@@ -217,7 +217,7 @@ func (c *Channels) merge(theirs collection) history {
 	entries := h.entries()
 	changed := !reflect.DeepEqual(entries, c.pair.history.entries())
 	if changed {
-		c.entries = entries
+		c.entries.Store(&entries)
 		select {
 		case c.pair.changed <- struct{}{}:
 		default:
