@@ -32,7 +32,7 @@ func addHealth(t *table, in *api.Input) {
 		summary = tally{rate(h.Rate)}
 	}
 	summary.add("PCR jitter", h.PCRJitter.Duration().Round(100*time.Microsecond))
-	if errors == nil && packets == nil {
+	if errors == nil && packets == nil && in.Error == "" {
 		summary = append(summary, "no errors")
 	}
 	t.line("health", in.Input+": "+summary.String())
