@@ -14,6 +14,7 @@ import (
 	"weir/internal/encoder/fragment"
 	"weir/internal/encoder/hlsinput"
 	"weir/internal/encoder/input"
+	"weir/internal/encoder/transmux"
 	"weir/internal/mpegts"
 )
 
@@ -126,7 +127,7 @@ func (x *ffmpegReading) parseLine(l ffmpeg.Line) {
 	if !x.listing.Add(l.Text) {
 		return
 	}
-	x.listing.Mute = f.found.Mute
+	x.listing.Mute, x.listing.Bare = f.found.Mute, f.found.Bare
 	switch {
 	case x.in.Kind == input.HLS && x.listing.Finite && f.played:
 		x.cancel(hlsinput.ErrEnded) // FFmpeg would play its last segments over and over
@@ -146,6 +147,7 @@ func (x *ffmpegReading) outcome(ctx context.Context, err, failure error) error {
 	f, cause := x.feed, context.Cause(ctx)
 	// FFmpeg writes nothing while it waits for audio that a camera announces and does not send.
 	x.listing.Mute = !errors.Is(cause, errAudioReturned) && (f.found.Mute || !x.begun && errors.Is(cause, errStalled))
+	x.listing.Bare = f.found.Bare || errors.Is(cause, transmux.ErrNoSets)
 	if x.needsOtherOptions() {
 		f.found = x.listing
 		return errStreamsChanged
@@ -195,7 +197,9 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 	var p *program
 	if x.how.Transport {
 		p = x.newProgram(ctx, true)
-		texts = p.texts
+		if texts = p.texts; !f.found.Bare && !x.measured { // FFmpeg may have them from the source's header
+			p.fatal = transmux.ErrNoSets
+		}
 	}
 	x.readTexts(ctx, texts)
 	if p == nil {

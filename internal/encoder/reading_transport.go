@@ -69,6 +69,7 @@ type program struct {
 	splices *splice.Schedule
 	logged  time.Time // its last message
 	chunks  int
+	fatal   error // a problem of the muxer that ends the reading at once; nil: none does
 }
 
 // newProgram returns the sink of a reading. anchored: the source's timestamps are media times.
@@ -131,6 +132,8 @@ func (p *program) addSplice(section []byte) {
 func (p *program) check() {
 	if err := p.mux.Err(); err != nil {
 		p.cancel(err)
+	} else if p.fatal != nil && errors.Is(p.mux.Problem(), p.fatal) {
+		p.cancel(p.fatal)
 	}
 }
 

@@ -112,6 +112,21 @@ func TestFFmpegRunsOnlyWhereItIsNeeded(t *testing.T) {
 	}
 }
 
+// An encoder with open GOPs has sent its only IDR frame long ago, and its parameter sets are in the header of FLV alone.
+func TestKeyFramesNeedNoParameterSets(t *testing.T) {
+	t.Parallel()
+	whole := clip(t, "a.flv", usualClip+" -bf 2 -x264-params open-gop=1")
+	url, _ := streamer(t, clip(t, "a.flv", "-ss 3 -i "+whole+" -c copy -flvflags no_duration_filesize"))
+	h := newHouse(t)
+	c := h.channel(url, "copy")
+	c.Stall = time.Hour
+	h.set(c)
+	got := h.decodes("90p", h.publishes("90p", 1).Segments[0])
+	if s := h.shows("on air", 0); !strings.Contains(got, ",160,90,") || s.Inputs[0].Restarts > 0 {
+		t.Errorf("video: %s; %+v", got, s)
+	}
+}
+
 // Two channels are programmes of one multiplex, on a port that only one socket can have. A third names a programme that is
 // not there: its status says so, and the others notice nothing.
 func TestAMultiplexIsReceivedOnce(t *testing.T) {

@@ -15,6 +15,7 @@ type Listing struct {
 
 	// The reader of the input sets these.
 	Mute   bool // it announces audio and sends none
+	Bare   bool // its parameter sets are in its header alone, and not in its key frames
 	Sized  bool // its server says how long it is
 	Recode bool // weir cannot read a track as it is
 

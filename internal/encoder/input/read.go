@@ -46,6 +46,10 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 	}
 	chosen := in.Chosen(found)
 	r.Transport = !in.IsFile(found) && (in.Raw() || !slices.ContainsFunc(chosen, func(s Stream) bool { return s.Codec == "av1" || s.Codec == "vp9" }))
+	filters := `setts=pts=if(eq(PTS\,NOPTS)\,DTS\,PTS)` // raw H.264 has no PTS
+	if found.Bare {
+		filters = repeatSets(chosen) + filters
+	}
 	if r.fits(in, found, chosen) {
 		chosen = nil
 	}
@@ -81,8 +85,8 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 	}
 	zero := fmt.Sprint(fragment.Zero.Seconds())
 	if r.Transport {
-		// Each frame is written as it arrives, since weir tells a clock that drifts by that. Bare video has no PTS.
-		r.Args = append(r.Args, "-bsf:v", `setts=pts=if(eq(PTS\,NOPTS)\,DTS\,PTS)`, "-max_interleave_delta", "1", "-f", "mpegts", "-muxdelay", "0", "-pes_payload_size", "0",
+		// Each frame is written as it arrives, since weir tells a clock that drifts by that.
+		r.Args = append(r.Args, "-bsf:v", filters, "-max_interleave_delta", "1", "-f", "mpegts", "-muxdelay", "0", "-pes_payload_size", "0",
 			"-omit_video_pes_length", "0", "-mpegts_copyts", "1", "-output_ts_offset", zero, "-flush_packets", "1", "pipe:1")
 	} else {
 		r.Args = append(append(r.Args, fragment.Flags(chunk)...), "pipe:1")
@@ -93,6 +97,16 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 	}
 	r.Args = append(r.Args, in.idleOutputs(found)...)
 	return r
+}
+
+// repeatSets returns the bitstream filters that put the header's parameter sets before each key frame. By itself FFmpeg
+// does so only for an IDR frame, and by RTSP only for one without a delimiter.
+func repeatSets(chosen []Stream) string {
+	i := slices.IndexFunc(chosen, func(s Stream) bool { return s.Type == "Video" && !s.Picture })
+	if i < 0 || chosen[i].Codec != "h264" && chosen[i].Codec != "hevc" {
+		return "dump_extra,"
+	}
+	return chosen[i].Codec + "_mp4toannexb,dump_extra,"
 }
 
 // Relay returns the arguments with which FFmpeg passes on the bytes of an srt:// input as they are.

@@ -60,6 +60,9 @@ var ErrConvert = errors.New("the source has a track that FFmpeg has to convert")
 // ErrNoKeyFrame says why a programme with video has brought no chunk.
 var ErrNoKeyFrame = errors.New("the source announces video, but sent no key frame")
 
+// ErrNoSets says so for one whose key frames cannot be decoded by themselves.
+var ErrNoSets = errors.New("the source sends key frames without parameter sets (SPS): have its encoder repeat them")
+
 // A Muxer is a [mpegts.Sink] for the video and audio of a programme. Only Time is for other goroutines.
 type Muxer struct {
 	opts     Options
@@ -100,10 +103,13 @@ func (m *Muxer) Err() error { return m.err }
 
 // Problem returns why the units so far have brought no chunk; nil: nothing is known to be wrong.
 func (m *Muxer) Problem() error {
-	if m.video != nil && m.header == nil && len(m.frames) == 0 {
-		return ErrNoKeyFrame
+	switch {
+	case m.video == nil || m.header != nil || len(m.frames) > 0:
+		return nil
+	case m.video.bare:
+		return ErrNoSets
 	}
-	return nil
+	return ErrNoKeyFrame
 }
 
 // maxAudio bounds the audio tracks of a programme.

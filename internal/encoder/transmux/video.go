@@ -19,6 +19,7 @@ type videoTrack struct {
 	coding   mpegts.Coding
 	skips    bool // frames are dropped up to a key frame
 	reorders bool // it has B-frames
+	bare     bool // no SPS had come by the last key frame
 	sets     parameterSets
 	format   *videoFormat // of the last key frame
 	delay    int64        // of the last frame that had timestamps
@@ -151,7 +152,7 @@ func (v *videoTrack) read(m *Muxer, n *mpegts.NAL) {
 }
 
 func addSet(list [][]byte, set []byte) [][]byte {
-	if len(list) == maxSets || len(set) > maxSet {
+	if len(list) == maxSets || len(set) > maxSet || slices.ContainsFunc(list, func(o []byte) bool { return slices.Equal(o, set) }) {
 		return list
 	}
 	return append(list, slices.Clone(set))
@@ -180,6 +181,7 @@ func (v *videoTrack) begin(m *Muxer, slice *mpegts.NAL) {
 	f := frame{size: v.size, key: slice.First && (slice.Kind == mpegts.KeySlice || v.recovers || slice.Intra && (v.news.sps != nil || v.unit.Random))}
 	if f.key {
 		v.format, f.key = v.readFormat()
+		v.bare = v.sets.sps == nil
 	}
 	f.at, f.format = m.lead(v.timestamp(m)), v.format
 	f.delay = v.delay
