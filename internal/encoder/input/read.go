@@ -85,8 +85,11 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 	}
 	zero := fmt.Sprint(fragment.Zero.Seconds())
 	if r.Transport {
+		if !in.has("-bsf:v") {
+			r.Args = append(r.Args, "-bsf:v", filters)
+		}
 		// Each frame is written as it arrives, since weir tells a clock that drifts by that.
-		r.Args = append(r.Args, "-bsf:v", filters, "-max_interleave_delta", "1", "-f", "mpegts", "-muxdelay", "0", "-pes_payload_size", "0",
+		r.Args = append(r.Args, "-max_interleave_delta", "1", "-f", "mpegts", "-muxdelay", "0", "-pes_payload_size", "0",
 			"-omit_video_pes_length", "0", "-mpegts_copyts", "1", "-output_ts_offset", zero, "-flush_packets", "1", "pipe:1")
 	} else {
 		r.Args = append(append(r.Args, fragment.Flags(chunk)...), "pipe:1")
@@ -170,7 +173,10 @@ func (r *Reading) choose(in *Input, chosen []Stream, recode bool) {
 			option := func(name string) string { return fmt.Sprint("-", name, ":a:", audio) }
 			switch {
 			case !r.copies(in, s, recode): // cameras have 8 kHz, and other layouts than these need a configuration of their own
-				r.Args = append(r.Args, option("c"), "aac", option("b"), "192k", option("ar"), "48000", option("filter"), "aformat=channel_layouts=mono|stereo|5.1")
+				r.Args = append(r.Args, option("c"), "aac", option("b"), "192k", option("ar"), "48000")
+				if !in.has("-af", "-filter:a", "-filter_complex") {
+					r.Args = append(r.Args, option("filter"), "aformat=channel_layouts=mono|stereo|5.1")
+				}
 			case s.Codec == "aac" && !r.Transport:
 				r.Args = append(r.Args, option("c"), "copy", option("bsf"), "aac_adtstoasc")
 			default:
@@ -190,11 +196,17 @@ func (r *Reading) choose(in *Input, chosen []Stream, recode bool) {
 func (in *Input) mezzanine() []string {
 	args := []string{"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-crf", "16", "-pix_fmt", "yuv420p",
 		"-force_key_frames", "expr:gte(t,n_forced)", "-g", "600", "-sc_threshold", "0"}
-	filtered := slices.ContainsFunc(in.source, func(w string) bool { return w == "-vf" || strings.HasPrefix(w, "-filter") })
-	if in.Kind == Test || filtered { // the operator's own filters stay
+	if in.Kind == Test || in.has("-vf", "-filter") { // the operator's own filters stay
 		return args
 	}
 	return append(args, "-vf", cmp.Or(in.filter, "bwdif=mode=send_frame:deint=interlaced,crop=trunc(iw/2)*2:trunc(ih/2)*2"))
+}
+
+// has reports whether one of the input's options starts with one of these names. FFmpeg heeds only the last of a kind.
+func (in *Input) has(names ...string) bool {
+	return slices.ContainsFunc(in.source, func(word string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(word, name) })
+	})
 }
 
 // fits reports whether an input with these streams is read right without knowing them.

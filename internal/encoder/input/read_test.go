@@ -265,3 +265,15 @@ func TestFFmpegReadsEachKind(t *testing.T) {
 		})
 	}
 }
+
+// FFmpeg heeds only the last filter of a stream, so weir adds none to the operator's.
+func TestTheOperatorsFiltersStay(t *testing.T) {
+	in, err := Parse("args: -i rtsp://camera.example/1 -af volume=2 -bsf:v h264_metadata=level=4")
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := Listing{Streams: []Stream{{Type: "Video", Codec: "h264"}, {Index: 1, Type: "Audio", Codec: "pcm_alaw"}}}
+	if args := strings.Join(in.Read(&found, time.Second).Args, " "); strings.Contains(args, "-filter:a") || strings.Count(args, "-bsf:v") != 1 {
+		t.Error(args)
+	}
+}
