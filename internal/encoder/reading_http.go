@@ -79,6 +79,9 @@ func (r *reading) readHTTP(ctx context.Context) error {
 		return errors.New("the server sends a web page, and no stream: check the URL, and whether it wants a user_agent or headers")
 	case bytes.HasPrefix(text, []byte("#EXTM3U")):
 		return errors.New("the server sends a list of channels, and no stream: weir channel import adds them")
+	case text[0] == '<' && bytes.Contains(text, []byte("dynamic")): // at the live edge of DASH, FFmpeg polls without a pause
+		r.in = r.in.InRealTime()
+		return leave()
 	case f.finite || text[0] == '<' || r.in.Paced(): // FFmpeg has to seek in a file, and to request the segments of DASH
 		return leave()
 	}

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -73,6 +74,28 @@ func TestAnHLSSourceIsReadFromItsFirstSegment(t *testing.T) {
 	m := h.publishes("180p", 5)
 	if text := m.Append(nil); bytes.Count(text, []byte("#EXT-X-DISCONTINUITY\n")) > 1 {
 		t.Errorf("the channel keeps restarting:\n%s", text)
+	}
+}
+
+// A partner's live DASH is requested about as often as it has segments.
+func TestDASHIsNotPolled(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	var requests atomic.Int32
+	partner := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		http.ServeFile(w, r, filepath.Join(dir, r.URL.Path))
+	}))
+	t.Cleanup(partner.Close)
+	(&house{t: t}).send(clip(t, "a.mp4", usualClip), "-seg_duration 2 "+filepath.Join(dir, "a.mpd"))
+	h := newHouse(t)
+	h.until("the third segment", func() bool { _, err := os.Stat(filepath.Join(dir, "chunk-stream0-00003.m4s")); return err == nil })
+	c := h.channel(partner.URL+"/a.mpd", "copy")
+	c.Stall = time.Hour
+	h.set(c)
+	h.publishes("90p", 5)
+	if n := requests.Load(); n > 100 {
+		t.Errorf("%d requests", n)
 	}
 }
 

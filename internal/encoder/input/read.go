@@ -131,6 +131,12 @@ func (in Input) AsHLS() Input {
 	return in
 }
 
+// InRealTime returns the input as FFmpeg reads it no faster than it plays.
+func (in Input) InRealTime() Input {
+	in.source = append([]string{"-re"}, in.source...)
+	return in
+}
+
 // several reads several inputs, as -f v4l2 -i /dev/video0 -f alsa -i hw:0. found has the streams of the first: all
 // sound is encoded, and the pictures are where those do not fit.
 func (in *Input) several(inputs int, found []Stream) (args []string) {
