@@ -83,9 +83,15 @@ func (in *Input) Chosen(l *Listing) (list []Stream) {
 func (in *Input) IsFile(l *Listing) bool {
 	switch in.Kind {
 	case HTTP, HLS, Args:
-		return l.Finite || in.Kind == HTTP && in.Paced() && (len(l.Streams) == 0 || l.Sized)
+		return l.Finite || in.Kind == Args && in.generates() || in.Kind == HTTP && in.Paced() && (len(l.Streams) == 0 || l.Sized)
 	}
 	return in.Paced()
+}
+
+// generates reports whether all inputs of args: are FFmpeg's generators, which run as fast as the machine allows.
+func (in *Input) generates() bool {
+	words := " " + strings.Join(in.source, " ")
+	return strings.Count(words, " -f lavfi ") == strings.Count(words, " -i ") && !slices.Contains(in.source, "-re")
 }
 
 // defaultProgram returns the best variant of HLS, or the first programme of a transport stream that has video.

@@ -64,3 +64,16 @@ func TestStreamsOfAMultiplexAreMappedByPID(t *testing.T) {
 		t.Error(args)
 	}
 }
+
+// A generator's speed says nothing about its clock, and a ticker that it draws must not be read a minute ahead.
+func TestAGeneratorIsPlayedLikeAFile(t *testing.T) {
+	for text, want := range map[string]bool{
+		"args: -f lavfi -i testsrc2 -f lavfi -i sine":           true,
+		"args: -re -f lavfi -i testsrc2":                        false,
+		"args: -f lavfi -i anullsrc -i rtsp://camera.example/1": false,
+	} {
+		if in, err := Parse(text); err != nil || in.IsFile(&Listing{}) != want {
+			t.Errorf("%s: want %v (%v)", text, want, err)
+		}
+	}
+}
