@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"weir/internal/encoder/input"
 )
 
 // hasPublisher reports whether a publisher is connected.
@@ -68,6 +70,10 @@ func (f *feed) readPublisher(ctx context.Context) error {
 	if s == nil {
 		select {
 		case s = <-f.session:
+			f.found = input.Listing{} // what the last publisher needed may only cost this one quality and ad breaks
+			f.mu.Lock()
+			f.process = nil
+			f.mu.Unlock()
 		case <-ctx.Done():
 			return nil
 		}

@@ -2,6 +2,8 @@ package encoder
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -148,6 +150,33 @@ func TestTheStatusSaysWhyAPublisherLeft(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.until("the status has the reason", func() bool { s, _ := h.e.Status("c"); return s.Inputs[0].Error == "revoked" })
+}
+
+// FFmpeg converts the Opus of one publisher. The AAC of the next is copied again.
+func TestEachPublisherIsJudgedAnew(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	c := h.channel("publish", "copy")
+	c.Stall = time.Hour
+	h.set(c)
+	for _, codec := range []string{"libopus", "aac"} {
+		ctx, leave := context.WithCancel(t.Context())
+		sender := exec.CommandContext(ctx, "ffmpeg", "-nostdin", "-re", "-i", clip(t, "a.ts", usualClip+" -c:a "+codec), "-c", "copy", "-f", "mpegts", "-")
+		stream, err := sender.StdoutPipe()
+		if err = cmp.Or(err, sender.Start()); err != nil {
+			t.Fatal(err)
+		}
+		left := make(chan error, 1)
+		go func() { left <- h.e.Take(ctx, "c", "studio", stream) }()
+		in := h.shows("on air", 0).Inputs[0]
+		if converted := len(in.Command) > 0; converted != (codec == "libopus") {
+			t.Errorf("%s: %q", codec, in.Command)
+		}
+		leave()
+		<-left
+		_ = sender.Wait()
+		h.shows("off air", -1)
+	}
 }
 
 // The second language stops for a while. Its viewers get silence meanwhile, and those of the first notice nothing.
