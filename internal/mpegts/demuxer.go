@@ -81,6 +81,7 @@ type lane struct {
 	seen      int64
 	next      Unit
 	buf       []byte
+	refused   []byte // the last section, if its CRC was wrong
 }
 
 // NewDemuxer returns a Demuxer that has read nothing.
@@ -308,7 +309,7 @@ func (d *Demuxer) addSections(l *lane, p []byte) {
 			return
 		}
 		if section := l.buf[:n]; l.table {
-			d.table(l.PID, section)
+			d.table(l.PID, d.verified(l, section))
 		} else if section[0] == spliceInfo {
 			d.unit = Unit{PID: l.PID, PCR: d.monitor.pcr, Arrived: d.arrived, Data: section}
 			d.sink.Unit(&d.unit)

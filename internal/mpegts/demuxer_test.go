@@ -89,6 +89,20 @@ func TestUnitsAreFoundInAnyFraming(t *testing.T) {
 	}
 }
 
+// An encoder that computes the CRC of its programme map wrongly is played from the second map on.
+func TestAMapThatRepeatsNeedsNoCRC(t *testing.T) {
+	packets := broadcast(t, 5)
+	for _, p := range packets {
+		if pidOf(p) == 0x1000 {
+			p[7+int(p[7])]++ // the section's last byte
+		}
+	}
+	var h Health
+	if r, d := demux(DemuxerOptions{Health: &h}, 1316, packets...); len(r.units) != 9 || d.Problem() != nil || h.Report().TableErrors != 10 {
+		t.Errorf("%d units, %v, %+v", len(r.units), d.Problem(), h.Report())
+	}
+}
+
 // An operator sees what is wrong with a feed in the counters that a broadcast analyser has, and in no others.
 func TestEachFaultIsCounted(t *testing.T) {
 	without := func(pid, from, to int) func([][]byte) [][]byte { // in frames; the counters go on

@@ -3,6 +3,7 @@ package mpegts
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -55,6 +56,34 @@ func (d *Demuxer) table(pid uint16, section []byte) {
 			d.programMap(d.tables.programs[i], section)
 		}
 	}
+}
+
+// verified returns a lane's section with a correct CRC; nil: it is damaged. Damage does not repeat itself, so a section
+// that comes twice alike is from an encoder that computes the CRC wrongly.
+func (d *Demuxer) verified(l *lane, section []byte) []byte {
+	if len(section) < 12 || Checksum(section) == 0 {
+		l.refused = nil
+		return section
+	}
+	d.monitor.health.tableErrors.Add(1)
+	if !bytes.Equal(l.refused, section) {
+		l.refused = slices.Clone(section)
+		return nil
+	}
+	content := slices.Clone(section[:len(section)-4])
+	return binary.BigEndian.AppendUint32(content, Checksum(content))
+}
+
+// Checksum returns the CRC of ISO 13818-1 annex A, which is 0 for a whole section.
+func Checksum(section []byte) uint32 {
+	crc := ^uint32(0)
+	for _, b := range section {
+		crc ^= uint32(b) << 24
+		for range 8 {
+			crc = crc<<1 ^ 0x04c11db7*(crc>>31)
+		}
+	}
+	return crc
 }
 
 func (d *Demuxer) association(section []byte) {

@@ -72,7 +72,7 @@ func (s *Schedule) Add(section []byte, pts int64, at time.Duration) (news string
 	if len(section) >= 3 { // a PES packet may have stuffing after the section
 		section = section[:min(len(section), 3+int(section[1]&0x0f)<<8+int(section[2]))]
 	}
-	if checksum(section) != 0 {
+	if mpegts.Checksum(section) != 0 {
 		return "", errors.New("the message has a wrong CRC")
 	}
 	m, err := scte35.Decode(section)
@@ -109,18 +109,6 @@ func (s *Schedule) Add(section []byte, pts int64, at time.Duration) (news string
 		}
 	}
 	return strings.Join(texts, "; "), nil
-}
-
-// checksum returns the CRC of ISO 13818-1 annex A, which is 0 for a whole section.
-func checksum(section []byte) uint32 {
-	crc := ^uint32(0)
-	for _, b := range section {
-		crc ^= uint32(b) << 24
-		for range 8 {
-			crc = crc<<1 ^ 0x04c11db7*(crc>>31)
-		}
-	}
-	return crc
 }
 
 // describe returns the text for the log of an event that is so far ahead.
