@@ -149,6 +149,9 @@ func (x *ffmpegReading) outcome(ctx context.Context, err, failure error) error {
 	x.listing.Mute = !errors.Is(cause, errAudioReturned) && (f.found.Mute || !x.begun && errors.Is(cause, errStalled))
 	x.listing.Bare = f.found.Bare || errors.Is(cause, transmux.ErrNoSets)
 	if x.needsOtherOptions() {
+		if x.listing.Mute && !f.found.Mute {
+			f.warn("input is opened again without its audio", "it announces audio, and sends none")
+		}
 		f.found = x.listing
 		return errStreamsChanged
 	}
@@ -178,6 +181,11 @@ func (x *ffmpegReading) read(ctx context.Context) error {
 	f.noteBitmaps(slices.ContainsFunc(chosen, input.Stream.IsBitmap))
 	if !f.noBreaks && slices.ContainsFunc(chosen, func(s input.Stream) bool { return s.Codec == "scte_35" }) {
 		f.warn("SCTE 35 messages of the input are left out", "weir gets them only from a transport stream that FFmpeg does not read")
+	}
+	if x.how.Converts {
+		f.mu.Lock()
+		f.uncopied = "its codec is not H.264"
+		f.mu.Unlock()
 	}
 	x.segmented = x.segmented || x.listing.Segmented
 	switch {

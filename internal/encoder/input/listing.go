@@ -82,8 +82,10 @@ func (in *Input) Chosen(l *Listing) (list []Stream) {
 // name.
 func (in *Input) IsFile(l *Listing) bool {
 	switch in.Kind {
-	case HTTP, HLS, Args:
-		return l.Finite || in.Kind == Args && in.generates() || in.Kind == HTTP && in.Paced() && (len(l.Streams) == 0 || l.Sized)
+	case HTTP: // an endless MP4 has the duration of its first fragment
+		return l.Finite && l.Sized || in.Paced() && (l.Finite || l.Sized || len(l.Streams) == 0)
+	case HLS, Args:
+		return l.Finite || in.Kind == Args && in.generates()
 	}
 	return in.Paced()
 }

@@ -26,6 +26,7 @@ var (
 type Reading struct {
 	Args      []string
 	Transport bool // pipe:1 has a transport stream; or else fragmented MP4
+	Converts  bool // the video is encoded, nearly without loss, since a transport stream cannot carry it
 	Text      []Stream
 	Repeat    string // the file that FFmpeg reads from pipe:0, over and over; "": none
 }
@@ -172,7 +173,7 @@ func (r *Reading) choose(in *Input, chosen []Stream, recode bool) {
 			if r.copies(in, s, recode) {
 				r.Args = append(r.Args, "-c:v", "copy")
 			} else {
-				r.Args = append(r.Args, in.mezzanine()...)
+				r.Args, r.Converts = append(r.Args, in.mezzanine()...), r.Transport
 			}
 		case s.Type == "Audio":
 			r.Args = append(r.Args, "-map", source)
