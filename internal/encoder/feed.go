@@ -192,7 +192,7 @@ func (f *feed) add(h *fragment.Header, c fragment.Chunk) {
 	if f.buffer == nil || f.buffer.header != h {
 		f.endFollowers()
 		f.buffer, f.gops = &gopBuffer{header: h, keep: f.keep}, gopStats{}
-	} else if c.Splice && slices.ContainsFunc(f.followers, func(x *follower) bool { return x.onGrid.Load() }) {
+	} else if c.Splice && f.isOnGrid() {
 		f.endFollowers() // only a new encoder makes a key frame here
 		f.buffer = &gopBuffer{header: h, keep: f.keep}
 	}
@@ -349,6 +349,18 @@ func (f *feed) mayCopy(segment time.Duration) bool {
 		f.uncopied = fmt.Sprintf("it has %.1f Mbit/s", float64(f.gops.rate())/1e6)
 	}
 	return f.uncopied == ""
+}
+
+// isCopied reports whether viewers get the video as it is, or may when it goes on air.
+func (f *feed) isCopied() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.copied && !f.isOnGrid()
+}
+
+// isOnGrid reports whether a run encodes all of the video, with key frames of its own. The caller holds f.mu.
+func (f *feed) isOnGrid() bool {
+	return slices.ContainsFunc(f.followers, func(x *follower) bool { return x.onGrid.Load() })
 }
 
 // media describes the tracks of a follower.

@@ -84,7 +84,7 @@ func (r *reading) newProgram(ctx context.Context, anchored bool) *program {
 			f.noteEvent(e)
 		}
 	}
-	p.mux = transmux.New(transmux.Options{Chunk: f.chunk, RealTime: r.pace <= buffered && !r.segmented, Anchored: anchored, Copied: f.copied, Report: report,
+	p.mux = transmux.New(transmux.Options{Chunk: f.chunk, RealTime: r.pace <= buffered && !r.segmented, Anchored: anchored, Copied: f.isCopied, Report: report,
 		Write: func(h *fragment.Header, c fragment.Chunk) {
 			if p.chunks++; shared && r.queue.isFull() { // the other programmes must not wait
 				r.cancel(errors.New("the source sends faster than it can be played"))

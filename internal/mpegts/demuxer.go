@@ -3,6 +3,7 @@ package mpegts
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"time"
 )
 
@@ -71,13 +72,14 @@ type Demuxer struct {
 // A lane collects the packets of one PID.
 type lane struct {
 	Stream
-	counter   int  // continuity_counter of the last packet; -1: none
-	repeated  bool // that packet was a duplicate
-	table     bool // it carries the association table or programme maps
-	scrambled bool // its last payload was
-	open      bool // buf has the beginning of a unit or section
-	lost      bool // for the next unit
-	stuffed   bool // its last packet was not full, so it ended a unit
+	counter   int    // continuity_counter of the last packet; -1: none
+	repeated  bool   // that packet had the counter of the one before
+	tail      uint64 // its last bytes
+	table     bool   // it carries the association table or programme maps
+	scrambled bool   // its last payload was
+	open      bool   // buf has the beginning of a unit or section
+	lost      bool   // for the next unit
+	stuffed   bool   // its last packet was not full, so it ended a unit
 	seen      int64
 	next      Unit
 	buf       []byte
@@ -196,7 +198,7 @@ func (d *Demuxer) packet(b []byte) {
 		return
 	}
 	d.monitor.bytes += packetSize
-	if !hasPayload || !d.continues(l, int(b[3]&15), flags&discontinuity != 0) {
+	if !hasPayload || !d.continues(l, b, flags&discontinuity != 0) {
 		return
 	}
 	l.seen = d.monitor.elapsed
@@ -221,20 +223,20 @@ func (d *Demuxer) packet(b []byte) {
 
 // continues checks a packet's continuity counter. It returns false for a duplicate: "duplicate packets may be sent as
 // two, and only two, consecutive Transport Stream packets of the same PID" (ISO 13818-1 2.4.3.3).
-func (d *Demuxer) continues(l *lane, counter int, mayJump bool) bool {
-	last := l.counter
-	l.counter = counter
+func (d *Demuxer) continues(l *lane, b []byte, mayJump bool) bool {
+	counter, tail := int(b[3]&15), binary.LittleEndian.Uint64(b[packetSize-8:])
+	last, same, repeated := l.counter, tail == l.tail, l.repeated
+	l.counter, l.tail, l.repeated = counter, tail, counter == last
 	switch {
 	case last < 0, mayJump, counter == (last+1)&15:
-	case counter == last && !l.repeated:
-		l.repeated = true
+	case counter == last && repeated: // some encoders never count
+	case counter == last && same:
 		return false
 	default:
 		d.monitor.health.continuityErrors.Add(1)
 		d.monitor.health.lost.Add(int64((counter - last - 1) & 15))
 		d.lose(l)
 	}
-	l.repeated = false
 	return true
 }
 

@@ -246,3 +246,15 @@ func TestSectionsOfSCTE35ArePassedOn(t *testing.T) {
 		}
 	}
 }
+
+// An encoder never advances its continuity counters. Viewers lose its first frame, and no other.
+func TestCountersThatNeverAdvanceAreIgnored(t *testing.T) {
+	packets := broadcast(t, 20)
+	for _, p := range packets {
+		p[3] &= 0xf0
+	}
+	r, _ := demux(DemuxerOptions{}, 1316, packets...)
+	if whole := slices.DeleteFunc(r.units, func(u Unit) bool { return len(u.Data) != 1000 }); len(whole) < 19 {
+		t.Errorf("%d whole frames of 20", len(whole))
+	}
+}

@@ -27,8 +27,9 @@ type Options struct {
 	RealTime bool
 	// Anchored says that the source's timestamps are media times already. Otherwise media starts at [fragment.Zero].
 	Anchored bool
-	// Copied says that players get the video as it is, so frames that they could fail on are dropped.
-	Copied bool
+	// Copied reports whether players get the video as it is, so that frames which they could fail on are dropped. It may
+	// be nil.
+	Copied func() bool
 
 	// Write takes each chunk. Its header differs from the last where the source has changed or was interrupted.
 	Write func(*fragment.Header, fragment.Chunk)

@@ -29,7 +29,11 @@ type videoTrack struct {
 	drift     drift // against the wall clock
 	corrected int64 // what is added to its timestamps for that
 
+	still     frame // the last key frame; zero: it was no IDR frame
+	stillData []byte
+
 	// The access unit that is being read.
+	idr      bool   // no frame after it refers to one before it
 	rest     []byte // of the last unit: the beginning of a start code
 	size     int    // its bytes at the end of Muxer.media, while it has no slice
 	sliced   bool   // it has one
@@ -57,7 +61,7 @@ func (v *videoTrack) add(m *Muxer, u *mpegts.Unit) {
 		v.abandon(m)
 		v.rest = v.rest[:0]
 	}
-	if m.opts.Copied && v.coding != mpegts.MPEG2 && v.isHarmful(u) {
+	if v.isHarmful(m, u) {
 		v.abandon(m)
 		return
 	}
@@ -86,20 +90,38 @@ func (v *videoTrack) add(m *Muxer, u *mpegts.Unit) {
 	}
 }
 
-// isHarmful reports whether a unit is incomplete or late. Chromium stops at such a frame. Among B-frames it also stops
-// where one is missing, so there the video continues with the next key frame.
-func (v *videoTrack) isHarmful(u *mpegts.Unit) bool {
+// isHarmful reports whether a unit of copied video is incomplete or late. Chromium stops at such a frame. Among B-frames
+// it also stops where one is missing, so there the video continues with the next IDR frame.
+func (v *videoTrack) isHarmful(m *Muxer, u *mpegts.Unit) bool {
 	step := mpegts.Since(u.DTS, v.stamp)
 	if u.Timed && !u.Lost && step > 0 && step+mpegts.Since(u.PTS, u.DTS) < v.delay {
 		v.reorders = true
 	}
-	v.skips = v.skips || v.reorders && (u.Lost || u.Cut)
-	return u.Cut || u.Lost && u.Timed && step <= 0 && step > -maxBack
+	if !u.Lost && !u.Cut || v.coding == mpegts.MPEG2 || m.opts.Copied == nil || !m.opts.Copied() {
+		return false
+	}
+	v.skips = v.skips || v.reorders && v.still.format != nil
+	return u.Cut || u.Timed && step <= 0 && step > -maxBack
+}
+
+// showStill repeats the last IDR frame once a second while frames are dropped after a loss. The source has not stopped,
+// so its viewers must get no discontinuity and no failover.
+func (v *videoTrack) showStill(m *Muxer, at int64) {
+	if n := len(m.frames); n > 0 && m.frames[n-1].duration == 0 && v.still.format != nil && at-m.frames[n-1].at >= second {
+		m.media = append(m.media, v.stillData...)
+		v.still.at = at
+		m.push(v.still)
+	}
 }
 
 // abandon ends the access unit that is being read, and drops it if it has no slice.
 func (v *videoTrack) abandon(m *Muxer) {
 	m.media = m.media[:len(m.media)-v.size]
+	if n := len(m.frames); v.queued && n > 0 && m.frames[n-1].key {
+		if v.still = (frame{}); v.idr {
+			v.still, v.stillData = m.frames[n-1], append(v.stillData[:0], m.media[len(m.media)-m.frames[n-1].size:]...)
+		}
+	}
 	v.size, v.sliced, v.queued, v.unpaired, v.recovers, v.transfer, v.news, v.lastNAL = 0, false, false, false, false, 0, parameterSets{}, 0
 }
 
@@ -185,6 +207,7 @@ func (v *videoTrack) begin(m *Muxer, slice *mpegts.NAL) {
 	}
 	f.at, f.format = m.lead(v.timestamp(m)), v.format
 	f.delay = v.delay
+	v.idr = slice.Kind == mpegts.KeySlice && (v.coding == mpegts.H264 || slice.Data[0]>>1 <= 20) // or BLA; CRA is 21
 	v.sliced, v.queued = true, f.key || !v.skips
 	v.unpaired = v.format != nil && v.format.Parameters.Interlaced
 	if v.queued {
@@ -192,6 +215,7 @@ func (v *videoTrack) begin(m *Muxer, slice *mpegts.NAL) {
 		v.skips = false
 	} else {
 		m.media = m.media[:len(m.media)-v.size]
+		v.showStill(m, f.at)
 	}
 	v.size = 0
 }

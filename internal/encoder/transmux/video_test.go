@@ -221,3 +221,39 @@ func FuzzTransportStream(f *testing.F) {
 		}
 	})
 }
+
+// lossy loses the start of a unit now and then, and so the unit.
+type lossy struct {
+	*Muxer
+	frames int
+	lost   []int
+}
+
+func (l *lossy) Unit(u *mpegts.Unit) {
+	if u.PID == 0x100 {
+		u.Lost = slices.Contains(l.lost, l.frames-1)
+		if l.frames++; slices.Contains(l.lost, l.frames-1) {
+			return
+		}
+	}
+	l.Muxer.Unit(u)
+}
+
+// Copied video with B-frames and GOPs of 2 s loses a frame just after a key frame, and then a key frame. Viewers get no
+// discontinuity, a frame at least every second, and nothing that a strict decoder stops at.
+func TestALossAmongBFramesCostsNoDiscontinuity(t *testing.T) {
+	tier.Long(t)
+	for _, encoder := range []string{"libx264 -sc_threshold 0", "libx265 -x265-params log-level=error:open-gop=0:scenecut=0"} {
+		stream := runFFmpeg(t, nil, "V A -t 10 -preset superfast -g 50 -c:a aac -c:v "+encoder+" -f mpegts")
+		list, changes := remuxed(stream, func(m *Muxer) mpegts.Sink {
+			m.opts.Copied = func() bool { return true }
+			return &lossy{Muxer: m, lost: []int{53, 150}}
+		})
+		if len(list) != 1 || slices.ContainsFunc(list[0].chunks, func(c fragment.Chunk) bool { return c.Duration > 1400*time.Millisecond }) {
+			t.Fatalf("%s: a chunk is too long, or %q", encoder, changes)
+		}
+		if frames := bytes.Count(runFFmpeg(t, list[0].file(), "-err_detect explode -xerror -i - -map 0:v -fps_mode passthrough -f framecrc"), []byte("\n0,")); frames != 250-47-50+3 {
+			t.Errorf("%s: %d frames", encoder, frames)
+		}
+	}
+}

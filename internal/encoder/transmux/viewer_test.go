@@ -138,7 +138,7 @@ func (r *reference) viewer(t tester) *viewer {
 
 // watch passes a feed through a Demuxer and a Muxer.
 func (v *viewer) watch(f damagetest.Feed) *viewer {
-	m := transmux.New(transmux.Options{Chunk: time.Second, RealTime: true, Copied: true, Write: v.write, Report: v.report})
+	m := transmux.New(transmux.Options{Chunk: time.Second, RealTime: true, Copied: func() bool { return true }, Write: v.write, Report: v.report})
 	d, began := mpegts.NewDemuxer(m, mpegts.DemuxerOptions{Broadcast: true}), time.Unix(1e9, 0)
 	f(func(at time.Duration, datagram []byte) bool {
 		v.now = at
