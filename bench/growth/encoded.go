@@ -25,6 +25,9 @@ func copies(ctx context.Context, weir string, size int) ([]figure, error) {
 	both.Go(func() { own, errOwn = encode(ctx, weir, size, "copy") })
 	both.Go(func() { pushed, errPushed = encode(ctx, weir, size, "") })
 	both.Wait()
+	if errPushed != nil {
+		errPushed = fmt.Errorf("where FFmpeg pushes: %w", errPushed)
+	}
 	return []figure{
 		{"processor of weir with its children, of one core", own.weir + own.readers, "%"},
 		{"where FFmpeg pushes instead: of weir", pushed.weir, "%"}, {"of those FFmpegs", pushed.readers, "%"},
