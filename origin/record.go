@@ -147,6 +147,7 @@ func (pub *publication) recordRendition(r *rendition, need int, now time.Time) {
 	r.fresh = nil
 	// The next process has to know each rendition by its first reservation, and whether it has ended.
 	urgent := need > 0 || r.numbers.Durable.Wait == 0 || r.ended || r.gone
+	need = max(0, need-int(r.skippedNumbers)) // which it includes
 	pub.recorder.Put(list, r.recordedState(recording.Reserve(r.next+r.skippedNumbers, need, r.averageDuration(), now)), urgent)
 }
 

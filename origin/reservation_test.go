@@ -74,3 +74,23 @@ func TestReservationCoversDiscontinuities(t *testing.T) {
 		t.Errorf("%d numbers are reserved for 6 places", n)
 	}
 }
+
+// An origin is killed twelve times in a row, each time after it has reserved numbers for a segment and before that is on
+// disk. Viewers keep their window: the numbers that gaps have to take add up, and do not double.
+func TestSkippedNumbersAreReservedOnce(t *testing.T) {
+	onDisk(t, 1, Options{Defaults: Channel{Window: time.Minute}}, func(m *machine) {
+		m.run(m.encoder(bench.EncoderOptions{Continuous: true, Rungs: 1}), 5)
+		for life := range 12 {
+			m.kill()
+			c := (*m.o.channels.Load())["c"]
+			c.mu.Lock()
+			r := c.pub.renditions.named("180p")
+			lost := r.newWindow
+			c.pub.reserveNumbers(r, 1+int(r.skippedNumbers), time.Now())
+			c.mu.Unlock()
+			if time.Sleep(100 * time.Millisecond); lost {
+				t.Fatalf("a new window after %d kills", life+1)
+			}
+		}
+	})
+}
