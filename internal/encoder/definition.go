@@ -41,7 +41,8 @@ type Channel struct {
 // settings returns how one of the inputs is encoded.
 func (c *Channel) settings(tools *ffmpeg.Tools, in *input.Input) *ladder.Settings {
 	// A chunk is half a part, also without low latency: the chunk that follows a segment may be what ends it.
-	return &ladder.Settings{Codec: c.Codec, Preset: c.Preset, Tune: c.Tune, Segment: c.Segment, Chunk: 167 * time.Millisecond, Tools: tools, Slate: in.Kind == input.Slate}
+	return &ladder.Settings{Codec: c.Codec, Preset: c.Preset, Tune: c.Tune, Segment: c.Segment, Chunk: 167 * time.Millisecond, Tools: tools,
+		QuickStart: c.Linger > 0, Slate: in.Kind == input.Slate}
 }
 
 // ErrListens is the error for an input that cannot be examined, since the source connects to weir.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -40,7 +41,7 @@ func newProvider(t *testing.T, gop, late int) *provider {
 	tier.Long(t)
 	tier.Need(t, "ffmpeg")
 	t.Parallel()
-	clip, err := exec.Command("ffmpeg", strings.Fields(fmt.Sprintf("-v error -f lavfi -i testsrc=s=160x90:r=25 -f lavfi -i sine=r=48000 -t 45 -c:v libx264 -preset ultrafast "+
+	clip, err := exec.Command("ffmpeg", strings.Fields(fmt.Sprintf("-v error -f lavfi -i testsrc=s=320x180:r=25 -f lavfi -i sine=r=48000 -t 45 -c:v libx264 -preset ultrafast "+
 		"-pix_fmt yuv420p -b:v 100k -g %d -c:a aac -aac_coder fast -b:a 48k -muxrate %d -muxdelay 0.2 -pes_payload_size 0 -f mpegts -", 25*gop, providerRate))...).Output()
 	if err != nil {
 		t.Fatal(err)
@@ -384,19 +385,40 @@ func TestAPairOpensAndClosesAnOnDemandChannelTogether(t *testing.T) {
 // The slate behind the input neither delays the first playlist nor appears in it.
 func TestTheFirstPlaylistFollowsTheSecondKeyFrame(t *testing.T) {
 	tier.In(t, tier.Timing)
-	for _, gop := range []int{1, 2, 4} {
-		t.Run(fmt.Sprint(gop), func(t *testing.T) {
-			p := newProvider(t, gop, gop-1)
-			o, _ := p.origin(t, "channels: {c: {input: [URL/c, slate], on_demand: true}}")
+	for _, tc := range []struct {
+		ladder     string
+		gop, first int // in seconds: the input's GOP, and the first segment
+	}{{"copy", 1, 1}, {"copy", 2, 2}, {"copy", 4, 4}, {"[180p, 90p]", 1, 1}} {
+		t.Run(fmt.Sprint(tc.ladder, tc.gop), func(t *testing.T) {
+			p := newProvider(t, tc.gop, tc.gop-1)
+			o, _ := p.origin(t, "channels: {c: {input: [URL/c, slate], on_demand: true, ladder: "+tc.ladder+"}}")
 			o.findsFFmpeg()
 			m := mediaAt(t, tuneIn(t, o.running, "c"))
 			p.with(func() {
-				tier.AtMost(t, fmt.Sprintf("ms from the second key frame to the first playlist, GOPs of %d s", gop), time.Since(p.secondKey).Milliseconds(), 1000)
+				tier.AtMost(t, fmt.Sprintf("ms from the second key frame to the first playlist, %s with GOPs of %d s", tc.ladder, tc.gop), time.Since(p.secondKey).Milliseconds(), 1000)
 			})
-			if c, _ := o.Channel(t.Context(), "c"); c.Encoder.Switches > 0 || c.Encoder.Input == "slate" || m.Segments[0].Duration.Round(time.Second) != time.Duration(gop)*time.Second {
+			if c, _ := o.Channel(t.Context(), "c"); c.Encoder.Switches > 0 || c.Encoder.Input == "slate" || m.Segments[0].Duration.Round(time.Second) != time.Duration(tc.first)*time.Second {
 				t.Errorf("%+v\n%s", c.Encoder, m.Append(nil))
 			}
 		})
+	}
+}
+
+// The short first segment must leave the later ones whole, in all renditions.
+func TestAnOnDemandLadderStartsWithAShortSegment(t *testing.T) {
+	p := newProvider(t, 1, 0)
+	o, _ := p.origin(t, "channels: {c: {input: URL/c, on_demand: true, low_latency: false, ladder: [180p, 90p]}}")
+	o.findsFFmpeg()
+	variant := tuneIn(t, o.running, "c")
+	for _, url := range []string{variant, strings.Replace(variant, "180p", "90p", 1)} {
+		m := watchFor(t, url, 1)
+		var lengths []time.Duration
+		for _, s := range m.Segments {
+			lengths = append(lengths, s.Duration.Round(100*time.Millisecond))
+		}
+		if lengths[0] != time.Second || slices.ContainsFunc(lengths[1:], func(d time.Duration) bool { return d != 2*time.Second }) {
+			t.Errorf("%s has segments of %v", url, lengths)
+		}
 	}
 }
 

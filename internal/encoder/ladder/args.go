@@ -49,17 +49,25 @@ func (p *plan) build() (args []string, skipped time.Duration) {
 		sounds++
 	}
 	if pictures > 0 {
-		grid := fmt.Sprintf("expr:gte(t,n_forced*%g)", p.s.Segment.Seconds())
-		if p.tracks[0].Copied {
-			grid = "source"
-		}
-		args = append(args, "-force_key_frames", grid)
+		args = append(args, "-force_key_frames", p.keyFrames())
 	}
 	if p.s.Skip > 0 && !p.tracks[0].Copied { // what is copied begins at a key frame
 		skipped = p.s.Skip
 		args = append(args, "-ss", strconv.FormatFloat(skipped.Seconds(), 'f', 3, 64))
 	}
 	return append(append(args, fragment.Flags(p.chunk())...), "pipe:1"), skipped
+}
+
+// keyFrames tells FFmpeg where all renditions have their key frames.
+func (p *plan) keyFrames() string {
+	switch segment := p.s.Segment; {
+	case p.tracks[0].Copied:
+		return "source"
+	case p.s.QuickStart && segment > time.Second:
+		return fmt.Sprintf("expr:gte(t,n_forced*%g-%g)", segment.Seconds(), (segment - time.Second).Seconds())
+	default:
+		return fmt.Sprintf("expr:gte(t,n_forced*%g)", segment.Seconds())
+	}
 }
 
 // chunk returns the chunk duration: whole frames, and no more than Settings.Chunk. FFmpeg starts a new chunk with the

@@ -22,8 +22,9 @@ type Settings struct {
 	Skip    time.Duration // of the source, which is decoded and not encoded
 	Tools   *ffmpeg.Tools
 
-	Slate     bool // the source only stands in for others, and adds no rendition to theirs
-	Published Published
+	QuickStart bool // a viewer may be waiting: the first GOP that is encoded lasts a second at most
+	Slate      bool // the source only stands in for others, and adds no rendition to theirs
+	Published  Published
 }
 
 // Published is what a channel's viewers play already. They cannot go on without it, whatever the next source has.

@@ -31,7 +31,7 @@ type Options struct {
 	Segment    time.Duration // how long segments are to be; they end at key frames
 	PartTarget time.Duration // the longest duration of a part; raised to 343 ms if less
 	Backlog    int64         // bytes of media that may wait for an origin that does not take them; 0: 16 MB
-	QuickStart bool          // a viewer waits: the first segment may be a single GOP
+	QuickStart bool          // a viewer may be waiting: a stream's first segment can be a single GOP
 	Report     func(error)   // gets failed uploads, at most every 10 s for each origin; may be called concurrently
 }
 

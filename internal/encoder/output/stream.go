@@ -32,6 +32,7 @@ type Stream struct {
 
 	starts    []time.Duration // where the newest segments begin
 	first     uint64          // number of the first of them
+	hasCut    bool            // the stream's first segment has ended
 	made      []int           // how many of them each track has completed
 	committed int             // how many of them will be published
 	parts     []part          // by track
@@ -81,7 +82,7 @@ func (s *Stream) waits(c *fragment.Chunk) bool {
 	if _, due := s.due(c.Track); !due && c.End() > s.newest && s.mustCut(c) {
 		return true
 	}
-	if s.exact {
+	if s.exact && !s.hurries() {
 		return s.overtakes(c)
 	}
 	if r := s.tracks[c.Track]; !c.Key || len(r) == 0 || r[0].Kind != "video" {
@@ -212,13 +213,16 @@ func (s *Stream) number(chunk []byte) (moof, mdat []byte) {
 // isEnough reports whether a key frame ends a segment of this length. It also ends a short segment that one more GOP
 // could make too long. The last GOP alone does not tell: a scene cut may have ended it early.
 func (s *Stream) isEnough(length time.Duration) bool {
-	if s.o.opts.QuickStart && s.o.published.IsZero() && s.header.Video() >= 0 && length >= shortestFirst {
+	if s.hurries() && length >= shortestFirst {
 		return true
 	}
 	return length >= s.least() || length > min(s.o.opts.Segment/2, rounding) && length+max(s.gop, s.usual) > s.most()
 }
 
-// shortestFirst is how long the first segment is at least with [Options.QuickStart].
+// hurries reports whether the open segment is a first one that may end early.
+func (s *Stream) hurries() bool { return s.o.opts.QuickStart && !s.hasCut && s.header.Video() >= 0 }
+
+// shortestFirst is how long a stream's first segment is at least with [Options.QuickStart].
 const shortestFirst = 600 * time.Millisecond
 
 // rounding is how much longer than the target duration a segment may be (HLSbis 4.4.3.1: "rounded to the nearest
@@ -308,7 +312,7 @@ func (s *Stream) isLast(c *fragment.Chunk) bool {
 
 // cut starts a segment in all tracks. A track that lags too far gets a gap, so that players do not wait for it.
 func (s *Stream) cut(at time.Duration) {
-	s.starts = append(s.starts, at)
+	s.starts, s.hasCut = append(s.starts, at), true
 	for track := range s.tracks {
 		for track != s.leader && s.made[track]+1+maxLag < len(s.starts) {
 			s.close(track)
