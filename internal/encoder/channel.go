@@ -412,9 +412,10 @@ func (c *channel) runEnded(r *run, err error) {
 // maxEncoderLag is how far an encoder may lag its input before the channel logs a warning. No startup takes that long.
 const maxEncoderLag = 6 * time.Second
 
-// warnIfSlow logs a warning if the published media, which ends at the date published, lags the input.
+// warnIfSlow logs a warning if the published media, which ends at the date published, lags the input. A new run
+// has time to work off the burst that its input started with.
 func (c *channel) warnIfSlow(r *run, published time.Time) {
-	if age := r.follower.endDate().Sub(published); age > maxEncoderLag {
+	if age := r.follower.endDate().Sub(published); age > maxEncoderLag && time.Since(r.began) > maxEncoderLag {
 		c.throttle.logger(c.log, "slow", time.Now()).Warn("encoding is slower than the input, and viewers fall behind: give the channel a faster preset, fewer renditions, or more of the processor", "input", r.feed.in.String(), "age", age.Round(time.Second))
 	}
 }

@@ -27,6 +27,9 @@ func TestAnEncoderThatIsTooSlowIsLogged(t *testing.T) {
 	now := time.Now()
 	k.observe(now, came.End())
 	r := &run{feed: &feed{in: in}, follower: newFollower(&fragment.Header{}, k, []fragment.Chunk{came})}
+	r.began = now // an input may start with a burst
+	c.warnIfSlow(r, now.Add(-20*time.Second))
+	r.began = now.Add(-time.Minute)
 	c.warnIfSlow(r, now.Add(-3*time.Second))
 	if log.Len() > 0 {
 		t.Error(log.String())
