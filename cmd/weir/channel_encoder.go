@@ -20,7 +20,7 @@ type channelAddCmd struct {
 	Input         []string `required:"" sep:"none" placeholder:"INPUT" help:"What to read: a URL, publish, test or slate. May be repeated: the next one takes over when one fails."`
 	Ladder        []string `sep:"," placeholder:"LADDER" help:"copy (default), 1080p and everything below it, audio, or a list, as in 720p,480p:1Mbit/s."`
 	Codec         string   `placeholder:"CODEC" complete:"h264,hevc,av1" help:"h264 (default), hevc or av1."`
-	OnDemand      bool     `help:"Read the inputs only while somebody watches."`
+	OnDemand      bool     `help:"Read the inputs only while the channel has viewers."`
 	Start         string   `placeholder:"TIME" help:"When the event begins, as in 2026-12-31T20:00:00Z."`
 	End           string   `placeholder:"TIME" help:"When it ends."`
 	operatorFlags `embed:""`

@@ -23,7 +23,7 @@ type channelImportCmd struct {
 	List          string   `arg:"" placeholder:"LIST" help:"An M3U list: a file, an http or https URL, or - for standard input."`
 	Group         []string `sep:"none" placeholder:"GROUP" help:"Import only this group; * stands for any text. May be repeated."`
 	Prefix        string   `placeholder:"TEXT" help:"Put this in front of the channels' names, to keep two providers apart."`
-	OnDemand      *bool    `negatable:"" help:"Read a channel's input only while somebody watches (default for new channels), or always."`
+	OnDemand      *bool    `negatable:"" help:"Read a channel's input only while it has viewers (default for new channels), or always."`
 	DryRun        bool     `help:"Print what would change, and change nothing."`
 	operatorFlags `embed:""`
 }

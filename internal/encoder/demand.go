@@ -193,7 +193,7 @@ func (c *channel) goesIdle(now time.Time) bool {
 	}
 	c.demand.setTarget(max(c.Segment, c.env.origin.TargetDuration(c.Name)))
 	linger := c.Linger
-	if c.current == nil && c.isRefused() { // it would take the next free connection for nobody
+	if c.current == nil && c.isRefused() { // it would take the next free connection without a viewer
 		linger = 0
 	}
 	if !c.displaced && c.demand.isWanted(now, linger) {

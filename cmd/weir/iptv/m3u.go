@@ -206,7 +206,7 @@ func (p *pending) entry(line, group string) Entry {
 
 const notAStream = "it is no URL of a stream (http, rtmp, rtsp, srt, udp, rtp)"
 
-// Check parses the input of an entry. A list comes from somebody else, so it names no file, device or option of FFmpeg,
+// Check parses the input of an entry. A list comes from a third party, so it may name no file, device or option of FFmpeg,
 // and opens no listener.
 func Check(text string) (input.Input, error) {
 	in, err := input.Parse(text)

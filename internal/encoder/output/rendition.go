@@ -19,7 +19,7 @@ type Rendition struct {
 	Title    string    // for menus; "": by the language
 	Role     cmaf.Role // of audio
 	Group    string    // of audio: its codec
-	Captions string    // language of the closed captions in the pictures; "": there are none
+	Captions string    // language of the closed captions in the video; "": there are none
 	Rate     int64     // bits a second, as far as is known
 
 	Text            Text   // of subtitles, which are no track
