@@ -40,6 +40,7 @@ var paths = map[string][]tier.Name{
 	"playlist":                     {players, origin, edge},
 
 	"internal/audio":    {encoder, origin},
+	"internal/backoff":  {origin, edge, encoder},
 	"internal/blob":     {origin},
 	"internal/cmaf":     {encoder, origin},
 	"internal/disk":     {origin, edge},

@@ -1,0 +1,34 @@
+package disk
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+)
+
+// Replace makes data the content of a file, which need not exist. A crash or a power cut leaves the old
+// content or the new one, and the new one once Replace has returned nil.
+//
+// The directory must exist. The file gets the mode of fsys, so pass [Private] for secrets. The data
+// are first written to name + ".new": only one call at a time may replace a file.
+func Replace(fsys FS, name string, data []byte) error {
+	temp := name + ".new"
+	if err := fsys.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by a crash
+		return err
+	}
+	f, err := fsys.Create(temp)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(data); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = fsys.Rename(temp, name)
+	}
+	if err != nil {
+		_ = fsys.Remove(temp) // otherwise the next call removes it
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(name))
+}
