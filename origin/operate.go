@@ -84,7 +84,13 @@ func (o *Origin) Resume(name string) error { return o.do(pair.Resume, name) }
 // refused with 410; then the channel is gone, and its name free. Removing a removed channel is no
 // error. The channel's archive is removed too, also where nothing else is left of it.
 func (o *Origin) Remove(name string) error {
-	x, err := o.archived(name, o.channel(name)), o.do(pair.Remove, name)
+	x := o.archived(name, o.channel(name))
+	if x != nil {
+		if err := o.archive.MayRemove(x); err != nil {
+			return err
+		}
+	}
+	err := o.do(pair.Remove, name)
 	if x == nil || err != nil && (!errors.Is(err, ErrNoChannel) || o.archive.Lacks(name)) {
 		return err
 	}

@@ -79,6 +79,11 @@ type Options struct {
 	// NamedOnly answers 404 to uploads that would create a channel which is not in Channels.
 	NamedOnly bool
 
+	// MayWrite returns why the origin must not change the Bucket, and must not block. While it returns an error, the
+	// disk keeps what is not uploaded, nothing is deleted from the archive, and [Origin.Remove] returns that error for a
+	// channel that has one. nil: it always may.
+	MayWrite func() error
+
 	MaxChannels int                   // channels that may exist at once; more are refused with 503. 0: 1000
 	MaxUpload   int64                 // bytes of one pushed file; more is 413. 0: 64 MiB
 	Store       *Store                // nil: memory only

@@ -388,7 +388,7 @@ func (reg *registry) openArchive() (err error) {
 		return nil
 	}
 	reg.archive, err = archive.New(archive.Options{
-		Bucket: reg.opts.Bucket, Store: reg.store, Playlists: reg.pasts, Renderings: reg.metrics.Live.Renderings,
+		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Playlists: reg.pasts, Renderings: reg.metrics.Live.Renderings,
 		Slab: reg.slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
 		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
 		Channels: func() (list []archive.Channel) {

@@ -50,6 +50,7 @@ const (
 // Options configures an [Archive].
 type Options struct {
 	Bucket   blob.Store
+	MayWrite func() error     // why the bucket must not be changed now; nil: it always may
 	Store    *recording.Store // for removals that the bucket has not taken yet; nil: memory only
 	Channels func() []Channel // those on this origin that have an archive
 	// Depth returns the depth that is configured for a name, whether or not there is such a channel.
@@ -121,13 +122,13 @@ type delay struct {
 // New returns an Archive. It starts nothing, and does not ask the bucket.
 func New(o Options) (*Archive, error) {
 	if o.Bucket == nil || o.Channels == nil || o.Depth == nil || o.Playlists == nil || o.Renderings == nil || o.Slab == nil || o.Metrics == nil || o.Log == nil {
-		return nil, errors.New("archive.Options: all fields but Store must be given")
+		return nil, errors.New("archive.Options: all fields but MayWrite and Store must be given")
 	}
 	r, err := readRemovals(o.Store)
 	if err != nil {
 		return nil, err
 	}
-	a := &Archive{opts: o, removals: r, slots: make(chan struct{}, uploadsAtOnce), spans: make(chan struct{}, spansAtOnce), bucket: newBucket(o.Bucket, o.Metrics, o.Log)}
+	a := &Archive{opts: o, removals: r, slots: make(chan struct{}, uploadsAtOnce), spans: make(chan struct{}, spansAtOnce), bucket: newBucket(o)}
 	a.ctx, a.stop = context.WithCancel(context.Background())
 	a.cache = newCache(a.ctx, o.Memory/16)
 	a.reader = recording.NewReader(o.Slab, o.Memory/2, recording.NewMetrics(nil, nil))
@@ -145,7 +146,7 @@ func (a *Archive) Run(ctx context.Context) {
 	var removing atomic.Bool
 	for sleep(ctx, time.Second) {
 		uploaders = a.tick(ctx, &wg, uploaders)
-		if a.bucket.failure() == nil && a.removals.any() && removing.CompareAndSwap(false, true) {
+		if a.bucket.writable() && a.removals.any() && removing.CompareAndSwap(false, true) {
 			wg.Go(func() { defer removing.Store(false); a.writeRemovals(ctx) })
 		}
 	}

@@ -28,17 +28,24 @@ const probeEvery = 2 * time.Second
 // A bucket is the store behind timeouts and, for reads, a circuit breaker. A failed write does not open
 // that: the bucket may be full, or read-only.
 type bucket struct {
-	store  blob.Store
-	m      *Metrics
-	log    *slog.Logger
-	faults faultlog.Log
-	failed atomic.Pointer[error] // why the breaker is open; nil: it is closed
-	opened chan struct{}         // wakes probe
+	store    blob.Store
+	mayWrite func() error
+	m        *Metrics
+	log      *slog.Logger
+	faults   faultlog.Log
+	failed   atomic.Pointer[error] // why the breaker is open; nil: it is closed
+	opened   chan struct{}         // wakes probe
 }
 
-func newBucket(s blob.Store, m *Metrics, log *slog.Logger) *bucket {
-	return &bucket{store: s, m: m, log: log, opened: make(chan struct{}, 1)}
+func newBucket(o Options) *bucket {
+	if o.MayWrite == nil {
+		o.MayWrite = func() error { return nil }
+	}
+	return &bucket{store: o.Bucket, mayWrite: o.MayWrite, m: o.Metrics, log: o.Log, opened: make(chan struct{}, 1)}
 }
+
+// writable reports whether the bucket answers, and this origin may change it.
+func (b *bucket) writable() bool { return b.failure() == nil && b.mayWrite() == nil }
 
 // failure returns why the bucket counts as down; nil: it does not.
 func (b *bucket) failure() error {
@@ -202,22 +209,30 @@ func (p progressReader) Read(b []byte) (int, error) {
 	return p.r.Read(b)
 }
 
+// write has f change the bucket, if this origin may.
+func (b *bucket) write(ctx context.Context, patience time.Duration, f func(ctx context.Context, progress func()) error) error {
+	if err := b.mayWrite(); err != nil {
+		return err
+	}
+	return watched(ctx, patience, f)
+}
+
 // put stores a pack.
 func (b *bucket) put(ctx context.Context, key string, r io.Reader, size int64) error {
-	return watched(ctx, packPatience, func(ctx context.Context, progress func()) error {
+	return b.write(ctx, packPatience, func(ctx context.Context, progress func()) error {
 		return b.store.Put(ctx, key, progressReader{r, progress}, size)
 	})
 }
 
 // touch stores an empty object.
 func (b *bucket) touch(ctx context.Context, key string) error {
-	return watched(ctx, shortPatience, func(ctx context.Context, _ func()) error { return b.store.Put(ctx, key, strings.NewReader(""), 0) })
+	return b.write(ctx, shortPatience, func(ctx context.Context, _ func()) error { return b.store.Put(ctx, key, strings.NewReader(""), 0) })
 }
 
 // delete deletes objects, in their order.
 func (b *bucket) delete(ctx context.Context, keys ...string) error {
 	for _, key := range keys {
-		if err := watched(ctx, shortPatience, func(ctx context.Context, _ func()) error { return b.store.Delete(ctx, key) }); err != nil {
+		if err := b.write(ctx, shortPatience, func(ctx context.Context, _ func()) error { return b.store.Delete(ctx, key) }); err != nil {
 			return err
 		}
 	}

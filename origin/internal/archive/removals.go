@@ -116,6 +116,14 @@ func (r *removals) of(channel string) (at time.Time) {
 	return at
 }
 
+// MayRemove returns why this origin must not remove a channel's archive.
+func (a *Archive) MayRemove(c *Channel) error {
+	if c.View == nil && a.Lacks(c.Name) {
+		return nil
+	}
+	return a.bucket.mayWrite()
+}
+
 // Remove removes what a channel has published until a time, and what this origin has of it beyond that. This origin
 // stops serving it at once, and tells the bucket when that answers. A later channel of that name loses nothing.
 func (a *Archive) Remove(c *Channel, at time.Time) {

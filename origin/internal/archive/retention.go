@@ -36,7 +36,7 @@ func (a *Archive) retain(ctx context.Context) {
 		case <-t.C:
 		case <-a.removals.done:
 		}
-		if a.bucket.failure() == nil {
+		if a.bucket.writable() {
 			a.sweepAll(ctx)
 		}
 	}

@@ -97,7 +97,7 @@ func (u *uploader) due(now time.Time) bool {
 	if u.busy.Load() || u.c.Disk == nil || u.c.removed() {
 		return false
 	}
-	if u.a.bucket.failure() != nil {
+	if !u.a.bucket.writable() {
 		u.missing = time.Time{} // the leader gets its time anew
 		return false
 	}
