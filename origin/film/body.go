@@ -106,18 +106,25 @@ func (b *body) sum() (uint32, bool) {
 
 func (b *body) reopen(at int64, block []byte, want uint32) (failed error) {
 	end := min(b.size, (b.off+b.n+manifest.BlockBytes-1)/manifest.BlockBytes*manifest.BlockBytes)
-	stored := b.l.main.index.get(b.id.name).names(b.id) // else a missing file is no damage, even if its copy ends meanwhile
+	var damage error
 	for _, from := range b.l.sources() {
 		b.closeSource()
+		expected := b.l.shouldHave(from, b.id) // before the read: a copy into that store may finish meanwhile
 		in, err := b.l.open(b.life, from, b.id.key(b.path), at, end-at)
 		if err == nil {
 			b.from, err = in, manifest.ReadBlock(in, block, want)
 		}
 		if err == nil {
-			if failed != nil && (stored || !errors.Is(failed, blob.ErrNotFound)) {
-				b.l.noteDamage(b.id, b.path, failed)
+			if damage != nil {
+				b.l.noteDamage(b.id, b.path, damage)
 			}
 			return nil
+		}
+		if expected && errors.Is(err, blob.ErrNotFound) {
+			err = fmt.Errorf("%w: %w", manifest.ErrDamaged, err)
+		}
+		if errors.Is(err, manifest.ErrDamaged) {
+			damage = err
 		}
 		failed = b.l.worse(failed, from, err)
 	}
