@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -231,12 +232,8 @@ type statusError struct {
 func (e *statusError) Error() string { return fmt.Sprintf("%s: status %d", e.target, e.status) }
 
 func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	backoff.Sleep(ctx, d)
+	return ctx.Err()
 }
 
 // A buffer is a player's. It begins to play once it holds what the client

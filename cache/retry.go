@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -41,11 +42,7 @@ func (f *flight) retry(a response, failed error) (bool, error) {
 	f.retries++
 	f.c.metrics.retries.Inc()
 	f.progressed()
-	wait := time.NewTimer(pause)
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-	case <-f.ctx.Done():
+	if !backoff.Sleep(f.ctx, pause) {
 		return false, context.Cause(f.ctx)
 	}
 	f.s.mu.Lock()

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/cmaf"
 	"weir/internal/web"
 	"weir/origin/internal/coding"
@@ -121,24 +122,12 @@ func (t *bodyReader) Read(p []byte) (int, error) {
 		}
 	}
 	if t.pace != nil {
-		if wait := t.pace(n); wait > 0 && err == nil {
-			err = t.sleep(wait)
+		// While nobody reads the body, TCP flow control slows down a publisher that exceeds its rate.
+		if wait := t.pace(n); wait > 0 && err == nil && !backoff.Sleep(t.ctx, wait) {
+			err = context.Cause(t.ctx)
 		}
 	}
 	return n, err
-}
-
-// sleep slows down a publisher above its rate: while nobody reads the body, TCP flow control makes
-// the encoder wait.
-func (t *bodyReader) sleep(d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-t.ctx.Done():
-		return context.Cause(t.ctx)
-	}
 }
 
 // uncharge releases what the channel was charged for while the body was read.

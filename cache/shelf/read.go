@@ -7,6 +7,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 // maxReads bounds the concurrent reads, maxCandidates the heads that are read for one request.
@@ -308,7 +310,7 @@ func (r *breaker) trip(now time.Time) time.Duration {
 	if now.Before(r.openUntil) {
 		return r.pause // the error of a read that was under way already
 	}
-	r.pause = min(max(2*r.pause, minPause), maxPause)
+	r.pause = backoff.Next(r.pause, minPause, maxPause)
 	r.openUntil = now.Add(r.pause)
 	return r.pause
 }

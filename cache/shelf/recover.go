@@ -63,7 +63,7 @@ func (s *Shelf) open() error {
 			}
 		}
 		numbers = nil
-		if err := writeText(fsys, dir, format); err != nil {
+		if err := disk.Replace(fsys, filepath.Join(dir, formatFile), []byte(format)); err != nil {
 			return err
 		}
 	}
@@ -91,23 +91,6 @@ func readText(fsys disk.FS, name string) (string, error) {
 		return "", err
 	}
 	return string(p[:n]), nil
-}
-
-// writeText writes the format file, completely or not at all.
-func writeText(fsys disk.FS, dir, text string) error {
-	name := filepath.Join(dir, formatFile)
-	if err := fsys.Remove(name + ".new"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := fsys.Create(name + ".new")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write([]byte(text))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return errors.Join(fsys.Rename(name+".new", name), fsys.SyncDir(dir))
 }
 
 // loadAtOnce is how many files are read concurrently: a file without a footer takes a few hundred

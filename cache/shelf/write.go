@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"syscall"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 // writing is the item that is being written.
@@ -108,7 +110,7 @@ func (w *writer) resumed() <-chan time.Time {
 // record begins a new file, since the end of this one may be damaged.
 func (s *Shelf) pauseWrites(doing string, err error) {
 	w := &s.w
-	w.pause = min(max(2*w.pause, minPause), maxPause)
+	w.pause = backoff.Next(w.pause, minPause, maxPause)
 	w.until = time.Now().Add(w.pause)
 	kind := faultWrite
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, errNoSpace) {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -153,10 +154,7 @@ func (h *health) failed() time.Duration {
 	if now.Sub(h.last) > settled {
 		h.fails = 0
 	}
-	mark := longest
-	if h.fails < 5 {
-		mark = firstMark << h.fails
-	}
+	mark := backoff.Doubled(h.fails, firstMark, longest)
 	h.fails++
 	h.last = now.Add(mark)
 	h.until.Store(h.last.UnixNano())

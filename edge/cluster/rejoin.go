@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 const (
@@ -80,21 +82,15 @@ func (c *Cluster) rejoin(ctx context.Context, kept *peerFile, seeds []netip.Addr
 		case <-ctx.Done():
 			return nil
 		case <-met: // the first other member tells at which address it reaches this node
-		case <-time.After(jitter(pause) - time.Since(start)):
+		case <-time.After(backoff.Jitter(pause) - time.Since(start)):
 		}
-		pause = min(2*pause, c.opts.RejoinEvery)
+		pause = backoff.Next(pause, firstJoin, c.opts.RejoinEvery)
 		start = time.Now()
 		seeds, failed = c.seeds(ctx)
 		if err := c.readvertise(ctx, seeds); err != nil {
 			return err
 		}
 	}
-}
-
-// jitter returns d less up to a fifth, so that nodes that lost each other at the same moment do not
-// retry at the same moment.
-func jitter(d time.Duration) time.Duration {
-	return d - rand.N(d/5+1)
 }
 
 // joinOnce tries all targets once. The error is one of those that occurred, for the log.

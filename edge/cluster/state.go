@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/edge/cluster/internal/nodename"
+	"weir/internal/disk"
 )
 
 const (
@@ -128,8 +129,7 @@ func parsePeers(text []byte) (map[string]string, error) {
 	return peers, nil
 }
 
-// save writes the file unless it has this content already. It is not synced: if a crash damages it
-// there are still the seeds.
+// save writes the file unless it has this content already.
 func (s *peerFile) save(peers map[string]string) error {
 	if s.file == "" {
 		return nil
@@ -143,10 +143,7 @@ func (s *peerFile) save(peers map[string]string) error {
 	}
 	err := os.MkdirAll(filepath.Dir(s.file), 0o755)
 	if err == nil {
-		err = os.WriteFile(s.file+".new", text, 0o644)
-	}
-	if err == nil {
-		err = os.Rename(s.file+".new", s.file)
+		err = disk.Replace(disk.OS(), s.file, text)
 	}
 	if err == nil {
 		s.saved = text

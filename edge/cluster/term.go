@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"weir/internal/backoff"
 )
 
 // A gossipRun is the time in which one memberlist runs. A memberlist cannot change the address that
@@ -92,7 +94,7 @@ func (r *moveBackoff) expired(first time.Duration) bool {
 	case stayed > calmAfter:
 		r.pause = first
 	default:
-		r.pause = min(2*r.pause, maxMovePause)
+		r.pause = backoff.Next(r.pause, first, maxMovePause)
 	}
 	r.since = time.Now()
 	return true

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -16,6 +17,16 @@ func Replace(fsys FS, name string, data []byte) error {
 	if err := fsys.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by a crash
 		return err
 	}
+	return replace(fsys, name, temp, data)
+}
+
+// ReplaceShared is [Replace] for a file that several processes may replace at the same time. Each call has a
+// temporary file of its own, whose name ends in ".new". If a crash leaves that file, no later call removes it.
+func ReplaceShared(fsys FS, name string, data []byte) error {
+	return replace(fsys, name, name+"."+rand.Text()+".new", data)
+}
+
+func replace(fsys FS, name, temp string, data []byte) error {
 	f, err := fsys.Create(temp)
 	if err != nil {
 		return err
@@ -27,7 +38,7 @@ func Replace(fsys FS, name string, data []byte) error {
 		err = fsys.Rename(temp, name)
 	}
 	if err != nil {
-		_ = fsys.Remove(temp) // otherwise the next call removes it
+		_ = fsys.Remove(temp)
 		return err
 	}
 	return fsys.SyncDir(filepath.Dir(name))

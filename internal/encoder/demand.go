@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/encoder/input"
 	"weir/internal/encoder/ladder"
 )
@@ -168,17 +169,14 @@ func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
 // rest waits for a viewer, and reports false if ctx is done first. It has the origin withdraw the channel repeatedly,
 // because an upload may be late, or the origin may not know yet that it leads the channel.
 func (e *Encoder) rest(ctx context.Context, c *channel) bool {
-	for pause := time.Second; ; pause = min(2*pause, 10*time.Second) {
+	for pause := time.Second; ; pause = backoff.Next(pause, time.Second, 10*time.Second) {
 		e.opts.Origin.Rest(c.Name, e.opts.Name)
 		if c.demand.isWatched(time.Now()) {
 			c.log.Info("channel has a viewer: opening its inputs")
 			c.demand.setOpened(time.Now())
 			return true
 		}
-		select {
-		case <-c.demand.wake:
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !backoff.SleepOrWake(ctx, pause, c.demand.wake) {
 			return false
 		}
 	}

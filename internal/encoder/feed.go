@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/fragment"
 	"weir/internal/encoder/hlsinput"
@@ -134,9 +135,7 @@ func (f *feed) run(ctx context.Context) {
 		log := f.throttle.logger(f.log, err.Error(), time.Now())
 		f.mu.Unlock()
 		log.Warn("input ended: opening it again", "input", f.in.String(), "error", err, "retry_in", wait)
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, wait) {
 			return
 		}
 	}
@@ -147,7 +146,7 @@ func nextBackoff(last, lasted time.Duration) time.Duration {
 	if lasted > backoffResetAfter {
 		return minBackoff
 	}
-	return min(max(2*last, minBackoff), maxBackoff)
+	return backoff.Next(last, minBackoff, maxBackoff)
 }
 
 // reopen has a live input read anew, if the follower is of its current reading.

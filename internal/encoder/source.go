@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/encoder/ladder"
 )
 
@@ -66,7 +67,7 @@ func (s *source) close() {
 func (s *source) fail(now time.Time, seen bool) (wait time.Duration) {
 	wait = minBackoff
 	if !seen {
-		wait = min(minBackoff<<min(s.fails, 8), maxBackoff)
+		wait = backoff.Doubled(s.fails, minBackoff, maxBackoff)
 	}
 	s.fails++
 	s.failed, s.retryAt = now, now.Add(wait)

@@ -145,19 +145,12 @@ func (l *Log) rewrite() error {
 	}
 	text, n := l.history.appendRecords([]byte(fileHeader))
 	name := filepath.Join(l.dir, FileName)
-	if err := l.fs.Remove(name + ".new"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.Replace(l.fs, name, text); err != nil {
 		return err
 	}
-	f, err := l.fs.Create(name + ".new")
+	f, err := l.fs.Append(name)
 	if err != nil {
 		return err
-	}
-	_, err = f.Write(text)
-	if err := errors.Join(err, f.Sync()); err != nil {
-		return errors.Join(err, f.Close())
-	}
-	if err := errors.Join(l.fs.Rename(name+".new", name), l.fs.SyncDir(l.dir)); err != nil {
-		return errors.Join(err, f.Close())
 	}
 	l.f, l.records = f, n
 	return nil

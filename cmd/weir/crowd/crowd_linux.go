@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"net/url"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 // idling is how long connections are idle before memory is measured, so that garbage in the servers does
@@ -77,7 +79,7 @@ func (r *runner) hold(ctx context.Context) (*Report, error) {
 	rep.Opening = time.Since(begin)
 	if r.Count >= worthIdling {
 		r.Progress(fmt.Sprintf("%d connections are open and idle for %s", rep.Held, idling))
-		sleep(ctx, idling) // idle servers free memory
+		backoff.Sleep(ctx, idling) // idle servers free memory
 	}
 	held, err := weigh(r.servers)
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/bench"
+	"weir/internal/backoff"
 	"weir/token"
 )
 
@@ -95,7 +96,7 @@ log: {level: warn}
 `, view, push), "origin", "--config", "/dev/stdin"); err != nil {
 		return "", "", err
 	}
-	for end := time.Now().Add(time.Minute); ; sleep(ctx, 20*time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; backoff.Sleep(ctx, 20*time.Millisecond) {
 		c, err := net.Dial("tcp", push.String())
 		if err == nil {
 			return view.String(), push.String(), c.Close()

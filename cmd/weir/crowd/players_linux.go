@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 // Players measures how soon the parts of a low-latency channel reach all its players, and ends early when
@@ -61,10 +63,10 @@ func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger, yield
 	}
 	r.Progress(fmt.Sprintf("%d players play for %s", r.Count, r.For))
 	// All ask for their first playlist at once, which is not what is measured.
-	sleep(ctx, 2*o.Part+time.Duration(r.Count)*300*time.Microsecond)
+	backoff.Sleep(ctx, 2*o.Part+time.Duration(r.Count)*300*time.Microsecond)
 	rep := &PlayersReport{Players: r.Count, Servers: len(r.servers), Clients: len(players), PartSize: o.PartSize}
 	begin := time.Now()
-	if rep.Load, err = r.load(players, func() error { sleep(ctx, r.For); return nil }); err != nil {
+	if rep.Load, err = r.load(players, func() error { backoff.Sleep(ctx, r.For); return nil }); err != nil {
 		return nil, err
 	}
 	all, err := players.tell(sayStop, nil)

@@ -155,11 +155,3 @@ func (r *runner) load(cs clients, f func() error) (Load, error) {
 	l := Load{time.Since(begin), used(r.servers) - servers, used(pids) - clients}
 	return l, errors.Join(err, failed)
 }
-
-// sleep returns after d, or when ctx is done.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-}

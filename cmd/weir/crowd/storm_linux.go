@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 const (
@@ -55,7 +57,7 @@ func (r *runner) storm(ctx context.Context, o StormOptions) (*StormReport, error
 		return nil, err
 	}
 	r.Progress(fmt.Sprintf("%d viewers watch for %s", o.Watchers, o.For))
-	before, err := watched(watchers, func() error { sleep(ctx, o.For); return nil })
+	before, err := watched(watchers, func() error { backoff.Sleep(ctx, o.For); return nil })
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/web"
 
 	"github.com/hashicorp/memberlist"
@@ -196,14 +197,9 @@ func (l *Ledger) sync(name string) {
 	}
 	l.syncing[name] = true
 	l.work.Go(func() {
-		pause := firstPause
 		for n := 0; n < tries && l.ctx.Err() == nil && l.opts.Members.Peer(name) != nil; n++ {
 			if n > 0 {
-				select {
-				case <-time.After(pause):
-				case <-l.ctx.Done():
-				}
-				pause *= 2
+				backoff.Sleep(l.ctx, backoff.Doubled(n-1, firstPause, time.Second))
 			}
 			if l.exchangeAll(l.ctx, name) == nil && l.finishSync(name) {
 				return

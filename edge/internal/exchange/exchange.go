@@ -84,20 +84,5 @@ func (h *UpstreamBody) Close() {
 	h.Cancel(nil)
 }
 
-// Sleep waits for d or until ctx is done.
-func Sleep(ctx context.Context, d time.Duration) error {
-	if d == 0 {
-		return nil
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
 // ErrCancelled is the cause for cancelling a request that is no longer needed, as when another origin has responded first.
 var ErrCancelled = errors.New("the edge no longer needs this request")

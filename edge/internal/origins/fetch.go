@@ -12,6 +12,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -205,7 +206,7 @@ func (o *Stage) fetchPart(ctx context.Context, r *request.Request, req *web.Requ
 // retryAfterPause retries a blocking request that the only origin answered with 503 at once: it may be
 // starting. Otherwise all waiting viewers would retry a moment later.
 func (o *Stage) retryAfterPause(ctx context.Context, one request.Origin, r *request.Request, req *web.Request, said *web.Response) *web.Response {
-	if !r.Blocking || exchange.Sleep(ctx, blockedRetryDelay) != nil {
+	if !r.Blocking || !backoff.Sleep(ctx, blockedRetryDelay) {
 		return said
 	}
 	resp, err := o.retry(ctx, one, r, req, nil)

@@ -27,6 +27,7 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
+	"weir/internal/backoff"
 	"weir/internal/faultlog"
 )
 
@@ -78,7 +79,7 @@ func New(o Options) *Stage {
 
 // originState is what the edge knows about the health of one origin.
 type originState struct {
-	backoff    *backoff // nil: the last request succeeded
+	backoff    *backoffState // nil: the last request succeeded
 	probe      health
 	liveness   liveness
 	retries    tokenBucket          // budget for retries
@@ -86,8 +87,8 @@ type originState struct {
 	hedgesLost int                  // hedged requests lost in a row
 }
 
-// A backoff is the time during which a failed origin gets no requests.
-type backoff struct {
+// A backoffState is the time during which a failed origin gets no requests.
+type backoffState struct {
 	until  time.Time
 	delay  time.Duration
 	trying bool // one request is trying whether the origin is back
@@ -191,10 +192,10 @@ func (s *originState) failed(now time.Time) (news bool) {
 	m := s.backoff
 	switch {
 	case m == nil:
-		s.backoff = &backoff{until: now.Add(minBackoff), delay: minBackoff}
+		s.backoff = &backoffState{until: now.Add(minBackoff), delay: minBackoff}
 		return true
 	case m.trying || !now.Before(m.until):
-		m.delay, m.trying, m.untried = min(2*m.delay, maxBackoff), false, false
+		m.delay, m.trying, m.untried = backoff.Next(m.delay, minBackoff, maxBackoff), false, false
 		m.until = now.Add(m.delay)
 	}
 	return false

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -71,5 +71,8 @@ func (p *Stage) mayFallBack(ctx context.Context, r *request.Request) error {
 		result = "waited"
 	}
 	p.metrics.fallbacks.WithLabelValues(result).Inc()
-	return exchange.Sleep(ctx, wait)
+	if wait > 0 && !backoff.Sleep(ctx, wait) {
+		return context.Cause(ctx)
+	}
+	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -87,7 +88,8 @@ func (s *resumableBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 		return n, nil // only the end mark was missing
 	}
 	for try, brought := 0, int64(0); s.part.ETag != "" && try < maxResumes; try++ {
-		if err = exchange.Sleep(ctx, pauseBefore(try)); err != nil {
+		if !backoff.Sleep(ctx, pauseBefore(try)) {
+			err = context.Cause(ctx)
 			break
 		}
 		var more int64

@@ -9,6 +9,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -109,8 +110,8 @@ func (b *slicedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 			next.drop()
 			next = nil
 		}
-		if err := exchange.Sleep(ctx, sliceTryPeriod); err != nil {
-			return done, err
+		if !backoff.Sleep(ctx, sliceTryPeriod) {
+			return done, context.Cause(ctx)
 		}
 	}
 	return done, nil

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/playlist"
 )
 
@@ -217,7 +218,7 @@ func (f *follower) retry(ctx context.Context, err error) error {
 	if f.list != nil {
 		pause = min(f.interval(false), 2*time.Second)
 	}
-	sleep(ctx, pause)
+	backoff.Sleep(ctx, pause)
 	// New tokens come with the index and the playlist. If those fail too, the next attempt reports it.
 	refused := isRefusal(err)
 	if f.leads && (refused || f.tries == 0 && f.failures%2 == 0) {
@@ -247,7 +248,7 @@ func (f *follower) persist(ctx context.Context, use func(*segment) error) error 
 		}
 		f.warn(err)
 		f.failures = 0
-		sleep(ctx, maxReload)
+		backoff.Sleep(ctx, maxReload)
 	}
 }
 
@@ -261,7 +262,7 @@ func (f *follower) getPlaylist(ctx context.Context, x *index) ([]byte, *url.URL,
 
 // load loads the playlist when that is due.
 func (f *follower) load(ctx context.Context) error {
-	sleep(ctx, time.Until(f.reload))
+	backoff.Sleep(ctx, time.Until(f.reload))
 	began := time.Now()
 	text, base, err := f.getPlaylist(ctx, f.source.index.Load())
 	var m *playlist.Media
@@ -302,15 +303,4 @@ func (f *follower) isStale(m *playlist.Media) bool {
 		return true
 	}
 	return f.list.Next()-m.Next() <= staleCopies && time.Since(f.behind) < liveSegments*f.target()
-}
-
-// sleep waits for a while. It returns false if ctx is done.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err() == nil
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/encoder/subtitle"
 	"weir/playlist"
 )
@@ -69,7 +70,7 @@ func (s *Source) readTexts(ctx context.Context, texts []playlist.Rendition, at s
 func (f *follower) readCues(ctx context.Context, add func(subtitle.Cue)) {
 	zero := time.Now().Add(-readAhead)
 	await := func(offset time.Duration) bool {
-		return f.list == nil || !f.list.EndList || sleep(ctx, time.Until(zero.Add(offset)))
+		return f.list == nil || !f.list.EndList || backoff.Sleep(ctx, time.Until(zero.Add(offset)))
 	}
 	for await(f.offset) {
 		err := f.persist(ctx, func(g *segment) error {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -85,7 +86,7 @@ func (p *pusher) work(ctx context.Context, l *lane, put func(context.Context, *f
 
 // deliver uploads a file, and retries temporary failures with backoff.
 func (p *pusher) deliver(ctx context.Context, f *file, put func(context.Context, *file) error) error {
-	for wait := 100 * time.Millisecond; ; wait = min(2*wait, 2*time.Second) {
+	for try := 0; ; try++ {
 		err := put(ctx, f)
 		if err == nil || ctx.Err() != nil || !isTemporary(err) {
 			return err
@@ -93,9 +94,7 @@ func (p *pusher) deliver(ctx context.Context, f *file, put func(context.Context,
 		if time.Since(f.made) > retryFor {
 			return fmt.Errorf("given up after %v: %w", retryFor, err)
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, backoff.Doubled(try, 100*time.Millisecond, 2*time.Second)) {
 			return err
 		}
 	}

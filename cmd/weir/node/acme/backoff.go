@@ -3,10 +3,12 @@ package acme
 import (
 	"errors"
 	"time"
+
+	"weir/internal/backoff"
 )
 
-// A backoff is what an edge keeps of its failed orders for a name, since the last certificate or reload.
-type backoff struct {
+// A failureState is what an edge keeps of its failed orders for a name, since the last certificate or reload.
+type failureState struct {
 	tally
 	retryAt   time.Time // before which no edge orders, because of the last failure
 	limitedBy string    // the CA whose rate limit that was; "": none
@@ -33,7 +35,7 @@ func (t tally) after(err error) (tally, time.Duration) {
 	case errors.Is(err, errLost): // Let's Encrypt issues five certificates a week for a name
 		return tally{Failures: 1, Lost: 1}, step(t.Lost, 2*time.Minute, 30*time.Minute, 4*time.Hour, 24*time.Hour)
 	case !refused:
-		return tally{Failures: 1}, min(2*time.Second<<min(t.Failures, 10), 10*time.Minute)
+		return tally{Failures: 1}, backoff.Doubled(t.Failures, 2*time.Second, 10*time.Minute)
 	case r.limited: // certmagic does not pass on the CA's Retry-After
 		return tally{Failures: 1, Refused: 1}, time.Hour
 	}

@@ -101,7 +101,7 @@ type entry struct {
 
 	claimed bool   // this edge orders, or is about to
 	problem string // why the last order failed, here or on another edge
-	backoff
+	failureState
 }
 
 // New loads the certificates that are on disk. It does not contact the CA.
@@ -150,7 +150,7 @@ func (m *Manager) configure(s Settings) {
 			e = &entry{}
 		}
 		if e.adviseAt = (time.Time{}); e.limitedBy != s.CA || time.Now().After(e.retryAt) {
-			e.backoff = backoff{}
+			e.failureState = failureState{}
 		}
 		names[name] = e
 	}

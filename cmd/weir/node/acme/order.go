@@ -141,7 +141,7 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, v *survey
 // failed notes that an order failed, after so many others in the cluster. V is the survey before the order.
 func (m *Manager) failed(s *Settings, name string, err error, v *survey, before tally) {
 	count, wait := before.after(err)
-	var next backoff
+	var next failureState
 	hint := "check tls.acme.ca and ca_file, and that this machine can reach the CA"
 	if r, refused := errors.AsType[*refusal](err); refused {
 		hint = "after mending the cause, reload to try again at once"
@@ -166,7 +166,7 @@ func (m *Manager) failed(s *Settings, name string, err error, v *survey, before 
 	problem := fmt.Sprintf("%.*s (%s)", maxProblem, err.Error(), hint)
 	m.with(name, func(e *entry) {
 		next.tally, next.retryAt, next.rejected = e.plus(count), time.Now().Add(wait), cmp.Or(next.rejected, e.rejected)
-		e.backoff, e.problem = next, problem
+		e.failureState, e.problem = next, problem
 	})
 	m.o.Log.Error("no certificate from the CA: the node serves on with what it has", "certificate", name, "error", problem, "retry_in", wait)
 }

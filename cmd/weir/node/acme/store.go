@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"weir/internal/disk"
 )
 
 // A store keeps a file for each name, and one for the account, that only their owner can read. Files are replaced
@@ -20,7 +22,10 @@ func (s store) probe() error {
 	if s.dir == "" {
 		return nil
 	}
-	f, err := s.create()
+	if err := disk.Private().MkdirAll(s.dir); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(s.dir, ".new-*")
 	if err != nil {
 		return err
 	}
@@ -80,24 +85,9 @@ func (s store) write(file string, text []byte) error {
 	if s.dir == "" {
 		return nil
 	}
-	f, err := s.create()
-	if err != nil {
+	fsys := disk.Private()
+	if err := fsys.MkdirAll(s.dir); err != nil {
 		return err
 	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), filepath.Join(s.dir, file))
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return nil
-}
-
-// create returns a new file of mode 0600.
-func (s store) create() (*os.File, error) {
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
-		return nil, err
-	}
-	return os.CreateTemp(s.dir, ".new-*")
+	return disk.ReplaceShared(fsys, filepath.Join(s.dir, file), text)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/edge/visits"
+	"weir/internal/backoff"
 )
 
 const (
@@ -71,25 +72,18 @@ func (q *eventQueue) add(e Event, v *visits.Visit) {
 // the rest, if that succeeds at the first attempt.
 func (q *eventQueue) run(ctx context.Context) {
 	pause := sendInterval
-	for {
-		t := time.NewTimer(pause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
-			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalAttempts)
-			defer cancel()
-			for q.send(last) && q.len() > 0 {
-			}
-			return
-		}
+	for backoff.Sleep(ctx, pause) {
 		if q.send(ctx) {
 			if pause = sendInterval; q.len() >= q.batch {
 				pause = 0
 			}
 			continue
 		}
-		pause = min(2*max(pause, sendInterval), maxBackoff)
+		pause = backoff.Next(pause, 2*sendInterval, maxBackoff)
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalAttempts)
+	defer cancel()
+	for q.send(last) && q.len() > 0 {
 	}
 }
 
