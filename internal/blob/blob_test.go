@@ -138,10 +138,18 @@ func TestDiskKeepsRoomFree(t *testing.T) {
 		must(t, errors.Join(err, <-done))
 
 		refused(100_001)
+		short := func(want bool) {
+			if t.Helper(); d.ShortOfRoom() != want {
+				t.Errorf("ShortOfRoom is %v", !want)
+			}
+		}
+		short(false)
 		must(t, put(d, "media", make([]byte, 100_000)))
-		must(t, put(d, "small", make([]byte, 60_000)))
-		refused(60_000)
-		must(t, d.Delete(t.Context(), "slow"))
+		short(true)
+		refused(1) // a film may consist of small files
+		must(t, d.Put(blob.Bookkeeping(t.Context()), "record", strings.NewReader(strings.Repeat("x", 150_000)), 150_000))
+		must(t, errors.Join(d.Delete(t.Context(), "slow"), d.Delete(t.Context(), "record")))
+		short(false)
 		must(t, put(d, "again", make([]byte, 100_000)))
 	})
 }

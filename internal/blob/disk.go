@@ -20,12 +20,8 @@ import (
 	"weir/internal/disk"
 )
 
-const (
-	// incomingDir holds files while they are written. No key begins with a dot.
-	incomingDir = ".incoming"
-	// smallObject is the size up to which an object may use the margin above KeepFree.
-	smallObject = 64 << 10
-)
+// incomingDir holds files while they are written. No key begins with a dot.
+const incomingDir = ".incoming"
 
 // DiskOptions configure a [Disk].
 type DiskOptions struct {
@@ -33,7 +29,7 @@ type DiskOptions struct {
 	FS disk.FS
 	// Dir is made at the first Put. One process at a time may write there.
 	Dir string
-	// KeepFree is how many bytes of the file system Put leaves free.
+	// KeepFree is how many bytes of the file system Put leaves free, except under [Bookkeeping].
 	KeepFree int64
 }
 
@@ -96,8 +92,10 @@ func (d *Disk) put(ctx context.Context, key string, r io.Reader, size int64) err
 	}
 	reserved := d.reserved.Add(size)
 	defer d.reserved.Add(-size)
-	if err := d.checkRoom(size, reserved); err != nil {
-		return err
+	if ctx.Value(bookkeepingKey{}) == nil {
+		if err := d.checkRoom(reserved); err != nil {
+			return err
+		}
 	}
 	f, err := d.fs.Create(incoming)
 	if err != nil {
@@ -121,20 +119,19 @@ func (d *Disk) put(ctx context.Context, key string, r io.Reader, size int64) err
 	return d.syncDir(path.Dir(name))
 }
 
-// checkRoom says whether an object fits, given the bytes of all that are being written.
+// ShortOfRoom reports whether Put would refuse even the smallest object now, except under [Bookkeeping].
+func (d *Disk) ShortOfRoom() bool { return errors.Is(d.checkRoom(d.reserved.Load()+1), ErrNoSpace) }
+
+// checkRoom says whether the objects fit that are being written, given their bytes.
 //
 // An origin that finds less than KeepFree deletes DVR until a tenth more is free. Media must leave that
-// margin alone, or they would take the place of the DVR bit by bit. Small objects may use it: deleting a
-// film may begin with writing a record.
-func (d *Disk) checkRoom(size, reserved int64) error {
+// margin alone, or they would take the place of the DVR bit by bit.
+func (d *Disk) checkRoom(reserved int64) error {
 	free, err := d.fs.Free(d.dir)
 	if err != nil {
 		return err
 	}
-	least := d.keepFree
-	if size > smallObject {
-		least += least / 10
-	}
+	least := d.keepFree + d.keepFree/10
 	if free >= 0 && free-reserved < least {
 		return fmt.Errorf("%w in %s: %d MiB are free, and %d MiB must stay free for store.keep_free", ErrNoSpace, d.dir, free>>20, least>>20)
 	}
