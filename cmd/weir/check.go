@@ -145,6 +145,9 @@ func checkBucket(ctx context.Context, e env, file string) (ok bool) {
 		fmt.Fprintf(e.err, "%s: %v\n", file, err)
 		return false
 	}
+	for _, w := range bucket.Warnings() {
+		fmt.Fprintf(e.err, "warning: %s: %s\n", file, w)
+	}
 	fmt.Fprintf(e.out, "%s: can be listed, written, read and deleted from, with the credentials in %s\n", bucket, credentials)
 	return true
 }

@@ -15,11 +15,11 @@ import (
 	"io"
 	"iter"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -29,13 +29,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weir/internal/blob"
-)
-
-const (
-	// tries is how often a request is sent that fails in a way that may pass. Callers outlast longer outages.
-	tries = 3
-	// retryWithin bounds the pause between them. After most such errors minio-go has paused for up to 200 ms too.
-	retryWithin = 50 * time.Millisecond
 )
 
 // Options configure a [Bucket]. Where Endpoint, Region, Roots, Profile or CredentialsFile is not given,
@@ -73,6 +66,7 @@ type Bucket struct {
 	swept     []string
 	buffers   *semaphore.Weighted // bytes of uploads in memory
 	health    health
+	hoards    atomic.Bool // deleted objects stay in the bucket for ever
 	metrics   *metrics
 	log       *slog.Logger
 }
@@ -143,22 +137,6 @@ func (b *Bucket) String() string {
 
 // Close closes idle connections.
 func (b *Bucket) Close() { b.transport.close() }
-
-// call sends a request until it succeeds or fails for good, and notes the outcome.
-func (b *Bucket) call(ctx context.Context, op op, send func() error) (err error) {
-	began := time.Now()
-	err = send()
-	for try := 1; try < tries && mayPass(err) && ctx.Err() == nil; try++ {
-		select {
-		case <-time.After(rand.N(retryWithin)):
-			err = send()
-		case <-ctx.Done():
-		}
-	}
-	err = b.note(ctx, op, err)
-	b.metrics.requested(op, outcomeOf(ctx, err), time.Since(began))
-	return err
-}
 
 // failed adds the step and the object to an error.
 func (b *Bucket) failed(step, key string, err error) error {
@@ -311,7 +289,7 @@ func (b *Bucket) Delete(ctx context.Context, key string) error {
 	if err := blob.CheckCall(ctx, key, 0); err != nil {
 		return b.failed("delete", key, err)
 	}
-	return b.delete(ctx, key)
+	return b.delete(blob.Patient(ctx), key)
 }
 
 func (b *Bucket) delete(ctx context.Context, key string) error {

@@ -30,16 +30,22 @@ const maxSkew = 15 * time.Minute
 func mayPass(err error) bool {
 	if answer, ok := errors.AsType[minio.ErrorResponse](err); ok {
 		switch answer.Code {
-		case "RequestTimeout", "InternalError", "SlowDown", "BadDigest", "XAmzContentSHA256Mismatch":
+		case "RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch":
 			return true
 		}
 		// versitygw reports a conflict if a delete removes the directory of an object that it is storing.
-		return answer.StatusCode == http.StatusTooManyRequests || answer.StatusCode == http.StatusConflict ||
-			answer.StatusCode >= http.StatusInternalServerError && answer.StatusCode != http.StatusNotImplemented && answer.StatusCode != http.StatusInsufficientStorage
+		return answer.StatusCode == http.StatusConflict || isOverload(err)
 	}
 	_, network := errors.AsType[*url.Error](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return network && !untrusted && !errors.Is(err, errStalled) && !errors.Is(err, errNotS3) && !errors.Is(err, http.ErrSchemeMismatch)
+}
+
+// isOverload reports whether the server has responded that it cannot take a request now.
+func isOverload(err error) bool {
+	answer, _ := errors.AsType[minio.ErrorResponse](err)
+	return answer.Code == "InternalError" || answer.Code == "SlowDown" || answer.StatusCode == http.StatusTooManyRequests ||
+		answer.StatusCode >= http.StatusInternalServerError && answer.StatusCode != http.StatusNotImplemented && answer.StatusCode != http.StatusInsufficientStorage
 }
 
 // explain turns the error of a request into one that says what to do.

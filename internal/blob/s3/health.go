@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/blob"
 	"weir/internal/faultlog"
 )
@@ -115,13 +116,16 @@ func (b *Bucket) Warnings() (all []string) {
 	if err := b.keys.current().err; err != nil {
 		all = append(all, fmt.Sprintf("the bucket %s (store.s3) is used with the credentials that were read earlier: %v", b.name, err))
 	}
+	if b.transport.versioned.Load() && b.hoards.Load() {
+		all = append(all, b.hoardingWarning())
+	}
 	return all
 }
 
 // Run keeps Warnings current while nothing else asks the server, and aborts abandoned uploads. It returns
 // when ctx ends.
 func (b *Bucket) Run(ctx context.Context) error {
-	var swept time.Time
+	var swept, rulesRead time.Time
 	for {
 		b.probe(ctx)
 		if b.health.failure() == nil && time.Since(swept) >= sweepEvery {
@@ -130,10 +134,12 @@ func (b *Bucket) Run(ctx context.Context) error {
 				b.log.Warn("parts of abandoned uploads may stay in the bucket", "error", err)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if b.health.failure() == nil && b.transport.versioned.Load() && time.Since(rulesRead) >= rulesEvery {
+			rulesRead = time.Now()
+			b.checkRules(ctx)
+		}
+		if !backoff.Sleep(ctx, probeFailing) {
 			return nil
-		case <-time.After(probeFailing):
 		}
 	}
 }
@@ -158,7 +164,7 @@ func (b *Bucket) probe(ctx context.Context) {
 }
 
 // Check tries all that weir does with a bucket, on a small object that it deletes again. It returns where the
-// credentials are from.
+// credentials are from. Afterwards Warnings says whether deleted objects stay in the bucket.
 func (b *Bucket) Check(ctx context.Context) (credentials string, err error) {
 	key, data := probeKey+"-"+rand.Text(), []byte(rand.Text())
 	if _, err := b.page(ctx, key, "", 1); err != nil {
@@ -167,7 +173,10 @@ func (b *Bucket) Check(ctx context.Context) (credentials string, err error) {
 	if err := b.putWhole(ctx, key, bytes.NewReader(data), int64(len(data))); err != nil {
 		return "", err
 	}
-	err = errors.Join(b.checkRange(ctx, key, 3, data[3:9]), b.delete(ctx, key), b.sweep(ctx, time.Time{}))
+	err = errors.Join(b.checkRange(ctx, key, 3, data[3:9]), b.delete(blob.Patient(ctx), key), b.sweep(ctx, time.Time{}))
+	if b.transport.versioned.Load() {
+		b.checkRules(ctx)
+	}
 	return b.keys.current().from, err
 }
 

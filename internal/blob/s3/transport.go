@@ -28,12 +28,14 @@ var (
 	errTooLarge = errors.New("the server's answer is too large")
 )
 
-// A transport ends requests that make no progress, and notes the server's clock.
+// A transport ends requests that make no progress, and notes the server's clock and whether it keeps versions.
 type transport struct {
 	next    http.RoundTripper
 	close   func()
 	timeout time.Duration
 	ahead   atomic.Int64 // of this machine's clock over the server's at the last answer, in nanoseconds
+
+	versioned atomic.Bool // a DELETE only hides an object
 }
 
 func newTransport(roots *x509.CertPool, timeout time.Duration) *transport {
@@ -72,6 +74,9 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	if date, err := http.ParseTime(res.Header.Get("Date")); err == nil {
 		t.ahead.Store(int64(time.Since(date)))
+	}
+	if req.Method == http.MethodDelete && strings.EqualFold(res.Header.Get("X-Amz-Delete-Marker"), "true") {
+		t.versioned.Store(res.Header.Get("X-Amz-Version-Id") != "null") // with suspended versioning the marker replaces the object
 	}
 	object := req.Method == http.MethodGet && req.URL.RawQuery == "" && res.StatusCode < http.StatusMultipleChoices
 	if req.Method == http.MethodGet && !object && res.StatusCode == http.StatusOK && strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") {

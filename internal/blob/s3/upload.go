@@ -37,6 +37,7 @@ func (b *Bucket) Put(ctx context.Context, key string, r io.Reader, size int64) e
 	if err := blob.CheckCall(ctx, key, size); err != nil {
 		return b.failed("store", key, err)
 	}
+	ctx = blob.Patient(ctx)
 	if size > partSize {
 		return b.failed("store", key, b.putParts(ctx, b.prefix+key, r, size))
 	}
