@@ -1,12 +1,15 @@
 package film
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"maps"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/blob"
@@ -18,21 +21,25 @@ const (
 	claimLife     = time.Hour
 	maxClaimBytes = 16 << 20
 	leaveWithin   = time.Second
+	// writeGap is the least time between two changes of one object. R2 and Google refuse more than one a second.
+	writeGap = time.Second
 )
 
 // errClaimed says that a version is being erased when it should be written, or the reverse.
 var errClaimed = errors.New("another task is at work on this version")
 
-// claims are the versions in a store that this origin writes, holds or erases. It tells other origins by one object.
+// claims are the versions in a store that this origin writes, holds or erases. It tells other origins by objects: one
+// for all that it holds, and one for each version while it writes or erases that, so that no task waits for writeGap.
 // A writer and an eraser each store their claim and then read the others', so at least one of them sees the other.
 type claims struct {
-	store blob.Store // nil: no other origin uses it
-	key   string
+	store  blob.Store // nil: no other origin uses it
+	prefix string     // of the keys of this origin's objects
 
-	turn    chan struct{} // held while claims are written or read; guards what follows
-	serial  uint64
-	written bool                // the store may have the object
-	seen    map[string]sighting // by the key of another origin's claim
+	turn   chan struct{} // held while claims are written or read; guards what follows
+	serial uint64
+	holds  *ownClaim
+	stored map[*ownClaim]bool  // those whose object the store may have
+	seen   map[string]sighting // by the key of another origin's claim
 
 	mu      sync.Mutex // guards what follows
 	writing map[versionID]int
@@ -41,11 +48,19 @@ type claims struct {
 	used    map[versionID]bool // written or held since the last sweep
 }
 
-// A claim is one origin's object.
+// A claim is the content of an object.
 type claim struct {
 	Serial  uint64   `json:"serial"`
 	Using   []string `json:"using,omitempty"`
 	Erasing []string `json:"erasing,omitempty"`
+}
+
+// An ownClaim is one of this origin's objects.
+type ownClaim struct {
+	claim
+	key       string
+	written   time.Time
+	withdrawn atomic.Bool
 }
 
 type sighting struct {
@@ -54,7 +69,8 @@ type sighting struct {
 }
 
 func newClaims(store blob.Store, run string) *claims {
-	return &claims{store: store, key: claimPrefix + run + ".json", turn: make(chan struct{}, 1),
+	return &claims{store: store, prefix: claimPrefix + run, turn: make(chan struct{}, 1),
+		holds: &ownClaim{key: claimPrefix + run + ".json"}, stored: map[*ownClaim]bool{},
 		writing: map[versionID]int{}, held: map[versionID]int{}, erasing: map[versionID]bool{}, used: map[versionID]bool{}}
 }
 
@@ -99,11 +115,11 @@ func (c *claims) toWrite(ctx context.Context, id versionID, f func() error) erro
 	taken := c.erasing[id]
 	c.count(c.writing, id, 1)
 	c.mu.Unlock()
-	defer c.withdraw(ctx, func() { c.count(c.writing, id, -1) })
+	defer c.locked(func() { c.count(c.writing, id, -1) })
 	if taken {
 		return errClaimed
 	}
-	return c.unless(ctx, func(others claim) bool { return slices.Contains(others.Erasing, id.String()) }, f)
+	return c.unless(ctx, claim{Using: []string{id.String()}}, func(others claim) bool { return slices.Contains(others.Erasing, id.String()) }, f)
 }
 
 // toErase calls f while no origin writes or holds the version.
@@ -117,12 +133,24 @@ func (c *claims) toErase(ctx context.Context, id versionID, f func() error) erro
 	if taken {
 		return errClaimed
 	}
-	defer c.withdraw(ctx, func() { delete(c.erasing, id) })
-	return c.unless(ctx, func(others claim) bool { return slices.Contains(others.Using, id.String()) }, f)
+	defer c.locked(func() { delete(c.erasing, id) })
+	return c.unless(ctx, claim{Erasing: []string{id.String()}}, func(others claim) bool { return slices.Contains(others.Using, id.String()) }, f)
 }
 
-func (c *claims) unless(ctx context.Context, conflicts func(others claim) bool, f func() error) error {
-	if err := c.renew(ctx); err != nil {
+func (c *claims) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+// unless stores a claim, and calls f unless the claims of other origins conflict with it.
+func (c *claims) unless(ctx context.Context, mine claim, conflicts func(others claim) bool, f func() error) error {
+	if c.store == nil {
+		return f()
+	}
+	own := &ownClaim{claim: mine, key: c.prefix + "-" + strings.ToLower(rand.Text()) + ".json"}
+	defer c.withdraw(ctx, own)
+	if err := inTurn(ctx, c.turn, func() error { return c.write(ctx, own) }); err != nil {
 		return err
 	}
 	others, err := c.others(ctx)
@@ -135,55 +163,76 @@ func (c *claims) unless(ctx context.Context, conflicts func(others claim) bool, 
 	return f()
 }
 
-// withdraw takes a claim back. If the store fails, the claim stays until the next renewal, which reports that.
-func (c *claims) withdraw(ctx context.Context, change func()) {
-	c.mu.Lock()
-	change()
-	c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	_ = c.renew(ctx)
+// withdraw has a claim deleted after writeGap. If the store fails, the claim stays until the next renewal, which reports that.
+func (c *claims) withdraw(ctx context.Context, own *ownClaim) {
+	own.withdrawn.Store(true)
+	time.AfterFunc(writeGap, func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTimeout)
+		defer cancel()
+		_ = inTurn(ctx, c.turn, func() error { return c.delete(ctx, own) })
+	})
 }
 
-// leave deletes this origin's claim as it stops. If the store fails, others delete it after claimLife.
+// leave deletes this origin's claims as it stops. If the store fails, others delete them after claimLife.
 func (c *claims) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
 	defer cancel()
-	_ = inTurn(ctx, c.turn, func() error { return c.delete(ctx) })
+	_ = inTurn(ctx, c.turn, func() error {
+		for own := range c.stored {
+			_ = c.delete(ctx, own)
+		}
+		clear(c.stored)
+		return nil
+	})
 }
 
-// delete deletes this origin's claim. The caller holds turn.
-func (c *claims) delete(ctx context.Context) error {
-	if !c.written {
-		return nil
-	}
-	err := deleteObject(ctx, c.store, c.key)
-	c.written = err != nil
+// write stores a claim with a new serial, by which others see that its origin is alive. The caller holds turn.
+func (c *claims) write(ctx context.Context, own *ownClaim) error {
+	c.serial++
+	own.Serial, c.stored[own] = c.serial, true
+	text, _ := json.Marshal(own.claim) // strings and numbers cannot fail
+	err := writeObject(ctx, c.store, own.key, text)
+	own.written = time.Now()
 	return err
 }
 
-// renew stores this origin's claim, or deletes it if it is empty.
+// delete deletes a claim. The caller holds turn.
+func (c *claims) delete(ctx context.Context, own *ownClaim) error {
+	if !c.stored[own] {
+		return nil
+	}
+	err := deleteObject(ctx, c.store, own.key)
+	if err == nil {
+		delete(c.stored, own)
+	}
+	return err
+}
+
+// renew stores this origin's claims again, and deletes those that are withdrawn.
 func (c *claims) renew(ctx context.Context) error {
 	if c.store == nil {
 		return nil
 	}
-	return inTurn(ctx, c.turn, func() error {
-		c.serial++
-		mine := claim{Serial: c.serial}
-		c.mu.Lock()
-		for _, id := range slices.AppendSeq(slices.Collect(maps.Keys(c.writing)), maps.Keys(c.held)) {
-			mine.Using = append(mine.Using, id.String())
+	return inTurn(ctx, c.turn, func() (failed error) {
+		c.holds.Using = nil
+		c.locked(func() {
+			for id := range c.held {
+				c.holds.Using = append(c.holds.Using, id.String())
+			}
+		})
+		if c.holds.withdrawn.Store(c.holds.Using == nil); c.holds.Using != nil {
+			c.stored[c.holds] = true
 		}
-		for id := range c.erasing {
-			mine.Erasing = append(mine.Erasing, id.String())
+		for own := range c.stored {
+			switch {
+			case time.Since(own.written) < writeGap:
+			case own.withdrawn.Load():
+				failed = cmp.Or(c.delete(ctx, own), failed)
+			default:
+				failed = cmp.Or(c.write(ctx, own), failed)
+			}
 		}
-		c.mu.Unlock()
-		if len(mine.Using)+len(mine.Erasing) > 0 {
-			c.written = true
-			text, _ := json.Marshal(mine) // strings and numbers cannot fail
-			return writeObject(ctx, c.store, c.key, text)
-		}
-		return c.delete(ctx)
+		return failed
 	})
 }
 
@@ -200,7 +249,7 @@ func (c *claims) others(ctx context.Context) (all claim, err error) {
 			if err != nil {
 				return err
 			}
-			if object.Key == c.key {
+			if strings.HasPrefix(object.Key, c.prefix) {
 				continue
 			}
 			text, err := blob.ReadAll(ctx, c.store, object.Key, maxClaimBytes)

@@ -1,0 +1,60 @@
+package film
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"weir/internal/blob"
+	"weir/internal/synctest"
+)
+
+// R2 and Google refuse a second change of an object within a second.
+func TestFilmsInARowChangeNoClaimTwiceWithinASecondAndDoNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		way := via(store)
+		var changed sync.Map
+		way.fail(func(_ context.Context, op, key string) error {
+			if (op == "put" || op == "delete") && strings.HasPrefix(key, claimPrefix) {
+				if last, ok := changed.Swap(key, time.Now()); ok && time.Since(last.(time.Time)) < time.Second {
+					t.Errorf("%s %s after %v", op, key, time.Since(last.(time.Time)))
+				}
+			}
+			return nil
+		})
+		s := newSite(t, Options{Store: way})
+		pass(renewEvery - time.Second/2) // a renewal follows at once
+		began := time.Now()
+		for i := range 10 {
+			s.add(fmt.Sprint("film", i), short(1))
+		}
+		if time.Since(began) > 0 {
+			t.Errorf("ten films take %v", time.Since(began))
+		}
+		pass(writeGap)
+		if left := keysOf(t, store, claimPrefix); left != nil {
+			t.Errorf("claims are left: %v", left)
+		}
+	})
+}
+
+// Otherwise other origins would keep the version for as long as this one runs.
+func TestAClaimThatCannotBeDeletedGoesAtTheNextRenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := blob.NewMemory()
+		way := via(store)
+		newSite(t, Options{Store: way}).add("film", short(1))
+		way.fail(refuse)
+		if pass(time.Minute); len(keysOf(t, store, claimPrefix)) != 1 {
+			t.Fatal("there is no claim")
+		}
+		way.heal()
+		if pass(renewEvery); keysOf(t, store, claimPrefix) != nil {
+			t.Error("the claim is left")
+		}
+	})
+}
