@@ -7,6 +7,10 @@ import (
 	"weir/internal/backoff"
 )
 
+// dailyAfter is the number of refusals, about three days' worth, after which a name is tried only daily.
+// Let's Encrypt pauses a name after 1,152 failed validations in a row, and then fixing the cause is not enough.
+const dailyAfter = 72
+
 // A failureState is what an edge keeps of its failed orders for a name, since the last certificate or reload.
 type failureState struct {
 	tally
@@ -38,6 +42,8 @@ func (t tally) after(err error) (tally, time.Duration) {
 		return tally{Failures: 1}, backoff.Doubled(t.Failures, 2*time.Second, 10*time.Minute)
 	case r.limited: // certmagic does not pass on the CA's Retry-After
 		return tally{Failures: 1, Refused: 1}, time.Hour
+	case t.Refused >= dailyAfter:
+		return tally{Failures: 1, Refused: 1}, 24 * time.Hour
 	}
 	// Let's Encrypt allows five failed validations an hour. The first attempt makes two, and each later one makes one.
 	return tally{Failures: 1, Refused: 1}, step(t.Refused, 2*time.Minute, 8*time.Minute, 32*time.Minute, time.Hour)
