@@ -21,6 +21,7 @@ import (
 	"weir/cmd/weir/node/jobs"
 	"weir/internal/disk"
 	"weir/internal/dns"
+	"weir/internal/encoder/ladder"
 	"weir/internal/encoder/transcode"
 	"weir/internal/keyring"
 	"weir/internal/web"
@@ -49,7 +50,7 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 		o.Dir = filepath.Join(cfg.Store.Dir, "jobs")
 	}
 	if cfg.VOD.OnOrigin {
-		o.Workers = filmWorkers(&cfg.VOD)
+		o.Workers = filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit())
 	}
 	q, err := jobs.Open(o)
 	if err != nil {
@@ -77,8 +78,20 @@ func filmTranscoder(e *config.Encoder, log *slog.Logger) *jobs.FFmpeg {
 	return &jobs.FFmpeg{Program: e.FFmpeg, CPU: float64(e.CPU) / 100, Memory: int64(e.Memory), Log: log}
 }
 
-// filmWorkers returns how many pieces a machine encodes at once.
-func filmWorkers(v *config.VOD) int { return cmp.Or(v.Workers, runtime.GOMAXPROCS(0)) }
+// pieceMemory is what one FFmpeg is allowed for a piece of up to 1080p. With the default ladder it peaks at about 600 MiB.
+const pieceMemory = int64(config.GiB)
+
+// filmWorkers returns how many pieces a machine encodes at once. By default they have to fit beside store.memory, because
+// a container that exceeds its limit is killed as a whole. A memory of 0 is unknown.
+func filmWorkers(cfg *config.Origin, processors int, memory int64) int {
+	if cfg.VOD.Workers > 0 || memory == 0 {
+		return cmp.Or(cfg.VOD.Workers, processors)
+	}
+	l, _ := ladder.Parse(cfg.VOD.Ladder) // the config has checked it
+	height := int64(max(l.Top(), 1080))
+	each := pieceMemory * height * height / (1080 * 1080)
+	return max(min(processors, int((memory-int64(cfg.Store.Memory))/each)), 1)
+}
 
 // dispatchPieces has the ingest listener hand pieces to the publishers that vod.encoders names.
 func (b *originNode) dispatchPieces(q *jobs.Queue) {
@@ -161,18 +174,19 @@ func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 	if err != nil {
 		return fmt.Errorf("this machine's name: %w", err)
 	}
+	workers := filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit())
 	transport := &http.Transport{ // without a proxy, as channels are pushed
 		DialContext:            dns.Dial(5 * time.Second),
 		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout:    5 * time.Second,
 		MaxResponseHeaderBytes: 64 << 10,
-		MaxIdleConnsPerHost:    filmWorkers(&cfg.VOD) + 1,
+		MaxIdleConnsPerHost:    workers + 1,
 		IdleConnTimeout:        ingestIdle / 2,
 	}
 	w := &jobs.Worker{
 		Key:        cfg.Encoder.Key,
 		Machine:    cmp.Or(cfg.Encoder.Name, host),
-		Pieces:     filmWorkers(&cfg.VOD),
+		Pieces:     workers,
 		Room:       jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)},
 		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
 		Client:     &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
