@@ -12,6 +12,8 @@ import (
 	"time"
 )
 
+const maxLink = 4096 // bytes of the target of a symbolic link
+
 var errBadArchive = errors.New("the tar archive cannot be used")
 
 // isArchive reports whether a file begins like a tar archive (POSIX.1-2017, pax: "ustar Interchange Format").
@@ -22,6 +24,7 @@ func isArchive(f io.ReaderAt) bool {
 }
 
 // An archive is a tar archive as a file system. Nothing is unpacked, so it takes no room and its names reach no disk.
+// It does not follow symbolic links: the library does, as in any folder, and refuses those that lead out.
 type archive struct {
 	from    io.ReaderAt
 	entries map[string]*entry // by path
@@ -31,6 +34,7 @@ type archive struct {
 type entry struct {
 	name         string
 	dir          bool
+	link         string // the target of a symbolic link
 	offset, size int64
 	children     []fs.DirEntry
 }
@@ -77,9 +81,11 @@ func (a *archive) add(h *tar.Header, offset int64) error {
 		return nil
 	case h.Typeflag == tar.TypeLink && a.entries[path.Clean(h.Linkname)] != nil:
 		target := a.entries[path.Clean(h.Linkname)]
-		e.offset, e.size = target.offset, target.size
+		e.offset, e.size, e.link = target.offset, target.size, target.link
+	case h.Typeflag == tar.TypeSymlink && h.Linkname != "" && len(h.Linkname) <= maxLink:
+		e.link, e.size = h.Linkname, 0
 	case h.Typeflag != tar.TypeReg || h.PAXRecords["GNU.sparse.major"] != "" || h.PAXRecords["GNU.sparse.size"] != "":
-		return errors.New("is no plain file: tar -h follows links")
+		return errors.New("is neither a plain file nor a link within the archive: leave it out, and make the archive without --sparse")
 	}
 	return a.insert(name, e)
 }
@@ -112,6 +118,17 @@ func (a *archive) Open(name string) (fs.File, error) {
 	return &openEntry{io.NewSectionReader(a.from, e.offset, e.size), e, e.children}, nil
 }
 
+// Lstat implements [fs.ReadLinkFS].
+func (a *archive) Lstat(name string) (fs.FileInfo, error) { return fs.Stat(a, name) }
+
+// ReadLink implements [fs.ReadLinkFS].
+func (a *archive) ReadLink(name string) (string, error) {
+	if e := a.entries[name]; e != nil && e.link != "" {
+		return e.link, nil
+	}
+	return "", &fs.PathError{Op: "readlink", Path: name, Err: fs.ErrInvalid}
+}
+
 // Name implements [fs.FileInfo].
 func (e *entry) Name() string { return e.name }
 
@@ -129,8 +146,11 @@ func (e *entry) Sys() any { return nil }
 
 // Mode implements [fs.FileInfo].
 func (e *entry) Mode() fs.FileMode {
-	if e.dir {
+	switch {
+	case e.dir:
 		return fs.ModeDir | 0o555
+	case e.link != "":
+		return fs.ModeSymlink | 0o777
 	}
 	return 0o444
 }

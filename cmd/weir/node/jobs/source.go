@@ -22,7 +22,7 @@ const tarBlock = 512
 var errChanged = errors.New("it has changed while it was read")
 
 // A Source is a file or a folder as it was at one moment. A folder is sent as a tar archive without its hidden files,
-// which has the same bytes each time, so that an upload can go on.
+// which has the same bytes each time, so that an upload can go on. Nothing outside a folder is read.
 type Source struct {
 	Path        string
 	Folder      bool
@@ -35,6 +35,8 @@ type Source struct {
 type sourceFile struct {
 	name string // within the folder, with slashes
 	size int64
+	from string // the path within the folder that has its bytes
+	link string // instead of from: the target of a symbolic link that is sent as one
 }
 
 // NewSource looks at a file or folder. It reads no file.
@@ -60,8 +62,15 @@ func NewSource(path string) (*Source, error) {
 
 // walk finds the files of a folder, and writes to sum what identifies them.
 func (s *Source) walk(sum io.Writer) error {
+	dir, err := filepath.Abs(s.Path)
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
+	if err != nil {
+		return err
+	}
 	s.Size = 2 * tarBlock
-	return fs.WalkDir(os.DirFS(s.Path), ".", func(name string, e fs.DirEntry, err error) error {
+	return fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		hidden := name != "." && strings.HasPrefix(e.Name(), ".")
 		switch {
 		case hidden && e.IsDir():
@@ -71,11 +80,10 @@ func (s *Source) walk(sum io.Writer) error {
 		case len(s.files) == maxFiles:
 			return fmt.Errorf("it has more than %d files", maxFiles)
 		}
-		info, err := os.Stat(filepath.Join(s.Path, name))
-		if err != nil || !info.Mode().IsRegular() {
+		f, info, err := fileOf(dir, name, e)
+		if err != nil || f.link == "" && !info.Mode().IsRegular() {
 			return err
 		}
-		f := sourceFile{name, info.Size()}
 		header, err := f.header()
 		s.files, s.Size = append(s.files, f), s.Size+int64(len(header))+f.size+f.padding()
 		fmt.Fprintf(sum, "%q %d %d\n", name, f.size, info.ModTime().UnixNano())
@@ -83,9 +91,37 @@ func (s *Source) walk(sum io.Writer) error {
 	})
 }
 
+// fileOf returns how to send an entry of dir, which is an absolute path without links. A link to a file within dir
+// is sent as that file, which may be hidden. Any other link is sent as a link, and the library refuses one that leads
+// out if the film needs it.
+func fileOf(dir, name string, e fs.DirEntry) (sourceFile, fs.FileInfo, error) {
+	info, err := e.Info()
+	if err != nil {
+		return sourceFile{}, nil, err
+	}
+	if info.Mode()&fs.ModeSymlink == 0 {
+		return sourceFile{name: name, size: info.Size(), from: name}, info, nil
+	}
+	path := filepath.Join(dir, name)
+	target, _ := filepath.EvalSymlinks(path) // "" is not within dir
+	if from, err := filepath.Rel(dir, target); err == nil && filepath.IsLocal(from) {
+		if info, err := os.Stat(target); err == nil && info.Mode().IsRegular() {
+			return sourceFile{name: name, size: info.Size(), from: from}, info, nil
+		}
+		link, err := filepath.Rel(filepath.Dir(path), target)
+		return sourceFile{name: name, link: filepath.ToSlash(link)}, info, err
+	}
+	link, err := os.Readlink(path)
+	return sourceFile{name: name, link: filepath.ToSlash(link)}, info, err
+}
+
 func (f sourceFile) header() ([]byte, error) {
+	h := &tar.Header{Typeflag: tar.TypeReg, Name: f.name, Size: f.size, Mode: 0o644, Linkname: f.link}
+	if f.link != "" {
+		h.Typeflag = tar.TypeSymlink
+	}
 	var b bytes.Buffer
-	err := tar.NewWriter(&b).WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: f.name, Size: f.size, Mode: 0o644})
+	err := tar.NewWriter(&b).WriteHeader(h)
 	return b.Bytes(), err
 }
 
@@ -110,11 +146,16 @@ func (s *Source) Check() error {
 // Send writes the source from offset on. It keeps back the last byte if the source has changed, so that the receiver
 // never has all of a mixture.
 func (s *Source) Send(w io.Writer, offset int64) error {
-	out := &skipper{w, offset}
-	if !s.Folder {
-		if err := out.file(s.Path, 0, s.Size-1); err != nil {
+	out := &skipper{w, offset, os.Open}
+	if s.Folder {
+		root, err := os.OpenRoot(s.Path) // a file may have become a link since the walk
+		if err != nil {
 			return err
 		}
+		defer root.Close()
+		out.open = root.Open
+	} else if err := out.file(s.Path, 0, s.Size-1); err != nil {
+		return err
 	}
 	for _, f := range s.files {
 		header, err := f.header()
@@ -122,7 +163,7 @@ func (s *Source) Send(w io.Writer, offset int64) error {
 			err = out.bytes(header)
 		}
 		if err == nil {
-			err = out.file(filepath.Join(s.Path, f.name), 0, f.size)
+			err = out.file(f.from, 0, f.size)
 		}
 		if err == nil {
 			err = out.bytes(make([]byte, f.padding()))
@@ -146,6 +187,7 @@ func (s *Source) Send(w io.Writer, offset int64) error {
 type skipper struct {
 	to   io.Writer
 	skip int64
+	open func(name string) (*os.File, error)
 }
 
 // skipped returns how many of the next n bytes are left out.
@@ -167,7 +209,7 @@ func (s *skipper) file(name string, offset, n int64) error {
 	if skipped == n {
 		return nil
 	}
-	f, err := os.Open(name)
+	f, err := s.open(name)
 	if err != nil {
 		return err
 	}

@@ -56,6 +56,51 @@ func TestASourceIsSentFromAnyOffset(t *testing.T) {
 	}
 }
 
+// Links within a folder work. A file outside it is never sent: the library gets the link, and refuses it.
+func TestNothingOutsideAFolderIsSent(t *testing.T) {
+	top := t.TempDir()
+	dir, private := filepath.Join(top, "film"), filepath.Join(top, "private")
+	err := errors.Join(os.MkdirAll(dir+"/.store", 0o700), os.Mkdir(dir+"/hd", 0o700), os.Symlink(dir, top+"/alias"),
+		os.WriteFile(private, []byte("SECRET"), 0o600), os.WriteFile(dir+"/.store/a", []byte("media"), 0o600), os.WriteFile(dir+"/hd/1.ts", []byte("media"), 0o600))
+	for name, target := range map[string]string{"relative": ".store/a", "absolute": dir + "/hd/1.ts", "best": dir + "/hd",
+		"out": private, "up": "../private", "chain": "up", "above": "..", "loop": "loop"} {
+		err = errors.Join(err, os.Symlink(target, filepath.Join(dir, name)))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := NewSource(top + "/alias")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sent bytes.Buffer
+	if err := s.Send(&sent, 0); err != nil || int64(sent.Len()) != s.Size || strings.Contains(sent.String(), "SECRET") {
+		t.Fatalf("%d of %d bytes, or the private file: %v", sent.Len(), s.Size, err)
+	}
+	a, err := openArchive(bytes.NewReader(sent.Bytes()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"relative", "absolute"} {
+		if text, err := fs.ReadFile(a, name); string(text) != "media" {
+			t.Errorf("%s: %q %v", name, text, err)
+		}
+	}
+	for name, want := range map[string]string{"best": "hd", "out": private, "up": "../private", "chain": "up", "above": ".."} {
+		info, _ := fs.Lstat(a, name)
+		if got, err := fs.ReadLink(a, name); got != want || info.Mode()&fs.ModeSymlink == 0 {
+			t.Errorf("%s leads to %q: %v", name, got, err)
+		}
+	}
+	if err := errors.Join(os.Remove(dir+"/.store/a"), os.Symlink(private, dir+"/.store/a")); err != nil {
+		t.Fatal(err)
+	}
+	sent.Reset()
+	if err := s.Send(&sent, 0); err == nil || strings.Contains(sent.String(), "SECRE") {
+		t.Errorf("a file that has become a link is sent: %v", err)
+	}
+}
+
 func archives() (good, bad [][]byte) {
 	file := func(name string) *tar.Header { return &tar.Header{Name: name, Size: 1} }
 	good = [][]byte{
@@ -65,7 +110,7 @@ func archives() (good, bad [][]byte) {
 	}
 	return good, [][]byte{
 		tarOf(file("../index.m3u8")), tarOf(file("/index.m3u8")), tarOf(file("a"), file("a")), tarOf(file("a"), file("a/b")),
-		tarOf(&tar.Header{Name: "index.m3u8", Typeflag: tar.TypeSymlink, Linkname: "../source"}), tarOf(&tar.Header{Name: "a", Size: 2000})[:1500],
+		tarOf(&tar.Header{Name: "index.m3u8", Typeflag: tar.TypeFifo}), tarOf(&tar.Header{Name: "a", Size: 2000})[:1500],
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"slices"
 	"strings"
 	"unicode"
@@ -72,6 +73,9 @@ func (c *checker) addThumbnails(text []byte) error {
 	}
 	text, err := mapPictures(text, func(uri string) (string, error) {
 		at, err := c.tree.resolve(".", uri)
+		if err == nil && c.files[at.name] == nil {
+			err = c.checkImage(at)
+		}
 		if err == nil {
 			_, err = c.need(at)
 		}
@@ -79,6 +83,15 @@ func (c *checker) addThumbnails(text []byte) error {
 	})
 	if err == nil {
 		c.setText(Thumbnails, text)
+	}
+	return err
+}
+
+// checkImage keeps a cue from publishing any other file of the folder.
+func (c *checker) checkImage(at place) error {
+	head, err := c.read(place{source: at.source, size: min(at.size, 16)}, 16)
+	if err == nil && kindOf(head) != picture && !strings.HasPrefix(http.DetectContentType(head), "image/") && !bytes.Contains(head, []byte("ftypavi")) {
+		err = fmt.Errorf("%s is no image", at.name)
 	}
 	return err
 }

@@ -117,7 +117,7 @@ func (t tree) follow(name string, links *int) (source string, info fs.FileInfo, 
 	}
 	next := path.Join(real, target)
 	if path.IsAbs(target) || !fs.ValidPath(next) {
-		return "", nil, fmt.Errorf("the symbolic link %s: %w", source, errOutside)
+		return "", nil, fmt.Errorf("the symbolic link %s: %w; if viewers may have its target, copy that into the folder", source, errOutside)
 	}
 	if *links++; *links > maxLinks {
 		return "", nil, fmt.Errorf("the symbolic link %s is part of a loop", source)
