@@ -82,7 +82,7 @@ func SplitMarks(tags string) (marks []string) {
 func appendMarks(dst []byte, marks []string) []byte {
 	for _, m := range marks[:min(len(marks), maxMarks)] {
 		if name, value := syntax.SplitTag(m); isMark(name) && len(m) <= maxMarkBytes && utf8.ValidString(m) && strings.IndexFunc(m, syntax.IsControl) < 0 && strings.TrimSpace(value) == value {
-			dst = append(append(dst, markOf(name, value)...), '\n')
+			dst = append(append(dst, Literal(markOf(name, value))...), '\n')
 		}
 	}
 	return dst

@@ -158,7 +158,7 @@ func isValue(s string) bool {
 
 func (d *DateRange) append(dst []byte) []byte {
 	dst = append(dst, `#EXT-X-DATERANGE:ID="`...)
-	dst = append(append(dst, d.ID...), '"')
+	dst = append(append(dst, Literal(d.ID)...), '"')
 	dst = syntax.AppendQuoted(dst, "CLASS", d.Class)
 	dst = syntax.AppendQuoted(dst, "CUE", d.Cue)
 	dst = appendDate(dst, `,START-DATE="`, d.Start)
@@ -173,7 +173,7 @@ func (d *DateRange) append(dst []byte) []byte {
 	}
 	for i := range d.X {
 		dst = append(append(dst, ','), d.X[i].Name...)
-		dst = append(append(dst, '='), d.X[i].Value...)
+		dst = append(append(dst, '='), Literal(d.X[i].Value)...)
 	}
 	for _, s := range [...]Attribute{{",SCTE35-CMD=", d.SCTE35Cmd}, {",SCTE35-OUT=", d.SCTE35Out}, {",SCTE35-IN=", d.SCTE35In}} {
 		if s.Value != "" {

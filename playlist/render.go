@@ -62,6 +62,10 @@ func (m *Media) Append(dst []byte) []byte {
 	return dst
 }
 
+// Literal returns text in which no player finds a variable: "{$" gets a fullwidth dollar sign. The
+// Append methods write all text so.
+func Literal(text string) string { return syntax.Literal(text) }
+
 // target returns EXT-X-TARGETDURATION: "The EXTINF duration of each Media Segment in the Playlist
 // file, when rounded to the nearest integer, MUST be less than or equal to the Target Duration"
 // (HLSbis 4.4.3.1).
@@ -380,7 +384,7 @@ func (s *Skip) append(dst []byte) []byte {
 			if len(dst) > from {
 				dst = append(dst, '\t') // "a tab (0x9) delimited list"
 			}
-			dst = append(dst, id...)
+			dst = append(dst, Literal(id)...)
 		}
 		dst = append(dst, '"')
 	}

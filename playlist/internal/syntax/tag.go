@@ -66,9 +66,14 @@ func CleanURI(uri string) string {
 	return uri
 }
 
-// AppendText appends a title: control characters become spaces, and bytes that are not UTF-8
-// question marks.
+// Literal returns text with a fullwidth dollar sign where a variable reference would start. HLS has
+// no escape for one, and a client fails on a variable that is not defined (HLSbis 4.3 and 6.3.1).
+func Literal(s string) string { return strings.ReplaceAll(s, "{$", "{\uff04") }
+
+// AppendText appends a title as [Literal] returns it: control characters become spaces, and bytes
+// that are not UTF-8 question marks.
 func AppendText(dst []byte, s string) []byte {
+	s = Literal(s)
 	for i := 0; i < len(s); {
 		r, size := utf8.DecodeRuneInString(s[i:])
 		switch {

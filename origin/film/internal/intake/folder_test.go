@@ -237,9 +237,15 @@ func TestFolders(t *testing.T) {
 			t.Errorf("%+v", f.Details)
 		}
 		refused(t, full.with("t/a b.jpg", ""), "read the extras: thumbnails.vtt: line 5: t/a b.jpg")
+		refused(t, full.with("t/a b.jpg", "private notes"), "thumbnails.vtt: line 5: t/a b.jpg is no image")
+		refused(t, full.with("t/a b.jpg", "->../../a.jpg"), "the symbolic link t/a b.jpg: it leads out of the folder")
+		taken(t, full.with("t/a b.jpg", "GIF89a"))
 		refused(t, full.with(Poster, "<html>"), "poster.jpg: it is no picture")
 		refused(t, full.with(Chapters, "["), "chapters.json: it is no JSON")
 		refused(t, full.with(detailsFile, `{"tags": "old"}`), "film.json: it must read as")
+	})
+	t.Run("variables", func(t *testing.T) {
+		taken(t, ladder.edit("top.m3u8", `NAME="`, `NAME="{$lang} `), "NAME=\"{\uff04lang} ")
 	})
 	t.Run("no film", func(t *testing.T) {
 		refused(t, dir{"film.mkv": "x"}, "find the top playlist: the folder has no .m3u8 file")

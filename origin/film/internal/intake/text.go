@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"weir/internal/textfile"
+	"weir/playlist"
 )
 
 // plain returns text in UTF-8 with LF, without a byte order mark or white space at its beginning.
@@ -20,7 +21,7 @@ func plain(text []byte) ([]byte, error) {
 }
 
 // mapURIs returns a playlist with each URI replaced by what change returns. tag is "" for a URI on a line of its own.
-// Lines keep their numbers.
+// Lines keep their numbers, and have no variables.
 func mapURIs(text []byte, change func(tag, uri string) (string, error)) ([]byte, error) {
 	out, n := make([]byte, 0, len(text)), 0
 	for raw := range bytes.Lines(text) {
@@ -47,7 +48,7 @@ func mapURIs(text []byte, change func(tag, uri string) (string, error)) ([]byte,
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", n, err)
 		}
-		out = append(append(out, line...), '\n')
+		out = append(append(out, playlist.Literal(line)...), '\n')
 	}
 	return out, nil
 }
