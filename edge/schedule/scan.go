@@ -96,6 +96,9 @@ type scanner struct {
 	bandwidth  int64 // of the variant whose URI follows; < 0: none
 	height     int   // likewise
 	targetSeen bool
+
+	videoGroups map[string]Variant // the variant stream with the lowest bandwidth, by its VIDEO attribute
+	angles      map[int]string     // the groups of alternative video renditions, by their index in Variants
 }
 
 // Scan reads a playlist.
@@ -136,6 +139,9 @@ func Scan(text []byte) (*Listing, error) {
 		return nil, ErrMalformed
 	case s.media && !s.targetSeen:
 		return nil, ErrMalformed
+	}
+	for i, group := range s.angles {
+		s.l.Variants[i].Bandwidth, s.l.Variants[i].Height = s.videoGroups[group].Bandwidth, s.videoGroups[group].Height
 	}
 	return &s.l, nil
 }
@@ -220,12 +226,30 @@ func (s *scanner) tag(line string) (err error) {
 	case "#EXT-X-STREAM-INF":
 		l.Multivariant = true
 		s.bandwidth, s.height = bandwidth(value), height(value)
+		s.noteVideoGroup(attribute(value, "VIDEO"))
 	case "#EXT-X-I-FRAME-STREAM-INF", "#EXT-X-MEDIA":
 		l.Multivariant = true
+		if attribute(value, "TYPE") == "VIDEO" && attribute(value, "URI") != "" {
+			if s.angles == nil {
+				s.angles = map[int]string{}
+			}
+			s.angles[len(l.Variants)] = attribute(value, "GROUP-ID")
+		}
 		s.bandwidth, s.height = bandwidth(value), height(value)
 		err = s.variant(attribute(value, "URI"))
 	}
 	return err
+}
+
+// noteVideoGroup records the quality of a variant stream for the alternative video renditions of its group.
+func (s *scanner) noteVideoGroup(group string) {
+	if old, known := s.videoGroups[group]; group == "" || known && old.Bandwidth <= s.bandwidth {
+		return
+	}
+	if s.videoGroups == nil {
+		s.videoGroups = map[string]Variant{}
+	}
+	s.videoGroups[group] = Variant{Bandwidth: s.bandwidth, Height: s.height}
 }
 
 // report reads the position of another rendition. Invalid ones are ignored.

@@ -34,7 +34,7 @@ func TestCapLeavesOutWhatIsBetter(t *testing.T) {
 		{1080, 0, 3, 0, ""},
 		{720, 0, 2, 2, "hd/"},
 		{719, 0, 1, 4, "hd/ sd/"},
-		{0, 2_000_000, 2, 1, "hd/index"},
+		{0, 2_000_000, 2, 2, "hd/"},
 		{0, 99_999, 0, 5, "hd/ sd/ #EXT-X-STREAM-INF"},
 	} {
 		for _, eol := range []string{"\n", "\r\n"} {

@@ -39,8 +39,8 @@ type Options struct {
 	// Renditions knows the quality of each rendition, for tokens that are limited to some of them, and
 	// which programmes are recordings.
 	Renditions interface {
-		Quality(key, path string, header *web.Header, graded bool) (is token.Quality, known bool)
-		LoadQuality(ctx context.Context, path string, header *web.Header)
+		Quality(key, path string, graded bool) (is token.Quality, known bool)
+		LoadQuality(ctx context.Context, path string)
 		Recorded(path string) bool
 	}
 	Doorkeeper Doorkeeper       // authorizes new sessions, in addition to tokens; nil: a valid token is enough
@@ -225,7 +225,7 @@ func (a *Control) AdmitAfterWait(ctx context.Context, req *web.Request, q *Reque
 		if err = a.shedLoad(req, q, t); err != nil {
 			return t, err
 		}
-		a.opts.Renditions.LoadQuality(ctx, q.TokenPath(), q.Header)
+		a.opts.Renditions.LoadQuality(ctx, q.TokenPath())
 		q.qualityLookedUp, req.Counted = true, true
 		again()
 	}
@@ -256,14 +256,13 @@ func (a *Control) Recheck(t Grant, q *Request) error {
 }
 
 // checkRendition refuses renditions of higher quality than the token is for, or returns
-// errQualityUnknown. Keys and init segments may be shared by renditions, and are not checked. A
-// rendition may exceed the allowed bitrate by a quarter: the bandwidth of a live channel is measured,
-// and a scene with much movement must not interrupt its viewers.
+// errQualityUnknown. A rendition may exceed the allowed bitrate by a quarter: the bandwidth of a live
+// channel is measured, and a scene with much movement must not interrupt its viewers.
 func (a *Control) checkRendition(q *Request) error {
-	if a.opts.Renditions == nil || q.MaxQuality.Any() || q.Class != cache.Playlist && q.Class != cache.Segment {
+	if a.opts.Renditions == nil || q.MaxQuality.Any() || q.Browses {
 		return nil
 	}
-	is, known := a.opts.Renditions.Quality(q.Key, q.TokenPath(), q.Header, q.qualityLookedUp)
+	is, known := a.opts.Renditions.Quality(q.Key, q.TokenPath(), q.qualityLookedUp)
 	if !known {
 		return errQualityUnknown
 	}

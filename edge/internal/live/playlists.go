@@ -40,6 +40,7 @@ type Playlists struct {
 	requested *requestTimes  // when viewers requested what
 	versions  *versionTable  // which versions are in the cache
 	notFound  notFoundKeys   // objects with a cached 404
+	titles    titleTable     // which files belong to which rendition, for tokens that limit the quality
 	holds     holds
 	budget    prefetchBudget // of prefetching
 	reader    playlistio.Reader

@@ -2,7 +2,9 @@ package live
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +22,7 @@ const (
 	recheckUnnamed   = time.Minute      // after which a rendition that it does not name is looked up again, in the background
 	waitAgainUnnamed = time.Hour        // after which a viewer waits for that lookup again
 	retryUnavailable = 10 * time.Second // after which a multivariant playlist that could not be fetched is requested again
+	searchedDirs     = 3                // directories above a file in which its multivariant playlist is looked for
 )
 
 // renditionPlaylists are the playlists of a rendition under weir's own paths.
@@ -58,43 +61,129 @@ func cutLast(path string) (before, after string, ok bool) {
 	return path[:i], path[i+1:], true
 }
 
-// Quality returns the bit rate and height of the rendition that an object belongs to, as far as a
-// multivariant playlist that was read here says. Known is false if such a playlist exists but was
-// not read yet: then call LoadQuality, and Quality again with graded set.
-func (a *Stage) Quality(key, path string, header *web.Header, graded bool) (is token.Quality, known bool) {
+// filmVersionOf returns the /vod/{film}/{version} that path is below; "": none.
+func filmVersionOf(path string) string {
+	rest, ok := strings.CutPrefix(path, "/vod/")
+	name, rest, _ := strings.Cut(rest, "/")
+	version, _, below := strings.Cut(rest, "/")
+	if !ok || !below {
+		return ""
+	}
+	if dir := path[:len("/vod/")+len(name)+1+len(version)]; isFilmVersion(dir) {
+		return dir
+	}
+	return ""
+}
+
+// channelPlaylistsOf is playlistsOf for channels and assets. A film may be ready-made, with its files anywhere.
+func channelPlaylistsOf(path string) (renditionPlaylists, bool) {
+	h, ok := playlistsOf(path)
+	return h, ok && filmVersionOf(path) == ""
+}
+
+// Quality returns the bit rate and height of the rendition that an object belongs to. Known is false if playlists
+// that may tell were not read yet: then call LoadQuality, and Quality again with graded set.
+func (a *Stage) Quality(key, path string, graded bool) (is token.Quality, known bool) {
 	if a.Playlists == nil {
 		return is, true
 	}
-	id := a.rendition(key)
-	if is = a.qualityOf(id); is.Any() {
-		_, query, _ := strings.Cut(id, request.KeySeparator)
-		for _, same := range request.Spellings(path) {
-			if is = a.qualityOf(request.Key(same, query)); !is.Any() {
-				break
+	now, known := time.Now(), true
+	titles := a.titles.above(make([]title, 0, 4), path)
+	for _, t := range titles {
+		if t.files != nil {
+			if t.reading == nil && !t.files.due.IsZero() && now.After(t.files.due) {
+				a.titles.refresh(t.key, a.readTitle)
+			}
+			if is, found := t.files.quality(a.hashOf(path)); found {
+				return is, true
+			}
+			if is, found := t.files.quality(a.hashOf(dirOf(path))); found && request.ClassOf(path) == cache.Segment {
+				return is, true
 			}
 		}
+		known = known && (graded || !a.mustRead(t, path, now))
 	}
-	if !is.Any() || a.opts.QueryAll {
-		return is, true
+	is = a.listedQuality(key, path)
+	if dir := dirOf(path); known && !graded && a.lacksMultivariant(path, is, titles) {
+		switch {
+		case a.requested.factWithin(unnamed, dir, now, recheckUnnamed), a.requested.factWithin(unavailable, dir, now, retryUnavailable):
+			// Audio renditions have no quality.
+		case a.requested.factWithin(unnamed, dir, now, waitAgainUnnamed):
+			a.requested.recordFact(unnamed, dir, now)
+			go a.LoadQuality(context.Background(), strings.Clone(path))
+		default:
+			known = false
+		}
 	}
-	dir := path[:strings.LastIndexByte(path, '/')+1]
-	now := time.Now()
-	if a.requested.factWithin(unnamed, dir, now, recheckUnnamed) || a.requested.factWithin(unavailable, dir, now, retryUnavailable) {
-		return is, true // audio renditions have no quality
+	return is, known
+}
+
+// mustRead reports whether a viewer has to wait for a title that does not list path so far. The schedule knows the
+// new segments of the live renditions that are being watched.
+func (a *Stage) mustRead(t title, path string, now time.Time) bool {
+	return t.files == nil || t.files.live && now.Sub(t.files.read) >= rereadLiveTitle &&
+		request.ClassOf(path) != cache.Playlist && a.schedule.Kind(path) == schedule.Unknown
+}
+
+// listedQuality is Quality by the playlists that have passed this stage. Keys and init segments may be shared by
+// renditions, and have none.
+func (a *Stage) listedQuality(key, path string) (is token.Quality) {
+	if !hasQuality(path) {
+		return is
 	}
-	h, ok := playlistsOf(path)
-	if !ok {
-		return is, true
+	h, inChannel := channelPlaylistsOf(path)
+	if inChannel && request.ClassOf(path) == cache.Segment { // an I-frame playlist may be the only one that has listed it here
+		is = a.qualityOf(h.media)
 	}
-	if is = a.qualityOf(h.media); !is.Any() || graded { // the segment is in no playlist that was read here
-		return is, true
+	id := a.rendition(key)
+	if is.Any() {
+		is = a.qualityOf(id)
 	}
-	if a.requested.factWithin(unnamed, dir, now, waitAgainUnnamed) {
-		a.requested.recordFact(unnamed, dir, now)
-		go a.LoadQuality(context.Background(), path, header)
-		return is, true
+	_, query, _ := strings.Cut(id, request.KeySeparator)
+	for _, same := range request.Spellings(path) {
+		if is.Any() {
+			is = a.qualityOf(request.Key(same, query))
+		}
 	}
-	return is, false
+	if is.Any() && inChannel {
+		is = a.qualityOf(h.media)
+	}
+	return is
+}
+
+func hasQuality(path string) bool {
+	class := request.ClassOf(path)
+	return class == cache.Playlist || class == cache.Segment
+}
+
+// lacksMultivariant reports whether the multivariant playlist of path has to be looked for.
+func (a *Stage) lacksMultivariant(path string, listed token.Quality, titles []title) bool {
+	if film := filmVersionOf(path); film != "" {
+		return !slices.ContainsFunc(titles, func(t title) bool { return filmVersionOf(t.key) == film })
+	}
+	if !listed.Any() || !hasQuality(path) || a.opts.QueryAll {
+		return false
+	}
+	if _, inChannel := playlistsOf(path); inChannel {
+		return true
+	}
+	_, isMultivariant := playlistsOf(dirOf(path) + "rendition/index.m3u8")
+	return len(titles) == 0 && !(isMultivariant && strings.HasSuffix(path, "/index.m3u8"))
+}
+
+// multivariantsOf returns where the multivariant playlist of path may be: where weir has it, and then under the usual
+// names of other packagers.
+func multivariantsOf(path string) (paths []string) {
+	if film := filmVersionOf(path); film != "" {
+		return []string{film + "/index.m3u8"}
+	}
+	if h, ok := playlistsOf(path); ok {
+		paths = append(paths, h.multivariant)
+	}
+	for dir, n := dirOf(path), 0; dir != "" && n < searchedDirs; dir, n = dirOf(dir[:len(dir)-1]), n+1 {
+		paths = append(paths, dir+"master.m3u8", dir+"index.m3u8", dir+"playlist.m3u8")
+	}
+	return paths
 }
 
 // HasPictures reports whether a multivariant playlist that was read here lists the rendition of a segment as a
@@ -107,45 +196,92 @@ func (a *Stage) HasPictures(path string) bool {
 	return ok && !a.qualityOf(h.media).Any() || !a.qualityOf(request.Key(path, "")).Any()
 }
 
-// LoadQuality reads the multivariant playlist that names the rendition of path. If that fails,
-// viewers are not kept from watching.
-func (a *Stage) LoadQuality(ctx context.Context, path string, header *web.Header) {
+// LoadQuality reads the playlists that say which rendition path belongs to. If that fails, viewers are not kept from
+// watching.
+func (a *Stage) LoadQuality(ctx context.Context, path string) {
 	patient, cancel := context.WithTimeout(ctx, qualityTimeout)
 	defer cancel()
-	h, _ := playlistsOf(path)
-	m := (&request.Target{Header: header}).ForKey(h.multivariant)
-	o, ok := a.Lookup(&m)
-	var err error
-	if !ok {
-		f := a.Get(patient, &m)
-		o, err = f.Object, f.Err
+	lacks := func() bool { return a.lacksMultivariant(path, a.listedQuality(path, path), a.titles.above(nil, path)) }
+	if lacks() {
+		var l *schedule.Listing
+		var err error
+		for _, key := range multivariantsOf(path) {
+			if l, err = a.readMultivariant(patient, key); l != nil || err != nil {
+				break
+			}
+		}
+		switch {
+		case ctx.Err() != nil: // the viewer left: that says nothing about the playlist
+		case err != nil || l == nil && filmVersionOf(path) != "": // a version that is missing may be there soon
+			a.requested.recordFact(unavailable, dirOf(path), time.Now())
+		case lacks():
+			a.requested.recordFact(unnamed, dirOf(path), time.Now())
+		}
 	}
-	dir, now := path[:strings.LastIndexByte(path, '/')+1], time.Now()
-	switch heard := err == nil && a.readVariants(patient, &m, o); {
-	case ctx.Err() != nil: // the viewer left: that says nothing about the playlist
-	case !heard:
-		a.requested.recordFact(unavailable, dir, now)
-	case a.qualityOf(h.media).Any():
-		a.requested.recordFact(unnamed, dir, now)
+	for _, t := range a.titles.above(nil, path) {
+		if !a.mustRead(t, path, time.Now()) {
+			continue
+		}
+		if done := a.titles.refresh(t.key, a.readTitle); done != nil {
+			select {
+			case <-done:
+			case <-patient.Done():
+			}
+		}
 	}
 }
 
-// readVariants reads what a multivariant playlist says of its renditions, also one from a disk
-// cache older than this process, and reports whether it could. It releases o.
-func (a *Stage) readVariants(ctx context.Context, m *request.Target, o *cache.Object) bool {
-	now := time.Now()
-	resp := o.Response(now)
+// readMultivariant reads what a multivariant playlist says of its renditions, also one from a disk cache older than
+// this process. It returns nil if there is none at key.
+func (a *Stage) readMultivariant(ctx context.Context, key string) (*schedule.Listing, error) {
+	text, err := a.readPlaylist(ctx, key, maxLiveBytes)
+	l, _ := schedule.Scan(text) // what cannot be read is none
+	if l == nil || !l.Multivariant {
+		return nil, err
+	}
+	target := targetOf(key)
+	a.schedule.Variants(l, a.renditionKeys(&target), time.Now())
+	a.recordTitle(&target, l)
+	return l, nil
+}
+
+// recordTitle records a multivariant playlist as a title, unless the paths of its renditions say what they are.
+func (a *Stage) recordTitle(q *request.Target, l *schedule.Listing) {
+	isElsewhere := func(v schedule.Variant) bool {
+		path := plainPath(a.opts.Parser.Resolve(q, v.URI))
+		h, ok := playlistsOf(path)
+		inChannel := ok && h.multivariant == plainPath(q.Path) && (strings.HasSuffix(path, "/index.m3u8") || strings.HasSuffix(path, "/iframes.m3u8"))
+		return !inChannel && filmVersionOf(path) == ""
+	}
+	// With QueryAll a playlist may need the query of its viewer.
+	if filmVersionOf(q.Path) != "" || !a.opts.QueryAll && slices.ContainsFunc(l.Variants, isElsewhere) {
+		a.titles.add(q.Path)
+	}
+}
+
+// readPlaylist returns the text of a playlist, through the cache; nil: there is none.
+func (a *Stage) readPlaylist(ctx context.Context, key string, limit int64) ([]byte, error) {
+	target := targetOf(key)
+	o, ok := a.Lookup(&target)
+	if !ok {
+		f := a.Get(ctx, &target)
+		if o = f.Object; f.Err != nil {
+			return nil, f.Err
+		}
+	}
+	resp := o.Response(time.Now())
 	o.Release()
 	defer resp.Close()
-	if resp.Status != http.StatusOK || resp.Body == nil {
-		return resp.Status == http.StatusNotFound || resp.Status == http.StatusGone // there is no multivariant playlist
+	switch {
+	case resp.Status == http.StatusOK && resp.Body != nil:
+		return playlistio.TextOf(ctx, resp, limit)
+	case resp.Status == http.StatusNotFound, resp.Status == http.StatusGone, resp.Status == http.StatusForbidden: // S3 answers 403 for a missing object
+		return nil, nil
 	}
-	text, err := playlistio.TextOf(ctx, resp, schedule.MaxBytes)
-	if err != nil {
-		return false
-	}
-	if l, err := schedule.Scan(text); err == nil && l.Multivariant {
-		a.schedule.Variants(l, a.renditionKeys(m), now)
-	}
-	return true
+	return nil, fmt.Errorf("upstream answered %d", resp.Status)
+}
+
+// targetOf returns a request of the edge itself, which says nothing about a viewer.
+func targetOf(key string) request.Target {
+	return (&request.Target{Header: new(web.NewHeader("Accept-Encoding", "gzip"))}).ForKey(key)
 }

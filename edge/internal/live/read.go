@@ -260,6 +260,7 @@ func (f *attempt) handleKnownVersion(ctx context.Context, resp *web.Response, bo
 // seconds, if one is live; and a minute while that is not known. It reports whether one is known to
 // be live.
 func (f *attempt) recordVariants(l *schedule.Listing, now time.Time) (most time.Duration, isLive bool) {
+	f.recordTitle(&f.r.Target, l)
 	live, all := f.schedule.Variants(l, f.renditionKeys(&f.r.Target), now)
 	switch {
 	case live > 0:
