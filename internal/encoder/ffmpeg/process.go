@@ -272,6 +272,11 @@ func mostSpecific(said []string) string {
 	if slices.Contains(said, "mp4: dimensions not set") {
 		return "the source announces video, but sent no key frame"
 	}
+	for _, line := range said {
+		if format, _, ok := strings.Cut(line, ": Format not on whitelist"); ok {
+			return "the file's format is " + format + ", and weir takes only single media files: a playlist has to be named .m3u8, .mpd or .ffconcat, and args: reads any format"
+		}
+	}
 	// Status 461 is no cause, since FFmpeg tries another transport then.
 	if i := slices.IndexFunc(said, func(line string) bool {
 		return strings.Contains(line, "Nonmatching transport") || strings.Contains(line, "SETUP failed") && !strings.Contains(line, "461")

@@ -1,6 +1,7 @@
 package ffmpeg
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -25,10 +26,13 @@ func newSecrets(list []string) secrets {
 	return s
 }
 
-// mask replaces the secrets in text. If text was truncated, mask also drops its end, which may be the start of a
-// secret.
+// parameter matches a parameter of a URL. Playlists and redirects give FFmpeg URLs with secrets that weir does not know.
+var parameter = regexp.MustCompile(`([?&][\w.-]+=)[^&\s'"]*[^&\s'":,]`)
+
+// mask replaces the secrets and the values of URL parameters in text. If text was truncated, mask also drops its end,
+// which may be the start of a secret.
 func (s secrets) mask(text string, cut bool) string {
-	text = s.replacer.Replace(text)
+	text = parameter.ReplaceAllString(s.replacer.Replace(text), "$1***")
 	if cut {
 		text = text[:max(0, len(text)-s.longest)]
 	}

@@ -114,7 +114,7 @@ func TestPasswordsNeedNoEncoding(t *testing.T) {
 		if unescape(user) != "admin:"+password || strings.ContainsAny(user, "/?# ") || rest != "10.0.0.7:554/ch0?user=a@b" {
 			t.Errorf("%s: FFmpeg gets %s", password, in.URL())
 		}
-		if got := in.String(); got != "rtsp://admin:***@10.0.0.7:554/ch0?user=a@b" {
+		if got := in.String(); got != "rtsp://admin:***@10.0.0.7:554/ch0?user=***" {
 			t.Errorf("%s is shown as %s", password, got)
 		}
 	}

@@ -39,7 +39,7 @@ func quietly() []string {
 // Read returns how to read the input. found is what an earlier attempt listed. Without that FFmpeg copies all streams
 // and assumes that audio is AAC, as most is.
 func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
-	r := Reading{Args: quietly(), Repeat: in.repeats()}
+	r := Reading{Args: append(quietly(), in.reach()...), Repeat: in.repeats()}
 	if r.Repeat != "" {
 		r.Args = append(append(r.Args, repeated(r.Repeat)...), "-i", "pipe:0")
 	} else {

@@ -2,6 +2,7 @@ package input
 
 import (
 	"errors"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
@@ -160,23 +161,26 @@ func secretParts(text string) []part {
 	return parts
 }
 
-// urlSecrets finds the secrets of a URL, in order: a password, keys in the path, and parameters with secret names.
+// urlSecrets finds the secrets of a URL, in order: a password or a key in the user's place, keys in the path, and
+// every parameter that is not known to be harmless.
 // It scans the text instead of parsing it, so that it also finds the secrets of a malformed URL.
 func urlSecrets(text string) (parts []part) {
-	name, _, ok := strings.Cut(text, "://")
+	protocol, _, ok := strings.Cut(text, "://")
 	if !ok {
 		return nil
 	}
-	at := len(name) + len("://")
+	at := len(protocol) + len("://")
 	add := func(from, to int) {
 		if from < to {
 			parts = append(parts, part{from, to})
 		}
 	}
 	if end := passwordEnd(text[at:]); end >= 0 {
-		if colon := strings.IndexByte(text[at:at+end], ':'); colon >= 0 {
-			add(at+colon+1, at+end)
+		user, password, _ := strings.Cut(text[at:at+end], ":")
+		if _, err := netip.ParseAddr(user); err != nil && (password == "" || looksRandom(user)) { // udp://SENDER@GROUP has an address
+			add(at, at+len(user))
 		}
+		add(at+end-len(password), at+end)
 		at += end
 	}
 	if n := strings.IndexAny(text[at:], "/?#"); n >= 0 {
@@ -185,7 +189,7 @@ func urlSecrets(text string) (parts []part) {
 		return parts
 	}
 	file, _, _ := strings.Cut(text[at:], "?")
-	key, keyEnds := keyOffset(name, file)
+	key, keyEnds := keyOffset(protocol, file)
 	if key >= 0 {
 		key += at
 	}
@@ -203,14 +207,16 @@ func urlSecrets(text string) (parts []part) {
 			end = at + strings.IndexAny(text[at:], between)
 		}
 		element := text[at:end]
-		name, _, named := strings.Cut(strings.TrimRight(element, "="), "=") // base64 ends with =
+		name, value, named := strings.Cut(strings.TrimRight(element, "="), "=") // base64 ends with =
 		switch {
-		case at == key:
+		case at == key, named && (looksRandom(name) || !queried && strings.Contains(value, "=") && looksRandom(element)):
 			add(at, end)
-		case named && isSecret(name):
-			add(at+len(name)+1, end)
+		case named:
+			if !isHarmless(protocol, name, value) {
+				add(at+len(name)+1, end)
+			}
 		case queried:
-			if !named && looksLikeKey(element) {
+			if !isHarmless(protocol, name, "") && (name == element || looksRandom(name)) { // NAME= has no value
 				add(at, end)
 			}
 		default: // without the extension, since segments may be named after a playlist
@@ -253,15 +259,29 @@ func lastAt(s string, from int) int {
 	return strings.LastIndexByte(s, '@')
 }
 
-// isSecret reports whether a value of that name in a URL is a secret.
-func isSecret(name string) bool {
-	return containsAny(name, "pass", "pwd", "key", "token", "secret", "auth", "sig", "streamid", "hdnts", "hdnea", "policy", "jwt", "hash", "md5", "hmac", "credential", "playpath", "rtmp_conn")
+// datagramOptions are the parameters of UDP, RTP and SRT that weir or FFmpeg consume, and that are no secrets.
+var datagramOptions = strings.Fields(`program interface localaddr localport sources block reuse ttl timeout buffer_size fifo_size overrun_nonfatal
+	pkt_size mode latency rcvlatency peerlatency pbkeylen transtype connect_timeout listen_timeout maxbw rcvbuf sndbuf payload_size`)
+
+// isHarmless reports whether a parameter of a URL may be shown. A server may take a secret under any name, so that
+// holds only for options, for the switches of cameras, and for numbers such as that of a channel.
+func isHarmless(protocol, name, value string) bool {
+	switch kindOf[strings.ToLower(protocol)] {
+	case UDP, RTP, SRT:
+		if slices.Contains(datagramOptions, name) {
+			return true
+		}
+	}
+	if value == "" {
+		return slices.Contains([]string{"enablesrtp", "tcp", "udp", "multicast", "unicast"}, strings.ToLower(name))
+	}
+	return len(value) <= 2 && strings.Trim(value, "0123456789") == "" && !containsAny(name, "pass", "pw")
 }
 
 // isSecretOption reports whether an option of FFmpeg is followed by a secret.
 func isSecretOption(word string) bool {
 	name, ok := strings.CutPrefix(word, "-")
-	return ok && (name == "key" || containsAny(name, "pass", "token", "secret", "auth", "cookie", "headers", "streamid", "cryptokey", "cryption_key", "playpath", "rtmp_conn", "srtp_in_params"))
+	return ok && (strings.HasSuffix(name, "key") || containsAny(name, "pass", "token", "secret", "auth", "cookie", "headers", "streamid", "cryption_", "activation_bytes", "post_data", "playpath", "rtmp_conn", "rtmp_app", "srtp_in_params"))
 }
 
 func containsAny(name string, words ...string) bool {

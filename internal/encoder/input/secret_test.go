@@ -1,6 +1,7 @@
 package input
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -44,11 +45,31 @@ func TestKeysInPathsAreHidden(t *testing.T) {
 	f("https://h/", "c2VjcmV0KEYc2VjcmV0cw==", "/index.m3u8")
 	f("https://h/", "exp=1799999999~hmac=9a8e7d4f1c2b", "/index.m3u8")
 	f("http://h/live/anna/", "geheim", "/123.ts")
-	f("http://h:8080/movie/anna/", "ge;heim", "/123.mkv?a=b")
+	f("http://h:8080/movie/anna/", "ge;heim", "/123.mkv?a=1")
 	f("http://h:8080/anna/", "geheim", "/123")
 	f("rtmp://h/live/", "geheimer", "")
 	f("rtmp://h/live/", "s3cret-of.anna", "")
 	f("rtmp://h/", "x7Kp2mQ9", "/news")
+}
+
+// A provider may call its token anything, or take it in the user's place.
+func TestSecretsAreHiddenUnderAnyName(t *testing.T) {
+	for _, form := range []string{
+		"http://h/a.m3u8?st=%s&channel=1", "http://h/a.m3u8?e=1&t=%s", "http://h/a.m3u8?%s", "http://h/a.m3u8?mode=%s", "http://h/a.ts;sid=%s",
+		"http://h/a.m3u8#k=%s", "rtsp://h/s?pw=%s", "rtsp://h/channel=1&p=%s", "rtmp://h/live/news?x=%s", "rtmp://h/live?x=%s",
+		"srt://h:9000?mode=caller&latency=200&x=%s", "http://%s@h/a.ts", "http://%s:@h/a.ts", "rtsp://%s@h/s",
+		"http://h/a.ts|Referer=http://site/?u=%s", "args: -i http://h/a.ts?u=%s", "args: -audible_key %s -i a",
+	} {
+		for _, secret := range []string{"sesame", "4711", "q9Zx7LmN3pRt5Vw8"} {
+			in, err := Parse(fmt.Sprintf(form, secret))
+			if got := in.String(); err != nil || got != fmt.Sprintf(form, hidden) || !slices.Contains(in.Secrets(), secret) {
+				t.Errorf("%s is shown as %s, with the secrets %q: %v", in.Text, got, in.Secrets(), err)
+			}
+		}
+	}
+	if got := hide("http://q9Zx7LmN3pRt5Vw8:x@h/a?q9Zx7LmN3pRt5Vw8=1"); got != "http://***:***@h/a?***" {
+		t.Error(got)
+	}
 }
 
 // An operator tells inputs apart by their paths.
@@ -68,6 +89,7 @@ func TestOrdinaryPathsAreShown(t *testing.T) {
 		"rtsp://cam/cam/realmonitor?channel=1&subtype=0",
 		"rtsp://cam/live/ch0/1",
 		"rtmp://h/broadcasts/news",
+		"udp://10.0.0.1@232.1.1.1:5000?program=101&interface=eth1",
 	} {
 		if got := hide(text); got != text {
 			t.Errorf("%s is shown as %s", text, got)

@@ -34,9 +34,6 @@ func (s *Source) name() string {
 	return cmp.Or(s.Name, filepath.Base(s.Path))
 }
 
-// containers are the demuxers that may read a source. Each reads that one file, unlike hls, dash, concat and image2.
-const containers = "matroska,mov,mpegts,mpeg,avi,flv,asf,mxf,ogg,nut,dv,ivf,yuv4mpegpipe,mp3,aac,ac3,eac3,flac,wav,aiff"
-
 // An opened source is ready for one process. FFmpeg never learns its name, so the content alone decides what it is.
 type opened struct {
 	size int64
@@ -80,7 +77,7 @@ func (in *opened) args() []string {
 	if in.file == nil {
 		protocols = "http,tcp"
 	}
-	args := []string{"-protocol_whitelist", protocols, "-format_whitelist", containers, "-probesize", "20M", "-analyzeduration", "10M"}
+	args := []string{"-protocol_whitelist", protocols, "-format_whitelist", ffmpeg.Containers, "-probesize", "20M", "-analyzeduration", "10M"}
 	if in.file == nil {
 		args = append(args, "-http_proxy", "none") // anything but a URL overrides the environment
 	}
