@@ -32,6 +32,7 @@ func (l *Library) Add(ctx context.Context, name string, folder fs.FS, progress f
 	if err := l.CheckName(name); err != nil {
 		return Info{}, err
 	}
+	ctx = blob.Patient(ctx)
 	if progress == nil {
 		progress = func(int64, int64) {}
 	}

@@ -165,7 +165,11 @@ func (x *index) read(ctx context.Context) error {
 }
 
 func (x *index) list(ctx context.Context) (map[string]bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	timeout := listTimeout
+	if blob.IsPatient(ctx) {
+		timeout = objectTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	keys := map[string]bool{}
 	for object, err := range x.store.List(ctx, indexPrefix, "") {
@@ -188,7 +192,7 @@ func readObject(ctx context.Context, store blob.Store, key string, limit int64) 
 func writeObject(ctx context.Context, store blob.Store, key string, p []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, objectTimeout)
 	defer cancel()
-	return store.Put(ctx, key, bytes.NewReader(p), int64(len(p)))
+	return store.Put(blob.Bookkeeping(ctx), key, bytes.NewReader(p), int64(len(p)))
 }
 
 func deleteObject(ctx context.Context, store blob.Store, key string) error {
