@@ -449,7 +449,8 @@ vod:
   # Jobs that may be under way; more are refused. The watched folder uses half. (live)
   queue: 100
   # Pieces that a machine encodes at once, each by an FFmpeg on one processor.
-  # 0: one for each processor. Lower it where memory is short.
+  # 0: one for each processor, but at most one for each GiB by which the memory
+  # limit exceeds store.memory (4 GiB with 2160p in the ladder), and at least one.
   workers: 0
   # false leaves all pieces to the machines of encoders.
   on_origin: true
