@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"sync"
 	"time"
 
@@ -15,9 +16,24 @@ import (
 )
 
 const (
-	maxStreams = 512 // each has one block in memory
-	streamWait = time.Second
+	maxStreams = 256 // responses that keep a block and a connection to the store while they wait for their clients
+
+	// All other responses keep only the piece that they are sending. Its size grows with what the client has taken.
+	minPiece, maxPiece = 4 << 10, 32 << 10
 )
+
+// streams bounds the memory and the connections of responses, so that a slow client holds nothing that others need.
+// A response that gets no stream is not refused: it copies its pieces out of a cache of blocks, whose loads never wait
+// for a client.
+type streams struct {
+	open   chan struct{} // a slot for each response that has a stream
+	loads  chan struct{} // a slot for each response that is reading from blocks
+	blocks *cache
+}
+
+func newStreams() streams {
+	return streams{open: make(chan struct{}, maxStreams), loads: make(chan struct{}, maxLoads), blocks: new(cache)}
+}
 
 // A body is a range of a stored file. It is read block by block while it is sent, and no byte is sent before its block
 // was verified: damage cuts the response short. It is a [web.Sectioner].
@@ -33,7 +49,8 @@ type body struct {
 	cancel context.CancelFunc
 	from   io.ReadCloser // at the next block; nil: it has to be opened
 	row    *manifest.Row
-	next   int64 // block
+	stream bool  // it has a slot of streams.open
+	sent   int64 // bytes
 	buf    []byte
 	ready  []byte // verified, and not sent yet
 
@@ -61,47 +78,79 @@ func (b *body) begin(ctx context.Context) error {
 	if b.life != nil || b.n == 0 {
 		return nil
 	}
-	wait := time.NewTimer(streamWait)
-	defer wait.Stop()
-	select {
-	case b.l.streams <- struct{}{}:
-	case <-wait.C:
-		return errBusy
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 	b.life, b.cancel = context.WithCancel(context.WithoutCancel(ctx)) // it is read on after the handler has returned
 	defer context.AfterFunc(ctx, b.cancel)()
-	b.next, b.buf = b.off/manifest.BlockBytes, make([]byte, min(b.size, manifest.BlockBytes))
-	return b.readBlock()
+	return b.fill()
 }
 
-// readBlock reads the next block into ready. If the open source fails, each is asked anew: a store closes a connection
-// that a slow viewer leaves idle, and the other origin may have a sound copy.
-func (b *body) readBlock() (err error) {
-	if _, ok := b.sum(); !ok {
-		if b.row, err = b.l.row(b.life, b.id, b.path, b.next); err != nil {
-			return err
+// fill reads the next bytes into ready.
+func (b *body) fill() error {
+	if !b.stream {
+		select {
+		case b.l.streams.open <- struct{}{}:
+			b.stream, b.buf = true, nil
+		default:
 		}
 	}
-	want, _ := b.sum()
-	at := b.next * manifest.BlockBytes
-	block := b.buf[:min(manifest.BlockBytes, b.size-at)]
-	if b.from == nil || manifest.ReadBlock(b.from, block, want) != nil {
-		if err := b.reopen(at, block, want); err != nil {
-			return err
-		}
+	read, pos := b.sharedBlock, b.off+b.sent
+	if b.stream {
+		read = b.readBlock
 	}
-	b.ready = block[max(0, b.off-at):min(int64(len(block)), b.off+b.n-at)]
-	b.next++
+	block, err := read(pos / manifest.BlockBytes)
+	if err != nil {
+		return err
+	}
+	rest := block[pos%manifest.BlockBytes:]
+	if b.ready = rest[:min(int64(len(rest)), b.n-b.sent)]; !b.stream {
+		b.buf = append(b.buf[:0], b.ready[:min(int64(len(b.ready)), minPiece+b.sent, maxPiece)]...)
+		b.ready = b.buf
+	}
 	return nil
 }
 
-func (b *body) sum() (uint32, bool) {
+// sharedBlock returns a block from the cache. The caller must not keep it while it waits for a client.
+func (b *body) sharedBlock(i int64) ([]byte, error) {
+	select {
+	case b.l.streams.loads <- struct{}{}:
+		defer func() { <-b.l.streams.loads }()
+	case <-time.After(patience):
+		return nil, errBusy
+	case <-b.life.Done():
+		return nil, context.Cause(b.life)
+	}
+	return cached(b.life, b.l.streams.blocks, b.id.key(b.path)+"#"+strconv.FormatInt(i, 10), func(ctx context.Context) ([]byte, int64, error) {
+		one := &body{l: b.l, id: b.id, path: b.path, size: b.size, off: i * manifest.BlockBytes, n: 1, life: ctx}
+		defer one.closeSource()
+		block, err := one.readBlock(i)
+		return block, int64(len(block)), err
+	})
+}
+
+// readBlock reads the block that is next in the open source into buf. If that source fails, each is asked anew: a store
+// closes a connection that a slow viewer leaves idle, and the other origin may have a sound copy.
+func (b *body) readBlock(i int64) (block []byte, err error) {
+	if _, ok := b.sum(i); !ok {
+		if b.row, err = b.l.row(b.life, b.id, b.path, i); err != nil {
+			return nil, err
+		}
+	}
+	if b.buf == nil {
+		b.buf = make([]byte, min(b.size, manifest.BlockBytes))
+	}
+	want, _ := b.sum(i)
+	at := i * manifest.BlockBytes
+	block = b.buf[:min(manifest.BlockBytes, b.size-at)]
+	if b.from == nil || manifest.ReadBlock(b.from, block, want) != nil {
+		err = b.reopen(at, block, want)
+	}
+	return block, err
+}
+
+func (b *body) sum(block int64) (uint32, bool) {
 	if b.row == nil {
 		return 0, false
 	}
-	return b.row.Sum(b.next)
+	return b.row.Sum(block)
 }
 
 func (b *body) reopen(at int64, block []byte, want uint32) (failed error) {
@@ -157,11 +206,11 @@ func (b *body) copyTo(ctx context.Context, w io.Writer) (done int64, readErr, wr
 	defer context.AfterFunc(ctx, b.cancel)()
 	for {
 		n, err := w.Write(b.ready)
-		if done += int64(n); err != nil || done == b.n {
-			return done, nil, err
+		if b.sent += int64(n); err != nil || b.sent == b.n {
+			return b.sent, nil, err
 		}
-		if err := b.readBlock(); err != nil {
-			return done, err, nil
+		if err := b.fill(); err != nil {
+			return b.sent, err, nil
 		}
 	}
 }
@@ -224,6 +273,8 @@ func (b *body) release() {
 	if b.life != nil {
 		b.closeSource()
 		b.cancel()
-		<-b.l.streams
+	}
+	if b.stream {
+		<-b.l.streams.open
 	}
 }

@@ -73,7 +73,7 @@ type Library struct {
 	peer     peer
 	progress progress // of copyFilms
 	cache    cache
-	streams  chan struct{} // files that are being read for viewers
+	streams  streams       // of the files that are being read for viewers
 	look     chan struct{} // asks for an early look
 	copy     chan struct{} // says that there may be films to copy
 	faults   faultlog.Log
@@ -110,7 +110,7 @@ func New(o Options) (*Library, error) {
 	if o.Assets == nil {
 		o.Assets = func() []string { return nil }
 	}
-	l := &Library{opts: o, run: strings.ToLower(rand.Text()), streams: make(chan struct{}, maxStreams), look: make(chan struct{}, 1),
+	l := &Library{opts: o, run: strings.ToLower(rand.Text()), streams: newStreams(), look: make(chan struct{}, 1),
 		copy: make(chan struct{}, 1), problems: map[string]string{}, damaged: map[string]string{}}
 	l.peer.slots = make(chan struct{}, peerReads)
 	if o.Store != nil {

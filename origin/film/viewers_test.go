@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -92,8 +91,8 @@ func TestRangesOfALargeFile(t *testing.T) {
 			t.Error(len(p), err)
 		}
 		resp.Close()
-		if synctest.Wait(); len(s.streams) != 0 {
-			t.Errorf("%d streams are open", len(s.streams))
+		if synctest.Wait(); len(s.streams.open) != 0 {
+			t.Errorf("%d streams are open", len(s.streams.open))
 		}
 	})
 }
@@ -155,29 +154,6 @@ func TestAResponseOutlivesTheConnectionToTheStore(t *testing.T) {
 		s.add("film", folder)
 		s.plays(filmPath, folder)
 		s.warns("")
-	})
-}
-
-func TestOnlySoManyFilesAreReadAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSite(t, Options{Store: blob.NewMemory()})
-		path := s.add("film", short(1)).Path() + "v/0.ts"
-		var last *web.Response
-		for range maxStreams {
-			if last != nil {
-				defer last.Close()
-			}
-			var err error
-			if last, err = s.viewers.Serve(t.Context(), &web.Request{Method: http.MethodGet, Path: path}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		began := time.Now()
-		if a := s.get(path); a.Status != 503 || !strings.Contains(a.text, reasonBusy) || time.Since(began) != streamWait {
-			t.Error(a.Status, a.text)
-		}
-		last.Close()
-		s.answers(200, path)
 	})
 }
 
