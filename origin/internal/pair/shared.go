@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -84,7 +85,7 @@ func (l *Link) pull(ctx context.Context, s *share, version string) {
 		s.pulled, s.failures, s.err = version, 0, nil
 		l.Kick() // the origin may be ready now
 	case ctx.Err() == nil:
-		s.retry = time.Now().Add(min(pullAgainAfter<<min(s.failures, 8), maxPullPause))
+		s.retry = time.Now().Add(backoff.Doubled(s.failures, pullAgainAfter, maxPullPause))
 		s.failures, s.err = s.failures+1, err
 		l.faults.Of("pull", s.Name()).Warn(l.opts.Log, "cannot copy the "+s.Name()+" of the other origin, retrying", "error", err)
 	}
