@@ -35,6 +35,7 @@ var logKeys = map[string]string{
 	"rendition":   "name of a rendition of the channel",
 	"segment":     "media sequence number",
 	"film":        "name of a film",
+	"record":      "kind and key of a record",
 	"version":     "version of a film",
 	"asset":       "name of a finished programme",
 	"pieces_all":  "number of all its pieces",

@@ -41,6 +41,7 @@ var paths = map[string][]tier.Name{
 
 	"internal/audio":    {encoder, origin},
 	"internal/backoff":  {origin, edge, encoder},
+	"internal/records":  {origin},
 	"internal/blob":     {origin},
 	"internal/cmaf":     {encoder, origin},
 	"internal/disk":     {origin, edge},

@@ -65,7 +65,7 @@ type edgeNode struct {
 	verifier    *keys.Verifier
 	signer      *keys.Signer
 	purges      *purge.Applier
-	records     *records
+	records     *clusterRecords
 	cluster     *cluster.Cluster // nil: the edge is alone
 	hooks       *hooks.Hooks     // nil: sessions are not tracked
 	streams     *streamLimit
@@ -202,7 +202,7 @@ func (e *edgeNode) openTokens(cfg *config.Edge) (err error) {
 		return err
 	}
 	e.life.background("key sets", e.verifier.Run)
-	e.records = &records{e.purges, e.revocations, e.log}
+	e.records = &clusterRecords{e.purges, e.revocations, e.log}
 	e.signer, err = keys.NewSigner(keys.SignerOptions{Settings: signerSettingsOf(cfg), Revoked: &e.revocations.Set, Log: e.log, Registerer: e.o.Registry})
 	return err
 }

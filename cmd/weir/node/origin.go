@@ -15,6 +15,7 @@ import (
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/link"
 	"weir/cmd/weir/node/listen"
+	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -68,6 +69,7 @@ type originNode struct {
 	link       *link.Link         // to the other origin of a pair; nil: there is none
 
 	storage storagePart
+	records *records.DB
 	films   filmsPart
 	jobs    jobsPart
 	playout playoutPart
@@ -111,7 +113,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	if err != nil {
 		return err
 	}
-	if err := inTurn(cfg, b.openStorage, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
+	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
 	peer, err := b.openLink(&cfg.Peer, append(b.shared, byAPI, &b.demand)...)

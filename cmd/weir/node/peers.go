@@ -63,14 +63,14 @@ func (h *peerHandler) route(req *web.Request) web.Handler {
 	return nil
 }
 
-// records are what operators tell a cluster, as its edges apply it.
-type records struct {
+// clusterRecords are what operators tell a cluster, as its edges apply it.
+type clusterRecords struct {
 	purges      *purge.Applier
 	revocations *keys.Revocations
 	log         *slog.Logger
 }
 
-func (r *records) apply(one cluster.Record) {
+func (r *clusterRecords) apply(one cluster.Record) {
 	switch one.Kind {
 	case purge.RecordKind:
 		r.purges.Apply(one)
@@ -82,7 +82,7 @@ func (r *records) apply(one cluster.Record) {
 }
 
 // lost is called when there were records that no edge remembers any more.
-func (r *records) lost() {
+func (r *clusterRecords) lost() {
 	r.revocations.LostRecords()
 	r.purges.LostRecords()
 }
@@ -91,7 +91,7 @@ func (r *records) lost() {
 // alone.
 type localLedger struct {
 	edge    string
-	records *records
+	records *clusterRecords
 
 	mu  sync.Mutex // guards what follows
 	run uint64

@@ -1,0 +1,131 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/backoff"
+	"weir/internal/faultlog"
+)
+
+const (
+	markEvery   = 5 * time.Second // at most, while records change
+	leaveWithin = time.Second
+)
+
+// Run reports conflicts, and keeps the DB's mark in the bucket up to date. It returns when ctx is done.
+func (db *DB) Run(ctx context.Context) error {
+	var faults faultlog.Log
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	tasks.Go(func() {
+		NewFeed(db, ConflictKind, func([]Record) {}).Run(ctx, func(err error) {
+			if err == nil {
+				err = db.readConflicts(ctx, &faults)
+			}
+			if err != nil {
+				faults.Any("conflicts").Warn(db.opts.Log, "cannot read the conflicts", "error", err)
+			}
+		})
+	})
+	for db.opts.File != "" && ctx.Err() == nil {
+		changed := db.Changed("")
+		db.reserve()
+		err := db.renewMark(ctx)
+		if err != nil && ctx.Err() == nil {
+			faults.Any("mark").Warn(db.opts.Log, "cannot tell the bucket how far this store is, retrying", "error", err)
+		}
+		if backoff.Sleep(ctx, markEvery); err == nil {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		}
+	}
+	<-ctx.Done()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
+	defer cancel()
+	_ = db.renewMark(ctx) // an older mark only misses that a very recent copy was restored
+	return nil
+}
+
+func (db *DB) renewMark(ctx context.Context) error {
+	if _, _, s := db.state(); !s.admitted {
+		return nil
+	}
+	db.admitting.Lock()
+	defer db.admitting.Unlock()
+	if db.refusal() != nil {
+		return nil
+	}
+	return db.writeMark(ctx)
+}
+
+func (db *DB) readConflicts(ctx context.Context, faults *faultlog.Log) error {
+	all, err := Conflicts(ctx, db)
+	if err != nil {
+		return err
+	}
+	db.mu.Lock()
+	known := make(map[string]bool, len(db.conflicts))
+	for _, c := range db.conflicts {
+		known[c.ID] = true
+	}
+	db.conflicts = all
+	db.mu.Unlock()
+	for _, c := range all {
+		if name := c.Lost.Kind + " " + c.Lost.Key; !known[c.ID] {
+			faults.Of("conflict", name).Warn(db.opts.Log, "two changes conflict: one is in force, and weir store conflicts lists the other", "record", name)
+		}
+	}
+	return nil
+}
+
+// Warnings returns what operators have to settle. The pair reports why the peer's changes are not taken.
+func (db *DB) Warnings() (all []string) {
+	if err := db.refusal(); err != nil {
+		all = append(all, err.Error())
+	}
+	for _, name := range db.damaged {
+		if _, err := os.Stat(name); err == nil {
+			all = append(all, "the records were damaged, so added channels and the catalogue's entries may be missing: restore a backup, or delete "+name)
+		}
+	}
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if n := len(db.conflicts); n > 0 {
+		var names []string
+		for _, c := range db.conflicts[:min(n, 5)] {
+			names = append(names, c.Lost.Kind+" "+c.Lost.Key)
+		}
+		all = append(all, fmt.Sprintf("changes lost a conflict and are kept (%d, such as %s): weir store conflicts lists them", n, strings.Join(slices.Compact(names), ", ")))
+	}
+	return all
+}
+
+func (db *DB) register(reg prometheus.Registerer) {
+	f := promauto.With(reg)
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "weir_records_conflicts", Help: "Changes that lost a conflict, and wait for an operator.",
+	}, func() float64 {
+		db.mu.Lock()
+		defer db.mu.Unlock()
+		return float64(len(db.conflicts))
+	})
+	f.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "weir_records_adopted", Help: "0 while this origin's store or its peer's is foreign or restored, else 1.",
+	}, func() float64 {
+		if _, _, s := db.state(); s.bucket != "" || s.restored != "" || s.peer != "" {
+			return 0
+		}
+		return 1
+	})
+}
