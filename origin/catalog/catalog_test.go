@@ -371,6 +371,7 @@ func TestNewHostsCostNoRendering(t *testing.T) {
 func FuzzTextStaysText(f *testing.F) {
 	f.Add("a\" tvg-logo=\"/x\", media=true\r\n#EXTINF:-1,b\nhttp://other.example/\u2028")
 	f.Add("</title><b>&amp; ]]> \x00\x1b\xff\ufffe")
+	f.Add("Dub {$lang}")
 	entry := regexp.MustCompile(`^#EXTINF:-1 tvg-id="news.weir" tvg-name="[^",]+" group-title="x[^",;]*",[^"]+$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		now := time.Now()
@@ -378,7 +379,7 @@ func FuzzTextStaysText(f *testing.F) {
 		c.Channels[0].Listing, c.Channels[0].CatchUp = Listing{Title: text, Description: text, Tags: []string{"x" + text}}, 0
 		v := newView(sources{contents: &c}, nil)
 		lines := strings.Split(string(v.m3u("")), "\n")
-		if len(lines) != 4 || !entry.MatchString(lines[1]) || strings.Contains(lines[1], "media=") || strings.Contains(lines[1], "\r") {
+		if len(lines) != 4 || !entry.MatchString(lines[1]) || strings.Contains(lines[1], "media=") || strings.Contains(lines[1], "{$") || strings.Contains(lines[1], "\r") {
 			t.Errorf("%q", lines)
 		}
 		var tv struct {

@@ -11,13 +11,13 @@ import (
 
 // M3U has no escapes, so characters that would end a field are replaced by ones that look the same.
 var (
-	// Kodi takes the name from behind the last quote of a line.
-	nameReplacer = strings.NewReplacer(`"`, "”")
+	// Kodi takes the name from behind the last quote of a line. A player of HLS takes {$ for the start of a variable.
+	nameReplacer = strings.NewReplacer(`"`, "”", "{$", "{\uff04")
 	// VLC takes the name from behind the first comma of a line, also if that is within quotes.
 	attributeReplacer = strings.NewReplacer(",", "\u201a")
 	// Kodi reads a semicolon as the end of a group.
 	groupReplacer = strings.NewReplacer(";", "\u037e")
-	urlReplacer   = strings.NewReplacer(`"`, "%22", ",", "%2C", " ", "%20", "|", "%7C")
+	urlReplacer   = strings.NewReplacer(`"`, "%22", ",", "%2C", " ", "%20", "|", "%7C", "{$", "%7B$")
 	// Kodi finds an attribute, as media=, anywhere in a line.
 	attributeLike = regexp.MustCompile(`([A-Za-z-]{2})=`)
 )
