@@ -21,14 +21,14 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 		}
 	}
 	if base != "" && q.Path == request.ListPath && resp.Status == http.StatusOK {
-		list := personal.List{Base: base, Opens: q.Opens(), Gzip: q.Gzip}
+		list := personal.List{Base: base, Opens: q.Opens(), Reach: q.Reach(), Gzip: q.Gzip}
 		if list.Site, err = e.access.Site(req, &q.Request); err != nil {
 			resp.Close()
 			return e.reply.refuse(req, q.Class, err), nil
 		}
 		list.Prefix, list.Query = tokenInList(req, q)
 		q.HandsDownToken, q.MaxQuality = false, token.Quality{} // it is no playlist of HLS
-		err = e.writer.Relist(ctx, resp, &list)
+		err = e.writer.Relist(ctx, req, resp, &list)
 	} else if !q.Gzip && !e.opts.QueryAll {
 		err = e.writer.Unpack(ctx, resp, q.Path)
 	}

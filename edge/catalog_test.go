@@ -118,7 +118,7 @@ func TestTheListHasTheViewersTokenInEachURL(t *testing.T) {
 		f := func(text, target string, pairs ...string) {
 			t.Helper()
 			g := get(t, e, target, pairs...)
-			if g.Status != 200 || g.textOf(t) != text || g.Get("Cache-Control") != "private, no-store" || g.Get("ETag") != "" {
+			if g.Status != 200 || g.textOf(t) != text || g.Get("Cache-Control") != "private, no-cache" || g.Get("ETag") == "" || g.Get("ETag") == `"1"` {
 				t.Errorf("%d %v\n%s\nwant\n%s", g.Status, flat(g), g.textOf(t), text)
 			}
 		}
@@ -130,6 +130,7 @@ func TestTheListHasTheViewersTokenInEachURL(t *testing.T) {
 		f(listAt("http://edge", "?token="+all, true, true), "/playlist.m3u?token="+all)
 		f(listAt("http://edge", "", true, true), "/playlist.m3u", "Cookie", "weir_token="+all, "Sec-Fetch-Dest", "empty")
 		f(listAt("http://edge", "", true, true), "/playlist.m3u", "Cookie", "weir_token="+all, "Referer", "http://edge/")
+		f(listAt("http://edge", "", false, true), "/playlist.m3u", "Cookie", "weir_token="+films, "Sec-Fetch-Dest", "empty")
 		f(listAt("http://edge/t/"+films, "", false, true), "/t/"+films+"/playlist.m3u")
 		f(listAt("http://edge/t/"+none, "", false, false), "/t/"+none+"/playlist.m3u")
 		f(listAt("http://edge", "?URISigningPackage="+cdn, true, false), "/playlist.m3u?URISigningPackage="+cdn)
@@ -151,7 +152,7 @@ func TestTheListNamesTheHostThatWasAsked(t *testing.T) {
 		req := newRequest("GET", "/playlist.m3u")
 		req.Host, req.TLS = host, tls
 		g := ask(t, e, req)
-		if site == "" && g.Status != 400 || site != "" && (g.text != listAt(site, "", true, true) || g.Get("Cache-Control") != "private, no-store") {
+		if site == "" && g.Status != 400 || site != "" && (g.text != listAt(site, "", true, true) || g.Get("Cache-Control") != "private, no-cache") {
 			t.Errorf("%q: %d %s", host, g.Status, g.text)
 		}
 	}
@@ -165,6 +166,33 @@ func TestTheListNamesTheHostThatWasAsked(t *testing.T) {
 	}
 }
 
+// An app that has the list or the cues gets 304 until they change, and never on the strength of another viewer's tag.
+func TestPrivateCopiesAreRevalidated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src, sign := signer(t)
+		origin := catalogOrigin(listAt(catalogBase, "", true, true))
+		e := newEdge(t, Options{Tokens: src}, origin)
+		ann, bob := "?token="+sign(time.Hour, "/"), "?token="+sign(2*time.Hour, "/")
+		for _, path := range []string{"/playlist.m3u", "/vod/bunny/thumbnails.vtt"} {
+			var tags []string
+			for _, coding := range []string{"gzip", "identity"} {
+				head := ask(t, e, newRequest("HEAD", path+ann, "Accept-Encoding", coding))
+				tag := head.Get("ETag")
+				tags = append(tags, tag)
+				want(t, "status of HEAD", head.Status, 200)
+				want(t, "status with the tag", get(t, e, path+ann, "Accept-Encoding", coding, "If-None-Match", tag).Status, 304)
+				want(t, "status for another viewer", get(t, e, path+bob, "Accept-Encoding", coding, "If-None-Match", tag).Status, 200)
+				want(t, "tag of GET", get(t, e, path+ann, "Accept-Encoding", coding).Get("ETag"), tag)
+			}
+			want(t, "both codings have one tag", tags[0] == tags[1], false)
+		}
+		tag := get(t, e, "/playlist.m3u"+ann).Get("ETag")
+		origin.answer = catalogOrigin(listAt(catalogBase, "", true, false)).answer
+		time.Sleep(time.Minute)
+		want(t, "the changed list", get(t, e, "/playlist.m3u"+ann, "If-None-Match", tag).text, listAt("http://edge", ann, true, false))
+	})
+}
+
 func filmsAt(site string, n int) string {
 	var b strings.Builder
 	b.WriteString("#EXTM3U\n")
@@ -174,7 +202,7 @@ func filmsAt(site string, n int) string {
 	return b.String()
 }
 
-// BenchmarkList makes one viewer's list of 10,000 films from the cached one.
+// BenchmarkList requests one viewer's list of 10,000 films again and again.
 func BenchmarkList(b *testing.B) {
 	src, sign := signer(b)
 	e, path := newEdge(b, Options{Tokens: src}, catalogOrigin(filmsAt(catalogBase, 10_000))), "/t/"+sign(time.Hour, "/vod/")+"/playlist.m3u"

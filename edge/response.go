@@ -50,7 +50,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	// The field may also be that of a playlist on disk from before steering was switched off.
 	made := resp.Get(request.SteerableField) != "" && e.writer.Steer(ctx, resp, q.ThisHostOnly || e.opts.Steering == nil)
 	if q.HandsDownToken || q.LimitsRenditions() {
-		own, err := e.writer.Personalise(ctx, resp, e.viewer(q))
+		own, err := e.writer.Personalise(ctx, resp, e.viewer(req, q))
 		if made = made || own; err != nil {
 			resp.Close()
 			switch {
@@ -93,8 +93,8 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 }
 
 // viewer returns how a playlist has to be rewritten for the viewer.
-func (e *Edge) viewer(q *parsedRequest) *personal.Viewer {
-	v := &personal.Viewer{Path: q.Path, Gzip: q.Gzip, Playlist: q.Class == cache.Playlist, Media: e.live.Media(&q.Target)}
+func (e *Edge) viewer(req *web.Request, q *parsedRequest) *personal.Viewer {
+	v := &personal.Viewer{Request: req, Path: q.Path, Gzip: q.Gzip, Playlist: q.Class == cache.Playlist, Media: e.live.Media(&q.Target)}
 	if q.HandsDownToken {
 		v.Token, v.Parameter = q.Token, q.Parameter()
 		v.Variables = q.Carrier == token.Query && !q.NotFirst && e.opts.QueryVariables != nil && e.opts.QueryVariables()

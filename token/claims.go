@@ -127,6 +127,11 @@ func (c *Claims) Allows(a Ask) error {
 // It checks nothing else.
 func (c *Claims) Opens(a Ask) bool { return c.opens(&a) }
 
+// Reach returns a text that is equal for two tokens only if [Claims.Opens] gives the same results for both.
+func (c *Claims) Reach() string {
+	return fmt.Sprintf("%q %q %q", c.Paths, c.Signed.Container, c.grants)
+}
+
 func (c *Claims) opens(a *Ask) bool {
 	if (c.Paths != nil || c.Signed.Container == "") && !Covers(c.Paths, a.Path) {
 		return false

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -30,6 +31,14 @@ func (a *Control) EndBrowsing(ctx context.Context, req *web.Request, q *Request)
 func (q *Request) Opens() func(path string) bool {
 	c, host, tls := q.Grant.Claims, q.host, q.tls
 	return func(path string) bool { return c == nil || c.Opens(token.Ask{Path: path, Host: host, TLS: tls}) }
+}
+
+// Reach returns a text that is equal for two requests only if [Request.Opens] lists the same paths for both.
+func (q *Request) Reach() string {
+	if q.Grant.Claims == nil {
+		return ""
+	}
+	return fmt.Sprintf("%q %t %s", q.host, q.tls, q.Grant.Claims.Reach())
 }
 
 // hostPattern matches a name or an address, and perhaps a port. Nothing in it can end a URL or an attribute of a list.

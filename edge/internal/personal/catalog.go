@@ -2,11 +2,12 @@ package personal
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 
 	"weir/edge/internal/request"
 	"weir/internal/web"
@@ -25,17 +26,23 @@ type List struct {
 	Prefix string                 // with the token, before each path; or ""
 	Query  string                 // with the token, behind each path; or ""
 	Opens  func(path string) bool // whether an entry is listed
+	Reach  string                 // equal for two viewers only if Opens is
 	Gzip   bool
 }
 
 // Relist rewrites a response that is the origin's list: a line of attributes, then two lines for each entry. The
 // response becomes private, also without a token, since the viewer has named the host.
-func (w *Writer) Relist(ctx context.Context, resp *web.Response, l *List) error {
-	text, err := w.document(ctx, resp, request.ListPath)
+func (w *Writer) Relist(ctx context.Context, req *web.Request, resp *web.Response, l *List) error {
+	d, err := w.document(ctx, resp, request.ListPath)
 	if err != nil {
 		return err
 	}
-	var out lineWriter
+	resp.Header.Set(request.CatalogField, l.Site) // for an edge that has this one as its origin
+	tag := d.tagFor(l.Base, l.Site, l.Prefix, l.Query, l.Reach)
+	return w.sendCopy(ctx, req, resp, tag, l.Gzip, func(out *lineWriter) { l.write(out, d.text) })
+}
+
+func (l *List) write(out *lineWriter, text []byte) {
 	var info []byte // the #EXTINF line of the next entry
 	base, quoted := []byte(l.Base+"/"), []byte(`="`+l.Base+"/")
 	for line := range bytes.Lines(text) {
@@ -51,9 +58,6 @@ func (w *Writer) Relist(ctx context.Context, resp *web.Response, l *List) error 
 		}
 		out.spill()
 	}
-	out.finish(resp, l.Gzip)
-	resp.Header.Set(request.CatalogField, l.Site) // for an edge that has this one as its origin
-	return nil
 }
 
 // appendAttributes appends a line, with those values rewritten that begin as quoted does. Users' text in the line has
@@ -84,23 +88,23 @@ func (l *List) appendURL(dst []byte, path string) []byte {
 
 // addTokenToCues adds a query to the URIs of pictures that the cues of a WebVTT file consist of.
 func (w *Writer) addTokenToCues(ctx context.Context, resp *web.Response, v *Viewer) error {
-	text, err := w.document(ctx, resp, v.Path)
+	d, err := w.document(ctx, resp, v.Path)
 	if err != nil {
 		return err
 	}
-	var out lineWriter
-	query, timed := v.Parameter+"="+v.Token, false
-	for line := range bytes.Lines(text) {
-		if timed && bytes.ContainsRune(line, '.') && !bytes.ContainsRune(line, ' ') {
-			out.text = rewrite.AppendQuery(out.text, line, query)
-		} else {
-			out.text = append(out.text, line...)
+	query := v.Parameter + "=" + v.Token
+	return w.sendCopy(ctx, v.Request, resp, d.tagFor(query), v.Gzip, func(out *lineWriter) {
+		timed := false
+		for line := range bytes.Lines(d.text) {
+			if timed && bytes.ContainsRune(line, '.') && !bytes.ContainsRune(line, ' ') {
+				out.text = rewrite.AppendQuery(out.text, line, query)
+			} else {
+				out.text = append(out.text, line...)
+			}
+			timed = bytes.Contains(line, []byte("-->"))
+			out.spill()
 		}
-		timed = bytes.Contains(line, []byte("-->"))
-		out.spill()
-	}
-	out.finish(resp, v.Gzip)
-	return nil
+	})
 }
 
 // Unpack replaces a response that is compressed with gzip by its text.
@@ -108,12 +112,12 @@ func (w *Writer) Unpack(ctx context.Context, resp *web.Response, path string) er
 	if resp.Body == nil || resp.Status == http.StatusPartialContent || !strings.EqualFold(resp.Get("Content-Encoding"), "gzip") {
 		return nil
 	}
-	text, err := w.document(ctx, resp, path)
+	d, err := w.document(ctx, resp, path)
 	if err != nil {
 		return err
 	}
 	resp.Body.Close()
-	resp.Body = web.Bytes(text)
+	resp.Body = web.Bytes(d.text)
 	tag := resp.Get("ETag")
 	if tag != "" {
 		tag = strings.TrimSuffix(tag, `"`) + `-plain"`
@@ -122,66 +126,38 @@ func (w *Writer) Unpack(ctx context.Context, resp *web.Response, path string) er
 	return nil
 }
 
+// A document is the text of a guide, list or page.
+type document struct {
+	text []byte
+	sum  func() [sha256.Size]byte
+}
+
+func newDocument(text []byte) document {
+	return document{text, sync.OnceValue(func() [sha256.Size]byte { return sha256.Sum256(text) })}
+}
+
 // document returns the text of a response. Each version is unpacked once for all viewers.
-func (w *Writer) document(ctx context.Context, resp *web.Response, path string) ([]byte, error) {
+func (w *Writer) document(ctx context.Context, resp *web.Response, path string) (d document, err error) {
 	t, err := w.reader.Text(ctx, resp, path)
 	if err != nil {
-		return nil, err
+		return d, err
 	}
 	if t.UnknownCoding != "" {
-		return nil, fmt.Errorf("cannot read %s with Content-Encoding %q: %w", web.MaskPath(path), t.UnknownCoding, web.ErrAborted)
+		return d, fmt.Errorf("cannot read %s with Content-Encoding %q: %w", web.MaskPath(path), t.UnknownCoding, web.ErrAborted)
 	}
-	var text []byte
+	read := func(ctx context.Context) (document, int, error) {
+		text, err := t.Whole(ctx, maxDocument)
+		return newDocument(bytes.Clone(text)), len(text), err // it may lie in the cache's memory
+	}
 	if digest, ok := t.Digest(w.packed.seed); ok {
-		text, err = w.documents.get(digest, func() ([]byte, int, error) {
-			text, err := t.Whole(context.WithoutCancel(ctx), maxDocument) // the result is for other viewers, too
-			return bytes.Clone(text), len(text), err                      // it may lie in the cache's memory
+		d, err = w.documents.get(digest, func() (document, int, error) {
+			return read(context.WithoutCancel(ctx)) // the result is for other viewers, too
 		})
 	} else {
-		text, err = t.Whole(ctx, maxDocument)
+		d, _, err = read(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s, of at most %d MiB: %w", web.MaskPath(path), maxDocument>>20, err)
+		return d, fmt.Errorf("read %s, of at most %d MiB: %w", web.MaskPath(path), maxDocument>>20, err)
 	}
-	return text, nil
-}
-
-// A lineWriter collects a text that is made for one viewer. It compresses a long one while it grows: with a token in
-// each line it has megabytes, which a slow viewer would hold for long.
-type lineWriter struct {
-	text   []byte // not compressed yet
-	zip    *gzip.Writer
-	packed bytes.Buffer
-	n      int64 // bytes that were compressed
-}
-
-// spill compresses what was appended to text, if that is much.
-func (o *lineWriter) spill() {
-	if len(o.text) > maxCopied {
-		o.compress()
-	}
-}
-
-func (o *lineWriter) compress() {
-	if o.zip == nil {
-		o.zip, _ = gzip.NewWriterLevel(&o.packed, gzip.BestSpeed) // the level is valid
-	}
-	_, _ = o.zip.Write(o.text) // a bytes.Buffer does not fail
-	o.n, o.text = o.n+int64(len(o.text)), o.text[:0]
-}
-
-// finish makes the text the body of a private response.
-func (o *lineWriter) finish(resp *web.Response, zip bool) {
-	resp.Body.Close()
-	if makePrivate(resp); o.zip == nil {
-		resp.Body = web.Bytes(o.text)
-		return
-	}
-	o.compress()
-	_ = o.zip.Close()
-	if resp.Body = web.Bytes(o.packed.Bytes()); zip {
-		resp.Header.Set("Content-Encoding", "gzip")
-	} else {
-		resp.Body = unpackedBody{resp.Body, o.n}
-	}
+	return d, nil
 }

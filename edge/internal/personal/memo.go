@@ -47,6 +47,13 @@ func (m *memo[K, V]) get(key K, do func() (v V, size int, err error)) (V, error)
 	return x.v, x.err
 }
 
+// has reports whether the value for key is remembered, or being made.
+func (m *memo[K, V]) has(key K) bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.young[key] != nil || m.old[key] != nil
+}
+
 var errNotRendered = errors.New("the playlist could not be rewritten")
 
 // find returns the entry for key, which it moves to the younger generation or creates.

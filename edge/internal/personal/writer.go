@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"net/http"
+	"runtime"
 	"strings"
 	"unsafe"
 
@@ -31,7 +32,9 @@ type Writer struct {
 	defined   *rewriteCache // adds the token by a variable
 	marks     memo[uint64, []rewrite.Mark]
 	packed    *packedPlaylists
-	documents memo[uint64, []byte] // unpacked texts that are no playlists of HLS
+	documents memo[uint64, document]    // unpacked texts that are no playlists of HLS
+	copies    memo[string, privateCopy] // of documents, by their entity tags
+	turns     chan struct{}             // a slot for each copy that is being made
 	reader    playlistio.Reader
 }
 
@@ -44,13 +47,15 @@ func New(server, pathway string, packed int64, r prometheus.Registerer) *Writer 
 		steered: newRewriteCache(func(dst, text []byte) ([]byte, bool) { return rewrite.Steer(dst, text, server, pathway) }),
 		defined: newRewriteCache(func(dst, text []byte) ([]byte, bool) { return rewrite.Define(dst, text, token.QueryName) }),
 		packed:  newPackedPlaylists(int(cmp.Or(packed, defaultPacked)), func(n int) { m.packed.Add(float64(n)) }),
+		turns:   make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
 	}
-	w.marks.maxBytes, w.documents.maxBytes = maxMarks, maxUnpacked
+	w.marks.maxBytes, w.documents.maxBytes, w.copies.maxBytes = maxMarks, maxUnpacked, maxCopies
 	return w
 }
 
 // A Viewer says how a playlist has to be rewritten.
 type Viewer struct {
+	Request    *web.Request
 	Path       string
 	Gzip       bool          // they accept gzip
 	Playlist   bool          // the path is that of a playlist

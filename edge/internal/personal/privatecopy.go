@@ -1,0 +1,97 @@
+package personal
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"sync"
+
+	"weir/internal/web"
+)
+
+// maxCopies is how many bytes the remembered private copies may take.
+const maxCopies = 64 << 20
+
+// A privateCopy is a document that was rewritten for one viewer. It is kept compressed: with a token in each line the
+// text has megabytes, which a slow viewer would hold for long.
+type privateCopy struct {
+	gzipped []byte
+	n       int64 // bytes of the text
+}
+
+// tagFor returns the entity tag of a private copy. The inputs must be all that the copy depends on beside the
+// document, since viewers with the same tag get the same copy. All edges compute the same tag.
+func (d document) tagFor(inputs ...string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%x %q", d.sum(), inputs))
+	return fmt.Sprintf(`"%x"`, sum[:16])
+}
+
+// sendCopy makes what write writes the body of a private response. It calls write only if the copy is not remembered
+// and the viewer needs its bytes, which they do not for HEAD or a 304. Copies take turns on half of the processors.
+func (w *Writer) sendCopy(ctx context.Context, req *web.Request, resp *web.Response, tag string, zip bool, write func(*lineWriter)) error {
+	resp.Body.Close()
+	resp.Body = nil
+	makePrivate(resp)
+	resp.Header.Set("Cache-Control", "private, no-cache") // the viewer's own cache may keep it, and revalidates
+	if resp.Header.Set("ETag", tag); zip {
+		resp.Header.Set("ETag", packedTag(tag))
+		resp.Header.Set("Content-Encoding", "gzip")
+	}
+	if !w.copies.has(tag) {
+		if req.Method == http.MethodHead || web.MatchETag(req.Header.Joined("If-None-Match"), resp.Get("ETag")) {
+			return nil
+		}
+		select {
+		case w.turns <- struct{}{}:
+			defer func() { <-w.turns }()
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	c, err := w.copies.get(tag, func() (privateCopy, int, error) {
+		c := makeCopy(write)
+		return c, cap(c.gzipped), nil
+	})
+	if resp.Body = web.Bytes(c.gzipped); !zip {
+		resp.Body = unpackedBody{resp.Body, c.n}
+	}
+	return err
+}
+
+var compressors = sync.Pool{New: func() any {
+	z, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
+	return z
+}}
+
+func makeCopy(write func(*lineWriter)) privateCopy {
+	var gzipped bytes.Buffer
+	out := lineWriter{zip: compressors.Get().(*gzip.Writer)}
+	defer compressors.Put(out.zip)
+	out.zip.Reset(&gzipped)
+	write(&out)
+	out.compress()
+	_ = out.zip.Close() // a bytes.Buffer does not fail
+	return privateCopy{bytes.Clone(gzipped.Bytes()), out.n}
+}
+
+// A lineWriter compresses a text while it grows.
+type lineWriter struct {
+	text []byte // not compressed yet
+	zip  *gzip.Writer
+	n    int64 // bytes that were compressed
+}
+
+// spill compresses what was appended to text, if that is much.
+func (o *lineWriter) spill() {
+	if len(o.text) > maxCopied {
+		o.compress()
+	}
+}
+
+func (o *lineWriter) compress() {
+	_, _ = o.zip.Write(o.text) // a bytes.Buffer does not fail
+	o.n, o.text = o.n+int64(len(o.text)), o.text[:0]
+}
