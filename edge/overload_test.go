@@ -314,6 +314,19 @@ func TestMinRateOfSegments(t *testing.T) {
 	f("/live/news/hi/index.m3u8", 0)
 }
 
+// A player may pause within a segment of a film or of catch-up while the edge has room, and within no live one.
+func TestOnlyRecordingsMayBePaused(t *testing.T) {
+	var g gauge
+	e := newEdge(t, Options{Usage: g.usage}, &fake{answer: media})
+	want(t, "a live segment may be paused", get(t, e, "/live/news/hi/seg1.m4s").MayPause != nil, false)
+	passing := newEdge(t, Options{}, &fake{answer: answering(200, "media", "Cache-Control", "no-store")})
+	want(t, "what passes through may be paused", get(t, passing, "/vod/f/1.m4s").MayPause != nil, false)
+	film, past := get(t, e, "/vod/f/1.m4s", "Range", "bytes=1-").MayPause, get(t, e, "/live/news/@1-2/hi/seg1.m4s").MayPause
+	want(t, "recordings may be paused", film() && past(), true)
+	g.set(e, 75)
+	want(t, "they may under load", film() || past(), false)
+}
+
 // BenchmarkEnter is what admission adds to a hit.
 func BenchmarkEnter(b *testing.B) {
 	var g gauge

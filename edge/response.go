@@ -38,6 +38,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	if o.Ended() {
 		live.CapLifetime(resp, 0, now)
 	}
+	cached := !o.Passed()
 	o.Release()
 	if q.MaxAge > 0 {
 		live.CapLifetime(resp, q.MaxAge, now)
@@ -79,6 +80,9 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		e.access.Renew(resp, &q.Request, now)
 	}
 	e.setMinRate(q, resp)
+	if cached && q.Class != cache.Playlist && e.live.Recorded(q.Path) { // what passes through holds a connection to upstream
+		resp.MayPause = e.unloaded
+	}
 	resp.Header.Grow(4)
 	e.reply.status.add(resp, s)
 	e.reply.cors.add(req, resp)

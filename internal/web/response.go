@@ -23,6 +23,10 @@ type Response struct {
 	// slower player could not play what it gets. 0: no more than that.
 	MinRate int64
 
+	// MayPause reports whether the node can afford to wait for this client beyond the listener's limit: a player that
+	// is paused in a film stops reading in the middle of a segment. It must not block. nil: never.
+	MayPause func() bool
+
 	// Sent gets the bytes of the body added that have gone out, when the response has ended. nil: nobody counts.
 	Sent *atomic.Int64
 

@@ -42,6 +42,9 @@ func (f *Fast) handle(ctx *fasthttp.RequestCtx) {
 	f.bodies.over(&ctx.Request.Header)
 	if h, ok := ctx.Conn().(*handedOver); ok {
 		h.until = time.Time{} // the request that it was handed over for is here
+		if h.from.TLS.Worn() {
+			ctx.SetConnectionClose()
+		}
 	}
 	if f.leaves.Load() {
 		ctx.SetConnectionClose()
@@ -49,9 +52,10 @@ func (f *Fast) handle(ctx *fasthttp.RequestCtx) {
 	x := &fastExchange{f: f, Record: f.acc.Begin(), conn: ctx.Conn()}
 	x.Remote = adapter.AddrPort(ctx.RemoteAddr())
 	resp := x.answer(ctx)
-	x.pace = newPace(x.conn, max(f.rate, resp.MinRate), f.stall)
+	x.pace = newPace(x.conn, f.rate, f.stall)
+	x.pace.Begin(f.rate, resp)
 	if l := lineOf(x.conn); l != nil {
-		l.begin(x.pace.Rate) // it is paced there
+		l.begin(f.rate, resp) // it is paced there
 	}
 	defer func() {
 		if v := recover(); v != nil { // from the body's methods

@@ -164,7 +164,7 @@ func (x *netExchange) deliver(ctx context.Context, resp *web.Response) (err erro
 	}()
 	resp = adapter.Settle(&x.Record, func() context.Context { return ctx }, !x.r.ProtoAtLeast(1, 1), resp)
 	x.Status, x.want = resp.Status, 0
-	x.conn.pace.Begin(max(x.n.rate, resp.MinRate))
+	x.conn.pace.Begin(x.n.rate, resp)
 	if resp.Body != nil {
 		x.want = resp.Body.Len()
 	}

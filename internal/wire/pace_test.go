@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/synctest"
+	"weir/internal/web"
 )
 
 // paced writes size bytes through a pace of 1000 bytes/s and 4 s of patience
@@ -124,7 +125,7 @@ func TestPaceBeginsEachAnswerAnew(t *testing.T) {
 			if _, err := p.write(make([]byte, 10)); err != nil {
 				t.Fatalf("answer %d: %v", i, err)
 			}
-			p.Begin(1000)
+			p.Begin(1000, &web.Response{})
 		}
 		<-done
 	})

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -32,8 +33,11 @@ type TLSOptions struct {
 	Handshakes       int           // in progress at once; at the limit the oldest is closed. 0: 4096
 	Streams          int           // requests at once on a connection of HTTP/2. 0: 128
 
+	NoHTTP2     bool   // only HTTP/1.1 is offered
 	NoShortcuts bool   // crypto/tls is used by its public interface alone, for more processor time and memory
 	AltSvc      string // the Alt-Svc field of every response (RFC 7838); "": none
+
+	records int64 // for tests: after how many records a connection is worn
 }
 
 // A TLS serves a Handler over TLS, HTTP/1.1 and HTTP/2 on one port: a client says in its handshake which it
@@ -46,6 +50,7 @@ type TLS struct {
 	patient   time.Duration // HandshakeTimeout
 	metrics   *tlsMetrics
 	shortcuts bool
+	records   int64
 
 	mu     sync.Mutex
 	ln     net.Listener  // guarded by mu; nil: not served yet
@@ -79,6 +84,7 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 	t := &TLS{
 		fast:      fast,
 		shortcuts: !o.NoShortcuts,
+		records:   o.records,
 		hands:     newHandshakes(cmp.Or(o.Handshakes, defaultHandshakes), max(runtime.GOMAXPROCS(0)/2, 1)),
 		patient:   cmp.Or(o.HandshakeTimeout, defaultHeaderTimeout),
 		metrics:   newTLSMetrics(o.Registerer, o.Name, fast.acc.Log),
@@ -92,9 +98,19 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 	t.base = &tls.Config{
 		NextProtos:         []string{protoH2, protoH1},
 		MinVersion:         tls.VersionTLS12,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return o.Config(), nil },
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return o.config(), nil },
 	}
 	return t, nil
+}
+
+// config returns the config for the next handshake.
+func (o *TLSOptions) config() *tls.Config {
+	c := o.Config()
+	if o.NoHTTP2 {
+		c = c.Clone()
+		c.NextProtos = slices.DeleteFunc(slices.Clone(c.NextProtos), func(p string) bool { return p == protoH2 })
+	}
+	return c
 }
 
 // An Identity is what a TLS listener shows, and what it asks of its clients.
@@ -165,7 +181,9 @@ func (t *TLS) shake(h *handshake) {
 	h.run()
 	defer h.end()
 	s := eventloop.NewSession(h, t.base)
-	s.Shortcuts = t.shortcuts
+	if s.Shortcuts = t.shortcuts; t.records > 0 {
+		s.Records.Store(t.records)
+	}
 	c := eventloop.Conn{Socket: h.Conn, TLS: s, Remote: adapter.AddrPort(h.RemoteAddr()), Young: true}
 	_ = h.SetReadDeadline(h.start.Add(t.patient))
 	err := s.TLS.Handshake()

@@ -4,6 +4,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"weir/internal/web"
 )
 
 // A line is the connection beneath TLS while a goroutine has it. Its writes are paced here, where a write may
@@ -27,8 +29,8 @@ func (l *line) Write(p []byte) (int, error) {
 }
 
 // begin sets the rate for the next answer.
-func (l *line) begin(rate int64) {
+func (l *line) begin(rate int64, resp *web.Response) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.pace.Begin(rate)
+	l.pace.Begin(rate, resp)
 }

@@ -1,6 +1,13 @@
 package adapter
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/web"
+)
+
+// MaxPause is for how long in all a client may pause in a response that allows it.
+const MaxPause = 30 * time.Minute
 
 // A Patience holds a client to a minimum rate. Waiting for the client spends it, bytes that the client
 // takes earn it back at the minimum rate, and when it is used up the client is too slow. However long an
@@ -12,6 +19,8 @@ type Patience struct {
 	unspent time.Duration // waiting that was not yet taken off what is left
 	given   int64         // bytes given to the kernel
 	taken   int64         // of these, as far as known, out of its queue
+
+	mayPause func() bool // see [web.Response]
 }
 
 // NewPatience returns the patience for a client that must take rate bytes a second, and may fall behind
@@ -20,8 +29,10 @@ func NewPatience(rate int64, stall time.Duration) Patience {
 	return Patience{Rate: rate, Stall: stall, left: stall}
 }
 
-// Begin sets the rate for the next answer of a connection, which is not charged with the answers before it.
-func (p *Patience) Begin(rate int64) { p.Rate, p.left, p.unspent = rate, p.Stall, 0 }
+// Begin starts on the next response of a connection, which is not charged with those before it. Rate is the listener's.
+func (p *Patience) Begin(rate int64, resp *web.Response) {
+	p.Rate, p.left, p.unspent, p.mayPause = max(rate, resp.MinRate), p.Stall, 0, resp.MayPause
+}
 
 // Tick returns how often a write that blocks looks at what the client took.
 func (p *Patience) Tick() time.Duration { return min(p.Stall/4, time.Second) }
@@ -45,5 +56,5 @@ func (p *Patience) Exhausted(queued int64) bool {
 	earned := time.Duration(float64(taken-p.taken) / float64(p.Rate) * float64(time.Second))
 	p.left = min(p.left-p.unspent+earned, p.Stall)
 	p.unspent, p.taken = 0, taken
-	return p.left <= 0
+	return p.left <= 0 && (p.left <= -MaxPause || p.mayPause == nil || !p.mayPause())
 }

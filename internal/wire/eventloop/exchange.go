@@ -257,7 +257,8 @@ func (l *loop) prepare(t *exchange, resp *web.Response) *web.Response {
 	defer t.recover(nil)
 	resp = adapter.Settle(&t.Record, nil, false, resp)
 	t.Status, t.body, t.want = resp.Status, resp.Body, 0
-	t.Patience = adapter.NewPatience(max(l.MinSendRate, resp.MinRate), l.WriteStall)
+	t.Patience = adapter.Patience{Stall: l.WriteStall}
+	t.Patience.Begin(l.MinSendRate, resp)
 	if t.body != nil {
 		t.want = t.body.Len()
 	}

@@ -19,7 +19,7 @@ const (
 
 // respond begins to send a response of HTTP/1.1.
 func (l *loop) respond(t *exchange, resp *web.Response) {
-	t.closes = t.closes || l.closing.Load()
+	t.closes = t.closes || l.closing.Load() || t.c.tls.Worn()
 	t.chunked = !t.ended && t.want < 0
 	l.out = l.appendHead(append(l.out[:l.mark], t.head...), t, resp) // behind interim responses that the client did not take yet
 	t.head = l.out[l.mark:]

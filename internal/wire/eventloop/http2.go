@@ -210,7 +210,7 @@ func (h *http2) check(now time.Time) {
 		err := &h2.Error{Code: h2.ProtocolError, Reason: "a frame or a header did not arrive in time"}
 		h.Fail(err)
 		l.HTTP2.Failed(c.remote, err)
-	case l.closing.Load() && (!c.young || idle >= l.stretched(http2Youth)):
+	case l.closing.Load() && (!c.young || idle >= l.stretched(http2Youth)), c.tls.Worn():
 		h.GoAway()
 	case len(h.Streams()) > 0:
 	case idle > l.IdleTimeout, !h.Established() && idle > l.HeaderTimeout:

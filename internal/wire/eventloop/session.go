@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -19,6 +20,8 @@ type Session struct {
 	HTTP2     bool // the handshake agreed on it
 	Verified  bool // the client showed a certificate that was verified
 	Shortcuts bool // it may reach into crypto/tls, to seal records in place and to give back buffers
+
+	Records atomic.Int64 // how many more it may send until it is worn
 
 	readable bool // the socket may have something
 	gathered bool // unsent lies in the loop's buffer
@@ -40,9 +43,17 @@ type Session struct {
 // NewSession returns a session that is still to make its handshake over c.
 func NewSession(c net.Conn, config *tls.Config) *Session {
 	s := &Session{blocking: c, burst: maxBurst}
+	s.Records.Store(keyRecords)
 	s.TLS = tls.Server((*carrier)(s), config)
 	return s
 }
+
+// keyRecords is after how many records a session is worn. "For AES-GCM, up to 2^24.5 full-size records may be encrypted
+// on a given connection" (RFC 8446 section 5.5), which leaves 250 GB for the responses that are under way by then.
+const keyRecords = 1 << 23
+
+// Worn reports whether the session should take no more requests, since its key has encrypted many records.
+func (s *Session) Worn() bool { return s != nil && s.Records.Load() <= 0 }
 
 // Attach has a session that was handed over go on over c.
 func (s *Session) Attach(c net.Conn) {
@@ -154,6 +165,7 @@ func (s *Session) seal(p []byte) syscall.Errno {
 	var err error
 	if r := &s.loop.records; s.sealer != nil {
 		r.sealed, err = s.sealer.seal(r.sealed, p)
+		s.Records.Add(-int64((len(p) + maxRecord - 1) / maxRecord))
 	} else {
 		_, err = s.TLS.Write(p)
 	}
@@ -331,8 +343,9 @@ func (c *carrier) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// Write implements [net.Conn].
+// Write implements [net.Conn]. After the handshake crypto/tls calls it once for each record.
 func (c *carrier) Write(p []byte) (int, error) {
+	c.Records.Add(-1)
 	if c.blocking != nil {
 		return c.blocking.Write(p)
 	}

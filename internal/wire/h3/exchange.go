@@ -151,8 +151,9 @@ func (x *exchange) sendHeader(resp *web.Response, length int64) error {
 		p := web.PriorityOf(strings.Join(x.r.Header["Priority"], ","), strings.Join(ours, ","))
 		x.stream.SetPriority(int8(p.Urgency), p.Incremental)
 	}
-	rate := max(x.limits.MinSendRate, resp.MinRate)
-	x.patience, x.late = adapter.NewPatience(rate, x.limits.WriteStall), adapter.NewPatience(rate, x.limits.WriteStall/2)
+	x.patience = adapter.Patience{Stall: x.limits.WriteStall}
+	x.patience.Begin(x.limits.MinSendRate, resp)
+	x.late = adapter.NewPatience(x.patience.Rate, x.limits.WriteStall/2)
 	x.Status, x.headed = resp.Status, true
 	x.w.WriteHeader(resp.Status)
 	return x.paced(func() (int, error) { return 0, http.NewResponseController(x.w).Flush() })

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,6 +23,7 @@ var limits = map[string]func(*testing.T, Start){
 	"OversizeBodyInChunksIs413":       hugeChunks,
 	"ReaderBelowTheMinimumRateIsCut":  slowReader,
 	"ReaderThatTakesNothingIsCut":     stuckReader,
+	"PausedReaderIsCutOnlyUnderLoad":  pausedReader,
 	"ReaderAboveTheMinimumRateIsNot":  steadyReader,
 	"BodyThatPausesIsNotASlowReader":  pausingBody,
 	"ReaderBelowTheAnswersRateIsCut":  belowMinRate,
@@ -174,6 +176,26 @@ func stuckReader(t *testing.T, start Start) {
 	if d := time.Since(began); d > soon || d < WriteStall {
 		t.Errorf("the reader that takes nothing was cut after %v", d)
 	}
+}
+
+// A player that is paused in a film keeps its response, until the node needs what it holds.
+func pausedReader(t *testing.T, start Start) {
+	tier.Long(t)
+	var asked atomic.Int64
+	var loaded atomic.Bool
+	body := &watched{Body: web.Bytes(make([]byte, 32<<20))}
+	c := dial(t, serve(t, start, always(func() *web.Response {
+		return &web.Response{Status: 200, Body: body, MayPause: func() bool { asked.Add(1); return !loaded.Load() }}
+	})))
+	c.get("/", "")
+	for began := time.Now(); asked.Load() < 3 && time.Since(began) < soon; {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if asked.Load() < 3 || body.closed.Load() > 0 {
+		t.Errorf("the paused reader was cut, after %d questions about the load", asked.Load())
+	}
+	loaded.Store(true)
+	body.closedOnce(t)
 }
 
 // A viewer on a slow but sufficient line gets the whole segment, although that

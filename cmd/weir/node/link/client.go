@@ -35,10 +35,14 @@ func newClient(d *dialer) (*client, error) {
 		},
 
 		MaxConns: maxRequests, MaxHeld: maxRequests, MaxHeader: maxHeader, MaxBody: maxBody, BodiesReady: true,
-		DialTimeout: 2 * dialTimeout, IdleTimeout: keepIdle, ConnLifetime: 24 * time.Hour, StallTimeout: stallAfter,
+		DialTimeout: 2 * dialTimeout, IdleTimeout: keepIdle, ConnLifetime: connLifetime, StallTimeout: stallAfter,
 	})
 	return &client{upstream: u}, err
 }
+
+// connLifetime keeps a connection below the 380 GB that one key of AES-GCM may encrypt (RFC 8446 section 5.5), at up to
+// 2.5 Gbit/s.
+const connLifetime = 20 * time.Minute
 
 // suspectAfter is how long a request has to be unanswered before that says anything about its connection.
 const suspectAfter = 100 * time.Millisecond
