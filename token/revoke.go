@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,10 +15,18 @@ import (
 // MaxRevocations is the largest number of revocations, at about 200 bytes each.
 const MaxRevocations = 100_000
 
+// LongestRevocation is how long a revocation lasts at most. Use it if you do not know when the tokens expire.
+const LongestRevocation = 10 * 365 * 24 * time.Hour
+
 const (
-	maxRevoked  = 512         // bytes of a value
-	pruneEvery  = time.Minute // how often expired ones are removed
-	longRevoked = 10 * 365 * 24 * time.Hour
+	maxRevoked = 512         // bytes of a value
+	pruneEvery = time.Minute // between searches for room that find none
+
+	// A revocation for over openEnded does not say when its tokens expire. In a full set such revocations
+	// give way to new ones once they are older than openKept, the oldest dropAtOnce first.
+	openEnded  = 9 * 365 * 24 * time.Hour
+	openKept   = 30 * 24 * time.Hour
+	dropAtOnce = MaxRevocations / 100
 )
 
 // RevokedBy is the claim that a [Revocation] matches.
@@ -39,7 +48,7 @@ type Revocation struct {
 	// iat are revoked, and so is the one that ByToken names, whenever it was signed. Zero: the
 	// revocation is lifted.
 	Before time.Time `json:"before,omitzero"`
-	Until  time.Time `json:"until"` // when it is removed: all tokens that it revokes must have expired
+	Until  time.Time `json:"until"` // when it ends: all tokens that it revokes must have expired
 	Made   time.Time `json:"made"`  // of two with the same value the later one counts
 }
 
@@ -53,7 +62,7 @@ func (r *Revocation) Check() error {
 		return fmt.Errorf("%.20q is nothing that tokens are revoked by", string(r.By))
 	case r.Value == "" || len(r.Value) > maxRevoked || !utf8.ValidString(r.Value):
 		return fmt.Errorf("%s: from 1 to %d bytes of UTF-8", r.By, maxRevoked)
-	case r.Until.IsZero() || r.Made.IsZero() || r.Until.Sub(r.Made) > longRevoked:
+	case r.Until.IsZero() || r.Made.IsZero() || r.Until.Sub(r.Made) > LongestRevocation:
 		return errors.New("a revocation ends, within ten years")
 	case r.Before.After(r.Until):
 		return errors.New("a revocation ends after the time before which its tokens were signed")
@@ -68,36 +77,38 @@ type revokedKey struct {
 
 // Revocations has the revocations in force. Verifiers that replace one another share it. It is safe
 // for concurrent use, and for a token that was seen before it costs a comparison.
+//
+// It keeps revocations that have ended until it needs their room. So a clock that is ahead erases
+// none: they are in force again when the clock is set right.
 type Revocations struct {
 	version atomic.Uint32 // of the whole set; 0 is none
+	dropped atomic.Int64
 
 	mu     sync.RWMutex // guards the rest
 	all    map[revokedKey]Revocation
-	pruned time.Time
+	pruned time.Time // when a search for room last found none
 }
 
-// Add puts a valid revocation in force, and reports whether it changes anything. The error is
-// ErrFull.
+// Add puts a valid revocation in force, and reports whether it changes anything at now. The error
+// is ErrFull.
 func (r *Revocations) Add(x Revocation, now time.Time) (news bool, err error) {
+	news, err = r.Keep(x, now)
+	return news && now.Before(x.Until), err
+}
+
+// Keep is Add for callers that store revocations: it also reports a new one that has ended at now.
+func (r *Revocations) Keep(x Revocation, now time.Time) (news bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.all == nil {
 		r.all = map[revokedKey]Revocation{}
 	}
-	if now.Sub(r.pruned) >= pruneEvery {
-		r.pruned = now
-		for k, old := range r.all {
-			if !now.Before(old.Until) {
-				delete(r.all, k)
-			}
-		}
-	}
 	k := revokedKey{x.By, x.Value}
 	old, known := r.all[k]
 	switch {
-	case !now.Before(x.Until), known && !x.Made.After(old.Made):
+	case known && !x.Made.After(old.Made), !known && len(r.all) >= MaxRevocations && !now.Before(x.Until):
 		return false, nil
-	case !known && len(r.all) >= MaxRevocations:
+	case !known && !r.makeRoom(now):
 		return false, ErrFull
 	}
 	r.all[k] = x
@@ -107,21 +118,54 @@ func (r *Revocations) Add(x Revocation, now time.Time) (news bool, err error) {
 	return true, nil
 }
 
+// makeRoom reports whether one more revocation fits. From a full set it drops those that have
+// ended, or else the oldest open-ended ones. The caller holds r.mu.
+func (r *Revocations) makeRoom(now time.Time) bool {
+	if len(r.all) < MaxRevocations {
+		return true
+	}
+	if now.Sub(r.pruned).Abs() < pruneEvery {
+		return false
+	}
+	if maps.DeleteFunc(r.all, func(_ revokedKey, x Revocation) bool { return !now.Before(x.Until) }); len(r.all) < MaxRevocations {
+		return true
+	}
+	var old []Revocation
+	for _, x := range r.all {
+		if x.Until.Sub(x.Made) > openEnded && now.Sub(x.Made) > openKept {
+			old = append(old, x)
+		}
+	}
+	if len(old) == 0 {
+		r.pruned = now
+		return false
+	}
+	slices.SortFunc(old, latestFirst)
+	for _, x := range old[max(len(old)-dropAtOnce, 0):] {
+		delete(r.all, revokedKey{x.By, x.Value})
+		r.dropped.Add(1)
+	}
+	return true
+}
+
+// Dropped returns how many revocations have given way to new ones before they ended.
+func (r *Revocations) Dropped() int64 { return r.dropped.Load() }
+
 // Next adjusts x so that it replaces the known revocation of the same value, whatever the clocks of
 // those who made it say, and revokes at least as much for as long, unless x lifts it. The error is
 // ErrFull.
 func (r *Revocations) Next(x Revocation, now time.Time) (Revocation, error) {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	old, known := r.all[revokedKey{x.By, x.Value}]
-	if !known && len(r.all) >= MaxRevocations && r.inForce(now) >= MaxRevocations {
+	if !known && !r.makeRoom(now) {
 		return x, ErrFull
+	}
+	if known && !x.Made.After(old.Made) {
+		x.Made = old.Made.Add(1)
 	}
 	if !known || !now.Before(old.Until) {
 		return x, nil
-	}
-	if !x.Made.After(old.Made) {
-		x.Made = old.Made.Add(1)
 	}
 	if x.Until.Before(old.Until) {
 		x.Until = old.Until
@@ -132,18 +176,8 @@ func (r *Revocations) Next(x Revocation, now time.Time) (Revocation, error) {
 	return x, nil
 }
 
-// inForce returns their number. The caller holds r.mu.
-func (r *Revocations) inForce(now time.Time) (n int) {
-	for _, x := range r.all {
-		if now.Before(x.Until) {
-			n++
-		}
-	}
-	return n
-}
-
 // All returns those in force at now, the latest first: in the same order wherever the same are
-// known.
+// known. With the zero time it also returns those that have ended.
 func (r *Revocations) All(now time.Time) []Revocation {
 	r.mu.RLock()
 	out := make([]Revocation, 0, len(r.all))
@@ -153,10 +187,12 @@ func (r *Revocations) All(now time.Time) []Revocation {
 		}
 	}
 	r.mu.RUnlock()
-	slices.SortFunc(out, func(a, b Revocation) int {
-		return cmp.Or(b.Made.Compare(a.Made), cmp.Compare(a.By, b.By), cmp.Compare(a.Value, b.Value))
-	})
+	slices.SortFunc(out, latestFirst)
 	return out
+}
+
+func latestFirst(a, b Revocation) int {
+	return cmp.Or(b.Made.Compare(a.Made), cmp.Compare(a.By, b.By), cmp.Compare(a.Value, b.Value))
 }
 
 // Reaches reports whether a token is revoked at now. On a nil Revocations it returns false.
@@ -170,15 +206,21 @@ func (r *Revocations) Reaches(c *Claims, now time.Time) bool {
 	}
 	r.mu.RLock()
 	defer r.mu.RUnlock()
+	ended := false
 	for _, k := range [...]revokedKey{{ByToken, c.ID}, {BySession, c.Session}, {BySubject, c.Subject}, {ByIssuer, c.Issuer}, {ByIssuer, c.Root.Issuer}} {
 		if k.value == "" {
 			continue
 		}
 		x, ok := r.all[k]
-		if ok && !x.Before.IsZero() && now.Before(x.Until) && (k.by == ByToken || c.rooted().IssuedAt.Before(x.Before)) {
-			return true
+		if ok && !x.Before.IsZero() && (k.by == ByToken || c.rooted().IssuedAt.Before(x.Before)) {
+			if now.Before(x.Until) {
+				return true
+			}
+			ended = true
 		}
 	}
-	atomic.StoreUint32(&c.cleared, v)
+	if !ended { // else the answer changes if the clock is set back
+		atomic.StoreUint32(&c.cleared, v)
+	}
 	return false
 }

@@ -158,6 +158,45 @@ func TestRevocationsAreBounded(t *testing.T) {
 	}
 }
 
+// A clock jumps ahead while the edge runs, and is set right: a token that was checked meanwhile is refused again.
+func TestRevocationsOutlastAFastClock(t *testing.T) {
+	r, c, ahead := &Revocations{}, &Claims{Subject: "s"}, now.AddDate(0, 0, 30)
+	_, _ = r.Add(revoke(BySubject, "s", now, now), now)
+	_, _ = r.Add(revoke(BySubject, "late", now, now), ahead)
+	if r.Reaches(c, ahead) {
+		t.Error("it has not ended")
+	}
+	if !r.Reaches(c, now) || !r.Reaches(&Claims{Subject: "late"}, now) {
+		t.Errorf("they play again: %+v", r.All(now))
+	}
+}
+
+// A service that revokes at each logout and names no duration can go on revoking for years.
+func TestOldOpenEndedRevocationsGiveWay(t *testing.T) {
+	r := &Revocations{}
+	open := func(value string, made time.Time) Revocation {
+		return Revocation{By: ByToken, Value: value, Before: made, Made: made, Until: made.Add(LongestRevocation)}
+	}
+	year := open("for a year", now.Add(-time.Hour))
+	year.Until = now.AddDate(1, 0, 0)
+	_, _ = r.Add(year, now)
+	for i := range MaxRevocations - 1 {
+		_, _ = r.Add(open(fmt.Sprint(i), now.Add(time.Duration(i))), now)
+	}
+	if _, err := r.Next(open("new", now), now.AddDate(0, 0, 29)); !errors.Is(err, ErrFull) {
+		t.Errorf("within 30 days: %v", err)
+	}
+	later := now.AddDate(0, 0, 31)
+	if news, err := r.Add(open("new", later), later); !news || err != nil || r.Dropped() != dropAtOnce {
+		t.Errorf("%v, %v, %d dropped", news, err, r.Dropped())
+	}
+	for id, want := range map[string]bool{"new": true, "for a year": true, "0": false, fmt.Sprint(dropAtOnce): true} {
+		if r.Reaches(&Claims{ID: id}, later) != want {
+			t.Errorf("%s is revoked: %v", id, !want)
+		}
+	}
+}
+
 func TestRevocationsThatAreNone(t *testing.T) {
 	good := revoke(BySubject, "s", now, now)
 	if err := good.Check(); err != nil {
