@@ -89,7 +89,7 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 			effective = o.Effective()
 			// An origin may share its file with encoders, so the keys alone do not tell.
 			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 || filepath.Base(file) != kindEncoder+".yaml" {
-				warn = append(o.Warnings(), bucketWarnings(&o.Store.S3)...)
+				warn = slices.Concat(o.Warnings(), bucketWarnings(&o.Store.S3), nearbyStoreWarnings(o.Store.Dir))
 			}
 		}
 	case kindEncoder: // it has none of the listeners that an origin's warnings are about

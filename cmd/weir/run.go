@@ -220,7 +220,12 @@ Examples:
 // Run implements the command.
 func (c *originCmd) Run(ctx context.Context, e env) error {
 	load := func() (*config.Origin, config.Problems, error) { return config.LoadOrigin(c.Config, c.all()...) }
-	return runNode(ctx, e, load, (*config.Origin).Warnings, node.NewOrigin)
+	return runNode(ctx, e, load, (*config.Origin).Warnings, func(o node.Options[config.Origin]) (*node.Node, error) {
+		nearby, others := nearbyStoreWarnings(o.Config.Store.Dir), o.Warnings // before the origin writes to the directory
+		warn(o.Log, nearby, nil)
+		o.Warnings = func() []string { return append(others(), nearby...) }
+		return node.NewOrigin(o)
+	})
 }
 
 func (c *originCmd) all() flags {
