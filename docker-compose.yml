@@ -31,7 +31,6 @@ x-edge: &edge
   <<: *node
   command: [edge, --config, /etc/weir/edge.yaml]
   depends_on: [origin1, origin2]
-  volumes: ["./deploy/compose/edge.yaml:/etc/weir/edge.yaml:ro"]
   secrets: [pull.key, cluster.key, token-public.pem, admin.token]
 
 services:
@@ -56,22 +55,25 @@ services:
     hostname: encoder
     command: [encode, --config, /etc/weir/encoder.yaml]
     depends_on: [origin1, origin2]
-    volumes: ["./deploy/compose/encoder.yaml:/etc/weir/encoder.yaml:ro"]
+    volumes: ["./deploy/compose/encoder.yaml:/etc/weir/encoder.yaml:ro", "encoder:/var/lib/weir"]
     secrets: [encoder.key, admin.token]
 
   edge1:
     <<: *edge
     hostname: edge1
+    volumes: ["./deploy/compose/edge.yaml:/etc/weir/edge.yaml:ro", "edge1:/var/lib/weir"]
     ports: ["127.0.0.1:${EDGE1_PORT:-8090}:8090", "127.0.0.1:${ADMIN_PORT:-9190}:9190"] # the second: the operator's page
 
   edge2:
     <<: *edge
     hostname: edge2
+    volumes: ["./deploy/compose/edge.yaml:/etc/weir/edge.yaml:ro", "edge2:/var/lib/weir"]
     ports: ["127.0.0.1:${EDGE2_PORT:-8190}:8090"]
 
   edge3:
     <<: *edge
     hostname: edge3
+    volumes: ["./deploy/compose/edge.yaml:/etc/weir/edge.yaml:ro", "edge3:/var/lib/weir"]
     ports: ["127.0.0.1:${EDGE3_PORT:-8290}:8090"]
 
   prometheus:
@@ -105,6 +107,10 @@ services:
 volumes:
   origin: # what origin1 has published: docker compose down -v forgets it
   origin2:
+  encoder: # channels that were added by command
+  edge1: # revocations and the viewers' days
+  edge2:
+  edge3:
   prometheus:
   grafana:
 

@@ -140,7 +140,11 @@ func TestAnOperatorRevokes(t *testing.T) {
 	}
 	says := func(want string, args ...string) {
 		t.Helper()
-		if code, out, errs := weir(t, "", append(args, keyed...)...); code != 0 || errs != "" || !strings.Contains(out, want) {
+		warning := ""
+		if args[1] == "revoke" { // this edge has no directory
+			warning = "warning: " + api.ErrNoDirectory.Error() + "\n"
+		}
+		if code, out, errs := weir(t, "", append(args, keyed...)...); code != 0 || errs != warning || !strings.Contains(out, want) {
 			t.Errorf("%q: %d\n%s%s", args, code, out, errs)
 		}
 	}

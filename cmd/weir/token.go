@@ -122,26 +122,25 @@ func (c *shown) token(e env) (raw, path string, err error) {
 }
 
 // revocations is the part of --help that says which revocations count.
-const revocations = `Revocations count if the config has a tokens.revoked_file. Otherwise only the running edges know them:
-see weir token revoked.`
+const revocations = `Revocations count if the config names the file or directory that has them. Otherwise only the running edges
+know them: see weir token revoked.`
 
-// revoked returns token.ErrRevoked if the edge's tokens.revoked_file says so. Where it cannot know, it says so on e.
+// revoked returns token.ErrRevoked if the edge's files say so. Where it cannot know, it says so on e.
 func (c *shown) revoked(e env, claims *token.Claims) error {
-	why := "there is no config with a tokens.revoked_file"
+	why := "there is no config"
 	if c.Config != "" {
 		cfg, _, err := config.LoadEdge(c.Config)
 		if err != nil {
 			return usageError{err}
 		}
-		if file := cfg.Tokens.RevokedFile; file != "" {
-			switch is, err := keys.Revoked(file, claims, time.Now()); {
-			case err != nil:
-				why = err.Error()
-			case is:
-				return token.ErrRevoked
-			default:
-				return nil
-			}
+		files := keys.RevocationsOptions{File: func() string { return cfg.Tokens.RevokedFile }, Defaults: cfg.RevokedFiles}
+		switch is, err := keys.Revoked(files, claims, time.Now()); {
+		case err != nil:
+			why = err.Error()
+		case is:
+			return token.ErrRevoked
+		default:
+			return nil
 		}
 	}
 	fmt.Fprintf(e.err, "revocations were not checked: %s. weir token revoked lists them\n", why)

@@ -7,6 +7,7 @@ cache: {memory: 256MiB}
 cluster:
   join: [edge1:7946, edge2:7946, edge3:7946]
   secret_file: /run/secrets/cluster.key
+  state_dir: /var/lib/weir
 tokens:
   keys: [{id: compose, alg: ES256, file: /run/secrets/token-public.pem}]
 admin:

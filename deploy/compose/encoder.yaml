@@ -6,5 +6,6 @@ channels:
 encoder:
   origins: [http://origin1:8081, http://origin2:8081]
   key_file: /run/secrets/encoder.key
+  channels_file: /var/lib/weir/channels.json
 admin: {listen: ":9180", token_file: /run/secrets/admin.token, hosts: [encoder]}
 log: {format: json}

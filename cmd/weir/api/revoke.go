@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 )
@@ -19,7 +20,7 @@ type RevocationRequest struct {
 	Subject string    `json:"subject,omitempty"` // by sub
 	Issuer  string    `json:"issuer,omitempty"`  // by iss
 	Before  time.Time `json:"before,omitzero"`   // those signed before; zero: until now
-	For     *Seconds  `json:"for,omitempty"`     // how long it is kept: longer than such tokens live; not given: 30 days
+	For     *Seconds  `json:"for,omitempty"`     // how long it is kept: longer than such tokens live; not given: ten years
 	Lift    bool      `json:"lift,omitempty"`    // undo the revocation
 	Wait    *Seconds  `json:"wait,omitempty"`    // for the members; not given: 5 s, at most a minute
 }
@@ -29,12 +30,16 @@ type Revocation struct {
 	By      string        `json:"by"` // token, session, subject or issuer
 	Value   string        `json:"value"`
 	Before  time.Time     `json:"before,omitzero"` // of tokens that were signed before; zero: it was lifted
-	Until   time.Time     `json:"until"`           // when it is deleted
+	Until   time.Time     `json:"until"`           // when it ends
 	Made    time.Time     `json:"made"`
 	Members []PurgeMember `json:"members,omitempty"` // only in the response to the request that makes it
 	Done    bool          `json:"done,omitempty"`    // all members that are alive have applied it
-	Unsaved string        `json:"unsaved,omitempty"` // why it could not be saved to tokens.revoked_file, if no other edge has it
+	Unsaved string        `json:"unsaved,omitempty"` // why it could not be saved to tokens.revoked_file, if no other edge saves it
+	Warning string        `json:"warning,omitempty"` // the text of ErrNoDirectory, if that holds
 }
+
+// ErrNoDirectory says that a revocation is in force, but only in memory.
+var ErrNoDirectory = errors.New("no edge has a directory for revocations, so a restart of all edges forgets this one: set cluster.state_dir or tokens.revoked_file")
 
 // Revocations are those that an edge knows, the latest MaxRevocations first.
 type Revocations struct {

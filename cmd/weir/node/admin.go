@@ -73,6 +73,9 @@ func (e *edgeNode) status() admin.Status {
 		s.Members = e.cluster.Alive()
 		s.Advertised = advertisedBy(e.cluster)
 	}
+	if len(e.live.get().Cluster.Join) > 0 && e.verifier.On() && e.revoker.Starting() {
+		s.Reasons = append(s.Reasons, "starting: asking the other edges for revocations")
+	}
 	c := e.reporter.Snapshot()
 	s.Warnings = c.Wrong()
 	return e.Node.status(e.viewers.status(s))

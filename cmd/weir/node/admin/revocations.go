@@ -11,13 +11,10 @@ import (
 	"weir/token"
 )
 
-// defaultRevoked is how long a revocation is kept unless the request says so.
-const defaultRevoked = 30 * 24 * time.Hour
-
 // A RevocationService revokes tokens on all edges.
 type RevocationService interface {
 	// Revoke waits for the other edges until ctx is done. It returns what is in force now, which edges
-	// have applied it, and why it could not be saved where no other edge has it.
+	// have applied it, and why it is not saved, unless another edge saves it.
 	Revoke(ctx context.Context, x token.Revocation) (now token.Revocation, acks []cluster.Ack, unsaved, err error)
 	All() []token.Revocation
 }
@@ -79,7 +76,9 @@ func (a revocationAPI) revoke(r *http.Request) (int, any, error) {
 		out.Members = append(out.Members, api.PurgeMember{Name: ack.Member, Applied: ack.Done})
 		out.Done = out.Done && ack.Done
 	}
-	if unsaved != nil {
+	if errors.Is(unsaved, api.ErrNoDirectory) {
+		out.Warning = unsaved.Error()
+	} else if unsaved != nil {
 		out.Unsaved = unsaved.Error()
 	}
 	return appliedStatus(out.Done), out, nil
@@ -103,7 +102,7 @@ func revocationFor(r *api.RevocationRequest, now time.Time) (x token.Revocation,
 	if x.By == "" {
 		return x, api.BadRequest("give one of token, session, subject and issuer")
 	}
-	life := defaultRevoked
+	life := token.LongestRevocation // nothing limits how long an issuer lets tokens live
 	if r.For != nil {
 		life = r.For.Duration()
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/disk"
 	"weir/internal/upstream"
 	"weir/internal/web"
 	"weir/token"
@@ -247,7 +248,7 @@ func (s *keySets) write(file string, text []byte) error {
 		return errDisk
 	}
 	done := make(chan error, 1)
-	go func() { done <- replaceFile(file, text, 0o644); <-s.writing }()
+	go func() { done <- disk.Replace(disk.OS(), file, text); <-s.writing }()
 	select {
 	case err := <-done:
 		return err

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -18,11 +17,16 @@ import (
 
 // A revocationFile keeps revocations over restarts. It begins with a JSON list of all of them; later
 // ones are appended as lists on lines of their own, so that one more costs the same among ten and
-// among a hundred thousand. Now and then it is rewritten as one list.
+// among a hundred thousand. Now and then it is rewritten as one list. Processes may share it, as
+// the old and the new edge do during an upgrade.
 type revocationFile struct {
+	fs disk.FS
+
 	mu    sync.Mutex // held while it is written
 	name  string     // of the file that has all that was given to write; "": none has
 	lines int        // behind the first list
+
+	seen fs.FileInfo // the file as this process last read or wrote it; nil: there was none
 
 	tried  time.Time     // when that list was last written, or could not be
 	took   time.Duration // to write it
@@ -47,11 +51,12 @@ func (f *revocationFile) keep(name string, added []token.Revocation, all func() 
 func (f *revocationFile) write(name string, all []token.Revocation) error {
 	before, _ := os.Stat(f.name)
 	began := time.Now()
-	f.failed = replaceFile(name, revocationList(all), 0o600)
+	f.failed = disk.ReplaceShared(f.fs, name, revocationList(all))
 	f.tried = time.Now()
 	f.took = f.tried.Sub(began)
 	if f.failed == nil {
 		f.name, f.lines = name, 0
+		f.changed(name)
 		return nil
 	}
 	// A disk that has no room for all of them again may have it for one more.
@@ -76,7 +81,18 @@ func (f *revocationFile) append(added []token.Revocation) error {
 	}
 	f.name = name
 	f.lines++
+	f.changed(name)
 	return nil
+}
+
+// changed reports whether the file differs from what the last call saw.
+func (f *revocationFile) changed(name string) bool {
+	before := f.seen
+	f.seen, _ = os.Stat(name)
+	if before == nil || f.seen == nil {
+		return before != f.seen
+	}
+	return !os.SameFile(before, f.seen) || before.Size() != f.seen.Size() || !before.ModTime().Equal(f.seen.ModTime())
 }
 
 // fragmented reports whether the file had better be rewritten as one list.
@@ -120,21 +136,4 @@ func readRevocations(name string) (all []token.Revocation, err error) {
 		all = append(all, more...)
 	}
 	return all, nil
-}
-
-// replaceFile replaces a file's content. A crash, also of the power, leaves the old one or the new
-// one.
-func replaceFile(name string, text []byte, mode os.FileMode) error {
-	f, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(name+".new", name); err != nil {
-		return err
-	}
-	return disk.OS().SyncDir(filepath.Dir(name))
 }

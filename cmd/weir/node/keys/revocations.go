@@ -1,15 +1,20 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weir/edge/cluster"
+	"weir/internal/disk"
 	"weir/token"
 )
 
@@ -27,8 +32,33 @@ const (
 
 // RevocationsOptions configures revocations.
 type RevocationsOptions struct {
-	File func() string // in force, at each use; "": they are learned from other edges only
-	Log  *slog.Logger  // nil: discard
+	File func() string // tokens.revoked_file as it is in force; "": none
+	// Defaults are files in the edge's directories. The first is used while File names none. A start reads all
+	// that exist, so that a directory that is added to the config hides nothing. May be nil.
+	Defaults func() []string
+	Log      *slog.Logger // nil: discard
+}
+
+func (o *RevocationsOptions) defaults() []string {
+	if o.Defaults == nil {
+		return nil
+	}
+	return o.Defaults()
+}
+
+// file returns the file to write; "": revocations are learned from other edges only.
+func (o *RevocationsOptions) file() string { return cmp.Or(o.File(), cmp.Or(o.defaults()...)) }
+
+// sources returns the files that a start reads.
+func (o *RevocationsOptions) sources() []string {
+	all := slices.DeleteFunc(slices.Clone(o.defaults()), func(file string) bool {
+		_, err := os.Stat(file) // an edge serves also when its directories fail
+		return err != nil
+	})
+	if file := o.File(); file != "" {
+		all = append(all, file)
+	}
+	return all
 }
 
 // Revocations are the revoked tokens that this edge knows, kept in a file over restarts.
@@ -36,7 +66,7 @@ type Revocations struct {
 	Set token.Revocations // in force
 
 	log   *slog.Logger
-	file  func() string
+	o     RevocationsOptions
 	disk  revocationFile
 	added chan struct{} // holds one while waiting requests were not checked since the latest revocation
 	lost  atomic.Int64  // how often records of the cluster were lost
@@ -47,33 +77,45 @@ type Revocations struct {
 	saved   string             // the file that was configured when save was last called
 }
 
-// NewRevocations reads what an earlier run left in the file.
+// NewRevocations reads what an earlier run left in the files.
 func NewRevocations(o RevocationsOptions) (*Revocations, error) {
-	r := &Revocations{log: o.Log, file: o.File, added: make(chan struct{}, 1), saved: o.File()}
+	r := &Revocations{log: o.Log, o: o, disk: revocationFile{fs: disk.Private()}, added: make(chan struct{}, 1), saved: o.file()}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
-	if r.saved == "" {
-		return r, nil
-	}
-	all, err := readRevocations(r.saved)
-	if err == nil {
-		_, err = r.addAll(all)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("tokens.revoked_file: %s: %w: without it revoked tokens would be valid again; delete it to learn them from the other edges", r.saved, err)
+	for _, file := range o.sources() {
+		if _, err := r.load(file); err != nil {
+			return nil, fmt.Errorf("tokens.revoked_file: %s: %w: without it revoked tokens would be valid again; delete it to learn them from the other edges", file, err)
+		}
 	}
 	return r, nil
 }
+
+// load puts the revocations of a file in force, and returns how many it has.
+func (r *Revocations) load(file string) (int, error) {
+	all, err := readRevocations(file)
+	if err == nil {
+		_, err = r.addAll(all)
+	}
+	return len(all), err
+}
+
+// kept returns what is saved and given to other edges. That includes revocations that have ended by this
+// edge's clock, which may be wrong.
+func (r *Revocations) kept() []token.Revocation { return r.Set.All(time.Time{}) }
 
 // Run writes what is new to the file until ctx is done.
 func (r *Revocations) Run(ctx context.Context) error {
 	defer r.close()
 	t := time.NewTicker(saveInterval)
 	defer t.Stop()
-	for {
+	for dropped := int64(0); ; {
 		select {
 		case <-t.C:
+			if n := r.Set.Dropped(); n > dropped {
+				dropped = n
+				r.log.Warn("the oldest revocations were dropped to make room, and their tokens are valid until they expire: give weir token revoke a --for that matches your tokens")
+			}
 			r.sync()
 		case <-ctx.Done():
 			return nil
@@ -117,14 +159,14 @@ func (r *Revocations) addAll(all []token.Revocation) (added int, err error) {
 
 // add puts one in force, and reports whether it was not known.
 func (r *Revocations) add(x token.Revocation) bool {
-	added, err := r.Set.Add(x, time.Now())
+	added, err := r.Set.Keep(x, time.Now())
 	if err != nil {
 		r.log.Error("a revocation is not in force on this edge", "scope", x.By, "error", err)
 	}
 	if !added {
 		return false
 	}
-	if r.file() != "" {
+	if r.o.file() != "" {
 		r.mu.Lock()
 		r.unsaved = append(r.unsaved, x)
 		r.mu.Unlock()
@@ -161,8 +203,15 @@ func (r *Revocations) LostRecords() { r.lost.Add(1) }
 func (r *Revocations) save() error {
 	r.disk.mu.Lock()
 	defer r.disk.mu.Unlock()
+	file := r.o.file()
+	if file != "" && r.disk.changed(file) { // by another process, whose revocations a rewrite would erase
+		if n, err := r.load(file); err != nil || n < len(r.kept()) {
+			r.disk.name = ""
+			r.retry()
+		}
+	}
 	r.mu.Lock()
-	file, unsaved := r.file(), r.unsaved
+	unsaved := r.unsaved
 	rewrite := r.rewrite || file != r.saved // a reload named another one
 	r.unsaved, r.rewrite, r.saved = nil, false, file
 	r.mu.Unlock()
@@ -173,7 +222,10 @@ func (r *Revocations) save() error {
 	if len(unsaved) == 0 && !rewrite {
 		return nil
 	}
-	err := r.disk.keep(file, unsaved, func() []token.Revocation { return r.Set.All(time.Now()) })
+	if r.disk.name != file && r.o.File() == "" {
+		_ = disk.OS().MkdirAll(filepath.Dir(file)) // the write reports a failure
+	}
+	err := r.disk.keep(file, unsaved, r.kept)
 	if err != nil {
 		r.retry()
 	}
@@ -190,7 +242,7 @@ func (r *Revocations) retry() {
 // sync saves what other edges revoked, and compacts the file now and then.
 func (r *Revocations) sync() {
 	if err := r.save(); err != nil {
-		r.log.Error("revocations cannot be saved: after a restart this edge has to learn them from others", "file", r.file(), "error", err)
+		r.log.Error("revocations cannot be saved: after a restart this edge has to learn them from others", "file", r.o.file(), "error", err)
 	}
 	r.disk.mu.Lock()
 	defer r.disk.mu.Unlock()
@@ -201,7 +253,7 @@ func (r *Revocations) sync() {
 
 // compact writes the file as one list. The caller holds r.disk.mu.
 func (r *Revocations) compact() {
-	if err := r.disk.write(r.disk.name, r.Set.All(time.Now())); err != nil && r.disk.name == "" {
+	if err := r.disk.write(r.disk.name, r.kept()); err != nil && r.disk.name == "" {
 		r.retry() // by save, which logs the error
 	}
 }

@@ -7,9 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
+	"weir/internal/disk"
+	"weir/internal/synctest"
 	"weir/token"
 )
 
@@ -134,19 +137,71 @@ func TestRevocationsAreAppendedWhenCompactionFails(t *testing.T) {
 			t.Errorf("number %d: %v, %d are kept", i, err, kept(t, file))
 		}
 		if i == 0 {
-			if err := os.Mkdir(file+".new", 0o700); err != nil { // nothing can be written there
-				t.Fatal(err)
-			}
+			r.disk.fs = noNewFiles{disk.Private()}
 		}
 		r.disk.tried = time.Time{} // a while later
 		r.sync()
 	}
-	if err := os.Remove(file + ".new"); err != nil {
-		t.Fatal(err)
+	if r.disk.lines != 4 {
+		t.Errorf("%d lines were appended, want 4", r.disk.lines)
 	}
+	r.disk.fs = disk.Private()
 	r.close()
 	if text, err := os.ReadFile(file); err != nil || bytes.IndexByte(text, '\n') >= 0 || kept(t, file) != 5 {
 		t.Errorf("after a stop it is no plain list of all: %v, %.100s", err, text)
+	}
+}
+
+type noNewFiles struct{ disk.FS }
+
+func (noNewFiles) Create(string) (disk.File, error) { return nil, syscall.ENOSPC }
+
+// An edge starts once with a clock that is years ahead, and rewrites its file. When the clock is right again the
+// customer is still cut off, here and on an edge that has pulled from this one meanwhile.
+func TestAFastClockErasesNoRevocation(t *testing.T) {
+	file, other := filepath.Join(t.TempDir(), "revoked.json"), filepath.Join(t.TempDir(), "revoked.json")
+	synctest.Test(t, func(t *testing.T) { // the clock of each bubble starts at the same time
+		r := openRevocations(t, file)
+		r.add(revocation("ann"))
+		r.close()
+	})
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(20 * 365 * 24 * time.Hour)
+		r, puller := openRevocations(t, file), NewRevoker(RevokerOptions{Revocations: openRevocations(t, other)})
+		r.add(revocation("bob"))
+		r.close()
+		if saves, err := puller.pullFrom(t.Context(), namedRevoker{NewRevoker(RevokerOptions{Revocations: r})}); !saves || err != nil {
+			t.Error(saves, err)
+		}
+		puller.close()
+	})
+	synctest.Test(t, func(t *testing.T) {
+		for _, file := range []string{file, other} {
+			if !openRevocations(t, file).Set.Reaches(&token.Claims{Subject: "ann"}, time.Now()) {
+				t.Errorf("ann plays again by %s", file)
+			}
+		}
+	})
+}
+
+type namedRevoker struct{ *Revoker }
+
+func (namedRevoker) Name() string { return "other" }
+
+// During an upgrade in place two processes have one file. Neither erases what the other has revoked.
+func TestProcessesShareARevocationFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "revoked.json")
+	a, b := openRevocations(t, file), openRevocations(t, file)
+	for i, r := range []*Revocations{a, b, a, b, b, a} {
+		r.add(revocation(fmt.Sprint("gone", i)))
+		if r.close(); kept(t, file) != i+1 {
+			t.Fatalf("%d of %d are kept", kept(t, file), i+1)
+		}
+	}
+	b.sync()
+	a.sync()
+	if b.disk.changed(file) || len(a.kept()) != 6 || len(b.kept()) != 6 {
+		t.Errorf("they still write, or know only %d and %d", len(a.kept()), len(b.kept()))
 	}
 }
 

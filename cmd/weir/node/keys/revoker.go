@@ -5,11 +5,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/cmd/weir/api"
@@ -26,7 +28,16 @@ const (
 	maxRevocationsText = 64 << 20        // bytes of all of them in JSON
 	pullInterval       = time.Second     // between looks for edges that joined
 	pullTimeout        = 5 * time.Second // for one edge
+	saveTimeout        = 2 * time.Second // for the disk, before a revocation is reported as not saved
+
+	// An edge that starts waits for the others' revocations for startWait at most, and meanwhile looks for
+	// edges every startInterval.
+	startWait     = 3 * time.Second
+	startInterval = 100 * time.Millisecond
 )
+
+// savesField is in the response to a pull if the edge keeps revocations in a file.
+const savesField = "Weir-Saves"
 
 // Ledger distributes records to all edges of a cluster.
 type Ledger interface {
@@ -52,31 +63,57 @@ type RevokerOptions struct {
 type Revoker struct {
 	*Revocations
 	ledger Ledger
-	edge   string
 	log    *slog.Logger
 
 	issuing sync.Mutex // one revocation after the other: the second applies after the first
+
+	began  time.Time
+	pulled atomic.Pointer[map[string]bool] // the edges that have answered a pull since they joined: whether each has a file
 }
 
 func NewRevoker(o RevokerOptions) *Revoker {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Revoker{Revocations: o.Revocations, ledger: o.Ledger, edge: o.Edge, log: o.Log}
+	r := &Revoker{Revocations: o.Revocations, ledger: o.Ledger, log: o.Log, began: time.Now()}
+	r.pulled.Store(new(map[string]bool))
+	return r
 }
 
 // Revoke revokes tokens on all edges, and waits for them until ctx is done. It returns what is in
-// force now, which edges have applied it, and why it could not be saved where no other edge has it.
+// force now, which edges have applied it, and why it is not saved, unless another edge saves it.
+// That is [api.ErrNoDirectory] if this edge has no file.
 func (r *Revoker) Revoke(ctx context.Context, x token.Revocation) (_ token.Revocation, acks []cluster.Ack, unsaved, err error) {
 	x, record, err := r.issue(x)
 	if err != nil {
 		return x, nil, nil, err
 	}
 	acks = r.ledger.Await(ctx, record)
-	if !slices.ContainsFunc(acks, func(a cluster.Ack) bool { return a.Done && a.Member != r.edge }) {
-		unsaved = r.save()
+	unsaved = r.saveNow() // also in a cluster: all edges may lose power at once
+	if saves := *r.pulled.Load(); slices.ContainsFunc(acks, func(a cluster.Ack) bool { return saves[a.Member] }) {
+		unsaved = nil
 	}
 	return x, acks, unsaved, nil
+}
+
+// saveNow is save for an operator who waits.
+func (r *Revoker) saveNow() error {
+	if r.o.file() == "" {
+		return api.ErrNoDirectory
+	}
+	done := make(chan error, 1)
+	go func() { done <- r.save() }()
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(saveTimeout):
+		return errors.New("the disk does not respond")
+	}
+}
+
+// Starting reports whether an edge that has just started still waits for the revocations of the others.
+func (r *Revoker) Starting() bool {
+	return len(*r.pulled.Load()) == 0 && time.Since(r.began) < startWait
 }
 
 // issue gives x its place after all that is known, and distributes it.
@@ -106,76 +143,83 @@ func (r *Revoker) All() []token.Revocation { return r.Set.All(time.Now()) }
 // Pull asks each edge that joins for all revocations it knows, until ctx is done. Asking one alone
 // would not do: it may have been started a moment ago itself.
 func (r *Revoker) Pull(ctx context.Context, m Members) error {
-	t := time.NewTicker(pullInterval)
-	defer t.Stop()
-	pulled, lost := map[string]bool{}, r.lost.Load() // edges whose revocations were pulled since they joined
+	lost := r.lost.Load()
 	for {
+		before, pulled := *r.pulled.Load(), map[string]bool{}
 		if now := r.lost.Load(); now != lost {
-			pulled, lost = map[string]bool{}, now
+			before, lost = nil, now
 		}
 		for _, member := range m.Members() {
 			peer := m.Named(member.Name)
 			if peer == nil { // this edge, or one that cannot be reached now
-				delete(pulled, member.Name)
 				continue
 			}
-			if pulled[member.Name] {
-				continue
-			}
-			err := r.pullFrom(ctx, peer)
-			if err != nil {
+			if saves, ok := before[member.Name]; ok {
+				pulled[member.Name] = saves
+			} else if saves, err := r.pullFrom(ctx, peer); err == nil {
+				pulled[member.Name] = saves
+			} else {
 				r.log.Debug("an edge did not tell its revocations", "peer", member.Name, "error", err)
 			}
-			pulled[member.Name] = err == nil
+		}
+		r.pulled.Store(&pulled)
+		pause := pullInterval
+		if r.Starting() {
+			pause = startInterval
 		}
 		select {
-		case <-t.C:
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return nil
 		}
 	}
 }
 
-// pullFrom learns what another edge knows.
-func (r *Revoker) pullFrom(ctx context.Context, peer cluster.Peer) error {
+// pullFrom learns what another edge knows, and whether it has a file.
+func (r *Revoker) pullFrom(ctx context.Context, peer cluster.Peer) (saves bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
 	resp, err := peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: RevocationsPath, Query: digest(r.list())})
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer resp.Close()
+	saves = resp.Header.Has(savesField)
 	switch {
 	case resp.Status == http.StatusNoContent, resp.Status == http.StatusNotFound: // it knows the same, or is of an older version
-		return nil
+		return saves, nil
 	case resp.Status != http.StatusOK || resp.Body == nil:
-		return fmt.Errorf("answered %d", resp.Status)
+		return false, fmt.Errorf("answered %d", resp.Status)
 	}
 	text, err := web.ReadAll(ctx, resp.Body, maxRevocationsText)
 	if err != nil {
-		return err
+		return false, err
 	}
 	var all []token.Revocation
 	if err := json.Unmarshal(text, &all); err != nil {
-		return err
+		return false, err
 	}
 	added, err := r.addAll(all)
 	if added > 0 {
 		r.log.Debug("learned revocations from another edge", "peer", peer.Name())
 	}
-	return err
+	return saves, err
 }
 
 // Serve answers another edge that pulls. It sends a digest of what it knows.
 func (r *Revoker) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	text := r.list()
-	if req.Query == digest(text) {
-		return web.NewResponse(http.StatusNoContent, nil), nil
+	var fields []string
+	if r.o.file() != "" {
+		fields = []string{savesField, "?1"}
 	}
-	return web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "no-store"), nil
+	if req.Query == digest(text) {
+		return web.NewResponse(http.StatusNoContent, nil, fields...), nil
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(text), append(fields, "Content-Type", "application/json", "Cache-Control", "no-store")...), nil
 }
 
-func (r *Revoker) list() []byte { return revocationList(r.All()) }
+func (r *Revoker) list() []byte { return revocationList(r.kept()) }
 
 func digest(text []byte) string {
 	sum := sha256.Sum256(text)

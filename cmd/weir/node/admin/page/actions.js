@@ -54,7 +54,7 @@ export const actions = {
     },
   }),
   revoke: () => ({
-    title: 'Revoke tokens', verb: 'Revoke', text: 'For 30 days all edges refuse these tokens, if they were signed until now.',
+    title: 'Revoke tokens', verb: 'Revoke', text: 'All edges refuse these tokens, if they were signed until now.',
     fields: [
       choice('Whose', 'by', { subject: 'Of a customer (sub)', session: 'Of a session (sid)', token: 'One token, by its id (jti)', issuer: 'Of an issuer (iss)' }),
       field('Value', { name: 'value', required: 'required' }),
