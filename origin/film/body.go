@@ -13,14 +13,11 @@ import (
 	"weir/internal/blob"
 	"weir/internal/web"
 	"weir/origin/film/internal/manifest"
+	"weir/origin/internal/response"
 )
 
-const (
-	maxStreams = 256 // responses that keep a block and a connection to the store while they wait for their clients
-
-	// All other responses keep only the piece that they are sending. Its size grows with what the client has taken.
-	minPiece, maxPiece = 4 << 10, 32 << 10
-)
+// maxStreams responses keep a block and a connection to the store while they wait for their clients.
+const maxStreams = 512
 
 // streams bounds the memory and the connections of responses, so that a slow client holds nothing that others need.
 // A response that gets no stream is not refused: it copies its pieces out of a cache of blocks, whose loads never wait
@@ -73,6 +70,9 @@ func (b *body) Section(off, n int64) web.Body {
 	return &body{l: b.l, id: b.id, path: b.path, size: b.size, off: b.off + off, n: n}
 }
 
+// MayPause implements [response.Pausable]: paused players make way before the streams run out.
+func (b *body) MayPause() bool { return len(b.l.streams.open) < maxStreams*3/4 }
+
 // begin reads the first block, unless that is done. Until then an error can still become the status of the response.
 func (b *body) begin(ctx context.Context) error {
 	if b.life != nil || b.n == 0 {
@@ -102,7 +102,7 @@ func (b *body) fill() error {
 	}
 	rest := block[pos%manifest.BlockBytes:]
 	if b.ready = rest[:min(int64(len(rest)), b.n-b.sent)]; !b.stream {
-		b.buf = append(b.buf[:0], b.ready[:min(int64(len(b.ready)), minPiece+b.sent, maxPiece)]...)
+		b.buf = append(b.buf[:0], b.ready[:min(int64(len(b.ready)), response.PieceSize(b.sent))]...)
 		b.ready = b.buf
 	}
 	return nil

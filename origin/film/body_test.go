@@ -86,10 +86,14 @@ func heapBytes() int64 {
 // However many clients stall, another viewer gets the film at once, and so do they when they go on.
 func TestStalledReadersHoldNothingThatOthersNeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const stalled = 8 * maxStreams
+		const stalled = 4 * maxStreams
 		store, folder := &connectedStore{Store: blob.NewMemory()}, folderOf(1, 2, 2*block+16)
 		s := newSite(t, Options{Store: store})
 		path, resume, before := s.add("film", folder).Path(), make(chan struct{}), heapBytes()
+		mayPause := s.get(path + "v/0.ts").MayPause
+		if !mayPause() {
+			t.Error("a player may not pause at an idle origin")
+		}
 		var clients sync.WaitGroup
 		for range stalled {
 			clients.Go(func() {
@@ -106,8 +110,12 @@ func TestStalledReadersHoldNothingThatOthersNeed(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		if open, held := store.open.Load(), heapBytes()-before; open != maxStreams || held > maxStreams*block+stalled*3*minPiece {
+		if open, held := store.open.Load(), heapBytes()-before; open != maxStreams || held > maxStreams*block+stalled*12<<10 {
 			t.Errorf("stalled clients hold %d connections and %d MiB", open, held>>20)
+		}
+
+		if mayPause() {
+			t.Error("paused players keep all streams")
 		}
 
 		started, gets, want := time.Now(), store.gets.Load(), string(folder["v/1.ts"].Data)

@@ -18,7 +18,7 @@ const (
 	maxReads    = 1024 // that are under way or wait for their turn
 )
 
-// ErrBusy is the error where too many read from disk, or hold what was read.
+// ErrBusy is the error where too many read from disk.
 var ErrBusy = response.Errorf(http.StatusServiceUnavailable, "busy", "too many viewers of what is on disk for the memory there is (store.memory)")
 
 // A Source has media on disk: a [Recorder], or the log files of a finished programme.
@@ -27,8 +27,8 @@ type Source interface {
 }
 
 // A Reader reads segments back from disk. Concurrent requests for one share a single read (singleflight), and
-// it is cached as far as there is room. What viewers hold of them, who may be slow, has a share of the origin's
-// memory, so that live has the rest.
+// it is cached as far as there is room. All that is read has a share of the origin's memory, so that live has
+// the rest. Viewers, who may be slow, hold at most half of that share.
 type Reader struct {
 	slab  *spool.Slab // of these alone
 	m     *Metrics
@@ -67,8 +67,8 @@ func NewReader(slab *spool.Slab, memory int64, m *Metrics) *Reader {
 // InUse returns the bytes of memory that segments take.
 func (c *Reader) InUse() int64 { return c.slab.InUse() }
 
-// Get returns the media at ref with a reference for the caller. It waits for the disk.
-func (c *Reader) Get(ctx context.Context, from Source, ref seglog.Ref) (*spool.Buffer, error) {
+// get returns the media at ref with a reference for the caller. It waits for the disk.
+func (c *Reader) get(ctx context.Context, from Source, ref seglog.Ref) (*spool.Buffer, error) {
 	key := readKey{from, ref}
 	for {
 		c.mu.Lock()
@@ -97,6 +97,17 @@ func (c *Reader) Get(ctx context.Context, from Source, ref seglog.Ref) (*spool.B
 		}
 		// It was evicted in between: once more.
 	}
+}
+
+// cached is get for media that are in memory. It returns nil for others.
+func (c *Reader) cached(key readKey) *spool.Buffer {
+	c.touch(key)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slices.Contains(c.used, key) && c.all[key].buf.TryRef() {
+		return c.all[key].buf
+	}
+	return nil
 }
 
 func (c *Reader) read(key readKey, r *read) {

@@ -13,8 +13,15 @@ func Media(req *web.Request, body web.Body, base *web.Header, left time.Duration
 	resp := &web.Response{Status: http.StatusOK, Base: base, Body: body}
 	// "the response SHOULD contain an Expires header": HLSbis 6.2.2, for what will go.
 	resp.Header = web.NewHeader("Cache-Control", maxAge(left)+", immutable", "Expires", web.FormatHTTPDate(time.Now().Add(left)))
-	return web.Select(req, resp)
+	resp = web.Select(req, resp)
+	if p, ok := body.(Pausable); ok {
+		resp.MayPause = p.MayPause
+	}
+	return resp
 }
+
+// A Pausable is the body of a recording, in which a player may pause. See [web.Response.MayPause].
+type Pausable interface{ MayPause() bool }
 
 // MediaHeader returns the header that all responses with a media file share.
 func MediaHeader(contentType, name string) *web.Header {
