@@ -39,6 +39,10 @@ const (
 // from before a short jump back would leave a gap as long as the jump.
 const longestStep = time.Second
 
+// longestHole is how long an undamaged file may have neither video nor audio. A film holds the last frame meanwhile, so one
+// wrong timestamp would cost hours of encoding.
+const longestHole = time.Hour
+
 // Probe reads a whole source without decoding it. It refuses one that is no film, or is cut short.
 func Probe(ctx context.Context, src Source, o Options) (*File, error) {
 	f := &File{name: src.name()}
@@ -130,6 +134,7 @@ func (f *File) readPackets(ctx context.Context, program string, src *Source, o *
 func (f *File) scan(r io.Reader, o *Options) error {
 	var shift, last time.Duration // what takes the jumps out of lead's times, and its latest decode time
 	var reported int64
+	var reached *time.Duration // the latest decode time of video and audio
 	lines := bufio.NewScanner(r)
 	for lines.Scan() {
 		p, ok := parsePacket(lines.Text())
@@ -150,6 +155,15 @@ func (f *File) scan(r io.Reader, o *Options) error {
 			}
 			p.pts, p.dts = p.pts+shift, p.dts+shift
 			last = p.dts
+		}
+		if p.timed && !f.isBroadcast() && (s == f.lead || s.isSound()) {
+			if reached == nil {
+				reached = new(p.dts)
+			}
+			if hole := p.dts - *reached; hole > longestHole {
+				f.damage = cmp.Or(f.damage, "at "+clock(*reached)+", where it has neither video nor audio for "+clock(hole))
+			}
+			*reached = max(*reached, p.dts)
 		}
 		s.timing.add(s, &p)
 		if p.pos-reported > f.size/100 {
