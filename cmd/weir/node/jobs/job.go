@@ -252,23 +252,7 @@ func writeJSON(fsys disk.FS, name string, v any) error {
 	if err != nil {
 		return err
 	}
-	temp := name + ".new"
-	_ = fsys.Remove(temp) // left by a failure; if it stays, Create says so
-	f, err := fsys.Create(temp)
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(text); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = fsys.Rename(temp, name)
-	}
-	if err != nil {
-		_ = fsys.Remove(temp)
-		return err
-	}
-	return fsys.SyncDir(filepath.Dir(name))
+	return disk.Replace(fsys, name, text)
 }
 
 func readJSON(name string, v any) error {

@@ -24,6 +24,7 @@ import (
 
 	"weir/cmd/weir/api"
 	"weir/cmd/weir/relay"
+	"weir/internal/backoff"
 	"weir/internal/disk"
 	"weir/internal/encoder/transcode"
 	"weir/internal/web"
@@ -87,7 +88,7 @@ func (c *capitals) EncodePiece(ctx context.Context, p *transcode.Plan, n int, sr
 	if err = errors.Join(err, c.fault, os.Mkdir(dir, 0o700)); err != nil {
 		return err
 	}
-	if pause(ctx, pieceTime); ctx.Err() != nil {
+	if !backoff.Sleep(ctx, pieceTime) {
 		return ctx.Err()
 	}
 	if err = o.Room(1); string(letter) == "!" {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/api"
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -86,7 +87,7 @@ func (q *Queue) Watch(ctx context.Context, dir string, settle time.Duration) err
 		} else if was := q.unwatched.Swap(new(err.Error())); was == nil || *was != err.Error() {
 			q.o.Log.Warn("the folder of vod.watch cannot be watched", "dir", dir, "error", err)
 		}
-		pause(ctx, max(min(settle/2, 5*time.Second), min(10*time.Since(began), time.Minute))) // a large folder is read less often
+		backoff.Sleep(ctx, max(min(settle/2, 5*time.Second), min(10*time.Since(began), time.Minute))) // a large folder is read less often
 	}
 	return nil
 }
@@ -243,7 +244,7 @@ func (w *watcher) submit(ctx context.Context, s *sighting, asked api.JobRequest,
 	_, _, err := w.q.submit(ctx, asked, r)
 	switch {
 	case err == nil:
-		s.notBefore = time.Now().Add(firstRetry << s.tries)
+		s.notBefore = time.Now().Add(backoff.Doubled(s.tries, firstRetry, time.Hour))
 		s.tries++
 	case web.StatusOf(err) == http.StatusTooManyRequests:
 		return nil

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/relay"
+	"weir/internal/backoff"
 	"weir/internal/encoder/transcode"
 )
 
@@ -72,7 +73,7 @@ func (w *Worker) serve(ctx context.Context, origin *url.URL, slots chan struct{}
 			running.Go(func() {
 				if err := w.work(ctx, origin, o); err != nil {
 					log.Warn("piece of a film cannot be encoded", "film", o.Film, "piece", o.Piece, "error", err)
-					pause(ctx, askAgain) // lest a broken machine take all pieces
+					backoff.Sleep(ctx, askAgain) // lest a broken machine take all pieces
 				}
 				<-slots
 			})
@@ -97,15 +98,8 @@ func (w *Worker) serve(ctx context.Context, origin *url.URL, slots chan struct{}
 			log.Info("encoding no films for the origin", "error", err, "retry_in", wait)
 		}
 		if last = status; o == nil {
-			pause(ctx, wait)
+			backoff.Sleep(ctx, wait)
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }
 
@@ -158,7 +152,7 @@ func (w *Worker) work(stopping context.Context, origin *url.URL, o *offer) error
 // keepLease reports the progress until ctx is done or the lease is lost, and returns which.
 func (w *Worker) keepLease(ctx context.Context, lease *url.URL, progress *atomic.Uint64) error {
 	for renewed := time.Now(); ; {
-		if pause(ctx, reportEvery); ctx.Err() != nil {
+		if !backoff.Sleep(ctx, reportEvery) {
 			return context.Cause(ctx)
 		}
 		_, err := w.post(ctx, lease, report{Progress: math.Float64frombits(progress.Load())})
