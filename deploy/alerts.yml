@@ -211,6 +211,22 @@ groups:
           summary: "{{ $labels.instance }} cannot use its bucket"
           action: "Live channels go on. Films and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
 
+      - alert: WeirStoreNotAdopted
+        expr: weir_records_adopted == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "the store of {{ $labels.instance }}, or that of its peer, is foreign or restored"
+          action: "Live channels go on, but changes to films and channels are refused or not copied. /-/ready says what weir found: correct store.dir, or run weir store adopt."
+
+      - alert: WeirStoreConflicts
+        expr: weir_records_conflicts > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} keeps {{ $value }} change(s) that lost a conflict"
+          action: "weir store conflicts lists them. Settle each by weir store restore or weir store discard."
+
       - alert: WeirStoreLoses
         expr: increase(weir_store_lost_total[5m]) > 0
         labels: {severity: ticket}

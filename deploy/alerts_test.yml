@@ -355,6 +355,31 @@ tests:
               summary: "origin cannot use its bucket"
               action: "Live channels go on. Films and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
 
+  # A foreign store is adopted after five minutes, and its conflicts are settled ten minutes later.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_records_adopted{instance="origin"}', values: "0x4 1x15"}
+      - {series: 'weir_records_conflicts{instance="origin"}', values: "0x4 2x9 0x5"}
+    alert_rule_test:
+      - alertname: WeirStoreNotAdopted
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: origin}
+            exp_annotations:
+              summary: "the store of origin, or that of its peer, is foreign or restored"
+              action: "Live channels go on, but changes to films and channels are refused or not copied. /-/ready says what weir found: correct store.dir, or run weir store adopt."
+      - alertname: WeirStoreNotAdopted
+        eval_time: 6m
+      - alertname: WeirStoreConflicts
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: origin}
+            exp_annotations:
+              summary: "origin keeps 2 change(s) that lost a conflict"
+              action: "weir store conflicts lists them. Settle each by weir store restore or weir store discard."
+      - alertname: WeirStoreConflicts
+        eval_time: 16m
+
   # The disk of an origin: slow, then full, then well again.
   - interval: 15s
     input_series:
