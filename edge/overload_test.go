@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/edge/internal/access"
+	"weir/edge/internal/live"
 	"weir/edge/internal/overload"
 	"weir/internal/limit"
 	"weir/internal/synctest"
@@ -317,11 +318,18 @@ func TestMinRateOfSegments(t *testing.T) {
 // A player may pause within a segment of a film or of catch-up while the edge has room, and within no live one.
 func TestOnlyRecordingsMayBePaused(t *testing.T) {
 	var g gauge
-	e := newEdge(t, Options{Usage: g.usage}, &fake{answer: media})
+	const span = "/live/news/@1-2/hi/index.m3u8"
+	s := newStudio()
+	s.put(span, "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\n../../hi/seg0.m4s\n#EXT-X-ENDLIST\n", "Cache-Control", "max-age=60")
+	for _, path := range []string{"/live/news/hi/seg0.m4s", "/live/news/hi/seg1.m4s", "/vod/f/1.m4s"} {
+		s.put(path, "media", "Cache-Control", "max-age=60")
+	}
+	e := awareEdge(t, live.PlaylistsOptions{NoPrefetch: true}, Options{Usage: g.usage}, s)
+	get(t, e, span)
 	want(t, "a live segment may be paused", get(t, e, "/live/news/hi/seg1.m4s").MayPause != nil, false)
 	passing := newEdge(t, Options{}, &fake{answer: answering(200, "media", "Cache-Control", "no-store")})
 	want(t, "what passes through may be paused", get(t, passing, "/vod/f/1.m4s").MayPause != nil, false)
-	film, past := get(t, e, "/vod/f/1.m4s", "Range", "bytes=1-").MayPause, get(t, e, "/live/news/@1-2/hi/seg1.m4s").MayPause
+	film, past := get(t, e, "/vod/f/1.m4s", "Range", "bytes=1-").MayPause, get(t, e, "/live/news/hi/seg0.m4s").MayPause
 	want(t, "recordings may be paused", film() && past(), true)
 	g.set(e, 75)
 	want(t, "they may under load", film() || past(), false)
