@@ -59,6 +59,9 @@ tls:
   # and frees that library's idle buffers. false: it uses the library's public
   # interface alone, for more processor time and memory: docs/serving.md. (live)
   shortcuts: true
+  # false: only HTTP/1.1 is offered, for example while a fault in HTTP/2 is not
+  # fixed. Browsers then need several connections each.                  (live)
+  http2: true
   # HTTP/3 too, on the UDP port of tls.listen, which firewalls must let in.
   # Browsers learn of it by Alt-Svc. For phones on lossy networks; it costs
   # several times the processor time: see docs/https.md. Not with share_port.
@@ -520,7 +523,8 @@ limits:
   # Between two requests on one connection. Above a player's reload interval, or
   # it connects anew each time.
   idle_timeout: 1m15s
-  # A client that takes nothing for so long is cut.
+  # A client that takes nothing for so long is cut. In a film or catch-up it may
+  # pause for 30 minutes more while this node has room: docs/serving.md.
   write_stall: 15s
   # So are clients that take less than this many bytes a second on average.
   min_send_rate: 8KiB

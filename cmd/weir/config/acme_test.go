@@ -53,7 +53,7 @@ func TestACMEWarnings(t *testing.T) {
 	const cluster = "cluster: {secret_file: cluster.key, state_dir: state}\n"
 	f(acmeWith("names: [a.example]")+cluster, "")
 	f(acmeWith("names: [a.example]")+"cluster: {secret_file: cluster.key}", "tls.acme.dir: is not given")
-	f(acmeWith("names: [a.example]")+cluster+"steering: {public: 'https://A.example:8443'}", "")
+	f(acmeWith("names: [a.example]")+cluster+"steering: {public: 'https://A.example:8443'}", "drop the port 8443")
 	f(acmeWith("names: [a.example]")+cluster+"steering: {public: 'https://A.Example.'}", "")
 	f(acmeWith("dir: d, names: [a.example]")+"share_port: true", "join the processes in a cluster")
 	f(acmeWith("names: [a.example]")+cluster+"share_port: true\nname: a", "")

@@ -85,7 +85,7 @@ func DefaultEdge() *Edge {
 }
 
 func defaultTLS() TLS {
-	return TLS{MinVersion: "1.2", Streams: 128, Shortcuts: true, ACME: ACME{CA: letsEncrypt}}
+	return TLS{MinVersion: "1.2", Streams: 128, Shortcuts: true, HTTP2: true, ACME: ACME{CA: letsEncrypt}}
 }
 
 func defaultLimits() Limits {

@@ -78,6 +78,9 @@ func (c *Edge) checkSteering(s *source) {
 	case !c.Playlists.Read:
 		s.badf("steering.public", "contradicts playlists.read false: players hear of it by the playlists")
 	}
+	if u, err := url.Parse(st.Public); err == nil && u.Port() != "" && u.Port() != map[string]string{"http": "80", "https": "443"}[u.Scheme] {
+		s.warnf("steering.public", "Android apps with Media3 1.11 drop the port %s when they are sent to another edge, and can only play from the first: serve viewers on port 443, or 80 without TLS", u.Port())
+	}
 }
 
 // maxAdminOrigins limits admin.origins: each is asked whenever the operator's page renews its channels.

@@ -25,7 +25,9 @@ func TestSteeringIsChecked(t *testing.T) {
 	}
 	const cluster = "cluster: {bind: 127.0.0.1:7946, peers: 127.0.0.1:8091, join: [127.0.0.1:7946]}\n"
 	f(cluster + "steering: {public: https://e1.example, ttl: 30s}\n")
-	f(cluster + "steering: {public: 'http://[::1]:8090'}\n")
+	f(cluster + "steering: {public: 'http://[::1]'}\n")
+	f(cluster+"steering: {public: 'https://e1.example:8443'}\n", "steering.public", "Media3", "port 8443")
+	f(cluster+"steering: {public: 'http://[::1]:443'}\n", "steering.public", "Media3", "port 443")
 	f(cluster+"steering: {public: e1.example}\n", "edge.yaml:3: steering.public: \"e1.example\" is not allowed", "https://edge1.example")
 	f(cluster+"steering: {public: https://E1.example:443/}\n", "steering.public", "without a path", "did you mean https://e1.example?")
 	f(cluster+"steering: {public: 'https://*.example'}\n", "steering.public", "is not allowed")

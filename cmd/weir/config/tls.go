@@ -20,6 +20,7 @@ type TLS struct {
 	ClientCAFile string    `yaml:"client_ca_file" kind:"file" live:"true"`
 	Streams      int       `yaml:"streams" min:"16" max:"10000" live:"true"`
 	Shortcuts    bool      `yaml:"shortcuts" live:"true"`
+	HTTP2        bool      `yaml:"http2" live:"true"`
 	HTTP3        bool      `yaml:"http3"`
 	HTTP3Port    int       `yaml:"http3_port" min:"0" max:"65535"`
 

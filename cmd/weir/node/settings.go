@@ -17,7 +17,7 @@ import (
 func adminAccessOf(c *config.Admin) admin.Access { return admin.Access{Token: c.Token, Hosts: c.Hosts} }
 
 func edgeLimits(c *config.Edge) serverLimits {
-	l := serverLimits{Limits: c.Limits, requests: c.Log.Requests, streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts}
+	l := serverLimits{Limits: c.Limits, requests: c.Log.Requests, streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
 	if c.Query == config.QueryAll {
 		l.body = c.Proxy.MaxBody
 	}
@@ -25,7 +25,7 @@ func edgeLimits(c *config.Edge) serverLimits {
 }
 
 func originLimits(c *config.Origin) serverLimits {
-	return serverLimits{Limits: c.Limits, requests: c.Log.Requests, streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts}
+	return serverLimits{Limits: c.Limits, requests: c.Log.Requests, streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
 }
 
 func verifierSettingsOf(c *config.Edge) keys.VerifierSettings {

@@ -20,6 +20,7 @@ type serverLimits struct {
 	requests  bool        // log.requests
 	streams   int         // tls.streams
 	shortcuts bool        // tls.shortcuts
+	http2     bool        // tls.http2
 	body      config.Size // of a request; 0: the default of wire
 }
 
@@ -51,7 +52,7 @@ func listenPlain(life *lifecycle, ln *listen.Listener, o wire.FastOptions, limit
 func listenTLS(life *lifecycle, ln *listen.Listener, o wire.FastOptions, limits serverLimits, certs *listen.Certificates, altSvc string) (*limitedListener, error) {
 	return listenWith(life, ln, o.Name, limits, func(limits serverLimits) (listen.Server, error) {
 		return wire.NewTLS(wire.TLSOptions{FastOptions: limits.apply(o), Config: certs.Config, HandshakeTimeout: limits.HeaderTimeout,
-			Streams: limits.streams, NoShortcuts: !limits.shortcuts, AltSvc: altSvc})
+			Streams: limits.streams, NoHTTP2: !limits.http2, NoShortcuts: !limits.shortcuts, AltSvc: altSvc})
 	})
 }
 
