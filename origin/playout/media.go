@@ -48,35 +48,43 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 	if !ok {
 		return unknown()
 	}
-	select {
-	case c.reading <- struct{}{}:
-		defer func() { <-c.reading }()
-	case <-ctx.Done():
-		return kind, nil, context.Cause(ctx)
-	}
-	p, err := c.shelf.get(ctx, s.of)
-	if err != nil {
-		resp, err := c.unreadable(err)
-		return kind, resp, err
-	}
-	t, extension := p.trackFor(r)
-	var data []byte
-	switch first := c.pace.from(s.start); {
-	case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.parts[s.index].init.path != "":
-		data, err = c.reader.get(ctx, t.parts[s.index].init, maxInit)
-		if extension = ".mp4"; p.moves(s.index) {
-			t.parts[s.index].moveInit(data)
+	// read makes the file. It has no content type if the name is not that of the segment.
+	read := func(ctx context.Context) (data []byte, contentType string, _ error) {
+		select {
+		case c.reading <- struct{}{}:
+			defer func() { <-c.reading }()
+		case <-ctx.Done():
+			return nil, "", context.Cause(ctx)
 		}
-	case name != segmentName(id, n, extension):
-		return unknown()
-	case r.Kind == kindSubtitles:
-		data, err = c.reader.subtitles(ctx, p, t, &s.airing, int(n-first))
-	case t != nil:
-		data, err = c.reader.segment(ctx, p, t, &s.airing, int(n-first))
+		p, err := c.shelf.get(ctx, s.of)
+		if err != nil {
+			return nil, "", err
+		}
+		t, extension := p.trackFor(r)
+		switch first := c.pace.from(s.start); {
+		case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.parts[s.index].init.path != "":
+			data, err = c.reader.get(ctx, t.parts[s.index].init, maxInit)
+			if extension = ".mp4"; p.moves(s.index) {
+				t.parts[s.index].moveInit(data)
+			}
+		case name != segmentName(id, n, extension):
+			return nil, "", nil
+		case r.Kind == kindSubtitles:
+			data, err = c.reader.subtitles(ctx, p, t, &s.airing, int(n-first))
+		case t != nil:
+			data, err = c.reader.segment(ctx, p, t, &s.airing, int(n-first))
+		}
+		return data, response.ContentType(extension, r.Kind == kindVariant && p.Form.Video != ""), err
 	}
-	if err != nil {
+	data, contentType, err := read(ctx)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return kind, nil, context.Cause(ctx)
+	case err != nil:
 		resp, err := c.unreadable(err)
 		return kind, resp, err
+	case contentType == "":
+		return unknown()
 	}
 	if len(data) == 0 {
 		return kind, response.NotFound("gap", "there are no media for this segment: "+response.Quote(name), response.Soon), nil
@@ -85,8 +93,11 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 	if !isInit {
 		left -= last - n
 	}
-	header := response.MediaHeader(response.ContentType(extension, r.Kind == kindVariant && p.Form.Video != ""), name)
-	return kind, response.Media(req, web.Bytes(data), header, c.pace.at(left).duration()), nil
+	body := c.sending.body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
+		data, _, err := read(ctx)
+		return data, err
+	})
+	return kind, response.Media(req, body, response.MediaHeader(contentType, name), c.pace.at(left).duration()), nil
 }
 
 // unreadable returns the answer to a request for which a programme could not be read.

@@ -138,6 +138,7 @@ type parts struct {
 	source    web.Handler
 	metrics   *metrics
 	reading   chan struct{}
+	sending   sending
 	dismissed chan struct{} // closed when no request may wait any more
 	heard     atomic.Pointer[hearing]
 }
