@@ -363,8 +363,10 @@ cluster:
   # then let it be the first on all; then take the old one away.
   #secret_file: cluster.key
   # A directory for what is to outlive a restart: the addresses of the other
-  # edges, so that this one finds them though all of join are gone. Without it:
-  # only join is looked for.
+  # edges, so that this one finds them though all of join are gone; and, also on an
+  # edge without a cluster, revocations and the viewers' days. Without it only join is
+  # looked for, and the other two go to viewers.dir, else to edge/ in systemd's
+  # StateDirectory, else to cache.disk.dir, else only to memory.
   #state_dir: /var/lib/weir
   # Edges of one zone share objects with each other; edges of different zones do
   # not, unless there is a shield. A zone is what fast, free network joins: a
@@ -406,7 +408,7 @@ steering:
 viewers:
   # A directory for this edge alone, where it keeps the peak, the hours watched and
   # the bytes sent of each channel and day over a restart. Without the key: viewers/
-  # in cluster.state_dir, and without that only in memory.
+  # in cluster.state_dir, or in the directory that stands in for it.
   #dir: /var/lib/weir/viewers
 
 # Who may play. Without keys everybody, and the log says so at start. (all live)
@@ -454,8 +456,8 @@ tokens:
   #   refuse-newest  whoever began last
   streams: end-oldest
   # Where tokens that were revoked are written down (weir token revoke): lists in
-  # JSON, a line each, of which a stop leaves one. Without it an edge hears of them
-  # from the others when it starts, and one that is alone forgets them.
+  # JSON, a line each, of which a stop leaves one. Without the key: revoked.json in
+  # cluster.state_dir, or in the directory that stands in for it.
   #revoked_file: /var/lib/weir/revoked.json
   # Where viewers are, for tokens that are good in some countries alone (country): a
   # database in MaxMind's format, as GeoLite2-Country or DB-IP's lite one. A new one

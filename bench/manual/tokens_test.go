@@ -6,7 +6,7 @@ import (
 )
 
 // weir token explain tells what the config refuses. As the page says, it knows of a revocation only by
-// tokens.revoked_file, and not of an origin that refuses the edge. The page's other blocks run in bench/e2e.
+// the edge's files, and not of an origin that refuses the edge. The page's other blocks run in bench/e2e.
 func TestTokensAreExplained(t *testing.T) {
 	On(t, "docs/tokens.md", func(m *Machine) {
 		m.Write("pull.keys", "edges 0123456789abcdef\n")
@@ -35,6 +35,6 @@ func TestTokensAreExplained(t *testing.T) {
 		m.Contains(out, "token_revoked")
 		m.Write("edge.yaml", config)
 		m.Run(explain)
-		m.Contains(m.Page.Prose, "It sees revocations only in `tokens.revoked_file`")
+		m.Contains(m.Page.Prose, "It sees revocations only in the edge's files")
 	})
 }

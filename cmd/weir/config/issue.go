@@ -46,7 +46,7 @@ const (
 	defaultIssueRate = 1000
 )
 
-// maxIssueTTL is how long revocations are kept by default.
+// maxIssueTTL is how long revocations are kept at least by default, also in a full set.
 const maxIssueTTL = 720 * time.Hour
 
 // String names the client without the secret, so that no log prints it.

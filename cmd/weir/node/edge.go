@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -186,7 +185,8 @@ func (e *edgeNode) openCache(cfg *config.Edge) (err error) {
 
 // openTokens opens what checks viewers' tokens, and what signs them.
 func (e *edgeNode) openTokens(cfg *config.Edge) (err error) {
-	e.revocations, err = keys.NewRevocations(keys.RevocationsOptions{File: func() string { return e.live.get().Tokens.RevokedFile }, Log: e.log})
+	e.revocations, err = keys.NewRevocations(keys.RevocationsOptions{File: func() string { return e.live.get().Tokens.RevokedFile },
+		Defaults: func() []string { return e.live.get().RevokedFiles() }, Log: e.log})
 	if err != nil {
 		return err
 	}
@@ -333,7 +333,7 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 		ledger = e.cluster
 	}
 	e.purger = purge.NewPurger(purge.PurgerOptions{Applier: e.purges, Ledger: ledger, Place: e.edge.Place})
-	e.revoker = keys.NewRevoker(keys.RevokerOptions{Revocations: e.revocations, Ledger: ledger, Edge: e.name, Log: e.log})
+	e.revoker = keys.NewRevoker(keys.RevokerOptions{Revocations: e.revocations, Ledger: ledger, Log: e.log})
 	if e.cluster != nil {
 		e.life.background("revocations of others", func(ctx context.Context) error { return e.revoker.Pull(ctx, e.cluster) })
 	}
@@ -347,11 +347,7 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 // openCensus opens what counts the viewers of all edges. It stops after the viewers' listeners, so that its last
 // count has all, and before the cluster, so that it can tell the others.
 func (e *edgeNode) openCensus(cfg *config.Edge) error {
-	dir := cfg.Viewers.Dir
-	if dir == "" && cfg.Cluster.StateDir != "" {
-		dir = filepath.Join(cfg.Cluster.StateDir, "viewers")
-	}
-	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: dir, Log: e.log, Registerer: e.o.Registry})
+	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: cfg.ViewersDir(), Log: e.log, Registerer: e.o.Registry})
 	e.life.background("census", e.census.Run)
 	return nil
 }

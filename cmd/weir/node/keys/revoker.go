@@ -55,7 +55,6 @@ type Members interface {
 type RevokerOptions struct {
 	Revocations *Revocations
 	Ledger      Ledger
-	Edge        string // this edge's name
 	Log         *slog.Logger
 }
 
