@@ -75,6 +75,14 @@ type Store interface {
 	Changed(kind string) <-chan struct{}
 }
 
+// An Owned is a [Store] that knows whose it is. [DB] describes the methods.
+type Owned interface {
+	Store
+	Admit(ctx context.Context, kind string, merge func(yield bool) error) error
+	Adopt(ctx context.Context, merge func(yield bool) error) (adopted bool, err error)
+	MayWrite() error
+}
+
 // All yields the records of a kind that have a value, the one that was changed last at the end.
 func All(ctx context.Context, s Store, kind string) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {

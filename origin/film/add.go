@@ -11,12 +11,16 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"weir/internal/blob"
 	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/manifest"
 	"weir/origin/internal/response"
 )
+
+// anyGeneration stands for the generation that a name has when a film is published.
+const anyGeneration = -1
 
 // maxSpellings is how many versions the same files can have. They need another while the first is being erased.
 const maxSpellings = 8
@@ -29,6 +33,12 @@ const maxSpellings = 8
 //
 // Errors are those of [Library.CheckName], [ErrBadFolder] (422), 507 for a full disk and 503 for a store that fails.
 func (l *Library) Add(ctx context.Context, name string, folder fs.FS, progress func(done, total int64)) (Info, error) {
+	return l.AddOver(ctx, name, anyGeneration, folder, progress)
+}
+
+// AddOver is [Library.Add] for a name that must still have a [Library.Generation], unless it has this very film. Else
+// the error is [ErrChanged] (409).
+func (l *Library) AddOver(ctx context.Context, name string, generation int64, folder fs.FS, progress func(done, total int64)) (Info, error) {
 	if err := l.CheckName(name); err != nil {
 		return Info{}, err
 	}
@@ -55,7 +65,7 @@ func (l *Library) Add(ctx context.Context, name string, folder fs.FS, progress f
 		sum := sha256.Sum256(slices.Concat(checked.Digest, u.manifest, []byte{spelling}))
 		u.id = versionID{name, hex.EncodeToString(sum[:versionDigits/2])}
 		err = l.main.claims.toWrite(ctx, u.id, func() (err error) {
-			added, err = l.store(ctx, u, infoOf(u.id, checked))
+			added, err = l.store(ctx, u, infoOf(u.id, checked), generation)
 			return err
 		})
 		if !errors.Is(err, errClaimed) {
@@ -64,6 +74,7 @@ func (l *Library) Add(ctx context.Context, name string, folder fs.FS, progress f
 	}
 	if err != nil {
 		l.abandon(ctx, u, err)
+		l.wakeCopying() // the record may be written
 		return Info{}, addError(ctx, name, err)
 	}
 	l.opts.Log.Info("film published", "film", name, "version", added.Version, "duration", added.Duration, "bytes", added.Bytes, "files", len(u.files))
@@ -76,39 +87,57 @@ func infoOf(id versionID, f *intake.Folder) Info {
 		Poster: f.Has(intake.Poster), Thumbnails: f.Has(intake.Thumbnails), Chapters: f.Has(intake.Chapters)}
 }
 
-// store writes the files, and then the record. A film that is published just so keeps its record.
-func (l *Library) store(ctx context.Context, u *upload, info Info) (*record, error) {
-	if err := l.Refresh(ctx); err != nil {
+// store writes the files, then the record, and then the index. A film that is published just so keeps its record.
+func (l *Library) store(ctx context.Context, u *upload, info Info, generation int64) (*record, error) {
+	check := func() (same *record, _ error) {
+		if err := l.Refresh(ctx); err != nil {
+			return nil, err
+		}
+		if err := l.CheckName(info.Name); err != nil {
+			return nil, refusal{err}
+		}
+		_, r := l.listing.get(info.Name)
+		if r.names(u.id) && r.Title == info.Title && r.Description == info.Description && slices.Equal(r.Tags, info.Tags) {
+			return r, nil
+		}
+		if generation != anyGeneration && generation != l.Generation(info.Name) {
+			return nil, refusal{changed(info.Name)}
+		}
+		return nil, nil
+	}
+	if _, err := check(); err != nil {
 		return nil, err
 	}
 	if err := l.main.write(ctx, u); err != nil {
 		return nil, err
 	}
-	if err := l.Refresh(ctx); err != nil { // the record has to come after those that were written meanwhile
-		return nil, err
+	r, err := check()
+	if err == nil && r == nil {
+		info.Made = time.Now().UTC().Truncate(time.Second)
+		if r, err = l.write(ctx, record{Info: info}, generation); err != nil {
+			err = refusal{err}
+		}
 	}
-	if err := l.CheckName(info.Name); err != nil {
-		return nil, nameError{err}
+	switch {
+	case err != nil:
+		return nil, err
+	case !r.names(u.id): // a later change has come already
+		return &record{Info: info}, nil
 	}
 	l.mu.Lock()
 	delete(l.damaged, info.Name)
 	l.mu.Unlock()
-	if r := l.main.index.get(info.Name); r.names(u.id) && r == l.view.Load().records[info.Name] &&
-		r.Title == info.Title && r.Description == info.Description && slices.Equal(r.Tags, info.Tags) {
-		return r, l.commit(ctx, r) // the store may have lost what this origin remembers
-	}
-	r := l.next(record{Info: info})
-	return r, l.commit(ctx, r)
+	return r, l.note(ctx, r) // also if it is unchanged: the store may have lost what this origin remembers
 }
 
-// A nameError says that a name was taken while the files were stored.
-type nameError struct{ error }
+// A refusal is an error that has its status and names the film.
+type refusal struct{ error }
 
 // abandon erases what an upload has stored if that cannot go on: the disk needs the room, or the files have changed.
 // What stays is erased by the sweep.
 func (l *Library) abandon(ctx context.Context, u *upload, why error) {
-	_, changed := errors.AsType[sourceError](why)
-	if ctx.Err() != nil || !u.fresh || !changed && !errors.Is(why, blob.ErrNoSpace) {
+	_, altered := errors.AsType[sourceError](why)
+	if ctx.Err() != nil || !u.fresh || !altered && !errors.Is(why, blob.ErrNoSpace) {
 		return
 	}
 	if err := l.erase(ctx, l.main, u.id); err != nil && !errors.Is(err, errClaimed) {
@@ -120,11 +149,11 @@ func addError(ctx context.Context, name string, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("film %s: %w", name, context.Cause(ctx))
 	}
-	if e, ok := errors.AsType[nameError](err); ok {
+	if e, ok := errors.AsType[refusal](err); ok {
 		return e.error
 	}
 	if _, ok := errors.AsType[sourceError](err); !ok {
-		return storeError(name, "store its files", err)
+		return storeError("film "+name+": store its files", err)
 	}
 	if errors.Is(err, manifest.ErrDamaged) {
 		err = fmt.Errorf("store its files: a file has changed since the check: %w", err)

@@ -95,6 +95,12 @@ func (c *claims) isHeld(id versionID) bool {
 	return c.held[id] > 0
 }
 
+func (c *claims) isWritten(id versionID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.writing[id] > 0
+}
+
 // takeUsed returns the versions that this origin has used since the last call.
 func (c *claims) takeUsed() map[versionID]bool {
 	c.mu.Lock()

@@ -6,196 +6,204 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
+	"net/url"
 	"slices"
 	"time"
 
+	"weir/internal/backoff"
+	"weir/internal/blob"
+	"weir/internal/records"
 	"weir/origin/film/internal/manifest"
 )
 
 const (
 	copyAgainAfter = time.Second // a failure; it doubles up to maxCopyPause
 	maxCopyPause   = time.Minute
+	// maxFailures end a round. The next one starts with the films that have failed least often.
+	maxFailures = 64
 )
 
-// copyFilms copies the films of the former store and of the peer into the store, whenever there are any.
-func (l *Library) copyFilms(ctx context.Context) {
-	for pause := copyAgainAfter; ctx.Err() == nil; {
-		l.progress.move()
-		formerErr, peerErr := l.moveFormer(ctx), l.copyPeer(ctx)
+// wakeCopying says that there may be something to copy or to move.
+func (l *Library) wakeCopying() {
+	signal(l.copy)
+	signal(l.move)
+}
+
+// repeat calls a task at each signal, and after a pause while it fails.
+func (l *Library) repeat(ctx context.Context, wake chan struct{}, subject, failure string, task func(context.Context) error) {
+	for pause := time.Duration(0); ctx.Err() == nil; {
+		err := task(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		l.progress.endRound(peerErr)
-		err := formerErr
-		if err == nil && peerErr != nil {
-			err = fmt.Errorf("from the other origin: %w", peerErr)
-		}
-		l.report("copy", "films cannot be copied into this origin's store, retrying", err)
+		l.report(subject, failure, err)
 		if err != nil {
-			sleep(ctx, copyAgainAfter, nil) // failing viewers signal at each request
-			sleep(ctx, pause-copyAgainAfter, l.copy)
-			pause = min(2*pause, maxCopyPause)
+			pause = backoff.Next(pause, copyAgainAfter, maxCopyPause)
+			backoff.Sleep(ctx, copyAgainAfter) // failing viewers signal at each request
+			backoff.SleepOrWake(ctx, pause-copyAgainAfter, wake)
 			continue
 		}
-		pause = copyAgainAfter
+		pause = 0
 		select {
-		case <-l.copy:
+		case <-wake:
 		case <-ctx.Done():
 		}
 	}
 }
 
+// copyLacking brings the store up to the records, but for the films that are still to be moved.
+func (l *Library) copyLacking(ctx context.Context) error {
+	l.progress.move()
+	err := l.copyAll(ctx, toCopy, l.progress.move, l.progress.copied)
+	l.progress.endRound(err)
+	return err
+}
+
 // moveFormer copies the former store's films, and then deletes its index. The sweep erases their files.
 func (l *Library) moveFormer(ctx context.Context) error {
-	if l.former == nil || len(l.former.index.all()) == 0 {
-		return nil
+	if err := l.copyAll(ctx, toMove, func() {}, func() {}); err != nil {
+		return err
 	}
-	if err := l.Refresh(ctx); err != nil { // formerRecords depends on what the bucket has
-		return fmt.Errorf("from store.dir: %w", err)
-	}
-	records := l.formerRecords()
-	l.logContested(records)
-	signal(l.copy) // for copyUrgent: the pause after a failure may have taken the last signal
-	if err := l.copyAll(ctx, l.former.store, records); err != nil {
-		return fmt.Errorf("from store.dir: %w", err)
+	_, _, tasks := l.listing.totals()
+	if l.former.index.isEmpty() || !l.former.takenIn.Load() || !l.main.takenIn.Load() || l.mayWrite() != nil || tasks[toMove]+tasks[toCopy]+tasks[toRemove] > 0 {
+		return nil // a film there may stand in for one that is lacking
 	}
 	if err := l.former.index.clear(ctx); err != nil {
-		return fmt.Errorf("from store.dir: %w", err)
+		return err
 	}
 	l.opts.Log.Info("all films have moved from store.dir into the bucket: their files on disk go when their viewers have finished")
 	return nil
 }
 
-// logContested warns of the former store's films that replace another film, or are replaced or removed, as they move.
-func (l *Library) logContested(records map[string]*record) {
-	var names []string
-	for name, r := range records {
-		if other := l.main.index.get(name); !r.Removed && other != nil && !other.names(r.id()) && (!other.Removed || other.beats(r)) {
-			names = append(names, name)
-		}
-	}
-	if len(names) > 0 {
-		l.faults.Any("contested").Warn(l.opts.Log, "store.dir and the bucket disagree about films: the later change wins, and the other film is erased after its duration and an hour", "film", some(names))
-	}
-}
-
-func (l *Library) copyPeer(ctx context.Context) error {
-	records, _ := l.peer.records()
-	if len(records) == 0 {
+// copyAll stores the versions for which a task is pending, the smallest first. A film that fails does not keep the
+// others waiting.
+func (l *Library) copyAll(ctx context.Context, t task, stored, copied func()) (failed error) {
+	if _, _, tasks := l.listing.totals(); tasks[t]+tasks[toRemove] == 0 {
 		return nil
 	}
-	err := l.copyAll(ctx, &l.peer, records)
-	l.peer.drop(func(r *record) bool { return !l.isNews(r) })
-	return err
-}
-
-// copyUrgent interrupts the move of the former store for what only the peer has, since readiness waits for that.
-func (l *Library) copyUrgent(ctx context.Context) {
-	select {
-	case <-l.copy:
-	default:
-		return
-	}
-	offered, _ := l.peer.records()
-	urgent := maps.Clone(offered)
-	if maps.DeleteFunc(urgent, func(_ string, r *record) bool { return !l.lacks(r) }); len(urgent) == 0 {
-		return
-	}
-	err := l.copyAll(ctx, &l.peer, urgent)
-	if l.progress.endRound(err); err != nil {
-		signal(l.copy) // again after the next film
-	}
-	l.progress.move()
-}
-
-// lacks reports whether a record is newer than those of the store and of the former store.
-func (l *Library) lacks(r *record) bool {
-	return l.isNews(r) && (l.former == nil || r.beats(l.former.index.get(r.Name)))
-}
-
-func (l *Library) isNews(r *record) bool { return r.beats(l.main.index.get(r.Name)) }
-
-// copyAll takes over the records that are newer than the store's, each after its files, the smallest film first. A film
-// that fails does not keep the others waiting.
-func (l *Library) copyAll(ctx context.Context, from source, records map[string]*record) (failed error) {
-	if err := l.Refresh(ctx); err != nil { // with a shared bucket there is nothing to copy
+	if err := l.Refresh(ctx); err != nil || l.mayWrite() != nil { // with a shared bucket there is nothing to copy
 		return err
 	}
-	news := slices.SortedFunc(maps.Values(records), func(a, b *record) int { return cmp.Compare(a.Bytes, b.Bytes) })
-	if removals := slices.DeleteFunc(slices.Clone(news), func(r *record) bool { return !r.Removed || !l.isNews(r) }); len(removals) > 0 {
-		if err := l.commit(ctx, removals...); err != nil {
-			return err
-		}
+	if t == toCopy {
+		failed = l.noteRemovals(ctx, l.listing.waitingFor(toRemove)...)
 	}
-	fromPeer := from == source(&l.peer)
-	for _, r := range news {
-		if !fromPeer {
-			l.copyUrgent(ctx)
+	v, all := &l.listing, l.listing.waitingFor(t)
+	v.mu.RLock()
+	slices.SortFunc(all, func(a, b *record) int {
+		return cmp.Or(cmp.Compare(v.failures[a.id()].times, v.failures[b.id()].times), cmp.Compare(a.Bytes, b.Bytes))
+	})
+	v.mu.RUnlock()
+	var lost []string
+	failures := 0
+	for _, r := range all {
+		if _, now := v.get(r.Name); now != r || l.main.claims.isWritten(r.id()) {
+			continue // it has been replaced meanwhile, or Add is about to note it
 		}
-		if offered, _ := l.peer.records(); !l.isNews(r) || fromPeer && offered[r.Name] != r {
-			continue // it has been replaced meanwhile
-		}
-		u, err := uploadOf(ctx, from, r.id())
+		err := l.copyFilm(ctx, r, stored)
 		if err == nil {
-			l.heardFrom(from, nil)
-			u.stored = func(int64) { l.progress.move() }
-			err = l.copyFilm(ctx, u, r)
-		}
-		if err == nil {
-			if fromPeer {
-				l.progress.copied()
-			}
+			copied()
 			continue
 		}
-		failed = fmt.Errorf("film %s: %w", r.Name, err)
-		if !l.heardFrom(from, err) || l.Refresh(ctx) != nil {
+		isLost := errors.Is(err, blob.ErrNotFound)
+		v.mu.Lock()
+		v.failures[r.id()] = failure{v.failures[r.id()].times + 1, isLost}
+		v.mu.Unlock()
+		if l.show(r.Name); isLost {
+			lost, err = append(lost, r.Name), l.copyOlder(ctx, r, stored)
+		}
+		if err != nil {
+			failed = fmt.Errorf("film %s: %w", r.Name, err)
+		}
+		_, away := errors.AsType[peerAway](err)
+		if failures++; away || failures == maxFailures || !isLost && l.Refresh(ctx) != nil {
 			break // all others would fail too
 		}
+	}
+	if len(lost) > 0 {
+		failed = errors.Join(failed, fmt.Errorf("the newest version is missing of the films %s, so a former version plays where there is one: add each again, or remove it", some(lost)))
 	}
 	return failed
 }
 
-// heardFrom reports whether a source has answered. The peer's films are only listed while it does.
-func (l *Library) heardFrom(from source, err error) bool {
-	_, away := errors.AsType[peerAway](err)
-	if from == source(&l.peer) && l.peer.setReachable(!away) {
-		l.publish()
+// noteRemovals writes removals into the index. A disk that is short of room loses those films at once.
+func (l *Library) noteRemovals(ctx context.Context, removals ...*record) (err error) {
+	if len(removals) == 0 {
+		return nil
 	}
-	return !away
+	for _, d := range l.depots() {
+		if disk, ok := d.store.(interface{ ShortOfRoom() bool }); ok && disk.ShortOfRoom() {
+			err = errors.Join(err, l.eraseNow(ctx, d, removals))
+		}
+	}
+	return errors.Join(err, l.note(ctx, removals...))
 }
 
-// uploadOf reads the manifest of a version that is to be copied.
-func uploadOf(ctx context.Context, from source, id versionID) (*upload, error) {
-	in, err := openWatched(ctx, from, id.manifestKey(), 0, -1, objectTimeout)
+// copyFilm stores a version unless the store has it whole, and notes it in the index.
+func (l *Library) copyFilm(ctx context.Context, r *record, stored func()) error {
+	return l.main.claims.toWrite(ctx, r.id(), func() error {
+		whole, err := l.main.whole(ctx, r.id())
+		if err == nil && whole == nil {
+			err = l.fetch(ctx, r, stored)
+		}
+		if err == nil {
+			err = l.Refresh(ctx) // so that the index is compacted
+		}
+		if err == nil {
+			err = l.note(ctx, r)
+		}
+		return err
+	})
+}
+
+// copyOlder copies the version that the peer has in place of a lost one, unless the store has one too.
+func (l *Library) copyOlder(ctx context.Context, lost *record, stored func()) error {
+	if l.main.index.get(lost.Name) != nil || l.peer.handler.Load() == nil {
+		return nil
+	}
+	p, err := l.peer.request(ctx, "/stored", url.Values{"film": {lost.Name}}, records.MaxValue)
 	if err != nil {
-		return nil, err
+		return nil // it has none, or the next round asks again
+	}
+	theirs, err := decodeRecords(p)
+	if err != nil || len(theirs) != 1 || theirs[0].Name != lost.Name || theirs[0].Removed || theirs[0].names(lost.id()) || theirs[0].Order >= lost.Order {
+		return err
+	}
+	return l.copyFilm(ctx, theirs[0], stored)
+}
+
+// fetch stores a version from the former store or the peer.
+func (l *Library) fetch(ctx context.Context, r *record, stored func()) error {
+	from := anyOf(slices.DeleteFunc(l.sources(), func(s source) bool { return s == source(l.main) }))
+	u := &upload{id: r.id(), stored: func(int64) { stored() }, open: func(ctx context.Context, f manifest.File) (io.ReadCloser, error) {
+		return openWatched(ctx, from, r.id().key(f.Path), 0, f.Size, objectTimeout)
+	}}
+	in, err := openWatched(ctx, from, u.id.manifestKey(), 0, -1, objectTimeout)
+	if err != nil {
+		return err
 	}
 	defer in.Close()
-	u := &upload{id: id, open: func(ctx context.Context, f manifest.File) (io.ReadCloser, error) {
-		return openWatched(ctx, from, id.key(f.Path), 0, f.Size, objectTimeout)
-	}}
 	if u.manifest, err = io.ReadAll(io.LimitReader(in, manifest.MaxBytes)); err != nil {
-		return nil, err
+		return err
 	}
 	if _, u.files, err = manifest.Decode(u.manifest); err != nil {
-		return nil, fmt.Errorf("%s: %w", id.manifestKey(), err)
+		return fmt.Errorf("%s: %w", u.id.manifestKey(), err)
 	}
-	return u, nil
+	if err := l.main.write(ctx, u); err != nil {
+		return err
+	}
+	l.opts.Log.Info("film copied into this origin's store", "film", r.Name, "version", r.Version, "bytes", r.Bytes)
+	return nil
 }
 
-func (l *Library) copyFilm(ctx context.Context, u *upload, r *record) error {
-	return l.main.claims.toWrite(ctx, u.id, func() error {
-		if err := l.main.write(ctx, u); err != nil {
-			return err
+// anyOf is the first of some sources that has an object.
+type anyOf []source
+
+// Get implements source.
+func (all anyOf) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
+	for _, from := range all {
+		if in, err := from.Get(ctx, key, off, n); !errors.Is(err, blob.ErrNotFound) {
+			return in, err
 		}
-		if err := l.Refresh(ctx); err != nil { // so that the index is compacted
-			return err
-		}
-		if err := l.commit(ctx, r); err != nil {
-			return err
-		}
-		l.opts.Log.Info("film copied into this origin's store", "film", r.Name, "version", r.Version, "bytes", r.Bytes)
-		return nil
-	})
+	}
+	return nil, blob.ErrNotFound
 }

@@ -2,7 +2,6 @@ package film
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"reflect"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/blob"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -48,7 +48,7 @@ func TestFilmsMoveIntoANewBucketAndPlayMeanwhile(t *testing.T) {
 		s.warns("")
 		other := newSite(t, Options{Store: bucket})
 		other.plays(filmPath, short(2))
-		if len(s.List()) != 1 || !reflect.DeepEqual(other.List(), s.List()) || s.view.Load().uncopied != 0 {
+		if len(s.List()) != 1 || !reflect.DeepEqual(other.List(), s.List()) || len(s.listing.pending) != 0 {
 			t.Errorf("%+v\n%+v", s.List(), other.List())
 		}
 		pass(erasedAfter)
@@ -68,7 +68,7 @@ func TestABusyDiskIsWaitedForWhileTheBucketIsDown(t *testing.T) {
 		bucket.fail(refuse)
 		s = newSite(t, Options{Store: bucket, Former: disk})
 		disk.fail(func(ctx context.Context, _, _ string) error {
-			sleep(ctx, 2*shortPatience, nil)
+			backoff.Sleep(ctx, 2*shortPatience)
 			return ctx.Err()
 		})
 		s.plays(filmPath, short(1))
@@ -88,15 +88,18 @@ func TestAnOriginThatJoinsABucketRemovesNoFilmOfOthers(t *testing.T) {
 		joiner.remove("film")
 		joiner.stop()
 
-		var log strings.Builder
-		joiner = newSite(t, Options{Store: bucket, Former: disk, Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+		joiner = newSite(t, Options{Store: bucket, Former: disk})
 		pass(erasedAfter)
 		other.plays(filmPath, short(1))
 		joiner.plays(filmPath, short(1))
 		joiner.plays("/vod/both/index.m3u8", short(3))
-		joiner.stop()
-		if left := keysOf(t, disk, ""); left != nil || !strings.Contains(log.String(), "film=both") {
-			t.Errorf("the disk has %v, the log %q", left, log.String())
+		if left := keysOf(t, disk, manifestPrefix); len(left) != 1 {
+			t.Errorf("the disk has %v", left)
+		}
+		joiner.settleConflict("both", false)
+		pass(erasedAfter)
+		if left := keysOf(t, disk, ""); left != nil {
+			t.Errorf("the disk has %v", left)
 		}
 	})
 }
@@ -151,8 +154,12 @@ func TestAPairCopiesFilmsAndRemovals(t *testing.T) {
 		c.a.add("film", short(5))
 		c.split.Store(false)
 		c.settle()
+		pass(erasedAfter)
+		c.b.settleConflict("both", true) // A has kept its files
+		c.settle()
 		c.split.Store(true)
 		pass(erasedAfter)
+		c.b.plays("/vod/both/index.m3u8", short(3))
 		c.b.plays(filmPath, short(5))
 		c.a.answers(410, "/vod/gone/index.m3u8")
 		if len(c.a.List()) != 2 || !reflect.DeepEqual(c.a.List(), c.b.List()) || !reflect.DeepEqual(keysOf(t, c.wayA, filesPrefix), keysOf(t, c.wayB, filesPrefix)) {
@@ -178,7 +185,7 @@ func TestAFilmPlaysFromThePeerUntilItIsCopied(t *testing.T) {
 		c.settle()
 		pass(erasedAfter)
 		c.b.plays(filmPath, short(2))
-		c.b.warns("from the other origin: film film: no space")
+		c.b.warns("film film: no space")
 
 		c.split.Store(true)
 		pass(maxCopyPause)
@@ -214,6 +221,11 @@ func TestAFilmThatThePeerHasLostHidesNoWholeOne(t *testing.T) {
 		pass(maxCopyPause)
 		c.a.plays(filmPath, short(1))
 		c.b.plays(filmPath, short(1))
+		c.b.warns("the newest version is missing of the films film,")
+		c.a.add("film", short(2))
+		c.settle()
+		pass(maxCopyPause)
+		c.b.plays(filmPath, short(2))
 		c.b.warns("")
 	})
 }

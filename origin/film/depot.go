@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/blob"
+	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/manifest"
 )
 
@@ -24,6 +26,8 @@ type depot struct {
 	store  blob.Store
 	index  *index
 	claims *claims
+
+	takenIn atomic.Bool // the store of records has all that was read of the index
 
 	// Of the sweep alone.
 	idle      map[versionID]*idleVersion // nil: idleKey has not been read
@@ -92,6 +96,29 @@ func (d *depot) write(ctx context.Context, u *upload) error {
 		err = fmt.Errorf("%d files have vanished from the store", len(missing))
 	}
 	return err
+}
+
+// whole describes a version by its manifest, if the store has all its files; else it returns nil.
+func (d *depot) whole(ctx context.Context, id versionID) (*Info, error) {
+	text, err := readObject(ctx, d.store, id.manifestKey(), manifest.MaxBytes)
+	if errors.Is(err, blob.ErrNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	duration, files, err := manifest.Decode(text)
+	if err != nil {
+		return nil, nil // damaged
+	}
+	if missing, err := d.missing(ctx, id, files); err != nil || len(missing) > 0 {
+		return nil, err
+	}
+	i := &Info{Name: id.name, Version: id.version, Duration: duration}
+	for _, f := range files {
+		i.Bytes += f.Size
+		i.Poster, i.Thumbnails, i.Chapters = i.Poster || f.Path == intake.Poster, i.Thumbnails || f.Path == intake.Thumbnails, i.Chapters || f.Path == intake.Chapters
+	}
+	return i, nil
 }
 
 // missing returns the paths of the files that the store does not have in their size.

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"weir/internal/blob"
+	"weir/internal/records"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/response"
@@ -185,6 +187,19 @@ func (s *site) add(name string, folder fstest.MapFS) Info {
 func (s *site) remove(name string) {
 	s.t.Helper()
 	if err := s.Remove(s.t.Context(), name); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// settleConflict restores or discards the change of a film that has lost.
+func (s *site) settleConflict(name string, restore bool) {
+	s.t.Helper()
+	all, err := records.Conflicts(s.t.Context(), s.opts.Records)
+	i := slices.IndexFunc(all, func(c records.Conflict) bool { return c.Lost.Key == name })
+	if err != nil || i < 0 {
+		s.t.Fatalf("conflicts: %+v, %v", all, err)
+	}
+	if err := records.Settle(s.t.Context(), s.opts.Records, all[i].ID, restore); err != nil {
 		s.t.Fatal(err)
 	}
 }

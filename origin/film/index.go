@@ -17,39 +17,31 @@ import (
 )
 
 const (
-	// A change is one small object. Beyond maxObjects the writer merges all into a snapshot, and deletes them after
-	// that. Snapshots sort after changes and after earlier snapshots, so a listing that misses an object because it was
-	// deleted meanwhile finds the one that has its records.
+	// A change is one small object. Beyond maxObjects the writer merges the small ones into a snapshot, and deletes them
+	// after that. Snapshots sort after changes and after earlier snapshots, so a listing that misses an object because it
+	// was deleted meanwhile finds the one that has its records.
 	changePrefix   = indexPrefix + "change-"
 	snapshotPrefix = indexPrefix + "snapshot-"
 	maxObjects     = 32
-
-	// maxRemovals are remembered. An origin that has been away for more than these brings a removed film back.
-	maxRemovals = maxFilms
 
 	listTimeout   = 5 * time.Second
 	objectTimeout = time.Minute // for an object of the index, or a claim
 	rereadDamaged = time.Minute
 )
 
-// An index is the newest record of each name in a store. The store has records in immutable objects. Their order does
-// not matter and no record is lost by merging, so origins write without a lock.
+// An index says which version of each film a store has whole. Origins that share a bucket learn of each other's
+// changes by it. The store has its records in immutable objects. Their order does not matter and no record is lost by
+// merging, so origins write without a lock.
 type index struct {
 	store blob.Store
 
 	turn    chan struct{}        // held by one refresh or compaction at a time; guards what follows
-	merged  map[string]bool      // keys of the objects whose records are in entries
+	merged  map[string][]string  // by the key of an object whose records are in entries: their names
 	damaged map[string]time.Time // keys of those that cannot be decoded, and when that was tried
 
 	mu      sync.Mutex // guards what follows
-	entries map[string]entry
+	entries map[string]*record
 	is      indexState
-}
-
-// An entry is a record, and the count of changes at which it came.
-type entry struct {
-	*record
-	change uint64
 }
 
 type indexState struct {
@@ -60,7 +52,7 @@ type indexState struct {
 }
 
 func newIndex(store blob.Store) *index {
-	return &index{store: store, turn: make(chan struct{}, 1), merged: map[string]bool{}, damaged: map[string]time.Time{}, entries: map[string]entry{}}
+	return &index{store: store, turn: make(chan struct{}, 1), merged: map[string][]string{}, damaged: map[string]time.Time{}, entries: map[string]*record{}}
 }
 
 // inTurn calls f while it holds turn.
@@ -84,84 +76,87 @@ func (x *index) state() indexState {
 func (x *index) get(name string) *record {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.entries[name].record
+	return x.entries[name]
 }
 
 func (x *index) all() map[string]*record {
-	records, _ := x.since(0)
-	return records
-}
-
-// since returns the records that came after a count of changes, and the count now.
-func (x *index) since(change uint64) (map[string]*record, uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	records := map[string]*record{}
-	for name, e := range x.entries {
-		if e.change > change {
-			records[name] = e.record
-		}
-	}
-	return records, x.is.changes
+	return maps.Clone(x.entries)
+}
+
+func (x *index) isEmpty() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return len(x.entries) == 0
 }
 
 func (x *index) merge(records []*record) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, r := range records {
-		if r.beats(x.entries[r.Name].record) {
+		if r.beats(x.entries[r.Name]) {
 			x.is.changes++
-			x.entries[r.Name] = entry{r, x.is.changes}
+			x.entries[r.Name] = r
 		}
 	}
 }
 
-// refresh reads the objects that it has not read yet.
-func (x *index) refresh(ctx context.Context) error {
+// refresh reads the objects that it has not read yet, and passes their records to use before it counts as loaded.
+func (x *index) refresh(ctx context.Context, use func(read []*record) error) error {
 	return inTurn(ctx, x.turn, func() error {
-		err := x.read(ctx)
+		read, err := x.read(ctx)
 		for try := 0; errors.Is(err, blob.ErrNotFound) && try < 3; try++ { // another origin has compacted them
-			err = x.read(ctx)
+			read, err = x.read(ctx)
 		}
 		if err != nil && ctx.Err() != nil {
 			return err // that says nothing about the store
 		}
+		var useErr error
+		if err == nil {
+			useErr = use(read)
+		}
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.is.loaded, x.is.err, x.is.damaged = x.is.loaded || err == nil, err, slices.Collect(maps.Keys(x.damaged))
-		return err
+		return cmp.Or(err, useErr)
 	})
 }
 
-func (x *index) read(ctx context.Context) error {
+func (x *index) read(ctx context.Context) (all []*record, _ error) {
 	listed, err := x.list(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	maps.DeleteFunc(x.merged, func(key string, _ bool) bool { return !listed[key] })
+	maps.DeleteFunc(x.merged, func(key string, _ []string) bool { return !listed[key] })
 	maps.DeleteFunc(x.damaged, func(key string, at time.Time) bool { return !listed[key] || time.Since(at) > rereadDamaged })
-	var all []*record // merged at once: a snapshot alone may name versions that a change has replaced
-	var read []string
+	read := map[string][]string{}
 	for key := range listed {
-		if _, bad := x.damaged[key]; bad || x.merged[key] {
+		if _, bad := x.damaged[key]; bad || x.merged[key] != nil {
 			continue
 		}
 		p, err := readObject(ctx, x.store, key, maxRecordsBytes)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		records, err := decodeRecords(p)
 		if err != nil {
 			x.damaged[key] = time.Now()
 			continue
 		}
-		all, read = append(all, records...), append(read, key)
+		all, read[key] = append(all, records...), namesOf(records)
 	}
-	x.merge(all)
-	for _, key := range read {
-		x.merged[key] = true
+	x.merge(all) // at once: a snapshot alone may name versions that a change has replaced
+	maps.Copy(x.merged, read)
+	return all, nil
+}
+
+func namesOf(records []*record) []string {
+	names := make([]string, len(records))
+	for i, r := range records {
+		names[i] = r.Name
 	}
-	return nil
+	return names
 }
 
 func (x *index) list(ctx context.Context) (map[string]bool, error) {
@@ -220,44 +215,45 @@ func (x *index) add(ctx context.Context, records []*record) error {
 	return nil
 }
 
-// compact replaces the objects that it has read by one, if they are many.
+// compact replaces objects that it has read by one, if they are many. An object that has more records than all smaller
+// ones together stays, so a record is rewritten only each time the index doubles.
 func (x *index) compact(ctx context.Context) error {
 	return inTurn(ctx, x.turn, func() error {
 		if len(x.merged) < maxObjects {
 			return nil
 		}
+		keys := slices.SortedFunc(maps.Keys(x.merged), func(a, b string) int { return cmp.Compare(len(x.merged[b]), len(x.merged[a])) })
 		var generation uint64
-		for key := range x.merged {
+		rest := 0
+		for _, key := range keys {
 			var n uint64
 			if _, err := fmt.Sscanf(key, snapshotPrefix+"%d-", &n); err == nil {
 				generation = max(generation, n)
 			}
+			rest += len(x.merged[key])
 		}
-		key, err := x.write(ctx, fmt.Sprintf("%s%012d-", snapshotPrefix, generation+1), x.toKeep())
+		for ; len(keys) > maxObjects/2 && 2*len(x.merged[keys[0]]) > rest; keys = keys[1:] {
+			rest -= len(x.merged[keys[0]])
+		}
+		newest := map[string]*record{}
+		for _, key := range keys {
+			for _, name := range x.merged[key] {
+				newest[name] = x.get(name)
+			}
+		}
+		records := slices.Collect(maps.Values(newest))
+		key, err := x.write(ctx, fmt.Sprintf("%s%012d-", snapshotPrefix, generation+1), records)
 		if err != nil {
 			return err
 		}
-		err = x.deleteMerged(ctx)
-		x.merged[key] = true
-		return err
+		x.merged[key] = namesOf(records)
+		return x.delete(ctx, keys)
 	})
 }
 
-// toKeep returns all records but the oldest removals beyond maxRemovals.
-func (x *index) toKeep() []*record {
-	records := slices.SortedFunc(maps.Values(x.all()), func(a, b *record) int { return cmp.Compare(b.Order, a.Order) })
-	removals := 0
-	return slices.DeleteFunc(records, func(r *record) bool {
-		if r.Removed {
-			removals++
-		}
-		return r.Removed && removals > maxRemovals
-	})
-}
-
-// deleteMerged deletes the objects that were read. The caller holds turn.
-func (x *index) deleteMerged(ctx context.Context) error {
-	for _, key := range slices.Sorted(maps.Keys(x.merged)) {
+// delete deletes objects that were read. The caller holds turn.
+func (x *index) delete(ctx context.Context, keys []string) error {
+	for _, key := range slices.Sorted(slices.Values(keys)) {
 		if err := deleteObject(ctx, x.store, key); err != nil {
 			return err
 		}
@@ -269,7 +265,7 @@ func (x *index) deleteMerged(ctx context.Context) error {
 // clear deletes all records: another store has them.
 func (x *index) clear(ctx context.Context) error {
 	return inTurn(ctx, x.turn, func() error {
-		if err := x.deleteMerged(ctx); err != nil {
+		if err := x.delete(ctx, slices.Collect(maps.Keys(x.merged))); err != nil {
 			return err
 		}
 		x.mu.Lock()

@@ -209,7 +209,7 @@ func TestTenThousandFilmsCostFewRequestsAndLittleMemory(t *testing.T) {
 			records = append(records, &record{Info: Info{Name: fmt.Sprint("film-", i), Version: fmt.Sprintf("%016x", i), Title: "The title of a film",
 				Tags: []string{"drama", "1959"}, Renditions: []string{"1080p", "720p", "360p"}, Languages: []string{"en", "de"}}})
 		}
-		if err := first.commit(t.Context(), records...); err != nil {
+		if err := first.main.index.add(t.Context(), records); err != nil {
 			t.Fatal(err)
 		}
 		first.stop()
@@ -228,10 +228,18 @@ func TestTenThousandFilmsCostFewRequestsAndLittleMemory(t *testing.T) {
 			t.Logf("%d bytes a film", each)
 		}
 		revision := s.Revision()
-		pass(10 * lookEvery)
-		if way.requests.Load() != 12 || s.Revision() != revision {
-			t.Errorf("%d requests after ten looks, or the list was made anew", way.requests.Load())
+		pass(4 * time.Minute)
+		if way.requests.Load() != 2+10 || s.Revision() != revision {
+			t.Errorf("%d requests after four idle minutes, or the list was made anew", way.requests.Load())
 		}
+		first = newSite(t, Options{Store: store})
+		first.add("film", short(1))
+		pass(lookEvery + time.Second)
+		s.plays(filmPath, short(1))
+		pass(2 * time.Minute)
+		first.add("film", short(2))
+		pass(stableLife + time.Second)
+		s.plays(filmPath, short(2))
 		runtime.KeepAlive(first)
 	})
 }

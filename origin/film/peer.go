@@ -6,16 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/blob"
+	"weir/internal/records"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 )
@@ -25,71 +24,63 @@ const (
 	peerReads   = 8         // at once: live channels use the same link
 	peerTimeout = 30 * time.Second
 
-	positionField = "Weir-Position"
+	recordsPath = "/records"
 )
 
-// Shared is a Library as a collection that both origins of a pair have (origin.Shared).
+// Shared is a Library as a collection that both origins of a pair have (origin.Shared). It copies the files of the
+// films that the mirrored records name.
 //
-// An origin lists the other's films as soon as it has heard of them, and reads them from there until it has copied them.
+// An origin lists the other's films as soon as it has their records, and reads them from there until it has copied them.
 // [Shared.Lacks] keeps it from being in sync meanwhile.
-type Shared struct {
-	l        *Library
-	position string // up to where Pull has read the other origin's index
-}
+type Shared struct{ l *Library }
 
 // Shared returns the Library as a collection of a pair. It needs [Options.Store].
-func (l *Library) Shared() *Shared { return &Shared{l: l} }
+func (l *Library) Shared() *Shared { return &Shared{l} }
 
-// ListsPeer reports whether the Library has heard of the other origin's films, and lists them.
-func (l *Library) ListsPeer() bool {
-	_, reachable := l.peer.records()
-	return reachable
-}
+// ListsPeer reports whether the Library lists the other origin's films.
+func (l *Library) ListsPeer() bool { return l.peer.reachable.Load() && !l.feed.Behind() }
 
 // Name returns the name of the collection.
 func (*Shared) Name() string { return "films" }
 
 // Digest returns what changes whenever there is something new for the other origin to pull.
-func (s *Shared) Digest() string { return s.l.position(s.l.main.index.state().changes) }
-
-func (l *Library) position(changes uint64) string {
-	return l.run + "-" + strconv.FormatUint(changes, 10)
+func (s *Shared) Digest() string {
+	if s.l.mirror != nil {
+		return s.l.mirror.Digest()
+	}
+	return s.l.run
 }
 
-// Pull reads the other origin's new records. [Library.Run] copies the films.
+// Pull tells the Library where the other origin is. [Library.Run] copies the films.
 func (s *Shared) Pull(ctx context.Context, other web.Handler) error {
-	p, position, err := ask(ctx, other, "/records", url.Values{"after": {s.position}}, maxRecordsBytes)
-	if err != nil {
-		return err
+	s.l.peer.handler.Store(&other)
+	s.l.peer.heard(true)
+	defer s.l.wakeCopying()
+	if s.l.mirror == nil {
+		return nil
 	}
-	records, err := decodeRecords(p)
-	if err != nil {
-		return fmt.Errorf("the other origin's list of films: %w", err)
-	}
-	if run, _, _ := strings.Cut(position, "-"); !strings.HasPrefix(s.position, run+"-") {
-		s.l.peer.drop(func(*record) bool { return true }) // it has restarted, and has sent all that it still has
-	}
-	s.l.peer.offer(other, slices.DeleteFunc(records, func(r *record) bool { return !r.beats(s.l.main.index.get(r.Name)) }))
-	s.position = position
-	s.l.publish()
-	signal(s.l.copy)
-	return nil
+	err := s.l.mirror.Pull(ctx, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		out := *req
+		out.Path = recordsPath + req.Path
+		return other.Serve(ctx, &out)
+	}))
+	return errors.Join(err, s.l.sync(ctx))
 }
 
-// Lacks reports whether the other origin has films or removals that this one has not stored yet. The error says why
-// waiting for them does not help.
+// Lacks reports whether there are films that this origin has not stored yet. The error says why waiting for them does
+// not help.
 func (s *Shared) Lacks() (bool, error) {
-	offered, _ := s.l.peer.records()
-	for _, r := range offered {
-		if !s.l.lacks(r) {
-			continue
-		}
-		if err := s.l.main.index.state().err; err != nil && !s.l.opts.Exclusive { // live channels do not wait for a bucket
-			return true, fmt.Errorf("the list of films in the bucket (store.s3) cannot be read: %w", err)
-		}
-		return true, s.l.progress.failure()
+	behind := s.l.feed.Behind()
+	switch _, _, tasks := s.l.listing.totals(); {
+	case tasks[toCopy] == 0 || s.l.foreign.Load():
+		return behind, nil
+	case s.l.opts.Exclusive:
+	case s.l.main.index.state().err != nil: // live channels do not wait for a bucket
+		return true, fmt.Errorf("the list of films in the bucket (store.s3) cannot be read: %w", s.l.main.index.state().err)
+	case errors.Is(s.l.mayWrite(), records.ErrNotAdopted):
+		return true, records.ErrNotAdopted
 	}
-	return false, nil
+	return true, s.l.progress.failure()
 }
 
 // Serve answers a request of the other origin.
@@ -97,22 +88,24 @@ func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	query, _ := url.ParseQuery(req.Query) // what is malformed is missing
 	switch {
 	case req.Method != http.MethodGet:
-	case req.Path == "/records":
-		if s.l.opts.Exclusive && !s.l.main.index.state().loaded { // an empty list would put the other origin in sync
+	case req.Path == recordsPath:
+		return web.Text(http.StatusConflict, "it runs a later release: changes are copied when this origin is upgraded too"), nil
+	case s.l.mirror != nil && strings.HasPrefix(req.Path, recordsPath):
+		if s.l.opts.Exclusive && !s.l.Loaded() { // an empty list would put the other origin in sync
 			if err := s.l.Refresh(ctx); err != nil {
 				return nil, response.Errorf(http.StatusServiceUnavailable, "storage", "the other origin's list of films: %w", err)
 			}
 		}
-		var after uint64
-		if count, ok := strings.CutPrefix(query.Get("after"), s.l.run+"-"); ok {
-			after, _ = strconv.ParseUint(count, 10, 64) // else all are sent
+		inner := *req
+		inner.Path = strings.TrimPrefix(req.Path, recordsPath)
+		return s.l.mirror.Serve(ctx, &inner)
+	case req.Path == "/stored":
+		r := s.l.main.index.get(query.Get("film"))
+		if r == nil {
+			return web.NewResponse(http.StatusGone, nil), nil
 		}
-		records, changes := s.l.main.index.since(after)
-		p, err := encodeRecords(slices.Collect(maps.Values(records)))
-		if err != nil {
-			return nil, err
-		}
-		return web.NewResponse(http.StatusOK, web.Bytes(p), positionField, s.l.position(changes)), nil
+		p, err := encodeRecords([]*record{r})
+		return web.NewResponse(http.StatusOK, web.Bytes(p)), err
 	case req.Path == "/piece":
 		key := query.Get("key")
 		off, offErr := strconv.ParseUint(query.Get("off"), 10, 62)
@@ -145,77 +138,44 @@ type peerAway struct{ error }
 
 func (e peerAway) Unwrap() error { return e.error }
 
-func ask(ctx context.Context, other web.Handler, path string, query url.Values, limit int64) (p []byte, position string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	// Requests that block have connections of their own, so live segments never wait behind a film.
-	resp, err := other.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path, Query: query.Encode(), Blocks: true})
-	if err != nil {
-		return nil, "", peerAway{err}
-	}
-	defer resp.Close()
-	if resp.Body != nil {
-		if p, err = web.ReadAll(ctx, resp.Body, max(limit, 4<<10)); err != nil {
-			return nil, "", peerAway{err}
-		}
-	}
-	switch resp.Status {
-	case http.StatusOK:
-		return p, resp.Get(positionField), nil
-	case http.StatusGone:
-		return nil, "", fmt.Errorf("%s on the other origin: %w", query.Get("key"), blob.ErrNotFound)
-	}
-	return nil, "", fmt.Errorf("the other origin answers %d: %.200q", resp.Status, p)
-}
-
 // A peer is the other origin of a pair, as a source of films.
 type peer struct {
-	slots chan struct{}
-
-	mu        sync.Mutex         // guards what follows
-	handler   web.Handler        // nil: there is none, or it has not been heard
-	offered   map[string]*record // newer than the store's; never changed, only replaced
-	reachable bool
+	slots     chan struct{}
+	handler   atomic.Pointer[web.Handler] // nil: there is none, or it has not been heard
+	reachable atomic.Bool                 // films that only it has are listed while it is
+	changed   func()                      // is called when reachable has changed
 }
 
-func (p *peer) offer(handler web.Handler, records []*record) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	next := make(map[string]*record, len(p.offered)+len(records))
-	maps.Copy(next, p.offered)
-	for _, r := range records {
-		if r.beats(next[r.Name]) {
-			next[r.Name] = r
+func (p *peer) heard(is bool) {
+	if p.reachable.Swap(is) != is {
+		p.changed()
+	}
+}
+
+// request returns the body of the peer's response, of at most limit bytes.
+func (p *peer) request(ctx context.Context, path string, query url.Values, limit int64) (data []byte, err error) {
+	bounded, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	// Requests that block have connections of their own, so live segments never wait behind a film.
+	resp, err := (*p.handler.Load()).Serve(bounded, &web.Request{Method: http.MethodGet, Path: path, Query: query.Encode(), Blocks: true})
+	if err == nil {
+		defer resp.Close()
+		if resp.Body != nil {
+			data, err = web.ReadAll(bounded, resp.Body, max(limit, 4<<10))
 		}
 	}
-	p.handler, p.offered, p.reachable = handler, next, true
-}
-
-func (p *peer) records() (offered map[string]*record, reachable bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.offered, p.reachable
-}
-
-// drop forgets the records that are done with.
-func (p *peer) drop(done func(*record) bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.offered = maps.Clone(p.offered)
-	maps.DeleteFunc(p.offered, func(_ string, r *record) bool { return done(r) })
-}
-
-func (p *peer) setReachable(is bool) (changed bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	changed, p.reachable = p.reachable != is, is
-	return changed
-}
-
-func (p *peer) link() web.Handler {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.handler
+	if ctx.Err() == nil {
+		p.heard(err == nil)
+	}
+	switch {
+	case err != nil:
+		return nil, peerAway{err}
+	case resp.Status == http.StatusOK:
+		return data, nil
+	case resp.Status == http.StatusGone:
+		return nil, fmt.Errorf("%s on the other origin: %w", query.Get("key"), blob.ErrNotFound)
+	}
+	return nil, fmt.Errorf("the other origin answers %d: %.200q", resp.Status, data)
 }
 
 // Get implements source.
@@ -251,7 +211,7 @@ func (r *peerReader) Read(p []byte) (int, error) {
 func (r *peerReader) next() error {
 	return inTurn(r.ctx, r.peer.slots, func() error {
 		n := min(r.left, pieceBytes)
-		p, _, err := ask(r.ctx, r.peer.link(), "/piece", url.Values{"key": {r.key}, "off": {strconv.FormatInt(r.off, 10)}, "n": {strconv.FormatInt(n, 10)}}, n)
+		p, err := r.peer.request(r.ctx, "/piece", url.Values{"key": {r.key}, "off": {strconv.FormatInt(r.off, 10)}, "n": {strconv.FormatInt(n, 10)}}, n)
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/blob"
 	"weir/internal/synctest"
 )
@@ -31,7 +32,7 @@ func onPut(f func(ctx context.Context) error) func(context.Context, string, stri
 
 // slowly makes the copy of a short film take two minutes.
 func slowly(ctx context.Context) error {
-	sleep(ctx, time.Minute, nil)
+	backoff.Sleep(ctx, time.Minute)
 	return ctx.Err()
 }
 
@@ -184,9 +185,9 @@ func TestAFileThatIsCopiedWhileItIsReadIsNoDamage(t *testing.T) {
 			switch {
 			case !strings.HasPrefix(key, filesPrefix):
 			case op == "put":
-				sleep(ctx, 100*time.Millisecond, nil)
+				backoff.Sleep(ctx, 100*time.Millisecond)
 			case op == "get":
-				sleep(ctx, time.Second, nil)
+				backoff.Sleep(ctx, time.Second)
 				return blob.ErrNotFound
 			}
 			return nil

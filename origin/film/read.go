@@ -36,7 +36,7 @@ func (l *Library) localSources() (all []source) {
 
 // sources returns all that may have a file, in the order in which they are asked.
 func (l *Library) sources() []source {
-	if l.peer.link() != nil {
+	if l.peer.handler.Load() != nil {
 		return append(l.localSources(), &l.peer)
 	}
 	return l.localSources()

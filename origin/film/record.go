@@ -68,9 +68,14 @@ func (id versionID) key(path string) string {
 type record struct {
 	Info
 	Removed bool `json:"removed,omitempty"`
-	// Order is above that of all records of the name that its writer knew, and at least the writer's time in
-	// milliseconds: the clock only decides between changes that did not know of each other.
-	Order int64 `json:"order"`
+	// Order is the version in the store of records: above that of all records of the name that its writer knew.
+	Order int64            `json:"order"`
+	Seen  map[string]int64 `json:"seen,omitempty"` // as the store of records has it
+}
+
+// equals reports whether two records, which may be nil, are the same change.
+func (r *record) equals(other *record) bool {
+	return r == other || r != nil && other != nil && r.Order == other.Order && r.Removed == other.Removed && (r.Removed || !r.beats(other) && !other.beats(r))
 }
 
 func (r *record) id() versionID { return versionID{r.Name, r.Version} }
@@ -123,7 +128,7 @@ func decodeRecords(p []byte) (records []*record, err error) {
 			return records, nil
 		case err != nil:
 			return nil, err
-		case !paths.ValidChannel(next.Name) || !next.Removed && !isVersion(next.Version) || next.Order > 1<<62:
+		case !paths.ValidChannel(next.Name) || !next.Removed && !isVersion(next.Version) || next.Order < 0 || next.Order > 1<<62:
 			return nil, fmt.Errorf("record %d is invalid", len(records)+1)
 		}
 		records = append(records, next)

@@ -23,8 +23,8 @@ const (
 
 // sweep erases the versions whose time is over. It takes one request for each thousand versions in the store.
 func (l *Library) sweep(ctx context.Context) error {
-	if err := l.Refresh(ctx); err != nil {
-		return nil // Run reports it
+	if l.Refresh(ctx) != nil || l.mayWrite() != nil {
+		return nil // others report it
 	}
 	var clashes []string
 	for _, name := range l.opts.Assets() {
@@ -64,7 +64,7 @@ func namesError(names []string) error {
 func (l *Library) isUnlisted(name string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Contains(l.unlisted, name) && l.view.Load().records[name] == nil
+	return slices.Contains(l.unlisted, name) && l.Generation(name) == 0
 }
 
 // sweepDepot also returns the names of complete films that stay because their record may have been lost.
@@ -115,7 +115,8 @@ func (l *Library) lacksRecord(d *depot, name string, stored map[versionID]bool) 
 	if r := d.index.get(name); d == l.main && r != nil && !r.Removed {
 		return !stored[r.id()]
 	}
-	return l.view.Load().records[name] == nil
+	shown, wanted := l.listing.get(name)
+	return shown == nil && wanted == nil
 }
 
 // judge finds out for how long an idle version stays.
@@ -145,14 +146,47 @@ func (d *depot) judge(ctx context.Context, id versionID, v *idleVersion) error {
 
 // needs reports whether a version has to stay in a store because a record names it, or may do so.
 func (l *Library) needs(d *depot, id versionID) bool {
-	own, main := d.index.get(id.name), l.main.index.get(id.name)
+	shown, _ := l.listing.get(id.name)
 	switch {
-	case len(d.index.state().damaged)+len(l.main.index.state().damaged) > 0:
+	case len(d.index.state().damaged)+len(l.main.index.state().damaged) > 0 || l.main.claims.isHeld(id):
 		return true
-	case d == l.former:
-		return own.names(id) && own.beats(main)
+	case d == l.former && l.main.index.get(id.name).names(id):
+		return false
 	}
-	return own.names(id) || l.view.Load().records[id.name].names(id)
+	return shown.names(id) || l.isWanted(id) || d == l.main && d.index.get(id.name).names(id)
+}
+
+func (l *Library) isWanted(id versionID) bool {
+	_, wanted := l.listing.get(id.name)
+	return wanted.names(id)
+}
+
+// eraseNow erases all versions of removed films, although players may still ask for their media.
+func (l *Library) eraseNow(ctx context.Context, d *depot, removals []*record) error {
+	removed := map[string]*record{}
+	for _, r := range removals {
+		removed[r.Name] = r
+	}
+	for object, err := range d.store.List(ctx, manifestPrefix, "") {
+		if err != nil {
+			return err
+		}
+		id, ok := parseID(strings.TrimPrefix(object.Key, manifestPrefix))
+		if !ok || removed[id.name] == nil {
+			continue
+		}
+		err := l.main.claims.toErase(ctx, id, func() error {
+			if _, now := l.listing.get(id.name); !now.equals(removed[id.name]) {
+				return errClaimed
+			}
+			l.opts.Log.Warn("the disk is short of room, so a removed film is erased at once", "film", id.name, "version", id.version)
+			return d.erase(ctx, id)
+		})
+		if err != nil && !errors.Is(err, errClaimed) {
+			return fmt.Errorf("film %s: %w", id.name, err)
+		}
+	}
+	return nil
 }
 
 // erase erases a version, unless an origin has begun to use it.

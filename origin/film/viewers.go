@@ -41,11 +41,18 @@ func (l *Library) Viewers(next web.Handler) web.Handler {
 		if !ok || req.Method != http.MethodGet && req.Method != http.MethodHead || !paths.ValidChannel(name) {
 			return next.Serve(ctx, req)
 		}
-		r := l.view.Load().records[name]
-		if r == nil || r.Removed { // an asset may have the name
+		if _, is := l.Get(name); is && file == intake.Index {
+			l.catchUp(ctx, stableLife)
+		}
+		r, wanted := l.listing.get(name)
+		if !r.isFilm() { // an asset may have the name
 			resp, err := next.Serve(ctx, req)
-			if err != nil || resp.Status != http.StatusNotFound || isOfAsset(resp) || l.isSurelyNoFilm(r, file) {
+			if err != nil || resp.Status != http.StatusNotFound || isOfAsset(resp) {
 				return resp, err
+			}
+			l.catchUp(ctx, lookEvery)
+			if r, wanted = l.listing.get(name); !r.isFilm() && !wanted.isFilm() && l.isSurelyNoFilm(r, file) {
+				return resp, nil
 			}
 			resp.Close()
 		}
@@ -109,7 +116,7 @@ func (l *Library) serve(ctx context.Context, req *web.Request, name string, r *r
 		return nil, context.Cause(ctx)
 	case errors.Is(err, errNoFile):
 		return response.NotFound("no_such_file", "no such file: "+response.Quote(file), stableLife), nil
-	case errors.Is(err, blob.ErrNotFound) && !r.names(id) && l.knowsAll():
+	case errors.Is(err, blob.ErrNotFound) && !r.names(id) && !l.isWanted(id) && l.knowsAll():
 		return response.NotFound("no_such_version", "the film has no such version any more", response.Soon), nil
 	}
 	return nil, unavailable(l.failure(id, file, err), name)
@@ -208,10 +215,6 @@ func (l *Library) noteDamage(id versionID, file string, err error) bool {
 	}
 	l.metrics.errors.WithLabelValues(reasonDamaged).Inc()
 	l.faults.Of("damaged", id.name).Error(l.opts.Log, "a stored file of a film is damaged or missing: add the film again", "film", id.name, "file", id.key(file), "error", err)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.damaged) < maxDamaged && l.view.Load().records[id.name].names(id) {
-		l.damaged[id.name] = id.version
-	}
+	l.markDamaged(id)
 	return true
 }

@@ -17,7 +17,7 @@ type filmsPart struct {
 }
 
 func (b *originNode) openFilms(*config.Origin) (err error) {
-	o := film.Options{Store: b.storage.objects, Exclusive: b.storage.bucket == nil, Assets: b.assetNames, Log: b.log, Registerer: b.o.Registry}
+	o := film.Options{Store: b.storage.objects, Records: b.records, Exclusive: b.storage.bucket == nil, Assets: b.assetNames, Log: b.log, Registerer: b.o.Registry}
 	if b.storage.bucket != nil {
 		o.Former = b.storage.disk
 	}

@@ -130,6 +130,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		MaxUpload:   int64(cfg.Ingest.MaxUpload),
 		Store:       originStore(cfg.Store),
 		Bucket:      b.storage.bucket,
+		MayWrite:    b.records.MayWrite,
 		Peer:        peer,
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
