@@ -201,7 +201,9 @@ func (c *channel) tick(now time.Time, short bool) (over bool) {
 
 // maintain is tick for a channel whose lock is held, and whose time has come.
 func (c *channel) maintain(now time.Time, short bool) (over bool) {
-	c.maintainedAt = now
+	if c.maintainedAt = now; c.role != nil && c.role.superseded {
+		return true
+	}
 	retire := func(u *media.Upload) { c.pub.store.ReleaseUnlisted(u, c.pub.renditions.inUse) }
 	for _, r := range c.pub.renditions {
 		if !c.pub.spliced {
@@ -219,7 +221,7 @@ func (c *channel) maintain(now time.Time, short bool) (over bool) {
 	c.countUnused(c.pub.store.Sweep(now, c.pub.renditions.users(), c.pub.renditions.needs))
 	if !c.role.publishes() { // the leader decides, but for deleting what this origin no longer needs
 		c.settle(now)
-		return c.role.superseded || (c.pub.view.Withdrawn() || c.pub.first.IsZero() && c.pub.finished(now, short)) && c.isEmpty()
+		return (c.pub.view.Withdrawn() || c.pub.first.IsZero() && c.pub.finished(now, short)) && c.isEmpty()
 	}
 	c.pub.dropDeadRenditions(now)
 	c.pub.warnIfSilent(now)

@@ -29,17 +29,20 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ro, pub := c.role, c.pub
+	own, removed := c.standing(now), g.Leader
+	removed.State = pair.Removed // the report may be older than the removal
 	switch {
 	case pub.closed || pub.sealed:
 		return nil, pair.Conflict("the channel is closed")
+	case g.Removed && pub.State() != StateRemoved && (c.by != byPeer || own.Next > 0) && !removed.Means(&own, g.Skew):
+		return nil, pair.Conflict("another channel has the name of the removed one")
 	case ro.leading && ro.handsOverBy.IsZero() && !g.Depose:
 		return nil, pair.Conflict("both origins lead the channel")
 	case ro.leading:
 		c.yield(g.Took, now)
 	}
 	if pub.State() == StateRemoved && !g.Removed { // the leader has deleted it, and begun another under its name
-		ro.superseded = true
-		c.nextDue.Store(0)
+		c.supersede()
 		return nil, pair.Conflict("the channel is being deleted")
 	}
 	c.compareSettings(g.Settings)
@@ -70,6 +73,12 @@ func (c paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 		h.Pace = sp.pace(now)
 	}
 	return h, nil
+}
+
+// supersede has a removed channel deleted at once, because the other origin has another one of that name.
+func (c *channel) supersede() {
+	c.role.superseded = true
+	c.nextDue.Store(0)
 }
 
 // checkSession returns an error if the update is not of the session that the channel follows.
@@ -200,7 +209,7 @@ func (c *channel) applyChannel(x *pair.ChannelUpdate, now time.Time) {
 		c.dropSources(func(*source) bool { return state != StateLive })
 		c.log.Info("the operator's command has come from the other origin", "state", state.String())
 	}
-	if pub.stateAt = x.StateAt; x.Withdrawn {
+	if pub.stateAt, pub.stored = x.StateAt, false; x.Withdrawn {
 		pub.view.Withdraw()
 	} else {
 		pub.view.Reinstate()

@@ -82,11 +82,22 @@ func (o *Origin) Resume(name string) error { return o.do(pair.Resume, name) }
 // listed stay for their Availability Duration or the retention, whichever is longer ("segments
 // remain available for at least the playlist duration", HLSbis 6.2.2). Until then uploads are
 // refused with 410; then the channel is gone, and its name free. Removing a removed channel is no
-// error. The channel's archive is removed too, also where nothing else is left of it.
-func (o *Origin) Remove(name string) error {
+// error. The channel's archive is removed too, also where nothing else is left of it, unless an origin
+// outside the pair has uploaded to it. Where the origin has neither the channel nor a share in its archive, that is a 409.
+func (o *Origin) Remove(name string) error { return o.removeChannel(name, false) }
+
+// ForceRemove is [Origin.Remove], but deletes the archive whoever has uploaded it: that of an origin whose disk is lost, say.
+func (o *Origin) ForceRemove(name string) error { return o.removeChannel(name, true) }
+
+func (o *Origin) removeChannel(name string, force bool) error {
 	x := o.archived(name, o.channel(name))
 	if x != nil {
-		if err := o.archive.MayRemove(x); err != nil {
+		_, unknown := o.Stream(name)
+		err := o.archive.MayRemove(name, force || unknown == nil)
+		if err == nil && force {
+			err = o.archive.Seize(name)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -158,6 +158,7 @@ type environment struct {
 	unstoredBytes *atomic.Int64 // bytes of incomplete chunk headers, which are not in the slab yet
 	shuttingDown  *atomic.Bool  // the process exits: endless request bodies are ended at their next chunk
 	preambles     *preamble.Store
+	clock         *recording.Clock
 	config        func(channel string) Channel // as it is in force, for the keys that apply to running channels
 	newEpoch      func(now time.Time) string
 }
@@ -194,11 +195,11 @@ func New(opts Options) (*Origin, error) {
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
-	o := &Origin{registry: &registry{opts: opts}}
+	o := &Origin{registry: &registry{opts: opts, owners: &recording.Owners{}}}
 	o.receiver.registry, o.receiver.command = o.registry, o.command
 	o.environment = environment{
 		faults: &faultlog.Log{}, slab: opts.Slab, seed: maphash.MakeSeed(), full: o.memoryFull, unstoredBytes: &atomic.Int64{}, shuttingDown: &atomic.Bool{},
-		preambles: preamble.NewStore(opts.MaxChannels), config: o.channelConfig, newEpoch: o.epoch,
+		preambles: preamble.NewStore(opts.MaxChannels), clock: recording.NewClock(opts.Log), config: o.channelConfig, newEpoch: o.epoch,
 	}
 	o.channels.Store(&map[string]*channel{})
 	if err := o.Configure(opts.Defaults, opts.Channels); err != nil {

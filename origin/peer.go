@@ -57,7 +57,7 @@ func (o *Origin) pairUp(m *pair.Metrics) {
 	if o.assets != nil {
 		shared = append(shared, o.assets.Shared())
 	}
-	o.link = pair.New(pair.Options{Origin: end{o}, Client: o.opts.Peer.Client, Shared: shared, Slab: o.slab, Metrics: m, Log: o.opts.Log})
+	o.link = pair.New(pair.Options{Origin: end{o}, Client: o.opts.Peer.Client, Shared: shared, Owners: o.owners, Slab: o.slab, Metrics: m, Log: o.opts.Log})
 	for _, c := range *o.channels.Load() {
 		c.pairUp(o.link, time.Now())
 	}
@@ -309,12 +309,15 @@ func (e end) Channel(name string) pair.Channel {
 	return nil
 }
 
+// byPeer is the publisher of a channel that the other origin has begun.
+const byPeer = "the other origin"
+
 // Adopt implements [pair.Origin]. The peer has checked the publisher, and has taken in whether the name is closed.
 func (e end) Adopt(name string) (pair.Channel, error) {
 	e.o.mu.Lock()
 	e.o.forgetEnded(name)
 	e.o.mu.Unlock()
-	c, err := e.o.create(target{channel: name, publisher: "the other origin", encoder: true})
+	c, err := e.o.create(target{channel: name, publisher: byPeer, encoder: true})
 	if err != nil {
 		return nil, err
 	}
@@ -337,7 +340,7 @@ func (e end) Bury(name string, s *pair.Standing) {
 		return
 	}
 	state := parseState(s.State)
-	if reg.rememberGone(name, state, s.StateAt, s.Since); state == StateEnded {
+	if reg.rememberGone(name, state, *s); state == StateEnded {
 		reg.rememberEnded(name, s.StateAt)
 	} else {
 		reg.forgetEnded(name)

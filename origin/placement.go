@@ -6,6 +6,7 @@ import (
 	"weir/internal/cmaf"
 	"weir/origin/internal/live"
 	"weir/origin/internal/media"
+	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
 )
@@ -72,8 +73,16 @@ func (p *placement) judge() (ok bool) {
 			return true
 		}
 	}
-	p.how, p.lost = r.judge(s, m)
+	if p.how, p.lost = r.judge(s, m); p.misdated() {
+		p.how, p.lost = followsNot, 0
+	}
 	return true
+}
+
+// misdated reports whether the rendition has its dates from a clock that has been set since. They follow the media, so
+// they would stay wrong for as long as the encoder runs.
+func (p *placement) misdated() bool {
+	return p.r.placed && p.r.date.Sub(p.now).Abs() > recording.MaxStep && p.pub.env.clock.SetSince(p.r.datedAt)
 }
 
 // joins returns the number of the timeline that the rendition has to change to with the others; 0:
@@ -150,12 +159,13 @@ func (p *placement) fillNumbers() {
 func (p *placement) changeTimeline() {
 	r, s, m, pub := p.r, p.step, p.media, p.pub
 	slack := 2 * r.targetDuration()
-	guess := s.Date
-	if !plausibleDate(guess, p.now) {
+	guess, misdated := s.Date, p.misdated()
+	if !plausibleDate(guess, p.now) || misdated && p.now.Sub(guess) > recording.MaxStep {
 		guess = s.Upload.Done.Add(-s.Duration)
 	}
-	back := guess.Before(r.date) && r.mayGoBack(s, p.now)
-	if r.placed && !back && (guess.Before(r.date) || r.continues(s, m)) {
+	guess, r.datedAt = guess.Round(0), p.now // dates are compared by the wall clock
+	back := guess.Before(r.date) && (misdated || r.mayGoBack(s, p.now))
+	if r.placed && !back && !misdated && (guess.Before(r.date) || r.continues(s, m)) {
 		guess = r.date
 	}
 	at := timeline.Position{

@@ -65,6 +65,7 @@ type publication struct {
 	resumed         time.Time // when publishing began again after all were silent
 	lastPush        time.Time
 	stateAt         time.Time // when state was set last; zero: never
+	stored          bool      // state is as the disk had it
 	silent          bool      // nothing was published for long, which has been logged
 	ignoredMPDs     int       // that were pushed since then
 	closed          bool
@@ -183,7 +184,7 @@ func (pub *publication) State() State { return State(pub.state.Load()) }
 
 func (pub *publication) setState(s State, now time.Time) {
 	pub.state.Store(uint32(s))
-	pub.stateAt = after(pub.stateAt, now)
+	pub.stateAt, pub.stored = after(pub.stateAt, now), false
 	pub.tookState = pair.Taken{Date: pub.stateAt, At: now}
 	if s == StateRemoved {
 		pub.view.Remove()
@@ -449,7 +450,7 @@ func (pub *publication) expired(now time.Time, short bool) bool {
 	if short {
 		patience /= 6
 	}
-	return now.Sub(pub.stateAt) > patience
+	return pub.stateAt.Before(pub.env.clock.Ago(patience))
 }
 
 // renewEpoch begins an epoch of this origin's own, unless it has done so since the other one last could publish.

@@ -29,6 +29,13 @@ func (o *Origin) StoreStatus() recording.Status {
 	return o.store.Status()
 }
 
+// ClockWarnings tells operators that the machine's clock has jumped lately.
+func (o *Origin) ClockWarnings() []string { return o.clock.Warnings() }
+
+// ClockJumped returns how far the machine's clock has jumped, in sum, during the last d that origins have run on the
+// Store. A downtime of more than five minutes counts as a jump ahead. What is erased at an age of d has to be older by that much.
+func (o *Origin) ClockJumped(d time.Duration) time.Duration { return o.clock.Jumped(d) }
+
 // record writes all channels to disk until stop is called. stop ends publishing, and waits for the disk for
 // [recording.CloseTimeout] at most.
 func (o *Origin) record(ctx context.Context) (stop func()) {
@@ -64,11 +71,13 @@ func (o *Origin) retain(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
+			o.clock.Save(true)
 			return
 		case now := <-t.C:
 			files := o.store.Expire(now)
 			o.assets.Expire(now, &files)
 			o.store.MakeRoom(files)
+			o.clock.Save(false)
 		}
 	}
 }
@@ -139,7 +148,7 @@ func (pub *publication) recordRendition(r *rendition, need int, now time.Time) {
 	list := make([]recording.Segment, 0, len(r.fresh))
 	for _, seg := range r.fresh {
 		x := r.recordedSegment(seg)
-		if pub.gate != nil {
+		if x.State.Lag = pub.env.clock.Lag(seg.Listed); pub.gate != nil {
 			x.State.Skips = r.firstSkipped(seg.Number)
 		}
 		list = append(list, x)
@@ -369,6 +378,7 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 	for _, r2 := range c.renditionList() {
 		past := r2.view.Past()
 		list, target := past.Between(r.Start, end)
+		slices.SortFunc(list, func(a, b dvr.Segment) int { return cmp.Compare(a.Number, b.Number) }) // a clock may have been set back
 		cut.Renditions = append(cut.Renditions, vod.Rendition{Name: r2.name, Target: target, Independent: past.Independent, Segments: r2.storedSegments(list)})
 	}
 	return cut, nil

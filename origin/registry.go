@@ -46,6 +46,7 @@ type registry struct {
 
 	store    *recording.Store   // nil: memory only
 	recorded *recording.Metrics // of the store; there without one, too
+	owners   *recording.Owners  // of its recordings
 	reader   *recording.Reader  // of media on disk
 	turns    recording.Turns    // in which channels sync their logs to disk
 	archive  *archive.Archive   // nil: there is no bucket
@@ -235,12 +236,12 @@ func (reg *registry) remove(c *channel) {
 	reg.mu.Lock()
 	if reg.channel(c.name) == c {
 		c.mu.Lock()
-		state, at, since := c.pub.State(), c.pub.stateAt, c.pub.since
+		state, s := c.pub.State(), pair.Standing{StateAt: c.pub.stateAt, Since: c.pub.since, Stored: c.pub.stored}
 		c.mu.Unlock()
 		if state == StateEnded {
-			reg.rememberEnded(c.name, at)
+			reg.rememberEnded(c.name, s.StateAt)
 		}
-		reg.rememberGone(c.name, state, at, since)
+		reg.rememberGone(c.name, state, s)
 		reg.preambles.Forget(c.name)
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
 	}
@@ -269,7 +270,7 @@ func (reg *registry) reopen(name string, to State) bool {
 	}
 	reg.mu.Lock()
 	defer reg.mu.Unlock()
-	reg.rememberGone(name, to, after(reg.gone[name].StateAt, time.Now()), reg.gone[name].Since)
+	reg.rememberGone(name, to, pair.Standing{StateAt: after(reg.gone[name].StateAt, time.Now()), Since: reg.gone[name].Since})
 	return reg.forgetEnded(name)
 }
 
@@ -303,11 +304,11 @@ func (reg *registry) rememberEnded(name string, at time.Time) {
 
 // rememberGone remembers what the operator last decided about a deleted channel, so that a peer which was away
 // does not bring it back. Beyond MaxChannels of them the oldest are forgotten. The caller holds reg.mu.
-func (reg *registry) rememberGone(name string, state State, at, since time.Time) {
+func (reg *registry) rememberGone(name string, state State, was pair.Standing) {
 	if reg.link == nil {
 		return
 	}
-	s := pair.Standing{Gone: true, StateAt: at, Since: since}
+	s := pair.Standing{Gone: true, StateAt: was.StateAt, Since: was.Since, Stored: was.Stored}
 	if state != StateLive {
 		s.State = state.String()
 	}
@@ -388,7 +389,7 @@ func (reg *registry) openArchive() (err error) {
 		return nil
 	}
 	reg.archive, err = archive.New(archive.Options{
-		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Playlists: reg.pasts, Renderings: reg.metrics.Live.Renderings,
+		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.clock, Owners: reg.owners, Playlists: reg.pasts, Renderings: reg.metrics.Live.Renderings,
 		Slab: reg.slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
 		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
 		Channels: func() (list []archive.Channel) {

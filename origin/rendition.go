@@ -100,6 +100,7 @@ type rendition struct {
 	untimed         bool          // its captions do not say when they are to be shown
 	unlistedLoss    time.Duration // estimate of how long the lost segments lasted that no playlist listed
 	date            time.Time     // of the next segment
+	datedAt         time.Time     // when its dates were last taken from a clock
 	expectedStart   time.Duration // media time of the next segment, if nothing is lost
 	timed           bool          // expect is known
 	format          media.Format
@@ -394,7 +395,7 @@ func (r *rendition) moveToIndex(seg *live.Segment, until time.Time) {
 		body = *ref
 	}
 	is := seg.Past()
-	r.index.Add(&is, body, until)
+	r.index.Keep(&is, body, seg.Listed, until)
 }
 
 // discardHeld drops the segments that wait to be published.

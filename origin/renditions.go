@@ -111,6 +111,10 @@ func (all renditions) until() (t time.Time) {
 		if n := len(r.delisted); n > 0 && r.delisted[n-1].until.After(t) {
 			t = r.delisted[n-1].until
 		}
+		last, _ := r.index.Last()
+		if s, ok := r.index.Find(last); ok {
+			t = sequence.Later(t, s.Until)
+		}
 	}
 	return t
 }

@@ -24,9 +24,12 @@ import (
 
 // openStore opens the store, and restores the channels and assets that it has.
 func (o *Origin) openStore() (err error) {
-	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Metrics: o.recorded, Log: o.opts.Log})
+	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.clock, Metrics: o.recorded, Log: o.opts.Log})
 	if err != nil {
 		return err
+	}
+	if o.owners, err = o.store.Owners(); err != nil {
+		o.opts.Log.Warn("cannot keep the ID of the store on disk (store.dir): after a restart its archives count as another origin's", "error", err)
 	}
 	err = o.restoreAll()
 	if err == nil {
@@ -115,7 +118,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	}
 	c.pub.recorder = reg.store.Record(reg.recording(name, c.pub.epoch), c, from)
 	c.pub.state.Store(uint32(parseState(s.State)))
-	c.pub.stateAt = s.StateAt
+	c.pub.stateAt, c.pub.stored = s.StateAt, true
 	if s.Withdrawn {
 		c.pub.view.Withdraw()
 	}
@@ -128,9 +131,9 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 		c.pub.setRanges()
 	}
 	// Its renditions are known: the multivariant playlist need not wait for them.
-	c.pub.resumed, c.pub.first, c.pub.restored = now, c.pub.since, true
+	c.pub.resumed, c.pub.first, c.pub.restored = now, now.Add(-idleFor), true
 
-	re := restorer{pub: c.pub, from: from, now: now}
+	re := restorer{pub: c.pub, from: from, now: now, moment: reg.clock.Moments()}
 	re.readInits()
 	for _, rs := range from.Renditions[:min(len(from.Renditions), uploads.MaxRenditions)] {
 		r := newRendition(rs.Name, rs.Path, c.pub.rule, &c.pub.group, reg.metrics)
@@ -199,10 +202,11 @@ func parseState(text string) (s State) {
 
 // A restorer restores the renditions of a channel from its log.
 type restorer struct {
-	pub   *publication
-	from  *recording.Restored
-	inits map[string]*live.Init // by name, each with one reference, which the restorer has
-	now   time.Time
+	pub    *publication
+	from   *recording.Restored
+	inits  map[string]*live.Init // by name, each with one reference, which the restorer has
+	now    time.Time
+	moment func(date time.Time, lag int64) time.Time
 }
 
 // readInits creates the init segments that the log has.
@@ -237,14 +241,15 @@ func (re *restorer) rendition(r *rendition, s *recording.RenditionState) {
 		if x.Err != nil {
 			pub.env.faults.Of("unreadable entry", pub.name).Warn(pub.log, "cannot read a segment's entry in the channel's log (store.dir): the segment becomes a gap", "rendition", r.name, "segment", x.Number, "error", x.Err)
 		}
+		listed := re.moment(time.UnixMilli(x.Listed), x.Lag)
 		if i < from {
 			is := dvr.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Duration: x.Duration, Gap: x.Body.IsZero(), Init: re.inits[x.Init].Indexed(), Tags: r.sharedTags(x.Tags)}
-			r.index.Add(&is, x.Body, time.UnixMilli(x.Listed).Add(r.longest+max(r.rule.retention, r.longest+x.Duration)))
+			r.index.Keep(&is, x.Body, listed, listed.Add(r.longest+max(r.rule.retention, r.longest+x.Duration)))
 			continue
 		}
 		seg := &live.Segment{
 			Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Name: dvr.SegmentName(x.Epoch, x.Number, x.Ext), Duration: x.Duration, Date: x.Date,
-			Init: re.inits[x.Init], Listed: time.UnixMilli(x.Listed), Recorded: true, Start: x.Start, Timed: x.Timed, Tags: r.sharedTags(x.Tags),
+			Init: re.inits[x.Init], Listed: listed, Recorded: true, Start: x.Start, Timed: x.Timed, Tags: r.sharedTags(x.Tags),
 		}
 		if !x.Body.IsZero() {
 			body := x.Body // a pointer to x.Body would keep the whole list in memory
@@ -264,7 +269,7 @@ func (re *restorer) rendition(r *rendition, s *recording.RenditionState) {
 		r.next, r.timeline, r.placed, r.unproven, r.restored = x.Number+1, x.Timeline, true, true, true
 		r.date = x.Date.Add(x.Duration)
 		r.expectedStart, r.timed, r.format = x.Start+x.Duration, x.Timed, media.Format(x.Format)
-		r.last = time.UnixMilli(x.Listed)
+		r.last = now.Add(-max(0, now.Sub(time.UnixMilli(x.Listed)))) // monotonic, and not in the future
 	}
 	// Until a new reservation is on disk the old one is valid: the next process would find it.
 	r.numbers.Durable = s.Reservation

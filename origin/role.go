@@ -36,6 +36,7 @@ type role struct {
 	superseded  bool          // the channel is to be deleted at once
 
 	// Of a leader.
+	newcomer     int      // as in [pair.News], if the peer has another recording under that name; else 0
 	sending      *session // nil: the follower gets nothing at present
 	peerCountsUp bool     // the follower's discontinuity numbers may be below its own
 	refused      string
@@ -117,7 +118,7 @@ func (c *channel) standing(now time.Time) pair.Standing {
 	s := pair.Standing{
 		Leads: ro.leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.view.Withdrawn(),
 		Next: pub.renditions.behindAll(), Timeline: pub.lines.Latest.Number, Audience: c.audience(now),
-		Forked: c.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.since, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
+		Forked: c.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.since, Stored: pub.stored, StateAt: pub.stateAt, Pinned: pub.air.Pinned, PinnedAt: pub.air.PinnedAt, Encoders: c.localEncoders(now),
 	}
 	s.PinnedAge, s.StateAge = pub.tookPin.Age(s.PinnedAt, now), pub.tookState.Age(s.StateAt, now)
 	s.CountsUp = c.countsUp()
@@ -192,6 +193,21 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	}
 	own := c.standing(now)
 	own.Paused = n.Paused
+	if ro.newcomer = 0; own.Next > 0 && peer.Next > 0 && !own.Since.Equal(peer.Since) {
+		ro.newcomer = n.Newcomer
+	}
+	switch {
+	case own.GivesWay(peer, -n.Skew):
+		c.supersede()
+		return pair.Stay
+	case peer.GivesWay(&own, n.Skew):
+		peer, n.Arbiter = &pair.Standing{}, true
+	// The numbers that a foreign store has do not make it the leader.
+	case ro.newcomer > 0 && !own.Current:
+		own.Next = 1
+	case ro.newcomer < 0 && !peer.Current:
+		peer.Next = 1
+	}
 	verdict := pair.Decide(&own, peer, n.Arbiter)
 	switch {
 	case verdict == pair.Lead && ro.peerNext > 0:
@@ -201,9 +217,9 @@ func (c paired) Hear(n pair.News) pair.Verdict {
 	case verdict == pair.Yield:
 		c.yield(peer.Took, now)
 	}
-	if ro.leads() {
-		c.adoptDecisions(peer, n.Skew, now)
-	} else if peer.Leads {
+	if ro.leads() && peer.Means(&own, n.Skew) {
+		c.adoptDecisions(peer, now)
+	} else if !ro.leads() && peer.Leads {
 		ro.peerNext, ro.peerTimeline = peer.Next, peer.Timeline
 		if lags := peer.Lag > maxLag; (lags || ro.inStep) && n.Asked.After(ro.syncedAt) && !c.servesOwn(now) {
 			ro.behind.Store(lags || ro.outrun)
@@ -284,7 +300,7 @@ func (c *channel) yield(took bool, now time.Time) {
 }
 
 // adoptDecisions does what the operator has told the peer while the two were apart.
-func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now time.Time) {
+func (c *channel) adoptDecisions(peer *pair.Standing, now time.Time) {
 	pub := c.pub
 	pair.Order(&pub.air.PinnedAt, &peer.PinnedAt, pub.tookPin.Age(pub.air.PinnedAt, now), peer.PinnedAge)
 	if parseState(peer.State) != StateRemoved {
@@ -295,8 +311,8 @@ func (c *channel) adoptDecisions(peer *pair.Standing, skew time.Duration, now ti
 		pub.recordChannel()
 	}
 	state := parseState(peer.State)
-	if !peer.StateAt.After(pub.stateAt) || pub.State() == StateRemoved || state == StateRemoved && !pub.since.Equal(peer.Since) && pub.since.After(peer.StateAt.Add(-skew)) {
-		return // the last: a channel that had this name before was removed
+	if !peer.StateAt.After(pub.stateAt) || pub.State() == StateRemoved {
+		return
 	}
 	if changed, _ := stateChange(state)(c, now); changed { // it fails only where the channel is closed or removed
 		c.log.Info("the operator's command has come from the other origin", "state", state.String())
@@ -350,8 +366,13 @@ func (c paired) Begin(h *pair.Holding) (pair.Session, error) {
 	if !c.role.leading || c.pub.closed {
 		return nil, pair.ErrFollows
 	}
+	if c.role.newcomer > 0 && c.passNumbers(h) {
+		return nil, pair.Conflict("the follower's recording has higher numbers")
+	}
 	c.compareSettings(h.Settings)
-	c.pub.adoptTarget(h)
+	if c.role.newcomer >= 0 {
+		c.pub.adoptTarget(h)
+	}
 	for _, d := range h.Ranges {
 		if _, _, err := c.addRange(d); err != nil {
 			c.log.Warn("date range that was added at the other origin during a split is lost", "error", err)
@@ -363,6 +384,21 @@ func (c paired) Begin(h *pair.Holding) (pair.Session, error) {
 	}
 	c.role.sending, c.role.took = s, false
 	return s, nil
+}
+
+// passNumbers has the channel go on above the follower's numbers, and reports whether it is still below them. The
+// follower would drop all its segments that have higher numbers than the leader's.
+func (c *channel) passNumbers(h *pair.Holding) (below bool) {
+	f := pair.Floor{NewWindow: true, Next: map[string]uint64{}}
+	for _, r := range c.pub.renditions {
+		theirs := h.Renditions[r.name]
+		f.Next[r.name], f.Timeline = theirs.Behind(), max(f.Timeline, theirs.Timeline)
+		below = below || !r.gone && r.listedFrom() < theirs.Next
+	}
+	if sw := c.switcher; below && sw.floor == nil {
+		sw.floor, sw.onAir = &f, nil
+	}
+	return below
 }
 
 func (s *session) cursor(r *rendition) *cursor {

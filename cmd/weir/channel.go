@@ -346,6 +346,7 @@ func (c *channelResumeCmd) Run(ctx context.Context, e env) error {
 type channelRemoveCmd struct {
 	Name          string `arg:"" channel:"" help:"The channel."`
 	Yes           bool   `short:"y" help:"Confirm: required on a terminal."`
+	Force         bool   `help:"Delete its archive even if another origin, or this one with a former disk, uploaded it."`
 	operatorFlags `embed:""`
 }
 
@@ -365,7 +366,11 @@ func (c *channelRemoveCmd) Run(ctx context.Context, e env) error {
 	if err := sure(e, c.Yes, "this removes channel "+c.Name+" and all its media"); err != nil {
 		return err
 	}
-	return c.change(e, func(client *api.Client) (api.Channel, error) { return client.Remove(ctx, c.Name) },
+	remove := (*api.Client).Remove
+	if c.Force {
+		remove = (*api.Client).ForceRemove
+	}
+	return c.change(e, func(client *api.Client) (api.Channel, error) { return remove(client, ctx, c.Name) },
 		func(x api.Channel) string {
 			if x.GoneAt.IsZero() {
 				return x.Name + " is removed, and its name can be used again."

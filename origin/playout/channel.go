@@ -24,6 +24,8 @@ const (
 	readFor      = 20 * time.Second // at most, for one programme
 	// A programme that cannot be read holds up a change for patience. Then it is left out, and tried again at that rate.
 	patience = time.Minute
+	// doubtFor is how long a clock that has jumped back does not replace what has aired since that time.
+	doubtFor = time.Hour
 )
 
 // A channel airs one schedule. Requests read its history; only run replaces it.
@@ -337,7 +339,12 @@ func (c *channel) revised(surveyed bool) *history {
 		// The first plan counts as having always been in force, as it may have been on other origins.
 		return (&history{born: last - c.window}).with(c.inStep([]edition{{Plan: want.id, plan: want}}, last))
 	}
-	list := slices.Clone(h.editions[h.at(last-c.depth):])
+	if h.born > last { // it began by a fast clock
+		h = (&history{born: last - c.window, renditions: h.renditions}).with(h.editions)
+	}
+	// What has aired ages only while the origin runs.
+	jumped := max(0, c.opts.ClockJumped(c.pace.at(c.depth).duration()))
+	list := slices.Clone(h.editions[h.at(last-c.depth-c.pace.from(millisOf(jumped))):])
 	plans := map[*plan]*plan{}
 	for i, e := range list {
 		if plans[e.plan] == nil {
@@ -345,7 +352,8 @@ func (c *channel) revised(surveyed bool) *history {
 		}
 		list[i].plan = plans[e.plan]
 	}
-	if surveyed {
+	// A change drops the editions after it. Those may have aired, if the clock is behind.
+	if behind := h.newest().From > last+lead && c.opts.ClockJumped(doubtFor) < 0; surveyed && !behind {
 		known := (&history{editions: list}).changed(want, last, c.window, func(o *outline) bool { return c.hurries(o, want, last) })
 		if n := len(known) - 1; n < len(list) && list[n].Plan == known[n].Plan {
 			known[n].plan = list[n].plan // the same, as the journal had it

@@ -165,6 +165,7 @@ type site struct {
 	journal blob.Store
 	bucket  blob.Store
 	pair    func() (bool, []string)
+	jumped  func(time.Duration) time.Duration
 	log     *slog.Logger
 	stop    func()
 	rules   map[string]*bench.Rulebook
@@ -196,7 +197,7 @@ func entries(t testing.TB, lines ...string) (list []Entry) {
 
 func (s *site) start() {
 	l := s.l
-	p, err := New(Options{Source: l, Journal: s.journal, Bucket: s.bucket, Pair: s.pair, Log: s.log,
+	p, err := New(Options{Source: l, Journal: s.journal, Bucket: s.bucket, Pair: s.pair, ClockJumped: s.jumped, Log: s.log,
 		Find: func(names []string) (found map[string]Programme, _ error) {
 			l.with(func() { found, l.finds = maps.Clone(l.current), l.finds+1 })
 			maps.DeleteFunc(found, func(name string, _ Programme) bool { return !slices.Contains(names, name) })

@@ -56,9 +56,11 @@ type Options struct {
 	Bucket blob.Store
 	// Pair returns Ready and Behind of origin.PeerStatus; nil: the origin is alone. In a pair a channel begins when
 	// it has heard of the other origin through [Playout.Shared], or when this one is ready without that.
-	Pair       func() (ready bool, behind []string)
-	Log        *slog.Logger
-	Registerer prometheus.Registerer
+	Pair func() (ready bool, behind []string)
+	// ClockJumped is origin.Origin.ClockJumped; nil: the clock is trusted.
+	ClockJumped func(within time.Duration) time.Duration
+	Log         *slog.Logger
+	Registerer  prometheus.Registerer
 }
 
 // A Programme is one version of a film or an asset.
@@ -147,6 +149,9 @@ type parts struct {
 func New(o Options) (*Playout, error) {
 	if o.Source == nil || o.Find == nil {
 		return nil, errors.New("playout: Source and Find are required")
+	}
+	if o.ClockJumped == nil {
+		o.ClockJumped = func(time.Duration) time.Duration { return 0 }
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	p := &Playout{changed: make(chan struct{}, 1),

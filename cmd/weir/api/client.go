@@ -104,6 +104,12 @@ func (c *Client) Remove(ctx context.Context, name string) (a Channel, err error)
 	return a, err
 }
 
+// ForceRemove removes a channel, and its archive whoever has uploaded that.
+func (c *Client) ForceRemove(ctx context.Context, name string) (a Channel, err error) {
+	_, err = c.ask(ctx, http.MethodDelete, channelPath(name)+"?force=true", nil, &a)
+	return a, err
+}
+
 // DateRanges returns the date ranges in a channel's playlists.
 func (c *Client) DateRanges(ctx context.Context, name string) ([]DateRange, error) {
 	var a DateRanges

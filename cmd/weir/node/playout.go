@@ -36,6 +36,7 @@ func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
 			}
 			return b.films.library.Hold(p.Name, p.Version)
 		}}
+	o.ClockJumped = func(within time.Duration) time.Duration { return b.origin.ClockJumped(within) }
 	if cfg.Peer.On() {
 		o.Pair = func() (ready bool, behind []string) {
 			s := b.origin.PeerStatus()

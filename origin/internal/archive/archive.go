@@ -6,6 +6,9 @@
 // gives its leader time to do so first. Where two origins have published different segments for one
 // time, both are stored and playlists follow one of them. keys.go has the layout.
 //
+// An origin claims each channel that it uploads. A removal withdraws its claim and its pair's, and deletes the packs
+// only if no other origin has one.
+//
 // Publishing never waits for the bucket. Uploads read from the disk, which keeps a segment until
 // the bucket has it ([dvr.Index.Hold]). After a failed read, requests that need the bucket get
 // 503 at once until a probe succeeds.
@@ -50,9 +53,11 @@ const (
 // Options configures an [Archive].
 type Options struct {
 	Bucket   blob.Store
-	MayWrite func() error     // why the bucket must not be changed now; nil: it always may
-	Store    *recording.Store // for removals that the bucket has not taken yet; nil: memory only
-	Channels func() []Channel // those on this origin that have an archive
+	MayWrite func() error      // why the bucket must not be changed now; nil: it always may
+	Store    *recording.Store  // for removals that the bucket has not taken yet; nil: memory only
+	Clock    *recording.Clock  // nil: one that remembers nothing
+	Owners   *recording.Owners // nil: the origin has no store
+	Channels func() []Channel  // those on this origin that have an archive
 	// Depth returns the depth that is configured for a name, whether or not there is such a channel.
 	Depth      func(channel string) time.Duration
 	Playlists  *dvr.Cache
@@ -122,7 +127,13 @@ type delay struct {
 // New returns an Archive. It starts nothing, and does not ask the bucket.
 func New(o Options) (*Archive, error) {
 	if o.Bucket == nil || o.Channels == nil || o.Depth == nil || o.Playlists == nil || o.Renderings == nil || o.Slab == nil || o.Metrics == nil || o.Log == nil {
-		return nil, errors.New("archive.Options: all fields but MayWrite and Store must be given")
+		return nil, errors.New("archive.Options: all fields but MayWrite, Store, Clock and Owners must be given")
+	}
+	if o.Clock == nil {
+		o.Clock = recording.NewClock(o.Log)
+	}
+	if o.Owners == nil {
+		o.Owners = &recording.Owners{}
 	}
 	r, err := readRemovals(o.Store)
 	if err != nil {

@@ -139,14 +139,14 @@ func (b *bucket) probe(ctx context.Context) {
 }
 
 // list returns the first keys that have a prefix and follow after, at most so many.
-func (b *bucket) list(ctx context.Context, prefix, after string, most int) (keys []string, err error) {
+func (b *bucket) list(ctx context.Context, prefix, after string, most int) (keys []blob.Info, err error) {
 	err = b.guard(ctx, func(ctx context.Context, progress func()) error {
 		for info, err := range b.store.List(ctx, prefix, after) {
 			if err != nil {
 				return err
 			}
 			progress()
-			if keys = append(keys, info.Key); len(keys) == most {
+			if keys = append(keys, info); len(keys) == most {
 				break
 			}
 		}
@@ -157,14 +157,19 @@ func (b *bucket) list(ctx context.Context, prefix, after string, most int) (keys
 
 // each calls f with the keys that have a prefix, in their order, while f reports true.
 func (b *bucket) each(ctx context.Context, prefix string, f func(key string) (more bool, err error)) error {
+	return b.eachInfo(ctx, prefix, func(info blob.Info) (bool, error) { return f(info.Key) })
+}
+
+func (b *bucket) eachInfo(ctx context.Context, prefix string, f func(blob.Info) (more bool, err error)) error {
 	const page = 1000
 	for after := ""; ; {
 		keys, err := b.list(ctx, prefix, after, page)
 		if err != nil {
 			return err
 		}
-		for _, after = range keys {
-			if more, err := f(after); !more || err != nil {
+		for _, info := range keys {
+			after = info.Key
+			if more, err := f(info); !more || err != nil {
 				return err
 			}
 		}

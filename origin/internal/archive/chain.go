@@ -22,9 +22,10 @@ type chain struct {
 
 // A publishing is what the bucket has of one epoch.
 type publishing struct {
-	epoch   string
-	entries []*entry // by number, those that are not listed yet
-	rival   bool     // some were left out, because another publishing has their time
+	epoch      string
+	entries    []*entry // by date, those that are not listed yet
+	superseded []*entry // by number; see [dvr.Merge]
+	rival      bool     // some were left out, because another publishing has their time
 }
 
 func end(s *dvr.Segment) time.Time    { return s.Date.Add(s.Duration) }
@@ -97,7 +98,13 @@ func byEpoch(all []*entry) (list []*publishing) {
 		for n > 0 && e.Supersedes(&p.entries[n-1].Segment) {
 			n--
 		}
+		p.superseded = append(p.superseded, p.entries[n:]...)
 		p.entries = append(p.entries[:n], e)
+	}
+	for _, p := range list {
+		slices.SortFunc(p.superseded, func(a, b *entry) int { return cmp.Compare(a.Number, b.Number) })
+		p.superseded = slices.DeleteFunc(p.superseded, func(e *entry) bool { return time.Since(e.Date) < dvr.Stale })
+		p.entries = dvr.Merge(p.entries, p.superseded, func(e **entry) *dvr.Segment { return &(*e).Segment })
 	}
 	return list
 }

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/blob"
 )
 
 // The keys in the bucket. Times are Unix milliseconds, and the hour is in UTC.
@@ -13,6 +15,7 @@ import (
 //	archive/packs/{channel}/{hour}/{pack}       a pack: its index, then its media, then a newline
 //	archive/channels/{channel}/depth-{seconds}  how long the channel's packs are kept
 //	archive/channels/{channel}/removed-{time}   packs that end by then are of a removed channel
+//	archive/owners/{channel}/{store}            this store has uploaded packs of the channel
 //	archive/names/{channel}/segments/{rendition}/{epoch}-{number/1000}/{first}-{last}-{pack}  which pack has these segments
 //	archive/names/{channel}/inits/{name}/{pack}                                               and which this init segment
 //
@@ -29,6 +32,7 @@ const (
 
 func markerPrefix(channel string) string { return channelsPrefix + channel + "/" }
 func packsPrefix(channel string) string  { return "archive/packs/" + channel + "/" }
+func ownersPrefix(channel string) string { return "archive/owners/" + channel + "/" }
 func namesPrefix(channel string) string  { return "archive/names/" + channel + "/" }
 
 func hourPrefix(channel string, t time.Time) string {
@@ -90,11 +94,15 @@ func parseReference(key string) (r reference, ok bool) {
 type marker struct {
 	depth   time.Duration // the longest; 0: the bucket has no packs of it
 	removed time.Time     // the latest; zero: it was not
-	keys    []string
+	// misdated is the latest removal that a fast clock has dated. It is of the packs in the future, and otherwise counts
+	// from when the bucket took it, so that a later channel of that name loses nothing.
+	misdated time.Time
+	keys     []string
 }
 
 // add takes in a key, unless weir has not written it.
-func (m *marker) add(key string) {
+func (m *marker) add(info blob.Info) {
+	key := info.Key
 	mark, digits, _ := strings.Cut(path.Base(key), "-")
 	n, err := strconv.ParseInt(digits, 10, 64)
 	switch {
@@ -102,6 +110,8 @@ func (m *marker) add(key string) {
 		return
 	case mark+"-" == depthMark && n < 1<<32:
 		m.depth = max(m.depth, time.Duration(n)*time.Second)
+	case mark+"-" == removedMark && !info.Modified.IsZero() && time.UnixMilli(n).Sub(info.Modified) > overhang:
+		m.removed, m.misdated = later(m.removed, info.Modified), later(m.misdated, time.UnixMilli(n))
 	case mark+"-" == removedMark:
 		m.removed = later(m.removed, time.UnixMilli(n))
 	default:
@@ -114,7 +124,7 @@ func isDepthKey(key string) bool { return strings.HasPrefix(path.Base(key), dept
 
 func depthIn(key string) time.Duration {
 	var m marker
-	m.add(key)
+	m.add(blob.Info{Key: key})
 	return m.depth
 }
 

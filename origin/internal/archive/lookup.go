@@ -45,8 +45,8 @@ func (a *Archive) marker(ctx context.Context, channel string, maxAge time.Durati
 	removed, prefix := a.removals.of(channel), markerPrefix(channel) // in this order: it may be on its way there
 	m, err := cached(ctx, a.cache, prefix, maxAge, func(ctx context.Context) (m marker, cost int64, err error) {
 		keys, err := a.bucket.list(ctx, prefix, "", maxListed)
-		for _, key := range keys {
-			m.add(key)
+		for _, info := range keys {
+			m.add(info)
 		}
 		return m, int64(len(keys)) * 128, err
 	})
@@ -58,9 +58,9 @@ func (a *Archive) marker(ctx context.Context, channel string, maxAge time.Durati
 func (a *Archive) listing(ctx context.Context, prefix string, maxAge time.Duration) ([]reference, error) {
 	return cached(ctx, a.cache, prefix, maxAge, func(ctx context.Context) (list []reference, cost int64, err error) {
 		keys, err := a.bucket.list(ctx, prefix, "", maxListed)
-		for _, key := range keys {
-			if r, ok := parseReference(key); ok {
-				list, cost = append(list, r), cost+64+int64(len(key))
+		for _, info := range keys {
+			if r, ok := parseReference(info.Key); ok {
+				list, cost = append(list, r), cost+64+int64(len(info.Key))
 			}
 		}
 		return list, cost, err

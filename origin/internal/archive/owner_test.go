@@ -9,6 +9,7 @@ import (
 
 	"weir/bench"
 	"weir/internal/blob/blobtest"
+	"weir/internal/web"
 )
 
 // An origin that may not write serves the archive and changes nothing in it. Once it may, it uploads what it has kept.
@@ -40,5 +41,55 @@ func TestAnOriginThatMayNotWriteChangesNothing(t *testing.T) {
 		adopted.Store(true)
 		time.Sleep(10 * time.Second)
 		w.origin().has(22*minute, 23*minute)
+	})
+}
+
+func (n *node) remove() {
+	n.w.Helper()
+	if err := n.run.Load().Remove("c"); err != nil {
+		n.w.Fatal(err)
+	}
+	time.Sleep(10 * time.Second)
+}
+
+// Origins that are no pair share a bucket. An archive goes only when all who have uploaded to it have removed the channel.
+func TestARemovalSparesTheArchiveOfAnotherOrigin(t *testing.T) {
+	inWorld(t, byMinute, func(w *world) {
+		owner, other := w.origin(), w.origin()
+		w.run(3*minute, owner.encoder(bench.FeedOptions{}))
+		if err := other.run.Load().Remove("c"); web.StatusOf(err) != 409 || web.ReasonOf(err) != "foreign_archive" {
+			t.Errorf("an origin that never had the channel removes it: %v", err)
+		}
+		time.Sleep(minute)
+		w.run(2*minute, other.encoder(bench.FeedOptions{}))
+		other.remove()
+		other.logged("another origin has uploaded to it")
+		w.origin().has(0, 3*minute)
+
+		owner.crash()
+		owner.remove()
+		if left := slices.Concat(w.keys("archive/packs/"), w.keys("archive/owners/")); len(left) > 0 {
+			t.Errorf("%q are left", left)
+		}
+	})
+}
+
+// The disks have forgotten an idle channel, and its leader is down. The archive is the follower's own all the same.
+func TestAnOriginRemovesTheArchiveOfItsPair(t *testing.T) {
+	inWorld(t, byMinute, func(w *world) {
+		a, b := w.pair()
+		w.run(3*minute, a.encoder(bench.FeedOptions{TS: true}))
+		time.Sleep(2 * minute)
+		a.stop()
+		b.stop()
+		b.opts.Peer = nil
+		b.start()
+		time.Sleep(70 * minute)
+		b.logged("channel deleted")
+		b.has(0, 3*minute)
+		b.remove()
+		if left := w.keys("archive/packs/"); len(left) > 0 {
+			t.Errorf("%q are left", left)
+		}
 	})
 }

@@ -70,7 +70,7 @@ func TestAChainHasEachMomentOnce(t *testing.T) {
 	f("x1 x2 x3 | y4", "", "x1@0 x2@2 x3@4", "y2@2 y3@4 y4@6")     // a split
 	f("x1 x2 x3 | y4", "y4@6", "x1@0 x2@2 x3@4", "y2@2 y3@4 y4@6") // and this origin has the winner's
 	f("x2 x3", "", "y2@0 y3@2", "x2@1.9 x3@3.9")                   // the older publishing, wherever its segments begin
-	f("x1 | x4", "", "x1@0 x2@2 x3@4", "x4@2")                     // the clock was set back
+	f("x1 | x4 | x3", "", "x1@0 x2@2 x3@4", "x4@2")                // the clock was set back
 	f("x900 | y1 y2", "y2@12", "x900@0", "y1@10")                  // the channel began again with lower numbers
 }
 

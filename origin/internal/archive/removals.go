@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"net/http"
 	"path"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"weir/internal/disk"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/recording"
+	"weir/origin/internal/response"
 )
 
 // removals are the removals of channels that the bucket has not taken yet. Each is an empty file {channel}.{time}, so
@@ -116,12 +118,42 @@ func (r *removals) of(channel string) (at time.Time) {
 	return at
 }
 
-// MayRemove returns why this origin must not remove a channel's archive.
-func (a *Archive) MayRemove(c *Channel) error {
-	if c.View == nil && a.Lacks(c.Name) {
+// MayRemove returns why this origin must not remove a channel's archive. known: it has the channel, or its name. If it
+// has neither, the archive has to be its own.
+func (a *Archive) MayRemove(channel string, known bool) error {
+	if !known && a.Lacks(channel) {
 		return nil
 	}
-	return a.bucket.mayWrite()
+	if err := a.bucket.mayWrite(); err != nil || known {
+		return err
+	}
+	own, _, err := a.claims(a.ctx, channel)
+	if err == nil && len(own) == 0 {
+		return response.Errorf(http.StatusConflict, "foreign_archive", "channel %s: this origin does not have it, and its archive (store.s3) may be another origin's: weir channel remove --force deletes it whoever uploaded it", channel)
+	}
+	return explained(err)
+}
+
+// claims returns the keys by which this origin and its pair have claimed a channel, and those of other origins.
+func (a *Archive) claims(ctx context.Context, channel string) (own, others []string, err error) {
+	list, err := a.bucket.list(ctx, ownersPrefix(channel), "", maxListed)
+	for _, info := range list {
+		if a.opts.Owners.Has(path.Base(info.Key)) {
+			own = append(own, info.Key)
+		} else {
+			others = append(others, info.Key)
+		}
+	}
+	return own, others, err
+}
+
+// Seize withdraws the claims of other origins to a channel, so that a removal deletes their packs too.
+func (a *Archive) Seize(channel string) error {
+	_, others, err := a.claims(a.ctx, channel)
+	if err == nil {
+		err = a.bucket.delete(a.ctx, others...)
+	}
+	return explained(err)
 }
 
 // Remove removes what a channel has published until a time, and what this origin has of it beyond that. This origin
@@ -141,10 +173,30 @@ func (a *Archive) Lacks(channel string) bool {
 	return err == nil && m.depth == 0
 }
 
+// writeRemoval withdraws this origin's claims, and has the packs deleted if that leaves none. Of two origins that do so
+// at once, the later finds none.
+func (a *Archive) writeRemoval(ctx context.Context, x removal) error {
+	own, others, err := a.claims(ctx, x.channel)
+	if err == nil {
+		err = a.bucket.delete(ctx, own...)
+	}
+	if err == nil && len(others) > 0 {
+		_, others, err = a.claims(ctx, x.channel)
+	}
+	if err != nil {
+		return err
+	}
+	if len(others) > 0 {
+		a.faults.Of("shared", x.channel).Warn(a.opts.Log, "the archive (store.s3) of a removed channel stays, because another origin has uploaded to it: remove the channel there too, or run weir channel remove --force", "channel", x.channel)
+		return nil
+	}
+	return a.bucket.touch(ctx, removedKey(x.channel, time.UnixMilli(x.at)))
+}
+
 // writeRemovals tells the bucket of the removals that wait.
 func (a *Archive) writeRemovals(ctx context.Context) {
 	for x := range a.removals.all() {
-		err := a.bucket.touch(ctx, removedKey(x.channel, time.UnixMilli(x.at)))
+		err := a.writeRemoval(ctx, x)
 		if err == nil {
 			a.cache.forget(markerPrefix(x.channel))
 			err = a.removals.settle(x)

@@ -54,13 +54,13 @@ func (a *Archive) sweepAll(ctx context.Context) {
 			a.failedToRemove(ctx, channel, err)
 		}
 	}
-	err := a.bucket.each(ctx, channelsPrefix, func(key string) (bool, error) {
-		if name := path.Dir(strings.TrimPrefix(key, channelsPrefix)); name != channel {
+	err := a.bucket.eachInfo(ctx, channelsPrefix, func(info blob.Info) (bool, error) {
+		if name := path.Dir(strings.TrimPrefix(info.Key, channelsPrefix)); name != channel {
 			sweep()
 			channel, m = name, marker{}
 		}
 		if paths.ValidChannel(channel) {
-			m.add(key)
+			m.add(info)
 		}
 		return true, ctx.Err()
 	})
@@ -83,7 +83,8 @@ func (a *Archive) sweep(ctx context.Context, channel string, m *marker) error {
 		if m.depth == 0 {
 			return m.removed
 		}
-		return later(m.removed, now.Add(-depth-grace(depth)))
+		kept := depth + grace(depth)
+		return later(m.removed, slices.MinFunc([]time.Time{now.Add(-kept), a.opts.Clock.Ago(kept)}, time.Time.Compare))
 	}
 	until, left := oldest(time.Now()), false
 	err := a.bucket.each(ctx, packsPrefix(channel), func(key string) (more bool, err error) {
@@ -94,11 +95,11 @@ func (a *Archive) sweep(ctx context.Context, channel string, m *marker) error {
 		if r.endsBy(until) && !r.endsBy(m.removed) {
 			until = oldest(a.safeNow(ctx, channel, m))
 		}
-		if r.endsBy(until) {
+		if r.endsBy(until) || r.endsBy(m.misdated) && time.UnixMilli(r.start).Sub(a.safeNow(ctx, channel, m)) > overhang {
 			return true, a.deletePack(ctx, channel, r.packID)
 		}
 		left = true
-		return r.start < until.UnixMilli(), nil
+		return r.start < later(until, m.misdated).UnixMilli(), nil
 	})
 	if err == nil && left {
 		err = a.settleDepth(ctx, channel, m)
@@ -120,7 +121,7 @@ type clock struct {
 // safeNow returns the earlier of this machine's time and the bucket's, which it learns once in a sweep by writing a
 // channel's depth again. If that fails the last comparison holds, because a full bucket needs retention most.
 func (a *Archive) safeNow(ctx context.Context, channel string, m *marker) time.Time {
-	if c := &a.clock; !c.compared {
+	if c := &a.clock; !c.compared && m.depth > 0 {
 		c.compared = true
 		key, now := depthKey(channel, m.depth), time.Now()
 		var there time.Time
@@ -166,7 +167,7 @@ func (a *Archive) settleDepth(ctx context.Context, channel string, m *marker) er
 	return errors.Join(a.bucket.delete(ctx, others...), a.bucket.touch(ctx, own))
 }
 
-// forget deletes the depth of a channel that has no packs, and the keys that a crash has left, which lead nowhere.
+// forget deletes the depth and the claims of a channel that has no packs, and the keys that a crash has left, which lead nowhere.
 func (a *Archive) forget(ctx context.Context, channel string, m *marker, until time.Time) error {
 	err := a.bucket.each(ctx, namesPrefix(channel), func(key string) (bool, error) {
 		if r, ok := parseReference(key); ok && r.endsBy(until) {
@@ -177,7 +178,12 @@ func (a *Archive) forget(ctx context.Context, channel string, m *marker, until t
 	if err != nil || m.depth == 0 {
 		return err
 	}
-	if err := a.bucket.delete(ctx, slices.DeleteFunc(slices.Clone(m.keys), func(key string) bool { return !isDepthKey(key) })...); err != nil {
+	own, others, err := a.claims(ctx, channel)
+	if err != nil {
+		return err
+	}
+	claims := slices.Concat(own, others)
+	if err := a.bucket.delete(ctx, slices.Concat(claims, slices.DeleteFunc(slices.Clone(m.keys), func(key string) bool { return !isDepthKey(key) }))...); err != nil {
 		return err
 	}
 	// A first pack may have come meanwhile. Its origin looks for the depth after the upload, and this one for packs
@@ -186,7 +192,8 @@ func (a *Archive) forget(ctx context.Context, channel string, m *marker, until t
 		if r, ok := parseReference(key); !ok || r.key(channel) != key {
 			return true, nil
 		}
-		return false, a.bucket.touch(ctx, depthKey(channel, m.depth))
+		_, err := inParallel(append(claims, depthKey(channel, m.depth)), func(key string) (any, error) { return nil, a.bucket.touch(ctx, key) })
+		return false, err
 	})
 }
 

@@ -130,7 +130,7 @@ func TestRemovingAChannelRemovesItsArchive(t *testing.T) {
 		if err := stranger.run.Load().Remove("other"); !errors.Is(err, origin.ErrNoChannel) {
 			t.Errorf("a channel that never was: %v", err)
 		}
-		if err := stranger.run.Load().Remove("c"); err != nil {
+		if err := stranger.run.Load().ForceRemove("c"); err != nil {
 			t.Fatal(err)
 		}
 		stranger.is(w.span(15*minute, 20*minute)+"a/index.m3u8", 404)

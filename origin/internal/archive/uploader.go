@@ -64,7 +64,7 @@ func (u *uploader) review(now time.Time) (behind time.Duration) {
 		for {
 			from := r.Index.Held()
 			s, _, ok := r.From(from)
-			if !ok || now.Sub(end(&s.Segment)) <= u.c.Depth {
+			if !ok || now.Sub(s.Published) <= u.c.Depth {
 				break
 			}
 			r.Index.Release(from, s.Number+1) // retention would delete it
@@ -82,10 +82,13 @@ func (u *uploader) lose(rendition string, segments int, why error) {
 		"channel", u.c.Name, "rendition", rendition, "segments", segments, "error", why)
 }
 
-// nextPeriod returns the start of the first period that has segments to upload.
+// nextPeriod returns the start of the first period that has segments to upload. Those that a fast clock has dated come
+// first, or their renditions would wait for ever behind the others.
 func (u *uploader) nextPeriod() (start time.Time, ok bool) {
+	ahead := func(t time.Time) bool { return time.Until(t) > overhang }
 	for _, r := range u.c.renditions() {
-		if s, _, has := r.From(r.Index.Held()); has && (!ok || s.Date.Before(start)) {
+		s, _, has := r.From(r.Index.Held())
+		if has && (!ok || ahead(s.Date) && !ahead(start) || ahead(s.Date) == ahead(start) && s.Date.Before(start)) {
 			start, ok = s.Date, true
 		}
 	}
@@ -298,7 +301,7 @@ func (u *uploader) upload(ctx context.Context, x *index, bodies []seglog.Ref) er
 			return err
 		}
 	}
-	if _, err := inParallel(x.references(u.c.Name, id), func(key string) (any, error) { return nil, u.a.bucket.touch(ctx, key) }); err != nil {
+	if _, err := inParallel(append(x.references(u.c.Name, id), ownersPrefix(u.c.Name)+u.a.opts.Owners.ID), func(key string) (any, error) { return nil, u.a.bucket.touch(ctx, key) }); err != nil {
 		return err
 	}
 	size := int64(len(text)) + 1

@@ -165,14 +165,24 @@ func (h *history) all() (list []Segment) {
 		}
 	}
 	list = append(list, h.log...)
+	var superseded []Segment // the latest first
 	claimed, to := int64(math.MaxInt64), len(list)
 	for i := len(list) - 1; i >= 0; i-- {
 		if at := list[i].Date.UnixNano(); !supersedes(claimed, at, list[i].Duration) {
 			to--
 			list[to], claimed = list[i], at
+		} else if s := list[i]; !s.Gap && s.Number < h.r.First && (!s.ends().After(h.r.Edge) || time.Since(h.r.Edge) > Stale && s.ends().Before(time.Now())) {
+			superseded = append(superseded, s)
 		}
 	}
-	return list[to:]
+	list = list[to:]
+	for _, s := range superseded {
+		if !slices.ContainsFunc(list, func(x Segment) bool { return x.ends().Sub(s.Date) > maxOverlap && s.ends().Sub(x.Date) > maxOverlap }) {
+			list = append(list, s)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b Segment) int { return a.Date.Compare(b.Date) })
+	return list
 }
 
 // plainly renders a playlist over a span at once.

@@ -16,7 +16,8 @@ import (
 // any may read it. It is kept in pages, so that a segment that comes or goes costs no look at all
 // others: a day of four renditions has 57,600.
 type Index struct {
-	id *indexID
+	id    *indexID
+	began time.Time // ages count from here, by the monotonic clock
 
 	mu          sync.RWMutex // guards what follows
 	pages       []*page      // by number, none of them empty
@@ -56,12 +57,22 @@ type entry struct {
 	timeline   uint64
 	date       int64 // Unix nanoseconds of its first sample
 	dur        time.Duration
-	until      int64      // Unix nanoseconds: it may be requested until then, DVR or not
+	published  moment
+	until      moment     // it may be requested until then, DVR or not
 	body       seglog.Ref // where its media are; zero: it is a gap
 	name       uint32     // place in Index.names
 	init       uint16     // index in Index.inits; 0: none
-	superseded bool       // a later segment has its date: playlists leave it out
+	superseded bool       // a later segment has its date or an earlier one
 }
+
+// A moment is a time in seconds since Index.began, rounded up.
+type moment int32
+
+func (x *Index) moment(t time.Time) moment {
+	return moment(max(math.MinInt32, min(math.MaxInt32, math.Ceil(t.Sub(x.began).Seconds()))))
+}
+
+func (m moment) offset() time.Duration { return time.Duration(m) * time.Second }
 
 func (s *entry) begins() time.Time { return time.Unix(0, s.date) }
 func (s *entry) ends() time.Time   { return time.Unix(0, s.date).Add(s.dur) }
@@ -84,14 +95,19 @@ func (c *summary) addAll(o summary) {
 
 // NewIndex returns an empty index.
 func NewIndex() *Index {
-	return &Index{id: new(indexID), hold: noHold, inits: []*Init{nil}, uses: []int{0}, tags: map[uint64]*playlist.SegmentTags{}}
+	return &Index{id: new(indexID), began: time.Now(), hold: noHold, inits: []*Init{nil}, uses: []int{0}, tags: map[uint64]*playlist.SegmentTags{}}
 }
 
-// Add adds a segment, whose number is above all that it has. body is where its media are in the
-// log; zero: it has none, or is not written yet. It stays until nobody may request it any more: not
-// before until.
+// Add is Keep for a segment that was published when it ended.
 func (x *Index) Add(seg *Segment, body seglog.Ref, until time.Time) {
-	s := entry{number: seg.Number, timeline: seg.Timeline, date: seg.Date.UnixNano(), dur: seg.Duration, until: until.UnixNano(), body: body}
+	x.Keep(seg, body, seg.ends(), until)
+}
+
+// Keep adds a segment, whose number is above all that it has. body is where its media are in the
+// log; zero: it has none, or is not written yet. Its age counts from published, whatever its date is. It stays
+// until nobody may request it any more: not before until.
+func (x *Index) Keep(seg *Segment, body seglog.Ref, published, until time.Time) {
+	s := entry{number: seg.Number, timeline: seg.Timeline, date: seg.Date.UnixNano(), dur: seg.Duration, published: x.moment(published), until: x.moment(until), body: body}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if seg.Tags != nil {
@@ -145,8 +161,9 @@ func (x *Index) placeOf(init *Init) uint16 {
 // Stored is a segment that is on disk.
 type Stored struct {
 	Segment
-	Body  seglog.Ref // zero: it is a gap
-	Until time.Time  // it may be requested until then, DVR or not
+	Body      seglog.Ref // zero: it is a gap
+	Published time.Time
+	Until     time.Time // it may be requested until then, DVR or not
 }
 
 // Find returns the segment of that number.
@@ -171,7 +188,9 @@ func (x *Index) From(number uint64) (s Stored, ok bool) {
 	return x.stored(x.at(p)), true
 }
 
-func (x *Index) stored(e *entry) Stored { return Stored{x.segment(e), e.body, time.Unix(0, e.until)} }
+func (x *Index) stored(e *entry) Stored {
+	return Stored{x.segment(e), e.body, x.began.Add(e.published.offset()), x.began.Add(e.until.offset())}
+}
 
 // entry returns the entry of that number and its page; nil: there is none. The caller holds x.mu.
 func (x *Index) entry(number uint64) (*entry, *page) {
@@ -264,13 +283,13 @@ func (x *Index) Last() (number uint64, ok bool) {
 	return last[len(last)-1].number, true
 }
 
-// Span returns when the first segment begins and the last ends, and whether there are any.
+// Span returns when the earliest segment begins and the last one ends, and whether there are any.
 func (x *Index) Span() (from, to time.Time, ok bool) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	if ok = len(x.pages) > 0; ok {
 		last := x.pages[len(x.pages)-1].all
-		from, to = x.pages[0].all[0].begins(), last[len(last)-1].ends()
+		from, to = x.at(x.listedFrom(position{})).begins(), last[len(last)-1].ends()
 	}
 	return from, to, ok
 }
@@ -306,7 +325,7 @@ func (x *Index) Expire(now time.Time, depth time.Duration, gone uint64) (n int) 
 	for len(x.pages) > 0 {
 		p := x.pages[0]
 		i := 0
-		for i < len(p.all) && x.over(&p.all[i], now.UnixNano(), depth, gone) {
+		for i < len(p.all) && x.over(&p.all[i], now.Sub(x.began), depth, gone) {
 			if !p.all[i].gap() {
 				x.forfeit(&p.all[i])
 			}
@@ -386,7 +405,7 @@ func (x *Index) Truncate(from uint64) {
 }
 
 // over reports whether nobody may request a segment any more.
-func (x *Index) over(s *entry, now int64, depth time.Duration, gone uint64) bool {
+func (x *Index) over(s *entry, now, depth time.Duration, gone uint64) bool {
 	switch {
 	case !s.gap() && s.body.File <= gone:
 		return true
@@ -395,9 +414,9 @@ func (x *Index) over(s *entry, now int64, depth time.Duration, gone uint64) bool
 	case s.gap() && x.hold != noHold: // if it stayed, segments behind it would become gaps that the archive has whole
 		return true
 	case depth == 0:
-		return now >= s.until
+		return now >= s.until.offset()
 	}
-	return now >= max(s.until, s.date+int64(s.dur+depth+min(x.longest, depth)))
+	return now >= max(s.until.offset(), s.published.offset()+depth+min(x.longest, depth))
 }
 
 // drop forgets what belongs to a segment alone.
@@ -461,7 +480,7 @@ func (x *Index) OldestAvailable(now time.Time, retention, longest time.Duration)
 		all := x.pages[n].all
 		for i := len(all) - 1; i >= 0; i-- {
 			s := &all[i]
-			if s.until-int64(max(0, retention-longest-s.dur)) <= now.UnixNano() {
+			if s.until.offset()-max(0, retention-longest-s.dur) <= now.Sub(x.began) {
 				return file
 			}
 			file = older(file, s.body.File)

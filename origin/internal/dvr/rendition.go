@@ -83,16 +83,25 @@ func nanos(t time.Time) int64 {
 // target duration, in seconds, of a playlist that lists them. It takes no lock that a publisher
 // holds for long.
 func (r *Rendition) Between(from, to time.Time) (list []Segment, target int) {
-	t := r.tail(nanos(from), nanos(to))
-	r.Index.mu.RLock()
-	list = r.Index.copyOf(r.Index.extent(nanos(from), nanos(to), &t))
-	r.Index.mu.RUnlock()
-	list, target = append(list, t.list...), r.Target
+	if list, target = r.merged(nanos(from), nanos(to)), r.Target; list == nil {
+		list = r.listed(nanos(from), nanos(to))
+	}
 	for i := range list { // the target duration may have been another then
 		target = max(target, rounded(list[i].Duration))
 	}
 	return list, target
 }
+
+// listed returns the segments between two dates that are not superseded.
+func (r *Rendition) listed(from, to int64) []Segment {
+	t := r.tail(from, to)
+	r.Index.mu.RLock()
+	defer r.Index.mu.RUnlock()
+	return append(r.Index.copyOf(r.Index.extent(from, to, &t)), t.list...)
+}
+
+// claimed returns the earliest date in memory.
+func (l *Live) claimed() int64 { return l.tail(0, math.MinInt64).claimed }
 
 // Trim returns list without the gaps at both ends: a programme begins and ends with media.
 func Trim(list []Segment) []Segment { return trimmed(list, true, true) }
@@ -113,17 +122,10 @@ func StartOf(s playlist.Span, first time.Time) *playlist.Start {
 func (c *Cache) Respond(req *web.Request, s playlist.Span, r Rendition) *web.Response {
 	td := time.Duration(r.Target) * time.Second
 	oldest, _, indexed := r.Index.Span()
+	oldest = time.Unix(0, min(nanos(oldest), r.claimed()))
 	late := r.Window // by how much what belongs to a time may come after it
 	if r.Over {
 		late = 0
-	}
-	switch {
-	case !s.Open() && s.End.After(r.Edge) && time.Now().Before(s.End.Add(late)):
-		return response.NotFound("not_over", "the span is not over yet: @START alone follows it", response.Soon)
-	case s.Start.After(r.Edge):
-		return response.NotFound("not_yet", "nothing of that time is published yet", response.Soon)
-	case indexed && s.Start.Before(oldest.Add(-td)) && s.Open():
-		return response.NotFound("expired", "the channel's DVR begins at "+oldest.UTC().Format(playlist.SpanTime)+" (channels.*.dvr)", td)
 	}
 	x := &spanned{Rendition: r, span: s, until: s.End, ended: true, gzip: web.AcceptsGzip(&req.Header)}
 	if s.Open() {
@@ -131,6 +133,21 @@ func (c *Cache) Respond(req *web.Request, s playlist.Span, r Rendition) *web.Res
 		if most := s.Start.Add(r.Depth); r.Edge.After(most) {
 			x.until, x.ended = most, true
 		}
+	}
+	merged := r.merged(nanos(s.Start), x.to())
+	switch {
+	case !s.Open() && s.End.After(r.Edge) && time.Now().Before(s.End.Add(late)):
+		return response.NotFound("not_over", "the span is not over yet: @START alone follows it", response.Soon)
+	case merged != nil:
+		if !s.Open() {
+			merged = Trim(merged)
+		}
+		l := List{Channel: r.Epoch, Rendition: r.Name, Span: s, Segments: merged, Epoch: r.Epoch, Target: r.Target, Independent: r.Independent, Ended: x.ended, Changed: true}
+		return c.Render(req, &l).Response(req, response.CacheFor(td/2, response.WhileRevalidating, response.WhileAway))
+	case s.Start.After(r.Edge):
+		return response.NotFound("not_yet", "nothing of that time is published yet", response.Soon)
+	case indexed && s.Start.Before(oldest.Add(-td)) && s.Open():
+		return response.NotFound("expired", "the channel's DVR begins at "+oldest.UTC().Format(playlist.SpanTime)+" (channels.*.dvr)", td)
 	}
 	if d, err := playlist.ParseDirectives(req.Query); err == nil && !x.ended { // else there is an EXT-X-ENDLIST
 		x.delta = d.Skip != ""
@@ -160,12 +177,17 @@ type spanned struct {
 	delta bool // a delta update is asked for
 }
 
+// to returns where the playlist ends, in Unix nanoseconds.
+func (x *spanned) to() int64 {
+	if x.until.IsZero() {
+		return math.MaxInt64
+	}
+	return nanos(x.until)
+}
+
 func (x *spanned) render(c *Cache) *Playlist {
 	l := list{prefix: "../../" + x.Name + "/", gzip: x.gzip, index: x.Index, target: x.Target,
-		from: nanos(x.span.Start), to: math.MaxInt64, cut: !x.until.IsZero(), trim: !x.span.Open(), delta: x.delta}
-	if l.cut {
-		l.to = nanos(x.until)
-	}
+		from: nanos(x.span.Start), to: x.to(), cut: !x.until.IsZero(), trim: !x.span.Open(), delta: x.delta}
 	l.tail = x.tail(l.from, l.to)
 	p := c.render(&l, func(first *Segment) *playlist.Media {
 		m := &playlist.Media{Type: playlist.VOD, EndList: x.ended, IndependentSegments: x.Independent}

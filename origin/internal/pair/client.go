@@ -39,6 +39,8 @@ const (
 type report struct {
 	ID       string              `json:"id"`
 	Clock    time.Time           `json:"clock"`
+	Store    string              `json:"store,omitempty"` // see [recording.Owners]; older releases send neither
+	Peers    []string            `json:"peers,omitempty"`
 	Disk     recording.State     `json:"disk"`
 	Lacked   time.Duration       `json:"lacked,omitempty"` // see [Origin.LackedRoom]
 	Full     bool                `json:"full,omitempty"`   // it cannot create channels

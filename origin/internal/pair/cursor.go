@@ -143,7 +143,7 @@ func (c *Cursor) segment(l Log, in *Reading) (Segment, bool) {
 	if len(log) == 0 || c.next < log[0].Number {
 		if s, ok := l.Index.From(c.next); ok && (len(log) == 0 || s.Number < log[0].Number) {
 			x := Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: s.Date, Duration: s.Duration,
-				Age: max(0, l.Live.Edge.Sub(s.Date.Add(s.Duration))), Tags: s.Tags, Gap: s.Gap}
+				Age: max(0, in.Now.Sub(s.Published)), Tags: s.Tags, Gap: s.Gap}
 			if s.Init != nil && len(s.Init.Raw) > 0 {
 				x.Init = in.needs(s.Init.Name, s.Init.Raw)
 			}

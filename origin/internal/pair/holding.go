@@ -19,6 +19,10 @@ type Greeting struct {
 	Took     bool     `json:"took,omitempty"`    // as in [Standing]
 	Removed  bool     `json:"removed,omitempty"` // the operator has removed the channel
 	Settings Settings `json:"settings"`
+
+	// The follower adds what it has last heard of the channel, as in [News].
+	Leader Standing      `json:"-"`
+	Skew   time.Duration `json:"-"`
 }
 
 // Settings are the config keys of a channel on which both origins should agree, with their values.
@@ -328,17 +332,21 @@ func (l Log) partsAtOpen(h *RenditionHolding) bool {
 	return h.Open && (n > 0 && h.Segments[n-1].Timeline != h.Timeline || ours != nil && ours.Timeline != h.Timeline)
 }
 
-// since returns the number of the first segment that ends within depth of the live edge.
+// since returns the number of the first segment that was published within depth of the newest.
 func (l Log) since(depth time.Duration) uint64 {
 	from, _ := l.Index.First()
 	last, ok := l.Index.Last()
 	if !ok {
 		return 0
 	}
-	begins := l.Live.Edge.Add(-depth)
+	newest, _ := l.Index.Find(last)
+	if n := len(l.Memory); n > 0 {
+		newest.Published = l.Memory[n-1].Listed
+	}
+	begins := newest.Published.Add(-depth)
 	for to := last + 1; from < to; {
 		mid := from + (to-from)/2
-		if s, _ := l.Index.From(mid); s.Date.Add(s.Duration).Before(begins) {
+		if s, _ := l.Index.From(mid); s.Published.Before(begins) {
 			from = s.Number + 1
 		} else {
 			to = mid

@@ -105,12 +105,13 @@ type Session interface {
 
 // News is what an origin has heard of one channel.
 type News struct {
-	Peer    *Standing // nil: the peer is away
-	Asked   time.Time // when the report was requested
-	Arbiter bool
-	Paused  bool          // this process has just woken from a pause
-	Calls   bool          // the peer does not answer, but keeps asking
-	Skew    time.Duration // the peer's clock minus this one
+	Peer     *Standing // nil: the peer is away
+	Asked    time.Time // when the report was requested
+	Arbiter  bool
+	Paused   bool          // this process has just woken from a pause
+	Calls    bool          // the peer does not answer, but keeps asking
+	Skew     time.Duration // the peer's clock minus this one
+	Newcomer int           // 1: this origin's store is new to the pair; -1: the peer's is
 }
 
 // ErrFollows is the error of what only a channel's leader can do.
@@ -121,6 +122,7 @@ type Options struct {
 	Origin  Origin
 	Client  web.Handler // reaches the peer's [Link.Serve]
 	Shared  []Shared
+	Owners  *recording.Owners // nil: the origin has no store
 	Slab    *spool.Slab
 	Metrics *Metrics
 	Log     *slog.Logger
@@ -176,6 +178,9 @@ func (l *Link) noteCall(now time.Time) (deaf bool) {
 
 // New returns a Link. It starts nothing.
 func New(o Options) *Link {
+	if o.Owners == nil {
+		o.Owners = &recording.Owners{}
+	}
 	l := &Link{opts: o, id: rand.Text(), kick: make(chan struct{}, 1), slots: make(chan struct{}, maxForwarded), loading: make(chan struct{}, maxPast), sending: map[Channel]*sender{}}
 	l.status = Status{State: Starting, Since: time.Now()}
 	l.pulse.Store(new(time.Now()))
@@ -339,7 +344,8 @@ func (l *Link) changeContact(ctx context.Context, was, h *hearing) {
 func (l *Link) tellChannels(h *hearing, asked time.Time, paused bool) {
 	news := News{Asked: asked, Paused: paused, Skew: h.skew}
 	if h.report != nil {
-		news.Arbiter = l.id < h.report.ID || h.report.Deaf
+		news.Arbiter, news.Newcomer = l.id < h.report.ID || h.report.Deaf, l.newcomer(h.report)
+		l.notePeer(h.report)
 		l.adoptChannels(h.report, news.Arbiter)
 	} else {
 		last := l.calls.Load().last

@@ -77,6 +77,9 @@ func (l *Link) answer(ctx context.Context, req *web.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if h := l.heard.Load(); h.report != nil {
+		g.Leader, g.Skew = h.report.Channels[name], h.skew
+	}
 	return c.Hold(&g)
 }
 
@@ -91,7 +94,7 @@ func decode(body io.Reader, v any) error {
 
 func (l *Link) report() *report {
 	o, now := l.opts.Origin, time.Now()
-	r := &report{ID: l.id, Clock: now, Disk: o.Disk(), Lacked: o.LackedRoom(), Full: o.Full(), Deaf: l.noteCall(now), Channels: map[string]Standing{}, Shared: map[string]string{}}
+	r := &report{ID: l.id, Clock: now, Store: l.opts.Owners.ID, Peers: l.opts.Owners.Peers(), Disk: o.Disk(), Lacked: o.LackedRoom(), Full: o.Full(), Deaf: l.noteCall(now), Channels: map[string]Standing{}, Shared: map[string]string{}}
 	for name, s := range o.Gone() {
 		r.Channels[name] = s
 	}

@@ -24,6 +24,8 @@ type Standing struct {
 	Withdrawn bool `json:"withdrawn,omitempty"`
 	Gone      bool `json:"gone,omitempty"` // it has deleted the channel, and remembers only State and StateAt
 
+	Stored bool `json:"stored,omitempty"` // its State is as the disk had it, and the disk may be foreign or restored
+
 	Next     uint64 `json:"next,omitempty"`     // the media sequence number behind all that it has; 0: it has nothing
 	Timeline uint64 `json:"timeline,omitempty"` // the newest discontinuity sequence number
 	Audience uint64 `json:"audience,omitempty"` // requests for live playlists lately
@@ -69,10 +71,12 @@ func Decide(own, peer *Standing, arbiter bool) Verdict {
 		return Yield
 	case own.Leads && peerLeads:
 		return settleSplit(own, peer, arbiter)
-	case own.Leads && !own.HandsOver && !own.Publishes && peer.Next > own.Next+inFlight:
-		return Yield // the peer went on alone, and has restarted since
+	case own.Leads && !own.HandsOver && !own.Publishes && peer.Next > own.Next+inFlight && own.State != Removed:
+		return Yield // the peer went on alone, and has restarted since; of a removed channel it only keeps more
 	case own.Leads && own.Withdrawn && peer.Gone:
 		return Stay // the peer would delete it again
+	case own.Leads && own.Stored && own.State == Removed && !own.Since.Equal(peer.Since):
+		return Stay // the peer would delete its archive of that name
 	case own.Leads && own.Next == 0 && own.State == "" && len(own.Encoders)+len(peer.Encoders) == 0:
 		return Stay // it is about to be deleted
 	case own.Leads:

@@ -80,7 +80,7 @@ func (l *Link) compare(r *report) (behind, warnings []string, waits bool) {
 		if c != nil {
 			warnings = append(warnings, c.Warnings()...)
 		}
-		if s.Gone || s.Next == 0 || s.Outrun || c != nil && !c.Behind() && !(s.Leads && !s.HandsOver && c.Standing(time.Now()).Leads) || c == nil && s.Withdrawn && l.hasDeleted(name) {
+		if s.Gone || s.Next == 0 || s.Outrun || c != nil && !c.Behind() && !(s.Leads && !s.HandsOver && c.Standing(time.Now()).Leads) || c == nil && s.Withdrawn && (s.Stored && s.State == Removed || l.hasDeleted(name)) {
 			continue
 		}
 		if behind = append(behind, name); s.Refused != "" {

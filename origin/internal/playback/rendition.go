@@ -68,7 +68,7 @@ func (r *Rendition) From(number uint64) (s dvr.Stored, written, ok bool) {
 	if i == len(log) {
 		return s, false, false
 	}
-	s.Segment = log[i].Past()
+	s.Segment, s.Published = log[i].Past(), log[i].Listed
 	if at := log[i].Disk.Load(); at != nil {
 		s.Body = *at
 	}

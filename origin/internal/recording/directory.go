@@ -34,8 +34,9 @@ const logSuffix = ".weirlog"
 // finished programmes. It is locked against other origins.
 type directory struct {
 	Config
-	unlock func() error
-	clean  bool // the origin before ended in order, and nothing it published is missing
+	unlock  func() error
+	clean   bool      // the origin before ended in order, and nothing it published is missing
+	stopped time.Time // when it did so; zero: that is not known
 
 	free   atomic.Int64 // bytes of the file system, as last seen
 	broken atomic.Pointer[error]
@@ -73,6 +74,10 @@ const cleanMark = "clean"
 
 // takeMark removes the mark of an orderly end, durably, before anything is published.
 func (d *directory) takeMark() error {
+	infos, _ := d.FS.ReadDir(d.Dir) // without them the clock is trusted
+	if i := slices.IndexFunc(infos, func(i disk.Info) bool { return i.Name == cleanMark }); i >= 0 {
+		d.stopped = infos[i].Modified
+	}
 	switch err := d.FS.Remove(path.Join(d.Dir, cleanMark)); {
 	case err == nil:
 		d.clean = true

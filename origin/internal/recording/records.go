@@ -112,7 +112,8 @@ type SegmentState struct {
 	Start    time.Duration         `json:"m,omitempty"` // media time of the first sample
 	Timed    bool                  `json:"k,omitempty"`
 	Format   uint8                 `json:"f,omitempty"`
-	Listed   int64                 `json:"l"` // Unix milliseconds
+	Listed   int64                 `json:"l"`           // Unix milliseconds
+	Lag      int64                 `json:"g,omitempty"` // see [Clock.Lag]
 	Tags     *playlist.SegmentTags `json:"r,omitempty"`
 	// Skips is the first of the numbers before this segment that an origin of a pair left out; 0: it left out none.
 	// They are not lost, and entries that have them were taken back.

@@ -46,6 +46,7 @@ type Options struct {
 	Config
 	Pending int64  // bytes of media that may wait for the disk, over all channels
 	Turns   *Turns // nil: its own
+	Clock   *Clock // continues from the directory's; may be nil
 	Metrics *Metrics
 	Log     *slog.Logger
 }
@@ -80,6 +81,9 @@ func Open(o Options) (*Store, error) {
 	d, err := openDirectory(o.Config)
 	if err != nil {
 		return nil, err
+	}
+	if o.Clock != nil {
+		o.Clock.load(d)
 	}
 	if free := d.free.Load(); free >= 0 && free < d.KeepFree {
 		o.Log.Warn("the disk has less room than store.keep_free leaves alone: media are removed as soon as they may, whatever dvr says; free some room, or lower store.keep_free",

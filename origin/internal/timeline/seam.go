@@ -10,6 +10,8 @@ const (
 	maxLead = 4 * time.Second
 	// afresh is after how long without media the channel takes an encoder's dates as they are.
 	afresh = time.Minute
+	// astray is how far a channel's dates may be from the origin's clock before they count as those of a wrong clock.
+	astray = 15 * time.Minute
 )
 
 // A Seam is where a channel with several encoders begins a timeline. The encoder's clock, or the origin's, may differ by
@@ -26,7 +28,7 @@ type Seam struct {
 func (s Seam) Date() time.Time {
 	date := s.Ends.Add(max(0, s.Elapsed))
 	agrees := s.Own.Sub(date) < ClocksAgree && s.Own.Sub(s.Began) < maxLead
-	if s.Ends.IsZero() || !s.Own.Before(s.Ends) && (agrees || s.Elapsed > afresh) {
+	if s.Ends.IsZero() || s.Ends.Sub(s.Began) > astray || !s.Own.Before(s.Ends) && (agrees || s.Elapsed > afresh) {
 		return s.Own
 	}
 	return date
@@ -36,6 +38,8 @@ func (s Seam) Date() time.Time {
 // shift is what it added before.
 func (s Seam) Reshift(shift time.Duration) time.Duration {
 	switch {
+	case s.Ends.Sub(s.Began).Abs() > astray && s.Own.Sub(s.Began).Abs() < astray:
+		return 0
 	case shift > 0:
 		return max(0, s.Ends.Sub(s.Own))
 	case shift < 0:

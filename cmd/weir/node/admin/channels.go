@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -25,7 +26,7 @@ func ChannelRoutes(o *origin.Origin, e Encoder) []Route {
 	one := api.ChannelsPath + "/{channel}"
 	return append(a.routes(one), []Route{
 		{api.ChannelsPath, map[string]Call{http.MethodGet: a.list}},
-		{one, map[string]Call{http.MethodGet: a.show, http.MethodDelete: a.do(a.remove)}},
+		{one, map[string]Call{http.MethodGet: a.show, http.MethodDelete: a.remove}},
 		{one + "/end", map[string]Call{http.MethodPost: a.do(a.end)}},
 		{one + "/resume", map[string]Call{http.MethodPost: a.do(a.resume)}},
 		{one + "/switch", map[string]Call{http.MethodPost: a.switchEncoder}},
@@ -47,16 +48,24 @@ func (a channelAPI) list(*http.Request) (int, any, error) {
 }
 
 // remove removes a channel, and what the API has the encoder do for it.
-func (a channelAPI) remove(o *origin.Origin, name string) error {
+func (a channelAPI) remove(r *http.Request) (int, any, error) {
+	remove := a.origin.Remove
+	if r.URL.Query().Get("force") == "true" {
+		remove = a.origin.ForceRemove
+	}
+	return a.do(func(_ *origin.Origin, name string) error { return a.removeBy(remove, name) })(r)
+}
+
+func (a channelAPI) removeBy(remove func(string) error, name string) error {
 	_, encoded := a.encoder.Status(name)
 	if err := a.encoder.Forget(name); err != nil {
 		return err
 	}
-	// A channel may be removed before anything was published.
-	if err := o.Remove(name); err != nil && !(encoded && errors.Is(err, origin.ErrNoChannel)) {
-		return err
+	err := remove(name)
+	if encoded && errors.Is(err, origin.ErrNoChannel) { // it may be removed before anything was published
+		err = nil
 	}
-	return a.encoder.Refresh()
+	return cmp.Or(err, a.encoder.Refresh())
 }
 
 // end ends a channel, and what the encoder does for it.
