@@ -186,6 +186,7 @@ type commands struct {
 	Viewers audienceCmd `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
 	VOD     vodCmd      `cmd:"" name:"vod" help:"Add films, and cut finished programmes out of channels."`
 	Catalog catalogCmd  `cmd:"" help:"Show and change the titles and programmes that apps are told."`
+	Store   storeCmd    `cmd:"" help:"Adopt an origin's store that is foreign or restored, and settle conflicts."`
 	Purge   purgeCmd    `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
 	Check   checkCmd    `cmd:"" help:"Check config files and print the effective config."`
 	Doctor  doctorCmd   `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to mend it."`

@@ -79,6 +79,8 @@ func TestHelpAndMistakes(t *testing.T) {
 		"help-channel-rm":     {"channel", "remove", "--help"},
 		"help-daterange":      {"channel", "daterange", "--help"},
 		"help-viewers":        {"viewers", "--help"},
+		"help-store":          {"store", "--help"},
+		"help-store-adopt":    {"store", "adopt", "--help"},
 		"help-vod":            {"vod", "--help"},
 		"help-purge":          {"purge", "--help"},
 		"help-purge-url":      {"purge", "url", "--help"},

@@ -36,8 +36,17 @@ type edgeFlags struct {
 // client returns a client of the edge's API.
 func (f *edgeFlags) client() (*api.Client, error) { return newClient(f.Admin, f.AdminToken, "edge") }
 
-// asked makes a request to an edge, and prints the answer as JSON or by say.
-func asked[A any](f *edgeFlags, e env, ask func(*api.Client) (A, error), say func(A) error) error {
+func (f *operatorFlags) wantsJSON() bool { return f.JSON }
+func (f *edgeFlags) wantsJSON() bool     { return f.JSON }
+
+// apiFlags are the flags of a command that uses the API of an origin or an edge.
+type apiFlags interface {
+	client() (*api.Client, error)
+	wantsJSON() bool
+}
+
+// asked makes a request to a node, and prints the answer as JSON or by say.
+func asked[A any](f apiFlags, e env, ask func(*api.Client) (A, error), say func(A) error) error {
 	client, err := f.client()
 	if err != nil {
 		return err
@@ -46,7 +55,7 @@ func asked[A any](f *edgeFlags, e env, ask func(*api.Client) (A, error), say fun
 	if err != nil {
 		return withHint(err)
 	}
-	if f.JSON {
+	if f.wantsJSON() {
 		return printJSON(e, a)
 	}
 	return say(a)

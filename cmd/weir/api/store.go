@@ -1,0 +1,67 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Paths of the requests about an origin's store of records.
+const (
+	AdoptPath     = "/api/v1/store/adopt"
+	ConflictsPath = "/api/v1/store/conflicts"
+)
+
+// An Adoption answers POST /api/v1/store/adopt.
+type Adoption struct {
+	Adopted   bool       `json:"adopted"`   // false: there was nothing to adopt
+	Conflicts []Conflict `json:"conflicts"` // all that are not settled
+}
+
+// A Conflict describes a change that lost to another. It never has the record's value, which may hold secrets.
+type Conflict struct {
+	ID      string    `json:"id"`
+	Kind    string    `json:"kind"`
+	Name    string    `json:"name"`
+	Made    time.Time `json:"made,omitzero"` // zero: an earlier release did not note it
+	Removal bool      `json:"removal"`
+	Version string    `json:"version,omitempty"` // of a film
+	Title   string    `json:"title,omitempty"`   // of a film
+}
+
+// Conflicts answers GET /api/v1/store/conflicts.
+type Conflicts struct {
+	Conflicts []Conflict `json:"conflicts"`
+}
+
+// Adopt makes a foreign or restored store belong to its peer and its bucket.
+func (c *Client) Adopt(ctx context.Context) (a Adoption, err error) {
+	timeout := max(c.timeout, slow) // the origin reads all their records
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base+AdoptPath, nil)
+	if err == nil {
+		_, err = c.send(req, &a)
+	}
+	return a, err
+}
+
+// Conflicts returns the conflicts that are not settled, oldest first.
+func (c *Client) Conflicts(ctx context.Context) (a Conflicts, err error) {
+	_, err = c.ask(ctx, http.MethodGet, ConflictsPath, nil, &a)
+	return a, err
+}
+
+// Restore puts the change that lost a conflict in force.
+func (c *Client) Restore(ctx context.Context, id string) (a Conflict, err error) {
+	_, err = c.ask(ctx, http.MethodPost, ConflictsPath+"/"+url.PathEscape(id)+"/restore", nil, &a)
+	return a, err
+}
+
+// Discard deletes the change that lost a conflict.
+func (c *Client) Discard(ctx context.Context, id string) (a Conflict, err error) {
+	_, err = c.ask(ctx, http.MethodDelete, ConflictsPath+"/"+url.PathEscape(id), nil, &a)
+	return a, err
+}

@@ -1,0 +1,80 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"time"
+
+	"weir/cmd/weir/api"
+	"weir/internal/records"
+	"weir/origin/film"
+)
+
+// storeAPI adopts an origin's store of records, and settles its conflicts.
+type storeAPI struct {
+	store records.Store
+	adopt func(context.Context) (adopted bool, err error)
+}
+
+// StoreRoutes returns the API about an origin's store of records.
+func StoreRoutes(store records.Store, adopt func(context.Context) (adopted bool, err error)) []Route {
+	a := storeAPI{store, adopt}
+	return []Route{
+		{api.AdoptPath, map[string]Call{http.MethodPost: a.adoptStore}},
+		{api.ConflictsPath, map[string]Call{http.MethodGet: a.list}},
+		{api.ConflictsPath + "/{id}", map[string]Call{http.MethodDelete: a.settle(false)}},
+		{api.ConflictsPath + "/{id}/restore", map[string]Call{http.MethodPost: a.settle(true)}},
+	}
+}
+
+func (a storeAPI) adoptStore(r *http.Request) (int, any, error) {
+	adopted, err := a.adopt(r.Context())
+	if err != nil {
+		return 0, nil, err
+	}
+	all, err := a.conflicts(r.Context())
+	return http.StatusOK, api.Adoption{Adopted: adopted, Conflicts: all}, err
+}
+
+func (a storeAPI) list(r *http.Request) (int, any, error) {
+	all, err := a.conflicts(r.Context())
+	return http.StatusOK, api.Conflicts{Conflicts: all}, err
+}
+
+func (a storeAPI) settle(restore bool) Call {
+	return func(r *http.Request) (int, any, error) {
+		all, err := a.conflicts(r.Context())
+		if err != nil {
+			return 0, nil, err
+		}
+		settled := api.Conflict{ID: r.PathValue("id")}
+		if i := slices.IndexFunc(all, func(c api.Conflict) bool { return c.ID == settled.ID }); i >= 0 {
+			settled = all[i]
+		}
+		return http.StatusOK, settled, records.Settle(r.Context(), a.store, settled.ID, restore)
+	}
+}
+
+func (a storeAPI) conflicts(ctx context.Context) ([]api.Conflict, error) {
+	kept, err := records.Conflicts(ctx, a.store)
+	all := make([]api.Conflict, len(kept))
+	for i, c := range kept {
+		all[i] = conflictOf(c)
+	}
+	return all, err
+}
+
+// conflictOf reads only the values of films. Others may hold secrets, as a channel's inputs do.
+func conflictOf(c records.Conflict) api.Conflict {
+	out := api.Conflict{ID: c.ID, Kind: c.Lost.Kind, Name: c.Lost.Key, Removal: c.Lost.Value == nil}
+	if made := time.UnixMilli(c.Lost.Version).UTC(); made.Year() > 1970 && made.Year() <= 9999 { // JSON has no later times
+		out.Made = made.Truncate(time.Second)
+	}
+	var info film.Info
+	if c.Lost.Kind == film.Kind && json.Unmarshal(c.Lost.Value, &info) == nil {
+		out.Version, out.Title = info.Version, info.Title
+	}
+	return out
+}

@@ -1,0 +1,50 @@
+package admin
+
+import (
+	"encoding/json"
+	"log/slog"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"weir/cmd/weir/api"
+	"weir/internal/records"
+)
+
+// Anyone on the origin's machine may list conflicts, so no answer has the inputs of a channel.
+func TestConflictsShowNoValueButAFilms(t *testing.T) {
+	db, err := records.Open(records.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	const secret = `{"input": ["http://host/?pw=secret"], "title": "secret", "version": "secret"}`
+	for key, lost := range map[string]json.RawMessage{"news": json.RawMessage(secret), "removed": nil} {
+		if err := db.Merge(t.Context(), false,
+			records.Record{Kind: "channel", Key: key, Value: lost, Version: 1795637700000, Seen: map[string]int64{"a": 1795637700000}},
+			records.Record{Kind: "channel", Key: key, Value: json.RawMessage("{}"), Version: 1795637800000, Seen: map[string]int64{"b": 1795637800000}},
+		); err != nil {
+			t.Fatal(err)
+		}
+	}
+	g := &guard{access: func() Access { return Access{Token: testToken} }}
+	s := httptest.NewServer(apiHandler(StoreRoutes(db, nil), g, slog.New(slog.DiscardHandler)))
+	defer s.Close()
+	f := func(method, path string, answer any) {
+		t.Helper()
+		var text json.RawMessage
+		if code := request(t, method, s.URL+api.ConflictsPath+path, testToken, "", &text); code != 200 || strings.Contains(string(text), "secret") || json.Unmarshal(text, answer) != nil {
+			t.Fatalf("%s %s: %d %s", method, path, code, text)
+		}
+	}
+	var all api.Conflicts
+	if f("GET", "", &all); len(all.Conflicts) != 2 {
+		t.Fatalf("%+v", all)
+	}
+	for _, c := range all.Conflicts {
+		var settled api.Conflict
+		if f("POST", "/"+c.ID+"/restore", &settled); settled != c || c.Removal != (c.Name == "removed") || c.Made.Unix() != 1795637700 {
+			t.Errorf("%+v was listed, and %+v is restored", c, settled)
+		}
+	}
+}
