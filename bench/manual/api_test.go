@@ -140,13 +140,13 @@ func apiRoutesAnswer(m *Machine, purge string) {
 	}
 }
 
-// apiJobRoutesAnswer calls the routes of films' jobs, which depend on each other, and returns them.
+// apiJobRoutesAnswer calls the routes of films' jobs, which depend on each other, and those of the store. It returns them.
 func apiJobRoutesAnswer(m *Machine) map[string]bool {
 	m.Helper()
 	called := map[string]bool{}
 	call := func(route, query, args, want string) string {
 		m.Helper()
-		method, path, _ := strings.Cut(strings.ReplaceAll(route, "{film}", "film"), " ")
+		method, path, _ := strings.Cut(strings.NewReplacer("{film}", "film", "{id}", "0").Replace(route), " ")
 		out := m.Sh(fmt.Sprintf(`api -w '%%{http_code}' %s -X %s "$ORIGIN%s%s"`, args, method, path, query))
 		answer, code := out[:len(out)-3], out[len(out)-3:]
 		if called[route] = true; !strings.HasPrefix(code, want) {
@@ -164,6 +164,11 @@ func apiJobRoutesAnswer(m *Machine) map[string]bool {
 	call("DELETE /jobs/{film}", "", "", "200")
 	m.Contains(call("POST /jobs/{film}/retry", "", "", "409"), "job_state") // nothing is kept of a cancelled job
 	call("PUT /vod/{film}", "", "-T half", "202")
+	m.Contains(call("GET /vod/{film}", "", "", "404"), "no_such_asset") // that was no video
+	m.Contains(call("POST /store/adopt", "", "", "200"), `"adopted": false`)
+	call("GET /store/conflicts", "", "", "200")
+	m.Contains(call("POST /store/conflicts/{id}/restore", "", "", "404"), "no_such_conflict")
+	m.Contains(call("DELETE /store/conflicts/{id}", "", "", "404"), "no_such_conflict")
 	return called
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -116,8 +117,9 @@ func (c *vodCutCmd) Run(ctx context.Context, e env) error {
 }
 
 type vodRemoveCmd struct {
-	Asset string `arg:"" name:"name" help:"The film or asset."`
-	Yes   bool   `short:"y" help:"Confirm: required on a terminal."`
+	Asset   string `arg:"" name:"name" help:"The film or asset."`
+	Version string `placeholder:"VERSION" help:"Remove the film only if it has this version, as weir vod list --json shows it."`
+	Yes     bool   `short:"y" help:"Confirm: required on a terminal."`
 
 	operatorFlags `embed:""`
 }
@@ -126,6 +128,7 @@ type vodRemoveCmd struct {
 func (vodRemoveCmd) Help() string {
 	return `The origin answers 410 for its playlists at once, and deletes its media when viewers who are watching
 have had time to finish. Edges and CDNs may serve what they have cached for up to another hour.
+The command removes only the version of a film that it finds. A job that was to replace it then fails.
 
 Examples:
   weir vod remove news-2026-11-25 --yes --admin-token admin.token`
@@ -140,13 +143,24 @@ func (c *vodRemoveCmd) Run(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
-	if err := client.RemoveAsset(ctx, c.Asset); err != nil {
+	if err := c.remove(ctx, client); err != nil {
 		return withHint(err)
 	}
 	if c.JSON {
 		return printJSON(e, map[string]string{"removed": c.Asset})
 	}
 	_, err = fmt.Fprintln(e.out, c.Asset+" is removed.")
+	return err
+}
+
+func (c *vodRemoveCmd) remove(ctx context.Context, client *api.Client) error {
+	f, err := client.Film(ctx, c.Asset)
+	switch reason := reasonOf(err); {
+	case err == nil:
+		return client.RemoveFilm(ctx, c.Asset, cmp.Or(c.Version, f.Version))
+	case c.Version == "" && (reason == "no_such_asset" || reason == "method"): // an asset, a film that is not listed, or an older origin
+		return client.RemoveAsset(ctx, c.Asset)
+	}
 	return err
 }
 
@@ -214,34 +228,31 @@ func (c *vodCancelCmd) Run(ctx context.Context, e env) error {
 }
 
 type vodRetryCmd struct {
-	Film string `arg:"" help:"The film, as weir vod jobs names it."`
+	Film    string `arg:"" help:"The film, as weir vod jobs names it."`
+	Replace bool   `help:"Publish the job's film even if another was published, or it was removed, since the job was added."`
 
 	operatorFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
 func (vodRetryCmd) Help() string {
-	return `The origin keeps the work of a job for a day if its storage or FFmpeg failed.`
+	return `The origin keeps the work of a job for a day if its storage or FFmpeg failed, or if its film was changed
+or removed meanwhile. Without --replace, a job never undoes such a change.`
 }
 
 // Run implements the command.
 func (c *vodRetryCmd) Run(ctx context.Context, e env) error {
-	return c.changeJob(e, func(client *api.Client) (api.Job, error) { return client.Retry(ctx, c.Film) })
+	err := c.changeJob(e, func(client *api.Client) (api.Job, error) { return client.Retry(ctx, c.Film, c.Replace) })
+	if reasonOf(err) == "job_overtaken" {
+		return fmt.Errorf("%w (--replace, or weir vod cancel)", err)
+	}
+	return err
 }
 
 // changeJob makes a request about a job, and prints its state.
 func (f *operatorFlags) changeJob(e env, change func(*api.Client) (api.Job, error)) error {
-	client, err := f.client()
-	if err != nil {
+	return asked(f, e, change, func(j api.Job) error {
+		_, err := fmt.Fprintf(e.out, "The job of %s is %s.\n", j.Film, j.State)
 		return err
-	}
-	j, err := change(client)
-	if err != nil {
-		return withHint(err)
-	}
-	if f.JSON {
-		return printJSON(e, j)
-	}
-	_, err = fmt.Fprintf(e.out, "The job of %s is %s.\n", j.Film, j.State)
-	return err
+	})
 }

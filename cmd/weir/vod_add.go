@@ -108,6 +108,8 @@ func failureOf(j api.Job) error {
 	switch {
 	case j.State == api.JobCancelled:
 		return fmt.Errorf("%s: its job was cancelled", j.File)
+	case j.Kept && j.Overtaken:
+		return fmt.Errorf("%s (the work is kept for a day: weir vod retry %s --replace publishes it anyway)", j.Error, j.Film)
 	case j.Kept:
 		return fmt.Errorf("%s (the work is kept: weir vod retry %s goes on with it)", j.Error, j.Film)
 	case j.State == api.JobFailed:

@@ -77,7 +77,8 @@ type Job struct {
 	Machines   []string  `json:"machines,omitempty"` // that encode its pieces now
 	Notes      []string  `json:"notes,omitempty"`    // where the film differs from what was asked for
 	Error      string    `json:"error,omitempty"`
-	Kept       bool      `json:"kept,omitempty"` // it has failed, and a retry goes on with its work
+	Kept       bool      `json:"kept,omitempty"`      // it has failed, and a retry goes on with its work
+	Overtaken  bool      `json:"overtaken,omitempty"` // it has failed because its film was changed or removed meanwhile
 	Added      time.Time `json:"added"`
 	Ended      time.Time `json:"ended,omitzero"`
 }
@@ -94,6 +95,18 @@ func FilmPath(name string) string { return "/vod/" + name + "/index.m3u8" }
 func (c *Client) AssetsAndFilms(ctx context.Context) (a Assets, err error) {
 	_, err = c.ask(ctx, http.MethodGet, AssetsPath, nil, &a)
 	return a, err
+}
+
+// Film returns one film.
+func (c *Client) Film(ctx context.Context, name string) (a Film, err error) {
+	_, err = c.ask(ctx, http.MethodGet, AssetsPath+"/"+url.PathEscape(name), nil, &a)
+	return a, err
+}
+
+// RemoveFilm removes a film, unless it has another version.
+func (c *Client) RemoveFilm(ctx context.Context, name, version string) error {
+	_, err := c.ask(ctx, http.MethodDelete, AssetsPath+"/"+url.PathEscape(name)+"?version="+url.QueryEscape(version), nil, nil)
+	return err
 }
 
 // Jobs returns the jobs that are under way or ended lately, oldest first.
@@ -115,9 +128,9 @@ func (c *Client) Submit(ctx context.Context, r JobRequest) (a Job, err error) {
 	return a, err
 }
 
-// Retry has a job go on whose work was kept.
-func (c *Client) Retry(ctx context.Context, film string) (a Job, err error) {
-	_, err = c.ask(ctx, http.MethodPost, jobPath(film)+"/retry", nil, &a)
+// Retry has a job go on whose work was kept. With replace, it replaces the film that has the name now.
+func (c *Client) Retry(ctx context.Context, film string, replace bool) (a Job, err error) {
+	_, err = c.ask(ctx, http.MethodPost, jobPath(film)+"/retry?replace="+strconv.FormatBool(replace), nil, &a)
 	return a, err
 }
 

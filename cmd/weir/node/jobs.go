@@ -64,6 +64,7 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 	}
 	b.jobs = jobsPart{b.origin, b.films.library, q}
 	b.routes = append(b.routes, admin.AssetRoutes(b.jobs, b.jobs, q)...)
+	b.routes = append(b.routes, admin.StoreRoutes(b.records, b.films.library.Adopt)...)
 	b.warners = append(b.warners, q.Warnings)
 	b.dispatchPieces(q)
 	return nil
@@ -139,26 +140,36 @@ func (p jobsPart) RemoveAsset(name string) error { return p.origin.RemoveAsset(n
 func (p jobsPart) Films() (all []api.Film, known bool) {
 	known = p.library.Loaded()
 	for _, i := range p.library.List() {
-		all = append(all, api.Film{Name: i.Name, Path: api.FilmPath(i.Name), Version: i.Version, Title: i.Title, Duration: api.Seconds(i.Duration),
-			Bytes: i.Bytes, Renditions: append([]string{}, i.Renditions...), Languages: append([]string{}, i.Languages...), Made: i.Made})
+		all = append(all, filmOf(i))
 	}
 	return all, known
 }
 
+// Film implements [admin.Films].
+func (p jobsPart) Film(name string) (api.Film, bool) {
+	i, found := p.library.Get(name)
+	return filmOf(i), found
+}
+
+func filmOf(i film.Info) api.Film {
+	return api.Film{Name: i.Name, Path: api.FilmPath(i.Name), Version: i.Version, Title: i.Title, Duration: api.Seconds(i.Duration),
+		Bytes: i.Bytes, Renditions: append([]string{}, i.Renditions...), Languages: append([]string{}, i.Languages...), Made: i.Made}
+}
+
 // RemoveFilm implements [admin.Films].
-func (p jobsPart) RemoveFilm(ctx context.Context, name string) (bool, error) {
-	return removeFilm(ctx, p.library, name, slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name }))
+func (p jobsPart) RemoveFilm(ctx context.Context, name, version string) (bool, error) {
+	return removeFilm(ctx, p.library, name, version, slices.ContainsFunc(p.Assets(), func(a origin.AssetInfo) bool { return a.Asset == name }))
 }
 
 // removeFilm also removes a film that is not listed: its record is lost, or another origin has just written it.
-func removeFilm(ctx context.Context, library *film.Library, name string, isAsset bool) (bool, error) {
+func removeFilm(ctx context.Context, library *film.Library, name, version string, isAsset bool) (bool, error) {
 	switch _, listed := library.Get(name); {
 	case isAsset && !listed: // an asset does not wait for the bucket
 		return false, nil
 	case !library.Loaded():
 		return false, api.Errorf(http.StatusServiceUnavailable, "storage", "the list of films has not been read yet: /-/ready says why")
 	}
-	err := library.Remove(ctx, name)
+	err := library.RemoveVersion(ctx, name, version)
 	if errors.Is(err, film.ErrNotFound) {
 		return false, nil
 	}

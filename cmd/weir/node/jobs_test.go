@@ -29,7 +29,7 @@ func TestAFilmIsRemovedThoughNotListed(t *testing.T) {
 	}
 	f := func(name string, isAsset, want bool) {
 		t.Helper()
-		if removed, err := removeFilm(t.Context(), own, name, isAsset); err != nil || removed != want {
+		if removed, err := removeFilm(t.Context(), own, name, "", isAsset); err != nil || removed != want {
 			t.Errorf("%s: removed %v, %v; want %v", name, removed, err, want)
 		}
 	}

@@ -19,8 +19,9 @@ type Assets interface {
 type Films interface {
 	// Films reports false while their store has not been read.
 	Films() (all []api.Film, known bool)
-	// RemoveFilm reports false if there is no film of that name.
-	RemoveFilm(ctx context.Context, name string) (bool, error)
+	Film(name string) (_ api.Film, found bool)
+	// RemoveFilm reports false if there is no film of that name. It fails if the film has another version; "": any.
+	RemoveFilm(ctx context.Context, name, version string) (bool, error)
 }
 
 // assetAPI lists, makes and removes finished programmes: assets and films, which share their names.
@@ -34,7 +35,7 @@ func AssetRoutes(assets Assets, films Films, jobs Jobs) []Route {
 	a, j := assetAPI{assets, films}, jobAPI{jobs}
 	return append([]Route{
 		{api.AssetsPath, map[string]Call{http.MethodGet: a.list, http.MethodPost: a.cut}},
-		{api.AssetsPath + "/{name}", map[string]Call{http.MethodPut: j.add, http.MethodDelete: a.remove}},
+		{api.AssetsPath + "/{name}", map[string]Call{http.MethodGet: a.film, http.MethodPut: j.add, http.MethodDelete: a.remove}},
 	}, j.routes()...)
 }
 
@@ -45,6 +46,17 @@ func (a assetAPI) list(*http.Request) (int, any, error) {
 		out.Assets = append(out.Assets, assetOf(i))
 	}
 	return http.StatusOK, out, nil
+}
+
+func (a assetAPI) film(r *http.Request) (int, any, error) {
+	if f, found := a.films.Film(r.PathValue("name")); found {
+		return http.StatusOK, f, nil
+	}
+	return 0, nil, noFilm(r.PathValue("name"))
+}
+
+func noFilm(name string) error {
+	return api.Errorf(http.StatusNotFound, "no_such_asset", "there is no film %.80q", name)
 }
 
 func (a assetAPI) cut(r *http.Request) (int, any, error) {
@@ -60,9 +72,20 @@ func (a assetAPI) cut(r *http.Request) (int, any, error) {
 }
 
 func (a assetAPI) remove(r *http.Request) (int, any, error) {
-	name := r.PathValue("name")
-	found, err := a.films.RemoveFilm(r.Context(), name)
-	if !found && err == nil {
+	q, err := strictQuery(r, "version")
+	if err != nil {
+		return 0, nil, err
+	}
+	name, version := r.PathValue("name"), q.Get("version")
+	if q.Has("version") && version == "" {
+		return 0, nil, api.BadRequest("version: must be that of the film, or be left out")
+	}
+	found, err := a.films.RemoveFilm(r.Context(), name, version)
+	switch {
+	case found || err != nil:
+	case version != "":
+		err = noFilm(name)
+	default:
 		err = a.assets.RemoveAsset(name)
 	}
 	return http.StatusOK, map[string]string{"removed": name}, err

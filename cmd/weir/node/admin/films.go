@@ -20,7 +20,7 @@ type Jobs interface {
 	Submit(ctx context.Context, r api.JobRequest) (j api.Job, created bool, err error)
 	Upload(ctx context.Context, film, id string, offset int64, body io.Reader) (api.Job, error)
 	Add(ctx context.Context, r api.JobRequest, source io.Reader) (api.Job, error)
-	Retry(ctx context.Context, film string) (api.Job, error)
+	Retry(ctx context.Context, film string, replace bool) (api.Job, error)
 	Cancel(ctx context.Context, film string) (api.Job, error)
 }
 
@@ -51,7 +51,15 @@ func (a jobAPI) cancel(r *http.Request) (int, any, error) {
 }
 
 func (a jobAPI) retry(r *http.Request) (int, any, error) {
-	j, err := a.jobs.Retry(r.Context(), r.PathValue("film"))
+	q, err := strictQuery(r, "replace")
+	if err != nil {
+		return 0, nil, err
+	}
+	replace, err := strconv.ParseBool(q.Get("replace"))
+	if err != nil && q.Has("replace") {
+		return 0, nil, api.BadRequest("replace: must be true or false")
+	}
+	j, err := a.jobs.Retry(r.Context(), r.PathValue("film"), replace)
 	return http.StatusOK, j, err
 }
 

@@ -16,12 +16,13 @@ import (
 // noFilms is a library without films, and a queue that only counts the bytes of uploads.
 type noFilms struct{}
 
-func (noFilms) Films() ([]api.Film, bool)                        { return nil, true }
-func (noFilms) RemoveFilm(context.Context, string) (bool, error) { return false, nil }
-func (noFilms) List() []api.Job                                  { return nil }
-func (noFilms) Get(string) (api.Job, error)                      { return api.Job{}, nil }
-func (noFilms) Retry(context.Context, string) (api.Job, error)   { return api.Job{}, nil }
-func (noFilms) Cancel(context.Context, string) (api.Job, error)  { return api.Job{}, nil }
+func (noFilms) Films() ([]api.Film, bool)                                { return nil, true }
+func (noFilms) RemoveFilm(context.Context, string, string) (bool, error) { return false, nil }
+func (noFilms) Film(string) (api.Film, bool)                             { return api.Film{}, false }
+func (noFilms) List() []api.Job                                          { return nil }
+func (noFilms) Get(string) (api.Job, error)                              { return api.Job{}, nil }
+func (noFilms) Retry(context.Context, string, bool) (api.Job, error)     { return api.Job{}, nil }
+func (noFilms) Cancel(context.Context, string) (api.Job, error)          { return api.Job{}, nil }
 
 func (noFilms) Submit(context.Context, api.JobRequest) (api.Job, bool, error) {
 	return api.Job{}, true, nil
@@ -86,4 +87,7 @@ func TestOnlyUploadsOutlastTheListenersBounds(t *testing.T) {
 	f(400, "PUT", api.AssetsPath+"/film?replce=true", "x")
 	f(400, "PUT", api.AssetsPath+"/film?replace=please", "x")
 	f(400, "PUT", api.JobsPath+"/film/source?id=a", "x")
+	f(400, "POST", api.JobsPath+"/film/retry?replace=please", "")
+	f(400, "DELETE", api.AssetsPath+"/film?verison=1", "")
+	f(400, "DELETE", api.AssetsPath+"/film?version=", "")
 }

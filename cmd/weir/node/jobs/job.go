@@ -29,18 +29,21 @@ type record struct {
 	Folder      bool               `json:"folder,omitempty"`  // the source is ready-made HLS
 	Once        bool               `json:"once,omitempty"`    // its upload is one request, which cannot be resumed
 	Added       time.Time          `json:"added"`
+	// Replaces is the library's generation of the name that the job may change; nil: an earlier release made the job.
+	Replaces *int64 `json:"replaces,omitempty"`
 
 	State    api.JobState `json:"state"`    // uploading, queued, or how it ended
 	Received int64        `json:"received"` // bytes of the upload that are durable
 
-	Ended    time.Time     `json:"ended,omitzero"`
-	Error    string        `json:"error,omitempty"`
-	BadFile  bool          `json:"bad_file,omitempty"` // it failed, and would fail again
-	Kept     bool          `json:"kept,omitempty"`     // it failed, and its work is still there
-	Version  string        `json:"version,omitempty"`  // of the film that it made
-	Duration time.Duration `json:"duration,omitempty"`
-	Speed    float64       `json:"speed,omitempty"`
-	Notes    []string      `json:"notes,omitempty"`
+	Ended     time.Time     `json:"ended,omitzero"`
+	Error     string        `json:"error,omitempty"`
+	BadFile   bool          `json:"bad_file,omitempty"`  // it failed, and would fail again
+	Kept      bool          `json:"kept,omitempty"`      // it failed, and its work is still there
+	Overtaken bool          `json:"overtaken,omitempty"` // it failed because the film had changed
+	Version   string        `json:"version,omitempty"`   // of the film that it made
+	Duration  time.Duration `json:"duration,omitempty"`
+	Speed     float64       `json:"speed,omitempty"`
+	Notes     []string      `json:"notes,omitempty"`
 }
 
 // sameAs reports whether two jobs make the same of the same source.
@@ -89,7 +92,7 @@ func (j *job) stale(now time.Time) bool {
 
 func (j *job) status() api.Job {
 	s := api.Job{Film: j.Film, ID: j.ID, File: j.File, Path: api.FilmPath(j.Film), State: j.state(), Size: j.Size, Received: j.Received,
-		Duration: api.Seconds(j.Duration), Speed: j.Speed, Notes: j.Notes, Error: j.Error, Kept: j.Kept, Added: j.Added, Ended: j.Ended}
+		Duration: api.Seconds(j.Duration), Speed: j.Speed, Notes: j.Notes, Error: j.Error, Kept: j.Kept, Overtaken: j.Overtaken, Added: j.Added, Ended: j.Ended}
 	switch s.State {
 	case api.JobUploading:
 		if j.Size > 0 {
@@ -139,6 +142,7 @@ func (q *Queue) update(j *job, change func(*record)) error {
 func (q *Queue) fail(j *job, err error, keep bool) {
 	q.end(j, func(r *record) {
 		r.State, r.Error, r.BadFile, r.Kept = api.JobFailed, printable(err.Error(), 2000), isBadFile(err), keep
+		r.Overtaken = errors.Is(err, errOvertaken)
 	})
 }
 

@@ -3,6 +3,7 @@
 //
 // It promises that a job survives a crash and goes on where it was, that a film is published whole or not at all, and
 // that a job's work never takes the room that the disk is to keep free. It never changes a file of the operator's.
+// A job replaces only the film that had its name when it was added, however long it takes.
 //
 // A job is a record, ID.json, and while it has work a directory, ID:
 //
@@ -35,10 +36,11 @@ import (
 )
 
 const (
-	maxRunning  = 16             // jobs that are past the queue
-	maxEnded    = 1000           // records of jobs that have ended
-	keepWork    = 24 * time.Hour // of an upload that stands still, and of a job that may be retried
-	libraryWait = 10 * time.Second
+	maxRunning  = 16               // jobs that are past the queue
+	maxEnded    = 1000             // records of jobs that have ended
+	keepWork    = 24 * time.Hour   // of an upload that stands still, and of a job that may be retried
+	libraryWait = 10 * time.Second // for the first list of films
+	refreshWait = 2 * time.Second  // for changes to it
 )
 
 // A Library stores films.
@@ -47,7 +49,8 @@ type Library interface {
 	Loaded() bool
 	Refresh(ctx context.Context) error
 	Get(name string) (film.Info, bool)
-	Add(ctx context.Context, name string, folder fs.FS, progress func(done, total int64)) (film.Info, error)
+	Generation(name string) int64
+	AddOver(ctx context.Context, name string, generation int64, folder fs.FS, progress func(done, total int64)) (film.Info, error)
 }
 
 // Settings are what may change while a queue runs. A job keeps the Film that it began with.
@@ -251,7 +254,7 @@ func (q *Queue) Submit(ctx context.Context, asked api.JobRequest) (_ api.Job, cr
 	return q.status(j), created, nil
 }
 
-// submit is Submit for all kinds of jobs. r says where the source comes from.
+// submit is Submit for all kinds of jobs. r says where the source comes from, and may say what it replaces.
 func (q *Queue) submit(ctx context.Context, asked api.JobRequest, r record) (_ *job, created bool, err error) {
 	if err := q.describe(&r, asked); err != nil {
 		return nil, false, err
@@ -261,7 +264,7 @@ func (q *Queue) submit(ctx context.Context, asked api.JobRequest, r record) (_ *
 		return nil, false, err
 	}
 	defer release()
-	if err := q.checkName(ctx, &r); err != nil {
+	if err := q.claimName(ctx, &r); err != nil {
 		return nil, false, err
 	}
 	old, was := q.find(r.Film)
@@ -272,7 +275,7 @@ func (q *Queue) submit(ctx context.Context, asked api.JobRequest, r record) (_ *
 	case exists && !asked.Replace:
 		return nil, false, api.Errorf(http.StatusConflict, "film_exists", "%s: there is a film %s already: replace it, or choose another name", r.File, r.Film)
 	case same && was.Kept:
-		return old, false, q.requeue(old)
+		return old, false, q.requeue(old, r.Replaces)
 	case old != nil && !was.State.Ended() && !asked.Replace && !q.abandoned(old):
 		return nil, false, api.Errorf(http.StatusConflict, "job_exists", "%s: film %s is being made of another file or with other settings: replace it, or choose another name", r.File, r.Film)
 	}
@@ -316,15 +319,22 @@ func tooLarge(limit int64) error {
 	return api.Errorf(http.StatusRequestEntityTooLarge, "too_large", "it has more than the %d bytes of vod.max_size", limit)
 }
 
-// checkName returns an error if an asset has the name, or if the library cannot tell whether a film has it.
-// The caller holds the name.
-func (q *Queue) checkName(ctx context.Context, r *record) error {
-	if !q.o.Library.Loaded() {
-		ctx, cancel := context.WithTimeout(ctx, libraryWait)
+// claimName notes in r which generation of its name it replaces, unless it has one. It returns an error if an asset has
+// the name, or if the library cannot tell whether a film has it. The caller holds the name, and gets the film only
+// afterwards: a change in between then fails the job.
+func (q *Queue) claimName(ctx context.Context, r *record) error {
+	if r.Replaces == nil {
+		wait := libraryWait
+		if q.o.Library.Loaded() {
+			wait = refreshWait
+		}
+		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
-		if err := q.o.Library.Refresh(ctx); err != nil {
+		// Another origin of the bucket may just have changed the film.
+		if err := q.o.Library.Refresh(ctx); err != nil && !q.o.Library.Loaded() {
 			return api.Errorf(http.StatusServiceUnavailable, "storage", "%s: list the films: %w", r.File, err)
 		}
+		r.Replaces = new(q.o.Library.Generation(r.Film))
 	}
 	return q.o.Library.CheckName(r.Film)
 }
@@ -389,21 +399,30 @@ func (q *Queue) checkBound(file string, except *job, limit int) error {
 	return err
 }
 
-// Retry has a job go on that failed for a reason other than its file.
-func (q *Queue) Retry(ctx context.Context, name string) (api.Job, error) {
-	return q.change(ctx, name, func(j *job, r record) error {
-		if !r.Kept {
+// Retry has a job go on that failed for a reason other than its file. It replaces the film that it was to replace, or
+// with replace the one that has the name now.
+func (q *Queue) Retry(ctx context.Context, name string, replace bool) (api.Job, error) {
+	return q.change(ctx, name, func(j *job, r record) (err error) {
+		switch {
+		case !r.Kept:
 			return api.Errorf(http.StatusConflict, "job_state", "the job of film %s is %s, and has no work to go on with: add the file again", name, r.State)
+		case replace:
+			r.Replaces = nil
+			err = q.claimName(ctx, &r)
+		case r.Overtaken:
+			return api.Errorf(http.StatusConflict, "job_overtaken", "film %s was changed or removed after its job was added: replace it, or cancel the job", name)
+		default:
+			err = q.o.Library.CheckName(name)
 		}
-		if err := q.o.Library.CheckName(name); err != nil {
+		if err != nil {
 			return err
 		}
-		return q.requeue(j)
+		return q.requeue(j, r.Replaces)
 	})
 }
 
 // requeue queues a job whose work was kept. The caller holds the name.
-func (q *Queue) requeue(j *job) error {
+func (q *Queue) requeue(j *job, replaces *int64) error {
 	limit := q.o.Settings().MaxJobs
 	q.mu.Lock()
 	err := q.checkBound(j.File, nil, limit)
@@ -413,6 +432,7 @@ func (q *Queue) requeue(j *job) error {
 	}
 	return q.update(j, func(r *record) {
 		r.State, r.Error, r.Kept, r.BadFile, r.Ended = api.JobQueued, "", false, false, time.Time{}
+		r.Replaces, r.Overtaken = replaces, false
 	})
 }
 

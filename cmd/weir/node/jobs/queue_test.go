@@ -234,7 +234,7 @@ func TestWorkIsKeptWhenTheStoreFails(t *testing.T) {
 		r.ends("forgotten", api.JobFailed)
 		r.restart()
 		r.shelf.set(func() { r.shelf.fault = nil })
-		_, err := r.Retry(t.Context(), "film")
+		_, err := r.Retry(t.Context(), "film", false)
 		r.must(err)
 		r.ends("film", api.JobDone)
 		r.has("film=AB")
@@ -243,7 +243,7 @@ func TestWorkIsKeptWhenTheStoreFails(t *testing.T) {
 		}
 		time.Sleep(keepWork + 2*time.Second)
 		r.noWork()
-		_, err = r.Retry(t.Context(), "forgotten")
+		_, err = r.Retry(t.Context(), "forgotten", false)
 		r.refused("job_state", err)
 	})
 }

@@ -124,10 +124,11 @@ func (*capitals) Assemble(_ context.Context, p *transcode.Plan, pieceDir func(in
 
 // shelf is a Library in which a film is the text of its index.m3u8, and that is also its version.
 type shelf struct {
-	mu    sync.Mutex
-	films map[string]string
-	adds  int
-	fault error
+	mu          sync.Mutex
+	films       map[string]string
+	generations map[string]int64
+	adds        int
+	fault       error
 }
 
 func (s *shelf) CheckName(name string) error {
@@ -147,7 +148,24 @@ func (s *shelf) Get(name string) (film.Info, bool) {
 	return film.Info{Name: name, Version: text}, ok
 }
 
-func (s *shelf) Add(_ context.Context, name string, folder fs.FS, _ func(done, total int64)) (film.Info, error) {
+func (s *shelf) Generation(name string) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.generations[name]
+}
+
+// write sets a film, or removes it if text is "". The caller holds s.mu.
+func (s *shelf) write(name, text string) {
+	s.generations[name] = max(s.generations[name]+1, time.Now().UnixMilli())
+	if s.films[name] = text; text == "" {
+		delete(s.films, name)
+	}
+}
+
+// change is what another origin or an operator does to a film.
+func (s *shelf) change(name, text string) { s.set(func() { s.write(name, text) }) }
+
+func (s *shelf) AddOver(_ context.Context, name string, generation int64, folder fs.FS, _ func(done, total int64)) (film.Info, error) {
 	text, err := fs.ReadFile(folder, "index.m3u8")
 	if err != nil {
 		return film.Info{}, fmt.Errorf("%w: %w", film.ErrBadFolder, err)
@@ -157,7 +175,10 @@ func (s *shelf) Add(_ context.Context, name string, folder fs.FS, _ func(done, t
 	if s.fault != nil {
 		return film.Info{}, s.fault
 	}
-	s.films[name] = string(text)
+	if s.generations[name] != generation && s.films[name] != string(text) {
+		return film.Info{}, film.ErrChanged
+	}
+	s.write(name, string(text))
 	s.adds++
 	return film.Info{Name: name, Version: string(text)}, nil
 }
@@ -213,7 +234,7 @@ const (
 )
 
 func newRig(t *testing.T, workers int, change ...func(*rig)) *rig {
-	r := &rig{T: t, shelf: &shelf{films: map[string]string{}}, capitals: &capitals{}, disk: &gauge{FS: disk.OS()}, log: &logText{}}
+	r := &rig{T: t, shelf: &shelf{films: map[string]string{}, generations: map[string]int64{}}, capitals: &capitals{}, disk: &gauge{FS: disk.OS()}, log: &logText{}}
 	r.disk.free.Store(2 * keepFree)
 	dir := t.TempDir()
 	r.options = Options{Dir: filepath.Join(dir, "jobs"), Room: Room{r.disk, dir, keepFree}, Library: r.shelf, Transcoder: r.capitals, Workers: workers,

@@ -17,6 +17,8 @@ import (
 	"weir/origin/film"
 )
 
+var errOvertaken = errors.New("its film was changed or removed after the job was added, so the job has published nothing")
+
 // isBadFile reports whether err is the fault of a source, so that no retry helps.
 func isBadFile(err error) bool {
 	return errors.Is(err, transcode.ErrBadFile) || errors.Is(err, film.ErrBadFolder) || errors.Is(err, errBadArchive)
@@ -78,6 +80,9 @@ func (q *Queue) make(ctx context.Context, j *job, r *record) (film.Info, error) 
 		}
 	}
 	info, err := q.store(ctx, j, r, folder)
+	if errors.Is(err, film.ErrChanged) {
+		err = errOvertaken
+	}
 	if err != nil {
 		return info, fmt.Errorf("%s: store: %w", r.File, err)
 	}
@@ -160,7 +165,21 @@ func (q *Queue) store(ctx context.Context, j *job, r *record, path string) (film
 		defer root.Close()
 		folder = root.FS()
 	}
-	return q.o.Library.Add(ctx, r.Film, folder, func(done, total int64) { progress(float64(done) / float64(max(total, 1))) })
+	generation, err := q.replaces(ctx, r)
+	if err != nil {
+		return film.Info{}, err
+	}
+	return q.o.Library.AddOver(ctx, r.Film, generation, folder, func(done, total int64) { progress(float64(done) / float64(max(total, 1))) })
+}
+
+// replaces returns the generation that a job may replace. A job of an earlier release did not note one, so it may
+// replace what is older than it: a generation is at least the time of its change in milliseconds.
+func (q *Queue) replaces(ctx context.Context, r *record) (int64, error) {
+	if r.Replaces != nil {
+		return *r.Replaces, nil
+	}
+	err := q.o.Library.Refresh(ctx)
+	return min(q.o.Library.Generation(r.Film), r.Added.UnixMilli()), err
 }
 
 // encode has all pieces encoded that are not there yet, and returns at what multiple of real time.

@@ -13,6 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+	"golang.org/x/text/unicode/norm"
+
 	"weir/cmd/weir/api"
 	"weir/internal/backoff"
 	"weir/internal/web"
@@ -49,6 +52,7 @@ type watcher struct {
 	ledger map[string]taken // by the name in the folder
 	dirty  bool             // the ledger differs from its file
 	seen   map[string]*sighting
+	left   map[string][]string // the ledger's names that are not in the folder, by their film
 }
 
 // taken is what the ledger says of a file whose job has ended for good.
@@ -62,7 +66,8 @@ type taken struct {
 type sighting struct {
 	fingerprint string
 	since       time.Time
-	logged      bool // why it is not taken
+	logged      bool  // why it is not taken
+	generation  int64 // of its film at the last try; another one is another reason
 	tries       int
 	notBefore   time.Time
 }
@@ -113,29 +118,17 @@ func (w *watcher) scan(ctx context.Context) error {
 	for _, e := range entries {
 		there[e.Name()] = true
 	}
+	w.review(ctx, there)
 	for _, e := range entries {
 		name := e.Name()
 		downloading := endsIn(name, partial) || slices.ContainsFunc(partial, func(end string) bool { return end != "~" && there[name+end] })
 		if downloading || name[0] == '.' || slices.Contains(ofSystems, strings.ToLower(name)) || !e.IsDir() && endsIn(name, companions) {
 			delete(w.seen, name)
 		} else if ctx.Err() == nil {
-			w.look(ctx, name, there)
+			w.look(ctx, name)
 		}
 	}
 	maps.DeleteFunc(w.seen, func(name string, _ *sighting) bool { return !there[name] })
-	for key, t := range w.ledger {
-		// A file that is gone may return, as when the folder is mounted again. It is remembered while its film is there.
-		if !there[unescape(key)] && w.q.o.Library.Loaded() && !w.owns(t) {
-			delete(w.ledger, key)
-			w.dirty = true
-			_, _ = w.q.change(ctx, t.Film, func(j *job, r record) error { // it fails only if the job is gone
-				if r.Fingerprint == t.Fingerprint && r.Watched != "" && r.State.Ended() {
-					w.q.forget(j) // or the file would count as taken when it returns
-				}
-				return nil
-			})
-		}
-	}
 	if !w.dirty {
 		return nil
 	}
@@ -146,6 +139,36 @@ func (w *watcher) scan(ctx context.Context) error {
 	return nil
 }
 
+// review goes through the files that have left the folder. Such a file may return, as when the folder is mounted again,
+// so it is remembered while its film is there.
+func (w *watcher) review(ctx context.Context, there map[string]bool) {
+	w.left = map[string][]string{}
+	for key, t := range w.ledger {
+		switch name := unescape(key); {
+		case there[name] || !w.q.o.Library.Loaded():
+		case w.owns(t):
+			w.left[t.Film] = append(w.left[t.Film], name)
+		default:
+			delete(w.ledger, key)
+			w.dirty = true
+			_, _ = w.q.change(ctx, t.Film, func(j *job, r record) error { // it fails only if the job is gone
+				if r.Fingerprint == t.Fingerprint && r.Watched != "" && r.State.Ended() {
+					w.q.forget(j) // or the file would count as taken when it returns
+				}
+				return nil
+			})
+		}
+	}
+}
+
+// titleOf returns the part of a name that became a film's: a file's extension is none of it, but a folder has none.
+func titleOf(name, film string) string {
+	if NameOf(name, false) == film {
+		name = strings.TrimSuffix(name, filepath.Ext(name))
+	}
+	return norm.NFC.String(name)
+}
+
 // owns reports whether a film is still the one that was made of a file.
 func (w *watcher) owns(t taken) bool {
 	stored, ok := w.q.o.Library.Get(t.Film)
@@ -153,7 +176,7 @@ func (w *watcher) owns(t taken) bool {
 }
 
 // look does what is due for one name in the folder.
-func (w *watcher) look(ctx context.Context, name string, there map[string]bool) {
+func (w *watcher) look(ctx context.Context, name string) {
 	path, now := filepath.Join(w.dir, name), time.Now()
 	src, err := NewSource(path)
 	if err != nil {
@@ -170,7 +193,7 @@ func (w *watcher) look(ctx context.Context, name string, there map[string]bool) 
 	film := NameOf(name, src.Folder)
 	j, r := w.q.find(film)
 	own := j != nil && r.Watched == escape(path)
-	if j != nil && !own && !r.State.Ended() { // another file's job has the name
+	if j != nil && !own && (!r.State.Ended() || r.Kept && r.Watched == "") || !w.q.o.Library.Loaded() { // another job has the name, or a film may
 		return
 	}
 	if own && err == nil && w.follow(ctx, name, s, &r) || now.Sub(s.since) < w.settle || now.Before(s.notBefore) || s.tries >= maxTries {
@@ -184,8 +207,11 @@ func (w *watcher) look(ctx context.Context, name string, there map[string]bool) 
 	}
 	if err == nil {
 		asked := api.JobRequest{Film: film, File: name, Size: src.Size, Fingerprint: src.Fingerprint}
-		asked.Replace = w.mayReplace(name, film, there)
-		err = w.submit(ctx, s, asked, record{State: api.JobQueued, Watched: escape(path), Folder: src.Folder, Received: src.Size})
+		generation := w.q.o.Library.Generation(film)
+		s.logged, s.generation = s.logged && s.generation == generation, generation
+		if asked.Replace, err = w.mayReplace(src, film, generation); err == nil {
+			err = w.submit(ctx, s, asked, record{State: api.JobQueued, Watched: escape(path), Folder: src.Folder, Received: src.Size, Replaces: &generation})
+		}
 	}
 	if err != nil && !s.logged && ctx.Err() == nil {
 		s.logged = true
@@ -208,6 +234,8 @@ func (w *watcher) follow(ctx context.Context, name string, s *sighting, r *recor
 			return nil
 		})
 		return true
+	case r.State == api.JobFailed && r.Overtaken: // the operator decides
+		return current
 	case r.State == api.JobFailed && !r.BadFile, r.State == api.JobCancelled && !current:
 		return false
 	case r.State == api.JobDone:
@@ -219,17 +247,41 @@ func (w *watcher) follow(ctx context.Context, name string, s *sighting, r *recor
 	return current
 }
 
-// mayReplace reports whether a film was made of this file, or of one that has left the folder.
-func (w *watcher) mayReplace(name, film string, there map[string]bool) bool {
-	if _, stored := w.q.o.Library.Get(film); !stored {
-		return false
+// mayReplace reports whether a file replaces a film. It may if the film was made of this file, or of one that has left
+// the folder and differs only in its extension. The error says why the file cannot have the name at all.
+func (w *watcher) mayReplace(src *Source, film string, generation int64) (bool, error) {
+	name := filepath.Base(src.Path)
+	own := func(source string) bool {
+		t := w.ledger[escape(source)]
+		return t.Film == film && w.owns(t) && titleOf(source, film) == titleOf(name, film)
 	}
-	for key, t := range w.ledger {
-		if t.Film == film && (key == escape(name) || !there[unescape(key)]) && w.owns(t) {
-			return true
+	switch _, stored := w.q.o.Library.Get(film); {
+	case own(name) || slices.ContainsFunc(w.left[film], own):
+		return true, nil
+	case stored:
+		return false, fmt.Errorf("there is a film %s already, which was not made of this file: rename the file, or add it by weir vod add --replace", film)
+	case generation != 0 && generation > arrival(src).UnixMilli():
+		// This does not depend on the ledger, which may be old or lost, or has forgotten the files of a folder that was away.
+		return false, fmt.Errorf("film %s was removed after this file came: touch the file to add it again", film)
+	}
+	return false, nil
+}
+
+// arrival returns when a source last changed or was moved to its place. Copying and moving may keep a file's time of
+// modification, but not that of its inode.
+func arrival(src *Source) (latest time.Time) {
+	note := func(stat func(string, *unix.Stat_t) error, path string) {
+		var s unix.Stat_t
+		if stat(path, &s) == nil && time.Unix(s.Ctim.Unix()).After(latest) {
+			latest = time.Unix(s.Ctim.Unix())
 		}
 	}
-	return false
+	note(unix.Lstat, src.Path)
+	note(unix.Stat, src.Path)
+	for _, f := range src.files {
+		note(unix.Lstat, filepath.Join(src.Path, f.name))
+	}
+	return latest
 }
 
 // submit begins a file's job, unless half the queue is taken: the rest is for uploads.
