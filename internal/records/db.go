@@ -279,7 +279,7 @@ func (t *txn) merge(records []Record, yield bool) error {
 		if r.Value, err = checked(r.Kind, r.Key, r.Value); err != nil {
 			return err
 		}
-		if r.Version < 0 || r.Version > 1<<62 || len(r.Seen) > maxWriters {
+		if r.Version < 0 || r.Version > 1<<62 || max(len(r.Seen), len(r.Won)) > maxWriters {
 			return fmt.Errorf("%s %q has an invalid version", r.Kind, r.Key)
 		}
 		old, found, err := t.get(r.Kind, r.Key)

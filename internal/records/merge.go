@@ -18,6 +18,14 @@ func (r *Record) writers() map[string]int64 {
 	return r.Seen
 }
 
+// change returns the writers as the change had them that gave the record its value.
+func (r *Record) change() *Record {
+	if r.Won != nil {
+		return &Record{Seen: r.Won}
+	}
+	return &Record{Seen: r.writers()}
+}
+
 // saw reports whether the writer of r knew of another record.
 func (r *Record) saw(other *Record) bool {
 	var forgotten int64
@@ -72,15 +80,18 @@ func merge(ours, theirs Record, yield bool) (result Record, lost *Record) {
 	}
 
 	// A removal meant the version that it knew, so it loses to a value.
+	// The outcome of a conflict is no new change: what replaced its winner meanwhile replaces it too.
 	winner, loser := later, earlier
+	replaces := func(a, b *Record) bool { return b.Won != nil && a.saw(b.change()) && !b.saw(a.change()) }
 	switch {
 	case yield:
 		winner, loser = theirs, ours
-	case later.Value == nil:
+	case replaces(&later, &earlier):
+	case later.Value == nil || replaces(&earlier, &later):
 		winner, loser = earlier, later
 	}
 	result.Value, result.Version, result.Seen = winner.Value, later.Version+1, join(ours.writers(), theirs.writers())
-	if yield && loser.Value == nil {
+	if result.Won = winner.change().Seen; yield && loser.Value == nil || replaces(&winner, &loser) {
 		return result, nil
 	}
 	return result, &loser

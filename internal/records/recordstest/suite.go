@@ -22,6 +22,7 @@ func Run(t *testing.T, open func(*testing.T) records.Store) {
 		"of concurrent writers one wins":             writers,
 		"a feed has the last change of each key":     feeds,
 		"a merge is idempotent and keeps the loser":  merges,
+		"a removal of the winner ends a conflict":    winners,
 		"a forgotten record leaves no trace":         forgets,
 		"what is beyond the limits is refused":       limits,
 	} {
@@ -140,6 +141,19 @@ func merges(s store) {
 	s.has("a", "2")
 	if err := records.Settle(ctx, s, all[0].ID, true); web.StatusOf(err) != http.StatusNotFound {
 		s.t.Errorf("a conflict is settled twice: %v", err)
+	}
+}
+
+// The peer removes its record before it hears that the record has won here.
+func winners(s store) {
+	s.is(s.write(change("a", "1", 0)), nil)
+	for i, value := range []json.RawMessage{json.RawMessage("2"), nil} {
+		version := int64(1<<60 + i)
+		s.is(s.Merge(s.t.Context(), false, records.Record{Kind: "k", Key: "a", Value: value, Version: version, Seen: map[string]int64{"other": version}}), nil)
+		s.has("a", string(value))
+	}
+	if all, err := records.Conflicts(s.t.Context(), s); len(all) != 1 || string(all[0].Lost.Value) != "1" {
+		s.t.Errorf("conflicts: %+v, %v", all, err)
 	}
 }
 
