@@ -141,7 +141,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.live.running = b.origin.RunningChannels
-	b.warners = append(b.warners, b.origin.ArchiveWarnings)
+	b.warners = append(b.warners, b.origin.ArchiveWarnings, b.origin.ClockWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
 	b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: byAPI, origin: b.origin}, b.origin.EncoderIngest())
 	if err != nil {
