@@ -421,8 +421,9 @@ encoder:
   # cgroups that weir may write to (systemd: Delegate=yes); the log says if not.
   cpu: 0
   memory: 0B
-  # Where channels are kept that were added by weir channel add; without it they are
-  # forgotten at a restart. Channels of this config file win over them. The origins
+  # Where channels are kept that were added by weir channel add. Without the key: in
+  # store.dir, which weir encode does not use, else in systemd's StateDirectory, else
+  # only in memory. Channels of this config file win over them. The origins
   # of a pair share these channels, and both run them. Give each origin a file of its
   # own: beside it, in FILE.changes, weir notes when each channel was changed.
   #channels_file: /var/lib/weir/channels.json

@@ -389,6 +389,9 @@ func (f *operatorFlags) change(e env, do func(*api.Client) (api.Channel, error),
 	if err != nil {
 		return withHint(err)
 	}
+	if x.Warning != "" {
+		defer fmt.Fprintf(e.err, "warning: %s\n", x.Warning)
+	}
 	if f.JSON {
 		return printJSON(e, x)
 	}

@@ -29,7 +29,7 @@ type channelAddCmd struct {
 // Help implements kong's HelpProvider.
 func (channelAddCmd) Help() string {
 	return `The same as input and ladder of a channel in the config file, which wins where it has them too. With
-encoder.channels_file the channel is there again after a restart. weir channel remove ends it.
+store.dir or encoder.channels_file the channel is there again after a restart. weir channel remove ends it.
 
 Examples:
   weir channel add news --input srt://stadium.example:9000 --input slate --ladder 1080p

@@ -73,6 +73,7 @@ type Channel struct {
 	Role           string      `json:"role,omitempty"`     // Leader or Follower; "": the origin has no peer
 	Schedule       *Schedule   `json:"schedule,omitempty"` // nil: the channel is not made of stored programmes
 	Warnings       []string    `json:"warnings,omitempty"` // encoder settings that should be changed
+	Warning        string      `json:"warning,omitempty"`  // in the response to a change: why a restart forgets it
 }
 
 // The roles of an origin of a pair, for one channel.

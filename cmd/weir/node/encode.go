@@ -67,7 +67,7 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 		}
 		origins = append(origins, c)
 	}
-	byAPI, err := readAdded(b.log, &cfg.Encoder, false)
+	byAPI, err := readAdded(b.log, cfg.ChannelsFile(true), false)
 	if err != nil {
 		return err
 	}

@@ -50,8 +50,8 @@ func (b *originNode) importList(list *api.ImportRequest) (api.Import, error) {
 			out.Entries = append(out.Entries, x)
 		}
 	}
-	if m.config().Encoder.ChannelsFile == "" {
-		out.Warnings = append(out.Warnings, "a restart forgets these channels: set encoder.channels_file")
+	if m.config().ForgetsChannels(false) != "" {
+		out.Warnings = append(out.Warnings, "a restart forgets these channels: set store.dir or encoder.channels_file")
 	}
 	if m.config().Store.Dir == "" {
 		out.Warnings = append(out.Warnings, "a restart forgets their titles, logos and groups: set store.dir")

@@ -30,12 +30,12 @@ type lineup struct {
 }
 
 // readAdded returns the channels that were added by the API. paired: the other origin of a pair has them too.
-func readAdded(log *slog.Logger, cfg *config.Encoder, paired bool) (*added.Channels, error) {
+func readAdded(log *slog.Logger, file string, paired bool) (*added.Channels, error) {
 	if paired {
-		a, err := added.ReadShared(cfg.ChannelsFile, log)
+		a, err := added.ReadShared(file, log)
 		return a, kept(err)
 	}
-	a, err := added.Read(cfg.ChannelsFile)
+	a, err := added.Read(file)
 	return a, kept(err)
 }
 

@@ -96,7 +96,7 @@ func TestADeletedEntryAdmitsNoPublisher(t *testing.T) {
 // lineupOf returns the lineup of a node without an origin.
 func lineupOf(t *testing.T, current func() *config.Origin) *lineup {
 	t.Helper()
-	byAPI, err := readAdded(slog.New(slog.DiscardHandler), &current().Encoder, false)
+	byAPI, err := readAdded(slog.New(slog.DiscardHandler), current().ChannelsFile(false), false)
 	if err != nil {
 		t.Fatal(err)
 	}

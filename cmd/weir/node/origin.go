@@ -109,7 +109,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	limitHeap(b.life, b.log, slab)
 	b.setPublishers(cfg.Ingest.Publishers)
-	byAPI, err := readAdded(b.log, &cfg.Encoder, cfg.Peer.On())
+	byAPI, err := readAdded(b.log, cfg.ChannelsFile(false), cfg.Peer.On())
 	if err != nil {
 		return err
 	}

@@ -249,6 +249,11 @@ func (t *transcoder) runPaired(ctx context.Context) error {
 // Refresh implements [admin.Encoder].
 func (t *transcoder) Refresh() error { return t.apply() }
 
+// Forgets implements [admin.Encoder].
+func (t *transcoder) Forgets() string {
+	return t.lineup.config().ForgetsChannels(t.lineup.origin == nil)
+}
+
 // Define implements [admin.Encoder].
 func (t *transcoder) Define(name string, text []byte) error {
 	return t.after(t.lineup.define(name, text))

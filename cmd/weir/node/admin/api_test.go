@@ -52,6 +52,7 @@ func (noEncoder) All() []encoder.Status                     { return nil }
 func (noEncoder) Define(string, []byte) error               { return nil }
 func (noEncoder) Forget(string) error                       { return nil }
 func (noEncoder) Refresh() error                            { return nil }
+func (noEncoder) Forgets() string                           { return "" }
 func (noEncoder) SetOnAir(string, bool) error               { return nil }
 
 // Who may do what: reading is free on this machine, changing never.

@@ -17,7 +17,8 @@ type Encoder interface {
 	Define(channel string, text []byte) error // as the config file would say it
 	Forget(channel string) error              // undoes Define; an unknown channel is no error
 	SetOnAir(channel string, on bool) error
-	Refresh() error // follows the origin, after a channel was ended, resumed or removed there
+	Refresh() error  // follows the origin, after a channel was ended, resumed or removed there
+	Forgets() string // why a restart forgets changes; "": they are kept
 }
 
 // encoderAPI tells what the encoder does, and adds, changes, starts and stops its channels.
@@ -63,7 +64,7 @@ func (a encoderAPI) define(r *http.Request) (int, any, error) {
 	if err := a.encoder.Define(r.PathValue("channel"), text); err != nil {
 		return 0, nil, err
 	}
-	return a.now(r)
+	return http.StatusOK, a.changed(r), nil
 }
 
 func (a encoderAPI) forget(r *http.Request) (int, any, error) {
@@ -81,18 +82,28 @@ func (a encoderAPI) setOnAir(on bool) Call {
 		if err := a.encoder.SetOnAir(r.PathValue("channel"), on); err != nil {
 			return 0, nil, err
 		}
-		return a.now(r)
+		return http.StatusOK, a.changed(r), nil
 	}
 }
 
 // now answers with the channel as it is after a change.
 func (a encoderAPI) now(r *http.Request) (int, any, error) {
-	name := r.PathValue("channel")
+	return http.StatusOK, a.current(r.PathValue("channel")), nil
+}
+
+// changed returns a channel that was added, started or stopped, with a warning if a restart forgets that.
+func (a encoderAPI) changed(r *http.Request) api.Channel {
+	c := a.current(r.PathValue("channel"))
+	c.Warning = a.encoder.Forgets()
+	return c
+}
+
+func (a encoderAPI) current(name string) api.Channel {
 	c, err := a.channel(name)
 	if err != nil { // nothing is left of it
 		c = api.Channel{Name: name, State: api.Removed, Renditions: []api.Rendition{}}
 	}
-	return http.StatusOK, c, nil
+	return c
 }
 
 // channel returns what the origin publishes under a name, and what the encoder does for it.
