@@ -26,6 +26,14 @@ func NameOf(path string, folder bool) string {
 	return Slug(title, "film")
 }
 
+// titleOf returns the part of a name that became a film's: a file's extension is none of it, but a folder has none.
+func titleOf(name, film string) string {
+	if NameOf(name, false) == film {
+		name = strings.TrimSuffix(name, filepath.Ext(name))
+	}
+	return norm.NFC.String(name)
+}
+
 // Slug returns a title as a name for URLs. kind stands for a title of which no letter is left.
 func Slug(title, kind string) string {
 	title = norm.NFKD.String(title) // and macOS spells names otherwise than Linux

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-	"golang.org/x/text/unicode/norm"
 
 	"weir/cmd/weir/api"
 	"weir/internal/backoff"
@@ -159,14 +158,6 @@ func (w *watcher) review(ctx context.Context, there map[string]bool) {
 			})
 		}
 	}
-}
-
-// titleOf returns the part of a name that became a film's: a file's extension is none of it, but a folder has none.
-func titleOf(name, film string) string {
-	if NameOf(name, false) == film {
-		name = strings.TrimSuffix(name, filepath.Ext(name))
-	}
-	return norm.NFC.String(name)
 }
 
 // owns reports whether a film is still the one that was made of a file.
