@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -20,10 +21,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/disk"
+	"weir/internal/records"
 	"weir/internal/web"
 	"weir/origin/catalog/internal/guide"
-	"weir/origin/catalog/internal/journal"
 )
 
 // A Programme is what a channel shows between two times.
@@ -63,17 +63,29 @@ type Contents struct {
 	Unavailable error // why viewers get 503 for now, so that caches keep what they have; nil: they do not
 }
 
+// A Library has so many films that the catalogue lists them only when an app asks.
+type Library interface {
+	// Film returns the film of a name.
+	Film(name string) (Film, bool)
+	// Films is called by one goroutine at a time. It returns the same slice while nothing changes.
+	Films() []Film
+}
+
 // Options configures a [Catalog].
 type Options struct {
 	// Contents is called at each request, by one goroutine at a time, and never by [New]. It returns the same pointer
 	// while nothing changes.
 	Contents func() *Contents
-	// Dir keeps changes, recordings and the last good guide. "": they are lost at a restart.
+	// Library has films besides those of the Contents. nil: there are none.
+	Library Library
+	// Dir keeps the last good guide, and without Records also changes and recordings. "": they are lost at a restart.
 	Dir string
+	// Records keeps changes and recordings. nil: the catalogue has a store of its own.
+	Records records.Store
 	// KeepFree is how many bytes of that disk the copy of the guide must leave.
 	KeepFree int64
 
-	// Cut makes a film of what a channel published between two times. Contents has it when Cut returns.
+	// Cut makes a film of what a channel published between two times. The Contents or the Library have it when Cut returns.
 	Cut func(ctx context.Context, name, channel string, start, end time.Time) error
 	// Published returns the date up to which a channel is published, and whether the other origin of a pair leads it.
 	Published func(channel string) (until time.Time, follows bool)
@@ -85,50 +97,71 @@ type Options struct {
 // A Catalog answers apps.
 type Catalog struct {
 	opts     Options
-	journal  *journal.Journal[value]
+	own      *records.DB // nil: Options has the store
+	entries  *entries
 	file     *guide.File
 	recorder *recorder
 	metrics  *metrics
 	warning  atomic.Pointer[string] // about the guide
+	running  atomic.Bool
 
 	mu      sync.Mutex // held while a view is built, so that it is built once
 	current *view
+
+	listing sync.Mutex // likewise for a view with lists
+	listed  *view
 }
 
-// A value is an entry of the journal. One field is set.
-type value struct {
-	Edit      *Edit      `json:"edit,omitempty"`      // at channel/NAME and film/NAME
-	Programme *Programme `json:"programme,omitempty"` // at programme/CHANNEL/START
-	Recording *Recording `json:"recording,omitempty"` // at recording/NAME
-}
-
-type change = journal.Change[value]
-
-// New returns a Catalog with what Options.Dir has. It writes nothing there.
-func New(o Options) (*Catalog, error) {
+// New returns a Catalog with what Options.Records and Options.Dir have.
+func New(o Options) (_ *Catalog, err error) {
 	if o.Contents == nil || o.Cut == nil || o.Published == nil {
 		return nil, errors.New("catalog: Contents, Cut and Published are required")
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	var changes, lastGuide string
-	if o.Dir != "" {
-		changes, lastGuide = filepath.Join(o.Dir, "changes.jsonl"), filepath.Join(o.Dir, "guide.json")
+	in := func(name string) string {
+		if o.Dir == "" {
+			return ""
+		}
+		return filepath.Join(o.Dir, name)
 	}
-	j, err := journal.Open[value](disk.OS(), changes)
+	c := &Catalog{}
+	if o.Records == nil {
+		_, noJournal := os.Stat(in(journalFile))
+		if c.own, err = records.Open(records.Options{File: in("records.db"), WasPaired: noJournal == nil, Log: o.Log}); err != nil {
+			return nil, fmt.Errorf("catalog: %w", err)
+		}
+		o.Records = c.own
+	}
+	if err = migrate(context.Background(), o.Records, in(journalFile)); err == nil {
+		c.entries, err = readEntries(o.Records, o.Log)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("read the catalogue's changes: %w", err)
+		return nil, errors.Join(fmt.Errorf("read the catalogue's changes: %w", err), c.Close())
 	}
-	c := &Catalog{opts: o, journal: j, metrics: newMetrics(o.Registerer)}
-	c.file = guide.NewFile(lastGuide, o.KeepFree, o.Log, c.metrics.read)
-	c.recorder = &recorder{opts: o, journal: j, view: c.view, cutting: map[string]bool{}, failing: map[string]failure{}}
+	c.opts, c.metrics = o, newMetrics(o.Registerer, c.countFilms)
+	c.file = guide.NewFile(in("guide.json"), o.KeepFree, o.Log, c.metrics.read)
+	c.recorder = &recorder{opts: o, entries: c.entries, view: c.view, cutting: map[string]bool{}, failing: map[string]failure{}}
 	return c, nil
+}
+
+// Close frees Options.Dir for another Catalog.
+func (c *Catalog) Close() error {
+	if c.own == nil {
+		return nil
+	}
+	return c.own.Close()
 }
 
 // Run follows the XMLTV file and makes the recordings that are due, until ctx is done.
 func (c *Catalog) Run(ctx context.Context) error {
+	c.running.Store(true)
+	defer c.running.Store(false)
 	var tasks sync.WaitGroup
+	if c.own != nil {
+		tasks.Go(func() { _ = c.own.Run(ctx) }) // it logs its faults
+	}
 	every := func(d time.Duration, do func()) {
 		tasks.Go(func() {
 			for tick := time.Tick(d); ctx.Err() == nil; {
@@ -147,38 +180,74 @@ func (c *Catalog) Run(ctx context.Context) error {
 		c.metrics.observe(v)
 	})
 	every(time.Second, func() { c.recorder.cutDue(ctx) })
-	every(time.Hour, func() {
-		c.journal.Expire()
-		c.recorder.forgetRemoved()
+	every(time.Hour, c.recorder.forgetRemoved)
+	var yesterday time.Time // entries expire a day late, so that a clock that is wrong for hours erases nothing
+	every(24*time.Hour, func() {
+		c.entries.expire(earlier(yesterday, time.Now()))
+		yesterday = time.Now().Round(0) // without its monotonic reading, it is compared by the date
 	})
 	tasks.Wait()
 	return nil
 }
 
-// view returns what the catalogue knows now.
+// view returns what the catalogue knows now. It lists no films.
 func (c *Catalog) view() *view {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	revision, _ := c.entries.catchUp() // after an error the entries are the last that could be read
 	contents := c.opts.Contents()
-	from := sources{contents, c.file.Guide(), c.journal.Digest()}
+	from := sources{contents, c.file.Guide(), revision}
 	if contents.Guide == "" {
 		from.guide = nil
 	}
 	if c.current == nil || c.current.sources != from {
-		c.current = newView(from, c.journal.Values())
+		c.current = newView(from, c.entries, c.opts.Library, c.current)
 	}
 	return c.current
 }
 
-// Shared returns the changes and recordings as an origin.Shared, which a pair of origins keeps the same.
+// listedView returns the view with the lists that apps read.
+func (c *Catalog) listedView() *view {
+	c.listing.Lock()
+	defer c.listing.Unlock()
+	v := c.view()
+	var films []Film
+	if c.opts.Library != nil && v.contents.Unavailable == nil {
+		films = c.opts.Library.Films()
+	}
+	if l := c.listed; l == nil || l.sources != v.sources || len(l.stored) != len(films) || len(films) > 0 && &l.stored[0] != &films[0] {
+		c.listed = v.withLists(films)
+	}
+	return c.listed
+}
+
+// countFilms returns how many films are listed.
+func (c *Catalog) countFilms() float64 {
+	if !c.running.Load() { // the origin may not be assembled yet
+		return 0
+	}
+	return float64(len(c.listedView().all.films))
+}
+
+// Shared returns the changes and recordings as an origin.Shared, which a pair of origins keeps the same. It returns nil
+// with Options.Records, whose owner mirrors that store.
 func (c *Catalog) Shared() interface {
 	Name() string
 	Digest() string
 	Pull(ctx context.Context, peer web.Handler) error
 	web.Handler
 } {
-	return c.journal
+	if c.own == nil {
+		return nil
+	}
+	return mirror{c.own.Mirror()}
 }
+
+// A mirror has a name that the mirrors of the origin's other stores do not have.
+type mirror struct{ *records.Mirror }
+
+// Name implements origin.Shared.
+func (mirror) Name() string { return "catalogue records" }
 
 // Warnings returns what operators should know about the guide and about recordings.
 func (c *Catalog) Warnings() (all []string) {

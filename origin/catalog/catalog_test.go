@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"weir/internal/synctest"
@@ -29,8 +30,10 @@ import (
 type rig struct {
 	testing.TB
 	*Catalog
-	dir  string
-	stop func()
+	dir      string
+	library  Library
+	registry prometheus.Registerer
+	stop     func()
 
 	mu       sync.Mutex
 	contents *Contents
@@ -47,8 +50,11 @@ func newRig(t testing.TB, c Contents) *rig {
 }
 
 func (r *rig) open() {
+	if r.Catalog != nil {
+		r.must(r.Close())
+	}
 	var err error
-	r.Catalog, err = New(Options{Dir: r.dir, Cut: r.cut,
+	r.Catalog, err = New(Options{Dir: r.dir, Library: r.library, Registerer: r.registry, Cut: r.cut,
 		Contents: func() *Contents {
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -56,6 +62,7 @@ func (r *rig) open() {
 		},
 		Published: func(string) (time.Time, bool) { return time.Now().Add(-r.lag), r.follows }})
 	r.must(err)
+	r.Cleanup(func() { r.must(r.Close()) })
 }
 
 // run runs the catalogue under a fake clock, until stop or the end of the test.
@@ -300,7 +307,7 @@ func TestBadEditsAreRefused(t *testing.T) {
 	f(r.SetProgrammes("news", []Programme{programme("A", 1, 1)}), 400)
 	f(r.SetProgrammes("news", []Programme{programme("", 0, 1)}), 400)
 	f(r.SetProgrammes("news", []Programme{programme("A", 0, 2), programme("B", 1, 3)}), 400)
-	same(t, len(r.journal.Values()), 0)
+	same(t, r.values(), 0)
 }
 
 func TestTheList(t *testing.T) {
@@ -323,11 +330,11 @@ $/vod/e/index.m3u8
 	}
 	f("http://origin:8080")
 	for i := range 20 {
-		_, err := r.view().respond(&web.Request{Method: "GET", Path: listPath, Host: fmt.Sprint("host", i)}, "m3u")
+		_, err := r.listedView().respond(&web.Request{Method: "GET", Path: listPath, Host: fmt.Sprint("host", i)}, "m3u")
 		r.must(err)
 	}
-	same(t, len(r.view().documents), maxHosts)
-	_, err := r.view().respond(&web.Request{Method: "GET", Path: listPath, Host: `a" b`}, "m3u")
+	same(t, len(r.listedView().documents), maxHosts)
+	_, err := r.listedView().respond(&web.Request{Method: "GET", Path: listPath, Host: `a" b`}, "m3u")
 	same(t, web.StatusOf(err), 400)
 	r.change(func(c *Contents) { c.URL = "https://tv.example/" })
 	f("https://tv.example")
@@ -339,7 +346,7 @@ $/vod/e/index.m3u8
 // A viewer who names a new host in each request gets the right list, makes the origin render none, and displaces none.
 func TestNewHostsCostNoRendering(t *testing.T) {
 	r := newRig(t, Contents{Films: library(300)})
-	v, n := r.view(), 0
+	v, n := r.listedView(), 0
 	ask := func() *web.Response {
 		n++
 		resp, err := v.respond(&web.Request{Method: "GET", Path: listPath, Host: fmt.Sprint("host", n), Header: web.NewHeader("Accept-Encoding", "gzip")}, "m3u")
@@ -377,7 +384,7 @@ func FuzzTextStaysText(f *testing.F) {
 		now := time.Now()
 		c := news(Programme{Title: text, Subtitle: text, Description: text, Categories: []string{text}, Start: now.Add(-time.Hour), End: now.Add(time.Hour)})
 		c.Channels[0].Listing, c.Channels[0].CatchUp = Listing{Title: text, Description: text, Tags: []string{"x" + text}}, 0
-		v := newView(sources{contents: &c}, nil)
+		v := newView(sources{contents: &c}, &entries{}, nil, nil).withLists(nil)
 		lines := strings.Split(string(v.m3u("")), "\n")
 		if len(lines) != 4 || !entry.MatchString(lines[1]) || strings.Contains(lines[1], "media=") || strings.Contains(lines[1], "{$") || strings.Contains(lines[1], "\r") {
 			t.Errorf("%q", lines)
@@ -400,9 +407,10 @@ func FuzzTextStaysText(f *testing.F) {
 func BenchmarkPage(b *testing.B) {
 	c := Contents{Films: library(10_000)}
 	r := newRig(b, c)
-	r.must(r.journal.Update(func() (all []change, _ error) {
+	r.must(r.entries.update(func() (changes, error) {
+		all := changes{}
 		for i := range 1000 {
-			all = append(all, change{Key: KindFilm.key(c.Films[i].Name), Value: &value{Edit: &Edit{Title: new(fmt.Sprint("Été ", i))}}})
+			all[KindFilm.key(c.Films[i].Name)] = &value{Edit: &Edit{Title: new(fmt.Sprint("Été ", i))}}
 		}
 		return all, nil
 	}))

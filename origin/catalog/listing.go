@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -128,8 +127,10 @@ func (c *Catalog) Listing(kind Kind, name string) (Listing, error) {
 	if ch := v.channels[name]; kind == KindChannel && ch != nil {
 		return ch.Listing, nil
 	}
-	if f := v.films[name]; kind == KindFilm && f != nil {
-		return f.Listing, nil
+	if kind == KindFilm {
+		if f := v.film(name); f != nil {
+			return f.Listing, nil
+		}
 	}
 	return Listing{}, kind.notFound(name)
 }
@@ -145,45 +146,43 @@ func (c *Catalog) Edit(kind Kind, name string, e Edit) error {
 	if err := new(e.apply(Listing{})).Check(); err != nil {
 		return badRequest("%s %s: %w", kind, name, err)
 	}
-	return c.journal.Update(func() ([]change, error) { return []change{c.change(kind.key(name), e)}, nil })
+	return c.entries.update(func() (changes, error) { return changes{kind.key(name): c.edited(kind.key(name), e)}, nil })
 }
 
 // Edited returns what edits say of a channel, which need not be listed.
 func (c *Catalog) Edited(channel string) Listing {
-	if v := c.journal.Get(KindChannel.key(channel)); v != nil && v.Edit != nil {
-		return v.Edit.apply(Listing{})
+	_, _ = c.entries.catchUp() // after an error they are the last that could be read
+	if e := c.entries.get(KindChannel.key(channel)).Edit; e != nil {
+		return e.apply(Listing{})
 	}
 	return Listing{}
 }
 
 // EditChannels makes the edits of many channels in one write. The channels need not be listed yet.
 func (c *Catalog) EditChannels(edits map[string]Edit) error {
-	return c.journal.Update(func() (changes []change, _ error) {
+	return c.entries.update(func() (changes, error) {
+		all := changes{}
 		for name, e := range edits {
 			if err := new(e.apply(Listing{})).Check(); err != nil {
 				return nil, badRequest("channel %s: %w", name, err)
 			}
-			changes = append(changes, c.change(KindChannel.key(name), e))
+			all[KindChannel.key(name)] = c.edited(KindChannel.key(name), e)
 		}
-		return changes, nil
+		return all, nil
 	})
 }
 
-// change returns the change that lays an edit over the earlier ones.
-func (c *Catalog) change(key string, e Edit) change {
-	next := &e
-	if old := c.journal.Get(key); old != nil && old.Edit != nil {
-		next = e.over(old.Edit)
-	}
-	return change{Key: key, Value: &value{Edit: next}}
+// edited returns the value that lays an edit over the earlier ones.
+func (c *Catalog) edited(key string, e Edit) *value {
+	return &value{Edit: e.over(cmp.Or(c.entries.get(key).Edit, &Edit{}))}
 }
 
 // Reset takes back all edits of a channel or film, also of one that is gone.
 func (c *Catalog) Reset(kind Kind, name string) error {
-	if _, err := c.Listing(kind, name); err != nil && c.journal.Get(kind.key(name)) == nil {
+	if _, err := c.Listing(kind, name); err != nil && c.entries.get(kind.key(name)).Edit == nil {
 		return err
 	}
-	return c.journal.Update(func() ([]change, error) { return []change{{Key: kind.key(name)}}, nil })
+	return c.entries.update(func() (changes, error) { return changes{kind.key(name): nil}, nil })
 }
 
 // Programmes returns those of a channel that overlap [from, to), from all sources.
@@ -225,20 +224,19 @@ func (c *Catalog) RemoveProgrammes(channel string, from, to time.Time) error {
 }
 
 func (c *Catalog) changeProgrammes(channel string, add []Programme, remove func(Programme) bool) error {
-	key := func(p Programme) string { return "programme/" + channel + "/" + strconv.FormatInt(p.Start.Unix(), 10) }
-	return c.journal.Update(func() (changes []change, _ error) {
-		ch := c.view().channels[channel]
+	return c.entries.update(func() (changes, error) {
+		ch, all := c.view().channels[channel], changes{}
 		if ch == nil {
 			return nil, KindChannel.notFound(channel)
 		}
 		for _, old := range ch.told {
 			if remove(old) {
-				changes = append(changes, change{Key: key(old)})
+				all[programmeKey(channel, old)] = nil
 			}
 		}
 		for _, p := range add {
-			changes = append(changes, change{Key: key(p), Value: &value{Programme: &p}, Expires: p.End.Add(ch.past() + time.Hour)})
+			all[programmeKey(channel, p)] = &value{Programme: &p, Expires: p.End.Add(ch.past() + time.Hour)}
 		}
-		return changes, nil
+		return all, nil
 	})
 }

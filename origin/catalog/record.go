@@ -38,7 +38,10 @@ type Recording struct {
 	Missing     time.Duration `json:"missing,omitempty"` // how much shorter than the programme the film is
 }
 
-func (r *Recording) key() string { return "recording/" + r.Name }
+func recordingKey(name string) string { return "recording/" + name }
+
+// isListed reports whether operators are still told of the recording.
+func (r *Recording) isListed() bool { return r.State == Pending || time.Since(r.End) < keepListed }
 
 // is reports whether f is the film of the recording, and not another one of its name.
 func (r *Recording) is(f *film) bool {
@@ -89,7 +92,7 @@ func (c *Catalog) Record(ctx context.Context, req RecordRequest) (Recording, err
 	if p.Subtitle != "" {
 		r.Title += ": " + p.Subtitle
 	}
-	if needs := later(now, r.End.Add(r.After)).Sub(r.Start); needs > ch.Keeps && !r.is(v.films[r.Name]) {
+	if needs := later(now, r.End.Add(r.After)).Sub(r.Start); needs > ch.Keeps && !r.is(v.film(r.Name)) {
 		return Recording{}, response.Errorf(http.StatusConflict, "too_long", "%.60q begins %v before it can be cut, and channel %s keeps only %v (channels.%[3]s.dvr)",
 			p.Title, needs.Round(time.Second), ch.Name, ch.Keeps)
 	}
@@ -158,10 +161,10 @@ func nameOf(channel string, p Programme) string {
 // Recordings returns those that are pending, and those of the last seven days, by start.
 func (c *Catalog) Recordings() (all []Recording) {
 	v := c.view()
-	for _, r := range v.recordings {
+	for _, r := range c.entries.recordings(true) {
 		if r.State == Pending {
 			all = append(all, c.recorder.describe(v, *r))
-		} else if time.Since(r.End) < keepListed {
+		} else if r.isListed() {
 			all = append(all, *r)
 		}
 	}

@@ -44,10 +44,10 @@ func TestAProgrammeThatIsOverIsCutAtOnce(t *testing.T) {
 		r.change(func(c *Contents) { c.Films = []Film{{Name: c.Films[0].Name}} })
 		same(t, r.page("/catalog.json").Films[0].Title, "news-news-at-eight-19991231-2300")
 		r.recorder.forgetRemoved()
-		same(t, len(r.journal.Values()), 1)
+		same(t, r.values(), 1)
 		time.Sleep(forgetAfter + time.Hour)
 		r.recorder.forgetRemoved()
-		same(t, len(r.journal.Values()), 0)
+		same(t, r.values(), 0)
 	})
 }
 

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/records"
 	"weir/internal/web"
-	"weir/origin/catalog/internal/journal"
 	"weir/origin/internal/response"
 )
 
@@ -29,7 +29,7 @@ const (
 // cuts.
 type recorder struct {
 	opts    Options
-	journal *journal.Journal[value]
+	entries *entries
 	view    func() *view
 	warning atomic.Pointer[string]
 	missing map[string]time.Time // since when films of recordings are gone; only forgetRemoved uses it
@@ -59,21 +59,26 @@ func (rec *recorder) claim(name string) (release func(), err error) {
 	}, nil
 }
 
-func (rec *recorder) get(name string) *Recording {
-	if x := rec.journal.Get((&Recording{Name: name}).key()); x != nil {
-		return x.Recording
-	}
-	return nil
-}
+// get returns the entry of a recording.
+func (rec *recorder) get(name string) entry { return rec.entries.get(recordingKey(name)) }
 
-func (rec *recorder) put(r Recording) error {
-	c := change{Key: r.key(), Value: &value{Recording: &r}}
-	if r.State == Failed {
-		c.Expires = time.Now().Add(keepListed).UTC()
+// replace sets a recording, or removes it if r is nil. The other origin may have changed it since that version was read.
+func (rec *recorder) replace(name string, version int64, r *Recording) error {
+	var v *value
+	if r != nil {
+		if v = (&value{Recording: r}); r.State == Failed {
+			v.Expires = time.Now().Add(keepListed).UTC()
+		}
 	}
-	err := rec.journal.Update(func() ([]change, error) { return []change{c}, nil })
-	if err == nil {
-		rec.setFailure(r.Name, failure{})
+	changed := false
+	err := rec.entries.update(func() (changes, error) {
+		if changed = rec.get(name).version != version; changed {
+			return nil, response.Errorf(http.StatusConflict, "changed", "recording %s: %w", name, records.ErrChanged)
+		}
+		return changes{recordingKey(name): v}, nil
+	})
+	if err == nil || changed {
+		rec.setFailure(name, failure{})
 	}
 	return err
 }
@@ -94,7 +99,8 @@ func (rec *recorder) setFailure(name string, f failure) {
 
 // add cuts a recording that is over, and remembers one that is not.
 func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
-	v, old := rec.view(), rec.get(r.Name)
+	v, was := rec.view(), rec.get(r.Name)
+	old := was.Recording
 	repeated := old != nil && old.Channel == r.Channel && v.follow(*old).Start.Equal(r.Start)
 	release, err := rec.claim(r.Name)
 	if err != nil && repeated {
@@ -104,7 +110,7 @@ func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
 	}
 	defer release()
 	// The film of the programme before overlaps this one by its margin or its last segment, so r.is cannot tell.
-	if f := v.films[r.Name]; f != nil && !(repeated && r.is(f) && time.Now().After(r.End)) {
+	if f := v.film(r.Name); f != nil && !(repeated && r.is(f) && time.Now().After(r.End)) {
 		return r, response.Errorf(http.StatusConflict, "asset_exists", "asset %s exists: choose another name", r.Name)
 	} else if f != nil && old.State == Done {
 		return *old, nil // with the margins that it was cut with
@@ -113,12 +119,12 @@ func (rec *recorder) add(ctx context.Context, r Recording) (Recording, error) {
 		return r, response.Errorf(http.StatusConflict, "asset_exists", "recording %s is pending for %.60q: cancel it, or choose another name", r.Name, old.Title)
 	}
 	if !rec.isOver(r, 0) {
-		return r, rec.put(r)
+		return r, rec.replace(r.Name, was.version, &r)
 	}
 	// It is not pending first, so the other origin does not cut it too.
-	made, err := rec.cut(ctx, r)
+	made, err := rec.cut(ctx, r, was.version)
 	if err != nil && web.StatusOf(err) >= http.StatusInternalServerError { // a copy from the archive may take long
-		return r, rec.put(r)
+		return r, rec.replace(r.Name, was.version, &r)
 	}
 	return made, err
 }
@@ -138,19 +144,23 @@ func (rec *recorder) isOver(r Recording, patience time.Duration) bool {
 }
 
 // cut makes the film, unless an earlier attempt or the other origin has. The caller has claimed the name.
-func (rec *recorder) cut(ctx context.Context, r Recording) (Recording, error) {
-	if !r.is(rec.view().films[r.Name]) {
+func (rec *recorder) cut(ctx context.Context, r Recording, version int64) (Recording, error) {
+	if v := rec.view(); !r.is(v.film(r.Name)) {
+		// If the clock is far ahead, the programme may still be on. Its first part must not become the recording.
+		if c := v.channels[r.Channel]; c != nil && c.Keeps > 0 && time.Since(r.End.Add(r.After)) > c.Keeps {
+			return r, response.Errorf(http.StatusConflict, "too_late", "by this origin's clock it ended more than %v ago (channels.%s.dvr)", c.Keeps, c.Name)
+		}
 		if err := rec.opts.Cut(ctx, r.Name, r.Channel, r.Start.Add(-r.Before), r.End.Add(r.After)); err != nil {
 			return r, err
 		}
 		rec.opts.Log.Info("programme recorded", "channel", r.Channel, "asset", r.Name)
 	}
-	if f := rec.view().films[r.Name]; f != nil {
+	if f := rec.view().film(r.Name); f != nil {
 		covered := earlier(r.End, f.Start.Add(f.Duration)).Sub(later(r.Start, f.Start))
 		r.Missing = (r.End.Sub(r.Start) - max(covered, 0)).Truncate(time.Second)
 	}
 	r.State = Done
-	return r, rec.put(r)
+	return r, rec.replace(r.Name, version, &r)
 }
 
 // follow returns a pending recording with the times that the guide has now: programmes overrun, are postponed,
@@ -197,10 +207,12 @@ func (rec *recorder) cutDue(ctx context.Context) {
 	for _, r := range v.recordings {
 		if r.State == Pending && time.Until(r.Start) < maxShift && ctx.Err() == nil {
 			rec.attempt(ctx, r)
+		} else if r.State == Failed {
+			rec.reopen(r.Name)
 		}
 		if why := rec.failureOf(r.Name).err; r.State == Pending && why != nil {
 			failed = append(failed, fmt.Sprintf("%s (%v; retrying)", r.Name, why))
-		} else if r.State == Failed {
+		} else if r.State == Failed && r.isListed() {
 			failed = append(failed, fmt.Sprintf("%s (%s)", r.Name, r.Error))
 		}
 	}
@@ -209,6 +221,17 @@ func (rec *recorder) cutDue(ctx context.Context) {
 		return
 	}
 	rec.warning.Store(new("recordings have failed, and weir vod recordings --cancel NAME forgets them: " + strings.Join(failed[:min(len(failed), 3)], ", ")))
+}
+
+// reopen makes a recording pending again that failed in what is now the future: the clock was ahead.
+func (rec *recorder) reopen(name string) {
+	if e := rec.get(name); e.Recording != nil && time.Until(e.Expires) > keepListed+time.Hour {
+		r := *e.Recording
+		r.State, r.Error = Pending, ""
+		if rec.replace(name, e.version, &r) == nil { // else the next second tries again
+			rec.opts.Log.Info("a recording that failed by a wrong clock is pending again", "channel", r.Channel, "asset", name)
+		}
+	}
 }
 
 func (rec *recorder) attempt(ctx context.Context, pending *Recording) {
@@ -221,10 +244,11 @@ func (rec *recorder) attempt(ctx context.Context, pending *Recording) {
 		return // a request has it
 	}
 	defer release()
-	if rec.get(r.Name) != pending { // changed meanwhile
+	was := rec.get(r.Name)
+	if was.Recording != pending { // changed meanwhile
 		return
 	}
-	if _, err = rec.cut(ctx, r); err == nil || ctx.Err() != nil {
+	if _, err = rec.cut(ctx, r, was.version); err == nil || errors.Is(err, records.ErrChanged) || ctx.Err() != nil {
 		return
 	}
 	if f.err == nil {
@@ -234,7 +258,7 @@ func (rec *recorder) attempt(ctx context.Context, pending *Recording) {
 	rec.setFailure(r.Name, failure{err, f.since, time.Now().Add(retryEvery)})
 	if time.Since(f.since) >= retryFor {
 		r.State, r.Error = Failed, err.Error()
-		rec.opts.Log.Error("a programme was not recorded", "channel", r.Channel, "asset", r.Name, "error", errors.Join(err, rec.put(r)))
+		rec.opts.Log.Error("a programme was not recorded", "channel", r.Channel, "asset", r.Name, "error", errors.Join(err, rec.replace(r.Name, was.version, &r)))
 	}
 }
 
@@ -244,32 +268,34 @@ func (rec *recorder) cancel(name string) error {
 		return err
 	}
 	defer release()
-	r := rec.get(name)
-	switch {
+	if _, err := rec.entries.catchUp(); err != nil {
+		return err
+	}
+	was := rec.get(name)
+	switch r := was.Recording; {
 	case r == nil:
 		return response.Errorf(http.StatusNotFound, "no_such_recording", "there is no recording %s", response.Quote(name))
 	case r.State == Done:
 		return response.Errorf(http.StatusConflict, "recorded", "recording %s is done: remove its asset instead", name)
 	}
-	rec.setFailure(name, failure{})
-	return rec.journal.Update(func() ([]change, error) { return []change{{Key: r.key()}}, nil })
+	return rec.replace(name, was.version, nil)
 }
 
 // forgetRemoved removes recordings whose films have been gone for long. Until then the film may be on its way from the
 // other origin, and needs its title.
 func (rec *recorder) forgetRemoved() {
-	err := rec.journal.Update(func() (changes []change, _ error) {
-		v, missing := rec.view(), map[string]time.Time{}
-		for _, r := range v.recordings {
-			if r.State != Done || r.is(v.films[r.Name]) {
+	err := rec.entries.update(func() (changes, error) {
+		v, missing, all := rec.view(), map[string]time.Time{}, changes{}
+		for _, r := range rec.entries.recordings(true) {
+			if r.State != Done || r.is(v.film(r.Name)) {
 				continue
 			}
 			if missing[r.Name] = cmp.Or(rec.missing[r.Name], time.Now()); time.Since(missing[r.Name]) > forgetAfter {
-				changes = append(changes, change{Key: r.key()})
+				all[recordingKey(r.Name)] = nil
 			}
 		}
 		rec.missing = missing
-		return changes, nil
+		return all, nil
 	})
 	if err != nil {
 		rec.opts.Log.Warn("recordings whose assets were removed stay in store.dir", "error", err)

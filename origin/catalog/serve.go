@@ -49,7 +49,7 @@ func (c *Catalog) Viewers(next web.Handler) web.Handler {
 		if format == "" || req.Method != http.MethodGet && req.Method != http.MethodHead {
 			return next.Serve(ctx, req)
 		}
-		resp, err := c.view().respond(req, format)
+		resp, err := c.listedView().respond(req, format)
 		if err != nil {
 			c.metrics.answered(format, web.StatusOf(err))
 			return nil, response.ErrorForPages(err)

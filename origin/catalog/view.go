@@ -27,18 +27,23 @@ const (
 type sources struct {
 	contents *Contents
 	guide    *guide.Guide // nil: there is no file
-	digest   string       // of the journal
+	revision uint64       // of the entries
 }
 
-// A view is all sources merged. Only its documents change.
+// A view is all sources merged. Only its documents change. Making one costs the same however many films there are.
 type view struct {
 	sources
+	entries    *entries
+	library    Library          // nil: there is none
+	named      map[string]*Film // of the contents
 	channels   map[string]*channel
-	films      map[string]*film
-	recordings []*Recording // by start
+	recordings []*Recording // that are pending or have failed, by start
 
-	all  list             // what is not hidden
-	tags map[string]*list // by slug
+	all list // what is not hidden; it has films only after withLists
+
+	// withLists sets what follows.
+	stored []Film           // of the library
+	tags   map[string]*list // by slug
 
 	template func() *template // made at the first call
 
@@ -74,42 +79,67 @@ type list struct {
 
 func (l *list) len() int { return len(l.channels) + len(l.films) }
 
-func newView(from sources, values map[string]*value) *view {
-	v := &view{sources: from, channels: map[string]*channel{}, films: make(map[string]*film, len(from.contents.Films)),
-		tags: map[string]*list{}, documents: map[string]*document{}}
+// newView returns the view that follows last, which may be nil.
+func newView(from sources, all *entries, library Library, last *view) *view {
+	v := &view{sources: from, entries: all, library: library, channels: map[string]*channel{}, recordings: all.recordings(false)}
+	if last != nil && last.contents == from.contents {
+		v.named = last.named
+	} else {
+		v.named = make(map[string]*Film, len(from.contents.Films))
+		for i, f := range from.contents.Films {
+			v.named[f.Name] = &from.contents.Films[i]
+		}
+	}
 	for _, c := range from.contents.Channels {
-		v.channels[c.Name] = &channel{Channel: c}
-	}
-	films := make([]film, len(from.contents.Films))
-	for i, f := range from.contents.Films {
-		films[i].Film = f
-		v.films[f.Name] = &films[i]
-	}
-	for key, x := range values {
-		kind, name, _ := strings.Cut(key, "/")
-		name, _, _ = strings.Cut(name, "/")
-		switch c, f := v.channels[name], v.films[name]; {
-		case x.Recording != nil:
-			v.recordings = append(v.recordings, x.Recording)
-		case x.Programme != nil && c != nil:
-			c.told = append(c.told, *x.Programme)
-		case x.Edit != nil && c != nil && Kind(kind) == KindChannel:
-			c.Listing = x.Edit.apply(c.Listing)
-		case x.Edit != nil && f != nil && Kind(kind) == KindFilm:
-			f.Listing = x.Edit.apply(f.Listing)
+		if e := all.get(KindChannel.key(c.Name)).Edit; e != nil {
+			c.Listing = e.apply(c.Listing)
 		}
-	}
-	slices.SortFunc(v.recordings, func(a, b *Recording) int { return cmp.Or(a.Start.Compare(b.Start), cmp.Compare(a.Name, b.Name)) })
-	for _, r := range v.recordings {
-		if f := v.films[r.Name]; r.is(f) {
-			f.Title, f.Description = cmp.Or(f.Title, r.Title), cmp.Or(f.Description, r.Description)
-		}
+		v.channels[c.Name] = &channel{Channel: c, told: all.programmes(c.Name)}
 	}
 	v.listChannels()
-	v.listFilms(films)
-	v.listTags()
-	v.template = sync.OnceValue(func() *template { return newTemplate(v) })
 	return v
+}
+
+// withLists returns a view that also lists the films of the contents and these of the library.
+func (v *view) withLists(stored []Film) *view {
+	l := &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channels: v.channels, all: v.all,
+		stored: stored, tags: map[string]*list{}, documents: map[string]*document{}}
+	films := make([]film, 0, len(v.contents.Films)+len(stored))
+	for _, source := range [][]Film{v.contents.Films, stored} {
+		for _, f := range source {
+			films = append(films, v.merged(f))
+		}
+	}
+	l.listFilms(films)
+	l.listTags()
+	l.template = sync.OnceValue(func() *template { return newTemplate(l) })
+	return l
+}
+
+// film returns a film, also a hidden one, or nil.
+func (v *view) film(name string) *film {
+	if f := v.named[name]; f != nil {
+		return new(v.merged(*f))
+	}
+	if name != "" && v.library != nil {
+		if f, ok := v.library.Film(name); ok {
+			return new(v.merged(f))
+		}
+	}
+	return nil
+}
+
+// merged returns a film with what edits and its recording say of it.
+func (v *view) merged(from Film) film {
+	f := film{Film: from}
+	if e := v.entries.get(KindFilm.key(f.Name)).Edit; e != nil {
+		f.Listing = e.apply(f.Listing)
+	}
+	if r := v.entries.get(recordingKey(f.Name)).Recording; r != nil && r.is(&f) {
+		f.Title, f.Description = cmp.Or(f.Title, r.Title), cmp.Or(f.Description, r.Description)
+	}
+	f.Title = cmp.Or(oneLine(f.Title), f.Name)
+	return f
 }
 
 func (v *view) listChannels() {
@@ -119,7 +149,7 @@ func (v *view) listChannels() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.channels)) {
 		c := v.channels[name]
-		c.key, c.id, c.told = guide.Key(cmp.Or(c.GuideID, name)), name+idSuffix, guide.Settle(c.told)
+		c.key, c.id = guide.Key(cmp.Or(c.GuideID, name)), name+idSuffix
 		if c.GuideID != "" && !c.Hidden && !taken[c.key] { // an HD and an SD channel may have one guide
 			c.id, taken[c.key] = c.GuideID, true
 		}
@@ -138,8 +168,7 @@ func (v *view) listChannels() {
 
 func (v *view) listFilms(films []film) {
 	for i := range films {
-		f := &films[i]
-		if f.Title = cmp.Or(oneLine(f.Title), f.Name); !f.Hidden {
+		if f := &films[i]; !f.Hidden {
 			f.order = orderOf(f.Title)
 			v.all.films = append(v.all.films, f)
 		}
@@ -235,7 +264,7 @@ func (v *view) programmes(c *channel, from, to time.Time) []Programme {
 		top := guide.Settle(source(start, end))
 		for i := range top {
 			p := &top[i]
-			if f := v.films[p.Film]; f != nil {
+			if f := v.film(p.Film); f != nil {
 				p.Title, p.Description = cmp.Or(p.Title, f.Title), cmp.Or(p.Description, f.Description)
 			}
 			p.Title = cmp.Or(p.Title, p.Film, c.Title)

@@ -34,13 +34,11 @@ type catalogPart struct {
 	contents *catalog.Contents
 	from     catalogSources
 	channels []string
-	assets   []origin.AssetInfo
 }
 
 type catalogSources struct {
 	config      *config.Origin
 	reloads     uint64
-	films       uint64
 	unavailable error
 }
 
@@ -50,7 +48,8 @@ var (
 )
 
 func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
-	o := catalog.Options{Contents: b.catalogContents, Published: b.published, Log: b.log, Registerer: b.o.Registry,
+	o := catalog.Options{Contents: b.catalogContents, Library: &catalogLibrary{node: b}, Records: b.records,
+		Published: b.published, Log: b.log, Registerer: b.o.Registry,
 		Cut: func(ctx context.Context, name, channel string, start, end time.Time) error {
 			_, err := b.jobs.MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
 			return err
@@ -62,7 +61,6 @@ func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.catalog.opened = time.Now()
-	b.shared = append(b.shared, b.catalog.served.Shared())
 	return nil
 }
 
@@ -100,31 +98,28 @@ func (b *originNode) catalogIsBehind() bool {
 	return !s.Ready && !copiesFilms
 }
 
-// catalogContents returns what the origin has. The catalogue makes one call at a time.
+// catalogContents returns what the origin has besides films and assets. The catalogue makes one call at a time.
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
-	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), films: library.Revision()}
+	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get()}
 	if b.link != nil && b.catalogIsBehind() {
 		from.unavailable = errCatalogBehind
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
-	cfg, assets := from.config, b.origin.Assets()
+	cfg := from.config
 	channels := slices.AppendSeq(b.origin.RunningChannels(), maps.Keys(cfg.Channels.InFile()))
 	channels = append(channels, b.transcoder.lineup.added.Names()...) // the origin lacks those that wait for a viewer
 	slices.Sort(channels)
 	channels = slices.Compact(channels)
-	if from == p.from && slices.Equal(channels, p.channels) && slices.EqualFunc(assets, p.assets, func(x, y origin.AssetInfo) bool {
-		return x.Asset == y.Asset && x.Channel == y.Channel && x.Start.Equal(y.Start) && x.Duration == y.Duration
-	}) {
+	if from == p.from && slices.Equal(channels, p.channels) {
 		return p.contents
 	}
-	c := &catalog.Contents{Films: catalogFilms(cfg.Catalog.Films, library.List(), assets), Unavailable: from.unavailable,
-		Guide: cfg.Catalog.Guide, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL}
+	c := &catalog.Contents{Unavailable: from.unavailable, Guide: cfg.Catalog.Guide, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL}
 	for _, name := range channels {
 		c.Channels = append(c.Channels, p.channel(name, &cfg.Channels, c.Zone))
 	}
-	p.contents, p.from, p.channels, p.assets = c, from, channels, assets
+	p.contents, p.from, p.channels = c, from, channels
 	return c
 }
 
@@ -144,6 +139,41 @@ func (p *catalogPart) channel(name string, all *config.Channels, zone *time.Loca
 		}
 	}
 	return c
+}
+
+// A catalogLibrary has the origin's films and assets.
+type catalogLibrary struct {
+	node *originNode
+
+	// Only Films uses what follows: its last result, and what that was made of.
+	all      []catalog.Film
+	config   *config.Origin
+	revision uint64
+	assets   []origin.AssetInfo
+}
+
+// Film implements [catalog.Library].
+func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
+	configured := l.node.live.get().Catalog.Films
+	if f, ok := l.node.films.library.Get(name); ok {
+		return catalogFilms(configured, []film.Info{f}, nil)[0], true
+	}
+	if a, ok := l.node.origin.Asset(name); ok {
+		return catalogFilms(configured, nil, []origin.AssetInfo{a})[0], true
+	}
+	return catalog.Film{}, false
+}
+
+// Films implements [catalog.Library].
+func (l *catalogLibrary) Films() []catalog.Film {
+	library := l.node.films.library
+	cfg, revision, assets := l.node.live.get(), library.Revision(), l.node.origin.Assets()
+	if cfg != l.config || revision != l.revision || !slices.EqualFunc(assets, l.assets, func(x, y origin.AssetInfo) bool {
+		return x.Asset == y.Asset && x.Channel == y.Channel && x.Start.Equal(y.Start) && x.Duration == y.Duration
+	}) {
+		l.all, l.config, l.revision, l.assets = catalogFilms(cfg.Catalog.Films, library.List(), assets), cfg, revision, assets
+	}
+	return l.all
 }
 
 func catalogFilms(configured []config.FilmListing, films []film.Info, assets []origin.AssetInfo) []catalog.Film {

@@ -165,14 +165,22 @@ func (f *File) warn(text string) (isNew bool) {
 
 // keepPast adds the programmes of old that began before now and before a channel's first in g. Most files begin
 // today, and viewers find catch-up by the programmes of the days before.
+//
+// A clock that is wrong must not erase them, so what is kept counts back from the file's beginning if that is earlier.
 func (g *Guide) keepPast(old *Guide, keep map[string]time.Duration, now time.Time) {
+	since := now
+	if begins := g.begins(); begins.Before(now) && !begins.IsZero() {
+		since = begins
+	} else if now.Before(old.begins()) { // the clock is behind, or there is no past yet
+		now = begins
+	}
 	for key, was := range old.Channels {
 		if was == nil {
 			continue
 		}
-		c := g.Channels[key]
+		c, from := g.Channels[key], since.Add(-keep[key])
 		if c == nil { // a grabber leaves out a channel that it could not fetch
-			if past := Between(was.Programmes, now.Add(-keep[key]), now); keep[key] > 0 && len(past) > 0 {
+			if past := Between(was.Programmes, from, now); keep[key] > 0 && len(past) > 0 {
 				g.Channels[key] = &Channel{Title: was.Title, Logo: was.Logo, Programmes: slices.Clone(past)}
 			}
 			continue
@@ -181,8 +189,22 @@ func (g *Guide) keepPast(old *Guide, keep map[string]time.Duration, now time.Tim
 		if len(c.Programmes) > 0 && c.Programmes[0].Start.Before(now) {
 			until = c.Programmes[0].Start
 		}
-		c.Programmes = Settle(slices.Concat(Between(was.Programmes, now.Add(-keep[key]), until), c.Programmes))
+		c.Programmes = Settle(slices.Concat(Between(was.Programmes, from, until), c.Programmes))
 	}
+}
+
+// begins returns when the middle one of the channels' first programmes starts, or zero. A single channel may be stale.
+func (g *Guide) begins() time.Time {
+	var starts []time.Time
+	for _, c := range g.Channels {
+		if c != nil && len(c.Programmes) > 0 {
+			starts = append(starts, c.Programmes[0].Start)
+		}
+	}
+	if slices.SortFunc(starts, time.Time.Compare); len(starts) == 0 {
+		return time.Time{}
+	}
+	return starts[len(starts)/2]
 }
 
 func (f *File) save(g *Guide) error {
