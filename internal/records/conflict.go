@@ -16,13 +16,13 @@ const ConflictKind = "conflict"
 // A Conflict is a change that lost to another, which did not know of it. It stays until an operator settles it.
 type Conflict struct {
 	ID   string
-	Lost Record // without Seen, Won and Position
+	Lost Record // without Seen, By and Position
 }
 
 // conflictOf returns the record that keeps a loser. It is the same on each origin that finds the conflict, and a
 // removal of it comes later on all of them.
 func conflictOf(lost Record) (Record, error) {
-	lost.Seen, lost.Won, lost.Position = nil, nil, 0
+	lost.Seen, lost.By, lost.Position = nil, "", 0
 	value, err := json.Marshal(lost)
 	sum := sha256.Sum256(value)
 	return Record{Kind: ConflictKind, Key: fmt.Sprintf("%x", sum[:6]), Value: value, Version: 1}, err

@@ -251,7 +251,7 @@ func (db *DB) Write(_ context.Context, changes ...Change) error {
 			if old.Version != c.Replaces {
 				return &web.Error{Status: http.StatusConflict, Reason: "changed", Err: fmt.Errorf("%s %s: %w", c.Kind, c.Key, ErrChanged)}
 			}
-			r := &Record{Kind: c.Kind, Key: c.Key, Value: value, Version: max(old.Version+1, now, 2)}
+			r := &Record{Kind: c.Kind, Key: c.Key, Value: value, By: db.run, Version: max(old.Version+1, now, 2)}
 			if r.Seen = join(old.writers(), map[string]int64{db.run: r.Version}); c.Forget {
 				r = nil
 			}
@@ -279,7 +279,7 @@ func (t *txn) merge(records []Record, yield bool) error {
 		if r.Value, err = checked(r.Kind, r.Key, r.Value); err != nil {
 			return err
 		}
-		if r.Version < 0 || r.Version > 1<<62 || max(len(r.Seen), len(r.Won)) > maxWriters {
+		if r.Version < 0 || r.Version > 1<<62 || len(r.Seen) > maxWriters {
 			return fmt.Errorf("%s %q has an invalid version", r.Kind, r.Key)
 		}
 		old, found, err := t.get(r.Kind, r.Key)
@@ -288,7 +288,7 @@ func (t *txn) merge(records []Record, yield bool) error {
 		}
 		var lost *Record
 		if found {
-			if r, lost = merge(old, r, yield && r.Kind != ConflictKind); r.Version == old.Version && maps.Equal(r.Seen, old.Seen) && bytes.Equal(r.Value, old.Value) {
+			if r, lost = merge(old, r, yield && r.Kind != ConflictKind); r.Version == old.Version && r.By == old.By && maps.Equal(r.Seen, old.Seen) && bytes.Equal(r.Value, old.Value) {
 				continue
 			}
 		}

@@ -18,26 +18,13 @@ func (r *Record) writers() map[string]int64 {
 	return r.Seen
 }
 
-// change returns the writers as the change had them that gave the record its value.
-func (r *Record) change() *Record {
-	if r.Won != nil {
-		return &Record{Seen: r.Won}
+// knows reports whether r was made in the knowledge of another record's value.
+func (r *Record) knows(other *Record) bool {
+	seen, ok := r.Seen[other.By]
+	if !ok && len(r.Seen) >= maxWriters {
+		seen = slices.Min(slices.Collect(maps.Values(r.Seen))) - 1
 	}
-	return &Record{Seen: r.writers()}
-}
-
-// saw reports whether the writer of r knew of another record.
-func (r *Record) saw(other *Record) bool {
-	var forgotten int64
-	if len(r.Seen) >= maxWriters {
-		forgotten = slices.Min(slices.Collect(maps.Values(r.Seen))) - 1
-	}
-	for writer, version := range other.writers() {
-		if version > max(r.Seen[writer], forgotten) {
-			return false
-		}
-	}
-	return true
+	return seen >= other.writers()[other.By]
 }
 
 // join returns the highest version of each writer in a and b.
@@ -60,39 +47,31 @@ func join(a, b map[string]int64) map[string]int64 {
 // is the same on both sides.
 func merge(ours, theirs Record, yield bool) (result Record, lost *Record) {
 	later, earlier := ours, theirs
-	if cmp.Or(cmp.Compare(theirs.Version, ours.Version), bytes.Compare(theirs.Value, ours.Value)) > 0 {
+	if cmp.Or(cmp.Compare(theirs.Version, ours.Version), bytes.Compare(theirs.Value, ours.Value), cmp.Compare(theirs.By, ours.By)) > 0 {
 		later, earlier = theirs, ours
 	}
-	unversioned := ours.Seen == nil || theirs.Seen == nil
-	follows := later.Version > earlier.Version && (unversioned || later.saw(&earlier))
-	if yield && ours.Version > theirs.Version && unversioned { // a foreign store's higher version says nothing
-		follows = theirs.Seen == nil && ours.Seen[""] == theirs.Version
-	}
-	if yield && theirs.Version > ours.Version && unversioned {
-		follows = ours.Seen == nil && theirs.Seen[""] == ours.Version
-	}
 	result = later
-	if ours.Seen != nil || theirs.Seen != nil {
+	switch unversioned := ours.Seen == nil || theirs.Seen == nil; {
+	case unversioned && (bytes.Equal(ours.Value, theirs.Value) || earlier.Version == 0 && later.Version > 0):
+	case unversioned && later.Version > earlier.Version && (!yield || later.Seen[""] == earlier.Version): // a foreign store's version says nothing
+	case !unversioned && later.knows(&earlier):
+	case !unversioned && earlier.knows(&later): // later is the outcome of a conflict, whose winner was replaced meanwhile
+		result = earlier
+	case bytes.Equal(ours.Value, theirs.Value):
+	case yield:
+		if result = theirs; ours.Value != nil {
+			lost = &ours
+		}
+	case later.Value == nil: // a removal meant the version that it knew
+		result, lost = earlier, &later
+	default:
+		lost = &earlier
+	}
+	if result.Version = later.Version; lost != nil || !bytes.Equal(result.Value, later.Value) {
+		result.Version++
+	}
+	if ours.Seen != nil || theirs.Seen != nil || result.Version > later.Version {
 		result.Seen = join(ours.writers(), theirs.writers())
 	}
-	if follows || bytes.Equal(ours.Value, theirs.Value) {
-		return result, nil
-	}
-
-	// A removal meant the version that it knew, so it loses to a value.
-	// The outcome of a conflict is no new change: what replaced its winner meanwhile replaces it too.
-	winner, loser := later, earlier
-	replaces := func(a, b *Record) bool { return b.Won != nil && a.saw(b.change()) && !b.saw(a.change()) }
-	switch {
-	case yield:
-		winner, loser = theirs, ours
-	case replaces(&later, &earlier):
-	case later.Value == nil || replaces(&earlier, &later):
-		winner, loser = earlier, later
-	}
-	result.Value, result.Version, result.Seen = winner.Value, later.Version+1, join(ours.writers(), theirs.writers())
-	if result.Won = winner.change().Seen; yield && loser.Value == nil || replaces(&winner, &loser) {
-		return result, nil
-	}
-	return result, &loser
+	return result, lost
 }

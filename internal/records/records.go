@@ -45,8 +45,7 @@ type Record struct {
 	// Seen has the last version of this key from each process that wrote it, as far as the record's writer knew.
 	// It is nil for a record of an earlier release.
 	Seen map[string]int64 `json:"seen,omitempty"`
-	// Won is the Seen of the change that won, if the record is the outcome of a conflict.
-	Won map[string]int64 `json:"won,omitempty"`
+	By   string           `json:"by,omitempty"` // the one of them that wrote the value
 	// Position is the record's place among the changes of the store that it was read from.
 	Position uint64 `json:"position,omitempty"`
 }

@@ -9,9 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
-
 	"weir/internal/backoff"
 	"weir/internal/faultlog"
 )
@@ -109,23 +106,4 @@ func (db *DB) Warnings() (all []string) {
 		all = append(all, fmt.Sprintf("changes lost a conflict and are kept (%d, such as %s): weir store conflicts lists them", n, strings.Join(slices.Compact(names), ", ")))
 	}
 	return all
-}
-
-func (db *DB) register(reg prometheus.Registerer) {
-	f := promauto.With(reg)
-	f.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_records_conflicts", Help: "Changes that lost a conflict, and wait for an operator.",
-	}, func() float64 {
-		db.mu.Lock()
-		defer db.mu.Unlock()
-		return float64(len(db.conflicts))
-	})
-	f.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_records_adopted", Help: "0 while this origin's store or its peer's is foreign or restored, else 1.",
-	}, func() float64 {
-		if _, _, s := db.state(); s.bucket != "" || s.restored != "" || s.peer != "" {
-			return 0
-		}
-		return 1
-	})
 }

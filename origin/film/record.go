@@ -70,7 +70,8 @@ type record struct {
 	Removed bool `json:"removed,omitempty"`
 	// Order is the version in the store of records: above that of all records of the name that its writer knew.
 	Order int64            `json:"order"`
-	Seen  map[string]int64 `json:"seen,omitempty"` // as the store of records has it
+	Seen  map[string]int64 `json:"seen,omitempty"` // with By, as the store of records has it
+	By    string           `json:"by,omitempty"`
 }
 
 // equals reports whether two records, which may be nil, are the same change.

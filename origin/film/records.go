@@ -19,7 +19,7 @@ const Kind = "film"
 
 // fromStore reads a record of the store of records.
 func fromStore(s records.Record) (*record, error) {
-	r := &record{Order: s.Version, Seen: s.Seen, Removed: s.Value == nil}
+	r := &record{Order: s.Version, Seen: s.Seen, By: s.By, Removed: s.Value == nil}
 	if r.Removed {
 		r.Name, r.Made = s.Key, time.UnixMilli(s.Version).UTC().Truncate(time.Second)
 	} else if err := json.Unmarshal(s.Value, &r.Info); err != nil {
@@ -33,7 +33,7 @@ func fromStore(s records.Record) (*record, error) {
 
 // toStore undoes fromStore.
 func (r *record) toStore() (s records.Record, err error) {
-	s = records.Record{Kind: Kind, Key: r.Name, Version: r.Order, Seen: r.Seen}
+	s = records.Record{Kind: Kind, Key: r.Name, Version: r.Order, Seen: r.Seen, By: r.By}
 	if !r.Removed {
 		s.Value, err = json.Marshal(r.Info)
 	}

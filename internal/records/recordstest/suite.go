@@ -129,7 +129,7 @@ func merges(s store) {
 	old := records.Record{Kind: "k", Key: "a", Value: json.RawMessage("1"), Version: 5}
 	s.is(s.Merge(ctx, false, old), nil)
 	s.is(s.write(change("a", "2", 5)), nil)
-	rival := records.Record{Kind: "k", Key: "a", Value: json.RawMessage("3"), Version: 1 << 60, Seen: map[string]int64{"": 5, "other": 1 << 60}}
+	rival := records.Record{Kind: "k", Key: "a", Value: json.RawMessage("3"), Version: 1 << 60, By: "other", Seen: map[string]int64{"": 5, "other": 1 << 60}}
 	s.is(s.Merge(ctx, false, old, rival, rival, old), nil)
 	s.has("a", "3")
 	all, err := records.Conflicts(ctx, s)
@@ -149,7 +149,7 @@ func winners(s store) {
 	s.is(s.write(change("a", "1", 0)), nil)
 	for i, value := range []json.RawMessage{json.RawMessage("2"), nil} {
 		version := int64(1<<60 + i)
-		s.is(s.Merge(s.t.Context(), false, records.Record{Kind: "k", Key: "a", Value: value, Version: version, Seen: map[string]int64{"other": version}}), nil)
+		s.is(s.Merge(s.t.Context(), false, records.Record{Kind: "k", Key: "a", Value: value, Version: version, By: "other", Seen: map[string]int64{"other": version}}), nil)
 		s.has("a", string(value))
 	}
 	if all, err := records.Conflicts(s.t.Context(), s); len(all) != 1 || string(all[0].Lost.Value) != "1" {
