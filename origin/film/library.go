@@ -184,7 +184,7 @@ func (l *Library) Run(ctx context.Context) error {
 // catchUp looks for the changes of other origins now, if the last look is older than maxAge. It waits only briefly.
 func (l *Library) catchUp(ctx context.Context, maxAge time.Duration) {
 	last := l.looked.Load()
-	if l.opts.Exclusive || last == nil || time.Since(*last) <= maxAge || !l.knowsAll() || !l.looked.CompareAndSwap(last, new(time.Now())) {
+	if l.opts.Exclusive || last == nil || time.Since(*last) < maxAge || !l.knowsAll() || !l.looked.CompareAndSwap(last, new(time.Now())) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, shortPatience)
