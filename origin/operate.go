@@ -454,12 +454,16 @@ func (o *Origin) Assets() []AssetInfo {
 
 // RemoveAsset removes an asset. Its playlists are answered with 410 from now on. Its media stay until
 // players that have a playlist can have played it to the end ("segments remain available for at least the
-// playlist duration", HLSbis 6.2.2); until then its name is taken. [ErrNoAsset] (404) where there is none.
-func (o *Origin) RemoveAsset(name string) error {
+// playlist duration", HLSbis 6.2.2), or until the disk is short of room; until then its name is taken.
+// [ErrNoAsset] (404) where there is none.
+func (o *Origin) RemoveAsset(name string) error { return o.RemoveAssetByID(name, "") }
+
+// RemoveAssetByID is RemoveAsset, but fails (409) if the asset of that name has another [AssetInfo.ID]. "" means any.
+func (o *Origin) RemoveAssetByID(name, id string) error {
 	if err := o.checkAsset(name); err != nil {
 		return err
 	}
-	return o.assets.Remove(name)
+	return o.assets.Remove(name, id)
 }
 
 // drain publishes what the encoder on air has listed and uploaded, and forgets all encoders. The first one may not

@@ -43,6 +43,7 @@ import (
 
 	"weir/internal/blob"
 	"weir/internal/faultlog"
+	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/access"
@@ -83,6 +84,10 @@ type Options struct {
 	// disk keeps what is not uploaded, nothing is deleted from the archive, and [Origin.Remove] returns that error for a
 	// channel that has one. nil: it always may.
 	MayWrite func() error
+
+	// Records says which asset has each name; in a pair the caller mirrors it through [Peer.Shared]. nil: the origin
+	// keeps and mirrors records of its own, in the Store.
+	Records records.Store
 
 	MaxChannels int                   // channels that may exist at once; more are refused with 503. 0: 1000
 	MaxUpload   int64                 // bytes of one pushed file; more is 413. 0: 64 MiB
@@ -334,6 +339,9 @@ func (o *Origin) Run(ctx context.Context) error {
 	}
 	if o.store != nil {
 		defer o.record(ctx)()
+		followed := make(chan struct{})
+		go func() { defer close(followed); o.assets.Run(ctx) }()
+		defer func() { wait(followed, time.After(recording.CloseTimeout)) }()
 		verified := make(chan struct{})
 		go func() { defer close(verified); o.verify(ctx) }()
 		defer func() { wait(verified, time.After(recording.CloseTimeout)) }()

@@ -55,7 +55,10 @@ const (
 func (o *Origin) pairUp(m *pair.Metrics) {
 	shared := append([]Shared{o.preambles}, o.opts.Peer.Shared...)
 	if o.assets != nil {
-		shared = append(shared, o.assets.Shared())
+		if m := o.assets.Mirror(); m != nil {
+			shared = append(shared, m)
+		}
+		shared = append(shared, o.assets.Shared()) // after the records, which say what it lacks
 	}
 	o.link = pair.New(pair.Options{Origin: end{o}, Client: o.opts.Peer.Client, Shared: shared, Owners: o.owners, Slab: o.slab, Metrics: m, Log: o.opts.Log})
 	for _, c := range *o.channels.Load() {

@@ -33,7 +33,8 @@ func (o *Origin) openStore() (err error) {
 	}
 	err = o.restoreAll()
 	if err == nil {
-		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log, Paired: o.opts.Peer != nil})
+		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log,
+			Paired: o.opts.Peer != nil, Records: o.opts.Records})
 	}
 	if err != nil {
 		return errors.Join(err, o.Close())

@@ -131,6 +131,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		Store:       originStore(cfg.Store),
 		Bucket:      b.storage.bucket,
 		MayWrite:    b.records.MayWrite,
+		Records:     b.records,
 		Peer:        peer,
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,

@@ -136,6 +136,12 @@ func TestAssetsOfOneNameAfterASplit(t *testing.T) {
 			is(t, n.name+" serves the later asset", maps.Equal(n.assetFiles("final"), want), true)
 		}
 		has(t, "log of A", w.a.log.String(), "both origins made an asset of this name", "asset=final")
+		has(t, "warnings of B", strings.Join(w.b.process().PeerStatus().Warnings, "\n"), "lost a conflict", "final")
+		is(t, "removal of another asset", web.StatusOf(w.b.process().RemoveAssetByID("final", "other")), 409)
+		is(t, "removal", w.b.process().RemoveAssetByID("final", w.b.process().Assets()[0].ID), nil)
+		time.Sleep(5 * time.Second)
+		is(t, "assets after the removal", w.a.assetNames()+w.b.assetNames(), "")
+		is(t, "warnings after the removal", strings.Contains(fmt.Sprint(w.a.process().PeerStatus().Warnings), "conflict"), false)
 	})
 }
 

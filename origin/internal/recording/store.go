@@ -95,8 +95,8 @@ func Open(o Options) (*Store, error) {
 // Close unlocks the directory.
 func (s *Store) Close() error { return s.dir.close() }
 
-// Programmes returns the file system, the directory for finished programmes, and the one for the tombstones of
-// those that were removed.
+// Programmes returns the file system, the directory for finished programmes, and the one in which earlier releases
+// noted those that were removed.
 func (s *Store) Programmes() (fs disk.FS, dir, tombstones string) {
 	return s.dir.FS, path.Join(s.dir.Dir, "vod"), path.Join(s.dir.Dir, "removed")
 }

@@ -2,18 +2,18 @@ package vod
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"syscall"
 	"testing"
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/records"
 	"weir/internal/web"
 )
 
 // Assets are made and removed on both origins while disks fail, links break and the power is cut. What is served is
-// always whole; in the end both have the same, nothing that was removed, and all that was not removed or beaten.
+// always whole; in the end both have the same, nothing that was removed, and each other asset plays or is kept as a conflict.
 func TestAssetsConverge(t *testing.T) {
 	tier.Long(t)
 	for seed := range uint64(30) {
@@ -23,8 +23,14 @@ func TestAssetsConverge(t *testing.T) {
 
 func converge(a, b *node) {
 	rng := a.rng
-	made, removed := map[string]change{}, map[string]bool{} // by ID; false: the removal failed, and may or may not hold
-	content := map[string]string{}                          // by ID
+	if rng.IntN(3) == 0 {
+		a.file, b.file = "", ""
+		a.powerCut()
+		b.powerCut()
+	}
+	made, removed := map[string]ref{}, map[string]bool{} // by ID; false: the removal failed, and may or may not hold
+	content := map[string]string{}                       // by ID
+	emptied := map[string]bool{}                         // by name
 	for range 60 {
 		n, name := []*node{a, b}[rng.IntN(2)], fmt.Sprint("a", rng.IntN(3))
 		action := rng.IntN(10)
@@ -52,10 +58,10 @@ func converge(a, b *node) {
 			if d, err := n.Begin(name); err == nil {
 				d.Cancel()
 				n.make(name, 3, rng.IntN(1000))
-				made[n.get(name).is.ID] = n.get(name).is.change()
+				made[n.get(name).is.ID] = n.get(name).is.ref()
 			}
 		case action < 4 && p != nil:
-			removed[p.is.ID] = n.Remove(name) == nil
+			removed[p.is.ID], emptied[name] = n.Remove(name, p.is.ID) == nil || removed[p.is.ID], true
 		case action == 4:
 			n.powerCut()
 		default:
@@ -74,16 +80,22 @@ func converge(a, b *node) {
 		}
 	}
 	a.link, b.link = nil, nil
-	time.Sleep(maxRetryPause)
 	a.meet()
+	conflicts, err := records.Conflicts(a.Context(), a.db)
+	a.must(err)
 	for id, c := range made {
 		p := a.get(c.Name)
 		gone, tried := removed[id]
-		beaten := slices.ContainsFunc(slices.Collect(maps.Values(made)), func(o change) bool { return o.Name == c.Name && o.beats(c) })
-		if there := p != nil && p.is.ID == id; there && gone || !there && !tried && !beaten {
+		kept := slices.ContainsFunc(conflicts, func(x records.Conflict) bool { return idIn(x.Lost) == id }) && (a.find(c.Name, id) != nil || b.find(c.Name, id) != nil)
+		// A library with records of its own discards a name's conflicts with it.
+		if there := p != nil && p.is.ID == id; there && gone || !there && !tried && !kept && (a.own == nil || !emptied[c.Name]) {
 			a.Errorf("%+v: served %v, removed %v", c, there, gone)
 		}
 	}
+	for _, c := range conflicts {
+		a.must(records.Settle(a.Context(), a.db, c.ID, false))
+	}
+	a.meet()
 	time.Sleep(time.Minute)
 	for _, n := range []*node{a, b} {
 		if names, _ := n.onDisk("/data/vod"); len(names) != len(n.all) && len(n.paused) == 0 {

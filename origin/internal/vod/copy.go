@@ -34,17 +34,17 @@ func (d *Draft) Copy(ctx context.Context, c Cut, read ReadFunc) (Info, error) {
 		d.Cancel()
 		return Info{}, d.failed(err)
 	}
-	t := &transfer{l: d.l, of: is.change(), is: manifest{description: *is, Bytes: is.Info.Bytes}, dir: d.l.dir(d.name + copyMark + newID() + partSuffix)}
+	t := &transfer{l: d.l, of: is.ref(), is: manifest{description: *is, Bytes: is.Info.Bytes}, dir: d.l.dir(d.name + copyMark + newID() + partSuffix)}
 	done, left := make(chan error), make(chan struct{})
 	defer close(left)
 	d.l.copies.Go(func() {
-		err := t.write(d.l.ctx, &c, read, func(p *programme) { d.l.settle(d.name, p) })
+		err := t.write(d.l.ctx, &c, read, d.commit)
 		if info := &t.is.Info; err == nil {
 			d.l.opts.Log.Info("asset made from the archive", "asset", d.name, "channel", c.Channel, "start", info.Start, "duration", info.Duration, "bytes", info.Bytes, "gaps", info.Gaps)
 		} else {
 			t.abandon()
-			d.Cancel()
 		}
+		d.Cancel()
 		select {
 		case done <- err:
 		case <-left:
@@ -92,7 +92,7 @@ func (r *Rendition) renumber() {
 }
 
 // write copies the media of a cut, and has install publish the programme.
-func (t *transfer) write(ctx context.Context, c *Cut, read ReadFunc, install func(*programme)) error {
+func (t *transfer) write(ctx context.Context, c *Cut, read ReadFunc, install func(*programme) error) error {
 	log, _, err := seglog.Open(seglog.Options{FS: t.l.fs, Dir: t.dir, VerifyBytes: -1})
 	if err != nil {
 		return err

@@ -32,7 +32,7 @@ type description struct {
 	// ID tells the programme from others that had or will have its name. It is the same on both origins of a pair.
 	ID           string                 `json:"id,omitempty"`
 	Copied       bool                   `json:"copied,omitempty"` // from the other origin or the archive: no channel shares its files
-	Paired       bool                   `json:"paired,omitempty"` // an origin of a pair made it; else no rival ever replaces it
+	Paired       bool                   `json:"paired,omitempty"` // an origin of a pair made it; only earlier releases read this
 	Epoch        string                 `json:"epoch"`
 	Target       int                    `json:"target"` // seconds
 	Multivariant playlist.Multivariant  `json:"multivariant"`
@@ -72,11 +72,21 @@ func validID(id string) bool {
 	return len(id) == idLength && strings.Trim(id, "0123456789abcdef") == ""
 }
 
-// A programme's directory has its name. That of a copy is {name}.copy-{an ID} if another had the name when it came.
+// A programme's directory has its name. It is {name}.copy-{an ID} if another had the name when it came.
 const (
 	copyMark   = ".copy-"
 	partSuffix = ".part" // of a directory that is not finished
 )
+
+// newDir returns the directory for another programme of a name.
+func (l *Library) newDir(name string) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.dirs[name] != nil {
+		name += copyMark + newID()
+	}
+	return l.dir(name)
+}
 
 // readDescription reads the description in a directory of the Library; errUnfinished: it has none.
 func (l *Library) readDescription(base string) (*description, error) {
@@ -133,18 +143,16 @@ func (l *Library) writeDescription(dir string, is *description) error {
 	if len(text) > maxDescription {
 		return fmt.Errorf("%s would have %d bytes, at most %d are read", descriptionFile, len(text), maxDescription)
 	}
-	f, err := l.fs.Create(path.Join(dir, descriptionFile))
-	if err != nil {
+	return disk.Replace(l.fs, path.Join(dir, descriptionFile), text)
+}
+
+// removeDescription keeps a restart from bringing a directory back, even without its record.
+func (l *Library) removeDescription(d *directory) error {
+	if err := l.fs.Remove(path.Join(d.dir, descriptionFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	_, err = f.Write(text)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return l.fs.SyncDir(dir)
+	d.bare = true
+	return l.fs.SyncDir(d.dir)
 }
 
 // removeDir removes a directory of plain files, the description first: what is left after a

@@ -1,6 +1,7 @@
 package vod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/records"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/recording"
@@ -33,26 +35,45 @@ type Rendition struct {
 
 // A Draft is a programme that is being made: it has its name for itself. It ends with Make or Cancel.
 type Draft struct {
-	l    *Library
-	name string
+	l        *Library
+	name     string
+	replaces int64 // the version of the name's record
 }
 
 // Begin takes a name for a programme. [ErrExists] (409) where there is one.
 func (l *Library) Begin(name string) (*Draft, error) {
+	r, err := l.opts.Records.Get(l.ctx, Kind, name)
+	if err = cmp.Or(err, l.opts.Records.Write(l.ctx)); err != nil { // a store that refuses changes says so before the work
+		return nil, fmt.Errorf("asset %s: %w", name, err)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.all[name] != nil || l.former[name] != nil || l.making[name] {
+	// On a lone origin nothing will bring the files that a record lacks.
+	if l.all[name] != nil || l.making[name] || r.Value != nil && l.opts.Paired || slices.ContainsFunc(l.dirs[name], func(d *directory) bool { return !d.retired.IsZero() }) {
 		return nil, response.Errorf(http.StatusConflict, "asset_exists", "asset %s: %w", name, ErrExists)
 	}
-	if n := len(l.all) + len(l.former); n >= maxProgrammes {
+	if n := len(l.dirs); n >= maxProgrammes {
 		return nil, response.Errorf(http.StatusServiceUnavailable, "too_many_assets", "asset %s: there are %d assets already: remove some", name, n)
 	}
 	l.making[name] = true
-	return &Draft{l, name}, nil
+	return &Draft{l, name, r.Version}, nil
 }
 
 // Cancel gives the name back.
-func (d *Draft) Cancel() { d.l.settle(d.name, nil) }
+func (d *Draft) Cancel() { d.l.release(d.name) }
+
+// commit gives the name to a programme that is whole on disk. After an error the caller removes its files.
+func (d *Draft) commit(p *programme) error {
+	l := d.l
+	defer l.takeTurn()()
+	added := l.add(p, false) // first, since the other origin may request it as soon as there is a record
+	if err := l.opts.Records.Write(l.ctx, records.Change{Kind: Kind, Key: d.name, Value: p.is.record().Value, Replaces: d.replaces}); err != nil {
+		l.forget(added)
+		return err
+	}
+	l.sync()
+	return nil
+}
 
 // Make makes the programme of media that from has recorded. Where ctx ends before the disk has done it, the
 // programme may yet appear. [ErrNothingKept] (409) where there are no media.
@@ -65,11 +86,7 @@ func (d *Draft) Make(ctx context.Context, c Cut, from *recording.Recorder) (Info
 	linked := make(chan error, 1)
 	go func() { // detached: whether or not anybody waits for it
 		err := d.link(is, files, from)
-		if err != nil {
-			d.Cancel()
-		} else {
-			d.l.settle(d.name, d.l.newProgramme(d.l.dir(d.name), *is))
-		}
+		d.Cancel()
 		linked <- err
 	}()
 	select {
@@ -81,7 +98,7 @@ func (d *Draft) Make(ctx context.Context, c Cut, from *recording.Recorder) (Info
 	case err == nil:
 		d.l.opts.Log.Info("asset made", "asset", d.name, "channel", c.Channel, "start", info.Start, "duration", info.Duration, "bytes", info.Bytes, "gaps", info.Gaps)
 		return *info, nil
-	case errors.Is(err, fs.ErrExist): // what lies there could not be read
+	case errors.Is(err, fs.ErrExist), errors.Is(err, records.ErrChanged): // what lies there could not be read, or the other origin was faster
 		return Info{}, response.Errorf(http.StatusConflict, "asset_exists", "asset %s: %w", d.name, ErrExists)
 	}
 	return Info{}, fmt.Errorf("asset %s: %w", d.name, err)
@@ -91,7 +108,7 @@ func (d *Draft) Make(ctx context.Context, c Cut, from *recording.Recorder) (Info
 func (d *Draft) describe(c *Cut) (*description, map[uint64]bool, error) {
 	is := &description{ID: newID(), Paired: d.l.opts.Paired, Epoch: c.Epoch, Multivariant: c.Multivariant}
 	info, files := &is.Info, map[uint64]bool{}
-	*info = Info{Asset: d.name, Channel: c.Channel, Made: time.Now().UTC().Truncate(time.Millisecond)}
+	*info = Info{Asset: d.name, Channel: c.Channel, ID: is.ID, Made: time.Now().UTC().Truncate(time.Millisecond)}
 	for _, r := range c.Renditions {
 		list := trimmed(r.Segments)
 		if len(list) == 0 {
@@ -146,7 +163,7 @@ func NothingKept(name, channel string) error {
 	return response.Errorf(http.StatusConflict, "nothing_kept", "asset %s: channel %s: %w (channels.*.dvr says how much is kept)", name, channel, ErrNothingKept)
 }
 
-// link makes the programme's directory.
+// link makes the programme's directory, and commits it.
 func (d *Draft) link(is *description, files map[uint64]bool, from *recording.Recorder) error {
 	first, last := uint64(0), uint64(0)
 	for id := range files {
@@ -155,7 +172,7 @@ func (d *Draft) link(is *description, files map[uint64]bool, from *recording.Rec
 		}
 		last = max(last, id)
 	}
-	dir := d.l.dir(d.name)
+	dir := d.l.newDir(d.name)
 	there, err := from.Link(dir, func(f seglog.FileInfo) bool {
 		// Media may be in the file after their entry's. The entry of a gap may be in any file with dates
 		// of the programme, if its number or those around it were recorded again.
@@ -170,8 +187,8 @@ func (d *Draft) link(is *description, files map[uint64]bool, from *recording.Rec
 	}
 	if len(files) > 0 { // one went since
 		err = NothingKept(d.name, is.Info.Channel)
-	} else {
-		err = d.l.writeDescription(dir, is)
+	} else if err = d.l.writeDescription(dir, is); err == nil {
+		err = d.commit(d.l.newProgramme(dir, *is))
 	}
 	if err != nil {
 		return errors.Join(err, d.l.removeDir(dir))

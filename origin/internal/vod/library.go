@@ -3,20 +3,17 @@
 // A programme has hard links to the log files of its channel: making one copies no media, and they
 // are deleted when the last who has them does so. Its playlists and media never change.
 //
-// The origins of a pair keep their libraries the same through [Shared]. Each programme has a random ID, and its
-// removal leaves a tombstone of that ID, so a name can be used again and no clock decides what is removed. A copy
-// has log files of its own, with its segments alone.
+// A record says which asset has a name, and the directories say what this origin has. The Library makes them
+// agree: it retires what was removed or replaced, and [Shared] copies what is lacking from the other origin of a
+// pair. A copy has log files of its own, with its segments alone.
 //
-// An asset's description is written last and removed first. A pair copies assets whole, with checksums. A
-// tombstone is an empty file in removed/; the newest 100,000 are kept. Of two assets that a pair made under
-// one name, the later wins.
+// An asset's description is written last and removed first. A directory that no record has known is never erased.
 package vod
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -28,6 +25,8 @@ import (
 
 	"weir/internal/disk"
 	"weir/internal/faultlog"
+	"weir/internal/records"
+	"weir/internal/web"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/recording"
@@ -54,7 +53,9 @@ type Options struct {
 	Playlists  *dvr.Cache
 	Renderings dvr.Counter // of playlists
 	Log        *slog.Logger
-	Paired     bool // the origin is one of a pair; a lone one neither writes nor heeds tombstones
+	Paired     bool // the origin is one of a pair
+	// Records says which asset has each name. nil: the Library keeps records of its own; see [Library.Mirror].
+	Records records.Store
 }
 
 // Info describes a finished programme, to be played at /vod/{asset}/index.m3u8.
@@ -66,6 +67,7 @@ type Info struct {
 	Gaps           int           // segments without media, of all renditions
 	Renditions     []string
 	Made           time.Time
+	ID             string `json:"-"` // tells it from others that had or will have its name
 }
 
 // A Library has all finished programmes of an origin.
@@ -81,40 +83,65 @@ type Library struct {
 	ctx    context.Context // of those
 	stop   context.CancelFunc
 
-	mu         sync.Mutex // guards what follows
-	all        map[string]*programme
-	former     map[string][]*programme // that were removed or replaced and still have files, the newest last
-	making     map[string]bool         // names that are being made or copied
-	recent     []*programme            // those that are loaded, least recently used first
-	clashes    map[string]string       // by name: the ID of the other origin's programme, where each origin keeps its own
-	tombstones tombstones
-	journal    journal
-	paused     map[string]*transfer // by name: copies that go on when the other origin answers again
-	abandoned  []*transfer          // copies whose files are still to be removed
+	own    *ownRecords // nil: it was given records
+	shared Shared
+	follower
+
+	mu        sync.Mutex              // guards what follows
+	all       map[string]*programme   // by name: those that play
+	dirs      map[string][]*directory // by name: all that are on disk, the newest last
+	lacking   map[string]string       // by name: the ID in a record that no directory has
+	making    map[string]bool         // names that are being made or copied
+	recent    []*programme            // those that are loaded, least recently used first
+	paused    map[string]*transfer    // by name: copies that go on when the other origin answers again
+	abandoned []*transfer             // copies whose files are still to be removed
+}
+
+// A directory is a programme on disk. The Library's turn guards it; retired and expired change under its lock too.
+type directory struct {
+	*programme
+	known   bool      // the record of its name has named it, now or earlier
+	stray   bool      // Open found it, and it has neither played nor been in a conflict since
+	lost    bool      // a conflict keeps it
+	bare    bool      // its description is removed
+	retired time.Time // zero: it is needed
+	expired bool      // its media are not served any more
 }
 
 // Open returns the programmes that there are on disk, and removes what was left unfinished.
 func Open(o Options) (*Library, error) {
 	if o.Store == nil || o.Reader == nil || o.Playlists == nil || o.Renderings == nil || o.Log == nil {
-		return nil, errors.New("vod.Options: all fields must be given")
+		return nil, errors.New("vod.Options: Store, Reader, Playlists, Renderings and Log must be given")
 	}
-	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, former: map[string][]*programme{}, making: map[string]bool{}, clashes: map[string]string{}, paused: map[string]*transfer{}}
-	l.fs, l.root, l.tombstones.dir = o.Store.Programmes()
-	l.journal.run = newID()
+	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, dirs: map[string][]*directory{},
+		lacking: map[string]string{}, making: map[string]bool{}, paused: map[string]*transfer{}}
+	l.shared = Shared{l: l, wake: make(chan struct{}, 1)}
 	l.ctx, l.stop = context.WithCancel(context.Background())
+	var tombstones string
+	l.fs, l.root, tombstones = o.Store.Programmes()
 	infos, err := l.fs.ReadDir(l.root)
 	if err == nil && o.Paired {
-		err = l.readTombstones()
+		err = l.readTombstones(tombstones)
+	}
+	if err == nil && o.Records == nil {
+		err = l.openOwnRecords()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("store.dir: %w", err)
 	}
+	l.follow()
 	for _, i := range infos {
 		if i.Dir {
 			l.restore(i.Name)
 		}
 	}
-	l.writeTombstonesOrWarn()
+	l.sync()
+	if !o.Paired {
+		l.takeBackStrays()
+	}
+	for name := range l.lacking {
+		l.faults.Any("lacking").Warn(o.Log, "the files of an asset are not in store.dir: its former version plays, if that is there, until they are copied or restored", "asset", name, "assets", len(l.lacking))
+	}
 	if n := len(l.all); n > 0 {
 		o.Log.Info("assets restored from disk", "assets", n)
 	}
@@ -123,40 +150,22 @@ func Open(o Options) (*Library, error) {
 
 // restore takes in a directory that Open has found.
 func (l *Library) restore(base string) {
-	dir := l.dir(base)
 	is, err := l.readDescription(base)
 	switch {
 	case err != nil && !errors.Is(err, errUnfinished):
 		l.opts.Log.Error("cannot read an asset: its files stay as they are", "asset", base, "error", err)
 		return
 	case err != nil:
-	case l.tombstones.byID[is.ID]:
+	case l.tombstones[is.ID] != "":
 		l.opts.Log.Warn("an asset on disk was removed from the pair, and is erased; to undo the removal, delete this tombstone and the other origin's with the same ending, "+
-			"restart the other origin, restore the asset from a backup, and restart this one", "asset", is.Info.Asset, "file", l.tombstones.fileOf(is.ID))
-	case l.all[is.Info.Asset] == nil:
-		if len(l.all) < maxProgrammes {
-			l.add(l.newProgramme(dir, *is))
-		}
+			"restart the other origin, and "+undoRemedy, "asset", is.Info.Asset, "file", l.tombstones[is.ID])
+	default:
+		l.add(l.newProgramme(l.dir(base), *is), false).stray = true
 		return
-	case !l.opts.Paired || !is.Paired || !l.all[is.Info.Asset].is.Paired: // one may be from a backup
-		if rival := l.all[is.Info.Asset]; is.change().beats(rival.is.change()) {
-			l.add(l.newProgramme(dir, *is))
-			dir = rival.dir
-		}
-		l.opts.Log.Warn("two directories have an asset of this name: the later is served, and this one stays as it is; move the unwanted one away and restart", "asset", is.Info.Asset, "file", dir)
-		return
-	default: // the process ended while a copy took the name of another
-		if rival := l.all[is.Info.Asset]; is.change().beats(rival.is.change()) {
-			l.addTombstone(rival.is.Info.Asset, rival.is.ID)
-			l.add(l.newProgramme(dir, *is))
-			dir = rival.dir
-		} else if is.ID != rival.is.ID {
-			l.addTombstone(is.Info.Asset, is.ID)
-		}
 	}
-	l.opts.Log.Info("removing an asset that was never finished, or was removed", "asset", path.Base(dir))
-	if err := l.removeDir(dir); err != nil {
-		l.opts.Log.Warn("cannot remove an unfinished asset", "asset", path.Base(dir), "error", err)
+	l.opts.Log.Info("removing an asset that was never finished, or was removed", "asset", base)
+	if err := l.removeDir(l.dir(base)); err != nil {
+		l.opts.Log.Warn("cannot remove an unfinished asset", "asset", base, "error", err)
 	}
 }
 
@@ -174,72 +183,91 @@ func (l *Library) List() (out []Info) {
 
 // Remove removes a programme: its playlists are 410 from now on, and its media go when those who
 // have a playlist may have played it ("segments remain available for at least the playlist
-// duration", HLSbis 6.2.2); until then its name is taken. [ErrNotFound] (404) where there is none.
-func (l *Library) Remove(name string) error {
-	p := l.get(name)
-	if p == nil {
-		return response.Errorf(http.StatusNotFound, "no_such_asset", "asset %s: %w", name, ErrNotFound)
+// duration", HLSbis 6.2.2), or when the disk is short of room; until then its name is taken.
+// [ErrNotFound] (404) where there is none, and [records.ErrChanged] (409) if it has another ID. An empty id means any.
+func (l *Library) Remove(name, id string) error {
+	defer l.takeTurn()()
+	l.sync()
+	r, err := l.opts.Records.Get(l.ctx, Kind, name)
+	has := idIn(r)
+	if p := l.get(name); has == "" && p != nil { // the records have not taken it in
+		has = p.is.ID
 	}
-	// A restart must not bring it back.
-	if err := l.fs.Remove(path.Join(p.dir, descriptionFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	switch {
+	case err != nil:
+	case r.Value == nil && has == "":
+		return response.Errorf(http.StatusNotFound, "no_such_asset", "asset %s: %w", name, ErrNotFound)
+	case id != "" && id != has:
+		return response.Errorf(http.StatusConflict, "changed", "asset %s: %w", name, records.ErrChanged)
+	default:
+		err = l.remove(r, l.find(name, has))
+	}
+	if err != nil {
 		return fmt.Errorf("asset %s: %w", name, err)
 	}
-	err := l.fs.SyncDir(p.dir)
-	l.mu.Lock()
-	l.retire(p)
-	l.mu.Unlock()
-	err = errors.Join(err, l.writeTombstones()) // nor must the other origin
-	if err != nil {
-		return fmt.Errorf("asset %s is removed, and may be back after a power cut: %w", name, err)
-	}
-	l.opts.Log.Info("asset removed: its playlists are gone, its media follow", "asset", name, "duration", p.is.Info.Duration)
 	return nil
 }
 
-// add publishes a programme. The caller holds l.mu.
-func (l *Library) add(p *programme) {
-	l.all[p.is.Info.Asset] = p
-	l.announce(p)
+// remove removes a record, and retires its directory; d is nil if that is not here. The caller has the turn.
+func (l *Library) remove(r records.Record, d *directory) error {
+	if err := l.opts.Records.Write(l.ctx); err != nil { // a store that refuses changes says so before any file is touched
+		return err
+	}
+	var unsynced error
+	if d != nil {
+		if unsynced = l.removeDescription(d); !d.bare {
+			return unsynced
+		}
+	}
+	changes := append(l.own.discards(r.Key), records.Change{Kind: Kind, Key: r.Key, Replaces: r.Version})
+	err := l.opts.Records.Write(l.ctx, changes...)
+	if web.StatusOf(err) == http.StatusInsufficientStorage && d != nil && l.erase(d) {
+		err = l.opts.Records.Write(l.ctx, changes...)
+	}
+	if err == nil && d != nil {
+		d.known = true
+	}
+	l.changed[r.Key] = true // after an error, the description is written again
+	if l.sync(); err != nil {
+		return err
+	}
+	l.eraseDue(time.Now(), l.dirs[r.Key])
+	if err := errors.Join(unsynced, l.own.save()); err != nil {
+		return fmt.Errorf("it is removed, and may be back after a power cut: %w", err)
+	}
+	return nil
 }
 
-// retire takes a programme's playlists away, unless that is done, and leaves a tombstone for writeTombstones. The
-// caller holds l.mu.
-func (l *Library) retire(p *programme) {
-	name := p.is.Info.Asset
-	if l.all[name] != p {
-		return
+// add notes a directory, which plays after the next sync if the records say so. The caller has the turn.
+func (l *Library) add(p *programme, known bool) *directory {
+	name, d := p.is.Info.Asset, &directory{programme: p, known: known}
+	p.is.Info.ID, l.changed[name] = p.is.ID, true
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.dirs[name] = append(l.dirs[name], d)
+	l.shared.added.Add(1)
+	return d
+}
+
+// forget undoes add. The caller has the turn.
+func (l *Library) forget(d *directory) {
+	name, is := d.is.Info.Asset, func(x *directory) bool { return x == d }
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.dirs[name] = slices.DeleteFunc(slices.Clone(l.dirs[name]), is); len(l.dirs[name]) == 0 {
+		delete(l.dirs, name)
 	}
-	delete(l.all, name)
-	delete(l.clashes, name)
-	p.removed, l.former[name] = time.Now(), append(l.former[name], p)
-	l.addTombstone(name, p.is.ID)
 }
 
 // Expire removes the media of removed programmes when their time is over, and what is left of copies that
 // came to nothing. It adds the files of all others to files.
 func (l *Library) Expire(now time.Time, files *recording.Files) {
-	l.mu.Lock()
-	var over []*programme
-	rest := slices.Collect(maps.Values(l.all))
-	for _, list := range l.former {
-		for _, p := range list {
-			if p.expired = now.Sub(p.removed) > p.is.Info.Duration; p.expired {
-				over = append(over, p)
-			} else {
-				rest = append(rest, p)
-			}
-		}
-	}
-	l.mu.Unlock()
-	for _, p := range over {
-		if !l.erase(p) {
-			rest = append(rest, p)
-		}
-	}
+	defer l.takeTurn()()
+	l.sync() // repeats what has failed
+	l.eraseDue(now, l.directories())
 	l.expireTransfers(now)
-	l.writeTombstonesOrWarn()
 	files.Bytes += l.copying.Load()
-	for _, p := range rest {
+	for _, p := range l.directories() {
 		for _, f := range p.is.Files {
 			if p.is.Copied {
 				files.Bytes += f.Bytes
@@ -250,38 +278,69 @@ func (l *Library) Expire(now time.Time, files *recording.Files) {
 	}
 }
 
-// erase removes the files of a former programme and forgets it. It reports false if the disk failed.
-func (l *Library) erase(p *programme) bool {
-	name := p.is.Info.Asset
-	p.unload()
-	if err := l.removeDir(p.dir); err != nil {
-		if !p.stuck {
-			l.opts.Log.Warn("cannot remove the files of a removed asset, retrying", "asset", name, "error", err)
-		}
-		p.stuck = true
-		return false
-	}
+// directories returns all that are on disk.
+func (l *Library) directories() (all []*directory) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.former[name] = slices.DeleteFunc(l.former[name], func(x *programme) bool { return x == p }); len(l.former[name]) == 0 {
-		delete(l.former, name)
+	for _, list := range l.dirs {
+		all = append(all, list...)
 	}
-	return true
+	return all
+}
+
+// eraseDue erases those that are retired and no longer needed by players. Their time passes by the monotonic clock. The
+// caller has the turn.
+func (l *Library) eraseDue(now time.Time, list []*directory) {
+	short := sync.OnceValue(func() bool {
+		ctx, cancel := context.WithCancel(l.ctx)
+		cancel() // Claim then does not wait for the first count of the files
+		return errors.Is(l.opts.Store.Claim(ctx, 0, 0), recording.ErrNoRoom) || l.opts.Store.Status().State == recording.StateFull || l.shared.lacksRoom.Load()
+	})
+	for _, d := range list {
+		if d.expired || !d.retired.IsZero() && (now.Sub(d.retired) > d.is.Info.Duration || short()) {
+			l.erase(d)
+		}
+	}
+}
+
+// erase removes a directory and forgets it. It reports false if the disk failed. The caller has the turn.
+func (l *Library) erase(d *directory) bool {
+	l.mu.Lock()
+	again := d.expired
+	d.expired = true
+	l.mu.Unlock()
+	d.unload()
+	err := l.removeDir(d.dir)
+	if err == nil {
+		l.forget(d)
+	} else if !again {
+		l.opts.Log.Warn("cannot remove the files of a removed asset, retrying", "asset", d.is.Info.Asset, "error", err)
+	}
+	return err == nil
 }
 
 // Close ends the copies from the archive, and closes the files that are open.
 func (l *Library) Close() {
 	l.stop()
 	l.copies.Wait()
+	for _, d := range l.directories() {
+		d.unload()
+	}
+	if l.own != nil {
+		_ = l.own.db.Close() // it is in memory
+	}
+}
+
+// find returns the directory of an asset whose media are served; nil: there is none.
+func (l *Library) find(name, id string) *directory {
 	l.mu.Lock()
-	all := slices.Collect(maps.Values(l.all))
-	for _, list := range l.former {
-		all = append(all, list...)
+	defer l.mu.Unlock()
+	for _, d := range l.dirs[name] {
+		if d.is.ID == id && !d.expired {
+			return d
+		}
 	}
-	l.mu.Unlock()
-	for _, p := range all {
-		p.unload()
-	}
+	return nil
 }
 
 // get returns the programme of that name; nil: there is none.
@@ -300,22 +359,19 @@ func (l *Library) named(name string) (list []*programme, removed bool) {
 		list = append(list, p)
 	}
 	removed = len(list) == 0
-	for _, p := range slices.Backward(l.former[name]) {
-		if !p.expired {
-			list = append(list, p)
+	for _, d := range slices.Backward(l.dirs[name]) {
+		if !d.expired && d.programme != l.all[name] {
+			list = append(list, d.programme)
 		}
 	}
 	return list, removed
 }
 
-// settle ends the making or copying of a programme; p is nil where there is none.
-func (l *Library) settle(name string, p *programme) {
+// release ends the making or copying of a programme.
+func (l *Library) release(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.making, name)
-	if p != nil {
-		l.add(p)
-	}
 }
 
 // touch notes that a loaded programme was used, and returns one to unload; nil: there is room.

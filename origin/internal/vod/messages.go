@@ -1,7 +1,6 @@
 package vod
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -19,7 +18,6 @@ import (
 
 // What the libraries of two origins ask each other, by GET:
 //
-//	/changes/{run}/{position}                     changes
 //	/asset/{name}/{id}                            a manifest
 //	/asset/{name}/{id}/{rendition}/list/{number}  the next segments from that number on; none at the end
 //	/asset/{name}/{id}/{rendition}/media/{number} the bytes of a segment; 204 if they are damaged on disk
@@ -39,44 +37,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(p []byte) string { return strconv.FormatUint(uint64(crc32.Checksum(p, castagnoli)), 16) }
 
-// changes are a part of a journal.
-type changes struct {
-	Run      string   `json:"run"`
-	Position uint64   `json:"position"` // up to which it is read with these
-	More     bool     `json:"more,omitempty"`
-	List     []change `json:"list"`
-}
+// A ref names one asset of all that have had a name.
+type ref struct{ Name, ID string }
 
-// A change says that a programme is there, or was removed.
-type change struct {
-	Name    string `json:"name"`
-	ID      string `json:"id"`
-	Made    int64  `json:"made,omitempty"`   // Unix milliseconds, by the clock of the origin that cut it
-	Paired  bool   `json:"paired,omitempty"` // as in its description
-	Removed bool   `json:"removed,omitempty"`
-}
-
-func (d *description) change() change {
-	return change{Name: d.Info.Asset, ID: d.ID, Made: d.Info.Made.UnixMilli(), Paired: d.Paired}
-}
-
-// beats reports whether a programme is dated later than another of its name, which it replaces if a pair made both.
-// Both origins compare the same recorded values, so they agree whatever their clocks say.
-func (c change) beats(o change) bool {
-	return cmp.Or(cmp.Compare(c.Made, o.Made), strings.Compare(c.ID, o.ID)) > 0
-}
-
-func (c *changes) check() error {
-	if !validID(c.Run) || len(c.List) > changesAtOnce {
-		return fmt.Errorf("%d changes of the run %s", len(c.List), response.Quote(c.Run))
-	}
-	for _, x := range c.List {
-		if !paths.ValidChannel(x.Name) || !validID(x.ID) {
-			return fmt.Errorf("no asset has the name %s and the ID %s", response.Quote(x.Name), response.Quote(x.ID))
-		}
-	}
-	return nil
-}
+func (d *description) ref() ref { return ref{d.Info.Asset, d.ID} }
 
 // A manifest begins the copy of a programme.
 type manifest struct {
@@ -85,10 +49,10 @@ type manifest struct {
 	Bytes       int64 `json:"bytes"`    // of their media
 }
 
-// check returns an error unless m describes the programme that was announced, and an origin can have made it.
-func (m *manifest) check(of change) error {
+// check returns an error unless m describes the programme that was requested, and an origin can have made it.
+func (m *manifest) check(of ref) error {
 	switch info := &m.Info; {
-	case m.change() != of:
+	case m.ref() != of:
 		return errors.New("it is of another asset")
 	case !paths.ValidChannel(info.Channel) || !validEpoch(m.Epoch):
 		return fmt.Errorf("channel %s, epoch %s", response.Quote(info.Channel), response.Quote(m.Epoch))

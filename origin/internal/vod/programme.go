@@ -27,12 +27,6 @@ type programme struct {
 	l     *Library
 	multi func() *response.Playlist
 	dir   string
-	// Library.mu guards these three.
-	removed  time.Time // zero: it is there
-	expired  bool      // its media are not served any more
-	position uint64    // of its newest entry in the journal
-
-	stuck bool // its files could not be removed; for retention
 
 	mu     sync.Mutex // guards what follows
 	loaded *load      // nil: it is not

@@ -4,60 +4,84 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"path"
 	"slices"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/web"
+	"weir/origin/internal/recording"
 )
 
-const (
-	// readEvery is how often a long Pull asks for changes: a removal does not wait for hours of copying.
-	readEvery = time.Second
-	// maxPages bounds one reading of the other origin's journal, which has at most twice as many entries as hold.
-	maxPages = 4 * (maxProgrammes + maxTombstones) / changesAtOnce
-	// maxRetryPause bounds the pause before a copy is tried again, which doubles with each failure.
-	maxRetryPause = 5 * time.Minute
-)
-
-// A failure is why a programme was not copied, and when that is tried again.
-type failure struct {
-	of    change
-	err   error
-	left  int64 // segments that its paused transfer lacks; -1: it has none
-	pause time.Duration
-	retry time.Time
+// Pull tells the Library that the other origin may have what is lacking. Copying goes on in the background.
+func (s *Shared) Pull(_ context.Context, peer web.Handler) error {
+	s.peer.Store(&source{peer})
+	s.kick()
+	return nil
 }
 
-// Pull removes what the other origin has removed, and copies the programmes that this one lacks. One that cannot
-// be copied does not hold up the others: the error names it, and a later call tries it again.
-func (s *Shared) Pull(ctx context.Context, peer web.Handler) error {
-	from := source{peer}
-	if err := s.readChanges(ctx, from); err != nil {
-		return err
+func (s *Shared) kick() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
 	}
-	names := slices.Sorted(maps.Keys(s.wanted))
-	maps.DeleteFunc(s.failures, func(name string, f failure) bool { return s.wanted[name] != f.of })
-	for _, t := range s.l.takePaused(func(t *transfer) bool { return s.wanted[t.of.Name] != t.of }) {
+}
+
+// Lacks reports whether records name assets that are not here, and why copying those fails.
+func (s *Shared) Lacks() (bool, error) {
+	behind := s.l.behind() // first: lacking is up to date before this turns false
+	s.l.mu.Lock()
+	defer s.l.mu.Unlock()
+	if err := s.failing.Load(); err != nil && len(s.l.lacking) > 0 {
+		return true, *err
+	}
+	return behind || len(s.l.lacking) > 0, nil
+}
+
+// run copies what is lacking, until ctx is done. The pause grows with each failure that has copied nothing. Only
+// failures that repeat are reported.
+func (s *Shared) run(ctx context.Context) {
+	var last error
+	for pause := time.Hour; backoff.SleepOrWake(ctx, pause, s.wake); {
+		from, copied := s.peer.Load(), s.l.copying.Load()
+		if from == nil {
+			continue
+		}
+		err := s.copyLacking(ctx, *from)
+		if err == nil {
+			s.failing.Store(nil)
+		} else if last != nil && ctx.Err() == nil {
+			s.failing.Store(&err)
+			s.l.faults.Any("pull").Warn(s.l.opts.Log, "cannot copy the assets of the other origin, retrying", "error", err)
+		}
+		if last == nil || s.l.copying.Load() > copied {
+			pause = 0
+		}
+		if last, pause = err, backoff.Next(pause, time.Second, time.Minute); err == nil {
+			pause = time.Hour
+		}
+	}
+}
+
+// copyLacking copies the programmes that this origin lacks. One that cannot be copied does not hold up the others: the
+// error names it, and a later call tries it again.
+func (s *Shared) copyLacking(ctx context.Context, from source) error {
+	s.l.mu.Lock()
+	lacking := maps.Clone(s.l.lacking)
+	s.l.mu.Unlock()
+	for _, t := range s.l.takePaused(func(t *transfer) bool { return lacking[t.of.Name] != t.of.ID }) {
 		t.abandon()
 	}
 	var first error
-	failed := 0
-	for _, name := range names {
-		c, ok := s.wanted[name]
-		if !ok {
+	failed, noRoom := 0, false
+	defer func() { s.lacksRoom.Store(noRoom) }()
+	for _, name := range slices.Sorted(maps.Keys(lacking)) {
+		c := ref{name, lacking[name]}
+		err := s.l.copy(ctx, from, c)
+		if err == nil || !s.l.lacks(c) {
 			continue
 		}
-		err := s.copyIfDue(ctx, from, c)
-		if err == nil || errors.Is(err, errGone) { // then its tombstone follows
-			if s.wanted[name] == c {
-				delete(s.wanted, name)
-			}
-			continue
-		}
-		err = fmt.Errorf("asset %s: %w", name, err)
+		err, noRoom = fmt.Errorf("asset %s: %w", name, err), noRoom || errors.Is(err, recording.ErrNoRoom)
 		if _, away := errors.AsType[unreachable](err); away || ctx.Err() != nil {
 			return errors.Join(first, err)
 		}
@@ -71,166 +95,39 @@ func (s *Shared) Pull(ctx context.Context, peer web.Handler) error {
 	return first
 }
 
-// readChanges reads the other origin's journal to its end.
-func (s *Shared) readChanges(ctx context.Context, from source) error {
-	for range maxPages {
-		var page changes
-		if err := from.json(ctx, fmt.Sprintf("/changes/%s/%d", s.run, s.position), &page); err != nil {
-			return fmt.Errorf("list assets: %w", err)
-		}
-		if err := page.check(); err != nil {
-			return fmt.Errorf("list assets: %w", invalid(err))
-		}
-		if page.Run != s.run { // it tells everything again
-			clear(s.wanted)
-			s.l.mu.Lock()
-			clear(s.l.clashes)
-			s.l.mu.Unlock()
-		}
-		if len(s.wanted) > 2*maxProgrammes {
-			s.run = "none"
-			break
-		}
-		s.apply(page.List)
-		if s.run, s.position, s.readAt = page.Run, page.Position, time.Now(); !page.More {
-			return nil
-		}
-	}
-	return fmt.Errorf("list assets: %w", invalid(errors.New("it lists more than an origin can have")))
-}
-
-// apply removes the programmes that the other origin has removed, and notes those that are to be copied.
-func (s *Shared) apply(list []change) {
-	l := s.l
-	var removed []*programme
+// lacks reports whether a record names an asset that is not here.
+func (l *Library) lacks(c ref) bool {
 	l.mu.Lock()
-	for _, c := range list {
-		p := l.all[c.Name]
-		same := p != nil && p.is.ID == c.ID
-		switch {
-		case !c.Removed && !same:
-			s.wanted[c.Name] = c
-		case !c.Removed:
-		case same:
-			l.retire(p)
-			removed = append(removed, p)
-		case p != nil: // the other origin may have passed over p, for one that it no longer has
-			l.announce(p)
-		}
-		if c.Removed && l.clashes[c.Name] == c.ID {
-			delete(l.clashes, c.Name)
-		}
-		if c.Removed && s.wanted[c.Name].ID == c.ID {
-			delete(s.wanted, c.Name)
-		}
-	}
+	defer l.mu.Unlock()
+	return l.lacking[c.Name] == c.ID
+}
+
+// copy copies a programme of the other origin.
+func (l *Library) copy(ctx context.Context, from source, c ref) error {
+	l.mu.Lock()
+	busy, full := l.making[c.Name], l.dirs[c.Name] == nil && len(l.dirs) >= maxProgrammes
+	l.making[c.Name] = true
 	l.mu.Unlock()
-	for _, p := range removed {
-		l.opts.Log.Info("asset removed on the other origin: its playlists are gone, its media follow", "asset", p.is.Info.Asset, "duration", p.is.Info.Duration)
+	if busy {
+		return errors.New("this origin is making one of that name")
 	}
-	l.persistRetired(removed...)
-}
-
-// persistRetired keeps a restart from bringing retired programmes back. Either step is enough, and Expire repeats both.
-func (l *Library) persistRetired(list ...*programme) {
-	if len(list) == 0 {
-		return
+	defer l.release(c.Name)
+	if full {
+		return fmt.Errorf("there are %d assets already: remove some", maxProgrammes)
 	}
-	l.writeTombstonesOrWarn()
-	for _, p := range list {
-		err := l.fs.Remove(path.Join(p.dir, descriptionFile))
-		if err == nil { // or a power cut may bring it back without the media
-			err = l.fs.SyncDir(p.dir)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.faults.Any("retire").Warn(l.opts.Log, "cannot remove the files of a removed asset, retrying", "asset", p.is.Info.Asset, "error", err)
-		}
-	}
-}
-
-// copyIfDue is copy, or repeats the last error while the programme's retry is not due. The first failure, and one
-// after progress, cost no pause.
-func (s *Shared) copyIfDue(ctx context.Context, from source, c change) error {
-	last := s.failures[c.Name]
-	if last.of == c && time.Now().Before(last.retry) {
-		return last.err
-	}
-	err := s.copy(ctx, from, c)
-	if err == nil {
-		delete(s.failures, c.Name)
-	} else if _, away := errors.AsType[unreachable](err); !away && ctx.Err() == nil {
-		f := failure{of: c, err: err, left: s.l.segmentsLeft(c.Name)}
-		if last.of == c && (f.left < 0 || f.left == last.left) {
-			f.pause = min(max(2*last.pause, time.Second), maxRetryPause)
-		}
-		f.retry = time.Now().Add(f.pause)
-		s.failures[c.Name] = f
-	}
-	return err
-}
-
-// copy copies a programme, unless this origin has it, has removed it, or has one that keeps the name.
-func (s *Shared) copy(ctx context.Context, from source, c change) error {
-	l := s.l
-	if needed, err := l.claim(c); !needed {
-		return err
-	}
-	defer l.settle(c.Name, nil)
 	t, err := l.transferOf(ctx, from, c)
 	if err != nil {
 		return err
 	}
-	return t.run(ctx, from, func() error {
-		if time.Since(s.readAt) < readEvery {
-			return nil
-		}
-		return s.readChanges(ctx, from)
-	})
+	return t.run(ctx, from)
 }
 
-// claim takes the name of a programme of the other origin, if that is to be copied.
-func (l *Library) claim(c change) (needed bool, err error) {
-	l.mu.Lock()
-	p, beaten, clash := l.all[c.Name], false, false
-	switch {
-	case l.tombstones.byID[c.ID] || p != nil && p.is.ID == c.ID:
-	case p != nil && !(p.is.Paired && c.Paired): // its operator stored it with no rival in sight, and chooses
-		clash = l.clashes[c.Name] != c.ID
-		l.clashes[c.Name] = c.ID
-	case p != nil && !c.beats(p.is.change()):
-		beaten = true
-	case l.making[c.Name]:
-		err = errors.New("this origin is making one of that name")
-	case p == nil && len(l.all) >= maxProgrammes:
-		err = fmt.Errorf("there are %d assets already: remove some", len(l.all))
-	default:
-		l.making[c.Name], needed = true, true
-	}
-	l.mu.Unlock()
-	if clash {
-		l.opts.Log.Warn("the origins have different assets of this name: "+clashRemedy, "asset", c.Name, "channel", p.is.Info.Channel, "start", p.is.Info.Start)
-	}
-	if beaten {
-		l.opts.Log.Warn("both origins made an asset of this name: this origin's is dated later, and replaces the other's", "asset", c.Name, "channel", p.is.Info.Channel, "start", p.is.Info.Start)
-	}
-	return needed, err
-}
-
-// install publishes a copy, in the place of the programme that has its name.
-func (l *Library) install(p *programme) {
-	l.mu.Lock()
-	rival := l.all[p.is.Info.Asset]
-	if rival != nil {
-		l.retire(rival)
-	}
-	l.add(p)
-	l.mu.Unlock()
+// install publishes a copy, if its record still names it.
+func (l *Library) install(p *programme) error {
+	defer l.takeTurn()()
+	l.add(p, true)
+	l.sync()
 	info := &p.is.Info
 	l.opts.Log.Info("asset copied from the other origin", "asset", info.Asset, "channel", info.Channel, "start", info.Start, "duration", info.Duration, "bytes", info.Bytes)
-	if rival != nil {
-		was := &rival.is.Info
-		l.opts.Log.Warn("both origins made an asset of this name: the other's is dated later, and replaces this one; cut it again under another name, and purge the name on the edges",
-			"asset", was.Asset, "channel", was.Channel, "start", was.Start, "duration", was.Duration)
-		l.persistRetired(rival)
-	}
+	return nil
 }

@@ -1,13 +1,16 @@
 package vod
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"weir/internal/synctest"
 	"weir/internal/web"
 )
 
@@ -17,54 +20,9 @@ func (n *node) restart(lone bool) {
 	n.powerCut()
 }
 
-// Origins that become a pair have an asset of one name each. Both stay until the operator removes one.
-func TestAssetsFromBeforeThePairingAreKept(t *testing.T) {
-	f := func(firstLone, secondLone, removeFirst bool) {
-		t.Helper()
-		twoNodes(t, 15, func(a, b *node) {
-			own := map[*node]map[string]string{}
-			for i, n := range []*node{a, b} {
-				n.restart([]bool{firstLone, secondLone}[i])
-				time.Sleep(time.Second)
-				n.make("final", 4+i, 100)
-				own[n] = n.served()
-			}
-			for range 2 {
-				a.restart(false)
-				b.restart(false)
-				for _, n := range []*node{a, b, a, b} {
-					if err := n.pull(); err != nil || !maps.Equal(n.served(), own[n]) {
-						t.Fatalf("an origin does not serve its own asset: %v", err)
-					}
-					if w := n.Warnings(); len(w) != 1 || !strings.Contains(w[0], "named final:") || !strings.Contains(n.log.String(), clashRemedy) {
-						t.Fatalf("warnings: %q", w)
-					}
-				}
-				time.Sleep(time.Minute)
-			}
-			unwanted := b
-			if removeFirst {
-				unwanted = a
-			}
-			unwanted.remove("final")
-			if !maps.Equal(a.meet(), own[unwanted.peer]) || a.Warnings() != nil || b.Warnings() != nil {
-				t.Errorf("the asset that was not removed is not served, or warnings stay: %q %q", a.Warnings(), b.Warnings())
-			}
-		})
-	}
-	f(true, true, true)
-	f(true, true, false)
-	f(true, false, false)
-	f(false, true, true)
-}
-
 // backUp reads an asset's directory, and returns a function that puts it back.
 func (n *node) backUp(name string) (restore func()) {
-	must := func(err error) {
-		if err != nil {
-			n.Fatal(err)
-		}
-	}
+	must := n.must
 	dir, files := n.get(name).dir, map[string]string{}
 	names, _ := n.onDisk(dir)
 	for _, base := range names {
@@ -94,8 +52,8 @@ func TestRemovedAssetIsRestoredOnALoneOrigin(t *testing.T) {
 			time.Sleep(time.Minute)
 			restore()
 			a.restart(true)
-			if names, _ := a.onDisk("/data/removed"); !maps.Equal(a.served(), want) || lone && len(names) > 0 {
-				t.Errorf("removed alone %v: %v are served, and the tombstones are %q", lone, a.List(), names)
+			if !maps.Equal(a.served(), want) {
+				t.Errorf("removed alone %v: %v are served", lone, a.List())
 			}
 		})
 	}
@@ -111,18 +69,12 @@ func TestRemovalInAPairIsUndone(t *testing.T) {
 		time.Sleep(time.Minute)
 		restore()
 		a.restart(false)
-		for _, n := range []*node{a, b} {
-			names, _ := n.onDisk("/data/removed")
-			file := "/data/removed/" + names[0]
-			if log := a.log.String(); n == a && (len(a.List()) > 0 || !strings.Contains(log, "to undo the removal") || !strings.Contains(log, file)) {
-				t.Fatalf("%v are served:\n%s", a.List(), log)
-			}
-			if err := errors.Join(n.fs.Remove(file), n.fs.SyncDir("/data/removed")); err != nil {
-				t.Fatal(err)
-			}
+		if log := a.log.String(); len(a.meet()) > 0 || !strings.Contains(log, undoRemedy) {
+			t.Fatalf("%v are served:\n%s", a.List(), log)
 		}
-		b.restart(false)
+		time.Sleep(time.Minute)
 		restore()
+		a.restart(true)
 		a.restart(false)
 		if !maps.Equal(a.meet(), want) {
 			t.Error("the restored asset is not served")
@@ -135,30 +87,39 @@ func TestFailingCopiesKeepTheirProgress(t *testing.T) {
 	twoNodes(t, 18, func(a, b *node) {
 		a.make("one", 6, 100)
 		a.make("two", 6, 100)
-		begun, failed, broken := 0, 0, true
+		var begun, failed int
+		var fixed atomic.Bool
 		b.link = func(path string, resp *web.Response) (*web.Response, error) {
 			switch {
 			case strings.Contains(path, "/three/"):
 			case strings.HasSuffix(path, "/hi/media/101"):
 				begun++
-			case strings.HasSuffix(path, "/lo/media/104") && broken:
+			case strings.HasSuffix(path, "/lo/media/104") && !fixed.Load():
 				failed++
 				resp.Close()
 				return web.NewResponse(500, nil), nil
 			}
 			return resp, nil
 		}
-		for range 100 {
-			b.fails(b.pull(), "asset one", "1 more")
-			time.Sleep(time.Second)
+		ctx, stop := context.WithCancel(b.Context())
+		defer stop()
+		go b.Library.Run(ctx)
+		pull := func() {
+			b.hear()
+			b.must(b.shared.Pull(ctx, b.toPeer()))
 		}
+		pull()
+		time.Sleep(100 * time.Second)
+		_, err := b.shared.Lacks()
+		b.fails(err, "asset one", "1 more")
 		a.make("three", 4, 100)
-		if b.fails(b.pull(), "asset one"); b.get("three") == nil || failed > 20 {
+		pull()
+		if synctest.Wait(); b.get("three") == nil || failed > 20 {
 			t.Errorf("%v are served after %d failures", b.List(), failed)
 		}
-		broken = false
-		time.Sleep(maxRetryPause)
-		if b.meet(); begun != 2 {
+		fixed.Store(true)
+		time.Sleep(2 * time.Minute)
+		if lacks, _ := b.shared.Lacks(); lacks || !maps.Equal(a.served(), b.served()) || begun != 2 {
 			t.Errorf("%d copies were begun", begun)
 		}
 	})

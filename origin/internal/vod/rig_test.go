@@ -2,6 +2,7 @@ package vod
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/disk/disktest"
+	"weir/internal/records"
 	"weir/internal/seglog"
 	"weir/internal/spool"
 	"weir/internal/synctest"
@@ -31,12 +33,12 @@ type node struct {
 	rng    *rand.Rand
 	peer   *node
 	log    logBuffer
-	shared *Shared
+	file   string // of its records from its next start on; "": the library keeps its own
+	db     *records.DB
 	stop   func()
 	lone   bool // from its next start on
 
-	pulled   string // the peer's digest at the last pull that succeeded
-	requests int    // to the peer
+	requests int // to the peer, for copies
 	// link may change the peer's response, or fail in its place.
 	link func(path string, resp *web.Response) (*web.Response, error)
 }
@@ -61,6 +63,7 @@ func twoNodes(t *testing.T, seed uint64, f func(a, b *node)) {
 		a.peer, b.peer = b, a
 		for _, n := range []*node{a, b} {
 			n.config = recording.Config{Dir: "/data", KeepFree: 1}
+			n.file = path.Join(t.TempDir(), "records.db")
 			n.start()
 			defer func() { n.stop() }()
 		}
@@ -77,11 +80,19 @@ func (n *node) start() {
 		n.Fatal(err)
 	}
 	lists, _ := dvr.NewCache(dvr.Options{Bytes: 1 << 20, Renderings: counter{}, Segments: counter{}})
-	l, err := Open(Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<22, m), Playlists: lists, Renderings: counter{}, Log: log, Paired: !n.lone})
+	o := Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<22, m), Playlists: lists, Renderings: counter{}, Log: log, Paired: !n.lone}
+	if n.file != "" {
+		n.db, err = records.Open(records.Options{File: n.file, WasPaired: true})
+		n.must(err)
+		o.Records = n.db
+	}
+	l, err := Open(o)
 	if err != nil {
 		n.Fatal(err)
 	}
-	n.Library, n.shared, n.pulled = l, l.Shared(), ""
+	if n.Library = l; l.own != nil {
+		n.db = l.own.db
+	}
 	ctx, cancel := context.WithCancel(n.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { store.Run(ctx) })
@@ -102,7 +113,14 @@ func (n *node) start() {
 		wg.Wait()
 		l.Close()
 		l.opts.Reader.Close()
-		_ = store.Close()
+		_, _ = store.Close(), n.db.Close()
+	}
+}
+
+func (n *node) must(err error) {
+	n.Helper()
+	if err != nil {
+		n.Fatal(err)
 	}
 }
 
@@ -124,13 +142,27 @@ func (n *node) mend() {
 	n.disk.Room(-1)
 }
 
-// pull pulls as the origin does: only if the peer's digest has changed.
+// hear merges the peer's records, and does not tell the library yet.
+func (n *node) hear() {
+	n.Helper()
+	n.must(n.db.Mirror().Pull(n.Context(), n.peer.db.Mirror()))
+}
+
+// catchUp applies the records, as Run does.
+func (n *node) catchUp() {
+	defer n.takeTurn()()
+	n.sync()
+}
+
+// pull merges the peer's records, and copies what is lacking.
 func (n *node) pull() error {
-	digest := n.peer.shared.Digest()
-	if digest == n.pulled {
-		return nil
-	}
-	err := n.shared.Pull(n.Context(), web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+	n.hear()
+	n.catchUp()
+	return n.shared.copyLacking(n.Context(), source{n.toPeer()})
+}
+
+func (n *node) toPeer() web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		n.requests++
 		resp, err := n.peer.shared.Serve(ctx, req)
 		if err != nil {
@@ -140,23 +172,21 @@ func (n *node) pull() error {
 			return n.link(req.Path, resp)
 		}
 		return resp, nil
-	}))
-	if err == nil {
-		n.pulled = digest
-	}
-	return err
+	})
 }
 
 // meet lets both nodes pull until nothing changes, and returns what both serve then.
 func (n *node) meet() map[string]string {
 	n.Helper()
-	for i := 0; n.pulled != n.peer.shared.Digest() || n.peer.pulled != n.shared.Digest(); i++ {
-		for _, x := range []*node{n, n.peer} {
-			if err := x.pull(); err != nil || i > 5 {
-				n.Fatalf("pull %d: %v", i, err)
-			}
+	digests := func() string { return n.db.Mirror().Digest() + n.peer.db.Mirror().Digest() }
+	var err error
+	for i, was := 0, ""; was != digests(); i++ {
+		was = digests()
+		if err = cmp.Or(n.pull(), n.peer.pull()); i > 5 {
+			n.Fatal("the records keep changing")
 		}
 	}
+	n.must(err)
 	here, there := n.served(), n.peer.served()
 	if fmt.Sprint(here) != fmt.Sprint(there) {
 		n.Fatalf("one origin serves\n%.3000v\nand the other\n%.3000v", here, there)
@@ -273,7 +303,7 @@ func (n *node) make(name string, segments, size int) Info {
 
 func (n *node) remove(name string) {
 	n.Helper()
-	if err := n.Remove(name); err != nil {
+	if err := n.Remove(name, ""); err != nil {
 		n.Fatal(err)
 	}
 }

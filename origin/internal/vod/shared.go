@@ -4,78 +4,46 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
+	"sync/atomic"
 
 	"weir/internal/seglog"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 )
 
-// Shared is a Library as a collection that both origins of a pair have. It answers the other origin, and pulls
-// from it.
+// Shared is the media of a Library, as a collection that both origins of a pair have. It answers the other origin, and
+// copies from it what the records name and this origin lacks.
 type Shared struct {
-	l *Library
-
-	// Of Pull alone.
-	run      string // of the other origin's journal, and up to where that is read
-	position uint64
-	readAt   time.Time
-	wanted   map[string]change  // by name: programmes of the other origin that are still to be copied
-	failures map[string]failure // by name: of those
+	l         *Library
+	added     atomic.Uint64          // directories, since the start
+	peer      atomic.Pointer[source] // nil: it has not been heard
+	wake      chan struct{}
+	failing   atomic.Pointer[error]
+	lacksRoom atomic.Bool // a copy does not fit
 }
 
-// Shared returns the Library as a collection of a pair. It is called once, and needs [Options.Paired].
-func (l *Library) Shared() *Shared {
-	return &Shared{l: l, run: "none", wanted: map[string]change{}, failures: map[string]failure{}}
-}
-
-// clashRemedy ends the warning about two programmes of one name that both stay.
-const clashRemedy = "each origin serves its own, since one is from before they were a pair; run weir vod remove against the origin " +
-	"whose asset is not wanted, which removes only that one and then copies the other, and purge the name on the edges"
-
-// Warnings returns what operators have to settle: names under which the origins of a pair keep different programmes.
-func (l *Library) Warnings() []string {
-	const most = 5
-	l.mu.Lock()
-	names := slices.Collect(maps.Keys(l.clashes))
-	l.mu.Unlock()
-	if len(names) == 0 {
-		return nil
-	}
-	slices.Sort(names)
-	list := strings.Join(names[:min(len(names), most)], ", ")
-	if len(names) > most {
-		list += fmt.Sprintf(" and %d more in the log", len(names)-most)
-	}
-	return []string{"the origins have different assets named " + list + ": " + clashRemedy}
-}
+// Shared returns the Library as a collection of a pair. It needs [Options.Paired] and [Library.Run].
+func (l *Library) Shared() *Shared { return &l.shared }
 
 // Name returns the name of the collection.
 func (*Shared) Name() string { return "assets" }
 
-// Digest returns what changes whenever there is something new for the other origin to pull.
-func (s *Shared) Digest() string {
-	return s.l.journal.run + "-" + strconv.FormatUint(s.l.journal.last.Load(), 10)
-}
+// Digest changes whenever the other origin can copy more.
+func (s *Shared) Digest() string { return strconv.FormatUint(s.added.Load(), 10) }
 
-// Serve answers a request of the other origin's Pull.
+// Serve answers a request of the other origin.
 func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	parts := strings.SplitN(strings.TrimPrefix(req.Path, "/"), "/", 6)
 	switch {
 	case req.Method != http.MethodGet:
-	case len(parts) == 3 && parts[0] == "changes":
-		if position, err := strconv.ParseUint(parts[2], 10, 64); err == nil {
-			return sendJSON(s.l.changesAfter(parts[1], position))
-		}
+	case len(parts) == 3 && parts[0] == "changes": // an earlier release reads a journal here, and warns unless it gets one
+		return sendJSON(map[string]string{"run": strings.Repeat("0", idLength)})
 	case (len(parts) == 3 || len(parts) == 6) && parts[0] == "asset":
-		p := s.l.get(parts[1])
-		if p == nil || p.is.ID != parts[2] {
+		p := s.l.find(parts[1], parts[2])
+		if p == nil {
 			return web.NewResponse(http.StatusGone, nil), nil
 		}
 		resp, err := p.serveCopy(ctx, parts[3:])

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"math"
@@ -15,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/tier"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
@@ -49,7 +47,7 @@ func TestAssetsAreTheSameOnBothOrigins(t *testing.T) {
 		}
 		a.powerCut()
 		b.powerCut()
-		if requests := a.requests + b.requests; !maps.Equal(a.meet(), got) || a.requests+b.requests != requests+2 {
+		if requests := a.requests + b.requests; !maps.Equal(a.meet(), got) || a.requests+b.requests != requests {
 			t.Errorf("after a power cut the assets differ, or took %d requests", a.requests+b.requests-requests)
 		}
 		b.remove("final")
@@ -115,71 +113,12 @@ func TestNameIsUsedAgainWhileThePeerIsAway(t *testing.T) {
 	})
 }
 
-// Both origins make an asset of one name during a split. The one that is dated later wins on both, and players of
-// the other play on.
-func TestTwoAssetsOfOneName(t *testing.T) {
-	twoNodes(t, 3, func(a, b *node) {
-		a.make("final", 4, 100)
-		time.Sleep(time.Second)
-		b.make("final", 5, 100)
-		loser, winner := a.served(), b.served()
-		if !maps.Equal(b.meet(), winner) {
-			t.Error("the earlier one has won")
-		}
-		a.mediaStay(loser)
-		for _, n := range []*node{a, b} {
-			if !regexp.MustCompile(`WARN msg="both origins made.* asset=final`).MatchString(n.log.String()) {
-				t.Errorf("no warning:\n%s", &n.log)
-			}
-		}
-		time.Sleep(time.Minute)
-		if names, _ := a.onDisk("/data/vod"); len(names) != 1 {
-			t.Errorf("%q are on disk", names)
-		}
-	})
-}
-
-// The winner is removed before the other origin has copied it: that origin's asset goes to both.
-func TestWinnerIsRemovedBeforeItIsCopied(t *testing.T) {
-	twoNodes(t, 4, func(a, b *node) {
-		a.make("final", 4, 100)
-		time.Sleep(time.Second)
-		b.make("final", 5, 100)
-		want := a.served()
-		if err := b.pull(); err != nil {
-			t.Fatal(err)
-		}
-		b.remove("final")
-		if !maps.Equal(b.meet(), want) {
-			t.Error("the asset that was not removed is not served")
-		}
-	})
-}
-
-// The process ends when the winner is on disk and the loser still is.
-func TestRestartEndsAConflict(t *testing.T) {
-	twoNodes(t, 5, func(a, b *node) {
-		a.make("final", 4, 100)
-		time.Sleep(time.Second)
-		b.make("final", 5, 100)
-		a.disk.FailSome(disktest.Create, "/removed/", 100, syscall.EIO)
-		a.disk.Fail(disktest.Remove, syscall.EIO)
-		if err := a.pull(); err != nil {
-			t.Fatal(err)
-		}
-		a.powerCut()
-		if names, _ := a.onDisk("/data/vod"); !maps.Equal(a.served(), b.served()) || len(names) != 1 {
-			t.Errorf("%q are on disk", names)
-		}
-	})
-}
-
 // An asset of a release that knew no IDs is the same asset after each restart.
 func TestAssetWithoutAnID(t *testing.T) {
 	twoNodes(t, 6, func(a, b *node) {
 		a.make("final", 4, 100)
 		_ = a.disk.Edit("/data/vod/final/asset.json", func(p []byte) []byte { return regexp.MustCompile(`"id": "\w+",`).ReplaceAll(p, nil) })
-		a.powerCut()
+		a.downgrade()
 		if len(a.meet()) == 0 {
 			t.Fatal("it is not served")
 		}
@@ -255,7 +194,8 @@ func TestRemovalOvertakesACopy(t *testing.T) {
 		b.edit("/lo/media/", func(body string) string {
 			if a.get("old") != nil {
 				a.remove("old")
-				time.Sleep(readEvery)
+				b.hear()
+				time.Sleep(3 * time.Second)
 			} else if b.get("old") != nil {
 				t.Error("the removed asset is still served")
 			}
@@ -278,7 +218,7 @@ func TestCopyRespectsTheBoundsOfTheStore(t *testing.T) {
 				t.Errorf("%s: %q are on disk", knob, names)
 			}
 			b.disk.Full(0)
-			b.remove("small") // a full disk takes the tombstone
+			b.remove("small")
 			b.config.Max, b.config.KeepFree, b.link = 0, 1, nil
 			b.powerCut()
 			if a.meet(); len(b.List()) != 1 || b.get("large") == nil {
@@ -357,12 +297,8 @@ func TestInvalidAnswersAreRefused(t *testing.T) {
 			b.edit(word, func(body string) string { return regexp.MustCompile(pattern).ReplaceAllString(body, with) })
 			refused(with, want)
 		}
-		f("/changes/", `"final"`, `"../final"`, "invalid")
-		f("/changes/", `"id":"\w`, `"id":"/`, "invalid")
-		f("/changes/", `"run":"\w`, `"run":"/`, "invalid")
-		f("/changes/", `"list"`, `"more":true,"list"`, "more than an origin can have")
-		f("/changes/", `^`, strings.Repeat(" ", maxMessage), "more than")
-		f("/changes/", `^`, "<html>", "invalid")
+		f("/asset/", `^`, strings.Repeat(" ", maxMessage), "more than")
+		f("/asset/", `^`, "<html>", "invalid")
 		f("/asset/", `"Asset":"final"`, `"Asset":"../lock"`, "another asset")
 		f("/asset/", `"news"`, `"news\r\nSet-Cookie: a"`, "invalid")
 		f("/asset/", `"lo`, `"../lo`, "invalid")
@@ -389,53 +325,10 @@ func TestInvalidAnswersAreRefused(t *testing.T) {
 			return resp, nil
 		}
 		refused("a wrong checksum", "checksum")
-		for _, path := range []string{"/", "/changes/a/b", "/asset/final", "/asset/final/" + a.get("final").is.ID + "/hi/media/x", "/asset/final/" + a.get("final").is.ID + "/no/list/0"} {
+		for _, path := range []string{"/", "/changes/a", "/asset/final", "/asset/final/" + a.get("final").is.ID + "/hi/media/x", "/asset/final/" + a.get("final").is.ID + "/no/list/0"} {
 			if _, err := a.shared.Serve(a.Context(), &web.Request{Method: "GET", Path: path}); web.StatusOf(err) != 404 {
 				t.Errorf("GET %s: %v", path, err)
 			}
-		}
-	})
-}
-
-// Origins with 100,000 assets compare them once. After that a change costs what it would with one asset.
-func TestPullReadsEachChangeOnce(t *testing.T) {
-	tier.Long(t)
-	twoNodes(t, 13, func(a, b *node) {
-		for i := range maxProgrammes - 1 {
-			p := &programme{is: description{ID: fmt.Sprintf("%032x", i), Info: Info{Asset: fmt.Sprint("a", i)}}}
-			a.add(p)
-			b.all[p.is.Info.Asset] = p
-		}
-		if err := b.pull(); err != nil || b.requests != maxProgrammes/changesAtOnce {
-			t.Fatalf("%d requests: %v", b.requests, err)
-		}
-		a.make("final", 4, 100)
-		listed := 0
-		b.edit("/changes/", func(body string) string { listed += len(body); return body })
-		if err := b.pull(); err != nil || b.get("final") == nil || listed > 200 {
-			t.Errorf("%d bytes list one change: %v", listed, err)
-		}
-	})
-}
-
-// An origin that removes assets for years keeps the newest tombstones alone, in memory and on disk.
-func TestTombstonesAreBounded(t *testing.T) {
-	twoNodes(t, 14, func(a, _ *node) {
-		a.make("first", 4, 100)
-		id := a.get("first").is.ID
-		a.remove("first")
-		for i := range 3 * maxTombstones {
-			a.keepTombstone(tombstone{uint64(i + 1), "a", fmt.Sprintf("%032x", i)})
-		}
-		a.tombstones.forgotten = a.tombstones.forgotten[:1] // the others had no files
-		a.make("last", 4, 100)
-		a.remove("last")
-		names, _ := a.onDisk("/data/removed")
-		if x := &a.tombstones; len(x.list) != maxTombstones || len(x.byID) != maxTombstones || x.byID[id] || len(names) != 1 || !strings.Contains(names[0], ".last.") {
-			t.Errorf("%d tombstones, %d IDs, and %q on disk", len(x.list), len(x.byID), names)
-		}
-		if n := len(a.journal.entries); n > maxPages*changesAtOnce/3 {
-			t.Errorf("the journal has %d entries", n)
 		}
 	})
 }

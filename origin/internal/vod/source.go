@@ -21,7 +21,7 @@ const (
 )
 
 var (
-	errGone     = errors.New("the other origin has removed it")
+	errGone     = errors.New("the other origin does not have its files either: restore them from a backup, or remove the asset")
 	errDamaged  = errors.New("the other origin's disk has damaged it")
 	errChecksum = errors.New("the other origin's answer does not match its size or checksum")
 )

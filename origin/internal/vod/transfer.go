@@ -27,7 +27,7 @@ const (
 // directory gets a programme's name when all is durable; the next process removes one that has not.
 type transfer struct {
 	l   *Library
-	of  change
+	of  ref
 	is  manifest // Segments and Bytes count down
 	dir string
 
@@ -44,7 +44,7 @@ type fromPeer struct{ error }
 func (e fromPeer) Unwrap() error { return e.error }
 
 // transferOf returns the transfer of a programme that was paused, or a new one.
-func (l *Library) transferOf(ctx context.Context, from source, c change) (*transfer, error) {
+func (l *Library) transferOf(ctx context.Context, from source, c ref) (*transfer, error) {
 	if paused := l.takePaused(func(t *transfer) bool { return t.of == c }); paused != nil {
 		return paused[0], nil
 	}
@@ -68,12 +68,11 @@ func (t *transfer) count(n int64) {
 	t.l.copying.Add(n)
 }
 
-// run copies what is left and publishes the programme, or else pauses or abandons the transfer. It calls
-// meanwhile before each segment.
-func (t *transfer) run(ctx context.Context, from source, meanwhile func() error) error {
+// run copies what is left and publishes the programme, or else pauses or abandons the transfer.
+func (t *transfer) run(ctx context.Context, from source) error {
 	log, _, err := seglog.Open(seglog.Options{FS: t.l.fs, Dir: t.dir, VerifyBytes: -1})
 	if err == nil {
-		err = t.copyAll(ctx, from, log, meanwhile)
+		err = t.copyAll(ctx, from, log)
 		if closed := log.Close(); closed != nil && (err == nil || errors.As(err, new(fromPeer))) {
 			err = closed
 		}
@@ -102,7 +101,7 @@ func (t *transfer) run(ctx context.Context, from source, meanwhile func() error)
 	return err
 }
 
-func (t *transfer) copyAll(ctx context.Context, from source, log *seglog.Log, meanwhile func() error) error {
+func (t *transfer) copyAll(ctx context.Context, from source, log *seglog.Log) error {
 	for t.rendition < len(t.is.Renditions) {
 		r := t.is.Renditions[t.rendition]
 		t.next = max(t.next, r.First)
@@ -123,8 +122,8 @@ func (t *transfer) copyAll(ctx context.Context, from source, log *seglog.Log, me
 			if t.is.Segments == 0 || s.Size > t.is.Bytes {
 				return invalid(errors.New("it lists more segments or bytes than it announced"))
 			}
-			if err := meanwhile(); err != nil {
-				return fromPeer{err}
+			if !t.l.lacks(t.of) {
+				return errors.New("it was removed or replaced meanwhile")
 			}
 			if err := t.copySegment(ctx, from, log, r.Name, s); err != nil {
 				return fmt.Errorf("segment %d of %s: %w", s.Number, r.Name, err)
@@ -185,7 +184,7 @@ func (t *transfer) copySegment(ctx context.Context, from source, log *seglog.Log
 }
 
 // publish makes a programme of the log, whose files are durable, and hands it to install.
-func (t *transfer) publish(files []seglog.FileInfo, install func(*programme)) error {
+func (t *transfer) publish(files []seglog.FileInfo, install func(*programme) error) error {
 	l, is := t.l, t.is.description
 	is.Copied, is.Files = true, nil
 	for _, f := range files {
@@ -194,25 +193,25 @@ func (t *transfer) publish(files []seglog.FileInfo, install func(*programme)) er
 	if err := l.writeDescription(t.dir, &is); err != nil {
 		return err
 	}
-	l.mu.Lock()
-	taken := l.all[t.of.Name] != nil || l.former[t.of.Name] != nil
-	l.mu.Unlock()
-	dir := l.dir(t.of.Name)
-	if _, err := l.fs.ReadDir(dir); taken || !errors.Is(err, fs.ErrNotExist) {
-		dir += copyMark + newID()
+	dir := l.newDir(t.of.Name)
+	if _, err := l.fs.ReadDir(dir); !errors.Is(err, fs.ErrNotExist) { // it has something that could not be read
+		dir = l.dir(t.of.Name + copyMark + newID())
 	}
 	if err := l.fs.Rename(t.dir, dir); err != nil {
 		return err
 	}
+	t.dir = dir
 	if err := l.fs.SyncDir(l.root); err != nil { // it is whole under either name
 		l.faults.Any("copy").Warn(l.opts.Log, "the copy of an asset may have to be made again after a power cut (store.dir)", "asset", t.of.Name, "error", err)
 	}
-	install(l.newProgramme(dir, is))
+	if err := install(l.newProgramme(dir, is)); err != nil {
+		return err
+	}
 	t.count(-t.bytes)
 	return nil
 }
 
-// pause keeps the transfer for a later Pull. If too many wait, it gives way to them: they have more to lose.
+// pause keeps the transfer for a later try. If too many wait, it gives way to them: they have more to lose.
 func (t *transfer) pause() {
 	l := t.l
 	l.mu.Lock()
@@ -239,16 +238,6 @@ func (l *Library) takePaused(match func(*transfer) bool) (list []*transfer) {
 		}
 	}
 	return list
-}
-
-// segmentsLeft returns how many segments the paused transfer of a name lacks; -1: there is none.
-func (l *Library) segmentsLeft(name string) int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if t := l.paused[name]; t != nil {
-		return t.is.Segments
-	}
-	return -1
 }
 
 // abandon removes the files, or leaves that to expireTransfers.
