@@ -146,6 +146,7 @@ package-check: ## both architectures built twice, compared, and inspected by lin
 
 seeds: ## the property tests and a node's torture test, with random seeds (FOR=1m)
 	@RAPID_SEED=0 go test -count=1 ./cache ./origin/catalog/internal/guide
+	@go test -count=1 -run TestNothingConfirmed ./origin/film -seed $$(date +%s) -seeds 200
 	@go test -count=1 -timeout 24h -run TestTorture ./cmd/weir/node -torture-seed 0 -torture $(or $(FOR),1m)
 
 chaos: ## an origin killed over and over while viewers watch (N=2000, SEED=7)

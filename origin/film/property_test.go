@@ -53,9 +53,12 @@ type world struct {
 	serial   byte
 	added    map[versionID]byte // confirmed: the seed of its folder
 	tried    map[versionID]byte // confirmed or not
-	replaced map[versionID]bool // by a confirmed change that knew of it
-	doubtful map[versionID]bool // by a change that failed, and may have been made
+	replaced map[string]bool    // the writes that were replaced by a confirmed change that knew of it
+	ended    map[versionID]bool // replaced by a change, also by one that failed
 }
+
+// write identifies the change that made a record.
+func (r *record) write() string { return fmt.Sprint(r.Name, r.By, r.Seen[r.By]) }
 
 func must[T any](v T, err error) T {
 	if err != nil {
@@ -168,7 +171,7 @@ func (w *world) change(m *machine, dies bool) {
 	}
 	w.t.Logf("%p changes %s over %+v: %v", m, name, was, err)
 	if _, now := m.listing.get(name); was.isFilm() && !now.names(was.id()) {
-		w.replaced[was.id()], w.doubtful[was.id()] = w.replaced[was.id()] || err == nil, true
+		w.replaced[was.write()], w.ended[was.id()] = w.replaced[was.write()] || err == nil, true
 	}
 }
 
@@ -244,13 +247,14 @@ func (w *world) check() {
 		w.t.Fatalf("the origins differ:\n%+v\n%+v", a.List(), b.List())
 	}
 	for _, info := range a.List() {
-		if w.play(info.Name); w.replaced[versionID{info.Name, info.Version}] {
+		_, r := a.listing.get(info.Name)
+		if w.play(info.Name); w.replaced[r.write()] {
 			w.t.Errorf("%s.%s has returned", info.Name, info.Version)
 		}
 	}
 	w.playLosers()
 	for id := range w.added {
-		if info, _ := a.Get(id.name); info.Version != id.version && !w.doubtful[id] {
+		if info, _ := a.Get(id.name); info.Version != id.version && !w.ended[id] {
 			w.t.Errorf("%s is lost", id)
 		}
 	}
@@ -276,7 +280,7 @@ func (w *world) playLosers() {
 		if err := records.Settle(w.t.Context(), m.db, c.ID, true); err != nil {
 			w.t.Fatal(err)
 		}
-		w.doubtful[was.id()], w.replaced[was.id()], w.replaced[r.id()] = true, true, false
+		w.ended[was.id()], w.replaced[was.write()] = true, true
 		if w.settle(); !r.Removed {
 			w.play(r.Name)
 		}
@@ -289,7 +293,7 @@ func TestNothingConfirmedIsLostAndNothingRemovedReturns(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &world{t: t, random: rand.New(rand.NewPCG(uint64(seed), 0)), added: map[versionID]byte{}, tried: map[versionID]byte{},
-					replaced: map[versionID]bool{}, doubtful: map[versionID]bool{}}
+					replaced: map[string]bool{}, ended: map[versionID]bool{}}
 				if seed%2 == 1 {
 					w.bucket = blob.NewMemory()
 				}
