@@ -33,3 +33,6 @@ func (s system) Lock(name string) (func() error, error) {
 	}
 	return func() error { return errors.Join(f.Close(), os.Remove(name)) }, nil
 }
+
+// Held is false: these systems cannot lock a directory.
+func Held(string) bool { return false }
