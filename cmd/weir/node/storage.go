@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/cmd/weir/backup"
 	"weir/cmd/weir/config"
 	"weir/internal/blob"
 	"weir/internal/blob/s3"
@@ -21,6 +22,9 @@ type storagePart struct {
 
 func (b *originNode) openStorage(cfg *config.Origin) error {
 	if cfg.Store.Dir != "" {
+		if err := backup.CheckWhole(cfg.Store.Dir); err != nil {
+			return err
+		}
 		d, err := blob.NewDisk(blob.DiskOptions{Dir: filepath.Join(cfg.Store.Dir, "objects"), KeepFree: int64(cfg.Store.KeepFree)})
 		if err != nil {
 			return err

@@ -1,0 +1,175 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"weir/cmd/weir/api"
+	"weir/cmd/weir/backup"
+	"weir/cmd/weir/config"
+)
+
+// storeDirFlags say where an origin on this machine has its files.
+type storeDirFlags struct {
+	Config string `short:"c" placeholder:"FILE" help:"The origin's config file (default without --data: /etc/weir/origin.yaml)."`
+	Data   string `placeholder:"DIR" help:"The origin's store.dir, in place of the one in its config."`
+}
+
+func (f *storeDirFlags) load() (*config.Origin, backup.Store, error) {
+	file := f.Config
+	if file == "" && f.Data == "" {
+		file = "/etc/weir/origin.yaml"
+	}
+	cfg, _, err := config.LoadOrigin(file, flags{}.add("--data", "store.dir", f.Data)...)
+	if err != nil && file != f.Config {
+		err = fmt.Errorf("%w\nweir: name the origin by --config FILE, or its store.dir by --data DIR", err)
+	} else if err == nil && cfg.Store.Dir == "" {
+		err = fmt.Errorf("%s has no store.dir, and a backup is a copy of that directory: set it, or give --data DIR", file)
+	}
+	if err != nil {
+		return nil, backup.Store{}, advised(usageError{err})
+	}
+	return cfg, backup.Store{Dir: cfg.Store.Dir, ChannelsFile: cfg.Encoder.ChannelsFile, KeepFree: int64(cfg.Store.KeepFree)}, nil
+}
+
+type backupCmd struct {
+	Dir string `arg:"" help:"A new or empty directory, or one with a former backup of this origin."`
+
+	storeDirFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (backupCmd) Help() string {
+	return `Run it on the origin's machine, as root or as the origin's user. The origin may be running. The backup has
+store.dir and encoder.channels_file, with a checksum of each file. It does not have the config, the key
+files, or what is in a bucket. It may hold secrets, so only you can read it.
+
+Run again with the same directory, it copies only what is new. The former backup stays whole until the
+new one is, and is then replaced. Progress goes to standard error.
+
+Examples:
+  weir backup /mnt/backup/origin
+  weir backup /mnt/backup/origin --config origin.yaml`
+}
+
+// Run implements the command.
+func (c *backupCmd) Run(ctx context.Context, e env) error {
+	cfg, store, err := c.load()
+	if err != nil {
+		return err
+	}
+	m := newMeter(e.err)
+	made, err := backup.Make(ctx, store, c.Dir, m.bytes("copying"))
+	m.clear()
+	const goesOn = "a former backup in %s is still whole, and the same command goes on where this one stopped"
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("interrupted: "+goesOn, c.Dir)
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return fmt.Errorf("%w; make room: "+goesOn, err, c.Dir)
+	case err != nil:
+		return advised(err)
+	}
+	if cfg.Store.S3.On() {
+		made.Notes = append(made.Notes, "the films and the archive in the bucket (store.s3) are not in the backup")
+	}
+	m.note(append(made.Notes, "the config and the key files (/etc/weir) are not in the backup: copy them too"))
+	_, err = fmt.Fprintf(e.out, "%s is backed up in %s: %d files with %s, of which %s were new.\n", store.Dir, c.Dir, made.Files, bytesOf(made.Bytes), bytesOf(made.Copied))
+	return err
+}
+
+type restoreCmd struct {
+	Dir         string `arg:"" help:"The directory that weir backup wrote."`
+	Check       bool   `xor:"check" help:"Only verify the checksums. This needs no config."`
+	SkipDamaged bool   `xor:"check" help:"Restore a backup that has damaged or missing files, without them."`
+
+	storeDirFlags `embed:""`
+}
+
+// Help implements kong's HelpProvider.
+func (restoreCmd) Help() string {
+	return `Stop the origin and move its store.dir away first: a restore replaces nothing. It verifies the checksum of
+each file, and names those that are damaged or missing. No origin starts on an unfinished restore.
+
+When root runs it, the files go to the owner of an empty store.dir, or else to the user who had them.
+
+Exit codes: 0 done, 1 the backup is damaged or the restore failed, 2 wrong command line or config.
+
+Examples:
+  weir restore /mnt/backup/origin --check
+  weir restore /mnt/backup/origin
+  weir restore /mnt/backup/origin --data /srv/weir`
+}
+
+// Run implements the command.
+func (c *restoreCmd) Run(ctx context.Context, e env) error {
+	m := newMeter(e.err)
+	o := backup.ReadOptions{Progress: m.bytes("restoring"), SkipDamaged: c.SkipDamaged, Damaged: func(err error) {
+		m.clear()
+		fmt.Fprintf(e.err, "damaged: %v\n", err)
+	}}
+	if c.Check {
+		o.Progress = m.bytes("checking")
+		return c.check(ctx, e, m, o)
+	}
+	cfg, store, err := c.load()
+	if err != nil {
+		return err
+	}
+	got, err := backup.Restore(ctx, c.Dir, store, o)
+	m.clear()
+	if err != nil {
+		if ctx.Err() != nil {
+			err = errors.New("interrupted")
+		} else if errors.Is(err, backup.ErrDamaged) {
+			err = fmt.Errorf("%w; restore another backup, or this one with --skip-damaged", err)
+		}
+		if backup.CheckWhole(store.Dir) != nil {
+			err = fmt.Errorf("%w\nweir: no origin starts on %s until a restore has finished there, or you empty it", err, store.Dir)
+		}
+		return advised(err, store.Dir)
+	}
+	if got.Damaged > 0 {
+		got.Notes = append(got.Notes, fmt.Sprintf("damaged or missing files were left out: %d", got.Damaged))
+	}
+	if cfg.Peer.On() || cfg.Store.S3.On() || c.Config == "" && c.Data != "" {
+		got.Notes = append(got.Notes, "if the origin has a peer or a bucket that has seen later changes, it changes nothing until you run weir store adopt against it")
+	}
+	m.note(got.Notes)
+	_, err = fmt.Fprintf(e.out, "The backup of %s is restored in %s: %d files, each verified. Start the origin.\n", got.Made.Format(time.RFC3339), store.Dir, got.Files-got.Damaged)
+	return err
+}
+
+func (c *restoreCmd) check(ctx context.Context, e env, m *meter, o backup.ReadOptions) error {
+	got, err := backup.Check(ctx, c.Dir, o)
+	switch m.clear(); {
+	case err != nil && ctx.Err() != nil:
+		return errors.New("interrupted")
+	case errors.Is(err, backup.ErrDamaged):
+		return fmt.Errorf("%w; to repair it, delete the damaged copies and run weir backup again", err)
+	case err != nil:
+		return advised(err)
+	}
+	_, err = fmt.Fprintf(e.out, "The backup of %s in %s is intact: %d files with %s.\n", got.Made.Format(time.RFC3339), c.Dir, got.Files, bytesOf(got.Bytes))
+	return err
+}
+
+// bytes returns a function that shows the progress of a step.
+func (m *meter) bytes(step api.JobState) backup.Progress {
+	var began time.Time
+	return func(done, total int64) {
+		if total == 0 {
+			m.show("counting", 0, "counting the files")
+			began = time.Now()
+			return
+		}
+		details := bytesOf(done) + " of " + bytesOf(total)
+		if took := time.Since(began).Seconds(); took > 0.5 {
+			details += fmt.Sprintf(", %s/s, %s left", bytesOf(int64(float64(done)/took)), span(time.Duration(took*float64(total-done)/float64(done))*time.Second))
+		}
+		m.bar(step, float64(done)/float64(total), details)
+	}
+}

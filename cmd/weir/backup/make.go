@@ -1,0 +1,386 @@
+package backup
+
+import (
+	"bufio"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"weir/internal/records"
+)
+
+const (
+	// journalEvery is how much work a backup loses when it is killed.
+	journalEvery = 30 * time.Second
+
+	// Files in a backup's directory while it is made.
+	newManifest = manifestFile + ".new"
+	newRecords  = recordsFile + ".new"
+)
+
+// A maker makes one backup.
+type maker struct {
+	copier
+	Summary
+	store, dir directory
+
+	copies    map[copyID]copyState
+	linked    map[inode]string // the first path of each file that has several
+	manifest  *gzip.Writer
+	pending   []byte // entries of the copies that were made since journaled
+	journaled time.Time
+}
+
+// A copyState is what is known of a whole copy in the directory.
+type copyState struct {
+	sum    [sha256.Size]byte
+	former bool // the former backup has it
+	wanted bool // the store had its file when it was measured
+	listed bool // the new backup has it
+}
+
+// An inode tells files apart. A file system may give the number of a deleted file to a new one.
+type inode struct {
+	device, number uint64
+	size, modified int64
+}
+
+// Make backs a store up into dir, which is missing, is empty, or has a former backup of that store. It copies only
+// what dir lacks, and at the end deletes what only the former backup had.
+func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summary, err error) {
+	m := &maker{copier: copier{progress: progress}, copies: map[copyID]copyState{}, linked: map[inode]string{}, journaled: time.Now()}
+	if err := cmp.Or(checkApart(dir, s), CheckWhole(s.Dir)); err != nil {
+		return Summary{}, err
+	}
+	if m.store, err = openDirectory(ctx, s.Dir, false); err != nil {
+		return Summary{}, fmt.Errorf("store.dir: %w", err)
+	}
+	defer m.store.close()
+	used, err := m.store.Stat(lockFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		used, err = m.store.Stat(recordsFile) // a restored store has no lock yet
+	}
+	if err != nil {
+		return Summary{}, fmt.Errorf("store.dir %s is not the store of an origin: %w", s.Dir, err)
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return Summary{}, err
+	}
+	if m.dir, err = openDirectory(ctx, dir, true); err != nil {
+		return Summary{}, err
+	}
+	defer m.dir.close()
+	if err := m.mark(); err != nil {
+		return Summary{}, err
+	}
+	defer func() { _, _ = m.dir.Remove(newManifest), m.dir.Remove(newRecords) }()
+	h := header{Format: format, Made: time.Now().UTC().Truncate(time.Second), Owner: ownerOf(used)}
+	if h.Store, err = m.readFormer(ctx); err != nil {
+		return Summary{}, err
+	}
+	if err := m.measure(ctx); err != nil {
+		return Summary{}, err
+	}
+	if err := m.prune(func(c copyState) bool { return c.former || c.wanted }); err != nil {
+		return Summary{}, err
+	}
+	if info, err := m.dir.Stat("."); err != nil || statOf(info).Dev != statOf(used).Dev {
+		s.KeepFree = 0
+	}
+	if err := m.dir.checkRoom(m.total, s.KeepFree); err != nil { // the origin would delete DVR to make up for it
+		return Summary{}, err
+	}
+	if err := m.write(ctx, h, s); err != nil {
+		_ = m.journal() // else the next backup copies those files again
+		return Summary{}, err
+	}
+	if err := cmp.Or(m.dir.RemoveAll(journalFile), m.prune(func(c copyState) bool { return c.listed })); err != nil {
+		m.Notes = append(m.Notes, "what only the former backup had cannot be deleted: "+err.Error())
+	}
+	m.Made = h.Made
+	return m.Summary, nil
+}
+
+// mark takes an empty directory for backups, and refuses one that has other files.
+func (m *maker) mark() error {
+	names, err := m.dir.list(".")
+	if err != nil || slices.Contains(names, markFile) {
+		return err
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return name != lostAndFound }) {
+		return fmt.Errorf("%s is neither empty nor a backup of weir: name a new directory", m.dir.Name())
+	}
+	return m.dir.WriteFile(markFile, []byte("weir backup wrote this directory. weir restore verifies and restores it.\n"), 0o600)
+}
+
+// readFormer reads which copies the directory has, and returns the store's ID. It refuses the backup of another
+// store: a nightly run after the loss of a disk must not replace the backup by one of an empty store.
+func (m *maker) readFormer(ctx context.Context) (id string, err error) {
+	ids, err := m.copyRecords(ctx)
+	if errors.Is(err, fs.ErrNotExist) { // an earlier release wrote the store
+		ids = []string{""}
+	} else if err != nil {
+		return "", err
+	}
+	if f, _, err := openFile(m.dir.Root, journalFile); err == nil {
+		defer f.Close()
+		for lines := bufio.NewScanner(f); lines.Scan(); {
+			if e, err := parseEntry(lines.Text()); err == nil { // a full disk may have cut a line
+				m.copies[e.id()] = copyState{sum: e.sum}
+			}
+		}
+	}
+	former, err := readManifest(m.dir.Root, func(e entry) error {
+		if e.hasContent() {
+			m.copies[e.id()] = copyState{sum: e.sum, former: true}
+		}
+		return context.Cause(ctx)
+	})
+	switch {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return "", fmt.Errorf("%w; name a new directory", err)
+	case former.Store != "" && !slices.Contains(ids, former.Store):
+		return "", fmt.Errorf("%s has the backup of another store than %s, made at %s: restore that, or name a new directory",
+			m.dir.Name(), m.store.Name(), former.Made.Format(time.RFC3339))
+	}
+	return ids[0], nil
+}
+
+// copyRecords makes newRecords.
+func (m *maker) copyRecords(ctx context.Context) (ids []string, err error) {
+	if err := m.dir.RemoveAll(newRecords); err != nil {
+		return nil, err
+	}
+	return records.Copy(ctx, filepath.Join(m.store.Name(), recordsFile), filepath.Join(m.dir.Name(), newRecords))
+}
+
+// measure finds how many bytes are to be copied, and which copies are still of use.
+func (m *maker) measure(ctx context.Context) error {
+	return walk(ctx, m.store, ".", func(name string, info fs.FileInfo) error {
+		m.progress(0, 0)
+		e := m.entryOf(storePrefix+name, info)
+		if !e.hasContent() {
+			return nil
+		}
+		m.noteLinks(e, info)
+		if c, ok := m.copyOf(e); ok {
+			c.wanted = true
+			m.copies[e.id()] = c
+		} else {
+			m.total += e.size
+		}
+		return nil
+	})
+}
+
+func inodeOf(info fs.FileInfo) inode {
+	return inode{uint64(statOf(info).Dev), statOf(info).Ino, info.Size(), info.ModTime().UnixNano()}
+}
+
+func statOf(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t) }
+
+func (m *maker) entryOf(path string, info fs.FileInfo) entry {
+	e := entryOf(path, info)
+	e.link = m.linked[inodeOf(info)]
+	return e
+}
+
+// noteLinks has the other names of a file become links to e.
+func (m *maker) noteLinks(e entry, info fs.FileInfo) {
+	if e.hasContent() && statOf(info).Nlink > 1 {
+		m.linked[inodeOf(info)] = e.path
+	}
+}
+
+// copyOf returns the copy that the directory has of a file.
+func (m *maker) copyOf(e entry) (c copyState, ok bool) {
+	id := e.id()
+	if c, ok = m.copies[id]; ok {
+		info, err := m.dir.Lstat(id.name())
+		ok = err == nil && info.Mode().IsRegular() && info.Size() == e.size
+	}
+	return c, ok
+}
+
+// write copies the files, and then puts the manifest in place.
+func (m *maker) write(ctx context.Context, h header, s Store) error {
+	f, err := m.create(newManifest)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	buffered := bufio.NewWriter(f)
+	m.manifest = gzip.NewWriter(buffered)
+	if err := json.NewEncoder(m.manifest).Encode(h); err != nil {
+		return err
+	}
+	// An asset's files go when it is removed. They are copied ahead, so that they are listed just after the records.
+	clear(m.linked)
+	err = walk(ctx, m.store, assetsDir, func(name string, info fs.FileInfo) error {
+		_, err := m.take(ctx, storePrefix+name, info, m.store.Root, name)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	clear(m.linked)
+	err = walk(ctx, m.store, ".", func(name string, info fs.FileInfo) error {
+		if name != recordsFile {
+			return m.add(ctx, storePrefix+name, info, m.store.Root, name)
+		}
+		_, err := m.copyRecords(ctx)
+		if err == nil {
+			info, err = m.dir.Stat(newRecords)
+		}
+		if err != nil {
+			return err
+		}
+		return m.add(ctx, storePrefix+name, info, m.dir.Root, newRecords)
+	})
+	if err != nil {
+		return err
+	}
+	for path, name := range s.others() {
+		if err := m.addOther(ctx, path, name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("encoder.channels_file: %w", err)
+		}
+	}
+	if err := cmp.Or(m.manifest.Close(), buffered.Flush(), f.Close(), m.dir.sync()); err != nil {
+		return err
+	}
+	return cmp.Or(m.dir.Rename(newManifest, manifestFile), m.dir.sync())
+}
+
+// addOther adds a file that is outside the store.
+func (m *maker) addOther(ctx context.Context, path, name string) error {
+	name, err := filepath.EvalSymlinks(name)
+	if err != nil {
+		return err
+	}
+	dir, err := os.OpenRoot(filepath.Dir(name))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	info, err := os.Stat(name)
+	if err != nil {
+		return err
+	}
+	clear(m.linked) // a link cannot leave the store
+	return m.add(ctx, path, info, dir, filepath.Base(name))
+}
+
+// add lists a file or directory in the manifest, and copies it unless that is done.
+func (m *maker) add(ctx context.Context, path string, info fs.FileInfo, from *os.Root, name string) error {
+	e, err := m.take(ctx, path, info, from, name)
+	if err != nil {
+		return err
+	}
+	if m.count(e); e.hasContent() {
+		m.copies[e.id()] = copyState{sum: e.sum, listed: true}
+	}
+	_, err = m.manifest.Write(e.line())
+	return err
+}
+
+// take returns the entry of a file or directory, and copies its content unless that is done.
+func (m *maker) take(ctx context.Context, path string, info fs.FileInfo, from *os.Root, name string) (e entry, err error) {
+	if e = m.entryOf(path, info); !e.hasContent() {
+		return e, nil
+	}
+	if c, ok := m.copyOf(e); ok {
+		e.sum = c.sum
+	} else if e, info, err = m.copyFile(ctx, path, from, name); err != nil {
+		return e, err
+	}
+	if m.noteLinks(e, info); time.Since(m.journaled) > journalEvery {
+		err = m.journal()
+	}
+	return e, err
+}
+
+// copyFile copies what a file has when it is opened. The origin only appends to a file, or replaces it by another.
+func (m *maker) copyFile(ctx context.Context, path string, from *os.Root, name string) (e entry, info fs.FileInfo, err error) {
+	in, info, err := openFile(from, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return e, nil, errGone
+	} else if err != nil {
+		return e, nil, fmt.Errorf("%s: %w", from.Name(), err)
+	}
+	defer in.Close()
+	e = entryOf(path, info)
+	out, err := m.create(e.id().name())
+	if err != nil {
+		return e, nil, err
+	}
+	e.sum, err = m.copy(ctx, out, in, e.size)
+	if err = cmp.Or(err, out.Close()); err != nil {
+		if _ = m.dir.Remove(e.id().name()); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			err = errGone
+		}
+		return e, nil, err
+	}
+	m.copies[e.id()] = copyState{sum: e.sum}
+	m.Copied, m.pending = m.Copied+e.size, append(m.pending, e.line()...)
+	return e, info, nil
+}
+
+// create makes a private file in the backup's directory, in place of one that an interrupted backup has left.
+func (m *maker) create(name string) (*os.File, error) {
+	const flags = os.O_WRONLY | os.O_CREATE | os.O_EXCL
+	f, err := m.dir.OpenFile(name, flags, 0o600)
+	if err != nil {
+		if err = cmp.Or(m.dir.MkdirAll(path.Dir(name), 0o700), m.dir.RemoveAll(name)); err == nil {
+			f, err = m.dir.OpenFile(name, flags, 0o600)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", m.dir.Name(), err)
+	}
+	return f, nil
+}
+
+// journal makes the new copies durable, and then notes them for the next backup.
+func (m *maker) journal() error {
+	if err := m.dir.sync(); err != nil {
+		return err
+	}
+	f, err := m.dir.OpenFile(journalFile, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(m.pending)
+	m.pending, m.journaled = nil, time.Now()
+	return cmp.Or(err, f.Close())
+}
+
+// prune deletes all copies but those to keep.
+func (m *maker) prune(keep func(copyState) bool) error {
+	for first := range 256 {
+		names, err := m.dir.list(path.Dir(copyID{byte(first)}.name()))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%s: %w", m.dir.Name(), err)
+		}
+		for _, name := range names {
+			if id, _ := hex.DecodeString(name); len(id) == len(copyID{}) && !keep(m.copies[copyID(id)]) {
+				if err := m.dir.RemoveAll(copyID(id).name()); err != nil {
+					return fmt.Errorf("%s: %w", m.dir.Name(), err)
+				}
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,230 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/disk"
+)
+
+// ErrDamaged says that files of a backup are damaged or missing.
+var ErrDamaged = errors.New("files of the backup are damaged or missing")
+
+// ReadOptions configures [Check] and [Restore].
+type ReadOptions struct {
+	Progress Progress
+	// Damaged is called with what is wrong with each damaged or missing file.
+	Damaged func(error)
+	// SkipDamaged has a restore succeed without those files.
+	SkipDamaged bool
+}
+
+// A reader reads one backup.
+type reader struct {
+	copier
+	Summary
+	opts  ReadOptions
+	dir   directory
+	owner owner
+	lost  map[string]bool // the paths of damaged files
+}
+
+// openBackup verifies the manifest of a backup. The caller closes r.dir.
+func openBackup(ctx context.Context, dir string, o ReadOptions) (r *reader, err error) {
+	r = &reader{copier: copier{progress: o.Progress}, opts: o, lost: map[string]bool{}}
+	if r.dir, err = openDirectory(ctx, dir, false); err != nil {
+		return nil, err
+	}
+	h, err := readManifest(r.dir.Root, func(e entry) error {
+		r.count(e)
+		r.progress(0, 0)
+		return context.Cause(ctx)
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%s has no whole backup: weir backup writes %s last, and that is missing", dir, manifestFile)
+	}
+	if err != nil {
+		r.dir.close()
+		return nil, err
+	}
+	r.Made, r.total, r.owner = h.Made, r.Bytes, h.Owner
+	return r, nil
+}
+
+// Check verifies all files of a backup. The error is [ErrDamaged] if some are not as they were written.
+func Check(ctx context.Context, dir string, o ReadOptions) (Summary, error) {
+	r, err := openBackup(ctx, dir, o)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer r.dir.close()
+	err = r.each(func(e entry) error { return r.read(ctx, e, io.Discard) })
+	return r.Summary, err
+}
+
+// each calls do for all entries, and goes on after those that are damaged.
+func (r *reader) each(do func(entry) error) error {
+	_, err := readManifest(r.dir.Root, func(e entry) error {
+		var err error = readError{fmt.Errorf("it is a link to %q", e.link)}
+		if !r.lost[e.link] {
+			err = do(e)
+		}
+		if _, damaged := errors.AsType[readError](err); !damaged {
+			return err
+		}
+		r.lost[e.path], r.Damaged = true, r.Damaged+1
+		r.opts.Damaged(fmt.Errorf("%q: %w", e.path, err))
+		return nil
+	})
+	if err == nil && r.Damaged > 0 && !r.opts.SkipDamaged {
+		return fmt.Errorf("%w: %d of %d", ErrDamaged, r.Damaged, r.Files)
+	}
+	return err
+}
+
+// read writes the content of an entry, if it has any. A readError says that it was not intact.
+func (r *reader) read(ctx context.Context, e entry, to io.Writer) error {
+	if !e.hasContent() {
+		return nil
+	}
+	name := e.id().name()
+	damaged := func(how string) error {
+		return readError{fmt.Errorf("its copy %s %s", filepath.Join(r.dir.Name(), name), how)}
+	}
+	f, info, err := openFile(r.dir.Root, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return damaged("is missing")
+	} else if err != nil {
+		return damaged("cannot be read: " + err.Error())
+	}
+	defer f.Close()
+	if info.Size() != e.size {
+		return damaged(fmt.Sprintf("has %d bytes instead of %d", info.Size(), e.size))
+	}
+	sum, err := r.copy(ctx, to, f, e.size)
+	if err == nil && sum != e.sum {
+		return damaged("has a wrong checksum")
+	}
+	return err
+}
+
+// Restore puts a backup into a store.dir that is missing, is empty, or has an unfinished restore. Until it has
+// succeeded, [CheckWhole] fails for that directory.
+func Restore(ctx context.Context, dir string, s Store, o ReadOptions) (Summary, error) {
+	if err := checkApart(dir, s); err != nil {
+		return Summary{}, err
+	}
+	r, err := openBackup(ctx, dir, o)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer r.dir.close()
+	r.owner = r.owner.in(s.Dir)
+	if err := r.owner.makeDirs(filepath.Clean(s.Dir)); err != nil {
+		return Summary{}, fmt.Errorf("store.dir: %w", err)
+	}
+	store, err := openDirectory(ctx, s.Dir, true)
+	if err != nil {
+		return Summary{}, fmt.Errorf("store.dir: %w", err)
+	}
+	defer store.close()
+	if err := r.begin(store); err != nil {
+		return Summary{}, err
+	}
+	err = r.each(func(e entry) error {
+		if name, ok := strings.CutPrefix(e.path, storePrefix); ok {
+			return r.put(ctx, e, store.Root, name)
+		}
+		return r.putOther(ctx, e, s.others()[e.path])
+	})
+	if err == nil {
+		err = store.sync()
+	}
+	if err == nil {
+		err = cmp.Or(store.Remove(restoringFile), store.sync())
+	}
+	return r.Summary, err
+}
+
+// begin leaves nothing in the store but restoringFile.
+func (r *reader) begin(store directory) error {
+	names, err := store.list(".")
+	if err != nil {
+		return fmt.Errorf("store.dir %s: %w", store.Name(), err)
+	}
+	if slices.Contains(names, lockFile) {
+		if unlock, err := disk.OS().Lock(filepath.Join(store.Name(), lockFile)); err == nil {
+			_ = unlock()
+		} else if errors.Is(err, disk.ErrLocked) {
+			return fmt.Errorf("store.dir %s is in use: stop the origin, and move the directory away", store.Name())
+		}
+	}
+	unfinished := slices.Contains(names, restoringFile)
+	for _, name := range names {
+		switch {
+		case name == lostAndFound || name == restoringFile:
+		case !unfinished:
+			return fmt.Errorf("store.dir %s is not empty (it has %q), and a restore replaces nothing: move the directory or its content away", store.Name(), name)
+		default:
+			if err := store.RemoveAll(name); err != nil {
+				return fmt.Errorf("store.dir %s: %w", store.Name(), err)
+			}
+		}
+	}
+	if err := store.checkRoom(r.Bytes, 0); err != nil {
+		return err
+	}
+	if err := cmp.Or(store.WriteFile(restoringFile, nil, 0o600), r.owner.give(store.Lchown, "."), store.sync()); err != nil {
+		return fmt.Errorf("store.dir %s: %w", store.Name(), err)
+	}
+	return nil
+}
+
+// put makes a directory, a link or a file. It leaves no file that is not intact.
+func (r *reader) put(ctx context.Context, e entry, into *os.Root, name string) error {
+	if e.link != "" {
+		return into.Link(strings.TrimPrefix(e.link, storePrefix), name)
+	}
+	if e.mode.IsDir() {
+		return cmp.Or(into.Mkdir(name, e.mode.Perm()|0o700), r.owner.give(into.Lchown, name))
+	}
+	f, err := into.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, e.mode.Perm())
+	if err != nil {
+		return fmt.Errorf("%s: %w", into.Name(), err)
+	}
+	if err := cmp.Or(r.read(ctx, e, f), f.Close()); err != nil {
+		return cmp.Or(into.Remove(name), err)
+	}
+	// With its former time the next backup finds the file's copy.
+	return cmp.Or(into.Chtimes(name, time.Time{}, time.Unix(0, e.modified)), r.owner.give(into.Lchown, name))
+}
+
+// putOther makes a file outside the store, unless it exists. name is "" if the config has no place for it.
+func (r *reader) putOther(ctx context.Context, e entry, name string) error {
+	if _, err := os.Lstat(name); name == "" || err == nil {
+		why := name + " exists, and stays as it is"
+		if name == "" {
+			why = "the config names no such file outside store.dir"
+		}
+		r.Notes = append(r.Notes, fmt.Sprintf("%q is not restored: %s", e.path, why))
+		return r.read(ctx, e, io.Discard)
+	}
+	if err := r.owner.makeDirs(filepath.Dir(name)); err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(filepath.Dir(name))
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return cmp.Or(r.put(ctx, e, root, filepath.Base(name)), directory{Root: root}.sync())
+}
