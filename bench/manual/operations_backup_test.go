@@ -66,7 +66,7 @@ func TestABackupRestoresAnOriginWithoutReusingNames(t *testing.T) {
 					m.Fatal("the programme has no segments")
 				}
 
-				backup := m.Block("sh", "/var/backups")
+				backup := m.Block("sh", "weir backup")
 				if state == "stopped" {
 					origin.Stop(syscall.SIGTERM)
 					m.Run(backup)
@@ -89,7 +89,7 @@ func TestABackupRestoresAnOriginWithoutReusingNames(t *testing.T) {
 
 				origin.Stop(syscall.SIGKILL)
 				m.Sh("rm -r /etc/weir /var/lib/weir")
-				m.Run(m.Block("sh", "-name clean"))
+				m.Run(m.Block("sh", "/var/backups/weir/config /etc/weir"))
 				start()
 				encoder.Restart() // one that went on would list the lost segments, and so turn their numbers into gaps
 				var now map[string]string
