@@ -189,6 +189,8 @@ type commands struct {
 	Store   storeCmd    `cmd:"" help:"Adopt an origin's store that is foreign or restored, and settle conflicts."`
 	Purge   purgeCmd    `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
 	Check   checkCmd    `cmd:"" help:"Check config files and print the effective config."`
+	Backup  backupCmd   `cmd:"" help:"Copy the store of an origin, which may be running, into a directory."`
+	Restore restoreCmd  `cmd:"" help:"Verify a backup, and restore an origin's store from it."`
 	Doctor  doctorCmd   `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to mend it."`
 	Token   tokenCmd    `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
 	Bench   benchCmd    `cmd:"" help:"Load tests with simulated viewers and idle connections."`

@@ -57,6 +57,8 @@ func TestHelpAndMistakes(t *testing.T) {
 		"check-encoder-auto":  {"check", "-q", "testdata/encoder.yaml"},
 		"check-encoder-as-o":  {"check", "-q", "--kind", "origin", "testdata/encoder.yaml"},
 		"bad-check-encoder":   {"check", "--kind", "encoder", "testdata/either.yaml"},
+		"help-backup":         {"backup", "--help"},
+		"help-restore":        {"restore", "--help"},
 		"help-doctor":         {"doctor", "--help"},
 		"bad-doctor-viewers":  {"doctor", "--no-config", "--viewers", "0"},
 		"bad-doctor-config":   {"doctor", "--config", "testdata/none.yaml"},

@@ -66,6 +66,8 @@ type Options struct {
 	Exclusive bool
 	// Former is the disk that held the films before Store did. They move to Store, and play meanwhile. nil: none.
 	Former blob.Store
+	// Paused reports whether versions that records have named must stay for now, as during a backup. nil: never.
+	Paused func() bool
 	// Assets returns the names that films cannot have. nil: none.
 	Assets     func() []string
 	Log        *slog.Logger          // nil: nothing is logged
@@ -108,6 +110,9 @@ func New(o Options) (*Library, error) {
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.Paused == nil {
+		o.Paused = func() bool { return false }
 	}
 	if o.Assets == nil {
 		o.Assets = func() []string { return nil }

@@ -96,6 +96,7 @@ func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 		case v.keep == 0 || time.Since(v.since) < v.keep:
 		case v.complete && l.lacksRecord(d, id.name, stored):
 			unlisted = append(unlisted, id.name)
+		case l.opts.Paused():
 		default:
 			if err := l.erase(ctx, d, id); err == nil {
 				delete(idle, id)
@@ -176,7 +177,7 @@ func (l *Library) eraseNow(ctx context.Context, d *depot, removals []*record) er
 			continue
 		}
 		err := l.main.claims.toErase(ctx, id, func() error {
-			if _, now := l.listing.get(id.name); !now.equals(removed[id.name]) {
+			if _, now := l.listing.get(id.name); !now.equals(removed[id.name]) || l.opts.Paused() {
 				return errClaimed
 			}
 			l.opts.Log.Warn("the disk is short of room, so a removed film is erased at once", "film", id.name, "version", id.version)

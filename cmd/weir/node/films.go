@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/internal/disk"
 	"weir/origin/film"
 )
 
@@ -16,8 +17,9 @@ type filmsPart struct {
 	library *film.Library // never nil; it refuses films where the origin has no store
 }
 
-func (b *originNode) openFilms(*config.Origin) (err error) {
+func (b *originNode) openFilms(cfg *config.Origin) (err error) {
 	o := film.Options{Store: b.storage.objects, Records: b.records, Exclusive: b.storage.bucket == nil, Assets: b.assetNames, Log: b.log, Registerer: b.o.Registry}
+	o.Paused = func() bool { return disk.Held(cfg.Store.Dir) } // by weir backup
 	if b.storage.bucket != nil {
 		o.Former = b.storage.disk
 	}
