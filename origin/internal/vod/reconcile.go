@@ -35,7 +35,7 @@ type value struct {
 func (d *description) record() records.Record {
 	text, _ := json.Marshal(value{d.ID, d.Info.Channel, d.Info.Made.UTC()}) // the description has the same fields
 	made := max(d.Info.Made.UnixMilli(), 1)
-	return records.Record{Kind: Kind, Key: d.Info.Asset, Value: text, Version: made, Seen: map[string]int64{d.ID: made}}
+	return records.Record{Kind: Kind, Key: d.Info.Asset, Value: text, Version: made, By: d.ID, Seen: map[string]int64{d.ID: made}}
 }
 
 // idIn returns the ID of the asset that a record names; "": it names none.
