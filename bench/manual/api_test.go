@@ -125,7 +125,7 @@ func apiRoutesAnswer(m *Machine, purge string) {
 		if strings.HasSuffix(path, "/dateranges") || strings.HasSuffix(path, "/switch") {
 			channel = "news"
 		}
-		path = strings.NewReplacer("{channel}", channel, "{asset}", "bulletin", "{member}", "edge2", "{id}", purge,
+		path = strings.NewReplacer("{channel}", channel, "{asset}", "bulletin", "vod/{name}", "vod/bulletin", "{member}", "edge2", "{id}", purge,
 			"URL", "/live/news/index.m3u8", "from=DAY", "from=$(date -u -d -1day +%F)", "to=DAY", "to=$(date -u +%F)").Replace(path)
 		if body := bodies[route]; body != "" {
 			command += " -d '" + body + "'"
@@ -164,7 +164,6 @@ func apiJobRoutesAnswer(m *Machine) map[string]bool {
 	call("DELETE /jobs/{film}", "", "", "200")
 	m.Contains(call("POST /jobs/{film}/retry", "", "", "409"), "job_state") // nothing is kept of a cancelled job
 	call("PUT /vod/{film}", "", "-T half", "202")
-	m.Contains(call("GET /vod/{film}", "", "", "404"), "no_such_asset") // that was no video
 	m.Contains(call("POST /store/adopt", "", "", "200"), `"adopted": false`)
 	call("GET /store/conflicts", "", "", "200")
 	m.Contains(call("POST /store/conflicts/{id}/restore", "", "", "404"), "no_such_conflict")

@@ -177,17 +177,17 @@ func TestRemovingAsksForYes(t *testing.T) {
 func TestAnOperatorAndAssets(t *testing.T) {
 	var asked []string
 	now := time.Now()
-	made := api.Asset{Name: "show", Path: "/vod/show/index.m3u8", Channel: "news", Start: now.Add(-time.Hour), End: now,
+	made := api.Asset{Name: "show", Path: "/vod/show/index.m3u8", Version: "7", Channel: "news", Start: now.Add(-time.Hour), End: now,
 		Duration: api.Seconds(30 * time.Minute), Bytes: 1 << 30, Gaps: 2, Renditions: []string{"hi", "lo"}, Made: now}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		asked = append(asked, r.Method+" "+r.URL.Path+" "+string(body))
+		asked = append(asked, r.Method+" "+r.RequestURI+" "+string(body))
 		w.Header().Set("Content-Type", "application/json")
 		var answer any = made
-		switch r.Method {
-		case http.MethodGet:
+		switch {
+		case r.Method == http.MethodGet && r.URL.Path == api.AssetsPath:
 			answer = api.Assets{Assets: []api.Asset{made}}
-		case http.MethodDelete:
+		case r.Method == http.MethodDelete:
 			answer = struct{}{}
 		}
 		_ = json.NewEncoder(w).Encode(answer)
@@ -204,7 +204,8 @@ func TestAnOperatorAndAssets(t *testing.T) {
 	f("vod list", "30m 0s  2     1.0 GiB  hi,lo       0s ago")
 	f("vod list --json", `"asset": "show"`)
 	f("vod remove show", "show is removed")
-	want := []string{`POST /api/v1/vod {"asset":"show","channel":"news","start":"2026-11-25T20:00:00+01:00"}`, "GET /api/v1/vod ", "GET /api/v1/vod ", "DELETE /api/v1/vod/show "}
+	want := []string{`POST /api/v1/vod {"asset":"show","channel":"news","start":"2026-11-25T20:00:00+01:00"}`, "GET /api/v1/vod ", "GET /api/v1/vod ",
+		"GET /api/v1/vod/show ", "DELETE /api/v1/vod/show?version=7 "}
 	if strings.Join(asked, "\n") != strings.Join(want, "\n") {
 		t.Errorf("%q", asked)
 	}

@@ -118,7 +118,7 @@ func (c *vodCutCmd) Run(ctx context.Context, e env) error {
 
 type vodRemoveCmd struct {
 	Asset   string `arg:"" name:"name" help:"The film or asset."`
-	Version string `placeholder:"VERSION" help:"Remove the film only if it has this version, as weir vod list --json shows it."`
+	Version string `placeholder:"VERSION" help:"Remove it only if it has this version, as weir vod list --json shows it."`
 	Yes     bool   `short:"y" help:"Confirm: required on a terminal."`
 
 	operatorFlags `embed:""`
@@ -128,7 +128,7 @@ type vodRemoveCmd struct {
 func (vodRemoveCmd) Help() string {
 	return `The origin answers 410 for its playlists at once, and deletes its media when viewers who are watching
 have had time to finish. Edges and CDNs may serve what they have cached for up to another hour.
-The command removes only the version of a film that it finds. A job that was to replace it then fails.
+The command removes only the version that it finds. A job that was to replace that film then fails.
 
 Examples:
   weir vod remove news-2026-11-25 --yes --admin-token admin.token`
@@ -154,11 +154,11 @@ func (c *vodRemoveCmd) Run(ctx context.Context, e env) error {
 }
 
 func (c *vodRemoveCmd) remove(ctx context.Context, client *api.Client) error {
-	f, err := client.Film(ctx, c.Asset)
+	version, err := client.VersionOf(ctx, c.Asset)
 	switch reason := reasonOf(err); {
 	case err == nil:
-		return client.RemoveFilm(ctx, c.Asset, cmp.Or(c.Version, f.Version))
-	case c.Version == "" && (reason == "no_such_asset" || reason == "method"): // an asset, a film that is not listed, or an older origin
+		return client.RemoveVersion(ctx, c.Asset, cmp.Or(c.Version, version))
+	case c.Version == "" && (reason == "no_such_asset" || reason == "method"): // a film that is not listed, or an older origin
 		return client.RemoveAsset(ctx, c.Asset)
 	}
 	return err

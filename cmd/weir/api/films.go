@@ -97,14 +97,15 @@ func (c *Client) AssetsAndFilms(ctx context.Context) (a Assets, err error) {
 	return a, err
 }
 
-// Film returns one film.
-func (c *Client) Film(ctx context.Context, name string) (a Film, err error) {
-	_, err = c.ask(ctx, http.MethodGet, AssetsPath+"/"+url.PathEscape(name), nil, &a)
-	return a, err
+// VersionOf returns the version of a film or an asset.
+func (c *Client) VersionOf(ctx context.Context, name string) (string, error) {
+	var a struct{ Version string }
+	_, err := c.ask(ctx, http.MethodGet, AssetsPath+"/"+url.PathEscape(name), nil, &a)
+	return a.Version, err
 }
 
-// RemoveFilm removes a film, unless it has another version.
-func (c *Client) RemoveFilm(ctx context.Context, name, version string) error {
+// RemoveVersion removes a film or an asset, unless it has another version.
+func (c *Client) RemoveVersion(ctx context.Context, name, version string) error {
 	_, err := c.ask(ctx, http.MethodDelete, AssetsPath+"/"+url.PathEscape(name)+"?version="+url.QueryEscape(version), nil, nil)
 	return err
 }

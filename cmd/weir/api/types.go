@@ -201,7 +201,8 @@ type AssetRequest struct {
 // An Asset is a finished programme.
 type Asset struct {
 	Name       string    `json:"asset"`
-	Path       string    `json:"path"` // of its multivariant playlist
+	Path       string    `json:"path"`    // of its multivariant playlist
+	Version    string    `json:"version"` // differs from that of other assets that had or will have its name
 	Channel    string    `json:"channel"`
 	Start      time.Time `json:"start"`
 	End        time.Time `json:"end"`

@@ -133,8 +133,8 @@ func (p jobsPart) MakeAsset(ctx context.Context, r origin.AssetRequest) (origin.
 // Assets implements [admin.Assets].
 func (p jobsPart) Assets() []origin.AssetInfo { return p.origin.Assets() }
 
-// RemoveAsset implements [admin.Assets].
-func (p jobsPart) RemoveAsset(name string) error { return p.origin.RemoveAsset(name) }
+// RemoveAssetByID implements [admin.Assets].
+func (p jobsPart) RemoveAssetByID(name, id string) error { return p.origin.RemoveAssetByID(name, id) }
 
 // Films implements [admin.Films].
 func (p jobsPart) Films() (all []api.Film, known bool) {

@@ -137,16 +137,16 @@ func (p *programmes) MakeAsset(_ context.Context, r origin.AssetRequest) (origin
 			return origin.AssetInfo{}, e
 		}
 	}
-	i := origin.AssetInfo{Asset: r.Asset, Channel: r.Channel, Start: r.Start, End: r.End, Duration: r.End.Sub(r.Start), Bytes: 7, Renditions: []string{"hi"}}
+	i := origin.AssetInfo{Asset: r.Asset, ID: "1", Channel: r.Channel, Start: r.Start, End: r.End, Duration: r.End.Sub(r.Start), Bytes: 7, Renditions: []string{"hi"}}
 	p.made = append(p.made, i)
 	return i, nil
 }
 
 func (p *programmes) Assets() []origin.AssetInfo { return p.made }
 
-func (p *programmes) RemoveAsset(name string) error {
+func (p *programmes) RemoveAssetByID(name, id string) error {
 	for i := range p.made {
-		if p.made[i].Asset == name {
+		if p.made[i].Asset == name && (id == "" || id == p.made[i].ID) {
 			p.made = append(p.made[:i], p.made[i+1:]...)
 			return nil
 		}
@@ -181,6 +181,12 @@ func TestAssetAPI(t *testing.T) {
 	}
 	if code := request(t, "GET", url, "", "", &all); code != 200 || len(all.Assets) != 1 || all.Assets[0].Bytes != 7 {
 		t.Error(code, all)
+	}
+	if code := request(t, "GET", url+"/match", "", "", &one); code != 200 || one.Version != "1" {
+		t.Error(code, one)
+	}
+	if code := request(t, "DELETE", url+"/match?version=2", testToken, "", nil); code == 200 || len(p.made) != 1 {
+		t.Error(code)
 	}
 	if code := request(t, "DELETE", url+"/match", testToken, "", nil); code != 200 || len(p.made) != 0 {
 		t.Error(code)

@@ -12,7 +12,8 @@ import (
 type Assets interface {
 	MakeAsset(ctx context.Context, r origin.AssetRequest) (origin.AssetInfo, error)
 	Assets() []origin.AssetInfo
-	RemoveAsset(name string) error
+	// RemoveAssetByID fails if the asset has another ID; "": any.
+	RemoveAssetByID(name, id string) error
 }
 
 // Films is what the API needs of the library of films.
@@ -35,7 +36,7 @@ func AssetRoutes(assets Assets, films Films, jobs Jobs) []Route {
 	a, j := assetAPI{assets, films}, jobAPI{jobs}
 	return append([]Route{
 		{api.AssetsPath, map[string]Call{http.MethodGet: a.list, http.MethodPost: a.cut}},
-		{api.AssetsPath + "/{name}", map[string]Call{http.MethodGet: a.film, http.MethodPut: j.add, http.MethodDelete: a.remove}},
+		{api.AssetsPath + "/{name}", map[string]Call{http.MethodGet: a.get, http.MethodPut: j.add, http.MethodDelete: a.remove}},
 	}, j.routes()...)
 }
 
@@ -48,15 +49,17 @@ func (a assetAPI) list(*http.Request) (int, any, error) {
 	return http.StatusOK, out, nil
 }
 
-func (a assetAPI) film(r *http.Request) (int, any, error) {
-	if f, found := a.films.Film(r.PathValue("name")); found {
+func (a assetAPI) get(r *http.Request) (int, any, error) {
+	name := r.PathValue("name")
+	if f, found := a.films.Film(name); found {
 		return http.StatusOK, f, nil
 	}
-	return 0, nil, noFilm(r.PathValue("name"))
-}
-
-func noFilm(name string) error {
-	return api.Errorf(http.StatusNotFound, "no_such_asset", "there is no film %.80q", name)
+	for _, i := range a.assets.Assets() {
+		if i.Asset == name {
+			return http.StatusOK, assetOf(i), nil
+		}
+	}
+	return 0, nil, api.Errorf(http.StatusNotFound, "no_such_asset", "there is no film or asset %.80q", name)
 }
 
 func (a assetAPI) cut(r *http.Request) (int, any, error) {
@@ -78,22 +81,18 @@ func (a assetAPI) remove(r *http.Request) (int, any, error) {
 	}
 	name, version := r.PathValue("name"), q.Get("version")
 	if q.Has("version") && version == "" {
-		return 0, nil, api.BadRequest("version: must be that of the film, or be left out")
+		return 0, nil, api.BadRequest("version: must be that of the film or asset, or be left out")
 	}
 	found, err := a.films.RemoveFilm(r.Context(), name, version)
-	switch {
-	case found || err != nil:
-	case version != "":
-		err = noFilm(name)
-	default:
-		err = a.assets.RemoveAsset(name)
+	if !found && err == nil {
+		err = a.assets.RemoveAssetByID(name, version)
 	}
 	return http.StatusOK, map[string]string{"removed": name}, err
 }
 
 func assetOf(i origin.AssetInfo) api.Asset {
 	return api.Asset{
-		Name: i.Asset, Path: "/vod/" + i.Asset + "/index.m3u8", Channel: i.Channel, Start: i.Start, End: i.End,
+		Name: i.Asset, Path: "/vod/" + i.Asset + "/index.m3u8", Version: i.ID, Channel: i.Channel, Start: i.Start, End: i.End,
 		Duration: api.Seconds(i.Duration), Bytes: i.Bytes, Gaps: i.Gaps, Renditions: append([]string{}, i.Renditions...), Made: i.Made,
 	}
 }

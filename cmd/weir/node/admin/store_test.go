@@ -21,8 +21,8 @@ func TestConflictsShowNoValueButAFilms(t *testing.T) {
 	const secret = `{"input": ["http://host/?pw=secret"], "title": "secret", "version": "secret"}`
 	for key, lost := range map[string]json.RawMessage{"news": json.RawMessage(secret), "removed": nil} {
 		if err := db.Merge(t.Context(), false,
-			records.Record{Kind: "channel", Key: key, Value: lost, Version: 1795637700000, Seen: map[string]int64{"a": 1795637700000}},
-			records.Record{Kind: "channel", Key: key, Value: json.RawMessage("{}"), Version: 1795637800000, Seen: map[string]int64{"b": 1795637800000}},
+			records.Record{Kind: "channel", Key: key, Value: lost, Version: 1795637700000, By: "a", Seen: map[string]int64{"a": 1795637700000}},
+			records.Record{Kind: "channel", Key: key, Value: json.RawMessage("{}"), Version: 1795637800000, By: "b", Seen: map[string]int64{"b": 1795637800000}},
 		); err != nil {
 			t.Fatal(err)
 		}
