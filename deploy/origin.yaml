@@ -425,7 +425,7 @@ encoder:
   # store.dir, which weir encode does not use, else in systemd's StateDirectory, else
   # only in memory. Channels of this config file win over them. The origins
   # of a pair share these channels, and both run them. Give each origin a file of its
-  # own: beside it, in FILE.changes, weir notes when each channel was changed.
+  # own. You may edit it while weir is stopped.
   #channels_file: /var/lib/weir/channels.json
   # Where a channel has two encoders: the name of this one, which then pushes to
   # /ingest/CHANNEL@NAME/. Give each its own; channels.*.encoders ranks them.

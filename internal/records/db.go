@@ -273,6 +273,17 @@ func (db *DB) Merge(_ context.Context, yield bool, records ...Record) error {
 	return nil
 }
 
+// MergeEarlierPeer is Merge for what a peer of an earlier release sends. A blank DB stays one that belongs to that peer.
+func (db *DB) MergeEarlierPeer(records []Record) error {
+	if len(records) == 0 {
+		return nil
+	}
+	return db.update(func(t *txn) error {
+		t.is.WasPaired = t.is.WasPaired || !t.is.Used
+		return t.merge(records, false)
+	})
+}
+
 func (t *txn) merge(records []Record, yield bool) error {
 	for _, r := range records {
 		var err error

@@ -8,8 +8,10 @@ import (
 	"sync/atomic"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/added"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/listen"
+	"weir/internal/records"
 	"weir/internal/upstream"
 	"weir/internal/web"
 	"weir/origin"
@@ -67,7 +69,12 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 		}
 		origins = append(origins, c)
 	}
-	byAPI, err := readAdded(b.log, cfg.ChannelsFile(true), false)
+	inMemory, err := records.Open(records.Options{}) // the file alone keeps the channels
+	if err != nil {
+		return err
+	}
+	b.life.onStopBounded("records", inMemory.Close)
+	byAPI, err := added.Open(added.Options{Records: inMemory, File: cfg.ChannelsFile(true), Log: b.log})
 	if err != nil {
 		return err
 	}

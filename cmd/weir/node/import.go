@@ -63,7 +63,7 @@ func (b *originNode) importList(list *api.ImportRequest) (api.Import, error) {
 	if err := m.catalog.EditChannels(m.edits); err != nil || len(m.definitions) == 0 {
 		return out, err
 	}
-	return out, b.transcoder.after(kept(m.added.DefineAll(m.definitions)))
+	return out, b.transcoder.after(m.added.DefineAll(m.definitions))
 }
 
 // names returns the channel of each entry; "": it would be one of the config file.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -29,14 +28,12 @@ type lineup struct {
 	origin *origin.Origin // that publishes the channels; nil: they are pushed to other machines
 }
 
-// readAdded returns the channels that were added by the API. paired: the other origin of a pair has them too.
-func readAdded(log *slog.Logger, file string, paired bool) (*added.Channels, error) {
-	if paired {
-		a, err := added.ReadShared(file, log)
-		return a, kept(err)
-	}
-	a, err := added.Read(file)
-	return a, kept(err)
+// openAdded reads the channels that were added by the API. It runs before the bucket or the peer can find the store
+// foreign, so an edit of their file is never refused.
+func (b *originNode) openAdded(cfg *config.Origin) (err error) {
+	b.added, err = added.Open(added.Options{Records: b.records, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Log: b.log})
+	b.shared = append(b.shared, added.EarlierPeer{Records: b.records})
+	return err
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.
@@ -174,7 +171,7 @@ func (l *lineup) define(name string, text []byte) error {
 	if end, _ := config.Date(c.End); !end.IsZero() && !end.After(time.Now()) {
 		return api.BadRequest("channel %s: end: %s is over", name, c.End)
 	}
-	return kept(l.added.Define(name, text))
+	return l.added.Define(name, text)
 }
 
 // readDefinition parses a channel that an API client adds. It allows only network inputs: local files, devices and
@@ -205,7 +202,7 @@ func (l *lineup) forget(name string) error {
 	if l.added.Definition(name) == nil && !l.added.IsStopped(name) && !l.exists(name) {
 		return nil // a mistyped name leaves no trace
 	}
-	return kept(l.added.Remove(name))
+	return l.added.Remove(name)
 }
 
 // setOnAir starts or stops a channel. encoded: the encoder has it now, perhaps because a publisher created it.
@@ -221,15 +218,7 @@ func (l *lineup) setOnAir(name string, on, encoded bool) error {
 	case !encoded && !l.added.IsStopped(name):
 		return api.Errorf(http.StatusNotFound, "no_input", "channel %s: weir reads no input for it (weir channel add %s --input URL)", name, name)
 	}
-	return kept(l.added.SetOnAir(name, on))
-}
-
-// kept names the key of the file that could not be read or written.
-func kept(err error) error {
-	if err != nil {
-		return fmt.Errorf("encoder.channels_file: %w", err)
-	}
-	return nil
+	return l.added.SetOnAir(name, on)
 }
 
 // pushed returns the definition of a channel without inputs that a publisher pushes to by RTMP or SRT.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/added"
+	"weir/internal/records"
 )
 
 // The config file wins over the API, also about a channel that was added before the file named it.
@@ -96,7 +98,12 @@ func TestADeletedEntryAdmitsNoPublisher(t *testing.T) {
 // lineupOf returns the lineup of a node without an origin.
 func lineupOf(t *testing.T, current func() *config.Origin) *lineup {
 	t.Helper()
-	byAPI, err := readAdded(slog.New(slog.DiscardHandler), current().ChannelsFile(false), false)
+	store, err := records.Open(records.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { store.Close() })
+	byAPI, err := added.Open(added.Options{Records: store, File: current().ChannelsFile(false), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/added"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/link"
 	"weir/cmd/weir/node/listen"
@@ -70,6 +71,7 @@ type originNode struct {
 
 	storage storagePart
 	records *records.DB
+	added   *added.Channels
 	films   filmsPart
 	jobs    jobsPart
 	playout playoutPart
@@ -109,14 +111,10 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	limitHeap(b.life, b.log, slab)
 	b.setPublishers(cfg.Ingest.Publishers)
-	byAPI, err := readAdded(b.log, cfg.ChannelsFile(false), cfg.Peer.On())
-	if err != nil {
+	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openAdded, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
-	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
-		return err
-	}
-	peer, err := b.openLink(&cfg.Peer, append(b.shared, byAPI, &b.demand)...)
+	peer, err := b.openLink(&cfg.Peer, append(b.shared, &b.demand)...)
 	if err != nil {
 		return err
 	}
@@ -144,7 +142,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	b.live.running = b.origin.RunningChannels
 	b.warners = append(b.warners, b.origin.ArchiveWarnings, b.origin.ClockWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
-	b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: byAPI, origin: b.origin}, b.origin.EncoderIngest())
+	b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: b.added, origin: b.origin}, b.origin.EncoderIngest())
 	if err != nil {
 		return err
 	}
@@ -167,7 +165,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	}
 	if b.link != nil {
 		b.life.background("viewers of the other origin", func(ctx context.Context) error { return b.demand.followPeer(ctx, b.origin) })
-		b.life.background("encoder", b.transcoder.runPaired)
+		b.life.background("encoder", func(ctx context.Context) error { return b.transcoder.runPaired(ctx, b.records.Mirror().Pulled) })
 	} else {
 		b.life.background("encoder", b.transcoder.run)
 	}

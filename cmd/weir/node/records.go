@@ -17,15 +17,15 @@ func RecordsFile(cfg *config.Origin) string {
 	switch {
 	case cfg.Store.Dir != "":
 		return filepath.Join(cfg.Store.Dir, "records.db")
-	case cfg.Encoder.ChannelsFile != "":
-		return cfg.Encoder.ChannelsFile + ".db"
+	case cfg.ChannelsFile(false) != "":
+		return cfg.ChannelsFile(false) + ".db"
 	}
 	return ""
 }
 
 // wasPaired reports whether there are files that only an origin of a pair wrote, before there were records.
 func wasPaired(cfg *config.Origin) bool {
-	name := cfg.Encoder.ChannelsFile + ".changes"
+	name := cfg.ChannelsFile(false) + ".changes"
 	if cfg.Store.Dir != "" {
 		name = filepath.Join(cfg.Store.Dir, "removed")
 	}

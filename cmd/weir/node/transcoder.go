@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
+	"weir/internal/backoff"
 	"weir/internal/encoder"
 	"weir/internal/encoder/ffmpeg"
 	"weir/internal/encoder/input"
@@ -53,12 +54,21 @@ const lookAgain = 10 * time.Second
 
 // run runs the encoder as soon as there is anything to encode, until ctx is done.
 func (t *transcoder) run(ctx context.Context) error {
+	var following sync.WaitGroup
+	defer following.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	following.Go(func() {
+		t.lineup.added.Run(ctx, func() {
+			if err := t.apply(); err != nil {
+				t.log.Error("channels cannot be changed", "error", err)
+			}
+		})
+	})
 	for {
 		if !t.lineup.isEmpty() {
 			e, err := t.open(ctx)
 			if err == nil {
-				var following sync.WaitGroup
-				defer following.Wait()
 				following.Go(func() { t.followPeer(ctx, e) })
 				return e.Run(ctx)
 			}
@@ -215,34 +225,16 @@ func (t *transcoder) warnings() []string {
 // pullWithin is how long an origin of a pair that starts waits for the other's added channels before it encodes.
 const pullWithin = 3 * time.Second
 
-// runPaired is run for an origin of a pair, whose added channels also change at the other origin.
-func (t *transcoder) runPaired(ctx context.Context) error {
+// runPaired is run for an origin of a pair. pulled reports whether it has the other origin's records.
+func (t *transcoder) runPaired(ctx context.Context, pulled func() bool) error {
 	// An encoder would begin a channel anew that was removed while this origin was down.
 	shared := t.lineup.added
-	for limit := time.Now().Add(pullWithin); len(shared.Names()) > 0 && !shared.Pulled() && !t.lineup.origin.PeerStatus().Ready && time.Now().Before(limit); {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+	for limit := time.Now().Add(pullWithin); len(shared.Names()) > 0 && !pulled() && !t.lineup.origin.PeerStatus().Ready && time.Now().Before(limit); {
+		if backoff.Sleep(ctx, 20*time.Millisecond); ctx.Err() != nil {
 			return nil
 		}
 	}
-	var following sync.WaitGroup
-	defer following.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	following.Go(func() { shared.Run(ctx) })
-	following.Go(func() {
-		for {
-			select {
-			case <-shared.Changed():
-			case <-ctx.Done():
-				return
-			}
-			if err := t.apply(); err != nil {
-				t.log.Error("channels cannot be changed", "error", err)
-			}
-		}
-	})
+	shared.CatchUp()
 	return t.run(ctx)
 }
 

@@ -1,58 +1,97 @@
-// Package added stores the channels that operators add or stop by the API.
+// Package added stores the channels that operators add or stop by the API, as records.
 //
-// It promises that, given a file, each accepted change is written to it and survives a restart, and that the
-// origins of a pair end up with the same channels.
+// It also keeps them in a file that operators may edit while weir is stopped. It promises that in a pair a copy of that
+// file, however old, removes and replaces nothing.
 package added
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
+	"log/slog"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"weir/internal/records"
 )
+
+// A channel has two records, so that a new definition on one origin and a stop on the other both hold: its definition
+// under its name, and whether it is on air under its name and onAirSuffix.
+const (
+	kind        = "channel"
+	onAirSuffix = "/on_air"
+)
+
+// texts are JSON values: the entries of channels in the form of the config file, or the values of records.
+type texts = map[string]json.RawMessage
+
+// Options configures [Channels].
+type Options struct {
+	Records records.Store
+	File    string // encoder.channels_file; "": none
+	Paired  bool   // another origin has the same records
+	Log     *slog.Logger
+}
 
 // Channels are the channels that operators added or stopped.
 type Channels struct {
-	file string   // "": in memory alone
-	pair *pairing // nil: the node is alone
+	opts Options
+	feed *records.Feed
 
-	mu      sync.Mutex                                 // is held through writes to the file, so viewers must not wait for it
-	entries atomic.Pointer[map[string]json.RawMessage] // in the form of the config file; replaced under mu, never changed
+	mu      sync.Mutex                // is held through writes, so viewers must not wait for it; guards records and saved
+	records map[string]records.Record // by key
+	saved   texts                     // the entries that the file has
+	entries atomic.Pointer[texts]     // replaced under mu, never changed
+	failure atomic.Pointer[string]    // why the entries or the file are behind the records; nil: they are not
 }
 
-// Read loads the channels from a file. A missing file has no channels. With an empty name, channels are kept in
-// memory only.
-func Read(file string) (*Channels, error) {
-	c := &Channels{file: file}
-	if file == "" {
-		return c, nil
+// Open returns the channels of the records and of the file.
+func Open(o Options) (*Channels, error) {
+	c := &Channels{opts: o, records: map[string]records.Record{}}
+	c.entries.Store(&texts{})
+	c.feed = records.NewFeed(o.Records, kind, func(page []records.Record) {
+		changed := texts{}
+		for _, r := range page {
+			c.records[r.Key], changed[r.Key] = r, r.Value
+		}
+		c.entries.Store(new(with(c.all(), c.records, changed)))
+	})
+	if err := c.feed.Sync(context.Background()); err != nil {
+		return nil, err
 	}
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return c, nil
+	if o.File != "" {
+		if err := c.readFile(); err != nil {
+			return nil, fmt.Errorf("encoder.channels_file: %s: %w", o.File, err)
+		}
 	}
-	if err == nil {
-		c.entries.Store(&map[string]json.RawMessage{})
-		err = json.Unmarshal(text, c.entries.Load())
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
+	c.CatchUp()
 	return c, nil
 }
 
-func (c *Channels) all() map[string]json.RawMessage {
-	if all := c.entries.Load(); all != nil {
-		return *all
+func (c *Channels) all() texts { return *c.entries.Load() }
+
+// with returns what the entries of some records become when those get new values.
+func with(entries texts, stored map[string]records.Record, values texts) texts {
+	value := func(key string) json.RawMessage {
+		if v, ok := values[key]; ok {
+			return v
+		}
+		return stored[key].Value
 	}
-	return nil
+	all := maps.Clone(entries)
+	for key := range values {
+		name := strings.TrimSuffix(key, onAirSuffix)
+		if all[name] = join(value(name), value(name+onAirSuffix)); all[name] == nil {
+			delete(all, name)
+		}
+	}
+	return all
 }
 
 // Names returns the channels that were added, in order.
@@ -77,7 +116,7 @@ func (c *Channels) Definition(name string) json.RawMessage {
 
 // isStopAlone reports whether a channel was stopped, and not added: the config file has the rest.
 func isStopAlone(text json.RawMessage) bool {
-	var fields map[string]json.RawMessage
+	var fields texts
 	return json.Unmarshal(text, &fields) == nil && len(fields) == 1 && fields["on_air"] != nil
 }
 
@@ -96,90 +135,137 @@ func (c *Channels) Stopped() []string {
 
 // Define adds a channel, or replaces its definition. The text is a JSON object.
 func (c *Channels) Define(name string, text json.RawMessage) error {
-	if text != nil && !json.Valid(text) {
-		return fmt.Errorf("channel %s: the definition is not JSON", name)
-	}
-	return c.change(name, true, func(json.RawMessage) (json.RawMessage, error) { return text, nil })
+	return c.DefineAll(texts{name: text})
 }
 
 // DefineAll adds or replaces many channels in one write.
-func (c *Channels) DefineAll(texts map[string]json.RawMessage) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	err := c.put(texts)
-	if err == nil && c.pair != nil {
-		c.note(true, slices.Collect(maps.Keys(texts))...)
+func (c *Channels) DefineAll(entries map[string]json.RawMessage) error {
+	for name, text := range entries {
+		if text != nil && !json.Valid(text) {
+			return fmt.Errorf("channel %s: the definition is not JSON", name)
+		}
 	}
-	return err
+	return c.change(valuesOf(entries), false)
 }
 
 // Remove deletes a channel's definition and its stopped state.
 func (c *Channels) Remove(name string) error { return c.Define(name, nil) }
 
-// SetOnAir starts or stops a channel, which may be one of the config file.
+// SetOnAir starts or stops a channel, which may be one of the config file. It counts as a change also if nothing
+// changes here: the other origin may differ.
 func (c *Channels) SetOnAir(name string, on bool) error {
-	return c.change(name, false, func(text json.RawMessage) (json.RawMessage, error) {
-		fields := map[string]json.RawMessage{}
-		if text != nil {
-			if err := json.Unmarshal(text, &fields); err != nil {
-				return nil, err
-			}
-		}
-		fields["on_air"] = json.RawMessage(strconv.FormatBool(on))
-		if on && len(fields) == 1 {
-			return nil, nil
-		}
-		return json.Marshal(fields)
-	})
+	return c.change(texts{name + onAirSuffix: json.RawMessage(strconv.FormatBool(on))}, true)
 }
 
-// change edits a channel's entry, and returns when the file is written. A nil entry means none. defines: the
-// change is to more than whether the channel is on air.
-func (c *Channels) change(name string, defines bool, edit func(json.RawMessage) (json.RawMessage, error)) error {
-	c.mu.Lock() // held during the write, so that the file ends up with the last change
+// change writes values to the file and then to the records, so that a lone origin's file never lacks a confirmed change.
+func (c *Channels) change(values texts, alsoEqual bool) error {
+	defer c.CatchUp() // which takes the file back if the records refuse
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	text, err := edit(c.all()[name])
-	if err == nil && (text != nil || c.all()[name] != nil) {
-		err = c.put(map[string]json.RawMessage{name: text})
+	if err := c.feed.Sync(context.Background()); err != nil {
+		return err
 	}
-	if err == nil && c.pair != nil { // also if nothing changes here: the other origin may differ
-		c.note(defines, name)
+	if err := c.save(with(c.all(), c.records, values)); err != nil {
+		return err
 	}
-	return err
+	return c.write(values, alsoEqual)
 }
 
-// put replaces entries. The caller holds c.mu.
-func (c *Channels) put(texts map[string]json.RawMessage) error {
-	next := map[string]json.RawMessage{}
-	maps.Copy(next, c.all())
-	for name, text := range texts {
-		if next[name] = text; text == nil {
-			delete(next, name)
+// write puts values in the records. The caller holds c.mu.
+func (c *Channels) write(values texts, alsoEqual bool) error {
+	var changes []records.Change
+	for key, value := range values {
+		if old := c.records[key]; alsoEqual || !bytes.Equal(value, old.Value) {
+			changes = append(changes, records.Change{Kind: kind, Key: key, Value: value, Replaces: old.Version})
 		}
 	}
-	if c.file != "" {
-		if err := write(c.file, next); err != nil {
-			return err
+	if len(changes) == 0 {
+		return nil
+	}
+	return c.opts.Records.Write(context.Background(), changes...)
+}
+
+// CatchUp puts in force what the records have now, and writes it to the file. A failure is a warning: the records keep
+// the channels.
+func (c *Channels) CatchUp() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.feed.Sync(context.Background())
+	if err == nil {
+		err = c.save(c.all())
+	}
+	if err == nil {
+		c.failure.Store(nil)
+	} else if c.failure.Swap(new(err.Error())) == nil {
+		c.opts.Log.Warn("added channels cannot be brought up to date, retrying", "error", err)
+	}
+}
+
+// retryEvery is how often a CatchUp that has failed is repeated.
+const retryEvery = 5 * time.Second
+
+// Run follows the records, which the other origin changes too, and calls changed after that. It returns when ctx is done.
+func (c *Channels) Run(ctx context.Context, changed func()) {
+	defer c.CatchUp()
+	for ctx.Err() == nil {
+		next := c.opts.Records.Changed(kind)
+		c.CatchUp()
+		changed()
+		var retry <-chan time.Time
+		if c.failure.Load() != nil {
+			retry = time.After(retryEvery)
+		}
+		select {
+		case <-next:
+		case <-retry:
+		case <-ctx.Done():
 		}
 	}
-	c.entries.Store(&next)
+}
+
+// Warnings returns what operators should know about the channels.
+func (c *Channels) Warnings() []string {
+	if why := c.failure.Load(); why != nil {
+		return []string{"added channels cannot be brought up to date: " + *why}
+	}
 	return nil
 }
 
-// write replaces a file as a whole. Only its owner may read it: inputs may have passwords in them.
-func write(name string, v any) error {
-	text, err := json.MarshalIndent(v, "", "  ")
+// valuesOf returns the two values of each entry, in one spelling however the entry is written.
+func valuesOf(entries texts) texts {
+	values := texts{}
+	for name, text := range entries {
+		var fields texts
+		if json.Unmarshal(text, &fields) != nil { // no object: the node warns of it
+			values[name], values[name+onAirSuffix] = compact(text), nil
+			continue
+		}
+		values[name], values[name+onAirSuffix] = nil, compact(fields["on_air"])
+		if delete(fields, "on_air"); len(fields) > 0 {
+			values[name] = compact(fields)
+		}
+	}
+	return values
+}
+
+// join returns the entry of two values. A channel that is only on air has none.
+func join(definition, onAir json.RawMessage) json.RawMessage {
+	fields := texts{}
+	if onAir == nil || definition == nil && string(onAir) == "true" || definition != nil && (json.Unmarshal(definition, &fields) != nil || fields == nil) {
+		return definition
+	}
+	fields["on_air"] = onAir
+	return compact(fields)
+}
+
+// compact returns the JSON of values that were read from JSON, without white space; nil for null.
+func compact(v any) json.RawMessage {
+	text, err := json.Marshal(v)
 	if err != nil {
-		return err
+		panic("BUG: added: " + err.Error())
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
-	if err != nil {
-		return err
+	if string(text) == "null" {
+		return nil
 	}
-	defer os.Remove(f.Name()) // a no-op after the rename
-	_, err = f.Write(append(text, '\n'))
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+	return text
 }

@@ -1,0 +1,109 @@
+package added
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"weir/internal/disk"
+	"weir/internal/records"
+	"weir/internal/textfile"
+)
+
+// ignoredSuffix makes the name under which an outdated file is kept.
+const ignoredSuffix = ".ignored"
+
+// sealed returns a text with a last line that has its checksum. By that weir tells a file that it wrote at any time
+// from one that an operator has edited to the same content. The line has only spaces and tabs, which readers of JSON skip.
+func sealed(text []byte) []byte {
+	bits := fmt.Sprintf("\n%032b\n", crc32.ChecksumIEEE(text))
+	return append(slices.Clip(text), strings.NewReplacer("0", " ", "1", "\t").Replace(bits)...)
+}
+
+func isSealed(text []byte) bool {
+	return bytes.Equal(sealed(bytes.TrimRight(text, " \t\n")), text)
+}
+
+func equal(a, b texts) bool {
+	return maps.EqualFunc(a, b, func(x, y json.RawMessage) bool { return bytes.Equal(x, y) })
+}
+
+// entriesOf undoes valuesOf.
+func entriesOf(values texts) texts { return with(texts{}, nil, values) }
+
+// save makes entries the content of the file. Only its owner may read it: inputs may have passwords in them. The caller
+// holds c.mu.
+func (c *Channels) save(entries texts) error {
+	if c.opts.File == "" || c.saved != nil && equal(entries, c.saved) {
+		return nil
+	}
+	text, err := json.MarshalIndent(entries, "", "  ")
+	if err == nil {
+		err = disk.ReplaceShared(disk.Private(), c.opts.File, sealed(text))
+	}
+	if err != nil {
+		return fmt.Errorf("encoder.channels_file: %w", err)
+	}
+	c.saved = entries
+	return nil
+}
+
+// readFile takes the file into the records. On a lone origin the file wins, and in a pair only an edit does.
+func (c *Channels) readFile() error {
+	ctx := context.Background()
+	text, err := os.ReadFile(c.opts.File)
+	if errors.Is(err, fs.ErrNotExist) { // a file that is lost removes nothing
+		c.saved = texts{}
+		return nil
+	}
+	var entries texts
+	if err == nil {
+		err = json.Unmarshal(textfile.UTF8(text), &entries)
+	}
+	if err != nil {
+		return err
+	}
+	values := valuesOf(entries)
+	c.saved = entriesOf(values)
+	wins := !c.opts.Paired
+	if c.opts.Paired && !isSealed(text) {
+		if wins, err = c.migrate(ctx); err != nil {
+			return err
+		}
+		defer func() { c.saved = nil }() // so that it is sealed
+	}
+	switch {
+	case len(c.records) == 0: // a new store cannot know how old the file is, so its channels lose to any of the peer
+		var all []records.Record
+		for key, value := range values {
+			if value != nil {
+				all = append(all, records.Record{Kind: kind, Key: key, Value: value})
+			}
+		}
+		return c.opts.Records.Merge(ctx, false, all...)
+	case equal(c.saved, c.all()):
+		return nil
+	case wins:
+		edits := texts{}
+		for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(c.saved)), maps.Keys(c.all())) {
+			if !bytes.Equal(c.saved[name], c.all()[name]) {
+				edits[name] = c.saved[name]
+			}
+		}
+		return c.write(valuesOf(edits), false)
+	}
+	aside := c.opts.File + ignoredSuffix
+	c.opts.Log.Warn("encoder.channels_file is a copy from another time or store, so its channels are ignored and it is set aside", "file", aside)
+	if err := disk.Replace(disk.Private(), aside, text); err != nil {
+		c.opts.Log.Warn("the ignored copy of encoder.channels_file cannot be kept", "file", aside, "error", err)
+	}
+	return nil
+}
