@@ -19,7 +19,7 @@ import (
 
 // Limits of a client.
 const (
-	maxAnswer = 16 << 20
+	maxAnswer = 64 << 20        // a list of 100,000 films
 	slow      = 5 * time.Minute // to make an asset of many files
 )
 

@@ -52,7 +52,7 @@ func TestAClientIsBackWhateverAnswers(t *testing.T) {
 		w.Header().Set("Content-Length", "100")
 		_, _ = io.WriteString(w, "{")
 	})
-	f("more than 16 MiB", func(w http.ResponseWriter, _ *http.Request) {
+	f("more than 64 MiB", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = w.Write(bytes.Repeat([]byte(" "), maxAnswer+2))
 	})

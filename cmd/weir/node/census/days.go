@@ -11,7 +11,7 @@ import (
 	"weir/cmd/weir/api"
 )
 
-// maxAnswerRows keeps an answer about days below the 16 MiB that an [api.Client] reads, with names of usual length.
+// maxAnswerRows keeps an answer about days below the 16 MiB that the client of an earlier release reads, with names of usual length.
 const maxAnswerRows = 64_000
 
 // Days returns the totals of a channel from one day to another; "": of all channels. Without to it ends today, and
