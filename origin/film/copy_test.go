@@ -190,6 +190,9 @@ func TestAFilmPlaysFromThePeerUntilItIsCopied(t *testing.T) {
 		c.split.Store(true)
 		pass(maxCopyPause)
 		c.b.plays(filmPath, short(1))
+		if newest, _ := c.b.Newest("film"); newest.Version != c.a.List()[0].Version {
+			t.Errorf("a job would take %+v for the film that it replaces", newest)
+		}
 		c.wayB.heal()
 		c.split.Store(false)
 		pass(maxCopyPause)

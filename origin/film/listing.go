@@ -183,6 +183,14 @@ func (l *Library) Get(name string) (Info, bool) {
 	return Info{}, false
 }
 
+// Newest is [Library.Get], but also returns a version whose files this origin cannot read yet.
+func (l *Library) Newest(name string) (Info, bool) {
+	if _, r := l.listing.get(name); r.isFilm() {
+		return r.Info, true
+	}
+	return l.Get(name)
+}
+
 // Generation returns what changes whenever the film of a name is added, replaced or removed. It is the same after a
 // restart and on the other origin, and 0 for a name that no film ever had.
 func (l *Library) Generation(name string) int64 {

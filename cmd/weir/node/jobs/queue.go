@@ -48,7 +48,7 @@ type Library interface {
 	CheckName(name string) error
 	Loaded() bool
 	Refresh(ctx context.Context) error
-	Get(name string) (film.Info, bool)
+	Newest(name string) (film.Info, bool)
 	Generation(name string) int64
 	AddOver(ctx context.Context, name string, generation int64, folder fs.FS, progress func(done, total int64)) (film.Info, error)
 }
@@ -183,7 +183,7 @@ func (q *Queue) Reserve(ctx context.Context, name string) (release func(), err e
 		return nil, err
 	}
 	j, r := q.find(name) // before the library is asked: a job ends after its film is there
-	if _, stored := q.o.Library.Get(name); stored || j != nil && !r.State.Ended() {
+	if _, stored := q.o.Library.Newest(name); stored || j != nil && !r.State.Ended() {
 		release()
 		return nil, api.Errorf(http.StatusConflict, "film_exists", "asset %s: a film has this name, or is being made: choose another", name)
 	}
@@ -268,7 +268,7 @@ func (q *Queue) submit(ctx context.Context, asked api.JobRequest, r record) (_ *
 		return nil, false, err
 	}
 	old, was := q.find(r.Film)
-	stored, exists := q.o.Library.Get(r.Film)
+	stored, exists := q.o.Library.Newest(r.Film)
 	switch same := old != nil && was.sameAs(&r); {
 	case same && !was.State.Ended(), same && !asked.Replace && exists && was.Version == stored.Version:
 		return old, false, nil

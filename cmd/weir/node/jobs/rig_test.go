@@ -141,7 +141,7 @@ func (s *shelf) CheckName(name string) error {
 func (*shelf) Loaded() bool                  { return true }
 func (*shelf) Refresh(context.Context) error { return nil }
 
-func (s *shelf) Get(name string) (film.Info, bool) {
+func (s *shelf) Newest(name string) (film.Info, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	text, ok := s.films[name]

@@ -56,7 +56,7 @@ func TestAJobReplacesOnlyWhatItMeant(t *testing.T) {
 					r.restart()
 					_, err := r.Retry(t.Context(), "film", false)
 					r.refused("job_overtaken", err)
-					if now, _ := r.shelf.Get("film"); now.Version != c.meanwhile {
+					if now, _ := r.shelf.Newest("film"); now.Version != c.meanwhile {
 						t.Fatalf("the film is %q", now.Version)
 					}
 					if c.meanwhile == "" { // the same command does it too

@@ -162,7 +162,7 @@ func (w *watcher) review(ctx context.Context, there map[string]bool) {
 
 // owns reports whether a film is still the one that was made of a file.
 func (w *watcher) owns(t taken) bool {
-	stored, ok := w.q.o.Library.Get(t.Film)
+	stored, ok := w.q.o.Library.Newest(t.Film)
 	return ok && stored.Version == t.Version
 }
 
@@ -246,7 +246,7 @@ func (w *watcher) mayReplace(src *Source, film string, generation int64) (bool, 
 		t := w.ledger[escape(source)]
 		return t.Film == film && w.owns(t) && titleOf(source, film) == titleOf(name, film)
 	}
-	switch _, stored := w.q.o.Library.Get(film); {
+	switch _, stored := w.q.o.Library.Newest(film); {
 	case own(name) || slices.ContainsFunc(w.left[film], own):
 		return true, nil
 	case stored:
