@@ -241,15 +241,17 @@ func (s *entries) write(all changes, planned uint64) error {
 	return err
 }
 
-// expire drops what had expired at a time. It trusts that time no further than the last change: a clock that is
-// far ahead must not erase the guide, and a catalogue that nobody changes does not grow.
+// expire drops what had expired at a time. It trusts that time no further than the last change of a programme:
+// a clock that is far ahead must not erase the guide, and a guide that nobody changes does not grow.
 func (s *entries) expire(at time.Time) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	var last int64
 	s.mu.Lock()
 	for _, e := range s.all {
-		last = max(last, e.version)
+		if e.Programme != nil {
+			last = max(last, e.version)
+		}
 	}
 	s.mu.Unlock()
 	if _, err := s.drop(earlier(at, time.UnixMilli(last)), 3*maxBytes); err != nil {

@@ -135,15 +135,19 @@ func TestAWrongClockErasesNothing(t *testing.T) {
 		r.record(RecordRequest{Title: "Match"})
 		same(r, r.titles(), want)
 	})
+	start(30*day, func(r *rig) { time.Sleep(2*day + time.Second) }) // no programme is changed
 	start(30*day, func(r *rig) {
-		r.must(r.Edit(KindChannel, "news", Edit{Title: new("News")}))
+		r.must(r.SetProgrammes("news", []Programme{programme("Other", 2*now, 2*now+1)}))
+		r.stop()
+		r.open()
+		r.run()
 		time.Sleep(23 * time.Hour)
 		same(r, r.view().recordings[0].State, Failed)
 		r.hasCut()
 	})
 	start(-30*day, func(r *rig) { time.Sleep(time.Minute) })
 	start(30*time.Minute, func(r *rig) {
-		same(r, r.titles(), want)
+		same(r, r.titles(), want+" Other")
 		time.Sleep(time.Hour)
 		r.hasCut("00:00-01:00 at 01:00:00")
 		same(r, r.Recordings()[0].State, Done)
