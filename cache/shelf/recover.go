@@ -19,6 +19,7 @@ const format = "weir edge cache, form 1\n"
 const (
 	formatFile = "FORMAT"
 	lockFile   = "LOCK"
+	stateDir   = "state" // the edge's own, which it makes again if the cache is emptied while it runs
 )
 
 // open locks the directory and reads its files.
@@ -38,7 +39,7 @@ func (s *Shelf) open() error {
 		return err
 	default:
 		for _, n := range names {
-			if n.Name != lockFile && n.Name != "lost+found" && n.Name != formatFile+".new" {
+			if n.Name != lockFile && n.Name != stateDir && n.Name != "lost+found" && n.Name != formatFile+".new" {
 				return fmt.Errorf("%s contains %q and is not a cache of weir, use an empty directory: %w", dir, n.Name, ErrForeign)
 			}
 		}

@@ -25,9 +25,9 @@ func below(dir, name string) string {
 }
 
 // stateDirs returns the directories in which an edge can keep state over a restart, the best first. The cache is
-// last, since operators empty it.
+// last, since operators empty it. It takes "state" for no foreign directory.
 func (c *Edge) stateDirs() []string {
-	all := []string{c.Cluster.StateDir, c.Viewers.Dir, c.source.servicePath("edge"), c.Cache.Disk.Dir}
+	all := []string{c.Cluster.StateDir, c.Viewers.Dir, c.source.servicePath("edge"), below(c.Cache.Disk.Dir, "state")}
 	return slices.DeleteFunc(all, func(dir string) bool { return dir == "" })
 }
 

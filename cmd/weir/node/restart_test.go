@@ -58,6 +58,24 @@ func TestRevocationsSurviveARestartByDefault(t *testing.T) {
 	}
 }
 
+// The operator empties the cache while the edge runs. The edge saves its revocations there again, and still starts.
+func TestEdgeStartsAfterItsCacheWasEmptied(t *testing.T) {
+	t.Parallel()
+	key, _ := tokenKey(t, "k1")
+	c := edgeConfig("http://" + unusedAddr(t))
+	c.Tokens.Keys, c.Admin.Token, c.Cache.Disk.Dir = []config.TokenKey{key}, purgeToken, t.TempDir()
+	e := startEdge(t, c)
+	revokeBy(t, e, `{"subject": "ann"}`)
+	if err := os.RemoveAll(c.Cache.Disk.Dir); err != nil {
+		t.Fatal(err)
+	}
+	e.stop()
+	_ = e.wait(t) // the cleanup reports it
+	if _, text := ask(t, "GET", "http://"+startEdge(t, c).Addrs().Admin+api.RevocationsPath); !strings.Contains(text, `"ann"`) {
+		t.Errorf("after a restart: %s", text)
+	}
+}
+
 // One edge of a cluster has a directory. It saves a revocation before it answers. The other edge does not warn,
 // since its revocations are saved too.
 func TestAnEdgeWithoutADirectoryReliesOnAnother(t *testing.T) {
