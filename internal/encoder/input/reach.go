@@ -25,7 +25,11 @@ func (in *Input) reach() []string {
 	case in.Kind == Args, in.has("-protocol_whitelist"):
 		return nil
 	case in.Kind == HTTP, in.Kind == HLS:
-		return []string{"-protocol_whitelist", "http,https,httpproxy,tcp,tls,crypto,data"}
+		protocols := "http,https,httpproxy,tcp,tls,crypto,data"
+		if u := in.Address(); u != nil && strings.Contains(strings.ToLower(u.Path), "sdp") {
+			protocols += ",rtp,udp"
+		}
+		return []string{"-protocol_whitelist", protocols}
 	case slices.Contains(listExtensions, strings.ToLower(path.Ext(name))):
 		return []string{"-protocol_whitelist", "file,crypto,data"}
 	case name != "", in.reel && in.has("file:"):

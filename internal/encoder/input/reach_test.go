@@ -15,6 +15,16 @@ import (
 	"weir/bench/tier"
 )
 
+// A camera's SDP file leads to RTP. Other content of a server cannot make weir listen on a port.
+func TestOnlySDPLeadsToRTP(t *testing.T) {
+	for text, want := range map[string]bool{"http://cam/live.SDP?a=b": true, "http://cam/cgi-bin/sdp.cgi": true, "http://sdp/a.ts?sdp": false} {
+		in, err := Parse(text)
+		if args := strings.Join(in.Read(new(Listing), time.Second).Args, " "); err != nil || strings.Contains(args, ",rtp,udp ") != want {
+			t.Errorf("%s: %v: %s", text, err, args)
+		}
+	}
+}
+
 // A file from a customer, or a provider's server, cannot put another file of the machine on air.
 func TestContentLeadsToNoLocalFile(t *testing.T) {
 	tier.Long(t)
