@@ -137,6 +137,7 @@ func TestSecretsAreHidden(t *testing.T) {
 	f("rtsp://10.0.0.7:554/user=admin&password=geheim&channel=1", "rtsp://10.0.0.7:554/user=***&password=***&channel=1", "geheim")
 	f("http://host.example:8080/@news/a.ts?token=abcdef&e=5&abcdef=1", "http://host.example:8080/@news/a.ts?token=***&e=5&abcdef=1")
 	f("http://h/a.ts?user=a&pwd=abcdef", "http://h/a.ts?user=***&pwd=***", "abcdef")
+	f("rtsp://h/media.amp?videocodec=H264&transport=tcp&token=12&key=video", "rtsp://h/media.amp?videocodec=H264&transport=tcp&token=***&key=***", "12", "video")
 	f("http://h/a.ts?c2VjcmV0c2VjcmV0", "http://h/a.ts?***", "c2VjcmV0c2VjcmV0")
 	f("srt://h:9000?streamid=#!::u=me,s=geheim&passphrase=geheimgeheim", "srt://h:9000?streamid=***&passphrase=***", "geheimgeheim", "#!::u=me,s=geheim")
 	f("rtmp://h/live/abcd-efgh-ijkl-mnop?x=1", "rtmp://h/live/***?x=1", "abcd-efgh-ijkl-mnop")

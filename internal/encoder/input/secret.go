@@ -263,8 +263,12 @@ func lastAt(s string, from int) int {
 var datagramOptions = strings.Fields(`program interface localaddr localport sources block reuse ttl timeout buffer_size fifo_size overrun_nonfatal
 	pkt_size mode latency rcvlatency peerlatency pbkeylen transtype connect_timeout listen_timeout maxbw rcvbuf sndbuf payload_size`)
 
+// mediaWords are values that name a format or a protocol. FFmpeg's errors have them too, and a secret is masked wherever
+// it appears there.
+var mediaWords = strings.Fields("tcp udp rtp rtsp rtmp http https tls unicast multicast hls m3u8 dash ts mpegts mp4 flv h264 h265 hevc mjpeg aac mp3 video audio")
+
 // isHarmless reports whether a parameter of a URL may be shown. A server may take a secret under any name, so that
-// holds only for options, for the switches of cameras, and for numbers such as that of a channel.
+// holds only for options, for the switches of cameras, for formats, and for numbers such as that of a channel.
 func isHarmless(protocol, name, value string) bool {
 	switch kindOf[strings.ToLower(protocol)] {
 	case UDP, RTP, SRT:
@@ -275,7 +279,8 @@ func isHarmless(protocol, name, value string) bool {
 	if value == "" {
 		return slices.Contains([]string{"enablesrtp", "tcp", "udp", "multicast", "unicast"}, strings.ToLower(name))
 	}
-	return len(value) <= 2 && strings.Trim(value, "0123456789") == "" && !containsAny(name, "pass", "pw")
+	isPlain := len(value) <= 2 && strings.Trim(value, "0123456789") == "" || slices.Contains(mediaWords, strings.ToLower(value))
+	return isPlain && !containsAny(name, "pass", "pw", "key", "token", "secret", "auth", "sig", "streamid")
 }
 
 // isSecretOption reports whether an option of FFmpeg is followed by a secret.
