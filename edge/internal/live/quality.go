@@ -12,7 +12,6 @@ import (
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/edge/schedule"
-	"weir/internal/web"
 	"weir/playlist"
 	"weir/token"
 )
@@ -239,7 +238,7 @@ func (a *Stage) readMultivariant(ctx context.Context, key string) (*schedule.Lis
 	if l == nil || !l.Multivariant {
 		return nil, err
 	}
-	target := targetOf(key)
+	target := a.opts.Parser.Own(key)
 	a.schedule.Variants(l, a.renditionKeys(&target), time.Now())
 	a.recordTitle(&target, l)
 	return l, nil
@@ -261,7 +260,7 @@ func (a *Stage) recordTitle(q *request.Target, l *schedule.Listing) {
 
 // readPlaylist returns the text of a playlist, through the cache; nil: there is none.
 func (a *Stage) readPlaylist(ctx context.Context, key string, limit int64) ([]byte, error) {
-	target := targetOf(key)
+	target := a.opts.Parser.Own(key)
 	o, ok := a.Lookup(&target)
 	if !ok {
 		f := a.Get(ctx, &target)
@@ -279,9 +278,4 @@ func (a *Stage) readPlaylist(ctx context.Context, key string, limit int64) ([]by
 		return nil, nil
 	}
 	return nil, fmt.Errorf("upstream answered %d", resp.Status)
-}
-
-// targetOf returns a request of the edge itself, which says nothing about a viewer.
-func targetOf(key string) request.Target {
-	return (&request.Target{Header: new(web.NewHeader("Accept-Encoding", "gzip"))}).ForKey(key)
 }

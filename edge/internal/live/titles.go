@@ -183,7 +183,7 @@ func (a *Stage) readTitle(key string, old *titleFiles) *titleFiles {
 	files := new(titleFiles)
 	l, err := a.readMultivariant(ctx, key)
 	if l != nil {
-		keyOf := a.renditionKeys(new(targetOf(key)))
+		keyOf := a.renditionKeys(new(a.opts.Parser.Own(key)))
 		variants := slices.DeleteFunc(l.Variants, func(v schedule.Variant) bool { return v.Bandwidth == 0 || keyOf(v.URI) == "" })
 		files.variants = make([]variantFiles, len(variants))
 		var fetches sync.WaitGroup
@@ -213,8 +213,7 @@ func (a *Stage) readTitle(key string, old *titleFiles) *titleFiles {
 	return files
 }
 
-// readVariant lists the files of a media playlist. It needs only URIs, and so takes longer playlists than
-// [schedule.Scan] does.
+// readVariant lists the files of a media playlist.
 func (a *Stage) readVariant(ctx context.Context, key string, quality token.Quality) variantFiles {
 	text, _ := a.readPlaylist(ctx, key, playlist.MaxPushed) // the fetch has counted and logged its error
 	v := variantFiles{quality: quality, hashes: []uint64{a.hashOf(key)}, failed: text == nil,
@@ -222,16 +221,12 @@ func (a *Stage) readVariant(ctx context.Context, key string, quality token.Quali
 	if h, _ := playlistsOf(key); v.failed && h.media == key { // the directory stands for its segments, as in weir's own films
 		v.hashes = append(v.hashes, a.hashOf(dirOf(key)))
 	}
-	target := targetOf(key)
-	for line := range strings.Lines(string(text)) {
-		uri := strings.Trim(line, "\ufeff \t\r\n")
-		if strings.HasPrefix(uri, "#EXT-X-PART:") || strings.HasPrefix(uri, "#EXT-X-PRELOAD-HINT:") {
-			_, uri, _ = strings.Cut(uri, `URI="`)
-			uri, _, _ = strings.Cut(uri, `"`)
+	target := a.opts.Parser.Own(key)
+	for uri := range schedule.MediaURIs(text) {
+		if len(v.hashes) == maxTitleFiles/16 {
+			break
 		}
-		if uri != "" && uri[0] != '#' && len(v.hashes) < maxTitleFiles/16 {
-			v.hashes = append(v.hashes, a.hashOf(a.opts.Parser.Resolve(&target, uri)))
-		}
+		v.hashes = append(v.hashes, a.hashOf(a.opts.Parser.Resolve(&target, uri)))
 	}
 	slices.Sort(v.hashes)
 	v.hashes = slices.Clone(slices.Compact(v.hashes))

@@ -30,6 +30,9 @@ func acceptEncoding(coding, via string) web.Header {
 	return h
 }
 
+// Own returns a request of the edge itself for a cache key. It says nothing about a viewer.
+func (p *Parser) Own(key string) Target { return (&Target{Header: &p.gzip}).ForKey(key) }
+
 // Parse reads the rest of a viewer's request, after its path: query, header fields, and cache key.
 func (p *Parser) Parse(r *Target, req *web.Request, query string) error {
 	r.Gzip = web.AcceptsGzip(&req.Header)
