@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/cmaf"
 	"weir/internal/seglog"
 	"weir/internal/spool"
@@ -364,9 +365,7 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 		end = time.Now()
 	}
 	for !c.durable(end) {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, 100*time.Millisecond) {
 			return vod.Cut{}, context.Cause(ctx)
 		}
 	}

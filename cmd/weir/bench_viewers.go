@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/bench"
+	"weir/internal/backoff"
 	"weir/internal/textfile"
 	"weir/internal/upstream"
 	"weir/internal/web"
@@ -156,10 +157,7 @@ func (a *audience) watch(ctx context.Context, say func(string)) *audienceReport 
 	go func() {
 		defer close(over)
 		for i := range a.cmd.Count {
-			select {
-			case <-time.After(time.Until(begin.Add(a.cmd.Ramp * time.Duration(i) / time.Duration(a.cmd.Count)))):
-			case <-ctx.Done():
-			}
+			backoff.Sleep(ctx, time.Until(begin.Add(a.cmd.Ramp*time.Duration(i)/time.Duration(a.cmd.Count))))
 			viewers.Go(func() { a.play(ctx, i) })
 		}
 		viewers.Wait()

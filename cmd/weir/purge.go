@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/api"
+	"weir/internal/backoff"
 )
 
 type purgeCmd struct {
@@ -126,9 +127,7 @@ func (f *purgeFlags) purge(ctx context.Context, e env, r api.PurgeRequest) error
 		if p.Done || !time.Now().Before(at) {
 			break
 		}
-		select {
-		case <-time.After(min(purgeLook, time.Until(at))):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, min(purgeLook, time.Until(at))) {
 			return context.Cause(ctx)
 		}
 		if p, err = client.PurgeState(ctx, p.ID); err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/mattn/go-isatty"
 
 	"weir/cmd/weir/api"
+	"weir/internal/backoff"
 )
 
 // watchInterval is how often edges count their viewers.
@@ -94,9 +95,7 @@ func (c *audienceCmd) watch(ctx context.Context, e env) error {
 				return err
 			}
 		}
-		select {
-		case <-time.After(watchInterval):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, watchInterval) {
 			return nil
 		}
 	}

@@ -37,6 +37,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/internal/cmcd"
+	"weir/internal/backoff"
 	"weir/internal/web"
 	"weir/token"
 )
@@ -256,9 +257,7 @@ func (c *Counter) Snapshot() *Snapshot { return c.latest.Load() }
 // Run counts every 2 s until ctx is done, and every 5 s where that takes long.
 func (c *Counter) Run(ctx context.Context) error {
 	for pause := 2 * time.Second; ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pause) {
 			return nil
 		}
 		start := time.Now()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 const (
@@ -76,9 +78,7 @@ func (c *Cluster) announceSoon() {
 func (c *Cluster) runRamp(ctx context.Context) {
 	if c.lacks.Load() > 0 {
 		for c.opts.Ready != nil && !c.opts.Ready() {
-			select {
-			case <-time.After(readyLook):
-			case <-ctx.Done():
+			if !backoff.Sleep(ctx, readyLook) {
 				return
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/cmaf"
 	"weir/internal/encoder/ffmpeg"
 )
@@ -109,10 +110,7 @@ func (f *feed) detect(ctx context.Context) {
 	for ctx.Err() == nil {
 		x := f.join(time.Now(), false)
 		if x == nil { // no video key frame is buffered yet
-			select {
-			case <-time.After(tick):
-			case <-ctx.Done():
-			}
+			backoff.Sleep(ctx, tick)
 			continue
 		}
 		err := f.runDetector(ctx, x)
@@ -121,9 +119,7 @@ func (f *feed) detect(ctx context.Context) {
 			continue
 		}
 		f.log.Warn("detector of black, frozen and silent input failed: restarting it", "input", f.in.String(), "error", err, "retry_in", maxBackoff)
-		select {
-		case <-time.After(maxBackoff):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, maxBackoff) {
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/cmaf"
 	"weir/internal/encoder/fragment"
 	"weir/internal/encoder/input"
@@ -160,9 +161,7 @@ func (r *reading) repeat(ctx context.Context, first arrival) error {
 				return err
 			}
 			if ahead := time.Until(began.Add(c.End() - fragment.Zero - f.lead)); ahead > 0 {
-				select {
-				case <-time.After(ahead):
-				case <-ctx.Done():
+				if !backoff.Sleep(ctx, ahead) {
 					return context.Cause(ctx)
 				}
 			}

@@ -5,6 +5,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 // accept takes the next connection from ln. What is over by itself, as when no more files
@@ -22,7 +24,7 @@ func (r *room) accept(ln net.Listener) (net.Conn, error) {
 			return c, err
 		}
 		r.lost(err)
-		pause = min(max(2*pause, 5*time.Millisecond), time.Second) // as net/http does
+		pause = backoff.Next(pause, 5*time.Millisecond, time.Second) // as net/http does
 		time.Sleep(pause)
 	}
 }

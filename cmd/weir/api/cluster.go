@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 // ClusterPath is the path of the API about an edge's cluster.
@@ -212,9 +214,7 @@ func (c *Client) Quiet(ctx context.Context) (requests int64, err error) {
 			return 0, nil
 		}
 		requests = a.Requests
-		select {
-		case <-time.After(500 * time.Millisecond):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, 500*time.Millisecond) {
 			return requests, nil
 		}
 	}

@@ -20,6 +20,7 @@ import (
 
 	"weir/bench"
 	"weir/cmd/weir/api"
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -139,9 +140,7 @@ func (s *stage) playable(ctx context.Context) error {
 		if ctx.Err() == nil {
 			last = err
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, 50*time.Millisecond) {
 			return errors.Join(fmt.Errorf("nothing to play after %v: %w", playableWithin, last), s.failure())
 		}
 	}
@@ -195,9 +194,7 @@ func (s *stage) swarm(ctx context.Context, around *sync.WaitGroup, n int, stats 
 					s.log.Warn("a simulated viewer stopped", "error", err)
 				}
 			})
-			select {
-			case <-time.After(2 * time.Millisecond):
-			case <-ctx.Done():
+			if !backoff.Sleep(ctx, 2*time.Millisecond) {
 				return
 			}
 		}

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 // attempts is how often in a row a request may bring no byte.
@@ -36,10 +38,7 @@ func (f *remote) Read(p []byte) (n int, err error) {
 	}
 	for attempt := range attempts {
 		if attempt > 1 {
-			select {
-			case <-time.After(200 * time.Millisecond):
-			case <-f.ctx.Done():
-			}
+			backoff.Sleep(f.ctx, 200*time.Millisecond)
 		}
 		if n, err = f.read(p); n > 0 {
 			f.at += int64(n)

@@ -17,6 +17,7 @@ import (
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
 	"weir/edge/schedule"
+	"weir/internal/backoff"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -59,9 +60,7 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 		if refetches == maxRefetches {
 			return nil, nil, f.errUpstreamBehind(time.Since(f.r.Started))
 		}
-		select {
-		case <-time.After(res.Soon):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, res.Soon) {
 			return nil, nil, context.Cause(ctx)
 		}
 		var err error
@@ -82,9 +81,7 @@ func (f *attempt) awaitReach(ctx context.Context, resp *web.Response, err error,
 			break
 		}
 		resp.Close()
-		select {
-		case <-time.After(pace.Target / 4):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pace.Target/4) {
 			return nil, context.Cause(ctx)
 		}
 		resp, err = f.fetch(ctx, nil)

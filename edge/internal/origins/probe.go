@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/edge/internal/request"
+	"weir/internal/backoff"
 	"weir/internal/web"
 )
 
@@ -71,9 +72,7 @@ func (o *Stage) Run(ctx context.Context) error {
 			all.Go(func() { o.probe(ctx, one, &p) })
 		}
 		all.Wait()
-		select {
-		case <-time.After(p.Every - rand.N(p.Every/10+1)): // jitter, so that edges that started together do not stay in step
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, p.Every-rand.N(p.Every/10+1)) { // jitter, so that edges that started together do not stay in step
 			return nil
 		}
 	}

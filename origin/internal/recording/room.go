@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"weir/internal/backoff"
 )
 
 // ErrNoRoom is the error where more bytes would break a bound of the Store.
@@ -73,9 +75,7 @@ func (s *Store) await(ctx context.Context, done func(free int64) bool) error {
 		if done(free) {
 			return nil
 		}
-		select {
-		case <-time.After(roomCheck):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, roomCheck) {
 			return context.Cause(ctx)
 		}
 	}

@@ -25,6 +25,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
+	"weir/internal/backoff"
 	"weir/internal/disk"
 )
 
@@ -90,9 +91,7 @@ func (c *Census) Run(ctx context.Context) error {
 	watching.Go(func() { c.others.watch(ctx, c.o.Peers) })
 	for {
 		at := time.Now().Truncate(step).Add(step)
-		select {
-		case <-time.After(time.Until(at)):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, time.Until(at)) {
 			c.lastCount(context.WithoutCancel(ctx))
 			return nil
 		}

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,7 +25,7 @@ const (
 	slowDisk     = 30 * time.Second // for a scan or a save
 	maxDamaged   = 10               // files that warnings name
 
-	damagedSuffix, partialSuffix = ".damaged", ".partial"
+	damagedSuffix = ".damaged"
 )
 
 // A store keeps each page of a book in a file. Only its goroutine uses the disk, so nothing else waits for it.
@@ -142,11 +141,13 @@ func (s *store) scan() (failed error) {
 	return failed
 }
 
-// isPartial reports whether write gives files such a name. The directory may hold files of other programs.
+// isPartial reports whether a file is a page that is being written. Older releases call it .partial. The directory may
+// hold files of other programs.
 func isPartial(file string) bool {
-	rest, ok := strings.CutSuffix(file, partialSuffix)
+	suffix := filepath.Ext(file)
+	rest := strings.TrimSuffix(file, suffix)
 	_, isPage := refOf(strings.TrimSuffix(rest, filepath.Ext(rest)))
-	return ok && isPage
+	return isPage && (suffix == ".new" || suffix == ".partial")
 }
 
 // load reads a file. One that is damaged gets another name, which makes room for another edge's copy.
@@ -188,13 +189,10 @@ func (s *store) save() error {
 	}
 	slices.SortFunc(unsaved, func(a, b *page) int { return cmp.Compare(b.Day, a.Day) }) // of the latest there are the fewest copies
 	for _, p := range unsaved {
-		if err := s.write(p); err != nil {
+		if err := disk.ReplaceShared(s.fs, filepath.Join(s.dir, p.file()), p.data); err != nil {
 			return err
 		}
 		s.files[p.ref] = true
-	}
-	if err := s.fs.SyncDir(s.dir); err != nil {
-		return err
 	}
 	for _, r := range outdated {
 		if err := s.fs.Remove(filepath.Join(s.dir, r.file())); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -203,25 +201,6 @@ func (s *store) save() error {
 		delete(s.files, r)
 	}
 	return nil
-}
-
-func (s *store) write(p *page) error {
-	path := filepath.Join(s.dir, p.file())
-	partial := fmt.Sprintf("%s.%08x%s", path, rand.Uint32(), partialSuffix)
-	f, err := s.fs.Create(partial)
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(p.data); err == nil {
-		err = f.Sync()
-	}
-	if err = cmp.Or(err, f.Close()); err == nil {
-		err = s.fs.Rename(partial, path)
-	}
-	if err != nil {
-		_ = s.fs.Remove(partial) // else a scan does
-	}
-	return err
 }
 
 // warnings returns why totals may be missing, or may be lost at a restart.

@@ -179,7 +179,7 @@ func TestOnlyOwnPartialFilesAreRemoved(t *testing.T) {
 		if err := fs.MkdirAll(dir); err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range []string{"backup.tar.partial", ref{"2000-01-01", 1, 1}.file() + ".0000abcd.partial"} {
+		for _, name := range []string{"backup.tar.partial", ref{"2000-01-01", 1, 1}.file() + ".0000abcd.partial", ref{"2000-01-01", 1, 1}.file() + ".ABCD.new"} {
 			file, err := fs.Create(filepath.Join(dir, name))
 			if err != nil || file.Close() != nil {
 				t.Fatal(name, err)

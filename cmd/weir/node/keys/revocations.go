@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/edge/cluster"
+	"weir/internal/backoff"
 	"weir/internal/disk"
 	"weir/token"
 )
@@ -134,11 +135,7 @@ func (r *Revocations) CheckWaiting(ctx context.Context, check func()) error {
 		}
 		began := time.Now()
 		check()
-		pause := time.NewTimer(maxDuty * time.Since(began))
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if !backoff.Sleep(ctx, maxDuty*time.Since(began)) {
 			return nil
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"weir/cmd/weir/api"
 	"weir/edge/cluster"
+	"weir/internal/backoff"
 	"weir/internal/web"
 	"weir/token"
 )
@@ -166,9 +167,7 @@ func (r *Revoker) Pull(ctx context.Context, m Members) error {
 		if r.Starting() {
 			pause = startInterval
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pause) {
 			return nil
 		}
 	}
