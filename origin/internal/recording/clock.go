@@ -23,7 +23,7 @@ const (
 	// settleAfter is how long a jump has to last before running channels take their dates from the clock again.
 	settleAfter = 10 * time.Minute
 	saveEvery   = time.Minute
-	maxJumps    = 64
+	maxJumps    = 64 // older ones count as time that has passed, or what is kept for long would never be old enough
 	clockFile   = "clock.json"
 )
 
@@ -104,7 +104,6 @@ func (c *Clock) look() (unlock func()) {
 	n := len(s.Jumps)
 	c.jumped, c.undone = now, n > 0 && (s.Jumps[n-1].By+by).Abs() < by.Abs()/2
 	if s.Jumps = append(s.Jumps, jump{was.Add(-s.Lag), by}); n >= maxJumps {
-		s.Jumps[1].By += s.Jumps[0].By
 		s.Jumps = s.Jumps[1:]
 	}
 	s.Lag += by

@@ -38,3 +38,21 @@ func TestAClockThatIsSetWhileTheOriginRuns(t *testing.T) {
 		f(time.Minute+month/4, time.Hour, 0, true)
 	})
 }
+
+// A machine is off every night. What it keeps for a month still goes, however long that has been so.
+func TestRetentionEndsDespiteManyDowntimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		var off time.Duration
+		c := NewClock(slog.New(slog.DiscardHandler))
+		c.date = func(now time.Time) time.Time { return now.Add(off) }
+		for range 1000 {
+			time.Sleep(day / 3)
+			off += day * 2 / 3
+			c.Save(false)
+		}
+		if kept := c.date(time.Now()).Sub(c.Ago(30 * day)); kept < 60*day || kept > 90*day {
+			t.Errorf("it is kept for %d days", kept/day)
+		}
+	})
+}
