@@ -83,7 +83,7 @@ func (o *Origin) Resume(name string) error { return o.do(pair.Resume, name) }
 // remain available for at least the playlist duration", HLSbis 6.2.2). Until then uploads are
 // refused with 410; then the channel is gone, and its name free. Removing a removed channel is no
 // error. The channel's archive is removed too, also where nothing else is left of it, unless an origin
-// outside the pair has uploaded to it. Where the origin has neither the channel nor a share in its archive, that is a 409.
+// outside the pair has uploaded to it. Where the origin lacks the channel and only others have uploaded it, that is a 409.
 func (o *Origin) Remove(name string) error { return o.removeChannel(name, false) }
 
 // ForceRemove is [Origin.Remove], but deletes the archive whoever has uploaded it: that of an origin whose disk is lost, say.

@@ -82,7 +82,7 @@ type Options struct {
 
 	// MayWrite returns why the origin must not change the Bucket, and must not block. While it returns an error, the
 	// disk keeps what is not uploaded, nothing is deleted from the archive, and [Origin.Remove] returns that error for a
-	// channel that has one. nil: it always may.
+	// channel that has one. After an error with status 503 the removal waits instead. nil: it always may.
 	MayWrite func() error
 
 	// Records says which asset has each name; in a pair the caller mirrors it through [Peer.Shared]. nil: the origin

@@ -9,6 +9,7 @@ import (
 
 	"weir/bench"
 	"weir/internal/blob/blobtest"
+	"weir/internal/disk/disktest"
 	"weir/internal/web"
 )
 
@@ -88,8 +89,82 @@ func TestAnOriginRemovesTheArchiveOfItsPair(t *testing.T) {
 		b.logged("channel deleted")
 		b.has(0, 3*minute)
 		b.remove()
-		if left := w.keys("archive/packs/"); len(left) > 0 {
-			t.Errorf("%q are left", left)
+		w.hasNoPacks()
+	})
+}
+
+func (w *world) hasNoPacks() {
+	w.Helper()
+	if left := w.keys("archive/packs/"); len(left) > 0 {
+		w.Errorf("%d packs are left", len(left))
+	}
+}
+
+// Earlier releases made no claims. What they uploaded is removed as they did it, also if no disk has the channel.
+func TestAnArchiveWithoutClaimsIsAnybodysToRemove(t *testing.T) {
+	inWorld(t, byMinute, func(w *world) {
+		old := w.origin()
+		w.run(2*minute, old.encoder(bench.FeedOptions{}))
+		old.stop()
+		for _, key := range w.keys("archive/owners/") {
+			_ = w.bucket.Delete(w.Context(), key)
 		}
+		w.origin().remove()
+		w.hasNoPacks()
+	})
+}
+
+// The claim of a disk that was replaced ends when its packs do.
+func TestAClaimLastsAsLongAsItsPacks(t *testing.T) {
+	inWorld(t, brief, func(w *world) {
+		old := w.origin()
+		w.run(minute, old.encoder(bench.FeedOptions{}))
+		old.stop()
+		n := w.origin()
+		for range 3 { // the bucket has packs of the channel all the time
+			time.Sleep(8 * minute)
+			w.run(minute, n.encoder(bench.FeedOptions{}))
+		}
+		n.remove()
+		w.hasNoPacks()
+	})
+}
+
+// The disks of a pair are replaced in turn, until neither has met the one that uploaded.
+func TestAPairWithNewDisksRemovesItsArchive(t *testing.T) {
+	inWorld(t, byMinute, func(w *world) {
+		a, b := w.pair()
+		w.run(2*minute, a.encoder(bench.FeedOptions{TS: true}))
+		for _, n := range []*node{a, b, a} {
+			n.stop()
+			n.disk = disktest.NewFake()
+			n.start()
+			time.Sleep(minute)
+		}
+		a.remove()
+		w.hasNoPacks()
+	})
+}
+
+// An origin that has started during an outage of the bucket takes a channel from its viewers at once.
+func TestARemovalWaitsForABucketThatHasNotAnswered(t *testing.T) {
+	inWorld(t, byMinute, func(w *world) {
+		var silent atomic.Bool
+		n := w.machine()
+		n.opts.MayWrite = func() error {
+			if silent.Load() {
+				return &web.Error{Status: 503, Err: errors.New("the bucket has not answered")}
+			}
+			return nil
+		}
+		w.run(2*minute, n.start().encoder(bench.FeedOptions{}))
+		silent.Store(true)
+		n.remove()
+		if len(w.keys("archive/packs/")) == 0 {
+			t.Error("it has changed the bucket")
+		}
+		silent.Store(false)
+		time.Sleep(10 * time.Second)
+		w.hasNoPacks()
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/disk"
+	"weir/internal/web"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -119,26 +120,39 @@ func (r *removals) of(channel string) (at time.Time) {
 }
 
 // MayRemove returns why this origin must not remove a channel's archive. known: it has the channel, or its name. If it
-// has neither, the archive has to be its own.
+// has neither, the archive must not be claimed by others alone. Earlier releases made no claims.
 func (a *Archive) MayRemove(channel string, known bool) error {
 	if !known && a.Lacks(channel) {
 		return nil
 	}
-	if err := a.bucket.mayWrite(); err != nil || known {
+	if err := a.bucket.mayWrite(); err != nil && web.StatusOf(err) != http.StatusServiceUnavailable { // else the removal waits for the bucket
 		return err
 	}
-	own, _, err := a.claims(a.ctx, channel)
-	if err == nil && len(own) == 0 {
+	if known {
+		return nil
+	}
+	own, others, err := a.claims(a.ctx, channel)
+	if err == nil && len(own) == 0 && len(others) > 0 {
 		return response.Errorf(http.StatusConflict, "foreign_archive", "channel %s: this origin does not have it, and its archive (store.s3) may be another origin's: weir channel remove --force deletes it whoever uploaded it", channel)
 	}
 	return explained(err)
 }
 
-// claims returns the keys by which this origin and its pair have claimed a channel, and those of other origins.
+// claims returns the claims to a channel that this origin may withdraw, and those of other origins. It may withdraw
+// its pair's, and those whose packs are past the depth. Each upload renews a claim, so the bucket's dates tell that.
 func (a *Archive) claims(ctx context.Context, channel string) (own, others []string, err error) {
 	list, err := a.bucket.list(ctx, ownersPrefix(channel), "", maxListed)
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := a.marker(ctx, channel, fresh)
+	depth := max(m.depth, a.opts.Depth(channel))
+	var newest time.Time
 	for _, info := range list {
-		if a.opts.Owners.Has(path.Base(info.Key)) {
+		newest = later(newest, info.Modified)
+	}
+	for _, info := range list {
+		if a.opts.Owners.Has(path.Base(info.Key)) || newest.Sub(info.Modified) > depth+grace(depth) {
 			own = append(own, info.Key)
 		} else {
 			others = append(others, info.Key)

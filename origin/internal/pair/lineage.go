@@ -34,7 +34,7 @@ func (l *Link) newcomer(r *report) int {
 	return prefer(isNew(l.opts.Owners.ID, r.Peers), isNew(r.Store, l.opts.Owners.Peers()))
 }
 
-// notePeer remembers the peer's store once both origins have the same channels.
+// notePeer remembers the peer's store, and those that the pair had before, once both origins have the same channels.
 func (l *Link) notePeer(r *report) {
 	if r.Store == "" || l.opts.Owners.Has(r.Store) {
 		return
@@ -45,7 +45,7 @@ func (l *Link) notePeer(r *report) {
 		}
 	}
 	l.tasks.Go(func() { // the disk may hang
-		if err := l.opts.Owners.AddPeer(r.Store); err != nil {
+		if err := l.opts.Owners.AddPeers(append(slices.Clip(r.Peers), r.Store)...); err != nil {
 			l.opts.Log.Warn("cannot note the other origin's store on disk (store.dir)", "error", err)
 		}
 	})

@@ -17,8 +17,10 @@ const (
 	maxPeers   = 64
 )
 
-// Owners are the stores whose recordings count as this origin's: its own, and those that it has been in sync with as a
-// pair. Each has a random ID, and an empty file in owners/. The zero Owners is that of an origin without a store.
+// Owners are the stores whose recordings count as this origin's: its own, and those that its pair has or once had.
+// Each has a random ID, and an empty file in owners/. The zero Owners is that of an origin without a store.
+//
+// The identity of the records cannot stand in: it changes with an adoption, and takes in all stores that share a bucket.
 type Owners struct {
 	ID  string
 	fs  disk.FS
@@ -71,16 +73,23 @@ func (o *Owners) Peers() []string {
 // Has reports whether a store is among the owners.
 func (o *Owners) Has(id string) bool { return id == o.ID || slices.Contains(o.Peers(), id) }
 
-// AddPeer adds the store of the other origin of a pair, and waits for the disk. After an error only memory has it.
-func (o *Owners) AddPeer(id string) error {
-	o.mu.Lock()
-	adds := validID(id) && !slices.Contains(o.peers, id) && len(o.peers) < maxPeers
-	if adds {
-		o.peers = append(slices.Clip(o.peers), id)
+// AddPeers adds stores, and forgets the oldest beyond maxPeers. It waits for the disk. After an error only memory has them.
+func (o *Owners) AddPeers(ids ...string) (err error) {
+	for _, id := range ids[max(0, len(ids)-maxPeers):] {
+		o.mu.Lock()
+		adds := validID(id) && id != o.ID && !slices.Contains(o.peers, id)
+		if adds {
+			o.peers = append(slices.Clip(o.peers), id)
+		}
+		forgotten := o.peers[:max(0, len(o.peers)-maxPeers)]
+		o.peers = o.peers[len(forgotten):]
+		o.mu.Unlock()
+		if adds && o.fs != nil {
+			for _, old := range forgotten {
+				err = errors.Join(err, o.fs.Remove(path.Join(o.dir, peerPrefix+old)))
+			}
+			err = errors.Join(err, o.store(peerPrefix+id))
+		}
 	}
-	o.mu.Unlock()
-	if !adds || o.fs == nil {
-		return nil
-	}
-	return o.store(peerPrefix + id)
+	return err
 }
