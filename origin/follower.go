@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
@@ -104,7 +105,7 @@ func (c paired) Announce(ctx context.Context, u *pair.Update) error {
 			return pair.Conflict("the disk does not take the past") // the next session leaves it out
 		case disk.Queue <= c.o.opts.Memory/16:
 			return nil
-		case !sleep(ctx, 20*time.Millisecond):
+		case !backoff.Sleep(ctx, 20*time.Millisecond):
 			return context.Cause(ctx)
 		}
 	}

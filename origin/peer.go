@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/web"
 	"weir/origin/internal/archive"
 	"weir/origin/internal/daterange"
@@ -149,7 +150,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 			return response.Other, nil, err
 		}
 		for c != nil && c.role.justWoke() {
-			if !sleep(ctx, 10*time.Millisecond) {
+			if !backoff.Sleep(ctx, 10*time.Millisecond) {
 				return response.Other, nil, context.Cause(ctx)
 			}
 		}

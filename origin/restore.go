@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
@@ -382,7 +383,7 @@ func (o *Origin) verify(ctx context.Context) {
 					c.pub.view.MarkDamaged(r.view, s.Number, err)
 				}
 				segments, bytes = segments+1, bytes+s.Body.Size
-				if !sleep(ctx, time.Duration(float64(s.Body.Size)/verifyRate*float64(time.Second))) {
+				if !backoff.Sleep(ctx, time.Duration(float64(s.Body.Size)/verifyRate*float64(time.Second))) {
 					return
 				}
 			}
@@ -390,17 +391,5 @@ func (o *Origin) verify(ctx context.Context) {
 	}
 	if segments > 0 {
 		o.opts.Log.Info("media on disk verified", "segments", segments, "bytes", bytes, "gaps", damaged, "took", time.Since(begun).Round(time.Second))
-	}
-}
-
-// sleep waits for d. It reports false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/blob"
 	"weir/internal/faultlog"
 	"weir/internal/spool"
@@ -155,7 +156,7 @@ func (a *Archive) Run(ctx context.Context) {
 	wg.Go(func() { a.retain(ctx) })
 	uploaders := map[*playback.Channel]*uploader{}
 	var removing atomic.Bool
-	for sleep(ctx, time.Second) {
+	for backoff.Sleep(ctx, time.Second) {
 		uploaders = a.tick(ctx, &wg, uploaders)
 		if a.bucket.writable() && a.removals.any() && removing.CompareAndSwap(false, true) {
 			wg.Go(func() { defer removing.Store(false); a.writeRemovals(ctx) })
@@ -204,18 +205,6 @@ func (a *Archive) Close() {
 	a.stop()
 	a.cache.wait()
 	a.reader.Close()
-}
-
-// sleep waits for d. It reports false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 func later(a, b time.Time) time.Time {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/blob"
 	"weir/internal/faultlog"
 	"weir/origin/internal/response"
@@ -120,7 +121,7 @@ func (b *bucket) probe(ctx context.Context) {
 			return
 		}
 		began := time.Now()
-		for pause := probeEvery / 20; b.failure() != nil && sleep(ctx, pause); pause = probeEvery {
+		for pause := probeEvery / 20; b.failure() != nil && backoff.Sleep(ctx, pause); pause = probeEvery {
 			err := watched(ctx, shortPatience, func(ctx context.Context, _ func()) error {
 				for _, err := range b.store.List(ctx, "archive/probe/", "") {
 					return err

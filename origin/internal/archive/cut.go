@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/blob"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
@@ -143,7 +144,7 @@ func (x *copier) read(ctx context.Context, at seglog.Ref, w io.Writer) error {
 			_, err = w.Write(media)
 			return err
 		}
-		if errors.Is(err, seglog.ErrDamaged) || errors.Is(err, seglog.ErrGone) || time.Since(began) >= copyPatience || !sleep(ctx, probeEvery) {
+		if errors.Is(err, seglog.ErrDamaged) || errors.Is(err, seglog.ErrGone) || time.Since(began) >= copyPatience || !backoff.Sleep(ctx, probeEvery) {
 			return explained(err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/disk"
 	"weir/internal/web"
 	"weir/origin/internal/paths"
@@ -217,7 +218,7 @@ func (a *Archive) writeRemovals(ctx context.Context) {
 		}
 		if err != nil {
 			a.failedToRemove(ctx, x.channel, err)
-			sleep(ctx, retryEvery)
+			backoff.Sleep(ctx, retryEvery)
 			return
 		}
 	}
