@@ -51,6 +51,7 @@ type DB struct {
 	run     string // tells this process from others
 	opened  time.Time
 	damaged []string // files that were set aside
+	full    error    // why the records are in memory, and not in their file
 	mirror  Mirror
 
 	writing   sync.Mutex // is held through a transaction, until what follows shows it
@@ -72,19 +73,38 @@ func Open(o Options) (*DB, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	db := &DB{opts: o, run: newID(), opened: time.Now(), changed: map[string]chan struct{}{}}
 	db.mirror.db = db
-	open := db.openOrReplace
-	if o.File == "" {
-		open = db.openVolatile
+	_, missing := os.Stat(o.File)
+	err := db.open()
+	if isFull(err) && missing != nil { // live channels must not wait for room
+		db.full = &web.Error{Status: http.StatusInsufficientStorage, Reason: "no_space",
+			Err: fmt.Errorf("records cannot be changed until you make room on the disk and restart: %w", err)}
+		_ = os.Remove(o.File) // else the next start sets it aside
+		db.opts.File, db.is = "", identity{}
+		err = db.open()
 	}
-	if err := open(); err != nil {
-		return nil, fmt.Errorf("open %s: %w", db.name(), err)
+	if err != nil {
+		return nil, err
 	}
 	runtime.AddCleanup(db, func(b *bolt.DB) { _ = b.Close() }, db.bolt) // for owners that have no Close
-	if err := db.readIdentity(); err != nil {
-		return nil, errors.Join(fmt.Errorf("open %s: %w", db.name(), err), db.Close())
-	}
 	db.register(o.Registerer)
 	return db, nil
+}
+
+func (db *DB) open() (err error) {
+	if db.opts.File == "" {
+		err = db.openVolatile()
+	} else {
+		err = db.openOrReplace()
+	}
+	if err == nil {
+		if err = db.readIdentity(); err != nil {
+			err = errors.Join(err, db.Close())
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("open %s: %w", db.name(), err)
+	}
+	return nil
 }
 
 func (db *DB) name() string { return cmp.Or(db.opts.File, "the records in memory") }
@@ -103,7 +123,7 @@ type txn struct {
 
 // view calls f with a transaction that only reads.
 func (db *DB) view(f func(*txn) error) error {
-	if err := db.bolt.View(func(tx *bolt.Tx) error { return f(&txn{Tx: tx}) }); err != nil {
+	if err := guarded(db.bolt.View, func(tx *bolt.Tx) error { return f(&txn{Tx: tx}) }); err != nil {
 		return db.failure("read", err)
 	}
 	return nil
@@ -125,9 +145,9 @@ func (db *DB) update(f func(*txn) error) error {
 		}
 		return t.putJSON(metaBucket, identityKey, t.is)
 	}
-	err := db.bolt.Update(do)
+	err := guarded(db.bolt.Update, do)
 	if isFull(err) && os.Remove(db.opts.File+ReserveSuffix) == nil {
-		err = db.bolt.Update(do)
+		err = guarded(db.bolt.Update, do)
 	}
 	if err != nil {
 		return db.failure("write", err)
@@ -234,7 +254,7 @@ func (db *DB) Get(_ context.Context, kind, key string) (r Record, err error) {
 
 // Write implements [Store]. The error is [ErrNotAdopted] while the DB is known to be restored, or foreign to its bucket.
 func (db *DB) Write(_ context.Context, changes ...Change) error {
-	if err := db.refusal(); err != nil || len(changes) == 0 {
+	if err := cmp.Or(db.refusal(), db.full); err != nil || len(changes) == 0 {
 		return err
 	}
 	now := db.opts.Now().UnixMilli()

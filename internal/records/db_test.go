@@ -84,6 +84,19 @@ func TestADamagedFileIsSetAside(t *testing.T) {
 	}
 }
 
+// Cutting the file stands for a disk that fails to read.
+func TestAPageThatCannotBeReadIsAnError(t *testing.T) {
+	file := newFile(t)
+	db := open(t, records.Options{File: file})
+	fill(t, db, 1000)
+	if err := os.Truncate(file, 2*int64(os.Getpagesize())); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := db.Get(t.Context(), "film", "0000007"); err == nil || !strings.Contains(err.Error(), file) {
+		t.Error(err)
+	}
+}
+
 func BenchmarkWrite(b *testing.B) {
 	for _, n := range []int{1000, 1_000_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

@@ -70,6 +70,17 @@ func openFile(name string) (b *bolt.DB, err error) {
 	return b, nil
 }
 
+// guarded runs a transaction. A page that the disk cannot read is an error, and does not end the process.
+func guarded(run func(func(*bolt.Tx) error) error, f func(*bolt.Tx) error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%w: %v", errDamaged, p)
+		}
+	}()
+	return run(f)
+}
+
 func verify(tx *bolt.Tx) (err error) {
 	info, err := os.Stat(tx.DB().Path())
 	if err == nil && info.Size() < tx.Size() {

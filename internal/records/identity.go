@@ -26,7 +26,7 @@ const (
 	maxMarks      = 10_000
 	bucketTimeout = 30 * time.Second
 
-	adoptRemedy = "it changes nothing until you run weir store adopt against it. If store.dir is wrong, correct that instead"
+	adoptRemedy = "correct store.dir or store.s3 if one is wrong, else run weir store adopt against this origin, which changes nothing until then"
 )
 
 // An identity says whose a DB is.
@@ -34,6 +34,7 @@ type identity struct {
 	ID        string `json:"id"`
 	Used      bool   `json:"used,omitempty"`       // it has had a record that could replace another
 	WasPaired bool   `json:"was_paired,omitempty"` // [Options.WasPaired], until it meets a peer
+	Marked    bool   `json:"marked,omitempty"`     // a bucket has had its mark
 }
 
 // A mark is a position of a DB, and the process that wrote it. A DB that was restored from a copy lacks later marks,
@@ -146,7 +147,7 @@ func (db *DB) refusal() error {
 func (db *DB) MayWrite() error {
 	err := db.refusal()
 	if _, _, s := db.state(); err == nil && db.opts.Bucket != nil && !s.admitted {
-		return &web.Error{Status: http.StatusServiceUnavailable, Reason: "storage", Err: errors.New("the bucket (store.s3) has not answered since the start")}
+		return &web.Error{Status: http.StatusServiceUnavailable, Reason: "storage", Err: errors.New("the bucket (store.s3) has not admitted this store since the start: the log says why")}
 	}
 	return err
 }
@@ -173,6 +174,8 @@ func (db *DB) Admit(ctx context.Context, kind string, merge func(yield bool) err
 		switch {
 		case own != nil && !t.has(*own):
 			found = "store.dir was restored from a copy, and the bucket (store.s3) has seen later changes of it: "
+		case own == nil && is.Marked && !known && hasKeys(t.bucket(recordsBucket).Bucket([]byte(kind))):
+			found = "store.dir has used another bucket or prefix (store.s3): "
 		case own == nil && len(ids) > 0 && !known && db.opts.File != "" && hasKeys(t.bucket(recordsBucket).Bucket([]byte(kind))):
 			found = "store.dir has a history of " + kind + "s of its own, and the bucket (store.s3) belongs to other stores: "
 		}
@@ -190,6 +193,17 @@ func (db *DB) Admit(ctx context.Context, kind string, merge func(yield bool) err
 	}
 	if err == nil {
 		err = db.writeMark(ctx)
+	}
+	if err == nil && !is.Used { // a peer that started at the same time has its mark there now, or will see this one
+		ids, _, err = db.readMarks(ctx, is.ID)
+	}
+	if err == nil && !is.Marked {
+		err = db.update(func(t *txn) error {
+			if t.is.Marked = true; is.Used {
+				return nil
+			}
+			return t.admit(ids...)
+		})
 	}
 	return err
 }

@@ -52,12 +52,14 @@ func merge(ours, theirs Record, yield bool) (result Record, lost *Record) {
 	}
 	result = later
 	switch unversioned := ours.Seen == nil || theirs.Seen == nil; {
-	case unversioned && (bytes.Equal(ours.Value, theirs.Value) || earlier.Version == 0 && later.Version > 0):
-	case unversioned && later.Version > earlier.Version && (!yield || later.Seen[""] == earlier.Version): // a foreign store's version says nothing
-	case !unversioned && later.knows(&earlier):
+	// The later one stands if it knew of the other. Without Seen only the versions can tell, and not those of a foreign store.
+	case unversioned && (bytes.Equal(ours.Value, theirs.Value) || earlier.Version == 0 && later.Version > 0),
+		unversioned && later.Version > earlier.Version && (!yield || later.Seen[""] == earlier.Version),
+		!unversioned && later.knows(&earlier),
+		!unversioned && !yield && later.Seen[""] >= earlier.Version: // by way of an earlier release, which drops Seen
 	case !unversioned && earlier.knows(&later): // later is the outcome of a conflict, whose winner was replaced meanwhile
 		result = earlier
-	case bytes.Equal(ours.Value, theirs.Value):
+	case bytes.Equal(ours.Value, theirs.Value): // both made the same change
 	case yield:
 		if result = theirs; ours.Value != nil {
 			lost = &ours

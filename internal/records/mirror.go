@@ -60,8 +60,8 @@ func (*Mirror) Name() string { return "records" }
 
 // Digest changes whenever the peer has something new to pull or to judge.
 func (m *Mirror) Digest() string {
-	is, at, _ := m.db.state()
-	return fmt.Sprint(is.ID, "-", at.Position, "-", m.db.refusal() == nil)
+	is, at, s := m.db.state()
+	return fmt.Sprint(is.ID, "-", at.Position, "-", m.db.refusal() == nil, is.Marked, s.foreign)
 }
 
 // Pulled reports whether the peer has been heard since the start, and all was merged that can be.
@@ -182,7 +182,7 @@ func (m *Mirror) Pull(ctx context.Context, peer web.Handler) error {
 	var restored, refused string
 	if err := m.db.view(func(t *txn) error {
 		if !t.has(theirs.Read) {
-			restored = "store.dir was restored from a copy, and the other origin has seen later changes of it: it follows that origin, and " + adoptRemedy
+			restored = "store.dir was restored from a copy, and the other origin has seen later changes of it: " + adoptRemedy
 		}
 		return nil
 	}); err != nil {
@@ -190,7 +190,7 @@ func (m *Mirror) Pull(ctx context.Context, peer web.Handler) error {
 	}
 	twins := ours.ID == theirs.ID
 	if twins && ours.Age < theirs.Age {
-		restored = "store.dir is a copy of the other origin's: it follows that origin, and " + adoptRemedy
+		restored = "store.dir is a copy of the other origin's: " + adoptRemedy
 	}
 	m.db.find(func(s *standing) { s.restored = restored })
 

@@ -85,7 +85,7 @@ func (s *site) has(want string) {
 	}
 	slices.Sort(values)
 	slices.Sort(lost)
-	if got := strings.TrimSuffix(strings.Join(slices.Concat(values, []string{"|"}, lost), " "), " |"); got != want {
+	if got := strings.TrimRight(strings.Join(slices.Concat(values, []string{"|"}, lost), " "), " |"); got != want {
 		s.t.Errorf("the store has %q, want %q", got, want)
 	}
 }
@@ -267,6 +267,33 @@ func TestABucketTakesOnlyTheStoresThatBelongToIt(t *testing.T) {
 		admit(s.set("x=4").restart(), "yield false")
 	}
 	admit(restore(), "refused")
+	a.o.Bucket = blob.NewMemory()
+	a = a.restart()
+	admit(a, "refused")
+	a.says("another bucket or prefix")
+}
+
+func TestBlankStoresThatMeetABucketTogetherAreAPair(t *testing.T) {
+	bucket := blob.NewMemory()
+	a, b := start(t, records.Options{File: newFile(t), Bucket: bucket}), start(t, records.Options{File: newFile(t), Bucket: bucket})
+	takeIn := func(s *site) error {
+		return s.Merge(t.Context(), true, records.Record{Kind: "film", Key: "x", Value: json.RawMessage("1"), Version: 5})
+	}
+	a.ok(a.Admit(t.Context(), "film", func(bool) error {
+		return errors.Join(takeIn(a), b.Admit(t.Context(), "film", func(bool) error { return takeIn(b) }))
+	}))
+	meet(a.set("y=1"), b)
+	b.has("x=1 y=1")
+}
+
+// An origin of an earlier release has compacted the bucket's index, and is then upgraded.
+func TestAChangeThatLostItsWritersOnTheWayCanBeRemoved(t *testing.T) {
+	a, b := fresh(t).set("x=1"), fresh(t)
+	stripped := must(a.Get(t.Context(), "film", "x"))
+	stripped.Seen, stripped.By = nil, ""
+	b.ok(b.Merge(t.Context(), false, stripped))
+	a.ok(a.Merge(t.Context(), false, must(b.set("x=").Get(t.Context(), "film", "x"))))
+	a.has("")
 }
 
 // What the peer sends is checked like anything else from the network.

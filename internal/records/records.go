@@ -124,6 +124,9 @@ func NewFeed(s Store, kind string, apply func([]Record)) *Feed {
 func (f *Feed) Sync(ctx context.Context) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if !f.Behind() { // an idle origin does not touch the disk
+		return nil
+	}
 	next := f.store.Changed(f.kind)
 	for {
 		page, err := f.store.Changes(ctx, f.kind, f.after)

@@ -91,9 +91,12 @@ func (db *DB) Warnings() (all []string) {
 	if err := db.refusal(); err != nil {
 		all = append(all, err.Error())
 	}
+	if db.full != nil {
+		all = append(all, db.full.Error())
+	}
 	for _, name := range db.damaged {
 		if _, err := os.Stat(name); err == nil {
-			all = append(all, "the records were damaged, so added channels and the catalogue's entries may be missing: restore a backup, or delete "+name)
+			all = append(all, "the records were damaged, so added channels and the catalogue's entries may be missing: restore a backup, or delete "+name+", and run weir store adopt if the peer or the bucket asks for it")
 		}
 	}
 	db.mu.Lock()

@@ -120,7 +120,7 @@ func (l *Library) copyAll(ctx context.Context, t task, stored, copied func()) (f
 		}
 	}
 	if len(lost) > 0 {
-		failed = errors.Join(failed, fmt.Errorf("the newest version is missing of the films %s, so a former version plays where there is one: add each again, or remove it", some(lost)))
+		failed = errors.Join(failed, fmt.Errorf("the newest version is missing of the films %s, so a former version plays where there is one: unless store.s3 is wrong or missing, add each again, or remove it", some(lost)))
 	}
 	return failed
 }

@@ -279,8 +279,14 @@ func (l *Library) RemoveVersion(ctx context.Context, name, version string) error
 		return err
 	}
 	l.opts.Log.Info("film removed: its playlists are gone, its media follow", "film", name)
-	if r.Removed && l.noteRemovals(ctx, r) != nil {
+	if !r.Removed {
+		return nil // a later change has come already
+	}
+	if err := l.noteRemovals(ctx, r); err != nil {
 		l.wakeCopying() // which tries again, and reports
+		if !l.opts.Exclusive {
+			return storeError("film "+name+" is removed on this origin, which goes on trying to note that in the bucket", err)
+		}
 	}
 	return nil
 }

@@ -96,6 +96,9 @@ func (l *Library) Refresh(ctx context.Context) error {
 
 // refresh reads a store's index, and merges into the records what other origins or earlier releases wrote there.
 func (l *Library) refresh(ctx context.Context, d *depot) error {
+	if (d != l.main || l.opts.Exclusive) && !d.index.state().loaded {
+		ctx = context.WithoutCancel(ctx) // a store whose films are not taken in yet would pass for a blank one
+	}
 	return d.index.refresh(ctx, func(read []*record) error {
 		defer func() {
 			for _, r := range read {

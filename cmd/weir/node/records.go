@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -44,7 +43,7 @@ func (b *originNode) openRecords(cfg *config.Origin) (err error) {
 	case err != nil:
 		return fmt.Errorf("encoder.channels_file: %w", err)
 	}
-	b.life.onStop("records", func(context.Context) error { return b.records.Close() })
+	b.life.onStopBounded("records", b.records.Close)
 	b.life.background("records", b.records.Run)
 	b.shared = append(b.shared, b.records.Mirror())
 	b.warners = append(b.warners, b.records.Warnings)
