@@ -12,8 +12,8 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/internal/spool"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/uploads"
 )
 
@@ -125,7 +125,7 @@ func (a *arrival) complete(store *uploads.Store) {
 	}
 	p.finish(!a.midChunk)
 	p.chunks[len(p.chunks)-1].End = p.up.Buffer.Size()
-	p.up.Probe = media.Probe{Format: media.FMP4, Outline: p.outline()}
+	p.up.Probe = pushed.Probe{Format: pushed.FMP4, Outline: p.outline()}
 	p.up.Chunks = p.chunks
 	store.ChargeUpload(p.up)
 }
@@ -134,7 +134,7 @@ func (a *arrival) complete(store *uploads.Store) {
 type arrivals []*arrival
 
 // byUpload returns the arrival that received an upload; nil: it was no fragmented MP4, or is stored already.
-func (all arrivals) byUpload(u *media.Upload) *arrival {
+func (all arrivals) byUpload(u *pushed.Upload) *arrival {
 	if !u.Unstored {
 		return nil
 	}
@@ -149,8 +149,8 @@ func (all *arrivals) remove(a *arrival) {
 // lock guards its chunks, ended, measured, duration and size.
 type piece struct {
 	a            *arrival
-	up           *media.Upload // complete once the piece is finished
-	chunks       []media.Chunk
+	up           *pushed.Upload // complete once the piece is finished
+	chunks       []pushed.Chunk
 	inParts      int  // how many of chunks the feed has put into parts
 	ended        bool // no chunk will follow
 	measured     int  // how many of chunks duration covers
@@ -164,7 +164,7 @@ type piece struct {
 
 func newPiece(a *arrival, slab *spool.Slab, hint int64) *piece {
 	w, buf := slab.NewStandby(hint) // many renditions have no viewer, or only some by TLS
-	p := &piece{a: a, w: w, up: &media.Upload{Path: a.storePath, Generation: a.gen, Buffer: buf, Begun: a.begun}}
+	p := &piece{a: a, w: w, up: &pushed.Upload{Path: a.storePath, Generation: a.gen, Buffer: buf, Begun: a.begun}}
 	p.lastReceived.Store(a.begun.UnixNano())
 	return p
 }
@@ -181,7 +181,7 @@ func (p *piece) write(b []byte, now time.Time) {
 
 // add adds a complete chunk and makes its bytes readable. Both happen in one step under the channel's
 // lock, so that the piece is finished behind all readable bytes, and no reader gets a part of a chunk.
-func (p *piece) add(x media.Chunk) {
+func (p *piece) add(x pushed.Chunk) {
 	p.chunks, p.size = append(p.chunks, x), x.End
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -432,7 +432,7 @@ func (x *chunkReader) chunkComplete(now time.Time) {
 		}
 		return
 	}
-	if p := x.c.chunkComplete(x.a, media.Chunk{Fragment: frag, End: frag.End(), At: now, Sum: x.sum.Sum64()}, x.scan.Init(), now); p != nil {
+	if p := x.c.chunkComplete(x.a, pushed.Chunk{Fragment: frag, End: frag.End(), At: now, Sum: x.sum.Sum64()}, x.scan.Init(), now); p != nil {
 		x.switchTo(p)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/mpegts"
 	"weir/internal/spool"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // Cameras and copied streams have pictures that begin before the sound or after it, encoders
@@ -67,11 +67,11 @@ func TestFragmentsThatBeginLaterAreToldOf(t *testing.T) {
 		t.Helper()
 		dir := ffmpeg(t, append(append([]string{"-itsoffset", "0.6", "-i", film, "-i", film, "-map", "0:v", "-map", "1:a", "-c", "copy"}, option...),
 			"-f", "hls", "-hls_time", "2", "-hls_segment_type", "fmp4", "x.m3u8")...)
-		init := media.InspectInit([]byte(read(t, dir, "init.mp4")))
+		init := pushed.InspectInit([]byte(read(t, dir, "init.mp4")))
 		slab := spool.NewSlab(spool.SlabOptions{})
 		b := slab.NewBuffer([]byte(read(t, dir, "x0.m4s")))
 		defer b.Close()
-		media := media.Inspect(b)
+		media := pushed.Inspect(b)
 		media.Complete(init.Init)
 		const near = 100 * time.Millisecond // two pictures, as they are decoded in another order than shown
 		if (init.TrackDelay-late).Abs() > near || (media.Start-start).Abs() > near {

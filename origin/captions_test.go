@@ -11,7 +11,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/mpegts"
 	"weir/internal/spool"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/remux"
 	"weir/origin/internal/uploads"
 )
@@ -40,7 +40,7 @@ func shownAt(t testing.TB, text string) (time.Duration, bool) {
 			}
 		}
 		if before, _, ok := strings.Cut(line, " --> "); ok {
-			at, ok := media.CueTime(before)
+			at, ok := pushed.CueTime(before)
 			local := time.Duration(h)*time.Hour + time.Duration(m)*time.Minute + time.Duration(s)*time.Second + time.Duration(ms)*time.Millisecond
 			return at - local + time.Duration(ticks)*time.Second/90000, ok
 		}
@@ -148,14 +148,14 @@ func TestCaptionsOfOthersStayAsTheyAre(t *testing.T) {
 // After 26.5 hours the media's clock has begun again, and the cues' has not.
 func TestCaptionsGoOnWhenTheMediaClockWraps(t *testing.T) {
 	r := newRig(t, Options{})
-	pub := &publication{remuxer: remux.Remuxer{Slab: r.slab, Store: uploads.New(uploads.Limits{})}, cues: media.CueClock{Seen: true, Known: true, Delay: muxDelay}}
+	pub := &publication{remuxer: remux.Remuxer{Slab: r.slab, Store: uploads.New(uploads.Limits{})}, cues: pushed.CueClock{Seen: true, Known: true, Delay: muxDelay}}
 	text := "WEBVTT\n\n26:30:43.000 --> 26:30:45.000\na\n"
-	u := &media.Upload{Buffer: r.slab.NewBuffer([]byte(text))}
-	u.Probe = media.Inspect(u.Buffer)
+	u := &pushed.Upload{Buffer: r.slab.NewBuffer([]byte(text))}
+	u.Probe = pushed.Inspect(u.Buffer)
 	x := pub.inTime(&rendition{}, u)
 	p, _ := x.Buffer.View(0)
 	at, ok := shownAt(t, string(p))
-	if want := 26*time.Hour + 30*time.Minute + 43*time.Second + muxDelay - media.ClockWrap; !ok || (at-want).Abs() > time.Millisecond {
+	if want := 26*time.Hour + 30*time.Minute + 43*time.Second + muxDelay - pushed.ClockWrap; !ok || (at-want).Abs() > time.Millisecond {
 		t.Errorf("shown at %v, want %v:\n%s", at, want, p)
 	}
 	u.Buffer.Close()
@@ -170,12 +170,12 @@ func FuzzCaptions(f *testing.F) {
 	}
 	slab := spool.NewSlab(spool.SlabOptions{})
 	f.Fuzz(func(t *testing.T, text string) {
-		u := &media.Upload{Buffer: slab.NewBuffer([]byte(text))}
+		u := &pushed.Upload{Buffer: slab.NewBuffer([]byte(text))}
 		defer u.Buffer.Close()
-		if u.Probe = media.Inspect(u.Buffer); u.Format != media.WebVTT {
+		if u.Probe = pushed.Inspect(u.Buffer); u.Format != pushed.WebVTT {
 			return
 		}
-		pub := &publication{remuxer: remux.Remuxer{Slab: slab, Store: uploads.New(uploads.Limits{})}, cues: media.CueClock{Seen: true, Known: true, Delay: muxDelay}}
+		pub := &publication{remuxer: remux.Remuxer{Slab: slab, Store: uploads.New(uploads.Limits{})}, cues: pushed.CueClock{Seen: true, Known: true, Delay: muxDelay}}
 		x := pub.inTime(&rendition{}, u)
 		if x == u {
 			return
@@ -187,8 +187,8 @@ func FuzzCaptions(f *testing.F) {
 			!strings.HasPrefix(text, first) || strings.Trim(text[len(first):len(text)-len(rest)], "\r\n") != "" {
 			t.Errorf("%q became %q", text, p)
 		}
-		again := &media.Upload{Buffer: x.Buffer}
-		if again.Probe = media.Inspect(x.Buffer); again.Captions == nil || !again.Captions.Mapped || again.Captions.FirstCue != u.Captions.FirstCue {
+		again := &pushed.Upload{Buffer: x.Buffer}
+		if again.Probe = pushed.Inspect(x.Buffer); again.Captions == nil || !again.Captions.Mapped || again.Captions.FirstCue != u.Captions.FirstCue {
 			t.Errorf("%q is read as %+v", p, again.Captions)
 		}
 	})

@@ -14,8 +14,8 @@ import (
 
 	"weir/internal/web"
 	"weir/origin/internal/advice"
-	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
@@ -124,7 +124,7 @@ func (c *channel) countUnused(n int) {
 
 // stored adds a complete upload to the channel and publishes what it makes ready. It takes over the
 // one reference to the buffer.
-func (c *channel) stored(u *media.Upload) result {
+func (c *channel) stored(u *pushed.Upload) result {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -204,7 +204,7 @@ func (c *channel) maintain(now time.Time, short bool) (over bool) {
 	if c.maintainedAt = now; c.role != nil && c.role.superseded {
 		return true
 	}
-	retire := func(u *media.Upload) { c.pub.store.ReleaseUnlisted(u, c.pub.renditions.inUse) }
+	retire := func(u *pushed.Upload) { c.pub.store.ReleaseUnlisted(u, c.pub.renditions.inUse) }
 	for _, r := range c.pub.renditions {
 		if !c.pub.spliced {
 			c.pub.advance(r, r.in.Ready(now, c.pub.store), now)

@@ -6,8 +6,8 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/origin/internal/grid"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 )
 
@@ -70,7 +70,7 @@ func (c *channel) chunkBegins(a *arrival, frag *cmaf.Fragment, own inlineInit, s
 
 // chunkComplete adds a complete chunk to its arrival, and publishes it if a stream or feed takes it. It
 // returns the piece that the following chunks belong to; nil: the same one.
-func (c *channel) chunkComplete(a *arrival, x media.Chunk, init *cmaf.Init, now time.Time) *piece {
+func (c *channel) chunkComplete(a *arrival, x pushed.Chunk, init *cmaf.Init, now time.Time) *piece {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.settleChanges(now)
@@ -137,7 +137,7 @@ func (c *channel) abortArrival(a *arrival, err error) {
 
 // completeArrival ends an arrival whose body is complete, and returns it as an upload for
 // [channel.stored]. mixed: the body contains an init segment too, or could not be split into chunks.
-func (c *channel) completeArrival(a *arrival, mixed bool, sum media.Digest) *media.Upload {
+func (c *channel) completeArrival(a *arrival, mixed bool, sum pushed.Digest) *pushed.Upload {
 	c.mu.Lock()
 	p := a.piece
 	u := p.up
@@ -145,8 +145,8 @@ func (c *channel) completeArrival(a *arrival, mixed bool, sum media.Digest) *med
 	p.ended = true
 	if a.feed != nil {
 		p.close(c.pub.store)
-		if u.Feed = a.feed.id; u.Format == media.Unknown {
-			u.Format = media.FMP4
+		if u.Feed = a.feed.id; u.Format == pushed.Unknown {
+			u.Format = pushed.FMP4
 		}
 		c.mu.Unlock()
 		return u
@@ -159,7 +159,7 @@ func (c *channel) completeArrival(a *arrival, mixed bool, sum media.Digest) *med
 	if whole {
 		p.write(a.tail, u.Done)
 		p.finish(true)
-		u.Probe = media.Inspect(u.Buffer)
+		u.Probe = pushed.Inspect(u.Buffer)
 		c.pub.store.ChargeUpload(u)
 	}
 	return u
@@ -183,7 +183,7 @@ func (c *channel) endBody(a *arrival) bool {
 // requireInit refuses media of a stream whose init segment is overdue: "412 missing init" (DASH-IF
 // Ingest 1.2). The init segment is pushed to the same path, and is never refused itself.
 func (c *channel) requireInit(a *arrival, head []byte) error {
-	if media.Sniff(head) == media.InitSegment || string(head[4:min(8, len(head))]) == "ftyp" {
+	if pushed.Sniff(head) == pushed.InitSegment || string(head[4:min(8, len(head))]) == "ftyp" {
 		return nil
 	}
 	c.mu.Lock()
@@ -371,7 +371,7 @@ func (ss *streams) demote(a *arrival, now time.Time) {
 }
 
 // chunkComplete is [channel.chunkComplete] for a stream.
-func (ss *streams) chunkComplete(a *arrival, x media.Chunk, now time.Time) {
+func (ss *streams) chunkComplete(a *arrival, x pushed.Chunk, now time.Time) {
 	s, p := a.stream, a.piece
 	if p.ended {
 		return
@@ -457,7 +457,7 @@ func (ss *streams) startsSegment(a *arrival, frag *cmaf.Fragment) bool {
 	}
 	target := time.Duration(ss.pub.targetSeconds()) * time.Second
 	switch {
-	case (next.Start - last.Start - last.Dur).Abs() > media.Continuity, sequence.Seconds(lasts+next.Dur) > most:
+	case (next.Start - last.Start - last.Dur).Abs() > pushed.Continuity, sequence.Seconds(lasts+next.Dur) > most:
 		return true
 	case !next.Independent:
 		return false

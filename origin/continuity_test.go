@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
 )
@@ -16,8 +16,8 @@ func TestHowASegmentFollows(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	f := func(what string, unproven bool, owed, jump, passed time.Duration, how relation, lost time.Duration) {
 		t.Helper()
-		r := &rendition{rule: &rule{target: 4}, placed: true, timed: true, format: media.TS, expectedStart: time.Minute, date: start, unproven: unproven, unlistedLoss: owed}
-		s := &sequence.Step{Entry: sequence.Entry{Duration: 4 * time.Second}, Upload: &media.Upload{Done: start.Add(passed + 4*time.Second), Probe: media.Probe{Format: media.TS}}}
+		r := &rendition{rule: &rule{target: 4}, placed: true, timed: true, format: pushed.TS, expectedStart: time.Minute, date: start, unproven: unproven, unlistedLoss: owed}
+		s := &sequence.Step{Entry: sequence.Entry{Duration: 4 * time.Second}, Upload: &pushed.Upload{Done: start.Add(passed + 4*time.Second), Probe: pushed.Probe{Format: pushed.TS}}}
 		got, n := r.judge(s, &material{start: time.Minute + jump, timed: true})
 		if got != how || n != lost {
 			t.Errorf("%s: %v, %v; want %v, %v", what, got, n, how, lost)

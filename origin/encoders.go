@@ -12,9 +12,9 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/failover"
-	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/preamble"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
 )
@@ -46,8 +46,8 @@ type source struct {
 	ladder   string
 
 	preamble preamble.Preamble
-	inits    map[string]media.Digest // of the preamble
-	seeded   uint64                  // one more than the revision of the preambles that it was seeded from
+	inits    map[string]pushed.Digest // of the preamble
+	seeded   uint64                   // one more than the revision of the preambles that it was seeded from
 }
 
 // intake returns the channel that takes in what t's encoder pushes to c; nil if there is none and create is false.
@@ -162,10 +162,10 @@ func (c *channel) tickSources(now time.Time, short bool) {
 
 // keepPreamble stores what a source has pushed once, if that has changed.
 func (c *channel) keepPreamble(s *source) {
-	in, sums := s.in.pub, map[string]media.Digest{}
+	in, sums := s.in.pub, map[string]pushed.Digest{}
 	for path, u := range in.store.ByPath {
 		// Before the first playlist it is not known which are in use.
-		if u.Format == media.InitSegment && (len(in.renditions) == 0 || in.renditions.inUse(u)) {
+		if u.Format == pushed.InitSegment && (len(in.renditions) == 0 || in.renditions.inUse(u)) {
 			sums[path] = u.Digest
 		}
 	}
@@ -286,7 +286,7 @@ func (pub *publication) health(published renditions, sound bool) failover.Facts 
 	f := failover.Facts{Target: time.Duration(min(pub.rule.target, pub.usualTarget)) * time.Second, Part: pub.rule.part, Reports: pub.fault, Stopped: true}
 	audible, silent, lost, apart := 0, 0, false, false // apart: sound has a rendition of its own
 	for _, r := range pub.renditions {
-		if r.format == media.WebVTT && len(pub.renditions) > 1 { // subtitles come late, and only where there are any
+		if r.format == pushed.WebVTT && len(pub.renditions) > 1 { // subtitles come late, and only where there are any
 			continue
 		}
 		// One that has died counts for as long as another encoder has it on air.
@@ -301,16 +301,16 @@ func (pub *publication) health(published renditions, sound bool) failover.Facts 
 		}
 		f.Target = max(f.Target, time.Duration(sequence.Seconds(r.usualDuration()))*time.Second)
 		f.Stopped = f.Stopped && (r.ended || r.drained() && r.open == nil)
-		if !media.HasAudio(r.tracks) {
+		if !pushed.HasAudio(r.tracks) {
 			lost = lost || r.hadSound
 			continue
 		}
-		r.hadSound, apart = true, apart || media.Height(r.tracks) == 0
+		r.hadSound, apart = true, apart || pushed.Height(r.tracks) == 0
 		audible++
 		switch r.sound() {
-		case media.SoundMissing:
+		case pushed.SoundMissing:
 			f.Mute = true
-		case media.SoundSilent:
+		case pushed.SoundSilent:
 			silent++
 		}
 	}
@@ -326,9 +326,9 @@ func (r *rendition) hasPictures() bool { return cmaf.HasVideo(r.tracks) }
 
 // sound returns what can be heard of the newest segments. When FFmpeg's sound ends, its last frames come a segment
 // or two later; and a tiny segment may have none by chance.
-func (r *rendition) sound() (sound media.Sound) {
+func (r *rendition) sound() (sound pushed.Sound) {
 	for _, s := range r.log[max(r.from, len(r.log)-3):] {
-		if s.Upload != nil && s.Duration >= 300*time.Millisecond && sound != media.SoundMissing {
+		if s.Upload != nil && s.Duration >= 300*time.Millisecond && sound != pushed.SoundMissing {
 			sound = s.Upload.Sound
 		}
 	}

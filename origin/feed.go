@@ -8,8 +8,8 @@ import (
 	"weir/internal/cmaf"
 	"weir/origin/internal/grid"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
 )
@@ -30,10 +30,10 @@ type feed struct {
 	queue         []*piece // in publishing order
 	open          *piece   // the first in queue, while its segment is open; else nil
 	grid          grid.PartBuilder
-	init          *media.Upload // init segment of the newest segment
-	number        uint64        // in the path of the newest segment's upload
-	numberKnown   bool          // number is valid
-	skippedAfter  uint64        // the number after which uploads were left out lately; 0: none were
+	init          *pushed.Upload // init segment of the newest segment
+	number        uint64         // in the path of the newest segment's upload
+	numberKnown   bool           // number is valid
+	skippedAfter  uint64         // the number after which uploads were left out lately; 0: none were
 	lastPublished time.Time
 
 	recent recentChunks
@@ -90,7 +90,7 @@ func hasStem(path, stem string) bool {
 }
 
 // enqueueStored adds a complete upload, to which the feed takes a reference.
-func (f *feed) enqueueStored(u *media.Upload) {
+func (f *feed) enqueueStored(u *pushed.Upload) {
 	a := &arrival{path: u.Path, gen: u.Generation, begun: u.Begun, feed: f}
 	a.stem, a.number, _ = paths.Stem(u.Path)
 	a.piece = &piece{a: a, up: u, chunks: u.Chunks, ended: true}
@@ -174,8 +174,8 @@ func (f *feed) firstPieceOf(a *arrival) *piece {
 }
 
 // initSegment returns the init segment for the next segments; nil: none is stored.
-func (f *feed) initSegment() *media.Upload {
-	if u := f.files.Complete(f.initPath); u != nil && u.Format == media.InitSegment && u.Probe.Init != nil {
+func (f *feed) initSegment() *pushed.Upload {
+	if u := f.files.Complete(f.initPath); u != nil && u.Format == pushed.InitSegment && u.Probe.Init != nil {
 		return u
 	}
 	return nil
@@ -209,7 +209,7 @@ func (f *feed) startsSegment(p *piece, frag *cmaf.Fragment) bool {
 	if !next.Timed || !last.Timed {
 		return false
 	}
-	return (next.Start-last.Start-last.Dur).Abs() > media.Continuity || sequence.Seconds(p.totalDuration(init)+next.Dur) > f.r.rule.target
+	return (next.Start-last.Start-last.Dur).Abs() > pushed.Continuity || sequence.Seconds(p.totalDuration(init)+next.Dur) > f.r.rule.target
 }
 
 // maxMarks is how many chunks a feed remembers in order to recognise those that are sent again.
@@ -233,7 +233,7 @@ type chunkID struct {
 }
 
 // remember adds a chunk to the recent ones.
-func (f *feed) remember(x *media.Chunk) {
+func (f *feed) remember(x *pushed.Chunk) {
 	s := f.span(&x.Fragment)
 	if !s.Timed {
 		return
@@ -280,7 +280,7 @@ const maxResent = 3
 // one of the newest segments. An encoder that starts over can produce the very same media again,
 // but needs time to encode them. So chunks that repeat for more than a target duration, and arrive
 // no faster than at twice the speed of playback, count as new.
-func (f *feed) isResent(a *arrival, x *media.Chunk, now time.Time) bool {
+func (f *feed) isResent(a *arrival, x *pushed.Chunk, now time.Time) bool {
 	s := f.span(&x.Fragment)
 	has := false
 	if s.Timed && s.Start+s.Dur <= f.recent.end && a.number+maxResent > f.number {

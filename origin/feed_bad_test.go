@@ -9,8 +9,8 @@ import (
 
 	"weir/bench"
 	"weir/internal/synctest"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 )
 
@@ -343,7 +343,7 @@ func TestChunksThatOverlapKeepTheTargetDuration(t *testing.T) {
 			}
 			for range 15 {
 				e.chunk(f)
-				e.clock -= media.Continuity - 10*time.Millisecond
+				e.clock -= pushed.Continuity - 10*time.Millisecond
 			}
 			_ = f.end()
 			s := r.snap("v")

@@ -7,8 +7,8 @@ import (
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/grid"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
 )
@@ -139,7 +139,7 @@ func (pub *publication) openSegment(f *feed, p *piece, now time.Time) bool {
 		st.Date = u.Date
 	}
 	f.recordSource(p, init)
-	u.Format, u.Tracks = media.FMP4, nil
+	u.Format, u.Tracks = pushed.FMP4, nil
 	if !p.ended {
 		u.Done = x.At
 	}
@@ -170,11 +170,11 @@ func (pub *publication) openSegment(f *feed, p *piece, now time.Time) bool {
 
 // isOneSegment reports whether the chunks of a piece so far make one segment. [feed.breaks] has not
 // seen those that came before the feed existed.
-func (f *feed) isOneSegment(p *piece, init *media.Upload) bool {
+func (f *feed) isOneSegment(p *piece, init *pushed.Upload) bool {
 	var end time.Duration
 	for i := range p.chunks {
 		s := p.chunks[i].Fragment.Span(init.Probe.Init)
-		if i > 0 && (!s.Timed || (s.Start-end).Abs() > media.Continuity) {
+		if i > 0 && (!s.Timed || (s.Start-end).Abs() > pushed.Continuity) {
 			return false
 		}
 		end = s.Start + s.Dur
@@ -185,7 +185,7 @@ func (f *feed) isOneSegment(p *piece, init *media.Upload) bool {
 // recordSource notes which upload and init segment the next segment is made of. If the number in
 // the upload's path is not the next, or the init segment is another, its media times must show that
 // it continues the one before.
-func (f *feed) recordSource(p *piece, init *media.Upload) {
+func (f *feed) recordSource(p *piece, init *pushed.Upload) {
 	if n := p.a.number; f.numberKnown && n != f.number+1 && n != f.number || f.init != nil && f.init.Digest != init.Digest {
 		f.r.unproven = true
 	}
@@ -195,7 +195,7 @@ func (f *feed) recordSource(p *piece, init *media.Upload) {
 
 // publishWhole makes a piece that is not published by parts a step, once it is complete or overdue:
 // an encoder may push whole segments for a while.
-func (f *feed) publishWhole(p *piece, init *media.Upload, now time.Time) {
+func (f *feed) publishWhole(p *piece, init *pushed.Upload, now time.Time) {
 	if !p.ended && !f.overdue(p, now) {
 		return
 	}
@@ -204,7 +204,7 @@ func (f *feed) publishWhole(p *piece, init *media.Upload, now time.Time) {
 	f.queue, f.lastPublished = f.queue[1:], now
 	f.recordSource(p, init)
 	u.Feed, u.Chunks = f.id, p.chunks
-	u.Probe = media.Probe{Format: media.FMP4, Outline: p.outline()}
+	u.Probe = pushed.Probe{Format: pushed.FMP4, Outline: p.outline()}
 	u.Complete(init.Probe.Init)
 	first, last := &p.chunks[0], &p.chunks[len(p.chunks)-1]
 	if u.Done.IsZero() {
@@ -239,8 +239,8 @@ func (f *feed) leaveToPlaylists(p *piece) {
 	if !p.ended {
 		return
 	}
-	if p.close(f.files); u.Probe.Format == media.Unknown {
-		u.Probe = media.Probe{Format: media.FMP4, Outline: p.outline()}
+	if p.close(f.files); u.Probe.Format == pushed.Unknown {
+		u.Probe = pushed.Probe{Format: pushed.FMP4, Outline: p.outline()}
 	}
 	if u.Feed = 0; !u.Unstored { // the store has its own reference
 		f.files.Release(u)
@@ -259,7 +259,7 @@ func (pub *publication) closeSegment(f *feed, now time.Time) {
 	}
 	p.close(pub.store)
 	f.queue, f.open, f.lastPublished = f.queue[1:], nil, now
-	u.Probe = media.Probe{Format: media.FMP4, Outline: p.outline()}
+	u.Probe = pushed.Probe{Format: pushed.FMP4, Outline: p.outline()}
 	u.Complete(f.init.Probe.Init)
 	r.updateFrameRate(u.FrameRate)
 	key := leadingKeyFrame(u)
@@ -278,7 +278,7 @@ func (pub *publication) closeSegment(f *feed, now time.Time) {
 }
 
 // countParts counts published parts and their delay. chunks are the newest that they were made of.
-func (pub *publication) countParts(r *rendition, parts []live.Part, chunks []media.Chunk) {
+func (pub *publication) countParts(r *rendition, parts []live.Part, chunks []pushed.Chunk) {
 	m := pub.env.metrics
 	m.Parts.WithLabelValues(pub.name).Add(float64(len(parts)))
 	now := time.Now()
@@ -302,14 +302,14 @@ const (
 
 // isIncremental reports whether an upload is incremental, as far as that shows without its init
 // segment.
-func isIncremental(chunks []media.Chunk) bool {
+func isIncremental(chunks []pushed.Chunk) bool {
 	n := len(chunks)
 	return n >= incrementalChunks && chunks[n-1].At.Sub(chunks[0].At) >= incrementalTime
 }
 
 // longestChunk returns how long the longest chunk of an upload lasts; 0: it has fewer than
 // incrementalChunks.
-func longestChunk(chunks []media.Chunk, init *cmaf.Init) (longest time.Duration) {
+func longestChunk(chunks []pushed.Chunk, init *cmaf.Init) (longest time.Duration) {
 	if len(chunks) < incrementalChunks {
 		return 0
 	}
@@ -329,14 +329,14 @@ type incrementalSource struct {
 
 // incrementalSpans returns the media times of an upload's chunks; nil: the chunks are not
 // contiguous, or did not arrive while they were made.
-func incrementalSpans(chunks []media.Chunk, init *cmaf.Init) []cmaf.Span {
+func incrementalSpans(chunks []pushed.Chunk, init *cmaf.Init) []cmaf.Span {
 	if !isIncremental(chunks) {
 		return nil
 	}
 	out := make([]cmaf.Span, len(chunks))
 	for i := range chunks {
 		s := chunks[i].Fragment.Span(init)
-		if !s.Timed || i > 0 && (s.Start-out[i-1].Start-out[i-1].Dur).Abs() > media.Continuity {
+		if !s.Timed || i > 0 && (s.Start-out[i-1].Start-out[i-1].Dur).Abs() > pushed.Continuity {
 			return nil
 		}
 		out[i] = s
@@ -351,7 +351,7 @@ func incrementalSpans(chunks []media.Chunk, init *cmaf.Init) []cmaf.Span {
 // dateByChunks dates the segment of an incremental upload by when its first chunk came: "the
 // earliest time at which it can have begun", which is more precise than the date of an encoder that
 // rounds to seconds.
-func dateByChunks(s *sequence.Step, u *media.Upload) {
+func dateByChunks(s *sequence.Step, u *pushed.Upload) {
 	if !u.Date.IsZero() { // arrival times mislead: the encoder sends its buffer faster than real time
 		s.Date = u.Date
 		return

@@ -14,8 +14,8 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
@@ -315,7 +315,7 @@ func (pub *publication) applySegment(r *rendition, x *pair.Segment, u *pair.Upda
 		pub.join(r, x, now)
 	}
 	if r.open != nil && r.open.Number == x.Number && r.settled == x.Number && len(r.parts) <= len(x.Parts) &&
-		(x.Offset > 0 || !x.Gap && media.SamePrefix(r.open.Upload.Buffer, x.Media, r.parts[len(r.parts)-1].To)) {
+		(x.Offset > 0 || !x.Gap && pushed.SamePrefix(r.open.Upload.Buffer, x.Media, r.parts[len(r.parts)-1].To)) {
 		copy(seg.Parts, live.Renamed(r.open.Name, r.parts)) // its viewers know the names and the date of the split
 		x.Date = r.open.Date
 	}
@@ -328,13 +328,13 @@ func (pub *publication) applySegment(r *rendition, x *pair.Segment, u *pair.Upda
 		writer, r.writer = r.writer, nil
 		seg.Upload, seg.Init = pub.share(r.open.Upload, false), r.open.Init
 	case open:
-		seg.Upload = &media.Upload{Path: x.Ext, Holders: 1}
+		seg.Upload = &pushed.Upload{Path: x.Ext, Holders: 1}
 		writer, seg.Upload.Buffer = pub.env.slab.NewStandby(0)
 	case !x.Gap:
-		seg.Upload = pub.share(&media.Upload{Path: x.Ext, Buffer: x.Media}, true)
+		seg.Upload = pub.share(&pushed.Upload{Path: x.Ext, Buffer: x.Media}, true)
 	}
 	if writer != nil {
-		media.EachView(x.Media, func(v []byte) bool { _, err := writer.Write(v); return err == nil })
+		pushed.EachView(x.Media, func(v []byte) bool { _, err := writer.Write(v); return err == nil })
 	}
 	if raw := u.Init(x.Init); x.Offset == 0 && raw != nil {
 		seg.Init = pub.initOf(r, x.Init, raw)
@@ -446,7 +446,7 @@ func (pub *publication) closeOpen(r *rendition, now time.Time) {
 	w, buf := pub.env.slab.New(size)
 	_, _ = w.ReadFrom(io.LimitReader(web.NewReader(context.Background(), open.Upload.Buffer, 0), size)) // they are in memory
 	_ = w.Complete()                                                                                    // no length was announced
-	u := &media.Upload{Path: open.Name, Buffer: buf, Done: now, Probe: media.Inspect(buf)}
+	u := &pushed.Upload{Path: open.Name, Buffer: buf, Done: now, Probe: pushed.Inspect(buf)}
 	pub.store.ChargeUpload(u)
 	if open.Init != nil {
 		u.Complete(open.Init.Upload.Init)

@@ -6,8 +6,8 @@ import (
 
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
+	"weir/origin/internal/pushed"
 )
 
 // How a split ends: the loser keeps what its viewers have seen, and joins the winner.
@@ -62,7 +62,7 @@ func (sp *splice) exceedsFork(t *track, s *live.Segment, parts []live.Part) bool
 	if sp.fork == nil || r.next == sp.fork.open[r.name] {
 		return false
 	}
-	follows := s.Upload != nil && !r.newWindow && sp.timeline(t, s) == r.timeline && s.Date.Add(t.shift).Sub(r.date).Abs() <= media.Continuity
+	follows := s.Upload != nil && !r.newWindow && sp.timeline(t, s) == r.timeline && s.Date.Add(t.shift).Sub(r.date).Abs() <= pushed.Continuity
 	return !follows || !sp.fork.bridge.Allows(r.name, r.next, r.date.Add(max(s.Duration, live.Total(parts))))
 }
 
@@ -71,7 +71,7 @@ func (sp *splice) exceedsFork(t *track, s *live.Segment, parts []live.Part) bool
 func (sp *splice) pace(now time.Time) pair.Pace {
 	for _, t := range sp.tracks {
 		delivers := t.to.whole().HasParts() && now.Sub(t.from.last) < t.to.rule.part+maxLag
-		muxed := t.to.hasPictures() && media.HasAudio(t.to.tracks)
+		muxed := t.to.hasPictures() && pushed.HasAudio(t.to.tracks)
 		if delivers && !muxed && t.from == sp.from.in.pub.renditions.lead() {
 			return pair.Pace{Reached: t.to.ends().Add(now.Sub(t.to.last)), Segment: t.from.usualDuration()}
 		}

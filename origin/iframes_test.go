@@ -9,7 +9,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/cmaf"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/playlist"
 )
 
@@ -159,7 +159,7 @@ func shown(t testing.TB, file string) (n int) {
 func TestAPictureShowsTheBeginningOfItsSegment(t *testing.T) {
 	f := func(at time.Duration, timed, want bool) {
 		t.Helper()
-		u := &media.Upload{Probe: media.Probe{Format: media.TS, Start: time.Minute, Timed: timed, KeyFrames: []cmaf.KeyFrame{{At: time.Minute + at, Length: 188}}}}
+		u := &pushed.Upload{Probe: pushed.Probe{Format: pushed.TS, Start: time.Minute, Timed: timed, KeyFrames: []cmaf.KeyFrame{{At: time.Minute + at, Length: 188}}}}
 		if got := leadingKeyFrame(u).Length > 0; got != want {
 			t.Errorf("%v later: %v", at, got)
 		}
@@ -168,7 +168,7 @@ func TestAPictureShowsTheBeginningOfItsSegment(t *testing.T) {
 	f(80*time.Millisecond, true, true) // behind pictures that are shown before it
 	f(time.Second, true, false)
 	f(0, false, false)
-	f(media.ClockWrap, true, true)
+	f(pushed.ClockWrap, true, true)
 }
 
 // A picture's number is its segment's: while the window slides over a lost segment, one

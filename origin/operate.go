@@ -13,9 +13,9 @@ import (
 	"weir/origin/internal/advice"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/playback"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
@@ -324,7 +324,7 @@ func (c *channel) info() StreamInfo {
 		s.Ended = s.Ended && r.ended
 		peak, average := r.bw.Measured()
 		s.Renditions = append(s.Renditions, RenditionInfo{
-			Name: r.name, Path: r.path, Codecs: strings.Join(media.Codecs(r.tracks, cmaf.Video, cmaf.Audio, cmaf.Text), ","),
+			Name: r.name, Path: r.path, Codecs: strings.Join(pushed.Codecs(r.tracks, cmaf.Video, cmaf.Audio, cmaf.Text), ","),
 			First: r.next - uint64(len(r.log)-r.from), Last: r.next - 1,
 			Gaps: r.gapCount, Discontinuity: r.timeline,
 			Bandwidth: peak, Average: average, Parts: len(r.parts), Ends: r.ends(),

@@ -12,7 +12,7 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 const manyParked = 10_000
@@ -63,7 +63,7 @@ func (s *stage) shut() {
 func (s *stage) begin() {
 	r := s.r
 	// Its bytes are there before its parts are.
-	u := &media.Upload{Path: "x.m4s", Buffer: s.slab.NewBuffer(make([]byte, 500)), Probe: media.Probe{Format: media.FMP4}, Holders: 1}
+	u := &pushed.Upload{Path: "x.m4s", Buffer: s.slab.NewBuffer(make([]byte, 500)), Probe: pushed.Probe{Format: pushed.FMP4}, Holders: 1}
 	r.open, r.parts = &live.Segment{Number: r.next, Name: dvr.SegmentName(r.rule.epoch, r.next, ".m4s"), Date: r.date, Listed: time.Now(), Upload: u}, nil
 }
 

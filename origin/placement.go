@@ -5,7 +5,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
@@ -27,7 +27,7 @@ type placement struct {
 // place puts a segment on a timeline, and lists the gaps and the discontinuity before it. It
 // reports false where the segment has to wait.
 func (pub *publication) place(r *rendition, s *sequence.Step, m *material, now time.Time) (init *live.Init, ok bool) {
-	m.tracks = media.Completed(m.tracks, r.tracks)
+	m.tracks = pushed.Completed(m.tracks, r.tracks)
 	p := placement{pub: pub, r: r, step: s, media: m, now: now}
 	if !p.judge() {
 		return nil, false
@@ -61,7 +61,7 @@ func (pub *publication) place(r *rendition, s *sequence.Step, m *material, now t
 // ok is false while that is not known yet, for as long as a missing segment is waited for.
 func (p *placement) judge() (ok bool) {
 	r, s, m := p.r, p.step, p.media
-	if !m.timed && !r.timed && r.restored && r.unproven && r.placed && !r.newWindow && r.format == s.Upload.Format && media.SameTracks(r.tracks, m.tracks, true) {
+	if !m.timed && !r.timed && r.restored && r.unproven && r.placed && !r.newWindow && r.format == s.Upload.Format && pushed.SameTracks(r.tracks, m.tracks, true) {
 		lead, pending := p.pub.renditions.timed()
 		switch {
 		case lead == nil && pending && p.now.Before(s.Listed.Add(p.pub.rule.hold)):
@@ -129,7 +129,7 @@ func (p *placement) listBefore() {
 	}
 	r.unproven, r.unlistedLoss, r.format = false, 0, p.step.Upload.Format
 	r.expectedStart, r.timed = p.media.start, p.media.timed
-	if r.tracks = media.Union(r.tracks, p.media.tracks); p.how >= followsNot {
+	if r.tracks = pushed.Union(r.tracks, p.media.tracks); p.how >= followsNot {
 		r.tracks = p.media.tracks
 	}
 }
@@ -282,29 +282,29 @@ type material struct {
 //
 // Consecutive numbers prove nothing: an encoder whose input paused or whose clock was set keeps
 // counting. So media times are always compared, with a tolerance of half a target duration within
-// one run of the encoder (some write EXTINF in whole seconds) and of [media.Continuity] where a run
+// one run of the encoder (some write EXTINF in whole seconds) and of [pushed.Continuity] where a run
 // begins. A jump forward can be lost time or a clock that was set. Wall-clock time tells which:
 // time was lost if either the encoder's date or the end of the upload moved on with the media
 // clock.
 func (r *rendition) judge(s *sequence.Step, m *material) (how relation, lost time.Duration) {
 	switch {
-	case !r.placed || r.newWindow, r.format != s.Upload.Format, !media.SameTracks(r.tracks, m.tracks, r.unproven):
+	case !r.placed || r.newWindow, r.format != s.Upload.Format, !pushed.SameTracks(r.tracks, m.tracks, r.unproven):
 		return followsNot, 0
 	case !r.timed || !m.timed:
 		return r.judgeUntimed(s)
 	}
-	off := media.TimeDifference(m.start, r.expectedStart, r.format.Wraps())
+	off := pushed.TimeDifference(m.start, r.expectedStart, r.format.Wraps())
 	if r.unlistedLoss == 0 && off > r.targetDuration()*3/2 {
 		return followsNot, 0 // players cannot skip so many gaps
 	}
-	near := media.Continuity
+	near := pushed.Continuity
 	if !r.unproven {
 		near = max(near, r.targetDuration()/2)
 	}
 	switch {
-	case s.Exact && off > media.Continuity && r.passed(s, off):
+	case s.Exact && off > pushed.Continuity && r.passed(s, off):
 		return followsLoss, off
-	case s.Exact && off < -media.Continuity:
+	case s.Exact && off < -pushed.Continuity:
 		return followsNot, 0
 	case off.Abs() <= near:
 		return followsOn, 0
@@ -366,7 +366,7 @@ func (r *rendition) joins(l *timeline.Line, lost time.Duration) bool {
 // continues reports whether the segment's media times prove that it continues the one before.
 func (r *rendition) continues(s *sequence.Step, m *material) bool {
 	return r.timed && m.timed && r.format == s.Upload.Format &&
-		media.TimeDifference(m.start, r.expectedStart, r.format.Wraps()).Abs() <= media.Continuity
+		pushed.TimeDifference(m.start, r.expectedStart, r.format.Wraps()).Abs() <= pushed.Continuity
 }
 
 // An encoder's date is believed within these bounds. A segment is encoded before it is uploaded, so
@@ -410,13 +410,13 @@ func (r *rendition) siblingStart(s *sequence.Step) time.Time {
 // known yet, but may be soon.
 func (pub *publication) awaitsCueClock(s *sequence.Step, now time.Time) bool {
 	u := s.Upload
-	return u.Format == media.WebVTT && u.Captions != nil && !u.Captions.Mapped && !pub.cues.Seen && now.Before(s.Listed.Add(pub.rule.hold))
+	return u.Format == pushed.WebVTT && u.Captions != nil && !u.Captions.Mapped && !pub.cues.Seen && now.Before(s.Listed.Add(pub.rule.hold))
 }
 
 // inTime returns a WebVTT segment as it is published: as a copy with an X-TIMESTAMP-MAP if it has
 // none and needs one, and the clock of its cues is known.
-func (pub *publication) inTime(r *rendition, u *media.Upload) *media.Upload {
-	if u.Format != media.WebVTT || u.Captions != nil && u.Captions.Mapped {
+func (pub *publication) inTime(r *rendition, u *pushed.Upload) *pushed.Upload {
+	if u.Format != pushed.WebVTT || u.Captions != nil && u.Captions.Mapped {
 		return u
 	}
 	r.untimed = u.Captions == nil || !pub.cues.Known
@@ -433,7 +433,7 @@ func (sp *splice) findTwin(pub *publication) bool {
 	var ours, theirs *live.Segment
 	for _, r := range pub.renditions {
 		trails := r.timeline < pub.lines.Latest.Number && !r.hasPictures() && pub.renditions.lead().hasPictures()
-		if r.gone || len(r.log) == r.from || r.format == media.WebVTT || trails {
+		if r.gone || len(r.log) == r.from || r.format == pushed.WebVTT || trails {
 			continue
 		}
 		from := sp.from.in.pub.renditions.named(r.name)
@@ -462,7 +462,7 @@ func (r *rendition) sameSegment(from *rendition) (ours, theirs *live.Segment) {
 // without a name. Its segments then continue the timeline, after gaps for what the origin has missed.
 func (sp *splice) resumes(pub *publication) (found bool) {
 	for _, r := range pub.renditions {
-		if r.gone || len(r.log) == r.from || r.format == media.WebVTT {
+		if r.gone || len(r.log) == r.from || r.format == pushed.WebVTT {
 			continue
 		}
 		from := sp.from.in.pub.renditions.named(r.name)
@@ -473,7 +473,7 @@ func (sp *splice) resumes(pub *publication) (found bool) {
 		step := sequence.Step{Upload: s.Upload, Exact: true}
 		step.Date, step.Duration = s.Date, s.Duration
 		how, lost := r.judge(&step, &material{start: s.Start, timed: s.Timed, tracks: from.tracks})
-		if how >= followsNot || r.skippedNumbers > 0 && lost <= media.Continuity || found && s.Timeline != sp.line {
+		if how >= followsNot || r.skippedNumbers > 0 && lost <= pushed.Continuity || found && s.Timeline != sp.line {
 			return false
 		}
 		if !found || s.Timed {

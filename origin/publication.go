@@ -13,12 +13,12 @@ import (
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/multivariant"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/preamble"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/remux"
 	"weir/origin/internal/response"
@@ -57,7 +57,7 @@ type publication struct {
 	rule       *rule                   // nil: the target duration is not known yet
 	expected   *multivariant.Announced // in the encoder's own multivariant playlist; nil: there is none
 	lines      timeline.Lines
-	cues       media.CueClock
+	cues       pushed.CueClock
 	ranges     *daterange.Set
 	breaks     *daterange.Breaks
 
@@ -344,16 +344,16 @@ func (pub *publication) publishSegment(r *rendition, s *sequence.Step, now time.
 		return false, false
 	}
 	if s.Tags.FullyEncrypted() {
-		u.Probe = media.Probe{}
+		u.Probe = pushed.Probe{}
 	}
 	m := material{tracks: u.Tracks}
 	if s.InitPath != "" {
-		if !s.Tags.FullyEncrypted() && (s.Init.Format != media.InitSegment || u.Format != media.FMP4) {
+		if !s.Tags.FullyEncrypted() && (s.Init.Format != pushed.InitSegment || u.Format != pushed.FMP4) {
 			pub.env.faults.Of("no fragmented MP4", pub.name).Warn(pub.log, "playlist lists a segment with EXT-X-MAP, but one of the two is no fragmented MP4", "rendition", r.name, "file", s.Path, "init", s.InitPath)
 		}
 		m.tracks = s.Init.Tracks
 		u.Complete(s.Init.Probe.Init)
-	} else if u.Format == media.FMP4 || u.Format == media.InitSegment {
+	} else if u.Format == pushed.FMP4 || u.Format == pushed.InitSegment {
 		pub.env.faults.Of("no EXT-X-MAP", pub.name).Warn(pub.log, "fragmented MP4 is listed without EXT-X-MAP: it cannot be played", "rendition", r.name, "file", s.Path)
 		gap := *s
 		gap.Reason, gap.Upload = sequence.GapNoInit, nil
@@ -462,17 +462,17 @@ func (pub *publication) renewEpoch(now time.Time) {
 }
 
 // uploadOf returns an upload of an init segment, whose only holder is the caller.
-func (pub *publication) uploadOf(raw []byte) *media.Upload {
-	u := &media.Upload{Buffer: pub.env.slab.NewBuffer(raw), Digest: media.NewDigest(pub.env.seed, raw)}
-	u.Probe = media.Inspect(u.Buffer)
+func (pub *publication) uploadOf(raw []byte) *pushed.Upload {
+	u := &pushed.Upload{Buffer: pub.env.slab.NewBuffer(raw), Digest: pushed.NewDigest(pub.env.seed, raw)}
+	u.Probe = pushed.Inspect(u.Buffer)
 	pub.store.ChargeUpload(u)
 	return u
 }
 
 // share returns an upload of the channel's own with the bytes of a source's. One that still grows costs nothing yet.
-func (pub *publication) share(u *media.Upload, complete bool) *media.Upload {
+func (pub *publication) share(u *pushed.Upload, complete bool) *pushed.Upload {
 	u.Buffer.TryRef() // the source holds it under the same lock
-	own := &media.Upload{Path: u.Path, Buffer: u.Buffer, Digest: u.Digest, Done: u.Done, Probe: u.Probe, Holders: 1}
+	own := &pushed.Upload{Path: u.Path, Buffer: u.Buffer, Digest: u.Digest, Done: u.Done, Probe: u.Probe, Holders: 1}
 	if complete {
 		pub.store.ChargeUpload(own)
 	}
@@ -483,7 +483,7 @@ func (pub *publication) share(u *media.Upload, complete bool) *media.Upload {
 func (pub *publication) setOpen(r *rendition, seg *live.Segment, now time.Time) {
 	pub.env.metrics.Parts.WithLabelValues(pub.name).Add(float64(max(0, len(seg.Parts)-len(r.parts))))
 	pub.dropOpen(r)
-	ext := media.FMP4.Extension("")
+	ext := pushed.FMP4.Extension("")
 	seg.Number, seg.Timeline, seg.Date, seg.Listed, seg.Name = r.next, r.timeline, r.date, now, dvr.SegmentName(seg.Epoch, r.next, ext)
 	seg.Header = response.MediaHeader(response.ContentType(ext, r.hasPictures()), seg.Name)
 	r.open, r.parts, r.last = seg, seg.Parts, now

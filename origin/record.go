@@ -13,8 +13,8 @@ import (
 	"weir/internal/spool"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/vod"
 )
@@ -484,14 +484,14 @@ func (all renditions) timeline() (number uint64) {
 // reached reports whether all that deliver pictures or sound have begun their segment beside s, by media time.
 func (all renditions) reached(s *live.Segment) bool {
 	return !s.Timed || !slices.ContainsFunc(all, func(r *rendition) bool {
-		if r.gone || r.ended || len(r.log) == 0 || r.format == media.WebVTT {
+		if r.gone || r.ended || len(r.log) == 0 || r.format == pushed.WebVTT {
 			return false
 		}
 		last := r.log[len(r.log)-1]
 		if r.open != nil && len(r.parts) > 0 {
 			last = r.open
 		}
-		return last.Timed && media.TimeDifference(last.Start, s.Start, r.format.Wraps()) <= -cmp.Or(last.Duration, r.averageDuration())/2
+		return last.Timed && pushed.TimeDifference(last.Start, s.Start, r.format.Wraps()) <= -cmp.Or(last.Duration, r.averageDuration())/2
 	})
 }
 

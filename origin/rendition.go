@@ -15,11 +15,11 @@ import (
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/metrics"
 	"weir/origin/internal/multivariant"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/playback"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
@@ -103,7 +103,7 @@ type rendition struct {
 	datedAt         time.Time     // when its dates were last taken from a clock
 	expectedStart   time.Duration // media time of the next segment, if nothing is lost
 	timed           bool          // expect is known
-	format          media.Format
+	format          pushed.Format
 	tracks          []cmaf.Track
 	parameterSets   []byte                     // the newest parameter sets of a transport stream, with start codes
 	rate            float64                    // FRAME-RATE, as it is stated
@@ -245,7 +245,7 @@ func (r *rendition) gap(dur time.Duration, now time.Time) (n int, ok bool) {
 
 // initFor returns the EXT-X-MAP for an uploaded init segment: the one with the same bytes if there is
 // one, else a new one, for which keep adds the rendition to the upload's holders.
-func (r *rendition) initFor(up *media.Upload, keep func(*media.Upload)) *live.Init {
+func (r *rendition) initFor(up *pushed.Upload, keep func(*pushed.Upload)) *live.Init {
 	for _, i := range r.inits {
 		if i.Upload.Digest == up.Digest {
 			return i
@@ -253,7 +253,7 @@ func (r *rendition) initFor(up *media.Upload, keep func(*media.Upload)) *live.In
 	}
 	// The name is the same in all renditions and after a restart, so that players need not fetch it again.
 	sum := sha256.New()
-	media.EachView(up.Buffer, func(v []byte) bool { sum.Write(v); return true })
+	pushed.EachView(up.Buffer, func(v []byte) bool { sum.Write(v); return true })
 	name := dvr.InitPrefix + hex.EncodeToString(sum.Sum(nil)[:10]) + ".mp4"
 	i := live.NewInit(name, up, nil)
 	if up.Buffer.Size() <= seglog.MaxBlob {
@@ -263,7 +263,7 @@ func (r *rendition) initFor(up *media.Upload, keep func(*media.Upload)) *live.In
 }
 
 // useInit adds an init segment to those that the rendition's segments use.
-func (r *rendition) useInit(i *live.Init, keep func(*media.Upload)) *live.Init {
+func (r *rendition) useInit(i *live.Init, keep func(*pushed.Upload)) *live.Init {
 	if !slices.Contains(r.inits, i) {
 		keep(i.Upload)
 		r.inits = append(r.inits[:len(r.inits):len(r.inits)], i) // published versions share the array
@@ -348,7 +348,7 @@ func (r *rendition) delist(from int, now time.Time) {
 // release frees the delisted segments that viewers may no longer request. short: memory is short, so
 // segments go at the end of their Availability Duration, even if the retention is longer. recorded:
 // the channel has a log on disk, so those on disk leave memory at once and move to the index.
-func (r *rendition) release(now time.Time, short, recorded bool, drop func(*media.Upload)) {
+func (r *rendition) release(now time.Time, short, recorded bool, drop func(*pushed.Upload)) {
 	n := 0
 	for _, k := range r.delisted {
 		until := k.until
@@ -468,12 +468,12 @@ func (r *rendition) sharedTags(x *playlist.SegmentTags) *playlist.SegmentTags {
 // leadingKeyFrame returns the key frame that a segment begins with, for the I-frame playlist: players show it
 // while a viewer drags the time bar. Length is 0 where the segment begins with another frame: its
 // first key frame does not show what there is at the segment's date.
-func leadingKeyFrame(u *media.Upload) cmaf.KeyFrame {
+func leadingKeyFrame(u *pushed.Upload) cmaf.KeyFrame {
 	if len(u.KeyFrames) == 0 || !u.Timed {
 		return cmaf.KeyFrame{}
 	}
 	k := u.KeyFrames[0]
-	if media.TimeDifference(k.At, u.Start, u.Format == media.TS).Abs() > media.Continuity {
+	if pushed.TimeDifference(k.At, u.Start, u.Format == pushed.TS).Abs() > pushed.Continuity {
 		return cmaf.KeyFrame{}
 	}
 	return k

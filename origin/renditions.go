@@ -13,10 +13,10 @@ import (
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/multivariant"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/playback"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 )
 
@@ -51,7 +51,7 @@ func (all renditions) neededPaths(yield func(path string) bool) {
 
 // inUse reports whether an upload is the init segment of a running encoder, or a listed segment that
 // waits for those before it.
-func (all renditions) inUse(u *media.Upload) bool {
+func (all renditions) inUse(u *pushed.Upload) bool {
 	for path := range all.neededPaths {
 		if path == u.Path {
 			return true
@@ -61,9 +61,9 @@ func (all renditions) inUse(u *media.Upload) bool {
 }
 
 // users returns inUse for many uploads: it collects the paths once.
-func (all renditions) users() func(*media.Upload) bool {
+func (all renditions) users() func(*pushed.Upload) bool {
 	var paths map[string]bool // nil until the first call
-	return func(u *media.Upload) bool {
+	return func(u *pushed.Upload) bool {
 		if paths == nil {
 			paths = map[string]bool{}
 			for path := range all.neededPaths {
@@ -75,7 +75,7 @@ func (all renditions) users() func(*media.Upload) bool {
 }
 
 // needs reports whether a listed segment that is not published yet has the upload as its init segment.
-func (all renditions) needs(u *media.Upload) bool {
+func (all renditions) needs(u *pushed.Upload) bool {
 	return slices.ContainsFunc(all, func(r *rendition) bool { return r.in.Needs(u) })
 }
 
@@ -129,7 +129,7 @@ func (all renditions) stopped() bool {
 func (all renditions) lead() (lead *rendition) {
 	for _, r := range all {
 		delivers := !r.gone && len(r.log) > r.from && all.latest().Sub(r.last) < 2*r.targetDuration()
-		if delivers && r.format != media.WebVTT && (lead == nil || !lead.hasPictures() && r.hasPictures()) {
+		if delivers && r.format != pushed.WebVTT && (lead == nil || !lead.hasPictures() && r.hasPictures()) {
 			lead = r
 		}
 	}
@@ -338,7 +338,7 @@ func (all renditions) rankUrgency(facts []multivariant.Rendition) {
 	var video []*multivariant.Rendition
 	for i := range facts {
 		switch r := &facts[i]; {
-		case r.Gone || r.Format == media.WebVTT:
+		case r.Gone || r.Format == pushed.WebVTT:
 		case r.Kind() == cmaf.Audio:
 			all.named(r.Name).view.Urgency.Store(playback.UrgentAudio)
 		case r.Kind() == cmaf.Video:
@@ -440,7 +440,7 @@ const (
 // facts returns what [advice.Check] needs to check the encoder's settings.
 func (r *rendition) facts(now time.Time) advice.Rendition {
 	p := advice.Rendition{
-		Name: r.name, Managed: r.managed, TS: r.format == media.TS, Packed: r.format.IsPackedAudio(), AAC: r.format == media.AAC, Tracks: r.tracks, FrameRate: r.rate,
+		Name: r.name, Managed: r.managed, TS: r.format == pushed.TS, Packed: r.format.IsPackedAudio(), AAC: r.format == pushed.AAC, Tracks: r.tracks, FrameRate: r.rate,
 		UntimedCaptions: r.untimed, HasKey: r.lastTags.Encrypted(), PartTarget: r.rule.part, LongParts: r.longParts,
 	}
 	if r.ahead(now) {
@@ -459,7 +459,7 @@ func (r *rendition) facts(now time.Time) advice.Rendition {
 			p.TrackDelay = seg.Init.Upload.TrackDelay
 		}
 		s := advice.Segment{Timeline: seg.Timeline, Date: seg.Date, Declared: seg.Duration, Independent: u.Independent, OpenGOP: u.OpenGOP,
-			Known: u.Timed && (u.Format == media.TS || u.Format == media.FMP4)}
+			Known: u.Timed && (u.Format == pushed.TS || u.Format == pushed.FMP4)}
 		if u.Timed && u.End > u.Start {
 			s.Measured = u.End - u.Start
 		}
@@ -474,7 +474,7 @@ func (all renditions) ladder() string {
 	for _, r := range all {
 		if !r.gone && len(r.log) > 0 {
 			kind := strings.TrimPrefix(r.format.Extension(""), ".")
-			if h := media.Height(r.tracks); h > 0 {
+			if h := pushed.Height(r.tracks); h > 0 {
 				kind = fmt.Sprintf("%dp %s", h, kind)
 			}
 			list = append(list, r.name+" ("+kind+")")
@@ -486,18 +486,18 @@ func (all renditions) ladder() string {
 
 // haveSound reports whether any of them has an audio track.
 func (all renditions) haveSound() bool {
-	return slices.ContainsFunc(all, func(r *rendition) bool { return !r.gone && media.HasAudio(r.tracks) })
+	return slices.ContainsFunc(all, func(r *rendition) bool { return !r.gone && pushed.HasAudio(r.tracks) })
 }
 
 // mostLike returns the rendition that players of r can continue with, and whose pictures are nearest in size; nil:
 // there is none.
 func (all renditions) mostLike(r *rendition) (best *rendition) {
 	distance := func(x *rendition) int {
-		d := media.Height(x.tracks) - media.Height(r.tracks)
+		d := pushed.Height(x.tracks) - pushed.Height(r.tracks)
 		return max(d, -d)
 	}
 	for _, x := range all {
-		if !x.gone && len(x.log) > 0 && x.format == r.format && r.format != media.WebVTT && slices.Equal(media.BareCodecs(x.tracks), media.BareCodecs(r.tracks)) && (best == nil || distance(x) < distance(best)) {
+		if !x.gone && len(x.log) > 0 && x.format == r.format && r.format != pushed.WebVTT && slices.Equal(pushed.BareCodecs(x.tracks), pushed.BareCodecs(r.tracks)) && (best == nil || distance(x) < distance(best)) {
 			best = x
 		}
 	}

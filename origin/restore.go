@@ -12,8 +12,8 @@ import (
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/multivariant"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
@@ -111,7 +111,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	c := reg.newChannel(name, "", now, true)
 	c.pub.epoch, c.pub.since = s.Epoch, s.Since
 	c.pub.lines = timeline.Lines{First: firstTimeline(s.Since), Opened: s.Opened, Latest: timeline.Line{Number: s.Timeline, At: s.At, Timed: s.Timed, Date: s.Date}}
-	c.pub.cues = media.CueClock{Seen: s.CueKnown, Known: s.CueKnown, Delay: s.CueDelay}
+	c.pub.cues = pushed.CueClock{Seen: s.CueKnown, Known: s.CueKnown, Delay: s.CueDelay}
 	c.pub.setRule(s.Target, s.First)
 	c.pub.rule.part, c.pub.rule.chosen, c.pub.rule.configured = max(0, s.Part), s.TargetChosen, s.TargetConfigured
 	c.pub.expected = announced(s.Expected)
@@ -145,7 +145,7 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 			// An encoder that did not restart does not push its init segment again.
 			c.pub.store.Generation++
 			c.pub.store.Charge(i.Upload.Cost)
-			c.pub.store.Put(&media.Upload{Path: rs.Map, Generation: c.pub.store.Generation, Buffer: i.Upload.Buffer, Cost: i.Upload.Cost, Digest: i.Upload.Digest, Begun: now, Done: now, Probe: i.Upload.Probe, Holders: 1})
+			c.pub.store.Put(&pushed.Upload{Path: rs.Map, Generation: c.pub.store.Generation, Buffer: i.Upload.Buffer, Cost: i.Upload.Cost, Digest: i.Upload.Digest, Begun: now, Done: now, Probe: i.Upload.Probe, Holders: 1})
 		}
 		c.pub.byPath[r.path] = r
 		c.pub.view.Add(r.view)
@@ -270,7 +270,7 @@ func (re *restorer) rendition(r *rendition, s *recording.RenditionState) {
 		x := &segments[n-1]
 		r.next, r.timeline, r.placed, r.unproven, r.restored = x.Number+1, x.Timeline, true, true, true
 		r.date = x.Date.Add(x.Duration)
-		r.expectedStart, r.timed, r.format = x.Start+x.Duration, x.Timed, media.Format(x.Format)
+		r.expectedStart, r.timed, r.format = x.Start+x.Duration, x.Timed, pushed.Format(x.Format)
 		r.last = now.Add(-max(0, now.Sub(time.UnixMilli(x.Listed)))) // monotonic, and not in the future
 	}
 	// Until a new reservation is on disk the old one is valid: the next process would find it.
@@ -355,7 +355,7 @@ func (re *restorer) loadMedia(r *rendition, seg *live.Segment, x *recording.Rest
 		seg.Disk.Store(nil)
 		return
 	}
-	seg.Upload = &media.Upload{Buffer: buf, Cost: buf.Cost(), Done: seg.Listed, Probe: media.Inspect(buf), Holders: 1}
+	seg.Upload = &pushed.Upload{Buffer: buf, Cost: buf.Cost(), Done: seg.Listed, Probe: pushed.Inspect(buf), Holders: 1}
 	pub.store.Charge(seg.Upload.Cost)
 	if seg.Init != nil {
 		seg.Upload.Complete(seg.Init.Upload.Init)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // sources are pictures and two languages of sound, which FFmpeg encodes as it is told.
@@ -193,7 +193,7 @@ func TestAVariantWithoutCodecsIsListedOnce(t *testing.T) {
 func TestCodecsAreWholeOrNotSaid(t *testing.T) {
 	f := func(codecs []string, want string) {
 		t.Helper()
-		if got := media.CodecsAttribute(codecs); got != want {
+		if got := pushed.CodecsAttribute(codecs); got != want {
 			t.Errorf("%q: %q, want %q", codecs, got, want)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/uploads"
 )
 
@@ -13,12 +13,12 @@ import (
 func TestFilesThatAreWaitedForAreNotSearchedForEachUpload(t *testing.T) {
 	s, looked := uploads.New(uploads.Limits{Waiting: 1 << 30}), 0
 	for i := range 8 * uploads.MaxFiles {
-		u := &media.Upload{Path: fmt.Sprintf("x%d.ts", i), Cost: 1, Holders: 1}
+		u := &pushed.Upload{Path: fmt.Sprintf("x%d.ts", i), Cost: 1, Holders: 1}
 		if _, ok := s.Put(u); !ok {
 			t.Fatal("it was not taken")
 		}
 		if s.NeedsSpill() {
-			if out := s.Spill(func(*media.Upload) bool { looked++; return true }); len(out) > 0 {
+			if out := s.Spill(func(*pushed.Upload) bool { looked++; return true }); len(out) > 0 {
 				t.Fatal("a file that is in use was taken out")
 			}
 		}
@@ -26,8 +26,8 @@ func TestFilesThatAreWaitedForAreNotSearchedForEachUpload(t *testing.T) {
 	if most := 8 * uploads.MaxFiles * 64; looked > most {
 		t.Errorf("%d files were looked at for %d uploads", looked, 8*uploads.MaxFiles)
 	}
-	s.Spill(func(*media.Upload) bool { return false })
-	if s.Put(&media.Upload{Path: "y.ts", Cost: 1, Holders: 1}); s.Waiting != uploads.MaxFiles+1 || !s.NeedsSpill() {
+	s.Spill(func(*pushed.Upload) bool { return false })
+	if s.Put(&pushed.Upload{Path: "y.ts", Cost: 1, Holders: 1}); s.Waiting != uploads.MaxFiles+1 || !s.NeedsSpill() {
 		t.Errorf("%d files wait when none is in use", s.Waiting)
 	}
 }

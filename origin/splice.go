@@ -8,8 +8,8 @@ import (
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/pair"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
 	"weir/origin/internal/uploads"
@@ -236,13 +236,13 @@ func (sp *splice) route(pub *publication, substitutes bool) {
 func (sp *splice) connect(from, to *rendition) {
 	t := &track{from: from, to: to, shift: sp.shift}
 	s, off := live.Beside(sp.first, sp.run, from.log[from.from:], from.format, from.targetDuration())
-	if s != nil && sp.line == sp.base && (off.Abs() > media.Continuity || s.Timeline != sp.base) {
+	if s != nil && sp.line == sp.base && (off.Abs() > pushed.Continuity || s.Timeline != sp.base) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
 	}
 	if sp.twin && sp.line == sp.base {
 		if ours, theirs := to.sameSegment(from); ours != nil && ours.Timeline == sp.base+sp.lines {
 			t.line, t.shift = theirs.Timeline, ours.Date.Sub(theirs.Date)
-			t.adrift = (t.shift - sp.shift).Abs() > media.Continuity
+			t.adrift = (t.shift - sp.shift).Abs() > pushed.Continuity
 		}
 	}
 	sp.tracks = append(sp.tracks, t)
@@ -272,7 +272,7 @@ func (sp *splice) finishes(planned bool, now time.Time) bool {
 	return now.After(sp.deadline) || !slices.ContainsFunc(sp.tracks, func(t *track) bool {
 		next, _, _ := sp.peek(t)
 		done := t.to.date.After(sp.until) || next != nil && sp.endsBefore(t, next) // the encoder may have restarted
-		return t.owns || !t.from.gone && t.from.format != media.WebVTT && !done
+		return t.owns || !t.from.gone && t.from.format != pushed.WebVTT && !done
 	})
 }
 
@@ -290,7 +290,7 @@ func (sp *splice) peek(t *track) (s *live.Segment, parts []live.Part, complete b
 		case t.to.placed && (line < t.to.timeline || sp.first != nil && line == t.to.timeline), t.adrift && s.Timeline < t.line:
 			return false
 		case t.to.placed && line == t.to.timeline: // media times must not go back
-			return s.Date.Add(t.shift + min(lasts/4, media.Continuity)).After(t.to.date)
+			return s.Date.Add(t.shift + min(lasts/4, pushed.Continuity)).After(t.to.date)
 		case t.to.placed && sp.twin && line == sp.base+sp.lines: // subtitles begin a timeline later than the rest
 			return s.Date.Add(t.shift + lasts/2).After(t.to.date)
 		}
@@ -359,7 +359,7 @@ func (sp *splice) copyTrack(pub *publication, t *track, now time.Time) (complete
 func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
 	r, n := t.to, len(t.to.parts)
 	same := func(a, b live.Part) bool { return a.To == b.To && a.Duration == b.Duration }
-	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.parts, parts[:n], same) || !media.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, r.parts[n-1].To) {
+	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.parts, parts[:n], same) || !pushed.SamePrefix(r.open.Upload.Buffer, s.Upload.Buffer, r.parts[n-1].To) {
 		return false
 	}
 	t.inherited = live.Renamed(r.open.Name, r.parts)
@@ -388,7 +388,7 @@ func (sp *splice) admit(pub *publication, t *track, s *live.Segment, parts int, 
 // in step: if one has gone further, all publish their last. Nor does a timeline stay empty.
 func (sp *splice) skipsLast(t *track, s *live.Segment) bool {
 	further := func(other *track) bool {
-		return other.begun.After(t.to.date.Add(-media.Continuity)) || other.to.date.After(t.to.date.Add(media.Continuity))
+		return other.begun.After(t.to.date.Add(-pushed.Continuity)) || other.to.date.After(t.to.date.Add(pushed.Continuity))
 	}
 	return sp.backed && t.next > 0 && t.from.drained() && !t.from.final && s.Number+1 == t.from.next && !slices.ContainsFunc(sp.tracks, further)
 }
@@ -406,7 +406,7 @@ func (sp *splice) awaitsCompanion(pub *publication, t *track, s *live.Segment, n
 	for _, x := range sp.tracks {
 		parts := x.to.whole().HasParts()
 		due := parts == t.to.whole().HasParts() && (parts || began.Sub(x.from.last) > t.to.targetDuration()/2)
-		needed := media.Needs(t.from.tracks, x.from.tracks) || sp.backed && x != t && due && x.from.format != media.WebVTT
+		needed := pushed.Needs(t.from.tracks, x.from.tracks) || sp.backed && x != t && due && x.from.format != pushed.WebVTT
 		if x.from.gone || x.from.ended || !needed {
 			continue
 		}
@@ -442,7 +442,7 @@ func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.
 		r.newWindow = true
 	}
 	continues, need := r.placed && !r.newWindow, 1+int(r.skippedNumbers)
-	if continues && missed == 0 && lost > media.Continuity {
+	if continues && missed == 0 && lost > pushed.Continuity {
 		need += r.pieces(lost, 1)
 	} else if continues && missed > 0 {
 		need += int(missed) - 1
@@ -458,7 +458,7 @@ func (sp *splice) makeWay(pub *publication, t *track, s *live.Segment, now time.
 		(&placement{pub: pub, r: r, now: now}).discontinuity(line, date)
 		r.date = sequence.Later(r.date, date)
 		r.bw.Cut()
-	case lost > media.Continuity:
+	case lost > pushed.Continuity:
 		pub.listLost(r, s.Name, lost, now)
 	}
 	r.timeline, r.placed, r.unproven = line, true, false

@@ -10,8 +10,8 @@ import (
 	"weir/internal/cmaf"
 	"weir/origin/internal/dash"
 	"weir/origin/internal/grid"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
 )
@@ -88,8 +88,8 @@ func (ss *streams) forRepresentation(rep *dash.Representation) *stream {
 // adopt gives a complete file that an MPD names, and no playlist, to the stream of its representation. The
 // first such file creates the stream, which takes the uploads of the same representation that are still
 // being received, too. adopt reports whether the stream took u.
-func (ss *streams) adopt(u *media.Upload, now time.Time) bool {
-	if len(ss.manifests) == 0 || u.Format != media.FMP4 || u.Feed != 0 || len(u.Chunks) == 0 || ss.pub.listed() {
+func (ss *streams) adopt(u *pushed.Upload, now time.Time) bool {
+	if len(ss.manifests) == 0 || u.Format != pushed.FMP4 || u.Feed != 0 || len(u.Chunks) == 0 || ss.pub.listed() {
 		return false
 	}
 	x := ss.manifests.find(u.Path)
@@ -318,13 +318,13 @@ type stream struct {
 	rep          *dash.Representation // nil: no MPD describes the stream
 	endless      bool                 // its bodies bring their own init segments, and are cut into segments
 
-	leader           *arrival        // the leading source; nil: the next one to send a chunk will lead
-	leaderGen        uint64          // the generation of the newest request that has led
-	requests         uint64          // uploads so far, which are numbered by it
-	waiting          []*media.Upload // complete segments that are not published yet
-	backups          []*piece        // of other sources, whose bodies have ended
-	initMissingSince time.Time       // since when segments wait for it; zero: none do
-	endSignalled     bool            // the encoder marked its end
+	leader           *arrival         // the leading source; nil: the next one to send a chunk will lead
+	leaderGen        uint64           // the generation of the newest request that has led
+	requests         uint64           // uploads so far, which are numbered by it
+	waiting          []*pushed.Upload // complete segments that are not published yet
+	backups          []*piece         // of other sources, whose bodies have ended
+	initMissingSince time.Time        // since when segments wait for it; zero: none do
+	endSignalled     bool             // the encoder marked its end
 
 	recent           []chunkID     // the newest chunks, a ring
 	oldest           int           // index in recent that the next chunk overwrites once recent is full
@@ -339,8 +339,8 @@ type stream struct {
 func (s *stream) storePath(n uint64) string { return s.key + "/" + strconv.FormatUint(n, 10) }
 
 // init returns the stream's init segment; nil: there is none yet.
-func (s *stream) init() *media.Upload {
-	if u := s.store.Complete(s.initPath); u != nil && u.Format == media.InitSegment && u.Probe.Init != nil {
+func (s *stream) init() *pushed.Upload {
+	if u := s.store.Complete(s.initPath); u != nil && u.Format == pushed.InitSegment && u.Probe.Init != nil {
 		return u
 	}
 	return nil
@@ -348,14 +348,14 @@ func (s *stream) init() *media.Upload {
 
 // useInit stores an init segment that came in a body, unless it is the one that the stream has.
 func (s *stream) useInit(pub *publication, raw []byte, init *cmaf.Init, now time.Time) (changed bool) {
-	sum := media.NewDigest(pub.env.seed, raw)
+	sum := pushed.NewDigest(pub.env.seed, raw)
 	if u := s.init(); u != nil && u.Digest == sum {
 		return false
 	}
 	buf := pub.env.slab.NewBuffer(raw)
 	pub.store.Generation++
-	u := &media.Upload{Path: s.initPath, Generation: pub.store.Generation, Buffer: buf, Cost: buf.Cost(), Digest: sum, Begun: now, Done: now, Holders: 1,
-		Probe: media.Probe{Format: media.InitSegment, Init: init, Tracks: init.Tracks}}
+	u := &pushed.Upload{Path: s.initPath, Generation: pub.store.Generation, Buffer: buf, Cost: buf.Cost(), Digest: sum, Begun: now, Done: now, Holders: 1,
+		Probe: pushed.Probe{Format: pushed.InitSegment, Init: init, Tracks: init.Tracks}}
 	pub.store.Charge(u.Cost)
 	if old, _ := pub.store.Put(u); old != nil {
 		pub.store.ReleaseReplaced(old, pub.renditions.needs)
@@ -364,7 +364,7 @@ func (s *stream) useInit(pub *publication, raw []byte, init *cmaf.Init, now time
 }
 
 // remember notes a chunk of the stream, to recognise it when it is sent again.
-func (s *stream) remember(x *media.Chunk, t cmaf.Span) {
+func (s *stream) remember(x *pushed.Chunk, t cmaf.Span) {
 	if x.Fragment.Brands().Has(cmaf.LastSegment) {
 		s.endSignalled = true
 	}
@@ -429,7 +429,7 @@ func (s *stream) noteGap(x cmaf.Span) {
 	if !s.endKnown || s.endsAfter(x) || s.end-s.gapEnd > maxGapAge { // the encoder has restarted, or that media is lost
 		s.gapStart, s.gapEnd = 0, 0
 	}
-	if s.endKnown && x.Start-s.end > media.Continuity {
+	if s.endKnown && x.Start-s.end > pushed.Continuity {
 		s.gapStart, s.gapEnd = cmp.Or(s.gapStart, s.end), x.Start
 	}
 }
@@ -450,7 +450,7 @@ func (s *stream) endsAfter(x cmaf.Span) bool { return s.endKnown && x.Start+x.Du
 
 // alreadyHas reports whether the stream has got the media of a's chunk x by now. A chunk without
 // timestamps counts as such.
-func (s *stream) alreadyHas(a *arrival, x *media.Chunk) bool {
+func (s *stream) alreadyHas(a *arrival, x *pushed.Chunk) bool {
 	t := x.Fragment.Span(a.initSegment())
 	return !t.Timed || s.endsAfter(t)
 }
@@ -464,7 +464,7 @@ func (s *stream) endPiece(p *piece, now time.Time) {
 		return
 	}
 	u.Done = now
-	u.Probe = media.Probe{Format: media.FMP4, Outline: p.outline()}
+	u.Probe = pushed.Probe{Format: pushed.FMP4, Outline: p.outline()}
 	u.Chunks = p.chunks
 	s.waiting = append(s.waiting, u)
 }

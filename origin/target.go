@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"weir/origin/internal/daterange"
-	"weir/origin/internal/media"
 	"weir/origin/internal/metrics"
 	"weir/origin/internal/pair"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 )
@@ -252,7 +252,7 @@ func (pub *publication) mergeShort(r *rendition, now time.Time) bool {
 // isMergeable reports whether a step is a segment whose bytes can be concatenated with those of
 // another.
 func isMergeable(s *sequence.Step) bool {
-	if s.Upload == nil || s.Upload.Format != media.TS && s.Upload.Format != media.FMP4 || s.FromFeed || s.Tags.Encrypted() {
+	if s.Upload == nil || s.Upload.Format != pushed.TS && s.Upload.Format != pushed.FMP4 || s.FromFeed || s.Tags.Encrypted() {
 		return false
 	}
 	if s.Init != nil {
@@ -267,10 +267,10 @@ func canMerge(before, s *sequence.Step) bool {
 	if s.NewRun || s.Discontinuity || s.Gap || daterange.Turns(s.Marks) || !isMergeable(s) || s.Upload.Format != before.Upload.Format || (s.Init == nil) != (before.Init == nil) {
 		return false
 	}
-	if s.Init != nil && s.Init.Digest != before.Init.Digest || !media.SameTracks(before.Upload.Tracks, s.Upload.Tracks, false) {
+	if s.Init != nil && s.Init.Digest != before.Init.Digest || !pushed.SameTracks(before.Upload.Tracks, s.Upload.Tracks, false) {
 		return false
 	}
-	return media.TimeDifference(s.Upload.Start, before.Upload.Start+before.Duration, s.Upload.Format.Wraps()).Abs() <= media.Continuity
+	return pushed.TimeDifference(s.Upload.Start, before.Upload.Start+before.Duration, s.Upload.Format.Wraps()).Abs() <= pushed.Continuity
 }
 
 // usualDuration returns the second longest of the last four segments' durations. A single long one is an outage of the

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/timeline"
 )
 
@@ -13,14 +13,14 @@ import (
 func TestMediaTimesGoAcrossAWrap(t *testing.T) {
 	f := func(a, b time.Duration, ts bool, want time.Duration) {
 		t.Helper()
-		if got := media.TimeDifference(a, b, ts); got != want {
+		if got := pushed.TimeDifference(a, b, ts); got != want {
 			t.Errorf("%v - %v: %v, want %v", a, b, got, want)
 		}
 	}
 	f(3*time.Second, time.Second, true, 2*time.Second)
-	f(time.Second, media.ClockWrap-time.Second, true, 2*time.Second)
-	f(media.ClockWrap-time.Second, time.Second, true, -2*time.Second)
-	f(5*media.ClockWrap+time.Second, 0, true, time.Second)
+	f(time.Second, pushed.ClockWrap-time.Second, true, 2*time.Second)
+	f(pushed.ClockWrap-time.Second, time.Second, true, -2*time.Second)
+	f(5*pushed.ClockWrap+time.Second, 0, true, time.Second)
 	f(0, 30*time.Hour, false, -30*time.Hour)
 }
 
@@ -32,8 +32,8 @@ func TestWhatADecoderCanGoOnWith(t *testing.T) {
 	f := func(loose, strict bool, b ...cmaf.Track) {
 		t.Helper()
 		a := []cmaf.Track{video, audio}
-		if media.SameTracks(a, b, false) != loose || media.SameTracks(a, b, true) != strict {
-			t.Errorf("%+v: %v, %v", b, media.SameTracks(a, b, false), media.SameTracks(a, b, true))
+		if pushed.SameTracks(a, b, false) != loose || pushed.SameTracks(a, b, true) != strict {
+			t.Errorf("%+v: %v, %v", b, pushed.SameTracks(a, b, false), pushed.SameTracks(a, b, true))
 		}
 	}
 	with := func(x cmaf.Track, change func(*cmaf.Track)) cmaf.Track { change(&x); return x }

@@ -9,7 +9,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/cmaf"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/playlist"
 )
 
@@ -114,7 +114,7 @@ func TestWhichTracksAreTheSame(t *testing.T) {
 	f := func(want bool, a, b []cmaf.Track) {
 		t.Helper()
 		for _, strict := range []bool{false, true} {
-			if got := media.SameTracks(a, b, strict); got != want {
+			if got := pushed.SameTracks(a, b, strict); got != want {
 				t.Errorf("%v and %v, strict %v: %v", a, b, strict, got)
 			}
 		}

@@ -17,9 +17,9 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/coding"
 	"weir/origin/internal/dash"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/publishers"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
 	"weir/playlist"
@@ -81,7 +81,9 @@ func (rcv *receiver) newBodyReader(ctx context.Context, t target, req *web.Reque
 }
 
 // digest returns the digest of all bytes read.
-func (t *bodyReader) digest() media.Digest { return media.Digest{Size: t.total, Hash: t.hash.Sum64()} }
+func (t *bodyReader) digest() pushed.Digest {
+	return pushed.Digest{Size: t.total, Hash: t.hash.Sum64()}
+}
 
 // memoryEvery is after how many bytes of a body the memory limits are checked again.
 const memoryEvery = 256 << 10
@@ -170,7 +172,7 @@ func (t *bodyReader) firstBytes(p []byte) (n int, err error) {
 
 // receive reads the body of a media upload. One that is cut short is discarded, but for its whole
 // chunks that are published already.
-func (rcv *receiver) receive(ctx context.Context, c *channel, t target, req *web.Request) (*media.Upload, error) {
+func (rcv *receiver) receive(ctx context.Context, c *channel, t target, req *web.Request) (*pushed.Upload, error) {
 	begun := time.Now()
 	gen, ok := c.open(t.path)
 	if !ok {
@@ -179,7 +181,7 @@ func (rcv *receiver) receive(ctx context.Context, c *channel, t target, req *web
 	taker := rcv.newBodyReader(ctx, t, req, c)
 	var first [512]byte
 	n, err := taker.firstBytes(first[:])
-	if (err == nil || err == io.EOF) && media.IsMP4(first[:n]) { // io.EOF: the upload is no longer than that
+	if (err == nil || err == io.EOF) && pushed.IsMP4(first[:n]) { // io.EOF: the upload is no longer than that
 		return rcv.receiveChunks(c, t, req, taker, gen, begun, first[:n])
 	}
 	w, buf := rcv.opts.Slab.New(max(0, coding.Length(req)))
@@ -212,7 +214,7 @@ func (rcv *receiver) receive(ctx context.Context, c *channel, t target, req *web
 		c.abandon(t.path)
 		return nil, rcv.bodyError(c, t, taker.n, err)
 	}
-	u := &media.Upload{Path: t.path, Generation: gen, Buffer: buf, Cost: buf.Cost(), Digest: taker.digest(), Begun: begun, Done: time.Now(), Probe: media.Inspect(buf)}
+	u := &pushed.Upload{Path: t.path, Generation: gen, Buffer: buf, Cost: buf.Cost(), Digest: taker.digest(), Begun: begun, Done: time.Now(), Probe: pushed.Inspect(buf)}
 	c.pub.store.Charge(u.Cost)
 	u.FromFFmpeg = u.FromFFmpeg || strings.HasPrefix(req.Header.Get("User-Agent"), "Lavf/")
 	c.pub.remuxer.SplitOnArrival(u, cmp.Or(int(c.pub.splitAbove.Load()), c.pub.configuredTarget()))
@@ -239,7 +241,7 @@ func (rcv *receiver) bodyError(c *channel, t target, n int64, err error) error {
 }
 
 // receiveChunks is receive for fragmented MP4, whose chunks may be published during the upload.
-func (rcv *receiver) receiveChunks(c *channel, t target, req *web.Request, taker *bodyReader, gen uint64, begun time.Time, first []byte) (*media.Upload, error) {
+func (rcv *receiver) receiveChunks(c *channel, t target, req *web.Request, taker *bodyReader, gen uint64, begun time.Time, first []byte) (*pushed.Upload, error) {
 	a, p := c.beginArrival(t.path, gen, begun, max(0, coding.Length(req)))
 	p.up.Date, _ = time.Parse(time.RFC3339Nano, req.Header.Get(web.MediaDate))
 	p.up.Marks = playlist.SplitMarks(req.Header.Get(web.MediaMarks))
@@ -289,7 +291,7 @@ func (rcv *receiver) receivePlaylist(ctx context.Context, t target, req *web.Req
 	if err != nil && err != io.EOF {
 		return nil, rcv.textError(t, taker.n, err)
 	}
-	if media.IsMP4(first[:n]) || n > 0 && first[0] == 0x47 { // the sync byte of MPEG-TS
+	if pushed.IsMP4(first[:n]) || n > 0 && first[0] == 0x47 { // the sync byte of MPEG-TS
 		return nil, response.Errorf(http.StatusBadRequest, response.BadPlaylist,
 			"channel %s: %s: media came under the name of a playlist: FFmpeg names segments so where the query of its URL has a dot (say -hls_segment_filename)", t.channel, t.path)
 	}

@@ -15,7 +15,7 @@ import (
 	"weir/internal/cmaf"
 	"weir/internal/mpegts"
 	"weir/internal/web"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/playlist"
 )
 
@@ -296,9 +296,9 @@ func (r reader) probe(ctx context.Context, t *track, p *part) error {
 		return err
 	}
 	var tracks []cmaf.Track
-	format, extension := media.Sniff(head), ".m4s"
+	format, extension := pushed.Sniff(head), ".m4s"
 	switch p.fixed = true; {
-	case format == media.TS:
+	case format == pushed.TS:
 		info, err := mpegts.Inspect(head[:len(head)/188*188])
 		if err != nil {
 			return unfit("%s: %v", first.path, err)
@@ -337,7 +337,7 @@ func (t *track) learn(tracks []cmaf.Track, extension, name string) error {
 			if x.Codec == "mp4a" { // its first frame is behind the head
 				x.Codec = "mp4a.40.2"
 			}
-			audio = media.Family(x.Codec)
+			audio = pushed.Family(x.Codec)
 		default:
 			continue
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 const maxSubtitles = 16 << 20 // bytes of one file
@@ -26,7 +26,7 @@ func (r reader) subtitles(ctx context.Context, p *programme, t *track, a *airing
 	lead := p.lead().parts[a.index]
 	cuts := a.cuts(r.pace, lead.starts, lead.starts)
 	from, to := lead.starts[cuts[j]], lead.starts[cuts[j+1]]
-	start := (p.mediaStart(a)%media.ClockWrap + media.ClockWrap) % media.ClockWrap
+	start := (p.mediaStart(a)%pushed.ClockWrap + pushed.ClockWrap) % pushed.ClockWrap
 	out := fmt.Appendf(nil, "WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:%d,LOCAL:00:00:00.000\n\n", start.Microseconds()*9/100)
 	if t == nil {
 		return out, nil
@@ -60,7 +60,7 @@ func cuesOf(text string, base, from, to time.Duration, styles bool) (blocks []st
 		}
 	}
 	if m := mapLocal.FindStringSubmatch(header); m != nil {
-		local, _ := media.CueTime(m[1])
+		local, _ := pushed.CueTime(m[1])
 		zero -= local
 	}
 	for block := range strings.SplitSeq(body, "\n\n") {
@@ -72,10 +72,10 @@ func cuesOf(text string, base, from, to time.Duration, styles bool) (blocks []st
 			}
 			continue
 		}
-		begins, ok1 := media.CueTime(block[m[2]:m[3]])
-		ends, ok2 := media.CueTime(block[m[4]:m[5]])
+		begins, ok1 := pushed.CueTime(block[m[2]:m[3]])
+		ends, ok2 := pushed.CueTime(block[m[4]:m[5]])
 		// The clock of the map wraps after 26.5 hours: the time that is nearest to the segment counts.
-		at := from + media.TimeDifference((zero+begins)%media.ClockWrap, (base+from)%media.ClockWrap, true)
+		at := from + pushed.TimeDifference((zero+begins)%pushed.ClockWrap, (base+from)%pushed.ClockWrap, true)
 		if until := at + ends - begins; ok1 && ok2 && at < to && until > from {
 			blocks = append(blocks, block[:m[0]]+cueTime(at)+" --> "+cueTime(until)+block[m[1]:])
 		}

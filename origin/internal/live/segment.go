@@ -13,18 +13,18 @@ import (
 	"weir/internal/seglog"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/playlist"
 )
 
 // An Init is an EXT-X-MAP whose bytes are in memory. It is named by its content.
 type Init struct {
 	*dvr.Init
-	Upload *media.Upload
+	Upload *pushed.Upload
 }
 
 // NewInit returns the init segment of that name, whose bytes are those of an upload.
-func NewInit(name string, up *media.Upload, raw []byte) *Init {
+func NewInit(name string, up *pushed.Upload, raw []byte) *Init {
 	return &Init{dvr.NewInit(name, raw, up.Tracks), up}
 }
 
@@ -45,9 +45,9 @@ type Segment struct {
 	Name     string
 	Duration time.Duration
 	Date     time.Time
-	Init     *Init         // nil: needs none
-	Upload   *media.Upload // nil: a gap
-	KeyFrame cmaf.KeyFrame // its picture in the I-frame playlist; Length 0: none
+	Init     *Init          // nil: needs none
+	Upload   *pushed.Upload // nil: a gap
+	KeyFrame cmaf.KeyFrame  // its picture in the I-frame playlist; Length 0: none
 	Header   *web.Header
 	Listed   time.Time             // when a playlist listed it first
 	Start    time.Duration         // media time of its first sample
@@ -147,9 +147,9 @@ func partList(segment string, parts []Part) []playlist.Part {
 
 // AfterFormerRuns returns the lowest timeline that can be of the same encoder run as first; 0 if the window of its
 // rendition shows no restart. An encoder that restarts uses the same media times again.
-func AfterFormerRuns(first *Segment, window []*Segment, format media.Format) (timeline uint64) {
+func AfterFormerRuns(first *Segment, window []*Segment, format pushed.Format) (timeline uint64) {
 	for _, s := range window {
-		if s.Timed && s.Timeline < first.Timeline && media.TimeDifference(s.Start, first.Start, format.Wraps())+s.Duration/2 > 0 {
+		if s.Timed && s.Timeline < first.Timeline && pushed.TimeDifference(s.Start, first.Start, format.Wraps())+s.Duration/2 > 0 {
 			timeline = s.Timeline + 1
 		}
 	}
@@ -158,12 +158,12 @@ func AfterFormerRuns(first *Segment, window []*Segment, format media.Format) (ti
 
 // Beside returns the segment in another rendition's window that has the media times of first, or the one before it,
 // and by how much its dates are off; nil: there is none, or first is nil. It ignores segments below timeline.
-func Beside(first *Segment, timeline uint64, window []*Segment, format media.Format, target time.Duration) (s *Segment, off time.Duration) {
+func Beside(first *Segment, timeline uint64, window []*Segment, format pushed.Format, target time.Duration) (s *Segment, off time.Duration) {
 	if first == nil || !first.Timed {
 		return nil, 0
 	}
 	for _, s := range slices.Backward(window) {
-		apart := media.TimeDifference(s.Start, first.Start, format.Wraps())
+		apart := pushed.TimeDifference(s.Start, first.Start, format.Wraps())
 		if s.Timed && s.Timeline >= timeline && apart < s.Duration/2 && apart > -target*3/2 && s.Listed.After(first.Listed.Add(-2*target)) {
 			return s, s.Date.Sub(first.Date) - apart
 		}

@@ -8,7 +8,7 @@ import (
 
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -336,7 +336,7 @@ func (s *Version) NameOf(msn uint64) string {
 	if s.Open != nil && msn == s.Next {
 		return s.Open.Name
 	}
-	return dvr.SegmentName(s.Epoch, msn, media.FMP4.Extension(""))
+	return dvr.SegmentName(s.Epoch, msn, pushed.FMP4.Extension(""))
 }
 
 // at is where the rendition ends: the last segment, or the one that the last part is of, and

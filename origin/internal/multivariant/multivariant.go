@@ -20,7 +20,7 @@ import (
 	"slices"
 
 	"weir/internal/cmaf"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/playlist"
 )
 
@@ -34,7 +34,7 @@ type Rendition struct {
 	Name           string // as viewers see it
 	Path           string // of the playlist that is pushed for it
 	Gone           bool   // its encoder is: it is not listed, but the names of groups stay as they were with it
-	Format         media.Format
+	Format         pushed.Format
 	Tracks         []cmaf.Track
 	FrameRate      float64 // frames a second; 0: not known
 	Independent    bool    // all its segments can be decoded without those before them
@@ -70,7 +70,7 @@ func Describe(all []Rendition, says *Announced) *playlist.Multivariant {
 		}
 		m.IndependentSegments = m.IndependentSegments && r.Independent
 		switch kinds := r.Kind(); {
-		case r.Format == media.WebVTT || kinds == cmaf.Text:
+		case r.Format == pushed.WebVTT || kinds == cmaf.Text:
 			text = append(text, r)
 		case kinds == cmaf.Audio:
 			audio = append(audio, r)
@@ -119,7 +119,7 @@ func Describe(all []Rendition, says *Announced) *playlist.Multivariant {
 			m.IFrames = append(m.IFrames, r.iframeVariant())
 		}
 	}
-	slices.SortStableFunc(variants, func(a, b variant) int { return media.CompareFamilies(a.family, b.family) })
+	slices.SortStableFunc(variants, func(a, b variant) int { return pushed.CompareFamilies(a.family, b.family) })
 	for _, v := range variants {
 		m.Variants = append(m.Variants, v.Variant)
 	}
@@ -142,15 +142,15 @@ func (r *Rendition) variant(s *sound, text []*Rendition) playlist.Variant {
 		FrameRate: r.FrameRate, VideoRange: r.videoRange(), Audio: s.group,
 	}
 	v.Width, v.Height = r.resolution()
-	codecs := media.Merge(media.Merge(media.Codecs(r.Tracks, cmaf.Video), s.codecs), media.Codecs(r.Tracks, cmaf.Text))
+	codecs := pushed.Merge(pushed.Merge(pushed.Codecs(r.Tracks, cmaf.Video), s.codecs), pushed.Codecs(r.Tracks, cmaf.Text))
 	if len(text) > 0 {
 		v.Subtitles = subtitleGroup
 	}
 	for _, t := range text {
-		codecs = media.Merge(codecs, media.Codecs(t.Tracks, cmaf.Text))
+		codecs = pushed.Merge(codecs, pushed.Codecs(t.Tracks, cmaf.Text))
 	}
 	if len(r.Tracks) > 0 { // else nothing is known of them
-		v.Codecs = media.CodecsAttribute(codecs)
+		v.Codecs = pushed.CodecsAttribute(codecs)
 	}
 	return v
 }
@@ -225,7 +225,7 @@ func (x *Announced) byRank(a, b *Rendition) int {
 // iframeVariant describes the rendition's I-frame playlist.
 func (r *Rendition) iframeVariant() playlist.IFrameVariant {
 	x := playlist.IFrameVariant{
-		URI: r.IFrames, Codecs: media.CodecsAttribute(media.Codecs(r.Tracks, cmaf.Video)), VideoRange: r.videoRange(),
+		URI: r.IFrames, Codecs: pushed.CodecsAttribute(pushed.Codecs(r.Tracks, cmaf.Video)), VideoRange: r.videoRange(),
 		Bandwidth: r.IFrameBitRates.Peak, AverageBandwidth: r.IFrameBitRates.Average,
 	}
 	x.Width, x.Height = r.resolution()

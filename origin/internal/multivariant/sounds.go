@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/internal/language"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/playlist"
 )
 
@@ -25,10 +25,10 @@ type sound struct {
 
 // family is that of a rendition of sound alone.
 func (r *Rendition) family() string {
-	if codecs := media.Codecs(r.Tracks, cmaf.Audio); len(codecs) > 0 {
-		return media.Family(codecs[0])
+	if codecs := pushed.Codecs(r.Tracks, cmaf.Audio); len(codecs) > 0 {
+		return pushed.Family(codecs[0])
 	}
-	return media.Families[0]
+	return pushed.Families[0]
 }
 
 // sounds are the groups of these renditions, the one that every player plays first.
@@ -36,7 +36,7 @@ func sounds(audio []*Rendition, all []Rendition) (list []*sound) {
 	several := false
 	for i := range all { // those whose encoder is gone, too: the names of the others stay
 		r := &all[i]
-		several = several || r.Kind() == cmaf.Audio && r.Format != media.WebVTT && r.family() != audio[0].family()
+		several = several || r.Kind() == cmaf.Audio && r.Format != pushed.WebVTT && r.family() != audio[0].family()
 	}
 	for _, r := range audio {
 		family := r.family()
@@ -44,19 +44,19 @@ func sounds(audio []*Rendition, all []Rendition) (list []*sound) {
 		if i < 0 {
 			i = len(list)
 			s := &sound{family: family, group: audioGroup}
-			if several && family != media.Families[0] {
+			if several && family != pushed.Families[0] {
 				s.group += "-" + family
 			}
 			list = append(list, s)
 		}
 		s := list[i]
 		s.renditions = append(s.renditions, r)
-		s.codecs = media.Merge(s.codecs, media.Codecs(r.Tracks, cmaf.Audio))
+		s.codecs = pushed.Merge(s.codecs, pushed.Codecs(r.Tracks, cmaf.Audio))
 		if is := r.BitRates; is.Peak > s.peak {
 			s.peak, s.average = is.Peak, is.Average
 		}
 	}
-	slices.SortStableFunc(list, func(a, b *sound) int { return media.CompareFamilies(a.family, b.family) })
+	slices.SortStableFunc(list, func(a, b *sound) int { return pushed.CompareFamilies(a.family, b.family) })
 	return list
 }
 
@@ -66,7 +66,7 @@ func sounds(audio []*Rendition, all []Rendition) (list []*sound) {
 func (s *sound) within(video []*Rendition) {
 	var is cmaf.Track
 	for _, r := range video {
-		i := slices.IndexFunc(r.Tracks, func(t cmaf.Track) bool { return t.Kind == cmaf.Audio && media.Family(t.Codec) == s.family })
+		i := slices.IndexFunc(r.Tracks, func(t cmaf.Track) bool { return t.Kind == cmaf.Audio && pushed.Family(t.Codec) == s.family })
 		if i < 0 {
 			return
 		}
@@ -85,22 +85,22 @@ func (s *sound) within(video []*Rendition) {
 // can play; Chromium refuses fragmented MP4 of which it lacks any codec, so that is one choice.
 func (r *Rendition) choices(groups []*sound) []*sound {
 	list := slices.Clone(groups)
-	own := media.Codecs(r.Tracks, cmaf.Audio)
-	if r.Format != media.TS && len(groups) == 0 {
+	own := pushed.Codecs(r.Tracks, cmaf.Audio)
+	if r.Format != pushed.TS && len(groups) == 0 {
 		return []*sound{{family: r.family(), codecs: own}}
 	}
 	for _, codec := range own {
-		family := media.Family(codec)
+		family := pushed.Family(codec)
 		i := slices.IndexFunc(list, func(s *sound) bool { return s.family == family })
 		switch {
 		case i < 0:
 			list = append(list, &sound{family: family, codecs: []string{codec}})
 		case list[i].group == "":
-			list[i].codecs = media.Merge(list[i].codecs, []string{codec})
+			list[i].codecs = pushed.Merge(list[i].codecs, []string{codec})
 		}
 	}
 	if len(list) == 0 {
-		list = append(list, &sound{family: media.Families[0]})
+		list = append(list, &sound{family: pushed.Families[0]})
 	}
 	return list
 }

@@ -17,8 +17,8 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/live"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 	"weir/playlist"
@@ -112,10 +112,10 @@ func (u *RenditionUpdate) Parts(number uint64) int {
 // A RenditionState is a rendition but for its segments.
 type RenditionState struct {
 	recording.RenditionState
-	Next      uint64       `json:"next,omitempty"` // the number of its next segment; 0: the follower has not caught up
-	Format    media.Format `json:"format"`
-	Language  string       `json:"language,omitempty"`
-	NewWindow bool         `json:"new_window,omitempty"`
+	Next      uint64        `json:"next,omitempty"` // the number of its next segment; 0: the follower has not caught up
+	Format    pushed.Format `json:"format"`
+	Language  string        `json:"language,omitempty"`
+	NewWindow bool          `json:"new_window,omitempty"`
 }
 
 // A Segment is a published segment or gap.

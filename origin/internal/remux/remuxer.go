@@ -17,7 +17,7 @@ import (
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/daterange"
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
 )
@@ -36,22 +36,22 @@ const maxPieces = 64
 // planCuts plans how to split a segment of duration dur into as few pieces as possible, each of which begins
 // with a key frame and is no longer than target seconds, rounded as in HLS. nil: it is not possible. The
 // durations add up to dur, in whole microseconds but for the last.
-func planCuts(keys []cmaf.KeyFrame, start, dur time.Duration, target int) []media.Cut {
-	pieces := []media.Cut{{}}
+func planCuts(keys []cmaf.KeyFrame, start, dur time.Duration, target int) []pushed.Cut {
+	pieces := []pushed.Cut{{}}
 	for {
 		last := &pieces[len(pieces)-1]
 		if sequence.Seconds(dur-last.Start) <= target {
 			last.Duration = dur - last.Start
 			return pieces
 		}
-		var next media.Cut
+		var next pushed.Cut
 		for i := range keys {
 			from := (keys[i].At - start).Truncate(time.Microsecond)
-			if i == 0 && from <= media.Continuity {
+			if i == 0 && from <= pushed.Continuity {
 				continue // the segment's own first key frame, which may be shown after pictures that are sent later
 			}
 			if from > last.Start && from < dur && sequence.Seconds(from-last.Start) <= target && from > next.Start && keys[i].Cut > last.Offset {
-				next = media.Cut{Offset: keys[i].Cut, Start: from}
+				next = pushed.Cut{Offset: keys[i].Cut, Start: from}
 			}
 		}
 		if next.Start == 0 || len(pieces) == maxPieces {
@@ -64,31 +64,31 @@ func planCuts(keys []cmaf.KeyFrame, start, dur time.Duration, target int) []medi
 
 // pieces copies the bytes of an upload into an upload for each piece. u is the one holder of each, and
 // releases them when it is released itself. nil: memory is full.
-func (m *Remuxer) pieces(u *media.Upload, cuts []media.Cut) []*media.Upload {
+func (m *Remuxer) pieces(u *pushed.Upload, cuts []pushed.Cut) []*pushed.Upload {
 	if m.Full() {
 		return nil
 	}
 	writers := make([]*spool.Writer, len(cuts))
-	pieces := make([]*media.Upload, len(cuts))
+	pieces := make([]*pushed.Upload, len(cuts))
 	for i := range cuts {
 		end := u.Buffer.Size()
 		if i+1 < len(cuts) {
 			end = cuts[i+1].Offset
 		}
 		w, buf := m.Slab.New(end - cuts[i].Offset)
-		writers[i], pieces[i] = w, &media.Upload{Path: u.Path, Generation: u.Generation, Buffer: buf, Begun: u.Begun, Done: u.Done, Holders: 1}
+		writers[i], pieces[i] = w, &pushed.Upload{Path: u.Path, Generation: u.Generation, Buffer: buf, Begun: u.Begun, Done: u.Done, Holders: 1}
 	}
 	switch u.Format {
-	case media.TS:
+	case pushed.TS:
 		offsets := make([]int64, len(cuts)-1)
 		for i := range offsets {
 			offsets[i] = cuts[i+1].Offset
 		}
 		s := mpegts.NewSplitter(offsets, func(i int, p []byte) { writers[i].Append(p) })
-		media.EachView(u.Buffer, func(v []byte) bool { s.Write(v); return true })
+		pushed.EachView(u.Buffer, func(v []byte) bool { s.Write(v); return true })
 	default:
 		i, at := 0, int64(0)
-		media.EachView(u.Buffer, func(v []byte) bool {
+		pushed.EachView(u.Buffer, func(v []byte) bool {
 			for len(v) > 0 {
 				n := int64(len(v))
 				if i+1 < len(cuts) {
@@ -105,7 +105,7 @@ func (m *Remuxer) pieces(u *media.Upload, cuts []media.Cut) []*media.Upload {
 	}
 	for i, p := range pieces {
 		_ = writers[i].Complete() // it cannot fail: no length was announced
-		p.Cost, p.Probe = p.Buffer.Cost(), media.Inspect(p.Buffer)
+		p.Cost, p.Probe = p.Buffer.Cost(), pushed.Inspect(p.Buffer)
 		m.Store.Charge(p.Cost)
 	}
 	return pieces
@@ -114,7 +114,7 @@ func (m *Remuxer) pieces(u *media.Upload, cuts []media.Cut) []*media.Upload {
 // SplitOnArrival splits an upload that is longer than the target duration as soon as it is complete,
 // before a viewer can wait for it, by the duration that its bytes tell. target is in seconds; 0: it is
 // not known.
-func (m *Remuxer) SplitOnArrival(u *media.Upload, target int) {
+func (m *Remuxer) SplitOnArrival(u *pushed.Upload, target int) {
 	if target == 0 || sequence.Seconds(u.End-u.Start) <= target {
 		return
 	}
@@ -126,14 +126,14 @@ func (m *Remuxer) SplitOnArrival(u *media.Upload, target int) {
 // Split returns the step in pieces no longer than target seconds; nil: it cannot be split.
 func (m *Remuxer) Split(s *sequence.Step, target int) []sequence.Step {
 	u := s.Upload
-	if s.Init != nil && u.Format == media.FMP4 {
+	if s.Init != nil && u.Format == pushed.FMP4 {
 		u.Complete(s.Init.Probe.Init)
 	}
 	cuts := planCuts(slices.Concat(u.KeyFrames, u.AudioCuts), u.Start, s.Duration, target)
 	if !u.Timed || s.Tags.Encrypted() || cuts == nil {
 		return nil
 	}
-	same := func(a, b media.Cut) bool { return a.Offset == b.Offset }
+	same := func(a, b pushed.Cut) bool { return a.Offset == b.Offset }
 	if u.Pieces == nil || !slices.EqualFunc(cuts, u.Cuts, same) {
 		for _, p := range u.Pieces {
 			m.Store.Release(p)
@@ -168,7 +168,7 @@ func (m *Remuxer) Join(steps []sequence.Step, lasts time.Duration) sequence.Step
 	}
 	w, buf := m.Slab.New(size)
 	for i := range steps {
-		media.EachView(steps[i].Upload.Buffer, func(v []byte) bool { w.Append(v); return true })
+		pushed.EachView(steps[i].Upload.Buffer, func(v []byte) bool { w.Append(v); return true })
 	}
 	_ = w.Complete() // it cannot fail: no length was announced
 	one, last := steps[0], steps[len(steps)-1].Upload
@@ -188,24 +188,24 @@ func (m *Remuxer) Join(steps []sequence.Step, lasts time.Duration) sequence.Step
 
 // WithParameterSets returns a copy of a transport stream that lacks parameter sets, with sets, those of the segments
 // before it, added. It returns u itself if u lacks none, none are known or memory is full.
-func (m *Remuxer) WithParameterSets(u *media.Upload, sets []byte) *media.Upload {
+func (m *Remuxer) WithParameterSets(u *pushed.Upload, sets []byte) *pushed.Upload {
 	if u.LacksSets == nil || sets == nil || m.Full() {
 		return u
 	}
 	w, buf := m.Slab.New(u.Buffer.Size())
 	in := mpegts.NewInserter(u.LacksSets, sets, func(p []byte) { w.Append(p) })
-	media.EachView(u.Buffer, func(v []byte) bool { in.Write(v); return true })
+	pushed.EachView(u.Buffer, func(v []byte) bool { in.Write(v); return true })
 	_ = w.Complete() // it cannot fail: no length was announced
 	x := u.With(buf)
-	x.Probe = media.Inspect(buf)
+	x.Probe = pushed.Inspect(buf)
 	m.Store.Charge(x.Cost)
 	return x
 }
 
 // WithTimestampMap returns a copy of a WebVTT segment with an X-TIMESTAMP-MAP that shows its cues later by delay:
 // media times are ahead of the encoder's cue times by that much.
-func (m *Remuxer) WithTimestampMap(u *media.Upload, delay time.Duration) *media.Upload {
-	p, err := web.ReadAll(context.Background(), u.Buffer, media.MaxCaptions)
+func (m *Remuxer) WithTimestampMap(u *pushed.Upload, delay time.Duration) *pushed.Upload {
+	p, err := web.ReadAll(context.Background(), u.Buffer, pushed.MaxCaptions)
 	if err != nil {
 		return u
 	}
@@ -215,7 +215,7 @@ func (m *Remuxer) WithTimestampMap(u *media.Upload, delay time.Duration) *media.
 	text = append(text, bytes.TrimRight(p[:u.Captions.FirstLine], "\r\n")...)
 	text = fmt.Appendf(text, "\nX-TIMESTAMP-MAP=LOCAL:%02d:%02d:%02d.%03d,MPEGTS:%d\n", at/time.Hour, at/time.Minute%60, at/time.Second%60, at/time.Millisecond%1000, ticks)
 	text = append(text, p[u.Captions.FirstLine:]...)
-	x := &media.Upload{Path: u.Path, Generation: u.Generation, Buffer: m.Slab.NewBuffer(text), Begun: u.Begun, Done: u.Done, Probe: u.Probe}
+	x := &pushed.Upload{Path: u.Path, Generation: u.Generation, Buffer: m.Slab.NewBuffer(text), Begun: u.Begun, Done: u.Done, Probe: u.Probe}
 	x.Cost = x.Buffer.Cost()
 	m.Store.Charge(x.Cost)
 	return x

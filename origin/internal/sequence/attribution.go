@@ -4,14 +4,14 @@ import (
 	"math"
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // An encoder that restarts reuses its names and numbers. The methods below decide which of its runs an
 // upload belongs to.
 
 // usable returns the upload for e: one of the current run that was not published under another number.
-func (in *Intake) usable(e *Entry, f Files) *media.Upload {
+func (in *Intake) usable(e *Entry, f Files) *pushed.Upload {
 	since := max(in.floor, in.published[e.Path].gen)
 	u := f.After(e.Path, since)
 	if e.Gap || u == nil || u.Generation <= since || !in.isOfCurrentRun(e, u, f) || in.isOfFormerRun(e, u) {
@@ -25,7 +25,7 @@ func (in *Intake) usable(e *Entry, f Files) *media.Upload {
 // often the same media times. A restarted encoder begins all its uploads after those of the previous run,
 // so every upload that began after one proven to be of the new run is of it, too. For the rest, the times
 // at which uploads began decide: those of one run begin almost at once, or in the order of their numbers.
-func (in *Intake) isOfCurrentRun(e *Entry, u *media.Upload, f Files) bool {
+func (in *Intake) isOfCurrentRun(e *Entry, u *pushed.Upload, f Files) bool {
 	in.learnFromReplaced(u)
 	if in.runNumber == 0 && in.floor == 0 || in.isProven(e.Path, u) || in.followsProven(u, f) {
 		return true
@@ -50,7 +50,7 @@ func (in *Intake) isOfCurrentRun(e *Entry, u *media.Upload, f Files) bool {
 // waiting a moment for another one: the previous run published the same bytes; or it was complete before the
 // first segment of the current run began, by that segment's date; or it began long before the first upload
 // of the current run.
-func (in *Intake) mayBeLeftover(e *Entry, u *media.Upload) bool {
+func (in *Intake) mayBeLeftover(e *Entry, u *pushed.Upload) bool {
 	if in.firstProven < math.MaxUint64 {
 		return false
 	}
@@ -61,7 +61,7 @@ func (in *Intake) mayBeLeftover(e *Entry, u *media.Upload) bool {
 
 // learnFromReplaced detects a run before the first one that a playlist listed: u replaced an upload with
 // other bytes.
-func (in *Intake) learnFromReplaced(u *media.Upload) {
+func (in *Intake) learnFromReplaced(u *pushed.Upload) {
 	if u != nil && in.runNumber == 0 && u.Replaced.Generation > in.floor {
 		in.floor, in.previousActive = u.Replaced.Generation, u.Replaced.At
 	}
@@ -69,19 +69,19 @@ func (in *Intake) learnFromReplaced(u *media.Upload) {
 
 // isProven reports whether an upload is certainly of the current run: an earlier run
 // published other bytes under the same path. An encoder that only retries an upload sends the same bytes.
-func (in *Intake) isProven(path string, u *media.Upload) bool {
+func (in *Intake) isProven(path string, u *pushed.Upload) bool {
 	t := in.published[path]
 	if u.Generation <= in.floor || t.gen == 0 || t.run == in.runNumber || t.sum == u.Digest {
 		return false
 	}
 	if u.Generation < in.firstProven {
-		in.firstProven, in.firstOfRun = u.Generation, media.Mark{Generation: u.Generation, At: u.Begun}
+		in.firstProven, in.firstOfRun = u.Generation, pushed.Mark{Generation: u.Generation, At: u.Begun}
 	}
 	return true
 }
 
 // followsProven reports whether an upload began after one that is proven to be of the current run.
-func (in *Intake) followsProven(u *media.Upload, f Files) bool {
+func (in *Intake) followsProven(u *pushed.Upload, f Files) bool {
 	if u.Generation < in.firstProven && len(in.former) > 0 {
 		for i := range in.queue {
 			if x := f.Complete(in.queue[i].Path); x != nil && x.Generation < u.Generation && in.isProven(x.Path, x) {

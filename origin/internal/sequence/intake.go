@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // Files are the uploads of a channel by path.
 type Files interface {
-	Complete(path string) *media.Upload // the newest complete upload; nil: none
+	Complete(path string) *pushed.Upload // the newest complete upload; nil: none
 	// After returns the oldest complete upload of path whose generation is above gen where consecutive
 	// segments have one name, and the newest otherwise.
-	After(path string, gen uint64) *media.Upload
+	After(path string, gen uint64) *pushed.Upload
 	Arriving(path string) bool // an upload to path is in progress
 }
 
@@ -31,7 +31,7 @@ type published struct {
 	run     int // Intake.runNumber at the time
 	seq     uint64
 	gen     uint64
-	sum     media.Digest
+	sum     pushed.Digest
 	ordinal int // Intake.ordinal at the time
 
 	begun time.Time // when the upload began
@@ -52,7 +52,7 @@ type Intake struct {
 	initFloor      uint64               // likewise for init segments
 	previousActive time.Time            // when the previous run last listed or uploaded something new
 	firstProven    uint64               // generation of the first upload proven to be of the current run; MaxUint64: none
-	firstOfRun     media.Mark           // the first upload known to be of the current run: published, or proven to be
+	firstOfRun     pushed.Mark          // the first upload known to be of the current run: published, or proven to be
 	published      map[string]published // by path, of all runs
 	publishedPaths []string             // keys of published, the oldest first, for eviction
 	newest         published
@@ -312,7 +312,7 @@ func (in *Intake) enqueue(e Entry, f Files) {
 // initOf returns the init segment that e needs; nil: it is not uploaded yet. An encoder opens
 // the upload of its init segment when it starts and ends it with its first segment: while such an upload is
 // in progress, the complete one may be the previous run's.
-func (in *Intake) initOf(e *Entry, f Files) *media.Upload {
+func (in *Intake) initOf(e *Entry, f Files) *pushed.Upload {
 	u := f.Complete(e.InitPath)
 	switch {
 	case (u == nil || u.Generation <= in.initFloor) && in.init != nil && in.init.Path == e.InitPath:
@@ -444,12 +444,12 @@ func (in *Intake) gap(why GapReason) Step {
 	return Step{Entry: in.pop(), Reason: why, NewRun: in.runUnpublished}
 }
 
-func (in *Intake) take(u *media.Upload) Step {
+func (in *Intake) take(u *pushed.Upload) Step {
 	e, first := in.pop(), in.runUnpublished
 	if first {
 		// isOfCurrentRun uses this to tell older uploads as the previous run's.
 		if in.runUnpublished = false; in.firstOfRun.Generation == 0 {
-			in.firstOfRun = media.Mark{Generation: u.Generation, At: u.Begun}
+			in.firstOfRun = pushed.Mark{Generation: u.Generation, At: u.Begun}
 		}
 	}
 	if _, ok := in.published[e.Path]; !ok {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // world is what an intake sees: uploads that are there or under way, and a clock.
@@ -17,15 +17,15 @@ type world struct {
 	now   time.Time
 	gen   uint64
 	began map[uint64]time.Time // by generation
-	files map[string]*media.Upload
+	files map[string]*pushed.Upload
 	under map[string]bool
 	names Names
 	out   []string
 }
 
-func (w *world) Complete(path string) *media.Upload { return w.files[path] }
-func (w *world) Arriving(path string) bool          { return w.under[path] }
-func (w *world) After(path string, gen uint64) *media.Upload {
+func (w *world) Complete(path string) *pushed.Upload { return w.files[path] }
+func (w *world) Arriving(path string) bool           { return w.under[path] }
+func (w *world) After(path string, gen uint64) *pushed.Upload {
 	if u := w.names.Next(path, gen); u != nil {
 		return u
 	}
@@ -33,7 +33,7 @@ func (w *world) After(path string, gen uint64) *media.Upload {
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, in: New(3*time.Second, 0), now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), files: map[string]*media.Upload{}, began: map[uint64]time.Time{}, under: map[string]bool{}, names: NewNames()}
+	w := &world{t: t, in: New(3*time.Second, 0), now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), files: map[string]*pushed.Upload{}, began: map[uint64]time.Time{}, under: map[string]bool{}, names: NewNames()}
 	return w
 }
 
@@ -66,8 +66,8 @@ func (w *world) begin() uint64 {
 func (w *world) up(path, content string) { w.upAs(w.begin(), path, content) }
 
 func (w *world) upAs(gen uint64, path, content string) {
-	u := &media.Upload{Path: path, Generation: gen, Begun: w.began[gen], Done: w.now}
-	u.Digest = media.Digest{Size: int64(content[0]), Hash: crc64.Checksum([]byte(content), crc64.MakeTable(crc64.ISO))}
+	u := &pushed.Upload{Path: path, Generation: gen, Begun: w.began[gen], Done: w.now}
+	u.Digest = pushed.Digest{Size: int64(content[0]), Hash: crc64.Checksum([]byte(content), crc64.MakeTable(crc64.ISO))}
 	if old := w.files[path]; old == nil || old.Generation < gen {
 		w.files[path] = u
 		if w.names.Put(u, old) && old.Timed && u.Start == old.End {

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -32,7 +32,7 @@ type Entry struct {
 	Discontinuity bool                  // it does not continue the segment before
 	Gap           bool                  // it is listed as EXT-X-GAP, or no playlist listed it
 	Listed        time.Time             // when the playlist that lists it arrived
-	Init          *media.Upload         // the upload at InitPath at that time; nil: it was not complete yet
+	Init          *pushed.Upload        // the upload at InitPath at that time; nil: it was not complete yet
 	Marks         []string              // tags of advertising breaks before it
 	Tags          *playlist.SegmentTags // tags that viewers receive unchanged; nil: none
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // findRestart looks in p for proof that the encoder restarted: a segment of the current run
@@ -60,7 +60,7 @@ func (p *Playlist) sharesName(i int) bool {
 
 // isOfRunningRival reports whether u may be an upload of a former run that is still active, and so
 // proves no restart.
-func (in *Intake) isOfRunningRival(seq uint64, u *media.Upload) bool {
+func (in *Intake) isOfRunningRival(seq uint64, u *pushed.Upload) bool {
 	for _, x := range in.former {
 		if x.mayHaveUploaded(seq, u, in.Hold, in.Patience) && x.lastActive.After(in.currentSince) {
 			return true
@@ -102,7 +102,7 @@ func (in *Intake) isDiscontiguous(p *Playlist, f Files) bool {
 	was, ok := in.expectedStart(in.max)
 	if u := f.Complete(e.Path); ok && u != nil && u.Generation > in.floor {
 		if at, ok := in.startOf(u); ok {
-			return (media.TimeDifference(at, was, u.Format.Wraps()) - last.dur - lost).Abs() > slack
+			return (pushed.TimeDifference(at, was, u.Format.Wraps()) - last.dur - lost).Abs() > slack
 		}
 	}
 	if !last.date.IsZero() && !e.Date.IsZero() {

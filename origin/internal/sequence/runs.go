@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // Two encoders can push the same names with overlapping media sequence numbers at the same time: the old
@@ -29,7 +29,7 @@ type run struct {
 	first      uint64                  // number of the first segment of the playlist that goes furthest
 	max        uint64                  // highest number listed
 	lastActive time.Time               // when it last listed or uploaded something new
-	init       *media.Upload           // the init segment of its segment published last
+	init       *pushed.Upload          // the init segment of its segment published last
 }
 
 // A knownSegment is what is known of a segment that a run listed.
@@ -138,7 +138,7 @@ func (x *run) expectedStart(seq uint64) (at time.Duration, ok bool) {
 
 // startOf returns the media time at which u begins if it is of this run: fragments have one only
 // together with their init segment.
-func (x *run) startOf(u *media.Upload) (at time.Duration, ok bool) {
+func (x *run) startOf(u *pushed.Upload) (at time.Duration, ok bool) {
 	if u.Outline == nil || x.init == nil || x.init.Init == nil {
 		return u.Start, u.Timed
 	}
@@ -147,15 +147,15 @@ func (x *run) startOf(u *media.Upload) (at time.Duration, ok bool) {
 }
 
 // startDeviation returns how far u begins from the expected start of segment seq.
-func (x *run) startDeviation(seq uint64, u *media.Upload) (off time.Duration, ok bool) {
+func (x *run) startDeviation(seq uint64, u *pushed.Upload) (off time.Duration, ok bool) {
 	want, ok := x.expectedStart(seq)
 	at, timed := x.startOf(u)
-	return media.TimeDifference(at, want, u.Format.Wraps()).Abs(), ok && timed
+	return pushed.TimeDifference(at, want, u.Format.Wraps()).Abs(), ok && timed
 }
 
 // mayHaveUploaded reports whether u may be segment seq of this run: the run listed it at about the time u
 // was complete, or it is the next one.
-func (x *run) mayHaveUploaded(seq uint64, u *media.Upload, hold, patience time.Duration) bool {
+func (x *run) mayHaveUploaded(seq uint64, u *pushed.Upload, hold, patience time.Duration) bool {
 	if t, ok := x.known[seq]; ok {
 		return t.path == u.Path && (t.gen == 0 || t.gen == u.Generation) && u.Done.Sub(t.listedAt).Abs() <= hold
 	}
@@ -193,7 +193,7 @@ func (in *Intake) prefersFormer(x *run, p *Playlist, ours *agreement, f Files) b
 	if u := f.Complete(p.Last().Path); u != nil && in.published[u.Path].gen != u.Generation && x.mayHaveUploaded(last, u, in.Hold, in.Patience) {
 		mine, ok := in.startDeviation(last, u)
 		its, both := x.startDeviation(last, u)
-		if ok && both && (mine-its).Abs() > 2*media.Continuity {
+		if ok && both && (mine-its).Abs() > 2*pushed.Continuity {
 			return its < mine
 		}
 	}
@@ -245,14 +245,14 @@ func (in *Intake) listsReuploads(x *run, p *Playlist, f Files) bool {
 // isOfFormerRun reports whether u is a former run's upload rather than the current run's segment e. Media
 // times decide if the two runs have different clocks; otherwise, which of them listed the segment when u
 // arrived. If both did, u is used: for viewers, media that may be the other run's are better than none.
-func (in *Intake) isOfFormerRun(e *Entry, u *media.Upload) bool {
+func (in *Intake) isOfFormerRun(e *Entry, u *pushed.Upload) bool {
 	for _, x := range in.former {
 		if t := x.known[e.Number]; t.gen > 0 && t.gen != u.Generation {
 			continue // x has another upload for this number
 		}
 		mine, ok := in.startDeviation(e.Number, u)
 		its, both := x.startDeviation(e.Number, u)
-		if ok && both && (mine-its).Abs() > 2*media.Continuity {
+		if ok && both && (mine-its).Abs() > 2*pushed.Continuity {
 			if its <= e.Duration/2 && its < mine {
 				return true
 			}
@@ -318,7 +318,7 @@ func (in *Intake) switchTo(x *run) {
 			in.former = slices.Delete(in.former, 0, 1)
 		}
 		in.runNumber++
-		in.firstProven, in.firstOfRun, in.previousActive = math.MaxUint64, media.Mark{}, in.lastActive
+		in.firstProven, in.firstOfRun, in.previousActive = math.MaxUint64, pushed.Mark{}, in.lastActive
 		in.floor, in.initFloor = max(in.floor, in.maxPublished), max(in.initFloor, in.maxPublished)
 	}
 	in.run, in.currentSince = x, x.lastActive
@@ -326,7 +326,7 @@ func (in *Intake) switchTo(x *run) {
 
 // Needs reports whether u is an init segment that may still be needed, though another upload may have
 // replaced it at its path.
-func (in *Intake) Needs(u *media.Upload) bool {
+func (in *Intake) Needs(u *pushed.Upload) bool {
 	return in.run.init == u || slices.ContainsFunc(in.former, func(x *run) bool { return x.init == u }) ||
 		slices.ContainsFunc(in.queue, func(e Entry) bool { return e.Init == u })
 }

@@ -1,13 +1,13 @@
 package sequence
 
 import (
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // A Step is the next thing to publish: a segment with the bytes of an upload, or a gap.
 type Step struct {
 	Entry
-	Upload   *media.Upload // nil: a gap
+	Upload   *pushed.Upload // nil: a gap
 	Reason   GapReason
 	NewRun   bool // nothing of its run was published yet: it may not continue the segment before
 	Exact    bool // Duration was measured from the samples, as for the segments before
@@ -15,7 +15,7 @@ type Step struct {
 }
 
 // EachUpload calls do with the segment's upload and its init segment, if there are any.
-func (s *Step) EachUpload(do func(*media.Upload)) {
+func (s *Step) EachUpload(do func(*pushed.Upload)) {
 	if s.Upload != nil {
 		do(s.Upload)
 	}

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 )
 
@@ -34,7 +34,7 @@ type Line struct {
 
 // dateOf returns the date of media time at; ts: media times wrap around.
 func (l *Line) dateOf(at time.Duration, ts bool) time.Time {
-	return l.Date.Add(media.TimeDifference(at, l.At, ts))
+	return l.Date.Add(pushed.TimeDifference(at, l.At, ts))
 }
 
 // Lines are the timelines of a channel.

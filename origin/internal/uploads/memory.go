@@ -3,7 +3,7 @@ package uploads
 import (
 	"time"
 
-	"weir/origin/internal/media"
+	"weir/origin/internal/pushed"
 )
 
 // Limits bound the memory of a channel, in bytes.
@@ -36,19 +36,19 @@ func (s *Store) Exceeds(n int64) bool {
 func (s *Store) MemoryLow() bool { return s.limits.All > 0 && s.held.Load() > s.limits.All/10*9 }
 
 // ChargeUpload charges the channel for a complete upload and makes the caller its only holder.
-func (s *Store) ChargeUpload(u *media.Upload) {
+func (s *Store) ChargeUpload(u *pushed.Upload) {
 	u.Cost, u.Holders = u.Buffer.Cost(), 1
 	s.Charge(u.Cost)
 }
 
 // Retain adds a holder to an upload.
-func (s *Store) Retain(u *media.Upload) {
+func (s *Store) Retain(u *pushed.Upload) {
 	u.Holders++
 	s.updateWaiting(u)
 }
 
 // Release takes a holder from an upload. The last one frees its bytes.
-func (s *Store) Release(u *media.Upload) {
+func (s *Store) Release(u *pushed.Upload) {
 	u.Holders--
 	s.updateWaiting(u)
 	if u.Holders == 0 {
@@ -62,7 +62,7 @@ func (s *Store) Release(u *media.Upload) {
 
 // Discard releases uploads that were removed from the store, and returns how many of them were never
 // published.
-func (s *Store) Discard(out []*media.Upload) (unused int) {
+func (s *Store) Discard(out []*pushed.Upload) (unused int) {
 	for _, u := range out {
 		if u.Holders == 1 && !u.Copied {
 			unused++
@@ -74,7 +74,7 @@ func (s *Store) Discard(out []*media.Upload) (unused int) {
 
 // ReleaseReplaced releases an upload that another one replaced at its path. If it is still needed as an init
 // segment, it is kept until a Sweep finds that it is not.
-func (s *Store) ReleaseReplaced(u *media.Upload, needs func(*media.Upload) bool) {
+func (s *Store) ReleaseReplaced(u *pushed.Upload, needs func(*pushed.Upload) bool) {
 	if needs(u) {
 		s.ReplacedInits = append(s.ReplacedInits, u)
 		return
@@ -83,7 +83,7 @@ func (s *Store) ReleaseReplaced(u *media.Upload, needs func(*media.Upload) bool)
 }
 
 // Sweep releases uploads that no playlist listed in time, and returns how many were never published.
-func (s *Store) Sweep(now time.Time, inUse, needs func(*media.Upload) bool) (unused int) {
+func (s *Store) Sweep(now time.Time, inUse, needs func(*pushed.Upload) bool) (unused int) {
 	unused = s.Discard(s.stale(now, inUse))
 	for _, u := range s.Names.Release(now, false) {
 		s.Release(u)
@@ -98,7 +98,7 @@ func (s *Store) Sweep(now time.Time, inUse, needs func(*media.Upload) bool) (unu
 
 // ReleaseUnlisted releases an upload for a rendition that does not list it any more. If only the store still holds
 // it, it is removed from the store, too, unless it is the init segment of a running encoder.
-func (s *Store) ReleaseUnlisted(u *media.Upload, inUse func(*media.Upload) bool) {
+func (s *Store) ReleaseUnlisted(u *pushed.Upload, inUse func(*pushed.Upload) bool) {
 	s.Release(u)
 	if u.Holders == 1 && s.ByPath[u.Path] == u && !inUse(u) {
 		s.Remove(u)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
-	"weir/origin/internal/media"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 )
 
@@ -36,9 +36,9 @@ type Store struct {
 	Generation      uint64
 	UploadingByPath map[string]int
 	Uploading       int
-	ByPath          map[string]*media.Upload
-	InOrder         []*media.Upload       // in the order in which they became complete; some are no longer in ByPath
-	ReplacedInits   []*media.Upload       // replaced at their path, but still needed as init segments
+	ByPath          map[string]*pushed.Upload
+	InOrder         []*pushed.Upload      // in the order in which they became complete; some are no longer in ByPath
+	ReplacedInits   []*pushed.Upload      // replaced at their path, but still needed as init segments
 	Waiting         int                   // complete uploads that are not published
 	Bytes           int64                 // memory that these use
 	inits           map[string]*cmaf.Init // by folder: the newest init segment
@@ -50,18 +50,18 @@ type Store struct {
 
 // New returns an empty store.
 func New(limits Limits) *Store {
-	return &Store{limits: limits, UploadingByPath: map[string]int{}, ByPath: map[string]*media.Upload{}, inits: map[string]*cmaf.Init{}, Names: sequence.NewNames()}
+	return &Store{limits: limits, UploadingByPath: map[string]int{}, ByPath: map[string]*pushed.Upload{}, inits: map[string]*cmaf.Init{}, Names: sequence.NewNames()}
 }
 
 // Complete returns the newest complete upload of a path; nil: there is none.
-func (s *Store) Complete(path string) *media.Upload { return s.ByPath[path] }
+func (s *Store) Complete(path string) *pushed.Upload { return s.ByPath[path] }
 
 // Arriving reports whether an upload to a path is in progress.
 func (s *Store) Arriving(path string) bool { return s.UploadingByPath[path] > 0 }
 
 // After returns the oldest complete upload of path whose generation is above gen where consecutive
 // segments have one name, and the newest otherwise.
-func (s *Store) After(path string, gen uint64) *media.Upload {
+func (s *Store) After(path string, gen uint64) *pushed.Upload {
 	if u := s.Names.Next(path, gen); u != nil {
 		return u
 	}
@@ -90,7 +90,7 @@ func (s *Store) End(path string) {
 // Put stores u as the newest upload of its path. It returns the one that u replaced, for the caller to
 // release; nil: there was none, or it is kept in Names. ok is false, and u is not stored, if the stored
 // upload began after u.
-func (s *Store) Put(u *media.Upload) (old *media.Upload, ok bool) {
+func (s *Store) Put(u *pushed.Upload) (old *pushed.Upload, ok bool) {
 	old = s.ByPath[u.Path]
 	if old != nil && old.Generation > u.Generation {
 		return nil, false
@@ -111,14 +111,14 @@ func (s *Store) Put(u *media.Upload) (old *media.Upload, ok bool) {
 		s.Names.Keep(old, u)
 		return nil, true
 	}
-	if old != nil && old.Digest != u.Digest && u.Format != media.InitSegment {
-		u.Replaced = media.Mark{Generation: old.Generation, At: old.Done}
+	if old != nil && old.Digest != u.Digest && u.Format != pushed.InitSegment {
+		u.Replaced = pushed.Mark{Generation: old.Generation, At: old.Done}
 	}
 	return old, true
 }
 
 // continues reports whether the media times of u show that it begins where old ends.
-func (s *Store) continues(old, u *media.Upload) bool {
+func (s *Store) continues(old, u *pushed.Upload) bool {
 	if old.Format != u.Format {
 		return false
 	}
@@ -131,11 +131,11 @@ func (s *Store) continues(old, u *media.Upload) bool {
 		is, was := u.Outline.Segment(init), old.Outline.Segment(init)
 		begins, ends, timed = is.Start, was.End, is.Timed && was.Timed
 	}
-	return timed && media.TimeDifference(begins, ends, u.Format.Wraps()).Abs() <= media.Continuity
+	return timed && pushed.TimeDifference(begins, ends, u.Format.Wraps()).Abs() <= pushed.Continuity
 }
 
 // listingTimeout returns how long an upload waits for a playlist that lists it.
-func listingTimeout(u *media.Upload) time.Duration {
+func listingTimeout(u *pushed.Upload) time.Duration {
 	if u.Copied {
 		return copiedTimeout
 	}
@@ -143,7 +143,7 @@ func listingTimeout(u *media.Upload) time.Duration {
 }
 
 // Remove removes the newest upload of a path.
-func (s *Store) Remove(u *media.Upload) {
+func (s *Store) Remove(u *pushed.Upload) {
 	delete(s.ByPath, u.Path)
 	u.Stored = false
 	s.updateWaiting(u)
@@ -151,7 +151,7 @@ func (s *Store) Remove(u *media.Upload) {
 
 // updateWaiting adds u to, or removes it from, the count of uploads that wait to be published. It is called
 // whenever u.Stored or u.Holders has changed.
-func (s *Store) updateWaiting(u *media.Upload) {
+func (s *Store) updateWaiting(u *pushed.Upload) {
 	waits := u.Stored && u.Holders == 1
 	switch {
 	case waits && !u.Counted:
@@ -172,8 +172,8 @@ func (s *Store) NeedsSpill() bool {
 }
 
 // Spill removes and returns the oldest uploads while more wait than allowed. It looks at each once.
-func (s *Store) Spill(inUse func(*media.Upload) bool) (out []*media.Upload) {
-	var keep []*media.Upload
+func (s *Store) Spill(inUse func(*pushed.Upload) bool) (out []*pushed.Upload) {
+	var keep []*pushed.Upload
 	n := 0
 	for ; n < len(s.InOrder) && s.overLimits(); n++ {
 		switch u := s.InOrder[n]; {
@@ -197,7 +197,7 @@ func (s *Store) Spill(inUse func(*media.Upload) bool) (out []*media.Upload) {
 
 // stale removes and returns the uploads that waited too long for a playlist, and the oldest ones while
 // more wait than allowed. Uploads in use stay: an init segment is needed as long as its encoder runs.
-func (s *Store) stale(now time.Time, inUse func(*media.Upload) bool) (out []*media.Upload) {
+func (s *Store) stale(now time.Time, inUse func(*pushed.Upload) bool) (out []*pushed.Upload) {
 	keep := s.InOrder[:0]
 	for _, u := range s.InOrder {
 		over := s.overLimits()

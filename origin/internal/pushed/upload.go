@@ -1,7 +1,7 @@
-// Package media describes pushed files: their bytes in memory, and what these tell about them.
+// Package pushed describes the files that encoders push: their bytes in memory, and what these tell about them.
 //
 // Files are inspected once, when they are complete, and without copying their media.
-package media
+package pushed
 
 import (
 	"bytes"
