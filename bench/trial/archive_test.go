@@ -238,11 +238,13 @@ func (n *node) played(dir string) (map[string]uint32, error) {
 	return sums, nil
 }
 
+const adminToken = "trial-admin-token-0123456789abcdef0123456789"
+
 // newOperable returns a node with a disk that takes commands.
 func newOperable(t *testing.T, config string) *node {
 	t.Helper()
 	n := newNode(t, true, config)
-	if err := os.WriteFile(n.tokenFile(), []byte("trial-admin-token-0123456789abcdef0123456789\n"), 0o600); err != nil {
+	if err := os.WriteFile(n.tokenFile(), []byte(adminToken+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	n.args = append(n.args, "--admin-token", n.tokenFile())

@@ -26,17 +26,30 @@ var (
 	specimen  = flag.String("specimen", "", "a zip file to keep that store in, for origin/internal/archive/testdata")
 )
 
+// older returns the weir that is upgraded from.
+func older(t *testing.T) string {
+	t.Helper()
+	if *oldBinary != "" {
+		return *oldBinary
+	}
+	old, err := tier.Release(tier.LastRelease)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return old
+}
+
+// offers reports whether the help of a release's command has a word.
+func offers(release, command, word string) bool {
+	help, _ := exec.Command(release, command, "--help").CombinedOutput()
+	return bytes.Contains(help, []byte(word))
+}
+
 // What an older weir has stored opens whole: in a lone origin, in a pair whose other disk is empty, and in a bucket
 // that comes later. If the older one can be a pair, that is upgraded one origin after the other.
 func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	story(t)
-	old := *oldBinary
-	if old == "" {
-		var err error
-		if old, err = tier.Release(tier.LastRelease); err != nil {
-			t.Fatal(err)
-		}
-	}
+	old := older(t)
 	const channels = "channels: {defaults: {target_duration: 1s, window: 3s, retention: 3s, dvr: 10m%s}}\n"
 	plain := fmt.Sprintf(channels, "")
 
@@ -75,7 +88,7 @@ func TestWhatAnOlderWeirStoredOpensWhole(t *testing.T) {
 	server.Kill()
 	stored.demand(b, "")
 
-	if help, _ := exec.Command(old, "origin", "--help").CombinedOutput(); !bytes.Contains(help, []byte("--peer")) {
+	if !offers(old, "origin", "--peer") {
 		return
 	}
 	a, b = newPair(t, plain, plain)
