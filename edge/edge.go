@@ -76,8 +76,7 @@ type Edge struct {
 	server  *peerServer
 	cmsd    cmsd
 	blocked blockedRequests
-
-	unloaded func() bool // reports whether no load is shed
+	pauses  *pauses
 }
 
 // New returns an Edge. It assembles the chain of stages that fetch what the cache lacks, beginning with
@@ -120,11 +119,11 @@ func New(o Options) (*Edge, error) {
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer), log: o.Log}
 	return &Edge{
 		opts: o, cache: o.Cache, parser: parser, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
-		cmsd:     newCMSD(&o),
-		unloaded: func() bool { return shedder.Level.Load() == 0 },
-		writer:   personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
-		proxy:    &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: o.Cache, reply: reply},
-		steerer:  &steerer{opts: o.Steering, node: o.Node, access: access, reply: reply},
+		cmsd:    newCMSD(&o),
+		pauses:  &pauses{shedder: shedder, limit: o.Cache.Load().Limit / 4},
+		writer:  personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
+		proxy:   &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: o.Cache, reply: reply},
+		steerer: &steerer{opts: o.Steering, node: o.Node, access: access, reply: reply},
 		server: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger, vitals: o.Vitals, cache: o.Cache,
 			parser: parser, live: playlists, slices: slices, peers: peers, shedder: shedder, reply: reply},
 	}, nil

@@ -2,6 +2,7 @@ package edge
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -333,6 +334,23 @@ func TestOnlyRecordingsMayBePaused(t *testing.T) {
 	want(t, "recordings may be paused", film() && past(), true)
 	g.set(e, 75)
 	want(t, "they may under load", film() || past(), false)
+}
+
+// Paused viewers hold at most a quarter of the cache, so that it still stores for those who watch.
+func TestPausedViewersLeaveRoomInTheCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEdge(t, Options{}, &fake{answer: answering(200, strings.Repeat("m", 6<<20), "Cache-Control", "max-age=60")})
+		var may []func() bool
+		for i := range 3 {
+			may = append(may, get(t, e, fmt.Sprintf("/vod/f/%d.m4s", i)).MayPause)
+		}
+		for range 5 {
+			want(t, "who may pause in 64 MiB", [...]bool{may[0](), may[1](), may[2]()}, [...]bool{true, true, false})
+			time.Sleep(time.Second)
+		}
+		time.Sleep(pauseRound)
+		want(t, "the third may when the second has gone on", may[0]() && may[2](), true)
+	})
 }
 
 // BenchmarkEnter is what admission adds to a hit.

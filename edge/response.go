@@ -38,7 +38,10 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	if o.Ended() {
 		live.CapLifetime(resp, 0, now)
 	}
-	cached := !o.Passed()
+	cached, size := !o.Passed(), int64(0)
+	if resp.Body != nil {
+		size = resp.Body.Len()
+	}
 	o.Release()
 	if q.MaxAge > 0 {
 		live.CapLifetime(resp, q.MaxAge, now)
@@ -81,7 +84,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 	}
 	e.setMinRate(q, resp)
 	if cached && q.Class != cache.Playlist && e.live.Recorded(q.Path) { // what passes through holds a connection to upstream
-		resp.MayPause = e.unloaded
+		resp.MayPause = e.pauses.permit(size)
 	}
 	resp.Header.Grow(4)
 	e.reply.status.add(resp, s)
