@@ -15,30 +15,30 @@ import (
 )
 
 const (
-	tendEvery = 6 * time.Second
+	updateEvery = 6 * time.Second
 	// minWindow is how many segments a playlist lists at least: three target durations, also of the shortest programmes.
 	minWindow = 14
 	// Programmes are read when they are due within readAhead, so that playlists go on while storage is away.
 	readAhead    = time.Hour
 	maxReadAhead = 50
-	readFor      = 20 * time.Second // at most, for one programme
+	readTimeout  = 20 * time.Second // at most, for one programme
 	// A programme that cannot be read holds up a change for patience. Then it is left out, and tried again at that rate.
-	patience = time.Minute
-	// doubtFor is how long a clock that has jumped back does not replace what has aired since that time.
-	doubtFor = time.Hour
+	retryFor = time.Minute
+	// distrustClockFor is how long a clock that has jumped back does not replace what has aired since that time.
+	distrustClockFor = time.Hour
 )
 
 // A channel airs one schedule. Requests read its history; only run replaces it.
 type channel struct {
-	*parts
-	name          string
-	pace          pace
-	dvr           time.Duration
-	window, depth int64 // segments that are listed, and that can be fetched
-	reader        reader
-	shelf         shelf
-	versions      versions
-	woken         chan struct{}
+	*common
+	name            string
+	segmentDuration segmentDuration
+	dvr             time.Duration
+	window, depth   int64 // segments that are listed, and that can be fetched
+	reader          reader
+	cache           programmeCache
+	versions        versions
+	woken           chan struct{}
 
 	config   atomic.Pointer[Channel]
 	history  atomic.Pointer[history] // nil: nothing has been on the air
@@ -52,20 +52,20 @@ type channel struct {
 	// In a pair.
 	settings   atomic.Pointer[settings]
 	restored   atomic.Pointer[past]   // of the journal, until there is a history; nil: it has not been read
-	programmes atomic.Pointer[string] // as in an account
-	begun      atomic.Bool            // it waits for the other origin no more, and has read the programmes that are due
+	programmes atomic.Pointer[string] // as in a channelState
+	started    atomic.Bool            // it waits for the other origin no more, and has read the programmes that are due
 	untaken    atomic.Pointer[error]  // why the other's history could not be taken
 
 	// Of run alone.
-	marking    sync.WaitGroup
-	unsaved    error
-	outlines   map[string]*outline // by key
-	failures   map[string]*failure // by key
-	surveyed   survey
-	holds      map[string]func()
-	exchanged  time.Time
-	bucketNote note
-	faults     faultlog.Log
+	checkpoints     sync.WaitGroup
+	unsaved         error
+	outlines        map[string]*outline // by key
+	failures        map[string]*failure // by key
+	surveyed        survey
+	holds           map[string]func()
+	exchanged       time.Time
+	bucketNumbering numbering
+	faults          faultlog.Log
 }
 
 // A failure is why a programme could not be read.
@@ -83,12 +83,12 @@ type survey struct {
 	settled bool     // no programme is to be tried again
 }
 
-func newChannel(shared *parts, name string, cfg Channel) *channel {
-	p := paceOf(cfg.Segment)
-	c := &channel{parts: shared, name: name, pace: p, dvr: cfg.DVR, window: max(minWindow, p.from(millisOf(cfg.Window))), reader: reader{shared.source, p},
+func newChannel(shared *common, name string, cfg Channel) *channel {
+	p := segmentDurationOf(cfg.Segment)
+	c := &channel{common: shared, name: name, segmentDuration: p, dvr: cfg.DVR, window: max(minWindow, p.from(millisOf(cfg.Window))), reader: reader{shared.source, p},
 		woken: make(chan struct{}, 1), outlines: map[string]*outline{}, failures: map[string]*failure{}, holds: map[string]func(){}}
 	c.depth = max(2*c.window+2, c.window+p.from(millisOf(cfg.Retention)), p.from(millisOf(cfg.DVR))) // HLSbis 6.2.2
-	c.shelf.reader, c.shelf.books = c.reader, map[string]*book{}
+	c.cache.reader, c.cache.programmes = c.reader, map[string]*cachedProgramme{}
 	c.versions.live, c.versions.spans, c.versions.shown = map[string]*version{}, map[string]*version{}, map[string]*response.Playlist{}
 	c.configure(&cfg)
 	c.warnings.Store(new([]string))
@@ -101,11 +101,11 @@ func (c *channel) configure(cfg *Channel) {
 	c.settings.Store(settingsOf(cfg))
 }
 
-// last returns the newest segment that is listed. A clock that is set back by a little makes it stand still.
+// last returns the newest segment that is listed. A clock that is set back by a little makes it stall.
 func (c *channel) last() int64 {
 	for {
-		was, n := c.highest.Load(), c.pace.listed(time.Now())
-		if n <= was && c.pace.at(was-n) < 600*second {
+		was, n := c.highest.Load(), c.segmentDuration.listed(time.Now())
+		if n <= was && c.segmentDuration.at(was-n) < 600*second {
 			return was
 		}
 		if c.highest.CompareAndSwap(was, n) {
@@ -125,11 +125,11 @@ func (c *channel) wake() {
 func (c *channel) run(ctx context.Context) {
 	defer c.metrics.forget(c.name)
 	defer c.hold(nil)
-	defer c.marking.Wait()
-	ticker := time.NewTicker(min(tendEvery, c.pace.at(1).duration()))
+	defer c.checkpoints.Wait()
+	ticker := time.NewTicker(min(updateEvery, c.segmentDuration.at(1).duration()))
 	defer ticker.Stop()
 	for {
-		c.report(c.tend(ctx))
+		c.report(c.update(ctx))
 		select {
 		case <-ticker.C:
 		case <-c.woken:
@@ -139,48 +139,48 @@ func (c *channel) run(ctx context.Context) {
 	}
 }
 
-// tend brings the history up to date and reads the programmes that are due. It returns what hinders that.
-func (c *channel) tend(ctx context.Context) (hindrance error) {
+// update brings the history up to date and reads the programmes that are due. It returns what hinders that.
+func (c *channel) update(ctx context.Context) (blocked error) {
 	if c.last() < 2*c.window {
-		c.begun.Store(true)
+		c.started.Store(true)
 		return fmt.Errorf("this machine's clock is before %d: set it", epochYear)
 	}
 	if c.restored.Load() == nil {
-		if c.begin(ctx); ctx.Err() != nil {
+		if c.start(ctx); ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if c.opts.Pair != nil && c.opts.Journal != nil {
-			c.marking.Go(func() { c.keepMark(ctx) })
+			c.checkpoints.Go(func() { c.keepCheckpoint(ctx) })
 		}
 	}
 	if err := c.exchange(ctx); err != nil {
 		c.faults.Of("note", c.name).Warn(c.opts.Log, "a scheduled channel cannot compare its numbers with those of other origins (store.s3)", "channel", c.name, "error", err)
 	}
 	unread := c.readDue(ctx, c.history.Load()) // before the survey, which may take long
-	c.begun.Store(true)
+	c.started.Store(true)
 	c.takePast(ctx)
-	hindrance = c.survey(ctx)
-	if h := c.revised(hindrance == nil); h != c.history.Load() {
+	blocked = c.survey(ctx)
+	if h := c.revised(blocked == nil); h != c.history.Load() {
 		unread = c.readDue(ctx, h)
 		c.publish(ctx, h)
 	} else if c.unsaved != nil {
 		c.unsaved = c.store(ctx, h)
 	}
-	if hindrance == nil {
+	if blocked == nil {
 		c.tried.Store(true)
 	}
 	if c.opts.Pair != nil {
-		c.tellProgrammes()
+		c.setProgrammesDigest()
 	}
 	c.raiseFloor()
-	c.shelf.sweep()
-	return errors.Join(hindrance, unread)
+	c.cache.sweep()
+	return errors.Join(blocked, unread)
 }
 
-// plan works out a script for the time that viewers can ask about.
-func (c *channel) plan(s script, outlines map[string]*outline) (*plan, error) {
-	now := c.pace.at(c.last())
-	x, err := newPlan(s, outlines, c.pace, now-c.pace.at(c.depth)-day, now+horizon)
+// plan works out a schedule for the time that viewers can ask about.
+func (c *channel) plan(s schedule, outlines map[string]*outline) (*plan, error) {
+	now := c.segmentDuration.at(c.last())
+	x, err := newPlan(s, outlines, c.segmentDuration, now-c.segmentDuration.at(c.depth)-day, now+horizon)
 	if err == nil {
 		x.text = response.Render(x.multivariant.Append, c.metrics.renderings)
 	}
@@ -189,14 +189,14 @@ func (c *channel) plan(s script, outlines map[string]*outline) (*plan, error) {
 
 // fresh returns a plan that is worked out far enough, also after the clock was set.
 func (c *channel) fresh(x *plan, last int64) *plan {
-	if x == nil || x.covers(max(0, last-c.depth)) && x.covers(last+c.pace.from(horizon/2)) {
+	if x == nil || x.covers(max(0, last-c.depth)) && x.covers(last+c.segmentDuration.from(horizon/2)) {
 		return x
 	}
 	outlines := map[string]*outline{}
 	for _, o := range x.outlines {
 		outlines[o.key()] = o
 	}
-	again, err := c.plan(x.script, outlines)
+	again, err := c.plan(x.schedule, outlines)
 	if err != nil { // its time zone has gone from the machine
 		c.faults.Of("plan", c.name).Error(c.opts.Log, "the schedule of a channel cannot be worked out further", "channel", c.name, "error", err)
 		return x
@@ -223,7 +223,7 @@ func (c *channel) survey(ctx context.Context) error {
 			next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: there is no film or asset of that name (weir vod list)", names[i]))
 			continue
 		}
-		if time.Since(began) > readFor {
+		if time.Since(began) > readTimeout {
 			return errors.New("its programmes are still being read")
 		}
 		o, f := c.outline(ctx, p)
@@ -232,14 +232,14 @@ func (c *channel) survey(ctx context.Context) error {
 			fit = append(fit, o)
 			continue
 		case errors.Is(f.err, errUnfit):
-		case time.Since(f.since) < patience:
+		case time.Since(f.since) < retryFor:
 			return f.err
 		default:
 			next.settled = false
 		}
 		next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: %v", p.Name, f.err))
 	}
-	s := c.scriptOf(&next, fit)
+	s := c.scheduleOf(&next, fit)
 	if was := c.surveyed.plan; was != nil && was.Zone == s.Zone && slices.Equal(was.Entries, s.Entries) && maps.Equal(was.Keys, s.Keys) {
 		next.plan = was
 	} else if len(s.Entries) > 0 {
@@ -256,11 +256,11 @@ func (c *channel) survey(ctx context.Context) error {
 }
 
 // raiseFloor moves the floor behind the finished airings of programmes that are gone. Live playlists have left those out,
-// and must not list them again when the shelf forgets that the programme was gone.
+// and must not list them again when the cache forgets that the programme was gone.
 func (c *channel) raiseFloor() {
 	if h, last := c.history.Load(), c.last(); h != nil {
 		for s := range h.stretches(last-c.window+1, last) {
-			if _, err := c.shelf.peek(s.of); isGone(err) && s.next <= last {
+			if _, err := c.cache.peek(s.of); isGone(err) && s.next <= last {
 				c.floor.Store(max(c.floor.Load(), s.next))
 			}
 		}
@@ -272,7 +272,7 @@ func (c *channel) noteArrivals(found map[string]Programme) {
 	c.raiseFloor()
 	for _, p := range found {
 		if c.surveyed.found[p.Name] != p {
-			c.shelf.forgetGone(p.key())
+			c.cache.forgetGone(p.key())
 		}
 	}
 }
@@ -284,10 +284,10 @@ func (c *channel) outline(ctx context.Context, is Programme) (*outline, *failure
 	if o := c.outlines[key]; o != nil {
 		return o, nil
 	}
-	if f != nil && (errors.Is(f.err, errUnfit) || time.Since(f.since) > patience && time.Since(f.last) < patience) {
+	if f != nil && (errors.Is(f.err, errUnfit) || time.Since(f.since) > retryFor && time.Since(f.last) < retryFor) {
 		return nil, f
 	}
-	ctx, cancel := context.WithTimeout(ctx, readFor)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	p, err := c.reader.read(ctx, is)
 	if err != nil {
@@ -302,26 +302,26 @@ func (c *channel) outline(ctx context.Context, is Programme) (*outline, *failure
 	return &o, nil
 }
 
-// scriptOf returns the schedule with the programmes of one form: that which is on the air as long as any has it, else
+// scheduleOf returns the schedule with the programmes of one format: that which is on the air as long as any has it, else
 // that of the first.
-func (c *channel) scriptOf(into *survey, fit []*outline) script {
-	s := script{Zone: into.config.Zone, Keys: map[string]string{}}
+func (c *channel) scheduleOf(into *survey, fit []*outline) schedule {
+	s := schedule{Zone: into.config.Zone, Keys: map[string]string{}}
 	if len(fit) == 0 {
 		return s
 	}
 	model := fit[0]
 	if h := c.history.Load(); h != nil {
 		if on := h.editions[h.at(c.last())].plan; on != nil {
-			model = fit[max(0, slices.IndexFunc(fit, func(o *outline) bool { return o.Form == on.form }))]
+			model = fit[max(0, slices.IndexFunc(fit, func(o *outline) bool { return o.Format == on.format }))]
 		}
 	}
 	for _, o := range fit {
-		if o.Form == model.Form {
+		if o.Format == model.Format {
 			s.Keys[o.Name] = o.key()
 			continue
 		}
 		into.skipped = append(into.skipped, fmt.Sprintf("%s is left out: it has %v, but %s has %v, and players cannot change between them: store both in one way",
-			o.Name, o.Form, model.Name, model.Form))
+			o.Name, o.Format, model.Name, model.Format))
 	}
 	s.Entries = slices.DeleteFunc(slices.Clone(into.config.Schedule), func(e Entry) bool { return s.Keys[e.Programme] == "" })
 	return s
@@ -337,14 +337,14 @@ func (c *channel) revised(surveyed bool) *history {
 			return nil
 		}
 		// The first plan counts as having always been in force, as it may have been on other origins.
-		return (&history{born: last - c.window}).with(c.inStep([]edition{{Plan: want.id, plan: want}}, last))
+		return (&history{born: last - c.window}).with(c.converge([]edition{{Plan: want.id, plan: want}}, last))
 	}
 	if h.born > last { // it began by a fast clock
 		h = (&history{born: last - c.window, renditions: h.renditions}).with(h.editions)
 	}
 	// What has aired ages only while the origin runs.
-	jumped := max(0, c.opts.ClockJumped(c.pace.at(c.depth).duration()))
-	list := slices.Clone(h.editions[h.at(last-c.depth-c.pace.from(millisOf(jumped))):])
+	jumped := max(0, c.opts.ClockJumped(c.segmentDuration.at(c.depth).duration()))
+	list := slices.Clone(h.editions[h.at(last-c.depth-c.segmentDuration.from(millisOf(jumped))):])
 	plans := map[*plan]*plan{}
 	for i, e := range list {
 		if plans[e.plan] == nil {
@@ -353,22 +353,22 @@ func (c *channel) revised(surveyed bool) *history {
 		list[i].plan = plans[e.plan]
 	}
 	// A change drops the editions after it. Those may have aired, if the clock is behind.
-	if behind := h.newest().From > last+lead && c.opts.ClockJumped(doubtFor) < 0; surveyed && !behind {
-		known := (&history{editions: list}).changed(want, last, c.window, func(o *outline) bool { return c.hurries(o, want, last) })
+	if behind := h.newest().From > last+lead && c.opts.ClockJumped(distrustClockFor) < 0; surveyed && !behind {
+		known := (&history{editions: list}).changed(want, last, c.window, func(o *outline) bool { return c.cutsShort(o, want, last) })
 		if n := len(known) - 1; n < len(list) && list[n].Plan == known[n].Plan {
 			known[n].plan = list[n].plan // the same, as the journal had it
 		}
 		list = known
 	}
-	if list = c.inStep(list, last); slices.Equal(list, h.editions) {
+	if list = c.converge(list, last); slices.Equal(list, h.editions) {
 		return h
 	}
 	return h.with(list)
 }
 
-// hurries reports whether the programme on air gives way to a plan at once: it is gone, or another origin has changed.
-func (c *channel) hurries(on *outline, to *plan, last int64) bool {
-	if _, err := c.shelf.peek(on); isGone(err) {
+// cutsShort reports whether the programme on air gives way to a plan at once: it is gone, or another origin has changed.
+func (c *channel) cutsShort(on *outline, to *plan, last int64) bool {
+	if _, err := c.cache.peek(on); isGone(err) {
 		return true
 	}
 	if to != nil {
@@ -425,16 +425,16 @@ func (c *channel) readDue(ctx context.Context, h *history) error {
 	}
 	last, ahead := c.last(), 0
 	var gone error
-	for s := range h.stretches(last-c.window, last+c.pace.from(millisOf(readAhead))) {
+	for s := range h.stretches(last-c.window, last+c.segmentDuration.from(millisOf(readAhead))) {
 		if s.first > last {
 			if ahead++; ahead > maxReadAhead {
 				break
 			}
 		}
-		_, err := c.shelf.peek(s.of)
+		_, err := c.cache.peek(s.of)
 		if errors.Is(err, errNotRead) {
-			ctx, cancel := context.WithTimeout(ctx, readFor)
-			_, err = c.shelf.get(ctx, s.of)
+			ctx, cancel := context.WithTimeout(ctx, readTimeout)
+			_, err = c.cache.get(ctx, s.of)
 			cancel()
 		}
 		switch {
@@ -448,7 +448,7 @@ func (c *channel) readDue(ctx context.Context, h *history) error {
 }
 
 // report publishes the channel's warnings and metrics, and logs the warnings that are new.
-func (c *channel) report(hindrance error) {
+func (c *channel) report(blocked error) {
 	const most = 5
 	skipped := c.surveyed.skipped
 	all := slices.Clone(skipped[:min(len(skipped), most)])
@@ -458,15 +458,15 @@ func (c *channel) report(hindrance error) {
 	var on bool
 	if h := c.history.Load(); h != nil {
 		if s, ok := h.stretch(c.last()); ok {
-			_, err := c.shelf.peek(s.of)
+			_, err := c.cache.peek(s.of)
 			on = err == nil
 		}
 	}
 	if !on && c.tried.Load() {
 		all = append(all, "it is off the air")
 	}
-	if hindrance != nil && !errors.Is(hindrance, context.Canceled) {
-		all = append(all, "its schedule waits: "+hindrance.Error())
+	if blocked != nil && !errors.Is(blocked, context.Canceled) {
+		all = append(all, "its schedule waits: "+blocked.Error())
 	}
 	if c.unsaved != nil {
 		all = append(all, "its journal cannot be written (store.dir), so a restart may disturb its viewers: "+c.unsaved.Error())

@@ -21,24 +21,27 @@ func millisOf(d time.Duration) millis    { return millis(d.Round(time.Millisecon
 func (m millis) duration() time.Duration { return time.Duration(m) * time.Millisecond }
 func (m millis) time() time.Time         { return epoch.Add(m.duration()) }
 
-// A pace is the time from one segment of a channel to the next. Segment n is of the programme that is on at n times the
-// pace, and is listed one pace later. So numbers depend on the clock alone, whatever the schedule is or was.
-type pace millis
+// A segmentDuration is the time from one segment of a channel to the next. Segment n is of the programme that is on
+// at n times that duration, and is listed one duration later. So numbers depend on the clock alone, whatever the schedule
+// is or was.
+type segmentDuration millis
 
-// paceOf adds a thousandth to whole seconds: that is how long segments are at 29.97 and 23.976 frames a second.
-func paceOf(segment time.Duration) pace { return pace(segment / time.Second * 1001) }
+// segmentDurationOf adds a thousandth to whole seconds: that is how long segments are at 29.97 and 23.976 frames a second.
+func segmentDurationOf(segment time.Duration) segmentDuration {
+	return segmentDuration(segment / time.Second * 1001)
+}
 
 // at returns the instant that decides of which programme segment n is.
-func (p pace) at(n int64) millis { return millis(n) * millis(p) }
+func (p segmentDuration) at(n int64) millis { return millis(n) * millis(p) }
 
 // from returns the first segment of a programme that begins at t.
-func (p pace) from(t millis) int64 { return int64((t + millis(p) - 1) / millis(p)) }
+func (p segmentDuration) from(t millis) int64 { return int64((t + millis(p) - 1) / millis(p)) }
 
 // listed returns the newest segment that is listed at t.
-func (p pace) listed(t time.Time) int64 { return int64(instant(t)/millis(p)) - 1 }
+func (p segmentDuration) listed(t time.Time) int64 { return int64(instant(t)/millis(p)) - 1 }
 
 // seconds returns the duration of a segment as the config has it.
-func (p pace) seconds() int { return int(p / 1001) }
+func (p segmentDuration) seconds() int { return int(p / 1001) }
 
 // target returns EXT-X-TARGETDURATION: now and then one segment has to take two of a programme's.
-func (p pace) target() int { return 2 * p.seconds() }
+func (p segmentDuration) target() int { return 2 * p.seconds() }

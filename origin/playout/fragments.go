@@ -17,9 +17,9 @@ const videoScale = 360_000
 
 var be = binary.BigEndian
 
-// readTimes sets the time scales and the base of a part of fragmented MP4, from its init segment and the head of its
+// readTimes sets the time scales and the base of a period of fragmented MP4, from its init segment and the head of its
 // first segment. It returns the tracks.
-func (x *part) readTimes(init, head []byte) (tracks []cmaf.Track, _ error) {
+func (x *period) readTimes(init, head []byte) (tracks []cmaf.Track, _ error) {
 	singles, err := cmaf.Split(init, 0)
 	if err != nil || len(singles) == 0 {
 		return nil, err
@@ -81,13 +81,13 @@ func parameterSets(description []byte) (sets []byte) {
 }
 
 // rescaled returns ticks of the pictures' own time scale in videoScale.
-func (x *part) rescaled(ticks uint64) uint64 {
+func (x *period) rescaled(ticks uint64) uint64 {
 	scale := uint64(x.scales[x.video])
 	return ticks/scale*videoScale + (ticks%scale*videoScale+scale/2)/scale
 }
 
 // rescale converts the signed field of size bytes at an offset, if p has it.
-func (x *part) rescale(p []byte, at, size int) {
+func (x *period) rescale(p []byte, at, size int) {
 	switch {
 	case at+size > len(p):
 	case size == 8:
@@ -101,7 +101,7 @@ func (x *part) rescale(p []byte, at, size int) {
 
 // moveInit gives the pictures of an init segment the channel's time scale, in place. Edit lists become free space, and
 // move does what they say: browsers ignore most, and FFmpeg would apply those of one programme to all.
-func (x *part) moveInit(init []byte) {
+func (x *period) moveInit(init []byte) {
 	isVideo := func(p []byte, at int) bool { return x.video != 0 && len(p) >= at+4 && be.Uint32(p[at:]) == x.video }
 	within(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
 		if isVideo(trex, 4) {
@@ -172,7 +172,7 @@ func widened(segment []byte) []byte {
 
 // move returns a segment with later times, and may change the one it gets. Its index has the old times, and becomes
 // free space.
-func (x *part) move(segment []byte, by time.Duration) []byte {
+func (x *period) move(segment []byte, by time.Duration) []byte {
 	segment = widened(segment)
 	decodeTimes(segment, func(id uint32, field []byte) {
 		scale, by := int64(x.scales[id]), by+x.edits[id]
@@ -208,7 +208,7 @@ func (x *part) move(segment []byte, by time.Duration) []byte {
 }
 
 // videoHeader returns the flags and the body of a track fragment's header, if it is of the pictures.
-func (x *part) videoHeader(traf []byte) (flags uint32, tfhd []byte) {
+func (x *period) videoHeader(traf []byte) (flags uint32, tfhd []byte) {
 	within(traf, []string{"tfhd"}, func(p []byte) {
 		if len(p) >= 8 && x.video != 0 && be.Uint32(p[4:]) == x.video {
 			flags, tfhd = be.Uint32(p), p

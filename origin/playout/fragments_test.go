@@ -9,18 +9,18 @@ import (
 	"weir/internal/cmaf"
 )
 
-// muxed returns a real file as its init segment and its fragments, and a part that knows them.
-func muxed(t testing.TB) (x *part, init, segment []byte) {
+// muxed returns a real file as its init segment and its fragments, and a period that knows them.
+func muxed(t testing.TB) (x *period, init, segment []byte) {
 	all := read(t, "../../internal/cmaf/testdata/h264-aac.mp4")
 	at := bytes.Index(all, []byte("moof")) - 4
-	x = &part{}
+	x = &period{}
 	if _, err := x.readTimes(all[:at], all[at:]); err != nil {
 		t.Fatal(err)
 	}
 	return x, all[:at:at], all[at:]
 }
 
-// Picture and sound of one file are moved by the same time, last as long as before, and keep their samples.
+// Picture and audio of one file are moved by the same time, last as long as before, and keep their samples.
 func TestFragmentsGetTheChannelsClockAndTheirParameterSets(t *testing.T) {
 	x, init, segment := muxed(t)
 	times := func(init, segment []byte) (all [][2]time.Duration) {
@@ -55,12 +55,12 @@ func TestFragmentsGetTheChannelsClockAndTheirParameterSets(t *testing.T) {
 }
 
 // A film of FFmpeg with B-frames has edit lists, and pictures that are shown after their decode times. On the air its
-// first picture is decoded and shown when the airing begins, or else hls.js stalls at a hole. The sound keeps its place
+// first frame is decoded and shown when the airing begins, or else hls.js stalls at a hole. The audio keeps its place
 // without the edit lists, and so does each picture.
 func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 	all := read(t, "testdata/bframes.mp4")
 	at := bytes.Index(all, []byte("moof")) - 4
-	x, init, segment := &part{}, all[:at:at], all[at:]
+	x, init, segment := &period{}, all[:at:at], all[at:]
 	if _, err := x.readTimes(init, segment); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 		decoded, shown time.Duration
 		data           string
 	}
-	samples := func() (pictures, sound []sample) {
+	samples := func() (video, audio []sample) {
 		is, err := cmaf.ParseInit(init)
 		if err != nil {
 			t.Fatal(err)
@@ -89,18 +89,18 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 				scale := is.Track(id).Timescale
 				s := sample{durationOf(ticks, scale), durationOf(ticks+int64(offset), scale), string(data[:size])}
 				if ticks, data = ticks+int64(duration), data[size:]; id == x.video {
-					pictures = append(pictures, s)
+					video = append(video, s)
 				} else {
-					sound = append(sound, s)
+					audio = append(audio, s)
 				}
 			}
 		})
-		return pictures, sound
+		return video, audio
 	}
-	was, wasSound := samples()
+	was, wasAudio := samples()
 	x.moveInit(init)
 	segment = x.withSets(x.withoutDelay(x.move(segment, time.Hour-x.base)))
-	is, sound := samples()
+	is, audio := samples()
 	if was[0].shown != was[0].decoded+80*time.Millisecond || len(is) != len(was) || is[0].decoded != time.Hour || bytes.Contains(init, []byte("edts")) {
 		t.Fatalf("%d pictures became %d, of which the first is decoded at %v", len(was), len(is), is[0].decoded)
 	}
@@ -113,15 +113,15 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 	if n := len(is) - 1; is[n].shown-is[n].decoded != was[n].shown-was[n].decoded {
 		t.Error("the decode times do not lead to those of the next segment")
 	}
-	for i, s := range sound { // the encoder's first 1024 samples come before the film
-		if want := time.Hour + durationOf(int64(i-1)*1024, 48000); (s.shown-want).Abs() > time.Millisecond || s.data != wasSound[i].data {
+	for i, s := range audio { // the encoder's first 1024 samples come before the film
+		if want := time.Hour + durationOf(int64(i-1)*1024, 48000); (s.shown-want).Abs() > time.Millisecond || s.data != wasAudio[i].data {
 			t.Errorf("frame %d of the sound is at %v, want %v, or has other bytes", i, s.shown, want)
 		}
 	}
 }
 
-// The sound of a film that weir has encoded has decode times of 32 bits where it was divided, and of 64 elsewhere. All
-// get the channel's clock, or else FFmpeg stands still at the end of the first film.
+// The audio of a film that weir has encoded has decode times of 32 bits where it was divided, and of 64 elsewhere. All
+// get the channel's clock, or else FFmpeg stalls at the end of the first film.
 func TestDecodeTimesOf32BitsAreMoved(t *testing.T) {
 	fragment := func(tfdt []byte, sample string) []byte {
 		moof := func(offset int) []byte {
@@ -132,7 +132,7 @@ func TestDecodeTimesOf32BitsAreMoved(t *testing.T) {
 	}
 	narrow := func(ticks uint32) []byte { return be.AppendUint32(make([]byte, 4), ticks) }
 	wide := func(ticks uint64) []byte { return be.AppendUint64([]byte{1, 0, 0, 0}, ticks) }
-	x, segment := &part{fixed: true}, slices.Concat(fragment(narrow(48000), "a"), fragment(wide(49024), "b"), fragment(narrow(50048), "c"))
+	x, segment := &period{fixed: true}, slices.Concat(fragment(narrow(48000), "a"), fragment(wide(49024), "b"), fragment(narrow(50048), "c"))
 	if _, err := x.readTimes(read(t, "testdata/audio.init"), segment); err != nil || x.fixed || x.base != time.Second {
 		t.Fatalf("%+v, %v", x, err)
 	}

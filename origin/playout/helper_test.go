@@ -27,7 +27,7 @@ import (
 type film struct {
 	name, version  string
 	length         time.Duration
-	segment, sound time.Duration // 0: 6 s, and the same
+	segment, audio time.Duration // 0: 6 s, and the same
 	heights        []int         // none: 360
 	languages      []string      // none: en
 	subtitles      []string
@@ -86,8 +86,8 @@ func (l *library) add(f film) {
 	if f.segment == 0 {
 		f.segment = 6 * time.Second
 	}
-	if f.sound == 0 {
-		f.sound = f.segment
+	if f.audio == 0 {
+		f.audio = f.segment
 	}
 	if f.heights == nil {
 		f.heights = []int{360}
@@ -117,7 +117,7 @@ func (l *library) add(f film) {
 	m, v := &playlist.Multivariant{}, playlist.Variant{}
 	for i, language := range f.languages {
 		v.Audio = "a"
-		m.Renditions = append(m.Renditions, playlist.Rendition{Type: "AUDIO", GroupID: "a", Name: language, Language: language, Default: i == 0, Autoselect: true, URI: track(language, "audio.init", 48000, f.sound)})
+		m.Renditions = append(m.Renditions, playlist.Rendition{Type: "AUDIO", GroupID: "a", Name: language, Language: language, Default: i == 0, Autoselect: true, URI: track(language, "audio.init", 48000, f.audio)})
 	}
 	for _, language := range f.subtitles { // in one file, with a cue each second
 		v.Subtitles = "s"

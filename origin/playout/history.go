@@ -61,7 +61,7 @@ func (h *history) stretches(first, last int64) iter.Seq[stretch] {
 				n = h.end(i)
 				continue
 			}
-			if since := e.plan.pace.from(e.plan.since); n < since {
+			if since := e.plan.segmentDuration.from(e.plan.since); n < since {
 				n = min(since, h.end(i))
 				continue
 			}
@@ -69,7 +69,7 @@ func (h *history) stretches(first, last int64) iter.Seq[stretch] {
 				return
 			}
 			a := e.plan.at(n)
-			s := stretch{a, n, min(e.plan.pace.from(a.end), h.end(i), last+1), i, max(0, a.count+e.Offset)}
+			s := stretch{a, n, min(e.plan.segmentDuration.from(a.end), h.end(i), last+1), i, max(0, a.count+e.Offset)}
 			if n = s.next; !yield(s) {
 				return
 			}
@@ -86,17 +86,17 @@ func (h *history) stretch(n int64) (stretch, bool) {
 }
 
 // follows reports whether one playlist can list b after a.
-func follows(a, b *stretch) bool { return a.next == b.first && a.of.Form == b.of.Form }
+func follows(a, b *stretch) bool { return a.next == b.first && a.of.Format == b.of.Format }
 
 // find returns the airing with an id that segment n is of, if that is from oldest to last. For an init segment n is the
 // airing's first, and any of its segments will do.
 func (h *history) find(id string, n int64, isInit bool, oldest, last int64) (stretch, bool) {
 	if !isInit {
 		s, ok := h.stretch(n)
-		return s, ok && n >= oldest && s.id(h.editions[s.edition].plan.pace) == id
+		return s, ok && n >= oldest && s.id(h.editions[s.edition].plan.segmentDuration) == id
 	}
 	for i := h.at(max(n, oldest)); i < len(h.editions) && h.editions[i].From <= last; i++ {
-		if s, ok := h.stretch(max(n, oldest, h.editions[i].From)); ok && s.id(h.editions[s.edition].plan.pace) == id {
+		if s, ok := h.stretch(max(n, oldest, h.editions[i].From)); ok && s.id(h.editions[s.edition].plan.segmentDuration) == id {
 			return s, true
 		}
 	}
@@ -123,7 +123,7 @@ func (h *history) with(editions []edition) *history {
 }
 
 // joined returns the history that is h before segment n, and next from there on.
-func (h *history) joined(next *history, n int64, p pace) *history {
+func (h *history) joined(next *history, n int64, p segmentDuration) *history {
 	list := slices.Clone(h.editions[:sort.Search(len(h.editions), func(i int) bool { return h.editions[i].From >= n })])
 	rest := slices.Clone(next.editions[next.at(n):])
 	switch e := &rest[0]; {
@@ -150,8 +150,8 @@ func (e *edition) continues(other *edition) bool {
 const lead = 3
 
 // changed returns the editions by which the channel changes to a plan, or to none. last is the newest listed segment.
-// The programme on air is shown to its end, unless hurry says otherwise of it or the new plan has a fixed time before.
-func (h *history) changed(to *plan, last, window int64, hurry func(*outline) bool) []edition {
+// The programme on air is shown to its end, unless cutShort says otherwise of it or the new plan has a fixed time before.
+func (h *history) changed(to *plan, last, window int64, cutShort func(*outline) bool) []edition {
 	from := last + lead
 	list := slices.Clone(h.editions[:h.at(from-1)+1]) // without a change that can still be taken back
 	old := list[len(list)-1]
@@ -166,11 +166,11 @@ func (h *history) changed(to *plan, last, window int64, hurry func(*outline) boo
 		if next.From = max(old.From, last-window); next.From == old.From {
 			list, next.Seam = list[:len(list)-1], old.Seam
 		}
-		next.Offset = old.Offset - to.at(max(next.From, to.pace.from(to.since))).count
+		next.Offset = old.Offset - to.at(max(next.From, to.segmentDuration.from(to.since))).count
 		return append(list, next)
 	}
-	p, on := old.plan.pace, old.plan.at(from-1)
-	if next.From = p.from(on.end); hurry(on.of) {
+	p, on := old.plan.segmentDuration, old.plan.at(from-1)
+	if next.From = p.from(on.end); cutShort(on.of) {
 		next.From = from
 	}
 	if to != nil {
@@ -185,12 +185,12 @@ func (h *history) changed(to *plan, last, window int64, hurry func(*outline) boo
 	return append(list, next)
 }
 
-// sewn returns the date at which segment n of an edition begins, or the one before ends, if its plan has t for it.
+// dateAtSeam returns the date at which segment n of an edition begins, or the one before ends, if its plan has t for it.
 // Where the plan changes, the programmes on both sides may overlap by a segment. The last one before is then dated
 // as if it were shorter, and so are the first ones after: dates that go back make players seek.
-func (h *history) sewn(edition int, n int64, t millis) millis {
+func (h *history) dateAtSeam(edition int, n int64, t millis) millis {
 	if e := &h.editions[h.began(edition)]; e.Seam > 0 {
-		t = max(t, e.Seam+e.plan.pace.at(n-e.From)/4)
+		t = max(t, e.Seam+e.plan.segmentDuration.at(n-e.From)/4)
 	}
 	if n == h.end(edition) && h.editions[edition+1].Seam > 0 {
 		t = min(t, h.editions[edition+1].Seam)

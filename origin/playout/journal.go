@@ -24,19 +24,19 @@ const maxJournal = 256 << 20
 const (
 	maxSentJournal = 64 << 20
 	maxPlans       = 2000
-	maxReels       = 4 << 20   // parts of programmes, in the entries of all plans together
+	maxSequenced   = 4 << 20   // periods of programmes, in the entries of all plans together
 	maxCount       = 1 << 40   // of segments and discontinuities
-	maxAirTime     = 400 * day // of a part
+	maxAirTime     = 400 * day // of a period
 )
 
 // A journal is a history as it is stored. It changes with the editions, not with the airings.
 type journal struct {
-	Pace       pace                 `json:"pace"`
-	Born       int64                `json:"born"`
-	Editions   []edition            `json:"editions"`
-	Scripts    map[string]script    `json:"scripts"`  // by the ids of their plans
-	Outlines   map[string]*outline  `json:"outlines"` // by their keys
-	Renditions map[string]rendition `json:"renditions"`
+	SegmentDuration segmentDuration      `json:"pace"`
+	Born            int64                `json:"born"`
+	Editions        []edition            `json:"editions"`
+	Schedules       map[string]schedule  `json:"scripts"`  // by the ids of their plans
+	Outlines        map[string]*outline  `json:"outlines"` // by their keys
+	Renditions      map[string]rendition `json:"renditions"`
 }
 
 func (c *channel) journalKey() string { return "playout/" + c.name + "/journal.json" }
@@ -50,10 +50,10 @@ func (c *channel) store(ctx context.Context, h *history) error {
 }
 
 func (c *channel) journalOf(h *history) *journal {
-	j := &journal{c.pace, h.born, h.editions, map[string]script{}, h.outlines(), h.renditions}
+	j := &journal{c.segmentDuration, h.born, h.editions, map[string]schedule{}, h.outlines(), h.renditions}
 	for _, e := range h.editions {
 		if e.plan != nil {
-			j.Scripts[e.Plan] = e.plan.script
+			j.Schedules[e.Plan] = e.plan.schedule
 		}
 	}
 	return j
@@ -72,10 +72,10 @@ func (h *history) outlines() map[string]*outline {
 	return all
 }
 
-// restore returns the history that the journal has; nil: there is none for this pace.
+// restore returns the history that the journal has; nil: there is none for this segment duration.
 func (c *channel) restore(ctx context.Context) (*history, error) {
 	var j journal
-	if ok, err := getJSON(ctx, c.opts.Journal, c.journalKey(), &j); !ok || j.Pace != c.pace {
+	if ok, err := getJSON(ctx, c.opts.Journal, c.journalKey(), &j); !ok || j.SegmentDuration != c.segmentDuration {
 		return nil, err
 	}
 	h, err := c.historyOf(ctx, &j)
@@ -93,7 +93,7 @@ func (c *channel) historyOf(ctx context.Context, j *journal) (*history, error) {
 	plans := map[string]*plan{"": nil}
 	for i, e := range j.Editions {
 		if _, made := plans[e.Plan]; !made {
-			x, err := c.plan(j.Scripts[e.Plan], j.Outlines)
+			x, err := c.plan(j.Schedules[e.Plan], j.Outlines)
 			if err = cmp.Or(err, ctx.Err()); err != nil {
 				return nil, err
 			}
@@ -104,12 +104,12 @@ func (c *channel) historyOf(ctx context.Context, j *journal) (*history, error) {
 	return (&history{born: j.Born, renditions: j.Renditions}).with(j.Editions), nil
 }
 
-// check returns an error if no origin with that pace writes such a journal, or its plans would take too much work.
-func (j *journal) check(p pace) error {
+// check returns an error if no origin with that segment duration writes such a journal, or its plans would take too much work.
+func (j *journal) check(p segmentDuration) error {
 	bad := func(what string) error {
 		return fmt.Errorf("the other origin's journal is %w or too large: %s", errDamaged, what)
 	}
-	if j.Pace != p || !counts(j.Born) || len(j.Scripts) > maxPlans {
+	if j.SegmentDuration != p || !counts(j.Born) || len(j.Schedules) > maxPlans {
 		return bad("its pace, its beginning or the number of its plans")
 	}
 	for _, e := range j.Editions {
@@ -127,14 +127,14 @@ func (j *journal) check(p pace) error {
 			return bad("programme " + response.Quote(key))
 		}
 	}
-	reels := 0
-	for id, s := range j.Scripts {
+	sequenced := 0
+	for id, s := range j.Schedules {
 		for _, e := range s.Entries {
 			if o := j.Outlines[s.Keys[e.Programme]]; o != nil { // else newPlan refuses it
-				reels += len(o.Parts)
+				sequenced += len(o.Periods)
 			}
 		}
-		if cfg := (Channel{Schedule: s.Entries, Zone: s.Zone, Segment: time.Second}); reels > maxReels || cfg.Check() != nil {
+		if cfg := (Channel{Schedule: s.Entries, Zone: s.Zone, Segment: time.Second}); sequenced > maxSequenced || cfg.Check() != nil {
 			return bad("plan " + response.Quote(id))
 		}
 	}
@@ -152,11 +152,11 @@ func (r rendition) valid() bool {
 func (o *outline) valid() bool {
 	dir := "/vod/" + o.Name + "/"
 	if !paths.ValidChannel(o.Name) || !strings.HasPrefix(o.Path, dir) || path.Clean(o.Path)+"/" != o.Path ||
-		len(o.Parts) == 0 || len(o.Parts) > maxParts || slices.Max(o.Parts) > maxAirTime || !slices.Contains([]string{"", "HLG", "PQ"}, o.Form.Range) {
+		len(o.Periods) == 0 || len(o.Periods) > maxPeriods || slices.Max(o.Periods) > maxAirTime || !slices.Contains([]string{"", "HLG", "PQ"}, o.Format.Range) {
 		return false
 	}
 	for _, kind := range []string{kindVariant, kindAudio, kindSubtitles} {
-		if len(o.traits(kind)) > maxRenditions || slices.ContainsFunc(o.traits(kind), func(t trait) bool {
+		if len(o.trackInfos(kind)) > maxRenditions || slices.ContainsFunc(o.trackInfos(kind), func(t trackInfo) bool {
 			return t.Kind != kind || !t.valid() || !counts(t.Bandwidth) || strings.ContainsAny(t.Title+t.Channels+t.Characteristics+strings.Join(t.Codecs, ""), "\"\r\n")
 		}) {
 			return false

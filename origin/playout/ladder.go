@@ -23,22 +23,22 @@ const (
 // maxRenditions bounds those of one kind in a channel.
 const maxRenditions = 32
 
-// A form is what all programmes of a channel have in common, since players cannot change it on the way.
-type form struct {
-	Video     string `json:"video"`     // the codec's family; "": there is none
-	Range     string `json:"range"`     // HLG or PQ; "": SDR
-	Audio     string `json:"audio"`     // the codec's family
-	Extension string `json:"extension"` // of the variants' segments
-	Apart     string `json:"apart"`     // the extension of sound that has playlists of its own; "": it is in the variants
+// A format is what all programmes of a channel have in common, since players cannot change it on the way.
+type format struct {
+	Video          string `json:"video"`     // the codec's family; "": there is none
+	Range          string `json:"range"`     // HLG or PQ; "": SDR
+	Audio          string `json:"audio"`     // the codec's family
+	Extension      string `json:"extension"` // of the variants' segments
+	AudioExtension string `json:"apart"`     // the extension of audio that has playlists of its own; "": it is in the variants
 }
 
-func (f form) String() string {
+func (f format) String() string {
 	container := func(ext string) string {
 		return cmp.Or(map[string]string{".ts": "MPEG-TS", ".m4s": "fragmented MP4"}[ext], "packed audio")
 	}
 	s := cmp.Or(strings.TrimSpace(f.Video+" "+f.Range), "no video") + " and " + cmp.Or(f.Audio, "no sound") + " in " + container(f.Extension)
-	if f.Apart != "" {
-		s += ", the sound apart in " + container(f.Apart)
+	if f.AudioExtension != "" {
+		s += ", the sound apart in " + container(f.AudioExtension)
 	}
 	return s
 }
@@ -69,8 +69,8 @@ func (r rendition) name() string {
 	return name
 }
 
-// A trait is what the multivariant playlist needs to know of a programme's track.
-type trait struct {
+// A trackInfo is what the multivariant playlist needs to know of a programme's track.
+type trackInfo struct {
 	rendition
 	Codecs          []string `json:"codecs,omitempty"`
 	Bandwidth       int64    `json:"bandwidth,omitempty"`
@@ -83,20 +83,20 @@ type trait struct {
 // An outline is all that plans need to know of one version of a programme.
 type outline struct {
 	Programme
-	Digest    string   `json:"digest"` // the same on all origins that have the same media
-	Form      form     `json:"form"`
-	Parts     []millis `json:"parts"`               // the air time of each
-	Variants  []trait  `json:"variants"`            // the best first
-	Audio     []trait  `json:"audio,omitempty"`     // the default first
-	Subtitles []trait  `json:"subtitles,omitempty"` // in WebVTT
+	Digest    string      `json:"digest"` // the same on all origins that have the same media
+	Format    format      `json:"form"`
+	Periods   []millis    `json:"parts"`               // the air time of each
+	Variants  []trackInfo `json:"variants"`            // the best first
+	Audio     []trackInfo `json:"audio,omitempty"`     // the default first
+	Subtitles []trackInfo `json:"subtitles,omitempty"` // in WebVTT
 }
 
 // is reports whether segments are found in both outlines at the same times.
 func (o *outline) is(other *outline) bool {
-	return o.Digest == other.Digest && slices.Equal(o.Parts, other.Parts)
+	return o.Digest == other.Digest && slices.Equal(o.Periods, other.Periods)
 }
 
-func (o *outline) traits(kind string) []trait {
+func (o *outline) trackInfos(kind string) []trackInfo {
 	switch kind {
 	case kindVariant:
 		return o.Variants
@@ -106,11 +106,11 @@ func (o *outline) traits(kind string) []trait {
 	return o.Subtitles
 }
 
-// similar returns the index of the programme's track that is most like r; -1: there is none. Sound in another
+// similar returns the index of the programme's track that is most like r; -1: there is none. Audio in another
 // language is better than none, subtitles are not.
 func (o *outline) similar(r rendition) int {
 	best, least := -1, math.Inf(1)
-	for i, t := range o.traits(r.Kind) {
+	for i, t := range o.trackInfos(r.Kind) {
 		distance := math.Abs(float64(t.Rank - r.Rank))
 		switch {
 		case r.Kind == kindVariant:
@@ -148,15 +148,15 @@ func primary(language string) string {
 	return first
 }
 
-// ladderOf returns the renditions of a channel with these programmes, which have one form: the variants of the
+// ladderOf returns the renditions of a channel with these programmes, which have one format: the variants of the
 // programme that has most, and all languages of all.
 func ladderOf(all []*outline) (list []rendition, m *playlist.Multivariant) {
 	m = &playlist.Multivariant{}
 	groups := map[string]string{}
-	var sound []string
+	var audio []string
 	for _, o := range all {
 		for _, t := range slices.Concat(o.Audio, o.Subtitles) {
-			sound = append(sound, t.Codecs...)
+			audio = append(audio, t.Codecs...)
 			if slices.Contains(list, t.rendition) || len(list) == 2*maxRenditions {
 				continue
 			}
@@ -172,14 +172,14 @@ func ladderOf(all []*outline) (list []rendition, m *playlist.Multivariant) {
 		return cmp.Or(cmp.Compare(len(a.Variants), len(b.Variants)), cmp.Compare(a.Variants[0].Width, b.Variants[0].Width))
 	})
 	for i, t := range richest.Variants {
-		v := playlist.Variant{URI: t.name() + "/" + indexName, Width: t.Width, Height: t.Height, Audio: groups[kindAudio], Subtitles: groups[kindSubtitles], VideoRange: richest.Form.Range}
+		v := playlist.Variant{URI: t.name() + "/" + indexName, Width: t.Width, Height: t.Height, Audio: groups[kindAudio], Subtitles: groups[kindSubtitles], VideoRange: richest.Format.Range}
 		var codecs []string
 		for _, o := range all {
 			is := &o.Variants[o.similar(t.rendition)]
 			v.Bandwidth, v.FrameRate, codecs = max(v.Bandwidth, is.Bandwidth), max(v.FrameRate, is.FrameRate), append(codecs, is.Codecs...)
 		}
 		v.Bandwidth += int64(len(richest.Variants) - 1 - i) // players take variants of one rate for copies of each other
-		v.Codecs = codecsOf(append(codecs, sound...))
+		v.Codecs = codecsOf(append(codecs, audio...))
 		list, m.Variants = append(list, t.rendition), append(m.Variants, v)
 	}
 	return list, m

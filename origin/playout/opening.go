@@ -15,7 +15,7 @@ type opening struct {
 }
 
 // opening returns that of a segment. Its trun is nil if the first fragment has no pictures.
-func (x *part) opening(segment []byte) *opening {
+func (x *period) opening(segment []byte) *opening {
 	o := &opening{moof: firstBox(segment, "moof"), mdat: firstBox(segment, "mdat"), movable: true}
 	if o.moof == nil || be.Uint32(o.moof) < 8 {
 		return o
@@ -59,7 +59,7 @@ func grow(by int, fields ...[]byte) {
 	}
 }
 
-// delay returns by how many ticks the first picture is shown after its decode time.
+// delay returns by how many ticks the first frame is shown after its decode time.
 func (o *opening) delay() int64 {
 	if o.trun == nil {
 		return 0
@@ -71,11 +71,11 @@ func (o *opening) delay() int64 {
 	return int64(int32(be.Uint32(o.trun[8+first+sampleBytes(flags)-4:])))
 }
 
-// withoutDelay returns a moved segment whose first picture is decoded when it is shown. All pictures are shown when they
+// withoutDelay returns a moved segment whose first frame is decoded when it is shown. All pictures are shown when they
 // were. With B-frames it is decoded earlier, and hls.js puts the first decode time after a discontinuity where the last
 // picture before it ends: that leaves a hole, at which it stalls. So the first pictures are decoded a millisecond apart,
 // until they have caught up. (Negative offsets would do too, but FFmpeg then shows all pictures late.)
-func (x *part) withoutDelay(segment []byte) []byte {
+func (x *period) withoutDelay(segment []byte) []byte {
 	const step = videoScale / 1000
 	o := x.opening(segment)
 	delay := o.delay()
@@ -115,9 +115,9 @@ func (x *part) withoutDelay(segment []byte) []byte {
 	return slices.Replace(segment, at, at+len(o.trun), trun...)
 }
 
-// withSets returns a segment whose first picture has the parameter sets. One that is not laid out as CMAF asks stays as
+// withSets returns a segment whose first frame has the parameter sets. One that is not laid out as CMAF asks stays as
 // it is.
-func (x *part) withSets(segment []byte) []byte {
+func (x *period) withSets(segment []byte) []byte {
 	o := x.opening(segment)
 	if x.sets == nil || o.trun == nil || !o.movable || o.mdat == nil || be.Uint32(o.mdat) < 8 {
 		return segment
@@ -134,7 +134,7 @@ func (x *part) withSets(segment []byte) []byte {
 	if at+4 < len(segment) && segment[at+4]&0x1f == 7 { // it has them
 		return segment
 	}
-	size := o.trun[8+first+int(flags&0x100>>6):] // of the first picture
+	size := o.trun[8+first+int(flags&0x100>>6):] // of the first frame
 	grow(len(x.sets), append(slices.DeleteFunc(o.offsets, func(p []byte) bool { return int(be.Uint32(p)) <= start }), size, o.mdat)...)
 	return slices.Insert(segment, at, x.sets...)
 }

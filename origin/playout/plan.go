@@ -17,36 +17,36 @@ import (
 // horizon is how far ahead a plan is worked out. It is worked out anew when half of that is left.
 const horizon = 16 * day
 
-// A script is a schedule with the versions of programmes that it plays. It decides all that a plan says.
-type script struct {
+// A schedule is a channel's entries with the versions of the programmes that they play. It decides all that a plan says.
+type schedule struct {
 	Zone    string            `json:"zone"`
 	Entries []Entry           `json:"entries"`
 	Keys    map[string]string `json:"keys"` // of the programmes' outlines, by name
 }
 
-// A plan says what a script has on at any time from since to until. It never changes.
+// A plan says what a schedule has on at any time from since to until. It never changes.
 type plan struct {
-	script
-	id           string // the same on all origins that have the same script
-	pace         pace
-	form         form
-	outlines     map[string]*outline // by name
-	loop         *reel               // what repeats
-	blocks       []block
-	since, until millis
-	renditions   []rendition
-	multivariant *playlist.Multivariant
-	text         func() *response.Playlist // of multivariant
+	schedule
+	id              string // the same on all origins that have the same schedule
+	segmentDuration segmentDuration
+	format          format
+	outlines        map[string]*outline // by name
+	loop            *sequence           // what repeats
+	blocks          []block
+	since, until    millis
+	renditions      []rendition
+	multivariant    *playlist.Multivariant
+	text            func() *response.Playlist // of multivariant
 }
 
-// A reel is parts of programmes that follow each other.
-type reel struct {
-	parts  []partRef
-	starts []millis // of each part, and the end of the last
+// A sequence is periods of programmes that follow each other.
+type sequence struct {
+	periods []periodRef
+	starts  []millis // of each period, and the end of the last
 }
 
-// A partRef names a part of a programme: what lies between two discontinuities.
-type partRef struct {
+// A periodRef names a period of a programme: what lies between two discontinuities.
+type periodRef struct {
 	of    *outline
 	index int
 }
@@ -54,53 +54,53 @@ type partRef struct {
 // A block is the time from one entry with a fixed time to the next: that entry's programme, then the loop.
 type block struct {
 	start  millis
-	named  millis // the time in the schedule: start is the nearest at which a segment can begin
-	fixed  *reel  // empty in the first block
-	resume int    // the part of the loop that follows it
-	before int64  // airings in earlier blocks
+	named  millis    // the time in the schedule: start is the nearest at which a segment can begin
+	fixed  *sequence // empty in the first block
+	resume int       // the period of the loop that follows it
+	before int64     // airings in earlier blocks
 }
 
-// An airing is one showing of a part.
+// An airing is one showing of a period.
 type airing struct {
-	partRef
+	periodRef
 	start, end millis // end may cut it short
-	named      millis // start, as the guide has it
+	named      millis // start, as the EPG has it
 	count      int64  // of airings before it
 	inLoop     int    // -1: it has a fixed time
 }
 
-func reelOf(programmes ...*outline) *reel {
-	r := &reel{starts: []millis{0}}
+func sequenceOf(programmes ...*outline) *sequence {
+	r := &sequence{starts: []millis{0}}
 	for _, o := range programmes {
-		for i, length := range o.Parts {
-			r.parts, r.starts = append(r.parts, partRef{o, i}), append(r.starts, r.length()+length)
+		for i, length := range o.Periods {
+			r.periods, r.starts = append(r.periods, periodRef{o, i}), append(r.starts, r.length()+length)
 		}
 	}
 	return r
 }
 
-func (r *reel) length() millis { return r.starts[len(r.starts)-1] }
+func (r *sequence) length() millis { return r.starts[len(r.starts)-1] }
 
-func (r *reel) find(t millis) int {
-	return sort.Search(len(r.parts), func(i int) bool { return r.starts[i+1] > t })
+func (r *sequence) find(t millis) int {
+	return sort.Search(len(r.periods), func(i int) bool { return r.starts[i+1] > t })
 }
 
-// newPlan works out a script that has entries. That takes a step for each fixed time since the epoch.
-func newPlan(s script, outlines map[string]*outline, p pace, since, until millis) (*plan, error) {
+// newPlan works out a schedule that has entries. That takes a step for each fixed time since the epoch.
+func newPlan(s schedule, outlines map[string]*outline, p segmentDuration, since, until millis) (*plan, error) {
 	zone, err := time.LoadLocation(s.Zone)
 	if err != nil {
 		return nil, err
 	}
-	x := &plan{script: s, pace: p, outlines: map[string]*outline{}, since: max(0, since), until: until}
+	x := &plan{schedule: s, segmentDuration: p, outlines: map[string]*outline{}, since: max(0, since), until: until}
 	var all, untimed []*outline
 	id := []any{p, s.Zone}
 	for _, e := range s.Entries {
 		o := outlines[s.Keys[e.Programme]]
-		if o == nil || len(o.Parts) == 0 || len(o.Variants) == 0 || slices.Min(o.Parts) < millis(p) ||
-			slices.ContainsFunc(o.Variants, func(t trait) bool { return t.Kind != kindVariant }) { // its journal is damaged
+		if o == nil || len(o.Periods) == 0 || len(o.Variants) == 0 || slices.Min(o.Periods) < millis(p) ||
+			slices.ContainsFunc(o.Variants, func(t trackInfo) bool { return t.Kind != kindVariant }) { // its journal is damaged
 			return nil, fmt.Errorf("nothing is known of programme %s", e.Programme)
 		}
-		x.outlines[e.Programme], x.form, all, id = o, o.Form, append(all, o), append(id, e, o.Digest)
+		x.outlines[e.Programme], x.format, all, id = o, o.Format, append(all, o), append(id, e, o.Digest)
 		if e.Time == "" {
 			untimed = append(untimed, o)
 		}
@@ -111,9 +111,9 @@ func newPlan(s script, outlines map[string]*outline, p pace, since, until millis
 	if len(all) == 0 {
 		return nil, errors.New("the schedule is empty")
 	}
-	x.id, x.loop = digest(id...), reelOf(untimed...)
+	x.id, x.loop = digest(id...), sequenceOf(untimed...)
 	x.renditions, x.multivariant = ladderOf(all)
-	x.blocks = []block{{fixed: reelOf()}}
+	x.blocks = []block{{fixed: sequenceOf()}}
 	for _, next := range x.fixedTimes(zone) {
 		b := &x.blocks[len(x.blocks)-1]
 		if next.start == b.start { // of two at one time the later in the list wins
@@ -122,7 +122,7 @@ func newPlan(s script, outlines map[string]*outline, p pace, since, until millis
 		}
 		last := x.within(b, next.start-millis(p))
 		if next.before, next.resume = last.count+1, b.resume; last.inLoop >= 0 {
-			next.resume = (last.inLoop + 1) % len(x.loop.parts)
+			next.resume = (last.inLoop + 1) % len(x.loop.periods)
 		}
 		if next.start <= x.since {
 			x.blocks = x.blocks[:0]
@@ -135,11 +135,11 @@ func newPlan(s script, outlines map[string]*outline, p pace, since, until millis
 // fixedTimes returns the blocks without their counts, in order. At one time, entries with a date come last.
 func (x *plan) fixedTimes(zone *time.Location) []block {
 	var daily, dated []block
-	add := func(to *[]block, r *reel, date, clock time.Time) {
+	add := func(to *[]block, r *sequence, date, clock time.Time) {
 		// A time that a change of the clocks skips or repeats gives one instant all the same.
 		t := instant(time.Date(date.Year(), date.Month(), date.Day(), clock.Hour(), clock.Minute(), clock.Second(), 0, zone))
 		if t >= 0 {
-			*to = append(*to, block{start: x.pace.at(x.pace.from(t - millis(x.pace)/2)), named: t, fixed: r})
+			*to = append(*to, block{start: x.segmentDuration.at(x.segmentDuration.from(t - millis(x.segmentDuration)/2)), named: t, fixed: r})
 		}
 	}
 	for _, e := range x.Entries {
@@ -147,7 +147,7 @@ func (x *plan) fixedTimes(zone *time.Location) []block {
 		if err != nil {
 			continue // it has none
 		}
-		r := reelOf(x.outlines[e.Programme])
+		r := sequenceOf(x.outlines[e.Programme])
 		if date, err := time.Parse(time.DateOnly, e.Date); err == nil {
 			add(&dated, r, date, clock)
 			continue
@@ -166,7 +166,7 @@ func (x *plan) within(b *block, t millis) airing {
 	t -= b.start
 	if t < b.fixed.length() {
 		i := b.fixed.find(t)
-		a := airing{partRef: b.fixed.parts[i], start: b.start + b.fixed.starts[i], end: b.start + b.fixed.starts[i+1], count: b.before + int64(i), inLoop: -1}
+		a := airing{periodRef: b.fixed.periods[i], start: b.start + b.fixed.starts[i], end: b.start + b.fixed.starts[i+1], count: b.before + int64(i), inLoop: -1}
 		a.named = b.named + b.fixed.starts[i]
 		return a
 	}
@@ -174,23 +174,25 @@ func (x *plan) within(b *block, t millis) airing {
 	t += b.start - zero
 	rounds, i := t/x.loop.length(), x.loop.find(t%x.loop.length())
 	zero += rounds * x.loop.length()
-	return airing{partRef: x.loop.parts[i], start: zero + x.loop.starts[i], end: zero + x.loop.starts[i+1], named: zero + x.loop.starts[i], inLoop: i,
-		count: b.before + int64(len(b.fixed.parts)) + int64(rounds)*int64(len(x.loop.parts)) + int64(i-b.resume)}
+	return airing{periodRef: x.loop.periods[i], start: zero + x.loop.starts[i], end: zero + x.loop.starts[i+1], named: zero + x.loop.starts[i], inLoop: i,
+		count: b.before + int64(len(b.fixed.periods)) + int64(rounds)*int64(len(x.loop.periods)) + int64(i-b.resume)}
 }
 
 // covers reports whether the plan says what segment n is of.
-func (x *plan) covers(n int64) bool { return x.since <= x.pace.at(n) && x.pace.at(n) < x.until }
+func (x *plan) covers(n int64) bool {
+	return x.since <= x.segmentDuration.at(n) && x.segmentDuration.at(n) < x.until
+}
 
 // at returns the airing that segment n is of, which the plan covers.
 func (x *plan) at(n int64) airing {
 	i := x.blockAt(n)
-	a := x.within(&x.blocks[i], x.pace.at(n))
+	a := x.within(&x.blocks[i], x.segmentDuration.at(n))
 	a.end = min(a.end, x.blockEnd(i))
 	return a
 }
 
 func (x *plan) blockAt(n int64) int {
-	return max(0, sort.Search(len(x.blocks), func(i int) bool { return x.blocks[i].start > x.pace.at(n) })-1)
+	return max(0, sort.Search(len(x.blocks), func(i int) bool { return x.blocks[i].start > x.segmentDuration.at(n) })-1)
 }
 
 func (x *plan) blockEnd(i int) millis {
@@ -201,12 +203,12 @@ func (x *plan) blockEnd(i int) millis {
 }
 
 // id returns what the names of an airing's files begin with. It covers all that decides their bytes.
-func (a *airing) id(p pace) string { return digest(p, a.of.Digest, a.index, a.start, a.end) }
+func (a *airing) id(p segmentDuration) string { return digest(p, a.of.Digest, a.index, a.start, a.end) }
 
 // cuts says which segments of a track make up each segment of an airing: those from cuts[j] to before cuts[j+1].
 // starts are the track's, lead those of the leading track. The track is cut where that one is, as nearly as it can, or
-// else by the clock: so no segment lasts longer than a pace and one of the track's segments.
-func (a *airing) cuts(p pace, starts, lead []millis) []int {
+// else by the clock: so no segment lasts longer than a segment duration and one of the track's segments.
+func (a *airing) cuts(p segmentDuration, starts, lead []millis) []int {
 	first, end := p.from(a.start), a.shown(p, lead)
 	n := int(p.from(a.end) - first)
 	byClock := func(j int) millis { return p.at(first+int64(j)) - millis(p)/2 - a.start }
@@ -234,11 +236,11 @@ func cutNear(starts []millis, n int, end millis, due func(j int) millis) []int {
 	return cuts
 }
 
-// shown returns how much of a part is shown, by the starts of its leading track: all, or the whole segments that
+// shown returns how much of a period is shown, by the starts of its leading track: all, or the whole segments that
 // fit before a fixed time.
-func (a *airing) shown(p pace, starts []millis) millis {
+func (a *airing) shown(p segmentDuration, starts []millis) millis {
 	length := a.end - a.start
-	if length == a.of.Parts[a.index] {
+	if length == a.of.Periods[a.index] {
 		return min(length, starts[len(starts)-1])
 	}
 	whole := sort.Search(len(starts), func(i int) bool { return starts[i] > length }) - 1

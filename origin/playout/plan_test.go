@@ -15,25 +15,25 @@ func FuzzCutsKeepTheTargetDuration(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, seed uint64) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		p := paceOf(time.Duration(1+r.IntN(30)) * time.Second)
+		p := segmentDurationOf(time.Duration(1+r.IntN(30)) * time.Second)
 		length := millis(1 + r.Int64N(60*int64(p)))
-		random := func() *part {
-			x, least := &part{starts: []millis{0}}, 1+r.Int64N(int64(p))
+		random := func() *period {
+			x, least := &period{starts: []millis{0}}, 1+r.Int64N(int64(p))
 			for x.starts[len(x.files)] < length {
 				x.starts = append(x.starts, x.starts[len(x.files)]+millis(least+r.Int64N(int64(p)+int64(tolerance)+1-least)))
 				x.files = append(x.files, file{})
 			}
 			return x
 		}
-		tracks := []*part{random(), random()}
-		film := &programme{tracks: map[string][]*track{kindVariant: {{parts: tracks[:1]}}, kindAudio: {{parts: tracks[1:]}}}}
+		tracks := []*period{random(), random()}
+		film := &programme{tracks: map[string][]*track{kindVariant: {{periods: tracks[:1]}}, kindAudio: {{periods: tracks[1:]}}}}
 		if film.align(p) != nil {
 			return
 		}
 		for i := range 50 {
 			x := tracks[i%2]
-			a := airing{partRef: partRef{of: &film.outline}, start: millis(r.Int64N(1e9))}
-			a.end = a.start + film.Parts[0]
+			a := airing{periodRef: periodRef{of: &film.outline}, start: millis(r.Int64N(1e9))}
+			a.end = a.start + film.Periods[0]
 			if fixed := p.at(p.from(a.start) + 1 + r.Int64N(60)); fixed < a.end {
 				a.end = fixed
 			}
@@ -47,7 +47,7 @@ func FuzzCutsKeepTheTargetDuration(f *testing.F) {
 					t.Fatalf("pace %d, starts %v, airing %d to %d: cuts %v", p, x.starts, a.start, a.end, cuts)
 				}
 			}
-			if a.end-a.start == film.Parts[0] && x.starts[cuts[len(cuts)-1]] < x.starts[len(x.files)]-2*drift {
+			if a.end-a.start == film.Periods[0] && x.starts[cuts[len(cuts)-1]] < x.starts[len(x.files)]-2*drift {
 				t.Fatalf("pace %d, starts %v: the end is missing in %v", p, x.starts, cuts)
 			}
 		}
@@ -70,13 +70,13 @@ func TestEntriesAreReadOrRefused(t *testing.T) {
 func BenchmarkWhatIsOn(b *testing.B) {
 	for _, c := range []struct{ years, films int }{{0, 2}, {10, 10_000}} {
 		b.Run(fmt.Sprintf("years=%d,films=%d", c.years, c.films), func(b *testing.B) {
-			s, outlines := script{Keys: map[string]string{}, Entries: entries(b, "06:00 f0", "20:00 f1")}, map[string]*outline{}
+			s, outlines := schedule{Keys: map[string]string{}, Entries: entries(b, "06:00 f0", "20:00 f1")}, map[string]*outline{}
 			for i := range c.films {
 				name := fmt.Sprint("f", i)
 				s.Entries, s.Keys[name] = append(s.Entries, Entry{Programme: name}), name
-				outlines[name] = &outline{Parts: []millis{5400*second + millis(i)}, Variants: []trait{{rendition: rendition{Kind: kindVariant}}}}
+				outlines[name] = &outline{Periods: []millis{5400*second + millis(i)}, Variants: []trackInfo{{rendition: rendition{Kind: kindVariant}}}}
 			}
-			p, now := paceOf(6*time.Second), day*millis(1+365*c.years)
+			p, now := segmentDurationOf(6*time.Second), day*millis(1+365*c.years)
 			x, err := newPlan(s, outlines, p, now-day, now+horizon)
 			if err != nil {
 				b.Fatal(err)

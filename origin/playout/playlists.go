@@ -31,7 +31,7 @@ type version struct {
 	render      func() (*response.Playlist, error)
 }
 
-// versions are the playlists of a channel that were asked for.
+// versions are the playlists of a channel that were requested.
 type versions struct {
 	mu    sync.Mutex // guards the maps
 	live  map[string]*version
@@ -119,8 +119,8 @@ func noRendition(name string) *web.Response {
 }
 
 var (
-	errNothing   = errors.New("there are no segments")
-	errOtherForm = errors.New("the programmes have no such rendition")
+	errNothing     = errors.New("there are no segments")
+	errOtherFormat = errors.New("the programmes have no such rendition")
 )
 
 // serveLive responds with the newest version of a playlist, or waits for the one that the directives ask for.
@@ -135,23 +135,23 @@ func (c *channel) serveLive(ctx context.Context, req *web.Request, r rendition, 
 	last := c.last() // before the history, which is replaced before its changes are due
 	h := c.history.Load()
 	listed := last
-	if e := h.editions[h.at(last)]; e.plan == nil { // the playlist stands still while its media can be fetched
+	if e := h.editions[h.at(last)]; e.plan == nil { // the playlist stalls while its media can be fetched
 		if listed = e.From - 1; listed-c.window < last-c.depth {
 			return offAir(), nil
 		}
 	}
 	text, err := c.versions.get(c.versions.live, len(h.renditions)+1, name, version{h, 0, listed, func() (*response.Playlist, error) { return c.renderLive(h, r, listed) }})
 	switch text = c.versions.orShown(name, text); {
-	case errors.Is(err, errOtherForm):
+	case errors.Is(err, errOtherFormat):
 		return response.Status(http.StatusGone, "rendition_gone", err.Error(), response.Soon), nil
 	case d.MSN > listed, text == nil, err != nil && d.MSN >= 0:
 		return nil, stalled(c.name, err)
-	case err != nil: // players wait while a playlist stands still, and many end at an error
+	case err != nil: // players wait while a playlist stalls, and many end at an error
 		return text.Response(req, response.CacheFor(response.Soon, "", response.WhileAway)), nil
 	case d.MSN > listed-c.window: // the URL names the version
-		return text.Response(req, response.CacheFor(6*c.pace.at(1).duration(), "", response.WhileAway)), nil
+		return text.Response(req, response.CacheFor(6*c.segmentDuration.at(1).duration(), "", response.WhileAway)), nil
 	}
-	fresh := min(time.Until(c.pace.at(last+2).time()), c.pace.at(1).duration())
+	fresh := min(time.Until(c.segmentDuration.at(last+2).time()), c.segmentDuration.at(1).duration())
 	return text.Response(req, response.CacheFor(fresh, response.WhileRevalidating, response.WhileAway)), nil
 }
 
@@ -172,7 +172,7 @@ func (c *channel) await(ctx context.Context, n int64) error {
 	case n > last+2: // "the server SHOULD immediately return Bad Request": HLSbis 6.2.5.2
 		return response.Errorf(http.StatusBadRequest, "directive", "channel %s: _HLS_msn=%d is more than two segments ahead of %d", c.name, n, last)
 	}
-	timer := time.NewTimer(min(blockFor, time.Until(c.pace.at(n+1).time())+slew))
+	timer := time.NewTimer(min(blockFor, time.Until(c.segmentDuration.at(n+1).time())+slew))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -195,7 +195,7 @@ func (c *channel) renderLive(h *history, r rendition, last int64) (*response.Pla
 	}
 	programmes := make([]*programme, len(list))
 	for i := len(list) - 1; i >= 0; i-- {
-		p, err := c.shelf.peek(list[i].of)
+		p, err := c.cache.peek(list[i].of)
 		if i+1 < len(list) && (isGone(err) || !follows(&list[i], &list[i+1])) {
 			list, programmes = list[i+1:], programmes[i+1:]
 			break
@@ -208,26 +208,26 @@ func (c *channel) renderLive(h *history, r rendition, last int64) (*response.Pla
 	if err != nil {
 		return nil, err
 	}
-	if c.pace.at(1).duration() < blockFor {
+	if c.segmentDuration.at(1).duration() < blockFor {
 		m.Control = &playlist.Control{CanBlockReload: true}
 	}
-	return response.Render(m.Append, c.metrics.renderings, response.PublishingField, "schedule"+strconv.Itoa(c.pace.seconds()))(), nil
+	return response.Render(m.Append, c.metrics.renderings, response.PublishingField, "schedule"+strconv.Itoa(c.segmentDuration.seconds()))(), nil
 }
 
 // list returns a playlist of stretches that follow each other. prefix comes before its URIs.
 func (c *channel) list(h *history, r rendition, prefix string, list []stretch, programmes []*programme) (*playlist.Media, error) {
-	m := &playlist.Media{TargetDuration: c.pace.target(), MediaSequence: uint64(list[0].first), DiscontinuitySequence: uint64(list[0].timeline), EmitDiscontinuitySequence: true}
+	m := &playlist.Media{TargetDuration: c.segmentDuration.target(), MediaSequence: uint64(list[0].first), DiscontinuitySequence: uint64(list[0].timeline), EmitDiscontinuitySequence: true}
 	for i := range list {
 		s, p := &list[i], programmes[i]
 		t, extension := p.trackFor(r)
 		if r.Kind == kindSubtitles {
 			t = p.lead()
 		} else if t == nil {
-			return nil, errOtherForm
+			return nil, errOtherFormat
 		}
-		x, id, first := t.parts[s.index], s.id(c.pace), c.pace.from(s.start)
-		lead := p.lead().parts[s.index].starts
-		end, cuts := s.shown(c.pace, lead), s.cuts(c.pace, x.starts, lead)
+		x, id, first := t.periods[s.index], s.id(c.segmentDuration), c.segmentDuration.from(s.start)
+		lead := p.lead().periods[s.index].starts
+		end, cuts := s.shown(c.segmentDuration, lead), s.cuts(c.segmentDuration, x.starts, lead)
 		// Where the histories of two origins are joined, two plans may have one number.
 		breaks := i > 0 && (s.timeline != list[i-1].timeline || h.editions[s.edition].Plan != h.editions[list[i-1].edition].Plan)
 		var init *playlist.Map
@@ -237,9 +237,9 @@ func (c *channel) list(h *history, r rendition, prefix string, list []stretch, p
 		date := func(n int64) millis {
 			j, left := int(n-first), millis(len(cuts)-1)-millis(n-first)
 			if left == 0 {
-				return h.sewn(s.edition, n, s.start+end)
+				return h.dateAtSeam(s.edition, n, s.start+end)
 			}
-			return h.sewn(s.edition, n, s.start+min(x.starts[cuts[j]], end-left))
+			return h.dateAtSeam(s.edition, n, s.start+min(x.starts[cuts[j]], end-left))
 		}
 		for n := s.first; n < s.next; n++ {
 			files := x.files[cuts[n-first]:cuts[n-first+1]]
@@ -270,20 +270,20 @@ func (c *channel) servePast(ctx context.Context, req *web.Request, h *history, t
 	if span.Open() {
 		end = start + millisOf(min(c.dvr, maxSpan))
 	}
-	// A segment lies within a pace of its instant.
-	oldest, first, final := max(h.born, last-c.depth), c.pace.from(start)-2, c.pace.from(end)+1
+	// A segment lies within a segment duration of its instant.
+	oldest, first, final := max(h.born, last-c.depth), c.segmentDuration.from(start)-2, c.segmentDuration.from(end)+1
 	switch {
 	case !span.Open() && final > last:
 		return response.Other, response.NotFound("not_over", "the span is not over yet: @START alone follows it", response.Soon), nil
 	case first > last:
 		return response.Other, response.NotFound("not_yet", "nothing of that time is published yet", response.Soon), nil
 	case final < oldest, span.Open() && first < oldest-2:
-		return response.Other, response.NotFound("expired", "the channel's DVR begins at "+c.pace.at(oldest).time().Format(playlist.SpanTime)+" (channels.*.dvr)", response.Soon), nil
+		return response.Other, response.NotFound("expired", "the channel's DVR begins at "+c.segmentDuration.at(oldest).time().Format(playlist.SpanTime)+" (channels.*.dvr)", response.Soon), nil
 	}
 	want := version{of: h, first: max(first, oldest), last: min(final, last)}
-	life := response.CacheFor(c.pace.at(1).duration()/2, response.WhileRevalidating, response.WhileAway)
+	life := response.CacheFor(c.segmentDuration.at(1).duration()/2, response.WhileRevalidating, response.WhileAway)
 	if final <= last && first >= oldest {
-		life = response.CacheFor(min(time.Hour, c.pace.at(first-last+c.depth).duration()), response.WhileRevalidating, response.WhileAway)
+		life = response.CacheFor(min(time.Hour, c.segmentDuration.at(first-last+c.depth).duration()), response.WhileRevalidating, response.WhileAway)
 	}
 	if file == indexName {
 		for s := range h.stretches(max(want.first, min(first+2, last)), want.last) {
@@ -303,7 +303,7 @@ func (c *channel) servePast(ctx context.Context, req *web.Request, h *history, t
 	}
 	list, err := c.versions.get(c.versions.spans, maxSpans, span.String()+"/"+name, want)
 	switch {
-	case errors.Is(err, errNothing), errors.Is(err, errOtherForm):
+	case errors.Is(err, errNothing), errors.Is(err, errOtherFormat):
 		return response.MediaPlaylist, nothingAired(), nil
 	case err != nil:
 		resp, err := c.unreadable(err)
@@ -322,12 +322,12 @@ func (c *channel) renderPast(ctx context.Context, h *history, r rendition, first
 	var list []stretch
 	var programmes []*programme
 	for s := range h.stretches(first, last) {
-		p, err := c.shelf.get(ctx, s.of)
+		p, err := c.cache.get(ctx, s.of)
 		if err != nil && !isGone(err) {
 			return nil, err
 		}
 		if n := len(list); n > 0 && (err != nil || !follows(&list[n-1], &s)) {
-			if c.pace.at(list[n-1].next) > start {
+			if c.segmentDuration.at(list[n-1].next) > start {
 				over = true
 				break
 			}

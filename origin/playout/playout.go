@@ -4,7 +4,7 @@
 // the clock alone. So origins agree without talking, and a request costs the same at any age of a channel. A change
 // takes effect after the segments that are listed, and a journal keeps it over a restart. The name of a segment stands
 // for its bytes, and only segments that have been listed can be fetched. An origin of a pair takes from the other's
-// journal what was aired before it began or while it was down.
+// journal what was aired before it started or while it was down.
 package playout
 
 import (
@@ -54,8 +54,8 @@ type Options struct {
 	Journal blob.Store
 	// Bucket is a store that origins share, by which they number discontinuities alike after a change. It may be nil.
 	Bucket blob.Store
-	// Pair returns Ready and Behind of origin.PeerStatus; nil: the origin is alone. In a pair a channel begins when
-	// it has heard of the other origin through [Playout.Shared], or when this one is ready without that.
+	// Pair returns Ready and Behind of origin.PeerStatus; nil: the origin is alone. In a pair a channel starts when
+	// it has the state of the other origin through [Playout.Shared], or when this one is ready without that.
 	Pair func() (ready bool, behind []string)
 	// ClockJumped is origin.Origin.ClockJumped; nil: the clock is trusted.
 	ClockJumped func(within time.Duration) time.Duration
@@ -127,22 +127,22 @@ func (c *Channel) names() (names []string) {
 
 // A Playout airs the scheduled channels of an origin.
 type Playout struct {
-	*parts
+	*common
 	channels   atomic.Pointer[map[string]*channel] // replaced, never changed
 	changed    chan struct{}
 	dismiss    func()
 	mismatches mismatches
 }
 
-// parts is what all channels share.
-type parts struct {
+// common is what all channels share.
+type common struct {
 	opts      Options
 	source    web.Handler
 	metrics   *metrics
 	reading   chan struct{}
-	sending   sending
+	inFlight  inFlight
 	dismissed chan struct{} // closed when no request may wait any more
-	heard     atomic.Pointer[hearing]
+	peer      atomic.Pointer[peerState]
 }
 
 // New returns a Playout without channels.
@@ -155,15 +155,15 @@ func New(o Options) (*Playout, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	p := &Playout{changed: make(chan struct{}, 1),
-		parts: &parts{opts: o, source: o.Source, metrics: newMetrics(o.Registerer), reading: make(chan struct{}, maxReading), dismissed: make(chan struct{})}}
+		common: &common{opts: o, source: o.Source, metrics: newMetrics(o.Registerer), reading: make(chan struct{}, maxReading), dismissed: make(chan struct{})}}
 	p.dismiss = sync.OnceFunc(func() { close(p.dismissed) })
 	p.channels.Store(&map[string]*channel{})
-	p.heard.Store(&hearing{})
+	p.peer.Store(&peerState{})
 	return p, nil
 }
 
 // Configure replaces the channels, or changes nothing. Calls must not overlap. A channel whose Segment changes gets
-// other numbers, so that its viewers have to begin again.
+// other numbers, so that its viewers have to start again.
 func (p *Playout) Configure(all map[string]Channel) error {
 	for name, cfg := range all {
 		if !paths.ValidChannel(name) {
@@ -176,8 +176,8 @@ func (p *Playout) Configure(all map[string]Channel) error {
 	next := map[string]*channel{}
 	for name, cfg := range all {
 		cfg.Schedule = slices.Clone(cfg.Schedule)
-		next[name] = newChannel(p.parts, name, cfg)
-		if c, is := p.channel(name), next[name]; c != nil && c.pace == is.pace && c.window == is.window && c.depth == is.depth && c.dvr == is.dvr {
+		next[name] = newChannel(p.common, name, cfg)
+		if c, is := p.channel(name), next[name]; c != nil && c.segmentDuration == is.segmentDuration && c.window == is.window && c.depth == is.depth && c.dvr == is.dvr {
 			next[name] = c
 			c.configure(&cfg)
 			c.wake()
@@ -203,7 +203,7 @@ func (p *Playout) Run(ctx context.Context) error {
 	}()
 	for {
 		for c, stop := range running {
-			if p.channel(c.name) != c { // before its successor begins, which has the same journal
+			if p.channel(c.name) != c { // before its successor starts, which has the same journal
 				stop()
 				delete(running, c)
 			}
@@ -224,7 +224,7 @@ func (p *Playout) Run(ctx context.Context) error {
 	}
 }
 
-// Dismiss answers the requests that wait for a segment, and those that would.
+// Dismiss responds to the requests that wait for a segment, and those that would.
 func (p *Playout) Dismiss() { p.dismiss() }
 
 // Viewers returns a handler that serves /live/NAME/ of scheduled channels, and leaves all else to next.

@@ -28,7 +28,7 @@ const hd = "1280x720"
 // mixed adds three films that differ in all that may differ.
 func (l *library) mixed() {
 	l.add(film{name: "a", length: 100500 * time.Millisecond, heights: []int{720, 360, 180}, languages: []string{"en", "de"}, subtitles: []string{"fr"}})
-	l.add(film{name: "b", length: 61300 * time.Millisecond, segment: 2002 * time.Millisecond, sound: 4 * time.Second, heights: []int{540, 270}, languages: []string{"spa", "ger"}})
+	l.add(film{name: "b", length: 61300 * time.Millisecond, segment: 2002 * time.Millisecond, audio: 4 * time.Second, heights: []int{540, 270}, languages: []string{"spa", "ger"}})
 	l.add(film{name: "c", length: 45 * time.Second, segment: 4 * time.Second, breaks: []time.Duration{20 * time.Second, 24 * time.Second}})
 }
 
@@ -71,7 +71,7 @@ func TestProgrammesFollowEachOtherWhole(t *testing.T) {
 	})
 }
 
-// Media times are the dates, so that they go on from one programme to the next, and a cue is shown with its picture.
+// Media times are the dates, so that they go on from one programme to the next, and a cue is shown with its video.
 func TestSubtitlesAndPicturesShareTheChannelsClock(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 		l.mixed()
@@ -178,7 +178,7 @@ func TestChangesContradictNothingAndOriginsEndInStep(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			random := func(name string, version int) film {
 				return film{name: name, version: fmt.Sprint(version), length: time.Duration(3100+r.IntN(90_000)) * time.Millisecond, heights: [][]int{{360}, {720}}[r.IntN(2)],
-					segment: []time.Duration{1920, 4004, 6000, 6006}[r.IntN(4)] * time.Millisecond, sound: []time.Duration{0, 0, 2005, 5995}[r.IntN(4)] * time.Millisecond}
+					segment: []time.Duration{1920, 4004, 6000, 6006}[r.IntN(4)] * time.Millisecond, audio: []time.Duration{0, 0, 2005, 5995}[r.IntN(4)] * time.Millisecond}
 			}
 			l.add(random("a", 0))
 			l.add(random("b", 0))
@@ -279,7 +279,7 @@ func TestTheProgrammeOnAirEndsBeforeAChange(t *testing.T) {
 	})
 }
 
-// A channel waits for its first film, stands still when its last is removed, and goes on with the next.
+// A channel waits for its first film, stalls when its last is removed, and goes on with the next.
 func TestAChannelWithoutProgrammesIsOffTheAir(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 		s := l.origin(Channel{}, nil, "a")
@@ -420,7 +420,7 @@ func TestCatchUpIsWhatHasAired(t *testing.T) {
 	})
 }
 
-// While storage is away, playlists go on for an hour and media are 503. Then playlists stand still, and all is as on
+// While storage is away, playlists go on for an hour and media are 503. Then playlists stall, and all is as on
 // any other origin when it is back.
 func TestAnOutageOfStorageCostsOnlyItsMedia(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {

@@ -23,10 +23,10 @@ const (
 	maxPlaylist = 64 << 20
 	maxInit     = 4 << 20
 	maxSegment  = 256 << 20
-	maxParts    = 1000       // of a programme
+	maxPeriods  = 1000       // of a programme
 	headBytes   = 1000 * 188 // of a segment, from which its tracks and times are read
 
-	// A programme's segment may be longer than the pace by tolerance, and all up to any point together by drift: so
+	// A programme's segment may be longer than the segment duration by tolerance, and all up to any point together by drift: so
 	// rounded durations keep the target duration, and dates never go back by more than players allow.
 	tolerance, drift millis = 400, 500
 )
@@ -43,30 +43,30 @@ func unfit(format string, args ...any) error {
 // A programme is where the segments of one version of a film or an asset are. It never changes.
 type programme struct {
 	outline
-	tracks map[string][]*track // by kind, in the order of the outline's traits
+	tracks map[string][]*track // by kind, in the order of the outline's tracks
 }
 
 // A track is a media playlist of a programme.
 type track struct {
-	trait
-	video     string // the family of its codec, as in a form
+	trackInfo
+	video     string // the family of its codec, as in a format
 	audio     string
 	hdr       string
 	extension string
-	parts     []*part
+	periods   []*period
 }
 
-// A part is what a track has between two discontinuities.
-type part struct {
+// A period is what a track has between two discontinuities.
+type period struct {
 	files  []file   // a gap has no path
 	starts []millis // of each file, and the end of the last
 	init   file
 	scales map[uint32]uint32        // ticks a second, by track of fragmented MP4
 	edits  map[uint32]time.Duration // what the edit lists add to the times of each
-	frame  uint32                   // the ticks of a picture whose fragment names none
-	video  uint32                   // the track with pictures; 0: none
+	frame  uint32                   // the ticks of a frame whose fragment names none
+	video  uint32                   // the track with video; 0: none
 	sets   []byte                   // its parameter sets, for its samples
-	base   time.Duration            // the media time at which its first picture is shown
+	base   time.Duration            // the media time at which its first frame is shown
 	fixed  bool                     // its media times cannot be moved
 }
 
@@ -78,15 +78,15 @@ type file struct {
 
 func (p *programme) lead() *track { return p.tracks[kindVariant][0] }
 
-// moves reports whether the media times of a part are moved to its air time, which all its tracks have to allow.
-func (p *programme) moves(part int) bool {
-	return !slices.ContainsFunc(slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]), func(t *track) bool { return t.parts[part].fixed })
+// moves reports whether the media times of a period are moved to its air time, which all its tracks have to allow.
+func (p *programme) moves(period int) bool {
+	return !slices.ContainsFunc(slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]), func(t *track) bool { return t.periods[period].fixed })
 }
 
 // A reader reads programmes as viewers do.
 type reader struct {
-	source web.Handler
-	pace   pace
+	source          web.Handler
+	segmentDuration segmentDuration
 }
 
 // get returns a file of at most limit bytes.
@@ -151,14 +151,14 @@ func (r reader) read(ctx context.Context, is Programme) (*programme, error) {
 	if err := r.addRenditions(ctx, p, m, best); err != nil {
 		return nil, err
 	}
-	if err := p.align(r.pace); err != nil {
+	if err := p.align(r.segmentDuration); err != nil {
 		return nil, err
 	}
 	p.describe()
 	return p, nil
 }
 
-// addVariants adds the variants that have the form of the best of those that most players play, and returns that one.
+// addVariants adds the variants that have the format of the best of those that most players play, and returns that one.
 func (r reader) addVariants(ctx context.Context, p *programme, m *playlist.Multivariant) (best playlist.Variant, _ error) {
 	rarity := func(v playlist.Variant) (n int) {
 		for i, common := range []bool{strings.Contains(v.Codecs, "mp4a"), strings.Contains(v.Codecs, "avc"), v.Height > 0} {
@@ -177,42 +177,42 @@ func (r reader) addVariants(ctx context.Context, p *programme, m *playlist.Multi
 			continue
 		}
 		seen[v.URI] = true
-		t := &track{trait: trait{rendition: rendition{Kind: kindVariant, Width: v.Width, Height: v.Height}, Bandwidth: v.Bandwidth, FrameRate: v.FrameRate}}
+		t := &track{trackInfo: trackInfo{rendition: rendition{Kind: kindVariant, Width: v.Width, Height: v.Height}, Bandwidth: v.Bandwidth, FrameRate: v.FrameRate}}
 		if err := r.readTrack(ctx, t, p.Path+indexName, v.URI); err != nil {
 			return best, err
 		}
-		is := form{Video: t.video, Range: t.hdr, Audio: t.audio, Extension: t.extension}
+		is := format{Video: t.video, Range: t.hdr, Audio: t.audio, Extension: t.extension}
 		if len(seen) == 1 {
-			p.Form, best = is, v
+			p.Format, best = is, v
 		}
-		if is == p.Form {
+		if is == p.Format {
 			p.add(t)
 		}
 	}
 	return best, nil
 }
 
-// addRenditions adds the sound and the subtitles of a variant. Where it has sound itself, that is the only one.
+// addRenditions adds the audio and the subtitles of a variant. Where it has audio itself, that is the only one.
 func (r reader) addRenditions(ctx context.Context, p *programme, m *playlist.Multivariant, of playlist.Variant) error {
 	slices.SortStableFunc(m.Renditions, func(a, b playlist.Rendition) int {
 		return cmp.Compare(map[bool]int{false: 1}[a.Default], map[bool]int{false: 1}[b.Default])
 	})
-	muxed := p.Form.Audio != ""
+	muxed := p.Format.Audio != ""
 	for _, x := range m.Renditions {
 		kind := strings.ToLower(x.Type)
 		wanted := kind == kindAudio && x.GroupID == of.Audio && !muxed || kind == kindSubtitles && x.GroupID == of.Subtitles
 		if !wanted || x.URI == "" || len(p.tracks[kind]) == maxRenditions {
 			continue
 		}
-		t := &track{trait: trait{rendition: rendition{Kind: kind, Language: languageOf(x.Language), Forced: x.Forced && kind == kindSubtitles},
+		t := &track{trackInfo: trackInfo{rendition: rendition{Kind: kind, Language: languageOf(x.Language), Forced: x.Forced && kind == kindSubtitles},
 			Title: x.Name, Channels: x.Channels, Characteristics: x.Characteristics}}
 		if err := r.readTrack(ctx, t, p.Path+indexName, x.URI); err != nil {
 			return err
 		}
-		if kind == kindAudio && p.Form.Apart == "" {
-			p.Form.Audio, p.Form.Apart = t.audio, t.extension
+		if kind == kindAudio && p.Format.AudioExtension == "" {
+			p.Format.Audio, p.Format.AudioExtension = t.audio, t.extension
 		}
-		if kind == kindAudio && t.audio == p.Form.Audio && t.extension == p.Form.Apart || kind == kindSubtitles && t.extension == ".vtt" {
+		if kind == kindAudio && t.audio == p.Format.Audio && t.extension == p.Format.AudioExtension || kind == kindSubtitles && t.extension == ".vtt" {
 			p.add(t)
 		}
 	}
@@ -239,7 +239,7 @@ func (r reader) readTrack(ctx context.Context, t *track, index, uri string) erro
 		return err
 	}
 	var at time.Duration
-	var last *part
+	var last *period
 	_, err = playlist.WalkMedia(text, func(s *playlist.Segment) (err error) {
 		var init, f file
 		if s.Map != nil {
@@ -252,8 +252,8 @@ func (r reader) readTrack(ctx context.Context, t *track, index, uri string) erro
 			return unfit("%s is encrypted", list.path)
 		}
 		if last == nil || s.Discontinuity || !s.Gap && last.init.path != "" && init != last.init {
-			last, at = &part{starts: []millis{0}}, 0
-			t.parts = append(t.parts, last)
+			last, at = &period{starts: []millis{0}}, 0
+			t.periods = append(t.periods, last)
 		}
 		if at += s.Duration; !s.Gap {
 			last.init = init
@@ -266,13 +266,13 @@ func (r reader) readTrack(ctx context.Context, t *track, index, uri string) erro
 		return err
 	case err != nil:
 		return unfit("%s: %v", list.path, err)
-	case len(t.parts) == 0 || len(t.parts) > maxParts:
-		return unfit("%s has no segments, or more than %d discontinuities", list.path, maxParts)
+	case len(t.periods) == 0 || len(t.periods) > maxPeriods:
+		return unfit("%s has no segments, or more than %d discontinuities", list.path, maxPeriods)
 	case t.Kind == kindSubtitles && last.init.path == "":
 		t.extension = ".vtt"
 		return nil
 	}
-	for _, p := range t.parts {
+	for _, p := range t.periods {
 		if err := r.probe(ctx, t, p); err != nil {
 			return err
 		}
@@ -283,8 +283,8 @@ func (r reader) readTrack(ctx context.Context, t *track, index, uri string) erro
 	return nil
 }
 
-// probe reads codecs and media times from the beginning of a part.
-func (r reader) probe(ctx context.Context, t *track, p *part) error {
+// probe reads codecs and media times from the beginning of a period.
+func (r reader) probe(ctx context.Context, t *track, p *period) error {
 	i := slices.IndexFunc(p.files, func(f file) bool { return f.path != "" })
 	if i < 0 {
 		return nil
@@ -296,9 +296,9 @@ func (r reader) probe(ctx context.Context, t *track, p *part) error {
 		return err
 	}
 	var tracks []cmaf.Track
-	format, extension := pushed.Sniff(head), ".m4s"
+	container, extension := pushed.Sniff(head), ".m4s"
 	switch p.fixed = true; {
-	case format == pushed.TS:
+	case container == pushed.TS:
 		info, err := mpegts.Inspect(head[:len(head)/188*188])
 		if err != nil {
 			return unfit("%s: %v", first.path, err)
@@ -312,8 +312,8 @@ func (r reader) probe(ctx context.Context, t *track, p *part) error {
 		if tracks, err = p.readTimes(raw, head); err != nil {
 			return unfit("%s: %v", p.init.path, err)
 		}
-	case format.IsPackedAudio():
-		extension = format.Extension(first.path)
+	case container.IsPackedAudio():
+		extension = container.Extension(first.path)
 		tracks = []cmaf.Track{{Kind: cmaf.Audio, Codec: map[string]string{".aac": "mp4a.40.2", ".mp3": "mp4a.40.34", ".ac3": "ac-3", ".ec3": "ec-3"}[extension]}}
 	default:
 		return unfit("%s is neither MPEG-TS nor fragmented MP4", first.path)
@@ -322,7 +322,7 @@ func (r reader) probe(ctx context.Context, t *track, p *part) error {
 	return t.learn(tracks, extension, first.path)
 }
 
-// learn notes the codecs of a part. Those of all parts have to be of one family.
+// learn notes the codecs of a period. Those of all periods have to be of one family.
 func (t *track) learn(tracks []cmaf.Track, extension, name string) error {
 	var video, audio string
 	for _, x := range tracks {
@@ -352,9 +352,9 @@ func (t *track) learn(tracks []cmaf.Track, extension, name string) error {
 	return nil
 }
 
-// align ends each part of all tracks where the leading track ends it, and sets the air times. Tracks that do not
+// align ends each period of all tracks where the leading track ends it, and sets the air times. Tracks that do not
 // match the leading one are left out, unless nothing is left.
-func (p *programme) align(every pace) error {
+func (p *programme) align(every segmentDuration) error {
 	lead := p.lead()
 	for _, kind := range []string{kindVariant, kindAudio, kindSubtitles} {
 		var why error
@@ -368,13 +368,13 @@ func (p *programme) align(every pace) error {
 		}
 	}
 	var total millis
-	for i, x := range lead.parts {
+	for i, x := range lead.periods {
 		length := x.starts[len(x.files)]
 		total += length
 		for _, t := range slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]) {
-			length = min(length, every.at(int64(len(t.parts[i].files))))
+			length = min(length, every.at(int64(len(t.periods[i].files))))
 		}
-		p.Parts = append(p.Parts, max(length, millis(every)))
+		p.Periods = append(p.Periods, max(length, millis(every)))
 	}
 	if total < millis(every)/2 {
 		return unfit("it lasts %v, less than half of segment_duration", total.duration())
@@ -382,15 +382,15 @@ func (p *programme) align(every pace) error {
 	return nil
 }
 
-func (t *track) alignTo(lead *track, every pace) error {
-	if len(t.parts) != len(lead.parts) {
-		return unfit("its rendition %s has %d discontinuities, and %s has %d", t.name(), len(t.parts)-1, lead.name(), len(lead.parts)-1)
+func (t *track) alignTo(lead *track, every segmentDuration) error {
+	if len(t.periods) != len(lead.periods) {
+		return unfit("its rendition %s has %d discontinuities, and %s has %d", t.name(), len(t.periods)-1, lead.name(), len(lead.periods)-1)
 	}
 	if t.Kind == kindSubtitles { // they are cut by their cues
 		return nil
 	}
-	for i, p := range t.parts {
-		end := lead.parts[i].starts[len(lead.parts[i].files)]
+	for i, p := range t.periods {
+		end := lead.periods[i].starts[len(lead.periods[i].files)]
 		n, _ := slices.BinarySearch(p.starts[:len(p.files)], end)
 		if n == 0 || end-p.starts[n] > millis(every)/2 {
 			return unfit("its rendition %s is empty, or shorter than %s", t.name(), lead.name())
@@ -416,12 +416,12 @@ func (t *track) alignTo(lead *track, every pace) error {
 func (p *programme) describe() {
 	of := []any{p.Version}
 	for _, into := range []struct {
-		kind   string
-		traits *[]trait
+		kind       string
+		trackInfos *[]trackInfo
 	}{{kindVariant, &p.Variants}, {kindAudio, &p.Audio}, {kindSubtitles, &p.Subtitles}} {
 		for _, t := range p.tracks[into.kind] {
-			*into.traits, of = append(*into.traits, t.trait), append(of, t.name())
-			for _, x := range t.parts {
+			*into.trackInfos, of = append(*into.trackInfos, t.trackInfo), append(of, t.name())
+			for _, x := range t.periods {
 				of = append(of, x.starts)
 			}
 		}

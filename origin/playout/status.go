@@ -23,7 +23,7 @@ type Status struct {
 	Warnings       []string
 }
 
-// A Rendition is a playlist of a channel. Sound and subtitles have only a name.
+// A Rendition is a playlist of a channel. Audio and subtitles have only a name.
 type Rendition struct {
 	Name, Codecs string
 	Bandwidth    int64
@@ -35,21 +35,21 @@ func (p *Playout) Status(channel string) (Status, bool) {
 	if c == nil {
 		return Status{}, false
 	}
-	s := Status{TargetDuration: time.Duration(c.pace.target()) * time.Second, DVR: c.dvr, Warnings: *c.warnings.Load()}
+	s := Status{TargetDuration: time.Duration(c.segmentDuration.target()) * time.Second, DVR: c.dvr, Warnings: *c.warnings.Load()}
 	h, last := c.history.Load(), c.last()
 	if h == nil {
 		return s, true
 	}
-	s.Since = c.pace.at(h.born + c.window).time()
+	s.Since = c.segmentDuration.at(h.born + c.window).time()
 	on := h.editions[h.at(last)]
 	if next := h.newest(); next.Plan != on.Plan {
-		s.Changes = c.pace.at(next.From).time()
+		s.Changes = c.segmentDuration.at(next.From).time()
 	}
 	if on.plan == nil {
 		return s, true
 	}
 	s.First, s.Last = uint64(last-c.window+1), uint64(last)
-	s.Published = c.pace.at(last + 1).time()
+	s.Published = c.segmentDuration.at(last + 1).time()
 	for _, v := range on.plan.multivariant.Variants {
 		s.Renditions = append(s.Renditions, Rendition{path.Dir(v.URI), v.Codecs, v.Bandwidth})
 	}
@@ -71,11 +71,11 @@ func (p *Playout) Airings(channel string, from, to time.Time, most int) (list []
 		return nil
 	}
 	var before stretch
-	for s := range h.stretches(max(h.born, c.pace.from(instant(from))-2), c.pace.from(instant(to))+1) {
-		start, end := h.times(&s, c.pace)
+	for s := range h.stretches(max(h.born, c.segmentDuration.from(instant(from))-2), c.segmentDuration.from(instant(to))+1) {
+		start, end := h.times(&s, c.segmentDuration)
 		n := len(list) - 1
 		if n >= 0 && before.next == s.first && before.of.key() == s.of.key() && (before.start == s.start && before.index == s.index || before.index+1 == s.index) {
-			list[n].End, before = end.time(), s // another part of it, or another edition
+			list[n].End, before = end.time(), s // another period of it, or another edition
 			continue
 		}
 		if n >= 0 && before.next == s.first {
@@ -92,10 +92,10 @@ func (p *Playout) Airings(channel string, from, to time.Time, most int) (list []
 	return list
 }
 
-// times returns when the programme of a stretch began, with its earlier parts, and when the stretch's part ends.
-func (h *history) times(s *stretch, p pace) (start, end millis) {
+// times returns when the programme of a stretch began, with its earlier periods, and when the stretch's period ends.
+func (h *history) times(s *stretch, p segmentDuration) (start, end millis) {
 	start, end = s.named, s.end
-	for _, length := range s.of.Parts[:s.index] {
+	for _, length := range s.of.Periods[:s.index] {
 		start -= length
 	}
 	if seam := h.editions[h.began(s.edition)].Seam; seam > s.start || seam > start && s.index > 0 {

@@ -23,15 +23,15 @@ var (
 // subtitles returns the cues that are shown during segment j of an airing; none if t is nil. A programme may have all
 // its cues in one file, so they are chosen one by one.
 func (r reader) subtitles(ctx context.Context, p *programme, t *track, a *airing, j int) ([]byte, error) {
-	lead := p.lead().parts[a.index]
-	cuts := a.cuts(r.pace, lead.starts, lead.starts)
+	lead := p.lead().periods[a.index]
+	cuts := a.cuts(r.segmentDuration, lead.starts, lead.starts)
 	from, to := lead.starts[cuts[j]], lead.starts[cuts[j+1]]
 	start := (p.mediaStart(a)%pushed.ClockWrap + pushed.ClockWrap) % pushed.ClockWrap
 	out := fmt.Appendf(nil, "WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:%d,LOCAL:00:00:00.000\n\n", start.Microseconds()*9/100)
 	if t == nil {
 		return out, nil
 	}
-	x, seen := t.parts[a.index], map[string]bool{}
+	x, seen := t.periods[a.index], map[string]bool{}
 	for i, f := range x.files {
 		if f.path == "" || x.starts[i+1] <= from || x.starts[i] >= to {
 			continue

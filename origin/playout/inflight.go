@@ -11,12 +11,12 @@ import (
 	"weir/origin/internal/response"
 )
 
-// maxSending bounds the bytes of the segments that are being sent.
-const maxSending = 512 << 20
+// maxInFlight bounds the bytes of the segments that are being sent.
+const maxInFlight = 512 << 20
 
-// sending has the segments that are being sent, one copy for all viewers of each. Over its limit it drops those whose
+// inFlight has the segments that are being sent, one copy for all viewers of each. Over its limit it drops those whose
 // clients have stalled longest, and makes them again if they go on. The zero value is ready for use.
-type sending struct {
+type inFlight struct {
 	limit int // 0: maxSending
 
 	mu     sync.Mutex // guards what follows, and the segments
@@ -38,7 +38,7 @@ type sentSegment struct {
 }
 
 // body returns the body of a response with data, which remake can make again.
-func (s *sending) body(key sentKey, data []byte, remake func(context.Context) ([]byte, error)) web.Body {
+func (s *inFlight) body(key sentKey, data []byte, remake func(context.Context) ([]byte, error)) web.Body {
 	s.mu.Lock()
 	if s.all == nil {
 		s.all = map[sentKey]*sentSegment{}
@@ -68,13 +68,13 @@ func (s *sending) body(key sentKey, data []byte, remake func(context.Context) ([
 }
 
 // use returns the data of a segment that a client is taking. If it has none, it keeps data, which may be nil.
-func (s *sending) use(seg *sentSegment, data []byte) []byte {
+func (s *inFlight) use(seg *sentSegment, data []byte) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if seg.data != nil {
 		s.recent.MoveToFront(seg.place)
 	} else if data != nil {
-		for s.recent.Len() > 0 && s.bytes+cap(data) > cmp.Or(s.limit, maxSending) {
+		for s.recent.Len() > 0 && s.bytes+cap(data) > cmp.Or(s.limit, maxInFlight) {
 			s.drop(s.recent.Back().Value.(*sentSegment))
 		}
 		seg.data, seg.place, s.bytes = data, s.recent.PushFront(seg), s.bytes+cap(data)
@@ -82,7 +82,7 @@ func (s *sending) use(seg *sentSegment, data []byte) []byte {
 	return seg.data
 }
 
-func (s *sending) release(key sentKey, seg *sentSegment) {
+func (s *inFlight) release(key sentKey, seg *sentSegment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if seg.responses--; seg.responses == 0 {
@@ -92,15 +92,15 @@ func (s *sending) release(key sentKey, seg *sentSegment) {
 }
 
 // drop needs s.mu.
-func (s *sending) drop(seg *sentSegment) {
+func (s *inFlight) drop(seg *sentSegment) {
 	if seg.data != nil {
 		s.recent.Remove(seg.place)
 		s.bytes, seg.data = s.bytes-cap(seg.data), nil
 	}
 }
 
-func (s *sending) hasRoom() bool {
+func (s *inFlight) hasRoom() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.bytes <= maxSending/2
+	return s.bytes <= maxInFlight/2
 }

@@ -18,23 +18,23 @@ import (
 
 const (
 	sharedName  = "schedules"
-	notesPath   = "/notes"
+	statesPath  = "/notes"
 	journalPath = "/journal/"
-	maxNotes    = 4 << 20
-	askFor      = 5 * time.Second // at most, for one answer of the other origin
+	maxStates   = 4 << 20
+	peerTimeout = 5 * time.Second // at most, for one response of the other origin
 	// reloadGap is for how long configs may differ without a warning: operators reload one origin after the other.
 	reloadGap = time.Minute
 )
 
-// An account is what an origin tells the other one of its pair about a channel.
-type account struct {
-	Settings settings `json:"settings"`
-	Unread   bool     `json:"unread,omitempty"` // the origin has not read its journal yet
-	Aired    bool     `json:"aired,omitempty"`  // it has a history, which the next fields describe
-	Newest   note     `json:"newest"`
-	Born     int64    `json:"born,omitempty"`
-	Until    int64    `json:"until,omitempty"`  // as in a [past]; never, once the origin airs the channel
-	Listed   bool     `json:"listed,omitempty"` // players may know its numbers
+// A channelState is what an origin sends to the other one of its pair about a channel.
+type channelState struct {
+	Settings settings  `json:"settings"`
+	Unread   bool      `json:"unread,omitempty"` // the origin has not read its journal yet
+	Aired    bool      `json:"aired,omitempty"`  // it has a history, which the next fields describe
+	Newest   numbering `json:"newest"`
+	Born     int64     `json:"born,omitempty"`
+	Until    int64     `json:"until,omitempty"`  // as in a [past]; never, once the origin airs the channel
+	Listed   bool      `json:"listed,omitempty"` // players may know its numbers
 	// Programmes is the digest of the programmes that it has for its schedule; "": its history needs others too.
 	Programmes string `json:"programmes,omitempty"`
 }
@@ -72,10 +72,10 @@ func (s *settings) differences(peer settings) string {
 	return strings.Join(keys, ", ")
 }
 
-// A hearing is what the other origin has told last. It never changes.
-type hearing struct {
-	accounts map[string]account // by channel
-	peer     web.Handler        // nil: it has not been heard
+// A peerState is what the other origin has sent last. It never changes.
+type peerState struct {
+	states  map[string]channelState // by channel
+	handler web.Handler             // nil: the other origin has not responded yet
 }
 
 // mismatches are the channels whose configs differ between the origins.
@@ -100,13 +100,13 @@ func (p *Playout) Shared() Shared { return Shared{p} }
 // Name returns the name of the collection.
 func (Shared) Name() string { return sharedName }
 
-func (s Shared) accounts() map[string]account {
-	all := map[string]account{}
+func (s Shared) states() map[string]channelState {
+	all := map[string]channelState{}
 	for name, c := range *s.p.channels.Load() {
-		a := account{Settings: *c.settings.Load(), Listed: c.listed.Load(), Programmes: *c.programmes.Load()}
+		a := channelState{Settings: *c.settings.Load(), Listed: c.listed.Load(), Programmes: *c.programmes.Load()}
 		own := c.known()
 		if a.Unread = own == nil; own != nil && own.history != nil {
-			a.Aired, a.Newest, a.Born, a.Until = true, own.note(), own.born, own.until
+			a.Aired, a.Newest, a.Born, a.Until = true, own.numbering(), own.born, own.until
 		}
 		all[name] = a
 	}
@@ -114,50 +114,50 @@ func (s Shared) accounts() map[string]account {
 }
 
 // Digest changes whenever there is something new for the other origin to pull.
-func (s Shared) Digest() string { return digest(s.accounts()) }
+func (s Shared) Digest() string { return digest(s.states()) }
 
-// Serve answers the other origin.
+// Serve responds to the other origin.
 func (s Shared) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
-	var answer any
-	if req.Path == notesPath {
-		answer = s.accounts()
+	var body any
+	if req.Path == statesPath {
+		body = s.states()
 	} else if c := s.p.channel(strings.TrimPrefix(req.Path, journalPath)); c != nil {
 		if own := c.known(); own != nil && own.history != nil {
-			answer = c.journalOf(own.history)
+			body = c.journalOf(own.history)
 		}
 	}
-	if answer == nil {
+	if body == nil {
 		return nil, response.Errorf(http.StatusConflict, "no_history", "no scheduled channel has a history at %s", response.Quote(req.Path))
 	}
-	text, err := json.Marshal(answer)
+	text, err := json.Marshal(body)
 	if err != nil {
 		return nil, err
 	}
 	return web.NewResponse(http.StatusOK, web.Bytes(text)), nil
 }
 
-// Pull reads what the other origin tells of its channels. Each channel then asks for the history if it needs that.
+// Pull reads what the other origin sends of its channels. Each channel then requests the history if it needs that.
 func (s Shared) Pull(ctx context.Context, peer web.Handler) error {
-	h := &hearing{peer: peer}
-	if err := h.ask(ctx, notesPath, maxNotes, &h.accounts); err != nil {
+	h := &peerState{handler: peer}
+	if err := h.request(ctx, statesPath, maxStates, &h.states); err != nil {
 		return err
 	}
-	for name, a := range h.accounts {
+	for name, a := range h.states {
 		if !paths.ValidChannel(name) || !counts(a.Born, a.Newest.From, max(a.Newest.Offset, -a.Newest.Offset)) {
 			return fmt.Errorf("the other origin's account of channel %s is %w", response.Quote(name), errDamaged)
 		}
 	}
-	s.p.heard.Store(h)
+	s.p.peer.Store(h)
 	for _, c := range *s.p.channels.Load() {
 		c.wake()
 	}
 	return nil
 }
 
-func (h *hearing) ask(ctx context.Context, path string, limit int64, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, askFor)
+func (h *peerState) request(ctx context.Context, path string, limit int64, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	text, err := reader{source: h.peer}.get(ctx, file{path: path}, limit)
+	text, err := reader{source: h.handler}.get(ctx, file{path: path}, limit)
 	if err != nil {
 		return err
 	}
@@ -170,10 +170,10 @@ func (h *hearing) ask(ctx context.Context, path string, limit int64, into any) e
 // Lacks reports whether a channel has yet to take something from the other origin, and why that fails.
 func (s Shared) Lacks() (lacks bool, err error) {
 	for name, c := range *s.p.channels.Load() {
-		if !c.begun.Load() {
+		if !c.started.Load() {
 			return true, nil
 		}
-		if !c.lacksPast(s.p.heard.Load()) {
+		if !c.lacksPast(s.p.peer.Load()) {
 			continue
 		}
 		why := c.untaken.Load()
@@ -215,17 +215,17 @@ func (s Shared) Warnings() (all []string) {
 
 // compare returns the keys that differ, by channel.
 func (s Shared) compare() map[string]string {
-	h, own, found := s.p.heard.Load(), *s.p.channels.Load(), map[string]string{}
-	if h.peer == nil {
+	h, own, found := s.p.peer.Load(), *s.p.channels.Load(), map[string]string{}
+	if h.handler == nil {
 		return nil
 	}
-	for name := range h.accounts {
+	for name := range h.states {
 		if own[name] == nil {
 			found[name] = "schedule (none here)"
 		}
 	}
 	for name, c := range own {
-		if theirs, ok := h.accounts[name]; !ok {
+		if theirs, ok := h.states[name]; !ok {
 			found[name] = "schedule (none there)"
 		} else if keys := c.settings.Load().differences(theirs.Settings); keys != "" {
 			found[name] = keys

@@ -13,7 +13,7 @@ import (
 
 const (
 	initPrefix = "init-"
-	// mediaZero is the media time of the epoch. It leaves room for sound that begins before its picture.
+	// mediaZero is the media time of the epoch. It leaves room for audio that begins before its video.
 	mediaZero = time.Minute
 )
 
@@ -56,16 +56,16 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 		case <-ctx.Done():
 			return nil, "", context.Cause(ctx)
 		}
-		p, err := c.shelf.get(ctx, s.of)
+		p, err := c.cache.get(ctx, s.of)
 		if err != nil {
 			return nil, "", err
 		}
 		t, extension := p.trackFor(r)
-		switch first := c.pace.from(s.start); {
-		case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.parts[s.index].init.path != "":
-			data, err = c.reader.get(ctx, t.parts[s.index].init, maxInit)
+		switch first := c.segmentDuration.from(s.start); {
+		case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.periods[s.index].init.path != "":
+			data, err = c.reader.get(ctx, t.periods[s.index].init, maxInit)
 			if extension = ".mp4"; p.moves(s.index) {
-				t.parts[s.index].moveInit(data)
+				t.periods[s.index].moveInit(data)
 			}
 		case name != segmentName(id, n, extension):
 			return nil, "", nil
@@ -74,7 +74,7 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 		case t != nil:
 			data, err = c.reader.segment(ctx, p, t, &s.airing, int(n-first))
 		}
-		return data, response.ContentType(extension, r.Kind == kindVariant && p.Form.Video != ""), err
+		return data, response.ContentType(extension, r.Kind == kindVariant && p.Format.Video != ""), err
 	}
 	data, contentType, err := read(ctx)
 	switch {
@@ -93,11 +93,11 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 	if !isInit {
 		left -= last - n
 	}
-	body := c.sending.body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
+	body := c.inFlight.body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
 		data, _, err := read(ctx)
 		return data, err
 	})
-	return kind, response.Media(req, body, response.MediaHeader(contentType, name), c.pace.at(left).duration()), nil
+	return kind, response.Media(req, body, response.MediaHeader(contentType, name), c.segmentDuration.at(left).duration()), nil
 }
 
 // unreadable returns the answer to a request for which a programme could not be read.
@@ -124,13 +124,13 @@ func (p *programme) mediaStart(a *airing) time.Duration {
 	if p.moves(a.index) {
 		return mediaZero + a.start.duration()
 	}
-	return p.lead().parts[a.index].base
+	return p.lead().periods[a.index].base
 }
 
 // segment returns segment j of an airing: the track's own segments, one after the other.
 func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, j int) (data []byte, _ error) {
-	x, lead := t.parts[a.index], p.lead().parts[a.index]
-	cuts := a.cuts(r.pace, x.starts, lead.starts)
+	x, lead := t.periods[a.index], p.lead().periods[a.index]
+	cuts := a.cuts(r.segmentDuration, x.starts, lead.starts)
 	by := p.mediaStart(a) - lead.base
 	for _, f := range x.files[cuts[j]:cuts[j+1]] {
 		if f.path == "" {

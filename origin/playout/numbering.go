@@ -8,60 +8,60 @@ import (
 )
 
 const (
-	notesEvery = 20 * time.Second // a channel compares its note with the bucket's
+	exchangeEvery = 20 * time.Second // a channel compares its numbering with the bucket's
 	// maxSteps bounds the discontinuities that a channel adds to reach the numbers of another origin.
 	maxSteps = 100
 )
 
-// A note says how an origin numbers the discontinuities of a channel. Origins that change to one plan at different
+// A numbering says how an origin numbers the discontinuities of a channel. Origins that change to one plan at different
 // times agree in all but that. Edges make up for it; those that share a bucket or are a pair also settle it.
-type note struct {
+type numbering struct {
 	Plan   string `json:"plan"`
 	From   int64  `json:"from"` // the segment since which it is in force
 	Offset int64  `json:"offset"`
 }
 
-// note returns the channel's own. One that has never listed a segment has none, and takes the numbers of others.
-func (c *channel) note() (note, bool) {
+// numbering returns the channel's own. One that has never listed a segment has none, and takes the numbers of others.
+func (c *channel) numbering() (numbering, bool) {
 	h := c.history.Load()
 	if h == nil || !c.listed.Load() {
-		return note{}, false
+		return numbering{}, false
 	}
-	return h.note(), h.newest().plan != nil
+	return h.numbering(), h.newest().plan != nil
 }
 
-func (h *history) note() note {
+func (h *history) numbering() numbering {
 	e := h.newest()
-	return note{e.Plan, e.From, e.Offset}
+	return numbering{e.Plan, e.From, e.Offset}
 }
 
-// exchange reads the bucket's note, and replaces it if the channel's own is of a later plan or has higher numbers.
+// exchange reads the bucket's numbering, and replaces it if the channel's own is of a later plan or has higher numbers.
 func (c *channel) exchange(ctx context.Context) error {
-	if c.opts.Bucket == nil || time.Since(c.exchanged) < notesEvery {
+	if c.opts.Bucket == nil || time.Since(c.exchanged) < exchangeEvery {
 		return nil
 	}
 	c.exchanged = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	key := "playout/" + c.name + "/note.json"
-	var theirs note
+	var theirs numbering
 	if _, err := getJSON(ctx, c.opts.Bucket, key, &theirs); err != nil && !errors.Is(err, errDamaged) {
 		return err
 	}
-	c.bucketNote = theirs
-	if ours, ok := c.note(); ok && (ours.Plan != theirs.Plan && ours.From >= theirs.From || ours.Plan == theirs.Plan && ours.Offset > theirs.Offset) {
+	c.bucketNumbering = theirs
+	if ours, ok := c.numbering(); ok && (ours.Plan != theirs.Plan && ours.From >= theirs.From || ours.Plan == theirs.Plan && ours.Offset > theirs.Offset) {
 		return putJSON(ctx, c.opts.Bucket, key, ours)
 	}
 	return nil
 }
 
-// others returns the note with the highest numbers that other origins have for a plan.
-func (c *channel) others(plan string) (n note, ok bool) {
-	notes := []note{c.bucketNote}
-	if a := c.heard.Load().accounts[c.name]; a.Listed {
-		notes = append(notes, a.Newest)
+// others returns the numbering with the highest numbers that other origins have for a plan.
+func (c *channel) others(plan string) (n numbering, ok bool) {
+	numberings := []numbering{c.bucketNumbering}
+	if a := c.peer.Load().states[c.name]; a.Listed {
+		numberings = append(numberings, a.Newest)
 	}
-	for _, theirs := range notes {
+	for _, theirs := range numberings {
 		if plan != "" && theirs.Plan == plan && (!ok || theirs.Offset > n.Offset) {
 			n, ok = theirs, true
 		}
@@ -69,9 +69,9 @@ func (c *channel) others(plan string) (n note, ok bool) {
 	return n, ok
 }
 
-// inStep returns editions that come closer to the numbers of other origins. Numbers cannot fall, so the origin with the
+// converge returns editions that come closer to the numbers of other origins. Numbers cannot fall, so the origin with the
 // lower ones adds discontinuities, one to a segment.
-func (c *channel) inStep(list []edition, last int64) []edition {
+func (c *channel) converge(list []edition, last int64) []edition {
 	e := list[len(list)-1]
 	theirs, ok := c.others(e.Plan)
 	switch n := last + 2; {
@@ -87,17 +87,17 @@ func (c *channel) inStep(list []edition, last int64) []edition {
 }
 
 // canBreak reports whether segment n of an airing can get a discontinuity: it has none, and begins at one time in
-// picture and sound.
+// video and audio.
 func (c *channel) canBreak(a airing, n int64) bool {
-	j := n - c.pace.from(a.start)
-	p, err := c.shelf.peek(a.of)
+	j := n - c.segmentDuration.from(a.start)
+	p, err := c.cache.peek(a.of)
 	if err != nil || j == 0 {
 		return false
 	}
 	var begins []millis
 	for _, t := range slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]) {
-		starts := t.parts[a.index].starts
-		begins = append(begins, starts[a.cuts(c.pace, starts, p.lead().parts[a.index].starts)[j]])
+		starts := t.periods[a.index].starts
+		begins = append(begins, starts[a.cuts(c.segmentDuration, starts, p.lead().periods[a.index].starts)[j]])
 	}
 	return slices.Max(begins)-slices.Min(begins) <= second/10
 }

@@ -44,7 +44,7 @@ func (s *site) startUnready(behind ...string) {
 	s.start()
 }
 
-// joining returns a new origin of a pair that has not heard of the other yet.
+// joining returns a new origin of a pair that does not have the state of the other yet.
 func (l *library) joining(schedule ...string) *site {
 	s := l.origin(Channel{DVR: time.Hour}, nil, schedule...)
 	s.stop()
@@ -58,7 +58,7 @@ func (s *site) pull(from web.Handler) {
 	if err := s.Shared().Pull(s.t.Context(), from); err != nil {
 		s.t.Fatal(err)
 	}
-	time.Sleep(lookEvery)
+	time.Sleep(pollEvery)
 	synctest.Wait()
 }
 
@@ -227,18 +227,18 @@ func TestANewOriginWaitsOnlyForItsProgrammes(t *testing.T) {
 		one := l.paired("a")
 		watch(3*time.Minute, time.Minute, one)
 		two := l.joining("a")
-		time.Sleep(askFor + time.Second)
-		two.text("audio-en/index.m3u8") // although the link has told it nothing
+		time.Sleep(peerTimeout + time.Second)
+		two.text("audio-en/index.m3u8") // although the link has sent it nothing
 
 		two.stop()
 		two.l = emptyLibrary(t)
 		two.journal = blob.NewMemory()
 		two.startUnready("films", "news")
 		two.pull(one.Shared())
-		time.Sleep(patience / 2)
+		time.Sleep(retryFor / 2)
 		two.lacks(true)
 		two.l.twoFilms()
-		time.Sleep(findEvery + lookEvery)
+		time.Sleep(findEvery + pollEvery)
 		two.lacks(false)
 		same(one, two)
 		samePast(one, two)
@@ -248,7 +248,7 @@ func TestANewOriginWaitsOnlyForItsProgrammes(t *testing.T) {
 		two.journal = blob.NewMemory()
 		two.startUnready("films")
 		two.pull(one.Shared())
-		time.Sleep(patience + time.Second)
+		time.Sleep(retryFor + time.Second)
 		two.lacks(false) // the films never come
 	})
 }
@@ -292,16 +292,16 @@ func FuzzAJournalOfTheOtherOriginNeverPanics(f *testing.F) {
 	f.Add([]byte(`{"pace":6006,"born":1,"editions":[{"plan":"x"},{"from":50,"plan":"","seam":9},{"from":70,"plan":"x","offset":-3}],
 		"scripts":{"x":{"entries":[{"programme":"a"},{"programme":"a","time":"20:15:00"}],"keys":{"a":"a/1"}}},
 		"outlines":{"a/1":{"name":"a","version":"1","path":"/vod/a/","parts":[7000,60000],"variants":[{"kind":"variant"}]}}}`))
-	c := newChannel(&parts{metrics: newMetrics(nil)}, "tv", Channel{Segment: 6 * time.Second})
+	c := newChannel(&common{metrics: newMetrics(nil)}, "tv", Channel{Segment: 6 * time.Second})
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var j journal
-		if json.Unmarshal(text, &j) != nil || j.check(c.pace) != nil {
+		if json.Unmarshal(text, &j) != nil || j.check(c.segmentDuration) != nil {
 			return
 		}
 		if h, err := c.historyOf(t.Context(), &j); err == nil {
-			h = h.joined(h, c.last()-5, c.pace)
+			h = h.joined(h, c.last()-5, c.segmentDuration)
 			for s := range h.stretches(c.last()-c.depth, c.last()) {
-				h.times(&s, c.pace)
+				h.times(&s, c.segmentDuration)
 			}
 		}
 	})
@@ -316,7 +316,7 @@ func TestADamagedHistoryOfTheOtherOriginIsRefused(t *testing.T) {
 			time.Sleep(time.Minute)
 			two := l.joining("a")
 			two.pull(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-				if req.Path == notesPath {
+				if req.Path == statesPath {
 					return one.Shared().Serve(ctx, req)
 				}
 				var j journal
@@ -327,7 +327,7 @@ func TestADamagedHistoryOfTheOtherOriginIsRefused(t *testing.T) {
 				text, err := json.Marshal(j)
 				return web.NewResponse(http.StatusOK, web.Bytes(text)), err
 			}))
-			time.Sleep(tendEvery)
+			time.Sleep(updateEvery)
 			if _, err := two.Shared().Lacks(); err == nil || !strings.Contains(err.Error(), "channel tv: ") || !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want %s", err, want)
 			}
@@ -336,28 +336,28 @@ func TestADamagedHistoryOfTheOtherOriginIsRefused(t *testing.T) {
 			two.lacks(false)
 		})
 	}
-	f(func(j *journal, _ *outline) { j.Pace = 0 }, "its pace")
+	f(func(j *journal, _ *outline) { j.SegmentDuration = 0 }, "its pace")
 	f(func(j *journal, _ *outline) { j.Editions = nil }, "editions are missing")
 	f(func(j *journal, _ *outline) { j.Editions[0].Offset = -1 << 63 }, "an edition")
 	f(func(j *journal, _ *outline) { j.Editions[0].Seam = never }, "an edition")
 	f(func(j *journal, _ *outline) { j.Renditions["x-und"] = rendition{Kind: "x"} }, "rendition")
 	f(func(j *journal, _ *outline) { j.Outlines["a/v1"] = nil }, "programme")
 	f(func(_ *journal, o *outline) { o.Path = "/vod/a/../../live/" }, "programme")
-	f(func(_ *journal, o *outline) { o.Parts[0] = never }, "programme")
-	f(func(_ *journal, o *outline) { o.Parts[0] = 0 }, "nothing is known")
+	f(func(_ *journal, o *outline) { o.Periods[0] = never }, "programme")
+	f(func(_ *journal, o *outline) { o.Periods[0] = 0 }, "nothing is known")
 	f(func(_ *journal, o *outline) { o.Audio[0].Title = "\n#EXT-X-ENDLIST" }, "programme")
-	f(func(j *journal, _ *outline) { j.Scripts[j.Editions[0].Plan].Entries[0].Time = "25:00" }, "plan")
-	f(func(_ *journal, o *outline) { o.Parts = append(o.Parts, o.Parts...); o.Digest = "" }, "another plan")
+	f(func(j *journal, _ *outline) { j.Schedules[j.Editions[0].Plan].Entries[0].Time = "25:00" }, "plan")
+	f(func(_ *journal, o *outline) { o.Periods = append(o.Periods, o.Periods...); o.Digest = "" }, "another plan")
 }
 
-// A programme with other parts than a history says is gone, and is not cut by them.
+// A programme with other periods than a history says is gone, and is not cut by them.
 func TestAnOutlineThatDoesNotFitItsProgrammeFindsNothing(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 		l.twoFilms()
 		c := l.paired("a").channel("tv")
 		o := *c.history.Load().outlines()["a/v1"]
-		o.Parts = []millis{o.Parts[0] / 2, o.Parts[0] / 2}
-		if _, err := c.shelf.get(t.Context(), &o); !errors.Is(err, errGone) {
+		o.Periods = []millis{o.Periods[0] / 2, o.Periods[0] / 2}
+		if _, err := c.cache.get(t.Context(), &o); !errors.Is(err, errGone) {
 			t.Error(err)
 		}
 	})

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	lookEvery = 20 * time.Millisecond // a channel that waits to begin checks what the other origin has told
-	findEvery = time.Second           // and searches for its programmes, which takes a pass over all assets
-	markEvery = 10 * time.Second      // a channel stores its mark: the last segment that it may have listed
+	pollEvery       = 20 * time.Millisecond // a channel that waits to start checks what the other origin has sent
+	findEvery       = time.Second           // and searches for its programmes, which takes a pass over all assets
+	checkpointEvery = 10 * time.Second      // a channel stores its checkpoint: the last segment that it may have listed
 )
 
 // A past is a history with the segment up to which the origin has aired it. The rest is what it would have aired.
@@ -21,16 +21,16 @@ type past struct {
 
 // known returns the channel's past; nil: its journal has not been read yet.
 func (c *channel) known() *past {
-	restored := c.restored.Load() // first: begin empties it after it has set the history
+	restored := c.restored.Load() // first: start empties it after it has set the history
 	if h := c.history.Load(); h != nil {
 		return &past{h, int64(never)}
 	}
 	return restored
 }
 
-// begin puts the history in force with which the channel starts: that of its journal, and in a pair what the other
+// start puts the history in force with which the channel starts: that of its journal, and in a pair what the other
 // origin has aired before and since.
-func (c *channel) begin(ctx context.Context) {
+func (c *channel) start(ctx context.Context) {
 	own := &past{until: c.last()}
 	var err error
 	if own.history, err = c.restore(ctx); err != nil && ctx.Err() == nil {
@@ -38,9 +38,9 @@ func (c *channel) begin(ctx context.Context) {
 	}
 	c.hold(own.history)
 	if c.opts.Pair != nil {
-		own.until = min(own.until, c.readMark(ctx))
-	} else if err := c.removeMark(ctx); err != nil {
-		c.cannotMark(err)
+		own.until = min(own.until, c.readCheckpoint(ctx))
+	} else if err := c.removeCheckpoint(ctx); err != nil {
+		c.cannotCheckpoint(err)
 	}
 	c.restored.Store(own)
 	h := own.history
@@ -59,8 +59,8 @@ func (c *channel) begin(ctx context.Context) {
 }
 
 // awaitPeer returns the other origin's history if that has aired more; nil if it has not, or is away. It waits only
-// while the origin is unready: for the other to answer, and for programmes that may be on their way from there.
-// A channel that a reload has replaced has missed nothing, and does not ask.
+// while the origin is unready: for the other to respond, and for programmes that may be on their way from there.
+// A channel that a reload has replaced has missed nothing, and sends no request.
 func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
 	if c.opts.Pair == nil {
 		return nil
@@ -69,20 +69,20 @@ func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
 		return nil
 	}
 	var searched time.Time
-	ticker := time.NewTicker(lookEvery)
+	ticker := time.NewTicker(pollEvery)
 	defer ticker.Stop()
-	for began, asked := time.Now(), (account{}); ; {
+	for began, requested := time.Now(), (channelState{}); ; {
 		ready, behind := c.opts.Pair()
-		heard := c.heard.Load()
-		a, done := heard.accounts[c.name], ready
+		peer := c.peer.Load()
+		a, done := peer.states[c.name], ready
 		switch {
-		case heard.peer == nil, a.Unread:
-			done = done || time.Since(began) > askFor
-		case !c.canTake(a), own.history != nil && (a.Until <= own.until || a.Newest == own.note()):
+		case peer.handler == nil, a.Unread:
+			done = done || time.Since(began) > peerTimeout
+		case !c.canTake(a), own.history != nil && (a.Until <= own.until || a.Newest == own.numbering()):
 			return nil
 		default:
-			if a != asked { // at once, since the other origin may go away
-				h, err := c.fetch(ctx, heard)
+			if a != requested { // at once, since the other origin may go away
+				h, err := c.fetch(ctx, peer)
 				if err == nil && h.editions[0].From > c.last() {
 					err = errors.New("it begins after the time of this machine's clock")
 				}
@@ -90,10 +90,10 @@ func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
 					c.cannotTake(ctx, err)
 					return theirs
 				}
-				theirs, asked = h, a
+				theirs, requested = h, a
 			}
 			// Copying may never end, as on a full disk.
-			done = done || slices.Equal(behind, []string{sharedName}) || time.Since(began) > patience
+			done = done || slices.Equal(behind, []string{sharedName}) || time.Since(began) > retryFor
 			if !done && time.Since(searched) >= findEvery {
 				done, searched = c.hasProgrammes(a.Programmes), time.Now()
 			}
@@ -110,7 +110,9 @@ func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
 }
 
 // canTake reports whether the other origin has a history whose numbers mean the same here.
-func (c *channel) canTake(a account) bool { return a.Aired && paceOf(a.Settings.Segment) == c.pace }
+func (c *channel) canTake(a channelState) bool {
+	return a.Aired && segmentDurationOf(a.Settings.Segment) == c.segmentDuration
+}
 
 // hasProgrammes reports whether the programmes that this origin has for the schedule have that digest.
 func (c *channel) hasProgrammes(programmes string) bool {
@@ -118,8 +120,8 @@ func (c *channel) hasProgrammes(programmes string) bool {
 	return err == nil && digest(found) == programmes
 }
 
-// tellProgrammes sets the digest of the programmes for the other origin, which waits until it has the same.
-func (c *channel) tellProgrammes() {
+// setProgrammesDigest sets the digest of the programmes for the other origin, which waits until it has the same.
+func (c *channel) setProgrammesDigest() {
 	all := digest(c.surveyed.found)
 	if h := c.history.Load(); h != nil {
 		for key, o := range h.outlines() {
@@ -131,13 +133,13 @@ func (c *channel) tellProgrammes() {
 	c.programmes.Store(&all)
 }
 
-// fetch asks the other origin for its history.
-func (c *channel) fetch(ctx context.Context, from *hearing) (*history, error) {
+// fetch requests the other origin's history.
+func (c *channel) fetch(ctx context.Context, from *peerState) (*history, error) {
 	var j journal
-	if err := from.ask(ctx, journalPath+c.name, maxSentJournal, &j); err != nil {
+	if err := from.request(ctx, journalPath+c.name, maxSentJournal, &j); err != nil {
 		return nil, err
 	}
-	if err := j.check(c.pace); err != nil {
+	if err := j.check(c.segmentDuration); err != nil {
 		return nil, err
 	}
 	h, err := c.historyOf(ctx, &j)
@@ -164,27 +166,27 @@ func (c *channel) resumed(own *past, theirs *history) *history {
 	}
 	switch n := own.until + 1; {
 	case own.editions[own.at(n)].continues(&theirs.editions[theirs.at(n)]):
-		return own.joined(theirs, n, c.pace)
+		return own.joined(theirs, n, c.segmentDuration)
 	case n <= oldest-lead:
-		return own.joined(theirs, max(n, min(theirs.born, oldest)-lead), c.pace)
+		return own.joined(theirs, max(n, min(theirs.born, oldest)-lead), c.segmentDuration)
 	}
 	return own.history
 }
 
 // lacksPast reports whether the other origin began to air the channel earlier, at a time that viewers can still reach.
-func (c *channel) lacksPast(heard *hearing) bool {
-	h, a := c.history.Load(), heard.accounts[c.name]
+func (c *channel) lacksPast(peer *peerState) bool {
+	h, a := c.history.Load(), peer.states[c.name]
 	return h != nil && c.canTake(a) && a.Born < h.born && h.born > c.last()-c.depth
 }
 
 // takePast puts the other origin's older history before the channel's own, or in its place if nothing of that has
 // been listed.
 func (c *channel) takePast(ctx context.Context) {
-	heard, own := c.heard.Load(), c.history.Load()
-	if !c.lacksPast(heard) {
+	peer, own := c.peer.Load(), c.history.Load()
+	if !c.lacksPast(peer) {
 		return
 	}
-	theirs, err := c.fetch(ctx, heard)
+	theirs, err := c.fetch(ctx, peer)
 	if err == nil && theirs.born >= own.born {
 		err = errors.New("its journal begins later than it has said")
 	}
@@ -192,8 +194,8 @@ func (c *channel) takePast(ctx context.Context) {
 		c.cannotTake(ctx, err)
 		return
 	}
-	h := theirs.joined(own, own.born-lead, c.pace) // a seam moves the dates of the segments after it
-	if !c.listed.Load() && heard.accounts[c.name].Until == int64(never) && theirs.editions[0].From <= own.born && c.readDue(ctx, theirs) == nil {
+	h := theirs.joined(own, own.born-lead, c.segmentDuration) // a seam moves the dates of the segments after it
+	if !c.listed.Load() && peer.states[c.name].Until == int64(never) && theirs.editions[0].From <= own.born && c.readDue(ctx, theirs) == nil {
 		c.listing.Lock()
 		if !c.listed.Load() {
 			h = (&history{born: theirs.born, renditions: h.renditions}).with(theirs.editions) // with the renditions of both
@@ -218,36 +220,36 @@ func (c *channel) toList() *history {
 	return c.history.Load()
 }
 
-func (c *channel) markKey() string { return "playout/" + c.name + "/until.json" }
+func (c *channel) checkpointKey() string { return "playout/" + c.name + "/until.json" }
 
-// readMark returns the last segment that the origin may have listed before it stopped; never, if that is not known.
-func (c *channel) readMark(ctx context.Context) int64 {
+// readCheckpoint returns the last segment that the origin may have listed before it stopped; never, if that is not known.
+func (c *channel) readCheckpoint(ctx context.Context) int64 {
 	var until millis
-	ok, err := getJSON(ctx, c.opts.Journal, c.markKey(), &until)
+	ok, err := getJSON(ctx, c.opts.Journal, c.checkpointKey(), &until)
 	if err != nil && ctx.Err() == nil {
 		c.opts.Log.Warn("a scheduled channel cannot read when it stopped (store.dir), so it keeps to its own journal", "channel", c.name, "error", err)
 	}
 	if !ok {
 		return int64(never)
 	}
-	return c.pace.from(until)
+	return c.segmentDuration.from(until)
 }
 
-// keepMark stores how far the channel has got, until ctx is done: ahead of time, since the origin may be killed.
-func (c *channel) keepMark(ctx context.Context) {
+// keepCheckpoint stores how far the channel has got, until ctx is done: ahead of time, since the origin may be killed.
+func (c *channel) keepCheckpoint(ctx context.Context) {
 	mark := func(ahead time.Duration) {
 		if c.history.Load() == nil {
 			return
 		}
-		if err := putJSON(context.WithoutCancel(ctx), c.opts.Journal, c.markKey(), c.pace.at(c.last())+millisOf(ahead)); err != nil {
-			c.cannotMark(errors.Join(err, c.removeMark(ctx)))
+		if err := putJSON(context.WithoutCancel(ctx), c.opts.Journal, c.checkpointKey(), c.segmentDuration.at(c.last())+millisOf(ahead)); err != nil {
+			c.cannotCheckpoint(errors.Join(err, c.removeCheckpoint(ctx)))
 		}
 	}
 	defer mark(0)
-	ticker := time.NewTicker(markEvery)
+	ticker := time.NewTicker(checkpointEvery)
 	defer ticker.Stop()
 	for {
-		mark(markEvery * 3 / 2)
+		mark(checkpointEvery * 3 / 2)
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -256,15 +258,15 @@ func (c *channel) keepMark(ctx context.Context) {
 	}
 }
 
-// removeMark deletes the mark of a channel that no longer updates it. With an old mark, the other origin's history
+// removeCheckpoint deletes the checkpoint of a channel that no longer updates it. With an old checkpoint, the other origin's history
 // would replace what the channel has listed since.
-func (c *channel) removeMark(ctx context.Context) error {
+func (c *channel) removeCheckpoint(ctx context.Context) error {
 	if c.opts.Journal == nil {
 		return nil
 	}
-	return c.opts.Journal.Delete(context.WithoutCancel(ctx), c.markKey())
+	return c.opts.Journal.Delete(context.WithoutCancel(ctx), c.checkpointKey())
 }
 
-func (c *channel) cannotMark(err error) {
+func (c *channel) cannotCheckpoint(err error) {
 	c.faults.Of("mark", c.name).Warn(c.opts.Log, "a scheduled channel cannot store how far it has got (store.dir), so a restart may disturb its viewers", "channel", c.name, "error", err)
 }

@@ -15,7 +15,7 @@ func TestStalledViewersHoldBoundedMemory(t *testing.T) {
 		l.mixed()
 		s := l.origin(Channel{Window: 4 * time.Minute}, nil, "a", "b")
 		s.look()
-		s.sending.limit = 2000
+		s.inFlight.limit = 2000
 		stalled := map[*web.Response]string{}
 		for i, x := range s.lists[hd].Segments {
 			file := path.Join(hd, x.URI)
@@ -27,11 +27,11 @@ func TestStalledViewersHoldBoundedMemory(t *testing.T) {
 				}
 				stalled[resp] = want
 			}
-			if i == 0 && s.sending.recent.Len() != 1 || s.sending.bytes > s.sending.limit {
-				t.Fatalf("after segment %d: %d copies of %d bytes", i, s.sending.recent.Len(), s.sending.bytes)
+			if i == 0 && s.inFlight.recent.Len() != 1 || s.inFlight.bytes > s.inFlight.limit {
+				t.Fatalf("after segment %d: %d copies of %d bytes", i, s.inFlight.recent.Len(), s.inFlight.bytes)
 			}
 		}
-		if s.sending.recent.Len() == len(s.sending.all) {
+		if s.inFlight.recent.Len() == len(s.inFlight.all) {
 			t.Error("no segment was dropped")
 		}
 		for resp, want := range stalled {
@@ -40,8 +40,8 @@ func TestStalledViewersHoldBoundedMemory(t *testing.T) {
 			}
 			resp.Close()
 		}
-		if s.sending.bytes != 0 || len(s.sending.all) != 0 {
-			t.Errorf("%d segments of %d bytes are left", len(s.sending.all), s.sending.bytes)
+		if s.inFlight.bytes != 0 || len(s.inFlight.all) != 0 {
+			t.Errorf("%d segments of %d bytes are left", len(s.inFlight.all), s.inFlight.bytes)
 		}
 	})
 }

@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// shelfLife is how long a programme stays in memory after its last use.
-const shelfLife = 10 * time.Minute
+// cacheLife is how long a programme stays in memory after its last use.
+const cacheLife = 10 * time.Minute
 
-// A shelf has the programmes of a channel that are in use.
-type shelf struct {
+// A programmeCache has the programmes of a channel that are in use.
+type programmeCache struct {
 	reader reader
 
-	mu    sync.Mutex // guards books
-	books map[string]*book
+	mu         sync.Mutex // guards programmes
+	programmes map[string]*cachedProgramme
 }
 
-// A book is a programme that was read, or the news that it is gone.
-type book struct {
+// A cachedProgramme is a programme that was read, or the error that says it is gone.
+type cachedProgramme struct {
 	programme *programme
 	err       error
 	used      time.Time
@@ -32,10 +32,10 @@ var errNotRead = errors.New("the programme on air has not been read yet")
 func isGone(err error) bool { return errors.Is(err, errGone) }
 
 // peek returns a programme without reading it.
-func (s *shelf) peek(o *outline) (*programme, error) {
+func (s *programmeCache) peek(o *outline) (*programme, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := s.books[o.key()]
+	b := s.programmes[o.key()]
 	if b == nil {
 		return nil, errNotRead
 	}
@@ -49,7 +49,7 @@ func (s *shelf) peek(o *outline) (*programme, error) {
 }
 
 // get returns a programme, and reads it if need be.
-func (s *shelf) get(ctx context.Context, o *outline) (*programme, error) {
+func (s *programmeCache) get(ctx context.Context, o *outline) (*programme, error) {
 	p, err := s.peek(o)
 	if !errors.Is(err, errNotRead) {
 		return p, err
@@ -60,7 +60,7 @@ func (s *shelf) get(ctx context.Context, o *outline) (*programme, error) {
 	}
 	if err == nil || isGone(err) {
 		s.mu.Lock()
-		s.books[o.key()] = &book{p, err, time.Now()}
+		s.programmes[o.key()] = &cachedProgramme{p, err, time.Now()}
 		s.mu.Unlock()
 		return s.peek(o)
 	}
@@ -68,17 +68,17 @@ func (s *shelf) get(ctx context.Context, o *outline) (*programme, error) {
 }
 
 // forgetGone has a programme that was gone read again at its next use.
-func (s *shelf) forgetGone(key string) {
+func (s *programmeCache) forgetGone(key string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if b := s.books[key]; b != nil && b.err != nil {
-		delete(s.books, key)
+	if b := s.programmes[key]; b != nil && b.err != nil {
+		delete(s.programmes, key)
 	}
 }
 
 // sweep forgets the programmes that are not in use.
-func (s *shelf) sweep() {
+func (s *programmeCache) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.books, func(_ string, b *book) bool { return time.Since(b.used) > shelfLife })
+	maps.DeleteFunc(s.programmes, func(_ string, b *cachedProgramme) bool { return time.Since(b.used) > cacheLife })
 }

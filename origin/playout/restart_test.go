@@ -75,11 +75,11 @@ func TestAProgrammeThatArrivesLateIsAired(t *testing.T) {
 			two.l.add(film{name: "b", version: "2", length: 10 * time.Minute})
 			two.startUnready("films")
 			two.pull(one.Shared())
-			if time.Sleep(patience + 30*time.Second); len(schedule) > 1 {
+			if time.Sleep(retryFor + 30*time.Second); len(schedule) > 1 {
 				two.look()
 			}
 			two.l.twoFilms()
-			time.Sleep(tendEvery)
+			time.Sleep(updateEvery)
 			watch(time.Minute, 6*time.Second, two)
 			if a, b := one.newest("audio-en"), two.newest("audio-en"); a != b {
 				t.Errorf("one origin airs %s, and the other %s", a, b)
@@ -95,7 +95,7 @@ func TestAReloadDoesNotWaitForTheOtherOrigin(t *testing.T) {
 		l.twoFilms()
 		one, two := l.paired("a"), l.paired("b")
 		two.pull(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-			if req.Path == notesPath {
+			if req.Path == statesPath {
 				return one.Shared().Serve(ctx, req)
 			}
 			<-ctx.Done()
@@ -137,7 +137,7 @@ func TestAStopAtTheStartLogsNoFault(t *testing.T) {
 		s.opts.Log = slog.New(slog.NewTextHandler(&log, nil))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if newChannel(s.parts, "tv", s.cfg).run(ctx); log.Len() > 0 {
+		if newChannel(s.common, "tv", s.cfg).run(ctx); log.Len() > 0 {
 			t.Error(log.String())
 		}
 	})
@@ -162,7 +162,7 @@ func TestAChannelThatWaitsSearchesOnceASecond(t *testing.T) {
 	})
 }
 
-// The film arrives just as the shelf forgets that it was gone. A long window does not go back to its earlier airing.
+// The film arrives just as the cache forgets that it was gone. A long window does not go back to its earlier airing.
 func TestAProgrammeThatArrivesAtASweepMovesNoPlaylistBack(t *testing.T) {
 	for late := 596 * time.Second; late <= 610*time.Second; late += 2 * time.Second {
 		at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
@@ -176,12 +176,12 @@ func TestAProgrammeThatArrivesAtASweepMovesNoPlaylistBack(t *testing.T) {
 			two.l.add(film{name: "b", version: "2", length: 10 * time.Minute})
 			two.startUnready("films")
 			two.pull(one.Shared())
-			time.Sleep(patience + late + 500*time.Millisecond - time.Minute)
+			time.Sleep(retryFor + late + 500*time.Millisecond - time.Minute)
 			two.look()
 			time.Sleep(time.Minute)
 			two.look()
 			two.l.twoFilms()
-			time.Sleep(tendEvery)
+			time.Sleep(updateEvery)
 			watch(30*time.Second, 6*time.Second, two)
 		})
 	}
