@@ -39,10 +39,10 @@ type journal struct {
 	Renditions      map[string]rendition `json:"renditions"`
 }
 
-func (c *channel) journalKey() string { return "playout/" + c.name + "/journal.json" }
+func (c *planner) journalKey() string { return "playout/" + c.name + "/journal.json" }
 
 // store writes a history to the journal, if there is one.
-func (c *channel) store(ctx context.Context, h *history) error {
+func (c *planner) store(ctx context.Context, h *history) error {
 	if c.opts.Journal == nil {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (h *history) outlines() map[string]*outline {
 }
 
 // restore returns the history that the journal has; nil: there is none for this segment duration.
-func (c *channel) restore(ctx context.Context) (*history, error) {
+func (c *planner) restore(ctx context.Context) (*history, error) {
 	var j journal
 	if ok, err := getJSON(ctx, c.opts.Journal, c.journalKey(), &j); !ok || j.SegmentDuration != c.segmentDuration {
 		return nil, err
@@ -86,7 +86,7 @@ func (c *channel) restore(ctx context.Context) (*history, error) {
 }
 
 // historyOf works out the plans of a journal.
-func (c *channel) historyOf(ctx context.Context, j *journal) (*history, error) {
+func (c *planner) historyOf(ctx context.Context, j *journal) (*history, error) {
 	if len(j.Editions) == 0 || !slices.IsSortedFunc(j.Editions, func(a, b edition) int { return int(a.From - b.From) }) {
 		return nil, errors.New("its editions are missing or out of order")
 	}

@@ -22,7 +22,7 @@ type numbering struct {
 }
 
 // numbering returns the channel's own. One that has never listed a segment has none, and takes the numbers of others.
-func (c *channel) numbering() (numbering, bool) {
+func (c *planner) numbering() (numbering, bool) {
 	h := c.history.Load()
 	if h == nil || !c.listed.Load() {
 		return numbering{}, false
@@ -36,7 +36,7 @@ func (h *history) numbering() numbering {
 }
 
 // exchange reads the bucket's numbering, and replaces it if the channel's own is of a later plan or has higher numbers.
-func (c *channel) exchange(ctx context.Context) error {
+func (c *planner) exchange(ctx context.Context) error {
 	if c.opts.Bucket == nil || time.Since(c.exchanged) < exchangeEvery {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (c *channel) exchange(ctx context.Context) error {
 }
 
 // others returns the numbering with the highest numbers that other origins have for a plan.
-func (c *channel) others(plan string) (n numbering, ok bool) {
+func (c *planner) others(plan string) (n numbering, ok bool) {
 	numberings := []numbering{c.bucketNumbering}
 	if a := c.peer.Load().states[c.name]; a.Listed {
 		numberings = append(numberings, a.Newest)
@@ -71,7 +71,7 @@ func (c *channel) others(plan string) (n numbering, ok bool) {
 
 // converge returns editions that come closer to the numbers of other origins. Numbers cannot fall, so the origin with the
 // lower ones adds discontinuities, one to a segment.
-func (c *channel) converge(list []edition, last int64) []edition {
+func (c *planner) converge(list []edition, last int64) []edition {
 	e := list[len(list)-1]
 	theirs, ok := c.others(e.Plan)
 	switch n := last + 2; {
@@ -88,7 +88,7 @@ func (c *channel) converge(list []edition, last int64) []edition {
 
 // canBreak reports whether segment n of an airing can get a discontinuity: it has none, and begins at one time in
 // video and audio.
-func (c *channel) canBreak(a airing, n int64) bool {
+func (c *planner) canBreak(a airing, n int64) bool {
 	j := n - c.segmentDuration.from(a.start)
 	p, err := c.cache.peek(a.of)
 	if err != nil || j == 0 {

@@ -212,7 +212,7 @@ func (p *Playout) Run(ctx context.Context) error {
 			if running[c] == nil {
 				ctx, cancel := context.WithCancel(ctx)
 				var done sync.WaitGroup
-				done.Go(func() { c.run(ctx) })
+				done.Go(func() { newPlanner(c).run(ctx) })
 				running[c] = func() { cancel(); done.Wait() }
 			}
 		}

@@ -137,7 +137,7 @@ func TestAStopAtTheStartLogsNoFault(t *testing.T) {
 		s.opts.Log = slog.New(slog.NewTextHandler(&log, nil))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if newChannel(s.common, "tv", s.cfg).run(ctx); log.Len() > 0 {
+		if newPlanner(newChannel(s.common, "tv", s.cfg)).run(ctx); log.Len() > 0 {
 			t.Error(log.String())
 		}
 	})

@@ -30,7 +30,7 @@ func (c *channel) known() *past {
 
 // start puts the history in force with which the channel starts: that of its journal, and in a pair what the other
 // origin has aired before and since.
-func (c *channel) start(ctx context.Context) {
+func (c *planner) start(ctx context.Context) {
 	own := &past{until: c.last()}
 	var err error
 	if own.history, err = c.restore(ctx); err != nil && ctx.Err() == nil {
@@ -61,7 +61,7 @@ func (c *channel) start(ctx context.Context) {
 // awaitPeer returns the other origin's history if that has aired more; nil if it has not, or is away. It waits only
 // while the origin is unready: for the other to respond, and for programmes that may be on their way from there.
 // A channel that a reload has replaced has missed nothing, and sends no request.
-func (c *channel) awaitPeer(ctx context.Context, own *past) (theirs *history) {
+func (c *planner) awaitPeer(ctx context.Context, own *past) (theirs *history) {
 	if c.opts.Pair == nil {
 		return nil
 	}
@@ -115,13 +115,13 @@ func (c *channel) canTake(a channelState) bool {
 }
 
 // hasProgrammes reports whether the programmes that this origin has for the schedule have that digest.
-func (c *channel) hasProgrammes(programmes string) bool {
+func (c *planner) hasProgrammes(programmes string) bool {
 	found, err := c.opts.Find(c.config.Load().names())
 	return err == nil && digest(found) == programmes
 }
 
 // setProgrammesDigest sets the digest of the programmes for the other origin, which waits until it has the same.
-func (c *channel) setProgrammesDigest() {
+func (c *planner) setProgrammesDigest() {
 	all := digest(c.surveyed.found)
 	if h := c.history.Load(); h != nil {
 		for key, o := range h.outlines() {
@@ -134,7 +134,7 @@ func (c *channel) setProgrammesDigest() {
 }
 
 // fetch requests the other origin's history.
-func (c *channel) fetch(ctx context.Context, from *peerState) (*history, error) {
+func (c *planner) fetch(ctx context.Context, from *peerState) (*history, error) {
 	var j journal
 	if err := from.request(ctx, journalPath+c.name, maxSentJournal, &j); err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func (c *channel) fetch(ctx context.Context, from *peerState) (*history, error) 
 	return h, err
 }
 
-func (c *channel) cannotTake(ctx context.Context, err error) {
+func (c *planner) cannotTake(ctx context.Context, err error) {
 	if ctx.Err() == nil {
 		c.untaken.Store(&err)
 		c.faults.Of("past", c.name).Warn(c.opts.Log, "a scheduled channel cannot take what the other origin has aired", "channel", c.name, "error", err)
@@ -158,7 +158,7 @@ func (c *channel) cannotTake(ctx context.Context, err error) {
 
 // resumed returns the history that keeps what this origin has listed, and goes on as the other origin's. If the two
 // differ where playlists still list it, that is this origin's own, which then changes as at a reload.
-func (c *channel) resumed(own *past, theirs *history) *history {
+func (c *planner) resumed(own *past, theirs *history) *history {
 	oldest := c.last() - c.window
 	if own.history == nil {
 		theirs.born = min(theirs.born, oldest) // its clock may be ahead
@@ -181,7 +181,7 @@ func (c *channel) lacksPast(peer *peerState) bool {
 
 // takePast puts the other origin's older history before the channel's own, or in its place if nothing of that has
 // been listed.
-func (c *channel) takePast(ctx context.Context) {
+func (c *planner) takePast(ctx context.Context) {
 	peer, own := c.peer.Load(), c.history.Load()
 	if !c.lacksPast(peer) {
 		return
@@ -210,20 +210,10 @@ func (c *channel) takePast(ctx context.Context) {
 	c.untaken.Store(nil)
 }
 
-// toList returns the history for a media playlist. From then on its numbers are never replaced.
-func (c *channel) toList() *history {
-	if !c.listed.Load() {
-		c.listing.Lock()
-		defer c.listing.Unlock()
-		c.listed.Store(true)
-	}
-	return c.history.Load()
-}
-
-func (c *channel) checkpointKey() string { return "playout/" + c.name + "/until.json" }
+func (c *planner) checkpointKey() string { return "playout/" + c.name + "/until.json" }
 
 // readCheckpoint returns the last segment that the origin may have listed before it stopped; never, if that is not known.
-func (c *channel) readCheckpoint(ctx context.Context) int64 {
+func (c *planner) readCheckpoint(ctx context.Context) int64 {
 	var until millis
 	ok, err := getJSON(ctx, c.opts.Journal, c.checkpointKey(), &until)
 	if err != nil && ctx.Err() == nil {
@@ -236,7 +226,7 @@ func (c *channel) readCheckpoint(ctx context.Context) int64 {
 }
 
 // keepCheckpoint stores how far the channel has got, until ctx is done: ahead of time, since the origin may be killed.
-func (c *channel) keepCheckpoint(ctx context.Context) {
+func (c *planner) keepCheckpoint(ctx context.Context) {
 	mark := func(ahead time.Duration) {
 		if c.history.Load() == nil {
 			return
@@ -260,13 +250,13 @@ func (c *channel) keepCheckpoint(ctx context.Context) {
 
 // removeCheckpoint deletes the checkpoint of a channel that no longer updates it. With an old checkpoint, the other origin's history
 // would replace what the channel has listed since.
-func (c *channel) removeCheckpoint(ctx context.Context) error {
+func (c *planner) removeCheckpoint(ctx context.Context) error {
 	if c.opts.Journal == nil {
 		return nil
 	}
 	return c.opts.Journal.Delete(context.WithoutCancel(ctx), c.checkpointKey())
 }
 
-func (c *channel) cannotCheckpoint(err error) {
+func (c *planner) cannotCheckpoint(err error) {
 	c.faults.Of("mark", c.name).Warn(c.opts.Log, "a scheduled channel cannot store how far it has got (store.dir), so a restart may disturb its viewers", "channel", c.name, "error", err)
 }

@@ -298,7 +298,7 @@ func FuzzAJournalOfTheOtherOriginNeverPanics(f *testing.F) {
 		if json.Unmarshal(text, &j) != nil || j.check(c.segmentDuration) != nil {
 			return
 		}
-		if h, err := c.historyOf(t.Context(), &j); err == nil {
+		if h, err := newPlanner(c).historyOf(t.Context(), &j); err == nil {
 			h = h.joined(h, c.last()-5, c.segmentDuration)
 			for s := range h.stretches(c.last()-c.depth, c.last()) {
 				h.times(&s, c.segmentDuration)
