@@ -327,7 +327,10 @@ func same(sites ...*site) {
 // sources returns the paths of the programmes' segments that segments of a rendition consist of.
 func (s *site) sources(rendition string, list ...playlist.Segment) (paths []string) {
 	for _, x := range list {
-		boxes([]byte(s.text(rendition+"/"+x.URI)), "mdat", func(_, body []byte) { paths = append(paths, string(body)) })
+		for _, rest := range strings.Split(s.text(rendition+"/"+x.URI), "mdat")[1:] {
+			path, _, _ := strings.Cut(rest, "\x00") // the size of the next box
+			paths = append(paths, path)
+		}
 	}
 	return paths
 }

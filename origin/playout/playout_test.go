@@ -72,17 +72,17 @@ func TestProgrammesFollowEachOtherWhole(t *testing.T) {
 }
 
 // Media times are the dates, so that they go on from one programme to the next, and a cue is shown with its video.
-func TestSubtitlesAndPicturesShareTheChannelsClock(t *testing.T) {
+func TestSubtitlesAndVideoShareTheChannelsClock(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 		l.mixed()
 		s := l.origin(Channel{Window: 4 * time.Minute}, nil, "a", "b")
 		s.look()
 		withCues := 0
 		for i, x := range s.lists[hd].Segments {
-			var ticks []uint64
-			decodeTimes([]byte(s.text(hd+"/"+x.URI)), func(_ uint32, field []byte) { ticks = append(ticks, binary.BigEndian.Uint64(field)) })
-			if want := uint64(instant(x.ProgramDateTime.Add(mediaZero))) * videoScale / 1000; ticks[0]+60 < want || ticks[0] > want+60 {
-				t.Errorf("%s begins at %d, want %d", x.URI, ticks[0], want)
+			_, tfdt, _ := strings.Cut(s.text(hd+"/"+x.URI), "tfdt")
+			ticks := binary.BigEndian.Uint64([]byte(tfdt[4:]))
+			if want := uint64(instant(x.ProgramDateTime.Add(mediaZero))) * 360; ticks+60 < want || ticks > want+60 {
+				t.Errorf("%s begins at %d, want %d", x.URI, ticks, want)
 			}
 			text := s.text("subtitles-fr/" + s.lists["subtitles-fr"].Segments[i].URI)
 			if !strings.HasPrefix(s.sources(hd, x)[0], "/vod/a/") {
@@ -96,8 +96,8 @@ func TestSubtitlesAndPicturesShareTheChannelsClock(t *testing.T) {
 				t.Fatalf("%v in %q", err, text)
 			}
 			cues := time.Duration(strings.Count(text, " line:1\na fr ")) * time.Second
-			if withCues++; (zero+(m*60+sec)*90000-ticks[0]/4+20)%(1<<33) > 40 || (cues-x.Duration).Abs() >= time.Second {
-				t.Errorf("a segment of %v at %d has %q", x.Duration, ticks[0], text)
+			if withCues++; (zero+(m*60+sec)*90000-ticks/4+20)%(1<<33) > 40 || (cues-x.Duration).Abs() >= time.Second {
+				t.Errorf("a segment of %v at %d has %q", x.Duration, ticks, text)
 			}
 		}
 		if withCues < 17 {

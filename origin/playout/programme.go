@@ -61,13 +61,7 @@ type period struct {
 	files  []file   // a gap has no path
 	starts []millis // of each file, and the end of the last
 	init   file
-	scales map[uint32]uint32        // ticks a second, by track of fragmented MP4
-	edits  map[uint32]time.Duration // what the edit lists add to the times of each
-	frame  uint32                   // the ticks of a frame whose fragment names none
-	video  uint32                   // the track with video; 0: none
-	sets   []byte                   // its parameter sets, for its samples
-	base   time.Duration            // the media time at which its first frame is shown
-	fixed  bool                     // its media times cannot be moved
+	times  cmaf.Retimer // of MPEG-TS it has only Base
 }
 
 // A file is a resource of the origin, or a range of one.
@@ -80,7 +74,7 @@ func (p *programme) lead() *track { return p.tracks[kindVariant][0] }
 
 // moves reports whether the media times of a period are moved to its air time, which all its tracks have to allow.
 func (p *programme) moves(period int) bool {
-	return !slices.ContainsFunc(slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]), func(t *track) bool { return t.periods[period].fixed })
+	return !slices.ContainsFunc(slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]), func(t *track) bool { return !t.periods[period].times.Movable })
 }
 
 // A reader reads programmes as viewers do.
@@ -297,19 +291,19 @@ func (r reader) probe(ctx context.Context, t *track, p *period) error {
 	}
 	var tracks []cmaf.Track
 	container, extension := pushed.Sniff(head), ".m4s"
-	switch p.fixed = true; {
+	switch {
 	case container == pushed.TS:
 		info, err := mpegts.Inspect(head[:len(head)/188*188])
 		if err != nil {
 			return unfit("%s: %v", first.path, err)
 		}
-		tracks, p.base, extension = info.Tracks, info.FirstPTS, ".ts"
+		tracks, p.times.Base, extension = info.Tracks, info.FirstPTS, ".ts"
 	case p.init.path != "":
 		raw, err := r.get(ctx, p.init, maxInit)
 		if err != nil {
 			return err
 		}
-		if tracks, err = p.readTimes(raw, head); err != nil {
+		if tracks, err = p.times.Read(raw, head); err != nil {
 			return unfit("%s: %v", p.init.path, err)
 		}
 	case container.IsPackedAudio():
@@ -318,7 +312,7 @@ func (r reader) probe(ctx context.Context, t *track, p *period) error {
 	default:
 		return unfit("%s is neither MPEG-TS nor fragmented MP4", first.path)
 	}
-	p.base -= p.starts[i].duration()
+	p.times.Base -= p.starts[i].duration()
 	return t.learn(tracks, extension, first.path)
 }
 

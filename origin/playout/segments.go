@@ -65,7 +65,7 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 		case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.periods[s.index].init.path != "":
 			data, err = c.reader.get(ctx, t.periods[s.index].init, maxInit)
 			if extension = ".mp4"; p.moves(s.index) {
-				t.periods[s.index].moveInit(data)
+				t.periods[s.index].times.MoveInit(data)
 			}
 		case name != segmentName(id, n, extension):
 			return nil, "", nil
@@ -124,14 +124,14 @@ func (p *programme) mediaStart(a *airing) time.Duration {
 	if p.moves(a.index) {
 		return mediaZero + a.start.duration()
 	}
-	return p.lead().periods[a.index].base
+	return p.lead().periods[a.index].times.Base
 }
 
 // segment returns segment j of an airing: the track's own segments, one after the other.
 func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, j int) (data []byte, _ error) {
 	x, lead := t.periods[a.index], p.lead().periods[a.index]
 	cuts := a.cuts(r.segmentDuration, x.starts, lead.starts)
-	by := p.mediaStart(a) - lead.base
+	by := p.mediaStart(a) - lead.times.Base
 	for _, f := range x.files[cuts[j]:cuts[j+1]] {
 		if f.path == "" {
 			continue
@@ -141,12 +141,12 @@ func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, 
 			return nil, err
 		}
 		if p.moves(a.index) {
-			if more = x.move(more, by); j == 0 && data == nil {
-				more = x.withoutDelay(more)
+			if more = x.times.Move(more, by); j == 0 && data == nil {
+				more = x.times.WithoutDelay(more)
 			}
 		}
 		if data == nil {
-			data = x.withSets(more)
+			data = x.times.WithParameterSets(more)
 		} else {
 			data = append(data, more...)
 		}

@@ -40,7 +40,7 @@ func (r reader) subtitles(ctx context.Context, p *programme, t *track, a *airing
 		if err != nil {
 			return nil, err
 		}
-		for _, block := range cuesOf(string(text), lead.base, from.duration(), to.duration(), len(seen) == 0) {
+		for _, block := range cuesOf(string(text), lead.times.Base, from.duration(), to.duration(), len(seen) == 0) {
 			if !seen[block] { // a cue is in each file that it overlaps
 				seen[block], out = true, append(out, block+"\n\n"...)
 			}

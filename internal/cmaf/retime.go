@@ -1,52 +1,61 @@
-package playout
+package cmaf
 
 import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
 	"time"
-
-	"weir/internal/cmaf"
 )
 
-// Players of FFmpeg (mpv, Kodi) read only the first init segment of a playlist, and drop samples whose times they have
-// had, also after a discontinuity. So fragments get the channel's times in one time scale, and their parameter sets.
-
-// videoScale is the time scale of all pictures: a frame lasts whole ticks of it at every usual rate.
+// videoScale is the time scale of all video: a frame lasts whole ticks of it at every usual rate.
 const videoScale = 360_000
 
 var be = binary.BigEndian
 
-// readTimes sets the time scales and the base of a period of fragmented MP4, from its init segment and the head of its
-// first segment. It returns the tracks.
-func (x *period) readTimes(init, head []byte) (tracks []cmaf.Track, _ error) {
-	singles, err := cmaf.Split(init, 0)
+// A Retimer moves the fragments of one init segment onto another timeline, so that those of many can follow each other.
+//
+// Players of FFmpeg (mpv, Kodi) read only the first init segment of a playlist, and drop samples whose times they have
+// had, also after a discontinuity. So fragments get new times in one time scale, and their parameter sets.
+type Retimer struct {
+	Base    time.Duration // the media time at which the first frame is shown
+	Movable bool          // the first fragment has a decode time
+
+	scales map[uint32]uint32        // ticks a second, by track
+	edits  map[uint32]time.Duration // what the edit lists add to the times of each
+	frame  uint32                   // the ticks of a frame whose fragment names none
+	video  uint32                   // the track with video; 0: none
+	sets   []byte                   // its parameter sets, for its samples
+}
+
+// Read sets up a zero Retimer from an init segment and the head of its first segment. It returns the tracks.
+func (x *Retimer) Read(init, head []byte) (tracks []Track, _ error) {
+	singles, err := Split(init, 0)
 	if err != nil || len(singles) == 0 {
 		return nil, err
 	}
 	x.scales, x.edits = map[uint32]uint32{}, map[uint32]time.Duration{}
 	for _, t := range singles {
 		tracks, x.scales[t.ID], x.edits[t.ID] = append(tracks, t.Track), t.Timescale, durationOf(t.Shift, t.Timescale)
-		if t.Kind == cmaf.Video && t.Timescale > 0 && x.video == 0 {
+		if t.Kind == Video && t.Timescale > 0 && x.video == 0 {
 			x.video, x.sets = t.ID, parameterSets(t.Config)
 		}
 	}
-	within(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
+	inside(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
 		if len(trex) >= 16 && be.Uint32(trex[4:]) == x.video {
 			x.frame = be.Uint32(trex[12:])
 		}
 	})
-	lead, found := cmp.Or(x.video, tracks[0].ID), false
+	lead := cmp.Or(x.video, tracks[0].ID)
 	decodeTimes(head, func(id uint32, field []byte) {
-		if found || id != lead || x.scales[lead] == 0 {
+		if x.Movable || id != lead || x.scales[lead] == 0 {
 			return
 		}
 		var ticks int64
 		for _, b := range field {
 			ticks = ticks<<8 | int64(b)
 		}
-		found, x.fixed = true, false
-		x.base = durationOf(ticks+x.opening(head).delay(), x.scales[lead]) + x.edits[lead]
+		x.Movable = true
+		x.Base = durationOf(ticks+x.firstRun(head).delay(), x.scales[lead]) + x.edits[lead]
 	})
 	return tracks, nil
 }
@@ -80,14 +89,14 @@ func parameterSets(description []byte) (sets []byte) {
 	return sets
 }
 
-// rescaled returns ticks of the pictures' own time scale in videoScale.
-func (x *period) rescaled(ticks uint64) uint64 {
+// rescaled returns ticks of the video's own time scale in videoScale.
+func (x *Retimer) rescaled(ticks uint64) uint64 {
 	scale := uint64(x.scales[x.video])
 	return ticks/scale*videoScale + (ticks%scale*videoScale+scale/2)/scale
 }
 
 // rescale converts the signed field of size bytes at an offset, if p has it.
-func (x *period) rescale(p []byte, at, size int) {
+func (x *Retimer) rescale(p []byte, at, size int) {
 	switch {
 	case at+size > len(p):
 	case size == 8:
@@ -99,23 +108,23 @@ func (x *period) rescale(p []byte, at, size int) {
 	}
 }
 
-// moveInit gives the pictures of an init segment the channel's time scale, in place. Edit lists become free space, and
-// move does what they say: browsers ignore most, and FFmpeg would apply those of one programme to all.
-func (x *period) moveInit(init []byte) {
+// MoveInit gives the video of an init segment the common time scale, in place. Edit lists become free space, and
+// Move does what they say: browsers ignore most, and FFmpeg would apply those of one programme to all.
+func (x *Retimer) MoveInit(init []byte) {
 	isVideo := func(p []byte, at int) bool { return x.video != 0 && len(p) >= at+4 && be.Uint32(p[at:]) == x.video }
-	within(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
+	inside(init, []string{"moov", "mvex", "trex"}, func(trex []byte) {
 		if isVideo(trex, 4) {
 			x.rescale(trex, 12, 4)
 		}
 	})
-	within(init, []string{"moov", "trak"}, func(trak []byte) {
-		boxes(trak, "edts", func(box, _ []byte) { copy(box[4:], "free") })
+	inside(init, []string{"moov", "trak"}, func(trak []byte) {
+		hideEdits(trak)
 		video := false
-		within(trak, []string{"tkhd"}, func(p []byte) { video = len(p) > 0 && isVideo(p, 12+8*int(p[0]&1)) })
+		inside(trak, []string{"tkhd"}, func(p []byte) { video = len(p) > 0 && isVideo(p, 12+8*int(p[0]&1)) })
 		if !video {
 			return
 		}
-		within(trak, []string{"mdia", "mdhd"}, func(p []byte) {
+		inside(trak, []string{"mdia", "mdhd"}, func(p []byte) {
 			if len(p) >= 24 {
 				be.PutUint32(p[12+8*int(p[0]&1):], videoScale)
 			}
@@ -123,7 +132,7 @@ func (x *period) moveInit(init []byte) {
 	})
 }
 
-// widened returns a segment whose decode times have 64 bits: the channel's do not fit into 32.
+// widened returns a segment whose decode times have 64 bits: those of a channel do not fit into 32.
 func widened(segment []byte) []byte {
 	narrow := false
 	decodeTimes(segment, func(_ uint32, field []byte) { narrow = narrow || len(field) < 8 })
@@ -155,10 +164,10 @@ func widened(segment []byte) []byte {
 			return
 		}
 		moof, first := with("moof", body, "traf", func(traf []byte) []byte { return with("traf", traf, "tfdt", wide) }), true
-		within(moof, []string{"moof", "traf"}, func(traf []byte) {
+		inside(moof, []string{"moof", "traf"}, func(traf []byte) {
 			fromMoof := first // ISO 14496-12 8.8.7.1
-			within(traf, []string{"tfhd"}, func(p []byte) { fromMoof = fromMoof || len(p) >= 4 && be.Uint32(p)&0x20000 != 0 })
-			within(traf, []string{"trun"}, func(trun []byte) {
+			inside(traf, []string{"tfhd"}, func(p []byte) { fromMoof = fromMoof || len(p) >= 4 && be.Uint32(p)&0x20000 != 0 })
+			inside(traf, []string{"trun"}, func(trun []byte) {
 				if flags, _ := runFields(trun); fromMoof && flags&1 != 0 && len(trun) >= 12 {
 					grow(len(moof)-len(box), trun[8:])
 				}
@@ -170,9 +179,9 @@ func widened(segment []byte) []byte {
 	return out
 }
 
-// move returns a segment with later times, and may change the one it gets. Its index has the old times, and becomes
+// Move returns a segment with later times, and may change the one it gets. Its index has the old times, and becomes
 // free space.
-func (x *period) move(segment []byte, by time.Duration) []byte {
+func (x *Retimer) Move(segment []byte, by time.Duration) []byte {
 	segment = widened(segment)
 	decodeTimes(segment, func(id uint32, field []byte) {
 		scale, by := int64(x.scales[id]), by+x.edits[id]
@@ -182,7 +191,7 @@ func (x *period) move(segment []byte, by time.Duration) []byte {
 		}
 		be.PutUint64(field, be.Uint64(field)+uint64(int64(by/time.Second)*scale+(int64(by%time.Second)*scale+int64(time.Second/2))/int64(time.Second)))
 	})
-	within(segment, []string{"moof", "traf"}, func(traf []byte) {
+	inside(segment, []string{"moof", "traf"}, func(traf []byte) {
 		flags, tfhd := x.videoHeader(traf)
 		if tfhd == nil {
 			return
@@ -190,7 +199,7 @@ func (x *period) move(segment []byte, by time.Duration) []byte {
 		if flags&8 != 0 { // default-sample-duration: ISO 14496-12 8.8.7
 			x.rescale(tfhd, 8+8*int(flags&1)+2*int(flags&2), 4)
 		}
-		within(traf, []string{"trun"}, func(trun []byte) {
+		inside(traf, []string{"trun"}, func(trun []byte) {
 			flags, first := runFields(trun)
 			size := sampleBytes(flags)
 			for at := first; size > 0 && at+size <= len(trun); at += size {
@@ -207,9 +216,9 @@ func (x *period) move(segment []byte, by time.Duration) []byte {
 	return segment
 }
 
-// videoHeader returns the flags and the body of a track fragment's header, if it is of the pictures.
-func (x *period) videoHeader(traf []byte) (flags uint32, tfhd []byte) {
-	within(traf, []string{"tfhd"}, func(p []byte) {
+// videoHeader returns the flags and the body of a track fragment's header, if it is of the video.
+func (x *Retimer) videoHeader(traf []byte) (flags uint32, tfhd []byte) {
+	inside(traf, []string{"tfhd"}, func(p []byte) {
 		if len(p) >= 8 && x.video != 0 && be.Uint32(p[4:]) == x.video {
 			flags, tfhd = be.Uint32(p), p
 		}
@@ -225,47 +234,29 @@ func runFields(trun []byte) (flags uint32, first int) {
 	return flags, 8 + 4*int(flags&1) + int(flags&4)
 }
 
-// within calls f with the body of each box that a path of types leads to.
-func within(p []byte, path []string, f func(body []byte)) {
-	if len(path) == 0 {
-		f(p)
-		return
-	}
-	boxes(p, path[0], func(_, body []byte) { within(body, path[1:], f) })
-}
-
 // decodeTimes calls f with the track and the field of each decode time in fragments (ISO 14496-12 8.8.12).
 func decodeTimes(fragments []byte, f func(track uint32, field []byte)) {
-	boxes(fragments, "moof", func(_, moof []byte) {
-		boxes(moof, "traf", func(_, traf []byte) {
-			var id uint32
-			boxes(traf, "tfhd", func(_, body []byte) {
-				if len(body) >= 8 {
-					id = be.Uint32(body[4:])
-				}
-			})
-			boxes(traf, "tfdt", func(_, body []byte) {
-				if len(body) >= 8 && body[0] <= 1 && len(body) >= 8+4*int(body[0]) {
-					f(id, body[4:8+4*body[0]])
-				}
-			})
+	inside(fragments, []string{"moof", "traf"}, func(traf []byte) {
+		var id uint32
+		boxes(traf, "tfhd", func(_, body []byte) {
+			if len(body) >= 8 {
+				id = be.Uint32(body[4:])
+			}
+		})
+		boxes(traf, "tfdt", func(_, body []byte) {
+			if len(body) >= 8 && body[0] <= 1 && len(body) >= 8+4*int(body[0]) {
+				f(id, body[4:8+4*body[0]])
+			}
 		})
 	})
 }
 
 // boxes calls f for the boxes of a type, or for all if that is "", up to the first box that is cut.
-func boxes(p []byte, name string, f func(box, body []byte)) {
-	for len(p) >= 8 {
-		size, header := uint64(be.Uint32(p)), uint64(8)
-		if size == 1 && len(p) >= 16 {
-			size, header = be.Uint64(p[8:]), 16
+func boxes(p []byte, want string, f func(box, body []byte)) {
+	_ = raw(p, func(name string, box, body []byte) error {
+		if want == "" || name == want {
+			f(box, body)
 		}
-		if size < header || size > uint64(len(p)) {
-			return
-		}
-		if name == "" || string(p[4:8]) == name {
-			f(p[:size], p[header:size])
-		}
-		p = p[size:]
-	}
+		return nil
+	})
 }

@@ -1,12 +1,12 @@
-package playout
+package cmaf
 
 import (
 	"math/bits"
 	"slices"
 )
 
-// An opening is the first run of pictures of a segment. Its fields are slices of the segment.
-type opening struct {
+// A firstRun is the first run of video frames of a segment. Its fields are slices of the segment.
+type firstRun struct {
 	moof, mdat, traf, trun []byte   // whole boxes
 	tfhd, tfdt             []byte   // bodies
 	offsets                [][]byte // the data offset of each run of the moof
@@ -14,14 +14,14 @@ type opening struct {
 	movable bool
 }
 
-// opening returns that of a segment. Its trun is nil if the first fragment has no pictures.
-func (x *period) opening(segment []byte) *opening {
-	o := &opening{moof: firstBox(segment, "moof"), mdat: firstBox(segment, "mdat"), movable: true}
+// firstRun returns that of a segment. Its trun is nil if the first fragment has no video.
+func (x *Retimer) firstRun(segment []byte) *firstRun {
+	o := &firstRun{moof: firstBox(segment, "moof"), mdat: firstBox(segment, "mdat"), movable: true}
 	if o.moof == nil || be.Uint32(o.moof) < 8 {
 		return o
 	}
 	boxes(o.moof[8:], "traf", func(traf, body []byte) {
-		within(body, []string{"tfhd"}, func(p []byte) { o.movable = o.movable && len(p) >= 4 && be.Uint32(p)&0x20001 == 0x20000 })
+		inside(body, []string{"tfhd"}, func(p []byte) { o.movable = o.movable && len(p) >= 4 && be.Uint32(p)&0x20001 == 0x20000 })
 		_, video := x.videoHeader(body)
 		boxes(body, "trun", func(trun, p []byte) {
 			flags, first := runFields(p)
@@ -30,7 +30,7 @@ func (x *period) opening(segment []byte) *opening {
 			}
 			if video != nil && o.trun == nil && be.Uint32(trun) >= 8 && first+sampleBytes(flags) <= len(p) {
 				o.traf, o.trun, o.tfhd = traf, trun, video
-				within(body, []string{"tfdt"}, func(p []byte) { o.tfdt = p })
+				inside(body, []string{"tfdt"}, func(p []byte) { o.tfdt = p })
 			}
 		})
 	})
@@ -60,7 +60,7 @@ func grow(by int, fields ...[]byte) {
 }
 
 // delay returns by how many ticks the first frame is shown after its decode time.
-func (o *opening) delay() int64 {
+func (o *firstRun) delay() int64 {
 	if o.trun == nil {
 		return 0
 	}
@@ -71,13 +71,13 @@ func (o *opening) delay() int64 {
 	return int64(int32(be.Uint32(o.trun[8+first+sampleBytes(flags)-4:])))
 }
 
-// withoutDelay returns a moved segment whose first frame is decoded when it is shown. All pictures are shown when they
+// WithoutDelay returns a moved segment whose first frame is decoded when it is shown. All frames are shown when they
 // were. With B-frames it is decoded earlier, and hls.js puts the first decode time after a discontinuity where the last
-// picture before it ends: that leaves a hole, at which it stalls. So the first pictures are decoded a millisecond apart,
-// until they have caught up. (Negative offsets would do too, but FFmpeg then shows all pictures late.)
-func (x *period) withoutDelay(segment []byte) []byte {
+// frame before it ends: that leaves a hole, at which it stalls. So the first frames are decoded a millisecond apart,
+// until they have caught up. (Negative offsets would do too, but FFmpeg then shows all frames late.)
+func (x *Retimer) WithoutDelay(segment []byte) []byte {
 	const step = videoScale / 1000
-	o := x.opening(segment)
+	o := x.firstRun(segment)
 	delay := o.delay()
 	if delay <= 0 || !o.movable || len(o.tfdt) < 12 || o.tfdt[0] != 1 {
 		return segment
@@ -115,10 +115,10 @@ func (x *period) withoutDelay(segment []byte) []byte {
 	return slices.Replace(segment, at, at+len(o.trun), trun...)
 }
 
-// withSets returns a segment whose first frame has the parameter sets. One that is not laid out as CMAF asks stays as
+// WithParameterSets returns a segment whose first frame has the parameter sets. One that is not laid out as CMAF asks stays as
 // it is.
-func (x *period) withSets(segment []byte) []byte {
-	o := x.opening(segment)
+func (x *Retimer) WithParameterSets(segment []byte) []byte {
+	o := x.firstRun(segment)
 	if x.sets == nil || o.trun == nil || !o.movable || o.mdat == nil || be.Uint32(o.mdat) < 8 {
 		return segment
 	}

@@ -1,79 +1,77 @@
-package playout
+package cmaf
 
 import (
 	"bytes"
 	"slices"
 	"testing"
 	"time"
-
-	"weir/internal/cmaf"
 )
 
-// muxed returns a real file as its init segment and its fragments, and a period that knows them.
-func muxed(t testing.TB) (x *period, init, segment []byte) {
-	all := read(t, "../../internal/cmaf/testdata/h264-aac.mp4")
+// muxed returns a real file as its init segment and its fragments, and a Retimer that knows them.
+func muxed(t testing.TB) (x *Retimer, init, segment []byte) {
+	all := sample(t, "h264-aac.mp4")
 	at := bytes.Index(all, []byte("moof")) - 4
-	x = &period{}
-	if _, err := x.readTimes(all[:at], all[at:]); err != nil {
+	x = &Retimer{}
+	if _, err := x.Read(all[:at], all[at:]); err != nil {
 		t.Fatal(err)
 	}
 	return x, all[:at:at], all[at:]
 }
 
-// Picture and audio of one file are moved by the same time, last as long as before, and keep their samples.
+// Video and audio of one file are moved by the same time, last as long as before, and keep their samples.
 func TestFragmentsGetTheChannelsClockAndTheirParameterSets(t *testing.T) {
 	x, init, segment := muxed(t)
 	times := func(init, segment []byte) (all [][2]time.Duration) {
-		is, err := cmaf.ParseInit(init)
+		is, err := ParseInit(init)
 		if err != nil {
 			t.Fatal(err)
 		}
-		info, err := cmaf.InspectSegment(segment, is)
+		info, err := InspectSegment(segment, is)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, track := range info.Tracks {
 			scale := time.Duration(is.Track(track.TrackID).Timescale)
 			if track.TrackID == x.video && len(segment) > 0 && track.BaseTime > 1e6 && scale != videoScale {
-				t.Errorf("the pictures' time scale is %d", scale)
+				t.Errorf("the video's time scale is %d", scale)
 			}
 			all = append(all, [2]time.Duration{time.Duration(track.BaseTime) * time.Second / scale, time.Duration(track.Duration) * time.Second / scale})
 		}
 		return all
 	}
 	before, size := times(init, segment), len(segment)
-	x.moveInit(init)
-	segment = x.withSets(x.move(segment, time.Hour))
+	x.MoveInit(init)
+	segment = x.WithParameterSets(x.Move(segment, time.Hour))
 	for i, is := range times(init, segment) {
 		if is[0] != before[i][0]+time.Hour || is[1] != before[i][1] {
 			t.Errorf("track %d has %v, and had %v", i, is, before[i])
 		}
 	}
-	if len(x.sets) == 0 || len(segment) != size+len(x.sets) || !bytes.Contains(segment, x.sets) || len(x.withSets(segment)) != len(segment) {
+	if len(x.sets) == 0 || len(segment) != size+len(x.sets) || !bytes.Contains(segment, x.sets) || len(x.WithParameterSets(segment)) != len(segment) {
 		t.Errorf("%d bytes became %d, with parameter sets of %d", size, len(segment), len(x.sets))
 	}
 }
 
-// A film of FFmpeg with B-frames has edit lists, and pictures that are shown after their decode times. On the air its
+// A film of FFmpeg with B-frames has edit lists, and frames that are shown after their decode times. On the air its
 // first frame is decoded and shown when the airing begins, or else hls.js stalls at a hole. The audio keeps its place
-// without the edit lists, and so does each picture.
+// without the edit lists, and so does each frame.
 func TestAnAiringBeginsWithoutAHole(t *testing.T) {
-	all := read(t, "testdata/bframes.mp4")
+	all := sample(t, "bframes.mp4")
 	at := bytes.Index(all, []byte("moof")) - 4
-	x, init, segment := &period{}, all[:at:at], all[at:]
-	if _, err := x.readTimes(init, segment); err != nil {
+	x, init, segment := &Retimer{}, all[:at:at], all[at:]
+	if _, err := x.Read(init, segment); err != nil {
 		t.Fatal(err)
 	}
-	type sample struct {
+	type frame struct {
 		decoded, shown time.Duration
 		data           string
 	}
-	samples := func() (video, audio []sample) {
-		is, err := cmaf.ParseInit(init)
+	samples := func() (video, audio []frame) {
+		is, err := ParseInit(init)
 		if err != nil {
 			t.Fatal(err)
 		}
-		within(segment, []string{"moof", "traf"}, func(traf []byte) {
+		inside(segment, []string{"moof", "traf"}, func(traf []byte) {
 			tfhd, trun := firstBox(traf, "tfhd")[8:], firstBox(traf, "trun")[8:]
 			id, ticks, data := be.Uint32(tfhd[4:]), int64(be.Uint64(firstBox(traf, "tfdt")[12:])), segment[be.Uint32(trun[8:]):]
 			flags, first := runFields(trun)
@@ -87,7 +85,7 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 			for range be.Uint32(trun[4:]) {
 				duration, size, _, offset := field(0x100, be.Uint32(tfhd[8:])), field(0x200, 0), field(0x400, 0), field(0x800, 0)
 				scale := is.Track(id).Timescale
-				s := sample{durationOf(ticks, scale), durationOf(ticks+int64(offset), scale), string(data[:size])}
+				s := frame{durationOf(ticks, scale), durationOf(ticks+int64(offset), scale), string(data[:size])}
 				if ticks, data = ticks+int64(duration), data[size:]; id == x.video {
 					video = append(video, s)
 				} else {
@@ -98,16 +96,16 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 		return video, audio
 	}
 	was, wasAudio := samples()
-	x.moveInit(init)
-	segment = x.withSets(x.withoutDelay(x.move(segment, time.Hour-x.base)))
+	x.MoveInit(init)
+	segment = x.WithParameterSets(x.WithoutDelay(x.Move(segment, time.Hour-x.Base)))
 	is, audio := samples()
 	if was[0].shown != was[0].decoded+80*time.Millisecond || len(is) != len(was) || is[0].decoded != time.Hour || bytes.Contains(init, []byte("edts")) {
-		t.Fatalf("%d pictures became %d, of which the first is decoded at %v", len(was), len(is), is[0].decoded)
+		t.Fatalf("%d frames became %d, of which the first is decoded at %v", len(was), len(is), is[0].decoded)
 	}
 	was[0].data = string(x.sets) + was[0].data
 	for i, s := range is {
 		if s.shown != time.Hour+was[i].shown-was[0].shown || s.data != was[i].data || i > 0 && s.decoded <= is[i-1].decoded {
-			t.Errorf("picture %d is decoded at %v and shown at %v, or has other bytes", i, s.decoded, s.shown)
+			t.Errorf("frame %d is decoded at %v and shown at %v, or has other bytes", i, s.decoded, s.shown)
 		}
 	}
 	if n := len(is) - 1; is[n].shown-is[n].decoded != was[n].shown-was[n].decoded {
@@ -115,7 +113,7 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 	}
 	for i, s := range audio { // the encoder's first 1024 samples come before the film
 		if want := time.Hour + durationOf(int64(i-1)*1024, 48000); (s.shown-want).Abs() > time.Millisecond || s.data != wasAudio[i].data {
-			t.Errorf("frame %d of the sound is at %v, want %v, or has other bytes", i, s.shown, want)
+			t.Errorf("frame %d of the audio is at %v, want %v, or has other bytes", i, s.shown, want)
 		}
 	}
 }
@@ -125,35 +123,33 @@ func TestAnAiringBeginsWithoutAHole(t *testing.T) {
 func TestDecodeTimesOf32BitsAreMoved(t *testing.T) {
 	fragment := func(tfdt []byte, sample string) []byte {
 		moof := func(offset int) []byte {
-			return box("moof", box("mfhd", make([]byte, 8)), box("traf", box("tfhd", []byte{0, 2, 0, 0, 0, 0, 0, 1}), box("tfdt", tfdt),
-				box("trun", be.AppendUint32([]byte{0, 0, 0, 1, 0, 0, 0, 1}, uint32(offset)))))
+			return makeBox("moof", makeBox("mfhd", make([]byte, 8)), makeBox("traf", makeBox("tfhd", []byte{0, 2, 0, 0, 0, 0, 0, 1}), makeBox("tfdt", tfdt),
+				makeBox("trun", be.AppendUint32([]byte{0, 0, 0, 1, 0, 0, 0, 1}, uint32(offset)))))
 		}
-		return append(moof(len(moof(0))+8), box("mdat", []byte(sample))...)
+		return append(moof(len(moof(0))+8), makeBox("mdat", []byte(sample))...)
 	}
 	narrow := func(ticks uint32) []byte { return be.AppendUint32(make([]byte, 4), ticks) }
 	wide := func(ticks uint64) []byte { return be.AppendUint64([]byte{1, 0, 0, 0}, ticks) }
-	x, segment := &period{fixed: true}, slices.Concat(fragment(narrow(48000), "a"), fragment(wide(49024), "b"), fragment(narrow(50048), "c"))
-	if _, err := x.readTimes(read(t, "testdata/audio.init"), segment); err != nil || x.fixed || x.base != time.Second {
+	x, segment := &Retimer{}, slices.Concat(fragment(narrow(48000), "a"), fragment(wide(49024), "b"), fragment(narrow(50048), "c"))
+	if _, err := x.Read(sample(t, "aac.init"), segment); err != nil || !x.Movable || x.Base != time.Second {
 		t.Fatalf("%+v, %v", x, err)
 	}
 	const by = 1000 * 3600 * 48000
 	want := slices.Concat(fragment(wide(by+48000), "a"), fragment(wide(by+49024), "b"), fragment(wide(by+50048), "c"))
-	if got := x.move(segment, 1000*time.Hour); !bytes.Equal(got, want) {
+	if got := x.Move(segment, 1000*time.Hour); !bytes.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
 
-func FuzzMediaOfAnyBytesNeverPanic(f *testing.F) {
+func FuzzRetimer(f *testing.F) {
 	x, init, segment := muxed(f)
 	f.Add(init)
-	f.Add(read(f, "testdata/bframes.mp4"))
+	f.Add(sample(f, "bframes.mp4"))
 	f.Add(segment[:min(len(segment), 20_000)])
-	f.Add([]byte("WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:900000,LOCAL:00:00.000\n\nSTYLE\n::cue {}\n\n1\n00:01.000 --> 00:02.000\nHello\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		data = slices.Clone(data)
-		cuesOf(string(data), 0, 0, time.Hour, true)
 		parameterSets(data)
-		x.moveInit(data)
-		x.withSets(x.withoutDelay(x.move(data, time.Hour)))
+		x.MoveInit(data)
+		x.WithParameterSets(x.WithoutDelay(x.Move(data, time.Hour)))
 	})
 }
