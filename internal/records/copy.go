@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,38 +20,30 @@ const (
 )
 
 // Copy makes a consistent copy of a file of records, which another process may be writing, and verifies it. It
-// returns the store's ID, and then those of the stores that it belongs to, its own former ones among them.
-func Copy(ctx context.Context, from, to string) (ids []string, err error) {
+// returns the ID that the store had first, which no adoption changes.
+func Copy(ctx context.Context, from, to string) (id string, err error) {
 	f, err := os.Open(from)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	content, err := readBetweenCommits(ctx, f, info.Size())
 	if err != nil {
-		return nil, fmt.Errorf("copy %s: %w", from, err)
+		return "", fmt.Errorf("copy %s: %w", from, err)
 	}
 	if err := os.WriteFile(to, content, 0o600); err != nil {
-		return nil, err
+		return "", err
 	}
 	db := &DB{opts: Options{File: from}}
 	if db.bolt, err = openFile(to); err != nil {
-		return nil, fmt.Errorf("%s: %w", from, err)
+		return "", fmt.Errorf("%s: %w", from, err)
 	}
-	if err = db.readIdentity(); err == nil {
-		ids = []string{db.is.ID}
-		err = db.view(func(t *txn) error {
-			return t.bucket(membersBucket).ForEach(func(id, _ []byte) error {
-				ids = append(ids, string(id))
-				return nil
-			})
-		})
-	}
-	return ids, errors.Join(err, db.Close())
+	err = errors.Join(db.readIdentity(), db.Close())
+	return cmp.Or(db.is.First, db.is.ID), err
 }
 
 // readBetweenCommits reads a file until no commit comes meanwhile. A transaction that has not committed yet writes

@@ -32,6 +32,7 @@ const (
 // An identity says whose a DB is.
 type identity struct {
 	ID        string `json:"id"`
+	First     string `json:"first,omitempty"`      // the ID before its first adoption
 	Used      bool   `json:"used,omitempty"`       // it has had a record that could replace another
 	WasPaired bool   `json:"was_paired,omitempty"` // [Options.WasPaired], until it meets a peer
 	Marked    bool   `json:"marked,omitempty"`     // a bucket has had its mark
@@ -278,7 +279,7 @@ func (db *DB) Adopt(ctx context.Context, merge func(yield bool) error) (adopted 
 	// Under a new ID no mark of the store's lost history counts, and a second restore of the same copy is found again.
 	err = db.update(func(t *txn) error {
 		former := t.is.ID
-		t.is.ID, t.is.WasPaired = newID(), false
+		t.is.ID, t.is.First, t.is.WasPaired = newID(), cmp.Or(t.is.First, former), false
 		return t.admit(former, cmp.Or(peer, former))
 	})
 	if err != nil {

@@ -129,10 +129,8 @@ func (m *maker) mark() error {
 // readFormer reads which copies the directory has, and returns the store's ID. It refuses the backup of another
 // store: a nightly run after the loss of a disk must not replace the backup by one of an empty store.
 func (m *maker) readFormer(ctx context.Context) (id string, err error) {
-	ids, err := m.copyRecords(ctx)
-	if errors.Is(err, fs.ErrNotExist) { // an earlier release wrote the store
-		ids = []string{""}
-	} else if err != nil {
+	id, err = m.copyRecords(ctx)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the store of an earlier release has none
 		return "", err
 	}
 	if f, _, err := openFile(m.dir.Root, journalFile); err == nil {
@@ -152,17 +150,17 @@ func (m *maker) readFormer(ctx context.Context) (id string, err error) {
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("%w; name a new directory", err)
-	case former.Store != "" && !slices.Contains(ids, former.Store):
+	case former.Store != "" && former.Store != id:
 		return "", fmt.Errorf("%s has the backup of another store than %s, made at %s: restore that, or name a new directory",
 			m.dir.Name(), m.store.Name(), former.Made.Format(time.RFC3339))
 	}
-	return ids[0], nil
+	return id, nil
 }
 
 // copyRecords makes newRecords.
-func (m *maker) copyRecords(ctx context.Context) (ids []string, err error) {
+func (m *maker) copyRecords(ctx context.Context) (id string, err error) {
 	if err := m.dir.RemoveAll(newRecords); err != nil {
-		return nil, err
+		return "", err
 	}
 	return records.Copy(ctx, filepath.Join(m.store.Name(), recordsFile), filepath.Join(m.dir.Name(), newRecords))
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -11,6 +12,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"weir/internal/blob"
+	"weir/internal/records"
 )
 
 func wantContents(t *testing.T, dir string, files ...string) {
@@ -144,6 +148,34 @@ func TestAssetsAreCopiedBeforeTheRecordsAndListedAfterThem(t *testing.T) {
 		write(s.Dir, "vod/c/asset.json", "c")
 	})
 	wantContents(t, back, "vod/b/asset.json", "b", "vod/c/asset.json", "c")
+}
+
+// An empty store belongs to the bucket of the one that was lost with its disk. It still is another store.
+func TestANewStoreOfTheSameBucketDoesNotReplaceTheBackup(t *testing.T) {
+	ctx, bucket, merge := t.Context(), blob.NewMemory(), func(bool) error { return nil }
+	run := func(s Store, key string) {
+		db := must(records.Open(records.Options{File: filepath.Join(s.Dir, recordsFile), Bucket: bucket}))
+		defer db.Close()
+		check(db.Write(ctx, records.Change{Kind: "channel", Key: key, Value: json.RawMessage("1")}))
+		if db.Admit(ctx, "film", merge) != nil && !must(db.Adopt(ctx, merge)) {
+			t.Fatal("the store is not adopted")
+		}
+	}
+	s, dir := newStore(t, "live/a", "a"), t.TempDir()
+	run(s, "first")
+	must(Make(ctx, s, dir, quiet))
+	run(s, "later")
+
+	empty := newStore(t)
+	db := must(records.Open(records.Options{File: filepath.Join(empty.Dir, recordsFile), Bucket: bucket}))
+	check(errors.Join(db.Admit(ctx, "film", merge), db.Close()))
+	_, err := Make(ctx, empty, dir, quiet)
+	wantError(t, err, "backup of another store")
+
+	back := Store{Dir: restored(t, dir)}
+	wantContents(t, back.Dir, "live/a", "a")
+	run(back, "adopted") // which gives it a new ID
+	must(Make(ctx, back, dir, quiet))
 }
 
 func TestWhatABackupRefuses(t *testing.T) {

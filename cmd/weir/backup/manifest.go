@@ -21,7 +21,7 @@ const format = 1
 type header struct {
 	Format int       `json:"format"`
 	Made   time.Time `json:"made"`
-	Store  string    `json:"store,omitempty"` // the ID of its records; "": it had none
+	Store  string    `json:"store,omitempty"` // the first ID of its records; "": it had none
 	Owner  owner     `json:"owner"`
 }
 
