@@ -211,7 +211,7 @@ func (r *reader) put(ctx context.Context, e entry, into *os.Root, name string) e
 // putOther makes a file outside the store, unless it exists. name is "" if the config has no place for it.
 func (r *reader) putOther(ctx context.Context, e entry, name string) error {
 	if _, err := os.Lstat(name); name == "" || err == nil {
-		why := name + " exists, and stays as it is"
+		why := name + " exists, and stays as it is; a lone origin runs the channels of that file, so for those of the backup move it away too, and restore again"
 		if name == "" {
 			why = "the config names no such file outside store.dir"
 		}

@@ -130,7 +130,7 @@ func TestARestoreReplacesNothingButAnUnfinishedOne(t *testing.T) {
 	wantError(t, CheckWhole(s.Dir), "has not finished")
 	got := must(Restore(t.Context(), dir, s, strictly(t)))
 	wantContents(t, s.Dir, "a", "a", "b", "b")
-	if text := string(must(os.ReadFile(s.ChannelsFile))); text != "newer" || !strings.Contains(strings.Join(got.Notes, ""), "stays as it is") {
+	if text := string(must(os.ReadFile(s.ChannelsFile))); text != "newer" || !strings.Contains(strings.Join(got.Notes, ""), "stays as it is; a lone origin runs the channels of that file") {
 		t.Error(text, got.Notes)
 	}
 }
