@@ -41,6 +41,7 @@ const (
 	recordsFile = "records.db"
 	lockFile    = "lock"
 	assetsDir   = "vod"
+	assetFile   = "asset.json" // in an asset's directory
 	// restoringFile exists from the start of a restore until all is durable.
 	restoringFile = "restore-incomplete"
 	// lostAndFound is in the top directory of many file systems, and does not keep it from being empty.

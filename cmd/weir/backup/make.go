@@ -225,7 +225,7 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 	if err := json.NewEncoder(m.manifest).Encode(h); err != nil {
 		return err
 	}
-	// An asset's files go when it is removed. They are copied ahead, so that they are listed just after the records.
+	// An asset's files go when it is removed. They are copied ahead, so that they are listed just before and after the records.
 	clear(m.linked)
 	err = walk(ctx, m.store, assetsDir, func(name string, info fs.FileInfo) error {
 		_, err := m.take(ctx, storePrefix+name, info, m.store.Root, name)
@@ -235,9 +235,20 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		return err
 	}
 	clear(m.linked)
+	assets := map[string]bool{}
+	add := func(name string, info fs.FileInfo) error {
+		if path.Dir(name) == assetsDir {
+			// A directory without a description is unfinished or removed, and the origin would erase it.
+			if _, err := m.store.Lstat(path.Join(name, assetFile)); assets[name] || errors.Is(err, fs.ErrNotExist) {
+				return errSkip
+			}
+			assets[name] = true
+		}
+		return m.add(ctx, storePrefix+name, info, m.store.Root, name)
+	}
 	err = walk(ctx, m.store, ".", func(name string, info fs.FileInfo) error {
 		if name != recordsFile {
-			return m.add(ctx, storePrefix+name, info, m.store.Root, name)
+			return add(name, info)
 		}
 		_, err := m.copyRecords(ctx)
 		if err == nil {
@@ -246,7 +257,10 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		if err != nil {
 			return err
 		}
-		return m.add(ctx, storePrefix+name, info, m.dir.Root, newRecords)
+		if err := m.add(ctx, storePrefix+name, info, m.dir.Root, newRecords); err != nil {
+			return err
+		}
+		return walk(ctx, m.store, assetsDir, add)
 	})
 	if err != nil {
 		return err

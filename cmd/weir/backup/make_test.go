@@ -30,7 +30,7 @@ func wantContents(t *testing.T, dir string, files ...string) {
 
 func TestARestoredStoreHasTheFilesAndLinksButNoWorkInProgress(t *testing.T) {
 	kept := []string{"live/news/1.weirlog", "media", "jobs/a.1.json", "{}", "jobs/a.1/source", "upload", "catalog/odd \"name\"\n\xfc", "", "channels", "inside"}
-	s := newStore(t, append([]string{"jobs/a.1/piece-0/half.m4s", "x", "objects/.incoming/1", "x", "lost+found/1", "x"}, kept...)...)
+	s := newStore(t, append([]string{"jobs/a.1/piece-0/half.m4s", "x", "objects/.incoming/1", "x", "lost+found/1", "x", "live/lost+found/1", "x"}, kept...)...)
 	write(s.Dir, "vod/final/asset.json", "{}")
 	check(os.Link(filepath.Join(s.Dir, "live/news/1.weirlog"), filepath.Join(s.Dir, "vod/final/1.weirlog")))
 	outside := t.TempDir()
@@ -148,6 +148,17 @@ func TestAssetsAreCopiedBeforeTheRecordsAndListedAfterThem(t *testing.T) {
 		write(s.Dir, "vod/c/asset.json", "c")
 	})
 	wantContents(t, back, "vod/b/asset.json", "b", "vod/c/asset.json", "c")
+}
+
+func TestAnAssetThatIsRemovedJustAfterTheRecordsWereCopiedHasItsFiles(t *testing.T) {
+	s, dir := newStore(t, "vod/a/asset.json", "a", "vod/a/media", "m", "vod/unfinished/media", ""), t.TempDir()
+	must(Make(t.Context(), s, dir, func(done, _ int64) {
+		if done > 2 { // the records come after the two bytes of the asset
+			check(os.RemoveAll(filepath.Join(s.Dir, "vod/a")))
+			write(s.Dir, "vod/b/asset.json", "b")
+		}
+	}))
+	wantContents(t, restored(t, dir), "vod/a/asset.json", "a", "vod/a/media", "m", "vod/b/asset.json", "b")
 }
 
 // An empty store belongs to the bucket of the one that was lost with its disk. It still is another store.

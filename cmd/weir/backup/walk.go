@@ -20,14 +20,17 @@ const maxListings = 5
 // errGone says that a file was deleted or cut short after it was listed.
 var errGone = errors.New("it has changed")
 
+// errSkip has walk leave out a name, and what is below it.
+var errSkip = errors.New("it is left out")
+
 // rank orders the names of a directory, so that what names other files is copied before them.
 func rank(name string) int {
 	switch name {
 	case "jobs": // a job that has ended has its film in the records
 		return -4
-	case recordsFile:
+	case assetsDir: // and again after the records, which may name an asset that has just come or gone
 		return -3
-	case assetsDir:
+	case recordsFile:
 		return -2
 	case "schedules", "objects/film-index":
 		return -1
@@ -42,9 +45,12 @@ func rank(name string) int {
 // isLeftOut reports whether a backup does without a file or directory of store.dir.
 func isLeftOut(name string) bool {
 	switch name {
-	case lockFile, lostAndFound, recordsFile + records.ReserveSuffix, "objects/.incoming":
+	case lockFile, recordsFile + records.ReserveSuffix, "objects/.incoming":
 		return true
 	case "clean": // with this mark a restored origin would use the names of segments again that caches still hold
+		return true
+	}
+	if path.Base(name) == lostAndFound { // also that of a disk that is mounted below store.dir; only root can read it
 		return true
 	}
 	work, _ := path.Match("jobs/*/*", name) // a restored job encodes its source again
@@ -88,9 +94,9 @@ func walk(ctx context.Context, store directory, dir string, visit func(name stri
 					err = walk(ctx, store, name, visit)
 				}
 			}
-			if visited[name] = err == nil; err == errGone {
+			if visited[name] = err != errGone; err == errGone {
 				again = true
-			} else if err != nil {
+			} else if err != nil && err != errSkip {
 				return err
 			}
 		}
