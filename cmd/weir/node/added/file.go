@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -31,6 +32,9 @@ func sealed(text []byte) []byte {
 func isSealed(text []byte) bool {
 	return bytes.Equal(sealed(bytes.TrimRight(text, " \t\n")), text)
 }
+
+// seal matches the last line of a file that was sealed, whether it has been edited since or not.
+var seal = regexp.MustCompile(`\n[ \t]{32}\s*$`)
 
 func equal(a, b texts) bool {
 	return maps.EqualFunc(a, b, func(x, y json.RawMessage) bool { return bytes.Equal(x, y) })
@@ -78,6 +82,7 @@ func (c *Channels) readFile() error {
 		if wins, err = c.migrate(ctx); err != nil {
 			return err
 		}
+		wins = wins || seal.Match(text)  // so it is no copy from before the upgrade, whatever it says
 		defer func() { c.saved = nil }() // so that it is sealed
 	}
 	switch {

@@ -238,6 +238,14 @@ func TestAPairIsUpgradedOneOriginAtATime(t *testing.T) {
 	}
 }
 
+func TestAnEditThatUndoesAllChangesSinceTheUpgradeIsAChange(t *testing.T) {
+	a, b := upgraded(t, earlierFile, earlierHistory), upgraded(t, earlierFile, earlierHistory)
+	a.add("news", "typo")
+	agree(a, b, "news=typo sport=two(stopped)")
+	a.startWith(strings.NewReplacer("typo", "one", "\n", "\r\n").Replace(a.read()))
+	agree(a, b, "news=one sport=two(stopped)")
+}
+
 func pullEarlier(s *site, status int, body string) error {
 	return EarlierPeer{s.db}.Pull(s.t.Context(), web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) { return web.Text(status, body), nil }))
 }
