@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/internal/disk"
 	"weir/origin/film"
 )
 
@@ -19,7 +18,8 @@ type filmsPart struct {
 
 func (b *originNode) openFilms(cfg *config.Origin) (err error) {
 	o := film.Options{Store: b.storage.objects, Records: b.records, Exclusive: b.storage.bucket == nil, Assets: b.assetNames, Log: b.log, Registerer: b.o.Registry}
-	o.Paused = func() bool { return disk.Held(cfg.Store.Dir) } // by weir backup
+	hold := &backupHold{dir: cfg.Store.Dir}
+	o.Paused, b.warners = hold.isOn, append(b.warners, hold.warnings)
 	if b.storage.bucket != nil {
 		o.Former = b.storage.disk
 	}

@@ -1,0 +1,43 @@
+package node
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"weir/internal/disk"
+)
+
+// holdPatience is how long a backup may keep films from being erased before operators are warned.
+const holdPatience = time.Hour
+
+// A backupHold is the lock on store.dir by which weir backup keeps the origin from erasing films.
+type backupHold struct {
+	dir string
+
+	mu    sync.Mutex // guards since, and keeps two probes from finding each other's lock
+	since time.Time  // when it first kept a film from being erased; zero: it has not
+}
+
+// isOn reports whether a film that is due to be erased has to stay.
+func (h *backupHold) isOn() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !disk.Held(h.dir) {
+		h.since = time.Time{}
+	} else if h.since.IsZero() {
+		h.since = time.Now()
+	}
+	return !h.since.IsZero()
+}
+
+func (h *backupHold) warnings() []string {
+	h.mu.Lock()
+	since := h.since
+	h.mu.Unlock()
+	if since.IsZero() || !h.isOn() || time.Since(since) < holdPatience {
+		return nil
+	}
+	return []string{fmt.Sprintf("weir backup has locked store.dir, so no removed or replaced film has been erased for %v: stop the backup if it hangs",
+		time.Since(since).Round(time.Minute))}
+}

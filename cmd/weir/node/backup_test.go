@@ -1,0 +1,39 @@
+package node
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/disk"
+	"weir/internal/synctest"
+)
+
+func TestABackupThatKeepsFilmsFromBeingErasedForLongGetsAWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &backupHold{dir: t.TempDir()}
+		after := func(d time.Duration, want string) {
+			t.Helper()
+			time.Sleep(d)
+			if got := strings.Join(h.warnings(), ""); !strings.Contains(got, want) || (got == "") != (want == "") {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+		for range 2 { // each backup has its own hour
+			unlock, err := disk.LockDir(h.dir, false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			after(2*time.Hour, "") // no film was due
+			if !h.isOn() {
+				t.Error("the lock is not seen")
+			}
+			after(59*time.Minute, "")
+			after(2*time.Minute, "erased for 1h1m")
+			if err := unlock(); err != nil {
+				t.Fatal(err)
+			}
+			after(0, "")
+		}
+	})
+}
