@@ -2,12 +2,13 @@ package trial
 
 import (
 	"archive/tar"
-	"bytes"
 	"cmp"
-	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,7 +20,6 @@ import (
 
 	"weir/bench"
 	"weir/bench/s3server"
-	"weir/cmd/weir/api"
 	"weir/playlist"
 )
 
@@ -122,15 +122,11 @@ func upgradePair(t *testing.T, configA, configB string, releases []string) {
 // An operated is an origin with an encoder that pushes its channel "air" all the time.
 type operated struct {
 	*node
-	api   *api.Client
 	older bool // it runs as the older weir
 	rules bench.Rulebook
 }
 
 func operate(n *node, pushTo string) *operated {
-	client, err := api.New(api.Options{URL: n.admin, Token: adminToken, Timeout: time.Minute})
-	o := &operated{node: n, api: client}
-	o.must(nil, err)
 	f := n.feed(bench.FeedOptions{Channel: pushTo, TS: true, Units: int(shortSegment / bench.Unit), Rungs: []bench.Rung{{Path: "lo", Source: "lo"}}})
 	var pushing sync.WaitGroup
 	n.Cleanup(pushing.Wait)
@@ -139,13 +135,25 @@ func operate(n *node, pushTo string) *operated {
 			_ = f.Step(n.Context()) // it fails while the origin restarts
 		}
 	})
-	return o
+	return &operated{node: n}
 }
 
-func (n *operated) must(_ any, err error) {
+// call makes a request to the API that must succeed, and decodes the response into out, which may be nil.
+func (n *operated) call(method, path, body string, out any) {
 	n.Helper()
+	req, _ := http.NewRequest(method, n.admin+"/api/v1"+path, strings.NewReader(body))
+	req.Header.Set("Authorization", "Bearer "+adminToken)
+	resp, err := n.client.Do(req)
 	if err != nil {
 		n.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err == nil && out != nil {
+		err = json.Unmarshal(text, out)
+	}
+	if err != nil || resp.StatusCode >= 300 {
+		n.Fatalf("%s %s is %d %s (%v)", method, path, resp.StatusCode, text, err)
 	}
 }
 
@@ -205,13 +213,17 @@ func (n *operated) quiet() {
 	if !eventually(func() bool { status = n.text(n.admin + "/-/ready"); return !strings.Contains(status, `"warnings"`) }) {
 		n.Errorf("the origin warns: %s", status)
 	}
-	if a, err := n.api.Adopt(n.Context()); err != nil || a.Adopted || len(a.Conflicts) > 0 {
-		n.Errorf("the adoption is %+v (%v)", a, err)
+	var a struct {
+		Adopted   bool
+		Conflicts []any
+	}
+	if n.call("POST", "/store/adopt", "", &a); a.Adopted || len(a.Conflicts) > 0 {
+		n.Errorf("the adoption is %+v", a)
 	}
 }
 
 // folder returns a tar archive of a film that has so many segments.
-func (n *operated) folder(segments int) []byte {
+func (n *operated) folder(segments int) string {
 	f := n.feed(bench.FeedOptions{Channel: "film", TS: true, Units: int(shortSegment / bench.Unit), Rungs: []bench.Rung{{Path: "lo", Source: "lo"}}})
 	files, list := fstest.MapFS{}, "#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-TARGETDURATION:1\n#EXT-X-PLAYLIST-TYPE:VOD\n"
 	for i := range segments {
@@ -221,28 +233,29 @@ func (n *operated) folder(segments int) []byte {
 	}
 	files["lo/index.m3u8"] = &fstest.MapFile{Data: []byte(list + "#EXT-X-ENDLIST\n")}
 	files["index.m3u8"] = &fstest.MapFile{Data: []byte("#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=500000\nlo/index.m3u8\n")}
-	var out bytes.Buffer
+	var out strings.Builder
 	w := tar.NewWriter(&out)
-	n.must(nil, errors.Join(w.AddFS(files), w.Close()))
-	return out.Bytes()
+	if err := errors.Join(w.AddFS(files), w.Close()); err != nil {
+		n.Fatal(err)
+	}
+	return out.String()
 }
 
 // upload begins a job that adds or replaces a film, and sends half of it. finish sends the rest, and waits for the film.
 func (n *operated) upload(film string, segments int) (finish func()) {
 	n.Helper()
-	ctx, source := n.Context(), n.folder(segments)
+	var job struct{ ID, State, Error string }
+	source := n.folder(segments)
 	half := len(source) / 2
-	job, err := n.api.Submit(ctx, api.JobRequest{Film: film, Size: int64(len(source)), Replace: true})
-	n.must(job, err)
-	job.Size = int64(half)
-	n.must(n.api.Upload(ctx, job, bytes.NewReader(source[:half])))
+	n.call("POST", "/jobs", fmt.Sprintf(`{"film": %q, "size": %d, "replace": true}`, film, len(source)), &job)
+	target := "/jobs/" + film + "/source?id=" + job.ID + "&offset="
+	n.call("PUT", target+"0", source[:half], nil)
 	return func() {
 		n.Helper()
-		job.Size, job.Received = int64(len(source)), int64(half)
-		n.must(n.api.Upload(ctx, job, bytes.NewReader(source[half:])))
-		n.until("the job of "+film, func() bool { job, err = n.api.Job(ctx, film); return err != nil || job.State.Ended() })
-		if job.State != api.JobDone {
-			n.Fatalf("the job is %+v (%v)", job, err)
+		n.call("PUT", fmt.Sprint(target, half), source[half:], nil)
+		n.until("the job of "+film, func() bool { n.call("GET", "/jobs/"+film, "", &job); return job.State == "done" || job.Error != "" })
+		if job.State != "done" {
+			n.Fatalf("the job is %+v", job)
 		}
 	}
 }
@@ -266,7 +279,6 @@ func newLedger(prefix string, filmsOnly bool) *ledger {
 // change adds two of each kind. Of the last round's two it changes one and removes the other.
 func (l *ledger) change(n *operated) {
 	n.Helper()
-	ctx := n.Context()
 	l.round++
 	name := func(kind string, round int) string { return fmt.Sprint(l.prefix, kind, round) }
 	now, last := l.round, l.round-1
@@ -274,12 +286,12 @@ func (l *ledger) change(n *operated) {
 		finish := n.upload(name, segments)
 		return func() { finish(); l.want[name] = fmt.Sprint(segments, " files") }
 	}
-	remove := func(name string) { n.must(nil, n.api.RemoveAsset(ctx, name)); delete(l.want, name) }
+	remove := func(name string) { n.call("DELETE", "/vod/"+name, "", nil); delete(l.want, name) }
 	title := func(name, text string) {
 		if text == "" {
-			n.must(n.api.ResetListing(ctx, "film", name))
+			n.call("DELETE", "/catalog/films/"+name, "", nil)
 		} else {
-			n.must(n.api.EditListing(ctx, "film", name, api.Listing{Title: &text}))
+			n.call("PATCH", "/catalog/films/"+name, fmt.Sprintf(`{"title": %q}`, text), nil)
 		}
 		if l.titles[name] = text; n.older {
 			l.olderTitles[name] = text
@@ -302,18 +314,18 @@ func (l *ledger) change(n *operated) {
 	l.unfinished[job] = film(job, 1+now)
 	for _, kind := range []string{"", "doomed-"} {
 		asset, channel := name(kind+"asset", now), name(kind+"channel", now)
-		n.must(n.api.MakeAsset(ctx, api.AssetRequest{Asset: asset, Channel: "air", Start: time.Now().Add(-5 * time.Second)}))
+		n.call("POST", "/vod", fmt.Sprintf(`{"asset": %q, "channel": "air", "start": %q}`, asset, time.Now().Add(-5*time.Second).Format(time.RFC3339)), nil)
 		l.want[asset] = n.asset(asset)
-		n.must(n.api.Define(ctx, channel, map[string]any{"input": []string{"test"}, "start": "2100-01-01T00:00:00Z"}))
+		n.call("PUT", "/channels/"+channel+"/encoder", `{"input": ["test"], "start": "2100-01-01T00:00:00Z"}`, nil)
 		l.want[channel] = "waiting"
 		title(name(kind+"film", now), "A "+kind+"title")
 	}
 	if last > 0 {
 		remove(name("doomed-asset", last))
-		n.must(n.api.Stop(ctx, name("channel", last)))
+		n.call("POST", "/channels/"+name("channel", last)+"/stop", "", nil)
 		l.want[name("channel", last)] = "stopped"
 		title(name("film", last), "")
-		n.must(n.api.Remove(ctx, name("doomed-channel", last)))
+		n.call("DELETE", "/channels/"+name("doomed-channel", last), "", nil)
 		delete(l.want, name("doomed-channel", last))
 	}
 }
@@ -324,26 +336,34 @@ func (n *operated) asset(name string) string {
 }
 
 // holdings describes the origin's films with their titles, assets and added channels.
-func (n *operated) holdings(ctx context.Context) (has map[string]string) {
+func (n *operated) holdings() map[string]string {
 	n.Helper()
-	has = map[string]string{}
-	vod, err := n.api.AssetsAndFilms(ctx)
-	n.must(vod, err)
-	for _, f := range vod.Films {
-		files, _ := n.played("/vod/" + f.Name + "/" + f.Version + "/lo/")
-		has[f.Name] = fmt.Sprint(len(files), " files")
-		if l, _ := n.api.Listing(ctx, "film", f.Name); l.Title != nil && *l.Title != f.Name {
-			has[f.Name+" title"] = *l.Title
+	var all struct {
+		Films    []struct{ Film, Version string }
+		Assets   []struct{ Asset string }
+		Channels []struct {
+			Channel string
+			Encoder *struct{ State string }
 		}
 	}
-	for _, a := range vod.Assets {
-		has[a.Name] = n.asset(a.Name)
+	n.call("GET", "/vod", "", &all)
+	n.call("GET", "/channels", "", &all)
+	has := map[string]string{}
+	for _, f := range all.Films {
+		files, _ := n.played("/vod/" + f.Film + "/" + f.Version + "/lo/")
+		has[f.Film] = fmt.Sprint(len(files), " files")
+		listing := struct{ Title string }{f.Film}
+		_, _, text, _ := n.get(n.admin + "/api/v1/catalog/films/" + f.Film) // the film may be removed by now
+		if json.Unmarshal(text, &listing) == nil && listing.Title != f.Film {
+			has[f.Film+" title"] = listing.Title
+		}
 	}
-	channels, err := n.api.Channels(ctx)
-	n.must(channels, err)
-	for _, c := range channels {
+	for _, a := range all.Assets {
+		has[a.Asset] = n.asset(a.Asset)
+	}
+	for _, c := range all.Channels {
 		if c.Encoder != nil {
-			has[c.Name] = c.Encoder.State
+			has[c.Channel] = c.Encoder.State
 		}
 	}
 	return has
@@ -363,7 +383,7 @@ func (l *ledger) demand(n *operated) {
 	}
 	var has map[string]string
 	if !eventually(func() bool {
-		has = n.holdings(n.Context())
+		has = n.holdings()
 		maps.DeleteFunc(has, func(name, _ string) bool { return !strings.HasPrefix(name, l.prefix) })
 		return maps.Equal(has, want)
 	}) {
