@@ -14,10 +14,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/blob"
+	"weir/internal/media"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
-	"weir/origin/internal/response"
 	"weir/playlist"
 )
 
@@ -101,7 +101,7 @@ func FuzzIndex(f *testing.F) {
 				continue
 			}
 			req := &web.Request{Method: http.MethodGet}
-			resp := a.opts.Playlists.Render(req, &dvr.List{Channel: id.hash, Rendition: name, Segments: list, Target: 1, Epoch: "x"}).Response(req, response.Lifetime{})
+			resp := a.opts.Playlists.Render(req, &dvr.List{Channel: id.hash, Rendition: name, Segments: list, Target: 1, Epoch: "x"}).Response(req, media.Lifetime{})
 			body, _ := web.ReadAll(t.Context(), resp.Body, 1<<30)
 			if m, err := playlist.ParseMedia(body); err != nil || len(m.Segments) != len(list) {
 				t.Fatalf("%v:\n%s", err, body)

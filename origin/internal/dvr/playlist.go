@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/response"
 	"weir/playlist"
@@ -18,7 +19,7 @@ type Playlist struct {
 }
 
 // Response returns the playlist, or what a condition or a range asks for.
-func (p *Playlist) Response(req *web.Request, life response.Lifetime) *web.Response {
+func (p *Playlist) Response(req *web.Request, life media.Lifetime) *web.Response {
 	return response.SendPlaylist(req, p.header, p.body, life)
 }
 

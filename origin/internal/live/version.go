@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/media"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/pushed"
@@ -353,8 +354,8 @@ func (s *Version) at() (msn uint64, part int64) {
 
 // lives are the lifetimes of responses with a live playlist (HLSbis appendix B.1).
 type lives struct {
-	plain   response.Lifetime // of the newest: half a target duration
-	version response.Lifetime // of the one that _HLS_msn names: it is never replaced by an older one
+	plain   media.Lifetime // of the newest: half a target duration
+	version media.Lifetime // of the one that _HLS_msn names: it is never replaced by an older one
 }
 
 // blocks reports whether a request for what comes next can be held until it is there. Segments of

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -26,12 +27,12 @@ type Playlist struct {
 	plainHeader, gzipHeader *web.Header // shared by all responses
 }
 
-// A counter counts playlists that are rendered.
-type counter interface{ Inc() }
+// A Counter counts playlists that are rendered.
+type Counter interface{ Inc() }
 
 // Render returns a function that renders a playlist at its first call. fields are names and
 // values of further header fields.
-func Render(append func(dst []byte) []byte, renderings counter, fields ...string) func() *Playlist {
+func Render(append func(dst []byte) []byte, renderings Counter, fields ...string) func() *Playlist {
 	return sync.OnceValue(func() *Playlist {
 		renderings.Inc()
 		plain := append(nil)
@@ -71,10 +72,6 @@ func PlaylistHeader(etag string, fields []string) *web.Header {
 	return &h
 }
 
-// A Lifetime is for how long caches may keep a response, as Cache-Control and CDN-Cache-Control
-// say it.
-type Lifetime struct{ all, cdn string }
-
 // Soon is the lifetime of a response that the next segment may change.
 const Soon = time.Second
 
@@ -94,15 +91,15 @@ const PublishingField = "Weir-Publishing"
 
 // CacheFor returns the lifetime of a response that is fresh for d. meanwhile and away are further
 // directives, such as stale-while-revalidate and stale-if-error; the first is for CDNs alone.
-func CacheFor(d time.Duration, meanwhile, away string) Lifetime {
+func CacheFor(d time.Duration, meanwhile, away string) media.Lifetime {
 	life := maxAge(d)
-	return Lifetime{life + away, life + meanwhile + away}
+	return media.Lifetime{All: life + away, CDN: life + meanwhile + away}
 }
 
 // Response returns the playlist in the coding that the client accepts: "text resources SHOULD be sent
 // gzip-encoded" (HLSbis 6.2.1). Each coding is a representation of its own, with its own
 // strong tag.
-func (d *Playlist) Response(req *web.Request, life Lifetime) *web.Response {
+func (d *Playlist) Response(req *web.Request, life media.Lifetime) *web.Response {
 	if web.AcceptsGzip(&req.Header) {
 		return SendPlaylist(req, d.gzipHeader, web.Bytes(d.gzip()), life)
 	}
@@ -111,7 +108,7 @@ func (d *Playlist) Response(req *web.Request, life Lifetime) *web.Response {
 
 // SendPlaylist responds with a playlist that is rendered already, or with what a condition or a
 // range asks for.
-func SendPlaylist(req *web.Request, base *web.Header, body web.Body, life Lifetime) *web.Response {
+func SendPlaylist(req *web.Request, base *web.Header, body web.Body, life media.Lifetime) *web.Response {
 	return web.Select(req, &web.Response{Status: http.StatusOK, Base: base, Body: body,
-		Header: web.NewHeader("Cache-Control", life.all, "CDN-Cache-Control", life.cdn)})
+		Header: web.NewHeader("Cache-Control", life.All, "CDN-Cache-Control", life.CDN)})
 }

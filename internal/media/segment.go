@@ -1,0 +1,67 @@
+package media
+
+import (
+	"strconv"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/internal/web"
+	"weir/playlist"
+)
+
+// A Segment is a published segment of a track, or a gap where its media are missing.
+type Segment struct {
+	Number   uint64 // media sequence number
+	Timeline uint64 // number of its period
+	Epoch    string // begins its name: the publishing that it is from, without a hyphen
+	Ext      string // ends its name
+	Date     time.Time
+	Duration time.Duration // as it is listed
+	Gap      bool
+
+	// Start and Ticks are the media time of its first sample and the duration of all, in Timescale ticks a second.
+	// Timescale is 0 where only the bytes tell: see [Selection.Exact].
+	Timescale    uint32
+	Start, Ticks int64
+
+	Init  *Init                 // nil: it needs none
+	Tags  *playlist.SegmentTags // the keys and ad markers that it arrived with; nil: none
+	Place *Place                // nil: it is the whole file that Epoch, Number and Ext name
+}
+
+// A Place is where a segment lies that has a name of its own, or is only some of a file.
+type Place struct {
+	Name           string // relative to the track's directory
+	Offset, Length int64  // Length 0: the whole file
+}
+
+// An Init is an init segment. Segments that need the same one share the pointer.
+type Init struct {
+	Place
+	Tracks []cmaf.Track // none: only its bytes tell
+	Raw    []byte       // nil: only [Source.Open] has its bytes
+	Header *web.Header  // of responses with Raw
+}
+
+// Name returns the name of the segment's file, which stands for the same bytes for ever.
+func (s *Segment) Name() string { return string(s.AppendName(make([]byte, 0, 64))) }
+
+// AppendName appends the name to b.
+func (s *Segment) AppendName(b []byte) []byte {
+	if s.Place != nil {
+		return append(b, s.Place.Name...)
+	}
+	return append(strconv.AppendUint(append(append(b, s.Epoch...), '-'), s.Number, 10), s.Ext...)
+}
+
+// End returns the date at which the segment ends.
+func (s *Segment) End() time.Time { return s.Date.Add(s.Duration) }
+
+// StartsPeriod reports whether the segment's media do not continue those of the one before it. A period is a run of
+// segments with consecutive numbers on one timeline; numbers are missing where a live window started anew.
+func (s *Segment) StartsPeriod(before *Segment) bool {
+	return s.Timeline != before.Timeline || s.Number != before.Number+1
+}
+
+// HasVideo reports whether the segment has video, as far as its init segment tells.
+func (s *Segment) HasVideo() bool { return s.Init == nil || cmaf.HasVideo(s.Init.Tracks) }

@@ -1,0 +1,137 @@
+package media
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/internal/mpegts"
+	"weir/internal/web"
+)
+
+const (
+	// MPEGTimescale is the timescale of transport streams.
+	MPEGTimescale = 90000
+
+	maxTimes = 1 << 16 // segments whose times are kept
+	maxRead  = 1 << 30 // bytes of a segment
+)
+
+// Times keeps the media times that were read from segments. The zero value is empty.
+type Times struct {
+	mu  sync.Mutex // guards all
+	all map[timesKey]mediaTimes
+}
+
+type timesKey struct {
+	title, track, name string
+	offset             int64
+}
+
+type mediaTimes struct {
+	timescale    uint32
+	start, ticks int64
+}
+
+// SetTimes sets the media times of the segment. Times in nanoseconds round to the very ticks that they came from.
+func (s *Segment) SetTimes(timescale uint32, start, end time.Duration) {
+	ticks := func(d time.Duration) int64 {
+		return int64(d/time.Second)*int64(timescale) + (int64(d%time.Second)*int64(timescale)+5e8)/1e9
+	}
+	s.Timescale, s.Start, s.Ticks = timescale, ticks(start), ticks(end)-ticks(start)
+}
+
+// Exact returns a segment with its media times. If the source has not stated them, it reads the segment's tfdt or PTS,
+// once. Timescale stays 0 for a gap, and for what is encrypted as a whole or is neither MP4 nor MPEG-TS.
+func (sel Selection) Exact(ctx context.Context, track string, s Segment) (Segment, error) {
+	if s.Timescale != 0 || s.Gap || s.Tags.FullyEncrypted() {
+		return s, nil
+	}
+	t, at := sel.Times, Place{Name: s.Name()}
+	if s.Place != nil {
+		at = *s.Place
+	}
+	key := timesKey{sel.Title, track, at.Name, at.Offset}
+	t.mu.Lock()
+	x, ok := t.all[key]
+	t.mu.Unlock()
+	if ok {
+		s.Timescale, s.Start, s.Ticks = x.timescale, x.start, x.ticks
+		return s, nil
+	}
+	if err := readTimes(ctx, sel.Whole, track, at, &s); err != nil {
+		return s, fmt.Errorf("read the times of %s/%s/%s: %w", sel.Title, track, at.Name, err)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.all == nil || len(t.all) >= maxTimes {
+		t.all = map[timesKey]mediaTimes{}
+	}
+	t.all[key] = mediaTimes{s.Timescale, s.Start, s.Ticks}
+	return s, nil
+}
+
+func readTimes(ctx context.Context, src Source, track string, at Place, s *Segment) error {
+	p, err := Read(ctx, src, track, at)
+	if err != nil {
+		return err
+	}
+	var is cmaf.Segment
+	timescale := uint32(MPEGTimescale)
+	if s.Init != nil {
+		raw, err := Read(ctx, src, track, s.Init.Place)
+		if err != nil {
+			return err
+		}
+		if init, err := cmaf.ParseInit(raw); err == nil {
+			o := cmaf.NewOutline()
+			_ = o.Write(p) // what it has read before an error counts
+			is, timescale = o.Segment(init), Timescale(init.Tracks)
+		}
+	} else if info, err := mpegts.Inspect(p); err == nil {
+		scanner := mpegts.NewScanner(info)
+		scanner.Write(p)
+		is = scanner.Segment(info)
+	}
+	if is.End == is.Start { // a transport stream does not tell how long audio lasts
+		is.End += s.Duration
+	}
+	if is.Timed {
+		s.SetTimes(timescale, is.Start, is.End)
+	}
+	return nil
+}
+
+// Timescale returns that of the track whose times speak for a segment: the video, or else the first.
+func Timescale(tracks []cmaf.Track) (timescale uint32) {
+	for i := range tracks {
+		if t := &tracks[i]; t.Kind == cmaf.Video {
+			return t.Timescale
+		} else if i == 0 {
+			timescale = t.Timescale
+		}
+	}
+	return timescale
+}
+
+// Read returns the bytes at a place of a track.
+func Read(ctx context.Context, src Source, track string, at Place) ([]byte, error) {
+	f, err := src.Open(ctx, track, at.Name)
+	if err != nil {
+		return nil, err
+	}
+	body := f.Body
+	if at.Length > 0 {
+		body = web.Section(body, at.Offset, at.Length)
+	}
+	defer body.Close()
+	if d, ok := body.(web.Drainer); ok && body.Len() <= maxRead {
+		var b bytes.Buffer
+		_, err := d.Drain(ctx, &b)
+		return b.Bytes(), err
+	}
+	return web.ReadAll(ctx, body, maxRead)
+}

@@ -1,0 +1,104 @@
+// Package hls renders the playlists that viewers receive, from any [media.Source].
+//
+// Each listing is rendered once in each form, at the first request for it.
+//
+// EXT-X-MAP is repeated after each discontinuity: without that, Chromium's own player sometimes cannot parse what
+// follows. An I-frame playlist has the numbers of the playlist beside it, and a frame lasts until the next segment's.
+//
+// PART-HOLD-BACK is three parts and HOLD-BACK three target durations. Delta updates skip what is older than six, unless
+// it has a discontinuity.
+package hls
+
+import (
+	"context"
+
+	"weir/internal/media"
+	"weir/internal/web"
+	"weir/origin/internal/response"
+	"weir/playlist"
+)
+
+// The names of playlists: Index in the directory of a title or a track, IFrames in that of a track.
+const (
+	Index   = "index.m3u8"
+	IFrames = "iframes.m3u8"
+)
+
+// A Text is a rendered playlist.
+type Text interface {
+	Response(req *web.Request, life media.Lifetime) *web.Response
+}
+
+// Blocks are segments so many that they keep the text of their playlist in blocks, which [Head] and [Lines] render.
+type Blocks interface {
+	Playlist(l *media.Listing, gzip, delta bool) (Text, error)
+}
+
+// Serve responds with the multivariant playlist, or with the media playlist of a track.
+func Serve(ctx context.Context, req *web.Request, sel media.Selection, renderings response.Counter) (*web.Response, media.Caching, error) {
+	if sel.Track == "" { // "ignore" directives of a multivariant playlist: HLSbis 6.2.5
+		p, caching, err := sel.Describe(ctx)
+		if err != nil {
+			return nil, caching, err
+		}
+		text := media.Once(&p.Memo, Index, func() *response.Playlist { return response.Render(Multivariant(p).Append, renderings)() })
+		return text.Response(req, caching.Life), caching, nil
+	}
+	d, err := playlist.ParseDirectives(req.Query)
+	q := media.Query{Wait: d.MSN >= 0, Position: media.Position{Number: uint64(d.MSN), Part: d.Part}}
+	if err != nil {
+		q, d.Skip = media.Query{Invalid: err}, ""
+	}
+	l, caching, err := sel.List(ctx, sel.Track, q)
+	if err != nil {
+		return nil, caching, err
+	}
+	var text Text
+	if b, ok := l.Segments.(Blocks); !ok {
+		text = render(l, d.Skip, renderings)
+	} else if text, err = b.Playlist(l, web.AcceptsGzip(&req.Header), d.Skip != "" && !l.Ended); err != nil {
+		return nil, caching, err
+	}
+	return text.Response(req, caching.Life), caching, nil
+}
+
+// ServeIFrames responds with the I-frame playlist of a track of a [media.Seekable] source. It ignores directives: the
+// playlist is for seeking, not for the live edge.
+func ServeIFrames(_ context.Context, req *web.Request, sel media.Selection, renderings response.Counter) (*web.Response, media.Caching, error) {
+	l, caching, err := sel.Source.(media.Seekable).KeyFrames(sel.Track)
+	if err != nil {
+		return nil, caching, err
+	}
+	return render(l, "", renderings).Response(req, caching.Life), caching, nil
+}
+
+// forms are the playlists of one listing.
+type forms struct {
+	whole *playlist.Media
+	texts media.Memo // by the value of _HLS_skip
+}
+
+// render returns the playlist of a listing in the form that _HLS_skip asks for.
+func render(l *media.Listing, skip string, renderings response.Counter) *response.Playlist {
+	f := media.Once(&l.Memo, Index, func() *forms { return &forms{whole: Media(l)} })
+	if skip != "YES" && skip != "v2" {
+		skip = ""
+	}
+	return media.Once(&f.texts, skip, func() *response.Playlist {
+		m := f.whole
+		if skip != "" {
+			if m = delta(l, m, skip == "v2"); m == nil {
+				return render(l, "", renderings)
+			}
+		}
+		return response.Render(m.Append, renderings, Fields(l)...)()
+	})
+}
+
+// Fields returns the names and values of the header fields that the playlist of a listing has.
+func Fields(l *media.Listing) []string {
+	if l.Publishing == "" {
+		return nil
+	}
+	return []string{response.PublishingField, l.Publishing}
+}
