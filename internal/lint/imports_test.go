@@ -14,7 +14,7 @@ var layers = [][]string{
 	{"cmd"},
 	{"bench"},
 	{"edge", "origin"},
-	{"cache", "internal/encoder"},
+	{"cache", "internal/encoder", "internal/media"},
 	{"playlist", "token"},
 	{"internal"},
 }
