@@ -26,7 +26,7 @@ func (o *options) lines(from *origin) (map[string]string, error) {
 	defer stop()
 	rounds, each := o.turns(3, 3*time.Second)
 	var b strings.Builder
-	fmt.Fprintf(&b, "Lines of %d Mbit/s each, HTTP/2 over TLS 1.3, segments of 2 MiB, sound of 128 KiB.\n\n", lineRate*8/1_000_000)
+	fmt.Fprintf(&b, "Lines of %d Mbit/s each, HTTP/2 over TLS 1.3, segments of 2 MiB, audio of 128 KiB.\n\n", lineRate*8/1_000_000)
 	for _, p := range cells {
 		fmt.Fprintf(os.Stderr, "%s ", p.name)
 		runs := make([][]watched, len(servers))
@@ -88,7 +88,7 @@ func (o *options) watch(s *server, p party, d time.Duration) (w watched, err err
 // watchedBy is the table of one cell: the median of each value.
 func watchedBy(p party, servers []*server, runs [][]watched) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "### %s\n\n| server | playlist p50 ms | p99 ms | sound p50 ms | p99 ms | segments, Mbit/s each | server CPU s/GB |\n|---|---|---|---|---|---|---|\n", p.name)
+	fmt.Fprintf(&b, "### %s\n\n| server | playlist p50 ms | p99 ms | audio p50 ms | p99 ms | segments, Mbit/s each | server CPU s/GB |\n|---|---|---|---|---|---|---|\n", p.name)
 	busy := 0.0
 	for i, s := range servers {
 		middle := func(of func(watched) float64) float64 { return middleOf(runs[i], of) }

@@ -59,7 +59,7 @@ func (o *options) silent(from *origin) (map[string]string, error) {
 	fmt.Fprintln(os.Stderr)
 	var b strings.Builder
 	var lost error
-	fmt.Fprintf(&b, "%d connections over TLS 1.3 that asked once for a playlist of 2 KiB, after %v of silence.\n\n", o.conns, silence)
+	fmt.Fprintf(&b, "%d connections over TLS 1.3 that each requested a playlist of 2 KiB, after %v of silence.\n\n", o.conns, silence)
 	b.WriteString("| protocol | server | bytes of user space each (PSS) | before the first, MiB | answered again afterwards |\n|---|---|--:|--:|--:|\n")
 	for _, w := range all {
 		if w.err != nil {
