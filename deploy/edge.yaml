@@ -36,7 +36,7 @@ tls:
   #listen: :8443
   # PEM: the certificate, and behind it those between it and its authority. When
   # the files change on disk, as certbot renews them, weir takes the new ones
-  # within a minute, without a reload; a pair that is broken or does not fit
+  # within 30 s, without a reload; a pair that is broken or does not fit
   # together is told in the log, and the former one stays.               (live)
   #cert_file: fullchain.pem
   # PEM: its key, which nobody but weir should be able to read.           (live)
