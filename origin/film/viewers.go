@@ -44,13 +44,14 @@ func (l *Library) Viewers(next web.Handler) web.Handler {
 		if _, is := l.Get(name); is && file == intake.Index {
 			l.catchUp(ctx, stableLife)
 		}
-		r, wanted := l.listing.get(name)
+		r, _ := l.listing.get(name)
 		if !r.isFilm() { // an asset may have the name
 			resp, err := next.Serve(ctx, req)
 			if err != nil || resp.Status != http.StatusNotFound || isOfAsset(resp) {
 				return resp, err
 			}
 			l.catchUp(ctx, lookEvery)
+			var wanted *record
 			if r, wanted = l.listing.get(name); !r.isFilm() && !wanted.isFilm() && l.isSurelyNoFilm(r, file) {
 				return resp, nil
 			}
