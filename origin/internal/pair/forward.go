@@ -39,7 +39,10 @@ var viewerFields = [...]string{"Accept-Encoding", "Range", "If-Range", "If-Match
 
 // Forward has the peer answer a viewer. It returns nil if the peer is away, fails, or has too much to answer.
 func (l *Link) Forward(ctx context.Context, req *web.Request) *web.Response {
-	h := l.current()
+	coming, h := l.coming.Load(), l.current()
+	if h.report == nil && h.known && coming != nil { // a channel may have yielded to the peer that has just answered
+		h = coming
+	}
 	if h.report == nil {
 		return nil
 	}

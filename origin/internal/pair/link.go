@@ -137,6 +137,7 @@ type Link struct {
 	gatherer gatherer
 	pulse    atomic.Pointer[time.Time] // when the process was last seen running
 	heard    atomic.Pointer[hearing]
+	coming   atomic.Pointer[hearing] // the next of heard, while the channels act on it
 	calls    atomic.Pointer[calls]
 	loading  chan struct{} // slots for updates that are read from the disk
 	slots    chan struct{} // of viewers' requests that are forwarded
@@ -297,6 +298,8 @@ func (l *Link) ask(ctx context.Context) {
 	} else {
 		l.changeContact(ctx, was, h)
 	}
+	l.coming.Store(h)
+	defer l.coming.Store(nil)
 	l.tellChannels(h, asked, !sure)
 	l.pullShared(h)
 	l.mu.Lock()
