@@ -17,7 +17,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/token"
 )
 

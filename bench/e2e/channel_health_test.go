@@ -19,7 +19,7 @@ import (
 
 	"weir/bench/testport"
 	"weir/bench/tier"
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/mpegts/damagetest"
 )
 

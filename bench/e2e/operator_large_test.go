@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // serveLargeCluster returns the URL of a proxy before e2's admin listener, through which the page sees

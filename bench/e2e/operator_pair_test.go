@@ -14,7 +14,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // lookAtAPair sees a channel on its backup encoder from an origin that catches up, and from an edge.

@@ -11,7 +11,7 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/web"
 )
 

@@ -224,7 +224,9 @@ func TestTheAPIsPageNamesEachFieldAndReasonOfTheSource(t *testing.T) {
 			t.Fatalf("%s: %d matches of %s: %v", dir, n, pattern, err)
 		}
 	}
-	f("cmd/weir/api", regexp.MustCompile(`json:"(\w+)`))
-	f("cmd/weir", regexp.MustCompile(`Errorf\(http\.Status\w+, "(\w+)"`))
+	f("internal/api", regexp.MustCompile(`json:"(\w+)`))
+	for _, dir := range []string{"cmd/weir", "internal/api"} {
+		f(dir, regexp.MustCompile(`Errorf\(http\.Status\w+, "(\w+)"`))
+	}
 	f("origin/internal/daterange", regexp.MustCompile(`Reason\w+ += "(\w+)"`))
 }

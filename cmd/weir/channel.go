@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 type channelCmd struct {

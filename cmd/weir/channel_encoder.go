@@ -12,7 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 type channelAddCmd struct {

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/iptv"
+	"weir/internal/api"
 	"weir/internal/encoder/input"
 )
 

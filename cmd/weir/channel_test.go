@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
+	"weir/internal/api"
 )
 
 const adminToken = "0123456789abcdef"

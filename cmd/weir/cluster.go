@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 type clusterCmd struct {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/backoff"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 type sessionCmd struct {

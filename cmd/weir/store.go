@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 type storeCmd struct {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 type revokeCmd struct {

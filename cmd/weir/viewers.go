@@ -18,7 +18,7 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/backoff"
 )
 

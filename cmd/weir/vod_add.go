@@ -15,8 +15,8 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/node/jobs"
+	"weir/internal/api"
 )
 
 type vodAddCmd struct {

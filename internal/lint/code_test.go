@@ -65,10 +65,16 @@ var sockets = map[string][]string{
 		"DefaultClient", "DefaultTransport", "DefaultServeMux", "Handle", "HandleFunc"},
 }
 
+// rim lists the packages and files that may have sockets, besides cmd and bench.
+var rim = []string{
+	"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/dns", "internal/blob/s3", "internal/api/client.go",
+	"edge/cluster", "edge/cluster/internal/hostaddr",
+	"internal/encoder/input/client.go",
+}
+
 func socketsAtTheRim(t *tree) (out []string) {
 	for _, f := range t.gos {
-		if f.test || slices.Contains([]string{"internal/wire", "internal/wire/wiretest", "internal/upstream", "internal/dns", "internal/blob/s3", "edge/cluster", "edge/cluster/internal/hostaddr"}, f.dir) ||
-			f.path == "internal/encoder/input/client.go" || strings.HasPrefix(f.dir, "cmd/") || strings.HasPrefix(f.dir, "bench") {
+		if f.test || slices.Contains(rim, f.dir) || slices.Contains(rim, f.path) || strings.HasPrefix(f.dir, "cmd/") || strings.HasPrefix(f.dir, "bench") {
 			continue
 		}
 		names := map[string][]string{} // by the local name of the import
@@ -88,7 +94,7 @@ func socketsAtTheRim(t *tree) (out []string) {
 				return true
 			}
 			if x, ok := sel.X.(*ast.Ident); ok && slices.Contains(names[x.Name], sel.Sel.Name) {
-				out = append(out, t.at(n.Pos(), "%s.%s: sockets live at the rim, in internal/wire, internal/upstream, internal/dns, internal/blob/s3, edge/cluster and cmd", x.Name, sel.Sel.Name))
+				out = append(out, t.at(n.Pos(), "%s.%s: sockets live at the rim, in cmd and in %s", x.Name, sel.Sel.Name, strings.Join(rim, ", ")))
 			}
 			return true
 		})

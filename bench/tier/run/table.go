@@ -40,6 +40,7 @@ var paths = map[string][]tier.Name{
 	"playlist":                     {players, origin, edge},
 
 	"internal/audio":    {encoder, origin},
+	"internal/api":      {docs, encoder},
 	"internal/backoff":  {origin, edge, encoder},
 	"internal/records":  {origin},
 	"internal/blob":     {origin},

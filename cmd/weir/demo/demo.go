@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"weir/bench"
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/web"
 )

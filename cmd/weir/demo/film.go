@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
+	"weir/internal/api"
 )
 
 const (

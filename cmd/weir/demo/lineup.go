@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/web"
 )
 

@@ -17,9 +17,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
+	"weir/internal/api"
 	"weir/internal/upstream"
 	"weir/internal/web"
 	"weir/token"

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
+	"weir/internal/api"
 )
 
 func described(t *testing.T, list string) string {

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/encoder/input"
 	"weir/internal/textfile"
 )

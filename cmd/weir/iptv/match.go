@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/node/jobs"
+	"weir/internal/api"
 	"weir/internal/encoder/input"
 )
 

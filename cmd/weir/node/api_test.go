@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 const adminToken = "0123456789abcdef"

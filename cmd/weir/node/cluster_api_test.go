@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
+	"weir/internal/api"
 )
 
 // edgesOf starts n edges in one cluster before an origin, and waits until they

@@ -9,10 +9,10 @@ import (
 	"reflect"
 	"slices"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/iptv"
 	"weir/cmd/weir/node/admin"
+	"weir/internal/api"
 	"weir/origin"
 	"weir/origin/catalog"
 )

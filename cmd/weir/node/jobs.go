@@ -15,10 +15,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/jobs"
+	"weir/internal/api"
 	"weir/internal/disk"
 	"weir/internal/dns"
 	"weir/internal/encoder/ladder"

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/added"
 	"weir/cmd/weir/node/admin"
+	"weir/internal/api"
 	"weir/internal/encoder"
 	"weir/internal/encoder/input"
 	"weir/internal/encoder/ladder"

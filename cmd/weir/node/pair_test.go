@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
+	"weir/internal/api"
 	"weir/internal/web"
 )
 

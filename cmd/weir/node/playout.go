@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
+	"weir/internal/api"
 	"weir/internal/blob"
 	"weir/internal/web"
 	"weir/origin"

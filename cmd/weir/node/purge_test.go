@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/purge"
+	"weir/internal/api"
 )
 
 const purgeToken = "0123456789abcdef"

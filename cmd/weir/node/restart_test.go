@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
+	"weir/internal/api"
 )
 
 // A customer who was cut off stays so after a restart, whichever directory the edge has, and when it gets another.

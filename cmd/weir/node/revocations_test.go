@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/keys"
+	"weir/internal/api"
 	"weir/token"
 )
 

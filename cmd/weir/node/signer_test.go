@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/config"
+	"weir/internal/api"
 	"weir/token"
 )
 

@@ -27,7 +27,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // Options configures an admin server. Access, Metrics, Config, Status and Reload must be given.

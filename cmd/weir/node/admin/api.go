@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/web"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/encoder"
 	"weir/internal/web"
 	"weir/origin"

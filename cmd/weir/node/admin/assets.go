@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/origin"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/origin/catalog"
 )
 

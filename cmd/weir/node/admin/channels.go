@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/playlist"

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/encoder"
 	"weir/origin"
 )

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/origin"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/origin"
 )
 

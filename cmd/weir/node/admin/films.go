@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // Jobs is what the API needs of the queue that makes films.

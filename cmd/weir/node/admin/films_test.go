@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // noFilms is a library without films, and a queue that only counts the bytes of uploads.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // ImportRoute returns the API by which an origin takes the channels of an IPTV list.

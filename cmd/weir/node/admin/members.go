@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge/cluster/ledger"
+	"weir/internal/api"
 	"weir/internal/web"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/dns"
 )
 

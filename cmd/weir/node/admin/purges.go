@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // defaultWait is how long a request that changes all edges waits for them unless it says so.

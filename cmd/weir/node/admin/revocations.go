@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge/cluster"
+	"weir/internal/api"
 	"weir/token"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // A SessionService lists the sessions through all edges.

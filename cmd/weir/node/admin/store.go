@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/records"
 	"weir/origin/film"
 )

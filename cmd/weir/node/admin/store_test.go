@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/records"
 )
 

@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // A TokenSigner signs viewers' tokens for clients that have a key of their own.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // A ViewerService counts the viewers of all edges. An empty channel means all channels.

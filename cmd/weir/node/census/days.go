@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 )
 
 // maxAnswerRows keeps an answer about days below the 16 MiB that the client of an earlier release reads, with names of usual length.

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge/audience"
 	"weir/edge/cluster"
+	"weir/internal/api"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"

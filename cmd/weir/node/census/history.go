@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge/cluster"
+	"weir/internal/api"
 )
 
 const (

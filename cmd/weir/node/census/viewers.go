@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge/audience"
+	"weir/internal/api"
 )
 
 // maxErrors is how many errors of players an answer has.

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/encoder/transcode"
 	"weir/internal/web"
 )

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/encoder/transcode"
 )
 

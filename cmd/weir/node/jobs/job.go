@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/disk"
 	"weir/internal/encoder/transcode"
 )

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/metric"
 )
 

@@ -30,7 +30,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/encoder/transcode"
 	"weir/origin/film"
 )

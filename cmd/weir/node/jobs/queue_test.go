@@ -11,7 +11,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/synctest"
 )
 

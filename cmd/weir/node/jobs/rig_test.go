@@ -22,8 +22,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/api"
 	"weir/cmd/weir/relay"
+	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/disk"
 	"weir/internal/encoder/transcode"

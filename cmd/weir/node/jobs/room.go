@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/disk"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"syscall"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/encoder/transcode"
 	"weir/internal/web"
 	"weir/origin/film"

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/disk"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/web"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/synctest"
 )
 

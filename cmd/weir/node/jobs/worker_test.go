@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/disk"
 	"weir/internal/encoder/transcode"
 	"weir/internal/synctest"

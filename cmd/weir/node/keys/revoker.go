@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge/cluster"
+	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/web"
 	"weir/token"

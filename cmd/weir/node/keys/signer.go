@@ -14,7 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/api"
+	"weir/internal/api"
 	"weir/internal/keyring"
 	"weir/internal/web"
 	"weir/token"

@@ -17,9 +17,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge"
 	"weir/edge/cluster"
+	"weir/internal/api"
 )
 
 // drainTimeout limits how long SetDrained waits until another edge knows.

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge/cluster"
 	"weir/edge/visits"
+	"weir/internal/api"
 	"weir/internal/web"
 )
 

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/api"
 	"weir/edge"
 	"weir/edge/cluster"
+	"weir/internal/api"
 )
 
 // How members are asked for their vitals.

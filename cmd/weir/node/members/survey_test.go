@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"weir/cmd/weir/api"
 	"weir/edge/cluster"
+	"weir/internal/api"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/cmd/weir/api"
 	"weir/edge"
 	"weir/edge/cluster"
+	"weir/internal/api"
 	"weir/internal/web"
 	"weir/token"
 )
