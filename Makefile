@@ -169,7 +169,7 @@ damage: ## a ladder gets a damaged feed by UDP, and each flash and its beep must
 	@go test -count=1 -v -timeout 24h -run DamagedFeed ./bench/e2e -damage $(or $(FOR),10m)
 
 ten-hours: ## a film of ten hours is transcoded
-	@go test -count=1 ./internal/encoder/transcode -run TenHours -ten-hours -timeout 30m
+	@go test -count=1 ./encoder/transcode -run TenHours -ten-hours -timeout 30m
 
 bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, and how soon they are published (FOR=30s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Ingest -benchtime 1x ./bench/trial -for $(or $(FOR),30s)

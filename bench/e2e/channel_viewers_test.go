@@ -70,7 +70,7 @@ func (v *viewers) verdict() (longestStall float64) {
 	t.Helper()
 	p := v.browser.advance(8*time.Second, 20*time.Second)
 	v.browser.screenshot("after-all")
-	// A starved camera is taken for dead, which adds changes. In internal/encoder, TestTheNextInputTakesOver counts the
+	// A starved camera is taken for dead, which adds changes. In encoder, TestTheNextInputTakesOver counts the
 	// discontinuities exactly, and TestDatesDoNotDriftOverFiftyChanges the changes on a fake clock.
 	tier.AtMost(t, "discontinuities beyond one for each change", segments.endsWithAtLeast(t, "the changes of input", v.changes), 0)
 	stops, err := chromedp.Run(v.browser.ctx, chromedp.Evaluate[[]float64](`stops`))

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"weir/cmd/weir/iptv"
+	"weir/encoder/input"
 	"weir/internal/api"
-	"weir/internal/encoder/input"
 )
 
 type channelImportCmd struct {

@@ -13,9 +13,9 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node"
-	"weir/internal/encoder"
-	"weir/internal/encoder/ffmpeg"
-	"weir/internal/encoder/input"
+	"weir/encoder"
+	"weir/encoder/ffmpeg"
+	"weir/encoder/input"
 )
 
 type checkCmd struct {

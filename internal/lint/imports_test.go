@@ -14,7 +14,7 @@ var layers = [][]string{
 	{"cmd"},
 	{"bench"},
 	{"edge", "origin"},
-	{"cache", "internal/encoder", "internal/media"},
+	{"cache", "encoder", "internal/media"},
 	{"playlist", "token"},
 	{"internal"},
 }
@@ -91,10 +91,10 @@ var fences = []fence{
 	{path: "github.com/asticode/go-astits", places: []string{"internal/mpegts"}, tests: true},
 	{path: "github.com/Comcast/scte35-go", places: []string{"internal/scte35"}, tests: true},
 	{path: "github.com/bluenviron/gohlslib/v2", tests: true},
-	{path: "github.com/bluenviron/gortmplib", places: []string{"internal/encoder/publish"}},
-	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"internal/encoder/publish", "internal/audio/splitter.go"}},
-	{path: "github.com/abema/go-mp4", places: []string{"internal/encoder/publish"}}, // of gortmplib's messages
-	{path: "github.com/datarhei/gosrt", places: []string{"internal/encoder/publish"}},
+	{path: "github.com/bluenviron/gortmplib", places: []string{"encoder/publish"}},
+	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"encoder/publish", "internal/audio/splitter.go"}},
+	{path: "github.com/abema/go-mp4", places: []string{"encoder/publish"}}, // of gortmplib's messages
+	{path: "github.com/datarhei/gosrt", places: []string{"encoder/publish"}},
 	{path: "github.com/caddyserver/certmagic", places: []string{"cmd/weir/node/acme"}},
 	{path: "github.com/mholt/acmez/v3", places: []string{"cmd/weir/node/acme"}}, // of certmagic's challenges and errors
 	{path: "go.uber.org/zap", places: []string{"cmd/weir/node/acme"}},           // certmagic's log
@@ -104,8 +104,8 @@ var fences = []fence{
 	{path: "github.com/chromedp/cdproto", tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
-	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go", "internal/wire/h2", "internal/encoder/datagram"}, tests: true},                                                       // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
-	{path: "golang.org/x/text", places: []string{"origin/catalog/internal/guide", "cmd/weir/node/jobs/name.go", "cmd/weir/iptv/m3u.go", "origin/film/internal/intake", "internal/encoder/teletext"}}, // letters with accents
+	{path: "golang.org/x/net", places: []string{"cmd/weir/config/weborigin.go", "internal/wire/h2", "encoder/internal/datagram"}, tests: true},                                                       // hosts as browsers write them; HTTP/2 frame by frame; multicast groups
+	{path: "golang.org/x/text", places: []string{"origin/catalog/internal/guide", "cmd/weir/node/jobs/name.go", "cmd/weir/iptv/m3u.go", "origin/film/internal/intake", "encoder/internal/teletext"}}, // letters with accents
 	{path: "pgregory.net/rapid", tests: true},
 	{path: "github.com/alecthomas/kong", places: []string{"cmd/..."}},
 	{path: "github.com/mattn/go-isatty", places: []string{"cmd/..."}},
@@ -113,7 +113,7 @@ var fences = []fence{
 	{path: "go.yaml.in/yaml/v3", places: []string{"cmd/..."}, tests: true},
 	{path: "testing/synctest", places: []string{"internal/synctest"}}, // used directly, it can crash the race detector
 	{path: "os/signal", places: []string{"cmd/...", "bench/tier/run"}, tests: true},
-	{path: "os/exec", places: []string{"cmd/...", "bench/...", "internal/encoder/ffmpeg", "internal/lint/released", "internal/mpegts/damagetest"}, tests: true},
+	{path: "os/exec", places: []string{"cmd/...", "bench/...", "encoder/ffmpeg", "internal/lint/released", "internal/mpegts/damagetest"}, tests: true},
 }
 
 func (fe fence) admits(f *goFile) bool {
@@ -155,7 +155,7 @@ func TestThirdPartiesStayBehindTheirFences(t *testing.T) { holds(t, thirdParties
 
 func TestTheImportTableCanFail(t *testing.T) {
 	complains(t, importTable, "cache must not import edge", "cache/x.go", "package cache\nimport _ \"weir/edge\"")
-	complains(t, importTable, "imports point down", "internal/web/x.go", "package web\nimport _ \"weir/internal/encoder/ffmpeg\"")
+	complains(t, importTable, "imports point down", "internal/web/x.go", "package web\nimport _ \"weir/encoder/ffmpeg\"")
 	complains(t, importTable, "imports point down", "origin/x.go", "package origin\nimport _ \"weir/bench/tier\"")
 	complains(t, importTable, "only by HTTP", "edge/cluster/x.go", "package cluster\nimport _ \"weir/origin/film\"")
 	complains(t, importTable, "only by HTTP", "origin/x.go", "package origin\nimport _ \"weir/edge\"")

@@ -35,6 +35,9 @@ var paths = map[string][]tier.Name{
 	"edge/internal/live":           {edge, players},
 	"edge/internal/stitch":         {edge, origin},
 	"edge/steering":                {edge, players},
+	"encoder":                      {encoder},
+	"encoder/added":                {origin, edge, encoder, docs},
+	"encoder/relay":                {docs, encoder},
 	"cache":                        {edge},
 	"token":                        {edge, docs},
 	"playlist":                     {players, origin, edge},
@@ -47,7 +50,6 @@ var paths = map[string][]tier.Name{
 	"internal/cmaf":     {encoder, origin},
 	"internal/disk":     {origin, edge},
 	"internal/dns":      {wire},
-	"internal/encoder":  {encoder},
 	"internal/faultlog": {wire},
 	"internal/keyring":  {origin},
 	"internal/language": {encoder},
@@ -135,7 +137,7 @@ func isSuite(dir string) bool {
 
 // concurrent are the packages, with those below them, whose short tests make race runs.
 var concurrent = []string{
-	"cache", "edge", "origin", "token", "cmd/weir/node",
+	"cache", "edge", "origin", "token", "encoder/added", "cmd/weir/node",
 	"internal/limit", "internal/seglog", "internal/spool", "internal/upstream", "internal/web", "internal/wire",
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/encoder/input"
+	"weir/encoder/input"
 )
 
 // A SourceHost is a server that allows only so many connections, as IPTV providers do.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/encoder/ladder"
+	"weir/encoder/ladder"
 )
 
 // Encoding is what weir has FFmpeg make of a channel.

@@ -11,8 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"weir/internal/encoder/input"
-	"weir/internal/encoder/ladder"
+	"weir/encoder/input"
+	"weir/encoder/ladder"
 )
 
 // words decodes a list whose items are words: a single one needs no brackets, and a pair is the word that it

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/encoder/input"
+	"weir/encoder/input"
 )
 
 func errorf(format string, args ...any) error { return fmt.Errorf(format, args...) }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/encoder/ladder"
+	"weir/encoder/ladder"
 )
 
 // VOD is how files become films.

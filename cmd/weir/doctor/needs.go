@@ -15,9 +15,9 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/machine"
-	"weir/internal/encoder/ffmpeg"
-	"weir/internal/encoder/input"
-	"weir/internal/encoder/ladder"
+	"weir/encoder/ffmpeg"
+	"weir/encoder/input"
+	"weir/encoder/ladder"
 )
 
 // The checks in this file are about what the configs need: names, disks and FFmpeg.

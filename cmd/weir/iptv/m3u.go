@@ -19,8 +19,8 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
+	"weir/encoder/input"
 	"weir/internal/api"
-	"weir/internal/encoder/input"
 	"weir/internal/textfile"
 )
 

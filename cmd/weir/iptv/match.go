@@ -10,8 +10,8 @@ import (
 	"unicode"
 
 	"weir/cmd/weir/node/jobs"
+	"weir/encoder/input"
 	"weir/internal/api"
-	"weir/internal/encoder/input"
 )
 
 // MaxPrefix bounds the prefix of names.

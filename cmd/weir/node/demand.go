@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/internal/encoder"
+	"weir/encoder"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/playlist"

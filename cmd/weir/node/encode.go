@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/added"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/listen"
+	"weir/encoder/added"
 	"weir/internal/records"
 	"weir/internal/upstream"
 	"weir/internal/web"

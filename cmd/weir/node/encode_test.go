@@ -14,8 +14,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
-	"weir/internal/encoder"
-	"weir/internal/encoder/ffmpeg"
+	"weir/encoder"
+	"weir/encoder/ffmpeg"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/internal/encoder"
+	"weir/encoder"
 )
 
 // A copied channel is not decoded unless its operator asks for that, and neither is one without a second input,

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
-	"weir/internal/encoder/publish"
+	"weir/encoder/publish"
 	"weir/origin"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"weir/bench/testport"
 	"weir/cmd/weir/config"
-	"weir/internal/encoder/publish"
+	"weir/encoder/publish"
 	"weir/internal/synctest"
 	"weir/origin"
 )

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/added"
 	"weir/cmd/weir/node/admin"
+	"weir/encoder"
+	"weir/encoder/added"
+	"weir/encoder/input"
+	"weir/encoder/ladder"
 	"weir/internal/api"
-	"weir/internal/encoder"
-	"weir/internal/encoder/input"
-	"weir/internal/encoder/ladder"
 	"weir/origin"
 )
 

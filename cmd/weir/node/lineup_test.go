@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/added"
+	"weir/encoder/added"
 	"weir/internal/records"
 )
 

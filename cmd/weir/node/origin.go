@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/added"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/link"
 	"weir/cmd/weir/node/listen"
+	"weir/encoder/added"
 	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/internal/web"

@@ -16,11 +16,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
+	"weir/encoder"
+	"weir/encoder/ffmpeg"
+	"weir/encoder/input"
+	"weir/encoder/publish"
 	"weir/internal/backoff"
-	"weir/internal/encoder"
-	"weir/internal/encoder/ffmpeg"
-	"weir/internal/encoder/input"
-	"weir/internal/encoder/publish"
 	"weir/internal/web"
 	"weir/origin"
 )

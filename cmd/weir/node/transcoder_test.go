@@ -12,8 +12,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
+	"weir/encoder"
 	"weir/internal/api"
-	"weir/internal/encoder"
 	"weir/internal/web"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/encoder"
 	"weir/internal/api"
-	"weir/internal/encoder"
 	"weir/internal/web"
 	"weir/origin"
 )

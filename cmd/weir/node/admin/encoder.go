@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
+	"weir/encoder"
 	"weir/internal/api"
-	"weir/internal/encoder"
 	"weir/origin"
 )
 

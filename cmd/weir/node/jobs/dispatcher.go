@@ -16,8 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"weir/encoder/transcode"
 	"weir/internal/api"
-	"weir/internal/encoder/transcode"
 	"weir/internal/web"
 )
 

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"weir/encoder/transcode"
 	"weir/internal/api"
-	"weir/internal/encoder/transcode"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"weir/encoder/transcode"
 	"weir/internal/api"
 	"weir/internal/disk"
-	"weir/internal/encoder/transcode"
 )
 
 // A record is what survives a restart of a job. Their directories say which pieces are encoded.

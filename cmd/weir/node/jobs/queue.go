@@ -30,8 +30,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/encoder/transcode"
 	"weir/internal/api"
-	"weir/internal/encoder/transcode"
 	"weir/origin/film"
 )
 

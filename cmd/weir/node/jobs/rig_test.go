@@ -22,11 +22,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/relay"
+	"weir/encoder/relay"
+	"weir/encoder/transcode"
 	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/disk"
-	"weir/internal/encoder/transcode"
 	"weir/internal/web"
 	"weir/origin/film"
 )

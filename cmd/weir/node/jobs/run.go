@@ -11,8 +11,8 @@ import (
 	"slices"
 	"syscall"
 
+	"weir/encoder/transcode"
 	"weir/internal/api"
-	"weir/internal/encoder/transcode"
 	"weir/internal/web"
 	"weir/origin/film"
 )

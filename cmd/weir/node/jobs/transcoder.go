@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"sync"
 
-	"weir/internal/encoder/ffmpeg"
-	"weir/internal/encoder/transcode"
+	"weir/encoder/ffmpeg"
+	"weir/encoder/transcode"
 )
 
 // A Transcoder does the steps of package transcode. It adds to their options what concerns this machine's FFmpeg.

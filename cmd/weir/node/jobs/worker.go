@@ -20,9 +20,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/cmd/weir/relay"
+	"weir/encoder/relay"
+	"weir/encoder/transcode"
 	"weir/internal/backoff"
-	"weir/internal/encoder/transcode"
 )
 
 const (

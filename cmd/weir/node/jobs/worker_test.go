@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"weir/encoder/transcode"
 	"weir/internal/api"
 	"weir/internal/disk"
-	"weir/internal/encoder/transcode"
 	"weir/internal/synctest"
 )
 

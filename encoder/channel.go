@@ -1,0 +1,462 @@
+package encoder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/encoder/ffmpeg"
+	"weir/encoder/input"
+	"weir/encoder/internal/fragment"
+	"weir/encoder/internal/output"
+	"weir/encoder/ladder"
+)
+
+// tick is how often a channel checks its inputs.
+const tick = 100 * time.Millisecond
+
+// openGrace is how long a channel waits for an input that it has just opened before it resorts to the slate.
+const openGrace = 5 * time.Second
+
+// hardwareBackoff is how long a channel does not try a hardware encoder again that has failed.
+const hardwareBackoff = 10 * time.Minute
+
+// A channel keeps one of its inputs on air, and fails over to another one when that fails.
+type channel struct {
+	Channel
+	env      *env
+	log      *slog.Logger
+	throttle logThrottle
+	out      *output.Output
+	sources  []*source // in the order of Channel.Inputs
+	demand   *demand   // nil: the channel is always open
+
+	runs sync.WaitGroup
+
+	mu        sync.Mutex // guards what follows, the sources, and Start, End and Return
+	began     time.Time
+	current   *run      // on air
+	next      *run      // being prepared to replace current
+	seen      time.Time // date up to which media was published before the current run
+	switches  int
+	crashes   int  // runs that failed
+	over      bool // it has ended for viewers
+	displaced bool // it lingered, and another channel has taken its connection
+	published ladder.Published
+	card      card
+}
+
+// env is what all channels share.
+type env struct {
+	tools       *ffmpeg.Tools
+	limits      *ffmpeg.Limits
+	origin      Origin
+	hosts       hosts
+	multiplexes multiplexes
+}
+
+func newChannel(c Channel, e *env, out *output.Output, log *slog.Logger) *channel {
+	x := &channel{Channel: c, env: e, out: out, log: log.With("channel", c.Name)}
+	// A chunk ends with the frame that reaches this, which gives 290 to 334 ms of video at all usual frame rates. That is
+	// 85 to 100 % of the origin's PART-TARGET, as RFC 8216bis requires.
+	chunk := 310 * time.Millisecond
+	if !c.Ladder.Copies() {
+		chunk = 66 * time.Millisecond // a longer chunk would delay the encoder
+		if c.Tune == ladder.ZeroLatency {
+			chunk = 33 * time.Millisecond
+		}
+	}
+	for _, in := range c.Inputs {
+		faults, reported := c.Faults, c.Reported
+		if in.Kind == input.Slate {
+			in, faults, reported = in.Slate(c.Name, c.Ladder.Top(), e.tools.Writes), Faults{}, Faults{}
+		}
+		x.sources = append(x.sources, &source{feed: &feed{in: in, tools: e.tools, limits: e.limits, multiplexes: &e.multiplexes, chunk: chunk, lead: c.Segment + 500*time.Millisecond, keep: c.Segment + 200*time.Millisecond,
+			gap: c.Stall, stall: max(5*time.Second, 2*c.Stall), overlap: x.overlap(), copied: c.Ladder.KeepsSource(), noBreaks: c.NoBreaks, faults: faults, reported: reported, log: x.log, session: make(chan *session)}})
+	}
+	return x
+}
+
+// adjust applies a new definition to the running channel, and reports whether that is possible: it is where only the
+// schedule differs. So a match can get extra time without its publisher being disconnected.
+func (c *channel) adjust(to Channel) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	adjusted := c.Channel
+	if !c.over {
+		adjusted.Start, adjusted.End = to.Start, to.End
+	}
+	adjusted.Return = to.Return
+	if !reflect.DeepEqual(adjusted, to) {
+		return false
+	}
+	c.Start, c.End, c.Return = to.Start, to.End, to.Return
+	return true
+}
+
+// inherit continues the renditions of the channel that this one replaces, unless the operator asks for others.
+func (c *channel) inherit(former *channel) {
+	if c.Stopped || former.over || c.Codec != former.Codec || !reflect.DeepEqual(c.Ladder, former.Ladder) {
+		return
+	}
+	c.published = former.published
+	c.out.Inherit(former.out)
+}
+
+// publish runs the channel and its uploads, until ctx is done or the channel goes idle.
+func (c *channel) publish(ctx context.Context) {
+	uploads, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var out sync.WaitGroup
+	out.Go(func() { c.out.Run(uploads) })
+	c.run(ctx)
+	c.out.Flush()
+	stop()
+	out.Wait()
+}
+
+// run runs the channel until ctx is done or it goes idle.
+func (c *channel) run(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	defer c.runs.Wait()
+	defer cancel()
+	defer c.closeSources()
+	c.began = time.Now()
+	t := time.NewTicker(tick)
+	defer t.Stop()
+	for ctx.Err() == nil && !c.goesIdle(time.Now()) {
+		c.step(ctx, time.Now(), &workers)
+		select {
+		case <-t.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// closeSources lets other channels take this one's connections, as its successor does after a reload.
+func (c *channel) closeSources() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.sources {
+		s.close()
+	}
+}
+
+// step opens and closes inputs, and puts the best one on air.
+func (c *channel) step(ctx context.Context, now time.Time, workers *sync.WaitGroup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	state := make([]condition, len(c.sources))
+	played := len(c.sources) > 0 && (c.next == nil || isOver(c.next)) // all inputs are files that were played to the end
+	for i, f := range c.sources {
+		state[i] = f.condition(now)
+		state[i].healthy = min(state[i].healthy, now.Sub(f.failed))
+		state[i].fresh = f.cancel == nil || now.Sub(f.openedAt) < openGrace
+		played = played && state[i].over
+	}
+	if played && !c.over {
+		c.log.Info("all inputs were played to their ends: the channel ends")
+		c.over = true
+		workers.Go(func() { c.end(ctx, now) })
+	}
+	if !c.isWanted(ctx, now, workers) {
+		c.stop()
+		c.began = now // openGrace counts from the start of the event
+		return
+	}
+	on := c.onAir(state)
+	c.open(ctx, now, on, state, workers)
+	if on >= 0 {
+		c.out.SetFault(c.faultOf(on))
+	}
+	if on >= 0 && c.current.stream.Newest() > 0 {
+		c.warnIfSlow(c.current, c.publishedUntil())
+	}
+	c.prepare(ctx, now, on, state)
+	if on >= 0 && c.next == nil && c.card.isDue(c.current, now) {
+		c.next = c.startRun(ctx, on) // if the card refuses again, viewers notice nothing
+	}
+}
+
+// isWanted reports whether the channel should be on air, and ends it when its event is over.
+func (c *channel) isWanted(ctx context.Context, now time.Time, workers *sync.WaitGroup) bool {
+	switch {
+	case c.over:
+		return false
+	case !c.End.IsZero() && !now.Before(c.End):
+		c.over = true
+		c.log.Info("event reached its end time: ending the channel")
+		end := c.End
+		workers.Go(func() { c.end(ctx, end) })
+		return false
+	}
+	return !c.Stopped && !now.Before(c.Start)
+}
+
+// end publishes EXT-X-ENDLIST once all runs have drained.
+func (c *channel) end(ctx context.Context, at time.Time) {
+	c.runs.Wait()
+	c.out.Finish(ctx, at)
+}
+
+// stop closes all inputs.
+func (c *channel) stop() {
+	for _, r := range []*run{c.current, c.next} {
+		if r != nil {
+			r.finish()
+		}
+	}
+	c.seen = c.publishedUntil()
+	c.current, c.next = nil, nil
+	for _, s := range c.sources {
+		s.close()
+	}
+}
+
+// open opens the inputs that are needed, and closes the others. It needs the one on air, all that are preferred to it,
+// and standbys up to the first that could take over.
+func (c *channel) open(ctx context.Context, now time.Time, on int, state []condition, workers *sync.WaitGroup) {
+	settled := c.current != nil || now.Sub(c.began) > openGrace/2 // the preferred input gets a head start
+	spare := on >= 0 && (!c.Cold || state[on].fault)
+	for i, f := range c.sources {
+		skipsFirst := c.sources[0].refused != "" || c.demand != nil && state[0].failing
+		wanted := i <= max(on, 0) || on < 0 && (settled || skipsFirst)
+		if !wanted && spare && f.in.Kind != input.Slate && !state[i].over {
+			wanted, spare = true, !state[i].fresh && (!c.isUsable(state[i]) || state[i].fault || f.fails > 1)
+		}
+		switch f.in.Kind {
+		case input.Slate: // a failover to the slate must not wait for FFmpeg
+			wanted = settled && !c.withholdsSlate(now, state)
+		case input.Publish: // no FFmpeg runs until a publisher connects
+			wanted = true
+		}
+		switch {
+		case !wanted:
+			f.close()
+			f.refused = ""
+		case state[i].over:
+		case c.mayConnect(f, c.priorityOf(i, on, state, now), now):
+			f.open(ctx, now, workers)
+		default:
+			f.close()
+		}
+	}
+}
+
+// startRun starts a run of an input. It returns nil if the feed has no key frame buffered, or the card is not free yet.
+func (c *channel) startRun(ctx context.Context, index int) *run {
+	if c.card.isFreeing() {
+		return nil
+	}
+	f := c.sources[index].feed
+	seen := c.seen
+	if c.current != nil {
+		seen = c.current.follower.endDate() // the current run will still publish its queue
+	}
+	x := f.join(seen, true)
+	if x == nil {
+		return nil
+	}
+	f.mayCopy(c.Segment) // deciding now saves restarting the run
+	r := &run{index: index, feed: f, follower: x, ended: make(chan struct{}), began: time.Now()}
+	settings := c.settings(c.card.tools(c.env.tools, r), &f.in)
+	settings.Published, settings.Skip = c.published, x.toSplice // the run before has shown the video up to a splice
+	if late := seen.Sub(x.startDate()); late > c.overlap() && late < maxGOP {
+		settings.Skip = late
+	}
+	c.runs.Go(func() {
+		var err error
+		switch r.plan, err = plan(&c.Ladder, f.media(x), settings); {
+		case err != nil:
+		case r.plan.Args == nil:
+			err = r.copy(ctx, c.air)
+		default:
+			r.hardware = r.plan.Encoder != "" && settings.Tools.Hardware != ""
+			err = r.encode(ctx, c.air)
+		}
+		f.leave(x)
+		c.runEnded(r, err)
+	})
+	return r
+}
+
+// publishedUntil returns the date up to which media is published. It uses the input's current clock, because the
+// published dates drift by minutes over weeks. The caller holds c.mu.
+func (c *channel) publishedUntil() time.Time {
+	if r := c.current; r != nil {
+		if at := r.zero().Add(r.stream.Newest() - fragment.Zero); at.After(c.seen) {
+			return at
+		}
+	}
+	return c.seen
+}
+
+// overlap is how much media viewers may see twice at a failover. With less they would wait for a key frame.
+func (c *channel) overlap() time.Duration { return c.Segment / 2 }
+
+// air implements airFunc. A run goes on air with a key frame that does not repeat more than the overlap.
+func (c *channel) air(r *run, h *fragment.Header, list []output.Rendition, first *fragment.Chunk) (s *output.Stream, ok bool) {
+	if !first.Key || first.Track != max(0, h.Video()) {
+		return nil, true
+	}
+	date := r.zero().Add(first.Start - fragment.Zero)
+	c.awaitDrain(r, date)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.next != r {
+		return nil, false
+	}
+	if date.Before(c.publishedUntil().Add(-c.overlap() - 100*time.Millisecond)) {
+		// An input with more delay than the one on air never catches up, so after two segments the channel accepts the
+		// repeat.
+		if r.early.IsZero() {
+			r.early = time.Now()
+		}
+		if time.Since(r.early) < 2*c.Segment {
+			return nil, true
+		}
+	}
+	was := c.current
+	c.seen = c.publishedUntil()
+	if fault := c.faultOf(r.index); fault != "" {
+		c.out.SetFault(fault) // before Begin, whose playlists let an origin change encoders before viewers see a slate
+	}
+	r.stream = c.out.Begin(h, list, r.zero(), !r.copiesTop())
+	c.current, c.next = r, nil
+	c.published = c.published.With(r.plan, r.feed.in.Kind == input.Slate)
+	c.sources[r.index].aired(r.plan)
+	if was != nil {
+		was.finish()
+		if was.index != r.index {
+			c.switches++
+		}
+	}
+	r.mu.Lock()
+	r.onAir = time.Now()
+	r.mu.Unlock()
+	log := c.log
+	if r.why != "" {
+		log = log.With("reason", r.why)
+	}
+	log.Info("input is on air", "input", r.feed.in.String(), "renditions", len(list), "took", time.Since(r.began).Round(time.Millisecond))
+	return r.stream, true
+}
+
+// drainTimeout is how long a run may take to publish the rest of an ended input. The next run's encoder is blocked
+// meanwhile, so this has to be shorter than feed.stall.
+const drainTimeout = 4 * time.Second
+
+// awaitDrain waits for the current run to publish the rest of an ended input, if viewers would otherwise miss media.
+// begins is the date of the next run's first frame.
+func (c *channel) awaitDrain(next *run, begins time.Time) {
+	c.mu.Lock()
+	was, missing := c.current, begins.Sub(c.publishedUntil())
+	c.mu.Unlock()
+	if was == nil || missing < 100*time.Millisecond && was.feed != next.feed || !was.follower.isEnded() {
+		return
+	}
+	t := time.NewTimer(drainTimeout)
+	defer t.Stop()
+	select {
+	case <-was.ended:
+	case <-t.C:
+	}
+}
+
+// runEnded records the end of a run, and starts a backoff if it failed.
+func (c *channel) runEnded(r *run, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	close(r.ended)
+	source, now := c.sources[r.index], time.Now()
+	r.mu.Lock()
+	onAir := r.onAir
+	r.mu.Unlock()
+	if !onAir.IsZero() && now.Sub(onAir) > backoffResetAfter {
+		source.fails = 0
+	}
+	if err == nil || errors.Is(err, context.Canceled) {
+		return
+	}
+	c.crashes++
+	if r.hardware && onAir.IsZero() { // a card has a few sessions only, and not every codec
+		suspect := source.crashed != nil && source.crashed.stream == nil // the input may be at fault: viewers keep what they have
+		if c.next != r || !suspect && c.card.free() {
+			c.log.Info("hardware encoder failed while the channel changed its run: trying again", "input", r.feed.in.String(), "error", err)
+			return
+		}
+		c.card.softwareUntil = now.Add(hardwareBackoff)
+		c.log.Warn("hardware encoder failed: the channel is encoded by software (encoder.hardware)", "input", r.feed.in.String(), "error", err, "retry_in", hardwareBackoff)
+		return
+	}
+	wait := source.fail(now, !onAir.IsZero())
+	source.crashed, source.crash = r, err.Error()
+	if errors.Is(err, errHangs) {
+		source.fails++ // viewers have waited too long for a second attempt: the next input takes over
+	}
+	if r.process != nil && source.fails > 1 {
+		source.reopen(r.follower, errUndecodable)
+	}
+	if errors.Is(err, ladder.ErrNoVideo) && !source.in.Listens() {
+		source.close() // FFmpeg looks for streams only when it opens the input
+	}
+	c.throttle.logger(c.log, err.Error(), time.Now()).Error("input cannot be published: trying again", "input", r.feed.in.String(), "error", err, "retry_in", wait)
+}
+
+// maxEncoderLag is how far an encoder may lag its input before the channel logs a warning. No startup takes that long.
+const maxEncoderLag = 6 * time.Second
+
+// warnIfSlow logs a warning if the published media, which ends at the date published, lags the input. A new run
+// has time to work off the burst that its input started with.
+func (c *channel) warnIfSlow(r *run, published time.Time) {
+	if age := r.follower.endDate().Sub(published); age > maxEncoderLag && time.Since(r.began) > maxEncoderLag {
+		c.throttle.logger(c.log, "slow", time.Now()).Warn("encoding is slower than the input, and viewers fall behind: give the channel a faster preset, fewer renditions, or more of the processor", "input", r.feed.in.String(), "age", age.Round(time.Second))
+	}
+}
+
+func (c *channel) status() Status {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := Status{Channel: c.Name, State: Failing, OnDemand: c.demand != nil, Input: -1, Switches: c.switches, Restarts: c.crashes}
+	for _, f := range c.sources {
+		x := f.status()
+		x.Error, x.Notes = cmp.Or(f.refused, x.Error, f.crash), slices.Concat(f.notes, x.Notes)
+		if (x.State == "ready" || x.State == "opening" || x.State == "closed" && f.cancel != nil) && x.Error == "" {
+			s.State = Starting
+		}
+		if f.crashed != nil && s.Command == nil {
+			s.Command, s.Said = f.crashed.ffmpeg()
+		}
+		s.Restarts += x.Restarts
+		if s.Error == "" && s.State == Failing {
+			s.Error = x.Error
+		}
+		s.Inputs = append(s.Inputs, x)
+	}
+	if r := c.current; r != nil && !isOver(r) {
+		s.State, s.Input, s.Error = OnAir, r.index, ""
+		s.Inputs[r.index].State = "on_air"
+		r.describe(&s)
+		if s.Command, s.Said = r.ffmpeg(); s.Command == nil {
+			s.Command, s.Said = s.Inputs[r.index].Command, s.Inputs[r.index].Said
+		}
+	}
+	switch {
+	case c.over, s.OnDemand && !c.End.IsZero() && !now.Before(c.End):
+		s.State = Ended
+	case c.Stopped:
+		s.State = Stopped
+	case now.Before(c.Start):
+		s.State = Waiting
+	case s.OnDemand && c.demand.openedAt().IsZero():
+		s.State = Idle
+	}
+	return s
+}

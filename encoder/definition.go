@@ -1,0 +1,110 @@
+package encoder
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"weir/encoder/ffmpeg"
+	"weir/encoder/input"
+	"weir/encoder/ladder"
+)
+
+// A Channel is the operator's definition of a channel.
+type Channel struct {
+	Name       string
+	Inputs     []input.Input // the preferred one first
+	Ladder     ladder.Ladder
+	Codec      string        // of video: h264, hevc, av1
+	Preset     string        // of software encoders
+	Tune       string        // likewise; "": none
+	Segment    time.Duration // how long segments are
+	PartTarget time.Duration // how long their parts are at most; 0: a third of a second
+
+	Stall  time.Duration // the channel fails over after this long without a frame
+	Return time.Duration // the channel fails back once a preferred input has been healthy this long
+	Faults Faults        // further reasons to fail over
+	// Reported are faults without a limit in Faults that origins are told of, and that never change the input.
+	Reported Faults
+	Cold     bool // cold standby: the next input is opened only when it is needed
+
+	NoBreaks bool // SCTE 35 messages of the inputs are ignored
+
+	Start, End time.Time // of an event; zero: it has none
+	Stopped    bool
+	// Linger makes the channel on demand: its inputs are open from the first viewer until so long after the last.
+	// 0: they are always open.
+	Linger time.Duration
+}
+
+// settings returns how one of the inputs is encoded.
+func (c *Channel) settings(tools *ffmpeg.Tools, in *input.Input) *ladder.Settings {
+	// A chunk is half a part, also without low latency: the chunk that follows a segment may be what ends it.
+	return &ladder.Settings{Codec: c.Codec, Preset: c.Preset, Tune: c.Tune, Segment: c.Segment, Chunk: 167 * time.Millisecond, Tools: tools,
+		QuickStart: c.Linger > 0, Slate: in.Kind == input.Slate}
+}
+
+// ErrListens is the error for an input that cannot be examined, since the source connects to weir.
+var ErrListens = errors.New("waits for its publisher")
+
+// Examine reads one of the channel's inputs for a moment. It returns what the input has and what the channel would
+// make of it, or why it could not go on air.
+func (c *Channel) Examine(ctx context.Context, tools *ffmpeg.Tools, in input.Input) (*ladder.Media, *ladder.Plan, error) {
+	if in.Listens() {
+		return nil, nil, ErrListens
+	}
+	if in.Kind == input.Slate {
+		in = in.Slate(c.Name, c.Ladder.Top(), tools.Writes)
+	}
+	m, err := c.probe(ctx, tools, in)
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := plan(&c.Ladder, m, c.settings(tools, &in))
+	return m, p, err
+}
+
+// probe reads an input up to its first key frame, and up to the second where the ladder might copy it.
+func (c *Channel) probe(ctx context.Context, tools *ffmpeg.Tools, in input.Input) (*ladder.Media, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	defer func() { cancel(); <-ended }()
+	f := &feed{in: in, tools: tools, multiplexes: &multiplexes{}, chunk: 200 * time.Millisecond, lead: time.Second, keep: time.Second, stall: openTimeout, log: slog.New(slog.DiscardHandler)}
+	go func() { defer close(ended); f.run(ctx) }()
+	for t := time.NewTicker(20 * time.Millisecond); ; {
+		select {
+		case <-t.C:
+		case <-ctx.Done():
+			return nil, errors.New("timed out waiting for a key frame")
+		}
+		if x := f.join(time.Time{}, true); x != nil {
+			defer f.leave(x)
+			m := f.media(x)
+			if m.Picture != nil && !c.Ladder.Copies() {
+				m.Picture.Uncopied = c.probeGOP(ctx, f, x)
+			}
+			return m, nil
+		}
+		if s := f.status(); s.Error != "" {
+			return nil, errors.New(s.Error)
+		}
+	}
+}
+
+// probeGOP waits for the end of an input's first GOP, and returns why its video cannot be copied; "": it can.
+func (c *Channel) probeGOP(ctx context.Context, f *feed, x *follower) string {
+	for keys := 0; keys < 2 && f.mayCopy(c.Segment); {
+		chunk, err := x.next(ctx)
+		if err != nil {
+			break // the channel would copy as much as there was
+		}
+		if chunk.Key && chunk.Track == x.header.Video() {
+			keys++
+		}
+	}
+	f.mayCopy(c.Segment)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.uncopied
+}

@@ -1,0 +1,315 @@
+package encoder
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/encoder/input"
+	"weir/encoder/ladder"
+	"weir/internal/backoff"
+)
+
+// An Origin serves the viewers of on-demand channels.
+type Origin interface {
+	// Rest takes the playlists of a channel out of service, until it is published again.
+	Rest(channel, encoder string)
+	// PublishedSince reports whether viewers can play media of a channel that were published after t.
+	PublishedSince(channel string, t time.Time) bool
+	// TargetDuration returns how often players reload the channel's playlists; 0: not known.
+	TargetDuration(channel string) time.Duration
+}
+
+// Why a viewer gets no playlist of an on-demand channel. The texts are for viewers, and name no source.
+var (
+	ErrNoConnection = errors.New("its source allows no further connection (encoder.source_hosts)")
+	ErrNoMedia      = errors.New("its source delivers no media")
+	ErrOpening      = errors.New("its source is still being opened: try again")
+)
+
+const (
+	// viewerWait is how long a viewer waits for a channel to open. Players and edges give up after 10 s.
+	viewerWait = 9 * time.Second
+	// slateWait is how long an on-demand channel waits for an input that is still opening, before it starts the slate.
+	slateWait = 6 * time.Second
+	// retryWait is how long a viewer waits for an input that fails. The feed makes three attempts in that time.
+	retryWait = 3 * time.Second
+	// peerReports is how long the other origin's report of viewers holds.
+	peerReports = time.Second
+)
+
+// A demand tracks the viewers of an on-demand channel. It outlasts a reload that replaces the channel.
+//
+// Players do not say that they leave. A channel counts as watched until they have missed two reloads of its playlist.
+type demand struct {
+	wake chan struct{} // signals a viewer to the idle channel
+
+	mu        sync.Mutex
+	target    time.Duration // the channel's target duration
+	requested time.Time     // the last request for a playlist
+	viewer    time.Time     // when a viewer was last known to be there
+	remote    time.Time     // when the other origin last had viewers
+	opened    time.Time     // when the inputs were opened; zero: the channel is idle
+	playable  bool          // the origin has published media since then
+}
+
+// note records a request, and reports whether the origin can answer it. An edge reloads ahead of its viewers, and goes
+// on with that for a target duration and a second after the last one.
+func (d *demand) note(now time.Time, ahead bool) (opened time.Time, playable bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.requested = now; ahead {
+		now = now.Add(-d.target - time.Second)
+	}
+	d.hadViewer(now)
+	return d.opened, d.playable
+}
+
+// noteRemote records that the other origin of a pair has viewers.
+func (d *demand) noteRemote(now time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.remote = now
+	d.hadViewer(now.Add(-2*d.target - peerReports))
+}
+
+// hadViewer records a viewer and wakes an idle channel. The caller holds d.mu.
+func (d *demand) hadViewer(at time.Time) {
+	if at.After(d.viewer) {
+		d.viewer = at
+	}
+	if d.opened.IsZero() {
+		select {
+		case d.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (d *demand) hadViewerSince(t time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.viewer.After(t)
+}
+
+// isWatchedHere reports whether the channel has viewers at this origin.
+func (d *demand) isWatchedHere(now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return now.Sub(d.requested) < 2*d.target
+}
+
+// isWatched reports whether it has viewers at either origin.
+func (d *demand) isWatched(now time.Time) bool { return d.isWanted(now, 0) }
+
+// isWanted reports whether the channel is watched, or its last request is more recent than linger.
+func (d *demand) isWanted(now time.Time, linger time.Duration) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return now.Sub(d.requested) < max(linger, 2*d.target) || now.Sub(d.remote) < max(linger-2*d.target, peerReports)
+}
+
+// setOpened records when the inputs were opened; zero: they are closed.
+func (d *demand) setOpened(at time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.opened, d.playable = at, false
+}
+
+func (d *demand) openedAt() time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.opened
+}
+
+// setPlayable records that the origin has published media since the inputs were opened at that time.
+func (d *demand) setPlayable(opened time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.playable = d.playable || d.opened.Equal(opened)
+}
+
+func (d *demand) setTarget(target time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.target = target
+}
+
+// demandOf returns the demand for a channel that replaces former, which may be nil; nil: the channel is always open.
+func demandOf(c *Channel, former *running) *demand {
+	if c.Linger == 0 || c.Stopped {
+		return nil
+	}
+	if former != nil && former.demand != nil {
+		return former.demand
+	}
+	d := &demand{wake: make(chan struct{}, 1), target: c.Segment}
+	if former != nil && former.status().State == OnAir { // it may have viewers
+		d.requested, d.opened, d.playable = time.Now(), time.Now(), true
+	}
+	return d
+}
+
+// serveViewers runs an on-demand channel whenever it has viewers, until ctx is done.
+func (e *Encoder) serveViewers(ctx context.Context, c *channel) {
+	for !c.demand.openedAt().IsZero() || e.rest(ctx, c) {
+		if c.publish(ctx); ctx.Err() != nil {
+			return
+		}
+		// Nothing of the last viewing may be listed again, and the origin would wait for segments that it has dropped.
+		out, _ := e.newOutput(&c.Channel) // it has accepted these options before
+		c.mu.Lock()
+		c.out, c.seen, c.published, c.displaced = out, time.Time{}, ladder.Published{}, false
+		c.mu.Unlock()
+	}
+}
+
+// rest waits for a viewer, and reports false if ctx is done first. It has the origin withdraw the channel repeatedly,
+// because an upload may be late, or the origin may not know yet that it leads the channel.
+func (e *Encoder) rest(ctx context.Context, c *channel) bool {
+	for pause := time.Second; ; pause = backoff.Next(pause, time.Second, 10*time.Second) {
+		e.opts.Origin.Rest(c.Name, e.opts.Name)
+		if c.demand.isWatched(time.Now()) {
+			c.log.Info("channel has a viewer: opening its inputs")
+			c.demand.setOpened(time.Now())
+			return true
+		}
+		if !backoff.SleepOrWake(ctx, pause, c.demand.wake) {
+			return false
+		}
+	}
+}
+
+// goesIdle reports whether an on-demand channel closes its inputs now. Viewers wait from then on.
+func (c *channel) goesIdle(now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.demand == nil || c.over {
+		return false
+	}
+	c.demand.setTarget(max(c.Segment, c.env.origin.TargetDuration(c.Name)))
+	linger := c.Linger
+	if c.current == nil && c.isRefused() { // it would take the next free connection without a viewer
+		linger = 0
+	}
+	if !c.displaced && c.demand.isWanted(now, linger) {
+		return false
+	}
+	c.log.Info("channel has no viewers: closing its inputs")
+	c.demand.setOpened(time.Time{})
+	c.stop()
+	return true
+}
+
+// isRefused reports whether the limits of their hosts keep all inputs closed. The caller holds c.mu.
+func (c *channel) isRefused() bool {
+	return len(c.sources) > 0 && c.sources[0].refused != "" &&
+		!slices.ContainsFunc(c.sources, func(s *source) bool { return s.refused == "" && s.in.Kind != input.Slate })
+}
+
+// withholdsSlate reports whether the first viewer of an on-demand channel is better off without the slate: they get a
+// refusal, or an input may still deliver. The caller holds c.mu.
+func (c *channel) withholdsSlate(now time.Time, state []condition) bool {
+	if c.demand == nil || c.current != nil {
+		return false
+	}
+	for i, s := range c.sources {
+		if s.in.Kind != input.Slate && s.cancel != nil && !state[i].failing && !state[i].over && now.Sub(c.began) < slateWait {
+			return true
+		}
+	}
+	return c.isRefused()
+}
+
+// isDue reports whether the channel's schedule has it on air.
+func (c *channel) isDue(now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.over && !now.Before(c.Start) && (c.End.IsZero() || now.Before(c.End))
+}
+
+// refusal returns why a viewer who has waited since came will get no media; nil: they still may.
+func (c *channel) refusal(came, now time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	late, refused := now.Sub(came) >= viewerWait, c.isRefused()
+	hopeful := func(s *source) bool {
+		switch {
+		case s.in.Kind == input.Slate:
+			return !refused
+		case now.Before(s.yieldsUntil):
+			return false
+		case s.refused != "":
+			return !c.env.hosts.isBusy(s.in.Host(), came)
+		}
+		return s.cancel == nil || now.Sub(s.openedAt) < retryWait || !s.condition(now).failing
+	}
+	// An input is opened late if it has to wait for the connection of another channel.
+	opening := func(s *source) bool {
+		is := s.condition(now)
+		return s.cancel != nil && !is.failing && (is.live || now.Sub(s.openedAt) < slateWait)
+	}
+	switch {
+	case !late && slices.ContainsFunc(c.sources, hopeful):
+		return nil
+	case refused:
+		return ErrNoConnection
+	case slices.ContainsFunc(c.sources, opening):
+		return ErrOpening
+	}
+	return ErrNoMedia
+}
+
+// Await records a viewer's request for a playlist. If the channel is on demand, it opens the inputs and waits until the
+// origin has the playlist. ahead: an edge may have sent the request on its own, ahead of its viewers. Await returns how
+// long it has waited. Its error is [ErrNoConnection], [ErrNoMedia], [ErrOpening] or the cause of ctx.
+func (e *Encoder) Await(ctx context.Context, channel string, ahead bool) (time.Duration, error) {
+	came := time.Now()
+	for now := came; ; now = time.Now() {
+		c := (*e.onDemand.Load())[channel]
+		if c == nil || !c.isDue(now) {
+			return now.Sub(came), nil
+		}
+		opened, playable := c.demand.note(now, ahead)
+		if !playable && !opened.IsZero() && e.opts.Origin.PublishedSince(channel, opened) {
+			c.demand.setPlayable(opened)
+			playable = true
+		}
+		if playable {
+			return now.Sub(came), nil
+		}
+		if err := c.refusal(came, now); err != nil {
+			return now.Sub(came), err
+		}
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-e.stopped: // the viewer must not delay a restart
+			return now.Sub(came), ErrOpening
+		case <-ctx.Done():
+			return now.Sub(came), context.Cause(ctx)
+		}
+	}
+}
+
+// Watched returns the on-demand channels that have viewers at this origin, in order.
+func (e *Encoder) Watched() (names []string) {
+	now := time.Now()
+	for name, c := range *e.onDemand.Load() {
+		if c.demand.isWatchedHere(now) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// KeepOpen counts channels as watched for the next second, because they have viewers at the other origin of a pair.
+func (e *Encoder) KeepOpen(names []string) {
+	for _, name := range names {
+		if c := (*e.onDemand.Load())[name]; c != nil {
+			c.demand.noteRemote(time.Now())
+		}
+	}
+}

@@ -1,0 +1,231 @@
+package ladder
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/encoder/ffmpeg"
+	"weir/encoder/internal/fragment"
+)
+
+// build returns FFmpeg's arguments, and how much of the source they skip.
+func (p *plan) build() (args []string, skipped time.Duration) {
+	args = []string{"-nostdin", "-hide_banner", "-nostats", "-loglevel", "level+info", "-progress", "pipe:3", "-stats_period", "1"}
+	filters := p.filters()
+	if filters != "" {
+		args = append(args, ffmpeg.DeviceArgs(p.s.Tools.Hardware, p.s.Tools.Device)...)
+	}
+	if p.s.Tune == ZeroLatency { // threads that decode whole pictures keep one back each
+		args = append(args, "-thread_type", "slice")
+	} else if filters != "" && p.m.Picture.isPlainH264() {
+		args = append(args, "-threads", p.threads(min(p.m.Picture.shown()), 15))
+	}
+	args = append(args, "-f", "mp4", "-probesize", "200000", "-analyzeduration", "0", "-fpsprobesize", "0", "-i", "pipe:0")
+	sound := "0:a:"
+	if p.silence {
+		args, sound = append(args, "-f", "lavfi", "-i", "anullsrc=r=48000:cl=stereo", "-shortest"), "1:a:"
+	}
+	if filters != "" {
+		args = append(args, "-filter_complex", filters)
+	}
+	pictures, sounds := 0, 0
+	for i, t := range p.tracks {
+		if t.Kind == "video" {
+			if t.Copied {
+				args = append(args, "-map", "0:v:0", fmt.Sprint("-c:v:", pictures), "copy")
+			} else {
+				args = append(args, "-map", fmt.Sprintf("[v%d]", i))
+				args = append(args, p.encoder(pictures, &t)...)
+			}
+			pictures++
+			continue
+		}
+		args = append(args, "-map", sound+strconv.Itoa(t.Source))
+		args = append(args, p.soundEncoder(sounds, &t)...)
+		sounds++
+	}
+	if pictures > 0 {
+		args = append(args, "-force_key_frames", p.keyFrames())
+	}
+	if p.s.Skip > 0 && !p.tracks[0].Copied { // what is copied begins at a key frame
+		skipped = p.s.Skip
+		args = append(args, "-ss", strconv.FormatFloat(skipped.Seconds(), 'f', 3, 64))
+	}
+	return append(append(args, fragment.Flags(p.chunk())...), "pipe:1"), skipped
+}
+
+// keyFrames tells FFmpeg where all renditions have their key frames.
+func (p *plan) keyFrames() string {
+	switch segment := p.s.Segment; {
+	case p.tracks[0].Copied:
+		return "source"
+	case p.s.QuickStart && segment > time.Second:
+		return fmt.Sprintf("expr:gte(t,n_forced*%g-%g)", segment.Seconds(), (segment - time.Second).Seconds())
+	default:
+		return fmt.Sprintf("expr:gte(t,n_forced*%g)", segment.Seconds())
+	}
+}
+
+// chunk returns the chunk duration: whole frames, and no more than Settings.Chunk. FFmpeg starts a new chunk with the
+// first frame past that duration, and a channel's PART-TARGET cannot grow for a later source.
+func (p *plan) chunk() time.Duration {
+	if p.m.Picture == nil || p.m.Picture.frames() <= 0 {
+		return p.s.Chunk
+	}
+	const ms = time.Millisecond // 167 ms are 4 pictures of 23.976 a second
+	rate := p.m.Picture.frames()
+	pictures := max(1, math.Floor((p.s.Chunk+ms).Seconds()*rate))
+	return time.Duration(pictures/rate*float64(time.Second)) - ms
+}
+
+// Filters of FFmpeg that channels and films share.
+const (
+	// Deinterlace makes one frame of two fields, and passes progressive frames on.
+	Deinterlace = "bwdif=mode=send_frame:deint=interlaced"
+	// ToneMap turns HDR into SDR.
+	ToneMap = "zscale=t=linear:npl=100,format=gbrpf32le,zscale=p=bt709,tonemap=hable:desat=0,zscale=t=bt709:m=bt709:r=tv,format=yuv420p"
+)
+
+// filters makes all sizes of the pictures, each from the one above it.
+func (p *plan) filters() string {
+	var encoded []int
+	for i, t := range p.tracks {
+		if t.Kind == "video" && !t.Copied {
+			encoded = append(encoded, i)
+		}
+	}
+	if len(encoded) == 0 {
+		return ""
+	}
+	pic := p.m.Picture
+	chain := "[0:v:0]" + Deinterlace
+	if pic.is("avc1") && !pic.Interlaced { // the filter would only hold a frame back
+		chain = "[0:v:0]null"
+	}
+	if rate := pic.frames(); rate > 0 && !p.tracks[0].Copied {
+		chain += ",fps=" + rational(rate)
+	}
+	if pic.isHDR() && p.s.Codec == "h264" {
+		chain += "," + ToneMap
+	}
+	var b strings.Builder
+	width, height := pic.shown()
+	for n, i := range encoded {
+		h := p.tracks[i].Height
+		b.WriteString(chain)
+		if width >= height {
+			fmt.Fprintf(&b, ",scale=w=trunc(%d*dar/2+0.5)*2:h=%d,setsar=1", h, h)
+		} else {
+			fmt.Fprintf(&b, ",scale=w=%d:h=trunc(%d/dar/2+0.5)*2,setsar=1", h, h)
+		}
+		last := n == len(encoded)-1
+		if !last {
+			fmt.Fprintf(&b, ",split=2[s%d][n%d];", i, i)
+		}
+		finish := "," + ffmpeg.Upload(p.s.Tools.Hardware, pic.isHDR() && p.s.Codec != "h264")
+		if last {
+			fmt.Fprintf(&b, "%s[v%d]", finish, i)
+		} else {
+			fmt.Fprintf(&b, "[s%d]%s[v%d];", i, finish[1:], i)
+		}
+		chain = fmt.Sprintf("[n%d]null", i)
+	}
+	return b.String()
+}
+
+// ZeroLatency is the tune with which no picture is kept back.
+const ZeroLatency = "zerolatency"
+
+// threads returns how many threads code H.264 of that height; 0: by the number of processors. Each holds a frame back,
+// more than a second on a large machine, so what is light enough gets one for so many frames a second.
+func (p *plan) threads(height int, framesEach float64) string {
+	if height > 1088 || !slices.Contains([]string{"ultrafast", "superfast", "veryfast"}, p.s.Preset) {
+		return "0"
+	}
+	return strconv.Itoa(int(math.Ceil(p.m.Picture.frames() / framesEach)))
+}
+
+// encoder is how a rendition's pictures are encoded.
+func (p *plan) encoder(n int, t *Track) []string {
+	opt := func(name string) string { return fmt.Sprintf("-%s:v:%d", name, n) }
+	args := []string{opt("b"), strconv.FormatInt(t.Rate, 10), opt("maxrate"), strconv.FormatInt(t.Rate*12/10, 10), opt("bufsize"), strconv.FormatInt(t.Rate*3/2, 10)}
+	rate := p.m.Picture.frames()
+	if rate <= 0 {
+		rate = 25
+	}
+	group := int(math.Round(rate * p.s.Segment.Seconds()))
+	var x264 []string
+	if p.tracks[0].Copied {
+		// "Matching content in Variant Streams MUST have matching timestamps" (RFC 8216 6.2.4). Making the rate constant
+		// would also drop key frames of a source whose timestamps jitter.
+		args = append(args, opt("fps_mode"), "passthrough", opt("enc_time_base"), "1:90000")
+		x264 = append(x264, "fps="+rational(rate)) // FFmpeg would guess it from the first few frames
+	}
+	if h := p.s.Tools.Hardware; h != "" {
+		args = append(args, opt("c"), p.s.Tools.Encoder(p.s.Codec), opt("g"), strconv.Itoa(4*group), opt("bf"), "0")
+		switch h { // VAAPI makes IDR pictures of forced key frames by itself
+		case ffmpeg.NVENC:
+			args = append(args, opt("forced-idr"), "1", opt("no-scenecut"), "1")
+		case ffmpeg.QSV:
+			args = append(args, opt("forced_idr"), "1")
+		}
+		return args
+	}
+	switch p.s.Codec {
+	case "hevc":
+		args = append(args, opt("c"), "libx265", opt("preset"), p.s.Preset, opt("tag"), "hvc1", opt("g"), strconv.Itoa(4*group),
+			opt("x265-params"), "log-level=error:scenecut=0:open-gop=0:rc-lookahead=10:bframes=0:repeat-headers=0")
+	case "av1":
+		args = append(args, opt("c"), "libsvtav1", opt("preset"), "10", opt("g"), strconv.Itoa(group))
+		return append(args[:2:2], args[6:]...) // it has no use for a buffer
+	default:
+		args = append(args, opt("c"), "libx264", opt("preset"), p.s.Preset, opt("profile"), "high", opt("g"), strconv.Itoa(4*group), opt("sc_threshold"), "0",
+			opt("bsf"), "dump_extra") // players of FFmpeg pass over the init segment of another encoder
+		// With B-frames the first picture is shown later than its decode time: a hole at each change of inputs, at which
+		// browsers stop for a moment.
+		args = append(args, opt("bf"), "0")
+		if p.s.Tune != ZeroLatency { // which this would undo
+			args = append(args, opt("rc-lookahead"), strconv.Itoa(int(rate/8)), opt("threads"), p.threads(t.Height, 10))
+			x264 = append(x264, "sync-lookahead=0")
+		}
+		if x264 != nil {
+			args = append(args, opt("x264-params"), strings.Join(x264, ":"))
+		}
+	}
+	if p.s.Tune != "" && (p.s.Codec != "hevc" || p.s.Tune != "film") { // x265 has no such tune
+		args = append(args, opt("tune"), p.s.Tune)
+	}
+	return args
+}
+
+func (p *plan) soundEncoder(n int, t *Track) []string {
+	codec := fmt.Sprint("-c:a:", n)
+	if t.Copied {
+		return []string{codec, "copy"}
+	}
+	args := []string{codec, t.Codec, fmt.Sprint("-b:a:", n), strconv.FormatInt(t.Rate, 10), fmt.Sprint("-ar:a:", n), "48000"}
+	if t.Codec == aac {
+		args = append(args, fmt.Sprint("-ac:a:", n), "2")
+	}
+	// FFmpeg applies first_pts again whenever it sets the resampler up anew, and then pads from the channel's start. So
+	// only a track that needs it gets it, with a resampler that is set up for corrections from the start.
+	resample := "aresample=async=1000:min_hard_comp=0.03"
+	if !p.silence && p.m.Sounds[t.Source].Late {
+		resample += ":first_pts=0:flags=res"
+	}
+	return append(args, fmt.Sprint("-filter:a:", n), resample)
+}
+
+// rational writes a frame rate as FFmpeg reads it without a loss.
+func rational(rate float64) string {
+	for _, n := range []float64{24, 30, 48, 60} {
+		if math.Abs(rate-n*1000/1001) < 0.001 {
+			return fmt.Sprintf("%d/1001", int(n)*1000)
+		}
+	}
+	return strconv.FormatFloat(rate, 'f', -1, 64)
+}

@@ -1,0 +1,208 @@
+package ladder
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"weir/encoder/ffmpeg"
+	"weir/internal/cmaf"
+)
+
+// Settings are how to encode.
+type Settings struct {
+	Codec   string // h264, hevc, av1
+	Preset  string // of the software encoder
+	Tune    string // likewise; "": none
+	Segment time.Duration
+	Chunk   time.Duration
+	Skip    time.Duration // of the source, which is decoded and not encoded
+	Tools   *ffmpeg.Tools
+
+	QuickStart bool // a viewer may be waiting: the first GOP that is encoded lasts a second at most
+	Slate      bool // the source only stands in for others, and adds no rendition to theirs
+	Published  Published
+}
+
+// Published is what a channel's viewers play already. They cannot go on without it, whatever the next source has.
+type Published struct {
+	Height    int  // of the best video rendition; 0: none, or only a slate's
+	AudioOnly bool // its sources have had no video
+	Audio     bool
+	Dolby     string // AC3 or EAC3; "": neither
+}
+
+// With returns what is published once a plan is on air.
+func (was Published) With(p *Plan, slate bool) Published {
+	for _, t := range p.Tracks {
+		was.Audio = was.Audio || t.Kind == "audio"
+		if t.Codec == AC3 || t.Codec == EAC3 {
+			was.Dolby = t.Codec
+		}
+	}
+	if !slate {
+		was.Height = max(was.Height, p.Tracks[0].Height)
+		was.AudioOnly = was.Height == 0
+	}
+	return was
+}
+
+// A Track is one that FFmpeg makes: in this order.
+type Track struct {
+	Name     string
+	Title    string // of sound, for menus: begins with its language
+	Kind     string // video or audio
+	Height   int
+	Rate     int64
+	Language string
+	Role     cmaf.Role
+	Codec    string // of sound
+	Copied   bool
+	Captions bool
+	Source   int // which of the source's tracks of its kind it is made of
+}
+
+// A Plan is what is made of a source.
+type Plan struct {
+	Tracks  []Track
+	Args    []string      // of FFmpeg, which reads the source from pipe:0; nil: all tracks are copied, and none is needed
+	Encoder string        // FFmpeg's name of the video encoder; "": no video is encoded
+	Skipped time.Duration // of the source
+	Notes   []string      // for the operator: where the result differs from what the ladder asks for, and why
+}
+
+// ErrNoVideo is the error for a source without video where the channel needs it.
+var ErrNoVideo = errors.New("the source has no video: check the input, or set ladder: audio for a radio channel")
+
+// New returns the plan for a source, or why the ladder cannot be made of it.
+func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
+	p := &plan{l: l, m: m, s: s}
+	switch pic := m.Picture; {
+	case l.audio, s.Slate && s.Published.AudioOnly, l.copy && pic == nil && s.Published.Height == 0:
+		if len(m.Sounds) == 0 {
+			return nil, errors.New("the source has no audio, and the channel's ladder no video: check the input")
+		}
+	case pic == nil:
+		return nil, ErrNoVideo
+	case !l.copy:
+		p.pictures()
+	case pic.is("avc", "hvc1", "hev1", "av01", "vp09"):
+		p.addCopy(min(pic.shown()))
+	default:
+		return nil, fmt.Errorf("the source has video of codec %s, which no HLS player plays: ladder: copy cannot publish it, ladder: 1080p encodes it", pic.Codec)
+	}
+	p.sounds()
+	if s.Tools.DropsCaptions {
+		p.dropCaptions()
+	}
+	for i, t := range p.tracks {
+		if l.copy && t.Copied {
+			p.tracks[i].Rate = 0 // the origin measures it
+		}
+	}
+	out := &Plan{Tracks: p.tracks}
+	if !s.Slate {
+		out.Notes = p.notes
+	}
+	if slices.ContainsFunc(p.tracks, func(t Track) bool { return t.Kind == "video" && !t.Copied }) {
+		out.Encoder = s.Tools.Encoder(s.Codec)
+	}
+	dropsVideo := m.Picture != nil && p.tracks[0].Kind != "video"
+	if dropsVideo || slices.ContainsFunc(p.tracks, func(t Track) bool { return !t.Copied }) {
+		out.Args, out.Skipped = p.build()
+	}
+	return out, nil
+}
+
+// Tracks returns the renditions of a source that has what the ladder needs, and the notes of a [Plan], for callers
+// that run FFmpeg in their own way.
+func Tracks(l *Ladder, m *Media, codec string) (tracks []Track, notes []string) {
+	p := &plan{l: l, m: m, s: &Settings{Codec: codec}}
+	switch {
+	case l.audio:
+	case l.copy && m.Picture.Uncopied == "":
+		p.addCopy(m.Picture.Side())
+	case l.copy:
+		p.note("the video is encoded, not copied: %s", m.Picture.Uncopied)
+		p.add(max(2, m.Picture.Side()&^1))
+	default:
+		p.pictures()
+	}
+	p.sounds()
+	return p.tracks, p.notes
+}
+
+type plan struct {
+	l *Ladder
+	m *Media
+	s *Settings
+
+	tracks  []Track
+	silence bool // is generated, since the source has no audio
+	notes   []string
+}
+
+func (p *plan) note(format string, args ...any) {
+	p.notes = append(p.notes, fmt.Sprintf(format, args...))
+}
+
+// pictures chooses the video renditions: none higher than the source.
+func (p *plan) pictures() {
+	pic := p.m.Picture
+	own := max(2, min(pic.shown())) // a film that stands upright is as wide as others are high
+	top := p.l.Top()
+	if p.s.Slate {
+		top = cmp.Or(p.s.Published.Height, top)
+	}
+	if own < top {
+		p.note("the ladder asks for %dp, but the source has %dp, and is not scaled up", top, own)
+	}
+	if p.l.source && own <= top && p.s.Codec == "h264" {
+		if why := pic.whyEncoded(); why != "" {
+			p.note("the top of the ladder is encoded, not copied from the source: %s", why)
+		} else {
+			p.addCopy(own)
+		}
+	}
+	for _, r := range p.l.rungs {
+		p.add(min(r.height, top, own) &^ 1)
+	}
+}
+
+// addCopy adds the source's video as it is.
+func (p *plan) addCopy(height int) {
+	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Copied: true, Captions: p.m.Picture.Captions, Rate: p.l.rate(height, p.usual)})
+}
+
+// add adds a rendition, unless there is one of that height. One of the source's own height, which the ladder does not
+// have, takes the place of those that are hardly lower.
+func (p *plan) add(height int) {
+	for _, t := range p.tracks {
+		asked := slices.ContainsFunc(p.l.rungs, func(r rung) bool { return r.height == t.Height })
+		if t.Height == height || !asked && height*10 > t.Height*9 {
+			return
+		}
+	}
+	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Rate: p.l.rate(height, p.usual), Captions: p.m.Picture.Captions && p.s.Codec == "h264"})
+}
+
+// dropCaptions declares no closed captions in the video that is encoded, so that menus offer none.
+func (p *plan) dropCaptions() {
+	dropped := false
+	for i, t := range p.tracks {
+		if t.Captions && !t.Copied {
+			p.tracks[i].Captions, dropped = false, true
+		}
+	}
+	if dropped {
+		p.note("the encoded renditions have no closed captions, which this FFmpeg's %s cannot write: install FFmpeg 7.1 or later, or set encoder.hardware: off", p.s.Tools.Encoder(p.s.Codec))
+	}
+}
+
+// usual is the bit rate of a height where the ladder has none.
+func (p *plan) usual(height int) float64 {
+	return float64(UsualRate(height, p.m.Picture.frames())) * map[string]float64{"hevc": 0.65, "av1": 0.55, "h264": 1}[p.s.Codec]
+}

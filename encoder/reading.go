@@ -1,0 +1,171 @@
+package encoder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"weir/encoder/input"
+	"weir/encoder/internal/fragment"
+	"weir/encoder/internal/transmux"
+	"weir/internal/backoff"
+	"weir/internal/cmaf"
+)
+
+// openTimeout is how long an input may take to deliver its first frames, unless it listens for its source.
+const openTimeout = 15 * time.Second
+
+// The reasons for which weir ends a reading although the source may continue.
+var (
+	errStreamsChanged = errors.New("the source's streams have changed")
+	errRecode         = errors.New("the source has a track that FFmpeg has to convert")
+	errStalled        = errors.New("timed out waiting for a frame")
+	errAudioReturned  = errors.New("an audio track of the source has started")
+	// The source may have changed in a way that only a decoder notices.
+	errUndecodable = errors.New("the encoder failed on the source's media")
+)
+
+// isSourceChange reports whether the source continues, but needs a new reading.
+func isSourceChange(err error) bool {
+	return errors.Is(err, errAudioReturned) || errors.Is(err, errUndecodable)
+}
+
+// A reading is one connection to the input of a feed. One goroutine fetches the source's chunks into a queue, and
+// another passes them to the feed when they are due.
+type reading struct {
+	feed   *feed
+	in     input.Input // the feed's, as it is opened this time
+	opened time.Time
+	cancel context.CancelCauseFunc
+	queue  *readAhead
+
+	// The fetching goroutine sets these before its first chunk.
+	pace      pace
+	segmented bool          // the source is fetched in files, whose arrival says nothing about its clocks
+	measured  bool          // its health is measured before FFmpeg gets it
+	start     time.Duration // media time at which the source starts; 0: with its first chunk
+}
+
+// read runs one reading of the input. from is the publisher, or nil for other inputs. It returns nil if the source ended.
+func (f *feed) read(ctx context.Context, from *session) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r := &reading{feed: f, in: f.in, opened: time.Now(), cancel: cancel, queue: newReadAhead()}
+	f.mu.Lock()
+	f.opened, f.cancelReading, f.texts, f.splices = r.opened, cancel, nil, nil
+	f.mu.Unlock()
+	fetched := make(chan error, 1)
+	go func() {
+		defer r.queue.close()
+		fetched <- r.fetch(ctx, from)
+	}()
+	if err := r.forward(ctx); !errors.Is(err, io.EOF) {
+		cancel(err)
+	}
+	cause, err := context.Cause(ctx), <-fetched
+	switch _, explains := errors.AsType[problem](err); {
+	case errors.Is(cmp.Or(cause, err), transmux.ErrConvert) && !f.found.Recode:
+		f.found = input.Listing{Recode: true}
+		return errRecode
+	case errors.Is(err, errStreamsChanged), explains && errors.Is(cause, errStalled):
+		return err
+	}
+	return cmp.Or(cause, err)
+}
+
+// fetch queues the source's chunks until it ends or fails, or ctx is done.
+func (r *reading) fetch(ctx context.Context, from *session) (err error) {
+	defer recoverTo(&err)
+	switch {
+	case from != nil:
+		_, broadcast := from.stream.(datagramCounter) // or else weir has made the transport stream itself, of RTMP
+		return r.readTransport(ctx, broadcast, func(to *receiver) error { return from.copyTo(ctx, to, r.cancel) })
+	case r.in.Address() != nil:
+		return r.readHTTP(ctx)
+	case r.in.Multiplex() != "":
+		return r.readMultiplex(ctx)
+	}
+	return r.readByFFmpeg(ctx, nil)
+}
+
+// recoverTo turns a panic into an error, so that a source which a parser fails on ends no other channel.
+func recoverTo(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("BUG: reading the source panicked: %v", p)
+	}
+}
+
+// forward passes the queued chunks to the feed. It returns [io.EOF] after the last.
+func (r *reading) forward(ctx context.Context) error {
+	f := r.feed
+	timeout := openTimeout
+	if f.in.Listens() {
+		timeout = time.Hour
+	}
+	stalled := time.AfterFunc(timeout, func() { r.cancel(errStalled) })
+	defer stalled.Stop()
+	var p *pacer
+	detecting := f.faults == Faults{} && f.reported == Faults{}
+	for {
+		x, err := r.queue.next(ctx)
+		if errors.Is(err, io.EOF) && p != nil && p.pace == paused { // a short file reaches its end before it goes on air
+			stalled.Stop()
+			f.pause(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		if f.in.IsReel() {
+			stalled.Stop()
+			return r.repeat(ctx, x)
+		}
+		if x.Track == max(0, x.header.Video()) { // audio may go on without the video
+			stalled.Reset(f.stall)
+		}
+		if p == nil {
+			if p = (&pacer{pace: r.pace, began: time.Now(), start: cmp.Or(r.start, x.Start)}); f.in.Kind == input.Test {
+				p.began = r.opened // matches the time drawn into the picture
+			}
+		}
+		if err := p.wait(ctx, f, &x, stalled); err != nil {
+			return err
+		}
+		f.add(x.header, x.Chunk)
+		if !detecting && x.Key {
+			detecting = true
+			f.detecting.Go(func() { f.detect(ctx) })
+		}
+	}
+}
+
+// repeat loops a slate that FFmpeg renders once, so that a slate on standby needs no process.
+func (r *reading) repeat(ctx context.Context, first arrival) error {
+	f, h, reel := r.feed, first.header, []fragment.Chunk{first.Chunk}
+	for x, err := r.queue.next(ctx); err == nil; x, err = r.queue.next(ctx) {
+		reel = append(reel, x.Chunk)
+	}
+	if last := reel[len(reel)-1]; last.End()-fragment.Zero < input.ReelLength-time.Second {
+		return io.EOF // FFmpeg says why
+	}
+	began := time.Now()
+	for n := time.Duration(0); ; n++ {
+		for _, c := range reel {
+			later := n * input.ReelLength
+			c.Start += later
+			c.Bytes = slices.Clone(c.Bytes)
+			if err := cmaf.Shift(c.Bytes, int64(later/time.Second)*int64(h.Tracks[c.Track].Timescale)); err != nil {
+				return err
+			}
+			if ahead := time.Until(began.Add(c.End() - fragment.Zero - f.lead)); ahead > 0 {
+				if !backoff.Sleep(ctx, ahead) {
+					return context.Cause(ctx)
+				}
+			}
+			f.add(h, c)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package encoder
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"weir/encoder/input"
+	"weir/encoder/internal/hlsinput"
+	"weir/internal/mpegts"
+)
+
+// sniffLength is how much of a response tells what it is.
+const sniffLength = 1 << 10
+
+// readHTTP reads an input by what its server sends, since a URL need not tell. FFmpeg gets what is neither HLS nor a
+// transport stream.
+func (r *reading) readHTTP(ctx context.Context) error {
+	f := r.feed
+	if f.hls == nil {
+		f.hls = &hlsinput.Source{Address: r.in.Address(), Health: &f.health, Warn: func(err error) {
+			f.warn("a part of the input cannot be read: it continues without", f.in.Explain(err).Error())
+		}}
+	}
+	client := r.in.Client()
+	f.hls.Client = client
+	defer client.CloseIdleConnections() // a provider may count them
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.in.URL(), nil)
+	if err != nil {
+		return r.in.Explain(err)
+	}
+	resp, err := client.Do(req)
+	if err != nil && strings.Contains(err.Error(), "transport connection broken") { // net/http refuses headers that FFmpeg accepts
+		return r.readByFFmpeg(ctx, nil)
+	} else if err != nil {
+		return r.in.Explain(err)
+	}
+	defer resp.Body.Close()
+	leave := func() error {
+		_ = resp.Body.Close()
+		client.CloseIdleConnections()
+		return r.readByFFmpeg(ctx, nil)
+	}
+	switch {
+	case input.WantsDigest(resp):
+		return leave()
+	case resp.StatusCode == http.StatusUnauthorized, resp.StatusCode == http.StatusForbidden:
+		return fmt.Errorf("the server answered %s: check the URL, and whether it wants a user_agent or headers", statusOf(resp))
+	case resp.StatusCode/100 != 2:
+		return fmt.Errorf("the server answered %s", statusOf(resp))
+	}
+	body := bufio.NewReaderSize(resp.Body, sniffLength)
+	head, err := body.Peek(sniffLength)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return r.in.Explain(err)
+	}
+	receive := func(to *receiver) error { return r.in.Explain(to.copyFrom(ctx, body)) }
+	f.finite = resp.ContentLength >= 0
+	switch text := bytes.TrimLeft(head, "\xef\xbb\xbf \t\r\n"); {
+	case hlsinput.Detect(head):
+		resp.Body = struct {
+			io.Reader
+			io.Closer
+		}{body, resp.Body}
+		return r.readHLS(ctx, resp)
+	case mpegts.Detect(head):
+		if r.pace, r.segmented = buffered, f.finite; f.finite && r.in.Waits() {
+			r.pace = paused
+		}
+		return r.readTransport(ctx, !f.finite, receive)
+	case len(text) == 0:
+		return errors.New("the server sends nothing")
+	case bytes.HasPrefix(bytes.ToLower(text), []byte("<!doctype html")), bytes.HasPrefix(bytes.ToLower(text), []byte("<html")):
+		return errors.New("the server sends a web page, and no stream: check the URL, and whether it wants a user_agent or headers")
+	case bytes.HasPrefix(text, []byte("#EXTM3U")):
+		return errors.New("the server sends a list of channels, and no stream: weir channel import adds them")
+	case text[0] == '<' && bytes.Contains(text, []byte("dynamic")): // at the live edge of DASH, FFmpeg polls without a pause
+		r.in = r.in.InRealTime()
+		return leave()
+	case f.finite || text[0] == '<' || r.in.Paced(): // FFmpeg has to seek in a file, and to request the segments of DASH
+		return leave()
+	}
+	r.in = r.in.Piped("-analyzeduration", "2000000") // a URL may work only once
+	return r.readUnknown(ctx, receive)
+}
+
+// statusOf returns a status without the server's own words.
+func statusOf(resp *http.Response) string {
+	return strings.TrimSpace(fmt.Sprint(resp.StatusCode, " ", http.StatusText(resp.StatusCode)))
+}
+
+// readHLS reads a source whose playlist is the response.
+func (r *reading) readHLS(ctx context.Context, first *http.Response) error {
+	f := r.feed
+	r.pace, r.segmented, f.finite = buffered, true, false
+	if !f.found.Recode {
+		p := r.newProgram(ctx, false)
+		err := f.hls.Read(ctx, first, struct {
+			mpegts.Sink
+			hlsinput.TextSink
+		}{p, p.texts.ofHLS(ctx)})
+		if p.mux.Flush(); !errors.Is(err, hlsinput.ErrUnsupported) {
+			return err
+		}
+	}
+	_ = first.Body.Close()
+	r.in = r.in.AsHLS()
+	return r.readByFFmpeg(ctx, nil)
+}

@@ -1,0 +1,49 @@
+package encoder
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/encoder/internal/output"
+	"weir/encoder/internal/subtitle"
+	"weir/internal/cmaf"
+)
+
+// renditions returns the plan's video and audio, each with the track that FFmpeg writes it as.
+func (r *run) renditions() []output.Rendition {
+	list := make([]output.Rendition, len(r.plan.Tracks))
+	for i, t := range r.plan.Tracks {
+		list[i] = output.Rendition{Name: t.Name, Title: t.Title, Track: i, Kind: t.Kind, Language: t.Language, Role: t.Role, Group: t.Codec, Rate: t.Rate}
+		if t.Captions {
+			list[i].Captions = "en"
+		}
+	}
+	return list
+}
+
+// subtitles returns the run's subtitle renditions. later is how far the run's media time is ahead of the input's.
+func (r *run) subtitles(later time.Duration) (list []output.Rendition) {
+	for _, t := range r.follower.texts {
+		x := output.Rendition{Kind: cmaf.Text, Name: "subtitles", Language: t.language, Title: t.title, Text: subtitle.View{Track: t.track, Later: later}}
+		if t.language != "" {
+			x.Name += "-" + t.language
+		}
+		if t.impaired {
+			x.Name += "-impaired"
+			x.Characteristics = "public.accessibility.transcribes-spoken-dialog,public.accessibility.describes-music-and-sound"
+		}
+		if x.Title == "" {
+			if x.Title = t.language; t.impaired {
+				x.Title = strings.TrimSpace(t.language + " (hearing impaired)")
+			}
+		}
+		name := x.Name
+		for n := 2; slices.ContainsFunc(list, func(o output.Rendition) bool { return o.Name == x.Name }); n++ {
+			x.Name = name + "-" + strconv.Itoa(n)
+		}
+		list = append(list, x)
+	}
+	return list
+}

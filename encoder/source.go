@@ -1,0 +1,85 @@
+package encoder
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/encoder/ladder"
+	"weir/internal/backoff"
+)
+
+// A source is an input as its channel sees it: the feed, and the backoff for failed runs. channel.mu guards its fields.
+type source struct {
+	*feed
+	cancel   context.CancelFunc // stops the feed; nil: the source is closed
+	closed   chan struct{}      // closed when the feed has stopped; nil: it never ran
+	openedAt time.Time          // when the channel opened it
+	notes    []string           // of the plan that was on air last
+
+	lease       *lease    // nil: the source is closed, or connects to no host
+	refused     string    // why its host's limit keeps it closed; "": it does not
+	yieldsUntil time.Time // it failed, and leaves its connection to another input until then
+
+	crashed *run      // the last run, if it failed
+	crash   string    // that run's error
+	fails   int       // consecutive failed runs
+	failed  time.Time // when the last run failed
+	retryAt time.Time // end of the backoff
+}
+
+// open starts the feed, as soon as it has stopped after an earlier close.
+func (s *source) open(ctx context.Context, now time.Time, workers *sync.WaitGroup) {
+	if s.cancel != nil {
+		return
+	}
+	s.openedAt = now
+	ctx, s.cancel = context.WithCancel(ctx)
+	before, closed, lease := s.closed, make(chan struct{}), s.lease
+	s.closed = closed
+	workers.Go(func() {
+		defer close(closed)
+		if before != nil {
+			<-before
+		}
+		if lease != nil {
+			defer lease.release()
+			lease.await()
+		}
+		s.run(ctx)
+	})
+}
+
+// close stops the feed without waiting for it.
+func (s *source) close() {
+	if s.cancel != nil {
+		s.cancel()
+		s.cancel = nil
+	}
+	if l := s.lease; l != nil {
+		l.hosts.renew(l, unused)
+		s.lease = nil
+	}
+}
+
+// fail records a failed run and returns the backoff, which doubles each time unless the run got on air.
+func (s *source) fail(now time.Time, seen bool) (wait time.Duration) {
+	wait = minBackoff
+	if !seen {
+		wait = backoff.Doubled(s.fails, minBackoff, maxBackoff)
+	}
+	s.fails++
+	s.failed, s.retryAt = now, now.Add(wait)
+	return wait
+}
+
+// aired records that a run of the input went on air, and logs the new notes of its plan.
+func (s *source) aired(p *ladder.Plan) {
+	for _, note := range p.Notes {
+		if !slices.Contains(s.notes, note) {
+			s.log.Warn("input does not fit the ladder: "+note, "input", s.in.String())
+		}
+	}
+	s.notes, s.crashed, s.crash = p.Notes, nil, ""
+}

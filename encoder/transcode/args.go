@@ -1,0 +1,162 @@
+package transcode
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/encoder/ffmpeg"
+	"weir/encoder/internal/fragment"
+	"weir/encoder/ladder"
+)
+
+// addTracks adds an output for each track of the piece, and one for its thumbnails.
+func (w *work) addTracks(c *command) error {
+	var encoded []int
+	for i, track := range w.piece.Tracks {
+		t := &w.plan.Tracks[track]
+		args := []string{"-map", fmt.Sprint("0:", t.Stream), "-c", "copy"}
+		switch {
+		case t.Sound && t.Copied:
+			if args = append(args, "-ss", "0"); t.Codec == "aac" {
+				args = append(args, "-bsf:a", "aac_adtstoasc")
+			}
+		case t.Sound:
+			args = w.sound(t)
+		case t.Copied:
+			if args = append(args, "-video_track_timescale", fmt.Sprint(usualTimescale)); t.Codec == "h264" {
+				args = append(args, "-bsf:v", "h264_mp4toannexb") // puts the parameter sets before each key frame
+			}
+		default:
+			encoder := w.o.Tools.Software().Encoder(w.plan.Settings.Codec)
+			if err := w.o.Tools.Need(encoder); err != nil {
+				return err
+			}
+			encoded = append(encoded, track)
+			args = append([]string{"-map", fmt.Sprintf("[v%d]", track), "-c:v", encoder}, w.video(t)...)
+		}
+		// A fragment is held in memory, and takes a segment where that is small enough.
+		chunk := min(w.plan.Settings.Segment+shortestTail, max(100*time.Millisecond, duration(8*8e6/float64(max(1, t.BitRate)))))
+		s := &segmenter{work: w, track: track, result: &w.result.Tracks[i], leads: i == 0}
+		c.output(s.read, append(args, fragment.Flags(chunk)...)...)
+	}
+	if !w.piece.Thumbnails {
+		return nil
+	}
+	if encoded == nil {
+		c.before = append(c.before, "-skip_frame:v", "nokey")
+	}
+	c.after = append([]string{"-filter_complex", w.filters(encoded)}, c.after...)
+	c.output(w.readThumbnails, "-map", "[thumbnails]", "-fps_mode", "passthrough", "-threads", "1", "-f", "rawvideo")
+	return nil
+}
+
+// filters decode the piece's frames once, and make each size from the one above it. Behind fps, a frame's timestamp
+// is its number in the film.
+func (w *work) filters(encoded []int) string {
+	p, x, v := w.plan, w.piece, w.plan.Video
+	var b strings.Builder
+	fmt.Fprintf(&b, "[0:%d]", v.Stream)
+	if encoded != nil {
+		b.WriteString(ladder.Deinterlace + ",")
+	}
+	fmt.Fprintf(&b, "fps=%v", p.Rate)
+	if x.From == 0 {
+		b.WriteString(":start_time=0")
+	}
+	trim := ""
+	if !p.Jumps {
+		// The last frame is held for as long as the sound goes on, and in the place of a few that cannot be decoded,
+		// but no longer: a source that ends early must give too few frames.
+		if hold := x.To - v.Last + p.Rate.frame(endSlack) + 2; hold > 0 {
+			fmt.Fprintf(&b, ",tpad=stop_mode=clone:stop=%d", hold)
+		}
+		trim = fmt.Sprintf(",trim=start_pts=%d:end_pts=%d", x.From, x.To)
+	}
+	b.WriteString(trim + "," + marks[0] + "," + marks[1])
+	hdr := v.HDR
+	if hdr && encoded != nil && p.Settings.Codec == "h264" {
+		b.WriteString("," + ladder.ToneMap)
+		hdr = false
+	}
+	if v.Burn != nil {
+		fmt.Fprintf(&b, "[plain];[0:%d]scale=%d:%d[shown];[plain][shown]overlay=eof_action=pass", *v.Burn, v.Width, v.Height)
+		if hdr {
+			b.WriteString(":format=yuv420p10")
+		}
+		b.WriteString(trim)
+	}
+	fmt.Fprintf(&b, ",setpts=PTS-%d", x.From)
+	for _, track := range encoded {
+		t := &p.Tracks[track]
+		fmt.Fprintf(&b, ",scale=%d:%d:out_range=tv,setsar=1,%s,split[v%d]", t.Width, t.Height, ffmpeg.Upload("", hdr), track)
+		fmt.Fprintf(&b, "[n%d];[n%[1]d]null", track)
+	}
+	fmt.Fprintf(&b, ",select='not(mod(pts,%d))',%s[thumbnails]", p.thumbnailStep(), still(v.Thumbnail, hdr))
+	return b.String()
+}
+
+// still returns the filters that make a frame into pixels for package image.
+func still(s Size, hdr bool) string {
+	filters := fmt.Sprintf("scale=%d:%d,", s.Width, s.Height)
+	if hdr {
+		filters += ladder.ToneMap + ","
+	}
+	return filters + "format=rgba"
+}
+
+// video returns the options of a track's encoder. Its parameter sets must not depend on the frames of a piece.
+func (w *work) video(t *Track) []string {
+	p, x := w.plan, w.piece
+	timescale, _ := p.Rate.ticks()
+	// A new size or format in the file restarts the filters, which lose the frames they hold: cfr replaces those.
+	args := []string{"-fps_mode", "cfr", "-video_track_timescale", fmt.Sprint(timescale), "-b:v", fmt.Sprint(t.BitRate)}
+	if !p.Jumps {
+		args = append(args, "-frames:v", fmt.Sprint(x.To-x.From))
+	}
+	if p.Settings.Codec == "av1" { // its key frames can only be regular, and it has no use for a buffer
+		return append(args, "-preset", "10", "-g", fmt.Sprint(p.Group), "-svtav1-params", fmt.Sprint("scd=0:lp=", w.o.Threads))
+	}
+	keys := fmt.Sprintf("expr:not(mod(n,%d))", p.Group)
+	if p.Cuts != nil {
+		var times []string
+		for frame := x.From; frame < x.To; frame = p.cutAfter(frame) {
+			times = append(times, seconds(p.Rate.time(frame-x.From)))
+		}
+		keys = strings.Join(times, ",")
+	}
+	args = append(args, "-maxrate", fmt.Sprint(t.BitRate*12/10), "-bufsize", fmt.Sprint(t.BitRate*3/2), "-preset", p.Settings.Preset,
+		"-force_key_frames", keys, "-forced-idr", "1", "-g", fmt.Sprint(4*p.Group))
+	if p.Settings.Codec == "h264" {
+		return append(args, "-profile:v", "high", "-sc_threshold", "0", "-threads", strconv.Itoa(w.o.Threads), "-x264-params", "stitchable=1",
+			"-bsf:v", "dump_extra") // in a channel of films, players of FFmpeg pass over the next init segment
+	}
+	params := "log-level=error:scenecut=0:open-gop=0:info=0"
+	if w.o.Threads > 0 {
+		params += fmt.Sprint(":pools=", w.o.Threads)
+	}
+	return append(args, "-tag:v", "hvc1", "-x265-params", params)
+}
+
+// sound returns the options that encode a track in one go, with silence wherever the file has no sound.
+func (w *work) sound(t *Track) []string {
+	p := w.plan
+	args := []string{"-c:a", t.Codec, "-b:a", fmt.Sprint(t.BitRate), "-ar", "48000"}
+	if t.Codec == "aac" {
+		args = append(args, "-ac", "2")
+	}
+	end := "atrim=end=" + seconds(p.Duration)
+	if t.Stream < 0 {
+		return append(args, "-filter_complex", "anullsrc=r=48000:cl=stereo,"+end+"[silence]", "-map", "[silence]", "-b:a", "8000")
+	}
+	filters := []string{"aresample=48000:async=1:min_hard_comp=0.03", "atrim=start=0", "a" + marks[0], "a" + marks[1]}
+	if !p.Jumps {
+		if t.First > soundSlack { // not always: FFmpeg would pad from 0 again wherever the sound changes its format
+			filters[0] += ":first_pts=0"
+		}
+		filters = append(filters, "apad=pad_dur="+seconds(max(0, p.Duration-t.End)+endSlack), end)
+	}
+	return slices.Concat(args, []string{"-map", fmt.Sprint("0:", t.Stream), "-filter:a", strings.Join(filters, ",")})
+}

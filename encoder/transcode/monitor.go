@@ -1,0 +1,62 @@
+package transcode
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/encoder/ffmpeg"
+)
+
+// marks are filters that log the time of the first frame and of every eighth. With an "a" before each they are for sound.
+var marks = [2]string{"metadata=mode=add:key=weir:value=1:enable='not(mod(n,8))'", "metadata=mode=print:key=weir"}
+
+// ragged is how much of each end of a broadcast may be broken: a recording begins and ends anywhere.
+const ragged = 1500 * time.Millisecond
+
+// A monitor reads FFmpeg's log for damage. A decoder also complains of the frames between a seek and the next key
+// frame, so complaints count only once the marks show that the piece has begun.
+type monitor struct {
+	from, to time.Duration // on the film's clock: where complaints count
+	begun    bool
+	first    int64         // the first frame of video; -1: none yet
+	at       time.Duration // of the latest mark
+	damage   string        // the first; "": none
+}
+
+func newMonitor(p *Plan, x *Piece) *monitor {
+	m := &monitor{to: maxDuration, begun: x.From == 0, first: -1}
+	switch {
+	case p.Broadcast:
+		m.from, m.to = ragged, p.Duration-ragged
+	case len(x.Tracks) > 0 && p.Tracks[x.Tracks[0]].Sound: // many good files have a partial frame or a tag at an end of it
+		m.begun, m.to = false, p.Tracks[x.Tracks[0]].End-endSlack
+	}
+	return m
+}
+
+func (m *monitor) line(l ffmpeg.Line) {
+	if strings.HasPrefix(l.Text, "Parsed_") {
+		m.mark(l.Text)
+		return
+	}
+	switch {
+	case m.damage != "":
+	case !containsAny(l.Text, "corrupt decoded frame", "rror while decoding", "Decoding error", "Error submitting packet to decoder", ": concealing "):
+	case l.Level == "info" && !strings.Contains(l.Text, " MV errors in "): // the file's tags are logged too
+	case m.begun && m.at >= m.from && m.at <= m.to:
+		m.damage = "near " + clock(m.at) + " (FFmpeg: " + l.Text + ")"
+	}
+}
+
+// mark reads "Parsed_metadata_4: frame:0    pts:300     pts_time:12".
+func (m *monitor) mark(line string) {
+	f := strings.Fields(line)
+	if len(f) != 4 || !strings.HasPrefix(f[3], "pts_time:") {
+		return
+	}
+	m.at, m.begun = parseSeconds(f[3][len("pts_time:"):])
+	if frame, err := strconv.ParseInt(strings.TrimPrefix(f[2], "pts:"), 10, 64); err == nil && m.first < 0 && strings.HasPrefix(line, "Parsed_metadata") {
+		m.first = frame
+	}
+}

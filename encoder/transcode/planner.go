@@ -1,0 +1,329 @@
+package transcode
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/encoder/ladder"
+	"weir/internal/language"
+)
+
+// Tolerances, and bounds of a plan.
+const (
+	soundSlack = 50 * time.Millisecond  // sound that begins this late or has such a gap needs no silence
+	endSlack   = 500 * time.Millisecond // sound and video may begin and end this far apart
+	maxGOP     = 20 * time.Second       // of video that ladder: copy copies
+
+	maxSounds, maxTexts, maxChapters, maxTags = 32, 64, 1000, 20
+)
+
+// A planner makes a plan.
+type planner struct {
+	Plan
+	f       *File
+	ladder  ladder.Ladder
+	streams []*stream // of the film's programme
+	sounds  []*stream
+	burnt   *stream // nil: none
+}
+
+// NewPlan decides what becomes of a file.
+func NewPlan(f *File, s Settings) (*Plan, error) {
+	p := &planner{f: f, streams: f.programme(f.lead)}
+	p.Plan = Plan{Version: planVersion, Name: f.name, Size: f.size, Settings: s, Broadcast: f.isBroadcast(), Jumps: f.jumps}
+	if f.damage != "" {
+		if !s.AcceptDamage {
+			return nil, fmt.Errorf("%s: probe: %w", f.name, damaged(f.damage))
+		}
+		p.warn("the file is damaged %s", f.damage)
+	}
+	if err := p.plan(); err != nil {
+		return nil, fmt.Errorf("%s: plan: %w", f.name, err)
+	}
+	plan := p.Plan
+	return &plan, nil
+}
+
+func (p *planner) warn(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (p *planner) plan() (err error) {
+	if p.ladder, err = p.Settings.complete(); err != nil {
+		return err
+	}
+	p.chooseSounds()
+	switch {
+	case p.ladder.SoundAlone() && len(p.sounds) == 0:
+		return bad("the file has no sound, and ladder: audio publishes nothing else")
+	case !p.ladder.SoundAlone() && p.f.video == nil:
+		return bad("the file has no video: ladder: audio publishes its sound alone")
+	}
+	if err := p.chooseTexts(); err != nil {
+		return err
+	}
+	if err := p.setClock(); err != nil {
+		return err
+	}
+	p.chooseTracks()
+	p.describe()
+	p.divide()
+	return p.seal()
+}
+
+func (p *planner) chooseSounds() {
+	for _, s := range p.streams {
+		switch {
+		case s.Type != "audio":
+		case !s.isSound() || s.timing.shown == 0:
+			p.warn("%s is left out: it is empty, or FFmpeg does not know its codec", p.title(s))
+		case len(p.sounds) == maxSounds:
+			p.warn("%s is left out: a film has %d at most", p.title(s), maxSounds)
+		default:
+			p.sounds = append(p.sounds, s)
+		}
+	}
+}
+
+// number counts a stream among those of its type, from 1.
+func (p *planner) number(s *stream) (n int) {
+	for _, o := range p.streams {
+		if o.Type == s.Type && o.Index <= s.Index {
+			n++
+		}
+	}
+	return n
+}
+
+// title names a stream for the operator.
+func (p *planner) title(s *stream) string {
+	return fmt.Sprintf("%s track %d (%s)", s.Type, p.number(s), strings.TrimSpace(s.Tags.language()+" "+cmp.Or(s.Codec, "unknown")))
+}
+
+func (p *planner) chooseTexts() error {
+	wanted, _ := language.Tag(p.Settings.Burn)
+	var bitmaps []string
+	for _, s := range p.streams {
+		own, _ := language.Tag(s.Tags.language())
+		switch {
+		case s.Type != "subtitle" || s.timing.packets == 0 || p.ladder.SoundAlone():
+		case s.isText() && len(p.Texts) < maxTexts:
+			p.Texts = append(p.Texts, Text{Stream: s.Index, Teletext: s.Codec == teletextCodec, Label: s.label()})
+		case s.isText():
+			p.warn("%s is left out: a film has %d at most", p.title(s), maxTexts)
+		case !s.isBitmap():
+			p.warn("%s is left out: weir cannot turn it into WebVTT", p.title(s))
+		case p.burnt == nil && wanted != "" && (strings.EqualFold(wanted, own) || wanted == strconv.Itoa(p.number(s))):
+			p.burnt = s
+		default:
+			bitmaps = append(bitmaps, p.title(s))
+			p.warn("%s is left out: it is pictures, which --burn-subtitles %d draws into the video", p.title(s), p.number(s))
+		}
+	}
+	if wanted != "" && p.burnt == nil {
+		return bad("--burn-subtitles: %q is none of the bitmap subtitles, of which the film has %s; text needs no burning", p.Settings.Burn, cmp.Or(strings.Join(bitmaps, ", "), "none"))
+	}
+	return nil
+}
+
+// setClock decides where the film begins and ends: with its video, unless the sound is clearly longer.
+func (p *planner) setClock() error {
+	p.Rate = Rate{25, 1}
+	lead := &p.f.lead.timing
+	if !p.ladder.SoundAlone() {
+		p.Rate = p.f.rate
+		if p.f.video.isInterlaced() && p.Rate.float() > 31 { // each packet is a field
+			p.Rate = rateOf(p.Rate.float() / 2)
+		}
+		for p.Rate.float() > 61 {
+			p.Rate = rateOf(p.Rate.float() / 2)
+		}
+	}
+	first, end := lead.first, max(lead.end, lead.last+p.Rate.time(1)/2)
+	if p.f.regular && p.Rate == p.f.rate {
+		end = lead.last + p.Rate.time(1)
+	}
+	videoEnd := end
+	if p.Jumps {
+		p.warn("the file's timestamps jump, so one process encodes all of it")
+		end -= p.f.gaps
+	} else {
+		for _, s := range p.sounds {
+			if early := lead.first - s.timing.first; early > endSlack && !p.Broadcast { // a recording begins with frames that cannot be decoded
+				first = min(first, lead.first-p.Rate.time(p.Rate.frame(early)))
+			}
+			if s.timing.end > videoEnd+endSlack/2 {
+				end = max(end, s.timing.end)
+			}
+		}
+	}
+	if end-first > maxDuration {
+		return bad("its timestamps span %s, and a film lasts %v at most", clock(end-first), maxDuration)
+	}
+	if end-videoEnd > 2*time.Second && !p.ladder.SoundAlone() {
+		p.warn("the video ends at %s, and the sound at %s", clock(videoEnd-first), clock(end-first))
+	}
+	p.Zero, p.Frames = first, max(1, p.Rate.frame(end-first))
+	p.Duration, p.Group = p.Rate.time(p.Frames), max(1, p.Rate.frame(p.Settings.Segment))
+	return nil
+}
+
+// chooseTracks applies the ladder.
+func (p *planner) chooseTracks() {
+	var m ladder.Media
+	if v := p.f.video; !p.ladder.SoundAlone() {
+		m.Picture = v.picture(p.f.rate.float())
+		m.Picture.Uncopied = p.whyEncoded(m.Picture)
+		if !p.ladder.Copies() && m.Picture.Interlaced {
+			m.Picture.FrameRate = p.Rate.float()
+		}
+		p.setVideo(m.Picture)
+	}
+	for _, s := range p.sounds {
+		sound := s.sound()
+		sound.Role, sound.Apart = s.label().role(), !p.Broadcast // only broadcasters send one track in two codecs
+		m.Sounds = append(m.Sounds, sound)
+	}
+	tracks, notes := ladder.Tracks(&p.ladder, &m, p.Settings.Codec)
+	for _, note := range notes {
+		if len(p.Settings.Ladder) > 0 || len(p.sounds) == 0 && strings.Contains(note, "audio") { // the operator did not ask for the default
+			p.Warnings = append(p.Warnings, note)
+		}
+	}
+	for _, t := range tracks {
+		track := Track{Name: t.Name, Stream: -1, Copied: t.Copied, BitRate: t.Rate, Codec: t.Codec}
+		switch {
+		case t.Kind == "video":
+			track.Stream, track.FrameRate = p.f.video.Index, p.Rate.float()
+			track.Width, track.Height = m.Picture.Size(t.Height)
+			if t.Copied {
+				if track.BitRate = p.f.video.timing.bitRate(); !m.Picture.Interlaced {
+					track.FrameRate = p.f.rate.float() // it is not halved
+				}
+				track.Codec = p.f.video.Codec
+				p.cutAtKeys()
+			}
+		case len(p.sounds) == 0:
+			track.Sound = true
+		default:
+			s := p.sounds[t.Source]
+			track.Name = fmt.Sprint("audio-", len(p.Tracks), "-", t.Codec)
+			track.Sound, track.Stream, track.Label = true, s.Index, s.label()
+			track.First, track.End = s.timing.first-p.Zero, s.timing.end-p.Zero
+			// Players stall where sound is missing, and only an encoder can add silence.
+			if track.Copied = t.Copied && !p.Jumps && !s.timing.gaps && track.First <= endSlack && track.End >= p.Duration-endSlack; track.Copied {
+				track.BitRate = s.timing.bitRate()
+			}
+		}
+		p.Tracks = append(p.Tracks, track)
+		p.Bytes += int64(float64(track.BitRate) / 8 * p.Duration.Seconds())
+	}
+}
+
+func (t *timing) bitRate() int64 {
+	return int64(float64(t.bytes) * 8 / max(0.04, (t.end-t.first).Seconds()))
+}
+
+func (p *planner) setVideo(pic *ladder.Picture) {
+	v := p.f.video
+	p.Video = &Video{Stream: v.Index, Width: pic.Width, Height: pic.Height, Last: p.Rate.frame(v.timing.last - p.Zero), HDR: pic.Range != "", Open: v.timing.open}
+	if p.burnt != nil {
+		p.Video.Burn = &p.burnt.Index
+	}
+	side := max(2, pic.Side()&^1)
+	p.Video.Thumbnail.Width, p.Video.Thumbnail.Height = pic.Size(min(side, 90))
+	p.Poster.Width, p.Poster.Height = pic.Size(min(side, 720))
+}
+
+// whyEncoded returns why the video cannot be copied, beside what package ladder knows; "": it can.
+func (p *planner) whyEncoded(pic *ladder.Picture) string {
+	t := &p.f.video.timing
+	gop, at := time.Duration(0), t.first
+	for _, k := range t.keys {
+		gop, at = max(gop, k.pts-at), k.pts
+	}
+	gop = max(gop, t.end-at)
+	switch {
+	case p.burnt != nil:
+		return "subtitles are drawn into it"
+	case !strings.HasPrefix(pic.Codec, "avc1") && !slices.Contains([]string{"hevc", "av1", "vp9"}, pic.Codec):
+		return "players do not play " + pic.Codec
+	case pic.Turned:
+		return "it is rotated"
+	case p.Jumps, t.untimed, p.f.damage != "":
+		return "its timestamps jump, or some are missing"
+	case t.hidden:
+		return "an edit list hides some of its frames"
+	case t.first != p.Zero:
+		return "it begins later than the sound"
+	case p.ladder.Copies() && gop > max(maxGOP, p.Settings.Segment):
+		return fmt.Sprintf("its key frames are up to %v apart", gop.Round(time.Second))
+	case p.ladder.Copies():
+		return ""
+	case gop > p.Settings.Segment*21/20:
+		return fmt.Sprintf("its key frames are more than %v apart", p.Settings.Segment)
+	case t.open:
+		return "its GOPs are open"
+	case !p.f.regular || t.shown != t.packets:
+		return "its frame rate varies"
+	case t.shown != p.Frames:
+		return "it ends before the sound"
+	case t.bitRate() > 5*ladder.UsualRate(pic.Side(), pic.FrameRate)/2:
+		return fmt.Sprintf("it has %.1f Mbit/s", float64(t.bitRate())/1e6)
+	}
+	return ""
+}
+
+// cutAtKeys lets segments begin at the file's own key frames.
+func (p *planner) cutAtKeys() {
+	p.Cuts, p.Packets = []int64{0}, []int64{0}
+	t, last := &p.f.video.timing, int64(0)
+	for _, k := range t.keys {
+		if frame := p.Rate.frame(k.pts - p.Zero); (frame-last)*10 >= p.Group*9 && t.end-k.pts >= shortestTail {
+			p.Cuts, p.Packets, last = append(p.Cuts, frame), append(p.Packets, k.packet), frame
+		}
+	}
+	for frame := p.Rate.frame(t.end - p.Zero); frame+p.Group <= p.Frames; frame += p.Group { // sound that goes on
+		p.Cuts = append(p.Cuts, frame)
+	}
+}
+
+// describe takes over the title, the tags, the chapters and the cover.
+func (p *planner) describe() {
+	tags := p.f.Format.Tags
+	p.Title = tags.text("title", 200)
+	for tag := range strings.FieldsFuncSeq(tags.text("genre", 500)+","+tags.text("keywords", 500), func(r rune) bool { return r == ',' || r == ';' }) {
+		if tag = strings.TrimSpace(tag); tag != "" && len(tag) <= 60 && len(p.Tags) < maxTags && !slices.Contains(p.Tags, tag) {
+			p.Tags = append(p.Tags, tag)
+		}
+	}
+	zero := p.Zero
+	for i, c := range p.f.Chapters[:min(len(p.f.Chapters), maxChapters)] {
+		at, ok := parseSeconds(c.Start)
+		if i == 0 && at < zero-time.Second { // the muxer has moved the media, and not the chapters
+			zero = 0
+		}
+		if ok && at-zero < p.Duration {
+			p.Chapters = append(p.Chapters, Chapter{max(0, at-zero), c.Tags.text("title", 200)})
+		}
+	}
+	slices.SortStableFunc(p.Chapters, func(a, b Chapter) int { return cmp.Compare(a.Start, b.Start) })
+	p.Chapters = slices.CompactFunc(p.Chapters, func(a, b Chapter) bool { return a.Start == b.Start })
+	for _, s := range p.f.Streams { // Matroska may have several, of which "cover" is the upright one in full size
+		if s.is("attached_pic") && (p.Poster.Cover == nil || strings.HasPrefix(strings.ToLower(s.Tags.text("filename", 20)), "cover.")) {
+			p.Poster.Cover = &s.Index
+		}
+	}
+	if p.Video == nil {
+		return
+	}
+	for _, percent := range []time.Duration{10, 20, 35, 50, 65, 80, 92} {
+		if at := p.seek(p.Duration / 100 * percent); at != nil && !p.Jumps && !slices.Contains(p.Poster.Seeks, *at) {
+			p.Poster.Seeks = append(p.Poster.Seeks, *at)
+		}
+	}
+}
