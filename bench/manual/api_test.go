@@ -225,7 +225,7 @@ func TestTheAPIsPageNamesEachFieldAndReasonOfTheSource(t *testing.T) {
 		}
 	}
 	f("internal/api", regexp.MustCompile(`json:"(\w+)`))
-	for _, dir := range []string{"cmd/weir", "internal/api"} {
+	for _, dir := range []string{"cmd/weir", "internal/api", "origin/jobs"} {
 		f(dir, regexp.MustCompile(`Errorf\(http\.Status\w+, "(\w+)"`))
 	}
 	f("origin/internal/daterange", regexp.MustCompile(`Reason\w+ += "(\w+)"`))

@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"time"
 
-	"weir/cmd/weir/backup"
 	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/origin/backup"
 )
 
 // storeDirFlags say where an origin on this machine has its files.

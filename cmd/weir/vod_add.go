@@ -15,8 +15,8 @@ import (
 
 	"github.com/mattn/go-isatty"
 
-	"weir/cmd/weir/node/jobs"
 	"weir/internal/api"
+	"weir/origin/jobs"
 )
 
 type vodAddCmd struct {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"weir/bench/tier"
-	"weir/cmd/weir/node/jobs"
 	"weir/internal/api"
+	"weir/origin/jobs"
 )
 
 // The time that the command waits for an origin counts from the failure, however long the upload had lasted by then.

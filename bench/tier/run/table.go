@@ -25,8 +25,10 @@ func areas() []tier.Name { return []tier.Name{origin, edge, wire, encoder, playe
 // not listed calls for every tier, and a test there must name its own.
 var paths = map[string][]tier.Name{
 	"origin":                       {origin},
+	"origin/backup":                {docs, encoder},
 	"origin/catalog":               {origin, players, docs},
 	"origin/film":                  {origin, encoder},
+	"origin/jobs":                  {encoder},
 	"origin/playout":               {origin, players},
 	"origin/internal/live":         {origin, players},
 	"origin/internal/multivariant": {origin, players},
@@ -73,8 +75,6 @@ var paths = map[string][]tier.Name{
 	"cmd/weir/hits.pprof": {deploy},
 	"cmd/weir/node":       {origin, edge, encoder, docs},
 	"cmd/weir/node/admin": {players, docs},
-	"cmd/weir/node/jobs":  {encoder},
-	"cmd/weir/node/link":  {origin},
 
 	"bench":            areas(),
 	"bench/e2e":        nil,

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode"
 
-	"weir/cmd/weir/node/jobs"
 	"weir/encoder/input"
 	"weir/internal/api"
+	"weir/origin/jobs"
 )
 
 // MaxPrefix bounds the prefix of names.

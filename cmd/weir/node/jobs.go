@@ -17,7 +17,6 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
-	"weir/cmd/weir/node/jobs"
 	"weir/encoder/ladder"
 	"weir/encoder/transcode"
 	"weir/internal/api"
@@ -27,6 +26,7 @@ import (
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/film"
+	"weir/origin/jobs"
 )
 
 // jobsPart adds films, and keeps their names apart from those of assets.

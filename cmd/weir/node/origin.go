@@ -13,7 +13,6 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
-	"weir/cmd/weir/node/link"
 	"weir/cmd/weir/node/listen"
 	"weir/encoder/added"
 	"weir/internal/records"
@@ -22,6 +21,7 @@ import (
 	"weir/internal/wire"
 	"weir/origin"
 	"weir/origin/folder"
+	"weir/origin/link"
 )
 
 // ingestIdle is how long an encoder may keep a connection open between two segments.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/cmd/weir/backup"
 	"weir/cmd/weir/config"
 	"weir/internal/blob"
 	"weir/internal/blob/s3"
+	"weir/origin/backup"
 )
 
 // storagePart is where an origin keeps what outgrows its disk.
