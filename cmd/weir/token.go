@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/keys"
 	"weir/edge"
+	"weir/edge/keys"
 	"weir/internal/textfile"
 	"weir/internal/web"
 	"weir/token"

@@ -95,9 +95,9 @@ var fences = []fence{
 	{path: "github.com/bluenviron/mediacommon/v2", places: []string{"encoder/publish", "internal/audio/splitter.go"}},
 	{path: "github.com/abema/go-mp4", places: []string{"encoder/publish"}}, // of gortmplib's messages
 	{path: "github.com/datarhei/gosrt", places: []string{"encoder/publish"}},
-	{path: "github.com/caddyserver/certmagic", places: []string{"cmd/weir/node/acme"}},
-	{path: "github.com/mholt/acmez/v3", places: []string{"cmd/weir/node/acme"}}, // of certmagic's challenges and errors
-	{path: "go.uber.org/zap", places: []string{"cmd/weir/node/acme"}},           // certmagic's log
+	{path: "github.com/caddyserver/certmagic", places: []string{"edge/acme"}},
+	{path: "github.com/mholt/acmez/v3", places: []string{"edge/acme"}}, // of certmagic's challenges and errors
+	{path: "go.uber.org/zap", places: []string{"edge/acme"}},           // certmagic's log
 	{path: "github.com/letsencrypt/pebble/v2", places: []string{"bench/testca"}},
 	{path: "github.com/miekg/dns", places: []string{"bench/testca"}},
 	{path: "github.com/chromedp/chromedp", places: []string{"bench/chromium"}, tests: true},

@@ -68,7 +68,7 @@ func (r *runner) tiers(tiers []tier.Name, tests set) {
 	packages := tests.where(func(t test) bool { return !isSuite(t.dir) })
 
 	var beside sync.WaitGroup
-	beside.Go(func() { r.whole(call{nice: true}, packages.where(func(t test) bool { return within(t.dir, patient) })) })
+	beside.Go(func() { r.whole(call{nice: true}, packages.where(isPatient)) })
 	for _, s := range suites {
 		if stories := tests.of(s.dir); len(stories) > 0 {
 			r.report.step(s.dir)
@@ -76,7 +76,7 @@ func (r *runner) tiers(tiers []tier.Name, tests set) {
 		}
 	}
 	r.report.step("packages")
-	r.whole(call{flags: []string{"-p", twiceTheCores()}}, packages.where(func(t test) bool { return !within(t.dir, patient) }))
+	r.whole(call{flags: []string{"-p", twiceTheCores()}}, packages.where(func(t test) bool { return !isPatient(t) }))
 	beside.Wait()
 	r.report.expect(tests)
 }

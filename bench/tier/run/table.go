@@ -37,6 +37,12 @@ var paths = map[string][]tier.Name{
 	"edge/internal/live":           {edge, players},
 	"edge/internal/stitch":         {edge, origin},
 	"edge/steering":                {edge, players},
+	"edge/acme":                    {origin, edge, encoder, docs},
+	"edge/census":                  {origin, edge, encoder, docs},
+	"edge/hooks":                   {origin, edge, encoder, docs},
+	"edge/keys":                    {origin, edge, encoder, docs},
+	"edge/members":                 {origin, edge, encoder, docs},
+	"edge/purge":                   {origin, edge, encoder, docs},
 	"encoder":                      {encoder},
 	"encoder/added":                {origin, edge, encoder, docs},
 	"encoder/relay":                {docs, encoder},
@@ -144,6 +150,11 @@ var concurrent = []string{
 // patient are the packages, with those below them, whose tests use a fake clock or wait for minutes.
 // They run at the lowest priority, on the processor time that the other tests leave.
 var patient = []string{"bench/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}
+
+// punctual are the packages below those that also test in real time, and so keep the usual priority.
+var punctual = []string{"edge/acme", "edge/census", "edge/hooks", "edge/keys", "edge/members", "edge/purge"}
+
+func isPatient(t test) bool { return within(t.dir, patient) && !within(t.dir, punctual) }
 
 func within(dir string, roots []string) bool {
 	return slices.ContainsFunc(roots, func(root string) bool { return dir == root || strings.HasPrefix(dir, root+"/") })

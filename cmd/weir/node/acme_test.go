@@ -24,7 +24,7 @@ import (
 	"weir/bench/testca"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/acme"
+	"weir/edge/acme"
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
 )

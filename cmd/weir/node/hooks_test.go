@@ -13,7 +13,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/hooks"
+	"weir/edge/hooks"
 )
 
 // A shop decides of sessions, and hears of them.

@@ -7,13 +7,13 @@ import (
 	"sync"
 	"time"
 
-	"weir/cmd/weir/node/acme"
 	"weir/cmd/weir/node/admin"
-	"weir/cmd/weir/node/census"
-	"weir/cmd/weir/node/keys"
-	"weir/cmd/weir/node/members"
-	"weir/cmd/weir/node/purge"
+	"weir/edge/acme"
+	"weir/edge/census"
 	"weir/edge/cluster"
+	"weir/edge/keys"
+	"weir/edge/members"
+	"weir/edge/purge"
 	"weir/internal/web"
 )
 

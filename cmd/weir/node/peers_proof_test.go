@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/keys"
-	"weir/cmd/weir/node/members"
 	"weir/edge/cluster"
 	"weir/edge/cluster/auth"
+	"weir/edge/keys"
+	"weir/edge/members"
 	"weir/internal/web"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/keys"
-	"weir/cmd/weir/node/members"
+	"weir/edge/keys"
+	"weir/edge/members"
 )
 
 // What a viewer may ask one edge, that edge may ask another: a request that fills

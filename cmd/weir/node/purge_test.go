@@ -14,7 +14,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/purge"
+	"weir/edge/purge"
 	"weir/internal/api"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/keys"
+	"weir/edge/keys"
 	"weir/internal/api"
 	"weir/token"
 )

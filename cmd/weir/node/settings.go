@@ -7,8 +7,8 @@ import (
 	"weir/cache"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
-	"weir/cmd/weir/node/keys"
 	"weir/edge"
+	"weir/edge/keys"
 	"weir/token"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
-	"weir/cmd/weir/node/acme"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/listen"
+	"weir/edge/acme"
 	"weir/edge/cluster"
 	"weir/internal/wire"
 )
