@@ -19,7 +19,7 @@ export CGO_ENABLED = 0
 TIERS     = origin edge wire encoder players deploy docs
 tests     = go run ./bench/tier/run -run '$(value RUN)'
 submake   = $(MAKE) --no-print-directory
-PKGS      = $$(go list ./... | grep -vE '/bench/(chromium|e2e|growth|hosts|install|manual|sim|trial)$$')
+PKGS      = $$(go list ./... | grep -vE '/bench/(fixture/chromium|load/growth|tier/(e2e|hosts|install|manual|sim|trial))$$')
 GOFILES   = $$(find . -name '*.go' -not -path './.git/*' -not -path './bin/*' -not -path '*/node_modules/*')
 
 step = @printf '\n=== %s  %s\n' "$$(date +%H:%M:%S)" $(1)
@@ -124,10 +124,10 @@ lint: fmt-check
 	$(call step,"go vet")
 	@go vet ./...
 	@go vet -tags portable ./internal/wire/...
-	@go vet -C bench/kubernetes ./...
+	@go vet -C bench/tier/kubernetes ./...
 	$(call step,"staticcheck")
 	@go tool staticcheck ./...
-	@staticcheck=$$(go tool -n staticcheck); cd bench/kubernetes; "$$staticcheck" ./...
+	@staticcheck=$$(go tool -n staticcheck); cd bench/tier/kubernetes; "$$staticcheck" ./...
 	$(call step,"scripts and Prometheus files")
 	@.ci/deps check
 	@.ci/files
@@ -142,7 +142,7 @@ fmt-check:
 ## ---- try it for longer -------------------------------------------------
 
 package-check: ## both architectures built twice, compared, and inspected by lintian and rpm
-	@ARCHS="amd64 arm64" go test -count=1 -v -timeout 40m -run 'BuiltTwice|Lintian|RPMHas' ./bench/install
+	@ARCHS="amd64 arm64" go test -count=1 -v -timeout 40m -run 'BuiltTwice|Lintian|RPMHas' ./bench/tier/install
 
 seeds: ## the property tests and a node's torture test, with random seeds (FOR=1m)
 	@RAPID_SEED=0 go test -count=1 ./cache ./origin/catalog/internal/guide
@@ -150,47 +150,47 @@ seeds: ## the property tests and a node's torture test, with random seeds (FOR=1
 	@go test -count=1 -timeout 24h -run TestTorture ./cmd/weir/node -torture-seed 0 -torture $(or $(FOR),1m)
 
 chaos: ## an origin killed over and over while viewers watch (N=2000, SEED=7)
-	@go test -count=1 -v -timeout 24h -run TestViewersSurvive ./bench/trial -kills $(N) -seed $(SEED)
+	@go test -count=1 -v -timeout 24h -run TestViewersSurvive ./bench/tier/trial -kills $(N) -seed $(SEED)
 
 redundancy: player ## a pair of origins suffers faults in random order while real players watch (FOR=2m, SEED=7; SKEW=7m: one clock is ahead)
-	@go test -count=1 -v -timeout 24h -parallel 3 -run TestPair ./bench/trial -faults $(or $(FOR),2m) -seed $(SEED) -skew $(or $(SKEW),0)
+	@go test -count=1 -v -timeout 24h -parallel 3 -run TestPair ./bench/tier/trial -faults $(or $(FOR),2m) -seed $(SEED) -skew $(or $(SKEW),0)
 
 outage: ## the S3 server killed under 20 live channels (FOR=10m)
-	@go test -count=1 -v -timeout 24h -run TestTheArchive ./bench/trial -outage $(or $(FOR),10m)
+	@go test -count=1 -v -timeout 24h -run TestTheArchive ./bench/tier/trial -outage $(or $(FOR),10m)
 
 upgrade: ## what another version stored opens whole in this tree, alone and as a pair (REF=v1 ARGS="-specimen /tmp/v1.zip")
 	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; git archive '$(or $(REF),HEAD)' | tar -x -C "$$dir"; go build -C "$$dir" -o weir ./cmd/weir; \
-	go test -count=1 -v -timeout 20m -run TestWhatAnOlderWeir ./bench/trial -old "$$dir/weir" $(ARGS)
+	go test -count=1 -v -timeout 20m -run TestWhatAnOlderWeir ./bench/tier/trial -old "$$dir/weir" $(ARGS)
 
 soak: ## an origin with channels that restart and disks that fill, for SOAK (10m): goroutines, memory, descriptors must stay flat
-	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/trial -soak $(SOAK)
+	@go test -count=1 -v -timeout 24h -run TestSoak ./bench/tier/trial -soak $(SOAK)
 
 damage: ## a ladder gets a damaged feed by UDP, and each flash and its beep must stay within 40 ms (FOR=10m)
-	@go test -count=1 -v -timeout 24h -run DamagedFeed ./bench/e2e -damage $(or $(FOR),10m)
+	@go test -count=1 -v -timeout 24h -run DamagedFeed ./bench/tier/e2e -damage $(or $(FOR),10m)
 
 ten-hours: ## a film of ten hours is transcoded
 	@go test -count=1 ./encoder/transcode -run TenHours -ten-hours -timeout 30m
 
 bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, and how soon they are published (FOR=30s)
-	@go test -count=1 -v -timeout 1h -run '^$$' -bench Ingest -benchtime 1x ./bench/trial -for $(or $(FOR),30s)
+	@go test -count=1 -v -timeout 1h -run '^$$' -bench Ingest -benchtime 1x ./bench/tier/trial -for $(or $(FOR),30s)
 
 bench-pair: ## the same load into a lone origin and into a pair, in turns: what replication costs (FOR=20s)
-	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/trial -for $(or $(FOR),20s)
+	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/tier/trial -for $(or $(FOR),20s)
 
 bench-chromium: player ## how often Chromium's own player and hls.js fail at discontinuities, by how sound and pictures are packed (45 minutes; BENCH=Held)
-	@go test -count=1 -timeout 1h -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x ./bench/chromium
+	@go test -count=1 -timeout 1h -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x ./bench/fixture/chromium
 
 bench-peers: build ## weir beside H2O, nginx, Varnish and Traffic Server on this machine, HTTPS first (ARGS=-quick)
 	@.ci/deps bench
-	@go run ./bench/peers $(ARGS)
+	@go run ./bench/load/peers $(ARGS)
 
 profile: build ## cmd/weir/hits.pprof anew: the profile of cache hits by which make build optimises
 	@.ci/deps bench
-	@dir=$$(mktemp -d); trap 'rm -r $$dir' EXIT; go run ./bench/peers -quick -rounds 1 -peers h2o -profile $$dir >/dev/null; \
+	@dir=$$(mktemp -d); trap 'rm -r $$dir' EXIT; go run ./bench/load/peers -quick -rounds 1 -peers h2o -profile $$dir >/dev/null; \
 	go tool pprof -proto $$dir/*.pprof > $$dir/all; mv $$dir/all cmd/weir/hits.pprof
 
 bench-growth: build ## what weir costs for ten and a hundred times as many channels, viewers, hours, keys (ARGS="-weir old=FILE,new=bin/weir -tables dvr")
-	@go run ./bench/growth $(ARGS)
+	@go run ./bench/load/growth $(ARGS)
 
 bench: ## Go benchmarks with allocations (PKG=./edge BENCH=Hit)
 	@go test -run '^$$' -bench '$(or $(BENCH),.)' -benchmem $(or $(PKG),$(PKGS))
@@ -208,9 +208,9 @@ fuzz: ## each fuzzer for FUZZTIME (10s)
 
 cover: ## coverage of the whole, as coverage/index.html
 	@mkdir -p coverage
-	@go test -coverpkg=./... -coverprofile=coverage/profile $(PKGS) ./bench/sim/...
+	@go test -coverpkg=./... -coverprofile=coverage/profile $(PKGS) ./bench/tier/sim/...
 	@go tool cover -html=coverage/profile -o coverage/index.html
 	@go tool cover -func=coverage/profile | tail -1
 
 clean: ## what was built
-	rm -rf bin dist coverage bench/e2e/artefacts bench/trial/artefacts
+	rm -rf bin dist coverage bench/tier/e2e/artefacts bench/tier/trial/artefacts

@@ -43,7 +43,7 @@ import (
 //   - OPTIONS requests that are no preflight for GET or HEAD go to the origin, with Max-Forwards counted
 //     down; at 0 the edge answers.
 //
-// bench/e2e runs the public cache tests (2021 edition) through an edge. weir differs on purpose in that it
+// bench/tier/e2e runs the public cache tests (2021 edition) through an edge. weir differs on purpose in that it
 // never shares Set-Cookie, never caches POST, and fetches whole objects or slices instead of one viewer's
 // range.
 

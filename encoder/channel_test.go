@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/encoder/ffmpeg"
 	"weir/encoder/input"

@@ -19,7 +19,7 @@ import (
 	"github.com/maxmind/mmdbwriter"
 	"github.com/maxmind/mmdbwriter/mmdbtype"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/token"
 )

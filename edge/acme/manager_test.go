@@ -23,7 +23,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/bench/testca"
+	"weir/bench/fixture/testca"
 	"weir/edge/cluster"
 	"weir/internal/synctest"
 	"weir/internal/web"

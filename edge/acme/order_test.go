@@ -22,7 +22,7 @@ import (
 	"github.com/caddyserver/certmagic"
 	rfc "github.com/mholt/acmez/v3/acme"
 
-	"weir/bench/testca"
+	"weir/bench/fixture/testca"
 	"weir/bench/tier"
 	"weir/internal/web"
 )

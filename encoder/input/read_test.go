@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/transmux"

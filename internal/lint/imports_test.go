@@ -20,7 +20,7 @@ var layers = [][]string{
 }
 
 // testHelpers may also be imported by the packages that exist for tests, whose names end in "test".
-var testHelpers = []string{"bench/tier", "bench/testport", "bench/s3server"}
+var testHelpers = []string{"bench/tier", "bench/fixture/testport", "bench/fixture/s3server"}
 
 // within reports whether dir is top or below it.
 func within(dir, top string) bool { return strings.HasPrefix(dir+"/", top+"/") }
@@ -51,7 +51,7 @@ func importTable(t *tree) (out []string) {
 			targetArea, targetLayer := areaOf(target)
 			switch {
 			case !ours || targetArea == area || targetLayer > layer:
-			case targetArea == "cmd" && f.dir == "bench/e2e": // looks at the whole from outside
+			case targetArea == "cmd" && f.dir == "bench/tier/e2e": // looks at the whole from outside
 			case targetArea == "cmd":
 				out = append(out, t.at(imp.Pos(), "%s must not import %s: cmd is the top layer, for tests too", f.dir, target))
 			case f.test || strings.HasSuffix(f.dir, "test") && slices.Contains(testHelpers, target): // a suite, such as wiretest
@@ -77,7 +77,7 @@ var fences = []fence{
 	{path: "github.com/valyala/fasthttp", places: []string{"internal/wire", "internal/wire/wiretest"}, tests: true},
 	{path: "github.com/quic-go/quic-go", places: []string{"internal/wire/h3", "internal/wire/wiretest"}, tests: true},
 	{path: "github.com/pires/go-proxyproto", places: []string{"internal/wire/proxied"}},
-	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/sim", "internal/lint/released"}}, // sim: its network in memory
+	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/tier/sim", "internal/lint/released"}}, // sim: its network in memory
 	{path: "github.com/dgraph-io/ristretto/v2", places: []string{"cache/memory.go"}},
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},
 	{path: "github.com/golang-jwt/jwt/v5", places: []string{"token"}, tests: true},
@@ -98,9 +98,9 @@ var fences = []fence{
 	{path: "github.com/caddyserver/certmagic", places: []string{"edge/acme"}},
 	{path: "github.com/mholt/acmez/v3", places: []string{"edge/acme"}}, // of certmagic's challenges and errors
 	{path: "go.uber.org/zap", places: []string{"edge/acme"}},           // certmagic's log
-	{path: "github.com/letsencrypt/pebble/v2", places: []string{"bench/testca"}},
-	{path: "github.com/miekg/dns", places: []string{"bench/testca"}},
-	{path: "github.com/chromedp/chromedp", places: []string{"bench/chromium"}, tests: true},
+	{path: "github.com/letsencrypt/pebble/v2", places: []string{"bench/fixture/testca"}},
+	{path: "github.com/miekg/dns", places: []string{"bench/fixture/testca"}},
+	{path: "github.com/chromedp/chromedp", places: []string{"bench/fixture/chromium"}, tests: true},
 	{path: "github.com/chromedp/cdproto", tests: true}, // what Chromium says of its network
 	{path: "github.com/google/go-cmp", tests: true},
 	{path: "go.uber.org/goleak", tests: true},
@@ -167,7 +167,7 @@ func TestTheImportTableCanFail(t *testing.T) {
 		"origin/internal/new/x.go", "package new\nimport _ \"weir/origin/film\"",
 		"token/x.go", "package token\nimport _ \"weir/playlist\"",
 		"internal/web/x_test.go", "package web\nimport _ \"weir/bench/tier\"",
-		"internal/blob/blobtest/x.go", "package blobtest\nimport _ \"weir/bench/s3server\"",
+		"internal/blob/blobtest/x.go", "package blobtest\nimport _ \"weir/bench/fixture/s3server\"",
 		"cmd/weir/main.go", "package main\nimport _ \"weir/cmd/weir/node\"")
 }
 

@@ -21,7 +21,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/internal/spool"
 	"weir/internal/web"

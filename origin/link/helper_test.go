@@ -16,7 +16,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/internal/web"
 )
 

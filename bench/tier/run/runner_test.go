@@ -72,7 +72,7 @@ func mixed() map[string]string {
 				t.Run("large (1+)", func(t *testing.T) { tier.Long(t); tier.Unraced(t); ran(t) })
 			}`,
 		"cache": `func TestOtherTier(t *testing.T) { tier.Unsupported(t, "no epoll") }`,
-		"bench/e2e": `func TestSmoke(t *testing.T) { tier.Long(t); tier.In(t, tier.Edge); ran(t) }
+		"bench/tier/e2e": `func TestSmoke(t *testing.T) { tier.Long(t); tier.In(t, tier.Edge); ran(t) }
 			func TestStory(t *testing.T) { tier.Long(t); tier.In(t, tier.Origin, tier.Players); ran(t) }`,
 	}
 }

@@ -82,16 +82,16 @@ var paths = map[string][]tier.Name{
 	"cmd/weir/node":       {origin, edge, encoder, docs},
 	"cmd/weir/node/admin": {players, docs},
 
-	"bench":            areas(),
-	"bench/e2e":        nil,
-	"bench/growth":     {edge},
-	"bench/hosts":      {edge},
-	"bench/install":    {deploy},
-	"bench/kubernetes": {deploy},
-	"bench/manual":     {docs},
-	"bench/peers":      {wire},
-	"bench/sim":        {edge},
-	"bench/trial":      {origin},
+	"bench":                 areas(),
+	"bench/tier/e2e":        nil,
+	"bench/load/growth":     {edge},
+	"bench/tier/hosts":      {edge},
+	"bench/tier/install":    {deploy},
+	"bench/tier/kubernetes": {deploy},
+	"bench/tier/manual":     {docs},
+	"bench/load/peers":      {wire},
+	"bench/tier/sim":        {edge},
+	"bench/tier/trial":      {origin},
 
 	"deploy":             {deploy, docs},
 	"Dockerfile":         {deploy},
@@ -99,7 +99,7 @@ var paths = map[string][]tier.Name{
 	"docs":               {docs},
 	"CHANGELOG.md":       {},
 	"CONTRIBUTING.md":    {},
-	// bench/install and bench/kubernetes run blocks of these pages.
+	// bench/tier/install and bench/tier/kubernetes run blocks of these pages.
 	"README.md":          {docs, deploy},
 	"docs/install.md":    {docs, deploy},
 	"docs/kubernetes.md": {docs, deploy},
@@ -130,11 +130,11 @@ type suite struct {
 }
 
 // isSmoke reports whether a test is one of the smoke stories of make test.
-func isSmoke(t test) bool { return t.dir == "bench/e2e" && strings.HasPrefix(t.name, "TestSmoke") }
+func isSmoke(t test) bool { return t.dir == "bench/tier/e2e" && strings.HasPrefix(t.name, "TestSmoke") }
 
 // suites run in this order: those that need a long build come last.
 var suites = []suite{
-	{"bench/e2e", 3}, {"bench/hosts", 4}, {"bench/trial", 4}, {"bench/manual", 8}, {"bench/growth", 1}, {"bench/install", 6}, {"bench/kubernetes", 2},
+	{"bench/tier/e2e", 3}, {"bench/tier/hosts", 4}, {"bench/tier/trial", 4}, {"bench/tier/manual", 8}, {"bench/load/growth", 1}, {"bench/tier/install", 6}, {"bench/tier/kubernetes", 2},
 }
 
 func isSuite(dir string) bool {
@@ -149,7 +149,7 @@ var concurrent = []string{
 
 // patient are the packages, with those below them, whose tests use a fake clock or wait for minutes.
 // They run at the lowest priority, on the processor time that the other tests leave.
-var patient = []string{"bench/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}
+var patient = []string{"bench/tier/sim", "cache", "edge", "origin/catalog", "origin/internal", "origin/playout", "playlist", "token"}
 
 // punctual are the packages below those that also test in real time, and so keep the usual priority.
 var punctual = []string{"edge/acme", "edge/census", "edge/hooks", "edge/keys", "edge/members", "edge/purge"}

@@ -55,12 +55,12 @@ func TestEveryTestBelongsToATier(t *testing.T) {
 func TestATestOutsideTheTiersIsFound(t *testing.T) {
 	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text)} }
 	got := strays(t, fstest.MapFS{
-		"edge/new/a_test.go":  file("package a\nfunc TestListed() {}"),
-		"edge/new/b_test.go":  file("//go:build slow\n\npackage a\nfunc TestTagged() {}"),
-		"fresh/a_test.go":     file("package a\nfunc FuzzNew() {}\nfunc TestMain() {}\nfunc Testify() {}\nfunc Example() {}\nfunc ExampleRun() {\n// Output: 1\n}"),
-		"bench/e2e/a_test.go": file("package a\nfunc TestNamed() { story(t, tier.Wire) }\nfunc TestTimed() { story(t, tier.Timing) }"),
+		"edge/new/a_test.go":       file("package a\nfunc TestListed() {}"),
+		"edge/new/b_test.go":       file("//go:build slow\n\npackage a\nfunc TestTagged() {}"),
+		"fresh/a_test.go":          file("package a\nfunc FuzzNew() {}\nfunc TestMain() {}\nfunc Testify() {}\nfunc Example() {}\nfunc ExampleRun() {\n// Output: 1\n}"),
+		"bench/tier/e2e/a_test.go": file("package a\nfunc TestNamed() { story(t, tier.Wire) }\nfunc TestTimed() { story(t, tier.Timing) }"),
 	})
-	if want := []string{"bench/e2e TestTimed", "edge/new TestTagged", "fresh FuzzNew", "fresh ExampleRun"}; !slices.Equal(got, want) {
+	if want := []string{"bench/tier/e2e TestTimed", "edge/new TestTagged", "fresh FuzzNew", "fresh ExampleRun"}; !slices.Equal(got, want) {
 		t.Errorf("found %q, want %q", got, want)
 	}
 }
@@ -98,7 +98,7 @@ func TestChangesPickTheirTiers(t *testing.T) {
 	f("origins/new.go", all)
 	f("go.mod", all)
 	f("Makefile", all)
-	f("bench/e2e/house_test.go", all)
+	f("bench/tier/e2e/house_test.go", all)
 }
 
 func TestAnUnknownTierIsRefused(t *testing.T) {

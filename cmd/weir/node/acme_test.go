@@ -21,7 +21,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"weir/bench/testca"
+	"weir/bench/fixture/testca"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/edge/acme"

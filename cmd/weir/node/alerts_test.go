@@ -19,7 +19,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"go.yaml.in/yaml/v3"
 
-	"weir/bench/testca"
+	"weir/bench/fixture/testca"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/logqueue"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/cmd/weir/config"
 	"weir/playlist"
 )

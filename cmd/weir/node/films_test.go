@@ -13,7 +13,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"weir/bench/s3server"
+	"weir/bench/fixture/s3server"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/internal/blob"

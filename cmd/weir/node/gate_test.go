@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/cmd/weir/config"
 	"weir/encoder/publish"
 	"weir/internal/synctest"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/cmd/weir/config"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
-	"weir/bench/testport"
+	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/listen"

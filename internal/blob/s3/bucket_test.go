@@ -19,7 +19,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"weir/bench/s3server"
+	"weir/bench/fixture/s3server"
 	"weir/internal/blob"
 	"weir/internal/blob/blobtest"
 )

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/s3server"
+	"weir/bench/fixture/s3server"
 	"weir/bench/tier"
 	"weir/internal/blob"
 	"weir/internal/synctest"

@@ -9,7 +9,7 @@
 // pinned in the directory npm. Its Content-Security-Policy allows only this listener's scripts, styles
 // and requests, forbids frames around it, and by Trusted Types keeps strings from becoming markup. It
 // keeps the token in session storage, and sends it only in Authorization.
-// TestTheOperatorsPageInChromium in bench/e2e drives it.
+// TestTheOperatorsPageInChromium in bench/tier/e2e drives it.
 package admin
 
 import (

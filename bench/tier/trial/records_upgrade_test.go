@@ -1,0 +1,399 @@
+package trial
+
+import (
+	"archive/tar"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"weir/bench"
+	"weir/bench/fixture/s3server"
+	"weir/playlist"
+)
+
+// What an operator told an older weir holds in this one: films, assets, added channels, titles and a job that is half
+// uploaded. It holds on the way back too, and forward again.
+func TestWhatAnOlderWeirWasToldHolds(t *testing.T) {
+	story(t)
+	old := older(t)
+	if !offers(old, "catalog", "catalog set") {
+		return // it has only assets, which TestWhatAnOlderWeirStoredOpensWhole covers
+	}
+	config := func(t *testing.T) string {
+		return fmt.Sprintf(shortChannels+"encoder: {channels_file: %s}\n", "3s", filepath.Join(t.TempDir(), "channels.json"))
+	}
+	releases := []string{old, binary, old, binary}
+
+	t.Run("alone", func(t *testing.T) {
+		t.Parallel()
+		n, all := operate(newOperable(t, config(t)), "air"), newLedger("all", false)
+		n.become(old)
+		all.change(n)
+		for _, release := range releases {
+			n.become(release)
+			all.demand(n)
+			all.change(n)
+			all.demand(n)
+			n.quiet()
+		}
+	})
+
+	t.Run("two origins share a bucket", func(t *testing.T) {
+		t.Parallel()
+		bucket := "store: {s3: " + s3server.Start(t).Config() + "}\n"
+		a, b := operate(newOperable(t, bucket+config(t)), "air"), operate(newOperable(t, bucket+config(t)), "air")
+		own, shared := newLedger("own", false), newLedger("shared", true)
+		b.become(old)
+		for step, release := range releases {
+			a.become(release)
+			if step == len(releases)-1 {
+				b.become(release)
+			}
+			own.demand(a)
+			own.change(a)
+			if step == 0 {
+				own.change(a)
+			}
+			for _, n := range []*operated{a, b} {
+				shared.demand(n)
+				shared.change(n)
+			}
+		}
+		own.demand(a)
+		for _, n := range []*operated{a, b} {
+			shared.demand(n)
+			n.quiet()
+		}
+	})
+
+	t.Run("a pair", func(t *testing.T) { upgradePair(t, config(t), config(t), releases) })
+	t.Run("a pair without a file for channels", func(t *testing.T) {
+		config := fmt.Sprintf(shortChannels, "3s")
+		upgradePair(t, config, config, releases[:2])
+	})
+}
+
+// upgradePair takes a pair through releases, one origin at a time. During an upgrade both take changes.
+func upgradePair(t *testing.T, configA, configB string, releases []string) {
+	t.Parallel()
+	one, other := newPair(t, configA, configB)
+	a, b := operate(one, "air@a"), operate(other, "air@b")
+	x, y := newLedger("x", false), newLedger("y", false)
+	same := func() {
+		t.Helper()
+		for _, n := range []*operated{a, b} {
+			n.inSync()
+			x.demand(n)
+			y.demand(n)
+			n.quiet()
+		}
+	}
+	b.become(releases[0])
+	for step, release := range releases {
+		a.become(release)
+		b.airs()
+		if step == 0 || release == binary { // on the way back the older weir is not in sync with this one
+			x.change(a)
+			y.change(b)
+			a.airs() // by then it has heard of those changes
+			a.inSync()
+		}
+		b.become(release)
+		a.airs()
+		same()
+		x.change(b)
+		y.change(a)
+		same()
+	}
+}
+
+// An operated is an origin with an encoder that pushes its channel "air" all the time.
+type operated struct {
+	*node
+	older bool // it runs as the older weir
+	rules bench.Rulebook
+}
+
+func operate(n *node, pushTo string) *operated {
+	f := n.feed(bench.FeedOptions{Channel: pushTo, TS: true, Units: int(shortSegment / bench.Unit), Rungs: []bench.Rung{{Path: "lo", Source: "lo"}}})
+	var pushing sync.WaitGroup
+	n.Cleanup(pushing.Wait)
+	pushing.Go(func() {
+		for tick := time.Tick(shortSegment); n.Context().Err() == nil; <-tick {
+			_ = f.Step(n.Context()) // it fails while the origin restarts
+		}
+	})
+	return &operated{node: n}
+}
+
+// call makes a request to the API that must succeed, and decodes the response into out, which may be nil.
+func (n *operated) call(method, path, body string, out any) {
+	n.Helper()
+	req, _ := http.NewRequest(method, n.admin+"/api/v1"+path, strings.NewReader(body))
+	req.Header.Set("Authorization", "Bearer "+adminToken)
+	resp, err := n.client.Do(req)
+	if err != nil {
+		n.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err == nil && out != nil {
+		err = json.Unmarshal(text, out)
+	}
+	if err != nil || resp.StatusCode >= 300 {
+		n.Fatalf("%s %s is %d %s (%v)", method, path, resp.StatusCode, text, err)
+	}
+}
+
+// become restarts the origin as a release. An upgrade must leave the older weir's files.
+func (n *operated) become(release string) {
+	n.Helper()
+	n.end(syscall.SIGTERM)
+	var files []string
+	for _, pattern := range []string{"catalog/*.jsonl", "removed/*", "objects/film-manifests/*"} {
+		names, _ := filepath.Glob(filepath.Join(n.data(), pattern))
+		files = append(files, names...)
+	}
+	n.older = release != binary
+	n.startAs(release)
+	n.ready()
+	n.airs()
+	for _, file := range files {
+		if _, err := os.Stat(file); err != nil && !n.older {
+			n.Errorf("after the upgrade: %v", err)
+		}
+	}
+}
+
+// airs waits for a new live segment. The playlist must continue those that the origin has served as any release.
+func (n *operated) airs() {
+	n.Helper()
+	var first string
+	n.until("a new live segment", func() bool {
+		m, err := playlist.ParseMedia([]byte(n.text(n.view + "/live/air/lo/index.m3u8")))
+		if err != nil || len(m.Segments) == 0 {
+			return false
+		}
+		if broken := n.rules.Check(m); len(broken) > 0 {
+			n.Errorf("the live playlist: %q", broken)
+		}
+		last := m.Segments[len(m.Segments)-1].URI
+		first = cmp.Or(first, last)
+		return last != first
+	})
+}
+
+func (n *operated) inSync() {
+	n.Helper()
+	var status string
+	if !eventually(func() bool { status = n.text(n.admin + "/-/ready"); return strings.Contains(status, `"in_sync"`) }) {
+		n.Fatalf("the origin (older: %t) is not in sync: %s", n.older, status)
+	}
+}
+
+// quiet fails unless this release comes to have no warning, no conflict and nothing to adopt.
+func (n *operated) quiet() {
+	n.Helper()
+	if n.older {
+		return
+	}
+	var status string
+	if !eventually(func() bool { status = n.text(n.admin + "/-/ready"); return !strings.Contains(status, `"warnings"`) }) {
+		n.Errorf("the origin warns: %s", status)
+	}
+	var a struct {
+		Adopted   bool
+		Conflicts []any
+	}
+	if n.call("POST", "/store/adopt", "", &a); a.Adopted || len(a.Conflicts) > 0 {
+		n.Errorf("the adoption is %+v", a)
+	}
+}
+
+// folder returns a tar archive of a film that has so many segments.
+func (n *operated) folder(segments int) string {
+	f := n.feed(bench.FeedOptions{Channel: "film", TS: true, Units: int(shortSegment / bench.Unit), Rungs: []bench.Rung{{Path: "lo", Source: "lo"}}})
+	files, list := fstest.MapFS{}, "#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-TARGETDURATION:1\n#EXT-X-PLAYLIST-TYPE:VOD\n"
+	for i := range segments {
+		c := f.Cut(int(shortSegment / bench.Unit))
+		files[fmt.Sprintf("lo/%d.ts", i)] = &fstest.MapFile{Data: f.Bytes(0, c)}
+		list += fmt.Sprintf("#EXTINF:%.3f,\n%d.ts\n", c.Duration().Seconds(), i)
+	}
+	files["lo/index.m3u8"] = &fstest.MapFile{Data: []byte(list + "#EXT-X-ENDLIST\n")}
+	files["index.m3u8"] = &fstest.MapFile{Data: []byte("#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=500000\nlo/index.m3u8\n")}
+	var out strings.Builder
+	w := tar.NewWriter(&out)
+	if err := errors.Join(w.AddFS(files), w.Close()); err != nil {
+		n.Fatal(err)
+	}
+	return out.String()
+}
+
+// upload begins a job that adds or replaces a film, and sends half of it. finish sends the rest, and waits for the film.
+func (n *operated) upload(film string, segments int) (finish func()) {
+	n.Helper()
+	var job struct{ ID, State, Error string }
+	source := n.folder(segments)
+	half := len(source) / 2
+	n.call("POST", "/jobs", fmt.Sprintf(`{"film": %q, "size": %d, "replace": true}`, film, len(source)), &job)
+	target := "/jobs/" + film + "/source?id=" + job.ID + "&offset="
+	n.call("PUT", target+"0", source[:half], nil)
+	return func() {
+		n.Helper()
+		n.call("PUT", fmt.Sprint(target, half), source[half:], nil)
+		n.until("the job of "+film, func() bool { n.call("GET", "/jobs/"+film, "", &job); return job.State == "done" || job.Error != "" })
+		if job.State != "done" {
+			n.Fatalf("the job is %+v", job)
+		}
+	}
+}
+
+// A ledger makes rounds of changes to the names that begin with its prefix, and knows what must result.
+type ledger struct {
+	prefix    string
+	filmsOnly bool
+	round     int
+	want      map[string]string // by name: what holdings returns
+	// The older weir knows only the titles that it was told itself.
+	titles, olderTitles map[string]string
+	unfinished          map[string]func() // each origin's job, which its next round finishes
+}
+
+func newLedger(prefix string, filmsOnly bool) *ledger {
+	return &ledger{prefix: prefix + "-", filmsOnly: filmsOnly, want: map[string]string{}, titles: map[string]string{}, olderTitles: map[string]string{},
+		unfinished: map[string]func(){}}
+}
+
+// change adds two of each kind. Of the last round's two it changes one and removes the other.
+func (l *ledger) change(n *operated) {
+	n.Helper()
+	l.round++
+	name := func(kind string, round int) string { return fmt.Sprint(l.prefix, kind, round) }
+	now, last := l.round, l.round-1
+	film := func(name string, segments int) func() {
+		finish := n.upload(name, segments)
+		return func() { finish(); l.want[name] = fmt.Sprint(segments, " files") }
+	}
+	remove := func(name string) { n.call("DELETE", "/vod/"+name, "", nil); delete(l.want, name) }
+	title := func(name, text string) {
+		if text == "" {
+			n.call("DELETE", "/catalog/films/"+name, "", nil)
+		} else {
+			n.call("PATCH", "/catalog/films/"+name, fmt.Sprintf(`{"title": %q}`, text), nil)
+		}
+		if l.titles[name] = text; n.older {
+			l.olderTitles[name] = text
+		}
+	}
+	film(name("film", now), 2)()
+	film(name("doomed-film", now), 2)()
+	if last > 0 {
+		film(name("film", last), 3)()
+		remove(name("doomed-film", last))
+	}
+	if l.filmsOnly {
+		return
+	}
+	job := l.prefix + "job-" + n.admin[strings.LastIndexByte(n.admin, ':')+1:]
+	if l.unfinished[job] == nil {
+		l.unfinished[job] = film(job, 1)
+	}
+	l.unfinished[job]()
+	l.unfinished[job] = film(job, 1+now)
+	for _, kind := range []string{"", "doomed-"} {
+		asset, channel := name(kind+"asset", now), name(kind+"channel", now)
+		n.call("POST", "/vod", fmt.Sprintf(`{"asset": %q, "channel": "air", "start": %q}`, asset, time.Now().Add(-5*time.Second).Format(time.RFC3339)), nil)
+		l.want[asset] = n.asset(asset)
+		n.call("PUT", "/channels/"+channel+"/encoder", `{"input": ["test"], "start": "2100-01-01T00:00:00Z"}`, nil)
+		l.want[channel] = "waiting"
+		title(name(kind+"film", now), "A "+kind+"title")
+	}
+	if last > 0 {
+		remove(name("doomed-asset", last))
+		n.call("POST", "/channels/"+name("channel", last)+"/stop", "", nil)
+		l.want[name("channel", last)] = "stopped"
+		title(name("film", last), "")
+		n.call("DELETE", "/channels/"+name("doomed-channel", last), "", nil)
+		delete(l.want, name("doomed-channel", last))
+	}
+}
+
+// asset describes what an asset plays, by the checksums of its files.
+func (n *operated) asset(name string) string {
+	return fmt.Sprint(n.played("/vod/" + name + "/lo/"))
+}
+
+// holdings describes the origin's films with their titles, assets and added channels.
+func (n *operated) holdings() map[string]string {
+	n.Helper()
+	var all struct {
+		Films    []struct{ Film, Version string }
+		Assets   []struct{ Asset string }
+		Channels []struct {
+			Channel string
+			Encoder *struct{ State string }
+		}
+	}
+	n.call("GET", "/vod", "", &all)
+	n.call("GET", "/channels", "", &all)
+	has := map[string]string{}
+	for _, f := range all.Films {
+		files, _ := n.played("/vod/" + f.Film + "/" + f.Version + "/lo/")
+		has[f.Film] = fmt.Sprint(len(files), " files")
+		listing := struct{ Title string }{f.Film}
+		_, _, text, _ := n.get(n.admin + "/api/v1/catalog/films/" + f.Film) // the film may be removed by now
+		if json.Unmarshal(text, &listing) == nil && listing.Title != f.Film {
+			has[f.Film+" title"] = listing.Title
+		}
+	}
+	for _, a := range all.Assets {
+		has[a.Asset] = n.asset(a.Asset)
+	}
+	for _, c := range all.Channels {
+		if c.Encoder != nil {
+			has[c.Channel] = c.Encoder.State
+		}
+	}
+	return has
+}
+
+// demand fails unless the origin comes to have just what the rounds have left.
+func (l *ledger) demand(n *operated) {
+	n.Helper()
+	want, titles := maps.Clone(l.want), l.titles
+	if n.older {
+		titles = l.olderTitles
+	}
+	for name, title := range titles {
+		if title != "" && want[name] != "" {
+			want[name+" title"] = title
+		}
+	}
+	var has map[string]string
+	if !eventually(func() bool {
+		has = n.holdings()
+		maps.DeleteFunc(has, func(name, _ string) bool { return !strings.HasPrefix(name, l.prefix) })
+		return maps.Equal(has, want)
+	}) {
+		maps.DeleteFunc(want, func(name, v string) bool {
+			same := has[name] == v
+			if same {
+				delete(has, name)
+			}
+			return same
+		})
+		n.Fatalf("after round %d, where they differ, the origin (older: %t) has\n%q\nand should have\n%q", l.round, n.older, has, want)
+	}
+}
