@@ -1,9 +1,193 @@
 package origin
 
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"weir/internal/backoff"
+	"weir/internal/seglog"
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/response"
+	"weir/origin/internal/vod"
+)
+
+// How long MakeAsset waits until all media of the asset are on disk.
+const (
+	assetWait = 20 * time.Second
+	copyWait  = 4 * time.Minute // if they come from the archive
+)
+
+// ErrNoStore is the error for assets where no store on disk is configured.
+var ErrNoStore = errors.New("live to VOD needs store.dir")
+
+// An AssetRequest names the part of a channel's programme that is to become an asset.
+type AssetRequest struct {
+	Asset   string    // its name; the same characters are allowed as for channels
+	Channel string    // that published the programme
+	Start   time.Time // zero: from the oldest on disk
+	End     time.Time // zero: until now
+}
+
+// MakeAsset makes a VOD asset of what a channel published between two times, in whole segments. It copies
+// no media: channel and assets share the files, which are deleted when none of them needs them any more.
+// It returns when the asset can be played. If the disk takes longer than 20 s, or than ctx allows, it
+// returns an error (503), and the asset may still appear later. An asset that begins in the archive is
+// copied to the disk instead, for which MakeAsset waits 4 minutes.
+//
+// Errors: [ErrNoStore] without a store on disk (409), [ErrNoChannel] (404), [ErrAssetExists]
+// (409), [ErrNothingKept] where no segment of that time is left (409), 400 for an invalid name or
+// an End that is not after Start.
+func (o *Origin) MakeAsset(ctx context.Context, r AssetRequest) (AssetInfo, error) {
+	if err := o.checkAsset(r.Asset); err != nil {
+		return AssetInfo{}, err
+	}
+	if !r.End.IsZero() && !r.End.After(r.Start) {
+		return AssetInfo{}, response.Errorf(http.StatusBadRequest, "bad_time", "asset %s: it ends (%v) before it begins (%v)", r.Asset, r.End, r.Start)
+	}
+	draft, err := o.assets.Begin(r.Asset)
+	if err != nil {
+		return AssetInfo{}, err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, copyWait,
+		response.Errorf(http.StatusServiceUnavailable, "copying", "asset %s is still being copied from the archive: weir vod list shows it when it is done", r.Asset))
+	defer cancel()
+	soon, cancel := context.WithTimeoutCause(ctx, assetWait,
+		response.Errorf(http.StatusServiceUnavailable, "disk", "asset %s: the disk has not taken all of channel %s yet (store.dir)", r.Asset, r.Channel))
+	defer cancel()
+	c := o.channel(r.Channel)
+	cut, err := c.cutFor(soon, r)
+	if x := o.archived(r.Channel, c); x != nil && !r.Start.IsZero() && soon.Err() == nil {
+		whole, read, failed := o.archive.Extend(ctx, x, cut, r.Start, cmp.Or(r.End, time.Now()))
+		if read != nil {
+			return draft.Copy(ctx, whole, read)
+		}
+		if err = cmp.Or(failed, err); errors.Is(err, ErrNoChannel) && !o.archive.Lacks(r.Channel) {
+			err = vod.NothingKept(r.Asset, r.Channel)
+		}
+	}
+	if err != nil {
+		draft.Cancel()
+		return AssetInfo{}, err
+	}
+	info, err := draft.Make(soon, cut, c.recorder)
+	if errors.Is(err, recording.ErrEnded) {
+		return AssetInfo{}, noChannel(r.Channel)
+	}
+	return info, err
+}
+
+// checkAsset returns an error if the name is invalid or there is no store for assets.
+func (o *Origin) checkAsset(name string) error {
+	if err := vod.CheckName(name); err != nil {
+		return err
+	}
+	if o.store == nil {
+		return noStore(name)
+	}
+	return nil
+}
+
+func noStore(asset string) error {
+	return response.Errorf(http.StatusConflict, "no_store", "asset %s: %w", asset, ErrNoStore)
+}
+
+// Assets returns all assets, sorted by name.
+func (o *Origin) Assets() []AssetInfo {
+	if o.store == nil {
+		return nil
+	}
+	return o.assets.List()
+}
+
 // Asset returns one of [Origin.Assets]. It costs the same however many there are.
 func (o *Origin) Asset(name string) (AssetInfo, bool) {
 	if o.store == nil {
 		return AssetInfo{}, false
 	}
 	return o.assets.Info(name)
+}
+
+// RemoveAsset removes an asset. Its playlists are answered with 410 from now on. Its media stay until
+// players that have a playlist can have played it to the end ("segments remain available for at least the
+// playlist duration", HLSbis 6.2.2), or until the disk is short of room; until then its name is taken.
+// [ErrNoAsset] (404) where there is none.
+func (o *Origin) RemoveAsset(name string) error { return o.RemoveAssetByID(name, "") }
+
+// RemoveAssetByID is RemoveAsset, but fails (409) if the asset of that name has another [AssetInfo.ID]. "" means any.
+func (o *Origin) RemoveAssetByID(name, id string) error {
+	if err := o.checkAsset(name); err != nil {
+		return err
+	}
+	return o.assets.Remove(name, id)
+}
+
+// cutFor returns the segments that an asset is made of, once all of them are on disk. Those that the disk
+// did not take are gaps.
+func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
+	switch {
+	case c == nil:
+		return vod.Cut{}, noChannel(r.Channel)
+	case c.recorder == nil:
+		return vod.Cut{}, noStore(r.Asset)
+	}
+	end := r.End
+	if end.IsZero() {
+		end = time.Now()
+	}
+	for !c.durable(end) {
+		if !backoff.Sleep(ctx, 100*time.Millisecond) {
+			return vod.Cut{}, context.Cause(ctx)
+		}
+	}
+	multi := c.pub.view.Past()
+	if multi == nil || c.pub.rule == nil {
+		return vod.Cut{}, vod.NothingKept(r.Asset, r.Channel)
+	}
+	cut := vod.Cut{Channel: c.name, Epoch: c.pub.epoch, Multivariant: *multi}
+	for _, r2 := range c.renditionList() {
+		past := r2.view.Past()
+		list, target := past.Between(r.Start, end)
+		slices.SortFunc(list, func(a, b dvr.Segment) int { return cmp.Compare(a.Number, b.Number) }) // a clock may have been set back
+		cut.Renditions = append(cut.Renditions, vod.Rendition{Name: r2.name, Target: target, Independent: past.Independent, Segments: storedSegments(r2, list)})
+	}
+	return cut, nil
+}
+
+// durable is [pubDisk.durable] under the lock.
+func (c *channel) durable(end time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pub.disk.durable(end)
+}
+
+// storedSegments returns where the media of segments are on disk. Segments that only memory has, because the
+// disk failed to take them or had to make room, are gaps.
+func storedSegments(r *rendition, list []dvr.Segment) []dvr.Stored {
+	out := make([]dvr.Stored, len(list))
+	for i := range list {
+		out[i].Segment = list[i]
+		if !list[i].Gap {
+			out[i].Body = diskRef(r, list[i].Number)
+			out[i].Gap = out[i].Body.IsZero()
+		}
+	}
+	return out
+}
+
+// diskRef returns where a segment's media are on disk; zero: they are not.
+func diskRef(r *rendition, number uint64) seglog.Ref {
+	for _, s := range r.live.Latest().Log {
+		if s.Number == number {
+			if ref := s.Disk.Load(); ref != nil {
+				return *ref
+			}
+		}
+	}
+	s, _ := r.index.Find(number)
+	return s.Body
 }

@@ -150,8 +150,7 @@ func TestPushedPlaylistsCountAsMemory(t *testing.T) {
 			r.put(fmt.Sprintf("v%d.m3u8", i), text)
 			r.same()
 		}
-		c := r.o.channel("c")
-		if n := c.texts.Bytes(); n > uploads.MaxTextBytes || n < uploads.MaxTextBytes/2 {
+		if n := r.o.texts.Load(); n > uploads.MaxTextBytes || n < uploads.MaxTextBytes/2 {
 			t.Errorf("%d bytes of playlists are kept", n)
 		}
 		r.is("the first", r.readBack("v0.m3u8"), text)

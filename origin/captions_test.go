@@ -10,10 +10,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/mpegts"
-	"weir/internal/spool"
 	"weir/origin/internal/pushed"
-	"weir/origin/internal/remux"
-	"weir/origin/internal/uploads"
 )
 
 // muxDelay is by how much FFmpeg's transport streams are later than its captions.
@@ -143,53 +140,4 @@ func TestCaptionsOfOthersStayAsTheyAre(t *testing.T) {
 	f("another encoder's", strings.ReplaceAll(media, "FFmpeg", "Others"), unmapped, unmapped, false)
 	f("no media", "", unmapped, unmapped, true)
 	f("no captions", media, "WEBVTT\n\nnonsense --> nonsense\n", "WEBVTT\n\nnonsense --> nonsense\n", false)
-}
-
-// After 26.5 hours the media's clock has begun again, and the cues' has not.
-func TestCaptionsGoOnWhenTheMediaClockWraps(t *testing.T) {
-	r := newRig(t, Options{})
-	pub := &publication{remuxer: remux.Remuxer{Slab: r.slab, Store: uploads.New(uploads.Limits{})}, cues: pushed.CueClock{Seen: true, Known: true, Delay: muxDelay}}
-	text := "WEBVTT\n\n26:30:43.000 --> 26:30:45.000\na\n"
-	u := &pushed.Upload{Buffer: r.slab.NewBuffer([]byte(text))}
-	u.Probe = pushed.Inspect(u.Buffer)
-	x := pub.inTime(&rendition{}, u)
-	p, _ := x.Buffer.View(0)
-	at, ok := shownAt(t, string(p))
-	if want := 26*time.Hour + 30*time.Minute + 43*time.Second + muxDelay - pushed.ClockWrap; !ok || (at-want).Abs() > time.Millisecond {
-		t.Errorf("shown at %v, want %v:\n%s", at, want, p)
-	}
-	u.Buffer.Close()
-	x.Buffer.Close()
-	r.close()
-}
-
-// Whatever a WebVTT segment holds, what is published of it begins as one and loses nothing.
-func FuzzCaptions(f *testing.F) {
-	for _, s := range []string{"WEBVTT", "WEBVTT\n\n00:01.022 --> 00:03.022\none\n", "WEBVTT\r\nX-TIMESTAMP-MAP=MPEGTS:0,LOCAL:00:00:00.000\r\n\r\n", "WEBVTT\n\n9:9:9.9 --> "} {
-		f.Add(s)
-	}
-	slab := spool.NewSlab(spool.SlabOptions{})
-	f.Fuzz(func(t *testing.T, text string) {
-		u := &pushed.Upload{Buffer: slab.NewBuffer([]byte(text))}
-		defer u.Buffer.Close()
-		if u.Probe = pushed.Inspect(u.Buffer); u.Format != pushed.WebVTT {
-			return
-		}
-		pub := &publication{remuxer: remux.Remuxer{Slab: slab, Store: uploads.New(uploads.Limits{})}, cues: pushed.CueClock{Seen: true, Known: true, Delay: muxDelay}}
-		x := pub.inTime(&rendition{}, u)
-		if x == u {
-			return
-		}
-		defer x.Buffer.Close()
-		p, _ := x.Buffer.View(0)
-		first, rest, _ := strings.Cut(string(p), "\n")
-		if mapping, rest, ok := strings.Cut(rest, "\n"); !ok || !strings.HasPrefix(mapping, "X-TIMESTAMP-MAP=LOCAL:") || !strings.HasSuffix(text, rest) ||
-			!strings.HasPrefix(text, first) || strings.Trim(text[len(first):len(text)-len(rest)], "\r\n") != "" {
-			t.Errorf("%q became %q", text, p)
-		}
-		again := &pushed.Upload{Buffer: x.Buffer}
-		if again.Probe = pushed.Inspect(x.Buffer); again.Captions == nil || !again.Captions.Mapped || again.Captions.FirstCue != u.Captions.FirstCue {
-			t.Errorf("%q is read as %+v", p, again.Captions)
-		}
-	})
 }

@@ -102,7 +102,7 @@ func TestAssetHasTheLaterRecordOfANumber(t *testing.T) {
 			for _, s := range later {
 				r.index.Add(&s.Segment, s.Body, s.Until)
 			}
-			c.pub.recorder.Put([]recording.Segment{x}, r.recordedState(r.numbers.Durable), true)
+			c.recorder.Put([]recording.Segment{x}, r.snapshot(r.numbers.Durable), true)
 			c.mu.Unlock()
 			time.Sleep(2 * time.Second)
 			for _, name := range []string{"before", "after"} {

@@ -439,7 +439,7 @@ func TestChunksAreChargedOnce(t *testing.T) {
 		c := r.o.channel("c")
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if held, want := c.pub.store.Held(), c.pub.store.Bytes+c.pub.renditions.bytes()+c.texts.Bytes(); held != want {
+		if held, want := c.pub.store.Held(), c.pub.store.Bytes+c.pub.renditions.bytes()+r.o.texts.Load(); held != want {
 			t.Errorf("%d bytes are charged, %d are held\n%s", held, want, r.log.String())
 		}
 	})

@@ -2,7 +2,6 @@ package origin
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"strings"
 	"sync"
@@ -11,8 +10,6 @@ import (
 
 	"weir/bench"
 	"weir/bench/tier"
-	"weir/internal/web"
-	"weir/origin/internal/paths"
 )
 
 // Whoever ends a channel while a chunk that is whole waits for its lock ends the segment before
@@ -31,7 +28,8 @@ func TestAChannelEndsWhileAChunkWaitsForItsLock(t *testing.T) {
 	func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		p := c.pub.arrivals[0].piece
+		v := c.pub.renditions.named("v")
+		u := v.open.Upload
 		next := src.MP4(clock, 1)
 		for _, b := range [][]byte{next[:len(next)-1], next[len(next)-1:]} { // its moof is seen before the lock is taken
 			c.mu.Unlock()
@@ -45,50 +43,16 @@ func TestAChannelEndsWhileAChunkWaitsForItsLock(t *testing.T) {
 			}
 		}
 		time.Sleep(50 * time.Millisecond)
-		if _, err := c.end(time.Now()); err != nil {
+		if _, err := c.setState(StateEnded, time.Now()); err != nil {
 			t.Error(err)
 		}
-		if n := len(p.chunks); p.up.Buffer.Size() != p.size || n != 0 {
-			t.Errorf("the segment has %d bytes, its chunks %d", p.up.Buffer.Size(), p.size)
+		if last := v.log[len(v.log)-1]; last.Upload != u || v.open != nil || u.Buffer.Size() != last.Parts[len(last.Parts)-1].To {
+			t.Errorf("the segment has %d bytes, its parts are %v", u.Buffer.Size(), last.Parts)
 		}
 	}()
 	if m := r.media("v"); !m.EndList || len(m.Segments) != 2 {
 		t.Errorf("%d segments, ended %v", len(m.Segments), m.EndList)
 	}
-}
-
-// An upload that ends before a feed takes it, and is stored after, is held once by each.
-func TestAnUploadIsTakenBetweenItsEndAndItsPlace(t *testing.T) {
-	underClock(t, Options{}, func(r *rig) {
-		e := r.chunker("v", "hi")
-		e.init()
-		e.segment(5)
-		e.segment(5)
-		c := r.o.channel("c")
-		var body []byte
-		for range 5 {
-			body = append(body, e.unit()...)
-		}
-		u, err := r.o.receiver.receive(context.Background(), c, target{channel: "c", path: "w-00001.m4s"},
-			&web.Request{Method: "PUT", Path: "/ingest/c/w-00001.m4s", Body: bytes.NewReader(body)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		stem, _, _ := paths.Stem("w-00001.m4s")
-		c.mu.Lock()
-		c.pub.startFeed(c.pub.renditions[0], stem, "v-init.mp4", 0)
-		c.mu.Unlock()
-		r.is("stored", string(c.stored(u)), string(resultStored))
-		time.Sleep(time.Second)
-		if s := r.snap("v"); len(s.Window) != 3 || s.Window[2].Upload != u {
-			t.Errorf("%d listed", len(s.Window))
-		}
-		c.mu.Lock()
-		if u.Holders != 2 { // the rendition, and the store
-			t.Errorf("%d hold it", u.Holders)
-		}
-		c.mu.Unlock()
-	})
 }
 
 // An upload that sends its first byte when a later one is being published has lost its place:

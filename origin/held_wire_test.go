@@ -20,7 +20,7 @@ func TestAHeldAnswerIsDatedWhenItIsMade(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	s := newStage(t)
-	defer s.shut()
+	defer s.close()
 	f, err := wire.NewFast(wire.FastOptions{Handler: s.o.Viewers()})
 	if err != nil {
 		t.Fatal(err)

@@ -247,7 +247,6 @@ func TestTenThousandWhoWaitAreAnsweredAtTheEnd(t *testing.T) {
 		runtime.Gosched()
 	}
 	began := time.Now()
-	s.r.open.Upload.Buffer.Close()
 	if err := s.o.Close(); err != nil {
 		t.Error(err)
 	}
@@ -264,8 +263,8 @@ func TestTenThousandWhoWaitAreAnsweredAtTheEnd(t *testing.T) {
 			t.Fatalf("%d", status)
 		}
 	}
-	if n := s.metric("weir_origin_parked"); n != 0 || standing(s.r) != 0 {
-		t.Errorf("%v are parked, at %d barriers", n, standing(s.r))
+	if n := s.metric("weir_origin_parked"); n != 0 || standing(s.r.rendition) != 0 {
+		t.Errorf("%v are parked, at %d barriers", n, standing(s.r.rendition))
 	}
 	for end := time.Now().Add(time.Minute); runtime.NumGoroutine() > before+5; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {

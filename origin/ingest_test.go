@@ -354,27 +354,6 @@ func TestIngestIsBounded(t *testing.T) {
 	})
 }
 
-// Uploads at once are bounded, and each is counted once.
-func TestUploadsAtOnceAreBounded(t *testing.T) {
-	c := (&Origin{}).channelForTest()
-	for i := range sequence.MaxUploads {
-		if _, ok := c.open(fmt.Sprint(i)); !ok {
-			t.Fatal("refused at", i)
-		}
-	}
-	if _, ok := c.open("one more"); ok {
-		t.Error("more than the bound")
-	}
-	c.abandon("0")
-	if _, ok := c.open("one more"); !ok {
-		t.Error("an upload that ended still counts")
-	}
-}
-
-func (o *Origin) channelForTest() *channel {
-	return &channel{name: "c", mu: &channelLock{}, pub: &publication{store: uploads.New(uploads.Limits{})}}
-}
-
 // The same bytes again are the same file; an upload that was overtaken is not taken.
 func TestRepeatedUploadsAreCountedAndIgnored(t *testing.T) {
 	underClock(t, Options{}, func(r *rig) {

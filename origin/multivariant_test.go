@@ -82,9 +82,9 @@ func TestLowLatencyPartsDoNotRebuildTheMultivariantPlaylist(t *testing.T) {
 		c := r.o.channel("c")
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		t.Logf("%d parts: built %d times, %d versions", 2*5*segments, c.described.times, len(versions))
-		if c.described.times > 10 || len(versions) > c.described.times {
-			t.Errorf("%d parts of %d segments: built %d times, %d versions", 2*5*segments, 2*segments, c.described.times, len(versions))
+		t.Logf("%d parts: built %d times, %d versions", 2*5*segments, c.pub.described.times, len(versions))
+		if c.pub.described.times > 10 || len(versions) > c.pub.described.times {
+			t.Errorf("%d parts of %d segments: built %d times, %d versions", 2*5*segments, 2*segments, c.pub.described.times, len(versions))
 		}
 	})
 }

@@ -272,7 +272,7 @@ func TestWhatWasEndedStaysEnded(t *testing.T) {
 			}
 			time.Sleep(2 * time.Hour)
 		}
-		if got := fmt.Sprint(len(*r.o.closed.Load()), r.o.checkOpen(target{channel: "d0"}), r.o.checkOpen(target{channel: "d2"}) != nil); got != "2 <nil> true" {
+		if got := fmt.Sprint(len(*r.o.closed.Load()), r.o.checkOpen("d0"), r.o.checkOpen("d2") != nil); got != "2 <nil> true" {
 			t.Error(got)
 		}
 	})
@@ -325,7 +325,7 @@ func TestAnEndedChannelDoesNotStandStill(t *testing.T) {
 			if r.metric("weir_origin_last_publish_timestamp_seconds", "c") != 0 {
 				t.Error("it says when it published last, and an alert looks at that")
 			}
-			if strings.Contains(r.log.String(), "stands still") {
+			if strings.Contains(r.log.String(), "has stalled") {
 				t.Error(r.log.String())
 			}
 		})

@@ -6,25 +6,11 @@
 // media sequence numbers never go back, and an encoder that restarts, aborts an upload or sends
 // garbage harms only its own stream. Publishing does no disk or network I/O.
 //
-// A receiver handles the requests of encoders. A channel stores uploads under its lock, has a
-// [sequence.Intake] for each rendition decide which segment comes next, and hands that to its
-// publication, which appends it to the rendition's log, publishes the next [live.Version] of the
-// playlist, and passes it to a [recording.Recorder]. A [playback.Channel] answers viewers from
-// there.
-//
-// A channel with named encoders, and every channel of a pair of origins, takes no uploads itself. Its
-// switcher has a hidden channel for each encoder, and a splice publishes the segments of the one on air.
-// In a pair its role says whether it does so and sends the changes, or applies those of the peer.
-//
-// An upload without a length is found too large only at the limit. The next one of that rendition is
-// therefore refused before its body; then one is tried, two are refused, and so on for up to 30 s. A
-// segment that fits, a new run of the encoder or a raised limit ends that at once. A refused upload
-// frees its connection slot with the response.
-//
-// Subtitles from FFmpeg get the X-TIMESTAMP-MAP that it leaves out. When an open segment is as long as
-// those before it and has as many parts, its last part is taken for its end, and the preload hint names
-// the first part of the next segment. A chunk whose time does not continue the last one starts a new
-// segment. Package sequence has the rules of publishing.
+// The work is done by four packages, each of which uses only those before it. Package packager numbers, dates and
+// appends segments. Package ingest turns the uploads of one encoder into such segments. Package splice copies the
+// encoder on air into a channel that has several, each with a hidden channel of its own. Package replica keeps the
+// channel the same on a pair of origins. This package puts them together under one lock for each channel, and hands
+// the packager's changes to a [recording.Recorder] before it unlocks.
 package origin
 
 import (
@@ -34,28 +20,21 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"maps"
-	"net/http"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weir/internal/blob"
 	"weir/internal/faultlog"
 	"weir/internal/records"
 	"weir/internal/spool"
-	"weir/internal/web"
-	"weir/origin/internal/access"
-	"weir/origin/internal/advice"
-	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/metrics"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/preamble"
-	"weir/origin/internal/publishers"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/sequence"
@@ -101,77 +80,42 @@ type Options struct {
 }
 
 // Channel configures how one channel is published.
-type Channel struct {
-	// TargetDuration is EXT-X-TARGETDURATION, in whole seconds from 1 to 60 (a fraction
-	// is rounded up). 0: learned from the first playlist pushed.
-	TargetDuration time.Duration
-	// Window is how much media the playlist lists, to an eighth of a target duration: never fewer
-	// than 6 segments, never less than 3 target durations. 0: 30 s.
-	Window time.Duration
-	// Retention is how long segments can be fetched after they left the playlist; never less than
-	// HLSbis 6.2.2 asks for. 0: 60 s.
-	Retention time.Duration
-	// DVR is how far back viewers can go beyond the window; it needs a Store. 0: not at all.
-	DVR time.Duration
-	// Archive is how far back the Bucket keeps the channel. Only an origin with a Store uploads. 0: not at all.
-	Archive time.Duration
-	// DVRMax is how many bytes of the Store the channel may use. 0: what Store.Max allows.
-	DVRMax int64
-	// HoldFor is how long a segment that the encoder listed but did not upload delays those after
-	// it, before it is published as a gap. 0: 1.5 target durations.
-	HoldFor time.Duration
-	// NoParts publishes whole segments only, even where the encoder uploads them chunk by chunk.
-	NoParts bool
-	// PartTarget is the PART-TARGET of playlists with partial segments. 0: learned from the chunks
-	// of the first segment.
-	PartTarget time.Duration
-	// BlockFor is how long a request may wait for a segment or part that is not published yet;
-	// never more than three target durations. 0: as long as that, but at most 9 s, since players
-	// give up after 10.
-	BlockFor time.Duration
-	// EndWithEncoder ends the channel when its encoder's playlist has EXT-X-ENDLIST. Otherwise the
-	// channel waits for the encoder to come back.
-	EndWithEncoder bool
-	// AdMarkers selects the tags by which playlists signal the ad breaks that the encoder marks, to
-	// players and to ad services in between.
-	AdMarkers AdMarkers
-	// Memory is how many bytes the channel's uploads, media and pushed playlists may take;
-	// an upload beyond it is refused with 507. 0: only Options.Memory bounds them.
-	Memory int64
-	// Renditions names the renditions, as in viewers' URLs, that the first multivariant playlist of
-	// a channel waits for. None: those that a pushed multivariant playlist names, or whatever is
-	// pushed within a moment.
-	Renditions []string
-	// Encoders names the encoders that push to NAME@ENCODER, the preferred one first. None: the
-	// encoder on air stays there while it is healthy.
-	Encoders []string
-	// ReturnAfter is how long a preferred encoder has to be healthy before it takes over from a
-	// healthy one. 0: 30 s.
-	ReturnAfter time.Duration
-	// Silent is for how long an encoder's sound may be silence before another one takes over.
-	// 0: 30 s; negative: for ever.
-	Silent time.Duration
-}
+type Channel = pubConfig
 
-// environment is what all channels of an origin share.
-type environment struct {
-	metrics       *metrics.Set
-	faults        *faultlog.Log // rate-limited log lines about refused requests and faults of encoders
-	slab          *spool.Slab   // buffers of uploads
-	seed          maphash.Seed  // of the hashes that identify repeated chunks
-	full          func() bool   // reports whether Options.Memory is used up
-	unstoredBytes *atomic.Int64 // bytes of incomplete chunk headers, which are not in the slab yet
-	shuttingDown  *atomic.Bool  // the process exits: endless request bodies are ended at their next chunk
-	preambles     *preamble.Store
-	clock         *recording.Clock
-	config        func(channel string) Channel // as it is in force, for the keys that apply to running channels
-	newEpoch      func(now time.Time) string
+func checkChannel(c Channel) error {
+	switch {
+	case c.TargetDuration < 0 || c.TargetDuration > sequence.MaxTarget*time.Second:
+		return fmt.Errorf("TargetDuration %v is not within 0 and %d s", c.TargetDuration, sequence.MaxTarget)
+	case c.Window < 0 || c.Retention < 0 || c.HoldFor < 0 || c.DVR < 0 || c.Archive < 0 || c.DVRMax < 0 || c.Memory < 0:
+		return errors.New("Window, Retention, HoldFor, DVR, Archive, DVRMax and Memory must not be negative")
+	case c.PartTarget != 0 && (c.PartTarget < live.MinPartTarget || c.PartTarget > live.MaxPartTarget):
+		return fmt.Errorf("PartTarget %v is not within %v and %v", c.PartTarget, live.MinPartTarget, live.MaxPartTarget)
+	case c.TargetDuration > 0 && c.PartTarget > c.TargetDuration:
+		return fmt.Errorf("PartTarget %v is more than TargetDuration %v", c.PartTarget, c.TargetDuration)
+	case c.BlockFor < 0:
+		return fmt.Errorf("BlockFor %v must not be negative", c.BlockFor)
+	case len(c.Renditions) > uploads.MaxRenditions:
+		return fmt.Errorf("Renditions: %d of them, at most %d can be published", len(c.Renditions), uploads.MaxRenditions)
+	}
+	for _, name := range c.Encoders {
+		if !paths.ValidEncoder(name) {
+			return fmt.Errorf("Encoders: %s is no name of one", response.Quote(name))
+		}
+	}
+	for _, name := range c.Renditions {
+		if !paths.ValidRendition(name) {
+			return fmt.Errorf("Renditions: %s is no name of one", response.Quote(name))
+		}
+	}
+	return nil
 }
 
 // An Origin receives pushed streams and serves them to viewers.
+//
+// Its many methods are the API that programs outside use. They leave the work to the registry and its channels.
 type Origin struct {
 	*registry
-	receiver receiver
+	receiver *receiver
 	assets   *vod.Library // nil: memory only
 
 	diskFailed atomic.Pointer[time.Time] // when the store was last seen to fail; only in a pair
@@ -201,9 +145,8 @@ func New(opts Options) (*Origin, error) {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	o := &Origin{registry: &registry{opts: opts, owners: &recording.Owners{}}}
-	o.receiver.registry, o.receiver.command = o.registry, o.command
 	o.environment = environment{
-		faults: &faultlog.Log{}, slab: opts.Slab, seed: maphash.MakeSeed(), full: o.memoryFull, unstoredBytes: &atomic.Int64{}, shuttingDown: &atomic.Bool{},
+		faults: &faultlog.Log{}, slab: opts.Slab, seed: maphash.MakeSeed(), full: o.memoryFull, texts: &atomic.Int64{}, unstoredBytes: &atomic.Int64{}, shuttingDown: &atomic.Bool{},
 		preambles: preamble.NewStore(opts.MaxChannels), clock: recording.NewClock(opts.Log), config: o.channelConfig, newEpoch: o.epoch,
 	}
 	o.channels.Store(&map[string]*channel{})
@@ -211,7 +154,9 @@ func New(opts Options) (*Origin, error) {
 		return nil, fmt.Errorf("origin.Options: %w", err)
 	}
 	o.closed.Store(&map[string]time.Time{})
-	o.metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: results, Deletions: deletions, Refusals: refusals})
+	o.metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: results, Deletions: deletions,
+		Refusals: slices.Concat(refusals, []string{reasonUnknown, reasonOwn, reasonEnded, reasonRemoved})})
+	o.receiver = &receiver{environment: &o.environment, Channels: ingested{o}, Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
 	var status func() recording.Status // nil: there is no store
 	if opts.Store != nil {
 		status = o.StoreStatus
@@ -236,96 +181,6 @@ func New(opts Options) (*Origin, error) {
 	}
 	return o, nil
 }
-
-// Viewers serves /live/{channel}/index.m3u8, /live/{channel}/{rendition}/index.m3u8 and
-// iframes.m3u8 beside it, and the media they name. It authorizes nobody: [access.Policy] does.
-func (o *Origin) Viewers() web.Handler { return web.HandlerFunc(o.view) }
-
-// view answers a viewer's request and counts the response.
-func (o *Origin) view(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if req.Method == http.MethodOptions {
-		o.metrics.Answered(response.Other, http.StatusNoContent)
-		return response.Preflight(req, access.PullKeyHeader), nil
-	}
-	answer := o.answer
-	if o.link != nil {
-		answer = o.answerInPair
-	}
-	kind, resp, err := answer(ctx, req)
-	status := web.StatusOf(err)
-	if err == nil {
-		status = resp.Status
-	}
-	o.metrics.Answered(kind, status)
-	if err != nil {
-		if web.ReasonOf(err) == live.ReasonStalled {
-			o.metrics.Live.Stalled.Inc()
-		}
-		return nil, response.ErrorForPages(err)
-	}
-	return response.ForPages(resp), nil
-}
-
-func (o *Origin) answer(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
-	if req.Method != http.MethodGet && req.Method != http.MethodHead {
-		e := response.Errorf(http.StatusMethodNotAllowed, "method", "viewers ask with GET or HEAD")
-		e.Header = web.NewHeader("Allow", web.ReadMethods)
-		return response.Other, nil, e
-	}
-	if rest, ok := strings.CutPrefix(req.Path, "/vod/"); ok {
-		if o.assets == nil {
-			name, _, _ := strings.Cut(rest, "/")
-			return response.Other, response.NotFound("no_such_asset", "no such asset: "+response.Quote(name), response.Soon), nil
-		}
-		return o.assets.Serve(ctx, req, rest)
-	}
-	rest, ok := strings.CutPrefix(req.Path, "/live/")
-	if !ok {
-		return response.Other, response.NotFound("no_such_path", "streams are at /live/{channel}/index.m3u8, assets at /vod/{asset}/index.m3u8", response.Soon), nil
-	}
-	name, file, _ := strings.Cut(rest, "/")
-	c := o.channel(name)
-	if x := o.archived(name, c); x != nil {
-		if kind, resp, err := o.archive.Serve(ctx, req, x, file); c != nil || resp != nil || err != nil {
-			return kind, resp, err
-		}
-	}
-	if c == nil {
-		return response.Other, response.NotFound("no_such_channel", "no such channel: "+response.Quote(name), response.Soon), nil
-	}
-	return c.pub.view.Serve(ctx, req, file)
-}
-
-func (c Channel) check() error {
-	switch {
-	case c.TargetDuration < 0 || c.TargetDuration > sequence.MaxTarget*time.Second:
-		return fmt.Errorf("TargetDuration %v is not within 0 and %d s", c.TargetDuration, sequence.MaxTarget)
-	case c.Window < 0 || c.Retention < 0 || c.HoldFor < 0 || c.DVR < 0 || c.Archive < 0 || c.DVRMax < 0 || c.Memory < 0:
-		return errors.New("Window, Retention, HoldFor, DVR, Archive, DVRMax and Memory must not be negative")
-	case c.PartTarget != 0 && (c.PartTarget < live.MinPartTarget || c.PartTarget > live.MaxPartTarget):
-		return fmt.Errorf("PartTarget %v is not within %v and %v", c.PartTarget, live.MinPartTarget, live.MaxPartTarget)
-	case c.TargetDuration > 0 && c.PartTarget > c.TargetDuration:
-		return fmt.Errorf("PartTarget %v is more than TargetDuration %v", c.PartTarget, c.TargetDuration)
-	case c.BlockFor < 0:
-		return fmt.Errorf("BlockFor %v must not be negative", c.BlockFor)
-	case len(c.Renditions) > uploads.MaxRenditions:
-		return fmt.Errorf("Renditions: %d of them, at most %d can be published", len(c.Renditions), uploads.MaxRenditions)
-	}
-	for _, name := range c.Encoders {
-		if !paths.ValidEncoder(name) {
-			return fmt.Errorf("Encoders: %s is no name of one", response.Quote(name))
-		}
-	}
-	for _, name := range c.Renditions {
-		if !paths.ValidRendition(name) {
-			return fmt.Errorf("Renditions: %s is no name of one", response.Quote(name))
-		}
-	}
-	return nil
-}
-
-// tickEvery is how late Run acts on what is due, at most.
-const tickEvery = 50 * time.Millisecond
 
 // Run publishes gaps for segments that were never uploaded, releases media whose retention is over,
 // and writes to Store and Bucket. It blocks until ctx is done, and then until pending writes are on disk,
@@ -366,7 +221,7 @@ func (o *Origin) Run(ctx context.Context) error {
 func (o *Origin) tick(now time.Time) {
 	short := o.inUse() > o.opts.Memory/10*9
 	for _, c := range *o.channels.Load() {
-		if now.UnixNano() < c.nextDue.Load() && !c.switched.Load() {
+		if !c.Due(now) && !c.switched.Load() {
 			continue
 		}
 		if c.tick(now, short) {
@@ -394,91 +249,37 @@ func (o *Origin) Close() error {
 	return nil
 }
 
-// Configure replaces Options.Defaults and Options.Channels for channels that begin from now on. Others stay as they
+// Configure replaces Options.Defaults and Options.Channels for channels that start from now on. Others stay as they
 // are until the origin is started again, but for Encoders, ReturnAfter and Silent.
 func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 	for name, c := range named {
 		if !paths.ValidChannel(name) {
 			return fmt.Errorf("%q is no channel name", name)
 		}
-		if err := c.check(); err != nil {
+		if err := checkChannel(c); err != nil {
 			return fmt.Errorf("channel %s: %w", name, err)
 		}
 	}
-	if err := defaults.check(); err != nil {
+	if err := checkChannel(defaults); err != nil {
 		return fmt.Errorf("channel defaults: %w", err)
 	}
 	o.rules.Store(&rules{defaults, maps.Clone(named)})
 	for _, c := range *o.channels.Load() {
-		c.compareAgain()
+		c.role.compareAgain()
 	}
 	return nil
 }
 
-// Names under which programs know types that live in packages below this one.
-type (
-	// Access is an [access.Policy].
-	Access = access.Policy
-	// AccessMode is an [access.Mode].
-	AccessMode = access.Mode
-	// Publisher is a [publishers.Publisher].
-	Publisher = publishers.Publisher
-	// Keyring is a [publishers.Keyring].
-	Keyring = publishers.Keyring
-	// PublishedStreams are [publishers.Streams].
-	PublishedStreams = publishers.Streams
-	// Limits are [publishers.Limits].
-	Limits = publishers.Limits
-	// Warning says what a channel's encoder had better do otherwise.
-	Warning = advice.Warning
-	// Store says where an origin keeps what it publishes.
-	Store = recording.Config
-	// Bucket stores the archive of channels.
-	Bucket = blob.Store
-	// StoreStatus is how the disk does.
-	StoreStatus = recording.Status
-	// StoreState is how well the disk does.
-	StoreState = recording.State
-	// AssetInfo is a finished programme, to be played at /vod/{asset}/index.m3u8.
-	AssetInfo = vod.Info
-)
+// Leave ends request bodies without end where their next chunk begins, because the process is about
+// to exit: they would never end by themselves, and their encoders continue at another origin, or
+// reconnect.
+func (o *Origin) Leave() { o.shuttingDown.Store(true) }
 
-// Why a date range is not listed.
-var (
-	ErrRangeAltered = daterange.ErrAltered
-	ErrRangeSpent   = daterange.ErrSpent
-	ErrRangeOver    = daterange.ErrOver
-	ErrRangesFull   = daterange.ErrFull
-)
-
-// Why an asset cannot be made, or is not there.
-var (
-	ErrNoAsset     = vod.ErrNotFound
-	ErrAssetExists = vod.ErrExists
-	ErrNothingKept = vod.ErrNothingKept
-)
-
-// The modes of access.
-const (
-	AccessOpen    = access.Open
-	AccessPullKey = access.PullKey
-	AccessCIDR    = access.CIDR
-	AccessMTLS    = access.MTLS
-
-	PullKeyHeader = access.PullKeyHeader
-)
-
-// Bounds of a channel's PART-TARGET.
-const (
-	MinPartTarget = live.MinPartTarget
-	MaxPartTarget = live.MaxPartTarget
-)
-
-// The states of a store.
-const (
-	StoreOff     = recording.StateOff
-	StoreOK      = recording.StateOK
-	StoreSlow    = recording.StateSlow
-	StoreFull    = recording.StateFull
-	StoreFailing = recording.StateFailing
-)
+// Dismiss responds with 503 to all requests that wait for a segment or part, and to those that
+// would, because the process is about to exit and accepts no uploads any more: they would delay its
+// exit, and the start of the next process.
+func (o *Origin) Dismiss() {
+	for _, c := range *o.channels.Load() {
+		c.pub.view.Dismiss()
+	}
+}

@@ -62,7 +62,7 @@ func TestUploadsThatFitAreTakenBehindOneThatDoesNot(t *testing.T) {
 	underClock(t, Options{MaxUpload: 100_000}, func(r *rig) {
 		most := int64(100_000)
 		push := func(number, size int) error {
-			r.o.opts.MaxUpload = most
+			r.o.receiver.MaxUpload = most
 			_, err := r.send("PUT", fmt.Sprintf("/ingest/c/v/x%d.ts", number), io.MultiReader(strings.NewReader(strings.Repeat("x", size))))
 			return err
 		}

@@ -22,12 +22,14 @@ const manyParked = 10_000
 type stage struct {
 	*rig
 	c *channel
-	r *rendition
+	r writer
 }
 
-func newStage(t testing.TB) *stage {
+func newStage(t testing.TB) *stage { return newStageOf(t, Channel{}) }
+
+func newStageOf(t testing.TB, config Channel) *stage {
 	t.Helper()
-	s := &stage{rig: newRig(t, Options{})}
+	s := &stage{rig: newRig(t, Options{Defaults: config})}
 	c, err := s.o.create(target{channel: "c"})
 	if err != nil {
 		t.Fatal(err)
@@ -35,11 +37,11 @@ func newStage(t testing.TB) *stage {
 	s.c = c
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.pub.setRule(2, 1)
+	c.pub.target.learn(2)
 	c.pub.rule.part = 400 * time.Millisecond
 	c.pub.rule.block = time.Minute // the clock is real, and the machine may have much else to do
-	s.r = c.pub.addRendition("hi/index.m3u8")
-	c.pub.addRendition("lo/index.m3u8")
+	s.r = c.pub.writer(c.pub.add("hi", "hi/index.m3u8"))
+	c.pub.add("lo", "lo/index.m3u8")
 	for range 15 {
 		s.begin()
 		for range 5 {
@@ -49,14 +51,7 @@ func newStage(t testing.TB) *stage {
 	}
 	s.begin()
 	s.part()
-	s.r.publishVersion()
 	return s
-}
-
-// shut lets go of the segment that is open, and of all else.
-func (s *stage) shut() {
-	s.r.open.Upload.Buffer.Close()
-	s.close()
 }
 
 // begin opens a segment.
@@ -67,20 +62,14 @@ func (s *stage) begin() {
 	r.open, r.parts = &live.Segment{Number: r.next, Name: dvr.SegmentName(r.rule.epoch, r.next, ".m4s"), Date: r.date, Listed: time.Now(), Upload: u}, nil
 }
 
-// part adds a part to the open segment.
+// part publishes a part of the open segment.
 func (s *stage) part() {
 	n := int64(len(s.r.parts))
-	s.r.parts = append(s.r.parts, live.Part{Duration: s.r.rule.part, From: 100 * n, To: 100*n + 100, Independent: n == 0})
+	s.r.appendParts([]live.Part{{Duration: s.r.rule.part, From: 100 * n, To: 100*n + 100, Independent: n == 0}}, false, time.Now())
 }
 
 // whole makes the open segment a whole one.
-func (s *stage) whole() {
-	r := s.r
-	seg := &live.Segment{Duration: live.Total(r.parts), Upload: r.open.Upload, Parts: r.parts}
-	r.open, r.parts = nil, nil
-	r.appendSegment(seg, time.Now())
-	r.publish(time.Now())
-}
+func (s *stage) whole() { s.r.complete(nil, time.Now()) }
 
 // publish publishes one more part.
 func (s *stage) publish() {
@@ -91,7 +80,6 @@ func (s *stage) publish() {
 		s.begin()
 	}
 	s.part()
-	s.r.publishVersion()
 }
 
 // next is the query that waits for the part that is published next.
@@ -136,7 +124,7 @@ func used() int64 {
 // meanwhile, and sleep while what is published is not what they wait for.
 func TestTenThousandWaitForOneRendering(t *testing.T) {
 	s := newStage(t)
-	defer s.shut()
+	defer s.close()
 	before, renderings := used(), s.metric("weir_origin_renderings_total")
 	now := s.r.live.Latest()
 	answered := s.park(manyParked, "_HLS_msn="+strconv.FormatUint(now.Next, 10)+"&_HLS_part=3")
@@ -160,7 +148,7 @@ func TestTenThousandWaitForOneRendering(t *testing.T) {
 	if n := s.metric("weir_origin_held_seconds", "playlist"); n != manyParked {
 		t.Errorf("%v waits were measured", n)
 	}
-	if n := s.metric("weir_origin_parked", "playlist"); n != 0 || standing(s.r) != 0 {
+	if n := s.metric("weir_origin_parked", "playlist"); n != 0 || standing(s.r.rendition) != 0 {
 		t.Errorf("%v are still parked", n)
 	}
 }

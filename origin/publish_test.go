@@ -320,7 +320,7 @@ func TestADeadRenditionIsDropped(t *testing.T) {
 
 // An encoder that dies cannot say so. The log does, once, before viewers ring, and says when
 // it is back.
-func TestAChannelThatStandsStillIsTold(t *testing.T) {
+func TestAStalledChannelIsLogged(t *testing.T) {
 	underClock(t, Options{}, func(r *rig) {
 		push := func(i int) {
 			r.put(fmt.Sprintf("x%d.ts", i), fmt.Sprint(i))
@@ -330,11 +330,11 @@ func TestAChannelThatStandsStillIsTold(t *testing.T) {
 			push(i)
 			time.Sleep(2 * time.Second)
 		}
-		if strings.Contains(r.log.String(), "stands still") {
+		if strings.Contains(r.log.String(), "has stalled") {
 			t.Error(r.log.String())
 		}
 		time.Sleep(5 * time.Minute)
-		r.logged("level=WARN", "stands still", "channel=c")
+		r.logged("level=WARN", "has stalled", "channel=c")
 		if strings.Contains(r.log.String(), "channel publishes again") {
 			t.Error(r.log.String())
 		}
@@ -342,7 +342,7 @@ func TestAChannelThatStandsStillIsTold(t *testing.T) {
 		r.logged("level=INFO", "channel publishes again", "channel=c")
 		time.Sleep(2 * time.Second)
 		push(21)
-		if n := strings.Count(r.log.String(), "stands still"); n != 1 {
+		if n := strings.Count(r.log.String(), "has stalled"); n != 1 {
 			t.Errorf("told %d times", n)
 		}
 	})

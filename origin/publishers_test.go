@@ -2,7 +2,6 @@ package origin
 
 import (
 	"encoding/base64"
-	"fmt"
 	"net"
 	"net/http"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	"weir/internal/web"
 	"weir/internal/wire"
-	"weir/origin/internal/publishers"
 )
 
 // Each upload costs one look-up of its key, also where the wire asks before the body: it was
@@ -102,56 +100,4 @@ func TestARequestIsAuthorisedOnceOverSockets(t *testing.T) {
 		t.Error(err)
 	}
 	<-served
-}
-
-// Two lines may have one secret: it opens what any of them does, in the name of the first
-// that does.
-func TestASecretOfSeveralLinesOpensWhatAllOfThemDo(t *testing.T) {
-	all := []Publisher{
-		{Name: "news", Secret: "shared", Channels: []string{"news*"}},
-		{Name: "other", Secret: "another", Channels: []string{"*"}},
-		{Name: "sport", Secret: "shared", Channels: []string{"sport", "news2"}},
-		{Name: "nobody", Channels: []string{"*"}},
-	}
-	r := newRig(t, Options{Publishers: func() []Publisher { return all }})
-	defer r.close()
-	f := func(channel, want string) {
-		t.Helper()
-		who, err := r.o.receiver.authorize(&web.Request{}, target{keyed: true, key: "shared", channel: channel})
-		if want == "" {
-			if web.ReasonOf(err) != publishers.ReasonPattern || !strings.Contains(err.Error(), "publisher news") {
-				t.Errorf("%s: %v, %v", channel, who, err)
-			}
-		} else if err != nil || who.Name != want {
-			t.Errorf("%s: %v, %v, want %s", channel, who, err, want)
-		}
-	}
-	f("news1", "news")
-	f("news2", "news")
-	f("sport", "sport")
-	f("film", "")
-	if who, err := r.o.receiver.authorize(&web.Request{}, target{keyed: true, channel: "film"}); err == nil {
-		t.Errorf("no secret at all is %s", who.Name)
-	}
-}
-
-// BenchmarkAuthorize is what an origin does for the key of one request.
-func BenchmarkAuthorize(b *testing.B) {
-	for _, n := range []int{10, 1000, 12_000, 100_000} {
-		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			all := make([]Publisher, n)
-			for i := range all {
-				all[i] = Publisher{Name: fmt.Sprint("p", i), Secret: fmt.Sprintf("secret%026d", i), Channels: []string{fmt.Sprintf("ch%d", i)}}
-			}
-			r := newRig(b, Options{Publishers: func() []Publisher { return all }})
-			t := target{keyed: true, key: all[n-1].Secret, channel: all[n-1].Channels[0]}
-			b.ReportAllocs()
-			for b.Loop() {
-				if _, err := r.o.receiver.authorize(&web.Request{}, t); err != nil {
-					b.Fatal(err)
-				}
-			}
-			_ = r.o.Close()
-		})
-	}
 }

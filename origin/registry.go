@@ -3,7 +3,6 @@ package origin
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -16,15 +15,11 @@ import (
 	"weir/internal/seglog"
 	"weir/internal/web"
 	"weir/origin/internal/archive"
-	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/pair"
-	"weir/origin/internal/paths"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
-	"weir/origin/internal/remux"
 	"weir/origin/internal/response"
-	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
 )
 
@@ -33,7 +28,6 @@ type registry struct {
 	environment
 	opts Options
 
-	texts     atomic.Int64 // bytes of pushed playlists that are kept
 	lastEpoch atomic.Int64 // the newest epoch, as a number
 
 	rules    atomic.Pointer[rules]
@@ -62,41 +56,47 @@ func (reg *registry) create(t target) (*channel, error) {
 	if c := reg.channel(t.channel); c != nil {
 		return c, nil
 	}
-	c, begins, err := reg.add(t)
-	if begins {
-		reg.opts.Log.Info("channel begins", "channel", t.channel, "publisher", t.publisher)
+	c, created, err := reg.add(t)
+	if created {
+		reg.opts.Log.Info("channel starts", "channel", t.channel, "publisher", t.publisher)
 	}
 	return c, err
 }
 
-// add does the part of create that needs the lock. begins: the channel is new.
-func (reg *registry) add(t target) (c *channel, begins bool, err error) {
+// add does the part of create that needs the lock. created: the channel is new.
+func (reg *registry) add(t target) (c *channel, created bool, err error) {
 	reg.mu.Lock()
 	defer reg.mu.Unlock()
 	all := *reg.channels.Load()
 	if c := all[t.channel]; c != nil {
 		return c, false, nil
 	}
-	if err := reg.checkOpen(t); err != nil {
+	if err := reg.checkOpen(t.channel); err != nil {
 		return nil, false, err
 	}
 	if err := reg.checkNewChannel(t, all); err != nil {
 		return nil, false, err
 	}
-	recorded := reg.store != nil && !reg.lost[t.channel]
-	if c = reg.newChannel(t.channel, t.publisher, time.Now(), recorded); reg.link != nil {
-		c.pub.stateAt = reg.gone[c.name].StateAt // what the operator decided before then is done with
-		c.pairUp(reg.link, time.Now())
+	c = reg.newChannel(t.channel, t.publisher, time.Now(), reg.store != nil && !reg.lost[t.channel])
+	c.mu.Lock() // the recorder calls the channel as soon as it has one
+	if reg.link != nil {
+		c.pub.mirror.dateState(reg.gone[c.name].StateAt) // what the operator decided before then is done with
+		reg.assignRole(c, time.Now())
 	}
-	if recorded {
-		c.mu.Lock() // the recorder calls the channel from now on
-		c.pub.recorder = reg.store.Record(reg.recording(c.name, c.pub.epoch), c, nil)
-		c.pub.recordChannel()
-		c.mu.Unlock()
+	if c.pub.disk.recorded {
+		c.recorder = reg.store.Record(reg.recording(c.name, c.pub.epoch), recorded{c}, nil)
+		c.pub.touch()
 	}
+	c.mu.Unlock()
 	reg.replaceChannels(func(m map[string]*channel) { m[t.channel] = c })
 	return c, true, nil
 }
+
+// The reasons for which encoders may not create a channel.
+const (
+	reasonUnknown = "unknown_channel"
+	reasonOwn     = "publisher_channels"
+)
 
 // checkNewChannel returns an error if t's publisher may not create the channel. all are the existing ones.
 func (reg *registry) checkNewChannel(t target, all map[string]*channel) error {
@@ -126,16 +126,16 @@ func (reg *registry) checkNewChannel(t target, all map[string]*channel) error {
 	return nil
 }
 
-// checkOpen returns an error if the channel that t names takes no uploads, since the operator ended or removed
+// checkOpen returns an error if the channel of that name takes no uploads, since the operator ended or removed
 // it.
-func (reg *registry) checkOpen(t target) error {
+func (reg *registry) checkOpen(name string) error {
 	state := StateLive
-	if c := reg.channel(t.channel); c != nil {
+	if c := reg.channel(name); c != nil {
 		state = c.pub.State()
-	} else if _, ok := (*reg.closed.Load())[t.channel]; ok {
+	} else if _, ok := (*reg.closed.Load())[name]; ok {
 		state = StateEnded
 	}
-	return refusalIn(state, t.channel)
+	return refusalIn(state, name)
 }
 
 // refusalIn returns why a channel in that state takes nothing; nil: it is live.
@@ -151,8 +151,9 @@ func refusalIn(state State, channel string) error {
 
 // newChannel returns a channel without a recorder. recorded: the caller will give it one.
 func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *channel {
-	c := reg.assemble(name, reg.channelConfig(name), &reg.environment, reg.opts.Log.With("channel", name), now, recorded)
-	c.by, c.mu = by, &channelLock{}
+	c := &channel{name: name, by: by}
+	c.mu = &channelLock{beforeUnlock: c.passOn}
+	reg.assemble(c, pubOptions{Config: reg.channelConfig(name), Env: &reg.environment, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, now)
 	reg.metrics.Begin(name, StateLive.String())
 	return c
 }
@@ -160,41 +161,32 @@ func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *
 // newHidden returns a channel that takes in one encoder's push to c, and that viewers cannot reach. It keeps the
 // shortest window that there is.
 func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *channel {
-	config, env, log := c.pub.config, reg.environment, c.log
-	config.Window, config.Retention, config.DVR, config.Archive = 0, 0, 0, 0
-	if env.metrics = reg.metrics.Hidden(); encoder != "" {
-		log = log.With("source", encoder)
+	o := pubOptions{Config: c.pub.config, Env: new(reg.environment), Log: c.pub.log, Parent: c.pub}
+	o.Config.Window, o.Config.Retention, o.Config.DVR, o.Config.Archive = 0, 0, 0, 0
+	if o.Env.metrics = reg.metrics.Hidden(); encoder != "" {
+		o.Log = o.Log.With("source", encoder)
 	}
-	in := reg.assemble(c.name, config, &env, log, now, false)
-	in.mu, in.pub.hidden, in.pub.usualWindow, in.pub.store.Parent = c.mu, true, c.pub.config.Window, c.pub.store
-	return in
+	hidden := &channel{name: c.name, mu: c.mu}
+	reg.assemble(hidden, o, now)
+	hidden.pub.store.Parent = c.pub.store
+	return hidden
 }
 
-// assemble returns a channel without a lock.
-func (reg *registry) assemble(name string, config Channel, env *environment, log *slog.Logger, now time.Time, recorded bool) *channel {
-	pub := &publication{
-		name: name, config: config, log: log, env: env, since: now, epoch: reg.epoch(now), lastPush: now,
-		store: uploads.New(reg.memoryLimits(name)), feeds: map[string]*feed{}, byPath: map[string]*rendition{}, ranges: daterange.NewSet(name),
-	}
-	pub.remuxer = remux.Remuxer{Slab: reg.slab, Full: reg.full, Store: pub.store}
-	pub.breaks = daterange.NewBreaks(pub.ranges)
-	pub.lines.First = firstTimeline(now)
-	pub.view = playback.New(playback.Options{
-		Name: name, DVR: recorded && max(config.DVR, config.Archive) > 0, Pasts: reg.pasts, Renderings: reg.metrics.Live.Renderings, Faults: reg.faults, Log: log,
+// assemble gives a channel its publication and its ingest.
+func (reg *registry) assemble(c *channel, o pubOptions, now time.Time) {
+	o.Name, o.Store = c.name, uploads.New(reg.memoryLimits(c.name))
+	o.View = playback.New(playback.Options{
+		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Renderings: reg.metrics.Live.Renderings, Faults: reg.faults, Log: o.Log,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
-			buf, err := reg.reader.Get(ctx, pub.recorder, at)
+			buf, err := reg.reader.Get(ctx, c.recorder, at)
 			if err != nil {
 				return nil, err
 			}
 			return buf, nil
 		},
 	})
-	return &channel{
-		name: name, log: log, env: env, pub: pub, maintainedAt: now,
-		streams:      &streams{pub: pub, byKey: map[string]*stream{}, manifests: manifests{}},
-		texts:        uploads.NewTexts(pub.store, &reg.texts),
-		missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},
-	}
+	c.pub, c.maintainedAt = newPublication(o, now), now
+	c.in = newIntake(c.pub, c.mu, c.settle)
 }
 
 // memoryLimits returns how much memory the channel of that name may use.
@@ -205,30 +197,6 @@ func (reg *registry) memoryLimits(name string) uploads.Limits {
 		x.Waiting = min(own, reg.opts.Memory) / 4
 	}
 	return x
-}
-
-// operate calls f with the channel of that name under its lock, and logs done if f changed anything.
-func (reg *registry) operate(name string, f func(*channel, time.Time) (bool, error), done string) error {
-	c := reg.channel(name)
-	if c == nil {
-		if _, ok := (*reg.closed.Load())[name]; ok {
-			return nil // it ended, and only its name is left
-		}
-		return noChannel(name)
-	}
-	c.mu.Lock()
-	changed, err := false, pair.ErrFollows
-	if c.role.publishes() {
-		changed, err = f(c, time.Now())
-	}
-	c.mu.Unlock()
-	if err == nil {
-		c.pub.gate.Flush() // the operator may ask the other origin next
-	}
-	if changed {
-		c.log.Info(done, "by", "operator")
-	}
-	return err
 }
 
 // remove forgets a channel whose media have expired, and deletes its log on disk.
@@ -247,8 +215,8 @@ func (reg *registry) remove(c *channel) {
 	}
 	c.close()
 	reg.pasts.Forget(c.pub.renditions.indexes())
-	if c.pub.recorder != nil {
-		c.pub.recorder.Discard()
+	if c.recorder != nil {
+		c.recorder.Discard()
 	}
 	reg.mu.Unlock()
 	reg.opts.Log.Info("channel deleted: none of its media are left", "channel", c.name)
@@ -263,7 +231,7 @@ func (reg *registry) replaceChannels(change func(map[string]*channel)) {
 }
 
 // reopen frees the name of an ended channel of which nothing else is left, so that encoders may push to
-// it again. It reports false if there is none. to is the state that the operator asked for.
+// it again. It reports false if there is none. to is the state that the operator requested.
 func (reg *registry) reopen(name string, to State) bool {
 	if _, ok := (*reg.closed.Load())[name]; !ok {
 		return false
@@ -329,7 +297,7 @@ func (reg *registry) inUse() int64 {
 // memoryFull reports whether uploads have to be refused for want of memory.
 func (reg *registry) memoryFull() bool { return reg.inUse() > reg.opts.Memory }
 
-// epoch returns the epoch of a channel that begins now, which is in the names of its segments. No two
+// epoch returns the epoch of a channel that starts now, which is in the names of its segments. No two
 // channels get the same, so that no segment name is ever used twice.
 func (reg *registry) epoch(now time.Time) string {
 	for {
@@ -343,28 +311,6 @@ func (reg *registry) epoch(now time.Time) string {
 			return name
 		}
 	}
-}
-
-// secondsSince2025 is the first media sequence number of a channel that begins now. As long as segments
-// last a second on average, an origin that restarts without a log on disk continues above all numbers
-// that it used before.
-func secondsSince2025(now time.Time) uint64 {
-	return uint64(max(1, now.Sub(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))/time.Second))
-}
-
-// firstTimeline is the first discontinuity sequence number of a channel that begins now: the minutes since
-// November 2026, which works in the same way as long as timelines last a minute on average. The numbers
-// have to be small: hls.js 1.7 keeps an array indexed by discontinuity sequence number and walks all of it
-// for each playlist that it loads. That takes half a second of CPU time at 60 million, and a few
-// milliseconds at half a million, the minutes of a year.
-func firstTimeline(now time.Time) uint64 {
-	return uint64(max(1, now.Sub(time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC))/time.Minute))
-}
-
-// rules are how channels are published. They never change; Configure replaces them.
-type rules struct {
-	defaults Channel
-	named    map[string]Channel // those that differ
 }
 
 // channelConfig returns how the channel of that name is published.
@@ -382,54 +328,8 @@ func (reg *registry) channelConfig(name string) Channel {
 	return c
 }
 
-// openArchive gives the origin its archive, if it has a bucket.
-func (reg *registry) openArchive() (err error) {
-	m := archive.NewMetrics(reg.opts.Registerer)
-	if reg.opts.Bucket == nil {
-		return nil
-	}
-	reg.archive, err = archive.New(archive.Options{
-		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.clock, Owners: reg.owners, Playlists: reg.pasts, Renderings: reg.metrics.Live.Renderings,
-		Slab: reg.slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
-		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
-		Channels: func() (list []archive.Channel) {
-			for name, c := range *reg.channels.Load() {
-				if x := reg.archived(name, c); x != nil {
-					list = append(list, *x)
-				}
-			}
-			return list
-		},
-	})
-	return err
-}
-
-// archived returns a channel as the archive sees it; nil: it has none. c is nil if this origin lacks the channel.
-func (reg *registry) archived(name string, c *channel) *archive.Channel {
-	if c == nil {
-		if config := reg.channelConfig(name); config.Archive > 0 && paths.ValidChannel(name) {
-			return &archive.Channel{Name: name, DVR: config.DVR, Depth: config.Archive}
-		}
-		return nil
-	}
-	if c.pub.config.Archive == 0 {
-		return nil
-	}
-	x := &archive.Channel{Name: name, DVR: c.pub.config.DVR, Depth: c.pub.config.Archive, View: c.pub.view, Standing: func() (bool, time.Time) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return c.role.leads(), c.pub.stateAt
-	}}
-	if c.pub.recorder != nil {
-		x.Disk = c.pub.recorder
-	}
-	return x
-}
-
-// ArchiveWarnings returns what is wrong with the archive, for operators.
-func (o *Origin) ArchiveWarnings() []string {
-	if o.archive == nil {
-		return nil
-	}
-	return o.archive.Warnings()
+// rules are how channels are published. They never change; Configure replaces them.
+type rules struct {
+	defaults Channel
+	named    map[string]Channel // those that differ
 }

@@ -102,11 +102,11 @@ func TestAnEncoderThatDiedWithTheOriginIsMissed(t *testing.T) {
 			t.Errorf("last push %v, it was %v", got, last)
 		}
 		time.Sleep(3 * time.Second)
-		if strings.Contains(m.log.String(), "stands still") {
+		if strings.Contains(m.log.String(), "has stalled") {
 			t.Error("its encoder had no time to come back")
 		}
 		time.Sleep(10 * time.Second)
-		m.logged("level=WARN", "channel stands still", "age=8h0m1")
+		m.logged("level=WARN", "channel has stalled", "age=8h0m1")
 		if a := m.get("/live/c/180p/index.m3u8"); a.status != 200 {
 			t.Errorf("its playlist is %d", a.status)
 		}

@@ -22,7 +22,7 @@ func TestRetentionRetriesAFailedRemoval(t *testing.T) {
 		m.logged("level=WARN", "cannot remove a file")
 		m.disk.Fail(disktest.Remove, nil)
 		m.run(e, 30)
-		if first := (*m.o.channels.Load())["c"].pub.recorder.Files()[0]; time.Since(first.Last) > 3*time.Minute {
+		if first := (*m.o.channels.Load())["c"].recorder.Files()[0]; time.Since(first.Last) > 3*time.Minute {
 			t.Errorf("a file from %v is never removed\n%s", first.Last, m.log)
 		}
 	})
@@ -82,7 +82,7 @@ func TestRetentionKeepsTheAvailabilityDuration(t *testing.T) {
 					}
 				}
 			}
-			if files := (*m.o.channels.Load())["c"].pub.recorder.Files(); len(files) > 12 {
+			if files := (*m.o.channels.Load())["c"].recorder.Files(); len(files) > 12 {
 				t.Errorf("%d files are left", len(files))
 			}
 		})

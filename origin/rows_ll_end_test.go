@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/origin/internal/sequence"
 )
 
 // A channel that has ended and goes on shows its end until there is something of its new life
@@ -57,13 +59,13 @@ func TestLL19WhatHasEndedIgnoresNonsense(t *testing.T) {
 // what follows is answered with that, and not a segment later.
 func TestLL12APartBehindALongGapIsWaitedFor(t *testing.T) {
 	s := newStage(t)
-	defer s.shut()
+	defer s.close()
 	s.c.mu.Lock()
 	s.whole()
-	if _, ok := s.r.gap(8*time.Second, time.Now()); !ok {
+	if listed, _ := s.r.append(&sequence.Step{Entry: sequence.Entry{Duration: 8 * time.Second}}, nil, time.Now()); !listed {
 		t.Fatal("no gap")
 	}
-	s.r.publish(time.Now())
+	s.r.commit(time.Now())
 	s.c.mu.Unlock()
 	if _, _, ok := s.r.live.Latest().Hint(); ok {
 		t.Fatal("parts are listed")

@@ -94,9 +94,9 @@ func TestSoundTrailsThePicturesAtAFailover(t *testing.T) {
 		for began := time.Now(); len(r.snap("v").Parts) == 0 && time.Since(began) < 2*time.Second; {
 			time.Sleep(time.Millisecond)
 		}
-		time.Sleep(soundTrails / 2)
+		time.Sleep(audioTrails / 2)
 		r.openParts(2, 0)
-		time.Sleep(soundTrails/2 + tickEvery)
+		time.Sleep(audioTrails/2 + tickEvery)
 		r.openParts(2, 2)
 	})
 }
@@ -207,19 +207,4 @@ func TestSoundWaitsForOneRenditionOfPictures(t *testing.T) {
 		pushLive(2, sound, pictures)
 		r.openParts(2, 2)
 	})
-}
-
-// An outage has left a backup's sound with other dates than its pictures for the same media times. On air they agree,
-// since hls.js aligns renditions by their dates.
-func TestASpliceGivesRenditionsTheSameDates(t *testing.T) {
-	now := time.Now()
-	for _, off := range []time.Duration{0, 560 * time.Millisecond, -200 * time.Millisecond, 3 * time.Second} {
-		pictures := live.Segment{Timed: true, Start: time.Minute, Duration: 2 * time.Second, Date: now, Listed: now}
-		sound := live.Segment{Timed: true, Start: time.Minute, Duration: 2 * time.Second, Date: now.Add(off), Listed: now}
-		sp := &splice{first: &pictures, shift: time.Hour}
-		sp.connect(&rendition{rule: &rule{target: 2}, log: []*live.Segment{&sound}}, &rendition{})
-		if apart := sound.Date.Add(sp.tracks[0].shift).Sub(pictures.Date.Add(sp.shift)); apart != 0 {
-			t.Errorf("dates that were %v apart are %v apart on air", off, apart)
-		}
-	}
 }

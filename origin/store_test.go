@@ -14,6 +14,7 @@ import (
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin/internal/pair"
 	"weir/playlist"
 )
 
@@ -272,8 +273,8 @@ func TestBlockingReloadSkipsTheOldWindow(t *testing.T) {
 		c := (*m.o.channels.Load())["c"]
 		c.mu.Lock()
 		for _, r := range c.pub.renditions {
-			r.leap(time.Now()) // as where a part of the log is missing
-			r.publishVersion()
+			c.pub.cut(&pair.Floor{NewWindow: true, Next: map[string]uint64{r.name: r.next + leap}}, time.Now()) // as where a part of the log is missing
+			c.pub.writer(r).commit(time.Now())
 		}
 		c.mu.Unlock()
 		was := m.watch("180p")

@@ -63,7 +63,7 @@ func TestAMissedTimelineAheadOfTheClockTakesNoDate(t *testing.T) {
 		date := at.Add(2 * time.Second)
 		c.pub.lines.Past = []timeline.Line{{Number: number, Date: at}, {Number: number + 1, Date: at.Add(time.Minute)}}
 		c.pub.lines.Latest = timeline.Line{Number: number + 2, Date: date}
-		(&placement{pub: c.pub, r: main, now: time.Now()}).discontinuity(number+2, date)
+		c.pub.writer(main).seek(number+2, date, c.pub.epoch, "", time.Now())
 		if missed := main.log[len(main.log)-1]; missed.Timeline != number+1 || !missed.Date.Equal(at) || missed.Duration != 2*time.Second {
 			t.Errorf("on timeline %d, %v later, for %v", missed.Timeline-number, missed.Date.Sub(at), missed.Duration)
 		}

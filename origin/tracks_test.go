@@ -131,33 +131,6 @@ func TestWhichTracksAreTheSame(t *testing.T) {
 	f(false, list(audio(257, "mp4a.40.2", 2)), list(audio(257, "mp4a.40.34", 0)))
 }
 
-// A camera's first pictures come in a burst, and a stream may change its rate: what is stated
-// becomes right by itself, and one odd segment changes nothing.
-func TestTheFrameRateFollowsTheSegments(t *testing.T) {
-	f := func(seen string, want float64) {
-		t.Helper()
-		r := &rendition{}
-		for word := range strings.FieldsSeq(seen) {
-			var rate float64
-			_, _ = fmt.Sscan(word, &rate)
-			r.updateFrameRate(rate)
-		}
-		if r.rate != want {
-			t.Errorf("%s: %v, want %v", seen, r.rate, want)
-		}
-	}
-	f("25", 25)
-	f("500", 0)
-	f("500 25", 25)
-	f("500 25 25 500 25", 25)
-	f("25 25.01 24.98 50", 25)
-	f("25 50 50 50", 50)
-	f("50 25 25 50 25 25 50", 50)
-	f("50 25 25 25", 25)
-	f("240 240 240", 240)
-	f("0 30 0 0 0", 30)
-}
-
 // Sound without a container says what it is as well: a variant without CODECS is one that players
 // try and fail at.
 func TestPackedAudioHasCodecs(t *testing.T) {

@@ -25,8 +25,8 @@ func TestChannelThatNeverBeginsSaysWhy(t *testing.T) {
 					push(r, i)
 					time.Sleep(2 * time.Second)
 				}
-				r.logged(append(words, "level=WARN", "channel does not begin", "channel=c", "do=")...)
-				if n := strings.Count(r.log.String(), "channel does not begin"); n != 1 {
+				r.logged(append(words, "level=WARN", "channel does not start", "channel=c", "do=")...)
+				if n := strings.Count(r.log.String(), "channel does not start"); n != 1 {
 					t.Errorf("%d warnings:\n%s", n, r.log.String())
 				}
 				if name != "empty playlists" { // which make no channel
@@ -195,7 +195,7 @@ func TestAChannelThatIsOverIsNotSaidNotToBegin(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		time.Sleep(2 * time.Hour)
-		if s := r.log.String(); !strings.Contains(s, "channel is withdrawn") || strings.Contains(s, "does not begin") {
+		if s := r.log.String(); !strings.Contains(s, "channel is withdrawn") || strings.Contains(s, "does not start") {
 			t.Error(s)
 		}
 	})

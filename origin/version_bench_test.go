@@ -15,9 +15,8 @@ import (
 func BenchmarkVersion(b *testing.B) {
 	for _, segments := range []int{15, maxWindow} {
 		b.Run(fmt.Sprintf("segments=%d", segments), func(b *testing.B) {
-			s := newStage(b)
-			s.r.rule.window = time.Duration(segments) * 2 * time.Second
-			s.r.rule.retention = s.r.rule.window
+			lasts := time.Duration(segments) * 2 * time.Second
+			s := newStageOf(b, Channel{Window: lasts, Retention: lasts})
 			for len(s.r.live.Latest().Window) < segments {
 				for range 5 {
 					s.publish()
@@ -54,7 +53,7 @@ func BenchmarkVersion(b *testing.B) {
 func TestVersionsAreCompressedWithoutNewTables(t *testing.T) {
 	tier.Unraced(t) // the detector has pools forget a quarter of what they are given
 	s := newStage(t)
-	defer s.shut()
+	defer s.close()
 	const versions = 50
 	req := &web.Request{Method: "GET", Path: "/live/c/hi/index.m3u8", Header: web.NewHeader("Accept-Encoding", "gzip")}
 	h := s.o.Viewers()

@@ -1,0 +1,60 @@
+package origin
+
+import (
+	"time"
+
+	"weir/origin/internal/archive"
+	"weir/origin/internal/paths"
+)
+
+// openArchive gives the origin its archive, if it has a bucket.
+func (reg *registry) openArchive() (err error) {
+	m := archive.NewMetrics(reg.opts.Registerer)
+	if reg.opts.Bucket == nil {
+		return nil
+	}
+	reg.archive, err = archive.New(archive.Options{
+		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.clock, Owners: reg.owners, Playlists: reg.pasts, Renderings: reg.metrics.Live.Renderings,
+		Slab: reg.slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
+		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
+		Channels: func() (list []archive.Channel) {
+			for name, c := range *reg.channels.Load() {
+				if x := reg.archived(name, c); x != nil {
+					list = append(list, *x)
+				}
+			}
+			return list
+		},
+	})
+	return err
+}
+
+// archived returns a channel as the archive sees it; nil: it has none. c is nil if this origin lacks the channel.
+func (reg *registry) archived(name string, c *channel) *archive.Channel {
+	if c == nil {
+		if config := reg.channelConfig(name); config.Archive > 0 && paths.ValidChannel(name) {
+			return &archive.Channel{Name: name, DVR: config.DVR, Depth: config.Archive}
+		}
+		return nil
+	}
+	if c.pub.config.Archive == 0 {
+		return nil
+	}
+	x := &archive.Channel{Name: name, DVR: c.pub.config.DVR, Depth: c.pub.config.Archive, View: c.pub.view, Standing: func() (bool, time.Time) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.role.Leads(), c.pub.stateAt
+	}}
+	if c.recorder != nil {
+		x.Disk = c.recorder
+	}
+	return x
+}
+
+// ArchiveWarnings returns what is wrong with the archive, for operators.
+func (o *Origin) ArchiveWarnings() []string {
+	if o.archive == nil {
+		return nil
+	}
+	return o.archive.Warnings()
+}

@@ -1,0 +1,80 @@
+package origin
+
+import (
+	"weir/internal/blob"
+	"weir/origin/internal/access"
+	"weir/origin/internal/advice"
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/live"
+	"weir/origin/internal/publishers"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/vod"
+)
+
+// Names under which programs know types that live in packages below this one.
+type (
+	// Access is an [access.Policy].
+	Access = access.Policy
+	// AccessMode is an [access.Mode].
+	AccessMode = access.Mode
+	// Publisher is a [publishers.Publisher].
+	Publisher = publishers.Publisher
+	// Keyring is a [publishers.Keyring].
+	Keyring = publishers.Keyring
+	// PublishedStreams are [publishers.Streams].
+	PublishedStreams = publishers.Streams
+	// Limits are [publishers.Limits].
+	Limits = publishers.Limits
+	// Warning says what a channel's encoder had better do otherwise.
+	Warning = advice.Warning
+	// Store says where an origin keeps what it publishes.
+	Store = recording.Config
+	// Bucket stores the archive of channels.
+	Bucket = blob.Store
+	// StoreStatus is how the disk does.
+	StoreStatus = recording.Status
+	// StoreState is how well the disk does.
+	StoreState = recording.State
+	// AssetInfo is a finished programme, to be played at /vod/{asset}/index.m3u8.
+	AssetInfo = vod.Info
+)
+
+// Why a date range is not listed.
+var (
+	ErrRangeAltered = daterange.ErrAltered
+	ErrRangeSpent   = daterange.ErrSpent
+	ErrRangeOver    = daterange.ErrOver
+	ErrRangesFull   = daterange.ErrFull
+)
+
+// Why an asset cannot be made, or is not there.
+var (
+	ErrNoAsset     = vod.ErrNotFound
+	ErrAssetExists = vod.ErrExists
+	ErrNothingKept = vod.ErrNothingKept
+)
+
+// The modes of access.
+const (
+	AccessOpen    = access.Open
+	AccessPullKey = access.PullKey
+	AccessCIDR    = access.CIDR
+	AccessMTLS    = access.MTLS
+
+	PullKeyHeader = access.PullKeyHeader
+)
+
+// Bounds of a channel's PART-TARGET.
+const (
+	MinPartTarget = live.MinPartTarget
+	MaxPartTarget = live.MaxPartTarget
+)
+
+// The states of a store.
+const (
+	StoreOff     = recording.StateOff
+	StoreOK      = recording.StateOK
+	StoreSlow    = recording.StateSlow
+	StoreFull    = recording.StateFull
+	StoreFailing = recording.StateFailing
+)

@@ -1,0 +1,52 @@
+package origin
+
+import (
+	"time"
+)
+
+// Rest withdraws a channel whose encoder has stopped for lack of viewers; encoder is its name, if it has one. The
+// playlists are 410 and the media expire, but nothing warns of it. What the encoder pushes next begins a new window, in
+// which the numbers continue. Rest does nothing while another encoder is on air, and may be called repeatedly.
+func (o *Origin) Rest(name, encoder string) {
+	c := o.channel(name)
+	if c == nil {
+		return
+	}
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pub.closed || c.pub.sealed || c.pub.State() != StateLive {
+		return
+	}
+	c.onDemand = true
+	sw := c.switcher
+	if !sw.rest(encoder, now) {
+		return
+	}
+	if c.role.Publishes() && c.pub.renditions.alive() > 0 {
+		if sw != nil {
+			sw.remote = nil // the other origin's encoder stops too, and must not take over for its last moments
+		}
+		c.withdraw(now)
+		c.settle(now)
+	}
+	if c.pub.view.Withdrawn() && c.pub.renditions.alive() == 0 { // also if it was restored so, or the peer withdrew it
+		c.pub.rest()
+	}
+}
+
+// rests reports whether the channel waits for its next viewer. The caller holds the lock.
+func (c *channel) rests() bool {
+	return c.onDemand && c.pub.State() == StateLive && c.pub.view.Withdrawn()
+}
+
+// PublishedSince reports whether a channel has a multivariant playlist, and media that were published after t.
+func (o *Origin) PublishedSince(name string, t time.Time) bool {
+	c := o.channel(name)
+	if c == nil || c.pub.view.Multivariant() == nil {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pub.renditions.latest().After(t)
+}

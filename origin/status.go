@@ -1,0 +1,174 @@
+package origin
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/origin/internal/advice"
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/pushed"
+	"weir/playlist"
+)
+
+// StreamInfo is one channel as /debug/streams shows it.
+type StreamInfo struct {
+	Channel        string           `json:"channel"`
+	TargetDuration time.Duration    `json:"target_duration_ns"`
+	PartTarget     time.Duration    `json:"part_target_ns"` // 0: whole segments only
+	Since          time.Time        `json:"since"`          // when the channel started
+	LastPush       time.Time        `json:"last_push"`      // when the last complete upload ended
+	Bytes          int64            `json:"bytes"`          // memory of its media
+	Ended          bool             `json:"ended"`
+	State          State            `json:"state"`                // as its operator has set it
+	StateSince     time.Time        `json:"state_since,omitzero"` // zero: it never changed
+	GoneAt         time.Time        `json:"gone_at,omitzero"`     // when the last of its media expire; zero: its playlists are still served
+	Renditions     []RenditionInfo  `json:"renditions"`
+	Warnings       []advice.Warning `json:"warnings"` // about the encoder's settings
+
+	// Only for a channel that has named encoders, or whose origin has a peer.
+	Encoders []EncoderInfo `json:"encoders,omitempty"`
+	OnAirWhy string        `json:"on_air_why,omitempty"` // why the encoder on air is, as a clause: "a stalled"
+	OnAirAt  time.Time     `json:"on_air_since,omitzero"`
+	Pinned   string        `json:"pinned,omitempty"` // the encoder that [Origin.Switch] made the preferred one
+	Role     string        `json:"role,omitempty"`   // "leader": this origin decides what is published; "follower": its peer does
+}
+
+// RenditionInfo is one rendition of a [StreamInfo].
+type RenditionInfo struct {
+	Name          string    `json:"name"`
+	Path          string    `json:"path"` // of the playlist as it is pushed
+	Codecs        string    `json:"codecs"`
+	First         uint64    `json:"first"` // media sequence number of the first segment listed
+	Last          uint64    `json:"last"`  // and of the last; First-1 when nothing is listed
+	Gaps          uint64    `json:"gaps"`
+	Discontinuity uint64    `json:"discontinuity_sequence"`
+	Bandwidth     int64     `json:"bandwidth"`         // bits a second, peak
+	Average       int64     `json:"average_bandwidth"` // bits a second
+	Pending       int       `json:"pending"`           // segments that the encoder listed and that are not published yet
+	Parts         int       `json:"parts"`             // of the segment after the last, as far as they are listed
+	Ends          time.Time `json:"ends,omitzero"`     // the date up to which it is published
+	Waiting       int       `json:"waiting"`           // requests that wait for the next segment or part
+	LastPublished time.Time `json:"last_published"`
+	Dead          bool      `json:"dead"` // dropped from the multivariant playlist
+}
+
+// Stream returns what is published on one channel; [ErrNoChannel] where there is none.
+func (o *Origin) Stream(name string) (StreamInfo, error) {
+	if c := o.channel(name); c != nil {
+		return c.info(), nil
+	}
+	if at, ok := (*o.closed.Load())[name]; ok {
+		return closedInfo(name, at), nil
+	}
+	return StreamInfo{}, noChannel(name)
+}
+
+// Streams returns all channels by name, including ended ones of which nothing but the name is left.
+func (o *Origin) Streams() []StreamInfo {
+	var all []StreamInfo
+	open := *o.channels.Load()
+	for _, c := range open {
+		all = append(all, c.info())
+	}
+	for name, at := range *o.closed.Load() {
+		if open[name] == nil {
+			all = append(all, closedInfo(name, at))
+		}
+	}
+	slices.SortFunc(all, func(a, b StreamInfo) int { return cmp.Compare(a.Channel, b.Channel) })
+	return all
+}
+
+// RunningChannels returns the names of the channels that have started and are not removed, in no order.
+// [Origin.Configure] does not change them.
+func (o *Origin) RunningChannels() (names []string) {
+	for name, c := range *o.channels.Load() {
+		if c.pub.State() != StateRemoved {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// StreamCount returns how many channels Streams lists. It takes no lock of a channel, so that a
+// busy origin answers readiness checks.
+func (o *Origin) StreamCount() int {
+	open := *o.channels.Load()
+	n := len(open)
+	for name := range *o.closed.Load() {
+		if open[name] == nil {
+			n++
+		}
+	}
+	return n
+}
+
+// TargetDuration returns a channel's EXT-X-TARGETDURATION; 0: it has none. It takes no lock.
+func (o *Origin) TargetDuration(name string) (target time.Duration) {
+	if c := o.channel(name); c != nil {
+		for _, r := range c.pub.view.Renditions() {
+			target = max(target, r.Live.Latest().TargetDuration())
+		}
+	}
+	return target
+}
+
+// DateRanges returns the date ranges of a channel in the order they came; [ErrNoChannel]
+// where there is none.
+func (o *Origin) DateRanges(name string) ([]playlist.DateRange, error) {
+	c := o.channel(name)
+	if c == nil {
+		return nil, noChannel(name)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return daterange.Plain(c.pub.ranges.set.List()), nil
+}
+
+func closedInfo(name string, at time.Time) StreamInfo {
+	return StreamInfo{Channel: name, State: StateEnded, StateSince: at, Ended: true}
+}
+
+func (c *channel) info() StreamInfo {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := StreamInfo{Channel: c.name, Warnings: c.in.advisor.warnings, Since: c.pub.since, LastPush: c.pub.lastPush, Bytes: c.pub.store.Bytes + c.pub.renditions.bytes(), Ended: len(c.pub.renditions) > 0,
+		State: c.pub.State(), StateSince: c.pub.stateAt}
+	if c.rests() {
+		s.Warnings = nil
+	} else if c.in.stopped() {
+		s.Warnings = c.switcher.warnings
+	}
+	if c.pub.view.Withdrawn() {
+		s.GoneAt = c.pub.renditions.until()
+	}
+	if c.pub.rule != nil {
+		s.TargetDuration, s.PartTarget = time.Duration(c.pub.rule.target)*time.Second, c.pub.rule.part
+	}
+	for _, r := range c.pub.renditions {
+		s.Ended = s.Ended && r.ended
+		peak, average := r.bw.Measured()
+		s.Renditions = append(s.Renditions, RenditionInfo{
+			Name: r.name, Path: r.path, Codecs: strings.Join(pushed.Codecs(r.tracks, cmaf.Video, cmaf.Audio, cmaf.Text), ","),
+			First: r.next - uint64(len(r.log)-r.from), Last: r.next - 1,
+			Gaps: r.gapCount, Discontinuity: r.timeline,
+			Bandwidth: peak, Average: average, Parts: len(r.parts), Ends: r.ends(),
+			Pending: c.switcher.pending(r), Waiting: r.live.Waiting(), LastPublished: r.last, Dead: r.gone,
+		})
+	}
+	if sw := c.switcher; sw != nil && !c.rests() {
+		s.Encoders, s.OnAirWhy, s.Pinned = sw.encoderInfos(time.Now()), sw.air.Why, sw.air.Pinned
+		if s.OnAirWhy != "" {
+			s.OnAirAt = sw.since
+		}
+	}
+	if c.role != nil {
+		if s.Role = "follower"; c.role.leading {
+			s.Role = "leader"
+		}
+	}
+	return s
+}

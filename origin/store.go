@@ -1,0 +1,260 @@
+package origin
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/backoff"
+	"weir/internal/seglog"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/sequence"
+	"weir/origin/internal/vod"
+)
+
+// openStore opens the store, and restores the channels and assets that it has.
+func (o *Origin) openStore() (err error) {
+	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.clock, Metrics: o.recorded, Log: o.opts.Log})
+	if err != nil {
+		return err
+	}
+	if o.owners, err = o.store.Owners(); err != nil {
+		o.opts.Log.Warn("cannot keep the ID of the store on disk (store.dir): after a restart its archives count as another origin's", "error", err)
+	}
+	err = o.restoreAll()
+	if err == nil {
+		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log,
+			Paired: o.opts.Peer != nil, Records: o.opts.Records})
+	}
+	if err != nil {
+		return errors.Join(err, o.Close())
+	}
+	return nil
+}
+
+// restoreAll restores the channels that have a log on disk. A log that cannot be read is reported and left
+// where it is; the other channels are restored all the same.
+func (reg *registry) restoreAll() error {
+	names, err := reg.store.Channels()
+	if err != nil {
+		return err
+	}
+	start := time.Now()
+	found := make([]*channel, len(names))
+	var wg sync.WaitGroup
+	next := make(chan int)
+	for range min(4, len(names)) {
+		wg.Go(func() {
+			for i := range next {
+				found[i] = reg.restore(names[i])
+			}
+		})
+	}
+	for i := range names {
+		next <- i
+	}
+	close(next)
+	wg.Wait()
+	n := 0
+	for _, c := range found {
+		if c != nil {
+			reg.replaceChannels(func(m map[string]*channel) { m[c.name] = c })
+			n++
+		}
+	}
+	if len(names) > 0 {
+		reg.opts.Log.Info("channels restored from disk", "channels", n, "took", time.Since(start).Round(time.Millisecond))
+	}
+	return nil
+}
+
+// restore restores one channel; nil: there is nothing to restore, or it cannot be read, which is logged.
+func (reg *registry) restore(name string) *channel {
+	from, err := reg.store.Restore(reg.recording(name, ""))
+	if err != nil {
+		if _, ok := errors.AsType[recording.Unreadable](err); ok {
+			reg.mu.Lock()
+			reg.lost[name] = true
+			reg.mu.Unlock()
+		}
+		return nil
+	}
+	if from.Channel.Target > sequence.MaxRaised {
+		_ = from.Close() // no origin writes such a target duration
+		return nil
+	}
+	c := reg.restoreFrom(name, from, time.Now())
+	c.pub.log.Info("channel restored from disk", "epoch", c.pub.epoch, "segments", from.Entries(), "renditions", len(c.pub.renditions))
+	return c
+}
+
+// recording says how the channel of that name is recorded.
+func (reg *registry) recording(name, epoch string) recording.Channel {
+	c := reg.channelConfig(name)
+	return recording.Channel{Name: name, Epoch: epoch, MaxBytes: c.DVRMax, Kept: max(c.DVR, c.Retention)}
+}
+
+// restoreFrom creates a channel from its log on disk.
+func (reg *registry) restoreFrom(name string, from *recording.Restored, now time.Time) *channel {
+	c := reg.newChannel(name, "", now, true)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.recorder = reg.store.Record(reg.recording(name, from.Channel.Epoch), recorded{c}, from)
+	c.pub.restore(from, c.recorder, now)
+	c.in.restore(from.Renditions)
+	if reg.opts.Peer == nil { // in a pair the origin does so when it takes the lead
+		c.pub.target.applyConfigured(now)
+	}
+	if air := from.Channel.Air; air != nil {
+		c.in.stop() // its own uploads are no encoder's preamble
+		c.beginSwitching(*air, false, now)
+	}
+	c.settle(now)
+	return c
+}
+
+// StoreStatus returns the state of the disk that channels are recorded to.
+func (o *Origin) StoreStatus() recording.Status { return o.storeStatus() }
+
+func (reg *registry) storeStatus() recording.Status {
+	if reg.store == nil {
+		return recording.Status{State: recording.StateOff, Free: -1}
+	}
+	return reg.store.Status()
+}
+
+// ClockWarnings tells operators that the machine's clock has jumped lately.
+func (o *Origin) ClockWarnings() []string { return o.clock.Warnings() }
+
+// ClockJumped returns how far the machine's clock has jumped, in sum, during the last d that origins have run on the
+// Store. A downtime of more than five minutes counts as a jump ahead. What is erased at an age of d has to be older by that much.
+func (o *Origin) ClockJumped(d time.Duration) time.Duration { return o.clock.Jumped(d) }
+
+// record writes all channels to disk until stop is called. stop ends publishing, and waits for the disk for
+// [recording.CloseTimeout] at most.
+func (o *Origin) record(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	recorded, retained := make(chan struct{}), make(chan struct{})
+	go func() { defer close(recorded); o.store.Run(ctx) }()
+	go func() { defer close(retained); o.retain(ctx) }()
+	return func() {
+		now := time.Now()
+		for _, c := range *o.channels.Load() {
+			c.seal(now)
+		}
+		cancel()
+		timeout := time.After(recording.CloseTimeout)
+		<-recorded // Run returns within CloseTimeout
+		wait(retained, timeout)
+	}
+}
+
+// wait waits until a goroutine ends that uses the disk, which may hang.
+func wait(ended <-chan struct{}, timeout <-chan time.Time) {
+	select {
+	case <-ended:
+	case <-timeout:
+	}
+}
+
+// retainEvery is how often expired files are removed from disk.
+const retainEvery = 2 * time.Second
+
+// retain removes expired files until ctx is done. It has a goroutine of its own because the disk may hang:
+// publishing does not wait for it.
+func (o *Origin) retain(ctx context.Context) {
+	t := time.NewTicker(retainEvery)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			o.clock.Save(true)
+			return
+		case now := <-t.C:
+			files := o.store.Expire(now)
+			o.assets.Expire(now, &files)
+			o.store.MakeRoom(files)
+			o.clock.Save(false)
+		}
+	}
+}
+
+// recorded is a channel as its recorder sees it. It implements [recording.Publisher].
+type recorded struct{ *channel }
+
+func (c recorded) BeginWrite(take func() []recording.Reserved) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pub.disk.beginWrite(take())
+}
+
+func (c recorded) EndWrite(segments []recording.Written, reserved []recording.Reserved) {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pub.disk.endWrite(c.recorder.Current(segments), reserved); !c.pub.closed {
+		c.in.retry(now)
+		c.settle(now)
+	}
+}
+
+func (c recorded) Expire(now time.Time) (needed, available uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pub.disk.expire(now)
+}
+
+func (c recorded) Forget(file uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pub.disk.forget(file)
+}
+
+// seal publishes what is left, and ends publishing.
+func (c *channel) seal(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.recorder != nil && !c.pub.sealed {
+		c.in.flush(now)
+		c.pub.disk.seal(now)
+	}
+}
+
+// verifyRate is how many bytes a second verify reads at most, of all channels together.
+const verifyRate = 64 << 20
+
+// verify reads all media that were on disk when the origin started, newest first, and marks damaged segments
+// as gaps before most viewers request them. Opening a log finds writes that a crash cut short, but not
+// media that the disk corrupted later.
+func (o *Origin) verify(ctx context.Context) {
+	begun, segments, bytes, damaged := time.Now(), 0, int64(0), 0
+	for _, c := range *o.channels.Load() {
+		if c.recorder == nil || !c.recorder.Durable() {
+			continue
+		}
+		for _, r := range c.renditionList() {
+			for _, s := range r.index.Stored() {
+				if err := o.recorded.Verify(c.recorder, s.Body); errors.Is(err, seglog.ErrDamaged) {
+					damaged++
+					c.pub.view.MarkDamaged(r.view, s.Number, err)
+				}
+				segments, bytes = segments+1, bytes+s.Body.Size
+				if !backoff.Sleep(ctx, time.Duration(float64(s.Body.Size)/verifyRate*float64(time.Second))) {
+					return
+				}
+			}
+		}
+	}
+	if segments > 0 {
+		o.opts.Log.Info("media on disk verified", "segments", segments, "bytes", bytes, "gaps", damaged, "took", time.Since(begun).Round(time.Second))
+	}
+}
+
+// renditionList returns a copy of the list of renditions, which needs no lock.
+func (c *channel) renditionList() []*rendition {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.pub.renditions)
+}

@@ -1,0 +1,161 @@
+package origin
+
+import (
+	"context"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"weir/internal/backoff"
+	"weir/internal/web"
+	"weir/origin/internal/access"
+	"weir/origin/internal/archive"
+	"weir/origin/internal/live"
+	"weir/origin/internal/response"
+	"weir/playlist"
+)
+
+// Viewers serves /live/{channel}/index.m3u8, /live/{channel}/{rendition}/index.m3u8 and
+// iframes.m3u8 beside it, and the media they name. It checks no access: [access.Policy] does.
+func (o *Origin) Viewers() web.Handler { return web.HandlerFunc(o.view) }
+
+// view answers a viewer's request and counts the response.
+func (o *Origin) view(ctx context.Context, req *web.Request) (*web.Response, error) {
+	if req.Method == http.MethodOptions {
+		o.metrics.Answered(response.Other, http.StatusNoContent)
+		return response.Preflight(req, access.PullKeyHeader), nil
+	}
+	answer := o.answer
+	if o.link != nil {
+		answer = o.answerInPair
+	}
+	kind, resp, err := answer(ctx, req)
+	status := web.StatusOf(err)
+	if err == nil {
+		status = resp.Status
+	}
+	o.metrics.Answered(kind, status)
+	if err != nil {
+		if web.ReasonOf(err) == live.ReasonStalled {
+			o.metrics.Live.Stalled.Inc()
+		}
+		return nil, response.ErrorForPages(err)
+	}
+	return response.ForPages(resp), nil
+}
+
+func (o *Origin) answer(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
+	if req.Method != http.MethodGet && req.Method != http.MethodHead {
+		e := response.Errorf(http.StatusMethodNotAllowed, "method", "viewers ask with GET or HEAD")
+		e.Header = web.NewHeader("Allow", web.ReadMethods)
+		return response.Other, nil, e
+	}
+	if rest, ok := strings.CutPrefix(req.Path, "/vod/"); ok {
+		if o.assets == nil {
+			name, _, _ := strings.Cut(rest, "/")
+			return response.Other, response.NotFound("no_such_asset", "no such asset: "+response.Quote(name), response.Soon), nil
+		}
+		return o.assets.Serve(ctx, req, rest)
+	}
+	rest, ok := strings.CutPrefix(req.Path, "/live/")
+	if !ok {
+		return response.Other, response.NotFound("no_such_path", "streams are at /live/{channel}/index.m3u8, assets at /vod/{asset}/index.m3u8", response.Soon), nil
+	}
+	name, file, _ := strings.Cut(rest, "/")
+	c := o.channel(name)
+	if x := o.archived(name, c); x != nil {
+		if kind, resp, err := o.archive.Serve(ctx, req, x, file); c != nil || resp != nil || err != nil {
+			return kind, resp, err
+		}
+	}
+	if c == nil {
+		return response.Other, response.NotFound("no_such_channel", "no such channel: "+response.Quote(name), response.Soon), nil
+	}
+	return c.pub.view.Serve(ctx, req, file)
+}
+
+// answerInPair answers a viewer, or has the peer do so where that has more.
+func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
+	c, list, past := o.asked(req.Path)
+	if list {
+		if err := o.link.Await(ctx); err != nil {
+			return response.Other, nil, err
+		}
+		for c != nil && c.role.justWoke() {
+			if !backoff.Sleep(ctx, 10*time.Millisecond) {
+				return response.Other, nil, context.Cause(ctx)
+			}
+		}
+	}
+	behind := c != nil && c.role.behind.Load()
+	forwarded := list && c != nil && (behind || past && o.lostPast(c, req.Path) && o.link.PeerRecords())
+	if forwarded {
+		if resp := o.link.Forward(ctx, req); resp != nil {
+			return response.MediaPlaylist, resp, nil
+		}
+	}
+	if behind && isPart(req.Path) { // it would wait for one that the peer has listed
+		if resp := o.peersFile(ctx, req); resp != nil {
+			return response.Part, resp, nil
+		}
+	}
+	kind, resp, err := o.answerAlone(ctx, req, false)
+	if kind == response.MediaPlaylist && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
+		c.role.audience.Add()
+	}
+	lacks := err == nil && resp.Status == http.StatusNotFound || web.ReasonOf(err) == archive.Reason // the peer's disk may have it
+	if forwarded || !lacks || !strings.HasPrefix(req.Path, "/live/") && !strings.HasPrefix(req.Path, "/vod/") {
+		return kind, resp, err
+	}
+	if theirs := o.peersFile(ctx, req); theirs != nil {
+		if resp != nil {
+			resp.Close()
+		}
+		return kind, theirs, nil
+	}
+	return kind, resp, err
+}
+
+// answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.
+// If the peer has forwarded the request, an origin that is behind refuses playlists of the past too.
+func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool) (response.Kind, *web.Response, error) {
+	if c, list, past := o.asked(req.Path); c != nil && list && (!past || forPeer) && c.role.behind.Load() {
+		e := response.Errorf(http.StatusServiceUnavailable, "catching_up", "channel %s: the other origin has published more of it than this one has, and does not answer", c.name)
+		e.RetryAfter = time.Second
+		return response.MediaPlaylist, nil, e
+	}
+	return o.answer(ctx, req)
+}
+
+// asked returns the channel that a viewer's path names, if there is one, and whether it is the path of a playlist,
+// and of one over the past.
+func (o *Origin) asked(path string) (c *channel, list, past bool) {
+	rest, ok := strings.CutPrefix(path, "/live/")
+	if !ok {
+		return nil, false, false
+	}
+	name, file, _ := strings.Cut(rest, "/")
+	return o.channel(name), strings.HasSuffix(file, ".m3u8"), strings.HasPrefix(file, playlist.SpanMark)
+}
+
+func isPart(file string) bool {
+	_, ok := live.ParsePart(path.Base(file))
+	return ok
+}
+
+// peersFile returns the peer's answer to a viewer; nil: it does not have the file.
+func (o *Origin) peersFile(ctx context.Context, req *web.Request) *web.Response {
+	resp := o.link.Forward(ctx, req)
+	if resp != nil && resp.Status >= http.StatusBadRequest {
+		resp.Close()
+		return nil
+	}
+	return resp
+}
+
+// lostPast reports whether the playlist at that path may lack segments that the peer's DVR has.
+func (o *Origin) lostPast(c *channel, path string) bool {
+	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.config.DVR }
+	return within(o.diskFailed.Load()) || within(c.pub.mirror.holeAt.Load()) || o.link.PeerKeepsMore(c.pub.config.DVR) && c.pub.view.Clips(path)
+}
