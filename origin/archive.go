@@ -14,8 +14,8 @@ func (reg *registry) openArchive() (err error) {
 		return nil
 	}
 	reg.archive, err = archive.New(archive.Options{
-		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.clock, Owners: reg.owners, Playlists: reg.pasts, Renderings: reg.metrics.Live.Renderings,
-		Slab: reg.slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
+		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.Clock, Owners: reg.owners, Playlists: reg.pasts, Renderings: reg.Metrics.Live.Renderings,
+		Slab: reg.Slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
 		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
 		Channels: func() (list []archive.Channel) {
 			for name, c := range *reg.channels.Load() {
@@ -37,13 +37,13 @@ func (reg *registry) archived(name string, c *channel) *archive.Channel {
 		}
 		return nil
 	}
-	if c.pub.config.Archive == 0 {
+	if c.pub.Config.Archive == 0 {
 		return nil
 	}
-	x := &archive.Channel{Name: name, DVR: c.pub.config.DVR, Depth: c.pub.config.Archive, View: c.pub.view, Standing: func() (bool, time.Time) {
+	x := &archive.Channel{Name: name, DVR: c.pub.Config.DVR, Depth: c.pub.Config.Archive, View: c.pub.View, Standing: func() (bool, time.Time) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return c.role.Leads(), c.pub.stateAt
+		return c.role.Leads(), c.pub.StateAt
 	}}
 	if c.recorder != nil {
 		x.Disk = c.recorder

@@ -11,6 +11,7 @@ import (
 	"weir/internal/backoff"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/vod"
@@ -144,30 +145,30 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 			return vod.Cut{}, context.Cause(ctx)
 		}
 	}
-	multi := c.pub.view.Past()
-	if multi == nil || c.pub.rule == nil {
+	multi := c.pub.View.Past()
+	if multi == nil || c.pub.Rule == nil {
 		return vod.Cut{}, vod.NothingKept(r.Asset, r.Channel)
 	}
-	cut := vod.Cut{Channel: c.name, Epoch: c.pub.epoch, Multivariant: *multi}
+	cut := vod.Cut{Channel: c.name, Epoch: c.pub.Epoch, Multivariant: *multi}
 	for _, r2 := range c.renditionList() {
-		past := r2.view.Past()
+		past := r2.View.Past()
 		list, target := past.Between(r.Start, end)
 		slices.SortFunc(list, func(a, b dvr.Segment) int { return cmp.Compare(a.Number, b.Number) }) // a clock may have been set back
-		cut.Renditions = append(cut.Renditions, vod.Rendition{Name: r2.name, Target: target, Independent: past.Independent, Segments: storedSegments(r2, list)})
+		cut.Renditions = append(cut.Renditions, vod.Rendition{Name: r2.Name, Target: target, Independent: past.Independent, Segments: storedSegments(r2, list)})
 	}
 	return cut, nil
 }
 
-// durable is [pubDisk.durable] under the lock.
+// durable is [packager.Disk.Durable] under the lock.
 func (c *channel) durable(end time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pub.disk.durable(end)
+	return c.pub.Disk.Durable(end)
 }
 
 // storedSegments returns where the media of segments are on disk. Segments that only memory has, because the
 // disk failed to take them or had to make room, are gaps.
-func storedSegments(r *rendition, list []dvr.Segment) []dvr.Stored {
+func storedSegments(r *packager.Rendition, list []dvr.Segment) []dvr.Stored {
 	out := make([]dvr.Stored, len(list))
 	for i := range list {
 		out[i].Segment = list[i]
@@ -180,14 +181,14 @@ func storedSegments(r *rendition, list []dvr.Segment) []dvr.Stored {
 }
 
 // diskRef returns where a segment's media are on disk; zero: they are not.
-func diskRef(r *rendition, number uint64) seglog.Ref {
-	for _, s := range r.live.Latest().Log {
+func diskRef(r *packager.Rendition, number uint64) seglog.Ref {
+	for _, s := range r.Live.Latest().Log {
 		if s.Number == number {
 			if ref := s.Disk.Load(); ref != nil {
 				return *ref
 			}
 		}
 	}
-	s, _ := r.index.Find(number)
+	s, _ := r.Index.Find(number)
 	return s.Body
 }

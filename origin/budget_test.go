@@ -8,6 +8,8 @@ import (
 
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin/internal/ingest"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
 	"weir/playlist"
@@ -38,7 +40,7 @@ func TestAChannelThatSpentItsMemoryIsTold507(t *testing.T) {
 			t.Fatalf("%v", err)
 		}
 		c := r.o.channel("greedy")
-		if n := c.pub.store.Held(); n > 8<<20+memoryEvery {
+		if n := c.pub.Store.Held(); n > 8<<20+ingest.MemoryEvery {
 			t.Errorf("%d bytes are held", n)
 		}
 		r.logged("status=507", "channel=greedy", "reason=channel_memory")
@@ -85,7 +87,7 @@ func TestAnUploadThatCannotFitIsNotTakenIn(t *testing.T) {
 	if n := 32<<20 - body.left; n > 8<<20 {
 		t.Errorf("%d bytes were read", n)
 	}
-	if n := r.o.channel("c").pub.store.Held(); n > 2<<20 {
+	if n := r.o.channel("c").pub.Store.Held(); n > 2<<20 {
 		t.Errorf("%d bytes are still charged", n)
 	}
 }
@@ -96,9 +98,9 @@ func (r *rig) same() {
 	synctest.Wait() // for the tick of this moment
 	var held int64
 	for _, c := range *r.o.channels.Load() {
-		held += c.pub.store.Held()
+		held += c.pub.Store.Held()
 	}
-	if n := r.slab.InUse() + r.o.texts.Load(); n != held {
+	if n := r.slab.InUse() + r.o.Texts.Load(); n != held {
 		r.Errorf("channels are charged %d bytes, and %d are in use", held, n)
 	}
 	if n := r.metric("weir_origin_bytes"); n != float64(held) {
@@ -132,9 +134,9 @@ func TestABudgetIsGivenBackToTheByte(t *testing.T) {
 			r.same()
 			time.Sleep(time.Second)
 		}
-		time.Sleep(2 * idleFor) // the channel goes
+		time.Sleep(2 * packager.IdleFor) // the channel goes
 		r.same()
-		if n := r.o.texts.Load(); n != 0 || r.slab.InUse() != 0 {
+		if n := r.o.Texts.Load(); n != 0 || r.slab.InUse() != 0 {
 			t.Errorf("%d bytes of playlists are held, and %d of media", n, r.slab.InUse())
 		}
 	})
@@ -150,7 +152,7 @@ func TestPushedPlaylistsCountAsMemory(t *testing.T) {
 			r.put(fmt.Sprintf("v%d.m3u8", i), text)
 			r.same()
 		}
-		if n := r.o.texts.Load(); n > uploads.MaxTextBytes || n < uploads.MaxTextBytes/2 {
+		if n := r.o.Texts.Load(); n > uploads.MaxTextBytes || n < uploads.MaxTextBytes/2 {
 			t.Errorf("%d bytes of playlists are kept", n)
 		}
 		r.is("the first", r.readBack("v0.m3u8"), text)

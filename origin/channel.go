@@ -6,7 +6,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/origin/internal/ingest"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/recording"
+	"weir/origin/internal/replica"
+	"weir/origin/internal/splice"
 )
 
 // A channel is one live stream: what its encoders push, and what viewers get of it. It puts the packages below together
@@ -16,14 +20,14 @@ type channel struct {
 	by       string              // name of the publisher that created it
 	nextDue  atomic.Int64        // unix nanoseconds at which tick has something to do
 	switched atomic.Bool         // it has a switcher
-	role     *role               // nil: the origin is alone
+	role     *replica.Role       // nil: the origin is alone
 	recorder *recording.Recorder // nil: memory only
 
 	mu       *channelLock // guards the fields below and what they refer to
-	pub      *publication
-	in       *intake
-	switcher *switcher // nil: one encoder pushes to the channel itself
-	onDemand bool      // [Origin.Rest] was called for it
+	pub      *packager.Publication
+	in       *ingest.Channel
+	switcher *splice.Switcher // nil: one encoder pushes to the channel itself
+	onDemand bool             // [Origin.Rest] was called for it
 
 	multivariantDue time.Time // when the multivariant playlist is published at the latest
 	maintainedAt    time.Time
@@ -45,33 +49,33 @@ func (l *channelLock) Unlock() {
 // recorder and to the other origin.
 func (c *channel) passOn() {
 	if c.switcher != nil {
-		c.switcher.directChanges()
+		c.switcher.DirectChanges()
 	}
-	changes := c.pub.takeChanges()
-	if changes.channel {
-		c.pub.mirror.gate.Touch()
+	changes := c.pub.TakeChanges()
+	if changes.Channel {
+		c.pub.Mirror.Gate.Touch()
 	}
 	if c.recorder == nil {
 		return
 	}
 	switch {
-	case changes.channel && c.switcher != nil:
-		c.recorder.PutChannel(c.switcher.snapshot())
-	case changes.channel:
-		c.recorder.PutChannel(c.pub.snapshot())
+	case changes.Channel && c.switcher != nil:
+		c.recorder.PutChannel(c.switcher.Snapshot())
+	case changes.Channel:
+		c.recorder.PutChannel(c.pub.Snapshot())
 	}
-	if changes.ranges {
-		c.recorder.PutRanges(c.pub.ranges.set.State())
+	if changes.Ranges {
+		c.recorder.PutRanges(c.pub.Ranges.Set.State())
 	}
-	for _, x := range changes.renditions {
-		c.recorder.Put(x.segments, x.state, x.urgent)
+	for _, x := range changes.Renditions {
+		c.recorder.Put(x.Segments, x.State, x.Urgent)
 	}
-	clear(changes.renditions)
+	clear(changes.Renditions)
 }
 
-// beginSwitching gives the channel a switcher, with the arguments of [newSwitcher].
+// beginSwitching gives the channel a switcher, with the arguments of [splice.New].
 func (c *channel) beginSwitching(air recording.Air, direct bool, now time.Time) {
-	c.switcher = newSwitcher(c.in, c.role, air, direct, now)
+	c.switcher = splice.New(c.in, c.role, air, direct, now)
 	c.switched.Store(true)
 }
 
@@ -80,15 +84,15 @@ func (c *channel) beginSwitching(air recording.Air, direct bool, now time.Time) 
 func (c *channel) tick(now time.Time, short bool) (over bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.role.tick(now) {
+	if c.role.Tick(now) {
 		return true
 	}
 	if c.switcher != nil {
-		if c.switcher.tickSources(now, short); !c.Due(now) {
+		if c.switcher.TickSources(now, short); !c.Due(now) {
 			return false
 		}
 		if !c.rests() {
-			c.switcher.reviewEncoders(now)
+			c.switcher.ReviewEncoders(now)
 		}
 	}
 	return c.Maintain(now, short)
@@ -100,15 +104,15 @@ func (c *channel) Due(now time.Time) bool { return now.UnixNano() >= c.nextDue.L
 // Maintain is tick for a channel whose lock is held, and whose time has come.
 func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 	c.maintainedAt = now
-	if c.in.tick(now, short); short && c.recorder != nil {
+	if c.in.Tick(now, short); short && c.recorder != nil {
 		c.recorder.Yield()
 	}
 	if !c.role.Publishes() { // the leader decides, but for deleting what this origin no longer needs
 		c.settle(now)
-		return (c.pub.view.Withdrawn() || c.pub.first.IsZero() && c.pub.finished(now, short)) && c.isEmpty()
+		return (c.pub.View.Withdrawn() || c.pub.First.IsZero() && c.pub.Finished(now, short)) && c.isEmpty()
 	}
-	c.pub.maintain(now)
-	c.in.advisor.review(now)
+	c.pub.Maintain(now)
+	c.in.Advisor.Review(now)
 	c.settle(now)
 	return c.windDown(now, short)
 }
@@ -116,39 +120,39 @@ func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 // settle updates what depends on all renditions, such as the multivariant playlist, and the time at
 // which tick has to run next.
 func (c *channel) settle(now time.Time) {
-	if c.role.Leads() && c.pub.start(now) && (c.pub.view.Multivariant() != nil || !c.awaitsRenditions(now)) {
-		c.pub.describe()
+	if c.role.Leads() && c.pub.Start(now) && (c.pub.View.Multivariant() != nil || !c.awaitsRenditions(now)) {
+		c.pub.Describe()
 	}
 	if c.switcher != nil && c.rests() {
-		c.switcher.hideMetrics()
+		c.switcher.HideMetrics()
 	}
-	m := c.pub.env.metrics
-	m.Renditions.WithLabelValues(c.name).Set(float64(c.pub.renditions.alive()))
-	if c.pub.renditions.stopped() { // ended or removed: no alert on a channel that has stalled
+	m := c.pub.Env.Metrics
+	m.Renditions.WithLabelValues(c.name).Set(float64(c.pub.Renditions.Alive()))
+	if c.pub.Renditions.Stopped() { // ended or removed: no alert on a channel that has stalled
 		m.LastPublish.DeleteLabelValues(c.name)
 	}
 	due := c.maintainedAt.Add(time.Second) // retention, dead renditions
-	if c.pub.view.Multivariant() == nil && !c.multivariantDue.IsZero() && c.multivariantDue.Before(due) {
+	if c.pub.View.Multivariant() == nil && !c.multivariantDue.IsZero() && c.multivariantDue.Before(due) {
 		due = c.multivariantDue
 	}
-	c.nextDue.Store(c.in.settled(now, due).UnixNano())
+	c.nextDue.Store(c.in.Settled(now, due).UnixNano())
 }
 
 // awaitsRenditions reports whether the first multivariant playlist has to wait.
 func (c *channel) awaitsRenditions(now time.Time) bool {
-	if c.in.stopped() {
-		waits := c.switcher.awaitsSplice()
+	if c.in.Stopped() {
+		waits := c.switcher.AwaitsSplice()
 		if waits {
 			c.multivariantDue = now
 		}
 		return waits
 	}
-	wait, missing := c.in.patience()
-	if c.multivariantDue = c.pub.first.Add(wait); now.Before(c.multivariantDue) {
+	wait, missing := c.in.Patience()
+	if c.multivariantDue = c.pub.First.Add(wait); now.Before(c.multivariantDue) {
 		return true
 	}
 	if len(missing) > 0 {
-		c.pub.log.Warn("multivariant playlist is published without renditions that are expected (channels.*.renditions, or the encoder's own multivariant playlist)",
+		c.pub.Log.Warn("multivariant playlist is published without renditions that are expected (channels.*.renditions, or the encoder's own multivariant playlist)",
 			"renditions", strings.Join(missing, " "), "took", wait)
 	}
 	return false
@@ -161,36 +165,36 @@ func (c *channel) awaitsRenditions(now time.Time) bool {
 
 // withdraw takes the first step.
 func (c *channel) withdraw(now time.Time) {
-	c.in.withdraw(now)
+	c.in.Withdraw(now)
 	c.multivariantDue = time.Time{}
 }
 
 // windDown takes a channel that is no longer needed through both steps, and reports whether it is
 // done: no media are left that a viewer could request.
 func (c *channel) windDown(now time.Time, short bool) bool {
-	if c.pub.view.Withdrawn() && c.pub.renditions.alive() > 0 {
-		c.pub.reinstate() // its encoder came back
+	if c.pub.View.Withdrawn() && c.pub.Renditions.Alive() > 0 {
+		c.pub.Reinstate() // its encoder came back
 	}
-	if !c.pub.view.Withdrawn() {
-		if !c.pub.expired(now, short) {
+	if !c.pub.View.Withdrawn() {
+		if !c.pub.Expired(now, short) {
 			return false
 		}
 		c.withdraw(now)
-		c.pub.log.Info("channel is withdrawn: its playlists are 410, its media are kept until their retention is over", "state", c.pub.State().String(),
-			"last_push", now.Sub(c.pub.lastPush).Round(time.Second))
+		c.pub.Log.Info("channel is withdrawn: its playlists are 410, its media are kept until their retention is over", "state", c.pub.State().String(),
+			"last_push", now.Sub(c.pub.LastPush).Round(time.Second))
 	}
 	return c.isEmpty()
 }
 
 // isEmpty reports whether a withdrawn channel has nothing left.
 func (c *channel) isEmpty() bool {
-	if c.rests() && time.Since(c.pub.renditions.latest()) < idleFor { // its numbers have to continue for returning viewers
+	if c.rests() && time.Since(c.pub.Renditions.Latest()) < packager.IdleFor { // its numbers have to continue for returning viewers
 		return false
 	}
-	if c.pub.renditions.keepsMedia() || c.switcher.uploading() {
+	if c.pub.Renditions.KeepsMedia() || c.switcher.Uploading() {
 		return false
 	}
-	return c.pub.State() != StateLive || c.pub.store.Uploading == 0 // an upload under way may bring the channel back
+	return c.pub.State() != StateLive || c.pub.Store.Uploading == 0 // an upload under way may bring the channel back
 }
 
 // close releases all media and playlists of the channel.
@@ -202,8 +206,8 @@ func (c *channel) close() {
 
 // Release is close for a channel whose lock is held.
 func (c *channel) Release() {
-	c.switcher.close()
-	c.pub.close()
-	c.in.close()
-	c.pub.env.metrics.Forget(c.name)
+	c.switcher.Close()
+	c.pub.Close()
+	c.in.Close()
+	c.pub.Env.Metrics.Forget(c.name)
 }

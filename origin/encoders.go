@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/preamble"
 	"weir/origin/internal/recording"
@@ -21,10 +22,10 @@ func (o *Origin) Ingest() web.Handler { return o.receiver }
 // LocalIngest is [Origin.Ingest] for callers within this process, such as the one that watches a
 // folder. It needs no publisher key and applies no limits of a publisher. No path has a key in it,
 // so that a channel may be called "k".
-func (o *Origin) LocalIngest() web.Handler { return o.receiver.local("folder", false) }
+func (o *Origin) LocalIngest() web.Handler { return o.receiver.Local("folder", false) }
 
 // EncoderIngest is [Origin.LocalIngest] for the encoder that this process runs. It may create any channel.
-func (o *Origin) EncoderIngest() web.Handler { return o.receiver.local("encoder", true) }
+func (o *Origin) EncoderIngest() web.Handler { return o.receiver.Local("encoder", true) }
 
 // BeforeBody authenticates a request to [Origin.Ingest] and checks its path, method and headers. It
 // is for wire.NetOptions.BeforeBody, so that a challenge is sent before the upload (RFC 9110
@@ -37,34 +38,36 @@ func (o *Origin) LastPublished(channel, path string) (at time.Time) {
 	if c := o.channel(channel); c != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if r := c.pub.byPath[path]; r != nil {
-			at = r.last
+		if r := c.pub.ByPath[path]; r != nil {
+			at = r.Last
 		}
-		if s := c.switcher.source(""); s != nil && s.in.pub.byPath[path] != nil {
-			at = sequence.Later(at, s.in.pub.byPath[path].last)
+		if s := c.switcher.Source(""); s != nil && s.In.Pub.ByPath[path] != nil {
+			at = sequence.Later(at, s.In.Pub.ByPath[path].Last)
 		}
 	}
 	return at
 }
 
-// ingested is the origin as its [receiver] sees it. It implements [directory].
+// ingested is the origin as its [ingest.Receiver] sees it. It implements [ingest.Channels].
 type ingested struct{ o *Origin }
 
 func (d ingested) Has(name string) bool { return d.o.channel(name) != nil }
 
 func (d ingested) CheckOpen(name string) error { return d.o.checkOpen(name) }
 
-func (d ingested) CheckNew(t target) error { return d.o.checkNewChannel(t, *d.o.channels.Load()) }
+func (d ingested) CheckNew(t ingest.Target) error {
+	return d.o.checkNewChannel(t, *d.o.channels.Load())
+}
 
-func (d ingested) Find(t target, create bool) (_ *intake, err error) {
-	c := d.o.channel(t.channel)
+func (d ingested) Find(t ingest.Target, create bool) (_ *ingest.Channel, err error) {
+	c := d.o.channel(t.Channel)
 	if c == nil && create {
 		c, err = d.o.create(t)
 	}
 	switch {
 	case c == nil:
 		return nil, err
-	case t.source == "" && !c.switched.Load():
+	case t.Source == "" && !c.switched.Load():
 		return c.in, nil
 	}
 	return d.o.source(c, t, create)
@@ -78,25 +81,25 @@ func (d ingested) Finish(name string, end time.Time) (err error) {
 }
 
 // source returns what takes in the uploads of t's encoder to c; nil if there is none and create is false.
-func (reg *registry) source(c *channel, t target, create bool) (*intake, error) {
+func (reg *registry) source(c *channel, t ingest.Target, create bool) (*ingest.Channel, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.switcher.source(t.source); s != nil {
-		return s.in, nil
+	if s := c.switcher.Source(t.Source); s != nil {
+		return s.In, nil
 	}
 	now := time.Now()
 	switch {
 	case !create:
 		return nil, nil
-	case c.pub.closed || c.pub.State() != StateLive:
+	case c.pub.Closed || c.pub.State() != StateLive:
 		return c.in, nil // which takes nothing
 	case c.switcher == nil:
-		c.beginSwitching(recording.Air{}, len(c.pub.store.ByPath)+c.pub.store.Uploading+len(c.pub.renditions) > 0, now)
-	case len(c.switcher.sources) >= preamble.MaxEncoders:
-		return nil, response.Errorf(http.StatusServiceUnavailable, reasonChannels, "channel %s: it has %d encoders already: the name of one is free an hour after its last push", c.name, preamble.MaxEncoders)
+		c.beginSwitching(recording.Air{}, len(c.pub.Store.ByPath)+c.pub.Store.Uploading+len(c.pub.Renditions) > 0, now)
+	case len(c.switcher.Sources) >= preamble.MaxEncoders:
+		return nil, response.Errorf(http.StatusServiceUnavailable, ingest.ReasonChannels, "channel %s: it has %d encoders already: the name of one is free an hour after its last push", c.name, preamble.MaxEncoders)
 	}
-	hidden := reg.newHidden(c, t.source, now)
-	c.switcher.add(t.source, hidden.in, hidden, now)
-	hidden.pub.log.Info("encoder starts to push", "publisher", t.publisher)
+	hidden := reg.newHidden(c, t.Source, now)
+	c.switcher.Add(t.Source, hidden.in, hidden, now)
+	hidden.pub.Log.Info("encoder starts to push", "publisher", t.Publisher)
 	return hidden.in, nil
 }

@@ -42,7 +42,7 @@ func (m *machine) epochsListed(dir string, n int) string {
 		if other := m.get(media + "other-" + rest); other.status != 404 || s.Gap != (got.status == 404) {
 			m.Errorf("%s is %d, and %d under another epoch", name, got.status, other.status)
 		}
-		out = append(out, strings.Replace(epoch, m.o.channel("c").pub.epoch, "own", 1)+":"+got.body)
+		out = append(out, strings.Replace(epoch, m.o.channel("c").pub.Epoch, "own", 1)+":"+got.body)
 	}
 	return strings.Join(out, " ")
 }
@@ -54,7 +54,7 @@ func TestSegmentsOfSeveralEpochs(t *testing.T) {
 		m.pushSegments(0, 2)
 		c := m.o.channel("c")
 		c.mu.Lock()
-		c.pub.rule.epoch = "next"
+		c.pub.Rule.Epoch = "next"
 		c.mu.Unlock()
 		m.pushSegments(2, 4)
 		const want = "own:s0 own:s1 next:s2 next:s3"
@@ -68,7 +68,7 @@ func TestSegmentsOfSeveralEpochs(t *testing.T) {
 		m.is("live after a restart", m.epochsListed("/live/c/hi/", 4), want)
 		m.pushSegments(4, 20)
 		m.kill()
-		past = "/live/c/@" + m.o.channel("c").pub.since.UTC().Add(-2*time.Second).Format(playlist.SpanTime) + "/hi/"
+		past = "/live/c/@" + m.o.channel("c").pub.Since.UTC().Add(-2*time.Second).Format(playlist.SpanTime) + "/hi/"
 		m.is("DVR", m.epochsListed(past, 4), want)
 		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "a", Channel: "c"}); err != nil {
 			t.Fatal(err)
@@ -86,23 +86,23 @@ func TestAssetHasTheLaterRecordOfANumber(t *testing.T) {
 			m.pushSegments(0, 100)
 			c := m.o.channel("c")
 			c.mu.Lock()
-			r := c.pub.renditions[0]
-			first, _ := r.index.First()
+			r := c.pub.Renditions[0]
+			first, _ := r.Index.First()
 			var later []dvr.Stored
-			for s, ok := r.index.From(first + 1); ok; s, ok = r.index.From(s.Number + 1) {
+			for s, ok := r.Index.From(first + 1); ok; s, ok = r.Index.From(s.Number + 1) {
 				later = append(later, s)
 			}
-			r.index.Truncate(first + 1)
+			r.Index.Truncate(first + 1)
 			s := &later[0]
 			s.Epoch, s.Gap, s.Body.File = strings.Replace(epoch, "own", s.Epoch, 1), media == "", 0
-			x := recording.Segment{Rendition: r.name, Number: s.Number, Date: s.Date, Duration: s.Duration, State: recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext}}
+			x := recording.Segment{Rendition: r.Name, Number: s.Number, Date: s.Date, Duration: s.Duration, State: recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext}}
 			if !s.Gap {
 				x.Media = m.slab.NewBuffer([]byte(media))
 			}
 			for _, s := range later {
-				r.index.Add(&s.Segment, s.Body, s.Until)
+				r.Index.Add(&s.Segment, s.Body, s.Until)
 			}
-			c.recorder.Put([]recording.Segment{x}, r.snapshot(r.numbers.Durable), true)
+			c.recorder.Put([]recording.Segment{x}, r.Snapshot(r.Numbers.Durable), true)
 			c.mu.Unlock()
 			time.Sleep(2 * time.Second)
 			for _, name := range []string{"before", "after"} {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/origin/internal/ingest"
 )
 
 // Real FFmpeg, with the mistakes that everybody makes once: each is told once, with the
@@ -65,7 +66,7 @@ func TestWhatFFmpegGetsWrongIsToldOnce(t *testing.T) {
 				r.put("c/index.m3u8", window("x", from+i+1))
 				time.Sleep(2 * time.Second)
 			}
-			time.Sleep(examineEvery)
+			time.Sleep(ingest.ExamineEvery)
 		}
 		push(4, good)
 		push(8, good)

@@ -225,7 +225,7 @@ func TestAnotherInitSegmentStaysAsLongAsItsSegmentsCome(t *testing.T) {
 		if m := r.media("v"); m.Segments[0].Map.URI == first || strings.Contains(r.log.String(), "gap") {
 			t.Errorf("%+v\n%s", m, r.log.String())
 		}
-		if r.o.channel("c").pub.store.Complete(e.map2) == nil {
+		if r.o.channel("c").pub.Store.Complete(e.map2) == nil {
 			t.Error("the init segment is gone")
 		}
 	})
@@ -439,7 +439,7 @@ func TestChunksAreChargedOnce(t *testing.T) {
 		c := r.o.channel("c")
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if held, want := c.pub.store.Held(), c.pub.store.Bytes+c.pub.renditions.bytes()+r.o.texts.Load(); held != want {
+		if held, want := c.pub.Store.Held(), c.pub.Store.Bytes+c.pub.Renditions.Bytes()+r.o.Texts.Load(); held != want {
 			t.Errorf("%d bytes are charged, %d are held\n%s", held, want, r.log.String())
 		}
 	})

@@ -22,7 +22,7 @@ func TestAnInitReplacedWhileItsSegmentIsAwaitedStays(t *testing.T) {
 			}
 			c := r.o.channel("c")
 			take := func(path string) string {
-				p, err := web.ReadAll(r.Context(), c.pub.store.Complete(path).Buffer, 1<<20)
+				p, err := web.ReadAll(r.Context(), c.pub.Store.Complete(path).Buffer, 1<<20)
 				if err != nil {
 					t.Fatal(err)
 				}

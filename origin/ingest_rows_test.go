@@ -117,7 +117,7 @@ func TestIN04ACutConnectionLeavesNothing(t *testing.T) {
 		ch := s.o.channel("c")
 		ch.mu.Lock()
 		defer ch.mu.Unlock()
-		return ch.pub.store.Uploading == 1
+		return ch.pub.Store.Uploading == 1
 	})
 	if resp, err := s.send("GET", "/ingest/c/x1.ts", nil); err == nil {
 		t.Errorf("what is under way can be read back: %d", resp.Status)

@@ -209,7 +209,7 @@ func TestUploadsHaveBounds(t *testing.T) {
 		}
 	}
 	r.refused("/ingest/c/x2.ts", "", 400)
-	if r.o.channel("c").pub.store.Uploading != 0 {
+	if r.o.channel("c").pub.Store.Uploading != 0 {
 		t.Error("uploads are still under way")
 	}
 	r.logged("channel=c", "path=x1.ts", "reason=too_large", "status=413")
@@ -331,7 +331,7 @@ func TestIngestIsBounded(t *testing.T) {
 		}
 		c := r.o.channel("c")
 		c.mu.Lock()
-		if n := c.pub.store.Waiting; n > uploads.MaxFiles {
+		if n := c.pub.Store.Waiting; n > uploads.MaxFiles {
 			t.Errorf("%d files wait", n)
 		}
 		c.mu.Unlock()

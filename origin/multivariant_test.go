@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/origin/internal/ingest"
 	"weir/playlist"
 )
 
@@ -37,7 +38,7 @@ func TestTheMultivariantPlaylistWaitsForTheRenditionsThatAreConfigured(t *testin
 		if a := r.get("/live/c/index.m3u8"); a.status != 404 {
 			t.Error("published too early")
 		}
-		time.Sleep(2 * tickEvery)
+		time.Sleep(2 * ingest.TickEvery)
 		if m := r.multi(); len(m.Variants) != 1 {
 			t.Errorf("%+v", m)
 		}
@@ -70,7 +71,7 @@ func TestLowLatencyPartsDoNotRebuildTheMultivariantPlaylist(t *testing.T) {
 					open[i].send(e.src.MP4(e.clock, 1))
 					e.clock += bench.Unit
 				}
-				if m := r.o.channel("c").pub.view.Multivariant(); m != nil {
+				if m := r.o.channel("c").pub.View.Multivariant(); m != nil {
 					versions[m] = true
 					r.multi()
 				}
@@ -82,9 +83,9 @@ func TestLowLatencyPartsDoNotRebuildTheMultivariantPlaylist(t *testing.T) {
 		c := r.o.channel("c")
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		t.Logf("%d parts: built %d times, %d versions", 2*5*segments, c.pub.described.times, len(versions))
-		if c.pub.described.times > 10 || len(versions) > c.pub.described.times {
-			t.Errorf("%d parts of %d segments: built %d times, %d versions", 2*5*segments, 2*segments, c.pub.described.times, len(versions))
+		t.Logf("%d parts: built %d times, %d versions", 2*5*segments, c.pub.Described.Times, len(versions))
+		if c.pub.Described.Times > 10 || len(versions) > c.pub.Described.Times {
+			t.Errorf("%d parts of %d segments: built %d times, %d versions", 2*5*segments, 2*segments, c.pub.Described.Times, len(versions))
 		}
 	})
 }

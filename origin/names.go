@@ -6,6 +6,7 @@ import (
 	"weir/origin/internal/advice"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/live"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/publishers"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/vod"
@@ -13,6 +14,10 @@ import (
 
 // Names under which programs know types that live in packages below this one.
 type (
+	// State is the state of a channel, as its operator has set it.
+	State = packager.State
+	// AdMarkers selects the tags by which playlists signal the ad breaks that an encoder marks.
+	AdMarkers = packager.AdMarkers
 	// Access is an [access.Policy].
 	Access = access.Policy
 	// AccessMode is an [access.Mode].
@@ -52,6 +57,20 @@ var (
 	ErrNoAsset     = vod.ErrNotFound
 	ErrAssetExists = vod.ErrExists
 	ErrNothingKept = vod.ErrNothingKept
+)
+
+// The states of a channel. From each but StateRemoved a channel can go to every other.
+const (
+	StateLive    = packager.StateLive
+	StateEnded   = packager.StateEnded
+	StateRemoved = packager.StateRemoved
+)
+
+// The values of [AdMarkers].
+const (
+	AdDateRanges = packager.AdDateRanges
+	AdOriginal   = packager.AdOriginal
+	AdBoth       = packager.AdBoth
 )
 
 // The modes of access.

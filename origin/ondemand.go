@@ -15,38 +15,38 @@ func (o *Origin) Rest(name, encoder string) {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.closed || c.pub.sealed || c.pub.State() != StateLive {
+	if c.pub.Closed || c.pub.Sealed || c.pub.State() != StateLive {
 		return
 	}
 	c.onDemand = true
 	sw := c.switcher
-	if !sw.rest(encoder, now) {
+	if !sw.Rest(encoder, now) {
 		return
 	}
-	if c.role.Publishes() && c.pub.renditions.alive() > 0 {
+	if c.role.Publishes() && c.pub.Renditions.Alive() > 0 {
 		if sw != nil {
-			sw.remote = nil // the other origin's encoder stops too, and must not take over for its last moments
+			sw.Remote = nil // the other origin's encoder stops too, and must not take over for its last moments
 		}
 		c.withdraw(now)
 		c.settle(now)
 	}
-	if c.pub.view.Withdrawn() && c.pub.renditions.alive() == 0 { // also if it was restored so, or the peer withdrew it
-		c.pub.rest()
+	if c.pub.View.Withdrawn() && c.pub.Renditions.Alive() == 0 { // also if it was restored so, or the peer withdrew it
+		c.pub.Rest()
 	}
 }
 
 // rests reports whether the channel waits for its next viewer. The caller holds the lock.
 func (c *channel) rests() bool {
-	return c.onDemand && c.pub.State() == StateLive && c.pub.view.Withdrawn()
+	return c.onDemand && c.pub.State() == StateLive && c.pub.View.Withdrawn()
 }
 
 // PublishedSince reports whether a channel has a multivariant playlist, and media that were published after t.
 func (o *Origin) PublishedSince(name string, t time.Time) bool {
 	c := o.channel(name)
-	if c == nil || c.pub.view.Multivariant() == nil {
+	if c == nil || c.pub.View.Multivariant() == nil {
 		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pub.renditions.latest().After(t)
+	return c.pub.Renditions.Latest().After(t)
 }

@@ -154,7 +154,7 @@ func (e linked) Execute(cmd pair.Command) (res pair.Result, err error) {
 		return res, o.operate(name, func(c *channel, now time.Time) (bool, error) { return c.pin(cmd.Encoder, now) }, "channel has another preferred encoder")
 	case pair.Finish:
 		return res, o.operate(name, func(c *channel, now time.Time) (bool, error) {
-			return c.switcher != nil && c.switcher.finish(cmd.At, now), nil
+			return c.switcher != nil && c.switcher.Finish(cmd.At, now), nil
 		}, "channel ends because its event is over (channels.*.end)")
 	case pair.AddRange:
 		if err = o.checkOpen(name); err == nil && cmd.Range != nil {
@@ -184,10 +184,10 @@ func (reg *registry) operate(name string, f func(*channel, time.Time) (bool, err
 	}
 	c.mu.Unlock()
 	if err == nil {
-		c.pub.mirror.gate.Flush() // the operator may ask the other origin next
+		c.pub.Mirror.Gate.Flush() // the operator may ask the other origin next
 	}
 	if changed {
-		c.pub.log.Info(done, "by", "operator")
+		c.pub.Log.Info(done, "by", "operator")
 	}
 	return err
 }
@@ -199,24 +199,24 @@ func noChannel(name string) error {
 // setState ends, resumes or removes the channel. The caller holds the lock.
 func (c *channel) setState(to State, now time.Time) (changed bool, err error) {
 	switch {
-	case c.pub.closed:
+	case c.pub.Closed:
 		return false, noChannel(c.name)
 	case c.pub.State() == to:
 		return false, nil
 	case c.pub.State() == StateRemoved:
 		return false, response.Errorf(http.StatusGone, reasonRemoved, "channel %s: %w (its name is free again when its media are gone)", c.name, ErrRemoved)
 	case to == StateLive:
-		c.in.resume(now)
+		c.in.Resume(now)
 	case to == StateEnded:
-		if c.in.stopped() {
-			c.switcher.drain(now)
+		if c.in.Stopped() {
+			c.switcher.Drain(now)
 		}
 		c.role.Published()
-		c.in.end(now)
+		c.in.End(now)
 	default:
 		c.role.Published()
-		c.in.remove(now)
-		c.switcher.close()
+		c.in.Remove(now)
+		c.switcher.Close()
 		c.multivariantDue = time.Time{}
 	}
 	c.settle(now)
@@ -226,7 +226,7 @@ func (c *channel) setState(to State, now time.Time) (changed bool, err error) {
 // pin is [Origin.Switch].
 func (c *channel) pin(name string, now time.Time) (changed bool, err error) {
 	known, healthy := false, false
-	for _, e := range c.switcher.encoderInfos(now) {
+	for _, e := range c.switcher.EncoderInfos(now) {
 		if e.Name == name {
 			known, healthy = true, healthy || e.Health == failover.Healthy
 		}
@@ -237,13 +237,13 @@ func (c *channel) pin(name string, now time.Time) (changed bool, err error) {
 	case name != "" && !healthy:
 		return false, response.Errorf(http.StatusConflict, "encoder_unhealthy", "channel %s: encoder %s is not healthy (weir channel show %s says why)", c.name, name, c.name)
 	}
-	return c.switcher.pin(name, now), nil
+	return c.switcher.Pin(name, now), nil
 }
 
 // addRange is [Origin.AddDateRange].
 func (c *channel) addRange(d playlist.DateRange) (all playlist.DateRange, created bool, err error) {
-	if c.pub.closed || c.pub.State() != StateLive {
+	if c.pub.Closed || c.pub.State() != StateLive {
 		return all, false, cmp.Or(refusalIn(c.pub.State(), c.name), noChannel(c.name))
 	}
-	return c.pub.ranges.add(d)
+	return c.pub.Ranges.Add(d)
 }

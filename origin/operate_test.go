@@ -13,6 +13,7 @@ import (
 	"weir/bench/tier"
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin/internal/packager"
 )
 
 // What an operator may do to which channel.
@@ -284,7 +285,7 @@ func TestAChannelComesBackWhileItGoes(t *testing.T) {
 		r.put("x0.ts", "0")
 		r.put("index.m3u8", list(0, "x0.ts"))
 		r.media("main")
-		time.Sleep(idleFor + 10*time.Second)
+		time.Sleep(packager.IdleFor + 10*time.Second)
 		if a := r.get("/live/c/main/index.m3u8"); a.status != 410 || !strings.Contains(a.body, "channel_gone") {
 			t.Fatal(a.status, a.body)
 		}

@@ -30,8 +30,10 @@ import (
 	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
 	"weir/origin/internal/metrics"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/preamble"
@@ -80,7 +82,7 @@ type Options struct {
 }
 
 // Channel configures how one channel is published.
-type Channel = pubConfig
+type Channel = packager.Config
 
 func checkChannel(c Channel) error {
 	switch {
@@ -115,7 +117,7 @@ func checkChannel(c Channel) error {
 // Its many methods are the API that programs outside use. They leave the work to the registry and its channels.
 type Origin struct {
 	*registry
-	receiver *receiver
+	receiver *ingest.Receiver
 	assets   *vod.Library // nil: memory only
 
 	diskFailed atomic.Pointer[time.Time] // when the store was last seen to fail; only in a pair
@@ -145,18 +147,18 @@ func New(opts Options) (*Origin, error) {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	o := &Origin{registry: &registry{opts: opts, owners: &recording.Owners{}}}
-	o.environment = environment{
-		faults: &faultlog.Log{}, slab: opts.Slab, seed: maphash.MakeSeed(), full: o.memoryFull, texts: &atomic.Int64{}, unstoredBytes: &atomic.Int64{}, shuttingDown: &atomic.Bool{},
-		preambles: preamble.NewStore(opts.MaxChannels), clock: recording.NewClock(opts.Log), config: o.channelConfig, newEpoch: o.epoch,
+	o.Env = packager.Env{
+		Faults: &faultlog.Log{}, Slab: opts.Slab, Seed: maphash.MakeSeed(), Full: o.memoryFull, Texts: &atomic.Int64{}, UnstoredBytes: &atomic.Int64{}, ShuttingDown: &atomic.Bool{},
+		Preambles: preamble.NewStore(opts.MaxChannels), Clock: recording.NewClock(opts.Log), Config: o.channelConfig, NewEpoch: o.epoch,
 	}
 	o.channels.Store(&map[string]*channel{})
 	if err := o.Configure(opts.Defaults, opts.Channels); err != nil {
 		return nil, fmt.Errorf("origin.Options: %w", err)
 	}
 	o.closed.Store(&map[string]time.Time{})
-	o.metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: results, Deletions: deletions,
-		Refusals: slices.Concat(refusals, []string{reasonUnknown, reasonOwn, reasonEnded, reasonRemoved})})
-	o.receiver = &receiver{environment: &o.environment, Channels: ingested{o}, Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
+	o.Metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: ingest.Results, Deletions: ingest.Deletions,
+		Refusals: slices.Concat(ingest.Refusals, []string{reasonUnknown, reasonOwn, reasonEnded, reasonRemoved})})
+	o.receiver = &ingest.Receiver{Env: &o.Env, Channels: ingested{o}, Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
 	var status func() recording.Status // nil: there is no store
 	if opts.Store != nil {
 		status = o.StoreStatus
@@ -164,7 +166,7 @@ func New(opts Options) (*Origin, error) {
 	o.recorded = recording.NewMetrics(opts.Registerer, status)
 	o.reader = recording.NewReader(opts.Slab, opts.Memory, o.recorded)
 	var err error
-	if o.pasts, err = dvr.NewCache(dvr.Options{Bytes: opts.Memory / 32, Renderings: o.metrics.Live.Renderings, Segments: o.metrics.PastSegments}); err != nil {
+	if o.pasts, err = dvr.NewCache(dvr.Options{Bytes: opts.Memory / 32, Renderings: o.Metrics.Live.Renderings, Segments: o.Metrics.PastSegments}); err != nil {
 		return nil, err
 	}
 	o.lost, o.gone = map[string]bool{}, map[string]pair.Standing{}
@@ -206,7 +208,7 @@ func (o *Origin) Run(ctx context.Context) error {
 		go func() { defer close(archived); o.archive.Run(ctx) }()
 		defer func() { wait(archived, time.After(recording.CloseTimeout)) }()
 	}
-	t := time.NewTicker(tickEvery)
+	t := time.NewTicker(ingest.TickEvery)
 	defer t.Stop()
 	for {
 		select {
@@ -265,7 +267,7 @@ func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 	}
 	o.rules.Store(&rules{defaults, maps.Clone(named)})
 	for _, c := range *o.channels.Load() {
-		c.role.compareAgain()
+		c.role.CompareAgain()
 	}
 	return nil
 }
@@ -273,13 +275,13 @@ func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 // Leave ends request bodies without end where their next chunk begins, because the process is about
 // to exit: they would never end by themselves, and their encoders continue at another origin, or
 // reconnect.
-func (o *Origin) Leave() { o.shuttingDown.Store(true) }
+func (o *Origin) Leave() { o.ShuttingDown.Store(true) }
 
 // Dismiss responds with 503 to all requests that wait for a segment or part, and to those that
 // would, because the process is about to exit and accepts no uploads any more: they would delay its
 // exit, and the start of the next process.
 func (o *Origin) Dismiss() {
 	for _, c := range *o.channels.Load() {
-		c.pub.view.Dismiss()
+		c.pub.View.Dismiss()
 	}
 }

@@ -102,7 +102,7 @@ func TestUploadsBeyondTheChannelsMemoryAreNotTakenInOverAndOver(t *testing.T) {
 		if read > 3_000_000 {
 			t.Errorf("%d bytes were read to refuse 120 segments", read)
 		}
-		r.o.channel("c").pub.store.Charge(-600_000) // the others' retention is over
+		r.o.channel("c").pub.Store.Charge(-600_000) // the others' retention is over
 		if err := push(120); err != nil {
 			t.Errorf("there is room again: %v", err)
 		}

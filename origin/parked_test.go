@@ -11,7 +11,9 @@ import (
 
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/pushed"
 )
 
@@ -22,7 +24,7 @@ const manyParked = 10_000
 type stage struct {
 	*rig
 	c *channel
-	r writer
+	r packager.Writer
 }
 
 func newStage(t testing.TB) *stage { return newStageOf(t, Channel{}) }
@@ -30,18 +32,18 @@ func newStage(t testing.TB) *stage { return newStageOf(t, Channel{}) }
 func newStageOf(t testing.TB, config Channel) *stage {
 	t.Helper()
 	s := &stage{rig: newRig(t, Options{Defaults: config})}
-	c, err := s.o.create(target{channel: "c"})
+	c, err := s.o.create(ingest.Target{Channel: "c"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.c = c
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.pub.target.learn(2)
-	c.pub.rule.part = 400 * time.Millisecond
-	c.pub.rule.block = time.Minute // the clock is real, and the machine may have much else to do
-	s.r = c.pub.writer(c.pub.add("hi", "hi/index.m3u8"))
-	c.pub.add("lo", "lo/index.m3u8")
+	c.pub.Target.Learn(2)
+	c.pub.Rule.Part = 400 * time.Millisecond
+	c.pub.Rule.Block = time.Minute // the clock is real, and the machine may have much else to do
+	s.r = c.pub.Writer(c.pub.Add("hi", "hi/index.m3u8"))
+	c.pub.Add("lo", "lo/index.m3u8")
 	for range 15 {
 		s.begin()
 		for range 5 {
@@ -59,23 +61,23 @@ func (s *stage) begin() {
 	r := s.r
 	// Its bytes are there before its parts are.
 	u := &pushed.Upload{Path: "x.m4s", Buffer: s.slab.NewBuffer(make([]byte, 500)), Probe: pushed.Probe{Format: pushed.FMP4}, Holders: 1}
-	r.open, r.parts = &live.Segment{Number: r.next, Name: dvr.SegmentName(r.rule.epoch, r.next, ".m4s"), Date: r.date, Listed: time.Now(), Upload: u}, nil
+	r.Open, r.Parts = &live.Segment{Number: r.Next, Name: dvr.SegmentName(r.Rule.Epoch, r.Next, ".m4s"), Date: r.Date, Listed: time.Now(), Upload: u}, nil
 }
 
 // part publishes a part of the open segment.
 func (s *stage) part() {
-	n := int64(len(s.r.parts))
-	s.r.appendParts([]live.Part{{Duration: s.r.rule.part, From: 100 * n, To: 100*n + 100, Independent: n == 0}}, false, time.Now())
+	n := int64(len(s.r.Parts))
+	s.r.AppendParts([]live.Part{{Duration: s.r.Rule.Part, From: 100 * n, To: 100*n + 100, Independent: n == 0}}, false, time.Now())
 }
 
 // whole makes the open segment a whole one.
-func (s *stage) whole() { s.r.complete(nil, time.Now()) }
+func (s *stage) whole() { s.r.Complete(nil, time.Now()) }
 
 // publish publishes one more part.
 func (s *stage) publish() {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	if len(s.r.parts) == 5 {
+	if len(s.r.Parts) == 5 {
 		s.whole()
 		s.begin()
 	}
@@ -84,7 +86,7 @@ func (s *stage) publish() {
 
 // next is the query that waits for the part that is published next.
 func (s *stage) next() string {
-	now := s.r.live.Latest()
+	now := s.r.Live.Latest()
 	msn, part := now.Next, len(now.Parts)
 	if part == 5 {
 		msn, part = msn+1, 0
@@ -106,7 +108,7 @@ func (s *stage) park(n int, query string) (answered func()) {
 			resp.Close()
 		})
 	}
-	for s.r.live.Waiting() < n {
+	for s.r.Live.Waiting() < n {
 		runtime.Gosched()
 	}
 	return wg.Wait
@@ -126,7 +128,7 @@ func TestTenThousandWaitForOneRendering(t *testing.T) {
 	s := newStage(t)
 	defer s.close()
 	before, renderings := used(), s.metric("weir_origin_renderings_total")
-	now := s.r.live.Latest()
+	now := s.r.Live.Latest()
 	answered := s.park(manyParked, "_HLS_msn="+strconv.FormatUint(now.Next, 10)+"&_HLS_part=3")
 	if each := (used() - before) / manyParked; each >= 10<<10 {
 		t.Errorf("%d bytes for each who waits", each)
@@ -136,8 +138,8 @@ func TestTenThousandWaitForOneRendering(t *testing.T) {
 	}
 	s.publish() // part 1
 	s.publish() // part 2
-	n, barriers := s.r.live.Parked()
-	if w := s.r.live.Waiting(); w != manyParked || n != manyParked {
+	n, barriers := s.r.Live.Parked()
+	if w := s.r.Live.Waiting(); w != manyParked || n != manyParked {
 		t.Errorf("%d still wait, %d of them at %d barriers", w, n, barriers)
 	}
 	s.publish()
@@ -148,7 +150,7 @@ func TestTenThousandWaitForOneRendering(t *testing.T) {
 	if n := s.metric("weir_origin_held_seconds", "playlist"); n != manyParked {
 		t.Errorf("%v waits were measured", n)
 	}
-	if n := s.metric("weir_origin_parked", "playlist"); n != 0 || standing(s.r.rendition) != 0 {
+	if n := s.metric("weir_origin_parked", "playlist"); n != 0 || standing(s.r.Rendition) != 0 {
 		t.Errorf("%v are still parked", n)
 	}
 }
@@ -191,7 +193,7 @@ func cpuTime(b testing.TB) time.Duration {
 // BenchmarkAnsweredReload is what one answer costs whose playlist is made.
 func BenchmarkAnsweredReload(b *testing.B) {
 	s := newStage(b)
-	now := s.r.live.Latest()
+	now := s.r.Live.Latest()
 	req := &web.Request{Method: "GET", Path: "/live/c/hi/index.m3u8", Query: "_HLS_msn=" + strconv.FormatUint(now.Next, 10) + "&_HLS_part=0"}
 	h := s.o.Viewers()
 	b.ReportAllocs()

@@ -12,8 +12,11 @@ import (
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/failover"
+	"weir/origin/internal/ingest"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
+	"weir/origin/internal/replica"
 	"weir/origin/internal/response"
 )
 
@@ -45,14 +48,14 @@ const (
 
 // pairUp gives the origin its link to the peer, and the restored channels their roles.
 func (o *Origin) pairUp(m *pair.Metrics) {
-	shared := append([]Shared{o.preambles}, o.opts.Peer.Shared...)
+	shared := append([]Shared{o.Preambles}, o.opts.Peer.Shared...)
 	if o.assets != nil {
 		if m := o.assets.Mirror(); m != nil {
 			shared = append(shared, m)
 		}
 		shared = append(shared, o.assets.Shared()) // after the records, which say what it lacks
 	}
-	o.link = pair.New(pair.Options{Origin: linked{o}, Client: o.opts.Peer.Client, Shared: shared, Owners: o.owners, Slab: o.slab, Metrics: m, Log: o.opts.Log})
+	o.link = pair.New(pair.Options{Origin: linked{o}, Client: o.opts.Peer.Client, Shared: shared, Owners: o.owners, Slab: o.Slab, Metrics: m, Log: o.opts.Log})
 	for _, c := range *o.channels.Load() {
 		c.mu.Lock()
 		o.assignRole(c, time.Now())
@@ -65,9 +68,9 @@ func (reg *registry) assignRole(c *channel, now time.Time) {
 	if c.switcher == nil {
 		c.beginSwitching(recording.Air{}, false, now)
 	}
-	c.role = newRole(c.switcher, roleOptions{
+	c.role = replica.New(c.switcher, replica.Options{
 		Link: reg.link, Lock: c.mu, Adopted: c.by == byPeer, Memory: reg.opts.Memory, Disk: reg.storeStatus, SetState: c.setState, AddRange: c.addRange,
-		Load: func(at seglog.Ref) (*spool.Buffer, error) { return recording.Load(reg.slab, c.recorder, at) },
+		Load: func(at seglog.Ref) (*spool.Buffer, error) { return recording.Load(reg.Slab, c.recorder, at) },
 	})
 }
 
@@ -103,7 +106,7 @@ const byPeer = "the other origin"
 func (e linked) Channels() iter.Seq2[string, pair.Channel] {
 	return func(yield func(string, pair.Channel) bool) {
 		for name, c := range *e.o.channels.Load() {
-			if !yield(name, c.role.channel()) {
+			if !yield(name, c.role.Channel()) {
 				return
 			}
 		}
@@ -113,7 +116,7 @@ func (e linked) Channels() iter.Seq2[string, pair.Channel] {
 // Channel implements [pair.Origin].
 func (e linked) Channel(name string) pair.Channel {
 	if c := e.o.channel(name); c != nil {
-		return c.role.channel()
+		return c.role.Channel()
 	}
 	return nil
 }
@@ -123,11 +126,11 @@ func (e linked) Adopt(name string) (pair.Channel, error) {
 	e.o.mu.Lock()
 	e.o.forgetEnded(name)
 	e.o.mu.Unlock()
-	c, err := e.o.create(target{channel: name, publisher: byPeer, encoder: true})
+	c, err := e.o.create(ingest.Target{Channel: name, Publisher: byPeer, Encoder: true})
 	if err != nil {
 		return nil, err
 	}
-	return c.role.channel(), nil
+	return c.role.Channel(), nil
 }
 
 // Gone implements [pair.Origin].
@@ -145,7 +148,7 @@ func (e linked) Bury(name string, s *pair.Standing) {
 	if !s.StateAt.After(reg.gone[name].StateAt) || reg.channel(name) != nil {
 		return
 	}
-	state := parseState(s.State)
+	state := packager.ParseState(s.State)
 	if reg.rememberGone(name, state, *s); state == StateEnded {
 		reg.rememberEnded(name, s.StateAt)
 	} else {

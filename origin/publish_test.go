@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/origin/internal/ingest"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/paths"
 	"weir/playlist"
 )
@@ -98,7 +100,7 @@ func TestALostSegmentIsToldAndSkipped(t *testing.T) {
 		r.put("x2.ts", "2")
 		r.put("index.m3u8", list(0, "x0.ts", "x1.ts:1.5", "x2.ts"))
 		r.is("still held", r.shown("main"), "0")
-		time.Sleep(time.Second + tickEvery)
+		time.Sleep(time.Second + ingest.TickEvery)
 		r.is("after the hold", r.shown("main"), "0 - 2")
 		if m := r.media("main"); m.Segments[1].Duration != 1500*time.Millisecond {
 			t.Errorf("the gap lasts %v", m.Segments[1].Duration)
@@ -141,7 +143,7 @@ func TestTheTargetDurationCanBeConfigured(t *testing.T) {
 		r.put("x2.ts", "2")
 		time.Sleep(6*time.Second - 1)
 		r.is("before", r.shown("main"), "0")
-		time.Sleep(1 + tickEvery)
+		time.Sleep(1 + ingest.TickEvery)
 		r.is("after", r.shown("main"), "0 - 2")
 		if m := r.media("main"); m.TargetDuration != 4 {
 			t.Errorf("target duration %d", m.TargetDuration)
@@ -160,7 +162,7 @@ func TestAChannelOfItsOwnIsAsItSays(t *testing.T) {
 		r.put("x0.ts", "0")
 		r.put("x2.ts", "2")
 		r.put("index.m3u8", list(0, "x0.ts", "x1.ts", "x2.ts", "END"))
-		time.Sleep(3*time.Second + tickEvery)
+		time.Sleep(3*time.Second + ingest.TickEvery)
 		r.is("held for 1.5 times what was learned", r.shown("main"), "0 - 2")
 		if m := r.media("main"); m.TargetDuration != 2 || m.EndList {
 			t.Errorf("target duration %d, ended %v", m.TargetDuration, m.EndList)
@@ -194,7 +196,7 @@ func TestAnEncoderThatRestartsGoesOn(t *testing.T) {
 			t.Errorf("the restart lasted %v by its dates", d)
 		}
 		m := r.media("main")
-		if n := m.DiscontinuitySequence - firstTimeline(time.Unix(946684800, 0)); n != 2 { // the bubble's clock begins in 2000
+		if n := m.DiscontinuitySequence - packager.FirstTimeline(time.Unix(946684800, 0)); n != 2 { // the bubble's clock begins in 2000
 			t.Errorf("discontinuity sequence rose by %d", n)
 		}
 		if n := r.metric("weir_origin_discontinuities_total", "c"); n != 3 {

@@ -16,6 +16,8 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/archive"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/ingest"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
@@ -25,7 +27,7 @@ import (
 
 // A registry has the channels of an origin: it creates, restores and removes them.
 type registry struct {
-	environment
+	packager.Env
 	opts Options
 
 	lastEpoch atomic.Int64 // the newest epoch, as a number
@@ -52,43 +54,43 @@ type registry struct {
 func (reg *registry) channel(name string) *channel { return (*reg.channels.Load())[name] }
 
 // create returns the channel that t names, and creates it if there is none.
-func (reg *registry) create(t target) (*channel, error) {
-	if c := reg.channel(t.channel); c != nil {
+func (reg *registry) create(t ingest.Target) (*channel, error) {
+	if c := reg.channel(t.Channel); c != nil {
 		return c, nil
 	}
 	c, created, err := reg.add(t)
 	if created {
-		reg.opts.Log.Info("channel starts", "channel", t.channel, "publisher", t.publisher)
+		reg.opts.Log.Info("channel starts", "channel", t.Channel, "publisher", t.Publisher)
 	}
 	return c, err
 }
 
 // add does the part of create that needs the lock. created: the channel is new.
-func (reg *registry) add(t target) (c *channel, created bool, err error) {
+func (reg *registry) add(t ingest.Target) (c *channel, created bool, err error) {
 	reg.mu.Lock()
 	defer reg.mu.Unlock()
 	all := *reg.channels.Load()
-	if c := all[t.channel]; c != nil {
+	if c := all[t.Channel]; c != nil {
 		return c, false, nil
 	}
-	if err := reg.checkOpen(t.channel); err != nil {
+	if err := reg.checkOpen(t.Channel); err != nil {
 		return nil, false, err
 	}
 	if err := reg.checkNewChannel(t, all); err != nil {
 		return nil, false, err
 	}
-	c = reg.newChannel(t.channel, t.publisher, time.Now(), reg.store != nil && !reg.lost[t.channel])
+	c = reg.newChannel(t.Channel, t.Publisher, time.Now(), reg.store != nil && !reg.lost[t.Channel])
 	c.mu.Lock() // the recorder calls the channel as soon as it has one
 	if reg.link != nil {
-		c.pub.mirror.dateState(reg.gone[c.name].StateAt) // what the operator decided before then is done with
+		c.pub.Mirror.DateState(reg.gone[c.name].StateAt) // what the operator decided before then is done with
 		reg.assignRole(c, time.Now())
 	}
-	if c.pub.disk.recorded {
-		c.recorder = reg.store.Record(reg.recording(c.name, c.pub.epoch), recorded{c}, nil)
-		c.pub.touch()
+	if c.pub.Disk.Recorded {
+		c.recorder = reg.store.Record(reg.recording(c.name, c.pub.Epoch), recorded{c}, nil)
+		c.pub.Touch()
 	}
 	c.mu.Unlock()
-	reg.replaceChannels(func(m map[string]*channel) { m[t.channel] = c })
+	reg.replaceChannels(func(m map[string]*channel) { m[t.Channel] = c })
 	return c, true, nil
 }
 
@@ -99,27 +101,27 @@ const (
 )
 
 // checkNewChannel returns an error if t's publisher may not create the channel. all are the existing ones.
-func (reg *registry) checkNewChannel(t target, all map[string]*channel) error {
-	if _, named := reg.rules.Load().named[t.channel]; reg.opts.NamedOnly && !named && !t.encoder {
-		return response.Errorf(http.StatusNotFound, reasonUnknown, "channel %s: there is no such channel, and publishers may not begin one (name it under channels, or set ingest.create)", t.channel)
+func (reg *registry) checkNewChannel(t ingest.Target, all map[string]*channel) error {
+	if _, named := reg.rules.Load().named[t.Channel]; reg.opts.NamedOnly && !named && !t.Encoder {
+		return response.Errorf(http.StatusNotFound, reasonUnknown, "channel %s: there is no such channel, and publishers may not begin one (name it under channels, or set ingest.create)", t.Channel)
 	}
 	if len(all) >= reg.opts.MaxChannels {
-		e := response.Errorf(http.StatusServiceUnavailable, reasonChannels, "channel %s: there are %d channels already (ingest.max_channels)", t.channel, len(all))
+		e := response.Errorf(http.StatusServiceUnavailable, ingest.ReasonChannels, "channel %s: there are %d channels already (ingest.max_channels)", t.Channel, len(all))
 		e.RetryAfter = 10 * time.Second
 		return e
 	}
-	most := t.limits.Channels
+	most := t.Limits.Channels
 	if most <= 0 {
 		return nil
 	}
 	n := 0
 	for _, c := range all {
-		if c.by == t.publisher {
+		if c.by == t.Publisher {
 			n++
 		}
 	}
 	if n >= most {
-		e := response.Errorf(http.StatusServiceUnavailable, reasonOwn, "channel %s: publisher %s has %d channels already (channels in ingest.keys_file)", t.channel, t.publisher, n)
+		e := response.Errorf(http.StatusServiceUnavailable, reasonOwn, "channel %s: publisher %s has %d channels already (channels in ingest.keys_file)", t.Channel, t.Publisher, n)
 		e.RetryAfter = 10 * time.Second
 		return e
 	}
@@ -153,30 +155,30 @@ func refusalIn(state State, channel string) error {
 func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *channel {
 	c := &channel{name: name, by: by}
 	c.mu = &channelLock{beforeUnlock: c.passOn}
-	reg.assemble(c, pubOptions{Config: reg.channelConfig(name), Env: &reg.environment, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, now)
-	reg.metrics.Begin(name, StateLive.String())
+	reg.assemble(c, packager.Options{Config: reg.channelConfig(name), Env: &reg.Env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, now)
+	reg.Metrics.Begin(name, StateLive.String())
 	return c
 }
 
 // newHidden returns a channel that takes in one encoder's push to c, and that viewers cannot reach. It keeps the
 // shortest window that there is.
 func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *channel {
-	o := pubOptions{Config: c.pub.config, Env: new(reg.environment), Log: c.pub.log, Parent: c.pub}
+	o := packager.Options{Config: c.pub.Config, Env: new(reg.Env), Log: c.pub.Log, Parent: c.pub}
 	o.Config.Window, o.Config.Retention, o.Config.DVR, o.Config.Archive = 0, 0, 0, 0
-	if o.Env.metrics = reg.metrics.Hidden(); encoder != "" {
+	if o.Env.Metrics = reg.Metrics.Hidden(); encoder != "" {
 		o.Log = o.Log.With("source", encoder)
 	}
 	hidden := &channel{name: c.name, mu: c.mu}
 	reg.assemble(hidden, o, now)
-	hidden.pub.store.Parent = c.pub.store
+	hidden.pub.Store.Parent = c.pub.Store
 	return hidden
 }
 
 // assemble gives a channel its publication and its ingest.
-func (reg *registry) assemble(c *channel, o pubOptions, now time.Time) {
+func (reg *registry) assemble(c *channel, o packager.Options, now time.Time) {
 	o.Name, o.Store = c.name, uploads.New(reg.memoryLimits(c.name))
 	o.View = playback.New(playback.Options{
-		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Renderings: reg.metrics.Live.Renderings, Faults: reg.faults, Log: o.Log,
+		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Renderings: reg.Metrics.Live.Renderings, Faults: reg.Faults, Log: o.Log,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
 			buf, err := reg.reader.Get(ctx, c.recorder, at)
 			if err != nil {
@@ -185,8 +187,8 @@ func (reg *registry) assemble(c *channel, o pubOptions, now time.Time) {
 			return buf, nil
 		},
 	})
-	c.pub, c.maintainedAt = newPublication(o, now), now
-	c.in = newIntake(c.pub, c.mu, c.settle)
+	c.pub, c.maintainedAt = packager.New(o, now), now
+	c.in = ingest.New(c.pub, c.mu, c.settle)
 }
 
 // memoryLimits returns how much memory the channel of that name may use.
@@ -204,17 +206,17 @@ func (reg *registry) remove(c *channel) {
 	reg.mu.Lock()
 	if reg.channel(c.name) == c {
 		c.mu.Lock()
-		state, s := c.pub.State(), pair.Standing{StateAt: c.pub.stateAt, Since: c.pub.since, Stored: c.pub.stored}
+		state, s := c.pub.State(), pair.Standing{StateAt: c.pub.StateAt, Since: c.pub.Since, Stored: c.pub.Stored}
 		c.mu.Unlock()
 		if state == StateEnded {
 			reg.rememberEnded(c.name, s.StateAt)
 		}
 		reg.rememberGone(c.name, state, s)
-		reg.preambles.Forget(c.name)
+		reg.Preambles.Forget(c.name)
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
 	}
 	c.close()
-	reg.pasts.Forget(c.pub.renditions.indexes())
+	reg.pasts.Forget(c.pub.Renditions.Indexes())
 	if c.recorder != nil {
 		c.recorder.Discard()
 	}
@@ -227,7 +229,7 @@ func (reg *registry) replaceChannels(change func(map[string]*channel)) {
 	m := maps.Clone(*reg.channels.Load())
 	change(m)
 	reg.channels.Store(&m)
-	reg.metrics.Channels.Set(float64(len(m)))
+	reg.Metrics.Channels.Set(float64(len(m)))
 }
 
 // reopen frees the name of an ended channel of which nothing else is left, so that encoders may push to
@@ -238,7 +240,7 @@ func (reg *registry) reopen(name string, to State) bool {
 	}
 	reg.mu.Lock()
 	defer reg.mu.Unlock()
-	reg.rememberGone(name, to, pair.Standing{StateAt: after(reg.gone[name].StateAt, time.Now()), Since: reg.gone[name].Since})
+	reg.rememberGone(name, to, pair.Standing{StateAt: packager.After(reg.gone[name].StateAt, time.Now()), Since: reg.gone[name].Since})
 	return reg.forgetEnded(name)
 }
 
@@ -287,7 +289,7 @@ func (reg *registry) rememberGone(name string, state State, was pair.Standing) {
 
 // inUse returns how many bytes of memory uploads, media (also those read from disk or bucket) and pushed playlists take.
 func (reg *registry) inUse() int64 {
-	n := reg.opts.Slab.InUse() + reg.reader.InUse() + reg.texts.Load() + reg.unstoredBytes.Load()
+	n := reg.opts.Slab.InUse() + reg.reader.InUse() + reg.Texts.Load() + reg.UnstoredBytes.Load()
 	if reg.archive != nil {
 		n += reg.archive.InUse()
 	}

@@ -32,8 +32,8 @@ func TestReservationBeingWrittenLimitsNumbers(t *testing.T) {
 				m.disk.Resume()
 				m.halt()
 				m.again()
-				r := (*m.o.channels.Load())["c"].pub.renditions.named("180p")
-				if next := r.next + r.skippedNumbers; next <= top {
+				r := (*m.o.channels.Load())["c"].pub.Renditions.Named("180p")
+				if next := r.Next + r.SkippedNumbers; next <= top {
 					t.Errorf("%d was used, and the next is %d", top, next)
 				}
 			})
@@ -50,9 +50,9 @@ func TestSkippedNumbersAreReservedOnce(t *testing.T) {
 			m.kill()
 			c := (*m.o.channels.Load())["c"]
 			c.mu.Lock()
-			r := c.pub.renditions.named("180p")
-			lost := r.newWindow
-			c.pub.writer(r).seek(r.timeline, r.date, c.pub.epoch, "", time.Now())
+			r := c.pub.Renditions.Named("180p")
+			lost := r.NewWindow
+			c.pub.Writer(r).Seek(r.Timeline, r.Date, c.pub.Epoch, "", time.Now())
 			c.mu.Unlock()
 			if time.Sleep(100 * time.Millisecond); lost {
 				t.Fatalf("a new window after %d kills", life+1)

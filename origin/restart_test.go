@@ -145,7 +145,7 @@ func TestANewInitHasANewName(t *testing.T) {
 		if err := e.Step(r.Context()); err != nil {
 			t.Fatal(err)
 		}
-		v, _ := r.o.channel("c").pub.store.Complete("144p/init.mp4").Buffer.View(0)
+		v, _ := r.o.channel("c").pub.Store.Complete("144p/init.mp4").Buffer.View(0)
 		init := string(v)
 		maps := map[string]bool{}
 		var first string
@@ -186,7 +186,7 @@ func TestMediaWaitForTheirInit(t *testing.T) {
 		if err := e.Step(r.Context()); err != nil {
 			t.Fatal(err)
 		}
-		c := r.o.channel("c").pub.store
+		c := r.o.channel("c").pub.Store
 		take := func(path string) string {
 			p, err := web.ReadAll(r.Context(), c.Complete(path).Buffer, 1<<20)
 			if err != nil {

@@ -20,6 +20,7 @@ import (
 	"weir/internal/spool"
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin/internal/packager"
 	"weir/playlist"
 )
 
@@ -368,7 +369,7 @@ func (b *book) check(m *playlist.Media) (broken []string) {
 			for _, s := range m.Segments {
 				total += s.Duration
 			}
-			if total < 3*time.Duration(m.TargetDuration)*time.Second || len(m.Segments) < minWindow {
+			if total < 3*time.Duration(m.TargetDuration)*time.Second || len(m.Segments) < packager.MinWindow {
 				say("P9: %v in %d segments are left", total, len(m.Segments))
 			}
 		}

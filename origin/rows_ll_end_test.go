@@ -62,15 +62,15 @@ func TestLL12APartBehindALongGapIsWaitedFor(t *testing.T) {
 	defer s.close()
 	s.c.mu.Lock()
 	s.whole()
-	if listed, _ := s.r.append(&sequence.Step{Entry: sequence.Entry{Duration: 8 * time.Second}}, nil, time.Now()); !listed {
+	if listed, _ := s.r.Append(&sequence.Step{Entry: sequence.Entry{Duration: 8 * time.Second}}, nil, time.Now()); !listed {
 		t.Fatal("no gap")
 	}
-	s.r.commit(time.Now())
+	s.r.Commit(time.Now())
 	s.c.mu.Unlock()
-	if _, _, ok := s.r.live.Latest().Hint(); ok {
+	if _, _, ok := s.r.Live.Latest().Hint(); ok {
 		t.Fatal("parts are listed")
 	}
-	answered := s.park(1, fmt.Sprintf("_HLS_msn=%d&_HLS_part=0", s.r.live.Latest().Next))
+	answered := s.park(1, fmt.Sprintf("_HLS_msn=%d&_HLS_part=0", s.r.Live.Latest().Next))
 	s.c.mu.Lock()
 	s.begin()
 	s.c.mu.Unlock()

@@ -304,7 +304,7 @@ func TestLL09WhatIsNotHintedAtIsNotWaitedFor(t *testing.T) {
 		f(strings.Replace(uri, ".p1.", ".p01.", 1))
 		f(strings.Replace(uri, "/hi/", "/hi/x", 1))
 		f(strings.Replace(uri, ".m4s", ".ts", 1))
-		f("/live/c/hi/" + live.PartName(dvr.SegmentName(s.o.channel("c").pub.renditions.named("hi").rule.epoch, 1<<40, ".m4s"), 0))
+		f("/live/c/hi/" + live.PartName(dvr.SegmentName(s.o.channel("c").pub.Renditions.Named("hi").Rule.Epoch, 1<<40, ".m4s"), 0))
 		s.ask(uri).waits()
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"weir/bench"
 	"weir/bench/tier"
 	"weir/internal/web"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
 	"weir/playlist"
 )
@@ -103,7 +104,7 @@ func TestPL28ARemovedChannelServesWhatItListed(t *testing.T) {
 				t.Fatal(err)
 			}
 			removed := time.Now()
-			for time.Since(removed) < listed+2*time.Second-tickEvery {
+			for time.Since(removed) < listed+2*time.Second-ingest.TickEvery {
 				if short {
 					r.o.channel("c").tick(time.Now(), true)
 				}

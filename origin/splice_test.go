@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"weir/bench"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
+	"weir/origin/internal/splice"
 )
 
 // A trackEncoder sends one track of a named encoder, with a request for each segment of five chunks.
@@ -94,9 +96,9 @@ func TestSoundTrailsThePicturesAtAFailover(t *testing.T) {
 		for began := time.Now(); len(r.snap("v").Parts) == 0 && time.Since(began) < 2*time.Second; {
 			time.Sleep(time.Millisecond)
 		}
-		time.Sleep(audioTrails / 2)
+		time.Sleep(splice.AudioTrails / 2)
 		r.openParts(2, 0)
-		time.Sleep(audioTrails/2 + tickEvery)
+		time.Sleep(splice.AudioTrails/2 + ingest.TickEvery)
 		r.openParts(2, 2)
 	})
 }

@@ -109,7 +109,7 @@ func (o *Origin) StreamCount() int {
 // TargetDuration returns a channel's EXT-X-TARGETDURATION; 0: it has none. It takes no lock.
 func (o *Origin) TargetDuration(name string) (target time.Duration) {
 	if c := o.channel(name); c != nil {
-		for _, r := range c.pub.view.Renditions() {
+		for _, r := range c.pub.View.Renditions() {
 			target = max(target, r.Live.Latest().TargetDuration())
 		}
 	}
@@ -125,7 +125,7 @@ func (o *Origin) DateRanges(name string) ([]playlist.DateRange, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return daterange.Plain(c.pub.ranges.set.List()), nil
+	return daterange.Plain(c.pub.Ranges.Set.List()), nil
 }
 
 func closedInfo(name string, at time.Time) StreamInfo {
@@ -135,38 +135,38 @@ func closedInfo(name string, at time.Time) StreamInfo {
 func (c *channel) info() StreamInfo {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := StreamInfo{Channel: c.name, Warnings: c.in.advisor.warnings, Since: c.pub.since, LastPush: c.pub.lastPush, Bytes: c.pub.store.Bytes + c.pub.renditions.bytes(), Ended: len(c.pub.renditions) > 0,
-		State: c.pub.State(), StateSince: c.pub.stateAt}
+	s := StreamInfo{Channel: c.name, Warnings: c.in.Advisor.Warnings, Since: c.pub.Since, LastPush: c.pub.LastPush, Bytes: c.pub.Store.Bytes + c.pub.Renditions.Bytes(), Ended: len(c.pub.Renditions) > 0,
+		State: c.pub.State(), StateSince: c.pub.StateAt}
 	if c.rests() {
 		s.Warnings = nil
-	} else if c.in.stopped() {
-		s.Warnings = c.switcher.warnings
+	} else if c.in.Stopped() {
+		s.Warnings = c.switcher.Warnings
 	}
-	if c.pub.view.Withdrawn() {
-		s.GoneAt = c.pub.renditions.until()
+	if c.pub.View.Withdrawn() {
+		s.GoneAt = c.pub.Renditions.Until()
 	}
-	if c.pub.rule != nil {
-		s.TargetDuration, s.PartTarget = time.Duration(c.pub.rule.target)*time.Second, c.pub.rule.part
+	if c.pub.Rule != nil {
+		s.TargetDuration, s.PartTarget = time.Duration(c.pub.Rule.Target)*time.Second, c.pub.Rule.Part
 	}
-	for _, r := range c.pub.renditions {
-		s.Ended = s.Ended && r.ended
-		peak, average := r.bw.Measured()
+	for _, r := range c.pub.Renditions {
+		s.Ended = s.Ended && r.Ended
+		peak, average := r.Bw.Measured()
 		s.Renditions = append(s.Renditions, RenditionInfo{
-			Name: r.name, Path: r.path, Codecs: strings.Join(pushed.Codecs(r.tracks, cmaf.Video, cmaf.Audio, cmaf.Text), ","),
-			First: r.next - uint64(len(r.log)-r.from), Last: r.next - 1,
-			Gaps: r.gapCount, Discontinuity: r.timeline,
-			Bandwidth: peak, Average: average, Parts: len(r.parts), Ends: r.ends(),
-			Pending: c.switcher.pending(r), Waiting: r.live.Waiting(), LastPublished: r.last, Dead: r.gone,
+			Name: r.Name, Path: r.Path, Codecs: strings.Join(pushed.Codecs(r.Tracks, cmaf.Video, cmaf.Audio, cmaf.Text), ","),
+			First: r.Next - uint64(len(r.Log)-r.From), Last: r.Next - 1,
+			Gaps: r.GapCount, Discontinuity: r.Timeline,
+			Bandwidth: peak, Average: average, Parts: len(r.Parts), Ends: r.Ends(),
+			Pending: c.switcher.Pending(r), Waiting: r.Live.Waiting(), LastPublished: r.Last, Dead: r.Gone,
 		})
 	}
 	if sw := c.switcher; sw != nil && !c.rests() {
-		s.Encoders, s.OnAirWhy, s.Pinned = sw.encoderInfos(time.Now()), sw.air.Why, sw.air.Pinned
+		s.Encoders, s.OnAirWhy, s.Pinned = sw.EncoderInfos(time.Now()), sw.Air.Why, sw.Air.Pinned
 		if s.OnAirWhy != "" {
-			s.OnAirAt = sw.since
+			s.OnAirAt = sw.Since
 		}
 	}
 	if c.role != nil {
-		if s.Role = "follower"; c.role.leading {
+		if s.Role = "follower"; c.role.Leading {
 			s.Role = "leader"
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/seglog"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/vod"
@@ -16,7 +17,7 @@ import (
 
 // openStore opens the store, and restores the channels and assets that it has.
 func (o *Origin) openStore() (err error) {
-	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.clock, Metrics: o.recorded, Log: o.opts.Log})
+	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.Clock, Metrics: o.recorded, Log: o.opts.Log})
 	if err != nil {
 		return err
 	}
@@ -25,7 +26,7 @@ func (o *Origin) openStore() (err error) {
 	}
 	err = o.restoreAll()
 	if err == nil {
-		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.metrics.Live.Renderings, Log: o.opts.Log,
+		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.Metrics.Live.Renderings, Log: o.opts.Log,
 			Paired: o.opts.Peer != nil, Records: o.opts.Records})
 	}
 	if err != nil {
@@ -86,7 +87,7 @@ func (reg *registry) restore(name string) *channel {
 		return nil
 	}
 	c := reg.restoreFrom(name, from, time.Now())
-	c.pub.log.Info("channel restored from disk", "epoch", c.pub.epoch, "segments", from.Entries(), "renditions", len(c.pub.renditions))
+	c.pub.Log.Info("channel restored from disk", "epoch", c.pub.Epoch, "segments", from.Entries(), "renditions", len(c.pub.Renditions))
 	return c
 }
 
@@ -102,13 +103,13 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.recorder = reg.store.Record(reg.recording(name, from.Channel.Epoch), recorded{c}, from)
-	c.pub.restore(from, c.recorder, now)
-	c.in.restore(from.Renditions)
+	c.pub.Restore(from, c.recorder, now)
+	c.in.Restore(from.Renditions)
 	if reg.opts.Peer == nil { // in a pair the origin does so when it takes the lead
-		c.pub.target.applyConfigured(now)
+		c.pub.Target.ApplyConfigured(now)
 	}
 	if air := from.Channel.Air; air != nil {
-		c.in.stop() // its own uploads are no encoder's preamble
+		c.in.Stop() // its own uploads are no encoder's preamble
 		c.beginSwitching(*air, false, now)
 	}
 	c.settle(now)
@@ -126,11 +127,11 @@ func (reg *registry) storeStatus() recording.Status {
 }
 
 // ClockWarnings tells operators that the machine's clock has jumped lately.
-func (o *Origin) ClockWarnings() []string { return o.clock.Warnings() }
+func (o *Origin) ClockWarnings() []string { return o.Clock.Warnings() }
 
 // ClockJumped returns how far the machine's clock has jumped, in sum, during the last d that origins have run on the
 // Store. A downtime of more than five minutes counts as a jump ahead. What is erased at an age of d has to be older by that much.
-func (o *Origin) ClockJumped(d time.Duration) time.Duration { return o.clock.Jumped(d) }
+func (o *Origin) ClockJumped(d time.Duration) time.Duration { return o.Clock.Jumped(d) }
 
 // record writes all channels to disk until stop is called. stop ends publishing, and waits for the disk for
 // [recording.CloseTimeout] at most.
@@ -170,13 +171,13 @@ func (o *Origin) retain(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			o.clock.Save(true)
+			o.Clock.Save(true)
 			return
 		case now := <-t.C:
 			files := o.store.Expire(now)
 			o.assets.Expire(now, &files)
 			o.store.MakeRoom(files)
-			o.clock.Save(false)
+			o.Clock.Save(false)
 		}
 	}
 }
@@ -187,15 +188,15 @@ type recorded struct{ *channel }
 func (c recorded) BeginWrite(take func() []recording.Reserved) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.pub.disk.beginWrite(take())
+	c.pub.Disk.BeginWrite(take())
 }
 
 func (c recorded) EndWrite(segments []recording.Written, reserved []recording.Reserved) {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.disk.endWrite(c.recorder.Current(segments), reserved); !c.pub.closed {
-		c.in.retry(now)
+	if c.pub.Disk.EndWrite(c.recorder.Current(segments), reserved); !c.pub.Closed {
+		c.in.Retry(now)
 		c.settle(now)
 	}
 }
@@ -203,22 +204,22 @@ func (c recorded) EndWrite(segments []recording.Written, reserved []recording.Re
 func (c recorded) Expire(now time.Time) (needed, available uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pub.disk.expire(now)
+	return c.pub.Disk.Expire(now)
 }
 
 func (c recorded) Forget(file uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.pub.disk.forget(file)
+	c.pub.Disk.Forget(file)
 }
 
 // seal publishes what is left, and ends publishing.
 func (c *channel) seal(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.recorder != nil && !c.pub.sealed {
-		c.in.flush(now)
-		c.pub.disk.seal(now)
+	if c.recorder != nil && !c.pub.Sealed {
+		c.in.Flush(now)
+		c.pub.Disk.Seal(now)
 	}
 }
 
@@ -235,10 +236,10 @@ func (o *Origin) verify(ctx context.Context) {
 			continue
 		}
 		for _, r := range c.renditionList() {
-			for _, s := range r.index.Stored() {
+			for _, s := range r.Index.Stored() {
 				if err := o.recorded.Verify(c.recorder, s.Body); errors.Is(err, seglog.ErrDamaged) {
 					damaged++
-					c.pub.view.MarkDamaged(r.view, s.Number, err)
+					c.pub.View.MarkDamaged(r.View, s.Number, err)
 				}
 				segments, bytes = segments+1, bytes+s.Body.Size
 				if !backoff.Sleep(ctx, time.Duration(float64(s.Body.Size)/verifyRate*float64(time.Second))) {
@@ -253,8 +254,8 @@ func (o *Origin) verify(ctx context.Context) {
 }
 
 // renditionList returns a copy of the list of renditions, which needs no lock.
-func (c *channel) renditionList() []*rendition {
+func (c *channel) renditionList() []*packager.Rendition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.pub.renditions)
+	return slices.Clone(c.pub.Renditions)
 }

@@ -14,6 +14,7 @@ import (
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/playlist"
 )
@@ -272,9 +273,9 @@ func TestBlockingReloadSkipsTheOldWindow(t *testing.T) {
 		m.kill()
 		c := (*m.o.channels.Load())["c"]
 		c.mu.Lock()
-		for _, r := range c.pub.renditions {
-			c.pub.cut(&pair.Floor{NewWindow: true, Next: map[string]uint64{r.name: r.next + leap}}, time.Now()) // as where a part of the log is missing
-			c.pub.writer(r).commit(time.Now())
+		for _, r := range c.pub.Renditions {
+			c.pub.Cut(&pair.Floor{NewWindow: true, Next: map[string]uint64{r.Name: r.Next + packager.Leap}}, time.Now()) // as where a part of the log is missing
+			c.pub.Writer(r).Commit(time.Now())
 		}
 		c.mu.Unlock()
 		was := m.watch("180p")
@@ -288,7 +289,7 @@ func TestBlockingReloadSkipsTheOldWindow(t *testing.T) {
 		}
 		m.run(e, 2)
 		now, err := playlist.ParseMedia([]byte(<-answers))
-		if err != nil || now.MediaSequence < was.Next()+leap {
+		if err != nil || now.MediaSequence < was.Next()+packager.Leap {
 			m.Errorf("%v: next %d, was %d", err, now.Next(), was.Next())
 		}
 	})

@@ -144,7 +144,7 @@ func TestAnEndlessBodyIsBoundedBySegment(t *testing.T) {
 		if s := r.snap("v"); s.Next-s.Window[0].Number != uint64(len(s.Window)) || len(s.Parts) == 0 {
 			t.Errorf("%+v", s)
 		}
-		if held, used := r.o.channel("c").pub.store.Held(), r.slab.InUse(); held > 2*used || held > 200*one {
+		if held, used := r.o.channel("c").pub.Store.Held(), r.slab.InUse(); held > 2*used || held > 200*one {
 			t.Errorf("%d bytes are charged, %d are held", held, used)
 		}
 		_ = f.end()
@@ -161,7 +161,7 @@ func TestAnEndlessBodyIsBoundedBySegment(t *testing.T) {
 			t.Error("a body without an end to its segment is taken")
 		}
 		synctest.Wait()
-		if held, used := r.o.channel("c").pub.store.Held(), r.slab.InUse(); held > used {
+		if held, used := r.o.channel("c").pub.Store.Held(), r.slab.InUse(); held > used {
 			t.Errorf("%d bytes are charged, %d are held", held, used)
 		}
 	})

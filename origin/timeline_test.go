@@ -58,13 +58,13 @@ func TestAMissedTimelineAheadOfTheClockTakesNoDate(t *testing.T) {
 		c := r.o.channel("c")
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		main := c.pub.renditions[0]
-		number, at := main.timeline, main.date
+		main := c.pub.Renditions[0]
+		number, at := main.Timeline, main.Date
 		date := at.Add(2 * time.Second)
-		c.pub.lines.Past = []timeline.Line{{Number: number, Date: at}, {Number: number + 1, Date: at.Add(time.Minute)}}
-		c.pub.lines.Latest = timeline.Line{Number: number + 2, Date: date}
-		c.pub.writer(main).seek(number+2, date, c.pub.epoch, "", time.Now())
-		if missed := main.log[len(main.log)-1]; missed.Timeline != number+1 || !missed.Date.Equal(at) || missed.Duration != 2*time.Second {
+		c.pub.Lines.Past = []timeline.Line{{Number: number, Date: at}, {Number: number + 1, Date: at.Add(time.Minute)}}
+		c.pub.Lines.Latest = timeline.Line{Number: number + 2, Date: date}
+		c.pub.Writer(main).Seek(number+2, date, c.pub.Epoch, "", time.Now())
+		if missed := main.Log[len(main.Log)-1]; missed.Timeline != number+1 || !missed.Date.Equal(at) || missed.Duration != 2*time.Second {
 			t.Errorf("on timeline %d, %v later, for %v", missed.Timeline-number, missed.Date.Sub(at), missed.Duration)
 		}
 	})

@@ -247,7 +247,7 @@ func torture(t *testing.T, seed uint64) {
 		feed.Kill()
 		time.Sleep(10 * time.Second)
 		c.wg.Wait()
-		if n := m.o.channel("c").in.arriving(); n != 0 {
+		if n := m.o.channel("c").in.Arriving(); n != 0 {
 			t.Errorf("%d uploads are under way for ever", n)
 		}
 		t.Logf("%d playlists, %d files; %s", c.seen, len(c.sums), strings.Join(story, " "))

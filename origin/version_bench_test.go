@@ -8,16 +8,17 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/web"
+	"weir/origin/internal/packager"
 )
 
 // BenchmarkVersion is what a version costs, of which a channel of four renditions has twelve a
 // second: the change itself, and its playlist whole and as an update, gzip.
 func BenchmarkVersion(b *testing.B) {
-	for _, segments := range []int{15, maxWindow} {
+	for _, segments := range []int{15, packager.MaxWindow} {
 		b.Run(fmt.Sprintf("segments=%d", segments), func(b *testing.B) {
 			lasts := time.Duration(segments) * 2 * time.Second
 			s := newStageOf(b, Channel{Window: lasts, Retention: lasts})
-			for len(s.r.live.Latest().Window) < segments {
+			for len(s.r.Live.Latest().Window) < segments {
 				for range 5 {
 					s.publish()
 				}

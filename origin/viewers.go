@@ -23,7 +23,7 @@ func (o *Origin) Viewers() web.Handler { return web.HandlerFunc(o.view) }
 // view answers a viewer's request and counts the response.
 func (o *Origin) view(ctx context.Context, req *web.Request) (*web.Response, error) {
 	if req.Method == http.MethodOptions {
-		o.metrics.Answered(response.Other, http.StatusNoContent)
+		o.Metrics.Answered(response.Other, http.StatusNoContent)
 		return response.Preflight(req, access.PullKeyHeader), nil
 	}
 	answer := o.answer
@@ -35,10 +35,10 @@ func (o *Origin) view(ctx context.Context, req *web.Request) (*web.Response, err
 	if err == nil {
 		status = resp.Status
 	}
-	o.metrics.Answered(kind, status)
+	o.Metrics.Answered(kind, status)
 	if err != nil {
 		if web.ReasonOf(err) == live.ReasonStalled {
-			o.metrics.Live.Stalled.Inc()
+			o.Metrics.Live.Stalled.Inc()
 		}
 		return nil, response.ErrorForPages(err)
 	}
@@ -72,7 +72,7 @@ func (o *Origin) answer(ctx context.Context, req *web.Request) (response.Kind, *
 	if c == nil {
 		return response.Other, response.NotFound("no_such_channel", "no such channel: "+response.Quote(name), response.Soon), nil
 	}
-	return c.pub.view.Serve(ctx, req, file)
+	return c.pub.View.Serve(ctx, req, file)
 }
 
 // answerInPair answers a viewer, or has the peer do so where that has more.
@@ -82,13 +82,13 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 		if err := o.link.Await(ctx); err != nil {
 			return response.Other, nil, err
 		}
-		for c != nil && c.role.justWoke() {
+		for c != nil && c.role.JustWoke() {
 			if !backoff.Sleep(ctx, 10*time.Millisecond) {
 				return response.Other, nil, context.Cause(ctx)
 			}
 		}
 	}
-	behind := c != nil && c.role.behind.Load()
+	behind := c != nil && c.role.Lags.Load()
 	forwarded := list && c != nil && (behind || past && o.lostPast(c, req.Path) && o.link.PeerRecords())
 	if forwarded {
 		if resp := o.link.Forward(ctx, req); resp != nil {
@@ -102,7 +102,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	}
 	kind, resp, err := o.answerAlone(ctx, req, false)
 	if kind == response.MediaPlaylist && c != nil && !past && req.Method == http.MethodGet { // edges probe by HEAD
-		c.role.audience.Add()
+		c.role.Audience.Add()
 	}
 	lacks := err == nil && resp.Status == http.StatusNotFound || web.ReasonOf(err) == archive.Reason // the peer's disk may have it
 	if forwarded || !lacks || !strings.HasPrefix(req.Path, "/live/") && !strings.HasPrefix(req.Path, "/vod/") {
@@ -120,7 +120,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 // answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.
 // If the peer has forwarded the request, an origin that is behind refuses playlists of the past too.
 func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool) (response.Kind, *web.Response, error) {
-	if c, list, past := o.asked(req.Path); c != nil && list && (!past || forPeer) && c.role.behind.Load() {
+	if c, list, past := o.asked(req.Path); c != nil && list && (!past || forPeer) && c.role.Lags.Load() {
 		e := response.Errorf(http.StatusServiceUnavailable, "catching_up", "channel %s: the other origin has published more of it than this one has, and does not answer", c.name)
 		e.RetryAfter = time.Second
 		return response.MediaPlaylist, nil, e
@@ -156,6 +156,6 @@ func (o *Origin) peersFile(ctx context.Context, req *web.Request) *web.Response 
 
 // lostPast reports whether the playlist at that path may lack segments that the peer's DVR has.
 func (o *Origin) lostPast(c *channel, path string) bool {
-	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.config.DVR }
-	return within(o.diskFailed.Load()) || within(c.pub.mirror.holeAt.Load()) || o.link.PeerKeepsMore(c.pub.config.DVR) && c.pub.view.Clips(path)
+	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.Config.DVR }
+	return within(o.diskFailed.Load()) || within(c.pub.Mirror.HoleAt.Load()) || o.link.PeerKeepsMore(c.pub.Config.DVR) && c.pub.View.Clips(path)
 }

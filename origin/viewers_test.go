@@ -13,6 +13,7 @@ import (
 	"weir/bench"
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin/internal/ingest"
 	"weir/playlist"
 )
 
@@ -230,7 +231,7 @@ func TestTheMultivariantPlaylistIsMeasured(t *testing.T) {
 		if a := r.get("/live/c/index.m3u8"); a.status != 404 {
 			t.Error("published without b:", a.status)
 		}
-		time.Sleep(tickEvery)
+		time.Sleep(ingest.TickEvery)
 		if a := r.get("/live/c/index.m3u8"); a.status != 200 || strings.Count(a.body, ".m3u8") != 1 {
 			t.Error("not published at last:", a.status, a.body)
 		}

@@ -5,7 +5,7 @@
 // is plausible. An encoder that pushed faster than real time leaves dates in the future. The next run
 // is dated correctly, and the wrong dates leave the playlist with their segments.
 //
-// Media times decide continuity (origin/placement.go), because an encoder whose input paused counts on as
+// Media times decide continuity (package packager), because an encoder whose input paused counts on as
 // if nothing had happened. If the wall clock moved too, media were lost and become gaps. A loss above one
 // and a half target durations gets a discontinuity, because Chromium's own player stops at longer gaps. So
 // does a clock that was set. All renditions change timelines together.

@@ -1,0 +1,261 @@
+package ingest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"hash/maphash"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"weir/internal/backoff"
+	"weir/internal/cmaf"
+	"weir/internal/web"
+	"weir/origin/internal/coding"
+	"weir/origin/internal/dash"
+	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
+	"weir/origin/internal/response"
+	"weir/origin/internal/sequence"
+	"weir/playlist"
+)
+
+// receive reads the body of a media upload. One that is cut short is discarded, but for its whole
+// chunks that are published already.
+func (rcv *Receiver) receive(ctx context.Context, c *Channel, t Target, req *web.Request) (*pushed.Upload, error) {
+	begun := time.Now()
+	gen, ok := c.open(t.path)
+	if !ok {
+		return nil, response.Errorf(http.StatusServiceUnavailable, reasonBusy, "channel %s: %s: more than %d uploads at once", t.Channel, t.path, sequence.MaxUploads)
+	}
+	body := rcv.newBodyReader(ctx, t, req, c)
+	var first [512]byte
+	n, err := body.firstBytes(first[:])
+	if (err == nil || err == io.EOF) && pushed.IsMP4(first[:n]) { // io.EOF: the upload is no longer than that
+		return rcv.receiveChunks(c, t, req, body, gen, begun, first[:n])
+	}
+	w, buf := rcv.Slab.New(max(0, coding.Length(req)))
+	if n > 0 {
+		_, _ = w.Write(first[:n]) // it fails only after the end
+	}
+	if err == nil {
+		_, err = w.ReadFrom(body)
+	}
+	body.uncharge()
+	if err == io.EOF {
+		err = nil
+	}
+	if err == nil && body.n == 0 && paths.IsStream(t.path) { // "POST of the CMAF header (or empty)" tests a publishing point
+		w.Abort(errRepeated)
+		buf.Close()
+		c.abandon(t.path)
+		rcv.count(resultIgnored)
+		return nil, nil
+	}
+	if err == nil && body.n == 0 {
+		err = response.Errorf(http.StatusBadRequest, reasonEmpty, "channel %s: %s: the upload is empty", t.Channel, t.path)
+	}
+	if err == nil {
+		err = w.Complete()
+	}
+	if err != nil {
+		w.Abort(err)
+		buf.Close()
+		c.abandon(t.path)
+		return nil, rcv.bodyError(c, t, body.n, err)
+	}
+	u := &pushed.Upload{Path: t.path, Generation: gen, Buffer: buf, Cost: buf.Cost(), Digest: body.digest(), Begun: begun, Done: time.Now(), Probe: pushed.Inspect(buf)}
+	c.Pub.Store.Charge(u.Cost)
+	u.FromFFmpeg = u.FromFFmpeg || strings.HasPrefix(req.Header.Get("User-Agent"), "Lavf/")
+	c.Pub.Remuxer.SplitOnArrival(u, c.Pub.Target.SplitAbove())
+	return u, nil
+}
+
+// receiveChunks is receive for fragmented MP4, whose chunks may be published during the upload.
+func (rcv *Receiver) receiveChunks(c *Channel, t Target, req *web.Request, body *bodyReader, gen uint64, begun time.Time, first []byte) (*pushed.Upload, error) {
+	a, p := c.beginArrival(t.path, gen, begun, max(0, coding.Length(req)))
+	p.up.Date, _ = time.Parse(time.RFC3339Nano, req.Header.Get(web.MediaDate))
+	p.up.Marks = playlist.SplitMarks(req.Header.Get(web.MediaMarks))
+	x := &chunkReader{t: body, a: a, p: p, scan: cmaf.NewFollower()}
+	x.sum.SetSeed(rcv.Seed)
+	defer x.charge(0)
+	err := error(nil)
+	if err = a.requireInit(first); err == nil {
+		err = x.run(first)
+	}
+	body.uncharge()
+	if a.endBody() {
+		return nil, rcv.finishStream(c, t, x, err)
+	}
+	if err != nil {
+		a.abort(err)
+		return nil, rcv.bodyError(c, t, body.n, err)
+	}
+	return a.finish(x.scan.Init() != nil || x.unparseable, body.digest()), nil
+}
+
+// finishStream ends an upload whose chunks went to a stream, and returns the response error.
+func (rcv *Receiver) finishStream(c *Channel, t Target, x *chunkReader, err error) error {
+	own, _ := x.initBefore(nil)
+	if err != nil {
+		own.raw = nil
+	}
+	res := x.a.endInStream(own, err == nil && x.scan.Over())
+	switch {
+	case err == nil:
+		rcv.count(res)
+		return nil
+	case errors.Is(err, errClosed):
+		return cmp.Or(rcv.Channels.CheckOpen(t.Channel), error(response.Errorf(http.StatusServiceUnavailable, reasonBusy, "channel %s: %s: %w", t.Channel, t.path, err)))
+	case errors.Is(err, errNoInit):
+		return response.Errorf(http.StatusPreconditionFailed, reasonNoInit, "channel %s: %s: %w: push that first, or start the encoder again", t.Channel, t.path, err)
+	}
+	return rcv.bodyError(c, t, x.t.n, err)
+}
+
+// receivePlaylist reads the body of a pushed playlist, of a long one only the end: the origin needs
+// no more than the segments listed last.
+func (rcv *Receiver) receivePlaylist(ctx context.Context, t Target, req *web.Request) ([]byte, error) {
+	body := rcv.newBodyReader(ctx, t, req, nil)
+	var first [8]byte
+	n, err := body.firstBytes(first[:])
+	if err != nil && err != io.EOF {
+		return nil, rcv.textError(t, body.n, err)
+	}
+	if pushed.IsMP4(first[:n]) || n > 0 && first[0] == 0x47 { // the sync byte of MPEG-TS
+		return nil, response.Errorf(http.StatusBadRequest, response.BadPlaylist,
+			"channel %s: %s: media came under the name of a playlist: FFmpeg names segments so where the query of its URL has a dot (say -hls_segment_filename)", t.Channel, t.path)
+	}
+	text, err := playlist.ReadTail(io.MultiReader(bytes.NewReader(first[:n]), body))
+	if err != nil {
+		return nil, rcv.textError(t, body.n, err)
+	}
+	return text, nil
+}
+
+// receiveMPD reads the body of a pushed MPD, of a long one without its SegmentTimelines.
+func (rcv *Receiver) receiveMPD(ctx context.Context, t Target, req *web.Request) ([]byte, error) {
+	body := rcv.newBodyReader(ctx, t, req, nil)
+	text, err := dash.ReadUntimed(body)
+	if err != nil {
+		return nil, rcv.textError(t, body.n, err)
+	}
+	return text, nil
+}
+
+// bodyReader reads an upload's body. It counts and hashes the bytes, and enforces the limits of size and
+// memory and the publisher's rate.
+type bodyReader struct {
+	ctx       context.Context
+	r         io.Reader
+	c         *Channel // charged for the bytes; nil: none is
+	n         int64
+	charged   int64 // bytes that c is charged for
+	limit     int64
+	full      func() bool               // reports whether the origin's memory is used up
+	pace      func(n int) time.Duration // how long to wait after n bytes; nil: no rate limit
+	hash      maphash.Hash              // of all bytes read for c
+	total     int64                     // bytes read, including those that n no longer counts
+	nextCheck int64                     // value of n at which memory is checked again
+	eof       bool                      // r has returned io.EOF
+}
+
+// newBodyReader returns the reader of req's body for channel c.
+func (rcv *Receiver) newBodyReader(ctx context.Context, t Target, req *web.Request, c *Channel) *bodyReader {
+	x := &bodyReader{ctx: ctx, r: coding.Body(req), c: c, limit: rcv.limit(t), full: rcv.Full, pace: rcv.accounts.Pacer(t.upload())}
+	x.hash.SetSeed(rcv.Seed)
+	return x
+}
+
+// MemoryEvery is after how many bytes of a body the memory limits are checked again.
+const MemoryEvery = 256 << 10
+
+// paceEvery is how many bytes of a publisher with a rate limit are read at once: with more, they
+// would be here before it could be slowed down.
+const paceEvery = 32 << 10
+
+// digest returns the digest of all bytes read.
+func (t *bodyReader) digest() pushed.Digest {
+	return pushed.Digest{Size: t.total, Hash: t.hash.Sum64()}
+}
+
+// Read implements [io.Reader].
+func (t *bodyReader) Read(p []byte) (int, error) {
+	if t.pace != nil {
+		p = p[:min(len(p), paceEvery)]
+	}
+	if t.eof {
+		return 0, io.EOF
+	}
+	n, err := t.r.Read(p)
+	t.eof = err == io.EOF
+	t.n += int64(n)
+	t.total += int64(n)
+	if t.c != nil {
+		t.hash.Write(p[:n])
+	}
+	if t.n > t.limit {
+		return n, errTooLarge
+	}
+	if t.c != nil {
+		t.c.Pub.Store.Charge(int64(n))
+		t.charged += int64(n)
+	}
+	if t.n >= t.nextCheck {
+		t.nextCheck = t.n + MemoryEvery
+		if t.full() {
+			return n, errMemory
+		}
+		if t.c != nil && t.c.Pub.Store.Exceeds(0) {
+			return n, errBudget
+		}
+	}
+	if t.pace != nil {
+		// While the body is not read, TCP flow control slows down a publisher that exceeds its rate.
+		if wait := t.pace(n); wait > 0 && err == nil && !backoff.Sleep(t.ctx, wait) {
+			err = context.Cause(t.ctx)
+		}
+	}
+	return n, err
+}
+
+// uncharge releases what the channel was charged for while the body was read.
+func (t *bodyReader) uncharge() {
+	if t.c != nil {
+		t.c.Pub.Store.Charge(-t.charged)
+	}
+}
+
+// restart restarts the count for the next segment of a body, which has limits of its own: only its
+// first n bytes, which have been read, stay charged to the channel.
+func (t *bodyReader) restart(n int64) {
+	t.uncharge()
+	t.charged, t.n, t.nextCheck = 0, n, 0
+	if t.c != nil {
+		t.c.Pub.Store.Charge(n)
+		t.charged = n
+	}
+}
+
+// discard subtracts the last n bytes, which were discarded, from the count and from what the channel
+// is charged for.
+func (t *bodyReader) discard(n int64) {
+	t.n, t.nextCheck = t.n-n, min(t.nextCheck, t.n-n+MemoryEvery)
+	if t.c != nil {
+		t.c.Pub.Store.Charge(-n)
+		t.charged -= n
+	}
+}
+
+// firstBytes reads enough to detect an upload's format.
+func (t *bodyReader) firstBytes(p []byte) (n int, err error) {
+	for n < 8 && err == nil {
+		var more int
+		more, err = t.Read(p[n:])
+		n += more
+	}
+	return n, err
+}

@@ -1,0 +1,279 @@
+package ingest
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"weir/origin/internal/packager"
+	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/sequence"
+	"weir/origin/internal/uploads"
+)
+
+// An Channel sorts the uploads of one encoder. Files that pushed playlists list go to its sequencer; files that no
+// playlist lists go to its streams, which hand them to the sequencer too.
+//
+// The methods that a [Receiver] calls take the channel's lock. The callers of exported methods hold it.
+type Channel struct {
+	Pub     *packager.Publication
+	mu      sync.Locker
+	Settle  func(now time.Time) // updates what depends on all renditions, such as the multivariant playlist
+	seq     *sequencer
+	streams *streams
+	Advisor Advisor
+	Fault   string // that the encoder reported with its newest playlist; "": none
+
+	texts        uploads.Texts // pushed playlists, for encoders that fetch them back
+	aliases      uploads.Aliases
+	missingInits sequence.MissingInits
+	oversized    uploads.Oversized
+}
+
+// New returns the ingest of a publication that mu guards. It calls settle under that lock after each change.
+func New(pub *packager.Publication, mu sync.Locker, settle func(now time.Time)) *Channel {
+	seq := &sequencer{pub: pub, feeds: map[string]*feed{}}
+	c := &Channel{
+		Pub: pub, mu: mu, Settle: settle, seq: seq, streams: &streams{pub: pub, seq: seq, byKey: map[string]*stream{}, manifests: manifests{}},
+		texts: uploads.NewTexts(pub.Store, pub.Env.Texts), missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},
+	}
+	c.Advisor = Advisor{c: c, pub: pub}
+	return c
+}
+
+// Restore starts the feeds that the renditions had before a restart.
+func (c *Channel) Restore(states []recording.RenditionState) {
+	for i, r := range c.seq.all() {
+		if s := &states[i]; s.Stem != "" && r.Rule.Part > 0 {
+			c.seq.startFeed(r, s.Stem, s.Map, c.Pub.Store.Generation)
+		}
+	}
+}
+
+// Input returns what is pushed for a rendition.
+func (c *Channel) Input(r *packager.Rendition) *Input { return c.seq.of(r) }
+
+// Stopped reports whether [Channel.Stop] was called.
+func (c *Channel) Stopped() bool { return c.seq.stopped }
+
+// Arriving returns how many uploads of fragmented MP4 are being received.
+func (c *Channel) Arriving() int { return len(c.seq.arrivals) }
+
+// Final reports whether the encoder has declared the end of any rendition final.
+func (c *Channel) Final() bool {
+	return slices.ContainsFunc(c.seq.all(), func(r *Input) bool { return r.Final })
+}
+
+// InitsInUse returns the digests of the init segments that the encoder has pushed and needs, by path.
+func (c *Channel) InitsInUse() map[string]pushed.Digest {
+	sums := map[string]pushed.Digest{}
+	for path, u := range c.Pub.Store.ByPath {
+		// Before the first playlist it is not known which are in use.
+		if u.Format == pushed.InitSegment && (len(c.Pub.Renditions) == 0 || c.seq.inUse(u)) {
+			sums[path] = u.Digest
+		}
+	}
+	return sums
+}
+
+// Patience returns how long the first multivariant playlist waits, and for which renditions: until every expected one
+// has media, but no longer than three target durations. Where neither the operator nor the encoder names renditions, it
+// waits up to a second for more.
+func (c *Channel) Patience() (wait time.Duration, missing []string) {
+	switch missing = c.missing(); {
+	case len(missing) > 0:
+		wait = 3 * c.Pub.Target.Duration()
+	case c.Pub.Expected == nil && len(c.Pub.Config.Renditions) == 0 && (len(c.streams.manifests) == 0 || c.seq.listed()):
+		wait = min(c.Pub.Target.Duration()/4, time.Second)
+	}
+	return wait, missing
+}
+
+// missing names the expected renditions that have no media: those that the operator configured, or else
+// those that the encoder announced, and any whose push has begun.
+func (c *Channel) missing() (names []string) {
+	add := func(name string) {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	// A channel that was withdrawn waits for those of its former renditions that are expected again.
+	absent := func(r *packager.Rendition) bool { return r == nil || r.Gone && r.NewWindow }
+	for _, r := range c.seq.all() {
+		if len(r.Log) == 0 && !absent(r.Rendition) {
+			add(r.Name)
+		}
+	}
+	if len(c.Pub.Config.Renditions) > 0 {
+		for _, name := range c.Pub.Config.Renditions {
+			if absent(c.Pub.Renditions.Named(name)) {
+				add(name)
+			}
+		}
+		return names
+	}
+	for _, name := range c.streams.missing() {
+		add(name)
+	}
+	if c.Pub.Expected != nil {
+		for _, p := range c.Pub.Expected.Paths {
+			if absent(c.Pub.ByPath[p]) {
+				add(paths.Rendition(p))
+			}
+		}
+	}
+	return names
+}
+
+// TickEvery is how often [Channel.Tick] is called while something is due.
+const TickEvery = 50 * time.Millisecond
+
+// Tick does what is due by time alone: it publishes gaps, and frees media. short: memory is scarce.
+func (c *Channel) Tick(now time.Time, short bool) {
+	q, store := c.seq, c.Pub.Store
+	retire := func(u *pushed.Upload) { store.ReleaseUnlisted(u, q.inUse) }
+	for _, r := range q.all() {
+		if !q.stopped {
+			q.advance(r, r.Intake.Ready(now, store), now)
+		}
+		r.Expire(now, short || store.MemoryLow(), retire)
+	}
+	c.streams.tick(now)
+	if !q.learnBy.IsZero() && !now.Before(q.learnBy) {
+		q.learnPartTarget(now)
+	}
+	c.countUnused(store.Sweep(now, q.users(), q.needs))
+}
+
+// settleChanges calls settle if a segment has begun or ended since the last call.
+func (c *Channel) settleChanges(now time.Time) {
+	if c.seq.changed {
+		c.Settle(now)
+	}
+}
+
+// Settled notes that the channel has been settled, and returns when tick has to run next: at due, or sooner.
+func (c *Channel) Settled(now, due time.Time) time.Time {
+	c.seq.changed = false
+	sooner := func(t time.Time) {
+		if !t.IsZero() && t.Before(due) {
+			due = t
+		}
+	}
+	for _, r := range c.seq.all() {
+		sooner(r.Intake.Due())
+		if sooner(r.joinBy); len(r.held) > 0 && r.joinBy.IsZero() || r.feed.hasPending() {
+			sooner(now.Add(TickEvery))
+		}
+	}
+	if c.streams.waiting() {
+		sooner(now.Add(TickEvery))
+	}
+	sooner(c.seq.learnBy)
+	return due
+}
+
+// Retry publishes what has waited for a reservation of numbers.
+func (c *Channel) Retry(now time.Time) {
+	for _, r := range c.seq.all() {
+		if len(r.held) > 0 || r.feed != nil {
+			c.seq.advance(r, nil, now)
+		}
+	}
+}
+
+// Flush publishes the segments that wait for more to come, because the process stops.
+func (c *Channel) Flush(now time.Time) {
+	if c.seq.leaving = true; c.seq.stopped {
+		return
+	}
+	for _, r := range c.seq.all() {
+		c.seq.apply(r, nil, now)
+	}
+}
+
+// EndRendition publishes what is left of a rendition, and its EXT-X-ENDLIST.
+func (c *Channel) EndRendition(r *packager.Rendition, now time.Time) {
+	c.seq.endRendition(c.seq.of(r), now)
+}
+
+// End publishes what the encoder has listed and uploaded, and ends the channel.
+func (c *Channel) End(now time.Time) {
+	c.changeState(packager.StateEnded, now)
+	for _, r := range c.seq.all() {
+		c.seq.endRendition(r, now)
+		r.EndBatch()
+	}
+}
+
+// changeState begins a batch for each rendition, completes its open segment, and sets the state.
+func (c *Channel) changeState(to packager.State, now time.Time) {
+	for _, r := range c.seq.all() {
+		r.BeginBatch()
+		r.endFeed(now)
+	}
+	c.Pub.SetState(to, now)
+}
+
+// Resume takes uploads to an ended channel again.
+func (c *Channel) Resume(now time.Time) {
+	for _, r := range c.seq.all() {
+		// The encoder may be the same one, which kept pushing while it was refused, or another.
+		// What it uploaded before is not published any more, but for the init segment, which it
+		// sends only once.
+		r.ResetIntake(c.Pub.Store.Generation)
+		r.ending = false
+	}
+	c.Pub.NotePush(now)
+	c.Pub.SetState(packager.StateLive, now)
+}
+
+// Remove drops all that waits, and withdraws the channel for good.
+func (c *Channel) Remove(now time.Time) {
+	c.changeState(packager.StateRemoved, now)
+	c.texts.Clear()
+	c.Pub.Withdraw(now)
+	for _, r := range c.seq.all() {
+		r.Intake.Discard()
+		r.discardHeld(c.Pub.Store)
+		r.EndBatch()
+	}
+}
+
+// Withdraw takes all playlists out of service, and drops the chunks that wait.
+func (c *Channel) Withdraw(now time.Time) {
+	c.Pub.Withdraw(now)
+	for _, r := range c.seq.all() {
+		r.feed.dropAll()
+	}
+}
+
+// Stop leaves the publication to splices: it completes the open segments, and takes no more uploads.
+func (c *Channel) Stop() {
+	c.seq.stop()
+	c.streams.close()
+	c.texts.Clear()
+}
+
+// Close releases all uploads, after the publication has been closed.
+func (c *Channel) Close() {
+	store := c.Pub.Store
+	c.streams.close()
+	for _, r := range c.seq.all() {
+		if r.feed.dropAll(); r.feed != nil {
+			r.feed.open = nil
+		}
+		r.discardHeld(store)
+	}
+	for _, u := range store.ByPath {
+		store.Release(u)
+	}
+	for _, u := range append(store.ReplacedInits, store.Names.Release(time.Time{}, true)...) {
+		store.Release(u)
+	}
+	clear(store.ByPath)
+	store.ReplacedInits = nil
+	c.texts.Clear()
+}

@@ -1,0 +1,93 @@
+package ingest
+
+import (
+	"time"
+
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/metrics"
+	"weir/origin/internal/pushed"
+	"weir/origin/internal/sequence"
+)
+
+// roundOff is by how much a first segment may be longer than the target duration that is
+// learned from it: audio can be cut only between its frames.
+const roundOff = 100 * time.Millisecond
+
+// splitOrRaiseTarget makes room for r's next step, which is longer than [packager.Target.MaxSegment].
+func (q *sequencer) splitOrRaiseTarget(r *Input) {
+	s := r.held[0]
+	steps := q.pub.Remuxer.Split(&s, q.pub.Target.MaxSegment())
+	if steps == nil {
+		q.pub.Target.MakeRoom(r.Rendition, s.Path, s.Duration)
+		return
+	}
+	q.pub.Env.Metrics.TooLong.WithLabelValues(q.pub.Name, metrics.Split).Inc()
+	q.pub.Env.Faults.Of("too long split", q.pub.Name).Warn(q.pub.Log, "segment is longer than the target duration: it is published in pieces (if that recurs, raise channels.*.target_duration"+r.OrEncoder("lower -hls_time")+")",
+		"rendition", r.Name, "file", s.Path, "duration", s.Duration, "target_duration", r.TargetDuration(), "pieces", len(steps))
+	for i := range steps {
+		steps[i].EachUpload(q.pub.Store.Retain)
+	}
+	r.held = append(steps, r.held[1:]...)
+	s.Upload.Copied = true
+	s.EachUpload(q.pub.Store.Release)
+}
+
+// Where key frames are irregular, segments of two seconds follow segments of ten. Players request a
+// playlist once per target duration, and Chromium's own player continues with the last three
+// segments in it: it would miss the others. So consecutive segments that are short in comparison
+// with the target duration are merged into one.
+
+const (
+	minMergeTarget = 4 * time.Second // no merging below this target duration
+	maxPerTarget   = 3               // segments that may come within one target duration
+)
+
+// mergeShort merges r's next step with those after it if they are short. It reports false where the
+// step has to wait for more of them.
+func (q *sequencer) mergeShort(r *Input, now time.Time) bool {
+	r.joinBy = time.Time{}
+	first, target := &r.held[0], time.Duration(q.pub.Target.MaxSegment())*time.Second
+	short, enough := target/maxPerTarget-roundOff, target/2-roundOff // audio is up to a frame shorter, and has to be merged like its video
+	if target < minMergeTarget || q.pub.Target.MaxSegment() == q.pub.Target.Configured() || r.feed != nil || first.Duration >= short || !isMergeable(first) {
+		return true
+	}
+	n, lasts := 1, first.Duration
+	for n < len(r.held) && lasts < enough && canMerge(&r.held[n-1], &r.held[n]) && sequence.Seconds(lasts+r.held[n].Duration) <= q.pub.Target.MaxSegment() {
+		lasts += r.held[n].Duration
+		n++
+	}
+	until := first.Upload.Done.Add(target)
+	if lasts < enough && n == len(r.held) && !r.ending && !q.leaving && !r.Intake.Drained() && now.Before(until) {
+		r.joinBy = until
+		return false
+	}
+	if n > 1 && !q.pub.Env.Full() {
+		r.held = append([]sequence.Step{q.pub.Remuxer.Join(r.held[:n], lasts)}, r.held[n:]...)
+		q.pub.Env.Metrics.Gathered.WithLabelValues(q.pub.Name).Add(float64(n))
+	}
+	return true
+}
+
+// isMergeable reports whether a step is a segment whose bytes can be concatenated with those of
+// another.
+func isMergeable(s *sequence.Step) bool {
+	if s.Upload == nil || s.Upload.Format != pushed.TS && s.Upload.Format != pushed.FMP4 || s.FromFeed || s.Tags.Encrypted() {
+		return false
+	}
+	if s.Init != nil {
+		s.Upload.Complete(s.Init.Probe.Init)
+	}
+	return s.Upload.Timed
+}
+
+// canMerge reports whether a step continues the one before without anything that a decoder would
+// notice.
+func canMerge(before, s *sequence.Step) bool {
+	if s.NewRun || s.Discontinuity || s.Gap || daterange.Turns(s.Marks) || !isMergeable(s) || s.Upload.Format != before.Upload.Format || (s.Init == nil) != (before.Init == nil) {
+		return false
+	}
+	if s.Init != nil && s.Init.Digest != before.Init.Digest || !pushed.SameTracks(before.Upload.Tracks, s.Upload.Tracks, false) {
+		return false
+	}
+	return pushed.TimeDifference(s.Upload.Start, before.Upload.Start+before.Duration, s.Upload.Format.Wraps()).Abs() <= pushed.Continuity
+}

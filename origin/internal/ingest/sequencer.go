@@ -1,0 +1,247 @@
+package ingest
+
+import (
+	"slices"
+	"time"
+
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/live"
+	"weir/origin/internal/packager"
+	"weir/origin/internal/paths"
+	"weir/origin/internal/pushed"
+	"weir/origin/internal/sequence"
+	"weir/origin/internal/uploads"
+)
+
+// A sequencer hands the packager the segments, gaps and parts of each rendition in their order. The channel's lock
+// guards it.
+type sequencer struct {
+	pub           *packager.Publication
+	inputs        []*Input         // read it through all
+	arrivals      arrivals         // uploads in progress, oldest first
+	feeds         map[string]*feed // by stem
+	lastFeed      uint64           // id of the newest feed
+	learnBy       time.Time        // by when PART-TARGET is set; zero: there is nothing to learn it from
+	requestedPart time.Duration    // PART-TARGET that the encoder requested with its newest playlist; 0: none
+	changed       bool             // a segment began or ended since the channel was settled last
+	leaving       bool             // the process shuts down: no segment waits for more to come
+	stopped       bool             // it takes no uploads: the channel's segments come from hidden ones, or from the other origin
+}
+
+// An Input is what an encoder pushes for one rendition, with the writer that publishes it.
+type Input struct {
+	packager.Writer
+	held        []sequence.Step   // wait for a reservation of numbers, or for short segments to be joined with
+	joinBy      time.Time         // when the first of them is published even if nothing joins it; zero: it waits for numbers
+	feed        *feed             // publishes uploads chunk by chunk; nil: only whole segments are published
+	stream      *stream           // that it publishes, pushed without playlists; nil: pushed playlists list its segments
+	incremental incrementalSource // the newest listed upload that came chunk by chunk
+	chunk       time.Duration     // the longest chunk so far; 0: none came
+	longParts   int               // parts longer than PART-TARGET
+	Final       bool              // the playlist pushed last ends the stream for viewers, whatever the channel's rule
+	ending      bool              // the operator ended it; what waits for numbers is published first
+
+	marks  []daterange.Marked // of ad breaks, before the segments published in this change
+	skew   time.Duration      // our dates minus the encoder's
+	skewed bool               // skew is known
+}
+
+// all returns an input for each rendition, also for those that were restored or spliced.
+func (q *sequencer) all() []*Input {
+	for _, r := range q.pub.Renditions[len(q.inputs):] {
+		q.inputs = append(q.inputs, &Input{Writer: q.pub.Writer(r)})
+	}
+	return q.inputs
+}
+
+// of returns the input of a rendition; nil for nil.
+func (q *sequencer) of(r *packager.Rendition) *Input {
+	if r == nil {
+		return nil
+	}
+	return q.all()[r.Order]
+}
+
+// at returns the input whose playlist is pushed to path; nil: there is none.
+func (q *sequencer) at(path string) *Input { return q.of(q.pub.ByPath[path]) }
+
+// add adds the rendition that is pushed to path, and names it as if its playlist were at
+// the other path.
+func (q *sequencer) add(path, playlist string) *Input {
+	name := paths.Rendition(playlist)
+	if q.pub.Renditions.Named(name) != nil { // x.m3u8 beside x/index.m3u8
+		name = paths.Marked(name, path)
+	}
+	return q.of(q.pub.Add(name, path))
+}
+
+// takes reports whether it takes uploads.
+func (q *sequencer) takes() bool {
+	return !q.pub.Closed && !q.stopped && q.pub.State() == packager.StateLive
+}
+
+// publishing reports whether uploads may be published.
+func (q *sequencer) publishing() bool { return q.takes() && !q.pub.Sealed }
+
+// listed reports whether the encoder pushes playlists for the channel, which then define its
+// renditions and segments.
+func (q *sequencer) listed() bool {
+	return q.pub.Expected != nil && len(q.pub.Expected.Paths) > 0 || slices.ContainsFunc(q.all(), func(r *Input) bool { return paths.IsPlaylist(r.Path) })
+}
+
+// advance publishes steps of a rendition and the chunks that its feed has received. It reports
+// whether the feed completed a segment.
+func (q *sequencer) advance(r *Input, steps []sequence.Step, now time.Time) (closed bool) {
+	q.apply(r, steps, now)
+	for r.feed != nil && q.publishChunks(r.feed, now) {
+		closed = true
+		q.apply(r, nil, now)
+	}
+	return closed
+}
+
+// apply publishes steps of an intake, after those that had to wait, as one update of the playlist.
+func (q *sequencer) apply(r *Input, steps []sequence.Step, now time.Time) {
+	for i := range steps {
+		steps[i].EachUpload(q.pub.Store.Retain)
+	}
+	r.held = append(r.held, steps...)
+	r.UpdateHold()
+	changed := false
+	for len(r.held) > 0 && !q.pub.Sealed {
+		s := r.held[0]
+		if !r.publishedByFeed(&s, now) {
+			if r.Open != nil { // the open segment has the next number
+				break
+			}
+			if s.Upload != nil {
+				q.pub.Target.Relearn(max(1, r.Intake.FirstTarget, sequence.Seconds(s.Duration)), now)
+				if sequence.Seconds(s.Duration) > q.pub.Target.MaxSegment() {
+					q.splitOrRaiseTarget(r)
+				}
+			}
+			if !q.mergeShort(r, now) {
+				break
+			}
+			if s = r.held[0]; s.Upload != nil {
+				dateByChunks(&s, s.Upload)
+			}
+			does, ok := r.Append(&s, func() []live.Part { return q.partsOf(r, &s, now) }, now)
+			if !ok {
+				break
+			}
+			if does && r.Log[len(r.Log)-1].Upload != nil {
+				r.recordSkew(s.Clock)
+			}
+			changed = changed || does
+		}
+		q.queueMarks(r, &s)
+		r.held[0] = sequence.Step{}
+		r.held = r.held[1:]
+		s.EachUpload(q.pub.Store.Release)
+	}
+	r.BeginBatch()
+	if q.hasEnded(r, now) {
+		r.endFeed(now)
+		r.End()
+		r.ending, changed = false, true
+	}
+	r.applyMarks(now)
+	if changed {
+		r.Commit(now)
+	}
+	r.EndBatch()
+}
+
+// hasEnded reports whether a rendition is to end now: the operator ended it, or its encoder did, and
+// either declared that final or EndWithEncoder is set.
+func (q *sequencer) hasEnded(r *Input, now time.Time) bool {
+	if r.Ended || r.Gone || len(r.held) > 0 || len(r.Log) == r.From {
+		return false
+	}
+	if r.feed.receiving(now) && !r.ending {
+		return false
+	}
+	if r.Drained() && q.pub.Rule.End && !r.ending {
+		q.pub.Log.Info("rendition ended because its encoder ended the stream (channels.*.end_with_encoder)", "rendition", r.Name)
+		return true
+	}
+	return r.ending || r.Final && r.Drained()
+}
+
+// endRendition publishes what is left of a rendition, and its EXT-X-ENDLIST, as one update of the
+// playlist.
+func (q *sequencer) endRendition(r *Input, now time.Time) {
+	r.ending = true
+	q.apply(r, r.Intake.Finish(q.pub.Store), now)
+}
+
+// stop publishes the open segments as they are, and drops all uploads that wait.
+func (q *sequencer) stop() {
+	for _, r := range q.all() {
+		if r.feed != nil {
+			q.removeFeed(r.feed)
+		}
+		r.discardHeld(q.pub.Store)
+		r.ResetIntake(0)
+		r.ForgetInit()
+		r.stream, r.Final, r.incremental = nil, false, incrementalSource{}
+	}
+	q.stopped, q.learnBy = true, time.Time{}
+}
+
+// Drained reports whether the encoder ended its playlist and all segments it listed are published.
+func (r *Input) Drained() bool { return r.Intake.Drained() && len(r.held) == 0 }
+
+// discardHeld drops the segments that wait to be published.
+func (r *Input) discardHeld(store *uploads.Store) {
+	for i := range r.held {
+		r.held[i].EachUpload(store.Release)
+	}
+	r.held, r.joinBy = nil, time.Time{}
+}
+
+// neededPaths yields the paths of files that a rendition still needs: listed ones that it waits for, and
+// its init segment. Some come more than once.
+func (q *sequencer) neededPaths(yield func(path string) bool) {
+	for _, r := range q.pub.Renditions {
+		for path := range r.Intake.Awaited {
+			if !yield(path) {
+				return
+			}
+		}
+		if !yield(r.MapPath) {
+			return
+		}
+	}
+}
+
+// inUse reports whether an upload is the init segment of a running encoder, or a listed segment that
+// waits for those before it.
+func (q *sequencer) inUse(u *pushed.Upload) bool {
+	for path := range q.neededPaths {
+		if path == u.Path {
+			return true
+		}
+	}
+	return false
+}
+
+// users returns inUse for many uploads: it collects the paths once.
+func (q *sequencer) users() func(*pushed.Upload) bool {
+	var paths map[string]bool // nil until the first call
+	return func(u *pushed.Upload) bool {
+		if paths == nil {
+			paths = map[string]bool{}
+			for path := range q.neededPaths {
+				paths[path] = true
+			}
+		}
+		return paths[u.Path]
+	}
+}
+
+// needs reports whether a listed segment that is not published yet has the upload as its init segment.
+func (q *sequencer) needs(u *pushed.Upload) bool {
+	return slices.ContainsFunc(q.pub.Renditions, func(r *packager.Rendition) bool { return r.Intake.Needs(u) })
+}

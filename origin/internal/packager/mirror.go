@@ -1,0 +1,340 @@
+package packager
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/spool"
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/live"
+	"weir/origin/internal/pair"
+	"weir/origin/internal/pushed"
+	"weir/origin/internal/sequence"
+	"weir/origin/internal/timeline"
+	"weir/origin/internal/uploads"
+	"weir/playlist"
+)
+
+// A Mirror makes a publication one of a pair. While the other origin leads, it applies that origin's updates.
+type Mirror struct {
+	pub      *Publication
+	Gate     *pair.Gate                // nil: the origin is alone
+	Revision uint64                    // counts the changes of [Publication.Snapshot]
+	Borrowed bool                      // the other origin may name segments by the epoch of the rule
+	HoleAt   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
+}
+
+// RenewEpoch begins an epoch of this origin's own, unless it has done so since the other one last could publish.
+func (m *Mirror) RenewEpoch(now time.Time) {
+	if m.Borrowed && m.pub.Rule != nil {
+		m.Borrowed, m.pub.Rule.Epoch = false, m.pub.Env.NewEpoch(now)
+		m.pub.Touch()
+	}
+}
+
+// ApplyRendition publishes one version of a rendition's playlist.
+func (m *Mirror) ApplyRendition(x *pair.RenditionUpdate, u *pair.Update, now time.Time) error {
+	to := m.pub.Renditions.Named(x.Name)
+	if to == nil {
+		if m.pub.Rule == nil || x.State == nil || len(m.pub.Renditions) >= uploads.MaxRenditions {
+			return errors.New("it cannot be added")
+		}
+		to = m.pub.Add(x.Name, x.State.Path)
+	}
+	r := follower{m.pub.Writer(to)}
+	r.BeginBatch()
+	defer r.EndBatch()
+	r.publishVersion()
+	if x.Rewind != nil {
+		r.rewind(*x.Rewind)
+	}
+	if s := x.State; s != nil {
+		r.Path, r.Tracks, r.Format, r.Rate, r.Language, r.independent = s.Path, s.Tracks, s.Format, s.Rate, s.Language, s.Solo
+		r.Bw.Target, r.iframeBandwidth.Target = r.TargetDuration(), r.TargetDuration()
+		// What a restart left open is the leader's to decide.
+		r.SkippedNumbers, r.Restored, r.outrun, r.NewWindow = 0, false, false, false
+		defer func() { r.applyState(x, now) }()
+	}
+	for i := range x.Segments {
+		if err := r.applySegment(&x.Segments[i], u, x.Join && i == 0, false, now); err != nil {
+			return err
+		}
+	}
+	if x.Open != nil {
+		return r.applySegment(x.Open, u, x.Join && len(x.Segments) == 0, true, now)
+	}
+	if x.Join && len(x.Segments) == 0 { // the winner's rendition has ended before it had a segment to join at
+		r.closeFork(now)
+		r.Settled = r.BehindLast()
+	}
+	r.dropOpen()
+	return nil
+}
+
+// NoteHole notes that the channel goes on without segments that the peer may have.
+func (m *Mirror) NoteHole(now time.Time) {
+	m.HoleAt.Store(&now)
+	m.pub.Touch()
+}
+
+// ListPromised lists gaps for the segments that the former leader announced and never sent whole. Viewers may have
+// seen them, so they keep their numbers and names.
+func (m *Mirror) ListPromised(promised map[string][]pair.Segment, now time.Time) {
+	pub := m.pub
+	for name, list := range promised {
+		r := follower{pub.Writer(pub.Renditions.Named(name))}
+		for i := range list {
+			if x := &list[i]; r.Rendition != nil && len(r.Log) > r.From && x.Number == r.BehindLast() {
+				last := r.Log[len(r.Log)-1]
+				r.moveTo(x, now)
+				r.appendWhole(&live.Segment{Epoch: x.Epoch, Duration: x.Duration, Init: last.Init}, now)
+				pub.Env.Metrics.Gaps.WithLabelValues(pub.Name, sequence.GapRestart.String()).Inc()
+				r.Commit(now)
+			}
+		}
+	}
+}
+
+// PairUp puts a gate between the playlists and their viewers.
+func (m *Mirror) PairUp(gate *pair.Gate) {
+	m.Gate, m.Borrowed = gate, true
+	for _, r := range m.pub.Renditions {
+		if r.gate = gate; len(r.Log) > 0 {
+			m.pub.Rule.Epoch = r.Log[len(r.Log)-1].Epoch // for gaps in the place of segments that the disk lacks
+		}
+	}
+}
+
+// Lead prepares the publication for this origin's encoders, and applies a newly configured target duration.
+func (m *Mirror) Lead(now time.Time) {
+	m.Borrowed, m.pub.Resumed = true, now
+	m.pub.Target.ApplyConfigured(now)
+}
+
+// Rebase makes the newest timeline one that a rendition has reached, and has new renditions begin at that number or above.
+func (m *Mirror) Rebase(first uint64) {
+	pub := m.pub
+	pub.Lines.Latest.Number = cmp.Or(pub.Renditions.Timeline(), pub.Lines.Latest.Number)
+	if pub.Rule != nil {
+		pub.Rule.first = max(pub.Rule.first, first)
+	}
+}
+
+// ShareEpoch notes that the other origin may publish from now on.
+func (m *Mirror) ShareEpoch() { m.Borrowed = true }
+
+// InEpoch names the segments that publish appends by another epoch than the channel's.
+func (m *Mirror) InEpoch(epoch string, publish func()) {
+	was := m.pub.Rule.Epoch
+	m.pub.Rule.Epoch = epoch
+	publish()
+	m.pub.Rule.Epoch = was
+}
+
+// KeepFork keeps the segments so far, which are this origin's own of a split, beside those that the leader sends.
+func (m *Mirror) KeepFork() {
+	for _, r := range m.pub.Renditions {
+		r.Settled = r.BehindLast()
+	}
+}
+
+// OrderState corrects the dates of both origins' last change of state, as [pair.Order] does.
+func (m *Mirror) OrderState(peer *pair.Standing, now time.Time) {
+	pair.Order(&m.pub.StateAt, &peer.StateAt, m.pub.TookState.Age(m.pub.StateAt, now), peer.StateAge)
+}
+
+// DateState gives the last change of state the date that it has at the other origin.
+func (m *Mirror) DateState(at time.Time) {
+	m.pub.StateAt = at
+	m.pub.Touch()
+}
+
+// ApplyChannel takes over what all renditions have in common.
+func (m *Mirror) ApplyChannel(x *pair.ChannelUpdate, now time.Time) {
+	pub := m.pub
+	if pub.Since = x.Since; x.Target > 0 {
+		if pub.Rule == nil {
+			pub.Target.setRule(x.Target, x.First)
+		}
+		pub.Target.follow(&x.ChannelState, x.Block)
+		pub.Rule.first, pub.Rule.Part, pub.Rule.Epoch = x.First, x.Part, x.Names
+	}
+	pub.Lines.Opened, pub.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
+	pub.Expected = announced(x.Expected)
+	if state := ParseState(x.State); state != pub.State() {
+		pub.SetState(state, now)
+	}
+	if pub.StateAt, pub.Stored = x.StateAt, false; x.Withdrawn {
+		pub.View.Withdraw()
+	} else {
+		pub.View.Reinstate()
+	}
+	pub.Touch()
+}
+
+// ApplyMultivariant publishes the leader's multivariant playlist.
+func (m *Mirror) ApplyMultivariant(x *playlist.Multivariant) {
+	pub := m.pub
+	withdrawn := pub.View.Withdrawn()
+	if pub.View.Publish(x); withdrawn {
+		pub.View.Withdraw()
+	}
+	pub.Renditions.rankUrgency(pub.Renditions.facts())
+}
+
+// A follower applies the leader's updates to one rendition.
+type follower struct{ Writer }
+
+// applyState takes over the window and the rest of a rendition's state, and records the rendition.
+func (r follower) applyState(x *pair.RenditionUpdate, now time.Time) {
+	s := x.State
+	r.Gone, r.Ended, r.NewWindow, r.GapCount, r.longest = s.Gone, s.Ended, s.NewWindow, s.Gaps, s.Longest
+	from := r.position(s.From)
+	if x.Rewind != nil && from < r.From && r.Log[from].Number+uint64(len(r.Log)-from) == r.BehindLast() {
+		r.delisted, r.From = r.delisted[:from], from
+	}
+	if s.From < r.Settled { // its own segments of a split may be shorter than the leader's
+		from = min(from, r.shortestWindow())
+	}
+	r.delist(max(r.From, from), now)
+	if r.Open == nil && s.Next > 0 {
+		if r.Next = max(s.Next, r.BehindLast()); !r.NewWindow && len(r.Log) > r.From { // a window has no holes
+			r.Next, r.SkippedNumbers = r.BehindLast(), r.Next-r.BehindLast()
+		}
+	}
+	if peak, average := r.Bw.Stated(); peak != s.Peak || average != s.Average {
+		r.Bw.Restore(s.Peak, s.Average, now)
+	}
+	if peak, average := r.iframeBandwidth.Stated(); peak != s.FramePeak || average != s.FrameAverage {
+		r.iframeBandwidth.Restore(s.FramePeak, s.FrameAverage, now)
+	}
+	r.record(0, now)
+	r.release(now, false, r.Pub.Disk.Recorded, r.Pub.Store.Release)
+}
+
+// rewind drops the segments from a number on: the leader has others.
+func (r follower) rewind(number uint64) {
+	r.dropOpen()
+	r.voidUntil = max(r.voidUntil, r.BehindLast())
+	i := r.position(number)
+	for _, s := range r.Log[i:] {
+		if s.Upload != nil {
+			r.Pub.Store.Release(s.Upload)
+		}
+	}
+	if i < len(r.Log) {
+		r.Pub.Env.Faults.Of("rewind", r.Pub.Name).Info(r.Pub.Log, "segments are replaced by those of the other origin", "rendition", r.Name, "segment", number, "segments", len(r.Log)-i)
+	}
+	r.Log, r.From = slices.Clone(r.Log[:i]), min(r.From, i) // published versions share the array
+	r.delisted, r.Settled = r.delisted[:r.From], min(r.Settled, number)
+	r.Index.Truncate(number)
+	r.View.Oldest.Store(min(r.View.Oldest.Load(), number))
+}
+
+// applySegment appends a segment of the leader, or makes it the open one. join: it is the first after a split.
+func (r follower) applySegment(x *pair.Segment, u *pair.Update, join, open bool, now time.Time) error {
+	if x.Number < r.Settled && x.Number < r.BehindLast() && !join {
+		return nil // it has completed that one itself since the session began
+	}
+	seg := &live.Segment{Epoch: x.Epoch, Duration: x.Duration, KeyFrame: x.KeyFrame, Start: x.Start, Timed: x.Timed, Parts: x.Parts, Tags: r.sharedTags(x.Tags)}
+	if x.Offset > 0 && (r.Open == nil || r.body == nil || r.Open.Number != x.Number || r.Open.Epoch != x.Epoch || r.body.Written() != x.Offset) {
+		return errors.New("the beginning of its open segment is missing")
+	}
+	if join {
+		r.join(x, now)
+	}
+	if r.Open != nil && r.Open.Number == x.Number && r.Settled == x.Number && len(r.Parts) <= len(x.Parts) &&
+		(x.Offset > 0 || !x.Gap && pushed.SamePrefix(r.Open.Upload.Buffer, x.Media, r.Parts[len(r.Parts)-1].To)) {
+		copy(seg.Parts, live.Renamed(r.Open.Name, r.Parts)) // its viewers know the names and the date of the split
+		x.Date = r.Open.Date
+	}
+	if x.Offset == 0 {
+		r.moveTo(x, now)
+	}
+	var body *spool.Writer
+	switch {
+	case x.Offset > 0:
+		body, r.body = r.body, nil
+		seg.Upload, seg.Init = r.Pub.share(r.Open.Upload, false), r.Open.Init
+	case open:
+		seg.Upload = &pushed.Upload{Path: x.Ext, Holders: 1}
+		body, seg.Upload.Buffer = r.Pub.Env.Slab.NewStandby(0)
+	case !x.Gap:
+		seg.Upload = r.Pub.share(&pushed.Upload{Path: x.Ext, Buffer: x.Media}, true)
+	}
+	if body != nil {
+		pushed.EachView(x.Media, func(v []byte) bool { _, err := body.Write(v); return err == nil })
+	}
+	if raw := u.Init(x.Init); x.Offset == 0 && raw != nil {
+		seg.Init = r.initOf(x.Init, raw)
+	}
+	if open {
+		r.setOpen(seg, now)
+		r.body = body
+		return nil
+	}
+	if body != nil {
+		_ = body.Complete() // no length was announced that it could differ from
+		r.Pub.Store.ChargeUpload(seg.Upload)
+	}
+	r.appendWhole(seg, now.Add(-x.Age))
+	seg.Name = dvr.SegmentName(x.Epoch, x.Number, x.Ext) // a gap has the extension that it has at the leader
+	if !x.Gap {
+		r.Pub.LastPush, r.Pub.First = sequence.Later(r.Pub.LastPush, seg.Listed), cmp.Or(r.Pub.First, now)
+	}
+	return nil
+}
+
+// moveTo makes a segment of the leader the next one of the rendition.
+func (r follower) moveTo(x *pair.Segment, now time.Time) {
+	if x.Number < r.BehindLast() {
+		r.rewind(x.Number)
+	}
+	line := x.Timeline
+	switch n := len(r.Log); {
+	case x.Number > r.BehindLast() || n == r.From: // a window has no holes
+		r.delist(n, now)
+	case line > r.Log[n-1].Timeline:
+		// After a split the leader may be several timelines ahead, and each discontinuity counts one. Gaps that
+		// carry them would stop hls.js, so the next segments do.
+		line = r.Log[n-1].Timeline + 1
+		r.Pub.Env.Metrics.Discontinuities.WithLabelValues(r.Pub.Name).Inc()
+	}
+	r.Next, r.Timeline, r.Date, r.Placed, r.NewWindow = x.Number, line, x.Date, true, false
+}
+
+// initOf returns the rendition's init segment of that name, and adds it if there is none.
+func (r follower) initOf(name string, raw []byte) *live.Init {
+	if i := slices.IndexFunc(r.inits, func(i *live.Init) bool { return i.Name == name }); i >= 0 {
+		return r.inits[i]
+	}
+	u := r.Pub.UploadOf(raw)
+	defer r.Pub.Store.Release(u)
+	return r.initFor(u, r.Pub.Store.Retain)
+}
+
+// join fills the numbers between what the rendition published in a split and the leader's segment with gaps.
+func (r follower) join(x *pair.Segment, now time.Time) {
+	if r.Open != nil && x.Number > r.Open.Number {
+		r.closeFork(now)
+	}
+	r.Settled, r.Next = x.Number, r.BehindLast()
+	switch {
+	case len(r.Log) == r.From || x.Number < r.Next:
+	case x.Number-r.Next > maxGaps || r.Date.Sub(x.Date) > r.TargetDuration():
+		r.delist(len(r.Log), now)
+	default:
+		r.SkippedNumbers = x.Number - r.Next
+		r.fillSkipped(r.Log[len(r.Log)-1].Epoch, x.Date, now)
+	}
+}
+
+// closeFork completes the segment that a rendition has left open in a split.
+func (r follower) closeFork(now time.Time) {
+	winnerEpoch := r.Pub.Rule.Epoch
+	r.closeOpen(now)
+	r.Pub.Rule.Epoch, r.Pub.Mirror.Borrowed = winnerEpoch, true
+}

@@ -1,0 +1,116 @@
+package packager
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+
+	"weir/internal/cmaf"
+	"weir/origin/internal/live"
+	"weir/origin/internal/multivariant"
+	"weir/origin/internal/playback"
+	"weir/origin/internal/pushed"
+)
+
+// Announce takes what the encoder's own multivariant playlist says.
+func (pub *Publication) Announce(x *multivariant.Announced) {
+	pub.Expected = x
+	pub.Touch()
+}
+
+// Describe publishes a new multivariant playlist if its content has changed.
+func (pub *Publication) Describe() {
+	old := pub.View.Multivariant()
+	if old != nil && !pub.Described.outdated(pub) {
+		return
+	}
+	all := pub.Renditions.facts()
+	if old != nil && pub.Described.builtFrom(all, pub.Expected) {
+		return
+	}
+	pub.Described.renditions, pub.Described.announced = all, pub.Expected
+	pub.Described.Times++
+	pub.Renditions.rankUrgency(all)
+	m := multivariant.Describe(all, pub.Expected)
+	if old != nil && reflect.DeepEqual(old, m) {
+		return
+	}
+	pub.View.Publish(m)
+	pub.Mirror.Gate.Touch()
+}
+
+// described is what the multivariant playlist was built from. describe compares it when a segment
+// has begun or ended, not for each upload, chunk or part, and rebuilds the playlist if it differs.
+type described struct {
+	renditions []multivariant.Rendition
+	announced  *multivariant.Announced
+	progress   progress
+	Times      int // how often the playlist was built
+}
+
+// progress changes with each segment that begins or ends, and with each rendition that comes or goes.
+type progress struct {
+	announced                       *multivariant.Announced
+	renditions, alive, filled, open int
+	next                            uint64 // sum of the renditions' next numbers
+}
+
+// outdated reports whether anything has happened since its last call that may change the multivariant
+// playlist.
+func (d *described) outdated(pub *Publication) bool {
+	is := progress{announced: pub.Expected, renditions: len(pub.Renditions), alive: pub.Renditions.Alive()}
+	for _, r := range pub.Renditions {
+		is.next += r.Next
+		if len(r.Log) > 0 {
+			is.filled++
+		}
+		if r.Open != nil {
+			is.open++
+		}
+	}
+	was := d.progress
+	d.progress = is
+	return is != was
+}
+
+// builtFrom reports whether the playlist was built from the same.
+func (d *described) builtFrom(all []multivariant.Rendition, announced *multivariant.Announced) bool {
+	return d.announced == announced && slices.EqualFunc(d.renditions, all, multivariant.Rendition.Equal)
+}
+
+// facts describes the renditions that have segments, for the multivariant playlist.
+func (all Renditions) facts() []multivariant.Rendition {
+	list := make([]multivariant.Rendition, 0, len(all))
+	for _, r := range all {
+		if len(r.Log) == 0 {
+			continue
+		}
+		x := multivariant.Rendition{Name: r.Name, Path: r.Path, Gone: r.Gone, Format: r.Format, Tracks: r.Tracks, FrameRate: r.Rate, Independent: r.independent}
+		x.Language = r.Language
+		x.BitRates.Peak, x.BitRates.Average = r.Bw.State()
+		if r.Newest.Framed() {
+			x.IFrames = r.Name + "/" + live.IFramesName
+			x.IFrameBitRates.Peak, x.IFrameBitRates.Average = r.iframeBandwidth.State()
+		}
+		list = append(list, x)
+	}
+	return list
+}
+
+// rankUrgency sets the urgency (RFC 9218) of the renditions' media: video by bit rate, the lowest first.
+func (all Renditions) rankUrgency(facts []multivariant.Rendition) {
+	var video []*multivariant.Rendition
+	for i := range facts {
+		switch r := &facts[i]; {
+		case r.Gone || r.Format == pushed.WebVTT:
+		case r.Kind() == cmaf.Audio:
+			all.Named(r.Name).View.Urgency.Store(playback.UrgentAudio)
+		case r.Kind() == cmaf.Video:
+			video = append(video, r)
+		}
+	}
+	slices.SortStableFunc(video, func(a, b *multivariant.Rendition) int { return cmp.Compare(b.BitRates.Peak, a.BitRates.Peak) })
+	for i := range video {
+		all.Named(video[len(video)-1-i].Name).View.Urgency.Store(int32(min(playback.UrgentVideo+i, playback.LeastUrgent)))
+	}
+}

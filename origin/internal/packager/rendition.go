@@ -1,0 +1,268 @@
+package packager
+
+import (
+	"path"
+	"time"
+
+	"weir/internal/cmaf"
+	"weir/internal/spool"
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/live"
+	"weir/origin/internal/metrics"
+	"weir/origin/internal/multivariant"
+	"weir/origin/internal/pair"
+	"weir/origin/internal/playback"
+	"weir/origin/internal/pushed"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/response"
+	"weir/origin/internal/sequence"
+)
+
+// A Rendition is one append-only log of segments. The channel's lock guards all fields but the names and
+// what viewers read. Other packages change it only through a [Writer].
+type Rendition struct {
+	Name, Path string            // as viewers see it, and where its playlist is pushed
+	Order      int               // position among the channel's renditions
+	Live       *live.Playlist    // what viewers' requests read
+	gate       *pair.Gate        // between its versions and viewers; nil: the origin is alone
+	Newest     *live.Version     // which viewers may not see yet
+	batches    int               // calls of beginBatch without their endBatch
+	pending    bool              // the last endBatch has a version to publish
+	ranges     []daterange.Range // of the channel
+
+	Revision   uint64          // counts the changes of its recorded state
+	Unrecorded []*live.Segment // appended, and not yet among the changes for the recorder
+
+	Intake    *sequence.Intake    // orders its uploads. Ingest drives it, and the packager reads how far it has come
+	stem      string              // of the uploads that are published chunk by chunk; "": none are
+	closeFeed func(now time.Time) // completes the open segment of such an upload; nil: none are
+	body      *spool.Writer       // of the open segment, while that comes from the other origin
+
+	window
+	mediaClock
+	numbering
+	encoding
+	stats
+}
+
+// A mediaClock says where the timeline of a rendition stands.
+type mediaClock struct {
+	Timeline      uint64        // discontinuity sequence number of the next segment
+	Placed        bool          // on a timeline
+	unproven      bool          // the next segment follows a discontinuity unless it proves to continue
+	unlistedLoss  time.Duration // estimate of how long the lost segments lasted that no playlist listed
+	Date          time.Time     // of the next segment
+	datedAt       time.Time     // when its dates were last taken from a clock
+	datesAhead    time.Duration // by how much gaps for skipped numbers moved dates ahead
+	expectedStart time.Duration // media time of the next segment, if nothing is lost
+	timed         bool          // expectedStart is known
+}
+
+// numbering says which media sequence numbers a rendition may use.
+type numbering struct {
+	Next           uint64            // number of the next segment
+	SkippedNumbers uint64            // numbers that the previous process may have used: gaps will take them
+	Numbers        recording.Numbers // their reservation, where there is a recorder
+	requestedUntil uint64            // end of the reservation requested last, and when that was
+	requestedAt    time.Time
+	Restored       bool // from disk, and no media were published since
+	outrun         bool // restored, and the previous process may have published more than the disk has
+}
+
+// encoding describes the media of a rendition.
+type encoding struct {
+	Format        pushed.Format
+	Tracks        []cmaf.Track
+	MapPath       string                     // of the init segment listed last
+	parameterSets []byte                     // the newest parameter sets of a transport stream, with start codes
+	Rate          float64                    // FRAME-RATE, as it is stated
+	candidate     multivariant.RateCandidate // another frame rate that the newest segments have
+	independent   bool                       // a decoder can start with every segment so far
+	Untimed       bool                       // its captions do not say when they are to be shown
+	Language      string                     // that its encoder's MPD gives; "": none
+	Managed       bool                       // weir's own encoder pushes it, so the operator has no FFmpeg options to set
+}
+
+// stats are measured of the published segments.
+type stats struct {
+	Last            time.Time // when a segment with media was published last
+	GapCount        uint64
+	Bw              multivariant.Bandwidth
+	iframeBandwidth multivariant.Bandwidth // of the I-frame playlist
+}
+
+func newRendition(name, path string, r *Rule, g *live.Group, m *metrics.Set) *Rendition {
+	x := &Rendition{Name: name, Path: path, Intake: sequence.New(r.Hold, 0)}
+	x.Rule, x.Next, x.independent, x.Index = r, r.first, true, dvr.NewIndex()
+	if r.archived {
+		x.Index.Hold(0)
+	}
+	x.Bw.Target = r.TargetDuration()
+	x.iframeBandwidth.Target = x.Bw.Target
+	x.Live = live.NewPlaylist(name, g, m.Live, &live.Version{Epoch: r.Epoch, Target: r.Target, Block: r.Block, Next: x.Next})
+	x.Newest = x.Live.Latest()
+	x.View = &playback.Rendition{Name: name, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.Live, Index: x.Index}
+	return x
+}
+
+// appendSegment appends a segment to the log. It sets the number, name, timeline and date, and
+// takes over the caller's reference on the upload.
+func (r *Rendition) appendSegment(seg *live.Segment, now time.Time) {
+	seg.Number, seg.Timeline, seg.Date, seg.Listed = r.Next, r.Timeline, r.Date, now
+	ext := ".gap"
+	if n := len(r.Log); n > 0 {
+		ext = path.Ext(r.Log[n-1].Name)
+	}
+	if seg.Upload != nil {
+		ext = seg.Upload.Format.Extension(seg.Upload.Path)
+		r.Last, r.Restored, r.Gone = now, false, false
+	}
+	if seg.Epoch == "" {
+		seg.Epoch = r.Rule.Epoch
+	}
+	seg.Name = dvr.SegmentName(seg.Epoch, seg.Number, ext)
+	if seg.Upload != nil {
+		seg.Header = response.MediaHeader(response.ContentType(ext, r.HasVideo()), seg.Name)
+	}
+	r.outrun = false
+	r.Next++
+	r.Date = r.Date.Add(seg.Duration)
+	r.expectedStart += seg.Duration
+	r.startWindow(now)
+	r.Log = append(r.Log, seg)
+	r.Unrecorded = append(r.Unrecorded, seg)
+}
+
+// gap appends EXT-X-GAP segments for dur: as many as [window.pieces] says, and at least one for
+// each skipped number. It reports false where that would be too many.
+func (r *Rendition) gap(dur time.Duration, now time.Time) (n int, ok bool) {
+	if n = r.pieces(dur, max(1, int(r.SkippedNumbers))); n == 0 {
+		return 0, false
+	}
+	r.SkippedNumbers = 0
+	var init *live.Init
+	if len(r.Log) > 0 {
+		init = r.Log[len(r.Log)-1].Init
+	}
+	for i := range time.Duration(n) {
+		from, to := dur*i/time.Duration(n), dur*(i+1)/time.Duration(n)
+		// In whole microseconds, as they are rendered.
+		r.appendSegment(&live.Segment{Duration: to.Truncate(time.Microsecond) - from.Truncate(time.Microsecond), Init: init}, now)
+		r.GapCount++
+	}
+	r.Bw.Cut()
+	return n, true
+}
+
+// slide removes as many segments from the front of the window as it may.
+func (r *Rendition) slide(now time.Time) {
+	from := r.shortestWindow()
+	// Segments that no version has listed yet stay for one version: more than a window of them is
+	// published at once when all have waited for a lost one.
+	for from > r.From && r.Log[from-1].Number >= r.Newest.Next {
+		from--
+	}
+	var total time.Duration
+	for _, s := range r.Log[r.From:] {
+		total += s.Duration
+	}
+	r.longest = max(r.longest, total)
+	r.delist(from, now)
+}
+
+// publishVersion publishes the present state as a version of the playlist, or leaves that to endBatch.
+func (r *Rendition) publishVersion() {
+	if r.pending = r.batches > 0; r.pending {
+		return
+	}
+	s := &live.Version{
+		Log: r.Log[:len(r.Log):len(r.Log)], Window: r.Log[r.From:len(r.Log):len(r.Log)],
+		Open: r.Open, Parts: r.Parts[:len(r.Parts):len(r.Parts)], PartTarget: r.Rule.Part, Epoch: r.Rule.Epoch,
+		Inits: r.inits, Target: r.listedTarget(), Block: r.Rule.Block, Next: r.Next, Edge: r.Date, Independent: r.independent, Ended: r.Ended, Gone: r.Gone, Over: r.Ended || r.Gone && r.NewWindow, Outrun: r.outrun, Ranges: r.ranges,
+	}
+	r.Newest = s
+	r.Rule.Versions++
+	if r.gate == nil {
+		r.Live.Publish(s)
+	} else {
+		r.gate.Show(func() { r.Live.Publish(s) })
+	}
+}
+
+// Ends returns the date up to which the rendition is published; zero: nothing is.
+func (r *Rendition) Ends() time.Time {
+	switch {
+	case r.Open != nil && len(r.Parts) > 0:
+		return r.Open.Date.Add(live.Total(r.Parts))
+	case len(r.Log) == 0:
+		return time.Time{}
+	}
+	return r.Date
+}
+
+// ListedFrom is the number of the first segment listed.
+func (r *Rendition) ListedFrom() uint64 {
+	if r.From < len(r.Log) {
+		return r.Log[r.From].Number
+	}
+	return r.Next
+}
+
+// Whole returns all segments of the rendition.
+func (r *Rendition) Whole() pair.Log {
+	return pair.Log{Live: r.Newest, Memory: r.Log, Index: r.Index, Settled: r.Settled}
+}
+
+// Leap is how many media sequence numbers are skipped where the disk does not tell how many were used.
+const Leap = 1 << 20
+
+// leap continues at numbers that no process can have used. If the disk does not take a new reservation,
+// the next process leaps from the old one too: this one may use only numbers that the next will skip.
+func (r *Rendition) leap(now time.Time) {
+	r.Next, r.NewWindow = max(r.Next, r.Numbers.Durable.Ceiling(now))+Leap, true
+	r.Numbers.Durable.Until = r.Next
+	if now.After(r.Numbers.Durable.At) {
+		r.Numbers.Durable.At = now
+	}
+}
+
+// skipNumbers leaves out the numbers below end, which the previous process may have used without recording
+// them: gaps take them or, where those would be too many, a new window begins at end.
+func (r *Rendition) skipNumbers(end uint64) {
+	if end <= r.Next {
+		return
+	}
+	if r.SkippedNumbers = end - r.Next; r.SkippedNumbers > maxSkipped || r.NewWindow || len(r.Log) == 0 {
+		r.Next, r.SkippedNumbers, r.NewWindow = end, 0, true
+	}
+}
+
+// updateFrameRate updates FRAME-RATE by that of a segment; 0: it is not known.
+func (e *encoding) updateFrameRate(rate float64) { e.Rate = e.candidate.Update(e.Rate, rate) }
+
+func (e *encoding) HasVideo() bool { return cmaf.HasVideo(e.Tracks) }
+
+// measure adds a segment to the measured bit rates, and its key frame to those of the I-frame playlist.
+func (s *stats) measure(size, keyFrame int64, dur time.Duration, now time.Time) {
+	s.Bw.Add(size, dur, now)
+	if keyFrame > 0 {
+		s.iframeBandwidth.Add(keyFrame, dur, now)
+	} else {
+		s.iframeBandwidth.Cut()
+	}
+}
+
+// leadingKeyFrame returns the key frame that a segment begins with, for the I-frame playlist: players show it
+// while a viewer drags the time bar. Length is 0 where the segment begins with another frame: its
+// first key frame does not show what there is at the segment's date.
+func leadingKeyFrame(u *pushed.Upload) cmaf.KeyFrame {
+	if len(u.KeyFrames) == 0 || !u.Timed {
+		return cmaf.KeyFrame{}
+	}
+	k := u.KeyFrames[0]
+	if pushed.TimeDifference(k.At, u.Start, u.Format == pushed.TS).Abs() > pushed.Continuity {
+		return cmaf.KeyFrame{}
+	}
+	return k
+}

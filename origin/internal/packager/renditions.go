@@ -1,0 +1,166 @@
+package packager
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/pushed"
+	"weir/origin/internal/sequence"
+)
+
+// Renditions are those of a channel, in the order in which they were added. The channel's lock guards
+// them.
+type Renditions []*Rendition
+
+// Named returns the rendition of that name; nil: there is none.
+func (all Renditions) Named(name string) *Rendition {
+	for _, r := range all {
+		if r.Name == name {
+			return r
+		}
+	}
+	return nil
+}
+
+// Bytes returns how much memory their media take.
+func (all Renditions) Bytes() (n int64) {
+	for _, r := range all {
+		n += r.bytes()
+	}
+	return n
+}
+
+// Latest is when a segment was published last.
+func (all Renditions) Latest() (t time.Time) {
+	for _, r := range all {
+		t = sequence.Later(t, r.Last)
+	}
+	return t
+}
+
+// Alive returns how many have segments and are not gone.
+func (all Renditions) Alive() (n int) {
+	for _, r := range all {
+		if !r.Gone && len(r.Log) > 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// Until returns when the last of the delisted segments expires; zero: there are none.
+func (all Renditions) Until() (t time.Time) {
+	for _, r := range all {
+		if n := len(r.delisted); n > 0 && r.delisted[n-1].until.After(t) {
+			t = r.delisted[n-1].until
+		}
+		last, _ := r.Index.Last()
+		if s, ok := r.Index.Find(last); ok {
+			t = sequence.Later(t, s.Until)
+		}
+	}
+	return t
+}
+
+// Stopped reports whether every rendition has ended or is gone.
+func (all Renditions) Stopped() bool {
+	return len(all) > 0 && !slices.ContainsFunc(all, func(r *Rendition) bool { return !r.Ended && !r.Gone })
+}
+
+// Lead returns the rendition that decides where a splice begins: one with video, unless that has stalled. See
+// [splice.Splice.awaitsCompanion] for why.
+func (all Renditions) Lead() (lead *Rendition) {
+	for _, r := range all {
+		delivers := !r.Gone && len(r.Log) > r.From && all.Latest().Sub(r.Last) < 2*r.TargetDuration()
+		if delivers && r.Format != pushed.WebVTT && (lead == nil || !lead.HasVideo() && r.HasVideo()) {
+			lead = r
+		}
+	}
+	return cmp.Or(lead, all[0])
+}
+
+// listedSince returns the earliest and the latest date at which a playlist begins.
+func (all Renditions) listedSince() (x daterange.Listed) {
+	for _, r := range all {
+		if len(r.Log) == r.From || r.Gone {
+			continue
+		}
+		at := r.Log[r.From].Date
+		if x.First.IsZero() || at.Before(x.First) {
+			x.First = at
+		}
+		if at.After(x.Latest) {
+			x.Latest = at
+		}
+	}
+	return x
+}
+
+// timed returns a rendition with media times whose timeline is settled. pending: the origin restarted, and
+// others have yet to show whether they continue theirs.
+func (all Renditions) timed() (lead *Rendition, pending bool) {
+	for _, x := range all {
+		switch {
+		case x.Gone || x.Ended || !x.timed || !x.Placed || len(x.Log) == 0:
+		case x.unproven:
+			pending = pending || x.Restored
+		case lead == nil:
+			lead = x
+		}
+	}
+	return lead, pending
+}
+
+// Indexes returns the indexes of segments that only the disk has.
+func (all Renditions) Indexes() (list []*dvr.Index) {
+	for _, r := range all {
+		list = append(list, r.Index)
+	}
+	return list
+}
+
+// BehindAll returns the number behind all segments, open ones too; 0: there are none.
+func (all Renditions) BehindAll() (next uint64) {
+	for _, r := range all {
+		if next = max(next, r.BehindLast()); r.Open != nil {
+			next = max(next, r.Open.Number+1)
+		}
+	}
+	return next
+}
+
+// Timeline returns the newest timeline that any of them has reached; 0: none has a segment.
+func (all Renditions) Timeline() (number uint64) {
+	for _, r := range all {
+		number = max(number, r.Timeline)
+	}
+	return number
+}
+
+// Ends returns the latest date at which the whole segments of a live rendition end; zero: none has any.
+func (all Renditions) Ends() (date time.Time) {
+	for _, r := range all {
+		if r.Placed && !r.Gone && r.Date.After(date) {
+			date = r.Date
+		}
+	}
+	return date
+}
+
+// ended reports whether the channel has ended for its viewers, and has published nothing since.
+func (all Renditions) ended() bool {
+	ended := func(r *Rendition) bool { return r.Ended }
+	runs := func(r *Rendition) bool { return !r.Ended && !r.Gone && len(r.Log) > 0 }
+	return slices.ContainsFunc(all, ended) && !slices.ContainsFunc(all, runs)
+}
+
+// KeepsMedia reports whether viewers can still request segments that have left the playlists.
+func (all Renditions) KeepsMedia() bool {
+	return slices.ContainsFunc(all, func(r *Rendition) bool {
+		_, indexed := r.Index.First()
+		return indexed || len(r.delisted) > 0
+	})
+}

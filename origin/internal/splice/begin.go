@@ -1,0 +1,235 @@
+package splice
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"weir/origin/internal/failover"
+	"weir/origin/internal/live"
+	"weir/origin/internal/packager"
+	"weir/origin/internal/pair"
+	"weir/origin/internal/pushed"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/timeline"
+	"weir/origin/internal/uploads"
+)
+
+// begin decides where the source continues the channel. It reports false if the source has nothing new yet.
+func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
+	pub, in := sw.Pub, sp.from.In.Pub
+	if pub.Rule == nil {
+		pub.Target.Learn(in.Rule.Target)
+	}
+	sp.former = pub.Rule.Epoch
+	if sw.Floor == nil && (sp.findTwin(pub) || sp.again && sp.resumes(pub)) {
+		pub.Mirror.RenewEpoch(now)
+		return true
+	}
+	first, began := sp.firstSegment(pub, sw.Air.Ahead)
+	// If the encoder freezes between two renditions, one gets a gap with a discontinuity, which stops hls.js. So where
+	// another encoder could go on, the splice waits for all. A failover takes less than two target durations.
+	backs := func(e failover.Encoder) bool { return e.Health == failover.Healthy && e.Name != sp.from.name }
+	if first == nil || pub.Lines.Opened && now.Sub(began) < 2*sw.Pub.Target.Duration() && !reached(in.Renditions, first) && slices.ContainsFunc(sw.encoders(now), backs) {
+		return false
+	}
+	pub.Mirror.RenewEpoch(now)
+	sp.line = first.Timeline
+	if pub.Lines.Opened || sw.Floor != nil {
+		sp.cut(pub, &sw.Air, cmp.Or(sw.Floor, &pair.Floor{}), first, began, now)
+	}
+	sp.openTimeline(pub, first)
+	return true
+}
+
+// findTwin reports whether the source has one of the newest segments of each rendition, byte for byte: its encoder
+// is the one that was on air, and it continues without a discontinuity. One rendition proves nothing, since two
+// encoders can make the same silence. Audio that has not begun the newest timeline yet follows its video.
+func (sp *Splice) findTwin(pub *packager.Publication) bool {
+	var ours, theirs *live.Segment
+	for _, r := range pub.Renditions {
+		trails := r.Timeline < pub.Lines.Latest.Number && !r.HasVideo() && pub.Renditions.Lead().HasVideo()
+		if r.Gone || len(r.Log) == r.From || r.Format == pushed.WebVTT || trails {
+			continue
+		}
+		from := sp.from.In.Pub.Renditions.Named(r.Name)
+		if from == nil || r.NewWindow || r.SkippedNumbers > 0 {
+			return false
+		}
+		other := theirs // of the rendition before
+		if ours, theirs = sameSegment(r, from); ours == nil || ours.Timeline != pub.Lines.Latest.Number || other != nil && other.Timeline != theirs.Timeline {
+			return false
+		}
+	}
+	if ours != nil {
+		sp.line, sp.lines, sp.shift = theirs.Timeline, ours.Timeline-theirs.Timeline, ours.Date.Sub(theirs.Date)
+		sp.base, sp.twin = sp.line, true
+	}
+	return ours != nil
+}
+
+// sameSegment returns the newest segment that the rendition shares with a source's, as [live.Tail.Match] does.
+func sameSegment(r *packager.Rendition, from *packager.Rendition) (ours, theirs *live.Segment) {
+	listed := live.Tail{Whole: r.Log[max(r.From, len(r.Log)-packager.MaxOutOfStep):], Open: r.Open, Parts: r.Parts}
+	return listed.Match(live.Tail{Whole: from.Log, Open: from.Open, Parts: from.Parts}, r.TargetDuration())
+}
+
+// resumes reports whether the source's encoder has gone on while the origin restarted, by the rules that hold for one
+// without a name. Its segments then continue the timeline, after gaps for what the origin has missed.
+func (sp *Splice) resumes(pub *packager.Publication) (found bool) {
+	for _, r := range pub.Renditions {
+		if r.Gone || len(r.Log) == r.From || r.Format == pushed.WebVTT {
+			continue
+		}
+		from := sp.from.In.Pub.Renditions.Named(r.Name)
+		if from == nil || !r.Restored || r.Timeline != pub.Lines.Latest.Number || len(from.Log) == 0 || from.Log[0].Upload == nil {
+			return false
+		}
+		s := from.Log[0]
+		lost, continues := r.LossBefore(s, from.Tracks)
+		if !continues || r.SkippedNumbers > 0 && lost <= pushed.Continuity || found && s.Timeline != sp.line {
+			return false
+		}
+		if !found || s.Timed {
+			sp.line, sp.lines, sp.shift = s.Timeline, r.Timeline-s.Timeline, r.Date.Add(lost).Sub(s.Date)
+		}
+		found = true
+	}
+	return found
+}
+
+// firstSegment returns the source's segment that was being encoded when the channel's last media came, and when it
+// began. So viewers miss nothing, and see less than a segment twice. Each repetition leaves them further
+// behind, until a later segment can be chosen to make up for it. Only this origin's clock is used.
+func (sp *Splice) firstSegment(pub *packager.Publication, ahead time.Duration) (first *live.Segment, began time.Time) {
+	lead, target := sp.from.In.Pub.Renditions.Lead(), pub.Rule.TargetDuration()
+	seen := pub.Renditions.Latest().Add(failover.Settle) // an encoder that stops sends its last media early
+	since := seen.Add(max(0, min(ahead-target/2, target-2*failover.Settle)))
+	// An encoder that catches up delivers old segments late: each ended before the next one began.
+	at := sp.from.In.Input(lead).OpenedAt()
+	if len(lead.Parts) > 0 && seen.Sub(at) < target { // the splice cannot wait for the next: hls.js times out after 0.8 target durations
+		first, began = lead.Open, at
+	}
+	for _, s := range slices.Backward(lead.Log[lead.From:]) {
+		if s.Listed.Before(at) {
+			at = s.Listed
+		}
+		if !at.After(since) {
+			break
+		}
+		if at = at.Add(-s.Duration); s.Upload != nil && since.Sub(at) < target+target/4 {
+			first, began = s, at
+		}
+	}
+	return first, began
+}
+
+// reached reports whether all that deliver video or audio have begun their segment beside s, by media time.
+func reached(all packager.Renditions, s *live.Segment) bool {
+	return !s.Timed || !slices.ContainsFunc(all, func(r *packager.Rendition) bool {
+		if r.Gone || r.Ended || len(r.Log) == 0 || r.Format == pushed.WebVTT {
+			return false
+		}
+		last := r.Log[len(r.Log)-1]
+		if r.Open != nil && len(r.Parts) > 0 {
+			last = r.Open
+		}
+		return last.Timed && pushed.TimeDifference(last.Start, s.Start, r.Format.Wraps()) <= -cmp.Or(last.Duration, r.AverageDuration())/2
+	})
+}
+
+// cut ends the channel's timeline, so that all renditions begin the next one with the source's segment first.
+func (sp *Splice) cut(pub *packager.Publication, air *recording.Air, f *pair.Floor, first *live.Segment, began, now time.Time) {
+	elapsed := began.Sub(pub.Renditions.Latest().Add(air.Ahead))
+	restarted := pub.Renditions.Stopped() || slices.ContainsFunc(pub.Renditions, func(r *packager.Rendition) bool { return r.Restored })
+	pub.Cut(f, now)
+	date := timeline.Seam{Ends: pub.Renditions.Ends(), Elapsed: elapsed, Own: first.Date, Began: began}.Date()
+	if off := first.Date.Sub(date); off.Abs() > timeline.ClocksAgree {
+		pub.Env.Faults.Of("clocks", pub.Name).Warn(sp.from.In.Pub.Log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
+	}
+	if f.Date.After(date) && f.Date.Sub(date) < timeline.ClocksAgree {
+		date = f.Date
+	}
+	lead := sp.from.In.Pub.Renditions.Lead()
+	sp.first, sp.begins, sp.shift, sp.run = first, date, date.Sub(first.Date), live.AfterFormerRuns(first, lead.Log[lead.From:], lead.Format)
+	for _, r := range sp.from.In.Pub.Renditions {
+		if s, _ := live.Beside(sp.first, sp.run, r.Log[r.From:], r.Format, r.TargetDuration()); s != nil {
+			sp.line = max(sp.line, s.Timeline)
+		}
+	}
+	if sp.base, sp.lines = sp.line, pub.Lines.Latest.Number+1-sp.line; f.NewWindow {
+		sp.lines = max(pub.Lines.Latest.Number, f.Timeline) + 1 - sp.line
+	}
+	air.Ahead = max(0, -elapsed)
+	if f.Next == nil && !restarted { // with a floor the origins only agree on numbers
+		air.Failovers++
+		pub.Env.Metrics.Failovers.WithLabelValues(pub.Name).Inc()
+	}
+}
+
+// openTimeline notes that a segment of the source begins the channel's newest timeline.
+func (sp *Splice) openTimeline(pub *packager.Publication, s *live.Segment) {
+	pub.OpenTimeline(timeline.Line{Number: sp.line + sp.lines, At: s.Start, Timed: s.Timed, Date: s.Date.Add(sp.shift)})
+}
+
+// route connects each rendition of the source to the channel's of the same name. With substitutes, a rendition
+// that the source lacks gets the most similar one instead, so that its viewers go on at another quality.
+func (sp *Splice) route(pub *packager.Publication, substitutes bool) {
+	in := sp.from.In.Pub
+	routed := func(r *packager.Rendition) bool {
+		return slices.ContainsFunc(sp.tracks, func(t *track) bool { return t.to == r })
+	}
+	for _, from := range in.Renditions {
+		to := pub.Renditions.Named(from.Name)
+		if to == nil && len(from.Log) > 0 && len(pub.Renditions) < uploads.MaxRenditions {
+			to = pub.Add(from.Name, from.Path)
+		}
+		if to != nil && !routed(to) {
+			pub.Writer(to).SetPath(from.Path) // by it the encoder's multivariant playlist describes the rendition
+			sp.connect(from, to)
+		}
+	}
+	if !substitutes {
+		sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.from.Name != t.to.Name && !t.owns })
+		return
+	}
+	for _, to := range pub.Renditions {
+		if to.Gone || routed(to) || in.View.Multivariant() == nil { // the source may still be about to begin it
+			continue
+		}
+		if from := mostLike(in.Renditions, to); from != nil {
+			sp.connect(from, to)
+		}
+	}
+}
+
+// mostLike returns the rendition that players of r can continue with, and whose video is nearest in size; nil:
+// there is none.
+func mostLike(all packager.Renditions, r *packager.Rendition) (best *packager.Rendition) {
+	distance := func(x *packager.Rendition) int {
+		d := pushed.Height(x.Tracks) - pushed.Height(r.Tracks)
+		return max(d, -d)
+	}
+	for _, x := range all {
+		if !x.Gone && len(x.Log) > 0 && x.Format == r.Format && r.Format != pushed.WebVTT && slices.Equal(pushed.BareCodecs(x.Tracks), pushed.BareCodecs(r.Tracks)) && (best == nil || distance(x) < distance(best)) {
+			best = x
+		}
+	}
+	return best
+}
+
+// connect adds a track.
+func (sp *Splice) connect(from, to *packager.Rendition) {
+	t := &track{from: from, to: to, shift: sp.shift}
+	s, off := live.Beside(sp.first, sp.run, from.Log[from.From:], from.Format, from.TargetDuration())
+	if s != nil && sp.line == sp.base && (off.Abs() > pushed.Continuity || s.Timeline != sp.base) {
+		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
+	}
+	if sp.twin && sp.line == sp.base {
+		if ours, theirs := sameSegment(to, from); ours != nil && ours.Timeline == sp.base+sp.lines {
+			t.line, t.shift = theirs.Timeline, ours.Date.Sub(theirs.Date)
+			t.adrift = (t.shift - sp.shift).Abs() > pushed.Continuity
+		}
+	}
+	sp.tracks = append(sp.tracks, t)
+}
