@@ -111,8 +111,11 @@ var logKeys = map[string]string{
 
 // keysToRename are what packages still write beside the vocabulary. The lists only get shorter.
 var keysToRename = map[string]string{
-	"origin":        "by came chunk do from held init last_push learned listed missing number pieces to",
-	"origin/folder": "events written",
+	"origin":                   "by last_push",
+	"origin/internal/ingest":   "came chunk do listed missing pieces",
+	"origin/internal/packager": "by from held init last_push learned number to",
+	"origin/internal/splice":   "by chunk",
+	"origin/folder":            "events written",
 }
 
 // logLine returns the message and the fields of a call that writes a log line
