@@ -127,7 +127,7 @@ func (l *Library) store(ctx context.Context, u *upload, info Info, generation in
 	l.mu.Lock()
 	delete(l.damaged, info.Name)
 	l.mu.Unlock()
-	return r, l.note(ctx, r) // also if it is unchanged: the store may have lost what this origin remembers
+	return r, l.addToIndex(ctx, r) // also if it is unchanged: the store may have lost what this origin remembers
 }
 
 // A refusal is an error that has its status and names the film.
@@ -140,7 +140,7 @@ func (l *Library) abandon(ctx context.Context, u *upload, why error) {
 	if ctx.Err() != nil || !u.fresh || !altered && !errors.Is(why, blob.ErrNoSpace) {
 		return
 	}
-	if err := l.erase(ctx, l.main, u.id); err != nil && !errors.Is(err, errClaimed) {
+	if err := l.sweeper.erase(ctx, l.main, u.id); err != nil && !errors.Is(err, errClaimed) {
 		l.opts.Log.Warn("cannot erase the files of a film that was not added: they go within a day", "film", u.id.name, "error", err)
 	}
 }

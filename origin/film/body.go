@@ -35,7 +35,7 @@ func newStreams() streams {
 // A body is a range of a stored file. It is read block by block while it is sent, and no byte is sent before its block
 // was verified: damage cuts the response short. It is a [web.Sectioner].
 type body struct {
-	l      *Library
+	l      *reader
 	id     versionID
 	path   string
 	size   int64 // of the file
@@ -113,7 +113,7 @@ func (b *body) sharedBlock(i int64) ([]byte, error) {
 	select {
 	case b.l.streams.loads <- struct{}{}:
 		defer func() { <-b.l.streams.loads }()
-	case <-time.After(patience):
+	case <-time.After(readTimeout):
 		return nil, errBusy
 	case <-b.life.Done():
 		return nil, context.Cause(b.life)
@@ -126,8 +126,8 @@ func (b *body) sharedBlock(i int64) ([]byte, error) {
 	})
 }
 
-// readBlock reads the block that is next in the open source into buf. If that source fails, each is asked anew: a store
-// closes a connection that a slow viewer leaves idle, and the other origin may have a sound copy.
+// readBlock reads the block that is next in the open source into buf. If that source fails, each is tried anew: a store
+// closes a connection that a slow viewer leaves idle, and the other origin may have an intact copy.
 func (b *body) readBlock(i int64) (block []byte, err error) {
 	if _, ok := b.sum(i); !ok {
 		if b.row, err = b.l.row(b.life, b.id, b.path, i); err != nil {
@@ -165,7 +165,7 @@ func (b *body) reopen(at int64, block []byte, want uint32) (failed error) {
 		}
 		if err == nil {
 			if damage != nil {
-				b.l.noteDamage(b.id, b.path, damage)
+				b.l.reportDamage(b.id, b.path, damage)
 			}
 			return nil
 		}

@@ -126,8 +126,8 @@ func TestStalledReadersHoldNothingThatOthersNeed(t *testing.T) {
 			t.Errorf("a range: status %d, %d bytes", a.Status, len(a.text))
 		}
 		close(resume)
-		if clients.Wait(); store.open.Load() != 0 || len(s.streams.open) != 0 {
-			t.Errorf("%d connections and %d streams are left", store.open.Load(), len(s.streams.open))
+		if clients.Wait(); store.open.Load() != 0 || len(s.reader.streams.open) != 0 {
+			t.Errorf("%d connections and %d streams are left", store.open.Load(), len(s.reader.streams.open))
 		}
 	})
 }
@@ -137,16 +137,16 @@ func TestOnlySoManyReadsWaitForTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, Options{Store: blob.NewMemory()})
 		path := s.add("film", short(1)).Path() + "v/0.ts"
-		for _, slots := range []chan struct{}{s.streams.open, s.streams.loads} {
+		for _, slots := range []chan struct{}{s.reader.streams.open, s.reader.streams.loads} {
 			for range cap(slots) {
 				slots <- struct{}{}
 			}
 		}
 		started := time.Now()
-		if a := s.get(path); a.Status != 503 || !strings.Contains(a.text, reasonBusy) || time.Since(started) != patience {
+		if a := s.get(path); a.Status != 503 || !strings.Contains(a.text, reasonBusy) || time.Since(started) != readTimeout {
 			t.Error(a.Status, a.text)
 		}
-		<-s.streams.loads
+		<-s.reader.streams.loads
 		s.answers(200, path)
 	})
 }

@@ -28,7 +28,7 @@ const (
 // errClaimed says that a version is being erased when it should be written, or the reverse.
 var errClaimed = errors.New("another task is at work on this version")
 
-// claims are the versions in a store that this origin writes, holds or erases. It tells other origins by objects: one
+// claims are the versions in a store that this origin writes, holds or erases. It informs other origins by objects: one
 // for all that it holds, and one for each version while it writes or erases that, so that no task waits for writeGap.
 // A writer and an eraser each store their claim and then read the others', so at least one of them sees the other.
 type claims struct {
@@ -284,5 +284,3 @@ func (c *claims) others(ctx context.Context) (all claim, err error) {
 	})
 	return all, err
 }
-
-func (l *Library) renewClaims(ctx context.Context) error { return l.main.claims.renew(ctx) }

@@ -8,9 +8,9 @@ import (
 	"io"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
-	"weir/internal/backoff"
 	"weir/internal/blob"
 	"weir/internal/records"
 	"weir/origin/film/internal/manifest"
@@ -23,71 +23,50 @@ const (
 	maxFailures = 64
 )
 
-// wakeCopying says that there may be something to copy or to move.
-func (l *Library) wakeCopying() {
-	signal(l.copy)
-	signal(l.move)
-}
-
-// repeat calls a task at each signal, and after a pause while it fails.
-func (l *Library) repeat(ctx context.Context, wake chan struct{}, subject, failure string, task func(context.Context) error) {
-	for pause := time.Duration(0); ctx.Err() == nil; {
-		err := task(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		l.report(subject, failure, err)
-		if err != nil {
-			pause = backoff.Next(pause, copyAgainAfter, maxCopyPause)
-			backoff.Sleep(ctx, copyAgainAfter) // failing viewers signal at each request
-			backoff.SleepOrWake(ctx, pause-copyAgainAfter, wake)
-			continue
-		}
-		pause = 0
-		select {
-		case <-wake:
-		case <-ctx.Done():
-		}
-	}
+// A copier stores the versions that the records name and the store lacks.
+type copier struct {
+	*inventory
+	sweeper  *sweeper
+	progress progress // of copyLacking
 }
 
 // copyLacking brings the store up to the records, but for the films that are still to be moved.
-func (l *Library) copyLacking(ctx context.Context) error {
-	l.progress.move()
-	err := l.copyAll(ctx, toCopy, l.progress.move, l.progress.copied)
-	l.progress.endRound(err)
+func (c *copier) copyLacking(ctx context.Context) error {
+	c.progress.move()
+	err := c.copyAll(ctx, toCopy, c.progress.move, c.progress.copied)
+	c.progress.endRound(err)
 	return err
 }
 
 // moveFormer copies the former store's films, and then deletes its index. The sweep erases their files.
-func (l *Library) moveFormer(ctx context.Context) error {
-	if err := l.copyAll(ctx, toMove, func() {}, func() {}); err != nil {
+func (c *copier) moveFormer(ctx context.Context) error {
+	if err := c.copyAll(ctx, toMove, func() {}, func() {}); err != nil {
 		return err
 	}
-	_, _, tasks := l.listing.totals()
-	if l.former.index.isEmpty() || !l.former.takenIn.Load() || !l.main.takenIn.Load() || l.mayWrite() != nil || tasks[toMove]+tasks[toCopy]+tasks[toRemove] > 0 {
+	_, _, tasks := c.listing.totals()
+	if c.former.index.isEmpty() || !c.former.merged.Load() || !c.main.merged.Load() || c.mayWrite() != nil || tasks[toMove]+tasks[toCopy]+tasks[toRemove] > 0 {
 		return nil // a film there may stand in for one that is lacking
 	}
-	if err := l.former.index.clear(ctx); err != nil {
+	if err := c.former.index.clear(ctx); err != nil {
 		return err
 	}
-	l.opts.Log.Info("all films have moved from store.dir into the bucket: their files on disk go when their viewers have finished")
+	c.opts.Log.Info("all films have moved from store.dir into the bucket: their files on disk go when their viewers have finished")
 	return nil
 }
 
 // copyAll stores the versions for which a task is pending, the smallest first. A film that fails does not keep the
 // others waiting.
-func (l *Library) copyAll(ctx context.Context, t task, stored, copied func()) (failed error) {
-	if _, _, tasks := l.listing.totals(); tasks[t]+tasks[toRemove] == 0 {
+func (c *copier) copyAll(ctx context.Context, t task, stored, copied func()) (failed error) {
+	if _, _, tasks := c.listing.totals(); tasks[t]+tasks[toRemove] == 0 {
 		return nil
 	}
-	if err := l.Refresh(ctx); err != nil || l.mayWrite() != nil { // with a shared bucket there is nothing to copy
+	if err := c.Refresh(ctx); err != nil || c.mayWrite() != nil { // with a shared bucket there is nothing to copy
 		return err
 	}
 	if t == toCopy {
-		failed = l.noteRemovals(ctx, l.listing.waitingFor(toRemove)...)
+		failed = c.indexRemovals(ctx, c.listing.waitingFor(toRemove)...)
 	}
-	v, all := &l.listing, l.listing.waitingFor(t)
+	v, all := &c.listing, c.listing.waitingFor(t)
 	v.mu.RLock()
 	slices.SortFunc(all, func(a, b *record) int {
 		return cmp.Or(cmp.Compare(v.failures[a.id()].times, v.failures[b.id()].times), cmp.Compare(a.Bytes, b.Bytes))
@@ -96,10 +75,10 @@ func (l *Library) copyAll(ctx context.Context, t task, stored, copied func()) (f
 	var lost []string
 	failures := 0
 	for _, r := range all {
-		if _, now := v.get(r.Name); now != r || l.main.claims.isWritten(r.id()) {
-			continue // it has been replaced meanwhile, or Add is about to note it
+		if _, now := v.get(r.Name); now != r || c.main.claims.isWritten(r.id()) {
+			continue // it has been replaced meanwhile, or Add is about to index it
 		}
-		err := l.copyFilm(ctx, r, stored)
+		err := c.copyFilm(ctx, r, stored)
 		if err == nil {
 			copied()
 			continue
@@ -108,14 +87,14 @@ func (l *Library) copyAll(ctx context.Context, t task, stored, copied func()) (f
 		v.mu.Lock()
 		v.failures[r.id()] = failure{v.failures[r.id()].times + 1, isLost}
 		v.mu.Unlock()
-		if l.show(r.Name); isLost {
-			lost, err = append(lost, r.Name), l.copyOlder(ctx, r, stored)
+		if c.show(r.Name); isLost {
+			lost, err = append(lost, r.Name), c.copyOlder(ctx, r, stored)
 		}
 		if err != nil {
 			failed = fmt.Errorf("film %s: %w", r.Name, err)
 		}
 		_, away := errors.AsType[peerAway](err)
-		if failures++; away || failures == maxFailures || !isLost && l.Refresh(ctx) != nil {
+		if failures++; away || failures == maxFailures || !isLost && c.Refresh(ctx) != nil {
 			break // all others would fail too
 		}
 	}
@@ -125,55 +104,55 @@ func (l *Library) copyAll(ctx context.Context, t task, stored, copied func()) (f
 	return failed
 }
 
-// noteRemovals writes removals into the index. A disk that is short of room loses those films at once.
-func (l *Library) noteRemovals(ctx context.Context, removals ...*record) (err error) {
+// indexRemovals writes removals into the index. A disk that is short of room loses those films at once.
+func (c *copier) indexRemovals(ctx context.Context, removals ...*record) (err error) {
 	if len(removals) == 0 {
 		return nil
 	}
-	for _, d := range l.depots() {
+	for _, d := range c.depots() {
 		if disk, ok := d.store.(interface{ ShortOfRoom() bool }); ok && disk.ShortOfRoom() {
-			err = errors.Join(err, l.eraseNow(ctx, d, removals))
+			err = errors.Join(err, c.sweeper.eraseNow(ctx, d, removals))
 		}
 	}
-	return errors.Join(err, l.note(ctx, removals...))
+	return errors.Join(err, c.addToIndex(ctx, removals...))
 }
 
-// copyFilm stores a version unless the store has it whole, and notes it in the index.
-func (l *Library) copyFilm(ctx context.Context, r *record, stored func()) error {
-	return l.main.claims.toWrite(ctx, r.id(), func() error {
-		whole, err := l.main.whole(ctx, r.id())
+// copyFilm stores a version unless the store has it whole, and writes it into the index.
+func (c *copier) copyFilm(ctx context.Context, r *record, stored func()) error {
+	return c.main.claims.toWrite(ctx, r.id(), func() error {
+		whole, err := c.main.whole(ctx, r.id())
 		if err == nil && whole == nil {
-			err = l.fetch(ctx, r, stored)
+			err = c.fetch(ctx, r, stored)
 		}
 		if err == nil {
-			err = l.Refresh(ctx) // so that the index is compacted
+			err = c.Refresh(ctx) // so that the index is compacted
 		}
 		if err == nil {
-			err = l.note(ctx, r)
+			err = c.addToIndex(ctx, r)
 		}
 		return err
 	})
 }
 
 // copyOlder copies the version that the peer has in place of a lost one, unless the store has one too.
-func (l *Library) copyOlder(ctx context.Context, lost *record, stored func()) error {
-	if l.main.index.get(lost.Name) != nil || l.peer.handler.Load() == nil {
+func (c *copier) copyOlder(ctx context.Context, lost *record, stored func()) error {
+	if c.main.index.get(lost.Name) != nil || c.peer.handler.Load() == nil {
 		return nil
 	}
-	p, err := l.peer.request(ctx, "/stored", url.Values{"film": {lost.Name}}, records.MaxValue)
+	p, err := c.peer.request(ctx, "/stored", url.Values{"film": {lost.Name}}, records.MaxValue)
 	if err != nil {
-		return nil // it has none, or the next round asks again
+		return nil // it has none, or the next round tries again
 	}
 	theirs, err := decodeRecords(p)
 	if err != nil || len(theirs) != 1 || theirs[0].Name != lost.Name || theirs[0].Removed || theirs[0].names(lost.id()) || theirs[0].Order >= lost.Order {
 		return err
 	}
-	return l.copyFilm(ctx, theirs[0], stored)
+	return c.copyFilm(ctx, theirs[0], stored)
 }
 
 // fetch stores a version from the former store or the peer.
-func (l *Library) fetch(ctx context.Context, r *record, stored func()) error {
-	from := anyOf(slices.DeleteFunc(l.sources(), func(s source) bool { return s == source(l.main) }))
+func (c *copier) fetch(ctx context.Context, r *record, stored func()) error {
+	from := anyOf(slices.DeleteFunc(c.sources(), func(s source) bool { return s == source(c.main) }))
 	u := &upload{id: r.id(), stored: func(int64) { stored() }, open: func(ctx context.Context, f manifest.File) (io.ReadCloser, error) {
 		return openWatched(ctx, from, r.id().key(f.Path), 0, f.Size, objectTimeout)
 	}}
@@ -188,10 +167,10 @@ func (l *Library) fetch(ctx context.Context, r *record, stored func()) error {
 	if _, u.files, err = manifest.Decode(u.manifest); err != nil {
 		return fmt.Errorf("%s: %w", u.id.manifestKey(), err)
 	}
-	if err := l.main.write(ctx, u); err != nil {
+	if err := c.main.write(ctx, u); err != nil {
 		return err
 	}
-	l.opts.Log.Info("film copied into this origin's store", "film", r.Name, "version", r.Version, "bytes", r.Bytes)
+	c.opts.Log.Info("film copied into this origin's store", "film", r.Name, "version", r.Version, "bytes", r.Bytes)
 	return nil
 }
 
@@ -206,4 +185,54 @@ func (all anyOf) Get(ctx context.Context, key string, off, n int64) (io.ReadClos
 		}
 	}
 	return nil, blob.ErrNotFound
+}
+
+// findSubstitutes compares the index with the versions that are stored. A copy of a directory that was made while a
+// film was replaced may lack the version that its index names, and have the former one.
+func (c *copier) findSubstitutes(ctx context.Context) error {
+	films := c.main.index.all()
+	others := map[string][]blob.Info{} // by name: the manifests of versions that the index does not name
+	stored := map[string]bool{}
+	for object, err := range c.main.store.List(ctx, manifestPrefix, "") {
+		if err != nil {
+			return err
+		}
+		if id, ok := parseID(strings.TrimPrefix(object.Key, manifestPrefix)); ok && films[id.name].names(id) {
+			stored[id.name] = true
+		} else if ok {
+			others[id.name] = append(others[id.name], object)
+		}
+	}
+	for name, r := range films {
+		if r.Removed || stored[name] && others[name] == nil {
+			continue
+		}
+		slices.SortFunc(others[name], func(a, b blob.Info) int { return b.Modified.Compare(a.Modified) })
+		candidates := others[name]
+		if stored[name] {
+			candidates = slices.Insert(candidates, 0, blob.Info{Key: r.id().manifestKey()})
+		}
+		var whole *Info
+		for _, object := range candidates {
+			id, _ := parseID(strings.TrimPrefix(object.Key, manifestPrefix))
+			var err error
+			if whole, err = c.main.whole(ctx, id); err != nil {
+				return err
+			} else if whole != nil {
+				break
+			}
+		}
+		switch {
+		case whole == nil:
+			c.markDamaged(r.id())
+		case whole.Version != r.Version:
+			whole.Title, whole.Description, whole.Tags, whole.Made = r.Title, r.Description, r.Tags, r.Made
+			c.listing.mu.Lock()
+			c.listing.substitutes[r.id()] = &record{Info: *whole}
+			c.listing.mu.Unlock()
+			c.show(name)
+		}
+	}
+	c.wakeCopying() // which warns if the peer lacks them too
+	return nil
 }

@@ -68,7 +68,7 @@ func TestABusyDiskIsWaitedForWhileTheBucketIsDown(t *testing.T) {
 		bucket.fail(refuse)
 		s = newSite(t, Options{Store: bucket, Former: disk})
 		disk.fail(func(ctx context.Context, _, _ string) error {
-			backoff.Sleep(ctx, 2*shortPatience)
+			backoff.Sleep(ctx, 2*shortReadTimeout)
 			return ctx.Err()
 		})
 		s.plays(filmPath, short(1))

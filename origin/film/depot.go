@@ -27,7 +27,7 @@ type depot struct {
 	index  *index
 	claims *claims
 
-	takenIn atomic.Bool // the store of records has all that was read of the index
+	merged atomic.Bool // the store of records has all that was read of the index
 
 	// Of the sweep alone.
 	idle      map[versionID]*idleVersion // nil: idleKey has not been read
@@ -221,21 +221,21 @@ type source interface {
 	Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error)
 }
 
-// A watchedReader reads from a source, and fails when that takes too long to answer.
+// A watchedReader reads from a source, and fails when that takes too long to respond.
 type watchedReader struct {
-	from     io.ReadCloser
-	ctx      context.Context
-	cancel   context.CancelCauseFunc
-	timer    *time.Timer
-	patience time.Duration
+	from    io.ReadCloser
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	timer   *time.Timer
+	timeout time.Duration
 }
 
 var errSlow = errors.New("the store does not answer in time")
 
-func openWatched(ctx context.Context, s source, key string, off, n int64, patience time.Duration) (io.ReadCloser, error) {
-	w := &watchedReader{patience: patience}
+func openWatched(ctx context.Context, s source, key string, off, n int64, timeout time.Duration) (io.ReadCloser, error) {
+	w := &watchedReader{timeout: timeout}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
-	w.timer = time.AfterFunc(patience, func() { w.cancel(errSlow) })
+	w.timer = time.AfterFunc(timeout, func() { w.cancel(errSlow) })
 	from, err := s.Get(w.ctx, key, off, n)
 	w.timer.Stop()
 	if err != nil {
@@ -248,7 +248,7 @@ func openWatched(ctx context.Context, s source, key string, off, n int64, patien
 }
 
 func (w *watchedReader) Read(p []byte) (int, error) {
-	w.timer.Reset(w.patience)
+	w.timer.Reset(w.timeout)
 	n, err := w.from.Read(p)
 	w.timer.Stop()
 	return n, w.why(err)

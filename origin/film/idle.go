@@ -22,8 +22,8 @@ type idleVersion struct {
 	complete bool
 }
 
-// An idleNote is an idleVersion as the next process finds it.
-type idleNote struct {
+// An idleRecord is an idleVersion as the next process finds it.
+type idleRecord struct {
 	For     time.Duration `json:"for"`
 	Written time.Time     `json:"written"`
 }
@@ -38,7 +38,7 @@ func (d *depot) loadIdle(ctx context.Context) error {
 		return err
 	}
 	d.idle, d.idleSaved = map[versionID]*idleVersion{}, err == nil
-	var notes map[string]idleNote
+	var notes map[string]idleRecord
 	if json.Unmarshal(text, &notes) != nil {
 		return nil // all times begin anew
 	}
@@ -60,9 +60,9 @@ func (d *depot) saveIdle(ctx context.Context) error {
 		d.idleSaved = err != nil
 		return err
 	}
-	notes := make(map[string]idleNote, len(d.idle))
+	notes := make(map[string]idleRecord, len(d.idle))
 	for id, v := range d.idle {
-		notes[id.String()] = idleNote{time.Since(v.since), v.written}
+		notes[id.String()] = idleRecord{time.Since(v.since), v.written}
 	}
 	text, err := json.Marshal(notes)
 	if err != nil {

@@ -27,14 +27,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/backoff"
 	"weir/internal/blob"
-	"weir/internal/faultlog"
 	"weir/internal/records"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/response"
@@ -76,31 +74,10 @@ type Options struct {
 
 // A Library has all films of an origin. Its methods are safe for concurrent use.
 type Library struct {
-	opts    Options
-	run     string // tells this process from others
-	main    *depot // nil: there is no store
-	former  *depot // nil: none
-	listing listing
-
-	feed, conflicts *records.Feed
-	losers          map[string]func() // by the ID of a conflict: releases its version; of holdLosers alone
-	mirror          *records.Mirror   // nil: the records are the caller's
-	foreign         atomic.Bool       // the records do not belong to the bucket
-
-	peer       peer
-	progress   progress // of copyLacking
-	cache      cache
-	streams    streams       // of the files that are being read for viewers
-	look       chan struct{} // asks for an early look
-	copy, move chan struct{} // say that there may be films to copy, or to move
-	looked     atomic.Pointer[time.Time]
-	faults     faultlog.Log
-	metrics    *metrics
-
-	mu       sync.Mutex        // guards what follows
-	problems map[string]string // warnings by their subject
-	damaged  map[string]string // versions by the name of their film
-	unlisted []string          // names of whole films in the store that have no record
+	*inventory
+	reader  *reader
+	copier  *copier
+	sweeper *sweeper
 }
 
 // New returns a Library that has read nothing yet: [Library.Refresh] and [Library.Run] do.
@@ -117,7 +94,7 @@ func New(o Options) (*Library, error) {
 	if o.Assets == nil {
 		o.Assets = func() []string { return nil }
 	}
-	l := &Library{opts: o, run: strings.ToLower(rand.Text()), streams: newStreams(), losers: map[string]func(){},
+	l := &inventory{opts: o, run: strings.ToLower(rand.Text()), losers: map[string]func(){},
 		look: make(chan struct{}, 1), copy: make(chan struct{}, 1), move: make(chan struct{}, 1), problems: map[string]string{}, damaged: map[string]string{},
 		listing: listing{wanted: map[string]*record{}, shown: map[string]*record{}, pending: map[string]task{}, substitutes: map[versionID]*record{}, failures: map[versionID]failure{}}}
 	if o.Records == nil {
@@ -135,8 +112,9 @@ func New(o Options) (*Library, error) {
 	if o.Former != nil {
 		l.former = newDepot(o.Former, l.run, true)
 	}
-	l.metrics = newMetrics(o.Registerer, l)
-	return l, nil
+	s := &sweeper{inventory: l}
+	return &Library{inventory: l, sweeper: s, copier: &copier{inventory: l, sweeper: s},
+		reader: &reader{inventory: l, streams: newStreams(), metrics: newMetrics(o.Registerer, &l.listing)}}, nil
 }
 
 // Run follows the records and the changes of other origins, copies films that the store lacks, and erases versions that
@@ -155,22 +133,22 @@ func (l *Library) Run(ctx context.Context) error {
 		})
 	}
 	tasks.Go(func() {
-		l.repeat(ctx, l.copy, "copy", "films cannot be copied into this origin's store, retrying", l.copyLacking)
+		l.repeat(ctx, l.copy, "copy", "films cannot be copied into this origin's store, retrying", l.copier.copyLacking)
 	})
 	if l.former != nil {
 		tasks.Go(func() {
-			l.repeat(ctx, l.move, "move", "films cannot be moved into the bucket from store.dir", l.moveFormer)
+			l.repeat(ctx, l.move, "move", "films cannot be moved into the bucket from store.dir", l.copier.moveFormer)
 		})
 	}
-	tasks.Go(func() { l.every(ctx, sweepEvery, "erase", "old versions of films cannot be erased", l.sweep) })
+	tasks.Go(func() { l.every(ctx, sweepEvery, "erase", "old versions of films cannot be erased", l.sweeper.sweep) })
 	tasks.Go(func() {
-		l.every(ctx, renewEvery, "claim", "other origins cannot be told which versions of films are in use", l.renewClaims)
+		l.every(ctx, renewEvery, "claim", "other origins cannot be told which versions of films are in use", l.main.claims.renew)
 	})
 	var changes uint64
 	for pause, checked := time.Duration(0), !l.opts.Exclusive; ; pause = backoff.Next(pause, lookEvery, maxLookEvery) {
 		err := l.Refresh(ctx)
 		if err == nil && !checked {
-			err = l.findSubstitutes(ctx)
+			err = l.copier.findSubstitutes(ctx)
 			checked = err == nil
 		}
 		if err != nil && ctx.Err() == nil {
@@ -186,19 +164,6 @@ func (l *Library) Run(ctx context.Context) error {
 	}
 }
 
-// catchUp looks for the changes of other origins now, if the last look is older than maxAge. It waits only briefly.
-func (l *Library) catchUp(ctx context.Context, maxAge time.Duration) {
-	last := l.looked.Load()
-	if l.opts.Exclusive || last == nil || time.Since(*last) < maxAge || !l.knowsAll() || !l.looked.CompareAndSwap(last, new(time.Now())) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, shortPatience)
-	defer cancel()
-	if l.Refresh(ctx) != nil {
-		signal(l.look) // Run waits longer, and reports
-	}
-}
-
 // every calls task at an interval, and warns while it fails.
 func (l *Library) every(ctx context.Context, interval time.Duration, subject, failure string, task func(context.Context) error) {
 	for backoff.Sleep(ctx, interval) {
@@ -207,27 +172,6 @@ func (l *Library) every(ctx context.Context, interval time.Duration, subject, fa
 			l.report(subject, failure, err)
 		}
 	}
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-// Loaded reports whether the store has been read since the start. Until then List lacks films.
-func (l *Library) Loaded() bool { return l.main == nil || l.main.index.state().loaded }
-
-// Hold keeps a version from being erased, by any origin of the bucket, until release is called and for the usual time
-// after that. This origin serves its playlists also when the film is removed.
-func (l *Library) Hold(name, version string) (release func()) {
-	if l.main == nil {
-		return func() {}
-	}
-	id := versionID{name, version}
-	l.main.claims.hold(id, 1)
-	return sync.OnceFunc(func() { l.main.claims.hold(id, -1) })
 }
 
 // CheckName returns the error that [Library.Add] has for a name, whatever the folder.
@@ -264,7 +208,7 @@ func (l *Library) RemoveVersion(ctx context.Context, name, version string) error
 		return storeError("film "+name+": read the list of films", err)
 	}
 	shown, wanted := l.listing.get(name)
-	if !shown.isFilm() && !wanted.isFilm() && !l.isUnlisted(name) {
+	if !shown.isFilm() && !wanted.isFilm() && !l.sweeper.isUnlisted(name) {
 		return response.Errorf(http.StatusNotFound, "no_such_asset", "film %s: %w", response.Quote(name), ErrNotFound)
 	}
 	generation := int64(anyGeneration)
@@ -282,7 +226,7 @@ func (l *Library) RemoveVersion(ctx context.Context, name, version string) error
 	if !r.Removed {
 		return nil // a later change has come already
 	}
-	if err := l.noteRemovals(ctx, r); err != nil {
+	if err := l.copier.indexRemovals(ctx, r); err != nil {
 		l.wakeCopying() // which tries again, and reports
 		if !l.opts.Exclusive {
 			return storeError("film "+name+" is removed on this origin, which goes on trying to note that in the bucket", err)
@@ -295,25 +239,6 @@ func changed(name string) error {
 	return response.Errorf(http.StatusConflict, "changed", "film %s: %w", name, ErrChanged)
 }
 
-// note writes records into the index of the store, which has their versions whole.
-func (l *Library) note(ctx context.Context, all ...*record) error {
-	if err := l.main.index.add(ctx, all); err != nil {
-		return err
-	}
-	for _, r := range all {
-		l.listing.mu.Lock()
-		delete(l.listing.substitutes, r.id())
-		delete(l.listing.failures, r.id())
-		l.listing.mu.Unlock()
-		l.show(r.Name)
-	}
-	signal(l.move) // the former store may be done with
-	if err := l.main.index.compact(ctx); err != nil {
-		l.faults.Any("compact").Warn(l.opts.Log, "cannot compact the list of films: the next change tries again", "error", err)
-	}
-	return nil
-}
-
 // storeError is the error of a step that the store has failed.
 func storeError(step string, err error) error {
 	if errors.Is(err, blob.ErrNoSpace) {
@@ -322,18 +247,6 @@ func storeError(step string, err error) error {
 	e := response.Errorf(http.StatusServiceUnavailable, "storage", "%s: %w", step, err)
 	e.RetryAfter = retryAfter
 	return e
-}
-
-// report logs a failure and keeps it as a warning; nil ends the warning.
-func (l *Library) report(subject, failure string, err error) {
-	if err != nil {
-		l.faults.Of("report", subject).Warn(l.opts.Log, failure, "error", err)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if delete(l.problems, subject); err != nil {
-		l.problems[subject] = failure + ": " + err.Error()
-	}
 }
 
 // Warnings returns what operators have to know or settle.
@@ -364,14 +277,6 @@ func (l *Library) Warnings() []string {
 	return all
 }
 
-// depots returns the local stores in the order in which files are looked for.
-func (l *Library) depots() []*depot {
-	if l.former != nil {
-		return []*depot{l.former, l.main}
-	}
-	return []*depot{l.main}
-}
-
 // some lists a few names.
 func some(names []string) string {
 	const most = 5
@@ -380,4 +285,26 @@ func some(names []string) string {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 	}
 	return strings.Join(names, ", ")
+}
+
+// repeat calls a task at each signal, and after a pause while it fails.
+func (l *Library) repeat(ctx context.Context, wake chan struct{}, subject, failure string, task func(context.Context) error) {
+	for pause := time.Duration(0); ctx.Err() == nil; {
+		err := task(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		l.report(subject, failure, err)
+		if err != nil {
+			pause = backoff.Next(pause, copyAgainAfter, maxCopyPause)
+			backoff.Sleep(ctx, copyAgainAfter) // failing viewers signal at each request
+			backoff.SleepOrWake(ctx, pause-copyAgainAfter, wake)
+			continue
+		}
+		pause = 0
+		select {
+		case <-wake:
+		case <-ctx.Done():
+		}
+	}
 }

@@ -257,7 +257,7 @@ func TestFilmsAre503WhileTheBucketIsDown(t *testing.T) {
 			for _, s := range []*site{running, started} {
 				for _, path := range []string{filmPath, info.Path() + "v/0.ts", "/vod/other/index.m3u8"} {
 					began := time.Now()
-					if a := s.get(path); a.Status != 503 || a.Get("Retry-After") == "" || a.Get(web.AllowOrigin) != "*" || time.Since(began) > shortPatience {
+					if a := s.get(path); a.Status != 503 || a.Get("Retry-After") == "" || a.Get(web.AllowOrigin) != "*" || time.Since(began) > shortReadTimeout {
 						t.Errorf("%s: %d %v after %v", path, a.Status, a.Flatten(), time.Since(began))
 					}
 				}

@@ -31,7 +31,7 @@ type task uint8
 
 const (
 	done     task = iota
-	toRemove      // note the removal in the index
+	toRemove      // write the removal into the index
 	toCopy        // get the version, usually from the peer
 	toMove        // move it from the former store
 	taskKinds
@@ -40,13 +40,13 @@ const (
 // A failure says how copying a version has gone.
 type failure struct {
 	times int
-	lost  bool // all sources answered, and none had it
+	lost  bool // all sources responded, and none had it
 }
 
 func (r *record) isFilm() bool { return r != nil && !r.Removed }
 
 // show decides anew what viewers get for some names, and what is left to do for them.
-func (l *Library) show(names ...string) {
+func (l *inventory) show(names ...string) {
 	v := &l.listing
 	for _, name := range names {
 		v.mu.Lock()
@@ -79,7 +79,7 @@ func (v *listing) count(r *record, by int) {
 }
 
 // decide returns what viewers get for a name, which may be nil. The caller holds l.listing.mu.
-func (l *Library) decide(name string) (shown *record, next task) {
+func (l *inventory) decide(name string) (shown *record, next task) {
 	v := &l.listing
 	want, have := v.wanted[name], l.main.index.get(name)
 	var former *record
@@ -118,7 +118,7 @@ func (l *Library) decide(name string) (shown *record, next task) {
 }
 
 // showPending decides anew about all films that the store lacks.
-func (l *Library) showPending() {
+func (l *inventory) showPending() {
 	for _, r := range l.listing.waitingFor(toCopy) {
 		l.show(r.Name)
 	}
@@ -150,7 +150,7 @@ func (v *listing) totals() (films int, bytes int64, tasks [taskKinds]int) {
 }
 
 // List returns all films, sorted by name. The caller must not change the list.
-func (l *Library) List() []Info {
+func (l *inventory) List() []Info {
 	l.catchUp(context.Background(), stableLife)
 	v := &l.listing
 	v.sorting.Lock()
@@ -176,7 +176,7 @@ func (l *Library) List() []Info {
 }
 
 // Get returns the film of that name.
-func (l *Library) Get(name string) (Info, bool) {
+func (l *inventory) Get(name string) (Info, bool) {
 	if r, _ := l.listing.get(name); r.isFilm() {
 		return r.Info, true
 	}
@@ -184,7 +184,7 @@ func (l *Library) Get(name string) (Info, bool) {
 }
 
 // Newest is [Library.Get], but also returns a version whose files this origin cannot read yet.
-func (l *Library) Newest(name string) (Info, bool) {
+func (l *inventory) Newest(name string) (Info, bool) {
 	if _, r := l.listing.get(name); r.isFilm() {
 		return r.Info, true
 	}
@@ -193,7 +193,7 @@ func (l *Library) Newest(name string) (Info, bool) {
 
 // Generation returns what changes whenever the film of a name is added, replaced or removed. It is the same after a
 // restart and on the other origin, and 0 for a name that no film ever had.
-func (l *Library) Generation(name string) int64 {
+func (l *inventory) Generation(name string) int64 {
 	if _, r := l.listing.get(name); r != nil {
 		return r.Order
 	}
@@ -201,7 +201,7 @@ func (l *Library) Generation(name string) int64 {
 }
 
 // Revision rises whenever List changes. It means nothing to another process.
-func (l *Library) Revision() uint64 {
+func (l *inventory) Revision() uint64 {
 	l.listing.mu.RLock()
 	defer l.listing.mu.RUnlock()
 	return l.listing.revision

@@ -20,17 +20,17 @@ type metrics struct {
 	responses, errors *prometheus.CounterVec
 }
 
-func newMetrics(reg prometheus.Registerer, l *Library) *metrics {
+func newMetrics(reg prometheus.Registerer, films *listing) *metrics {
 	f := promauto.With(reg)
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "weir_films", Help: "Films that are published.",
-	}, func() float64 { films, _, _ := l.listing.totals(); return float64(films) })
+	}, func() float64 { n, _, _ := films.totals(); return float64(n) })
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "weir_films_bytes", Help: "Size of the published films, without their former versions, in bytes.",
-	}, func() float64 { _, bytes, _ := l.listing.totals(); return float64(bytes) })
+	}, func() float64 { _, bytes, _ := films.totals(); return float64(bytes) })
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "weir_films_uncopied", Help: "Films that are still to be copied from the other origin of a pair, or from the disk into the bucket.",
-	}, func() float64 { _, _, tasks := l.listing.totals(); return float64(tasks[toCopy] + tasks[toMove]) })
+	}, func() float64 { _, _, tasks := films.totals(); return float64(tasks[toCopy] + tasks[toMove]) })
 	return &metrics{
 		responses: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_films_responses_total", Help: "Responses for files of films, by class of status.",

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	pieceBytes  = 512 << 10 // of an object, in one answer
+	pieceBytes  = 512 << 10 // of an object, in one response
 	peerReads   = 8         // at once: live channels use the same link
 	peerTimeout = 30 * time.Second
 
@@ -54,7 +54,7 @@ func (s *Shared) Digest() string {
 // Pull tells the Library where the other origin is. [Library.Run] copies the films.
 func (s *Shared) Pull(ctx context.Context, other web.Handler) error {
 	s.l.peer.handler.Store(&other)
-	s.l.peer.heard(true)
+	s.l.peer.setReachable(true)
 	defer s.l.wakeCopying()
 	if s.l.mirror == nil {
 		return nil
@@ -80,10 +80,10 @@ func (s *Shared) Lacks() (bool, error) {
 	case errors.Is(s.l.mayWrite(), records.ErrNotAdopted):
 		return true, records.ErrNotAdopted
 	}
-	return true, s.l.progress.failure()
+	return true, s.l.copier.progress.failure()
 }
 
-// Serve answers a request of the other origin.
+// Serve responds to a request of the other origin.
 func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	query, _ := url.ParseQuery(req.Query) // what is malformed is missing
 	switch {
@@ -117,10 +117,10 @@ func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	return nil, response.Errorf(http.StatusBadRequest, "no_such_path", "the films of a pair have no such path")
 }
 
-// servePiece answers with stored bytes as they are: the other origin verifies them.
+// servePiece responds with stored bytes as they are: the other origin verifies them.
 func (s *Shared) servePiece(ctx context.Context, key string, off, n int64) (*web.Response, error) {
 	var p []byte
-	err := s.l.read(ctx, s.l.localSources(), key, off, n, func(r io.Reader) (err error) {
+	err := s.l.reader.read(ctx, s.l.localSources(), key, off, n, func(r io.Reader) (err error) {
 		p, err = io.ReadAll(r)
 		return err
 	})
@@ -133,7 +133,7 @@ func (s *Shared) servePiece(ctx context.Context, key string, off, n int64) (*web
 	return web.NewResponse(http.StatusOK, web.Bytes(p)), nil
 }
 
-// peerAway is the error of a request that the other origin has not answered.
+// peerAway is the error of a request that the other origin has not responded to.
 type peerAway struct{ error }
 
 func (e peerAway) Unwrap() error { return e.error }
@@ -141,12 +141,12 @@ func (e peerAway) Unwrap() error { return e.error }
 // A peer is the other origin of a pair, as a source of films.
 type peer struct {
 	slots     chan struct{}
-	handler   atomic.Pointer[web.Handler] // nil: there is none, or it has not been heard
+	handler   atomic.Pointer[web.Handler] // nil: there is none, or it has not responded yet
 	reachable atomic.Bool                 // films that only it has are listed while it is
 	changed   func()                      // is called when reachable has changed
 }
 
-func (p *peer) heard(is bool) {
+func (p *peer) setReachable(is bool) {
 	if p.reachable.Swap(is) != is {
 		p.changed()
 	}
@@ -165,7 +165,7 @@ func (p *peer) request(ctx context.Context, path string, query url.Values, limit
 		}
 	}
 	if ctx.Err() == nil {
-		p.heard(err == nil)
+		p.setReachable(err == nil)
 	}
 	switch {
 	case err != nil:

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// patience is how long a viewer waits for the store's next bytes, and shortPatience while that store fails.
-	patience      = 4 * time.Second
-	shortPatience = 500 * time.Millisecond
+	// readTimeout is how long a viewer waits for the store's next bytes, and shortReadTimeout while that store fails.
+	readTimeout      = 4 * time.Second
+	shortReadTimeout = 500 * time.Millisecond
 
 	maxText = 128 << 20 // of a playlist, with its URIs escaped
 )
@@ -27,32 +27,25 @@ var (
 	errNoFile = errors.New("the film has no such file")
 )
 
-func (l *Library) localSources() (all []source) {
-	for _, d := range l.depots() {
-		all = append(all, d)
-	}
-	return all
-}
-
-// sources returns all that may have a file, in the order in which they are asked.
-func (l *Library) sources() []source {
-	if l.peer.handler.Load() != nil {
-		return append(l.localSources(), &l.peer)
-	}
-	return l.localSources()
+// A reader reads the files of films, for viewers and for the other origin.
+type reader struct {
+	*inventory
+	cache   cache
+	streams streams // of the files that are being read for viewers
+	metrics *metrics
 }
 
 // open opens a range of an object for a viewer.
-func (l *Library) open(ctx context.Context, from source, key string, off, n int64) (io.ReadCloser, error) {
-	wait := patience
+func (l *reader) open(ctx context.Context, from source, key string, off, n int64) (io.ReadCloser, error) {
+	wait := readTimeout
 	if s := l.main.index.state(); from == source(l.main) && (!s.loaded || s.err != nil) {
-		wait = shortPatience
+		wait = shortReadTimeout
 	}
 	return openWatched(ctx, from, key, off, n, wait)
 }
 
 // read calls use with a range of an object from one source after the other, until it succeeds.
-func (l *Library) read(ctx context.Context, sources []source, key string, off, n int64, use func(io.Reader) error) (failed error) {
+func (l *reader) read(ctx context.Context, sources []source, key string, off, n int64, use func(io.Reader) error) (failed error) {
 	for _, from := range sources {
 		in, err := l.open(ctx, from, key, off, n)
 		if err == nil {
@@ -69,7 +62,7 @@ func (l *Library) read(ctx context.Context, sources []source, key string, off, n
 
 // worse returns the error that counts when one more source has failed. An object is not found only if no local store
 // has failed otherwise; the peer's failures say nothing about it.
-func (l *Library) worse(before error, from source, err error) error {
+func (l *reader) worse(before error, from source, err error) error {
 	if before != nil && (from == source(&l.peer) || errors.Is(err, blob.ErrNotFound)) {
 		return before
 	}
@@ -77,7 +70,7 @@ func (l *Library) worse(before error, from source, err error) error {
 }
 
 // row returns the size of a file and the checksum of one of its blocks, among others.
-func (l *Library) row(ctx context.Context, id versionID, path string, block int64) (*manifest.Row, error) {
+func (l *reader) row(ctx context.Context, id versionID, path string, block int64) (*manifest.Row, error) {
 	key := id.manifestKey()
 	head, err := cached(ctx, &l.cache, key, func(ctx context.Context) (h *manifest.Head, bytes int64, err error) {
 		err = l.read(ctx, l.sources(), key, 0, -1, func(r io.Reader) (err error) {
@@ -113,7 +106,7 @@ func (l *Library) row(ctx context.Context, id versionID, path string, block int6
 }
 
 // text returns a file whole. If it is served from the film's directory, its URIs lead into that of the version.
-func (l *Library) text(ctx context.Context, id versionID, path string, stable bool) ([]byte, error) {
+func (l *reader) text(ctx context.Context, id versionID, path string, stable bool) ([]byte, error) {
 	row, err := l.row(ctx, id, path, 0)
 	if err != nil {
 		return nil, err
@@ -131,7 +124,7 @@ func (l *Library) text(ctx context.Context, id versionID, path string, stable bo
 }
 
 // playlist returns a playlist, ready to be sent.
-func (l *Library) playlist(ctx context.Context, id versionID, path string, stable bool) (*response.Playlist, error) {
+func (l *reader) playlist(ctx context.Context, id versionID, path string, stable bool) (*response.Playlist, error) {
 	return cached(ctx, &l.cache, id.key(path)+"\x00"+strconv.FormatBool(stable), func(ctx context.Context) (*response.Playlist, int64, error) {
 		p, err := l.text(ctx, id, path, stable)
 		if err != nil {
@@ -144,3 +137,10 @@ func (l *Library) playlist(ctx context.Context, id versionID, path string, stabl
 type uncounted struct{}
 
 func (uncounted) Inc() {}
+
+// shouldHave reports whether the source is a store whose own index names the version. A file that is missing
+// anywhere else is no damage: the disk lacks what was added to the bucket, and the bucket what is still to be moved.
+func (l *reader) shouldHave(from source, id versionID) bool {
+	d, ok := from.(*depot)
+	return ok && d.index.get(id.name).names(id)
+}

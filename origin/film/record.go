@@ -23,8 +23,8 @@ type Info struct {
 	Tags        []string      `json:"tags,omitempty"`
 	Duration    time.Duration `json:"duration,omitempty"`
 	Bytes       int64         `json:"bytes,omitempty"`
-	Renditions  []string      `json:"renditions,omitempty"` // as "720p", or "128k" without pictures; the best first
-	Languages   []string      `json:"languages,omitempty"`  // of its sound tracks
+	Renditions  []string      `json:"renditions,omitempty"` // as "720p", or "128k" without video; the best first
+	Languages   []string      `json:"languages,omitempty"`  // of its audio tracks
 	Subtitles   []string      `json:"subtitles,omitempty"`  // their languages
 	Poster      bool          `json:"poster,omitempty"`     // it has /vod/{name}/poster.jpg
 	Thumbnails  bool          `json:"thumbnails,omitempty"` // thumbnails.vtt

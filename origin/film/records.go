@@ -41,7 +41,7 @@ func (r *record) toStore() (s records.Record, err error) {
 }
 
 // follow takes in changes of the films' records.
-func (l *Library) follow(page []records.Record) {
+func (l *inventory) follow(page []records.Record) {
 	for _, s := range page {
 		r, err := fromStore(s)
 		if err != nil {
@@ -60,7 +60,7 @@ func (l *Library) follow(page []records.Record) {
 }
 
 // holdLosers keeps the versions that have lost a conflict from being erased, until an operator settles it.
-func (l *Library) holdLosers(page []records.Record) {
+func (l *inventory) holdLosers(page []records.Record) {
 	for _, s := range page {
 		if release := l.losers[s.Key]; release != nil {
 			delete(l.losers, s.Key)
@@ -77,25 +77,25 @@ func (l *Library) holdLosers(page []records.Record) {
 }
 
 // sync returns when the Library knows all that the store of records has.
-func (l *Library) sync(ctx context.Context) error {
+func (l *inventory) sync(ctx context.Context) error {
 	return errors.Join(l.conflicts.Sync(ctx), l.feed.Sync(ctx))
 }
 
 // Refresh reads what has changed in the store. When nothing has, that takes one request.
-func (l *Library) Refresh(ctx context.Context) error {
+func (l *inventory) Refresh(ctx context.Context) error {
 	if l.main == nil {
 		return nil
 	}
 	l.looked.Store(new(time.Now()))
 	err := l.sync(ctx)
-	if l.former != nil && !l.former.takenIn.Load() { // it is only read, and before the bucket is waited for
+	if l.former != nil && !l.former.merged.Load() { // it is only read, and before the bucket is waited for
 		err = cmp.Or(l.refresh(ctx, l.former), err)
 	}
 	return cmp.Or(l.refresh(ctx, l.main), err)
 }
 
 // refresh reads a store's index, and merges into the records what other origins or earlier releases wrote there.
-func (l *Library) refresh(ctx context.Context, d *depot) error {
+func (l *inventory) refresh(ctx context.Context, d *depot) error {
 	if (d != l.main || l.opts.Exclusive) && !d.index.state().loaded {
 		ctx = context.WithoutCancel(ctx) // a store whose films are not taken in yet would pass for a blank one
 	}
@@ -105,16 +105,16 @@ func (l *Library) refresh(ctx context.Context, d *depot) error {
 				l.show(r.Name)
 			}
 		}()
-		if d.takenIn.Load() && len(read) == 0 || d == l.main && l.foreign.Load() {
+		if d.merged.Load() && len(read) == 0 || d == l.main && l.foreign.Load() {
 			return nil
 		}
-		merge := func(yield bool) error { return l.takeIn(ctx, d, read, yield) }
+		merge := func(yield bool) error { return l.mergeIndex(ctx, d, read, yield) }
 		if d != l.main || l.opts.Exclusive {
 			return merge(false)
 		}
 		err := l.opts.Records.Admit(ctx, Kind, merge)
 		if err != nil {
-			d.takenIn.Store(false)
+			d.merged.Store(false)
 		}
 		if errors.Is(err, records.ErrNotAdopted) {
 			l.foreign.Store(true)
@@ -124,9 +124,9 @@ func (l *Library) refresh(ctx context.Context, d *depot) error {
 	})
 }
 
-// takeIn merges records of an index into the store of records: those that were read, or all unless that was done.
-func (l *Library) takeIn(ctx context.Context, d *depot, read []*record, yield bool) error {
-	if !d.takenIn.Swap(false) {
+// mergeIndex merges records of an index into the store of records: those that were read, or all unless that was done.
+func (l *inventory) mergeIndex(ctx context.Context, d *depot, read []*record, yield bool) error {
+	if !d.merged.Swap(false) {
 		read = slices.Collect(maps.Values(d.index.all()))
 	}
 	var news []records.Record
@@ -145,13 +145,13 @@ func (l *Library) takeIn(ctx context.Context, d *depot, read []*record, yield bo
 		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(b.Version, a.Version))
 	})
 	err := errors.Join(l.opts.Records.Merge(ctx, yield, news...), l.sync(ctx))
-	d.takenIn.Store(err == nil)
+	d.merged.Store(err == nil)
 	signal(l.move) // the former store may be done with
 	return err
 }
 
 // write replaces the record of a name, which must have that generation or anyGeneration. It returns the record now.
-func (l *Library) write(ctx context.Context, r record, generation int64) (*record, error) {
+func (l *inventory) write(ctx context.Context, r record, generation int64) (*record, error) {
 	s, err := r.toStore()
 	if err != nil {
 		return nil, err
@@ -178,7 +178,7 @@ func (l *Library) write(ctx context.Context, r record, generation int64) (*recor
 
 // Adopt makes a foreign or restored store of records belong to this origin's peer and bucket. Where they have other
 // films those win, and its own are kept as conflicts. adopted is false if there was nothing to adopt.
-func (l *Library) Adopt(ctx context.Context) (adopted bool, err error) {
+func (l *inventory) Adopt(ctx context.Context) (adopted bool, err error) {
 	if err := l.Refresh(ctx); err != nil {
 		return false, storeError("read the list of films", err)
 	}
@@ -187,11 +187,11 @@ func (l *Library) Adopt(ctx context.Context) (adopted bool, err error) {
 	}
 	err = inTurn(ctx, l.main.index.turn, func() (err error) {
 		adopted, err = l.opts.Records.Adopt(ctx, func(yield bool) error {
-			l.main.takenIn.Store(false)
-			return l.takeIn(ctx, l.main, nil, yield)
+			l.main.merged.Store(false)
+			return l.mergeIndex(ctx, l.main, nil, yield)
 		})
 		if l.foreign.Swap(false) { // after a failure the next refresh decides again
-			l.main.takenIn.Store(adopted)
+			l.main.merged.Store(adopted)
 			l.show(slices.Collect(maps.Keys(l.main.index.all()))...)
 		}
 		return err
@@ -201,7 +201,7 @@ func (l *Library) Adopt(ctx context.Context) (adopted bool, err error) {
 }
 
 // mayWrite returns why the store must not be changed now; nil: it may. A disk is always this origin's own.
-func (l *Library) mayWrite() error {
+func (l *inventory) mayWrite() error {
 	if l.opts.Exclusive {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/blob"
@@ -21,20 +22,26 @@ const (
 	resumeWithin = 24 * time.Hour
 )
 
+// A sweeper erases the versions that are out of use.
+type sweeper struct {
+	*inventory
+	unlisted atomic.Pointer[[]string] // names of whole films in the store that have no record
+}
+
 // sweep erases the versions whose time is over. It takes one request for each thousand versions in the store.
-func (l *Library) sweep(ctx context.Context) error {
-	if l.Refresh(ctx) != nil || l.mayWrite() != nil {
+func (s *sweeper) sweep(ctx context.Context) error {
+	if s.Refresh(ctx) != nil || s.mayWrite() != nil {
 		return nil // others report it
 	}
 	var clashes []string
-	for _, name := range l.opts.Assets() {
-		if _, ok := l.Get(name); ok {
+	for _, name := range s.opts.Assets() {
+		if _, ok := s.Get(name); ok {
 			clashes = append(clashes, name)
 		}
 	}
-	l.report("clash", "films hide programmes that were cut from a channel and have their names; remove one of each", namesError(clashes))
-	used := l.main.claims.takeUsed()
-	others, err := l.main.claims.others(ctx)
+	s.report("clash", "films hide programmes that were cut from a channel and have their names; remove one of each", namesError(clashes))
+	used := s.main.claims.takeUsed()
+	others, err := s.main.claims.others(ctx)
 	if err != nil {
 		return err
 	}
@@ -43,14 +50,12 @@ func (l *Library) sweep(ctx context.Context) error {
 		used[id] = true
 	}
 	var unlisted []string
-	for _, d := range l.depots() {
-		names, failed := l.sweepDepot(ctx, d, used)
+	for _, d := range s.depots() {
+		names, failed := s.sweepDepot(ctx, d, used)
 		unlisted, err = append(unlisted, names...), errors.Join(err, failed)
 	}
-	l.mu.Lock()
-	l.unlisted = unlisted
-	l.mu.Unlock()
-	l.report("unlisted", "the store has whole films that its list of films lacks; add each again, or remove it", namesError(unlisted))
+	s.unlisted.Store(&unlisted)
+	s.report("unlisted", "the store has whole films that its list of films lacks; add each again, or remove it", namesError(unlisted))
 	return err
 }
 
@@ -61,14 +66,13 @@ func namesError(names []string) error {
 	return errors.New(some(names))
 }
 
-func (l *Library) isUnlisted(name string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Contains(l.unlisted, name) && l.Generation(name) == 0
+func (s *sweeper) isUnlisted(name string) bool {
+	unlisted := s.unlisted.Load()
+	return unlisted != nil && slices.Contains(*unlisted, name) && s.Generation(name) == 0
 }
 
 // sweepDepot also returns the names of complete films that stay because their record may have been lost.
-func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]bool) (unlisted []string, failed error) {
+func (s *sweeper) sweepDepot(ctx context.Context, d *depot, used map[versionID]bool) (unlisted []string, failed error) {
 	if err := d.loadIdle(ctx); err != nil {
 		return nil, err
 	}
@@ -78,7 +82,7 @@ func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 			return nil, err
 		}
 		id, ok := parseID(strings.TrimPrefix(object.Key, manifestPrefix))
-		if stored[id] = true; !ok || used[id] || l.needs(d, id) {
+		if stored[id] = true; !ok || used[id] || s.needs(d, id) {
 			continue
 		}
 		if idle[id] = d.idle[id]; idle[id] == nil || !idle[id].written.Equal(object.Modified) {
@@ -94,11 +98,11 @@ func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 		}
 		switch {
 		case v.keep == 0 || time.Since(v.since) < v.keep:
-		case v.complete && l.lacksRecord(d, id.name, stored):
+		case v.complete && s.lacksRecord(d, id.name, stored):
 			unlisted = append(unlisted, id.name)
-		case l.opts.Paused():
+		case s.opts.Paused():
 		default:
-			if err := l.erase(ctx, d, id); err == nil {
+			if err := s.erase(ctx, d, id); err == nil {
 				delete(idle, id)
 			} else if !errors.Is(err, errClaimed) {
 				failed = fmt.Errorf("film %s: %w", id.name, err)
@@ -106,17 +110,17 @@ func (l *Library) sweepDepot(ctx context.Context, d *depot, used map[versionID]b
 		}
 	}
 	if err := d.saveIdle(ctx); err != nil && ctx.Err() == nil {
-		l.faults.Any("idle").Warn(l.opts.Log, "cannot note since when old versions of films are unused: after a restart they stay longer", "error", err)
+		s.faults.Any("idle").Warn(s.opts.Log, "cannot note since when old versions of films are unused: after a restart they stay longer", "error", err)
 	}
 	return unlisted, failed
 }
 
 // lacksRecord reports whether the index has no record of a name, or only one whose version has been erased since.
-func (l *Library) lacksRecord(d *depot, name string, stored map[versionID]bool) bool {
-	if r := d.index.get(name); d == l.main && r != nil && !r.Removed {
+func (s *sweeper) lacksRecord(d *depot, name string, stored map[versionID]bool) bool {
+	if r := d.index.get(name); d == s.main && r != nil && !r.Removed {
 		return !stored[r.id()]
 	}
-	shown, wanted := l.listing.get(name)
+	shown, wanted := s.listing.get(name)
 	return shown == nil && wanted == nil
 }
 
@@ -146,24 +150,19 @@ func (d *depot) judge(ctx context.Context, id versionID, v *idleVersion) error {
 }
 
 // needs reports whether a version has to stay in a store because a record names it, or may do so.
-func (l *Library) needs(d *depot, id versionID) bool {
-	shown, _ := l.listing.get(id.name)
+func (s *sweeper) needs(d *depot, id versionID) bool {
+	shown, _ := s.listing.get(id.name)
 	switch {
-	case len(d.index.state().damaged)+len(l.main.index.state().damaged) > 0 || l.main.claims.isHeld(id):
+	case len(d.index.state().damaged)+len(s.main.index.state().damaged) > 0 || s.main.claims.isHeld(id):
 		return true
-	case d == l.former && l.main.index.get(id.name).names(id):
+	case d == s.former && s.main.index.get(id.name).names(id):
 		return false
 	}
-	return shown.names(id) || l.isWanted(id) || d == l.main && d.index.get(id.name).names(id)
+	return shown.names(id) || s.isWanted(id) || d == s.main && d.index.get(id.name).names(id)
 }
 
-func (l *Library) isWanted(id versionID) bool {
-	_, wanted := l.listing.get(id.name)
-	return wanted.names(id)
-}
-
-// eraseNow erases all versions of removed films, although players may still ask for their media.
-func (l *Library) eraseNow(ctx context.Context, d *depot, removals []*record) error {
+// eraseNow erases all versions of removed films, although players may still request their media.
+func (s *sweeper) eraseNow(ctx context.Context, d *depot, removals []*record) error {
 	removed := map[string]*record{}
 	for _, r := range removals {
 		removed[r.Name] = r
@@ -176,11 +175,11 @@ func (l *Library) eraseNow(ctx context.Context, d *depot, removals []*record) er
 		if !ok || removed[id.name] == nil {
 			continue
 		}
-		err := l.main.claims.toErase(ctx, id, func() error {
-			if _, now := l.listing.get(id.name); !now.equals(removed[id.name]) || l.opts.Paused() {
+		err := s.main.claims.toErase(ctx, id, func() error {
+			if _, now := s.listing.get(id.name); !now.equals(removed[id.name]) || s.opts.Paused() {
 				return errClaimed
 			}
-			l.opts.Log.Warn("the disk is short of room, so a removed film is erased at once", "film", id.name, "version", id.version)
+			s.opts.Log.Warn("the disk is short of room, so a removed film is erased at once", "film", id.name, "version", id.version)
 			return d.erase(ctx, id)
 		})
 		if err != nil && !errors.Is(err, errClaimed) {
@@ -191,19 +190,19 @@ func (l *Library) eraseNow(ctx context.Context, d *depot, removals []*record) er
 }
 
 // erase erases a version, unless an origin has begun to use it.
-func (l *Library) erase(ctx context.Context, d *depot, id versionID) error {
+func (s *sweeper) erase(ctx context.Context, d *depot, id versionID) error {
 	return d.claims.toErase(ctx, id, func() error {
 		// A writer withdraws its claim after it has stored the record.
-		if err := l.Refresh(ctx); err != nil {
+		if err := s.Refresh(ctx); err != nil {
 			return err
 		}
-		if l.needs(d, id) {
+		if s.needs(d, id) {
 			return errClaimed
 		}
 		if err := d.erase(ctx, id); err != nil {
 			return err
 		}
-		l.opts.Log.Info("a version of a film that is not needed any more is erased", "film", id.name, "version", id.version)
+		s.opts.Log.Info("a version of a film that is not needed any more is erased", "film", id.name, "version", id.version)
 		return nil
 	})
 }

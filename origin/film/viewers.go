@@ -52,17 +52,17 @@ func (l *Library) Viewers(next web.Handler) web.Handler {
 			}
 			l.catchUp(ctx, lookEvery)
 			var wanted *record
-			if r, wanted = l.listing.get(name); !r.isFilm() && !wanted.isFilm() && l.isSurelyNoFilm(r, file) {
+			if r, wanted = l.listing.get(name); !r.isFilm() && !wanted.isFilm() && l.reader.isSurelyNoFilm(r, file) {
 				return resp, nil
 			}
 			resp.Close()
 		}
-		resp, err := l.serve(ctx, req, name, r, file)
+		resp, err := l.reader.serve(ctx, req, name, r, file)
 		status := web.StatusOf(err)
 		if err == nil {
 			status = resp.Status
 		}
-		l.metrics.answered(status)
+		l.reader.metrics.answered(status)
 		if err != nil {
 			return nil, response.ErrorForPages(err)
 		}
@@ -74,7 +74,7 @@ func (l *Library) Viewers(next web.Handler) web.Handler {
 func isOfAsset(resp *web.Response) bool { return resp.Get("Cache-Tag") != "" }
 
 // isSurelyNoFilm reports whether the library has nothing to say about a name that no film has.
-func (l *Library) isSurelyNoFilm(r *record, file string) bool {
+func (l *reader) isSurelyNoFilm(r *record, file string) bool {
 	if version, _, _ := strings.Cut(file, "/"); isVersion(version) || !l.knowsAll() {
 		return false
 	}
@@ -82,18 +82,8 @@ func (l *Library) isSurelyNoFilm(r *record, file string) bool {
 	return r == nil || time.Since(r.Made) > goneFor
 }
 
-// knowsAll reports whether a film that the library does not list does not exist.
-func (l *Library) knowsAll() bool {
-	for _, d := range l.depots() {
-		if s := d.index.state(); s.err != nil || len(s.damaged) > 0 {
-			return false
-		}
-	}
-	return l.Loaded()
-}
-
 // serve answers for a name whose record is r, which may be nil.
-func (l *Library) serve(ctx context.Context, req *web.Request, name string, r *record, file string) (*web.Response, error) {
+func (l *reader) serve(ctx context.Context, req *web.Request, name string, r *record, file string) (*web.Response, error) {
 	version, below, _ := strings.Cut(file, "/")
 	id, stable := versionID{name, version}, !isVersion(version)
 	switch removed := r != nil && r.Removed; {
@@ -123,7 +113,7 @@ func (l *Library) serve(ctx context.Context, req *web.Request, name string, r *r
 	return nil, unavailable(l.failure(id, file, err), name)
 }
 
-func (l *Library) serveFile(ctx context.Context, req *web.Request, id versionID, file string, stable bool) (*web.Response, error) {
+func (l *reader) serveFile(ctx context.Context, req *web.Request, id versionID, file string, stable bool) (*web.Response, error) {
 	if intake.IsPlaylist(file) {
 		list, err := l.playlist(ctx, id, file, stable)
 		if err != nil {
@@ -157,7 +147,7 @@ func (l *Library) serveFile(ctx context.Context, req *web.Request, id versionID,
 }
 
 // content returns the bytes of a file that is no playlist.
-func (l *Library) content(ctx context.Context, id versionID, file string, stable bool) (web.Body, error) {
+func (l *reader) content(ctx context.Context, id versionID, file string, stable bool) (web.Body, error) {
 	if stable && file == intake.Thumbnails {
 		p, err := cached(ctx, &l.cache, id.key(file), func(ctx context.Context) ([]byte, int64, error) {
 			p, err := l.text(ctx, id, file, true)
@@ -193,9 +183,9 @@ func unavailable(reason, name string) error {
 }
 
 // failure counts and logs that a file could not be read, and returns the reason.
-func (l *Library) failure(id versionID, file string, err error) (reason string) {
+func (l *reader) failure(id versionID, file string, err error) (reason string) {
 	switch {
-	case l.noteDamage(id, file, err):
+	case l.reportDamage(id, file, err):
 		return reasonDamaged
 	case errors.Is(err, errBusy):
 		reason = reasonBusy
@@ -209,8 +199,8 @@ func (l *Library) failure(id versionID, file string, err error) (reason string) 
 	return reason
 }
 
-// noteDamage counts and logs damage, if err is that.
-func (l *Library) noteDamage(id versionID, file string, err error) bool {
+// reportDamage counts and logs damage, if err is that.
+func (l *reader) reportDamage(id versionID, file string, err error) bool {
 	if !errors.Is(err, manifest.ErrDamaged) && !(errors.Is(err, blob.ErrNotFound) && l.main.index.get(id.name).names(id)) {
 		return false
 	}

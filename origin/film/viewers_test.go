@@ -91,8 +91,8 @@ func TestRangesOfALargeFile(t *testing.T) {
 			t.Error(len(p), err)
 		}
 		resp.Close()
-		if synctest.Wait(); len(s.streams.open) != 0 {
-			t.Errorf("%d streams are open", len(s.streams.open))
+		if synctest.Wait(); len(s.reader.streams.open) != 0 {
+			t.Errorf("%d streams are open", len(s.reader.streams.open))
 		}
 	})
 }

@@ -62,7 +62,7 @@ const (
 	fragments
 	packedAudio
 	subtitles
-	picture
+	image
 )
 
 // kindOf tells the format by the first bytes: packagers name files as they like.
@@ -74,7 +74,7 @@ func kindOf(p []byte) kind {
 	case begins("WEBVTT") || begins("\xef\xbb\xbfWEBVTT"):
 		return subtitles
 	case begins("\xff\xd8\xff") || begins("\x89PNG") || begins("RIFF"):
-		return picture
+		return image
 	case len(p) >= 8 && slices.Contains([]string{"ftyp", "styp", "sidx", "moof", "moov", "emsg", "prft", "free", "skip", "uuid"}, string(p[4:8])):
 		return fragments
 	case begins("ID3") || begins("\x0b\x77") || len(p) > 1 && p[0] == 0xff && p[1]&0xe0 == 0xe0:
@@ -97,7 +97,7 @@ func inspect(r io.Reader, init *cmaf.Init, wantTracks bool, buf []byte) (*conten
 		return inspectFragments(in, init, buf)
 	case packedAudio:
 		return inspectAudio(in)
-	case subtitles, picture:
+	case subtitles, image:
 		return nil, nil
 	}
 	return nil, errors.New("it is neither MPEG-TS, fragmented MP4, packed audio nor WebVTT")
@@ -197,10 +197,10 @@ func inspectTransport(r io.Reader, wantTracks bool, buf []byte) (*content, error
 	}
 	for _, pid := range slices.Sorted(maps.Keys(is.streams)) {
 		s := is.streams[pid]
-		if s.left > 0 && s.video { // some packagers cut within a unit of sound
+		if s.left > 0 && s.video { // some packagers cut within a unit of audio
 			return nil, errors.New("it is truncated: it ends within a picture")
 		}
-		// The last unit lasts as long as another; if it is the only one, it may have a second of sound.
+		// The last unit lasts as long as another; if it is the only one, it may have a second of audio.
 		most := s.high - s.low + s.step
 		if s.step == 0 {
 			most = clockRate

@@ -57,7 +57,7 @@ func (c *checker) readExtras() error {
 }
 
 func (c *checker) addPoster(p []byte) error {
-	if kindOf(p) != picture {
+	if kindOf(p) != image {
 		return errors.New("it is no picture")
 	}
 	at, err := c.tree.find(Poster)
@@ -71,7 +71,7 @@ func (c *checker) addThumbnails(text []byte) error {
 	if kindOf(text) != subtitles {
 		return errors.New("it does not begin with WEBVTT")
 	}
-	text, err := mapPictures(text, func(uri string) (string, error) {
+	text, err := mapImages(text, func(uri string) (string, error) {
 		at, err := c.tree.resolve(".", uri)
 		if err == nil && c.files[at.name] == nil {
 			err = c.checkImage(at)
@@ -90,7 +90,7 @@ func (c *checker) addThumbnails(text []byte) error {
 // checkImage keeps a cue from publishing any other file of the folder.
 func (c *checker) checkImage(at place) error {
 	head, err := c.read(place{source: at.source, size: min(at.size, 16)}, 16)
-	if err == nil && kindOf(head) != picture && !strings.HasPrefix(http.DetectContentType(head), "image/") && !bytes.Contains(head, []byte("ftypavi")) {
+	if err == nil && kindOf(head) != image && !strings.HasPrefix(http.DetectContentType(head), "image/") && !bytes.Contains(head, []byte("ftypavi")) {
 		err = fmt.Errorf("%s is no image", at.name)
 	}
 	return err

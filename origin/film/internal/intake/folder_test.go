@@ -169,7 +169,7 @@ func TestFolders(t *testing.T) {
 		av+"-hls_playlist_type 0 -hls_list_size 2 @/a.m3u8", av+"-output_ts_offset 95439 @/a.m3u8",
 		`-map 0 -vf select=lt(mod(t\,2)\,0.25)+gt(t\,3.95) -fps_mode vfr -force_key_frames 2,4 -bf 0 @/a.m3u8`,
 		"-map 1 -f segment -segment_time 2 -segment_list @/a.m3u8 @/a%d.aac")
-	ts, mp4, tsFile, mp4File, aes, subtitled, sound, ladder, window, wrapping, still, packed := all[0], all[1], all[2], all[3], all[4].with("key.bin", "0123456789abcdef"), all[5], all[6], all[7], all[8], all[9], all[10], all[11]
+	ts, mp4, tsFile, mp4File, aes, subtitled, audio, ladder, window, wrapping, still, packed := all[0], all[1], all[2], all[3], all[4].with("key.bin", "0123456789abcdef"), all[5], all[6], all[7], all[8], all[9], all[10], all[11]
 	const frames = "#EXTM3U\n#EXT-X-VERSION:4\n#EXT-X-TARGETDURATION:6\n#EXT-X-I-FRAMES-ONLY\n#EXTINF:6,\n#EXT-X-BYTERANGE:1880@376\nindex0.ts\n#EXT-X-ENDLIST\n"
 	rename := func(name, uri string) dir {
 		return ts.with("index1.ts", "", name, ts["index1.ts"]).edit("index.m3u8", "index1.ts", uri)
@@ -190,7 +190,7 @@ func TestFolders(t *testing.T) {
 		if f := taken(t, aes, "RESOLUTION=160x90"); !f.Has("key.bin") {
 			t.Error("the key is missing")
 		}
-		if f := taken(t, sound); !strings.HasSuffix(f.Renditions[0], "k") {
+		if f := taken(t, audio); !strings.HasSuffix(f.Renditions[0], "k") {
 			t.Error(f.Renditions)
 		}
 		if f := taken(t, ladder); fmt.Sprint(f.Renditions[:2], f.Languages) != "[90p 54p] [de]" {

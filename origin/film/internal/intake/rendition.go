@@ -175,7 +175,7 @@ func (r *rendition) checkTimes(name string, said time.Duration, is *content) err
 		r.last = nil
 		return short
 	}
-	// A picture that stands still at the end of a transport stream has no duration: only the packet counters tell.
+	// A frame that is held at the end of a transport stream has no duration: only the packet counters tell.
 	if short != nil && !is.continues(last) {
 		return short
 	}

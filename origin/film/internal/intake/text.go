@@ -87,8 +87,8 @@ func uriAttribute(line string) (from, to int) {
 	return 0, 0
 }
 
-// mapPictures returns WebVTT whose cues are URIs with each replaced by what change returns. Fragments (#xywh=) stay.
-func mapPictures(text []byte, change func(uri string) (string, error)) ([]byte, error) {
+// mapImages returns WebVTT whose cues are URIs with each replaced by what change returns. Fragments (#xywh=) stay.
+func mapImages(text []byte, change func(uri string) (string, error)) ([]byte, error) {
 	out, n, inCue := make([]byte, 0, len(text)), 0, false
 	for raw := range bytes.Lines(text) {
 		n++
@@ -121,7 +121,7 @@ func Below(dir, name string, text []byte) ([]byte, error) {
 		return dir + "/" + strings.TrimPrefix(uri, "./"), nil
 	}
 	if name == Thumbnails {
-		return mapPictures(text, into)
+		return mapImages(text, into)
 	}
 	return mapURIs(text, func(_, uri string) (string, error) { return into(uri) })
 }

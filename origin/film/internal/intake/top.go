@@ -185,7 +185,7 @@ func (c *checker) describe(t *top) error {
 	}
 	variants := slices.Clone(t.multi.Variants)
 	slices.SortStableFunc(variants, func(a, b playlist.Variant) int { return cmp.Compare(b.Bandwidth, a.Bandwidth) })
-	var first *mediaList // with pictures
+	var first *mediaList // with video
 	for _, v := range variants {
 		l := c.lists[slices.IndexFunc(c.lists, func(l *mediaList) bool { return l.Path == pathOf(".", v.URI) })]
 		name := strconv.FormatInt((v.Bandwidth+500)/1000, 10) + "k"
