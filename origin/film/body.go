@@ -73,7 +73,12 @@ func (b *body) Section(off, n int64) web.Body {
 // MayPause implements [response.Pausable]: paused players make way before the streams run out.
 func (b *body) MayPause() bool { return len(b.l.streams.open) < maxStreams*3/4 }
 
-// begin reads the first block, unless that is done. Until then an error can still become the status of the response.
+// Start reads the first block before the status of the response is sent, which an error then becomes.
+func (b *body) Start(ctx context.Context) error {
+	return b.l.viewerError(ctx, b.id, b.path, b.begin(ctx))
+}
+
+// begin reads the first block, unless that is done.
 func (b *body) begin(ctx context.Context) error {
 	if b.life != nil || b.n == 0 {
 		return nil

@@ -10,6 +10,8 @@ import (
 	"weir/internal/records"
 )
 
+const maxDamaged = 1000 // names of films that are kept for the warning
+
 // An inventory knows which films there should be, and which stores have them. The reader, the copier and the sweeper
 // of a Library share it.
 type inventory struct {

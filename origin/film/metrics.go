@@ -1,12 +1,11 @@
 package film
 
 import (
-	"strconv"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"weir/internal/metric"
+	"weir/origin/internal/response"
 )
 
 // Why a file cannot be read.
@@ -15,6 +14,8 @@ const (
 	reasonStorage = "storage"
 	reasonBusy    = "busy"
 )
+
+var classes = [...]string{2: "2xx", 3: "3xx", 4: "4xx", 5: "5xx"}
 
 type metrics struct {
 	responses, errors *prometheus.CounterVec
@@ -34,13 +35,13 @@ func newMetrics(reg prometheus.Registerer, films *listing) *metrics {
 	return &metrics{
 		responses: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_films_responses_total", Help: "Responses for files of films, by class of status.",
-		}, []string{"code"}), "2xx", "3xx", "4xx", "5xx"),
+		}, []string{"code"}), classes[2:]...),
 		errors: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_films_read_errors_total", Help: "Files of films that could not be read for a viewer, by reason.",
 		}, []string{"reason"}), reasonDamaged, reasonStorage, reasonBusy),
 	}
 }
 
-func (m *metrics) answered(status int) {
-	m.responses.WithLabelValues(strconv.Itoa(status/100) + "xx").Inc()
+func (m *metrics) count(_ response.Kind, status int, _ error) {
+	m.responses.WithLabelValues(classes[status/100]).Inc()
 }

@@ -11,7 +11,6 @@ import (
 	"weir/internal/blob"
 	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/manifest"
-	"weir/origin/internal/response"
 )
 
 const (
@@ -123,24 +122,37 @@ func (l *reader) text(ctx context.Context, id versionID, path string, stable boo
 	return intake.Below(id.version, path, p)
 }
 
-// playlist returns a playlist, ready to be sent.
-func (l *reader) playlist(ctx context.Context, id versionID, path string, stable bool) (*response.Playlist, error) {
-	return cached(ctx, &l.cache, id.key(path)+"\x00"+strconv.FormatBool(stable), func(ctx context.Context) (*response.Playlist, int64, error) {
-		p, err := l.text(ctx, id, path, stable)
-		if err != nil {
-			return nil, 0, err
-		}
-		return response.Render(func([]byte) []byte { return p }, uncounted{})(), 2 * int64(len(p)), nil
-	})
-}
-
-type uncounted struct{}
-
-func (uncounted) Inc() {}
-
 // shouldHave reports whether the source is a store whose own index names the version. A file that is missing
 // anywhere else is no damage: the disk lacks what was added to the bucket, and the bucket what is still to be moved.
 func (l *reader) shouldHave(from source, id versionID) bool {
 	d, ok := from.(*depot)
 	return ok && d.index.get(id.name).names(id)
+}
+
+// failure counts and logs that a file could not be read, and returns the reason.
+func (l *reader) failure(id versionID, file string, err error) (reason string) {
+	switch {
+	case l.reportDamage(id, file, err):
+		return reasonDamaged
+	case errors.Is(err, errBusy):
+		reason = reasonBusy
+	default:
+		reason = reasonStorage
+		signal(l.look) // if that fails too, viewers wait less
+		signal(l.copy) // the peer may be gone with a film that was not copied yet
+	}
+	l.metrics.errors.WithLabelValues(reason).Inc()
+	l.faults.Any(reason).Among(id.name).Warn(l.opts.Log, "a file of a film cannot be read", "reason", reason, "file", file, "error", err)
+	return reason
+}
+
+// reportDamage counts and logs damage, if err is that.
+func (l *reader) reportDamage(id versionID, file string, err error) bool {
+	if !errors.Is(err, manifest.ErrDamaged) && !(errors.Is(err, blob.ErrNotFound) && l.main.index.get(id.name).names(id)) {
+		return false
+	}
+	l.metrics.errors.WithLabelValues(reasonDamaged).Inc()
+	l.faults.Of("damaged", id.name).Error(l.opts.Log, "a stored file of a film is damaged or missing: add the film again", "film", id.name, "file", id.key(file), "error", err)
+	l.markDamaged(id)
+	return true
 }
