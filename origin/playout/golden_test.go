@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -61,13 +62,13 @@ func (s *outageStore) Get(ctx context.Context, key string, off, n int64) (io.Rea
 	return s.Store.Get(ctx, key, off, n)
 }
 
-// golden runs f under a fake clock, and compares the responses and their counters with a file in testdata.
-func golden(t *testing.T, name string, f func(s *station)) {
+// golden runs f under a fake clock, and compares the responses and some counters with a file in testdata.
+func golden(t *testing.T, name, counters string, f func(s *station)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 12, 26, 12, 0, 0, 0, time.UTC)))
 		s := newStation(t)
 		f(s)
-		s.counters()
+		s.counters(regexp.MustCompile(counters))
 		s.compare("testdata/" + name + ".golden")
 	})
 }
@@ -222,13 +223,13 @@ func (s *station) toPeer(paths ...string) {
 	s.viewers = viewers
 }
 
-// counters writes down what the responses have counted.
-func (s *station) counters() {
+// counters writes down the counters whose names match.
+func (s *station) counters(names *regexp.Regexp) {
 	families, err := s.registry.Gather()
 	s.must(err)
 	for _, f := range families {
 		for _, m := range f.Metric {
-			if name := f.GetName(); m.GetCounter().GetValue() > 0 && (strings.Contains(name, "responses") || strings.HasPrefix(name, "weir_playout") || strings.HasPrefix(name, "weir_films")) {
+			if name := f.GetName(); m.GetCounter().GetValue() > 0 && names.MatchString(name) {
 				for _, l := range m.Label {
 					name += " " + l.GetName() + "=" + l.GetValue()
 				}
@@ -372,7 +373,7 @@ func span(channel string, seconds ...time.Duration) string {
 
 // Players and caches get the same bytes and header fields for films from one release to the next.
 func TestFilmResponsesMatchTheGoldenFile(t *testing.T) {
-	golden(t, "films", func(s *station) {
+	golden(t, "films", "responses|weir_films", func(s *station) {
 		version := s.addLadder("ladder", 3)
 		list, segment := s.play("/vod/ladder/index.m3u8", 1)
 		s.get(version+"index.m3u8", version+"poster.jpg", version+"thumbnails.vtt", version+"sheet.jpg", "/vod/ladder/thumbnails.vtt", "/vod/ladder/chapters.json")
@@ -405,7 +406,7 @@ func TestFilmResponsesMatchTheGoldenFile(t *testing.T) {
 
 // The same holds for scheduled channels, whose media are those of films and assets with other times.
 func TestScheduleResponsesMatchTheGoldenFile(t *testing.T) {
-	golden(t, "schedules", func(s *station) {
+	golden(t, "schedules", "weir_playout|weir_films_read", func(s *station) {
 		s.addLadder("ladder", 4)
 		s.addRanges("ranges")
 		s.addTS("ts")

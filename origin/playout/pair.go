@@ -157,9 +157,9 @@ func (s Shared) Pull(ctx context.Context, peer web.Handler) error {
 func (h *peerState) request(ctx context.Context, path string, limit int64, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	text, err := reader{source: h.handler}.get(ctx, file{path: path}, limit)
+	text, err := requestAll(ctx, h.handler, path, limit)
 	if err != nil {
-		return err
+		return readError(path, err)
 	}
 	if err := json.Unmarshal(text, into); err != nil {
 		return fmt.Errorf("the other origin's %s is %w: %w", path, errDamaged, err)

@@ -231,7 +231,7 @@ func (c *channel) list(h *history, r rendition, prefix string, list []stretch, p
 		// Where the histories of two origins are joined, two plans may have one number.
 		breaks := i > 0 && (s.timeline != list[i-1].timeline || h.editions[s.edition].Plan != h.editions[list[i-1].edition].Plan)
 		var init *playlist.Map
-		if x.init.path != "" && r.Kind != kindSubtitles {
+		if x.init.exists() && r.Kind != kindSubtitles {
 			init = &playlist.Map{URI: prefix + initName(id, first)}
 		}
 		date := func(n int64) millis {
@@ -246,7 +246,7 @@ func (c *channel) list(h *history, r rendition, prefix string, list []stretch, p
 			m.Segments = append(m.Segments, playlist.Segment{
 				URI: prefix + segmentName(id, n, extension), Map: init, ProgramDateTime: date(n).time(), Duration: max(1, date(n+1)-date(n)).duration(),
 				Discontinuity: n == s.first && breaks,
-				Gap:           r.Kind != kindSubtitles && !slices.ContainsFunc(files, func(f file) bool { return f.path != "" }),
+				Gap:           r.Kind != kindSubtitles && !slices.ContainsFunc(files, file.exists),
 			})
 		}
 	}

@@ -43,7 +43,8 @@ const (
 
 // Options configures a [Playout].
 type Options struct {
-	// Source serves the playlists and media of programmes, as it does to viewers.
+	// Source is the handler for the viewers of programmes. Those of film.Library and origin.Origin are read directly;
+	// any other gets requests for playlists and media.
 	Source web.Handler
 	// Find returns those of the named programmes that exist, without I/O. With an error that is not known, and no
 	// channel changes.
@@ -137,7 +138,6 @@ type Playout struct {
 // common is what all channels share.
 type common struct {
 	opts      Options
-	source    web.Handler
 	metrics   *metrics
 	reading   chan struct{}
 	inFlight  inFlight
@@ -155,7 +155,7 @@ func New(o Options) (*Playout, error) {
 	}
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	p := &Playout{changed: make(chan struct{}, 1),
-		common: &common{opts: o, source: o.Source, metrics: newMetrics(o.Registerer), reading: make(chan struct{}, maxReading), dismissed: make(chan struct{})}}
+		common: &common{opts: o, metrics: newMetrics(o.Registerer), reading: make(chan struct{}, maxReading), dismissed: make(chan struct{})}}
 	p.dismiss = sync.OnceFunc(func() { close(p.dismissed) })
 	p.channels.Store(&map[string]*channel{})
 	p.peer.Store(&peerState{})

@@ -5,18 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/internal/media"
 	"weir/internal/mpegts"
-	"weir/internal/web"
+	"weir/origin/internal/hls"
 	"weir/origin/internal/pushed"
-	"weir/playlist"
 )
 
 const (
@@ -46,7 +44,7 @@ type programme struct {
 	tracks map[string][]*track // by kind, in the order of the outline's tracks
 }
 
-// A track is a media playlist of a programme.
+// A track is a track of a programme, divided into periods.
 type track struct {
 	trackInfo
 	video     string // the family of its codec, as in a format
@@ -58,16 +56,10 @@ type track struct {
 
 // A period is what a track has between two discontinuities.
 type period struct {
-	files  []file   // a gap has no path
+	files  []file   // none for a gap
 	starts []millis // of each file, and the end of the last
 	init   file
 	times  cmaf.Retimer // of MPEG-TS it has only Base
-}
-
-// A file is a resource of the origin, or a range of one.
-type file struct {
-	path           string
-	offset, length int64
 }
 
 func (p *programme) lead() *track { return p.tracks[kindVariant][0] }
@@ -77,65 +69,14 @@ func (p *programme) moves(period int) bool {
 	return !slices.ContainsFunc(slices.Concat(p.tracks[kindVariant], p.tracks[kindAudio]), func(t *track) bool { return !t.periods[period].times.Movable })
 }
 
-// A reader reads programmes as viewers do.
-type reader struct {
-	source          web.Handler
-	segmentDuration segmentDuration
-}
-
-// get returns a file of at most limit bytes.
-func (r reader) get(ctx context.Context, f file, limit int64) ([]byte, error) {
-	req := &web.Request{Method: http.MethodGet, Path: f.path}
-	if f.length > 0 {
-		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", f.offset, f.offset+f.length-1))
-	}
-	resp, err := r.source.Serve(ctx, req)
-	if err != nil {
-		if status := web.StatusOf(err); status == http.StatusNotFound || status == http.StatusGone {
-			err = errGone
-		}
-		return nil, fmt.Errorf("read %s: %w", f.path, err)
-	}
-	defer resp.Close()
-	switch whole := resp.Status == http.StatusOK && f.offset == 0; {
-	case resp.Status == http.StatusNotFound, resp.Status == http.StatusGone:
-		return nil, fmt.Errorf("read %s: %w", f.path, errGone)
-	case resp.Body == nil, !whole && resp.Status != http.StatusPartialContent:
-		return nil, fmt.Errorf("read %s: status %d", f.path, resp.Status)
-	}
-	data, err := web.ReadAll(ctx, resp.Body, limit)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", f.path, err)
-	}
-	if f.length > 0 { // the range may have been ignored
-		data = data[:min(int64(len(data)), f.length)]
-	}
-	return data, nil
-}
-
-// resolve returns the file that a playlist names.
-func resolve(list, uri string, part *playlist.ByteRange) (file, error) {
-	u, err := url.Parse(uri)
-	if err != nil || u.Host != "" || u.Scheme != "" || u.Path == "" || u.Path[0] == '/' {
-		return file{}, unfit("%s names %.80q, which is not beside it", list, uri)
-	}
-	f := file{path: path.Join(path.Dir(list), u.Path)}
-	if part != nil {
-		f.offset, f.length = part.Offset, part.Length
-	}
-	return f, nil
-}
-
-// read reads the playlists of a programme, and the beginning of each of its tracks.
+// read lists the tracks of a programme, and reads the beginning of each.
 func (r reader) read(ctx context.Context, is Programme) (*programme, error) {
-	index := is.Path + indexName
-	text, err := r.get(ctx, file{path: index}, playlist.MaxBytes)
+	m, err := withSource(ctx, r, is.Path, is.Path+hls.Index, func(src media.Source) (*media.Presentation, error) {
+		m, _, err := src.Describe(ctx)
+		return m, err
+	})
 	if err != nil {
 		return nil, err
-	}
-	m, err := playlist.ParseMultivariant(text)
-	if err != nil {
-		return nil, unfit("%s: %v", index, err)
 	}
 	p := &programme{outline: outline{Programme: is}, tracks: map[string][]*track{}}
 	best, err := r.addVariants(ctx, p, m)
@@ -153,8 +94,8 @@ func (r reader) read(ctx context.Context, is Programme) (*programme, error) {
 }
 
 // addVariants adds the variants that have the format of the best of those that most players play, and returns that one.
-func (r reader) addVariants(ctx context.Context, p *programme, m *playlist.Multivariant) (best playlist.Variant, _ error) {
-	rarity := func(v playlist.Variant) (n int) {
+func (r reader) addVariants(ctx context.Context, p *programme, m *media.Presentation) (best media.Variant, _ error) {
+	rarity := func(v media.Variant) (n int) {
 		for i, common := range []bool{strings.Contains(v.Codecs, "mp4a"), strings.Contains(v.Codecs, "avc"), v.Height > 0} {
 			if !common {
 				n += 1 << i
@@ -162,17 +103,17 @@ func (r reader) addVariants(ctx context.Context, p *programme, m *playlist.Multi
 		}
 		return n
 	}
-	slices.SortStableFunc(m.Variants, func(a, b playlist.Variant) int {
+	variants := slices.SortedStableFunc(slices.Values(m.Variants), func(a, b media.Variant) int {
 		return cmp.Or(cmp.Compare(rarity(a), rarity(b)), cmp.Compare(b.Bandwidth, a.Bandwidth))
 	})
 	seen := map[string]bool{}
-	for _, v := range m.Variants {
-		if seen[v.URI] || len(p.tracks[kindVariant]) == maxRenditions {
+	for _, v := range variants {
+		if seen[v.Track] || len(p.tracks[kindVariant]) == maxRenditions {
 			continue
 		}
-		seen[v.URI] = true
+		seen[v.Track] = true
 		t := &track{trackInfo: trackInfo{rendition: rendition{Kind: kindVariant, Width: v.Width, Height: v.Height}, Bandwidth: v.Bandwidth, FrameRate: v.FrameRate}}
-		if err := r.readTrack(ctx, t, p.Path+indexName, v.URI); err != nil {
+		if err := r.readTrack(ctx, t, &directory{p.Path, v.Track}); err != nil {
 			return best, err
 		}
 		is := format{Video: t.video, Range: t.hdr, Audio: t.audio, Extension: t.extension}
@@ -187,20 +128,20 @@ func (r reader) addVariants(ctx context.Context, p *programme, m *playlist.Multi
 }
 
 // addRenditions adds the audio and the subtitles of a variant. Where it has audio itself, that is the only one.
-func (r reader) addRenditions(ctx context.Context, p *programme, m *playlist.Multivariant, of playlist.Variant) error {
-	slices.SortStableFunc(m.Renditions, func(a, b playlist.Rendition) int {
+func (r reader) addRenditions(ctx context.Context, p *programme, m *media.Presentation, of media.Variant) error {
+	alternatives := slices.SortedStableFunc(slices.Values(m.Alternatives), func(a, b media.Alternative) int {
 		return cmp.Compare(map[bool]int{false: 1}[a.Default], map[bool]int{false: 1}[b.Default])
 	})
 	muxed := p.Format.Audio != ""
-	for _, x := range m.Renditions {
-		kind := strings.ToLower(x.Type)
-		wanted := kind == kindAudio && x.GroupID == of.Audio && !muxed || kind == kindSubtitles && x.GroupID == of.Subtitles
-		if !wanted || x.URI == "" || len(p.tracks[kind]) == maxRenditions {
+	for _, x := range alternatives {
+		kind := strings.ToLower(x.Kind)
+		wanted := kind == kindAudio && x.Group == of.Audio && !muxed || kind == kindSubtitles && x.Group == of.Subtitles
+		if !wanted || x.Track == "" || len(p.tracks[kind]) == maxRenditions {
 			continue
 		}
 		t := &track{trackInfo: trackInfo{rendition: rendition{Kind: kind, Language: languageOf(x.Language), Forced: x.Forced && kind == kindSubtitles},
-			Title: x.Name, Channels: x.Channels, Characteristics: x.Characteristics}}
-		if err := r.readTrack(ctx, t, p.Path+indexName, x.URI); err != nil {
+			Title: x.Label, Channels: x.Channels, Characteristics: x.Characteristics}}
+		if err := r.readTrack(ctx, t, &directory{p.Path, x.Track}); err != nil {
 			return err
 		}
 		if kind == kindAudio && p.Format.AudioExtension == "" {
@@ -222,47 +163,44 @@ func (p *programme) add(t *track) {
 	p.tracks[t.Kind] = append(p.tracks[t.Kind], t)
 }
 
-// readTrack reads a media playlist.
-func (r reader) readTrack(ctx context.Context, t *track, index, uri string) error {
-	list, err := resolve(index, uri, nil)
-	if err != nil {
-		return err
-	}
-	text, err := r.get(ctx, list, maxPlaylist)
+// readTrack reads the segments of a track.
+func (r reader) readTrack(ctx context.Context, t *track, dir *directory) error {
+	name := path.Join(dir.programme, hls.PathOf(dir.track))
+	l, err := withSource(ctx, r, dir.programme, name, func(src media.Source) (*media.Listing, error) {
+		l, _, err := src.List(ctx, dir.track, media.Query{})
+		return l, err
+	})
 	if err != nil {
 		return err
 	}
 	var at time.Duration
 	var last *period
-	_, err = playlist.WalkMedia(text, func(s *playlist.Segment) (err error) {
+	var before media.Segment
+	for s := range l.Segments.All() {
+		if s.Tags != nil && s.Tags.Key != nil {
+			return unfit("%s is encrypted", name)
+		}
 		var init, f file
-		if s.Map != nil {
-			init, err = resolve(list.path, s.Map.URI, s.Map.ByteRange)
+		if s.Init != nil {
+			init = file{dir, s.Init.Place}
 		}
-		if !s.Gap && err == nil {
-			f, err = resolve(list.path, s.URI, s.ByteRange)
+		if !s.Gap {
+			f = file{dir, *cmp.Or(s.Place, &media.Place{Name: s.Name()})}
 		}
-		if s.Key != nil {
-			return unfit("%s is encrypted", list.path)
-		}
-		if last == nil || s.Discontinuity || !s.Gap && last.init.path != "" && init != last.init {
+		if last == nil || s.StartsPeriod(&before) || !s.Gap && last.init.exists() && init != last.init {
 			last, at = &period{starts: []millis{0}}, 0
 			t.periods = append(t.periods, last)
 		}
-		if at += s.Duration; !s.Gap {
+		// As in a playlist: the names of a channel's segments follow from these times, and are the same on all origins.
+		if at += s.Duration.Round(time.Microsecond); !s.Gap {
 			last.init = init
 		}
-		last.files, last.starts = append(last.files, f), append(last.starts, millisOf(at))
-		return err
-	})
+		last.files, last.starts, before = append(last.files, f), append(last.starts, millisOf(at)), s
+	}
 	switch {
-	case errors.Is(err, errUnfit):
-		return err
-	case err != nil:
-		return unfit("%s: %v", list.path, err)
 	case len(t.periods) == 0 || len(t.periods) > maxPeriods:
-		return unfit("%s has no segments, or more than %d discontinuities", list.path, maxPeriods)
-	case t.Kind == kindSubtitles && last.init.path == "":
+		return unfit("%s has no segments, or more than %d discontinuities", name, maxPeriods)
+	case t.Kind == kindSubtitles && !last.init.exists():
 		t.extension = ".vtt"
 		return nil
 	}
@@ -272,19 +210,19 @@ func (r reader) readTrack(ctx context.Context, t *track, index, uri string) erro
 		}
 	}
 	if t.extension == "" {
-		return unfit("%s has only gaps", list.path)
+		return unfit("%s has only gaps", name)
 	}
 	return nil
 }
 
 // probe reads codecs and media times from the beginning of a period.
 func (r reader) probe(ctx context.Context, t *track, p *period) error {
-	i := slices.IndexFunc(p.files, func(f file) bool { return f.path != "" })
+	i := slices.IndexFunc(p.files, file.exists)
 	if i < 0 {
 		return nil
 	}
 	first := p.files[i]
-	first.length = min(cmp.Or(first.length, headBytes), headBytes)
+	first.Length = min(cmp.Or(first.Length, headBytes), headBytes)
 	head, err := r.get(ctx, first, maxSegment)
 	if err != nil {
 		return err
@@ -295,25 +233,25 @@ func (r reader) probe(ctx context.Context, t *track, p *period) error {
 	case container == pushed.TS:
 		info, err := mpegts.Inspect(head[:len(head)/188*188])
 		if err != nil {
-			return unfit("%s: %v", first.path, err)
+			return unfit("%s: %v", first.path(), err)
 		}
 		tracks, p.times.Base, extension = info.Tracks, info.FirstPTS, ".ts"
-	case p.init.path != "":
+	case p.init.exists():
 		raw, err := r.get(ctx, p.init, maxInit)
 		if err != nil {
 			return err
 		}
 		if tracks, err = p.times.Read(raw, head); err != nil {
-			return unfit("%s: %v", p.init.path, err)
+			return unfit("%s: %v", p.init.path(), err)
 		}
 	case container.IsPackedAudio():
-		extension = container.Extension(first.path)
+		extension = container.Extension(first.path())
 		tracks = []cmaf.Track{{Kind: cmaf.Audio, Codec: map[string]string{".aac": "mp4a.40.2", ".mp3": "mp4a.40.34", ".ac3": "ac-3", ".ec3": "ec-3"}[extension]}}
 	default:
-		return unfit("%s is neither MPEG-TS nor fragmented MP4", first.path)
+		return unfit("%s is neither MPEG-TS nor fragmented MP4", first.path())
 	}
 	p.times.Base -= p.starts[i].duration()
-	return t.learn(tracks, extension, first.path)
+	return t.learn(tracks, extension, first.path())
 }
 
 // learn notes the codecs of a period. Those of all periods have to be of one family.

@@ -62,7 +62,7 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 		}
 		t, extension := p.trackFor(r)
 		switch first := c.segmentDuration.from(s.start); {
-		case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.periods[s.index].init.path != "":
+		case isInit && name == initName(id, first) && r.Kind != kindSubtitles && t != nil && t.periods[s.index].init.exists():
 			data, err = c.reader.get(ctx, t.periods[s.index].init, maxInit)
 			if extension = ".mp4"; p.moves(s.index) {
 				t.periods[s.index].times.MoveInit(data)
@@ -133,7 +133,7 @@ func (r reader) segment(ctx context.Context, p *programme, t *track, a *airing, 
 	cuts := a.cuts(r.segmentDuration, x.starts, lead.starts)
 	by := p.mediaStart(a) - lead.times.Base
 	for _, f := range x.files[cuts[j]:cuts[j+1]] {
-		if f.path == "" {
+		if !f.exists() {
 			continue
 		}
 		more, err := r.get(ctx, f, maxSegment-int64(len(data)))

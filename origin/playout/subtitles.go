@@ -33,7 +33,7 @@ func (r reader) subtitles(ctx context.Context, p *programme, t *track, a *airing
 	}
 	x, seen := t.periods[a.index], map[string]bool{}
 	for i, f := range x.files {
-		if f.path == "" || x.starts[i+1] <= from || x.starts[i] >= to {
+		if !f.exists() || x.starts[i+1] <= from || x.starts[i] >= to {
 			continue
 		}
 		text, err := r.get(ctx, f, maxSubtitles)
