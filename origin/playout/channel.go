@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/origin/internal/response"
+	"weir/internal/media"
 )
 
 // minWindow is how many segments a playlist lists at least: three target durations, also of the shortest programmes.
@@ -46,7 +46,7 @@ func newChannel(shared *common, name string, cfg Channel) *channel {
 		woken: make(chan struct{}, 1)}
 	c.depth = max(2*c.window+2, c.window+p.from(millisOf(cfg.Retention)), p.from(millisOf(cfg.DVR))) // HLSbis 6.2.2
 	c.cache.reader, c.cache.programmes = c.reader, map[string]*cachedProgramme{}
-	c.versions.live, c.versions.spans, c.versions.shown = map[string]*version{}, map[string]*version{}, map[string]*response.Playlist{}
+	c.versions.live, c.versions.spans, c.versions.shown = map[string]*version{}, map[string]*version{}, map[string]*media.Listing{}
 	c.configure(&cfg)
 	c.warnings.Store(new([]string))
 	c.programmes.Store(new(string))

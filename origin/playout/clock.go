@@ -43,5 +43,5 @@ func (p segmentDuration) listed(t time.Time) int64 { return int64(instant(t)/mil
 // seconds returns the duration of a segment as the config has it.
 func (p segmentDuration) seconds() int { return int(p / 1001) }
 
-// target returns EXT-X-TARGETDURATION: now and then one segment has to take two of a programme's.
-func (p segmentDuration) target() int { return 2 * p.seconds() }
+// target returns the target duration: now and then one segment has to take two of a programme's.
+func (p segmentDuration) target() time.Duration { return 2 * time.Duration(p.seconds()) * time.Second }

@@ -9,7 +9,7 @@ import (
 
 // An origin starts once with a wrong clock. Afterwards its catch-up has what was aired before a change of schedule.
 func TestAWrongClockKeepsWhatHasAired(t *testing.T) {
-	const month, span = 30 * 24 * time.Hour, "@20261226T120100Z-20261226T123000Z/audio-en/" + indexName
+	const month, span = 30 * 24 * time.Hour, "@20261226T120100Z-20261226T123000Z/audio-en/index.m3u8"
 	for when, jump := range map[string]time.Duration{"2027-01-25 12:40:00": month, "2026-11-26 12:40:00": -month} {
 		journal, aired := blob.NewMemory(), ""
 		at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
@@ -37,7 +37,7 @@ func TestAChannelThatBeganByAFastClockHasCatchUp(t *testing.T) {
 	at(t, "2026-12-26 12:00:00", func(t *testing.T, l *library) {
 		s := l.resumed(journal, -30*24*time.Hour, "a")
 		time.Sleep(10 * time.Minute)
-		s.text("@20261226T120100Z-20261226T120500Z/audio-en/" + indexName)
+		s.text("@20261226T120100Z-20261226T120500Z/audio-en/index.m3u8")
 	})
 }
 

@@ -64,12 +64,17 @@ func (s *outageStore) Get(ctx context.Context, key string, off, n int64) (io.Rea
 
 // golden runs f under a fake clock, and compares the responses and some counters with a file in testdata.
 func golden(t *testing.T, name, counters string, f func(s *station)) {
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2026, 12, 26, 12, 0, 0, 0, time.UTC)))
-		s := newStation(t)
+	underClock(t, func(s *station) {
 		f(s)
 		s.counters(regexp.MustCompile(counters))
 		s.compare("testdata/" + name + ".golden")
+	})
+}
+
+func underClock(t *testing.T, f func(s *station)) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2026, 12, 26, 12, 0, 0, 0, time.UTC)))
+		f(newStation(t))
 	})
 }
 

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/media"
 	"weir/origin/internal/multivariant"
-	"weir/playlist"
 )
 
 // The kinds of renditions and tracks. They are the names of groups too.
@@ -150,8 +150,8 @@ func primary(language string) string {
 
 // ladderOf returns the renditions of a channel with these programmes, which have one format: the variants of the
 // programme that has most, and all languages of all.
-func ladderOf(all []*outline) (list []rendition, m *playlist.Multivariant) {
-	m = &playlist.Multivariant{}
+func ladderOf(all []*outline) (list []rendition, m *media.Presentation) {
+	m = &media.Presentation{}
 	groups := map[string]string{}
 	var audio []string
 	for _, o := range all {
@@ -160,19 +160,19 @@ func ladderOf(all []*outline) (list []rendition, m *playlist.Multivariant) {
 			if slices.Contains(list, t.rendition) || len(list) == 2*maxRenditions {
 				continue
 			}
-			r := playlist.Rendition{Type: strings.ToUpper(t.Kind), GroupID: t.Kind, Name: t.Title, Language: t.Language, URI: t.name() + "/" + indexName,
+			r := media.Alternative{Kind: strings.ToUpper(t.Kind), Group: t.Kind, Label: t.Title, Language: t.Language, Track: t.name(),
 				Channels: t.Channels, Characteristics: t.Characteristics, Forced: t.Forced, Autoselect: t.Rank == 0, Default: t.Kind == kindAudio && groups[kindAudio] == ""}
-			if r.Name == "" || slices.ContainsFunc(m.Renditions, func(x playlist.Rendition) bool { return x.Type == r.Type && x.Name == r.Name }) {
-				r.Name = t.name() // "MUST have different NAME attributes": HLSbis 4.4.6.1.1
+			if r.Label == "" || slices.ContainsFunc(m.Alternatives, func(x media.Alternative) bool { return x.Kind == r.Kind && x.Label == r.Label }) {
+				r.Label = t.name() // "MUST have different NAME attributes": HLSbis 4.4.6.1.1
 			}
-			list, m.Renditions, groups[t.Kind] = append(list, t.rendition), append(m.Renditions, r), t.Kind
+			list, m.Alternatives, groups[t.Kind] = append(list, t.rendition), append(m.Alternatives, r), t.Kind
 		}
 	}
 	richest := slices.MaxFunc(all, func(a, b *outline) int {
 		return cmp.Or(cmp.Compare(len(a.Variants), len(b.Variants)), cmp.Compare(a.Variants[0].Width, b.Variants[0].Width))
 	})
 	for i, t := range richest.Variants {
-		v := playlist.Variant{URI: t.name() + "/" + indexName, Width: t.Width, Height: t.Height, Audio: groups[kindAudio], Subtitles: groups[kindSubtitles], VideoRange: richest.Format.Range}
+		v := media.Variant{Track: t.name(), Width: t.Width, Height: t.Height, Audio: groups[kindAudio], Subtitles: groups[kindSubtitles], VideoRange: richest.Format.Range}
 		var codecs []string
 		for _, o := range all {
 			is := &o.Variants[o.similar(t.rendition)]

@@ -1,8 +1,12 @@
 package playout
 
 import (
+	"strconv"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/origin/internal/response"
 )
 
 type metrics struct {
@@ -29,6 +33,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 	m.responses.WithLabelValues("segment", "503")
 	return m
+}
+
+func (m *metrics) count(kind response.Kind, status int, _ error) {
+	m.responses.WithLabelValues(kind.String(), strconv.Itoa(status)).Inc()
 }
 
 func (m *metrics) set(channel string, on bool, skipped int) {

@@ -10,8 +10,7 @@ import (
 	"sort"
 	"time"
 
-	"weir/origin/internal/response"
-	"weir/playlist"
+	"weir/internal/media"
 )
 
 // horizon is how far ahead a plan is worked out. It is worked out anew when half of that is left.
@@ -35,8 +34,7 @@ type plan struct {
 	blocks          []block
 	since, until    millis
 	renditions      []rendition
-	multivariant    *playlist.Multivariant
-	text            func() *response.Playlist // of multivariant
+	presentation    *media.Presentation
 }
 
 // A sequence is periods of programmes that follow each other.
@@ -112,7 +110,7 @@ func newPlan(s schedule, outlines map[string]*outline, p segmentDuration, since,
 		return nil, errors.New("the schedule is empty")
 	}
 	x.id, x.loop = digest(id...), sequenceOf(untimed...)
-	x.renditions, x.multivariant = ladderOf(all)
+	x.renditions, x.presentation = ladderOf(all)
 	x.blocks = []block{{fixed: sequenceOf()}}
 	for _, next := range x.fixedTimes(zone) {
 		b := &x.blocks[len(x.blocks)-1]

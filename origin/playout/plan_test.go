@@ -43,7 +43,7 @@ func FuzzCutsKeepTheTargetDuration(f *testing.F) {
 				if j+2 == len(cuts) {
 					listed = end - x.starts[cuts[j]]
 				}
-				if length <= 0 || max(length, listed) >= millis(p.target())*second+second/2 {
+				if length <= 0 || max(length, listed) >= millisOf(p.target())+second/2 {
 					t.Fatalf("pace %d, starts %v, airing %d to %d: cuts %v", p, x.starts, a.start, a.end, cuts)
 				}
 			}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"weir/internal/faultlog"
-	"weir/origin/internal/response"
 )
 
 const (
@@ -119,11 +118,7 @@ func (c *planner) update(ctx context.Context) (blocked error) {
 // plan works out a schedule for the time that viewers can ask about.
 func (c *planner) plan(s schedule, outlines map[string]*outline) (*plan, error) {
 	now := c.segmentDuration.at(c.last())
-	x, err := newPlan(s, outlines, c.segmentDuration, now-c.segmentDuration.at(c.depth)-day, now+horizon)
-	if err == nil {
-		x.text = response.Render(x.multivariant.Append, c.metrics.renderings)
-	}
-	return x, err
+	return newPlan(s, outlines, c.segmentDuration, now-c.segmentDuration.at(c.depth)-day, now+horizon)
 }
 
 // fresh returns a plan that is worked out far enough, also after the clock was set.

@@ -14,9 +14,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,8 +23,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/blob"
+	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/playback"
 	"weir/origin/internal/response"
 )
 
@@ -229,21 +229,21 @@ func (p *Playout) Dismiss() { p.dismiss() }
 
 // Viewers returns a handler that serves /live/NAME/ of scheduled channels, and leaves all else to next.
 func (p *Playout) Viewers(next web.Handler) web.Handler {
-	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		rest, live := strings.CutPrefix(req.Path, "/live/")
-		name, file, _ := strings.Cut(rest, "/")
-		c := p.channel(name)
-		if !live || c == nil || req.Method != http.MethodGet && req.Method != http.MethodHead {
-			return next.Serve(ctx, req)
-		}
-		kind, resp, err := c.serve(ctx, req, file)
-		if err != nil {
-			p.metrics.responses.WithLabelValues(kind.String(), strconv.Itoa(web.StatusOf(err))).Inc()
-			return nil, response.ErrorForPages(err)
-		}
-		p.metrics.responses.WithLabelValues(kind.String(), strconv.Itoa(resp.Status)).Inc()
-		return response.ForPages(resp), nil
-	})
+	return &playback.Mount{Find: p.find, Renderings: p.metrics.renderings, Count: p.metrics.count, Next: next}
+}
+
+// find returns a channel that has a history.
+func (p *Playout) find(_ context.Context, area, name, rest string) (media.Source, string, error) {
+	switch c := p.channel(name); {
+	case area != playback.Live || c == nil:
+		return nil, "", nil
+	case c.history.Load() != nil:
+		return c, rest, nil
+	case c.tried.Load():
+		return nil, "", errOffAir
+	default:
+		return nil, "", c.unreadable(errNotRead)
+	}
 }
 
 // Has reports whether a channel is a scheduled one.

@@ -81,7 +81,7 @@ func (l *library) twoFilms() {
 func samePast(one, two *site) {
 	one.t.Helper()
 	dir := "@20261226T120030Z-" + time.Now().UTC().Add(-time.Minute).Format("20060102T150405Z") + "/audio-en/"
-	for _, file := range []string{indexName, one.media(dir + indexName).Segments[0].URI} {
+	for _, file := range []string{"index.m3u8", one.media(dir + "index.m3u8").Segments[0].URI} {
 		if a, b := one.text(dir+file), two.text(dir+file); a != b {
 			one.t.Fatalf("one origin has\n%s\nand the other\n%s", a, b)
 		}

@@ -3,11 +3,12 @@ package playout
 import (
 	"context"
 	"net/http"
+	"path"
 	"strconv"
 	"strings"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/media"
 	"weir/origin/internal/response"
 )
 
@@ -24,17 +25,26 @@ func segmentName(id string, n int64, extension string) string {
 // initName names the init segment of an airing by its first segment.
 func initName(id string, first int64) string { return initPrefix + segmentName(id, first, ".mp4") }
 
-// serveMedia responds with a segment that has been listed, or with its init segment.
-func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, r rendition, name string) (response.Kind, *web.Response, error) {
+// Open implements [media.Source]. It opens only the segments that have been listed, and their init segments.
+func (c *channel) Open(ctx context.Context, track, name string) (media.File, error) {
+	h := c.history.Load()
+	r, ok := h.renditions[track]
+	if !ok {
+		return media.File{}, response.NoRendition(track, response.Soon)
+	}
+	f, err := c.open(ctx, h, r, name)
+	if !strings.HasPrefix(name, initPrefix) { // also if it has the name of a part
+		err = response.CountedAs(response.Segment, err)
+	}
+	return f, err
+}
+
+func (c *channel) open(ctx context.Context, h *history, r rendition, name string) (none media.File, _ error) {
 	rest, isInit := strings.CutPrefix(name, initPrefix)
 	id, rest, _ := strings.Cut(rest, "-")
 	digits, _, _ := strings.Cut(rest, ".")
-	kind := response.Segment
-	if isInit {
-		kind = response.Init
-	}
-	unknown := func() (response.Kind, *web.Response, error) {
-		return kind, response.NotFound("no_such_file", "no such file, or no more: "+response.Quote(name), response.Soon), nil
+	unknown := func() (media.File, error) {
+		return none, response.Absent("no_such_file", "no such file, or no more: "+response.Quote(name), response.Soon)
 	}
 	n, err := strconv.ParseInt(digits, 10, 40)
 	last := c.last()
@@ -42,7 +52,7 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 	case err != nil:
 		return unknown()
 	case n > last:
-		return kind, response.NotFound("not_yet", "the segment is not published yet: "+response.Quote(name), response.Soon), nil
+		return none, response.Absent("not_yet", "the segment is not published yet: "+response.Quote(name), response.Soon)
 	}
 	s, ok := h.find(id, n, isInit, last-c.depth, last)
 	if !ok {
@@ -79,35 +89,36 @@ func (c *channel) serveMedia(ctx context.Context, req *web.Request, h *history, 
 	data, contentType, err := read(ctx)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return kind, nil, context.Cause(ctx)
+		return none, context.Cause(ctx)
 	case err != nil:
-		resp, err := c.unreadable(err)
-		return kind, resp, err
+		return none, c.unreadable(err)
 	case contentType == "":
 		return unknown()
+	case len(data) == 0:
+		return none, response.Gap(name, response.Soon)
 	}
-	if len(data) == 0 {
-		return kind, response.NotFound("gap", "there are no media for this segment: "+response.Quote(name), response.Soon), nil
+	f, left := media.File{Header: response.MediaHeader(contentType, name)}, c.depth
+	if isInit {
+		f.Segment.Init = &media.Init{Place: media.Place{Name: name}}
+	} else {
+		f.Segment, left = media.Segment{Number: uint64(n), Timeline: uint64(s.timeline), Epoch: id, Ext: path.Ext(name)}, left-(last-n)
 	}
-	left := c.depth
-	if !isInit {
-		left -= last - n
-	}
-	body := c.inFlight.body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
+	f.Left = c.segmentDuration.at(left).duration()
+	f.Body = c.inFlight.body(sentKey{c, r, name}, data, func(ctx context.Context) ([]byte, error) {
 		data, _, err := read(ctx)
 		return data, err
 	})
-	return kind, response.Media(req, body, response.MediaHeader(contentType, name), c.segmentDuration.at(left).duration()), nil
+	return f, nil
 }
 
-// unreadable returns the answer to a request for which a programme could not be read.
-func (c *channel) unreadable(err error) (*web.Response, error) {
+// unreadable returns what a viewer receives if a programme could not be read.
+func (c *channel) unreadable(err error) error {
 	if isGone(err) {
-		return response.NotFound("expired", "the programme's media are gone", response.Soon), nil
+		return response.Absent("expired", "the programme's media are gone", response.Soon)
 	}
 	e := response.Errorf(http.StatusServiceUnavailable, "storage", "channel %s: %v", c.name, err)
 	e.RetryAfter = 2 * time.Second
-	return nil, e
+	return e
 }
 
 // trackFor returns the track that plays in a rendition, nil if there is none, and the extension of its segments.

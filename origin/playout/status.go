@@ -1,9 +1,6 @@
 package playout
 
-import (
-	"path"
-	"time"
-)
+import "time"
 
 // An Airing is one showing of a programme.
 type Airing struct {
@@ -35,7 +32,7 @@ func (p *Playout) Status(channel string) (Status, bool) {
 	if c == nil {
 		return Status{}, false
 	}
-	s := Status{TargetDuration: time.Duration(c.segmentDuration.target()) * time.Second, DVR: c.dvr, Warnings: *c.warnings.Load()}
+	s := Status{TargetDuration: c.segmentDuration.target(), DVR: c.dvr, Warnings: *c.warnings.Load()}
 	h, last := c.history.Load(), c.last()
 	if h == nil {
 		return s, true
@@ -50,11 +47,11 @@ func (p *Playout) Status(channel string) (Status, bool) {
 	}
 	s.First, s.Last = uint64(last-c.window+1), uint64(last)
 	s.Published = c.segmentDuration.at(last + 1).time()
-	for _, v := range on.plan.multivariant.Variants {
-		s.Renditions = append(s.Renditions, Rendition{path.Dir(v.URI), v.Codecs, v.Bandwidth})
+	for _, v := range on.plan.presentation.Variants {
+		s.Renditions = append(s.Renditions, Rendition{v.Track, v.Codecs, v.Bandwidth})
 	}
-	for _, r := range on.plan.multivariant.Renditions {
-		s.Renditions = append(s.Renditions, Rendition{Name: path.Dir(r.URI)})
+	for _, r := range on.plan.presentation.Alternatives {
+		s.Renditions = append(s.Renditions, Rendition{Name: r.Track})
 	}
 	return s, true
 }
