@@ -12,20 +12,32 @@ import (
 	"weir/cmd/weir/config"
 	"weir/internal/api"
 	"weir/internal/blob"
+	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/playout"
 )
 
-// maxGuide bounds the programmes of a scheduled channel in the guide.
+// maxGuide bounds the programmes of a scheduled channel in the EPG.
 const maxGuide = 20_000
 
 // playoutPart is the channels that are made of stored programmes.
 type playoutPart struct {
 	*playout.Playout
-	source  replaceableHandler // of programmes
-	journal *blob.Disk         // nil: no store.dir, and so no schedule
+	source  programmeSource
+	journal *blob.Disk // nil: no store.dir, and so no schedule
+}
+
+// A programmeSource is the handler for films and assets. It is set before the playout runs, which is made first.
+type programmeSource struct{ web.Handler }
+
+// Source implements [media.Finder].
+func (p *programmeSource) Source(ctx context.Context, path string) (media.Source, string, error) {
+	if f, ok := p.Handler.(media.Finder); ok {
+		return f.Source(ctx, path)
+	}
+	return nil, "", nil
 }
 
 func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
@@ -59,7 +71,7 @@ func (b *originNode) openPlayout(cfg *config.Origin) (err error) {
 
 func (b *originNode) servePlayout(cfg *config.Origin) error {
 	p := &b.playout
-	p.source.replace(b.public)
+	p.source.Handler = b.public
 	if err := p.Configure(cfg.Scheduled()); err != nil {
 		return err
 	}
