@@ -16,7 +16,7 @@ import (
 	"weir/internal/web"
 )
 
-// The preferred input is back, but its pictures take three seconds longer than those on air. Viewers get it all the
+// The preferred input is back, but its frames take three seconds longer than those on air. Viewers get it all the
 // same, after two segments.
 func TestAnInputThatComesLaterGetsOnAir(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"weir/playlist"
 )
 
-// withCaptions puts closed captions into a stream of H.264 that has one slice a picture: CEA-608 in messages as
-// ATSC A/53 has them, two bytes a picture, each followed by two bytes of CEA-708.
+// withCaptions puts closed captions into a stream of H.264 that has one slice a frame: CEA-608 in messages as
+// ATSC A/53 has them, two bytes a frame, each followed by two bytes of CEA-708.
 func withCaptions(stream []byte, text string) (out []byte) {
 	// Load, in the lowest row, and show; then clear.
 	codes := append(append([]byte{0x14, 0x20, 0x14, 0x70}, text...), 0x14, 0x2f)
@@ -48,8 +48,8 @@ func odd(b byte) byte {
 	return b
 }
 
-// Players offer the closed captions of a source, and show the same text, whether its pictures are copied or encoded.
-func TestClosedCaptionsStayInThePictures(t *testing.T) {
+// Players offer the closed captions of a source, and show the same text, whether its video is copied or encoded.
+func TestClosedCaptionsStayInTheVideo(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
@@ -95,7 +95,7 @@ func TestClosedCaptionsStayInThePictures(t *testing.T) {
 			t.Errorf("%s shows %q", channel, shown)
 		}
 		if n := strings.Count(film, dtvcc); n < 50 {
-			t.Errorf("%s has CEA-708 in %d of its 50 pictures", channel, n)
+			t.Errorf("%s has CEA-708 in %d of its 50 frames", channel, n)
 		}
 		if _, text := h.get("/live/" + channel + "/index.m3u8"); !strings.Contains(text, `TYPE=CLOSED-CAPTIONS`) || !strings.Contains(text, `CLOSED-CAPTIONS="cc"`) {
 			t.Errorf("%s has no closed captions:\n%s", channel, text)

@@ -77,7 +77,7 @@ func (s *stage) ingest(_ context.Context, req *web.Request) (*web.Response, erro
 	return web.NewResponse(200, nil), nil
 }
 
-// play has an input bring pictures for so long, with a key frame each second or, without keys, only at first. Its clock
+// play has an input bring video for so long, with a key frame each second or, without keys, only at first. Its clock
 // goes faster than that of this machine by so many thousandths.
 func (s *stage) play(index int, codec string, length time.Duration, keys bool, fast int) {
 	const chunk = 200 * time.Millisecond
@@ -105,7 +105,7 @@ func (s *stage) has(what string, index, switches int) {
 }
 
 // A camera's clock is never exact. However often and however late a channel changes its input, the next one goes on
-// where viewers are, and is dated by when its pictures were taken.
+// where viewers are, and is dated by when its frames were captured.
 func TestDatesDoNotDriftOverFiftyChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 2)

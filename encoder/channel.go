@@ -99,7 +99,7 @@ func (c *channel) adjust(to Channel) bool {
 	return true
 }
 
-// inherit continues the renditions of the channel that this one replaces, unless the operator asks for others.
+// inherit continues the renditions of the channel that this one replaces, unless the operator has configured others.
 func (c *channel) inherit(former *channel) {
 	if c.Stopped || former.over || c.Codec != former.Codec || !reflect.DeepEqual(c.Ladder, former.Ladder) {
 		return

@@ -191,7 +191,7 @@ func (h *house) publishes(name string, n int) *playlist.Media {
 	return nil
 }
 
-// Viewers see the preferred input that brings pictures, and one discontinuity at each change: when an input dies,
+// Viewers see the preferred input that brings video, and one discontinuity at each change: when an input dies,
 // when the next one freezes, and when each of them comes back.
 func TestTheNextInputTakesOver(t *testing.T) {
 	t.Parallel()
@@ -232,7 +232,7 @@ func TestTheNextInputTakesOver(t *testing.T) {
 	}
 }
 
-// An encoder that stands still is ended, and another one goes on.
+// An encoder that stalls is ended, and another one goes on.
 func TestAnEncoderThatHangsIsReplaced(t *testing.T) {
 	tier.In(t, tier.Timing)
 	t.Parallel()
@@ -261,7 +261,7 @@ func TestAnEncoderThatHangsIsReplaced(t *testing.T) {
 	h.publishes("180p", 1)
 }
 
-// A source that changes the size of its pictures is read anew, so that players and the ladder know.
+// A source that changes the size of its video is read anew, so that players and the ladder know.
 func TestASourceMayChangeItsSize(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -280,7 +280,7 @@ func TestASourceMayChangeItsSize(t *testing.T) {
 	})
 }
 
-// A film that stands in for a camera is seen from its first picture on, however long it had to wait.
+// A film that stands in for a camera is seen from its first frame on, however long it had to wait.
 func TestAFilmBeginsWhenItIsWanted(t *testing.T) {
 	for _, seconds := range []int{2, 8} {
 		t.Run(fmt.Sprint(seconds, "s"), func(t *testing.T) {

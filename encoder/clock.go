@@ -16,7 +16,7 @@ type clock struct {
 	mu     sync.Mutex
 	zero   time.Time // date of fragment.Zero, as estimated in this window
 	before time.Time // the previous window's estimate; zero: there was none
-	since  time.Time // when this window began
+	since  time.Time // when this window started
 }
 
 // observe records that media up to end has arrived now.

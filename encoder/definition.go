@@ -25,7 +25,7 @@ type Channel struct {
 	Stall  time.Duration // the channel fails over after this long without a frame
 	Return time.Duration // the channel fails back once a preferred input has been healthy this long
 	Faults Faults        // further reasons to fail over
-	// Reported are faults without a limit in Faults that origins are told of, and that never change the input.
+	// Reported are faults without a limit in Faults that are reported to origins, and that never change the input.
 	Reported Faults
 	Cold     bool // cold standby: the next input is opened only when it is needed
 
@@ -81,8 +81,8 @@ func (c *Channel) probe(ctx context.Context, tools *ffmpeg.Tools, in input.Input
 		if x := f.join(time.Time{}, true); x != nil {
 			defer f.leave(x)
 			m := f.media(x)
-			if m.Picture != nil && !c.Ladder.Copies() {
-				m.Picture.Uncopied = c.probeGOP(ctx, f, x)
+			if m.Video != nil && !c.Ladder.Copies() {
+				m.Video.Uncopied = c.probeGOP(ctx, f, x)
 			}
 			return m, nil
 		}

@@ -38,12 +38,12 @@ const (
 )
 
 // A detector tracks what FFmpeg's blackdetect, freezedetect and silencedetect filters report of an input. It measures
-// in media time, which stands still while a file is paused.
+// in media time, which does not advance while a file is paused.
 type detector struct {
 	limits, reported Faults
 
 	mu    sync.Mutex
-	since map[string]time.Duration // media time at which each current fault began
+	since map[string]time.Duration // media time at which each current fault started
 }
 
 // marks are the log entries by which FFmpeg's filters report the start and the end of a fault.

@@ -15,8 +15,8 @@ import (
 	"weir/internal/synctest"
 )
 
-// A source goes on sending, but a still picture or silence. The next input takes over, also in a copied channel whose
-// operator asks for that, and also if it was not read ahead.
+// A source goes on sending, but frozen video or silence. The next input takes over, also in a copied channel whose
+// operator requests that, and also if it was not read ahead.
 func TestFrozenAndSilentInputsGiveWay(t *testing.T) {
 	t.Parallel()
 	for fault, args := range map[string]string{frozen: "-f lavfi -i smptebars=size=320x180 A ", silent: "V -f lavfi -i anullsrc "} {

@@ -10,8 +10,8 @@ import (
 	"weir/internal/web"
 )
 
-// The last pictures of a film are still being encoded when the next input could begin. Viewers see them first, unless the
-// encoder stands still.
+// The last frames of a film are still being encoded when the next input could start. Viewers see them first, unless the
+// encoder stalls.
 func TestTheNextInputWaitsForTheEndOfAFilm(t *testing.T) {
 	for _, takes := range []time.Duration{time.Second, time.Minute} {
 		synctest.Test(t, func(t *testing.T) {

@@ -24,10 +24,10 @@ func (c *channel) onAir(state []condition) int {
 	return r.index
 }
 
-// slateFault is the fault of a channel that shows a slate or a test picture in place of an input that has failed.
+// slateFault is the fault of a channel that shows a slate or a test pattern in place of an input that has failed.
 const slateFault = "slate"
 
-// faultOf returns what origins are told is wrong while an input is on air; "": nothing is.
+// faultOf returns the fault that is reported to origins while an input is on air; "": there is none.
 func (c *channel) faultOf(on int) string {
 	s := c.sources[on]
 	if s.in.Kind == input.Slate || s.in.Kind == input.Test {

@@ -61,7 +61,7 @@ type feed struct {
 	throttle      logThrottle
 	texts         []text
 	splices       *splice.Schedule // nil: the source cannot have any
-	bitmaps       bool             // it has subtitles that are pictures, which was logged
+	bitmaps       bool             // it has bitmap subtitles, which was logged
 	repairs       Repairs
 	drift         string     // what is wrong with its clocks; "": nothing
 	buffer        *gopBuffer // nil: nothing is read
@@ -391,7 +391,7 @@ func (f *feed) status() InputStatus {
 		s.State = "resting"
 	}
 	if f.process != nil {
-		s.Command, s.Said = commandOf(f.process, f.command, &f.in), f.process.Said()
+		s.Command, s.Said = commandOf(f.process, f.command, &f.in), f.process.Messages()
 	}
 	return s
 }

@@ -56,6 +56,6 @@ func (f *feed) noteBitmaps(there bool) {
 	defer f.mu.Unlock()
 	if there && !f.bitmaps {
 		f.bitmaps = true
-		f.log.Warn("subtitles of the input are pictures, which viewers of HLS cannot get: they are left out; have the source send them as teletext or text", "input", f.in.String())
+		f.log.Warn("subtitles of the input are bitmaps, which viewers of HLS cannot get: they are left out; have the source send them as teletext or text", "input", f.in.String())
 	}
 }

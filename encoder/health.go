@@ -3,7 +3,7 @@ package encoder
 import "weir/internal/mpegts"
 
 // Measured reports whether weir has read a transport stream of the input. It reads none of a file, a slate or a test
-// picture.
+// pattern.
 func (s *InputStatus) Measured() bool { return s.Health != mpegts.Report{} }
 
 // Errors returns the input's errors by their indicator of ETSI TR 101 290, as the API and the metrics name them.

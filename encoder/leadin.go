@@ -10,7 +10,7 @@ import (
 // writes seconds of audio as one chunk, which would inflate the target duration and the part target.
 type leadIn struct {
 	firstFrame time.Duration // media time of the first video frame
-	begun      map[int]bool  // tracks that have begun
+	begun      map[int]bool  // tracks that have started
 }
 
 // skips reports whether to drop a chunk: the first of its track, if it lies before the first video frame.

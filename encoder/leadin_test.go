@@ -7,7 +7,7 @@ import (
 )
 
 // weir joins a broadcast between two key frames. The target duration is not the time
-// until the next one came, for which there is sound only.
+// until the next one came, for which there is audio only.
 func TestASourceBeginsBetweenKeyFrames(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -26,7 +26,7 @@ func TestASourceBeginsBetweenKeyFrames(t *testing.T) {
 	m := h.publishes("audio", 1)
 	for _, s := range m.Segments {
 		if s.Duration > 3200*time.Millisecond {
-			t.Errorf("sound in a segment of %v", s.Duration)
+			t.Errorf("audio in a segment of %v", s.Duration)
 		}
 	}
 	if m.TargetDuration != 3 {

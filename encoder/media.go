@@ -32,10 +32,10 @@ func describe(h *fragment.Header, first []fragment.Chunk, uncopied string) *ladd
 		t := &h.Tracks[i]
 		switch t.Kind {
 		case cmaf.Video:
-			if m.Picture != nil {
+			if m.Video != nil {
 				continue
 			}
-			p := &ladder.Picture{Width: t.Width, Height: t.Height, Codec: t.Codec, Range: t.VideoRange, FrameRate: frameRate(t.FrameRate, first, i), Shape: t.Shape,
+			p := &ladder.VideoInfo{Width: t.Width, Height: t.Height, Codec: t.Codec, Range: t.VideoRange, FrameRate: frameRate(t.FrameRate, first, i), Shape: t.Shape,
 				Interlaced: t.Interlaced, Turned: t.Turned, Uncopied: uncopied}
 			if t.Sideways {
 				p.Width, p.Height = p.Height, p.Width
@@ -44,10 +44,10 @@ func describe(h *fragment.Header, first []fragment.Chunk, uncopied string) *ladd
 				}
 			}
 			p.Captions = slices.ContainsFunc(first, func(c fragment.Chunk) bool { return c.Track == i && c.HasCaptions() })
-			m.Picture = p
+			m.Video = p
 		case cmaf.Audio:
 			late := len(first) > 0 && float64(t.Shift) > (first[0].Start.Seconds()+0.2)*float64(t.Timescale) // by a file's edit list
-			m.Sounds = append(m.Sounds, ladder.Sound{Language: t.Language, Codec: t.Codec, Channels: t.Channels, Role: t.Role, Late: late})
+			m.Audio = append(m.Audio, ladder.AudioInfo{Language: t.Language, Codec: t.Codec, Channels: t.Channels, Role: t.Role, Late: late})
 		}
 	}
 	return m

@@ -17,7 +17,7 @@ import (
 	"weir/playlist"
 )
 
-// clip has FFmpeg make a file. The words V and A stand for test pictures and a tone.
+// clip has FFmpeg make a file. The words V and A stand for a test pattern and a tone.
 func clip(t *testing.T, name, args string) string {
 	t.Helper()
 	tier.Long(t)

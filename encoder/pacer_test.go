@@ -35,7 +35,7 @@ func TestLiveHLSStaysPacedForDays(t *testing.T) {
 	}
 }
 
-// weir opens an HLS source that has just begun, and has no segment in hand. After the first pause its chunks are passed
+// weir opens an HLS source that has just started, and has no segment in hand. After the first pause its chunks are passed
 // on evenly, or the channel would take the wait for each further segment for a stall.
 func TestLiveHLSIsPacedFromItsFirstSegment(t *testing.T) {
 	for _, segment := range []time.Duration{2 * time.Second, 6 * time.Second} {

@@ -119,7 +119,7 @@ func (r *reading) forward(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if f.in.IsReel() {
+		if f.in.IsLoopedSlate() {
 			stalled.Stop()
 			return r.repeat(ctx, x)
 		}
@@ -128,7 +128,7 @@ func (r *reading) forward(ctx context.Context) error {
 		}
 		if p == nil {
 			if p = (&pacer{pace: r.pace, began: time.Now(), start: cmp.Or(r.start, x.Start)}); f.in.Kind == input.Test {
-				p.began = r.opened // matches the time drawn into the picture
+				p.began = r.opened // matches the time drawn into the video
 			}
 		}
 		if err := p.wait(ctx, f, &x, stalled); err != nil {
@@ -144,17 +144,17 @@ func (r *reading) forward(ctx context.Context) error {
 
 // repeat loops a slate that FFmpeg renders once, so that a slate on standby needs no process.
 func (r *reading) repeat(ctx context.Context, first arrival) error {
-	f, h, reel := r.feed, first.header, []fragment.Chunk{first.Chunk}
+	f, h, loop := r.feed, first.header, []fragment.Chunk{first.Chunk}
 	for x, err := r.queue.next(ctx); err == nil; x, err = r.queue.next(ctx) {
-		reel = append(reel, x.Chunk)
+		loop = append(loop, x.Chunk)
 	}
-	if last := reel[len(reel)-1]; last.End()-fragment.Zero < input.ReelLength-time.Second {
+	if last := loop[len(loop)-1]; last.End()-fragment.Zero < input.SlateLength-time.Second {
 		return io.EOF // FFmpeg says why
 	}
 	began := time.Now()
 	for n := time.Duration(0); ; n++ {
-		for _, c := range reel {
-			later := n * input.ReelLength
+		for _, c := range loop {
+			later := n * input.SlateLength
 			c.Start += later
 			c.Bytes = slices.Clone(c.Bytes)
 			if err := cmaf.Shift(c.Bytes, int64(later/time.Second)*int64(h.Tracks[c.Track].Timescale)); err != nil {

@@ -18,7 +18,7 @@ import (
 // sniffLength is how much of a response tells what it is.
 const sniffLength = 1 << 10
 
-// readHTTP reads an input by what its server sends, since a URL need not tell. FFmpeg gets what is neither HLS nor a
+// readHTTP reads an input by what its server sends, since a URL need not show the format. FFmpeg gets what is neither HLS nor a
 // transport stream.
 func (r *reading) readHTTP(ctx context.Context) error {
 	f := r.feed

@@ -117,7 +117,7 @@ func TestAFileBehindAStreamsURLIsPaced(t *testing.T) {
 }
 
 // The clock of a source jumps by 8 s, too little for FFmpeg to correct it. Viewers get a discontinuity, and no still
-// picture of that length.
+// frame of that length.
 func TestTimestampsMayJump(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

@@ -27,7 +27,7 @@ func (h *house) beside(name string) *house {
 }
 
 // The only input of the encoder on air turns black. It goes on encoding that, and viewers get the other encoder's
-// pictures after one discontinuity.
+// video after one discontinuity.
 func TestAnotherEncoderTakesOverFromABlackInput(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

@@ -237,7 +237,7 @@ func (r *run) ffmpeg() (command, said []string) {
 	if r.process == nil {
 		return nil, nil
 	}
-	return commandOf(r.process, r.plan.Args, &r.feed.in), r.process.Said()
+	return commandOf(r.process, r.plan.Args, &r.feed.in), r.process.Messages()
 }
 
 func isOver(r *run) bool {

@@ -11,7 +11,7 @@ import (
 
 // A startTime is the first timestamp of FFmpeg's input, taken from its log. FFmpeg maps it to zero in its output.
 type startTime struct {
-	parsed chan time.Duration // has room for one; closed when FFmpeg begins to write
+	parsed chan time.Duration // has room for one; closed when FFmpeg starts to write
 	over   bool
 }
 

@@ -21,7 +21,7 @@ import (
 	"weir/playlist"
 )
 
-// flash is a film that turns from black to white after some seconds, with a key frame after so many pictures. args may
+// flash is a film that turns from black to white after some seconds, with a key frame after so many frames. args may
 // name a third input.
 func flash(t *testing.T, name string, length, white, group int, args ...string) string {
 	t.Helper()
@@ -92,7 +92,7 @@ func read(t *testing.T, vtt string) (list []shown) {
 	return list
 }
 
-// white returns the media time at which the pictures turn white.
+// white returns the media time at which the video turns white.
 func (h *house) white(channel, rendition string) time.Duration {
 	h.t.Helper()
 	base := "/live/" + channel + "/" + rendition + "/"
@@ -125,14 +125,14 @@ func (h *house) white(channel, rendition string) time.Duration {
 	return 0
 }
 
-// inTime checks that a cue begins with the white pictures.
-func (h *house) inTime(channel, pictures string, cues []shown, text string) {
+// inTime checks that a cue starts with the white frames.
+func (h *house) inTime(channel, video string, cues []shown, text string) {
 	h.t.Helper()
 	for _, c := range cues {
 		if c.text == text {
-			white := h.white(channel, pictures)
+			white := h.white(channel, video)
 			if (c.from - white).Abs() > 100*time.Millisecond {
-				h.t.Errorf("%s/%s: %q is shown at %v, its picture at %v", channel, pictures, text, c.from, white)
+				h.t.Errorf("%s/%s: %q is shown at %v, its frame at %v", channel, video, text, c.from, white)
 			}
 			return
 		}
@@ -140,7 +140,7 @@ func (h *house) inTime(channel, pictures string, cues []shown, text string) {
 	h.t.Errorf("%q is not among %v", text, cues)
 }
 
-// Teletext reaches viewers with the picture that it is for, in the language that the broadcaster tells, and is gone
+// Teletext reaches viewers with the frame that it is for, in the language that the broadcaster signals, and is gone
 // when the broadcaster clears it; whether the source is copied or encoded.
 func TestTeletextIsInTime(t *testing.T) {
 	t.Parallel()
@@ -178,7 +178,7 @@ func TestTeletextIsInTime(t *testing.T) {
 	}
 }
 
-// When another input takes over, subtitles go on: in time with its pictures, of which viewers get those from the
+// When another input takes over, subtitles go on: in time with its video, of which viewers get the frames from the
 // moment of the change on; and without any if it has none, but so that players find their segments.
 func TestSubtitlesGoOnWhenTheInputChanges(t *testing.T) {
 	t.Parallel()
@@ -191,7 +191,7 @@ func TestSubtitlesGoOnWhenTheInputChanges(t *testing.T) {
 		return first + " " + flash(t, "b.mkv", 11, 9, group, "-i", subs, "-map", "0", "-map", "1", "-map", "2", "-c:s", "subrip", "-metadata:s:s:0", "language=fre", "-metadata:s:s:0", "title=Dialogues") + " slate"
 	}
 	h := newHouse(t)
-	// The encoder begins at the key frame of 5 s, and viewers see what comes after 7 s.
+	// The encoder starts at the key frame of 5 s, and viewers see what comes after 7 s.
 	copied, encoded := h.channel(inputs(50), "copy"), h.channel(inputs(125), "180p")
 	encoded.Name = "d"
 	if err := h.e.Set([]Channel{copied, encoded}); err != nil {
@@ -233,7 +233,7 @@ func (h *house) emptyAfterChange(channel, rendition string) {
 	h.t.Errorf("%s/%s ends with its source:\n%s", channel, rendition, text)
 }
 
-// FFmpeg passes over the subtitles of HLS: viewers get them all the same, in time with the pictures.
+// FFmpeg passes over the subtitles of HLS: viewers get them all the same, in time with the video.
 func TestSubtitlesOfHLSAreInTime(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Dir(flash(t, "a.ts", 9, 3, 50))
@@ -265,7 +265,7 @@ func TestSubtitlesOfHLSAreInTime(t *testing.T) {
 }
 
 // An operator reads once that subtitles are left out, and not each time that the input is opened.
-func TestSubtitlesThatArePicturesAreLoggedOnce(t *testing.T) {
+func TestSubtitlesThatAreBitmapsAreLoggedOnce(t *testing.T) {
 	var log strings.Builder
 	f := &feed{log: slog.New(slog.NewTextHandler(&log, nil))}
 	for range 3 {

@@ -33,16 +33,16 @@ type order struct {
 	way      way
 	account  *account              // nil: a new one is registered
 	replaces *certificate          // nil: none
-	announce func(challenge) error // called before the CA is told to check it
+	announce func(challenge) error // called before the edge has the CA check it
 }
 
 // A way is a type of challenge, and the address of the listener that answers it.
 type way struct{ kind, listener string }
 
-// A refusal is an error that the CA has answered with.
+// A refusal is an error response of the CA.
 type refusal struct {
 	err       error
-	challenge bool   // the CA did not get the answer to its challenge
+	challenge bool   // the CA did not get the response to its challenge
 	limited   bool   // by one of the CA's rate limits
 	rejected  uint64 // the account that the CA no longer accepts; 0: none
 }
@@ -76,7 +76,7 @@ func (a *authority) serves(s *Settings) bool {
 
 // order returns the account that it used, if there is one, also with an error.
 func (a *authority) order(ctx context.Context, o *order) (*certificate, *account, error) {
-	// certmagic tries to listen for the challenge, finds the address in use, and leaves the answer to its user.
+	// certmagic tries to listen for the challenge, finds the address in use, and leaves the response to its user.
 	at, err := netip.ParseAddrPort(o.way.listener)
 	if err != nil {
 		return nil, nil, err
@@ -138,7 +138,7 @@ func (o *order) failure(err error, challenged bool) error {
 	_, validated := p.Resource.(rfc.Authorization)
 	r := &refusal{err: fmt.Errorf("%s: the CA says %s: %s", o.way.kind, p.Type, p.Detail), challenge: validated && challenged,
 		limited: p.Type == rfc.ProblemTypeRateLimited || p.Status == http.StatusTooManyRequests}
-	// So a CA answers a deactivated account (RFC 8555 section 7.3.6), but also a replacement that it does not allow.
+	// So a CA responds to a deactivated account (RFC 8555 section 7.3.6), but also to a replacement that it does not allow.
 	if p.Type == rfc.ProblemTypeUnauthorized && !validated && !finalizing && o.replaces == nil && o.account != nil {
 		r.rejected = o.account.id()
 	}

@@ -14,10 +14,10 @@ const dailyAfter = 72
 // A failureState is what an edge keeps of its failed orders for a name, since the last certificate or reload.
 type failureState struct {
 	tally
-	retryAt   time.Time // before which no edge orders, because of the last failure
-	limitedBy string    // the CA whose rate limit that was; "": none
-	unheard   bool      // the last failure was of a challenge that some edge could not be told
-	rejected  uint64    // the account that the CA no longer accepts; 0: none
+	retryAt     time.Time // before which no edge orders, because of the last failure
+	limitedBy   string    // the CA whose rate limit that was; "": none
+	undelivered bool      // the last failure was of a challenge that some edge did not receive
+	rejected    uint64    // the account that the CA no longer accepts; 0: none
 }
 
 // A tally counts failed orders.

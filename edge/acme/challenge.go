@@ -28,8 +28,8 @@ const (
 	maxChallenges = 1024 // that a node keeps; each edge carries out one order at a time
 )
 
-// A challenge is what the CA asks for to see that a name leads here. The edge that orders sends it to the others
-// before the CA asks, so a stranger's request for one never makes an edge ask another.
+// A challenge is what the CA requests to see that a name leads here. The edge that orders sends it to the others
+// before the CA does, so a stranger's request for one never causes a request between edges.
 type challenge struct {
 	Name   string `json:"name"`
 	Type   string `json:"type"`
@@ -43,13 +43,13 @@ type challenge struct {
 // open reports whether c, which may be nil, is still answered.
 func (c *challenge) open() bool { return c != nil && time.Now().Before(c.until) }
 
-// A question is what the CA's request says about the challenge that it checks. TLS-ALPN-01 names no token.
-type question struct{ name, kind, token string }
+// A challengeKey is what the CA's request says about the challenge that it checks. TLS-ALPN-01 names no token.
+type challengeKey struct{ name, kind, token string }
 
 // learn has this node answer c, also for a name or a CA that it does not have: a change of config reaches the edges
 // one by one. Without replace, an open challenge stays.
 func (m *Manager) learn(c challenge, replace bool) (err error) {
-	q := question{name: c.Name, kind: c.Type}
+	q := challengeKey{name: c.Name, kind: c.Type}
 	switch c.Type {
 	case byHTTP:
 		q.token = c.Token
@@ -67,7 +67,7 @@ func (m *Manager) learn(c challenge, replace bool) (err error) {
 		return nil
 	}
 	if len(m.challenges) >= maxChallenges {
-		delete(m.challenges, slices.MinFunc(slices.Collect(maps.Keys(m.challenges)), func(a, b question) int {
+		delete(m.challenges, slices.MinFunc(slices.Collect(maps.Keys(m.challenges)), func(a, b challengeKey) int {
 			return m.challenges[a].until.Compare(m.challenges[b].until)
 		}))
 	}
@@ -75,12 +75,12 @@ func (m *Manager) learn(c challenge, replace bool) (err error) {
 	return nil
 }
 
-// challenge returns the open challenge that the CA asks host for, or nil, and whether host is configured.
+// challenge returns the open challenge that the CA requests of host, or nil, and whether host is configured.
 func (m *Manager) challenge(host, kind, token string) (c *challenge, ours bool) {
 	name := strings.ToLower(strings.TrimSuffix(host, "."))
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if c = m.challenges[question{name, kind, token}]; !c.open() {
+	if c = m.challenges[challengeKey{name, kind, token}]; !c.open() {
 		c = nil
 	}
 	return c, m.names[name] != nil
@@ -92,7 +92,7 @@ func (m *Manager) Orders(host string) bool {
 	return ours
 }
 
-// Prove returns the certificate that answers a TLS-ALPN-01 challenge for the name that hello asks for.
+// Prove returns the certificate that answers a TLS-ALPN-01 challenge for the name in hello.
 func (m *Manager) Prove(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c, _ := m.challenge(hello.ServerName, byTLS, "")
 	if c == nil {
@@ -113,7 +113,7 @@ type front struct {
 
 // Serve implements [web.Handler].
 func (f *front) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if resp := f.answer(req); resp != nil {
+	if resp := f.serveChallenge(req); resp != nil {
 		return resp, nil
 	}
 	return f.next.Serve(ctx, req)
@@ -121,14 +121,14 @@ func (f *front) Serve(ctx context.Context, req *web.Request) (*web.Response, err
 
 // Start implements [web.AsyncHandler].
 func (f *front) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
-	if resp := f.answer(req); resp != nil {
+	if resp := f.serveChallenge(req); resp != nil {
 		return resp, nil
 	}
 	return f.next.Start(req, wake)
 }
 
-// answer returns nil unless req asks for an open challenge, or for any of a configured name.
-func (f *front) answer(req *web.Request) *web.Response {
+// serveChallenge returns nil unless req is for an open challenge, or for any challenge of a configured name.
+func (f *front) serveChallenge(req *web.Request) *web.Response {
 	token, ok := strings.CutPrefix(req.Path, challengePath)
 	if !ok || req.Method != http.MethodGet {
 		return nil

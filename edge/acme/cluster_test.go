@@ -42,15 +42,15 @@ func TestEdgesThatDifferHelpEachOther(t *testing.T) {
 	m := edge("new", "https://next.example/dir", "secret", &link{to: old})
 	s := m.current()
 	v := m.survey(t.Context(), s, tv)
-	if st := m.standing(v, s, tv); len(m.Certificates()) != 1 || st != (standing{first: true}) || v.answers["old"].Account != nil {
-		t.Errorf("%d certificates, %+v, account %v", len(m.Certificates()), st, v.answers["old"].Account)
+	if st := m.standing(v, s, tv); len(m.Certificates()) != 1 || st != (standing{first: true}) || v.responses["old"].Account != nil {
+		t.Errorf("%d certificates, %+v, account %v", len(m.Certificates()), st, v.responses["old"].Account)
 	}
-	if m.survey(t.Context(), s, tv).answers["old"].Reports[tv].Certificate != nil {
+	if m.survey(t.Context(), s, tv).responses["old"].Reports[tv].Certificate != nil {
 		t.Error("the certificate is sent again")
 	}
 	for _, name := range []string{tv, radio} {
 		for _, kind := range []string{byHTTP, byTLS} {
-			m.tell(t.Context(), &letter{CA: s.CA, Challenge: &challenge{Name: name, Type: kind, Token: "t", Answer: "t.a"}})
+			m.broadcast(t.Context(), &request{CA: s.CA, Challenge: &challenge{Name: name, Type: kind, Token: "t", Answer: "t.a"}})
 		}
 		_, err := old.Prove(&tls.ClientHelloInfo{ServerName: name})
 		if status := must(askFor(t.Context(), old, name, "t")).Status; status != 200 || err != nil {

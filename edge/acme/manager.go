@@ -33,7 +33,7 @@ import (
 )
 
 const (
-	longestSleep = time.Minute     // timers stand still while a machine is suspended, and certificates do not
+	longestSleep = time.Minute     // timers pause while a machine is suspended, and certificates do not
 	startingFor  = 5 * time.Second // the longest that a new edge is not ready because it asks the others
 )
 
@@ -49,7 +49,7 @@ type Settings struct {
 	// The addresses of the listeners that answer HTTP-01 and TLS-ALPN-01; "": that challenge is not used.
 	HTTP, TLS string
 
-	Secrets []string // of the cluster: the first seals letters, all open them
+	Secrets []string // of the cluster: the first seals requests, all open them
 }
 
 // Options configures a Manager. Settings and Use must be given.
@@ -84,7 +84,7 @@ type Manager struct {
 	mu           sync.Mutex // guards what follows
 	settings     *Settings  // never changed, only replaced
 	names        map[string]*entry
-	challenges   map[question]*challenge
+	challenges   map[challengeKey]*challenge
 	account      *account // for the next order; nil: none yet
 	accountSaved bool
 	diskProblem  error
@@ -115,7 +115,7 @@ func New(o Options) (*Manager, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1), challenges: map[question]*challenge{}}
+	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1), challenges: map[challengeKey]*challenge{}}
 	m.configure(o.Settings)
 	for _, name := range o.Names {
 		m.load(name)
@@ -133,7 +133,7 @@ func New(o Options) (*Manager, error) {
 	return m, nil
 }
 
-// Configure puts other settings in force. An operator reloads after mending the cause of failed orders, so it also
+// Configure puts other settings in force. An operator reloads after fixing the cause of failed orders, so it also
 // ends their backoff, except that for the CA's rate limit.
 func (m *Manager) Configure(s Settings) {
 	m.configure(s)
@@ -194,7 +194,7 @@ func (m *Manager) round(ctx context.Context) time.Duration {
 		m.doubt = doubt{}
 	}
 	m.save()
-	m.askAdvice(ctx)
+	m.fetchAdvice(ctx)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range m.names {

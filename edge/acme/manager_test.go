@@ -61,7 +61,7 @@ type link struct {
 	to     *Manager
 	seen   bytes.Buffer
 	last   []byte // answer
-	replay bool   // the last answer comes again
+	replay bool   // the last response comes again
 	asked  int
 }
 
@@ -74,7 +74,7 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		if err != nil {
 			return web.ErrorResponse(err), nil
 		}
-		l.last = must(web.ReadAll(ctx, resp.Body, maxAnswer))
+		l.last = must(web.ReadAll(ctx, resp.Body, maxResponse))
 		l.seen.Write(l.last)
 	}
 	return web.NewResponse(http.StatusOK, web.Bytes(l.last)), nil
@@ -97,8 +97,8 @@ func TestKeysTravelSealed(t *testing.T) {
 			}
 		}
 		l.replay = true
-		if v := m.survey(t.Context(), m.current(), tv); len(v.answers) > 0 {
-			t.Error("the answer to another letter was taken")
+		if v := m.survey(t.Context(), m.current(), tv); len(v.responses) > 0 {
+			t.Error("the response to another request was taken")
 		}
 	}
 	f(someCA, "secret", 1)
@@ -122,7 +122,7 @@ func TestOnlyANewerCertificateOfTheNameIsTaken(t *testing.T) {
 	}
 }
 
-// An edge that comes first leaves the order to one that began before they met, and answers its challenge.
+// An edge that comes first leaves the order to one that started before they met, and answers its challenge.
 func TestAClaimIsRespected(t *testing.T) {
 	ca := testca.Start(t, testca.Options{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }})
 	busy := edge("busy", ca.URL, "secret")
@@ -179,8 +179,8 @@ func TestDoubtEnds(t *testing.T) {
 			}
 		})
 	}
-	f(&survey{members: []string{"a"}, answers: map[string]*answer{"a": {}}}, settleFor)
-	f(&survey{members: []string{"a", "silent"}, answers: map[string]*answer{"a": {}}}, patience)
+	f(&survey{members: []string{"a"}, responses: map[string]*response{"a": {}}}, settleFor)
+	f(&survey{members: []string{"a", "silent"}, responses: map[string]*response{"a": {}}}, patience)
 	f(&survey{}, patience)
 }
 
@@ -222,7 +222,7 @@ func TestSavingIsTriedAgain(t *testing.T) {
 func BenchmarkFront(b *testing.B) {
 	f, req := edge("a", someCA, "secret").Before(nil).(*front), &web.Request{Method: http.MethodGet, Path: "/live/news/720p/segment-1234.m4s"}
 	for b.Loop() {
-		if f.answer(req) != nil {
+		if f.serveChallenge(req) != nil {
 			b.Fatal("answered")
 		}
 	}

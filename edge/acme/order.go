@@ -45,8 +45,8 @@ func (m *Manager) obtain(ctx context.Context, due []string) time.Duration {
 func (m *Manager) standing(v *survey, s *Settings, name string) (st standing) {
 	news := false
 	m.with(name, func(e *entry) {
-		if e.unheard && v.complete() { // the last edge has got tls.acme, or answers again
-			e.unheard, e.retryAt = false, time.Time{}
+		if e.undelivered && v.complete() { // the last edge has got tls.acme, or answers again
+			e.undelivered, e.retryAt = false, time.Time{}
 		}
 		st = v.standing(name, m.o.Edge, e.report(s.CA))
 		if news = st.problem != "" && st.problem != e.problem && e.due(s.CA); news {
@@ -59,7 +59,7 @@ func (m *Manager) standing(v *survey, s *Settings, name string) (st standing) {
 	return st
 }
 
-// claim orders name unless another edge does. The claim is visible before the edge asks for those of the others:
+// claim orders name unless another edge does. The claim is visible before the edge requests those of the others:
 // of two edges that claim at once, at least one sees the other's claim and withdraws. A claim ends with its edge.
 func (m *Manager) claim(ctx context.Context, s *Settings, name string) {
 	m.with(name, func(e *entry) { e.claimed = true })
@@ -79,8 +79,8 @@ func (m *Manager) claim(ctx context.Context, s *Settings, name string) {
 		m.metrics.issued.Inc()
 		m.publish()
 		m.save()
-		// An edge that misses this asks for the certificate when its own is due.
-		m.tell(ctx, &letter{CA: s.CA, Certificates: map[string][]byte{name: c.text}})
+		// An edge that misses this requests the certificate when its own is due.
+		m.broadcast(ctx, &request{CA: s.CA, Certificates: map[string][]byte{name: c.text}})
 	case ctx.Err() == nil:
 		m.failed(s, name, err, v, st.failed)
 	}
@@ -95,7 +95,7 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, v *survey
 		if err := m.learn(c, true); err != nil {
 			return err
 		}
-		m.tell(ctx, &letter{CA: s.CA, Challenge: &c})
+		m.broadcast(ctx, &request{CA: s.CA, Challenge: &c})
 		return nil
 	}}
 	// A replacement (RFC 9773 section 5) is exempt from rate limits, but a CA may refuse it for reasons of its own,
@@ -144,7 +144,7 @@ func (m *Manager) failed(s *Settings, name string, err error, v *survey, before 
 	var next failureState
 	hint := "check tls.acme.ca and ca_file, and that this machine can reach the CA"
 	if r, refused := errors.AsType[*refusal](err); refused {
-		hint = "after mending the cause, reload to try again at once"
+		hint = "after fixing the cause, reload to try again at once"
 		switch {
 		case r.limited:
 			next.limitedBy, hint = s.CA, "a reload does not shorten the wait"
@@ -152,7 +152,7 @@ func (m *Manager) failed(s *Settings, name string, err error, v *survey, before 
 			next.rejected, hint = r.rejected, "the next attempt registers a new account"
 		case r.challenge:
 			hint = "the name must resolve to this node or its cluster, with port 80 leading to listen or port 443 to tls.listen; " + hint
-			if next.unheard = count.Lost == 0 && len(v.answers) < len(v.members); next.unheard {
+			if next.undelivered = count.Lost == 0 && len(v.responses) < len(v.members); next.undelivered {
 				hint = "some edges have no tls.acme or do not answer; " + hint
 			}
 		}
@@ -160,7 +160,7 @@ func (m *Manager) failed(s *Settings, name string, err error, v *survey, before 
 	} else {
 		m.metrics.unreachable.Inc()
 	}
-	if now := m.current(); now != s && now.CA != next.limitedBy { // a reload during the order may have mended the cause
+	if now := m.current(); now != s && now.CA != next.limitedBy { // a reload during the order may have fixed the cause
 		wait = time.Second
 	}
 	problem := fmt.Sprintf("%.*s (%s)", maxProblem, err.Error(), hint)
@@ -171,8 +171,8 @@ func (m *Manager) failed(s *Settings, name string, err error, v *survey, before 
 	m.o.Log.Error("no certificate from the CA: the node serves on with what it has", "certificate", name, "error", problem, "retry_in", wait)
 }
 
-// askAdvice asks the CA when to renew (ARI, RFC 9773). That is how it asks for early renewal before a revocation.
-func (m *Manager) askAdvice(ctx context.Context) {
+// fetchAdvice asks the CA when to renew (ARI, RFC 9773). That is how it demands early renewal before a revocation.
+func (m *Manager) fetchAdvice(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, adviceTimeout)
 	defer cancel()
 	s := m.current()

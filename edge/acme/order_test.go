@@ -33,7 +33,7 @@ type site struct {
 	t      *testing.T
 	ca     *testca.CA
 	client *rfc.Client            // the operator's
-	broken atomic.Pointer[string] // the CA drops requests whose path begins so
+	broken atomic.Pointer[string] // the CA drops requests whose path starts so
 	full   atomic.Bool            // its rate limit is reached
 	closed atomic.Bool            // port 80
 }
@@ -42,7 +42,7 @@ func newSite(t *testing.T, bindings map[string]string) *site {
 	s := &site{t: t}
 	plain := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		resp := must(askFor(r.Context(), s.Manager, r.Host, strings.TrimPrefix(r.URL.Path, challengePath)))
-		_, _ = w.Write(must(web.ReadAll(r.Context(), resp.Body, maxLetter)))
+		_, _ = w.Write(must(web.ReadAll(r.Context(), resp.Body, maxRequest)))
 	}))
 	t.Cleanup(plain.Close)
 	var revoked atomic.Bool

@@ -23,60 +23,60 @@ const (
 
 // A survey is what the other edges said at one time.
 type survey struct {
-	members  []string           // the other edges, sorted
-	answers  map[string]*answer // by edge, without those that failed to answer or have no tls.acme
-	rejected []uint64           // the accounts that the CA no longer accepts, as far as any edge knows
+	members   []string             // the other edges, sorted
+	responses map[string]*response // by edge, without those that failed to answer or have no tls.acme
+	rejected  []uint64             // the accounts that the CA no longer accepts, as far as any edge knows
 }
 
 // complete reports whether there are other edges, and all of them would answer a challenge.
-func (v *survey) complete() bool { return len(v.members) > 0 && len(v.answers) == len(v.members) }
+func (v *survey) complete() bool { return len(v.members) > 0 && len(v.responses) == len(v.members) }
 
 // usable reports whether an order can use a, which may be nil.
 func (v *survey) usable(a *account, s *Settings) bool {
 	return a.fits(s) && !slices.Contains(v.rejected, a.id())
 }
 
-// tell sends l to all other edges at once. The cluster bounds how many there are.
-func (m *Manager) tell(ctx context.Context, l *letter) *survey {
-	v := &survey{answers: map[string]*answer{}}
+// broadcast sends l to all other edges at once. The cluster bounds how many there are.
+func (m *Manager) broadcast(ctx context.Context, l *request) *survey {
+	v := &survey{responses: map[string]*response{}}
 	if m.o.Peers == nil {
 		return v
 	}
 	secret := m.current().Secrets[0]
 	var mu sync.Mutex // guards v.answers
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, p := range m.o.Peers() {
 		v.members = append(v.members, p.Name())
-		asking.Go(func() {
-			if a := m.tellOne(ctx, p, secret, l); a != nil {
+		wg.Go(func() {
+			if a := m.sendTo(ctx, p, secret, l); a != nil {
 				mu.Lock()
 				defer mu.Unlock()
-				v.answers[p.Name()] = a
+				v.responses[p.Name()] = a
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	slices.Sort(v.members)
 	return v
 }
 
-func (m *Manager) tellOne(ctx context.Context, p cluster.Peer, secret string, l *letter) *answer {
+func (m *Manager) sendTo(ctx context.Context, p cluster.Peer, secret string, l *request) *response {
 	a, err := send(ctx, p, secret, l)
 	if err != nil && !errors.Is(err, ErrOff) && ctx.Err() == nil {
-		m.faults.Any("peer").Among(p.Name()).Warn(m.o.Log, "another edge does not answer about certificates", "peer", p.Name(), "error", err)
+		m.faults.Any("peer").Among(p.Name()).Warn(m.o.Log, "another edge does not respond about certificates", "peer", p.Name(), "error", err)
 	}
 	return a
 }
 
 // survey asks the other edges about names, and takes the certificates, challenges and account that this one lacks.
 func (m *Manager) survey(ctx context.Context, s *Settings, names ...string) *survey {
-	l := &letter{CA: s.CA, Ask: map[string]version{}}
+	l := &request{CA: s.CA, Ask: map[string]version{}}
 	var rejected []uint64
 	for _, name := range names {
 		m.with(name, func(e *entry) { l.Ask[name], rejected = e.held.version(s.CA), append(rejected, e.rejected) })
 	}
-	v := m.tell(ctx, l)
-	for edge, a := range v.answers {
+	v := m.broadcast(ctx, l)
+	for edge, a := range v.responses {
 		for name, r := range a.Reports {
 			rejected = append(rejected, r.Rejected)
 			if err := m.takeFrom(name, &r); err != nil {
@@ -85,7 +85,7 @@ func (m *Manager) survey(ctx context.Context, s *Settings, names ...string) *sur
 		}
 	}
 	v.rejected = slices.DeleteFunc(rejected, func(id uint64) bool { return id == 0 })
-	for _, a := range v.answers {
+	for _, a := range v.responses {
 		if v.usable(a.Account, s) && !v.usable(m.nextAccount(), s) {
 			m.keepAccount(a.Account)
 		}
@@ -121,7 +121,7 @@ type standing struct {
 func (v *survey) standing(name, self string, own report) standing {
 	st := standing{first: own.Due, failed: own.tally, backoff: own.Backoff}
 	score := func(edge string) uint64 { return xxhash.Sum64String(name + "\x00" + edge) }
-	for edge, a := range v.answers {
+	for edge, a := range v.responses {
 		r := a.Reports[name]
 		st.claimed = st.claimed || r.Claimed
 		st.failed = st.failed.plus(r.tally)

@@ -6,8 +6,8 @@
 //
 // The keeper's round costs two requests for each edge, and more with over a thousand channels or for an
 // edge that lacks earlier days. These requests neither mark an edge as failing nor clear that mark. An
-// edge that refuses them, as an older weir does, is asked again after a minute, or at once if it left
-// in order and came back. Above 16,384 viewers of a channel an edge tells 8,000 to 16,384 hashes, and
+// edge that refuses them, as an older weir does, is retried after a minute, or at once if it left
+// in order and came back. Above 16,384 viewers of a channel an edge sends 8,000 to 16,384 hashes, and
 // all edges pick the same viewers. The last hour's counts are on every edge too, but only in memory.
 //
 // A file holds up to 128 channels. It is written under another name, and renamed when it is durable.
@@ -117,21 +117,21 @@ func (c *Census) keeps(peers []cluster.Peer) bool {
 }
 
 func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) {
-	h := c.keeper.collect(ctx, peers) // lastCount asks again for the answers that a stop cuts off
+	h := c.keeper.collect(ctx, peers) // lastCount requests again the responses that a stop cuts off
 	c.keeper.once(h)
 	counts := h.counts()
 	c.history.record(slotOf(at), counts)
-	news := pack(slotOf(at), counts, c.keeper.write(h, at))
+	news := batch(slotOf(at), counts, c.keeper.write(h, at))
 	c.older.Store(int64(h.older))
 	for i := range news {
 		news[i].Older = h.older
 	}
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
-	c.spread(ctx, h.answered, news)
+	c.spread(ctx, h.responded, news)
 }
 
-// lastCount adds what no keeper has collected, and tells the others: this edge's disk may never be read again.
+// lastCount adds what no keeper has collected, and sends it to the others: this edge's disk may never be read again.
 func (c *Census) lastCount(ctx context.Context) {
 	c.o.Own.Count()
 	pages := c.writeRest(c.keeper.collect(ctx, nil), time.Now())
@@ -142,7 +142,7 @@ func (c *Census) lastCount(ctx context.Context) {
 	peers := c.o.Peers()
 	pages = append(pages, c.writeRest(c.keeper.settle(settling, peers), time.Now())...)
 	if *c.book.digest() != (digests{}) {
-		c.spread(ctx, peers, pack(0, nil, pages))
+		c.spread(ctx, peers, batch(0, nil, pages))
 	}
 }
 
@@ -155,9 +155,9 @@ func (c *Census) writeRest(h *harvest, at time.Time) []*page {
 	return c.keeper.write(h, at)
 }
 
-// answer answers another edge.
-func (c *Census) answer(q *question) (a *answer, err error) {
-	a = new(answer)
+// respond returns the response to another edge's request.
+func (c *Census) respond(q *request) (a *response, err error) {
+	a = new(response)
 	if err := c.take(q.Pages); err != nil {
 		return nil, err
 	}

@@ -129,7 +129,7 @@ func TestFaultsBetweenEdgesCountNothingTwice(t *testing.T) {
 	}
 	f("a partition", func(from, to string) fault { return when(from < "e03" != (to < "e03"), unreachable) })
 	f("two keepers", func(from, to string) fault { return when(from == "e01" && to == "e02", unreachable) })
-	f("lost answers", func(_, to string) fault { return when(to == "e03", answerLost) })
+	f("lost answers", func(_, to string) fault { return when(to == "e03", responseLost) })
 	f("an edge that hangs", func(_, to string) fault { return when(to == "e03", hangs) })
 	rng := rand.New(rand.NewPCG(2, 3))
 	f("anything", func(_, _ string) fault { return fault(rng.IntN(4)) })
@@ -256,7 +256,7 @@ func TestTheHistoryHasTheLastHour(t *testing.T) {
 }
 
 // Names of channels may be long and many, and a peer listener takes 64 KiB.
-func TestManyChannelsFitIntoQuestions(t *testing.T) {
+func TestManyChannelsFitIntoRequests(t *testing.T) {
 	inFleet(t, edgeNames(2), func(f *fleet) {
 		rng, name := rand.NewChaCha8([32]byte{}), make([]byte, 95)
 		for range 1000 {
@@ -276,9 +276,9 @@ func TestManyChannelsFitIntoQuestions(t *testing.T) {
 	})
 }
 
-func FuzzQuestion(f *testing.F) {
+func FuzzRequest(f *testing.F) {
 	p := (&content{ref: ref{"2026-12-26", 1, 1}, Rows: []row{{Channel: "news", Peak: 1, Bytes: 1}}}).page()
-	for _, q := range []question{
+	for _, q := range []request{
 		{Snapshot: true, Collect: &collection{"e0", 1, 2, 1, false}}, {History: &span{"news", 5}}, {Want: []uint64{1}, Digests: new(digests)},
 		{Slot: slotOf(time.Now()), Counts: []count{{"news", 1, 0.5}}, Pages: [][]byte{p.data}},
 	} {

@@ -11,8 +11,8 @@ import (
 	"weir/internal/api"
 )
 
-// maxAnswerRows keeps an answer about days below the 16 MiB that the client of an earlier release reads, with names of usual length.
-const maxAnswerRows = 64_000
+// maxResponseRows keeps a response about days below the 16 MiB that the client of an earlier release reads, with names of usual length.
+const maxResponseRows = 64_000
 
 // Days returns the totals of a channel from one day to another; "": of all channels. Without to it ends today, and
 // without from it has 31 days.
@@ -41,8 +41,8 @@ func (c *Census) Days(ctx context.Context, channel, from, to string) (api.Viewer
 				totals[key] = sum
 			}
 		}
-		if len(totals) > maxAnswerRows {
-			return out, api.Errorf(http.StatusBadRequest, "too_many", "from %s to %s are more than %d rows: ask for fewer days, or for one channel", from, to, maxAnswerRows)
+		if len(totals) > maxResponseRows {
+			return out, api.Errorf(http.StatusBadRequest, "too_many", "from %s to %s are more than %d rows: ask for fewer days, or for one channel", from, to, maxResponseRows)
 		}
 	}
 	for key, r := range totals {

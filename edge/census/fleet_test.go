@@ -25,7 +25,7 @@ import (
 	"weir/token"
 )
 
-// A fleet is edges in a bubble of synctest, whose clock begins at midnight.
+// A fleet is edges in a bubble of synctest, whose clock starts at midnight.
 type fleet struct {
 	t     *testing.T
 	disks map[string]*disktest.Fake
@@ -44,9 +44,9 @@ type fault int
 const (
 	none fault = iota
 	unreachable
-	answerLost
+	responseLost
 	hangs
-	answerHangs
+	responseHangs
 )
 
 type testEdge struct {
@@ -220,11 +220,11 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		return nil, errors.New("connection refused")
 	}
 	resp, err := e.Serve(ctx, req)
-	if how == answerHangs {
+	if how == responseHangs {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	if how == answerLost {
+	if how == responseLost {
 		return nil, io.ErrUnexpectedEOF
 	}
 	return resp, err

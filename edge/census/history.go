@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// step is the time between two rounds of the keeper. They begin at multiples of it, which are called slots.
+	// step is the time between two rounds of the keeper. They start at multiples of it, which are called slots.
 	step      = 10 * time.Second
 	slots     = int64(time.Hour / step)
 	maxSeries = 10_000
@@ -72,7 +72,7 @@ func (h *history) record(slot int64, counts []count) {
 	}
 }
 
-// A span asks for the hour of a channel that ends with a slot.
+// A span selects the hour of a channel that ends with a slot.
 type span struct {
 	Channel string `json:"channel"`
 	End     int64  `json:"end"`
@@ -104,7 +104,7 @@ func (h *history) distinct(channel string) float64 {
 }
 
 // History returns the viewers of a channel in the last hour; "": of all channels. What this edge has missed, as
-// before a restart, it asks two others for.
+// before a restart, it requests from two others.
 func (c *Census) History(ctx context.Context, channel string) api.ViewerHistory {
 	q := span{channel, slotOf(time.Now())}
 	counts := c.history.read(q)
@@ -132,9 +132,9 @@ func (c *Census) fillHistory(ctx context.Context, q span, counts []int) {
 	if len(peers) > 2 { // an upgrade in either order restarts one of these last
 		peers = []cluster.Peer{peers[0], peers[len(peers)-1]}
 	}
-	answers := make([]*answer, len(peers))
-	each(peers, func(i int, p cluster.Peer) { answers[i], _ = c.others.ask(ctx, p, &question{History: &q}) }) // a gap stays a gap
-	for _, a := range answers {
+	responses := make([]*response, len(peers))
+	each(peers, func(i int, p cluster.Peer) { responses[i], _ = c.others.query(ctx, p, &request{History: &q}) }) // a gap stays a gap
+	for _, a := range responses {
 		if a != nil && len(a.History) == len(counts) {
 			for i, n := range a.History {
 				counts[i] = max(counts[i], n)

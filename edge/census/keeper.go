@@ -22,11 +22,11 @@ type keeper struct {
 	run    uint64
 	round  int64
 	got    map[string]receipt          // by edge
-	owing  map[string]time.Time        // by edge: when its answer has not arrived, unless a later one has
+	owing  map[string]time.Time        // by edge: when its response has not arrived, unless a later one has
 	before map[string]*audience.Merged // the last round's channels
 }
 
-// A receipt is the last answer of an edge.
+// A receipt is the last response of an edge.
 type receipt struct {
 	round    int64
 	snapshot int64 // its time, in Unix nanoseconds of that edge's clock
@@ -38,19 +38,19 @@ func newKeeper(edge string, m *meter, o *others, b *book) *keeper {
 		got: make(map[string]receipt), owing: make(map[string]time.Time)}
 }
 
-// A harvest is what the edges have answered in a round.
+// A harvest is the responses of the edges in a round.
 type harvest struct {
-	channels []audience.Merged
-	usage    map[string]usage // by channel
-	seamless map[string]bool  // by edge: its usage is exactly that since the last round
-	answered []cluster.Peer
-	older    int // edges that have refused, since their version does not count viewers
+	channels  []audience.Merged
+	usage     map[string]usage // by channel
+	seamless  map[string]bool  // by edge: its usage is exactly that since the last round
+	responded []cluster.Peer
+	older     int // edges that have refused, since their version does not count viewers
 }
 
 // collect reads the meters of this edge and of peers.
 func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round++
-	answers, older := k.ask(ctx, peers, false)
+	responses, older := k.query(ctx, peers, false)
 	h := &harvest{usage: make(map[string]usage), seamless: make(map[string]bool), older: older}
 	var snapshots []*audience.Snapshot
 	add := func(edge string, r *reading, s *audience.Snapshot) {
@@ -62,10 +62,10 @@ func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 	if r, s, err := k.meter.read(k.request(k.writer.edge, false)); err == nil {
 		add(k.writer.edge, r, s)
 	}
-	for i, a := range answers {
+	for i, a := range responses {
 		if a != nil {
 			add(peers[i].Name(), a.Reading, a.snapshot)
-			h.answered = append(h.answered, peers[i])
+			h.responded = append(h.responded, peers[i])
 		}
 	}
 	// Later than the edge forgets its offer: else it would send again what has arrived.
@@ -74,14 +74,14 @@ func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 	return h
 }
 
-// settle returns the usage that edges have sent in answers which were lost. They give it to no other keeper, since
+// settle returns the usage that edges have sent in responses which were lost. They give it to no other keeper, since
 // they cannot know that it was lost.
 func (k *keeper) settle(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round, k.before = k.round+1, nil
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p cluster.Peer) bool { return k.owing[p.Name()].IsZero() })
 	h := &harvest{usage: make(map[string]usage)}
-	answers, _ := k.ask(ctx, peers, true)
-	for i, a := range answers {
+	responses, _ := k.query(ctx, peers, true)
+	for i, a := range responses {
 		if a != nil {
 			k.got[peers[i].Name()] = receipt{round: k.round, at: time.Now()}
 			h.add(a.Reading)
@@ -90,31 +90,31 @@ func (k *keeper) settle(ctx context.Context, peers []cluster.Peer) *harvest {
 	return h
 }
 
-// ask returns the answers of peers, nil for those that gave none, and how many are of an earlier release. It waits
+// query returns the responses of peers, nil for those that gave none, and how many are of an earlier release. It waits
 // for askTimeout in all.
-func (k *keeper) ask(ctx context.Context, peers []cluster.Peer, settle bool) (answers []*answer, older int) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) (responses []*response, older int) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	answers, errs := make([]*answer, len(peers)), make([]error, len(peers))
+	responses, errs := make([]*response, len(peers)), make([]error, len(peers))
 	each(peers, func(i int, p cluster.Peer) {
-		answers[i], errs[i] = k.others.ask(ctx, p, &question{Snapshot: !settle, Collect: k.request(p.Name(), settle)})
+		responses[i], errs[i] = k.others.query(ctx, p, &request{Snapshot: !settle, Collect: k.request(p.Name(), settle)})
 	})
 	for i, p := range peers {
-		if answers[i] != nil && answers[i].Reading == nil {
-			answers[i] = nil
+		if responses[i] != nil && responses[i].Reading == nil {
+			responses[i] = nil
 		}
 		refused := errors.Is(errs[i], errOlder)
 		if refused {
 			older++
 		}
-		if answers[i] == nil && !refused {
+		if responses[i] == nil && !refused {
 			k.owing[p.Name()] = time.Now()
 		} else {
 			delete(k.owing, p.Name())
 		}
 	}
 	maps.DeleteFunc(k.owing, func(_ string, at time.Time) bool { return time.Since(at) > offerMemory })
-	return answers, older
+	return responses, older
 }
 
 func (k *keeper) request(edge string, settle bool) *collection {

@@ -27,7 +27,7 @@ type collection struct {
 	Keeper string `json:"keeper"`           // its name
 	Run    uint64 `json:"run,string"`       // its process
 	Round  int64  `json:"round"`            // counts up
-	Got    int64  `json:"got"`              // the last round in which it got this edge's answer
+	Got    int64  `json:"got"`              // the last round in which it got this edge's response
 	Settle bool   `json:"settle,omitempty"` // it is the keeper no more, and wants only what it has not received
 }
 

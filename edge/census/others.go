@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// olderMemory is for how long an edge of an earlier release is not asked again: it logs each question as refused.
+	// olderMemory is for how long an edge of an earlier release is not queried again: it logs each request as refused.
 	olderMemory = time.Minute
 	// olderCheck is the time between two looks whether such an edge has left. An edge that restarts in order is away
 	// for longer.
 	olderCheck = 200 * time.Millisecond
 )
 
-// others asks other edges.
+// others queries other edges.
 type others struct {
 	refused chan struct{} // holds one if an edge has refused since it was last emptied
 
@@ -30,8 +30,8 @@ func newOthers() *others {
 	return &others{refused: make(chan struct{}, 1), older: make(map[string]time.Time)}
 }
 
-// ask asks one edge, unless that is known to refuse.
-func (o *others) ask(ctx context.Context, p cluster.Peer, q *question) (*answer, error) {
+// query sends a request to one edge, unless that is known to refuse.
+func (o *others) query(ctx context.Context, p cluster.Peer, q *request) (*response, error) {
 	name := p.Name()
 	o.mu.Lock()
 	at, older := o.older[name]
@@ -39,7 +39,7 @@ func (o *others) ask(ctx context.Context, p cluster.Peer, q *question) (*answer,
 	if older && time.Since(at) < olderMemory {
 		return nil, errOlder
 	}
-	a, err := ask(ctx, p, q)
+	a, err := query(ctx, p, q)
 	if errors.Is(err, errOlder) {
 		o.mu.Lock()
 		defer o.mu.Unlock()

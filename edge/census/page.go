@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Limits of a page, which make it fit into a question.
+// Limits of a page, which make it fit into a request.
 const (
 	maxRows     = 128
 	maxChannel  = 200       // bytes of a name
@@ -20,7 +20,7 @@ const (
 	maxPageText = 256 << 10 // and not
 )
 
-// A page is a part of one day's totals. Only the process that began it adds to it, and no other page has the same
+// A page is a part of one day's totals. Only the process that started it adds to it, and no other page has the same
 // bytes or hours: so of two copies the later version is the right one, and the day is the sum of its pages.
 // A page never changes.
 type page struct {

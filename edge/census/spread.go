@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	maxLoad = 56 << 10 // bytes of pages and counts in a question
-	maxWant = 256      // pages that one question asks for
+	maxLoad = 56 << 10 // bytes of pages and counts in a request
+	maxWant = 256      // pages that one request may want
 )
 
-// pack puts counts and pages into as many questions as they need, and at least one.
-func pack(slot int64, counts []count, pages []*page) []question {
-	all, load := []question{{}}, 0
-	room := func(size int) *question {
+// batch puts counts and pages into as many requests as they need, and at least one.
+func batch(slot int64, counts []count, pages []*page) []request {
+	all, load := []request{{}}, 0
+	room := func(size int) *request {
 		if load += size; load > maxLoad {
-			all, load = append(all, question{}), size
+			all, load = append(all, request{}), size
 		}
 		return &all[len(all)-1]
 	}
@@ -38,7 +38,7 @@ func pack(slot int64, counts []count, pages []*page) []question {
 
 // spread sends news to peers, and makes their books and this edge's the same. What fails or does not fit into the
 // time is done by a later call.
-func (c *Census) spread(ctx context.Context, peers []cluster.Peer, news []question) {
+func (c *Census) spread(ctx context.Context, peers []cluster.Peer, news []request) {
 	each(peers, func(_ int, p cluster.Peer) {
 		if err := c.reconcile(ctx, p, news); err != nil {
 			c.o.Log.Debug("an edge did not take the totals of viewers", "peer", p.Name(), "error", err)
@@ -46,7 +46,7 @@ func (c *Census) spread(ctx context.Context, peers []cluster.Peer, news []questi
 	})
 }
 
-func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []question) error {
+func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request) error {
 	own := c.book.digest()
 	news = slices.Clone(news)
 	news[len(news)-1].Digests = own
@@ -61,22 +61,22 @@ func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []question)
 			want = append(want, r.ID)
 		}
 	}
-	var questions []question
+	var requests []request
 	for some := range slices.Chunk(want, maxWant) {
-		questions = append(questions, question{Want: some})
+		requests = append(requests, request{Want: some})
 	}
 	give := slices.DeleteFunc(c.book.all(), func(p *page) bool { return !own.differ(a.Digests, p.ref) || theirs[p.ID] >= p.Version })
 	if len(give) > 0 {
-		questions = append(questions, pack(0, nil, give)...)
+		requests = append(requests, batch(0, nil, give)...)
 	}
-	_, err = c.send(ctx, p, questions)
+	_, err = c.send(ctx, p, requests)
 	return err
 }
 
-// send asks questions in turn, takes the pages in the answers, and returns the last answer.
-func (c *Census) send(ctx context.Context, p cluster.Peer, questions []question) (a *answer, err error) {
-	for i := range questions {
-		if a, err = c.others.ask(ctx, p, &questions[i]); err != nil {
+// send makes requests in turn, takes the pages in the responses, and returns the last response.
+func (c *Census) send(ctx context.Context, p cluster.Peer, requests []request) (a *response, err error) {
+	for i := range requests {
+		if a, err = c.others.query(ctx, p, &requests[i]); err != nil {
 			return nil, err
 		}
 		if err := c.take(a.Pages); err != nil {
@@ -98,8 +98,8 @@ func (c *Census) take(pages [][]byte) error {
 	return nil
 }
 
-// compare answers the part of a question that is about the book.
-func (c *Census) compare(q *question, a *answer) {
+// compare responds to the part of a request that is about the book.
+func (c *Census) compare(q *request, a *response) {
 	for _, id := range q.Want[:min(len(q.Want), maxWant)] {
 		if p := c.book.get(id); p != nil {
 			a.Pages = append(a.Pages, p.data)

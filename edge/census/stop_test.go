@@ -10,7 +10,7 @@ func TestAStopAfterLostAnswersLosesOneRound(t *testing.T) {
 	for _, stops := range edgeNames(2) {
 		inFleet(t, edgeNames(2), func(f *fleet) {
 			f.watch(20, time.Minute, staying)
-			f.change(func() { f.fault = func(_, to string) fault { return map[string]fault{"e02": answerLost}[to] } })
+			f.change(func() { f.fault = func(_, to string) fault { return map[string]fault{"e02": responseLost}[to] } })
 			f.watch(20, 5*time.Minute, staying)
 			f.stop(stops)
 			time.Sleep(time.Minute)
@@ -46,7 +46,7 @@ func TestSilentEdgesDoNotKeepOthersFromBeingAsked(t *testing.T) {
 			t.Errorf("the chart is %s", got)
 		}
 		began := time.Now()
-		if v, err := f.edge("a").Viewers(f.t.Context(), ""); err != nil || v.Viewers != 10 || time.Since(began) > askTimeout {
+		if v, err := f.edge("a").Viewers(f.t.Context(), ""); err != nil || v.Viewers != 10 || time.Since(began) > requestTimeout {
 			t.Errorf("%d viewers after %v, %v", v.Viewers, time.Since(began), err)
 		}
 		f.stop("a")
@@ -55,11 +55,11 @@ func TestSilentEdgesDoNotKeepOthersFromBeingAsked(t *testing.T) {
 	})
 }
 
-// The keeper stops while an edge's answer is on its way.
+// The keeper stops while an edge's response is on its way.
 func TestAnAnswerThatAStopCutsOffIsAskedForAgain(t *testing.T) {
 	inFleet(t, edgeNames(2), func(f *fleet) {
 		f.watch(10, 18*time.Second, staying)
-		f.change(func() { f.fault = func(_, _ string) fault { return answerHangs } })
+		f.change(func() { f.fault = func(_, _ string) fault { return responseHangs } })
 		f.watch(10, 2*time.Second, staying)
 		f.change(func() { f.fault = nil })
 		f.stop("e01")

@@ -125,7 +125,7 @@ func TestAFullDiskIsWrittenWhenItHasRoom(t *testing.T) {
 
 // The alert on the counter must last while the disk fails, also when nobody watches any more, and end when it works.
 func TestAFailingDiskIsCountedEveryMinute(t *testing.T) {
-	f := func(kind string, fail, mend func(*disktest.Fake)) {
+	f := func(kind string, fail, heal func(*disktest.Fake)) {
 		t.Helper()
 		inFleet(t, edgeNames(1), func(f *fleet) {
 			faults := f.edge("e01").store.faults
@@ -139,7 +139,7 @@ func TestAFailingDiskIsCountedEveryMinute(t *testing.T) {
 			f.watch(10, 14*time.Second, staying)
 			for minute := range 8 {
 				if minute == 5 {
-					mend(f.disks["e01"])
+					heal(f.disks["e01"])
 				}
 				for k, grew := range inAMinute() {
 					if grew != (k == kind && minute < 5) {

@@ -14,13 +14,13 @@ import (
 // surveyInterval is the least time between two surveys, however many operators look.
 const surveyInterval = time.Second
 
-// A survey asks all edges for their snapshots, once for all concurrent requests.
+// A survey requests the snapshots of all edges, once for all concurrent requests.
 type survey struct {
 	mu     sync.Mutex
 	latest *result // guarded by mu
 }
 
-// A result is what all edges have answered. Its fields are set when done is closed.
+// A result is the responses of all edges. Its fields are set when done is closed.
 type result struct {
 	done      chan struct{}
 	at        time.Time
@@ -29,9 +29,9 @@ type result struct {
 	silent    map[string]error // by edge
 }
 
-// ask returns the result of a moment ago, or of the survey that is under way, or of a new one. The caller that
+// query returns the result of a moment ago, or of the survey that is under way, or of a new one. The caller that
 // begins a survey completes it even if its request ends, since others wait for it.
-func (s *survey) ask(ctx context.Context, o *Options, others *others) (*result, error) {
+func (s *survey) query(ctx context.Context, o *Options, others *others) (*result, error) {
 	r, begins := s.join()
 	if begins {
 		r.fill(context.WithoutCancel(ctx), o, others)
@@ -66,14 +66,14 @@ func (r *result) stale() bool {
 func (r *result) fill(ctx context.Context, o *Options, others *others) {
 	defer close(r.done)
 	peers := o.Peers()
-	answers, errs := make([]*answer, len(peers)), make([]error, len(peers))
-	each(peers, func(i int, p cluster.Peer) { answers[i], errs[i] = others.ask(ctx, p, &question{Snapshot: true}) })
+	responses, errs := make([]*response, len(peers)), make([]error, len(peers))
+	each(peers, func(i int, p cluster.Peer) { responses[i], errs[i] = others.query(ctx, p, &request{Snapshot: true}) })
 	r.snapshots, r.silent = []*audience.Snapshot{o.Own.Snapshot()}, make(map[string]error)
 	for i, p := range peers {
 		if errs[i] != nil {
 			r.silent[p.Name()] = errs[i]
 		} else {
-			r.snapshots = append(r.snapshots, answers[i].snapshot)
+			r.snapshots = append(r.snapshots, responses[i].snapshot)
 		}
 	}
 	slices.SortFunc(r.snapshots, func(a, b *audience.Snapshot) int { return cmp.Compare(a.Edge, b.Edge) })

@@ -12,12 +12,12 @@ import (
 	"weir/internal/api"
 )
 
-// maxErrors is how many errors of players an answer has.
+// maxErrors is how many errors of players a response has.
 const maxErrors = 100
 
 // Viewers returns who watches a channel through all edges; "": all channels.
 func (c *Census) Viewers(ctx context.Context, channel string) (api.Viewers, error) {
-	r, err := c.survey.ask(ctx, &c.o, c.others)
+	r, err := c.survey.query(ctx, &c.o, c.others)
 	if err != nil {
 		return api.Viewers{}, err
 	}

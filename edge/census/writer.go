@@ -6,7 +6,7 @@ import (
 	"weir/edge/audience"
 )
 
-// A writer adds to the pages that this process has begun. It is for one goroutine.
+// A writer adds to the pages that this process has started. It is for one goroutine.
 type writer struct {
 	edge string
 	book *book

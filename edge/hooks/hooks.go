@@ -132,7 +132,7 @@ func (h *Hooks) Knows(v *visits.Visit) (s visits.State, refused error) {
 	return s, refused
 }
 
-// Begins implements [weir/edge.Doorkeeper]. The session begins also if the viewer leaves meanwhile.
+// Begins implements [weir/edge.Doorkeeper]. The session starts also if the viewer leaves meanwhile.
 func (h *Hooks) Begins(ctx context.Context, v visits.Visit) (refused error) {
 	d := h.decide(v.ID(), v)
 	select {
@@ -218,7 +218,7 @@ func (h *Hooks) authorize(v *visits.Visit) (refused error, sure bool) {
 	return nil, false
 }
 
-// call asks Authorize about v, and once more where the connection was lost: services close idle
+// call requests a decision on v from Authorize, and once more where the connection was lost: services close idle
 // ones.
 func (h *Hooks) call(v *visits.Visit) (status int, text []byte, err error) {
 	h.mu.Lock()

@@ -12,7 +12,7 @@ import (
 	"weir/internal/web"
 )
 
-// The shop hangs for a minute. Those who begin in its first second wait for it, and then one in five
+// The shop hangs for a minute. Those who start in its first second wait for it, and then one in five
 // seconds does, who finds out whether it is back.
 func TestCircuitBreakerProbesWithOneViewer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -21,6 +21,6 @@ func newHookMetrics(reg prometheus.Registerer, sessions *visits.Book) *hookMetri
 	return &hookMetrics{
 		allowed: decisions.WithLabelValues("allowed"), refused: decisions.WithLabelValues("refused"), failed: decisions.WithLabelValues("failed"),
 		retried: auto.NewCounter(prometheus.CounterOpts{Name: "weir_hook_events_failed_total", Help: "Requests to hooks.events that have to be made again."}),
-		lost:    auto.NewCounter(prometheus.CounterOpts{Name: "weir_hook_events_lost_total", Help: "Events that were never told, since too many waited."}),
+		lost:    auto.NewCounter(prometheus.CounterOpts{Name: "weir_hook_events_lost_total", Help: "Events that were never sent, since too many waited."}),
 	}
 }

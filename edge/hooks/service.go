@@ -10,8 +10,8 @@ import (
 	"weir/internal/web"
 )
 
-// maxAnswer is how many bytes of a refusal are read.
-const maxAnswer = 64 << 10
+// maxResponse is how many bytes of a refusal are read.
+const maxResponse = 64 << 10
 
 // A Service is an HTTP endpoint of the operator's.
 type Service struct {
@@ -21,7 +21,7 @@ type Service struct {
 	Secret string // shown as a bearer token; "": none
 }
 
-// post sends v as JSON, and returns the status and how a 4xx answer begins. The status counts even if
+// post sends v as JSON, and returns the status and how a 4xx response starts. The status counts even if
 // the body cannot be read: a refusal with a long page is a refusal.
 func (s *Service) post(ctx context.Context, v any) (status int, text []byte, err error) {
 	body, err := json.Marshal(v)
@@ -39,7 +39,7 @@ func (s *Service) post(ctx context.Context, v any) (status int, text []byte, err
 	}
 	defer resp.Close()
 	if resp.Body != nil && resp.Status/100 == 4 {
-		text, _ = web.ReadAll(ctx, resp.Body, maxAnswer)
+		text, _ = web.ReadAll(ctx, resp.Body, maxResponse)
 	}
 	return resp.Status, text, nil
 }

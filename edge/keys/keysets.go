@@ -66,8 +66,8 @@ type keySets struct {
 	mu      sync.Mutex             // guards what follows
 	known   map[string]fetchedKeys // by URL
 	round   *fetchRound            // in progress, or the next one
-	due     bool                   // round is in progress, or begins at once
-	fetched time.Time              // when the last round began
+	due     bool                   // round is in progress, or starts at once
+	fetched time.Time              // when the last round started
 }
 
 // fetchedKeys are what is known of a key set.
@@ -78,7 +78,7 @@ type fetchedKeys struct {
 	failed error  // of the last attempt
 }
 
-// A fetchRound asks each issuer once, for all viewers that wait for a key.
+// A fetchRound makes one request to each issuer, for all viewers that wait for a key.
 type fetchRound struct {
 	done    chan struct{}
 	changed bool // written before done is closed
@@ -153,7 +153,7 @@ func (s *keySets) run(ctx context.Context, changed func()) error {
 	}
 }
 
-// fetchAll asks each issuer once, and reports whether all responded. Viewers that wait for a key continue
+// fetchAll makes one request to each issuer, and reports whether all responded. Viewers that wait for a key continue
 // after changed has returned.
 func (s *keySets) fetchAll(ctx context.Context, changed func()) (ok bool) {
 	sets := s.sets()
@@ -178,7 +178,7 @@ func (s *keySets) fetchAll(ctx context.Context, changed func()) (ok bool) {
 	return !slices.ContainsFunc(sets, func(set KeySet) bool { return s.known[set.URL].failed != nil })
 }
 
-// fetch asks one issuer, and reports whether its keys differ from those before.
+// fetch requests the keys of one issuer, and reports whether they differ from those before.
 func (s *keySets) fetch(ctx context.Context, set KeySet) (differ bool) {
 	bounded, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
@@ -281,7 +281,7 @@ func getKeySet(ctx context.Context, at string, log *slog.Logger) ([]byte, error)
 }
 
 // renew fetches key sets for a key that is not known, and reports whether there are new keys. It
-// waits for the issuers, and asks them no more often than every ten seconds.
+// waits for the issuers, and queries them no more often than every ten seconds.
 func (s *keySets) renew(ctx context.Context) bool {
 	if len(s.sets()) == 0 {
 		return false

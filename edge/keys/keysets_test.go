@@ -20,7 +20,7 @@ import (
 	"weir/token"
 )
 
-// A loginService signs tokens and publishes his keys.
+// A loginService signs tokens and publishes its keys.
 type loginService struct {
 	t     testing.TB
 	mu    sync.Mutex // guards what follows
@@ -89,7 +89,7 @@ func (i *loginService) published(context.Context, string) ([]byte, error) {
 	return []byte(`{"keys":[` + strings.Join(texts, ",") + `]}`), nil
 }
 
-// An issuer changes his keys, breaks down, and is asked for keys that do not exist: he is
+// An issuer changes its keys, breaks down, and gets requests for keys that do not exist: it is
 // asked no more than once in ten seconds, and all who wait for a new key have it.
 func TestPublishedKeysAreFollowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -169,7 +169,7 @@ func TestPublishedKeysAreFollowed(t *testing.T) {
 	})
 }
 
-// One issuer does not answer: the viewers of the other have his new key within their patience.
+// One issuer does not answer: the viewers of the other have its new key within their patience.
 func TestHangingIssuerDelaysNoOtherKeySet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		well := newLogin(t, "k1")

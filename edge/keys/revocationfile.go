@@ -15,7 +15,7 @@ import (
 	"weir/token"
 )
 
-// A revocationFile keeps revocations over restarts. It begins with a JSON list of all of them; later
+// A revocationFile keeps revocations over restarts. It starts with a JSON list of all of them; later
 // ones are appended as lists on lines of their own, so that one more costs the same among ten and
 // among a hundred thousand. Now and then it is rewritten as one list. Processes may share it, as
 // the old and the new edge do during an upgrade.

@@ -140,7 +140,7 @@ func (r *Revoker) issue(x token.Revocation) (_ token.Revocation, record cluster.
 // All returns what is in force.
 func (r *Revoker) All() []token.Revocation { return r.Set.All(time.Now()) }
 
-// Pull asks each edge that joins for all revocations it knows, until ctx is done. Asking one alone
+// Pull requests all revocations from each edge that joins, until ctx is done. Pulling from one alone
 // would not do: it may have been started a moment ago itself.
 func (r *Revoker) Pull(ctx context.Context, m Members) error {
 	lost := r.lost.Load()
@@ -159,7 +159,7 @@ func (r *Revoker) Pull(ctx context.Context, m Members) error {
 			} else if saves, err := r.pullFrom(ctx, peer); err == nil {
 				pulled[member.Name] = saves
 			} else {
-				r.log.Debug("an edge did not tell its revocations", "peer", member.Name, "error", err)
+				r.log.Debug("an edge did not send its revocations", "peer", member.Name, "error", err)
 			}
 		}
 		r.pulled.Store(&pulled)
@@ -204,7 +204,7 @@ func (r *Revoker) pullFrom(ctx context.Context, peer cluster.Peer) (saves bool, 
 	return saves, err
 }
 
-// Serve answers another edge that pulls. It sends a digest of what it knows.
+// Serve responds to another edge that pulls. It sends a digest of what it knows.
 func (r *Revoker) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	text := r.list()
 	var fields []string

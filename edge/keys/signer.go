@@ -36,7 +36,7 @@ type Client struct {
 type SignerSettings struct {
 	Key      token.Key // the zero key: nothing is signed
 	Issuer   string
-	Audience string // of tokens that are asked for without one; "": none
+	Audience string // of tokens that are requested without one; "": none
 	Clients  []Client
 }
 
@@ -57,7 +57,7 @@ type Signer struct {
 }
 
 // signing is a signer under one set of settings. Requests in flight during a reload end under those
-// that they began with.
+// that they started with.
 type signing struct {
 	SignerSettings
 	keySet  []byte          // what others verify tokens by
@@ -131,7 +131,7 @@ func (s *Signer) KeySet() ([]byte, error) {
 	return now.keySet, nil
 }
 
-// Sign signs the token that an [api.TokenRequest] asks for, if the client shows its secret.
+// Sign signs the token that an [api.TokenRequest] describes, if the client shows its secret.
 func (s *Signer) Sign(r *http.Request) (t api.Token, err error) {
 	now := s.current.Load()
 	if len(now.clients) == 0 {

@@ -1,7 +1,7 @@
 // Package members shows operators the edges of a cluster: which are alive and how
 // they are, who owns what, who watches, and which secrets they have.
 //
-// It promises that an edge which does not respond delays an answer by a second at
+// It promises that an edge which does not respond delays a response by a second at
 // most, and that concurrent requests cost no more than one.
 package members
 
@@ -51,7 +51,7 @@ type Options struct {
 }
 
 // A Reporter shows operators the edges of a cluster: which are alive, who owns what, which secrets
-// they have. It asks the others how they are.
+// they have. It requests the state of the others.
 type Reporter struct {
 	o      Options
 	survey *survey
@@ -64,7 +64,7 @@ func NewReporter(o Options) *Reporter { return &Reporter{o: o, survey: newSurvey
 // Cluster returns what this edge knows of the cluster, and what the others say of themselves.
 func (r *Reporter) Cluster(ctx context.Context) api.Cluster {
 	out := r.Snapshot()
-	vitals := r.survey.ask(ctx, r.Peers(), askVitals)
+	vitals := r.survey.query(ctx, r.Peers(), fetchVitals)
 	for i := range out.Members {
 		m := &out.Members[i]
 		m.Vitals, m.Trouble = vitals[m.Name].vitals, vitals[m.Name].problem
@@ -77,7 +77,7 @@ func (r *Reporter) Cluster(ctx context.Context) api.Cluster {
 	return out
 }
 
-// Snapshot returns what this edge knows of its cluster without asking the others.
+// Snapshot returns what this edge knows of its cluster without requests to the others.
 func (r *Reporter) Snapshot() api.Cluster {
 	out := api.Cluster{
 		Node: r.o.Name, Zone: r.o.Zone, Shield: r.shield(), On: r.o.Cluster != nil, Ready: r.o.State.Ready(), Draining: r.o.State.Draining(),
@@ -164,7 +164,7 @@ func (r *Reporter) Members() any {
 	return map[string]any{"node": r.o.Name, "hash": r.o.Cluster.Hash(), "members": r.o.Cluster.Members()}
 }
 
-// Peers returns the other edges that can be asked.
+// Peers returns the other edges that can be queried.
 func (r *Reporter) Peers() (peers []cluster.Peer) {
 	if r.o.Cluster == nil {
 		return nil
@@ -194,7 +194,7 @@ func (r *Reporter) shield() string {
 	return r.o.Cluster.Shield().Zone()
 }
 
-// Owner returns which edge owns what a URL asks for, and why.
+// Owner returns which edge owns the object of a URL, and why.
 func (r *Reporter) Owner(url string) (api.Ownership, error) {
 	place, err := r.o.Edge.Place(url)
 	if err != nil {

@@ -17,12 +17,12 @@ import (
 	"weir/internal/web"
 )
 
-// SessionsPath is where an edge tells others its sessions, on its peer listener.
+// SessionsPath is where an edge serves its sessions to others, on its peer listener.
 const SessionsPath = "/-/sessions"
 
 const (
 	sessionsTimeout = 2 * time.Second // for one edge
-	maxSessionsText = 4 << 20         // bytes of its answer
+	maxSessionsText = 4 << 20         // bytes of its response
 )
 
 // A SessionBook knows the sessions through one edge.
@@ -39,34 +39,34 @@ type SessionList struct {
 	Log   *slog.Logger
 }
 
-// Sessions asks all edges at once.
+// Sessions queries all edges at once.
 func (l *SessionList) Sessions(ctx context.Context, query url.Values) (api.Sessions, error) {
 	if l.Own == nil {
 		return api.Sessions{}, api.Errorf(http.StatusConflict, "no_sessions", "this edge does not track sessions: set hooks.sessions")
 	}
 	out := l.ownSessions(query)
 	var mu sync.Mutex // guards out
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, p := range l.Peers() {
-		asking.Go(func() {
-			theirs, err := askSessions(ctx, p, query.Encode())
+		wg.Go(func() {
+			theirs, err := fetchSessions(ctx, p, query.Encode())
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				l.Log.Debug("an edge did not tell its sessions", "peer", p.Name(), "error", err)
+				l.Log.Debug("an edge did not send its sessions", "peer", p.Name(), "error", err)
 				out.Silent = append(out.Silent, p.Name())
 				return
 			}
 			out.Sessions, out.All = append(out.Sessions, theirs.Sessions...), out.All+theirs.All
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	slices.Sort(out.Silent)
 	slices.SortFunc(out.Sessions, func(a, b api.Session) int { return b.Began.Compare(a.Began) })
 	return out, nil
 }
 
-func askSessions(ctx context.Context, p cluster.Peer, query string) (s api.Sessions, err error) {
+func fetchSessions(ctx context.Context, p cluster.Peer, query string) (s api.Sessions, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sessionsTimeout)
 	defer cancel()
 	resp, err := p.Serve(ctx, &web.Request{Method: http.MethodGet, Path: SessionsPath, Query: query})
@@ -84,7 +84,7 @@ func askSessions(ctx context.Context, p cluster.Peer, query string) (s api.Sessi
 	return s, json.Unmarshal(text, &s)
 }
 
-// Serve answers another edge that asks.
+// Serve responds to another edge.
 func (l *SessionList) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	query, err := url.ParseQuery(req.Query)
 	if err != nil || l.Own == nil {

@@ -12,7 +12,7 @@ import (
 	"weir/internal/api"
 )
 
-// How members are asked for their vitals.
+// The limits of requests for members' vitals.
 const (
 	surveyAtOnce   = 16
 	surveyTimeout  = time.Second // for one member
@@ -25,7 +25,7 @@ type checkup struct {
 	problem string
 }
 
-// A survey asks all members for their vitals, once for all concurrent requests.
+// A survey requests the vitals of all members, once for all concurrent requests.
 type survey struct {
 	turn   chan struct{} // holds one while a goroutine uses what follows
 	at     time.Time
@@ -34,8 +34,8 @@ type survey struct {
 
 func newSurvey() *survey { return &survey{turn: make(chan struct{}, 1)} }
 
-// ask returns what peers say, by name. Answers of a moment ago are reused.
-func (s *survey) ask(ctx context.Context, peers []cluster.Peer, ask func(context.Context, cluster.Peer) checkup) map[string]checkup {
+// query returns what peers say, by name. Responses of a moment ago are reused.
+func (s *survey) query(ctx context.Context, peers []cluster.Peer, ask func(context.Context, cluster.Peer) checkup) map[string]checkup {
 	select {
 	case s.turn <- struct{}{}:
 	case <-ctx.Done():
@@ -45,29 +45,29 @@ func (s *survey) ask(ctx context.Context, peers []cluster.Peer, ask func(context
 	if s.latest != nil && time.Since(s.at) < surveyInterval {
 		return s.latest
 	}
-	answers := make(map[string]checkup, len(peers))
+	responses := make(map[string]checkup, len(peers))
 	var mu sync.Mutex // guards answers
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	slots := make(chan struct{}, surveyAtOnce)
 	for _, p := range peers {
 		slots <- struct{}{}
-		asking.Go(func() {
+		wg.Go(func() {
 			defer func() { <-slots }()
 			c := ask(ctx, p)
 			mu.Lock()
-			answers[p.Name()] = c
+			responses[p.Name()] = c
 			mu.Unlock()
 		})
 	}
-	asking.Wait()
-	if ctx.Err() == nil { // else some were not asked
-		s.latest, s.at = answers, time.Now()
+	wg.Wait()
+	if ctx.Err() == nil { // else some were not queried
+		s.latest, s.at = responses, time.Now()
 	}
-	return answers
+	return responses
 }
 
-// askVitals asks one member.
-func askVitals(ctx context.Context, p cluster.Peer) checkup {
+// fetchVitals requests the vitals of one member.
+func fetchVitals(ctx context.Context, p cluster.Peer) checkup {
 	ctx, cancel := context.WithTimeoutCause(ctx, surveyTimeout, fmt.Errorf("no answer within %v", surveyTimeout))
 	defer cancel()
 	began := time.Now()

@@ -39,7 +39,7 @@ func TestSurveyIsSharedByConcurrentRequests(t *testing.T) {
 			var wg sync.WaitGroup
 			for range 10 {
 				wg.Go(func() {
-					if said := s.ask(t.Context(), peers, how); len(said) != 40 || said["e7"].problem != "of e7" {
+					if said := s.query(t.Context(), peers, how); len(said) != 40 || said["e7"].problem != "of e7" {
 						t.Errorf("%+v", said)
 					}
 				})
@@ -48,20 +48,20 @@ func TestSurveyIsSharedByConcurrentRequests(t *testing.T) {
 		}
 		look()
 		if asked.Load() != 40 || most.Load() != surveyAtOnce {
-			t.Errorf("%d questions, %d at once", asked.Load(), most.Load())
+			t.Errorf("%d requests, %d at once", asked.Load(), most.Load())
 		}
 		time.Sleep(surveyInterval)
 		look()
 		if asked.Load() != 80 {
-			t.Errorf("%d questions", asked.Load())
+			t.Errorf("%d requests", asked.Load())
 		}
 		for range 10 {
 			time.Sleep(surveyInterval)
 			gone, cancel := context.WithCancel(t.Context())
 			cancel()
-			s.ask(gone, peers, how)
+			s.query(gone, peers, how)
 			before := asked.Load()
-			if s.ask(t.Context(), peers, how); asked.Load() != before+40 {
+			if s.query(t.Context(), peers, how); asked.Load() != before+40 {
 				t.Fatal("what was asked for somebody who has gone is shown to others")
 			}
 		}

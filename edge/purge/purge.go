@@ -48,7 +48,7 @@ func parsePurge(payload []byte) (purge, error) {
 	return purge{purgeScope(payload[1]), string(payload[2:]), payload[0]&1 != 0}, nil
 }
 
-// channelTag begins the tag that origins give to answers which belong to a channel and are not below
+// channelTag is the prefix of the tag that origins give to responses which belong to a channel and are not below
 // its path.
 const channelTag = "weir-channel-"
 

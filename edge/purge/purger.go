@@ -29,7 +29,7 @@ type Ledger interface {
 type PurgerOptions struct {
 	Applier *Applier
 	Ledger  Ledger                               // its records go to Applier
-	Place   func(url string) (edge.Place, error) // where the edge keeps what a URL asks for
+	Place   func(url string) (edge.Place, error) // where the edge keeps the object of a URL
 }
 
 // A Purger purges the caches of all edges of a cluster.
@@ -37,7 +37,7 @@ type Purger struct{ o PurgerOptions }
 
 func NewPurger(o PurgerOptions) *Purger { return &Purger{o} }
 
-// Purge purges what r asks for, and waits for the other edges until ctx is done.
+// Purge purges what r names, and waits for the other edges until ctx is done.
 func (p *Purger) Purge(ctx context.Context, r *api.PurgeRequest) (api.Purge, error) {
 	asked, err := p.parse(r)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 // ignoredSuffix makes the name under which an outdated file is kept.
 const ignoredSuffix = ".ignored"
 
-// sealed returns a text with a last line that has its checksum. By that weir tells a file that it wrote at any time
+// sealed returns a text with a last line that has its checksum. By that weir recognises a file that it wrote at any time
 // from one that an operator has edited to the same content. The line has only spaces and tabs, which readers of JSON skip.
 func sealed(text []byte) []byte {
 	bits := fmt.Sprintf("\n%032b\n", crc32.ChecksumIEEE(text))

@@ -281,7 +281,7 @@ func TestTheKernelKeepsProcessesToTheirLimits(t *testing.T) {
 	}
 }
 
-// Channels and films each ask for limits, while the other's FFmpeg may run.
+// Channels and films each request limits, while the other's FFmpeg may run.
 func TestLimitsIgnoreWeirsOwnChildren(t *testing.T) {
 	m := newMachine(t, "/")
 	child := os.Getpid() + 1

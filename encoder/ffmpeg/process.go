@@ -60,8 +60,8 @@ type Process struct {
 	err     error // of its end, set before ended is closed
 	killed  error // why the kernel killed it, as err is
 
-	mu   sync.Mutex
-	said []Line // without lines that differ only in their numbers
+	mu       sync.Mutex
+	messages []Line // without lines that differ only in their numbers
 }
 
 // Start starts a process.
@@ -195,11 +195,11 @@ func (p *Process) keep(l Line) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	shape := withoutNumbers(l.Text)
-	p.said = slices.DeleteFunc(p.said, func(o Line) bool { return withoutNumbers(o.Text) == shape })
-	if len(p.said) == kept {
-		p.said = slices.Delete(p.said, 0, 1)
+	p.messages = slices.DeleteFunc(p.messages, func(o Line) bool { return withoutNumbers(o.Text) == shape })
+	if len(p.messages) == kept {
+		p.messages = slices.Delete(p.messages, 0, 1)
 	}
-	p.said = append(p.said, l)
+	p.messages = append(p.messages, l)
 }
 
 // harmless lists warnings that FFmpeg logs for healthy sources, or that operators cannot act on.
@@ -215,12 +215,12 @@ func withoutNumbers(s string) string {
 	}, s)
 }
 
-// Said returns the last warnings and errors of the process.
-func (p *Process) Said() []string {
+// Messages returns the last warnings and errors of the process.
+func (p *Process) Messages() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	out := make([]string, len(p.said))
-	for i, l := range p.said {
+	out := make([]string, len(p.messages))
+	for i, l := range p.messages {
 		out[i] = l.Text
 	}
 	return out
@@ -251,7 +251,7 @@ func (p *Process) Wait() error {
 	if status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus); ok && (status.Signaled() || status.ExitStatus() == caughtSignal) { // the log does not explain a signal
 		return fmt.Errorf("FFmpeg: %w", p.err)
 	}
-	if said := p.Said(); len(said) > 0 {
+	if said := p.Messages(); len(said) > 0 {
 		return fmt.Errorf("FFmpeg: %s", mostSpecific(said))
 	}
 	return fmt.Errorf("FFmpeg: %w", p.err)

@@ -49,7 +49,7 @@ func wait(t *testing.T, p *Process) error {
 	}
 }
 
-// endless has FFmpeg encode a picture in real time, and write it.
+// endless has FFmpeg encode video in real time, and write it.
 var endless = []string{"-nostdin", "-loglevel", "level+info", "-re", "-f", "lavfi", "-i", "color=size=320x180:rate=25", "-c:v", "libx264", "-preset", "ultrafast", "-f", "mpegts", "pipe:1"}
 
 func TestFFmpegEndsWhenItsInputIsClosed(t *testing.T) {
@@ -154,7 +154,7 @@ func TestNothingThatAProcessSaysHasASecret(t *testing.T) {
 	if err == nil || err.Error() != "FFmpeg: "+want {
 		t.Errorf("Wait: %v", err)
 	}
-	if said := p.Said(); !slices.Equal(said, []string{want}) {
+	if said := p.Messages(); !slices.Equal(said, []string{want}) {
 		t.Errorf("Said: %q", said)
 	}
 	if len(lines) != 1 || strings.Contains(lines[0], "***") { // the password h264 must not hide a stream's codec from weir
@@ -191,7 +191,7 @@ func TestErrorsOfSourcesSayWhatIsWrong(t *testing.T) {
 func TestLinesThatDifferInNumbersAreKeptOnce(t *testing.T) {
 	p := start(t, Options{Program: script(t, `echo "[error] once" >&2; echo "[warning] Timestamps are unset in a packet for stream 1." >&2; for i in $(seq 50); do echo "[warning] late by $i" >&2; echo "[error] no picture $i" >&2; done`)})
 	_ = wait(t, p)
-	if said := p.Said(); !slices.Equal(said, []string{"once", "late by 50", "no picture 50"}) {
+	if said := p.Messages(); !slices.Equal(said, []string{"once", "late by 50", "no picture 50"}) {
 		t.Errorf("%q", said)
 	}
 }
@@ -210,7 +210,7 @@ func TestALineOfAMegabyteBlocksNothing(t *testing.T) {
 	if err := wait(t, p); err == nil || err.Error() != "FFmpeg: after it" {
 		t.Errorf("Wait: %v", err)
 	}
-	if said := p.Said(); len(said) != 2 || len(said[0]) > 8<<10 || !strings.HasPrefix(said[0], "xxx") {
+	if said := p.Messages(); len(said) != 2 || len(said[0]) > 8<<10 || !strings.HasPrefix(said[0], "xxx") {
 		t.Errorf("%d lines, the first of %d bytes", len(said), len(said[0]))
 	}
 }

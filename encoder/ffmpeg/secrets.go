@@ -15,7 +15,7 @@ type secrets struct {
 // newSecrets leaves out very short secrets, which would make lines unreadable.
 func newSecrets(list []string) secrets {
 	list = slices.DeleteFunc(slices.Clone(list), func(s string) bool { return len(s) < 3 })
-	slices.SortFunc(list, func(a, b string) int { return len(b) - len(a) }) // one may begin with another
+	slices.SortFunc(list, func(a, b string) int { return len(b) - len(a) }) // one may start with another
 	var s secrets
 	var pairs []string
 	for _, secret := range list {

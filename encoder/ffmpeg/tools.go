@@ -38,8 +38,8 @@ const (
 
 // Limits of a probe: a query of FFmpeg's capabilities, or a test encode of a few frames.
 const (
-	answerWithin = 10 * time.Second
-	answerMost   = 1 << 20 // bytes
+	queryTimeout = 10 * time.Second
+	maxOutput    = 1 << 20 // bytes
 )
 
 // Detect looks at an FFmpeg, and finds its hardware encoder if one is wanted: any of them for "auto", none for "off".
@@ -104,7 +104,7 @@ func (t *Tools) Prober() (string, error) {
 // Has reports whether there is an encoder of that name.
 func (t *Tools) Has(encoder string) bool { return t.encoders[encoder] }
 
-// Encoder returns the name of the encoder of pictures for a codec: h264, hevc or av1.
+// Encoder returns the name of the video encoder for a codec: h264, hevc or av1.
 func (t *Tools) Encoder(codec string) string {
 	if t.Hardware != "" {
 		return codec + "_" + string(t.Hardware)
@@ -120,7 +120,7 @@ func (t *Tools) Need(encoder string) error {
 	return fmt.Errorf("%s has no encoder %s: install a complete FFmpeg, or name another one in encoder.ffmpeg", t.Program, encoder)
 }
 
-// findHardware tries families by encoding a picture. dev is the directory of devices.
+// findHardware tries families by encoding a frame. dev is the directory of devices.
 func (t *Tools) findHardware(ctx context.Context, wanted, dev string) error {
 	var whys []string
 	for _, h := range []Hardware{NVENC, QSV, VAAPI} {
@@ -197,12 +197,12 @@ func Upload(h Hardware, tenBits bool) string {
 
 // output runs a command that ends by itself. The error is the last line that it wrote.
 func output(ctx context.Context, program string, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Cancel = func() error { return signalGroup(cmd.Process, syscall.SIGKILL) }
 	cmd.Env = append(environment(), "AV_LOG_FORCE_NOCOLOR=1")
-	var out, errs answer
+	var out, errs cappedOutput
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, time.Second
 	err := spawn(cmd)
 	if err == nil {
@@ -223,11 +223,11 @@ func output(ctx context.Context, program string, args ...string) ([]byte, error)
 	return nil, err
 }
 
-// answer takes what a program writes. One that writes too much loses its pipe, which ends it.
-type answer struct{ text []byte }
+// cappedOutput takes what a program writes. One that writes too much loses its pipe, which ends it.
+type cappedOutput struct{ text []byte }
 
-func (a *answer) Write(p []byte) (int, error) {
-	if len(a.text)+len(p) > answerMost {
+func (a *cappedOutput) Write(p []byte) (int, error) {
+	if len(a.text)+len(p) > maxOutput {
 		return 0, errors.New("wrote more than FFmpeg does")
 	}
 	a.text = append(a.text, p...)

@@ -58,7 +58,7 @@ func (in *Input) Client() *http.Client {
 			case kindOf[req.URL.Scheme] != HTTP:
 				return fmt.Errorf("the source redirects to %.12s:, and weir follows only to http and https", req.URL.Scheme)
 			}
-			req.Header.Del("Referer") // net/http would tell the next server the URL, with its token
+			req.Header.Del("Referer") // net/http would send the URL, with its token, to the next server
 			return nil
 		},
 	}
@@ -67,12 +67,12 @@ func (in *Input) Client() *http.Client {
 // A transport adds an input's options to each request, also after a redirect.
 type transport struct {
 	*http.Transport
-	settings settings
-	own      *url.URL
-	asked    atomic.Bool // the own server has asked for the password by Basic authentication
+	settings   settings
+	own        *url.URL
+	challenged atomic.Bool // the own server has requested the password by Basic authentication
 }
 
-// WantsDigest reports whether a server asks for Digest authentication, which only FFmpeg speaks.
+// WantsDigest reports whether a server requests Digest authentication, which only FFmpeg speaks.
 func WantsDigest(resp *http.Response) bool {
 	return resp.StatusCode == http.StatusUnauthorized && containsAny(strings.Join(resp.Header.Values("WWW-Authenticate"), " "), "digest")
 }
@@ -84,7 +84,7 @@ func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
 	req.Header.Set("Accept", cmp.Or(req.Header.Get("Accept"), "*/*"))
 	own := t.isOwn(req.URL)
 	// A camera that wants Digest keeps its password off the network, so without TLS the server has to ask first.
-	withheld := own && t.own.User != nil && req.URL.Scheme != "https" && !t.asked.Load()
+	withheld := own && t.own.User != nil && req.URL.Scheme != "https" && !t.challenged.Load()
 	if withheld {
 		req.Header.Del("Authorization") // net/http has set it from the URL
 	} else if own && t.own.User != nil {
@@ -105,7 +105,7 @@ func (t *transport) RoundTrip(given *http.Request) (*http.Response, error) {
 	resp, err := t.Transport.RoundTrip(req)
 	if err == nil && withheld && resp.StatusCode == http.StatusUnauthorized && !WantsDigest(resp) {
 		_ = resp.Body.Close()
-		t.asked.Store(true)
+		t.challenged.Store(true)
 		return t.RoundTrip(given)
 	}
 	if err != nil || resp.StatusCode != http.StatusOK || !strings.EqualFold(resp.Header.Get("Content-Encoding"), "gzip") {

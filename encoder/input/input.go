@@ -31,10 +31,10 @@ const (
 	UDP     Kind = "udp"     // MPEG-TS by unicast or multicast
 	RTP     Kind = "rtp"     // MPEG-TS in RTP
 	Device  Kind = "device"  // capture devices of this machine
-	Test    Kind = "test"    // pictures and sound that FFmpeg makes
+	Test    Kind = "test"    // video and audio that FFmpeg makes
 	Args    Kind = "args"    // any other options of FFmpeg
 	Publish Kind = "publish" // a publisher that pushes to the channel by RTMP or SRT
-	Slate   Kind = "slate"   // a picture for when nothing else is there
+	Slate   Kind = "slate"   // a still image for when nothing else is there
 )
 
 // An Input is one source of a channel.
@@ -43,7 +43,7 @@ type Input struct {
 	Kind    Kind
 	Program int // of a transport stream with several; 0: the first
 
-	reel    bool
+	looped  bool
 	filter  string   // fits a slate into the channel's frame
 	source  []string // options of FFmpeg, from the format to -i and what is behind it
 	secrets []string
@@ -98,7 +98,7 @@ func Parse(text string) (Input, error) {
 		return in.file(File, rest)
 	case "slate":
 		in.Kind = Slate
-		return in.picture(rest)
+		return in.slateFile(rest)
 	case "test":
 		return in.test(rest)
 	case "v4l2", "avfoundation", "dshow", "decklink", "x11grab", "kmsgrab":
@@ -136,8 +136,8 @@ func (in Input) file(kind Kind, name string) (Input, error) {
 	return in, nil
 }
 
-// picture is a slate of the operator's own: a picture or a clip.
-func (in Input) picture(name string) (Input, error) {
+// slateFile is a slate of the operator's own: an image or a clip.
+func (in Input) slateFile(name string) (Input, error) {
 	if name == "" {
 		return in, nil
 	}
@@ -198,7 +198,7 @@ func (in Input) test(size string) (Input, error) {
 		rate = 25
 	}
 	if w < 16 || h < 16 || w%2 != 0 || h%2 != 0 || rate > 120 {
-		return in, fmt.Errorf("%q is no test pattern: width and height are even and at least 16, and there are 120 pictures a second at most", in.Text)
+		return in, fmt.Errorf("%q is no test pattern: width and height are even and at least 16, and there are 120 frames a second at most", in.Text)
 	}
 	in.Kind, in.source = Test, testSource(w, h, rate)
 	return in, nil
@@ -231,7 +231,7 @@ func (in Input) url(name string) (Input, error) {
 	case kind == HTTP, kind == RTSP:
 		text = escapePassword(kind, text)
 	}
-	address, query, _ := strings.Cut(text, "?") // of which nothing is decoded: it may begin with a #
+	address, query, _ := strings.Cut(text, "?") // of which nothing is decoded: it may start with a #
 	u, err := url.Parse(address)
 	if err != nil { // it is not in the error, for it may have a password
 		return in, fmt.Errorf("%s: is followed by no URL: allowed is %s; in a password, @ is written %%40, : %%3A, / %%2F, # %%23, ? %%3F and %% %%25", name, Forms)
@@ -393,7 +393,7 @@ func (in *Input) Ends() bool { return in.Kind == File || in.Kind == HTTP && in.P
 // Waits reports whether the input is a file, which is paused while it is off air.
 func (in *Input) Waits() bool { return in.Ends() || in.Kind == Loop }
 
-// Raw reports whether the pictures are not compressed, so that reading them takes an encoder.
+// Raw reports whether the video is not compressed, so that reading it takes an encoder.
 func (in *Input) Raw() bool { return in.Kind == Test || in.Kind == Device || in.Kind == Slate }
 
 // Remote reports whether API clients may use the input: it opens no local file or device, and passes no options to

@@ -181,8 +181,8 @@ func FuzzSecrets(f *testing.F) {
 	})
 }
 
-// The clock of a test picture has the date of the first one, and goes on by its frames.
-func TestTheClockOfATestPicture(t *testing.T) {
+// The clock of a test pattern has the date of its first frame, and goes on by its frames.
+func TestTheClockOfATestPattern(t *testing.T) {
 	in, err := Parse("test:320x180@30")
 	if err != nil {
 		t.Fatal(err)

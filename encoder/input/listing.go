@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A Listing collects what FFmpeg says of the streams of its first input, before it begins to write.
+// A Listing collects what FFmpeg says of the streams of its first input, before it starts to write.
 type Listing struct {
 	Streams   []Stream
 	Finite    bool // the input has a duration: it is no live stream
@@ -110,7 +110,7 @@ func defaultProgram(all []Stream) int {
 	return slices.MaxFunc(all, func(a, b Stream) int { return slices.Compare(rank(a), rank(b)) }).Program
 }
 
-// textFlags are how a stream of subtitles is written, in time with the video: teletext as it is, since FFmpeg tells
+// textFlags are how a stream of subtitles is written, in time with the video: teletext as it is, since FFmpeg reports
 // neither its pages nor when they are cleared.
 func textFlags(s Stream) []string {
 	if s.IsTeletext() {

@@ -43,12 +43,12 @@ func TestListingHasTheStreamsOfAProgramme(t *testing.T) {
 			t.Errorf("%d, %+v, want %+v", complete, got, want)
 		}
 	}
-	one, sound := Stream{Type: "Video", Codec: "h264", PID: "0x100", Height: 180, Program: 1}, Stream{Index: 1, PID: "0x101", Type: "Audio", Codec: "aac", Language: "eng", Program: 1}
+	one, audio := Stream{Type: "Video", Codec: "h264", PID: "0x100", Height: 180, Program: 1}, Stream{Index: 1, PID: "0x101", Type: "Audio", Codec: "aac", Language: "eng", Program: 1}
 	two, text := Stream{Index: 2, PID: "0x102", Height: 180, Type: "Video", Codec: "h264", Program: 2}, Stream{Index: 3, PID: "0x103", Type: "Subtitle", Codec: "dvb_teletext", Language: "deu", Title: "Deutsch: für alle", Impaired: true, Program: 2}
-	f(0, one, sound)
-	f(1, one, sound)
-	sound.Program = 2
-	f(2, two, sound, text)
+	f(0, one, audio)
+	f(1, one, audio)
+	audio.Program = 2
+	f(2, two, audio, text)
 }
 
 // A multiplex is joined at any moment, and FFmpeg numbers its streams in the order in which it finds them. Viewers

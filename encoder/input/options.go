@@ -22,7 +22,7 @@ const (
 	RTSPTransport = "rtsp_transport"
 )
 
-// wellKnown matches the names by which options are told from a | that belongs to the URL. Any other header has a ! in
+// wellKnown matches the names by which options are distinguished from a | that belongs to the URL. Any other header has a ! in
 // front of its name, as in Kodi.
 const wellKnown = `user[-_]?agent|referr?er|origin|cookie|authorization|accept(?:-[\w-]+)?|connection|(?:x|sec)-[\w-]+|verify_tls|verifypeer|rtsp_transport|![^=&|]*`
 

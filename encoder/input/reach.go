@@ -13,7 +13,7 @@ import (
 const singleFiles = ffmpeg.Containers + ",live_flv,h263,h264,hevc,vvc,av1,obu,m4v,mpegvideo,vc1,dirac,dnxhd,mjpeg,mpjpeg,gxf,lxf,wtv,rm,nsv,nuv,dhav,swf," +
 	"loas,dts,dtshd,truehd,amr,ape,au,caf,w64,wv,tta,gif,apng,image2,png_pipe,jpeg_pipe,webp_pipe,bmp_pipe,gif_pipe,tiff_pipe"
 
-// listExtensions are those by which an operator asks for the files that a file names.
+// listExtensions are those by which an operator requests the files that a file names.
 var listExtensions = []string{".m3u8", ".m3u", ".mpd", ".ffconcat", ".ffcat", ".concat", ".txt"}
 
 // reach returns the options that keep the content of a source from leading FFmpeg to other files or protocols. FFmpeg
@@ -32,7 +32,7 @@ func (in *Input) reach() []string {
 		return []string{"-protocol_whitelist", protocols}
 	case slices.Contains(listExtensions, strings.ToLower(path.Ext(name))):
 		return []string{"-protocol_whitelist", "file,crypto,data"}
-	case name != "", in.reel && in.has("file:"):
+	case name != "", in.looped && in.has("file:"):
 		return []string{"-protocol_whitelist", "file,pipe", "-format_whitelist", singleFiles}
 	}
 	return nil

@@ -64,7 +64,7 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 		from = fmt.Sprintf("0:p:%d:", in.Program)
 	}
 	switch {
-	case in.Kind == Test, in.IsReel():
+	case in.Kind == Test, in.IsLoopedSlate():
 		r.Args = append(r.Args, "-map", "0:v", "-map", "1:a")
 		r.Args = append(r.Args, in.mezzanine()...)
 		r.Args = append(r.Args, "-c:a", "aac", "-b:a", "128k")
@@ -89,7 +89,7 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 		if !in.has("-bsf:v") {
 			r.Args = append(r.Args, "-bsf:v", filters)
 		}
-		// Each frame is written as it arrives, since weir tells a clock that drifts by that.
+		// Each frame is written as it arrives, since weir detects a clock that drifts by that.
 		r.Args = append(r.Args, "-max_interleave_delta", "1", "-f", "mpegts", "-muxdelay", "0", "-pes_payload_size", "0",
 			"-omit_video_pes_length", "0", "-mpegts_copyts", "1", "-output_ts_offset", zero, "-flush_packets", "1", "pipe:1")
 	} else {
@@ -106,7 +106,7 @@ func (in *Input) Read(found *Listing, chunk time.Duration) Reading {
 // repeatSets returns the bitstream filters that put the header's parameter sets before each key frame. By itself FFmpeg
 // does so only for an IDR frame, and by RTSP only for one without a delimiter.
 func repeatSets(chosen []Stream) string {
-	i := slices.IndexFunc(chosen, func(s Stream) bool { return s.Type == "Video" && !s.Picture })
+	i := slices.IndexFunc(chosen, func(s Stream) bool { return s.Type == "Video" && !s.Cover })
 	if i < 0 || chosen[i].Codec != "h264" && chosen[i].Codec != "hevc" {
 		return "dump_extra,"
 	}
@@ -139,7 +139,7 @@ func (in Input) InRealTime() Input {
 }
 
 // several reads several inputs, as -f v4l2 -i /dev/video0 -f alsa -i hw:0. found has the streams of the first: all
-// sound is encoded, and the pictures are where those do not fit.
+// audio is encoded, and so is video that does not fit.
 func (in *Input) several(inputs int, found []Stream) (args []string) {
 	for i := range inputs {
 		args = append(args, "-map", fmt.Sprint(i, ":V:0?"), "-map", fmt.Sprint(i, ":a?"))
@@ -167,7 +167,7 @@ func (r *Reading) choose(in *Input, chosen []Stream, recode bool) {
 	for _, s := range chosen {
 		source := s.specifier()
 		switch {
-		case s.Type == "Video" && !s.Picture && !video:
+		case s.Type == "Video" && !s.Cover && !video:
 			video = true
 			r.Args = append(r.Args, "-map", source)
 			if r.copies(in, s, recode) {
@@ -228,7 +228,7 @@ func (r *Reading) fits(in *Input, found *Listing, chosen []Stream) bool {
 		switch {
 		case s.Type == "Audio" && !r.Transport && s.Codec != "aac",
 			s.Type == "Audio" && r.Transport && !r.copies(in, s, found.Recode),
-			s.Type == "Video" && !s.Picture && !r.copies(in, s, found.Recode),
+			s.Type == "Video" && !s.Cover && !r.copies(in, s, found.Recode),
 			s.Type == "Subtitle" && slices.Contains(textThatFits, s.Codec):
 			return false
 		}
@@ -236,33 +236,33 @@ func (r *Reading) fits(in *Input, found *Listing, chosen []Stream) bool {
 	return true
 }
 
-// ReelLength is how long a slate is before it begins again: whole pictures and whole frames of sound.
-const ReelLength = 8 * time.Second
+// SlateLength is how long a slate is before it starts again: whole frames of video and of audio.
+const SlateLength = 8 * time.Second
 
 // Slate returns the slate of a channel, which has its name in it where FFmpeg can write: colour bars, or the
-// operator's picture or clip.
+// operator's image or clip.
 func (in Input) Slate(channel string, height int, writes bool) Input {
 	height = min(cmp.Or(height, 720), 1080)
 	width := (height*16/9 + 1) &^ 1
 	in.filter = fmt.Sprintf("scale=%d:%d:force_original_aspect_ratio=decrease:force_divisible_by=2,pad=%[1]d:%[2]d:-1:-1,setsar=1", width, height)
-	const silence = 1024. / 48000 // the encoder begins with a frame of it
-	// FFmpeg cuts audio a frame after each key frame. If the reel's begins there too, all its segments are even.
-	sound := []string{"-itsoffset", fmt.Sprintf("%.6f", 2*silence), "-f", "lavfi", "-i", fmt.Sprintf("anullsrc=r=48000:cl=stereo:d=%.6f", ReelLength.Seconds()-silence)}
-	length := strconv.Itoa(int(ReelLength / time.Second))
+	const silence = 1024. / 48000 // the encoder starts with a frame of it
+	// FFmpeg cuts audio a frame after each key frame. If the slate's starts there too, all its segments are even.
+	audio := []string{"-itsoffset", fmt.Sprintf("%.6f", 2*silence), "-f", "lavfi", "-i", fmt.Sprintf("anullsrc=r=48000:cl=stereo:d=%.6f", SlateLength.Seconds()-silence)}
+	length := strconv.Itoa(int(SlateLength / time.Second))
 	switch {
 	case len(in.source) == 0:
 		bars := fmt.Sprintf("smptehdbars=size=%dx%d:rate=25:d=%s", width, height, length)
 		if writes {
 			bars += fmt.Sprintf(",drawtext=text=%s:fontsize=h/12:fontcolor=white:box=1:boxcolor=black@0.7:boxborderw=12:x=(w-tw)/2:y=(h-th)/2", channel)
 		}
-		in.source, in.reel = append([]string{"-f", "lavfi", "-i", bars}, sound...), true
-	case in.source[0] == "-loop": // a picture
-		in.source, in.reel = append(append([]string{"-t", length}, in.source...), sound...), true
+		in.source, in.looped = append([]string{"-f", "lavfi", "-i", bars}, audio...), true
+	case in.source[0] == "-loop": // an image
+		in.source, in.looped = append(append([]string{"-t", length}, in.source...), audio...), true
 	}
 	return in
 }
 
-// Clock returns a test picture with the time in it, in UTC: at is that of the first picture.
+// Clock returns a test pattern with the time in it, in UTC: at is that of the first frame.
 func (in Input) Clock(at time.Time) Input {
 	const text = `,drawtext=text='%%{pts\:gmtime\:%.3f\:%%H\\\:%%M\\\:%%S} UTC':fontsize=h/10:fontcolor=white:box=1:boxcolor=black@0.6:boxborderw=6:x=(w-tw)/2:y=h-th-12`
 	at = at.UTC()
@@ -271,5 +271,5 @@ func (in Input) Clock(at time.Time) Input {
 	return in
 }
 
-// IsReel reports whether the input is short, and to be repeated by weir.
-func (in *Input) IsReel() bool { return in.reel }
+// IsLoopedSlate reports whether the input is short, and to be repeated by weir.
+func (in *Input) IsLoopedSlate() bool { return in.looped }

@@ -51,7 +51,7 @@ func film(t *testing.T) string {
 		"-i film.ts -s 160x90 -preset ultrafast -c:a copy -hls_list_size 0 small.m3u8",
 		"-i film.ts -map 0:v -map 0:a -map 0:a -c copy -bsf:a:1 noise=drop=1 idle.ts",
 		"-f lavfi -i testsrc2=size=320x180 -frames:v 1 logo.jpg",
-		// two programmes, of which the second has another size and sound that does not fit
+		// two programmes, of which the second has another size and audio that does not fit
 		"-i film.ts -f lavfi -i testsrc2=size=160x90:rate=25 -map 0:v -map 0:a -map 1:v -map 0:a -t 8 -c:v:0 copy -c:v:1 libx264 -preset ultrafast -g 25 -pix_fmt yuv420p " +
 			"-c:a:0 copy -c:a:1 mp2 -program program_num=1:st=0:st=1 -program program_num=2:st=2:st=3 -f mpegts two.ts",
 	} {
@@ -196,7 +196,7 @@ func TestFFmpegReadsEachKind(t *testing.T) {
 		width int
 	}{
 		{"a file", dir + "/film.ts", nil, 320},
-		{"a file with other sound", dir + "/mp2.ts", nil, 320},
+		{"a file with other audio", dir + "/mp2.ts", nil, 320},
 		{"a file over and over", "loop:" + dir + "/film.mp4", nil, 320},
 		{"a test pattern", "test:320x180", nil, 320},
 		{"a slate", "slate:" + dir + "/logo.png", nil, 320},
@@ -258,8 +258,8 @@ func TestFFmpegReadsEachKind(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Logf("first byte after %d ms", first.Milliseconds())
-			sound := slices.ContainsFunc(h.Tracks, func(s cmaf.Single) bool { return s.Kind == cmaf.Audio })
-			if v := h.Video(); v < 0 || len(h.Tracks) != 2 || !sound || h.Tracks[v].Width != x.width {
+			audio := slices.ContainsFunc(h.Tracks, func(s cmaf.Single) bool { return s.Kind == cmaf.Audio })
+			if v := h.Video(); v < 0 || len(h.Tracks) != 2 || !audio || h.Tracks[v].Width != x.width {
 				t.Errorf("%+v", h.Tracks)
 			}
 		})

@@ -8,7 +8,7 @@ import (
 )
 
 // repeats returns the file that weir has to give to FFmpeg over and over; "": none. FFmpeg repeats files by itself,
-// but begins a transport stream again behind its first picture, which those after it need.
+// but starts a transport stream again behind its first frame, which those after it need.
 func (in *Input) repeats() string {
 	if (in.Kind == Loop || in.Kind == Slate) && slices.Contains(in.source, "-stream_loop") && isTransportStream(in.FileName()) {
 		return in.FileName()
@@ -38,7 +38,7 @@ func isTransportStream(name string) bool {
 }
 
 // repeated returns options for a file that weir repeats. FFmpeg takes a jump of less than 10 s for a pause of the
-// source. One that may be as short as that would stand still where it begins again.
+// source. One that may be as short as that would stall where it starts again.
 func repeated(name string) []string {
 	const tenSeconds = 32 << 20 // at 25 Mbit/s
 	if info, err := os.Stat(name); err != nil || info.Size() > tenSeconds {

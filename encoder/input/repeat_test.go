@@ -15,15 +15,15 @@ import (
 	"weir/encoder/internal/fragment"
 )
 
-// TestLoopsLoseNoPicture reads files three times over: each second begins with a key frame.
-func TestLoopsLoseNoPicture(t *testing.T) {
+// TestLoopsLoseNoFrame reads files three times over: each second starts with a key frame.
+func TestLoopsLoseNoFrame(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	const length = 4 // seconds
 	dir := t.TempDir()
 	for _, c := range []struct{ name, late, format string }{
 		{"film.ts", "0", "mpegts"},
-		{"late.ts", "0.3", "mpegts"}, // sound begins it, as where a recording was cut
+		{"late.ts", "0.3", "mpegts"}, // audio starts it, as where a recording was cut
 		{"disc.m2ts", "0", "mpegts -mpegts_m2ts_mode 1"},
 		{"film.mp4", "0", "mp4"},
 	} {

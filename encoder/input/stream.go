@@ -22,7 +22,7 @@ type Stream struct {
 	Title    string    // as the source has it
 	Impaired bool      // for people who are hard of hearing
 	Role     cmaf.Role // of audio
-	Picture  bool      // a cover, not a film
+	Cover    bool      // cover art, not video
 	Idle     bool      // audio that is announced and not sent, as a commentary between matches
 }
 
@@ -43,7 +43,7 @@ func parseStream(line string) (s Stream, ok bool) {
 	if size := videoSize.FindStringSubmatch(details); size != nil && s.Type == "Video" {
 		s.Height, _ = strconv.Atoi(size[1])
 	}
-	s.Picture = strings.Contains(details, "attached pic")
+	s.Cover = strings.Contains(details, "attached pic")
 	s.Impaired = strings.Contains(details, "hearing impaired")
 	switch {
 	case s.Type != "Audio":
@@ -70,7 +70,7 @@ func (s Stream) specifier() string {
 // IsTeletext reports whether the stream is DVB teletext.
 func (s Stream) IsTeletext() bool { return s.Codec == "dvb_teletext" }
 
-// IsBitmap reports whether the stream has subtitles that are pictures, and so cannot become text.
+// IsBitmap reports whether the stream has bitmap subtitles, which cannot become text.
 func (s Stream) IsBitmap() bool {
 	switch s.Codec {
 	case "dvb_subtitle", "dvd_subtitle", "hdmv_pgs_subtitle", "xsub":

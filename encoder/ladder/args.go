@@ -19,39 +19,39 @@ func (p *plan) build() (args []string, skipped time.Duration) {
 	if filters != "" {
 		args = append(args, ffmpeg.DeviceArgs(p.s.Tools.Hardware, p.s.Tools.Device)...)
 	}
-	if p.s.Tune == ZeroLatency { // threads that decode whole pictures keep one back each
+	if p.s.Tune == ZeroLatency { // threads that decode whole frames keep one back each
 		args = append(args, "-thread_type", "slice")
-	} else if filters != "" && p.m.Picture.isPlainH264() {
-		args = append(args, "-threads", p.threads(min(p.m.Picture.shown()), 15))
+	} else if filters != "" && p.m.Video.isPlainH264() {
+		args = append(args, "-threads", p.threads(min(p.m.Video.shown()), 15))
 	}
 	args = append(args, "-f", "mp4", "-probesize", "200000", "-analyzeduration", "0", "-fpsprobesize", "0", "-i", "pipe:0")
-	sound := "0:a:"
+	audioInput := "0:a:"
 	if p.silence {
-		args, sound = append(args, "-f", "lavfi", "-i", "anullsrc=r=48000:cl=stereo", "-shortest"), "1:a:"
+		args, audioInput = append(args, "-f", "lavfi", "-i", "anullsrc=r=48000:cl=stereo", "-shortest"), "1:a:"
 	}
 	if filters != "" {
 		args = append(args, "-filter_complex", filters)
 	}
-	pictures, sounds := 0, 0
+	videoTracks, audioTracks := 0, 0
 	for i, t := range p.tracks {
 		if t.Kind == "video" {
 			if t.Copied {
-				args = append(args, "-map", "0:v:0", fmt.Sprint("-c:v:", pictures), "copy")
+				args = append(args, "-map", "0:v:0", fmt.Sprint("-c:v:", videoTracks), "copy")
 			} else {
 				args = append(args, "-map", fmt.Sprintf("[v%d]", i))
-				args = append(args, p.encoder(pictures, &t)...)
+				args = append(args, p.encoder(videoTracks, &t)...)
 			}
-			pictures++
+			videoTracks++
 			continue
 		}
-		args = append(args, "-map", sound+strconv.Itoa(t.Source))
-		args = append(args, p.soundEncoder(sounds, &t)...)
-		sounds++
+		args = append(args, "-map", audioInput+strconv.Itoa(t.Source))
+		args = append(args, p.audioEncoder(audioTracks, &t)...)
+		audioTracks++
 	}
-	if pictures > 0 {
+	if videoTracks > 0 {
 		args = append(args, "-force_key_frames", p.keyFrames())
 	}
-	if p.s.Skip > 0 && !p.tracks[0].Copied { // what is copied begins at a key frame
+	if p.s.Skip > 0 && !p.tracks[0].Copied { // what is copied starts at a key frame
 		skipped = p.s.Skip
 		args = append(args, "-ss", strconv.FormatFloat(skipped.Seconds(), 'f', 3, 64))
 	}
@@ -73,13 +73,13 @@ func (p *plan) keyFrames() string {
 // chunk returns the chunk duration: whole frames, and no more than Settings.Chunk. FFmpeg starts a new chunk with the
 // first frame past that duration, and a channel's PART-TARGET cannot grow for a later source.
 func (p *plan) chunk() time.Duration {
-	if p.m.Picture == nil || p.m.Picture.frames() <= 0 {
+	if p.m.Video == nil || p.m.Video.frames() <= 0 {
 		return p.s.Chunk
 	}
-	const ms = time.Millisecond // 167 ms are 4 pictures of 23.976 a second
-	rate := p.m.Picture.frames()
-	pictures := max(1, math.Floor((p.s.Chunk+ms).Seconds()*rate))
-	return time.Duration(pictures/rate*float64(time.Second)) - ms
+	const ms = time.Millisecond // 167 ms are 4 frames of 23.976 a second
+	rate := p.m.Video.frames()
+	videoTracks := max(1, math.Floor((p.s.Chunk+ms).Seconds()*rate))
+	return time.Duration(videoTracks/rate*float64(time.Second)) - ms
 }
 
 // Filters of FFmpeg that channels and films share.
@@ -90,7 +90,7 @@ const (
 	ToneMap = "zscale=t=linear:npl=100,format=gbrpf32le,zscale=p=bt709,tonemap=hable:desat=0,zscale=t=bt709:m=bt709:r=tv,format=yuv420p"
 )
 
-// filters makes all sizes of the pictures, each from the one above it.
+// filters makes all sizes of the video, each from the one above it.
 func (p *plan) filters() string {
 	var encoded []int
 	for i, t := range p.tracks {
@@ -101,19 +101,19 @@ func (p *plan) filters() string {
 	if len(encoded) == 0 {
 		return ""
 	}
-	pic := p.m.Picture
+	video := p.m.Video
 	chain := "[0:v:0]" + Deinterlace
-	if pic.is("avc1") && !pic.Interlaced { // the filter would only hold a frame back
+	if video.is("avc1") && !video.Interlaced { // the filter would only hold a frame back
 		chain = "[0:v:0]null"
 	}
-	if rate := pic.frames(); rate > 0 && !p.tracks[0].Copied {
+	if rate := video.frames(); rate > 0 && !p.tracks[0].Copied {
 		chain += ",fps=" + rational(rate)
 	}
-	if pic.isHDR() && p.s.Codec == "h264" {
+	if video.isHDR() && p.s.Codec == "h264" {
 		chain += "," + ToneMap
 	}
 	var b strings.Builder
-	width, height := pic.shown()
+	width, height := video.shown()
 	for n, i := range encoded {
 		h := p.tracks[i].Height
 		b.WriteString(chain)
@@ -126,7 +126,7 @@ func (p *plan) filters() string {
 		if !last {
 			fmt.Fprintf(&b, ",split=2[s%d][n%d];", i, i)
 		}
-		finish := "," + ffmpeg.Upload(p.s.Tools.Hardware, pic.isHDR() && p.s.Codec != "h264")
+		finish := "," + ffmpeg.Upload(p.s.Tools.Hardware, video.isHDR() && p.s.Codec != "h264")
 		if last {
 			fmt.Fprintf(&b, "%s[v%d]", finish, i)
 		} else {
@@ -137,7 +137,7 @@ func (p *plan) filters() string {
 	return b.String()
 }
 
-// ZeroLatency is the tune with which no picture is kept back.
+// ZeroLatency is the tune with which no frame is kept back.
 const ZeroLatency = "zerolatency"
 
 // threads returns how many threads code H.264 of that height; 0: by the number of processors. Each holds a frame back,
@@ -146,14 +146,14 @@ func (p *plan) threads(height int, framesEach float64) string {
 	if height > 1088 || !slices.Contains([]string{"ultrafast", "superfast", "veryfast"}, p.s.Preset) {
 		return "0"
 	}
-	return strconv.Itoa(int(math.Ceil(p.m.Picture.frames() / framesEach)))
+	return strconv.Itoa(int(math.Ceil(p.m.Video.frames() / framesEach)))
 }
 
-// encoder is how a rendition's pictures are encoded.
+// encoder is how a rendition's video is encoded.
 func (p *plan) encoder(n int, t *Track) []string {
 	opt := func(name string) string { return fmt.Sprintf("-%s:v:%d", name, n) }
 	args := []string{opt("b"), strconv.FormatInt(t.Rate, 10), opt("maxrate"), strconv.FormatInt(t.Rate*12/10, 10), opt("bufsize"), strconv.FormatInt(t.Rate*3/2, 10)}
-	rate := p.m.Picture.frames()
+	rate := p.m.Video.frames()
 	if rate <= 0 {
 		rate = 25
 	}
@@ -167,7 +167,7 @@ func (p *plan) encoder(n int, t *Track) []string {
 	}
 	if h := p.s.Tools.Hardware; h != "" {
 		args = append(args, opt("c"), p.s.Tools.Encoder(p.s.Codec), opt("g"), strconv.Itoa(4*group), opt("bf"), "0")
-		switch h { // VAAPI makes IDR pictures of forced key frames by itself
+		switch h { // VAAPI makes IDR frames of forced key frames by itself
 		case ffmpeg.NVENC:
 			args = append(args, opt("forced-idr"), "1", opt("no-scenecut"), "1")
 		case ffmpeg.QSV:
@@ -185,7 +185,7 @@ func (p *plan) encoder(n int, t *Track) []string {
 	default:
 		args = append(args, opt("c"), "libx264", opt("preset"), p.s.Preset, opt("profile"), "high", opt("g"), strconv.Itoa(4*group), opt("sc_threshold"), "0",
 			opt("bsf"), "dump_extra") // players of FFmpeg pass over the init segment of another encoder
-		// With B-frames the first picture is shown later than its decode time: a hole at each change of inputs, at which
+		// With B-frames the first frame is shown later than its decode time: a hole at each change of inputs, at which
 		// browsers stop for a moment.
 		args = append(args, opt("bf"), "0")
 		if p.s.Tune != ZeroLatency { // which this would undo
@@ -202,7 +202,7 @@ func (p *plan) encoder(n int, t *Track) []string {
 	return args
 }
 
-func (p *plan) soundEncoder(n int, t *Track) []string {
+func (p *plan) audioEncoder(n int, t *Track) []string {
 	codec := fmt.Sprint("-c:a:", n)
 	if t.Copied {
 		return []string{codec, "copy"}
@@ -214,7 +214,7 @@ func (p *plan) soundEncoder(n int, t *Track) []string {
 	// FFmpeg applies first_pts again whenever it sets the resampler up anew, and then pads from the channel's start. So
 	// only a track that needs it gets it, with a resampler that is set up for corrections from the start.
 	resample := "aresample=async=1000:min_hard_comp=0.03"
-	if !p.silence && p.m.Sounds[t.Source].Late {
+	if !p.silence && p.m.Audio[t.Source].Late {
 		resample += ":first_pts=0:flags=res"
 	}
 	return append(args, fmt.Sprint("-filter:a:", n), resample)

@@ -22,10 +22,10 @@ type choice struct{ aac, dolby int }
 
 // choices returns one for each track, but only one for two tracks of equal language and role that a broadcaster sends in
 // AC-3 and otherwise.
-func choices(sounds []Sound) (list []choice) {
-	for i, s := range sounds {
+func choices(audio []AudioInfo) (list []choice) {
+	for i, s := range audio {
 		pair := slices.IndexFunc(list, func(c choice) bool {
-			other := sounds[c.aac]
+			other := audio[c.aac]
 			return c.aac == c.dolby && !s.Apart && !other.Apart && s.Language != "" && language.Same(other.Language, s.Language) &&
 				other.Role == s.Role && other.isDolby() != s.isDolby()
 		})
@@ -43,22 +43,22 @@ func choices(sounds []Sound) (list []choice) {
 
 // withLanguages gives a track with a role the language of the programme if it declares none, or only one of the codes
 // that name no language, which broadcasters use to keep receivers from choosing it. Players choose by language first.
-func withLanguages(sounds []Sound) []Sound {
-	sounds = slices.Clone(sounds)
-	own := slices.IndexFunc(sounds, func(s Sound) bool { return s.Role == "" })
-	for i, s := range sounds {
+func withLanguages(audio []AudioInfo) []AudioInfo {
+	audio = slices.Clone(audio)
+	own := slices.IndexFunc(audio, func(s AudioInfo) bool { return s.Role == "" })
+	for i, s := range audio {
 		if own >= 0 && s.Role != "" && noLanguage.MatchString(s.Language) {
-			sounds[i].Language = sounds[own].Language
+			audio[i].Language = audio[own].Language
 		}
 	}
-	return sounds
+	return audio
 }
 
 // noLanguage matches the codes of ISO 639-2 for local use and for special cases, and nar for narration.
 var noLanguage = regexp.MustCompile(`^(q[a-t][a-z]|mis|mul|nar|)$`)
 
 // names returns the name of a track's rendition, and its title in menus.
-func (s Sound) names() (name, title string) {
+func (s AudioInfo) names() (name, title string) {
 	name = cmp.Or(s.Language, "audio")
 	if s.Role == "" {
 		return name, name
@@ -70,23 +70,23 @@ func (s Sound) names() (name, title string) {
 	return name + "-" + string(s.Role), title
 }
 
-// sounds plans AAC for each choice, and AC-3 for all or for none: "each Group of the same TYPE MUST have the same set of
+// planAudio plans AAC for each choice, and AC-3 for all or for none: "each Group of the same TYPE MUST have the same set of
 // members" (RFC 8216 4.3.4.1.1).
-func (p *plan) sounds() {
-	sounds := withLanguages(p.m.Sounds)
-	if len(sounds) == 0 {
+func (p *plan) planAudio() {
+	audio := withLanguages(p.m.Audio)
+	if len(audio) == 0 {
 		if p.l.copy && !p.s.Published.Audio {
 			p.note("the source has no audio, and ladder: copy publishes none")
 			return
 		}
 		p.note("the source has no audio: the ladder has silence instead")
-		p.silence, sounds = true, []Sound{{}}
+		p.silence, audio = true, []AudioInfo{{}}
 	}
 	var names []string
 	var group []Track
 	dolby := p.dolby()
-	for _, c := range choices(sounds) {
-		s := sounds[c.aac]
+	for _, c := range choices(audio) {
+		s := audio[c.aac]
 		firstName, firstTitle := s.names()
 		name, title := firstName, firstTitle
 		for n := 2; slices.Contains(names, name); n++ {
@@ -99,8 +99,8 @@ func (p *plan) sounds() {
 		if dolby == "" {
 			continue
 		}
-		t.Name, t.Codec, t.Rate, t.Source, t.Copied = name+"-ac3", dolby, 192_000, c.dolby, sounds[c.dolby].encoder() == dolby
-		if sounds[c.dolby].Channels > 2 {
+		t.Name, t.Codec, t.Rate, t.Source, t.Copied = name+"-ac3", dolby, 192_000, c.dolby, audio[c.dolby].encoder() == dolby
+		if audio[c.dolby].Channels > 2 {
 			t.Rate = 448_000
 		}
 		group = append(group, t)
@@ -113,10 +113,10 @@ func (p *plan) dolby() string {
 	if p.s.Published.Dolby != "" {
 		return p.s.Published.Dolby
 	}
-	if i := slices.IndexFunc(p.m.Sounds, Sound.isDolby); i >= 0 {
-		return p.m.Sounds[i].encoder()
+	if i := slices.IndexFunc(p.m.Audio, AudioInfo.isDolby); i >= 0 {
+		return p.m.Audio[i].encoder()
 	}
-	if !p.l.copy && slices.ContainsFunc(p.m.Sounds, func(s Sound) bool { return s.Channels > 2 }) {
+	if !p.l.copy && slices.ContainsFunc(p.m.Audio, func(s AudioInfo) bool { return s.Channels > 2 }) {
 		return AC3
 	}
 	return ""

@@ -11,9 +11,9 @@ import (
 // Two tracks are one entry of the audio menu only if their language and role are equal, and every browser can play the
 // AAC group. Each rendition is shown with its source track, and with * if it is copied.
 func TestAudioKeepsItsRoleInEachCodec(t *testing.T) {
-	f := func(want string, sounds ...Sound) {
+	f := func(want string, audio ...AudioInfo) {
 		t.Helper()
-		tracks, _ := Tracks(&Ladder{copy: true, audio: true}, &Media{Sounds: sounds}, "h264")
+		tracks, _ := Tracks(&Ladder{copy: true, audio: true}, &Media{Audio: audio}, "h264")
 		var got []string
 		for _, x := range tracks {
 			got = append(got, fmt.Sprint(x.Name, ":", x.Source, map[bool]string{true: "*"}[x.Copied]))
@@ -22,8 +22,8 @@ func TestAudioKeepsItsRoleInEachCodec(t *testing.T) {
 			t.Errorf("%s, want %s", strings.Join(got, " "), want)
 		}
 	}
-	s := func(language, codec string, role cmaf.Role) Sound {
-		return Sound{Language: language, Codec: codec, Role: role}
+	s := func(language, codec string, role cmaf.Role) AudioInfo {
+		return AudioInfo{Language: language, Codec: codec, Role: role}
 	}
 	const lc, mp2, ac3 = "mp4a.40.2", "mp4a.6B", "ac-3"
 	f("eng:0 eng-description:1 eng-ac3:0* eng-description-ac3:1", s("eng", ac3, ""), s("eng", mp2, cmaf.Description))

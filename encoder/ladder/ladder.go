@@ -1,6 +1,6 @@
 // Package ladder decides which renditions a source gets, and how FFmpeg encodes them.
 //
-// It promises that no picture is scaled up, and that all renditions have their key frames at the
+// It promises that no video is scaled up, and that all renditions have their key frames at the
 // same times.
 package ladder
 
@@ -18,7 +18,7 @@ import (
 const (
 	Copy   = "copy"   // the source as it is, and nothing else
 	Source = "source" // the source as it is where players can play that, in the place of the best rendition
-	Audio  = "audio"  // sound alone
+	Audio  = "audio"  // audio only
 )
 
 // heights are those of the presets.
@@ -67,7 +67,7 @@ func presets() string {
 	return strings.Join(names, ", ")
 }
 
-// A rung is a rendition that is asked for.
+// A rung is a rendition that is requested.
 type rung struct {
 	height int
 	rate   int64 // bits a second; 0: what is usual
@@ -101,7 +101,7 @@ func parseRung(word string) (r rung, err error) {
 	return r, nil
 }
 
-// A Ladder is what an operator asks for.
+// A Ladder is what an operator requests.
 type Ladder struct {
 	copy, source, audio bool
 	rungs               []rung // highest first
@@ -146,7 +146,7 @@ func Parse(words []string) (l Ladder, err error) {
 	case l.copy && len(words) > 1:
 		return l, errors.New("copy publishes the source as it is, and stands alone: with other renditions, write source")
 	case l.audio && len(words) > 1:
-		return l, errors.New("audio publishes sound alone, and stands alone: every ladder has the sound apart")
+		return l, errors.New("audio publishes audio only, and stands alone: every ladder has separate audio renditions")
 	case l.source && len(l.rungs) == 0:
 		return l, errors.New("source stands for the best of other renditions: write copy to publish the source as it is")
 	}
@@ -159,8 +159,8 @@ func (l *Ladder) Copies() bool { return l.copy }
 // KeepsSource reports whether viewers can get the source's video as it is.
 func (l *Ladder) KeepsSource() bool { return l.copy || l.source }
 
-// SoundAlone reports whether there are no pictures.
-func (l *Ladder) SoundAlone() bool { return l.audio }
+// AudioOnly reports whether there is no video.
+func (l *Ladder) AudioOnly() bool { return l.audio }
 
 // Top returns the height of the best rendition; 0: that of the source.
 func (l *Ladder) Top() int {

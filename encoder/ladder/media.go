@@ -11,12 +11,12 @@ import (
 
 // A Media describes a source.
 type Media struct {
-	Picture *Picture // nil: it has no video
-	Sounds  []Sound
+	Video *VideoInfo // nil: it has no video
+	Audio []AudioInfo
 }
 
-// A Picture describes the video of a source.
-type Picture struct {
+// A VideoInfo describes the video of a source.
+type VideoInfo struct {
 	Width, Height int     // as they are shown, but for the shape of pixels
 	Shape         float64 // how many times as wide as high a pixel is shown; 0: not declared, taken as square
 	FrameRate     float64
@@ -28,17 +28,17 @@ type Picture struct {
 	Uncopied      string // why its key frames or bit rate do not allow to publish it as it is; "": they do
 }
 
-// shown returns the size of the pictures with square pixels: television has wide ones of 480x576.
-func (pic *Picture) shown() (width, height int) {
-	if pic.Shape > 0.2 && pic.Shape < 5 {
-		return int(math.Round(float64(pic.Width) * pic.Shape)), pic.Height
+// shown returns the size of the frames with square pixels: television has wide ones of 480x576.
+func (video *VideoInfo) shown() (width, height int) {
+	if video.Shape > 0.2 && video.Shape < 5 {
+		return int(math.Round(float64(video.Width) * video.Shape)), video.Height
 	}
-	return pic.Width, pic.Height
+	return video.Width, video.Height
 }
 
 // Size returns the size of a rendition, whose shorter side has so many square pixels.
-func (pic *Picture) Size(side int) (width, height int) {
-	w, h := pic.shown()
+func (video *VideoInfo) Size(side int) (width, height int) {
+	w, h := video.shown()
 	long := 2 * max(1, int(math.Round(float64(side)*float64(max(w, h))/float64(max(1, min(w, h)))/2)))
 	if w >= h {
 		return long, side
@@ -47,46 +47,46 @@ func (pic *Picture) Size(side int) (width, height int) {
 }
 
 // Side returns the shorter side in square pixels, by which renditions are named.
-func (pic *Picture) Side() int { return min(pic.shown()) }
+func (video *VideoInfo) Side() int { return min(video.shown()) }
 
-// frames returns how many pictures a second are encoded; 0: as many as come.
-func (pic *Picture) frames() float64 {
-	rate := pic.FrameRate
+// frames returns how many frames a second are encoded; 0: as many as come.
+func (video *VideoInfo) frames() float64 {
+	rate := video.FrameRate
 	for rate > 61 {
 		rate /= 2
 	}
 	return rate
 }
 
-func (pic *Picture) isHDR() bool { return pic.Range == "PQ" || pic.Range == "HLG" }
+func (video *VideoInfo) isHDR() bool { return video.Range == "PQ" || video.Range == "HLG" }
 
-// is reports whether the codec begins with one of the prefixes.
-func (pic *Picture) is(prefixes ...string) bool {
-	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(pic.Codec, p) })
+// is reports whether the codec starts with one of the prefixes.
+func (video *VideoInfo) is(prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(video.Codec, p) })
 }
 
 // isPlainH264 reports whether the profile is Baseline, Main or High. Others have 10 bits or 4:2:2.
-func (pic *Picture) isPlainH264() bool { return pic.is("avc1.42", "avc1.4d", "avc1.64") }
+func (video *VideoInfo) isPlainH264() bool { return video.is("avc1.42", "avc1.4d", "avc1.64") }
 
 // whyEncoded returns why the video cannot be published as it is beside renditions in H.264; "": it can.
-func (pic *Picture) whyEncoded() string {
+func (video *VideoInfo) whyEncoded() string {
 	switch {
-	case !pic.isPlainH264():
-		return "its codec " + pic.Codec + " is not H.264 Baseline, Main or High"
-	case pic.Interlaced:
+	case !video.isPlainH264():
+		return "its codec " + video.Codec + " is not H.264 Baseline, Main or High"
+	case video.Interlaced:
 		return "it is interlaced"
-	case pic.Turned:
+	case video.Turned:
 		return "it is rotated"
-	case pic.isHDR():
+	case video.isHDR():
 		return "it is HDR"
-	case pic.frames() != pic.FrameRate:
+	case video.frames() != video.FrameRate:
 		return "it has more than 60 frames a second"
 	}
-	return pic.Uncopied
+	return video.Uncopied
 }
 
-// A Sound describes an audio track of a source.
-type Sound struct {
+// An AudioInfo describes an audio track of a source.
+type AudioInfo struct {
 	Language, Codec string
 	Channels        int
 	Role            cmaf.Role
@@ -95,7 +95,7 @@ type Sound struct {
 }
 
 // encoder returns FFmpeg's name for the codec; "": weir does not publish that codec.
-func (s Sound) encoder() string {
+func (s AudioInfo) encoder() string {
 	switch s.Codec {
 	// Main, LC, SSR, LTP, HE, HE v2 and xHE, then MPEG-2's first three. MP2, MP3 and DTS are mp4a, too.
 	case "mp4a.40.1", "mp4a.40.2", "mp4a.40.3", "mp4a.40.4", "mp4a.40.5", "mp4a.40.29", "mp4a.40.42", "mp4a.66", "mp4a.67", "mp4a.68":
@@ -108,25 +108,25 @@ func (s Sound) encoder() string {
 	return ""
 }
 
-func (s Sound) isDolby() bool { return s.encoder() == AC3 || s.encoder() == EAC3 }
+func (s AudioInfo) isDolby() bool { return s.encoder() == AC3 || s.encoder() == EAC3 }
 
 // String says in a few words what a source has.
 func (m *Media) String() string {
 	var out []string
-	if p := m.Picture; p != nil {
+	if p := m.Video; p != nil {
 		text := fmt.Sprintf("%s %dx%d", p.Codec, p.Width, p.Height)
 		if p.FrameRate > 0 {
-			text += fmt.Sprintf(", %.5g pictures/s", p.FrameRate)
+			text += fmt.Sprintf(", %.5g frames/s", p.FrameRate)
 		}
 		out = append(out, text)
 	} else {
-		out = append(out, "no pictures")
+		out = append(out, "no video")
 	}
-	for _, s := range m.Sounds {
+	for _, s := range m.Audio {
 		out = append(out, fmt.Sprintf("%s, %d channels", strings.Join(strings.Fields(s.Codec+" "+s.Language+" "+string(s.Role)), " "), s.Channels))
 	}
-	if len(m.Sounds) == 0 {
-		out = append(out, "no sound")
+	if len(m.Audio) == 0 {
+		out = append(out, "no audio")
 	}
 	return strings.Join(out, "; ")
 }

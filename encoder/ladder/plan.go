@@ -53,13 +53,13 @@ func (was Published) With(p *Plan, slate bool) Published {
 // A Track is one that FFmpeg makes: in this order.
 type Track struct {
 	Name     string
-	Title    string // of sound, for menus: begins with its language
+	Title    string // of audio, for menus: starts with its language
 	Kind     string // video or audio
 	Height   int
 	Rate     int64
 	Language string
 	Role     cmaf.Role
-	Codec    string // of sound
+	Codec    string // of audio
 	Copied   bool
 	Captions bool
 	Source   int // which of the source's tracks of its kind it is made of
@@ -71,7 +71,7 @@ type Plan struct {
 	Args    []string      // of FFmpeg, which reads the source from pipe:0; nil: all tracks are copied, and none is needed
 	Encoder string        // FFmpeg's name of the video encoder; "": no video is encoded
 	Skipped time.Duration // of the source
-	Notes   []string      // for the operator: where the result differs from what the ladder asks for, and why
+	Notes   []string      // for the operator: where the result differs from what the ladder requests, and why
 }
 
 // ErrNoVideo is the error for a source without video where the channel needs it.
@@ -80,21 +80,21 @@ var ErrNoVideo = errors.New("the source has no video: check the input, or set la
 // New returns the plan for a source, or why the ladder cannot be made of it.
 func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	p := &plan{l: l, m: m, s: s}
-	switch pic := m.Picture; {
-	case l.audio, s.Slate && s.Published.AudioOnly, l.copy && pic == nil && s.Published.Height == 0:
-		if len(m.Sounds) == 0 {
+	switch video := m.Video; {
+	case l.audio, s.Slate && s.Published.AudioOnly, l.copy && video == nil && s.Published.Height == 0:
+		if len(m.Audio) == 0 {
 			return nil, errors.New("the source has no audio, and the channel's ladder no video: check the input")
 		}
-	case pic == nil:
+	case video == nil:
 		return nil, ErrNoVideo
 	case !l.copy:
-		p.pictures()
-	case pic.is("avc", "hvc1", "hev1", "av01", "vp09"):
-		p.addCopy(min(pic.shown()))
+		p.planVideo()
+	case video.is("avc", "hvc1", "hev1", "av01", "vp09"):
+		p.addCopy(min(video.shown()))
 	default:
-		return nil, fmt.Errorf("the source has video of codec %s, which no HLS player plays: ladder: copy cannot publish it, ladder: 1080p encodes it", pic.Codec)
+		return nil, fmt.Errorf("the source has video of codec %s, which no HLS player plays: ladder: copy cannot publish it, ladder: 1080p encodes it", video.Codec)
 	}
-	p.sounds()
+	p.planAudio()
 	if s.Tools.DropsCaptions {
 		p.dropCaptions()
 	}
@@ -110,7 +110,7 @@ func New(l *Ladder, m *Media, s *Settings) (*Plan, error) {
 	if slices.ContainsFunc(p.tracks, func(t Track) bool { return t.Kind == "video" && !t.Copied }) {
 		out.Encoder = s.Tools.Encoder(s.Codec)
 	}
-	dropsVideo := m.Picture != nil && p.tracks[0].Kind != "video"
+	dropsVideo := m.Video != nil && p.tracks[0].Kind != "video"
 	if dropsVideo || slices.ContainsFunc(p.tracks, func(t Track) bool { return !t.Copied }) {
 		out.Args, out.Skipped = p.build()
 	}
@@ -123,15 +123,15 @@ func Tracks(l *Ladder, m *Media, codec string) (tracks []Track, notes []string) 
 	p := &plan{l: l, m: m, s: &Settings{Codec: codec}}
 	switch {
 	case l.audio:
-	case l.copy && m.Picture.Uncopied == "":
-		p.addCopy(m.Picture.Side())
+	case l.copy && m.Video.Uncopied == "":
+		p.addCopy(m.Video.Side())
 	case l.copy:
-		p.note("the video is encoded, not copied: %s", m.Picture.Uncopied)
-		p.add(max(2, m.Picture.Side()&^1))
+		p.note("the video is encoded, not copied: %s", m.Video.Uncopied)
+		p.add(max(2, m.Video.Side()&^1))
 	default:
-		p.pictures()
+		p.planVideo()
 	}
-	p.sounds()
+	p.planAudio()
 	return p.tracks, p.notes
 }
 
@@ -149,10 +149,10 @@ func (p *plan) note(format string, args ...any) {
 	p.notes = append(p.notes, fmt.Sprintf(format, args...))
 }
 
-// pictures chooses the video renditions: none higher than the source.
-func (p *plan) pictures() {
-	pic := p.m.Picture
-	own := max(2, min(pic.shown())) // a film that stands upright is as wide as others are high
+// planVideo chooses the video renditions: none higher than the source.
+func (p *plan) planVideo() {
+	video := p.m.Video
+	own := max(2, min(video.shown())) // a film that stands upright is as wide as others are high
 	top := p.l.Top()
 	if p.s.Slate {
 		top = cmp.Or(p.s.Published.Height, top)
@@ -161,7 +161,7 @@ func (p *plan) pictures() {
 		p.note("the ladder asks for %dp, but the source has %dp, and is not scaled up", top, own)
 	}
 	if p.l.source && own <= top && p.s.Codec == "h264" {
-		if why := pic.whyEncoded(); why != "" {
+		if why := video.whyEncoded(); why != "" {
 			p.note("the top of the ladder is encoded, not copied from the source: %s", why)
 		} else {
 			p.addCopy(own)
@@ -174,7 +174,7 @@ func (p *plan) pictures() {
 
 // addCopy adds the source's video as it is.
 func (p *plan) addCopy(height int) {
-	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Copied: true, Captions: p.m.Picture.Captions, Rate: p.l.rate(height, p.usual)})
+	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Copied: true, Captions: p.m.Video.Captions, Rate: p.l.rate(height, p.usual)})
 }
 
 // add adds a rendition, unless there is one of that height. One of the source's own height, which the ladder does not
@@ -186,7 +186,7 @@ func (p *plan) add(height int) {
 			return
 		}
 	}
-	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Rate: p.l.rate(height, p.usual), Captions: p.m.Picture.Captions && p.s.Codec == "h264"})
+	p.tracks = append(p.tracks, Track{Name: strconv.Itoa(height) + "p", Kind: "video", Height: height, Rate: p.l.rate(height, p.usual), Captions: p.m.Video.Captions && p.s.Codec == "h264"})
 }
 
 // dropCaptions declares no closed captions in the video that is encoded, so that menus offer none.
@@ -204,5 +204,5 @@ func (p *plan) dropCaptions() {
 
 // usual is the bit rate of a height where the ladder has none.
 func (p *plan) usual(height int) float64 {
-	return float64(UsualRate(height, p.m.Picture.frames())) * map[string]float64{"hevc": 0.65, "av1": 0.55, "h264": 1}[p.s.Codec]
+	return float64(UsualRate(height, p.m.Video.frames())) * map[string]float64{"hevc": 0.65, "av1": 0.55, "h264": 1}[p.s.Codec]
 }

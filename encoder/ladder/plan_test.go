@@ -20,7 +20,7 @@ func settings(t *testing.T) *Settings {
 	return &Settings{Codec: "h264", Preset: "ultrafast", Segment: 2 * time.Second, Chunk: 333 * time.Millisecond, Tools: tools}
 }
 
-func TestNoPictureIsScaledUp(t *testing.T) {
+func TestNoVideoIsScaledUp(t *testing.T) {
 	s := &Settings{Codec: "h264", Preset: "veryfast", Segment: 2 * time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}}
 	f := func(ladder string, m Media, want string) {
 		t.Helper()
@@ -51,29 +51,29 @@ func TestNoPictureIsScaledUp(t *testing.T) {
 			t.Errorf("%s: %s, want %s", ladder, strings.Join(got, " "), want)
 		}
 	}
-	pic := func(w, h int, codec string) *Picture {
-		return &Picture{Width: w, Height: h, Codec: codec, FrameRate: 25}
+	video := func(w, h int, codec string) *VideoInfo {
+		return &VideoInfo{Width: w, Height: h, Codec: codec, FrameRate: 25}
 	}
-	en, de := Sound{Language: "en", Codec: "mp4a.40.2", Channels: 2}, Sound{Language: "de", Codec: "ac-3", Channels: 6}
-	f("1080p", Media{pic(1920, 1080, "avc1.640028"), []Sound{en}}, "1080p* 720p 480p 360p 240p en")
-	f("1080p", Media{pic(1920, 1080, "hvc1.1.6"), []Sound{en, de}}, "1080p 720p 480p 360p 240p en de en-ac3 de-ac3*")
-	f("720p", Media{pic(1920, 1080, "avc1.640028"), []Sound{en, en}}, "720p 480p 360p 240p en en-2")
-	f("1080p", Media{pic(720, 576, "mp4v.61"), nil}, "576p 480p 360p 240p audio")
-	f("1080p 480p", Media{pic(608, 1080, "avc1.64001f"), nil}, "608p 480p audio")
-	f("audio", Media{pic(1920, 1080, "avc1.640028"), []Sound{de}}, "de de-ac3*")
-	f("copy", Media{nil, []Sound{en}}, "en*")
-	hd, stereo, plus := pic(1920, 1080, "avc1.640028"), Sound{Language: "de", Codec: "mp4a.40.2"}, Sound{Language: "en", Codec: "ec-3"}
+	en, de := AudioInfo{Language: "en", Codec: "mp4a.40.2", Channels: 2}, AudioInfo{Language: "de", Codec: "ac-3", Channels: 6}
+	f("1080p", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{en}}, "1080p* 720p 480p 360p 240p en")
+	f("1080p", Media{video(1920, 1080, "hvc1.1.6"), []AudioInfo{en, de}}, "1080p 720p 480p 360p 240p en de en-ac3 de-ac3*")
+	f("720p", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{en, en}}, "720p 480p 360p 240p en en-2")
+	f("1080p", Media{video(720, 576, "mp4v.61"), nil}, "576p 480p 360p 240p audio")
+	f("1080p 480p", Media{video(608, 1080, "avc1.64001f"), nil}, "608p 480p audio")
+	f("audio", Media{video(1920, 1080, "avc1.640028"), []AudioInfo{de}}, "de de-ac3*")
+	f("copy", Media{nil, []AudioInfo{en}}, "en*")
+	hd, stereo, plus := video(1920, 1080, "avc1.640028"), AudioInfo{Language: "de", Codec: "mp4a.40.2"}, AudioInfo{Language: "en", Codec: "ec-3"}
 	f("copy", Media{hd, nil}, "1080p*")
-	f("copy", Media{hd, []Sound{de}}, "1080p* de de-ac3*")
-	f("copy", Media{hd, []Sound{stereo, de}}, "1080p* de* de-ac3*")
-	f("audio", Media{hd, []Sound{de, plus}}, "de en de-ac3* en-ac3") // a group has one codec
+	f("copy", Media{hd, []AudioInfo{de}}, "1080p* de de-ac3*")
+	f("copy", Media{hd, []AudioInfo{stereo, de}}, "1080p* de* de-ac3*")
+	f("audio", Media{hd, []AudioInfo{de, plus}}, "de en de-ac3* en-ac3") // a group has one codec
 
 	s.Published = Published{Height: 576, Audio: true, Dolby: AC3}
 	f("copy", Media{hd, nil}, "1080p* audio audio-ac3")
 	s.Slate = true
-	f("1080p", Media{hd, []Sound{en}}, "576p 480p 360p 240p en en-ac3")
+	f("1080p", Media{hd, []AudioInfo{en}}, "576p 480p 360p 240p en en-ac3")
 	s.Published = Published{Audio: true, AudioOnly: true}
-	f("copy", Media{hd, []Sound{en}}, "en*")
+	f("copy", Media{hd, []AudioInfo{en}}, "en*")
 }
 
 func TestLaddersThatMakeNoSense(t *testing.T) {
@@ -84,8 +84,8 @@ func TestLaddersThatMakeNoSense(t *testing.T) {
 	}
 }
 
-// Each plan is one that FFmpeg can follow: for pictures that lie and stand, with square pixels and
-// without, in SDR and HDR, with and without sound, and for each codec that is there.
+// Each plan is one that FFmpeg can follow: for landscape and portrait video, with square pixels and
+// without, in SDR and HDR, with and without audio, and for each codec that is there.
 func TestFFmpegFollowsThePlan(t *testing.T) {
 	tier.Long(t)
 	s := settings(t)
@@ -103,17 +103,17 @@ func TestFFmpegFollowsThePlan(t *testing.T) {
 	mute := make("mute", "-f", "lavfi", "-i", "testsrc2=size=180x320:rate=25", "-vf", "setsar=16/11", "-c:v", "libx264", "-pix_fmt", "yuv420p")
 	hdr := make("hdr", "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25", "-f", "lavfi", "-i", "sine", "-c:v", "libx265", "-x265-params", "log-level=error", "-pix_fmt", "yuv420p10le",
 		"-color_primaries", "bt2020", "-color_trc", "smpte2084", "-colorspace", "bt2020nc", "-c:a", "ac3", "-ac", "6")
-	stereo := []Sound{{Codec: "mp4a.40.2", Channels: 2}}
+	stereo := []AudioInfo{{Codec: "mp4a.40.2", Channels: 2}}
 	for _, x := range []struct {
 		name, file, codec string
 		m                 Media
 		tracks            int
 	}{
-		{"copied top", sdr, "h264", Media{&Picture{Width: 320, Height: 180, FrameRate: 25, Codec: "avc1.42c00d"}, stereo}, 3},
-		{"upright, without sound", mute, "h264", Media{&Picture{Width: 180, Height: 320, FrameRate: 30000. / 1001, Codec: "hvc1"}, nil}, 3},
-		{"HDR to H.264", hdr, "h264", Media{&Picture{Width: 320, Height: 180, FrameRate: 25, Codec: "hvc1", Range: "PQ"}, []Sound{{Codec: "ac-3", Channels: 6}}}, 4},
-		{"HDR to HEVC", hdr, "hevc", Media{&Picture{Width: 320, Height: 180, FrameRate: 25, Codec: "hvc1", Range: "PQ"}, []Sound{{Codec: "ac-3", Channels: 6}}}, 4},
-		{"AV1", sdr, "av1", Media{&Picture{Width: 320, Height: 180, FrameRate: 25, Codec: "avc1"}, stereo}, 3},
+		{"copied top", sdr, "h264", Media{&VideoInfo{Width: 320, Height: 180, FrameRate: 25, Codec: "avc1.42c00d"}, stereo}, 3},
+		{"upright, without audio", mute, "h264", Media{&VideoInfo{Width: 180, Height: 320, FrameRate: 30000. / 1001, Codec: "hvc1"}, nil}, 3},
+		{"HDR to H.264", hdr, "h264", Media{&VideoInfo{Width: 320, Height: 180, FrameRate: 25, Codec: "hvc1", Range: "PQ"}, []AudioInfo{{Codec: "ac-3", Channels: 6}}}, 4},
+		{"HDR to HEVC", hdr, "hevc", Media{&VideoInfo{Width: 320, Height: 180, FrameRate: 25, Codec: "hvc1", Range: "PQ"}, []AudioInfo{{Codec: "ac-3", Channels: 6}}}, 4},
+		{"AV1", sdr, "av1", Media{&VideoInfo{Width: 320, Height: 180, FrameRate: 25, Codec: "avc1"}, stereo}, 3},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			own := *s
@@ -154,14 +154,14 @@ func TestFFmpegFollowsThePlan(t *testing.T) {
 	}
 }
 
-// What an encoder keeps back for better pictures is latency: the tune would be in vain with these options.
-func TestZeroLatencyKeepsNoPictureBack(t *testing.T) {
+// What an encoder keeps back for better video is latency: the tune would be in vain with these options.
+func TestZeroLatencyKeepsNoFrameBack(t *testing.T) {
 	l, err := Parse([]string{"360p"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for tune, kept := range map[string]bool{"": true, "film": true, ZeroLatency: false} {
-		p, err := New(&l, &Media{Picture: &Picture{Width: 640, Height: 360, FrameRate: 30}}, &Settings{Codec: "h264", Tune: tune, Segment: 2 * time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}})
+		p, err := New(&l, &Media{Video: &VideoInfo{Width: 640, Height: 360, FrameRate: 30}}, &Settings{Codec: "h264", Tune: tune, Segment: 2 * time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -177,7 +177,7 @@ func TestCaptionsAreDeclaredOnlyWhereTheyAreWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &Media{&Picture{Width: 640, Height: 360, FrameRate: 25, Codec: "avc1.64001e", Captions: true}, []Sound{{}}}
+	m := &Media{&VideoInfo{Width: 640, Height: 360, FrameRate: 25, Codec: "avc1.64001e", Captions: true}, []AudioInfo{{}}}
 	card := &ffmpeg.Tools{Hardware: ffmpeg.VAAPI, DropsCaptions: true}
 	for tools, written := range map[*ffmpeg.Tools]bool{card: false, card.Software(): true, {Hardware: ffmpeg.VAAPI}: true} {
 		p, err := New(&l, m, &Settings{Codec: "h264", Segment: time.Second, Chunk: time.Second, Tools: tools})

@@ -13,19 +13,19 @@ import (
 // Whatever the source and the ladder are: no rendition is higher than the source, none is there twice, and the
 // lower one has fewer bits, but for heights that hardly differ.
 func TestRenditionsFallFromTheSourceDown(t *testing.T) {
-	f := func(words []string, codec string, pic Picture) {
+	f := func(words []string, codec string, video VideoInfo) {
 		t.Helper()
 		l, err := Parse(words)
 		if err != nil {
 			return // rates that do not fall
 		}
-		p, err := New(&l, &Media{Picture: &pic}, &Settings{Codec: codec, Preset: "veryfast", Segment: 2 * time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}})
+		p, err := New(&l, &Media{Video: &video}, &Settings{Codec: codec, Preset: "veryfast", Segment: 2 * time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		width, height := pic.Width, pic.Height
-		if pic.Shape > 0 {
-			width = int(float64(width)*pic.Shape + 0.5)
+		width, height := video.Width, video.Height
+		if video.Shape > 0 {
+			width = int(float64(width)*video.Shape + 0.5)
 		}
 		var last *Track
 		for i := range p.Tracks {
@@ -34,30 +34,30 @@ func TestRenditionsFallFromTheSourceDown(t *testing.T) {
 				continue
 			}
 			if x.Height > min(width, height) || x.Rate <= 0 || x.Height%2 != 0 && !x.Copied || x.Name != strconv.Itoa(x.Height)+"p" {
-				t.Errorf("%q, %s, %+v: %+v", words, codec, pic, *x)
+				t.Errorf("%q, %s, %+v: %+v", words, codec, video, *x)
 			}
 			if last != nil && (x.Height >= last.Height || x.Rate > last.Rate || x.Rate == last.Rate && x.Height*100 < last.Height*97) {
-				t.Errorf("%q, %s, %+v: %+v behind %+v", words, codec, pic, *x, *last)
+				t.Errorf("%q, %s, %+v: %+v behind %+v", words, codec, video, *x, *last)
 			}
 			last = x
 		}
 		if last == nil {
-			t.Errorf("%q, %+v: no pictures", words, pic)
+			t.Errorf("%q, %+v: no video", words, video)
 		}
 	}
-	sizes := []Picture{{Width: 1920, Height: 1080}, {Width: 1920, Height: 1081}, {Width: 1920, Height: 1088}, {Width: 1080, Height: 1920}, {Width: 720, Height: 576, Shape: 64. / 45},
+	sizes := []VideoInfo{{Width: 1920, Height: 1080}, {Width: 1920, Height: 1081}, {Width: 1920, Height: 1088}, {Width: 1080, Height: 1920}, {Width: 720, Height: 576, Shape: 64. / 45},
 		{Width: 480, Height: 576, Shape: 32. / 15}, {Width: 1440, Height: 1080, Shape: 4. / 3}, {Width: 3840, Height: 2160}, {Width: 321, Height: 241}, {Width: 64, Height: 48}, {Width: 7680, Height: 4320}}
 	rates := []float64{0, 24000. / 1001, 25, 50, 60000. / 1001, 100, 120}
-	for _, pic := range sizes {
-		for _, pic.FrameRate = range rates {
-			for _, pic.Codec = range []string{"avc1.640028", "hvc1.1.6"} {
+	for _, video := range sizes {
+		for _, video.FrameRate = range rates {
+			for _, video.Codec = range []string{"avc1.640028", "hvc1.1.6"} {
 				for _, h := range heights {
 					words, err := Expand(strconv.Itoa(h) + "p")
 					if err != nil {
 						t.Fatal(err)
 					}
-					f(words, "h264", pic)
-					f(words, "hevc", pic)
+					f(words, "h264", video)
+					f(words, "hevc", video)
 				}
 			}
 		}
@@ -72,11 +72,11 @@ func TestRenditionsFallFromTheSourceDown(t *testing.T) {
 			}
 			words = append(words, w)
 		}
-		pic := Picture{Width: 16 + r.IntN(4000), Height: 16 + r.IntN(2200), FrameRate: rates[r.IntN(len(rates))], Codec: "avc1.640028"}
+		video := VideoInfo{Width: 16 + r.IntN(4000), Height: 16 + r.IntN(2200), FrameRate: rates[r.IntN(len(rates))], Codec: "avc1.640028"}
 		if r.IntN(2) == 0 {
 			words = append(words, Source)
 		}
-		f(words, "h264", pic)
+		f(words, "h264", video)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestRatesThatAreLeftOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := New(&l, &Media{Picture: &Picture{Width: height * 16 / 9, Height: height, FrameRate: 25}}, &Settings{Codec: "h264", Segment: time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}})
+		p, err := New(&l, &Media{Video: &VideoInfo{Width: height * 16 / 9, Height: height, FrameRate: 25}}, &Settings{Codec: "h264", Segment: time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -111,14 +111,14 @@ func TestRatesThatAreLeftOut(t *testing.T) {
 	f("1080p, 480p", 500, "500p:1600")
 }
 
-// A picture is upright when it is shown so: 480x576 with broad pixels is television.
+// Video is upright when it is shown so: 480x576 with broad pixels is television.
 func TestBroadPixels(t *testing.T) {
 	l, err := Parse([]string{"1080p", "360p"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for shape, want := range map[float64]string{32. / 15: "scale=w=trunc(576*dar/2+0.5)*2:h=576", 0: "scale=w=480:h=trunc(480/dar/2+0.5)*2"} {
-		p, err := New(&l, &Media{Picture: &Picture{Width: 480, Height: 576, Shape: shape}}, &Settings{Codec: "h264", Segment: time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}})
+		p, err := New(&l, &Media{Video: &VideoInfo{Width: 480, Height: 576, Shape: shape}}, &Settings{Codec: "h264", Segment: time.Second, Chunk: time.Second, Tools: &ffmpeg.Tools{}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -27,7 +27,7 @@ func TestAFlawInTheAudioInsertsNoMoreSilenceThanWasLost(t *testing.T) {
 	source := slices.Concat(
 		ffmpeg(nil, strings.Fields(`-f lavfi -i sine=r=48000:d=12 -ac 2 -c:a aac -aac_coder fast -bsf:a noise=amount=0:drop=eq(n\,200)+between(n\,300\,346) -f mpegts`)...),
 		ffmpeg(nil, strings.Fields("-f lavfi -i sine=r=44100:d=3 -ac 1 -c:a aac -aac_coder fast -output_ts_offset 12.05 -f mpegts")...))
-	encode := (&plan{m: &Media{Sounds: []Sound{{}}}}).soundEncoder(0, &Track{Codec: aac, Rate: 64_000})
+	encode := (&plan{m: &Media{Audio: []AudioInfo{{}}}}).audioEncoder(0, &Track{Codec: aac, Rate: 64_000})
 	encoded := ffmpeg(source, slices.Concat([]string{"-i", "-"}, encode, []string{"-f", "adts"})...)
 	samples := ffmpeg(encoded, strings.Fields("-i - -ac 1 -ar 1000 -f u8")...)
 	if got := time.Duration(len(samples)) * time.Millisecond; (got - 15*time.Second).Abs() > 150*time.Millisecond {

@@ -9,11 +9,11 @@ import (
 // An unsupportedCodec is one that MPEG-TS, or FFmpeg behind it, does not carry.
 type unsupportedCodec struct {
 	name  string
-	sound bool
+	audio bool
 }
 
 func (u unsupportedCodec) Error() string {
-	if u.sound {
+	if u.audio {
 		return fmt.Sprintf("%s is not supported: choose AAC as the audio encoder (OBS: Settings, Output, Streaming, Audio Encoder)", u.name)
 	}
 	return fmt.Sprintf("%s is not supported: choose H.264 or HEVC as the video encoder (OBS: Settings, Output, Streaming, Video Encoder)", u.name)
@@ -22,11 +22,11 @@ func (u unsupportedCodec) Error() string {
 // Codecs that are refused, by their number in a tag of FLV.
 // Adobe Flash Video File Format Specification 10.1, E.4.2.1 and E.4.3.1
 var (
-	oldSound = map[byte]string{
+	oldAudio = map[byte]string{
 		0: "PCM", 1: "ADPCM", 3: "PCM", 4: "Nellymoser", 5: "Nellymoser", 6: "Nellymoser", 7: "G.711", 8: "G.711",
-		11: "Speex", 14: "MP3 at 8 kHz", 15: "device-specific sound",
+		11: "Speex", 14: "MP3 at 8 kHz", 15: "device-specific audio",
 	}
-	oldPictures = map[byte]string{
+	oldVideo = map[byte]string{
 		1: "JPEG", 2: "Sorenson H.263", 3: "Screen video", 4: "VP6", 5: "VP6 with alpha", 6: "Screen video 2", 13: "AV1",
 	}
 )
@@ -36,10 +36,10 @@ var enhanced = map[string]string{
 	"av01": "AV1", "vp08": "VP8", "vp09": "VP9", "vvc1": "VVC", "fLaC": "FLAC", "ec-3": "E-AC-3",
 }
 
-// checkSound returns an error for an audio message in an unsupported codec.
-func checkSound(body []byte) error {
+// checkAudio returns an error for an audio message in an unsupported codec.
+func checkAudio(body []byte) error {
 	if body[0]>>4 != 9 { // ExHeader
-		if name := oldSound[body[0]>>4]; name != "" {
+		if name := oldAudio[body[0]>>4]; name != "" {
 			return unsupportedCodec{name, true}
 		}
 		return nil
@@ -50,10 +50,10 @@ func checkSound(body []byte) error {
 	return nil
 }
 
-// checkPicture is checkSound for video.
-func checkPicture(body []byte) error {
+// checkVideo is checkAudio for video.
+func checkVideo(body []byte) error {
 	if body[0]&0x80 == 0 { // IsExHeader
-		if name := oldPictures[body[0]&0xf]; name != "" {
+		if name := oldVideo[body[0]&0xf]; name != "" {
 			return unsupportedCodec{name, false}
 		}
 		return nil

@@ -20,7 +20,7 @@ import (
 // FFmpeg 5.1 cannot push these; OBS can.
 func TestEnhancedRTMPWithSeveralTracks(t *testing.T) {
 	t.Parallel()
-	media, err := ffmpeg(t, "-", pictures, sound, "-map 0 -map 1 -map 1 -map 1 -map 1",
+	media, err := ffmpeg(t, "-", testVideo, testAudio, "-map 0 -map 1 -map 1 -map 1 -map 1",
 		"-c:v libx265 -preset ultrafast -x265-params log-level=error:keyint=25 -c:a:0 aac -c:a:1 aac -c:a:2 ac3 -c:a:3 libopus -ac 2 -t 3 -f mpegts").Output()
 	if err != nil {
 		t.Fatal(err)
@@ -111,7 +111,7 @@ func resend(t *testing.T, media []byte, c *client) {
 	}
 }
 
-// firstUnits returns the NAL units of the first picture of HEVC.
+// firstUnits returns the NAL units of the first frame of HEVC.
 func firstUnits(t *testing.T, media []byte) (units [][]byte) {
 	t.Helper()
 	in := &mpegts.Reader{R: bytes.NewReader(media)}

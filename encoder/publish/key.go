@@ -42,7 +42,7 @@ func parseKey(s string) ([]Key, error) {
 	secret := cmp.Or(secretOf(f), f["s"])
 	resource := f["r"]
 	if resource == "" && (strings.Contains(f["h"], "/") || secret == "" && f["u"] == "") {
-		resource = f["h"] // older SRS servers ask for it there
+		resource = f["h"] // older SRS servers expect it there
 	}
 	path, query, hasQuery := strings.Cut(resource, "?")
 	if hasQuery {

@@ -27,9 +27,9 @@ type muxer struct {
 	out      bytes.Buffer    // unread MPEG-TS
 	counters map[uint16]byte // the next continuity_counter of each PID
 
-	announced struct{ known, pictures, sound bool } // by metadata
+	announced struct{ known, video, audio bool } // by metadata
 	tracks    map[trackID]*track
-	ts        *mpegts.Writer // nil: the stream has not begun
+	ts        *mpegts.Writer // nil: the stream has not started
 	stale     bool           // ts lacks a track
 	clock     clock
 	first     time.Duration // time of the first frame
@@ -38,7 +38,7 @@ type muxer struct {
 
 // A trackID is the number of a track among those of its kind: 0 but for those of enhanced RTMP.
 type trackID struct {
-	sound  bool
+	audio  bool
 	number uint8
 }
 
@@ -57,7 +57,7 @@ func (m *muxer) add(msg message.Message) error {
 	case *message.AudioExMultitrack:
 		return m.addTo(trackID{true, msg.TrackID}, msg.Wrapped)
 	case *message.Audio, *message.AudioExSequenceStart, *message.AudioExCodedFrames:
-		return m.addTo(trackID{sound: true}, msg)
+		return m.addTo(trackID{audio: true}, msg)
 	}
 	return m.addTo(trackID{}, msg)
 }
@@ -130,10 +130,10 @@ func (m *muxer) metadata(words amf0.Data) {
 			return ok && v != nil && v != "" && v != float64(0)
 		}
 		m.announced.known = true
-		m.announced.pictures = has("videocodecid")
-		m.announced.sound = has("audiocodecid")
-		if v, _ := object.Get("audiocodecid"); v == float64(message.CodecMPEG1Audio) && m.tracks[trackID{sound: true}] == nil {
-			_ = m.header(trackID{sound: true}, mp3()) // which has no header of its own
+		m.announced.video = has("videocodecid")
+		m.announced.audio = has("audiocodecid")
+		if v, _ := object.Get("audiocodecid"); v == float64(message.CodecMPEG1Audio) && m.tracks[trackID{audio: true}] == nil {
+			_ = m.header(trackID{audio: true}, mp3()) // which has no header of its own
 		}
 	}
 }
@@ -143,19 +143,19 @@ func (m *muxer) mayBegin(id trackID, t *track, f frame) bool {
 	if !m.waiting {
 		m.waiting, m.first = true, f.at
 	}
-	pictures, sound := false, false
+	video, audio := false, false
 	for other := range m.tracks {
-		pictures = pictures || !other.sound
-		sound = sound || other.sound
+		video = video || !other.audio
+		audio = audio || other.audio
 	}
 	if f.at-m.first < trackWait {
-		if a := m.announced; (a.pictures || !a.known) && !pictures || (a.sound || !a.known) && !sound {
+		if a := m.announced; (a.video || !a.known) && !video || (a.audio || !a.known) && !audio {
 			return false
 		}
 	}
 	// The first track that is written has the clock of the stream (PCR), and tables before its key frames.
-	if pictures {
-		return !id.sound && t.isKey(f)
+	if video {
+		return !id.audio && t.isKey(f)
 	}
 	return true
 }
@@ -163,8 +163,8 @@ func (m *muxer) mayBegin(id trackID, t *track, f frame) bool {
 // begin makes a stream of the tracks that there are.
 func (m *muxer) begin() error {
 	ids := slices.SortedFunc(maps.Keys(m.tracks), func(a, b trackID) int {
-		if a.sound != b.sound {
-			if b.sound {
+		if a.audio != b.audio {
+			if b.audio {
 				return -1
 			}
 			return 1

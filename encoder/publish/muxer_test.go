@@ -24,7 +24,7 @@ import (
 	"weir/internal/mpegts"
 )
 
-// A recording is a connection that plays back what a client sent, and forgets the answers.
+// A recording is a connection that plays back what a client sent, and forgets the responses.
 type recording struct {
 	net.Conn
 	*bytes.Reader
@@ -100,7 +100,7 @@ func read(t testing.TB, messages []byte) ([]byte, error) {
 	return io.ReadAll(p)
 }
 
-// A player needs the tables and the parameter sets wherever it begins.
+// A player needs the tables and the parameter sets wherever it starts.
 func TestKeyFramesCarryTablesAndParameterSets(t *testing.T) {
 	media, err := read(t, pushed(func(w *gortmplib.Writer) error {
 		return errors.Join(
@@ -129,7 +129,7 @@ func TestKeyFramesCarryTablesAndParameterSets(t *testing.T) {
 	}
 }
 
-// Some encoders announce sound and have none.
+// Some encoders announce audio and have none.
 func TestWaitForAnnouncedAudioTimesOut(t *testing.T) {
 	const second = time.Second
 	media, _ := read(t, pushed(func(w *gortmplib.Writer) error {
@@ -194,7 +194,7 @@ func TestLateAndChangedTracksJoinAtAKeyFrame(t *testing.T) {
 func TestRTMPFramesWithManySlices(t *testing.T) {
 	t.Parallel()
 	st := newTestServer(t, "rtmp", Options{})
-	push(t, "rtmp://"+st.addr+"/live/"+secret, pictures, x264, "-x264-params slice-max-mbs=1 -t 1 -f flv")
+	push(t, "rtmp://"+st.addr+"/live/"+secret, testVideo, x264, "-x264-params slice-max-mbs=1 -t 1 -f flv")
 	got := next(t, st.streams, "stream")
 	if n := len(probe(t, got.media, "frame=width")); got.err != nil || n != 25 || bytes.Count(got.media, []byte{0, 0, 0, 1}) < 25*200 {
 		t.Errorf("%d frames, %v", n, got.err)
@@ -253,13 +253,13 @@ func FuzzRTMPMessages(f *testing.F) {
 	})
 }
 
-// What a publisher costs: 25 pictures of 40 kB are a second at 8 Mbit/s.
+// What a publisher costs: 25 frames of 40 kB are a second at 8 Mbit/s.
 func BenchmarkRTMPSecond(b *testing.B) {
-	picture := append([]byte{0x65}, bytes.Repeat([]byte{0x88}, 40_000)...)
+	slice := append([]byte{0x65}, bytes.Repeat([]byte{0x88}, 40_000)...)
 	second := pushed(func(w *gortmplib.Writer) (err error) {
 		for i := range 25 {
 			at := time.Duration(i) * 40 * time.Millisecond
-			err = errors.Join(err, w.WriteH264(w.Tracks[0], at, at, [][]byte{picture}))
+			err = errors.Join(err, w.WriteH264(w.Tracks[0], at, at, [][]byte{slice}))
 		}
 		return err
 	}, &codecs.H264{SPS: sps, PPS: pps})

@@ -152,10 +152,10 @@ func next[T any](t *testing.T, c <-chan T, what string) (v T) {
 }
 
 const (
-	pictures = "-f lavfi -i testsrc2=size=320x180:rate=25"
-	sound    = "-f lavfi -i sine=frequency=440:sample_rate=48000"
-	x264     = "-c:v libx264 -preset ultrafast -g 25 -bf 2"
-	aacSound = "-c:a aac -b:a 64k"
+	testVideo = "-f lavfi -i testsrc2=size=320x180:rate=25"
+	testAudio = "-f lavfi -i sine=frequency=440:sample_rate=48000"
+	x264      = "-c:v libx264 -preset ultrafast -g 25 -bf 2"
+	aacAudio  = "-c:a aac -b:a 64k"
 )
 
 // ffmpeg returns an FFmpeg that pushes. Its arguments are separated by spaces.

@@ -25,7 +25,7 @@ import (
 	"weir/bench/tier"
 )
 
-// starts returns when each stream of a TS begins, by codec.
+// starts returns when each stream of a TS starts, by codec.
 func starts(t *testing.T, media []byte) map[string]float64 {
 	t.Helper()
 	at := map[string]float64{}
@@ -36,11 +36,11 @@ func starts(t *testing.T, media []byte) map[string]float64 {
 	return at
 }
 
-// A viewer would notice sound that is 40 ms off.
-func TestRTMPKeepsPictureAndSoundInSync(t *testing.T) {
+// A viewer would notice audio that is 40 ms off.
+func TestRTMPKeepsVideoAndAudioInSync(t *testing.T) {
 	t.Parallel()
 	st := newTestServer(t, "rtmp", Options{})
-	push(t, "rtmp://"+st.addr+"/live/"+secret, pictures, sound, x264, aacSound, "-t 2 -f flv")
+	push(t, "rtmp://"+st.addr+"/live/"+secret, testVideo, testAudio, x264, aacAudio, "-t 2 -f flv")
 	s := next(t, st.sessions, "session")
 	if s.Channel != "news" || s.Publisher != "anna" || s.Protocol != "rtmp" || !s.Remote.Addr().IsLoopback() {
 		t.Errorf("session %+v", s)
@@ -49,13 +49,13 @@ func TestRTMPKeepsPictureAndSoundInSync(t *testing.T) {
 	if got.err != nil {
 		t.Error("the stream ended with", got.err)
 	}
-	direct, err := ffmpeg(t, "-", pictures, sound, x264, aacSound, "-t 2 -f mpegts").Output()
+	direct, err := ffmpeg(t, "-", testVideo, testAudio, x264, aacAudio, "-t 2 -f mpegts").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 	want, have := starts(t, direct), starts(t, got.media)
 	if off := (have["h264"] - have["aac"]) - (want["h264"] - want["aac"]); len(have) != 2 || off > 0.002 || off < -0.002 {
-		t.Errorf("sound is off by %.3f s: %v, in FFmpeg's own MPEG-TS %v", off, have, want)
+		t.Errorf("audio is off by %.3f s: %v, in FFmpeg's own MPEG-TS %v", off, have, want)
 	}
 	if !bytes.HasPrefix(got.media, []byte{0x47, 0x40, 0x00}) { // the PAT
 		t.Errorf("the stream begins with % x", got.media[:4])
@@ -123,7 +123,7 @@ func TestRTMPRefusesBeforeMedia(t *testing.T) {
 	f := func(reason, says, path string) {
 		t.Helper()
 		before := testutil.ToFloat64(st.metrics.refusals[reason])
-		out, err := ffmpeg(t, "rtmp://"+st.addr+"/live/"+path, pictures, x264, "-t 2 -f flv").CombinedOutput()
+		out, err := ffmpeg(t, "rtmp://"+st.addr+"/live/"+path, testVideo, x264, "-t 2 -f flv").CombinedOutput()
 		if err == nil || !strings.Contains(string(out), says) {
 			t.Errorf("%s: FFmpeg says %q, %v", path, out, err)
 		}
@@ -180,22 +180,22 @@ func TestRTMPAcceptsVideoOnlyAudioOnlyAndMP3(t *testing.T) {
 		if strings.Join(have, " ") != want {
 			t.Errorf("%s arrived as %v", want, have)
 		}
-		// A second at 25 pictures, or 38 to 47 frames of sound
+		// A second at 25 frames, or 38 to 47 audio frames
 		if n := len(probe(t, got.media, "packet=flags")); n < 24 {
 			t.Errorf("%s: %d packets of 1 s", want, n)
 		}
 	}
-	f("h264", pictures, x264)
-	f("aac", sound, aacSound)
-	f("mp3", sound, "-c:a libmp3lame -ar 44100")
-	f("h264 mp3", pictures, sound, x264, "-c:a libmp3lame -ar 44100")
+	f("h264", testVideo, x264)
+	f("aac", testAudio, aacAudio)
+	f("mp3", testAudio, "-c:a libmp3lame -ar 44100")
+	f("h264 mp3", testVideo, testAudio, x264, "-c:a libmp3lame -ar 44100")
 }
 
 // After 4.7 hours RTMP writes times in another field.
 func TestRTMPExtendedTimestamps(t *testing.T) {
 	t.Parallel()
 	st := newTestServer(t, "rtmp", Options{})
-	push(t, "rtmp://"+st.addr+"/live/"+secret, pictures, sound, x264, aacSound, "-t 3 -output_ts_offset 16776 -f flv")
+	push(t, "rtmp://"+st.addr+"/live/"+secret, testVideo, testAudio, x264, aacAudio, "-t 3 -output_ts_offset 16776 -f flv")
 	got := next(t, st.streams, "stream")
 	if n := len(probe(t, got.media, "packet=flags")); got.err != nil || n < 75+135 {
 		t.Errorf("%d packets of 3 s, %v", n, got.err)
@@ -214,8 +214,8 @@ func TestRTMPNamesTheCodecThatIsRefused(t *testing.T) {
 			t.Errorf("%s: %v", name, got.err)
 		}
 	}
-	f("Sorenson H.263", pictures, "-c:v flv")
-	f("G.711", pictures, sound, x264, "-c:a pcm_alaw -ar 8000")
+	f("Sorenson H.263", testVideo, "-c:v flv")
+	f("G.711", testVideo, testAudio, x264, "-c:a pcm_alaw -ar 8000")
 	st.stop()
 	if n := testutil.ToFloat64(st.metrics.refusals[reasonFormat]); n != 2 {
 		t.Errorf("%v refusals", n)
@@ -225,7 +225,7 @@ func TestRTMPNamesTheCodecThatIsRefused(t *testing.T) {
 func TestRTMPPublisherThatIsKilled(t *testing.T) {
 	t.Parallel()
 	st := newTestServer(t, "rtmp", Options{})
-	cmd := ffmpeg(t, "rtmp://"+st.addr+"/live/"+secret, "-re", pictures, x264, "-f flv")
+	cmd := ffmpeg(t, "rtmp://"+st.addr+"/live/"+secret, "-re", testVideo, x264, "-f flv")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +242,7 @@ func TestRTMPPublisherThatStalls(t *testing.T) {
 	tier.In(t, tier.Timing)
 	t.Parallel()
 	st := newTestServer(t, "rtmp", Options{StallTimeout: time.Second})
-	cmd := ffmpeg(t, "rtmp://"+st.addr+"/live/"+secret, "-re", pictures, x264, "-f flv")
+	cmd := ffmpeg(t, "rtmp://"+st.addr+"/live/"+secret, "-re", testVideo, x264, "-f flv")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -388,7 +388,7 @@ func TestServeClosesAllWhenItEnds(t *testing.T) {
 	for _, protocol := range []string{"rtmp", "srt"} {
 		st := newTestServer(t, protocol, Options{})
 		url := "rtmp://" + st.addr + "/live/" + secret
-		args := []string{"-re", pictures, x264, "-f flv"}
+		args := []string{"-re", testVideo, x264, "-f flv"}
 		if protocol == "srt" {
 			url, args[3] = "srt://"+st.addr+"?streamid="+secret, "-f mpegts"
 		}

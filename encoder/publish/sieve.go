@@ -113,13 +113,13 @@ func (s *sieve) check(m *rawmessage.Message) (ok bool, err error) {
 		if len(m.Body) < 3 {
 			return false, nil
 		}
-		return true, checkSound(m.Body)
+		return true, checkAudio(m.Body)
 	case message.TypeVideo:
 		// Short ones are commands for players, and metadata is AMF.
 		if len(m.Body) < 6 || m.Body[0]&0x8f == 0x80|byte(message.VideoExTypeMetadata) {
 			return false, nil
 		}
-		return true, checkPicture(m.Body)
+		return true, checkVideo(m.Body)
 	}
 	return false, nil
 }

@@ -23,7 +23,7 @@ import (
 func srtPush(t *testing.T, st *testServer, streamid string, options ...string) *exec.Cmd {
 	t.Helper()
 	return ffmpeg(t, "srt://"+st.addr+"?streamid="+url.PathEscape(streamid),
-		"-re", pictures, "-re", sound, x264, aacSound, "-t 2 -f mpegts", strings.Join(options, " "))
+		"-re", testVideo, "-re", testAudio, x264, aacAudio, "-t 2 -f mpegts", strings.Join(options, " "))
 }
 
 // dialSRT connects a publisher that sends no media.
@@ -159,7 +159,7 @@ func TestSRTDropsPacketsForSlowReader(t *testing.T) {
 		return err
 	}})
 	// 5 MB a second
-	cmd := ffmpeg(t, "srt://"+st.addr+"?pkt_size=1316&streamid="+secret, "-re", pictures, x264, "-t 3 -muxrate 40M -f mpegts")
+	cmd := ffmpeg(t, "srt://"+st.addr+"?pkt_size=1316&streamid="+secret, "-re", testVideo, x264, "-t 3 -muxrate 40M -f mpegts")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -175,7 +175,7 @@ func TestSRTDropsPacketsForSlowReader(t *testing.T) {
 func TestSRTRefusesWhatIsNotMPEGTS(t *testing.T) {
 	t.Parallel()
 	st := newTestServer(t, "srt", Options{})
-	_, _ = ffmpeg(t, "srt://"+st.addr+"?streamid="+secret, "-re", pictures, x264, "-t 1 -f flv").CombinedOutput()
+	_, _ = ffmpeg(t, "srt://"+st.addr+"?streamid="+secret, "-re", testVideo, x264, "-t 1 -f flv").CombinedOutput()
 	if got := next(t, st.streams, "stream"); got.err == nil || !strings.Contains(got.err.Error(), "not MPEG-TS") {
 		t.Errorf("%v", got.err)
 	}

@@ -16,7 +16,7 @@ const (
 	// srtQueue packets of at most 1456 bytes are 4 s at 10 Mbit/s: a reader may pause for that long.
 	srtQueue = 4096
 
-	// maxUnplayed limits the library's receive buffer, which has no limit of its own: a publisher may ask for a
+	// maxUnplayed limits the library's receive buffer, which has no limit of its own: a publisher may request a
 	// latency of 65 s, and timestamp packets an hour ahead.
 	maxUnplayed = 64 << 20
 )

@@ -134,7 +134,7 @@ func (t *track) update(h *track) bool {
 	return true
 }
 
-// isKey reports whether a player can begin with a frame.
+// isKey reports whether a player can start with a frame.
 func (t *track) isKey(f frame) bool {
 	units, _ := splitUnits(f.data) // write reports the error
 	return f.key || t.isRandomAccess(units)
@@ -180,7 +180,7 @@ func (t *track) write(to *mpegts.Writer, f frame) error {
 	at, shown := ticks(f.at), ticks(f.at+f.delay)
 	switch t.ts.Codec.(type) {
 	case *codecs.H264, *codecs.H265:
-		units, err := t.pictureUnits(f)
+		units, err := t.frameUnits(f)
 		if err != nil || len(units) == 0 {
 			return err
 		}
@@ -203,9 +203,9 @@ func (t *track) write(to *mpegts.Writer, f frame) error {
 	panic(fmt.Sprintf("BUG: publish: a track of %T", t.ts.Codec))
 }
 
-// pictureUnits returns the NAL units of a picture as MPEG-TS has them: RTMP has the parameter sets in
+// frameUnits returns the NAL units of a frame as MPEG-TS has them: RTMP has the parameter sets in
 // the header of the track, and MPEG-TS before each key frame.
-func (t *track) pictureUnits(f frame) ([][]byte, error) {
+func (t *track) frameUnits(f frame) ([][]byte, error) {
 	units, err := splitUnits(f.data)
 	if len(units) == 0 {
 		return nil, err

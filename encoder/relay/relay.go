@@ -19,12 +19,12 @@ import (
 	"time"
 )
 
-// answerWithin is how long a source's server may be silent while FFmpeg waits for it.
-const answerWithin = time.Minute
+// responseTimeout is how long a source's server may be silent while FFmpeg waits for it.
+const responseTimeout = time.Minute
 
-var errSilent = fmt.Errorf("no answer for %v", answerWithin)
+var errSilent = fmt.Errorf("no answer for %v", responseTimeout)
 
-// A File is at a server that answers ranges.
+// A File is at a server that supports ranges.
 type File struct {
 	URL    string // of HTTP or HTTPS
 	Header http.Header
@@ -76,7 +76,7 @@ func startRelay(ctx context.Context, src *File) (*relay, error) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+path, r.serve)
 	r.address = "http://" + l.Addr().String() + path
-	r.server = &http.Server{Handler: mux, ReadHeaderTimeout: answerWithin, MaxHeaderBytes: 8 << 10}
+	r.server = &http.Server{Handler: mux, ReadHeaderTimeout: responseTimeout, MaxHeaderBytes: 8 << 10}
 	go func() {
 		defer close(r.stopped)
 		_ = r.server.Serve(l) // until close
@@ -84,9 +84,9 @@ func startRelay(ctx context.Context, src *File) (*relay, error) {
 	return r, nil
 }
 
-// measure asks for the size of the file.
+// measure requests the size of the file.
 func (r *relay) measure(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, answerWithin, errSilent)
+	ctx, cancel := context.WithTimeoutCause(ctx, responseTimeout, errSilent)
 	defer cancel()
 	res, err := r.get(ctx, "bytes=0-0")
 	if err != nil {
@@ -98,7 +98,7 @@ func (r *relay) measure(ctx context.Context) error {
 	}
 	_, size, _ := strings.Cut(res.Header.Get("Content-Range"), "/")
 	if r.size, err = strconv.ParseInt(size, 10, 64); err != nil {
-		return errors.New("its server does not tell its size")
+		return errors.New("its server does not state its size")
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (r *relay) get(ctx context.Context, byteRange string) (*http.Response, erro
 	return nil, fmt.Errorf("its server answers a request for a range with %d %s", res.StatusCode, http.StatusText(res.StatusCode))
 }
 
-// serve answers a request of FFmpeg's, which asks for the file from some byte on.
+// serve responds to FFmpeg's request for the file from some byte on.
 func (r *relay) serve(w http.ResponseWriter, req *http.Request) {
 	body := &remote{relay: r, ctx: req.Context()}
 	defer body.drop()

@@ -15,7 +15,7 @@ import (
 // attempts is how often in a row a request may bring no byte.
 const attempts = 3
 
-// A remote reads the file of a relay. Where a response is cut, it asks for the rest: servers drop a client that
+// A remote reads the file of a relay. Where a response is cut, it requests the rest: servers drop a client that
 // pauses, as FFmpeg does on a busy machine.
 type remote struct {
 	relay *relay
@@ -61,7 +61,7 @@ func (f *remote) read(p []byte) (int, error) {
 		ctx, f.cancel = context.WithCancelCause(ctx)
 	}
 	cancel := f.cancel
-	defer time.AfterFunc(answerWithin, func() { cancel(errSilent) }).Stop()
+	defer time.AfterFunc(responseTimeout, func() { cancel(errSilent) }).Stop()
 	if f.body == nil {
 		res, err := f.relay.get(ctx, fmt.Sprintf("bytes=%d-", f.at))
 		if err != nil {

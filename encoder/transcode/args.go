@@ -19,12 +19,12 @@ func (w *work) addTracks(c *command) error {
 		t := &w.plan.Tracks[track]
 		args := []string{"-map", fmt.Sprint("0:", t.Stream), "-c", "copy"}
 		switch {
-		case t.Sound && t.Copied:
+		case t.Audio && t.Copied:
 			if args = append(args, "-ss", "0"); t.Codec == "aac" {
 				args = append(args, "-bsf:a", "aac_adtstoasc")
 			}
-		case t.Sound:
-			args = w.sound(t)
+		case t.Audio:
+			args = w.audioArgs(t)
 		case t.Copied:
 			if args = append(args, "-video_track_timescale", fmt.Sprint(usualTimescale)); t.Codec == "h264" {
 				args = append(args, "-bsf:v", "h264_mp4toannexb") // puts the parameter sets before each key frame
@@ -68,7 +68,7 @@ func (w *work) filters(encoded []int) string {
 	}
 	trim := ""
 	if !p.Jumps {
-		// The last frame is held for as long as the sound goes on, and in the place of a few that cannot be decoded,
+		// The last frame is held for as long as the audio goes on, and in the place of a few that cannot be decoded,
 		// but no longer: a source that ends early must give too few frames.
 		if hold := x.To - v.Last + p.Rate.frame(endSlack) + 2; hold > 0 {
 			fmt.Fprintf(&b, ",tpad=stop_mode=clone:stop=%d", hold)
@@ -140,8 +140,8 @@ func (w *work) video(t *Track) []string {
 	return append(args, "-tag:v", "hvc1", "-x265-params", params)
 }
 
-// sound returns the options that encode a track in one go, with silence wherever the file has no sound.
-func (w *work) sound(t *Track) []string {
+// audioArgs returns the options that encode a track in one go, with silence wherever the file has no audio.
+func (w *work) audioArgs(t *Track) []string {
 	p := w.plan
 	args := []string{"-c:a", t.Codec, "-b:a", fmt.Sprint(t.BitRate), "-ar", "48000"}
 	if t.Codec == "aac" {
@@ -153,7 +153,7 @@ func (w *work) sound(t *Track) []string {
 	}
 	filters := []string{"aresample=48000:async=1:min_hard_comp=0.03", "atrim=start=0", "a" + marks[0], "a" + marks[1]}
 	if !p.Jumps {
-		if t.First > soundSlack { // not always: FFmpeg would pad from 0 again wherever the sound changes its format
+		if t.First > audioSlack { // not always: FFmpeg would pad from 0 again wherever the audio changes its format
 			filters[0] += ":first_pts=0"
 		}
 		filters = append(filters, "apad=pad_dur="+seconds(max(0, p.Duration-t.End)+endSlack), end)

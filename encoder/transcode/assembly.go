@@ -132,7 +132,7 @@ func (a *assembly) join(ctx context.Context, track int) (err error) {
 		for _, s := range j.segments {
 			a.spans = append(a.spans, s.Duration)
 		}
-	} else if !t.Sound && len(j.segments) != len(a.spans) {
+	} else if !t.Audio && len(j.segments) != len(a.spans) {
 		return fmt.Errorf("it has %d segments, and %s has %d", len(j.segments), a.plan.Tracks[0].Name, len(a.spans))
 	}
 	j.rates = measure(j.segments, func(i int) int64 { return j.sizes[i] })

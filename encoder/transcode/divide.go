@@ -10,7 +10,7 @@ import (
 // Rough costs in seconds of one processor, by which pieces are weighed.
 const (
 	costOfStart    = 0.15
-	costOfSound    = 0.025 // a second, encoded
+	costOfAudio    = 0.025 // a second, encoded
 	costOfByte     = 2e-9  // read
 	costOfDecoding = 2e-9  // a pixel
 	costOfEncoding = 12e-9 // a pixel, in H.264 with the preset veryfast
@@ -19,13 +19,13 @@ const (
 // divide makes the pieces. Those that cannot be divided come first, so that no processor is left alone with one at the end.
 func (p *planner) divide() {
 	var encoded, copied []int
-	var sounds [][]int // by the stream that they are made of
+	var audioTracks [][]int // by the stream that they are made of
 	for i, t := range p.Tracks {
-		switch same := slices.IndexFunc(sounds, func(s []int) bool { return p.Tracks[s[0]].Stream == t.Stream }); {
-		case t.Sound && same >= 0:
-			sounds[same] = append(sounds[same], i)
-		case t.Sound:
-			sounds = append(sounds, []int{i})
+		switch same := slices.IndexFunc(audioTracks, func(s []int) bool { return p.Tracks[s[0]].Stream == t.Stream }); {
+		case t.Audio && same >= 0:
+			audioTracks[same] = append(audioTracks[same], i)
+		case t.Audio:
+			audioTracks = append(audioTracks, []int{i})
 		case t.Copied:
 			copied = append(copied, i)
 		default:
@@ -33,9 +33,9 @@ func (p *planner) divide() {
 		}
 	}
 	if p.Jumps { // FFmpeg takes jumps out by what it has read so far, of the streams that it uses
-		p.add(Piece{Name: "the whole film", Whole: true, Tracks: slices.Concat(encoded, slices.Concat(sounds...)), Texts: p.Texts != nil, Thumbnails: p.Video != nil})
+		p.add(Piece{Name: "the whole film", Whole: true, Tracks: slices.Concat(encoded, slices.Concat(audioTracks...)), Texts: p.Texts != nil, Thumbnails: p.Video != nil})
 	} else {
-		for _, tracks := range sounds {
+		for _, tracks := range audioTracks {
 			name, at := "silence", p.Tracks[tracks[0]].Stream
 			if at >= 0 {
 				name = p.title(p.f.Streams[at])
@@ -80,8 +80,8 @@ func (p *planner) add(x Piece) {
 	for _, i := range x.Tracks {
 		switch t := &p.Tracks[i]; {
 		case t.Copied:
-		case t.Sound:
-			x.Weight += costOfSound * p.Duration.Seconds()
+		case t.Audio:
+			x.Weight += costOfAudio * p.Duration.Seconds()
 		default:
 			effort := []float64{0.35, 0.7, 1, 1.7, 2.2, 2.7, 4}[slices.Index(presets, p.Settings.Preset)]
 			effort = map[string]float64{"h264": effort, "hevc": 4 * effort, "av1": 3}[p.Settings.Codec]

@@ -47,7 +47,7 @@ func (a *assembly) cutText(ctx context.Context, r *rendition, path string) error
 	var sizes []int64
 	var shown []subtitle.Cue
 	from := fragment.Zero
-	// writeUntil writes the segments that end by a time. Cues come in the order in which they begin.
+	// writeUntil writes the segments that end by a time. Cues come in the order in which they start.
 	writeUntil := func(at time.Duration) {
 		for n := len(segments); err == nil && n < len(a.spans) && from+a.spans[n] <= at; n++ {
 			s, text := playlist.Segment{URI: fmt.Sprintf("%d.vtt", n), Duration: a.spans[n]}, subtitle.Whole(shown, from)
@@ -131,8 +131,8 @@ func (a *assembly) chapters() error {
 	if p.Chapters == nil {
 		return nil
 	}
-	tag := "und" // FFmpeg does not tell the language of a title: that of the first sound is the best guess
-	if i := slices.IndexFunc(p.Tracks, func(t Track) bool { return t.Sound }); i >= 0 && p.Tracks[i].Language != "" {
+	tag := "und" // FFmpeg does not report the language of a title: that of the first audio track is the best guess
+	if i := slices.IndexFunc(p.Tracks, func(t Track) bool { return t.Audio }); i >= 0 && p.Tracks[i].Language != "" {
 		tag, _ = language.Tag(p.Tracks[i].Language)
 	}
 	list := make([]chapter, len(p.Chapters))

@@ -96,7 +96,7 @@ func TestDamageIsAnErrorUnlessAccepted(t *testing.T) {
 	f("a.ts", "", "encode video 0:00:0. to 0:00:0.: the file is damaged near 0:00:0[23]")
 }
 
-func TestDamagedSoundCountsExceptAtItsEnds(t *testing.T) {
+func TestDamagedAudioCountsExceptAtItsEnds(t *testing.T) {
 	t.Parallel()
 	s := Settings{Ladder: []string{"audio"}}
 	transcode(t, clip(t, "ends.mkv", "1/1", "-vn -c:a mp2 -bsf:a noise=amount=eq(n\\,0)+eq(n\\,249)"), s)
@@ -186,7 +186,7 @@ func TestRemoteFileIsEncodedLikeALocalOne(t *testing.T) {
 	src := Source{Name: "far.mp4", Remote: served{path: path}}
 	film, err := attempt(t, src, quick())
 	must(t, err)
-	v := film.watch("90p", film.sound())
+	v := film.watch("90p", film.audio())
 	v.shows(t, "25/1", 150, same)
 	v.beepsAt(t, beepAt)
 

@@ -25,7 +25,7 @@ func write(t testing.TB, dir, name, content string) string {
 	return filepath.Join(dir, name)
 }
 
-func (f *film) picture(name string) image.Image {
+func (f *film) readImage(name string) image.Image {
 	f.t.Helper()
 	m, err := jpeg.Decode(strings.NewReader(f.read(name)))
 	must(f.t, err)
@@ -76,7 +76,7 @@ func TestFilmKeepsAllThatItsFileHas(t *testing.T) {
 	film.has("subtitles-3/5.vtt", "00:00:15.000 --> 00:00:15.500\nEnde &lt; Anfang")
 	film.has("chapters.json", `"chapter":1,"start-time":0,"duration":2.5,"titles":\[{"language":"de","title":"Aufbruch"`, `"start-time":2.5,"duration":3.5.*"Chapter 2"`)
 	film.has("film.json", `^{"title":"Der Film","tags":\["Drama","Road movie"\]}`)
-	if size := film.picture("poster.jpg").Bounds().Size(); size != image.Pt(60, 90) {
+	if size := film.readImage("poster.jpg").Bounds().Size(); size != image.Pt(60, 90) {
 		t.Errorf("the poster has %v, and is not the cover", size)
 	}
 	v := film.watch("", "audio-6-ac3")
@@ -93,7 +93,7 @@ func (f *film) checkThumbnails() {
 		f.t.Error(f.read("thumbnails.vtt"))
 	}
 	for i, cue := range cues {
-		m, n, number := f.picture(cue[3]), numbers(cue), 0
+		m, n, number := f.readImage(cue[3]), numbers(cue), 0
 		for bit := range stripes {
 			number |= brightness(m, n[4]+(2*bit+1)*80/stripes, n[5]+45) >> 7 << bit
 		}
@@ -138,7 +138,7 @@ func (f *film) checkBandwidth() {
 func TestPosterIsNotBlack(t *testing.T) {
 	t.Parallel()
 	film := transcode(t, clip(t, "night.mp4", "5/1", x264+"-g 10 -an -vf drawbox=c=black:t=fill:enable='lt(t,3.9)'"), Settings{Ladder: []string{"copy"}})
-	if m := film.picture("poster.jpg"); m.Bounds().Dx() != clipWidth || brightness(m, 2*16+8, 50) < 180 { // frame 20
+	if m := film.readImage("poster.jpg"); m.Bounds().Dx() != clipWidth || brightness(m, 2*16+8, 50) < 180 { // frame 20
 		t.Errorf("the poster has %v and is black", m.Bounds())
 	}
 	if list := film.read("index.m3u8"); strings.Contains(list, "AUDIO") {
@@ -165,7 +165,7 @@ func pgs(from, to time.Duration) string {
 	return string(b)
 }
 
-// The subtitle begins long before the key frame at which the last piece could begin.
+// The subtitle starts long before the key frame at which the last piece could start.
 func TestBitmapSubtitlesAreBurntInAcrossPieces(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -204,7 +204,7 @@ func TestTeletextBecomesWebVTT(t *testing.T) {
 	film.has("subtitles-2/4.vtt", "Musik")
 }
 
-func TestPicturesAreMadeUprightSquareProgressiveAndSDR(t *testing.T) {
+func TestVideoIsMadeUprightSquareProgressiveAndSDR(t *testing.T) {
 	s := Settings{Ladder: []string{"720p"}, Preset: "ultrafast"}
 	f := func(name, rate, args string, check func(*testing.T, string)) {
 		t.Run(name, func(t *testing.T) {
@@ -242,17 +242,17 @@ func TestPicturesAreMadeUprightSquareProgressiveAndSDR(t *testing.T) {
 	})
 }
 
-// A recording of a whole multiplex has other programmes, whose sound is no language of this one.
+// A recording of a whole multiplex has other programmes, whose audio is no language of this one.
 func TestOnlyOneProgrammeIsTaken(t *testing.T) {
 	t.Parallel()
 	p, err := planOf(t, Source{Path: clip(t, "mux.ts", "5/1", x264+"-map 1 -map 0 -map 1 -map 1 -c:a mp2 -c:a:2 ac3 -metadata:s:a language=eng -metadata:s:a:0 language=fra -program st=0 -program st=1:st=2:st=3")}, quick())
 	must(t, err)
-	var sounds []string
+	var audioTracks []string
 	for _, x := range p.Tracks[2:] {
-		sounds = append(sounds, fmt.Sprint(x.Stream, x.Language, x.Codec))
+		audioTracks = append(audioTracks, fmt.Sprint(x.Stream, x.Language, x.Codec))
 	}
-	if want := []string{"2engaac", "3engac3"}; !slices.Equal(sounds, want) { // one language in two codecs
-		t.Errorf("sound %v, want %v", sounds, want)
+	if want := []string{"2engaac", "3engac3"}; !slices.Equal(audioTracks, want) { // one language in two codecs
+		t.Errorf("audio %v, want %v", audioTracks, want)
 	}
 }
 

@@ -21,7 +21,7 @@ type File struct {
 	name    string
 	size    int64
 	video   *stream // nil: it has none
-	lead    *stream // the video, or else the first sound
+	lead    *stream // the video, or else the first audio track
 	rate    Rate
 	regular bool          // the video has that rate throughout
 	jumps   bool          // its timestamps do; the times of lead have them taken out
@@ -63,10 +63,10 @@ func (f *File) probe(ctx context.Context, src *Source, o *Options) error {
 	}
 	if i := slices.IndexFunc(f.Streams, (*stream).isVideo); i >= 0 {
 		f.video, f.lead = f.Streams[i], f.Streams[i]
-	} else if i := slices.IndexFunc(f.Streams, (*stream).isSound); i >= 0 {
+	} else if i := slices.IndexFunc(f.Streams, (*stream).isAudio); i >= 0 {
 		f.lead = f.Streams[i]
 	} else {
-		return bad("the file has no video and no sound")
+		return bad("the file has no video and no audio")
 	}
 	cut, err := f.readPackets(ctx, program, src, o)
 	if err != nil {
@@ -145,7 +145,7 @@ func (f *File) scan(r io.Reader, o *Options) error {
 		if s == f.lead && p.timed {
 			switch step := p.dts + shift - last; {
 			case s.timing.shown == 0:
-			case f.isBroadcast() && (step < -200*time.Millisecond || step > 10*time.Second): // as FFmpeg tells a jump
+			case f.isBroadcast() && (step < -200*time.Millisecond || step > 10*time.Second): // as FFmpeg detects a jump
 				f.jumps = true
 				shift += p.duration - step
 			case step > longestStep:
@@ -156,7 +156,7 @@ func (f *File) scan(r io.Reader, o *Options) error {
 			p.pts, p.dts = p.pts+shift, p.dts+shift
 			last = p.dts
 		}
-		if p.timed && !f.isBroadcast() && (s == f.lead || s.isSound()) {
+		if p.timed && !f.isBroadcast() && (s == f.lead || s.isAudio()) {
 			if reached == nil {
 				reached = new(p.dts)
 			}
@@ -182,7 +182,7 @@ func (f *File) checkEnd(cut bool) error {
 			first, end = min(first, s.timing.first), max(end, s.timing.end)
 		}
 	}
-	// Muxers state either the length or the end of a file that begins late, and some leave out the last frame.
+	// Muxers state either the length or the end of a file that starts late, and some leave out the last frame.
 	stated, has := f.stated(f.video), max(end, end-first)
 	switch {
 	case stated-has > time.Second:

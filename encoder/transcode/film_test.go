@@ -55,14 +55,14 @@ func run(t testing.TB, dir string, stdin []byte, args string) ([]byte, string) {
 	return out, log.String()
 }
 
-// A clip is 192x108. Each frame shows its number as 12 stripes, and its sound is a tone with a beep at beepAt.
+// A clip is 192x108. Each frame shows its number as 12 stripes, and its audio is a tone with a beep at beepAt.
 const (
 	clipWidth, clipHeight, stripes = 192, 108, 12
 	beepAt                         = 4.5
 	x264                           = " -c:v libx264 -preset veryfast -threads 1 -pix_fmt yuv420p "
 )
 
-// clip writes a file of 6 seconds, and returns its path. Input 0 is the video and 1 the sound.
+// clip writes a file of 6 seconds, and returns its path. Input 0 is the video and 1 the audio.
 func clip(t testing.TB, name, rate, args string) string {
 	t.Helper()
 	return clipIn(t, t.TempDir(), name, rate, args)
@@ -177,17 +177,17 @@ type frame struct {
 // A viewing is what FFmpeg gets as a player of HLS.
 type viewing struct {
 	frames  []frame
-	sound   []float64 // mono at 48 kHz
-	soundAt float64
+	audio   []float64 // mono at 48 kHz
+	audioAt float64
 }
 
 var (
 	frameLine = regexp.MustCompile(`Parsed_showinfo.* pts_time:(\S+) .* iskey:(\d)`)
-	soundLine = regexp.MustCompile(`Parsed_ashowinfo.* n:0 .*pts_time:(\S+)`)
+	audioLine = regexp.MustCompile(`Parsed_ashowinfo.* n:0 .*pts_time:(\S+)`)
 )
 
-// watch plays a rendition of video and one of sound; "": none.
-func (f *film) watch(video, sound string) (v viewing) {
+// watch plays a rendition of video and one of audio; "": none.
+func (f *film) watch(video, audio string) (v viewing) {
 	f.t.Helper()
 	dir := f.t.TempDir()
 	inputs, outputs := "-copyts -xerror", ""
@@ -195,9 +195,9 @@ func (f *film) watch(video, sound string) (v viewing) {
 		inputs += " -i " + filepath.Join(f.dir, video, "index.m3u8")
 		outputs += fmt.Sprintf(" -map 0:v -vf crop=iw:8:0:0,scale=%d:1:flags=area,format=gray,showinfo -fps_mode passthrough -f rawvideo pipe:1", stripes)
 	}
-	if sound != "" {
+	if audio != "" {
 		outputs += fmt.Sprintf(" -map %d:a -af ashowinfo -ac 1 -f s16le sound", min(1, len(video)))
-		inputs += " -i " + filepath.Join(f.dir, sound, "index.m3u8")
+		inputs += " -i " + filepath.Join(f.dir, audio, "index.m3u8")
 	}
 	pixels, log := run(f.t, dir, nil, inputs+outputs)
 	for i, m := range frameLine.FindAllStringSubmatch(log, -1) {
@@ -208,22 +208,22 @@ func (f *film) watch(video, sound string) (v viewing) {
 		}
 		v.frames = append(v.frames, x)
 	}
-	if sound != "" {
+	if audio != "" {
 		samples, err := os.ReadFile(filepath.Join(dir, "sound"))
 		must(f.t, err)
 		for s := range slices.Chunk(samples, 2) {
-			v.sound = append(v.sound, float64(int16(binary.LittleEndian.Uint16(s)))/32768)
+			v.audio = append(v.audio, float64(int16(binary.LittleEndian.Uint16(s)))/32768)
 		}
-		v.soundAt, _ = strconv.ParseFloat(soundLine.FindStringSubmatch(log)[1], 64)
-		v.soundAt -= 10
+		v.audioAt, _ = strconv.ParseFloat(audioLine.FindStringSubmatch(log)[1], 64)
+		v.audioAt -= 10
 	}
 	return v
 }
 
-// beep returns when the beep begins.
+// beep returns when the beep starts.
 func (v *viewing) beep() float64 {
-	loudest := slices.Max(v.sound)
-	return v.soundAt + float64(slices.IndexFunc(v.sound, func(s float64) bool { return s > loudest/2 }))/48000
+	loudest := slices.Max(v.audio)
+	return v.audioAt + float64(slices.IndexFunc(v.audio, func(s float64) bool { return s > loudest/2 }))/48000
 }
 
 // shows fails unless the frames follow each other at that rate from time 0, and frame i has the number want(i).
@@ -239,14 +239,14 @@ func (v *viewing) shows(t testing.TB, rate string, count int, want func(i int) i
 	}
 }
 
-// beepsAt fails unless the beep comes within 5 ms of a time, and the sound lasts as long as the video.
+// beepsAt fails unless the beep comes within 5 ms of a time, and the audio lasts as long as the video.
 func (v *viewing) beepsAt(t testing.TB, at float64) {
 	t.Helper()
 	if math.Abs(v.beep()-at) > 0.005 {
 		t.Errorf("the beep is at %.4f s, want %.4f s", v.beep(), at)
 	}
-	if end := v.soundAt + float64(len(v.sound))/48000; len(v.frames) > 0 && math.Abs(end-v.frames[len(v.frames)-1].at) > 0.12 {
-		t.Errorf("the sound ends at %.3f s, and the last frame is at %.3f s", end, v.frames[len(v.frames)-1].at)
+	if end := v.audioAt + float64(len(v.audio))/48000; len(v.frames) > 0 && math.Abs(end-v.frames[len(v.frames)-1].at) > 0.12 {
+		t.Errorf("the audio ends at %.3f s, and the last frame is at %.3f s", end, v.frames[len(v.frames)-1].at)
 	}
 }
 
@@ -261,7 +261,7 @@ func (v *viewing) keys() (list []int) {
 
 func same(i int) int { return i }
 
-// sound returns the name of the film's first rendition of sound.
-func (f *film) sound() string {
-	return f.plan.Tracks[slices.IndexFunc(f.plan.Tracks, func(t Track) bool { return t.Sound })].Name
+// audio returns the name of the film's first audio rendition.
+func (f *film) audio() string {
+	return f.plan.Tracks[slices.IndexFunc(f.plan.Tracks, func(t Track) bool { return t.Audio })].Name
 }

@@ -28,7 +28,7 @@ type header struct {
 	} `json:"chapters"`
 }
 
-// isBroadcast reports whether the file is MPEG-TS or MPEG-PS: it has no index and no stated duration, may begin and
+// isBroadcast reports whether the file is MPEG-TS or MPEG-PS: it has no index and no stated duration, may start and
 // end in the middle of a frame, and its timestamps may jump.
 func (h *header) isBroadcast() bool { return h.Format.Name == "mpegts" || h.Format.Name == "mpeg" }
 
@@ -92,7 +92,7 @@ func (s *stream) isVideo() bool {
 	return s.Type == "video" && !s.is("attached_pic") && !s.is("timed_thumbnails") && s.Width > 0 && s.Height > 0
 }
 
-func (s *stream) isSound() bool { return s.Type == "audio" && s.Codec != "" && s.Channels > 0 }
+func (s *stream) isAudio() bool { return s.Type == "audio" && s.Codec != "" && s.Channels > 0 }
 
 func (s *stream) isBitmap() bool {
 	return slices.Contains([]string{"hdmv_pgs_subtitle", "dvd_subtitle", "dvb_subtitle", "xsub"}, s.Codec)
@@ -104,34 +104,34 @@ func (s *stream) isText() bool {
 
 func (s *stream) isInterlaced() bool { return len(s.Fields) == 2 } // tt, bb, tb or bt
 
-// picture describes video as ladders need it.
-func (s *stream) picture(rate float64) *ladder.Picture {
-	pic := &ladder.Picture{Width: s.Width, Height: s.Height, Shape: ratio(s.Shape), FrameRate: rate, Codec: s.Codec, Interlaced: s.isInterlaced(),
+// videoInfo describes video as ladders need it.
+func (s *stream) videoInfo(rate float64) *ladder.VideoInfo {
+	info := &ladder.VideoInfo{Width: s.Width, Height: s.Height, Shape: ratio(s.Shape), FrameRate: rate, Codec: s.Codec, Interlaced: s.isInterlaced(),
 		Range: map[string]string{"smpte2084": "PQ", "arib-std-b67": "HLG"}[s.Transfer]}
 	if s.Codec == "h264" {
-		if pic.Codec = map[string]string{"Baseline": "avc1.42", "Constrained Baseline": "avc1.42", "Main": "avc1.4d", "High": "avc1.64"}[s.Profile]; pic.Codec == "" {
-			pic.Codec = "H.264 " + s.Profile
+		if info.Codec = map[string]string{"Baseline": "avc1.42", "Constrained Baseline": "avc1.42", "Main": "avc1.4d", "High": "avc1.64"}[s.Profile]; info.Codec == "" {
+			info.Codec = "H.264 " + s.Profile
 		}
 	}
 	for _, d := range s.SideData {
-		pic.Turned = pic.Turned || d.Rotation != 0 || strings.Contains(d.Matrix, "-65536") // a mirror has no angle
+		info.Turned = info.Turned || d.Rotation != 0 || strings.Contains(d.Matrix, "-65536") // a mirror has no angle
 		if math.Abs(math.Mod(d.Rotation, 180)) == 90 {
-			pic.Width, pic.Height = s.Height, s.Width
-			if pic.Shape > 0 {
-				pic.Shape = 1 / pic.Shape
+			info.Width, info.Height = s.Height, s.Width
+			if info.Shape > 0 {
+				info.Shape = 1 / info.Shape
 			}
 		}
 	}
-	return pic
+	return info
 }
 
-// sound describes an audio track as ladders need it.
-func (s *stream) sound() ladder.Sound {
+// audioInfo describes an audio track as ladders need it.
+func (s *stream) audioInfo() ladder.AudioInfo {
 	codec := map[string]string{"ac3": "ac-3", "eac3": "ec-3"}[s.Codec]
 	if s.Codec == "aac" && (s.Profile == "LC" || strings.HasPrefix(s.Profile, "HE-AAC")) {
 		codec = "mp4a.40.2"
 	}
-	return ladder.Sound{Language: s.Tags.language(), Codec: codec, Channels: s.Channels}
+	return ladder.AudioInfo{Language: s.Tags.language(), Codec: codec, Channels: s.Channels}
 }
 
 // label returns what the file says of a track for the menus of players.

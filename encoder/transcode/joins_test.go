@@ -13,8 +13,8 @@ import (
 	"weir/internal/cmaf"
 )
 
-// A viewer would see a jerk or hear the sound drift where two pieces meet.
-func TestPiecesJoinWithEachFrameOnceAndTheSoundInTime(t *testing.T) {
+// A viewer would see a jerk or hear the audio drift where two pieces meet.
+func TestPiecesJoinWithEachFrameOnceAndTheAudioInTime(t *testing.T) {
 	f := func(name, rate, args string, want func(int) int) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -22,7 +22,7 @@ func TestPiecesJoinWithEachFrameOnceAndTheSoundInTime(t *testing.T) {
 			if seeks := slices.DeleteFunc(slices.Clone(film.plan.Pieces), func(x Piece) bool { return x.Seek == nil }); len(seeks) != 2 || film.warnings != nil {
 				t.Errorf("%d pieces seek, want 2; warnings: %q", len(seeks), film.warnings)
 			}
-			v, group := film.watch("90p", film.sound()), int(math.Round(ratio(rate)))
+			v, group := film.watch("90p", film.audio()), int(math.Round(ratio(rate)))
 			v.shows(t, rate, 6*group, want)
 			v.beepsAt(t, beepAt)
 			if want := []int{0, group, 2 * group, 3 * group, 4 * group, 5 * group}; !slices.Equal(v.keys(), want) {
@@ -50,30 +50,30 @@ func TestPiecesJoinWithEachFrameOnceAndTheSoundInTime(t *testing.T) {
 	})
 }
 
-// The tone would click wherever an encoder began anew.
-func TestSoundDoesNotClickBetweenSegments(t *testing.T) {
+// The tone would click wherever an encoder started anew.
+func TestAudioDoesNotClickBetweenSegments(t *testing.T) {
 	t.Parallel()
 	s := quick()
 	s.Ladder = []string{"audio"}
 	film := transcode(t, clip(t, "radio.flac", "1/1", "-vn"), s)
-	v := film.watch("", film.sound())
+	v := film.watch("", film.audio())
 	v.beepsAt(t, beepAt)
 	for i := 10000; i < 4*48000; i++ { // a sample of a sine follows from the two before it
-		if d := v.sound[i] - 2*math.Cos(2*math.Pi*500/48000)*v.sound[i-1] + v.sound[i-2]; math.Abs(d) > 0.002 || i%96 == 0 && slices.Max(v.sound[i:i+96]) < 0.06 {
+		if d := v.audio[i] - 2*math.Cos(2*math.Pi*500/48000)*v.audio[i-1] + v.audio[i-2]; math.Abs(d) > 0.002 || i%96 == 0 && slices.Max(v.audio[i:i+96]) < 0.06 {
 			t.Fatalf("a click or a hole at %.3f s", float64(i)/48000)
 		}
 	}
 	film.has("index.m3u8", `CODECS="mp4a.40.2"`)
-	film.has(film.sound()+"/index.m3u8", `(?s)^#EXTM3U[^,]*(#EXTINF:(0\.9|1\.0)\d+,\n\d.m4s\n){6}#EXT-X-ENDLIST`)
+	film.has(film.audio()+"/index.m3u8", `(?s)^#EXTM3U[^,]*(#EXTINF:(0\.9|1\.0)\d+,\n\d.m4s\n){6}#EXT-X-ENDLIST`)
 }
 
-// A recording begins between two key frames and ends inside a frame. Its sound begins before its first picture.
+// A recording starts between two key frames and ends inside a frame. Its audio starts before its first frame.
 func TestRecordingThatBeginsAndEndsAnywhere(t *testing.T) {
 	t.Parallel()
 	path := clip(t, "recording.ts", "25/1", x264+"-g 25 -sc_threshold 0 -bf 0 -c:a mp2 -muxrate 800k")
 	change(t, path, func(b []byte) []byte { return b[188*200 : len(b)-188*200-77] })
 	film := transcode(t, path, quick())
-	v := film.watch("108p", film.sound())
+	v := film.watch("108p", film.audio())
 	v.shows(t, "25/1", int(film.plan.Frames), func(i int) int { return 25 + i })
 	v.beepsAt(t, beepAt-1)
 }
@@ -91,17 +91,17 @@ func TestTimestampsThatJumpLoseNothing(t *testing.T) {
 	change(t, path, func(b []byte) []byte { return bytes.Repeat(b, 2) })
 	film := transcode(t, path, quick())
 	film.warns("timestamps jump")
-	v := film.watch("90p", film.sound())
+	v := film.watch("90p", film.audio())
 	numbers := make([]int, len(v.frames))
 	for i, x := range v.frames {
 		numbers[i] = x.number
 	}
-	if numbers = slices.Compact(numbers); len(numbers) < 299 || len(v.frames) > 305 || len(v.sound) < 11.9*48000 {
-		t.Errorf("%d frames of which %d differ, and %d samples; want 300 and 12 s", len(v.frames), len(numbers), len(v.sound))
+	if numbers = slices.Compact(numbers); len(numbers) < 299 || len(v.frames) > 305 || len(v.audio) < 11.9*48000 {
+		t.Errorf("%d frames of which %d differ, and %d samples; want 300 and 12 s", len(v.frames), len(numbers), len(v.audio))
 	}
 }
 
-// Broadcasters change the size of the picture and the channels of the sound at a commercial break.
+// Broadcasters change the size of the video and the channels of the audio at a commercial break.
 func TestFormatThatChangesMidwayKeepsTheTime(t *testing.T) {
 	t.Parallel()
 	first := clip(t, "a.ts", "25/1", x264+"-g 25 -bf 0 -t 3.2 -c:a ac3 -ac 6 -mpegts_flags initial_discontinuity -output_ts_offset 1")
@@ -109,28 +109,28 @@ func TestFormatThatChangesMidwayKeepsTheTime(t *testing.T) {
 	must(t, err)
 	change(t, first, func(b []byte) []byte { return append(b, second...) })
 	film := transcode(t, first, quick())
-	v := film.watch("90p", film.sound())
+	v := film.watch("90p", film.audio())
 	v.shows(t, "25/1", 150, func(i int) int {
 		if i >= 78 && i <= 80 { // the filters lose the frames that they hold
 			return v.frames[i].number
 		}
 		return i
 	})
-	if math.Abs(v.beep()-beepAt) > 0.025 { // and less than a frame of sound
+	if math.Abs(v.beep()-beepAt) > 0.025 { // and less than an audio frame
 		t.Errorf("the beep is at %.4f s", v.beep())
 	}
 }
 
 // Players stall where one of the two is missing.
-func TestSoundAndVideoOfDifferentLengthsAreFilledUp(t *testing.T) {
+func TestAudioAndVideoOfDifferentLengthsAreFilledUp(t *testing.T) {
 	t.Parallel()
 	film := transcode(t, clip(t, "short.mkv", "25/1", x264+"-g 10 -vf trim=start=1:end=3 -fps_mode passthrough -map 0 -map 1 -map 1 -c:a flac -filter:a:1 atrim=start=4:end=5"), quick())
-	film.warns("the video ends at 0:00:03, and the sound at 0:00:06")
+	film.warns("the video ends at 0:00:03, and the audio at 0:00:06")
 	v := film.watch("90p", film.plan.Tracks[3].Name)
 	v.shows(t, "25/1", 150, func(i int) int { return min(74, max(25, i)) })
 	v.beepsAt(t, beepAt)
-	if v.soundAt > 0 {
-		t.Errorf("the sound begins at %.3f s", v.soundAt)
+	if v.audioAt > 0 {
+		t.Errorf("the audio begins at %.3f s", v.audioAt)
 	}
 }
 
@@ -147,10 +147,10 @@ func TestPieceThatSeeksTooFarBeginsEarlier(t *testing.T) {
 	}
 	_, err := Assemble(t.Context(), film.plan, film.pieceDir, film.dir, Options{})
 	must(t, err)
-	v := film.watch("90p", film.sound())
+	v := film.watch("90p", film.audio())
 	v.shows(t, "25/1", 150, same)
-	if film.warns("silence"); len(v.sound) < 6*48000 {
-		t.Errorf("%d samples of silence", len(v.sound))
+	if film.warns("silence"); len(v.audio) < 6*48000 {
+		t.Errorf("%d samples of silence", len(v.audio))
 	}
 }
 
@@ -160,14 +160,14 @@ func TestCopyDoesNotEncodeWhatPlayersPlay(t *testing.T) {
 			t.Parallel()
 			path := clip(t, name, "24000/1001", args)
 			film := transcode(t, path, Settings{Ladder: []string{"copy"}, Segment: time.Second})
-			v := film.watch("108p", film.sound())
+			v := film.watch("108p", film.audio())
 			v.shows(t, "24000/1001", 144, same)
 			v.beepsAt(t, beep)
 			const sum = " -map 0:v -fps_mode passthrough -f md5 pipe:1"
 			was, _ := run(t, "", nil, "-i "+path+sum)
 			is, _ := run(t, "", nil, "-i "+filepath.Join(film.dir, "108p/index.m3u8")+sum)
 			if !bytes.Equal(was, is) || !film.plan.Tracks[1].Copied || film.warnings != nil {
-				t.Errorf("the pictures have changed, or the sound was encoded: %+v, %q", film.plan.Tracks, film.warnings)
+				t.Errorf("the video has changed, or the audio was encoded: %+v, %q", film.plan.Tracks, film.warnings)
 			}
 			if init, err := cmaf.ParseInit([]byte(film.read("108p/init.mp4"))); err != nil || init.Tracks[0].Timescale != usualTimescale {
 				t.Errorf("%+v, %v", init, err)
@@ -192,7 +192,7 @@ func TestEncodedRenditionsFollowTheKeyFramesOfACopiedOne(t *testing.T) {
 	s := quick()
 	s.Ladder = []string{"source", "108p", "90p"}
 	film := transcode(t, clip(t, "film.mp4", "24000/1001", x264+"-sc_threshold 0 -force_key_frames 0,0.5,1.25,2,2.2,3,4,4.5,5.2"), s)
-	top, low := film.watch("108p", film.sound()), film.watch("90p", "")
+	top, low := film.watch("108p", film.audio()), film.watch("90p", "")
 	top.shows(t, "24000/1001", 144, same)
 	top.beepsAt(t, beepAt)
 	low.shows(t, "24000/1001", 144, same)

@@ -53,7 +53,7 @@ func TestFrameRateIsWhatTheFramesHave(t *testing.T) {
 	f("1000/1", func(n int) float64 { return float64(n) / 24 }, "24/1", true)
 	f("25/1", func(n int) float64 { return float64(n) / 17 }, "17/1", true)
 	f("30000/1001", func(n int) float64 { return float64(n*5/2) * 1001 / 60000 }, "24000/1001", false) // pulldown
-	f("90000/1", func(n int) float64 { return float64(n)/30 + float64(n/100) }, "30/1", false)         // a screen that often stands still
+	f("90000/1", func(n int) float64 { return float64(n)/30 + float64(n/100) }, "30/1", false)         // a screen that is often static
 	f("1/5", func(n int) float64 { return float64(n) * 5 }, "1/1", false)
 }
 
@@ -117,8 +117,8 @@ func encodeTenHours(t *testing.T) {
 	run(t, dir, nil, "-stream_loop 5999 -i six.mkv -c copy -an long.mkv")
 	film := transcode(t, filepath.Join(dir, "long.mkv"), Settings{Ladder: []string{"90p: 50kbit/s"}, Preset: "ultrafast", Piece: 30 * time.Minute})
 	v := film.watch("90p", "")
-	if len(v.frames) != 72000 || (film.length(film.sound())-10*time.Hour).Abs() > 50*time.Millisecond {
-		t.Errorf("%d frames, and sound for %v", len(v.frames), film.length(film.sound()))
+	if len(v.frames) != 72000 || (film.length(film.audio())-10*time.Hour).Abs() > 50*time.Millisecond {
+		t.Errorf("%d frames, and audio for %v", len(v.frames), film.length(film.audio()))
 	}
 	v.shows(t, "2/1", 72000, func(i int) int { return i % 12 })
 }

@@ -8,14 +8,14 @@ import (
 	"weir/encoder/ffmpeg"
 )
 
-// marks are filters that log the time of the first frame and of every eighth. With an "a" before each they are for sound.
+// marks are filters that log the time of the first frame and of every eighth. With an "a" before each they are for audio.
 var marks = [2]string{"metadata=mode=add:key=weir:value=1:enable='not(mod(n,8))'", "metadata=mode=print:key=weir"}
 
-// ragged is how much of each end of a broadcast may be broken: a recording begins and ends anywhere.
+// ragged is how much of each end of a broadcast may be broken: a recording starts and ends anywhere.
 const ragged = 1500 * time.Millisecond
 
 // A monitor reads FFmpeg's log for damage. A decoder also complains of the frames between a seek and the next key
-// frame, so complaints count only once the marks show that the piece has begun.
+// frame, so complaints count only once the marks show that the piece has started.
 type monitor struct {
 	from, to time.Duration // on the film's clock: where complaints count
 	begun    bool
@@ -29,7 +29,7 @@ func newMonitor(p *Plan, x *Piece) *monitor {
 	switch {
 	case p.Broadcast:
 		m.from, m.to = ragged, p.Duration-ragged
-	case len(x.Tracks) > 0 && p.Tracks[x.Tracks[0]].Sound: // many good files have a partial frame or a tag at an end of it
+	case len(x.Tracks) > 0 && p.Tracks[x.Tracks[0]].Audio: // many good files have a partial frame or a tag at an end of it
 		m.begun, m.to = false, p.Tracks[x.Tracks[0]].End-endSlack
 	}
 	return m

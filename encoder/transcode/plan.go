@@ -15,7 +15,7 @@ const planVersion = 1
 
 // A Plan says what becomes of a file. It is stored and sent as JSON, and never changed.
 //
-// The film has a clock of its own, which is at 0 when the file's is at Zero, and frame n begins at n/Rate on it.
+// The film has a clock of its own, which is at 0 when the file's is at Zero, and frame n starts at n/Rate on it.
 // Every piece derives its frames from the file's timestamps by that rule, so pieces fit without knowing of each other.
 type Plan struct {
 	Version  int
@@ -34,10 +34,10 @@ type Plan struct {
 	Rate      Rate
 	Frames    int64
 	Group     int64   // frames of a segment, unless there are Cuts
-	Cuts      []int64 // where video is copied: the frames with which segments begin
+	Cuts      []int64 // where video is copied: the frames with which segments start
 	Packets   []int64 // the same as numbers of the video's packets
 
-	Video    *Video // nil: the film is sound alone
+	Video    *Video // nil: the film is audio only
 	Tracks   []Track
 	Texts    []Text
 	Poster   Poster
@@ -54,7 +54,7 @@ type Piece struct {
 
 	Tracks   []int // that it makes, in Plan.Tracks
 	From, To int64 // frames
-	// Seek is where in the file it begins to decode, on the file's clock; nil: at the beginning.
+	// Seek is where in the file it starts to decode, on the file's clock; nil: at the beginning.
 	Seek                      *time.Duration
 	Texts, Thumbnails, Poster bool
 }
@@ -63,27 +63,27 @@ type Piece struct {
 type Video struct {
 	Stream        int
 	Width, Height int   // of its frames when they are upright
-	Last          int64 // its last frame, which is held if the sound goes on
+	Last          int64 // its last frame, which is held if the audio goes on
 	HDR           bool
 	Open          bool // its GOPs are open
 	Burn          *int // the stream of subtitles that is drawn into it
 	Thumbnail     Size
 }
 
-// A Size is that of a picture, in pixels.
+// A Size is that of a frame, in pixels.
 type Size struct{ Width, Height int }
 
-// A Track is a rendition of video or sound.
+// A Track is a rendition of video or audio.
 type Track struct {
 	Name    string // of its folder
-	Sound   bool
-	Stream  int // in the file; -1: it is silence
+	Audio   bool   `json:"Sound"` // plans are stored, and sent to other machines
+	Stream  int    // in the file; -1: it is silence
 	Copied  bool
 	BitRate int64
 	Size
 	FrameRate  float64
-	Codec      string        // of sound and of copied video, by FFmpeg's name
-	First, End time.Duration // of the file's sound, on the film's clock
+	Codec      string        // of audio and of copied video, by FFmpeg's name
+	First, End time.Duration // of the file's audio, on the film's clock
 	Label
 }
 
@@ -100,15 +100,15 @@ type Label struct {
 	Default, Forced, Impaired, Describes, Comment bool   `json:",omitempty"`
 }
 
-// A Chapter lasts until the next one begins.
+// A Chapter lasts until the next one starts.
 type Chapter struct {
 	Start time.Duration
 	Title string
 }
 
-// Poster says where to look for the film's picture.
+// Poster says where to look for the film's poster.
 type Poster struct {
-	Cover *int            // the stream of an attached picture
+	Cover *int            // the stream of an attached image
 	Seeks []time.Duration // of frames to try, on the file's clock
 	Size                  // of such a frame
 }

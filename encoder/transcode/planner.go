@@ -14,21 +14,21 @@ import (
 
 // Tolerances, and bounds of a plan.
 const (
-	soundSlack = 50 * time.Millisecond  // sound that begins this late or has such a gap needs no silence
-	endSlack   = 500 * time.Millisecond // sound and video may begin and end this far apart
+	audioSlack = 50 * time.Millisecond  // audio that starts this late or has such a gap needs no silence
+	endSlack   = 500 * time.Millisecond // audio and video may start and end this far apart
 	maxGOP     = 20 * time.Second       // of video that ladder: copy copies
 
-	maxSounds, maxTexts, maxChapters, maxTags = 32, 64, 1000, 20
+	maxAudioTracks, maxTexts, maxChapters, maxTags = 32, 64, 1000, 20
 )
 
 // A planner makes a plan.
 type planner struct {
 	Plan
-	f       *File
-	ladder  ladder.Ladder
-	streams []*stream // of the film's programme
-	sounds  []*stream
-	burnt   *stream // nil: none
+	f           *File
+	ladder      ladder.Ladder
+	streams     []*stream // of the film's programme
+	audioTracks []*stream
+	burnt       *stream // nil: none
 }
 
 // NewPlan decides what becomes of a file.
@@ -56,12 +56,12 @@ func (p *planner) plan() (err error) {
 	if p.ladder, err = p.Settings.complete(); err != nil {
 		return err
 	}
-	p.chooseSounds()
+	p.chooseAudio()
 	switch {
-	case p.ladder.SoundAlone() && len(p.sounds) == 0:
-		return bad("the file has no sound, and ladder: audio publishes nothing else")
-	case !p.ladder.SoundAlone() && p.f.video == nil:
-		return bad("the file has no video: ladder: audio publishes its sound alone")
+	case p.ladder.AudioOnly() && len(p.audioTracks) == 0:
+		return bad("the file has no audio, and ladder: audio publishes nothing else")
+	case !p.ladder.AudioOnly() && p.f.video == nil:
+		return bad("the file has no video: ladder: audio publishes its audio only")
 	}
 	if err := p.chooseTexts(); err != nil {
 		return err
@@ -75,16 +75,16 @@ func (p *planner) plan() (err error) {
 	return p.seal()
 }
 
-func (p *planner) chooseSounds() {
+func (p *planner) chooseAudio() {
 	for _, s := range p.streams {
 		switch {
 		case s.Type != "audio":
-		case !s.isSound() || s.timing.shown == 0:
+		case !s.isAudio() || s.timing.shown == 0:
 			p.warn("%s is left out: it is empty, or FFmpeg does not know its codec", p.title(s))
-		case len(p.sounds) == maxSounds:
-			p.warn("%s is left out: a film has %d at most", p.title(s), maxSounds)
+		case len(p.audioTracks) == maxAudioTracks:
+			p.warn("%s is left out: a film has %d at most", p.title(s), maxAudioTracks)
 		default:
-			p.sounds = append(p.sounds, s)
+			p.audioTracks = append(p.audioTracks, s)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func (p *planner) chooseTexts() error {
 	for _, s := range p.streams {
 		own, _ := language.Tag(s.Tags.language())
 		switch {
-		case s.Type != "subtitle" || s.timing.packets == 0 || p.ladder.SoundAlone():
+		case s.Type != "subtitle" || s.timing.packets == 0 || p.ladder.AudioOnly():
 		case s.isText() && len(p.Texts) < maxTexts:
 			p.Texts = append(p.Texts, Text{Stream: s.Index, Teletext: s.Codec == teletextCodec, Label: s.label()})
 		case s.isText():
@@ -121,7 +121,7 @@ func (p *planner) chooseTexts() error {
 			p.burnt = s
 		default:
 			bitmaps = append(bitmaps, p.title(s))
-			p.warn("%s is left out: it is pictures, which --burn-subtitles %d draws into the video", p.title(s), p.number(s))
+			p.warn("%s is left out: it is bitmaps, which --burn-subtitles %d draws into the video", p.title(s), p.number(s))
 		}
 	}
 	if wanted != "" && p.burnt == nil {
@@ -130,11 +130,11 @@ func (p *planner) chooseTexts() error {
 	return nil
 }
 
-// setClock decides where the film begins and ends: with its video, unless the sound is clearly longer.
+// setClock decides where the film starts and ends: with its video, unless the audio is clearly longer.
 func (p *planner) setClock() error {
 	p.Rate = Rate{25, 1}
 	lead := &p.f.lead.timing
-	if !p.ladder.SoundAlone() {
+	if !p.ladder.AudioOnly() {
 		p.Rate = p.f.rate
 		if p.f.video.isInterlaced() && p.Rate.float() > 31 { // each packet is a field
 			p.Rate = rateOf(p.Rate.float() / 2)
@@ -152,8 +152,8 @@ func (p *planner) setClock() error {
 		p.warn("the file's timestamps jump, so one process encodes all of it")
 		end -= p.f.gaps
 	} else {
-		for _, s := range p.sounds {
-			if early := lead.first - s.timing.first; early > endSlack && !p.Broadcast { // a recording begins with frames that cannot be decoded
+		for _, s := range p.audioTracks {
+			if early := lead.first - s.timing.first; early > endSlack && !p.Broadcast { // a recording starts with frames that cannot be decoded
 				first = min(first, lead.first-p.Rate.time(p.Rate.frame(early)))
 			}
 			if s.timing.end > videoEnd+endSlack/2 {
@@ -164,8 +164,8 @@ func (p *planner) setClock() error {
 	if end-first > maxDuration {
 		return bad("its timestamps span %s, and a film lasts %v at most", clock(end-first), maxDuration)
 	}
-	if end-videoEnd > 2*time.Second && !p.ladder.SoundAlone() {
-		p.warn("the video ends at %s, and the sound at %s", clock(videoEnd-first), clock(end-first))
+	if end-videoEnd > 2*time.Second && !p.ladder.AudioOnly() {
+		p.warn("the video ends at %s, and the audio at %s", clock(videoEnd-first), clock(end-first))
 	}
 	p.Zero, p.Frames = first, max(1, p.Rate.frame(end-first))
 	p.Duration, p.Group = p.Rate.time(p.Frames), max(1, p.Rate.frame(p.Settings.Segment))
@@ -175,22 +175,22 @@ func (p *planner) setClock() error {
 // chooseTracks applies the ladder.
 func (p *planner) chooseTracks() {
 	var m ladder.Media
-	if v := p.f.video; !p.ladder.SoundAlone() {
-		m.Picture = v.picture(p.f.rate.float())
-		m.Picture.Uncopied = p.whyEncoded(m.Picture)
-		if !p.ladder.Copies() && m.Picture.Interlaced {
-			m.Picture.FrameRate = p.Rate.float()
+	if v := p.f.video; !p.ladder.AudioOnly() {
+		m.Video = v.videoInfo(p.f.rate.float())
+		m.Video.Uncopied = p.whyEncoded(m.Video)
+		if !p.ladder.Copies() && m.Video.Interlaced {
+			m.Video.FrameRate = p.Rate.float()
 		}
-		p.setVideo(m.Picture)
+		p.setVideo(m.Video)
 	}
-	for _, s := range p.sounds {
-		sound := s.sound()
-		sound.Role, sound.Apart = s.label().role(), !p.Broadcast // only broadcasters send one track in two codecs
-		m.Sounds = append(m.Sounds, sound)
+	for _, s := range p.audioTracks {
+		audio := s.audioInfo()
+		audio.Role, audio.Apart = s.label().role(), !p.Broadcast // only broadcasters send one track in two codecs
+		m.Audio = append(m.Audio, audio)
 	}
 	tracks, notes := ladder.Tracks(&p.ladder, &m, p.Settings.Codec)
 	for _, note := range notes {
-		if len(p.Settings.Ladder) > 0 || len(p.sounds) == 0 && strings.Contains(note, "audio") { // the operator did not ask for the default
+		if len(p.Settings.Ladder) > 0 || len(p.audioTracks) == 0 && strings.Contains(note, "audio") { // the operator did not request the default
 			p.Warnings = append(p.Warnings, note)
 		}
 	}
@@ -199,22 +199,22 @@ func (p *planner) chooseTracks() {
 		switch {
 		case t.Kind == "video":
 			track.Stream, track.FrameRate = p.f.video.Index, p.Rate.float()
-			track.Width, track.Height = m.Picture.Size(t.Height)
+			track.Width, track.Height = m.Video.Size(t.Height)
 			if t.Copied {
-				if track.BitRate = p.f.video.timing.bitRate(); !m.Picture.Interlaced {
+				if track.BitRate = p.f.video.timing.bitRate(); !m.Video.Interlaced {
 					track.FrameRate = p.f.rate.float() // it is not halved
 				}
 				track.Codec = p.f.video.Codec
 				p.cutAtKeys()
 			}
-		case len(p.sounds) == 0:
-			track.Sound = true
+		case len(p.audioTracks) == 0:
+			track.Audio = true
 		default:
-			s := p.sounds[t.Source]
+			s := p.audioTracks[t.Source]
 			track.Name = fmt.Sprint("audio-", len(p.Tracks), "-", t.Codec)
-			track.Sound, track.Stream, track.Label = true, s.Index, s.label()
+			track.Audio, track.Stream, track.Label = true, s.Index, s.label()
 			track.First, track.End = s.timing.first-p.Zero, s.timing.end-p.Zero
-			// Players stall where sound is missing, and only an encoder can add silence.
+			// Players stall where audio is missing, and only an encoder can add silence.
 			if track.Copied = t.Copied && !p.Jumps && !s.timing.gaps && track.First <= endSlack && track.End >= p.Duration-endSlack; track.Copied {
 				track.BitRate = s.timing.bitRate()
 			}
@@ -228,19 +228,19 @@ func (t *timing) bitRate() int64 {
 	return int64(float64(t.bytes) * 8 / max(0.04, (t.end-t.first).Seconds()))
 }
 
-func (p *planner) setVideo(pic *ladder.Picture) {
+func (p *planner) setVideo(info *ladder.VideoInfo) {
 	v := p.f.video
-	p.Video = &Video{Stream: v.Index, Width: pic.Width, Height: pic.Height, Last: p.Rate.frame(v.timing.last - p.Zero), HDR: pic.Range != "", Open: v.timing.open}
+	p.Video = &Video{Stream: v.Index, Width: info.Width, Height: info.Height, Last: p.Rate.frame(v.timing.last - p.Zero), HDR: info.Range != "", Open: v.timing.open}
 	if p.burnt != nil {
 		p.Video.Burn = &p.burnt.Index
 	}
-	side := max(2, pic.Side()&^1)
-	p.Video.Thumbnail.Width, p.Video.Thumbnail.Height = pic.Size(min(side, 90))
-	p.Poster.Width, p.Poster.Height = pic.Size(min(side, 720))
+	side := max(2, info.Side()&^1)
+	p.Video.Thumbnail.Width, p.Video.Thumbnail.Height = info.Size(min(side, 90))
+	p.Poster.Width, p.Poster.Height = info.Size(min(side, 720))
 }
 
 // whyEncoded returns why the video cannot be copied, beside what package ladder knows; "": it can.
-func (p *planner) whyEncoded(pic *ladder.Picture) string {
+func (p *planner) whyEncoded(info *ladder.VideoInfo) string {
 	t := &p.f.video.timing
 	gop, at := time.Duration(0), t.first
 	for _, k := range t.keys {
@@ -250,16 +250,16 @@ func (p *planner) whyEncoded(pic *ladder.Picture) string {
 	switch {
 	case p.burnt != nil:
 		return "subtitles are drawn into it"
-	case !strings.HasPrefix(pic.Codec, "avc1") && !slices.Contains([]string{"hevc", "av1", "vp9"}, pic.Codec):
-		return "players do not play " + pic.Codec
-	case pic.Turned:
+	case !strings.HasPrefix(info.Codec, "avc1") && !slices.Contains([]string{"hevc", "av1", "vp9"}, info.Codec):
+		return "players do not play " + info.Codec
+	case info.Turned:
 		return "it is rotated"
 	case p.Jumps, t.untimed, p.f.damage != "":
 		return "its timestamps jump, or some are missing"
 	case t.hidden:
 		return "an edit list hides some of its frames"
 	case t.first != p.Zero:
-		return "it begins later than the sound"
+		return "it starts later than the audio"
 	case p.ladder.Copies() && gop > max(maxGOP, p.Settings.Segment):
 		return fmt.Sprintf("its key frames are up to %v apart", gop.Round(time.Second))
 	case p.ladder.Copies():
@@ -271,14 +271,14 @@ func (p *planner) whyEncoded(pic *ladder.Picture) string {
 	case !p.f.regular || t.shown != t.packets:
 		return "its frame rate varies"
 	case t.shown != p.Frames:
-		return "it ends before the sound"
-	case t.bitRate() > 5*ladder.UsualRate(pic.Side(), pic.FrameRate)/2:
+		return "it ends before the audio"
+	case t.bitRate() > 5*ladder.UsualRate(info.Side(), info.FrameRate)/2:
 		return fmt.Sprintf("it has %.1f Mbit/s", float64(t.bitRate())/1e6)
 	}
 	return ""
 }
 
-// cutAtKeys lets segments begin at the file's own key frames.
+// cutAtKeys lets segments start at the file's own key frames.
 func (p *planner) cutAtKeys() {
 	p.Cuts, p.Packets = []int64{0}, []int64{0}
 	t, last := &p.f.video.timing, int64(0)
@@ -287,7 +287,7 @@ func (p *planner) cutAtKeys() {
 			p.Cuts, p.Packets, last = append(p.Cuts, frame), append(p.Packets, k.packet), frame
 		}
 	}
-	for frame := p.Rate.frame(t.end - p.Zero); frame+p.Group <= p.Frames; frame += p.Group { // sound that goes on
+	for frame := p.Rate.frame(t.end - p.Zero); frame+p.Group <= p.Frames; frame += p.Group { // audio that goes on
 		p.Cuts = append(p.Cuts, frame)
 	}
 }

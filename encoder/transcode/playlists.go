@@ -71,24 +71,24 @@ func (g *group) dearest() (b bitRates, codecs []string) {
 	return b, codecs
 }
 
-// multivariant lists each video with each group of sound.
+// multivariant lists each video with each audio group.
 func (a *assembly) multivariant() []byte {
 	p := a.plan
 	var videos []*rendition
-	var sounds []group
+	var audioTracks []group
 	for i, r := range a.tracks {
 		switch t := &p.Tracks[i]; {
-		case !t.Sound:
+		case !t.Audio:
 			videos = append(videos, r)
-		case len(sounds) > 0 && sounds[len(sounds)-1].id == t.Codec:
-			sounds[len(sounds)-1].members = append(sounds[len(sounds)-1].members, r)
+		case len(audioTracks) > 0 && audioTracks[len(audioTracks)-1].id == t.Codec:
+			audioTracks[len(audioTracks)-1].members = append(audioTracks[len(audioTracks)-1].members, r)
 		default:
-			sounds = append(sounds, group{t.Codec, []*rendition{r}})
+			audioTracks = append(audioTracks, group{t.Codec, []*rendition{r}})
 		}
 	}
 	m := playlist.Multivariant{IndependentSegments: p.Video == nil || !p.Tracks[0].Copied || !p.Video.Open}
-	for _, g := range sounds {
-		m.Renditions = append(m.Renditions, g.menu("AUDIO", sounds[0].members)...)
+	for _, g := range audioTracks {
+		m.Renditions = append(m.Renditions, g.menu("AUDIO", audioTracks[0].members)...)
 	}
 	texts, common := group{"subtitles", a.texts}, playlist.Variant{ClosedCaptions: "NONE"}
 	if a.texts != nil {
@@ -99,11 +99,11 @@ func (a *assembly) multivariant() []byte {
 		common.ClosedCaptions = "captions"
 		m.Renditions = append(m.Renditions, playlist.Rendition{Type: "CLOSED-CAPTIONS", GroupID: "captions", Name: "English", Language: "en", InstreamID: "CC1", Autoselect: true})
 	}
-	if sounds == nil {
-		sounds = []group{{}}
+	if audioTracks == nil {
+		audioTracks = []group{{}}
 	}
 	textRates, _ := texts.dearest()
-	for _, g := range sounds {
+	for _, g := range audioTracks {
 		rates, codecs := g.dearest()
 		if videos == nil {
 			m.Variants = append(m.Variants, playlist.Variant{URI: g.members[preferred("AUDIO", g.members)].name + "/index.m3u8", Bandwidth: rates.peak, AverageBandwidth: rates.average,

@@ -22,7 +22,7 @@ type segmenter struct {
 
 	init *cmaf.Init
 	open *file // the segment that is being written; nil: none
-	cut  int64 // the frame, or the packet of copied video, with which the next one begins
+	cut  int64 // the frame, or the packet of copied video, with which the next one starts
 }
 
 func (s *segmenter) read(pipe io.Reader) (err error) {
@@ -50,8 +50,8 @@ func (s *segmenter) read(pipe io.Reader) (err error) {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
-		case t.Sound:
-			err = s.addSound(c.Bytes)
+		case t.Audio:
+			err = s.addAudio(c.Bytes)
 		case t.Copied && c.Key && h.Changed(&c):
 			err = bad("the video changes its size or codec at %s, so it cannot be copied: use a ladder of heights alone, such as 720p,360p", clock(c.Start-fragment.Zero))
 		default:
@@ -66,7 +66,7 @@ func (s *segmenter) read(pipe io.Reader) (err error) {
 	}
 }
 
-// addVideo moves a chunk to the piece's place in the film. A key frame at or behind a cut begins a segment.
+// addVideo moves a chunk to the piece's place in the film. A key frame at or behind a cut starts a segment.
 func (s *segmenter) addVideo(c *fragment.Chunk) error {
 	_, perFrame := s.plan.Rate.ticks()
 	if err := cmaf.Shift(c.Bytes, s.piece.From*perFrame); err != nil {
@@ -84,8 +84,8 @@ func (s *segmenter) addVideo(c *fragment.Chunk) error {
 	return s.write(c.Bytes)
 }
 
-// addSound divides a chunk where the video has a cut. The encoder knows nothing of that, so nothing can be heard of it.
-func (s *segmenter) addSound(chunk []byte) error {
+// addAudio divides a chunk where the video has a cut. The encoder knows nothing of that, so the cut is inaudible.
+func (s *segmenter) addAudio(chunk []byte) error {
 	timescale := float64(s.init.Tracks[0].Timescale)
 	for {
 		t, err := s.timing(chunk)
@@ -121,7 +121,7 @@ func (s *segmenter) timing(chunk []byte) (cmaf.Timing, error) {
 	return info.Tracks[0], nil
 }
 
-// write adds a chunk to the open segment, or begins one with it.
+// write adds a chunk to the open segment, or starts one with it.
 func (s *segmenter) write(chunk []byte) error {
 	t, err := s.timing(chunk)
 	if err != nil {

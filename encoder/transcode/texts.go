@@ -22,7 +22,7 @@ const teletextCodec = "dvb_teletext"
 const longestCaption = 30 * time.Second
 
 // texts writes the subtitles of a piece: one WebVTT file for each language, in media time. A stream of teletext may
-// have several, which only its packets tell.
+// have several, which only its packets show.
 type texts struct {
 	out   folder
 	files [][]*textFile // by stream
@@ -44,7 +44,7 @@ func (w *work) addTexts(c *command) *texts {
 			break
 		}
 		args, read := []string{"-c:s", "webvtt", "-f", "webvtt"}, x.readCues
-		if t.Teletext { // FFmpeg tells neither its pages nor when they are cleared
+		if t.Teletext { // FFmpeg reports neither its pages nor when they are cleared
 			args, read = []string{"-c:s", "copy", "-f", "mpegts", "-muxdelay", "0", "-muxpreload", "0", "-mpegts_copyts", "1"}, x.readTeletext
 			args = append(args, "-map_metadata:s", fmt.Sprint("0:s:", t.Stream)) // it lists a page for each language
 		}

@@ -52,9 +52,9 @@ func parsePacket(line string) (p packet, ok bool) {
 // A timing is what the packets of a stream say, on the file's clock.
 type timing struct {
 	packets, bytes   int64         // of video: from its first key frame on
-	first, last, end time.Duration // where its earliest frame begins, and where its latest begins and ends
+	first, last, end time.Duration // where its earliest frame starts, and where its latest starts and ends
 	shown            int64         // packets that count for those
-	gaps             bool          // sound is missing or overlaps somewhere
+	gaps             bool          // audio is missing or overlaps somewhere
 
 	keys    []key
 	open    bool                    // frames follow a key frame that are shown before it
@@ -68,7 +68,7 @@ type timing struct {
 	shows []show // of bitmap subtitles
 }
 
-// A key is a frame at which a decoder can begin.
+// A key is a frame at which a decoder can start.
 type key struct {
 	pts, dts time.Duration
 	packet   int64
@@ -101,7 +101,7 @@ func (t *timing) add(s *stream, p *packet) {
 		} else if n < maxKept {
 			t.shows = append(t.shows, show{p.pts, p.duration, p.size})
 		}
-	case t.shown > 0 && (p.pts-t.end).Abs() > soundSlack:
+	case t.shown > 0 && (p.pts-t.end).Abs() > audioSlack:
 		t.gaps = true
 	}
 	t.packets++
@@ -223,10 +223,10 @@ func rateOf(f float64) Rate {
 
 func (r Rate) float() float64 { return float64(r.Frames) / float64(r.Seconds) }
 
-// time returns when a frame begins.
+// time returns when a frame starts.
 func (r Rate) time(frame int64) time.Duration { return duration(float64(frame) / r.float()) }
 
-// frame returns the frame that begins nearest to a time.
+// frame returns the frame that starts nearest to a time.
 func (r Rate) frame(at time.Duration) int64 { return int64(math.Round(at.Seconds() * r.float())) }
 
 // usualTimescale suits all usual rates, also 24000/1001. Films share it because players of FFmpeg keep the first

@@ -1,7 +1,7 @@
 // Package transcode turns a file into a folder of HLS: [Probe] reads it, [NewPlan] divides the work into pieces,
 // [EncodePiece] does one of them on any machine, and [Assemble] joins the results.
 //
-// It promises that the joined pieces have each frame once and the sound in time, that a file which is cut short or
+// It promises that the joined pieces have each frame once and the audio in time, that a file which is cut short or
 // damaged gives an error and not a shorter film, and that FFmpeg reads nothing but that file.
 package transcode
 
@@ -22,7 +22,7 @@ type Options struct {
 	Threads int            // of one FFmpeg; 0: by the number of processors
 	Nice    int            // of FFmpeg, 0 to 19
 	Limits  *ffmpeg.Limits // nil: none
-	// Room is asked before so many bytes are written, by several goroutines. Its error ends the work. nil: there is room.
+	// Room is called before so many bytes are written, by several goroutines. Its error ends the work. nil: there is room.
 	Room func(bytes int64) error
 	// Progress receives how much of the call is done, from 0 to 1, from one goroutine at a time. It may be nil.
 	Progress func(done float64)
@@ -45,7 +45,7 @@ func bad(format string, args ...any) error { return badFile{fmt.Errorf(format, a
 
 // damaged is the error for damage that FFmpeg could conceal.
 func damaged(what string) error {
-	return bad("the file is damaged %s: get a sound copy, or publish it as it is with --accept-damage", what)
+	return bad("the file is damaged %s: get an intact copy, or publish it as it is with --accept-damage", what)
 }
 
 // clock writes a time of a film as players show it.

@@ -61,7 +61,7 @@ func (w *work) do(ctx context.Context) error {
 // that is marked as a key frame may be none.
 var errLate = errors.New("the first frames of the piece cannot be decoded")
 
-// encode runs FFmpeg, and again from further back if it began too late.
+// encode runs FFmpeg, and again from further back if it started too late.
 func (w *work) encode(ctx context.Context) (err error) {
 	seeks := []*time.Duration{w.piece.Seek}
 	if at := w.piece.Seek; at != nil {
@@ -136,7 +136,7 @@ func (w *work) run(ctx context.Context, seek *time.Duration) error {
 }
 
 func (w *work) encodesVideo(track int) bool {
-	return !w.plan.Tracks[track].Sound && !w.plan.Tracks[track].Copied
+	return !w.plan.Tracks[track].Audio && !w.plan.Tracks[track].Copied
 }
 
 // check compares what FFmpeg has made with the plan: FFmpeg takes many failures for the end of the file.
@@ -145,10 +145,10 @@ func (w *work) check() error {
 	for i, track := range w.piece.Tracks {
 		t, r := &p.Tracks[track], &w.result.Tracks[i]
 		has, wanted, slack := p.Rate.time(r.Samples), p.Rate.time(w.piece.To-w.piece.From), time.Duration(0)
-		if t.Sound || t.Copied {
-			has, slack = r.duration, 2*endSlack+2*soundSlack
+		if t.Audio || t.Copied {
+			has, slack = r.duration, 2*endSlack+2*audioSlack
 		}
-		if !t.Sound && t.Copied {
+		if !t.Audio && t.Copied {
 			wanted = p.Rate.time(p.Video.Last + 1)
 			has = min(has, wanted) // a last frame may be shown for long
 		}

@@ -25,7 +25,7 @@ type Listing struct {
 	GuideID     *string   `json:"guide_id,omitempty"`
 }
 
-// A Programme is an entry of a channel's guide.
+// A Programme is an entry of a channel's EPG.
 type Programme struct {
 	Title       string    `json:"title"`
 	Subtitle    string    `json:"subtitle,omitempty"`
@@ -35,12 +35,12 @@ type Programme struct {
 	End         time.Time `json:"end"`
 }
 
-// Programmes is a part of a channel's guide.
+// Programmes is a part of a channel's EPG.
 type Programmes struct {
 	Programmes []Programme `json:"programmes"`
 }
 
-// A RecordRequest chooses a programme of the guide to become an asset.
+// A RecordRequest chooses a programme of the EPG to become an asset.
 type RecordRequest struct {
 	Channel   string    `json:"channel"`
 	Programme string    `json:"programme"`       // its title, or a part of that
@@ -82,55 +82,55 @@ func programmesPath(channel string, from, to time.Time) string {
 
 // Listing returns what the catalogue says of a "channel" or "film".
 func (c *Client) Listing(ctx context.Context, kind, name string) (a Listing, err error) {
-	_, err = c.ask(ctx, http.MethodGet, listingPath(kind, name), nil, &a)
+	_, err = c.request(ctx, http.MethodGet, listingPath(kind, name), nil, &a)
 	return a, err
 }
 
 // EditListing changes it.
 func (c *Client) EditListing(ctx context.Context, kind, name string, l Listing) (a Listing, err error) {
-	_, err = c.ask(ctx, http.MethodPatch, listingPath(kind, name), l, &a)
+	_, err = c.request(ctx, http.MethodPatch, listingPath(kind, name), l, &a)
 	return a, err
 }
 
 // ResetListing takes back all changes.
 func (c *Client) ResetListing(ctx context.Context, kind, name string) (a Listing, err error) {
-	_, err = c.ask(ctx, http.MethodDelete, listingPath(kind, name), nil, &a)
+	_, err = c.request(ctx, http.MethodDelete, listingPath(kind, name), nil, &a)
 	return a, err
 }
 
 // Programmes returns those of a channel between two times.
 func (c *Client) Programmes(ctx context.Context, channel string, from, to time.Time) (a Programmes, err error) {
-	_, err = c.ask(ctx, http.MethodGet, programmesPath(channel, from, to), nil, &a)
+	_, err = c.request(ctx, http.MethodGet, programmesPath(channel, from, to), nil, &a)
 	return a, err
 }
 
-// AddProgrammes adds some to a channel's guide, and returns the guide of their time.
+// AddProgrammes adds some to a channel's EPG, and returns the EPG of their time.
 func (c *Client) AddProgrammes(ctx context.Context, channel string, all ...Programme) (a Programmes, err error) {
-	_, err = c.ask(ctx, http.MethodPost, listingPath("channel", channel)+"/programmes", Programmes{all}, &a)
+	_, err = c.request(ctx, http.MethodPost, listingPath("channel", channel)+"/programmes", Programmes{all}, &a)
 	return a, err
 }
 
-// RemoveProgrammes removes those that were added between two times, and returns the guide of that time.
+// RemoveProgrammes removes those that were added between two times, and returns the EPG of that time.
 func (c *Client) RemoveProgrammes(ctx context.Context, channel string, from, to time.Time) (a Programmes, err error) {
-	_, err = c.ask(ctx, http.MethodDelete, programmesPath(channel, from, to), nil, &a)
+	_, err = c.request(ctx, http.MethodDelete, programmesPath(channel, from, to), nil, &a)
 	return a, err
 }
 
 // Record records a programme. It returns when the asset is made, or at once if the programme is not over.
 func (c *Client) Record(ctx context.Context, r RecordRequest) (a Recording, err error) {
 	patient := &Client{kind: c.kind, base: c.base, token: c.token, timeout: max(c.timeout, slow), http: c.http}
-	_, err = patient.ask(ctx, http.MethodPost, RecordingsPath, r, &a)
+	_, err = patient.request(ctx, http.MethodPost, RecordingsPath, r, &a)
 	return a, err
 }
 
 // Recordings returns those that are pending, and those of the last seven days.
 func (c *Client) Recordings(ctx context.Context) (a Recordings, err error) {
-	_, err = c.ask(ctx, http.MethodGet, RecordingsPath, nil, &a)
+	_, err = c.request(ctx, http.MethodGet, RecordingsPath, nil, &a)
 	return a, err
 }
 
 // CancelRecording forgets one that is pending or has failed.
 func (c *Client) CancelRecording(ctx context.Context, asset string) error {
-	_, err := c.ask(ctx, http.MethodDelete, RecordingsPath+"/"+url.PathEscape(asset), nil, nil)
+	_, err := c.request(ctx, http.MethodDelete, RecordingsPath+"/"+url.PathEscape(asset), nil, nil)
 	return err
 }

@@ -19,8 +19,8 @@ import (
 
 // Limits of a client.
 const (
-	maxAnswer = 64 << 20        // a list of 100,000 films
-	slow      = 5 * time.Minute // to make an asset of many files
+	maxResponse = 64 << 20        // a list of 100,000 films
+	slow        = 5 * time.Minute // to make an asset of many files
 )
 
 // Options configures a [Client].
@@ -70,100 +70,100 @@ func New(o Options) (*Client, error) {
 // Channels returns all channels, by name.
 func (c *Client) Channels(ctx context.Context) ([]Channel, error) {
 	var a Channels
-	_, err := c.ask(ctx, http.MethodGet, ChannelsPath, nil, &a)
+	_, err := c.request(ctx, http.MethodGet, ChannelsPath, nil, &a)
 	return a.Channels, err
 }
 
 // Channel returns one.
 func (c *Client) Channel(ctx context.Context, name string) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodGet, channelPath(name), nil, &a)
+	_, err = c.request(ctx, http.MethodGet, channelPath(name), nil, &a)
 	return a, err
 }
 
 // End ends a channel, and returns its state.
 func (c *Client) End(ctx context.Context, name string) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodPost, channelPath(name)+"/end", nil, &a)
+	_, err = c.request(ctx, http.MethodPost, channelPath(name)+"/end", nil, &a)
 	return a, err
 }
 
 // Resume accepts uploads again for a channel that was ended.
 func (c *Client) Resume(ctx context.Context, name string) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodPost, channelPath(name)+"/resume", nil, &a)
+	_, err = c.request(ctx, http.MethodPost, channelPath(name)+"/resume", nil, &a)
 	return a, err
 }
 
 // Switch pins one of a channel's encoders, or unpins it, and returns the channel.
 func (c *Client) Switch(ctx context.Context, name string, r SwitchRequest) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodPost, channelPath(name)+"/switch", r, &a)
+	_, err = c.request(ctx, http.MethodPost, channelPath(name)+"/switch", r, &a)
 	return a, err
 }
 
 // Remove removes a channel.
 func (c *Client) Remove(ctx context.Context, name string) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodDelete, channelPath(name), nil, &a)
+	_, err = c.request(ctx, http.MethodDelete, channelPath(name), nil, &a)
 	return a, err
 }
 
-// ForceRemove removes a channel, and its archive whoever has uploaded that.
+// ForceRemove removes a channel, and its archive no matter which origin uploaded it.
 func (c *Client) ForceRemove(ctx context.Context, name string) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodDelete, channelPath(name)+"?force=true", nil, &a)
+	_, err = c.request(ctx, http.MethodDelete, channelPath(name)+"?force=true", nil, &a)
 	return a, err
 }
 
 // DateRanges returns the date ranges in a channel's playlists.
 func (c *Client) DateRanges(ctx context.Context, name string) ([]DateRange, error) {
 	var a DateRanges
-	_, err := c.ask(ctx, http.MethodGet, channelPath(name)+"/dateranges", nil, &a)
+	_, err := c.request(ctx, http.MethodGet, channelPath(name)+"/dateranges", nil, &a)
 	return a.DateRanges, err
 }
 
 // AddDateRange adds a date range, or attributes to one that exists; created says which.
 func (c *Client) AddDateRange(ctx context.Context, name string, d DateRange) (all DateRange, created bool, err error) {
-	status, err := c.ask(ctx, http.MethodPost, channelPath(name)+"/dateranges", d, &all)
+	status, err := c.request(ctx, http.MethodPost, channelPath(name)+"/dateranges", d, &all)
 	return all, status == http.StatusCreated, err
 }
 
 // Assets returns all assets, by name.
 func (c *Client) Assets(ctx context.Context) ([]Asset, error) {
 	var a Assets
-	_, err := c.ask(ctx, http.MethodGet, AssetsPath, nil, &a)
+	_, err := c.request(ctx, http.MethodGet, AssetsPath, nil, &a)
 	return a.Assets, err
 }
 
 // MakeAsset makes one, and returns when it can be played.
 func (c *Client) MakeAsset(ctx context.Context, r AssetRequest) (a Asset, err error) {
-	_, err = c.ask(ctx, http.MethodPost, AssetsPath, r, &a)
+	_, err = c.request(ctx, http.MethodPost, AssetsPath, r, &a)
 	return a, err
 }
 
 // RemoveAsset removes an asset or a film.
 func (c *Client) RemoveAsset(ctx context.Context, name string) error {
-	_, err := c.ask(ctx, http.MethodDelete, AssetsPath+"/"+url.PathEscape(name), nil, nil)
+	_, err := c.request(ctx, http.MethodDelete, AssetsPath+"/"+url.PathEscape(name), nil, nil)
 	return err
 }
 
 // Define has weir encode a channel; d is in the form of the config file. One that it encodes already is changed.
 func (c *Client) Define(ctx context.Context, name string, d map[string]any) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodPut, channelPath(name)+"/encoder", d, &a)
+	_, err = c.request(ctx, http.MethodPut, channelPath(name)+"/encoder", d, &a)
 	return a, err
 }
 
 // Start has weir encode a channel again that was stopped.
 func (c *Client) Start(ctx context.Context, name string) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodPost, channelPath(name)+"/start", nil, &a)
+	_, err = c.request(ctx, http.MethodPost, channelPath(name)+"/start", nil, &a)
 	return a, err
 }
 
 // Stop has weir no longer encode a channel.
 func (c *Client) Stop(ctx context.Context, name string) (a Channel, err error) {
-	_, err = c.ask(ctx, http.MethodPost, channelPath(name)+"/stop", nil, &a)
+	_, err = c.request(ctx, http.MethodPost, channelPath(name)+"/stop", nil, &a)
 	return a, err
 }
 
 func channelPath(name string) string { return ChannelsPath + "/" + url.PathEscape(name) }
 
-// ask makes one request, and decodes the response into answer.
-func (c *Client) ask(ctx context.Context, method, path string, body, answer any) (status int, err error) {
+// request makes one request, and decodes the body into response.
+func (c *Client) request(ctx context.Context, method, path string, body, response any) (status int, err error) {
 	timeout := c.timeout
 	if method == http.MethodPost && path == AssetsPath {
 		timeout = max(timeout, slow)
@@ -185,11 +185,11 @@ func (c *Client) ask(ctx context.Context, method, path string, body, answer any)
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	return c.send(req, answer)
+	return c.send(req, response)
 }
 
-// send sends a request with the token, and decodes the response into answer.
-func (c *Client) send(req *http.Request, answer any) (status int, err error) {
+// send sends a request with the token, and decodes the body into response.
+func (c *Client) send(req *http.Request, response any) (status int, err error) {
 	ctx := req.Context()
 	req.Header.Set("Accept", "application/json")
 	if c.token != "" {
@@ -200,12 +200,12 @@ func (c *Client) send(req *http.Request, answer any) (status int, err error) {
 		return 0, c.unreachable(ctx, err)
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1))
 	switch {
 	case err != nil:
 		return resp.StatusCode, c.unreachable(ctx, err)
-	case len(text) > maxAnswer:
-		return resp.StatusCode, fmt.Errorf("%s answers with more than %d MiB", c.base, maxAnswer>>20)
+	case len(text) > maxResponse:
+		return resp.StatusCode, fmt.Errorf("%s answers with more than %d MiB", c.base, maxResponse>>20)
 	case resp.StatusCode == http.StatusNoContent:
 		return resp.StatusCode, nil
 	case !isJSON(resp.Header.Get("Content-Type")):
@@ -219,10 +219,10 @@ func (c *Client) send(req *http.Request, answer any) (status int, err error) {
 			return resp.StatusCode, fmt.Errorf("%w (is %s the admin listener of an %s?)", e, c.base, c.kind)
 		}
 		return resp.StatusCode, e
-	case answer == nil:
+	case response == nil:
 		return resp.StatusCode, nil
 	}
-	if err := json.Unmarshal(text, answer); err != nil {
+	if err := json.Unmarshal(text, response); err != nil {
 		return resp.StatusCode, fmt.Errorf("%s: unexpected response: %w", c.base, err)
 	}
 	return resp.StatusCode, nil

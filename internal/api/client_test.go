@@ -31,19 +31,19 @@ func TestAClientIsBackWhateverAnswers(t *testing.T) {
 			t.Errorf("after %v: %v, want %q", time.Since(began), err, want)
 		}
 	}
-	answer := func(status int, kind, body string) http.HandlerFunc {
+	response := func(status int, kind, body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", kind)
 			w.WriteHeader(status)
 			_, _ = io.WriteString(w, body)
 		}
 	}
-	f("answers 404 without JSON", answer(404, "text/plain", "404 page not found\n"))
-	f("answers 421 without JSON", answer(421, "text/plain", "host: ask"))
-	f("answers 200 without JSON", answer(200, "text/html", "<html>"))
-	f("answers 502 without JSON", answer(502, "application/json", "<html>"))
-	f("unexpected response", answer(200, "application/json", "[]"))
-	f("the channel is what it is", answer(409, "application/json", `{"error":"the channel is what it is","reason":"x"}`))
+	f("answers 404 without JSON", response(404, "text/plain", "404 page not found\n"))
+	f("answers 421 without JSON", response(421, "text/plain", "host: ask"))
+	f("answers 200 without JSON", response(200, "text/html", "<html>"))
+	f("answers 502 without JSON", response(502, "application/json", "<html>"))
+	f("unexpected response", response(200, "application/json", "[]"))
+	f("the channel is what it is", response(409, "application/json", `{"error":"the channel is what it is","reason":"x"}`))
 	timeout = 200 * time.Millisecond
 	f("no answer within 200ms", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	timeout = soon
@@ -54,7 +54,7 @@ func TestAClientIsBackWhateverAnswers(t *testing.T) {
 	})
 	f("more than 64 MiB", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(bytes.Repeat([]byte(" "), maxAnswer+2))
+		_, _ = w.Write(bytes.Repeat([]byte(" "), maxResponse+2))
 	})
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the client followed a redirect") }))
 	defer elsewhere.Close()

@@ -171,32 +171,32 @@ type MemberKeys struct {
 
 // Cluster returns what an edge knows of its cluster.
 func (c *Client) Cluster(ctx context.Context) (a Cluster, err error) {
-	_, err = c.ask(ctx, http.MethodGet, ClusterPath, nil, &a)
+	_, err = c.request(ctx, http.MethodGet, ClusterPath, nil, &a)
 	return a, err
 }
 
 // Owner returns which edges request a path with its query, or a URL, from the
 // origins.
 func (c *Client) Owner(ctx context.Context, target string) (a Ownership, err error) {
-	_, err = c.ask(ctx, http.MethodGet, ClusterPath+"/owner?url="+url.QueryEscape(target), nil, &a)
+	_, err = c.request(ctx, http.MethodGet, ClusterPath+"/owner?url="+url.QueryEscape(target), nil, &a)
 	return a, err
 }
 
 // Drain moves an edge's keys and new viewers to others, while it still serves.
 func (c *Client) Drain(ctx context.Context) (a Drained, err error) {
-	_, err = c.ask(ctx, http.MethodPost, ClusterPath+"/drain", nil, &a)
+	_, err = c.request(ctx, http.MethodPost, ClusterPath+"/drain", nil, &a)
 	return a, err
 }
 
 // Undrain undoes Drain.
 func (c *Client) Undrain(ctx context.Context) (a Drained, err error) {
-	_, err = c.ask(ctx, http.MethodPost, ClusterPath+"/undrain", nil, &a)
+	_, err = c.request(ctx, http.MethodPost, ClusterPath+"/undrain", nil, &a)
 	return a, err
 }
 
 // Keys returns which members know which of the cluster's keys.
 func (c *Client) Keys(ctx context.Context) (a Keys, err error) {
-	_, err = c.ask(ctx, http.MethodGet, ClusterPath+"/keys", nil, &a)
+	_, err = c.request(ctx, http.MethodGet, ClusterPath+"/keys", nil, &a)
 	return a, err
 }
 

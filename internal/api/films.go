@@ -26,7 +26,7 @@ type Film struct {
 	Made       time.Time `json:"made"`
 }
 
-// A JobRequest asks for a film, whose source is uploaded afterwards.
+// A JobRequest starts the job for a film, whose source is uploaded afterwards.
 type JobRequest struct {
 	Film string `json:"film"`
 	File string `json:"file,omitempty"` // what messages call the source; the origin never opens it
@@ -35,7 +35,7 @@ type JobRequest struct {
 	// that is there returns that job, so that its upload can go on.
 	Fingerprint   string `json:"fingerprint,omitempty"`
 	Ladder        string `json:"ladder,omitempty"`         // as in 720p, or 720p:3Mbit/s,360p; "": vod.ladder
-	BurnSubtitles string `json:"burn_subtitles,omitempty"` // the language or number of subtitles to draw into the pictures
+	BurnSubtitles string `json:"burn_subtitles,omitempty"` // the language or number of subtitles to draw into the video
 	AcceptDamage  bool   `json:"accept_damage,omitempty"`  // damage that FFmpeg conceals is a note, not an error
 	Replace       bool   `json:"replace,omitempty"`        // a film of that name, and its job
 }
@@ -75,7 +75,7 @@ type Job struct {
 	Pieces     int       `json:"pieces,omitzero"`
 	PiecesDone int       `json:"pieces_done,omitzero"`
 	Machines   []string  `json:"machines,omitempty"` // that encode its pieces now
-	Notes      []string  `json:"notes,omitempty"`    // where the film differs from what was asked for
+	Notes      []string  `json:"notes,omitempty"`    // where the film differs from what was requested
 	Error      string    `json:"error,omitempty"`
 	Kept       bool      `json:"kept,omitempty"`      // it has failed, and a retry goes on with its work
 	Overtaken  bool      `json:"overtaken,omitempty"` // it has failed because its film was changed or removed meanwhile
@@ -83,7 +83,7 @@ type Job struct {
 	Ended      time.Time `json:"ended,omitzero"`
 }
 
-// Jobs answers GET /api/v1/jobs.
+// Jobs is the response to GET /api/v1/jobs.
 type Jobs struct {
 	Jobs []Job `json:"jobs"`
 }
@@ -93,51 +93,51 @@ func FilmPath(name string) string { return "/vod/" + name + "/index.m3u8" }
 
 // AssetsAndFilms returns all assets and all films, by name.
 func (c *Client) AssetsAndFilms(ctx context.Context) (a Assets, err error) {
-	_, err = c.ask(ctx, http.MethodGet, AssetsPath, nil, &a)
+	_, err = c.request(ctx, http.MethodGet, AssetsPath, nil, &a)
 	return a, err
 }
 
 // VersionOf returns the version of a film or an asset.
 func (c *Client) VersionOf(ctx context.Context, name string) (string, error) {
 	var a struct{ Version string }
-	_, err := c.ask(ctx, http.MethodGet, AssetsPath+"/"+url.PathEscape(name), nil, &a)
+	_, err := c.request(ctx, http.MethodGet, AssetsPath+"/"+url.PathEscape(name), nil, &a)
 	return a.Version, err
 }
 
 // RemoveVersion removes a film or an asset, unless it has another version.
 func (c *Client) RemoveVersion(ctx context.Context, name, version string) error {
-	_, err := c.ask(ctx, http.MethodDelete, AssetsPath+"/"+url.PathEscape(name)+"?version="+url.QueryEscape(version), nil, nil)
+	_, err := c.request(ctx, http.MethodDelete, AssetsPath+"/"+url.PathEscape(name)+"?version="+url.QueryEscape(version), nil, nil)
 	return err
 }
 
 // Jobs returns the jobs that are under way or ended lately, oldest first.
 func (c *Client) Jobs(ctx context.Context) ([]Job, error) {
 	var a Jobs
-	_, err := c.ask(ctx, http.MethodGet, JobsPath, nil, &a)
+	_, err := c.request(ctx, http.MethodGet, JobsPath, nil, &a)
 	return a.Jobs, err
 }
 
 // Job returns the job of a film.
 func (c *Client) Job(ctx context.Context, film string) (a Job, err error) {
-	_, err = c.ask(ctx, http.MethodGet, jobPath(film), nil, &a)
+	_, err = c.request(ctx, http.MethodGet, jobPath(film), nil, &a)
 	return a, err
 }
 
-// Submit begins a job, or returns the one that the same request began.
+// Submit starts a job, or returns the one that the same request started.
 func (c *Client) Submit(ctx context.Context, r JobRequest) (a Job, err error) {
-	_, err = c.ask(ctx, http.MethodPost, JobsPath, r, &a)
+	_, err = c.request(ctx, http.MethodPost, JobsPath, r, &a)
 	return a, err
 }
 
 // Retry has a job go on whose work was kept. With replace, it replaces the film that has the name now.
 func (c *Client) Retry(ctx context.Context, film string, replace bool) (a Job, err error) {
-	_, err = c.ask(ctx, http.MethodPost, jobPath(film)+"/retry?replace="+strconv.FormatBool(replace), nil, &a)
+	_, err = c.request(ctx, http.MethodPost, jobPath(film)+"/retry?replace="+strconv.FormatBool(replace), nil, &a)
 	return a, err
 }
 
 // Cancel ends the job of a film, and removes its work.
 func (c *Client) Cancel(ctx context.Context, film string) (a Job, err error) {
-	_, err = c.ask(ctx, http.MethodDelete, jobPath(film), nil, &a)
+	_, err = c.request(ctx, http.MethodDelete, jobPath(film), nil, &a)
 	return a, err
 }
 
@@ -148,7 +148,7 @@ const uploadStall = time.Minute
 func (c *Client) Upload(ctx context.Context, j Job, rest io.Reader) (a Job, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stall := time.AfterFunc(uploadStall, func() { cancel(fmt.Errorf("the upload has stood still for %v", uploadStall)) })
+	stall := time.AfterFunc(uploadStall, func() { cancel(fmt.Errorf("the upload has stalled for %v", uploadStall)) })
 	defer stall.Stop()
 	query := url.Values{"id": {j.ID}, "offset": {strconv.FormatInt(j.Received, 10)}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPut, c.base+jobPath(j.Film)+"/source?"+query.Encode(), &advancing{rest, stall})

@@ -55,6 +55,6 @@ type Import struct {
 // Import imports a list.
 func (c *Client) Import(ctx context.Context, r ImportRequest) (a Import, err error) {
 	patient := &Client{kind: c.kind, base: c.base, token: c.token, timeout: max(c.timeout, slow), http: c.http}
-	_, err = patient.ask(ctx, http.MethodPost, ImportPath, r, &a)
+	_, err = patient.request(ctx, http.MethodPost, ImportPath, r, &a)
 	return a, err
 }

@@ -49,19 +49,19 @@ type Purges struct {
 
 // Purge purges, and returns when all members have applied it, or after r.Wait.
 func (c *Client) Purge(ctx context.Context, r PurgeRequest) (p Purge, err error) {
-	_, err = c.ask(ctx, http.MethodPost, PurgePath, r, &p)
+	_, err = c.request(ctx, http.MethodPost, PurgePath, r, &p)
 	return p, err
 }
 
 // Purges returns the latest.
 func (c *Client) Purges(ctx context.Context) ([]Purge, error) {
 	var a Purges
-	_, err := c.ask(ctx, http.MethodGet, PurgePath, nil, &a)
+	_, err := c.request(ctx, http.MethodGet, PurgePath, nil, &a)
 	return a.Purges, err
 }
 
 // PurgeState returns the state of one.
 func (c *Client) PurgeState(ctx context.Context, id string) (p Purge, err error) {
-	_, err = c.ask(ctx, http.MethodGet, PurgePath+"/"+id, nil, &p)
+	_, err = c.request(ctx, http.MethodGet, PurgePath+"/"+id, nil, &p)
 	return p, err
 }

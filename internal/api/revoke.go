@@ -49,12 +49,12 @@ type Revocations struct {
 
 // Revoke revokes, and returns when all members have applied it, or after r.Wait.
 func (c *Client) Revoke(ctx context.Context, r RevocationRequest) (x Revocation, err error) {
-	_, err = c.ask(ctx, http.MethodPost, RevocationsPath, r, &x)
+	_, err = c.request(ctx, http.MethodPost, RevocationsPath, r, &x)
 	return x, err
 }
 
 // Revocations returns the latest.
 func (c *Client) Revocations(ctx context.Context) (all Revocations, err error) {
-	_, err = c.ask(ctx, http.MethodGet, RevocationsPath, nil, &all)
+	_, err = c.request(ctx, http.MethodGet, RevocationsPath, nil, &all)
 	return all, err
 }

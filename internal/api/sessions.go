@@ -53,6 +53,6 @@ func (c *Client) Sessions(ctx context.Context, f SessionFilter) (all Sessions, e
 	if q := f.Values().Encode(); q != "" {
 		path += "?" + q
 	}
-	_, err = c.ask(ctx, http.MethodGet, path, nil, &all)
+	_, err = c.request(ctx, http.MethodGet, path, nil, &all)
 	return all, err
 }

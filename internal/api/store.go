@@ -14,7 +14,7 @@ const (
 	ConflictsPath = "/api/v1/store/conflicts"
 )
 
-// An Adoption answers POST /api/v1/store/adopt.
+// An Adoption is the response to POST /api/v1/store/adopt.
 type Adoption struct {
 	Adopted   bool       `json:"adopted"`   // false: there was nothing to adopt
 	Conflicts []Conflict `json:"conflicts"` // all that are not settled
@@ -31,7 +31,7 @@ type Conflict struct {
 	Title   string    `json:"title,omitempty"`   // of a film
 }
 
-// Conflicts answers GET /api/v1/store/conflicts.
+// Conflicts is the response to GET /api/v1/store/conflicts.
 type Conflicts struct {
 	Conflicts []Conflict `json:"conflicts"`
 }
@@ -50,18 +50,18 @@ func (c *Client) Adopt(ctx context.Context) (a Adoption, err error) {
 
 // Conflicts returns the conflicts that are not settled, oldest first.
 func (c *Client) Conflicts(ctx context.Context) (a Conflicts, err error) {
-	_, err = c.ask(ctx, http.MethodGet, ConflictsPath, nil, &a)
+	_, err = c.request(ctx, http.MethodGet, ConflictsPath, nil, &a)
 	return a, err
 }
 
 // Restore puts the change that lost a conflict in force.
 func (c *Client) Restore(ctx context.Context, id string) (a Conflict, err error) {
-	_, err = c.ask(ctx, http.MethodPost, ConflictsPath+"/"+url.PathEscape(id)+"/restore", nil, &a)
+	_, err = c.request(ctx, http.MethodPost, ConflictsPath+"/"+url.PathEscape(id)+"/restore", nil, &a)
 	return a, err
 }
 
 // Discard deletes the change that lost a conflict.
 func (c *Client) Discard(ctx context.Context, id string) (a Conflict, err error) {
-	_, err = c.ask(ctx, http.MethodDelete, ConflictsPath+"/"+url.PathEscape(id), nil, &a)
+	_, err = c.request(ctx, http.MethodDelete, ConflictsPath+"/"+url.PathEscape(id), nil, &a)
 	return a, err
 }

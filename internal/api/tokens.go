@@ -13,7 +13,7 @@ const (
 	KeySetPath = "/.well-known/jwks.json"
 )
 
-// A TokenRequest asks for a token with these claims, or for one that follows another: then
+// A TokenRequest is for a token with these claims, or for one that follows another: then
 // only TTL may be given beside Refresh.
 type TokenRequest struct {
 	Path     []string  `json:"path,omitempty"`        // what it opens, each with all below it, as in URLs
@@ -22,9 +22,9 @@ type TokenRequest struct {
 	Session  string    `json:"session,omitempty"`     // sid
 	IP       []string  `json:"ip,omitempty"`          // addresses and networks from where it may be used; none: from anywhere
 	Country  []string  `json:"country,omitempty"`     // codes of the countries where it may be used, as in DE; none: in all
-	Height   int       `json:"max_height,omitempty"`  // lines of the best picture that it opens; 0: any
+	Height   int       `json:"max_height,omitempty"`  // lines of the highest rendition that it opens; 0: any
 	Bitrate  int64     `json:"max_bitrate,omitempty"` // bits a second of the best rendition; 0: any
-	Streams  int       `json:"streams,omitempty"`     // at how many places Subject may watch at once; 0: at any number
+	Streams  int       `json:"streams,omitempty"`     // concurrent streams that Subject may have; 0: any number
 	From     time.Time `json:"from,omitzero"`         // it opens nothing from before
 	Until    time.Time `json:"until,omitzero"`        // it opens nothing from after
 	Audience []string  `json:"audience,omitempty"`    // aud; none: the edge's tokens.audience
@@ -38,8 +38,8 @@ type Token struct {
 	ID      string    `json:"id"` // jti
 }
 
-// Token asks for one. [Options.Token] is then a key of the edge's issue.clients_file.
+// Token requests one. [Options.Token] is then a key of the edge's issue.clients_file.
 func (c *Client) Token(ctx context.Context, r TokenRequest) (t Token, err error) {
-	_, err = c.ask(ctx, http.MethodPost, TokensPath, r, &t)
+	_, err = c.request(ctx, http.MethodPost, TokensPath, r, &t)
 	return t, err
 }

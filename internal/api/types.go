@@ -64,7 +64,7 @@ type Channel struct {
 	TargetDuration Seconds     `json:"target_duration"`      // 0: not known yet
 	LowLatency     bool        `json:"low_latency"`          // it is published in parts
 	PartTarget     Seconds     `json:"part_target"`          // the longest of them; 0: there are none
-	Since          time.Time   `json:"since,omitzero"`       // when its publishing began
+	Since          time.Time   `json:"since,omitzero"`       // when its publishing started
 	LastPush       time.Time   `json:"last_push,omitzero"`
 	Bytes          int64       `json:"bytes"` // memory of its media
 	Renditions     []Rendition `json:"renditions"`
@@ -145,7 +145,7 @@ type Input struct {
 	Input    string   `json:"input"`
 	State    string   `json:"state"`           // on_air, ready, opening, resting, closed, played
 	Fault    string   `json:"fault,omitempty"` // black, frozen or silent
-	Rate     int64    `json:"rate"`            // bits a second of its pictures; 0: not known
+	Rate     int64    `json:"rate"`            // bits a second of its video; 0: not known
 	Restarts int      `json:"restarts"`
 	Error    string   `json:"error,omitempty"` // why it failed last
 	Notes    []string `json:"notes,omitempty"` // where it does not fit the ladder, and how it changed last
@@ -190,7 +190,7 @@ type DateRange struct {
 	X map[string]any `json:"x,omitempty"`
 }
 
-// An AssetRequest asks for an asset cut out of a channel.
+// An AssetRequest describes an asset to cut out of a channel.
 type AssetRequest struct {
 	Asset   string    `json:"asset"`
 	Channel string    `json:"channel"`
@@ -215,15 +215,15 @@ type Asset struct {
 
 // The responses that are lists.
 type (
-	// Channels answers GET /api/v1/channels.
+	// Channels is the response to GET /api/v1/channels.
 	Channels struct {
 		Channels []Channel `json:"channels"`
 	}
-	// DateRanges answers GET /api/v1/channels/{channel}/dateranges.
+	// DateRanges is the response to GET /api/v1/channels/{channel}/dateranges.
 	DateRanges struct {
 		DateRanges []DateRange `json:"dateranges"`
 	}
-	// Assets answers GET /api/v1/vod.
+	// Assets is the response to GET /api/v1/vod.
 	Assets struct {
 		Assets []Asset `json:"assets"`
 		Films  []Film  `json:"films,omitempty"`

@@ -101,20 +101,20 @@ type ViewerDay struct {
 
 // Viewers returns who watches a channel now; "": all channels.
 func (c *Client) Viewers(ctx context.Context, channel string) (a Viewers, err error) {
-	_, err = c.ask(ctx, http.MethodGet, withQuery(ViewersPath, "channel", channel), nil, &a)
+	_, err = c.request(ctx, http.MethodGet, withQuery(ViewersPath, "channel", channel), nil, &a)
 	return a, err
 }
 
 // ViewerHistory returns how many have watched a channel in the last hour; "": all channels.
 func (c *Client) ViewerHistory(ctx context.Context, channel string) (a ViewerHistory, err error) {
-	_, err = c.ask(ctx, http.MethodGet, withQuery(ViewerHistoryPath, "channel", channel), nil, &a)
+	_, err = c.request(ctx, http.MethodGet, withQuery(ViewerHistoryPath, "channel", channel), nil, &a)
 	return a, err
 }
 
 // ViewerDays returns the totals of the days from one to another, both included and written as 2026-12-31. Each
 // argument may be empty: all channels, in the 31 days up to today.
 func (c *Client) ViewerDays(ctx context.Context, channel, from, to string) (a ViewerDays, err error) {
-	_, err = c.ask(ctx, http.MethodGet, withQuery(ViewerDaysPath, "channel", channel, "from", from, "to", to), nil, &a)
+	_, err = c.request(ctx, http.MethodGet, withQuery(ViewerDaysPath, "channel", channel, "from", from, "to", to), nil, &a)
 	return a, err
 }
 

@@ -48,7 +48,7 @@ const (
 	lostAndFound = "lost+found"
 )
 
-// storePrefix begins the paths in a manifest that are below store.dir.
+// storePrefix is the prefix of the paths in a manifest that are below store.dir.
 const storePrefix = "store.dir/"
 
 // A Store is where an origin has its files.
@@ -66,7 +66,7 @@ func (s Store) others() map[string]string {
 	return map[string]string{"encoder.channels_file": s.ChannelsFile, "encoder.channels_file.changes": s.ChannelsFile + ".changes"}
 }
 
-// Progress is told often how many bytes are done. total is 0 while the files are counted, and an estimate afterwards.
+// Progress is called often with the number of bytes that are done. total is 0 while the files are counted, and an estimate afterwards.
 type Progress func(done, total int64)
 
 // A Summary describes a backup.

@@ -16,7 +16,7 @@ const maxLink = 4096 // bytes of the target of a symbolic link
 
 var errBadArchive = errors.New("the tar archive cannot be used")
 
-// isArchive reports whether a file begins like a tar archive (POSIX.1-2017, pax: "ustar Interchange Format").
+// isArchive reports whether a file starts like a tar archive (POSIX.1-2017, pax: "ustar Interchange Format").
 func isArchive(f io.ReaderAt) bool {
 	magic := make([]byte, 6)
 	_, err := f.ReadAt(magic, 257)

@@ -21,19 +21,19 @@ import (
 	"weir/internal/web"
 )
 
-// PiecesPath is where an ingest listener hands out pieces. Each request has a publisher key as Bearer token.
+// piecesPath is where an ingest listener hands out pieces. Each request has a publisher key as Bearer token.
 //
 //	POST PiecesPath             an application; the answer is an offer, or 204
 //	POST PiecesPath/ID          a report, which renews the lease or ends it
 //	GET  PiecesPath/ID/source   the film's source, by ranges
 //	PUT  PiecesPath/ID/result   the piece's files as a tar archive, with Content-Digest
 //
-// A lease that has ended is answered with 410.
-const PiecesPath = "/films/v1/pieces"
+// A lease that has ended gets 410.
+const piecesPath = "/films/v1/pieces"
 
 const maxMessage = 16 << 10
 
-// An application asks for a piece.
+// An application requests a piece.
 type application struct {
 	Machine string `json:"machine"`
 }
@@ -69,7 +69,7 @@ type Dispatcher struct {
 
 // Handles reports whether a request to the ingest listener is for a Dispatcher.
 func (*Dispatcher) Handles(req *web.Request) bool {
-	return req.Path == PiecesPath || strings.HasPrefix(req.Path, PiecesPath+"/")
+	return req.Path == piecesPath || strings.HasPrefix(req.Path, piecesPath+"/")
 }
 
 // Admit returns the publisher of a request, if they may see films. It does not read the body.
@@ -91,10 +91,10 @@ func (d *Dispatcher) Serve(_ context.Context, req *web.Request) (*web.Response, 
 	if err != nil {
 		return nil, err
 	}
-	if req.Path == PiecesPath && req.Method == http.MethodPost {
+	if req.Path == piecesPath && req.Method == http.MethodPost {
 		return d.offer(req, publisher)
 	}
-	id, what, _ := strings.Cut(strings.TrimPrefix(req.Path, PiecesPath+"/"), "/")
+	id, what, _ := strings.Cut(strings.TrimPrefix(req.Path, piecesPath+"/"), "/")
 	q := d.Queue
 	q.mu.Lock()
 	l := q.leases[id]

@@ -180,7 +180,7 @@ func (q *Queue) report(r *record) {
 	switch r.State {
 	case api.JobDone:
 		for _, note := range r.Notes {
-			q.o.Log.Info("film differs from what was asked for", "film", r.Film, "value", note)
+			q.o.Log.Info("film differs from what was requested", "film", r.Film, "value", note)
 		}
 		q.o.Log.Info("film is ready", "film", r.Film, "file", r.File, "duration", r.Duration.Round(time.Second), "took", r.Ended.Sub(r.Added).Round(time.Second))
 	case api.JobFailed:

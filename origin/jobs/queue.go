@@ -38,7 +38,7 @@ import (
 const (
 	maxRunning  = 16               // jobs that are past the queue
 	maxEnded    = 1000             // records of jobs that have ended
-	keepWork    = 24 * time.Hour   // of an upload that stands still, and of a job that may be retried
+	keepWork    = 24 * time.Hour   // of an upload that stalls, and of a job that may be retried
 	libraryWait = 10 * time.Second // for the first list of films
 	refreshWait = 2 * time.Second  // for changes to it
 )
@@ -53,7 +53,7 @@ type Library interface {
 	AddOver(ctx context.Context, name string, generation int64, folder fs.FS, progress func(done, total int64)) (film.Info, error)
 }
 
-// Settings are what may change while a queue runs. A job keeps the Film that it began with.
+// Settings are what may change while a queue runs. A job keeps the Film that it started with.
 type Settings struct {
 	Film    transcode.Settings
 	MaxSize int64 // of a source, in bytes
@@ -83,7 +83,7 @@ type Queue struct {
 	held     map[string]chan struct{} // names that a request is changing; closed when it has finished
 	encoding []*encoding              // oldest first
 	leases   map[string]*lease
-	machines map[string]time.Time // others that have asked for a piece or reported within leaseTime, and when
+	machines map[string]time.Time // others that have requested a piece or reported within leaseTime, and when
 	changed  chan struct{}        // closed and replaced when there may be something to start
 }
 
@@ -241,13 +241,13 @@ func noJob(name string) error {
 	return api.Errorf(http.StatusNotFound, "no_such_job", "there is no job for a film %.80q", name)
 }
 
-// Submit begins a job that waits for its upload. If the name has a job for the same source and settings, it returns
+// Submit starts a job that waits for its upload. If the name has a job for the same source and settings, it returns
 // that one, and retries it if its work was kept.
-func (q *Queue) Submit(ctx context.Context, asked api.JobRequest) (_ api.Job, created bool, err error) {
-	if asked.Size <= 0 {
+func (q *Queue) Submit(ctx context.Context, req api.JobRequest) (_ api.Job, created bool, err error) {
+	if req.Size <= 0 {
 		return api.Job{}, false, api.BadRequest("size: must be the bytes of the file, which cannot be empty")
 	}
-	j, created, err := q.submit(ctx, asked, record{State: api.JobUploading})
+	j, created, err := q.submit(ctx, req, record{State: api.JobUploading})
 	if err != nil {
 		return api.Job{}, false, err
 	}
@@ -255,8 +255,8 @@ func (q *Queue) Submit(ctx context.Context, asked api.JobRequest) (_ api.Job, cr
 }
 
 // submit is Submit for all kinds of jobs. r says where the source comes from, and may say what it replaces.
-func (q *Queue) submit(ctx context.Context, asked api.JobRequest, r record) (_ *job, created bool, err error) {
-	if err := q.describe(&r, asked); err != nil {
+func (q *Queue) submit(ctx context.Context, req api.JobRequest, r record) (_ *job, created bool, err error) {
+	if err := q.describe(&r, req); err != nil {
 		return nil, false, err
 	}
 	release, err := q.hold(ctx, r.Film)
@@ -270,13 +270,13 @@ func (q *Queue) submit(ctx context.Context, asked api.JobRequest, r record) (_ *
 	old, was := q.find(r.Film)
 	stored, exists := q.o.Library.Newest(r.Film)
 	switch same := old != nil && was.sameAs(&r); {
-	case same && !was.State.Ended(), same && !asked.Replace && exists && was.Version == stored.Version:
+	case same && !was.State.Ended(), same && !req.Replace && exists && was.Version == stored.Version:
 		return old, false, nil
-	case exists && !asked.Replace:
+	case exists && !req.Replace:
 		return nil, false, api.Errorf(http.StatusConflict, "film_exists", "%s: there is a film %s already: replace it, or choose another name", r.File, r.Film)
 	case same && was.Kept:
 		return old, false, q.requeue(old, r.Replaces)
-	case old != nil && !was.State.Ended() && !asked.Replace && !q.abandoned(old):
+	case old != nil && !was.State.Ended() && !req.Replace && !q.abandoned(old):
 		return nil, false, api.Errorf(http.StatusConflict, "job_exists", "%s: film %s is being made of another file or with other settings: replace it, or choose another name", r.File, r.Film)
 	}
 	j, err := q.create(r, old)
@@ -284,24 +284,24 @@ func (q *Queue) submit(ctx context.Context, asked api.JobRequest, r record) (_ *
 }
 
 // describe checks a request, and fills in r by it.
-func (q *Queue) describe(r *record, asked api.JobRequest) (err error) {
+func (q *Queue) describe(r *record, req api.JobRequest) (err error) {
 	if q.o.Dir == "" {
 		return api.Errorf(http.StatusConflict, "no_store", "films need a disk: name a directory in store.dir (--data DIR)")
 	}
-	if err := q.o.Library.CheckName(asked.Film); err != nil {
+	if err := q.o.Library.CheckName(req.Film); err != nil {
 		return err
 	}
-	if len(asked.Fingerprint) > 256 || len(asked.Ladder) > 512 || len(asked.BurnSubtitles) > 64 {
+	if len(req.Fingerprint) > 256 || len(req.Ladder) > 512 || len(req.BurnSubtitles) > 64 {
 		return api.BadRequest("fingerprint, ladder and burn_subtitles may have 256, 512 and 64 bytes")
 	}
 	s := q.o.Settings()
-	r.ID = asked.Film + "." + strings.ToLower(rand.Text()[:10])
-	r.Film, r.File, r.Size, r.Fingerprint = asked.Film, printable(cmp.Or(asked.File, asked.Film), 255), asked.Size, asked.Fingerprint
+	r.ID = req.Film + "." + strings.ToLower(rand.Text()[:10])
+	r.Film, r.File, r.Size, r.Fingerprint = req.Film, printable(cmp.Or(req.File, req.Film), 255), req.Size, req.Fingerprint
 	r.Added, r.Settings = time.Now(), s.Film
-	r.Settings.Burn, r.Settings.AcceptDamage = asked.BurnSubtitles, asked.AcceptDamage
-	if asked.Ladder != "" {
-		r.Settings.Ladder = strings.Split(strings.Trim(asked.Ladder, "[] "), ",")
-		r.Settings.Exact = strings.HasPrefix(asked.Ladder, "[") // as in the config file, where [720p] is that alone
+	r.Settings.Burn, r.Settings.AcceptDamage = req.BurnSubtitles, req.AcceptDamage
+	if req.Ladder != "" {
+		r.Settings.Ladder = strings.Split(strings.Trim(req.Ladder, "[] "), ",")
+		r.Settings.Exact = strings.HasPrefix(req.Ladder, "[") // as in the config file, where [720p] is that alone
 		for i, word := range r.Settings.Ladder {
 			r.Settings.Ladder[i] = strings.TrimSpace(word)
 		}

@@ -9,7 +9,7 @@ import (
 	"weir/internal/disk"
 )
 
-// roomSlack covers what others write between one writer's question and its write.
+// roomSlack covers what others write between one writer's check and its write.
 const roomSlack = 8 << 20
 
 // Room is a file system, and how much of it jobs leave alone.
@@ -23,7 +23,7 @@ type Room struct {
 func (r Room) check(n int64) error {
 	free, err := r.FS.Free(r.Dir)
 	if err != nil {
-		return fmt.Errorf("ask how much room the disk has: %w", err)
+		return fmt.Errorf("read the free space of the disk: %w", err)
 	}
 	if left := free - r.KeepFree - roomSlack; free >= 0 && n > left {
 		return api.Errorf(http.StatusInsufficientStorage, "disk_full", "there is no room in %s: store.keep_free leaves %d bytes, and %d are needed; free some room, or lower it", r.Dir, max(left, 0), n)

@@ -104,7 +104,7 @@ func unchanged(r *record) error {
 	return nil
 }
 
-// stepOptions begins a step of a job, and returns the options by which it reports its progress.
+// stepOptions starts a step of a job, and returns the options by which it reports its progress.
 func (q *Queue) stepOptions(j *job, step api.JobState) transcode.Options {
 	progress := func(done float64) {
 		q.mu.Lock()

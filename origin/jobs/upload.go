@@ -20,13 +20,13 @@ const (
 	syncEvery = 2 * time.Second
 )
 
-// Add begins a job and reads its whole source. asked.Size may be 0: not known.
-func (q *Queue) Add(ctx context.Context, asked api.JobRequest, source io.Reader) (api.Job, error) {
-	j, _, err := q.submit(ctx, asked, record{State: api.JobUploading, Once: true})
+// Add starts a job and reads its whole source. req.Size may be 0: not known.
+func (q *Queue) Add(ctx context.Context, req api.JobRequest, source io.Reader) (api.Job, error) {
+	j, _, err := q.submit(ctx, req, record{State: api.JobUploading, Once: true})
 	if err != nil {
 		return api.Job{}, err
 	}
-	return q.Upload(ctx, asked.Film, q.status(j).ID, 0, source)
+	return q.Upload(ctx, req.Film, q.status(j).ID, 0, source)
 }
 
 // Upload appends to the source of a job, from the offset that it has received. What arrives before an interruption

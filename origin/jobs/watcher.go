@@ -197,11 +197,11 @@ func (w *watcher) look(ctx context.Context, name string) {
 		err = src.Check()
 	}
 	if err == nil {
-		asked := api.JobRequest{Film: film, File: name, Size: src.Size, Fingerprint: src.Fingerprint}
+		req := api.JobRequest{Film: film, File: name, Size: src.Size, Fingerprint: src.Fingerprint}
 		generation := w.q.o.Library.Generation(film)
 		s.logged, s.generation = s.logged && s.generation == generation, generation
-		if asked.Replace, err = w.mayReplace(src, film, generation); err == nil {
-			err = w.submit(ctx, s, asked, record{State: api.JobQueued, Watched: escape(path), Folder: src.Folder, Received: src.Size, Replaces: &generation})
+		if req.Replace, err = w.mayReplace(src, film, generation); err == nil {
+			err = w.submit(ctx, s, req, record{State: api.JobQueued, Watched: escape(path), Folder: src.Folder, Received: src.Size, Replaces: &generation})
 		}
 	}
 	if err != nil && !s.logged && ctx.Err() == nil {
@@ -275,16 +275,16 @@ func arrival(src *Source) (latest time.Time) {
 	return latest
 }
 
-// submit begins a file's job, unless half the queue is taken: the rest is for uploads.
-func (w *watcher) submit(ctx context.Context, s *sighting, asked api.JobRequest, r record) error {
+// submit starts a file's job, unless half the queue is taken: the rest is for uploads.
+func (w *watcher) submit(ctx context.Context, s *sighting, req api.JobRequest, r record) error {
 	half := (w.q.o.Settings().MaxJobs + 1) / 2
 	w.q.mu.Lock()
-	full := w.q.checkBound(asked.File, nil, half) != nil
+	full := w.q.checkBound(req.File, nil, half) != nil
 	w.q.mu.Unlock()
 	if full {
 		return nil
 	}
-	_, _, err := w.q.submit(ctx, asked, r)
+	_, _, err := w.q.submit(ctx, req, r)
 	switch {
 	case err == nil:
 		s.notBefore = time.Now().Add(backoff.Doubled(s.tries, firstRetry, time.Hour))

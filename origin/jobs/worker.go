@@ -26,13 +26,13 @@ import (
 )
 
 const (
-	askEvery     = time.Second      // an origin that has no piece
-	askAgain     = 5 * time.Second  // one that is away or refuses, and any after a piece has failed
-	askOtherKind = 10 * time.Minute // one that knows no pieces, and counts each request as a refused upload
-	reportEvery  = time.Second
-	answerWithin = 10 * time.Second
-	maxOffer     = 16 << 20
-	workPrefix   = "weir-pieces-"
+	pollEvery        = time.Second      // an origin that has no piece
+	retryAfter       = 5 * time.Second  // one that is away or refuses, and any after a piece has failed
+	retryUnsupported = 10 * time.Minute // one that knows no pieces, and counts each request as a refused upload
+	reportEvery      = time.Second
+	responseTimeout  = 10 * time.Second
+	maxOffer         = 16 << 20
+	workPrefix       = "weir-pieces-"
 )
 
 // A Worker encodes pieces of the films of origins on a machine of its own.
@@ -47,7 +47,7 @@ type Worker struct {
 	Log        *slog.Logger
 }
 
-// Run asks for pieces and encodes them until ctx is done. It then returns those that it has.
+// Run requests pieces and encodes them until ctx is done. It then returns those that it has.
 func (w *Worker) Run(ctx context.Context) error {
 	w.sweep()
 	var running sync.WaitGroup
@@ -73,20 +73,20 @@ func (w *Worker) serve(ctx context.Context, origin *url.URL, slots chan struct{}
 			running.Go(func() {
 				if err := w.work(ctx, origin, o); err != nil {
 					log.Warn("piece of a film cannot be encoded", "film", o.Film, "piece", o.Piece, "error", err)
-					backoff.Sleep(ctx, askAgain) // lest a broken machine take all pieces
+					backoff.Sleep(ctx, retryAfter) // lest a broken machine take all pieces
 				}
 				<-slots
 			})
 		} else {
 			<-slots
 		}
-		wait, status := askEvery, http.StatusOK
+		wait, status := pollEvery, http.StatusOK
 		if r, ok := errors.AsType[*refusal](err); ok {
-			if wait, status = askAgain, r.status; r.knowsNoPieces() {
-				wait = askOtherKind
+			if wait, status = retryAfter, r.status; r.knowsNoPieces() {
+				wait = retryUnsupported
 			}
 		} else if err != nil {
-			wait, status = askAgain, 0
+			wait, status = retryAfter, 0
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -103,9 +103,9 @@ func (w *Worker) serve(ctx context.Context, origin *url.URL, slots chan struct{}
 	}
 }
 
-// apply asks for a piece; nil: there is none.
+// apply requests a piece; nil: there is none.
 func (w *Worker) apply(ctx context.Context, origin *url.URL) (*offer, error) {
-	text, err := w.post(ctx, origin.JoinPath(PiecesPath), application{w.Machine})
+	text, err := w.post(ctx, origin.JoinPath(piecesPath), application{w.Machine})
 	if err != nil || len(text) == 0 {
 		return nil, err
 	}
@@ -120,9 +120,9 @@ func (w *Worker) apply(ctx context.Context, origin *url.URL) (*offer, error) {
 	return &o, nil
 }
 
-// work encodes a piece and delivers it, or tells the origin why not. A piece that is no longer wanted is no error.
+// work encodes a piece and delivers it, or reports to the origin why not. A piece that is no longer wanted is no error.
 func (w *Worker) work(stopping context.Context, origin *url.URL, o *offer) error {
-	lease, began := origin.JoinPath(PiecesPath, o.Lease), time.Now()
+	lease, began := origin.JoinPath(piecesPath, o.Lease), time.Now()
 	ctx, cancel := context.WithCancelCause(stopping)
 	var progress atomic.Uint64 // the bits of a float64
 	var reporting sync.WaitGroup
@@ -210,7 +210,7 @@ func (w *Worker) sweep() {
 	}
 }
 
-// deliver uploads the files of a piece. The origin bounds how long that may stand still, and the lease how long the
+// deliver uploads the files of a piece. The origin bounds how long that may stall, and the lease how long the
 // origin may be silent.
 func (w *Worker) deliver(ctx context.Context, lease *url.URL, dir string) error {
 	files, err := NewSource(dir)
@@ -242,7 +242,7 @@ func (w *Worker) post(ctx context.Context, to *url.URL, message any) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(text))
 	if err != nil {
@@ -267,7 +267,7 @@ func (w *Worker) send(req *http.Request) ([]byte, error) {
 	return text, err
 }
 
-// A refusal is an origin's answer with an error.
+// A refusal is an origin's response with an error.
 type refusal struct {
 	status int
 	text   string
@@ -276,7 +276,7 @@ type refusal struct {
 // Error implements error.
 func (r *refusal) Error() string { return fmt.Sprintf("the origin answers %d: %s", r.status, r.text) }
 
-// knowsNoPieces reports whether the answer is that of an older weir, or of a proxy that passes on only /ingest/.
+// knowsNoPieces reports whether the response is that of an older weir, or of a proxy that passes on only /ingest/.
 func (r *refusal) knowsNoPieces() bool {
 	return r.status == http.StatusNotFound || r.status == http.StatusForbidden && !strings.Contains(r.text, "vod.encoders")
 }

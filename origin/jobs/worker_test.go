@@ -30,7 +30,7 @@ func TestPiecesAreSpreadOverMachines(t *testing.T) {
 		if got := r.job("film").Machines; !slices.Equal(got, []string{"farm@a", "farm@b", "origin"}) {
 			t.Error(got)
 		}
-		if j := r.ends("film", api.JobDone); j.Ended.Sub(j.Added) > 3*pieceTime+2*askEvery {
+		if j := r.ends("film", api.JobDone); j.Ended.Sub(j.Added) > 3*pieceTime+2*pollEvery {
 			t.Errorf("it took %v", j.Ended.Sub(j.Added))
 		}
 		r.has("film=ABCDEFGHI")
@@ -108,7 +108,7 @@ func TestAnotherMachineEncodesWhatFailsOnOne(t *testing.T) {
 			r := newRig(t, 0)
 			r.machine("good", "farm-key", nil)
 			r.add("film", "abcd")
-			time.Sleep(2 * askEvery)
+			time.Sleep(2 * pollEvery)
 			for _, name := range []string{"a", "b", "c"} {
 				r.machine(name, "farm-key", fault)
 			}
@@ -174,7 +174,7 @@ func TestTheDispatcherRefuses(t *testing.T) {
 		client := &http.Client{Transport: r.cable()}
 		ask := func(want int, key, method, path string, body []byte, byteRange ...string) []byte {
 			t.Helper()
-			req, _ := http.NewRequest(method, "http://origin"+PiecesPath+path, bytes.NewReader(body))
+			req, _ := http.NewRequest(method, "http://origin"+piecesPath+path, bytes.NewReader(body))
 			sum := sha256.Sum256(body)
 			req.Header = http.Header{"Authorization": {"Bearer " + key}, "Content-Digest": {contentDigest(sum[:])}}
 			if len(byteRange) > 0 {

@@ -18,7 +18,7 @@ import (
 
 const (
 	dialTimeout = 3 * time.Second // for the lookup, the connection and the handshake together
-	// redialAfter is when another attempt to connect begins beside the first. The kernel would repeat a lost SYN only
+	// redialAfter is when another attempt to connect starts beside the first. The kernel would repeat a lost SYN only
 	// after a second.
 	redialAfter = 200 * time.Millisecond
 	// recheckSelf is how long an address counts as this origin's own: a name may move to the other one.
@@ -173,7 +173,7 @@ func (d *dialer) attempt(e *entry) (net.Conn, error) {
 	}
 	d.mu.Unlock()
 	for _, w := range d.warnings() {
-		d.faults.Of("peer", w).Warn(d.log, "the other origin cannot be asked", "error", w)
+		d.faults.Of("peer", w).Warn(d.log, "the other origin cannot be reached", "error", w)
 	}
 	return conn, err
 }

@@ -162,7 +162,7 @@ func (e *end) isQuiet(t *testing.T) {
 }
 
 // settle waits until no handshake is under way. An attempt to connect goes on after another has won,
-// with the keys that were in force when it began.
+// with the keys that were in force when it started.
 func settle(t *testing.T, ends ...*end) {
 	t.Helper()
 	for _, e := range ends {

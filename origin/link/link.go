@@ -1,6 +1,6 @@
 // Package link connects the two origins of a pair: HTTP/1.1 over TLS 1.3, on connections that are kept.
 //
-// It promises that only a process with the shared key is asked or answered, whatever the clocks say; that an origin
+// It promises that only a process with the shared key gets requests or responses, whatever the clocks say; that an origin
 // never takes itself for its peer; that connections which died in a partition do not delay the peer's return; and
 // that a wrong key or address gives a warning with the config key to change.
 package link

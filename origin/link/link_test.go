@@ -257,7 +257,7 @@ func TestAnEarlyResponseEndsTheUploadAndArrivesWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Close()
-	a.reaches(t, "b") // meanwhile net/http asks for more of the body
+	a.reaches(t, "b") // meanwhile net/http requests more of the body
 	if got, err := web.ReadAll(t.Context(), resp.Body, 1<<20); string(got) != refusal {
 		t.Errorf("%d bytes of %d: %v", len(got), len(refusal), err)
 	}
@@ -345,7 +345,7 @@ func TestDeadConnectionsDoNotDelayThePeersReturn(t *testing.T) {
 	if _, err := a.ask(2*suspectAfter, get("/peer/name")); err == nil {
 		t.Fatal("a request has crossed the partition")
 	}
-	// This request begins in the partition, and its first attempt to connect is lost.
+	// This request starts in the partition, and its first attempt to connect is lost.
 	before := n.dials.Load()
 	asking.Go(func() {
 		if got, err := a.ask(ample, get("/peer/name")); got != "200 b" {

@@ -10,7 +10,7 @@ import (
 	"weir/internal/wire"
 )
 
-// A Server answers the other origin.
+// A Server serves the other origin.
 type Server struct {
 	gate *gate
 	http *wire.Net

@@ -217,7 +217,7 @@ func (x *exam) ffmpeg(ctx context.Context, n node) []Finding {
 func neededEncoders(c *config.Origin, tools *ffmpeg.Tools) map[string]string {
 	needed := map[string]string{"aac": "sound"}
 	add := func(key string, ch config.Channel) {
-		if l, err := ladder.Parse(ch.Ladder); err == nil && !l.Copies() && !l.SoundAlone() { // config has refused what does not parse
+		if l, err := ladder.Parse(ch.Ladder); err == nil && !l.Copies() && !l.AudioOnly() { // config has refused what does not parse
 			needed[tools.Encoder(ch.Codec)] = key + ".codec: " + ch.Codec
 		}
 		for _, text := range ch.Input {

@@ -47,7 +47,7 @@ func Receive(ctx context.Context, address string, write func(payload []byte, arr
 
 	u := unwrapper{window: window{write: write, count: count}}
 	g := gatherer{peak: assumedRate, at: time.Now()}
-	heard := g.at
+	lastSeen := g.at
 	readable := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 	for slept := false; ctx.Err() == nil; {
 		now := time.Now()
@@ -62,14 +62,14 @@ func Receive(ctx context.Context, address string, write func(payload []byte, arr
 		}
 		for i := range n {
 			if b, from, arrived := r.datagram(i, now); e.admits(from) {
-				heard = now
+				lastSeen = now
 				if err := u.take(b, arrived); err != nil {
 					return err
 				}
 			}
 		}
 		slept = false
-		if e.timeout > 0 && now.Sub(heard) > e.timeout {
+		if e.timeout > 0 && now.Sub(lastSeen) > e.timeout {
 			return fmt.Errorf("nothing arrived on UDP port %d for %v (timeout=%d)", e.port, e.timeout, e.timeout.Microseconds())
 		}
 		if n == batch {

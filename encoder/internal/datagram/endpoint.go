@@ -159,7 +159,7 @@ func (e *endpoint) admits(from netip.Addr) bool {
 }
 
 // listen opens the socket. Package net cannot: it binds a group's socket to every address, and its poller would wake
-// a thread for each datagram, even while nobody reads.
+// a thread for each datagram, even while nothing reads.
 func (e *endpoint) listen() (*os.File, error) {
 	file, err := e.bind()
 	if errors.Is(err, unix.EAFNOSUPPORT) && !e.addr.IsValid() {

@@ -53,7 +53,7 @@ func wholePackets(b []byte) bool {
 	return len(b) > 0 && len(b)%packetSize == 0 && b[0] == syncByte && b[len(b)-packetSize] == syncByte
 }
 
-// An unwrapper tells RTP from plain MPEG-TS, and passes on the MPEG-TS of both.
+// An unwrapper distinguishes RTP from plain MPEG-TS, and passes on the MPEG-TS of both.
 type unwrapper struct {
 	window  window
 	last    header // of the datagram before, if it looked like RTP

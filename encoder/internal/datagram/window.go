@@ -17,15 +17,15 @@ type window struct {
 	write func(payload []byte, arrived time.Time)
 	count func(lost, late int64)
 
-	started bool
-	ssrc    uint32
-	next    uint16     // the sequence number that is written next
-	heard   time.Time  // when the last new packet arrived
-	written [4096]bool // by sequence number, for the maxDropout packets before next
-	slots   []packet   // by sequence number; allocated at the first gap
-	held    int
-	since   time.Time // when the first packet behind the gap arrived
-	counted int64     // the kernel's drops whose gap is still to come
+	started  bool
+	ssrc     uint32
+	next     uint16     // the sequence number that is written next
+	lastSeen time.Time  // when the last new packet arrived
+	written  [4096]bool // by sequence number, for the maxDropout packets before next
+	slots    []packet   // by sequence number; allocated at the first gap
+	held     int
+	since    time.Time // when the first packet behind the gap arrived
+	counted  int64     // the kernel's drops whose gap is still to come
 
 	stray       packet // may be the first of a restarted sender, which the packet after it shows
 	strayHeader header
@@ -48,7 +48,7 @@ func (w *window) add(h header, payload []byte, arrived time.Time) {
 		w.start(h)
 	}
 	ahead := int(int16(h.sequence - w.next))
-	if h.ssrc != w.ssrc || max(ahead, -ahead) > maxDropout || ahead < 0 && arrived.Sub(w.heard) > restartSilence {
+	if h.ssrc != w.ssrc || max(ahead, -ahead) > maxDropout || ahead < 0 && arrived.Sub(w.lastSeen) > restartSilence {
 		if step := h.sequence - w.strayHeader.sequence; !w.stray.held || h.ssrc != w.strayHeader.ssrc || step == 0 || step >= windowSize {
 			w.strayHeader = h
 			w.stray.hold(payload, arrived)
@@ -66,7 +66,7 @@ func (w *window) add(h header, payload []byte, arrived time.Time) {
 		}
 		return
 	}
-	w.heard, w.stray.held = arrived, false
+	w.lastSeen, w.stray.held = arrived, false
 	for h.sequence-w.next >= windowSize {
 		w.skip(h.sequence - windowSize + 1)
 	}
@@ -129,7 +129,7 @@ func (w *window) release() {
 		w.pass(p.payload, p.arrived)
 	}
 	if w.held > 0 && w.held < before {
-		w.since = w.heard
+		w.since = w.lastSeen
 		for i := range w.slots {
 			if p := &w.slots[i]; p.held && p.arrived.Before(w.since) {
 				w.since = p.arrived

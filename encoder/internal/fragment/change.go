@@ -24,15 +24,15 @@ func (h *Header) Changed(c *Chunk) bool {
 
 // units tells apart the NAL units of a codec by their first two bytes.
 type units struct {
-	isSPS, isPicture, isWrong func(a, b byte) bool
-	read                      func(sps []byte) (cmaf.Parameters, error)
+	isSPS, isFrame, isWrong func(a, b byte) bool
+	read                    func(sps []byte) (cmaf.Parameters, error)
 }
 
 var (
 	h264 = units{
-		read:      cmaf.ParametersH264,
-		isSPS:     func(a, _ byte) bool { return a&31 == 7 },
-		isPicture: func(a, _ byte) bool { return a&31 == 1 || a&31 == 5 && a>>5 != 0 },
+		read:    cmaf.ParametersH264,
+		isSPS:   func(a, _ byte) bool { return a&31 == 7 },
+		isFrame: func(a, _ byte) bool { return a&31 == 1 || a&31 == 5 && a>>5 != 0 },
 		// "nal_ref_idc shall not be equal to 0 for NAL units with nal_unit_type equal to 5" (Rec. ITU-T H.264 7.4.1), and
 		// types 2 to 4 are of the unused Extended profile. MPEG-2 looks like that.
 		isWrong: func(a, _ byte) bool { return a == 5 || a&31 < 5 && a&31 != 1 },
@@ -41,12 +41,12 @@ var (
 		read:  cmaf.ParametersH265,
 		isSPS: func(a, _ byte) bool { return a>>1 == 33 },
 		// nuh_layer_id is 0, and nuh_temporal_id_plus1 is not (Rec. ITU-T H.265 7.4.2.2)
-		isPicture: func(a, b byte) bool { return a>>1 < 32 && a&1 == 0 && b > 0 && b < 8 },
-		isWrong:   func(_, _ byte) bool { return false },
+		isFrame: func(a, b byte) bool { return a>>1 < 32 && a&1 == 0 && b > 0 && b < 8 },
+		isWrong: func(_, _ byte) bool { return false },
 	}
 )
 
-// changed looks at a chunk up to its first picture. There is none if another codec follows: FFmpeg takes its bytes for
+// changed looks at a chunk up to its first frame. There is none if another codec follows: FFmpeg takes its bytes for
 // units that make no sense.
 func (u *units) changed(c *Chunk, t *cmaf.Single) bool {
 	for unit := range c.units {
@@ -54,7 +54,7 @@ func (u *units) changed(c *Chunk, t *cmaf.Single) bool {
 			return false
 		}
 		a, b := unit[0], unit[1]
-		if wrong := u.isWrong(a, b); wrong || u.isPicture(a, b) {
+		if wrong := u.isWrong(a, b); wrong || u.isFrame(a, b) {
 			return wrong
 		}
 		if u.isSPS(a, b) {
@@ -63,5 +63,5 @@ func (u *units) changed(c *Chunk, t *cmaf.Single) bool {
 			}
 		}
 	}
-	return c.Samples > 1 // a single picture may have been lost on the way
+	return c.Samples > 1 // a single frame may have been lost on the way
 }

@@ -12,7 +12,7 @@ import (
 	"weir/bench/tier"
 )
 
-// stream is a second of a transport stream with pictures of a codec.
+// stream is a second of a transport stream with video of a codec.
 func stream(t *testing.T, codec string, args ...string) []byte {
 	t.Helper()
 	all := []string{"-nostdin", "-v", "error", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=25:d=1", "-c:v", codec, "-pix_fmt", "yuv420p", "-g", "10"}

@@ -13,7 +13,7 @@ type Chunk struct {
 	Duration time.Duration
 	Delay    time.Duration // from its start to when its first frame is presented; 0 in what a Reader returns
 	Samples  int
-	Key      bool   // a decoder can begin with it
+	Key      bool   // a decoder can start with it
 	Splice   bool   // it is a key frame at which an ad break starts or ends
 	Bytes    []byte // moof and mdat; never changed
 }
@@ -27,11 +27,11 @@ func (c *Chunk) HasCaptions() bool {
 	return bytes.Contains(c.Bytes, []byte("\xb5\x00\x31GA94\x03")) || bytes.Contains(c.Bytes, []byte("\x00\x01\xb2GA94\x03"))
 }
 
-// OpensGOP reports whether H.264 begins with a key frame that is no IDR picture, so that the pictures after it may
+// OpensGOP reports whether H.264 starts with a key frame that is no IDR frame, so that the frames after it may
 // refer to the segment before.
 func (c *Chunk) OpensGOP() bool {
 	for unit := range c.units {
-		if len(unit) >= 2 && h264.isPicture(unit[0], unit[1]) {
+		if len(unit) >= 2 && h264.isFrame(unit[0], unit[1]) {
 			return c.Key && unit[0]&31 != 5
 		}
 	}

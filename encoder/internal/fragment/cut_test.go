@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// short is half a second of pictures and sound as FFmpeg writes them.
+// short is half a second of video and audio as FFmpeg writes them.
 func short(t testing.TB) []byte {
 	t.Helper()
 	args := strings.Fields("-nostdin -v error -f lavfi -i color=size=32x32:rate=10 -f lavfi -i sine=sample_rate=8000 -t 0.5 -c:v libx264 -preset ultrafast -pix_fmt yuv420p -g 2 -c:a aac -b:a 8k")

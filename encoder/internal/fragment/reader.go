@@ -31,7 +31,7 @@ const (
 	maxChunk  = 64 << 20
 )
 
-// Zero is where on the clock of all tracks a stream begins: decode times may lie before it.
+// Zero is where on the clock of all tracks a stream starts: decode times may lie before it.
 const Zero = 10 * time.Second
 
 // A Header describes the tracks of a stream.
@@ -40,7 +40,7 @@ type Header struct {
 	Tracks []cmaf.Single
 }
 
-// Video returns the index of the first track with pictures; -1: there is none.
+// Video returns the index of the first video track; -1: there is none.
 func (h *Header) Video() int {
 	for i := range h.Tracks {
 		if h.Tracks[i].Kind == cmaf.Video {

@@ -34,8 +34,8 @@ func run(t *testing.T, args ...string) *Reader {
 	return NewReader(out)
 }
 
-// Pictures, sound and a second rendition begin together and stay so, though each has an encoder's
-// delay of its own; where a source's sound begins later, it does here.
+// Video, audio and a second rendition start together and stay so, though each has an encoder's
+// delay of its own; where a source's audio starts later, it does here.
 func TestTracksAreOnOneClock(t *testing.T) {
 	for _, late := range []time.Duration{0, 400 * time.Millisecond} {
 		r := run(t, "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=25", "-itsoffset", strconv.FormatFloat(late.Seconds(), 'f', 3, 64), "-f", "lavfi", "-i", "sine=sample_rate=48000",
@@ -69,8 +69,8 @@ func TestTracksAreOnOneClock(t *testing.T) {
 			}
 		}
 		t.Log(late, first, last, keys)
-		if sound := first[2] - Zero; sound < late-50*time.Millisecond || sound > late+5*time.Millisecond {
-			t.Errorf("sound begins at %v, want %v", sound, late)
+		if audio := first[2] - Zero; audio < late-50*time.Millisecond || audio > late+5*time.Millisecond {
+			t.Errorf("audio begins at %v, want %v", audio, late)
 		}
 		for i, at := range keys[0] {
 			if len(keys[1]) != 3 || (at-keys[1][i]).Abs() > 100*time.Millisecond {

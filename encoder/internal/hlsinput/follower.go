@@ -47,8 +47,8 @@ type follower struct {
 	behind time.Time       // since when the server sends playlists that end before it; zero: it does not
 
 	next      uint64        // media sequence number
-	offset    time.Duration // where that segment begins, from the start
-	continues bool          // it began where the last Read stopped
+	offset    time.Duration // where that segment starts, from the start
+	continues bool          // it started where the last Read stopped
 	proven    bool          // a segment was read
 	broken    bool          // the segment before next was not read
 	key, init resource

@@ -86,7 +86,7 @@ func (s *Source) Read(ctx context.Context, first *http.Response, to Sink) error 
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case played && errors.Is(err, ErrUnsupported):
-			return errors.New(err.Error()) // the next Read begins with that segment
+			return errors.New(err.Error()) // the next Read starts with that segment
 		case played, err == nil, errors.Is(err, ErrEnded):
 			return err
 		}

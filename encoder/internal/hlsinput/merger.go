@@ -232,7 +232,7 @@ func (a *alternative) label(s mpegts.Stream) mpegts.Stream {
 	return s
 }
 
-// announce tells the sink the streams if they have changed. As in players, renditions replace the variant's own audio,
+// announce reports the streams to the sink if they have changed. As in players, renditions replace the variant's own audio,
 // unless one of them stands for it.
 func (m *merger) announce() {
 	var list, own []mpegts.Stream

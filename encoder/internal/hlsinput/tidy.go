@@ -67,7 +67,7 @@ func tidy(text []byte) ([]byte, error) {
 		}
 		body = append(append(body, line...), '\n')
 	}
-	if awaitsURI && media && whole > 0 { // the packager has begun to list the next segment
+	if awaitsURI && media && whole > 0 { // the packager has started to list the next segment
 		body, awaitsURI = body[:whole], false
 	}
 	head := []byte("#EXTM3U\n")

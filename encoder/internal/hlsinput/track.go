@@ -132,7 +132,7 @@ func (t *track) demux(g *segment) error {
 	return err
 }
 
-// demuxMP4 reads fragmented MP4. A segment without EXT-X-MAP has to begin with its own init segment.
+// demuxMP4 reads fragmented MP4. A segment without EXT-X-MAP has to start with its own init segment.
 func (t *track) demuxMP4(g *segment) error {
 	init := g.init
 	if init == nil {

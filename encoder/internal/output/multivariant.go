@@ -44,7 +44,7 @@ func (o *Output) audioGroups() (groups [][]*rendition) {
 func audioMenu(id string, group []*rendition) (menu []playlist.Rendition) {
 	for i, r := range group {
 		// Members with AUTOSELECT=YES "SHOULD have a distinct combination of LANGUAGE, ASSOC-LANGUAGE, FORCED, and
-		// CHARACTERISTICS" (RFC 8216 4.3.4.1.1). No setting of a player asks for a commentary.
+		// CHARACTERISTICS" (RFC 8216 4.3.4.1.1). No setting of a player selects a commentary.
 		manual := i > 0 && r.Role == cmaf.Commentary ||
 			slices.ContainsFunc(group[:i], func(x *rendition) bool { return x.Role == r.Role && language.Same(x.Language, r.Language) })
 		menu = append(menu, playlist.Rendition{Type: "AUDIO", GroupID: id, Name: name(r), Language: r.Language, URI: r.Name + "/index.m3u8",
@@ -57,11 +57,11 @@ func audioMenu(id string, group []*rendition) (menu []playlist.Rendition) {
 // languages.
 func (o *Output) multivariant() []byte {
 	m := &playlist.Multivariant{IndependentSegments: true}
-	var sounds, texts string
+	var audio, texts string
 	var audioOnly []playlist.Variant
 	for _, group := range o.audioGroups() {
 		id := cmp.Or(group[0].Group, "audio")
-		sounds = cmp.Or(sounds, id)
+		audio = cmp.Or(audio, id)
 		m.Renditions = append(m.Renditions, audioMenu(id, group)...)
 		audioOnly = append(audioOnly, playlist.Variant{URI: group[0].Name + "/index.m3u8", Bandwidth: max(1, group[0].Rate), Audio: id})
 	}
@@ -76,7 +76,7 @@ func (o *Output) multivariant() []byte {
 		if r.Kind != "video" {
 			continue
 		}
-		v := playlist.Variant{URI: r.Name + "/index.m3u8", Bandwidth: max(1, r.Rate), Audio: sounds, Subtitles: texts}
+		v := playlist.Variant{URI: r.Name + "/index.m3u8", Bandwidth: max(1, r.Rate), Audio: audio, Subtitles: texts}
 		if r.Captions != "" {
 			v.ClosedCaptions = "cc"
 			if captions == "" {
@@ -133,7 +133,7 @@ func (o *Output) assign(list []Rendition) {
 	}
 }
 
-// add begins a rendition.
+// add starts a rendition.
 func (o *Output) add(want Rendition) *rendition {
 	r := &rendition{Rendition: want, first: o.number}
 	for _, t := range o.targets {

@@ -46,7 +46,7 @@ func record(t *testing.T, copied bool, rate float64, source string) *recording {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := ladder.New(&l, &ladder.Media{Picture: &ladder.Picture{Width: 320, Height: 180, FrameRate: rate, Codec: "avc1.42c00d", Interlaced: !copied}, Sounds: []ladder.Sound{{Codec: "mp4a.40.2", Channels: 1, Language: "en", Late: true}}},
+	plan, err := ladder.New(&l, &ladder.Media{Video: &ladder.VideoInfo{Width: 320, Height: 180, FrameRate: rate, Codec: "avc1.42c00d", Interlaced: !copied}, Audio: []ladder.AudioInfo{{Codec: "mp4a.40.2", Channels: 1, Language: "en", Late: true}}},
 		&ladder.Settings{Codec: "h264", Preset: "ultrafast", Segment: 2 * time.Second, Chunk: 167 * time.Millisecond, Tools: &ffmpeg.Tools{}})
 	if err != nil {
 		t.Fatal(err)
@@ -108,7 +108,7 @@ func asChannelsRead(t *testing.T, in []byte) (out []byte) {
 }
 
 // What viewers get from an origin obeys HLS: while encoders copy or encode, when a source follows on another one, and
-// when sound begins late.
+// when audio starts late.
 func TestViewersGetPlaylistsInOrder(t *testing.T) {
 	tier.Long(t)
 	source := func(rate, late, options string) string {

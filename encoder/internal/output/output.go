@@ -1,7 +1,7 @@
 // Package output publishes the encoded tracks of a channel at its origins: as segments that are
 // uploaded while they are made, and the playlists that name them.
 //
-// It promises that a channel goes on when its source changes: the renditions stay, each begins at
+// It promises that a channel goes on when its source changes: the renditions stay, each starts at
 // the same moment with a discontinuity, and none waits for media that will not come.
 package output
 
@@ -51,7 +51,7 @@ type Output struct {
 	uploads    sync.WaitGroup
 	renditions map[string]*rendition
 	stream     *Stream       // on air; nil: none
-	number     uint64        // of the segment that the next stream begins with
+	number     uint64        // of the segment that the next stream starts with
 	streams    uint64        // how many there have been
 	chunks     uint32        // likewise
 	published  time.Time     // when the newest segment was complete
@@ -124,8 +124,8 @@ func (o *Output) SetFault(fault string) {
 	o.fault = fault
 }
 
-// Begin puts a new stream on air, in the place of the one before. at is the date of its first picture. exact: it
-// has a key frame exactly where each segment is to begin.
+// Begin puts a new stream on air, in the place of the one before. at is the date of its first frame. exact: it
+// has a key frame exactly where each segment is to start.
 func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact bool) *Stream {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -160,7 +160,7 @@ func (o *Output) Begin(h *fragment.Header, list []Rendition, at time.Time, exact
 // maxMarksField is how many bytes of marks an upload has in its header. Longer ones come only with the playlist.
 const maxMarksField = 2 << 10
 
-// open begins a segment of a rendition, but not its upload.
+// open starts a segment of a rendition, but not its upload.
 func (o *Output) open(r *rendition, at time.Duration, zero time.Time, marks []string) {
 	n := r.next()
 	r.open = &segment{number: n, start: at, file: &file{path: r.Name + "/" + r.file(n), body: newBody(), made: time.Now(), needs: r.needs}}
@@ -170,7 +170,7 @@ func (o *Output) open(r *rendition, at time.Duration, zero time.Time, marks []st
 	}
 }
 
-// upload begins the upload of a rendition's open segment, if it has one that is not under way.
+// upload starts the upload of a rendition's open segment, if it has one that is not under way.
 func (o *Output) upload(r *rendition) {
 	if r.open == nil || r.open.pushed {
 		return
@@ -192,7 +192,7 @@ func (o *Output) close(r *rendition, zero time.Time, marks []string) {
 
 // miss lists a gap in the place of a segment.
 func (o *Output) miss(r *rendition, at time.Time, length time.Duration, marks []string) {
-	if len(r.segments) == 0 { // it begins later
+	if len(r.segments) == 0 { // it starts later
 		r.first++
 		return
 	}

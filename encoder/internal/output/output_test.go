@@ -21,7 +21,7 @@ import (
 
 // An ingest is an origin that answers as a test has it.
 type ingest struct {
-	answer func(ctx context.Context, file string) error // nil: it takes all
+	response func(ctx context.Context, file string) error // nil: it takes all
 
 	mu    sync.Mutex
 	took  []string
@@ -37,8 +37,8 @@ func (g *ingest) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 	}
 	g.tries[file]++
 	g.mu.Unlock()
-	if g.answer != nil {
-		if err := g.answer(ctx, file); errors.As(err, new(*web.Error)) {
+	if g.response != nil {
+		if err := g.response(ctx, file); errors.As(err, new(*web.Error)) {
 			return web.ErrorResponse(err), nil // as one answers that is elsewhere
 		} else if err != nil {
 			return nil, err
@@ -168,7 +168,7 @@ func TestRefusals(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			refused := ""
 			g := &ingest{}
-			g.answer = func(_ context.Context, file string) error {
+			g.response = func(_ context.Context, file string) error {
 				if strings.HasPrefix(file, "720p") && path.Ext(file) == ".m4s" && (refused == "" || refused == file) {
 					refused = file
 					return web.Errorf(status, "because")
@@ -191,7 +191,7 @@ func TestRefusals(t *testing.T) {
 // Media are published also where an origin has no use for the list of renditions.
 func TestAListOfRenditionsThatIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := &ingest{answer: func(_ context.Context, file string) error {
+		g := &ingest{response: func(_ context.Context, file string) error {
 			if file == "master.m3u8" {
 				return web.Errorf(415, "what is that")
 			}
@@ -209,7 +209,7 @@ func TestAListOfRenditionsThatIsRefused(t *testing.T) {
 // An operator reads a line every ten seconds, and not one for each file.
 func TestFailuresAreReportedSeldom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := &ingest{answer: func(context.Context, string) error { return web.Errorf(401, "no such key") }}
+		g := &ingest{response: func(context.Context, string) error { return web.Errorf(401, "no such key") }}
 		c := start(t, &ingest{}, g)
 		c.play(c.Begin(header, three, time.Now(), true), 0, 30*time.Second, 0)
 		synctest.Wait()
@@ -227,7 +227,7 @@ func TestAnOriginThatWasAway(t *testing.T) {
 			began := time.Now()
 			forgot := false
 			g := &ingest{}
-			g.answer = func(_ context.Context, file string) error {
+			g.response = func(_ context.Context, file string) error {
 				if since := time.Since(began); since > 4200*time.Millisecond && since < 4200*time.Millisecond+away {
 					if !forgot {
 						forgot = true
@@ -274,7 +274,7 @@ func TestAnOriginThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		good, bad := &ingest{}, &ingest{}
-		bad.answer = func(ctx context.Context, _ string) error {
+		bad.response = func(ctx context.Context, _ string) error {
 			if time.Since(began) > 35*time.Second {
 				return nil
 			}
@@ -299,7 +299,7 @@ func TestAnOriginThatHangs(t *testing.T) {
 // An origin that takes a byte now and then is waited for, however long a segment is.
 func TestASlowOriginIsNoneThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := &ingest{answer: func(_ context.Context, file string) error {
+		g := &ingest{response: func(_ context.Context, file string) error {
 			if path.Ext(file) == ".m4s" {
 				time.Sleep(9 * time.Second)
 			}
@@ -322,7 +322,7 @@ func TestASlowOriginIsNoneThatHangs(t *testing.T) {
 // Fifty channels of 8 Mbit/s must not fill the memory while an origin is away.
 func TestWhatWaitsForAnOriginIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := &ingest{answer: func(context.Context, string) error { return errors.New("connection refused") }}
+		g := &ingest{response: func(context.Context, string) error { return errors.New("connection refused") }}
 		c := start(t, g)
 		s := c.Begin(header, three, time.Now(), true)
 		most := int64(0)

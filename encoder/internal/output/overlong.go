@@ -39,7 +39,7 @@ func (s *Stream) overflows(c *fragment.Chunk) bool {
 	return g != nil && c.End()-g.start > max(s.most(), s.overlong.longest.Round(time.Second)+rounding)
 }
 
-// mustCut reports whether the chunk has to begin a segment even if it is no key frame.
+// mustCut reports whether the chunk has to start a segment even if it is no key frame.
 func (s *Stream) mustCut(c *fragment.Chunk) bool {
 	return s.overflows(c) && (s.overlong.cutting || s.encodesVideo())
 }

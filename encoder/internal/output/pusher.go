@@ -161,7 +161,7 @@ func (p *pusher) send(ctx context.Context, method string, f *file) error {
 	return nil
 }
 
-// A refusal is an origin's answer to a file that it does not take.
+// A refusal is an origin's response to a file that it does not take.
 type refusal struct {
 	status int
 	why    string

@@ -59,7 +59,7 @@ func TestANamedEncoderReportsItsFaults(t *testing.T) {
 func TestAllOriginsGetTheSameBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		steady, restarted := &ingest{}, &ingest{answer: func(context.Context, string) error {
+		steady, restarted := &ingest{}, &ingest{response: func(context.Context, string) error {
 			if since := time.Since(began); since > 3*time.Second && since < 7*time.Second {
 				return errors.New("connection refused")
 			}
@@ -78,10 +78,10 @@ func TestAllOriginsGetTheSameBytes(t *testing.T) {
 // A reload restarts a channel once its uploads are done. Viewers of the origin that works do not wait for one that does
 // not, but an origin that refuses everything is no reason to give up a slow one.
 func TestFlushDoesNotWaitForAnOriginThatIsAway(t *testing.T) {
-	type answer = func(context.Context, string) error
-	f := func(what string, first, second answer, least, most time.Duration) {
+	type response = func(context.Context, string) error
+	f := func(what string, first, second response, least, most time.Duration) {
 		synctest.Test(t, func(t *testing.T) {
-			c := start(t, &ingest{answer: first}, &ingest{answer: second})
+			c := start(t, &ingest{response: first}, &ingest{response: second})
 			s := c.Begin(header, three, time.Now(), true)
 			c.play(s, 0, 3*time.Second, 0)
 			s.End()
@@ -104,7 +104,7 @@ func TestFlushDoesNotWaitForAnOriginThatIsAway(t *testing.T) {
 func TestAnOriginThatAsksForTheInitSegmentGetsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &ingest{}
-		g.answer = func(_ context.Context, file string) error {
+		g.response = func(_ context.Context, file string) error {
 			g.mu.Lock()
 			defer g.mu.Unlock()
 			hasInit := slices.ContainsFunc(g.took, func(f string) bool { return strings.HasPrefix(f, path.Dir(file)+"/init") })

@@ -48,7 +48,7 @@ type segment struct {
 	file   *file
 	start  time.Duration
 	end    time.Duration
-	pushed bool // its upload has begun
+	pushed bool // its upload has started
 }
 
 // next returns the number of the rendition's next segment.

@@ -11,13 +11,13 @@ import (
 	"weir/internal/cmaf"
 )
 
-// A Stream is what one process encodes. Only the one that began last is published.
+// A Stream is what one process encodes. Only the one that started last is published.
 //
 // Its leading track says where segments end, and the others follow. A segment of which a track has nothing is a gap,
 // so that those that have the same number are always of the same time.
 //
 // FFmpeg writes a segment's first chunks of the tracks one after the other, and the stream can end between them. So a
-// segment is committed, and its uploads begin, only when all tracks have reached it or one has a whole part of it. A
+// segment is committed, and its uploads start, only when all tracks have reached it or one has a whole part of it. A
 // last segment that is not committed is left out, and needs no gaps. A whole part never waits, so a stream that ends
 // right after one can still leave a gap in another track.
 type Stream struct {
@@ -30,7 +30,7 @@ type Stream struct {
 	exact  bool      // key frames are exactly a segment apart, so that its end is known when it comes
 	zero   time.Time // date of time 0 on the stream's clock
 
-	starts    []time.Duration // where the newest segments begin
+	starts    []time.Duration // where the newest segments start
 	first     uint64          // number of the first of them
 	hasCut    bool            // the stream's first segment has ended
 	made      []int           // how many of them each track has completed
@@ -48,7 +48,7 @@ type Stream struct {
 // Limits of what a stream buffers.
 const (
 	maxHeld    = 64       // chunks
-	maxSegment = 64 << 20 // bytes of pictures without a key frame
+	maxSegment = 64 << 20 // bytes of video without a key frame
 	maxLag     = 2        // segments that a track may be behind the leading one before it gets gaps
 )
 
@@ -70,7 +70,7 @@ func (s *Stream) Write(c fragment.Chunk) bool {
 	return true
 }
 
-// waits reports whether the leading track has yet to say if a segment begins with the chunk. FFmpeg writes a key
+// waits reports whether the leading track has yet to say if a segment starts with the chunk. FFmpeg writes a key
 // frame of an encoded rendition before that of the source which is copied beside it.
 func (s *Stream) waits(c *fragment.Chunk) bool {
 	if c.Track == s.leader || len(s.starts) == 0 {
@@ -93,7 +93,7 @@ func (s *Stream) waits(c *fragment.Chunk) bool {
 	return !due && at >= s.newest && (s.isEnough(at-s.starts[len(s.starts)-1]) || s.splices(c))
 }
 
-// overtakes reports whether a chunk belongs to a segment that the leading track has not begun.
+// overtakes reports whether a chunk belongs to a segment that the leading track has not started.
 func (s *Stream) overtakes(c *fragment.Chunk) bool {
 	last := len(s.starts) - 1
 	return s.newest <= s.starts[last] && (s.made[c.Track] == last || s.begins(c) && s.made[c.Track] == last-1)
@@ -184,7 +184,7 @@ func (s *Stream) commit(track int) {
 	}
 }
 
-// upload begins the uploads of all open segments that are committed.
+// upload starts the uploads of all open segments that are committed.
 func (s *Stream) upload() {
 	for track, list := range s.tracks {
 		for _, r := range list {
@@ -195,7 +195,7 @@ func (s *Stream) upload() {
 	}
 }
 
-// number returns a chunk with a sequence number (ISO 14496-12 8.8.5) that is the channel's. By FFmpeg's, which begins
+// number returns a chunk with a sequence number (ISO 14496-12 8.8.5) that is the channel's. By FFmpeg's, which starts
 // anew with each stream, silence and slates would be the same bytes at the same media time as before, which an origin
 // takes for a chunk that is sent again.
 func (s *Stream) number(chunk []byte) (moof, mdat []byte) {
@@ -211,7 +211,7 @@ func (s *Stream) number(chunk []byte) (moof, mdat []byte) {
 }
 
 // isEnough reports whether a key frame ends a segment of this length. It also ends a short segment that one more GOP
-// could make too long. The last GOP alone does not tell: a scene cut may have ended it early.
+// could make too long. The last GOP alone does not show it: a scene cut may have ended it early.
 func (s *Stream) isEnough(length time.Duration) bool {
 	if s.hurries() && length >= shortestFirst {
 		return true
@@ -240,10 +240,10 @@ func (s *Stream) least() time.Duration { return s.o.opts.Segment - s.o.opts.Segm
 // frame is how far times may differ that stand for the same frame.
 const frame = 25 * time.Millisecond
 
-// tolerance is how far the same moment may be apart in two tracks: by their encoders' delays and frames of sound.
+// tolerance is how far the same moment may be apart in two tracks: by their encoders' delays and audio frames.
 func (s *Stream) tolerance() time.Duration { return s.o.opts.Segment / 8 }
 
-// due returns where the next segment of a track begins, if the leading track has said so.
+// due returns where the next segment of a track starts, if the leading track has said so.
 func (s *Stream) due(track int) (at time.Duration, ok bool) {
 	if n := s.made[track] + 1; n < len(s.starts) {
 		return s.starts[n], true
@@ -251,7 +251,7 @@ func (s *Stream) due(track int) (at time.Duration, ok bool) {
 	return 0, false
 }
 
-// begins reports whether the chunk begins another segment.
+// begins reports whether the chunk starts another segment.
 func (s *Stream) begins(c *fragment.Chunk) bool {
 	if c.Track != s.leader {
 		at, ok := s.due(c.Track)
@@ -293,7 +293,7 @@ func (s *Stream) measureGOP(at time.Duration) {
 	}
 }
 
-// isLast reports whether a segment ends with the chunk: one that follows would begin with a key frame.
+// isLast reports whether a segment ends with the chunk: one that follows would start with a key frame.
 func (s *Stream) isLast(c *fragment.Chunk) bool {
 	if c.Track != s.leader {
 		at, ok := s.due(c.Track)
@@ -303,7 +303,7 @@ func (s *Stream) isLast(c *fragment.Chunk) bool {
 		return false
 	}
 	over := c.End() - s.starts[len(s.starts)-1] - s.o.opts.Segment
-	if over < -time.Millisecond || over > 4*frame && s.header.Video() >= 0 { // where FFmpeg held pictures back, a key frame was in their midst
+	if over < -time.Millisecond || over > 4*frame && s.header.Video() >= 0 { // where FFmpeg held frames back, a key frame was in their midst
 		return false
 	}
 	s.cut(c.End())

@@ -55,11 +55,11 @@ func TestRenditionsAreCutTogether(t *testing.T) {
 			})
 		})
 	}
-	// steady has all tracks in chunks of 500 ms; sound from one time to another.
-	steady := func(end int, keys map[int]bool, soundFrom, soundTo int) (list []piece) {
+	// steady has all tracks in chunks of 500 ms; audio from one time to another.
+	steady := func(end int, keys map[int]bool, audioFrom, audioTo int) (list []piece) {
 		for at := 0; at < end; at += 500 {
 			list = append(list, piece{0, at, at + 500, keys[at]}, piece{1, at, at + 500, keys[at]})
-			if at >= soundFrom && at < soundTo {
+			if at >= audioFrom && at < audioTo {
 				list = append(list, piece{2, at, at + 500, true})
 			}
 		}
@@ -71,10 +71,10 @@ func TestRenditionsAreCutTogether(t *testing.T) {
 	f("irregular", false, steady(10000, map[int]bool{0: true, 500: true, 3500: true, 4500: true, 5500: true, 9000: true}, 0, 10000), 0, 0, 2000, 3500, 5500, 7500, 9000)
 	f("a key frame each second", false, steady(8000, map[int]bool{0: true, 1000: true, 2000: true, 3000: true, 4000: true, 5000: true, 6000: true, 7000: true}, 0, 8000), 0, 0, 2000, 4000, 6000)
 	f("a key frame each 1.5 s", false, steady(6000, map[int]bool{0: true, 1500: true, 3000: true, 4500: true}, 0, 6000), 0, 0, 1500, 3000, 4500)
-	f("sound that begins within the first segment", true, steady(6000, grid, 500, 6000), 500, 0, 2000, 4000)
-	f("sound that begins in the third segment", true, steady(8000, grid, 4500, 8000), 500, 0, 2000, 4000, 6000)
-	f("sound that begins in the third segment, not exact", false, steady(8000, grid, 4500, 8000), 500, 0, 2000, 4000, 6000)
-	f("sound that ends early", true, steady(14000, grid, 0, 3000), 0, 0, 2000, 4000, 6000, 8000, 10000, 12000)
+	f("audio that begins within the first segment", true, steady(6000, grid, 500, 6000), 500, 0, 2000, 4000)
+	f("audio that begins in the third segment", true, steady(8000, grid, 4500, 8000), 500, 0, 2000, 4000, 6000)
+	f("audio that begins in the third segment, not exact", false, steady(8000, grid, 4500, 8000), 500, 0, 2000, 4000, 6000)
+	f("audio that ends early", true, steady(14000, grid, 0, 3000), 0, 0, 2000, 4000, 6000, 8000, 10000, 12000)
 	// FFmpeg 5.1 with a copied source beside an encoded rendition: that one's key frame comes first.
 	f("a copied source", false, []piece{{0, 20, 1700, true}, {1, 20, 1680, true}, {2, 0, 1650, true}, {0, 1700, 2000, false}, {1, 1680, 2020, false}, {2, 1650, 1950, true},
 		{0, 2000, 2020, false}, {1, 2020, 2100, true}, {2, 1950, 2010, true}, {0, 2020, 3980, true}, {1, 2100, 4020, false}, {2, 2010, 3960, true},
@@ -129,7 +129,7 @@ func TestALostKeyFrameIsForgotten(t *testing.T) {
 }
 
 // A source without key frames ends up in segments all the same: an origin takes none that has no end.
-func TestPicturesWithoutKeyFrames(t *testing.T) {
+func TestVideoWithoutKeyFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &ingest{}
 		c := start(t, g)
@@ -145,7 +145,7 @@ func TestPicturesWithoutKeyFrames(t *testing.T) {
 	})
 }
 
-// An audio track that ends while the video continues gets gaps: a playlist that stands still has
+// An audio track that ends while the video continues gets gaps: a playlist that stalls has
 // players wait.
 func TestATrackThatEndsGetsGaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -219,12 +219,12 @@ func TestAChangeOfInputAtAKeyFrameLeavesNoGap(t *testing.T) {
 		})
 	}
 	f("only the leading track", 2, nil, piece{0, 4000, 4040, true}, piece{0, 4040, 4160, false})
-	f("no sound yet", 2, nil, piece{0, 4000, 4080, true}, piece{1, 4000, 4080, true})
+	f("no audio yet", 2, nil, piece{0, 4000, 4080, true}, piece{1, 4000, 4080, true})
 	f("all tracks", 3, nil, piece{0, 4000, 4080, true}, piece{1, 4000, 4080, true}, piece{2, 4000, 4064, true})
-	f("a whole part without sound", 3, []string{"en"}, piece{0, 4000, 4320, true}, piece{1, 4000, 4080, true})
+	f("a whole part without audio", 3, []string{"en"}, piece{0, 4000, 4320, true}, piece{1, 4000, 4080, true})
 }
 
-// Viewers of low latency do not wait for a track that is late: a segment's upload begins with its first part at the latest.
+// Viewers of low latency do not wait for a track that is late: a segment's upload starts with its first part at the latest.
 func TestAPartDoesNotWaitForALateTrack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &ingest{}

@@ -40,12 +40,12 @@ const (
 // A Schedule has the splices of one reading of an input, in its media time. The zero value is empty. It is safe for
 // concurrent use.
 type Schedule struct {
-	mu      sync.Mutex
-	pending []event // by time; no key frame has reached them
-	heard   []event // the newest of each ID and kind, to recognise repeats
-	passed  []event // in the order in which they apply
-	dropped int     // how many were before those
-	open    *event  // the start of the break that is on
+	mu       sync.Mutex
+	pending  []event // by time; no key frame has reached them
+	lastSeen []event // the newest of each ID and kind, to recognise repeats
+	passed   []event // in the order in which they apply
+	dropped  int     // how many were before those
+	open     *event  // the start of the break that is on
 }
 
 // An event is a splice.
@@ -87,7 +87,7 @@ func (s *Schedule) Add(section []byte, pts int64, at time.Duration) (news string
 		return "", fmt.Errorf("the splice time is %v from the video's: a device that changes timestamps has to set pts_adjustment", ahead.Round(time.Second))
 	}
 	message := base64.StdEncoding.EncodeToString(section)
-	// Whoever reads the message in a playlist would take it for the start or end of a break, also within another.
+	// A reader of the playlist would take the message for the start or end of a break, also within another.
 	aboutBreak := slices.ContainsFunc(m.Events, func(e scte35.Event) bool { return e.Kind == scte35.In || e.Kind == scte35.Out })
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,7 +127,7 @@ func (s *Schedule) cancel(e event) bool {
 	s.pending = slices.DeleteFunc(s.pending, func(o event) bool {
 		withdrawn := o.message != "" && e.sharesID(o)
 		if withdrawn {
-			s.heard = slices.DeleteFunc(s.heard, o.matches)
+			s.lastSeen = slices.DeleteFunc(s.lastSeen, o.matches)
 		}
 		return withdrawn
 	})
@@ -136,8 +136,8 @@ func (s *Schedule) cancel(e event) bool {
 
 // repeats records an event, and reports whether it was announced before. Many encoders use one ID for all breaks.
 func (s *Schedule) repeats(e event) (repeat bool) {
-	if i := slices.IndexFunc(s.heard, e.matches); i >= 0 {
-		was := s.heard[i]
+	if i := slices.IndexFunc(s.lastSeen, e.matches); i >= 0 {
+		was := s.lastSeen[i]
 		switch apart := (e.at - was.at).Abs(); {
 		case e.immediate && was.immediate:
 			repeat = apart < repeatsWithin
@@ -148,8 +148,8 @@ func (s *Schedule) repeats(e event) (repeat bool) {
 		}
 	}
 	// After an immediate end, the same immediate start is a new break, and the other way round.
-	s.heard = slices.DeleteFunc(s.heard, func(o event) bool { return e.matches(o) || o.immediate && e.sharesID(o) && o.Kind != e.Kind })
-	s.heard = append(s.heard[max(0, len(s.heard)+1-maxEvents):], e)
+	s.lastSeen = slices.DeleteFunc(s.lastSeen, func(o event) bool { return e.matches(o) || o.immediate && e.sharesID(o) && o.Kind != e.Kind })
+	s.lastSeen = append(s.lastSeen[max(0, len(s.lastSeen)+1-maxEvents):], e)
 	return repeat || e.immediate && s.open != nil && e.matches(*s.open)
 }
 

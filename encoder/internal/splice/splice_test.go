@@ -208,8 +208,8 @@ func FuzzSchedule(f *testing.F) {
 					on = out
 				}
 			}
-			if len(s.pending) > maxEvents+1 || len(s.heard) > maxEvents || len(s.passed) > maxEvents {
-				t.Fatal(len(s.pending), len(s.heard), len(s.passed))
+			if len(s.pending) > maxEvents+1 || len(s.lastSeen) > maxEvents || len(s.passed) > maxEvents {
+				t.Fatal(len(s.pending), len(s.lastSeen), len(s.passed))
 			}
 		}
 	})

@@ -86,7 +86,7 @@ func (v View) Segment(from, to time.Duration) []byte {
 	return segment(v.Track.within(from-v.Later, to-v.Later), from, to, v.Later)
 }
 
-// Whole returns the segment that begins at a media time, with cues that keep their own times: "the start time and end
+// Whole returns the segment that starts at a media time, with cues that keep their own times: "the start time and end
 // time of each cue MUST indicate the total display time for that cue, even if part of the cue time range is outside
 // the Segment period" (HLSbis 3.1.4).
 func Whole(cues []Cue, from time.Duration) []byte {

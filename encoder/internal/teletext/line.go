@@ -90,7 +90,7 @@ func regionIn(data []byte) (region int, ok bool) {
 	return n >> 10 & 15, ok && n&0x7f == text
 }
 
-// header begins a page, and so ends the one before.
+// header starts a page, and so ends the one before.
 func (r *Decoder) header(in int, data []byte) {
 	var h [8]int
 	for i := range h {

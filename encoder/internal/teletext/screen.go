@@ -12,7 +12,7 @@ type screen struct {
 	number   int
 	index    int // in Reader.pages
 	at       time.Duration
-	boxed    bool // only what is in boxes is shown over the pictures
+	boxed    bool // only what is in boxes is shown over the video
 	region   int  // with national: which characters it has
 	national int
 	rows     [25][columns]byte

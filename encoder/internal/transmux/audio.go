@@ -32,14 +32,14 @@ type audioTrack struct {
 	wallDrift     drift
 
 	// What is written.
-	config  *audio.Config // in the header; nil: the track is in none
-	named   mpegts.Stream // as the header has it
-	latest  *audio.Config // of the last frame that was written
-	silence []byte        // a frame of that; nil: not made yet
-	cursor  int64         // in samples: where the next frame goes
-	off     int64         // for how long frames have been written too late; negative: too early
-	fixing  bool          // frames are added or dropped until one fits
-	sounded bool          // a frame of the source was written since the header began
+	config    *audio.Config // in the header; nil: the track is in none
+	named     mpegts.Stream // as the header has it
+	latest    *audio.Config // of the last frame that was written
+	silence   []byte        // a frame of that; nil: not made yet
+	cursor    int64         // in samples: where the next frame goes
+	off       int64         // for how long frames have been written too late; negative: too early
+	fixing    bool          // frames are added or dropped until one fits
+	hasSource bool          // a frame of the source was written since the header started
 }
 
 type audioFrame struct {
@@ -222,7 +222,7 @@ func (a *audioTrack) isRenamed() bool {
 
 // start makes the track part of a new header from a time on, and returns its entry.
 func (a *audioTrack) start(c *audio.Config, at int64) cmaf.Entry {
-	a.config, a.latest, a.silence, a.named, a.fixing, a.sounded = c, c, nil, a.stream, true, false
+	a.config, a.latest, a.silence, a.named, a.fixing, a.hasSource = c, c, nil, a.stream, true, false
 	a.queue = slices.DeleteFunc(a.queue, func(f audioFrame) bool { return f.at+f.samples*second/int64(f.config.Entry.Timescale)/2 < at })
 	a.cursor = at * a.rate() / second
 	if i := slices.IndexFunc(a.queue, func(f audioFrame) bool { return f.config.Continues(c) }); i >= 0 { // in step with the source's frames
@@ -260,7 +260,7 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 				a.silence = a.latest.Silence()
 			}
 			write(a.silence, int64(a.latest.Samples))
-			if a.fixing = true; a.sounded || a.missing > maxMissing { // silence before a track's first frame repairs nothing
+			if a.fixing = true; a.hasSource || a.missing > maxMissing { // silence before a track's first frame repairs nothing
 				filled += length
 			}
 			continue
@@ -268,8 +268,8 @@ func (a *audioTrack) take(m *Muxer, until int64) {
 			if write(rest[0].data, rest[0].samples); a.latest != rest[0].config {
 				a.latest, a.silence = rest[0].config, nil
 			}
-			if !a.sounded { // what came before only aligned the track
-				filled, dropped, a.sounded = 0, 0, true
+			if !a.hasSource { // what came before only aligned the track
+				filled, dropped, a.hasSource = 0, 0, true
 			}
 		case drop:
 			dropped += length
@@ -288,7 +288,7 @@ func (a *audioTrack) report(m *Muxer, filled, dropped int64) {
 	case filled > 0:
 		m.report(Filled, duration(filled), "frames of %v are missing: weir adds silence", a)
 	}
-	if dropped > 0 && a.sounded {
+	if dropped > 0 && a.hasSource {
 		m.report(Dropped, duration(dropped), "frames of %v overlap, or come too late: weir drops them", a)
 	}
 }

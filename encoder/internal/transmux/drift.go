@@ -129,5 +129,5 @@ func (l *line) straightness() float64 {
 	return l.xy * l.xy / (l.xx * l.yy)
 }
 
-// isStraight asks more of a few points, which may line up by chance.
+// isStraight demands more of a few points, which may line up by chance.
 func (l *line) isStraight() bool { return l.straightness() > max(0.9, 1-l.n/400) }

@@ -54,7 +54,7 @@ func (t *timeline) time(timestamp, offset int64) int64 {
 	return t.newest + mpegts.Since(timestamp+offset, t.newest)
 }
 
-// usual returns how long a frame lasts whose successor does not tell.
+// usual returns how long a frame lasts whose successor does not show it.
 func (t *timeline) usual() int64 {
 	if t.step == 0 || t.step > maxGap {
 		return second / 25
@@ -62,7 +62,7 @@ func (t *timeline) usual() int64 {
 	return t.step
 }
 
-// isGap reports whether a step is too long for one frame. Some radio channels send a picture every few seconds.
+// isGap reports whether a step is too long for one frame. Some radio channels send a frame every few seconds.
 func (t *timeline) isGap(step int64) bool { return step > maxGap && step > 3*t.step }
 
 // place returns the media time of the leading track's next frame. After a jump it follows the one before at once.

@@ -245,7 +245,7 @@ func (m *Muxer) timestampOf(u *mpegts.Unit, needed bool) (int64, bool) {
 	return m.clock(u) + m.ahead, true
 }
 
-// clock returns the programme's clock when a unit began, or else its arrival.
+// clock returns the programme's clock when a unit started, or else its arrival.
 func (m *Muxer) clock(u *mpegts.Unit) int64 {
 	if u.PCR >= 0 {
 		return u.PCR

@@ -13,7 +13,7 @@ import (
 
 // A Caption is what a page shows from a moment on.
 type Caption struct {
-	At       time.Duration // after the first picture
+	At       time.Duration // after the first frame
 	Impaired bool          // on page 151, and not on page 150
 	Text     string        // with the codes of EN 300 706; "": the page is cleared
 	Option   byte          // C12 to C14, which select the characters
@@ -31,8 +31,8 @@ type Accent struct {
 // PIDs of FFmpeg's transport streams, and one that it does not use.
 const (
 	tablePID    = 0x1000
-	picturePID  = 0x100
-	soundPID    = 0x101
+	videoPID    = 0x100
+	audioPID    = 0x101
 	teletextPID = 0x102
 )
 
@@ -44,10 +44,10 @@ func Add(t *testing.T, stream []byte, captions ...Caption) (out []byte) {
 	for n := byte(0); len(stream) >= 188; stream = stream[188:] {
 		p := stream[:188]
 		pid := int(binary.BigEndian.Uint16(p[1:]) & 0x1fff)
-		if begins := p[1]&0x40 != 0; pid == picturePID && begins && zero < 0 {
+		if begins := p[1]&0x40 != 0; pid == videoPID && begins && zero < 0 {
 			zero = timeOf(p)
 		}
-		if pid == picturePID && p[3]&0x20 != 0 && p[4] > 0 && p[5]&0x10 != 0 {
+		if pid == videoPID && p[3]&0x20 != 0 && p[4] > 0 && p[5]&0x10 != 0 {
 			clock := int64(binary.BigEndian.Uint32(p[6:]))<<1 | int64(p[10]>>7)
 			// Receivers show teletext when it comes.
 			for ; len(captions) > 0; captions = captions[1:] {
@@ -104,9 +104,9 @@ func timeOf(packet []byte) int64 {
 
 // programme is a packet with the table of the streams. Its counter is that of the packet whose place it takes.
 func programme(counter byte) []byte {
-	section := []byte{0x02, 0xb0, 0, 0, 1, 0xc1, 0, 0, 0xe0 | picturePID>>8, picturePID & 0xff, 0xf0, 0,
-		0x1b, 0xe0 | picturePID>>8, picturePID & 0xff, 0xf0, 0,
-		0x0f, 0xe0 | soundPID>>8, soundPID & 0xff, 0xf0, 0,
+	section := []byte{0x02, 0xb0, 0, 0, 1, 0xc1, 0, 0, 0xe0 | videoPID>>8, videoPID & 0xff, 0xf0, 0,
+		0x1b, 0xe0 | videoPID>>8, videoPID & 0xff, 0xf0, 0,
+		0x0f, 0xe0 | audioPID>>8, audioPID & 0xff, 0xf0, 0,
 		0x06, 0xe0 | teletextPID>>8, teletextPID & 0xff, 0xf0, 12, 0x56, 10, 'd', 'e', 'u', 2<<3 | 1, 0x50, 'd', 'e', 'u', 5<<3 | 1, 0x51}
 	p := table(tablePID, section)
 	p[3] = counter

@@ -8,7 +8,7 @@ import (
 
 // A camera of G.711 and a radio station of Opus are heard in every browser, and nothing is encoded twice: a ladder
 // converts MP2 and MP3 itself.
-func TestSoundThatFewPlayersHaveBecomesAAC(t *testing.T) {
+func TestAudioThatFewPlayersHaveBecomesAAC(t *testing.T) {
 	in, err := Parse("http://radio.example/live")
 	if err != nil {
 		t.Fatal(err)

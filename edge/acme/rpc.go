@@ -17,23 +17,23 @@ import (
 	"weir/internal/web"
 )
 
-// Path is where edges ask each other about certificates, on their peer listeners. They use POST, which an edge
+// Path is where edges exchange certificates, on their peer listeners. They use POST, which an edge
 // without tls.acme or of an earlier release refuses with 405.
 const Path = "/-/acme"
 
 const (
-	askTimeout = 2 * time.Second // for one answer
-	maxLetter  = 64 << 10        // what a peer listener takes
-	maxAnswer  = 4 << 20         // the certificates of a hundred names, several times over
+	requestTimeout = 2 * time.Second // for one response
+	maxRequest     = 64 << 10        // what a peer listener takes
+	maxResponse    = 4 << 20         // the certificates of a hundred names, several times over
 )
 
-// ErrOff is the answer of an edge that orders no certificates.
+// ErrOff is the response of an edge that orders no certificates.
 var ErrOff = web.Errorf(http.StatusMethodNotAllowed, "this edge has no tls.acme")
 
 var errSeal = errors.New("not sealed with one of this edge's secrets (cluster.secret_file)")
 
-// A letter is a request of another edge: JSON, sealed.
-type letter struct {
+// A request comes from another edge: JSON, sealed.
+type request struct {
 	CA string `json:"ca"` // edges with another one share challenges and certificates, but order by themselves
 
 	Ask map[string]version `json:"ask,omitempty"` // report on these names, of which the sender has these versions
@@ -42,8 +42,8 @@ type letter struct {
 	Certificates map[string][]byte `json:"certificates,omitempty"` // take them
 }
 
-// An answer is sealed together with its letter, because responses between edges are not signed.
-type answer struct {
+// A response is sealed together with its request, because responses between edges are not signed.
+type response struct {
 	Reports map[string]report `json:"reports,omitempty"` // of the names that the edge has configured
 	Account *account          `json:"account,omitempty"`
 }
@@ -60,18 +60,18 @@ type report struct {
 	Problem  string        `json:"problem,omitempty"`  // the reason for Backoff
 }
 
-// Serve answers another edge whose signature was verified.
+// Serve responds to another edge whose signature was verified.
 func (m *Manager) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
-	sealed, err := ledger.ReadLetter(req, maxLetter)
+	sealed, err := ledger.ReadLetter(req, maxRequest)
 	if err != nil {
 		return nil, err
 	}
-	var l letter
+	var l request
 	secret, err := unseal(m.current().Secrets, sealed, nil, &l)
 	if err != nil {
 		return nil, &web.Error{Status: http.StatusForbidden, Reason: "seal", Err: err}
 	}
-	a, err := m.answer(&l)
+	a, err := m.respond(&l)
 	if err != nil {
 		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}
 	}
@@ -82,8 +82,8 @@ func (m *Manager) Serve(_ context.Context, req *web.Request) (*web.Response, err
 	return web.NewResponse(http.StatusOK, web.Bytes(text), "Cache-Control", "no-store"), nil
 }
 
-func (m *Manager) answer(l *letter) (*answer, error) {
-	a := &answer{Reports: map[string]report{}}
+func (m *Manager) respond(l *request) (*response, error) {
+	a := &response{Reports: map[string]report{}}
 	if l.Challenge != nil {
 		if err := m.learn(*l.Challenge, true); err != nil {
 			return nil, err
@@ -152,8 +152,8 @@ func (m *Manager) receive(name string, text []byte) error {
 }
 
 // send returns ErrOff for an edge that takes no part.
-func send(ctx context.Context, p cluster.Peer, secret string, l *letter) (*answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func send(ctx context.Context, p cluster.Peer, secret string, l *request) (*response, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	sealed, err := seal(secret, l, nil)
 	if err != nil {
@@ -170,18 +170,18 @@ func send(ctx context.Context, p cluster.Peer, secret string, l *letter) (*answe
 	case resp.Status != http.StatusOK || resp.Body == nil:
 		return nil, fmt.Errorf("answered %d", resp.Status)
 	}
-	text, err := web.ReadAll(ctx, resp.Body, maxAnswer)
+	text, err := web.ReadAll(ctx, resp.Body, maxResponse)
 	if err != nil {
 		return nil, err
 	}
-	var a answer
+	var a response
 	if _, err := unseal([]string{secret}, text, sealed, &a); err != nil {
 		return nil, err
 	}
 	return &a, nil
 }
 
-// seal encrypts v. It opens only with the same replyTo: the sealed letter that v answers, or nil.
+// seal encrypts v. It opens only with the same replyTo: the sealed request that v responds to, or nil.
 func seal(secret string, v any, replyTo []byte) ([]byte, error) {
 	text, err := json.Marshal(v)
 	if err != nil {

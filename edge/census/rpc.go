@@ -16,20 +16,20 @@ import (
 	"weir/internal/web"
 )
 
-// Path is where edges ask each other about viewers, on their peer listeners. They use POST: an edge of an earlier
+// Path is where edges exchange counts of viewers, on their peer listeners. They use POST: an edge of an earlier
 // release refuses that, and would pass a GET on to an origin.
 const Path = "/-/viewers"
 
 const (
-	askTimeout  = 2 * time.Second // for one answer
-	maxQuestion = 64 << 10        // what a peer listener takes
-	maxAnswer   = audience.MaxForm
+	requestTimeout = 2 * time.Second // for one response
+	maxRequest     = 64 << 10        // what a peer listener takes
+	maxResponse    = audience.MaxForm
 )
 
 var errOlder = errors.New("an edge of a version that does not count viewers")
 
-// A question is a request of another edge, in JSON.
-type question struct {
+// A request comes from another edge, in JSON.
+type request struct {
 	Snapshot bool        `json:"snapshot,omitempty"` // send it
 	Collect  *collection `json:"collect,omitempty"`
 	History  *span       `json:"history,omitempty"`
@@ -42,8 +42,8 @@ type question struct {
 	Want    []uint64 `json:"want,omitempty"`    // send the pages with these IDs
 }
 
-// An answer is one line of JSON, and after it the wire form of the snapshot if that was asked for.
-type answer struct {
+// A response is one line of JSON, and after it the wire form of the snapshot if that was requested.
+type response struct {
 	Reading *reading `json:"reading,omitempty"`
 	History []int    `json:"history,omitempty"`
 	Pages   [][]byte `json:"pages,omitempty"`
@@ -53,16 +53,16 @@ type answer struct {
 	snapshot *audience.Snapshot
 }
 
-// Serve answers another edge whose signature was verified.
+// Serve responds to another edge whose signature was verified.
 func (c *Census) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
-	body, err := ledger.ReadLetter(req, maxQuestion)
+	body, err := ledger.ReadLetter(req, maxRequest)
 	if err != nil {
 		return nil, err
 	}
-	var q question
-	var a *answer
+	var q request
+	var a *response
 	if err = json.Unmarshal(body, &q); err == nil {
-		a, err = c.answer(&q)
+		a, err = c.respond(&q)
 	}
 	if err != nil {
 		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}
@@ -77,8 +77,8 @@ func (c *Census) Serve(_ context.Context, req *web.Request) (*web.Response, erro
 	return web.NewResponse(http.StatusOK, web.Bytes(text), "Cache-Control", "no-store"), nil
 }
 
-func ask(ctx context.Context, p cluster.Peer, q *question) (*answer, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout, fmt.Errorf("no answer within %v", askTimeout))
+func query(ctx context.Context, p cluster.Peer, q *request) (*response, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no answer within %v", requestTimeout))
 	defer cancel()
 	text, err := exchange(ctx, p, q)
 	if cause := context.Cause(ctx); err != nil && cause != nil {
@@ -88,7 +88,7 @@ func ask(ctx context.Context, p cluster.Peer, q *question) (*answer, error) {
 		return nil, err
 	}
 	line, form, _ := bytes.Cut(text, []byte("\n"))
-	var a answer
+	var a response
 	if err = json.Unmarshal(line, &a); err == nil && q.Snapshot {
 		if a.snapshot, err = audience.ParseSnapshot(form); err == nil {
 			a.snapshot.Edge = p.Name()
@@ -100,7 +100,7 @@ func ask(ctx context.Context, p cluster.Peer, q *question) (*answer, error) {
 	return &a, nil
 }
 
-func exchange(ctx context.Context, p cluster.Peer, q *question) ([]byte, error) {
+func exchange(ctx context.Context, p cluster.Peer, q *request) ([]byte, error) {
 	body, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
@@ -116,15 +116,15 @@ func exchange(ctx context.Context, p cluster.Peer, q *question) ([]byte, error) 
 	case resp.Status != http.StatusOK || resp.Body == nil:
 		return nil, fmt.Errorf("answered %d", resp.Status)
 	}
-	return web.ReadAll(ctx, resp.Body, maxAnswer)
+	return web.ReadAll(ctx, resp.Body, maxResponse)
 }
 
 // each calls f for all peers at once, and waits for them. With a limit, silent peers would use up the time of those
 // that wait behind them. The cluster bounds how many peers there are.
 func each(peers []cluster.Peer, f func(i int, p cluster.Peer)) {
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, p := range peers {
-		asking.Go(func() { f(i, p) })
+		wg.Go(func() { f(i, p) })
 	}
-	asking.Wait()
+	wg.Wait()
 }

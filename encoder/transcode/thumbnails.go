@@ -102,10 +102,10 @@ func (w *work) poster(ctx context.Context) error {
 }
 
 func (w *work) cover(ctx context.Context, stream int) error {
-	var picture []byte
+	var poster []byte
 	c := w.input(nil)
 	c.output(func(r io.Reader) (err error) {
-		if picture, err = io.ReadAll(r); err == nil && len(picture) == 0 {
+		if poster, err = io.ReadAll(r); err == nil && len(poster) == 0 {
 			return io.EOF
 		}
 		return err
@@ -114,8 +114,8 @@ func (w *work) cover(ctx context.Context, stream int) error {
 	if _, err := c.run(ctx, w.src, w.o); err != nil {
 		return err
 	}
-	w.result.Poster = int64(len(picture))
-	return w.out.write(posterName, picture)
+	w.result.Poster = int64(len(poster))
+	return w.out.write(posterName, poster)
 }
 
 // A candidate is a frame that may become the poster.
@@ -151,7 +151,7 @@ func (w *work) lookAt(ctx context.Context, seek *time.Duration, best *candidate)
 	return err
 }
 
-// detail returns the standard deviation of a picture's brightness.
+// detail returns the standard deviation of an image's brightness.
 func detail(m *image.RGBA) float64 {
 	var sum, squares float64
 	for p := m.Pix; len(p) >= 4; p = p[4:] {
