@@ -229,7 +229,7 @@ func TestQueryTokenIsAddedToPlaylistURIs(t *testing.T) {
 		e := newEdge(t, Options{Tokens: src}, origin)
 		a, b := sign(time.Hour, "/l"), sign(time.Hour, "/l")
 		for _, tok := range []string{a, b} {
-			g := unpacked(t, e, "/l/i.m3u8?token="+tok)
+			g := gunzipped(t, e, "/l/i.m3u8?token="+tok)
 			if coding := origin.last().Header.Get("Accept-Encoding"); tok == a && coding != "gzip" {
 				t.Errorf("asked upstream for %s: another variant than for those with the token in the path", coding)
 			}

@@ -57,7 +57,7 @@ func TestAPlaylistNeverGoesBackWhicheverWayItIsAskedFor(t *testing.T) {
 	})
 }
 
-// Who lags says of an older version that nothing has changed: he is not asked so.
+// A peer that lags says of an older version that nothing has changed: it gets no such request.
 func TestAnOlderVersionIsNotValidated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStudio()
@@ -79,7 +79,7 @@ func TestAnOlderVersionIsNotValidated(t *testing.T) {
 	})
 }
 
-// A playlist stands still for three target durations while upstream lags. Then it
+// A playlist stalls for three target durations while upstream lags. Then it
 // is an error that players understand.
 func TestAnUpstreamThatLagsForLongIsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -69,7 +69,7 @@ func TestTheNextPartIsThereBeforeItsPlaylist(t *testing.T) {
 	})
 }
 
-// Who plays by parts does not have whole segments fetched for him, and who has
+// No whole segments are fetched for a viewer who plays by parts, and one who has
 // left has nothing.
 func TestPartsAreFetchedForThoseWhoPlayParts(t *testing.T) {
 	onAir(t, func(t *testing.T, w *tower, e *Edge) {
@@ -85,14 +85,14 @@ func TestPartsAreFetchedForThoseWhoPlayParts(t *testing.T) {
 		if before < 18 {
 			t.Errorf("%v were fetched while they were announced", before)
 		}
-		for range 40 { // he looks at the playlist, and plays nothing
+		for range 40 { // it reads the playlist, and plays nothing
 			l := parks(t, e, up(w.next, w.parts))
 			wait(500 * time.Millisecond)
 			w.air()
 			l.got(200)
 		}
 		if n := counted(e, "weir_edge_prefetch_total", "hinted") - before; n > 16 {
-			t.Errorf("%v were fetched after he had left", n)
+			t.Errorf("%v were fetched after the viewer had left", n)
 		}
 	})
 }

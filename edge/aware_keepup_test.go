@@ -66,7 +66,7 @@ func TestWhatIsPublishedIsThereBeforeAnybodyComesBy(t *testing.T) {
 }
 
 // When the last player has left, nothing is waited for any more, and next to nothing
-// was fetched for him.
+// was fetched for it.
 func TestNobodyKeepsUpForWhoHasLeft(t *testing.T) {
 	onAir(t, func(t *testing.T, w *tower, e *Edge) {
 		for range 20 {
@@ -88,7 +88,7 @@ func TestNobodyKeepsUpForWhoHasLeft(t *testing.T) {
 	})
 }
 
-// An encoder that stands still, an edge that has too much to do and one that fetches
+// An encoder that stalls, an edge that has too much to do and one that fetches
 // nothing ahead: nobody is waited for beyond what one request can.
 func TestKeepingUpStops(t *testing.T) {
 	onAir(t, func(t *testing.T, w *tower, e *Edge) {

@@ -56,7 +56,7 @@ func TestNoCopyOfAPurgedPlaylistStandsInForAnOwner(t *testing.T) {
 }
 
 // A playlist was purged everywhere, and upstream begins with lower numbers. That is not
-// behind anything: nobody tells of what he had shown before the purge.
+// behind anything: no edge reports what it had shown before the purge.
 func TestNobodyTellsOfWhatWasPurged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		upstream := newStudio()

@@ -15,7 +15,7 @@ import (
 	"weir/internal/web"
 )
 
-// A split is edges that read playlists, each before origins of its own, in a ring that is cut and mended.
+// A split is edges that read playlists, each before origins of its own, in a ring that is cut and fixed.
 type split struct {
 	edges []*Edge
 	rings []*ring
@@ -334,7 +334,7 @@ func TestMarksAreBetweenEdges(t *testing.T) {
 }
 
 // Three edges of which two are cut off play on; with low latency too. When they
-// are back nobody's playlist goes back, whichever edge he goes to, and who asks for a
+// are back no viewer's playlist goes back, whichever edge they go to, and a viewer who requests a
 // version by its number gets it at once.
 func TestAHealedRingShowsWhatItsPartsHaveShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -426,7 +426,7 @@ func TestMarksCostOriginsNothing(t *testing.T) {
 	})
 }
 
-// However many viewers of one edge want an object, whole or in pieces, packed or not,
+// However many viewers of one edge want an object, whole or in pieces, gzipped or not,
 // at once or one after the other, its owner is asked for it once, and not again while it
 // is kept. A playlist is asked for once in each coding: upstream may tell them apart.
 func TestAnEdgeAsksAnOwnerOnce(t *testing.T) {

@@ -21,8 +21,8 @@ func byViewer(field string, first func(who string) int, pairs ...string) web.Han
 	}
 }
 
-// Under query all a playlist may be one viewer's own. He is shown no other's,
-// however far it is ahead of his.
+// Under query all a playlist may be one viewer's own. They are shown no other's,
+// however far it is ahead of theirs.
 func TestOneViewersPlaylistIsNeverShownToAnother(t *testing.T) {
 	f := func(name, field string, pairs ...string) {
 		t.Helper()

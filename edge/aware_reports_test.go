@@ -202,7 +202,7 @@ func TestWhoCatchesUpSeesWhatOthersSaw(t *testing.T) {
 			t.Fatal(g.text)
 		}
 		if g := <-first; !strings.Contains(g.text, "seg15.ts") {
-			t.Errorf("he is shown less:\n%s", g.text)
+			t.Errorf("the viewer is shown less:\n%s", g.text)
 		}
 		wait(10 * time.Second)
 	})

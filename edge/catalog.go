@@ -30,7 +30,7 @@ func (e *Edge) browse(ctx context.Context, req *web.Request, q *parsedRequest, r
 		q.HandsDownToken, q.MaxQuality = false, token.Quality{} // it is no playlist of HLS
 		err = e.writer.Relist(ctx, req, resp, &list)
 	} else if !q.Gzip && !e.opts.QueryAll {
-		err = e.writer.Unpack(ctx, resp, q.Path)
+		err = e.writer.Gunzip(ctx, resp, q.Path)
 	}
 	if err == nil {
 		return nil, nil

@@ -300,7 +300,7 @@ func TestUnixSpansKeepToTheTokensTimes(t *testing.T) {
 	}
 }
 
-// A player with its token in the query gets chapters and the pictures of the time bar, and no better rendition than the
+// A player with its token in the query gets chapters and the thumbnails of the time bar, and no better rendition than the
 // token is for.
 func TestAFilmPassesWithATokenInTheQuery(t *testing.T) {
 	const dir = "/vod/bunny/0123456789abcdef/"

@@ -19,7 +19,7 @@ func TestPlaylistsWithQueryTokensAreCompressed(t *testing.T) {
 		tok := sign(time.Hour, "/a/")
 		for _, target := range []string{"/a/v/index.m3u8?token=" + tok, "/a/v/index.m3u8?_HLS_skip=YES&token=" + tok} {
 			plain := get(t, e, target)
-			g := unpacked(t, e, target)
+			g := gunzipped(t, e, target)
 			if g.text != plain.text || strings.Count(g.text, "?token="+tok) != 50 {
 				t.Errorf("%s: %q, plain %q", target, g.text, plain.text)
 			}
@@ -46,7 +46,7 @@ func TestPlaylistsWithVariablesAreCompressed(t *testing.T) {
 	src, sign := signer(t)
 	e := newEdge(t, Options{Tokens: src, QueryVariables: func() bool { return true }}, &fake{answer: media})
 	target := func() string { return "/l/i.m3u8?token=" + sign(time.Hour, "/l") }
-	plain, a, b := get(t, e, target()), unpacked(t, e, target()), unpacked(t, e, target())
+	plain, a, b := get(t, e, target()), gunzipped(t, e, target()), gunzipped(t, e, target())
 	tag := a.Get("ETag")
 	if a.text != plain.text || b.text != plain.text || tag == "" || tag != b.Get("ETag") || tag == plain.Get("ETag") {
 		t.Errorf("%v %q, %v %q", a.Flatten(), a.text, plain.Flatten(), plain.text)

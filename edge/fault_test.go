@@ -223,7 +223,7 @@ func TestBodyThatCannotBeResumedIsCut(t *testing.T) {
 				first, second := &rotten{text: text, sized: sized, drained: true, ranges: true}, &rotten{text: text, tag: how.tag, sized: sized, drained: true, ranges: true}
 				e := newEdge(t, Options{}, first.handler(), second.handler())
 				how.second(second)
-				mended := second.answer
+				fixed := second.answer
 				for i, place := range places {
 					if !sized && place == 0 && how.name == "the same, but less" {
 						continue // nothing had come: this is it
@@ -253,7 +253,7 @@ func TestBodyThatCannotBeResumedIsCut(t *testing.T) {
 					if g := get(t, e, path); g.text != text || g.err != nil {
 						t.Fatalf("%s, cut after %d: afterwards %d, %d bytes, %v", how.name, place, g.Status, len(g.text), g.err)
 					}
-					second.answer = mended
+					second.answer = fixed
 					time.Sleep(time.Minute)
 					rows++
 				}

@@ -90,7 +90,7 @@ func TestARenditionIsGradedBeforeItIsShown(t *testing.T) {
 	})
 }
 
-// Sound is in no multivariant playlist: it is looked for once, and while the origin is silent
+// Audio is in no multivariant playlist: it is looked for once, and while the origin is silent
 // nobody who listens already waits for it.
 func TestWhatHasNoGradeIsNotWaitedForAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

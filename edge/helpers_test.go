@@ -164,8 +164,8 @@ func read(resp *web.Response) got {
 	return g
 }
 
-// unpacked is get for who takes gzip, and wants it.
-func unpacked(t testing.TB, h web.Handler, target string, pairs ...string) got {
+// gunzipped is get for a client that accepts gzip.
+func gunzipped(t testing.TB, h web.Handler, target string, pairs ...string) got {
 	t.Helper()
 	g := get(t, h, target, append(pairs, "Accept-Encoding", "gzip")...)
 	text, err := playlistio.Gunzip([]byte(g.text), 1<<20)

@@ -28,7 +28,7 @@ func blockingEdge(tb testing.TB, w *tower) (*Edge, func(target string) *web.Requ
 }
 
 // BenchmarkParkedViewers is what a viewer takes who waits for the next version of a
-// playlist, with the goroutine that waits for him, and how long it takes from its
+// playlist, with the goroutine that waits for them, and how long it takes from its
 // publication to the last of ten thousand who have it. Wanted: < 10 KiB, < 20 ms.
 func BenchmarkParkedViewers(b *testing.B) {
 	const n = 10_000

@@ -76,7 +76,7 @@ func TestARangeOfWhatIsHeldThroughAnEdge(t *testing.T) {
 }
 
 // However directives are written, they are one question.
-func TestDirectivesInAnyWritingAreOneQuestion(t *testing.T) {
+func TestDirectivesInAnyWritingAreOneRequest(t *testing.T) {
 	onAir(t, func(t *testing.T, w *tower, e *Edge) {
 		var all []pending
 		for _, q := range []string{

@@ -72,7 +72,7 @@ func announced(text string) int {
 
 // Viewers of all kinds follow a programme that runs as fast as it can, in both codings,
 // whole or by delta updates; some fall behind, begin anew, or leave while they wait.
-// Nobody is told less than he asked for, or has seen, and nobody of trouble; and the
+// No viewer receives less than they requested or have seen, and none an error; and the
 // origin is asked for no version twice in one coding.
 func TestNothingGoesBackWhileEverybodyAsks(t *testing.T) {
 	tier.Long(t)
@@ -115,9 +115,9 @@ type racer struct {
 	e      *Edge
 	rnd    *rand.Rand
 	accept []string
-	skips  bool   // he follows by delta updates
-	shown  int    // what was announced in what he saw last
-	last   string // by what he asked for that
+	skips  bool   // the viewer follows by delta updates
+	shown  int    // what was announced in the version that the viewer saw last
+	last   string // by which request the viewer got that
 }
 
 // step asks for one version, and reports whether that was as it should be.

@@ -275,8 +275,8 @@ func TestTooLongPlaylistIsLogged(t *testing.T) {
 	}
 }
 
-// What a viewer's answer of 78 hours costs (14 MB, 140,000 segments) once it was packed for another,
-// packed and plain; and for who comes first, and first after a new segment.
+// What a viewer's answer of 78 hours costs (14 MB, 140,000 segments) once it was gzipped for another,
+// gzipped and plain; and for who comes first, and first after a new segment.
 func BenchmarkLongPlaylist(b *testing.B) {
 	src, sign := signer(b)
 	tok, text := sign(time.Hour, "/live/"), pastOf(78, 2)

@@ -95,7 +95,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	}
 	steered := f.NewCounterVec(prometheus.CounterOpts{
 		Name: "weir_edge_steered_total",
-		Help: "Answers to players that asked which edge to play from, by why it is that one: placed (they begin), stays, unknown (this edge has not heard of theirs: they stay), or they are to leave theirs: gone (or about to stop), full, home (there is room in their own zone again).",
+		Help: "Responses to players that asked which edge to play from, by why it is that one: placed (they begin), stays, unknown (this edge does not know theirs: they stay), or they are to leave theirs: gone (or about to stop), full, home (there is room in their own zone again).",
 	}, []string{"why"})
 	for _, why := range steering.Reasons() {
 		m.steered = append(m.steered, steered.WithLabelValues(why.String()))

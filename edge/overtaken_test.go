@@ -46,7 +46,7 @@ func overtake(t *testing.T, w *tower, e *Edge) pending {
 }
 
 // A viewer follows a rendition by delta updates, and asks for the whole playlist, as players do
-// that change over to it. A playlist that was on its way when his last update came is not his.
+// that change over to it. A playlist that was on its way when their last update came is not for them.
 func TestAnAnswerThatWasOvertakenIsForThoseWhoAskedBefore(t *testing.T) {
 	for _, edges := range []int{2, 3} { // the last one is the owner of the playlist, or not
 		synctest.Test(t, func(t *testing.T) {

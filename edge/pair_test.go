@@ -89,11 +89,11 @@ func (w *twin) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	if mute = w.mute; err == nil && resp.Status == 200 {
 		text := w.renamed(read(resp).text)
 		if resp.Body = web.Bytes(text); web.AcceptsGzip(&req.Header) {
-			var packed bytes.Buffer
-			z := gzip.NewWriter(&packed)
+			var gzipped bytes.Buffer
+			z := gzip.NewWriter(&gzipped)
 			_, _ = z.Write(text)
 			_ = z.Close()
-			resp.Body = web.Bytes(packed.Bytes())
+			resp.Body = web.Bytes(gzipped.Bytes())
 			resp.Header.Set("Content-Encoding", "gzip")
 			resp.Header.Set("ETag", strings.TrimSuffix(resp.Get("ETag"), `"`)+`-gz"`)
 		}
@@ -339,7 +339,7 @@ func TestAnUntriedOriginIsAskedWhenTheFirstRefuses(t *testing.T) {
 
 // A follower that is cut off from its leader responds, but has nothing new: the leader's parts come
 // within a low-latency player's buffer.
-func TestAnOriginThatStandsStillIsLeft(t *testing.T) {
+func TestAnOriginThatStallsIsLeft(t *testing.T) {
 	withPair(t, 2, func(w *pairWorld) {
 		w.air(11, w.two)
 		w.all("aaaaaaaa", 900*time.Millisecond)
@@ -348,7 +348,7 @@ func TestAnOriginThatStandsStillIsLeft(t *testing.T) {
 }
 
 // Viewers who only reload now and then leave such an origin too.
-func TestAnOriginThatStandsStillIsLeftWithoutBlockingRequests(t *testing.T) {
+func TestAnOriginThatStallsIsLeftWithoutBlockingRequests(t *testing.T) {
 	withPair(t, 0, func(w *pairWorld) {
 		var g got
 		for range 7 {
@@ -441,9 +441,9 @@ func TestTheOtherOriginOfASplitFollows(t *testing.T) {
 
 				// Each coding has its own entity tag, and what the edge lists is found at either origin.
 				const list = "/live/c/r0/index.m3u8"
-				plain, packed := get(w.T, w.e, list), unpacked(w.T, w.e, list)
+				plain, gzipped := get(w.T, w.e, list), gunzipped(w.T, w.e, list)
 				says(w.T, w.e, list, 304, "", "If-None-Match", plain.Get("ETag"))
-				if packed.Get("ETag") == plain.Get("ETag") || packed.text != plain.text {
+				if gzipped.Get("ETag") == plain.Get("ETag") || gzipped.text != plain.text {
 					w.Errorf("the codings differ, or have one tag: %s", plain.Get("ETag"))
 				}
 				w.one.change(func() { w.one.down = false })

@@ -14,7 +14,7 @@ import (
 )
 
 // A viewer who waits for the next version of a playlist, as all do who play with low latency,
-// takes less than 2 KiB with his connection, his token and his place among those who wait.
+// takes less than 2 KiB with their connection, their token and their place among those who wait.
 func TestMemoryOfAWaitingViewer(t *testing.T) {
 	tier.Long(t)
 	const many, most = 2000, 2 << 10

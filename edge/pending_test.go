@@ -55,7 +55,7 @@ func TestStartWakesWhenTheResponseIsReady(t *testing.T) {
 		for i := range all {
 			var ok bool
 			if all[i], ok = e.Hold(newRequest(http.MethodGet, "/s.m4s"), func() { woken++ }); !ok {
-				t.Fatal("he has to wait for himself")
+				t.Fatal("the viewer has to wait for their own request")
 			}
 		}
 		if n := runtime.NumGoroutine() - idle; n > 10 {
@@ -69,7 +69,7 @@ func TestStartWakesWhenTheResponseIsReady(t *testing.T) {
 		if woken != 500 || o.count() != 1 {
 			t.Fatalf("%d were called back, upstream was asked %d times", woken, o.count())
 		}
-		all[999].Leave() // he left as the answer came
+		all[999].Leave() // the viewer left as the response came
 		for _, h := range all[500:999] {
 			resp, ok := h.TryAnswer()
 			if !ok || resp.Status != http.StatusOK {
@@ -91,7 +91,7 @@ func TestRefusalDoesNotBlock(t *testing.T) {
 	woken := false
 	h, ok := e.Hold(newRequest(http.MethodGet, "/s.m4s"), func() { woken = true })
 	if !ok || !woken {
-		t.Fatal("he waits")
+		t.Fatal("the viewer waits")
 	}
 	if resp, ok := h.TryAnswer(); !ok || resp.Status != http.StatusForbidden {
 		t.Errorf("%v %v", resp, ok)

@@ -33,7 +33,7 @@ func TestTokenLimitsRenditions(t *testing.T) {
 		reason := func(g got) string { r, _, _ := strings.Cut(g.text, ":"); return r }
 		for range 2 { // fetched, and from the cache
 			for _, raw := range []string{few, slow} {
-				g := unpacked(t, e, "/t/"+raw+"/a/index.m3u8")
+				g := gunzipped(t, e, "/t/"+raw+"/a/index.m3u8")
 				if g.Status != 200 || strings.Contains(g.text, "hd/") || !strings.Contains(g.text, "sd/") || g.Get("Cache-Control") != "private, no-store" || g.Get("ETag") != "" {
 					t.Errorf("%d %v\n%s", g.Status, g.Flatten(), g.text)
 				}
@@ -43,7 +43,7 @@ func TestTokenLimitsRenditions(t *testing.T) {
 				if g := get(t, e, "/t/"+raw+"/a/sd/index.m3u8"); g.Status != 200 {
 					t.Errorf("%d %s", g.Status, g.text)
 				}
-				if g := unpacked(t, e, "/a/index.m3u8?token="+raw); strings.Contains(g.text, "hd/") || !strings.Contains(g.text, "sd/index.m3u8?token=") {
+				if g := gunzipped(t, e, "/a/index.m3u8?token="+raw); strings.Contains(g.text, "hd/") || !strings.Contains(g.text, "sd/index.m3u8?token=") {
 					t.Errorf("with the token in the query:\n%s", g.text)
 				}
 			}

@@ -67,7 +67,7 @@ func (e *Edge) answer(ctx context.Context, req *web.Request, q *parsedRequest, o
 		}
 	}
 	if made {
-		if err := e.writer.Pack(resp, q.Path, q.Gzip); err != nil {
+		if err := e.writer.Gzip(resp, q.Path, q.Gzip); err != nil {
 			resp.Close()
 			return e.reply.fail(req, q, err), nil
 		}

@@ -80,7 +80,7 @@ func TestCO02AndCO03WhatIsHeldIsAskedForOnce(t *testing.T) {
 	})
 }
 
-func TestCO04DifferentPartsAreDifferentQuestions(t *testing.T) {
+func TestCO04DifferentPartsAreDifferentRequests(t *testing.T) {
 	onAir(t, func(t *testing.T, w *tower, e *Edge) {
 		one, other := parks(t, e, up(20, 2)), parks(t, e, "/v/index.m3u8?_HLS_part=3&_HLS_msn=20")
 		w.air()
@@ -162,7 +162,7 @@ func TestCO09WhoMayNotWatchHoldsNothing(t *testing.T) {
 		l := parks(t, edges[0], "/t/"+sign(time.Hour, "/v/")+up(20, 2))
 		w.air()
 		l.got(200)
-		for _, prefix := range bad { // nor is he told what is there
+		for _, prefix := range bad { // nor does the viewer receive what is there
 			says(t, edges[0], prefix+up(20, 2), 403, "")
 			says(t, edges[0], prefix+up(19, 2), 403, "")
 		}
@@ -429,7 +429,7 @@ func TestVersionsNeverGoBackThroughACluster(t *testing.T) {
 				}
 			}
 			if shown[k] == w.next*perSegment+w.parts {
-				w.air() // or he would be held
+				w.air() // or the request would be held
 			}
 			g := says(t, edges[k%len(edges)], target, 200, "")
 			at := announced(g.text)

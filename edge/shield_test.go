@@ -310,7 +310,7 @@ func TestMutualShieldsDoNotLoop(t *testing.T) {
 			t.Errorf("it took %v", d)
 		}
 		if n := testutil.ToFloat64(edges[1].reply.metrics.peers.WithLabelValues("refused")); n == 0 {
-			t.Error("nobody counted that he refused")
+			t.Error("nobody counted that it refused")
 		}
 	})
 }

@@ -164,7 +164,7 @@ func TestOneSliceIsPrefetched(t *testing.T) {
 		_, _ = web.Copy(ctx, writerFunc(func(p []byte) (int, error) {
 			if read += len(p); read > 3*testSlice-1000 {
 				time.Sleep(time.Hour)
-				return 0, errors.New("he left")
+				return 0, errors.New("the viewer left")
 			}
 			return len(p), nil
 		}), resp.Body, 0)
@@ -177,7 +177,7 @@ func TestOneSliceIsPrefetched(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = web.Copy(ctx, writerFunc(func([]byte) (int, error) { return 0, errors.New("he left") }), resp.Body, 0)
+		_, err = web.Copy(ctx, writerFunc(func([]byte) (int, error) { return 0, errors.New("the viewer left") }), resp.Body, 0)
 		resp.Close()
 		if _, parts := ahead.asks(); parts != 0 {
 			t.Errorf("a viewer who left at once is read ahead %d slices", parts)

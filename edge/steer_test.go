@@ -188,7 +188,7 @@ func TestRestartedEdgeHasANewPathwayID(t *testing.T) {
 	f("e2.a", "e2.a", "e1.b", "e3.b")
 	f("e3.a", "e3.a", "e1.b", "e2.a")
 	f(entryPathway, entryPathway, "e2.a", "e3.b")
-	edges = edges[:2] // where it has not heard of an edge yet, or no more, his word counts
+	edges = edges[:2] // where it has not heard of an edge yet, or no more, the player's word counts
 	*e.opts.Steering = *steeringOf(edges)
 	f("e3.a", "e3.a", "e1.b", "e2.a")
 }

@@ -33,7 +33,7 @@ func TestSteeredPlaylistHasItsOwnETag(t *testing.T) {
 			t.Errorf("without steering it is another: %v", g.Flatten())
 		}
 		e := awareEdge(t, live.PlaylistsOptions{}, Options{Steering: steeringOf(threeEdges())}, s)
-		g, shown := get(t, e, "/a/index.m3u8", "Accept-Encoding", "gzip"), unpacked(t, e, "/a/index.m3u8")
+		g, shown := get(t, e, "/a/index.m3u8", "Accept-Encoding", "gzip"), gunzipped(t, e, "/a/index.m3u8")
 		tag := g.Get("ETag")
 		if h := g.Flatten(); !strings.HasPrefix(shown.text, "#EXTM3U\n#EXT-X-CONTENT-STEERING:") || len(tag) != 29 || h.Has("Last-Modified") ||
 			h.Has(request.SteerableField) || h.Get("Cache-Control") == "" {
@@ -51,7 +51,7 @@ func TestSteeredPlaylistHasItsOwnETag(t *testing.T) {
 		}
 		s.put("/a/index.m3u8", strings.Replace(ladder, "WIDTH=1", "WIDTH=3", 1), "Cache-Control", "max-age=2")
 		wait(3 * time.Second)
-		if g := get(t, e, "/a/index.m3u8", "If-None-Match", tag, "Accept-Encoding", "gzip"); g.Status != 200 || g.Get("ETag") == tag || !strings.Contains(unpacked(t, e, "/a/index.m3u8").text, "WIDTH=3,") {
+		if g := get(t, e, "/a/index.m3u8", "If-None-Match", tag, "Accept-Encoding", "gzip"); g.Status != 200 || g.Get("ETag") == tag || !strings.Contains(gunzipped(t, e, "/a/index.m3u8").text, "WIDTH=3,") {
 			t.Errorf("a new version: %d %v", g.Status, g.Flatten())
 		}
 	})

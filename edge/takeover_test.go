@@ -7,7 +7,7 @@ import (
 	"weir/bench/tier"
 )
 
-// The first origin of a split stands still, and the other's response waits for it in vain. Viewers then get what the
+// The first origin of a split stalls, and the other's response waits for it in vain. Viewers then get what the
 // other has by now. With what it had before the wait they would resume a segment early, and see too much twice.
 func TestTheOtherOriginIsAskedAgainAfterTheWait(t *testing.T) {
 	f := func(name string, then func(o *twin)) {

@@ -18,7 +18,7 @@ type tokenCase struct {
 }
 
 // tokenCases are hits on a live playlist of ten segments: without tokens, with one in the path,
-// and with one in the query, for which each answer is written anew, plain and packed.
+// and with one in the query, for which each answer is written anew, plain and gzipped.
 func tokenCases(b *testing.B) []tokenCase {
 	text := windowOf(100, 10)
 	src, sign := signer(b)

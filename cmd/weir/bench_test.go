@@ -52,7 +52,7 @@ func TestIdleViewersAreHeldAndServed(t *testing.T) {
 	nothingRuns(t)
 }
 
-// Whoever interrupts a measurement has his machine back.
+// An operator who interrupts a measurement has their machine back.
 func TestAnInterruptedMeasurementLeavesNothing(t *testing.T) {
 	tier.Long(t)
 	if runtime.GOOS != "linux" {

@@ -28,7 +28,7 @@ type benchViewersCmd struct {
 	URL        []string      `arg:"" placeholder:"URL" help:"The multivariant playlist of a live channel, with a token if need be. Of several edges: the same of each."`
 	Count      int           `default:"100" placeholder:"N" help:"Viewers (default 100)."`
 	For        time.Duration `default:"30s" placeholder:"D" help:"How long all of them watch (default 30s)."`
-	Ramp       time.Duration `default:"5s" placeholder:"D" help:"Time over which they begin (default 5s)."`
+	Ramp       time.Duration `default:"5s" placeholder:"D" help:"Time over which they start (default 5s)."`
 	LowLatency bool          `help:"Play by parts, with blocking reload and delta updates."`
 	NoCMCD     bool          `name:"no-cmcd" help:"Do not report the playback to the edges."`
 	CA         string        `placeholder:"FILE" help:"Certificates (PEM) to trust beside the system's."`
@@ -38,7 +38,7 @@ type benchViewersCmd struct {
 // Help implements kong's HelpProvider.
 func (benchViewersCmd) Help() string {
 	return `Viewers play as players do: each has connections of its own, loads playlists by the rules of HLS and
-every segment that they list, keeps a player's buffer, and notices when it would have stood still.
+every segment that they list, keeps a player's buffer, and notices when it would have stalled.
 They take the renditions in turns, and go on from the next URL when one fails them. Every playlist is
 held to the rules of HLS: what breaks them is named.
 
@@ -201,7 +201,7 @@ func (a *audience) play(ctx context.Context, nth int) {
 	}
 }
 
-// maxReasons bounds how many reasons to give up are told apart.
+// maxReasons bounds how many reasons to give up are distinguished.
 const maxReasons = 20
 
 func (a *audience) note(err error) {

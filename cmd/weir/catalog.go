@@ -12,11 +12,11 @@ import (
 )
 
 type catalogCmd struct {
-	Show      catalogShowCmd      `cmd:"" help:"Show what apps are told of a channel or film."`
-	Set       catalogSetCmd       `cmd:"" help:"Change its title, picture, tags or number, or hide it."`
+	Show      catalogShowCmd      `cmd:"" help:"Show what apps receive about a channel or film."`
+	Set       catalogSetCmd       `cmd:"" help:"Change its title, image, tags or number, or hide it."`
 	Reset     catalogResetCmd     `cmd:"" help:"Take back all that set has changed of it."`
 	Guide     catalogGuideCmd     `cmd:"" help:"List a channel's programmes."`
-	Programme catalogProgrammeCmd `cmd:"" help:"Add a programme to a channel's guide, or remove added ones."`
+	Programme catalogProgrammeCmd `cmd:"" help:"Add a programme to a channel's EPG, or remove added ones."`
 }
 
 // askOrigin makes a request to an origin, and prints the answer as JSON or by say.
@@ -80,8 +80,8 @@ type catalogSetCmd struct {
 
 	Title       *string  `placeholder:"TEXT" help:"Its title."`
 	Description *string  `placeholder:"TEXT" help:"What it is about."`
-	Logo        *string  `placeholder:"URL" help:"A channel's picture."`
-	Poster      *string  `placeholder:"URL" help:"A film's picture."`
+	Logo        *string  `placeholder:"URL" help:"A channel's logo."`
+	Poster      *string  `placeholder:"URL" help:"A film's poster."`
 	Tag         []string `sep:"none" placeholder:"TEXT" help:"A tag, which apps show as a group; repeat it for more. These replace all tags."`
 	Number      *int     `placeholder:"N" help:"A channel's number."`
 	GuideID     *string  `name:"guide-id" placeholder:"ID" help:"A channel's ID in the XMLTV file."`
@@ -195,7 +195,7 @@ type vodRecordCmd struct {
 	At        when          `xor:"which" placeholder:"TIME" help:"Of several, the one that is on then: 2026-11-25T20:15:00Z, now, -2h."`
 	Next      bool          `xor:"which" help:"Of several, the one that is on now or comes next."`
 	Asset     string        `placeholder:"NAME" help:"Name of the new asset (default: CHANNEL-TITLE-DATE-TIME)."`
-	Before    time.Duration `placeholder:"DURATION" help:"Begin this much earlier."`
+	Before    time.Duration `placeholder:"DURATION" help:"Start this much earlier."`
 	After     time.Duration `placeholder:"DURATION" help:"End this much later."`
 
 	operatorFlags `embed:""`

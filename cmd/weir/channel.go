@@ -17,7 +17,7 @@ type channelCmd struct {
 	Add       channelAddCmd    `cmd:"" help:"Have weir read and encode a channel, or change how it does."`
 	Import    channelImportCmd `cmd:"" help:"Add or update the channels of an IPTV list (M3U)."`
 	Start     channelStartCmd  `cmd:"" help:"Start a channel again that was stopped."`
-	Stop      channelStopCmd   `cmd:"" help:"Stop encoding a channel: its playlists stand still."`
+	Stop      channelStopCmd   `cmd:"" help:"Stop encoding a channel: its playlists stall."`
 	Switch    channelSwitchCmd `cmd:"" help:"Put another of a channel's encoders on air."`
 	End       channelEndCmd    `cmd:"" help:"End a channel: viewers play to its end, uploads are refused."`
 	Resume    channelResumeCmd `cmd:"" help:"Accept uploads again for a channel that was ended."`

@@ -21,7 +21,7 @@ type channelAddCmd struct {
 	Ladder        []string `sep:"," placeholder:"LADDER" help:"copy (default), 1080p and everything below it, audio, or a list, as in 720p,480p:1Mbit/s."`
 	Codec         string   `placeholder:"CODEC" complete:"h264,hevc,av1" help:"h264 (default), hevc or av1."`
 	OnDemand      bool     `help:"Read the inputs only while the channel has viewers."`
-	Start         string   `placeholder:"TIME" help:"When the event begins, as in 2026-12-31T20:00:00Z."`
+	Start         string   `placeholder:"TIME" help:"When the event starts, as in 2026-12-31T20:00:00Z."`
 	End           string   `placeholder:"TIME" help:"When it ends."`
 	operatorFlags `embed:""`
 }
@@ -80,7 +80,7 @@ type channelStopCmd struct {
 
 // Help implements kong's HelpProvider.
 func (channelStopCmd) Help() string {
-	return `Its inputs are closed, and its FFmpeg ends. Viewers see the playlists stand still until weir channel
+	return `Its inputs are closed, and its FFmpeg ends. Viewers see the playlists stall until weir channel
 start; to let them play to the end and stop, use weir channel end.
 
 Examples:
@@ -259,7 +259,7 @@ func printEncoder(e env, c *api.Channel, now time.Time) error {
 		t.line("error", x.Error)
 	}
 	if x.Speed > 0 {
-		t.line("speed", fmt.Sprintf("%.2fx, %.1f pictures/s", x.Speed, x.FPS))
+		t.line("speed", fmt.Sprintf("%.2fx, %.1f frames/s", x.Speed, x.FPS))
 		t.line("frames", fmt.Sprintf("%d, %d dropped, %d duplicated", x.Frames, x.Dropped, x.Duplicated))
 	}
 	t.line("restarts", fmt.Sprintf("%d, input changed %d times", x.Restarts, x.Switches))

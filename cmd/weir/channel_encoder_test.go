@@ -75,7 +75,7 @@ func TestAnAddedChannelGoesOnAir(t *testing.T) {
 	tier.Need(t, "ffmpeg")
 	a, f := operate(t, func(c *config.Origin) { c.Encoder.Hardware, c.Channels.Defaults.Preset = "off", "ultrafast" })
 	f("add news --input test:160x90 --input slate --ladder 90p:100kbit/s", "news is added")
-	f("show news", `speed +\d\.\d\dx, \d+\.\d pictures/s`, `encoder +on air since`, `frames +\d+, 0 dropped`, `restarts +0`, `test:160x90 +on air`)
+	f("show news", `speed +\d\.\d\dx, \d+\.\d frames/s`, `encoder +on air since`, `frames +\d+, 0 dropped`, `restarts +0`, `test:160x90 +on air`)
 	f("show news", `(?m)^90p +.*avc1`)
 	f("show news --command", `# checks test:160x90 .*\n.*blackdetect`, `# reads test:160x90\n\S*ffmpeg .*testsrc2`, `# encodes\n\S*ffmpeg .*libx264`)
 	hasMetrics(t, a, `weir_encoder_on_air{channel="news"} 1`, `weir_encoder_input{channel="news"} 1`, `weir_encoder_input_faulty{channel="news"} 0`,

@@ -20,7 +20,7 @@ type doctorCmd struct {
 func (doctorCmd) Help() string {
 	return `Checks open files, memory, the listen backlog, local ports, socket buffers, connection tracking,
 congestion control, large pages and the clock. With configs it also checks their host names, their disks
-and FFmpeg's encoders. Each finding says why it matters and how to mend it. Nothing is changed.
+and FFmpeg's encoders. Each finding says why it matters and how to fix it. Nothing is changed.
 
 Limits are those of the running nodes, else of their systemd units, else of this shell.
 

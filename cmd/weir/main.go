@@ -185,13 +185,13 @@ type commands struct {
 	Session sessionCmd  `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
 	Viewers audienceCmd `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
 	VOD     vodCmd      `cmd:"" name:"vod" help:"Add films, and cut finished programmes out of channels."`
-	Catalog catalogCmd  `cmd:"" help:"Show and change the titles and programmes that apps are told."`
+	Catalog catalogCmd  `cmd:"" help:"Show and change the titles and programmes that apps receive."`
 	Store   storeCmd    `cmd:"" help:"Adopt an origin's store that is foreign or restored, and settle conflicts."`
 	Purge   purgeCmd    `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
 	Check   checkCmd    `cmd:"" help:"Check config files and print the effective config."`
 	Backup  backupCmd   `cmd:"" help:"Copy the store of an origin, which may be running, into a directory."`
 	Restore restoreCmd  `cmd:"" help:"Verify a backup, and restore an origin's store from it."`
-	Doctor  doctorCmd   `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to mend it."`
+	Doctor  doctorCmd   `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to fix it."`
 	Token   tokenCmd    `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
 	Bench   benchCmd    `cmd:"" help:"Load tests with simulated viewers and idle connections."`
 	Version versionCmd  `cmd:"" help:"Print the version."`

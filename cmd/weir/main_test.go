@@ -212,7 +212,7 @@ func TestTokensFromKeyToVerdict(t *testing.T) {
 	}
 }
 
-// Support asks why a viewer is refused: the command says in words what his token holds.
+// Support asks why a viewer is refused: the command says in words what their token holds.
 func TestATokenIsExplained(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if code, _, errs := weir(t, "", "token", "keygen", "--out", "k1"); code != 0 {
@@ -245,7 +245,7 @@ func TestATokenIsExplained(t *testing.T) {
 	}
 }
 
-// A viewer abroad is refused, and support sees where he is taken to be, or what is missing to
+// A viewer abroad is refused, and support sees where they are taken to be, or what is missing to
 // know it.
 func TestACountryIsExplained(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -297,7 +297,7 @@ func TestACountryIsExplained(t *testing.T) {
 	}
 }
 
-// An issuer's tokens open no more than his key set's paths, and explain says so as the edge does.
+// An issuer's tokens open no more than its key set's paths, and explain says so as the edge does.
 func TestExplainKnowsWhatAKeySetMayOpen(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if code, _, errs := weir(t, "", "token", "keygen", "--out", "k1"); code != 0 {

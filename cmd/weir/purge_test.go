@@ -113,7 +113,7 @@ func TestAPurgeThatNotAllFollowFails(t *testing.T) {
 	}
 }
 
-// Support throws a customer out, looks at the list, and lets him in again.
+// Support throws a customer out, looks at the list, and lets them in again.
 func TestAnOperatorRevokes(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)

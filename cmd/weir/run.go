@@ -142,7 +142,7 @@ func notifySystemd(log *slog.Logger, n *node.Node) (stop func()) {
 			_, err = conn.Write([]byte("READY=1"))
 		}
 		if err != nil {
-			log.Error("systemd cannot be told that the node is ready: check NOTIFY_SOCKET and the unit's Type", "error", err)
+			log.Error("systemd cannot be notified that the node is ready: check NOTIFY_SOCKET and the unit's Type", "error", err)
 		}
 	}()
 	return func() { close(end); <-ended }

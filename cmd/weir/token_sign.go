@@ -32,7 +32,7 @@ type signCmd struct {
 	MaxHeight int           `placeholder:"LINES" help:"Open only renditions up to this height, as in 720."`
 	MaxRate   int64         `name:"max-bitrate" placeholder:"BITS" help:"Open only renditions up to this BANDWIDTH, in bits a second."`
 	Country   []string      `sep:"none" placeholder:"CODE" help:"Valid only in this country, as in DE. May be repeated."`
-	Streams   int           `placeholder:"N" help:"Number of places at which --subject may watch at once."`
+	Streams   int           `placeholder:"N" help:"Number of concurrent streams that --subject may have."`
 	From      time.Time     `placeholder:"TIME" help:"Open nothing from before this time, as in 2026-11-25T20:15:00Z."`
 	Until     time.Time     `placeholder:"TIME" help:"Open nothing from after this time."`
 	URL       string        `name:"url" placeholder:"URL" help:"Print this URL of an edge with the token in it, instead of the token."`

@@ -128,11 +128,11 @@ var meanings = map[string]string{
 	"iss":   "who issued it",
 	"sid":   "the session it is for",
 
-	"max_height":  "the best picture it opens, in lines",
+	"max_height":  "the highest rendition it opens, in lines",
 	"max_bitrate": "the best rendition it opens, in bits a second",
 
 	"country": "in which countries it may be used",
-	"streams": "at how many places its subject may watch at once",
+	"streams": "how many concurrent streams its subject may have",
 	"aud":     "the services it is for",
 }
 

@@ -19,8 +19,8 @@ type vodCmd struct {
 	Cut    vodCutCmd    `cmd:"" help:"Cut an asset out of a channel, between two times."`
 	Remove vodRemoveCmd `cmd:"" help:"Remove a film or an asset."`
 
-	Record     vodRecordCmd     `cmd:"" help:"Record a programme of a channel's guide."`
-	Recordings vodRecordingsCmd `cmd:"" help:"List recordings by the guide, or cancel one."`
+	Record     vodRecordCmd     `cmd:"" help:"Record a programme of a channel's EPG."`
+	Recordings vodRecordingsCmd `cmd:"" help:"List recordings by the EPG, or cancel one."`
 }
 
 type vodListCmd struct {

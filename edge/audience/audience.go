@@ -11,7 +11,7 @@
 //     count, but version 1 cannot tell a seek from a stall.
 //   - Their length (version 2): bsd, else the time until the next state: exact from events, to the next
 //     request otherwise.
-//   - Bitrate (version 1 and 2): br of pictures, every 10 s.
+//   - Bitrate (version 1 and 2): br of video, every 10 s.
 //   - Latency (version 2): ltc, every 10 s.
 //   - Errors (version 2): ec, e=e or sta=f; one in 3 s at most.
 //
@@ -122,7 +122,7 @@ const (
 
 // A Catalog knows what the renditions of channels are.
 type Catalog interface {
-	// HasPictures reports whether a segment is known to be of a rendition with pictures. It does not block.
+	// HasPictures reports whether a segment is known to be of a video rendition. It does not block.
 	HasPictures(path string) bool
 }
 
@@ -169,7 +169,7 @@ func (c *Counter) Record(r *Request) *atomic.Int64 {
 	if s == nil {
 		return &ch.bytes
 	}
-	s.channel, s.heard = ch, now
+	s.channel, s.lastSeen = ch, now
 	if now-s.last > Window && !s.player.inStall {
 		s.watches = false // it plays elsewhere, though its events may still come here
 	}

@@ -17,7 +17,7 @@ import (
 	"weir/token"
 )
 
-// picturesByName takes renditions such as 720p for those with pictures.
+// picturesByName takes renditions such as 720p for those with video.
 type picturesByName struct{}
 
 func (picturesByName) HasPictures(path string) bool { return strings.Contains(path, "0p/") }
@@ -184,7 +184,7 @@ func TestStallsElsewhereAreNotHeldAgainstThisEdge(t *testing.T) {
 	})
 }
 
-// Where nothing says which renditions have pictures, a viewer who returns to an earlier one is found there.
+// Where nothing says which renditions have video, a viewer who returns to an earlier one is found there.
 func TestAViewerReturnsToARenditionOfUnknownKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := client{c: New(Options{}), address: "192.0.2.1"}

@@ -64,7 +64,7 @@ func (n *count) addShard(sh *shard) {
 		s.channel.watched, s.billed = s.channel.watched+s.watched-s.billed, s.watched
 		stuck := s.watches && s.player.inStall // it may make no requests, and tell the length later
 		switch ch := n.channels[s.channel]; {
-		case n.now-s.heard > Window && !stuck, n.now-s.heard > cmcd.MaxWait:
+		case n.now-s.lastSeen > Window && !stuck, n.now-s.lastSeen > cmcd.MaxWait:
 			n.unsettled.set(s, false)
 			return false
 		case ch == nil || !s.watches: // nil: the channel began during the count

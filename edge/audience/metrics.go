@@ -37,7 +37,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 
 		firstFrame:  histogram("weir_player_first_frame_seconds", "Time to the first frame, as players report it.", 0.25, 0.5, 1, 2, 3, 5, 10),
 		stallLength: histogram("weir_player_stall_seconds", "Length of the stalls for which players report it.", 0.25, 0.5, 1, 2, 5, 10, 30),
-		bitrate:     histogram("weir_player_bitrate_bps", "Bitrate of the pictures, for each viewer every 10 s.", 3e5, 6e5, 1e6, 2e6, 4e6, 8e6, 16e6),
+		bitrate:     histogram("weir_player_bitrate_bps", "Bitrate of the video, for each viewer every 10 s.", 3e5, 6e5, 1e6, 2e6, 4e6, 8e6, 16e6),
 		latency:     histogram("weir_player_latency_seconds", "Distance to live, for each viewer every 10 s.", 1, 2, 3, 5, 10, 20, 40),
 
 		uncounted: f.NewCounter(prometheus.CounterOpts{Name: "weir_viewers_uncounted_total", Help: "Requests of viewers who were not counted, since the edge remembers too many."}),

@@ -8,7 +8,7 @@ import (
 
 const (
 	// sameIncident is for how long further reports are taken for the same error, or for the same stall of a player
-	// that has no states: the requests for sound, pictures and playlists each tell of it.
+	// that has no states: the requests for audio, video and playlists each report it.
 	sameIncident = 3 * time.Second
 	// aftermath is for how long after a stall or a seek the flag bs still tells of that: it comes with the next segment.
 	aftermath = 10 * time.Second
@@ -26,7 +26,7 @@ type player struct {
 	latency    time.Duration
 	observeAt  time.Duration // when bitrate and latency go into the histograms next
 
-	state    byte          // 0: it has told of none
+	state    byte          // 0: it has reported none
 	plays    bool          // it has played since it began or sought: an empty buffer is a stall now
 	byEvents bool          // it posts its changes of state, so those in its requests are ignored
 	order    int64         // of the newest state: sn of a request, or ts of an event

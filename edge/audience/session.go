@@ -15,14 +15,14 @@ const sampleInterval = 10 * time.Second
 type session struct {
 	id        uint64 // of viewer and channel
 	channel   *channel
-	heard     time.Duration // its last request that was looked at
+	lastSeen  time.Duration // its last request that was looked at
 	last      time.Duration // its last segment
 	watched   time.Duration // the time between its segments
 	sampleAt  time.Duration // when its bitrate and latency are read next
 	own       uint32        // a hash of rendition
-	beside    uint32        // likewise of the one that it fetches beside it, as a rule the sound
+	beside    uint32        // likewise of the one that it fetches beside it, as a rule the audio
 	watches   bool          // it has fetched a segment
-	pictures  bool          // rendition is known to have pictures
+	video     bool          // rendition is known to have video
 	unsettled bool          // see [player.unsettled]
 	reports   bool          // its player has sent CMCD
 	country   [2]byte       // zero: not known
@@ -34,29 +34,29 @@ type session struct {
 }
 
 // fetched notes a request for a segment of a rendition. It reports whether that is the rendition that the viewer
-// watches: the last one with pictures, if the playlists or the player say which have some.
+// watches: the last one with video, if the playlists or the player say which have it.
 func (s *session) fetched(now time.Duration, r *Request) bool {
 	if s.watches && now > s.last && now-s.last <= Window {
 		s.watched += now - s.last
 	}
 	s.watches, s.last = true, max(s.last, now)
 	hash := uint32(xxhash.Sum64String(r.rendition))
-	left := !s.pictures && now > s.sampleAt+sampleInterval // its own rendition has not been fetched for long
+	left := !s.video && now > s.sampleAt+sampleInterval // its own rendition has not been fetched for long
 	known := hash == s.own || hash == s.beside && !left
-	if known && (s.pictures || now < s.sampleAt) {
+	if known && (s.video || now < s.sampleAt) {
 		return hash == s.own
 	}
-	pictures := r.Catalog != nil && r.Catalog.HasPictures(r.Path) || r.CMCD.Present() && r.CMCD.Read().Pictures
-	if !pictures && (s.pictures || known) {
+	video := r.Catalog != nil && r.Catalog.HasPictures(r.Path) || r.CMCD.Present() && r.CMCD.Read().Video
+	if !video && (s.video || known) {
 		if !known {
 			s.beside = hash
 		}
 		return hash == s.own
 	}
-	if !s.pictures && hash != s.own {
+	if !s.video && hash != s.own {
 		s.beside = s.own
 	}
-	s.rendition, s.own, s.pictures = s.channel.rendition(r.rendition), hash, pictures
+	s.rendition, s.own, s.video = s.channel.rendition(r.rendition), hash, video
 	return true
 }
 

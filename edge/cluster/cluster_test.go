@@ -72,7 +72,7 @@ weir_cluster_members{state="unroutable"} 0
 }
 
 // silence is a network that says nothing where another one would say that there
-// is no way: who calls waits for as long as he may.
+// is no way: a caller waits until its timeout.
 type silence struct{ Transport }
 
 func (s silence) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {

@@ -168,7 +168,7 @@ func TestKeyMarksAreShown(t *testing.T) {
 	}
 }
 
-// Members can be asked by name, but nobody can ask himself or a stranger.
+// Members can be asked by name, but no node can ask itself or a stranger.
 func TestOnlyOthersCanBeAskedByName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

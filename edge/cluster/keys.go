@@ -106,7 +106,7 @@ type MemberKeys struct {
 	Keys []string `json:"keys"` // empty: it has none, or its version does not say
 }
 
-// Keys returns which members have which keys, as far as gossip has told.
+// Keys returns which members have which keys, as far as gossip has reported.
 func (c *Cluster) Keys() KeyReport {
 	report := KeyReport{Keys: []string{}}
 	s := c.signer.Keys()

@@ -41,8 +41,8 @@ func (w *world) deaths() (died int) {
 	return died
 }
 
-// While a network loses three packets in ten and is slow, nobody who answers is
-// taken for dead by anybody: his keys would go to others and come back, and the
+// While a network loses three packets in ten and is slow, no node that responds is
+// taken for dead by another: its keys would go to others and come back, and the
 // origin would be asked for all of them twice. One who does not answer any more
 // is noticed all the same, once the network is well again: within ten seconds as a
 // rule, and within fifteen where it takes long until somebody probes the dead node.

@@ -30,7 +30,7 @@ func newMetrics(r prometheus.Registerer, c *Cluster) *metrics {
 		}),
 		conflicts: auto.NewCounter(prometheus.CounterOpts{
 			Name: "weir_cluster_name_conflicts_total",
-			Help: "Times a node was heard of under a name that another node has. Give each node a name of its own.",
+			Help: "Times a node appeared under a name that another node has. Give each node a name of its own.",
 		}),
 	}
 

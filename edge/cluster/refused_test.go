@@ -19,8 +19,8 @@ import (
 
 func labelled(b ...byte) []byte { return append([]byte("\xf4\x04test"), b...) } // memberlist's label header
 
-// Whoever has not the cluster's key, or is of another cluster, can throw at a
-// node what he likes: it is refused, counted by reason, and told in one line a
+// A sender that lacks the cluster's key, or is of another cluster, can throw at a
+// node what it likes: that is refused, counted by reason, and logged in one line a
 // minute that says how many more there were.
 func TestStrangersAreCountedAndToldOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -18,8 +18,8 @@ const (
 
 // A duplicate is another node that had this node's name first.
 type duplicate struct {
-	gossip string    // its address
-	heard  time.Time // time of the last conflict
+	gossip   string    // its address
+	lastSeen time.Time // time of the last conflict
 }
 
 // NotifyConflict implements [memberlist.ConflictDelegate]: two nodes have the same name. The others
@@ -33,7 +33,7 @@ func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
 	e := Event{Kind: Conflict, Member: Member{Name: existing.Name, Gossip: existing.Address()}, Other: other.Address()}
 	if existing.Name == c.opts.Name && c.isYounger(other, existing.Address()) {
 		e.Kind, e.Member.Self = NameTaken, true
-		c.duplicate.Store(&duplicate{gossip: e.Other, heard: time.Now()})
+		c.duplicate.Store(&duplicate{gossip: e.Other, lastSeen: time.Now()})
 	}
 	if c.shouldLog(string(e.Kind) + e.Member.Name + " " + e.Other) {
 		c.emit(e)
@@ -81,7 +81,7 @@ func (c *Cluster) shouldLog(what string) bool {
 // Twin returns the gossip address of another node that had this node's name first, so that the
 // others do not accept this one; "" if there is none.
 func (c *Cluster) Twin() string {
-	if t := c.duplicate.Load(); t != nil && time.Since(t.heard) < duplicateFor {
+	if t := c.duplicate.Load(); t != nil && time.Since(t.lastSeen) < duplicateFor {
 		return t.gossip
 	}
 	return ""

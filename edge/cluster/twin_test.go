@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Whoever takes a name that is another's learns it himself, at once and
-// whichever node he joins by, and neither his going nor anything that he says
+// A node that takes another's name learns of it itself, at once and
+// whichever node it joins by, and neither its leaving nor anything that it sends
 // harms the one whose name it is.
 func TestWhoTakesANameLearnsIt(t *testing.T) {
 	f := func(seed string) {

@@ -60,7 +60,7 @@ const maxRemovedURIs = 256
 const copyCost = 1 << 10
 
 // After so many target durations, or so long, a version that upstream had is of no use to players:
-// whatever comes then is accepted. To refuse it would turn an origin that lags, stands still or has
+// whatever comes then is accepted. To refuse it would turn an origin that lags, stalls or has
 // ended into an outage.
 const (
 	outdatedTargets = 10

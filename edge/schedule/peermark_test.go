@@ -129,7 +129,7 @@ func TestALieIsNotBelievedForLong(t *testing.T) {
 	}
 }
 
-// One who lies a little, and is quiet until time has proved him right, gains nothing.
+// A peer that lies a little, and is quiet until time has proved it right, gains nothing.
 func TestALieIsNotForgivenBecauseTimeCatchesUp(t *testing.T) {
 	b := New(Options{})
 	down := 0

@@ -59,7 +59,7 @@ func TestALongPlaylistIsReadByItsEnds(t *testing.T) {
 	}
 }
 
-// A playlist that was cut while it was packed ends too early: it is no version from which segments are gone.
+// A playlist that was cut while it was gzipped ends too early: it is no version from which segments are gone.
 func TestALongPlaylistThatWasCutIsNotRead(t *testing.T) {
 	var packed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed)

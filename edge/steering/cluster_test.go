@@ -55,7 +55,7 @@ func (c *crowd) run(d time.Duration) (moved int) {
 				continue
 			}
 			v.asks, v.Coin = c.now.Add(ttl), c.dice.Float64()
-			// Whose edge has died goes to the next one by himself.
+			// A player whose edge has died goes to the next one by itself.
 			if first, _ := Choose(c.edges, v.Viewer, 1); len(first) > 0 && first[0].Name != v.At {
 				if v.At != "" {
 					v.moves++

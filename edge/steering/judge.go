@@ -18,7 +18,7 @@ const maxTrials = 4096
 // A Judge compares how the viewers of each network fare on each edge. Every edge has its own, and since
 // they exchange their numbers they come to the same verdicts within seconds. Its zero value knows nothing.
 //
-// An edge sends numbers only of networks that are in question: where many of its viewers stall, where it
+// An edge sends numbers only of networks that are suspect: where many of its viewers stall, where it
 // has a verdict, and where another edge has asked for these reasons. Without stalls it sends nothing.
 type Judge struct {
 	// Edges returns the edges with their load. While none has room for those who would leave, no more viewers are
@@ -40,11 +40,11 @@ type path struct {
 	edge    string
 }
 
-// A hearing is what the edges say of one network.
-type hearing struct {
-	tallies map[string]Tally // by edge
-	urgency int              // which networks get into a note that is full; 0: it is not in question
-	asks    bool             // this edge has put it in question
+// evidence is what the edges report of one network.
+type evidence struct {
+	tallies  map[string]Tally // by edge
+	urgency  int              // which networks get into a note that is full; 0: it is not suspect
+	suspects bool             // this edge reports it as suspect
 
 	avoided []string // the edges that its viewers avoid: they are no measure for the others
 	sum     Tally    // of all other edges
@@ -53,39 +53,39 @@ type hearing struct {
 // Review takes the tallies of this edge, whose name is self, and the latest notes of the others by their
 // names. It returns the verdicts, and the note to send to the others: 1,024 bytes at most, nil for none.
 func (j *Judge) Review(now time.Time, self string, own []Tally, notes map[string][]byte) (Verdicts, []byte) {
-	hearings := map[netip.Prefix]*hearing{}
-	of := func(network netip.Prefix) *hearing {
-		if hearings[network] == nil {
-			hearings[network] = &hearing{tallies: map[string]Tally{}}
+	byNetwork := map[netip.Prefix]*evidence{}
+	of := func(network netip.Prefix) *evidence {
+		if byNetwork[network] == nil {
+			byNetwork[network] = &evidence{tallies: map[string]Tally{}}
 		}
-		return hearings[network]
+		return byNetwork[network]
 	}
 	for edge, note := range notes {
 		for _, e := range parseNote(note) {
-			of(e.Network).hear(edge, e)
+			of(e.Network).record(edge, e)
 		}
 	}
 	for _, t := range own {
 		if t.valid() {
 			h := of(t.Network)
-			h.asks = t.suspicious()
-			h.hear(self, entry{t, h.asks})
+			h.suspects = t.suspicious()
+			h.record(self, entry{t, h.suspects})
 		}
 	}
 	for p, t := range j.trials {
 		h := of(p.network)
 		if t.Back > -returning {
-			h.asks, h.urgency = true, math.MaxInt
+			h.suspects, h.urgency = true, math.MaxInt
 		}
 		if t.Avoid > 0 {
 			h.avoided = append(h.avoided, p.edge)
 		}
 	}
-	j.open(hearings)
-	return j.weigh(now, hearings), encodeNote(entriesOf(self, hearings))
+	j.open(byNetwork)
+	return j.weigh(now, byNetwork), encodeNote(entriesOf(self, byNetwork))
 }
 
-func (h *hearing) hear(edge string, e entry) {
+func (h *evidence) record(edge string, e entry) {
 	h.tallies[edge] = e.Tally
 	if e.asks {
 		h.urgency = max(h.urgency, 1+e.Stalling)
@@ -93,11 +93,11 @@ func (h *hearing) hear(edge string, e entry) {
 }
 
 // open opens a trial for each path that is worse for the first time.
-func (j *Judge) open(hearings map[netip.Prefix]*hearing) {
+func (j *Judge) open(byNetwork map[netip.Prefix]*evidence) {
 	if j.trials == nil {
 		j.trials = map[path]*trial{}
 	}
-	for network, h := range hearings {
+	for network, h := range byNetwork {
 		h.add()
 		for edge, t := range h.tallies {
 			if p := (path{network, edge}); t.worseThan(h.without(edge)) && j.trials[p] == nil && len(j.trials) < maxTrials {
@@ -108,9 +108,9 @@ func (j *Judge) open(hearings map[netip.Prefix]*hearing) {
 }
 
 // weigh brings all trials up to date.
-func (j *Judge) weigh(now time.Time, hearings map[netip.Prefix]*hearing) (verdicts Verdicts) {
+func (j *Judge) weigh(now time.Time, byNetwork map[netip.Prefix]*evidence) (verdicts Verdicts) {
 	for p, t := range j.trials {
-		h := hearings[p.network]
+		h := byNetwork[p.network]
 		if t.weigh(now, h.tallies[p.edge], h.without(p.edge), j.roomBeside(p.edge)); t.over(now) {
 			delete(j.trials, p)
 			continue
@@ -127,7 +127,7 @@ func (j *Judge) weigh(now time.Time, hearings map[netip.Prefix]*hearing) (verdic
 }
 
 // add adds up the tallies of the edges that are not avoided.
-func (h *hearing) add() {
+func (h *evidence) add() {
 	for edge, t := range h.tallies {
 		if !slices.Contains(h.avoided, edge) {
 			h.sum.Addresses, h.sum.Stalling = h.sum.Addresses+t.Addresses, h.sum.Stalling+t.Stalling
@@ -136,7 +136,7 @@ func (h *hearing) add() {
 }
 
 // without returns the tally that an edge is compared with.
-func (h *hearing) without(edge string) Tally {
+func (h *evidence) without(edge string) Tally {
 	if slices.Contains(h.avoided, edge) {
 		return h.sum
 	}
@@ -144,15 +144,15 @@ func (h *hearing) without(edge string) Tally {
 	return Tally{Addresses: h.sum.Addresses - own.Addresses, Stalling: h.sum.Stalling - own.Stalling}
 }
 
-// entriesOf returns what self has to say of the networks in question, the most urgent first.
-func entriesOf(self string, hearings map[netip.Prefix]*hearing) (entries []entry) {
-	for _, network := range slices.SortedFunc(maps.Keys(hearings), func(a, b netip.Prefix) int {
-		return cmp.Or(cmp.Compare(hearings[b].urgency, hearings[a].urgency), a.Compare(b))
+// entriesOf returns what self has to say of the suspect networks, the most urgent first.
+func entriesOf(self string, byNetwork map[netip.Prefix]*evidence) (entries []entry) {
+	for _, network := range slices.SortedFunc(maps.Keys(byNetwork), func(a, b netip.Prefix) int {
+		return cmp.Or(cmp.Compare(byNetwork[b].urgency, byNetwork[a].urgency), a.Compare(b))
 	}) {
-		h := hearings[network]
-		if t := h.tallies[self]; h.asks || h.urgency > 0 && t.Addresses > 0 {
+		h := byNetwork[network]
+		if t := h.tallies[self]; h.suspects || h.urgency > 0 && t.Addresses > 0 {
 			t.Network = network
-			entries = append(entries, entry{t, h.asks})
+			entries = append(entries, entry{t, h.suspects})
 		}
 	}
 	return entries

@@ -42,7 +42,7 @@ func TestAViewerIsSentWhereThereIsRoom(t *testing.T) {
 
 	f("a", 0, "a", Stays, nil)
 	f("a", 0, "a", Stays, func(a, _, _ *Edge) { a.Used = full - 1 })
-	f("a", 0, "a", Stays, func(a, _, _ *Edge) { a.Silent = true }) // others cannot ask it: he perhaps can
+	f("a", 0, "a", Stays, func(a, _, _ *Edge) { a.Silent = true }) // other edges cannot reach it: the player perhaps can
 	f("a", 0, "a", Stays, func(a, _, _ *Edge) { a.Lacks = 100 })
 	f("a", 0, "b", Full, func(a, _, _ *Edge) { a.Used = 100 })
 	f("a", 0.19, "b", Full, func(a, _, _ *Edge) { a.Used = 100 })
@@ -61,7 +61,7 @@ func TestAViewerIsSentWhereThereIsRoom(t *testing.T) {
 	}
 }
 
-// What a player falls back to when his edge dies is no edge that is about to stop,
+// What a player falls back to when its edge dies is no edge that is about to stop,
 // and there are no more names than asked for.
 func TestTheFirstHasOthersBehindIt(t *testing.T) {
 	edges := []Edge{{Name: "a", Weight: 10}, {Name: "b", Weight: 10, Closed: true}, {Name: "c", Weight: 10, Used: 95}, {Name: "d", Weight: 10}, {Name: "e", Weight: 10, Silent: true}}
@@ -77,7 +77,7 @@ func TestTheFirstHasOthersBehindIt(t *testing.T) {
 }
 
 // Those who begin spread by what each edge has left, and a player that does not
-// say where he is gets the same answer each time.
+// say where it is gets the same answer each time.
 func TestViewersSpreadByCapacity(t *testing.T) {
 	edges := []Edge{{Name: "big", Weight: 30}, {Name: "small", Weight: 10}, {Name: "half", Weight: 20, Used: 45}, {Name: "new", Weight: 10, Lacks: 100}}
 	got := map[string]float64{}

@@ -81,7 +81,7 @@ func TestWhoBeganFirstEnds(t *testing.T) {
 	all := map[ID]int{1: 0, 2: 1, 3: 0}
 	h.until(t, 7, all, 1)
 	h.holds(t, 60, all, 1)
-	// The third leaves: the first may go on, if his player still tries.
+	// The third leaves: the first may go on, if their player still tries.
 	h.until(t, 70, map[ID]int{1: 0, 2: 1})
 	h.holds(t, 60, map[ID]int{1: 0, 2: 1})
 }
@@ -98,8 +98,8 @@ func TestWhoBeganLastIsRefused(t *testing.T) {
 	h.holds(t, 30, map[ID]int{2: 1})
 }
 
-// Who goes back to the television, where he was ended, ends the telephone.
-func TestWhoBeginsAgainHasHisTurn(t *testing.T) {
+// A viewer who goes back to the television, where their stream was ended, ends the telephone.
+func TestAViewerWhoStartsAgainHasATurn(t *testing.T) {
 	h := newHouse(1, 1, false)
 	h.holds(t, 10, map[ID]int{1: 0})
 	h.until(t, 7, map[ID]int{1: 0, 2: 0}, 1)
@@ -109,7 +109,7 @@ func TestWhoBeginsAgainHasHisTurn(t *testing.T) {
 }
 
 // An ended player that turns to another edge has no new turn there, and one that goes on
-// elsewhere keeps his.
+// elsewhere keeps its turn.
 func TestTurnsAreKeptFromEdgeToEdge(t *testing.T) {
 	h := newHouse(3, 1, false)
 	h.holds(t, 10, map[ID]int{1: 0})

@@ -12,7 +12,7 @@ import (
 // accept takes the next connection from ln. What is over by itself, as when no more files
 // may be opened, is waited for: a listener that gave up then would take the node with it.
 // Connections are turned away before it comes to that, see [reserve].
-func (r *room) accept(ln net.Listener) (net.Conn, error) {
+func (r *connLimiter) accept(ln net.Listener) (net.Conn, error) {
 	for pause := time.Duration(0); ; {
 		c, err := ln.Accept()
 		if err == nil && r.scarce(descriptor(c)) {
@@ -30,7 +30,7 @@ func (r *room) accept(ln net.Listener) (net.Conn, error) {
 }
 
 // lost logs that a connection could not be accepted for want of a file descriptor.
-func (r *room) lost(err error) {
+func (r *connLimiter) lost(err error) {
 	if suppressed, ok := r.unheard.Pass(time.Now()); ok {
 		r.acc.Log.Warn("connection cannot be accepted: if too many files are open raise the limit (ulimit -n, LimitNOFILE) or lower limits.connections",
 			"error", err, "suppressed", suppressed)
@@ -81,7 +81,7 @@ func reserve(limit int, vital bool) int {
 // descriptor not currently open for the process" (open(2)).
 // The limit is looked up each time: operators may raise that of a running process (prlimit(1)) when viewers are
 // refused.
-func (r *room) scarce(fd int) bool {
+func (r *connLimiter) scarce(fd int) bool {
 	limit := r.files()
 	return limit > 0 && fd >= limit-reserve(limit, r.vital)
 }

@@ -160,7 +160,7 @@ func TestOnlyABalancerIsBelieved(t *testing.T) {
 		_ = stranger.Close()
 		b.awaitOpen(0)
 		named := b.fast.loops != nil // fasthttp alone does not look at how a connection begins
-		if n := testutil.ToFloat64(b.fast.room.mistakes[proxyProtocol]); got != "" || named && n != 1 {
+		if n := testutil.ToFloat64(b.fast.limiter.wrongProtocol[proxyProtocol]); got != "" || named && n != 1 {
 			b.Errorf("a stranger passed for %q, and was counted %v times", got, n)
 		}
 		if got := b.address(b.client(""), ""); !strings.HasPrefix(got, "127.0.0.1:") {
@@ -174,7 +174,7 @@ func TestABalancerWithoutTheHeaderIsRefusedAndNamed(t *testing.T) {
 	behindABalancer(t, FastOptions{}, func(b *balanced) {
 		got := b.address(b.client(""), "")
 		b.awaitOpen(0)
-		if n := testutil.ToFloat64(b.fast.room.mistakes[noProxyHeader]); got != "" || n != 1 || !strings.Contains(b.log.String(), "take its address out of proxy_protocol") {
+		if n := testutil.ToFloat64(b.fast.limiter.wrongProtocol[noProxyHeader]); got != "" || n != 1 || !strings.Contains(b.log.String(), "take its address out of proxy_protocol") {
 			b.Errorf("served as %q, counted %v times; log: %s", got, n, b.log.String())
 		}
 	})
@@ -188,7 +188,7 @@ func TestConnectionsThatWaitForTheirHeaderAreBounded(t *testing.T) {
 			_, silent[i] = dialRaw(b.T, b.addr)
 		}
 		b.awaitOpen(2)
-		if got := b.address(b.client(viewerHeader), ""); got != "" || testutil.ToFloat64(b.fast.room.turned[tooMany]) != 1 {
+		if got := b.address(b.client(viewerHeader), ""); got != "" || testutil.ToFloat64(b.fast.limiter.turned[tooMany]) != 1 {
 			b.Errorf("a third connection was served as %q", got)
 		}
 		for _, in := range silent {

@@ -65,7 +65,7 @@ type Fast struct {
 	gate     Gate
 	balancer func(netip.Addr) bool
 	headers  proxied.Reader // of balancers
-	room     *room
+	limiter  *connLimiter
 	sweep    sweeper
 	bodies   announced
 	date     adapter.DateClock
@@ -118,7 +118,7 @@ func NewFast(o FastOptions) (*Fast, error) {
 		none:     newIdleListener(),
 		drained:  make(chan struct{}),
 	}
-	f.room = newRoom(cmp.Or(o.Concurrency, fasthttp.DefaultConcurrency), o.Vital, f.acc, o.Registerer, o.Name)
+	f.limiter = newConnLimiter(cmp.Or(o.Concurrency, fasthttp.DefaultConcurrency), o.Vital, f.acc, o.Registerer, o.Name)
 	f.bodies.each = cmp.Or(o.MaxBody, defaultSmallBody)
 	f.bodies.most = adapter.MaxBodies(f.bodies.each)
 	f.bodies.within = cmp.Or(o.HeaderTimeout, defaultHeaderTimeout) + time.Second
@@ -131,7 +131,7 @@ func NewFast(o FastOptions) (*Fast, error) {
 		HeaderReceived: f.bodies.header,
 
 		Logger:      quietLogger{f.acc.Log},
-		Concurrency: 2 * f.room.most, // which bounds them: a connection may come back before its place is free
+		Concurrency: 2 * f.limiter.most, // which bounds them: a connection may come back before its place is free
 
 		// The read buffer is what bounds a header. Buffers go back to their
 		// pool between requests, and each answer is flushed as soon as it is
@@ -191,7 +191,7 @@ func (f *Fast) start(looped bool) (err error) {
 		Handler: f.handler, Account: f.acc, Targets: f.targets, Base: f.base, Loops: f.nloops,
 		MaxHeader: f.server.ReadBufferSize, HeaderTimeout: f.server.ReadTimeout, IdleTimeout: f.server.IdleTimeout,
 		MinSendRate: f.rate, WriteStall: f.stall, HTTP2: f.http2, Stretch: f.stretch,
-		Scarce: f.room.scarce, HandOver: f.handOver, Closed: f.leave, Lost: f.room.lost,
+		Scarce: f.limiter.scarce, HandOver: f.handOver, Closed: f.leave, Lost: f.limiter.lost,
 	})
 	if err == nil {
 		f.sweeping.Go(func() { _ = f.server.Serve(f.none) })
@@ -238,7 +238,7 @@ func (f *Fast) Shutdown(ctx context.Context) error {
 	}
 	f.mu.Unlock()
 	f.sweeping.Wait()
-	f.room.leaving.Wait() // a second at most
+	f.limiter.leaving.Wait() // a second at most
 	return err
 }
 

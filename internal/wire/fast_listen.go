@@ -31,12 +31,12 @@ type fastListener struct {
 // Accept implements [net.Listener].
 func (l fastListener) Accept() (net.Conn, error) {
 	for {
-		c, err := l.f.room.accept(l.Listener)
+		c, err := l.f.limiter.accept(l.Listener)
 		if err != nil {
 			return nil, err
 		}
 		if !l.f.reserve() {
-			l.f.room.turnAway(c, tooMany)
+			l.f.limiter.turnAway(c, tooMany)
 		} else if !l.f.awaitHeader(c, l.handOver) && l.f.admit(c) {
 			return c, nil
 		}
@@ -79,13 +79,13 @@ func (f *Fast) acceptAll(ln net.Listener, pause func(), serve serveFunc) error {
 	defer f.headers.Finish(lastHeaders)
 	for {
 		pause()
-		c, err := f.room.accept(ln)
+		c, err := f.limiter.accept(ln)
 		if err != nil {
 			return err
 		}
 		switch {
 		case !f.reserve():
-			f.room.turnAway(c, tooMany)
+			f.limiter.turnAway(c, tooMany)
 		case !f.awaitHeader(c, serve):
 			f.pass(c, serve)
 		}
@@ -111,7 +111,7 @@ func (f *Fast) awaitHeader(c net.Conn, serve serveFunc) bool {
 	}
 	f.headers.Go(socket, f.server.ReadTimeout, func(c net.Conn, err error) {
 		if errors.Is(err, proxied.ErrNoHeader) { // else it has sent nothing, like many a health check
-			f.room.mistaken(noProxyHeader, c.RemoteAddr(), "error", err)
+			f.limiter.logWrongProtocol(noProxyHeader, c.RemoteAddr(), "error", err)
 		}
 		if err != nil {
 			_ = c.Close()
@@ -131,18 +131,18 @@ func (f *Fast) adopt(c eventloop.Conn) {
 	}
 	f.leave(c.Remote.Addr())
 	if errors.Is(err, eventloop.ErrScarce) {
-		f.room.turnAway(c.Socket, tooFewFiles)
+		f.limiter.turnAway(c.Socket, tooFewFiles)
 		return
 	}
 	if !errors.Is(err, net.ErrClosed) { // else its handshake gave way at the last moment
-		f.room.lost(err)
+		f.limiter.lost(err)
 	}
 	_ = c.Socket.Close()
 }
 
 // reserve takes a place for a new connection, if the listener has one.
 func (f *Fast) reserve() bool {
-	if f.open.Add(1) > int64(f.room.most) {
+	if f.open.Add(1) > int64(f.limiter.most) {
 		f.open.Add(-1)
 		return false
 	}
@@ -155,7 +155,7 @@ func (f *Fast) enter(c net.Conn) (remote netip.AddrPort, ok bool) {
 	remote = adapter.AddrPort(c.RemoteAddr())
 	if f.gate != nil && !f.gate.Enter(remote.Addr()) {
 		f.open.Add(-1)
-		f.room.turnAway(c, tooManyOfOne)
+		f.limiter.turnAway(c, tooManyOfOne)
 		return remote, false
 	}
 	return remote, true

@@ -17,7 +17,7 @@ import (
 // them, and for the operator who wants to know why some are refused. Each of those is told, and one
 // line says what to do. When the operator has done it, viewers are served: nothing has to be restarted.
 func TestListenersLeaveFilesToOthers(t *testing.T) {
-	f := func(start func(log *slog.Logger) (server, *room), told bool) {
+	f := func(start func(log *slog.Logger) (server, *connLimiter), told bool) {
 		t.Helper()
 		var book logBook
 		s, r := start(slog.New(slog.NewTextHandler(&book, nil)))
@@ -51,20 +51,20 @@ func TestListenersLeaveFilesToOthers(t *testing.T) {
 			t.Errorf("%T, when the limit was raised: %v %v", s, resp, err)
 		}
 	}
-	f(func(log *slog.Logger) (server, *room) {
+	f(func(log *slog.Logger) (server, *connLimiter) {
 		s := newFast(t, FastOptions{Handler: ok200("in"), Log: log})
-		return s, s.room
+		return s, s.limiter
 	}, true)
-	f(func(log *slog.Logger) (server, *room) {
+	f(func(log *slog.Logger) (server, *connLimiter) {
 		s, err := NewNet(NetOptions{Handler: ok200("in"), Log: log})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return s, s.room
+		return s, s.limiter
 	}, true)
-	f(func(log *slog.Logger) (server, *room) {
+	f(func(log *slog.Logger) (server, *connLimiter) {
 		s := newTLSFor(t, TLSOptions{FastOptions: FastOptions{Handler: ok200("in"), Log: log}})
-		return s, s.fast.room
+		return s, s.fast.limiter
 	}, false)
 }
 

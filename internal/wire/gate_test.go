@@ -111,7 +111,7 @@ func TestConnectionsOfOneAddressAreBounded(t *testing.T) {
 	if s := statusOf(t, in[0]); s != 200 {
 		t.Errorf("one that is in is answered %d", s)
 	}
-	if n := testutil.ToFloat64(f.room.turned[tooManyOfOne]); n != 5 {
+	if n := testutil.ToFloat64(f.limiter.turned[tooManyOfOne]); n != 5 {
 		t.Errorf("%v counted, want 5", n)
 	}
 	if said := book.String(); strings.Count(said, "too many connections from its address") != 1 {
@@ -164,7 +164,7 @@ func TestViewersBeyondAllConnectionsAreTurnedAway(t *testing.T) {
 	if s := statusOf(t, c); s != 503 {
 		t.Error(s)
 	}
-	if n := testutil.ToFloat64(f.room.turned[tooMany]); n != 1 || gate.count() != 2 {
+	if n := testutil.ToFloat64(f.limiter.turned[tooMany]); n != 1 || gate.count() != 2 {
 		t.Errorf("%v counted, %d at the gate", n, gate.count())
 	}
 	stop()

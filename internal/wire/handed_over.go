@@ -45,7 +45,7 @@ func (f *Fast) handOver(c eventloop.Conn) {
 		h.Conn, h.line = c.TLS.TLS, newLine(c.Socket, f.rate, f.stall)
 		c.TLS.Attach(h.line)
 	} else if c.Young {
-		h.opening = &opening{room: f.room, remote: h.remote}
+		h.opening = &opening{limiter: f.limiter, remote: h.remote}
 	}
 	if n := bareRequest(c.Read); n > 0 && c.Trips < maxTrips {
 		h.back, h.read, h.next = f.takeBack, c.Read[:n], c.Read[n:]
@@ -67,7 +67,7 @@ func (f *Fast) takeBack(h *handedOver) bool {
 	err := f.loops.Adopt(eventloop.Conn{Socket: h.from.Socket, TLS: h.from.TLS, Remote: h.from.Remote, Read: h.next, Trips: h.from.Trips})
 	if err != nil {
 		if !errors.Is(err, eventloop.ErrDraining) { // as many files are open as may be
-			f.room.lost(err)
+			f.limiter.lost(err)
 		}
 		return false
 	}
@@ -111,7 +111,7 @@ func (h *handedOver) Read(b []byte) (int, error) {
 	} else {
 		h.read = h.read[n:]
 	}
-	if h.opening != nil && !h.opening.hear(b[:n]) {
+	if h.opening != nil && !h.opening.sniff(b[:n]) {
 		h.opening = nil
 	}
 	return n, err

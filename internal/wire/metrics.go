@@ -96,13 +96,13 @@ func newTurned(reg prometheus.Registerer, listener string) (turned [refusals]pro
 }
 
 // newMistakes returns the counters of connections that speak something else.
-func newMistakes(reg prometheus.Registerer, listener string) (mistakes [mismatches]prometheus.Counter) {
+func newMistakes(reg prometheus.Registerer, listener string) (wrongProtocol [mismatches]prometheus.Counter) {
 	v := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "weir_http_mismatches_total", ConstLabels: prometheus.Labels{"listener": listener},
 		Help: "Connections that began with a protocol which their listener does not speak: proxy (the PROXY protocol), no_proxy (a balancer without it), tls, http, http2.",
 	}, []string{"protocol"}))
 	for m := noMismatch + 1; m < mismatches; m++ {
-		mistakes[m] = v.WithLabelValues(m.String())
+		wrongProtocol[m] = v.WithLabelValues(m.String())
 	}
-	return mistakes
+	return wrongProtocol
 }

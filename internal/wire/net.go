@@ -66,7 +66,7 @@ type Net struct {
 	rate      int64
 	stall     time.Duration
 	badPath   int
-	room      *room
+	limiter   *connLimiter
 	server    *http.Server
 	acc       *adapter.Account
 	base      context.Context // parent of every exchange's
@@ -96,7 +96,7 @@ func NewNet(o NetOptions) (*Net, error) {
 		badPath:   cmp.Or(o.BadPath, http.StatusBadRequest),
 		acc:       adapter.NewAccount(o.Log, o.AccessLog, o.Registerer, o.Name, o.Meter),
 	}
-	n.room = newRoom(o.MaxConns, o.Vital, n.acc, o.Registerer, o.Name)
+	n.limiter = newConnLimiter(o.MaxConns, o.Vital, n.acc, o.Registerer, o.Name)
 	n.base, n.abandon = context.WithCancelCause(context.Background())
 	n.server = &http.Server{
 		Handler:                      http.HandlerFunc(n.handle),
@@ -105,7 +105,7 @@ func NewNet(o NetOptions) (*Net, error) {
 		IdleTimeout:                  cmp.Or(o.IdleTimeout, defaultIdleTimeout),
 		MaxHeaderBytes:               max(cmp.Or(o.MaxHeader, defaultMaxHeader)-4<<10, 1<<10), // net/http allows 4 KiB more
 		ErrorLog:                     log.New(netLogger{n.acc.Log}, "", 0),
-		ConnState:                    n.room.track,
+		ConnState:                    n.limiter.track,
 		BaseContext:                  func(net.Listener) context.Context { return n.base },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, c)
@@ -135,7 +135,7 @@ func (n *Net) Shutdown(ctx context.Context) error {
 		n.abandon(ErrShutdown)
 		_ = n.server.Close()
 	}
-	n.room.leaving.Wait() // a second at most
+	n.limiter.leaving.Wait() // a second at most
 	return err
 }
 

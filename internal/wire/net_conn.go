@@ -24,15 +24,15 @@ type netListener struct {
 
 // Accept implements [net.Listener]. What there is no room for does not come out.
 func (l netListener) Accept() (net.Conn, error) {
-	c, err := l.n.room.accept(l.Listener)
-	for err == nil && l.n.room.full() {
-		l.n.room.turnAway(c, tooMany)
-		c, err = l.n.room.accept(l.Listener)
+	c, err := l.n.limiter.accept(l.Listener)
+	for err == nil && l.n.limiter.full() {
+		l.n.limiter.turnAway(c, tooMany)
+		c, err = l.n.limiter.accept(l.Listener)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &netConn{Conn: c, n: l.n, opening: &opening{room: l.n.room, remote: c.RemoteAddr()}, guard: newGuard(), pace: newPace(c, l.n.rate, l.n.stall)}, nil
+	return &netConn{Conn: c, n: l.n, opening: &opening{limiter: l.n.limiter, remote: c.RemoteAddr()}, guard: newGuard(), pace: newPace(c, l.n.rate, l.n.stall)}, nil
 }
 
 // A netConn is a plain connection under net/http.
@@ -46,7 +46,7 @@ type netConn struct {
 	rest    []byte       // of spoiler, still to be read
 	hungUp  atomic.Int64 // until when Close reads on, in Unix nanoseconds; 0: it does not
 	serving atomic.Bool  // a request was read, and its answer may still be under way
-	left    atomic.Bool  // it gave up its place in the room: all that it waits for is that its answer arrives
+	left    atomic.Bool  // it gave up its slot in the limiter: all that it waits for is that its answer arrives
 
 	mu       sync.Mutex
 	progress time.Duration // guarded by mu; what each read may take while an upload is read; 0: none is
@@ -88,7 +88,7 @@ func (c *netConn) Read(p []byte) (int, error) {
 	}
 	c.extend()
 	n, err := c.Conn.Read(p)
-	if c.opening != nil && !c.opening.hear(p[:n]) {
+	if c.opening != nil && !c.opening.sniff(p[:n]) {
 		c.opening = nil
 	}
 	i := c.guard.feed(p[:n])
@@ -122,10 +122,10 @@ func (c *netConn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
 func (c *netConn) SetWriteDeadline(time.Time) error { return nil }
 
 // CloseWrite lets net/http close in two steps, so that an answer is not lost in a reset: it closes half a
-// second later. Nothing more is sent from now on, and the connection's place in the room is free: who
+// second later. Nothing more is sent from now on, and the connection's slot in the limiter is free: a client that
 // is refused must not keep others out.
 func (c *netConn) CloseWrite() error {
-	if !c.left.Load() && c.n.room.leave() {
+	if !c.left.Load() && c.n.limiter.leave() {
 		c.left.Store(true)
 	}
 	if cw, ok := c.Conn.(interface{ CloseWrite() error }); ok {

@@ -39,9 +39,9 @@ var advice = [mismatches]string{
 // all day.
 const adviceEvery = 10 * time.Minute
 
-// mistaken notes a connection that begins with another protocol.
-func (r *room) mistaken(m mismatch, remote net.Addr, attrs ...any) {
-	r.mistakes[m].Inc()
+// logWrongProtocol notes a connection that begins with another protocol.
+func (r *connLimiter) logWrongProtocol(m mismatch, remote net.Addr, attrs ...any) {
+	r.wrongProtocol[m].Inc()
 	if suppressed, ok := r.advised[m].PassEvery(time.Now(), adviceEvery); ok {
 		r.acc.Log.With(attrs...).Warn(advice[m], "remote", remote.String(), "suppressed", suppressed)
 	}
@@ -49,10 +49,10 @@ func (r *room) mistaken(m mismatch, remote net.Addr, attrs ...any) {
 
 // An opening is the beginning of a plain connection, up to where it is clear what is spoken.
 type opening struct {
-	room   *room
-	remote net.Addr
-	head   [len(proxyV2)]byte
-	have   int
+	limiter *connLimiter
+	remote  net.Addr
+	head    [len(proxyV2)]byte
+	have    int
 }
 
 const proxyV2 = proxied.SignatureV2
@@ -68,8 +68,8 @@ var openings = [...]struct {
 	{h2.Preface[:len(proxyV2)], http2OnPlain},
 }
 
-// hear takes in what was read, and reports whether more has to be heard.
-func (o *opening) hear(p []byte) (more bool) {
+// sniff takes in what was read, and reports whether it needs more bytes.
+func (o *opening) sniff(p []byte) (more bool) {
 	o.have += copy(o.head[o.have:], p)
 	head := string(o.head[:o.have])
 	for _, s := range openings {
@@ -78,7 +78,7 @@ func (o *opening) hear(p []byte) (more bool) {
 		case n < len(s.text):
 			more = true
 		default:
-			o.room.mistaken(s.is, o.remote)
+			o.limiter.logWrongProtocol(s.is, o.remote)
 			return false
 		}
 	}

@@ -26,7 +26,7 @@ func TestOtherProtocolsAreNamed(t *testing.T) {
 		settings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
 	)
 	hello := clientHello(t)
-	f := func(start func(log *slog.Logger) (server, *room), said string, want mismatch, log string) {
+	f := func(start func(log *slog.Logger) (server, *connLimiter), said string, want mismatch, log string) {
 		t.Helper()
 		var book logBook
 		s, r := start(slog.New(slog.NewTextHandler(&book, nil)))
@@ -49,7 +49,7 @@ func TestOtherProtocolsAreNamed(t *testing.T) {
 			if m == want {
 				n = 3
 			}
-			if got := testutil.ToFloat64(r.mistakes[m]); got != n {
+			if got := testutil.ToFloat64(r.wrongProtocol[m]); got != n {
 				t.Errorf("%T: %.12q counts %v times as %v, want %v", s, said, got, m, n)
 			}
 		}
@@ -58,22 +58,22 @@ func TestOtherProtocolsAreNamed(t *testing.T) {
 			t.Errorf("%T: %.12q: the log says %q", s, said, book.String())
 		}
 	}
-	fast := func(log *slog.Logger) (server, *room) {
+	fast := func(log *slog.Logger) (server, *connLimiter) {
 		s := newFast(t, FastOptions{Handler: ok200("in"), Log: log})
-		return s, s.room
+		return s, s.limiter
 	}
-	ingest := func(log *slog.Logger) (server, *room) {
+	ingest := func(log *slog.Logger) (server, *connLimiter) {
 		s, err := NewNet(NetOptions{Handler: ok200("in"), Log: log})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return s, s.room
+		return s, s.limiter
 	}
-	secure := func(log *slog.Logger) (server, *room) {
+	secure := func(log *slog.Logger) (server, *connLimiter) {
 		s := newTLSFor(t, TLSOptions{FastOptions: FastOptions{Handler: ok200("in"), Log: log}})
-		return s, s.fast.room
+		return s, s.fast.limiter
 	}
-	for _, start := range []func(*slog.Logger) (server, *room){fast, ingest} {
+	for _, start := range []func(*slog.Logger) (server, *connLimiter){fast, ingest} {
 		f(start, v1+request, proxyProtocol, "PROXY protocol")
 		f(start, v2+request, proxyProtocol, "proxy_protocol_v2")
 		f(start, hello, tlsOnPlain, "tls.listen")

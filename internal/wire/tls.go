@@ -89,7 +89,7 @@ func NewTLS(o TLSOptions) (*TLS, error) {
 		patient:   cmp.Or(o.HandshakeTimeout, defaultHeaderTimeout),
 		metrics:   newTLSMetrics(o.Registerer, o.Name, fast.acc.Log),
 	}
-	fast.room.silent, fast.acc.AltSvc = true, o.AltSvc
+	fast.limiter.silent, fast.acc.AltSvc = true, o.AltSvc
 	fast.http2 = eventloop.HTTP2Options{
 		Streams: cmp.Or(o.Streams, defaultStreams), MaxBody: fast.bodies.each, MaxUploads: fast.bodies.most,
 		Failed: t.metrics.connectionFailed, Malformed: t.metrics.streamMalformed,
@@ -250,7 +250,7 @@ func (t *TLS) failed(h *handshake, err error) {
 			_, _ = io.WriteString(he.Conn, speaksTLS)
 			fallthrough
 		default:
-			t.fast.room.mistaken(m, h.RemoteAddr())
+			t.fast.limiter.logWrongProtocol(m, h.RemoteAddr())
 		}
 	}
 }

@@ -302,7 +302,7 @@ func TestConnectionsOverTLSAreBounded(t *testing.T) {
 		c.Close()
 		t.Error("a fourth connection was served")
 	}
-	if n := testutil.ToFloat64(s.fast.room.turned[tooMany]); n != 1 {
+	if n := testutil.ToFloat64(s.fast.limiter.turned[tooMany]); n != 1 {
 		t.Errorf("counted %v", n)
 	}
 	open[1].Close()
@@ -386,7 +386,7 @@ func TestGateIsAskedBeforeTheHandshake(t *testing.T) {
 		c.Close()
 		t.Error("a third connection of one address was served")
 	}
-	if n := testutil.ToFloat64(s.fast.room.turned[tooManyOfOne]); n != 1 {
+	if n := testutil.ToFloat64(s.fast.limiter.turned[tooManyOfOne]); n != 1 {
 		t.Errorf("counted %v", n)
 	}
 	for _, c := range open {

@@ -13,7 +13,7 @@ import (
 	"weir/origin/catalog"
 )
 
-// Catalog is what apps are told of channels and films.
+// Catalog is what apps receive about channels and films.
 type Catalog struct {
 	Serve    bool          `yaml:"serve"`
 	Guide    string        `yaml:"guide" kind:"file" live:"true"`

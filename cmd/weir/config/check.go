@@ -351,7 +351,7 @@ func (c *Edge) checkTokens(s *source) {
 			s.badf(join(key, "paths"), "is empty, with which the keys open nothing: name a path, or delete this key")
 		}
 		if k.URL == "" {
-			if !s.given(join(key, "url")) { // else it is wrong, and told
+			if !s.given(join(key, "url")) { // else it is wrong, and reported
 				s.badf(key, "url is missing: a key set is {url: https://login.example/.well-known/jwks.json, issuer: NAME}")
 			}
 			continue
@@ -449,16 +449,16 @@ func item(key string, i int) string { return key + "[" + strconv.Itoa(i) + "]" }
 func (c *Origin) Warnings() []string {
 	var w []string
 	if !c.Ingest.Keyed() {
-		w = append(w, fmt.Sprintf("no publisher key (ingest.keys_file, --publish-key): ingest listens on %s only, and whoever is on this machine may push", c.Ingest.Address()))
+		w = append(w, fmt.Sprintf("no publisher key (ingest.keys_file, --publish-key): ingest listens on %s only, and any user of this machine may push", c.Ingest.Address()))
 	}
 	for _, listen := range []string{c.Listen, c.TLS.Listen} {
 		if c.Access.Mode == AccessOpen && listen != "" && listen != NoListener && !Loopback(listen) {
-			w = append(w, "access.mode is open: whoever reaches "+listen+" plays without a token; use pull-key, cidr or mtls where edges check tokens")
+			w = append(w, "access.mode is open: any client that reaches "+listen+" plays without a token; use pull-key, cidr or mtls where edges check tokens")
 			break
 		}
 	}
 	if c.Access.Mode == AccessMTLS && c.Listen != NoListener {
-		w = append(w, "access.mode is mtls: whoever asks at "+c.Listen+" (listen) shows no certificate and is refused; set listen: none to close it")
+		w = append(w, "access.mode is mtls: a client at "+c.Listen+" (listen) shows no certificate and is refused; set listen: none to close it")
 	}
 	return w
 }

@@ -4,7 +4,7 @@
 // It promises that nothing is guessed and nothing passed over: an unknown key,
 // a key given twice, a wrong unit, a value out of range and two keys that
 // contradict each other are all errors, every error names file, line and full
-// key and says what is allowed, and all of them are told at once. It knows the
+// key and says what is allowed, and all of them are reported at once. It knows the
 // formats and the rules, and starts nothing.
 package config
 
@@ -367,7 +367,7 @@ type TokenKey struct {
 	Key token.Key `yaml:"-" file:"file" live:"true"` // what File or Public holds
 }
 
-// Hooks are the operator's own services that decide of sessions, and hear of them.
+// Hooks are the operator's own services that authorize sessions, and receive their events.
 type Hooks struct {
 	Authorize  string        `yaml:"authorize" kind:"url"`
 	Timeout    time.Duration `yaml:"timeout" min:"50ms" max:"10s"`

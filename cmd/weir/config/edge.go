@@ -71,12 +71,12 @@ func (c *Edge) checkSteering(s *source) {
 	switch {
 	case st.Public == "":
 		if st.TTL != DefaultEdge().Steering.TTL && s.given("steering.ttl") {
-			s.warnf("steering.ttl", "does nothing: players are not told where to play from while steering.public is not given")
+			s.warnf("steering.ttl", "does nothing: players are not steered while steering.public is not given")
 		}
 	case !c.Cluster.On():
 		s.badf("steering.public", "needs a cluster, whose other edges players are sent to: give cluster.secret_file and cluster.join, or delete this key")
 	case !c.Playlists.Read:
-		s.badf("steering.public", "contradicts playlists.read false: players hear of it by the playlists")
+		s.badf("steering.public", "contradicts playlists.read false: players learn of it from the playlists")
 	}
 	if u, err := url.Parse(st.Public); err == nil && u.Port() != "" && u.Port() != map[string]string{"http": "80", "https": "443"}[u.Scheme] {
 		s.warnf("steering.public", "Android apps with Media3 1.11 drop the port %s when they are sent to another edge, and can only play from the first: serve viewers on port 443, or 80 without TLS", u.Port())

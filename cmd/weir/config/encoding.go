@@ -126,7 +126,7 @@ func (s *source) encoding(key string, ch *Channel, own func(...string) bool) {
 	if l, err := ladder.Parse(ch.Ladder); err != nil && own("ladder") {
 		s.badf(key+".ladder", "%v", err)
 	} else if err == nil && l.Copies() && ch.Codec != "h264" && own("codec") {
-		s.warnf(key+".codec", "does nothing: ladder: copy encodes no pictures")
+		s.warnf(key+".codec", "does nothing: ladder: copy encodes no video")
 	}
 	s.inputs(key, ch, own)
 	start, _ := Date(ch.Start)
@@ -177,7 +177,7 @@ func (c *Origin) checkEncoder(s *source) {
 	c.checkStreamPublishers(s)
 	c.checkDemand(s)
 	if _, err := exec.LookPath(c.Encoder.FFmpeg); err != nil && c.Encodes() {
-		s.warnf("encoder.ffmpeg", "there is no program %s: channels with inputs have no pictures until it is installed, as with apt-get install ffmpeg", c.Encoder.FFmpeg)
+		s.warnf("encoder.ffmpeg", "there is no program %s: channels with inputs have no video until it is installed, as with apt-get install ffmpeg", c.Encoder.FFmpeg)
 	}
 	if c.Encoder.Key != "" && len(c.Encoder.Origins) == 0 {
 		s.warnf("encoder.key_file", "does nothing: it is for encoder.origins, to which weir encode pushes")

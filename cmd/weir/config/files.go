@@ -88,7 +88,7 @@ func (a *Admin) readFiles(s *source) {
 
 func first(all []string) (string, []string) {
 	if len(all) == 0 {
-		return "", nil // told
+		return "", nil // reported
 	}
 	return all[0], all[1:]
 }
@@ -99,7 +99,7 @@ func readSecret(s *source, key, file string, least int) string {
 	})
 }
 
-// readWith reads a file of secrets. Where its lines are wrong, each is told
+// readWith reads a file of secrets. Where its lines are wrong, each is reported
 // under the key that named the file.
 func readWith[T any](s *source, key, file string, parse func(string, []byte) (T, error)) T {
 	var out T
@@ -137,7 +137,7 @@ func (k *TokenKey) read(s *source, key string) {
 		return
 	}
 	if k.File+k.Public == "" || k.ID == "" || k.Alg == "" && !byFlag {
-		return // said, but wrong, and told
+		return // given, but wrong, and reported
 	}
 	cleanPaths(s, join(key, "paths"), k.Paths)
 	text, ok := []byte(k.Public), true

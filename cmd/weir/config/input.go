@@ -196,7 +196,7 @@ func (s *source) inputs(key string, ch *Channel, own func(...string) bool) {
 		}
 		if name := in.FileName(); name != "" {
 			if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
-				s.warnf(at, "there is no file %s: the input has no pictures until it is there", name)
+				s.warnf(at, "there is no file %s: the input has no video until it is there", name)
 			} else if err != nil {
 				s.warnf(at, "%v", err)
 			}

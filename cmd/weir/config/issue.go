@@ -145,7 +145,7 @@ func (k *IssueKey) read(s *source) {
 		}
 	}
 	if k.ID == "" || k.Alg == "" || k.File == "" {
-		return // not said, or wrong, and told
+		return // not given, or wrong, and reported
 	}
 	text, ok := s.readBytes(join(key, "file"), k.File, true)
 	if !ok {

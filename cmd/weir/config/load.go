@@ -67,7 +67,7 @@ func load(file string, into any, flags []Flag) (*source, error) {
 		s.dir = filepath.Dir(file)
 		decode(text, into, s)
 		if s.broken {
-			return nil, s.err() // what else may be wrong cannot be told
+			return nil, s.err() // what else may be wrong cannot be determined
 		}
 	}
 	s.dir = ""
@@ -162,7 +162,7 @@ func Detect(file string) (string, error) {
 	for i := 0; i < len(doc.Content[0].Content); i += 2 {
 		name := doc.Content[0].Content[i].Value
 		if !slices.Contains(names, name) {
-			name = nearest(name, names) // mistyped: what is wrong with it is told later
+			name = nearest(name, names) // mistyped: what is wrong with it is reported later
 		}
 		switch kindOf(name) {
 		case KindOrigin:

@@ -40,7 +40,7 @@ const (
 	HedgeOff           = "off"
 )
 
-// readFiles reads and checks what the files hold, so that a mistake is told
+// readFiles reads and checks what the files hold, so that a mistake is reported
 // before anything runs by it.
 func (t *OriginTLS) readFiles(s *source) {
 	read := func(key, file string, secret bool) PEM {
@@ -190,7 +190,7 @@ func checkOriginHost(s string) error {
 type Fields map[string]string
 
 // notOurs are fields that an operator cannot set, because the edge does, or
-// because what is kept for all would then be the answer to another question.
+// because what is kept for all would then be the response to another request.
 var notOurs = map[string]string{
 	"Host":              "set origin_host",
 	"Weir-Pull-Key":     "name the key's file in origin_key_file",

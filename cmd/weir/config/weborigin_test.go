@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// An operator writes an origin as it comes to mind, and the page that he means plays.
+// An operator writes an origin as it comes to mind, and the page that they mean plays.
 func TestWebOriginsAreKeptAsBrowsersSendThem(t *testing.T) {
 	f := func(in, want string) {
 		t.Helper()

@@ -85,7 +85,7 @@ func parseVersion(body []byte) (*version, error) {
 	v := &version{body: bytes.Clone(body)}
 	if z, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
 		if body, err = io.ReadAll(io.LimitReader(z, 16*maxBody)); err != nil {
-			return nil, fmt.Errorf("unpack a playlist: %w", err)
+			return nil, fmt.Errorf("decompress a playlist: %w", err)
 		}
 	}
 	m, err := playlist.ParseUpdate(body)

@@ -63,7 +63,7 @@ func (s *socket) connect(from netip.Addr, to netip.AddrPort, polled bool) (err e
 
 func dial(fd int, from netip.Addr, to netip.AddrPort, polled bool) error {
 	limit := unix.NsecToTimeval(int64(patience))
-	// Without the first option bind takes a port that no other socket has, whoever it talks to: there
+	// Without the first option bind takes a port that no other socket has, whatever its peer: there
 	// are as many as that in all. Without the last each connection would leave a trace for a minute.
 	if err := errors.Join(
 		unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1),

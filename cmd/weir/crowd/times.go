@@ -10,7 +10,7 @@ import (
 // above.
 type times []int64
 
-// A range of times that doubles has so many places.
+// A range of times that doubles has so many buckets.
 const places = 64
 
 func (t *times) add(d time.Duration) {

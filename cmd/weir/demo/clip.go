@@ -8,7 +8,7 @@ import (
 )
 
 // A clip is the encoder where FFmpeg is missing: a few seconds, looped. In low latency it is a
-// small picture that turns, since only that is at hand in chunks.
+// small video that turns, since only that is at hand in chunks.
 type clip struct {
 	name    string // of the encoder; "": none
 	key     string // the publisher's
@@ -21,7 +21,7 @@ type clip struct {
 func describeClip(missing string, low bool) string {
 	what := "an embedded clip, looped"
 	if low {
-		what = "an embedded picture of 128x72, looped, in chunks of a third of a second"
+		what = "an embedded video of 128x72, looped, in chunks of a third of a second"
 	}
 	return what + " (no program " + missing + " was found)"
 }

@@ -224,7 +224,7 @@ func TestADemoEndsByItselfAfterItsDuration(t *testing.T) {
 	}
 }
 
-// The origin of the demo encodes its channel as its config says: three sizes, the sound apart, a clock where FFmpeg has
+// The origin of the demo encodes its channel as its config says: three sizes, the audio apart, a clock where FFmpeg has
 // a font, and parts in low latency.
 func TestTheOriginEncodesTheDemosChannel(t *testing.T) {
 	tier.Long(t)

@@ -25,7 +25,7 @@ func (s *stage) keepFilms(c *config.Origin, name string, o Options) {
 	c.Encoder.FFmpeg, c.Encoder.Hardware = o.FFmpeg, "off"
 	c.VOD.Ladder, c.VOD.Preset, c.VOD.Workers = []string{"360p:600kbit/s", "144p:150kbit/s"}, "ultrafast", 1
 	c.Catalog.Films = []config.FilmListing{{Name: filmName, Title: "Test card, the film", Tags: []string{"Test", "Short films"},
-		Description: "The English sound is a low tone and the German one a high tone. Point at the time bar to see its pictures."}}
+		Description: "The English audio is a low tone and the German one a high tone. Point at the time bar to see its thumbnails."}}
 }
 
 // describeChannel gives the channel a title, and a guide with a programme every quarter of an hour.

@@ -380,7 +380,7 @@ func (s *stage) introduce(out io.Writer, duration time.Duration) {
 	}
 	line("catalogue", "http://%s%s", s.edges[0].Addrs().Viewers, catalogPage)
 	line("operator", "%s shows who watches, and how well it goes", s.operator())
-	line("", "its pictures and actions unlock with %s", s.admin)
+	line("", "its previews and actions unlock with %s", s.admin)
 	if s.isPair() {
 		line("pair", "encoders a and b push to origin1 and origin2. The page stops and starts each, as does")
 		line("", "curl -X POST http://%s%s/origin1/stop", s.edges[0].Addrs().Viewers, partsPath)

@@ -20,7 +20,7 @@ const (
 	OK      Status = "ok"
 	Note    Status = "note"    // costs something, and nothing fails
 	Problem Status = "problem" // viewers will notice
-	Unknown Status = "unknown" // cannot be told from here
+	Unknown Status = "unknown" // cannot be determined from here
 )
 
 // A Finding is the result of one check.
@@ -75,7 +75,7 @@ func Examine(ctx context.Context, o Options) (*Report, error) {
 	return r, ctx.Err()
 }
 
-// perViewer is how many connections a viewer has: over HTTP/1.1, players load pictures and sound side by side.
+// perViewer is how many connections a viewer has: over HTTP/1.1, players load video and audio side by side.
 const perViewer = 2
 
 func (x *exam) connections() int64 { return perViewer * x.Viewers }

@@ -32,7 +32,7 @@ func (x *exam) atLeast(check, name string, need int64, why string) []Finding {
 func (x *exam) backlog() []Finding {
 	// A fifth of 100,000 is the storm in docs/performance/connections.md. Kernels before 4.1 hold no more than 65535.
 	need := min(x.Viewers/5, 65535)
-	why := fmt.Sprintf("When a match begins or another edge fails, viewers connect at once. Those who find the queue full wait a second or more. A fifth of the viewers, at most 65535, need %d places.", need)
+	why := fmt.Sprintf("When a match begins or another edge fails, viewers connect at once. Those who find the queue full wait a second or more. A fifth of the viewers, at most 65535, need %d slots.", need)
 	found := x.atLeast("backlog", "net.core.somaxconn", need, why)
 	if found[0].Status == Problem {
 		found[0].Advice = "A node takes the value when it starts: restart it afterwards."
@@ -103,7 +103,7 @@ func (x *exam) tcpBuffers() (found []Finding) {
 		found = x.unreadable(check, one)
 	} else if found = ok(check, "%s lets a connection have %d bytes", one, is[2]); is[2] < inFlight(viewerRate) {
 		found[0].Status, found[0].Fix = Problem, []string{set(one, is[0], is[1], kernelDefault)}
-		found[0].Why = fmt.Sprintf("Players choose a worse picture when segments come slowly. 50 Mbit/s over a round trip of %v, counted twice as the kernel does, need %d bytes.",
+		found[0].Why = fmt.Sprintf("Players choose a lower rendition when segments come slowly. 50 Mbit/s over a round trip of %v, counted twice as the kernel does, need %d bytes.",
 			roundTrip, inFlight(viewerRate))
 	}
 	is := x.numbers(all, 3)

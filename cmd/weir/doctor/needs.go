@@ -187,7 +187,7 @@ func (x *exam) ffmpeg(ctx context.Context, n node) []Finding {
 	hardware := n.origin.Encoder.Hardware
 	tools, noHardware, err := ffmpeg.Detect(ctx, n.origin.Encoder.FFmpeg, hardware)
 	if err != nil {
-		return []Finding{{Check: check, Status: Problem, Found: err.Error(), Why: "The channels in " + n.file + " have no pictures without it.", Fix: install}}
+		return []Finding{{Check: check, Status: Problem, Found: err.Error(), Why: "The channels in " + n.file + " have no video without it.", Fix: install}}
 	}
 	var found []Finding
 	if noHardware != nil && hardware != "auto" {
@@ -215,14 +215,14 @@ func (x *exam) ffmpeg(ctx context.Context, n node) []Finding {
 
 // neededEncoders returns FFmpeg's encoders that the channels of c use, each with one reason.
 func neededEncoders(c *config.Origin, tools *ffmpeg.Tools) map[string]string {
-	needed := map[string]string{"aac": "sound"}
+	needed := map[string]string{"aac": "audio"}
 	add := func(key string, ch config.Channel) {
 		if l, err := ladder.Parse(ch.Ladder); err == nil && !l.Copies() && !l.AudioOnly() { // config has refused what does not parse
 			needed[tools.Encoder(ch.Codec)] = key + ".codec: " + ch.Codec
 		}
 		for _, text := range ch.Input {
 			if in, err := input.Parse(text); err == nil && in.Raw() {
-				needed["libx264"] = key + ".input, whose pictures are not compressed"
+				needed["libx264"] = key + ".input, whose video is not compressed"
 			}
 		}
 	}

@@ -33,7 +33,7 @@ func Stem(prefix, title string) string {
 var ordinal = regexp.MustCompile(`_\d+$`)
 
 // Match returns the name of each entry's channel. known are the channels that were added earlier, with their first
-// input and what the catalogue was told of them. A new channel gets no name that is known or taken.
+// input and their entries in the catalogue. A new channel gets no name that is known or taken.
 //
 // An entry belongs to a known channel of its title, or else to the one with its URL. Where several have one title,
 // those belong together that have the most in common.

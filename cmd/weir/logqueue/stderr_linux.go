@@ -9,7 +9,7 @@ import (
 )
 
 // Untied returns what to write the log to, where it is w, and has descriptor 2 never block. What Go
-// says of a crash goes there without asking anybody, while the process stands still: with a reader
+// says of a crash goes there directly, while the process is frozen: with a reader
 // that hangs a dead node would else never end, and nobody would start it again.
 func Untied(w io.Writer) io.Writer {
 	var is unix.Stat_t

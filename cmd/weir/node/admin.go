@@ -52,7 +52,7 @@ func (e *edgeNode) peer(name string) web.Handler {
 }
 
 // fetchMedia gets what the operator's page plays from the first origin that has it. It passes by the
-// cache, so that pictures of channels that no viewer watches start no prefetching and count as no viewer.
+// cache, so that previews of channels that no viewer watches start no prefetching and count as no viewer.
 func (e *edgeNode) fetchMedia(ctx context.Context, req *web.Request) (resp *web.Response, err error) {
 	for _, o := range e.origins.List() {
 		if resp != nil {

@@ -149,7 +149,7 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 		write(t, filepath.Join(oc.Ingest.Watch.Dir, "news", name), text)
 	}
 	encoded, measured, scheduled := oc.Channels.Defaults, oc.Channels.Defaults, oc.Channels.Defaults
-	measured.Input = []string{"args: -re -f lavfi -i testsrc2=s=64x36"} // a test picture is not measured
+	measured.Input = []string{"args: -re -f lavfi -i testsrc2=s=64x36"} // a test pattern is not measured
 	scheduled.Schedule = []string{"film"}
 	encoded.Input, encoded.Ladder = []string{"test:160x90", "slate"}, []string{"90p"}
 	oc.Channels.Named = map[string]config.Channel{"encoded": encoded, "measured": measured, "scheduled": scheduled}

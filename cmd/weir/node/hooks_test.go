@@ -131,8 +131,8 @@ func TestAuthorizeHookDecidesSessions(t *testing.T) {
 	}
 }
 
-// Lists that are too long for somebody are told in pieces, and an event that he never takes does
-// not keep him from the others.
+// Lists that are too long for a service are sent in pieces, and an event that it never takes does
+// not keep it from the others.
 func TestRefusedEventBatchesAreSplit(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()

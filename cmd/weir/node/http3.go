@@ -17,7 +17,7 @@ import (
 // An http3Listener serves viewers on the UDP port of tls.listen.
 type http3Listener struct {
 	socket net.PacketConn
-	port   int        // that viewers are told
+	port   int        // that is announced to viewers
 	server *h3.Server // nil: not served yet
 
 	running sync.WaitGroup // Serve and Shutdown

@@ -137,7 +137,7 @@ func (l *lifecycle) stop(ctx context.Context) {
 	}
 }
 
-// How long stop waits for a background task that was told to end: longer than any of them takes,
+// How long stop waits for a background task that was cancelled: longer than any of them takes,
 // and once one hangs, hardly longer than most take.
 const (
 	waitFirst = 4 * time.Second
@@ -146,7 +146,7 @@ const (
 
 var errHangs = errors.New("it did not end in time, as on a disk that does not respond, and is abandoned")
 
-// wait waits for background tasks that were told to end.
+// wait waits for background tasks that were cancelled.
 func (l *lifecycle) wait(running *sync.WaitGroup) error {
 	ended := make(chan struct{})
 	go func() { running.Wait(); close(ended) }()

@@ -15,17 +15,17 @@ type metrics struct {
 	pending           prometheus.Gauge
 }
 
-// newStreamMetrics returns the counter of places that were ended.
+// newStreamMetrics returns the counter of concurrent streams that were ended.
 func newStreamMetrics(reg prometheus.Registerer, places *streams.Places, counter *streams.Counter) prometheus.Counter {
 	auto := promauto.With(reg)
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_streams_places", Help: "Places at which customers with a limit of streams watch through this edge.",
+		Name: "weir_streams_places", Help: "Concurrent streams through this edge of customers that have a limit.",
 	}, func() float64 { return float64(places.Len()) })
 	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_streams_counted", Help: "Such places in the cluster that this edge counts.",
+		Name: "weir_streams_counted", Help: "Such streams in the cluster that this edge counts.",
 	}, func() float64 { return float64(counter.Len()) })
 	return auto.NewCounter(prometheus.CounterOpts{
-		Name: "weir_streams_ended_total", Help: "Such places at this edge that were ended for being one too many.",
+		Name: "weir_streams_ended_total", Help: "Such streams at this edge that were ended for being one too many.",
 	})
 }
 

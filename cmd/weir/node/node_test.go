@@ -141,7 +141,7 @@ func TestOriginAndEdgesServeWhatIsPushed(t *testing.T) {
 	}
 }
 
-// Without publisher keys whoever is on this machine may push, and the whole is
+// Without publisher keys any user of this machine may push, and the whole is
 // open: two commands and it plays.
 func TestOpenIngestAcceptsLocalEncoders(t *testing.T) {
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// What it costs a viewer that his edge has not got a segment yet and has to ask the
+// What it costs a viewer that their edge has not got a segment yet and has to ask the
 // one that owns it, over sockets: the metrics are the 50th and 99th percentile of
 // what it takes beyond a plain hit on the same segment. The caches are full by then, as
 // they are after some minutes: memory that the system hands out for the first time costs

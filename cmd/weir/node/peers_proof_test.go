@@ -17,7 +17,7 @@ import (
 	"weir/internal/web"
 )
 
-// member is somebody who knows a cluster's secret and signs what he asks.
+// member is a client that knows a cluster's secret and signs its requests.
 func member(t *testing.T, secret string) *cluster.Cluster {
 	t.Helper()
 	c, err := cluster.New(cluster.Options{Name: "somebody", PeerAddr: "127.0.0.1:1", Bind: "127.0.0.1:0", Secret: []byte(secret),
@@ -35,9 +35,9 @@ func proof(c *cluster.Cluster, method, path string) string {
 	return req.Header.Get(auth.Header)
 }
 
-// Over the network: who has not the cluster's secret, has somebody else's, or sends
-// again what he saw, is refused by the peer listener, counted by reason, and told
-// of in the log once, not once for each. Viewers have none of a peer's powers: by
+// Over the network: a client that lacks the cluster's secret, has another one, or
+// replays a request, is refused by the peer listener, counted by reason, and
+// logged once, not once for each. Viewers have none of a peer's powers: by
 // no field do they get past their token, choose what is asked upstream, or read
 // what is kept of others; nor do they get at the peer listener by their token.
 func TestPeerListenerRequiresProofOfMembership(t *testing.T) {

@@ -94,7 +94,7 @@ func (i *keyPublisher) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // Through a whole edge: viewers play by keys that it learned from their issuer, the copy of
-// which serves them after a restart while he is down; without one the edge says why it
+// which serves them after a restart while the issuer is down; without one the edge says why it
 // refuses them.
 func TestPublishedKeysAdmitViewers(t *testing.T) {
 	i := newKeyPublisher(t, "k1")

@@ -40,7 +40,7 @@ func revokeBy(t *testing.T, r *running, body string) (int, api.Revocation, strin
 	return resp.StatusCode, x, string(text)
 }
 
-// A customer is thrown out at one edge: when the call is back no edge serves him, nor does
+// A customer is thrown out at one edge: when the call is back no edge serves them, nor does
 // one that joins later, nor one that was away, nor all of them after a restart.
 func TestRevocationReachesAllEdges(t *testing.T) {
 	t.Parallel()
@@ -201,7 +201,7 @@ func TestJoiningEdgesPullOldRevocations(t *testing.T) {
 	}
 }
 
-// Where the disk takes nothing the operator hears that a restart forgets what he revoked, and it is
+// Where the disk takes nothing the operator learns that a restart forgets what they revoked, and it is
 // written as soon as it can be.
 func TestUnsavedRevocationIsReported(t *testing.T) {
 	tier.Long(t)

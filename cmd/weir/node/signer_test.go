@@ -115,7 +115,7 @@ func TestSignTokensForClients(t *testing.T) {
 	}
 }
 
-// A client who asks in a loop is told when to come back, and nobody else waits for him.
+// A client that requests in a loop gets a time to come back, and delays no other client.
 func TestTokenClientRateLimit(t *testing.T) {
 	e := startEdge(t, issuing(t, "http://"+unusedAddr(t)))
 	began := time.Now()

@@ -27,8 +27,8 @@ const (
 	maxPlaces      = 1 << 20         // at this edge, and as many that it counts
 )
 
-// A streamLimit enforces at how many places a customer may watch at once. Each edge reports its
-// customers' places to the one edge of the cluster that counts them, which answers with those that
+// A streamLimit enforces how many concurrent streams a customer may have. Each edge reports its
+// customers' streams to the one edge of the cluster that counts them, which answers with those that
 // end.
 type streamLimit struct {
 	Places *streams.Places // at this edge
@@ -46,7 +46,7 @@ func newStreamLimit(keeper func(string) (cluster.Peer, bool), refuseNewest func(
 	return l
 }
 
-// Run reports places until ctx is done.
+// Run reports streams until ctx is done.
 func (l *streamLimit) Run(ctx context.Context) error {
 	return every(ctx, reportInterval, func() { l.report(ctx) })
 }
@@ -86,12 +86,12 @@ func (l *streamLimit) report(ctx context.Context) {
 	reporting.Wait()
 }
 
-// end notes which of the reported places end.
+// end notes which of the reported streams end.
 func (l *streamLimit) end(reports []streams.Report, ended []streams.ID) {
 	l.ended.Add(float64(l.Places.Judged(reports, ended)))
 }
 
-// count returns which of the reported places end.
+// count returns which of the reported streams end.
 func (l *streamLimit) count(reports []streams.Report, now time.Time) (ended []streams.ID) {
 	return l.counter.Count(reports, l.newest(), now)
 }
@@ -114,7 +114,7 @@ func sendReports(ctx context.Context, peer web.Handler, reports []streams.Report
 	return streams.ParseIDs(text)
 }
 
-// Serve answers the reports of another edge with the places that end.
+// Serve answers the reports of another edge with the streams that end.
 func (l *streamLimit) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
 	body, err := ledger.ReadLetter(req, streams.MaxMessage)
 	if err != nil {

@@ -301,7 +301,7 @@ func (s *torture) client(ctx context.Context, id int, r *rand.Rand) {
 	defer c.CloseIdleConnections()
 	th := s.things[0]
 	for ctx.Err() == nil {
-		if r.IntN(3) > 0 { // else he comes back, and asks what has changed
+		if r.IntN(3) > 0 { // else the viewer comes back, and asks what has changed
 			th = s.things[min(r.IntN(len(s.things)), r.IntN(len(s.things)))]
 		}
 		v.visit(ctx, c, base, e.Name(), th)

@@ -118,7 +118,7 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err := t.set(e); err != nil { // the next reload may mend it
+	if err := t.set(e); err != nil { // the next reload may fix it
 		t.log.Error("channels cannot be encoded", "error", err)
 	}
 	t.encoder.Store(e) // after set, or a publisher creates a channel that set replaces

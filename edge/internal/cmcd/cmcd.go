@@ -65,10 +65,10 @@ func (d *Data) Read() (r Report) {
 	if r.Version > newest {
 		return Report{Version: r.Version}
 	}
-	if r.Pictures = r.object == pictures; !r.Pictures && r.object != unknown {
+	if r.Video = r.object == video; !r.Video && r.object != unknown {
 		r.Bitrate = 0
 	}
-	r.Bitrate = max(r.Bitrate, r.picturesBitrate)
+	r.Bitrate = max(r.Bitrate, r.videoBitrate)
 	return r
 }
 

@@ -19,16 +19,16 @@ func forms(text string) []Data {
 
 // public returns r without what only the parser uses.
 func public(r Report) Report {
-	r.object, r.picturesBitrate = 0, 0
+	r.object, r.videoBitrate = 0, 0
 	return r
 }
 
 var cases = map[string]Report{
-	`bl=2100,br=3200,bs,d=4004,ot=v,sid="a-1",su`:                    {Session: xxhash.Sum64String("a-1"), Starved: true, Pictures: true, Bitrate: 3_200_000},
+	`bl=2100,br=3200,bs,d=4004,ot=v,sid="a-1",su`:                    {Session: xxhash.Sum64String("a-1"), Starved: true, Video: true, Bitrate: 3_200_000},
 	`br=(128;a 5000;v),bsd=(300;a 450;v),ltc=2100,msd=840,sta=p,v=2`: {Version: 2, Bitrate: 5e6, Stalled: 450 * time.Millisecond, Latency: 2100 * time.Millisecond, FirstFrame: 840 * time.Millisecond, State: 'p'},
 	`e=e,ec=("bufferStalled, \"x\"" "b"),ts=1700000000123,v=2`:       {Version: 2, Event: Failure, Error: `bufferStalled, "x"`, Time: 1700000000123 * time.Millisecond},
 	`sn=7,sta=k`:  {Sequence: 7, State: Seeking},
-	`br=128,ot=a`: {}, // of the sound
+	`br=128,ot=a`: {}, // of the audio
 	`bs=?0,bg, br=800.4 ,com.example-myKey=1`:           {Background: true, Bitrate: 800_000},
 	`cid="x,bs,sid=\"no\"",sid="a b\\c"`:                {Session: xxhash.Sum64String(`a b\c`)},
 	`com.example-sid="no"`:                              {},

@@ -32,14 +32,14 @@ type Report struct {
 	Event      Event         // e
 	Sequence   int64         // sn: counts a player's requests
 	Background bool          // bg: nobody sees the player
-	Pictures   bool          // ot: the request is for pictures, with or without sound
-	Bitrate    int64         // br of the pictures, in bit/s
+	Video      bool          // ot: the request is for video, with or without audio
+	Bitrate    int64         // br of the video, in bit/s
 	Latency    time.Duration // ltc: behind live
 	Error      string        // the first of ec, in printable ASCII
 	Time       time.Duration // ts of an event, since the epoch of the player's clock
 
-	object          object // ot
-	picturesBitrate int64  // the item of br that is marked as that of pictures
+	object       object // ot
+	videoBitrate int64  // the item of br that is marked as that of the video
 }
 
 // States of a player, of those that sta names.
@@ -82,8 +82,8 @@ func (r *Report) Understood() bool { return r.Version <= newest }
 type object uint8
 
 const (
-	unknown  object = iota
-	pictures        // with or without sound
+	unknown object = iota
+	video          // with or without audio
 	other
 )
 
@@ -92,7 +92,7 @@ func objectOf(token []byte) object {
 	case "":
 		return unknown
 	case "v", "av":
-		return pictures
+		return video
 	}
 	return other
 }
@@ -122,7 +122,7 @@ func (r *Report) take(key, value []byte) {
 		r.Starved = isTrue(value)
 	case "bg":
 		r.Background = isTrue(value)
-	case "bsd": // sound and pictures starve at the same time, so the longest counts
+	case "bsd": // audio and video starve at the same time, so the longest counts
 		for rest := items(value); len(rest) > 0; {
 			var item []byte
 			item, _, rest = nextItem(rest)
@@ -134,8 +134,8 @@ func (r *Report) take(key, value []byte) {
 			switch item, flag, rest = nextItem(rest); objectOf(flag) {
 			case unknown:
 				r.Bitrate = 1000 * integer(item, maxBitrate)
-			case pictures:
-				r.picturesBitrate = 1000 * integer(item, maxBitrate)
+			case video:
+				r.videoBitrate = 1000 * integer(item, maxBitrate)
 			}
 		}
 	case "ot":

@@ -14,7 +14,7 @@ import (
 
 // handleOlder answers a playlist request when upstream sent a version older than one already
 // served. It tries the other origins, and else serves the copy of the newest version for a few
-// target durations: players freeze when a playlist goes back, but recover when it stands still for
+// target durations: players freeze when a playlist goes back, but recover when it stalls for
 // a moment.
 func (f *attempt) handleOlder(ctx context.Context, resp *web.Response, rep schedule.Report, first bool) (*web.Response, error) {
 	resp.Close()

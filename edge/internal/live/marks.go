@@ -12,7 +12,7 @@ import (
 //
 // Edges tell each other how far each playlist has got, in every request for one and in every
 // response, because viewers move between edges and must not see a playlist go back. An edge only
-// passes on what it has read itself, never what it was told, so an edge that is wrong misleads only
+// passes on what it has read itself, never what a peer reported, so an edge that is wrong misleads only
 // its direct peers. These fields are never sent to viewers or origins, nor accepted from them.
 type peerProgress struct {
 	mark   schedule.Mark

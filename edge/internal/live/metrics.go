@@ -85,7 +85,7 @@ func newMetrics(a *Playlists, r prometheus.Registerer) *metrics {
 		}, []string{"result"}), stitch.Continued.String(), stitch.Broken.String(), stitch.Kept.String(), stitch.Held.String(), stitch.NeedWhole.String()),
 		marks: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_edge_marks_total",
-			Help: "Times that a peer told of a playlist which has got farther there than here, by what became of it: raised (what is here is out of date), implausible, unbelieved.",
+			Help: "Times that a peer reported a playlist which has got farther there than here, by what became of it: raised (what is here is out of date), implausible, unbelieved.",
 		}, []string{"result"}), schedule.Raised.String(), schedule.Implausible.String(), schedule.Unbelieved.String()),
 	}
 }

@@ -91,7 +91,7 @@ func (a *Stage) serveCopy(r *request.Target, c *playlistCopy, asked time.Time) (
 	text := c.body
 	if c.coding == "gzip" && !web.AcceptsGzip(r.Header) {
 		var err error
-		if text, err = playlistio.Gunzip(c.body, maxUnpackedCopy); err != nil {
+		if text, err = playlistio.Gunzip(c.body, maxGunzippedCopy); err != nil {
 			return nil, err
 		}
 		h.Del("Content-Encoding")

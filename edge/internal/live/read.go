@@ -239,8 +239,8 @@ var errEmptyPlaylist = &web.Error{Status: http.StatusBadGateway, Reason: "empty_
 // Playlists of which a copy is kept for when upstream lags: maxCopy bounds the bytes as they came,
 // and maxUnpackedCopy those for viewers that do not accept gzip.
 const (
-	maxCopy         = 512 << 10
-	maxUnpackedCopy = 32 << 20
+	maxCopy          = 512 << 10
+	maxGunzippedCopy = 32 << 20
 )
 
 // handleKnownVersion is judge for a version that was recorded before.

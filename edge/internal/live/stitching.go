@@ -141,7 +141,7 @@ func (f *attempt) forUpstream() request.Request {
 	if f.early, f.renumbered = false, false; r.Class != cache.Playlist || !r.Blocking || f.opts.QueryAll {
 		return r
 	}
-	q := f.opts.Stitcher.Ask(r.Path, r.Directives)
+	q := f.opts.Stitcher.Translate(r.Path, r.Directives)
 	if f.early, f.renumbered = q.Early, q.Renumbered; q.Directives != r.Directives {
 		r.Directives, r.Query = q.Directives, q.Canonical()
 	}
@@ -196,13 +196,13 @@ func rendered(from *web.Response, res stitch.Result) (*web.Response, []byte) {
 	sum := sha256.Sum256(raw)
 	tag := "s" + hex.EncodeToString(sum[:12])
 	if isGzip(from) {
-		var packed bytes.Buffer
+		var gzipped bytes.Buffer
 		w := compressors.Get().(*gzip.Writer)
-		w.Reset(&packed)
+		w.Reset(&gzipped)
 		_, _ = w.Write(raw) // a bytes.Buffer does not fail
 		_ = w.Close()
 		compressors.Put(w)
-		raw, tag = packed.Bytes(), tag+"-gz"
+		raw, tag = gzipped.Bytes(), tag+"-gz"
 	}
 	h := from.Flatten()
 	from.Close()

@@ -16,7 +16,7 @@ import (
 
 // Two origins that cannot reach each other publish different segments, and each change between them may
 // cost viewers a discontinuity. So a live channel of weir's origins stays with the origin that it has
-// moved to. It returns to a preferred one when that lists the same, and leaves one that has stood still
+// moved to. It returns to a preferred one when that lists the same, and leaves one that has stalled
 // for stallTargets target durations if another has more.
 const (
 	stallTargets = 1.5
@@ -41,7 +41,7 @@ func (o *Stage) paceOf(r *request.Request) (stitch.Pace, bool) {
 	return o.opts.Shown.Pace(r.Path)
 }
 
-// stalled returns when a playlist counts as standing still.
+// stalled returns when a playlist counts as stalled.
 func stalled(p stitch.Pace) time.Time {
 	return p.Grew.Add(time.Duration(stallTargets * float64(p.Target)))
 }
@@ -109,7 +109,7 @@ func (o *Stage) homeOf(path string) *home {
 func (o *Stage) settle(path, origin string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	// The next comparison waits: until all renditions have moved, the origin that stands still lists the same.
+	// The next comparison waits: until all renditions have moved, the origin that stalls lists the same.
 	h := o.homeOf(path)
 	h.origin, h.compared = origin, time.Now()
 }
@@ -185,7 +185,7 @@ func (o *Stage) homeName(path string) string {
 }
 
 // compare requests a playlist from another origin than the channel's, and moves the channel there if
-// that is preferred and lists the same, or has more than a playlist that stands still.
+// that is preferred and lists the same, or has more than a playlist that stalls.
 func (o *Stage) compare(other request.Origin, path string, preferred bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), compareEvery)
 	defer cancel()
@@ -236,11 +236,11 @@ func patience(r *request.Request, p stitch.Pace) time.Duration {
 	return max(time.Until(stalledFor(r, p)), time.Until(r.Started.Add(p.Target/2)))
 }
 
-// trailing is how long after the pictures the sound may resume: the origin's soundTrails, and a margin for the network.
+// trailing is how long after the video the audio may resume: the origin's own limit, and a margin for the network.
 const trailing = 250 * time.Millisecond
 
 // grace returns how much longer than [patience] the second origin's playlist waits, because the channel has just
-// grown at the first. Else pictures and sound would come from different sides of a split.
+// grown at the first. Else video and audio would come from different sides of a split.
 func (o *Stage) grace(r *request.Request, second request.Origin) time.Duration {
 	if o.opts.Shown == nil || o.homeName(r.Path) == second.Name {
 		return 0

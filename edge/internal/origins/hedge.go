@@ -74,7 +74,7 @@ func (o *Stage) sendHedged(ctx context.Context, first, second request.Origin, r 
 		also := req.Clone()
 		also.Inform = nil
 		resp, fit, err := o.sendSecond(ctx, second, r, also, pace, &c.second)
-		// A publishing that has nothing newer yet may have when the channel counts as standing still.
+		// A publishing that has nothing newer yet may have when the channel counts as stalled.
 		if d := time.Until(stalledFor(r, pace)); errors.Is(err, errUnfit) && r.Class == cache.Playlist && d > 0 && !c.awaitFirst(d) {
 			resp, fit, err = o.sendSecond(ctx, second, r, also, pace, &c.second)
 		}
@@ -250,7 +250,7 @@ type race struct {
 	first, second racer
 
 	mu      sync.Mutex
-	decided bool // guarded by mu; whoever sets it has won
+	decided bool // guarded by mu; the attempt that sets it has won
 
 	firstDone chan struct{} // closed when the first request is over
 

@@ -33,15 +33,15 @@ var errSilent = &web.Error{Status: http.StatusGatewayTimeout, Reason: request.Re
 
 // liveness is whether an origin responds at all. Stage.mu guards it.
 type liveness struct {
-	heard       time.Time     // its last response
-	checked     time.Time     // when the last check began
-	took        time.Duration // of the last check that was answered; 0: none was
-	checking    bool
-	silent      bool
-	spell       context.Context // ends when it turns silent; nil: no request has needed one since
-	end         context.CancelFunc
-	nextRecheck time.Time       // before which [Stage.isBack] begins no check
-	recheck     <-chan struct{} // closed when its last check is over
+	lastResponse time.Time     // its last response
+	checked      time.Time     // when the last check began
+	took         time.Duration // of the last check that was answered; 0: none was
+	checking     bool
+	silent       bool
+	spell        context.Context // ends when it turns silent; nil: no request has needed one since
+	end          context.CancelFunc
+	nextRecheck  time.Time       // before which [Stage.isBack] begins no check
+	recheck      <-chan struct{} // closed when its last check is over
 }
 
 // watch cancels a request, and the transfer of its body, if the origin turns silent before ctx ends. It
@@ -76,7 +76,7 @@ func (o *Stage) checkIfQuiet(one request.Origin, path string) time.Duration {
 	defer o.mu.Unlock()
 	s := o.stateOf(one.Name)
 	l := &s.liveness
-	if quiet := min(now.Sub(l.heard), now.Sub(l.checked)); quiet < quietTime {
+	if quiet := min(now.Sub(l.lastResponse), now.Sub(l.checked)); quiet < quietTime {
 		return quietTime - quiet
 	}
 	if !l.checking {
@@ -126,7 +126,7 @@ func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
 	l := &o.stateOf(one.Name).liveness
 	l.checking = false
 	if responded {
-		l.heard, l.silent, l.took = time.Now(), false, max(time.Since(began), time.Nanosecond)
+		l.lastResponse, l.silent, l.took = time.Now(), false, max(time.Since(began), time.Nanosecond)
 	}
 }
 
@@ -182,7 +182,7 @@ func (o *Stage) lastResorts(name string, since time.Time) (others []request.Orig
 	all := o.opts.List()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if l := &o.stateOf(name).liveness; l.silent || l.heard.After(since) {
+	if l := &o.stateOf(name).liveness; l.silent || l.lastResponse.After(since) {
 		return nil
 	}
 	for _, other := range all {
@@ -201,7 +201,7 @@ func (o *Stage) markSilent(name string, since time.Time) {
 	defer o.mu.Unlock()
 	l := &o.stateOf(name).liveness
 	for _, other := range all {
-		if other.Name == name || o.states[other.Name].unhealthy(now) || l.heard.After(since) {
+		if other.Name == name || o.states[other.Name].unhealthy(now) || l.lastResponse.After(since) {
 			continue
 		}
 		if l.silent = true; l.spell != nil {

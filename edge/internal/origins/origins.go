@@ -7,7 +7,7 @@
 // and every blocking request that is overdue.
 //
 // The live channels of weir's own origins get more care: each stays with one origin while that works, and
-// its blocking requests move to another one within a second when that is silent or stands still.
+// its blocking requests move to another one within a second when that is silent or stalls.
 //
 // While blocking requests wait, the edge sends a quiet origin OPTIONS every 250 ms. After 450 ms without a
 // response, up to a second for a slow origin, its requests and unfinished bodies go to the next. A request
@@ -208,7 +208,7 @@ func (o *Stage) markHealthy(name string) (news bool) {
 	s := o.stateOf(name)
 	news = s.backoff != nil
 	s.backoff, s.hedgesLost = nil, 0
-	s.liveness.heard, s.liveness.silent = time.Now(), false
+	s.liveness.lastResponse, s.liveness.silent = time.Now(), false
 	return news
 }
 

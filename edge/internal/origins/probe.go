@@ -117,7 +117,7 @@ func (o *Stage) recordProbe(name string, ok bool, p *Probe) (changed bool) {
 	defer o.mu.Unlock()
 	s := o.stateOf(name)
 	if ok {
-		s.liveness.heard, s.liveness.silent = time.Now(), false
+		s.liveness.lastResponse, s.liveness.silent = time.Now(), false
 	}
 	return s.probe.record(ok, p)
 }

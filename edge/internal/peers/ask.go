@@ -144,7 +144,7 @@ const ownerCheckInterval = 500 * time.Millisecond
 // poll calls check periodically, and cancels with the error that it returns. The caller ends that by
 // answered, which reports false if the request was cancelled before.
 func poll(pause time.Duration, cancel context.CancelCauseFunc, check func() error) (answered func() bool) {
-	var over atomic.Bool // whoever sets it has decided
+	var over atomic.Bool // the goroutine that sets it has decided
 	var timer *time.Timer
 	timer = time.AfterFunc(math.MaxInt64, func() {
 		err := check()
@@ -206,7 +206,7 @@ func notPeersFault(err error) bool {
 	return web.ReasonOf(err) == request.ReasonPool || // it was not asked: no connection was free
 		errors.Is(err, request.ErrOwnerChanged) || errors.Is(err, ErrOverloaded) ||
 		errors.Is(err, errShieldDown) || // another request has failed, not this one
-		errors.Is(err, errMissedPurges) || // it could not be told about a purge
+		errors.Is(err, errMissedPurges) || // it has not received a purge
 		errors.Is(err, errHeaderTooLong) // else viewers could make peers fail by sending long headers
 }
 

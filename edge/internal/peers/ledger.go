@@ -10,10 +10,10 @@ import (
 )
 
 // A Ledger replicates purges between the edges of a cluster, so that none is missed. Package
-// edge/cluster implements it. A purge counts as heard before it is applied to the cache, and as applied
+// edge/cluster implements it. A purge counts as received before it is applied to the cache, and as applied
 // after that.
 type Ledger interface {
-	// Heard returns the version of all purges that this edge has heard of; 0: none.
+	// Heard returns the version of all purges that this edge has received; 0: none.
 	Heard() uint64
 	// Applied reports whether all purges of version heard, as returned by Heard on a peer, are applied
 	// here. It may also return false if that is unknown.
@@ -39,7 +39,7 @@ var errMissedPurges = errors.New("the peer has missed a purge")
 func PurgeKey(path, query string) string { return request.Key(web.WidePath(path), query) }
 
 // withPurgeVersion adds to a request for a peer which purges it must have applied before it may answer.
-// Purges count as heard before they are applied here: so a fetch that begins after a purge never gets a
+// Purges count as received before they are applied here: so a fetch that begins after a purge never gets a
 // response from before it.
 func (p *Stage) withPurgeVersion(req *web.Request) *web.Request {
 	if p.opts.Ledger == nil {

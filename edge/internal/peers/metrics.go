@@ -26,7 +26,7 @@ func newPeerMetrics(r prometheus.Registerer) *peerMetrics {
 		}, []string{"result"}), "ok", "failed"),
 		shed: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
 			Name: "weir_edge_peers_shed_total",
-			Help: "Questions between edges for media whose owner has too much to do: refused here, or of this edge refused there and then asked of the second owner (second, or self if that is this edge), or of the first again (insisted).",
+			Help: "Requests between edges for media whose owner has too much to do: refused here, or of this edge refused there and then asked of the second owner (second, or self if that is this edge), or of the first again (insisted).",
 		}, []string{"result"}), "refused", "self", "second", "insisted"),
 	}
 }

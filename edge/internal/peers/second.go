@@ -26,7 +26,7 @@ var ErrOverloaded = errors.New("the peer is overloaded: ask the second owner of 
 func (p *Stage) CountShed() { p.metrics.shed.WithLabelValues("refused").Inc() }
 
 // askSecond asks the second owner of the key after first, the owner, refused because of overload. If the
-// second one refuses as well, first is asked again and told to insist. It returns neither a response nor
+// second one refuses as well, the request goes to first again, marked as insistent. It returns neither a response nor
 // an error if the next upstream is to be asked.
 func (p *Stage) askSecond(ctx context.Context, of Ring, first Peer, r *request.Request, req *web.Request) (*web.Response, error) {
 	second, self := of.Second(r.OwnerKey())

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	maxDocument = 256 << 20 // bytes of a guide, list or page that is unpacked
-	maxUnpacked = 32 << 20  // bytes of those that are remembered, beside the last two
+	maxDocument  = 256 << 20 // bytes of an EPG, list or page that is decompressed
+	maxGunzipped = 32 << 20  // bytes of those that are remembered, beside the last two
 )
 
 // A List says how the origin's M3U list has to be rewritten for a viewer.
@@ -86,7 +86,7 @@ func (l *List) appendURL(dst []byte, path string) []byte {
 	return append(append(append(dst, l.Prefix...), path...), l.Query...)
 }
 
-// addTokenToCues adds a query to the URIs of pictures that the cues of a WebVTT file consist of.
+// addTokenToCues adds a query to the URIs of the images that the cues of a WebVTT file consist of.
 func (w *Writer) addTokenToCues(ctx context.Context, resp *web.Response, v *Viewer) error {
 	d, err := w.document(ctx, resp, v.Path)
 	if err != nil {
@@ -107,8 +107,8 @@ func (w *Writer) addTokenToCues(ctx context.Context, resp *web.Response, v *View
 	})
 }
 
-// Unpack replaces a response that is compressed with gzip by its text.
-func (w *Writer) Unpack(ctx context.Context, resp *web.Response, path string) error {
+// Gunzip replaces a response that is compressed with gzip by its text.
+func (w *Writer) Gunzip(ctx context.Context, resp *web.Response, path string) error {
 	if resp.Body == nil || resp.Status == http.StatusPartialContent || !strings.EqualFold(resp.Get("Content-Encoding"), "gzip") {
 		return nil
 	}
@@ -136,7 +136,7 @@ func newDocument(text []byte) document {
 	return document{text, sync.OnceValue(func() [sha256.Size]byte { return sha256.Sum256(text) })}
 }
 
-// document returns the text of a response. Each version is unpacked once for all viewers.
+// document returns the text of a response. Each version is decompressed once for all viewers.
 func (w *Writer) document(ctx context.Context, resp *web.Response, path string) (d document, err error) {
 	t, err := w.reader.Text(ctx, resp, path)
 	if err != nil {
@@ -149,7 +149,7 @@ func (w *Writer) document(ctx context.Context, resp *web.Response, path string) 
 		text, err := t.Whole(ctx, maxDocument)
 		return newDocument(bytes.Clone(text)), len(text), err // it may lie in the cache's memory
 	}
-	if digest, ok := t.Digest(w.packed.seed); ok {
+	if digest, ok := t.Digest(w.gzipped.seed); ok {
 		d, err = w.documents.get(digest, func() (document, int, error) {
 			return read(context.WithoutCancel(ctx)) // the result is for other viewers, too
 		})

@@ -5,13 +5,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-type rewriteMetrics struct{ packed prometheus.Counter }
+type rewriteMetrics struct{ gzipped prometheus.Counter }
 
 func newRewriteMetrics(r prometheus.Registerer) *rewriteMetrics {
 	return &rewriteMetrics{
-		packed: promauto.With(r).NewCounter(prometheus.CounterOpts{
+		gzipped: promauto.With(r).NewCounter(prometheus.CounterOpts{
 			Name: "weir_edge_packed_bytes_total",
-			Help: "Bytes of playlists that were packed for viewers whose tokens are in the query: each stretch once for each length of a token, while it is remembered.",
+			Help: "Bytes of playlists that were gzipped for viewers whose tokens are in the query: each stretch once for each length of a token, while it is remembered.",
 		}),
 	}
 }

@@ -37,7 +37,7 @@ func (w *Writer) sendCopy(ctx context.Context, req *web.Request, resp *web.Respo
 	makePrivate(resp)
 	resp.Header.Set("Cache-Control", "private, no-cache") // the viewer's own cache may keep it, and revalidates
 	if resp.Header.Set("ETag", tag); zip {
-		resp.Header.Set("ETag", packedTag(tag))
+		resp.Header.Set("ETag", gzippedTag(tag))
 		resp.Header.Set("Content-Encoding", "gzip")
 	}
 	if !w.copies.has(tag) {
@@ -56,7 +56,7 @@ func (w *Writer) sendCopy(ctx context.Context, req *web.Request, resp *web.Respo
 		return c, cap(c.gzipped), nil
 	})
 	if resp.Body = web.Bytes(c.gzipped); !zip {
-		resp.Body = unpackedBody{resp.Body, c.n}
+		resp.Body = gunzippedBody{resp.Body, c.n}
 	}
 	return err
 }

@@ -1,6 +1,6 @@
 // Package personal rewrites playlists for viewers: it adds their token to each URI, removes renditions
 // that their token is not for, and adds the steering manifest. It does the like for the catalogue's list and
-// the pictures of a time bar.
+// the thumbnails of a time bar.
 //
 // It promises that each version of a playlist is parsed and compressed once, and not once for each
 // viewer.
@@ -31,25 +31,25 @@ type Writer struct {
 	steered   *rewriteCache // adds the steering manifest
 	defined   *rewriteCache // adds the token by a variable
 	marks     memo[uint64, []rewrite.Mark]
-	packed    *packedPlaylists
-	documents memo[uint64, document]    // unpacked texts that are no playlists of HLS
+	gzipped   *gzippedPlaylists
+	documents memo[uint64, document]    // decompressed texts that are no playlists of HLS
 	copies    memo[string, privateCopy] // of documents, by their entity tags
 	turns     chan struct{}             // a slot for each copy that is being made
 	reader    playlistio.Reader
 }
 
 // New returns a Writer. Server is the URI of the steering manifest, relative to each multivariant
-// playlist, and pathway the ID of the pathway that all renditions get. Packed is how many bytes of long
+// playlist, and pathway the ID of the pathway that all renditions get. gzipped is how many bytes of long
 // playlists are remembered in compressed form; 0: 64 MiB.
-func New(server, pathway string, packed int64, r prometheus.Registerer) *Writer {
+func New(server, pathway string, gzipped int64, r prometheus.Registerer) *Writer {
 	m := newRewriteMetrics(r)
 	w := &Writer{
 		steered: newRewriteCache(func(dst, text []byte) ([]byte, bool) { return rewrite.Steer(dst, text, server, pathway) }),
 		defined: newRewriteCache(func(dst, text []byte) ([]byte, bool) { return rewrite.Define(dst, text, token.QueryName) }),
-		packed:  newPackedPlaylists(int(cmp.Or(packed, defaultPacked)), func(n int) { m.packed.Add(float64(n)) }),
+		gzipped: newGzippedPlaylists(int(cmp.Or(gzipped, defaultGzipped)), func(n int) { m.gzipped.Add(float64(n)) }),
 		turns:   make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
 	}
-	w.marks.maxBytes, w.documents.maxBytes, w.copies.maxBytes = maxMarks, maxUnpacked, maxCopies
+	w.marks.maxBytes, w.documents.maxBytes, w.copies.maxBytes = maxMarks, maxGunzipped, maxCopies
 	return w
 }
 
@@ -114,12 +114,12 @@ func (w *Writer) addToken(ctx context.Context, resp *web.Response, t *playlistio
 	}
 	if body == nil {
 		query = rewrite.EscapeQuery(query)
-		z, err := w.packed.get(ctx, t, len(query))
+		z, err := w.gzipped.get(ctx, t, len(query))
 		if err != nil {
 			return fmt.Errorf("add the token to the playlist: %w", err)
 		}
-		if body = packedBody(z.Zipped, query); !zip {
-			body = unpackedBody{body, int64(z.Plain())}
+		if body = gzippedBody(z.Zipped, query); !zip {
+			body = gunzippedBody{body, int64(z.Plain())}
 		}
 	}
 	resp.Body.Close()
@@ -136,7 +136,7 @@ const maxMarks = 16 << 20
 // marksOf returns the positions in a playlist at which a query can be inserted. Each version is parsed
 // once for all viewers.
 func (w *Writer) marksOf(text []byte) []rewrite.Mark {
-	marks, _ := w.marks.get(maphash.Bytes(w.packed.seed, text), func() ([]rewrite.Mark, int, error) {
+	marks, _ := w.marks.get(maphash.Bytes(w.gzipped.seed, text), func() ([]rewrite.Mark, int, error) {
 		marks := rewrite.Marks(text)
 		return marks, cap(marks) * int(unsafe.Sizeof(rewrite.Mark{})), nil
 	})
@@ -152,18 +152,18 @@ func (w *Writer) useVariables(ctx context.Context, resp *web.Response, t *playli
 	if _, ok := rewrite.Define(nil, t.Prefix(maxCopied), token.QueryName); !ok {
 		return false, nil
 	}
-	z, err := w.packed.get(ctx, t, variables)
+	z, err := w.gzipped.get(ctx, t, variables)
 	if err != nil {
 		return false, fmt.Errorf("pass the token on by an HLS variable: %w", err)
 	}
 	resp.Body.Close()
-	resp.Body = packedBody(z.Zipped, "")
+	resp.Body = gzippedBody(z.Zipped, "")
 	setRewrittenHeader(resp, z.tag)
 	if zip {
 		resp.Header.Set("Content-Encoding", "gzip")
-		resp.Header.Set("ETag", packedTag(z.tag))
+		resp.Header.Set("ETag", gzippedTag(z.tag))
 	} else {
-		resp.Body = unpackedBody{resp.Body, int64(z.Plain())}
+		resp.Body = gunzippedBody{resp.Body, int64(z.Plain())}
 	}
 	return true, nil
 }
@@ -220,10 +220,10 @@ func setRewrittenHeader(resp *web.Response, tag string) {
 	resp.Header.Set("ETag", tag)
 }
 
-// Pack compresses a response that was rewritten here, for viewers that accept gzip: "text resources
+// Gzip compresses a response that was rewritten here, for viewers that accept gzip: "text resources
 // SHOULD be sent gzip-encoded" (HLSbis 6.2.1). The result is a representation of its own, with its own
 // validator.
-func (w *Writer) Pack(resp *web.Response, path string, gzip bool) error {
+func (w *Writer) Gzip(resp *web.Response, path string, gzip bool) error {
 	if vary := resp.Joined("Vary"); vary == "" {
 		resp.Header.Set("Vary", "Accept-Encoding")
 	} else if !request.ListContains(vary, "Accept-Encoding") {
@@ -233,14 +233,14 @@ func (w *Writer) Pack(resp *web.Response, path string, gzip bool) error {
 		return nil
 	}
 	t := playlistio.Text{Path: path, Body: resp.Body}
-	z, err := w.packed.get(context.Background(), &t, 0)
+	z, err := w.gzipped.get(context.Background(), &t, 0)
 	if err != nil {
 		return err
 	}
-	resp.Body = packedBody(z.Zipped, "")
+	resp.Body = gzippedBody(z.Zipped, "")
 	resp.Header.Set("Content-Encoding", "gzip")
 	if tag := resp.Get("ETag"); tag != "" {
-		resp.Header.Set("ETag", packedTag(tag))
+		resp.Header.Set("ETag", gzippedTag(tag))
 	}
 	return nil
 }

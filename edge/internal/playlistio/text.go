@@ -32,7 +32,7 @@ const MaxCopyBytes = 512 << 10
 type Text struct {
 	Path          string
 	Body          web.Body
-	packed        bool   // compressed with gzip
+	gzipped       bool   // compressed with gzip
 	UnknownCoding string // a content coding that cannot be decoded; "": none
 }
 
@@ -56,7 +56,7 @@ func (b *Reader) Text(ctx context.Context, resp *web.Response, path string) (Tex
 	switch coding := resp.Get("Content-Encoding"); {
 	case coding == "", strings.EqualFold(coding, "identity"):
 	case strings.EqualFold(coding, "gzip"):
-		t.packed = true
+		t.gzipped = true
 	default:
 		t.UnknownCoding = coding
 	}
@@ -81,7 +81,7 @@ func (t *Text) Prefix(n int) []byte {
 			}
 		}
 	}
-	if t.packed {
+	if t.gzipped {
 		r, err := gzip.NewReader(bytes.NewReader(raw))
 		if err != nil {
 			return nil
@@ -116,7 +116,7 @@ func (t *Text) Whole(ctx context.Context, most int64) ([]byte, error) {
 		t.Body.Close()
 		t.Body = web.Bytes(raw)
 	}
-	if t.packed {
+	if t.gzipped {
 		return Gunzip(raw, most)
 	}
 	return raw, nil
@@ -124,7 +124,7 @@ func (t *Text) Whole(ctx context.Context, most int64) ([]byte, error) {
 
 // Contiguous returns the text if it lies uncompressed in one piece of memory and is not long.
 func (t *Text) Contiguous() ([]byte, bool) {
-	if _, long := t.Body.(*PartialBody); long || t.packed || t.Body.Len() > MaxCopyBytes {
+	if _, long := t.Body.(*PartialBody); long || t.gzipped || t.Body.Len() > MaxCopyBytes {
 		return nil, false
 	}
 	text, _ := t.Body.View(0)
@@ -154,10 +154,10 @@ func (t *Text) Digest(seed maphash.Seed) (uint64, bool) {
 func (t *Text) EachStretch(ctx context.Context, do func(lines []byte, first, last bool) error) error {
 	r, stop := t.reader(ctx)
 	defer stop()
-	if t.packed {
+	if t.gzipped {
 		var err error
 		if r, err = gzip.NewReader(r); err != nil {
-			return fmt.Errorf("unpack a playlist: %w", err)
+			return fmt.Errorf("decompress a playlist: %w", err)
 		}
 	}
 	buf := make([]byte, 0, max(512, min(t.Body.Len()+1, 2*rewrite.MostStretch)))

@@ -9,7 +9,7 @@ const CatalogField = "Weir-Catalog"
 // ListPath is that of the catalogue as an M3U list for IPTV apps.
 const ListPath = "/playlist.m3u"
 
-// ThumbnailsName is the file whose WebVTT cues name the pictures of a film's time bar.
+// ThumbnailsName is the file whose WebVTT cues name the thumbnails of a film's time bar.
 const ThumbnailsName = "thumbnails.vtt"
 
 // IsCatalog reports whether weir's origin has a part of its catalogue at path: a page, the list, the guide or a poster.

@@ -9,7 +9,7 @@ func (e *edge) fits(rendition string, from *origin, publishing string, want Fit)
 	}
 }
 
-// The pictures have gone on with a new leader. Sound from the former one would take the channel back there.
+// The video has gone on with a new leader. Audio from the former one would take the channel back there.
 func TestARenditionDoesNotFitThatTheOthersHaveLeft(t *testing.T) {
 	e, a := newEdge(t), newOrigin("a", true)
 	e.loads("v", a, Passed)

@@ -159,26 +159,26 @@ func redate(all []playlist.Segment, i int) {
 	}
 }
 
-// A Question is what upstream is asked in place of a blocking request.
-type Question struct {
+// An UpstreamRequest is sent upstream in place of a blocking request.
+type UpstreamRequest struct {
 	playlist.Directives
 	Early      bool // it is for an earlier version
 	Renumbered bool // upstream's numbers may be others, so that its response may be an earlier version
 }
 
-// Ask returns what upstream is asked for the version of a playlist that d blocks for.
-func (s *Stitcher) Ask(path string, d playlist.Directives) Question {
+// Translate returns what upstream is asked for the version of a playlist that d blocks for.
+func (s *Stitcher) Translate(path string, d playlist.Directives) UpstreamRequest {
 	r := s.shownOf(path)
 	if r == nil {
-		return Question{Directives: d}
+		return UpstreamRequest{Directives: d}
 	}
 	if r.await != nil && !Answers(r.list, d) {
-		return Question{Directives: *r.await, Early: true}
+		return UpstreamRequest{Directives: *r.await, Early: true}
 	}
 	if d.MSN = max(0, d.MSN-r.added); r.joined {
 		d.Skip = "" // a delta update would be of no use
 	}
-	return Question{Directives: d, Renumbered: r.offset != 0 || r.added != 0}
+	return UpstreamRequest{Directives: d, Renumbered: r.offset != 0 || r.added != 0}
 }
 
 // Excess returns by how much the numbers of another edge, which names its publishing so, are higher than

@@ -30,7 +30,7 @@ func TestAnOriginThatIsBehindFollowsAtOnce(t *testing.T) {
 	e.has("v", 112, "|6 bb|7 (a)")
 	asks := func(want playlist.Directives) {
 		t.Helper()
-		if got := e.Ask(listPath, playlist.Directives{MSN: 114, Part: 1, Skip: "YES"}); got.Directives != want {
+		if got := e.Translate(listPath, playlist.Directives{MSN: 114, Part: 1, Skip: "YES"}); got.Directives != want {
 			t.Errorf("upstream is asked for %+v, want %+v", got, want)
 		}
 	}
@@ -53,7 +53,7 @@ func TestWithoutPartsTheNextSegmentIsAwaited(t *testing.T) {
 		t.Helper()
 		e, a, _ := ahead(t, false)
 		e.loads("v", a, Held)
-		if got := e.Ask(listPath, playlist.Directives{MSN: 114, Part: -1}); !got.Early || got.MSN != 112 {
+		if got := e.Translate(listPath, playlist.Directives{MSN: 114, Part: -1}); !got.Early || got.MSN != 112 {
 			t.Errorf("upstream is asked for %+v", got)
 		}
 		e.now = e.now.Add(after)

@@ -7,7 +7,7 @@ import (
 )
 
 // Renditions change origins one after the other, so each by itself might resume with another segment. hls.js begins the
-// new timeline with the pictures. If the sound begins a segment later, a low-latency player loads no more of it. If it
+// new timeline with the video. If the audio begins a segment later, a low-latency player loads no more of it. If it
 // begins a segment earlier, the player loads that segment again and again for three seconds. So the first rendition
 // with parts chooses for the whole channel. One that has meanwhile gone on at the former origin chooses anew.
 
@@ -26,7 +26,7 @@ func (r *shown) moves(up upstream) bool {
 func (r *shown) mayFollow(first resumption) bool { return r.grew.Sub(first.at) <= r.target() }
 
 // trails returns for how long another rendition has gone on at the former origin after r last grew. The time of the
-// fetch alone does not tell, since a playlist that stands still is new to the edge when a viewer first asks for it.
+// fetch alone does not tell, since a playlist that stalls is new to the edge when a viewer first asks for it.
 func (r *shown) trails(other *shown) time.Duration {
 	if other.list.PartTarget == 0 {
 		return 0

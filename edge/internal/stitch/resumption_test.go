@@ -28,7 +28,7 @@ func (e *edge) pass(parts int, origins ...*origin) {
 }
 
 // One rendition changes origins just before the other origin begins a segment, and the next just after. Both resume with
-// the same segment: else hls.js stalls for want of sound.
+// the same segment: else hls.js stalls for want of audio.
 func TestRenditionsResumeWithTheSameSegment(t *testing.T) {
 	f := func(first, second string, parts int, wait time.Duration, want string) {
 		t.Helper()
@@ -53,7 +53,7 @@ func TestRenditionsResumeWithTheSameSegment(t *testing.T) {
 	f("video", "audio", 5, 3*partTime, "b-112.m4s")
 }
 
-// The first rendition to move had stood for longer than the pictures. These do not go back as far as it would.
+// The first rendition to move had stood for longer than the video. That does not go back as far as it would.
 func TestTheFirstRenditionResumesWhereTheChannelStood(t *testing.T) {
 	f := func(parts int, want string) {
 		t.Helper()
@@ -100,7 +100,7 @@ func split(parts int) (a, b *origin) {
 	return a, b
 }
 
-// A second language follows however late a viewer asks for it. Pictures that have gone on at the former origin do not.
+// A second language follows however late a viewer asks for it. Video that has gone on at the former origin does not.
 func TestALateRenditionFollowsUnlessItHasGoneOn(t *testing.T) {
 	e := newEdge(t)
 	a, b := split(0)
@@ -115,7 +115,7 @@ func TestALateRenditionFollowsUnlessItHasGoneOn(t *testing.T) {
 	e.resumes("video", b, "b-116.m4s")
 }
 
-// A stalling player tries another quality at an origin that stands still. The other viewers skip nothing for that.
+// A stalling player tries another quality at an origin that stalls. The other viewers skip nothing for that.
 func TestAFirstFetchIsNoGrowth(t *testing.T) {
 	e := newEdge(t)
 	a, b := split(0)
@@ -126,7 +126,7 @@ func TestAFirstFetchIsNoGrowth(t *testing.T) {
 	e.resumes("video", b, "b-111.m4s")
 }
 
-// The pictures are still in the segment in which the origins parted, and the sound has begun the next.
+// The video is still in the segment in which the origins parted, and the audio has begun the next.
 func TestRenditionsOnBothSidesOfABoundaryResumeTogether(t *testing.T) {
 	f := func(first, second, want string) {
 		t.Helper()

@@ -40,7 +40,7 @@ const (
 	// outage of a minute (stale-if-error).
 	remembered = 2 * time.Minute
 	// A rendition counts as watched for so many target durations, or so long, after upstream last had
-	// it. That is also how long it stands still for an origin that is behind.
+	// it. That is also how long it stalls for an origin that is behind.
 	watchedTargets = 10
 	minWatched     = 30 * time.Second
 )

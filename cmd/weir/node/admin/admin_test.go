@@ -103,7 +103,7 @@ func TestAdminIndexListsExistingPages(t *testing.T) {
 	}
 }
 
-// Somebody asks for metrics and does not read them: what he holds is free again after a while. Who
+// A client requests metrics and does not read them: what it holds is free again after a while. One that
 // reads has all of it.
 func TestStalledAdminResponsesAreCutOff(t *testing.T) {
 	page := bytes.Repeat([]byte("x"), 16<<20)

@@ -137,7 +137,7 @@ func newBoundedBody(w http.ResponseWriter, body io.ReadCloser) *boundedBody {
 // uploadOf returns a request's body without those bounds. The caller bounds its size.
 func uploadOf(r *http.Request) io.Reader { return r.Body.(*boundedBody).whole }
 
-// An upload is a body that may take any time, as long as it never stands still for maxStall.
+// An upload is a body that may take any time, as long as it never stalls for maxStall.
 type upload struct {
 	body io.Reader
 	conn *http.ResponseController

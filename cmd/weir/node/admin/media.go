@@ -18,7 +18,7 @@ const (
 	mediaTimeout     = 30 * time.Second
 )
 
-// media serves /live/ of a node at /page/live/, for the pictures and the player of the operator's page.
+// media serves /live/ of a node at /page/live/, for the previews and the player of the operator's page.
 type media struct {
 	page  Page
 	guard *guard

@@ -32,7 +32,7 @@ const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; con
 // Page is what the operator's page needs of a node beside its API.
 type Page struct {
 	Name, Version string
-	Media         web.Handler // answers for /live/ as an origin does; nil: the page has no pictures and no player
+	Media         web.Handler // answers for /live/ as an origin does; nil: the page has no previews and no player
 	Restricted    func() bool // whether viewers need a permission, and so the operator the token; must be given with Media
 }
 

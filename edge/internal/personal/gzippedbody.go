@@ -9,13 +9,13 @@ import (
 	"weir/playlist/rewrite"
 )
 
-// maxCopied is the largest packed playlist, in bytes, that is copied for a viewer, to be sent in one
+// maxCopied is the largest gzipped playlist, in bytes, that is copied for a viewer, to be sent in one
 // piece.
 const maxCopied = 64 << 10
 
-// packedBody returns the body of a packed playlist with one viewer's query. A long one is not copied:
+// gzippedBody returns the body of a gzipped playlist with one viewer's query. A long one is not copied:
 // all viewers share its text, and the query is inserted while it is sent.
-func packedBody(z *rewrite.Zipped, query string) web.Body {
+func gzippedBody(z *rewrite.Zipped, query string) web.Body {
 	if z.Len() <= maxCopied {
 		return web.Bytes(z.Append(make([]byte, 0, z.Len()), query))
 	}
@@ -39,21 +39,21 @@ func (b sharedBody) Watch(_ int64, wake func()) (stop func()) { wake(); return f
 // Close implements [web.Body].
 func (b sharedBody) Close() {}
 
-// An unpackedBody unpacks a gzip stream while it is sent, for viewers that do not accept gzip: n bytes
+// A gunzippedBody decompresses a gzip stream while it is sent, for viewers that do not accept gzip: n bytes
 // in all. It is a [web.Drainer].
-type unpackedBody struct {
+type gunzippedBody struct {
 	web.Body
 	n int64
 }
 
 // Packed returns the gzip stream.
-func (b unpackedBody) Packed() web.Body { return b.Body }
+func (b gunzippedBody) Packed() web.Body { return b.Body }
 
 // Len implements [web.Body].
-func (b unpackedBody) Len() int64 { return b.n }
+func (b gunzippedBody) Len() int64 { return b.n }
 
 // Drain implements [web.Drainer].
-func (b unpackedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
+func (b gunzippedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	r, err := gzip.NewReader(web.NewReader(ctx, b.Body, 0))
 	if err != nil {
 		return 0, err
@@ -61,9 +61,9 @@ func (b unpackedBody) Drain(ctx context.Context, w io.Writer) (int64, error) {
 	return io.Copy(w, r)
 }
 
-// View implements [web.Body]. It unpacks everything before off again, and is for callers that cannot
+// View implements [web.Body]. It decompresses everything before off again, and is for callers that cannot
 // drain.
-func (b unpackedBody) View(off int64) ([]byte, web.State) {
+func (b gunzippedBody) View(off int64) ([]byte, web.State) {
 	if off >= b.n {
 		return nil, web.Complete
 	}

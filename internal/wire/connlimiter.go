@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// A room bounds how many connections a listener has at once. net/http accepts as many as
+// A connLimiter bounds how many connections a listener has at once. net/http accepts as many as
 // there are files, and each costs a goroutine and its buffers before a byte of a request
 // has come; fasthttp has a bound of its own, of which nobody hears.
-type room struct {
+type connLimiter struct {
 	most   int // 0: no bound
 	acc    *adapter.Account
 	turned [refusals]prometheus.Counter
@@ -29,8 +29,8 @@ type room struct {
 	vital   bool             // see reserve
 	silent  bool             // clients speak TLS: they are not told why they are turned away
 
-	mistakes [mismatches]prometheus.Counter
-	advised  [mismatches]adapter.Throttle
+	wrongProtocol [mismatches]prometheus.Counter
+	advised       [mismatches]adapter.Throttle
 
 	leaving sync.WaitGroup // those that are told why
 	stay    chan struct{}  // one of these is held by each of them
@@ -49,19 +49,19 @@ const (
 // maxLeaving is how many connections at once are closed in the polite way.
 const maxLeaving = 32
 
-func newRoom(most int, vital bool, acc *adapter.Account, reg prometheus.Registerer, listener string) *room {
+func newConnLimiter(most int, vital bool, acc *adapter.Account, reg prometheus.Registerer, listener string) *connLimiter {
 	politely := maxLeaving
 	if limit := openFilesLimit(); limit > 0 {
 		politely = max(min(reserve(limit, vital)/4, maxLeaving), 1)
 	}
-	return &room{
-		most: most, acc: acc, turned: newTurned(reg, listener), mistakes: newMistakes(reg, listener),
+	return &connLimiter{
+		most: most, acc: acc, turned: newTurned(reg, listener), wrongProtocol: newMistakes(reg, listener),
 		files: openFilesLimit, vital: vital, stay: make(chan struct{}, politely),
 	}
 }
 
 // track is for http.Server.ConnState, which tells of a connection before the next is accepted.
-func (r *room) track(c net.Conn, s http.ConnState) {
+func (r *connLimiter) track(c net.Conn, s http.ConnState) {
 	switch s {
 	case http.StateNew:
 		r.open.Add(1)
@@ -84,7 +84,7 @@ const maxParted = 1024
 
 // leave frees the place of a connection that has its last answer. It reports false where as many are kept
 // so as may be: then it keeps its place.
-func (r *room) leave() bool {
+func (r *connLimiter) leave() bool {
 	if r.parted.Add(1) > maxParted {
 		r.parted.Add(-1)
 		return false
@@ -93,14 +93,14 @@ func (r *room) leave() bool {
 	return true
 }
 
-func (r *room) full() bool { return r.most > 0 && r.open.Load() >= int64(r.most) }
+func (r *connLimiter) full() bool { return r.most > 0 && r.open.Load() >= int64(r.most) }
 
 const turnedAway = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRetry-After: 1\r\n" +
 	"Cache-Control: no-store\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: 22\r\n\r\ntoo many connections.\n"
 
 // turnAway ends a connection for which there is no room, and hardly waits for it: others are in the
 // queue behind it, publishers among them.
-func (r *room) turnAway(c net.Conn, why refusal) {
+func (r *connLimiter) turnAway(c net.Conn, why refusal) {
 	r.turned[why].Inc()
 	if suppressed, ok := r.warned[why].Pass(time.Now()); ok {
 		switch address := c.RemoteAddr().String(); why {

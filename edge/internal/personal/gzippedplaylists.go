@@ -14,23 +14,23 @@ import (
 	"weir/token"
 )
 
-// packedPlaylists remembers compressed playlists, each version once for all viewers with queries of the
+// gzippedPlaylists remembers compressed playlists, each version once for all viewers with queries of the
 // same length: the tokens of one issuer have only a few lengths. Long playlists are compressed in
 // stretches, which versions share: if a playlist grows, only its end is compressed again.
-type packedPlaylists struct {
-	seed        maphash.Seed
-	countPacked func(bytes int) // counts the bytes that are compressed
-	short       memo[packedKey, packedText]
-	long        memo[packedKey, packedText]
-	stretches   memo[packedKey, *rewrite.Stretch]
+type gzippedPlaylists struct {
+	seed         maphash.Seed
+	countGzipped func(bytes int) // counts the bytes that are compressed
+	short        memo[gzippedKey, gzippedText]
+	long         memo[gzippedKey, gzippedText]
+	stretches    memo[gzippedKey, *rewrite.Stretch]
 }
 
-type packedKey struct {
+type gzippedKey struct {
 	text  uint64
 	query int // its length, or one of the constants below
 }
 
-type packedText struct {
+type gzippedText struct {
 	*rewrite.Zipped
 	tag string // entity tag, if the text has variables and is the same for all viewers
 }
@@ -41,37 +41,37 @@ const (
 )
 
 const (
-	maxPackedShort = 16 << 20 // bytes of short playlists that are remembered
-	defaultPacked  = 64 << 20 // likewise for long ones
-	ShortBody      = 32 << 10 // bytes as upstream sent them; a compressed one may list a thousand segments
+	maxGzippedShort = 16 << 20 // bytes of short playlists that are remembered
+	defaultGzipped  = 64 << 20 // likewise for long ones
+	ShortBody       = 32 << 10 // bytes as upstream sent them; a compressed one may list a thousand segments
 )
 
-func newPackedPlaylists(long int, packed func(bytes int)) *packedPlaylists {
-	z := &packedPlaylists{seed: maphash.MakeSeed(), countPacked: packed}
-	z.short.maxBytes, z.long.maxBytes, z.stretches.maxBytes = maxPackedShort, long, long
+func newGzippedPlaylists(long int, gzipped func(bytes int)) *gzippedPlaylists {
+	z := &gzippedPlaylists{seed: maphash.MakeSeed(), countGzipped: gzipped}
+	z.short.maxBytes, z.long.maxBytes, z.stretches.maxBytes = maxGzippedShort, long, long
 	return z
 }
 
 // get returns a playlist compressed for queries of n bytes, or with variables.
-func (z *packedPlaylists) get(ctx context.Context, t *playlistio.Text, n int) (packedText, error) {
+func (z *gzippedPlaylists) get(ctx context.Context, t *playlistio.Text, n int) (gzippedText, error) {
 	text, ok := t.Digest(z.seed)
 	if !ok {
-		return z.pack(ctx, t, n)
+		return z.compress(ctx, t, n)
 	}
 	m := &z.long
 	if t.Body.Len() <= ShortBody {
 		m = &z.short
 	}
-	return m.get(packedKey{text, n}, func() (packedText, int, error) {
-		packed, err := z.pack(context.WithoutCancel(ctx), t, n) // the result is for other viewers, too
+	return m.get(gzippedKey{text, n}, func() (gzippedText, int, error) {
+		gzipped, err := z.compress(context.WithoutCancel(ctx), t, n) // the result is for other viewers, too
 		if err != nil {
-			return packed, 0, err
+			return gzipped, 0, err
 		}
-		return packed, packed.Len(), nil
+		return gzipped, gzipped.Len(), nil
 	})
 }
 
-func (z *packedPlaylists) pack(ctx context.Context, t *playlistio.Text, n int) (made packedText, err error) {
+func (z *gzippedPlaylists) compress(ctx context.Context, t *playlistio.Text, n int) (made gzippedText, err error) {
 	var list []*rewrite.Stretch
 	size := 0
 	err = t.EachStretch(ctx, func(lines []byte, first, last bool) error {
@@ -80,7 +80,7 @@ func (z *packedPlaylists) pack(ctx context.Context, t *playlistio.Text, n int) (
 			how = moreVariables
 		}
 		do := func() (*rewrite.Stretch, int, error) {
-			z.countPacked(len(lines))
+			z.countGzipped(len(lines))
 			s, err := packStretch(lines, how)
 			if err != nil {
 				return nil, 0, err
@@ -92,23 +92,23 @@ func (z *packedPlaylists) pack(ctx context.Context, t *playlistio.Text, n int) (
 		if first && last {
 			s, _, err = do()
 		} else {
-			s, err = z.stretches.get(packedKey{maphash.Bytes(z.seed, lines), how}, do)
+			s, err = z.stretches.get(gzippedKey{maphash.Bytes(z.seed, lines), how}, do)
 		}
 		if err != nil {
 			return err
 		}
 		if size += s.Len(); size > playlistio.MaxTextBytes {
-			return t.TooLongError("%d MiB with the token in each URI, packed", playlistio.MaxTextBytes>>20)
+			return t.TooLongError("%d MiB with the token in each URI, gzipped", playlistio.MaxTextBytes>>20)
 		}
 		list = append(list, s)
 		return nil
 	})
 	if err != nil {
-		return packedText{}, err
+		return gzippedText{}, err
 	}
 	if made.Zipped = rewrite.Join(list...); n == variables {
 		sum := sha256.New()
-		_, _ = web.Copy(ctx, sum, packedBody(made.Zipped, ""), 0)
+		_, _ = web.Copy(ctx, sum, gzippedBody(made.Zipped, ""), 0)
 		made.tag = `"` + hex.EncodeToString(sum.Sum(nil)[:12]) + `"`
 	}
 	return made, nil
@@ -134,5 +134,5 @@ func packStretch(lines []byte, how int) (*rewrite.Stretch, error) {
 	return rewrite.Pack(lines, marks, how), nil
 }
 
-// packedTag returns the entity tag of the compressed representation.
-func packedTag(tag string) string { return strings.TrimSuffix(tag, `"`) + `-gz"` }
+// gzippedTag returns the entity tag of the compressed representation.
+func gzippedTag(tag string) string { return strings.TrimSuffix(tag, `"`) + `-gz"` }
