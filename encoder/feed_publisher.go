@@ -32,7 +32,7 @@ func (f *feed) take(ctx context.Context, channel string, s *session) error {
 	if was := f.pushed; was != nil {
 		if was.publisher != s.publisher {
 			f.mu.Unlock()
-			return &BusyError{channel, was.publisher}
+			return &busyError{channel, was.publisher}
 		}
 		close(was.replaced)
 	}

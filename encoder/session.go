@@ -25,11 +25,11 @@ type session struct {
 // takeWithin is how long a publisher waits for its channel to read it.
 const takeWithin = 10 * time.Second
 
-// A BusyError reports that another publisher is pushing to the channel.
-type BusyError struct{ Channel, Publisher string }
+// A busyError reports that another publisher is pushing to the channel.
+type busyError struct{ Channel, Publisher string }
 
 // Error implements error.
-func (e *BusyError) Error() string {
+func (e *busyError) Error() string {
 	return fmt.Sprintf("channel %s: publisher %s pushes to it already", e.Channel, e.Publisher)
 }
 

@@ -10,6 +10,8 @@
 //	files/XX/ID    the copy of a file; ID is a hash of the file's path, size and time
 //	manifest.gz    the path, mode and SHA-256 sum of each file; written last
 //	copied         the durable copies of backups that were interrupted
+//
+// Its exported names are for cmd/weir, and may change in any release.
 package backup
 
 import (

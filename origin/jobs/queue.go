@@ -11,6 +11,8 @@
 //	plan.json   the pieces
 //	piece-N     the result of each
 //	film        the HLS folder that they make
+//
+// Its exported names are for cmd/weir, and may change in any release.
 package jobs
 
 import (

@@ -24,7 +24,7 @@ var errChanged = errors.New("it has changed while it was read")
 // A Source is a file or a folder as it was at one moment. A folder is sent as a tar archive without its hidden files,
 // which has the same bytes each time, so that an upload can go on. Nothing outside a folder is read.
 type Source struct {
-	Path        string
+	path        string
 	Folder      bool
 	Size        int64  // of what is sent
 	Fingerprint string // changes with the name, size or time of any file
@@ -45,7 +45,7 @@ func NewSource(path string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, sum := &Source{Path: path, Folder: info.IsDir(), Size: info.Size()}, sha256.New()
+	s, sum := &Source{path: path, Folder: info.IsDir(), Size: info.Size()}, sha256.New()
 	switch {
 	case s.Folder:
 		if err := s.walk(sum); err != nil {
@@ -62,7 +62,7 @@ func NewSource(path string) (*Source, error) {
 
 // walk finds the files of a folder, and writes to sum what identifies them.
 func (s *Source) walk(sum io.Writer) error {
-	dir, err := filepath.Abs(s.Path)
+	dir, err := filepath.Abs(s.path)
 	if err == nil {
 		dir, err = filepath.EvalSymlinks(dir)
 	}
@@ -130,7 +130,7 @@ func (f sourceFile) padding() int64 { return -f.size & (tarBlock - 1) }
 // Check returns an error if the source cannot be a film, as far as names and sizes tell.
 func (s *Source) Check() error {
 	if s.Size == 0 {
-		return fmt.Errorf("%s is empty", s.Path)
+		return fmt.Errorf("%s is empty", s.path)
 	}
 	for _, f := range s.files {
 		if !strings.Contains(f.name, "/") && strings.EqualFold(filepath.Ext(f.name), ".m3u8") {
@@ -138,7 +138,7 @@ func (s *Source) Check() error {
 		}
 	}
 	if s.Folder {
-		return fmt.Errorf("%s has no playlist (.m3u8): a folder is taken as one film in HLS, and files are added one by one", s.Path)
+		return fmt.Errorf("%s has no playlist (.m3u8): a folder is taken as one film in HLS, and files are added one by one", s.path)
 	}
 	return nil
 }
@@ -148,13 +148,13 @@ func (s *Source) Check() error {
 func (s *Source) Send(w io.Writer, offset int64) error {
 	out := &skipper{w, offset, os.Open}
 	if s.Folder {
-		root, err := os.OpenRoot(s.Path) // a file may have become a link since the walk
+		root, err := os.OpenRoot(s.path) // a file may have become a link since the walk
 		if err != nil {
 			return err
 		}
 		defer root.Close()
 		out.open = root.Open
-	} else if err := out.file(s.Path, 0, s.Size-1); err != nil {
+	} else if err := out.file(s.path, 0, s.Size-1); err != nil {
 		return err
 	}
 	for _, f := range s.files {
@@ -172,15 +172,15 @@ func (s *Source) Send(w io.Writer, offset int64) error {
 			return err
 		}
 	}
-	if now, err := NewSource(s.Path); err != nil {
+	if now, err := NewSource(s.path); err != nil {
 		return err
 	} else if now.Fingerprint != s.Fingerprint {
-		return fmt.Errorf("%s: %w", s.Path, errChanged)
+		return fmt.Errorf("%s: %w", s.path, errChanged)
 	}
 	if s.Folder {
 		return out.bytes(make([]byte, 2*tarBlock))
 	}
-	return out.file(s.Path, s.Size-1, 1)
+	return out.file(s.path, s.Size-1, 1)
 }
 
 // A skipper writes all but the first bytes that it is given, and does not read those.

@@ -175,7 +175,7 @@ func TestFilesStayTakenThoughTheWatcherForgetsThem(t *testing.T) {
 					r.put(name, "a")
 				}
 				time.Sleep(later)
-				inodeTime := func(name string) int64 { return arrival(&Source{Path: filepath.Join(r.watched, name)}).UnixMilli() }
+				inodeTime := func(name string) int64 { return arrival(&Source{path: filepath.Join(r.watched, name)}).UnixMilli() }
 				removed := inodeTime("folder/index.m3u8") + 1 // inodes do not follow the fake clock
 				r.shelf.change("replaced", "OTHER")
 				r.shelf.set(func() {

@@ -241,7 +241,7 @@ func (w *watcher) follow(ctx context.Context, name string, s *sighting, r *recor
 // mayReplace reports whether a file replaces a film. It may if the film was made of this file, or of one that has left
 // the folder and differs only in its extension. The error says why the file cannot have the name at all.
 func (w *watcher) mayReplace(src *Source, film string, generation int64) (bool, error) {
-	name := filepath.Base(src.Path)
+	name := filepath.Base(src.path)
 	own := func(source string) bool {
 		t := w.ledger[escape(source)]
 		return t.Film == film && w.owns(t) && titleOf(source, film) == titleOf(name, film)
@@ -267,10 +267,10 @@ func arrival(src *Source) (latest time.Time) {
 			latest = time.Unix(s.Ctim.Unix())
 		}
 	}
-	note(unix.Lstat, src.Path)
-	note(unix.Stat, src.Path)
+	note(unix.Lstat, src.path)
+	note(unix.Stat, src.path)
 	for _, f := range src.files {
-		note(unix.Lstat, filepath.Join(src.Path, f.name))
+		note(unix.Lstat, filepath.Join(src.path, f.name))
 	}
 	return latest
 }

@@ -36,6 +36,13 @@ const (
 // packages are those that other programs may import, each with all below it that is not internal.
 var packages = []string{"cache", "playlist", "token", "origin", "edge"}
 
+// services are the packages below those that are no promise: they are outside an internal directory only because
+// cmd/weir assembles them.
+var services = []string{
+	"origin/backup", "origin/jobs", "origin/link",
+	"edge/acme", "edge/census", "edge/hooks", "edge/keys", "edge/members", "edge/purge",
+}
+
 func main() {
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "usage: go run ./"+target+" COMMIT")
@@ -128,9 +135,8 @@ func load(dir string) ([]*types.Package, error) {
 }
 
 func isReleased(path string) bool {
-	return !isInternal(path) && slices.ContainsFunc(packages, func(p string) bool {
-		return path == module+"/"+p || strings.HasPrefix(path, module+"/"+p+"/")
-	})
+	holds := func(p string) bool { return strings.HasPrefix(path+"/", module+"/"+p+"/") }
+	return !isInternal(path) && slices.ContainsFunc(packages, holds) && !slices.ContainsFunc(services, holds)
 }
 
 // isInternal reports whether a package is weir's, and closed to programs outside.

@@ -109,3 +109,15 @@ func TestInternalTypesAreHeldByAliasOrByTheirFields(t *testing.T) {
 		}
 	}
 }
+
+// A release promises the libraries, and not the services that only cmd/weir uses.
+func TestOnlyLibrariesAreReleased(t *testing.T) {
+	for path, want := range map[string]bool{
+		"weir/edge": true, "weir/edge/cluster/auth": true, "weir/edge/keyspace": true, "weir/edges": false,
+		"weir/edge/internal/live": false, "weir/edge/keys": false, "weir/origin/jobs": false, "weir/encoder": false,
+	} {
+		if got := isReleased(path); got != want {
+			t.Errorf("%s is released: %t, want %t", path, got, want)
+		}
+	}
+}
