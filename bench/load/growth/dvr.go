@@ -44,7 +44,7 @@ func dvr(ctx context.Context, weir string, size int) ([]figure, error) {
 			return nil, fmt.Errorf("push the past: %w", err)
 		}
 	}
-	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients}} // unpacks what comes packed
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients}} // decompresses what comes gzipped
 	defer client.CloseIdleConnections()
 	from := func(second int) string {
 		return "/live/event/@" + begins.Add(time.Minute+time.Duration(second)*time.Second).UTC().Format("20060102T150405Z") + "/lo/index.m3u8"

@@ -12,7 +12,7 @@ import (
 	"weir/token"
 )
 
-// publishers has a publisher read back what he pushed, 10,000 times.
+// publishers has a publisher read back what it pushed, 10,000 times.
 func publishers(ctx context.Context, weir string, size int) ([]figure, error) {
 	n, err := newNode()
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // lines is the table of viewers whose lines are slow, over HTTP/2: one segment after the other comes
-// on the connection on which they ask for a playlist and for sound.
+// on the connection on which they ask for a playlist and for audio.
 func (o *options) lines(from *origin) (map[string]string, error) {
 	cells := slices.DeleteFunc([]party{{"10 viewers", 10, 1}, {"100 viewers", 100, 1}, {"100 viewers who fetch 3 segments at once", 100, 3}},
 		func(p party) bool { return !o.wants(p.name) })

@@ -18,8 +18,8 @@ import (
 	"weir/token"
 )
 
-// A forger has a key of his own, the public key of ours, an old token, somebody
-// else's token, and time. He is told 403 and a reason, his tokens are counted
+// A forger has a key of their own, the public key of ours, an old token, somebody
+// else's token, and time. They get 403 and a reason, their tokens are counted
 // and never logged, and who plays goes on.
 func TestBadTokensAreRefusedWithAReason(t *testing.T) {
 	story(t, tier.Edge)
@@ -219,7 +219,7 @@ func badShapes(t *testing.T, h *house, path string) {
 	}
 }
 
-// Whoever reaches a listener that is not for him gets no stream, no member's
+// A client that reaches a listener that is not for it gets no stream, no member's
 // answer and no lever.
 func TestNobodyWalksRoundTheTokens(t *testing.T) {
 	story(t, tier.Edge, tier.Origin)

@@ -141,7 +141,7 @@ func (b *browser) playback() playback {
 	return p
 }
 
-// firstFrame waits until there is a picture, and returns when that was, in seconds.
+// firstFrame waits until there is a frame, and returns when that was, in seconds.
 func (b *browser) firstFrame(bound time.Duration) (after float64) {
 	b.t.Helper()
 	eventually(b.t, bound, "the first frame", func() error {

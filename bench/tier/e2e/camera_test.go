@@ -48,7 +48,7 @@ func reel(t *testing.T, colour string) (path string) {
 	return path
 }
 
-// cover puts the cap on, or takes it off: the picture is black, and goes on.
+// cover puts the cap on, or takes it off: the video is black, and goes on.
 func (c *camera) cover(on bool) {
 	c.t.Helper()
 	brightness, saturation := 0, 1
@@ -60,7 +60,7 @@ func (c *camera) cover(on bool) {
 	}
 }
 
-// holdStill covers what moves, or shows it again: the picture is frozen, and goes on.
+// holdStill covers what moves, or shows it again: the video is frozen, and goes on.
 func (c *camera) holdStill(on bool) {
 	c.t.Helper()
 	if _, err := fmt.Fprintf(c.keys, "cdrawbox@still -1 y %s\n", map[bool]string{true: "0", false: "-ih"}[on]); err != nil {

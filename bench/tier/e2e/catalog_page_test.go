@@ -113,7 +113,7 @@ catalog: {max_age: 1s, films: [{name: tones, title: "` + markup + `"}]}
 	await("the catalogue without an origin", listed)
 }
 
-// twoLanguages makes tones.mkv: 20 s of red, then 20 s of blue, each a chapter with a German subtitle. The English sound
+// twoLanguages makes tones.mkv: 20 s of red, then 20 s of blue, each a chapter with a German subtitle. The English audio
 // has 440 Hz and the German 1320 Hz.
 func (h *house) twoLanguages() string {
 	h.t.Helper()

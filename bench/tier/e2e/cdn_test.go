@@ -329,7 +329,7 @@ func lull(t *testing.T, h *house, base string) {
 	}
 }
 
-// originAway: while the origin restarts viewers see a playlist that stands still, which
+// originAway: while the origin restarts viewers see a playlist that stalls, which
 // players endure, and no error, which they do not.
 func originAway(t *testing.T, base string, p *tap) {
 	t.Helper()

@@ -64,7 +64,7 @@ channels:
 }
 
 // The same in low latency, with the source as the top rendition, and the other kinds of input: a publisher by SRT is
-// killed, the picture of an HLS source freezes, and a file takes over. Players have only a second in hand, and go on.
+// killed, the video of an HLS source freezes, and a file takes over. Players have only a second in hand, and go on.
 //
 // It runs alone: only a stall tells that a publisher by SRT is dead. The default stall takes a camera that waits for a
 // processor for dead too, and during a longer one the blocking requests of hls.js time out.

@@ -14,7 +14,7 @@ import (
 	"weir/playlist"
 )
 
-// watchStops has the page note for how many seconds its video stood still, each time.
+// watchStops has the page note for how many seconds its video stalled, each time.
 const watchStops = `window.stops = []; { let at = video.currentTime, since = performance.now();
 setInterval(() => { if (video.currentTime === at) return;
 	const stood = (performance.now() - since) / 1000;

@@ -11,7 +11,7 @@ import (
 	"weir/bench/tier"
 )
 
-// push runs FFmpeg as a live encoder of a small picture and a tone. args say what of it is pushed.
+// push runs FFmpeg as a live encoder of a small video and a tone. args say what of it is pushed.
 func (h *house) push(t *testing.T, to string, args ...string) *process {
 	t.Helper()
 	all := []string{"-nostdin", "-hide_banner", "-nostats", "-loglevel", "error", "-re", "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25",
@@ -20,7 +20,7 @@ func (h *house) push(t *testing.T, to string, args ...string) *process {
 	return start(t, "ffmpeg pushing "+to, "ffmpeg", all...)
 }
 
-// Sound comes in AC-3 and in AAC, apart and in the pictures' own files. Chromium has no AC-3: it
+// Audio comes in AC-3 and in AAC, apart and in the video's own files. Chromium has no AC-3: it
 // plays the other.
 func TestChromiumPlaysTheAudioCodecThatItHas(t *testing.T) {
 	story(t, tier.Players)

@@ -43,7 +43,7 @@ var reportingPlayers = []reportingPlayer{
 var nativePlayer = reportingPlayer{name: "demo-native", page: "/?engine=native", edge: 1, starts: true}
 
 // Real players watch through two edges and report by query, by header fields and, as docs/audience.md has it, by events.
-// The operator sees each of them once, with its first frame. Then their network is throttled until all stand still:
+// The operator sees each of them once, with its first frame. Then their network is throttled until all stall:
 // within 10 s after they play again, metrics, API and the operator's page have that stall of each, once.
 func TestPlayersReportTheirStartAndAStall(t *testing.T) {
 	story(t, tier.Players, tier.Docs, tier.Timing)
@@ -69,7 +69,7 @@ func TestPlayersReportTheirStartAndAStall(t *testing.T) {
 	w.agrees("the operator sees each stall", w.stall)
 	tier.AtMost(t, "from the end of the stalls until the operator sees all", time.Since(ended), 10*time.Second)
 
-	// Players tell of a stall once more with their next segment, and sound and pictures each do.
+	// Players tell of a stall once more with their next segment, and audio and video each do.
 	time.Sleep(time.Until(ended.Add(4 * time.Second)))
 	var stalled, latency float64
 	for _, s := range w.agrees("the operator still sees each stall once", w.stall) {
@@ -85,7 +85,7 @@ func TestPlayersReportTheirStartAndAStall(t *testing.T) {
 	w.operator.screenshot("operator")
 }
 
-// shortestStall is for how long the players stand still at least.
+// shortestStall is for how long the players stall at least.
 const shortestStall = time.Second
 
 // quality is what the API says of the players of a channel.

@@ -12,7 +12,7 @@ import (
 // that it sees.
 type eye struct {
 	*process
-	file string // three bytes for each of ten pictures a second
+	file string // three bytes for each of ten frames a second
 }
 
 // look opens an eye. It stops at the first error.
@@ -23,7 +23,7 @@ func look(t *testing.T, url string) *eye {
 		"-vf", "fps=10,crop=64:32:iw/2:ih*3/4,scale=1:1", "-f", "rawvideo", "-pix_fmt", "rgb24", "-flush_packets", "1", file), file}
 }
 
-// sees returns the colour of the last picture, and how many there were.
+// sees returns the colour of the last frame, and how many there were.
 func (e *eye) sees() (colour string, pictures int) {
 	b, _ := os.ReadFile(e.file)
 	if len(b) < 3 {

@@ -114,7 +114,7 @@ type filmViewer struct {
 	Frames int      `json:"frames"`
 	Amiss  []string `json:"amiss"` // stalls, jumps and errors
 	Failed bool     `json:"failed"`
-	Widths []int    `json:"widths"` // of the picture, at each change
+	Widths []int    `json:"widths"` // of the video, at each change
 }
 
 // sorted splits what was amiss into what a slow machine explains and what it does not.

@@ -85,7 +85,7 @@ func TestViewersDoNotNeedTheLogsReader(t *testing.T) {
 }
 
 // A shell opened the log, and logrotate moves or deletes it: the node cannot open another one, but its
-// operator hears where the lines go before he needs them.
+// operator learns where the lines go before they are needed.
 func TestALogThatWasMovedIsMissed(t *testing.T) {
 	story(t, tier.Deploy)
 	file := filepath.Join(t.TempDir(), "weir.log")

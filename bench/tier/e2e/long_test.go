@@ -20,7 +20,7 @@ import (
 	"weir/playlist/rewrite"
 )
 
-// Whoever starts an event over after four hours gets its playlist with his token in each URI, whatever his
+// A viewer who starts an event over after four hours gets its playlist with their token in each URI, whatever their
 // player can: gzip or none, HTTP/1.1 or 1.0.
 func TestATokenInTheQueryOfALongPlaylist(t *testing.T) {
 	story(t, tier.Edge)

@@ -7,7 +7,7 @@ import (
 )
 
 // encodeLow runs FFmpeg as the live encoder of low latency: three renditions at 30 frames/s and
-// the sound apart, two seconds a segment, each segment one PUT that lasts as long as it does, a
+// the audio apart, two seconds a segment, each segment one PUT that lasts as long as it does, a
 // chunk every fragment seconds. The video is small unless the test is timed.
 func (h *house) encodeLow(t *testing.T, channel, fragment string) *process {
 	t.Helper()

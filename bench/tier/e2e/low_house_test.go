@@ -65,7 +65,7 @@ var (
 )
 
 // settled waits until a channel of low latency has been on for a while: a viewer of edge sees
-// so many segments of three renditions and the sound, and where the next part will be.
+// so many segments of three renditions and the audio, and where the next part will be.
 func (h *house) settled(t *testing.T, edge int, channel string, segments int) {
 	t.Helper()
 	h.eventually(40*time.Second, "the channel "+channel, func() error {

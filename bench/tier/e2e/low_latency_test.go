@@ -22,9 +22,9 @@ var (
 	seconds = bar{p50: 3.5}
 )
 
-// A viewer plays a channel with hls.js in Chromium: three renditions and the sound, through an
+// A viewer plays a channel with hls.js in Chromium: three renditions and the audio, through an
 // edge that is not the owner of everything, over HTTP/1.1 and over HTTP/2. For a minute the
-// picture is little more than a second old, the first one is there within a second, and
+// frame is little more than a second old, the first one is there within a second, and
 // nothing stalls. With parts of a second it is three and a half seconds old at most.
 func TestLowLatencyInHLSJS(t *testing.T) {
 	story(t, tier.Players, tier.Timing)
@@ -198,7 +198,7 @@ func (a *answers) listedParts() map[string]bool {
 // for media (LL-33). What a player that was held up may cause itself becomes figures of that name.
 func (a *answers) verdict(t *testing.T, name, protocol string, length time.Duration) {
 	t.Helper()
-	// Pictures and sound have a part a second each, or more: half of that is no accident.
+	// Video and audio have a part a second each, or more: half of that is no accident.
 	lacking := func() int {
 		a.mu.Lock()
 		defer a.mu.Unlock()

@@ -18,9 +18,9 @@ import (
 // A sample is what a player said at one moment. Times are in seconds; -1: it could not tell.
 type sample struct {
 	At      float64 `json:"at"`      // since sampling began
-	Latency float64 `json:"latency"` // the wall clock less that of the picture (EXT-X-PROGRAM-DATE-TIME)
+	Latency float64 `json:"latency"` // the wall clock less that of the frame (EXT-X-PROGRAM-DATE-TIME)
 	Target  float64 `json:"target"`  // what the player aims at
-	Ahead   float64 `json:"ahead"`   // buffered ahead of the picture
+	Ahead   float64 `json:"ahead"`   // buffered ahead of the frame on screen
 	Time    float64 `json:"time"`    // of the media
 	Rate    float64 `json:"rate"`
 }

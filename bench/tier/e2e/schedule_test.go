@@ -128,7 +128,7 @@ func TestAScheduledChannelPlaysFromFilmToFilm(t *testing.T) {
 }
 
 // readyMade makes a folder of HLS as FFmpeg writes it: fragmented MP4 of a second, with B-frames and edit lists,
-// and the sound apart.
+// and the audio apart.
 func readyMade(t *testing.T, dir, picture string, sizes ...string) {
 	t.Helper()
 	args := []string{"-nostdin", "-v", "error", "-f", "lavfi", "-i", picture, "-f", "lavfi", "-i", "sine=r=48000", "-shortest", "-map", "1:a", "-c:a", "aac"}

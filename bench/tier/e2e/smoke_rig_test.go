@@ -42,7 +42,7 @@ func smokeFFmpeg(options string, more ...string) *exec.Cmd {
 	return exec.Command("ffmpeg", slices.Concat(strings.Fields("-nostdin -hide_banner -nostats -v error "+options), more)...)
 }
 
-// smokeSource returns FFmpeg's options that encode a test picture of a size, and a tone. input is for both.
+// smokeSource returns FFmpeg's options that encode a test pattern of a size, and a tone. input is for both.
 func smokeSource(input, size string) string {
 	return fmt.Sprintf("%s -f lavfi -i testsrc2=size=%s:rate=%d %[1]s -f lavfi -i %[4]s %[5]s ", input, size, smokeRate, smokeAudio, smokeCodecs)
 }

@@ -64,7 +64,7 @@ type steeringSeen struct {
 	Steered   int      `json:"steered"`   // manifests that came
 	Errors    []string `json:"errors"`
 	Stalls    int      `json:"stalls"`
-	Still     float64  `json:"still"`  // the longest time that the picture stood, in seconds
+	Still     float64  `json:"still"`  // the longest time that the video stalled, in seconds
 	Buffer    float64  `json:"buffer"` // seconds
 	Time      float64  `json:"time"`
 }
@@ -181,7 +181,7 @@ func watchSteered(t *testing.T, h *house, config string) (look func() *steeringS
 	return look
 }
 
-// longestStill is how long a picture may stand at most when its player moves. What it has
+// longestStill is how long the video may stall at most when its player moves. What it has
 // in its buffer is to be enough: the second is for the machine, which is busy.
 const longestStill = 1.0 // seconds
 
@@ -220,7 +220,7 @@ func TestPlayersMoveWhenTheirEdgeDrains(t *testing.T) {
 }
 
 // The edge that a browser plays from is killed, three times in a row: hls.js goes on from
-// another, and the picture does not stand. Then one vanishes, as by a power cut: nothing
+// another, and the video does not stall. Then one vanishes, as by a power cut: nothing
 // refuses a request, and hls.js by itself would wait for more than a minute. The edge that
 // steers it tells it to leave, as soon as gossip knows.
 func TestPlayersMoveWhenTheirEdgeDies(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 // The machines that the recipes of docs/channels.md name.
 var recipeHosts = map[string]string{"stadium.example": "198.18.250.1", "backup.example": "198.18.250.2", "partner.example": "198.18.250.3"}
 
-// What FFmpeg sends where the recipes read: a picture with sound.
+// What FFmpeg sends where the recipes read: video with audio.
 var (
 	camera  = strings.Fields("-re -f lavfi -i testsrc2=size=320x180:rate=25 -f lavfi -i sine=sample_rate=48000")
 	encoded = strings.Fields("-c:v libx264 -preset ultrafast -tune zerolatency -pix_fmt yuv420p -g 25 -b:v 300k -c:a aac")

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The doctor judges the unit and then its process, never root's shell, and its commands mend the limit.
+// The doctor judges the unit and then its process, never root's shell, and its commands fix the limit.
 func TestTheDoctorJudgesTheService(t *testing.T) {
 	t.Parallel()
 	m := withDeb(t)

@@ -119,7 +119,7 @@ func standInForLetsEncrypt(t *testing.T, m *Machine) *testca.CA {
 	return ca
 }
 
-// playInChromium opens a page on another site, and waits until its picture moves. The browser reaches nothing but
+// playInChromium opens a page on another site, and waits until its video plays. The browser reaches nothing but
 // that site, hls.js as the demo pins it, and port 443 of the machine.
 func playInChromium(t *testing.T, m *Machine, ca *testca.CA, page string) {
 	vendor := filepath.Join(manual.Root(), "cmd/weir/demo/vendor")

@@ -221,7 +221,7 @@ func checkExec(t *testing.T, page *checkout, c *cluster) {
 	t.Errorf("the page runs nothing in %s", census.host)
 }
 
-// publishByRTMP pushes a picture to the encoder's Service until the test ends.
+// publishByRTMP pushes video to the encoder's Service until the test ends.
 func (c *cluster) publishByRTMP(t *testing.T, key string) {
 	service := named[*core.Service](t, c.objects, "weir-encoder")
 	cmd := exec.Command("ffmpeg", "-v", "quiet", "-re", "-f", "lavfi", "-i", "testsrc=160x90:r=10", "-pix_fmt", "yuv420p", "-c:v", "libx264",

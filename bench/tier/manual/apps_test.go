@@ -50,13 +50,13 @@ func appsAdd(m *Machine, origin *Shell, title string, start, end time.Time) {
 	origin.Sh(fmt.Sprintf("weir catalog programme news --title '%s' --start %s --end %s"+appsToken, title, start.Format(time.RFC3339), end.Format(time.RFC3339)))
 }
 
-// appsPictures has FFmpeg play a URL to its end, and returns a line with the checksum of each picture.
+// appsPictures has FFmpeg play a URL to its end, and returns a line with the checksum of each frame.
 func appsPictures(m *Machine, flags, url string) []string {
 	m.Helper()
 	return strings.Split(strings.TrimSpace(m.Sh("ffmpeg -v error "+flags+" -i '"+url+"' -map 0:v:0 -f framecrc -y pictures.txt && grep -v '^#' pictures.txt")), "\n")
 }
 
-// appsPlays fails unless a URL has about so many seconds of appsPush's pictures.
+// appsPlays fails unless a URL has about so many seconds of appsPush's video.
 func appsPlays(m *Machine, url string, seconds int) {
 	m.Helper()
 	if frames := len(appsPictures(m, "-xerror", url)); frames < 10*seconds || frames > 10*(seconds+2) { // whole segments

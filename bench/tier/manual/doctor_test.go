@@ -13,7 +13,7 @@ type doctorFinding struct {
 	Fix                  []string
 }
 
-// doctorProblems returns the problems of these checks; others, as the clock's, are not this machine's to mend.
+// doctorProblems returns the problems of these checks; others, as the clock's, are not this machine's to fix.
 func doctorProblems(m *Machine, flags, checks string) (problems []doctorFinding) {
 	out, code := m.Try("weir doctor --json " + flags)
 	var report struct{ Findings []doctorFinding }
@@ -33,7 +33,7 @@ func doctorProblems(m *Machine, flags, checks string) (problems []doctorFinding)
 	return problems
 }
 
-// The commands that the doctor prints mend what it found, also the limit of an edge that runs.
+// The commands that the doctor prints fix what it found, also the limit of an edge that runs.
 func TestDoctor(t *testing.T) {
 	On(t, "docs/doctor.md", func(m *Machine) {
 		m.Write("/etc/weir/edge.yaml", "origins: [http://origin1:8080]\ncache: {disk: {dir: /var/cache/weir, max: 256MiB, keep_free: 0B}}\n")

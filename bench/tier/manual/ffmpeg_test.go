@@ -16,7 +16,7 @@ import (
 // Left to itself, x264 makes a key frame of it every 50 s.
 func ffmpegFilm(m *Machine) { ffmpegFilmWith(m, "anullsrc=r=16000:cl=mono") }
 
-// ffmpegFilmWith writes that film with the sound of an FFmpeg source.
+// ffmpegFilmWith writes that film with the audio of an FFmpeg source.
 func ffmpegFilmWith(m *Machine, sound string) {
 	m.Sh("KEY=" + PublishKey + `
 		ffmpeg -v error -f lavfi -i testsrc=size=96x54:rate=5 -f lavfi -i ` + sound + ` -t 180 \
@@ -84,7 +84,7 @@ func TestFFmpegPushesPlay(t *testing.T) {
 	})
 }
 
-// Pictures and sound go on after the last caption. The film comes through a pipe that stays open after
+// Video and audio go on after the last caption. The film comes through a pipe that stays open after
 // nine seconds of it: an FFmpeg that waits ten for the next caption publishes none of them.
 func TestFFmpegCaptionsDoNotStopThePicture(t *testing.T) {
 	On(t, "docs/ffmpeg.md", func(m *Machine) {

@@ -132,7 +132,7 @@ func (m *Machine) Channel(name string) {
 	})
 }
 
-// Film writes a small film with sound, H.264 and AAC at 25 frames a second. As in an ordinary file, its
+// Film writes a small film with audio, H.264 and AAC at 25 frames a second. As in an ordinary file, its
 // key frames are 10 s apart.
 func (m *Machine) Film(name string, seconds int) {
 	m.Helper()

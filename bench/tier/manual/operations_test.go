@@ -19,7 +19,7 @@ func wantStatus(m *Machine, url string, want int) (body string) {
 	return body
 }
 
-// An operator mends a missing pull key by a reload, drains the edge, and has a new process take over its port.
+// An operator fixes a missing pull key by a reload, drains the edge, and has a new process take over its port.
 func TestAnEdgeIsReloadedDrainedAndReplaced(t *testing.T) {
 	On(t, operations, func(m *Machine) {
 		const (

@@ -20,7 +20,7 @@ func (s seat) Serve(ctx context.Context, req *web.Request) (*web.Response, error
 	return s.to.Serve(ctx, &from)
 }
 
-// seat gives the next viewer an address of his own.
+// seat gives the next viewer an address of their own.
 func (w *world) seat() netip.AddrPort {
 	w.seats++
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{100, byte(64 + w.seats>>16), byte(w.seats >> 8), byte(w.seats)}), 4711)

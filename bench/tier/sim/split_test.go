@@ -91,7 +91,7 @@ func (l loss) play(t *testing.T) {
 }
 
 // An encoder restarts again and again in a split, the last time just before the link returns. Its origin is several
-// discontinuities ahead, so as the loser it would stand still until the other has as many, or drop what it has listed.
+// discontinuities ahead, so as the loser it would stall until the other has as many, or drop what it has listed.
 func TestAnOriginWhoseEncoderHasJustReturnedGoesOnAfterASplit(t *testing.T) {
 	for _, restarts := range []int{1, 3} {
 		t.Run(fmt.Sprint(restarts), func(t *testing.T) {

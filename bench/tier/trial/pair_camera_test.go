@@ -12,7 +12,7 @@ import (
 	"github.com/Eyevinn/mp4ff/mp4"
 )
 
-// A picture says when the camera took it and who encoded it, in 8 by 4 black or white squares: 24
+// A frame says when the camera took it and who encoded it, in 8 by 4 black or white squares: 24
 // bits count the frames since the trial began, and 8 tell one FFmpeg process from another.
 type picture uint32
 
@@ -48,7 +48,7 @@ func readPicture(grey []byte) (p picture) {
 	return p
 }
 
-// film writes each picture when its time has come, until the encoder is gone. An encoder that was
+// film writes each frame when its time has come, until the encoder is gone. An encoder that was
 // held up gets all that it has missed, as from a buffer in the network.
 func film(to io.Writer, began time.Time, encoder uint8) {
 	for n := time.Since(began) / frame; ; n++ {
@@ -119,7 +119,7 @@ func unwind(init, segment []byte) (*reel, error) {
 }
 
 // countsAnew reports whether the fragments of the next segment are numbered by another muxer than those of r. FFmpeg
-// begins one for an origin that it had lost, or drops packets for it. Two origins then get the same pictures under
+// begins one for an origin that it had lost, or drops packets for it. Two origins then get the same frames under
 // different numbers.
 func (r *reel) countsAnew(next *reel, step time.Duration) bool {
 	each := time.Duration(r.frames) * frame / time.Duration(r.chunks[1]-r.chunks[0]+1)
@@ -141,7 +141,7 @@ func annexB(config *mp4.AvcCBox, samples []mp4.FullSample) (stream []byte) {
 	return stream
 }
 
-// develop has one FFmpeg decode the pictures of all reels.
+// develop has one FFmpeg decode the frames of all reels.
 func develop(reels []*reel) error {
 	var stream, said bytes.Buffer
 	frames := 0

@@ -9,11 +9,11 @@ import (
 // A muxer is one of the ways in which the manual has FFmpeg push.
 type muxer struct {
 	name, file string
-	soundFile  string   // takes the sound, by a muxer of its own; "": file takes all
+	soundFile  string   // takes the audio, by a muxer of its own; "": file takes all
 	options    []string // names and values in turn
 	videos     int
 	parts      bool
-	apart      bool // the sound is a rendition of its own
+	apart      bool // the audio is a rendition of its own
 	endless    bool // FFmpeg ends with its connection, unless its fifo makes another
 }
 
@@ -30,7 +30,7 @@ var (
 	lowPOSTs = muxer{name: "mp4", file: "Streams(v.cmfv)", soundFile: "Streams(a.cmfa)", videos: 1, parts: true, apart: true, endless: true, options: lowPOST.options}
 )
 
-// An encoder is a stock FFmpeg that encodes the camera's pictures and a tone.
+// An encoder is a stock FFmpeg that encodes the camera's video and a tone.
 type encoder struct {
 	*process
 	channel channelPlan

@@ -41,8 +41,8 @@ const (
 	peerWait = 50 * time.Millisecond
 	// slowPeer is by how much a peer may lag that has let this time pass.
 	slowPeer = time.Second
-	// pageLooksEvery is by how much the page may notice a picture late. It matters where hls.js holds one for exactly a
-	// segment, as it can after parts with both sound and pictures (docs/performance/chromium.md).
+	// pageLooksEvery is by how much the page may notice a frame late. It matters where hls.js holds one for exactly a
+	// segment, as it can after parts with both audio and video (docs/performance/chromium.md).
 	pageLooksEvery = 100 * time.Millisecond
 )
 
@@ -322,7 +322,7 @@ func (r *record) judgeMedia(split map[place]bool) string {
 		}
 	}
 	maps.DeleteFunc(reels, func(_ string, x *reel) bool { return x == nil })
-	var sorted []*reel // so that the size of pictures changes seldom
+	var sorted []*reel // so that the size of frames changes seldom
 	for _, p := range slices.Sorted(maps.Keys(reels)) {
 		sorted = append(sorted, reels[p])
 	}
@@ -422,7 +422,7 @@ func (r *record) judgeScreens() (figures []string) {
 			if !strings.HasPrefix(name, "ffmpeg") {
 				busy = max(busy, paused(r.pagePauses, around), pageLooksEvery)
 			}
-			stall := stood - frame - busy // each picture is due for a frame
+			stall := stood - frame - busy // each frame is due for its duration
 			r.longestStall = max(r.longestStall, stall)
 			if stall > target {
 				r.findAt(s.at, noStall, "%s showed %v for %v, and then %v; the machine paused for %v", name, s.picture, stood.Round(time.Millisecond), next, busy.Round(time.Millisecond))

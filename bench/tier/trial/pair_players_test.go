@@ -44,7 +44,7 @@ func newPlayers(s *site) *players {
 	return p
 }
 
-// play returns when all show pictures.
+// play returns when all show video.
 func (p *players) play() {
 	s := p.site
 	for _, c := range s.plan.channels {
@@ -80,7 +80,7 @@ func (p *players) play() {
 	})
 }
 
-// reach returns when each player has shown a picture that was taken after a time.
+// reach returns when each player has shown a frame that was taken after a time.
 func (p *players) reach(t time.Time) {
 	r := p.record
 	p.await("all players get past the last fault", func() (err error) {
@@ -96,14 +96,14 @@ func (p *players) reach(t time.Time) {
 	})
 }
 
-// startFFmpeg starts a player that decodes all it can get and ends at the first error. A picture
+// startFFmpeg starts a player that decodes all it can get and ends at the first error. A frame
 // counts as shown as long after the one before it as the camera took it, or else when it comes.
 //
 // Where timestamps go back, FFmpeg's reader of MP4 discards the first fragment that it has fetched. The last
-// picture then stays for that long, up to a target duration, and the player keeps its buffer.
+// frame then stays for that long, up to a target duration, and the player keeps its buffer.
 //
 // FFmpeg interleaves two playlists by their timestamps and ignores discontinuities: where timestamps
-// go back by a minute, one track waits for a minute. So sound that is apart gets an FFmpeg of its own.
+// go back by a minute, one track waits for a minute. So audio that is apart gets an FFmpeg of its own.
 func (p *players) startFFmpeg(name, url string, apart bool) {
 	grey, out, err := os.Pipe()
 	if err != nil {

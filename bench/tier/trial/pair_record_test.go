@@ -12,7 +12,7 @@ import (
 )
 
 // A record is all that was seen in a trial. It is judged at the end, when it is known from when to
-// when the origins were split and the machine stood still.
+// when the origins were split and the machine stalled.
 type record struct {
 	began time.Time
 
@@ -80,7 +80,7 @@ type miss struct {
 	err        error
 }
 
-// A sight is a picture that a player has put on its screen.
+// A sight is a frame that a player has put on its screen.
 type sight struct {
 	at      time.Time
 	picture picture
@@ -172,7 +172,7 @@ func paused(pauses []period, p period) (sum time.Duration) {
 }
 
 // inSplit reports whether the origins may both have led at a time: by a fault, or because the
-// machine stood still for nearly the second after which each takes the other for lost, and an origin then
+// machine stalled for nearly the second after which each takes the other for lost, and an origin then
 // reported a split. A report alone explains nothing: a frozen leader makes one too, and so would a bug.
 func (r *record) inSplit(t time.Time) bool {
 	return slices.ContainsFunc(r.splits, period{t, t}.meets) || slices.ContainsFunc(r.pauses, func(p period) bool {

@@ -80,7 +80,7 @@ func TestPairJudgesCanFail(t *testing.T) {
 	f("a pause of the machine", func() { sees(17, 10); sees(19.15, 11); r.pauses = []period{{at(16), at(16.5)}} })
 	f("a player goes back", func() { sees(18, 10); sees(19, 7) }, noRepeat)
 
-	// join follows a segment that ends with the timestamp and the picture of 10 s, from FFmpeg 1.
+	// join follows a segment that ends with the timestamp and the frame of 10 s, from FFmpeg 1.
 	chunk := uint32(0) // the number of its first fragment, after 25 to 30; 0: they count on
 	frames := 50
 	join := func(timestamp time.Duration, taken float64, encoder picture, marks uint64, split bool) func() {
