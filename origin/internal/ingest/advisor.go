@@ -15,11 +15,12 @@ import (
 
 // An Advisor tells the operator what is wrong with an encoder's push.
 type Advisor struct {
-	c          *Channel
-	pub        *packager.Publication
-	startup    startup
-	Warnings   []advice.Warning // about the encoder's settings
-	examinedAt time.Time
+	c             *Channel
+	pub           *packager.Publication
+	firstFile     time.Time        // when the first file of a channel that has published nothing was complete; zero: none is
+	FailedToStart bool             // it has logged that the channel publishes nothing
+	Warnings      []advice.Warning // about the encoder's settings
+	examinedAt    time.Time
 
 	ignoredMPDs int       // that were pushed since the channel stalled
 	resumed     time.Time // of the publication, when the last of them came
@@ -107,22 +108,16 @@ func (r *Input) facts(now time.Time) advice.Rendition {
 // segment any more, whose playlist follows: the longest lasts [sequence.MaxTarget] seconds.
 const endlessUploadAfter = 90 * time.Second
 
-// startup is what a channel knows that has published nothing yet.
-type startup struct {
-	since  time.Time // when the first file was complete; zero: none is
-	logged bool
-}
-
 // logStartupProblem logs once why a channel publishes nothing.
 func (a *Advisor) logStartupProblem(now time.Time) {
-	if !a.pub.First.IsZero() || a.startup.logged || a.pub.State() != packager.StateLive || a.pub.View.Withdrawn() {
+	if !a.pub.First.IsZero() || a.FailedToStart || a.pub.State() != packager.StateLive || a.pub.View.Withdrawn() {
 		return
 	}
-	if a.startup.since.IsZero() {
+	if a.firstFile.IsZero() {
 		if len(a.pub.Store.ByPath)+a.c.texts.Len() > 0 {
-			a.startup.since = now
+			a.firstFile = now
 		} else if now.Sub(a.pub.Since) >= endlessUploadAfter && a.pub.Store.Uploading > 0 {
-			a.startup.logged = true
+			a.FailedToStart = true
 			a.pub.Log.Warn("channel does not start: the first upload does not end", "age", now.Sub(a.pub.Since).Round(time.Second), "came", "a part of "+slices.Min(slices.Collect(maps.Keys(a.pub.Store.UploadingByPath))),
 				"do", "push segments (FFmpeg: -f hls), with a key frame where each is to end (-g, -hls_time)")
 		}
@@ -132,13 +127,13 @@ func (a *Advisor) logStartupProblem(now time.Time) {
 	if r := a.pub.Rule; r != nil {
 		wait = max(wait, 2*time.Duration(r.Target)*time.Second+r.Hold)
 	}
-	if now.Sub(a.startup.since) < wait {
+	if now.Sub(a.firstFile) < wait {
 		return
 	}
-	a.startup.logged = true
+	a.FailedToStart = true
 	a.pub.Env.Metrics.PublishedAt(a.pub.Name, a.pub.Since) // so that the alert on stalled channels sees it
 	missing, do := a.startupProblem()
-	a.pub.Log.Warn("channel does not start: nothing that its encoder pushed can be published", "age", now.Sub(a.startup.since).Round(time.Second),
+	a.pub.Log.Warn("channel does not start: nothing that its encoder pushed can be published", "age", now.Sub(a.firstFile).Round(time.Second),
 		"came", a.pushedFiles(), "missing", missing, "do", do)
 }
 
@@ -190,6 +185,3 @@ func (a *Advisor) noteIgnoredMPD() {
 		a.pub.Log.Warn("DASH push is ignored, since the channel came by HLS, RTMP or SRT before: push under another name, or remove the channel first (weir channel remove)")
 	}
 }
-
-// FailedToStart reports whether it has logged that the channel publishes nothing.
-func (a *Advisor) FailedToStart() bool { return a.startup.logged }

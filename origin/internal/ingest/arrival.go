@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
-	"weir/internal/spool"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/uploads"
@@ -120,7 +119,7 @@ func (a *arrival) chunkComplete(x pushed.Chunk, init *cmaf.Init, now time.Time) 
 	}
 	if f != nil && len(p.chunks) == 0 && f.isResent(a, &x, now) {
 		c.Pub.Env.Metrics.Repeated.WithLabelValues(c.Pub.Name).Inc()
-		return a.discardPiece(c.Pub.Env.Slab)
+		return a.discardPiece()
 	}
 	c.Pub.NotePush(now)
 	p.add(x)
@@ -159,9 +158,7 @@ func (a *arrival) abort(err error) {
 	c.Pub.Store.End(a.path)
 	c.seq.arrivals.remove(a)
 	if a.feed == nil {
-		if a.piece.abort(err) {
-			a.piece.up.Buffer.Close()
-		}
+		a.piece.abort(err)
 		return
 	}
 	a.piece.close(c.Pub.Store)
@@ -258,10 +255,7 @@ func (a *arrival) endInStream(rest inlineInit, ends bool) result {
 			c.streams.publishBackups(s, now)
 		}
 	default:
-		if p.abort(errRepeated) {
-			p.up.Buffer.Close()
-		}
-		if rest.raw == nil {
+		if p.abort(errRepeated); rest.raw == nil {
 			res = resultRepeated
 		}
 		c.streams.publishWaiting(s, now) // segments may have waited for the init segment
@@ -298,47 +292,39 @@ func (a *arrival) leaveToPlaylists() {
 	}
 }
 
+// renewPiece gives the arrival an empty piece, and returns the one before it.
+func (a *arrival) renewPiece() (was *piece) {
+	was, a.piece = a.piece, newPiece(a, a.c.Pub.Env.Slab, 0)
+	a.piece.lastReceived.Store(was.lastReceived.Load())
+	return was
+}
+
 // discardPiece replaces the current piece by an empty one, which takes its place in the feed's queue.
-func (a *arrival) discardPiece(slab *spool.Slab) *piece {
-	was, next := a.piece, newPiece(a, slab, 0)
-	next.lastReceived.Store(was.lastReceived.Load())
+func (a *arrival) discardPiece() *piece {
+	was := a.renewPiece()
 	was.abort(errRepeated)
-	was.up.Buffer.Close()
-	a.piece = next
 	if i := slices.Index(a.feed.queue, was); i >= 0 {
-		a.feed.queue[i] = next
+		a.feed.queue[i] = a.piece
 	}
-	return next
+	return a.piece
 }
 
 // startPiece begins an empty piece at the end of the feed's queue, if there is a feed. The piece before
 // it is discarded, unless it was finished.
-func (a *arrival) startPiece(slab *spool.Slab) *piece {
-	was, next := a.piece, newPiece(a, slab, 0)
-	next.lastReceived.Store(was.lastReceived.Load())
-	if was.abort(errRepeated) {
-		was.up.Buffer.Close()
-		if f := a.feed; f != nil {
-			f.queue = slices.DeleteFunc(f.queue, func(x *piece) bool { return x == was })
-		}
+func (a *arrival) startPiece() *piece {
+	was := a.renewPiece()
+	if discarded, f := was.abort(errRepeated), a.feed; f != nil {
+		f.queue = append(slices.DeleteFunc(f.queue, func(x *piece) bool { return discarded && x == was }), a.piece)
 	}
-	a.piece = next
-	if a.feed != nil {
-		a.feed.queue = append(a.feed.queue, next)
-	}
-	return next
+	return a.piece
 }
 
 // dropChunks replaces the current piece by a copy without its first n chunks.
-func (a *arrival) dropChunks(slab *spool.Slab, n int) *piece {
-	was := a.piece
-	next := newPiece(a, slab, 0)
-	next.lastReceived.Store(was.lastReceived.Load())
-	next.copyFrom(was, n)
+func (a *arrival) dropChunks(n int) *piece {
+	was := a.renewPiece()
+	a.piece.copyFrom(was, n)
 	was.abort(errRepeated)
-	was.up.Buffer.Close()
-	a.piece = next
-	return next
+	return a.piece
 }
 
 // complete turns an arrival that no feed took into a complete upload of all bytes received, except

@@ -36,14 +36,14 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 		}
 		changed := ss.useInlineInit(a, now)
 		if ss.findsKeyFrame(a, x) {
-			return destination{piece: a.startPiece(ss.pub.Env.Slab)}
+			return destination{piece: a.startPiece()}
 		}
 		if p.ended || len(p.chunks) > 0 && (changed || ss.startsSegment(a, frag)) {
 			return destination{piece: ss.nextPiece(a, now)}
 		}
 		return destination{}
 	case s.hasActiveLeader(now) && !s.beginsNextSegment(a, x):
-		if s.isDuplicate(x, sum, true, ss.pub, now) || !s.endKnown || !x.Timed || x.Start > s.end+2*ss.pub.Target.Duration() {
+		if s.isDuplicate(x, sum, true, ss.pub, now) || !s.endKnown() || !x.Timed || x.Start > s.end+2*ss.pub.Target.Duration() {
 			return destination{skip: true}
 		}
 		return ss.keepBackup(a, x)
@@ -60,7 +60,7 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 func (ss *streams) keepBackup(a *arrival, x cmaf.Span) destination {
 	p := a.piece
 	if n := len(p.chunks); p.ended || n > 0 && (a.stream.alreadyHas(a, &p.chunks[n-1]) || n >= maxChunks) {
-		return destination{piece: a.startPiece(ss.pub.Env.Slab)}
+		return destination{piece: a.startPiece()}
 	}
 	return destination{}
 }
@@ -76,21 +76,15 @@ func (ss *streams) takeOver(a *arrival, frag *cmaf.Fragment, now time.Time) dest
 	changed := ss.useInlineInit(a, now)
 	dst := destination{}
 	p := a.piece
-	n := 0 // of p's chunks that the stream has already
-	for n < len(p.chunks) && s.alreadyHas(a, &p.chunks[n]) {
-		n++
-	}
-	switch {
+	switch n := s.known(p); {
 	case p.ended || n == len(p.chunks) && n > 0:
-		dst.piece = a.startPiece(ss.pub.Env.Slab)
+		dst.piece = a.startPiece()
 	case n > 0:
-		dst.piece = a.dropChunks(ss.pub.Env.Slab, n)
+		dst.piece = a.dropChunks(n)
 		dst.offset = dst.piece.size
 	}
 	p = a.piece
-	for i := range p.chunks {
-		s.remember(&p.chunks[i], p.chunks[i].Fragment.Span(a.initSegment()))
-	}
+	s.take(p)
 	if s.r != nil && s.r.feed != nil {
 		s.r.feed.enqueueLead(a)
 	}
@@ -116,7 +110,7 @@ func (ss *streams) nextPiece(a *arrival, now time.Time) *piece {
 	p := ss.trimFirstAudio(a)
 	switch {
 	case len(p.chunks) == 0 && !p.ended:
-		return a.startPiece(ss.pub.Env.Slab)
+		return a.startPiece()
 	case a.feed != nil:
 		return ss.seq.nextPiece(a, now)
 	}
@@ -176,25 +170,16 @@ func (ss *streams) publishBackups(s *stream, now time.Time) {
 	backups := s.backups
 	s.backups = nil
 	for _, p := range backups {
-		a := p.a
-		n := 0
-		for n < len(p.chunks) && s.alreadyHas(a, &p.chunks[n]) {
-			n++
-		}
-		if n < len(p.chunks) {
-			next := newPiece(a, ss.pub.Env.Slab, 0)
+		if n := s.known(p); n < len(p.chunks) {
+			rest := p
 			if n > 0 {
-				next.copyFrom(p, n)
+				rest = newPiece(p.a, ss.pub.Env.Slab, 0)
+				rest.copyFrom(p, n)
 			} else {
-				next.w.Abort(errRepeated)
-				next.up.Buffer.Close()
-				next = p
 				ss.pub.Store.Retain(p.up)
 			}
-			for i := range next.chunks {
-				s.remember(&next.chunks[i], next.chunks[i].Fragment.Span(a.initSegment()))
-			}
-			ss.enqueueComplete(s, next, now)
+			s.take(rest)
+			ss.enqueueComplete(s, rest, now)
 		}
 		ss.pub.Store.Release(p.up)
 	}
@@ -280,7 +265,7 @@ func (ss *streams) trimFirstAudio(a *arrival) *piece {
 	if n == 0 {
 		return p
 	}
-	return a.dropChunks(ss.pub.Env.Slab, n)
+	return a.dropChunks(n)
 }
 
 // receivesVideo reports whether an endless body with video is being received.

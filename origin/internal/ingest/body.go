@@ -15,7 +15,6 @@ import (
 	"weir/internal/cmaf"
 	"weir/internal/web"
 	"weir/origin/internal/coding"
-	"weir/origin/internal/dash"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
@@ -44,27 +43,23 @@ func (rcv *Receiver) receive(ctx context.Context, c *Channel, t Target, req *web
 	if err == nil {
 		_, err = w.ReadFrom(body)
 	}
-	body.uncharge()
+	body.charge(0)
 	if err == io.EOF {
 		err = nil
 	}
-	if err == nil && body.n == 0 && paths.IsStream(t.path) { // "POST of the CMAF header (or empty)" tests a publishing point
-		w.Abort(errRepeated)
-		buf.Close()
-		c.abandon(t.path)
-		rcv.count(resultIgnored)
-		return nil, nil
-	}
-	if err == nil && body.n == 0 {
+	empty := err == nil && body.n == 0
+	if empty {
 		err = response.Errorf(http.StatusBadRequest, reasonEmpty, "channel %s: %s: the upload is empty", t.Channel, t.path)
-	}
-	if err == nil {
+	} else if err == nil {
 		err = w.Complete()
 	}
 	if err != nil {
 		w.Abort(err)
 		buf.Close()
-		c.abandon(t.path)
+		if c.abandon(t.path); empty && paths.IsStream(t.path) { // "POST of the CMAF header (or empty)" tests a publishing point
+			rcv.count(resultIgnored)
+			return nil, nil
+		}
 		return nil, rcv.bodyError(c, t, body.n, err)
 	}
 	u := &pushed.Upload{Path: t.path, Generation: gen, Buffer: buf, Cost: buf.Cost(), Digest: body.digest(), Begun: begun, Done: time.Now(), Probe: pushed.Inspect(buf)}
@@ -82,11 +77,11 @@ func (rcv *Receiver) receiveChunks(c *Channel, t Target, req *web.Request, body 
 	x := &chunkReader{t: body, a: a, p: p, scan: cmaf.NewFollower()}
 	x.sum.SetSeed(rcv.Seed)
 	defer x.charge(0)
-	err := error(nil)
-	if err = a.requireInit(first); err == nil {
+	err := a.requireInit(first)
+	if err == nil {
 		err = x.run(first)
 	}
-	body.uncharge()
+	body.charge(0)
 	if a.endBody() {
 		return nil, rcv.finishStream(c, t, x, err)
 	}
@@ -130,16 +125,6 @@ func (rcv *Receiver) receivePlaylist(ctx context.Context, t Target, req *web.Req
 			"channel %s: %s: media came under the name of a playlist: FFmpeg names segments so where the query of its URL has a dot (say -hls_segment_filename)", t.Channel, t.path)
 	}
 	text, err := playlist.ReadTail(io.MultiReader(bytes.NewReader(first[:n]), body))
-	if err != nil {
-		return nil, rcv.textError(t, body.n, err)
-	}
-	return text, nil
-}
-
-// receiveMPD reads the body of a pushed MPD, of a long one without its SegmentTimelines.
-func (rcv *Receiver) receiveMPD(ctx context.Context, t Target, req *web.Request) ([]byte, error) {
-	body := rcv.newBodyReader(ctx, t, req, nil)
-	text, err := dash.ReadUntimed(body)
 	if err != nil {
 		return nil, rcv.textError(t, body.n, err)
 	}
@@ -200,11 +185,7 @@ func (t *bodyReader) Read(p []byte) (int, error) {
 	if t.n > t.limit {
 		return n, errTooLarge
 	}
-	if t.c != nil {
-		t.c.Pub.Store.Charge(int64(n))
-		t.charged += int64(n)
-	}
-	if t.n >= t.nextCheck {
+	if t.charge(t.charged + int64(n)); t.n >= t.nextCheck {
 		t.nextCheck = t.n + MemoryEvery
 		if t.full() {
 			return n, errMemory
@@ -222,32 +203,26 @@ func (t *bodyReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// uncharge releases what the channel was charged for while the body was read.
-func (t *bodyReader) uncharge() {
+// charge charges the channel for n bytes instead of those charged before.
+func (t *bodyReader) charge(n int64) {
 	if t.c != nil {
-		t.c.Pub.Store.Charge(-t.charged)
+		t.c.Pub.Store.Charge(n - t.charged)
+		t.charged = n
 	}
 }
 
 // restart restarts the count for the next segment of a body, which has limits of its own: only its
 // first n bytes, which have been read, stay charged to the channel.
 func (t *bodyReader) restart(n int64) {
-	t.uncharge()
-	t.charged, t.n, t.nextCheck = 0, n, 0
-	if t.c != nil {
-		t.c.Pub.Store.Charge(n)
-		t.charged = n
-	}
+	t.n, t.nextCheck = n, 0
+	t.charge(n)
 }
 
 // discard subtracts the last n bytes, which were discarded, from the count and from what the channel
 // is charged for.
 func (t *bodyReader) discard(n int64) {
 	t.n, t.nextCheck = t.n-n, min(t.nextCheck, t.n-n+MemoryEvery)
-	if t.c != nil {
-		t.c.Pub.Store.Charge(-n)
-		t.charged -= n
-	}
+	t.charge(t.charged - n)
 }
 
 // firstBytes reads enough to detect an upload's format.

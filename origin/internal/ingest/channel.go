@@ -13,7 +13,7 @@ import (
 	"weir/origin/internal/uploads"
 )
 
-// An Channel sorts the uploads of one encoder. Files that pushed playlists list go to its sequencer; files that no
+// A Channel sorts the uploads of one encoder. Files that pushed playlists list go to its sequencer; files that no
 // playlist lists go to its streams, which hand them to the sequencer too.
 //
 // The methods that a [Receiver] calls take the channel's lock. The callers of exported methods hold it.
@@ -37,7 +37,7 @@ func New(pub *packager.Publication, mu sync.Locker, settle func(now time.Time)) 
 	seq := &sequencer{pub: pub, feeds: map[string]*feed{}}
 	c := &Channel{
 		Pub: pub, mu: mu, Settle: settle, seq: seq, streams: &streams{pub: pub, seq: seq, byKey: map[string]*stream{}, manifests: manifests{}},
-		texts: uploads.NewTexts(pub.Store, pub.Env.Texts), missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},
+		texts: uploads.NewTexts(pub.Store, pub.Env.Texts), aliases: uploads.Aliases{}, missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},
 	}
 	c.Advisor = Advisor{c: c, pub: pub}
 	return c
@@ -147,14 +147,14 @@ func (c *Channel) Tick(now time.Time, short bool) {
 	c.countUnused(store.Sweep(now, q.users(), q.needs))
 }
 
-// settleChanges calls settle if a segment has begun or ended since the last call.
+// settleChanges calls Settle if a segment has begun or ended since the last call.
 func (c *Channel) settleChanges(now time.Time) {
 	if c.seq.changed {
 		c.Settle(now)
 	}
 }
 
-// Settled notes that the channel has been settled, and returns when tick has to run next: at due, or sooner.
+// Settled notes that the channel has been settled, and returns when Tick has to run next: at due, or sooner.
 func (c *Channel) Settled(now, due time.Time) time.Time {
 	c.seq.changed = false
 	sooner := func(t time.Time) {
@@ -194,16 +194,18 @@ func (c *Channel) Flush(now time.Time) {
 	}
 }
 
-// EndRendition publishes what is left of a rendition, and its EXT-X-ENDLIST.
-func (c *Channel) EndRendition(r *packager.Rendition, now time.Time) {
-	c.seq.endRendition(c.seq.of(r), now)
+// EndRendition publishes what is left of a rendition, and its EXT-X-ENDLIST, as one update of the playlist.
+func (c *Channel) EndRendition(rendition *packager.Rendition, now time.Time) {
+	r := c.seq.of(rendition)
+	r.ending = true
+	c.seq.apply(r, r.Intake.Finish(c.Pub.Store), now)
 }
 
 // End publishes what the encoder has listed and uploaded, and ends the channel.
 func (c *Channel) End(now time.Time) {
 	c.changeState(packager.StateEnded, now)
 	for _, r := range c.seq.all() {
-		c.seq.endRendition(r, now)
+		c.EndRendition(r.Rendition, now)
 		r.EndBatch()
 	}
 }
@@ -252,7 +254,16 @@ func (c *Channel) Withdraw(now time.Time) {
 
 // Stop leaves the publication to splices: it completes the open segments, and takes no more uploads.
 func (c *Channel) Stop() {
-	c.seq.stop()
+	for _, r := range c.seq.all() {
+		if r.feed != nil {
+			c.seq.removeFeed(r.feed)
+		}
+		r.discardHeld(c.Pub.Store)
+		r.ResetIntake(0)
+		r.ForgetInit()
+		r.stream, r.Final, r.incremental = nil, false, incrementalSource{}
+	}
+	c.seq.stopped, c.seq.learnBy = true, time.Time{}
 	c.streams.close()
 	c.texts.Clear()
 }

@@ -174,8 +174,10 @@ func (f *feed) firstPieceOf(a *arrival) *piece {
 }
 
 // initSegment returns the init segment for the next segments; nil: none is stored.
-func (f *feed) initSegment() *pushed.Upload {
-	if u := f.files.Complete(f.initPath); u != nil && u.Format == pushed.InitSegment && u.Probe.Init != nil {
+func (f *feed) initSegment() *pushed.Upload { return initAt(f.files, f.initPath) }
+
+func initAt(store *uploads.Store, path string) *pushed.Upload {
+	if u := store.Complete(path); u != nil && u.Format == pushed.InitSegment && u.Probe.Init != nil {
 		return u
 	}
 	return nil
@@ -212,41 +214,8 @@ func (f *feed) startsSegment(p *piece, frag *cmaf.Fragment) bool {
 	return (next.Start-last.Start-last.Dur).Abs() > pushed.Continuity || sequence.Seconds(p.totalDuration(init)+next.Dur) > f.r.Rule.Target
 }
 
-// maxMarks is how many chunks a feed remembers in order to recognise those that are sent again.
-const maxMarks = 256
-
-// recentChunks are the newest chunks of a feed. They are remembered because "the receiver ...
-// ignores fragments it already has" (DASH-IF Ingest 1.2, interface 1).
-type recentChunks struct {
-	ring []chunkID
-	next int
-	end  time.Duration // media time at which the newest ends
-	// The present run of repeated chunks: when it began, and its duration in media time.
-	repeatedSince time.Time
-	repeatedFor   time.Duration
-}
-
-// A chunkID identifies a chunk by its media time and a checksum of its bytes.
-type chunkID struct {
-	start, dur time.Duration
-	sum        uint64
-}
-
 // remember adds a chunk to the recent ones.
-func (f *feed) remember(x *pushed.Chunk) {
-	s := f.span(&x.Fragment)
-	if !s.Timed {
-		return
-	}
-	m := chunkID{s.Start, s.Dur, x.Sum}
-	f.recent.end = s.Start + s.Dur
-	if len(f.recent.ring) < maxMarks {
-		f.recent.ring = append(f.recent.ring, m)
-		return
-	}
-	f.recent.ring[f.recent.next] = m
-	f.recent.next = (f.recent.next + 1) % maxMarks
-}
+func (f *feed) remember(x *pushed.Chunk) { f.recent.add(f.span(&x.Fragment), x.Sum) }
 
 // maxOvertaken is by how many segments an upload can be late: what a network has held up comes in any order.
 const maxOvertaken = 16
@@ -277,30 +246,14 @@ func (f *feed) noteNumber(n uint64) {
 const maxResent = 3
 
 // isResent reports whether the feed already has a chunk: the same bytes at the same media time, in
-// one of the newest segments. An encoder that starts over can produce the very same media again,
-// but needs time to encode them. So chunks that repeat for more than a target duration, and arrive
-// no faster than at twice the speed of playback, count as new.
+// one of the newest segments.
 func (f *feed) isResent(a *arrival, x *pushed.Chunk, now time.Time) bool {
 	s := f.span(&x.Fragment)
-	has := false
-	if s.Timed && s.Start+s.Dur <= f.recent.end && a.number+maxResent > f.number {
-		for _, m := range f.recent.ring {
-			has = has || m == chunkID{s.Start, s.Dur, x.Sum}
-		}
+	if s.Timed && s.Start+s.Dur <= f.recent.end && a.number+maxResent > f.number && slices.Contains(f.recent.ring, chunkID{s.Start, s.Dur, x.Sum}) {
+		return f.recent.repeats(s.Dur, f.r.TargetDuration(), now)
 	}
-	if !has {
-		f.recent.repeatedFor = 0
-		return false
-	}
-	if f.recent.repeatedFor == 0 {
-		f.recent.repeatedSince = now
-	}
-	f.recent.repeatedFor += s.Dur
-	if f.recent.repeatedFor > f.r.TargetDuration() && now.Sub(f.recent.repeatedSince) >= f.recent.repeatedFor/2 {
-		f.recent = recentChunks{}
-		return false
-	}
-	return true
+	f.recent.repeatedFor = 0
+	return false
 }
 
 // Encoders push playlists also for a rendition that a feed publishes. These name the rendition, end

@@ -81,7 +81,7 @@ func (p *piece) close(store *uploads.Store) {
 	}
 }
 
-// abort ends the piece's buffer with err. It returns false if the buffer had ended before.
+// abort ends the piece's buffer with err, and releases it. It returns false and does nothing if the buffer had ended before.
 func (p *piece) abort(err error) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,6 +89,7 @@ func (p *piece) abort(err error) bool {
 		return false
 	}
 	p.w.Abort(err)
+	p.up.Buffer.Close()
 	p.w = nil
 	return true
 }
@@ -140,4 +141,50 @@ func (p *piece) copyFrom(was *piece, n int) {
 	}
 	p.size = was.size - from
 	p.w.Release(p.size)
+}
+
+// maxRecent is how many chunks are remembered in order to recognise those that are sent again.
+const maxRecent = 256
+
+// recentChunks are the newest chunks of a feed or stream. They are remembered because "the receiver ...
+// ignores fragments it already has" (DASH-IF Ingest 1.2, interface 1).
+type recentChunks struct {
+	ring []chunkID
+	next int
+	end  time.Duration // media time at which the newest ends
+	// The present run of repeated chunks: when it began, and its duration in media time.
+	repeatedSince time.Time
+	repeatedFor   time.Duration
+}
+
+// A chunkID identifies a chunk by its media time and a checksum of its bytes.
+type chunkID struct {
+	start, dur time.Duration
+	sum        uint64
+}
+
+// add remembers a chunk, if it has media times.
+func (c *recentChunks) add(s cmaf.Span, sum uint64) {
+	if !s.Timed {
+		return
+	}
+	if c.end = s.Start + s.Dur; len(c.ring) < maxRecent {
+		c.ring = append(c.ring, chunkID{s.Start, s.Dur, sum})
+		return
+	}
+	c.ring[c.next], c.next = chunkID{s.Start, s.Dur, sum}, (c.next+1)%maxRecent
+}
+
+// repeats reports whether a chunk that matches a recent one is a repetition. An encoder that starts over can produce the
+// very same media again, but needs time to encode them. So chunks that repeat for more than a target duration, and
+// arrive no faster than at twice the speed of playback, count as new, and all are forgotten.
+func (c *recentChunks) repeats(lasts, target time.Duration, now time.Time) bool {
+	if c.repeatedFor == 0 {
+		c.repeatedSince = now
+	}
+	if c.repeatedFor += lasts; c.repeatedFor > target && now.Sub(c.repeatedSince) >= c.repeatedFor/2 {
+		*c = recentChunks{}
+		return false
+	}
+	return true
 }

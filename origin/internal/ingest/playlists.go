@@ -28,38 +28,27 @@ type parsedPlaylist struct {
 
 // parsePushed parses a playlist that was pushed to path. One that lists nothing yet is no error.
 func parsePushed(channel, path string, text []byte, now time.Time) (x parsedPlaylist, err error) {
-	kind, err := kindOf(channel, path, text)
-	if err != nil {
-		return x, err
-	}
-	switch kind {
+	switch playlist.Kind(text) {
 	case playlist.KindMultivariant:
 		x.multivariant, err = multivariant.Parse(channel, path, text)
 	case playlist.KindMedia:
 		x.media, err = sequence.Parse(channel, path, text, now)
+	default:
+		if !onlyHeader(text) {
+			err = response.Errorf(http.StatusBadRequest, response.BadPlaylist, "channel %s: %s: this is no playlist", channel, path)
+		}
 	}
 	return x, err
 }
 
-// kindOf returns the kind of a pushed playlist; "" and no error for one that lists nothing yet.
-func kindOf(channel, path string, text []byte) (string, error) {
-	if kind := playlist.Kind(text); kind != "" {
-		return kind, nil
-	}
-	if bytes.HasPrefix(text, []byte("#EXTM3U")) {
-		for line := range bytes.Lines(text) {
-			line = bytes.TrimSpace(line)
-			if len(line) > 0 && !bytes.HasPrefix(line, []byte("#EXTM3U")) && !bytes.HasPrefix(line, []byte("#EXT-X-VERSION")) {
-				return "", notPlaylist(channel, path)
-			}
+// onlyHeader reports whether text is a playlist that lists nothing yet.
+func onlyHeader(text []byte) bool {
+	for line := range bytes.Lines(text) {
+		if line = bytes.TrimSpace(line); len(line) > 0 && !bytes.HasPrefix(line, []byte("#EXTM3U")) && !bytes.HasPrefix(line, []byte("#EXT-X-VERSION")) {
+			return false
 		}
-		return "", nil
 	}
-	return "", notPlaylist(channel, path)
-}
-
-func notPlaylist(channel, path string) *web.Error {
-	return response.Errorf(http.StatusBadRequest, response.BadPlaylist, "channel %s: %s: this is no playlist", channel, path)
+	return bytes.HasPrefix(text, []byte("#EXTM3U"))
 }
 
 // readEncoderFields adds to a pushed playlist what weir's encoder sends in its header. Other encoders send none of it.
@@ -78,33 +67,25 @@ func readEncoderFields(h web.Header, p *sequence.Playlist) {
 
 // applyPlaylist applies a pushed playlist, which was parsed as x, to the channel.
 func (c *Channel) applyPlaylist(path string, text []byte, x parsedPlaylist, now time.Time) error {
-	if x.multivariant != nil {
-		c.applyMultivariant(path, text, x.multivariant, now)
-		return nil
-	}
-	return c.applyMediaPlaylist(path, text, x.media, now)
-}
-
-func (c *Channel) applyMultivariant(path string, text []byte, x *multivariant.Announced, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.seq.takes() {
-		return
+		return nil
 	}
-	if len(x.Paths) > 0 && !reflect.DeepEqual(x, c.Pub.Expected) { // FFmpeg can push it with each segment
-		c.Pub.Announce(x)
+	if m := x.multivariant; m != nil {
+		if len(m.Paths) > 0 && !reflect.DeepEqual(m, c.Pub.Expected) { // FFmpeg can push it with each segment
+			c.Pub.Announce(m)
+		}
+		c.texts.Put(path, text)
+	} else if err := c.applyMediaPlaylist(path, text, x.media, now); err != nil {
+		return err
 	}
-	c.texts.Put(path, text)
 	c.Pub.NotePush(now)
 	c.Settle(now)
+	return nil
 }
 
 func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playlist, now time.Time) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.seq.takes() {
-		return nil
-	}
 	c.seq.requestedPart, c.Fault = p.PartTarget, p.Fault
 	if c.Pub.Rule == nil {
 		c.Pub.Target.Learn(p.TargetDuration)
@@ -116,12 +97,10 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 		}
 	}
 	if r != nil && r.stream != nil {
-		c.Pub.NotePush(now)
 		c.texts.Put(path, text)
 		r.Intake.Ended = r.Intake.Ended || p.EndList
 		c.seq.advance(r, nil, now)
 		c.seq.applyRanges(r, p, now)
-		c.Settle(now)
 		return nil
 	}
 	if r == nil {
@@ -130,7 +109,6 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 		}
 		r = c.seq.add(path, path)
 	}
-	c.Pub.NotePush(now)
 	r.Final = p.Final
 	r.Describe(p.PartTarget > 0, p.BitRate)
 	c.missingInits.Note(path, p, c.Pub.Store, now)
@@ -143,7 +121,6 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 	}
 	c.seq.advance(r, steps, now)
 	c.seq.applyRanges(r, p, now)
-	c.Settle(now)
 	return nil
 }
 
@@ -175,9 +152,6 @@ func (c *Channel) findAlias(list string, p *sequence.Playlist) {
 	if found < 2 {
 		return
 	}
-	if c.aliases == nil {
-		c.aliases = uploads.Aliases{}
-	}
 	c.aliases[from] = path.Dir(p.Last().Path)
 	for at, u := range c.Pub.Store.ByPath {
 		if to := c.aliases.Resolve(at); to != at && c.Pub.Store.ByPath[to] == nil {
@@ -203,10 +177,7 @@ func (q *sequencer) hasPlaylistIn(dir string) bool {
 func (c *Channel) applyMPD(path string, m *dash.Manifest, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.seq.publishing() {
-		return false
-	}
-	if c.streams.manifests[path] == nil && len(c.streams.manifests) >= maxManifests {
+	if !c.seq.publishing() || c.streams.manifests[path] == nil && len(c.streams.manifests) >= maxManifests {
 		return false
 	}
 	c.streams.manifests[path] = m

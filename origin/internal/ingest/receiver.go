@@ -272,9 +272,10 @@ func (rcv *Receiver) logEmptyPlaylist(t Target, now time.Time) {
 
 // pushMPD handles a pushed MPD. One beside HLS playlists is ignored: they describe the same media.
 func (rcv *Receiver) pushMPD(ctx context.Context, t Target, req *web.Request) error {
-	text, err := rcv.receiveMPD(ctx, t, req)
+	body := rcv.newBodyReader(ctx, t, req, nil)
+	text, err := dash.ReadUntimed(body) // of a long one without its SegmentTimelines
 	if err != nil {
-		return err
+		return rcv.textError(t, body.n, err)
 	}
 	m, err := dash.Parse(t.pushedTo(), t.path, text)
 	if err != nil {

@@ -169,27 +169,6 @@ func (q *sequencer) hasEnded(r *Input, now time.Time) bool {
 	return r.ending || r.Final && r.Drained()
 }
 
-// endRendition publishes what is left of a rendition, and its EXT-X-ENDLIST, as one update of the
-// playlist.
-func (q *sequencer) endRendition(r *Input, now time.Time) {
-	r.ending = true
-	q.apply(r, r.Intake.Finish(q.pub.Store), now)
-}
-
-// stop publishes the open segments as they are, and drops all uploads that wait.
-func (q *sequencer) stop() {
-	for _, r := range q.all() {
-		if r.feed != nil {
-			q.removeFeed(r.feed)
-		}
-		r.discardHeld(q.pub.Store)
-		r.ResetIntake(0)
-		r.ForgetInit()
-		r.stream, r.Final, r.incremental = nil, false, incrementalSource{}
-	}
-	q.stopped, q.learnBy = true, time.Time{}
-}
-
 // Drained reports whether the encoder ended its playlist and all segments it listed are published.
 func (r *Input) Drained() bool { return r.Intake.Drained() && len(r.held) == 0 }
 

@@ -36,13 +36,8 @@ type stream struct {
 	initMissingSince time.Time        // since when segments wait for it; zero: none do
 	endSignalled     bool             // the encoder marked its end
 
-	recent           []chunkID     // the newest chunks, a ring
-	oldest           int           // index in recent that the next chunk overwrites once recent is full
-	end              time.Duration // media time at which the newest chunk ends
-	endKnown         bool          // end is known
+	recentChunks
 	gapStart, gapEnd time.Duration // from the first to the last media time that was left out lately; both 0: none was
-	skipped          time.Duration // duration of the duplicates since the last new chunk
-	skippedSince     time.Time     // when the first of them came
 }
 
 // maxGapAge is for how much media time a stream remembers a gap.
@@ -52,12 +47,7 @@ const maxGapAge = time.Minute
 func (s *stream) storePath(n uint64) string { return s.key + "/" + strconv.FormatUint(n, 10) }
 
 // init returns the stream's init segment; nil: there is none yet.
-func (s *stream) init() *pushed.Upload {
-	if u := s.store.Complete(s.initPath); u != nil && u.Format == pushed.InitSegment && u.Probe.Init != nil {
-		return u
-	}
-	return nil
-}
+func (s *stream) init() *pushed.Upload { return initAt(s.store, s.initPath) }
 
 // useInit stores an init segment that came in a body, unless it is the one that the stream has.
 func (s *stream) useInit(q *sequencer, raw []byte, init *cmaf.Init, now time.Time) (changed bool) {
@@ -82,18 +72,21 @@ func (s *stream) remember(x *pushed.Chunk, t cmaf.Span) {
 	if x.Fragment.Brands().Has(cmaf.LastSegment) {
 		s.endSignalled = true
 	}
-	if !t.Timed {
-		return
+	if t.Timed {
+		s.noteGap(t)
+		s.add(t, x.Sum)
+		s.repeatedFor = 0
 	}
-	m := chunkID{t.Start, t.Dur, x.Sum}
-	s.noteGap(t)
-	s.end, s.endKnown, s.skipped = t.Start+t.Dur, true, 0
-	if len(s.recent) < maxMarks {
-		s.recent = append(s.recent, m)
-		return
+}
+
+// endKnown reports whether the stream knows at which media time it ends.
+func (s *stream) endKnown() bool { return len(s.ring) > 0 }
+
+// take remembers the chunks of a piece that the stream is about to publish.
+func (s *stream) take(p *piece) {
+	for i := range p.chunks {
+		s.remember(&p.chunks[i], p.chunks[i].Fragment.Span(p.a.initSegment()))
 	}
-	s.recent[s.oldest] = m
-	s.oldest = (s.oldest + 1) % maxMarks
 }
 
 // hasActiveLeader reports whether the leading source has sent something within leaderTimeout.
@@ -104,15 +97,14 @@ func (s *stream) hasActiveLeader(now time.Time) bool {
 // beginsNextSegment reports whether a chunk begins the segment after that of the leading request. That
 // request has nothing more to send then, though its end may not have been read yet.
 func (s *stream) beginsNextSegment(a *arrival, x cmaf.Span) bool {
-	return !a.hasLed && len(a.piece.chunks) == 0 && x.Timed && x.Independent && s.endKnown && (x.Start-s.end).Abs() <= x.Dur/4 &&
+	return !a.hasLed && len(a.piece.chunks) == 0 && x.Timed && x.Independent && s.endKnown() && (x.Start-s.end).Abs() <= x.Dur/4 &&
 		a.gen > s.leader.gen && s.leader.inline.init == nil
 }
 
 // isDuplicate reports whether the stream has a chunk already: the receiver "ignores fragments it
 // already has" (DASH-IF Ingest 1.2, interface 1). Such a chunk has the time of an earlier one and either
-// its bytes too, or is no older than another source may lag behind. An encoder that is restarted may
-// make the very same chunks again, but not all at once: what goes on like that for a target duration is
-// new media, unless another source leads.
+// its bytes too, or is no older than another source may lag behind.
+// Unless another source leads, [recentChunks.repeats] has the last word.
 func (s *stream) isDuplicate(x cmaf.Span, sum uint64, otherLeads bool, pub *packager.Publication, now time.Time) bool {
 	if !x.Timed || !s.endsAfter(x) {
 		return false
@@ -122,28 +114,16 @@ func (s *stream) isDuplicate(x cmaf.Span, sum uint64, otherLeads bool, pub *pack
 	}
 	target := pub.Target.Duration()
 	near := s.end-x.Start <= 2*target
-	if !slices.ContainsFunc(s.recent, func(m chunkID) bool {
-		return m.start == x.Start && m.dur == x.Dur && (near || m.sum == sum)
-	}) {
-		return false
-	}
-	if s.skipped == 0 {
-		s.skippedSince = now
-	}
-	s.skipped += x.Dur
-	if s.skipped > target && now.Sub(s.skippedSince) >= s.skipped/2 {
-		s.recent, s.oldest, s.skipped, s.endKnown = nil, 0, 0, false
-		return false
-	}
-	return true
+	same := func(m chunkID) bool { return m.start == x.Start && m.dur == x.Dur && (near || m.sum == sum) }
+	return slices.ContainsFunc(s.ring, same) && s.repeats(x.Dur, target, now)
 }
 
 // noteGap updates the range of missing media times for a chunk that the stream takes.
 func (s *stream) noteGap(x cmaf.Span) {
-	if !s.endKnown || s.endsAfter(x) || s.end-s.gapEnd > maxGapAge { // the encoder has restarted, or that media is lost
+	if !s.endKnown() || s.endsAfter(x) || s.end-s.gapEnd > maxGapAge { // the encoder has restarted, or that media is lost
 		s.gapStart, s.gapEnd = 0, 0
 	}
-	if s.endKnown && x.Start-s.end > pushed.Continuity {
+	if s.endKnown() && x.Start-s.end > pushed.Continuity {
 		s.gapStart, s.gapEnd = cmp.Or(s.gapStart, s.end), x.Start
 	}
 }
@@ -157,13 +137,21 @@ func (s *stream) isOvertaken(a *arrival, x cmaf.Span, now time.Time) bool {
 }
 
 // endsAfter reports whether the stream has reached the end of a chunk's media times.
-func (s *stream) endsAfter(x cmaf.Span) bool { return s.endKnown && x.Start+x.Dur <= s.end+x.Dur/4 }
+func (s *stream) endsAfter(x cmaf.Span) bool { return s.endKnown() && x.Start+x.Dur <= s.end+x.Dur/4 }
 
 // alreadyHas reports whether the stream has got the media of a's chunk x by now. A chunk without
 // timestamps counts as such.
 func (s *stream) alreadyHas(a *arrival, x *pushed.Chunk) bool {
 	t := x.Fragment.Span(a.initSegment())
 	return !t.Timed || s.endsAfter(t)
+}
+
+// known returns how many chunks at the front of a piece the stream has already.
+func (s *stream) known(p *piece) (n int) {
+	for n < len(p.chunks) && s.alreadyHas(p.a, &p.chunks[n]) {
+		n++
+	}
+	return n
 }
 
 // endPiece closes a piece that no feed takes, and queues it for publishing as a complete segment.

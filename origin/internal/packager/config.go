@@ -92,7 +92,7 @@ type Env struct {
 	Faults        *faultlog.Log // rate-limited log lines about refused requests and faults of encoders
 	Slab          *spool.Slab   // buffers of uploads
 	Seed          maphash.Seed  // of the hashes that identify repeated chunks
-	Full          func() bool   // reports whether Options.Memory is used up
+	Full          func() bool   // reports whether the origin's memory is used up
 	Texts         *atomic.Int64 // bytes of pushed playlists that are kept
 	UnstoredBytes *atomic.Int64 // bytes of incomplete chunk headers, which are not in the slab yet
 	ShuttingDown  *atomic.Bool  // the process exits: endless request bodies are ended at their next chunk

@@ -54,16 +54,14 @@ func (r Writer) Seek(line uint64, date time.Time, epoch, file string, now time.T
 
 // fillSkipped lists a gap of that epoch for each number that may have been used, as far as possible up to a date.
 func (r Writer) fillSkipped(epoch string, until, now time.Time) {
-	n, own := time.Duration(r.SkippedNumbers), r.Pub.Rule.Epoch
+	n := time.Duration(r.SkippedNumbers)
 	if n == 0 {
 		return
 	}
 	if r.Pub.Rule.Part > 0 { // hls.js would stall before a hole; the discontinuity that follows has a date of its own
 		until = r.Date
 	}
-	r.Pub.Rule.Epoch = epoch
-	r.gap(max(n*time.Millisecond, min(until.Sub(r.Date), n*r.TargetDuration())), now)
-	r.Pub.Rule.Epoch = own
+	r.Pub.Mirror.InEpoch(epoch, func() { r.gap(max(n*time.Millisecond, min(until.Sub(r.Date), n*r.TargetDuration())), now) })
 	r.Pub.Env.Metrics.Gaps.WithLabelValues(r.Pub.Name, sequence.GapRestart.String()).Add(float64(n))
 }
 

@@ -27,12 +27,47 @@ type Mirror struct {
 	HoleAt   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
 }
 
-// RenewEpoch begins an epoch of this origin's own, unless it has done so since the other one last could publish.
-func (m *Mirror) RenewEpoch(now time.Time) {
-	if m.Borrowed && m.pub.Rule != nil {
-		m.Borrowed, m.pub.Rule.Epoch = false, m.pub.Env.NewEpoch(now)
-		m.pub.Touch()
+// PairUp puts a gate between the playlists and their viewers.
+func (m *Mirror) PairUp(gate *pair.Gate) {
+	m.Gate, m.Borrowed = gate, true
+	for _, r := range m.pub.Renditions {
+		if r.gate = gate; len(r.Log) > 0 {
+			m.pub.Rule.Epoch = r.Log[len(r.Log)-1].Epoch // for gaps in the place of segments that the disk lacks
+		}
 	}
+}
+
+// ApplyChannel takes over what all renditions have in common.
+func (m *Mirror) ApplyChannel(x *pair.ChannelUpdate, now time.Time) {
+	pub := m.pub
+	if pub.Since = x.Since; x.Target > 0 {
+		if pub.Rule == nil {
+			pub.Target.setRule(x.Target, x.First)
+		}
+		pub.Target.follow(&x.ChannelState, x.Block)
+		pub.Rule.first, pub.Rule.Part, pub.Rule.Epoch = x.First, x.Part, x.Names
+	}
+	pub.Lines.Opened, pub.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
+	pub.Expected = announced(x.Expected)
+	if state := ParseState(x.State); state != pub.State() {
+		pub.SetState(state, now)
+	}
+	if pub.StateAt, pub.Stored = x.StateAt, false; x.Withdrawn {
+		pub.View.Withdraw()
+	} else {
+		pub.View.Reinstate()
+	}
+	pub.Touch()
+}
+
+// ApplyMultivariant publishes the leader's multivariant playlist.
+func (m *Mirror) ApplyMultivariant(x *playlist.Multivariant) {
+	pub := m.pub
+	withdrawn := pub.View.Withdrawn()
+	if pub.View.Publish(x); withdrawn {
+		pub.View.Withdraw()
+	}
+	pub.Renditions.rankUrgency(pub.Renditions.facts())
 }
 
 // ApplyRendition publishes one version of a rendition's playlist.
@@ -74,6 +109,14 @@ func (m *Mirror) ApplyRendition(x *pair.RenditionUpdate, u *pair.Update, now tim
 	return nil
 }
 
+// RenewEpoch begins an epoch of this origin's own, unless it has done so since the other one last could publish.
+func (m *Mirror) RenewEpoch(now time.Time) {
+	if m.Borrowed && m.pub.Rule != nil {
+		m.Borrowed, m.pub.Rule.Epoch = false, m.pub.Env.NewEpoch(now)
+		m.pub.Touch()
+	}
+}
+
 // NoteHole notes that the channel goes on without segments that the peer may have.
 func (m *Mirror) NoteHole(now time.Time) {
 	m.HoleAt.Store(&now)
@@ -94,16 +137,6 @@ func (m *Mirror) ListPromised(promised map[string][]pair.Segment, now time.Time)
 				pub.Env.Metrics.Gaps.WithLabelValues(pub.Name, sequence.GapRestart.String()).Inc()
 				r.Commit(now)
 			}
-		}
-	}
-}
-
-// PairUp puts a gate between the playlists and their viewers.
-func (m *Mirror) PairUp(gate *pair.Gate) {
-	m.Gate, m.Borrowed = gate, true
-	for _, r := range m.pub.Renditions {
-		if r.gate = gate; len(r.Log) > 0 {
-			m.pub.Rule.Epoch = r.Log[len(r.Log)-1].Epoch // for gaps in the place of segments that the disk lacks
 		}
 	}
 }
@@ -152,39 +185,6 @@ func (m *Mirror) DateState(at time.Time) {
 	m.pub.Touch()
 }
 
-// ApplyChannel takes over what all renditions have in common.
-func (m *Mirror) ApplyChannel(x *pair.ChannelUpdate, now time.Time) {
-	pub := m.pub
-	if pub.Since = x.Since; x.Target > 0 {
-		if pub.Rule == nil {
-			pub.Target.setRule(x.Target, x.First)
-		}
-		pub.Target.follow(&x.ChannelState, x.Block)
-		pub.Rule.first, pub.Rule.Part, pub.Rule.Epoch = x.First, x.Part, x.Names
-	}
-	pub.Lines.Opened, pub.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
-	pub.Expected = announced(x.Expected)
-	if state := ParseState(x.State); state != pub.State() {
-		pub.SetState(state, now)
-	}
-	if pub.StateAt, pub.Stored = x.StateAt, false; x.Withdrawn {
-		pub.View.Withdraw()
-	} else {
-		pub.View.Reinstate()
-	}
-	pub.Touch()
-}
-
-// ApplyMultivariant publishes the leader's multivariant playlist.
-func (m *Mirror) ApplyMultivariant(x *playlist.Multivariant) {
-	pub := m.pub
-	withdrawn := pub.View.Withdrawn()
-	if pub.View.Publish(x); withdrawn {
-		pub.View.Withdraw()
-	}
-	pub.Renditions.rankUrgency(pub.Renditions.facts())
-}
-
 // A follower applies the leader's updates to one rendition.
 type follower struct{ Writer }
 
@@ -212,7 +212,7 @@ func (r follower) applyState(x *pair.RenditionUpdate, now time.Time) {
 		r.iframeBandwidth.Restore(s.FramePeak, s.FrameAverage, now)
 	}
 	r.record(0, now)
-	r.release(now, false, r.Pub.Disk.Recorded, r.Pub.Store.Release)
+	r.Expire(now, false, r.Pub.Store.Release)
 }
 
 // rewind drops the segments from a number on: the leader has others.
@@ -283,7 +283,8 @@ func (r follower) applySegment(x *pair.Segment, u *pair.Update, join, open bool,
 	r.appendWhole(seg, now.Add(-x.Age))
 	seg.Name = dvr.SegmentName(x.Epoch, x.Number, x.Ext) // a gap has the extension that it has at the leader
 	if !x.Gap {
-		r.Pub.LastPush, r.Pub.First = sequence.Later(r.Pub.LastPush, seg.Listed), cmp.Or(r.Pub.First, now)
+		r.Pub.NotePush(seg.Listed)
+		r.Pub.First = cmp.Or(r.Pub.First, now)
 	}
 	return nil
 }

@@ -27,8 +27,8 @@ type Rendition struct {
 	Live       *live.Playlist    // what viewers' requests read
 	gate       *pair.Gate        // between its versions and viewers; nil: the origin is alone
 	Newest     *live.Version     // which viewers may not see yet
-	batches    int               // calls of beginBatch without their endBatch
-	pending    bool              // the last endBatch has a version to publish
+	batches    int               // calls of BeginBatch without their EndBatch
+	pending    bool              // the last EndBatch has a version to publish
 	ranges     []daterange.Range // of the channel
 
 	Revision   uint64          // counts the changes of its recorded state
@@ -171,7 +171,7 @@ func (r *Rendition) slide(now time.Time) {
 	r.delist(from, now)
 }
 
-// publishVersion publishes the present state as a version of the playlist, or leaves that to endBatch.
+// publishVersion publishes the present state as a version of the playlist, or leaves that to [Writer.EndBatch].
 func (r *Rendition) publishVersion() {
 	if r.pending = r.batches > 0; r.pending {
 		return
@@ -241,6 +241,7 @@ func (r *Rendition) skipNumbers(end uint64) {
 // updateFrameRate updates FRAME-RATE by that of a segment; 0: it is not known.
 func (e *encoding) updateFrameRate(rate float64) { e.Rate = e.candidate.Update(e.Rate, rate) }
 
+// HasVideo reports whether any track is video.
 func (e *encoding) HasVideo() bool { return cmaf.HasVideo(e.Tracks) }
 
 // measure adds a segment to the measured bit rates, and its key frame to those of the I-frame playlist.

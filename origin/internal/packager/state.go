@@ -56,6 +56,7 @@ type decision struct {
 // State returns the state that the operator gave the channel. It takes no lock.
 func (pub *Publication) State() State { return State(pub.state.Load()) }
 
+// SetState sets the state that the operator has given the channel.
 func (pub *Publication) SetState(s State, now time.Time) {
 	pub.state.Store(uint32(s))
 	pub.StateAt, pub.Stored = After(pub.StateAt, now), false
@@ -177,7 +178,7 @@ const IdleFor = time.Hour
 // Finished reports whether a channel that its operator did not end has been without uploads for so
 // long that it can be withdrawn. short: memory is scarce.
 func (pub *Publication) Finished(now time.Time, short bool) bool {
-	quiet := now.Sub(sequence.Later(pub.LastPush, pub.Resumed)) // the origin may have been down for longer than idleFor
+	quiet := now.Sub(sequence.Later(pub.LastPush, pub.Resumed)) // the origin may have been down for longer than IdleFor
 	if pub.Store.Uploading > 0 {
 		return false
 	}

@@ -58,14 +58,15 @@ type Rule struct {
 // duration less than the window is enough, so that all renditions begin with the same segment: audio
 // segments end up to a frame off the video's, and hls.js 1.7.4 leaves out parts of audio that begins
 // earlier.
-func (r *Rule) least() time.Duration {
-	target := r.TargetDuration()
-	return max(r.window-target/8, 3*target)
+func (x *Rule) least() time.Duration {
+	target := x.TargetDuration()
+	return max(x.window-target/8, 3*target)
 }
 
 // silence is how long a rendition may publish nothing and still count as running.
 func (x *Rule) silence() time.Duration { return 2*x.TargetDuration() + x.Hold }
 
+// TargetDuration returns Target as a duration.
 func (x *Rule) TargetDuration() time.Duration { return time.Duration(x.Target) * time.Second }
 
 // DefaultTarget is the length in seconds to cut segments to where neither config nor encoder gives one.
@@ -96,16 +97,10 @@ func (t *Target) setRule(target int, first uint64) {
 	t.set(target)
 }
 
-// seconds returns the target duration in seconds, or defaultTarget while it is not known.
-func (t *Target) seconds() int {
-	if t.pub.Rule != nil {
-		return t.pub.Rule.Target
-	}
-	return cmp.Or(t.Configured(), DefaultTarget)
+// Duration returns the target duration; while it is not known, the configured one or [DefaultTarget].
+func (t *Target) Duration() time.Duration {
+	return time.Duration(cmp.Or(t.SplitAbove(), DefaultTarget)) * time.Second
 }
-
-// Duration is seconds as a duration.
-func (t *Target) Duration() time.Duration { return time.Duration(t.seconds()) * time.Second }
 
 // Part returns PART-TARGET; 0: there is none yet.
 func (t *Target) Part() time.Duration {
@@ -126,10 +121,6 @@ func (t *Target) MaxSegment() int { return cmp.Or(t.Usual, t.pub.Rule.Target) }
 // SplitAbove returns how many seconds an upload may last before it is split; 0: it is not known. It takes no lock.
 func (t *Target) SplitAbove() int { return cmp.Or(int(t.current.Load()), t.Configured()) }
 
-// maxSpare bounds the seconds by which the target duration rises beyond the segment that needs it. Viewers start three
-// target durations behind live.
-const maxSpare = 6
-
 // EnableParts has all renditions published by parts from now on.
 func (t *Target) EnableParts(target time.Duration) {
 	t.pub.Rule.Part = target
@@ -139,6 +130,10 @@ func (t *Target) EnableParts(target time.Duration) {
 		r.publishVersion()
 	}
 }
+
+// maxSpare bounds the seconds by which the target duration rises beyond the segment that needs it. Viewers start three
+// target durations behind live.
+const maxSpare = 6
 
 // MakeRoom raises the target duration if a segment of r does not fit. It adds half of the segment's duration, so that
 // one rise also covers the somewhat longer segments that tend to follow.

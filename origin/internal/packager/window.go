@@ -154,12 +154,12 @@ func (w *window) delist(from int, now time.Time) {
 	w.From = max(w.From, from)
 }
 
-// release frees the delisted segments that viewers may no longer request. short: memory is short, so
-// segments go at the end of their Availability Duration, even if the retention is longer. recorded:
-// the channel has a log on disk, so those on disk leave memory at once and move to the index.
-func (w *window) release(now time.Time, short, recorded bool, drop func(*pushed.Upload)) {
+// Expire frees the delisted segments that viewers may no longer request, and passes their uploads to drop.
+// short: memory is short, so segments go at the end of their Availability Duration, even if the retention is longer.
+// Those on disk leave memory at once and move to the index.
+func (r Writer) Expire(now time.Time, short bool, drop func(*pushed.Upload)) {
 	n := 0
-	for _, k := range w.delisted {
+	for _, k := range r.delisted {
 		until := k.until
 		if short {
 			until = k.availableUntil
@@ -167,8 +167,8 @@ func (w *window) release(now time.Time, short, recorded bool, drop func(*pushed.
 		if now.Before(k.partsUntil) || now.Before(until) && !(k.seg.Recorded && (k.seg.Upload == nil || k.seg.Disk.Load() != nil)) {
 			break
 		}
-		if recorded {
-			w.moveToIndex(k.seg, k.until)
+		if r.Pub.Disk.Recorded {
+			r.moveToIndex(k.seg, k.until)
 		}
 		if k.seg.Upload != nil {
 			drop(k.seg.Upload)
@@ -178,23 +178,23 @@ func (w *window) release(now time.Time, short, recorded bool, drop func(*pushed.
 	if n == 0 {
 		return
 	}
-	w.delisted = w.delisted[n:]
-	w.View.Oldest.Store(w.Log[n-1].Number + 1)
-	w.Log = w.Log[n:]
-	w.From -= n
+	r.delisted = r.delisted[n:]
+	r.View.Oldest.Store(r.Log[n-1].Number + 1)
+	r.Log = r.Log[n:]
+	r.From -= n
 	used := map[*live.Init]bool{}
-	for _, s := range w.Log {
+	for _, s := range r.Log {
 		used[s.Init] = true
 	}
-	inits := w.inits[:0:0]
-	for i, s := range w.inits {
-		if used[s] || i == len(w.inits)-1 { // the next segment will use the newest
+	inits := r.inits[:0:0]
+	for i, s := range r.inits {
+		if used[s] || i == len(r.inits)-1 { // the next segment will use the newest
 			inits = append(inits, s)
 		} else {
 			drop(s.Upload)
 		}
 	}
-	w.inits = inits
+	r.inits = inits
 }
 
 // moveToIndex adds a segment that leaves memory to the index of those that only the disk has.

@@ -13,9 +13,7 @@ import (
 	"weir/playlist"
 )
 
-// A Writer changes one rendition. Uploads are published with [Writer.Append], or chunk by chunk with [Writer.Begin],
-// [Writer.AppendParts] and [Writer.Complete]. Segments of another publication are published with [Writer.Fit],
-// [Writer.Seek] and [Writer.Copy]. Viewers get whole segments with [Writer.Commit].
+// A Writer changes one rendition. The package comment says who uses which verbs.
 type Writer struct {
 	*Rendition
 	Pub *Publication
@@ -24,51 +22,12 @@ type Writer struct {
 // Writer returns the writer of one of the publication's renditions.
 func (pub *Publication) Writer(r *Rendition) Writer { return Writer{r, pub} }
 
-// Append appends one segment or gap. ok is false where that has to wait. Once a segment has its place, parts returns
-// the parts that it consists of, if any.
-func (r Writer) Append(s *sequence.Step, parts func() []live.Part, now time.Time) (changed, ok bool) {
+// Append appends a segment with its media, or a gap where it has none that can be played. ok is false where that has
+// to wait. Once a segment has its place, partsOf returns the parts that it consists of, if any.
+func (r Writer) Append(s *sequence.Step, partsOf func() []live.Part, now time.Time) (changed, ok bool) {
 	if s.Upload == nil {
 		return r.publishGap(s, now)
 	}
-	return r.publishSegment(s, parts, now)
-}
-
-// publishGap lists a segment without media. What is missing before the first segment of a run of
-// the encoder never was part of the stream, and is not listed.
-func (r Writer) publishGap(s *sequence.Step, now time.Time) (changed, ok bool) {
-	switch {
-	case s.NewRun || len(r.Log) == 0 || r.NewWindow:
-		r.unproven = r.unproven || s.NewRun
-		return false, true
-	case s.Reason == sequence.GapUnlisted: // its duration is unknown until the next segment's media time tells
-		r.unlistedLoss += s.Duration
-		return false, true
-	case !r.reserveNumbers(r.pieces(s.Duration, 1)+r.pieces(r.unlistedLoss, 0)+int(r.SkippedNumbers), now):
-		return false, false
-	}
-	if r.unlistedLoss > 0 {
-		r.listLost(s.Path, r.unlistedLoss, now)
-		r.unlistedLoss = 0
-	}
-	n, fits := r.gap(s.Duration, now)
-	if !fits { // too many gaps: the next segment begins a new timeline
-		r.unproven, r.timed = true, false
-		r.Date = r.Date.Add(s.Duration)
-		r.Pub.Env.Faults.Of("gap", r.Pub.Name).Warn(r.Pub.Log, "segment is missing, and too long to publish gaps for it: a discontinuity follows", "rendition", r.Name, "file", s.Path,
-			"reason", s.Reason.String(), "duration", s.Duration)
-		return false, true
-	}
-	if x := r.Pub.viewerTags(s); x != s.Tags { // the gap may still change: no playlist lists it yet
-		r.Log[len(r.Log)-n].Tags = &playlist.SegmentTags{Marks: x.Marks}
-	}
-	r.Pub.Env.Metrics.Gaps.WithLabelValues(r.Pub.Name, s.Reason.String()).Add(float64(n))
-	r.Pub.Env.Faults.Of("gap", r.Pub.Name).Warn(r.Pub.Log, "segment is missing and published as a gap", "rendition", r.Name, "file", s.Path, "reason", s.Reason.String(),
-		"init", s.InitPath, "duration", s.Duration, "held", r.Pub.Rule.Hold)
-	return true, true
-}
-
-// publishSegment publishes a segment with its media, or a gap where these cannot be played.
-func (r Writer) publishSegment(s *sequence.Step, partsOf func() []live.Part, now time.Time) (changed, ok bool) {
 	r.unproven = r.unproven || s.NewRun || s.Discontinuity
 	u := s.Upload
 	if s.NewRun && !r.Restored {
@@ -113,6 +72,40 @@ func (r Writer) publishSegment(s *sequence.Step, partsOf func() []live.Part, now
 	u.KeyFrames, u.AudioCuts = slices.Clone(u.KeyFrames[:min(1, len(u.KeyFrames))]), nil // only the first is used from here on
 	r.appendMedia(&live.Segment{Duration: dur, Init: init, Upload: u, KeyFrame: key, Start: m.start, Timed: m.timed, Parts: parts, Tags: r.sharedTags(r.Pub.viewerTags(s))}, now)
 	r.Pub.Env.Metrics.Delay.Observe(now.Sub(u.Done).Seconds())
+	return true, true
+}
+
+// publishGap lists a segment without media. What is missing before the first segment of a run of
+// the encoder never was part of the stream, and is not listed.
+func (r Writer) publishGap(s *sequence.Step, now time.Time) (changed, ok bool) {
+	switch {
+	case s.NewRun || len(r.Log) == 0 || r.NewWindow:
+		r.unproven = r.unproven || s.NewRun
+		return false, true
+	case s.Reason == sequence.GapUnlisted: // its duration is unknown until the next segment's media time tells
+		r.unlistedLoss += s.Duration
+		return false, true
+	case !r.reserveNumbers(r.pieces(s.Duration, 1)+r.pieces(r.unlistedLoss, 0)+int(r.SkippedNumbers), now):
+		return false, false
+	}
+	if r.unlistedLoss > 0 {
+		r.listLost(s.Path, r.unlistedLoss, now)
+		r.unlistedLoss = 0
+	}
+	n, fits := r.gap(s.Duration, now)
+	if !fits { // too many gaps: the next segment begins a new timeline
+		r.unproven, r.timed = true, false
+		r.Date = r.Date.Add(s.Duration)
+		r.Pub.Env.Faults.Of("gap", r.Pub.Name).Warn(r.Pub.Log, "segment is missing, and too long to publish gaps for it: a discontinuity follows", "rendition", r.Name, "file", s.Path,
+			"reason", s.Reason.String(), "duration", s.Duration)
+		return false, true
+	}
+	if x := r.Pub.viewerTags(s); x != s.Tags { // the gap may still change: no playlist lists it yet
+		r.Log[len(r.Log)-n].Tags = &playlist.SegmentTags{Marks: x.Marks}
+	}
+	r.Pub.Env.Metrics.Gaps.WithLabelValues(r.Pub.Name, s.Reason.String()).Add(float64(n))
+	r.Pub.Env.Faults.Of("gap", r.Pub.Name).Warn(r.Pub.Log, "segment is missing and published as a gap", "rendition", r.Name, "file", s.Path, "reason", s.Reason.String(),
+		"init", s.InitPath, "duration", s.Duration, "held", r.Pub.Rule.Hold)
 	return true, true
 }
 
@@ -209,7 +202,7 @@ func (r Writer) Commit(now time.Time) {
 	r.record(0, now)
 }
 
-// BeginBatch delays new versions of the playlist until endBatch publishes one for all changes since: a blocked
+// BeginBatch delays new versions of the playlist until EndBatch publishes one for all changes since: a blocked
 // playlist request must not be answered with half of them.
 func (r Writer) BeginBatch() { r.batches++ }
 
@@ -232,12 +225,6 @@ func (r Writer) reserveNumbers(n int, now time.Time) bool {
 		r.record(n, now)
 	}
 	return false
-}
-
-// Expire frees the delisted segments that viewers may no longer request, and calls drop with their uploads.
-// short: memory is short.
-func (r Writer) Expire(now time.Time, short bool, drop func(*pushed.Upload)) {
-	r.release(now, short, r.Pub.Disk.Recorded, drop)
 }
 
 // Interrupt puts a discontinuity before the next segment, unless its media times show that it continues.

@@ -109,7 +109,7 @@ func (s *session) Next(ctx context.Context) (*pair.Update, error) {
 			return u, err
 		}
 		var poll <-chan time.Time
-		if s.joining { // no change signals the end of audioTrails; only this goroutine writes the field
+		if s.joining { // no change signals the end of splice.AudioTrails; only this goroutine writes the field
 			poll = time.After(splice.AudioTrails / 4)
 		}
 		select {

@@ -29,7 +29,7 @@ type Role struct {
 	Audience pair.Audience
 
 	Leading     bool
-	changed     time.Time // when leading last did
+	changed     time.Time // when Leading last did
 	handsOverBy time.Time // when a handover that is under way counts as failed; zero: none is
 	unshared    bool      // the peer may lack what it listed before a handover, or in a split that it has not joined yet
 	took        bool      // see [pair.Standing] for this and the next two
@@ -204,7 +204,7 @@ func (ro *Role) standing(now time.Time) pair.Standing {
 	}
 	if e, begun := sw.OnAir.Encoder(now); begun && ro.Leading && !now.Before(ro.asksUntil) {
 		s.Publishes = e.Health != failover.Stalled
-		s.Steady = e.Health == failover.Healthy && e.For > ro.pub.Target.Duration() && e.Idle <= ro.pub.Target.Duration()+failover.Settle
+		s.Steady = e.Health == failover.Healthy && e.For > pub.Target.Duration() && e.Idle <= pub.Target.Duration()+failover.Settle
 		s.Returning = e.Health == failover.Healthy && !s.Steady
 	}
 	return s
@@ -331,7 +331,7 @@ func (ro *Role) lead(why pair.Reason, now time.Time) {
 	ro.woke.Store(nil)
 	ro.link.Count(why)
 	ro.link.Kick()
-	ro.pub.Env.Faults.Of("lead "+string(why), ro.pub.Name).Info(ro.pub.Log, "this origin leads the channel", "reason", string(why))
+	pub.Env.Faults.Of("lead "+string(why), pub.Name).Info(pub.Log, "this origin leads the channel", "reason", string(why))
 	ro.switcher.Direct(now)
 }
 
@@ -396,7 +396,7 @@ func (ro *Role) yield(took bool, now time.Time) {
 		}
 		pub.Mirror.Gate.Drop()
 		ro.link.Count(pair.SplitHealed)
-		ro.pub.Env.Faults.Of("split", ro.pub.Name).Info(ro.pub.Log, "both origins led the channel: the other one goes on")
+		pub.Env.Faults.Of("split", pub.Name).Info(pub.Log, "both origins led the channel: the other one goes on")
 	}
 	ro.Leading, ro.took, ro.changed, ro.handsOverBy, ro.sending, ro.refused = false, false, now, time.Time{}, nil, ""
 	ro.switcher.OnAir, ro.unshared, ro.asksUntil = nil, false, time.Time{}
@@ -415,7 +415,7 @@ func (ro *Role) adoptDecisions(peer *pair.Standing, now time.Time) {
 		return
 	}
 	if changed, _ := ro.opts.SetState(state, now); changed { // it fails only where the channel is closed or removed
-		ro.pub.Log.Info("the operator's command has come from the other origin", "state", state.String())
+		pub.Log.Info("the operator's command has come from the other origin", "state", state.String())
 	}
 	pub.Mirror.DateState(peer.StateAt)
 }

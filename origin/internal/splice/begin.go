@@ -30,7 +30,7 @@ func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	// If the encoder freezes between two renditions, one gets a gap with a discontinuity, which stops hls.js. So where
 	// another encoder could go on, the splice waits for all. A failover takes less than two target durations.
 	backs := func(e failover.Encoder) bool { return e.Health == failover.Healthy && e.Name != sp.from.name }
-	if first == nil || pub.Lines.Opened && now.Sub(began) < 2*sw.Pub.Target.Duration() && !reached(in.Renditions, first) && slices.ContainsFunc(sw.encoders(now), backs) {
+	if first == nil || pub.Lines.Opened && now.Sub(began) < 2*pub.Target.Duration() && !reached(in.Renditions, first) && slices.ContainsFunc(sw.encoders(now), backs) {
 		return false
 	}
 	pub.Mirror.RenewEpoch(now)

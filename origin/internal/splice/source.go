@@ -100,7 +100,7 @@ func (sw *Switcher) TickSources(now time.Time, short bool) {
 		}
 		s.seed(now)
 		sw.keepPreamble(s)
-		if s.In.Advisor.FailedToStart() && sw.Pub.First.IsZero() {
+		if s.In.Advisor.FailedToStart && sw.Pub.First.IsZero() {
 			sw.Pub.Env.Metrics.PublishedAt(sw.Pub.Name, sw.Pub.Since) // so that the alert on stalled channels sees it
 		}
 		return s.channel.Maintain(now, short)
@@ -149,6 +149,7 @@ func (s *Source) seed(now time.Time) {
 	}
 }
 
+// DefaultSilent is the default of [packager.Config.Silent].
 const DefaultSilent = 30 * time.Second
 
 // watch updates the health of a source.

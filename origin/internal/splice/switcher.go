@@ -23,7 +23,7 @@ type Switcher struct {
 	TookPin pair.Taken // when this origin took the operator's last choice of an encoder
 
 	Sources   []*Source
-	Remote    []failover.Encoder // that push to the other origin, as they were at remoteAt
+	Remote    []failover.Encoder // that push to the other origin, as they were at RemoteAt
 	RemoteAt  time.Time
 	OnAir     *Splice // nil: none at this origin
 	Finishing *Splice // that was on air when this origin lost a split; nil: none
@@ -84,7 +84,7 @@ func (sw *Switcher) stopIntake() {
 	sw.Sources = slices.DeleteFunc(sw.Sources, func(s *Source) bool { return s.In == sw.In })
 }
 
-// DirectChanges calls direct if a source has published anything. It runs before each unlock.
+// DirectChanges calls Direct if a source has published anything. It runs before each unlock.
 func (sw *Switcher) DirectChanges() {
 	for _, s := range sw.Sources {
 		if rule := s.In.Pub.Rule; rule != nil && rule.Versions != s.versions {
@@ -182,7 +182,7 @@ func (sw *Switcher) choose(now time.Time) {
 		}
 		sw.Air.Encoder, sw.Air.Why, sw.Since = next.Name, choice.Why, now
 		pub.Touch()
-		sw.Pub.Log.Info(next.String()+" goes on air", "reason", choice.Why)
+		pub.Log.Info(next.String()+" goes on air", "reason", choice.Why)
 	}
 	sw.OnAir, sw.pinned = nil, sw.pinned && choice.Next.Name != sw.Air.Pinned
 	if choice.Next.Remote {
