@@ -28,7 +28,7 @@ type Options struct {
 }
 
 // A Set is the metrics of an origin. The label channel has as many values at once as there are
-// channels: [Set.Forget] deletes the series of a channel that is gone.
+// channels: [Set.Forget] deletes the series of a channel that is gone. It has a field for each metric, and no state.
 type Set struct {
 	Segments               *prometheus.CounterVec
 	Gaps                   *prometheus.CounterVec

@@ -38,6 +38,9 @@ type published struct {
 }
 
 // An Intake decides what is published of one rendition, and when.
+//
+// It has many methods because each rule that tells a restart from a late upload is a named predicate. They all read the
+// same record of what was listed and published, so that smaller types would have to share every field.
 type Intake struct {
 	Hold time.Duration // how long a listed segment may wait for its upload
 
@@ -415,7 +418,7 @@ func (in *Intake) Awaited(yield func(path string) bool) {
 }
 
 // LastListed returns the path of the last segment that the encoder listed; "": it listed none.
-func (in *Intake) LastListed() string { return in.known[in.max].path }
+func (x *run) LastListed() string { return x.known[x.max].path }
 
 // NothingUploaded reports whether no segment was ever published, though the encoder listed the first one of p
 // long enough ago for its upload to arrive.

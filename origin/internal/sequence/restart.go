@@ -69,22 +69,22 @@ func (in *Intake) isOfRunningRival(seq uint64, u *pushed.Upload) bool {
 	return false
 }
 
-// hasOtherPaths reports whether p cannot be of the current run, though it does not go beyond it:
+// hasOtherPaths reports whether p cannot be of this run, though it does not go beyond it:
 // it has another path for a known number, or falls back to numbers that were never listed.
-func (in *Intake) hasOtherPaths(p *Playlist) bool {
+func (x *run) hasOtherPaths(p *Playlist) bool {
 	for i := range p.Entries {
-		if t, ok := in.known[p.Entries[i].Number]; ok && t.path != p.Entries[i].Path {
+		if t, ok := x.known[p.Entries[i].Number]; ok && t.path != p.Entries[i].Path {
 			return true
 		}
 	}
-	_, ok := in.known[p.Last().Number]
-	return !ok && p.Last().Number <= in.max
+	_, ok := x.known[p.Last().Number]
+	return !ok && p.Last().Number <= x.max
 }
 
-// hasOtherDates reports whether p has other dates for all segments that it shares with the current run. Then
+// hasOtherDates reports whether p has other dates for all segments that it shares with this run. Then
 // it is of another run, even if none of its segments was uploaded yet or all were lost.
-func (in *Intake) hasOtherDates(p *Playlist) bool {
-	n := in.compare(p)
+func (x *run) hasOtherDates(p *Playlist) bool {
+	n := x.compare(p)
 	return n.far > 0 && n.same == 0
 }
 
