@@ -14,7 +14,7 @@ func (reg *registry) openArchive() (err error) {
 		return nil
 	}
 	reg.archive, err = archive.New(archive.Options{
-		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.Clock, Owners: reg.owners, Playlists: reg.pasts, Renderings: reg.Metrics.Live.Renderings,
+		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.Clock, Owners: reg.owners, Playlists: reg.pasts,
 		Slab: reg.Slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
 		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
 		Channels: func() (list []archive.Channel) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/packager"
@@ -145,7 +146,7 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 			return vod.Cut{}, context.Cause(ctx)
 		}
 	}
-	multi := c.pub.View.Past()
+	multi := c.pub.View.Recorded()
 	if multi == nil || c.pub.Rule == nil {
 		return vod.Cut{}, vod.NothingKept(r.Asset, r.Channel)
 	}
@@ -153,7 +154,7 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 	for _, r2 := range c.renditionList() {
 		past := r2.View.Past()
 		list, target := past.Between(r.Start, end)
-		slices.SortFunc(list, func(a, b dvr.Segment) int { return cmp.Compare(a.Number, b.Number) }) // a clock may have been set back
+		slices.SortFunc(list, func(a, b media.Segment) int { return cmp.Compare(a.Number, b.Number) }) // a clock may have been set back
 		cut.Renditions = append(cut.Renditions, vod.Rendition{Name: r2.Name, Target: target, Independent: past.Independent, Segments: storedSegments(r2, list)})
 	}
 	return cut, nil
@@ -168,7 +169,7 @@ func (c *channel) durable(end time.Time) bool {
 
 // storedSegments returns where the media of segments are on disk. Segments that only memory has, because the
 // disk failed to take them or had to make room, are gaps.
-func storedSegments(r *packager.Rendition, list []dvr.Segment) []dvr.Stored {
+func storedSegments(r *packager.Rendition, list []media.Segment) []dvr.Stored {
 	out := make([]dvr.Stored, len(list))
 	for i := range list {
 		out[i].Segment = list[i]

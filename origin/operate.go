@@ -9,8 +9,8 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
+	"weir/origin/internal/live"
 	"weir/origin/internal/pair"
-	"weir/origin/internal/playback"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -25,7 +25,7 @@ var (
 // The reasons of refusals for a channel that an operator ended or removed.
 const (
 	reasonEnded     = "channel_ended"
-	reasonRemoved   = playback.ReasonRemoved
+	reasonRemoved   = live.ReasonRemoved
 	reasonNoChannel = "no_such_channel"
 )
 

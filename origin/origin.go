@@ -36,6 +36,7 @@ import (
 	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/paths"
+	"weir/origin/internal/playback"
 	"weir/origin/internal/preamble"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -119,6 +120,7 @@ type Origin struct {
 	*registry
 	receiver *ingest.Receiver
 	assets   *vod.Library // nil: memory only
+	viewers  *playback.Mount
 
 	diskFailed atomic.Pointer[time.Time] // when the store was last seen to fail; only in a pair
 }
@@ -181,6 +183,7 @@ func New(opts Options) (*Origin, error) {
 	if m := pair.NewMetrics(opts.Registerer); opts.Peer != nil {
 		o.pairUp(m)
 	}
+	o.mountViewers()
 	return o, nil
 }
 

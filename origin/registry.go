@@ -17,9 +17,9 @@ import (
 	"weir/origin/internal/archive"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/ingest"
+	"weir/origin/internal/live"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
-	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/uploads"
@@ -177,8 +177,8 @@ func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *chann
 // assemble gives a channel its publication and its ingest.
 func (reg *registry) assemble(c *channel, o packager.Options, now time.Time) {
 	o.Name, o.Store = c.name, uploads.New(reg.memoryLimits(c.name))
-	o.View = playback.New(playback.Options{
-		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Renderings: reg.Metrics.Live.Renderings, Faults: reg.Faults, Log: o.Log,
+	o.View = live.New(live.Options{
+		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Faults: reg.Faults, Log: o.Log,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
 			buf, err := reg.reader.Get(ctx, c.recorder, at)
 			if err != nil {

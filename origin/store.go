@@ -26,7 +26,7 @@ func (o *Origin) openStore() (err error) {
 	}
 	err = o.restoreAll()
 	if err == nil {
-		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Renderings: o.Metrics.Live.Renderings, Log: o.opts.Log,
+		o.assets, err = vod.Open(vod.Options{Store: o.store, Reader: o.reader, Playlists: o.pasts, Log: o.opts.Log,
 			Paired: o.opts.Peer != nil, Records: o.opts.Records})
 	}
 	if err != nil {

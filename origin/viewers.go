@@ -8,71 +8,44 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/media"
 	"weir/internal/web"
-	"weir/origin/internal/access"
 	"weir/origin/internal/archive"
 	"weir/origin/internal/live"
+	"weir/origin/internal/playback"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
 
 // Viewers serves /live/{channel}/index.m3u8, /live/{channel}/{rendition}/index.m3u8 and
-// iframes.m3u8 beside it, and the media they name. It checks no access: [access.Policy] does.
-func (o *Origin) Viewers() web.Handler { return web.HandlerFunc(o.view) }
+// iframes.m3u8 beside it, and the media they name. It checks no access: [Access] does.
+func (o *Origin) Viewers() web.Handler { return o.viewers }
 
-// view answers a viewer's request and counts the response.
-func (o *Origin) view(ctx context.Context, req *web.Request) (*web.Response, error) {
-	if req.Method == http.MethodOptions {
-		o.Metrics.Answered(response.Other, http.StatusNoContent)
-		return response.Preflight(req, access.PullKeyHeader), nil
-	}
-	answer := o.answer
-	if o.link != nil {
-		answer = o.answerInPair
-	}
-	kind, resp, err := answer(ctx, req)
-	status := web.StatusOf(err)
-	if err == nil {
-		status = resp.Status
-	}
-	o.Metrics.Answered(kind, status)
-	if err != nil {
-		if web.ReasonOf(err) == live.ReasonStalled {
+func (o *Origin) mountViewers() {
+	o.viewers = &playback.Mount{Find: o.findSource, Renderings: o.Metrics.Live.Renderings, Count: func(kind response.Kind, status int, err error) {
+		if o.Metrics.Answered(kind, status); err != nil && web.ReasonOf(err) == live.ReasonStalled {
 			o.Metrics.Live.Stalled.Inc()
 		}
-		return nil, response.ErrorForPages(err)
+	}}
+	if o.link != nil {
+		o.viewers.Around = o.answerInPair
 	}
-	return response.ForPages(resp), nil
 }
 
-func (o *Origin) answer(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
-	if req.Method != http.MethodGet && req.Method != http.MethodHead {
-		e := response.Errorf(http.StatusMethodNotAllowed, "method", "viewers ask with GET or HEAD")
-		e.Header = web.NewHeader("Allow", web.ReadMethods)
-		return response.Other, nil, e
+// findSource returns the asset or the channel of a name.
+func (o *Origin) findSource(_ context.Context, area, name, file string) (src media.Source, _ string, err error) {
+	if area == playback.VOD {
+		src, err = o.assets.Source(name)
+		return src, file, err
 	}
-	if rest, ok := strings.CutPrefix(req.Path, "/vod/"); ok {
-		if o.assets == nil {
-			name, _, _ := strings.Cut(rest, "/")
-			return response.Other, response.NotFound("no_such_asset", "no such asset: "+response.Quote(name), response.Soon), nil
-		}
-		return o.assets.Serve(ctx, req, rest)
-	}
-	rest, ok := strings.CutPrefix(req.Path, "/live/")
-	if !ok {
-		return response.Other, response.NotFound("no_such_path", "streams are at /live/{channel}/index.m3u8, assets at /vod/{asset}/index.m3u8", response.Soon), nil
-	}
-	name, file, _ := strings.Cut(rest, "/")
 	c := o.channel(name)
 	if x := o.archived(name, c); x != nil {
-		if kind, resp, err := o.archive.Serve(ctx, req, x, file); c != nil || resp != nil || err != nil {
-			return kind, resp, err
-		}
+		return o.archive.Source(x), file, nil
 	}
 	if c == nil {
-		return response.Other, response.NotFound("no_such_channel", "no such channel: "+response.Quote(name), response.Soon), nil
+		return nil, "", response.NoChannel(name)
 	}
-	return c.pub.View.Serve(ctx, req, file)
+	return c.pub.View, file, nil
 }
 
 // answerInPair answers a viewer, or has the peer do so where that has more.
@@ -125,7 +98,7 @@ func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool
 		e.RetryAfter = time.Second
 		return response.MediaPlaylist, nil, e
 	}
-	return o.answer(ctx, req)
+	return o.viewers.Respond(ctx, req)
 }
 
 // asked returns the channel that a viewer's path names, if there is one, and whether it is the path of a playlist,

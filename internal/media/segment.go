@@ -35,12 +35,20 @@ type Place struct {
 	Offset, Length int64  // Length 0: the whole file
 }
 
+// InitPrefix begins the name of an init segment, and of nothing else, unless a title has arrived with its own names.
+const InitPrefix = "init-"
+
 // An Init is an init segment. Segments that need the same one share the pointer.
 type Init struct {
 	Place
 	Tracks []cmaf.Track // none: only its bytes tell
 	Raw    []byte       // nil: only [Source.Open] has its bytes
 	Header *web.Header  // of responses with Raw
+}
+
+// File returns the init segment as a file that can be fetched for so long. It needs Raw.
+func (i *Init) File(left time.Duration) File {
+	return File{Body: web.Bytes(i.Raw), Segment: Segment{Init: i}, Header: i.Header, Left: left}
 }
 
 // Name returns the name of the segment's file, which stands for the same bytes for ever.

@@ -41,6 +41,17 @@ type Seekable interface {
 	KeyFrames(track string) (*Listing, Caching, error)
 }
 
+// Absent is the source of a title that is not there: all its methods return Err.
+type Absent struct{ Err error }
+
+func (a Absent) Describe(context.Context) (*Presentation, Caching, error) {
+	return nil, Caching{}, a.Err
+}
+func (a Absent) List(context.Context, string, Query) (*Listing, Caching, error) {
+	return nil, Caching{}, a.Err
+}
+func (a Absent) Open(context.Context, string, string) (File, error) { return File{}, a.Err }
+
 // A Selection is what a viewer's URL names.
 type Selection struct {
 	Source        // limited to the span, if the URL has one

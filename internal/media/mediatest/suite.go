@@ -87,7 +87,7 @@ func segment(t *testing.T, sel media.Selection, s media.Segment) media.Segment {
 		}
 		return s
 	}
-	if s.Gap || f.Body.Len() <= 0 || f.Left <= 0 || f.Header.Get("Content-Type") == "" || f.Header.Get("ETag") == "" || s.Place == nil && f.Segment.Name() != s.Name() {
+	if s.Gap || f.Body.Len() <= 0 || f.Left <= 0 || f.Header.Get("Content-Type") == "" || f.Header.Get("ETag") == "" || s.Epoch != "" && f.Segment.Name() != s.Name() {
 		t.Errorf("Open of %+v: %+v", s, f)
 	}
 	f.Body.Close()

@@ -32,7 +32,7 @@ import (
 	"weir/internal/faultlog"
 	"weir/internal/spool"
 	"weir/origin/internal/dvr"
-	"weir/origin/internal/playback"
+	"weir/origin/internal/live"
 	"weir/origin/internal/recording"
 )
 
@@ -41,7 +41,7 @@ const Reason = "archive_unavailable"
 
 const (
 	uploadsAtOnce = 4
-	// spansAtOnce bounds the playlists that are being made, each of which holds the indexes of its span.
+	// spansAtOnce bounds the listings that are being made, each of which holds the indexes of its span.
 	spansAtOnce = 8
 	// openReach is how long the playlist of an open span grows, unless the DVR is deeper.
 	openReach = 6 * time.Hour
@@ -60,13 +60,12 @@ type Options struct {
 	Owners   *recording.Owners // nil: the origin has no store
 	Channels func() []Channel  // those on this origin that have an archive
 	// Depth returns the depth that is configured for a name, whether or not there is such a channel.
-	Depth      func(channel string) time.Duration
-	Playlists  *dvr.Cache
-	Renderings dvr.Counter // of playlists
-	Slab       *spool.Slab
-	Memory     int64 // of the origin
-	Metrics    *Metrics
-	Log        *slog.Logger
+	Depth     func(channel string) time.Duration
+	Playlists *dvr.Cache
+	Slab      *spool.Slab
+	Memory    int64 // of the origin
+	Metrics   *Metrics
+	Log       *slog.Logger
 }
 
 // A Channel is a channel that has an archive.
@@ -76,7 +75,7 @@ type Channel struct {
 	Depth time.Duration // and in the bucket
 
 	// The rest is nil if this origin does not have the channel.
-	View *playback.Channel
+	View *live.Channel
 	Disk recording.Source // nil: it is not recorded
 	// Standing reports whether this origin leads the channel, and when the operator last changed its state.
 	Standing func() (leads bool, changed time.Time)
@@ -111,7 +110,7 @@ type Archive struct {
 	removals *removals
 	faults   faultlog.Log
 	slots    chan struct{} // uploads at once
-	spans    chan struct{} // playlists at once
+	spans    chan struct{} // listings at once
 	behind   atomic.Pointer[delay]
 	clock    clock // of retain alone
 
@@ -127,7 +126,7 @@ type delay struct {
 
 // New returns an Archive. It starts nothing, and does not ask the bucket.
 func New(o Options) (*Archive, error) {
-	if o.Bucket == nil || o.Channels == nil || o.Depth == nil || o.Playlists == nil || o.Renderings == nil || o.Slab == nil || o.Metrics == nil || o.Log == nil {
+	if o.Bucket == nil || o.Channels == nil || o.Depth == nil || o.Playlists == nil || o.Slab == nil || o.Metrics == nil || o.Log == nil {
 		return nil, errors.New("archive.Options: all fields but MayWrite, Store, Clock and Owners must be given")
 	}
 	if o.Clock == nil {
@@ -154,7 +153,7 @@ func (a *Archive) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { a.bucket.probe(ctx) })
 	wg.Go(func() { a.retain(ctx) })
-	uploaders := map[*playback.Channel]*uploader{}
+	uploaders := map[*live.Channel]*uploader{}
 	var removing atomic.Bool
 	for backoff.Sleep(ctx, time.Second) {
 		uploaders = a.tick(ctx, &wg, uploaders)
@@ -165,8 +164,8 @@ func (a *Archive) Run(ctx context.Context) {
 }
 
 // tick starts the uploads that are due, and returns the uploaders of the channels that there are now.
-func (a *Archive) tick(ctx context.Context, wg *sync.WaitGroup, was map[*playback.Channel]*uploader) map[*playback.Channel]*uploader {
-	all, now, worst := make(map[*playback.Channel]*uploader, len(was)), time.Now(), delay{}
+func (a *Archive) tick(ctx context.Context, wg *sync.WaitGroup, was map[*live.Channel]*uploader) map[*live.Channel]*uploader {
+	all, now, worst := make(map[*live.Channel]*uploader, len(was)), time.Now(), delay{}
 	for _, c := range a.opts.Channels() {
 		u := was[c.View]
 		if u == nil {

@@ -7,12 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/media"
 	"weir/origin/internal/dvr"
 )
 
 // A chain is what a playlist lists of one rendition: segments from the bucket, then those of this origin.
 type chain struct {
-	segments    []dvr.Segment
+	segments    []media.Segment
 	entries     []*entry // of the first segments, which are in the bucket
 	target      int      // seconds
 	independent bool
@@ -28,14 +29,13 @@ type publishing struct {
 	rival      bool     // some were left out, because another publishing has their time
 }
 
-func end(s *dvr.Segment) time.Time    { return s.Date.Add(s.Duration) }
-func middle(s *dvr.Segment) time.Time { return s.Date.Add(s.Duration / 2) }
+func middle(s *media.Segment) time.Time { return s.Date.Add(s.Duration / 2) }
 
 // newChain returns the segments between two dates. own are this origin's, and the packs supply those before.
 //
 // Packs may repeat segments, and after a split they have those of two publishings for one time. The chain begins
 // with the older publishing and follows it to its end, so all renditions and all origins choose alike.
-func newChain(packs []*pack, rendition string, from, to time.Time, own []dvr.Segment) *chain {
+func newChain(packs []*pack, rendition string, from, to time.Time, own []media.Segment) *chain {
 	c := &chain{independent: true}
 	var all []*entry
 	for _, p := range packs {
@@ -46,12 +46,12 @@ func newChain(packs []*pack, rendition string, from, to time.Time, own []dvr.Seg
 		c.target, c.independent = max(c.target, r.target), c.independent && r.independent
 		for i := range r.entries {
 			e := &r.entries[i]
-			if e.Date.Before(to) && end(&e.Segment).After(from) && (len(own) == 0 || precedes(&e.Segment, &own[0])) {
+			if e.Date.Before(to) && e.End().After(from) && (len(own) == 0 || precedes(&e.Segment, &own[0])) {
 				all = append(all, e)
 			}
 		}
 	}
-	c.segments = make([]dvr.Segment, 0, len(all)+len(own))
+	c.segments = make([]media.Segment, 0, len(all)+len(own))
 	rest := byEpoch(all)
 	var current *publishing
 	for p := c.next(rest, nil); p != nil; p = c.next(rest, p) {
@@ -70,7 +70,7 @@ func newChain(packs []*pack, rendition string, from, to time.Time, own []dvr.Seg
 }
 
 // precedes reports whether a segment from the bucket can be listed before this origin's first.
-func precedes(s, first *dvr.Segment) bool {
+func precedes(s, first *media.Segment) bool {
 	if s.Epoch == first.Epoch && s.Number >= first.Number {
 		return false
 	}
@@ -95,7 +95,7 @@ func byEpoch(all []*entry) (list []*publishing) {
 			}
 			continue
 		}
-		for n > 0 && e.Supersedes(&p.entries[n-1].Segment) {
+		for n > 0 && dvr.Supersedes(&e.Segment, &p.entries[n-1].Segment) {
 			n--
 		}
 		p.superseded = append(p.superseded, p.entries[n:]...)
@@ -104,7 +104,7 @@ func byEpoch(all []*entry) (list []*publishing) {
 	for _, p := range list {
 		slices.SortFunc(p.superseded, func(a, b *entry) int { return cmp.Compare(a.Number, b.Number) })
 		p.superseded = slices.DeleteFunc(p.superseded, func(e *entry) bool { return time.Since(e.Date) < dvr.Stale })
-		p.entries = dvr.Merge(p.entries, p.superseded, func(e **entry) *dvr.Segment { return &(*e).Segment })
+		p.entries = dvr.Merge(p.entries, p.superseded, func(e **entry) *media.Segment { return &(*e).Segment })
 	}
 	return list
 }
@@ -117,7 +117,7 @@ func (c *chain) next(all []*publishing, current *publishing) (next *publishing) 
 			return current
 		}
 		for _, p := range all {
-			for len(p.entries) > 0 && middle(&p.entries[0].Segment).Before(end(last)) {
+			for len(p.entries) > 0 && middle(&p.entries[0].Segment).Before(last.End()) {
 				if e := p.entries[0]; !p.rival && e.Number == last.Number+1 && e.Date.After(last.Date) {
 					break // a new leader's first segment may overlap
 				}
@@ -126,7 +126,7 @@ func (c *chain) next(all []*publishing, current *publishing) (next *publishing) 
 		}
 	}
 	for _, p := range all {
-		if len(p.entries) > 0 && (next == nil || !end(&p.entries[0].Segment).After(next.entries[0].Date)) {
+		if len(p.entries) > 0 && (next == nil || !p.entries[0].End().After(next.entries[0].Date)) {
 			next = p
 		}
 	}
@@ -134,7 +134,7 @@ func (c *chain) next(all []*publishing, current *publishing) (next *publishing) 
 }
 
 // add appends a segment. apart: its media do not continue those before, whatever its numbers say.
-func (c *chain) add(s dvr.Segment, apart bool) {
+func (c *chain) add(s media.Segment, apart bool) {
 	if n := len(c.segments); n > 0 {
 		last := &c.segments[n-1]
 		if apart && s.Timeline+c.shift == last.Timeline {

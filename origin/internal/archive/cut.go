@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/blob"
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/vod"
@@ -106,7 +107,7 @@ type piece struct {
 
 // rendition returns one rendition of the cut, and notes where its media are.
 func (x *copier) rendition(packs []*pack, name string, from, to time.Time, own vod.Rendition) vod.Rendition {
-	list := make([]dvr.Segment, len(own.Segments))
+	list := make([]media.Segment, len(own.Segments))
 	for i := range list {
 		list[i] = own.Segments[i].Segment
 	}

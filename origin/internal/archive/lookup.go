@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/blob"
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 )
@@ -196,13 +197,13 @@ func (a *Archive) segment(ctx context.Context, channel, rendition, name string) 
 }
 
 // init returns the init segment of that name; nil: the bucket does not have it.
-func (a *Archive) init(ctx context.Context, channel, name string) (*dvr.Init, error) {
+func (a *Archive) init(ctx context.Context, channel, name string) (*media.Init, error) {
 	m, err := a.marker(ctx, channel, listingAge)
 	if err != nil || m.depth == 0 {
 		return nil, err
 	}
 	prefix := initPrefix(channel, name)
-	load := func(ctx context.Context) (init *dvr.Init, cost int64, err error) {
+	load := func(ctx context.Context) (init *media.Init, cost int64, err error) {
 		err = a.bucket.each(ctx, prefix, func(key string) (more bool, err error) {
 			r, ok := parseReference(key)
 			if !ok || r.endsBy(m.removed) {

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/cmaf"
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/paths"
@@ -113,7 +113,7 @@ func parseIndex(id packID, text []byte) (*index, error) {
 		return nil, errors.New("it has no rendition")
 	}
 	for name := range x.Inits {
-		if !strings.HasPrefix(name, dvr.InitPrefix) || !plain(name) {
+		if !strings.HasPrefix(name, media.InitPrefix) || !plain(name) {
 			return nil, fmt.Errorf("an init segment is named %s", response.Quote(name))
 		}
 	}
@@ -140,7 +140,7 @@ type pack struct {
 	id           packID
 	key          string
 	multivariant string
-	inits        map[string]*dvr.Init
+	inits        map[string]*media.Init
 	renditions   map[string]*packRendition
 }
 
@@ -152,7 +152,7 @@ type packRendition struct {
 
 // An entry is a segment in a pack.
 type entry struct {
-	dvr.Segment
+	media.Segment
 	key     string     // of the pack
 	at      seglog.Ref // where its media are in the pack
 	damaged atomic.Bool
@@ -163,14 +163,10 @@ const entryCost = 192
 
 // newPack returns a pack, and how many bytes of memory it takes.
 func newPack(channel string, id packID, x *index) (*pack, int64) {
-	p := &pack{id: id, key: id.key(channel), multivariant: x.Multivariant, inits: map[string]*dvr.Init{}, renditions: map[string]*packRendition{}}
+	p := &pack{id: id, key: id.key(channel), multivariant: x.Multivariant, inits: map[string]*media.Init{}, renditions: map[string]*packRendition{}}
 	cost, offset := int64(len(x.Multivariant)), id.indexBytes
 	for name, raw := range x.Inits {
-		var tracks []cmaf.Track
-		if init, err := cmaf.ParseInit(raw); err == nil { // else it is served as video
-			tracks = init.Tracks
-		}
-		p.inits[name] = dvr.NewInit(name, raw, tracks)
+		p.inits[name] = dvr.ParseInit(name, raw)
 		cost += int64(len(raw)) + 1024
 	}
 	tagged := false
@@ -178,7 +174,7 @@ func newPack(channel string, id packID, x *index) (*pack, int64) {
 		entries := make([]entry, len(r.Segments))
 		for i := range r.Segments {
 			s, e := &r.Segments[i], &entries[i]
-			e.Segment = dvr.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: time.Unix(0, s.Date).UTC(),
+			e.Segment = media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Date: time.Unix(0, s.Date).UTC(),
 				Duration: s.Duration, Gap: s.Gap, Init: p.inits[s.Init], Tags: s.Tags}
 			e.key, e.at = p.key, seglog.Ref{File: 1, Offset: offset, Size: s.Size, Sum: s.Sum}
 			offset, tagged = offset+s.Size, tagged || s.Tags != nil

@@ -18,6 +18,7 @@ import (
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/hls"
 	"weir/playlist"
 )
 
@@ -47,7 +48,7 @@ func TestAChainHasEachMomentOnce(t *testing.T) {
 		for _, words := range stored {
 			packs = append(packs, packOf(words))
 		}
-		var mine []dvr.Segment
+		var mine []media.Segment
 		for r, i := packOf(own).renditions["a"], 0; i < len(r.entries); i++ {
 			mine = append(mine, r.entries[i].Segment)
 		}
@@ -100,8 +101,8 @@ func FuzzIndex(f *testing.F) {
 			if len(list) == 0 || bytes.Contains(text, []byte(`"r"`)) { // tags are the playlist package's
 				continue
 			}
-			req := &web.Request{Method: http.MethodGet}
-			resp := a.opts.Playlists.Render(req, &dvr.List{Channel: id.hash, Rendition: name, Segments: list, Target: 1, Epoch: "x"}).Response(req, media.Lifetime{})
+			x := &dvr.List{Slice: list, Cache: a.opts.Playlists, Channel: id.hash}
+			resp := x.Playlist(&media.Listing{Track: name, Target: time.Second}, false, false).Response(&web.Request{Method: http.MethodGet}, media.Lifetime{})
 			body, _ := web.ReadAll(t.Context(), resp.Body, 1<<30)
 			if m, err := playlist.ParseMedia(body); err != nil || len(m.Segments) != len(list) {
 				t.Fatalf("%v:\n%s", err, body)
@@ -113,7 +114,7 @@ func FuzzIndex(f *testing.F) {
 func newArchive(t testing.TB, s blob.Store, memory int64) *Archive {
 	count := prometheus.NewCounter(prometheus.CounterOpts{Name: "count"})
 	lists, _ := dvr.NewCache(dvr.Options{Bytes: memory / 32, Renderings: count, Segments: count})
-	a, err := New(Options{Bucket: s, Channels: func() []Channel { return nil }, Depth: func(string) time.Duration { return 0 }, Playlists: lists, Renderings: count,
+	a, err := New(Options{Bucket: s, Channels: func() []Channel { return nil }, Depth: func(string) time.Duration { return 0 }, Playlists: lists,
 		Slab: spool.NewSlab(spool.SlabOptions{}), Memory: memory, Metrics: NewMetrics(nil), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
@@ -148,7 +149,8 @@ func filled(t testing.TB, now time.Time, depth, each time.Duration, renditions i
 
 func (a *Archive) playlist(t testing.TB, from time.Time, d time.Duration) *web.Response {
 	req := &web.Request{Method: http.MethodGet, Header: web.NewHeader("Accept-Encoding", "gzip")}
-	_, resp, err := a.Serve(context.Background(), req, &Channel{Name: "c", Depth: 1000 * time.Hour}, playlist.Span{Start: from, End: from.Add(d)}.String()+"/r0/index.m3u8")
+	past, _ := (&source{a, &Channel{Name: "c", Depth: 1000 * time.Hour}}).Past(playlist.Span{Start: from, End: from.Add(d)}.String()[1:])
+	resp, _, err := hls.Serve(context.Background(), req, media.Selection{Source: past, Track: "r0"}, nil)
 	if err != nil || resp == nil || resp.Status != http.StatusOK {
 		t.Fatalf("%v from %v: %v, %v", d, from, resp, err)
 	}

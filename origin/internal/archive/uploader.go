@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
-	"weir/origin/internal/playback"
+	"weir/origin/internal/live"
 )
 
 const (
@@ -123,7 +123,7 @@ type batch struct {
 
 // A run is what a batch has of one rendition.
 type run struct {
-	r        *playback.Rendition
+	r        *live.Rendition
 	from, to uint64 // its hold before and after the upload
 	segments []dvr.Stored
 }
@@ -231,7 +231,7 @@ func (u *uploader) uploaded(ctx context.Context, b *batch) ([]*pack, error) {
 	return u.a.packs(ctx, u.c.Name, slices.DeleteFunc(slices.Clone(list), func(p reference) bool {
 		return !slices.ContainsFunc(b.runs, func(x run) bool {
 			first, last := &x.segments[0], &x.segments[len(x.segments)-1]
-			return p.start <= last.Date.UnixMilli() && p.end > end(&first.Segment).UnixMilli()
+			return p.start <= last.Date.UnixMilli() && p.end > first.End().UnixMilli()
 		})
 	}))
 }
@@ -255,7 +255,7 @@ func (u *uploader) unreadable(s *dvr.Stored) bool {
 // indexOf returns the index of those segments that no pack has, and where their media are on disk.
 func (u *uploader) indexOf(b *batch, there []*pack) (x *index, bodies []seglog.Ref) {
 	x = &index{Version: version, Inits: map[string][]byte{}}
-	if m := u.c.View.Past(); m != nil {
+	if m := u.c.View.Recorded(); m != nil {
 		x.Multivariant = string(m.Append(nil))
 	}
 	for _, run := range b.runs {

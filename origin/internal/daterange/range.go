@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/media"
 	"weir/playlist"
 )
 
@@ -38,10 +39,13 @@ func Plain(list []Range) []playlist.DateRange {
 	return out
 }
 
-// KnownSince reports whether playlists have listed the range of that ID as it is since before a date.
-func KnownSince(list []Range, id string, date time.Time) bool {
-	i := indexOf(list, id)
-	return i >= 0 && list[i].since.Before(date)
+// Events returns ranges as the model has them.
+func Events(list []Range) []media.Event {
+	out := make([]media.Event, len(list))
+	for i := range list {
+		out[i] = media.Event{DateRange: list[i].DateRange, Changed: list[i].since}
+	}
+	return out
 }
 
 func indexOf(list []Range, id string) int {

@@ -6,6 +6,8 @@ import (
 	"io"
 	"sync"
 
+	"weir/internal/media"
+	"weir/origin/internal/hls"
 	"weir/playlist"
 )
 
@@ -51,24 +53,17 @@ type blockText struct {
 var scratch = sync.Pool{New: func() any { return new([]byte) }}
 
 // renderBlock renders segments behind another one, nil where they begin the playlist.
-func (l *list) renderBlock(list []Segment, before *Segment) *blockText {
-	return renderBlock(l.prefix, l.gzip, list, before)
-}
-
-func renderBlock(prefix string, gzip bool, list []Segment, before *Segment) *blockText {
+func renderBlock(dir string, gzip bool, list []media.Segment, before *media.Segment) *blockText {
 	room := scratch.Get().(*[]byte)
 	defer scratch.Put(room)
 	run, t := playlist.Run{Text: (*room)[:0]}, &blockText{}
-	var x playlist.Segment
+	lines := hls.NewLines(dir, len(list)+1)
 	if before != nil {
-		x = before.entry(prefix, nil, nil)
-		run.Behind(&x)
+		run.Behind(lines.Next(&playlist.Segment{}, before))
 	}
 	for i := range list {
-		x = list[i].entry(prefix, before, x.Map)
-		run.Add(&x)
+		run.Add(lines.Next(&playlist.Segment{}, &list[i]))
 		t.add(list[i].Duration)
-		before = &list[i]
 	}
 	*room = run.Text
 	t.version, t.sum = run.Version, checksumOf(run.Text)
@@ -110,11 +105,10 @@ type blocks struct {
 }
 
 // newBlock returns a block that is rendered when its text is needed first.
-func (c *blocks) newBlock(l *list, key blockKey, is blockVersion, list []Segment, before *Segment) *block {
-	prefix, gzip := l.prefix, l.gzip
+func (c *blocks) newBlock(dir string, key blockKey, is blockVersion, list []media.Segment, before *media.Segment) *block {
 	return &block{key: key, is: is, once: sync.OnceValue(func() *blockText {
 		c.segments.Add(float64(len(list)))
-		return renderBlock(prefix, gzip, list, before)
+		return renderBlock(dir, key.gzip, list, before)
 	})}
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/bench/tier"
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/internal/web"
 	"weir/playlist"
@@ -23,9 +24,9 @@ type history struct {
 	*testing.T
 	rand     *rand.Rand
 	r        Rendition
-	log      []Segment // in memory
+	log      []media.Segment // in memory
 	kept     *Cache
-	seg      Segment // the last one
+	seg      media.Segment // the last one
 	lost     []uint64
 	revision uint64
 	tags     map[string]string
@@ -39,7 +40,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{T: t, rand: rand.New(rand.NewPCG(seed, 1)), tags: map[string]string{}, sent: map[string]string{}}
 	h.calm = seed%2 == 1
 	h.kept = newTestCache(int64(10_000 << h.rand.IntN(12))) // from nothing to all of it
-	h.seg = Segment{Epoch: "1aBcDeF", Number: 1000 + h.rand.Uint64N(1000), Date: time.Now().Add(-100 * time.Hour).Truncate(time.Millisecond).UTC()}
+	h.seg = media.Segment{Epoch: "1aBcDeF", Number: 1000 + h.rand.Uint64N(1000), Date: time.Now().Add(-100 * time.Hour).Truncate(time.Millisecond).UTC()}
 	dvr := []time.Duration{200 * time.Hour, 20 * time.Minute}[h.rand.IntN(2)]
 	h.r = Rendition{Name: "hi", Epoch: "1aBcDeF", Depth: dvr, Index: NewIndex()}
 	return h
@@ -54,7 +55,7 @@ func (h *history) epochOf(number uint64) string {
 
 // publish adds a segment to the rendition.
 func (h *history) publish() {
-	s := Segment{Epoch: h.seg.Epoch, Number: h.seg.Number + 1, Timeline: h.seg.Timeline, Date: h.seg.Date.Add(h.seg.Duration), Init: h.seg.Init, Tags: h.seg.Tags}
+	s := media.Segment{Epoch: h.seg.Epoch, Number: h.seg.Number + 1, Timeline: h.seg.Timeline, Date: h.seg.Date.Add(h.seg.Duration), Init: h.seg.Init, Tags: h.seg.Tags}
 	s.Duration = time.Duration(1500+h.rand.IntN(900)) * time.Millisecond
 	if h.oneIn(300) {
 		s.Duration += 4 * time.Second // the target duration was another
@@ -69,7 +70,7 @@ func (h *history) publish() {
 		s.Timeline++
 	}
 	if !h.calm && h.oneIn(60) {
-		s.Timeline, s.Init = s.Timeline+1, &Init{Name: fmt.Sprintf("init-%d.mp4", h.rand.IntN(4))}
+		s.Timeline, s.Init = s.Timeline+1, NewInit(fmt.Sprintf("init-%d.mp4", h.rand.IntN(4)), nil, nil)
 		if h.oneIn(3) {
 			s.Init = nil
 		}
@@ -102,7 +103,7 @@ func (h *history) publish() {
 
 // rename replaces the segments from a number on by those of another publishing.
 func (h *history) rename(from uint64) {
-	var again []Segment
+	var again []media.Segment
 	for s, ok := h.r.Index.From(from); ok; s, ok = h.r.Index.From(s.Number + 1) {
 		again = append(again, s.Segment)
 	}
@@ -158,30 +159,32 @@ func (h *history) step() {
 }
 
 // all is what there is, without what lost its date to a later segment.
-func (h *history) all() (list []Segment) {
+func (h *history) all() (list []media.Segment) {
 	for _, p := range h.r.Index.pages {
 		for i := range p.all {
 			list = append(list, h.r.Index.segment(&p.all[i]))
 		}
 	}
 	list = append(list, h.log...)
-	var superseded []Segment // the latest first
+	var superseded []media.Segment // the latest first
 	claimed, to := int64(math.MaxInt64), len(list)
 	for i := len(list) - 1; i >= 0; i-- {
 		if at := list[i].Date.UnixNano(); !supersedes(claimed, at, list[i].Duration) {
 			to--
 			list[to], claimed = list[i], at
-		} else if s := list[i]; !s.Gap && s.Number < h.r.First && (!s.ends().After(h.r.Edge) || time.Since(h.r.Edge) > Stale && s.ends().Before(time.Now())) {
+		} else if s := list[i]; !s.Gap && s.Number < h.r.First && (!s.End().After(h.r.Edge) || time.Since(h.r.Edge) > Stale && s.End().Before(time.Now())) {
 			superseded = append(superseded, s)
 		}
 	}
 	list = list[to:]
 	for _, s := range superseded {
-		if !slices.ContainsFunc(list, func(x Segment) bool { return x.ends().Sub(s.Date) > maxOverlap && s.ends().Sub(x.Date) > maxOverlap }) {
+		if !slices.ContainsFunc(list, func(x media.Segment) bool {
+			return x.End().Sub(s.Date) > maxOverlap && s.End().Sub(x.Date) > maxOverlap
+		}) {
 			list = append(list, s)
 		}
 	}
-	slices.SortStableFunc(list, func(a, b Segment) int { return a.Date.Compare(b.Date) })
+	slices.SortStableFunc(list, func(a, b media.Segment) int { return a.Date.Compare(b.Date) })
 	return list
 }
 
@@ -197,7 +200,7 @@ func (h *history) plainly(s playlist.Span) string {
 			to = h.r.Edge.Add(time.Hour)
 		}
 	}
-	list := slices.DeleteFunc(h.all(), func(x Segment) bool { return !x.Date.Before(to) || !x.Date.Add(x.Duration).After(s.Start) })
+	list := slices.DeleteFunc(h.all(), func(x media.Segment) bool { return !x.Date.Before(to) || !x.Date.Add(x.Duration).After(s.Start) })
 	if !s.Open() {
 		list = trimmed(list, true, true)
 	}
@@ -205,7 +208,8 @@ func (h *history) plainly(s playlist.Span) string {
 		return ""
 	}
 	if s.Open() {
-		m.Start = StartOf(s, list[0].Date)
+		offset := max(0, s.Start.Sub(list[0].Date)).Truncate(time.Millisecond)
+		m.Start = &playlist.Start{Offset: offset, Precise: offset > 0}
 	}
 	for _, x := range list {
 		m.TargetDuration = max(m.TargetDuration, rounded(x.Duration))
@@ -281,7 +285,7 @@ func (h *history) same(s playlist.Span, got, want string) {
 // get returns the text of a playlist over a span, "" where there is none, and its tag.
 func (h *history) get(s playlist.Span, query, coding string) (text, tag string) {
 	h.Helper()
-	resp := h.kept.Respond(&web.Request{Method: "GET", Query: query, Header: web.NewHeader("Accept-Encoding", coding)}, s, h.r)
+	resp := h.kept.respond(&web.Request{Method: "GET", Query: query, Header: web.NewHeader("Accept-Encoding", coding)}, s, h.r)
 	got, err := web.ReadAll(context.Background(), resp.Body, 1<<30)
 	if err != nil || int64(len(got)) != resp.Body.Len() {
 		h.Fatalf("%d bytes of %d: %v", len(got), resp.Body.Len(), err)

@@ -17,16 +17,20 @@ package dvr
 
 import (
 	"errors"
+	"iter"
 	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"weir/internal/media"
+	"weir/origin/internal/hls"
 	"weir/playlist"
 )
 
-// maxPlaylists is how many playlists are kept.
-const maxPlaylists = 256
+// maxListings is how many listings are kept.
+const maxListings = 256
 
 // Options configures a [Cache].
 type Options struct {
@@ -41,7 +45,7 @@ type Counter interface {
 	Add(n float64)
 }
 
-// A Cache keeps playlists over the past, and the blocks that they consist of. The playlist of a closed
+// A Cache keeps listings over the past, their playlists, and the blocks of those. The playlist of a closed
 // span is rendered once, that of an open one once for each version of its rendition.
 type Cache struct {
 	limit      int64 // bytes of playlists kept
@@ -60,92 +64,126 @@ func NewCache(o Options) (*Cache, error) {
 	if o.Bytes < 0 || o.Renderings == nil || o.Segments == nil {
 		return nil, errors.New("dvr.Options: Renderings and Segments must be given, and Bytes not be negative")
 	}
-	return &Cache{limit: o.Bytes / 4, blocks: blocks{limit: o.Bytes / 4 * 3, segments: o.Segments}, renderings: o.Renderings, segments: o.Segments}, nil
+	return &Cache{all: map[cacheKey]*cached{}, limit: o.Bytes / 4, blocks: blocks{limit: o.Bytes / 4 * 3, segments: o.Segments}, renderings: o.Renderings, segments: o.Segments}, nil
 }
 
 type cacheKey struct {
-	of    *indexID
-	span  playlist.Span
-	gzip  bool
-	delta bool // it is a delta update
+	of   *indexID
+	span playlist.Span
 }
 
-// A version is what a playlist depends on besides its key.
+// A version is what a listing depends on besides its key.
 type version struct {
-	media    Media  // nil: on none
+	memory   Media  // nil: on none
 	changes  uint64 // of the index
 	revision uint64 // of the segments in memory
 	epoch    string // that its header names
 	oldest   uint64 // number of the first segment that is kept
 }
 
+// A cached is a listing over an index, which keeps the playlists that are rendered of it. It is [hls.Blocks].
 type cached struct {
 	version
-	first  atomic.Uint64 // number of the first segment in it; 0: not yet known
-	bytes  int64         // 0: not yet known; guarded by Cache.mu
-	render func() *Playlist
+	cache *Cache
+	key   cacheKey
+	first atomic.Uint64 // number of its first segment; 0: not yet known
+	bytes int64         // of its playlists; guarded by Cache.mu
+	stale bool          // the index has lost its first segment; likewise
+
+	once    sync.Once      // sets what follows
+	listing *media.Listing // nil: there is nothing to list
+	list    list
+	all     summary
 }
 
-// A renderer renders a playlist; nil: there is nothing to list.
-type renderer interface{ render(c *Cache) *Playlist }
-
-// get returns the cached playlist of a key, or what r renders, once for all concurrent requests. The
-// version was read before. A playlist that lists what is not kept any more is rendered again.
-func (c *Cache) get(key cacheKey, is version, r renderer) *Playlist {
+// get returns the cached listing of a key, or completes the one that begin returns, once for all concurrent requests.
+// The version was read before. A listing of what is not kept any more is made again. nil: there is nothing to list.
+func (c *Cache) get(key cacheKey, is version, begin func() (*media.Listing, list)) *media.Listing {
 	c.mu.Lock()
 	e := c.all[key]
-	if e == nil || e.changes != is.changes || e.revision != is.revision || e.epoch != is.epoch || e.media != is.media || e.first.Load() > 0 && e.first.Load() < is.oldest {
+	if e == nil || e.stale || e.changes != is.changes || e.revision != is.revision || e.epoch != is.epoch || e.memory != is.memory || e.first.Load() > 0 && e.first.Load() < is.oldest {
 		if e == nil {
 			c.used = append(c.used, key)
 		} else {
 			c.bytes -= e.bytes
 		}
-		e = &cached{version: is}
-		e.render = sync.OnceValue(func() *Playlist {
-			p := r.render(c)
-			if p != nil {
-				e.first.Store(p.first)
-			}
-			return p
-		})
-		if c.all == nil {
-			c.all = map[cacheKey]*cached{}
-		}
+		e = &cached{version: is, cache: c, key: key}
 		c.all[key] = e
+		c.shrink()
 	}
 	c.mu.Unlock()
-	p := e.render()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.all[key] == e && e.bytes == 0 && p != nil {
-		e.bytes = p.body.Len() // its blocks may be kept for it alone
-		c.bytes += e.bytes
-	}
-	for len(c.used) > 1 && (len(c.used) > maxPlaylists || c.bytes > c.limit) {
+	e.once.Do(func() {
+		var l *media.Listing
+		var first media.Segment
+		l, e.list = begin()
+		e.list.index.mu.RLock()
+		first, e.all = e.list.summary()
+		e.list.index.mu.RUnlock()
+		if e.all.n > 0 {
+			l.Segments, l.Target, e.listing = e, max(l.Target, time.Duration(e.all.target)*time.Second), l
+			e.first.Store(first.Number)
+			e.list.index.served(e.all.lasts)
+		}
+	})
+	return e.listing
+}
+
+// shrink drops the oldest listings until the rest is within the bounds. The caller holds c.mu.
+func (c *Cache) shrink() {
+	for len(c.used) > 1 && (len(c.used) > maxListings || c.bytes > c.limit) {
 		c.bytes -= c.all[c.used[0]].bytes
 		delete(c.all, c.used[0])
 		c.used = c.used[1:]
 	}
-	return p
 }
 
-// Finished returns the playlist of a finished programme, of which all segments are in an index. It only
+// Len implements [media.Segments].
+func (e *cached) Len() int { return e.all.n }
+
+// All implements [media.Segments].
+func (e *cached) All() iter.Seq[media.Segment] {
+	e.list.index.mu.RLock()
+	defer e.list.index.mu.RUnlock()
+	return slices.Values(e.list.index.copyOf(e.list.extent()))
+}
+
+// Playlist implements [hls.Blocks].
+func (e *cached) Playlist(l *media.Listing, gzip, delta bool) hls.Text {
+	form := "plain"
+	switch {
+	case gzip && delta:
+		form = "gzip delta"
+	case gzip:
+		form = "gzip"
+	case delta:
+		form = "delta"
+	}
+	c := e.cache
+	if p := media.Once(&l.Memo, form, func() *Playlist {
+		p := c.render(l, &e.list, gzip, delta)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if p == nil || p.first != e.first.Load() {
+			e.stale = true
+			return nil
+		}
+		if c.all[e.key] == e { // its blocks may be kept for it alone
+			e.bytes, c.bytes = e.bytes+p.body.Len(), c.bytes+p.body.Len()
+			c.shrink()
+		}
+		return p
+	}); p != nil {
+		return p
+	}
+	return nil
+}
+
+// Finished returns the listing of a finished programme, of which all segments are in an index. It only
 // changes where media turn out to be damaged. It returns nil where nothing is left.
-func (c *Cache) Finished(x *Index, target int, independent, gzip bool) *Playlist {
-	return c.get(cacheKey{of: x.id, gzip: gzip}, version{changes: x.changeCount()}, &finished{x, target, independent, gzip})
-}
-
-// finished renders the playlist of a finished programme.
-type finished struct {
-	index             *Index
-	target            int
-	independent, gzip bool
-}
-
-func (f *finished) render(c *Cache) *Playlist {
-	l := list{gzip: f.gzip, index: f.index, from: math.MinInt64, to: math.MaxInt64, tail: noTail, target: f.target, trim: true}
-	return c.render(&l, func(*Segment) *playlist.Media {
-		return &playlist.Media{Type: playlist.VOD, EndList: true, IndependentSegments: f.independent}
+func (c *Cache) Finished(x *Index, track string, target int, independent bool) *media.Listing {
+	return c.get(cacheKey{of: x.id}, version{changes: x.changeCount()}, func() (*media.Listing, list) {
+		return &media.Listing{Track: track, Target: time.Duration(target) * time.Second, Independent: independent, Ended: true},
+			list{index: x, from: math.MinInt64, to: math.MaxInt64, tail: noTail, trim: true}
 	})
 }
 

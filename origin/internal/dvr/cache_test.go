@@ -15,13 +15,13 @@ func TestCacheStaysWithinItsBytes(t *testing.T) {
 	oldest, _, _ := p.r.Index.Span()
 	for i := range 300 {
 		s := playlist.Span{Start: oldest.Add(time.Duration(i) * time.Second).UTC(), End: p.at.Add(-time.Duration(40+i) * time.Second)}
-		if resp := p.kept.Respond(&web.Request{Method: "GET"}, s, p.r); resp.Status != 200 {
+		if resp := p.kept.respond(&web.Request{Method: "GET"}, s, p.r); resp.Status != 200 {
 			t.Fatal(resp.Status)
 		}
 	}
 	held := int64(0)
 	for _, x := range p.kept.all {
-		held += x.render().body.Len()
+		held += x.Playlist(x.listing, false, false).(*Playlist).body.Len()
 	}
 	for _, x := range p.kept.blocks.all {
 		held += int64(len(x.once().text))

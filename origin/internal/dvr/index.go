@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/playlist"
 )
@@ -22,7 +23,7 @@ type Index struct {
 	mu          sync.RWMutex // guards what follows
 	pages       []*page      // by number, none of them empty
 	names       nameTable
-	inits       []*Init
+	inits       []*media.Init
 	uses        []int                            // how many segments need each of inits; [0] of both stands for none
 	tags        map[uint64]*playlist.SegmentTags // by number, where there are any
 	longest     time.Duration                    // of the playlists over it that were served
@@ -95,18 +96,18 @@ func (c *summary) addAll(o summary) {
 
 // NewIndex returns an empty index.
 func NewIndex() *Index {
-	return &Index{id: new(indexID), began: time.Now(), hold: noHold, inits: []*Init{nil}, uses: []int{0}, tags: map[uint64]*playlist.SegmentTags{}}
+	return &Index{id: new(indexID), began: time.Now(), hold: noHold, inits: []*media.Init{nil}, uses: []int{0}, tags: map[uint64]*playlist.SegmentTags{}}
 }
 
 // Add is Keep for a segment that was published when it ended.
-func (x *Index) Add(seg *Segment, body seglog.Ref, until time.Time) {
-	x.Keep(seg, body, seg.ends(), until)
+func (x *Index) Add(seg *media.Segment, body seglog.Ref, until time.Time) {
+	x.Keep(seg, body, seg.End(), until)
 }
 
 // Keep adds a segment, whose number is above all that it has. body is where its media are in the
 // log; zero: it has none, or is not written yet. Its age counts from published, whatever its date is. It stays
 // until nobody may request it any more: not before until.
-func (x *Index) Keep(seg *Segment, body seglog.Ref, published, until time.Time) {
+func (x *Index) Keep(seg *media.Segment, body seglog.Ref, published, until time.Time) {
 	s := entry{number: seg.Number, timeline: seg.Timeline, date: seg.Date.UnixNano(), dur: seg.Duration, published: x.moment(published), until: x.moment(until), body: body}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -145,7 +146,7 @@ func (x *Index) Keep(seg *Segment, body seglog.Ref, published, until time.Time) 
 }
 
 // placeOf returns the index of an init segment in inits; 0: there is no room for more.
-func (x *Index) placeOf(init *Init) uint16 {
+func (x *Index) placeOf(init *media.Init) uint16 {
 	i := slices.Index(x.inits, init)
 	if i < 0 { // in the place of one that is not used any more, if there is
 		if i = slices.Index(x.inits[1:], nil) + 1; i > 0 {
@@ -160,7 +161,7 @@ func (x *Index) placeOf(init *Init) uint16 {
 
 // Stored is a segment that is on disk.
 type Stored struct {
-	Segment
+	media.Segment
 	Body      seglog.Ref // zero: it is a gap
 	Published time.Time
 	Until     time.Time // it may be requested until then, DVR or not
@@ -207,9 +208,10 @@ func (x *Index) entry(number uint64) (*entry, *page) {
 }
 
 // segment returns an entry as playlists list it. The caller holds x.mu.
-func (x *Index) segment(s *entry) Segment {
+func (x *Index) segment(s *entry) media.Segment {
 	name := x.names.at(s.name)
-	return Segment{s.number, s.timeline, name.epoch, name.ext, time.Unix(0, s.date).UTC(), s.dur, s.gap(), x.inits[s.init], x.tags[s.number]}
+	return media.Segment{Number: s.number, Timeline: s.timeline, Epoch: name.epoch, Ext: name.ext, Date: time.Unix(0, s.date).UTC(), Duration: s.dur,
+		Gap: s.gap(), Init: x.inits[s.init], Tags: x.tags[s.number]}
 }
 
 // MarkDamaged makes a gap of a segment whose media are damaged on disk.
@@ -251,7 +253,7 @@ func (x *Index) changeCount() uint64 {
 }
 
 // Init returns the init segment of that name, if a segment needs it; nil: none does.
-func (x *Index) Init(name string) *Init {
+func (x *Index) Init(name string) *media.Init {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	for _, i := range x.inits {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/seglog"
 )
 
@@ -12,7 +13,7 @@ func BenchmarkRetentionOfThreeDays(b *testing.B) {
 	x, next := NewIndex(), uint64(0)
 	add := func() {
 		next++
-		x.Add(&Segment{Number: next, Date: time.Unix(0, int64(next)*2e9), Duration: 2 * time.Second, Ext: ".ts"}, seglog.Ref{File: next/100 + 1}, time.Unix(0, 0))
+		x.Add(&media.Segment{Number: next, Date: time.Unix(0, int64(next)*2e9), Duration: 2 * time.Second, Ext: ".ts"}, seglog.Ref{File: next/100 + 1}, time.Unix(0, 0))
 	}
 	const depth = 72 * time.Hour
 	for range depth / (2 * time.Second) {

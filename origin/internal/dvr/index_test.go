@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"weir/internal/media"
 	"weir/internal/seglog"
 )
 
@@ -17,8 +18,8 @@ func TestUnusedInitSegmentsAreForgotten(t *testing.T) {
 	start := time.Date(2026, 11, 25, 20, 0, 0, 0, time.UTC)
 	for i := range uint64(70_000) {
 		at := start.Add(time.Duration(i) * time.Second)
-		init := &Init{Name: fmt.Sprint(i)}
-		x.Add(&Segment{Number: i + 1, Date: at, Duration: time.Second, Ext: ".m4s", Init: init}, seglog.Ref{File: i + 1}, time.Unix(0, 0))
+		init := NewInit(fmt.Sprint(i), nil, nil)
+		x.Add(&media.Segment{Number: i + 1, Date: at, Duration: time.Second, Ext: ".m4s", Init: init}, seglog.Ref{File: i + 1}, time.Unix(0, 0))
 		x.Expire(at, 5*time.Second, 0)
 		if got, ok := x.Find(i + 1); !ok || got.Init != init {
 			t.Fatalf("segment %d has another init segment", i)
@@ -37,7 +38,7 @@ func TestEpochsShareATable(t *testing.T) {
 	x := NewIndex()
 	for i := range uint64(2000) {
 		at := time.Unix(int64(i), 0)
-		x.Add(&Segment{Number: i, Date: at, Duration: time.Second, Epoch: fmt.Sprint("e", i), Ext: ".ts"}, seglog.Ref{File: 1}, time.Unix(0, 0))
+		x.Add(&media.Segment{Number: i, Date: at, Duration: time.Second, Epoch: fmt.Sprint("e", i), Ext: ".ts"}, seglog.Ref{File: 1}, time.Unix(0, 0))
 		x.Expire(at, 300*time.Second, 0)
 		first, _ := x.First()
 		for _, n := range []uint64{first, i} {
@@ -55,12 +56,12 @@ func TestEpochsShareATable(t *testing.T) {
 func TestTruncate(t *testing.T) {
 	x := NewIndex()
 	add := func(epoch string, number uint64, second int64) {
-		x.Add(&Segment{Number: number, Epoch: epoch, Date: time.Unix(second, 0), Duration: time.Second, Init: &Init{Name: epoch}}, seglog.Ref{File: 1000 - number}, time.Time{})
+		x.Add(&media.Segment{Number: number, Epoch: epoch, Date: time.Unix(second, 0), Duration: time.Second, Init: NewInit(epoch, nil, nil)}, seglog.Ref{File: 1000 - number}, time.Time{})
 	}
 	is := func(want string, last, file uint64) {
 		t.Helper()
 		var names []string
-		for _, s := range x.copyOf(extent{to: x.end()}) {
+		for _, s := range x.copyOf(extent{to: x.end()}, nil) {
 			names = append(names, s.Name())
 		}
 		if n, _ := x.Last(); strings.Join(names, " ") != want || n != last || x.OldestFile() != file {
@@ -100,7 +101,7 @@ func TestOldestFile(t *testing.T) {
 		}
 	}
 	add := func(number, file uint64) {
-		x.Add(&Segment{Number: number, Date: time.Unix(0, 0), Ext: ".ts", Gap: file == 0}, seglog.Ref{File: file}, time.Unix(0, 1<<62))
+		x.Add(&media.Segment{Number: number, Date: time.Unix(0, 0), Ext: ".ts", Gap: file == 0}, seglog.Ref{File: file}, time.Unix(0, 1<<62))
 	}
 	is(0)
 	add(1, 7)
@@ -122,7 +123,7 @@ func TestOldestFile(t *testing.T) {
 func BenchmarkRetentionOfADay(b *testing.B) {
 	x := NewIndex()
 	for i := range uint64(14_400) {
-		x.Add(&Segment{Number: i + 1, Date: time.Unix(0, int64(i)), Ext: ".ts"}, seglog.Ref{File: i/100 + 1}, time.Unix(0, 0))
+		x.Add(&media.Segment{Number: i + 1, Date: time.Unix(0, int64(i)), Ext: ".ts"}, seglog.Ref{File: i/100 + 1}, time.Unix(0, 0))
 	}
 	for b.Loop() {
 		x.Expire(time.Unix(1, 0), time.Hour, 0)

@@ -4,63 +4,58 @@ import (
 	"hash/maphash"
 	"time"
 
-	"weir/internal/web"
-	"weir/origin/internal/response"
-	"weir/playlist"
+	"weir/internal/media"
+	"weir/origin/internal/hls"
 )
 
-// A List is a playlist over a span whose segments no one [Index] has, as when some are in the archive.
+// A List is the segments of a span that no one [Index] has, as when some are in the archive. It is [hls.Blocks].
 type List struct {
-	Channel, Rendition string
-	Span               playlist.Span
-	Segments           []Segment // at least one
-	Epoch              string    // that its header names
-	Target             int       // seconds; a longer segment raises it
-	Independent        bool
-	Ended              bool
-	Index              *Index // that its last segments are from; nil: none are
-	Changed            bool   // segments before those have become gaps, so it is never a delta update
+	media.Slice        // at least one
+	Cache       *Cache // of its blocks
+	Channel     string
+	Index       *Index // that its last segments are from; nil: none are
+	Changed     bool   // segments before those have become gaps, so it is never a delta update
 }
 
 var listSeed = maphash.MakeSeed()
 
-// Render returns the playlist of a list as a request asks for it, from blocks that the cache has as far as it has them.
-func (c *Cache) Render(req *web.Request, x *List) *Playlist {
-	l := list{prefix: "../../" + x.Rendition + "/", gzip: web.AcceptsGzip(&req.Header), target: x.Target}
-	first, fields := &x.Segments[0], []string{response.PublishingField, x.Epoch}
-	says := &playlist.Media{Type: playlist.VOD, EndList: x.Ended, IndependentSegments: x.Independent}
-	if x.Span.Open() {
-		says.Type, says.Start = playlist.Event, StartOf(x.Span, first.Date)
-	}
+// Playlist implements [hls.Blocks].
+func (x *List) Playlist(of *media.Listing, gzip, delta bool) hls.Text {
+	c, list := x.Cache, x.Slice
 	var all summary
-	for i := range x.Segments {
-		all.add(x.Segments[i].Duration)
+	for i := range list {
+		all.add(list[i].Duration)
 	}
-	c.renderings.Inc()
-	if d, err := playlist.ParseDirectives(req.Query); err == nil && d.Skip != "" {
-		if n := x.skippable(skipBoundary(max(x.Target, all.target))); n > 0 {
-			says.Skip = &playlist.Skip{Segments: uint64(n)}
-			c.segments.Add(float64(len(x.Segments) - n))
-			return l.join(says, first, all, []*blockText{l.renderBlock(x.Segments[n:], &x.Segments[n-1])}, fields)
+	if delta {
+		if n := x.skippable(skipBoundary(max(seconds(of.Target), all.target))); n > 0 {
+			return c.update(of, gzip, &deltaUpdate{list[0], list[n-1], all, list[n:]})
 		}
 	}
 	var texts []*blockText
-	var before *Segment
-	for rest := x.Segments; len(rest) > 0; {
+	var before *media.Segment
+	for rest := list; len(rest) > 0; {
 		n := inPage(rest, rest[0].Number/pageSize)
-		key, is := x.identify(rest[:n], before, l.gzip, n == len(rest))
+		key, is := x.identify(of, rest[:n], before, gzip, n == len(rest))
 		b := c.blocks.get(key, is)
 		if b == nil {
-			b = c.blocks.put(c.blocks.newBlock(&l, key, is, rest[:n], before))
+			b = c.blocks.put(c.blocks.newBlock(of.Dir(), key, is, rest[:n], before))
 		}
 		texts, before, rest = append(texts, c.blocks.text(b)), &rest[n-1], rest[n:]
 	}
-	return l.join(says, first, all, texts, fields)
+	return c.join(of, gzip, &list[0], all, nil, texts)
+}
+
+// Target returns the target duration of segments: so many seconds, unless one is longer.
+func Target(least int, list []media.Segment) int {
+	for i := range list {
+		least = max(least, rounded(list[i].Duration))
+	}
+	return least
 }
 
 // identify returns the key of a block, and a version that is a hash of all that its text depends on: a segment's name
 // stands for its date, duration and tags.
-func (x *List) identify(list []Segment, before *Segment, gzip, last bool) (key blockKey, is blockVersion) {
+func (x *List) identify(of *media.Listing, list []media.Segment, before *media.Segment, gzip, last bool) (key blockKey, is blockVersion) {
 	type place struct {
 		channel, rendition string
 		first              uint64
@@ -70,12 +65,12 @@ func (x *List) identify(list []Segment, before *Segment, gzip, last bool) (key b
 		epoch                     string
 		gap                       bool
 	}
-	key = blockKey{from: maphash.Comparable(listSeed, place{x.Channel, x.Rendition, list[0].Number}), head: before == nil, gzip: gzip}
+	key = blockKey{from: maphash.Comparable(listSeed, place{x.Channel, of.Track, list[0].Number}), head: before == nil, gzip: gzip}
 	is = blockVersion{first: list[0].Number, last: list[len(list)-1].Number}
-	if last && x.Ended {
+	if last && of.Ended {
 		key.until = is.last
 	}
-	add := func(s *Segment) {
+	add := func(s *media.Segment) {
 		is.changes = maphash.Comparable(listSeed, facts{is.changes, s.Number, s.Timeline, s.Epoch, s.Gap})
 	}
 	if before != nil {
@@ -89,15 +84,15 @@ func (x *List) identify(list []Segment, before *Segment, gzip, last bool) (key b
 
 // skippable returns how many segments a delta update leaves out, by the rules of [list.deltaUpdate].
 func (x *List) skippable(boundary time.Duration) (n int) {
-	if x.Ended || x.Changed || x.Index != nil && x.Index.lostWithin(boundary) {
+	if x.Changed || x.Index != nil && x.Index.lostWithin(boundary) {
 		return 0
 	}
 	var behind time.Duration
-	for n = len(x.Segments); n > 0 && behind <= boundary; n-- {
-		behind += x.Segments[n-1].Duration
+	for n = len(x.Slice); n > 0 && behind <= boundary; n-- {
+		behind += x.Slice[n-1].Duration
 	}
 	for i := 1; i < n; i++ {
-		if s, before := &x.Segments[i], &x.Segments[i-1]; s.Timeline != before.Timeline || s.Number != before.Number+1 {
+		if x.Slice[i].StartsPeriod(&x.Slice[i-1]) {
 			return 0
 		}
 	}

@@ -20,7 +20,7 @@ func TestCompressedPlaylistsWithOneETagAreTheSameBytes(t *testing.T) {
 	s := playlist.Span{Start: from.Add(time.Minute).UTC(), End: p.at.Add(-8 * time.Second)}
 	get := func() (tag string, packed []byte) {
 		p.kept = newTestCache(32 << 20)
-		resp := p.kept.Respond(&web.Request{Method: "GET", Header: web.NewHeader("Accept-Encoding", "gzip")}, s, p.r)
+		resp := p.kept.respond(&web.Request{Method: "GET", Header: web.NewHeader("Accept-Encoding", "gzip")}, s, p.r)
 		packed, err := web.ReadAll(context.Background(), resp.Body, 1<<20)
 		if resp.Status != 200 || err != nil {
 			t.Fatal(resp.Status, err)

@@ -2,10 +2,10 @@ package dvr
 
 import (
 	"encoding/binary"
-	"time"
 
 	"weir/internal/media"
 	"weir/internal/web"
+	"weir/origin/internal/hls"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -13,7 +13,6 @@ import (
 // A Playlist is a rendered playlist over the past, in one coding.
 type Playlist struct {
 	first  uint64 // number of its first segment
-	lasts  time.Duration
 	body   web.Body
 	header *web.Header // shared by all responses with it
 }
@@ -25,51 +24,77 @@ func (p *Playlist) Response(req *web.Request, life media.Lifetime) *web.Response
 
 // A list says what a playlist lists: segments of an index, and behind them some from memory.
 type list struct {
-	prefix   string // of all its URIs
-	gzip     bool
 	index    *Index
 	from, to int64 // Unix nanoseconds
 	tail     tail
-	target   int  // seconds; a longer segment raises it
 	cut      bool // it ends at to, whatever there is
 	trim     bool // gaps at its ends are left out
-	delta    bool // it is a delta update, where it can be
 }
 
-// render renders the playlist, from blocks that the cache has as far as it has them. head returns the
-// playlist without its segments and what follows from them. It returns nil where there are no segments.
-func (c *Cache) render(l *list, head func(first *Segment) *playlist.Media, fields ...string) *Playlist {
-	if l.delta {
-		if u := l.deltaUpdate(); u != nil {
-			c.renderings.Inc()
-			c.segments.Add(float64(len(u.list)))
-			says := head(&u.first)
-			says.Skip = &playlist.Skip{Segments: uint64(u.all.n - len(u.list))}
-			return l.join(says, &u.first, u.all, []*blockText{l.renderBlock(u.list, &u.before)}, fields)
+// extent returns what is listed of the index, and of memory. The caller holds the lock of the index.
+func (l *list) extent() (extent, []media.Segment) {
+	s, tail := l.index.extent(l.from, l.to, &l.tail), l.tail.list
+	if l.trim {
+		tail = trimmed(tail, false, true)
+		s = l.index.trim(s, true, len(tail) == 0)
+		tail = trimmed(tail, s.empty(), false)
+	}
+	return s, tail
+}
+
+// summary returns the first segment, if there is any, and a summary of all. The caller holds the lock of the index.
+func (l *list) summary() (first media.Segment, all summary) {
+	s, tail := l.extent()
+	if !s.empty() {
+		all = l.index.summaryOf(s)
+	}
+	if all.n > 0 {
+		first = l.index.segment(l.index.at(l.index.listedFrom(s.from)))
+	} else if len(tail) > 0 {
+		first = tail[0]
+	}
+	for i := range tail {
+		all.add(tail[i].Duration)
+	}
+	return first, all
+}
+
+// render renders the playlist of a listing, from blocks that the cache has as far as it has them. It returns nil where
+// there are no segments.
+func (c *Cache) render(of *media.Listing, l *list, gzip, delta bool) *Playlist {
+	if delta {
+		if u := l.deltaUpdate(seconds(of.Target)); u != nil {
+			return c.update(of, gzip, u)
 		}
 	}
-	list, first := l.allBlocks(&c.blocks)
+	list, first := l.allBlocks(&c.blocks, of.Dir(), gzip)
 	if len(list) == 0 {
 		return nil
 	}
-	c.renderings.Inc()
 	var all summary
 	texts := make([]*blockText, len(list))
 	for i := range list {
 		texts[i] = c.blocks.text(list[i])
 		all.addAll(texts[i].summary)
 	}
-	return l.join(head(&first), &first, all, texts, fields)
+	return c.join(of, gzip, &first, all, nil, texts)
+}
+
+// update renders a delta update of a listing.
+func (c *Cache) update(of *media.Listing, gzip bool, u *deltaUpdate) *Playlist {
+	c.segments.Add(float64(len(u.list)))
+	skip := &playlist.Skip{Segments: uint64(u.all.n - len(u.list))}
+	return c.join(of, gzip, &u.first, u.all, skip, []*blockText{renderBlock(of.Dir(), gzip, u.list, &u.before)})
 }
 
 // allBlocks returns the blocks that the playlist consists of and its first segment. There are none where
 // the playlist is empty. Each block has what the playlist lists of one page of numbers, whether that is in
 // the index or in memory: so a text is always compressed in the same pieces, and its tag names the bytes.
-func (l *list) allBlocks(kept *blocks) (list []*block, first Segment) {
+func (l *list) allBlocks(kept *blocks, dir string, gzip bool) (list []*block, first media.Segment) {
 	read := map[blockKey]*block{}
 	for {
 		n := len(read)
-		if list, first = l.someBlocks(kept, read); len(read) < n+maxRead {
+		if list, first = l.someBlocks(kept, read, dir, gzip); len(read) < n+maxRead {
 			return list, first // all of them as they were at one time
 		}
 	}
@@ -81,23 +106,17 @@ const maxRead = 64
 
 // someBlocks is allBlocks as far as blocks are in kept or in read. It adds at most maxRead to read; where
 // that is not enough it has to be called again.
-func (l *list) someBlocks(kept *blocks, read map[blockKey]*block) (list []*block, first Segment) {
+func (l *list) someBlocks(kept *blocks, read map[blockKey]*block, dir string, gzip bool) (list []*block, first media.Segment) {
 	x, most := l.index, len(read)+maxRead
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	s := x.extent(l.from, l.to, &l.tail)
-	tail := l.tail.list
-	if l.trim {
-		tail = trimmed(tail, false, true)
-		s = x.trim(s, true, len(tail) == 0)
-		tail = trimmed(tail, s.empty(), false)
-	}
-	var before *Segment
+	s, tail := l.extent()
+	var before *media.Segment
 	add := func(p listedPage) {
 		p.tail = tail[:inPage(tail, p.page)]
 		tail = tail[len(p.tail):]
 		from, to := p.ends(x)
-		key := blockKey{of: x.id, from: p.page, head: before == nil, gzip: l.gzip}
+		key := blockKey{of: x.id, from: p.page, head: before == nil, gzip: gzip}
 		if key.head {
 			key.from, first = from.Number, from
 		}
@@ -113,7 +132,7 @@ func (l *list) someBlocks(kept *blocks, read map[blockKey]*block) (list []*block
 			b = kept.get(key, is)
 		}
 		if b == nil && len(read) < most {
-			b = kept.put(kept.newBlock(l, key, is, append(x.copyOf(p.indexed), p.tail...), before))
+			b = kept.put(kept.newBlock(dir, key, is, x.copyOf(p.indexed, p.tail), before))
 			read[key] = b
 		}
 		list, before = append(list, b), &to
@@ -135,11 +154,11 @@ type listedPage struct {
 	indexed extent // empty, or it begins with a segment that is listed
 	changes uint64 // of that
 	more    bool   // more of the index is listed behind it
-	tail    []Segment
+	tail    []media.Segment
 }
 
 // ends returns the first and the last segment. The caller holds x.mu.
-func (p *listedPage) ends(x *Index) (first, last Segment) {
+func (p *listedPage) ends(x *Index) (first, last media.Segment) {
 	if n := len(p.tail); n > 0 {
 		first, last = p.tail[0], p.tail[n-1]
 	}
@@ -154,7 +173,7 @@ func (p *listedPage) ends(x *Index) (first, last Segment) {
 }
 
 // inPage is how many segments at the front have numbers of a page.
-func inPage(list []Segment, page uint64) int {
+func inPage(list []media.Segment, page uint64) int {
 	n := 0
 	for n < len(list) && list[n].Number/pageSize == page {
 		n++
@@ -162,10 +181,11 @@ func inPage(list []Segment, page uint64) int {
 	return n
 }
 
-// join puts a playlist together. says is what stands before the segments, and all a summary of them.
-func (l *list) join(says *playlist.Media, first *Segment, all summary, list []*blockText, fields []string) *Playlist {
-	says.MediaSequence, says.DiscontinuitySequence, says.EmitDiscontinuitySequence = first.Number, first.Timeline, true
-	says.TargetDuration = max(l.target, all.target)
+// join puts the playlist of a listing together. all is a summary of its segments.
+func (c *Cache) join(of *media.Listing, gzip bool, first *media.Segment, all summary, skip *playlist.Skip, list []*blockText) *Playlist {
+	c.renderings.Inc()
+	says := hls.Head(of, first)
+	says.TargetDuration, says.Skip = max(says.TargetDuration, all.target), skip
 	texts, size := make([][]byte, len(list)+2), 0
 	for i, x := range list {
 		texts[i+1], size, says.Version = x.text, size+len(x.text), max(says.Version, x.version)
@@ -183,14 +203,14 @@ func (l *list) join(says *playlist.Media, first *Segment, all summary, list []*b
 		sum = sum.then(x.sum)
 	}
 	sum = sum.then(checksumOf(texts[len(list)+1]))
-	p, tag := &Playlist{first: first.Number, lasts: all.lasts}, sum.tag()
-	if l.gzip {
+	p, tag := &Playlist{first: first.Number}, sum.tag()
+	if gzip {
 		p.body, tag = web.Bytes(gzipOf(texts, size, &sum)), tag+"-gz"
 	} else {
 		p.body = web.Joined(texts...)
 	}
-	p.header = response.PlaylistHeader(tag, fields)
-	if l.gzip {
+	p.header = response.PlaylistHeader(tag, hls.Fields(of))
+	if gzip {
 		p.header.Set("Content-Encoding", "gzip")
 	}
 	return p

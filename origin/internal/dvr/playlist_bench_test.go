@@ -1,13 +1,16 @@
 package dvr
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/internal/web"
+	"weir/origin/internal/hls"
 	"weir/playlist"
 )
 
@@ -25,14 +28,35 @@ func newTestCache(bytes int64) *Cache {
 	return c
 }
 
-// inMemory are the segments of a version.
-type inMemory struct{ list []Segment }
+// spanOf is the source for a span of one rendition.
+type spanOf struct {
+	media.Source
+	kept *Cache
+	span playlist.Span
+	r    *Rendition
+}
 
-func (m *inMemory) Len() int         { return len(m.list) }
-func (m *inMemory) At(i int) Segment { return m.list[i] }
+func (s *spanOf) List(context.Context, string, media.Query) (*media.Listing, media.Caching, error) {
+	return s.kept.List(s.span, s.r)
+}
+
+// respond responds with a rendition's playlist over a span.
+func (c *Cache) respond(req *web.Request, s playlist.Span, r Rendition) *web.Response {
+	resp, _, err := hls.Serve(context.Background(), req, media.Selection{Source: &spanOf{kept: c, span: s, r: &r}, Track: r.Name}, nil)
+	if err != nil {
+		return web.ErrorResponse(err)
+	}
+	return resp
+}
+
+// inMemory are the segments of a version.
+type inMemory struct{ list []media.Segment }
+
+func (m *inMemory) Len() int               { return len(m.list) }
+func (m *inMemory) At(i int) media.Segment { return m.list[i] }
 
 // liveOf returns the live part of a rendition whose last segment is last.
-func liveOf(log []Segment, last Segment) Live {
+func liveOf(log []media.Segment, last media.Segment) Live {
 	l := Live{Media: &inMemory{slices.Clone(log)}, First: last.Number + 1, Edge: last.Date.Add(last.Duration), Target: 2, Independent: true}
 	if len(log) > 0 {
 		l.First = log[0].Number
@@ -43,9 +67,9 @@ func liveOf(log []Segment, last Segment) Live {
 // A pastRig is a rendition with a DVR of many segments of 2 s, which goes on.
 type pastRig struct {
 	r    Rendition
-	log  []Segment // in memory
+	log  []media.Segment // in memory
 	kept *Cache
-	init *Init
+	init *media.Init
 	next uint64
 	at   time.Time // of the next segment
 
@@ -53,7 +77,7 @@ type pastRig struct {
 }
 
 func newPastRig(hours int, limit int64) *pastRig {
-	p := &pastRig{init: &Init{Name: "init-1234567890abcdef1234.mp4"}, next: 1 << 20, kept: newTestCache(limit)}
+	p := &pastRig{init: NewInit("init-1234567890abcdef1234.mp4", nil, nil), next: 1 << 20, kept: newTestCache(limit)}
 	depth := time.Duration(hours) * time.Hour
 	p.at = time.Now().Truncate(time.Second).Add(-depth - 30*time.Second).UTC()
 	p.r = Rendition{Name: "1080p", Epoch: "1aBcDeF", Window: 30 * time.Second, Depth: depth + time.Hour, Index: NewIndex()}
@@ -66,7 +90,7 @@ func newPastRig(hours int, limit int64) *pastRig {
 
 // step adds a segment, and moves what memory holds beyond fifteen into the index.
 func (p *pastRig) step() {
-	p.log = append(p.log, Segment{Number: p.next, Timeline: 1, Epoch: "1aBcDeF", Ext: ".m4s", Duration: 2 * time.Second, Date: p.at, Init: p.init})
+	p.log = append(p.log, media.Segment{Number: p.next, Timeline: 1, Epoch: "1aBcDeF", Ext: ".m4s", Duration: 2 * time.Second, Date: p.at, Init: p.init})
 	p.next, p.at = p.next+1, p.at.Add(2*time.Second)
 	if len(p.log) > 15 {
 		s := p.log[0]
@@ -80,7 +104,7 @@ func (p *pastRig) publish() { p.r.Live = liveOf(p.log, p.log[len(p.log)-1]) }
 // get answers a viewer who began so many seconds after the first segment, to the last byte.
 func (p *pastRig) get(b testing.TB, after int, fields ...string) (size int64) {
 	oldest, _, _ := p.r.Index.Span()
-	resp := p.kept.Respond(&web.Request{Method: "GET", Query: p.query, Header: web.NewHeader(fields...)}, playlist.Span{Start: oldest.Add(time.Duration(after) * time.Second).UTC()}, p.r)
+	resp := p.kept.respond(&web.Request{Method: "GET", Query: p.query, Header: web.NewHeader(fields...)}, playlist.Span{Start: oldest.Add(time.Duration(after) * time.Second).UTC()}, p.r)
 	if resp.Status != 200 {
 		b.Fatalf("%d %s", resp.Status, resp.Get("Cache-Control"))
 	}
@@ -156,7 +180,7 @@ func BenchmarkStartOverAgain(b *testing.B) {
 			s := playlist.Span{Start: oldest.UTC()}
 			b.ReportAllocs()
 			for b.Loop() {
-				if p.kept.Respond(req, s, p.r).Status != 200 {
+				if p.kept.respond(req, s, p.r).Status != 200 {
 					b.Fatal("it is not there")
 				}
 			}

@@ -2,6 +2,8 @@ package dvr
 
 import (
 	"sort"
+
+	"weir/internal/media"
 )
 
 // A position is where a segment is in an index: in which page, and where in it. It is one only while
@@ -137,9 +139,9 @@ func (x *Index) summaryOf(e extent) (c summary) {
 	return c
 }
 
-// copyOf returns the segments of an extent. The caller holds x.mu.
-func (x *Index) copyOf(s extent) []Segment {
-	var out []Segment
+// copyOf returns the segments of an extent, and then those of tail. The caller holds x.mu.
+func (x *Index) copyOf(s extent, tail []media.Segment) []media.Segment {
+	var out []media.Segment
 	for n := s.from.page; n <= s.to.page && n < len(x.pages); n++ {
 		all := x.pages[n].all
 		if n == s.to.page {
@@ -149,7 +151,7 @@ func (x *Index) copyOf(s extent) []Segment {
 			all = all[min(s.from.at, len(all)):]
 		}
 		if out == nil {
-			out = make([]Segment, 0, len(all))
+			out = make([]media.Segment, 0, len(all)+len(tail))
 		}
 		for i := range all {
 			if !all[i].superseded {
@@ -157,5 +159,5 @@ func (x *Index) copyOf(s extent) []Segment {
 			}
 		}
 	}
-	return out
+	return append(out, tail...)
 }

@@ -2,9 +2,10 @@ package dvr
 
 import (
 	"math"
+	"slices"
 	"time"
 
-	"weir/internal/web"
+	"weir/internal/media"
 	"weir/origin/internal/response"
 	"weir/playlist"
 )
@@ -34,12 +35,12 @@ type Live struct {
 // Media, which do not equal these.
 type Media interface {
 	Len() int
-	At(i int) Segment // by number
+	At(i int) media.Segment // by number
 }
 
 // A tail is the part of a playlist that comes from memory, and where the index ends before it.
 type tail struct {
-	list     []Segment
+	list     []media.Segment
 	first    uint64 // numbers from it on are not taken from the index
 	claimed  int64  // nor is what has this date or a later one
 	revision uint64 // see [Live]
@@ -62,7 +63,7 @@ func (l *Live) tail(from, to int64) tail {
 			t.list = t.list[:n-1]
 		}
 		if at < to && at+int64(s.Duration) > from {
-			t.list = append(t.list, s)
+			t.list = append(slices.Grow(t.list, l.Media.Len()-i), s)
 		}
 	}
 	return t
@@ -82,44 +83,71 @@ func nanos(t time.Time) int64 {
 // Between returns the segments between two dates, from memory and from the index. target is the
 // target duration, in seconds, of a playlist that lists them. It takes no lock that a publisher
 // holds for long.
-func (r *Rendition) Between(from, to time.Time) (list []Segment, target int) {
-	if list, target = r.merged(nanos(from), nanos(to)), r.Target; list == nil {
+func (r *Rendition) Between(from, to time.Time) (list []media.Segment, target int) {
+	if list = r.merged(nanos(from), nanos(to)); list == nil {
 		list = r.listed(nanos(from), nanos(to))
 	}
-	for i := range list { // the target duration may have been another then
-		target = max(target, rounded(list[i].Duration))
-	}
-	return list, target
+	return list, Target(r.Target, list) // the target duration may have been another then
 }
 
 // listed returns the segments between two dates that are not superseded.
-func (r *Rendition) listed(from, to int64) []Segment {
+func (r *Rendition) listed(from, to int64) []media.Segment {
 	t := r.tail(from, to)
 	r.Index.mu.RLock()
 	defer r.Index.mu.RUnlock()
-	return append(r.Index.copyOf(r.Index.extent(from, to, &t)), t.list...)
+	return r.Index.copyOf(r.Index.extent(from, to, &t), t.list)
 }
 
 // claimed returns the earliest date in memory.
 func (l *Live) claimed() int64 { return l.tail(0, math.MinInt64).claimed }
 
 // Trim returns list without the gaps at both ends: a programme begins and ends with media.
-func Trim(list []Segment) []Segment { return trimmed(list, true, true) }
+func Trim(list []media.Segment) []media.Segment { return trimmed(list, true, true) }
 
-// StartOf returns where players begin in the playlist of an open span, which looks live to them.
-// first is the date of the playlist's first segment, as whole segments are listed. EXT-X-START is
-// there from the first version on, since a server may not add it later (HLSbis 6.2.1): a span that
-// has just begun has it too, though "the TIME-OFFSET SHOULD NOT be within three Target Durations
-// of the end" (4.4.2.2).
-func StartOf(s playlist.Span, first time.Time) *playlist.Start {
-	off := max(0, s.Start.Sub(first)).Truncate(time.Millisecond)
-	return &playlist.Start{Offset: off, Precise: off > 0}
+// Describe returns the presentation of a span, in which a channel had the tracks of whole. until is the last whole
+// second at which a span may end for all tracks to respond, and first returns the date of the segment that a date is in.
+//
+// A span that is not over, as IPTV apps name the running programme, gets the tracks of the span that ends at until. Those
+// are finished, so that all players start at the start: in a playlist that grows, those built on FFmpeg start at the
+// live edge. Kodi requests the rest when it reaches the end.
+//
+// An open span says where to start: hls.js prefers that to what the tracks say, so that all start at one place.
+func Describe(whole *media.Presentation, s playlist.Span, until time.Time, first func(track string, at time.Time) time.Time) (*media.Presentation, media.Caching, error) {
+	life := response.CacheFor(10*time.Second, ", stale-while-revalidate=60", ", stale-if-error=600")
+	if !s.Open() && !s.End.After(until) {
+		return whole, media.Caching{Life: life}, nil
+	}
+	p := &media.Presentation{Variants: whole.Variants, Alternatives: whole.Alternatives, Independent: whole.Independent}
+	switch {
+	case s.Open() && len(p.Variants) == 0:
+		p.Start = media.StartIn(s, s.Start)
+	case s.Open():
+		p.Start = media.StartIn(s, first(p.Variants[0].Track, s.Start))
+	case !until.After(s.Start):
+		return nil, media.Caching{}, notYet()
+	default:
+		p.Span, life = playlist.Span{Start: s.Start, End: until}, response.CacheFor(response.Soon, "", response.WhileAway)
+	}
+	return p, media.Caching{Life: life}, nil
 }
 
-// Respond responds with a rendition's playlist over a span, from the cache if it has it. An open span
-// is an EVENT playlist, which grows with the channel until it is as long as the DVR is deep; a
-// closed one is a VOD playlist, once it is over.
-func (c *Cache) Respond(req *web.Request, s playlist.Span, r Rendition) *web.Response {
+func notYet() error {
+	return response.Absent("not_yet", "nothing of that time is published yet", response.Soon)
+}
+
+// NotOver refuses the listing of a closed span to which segments may still be added.
+func NotOver() error {
+	return response.Absent("not_over", "the span is not over yet: @START alone follows it", response.Soon)
+}
+
+// CachedFor returns the caching of a listing over the past that is fresh for so long.
+func CachedFor(d time.Duration) media.Caching {
+	return media.Caching{Life: response.CacheFor(d, response.WhileRevalidating, response.WhileAway)}
+}
+
+// List returns a rendition's listing of a span, from the cache if it has it. That of an open span grows with the channel
+// until it is as long as the DVR is deep; a closed span has one once it is over.
+func (c *Cache) List(s playlist.Span, r *Rendition) (*media.Listing, media.Caching, error) {
 	td := time.Duration(r.Target) * time.Second
 	oldest, _, indexed := r.Index.Span()
 	oldest = time.Unix(0, min(nanos(oldest), r.claimed()))
@@ -127,79 +155,43 @@ func (c *Cache) Respond(req *web.Request, s playlist.Span, r Rendition) *web.Res
 	if r.Over {
 		late = 0
 	}
-	x := &spanned{Rendition: r, span: s, until: s.End, ended: true, gzip: web.AcceptsGzip(&req.Header)}
-	if s.Open() {
-		x.until, x.ended = time.Time{}, r.Over
-		if most := s.Start.Add(r.Depth); r.Edge.After(most) {
-			x.until, x.ended = most, true
-		}
+	l, ended := list{index: r.Index, from: nanos(s.Start), to: nanos(s.End), cut: true, trim: !s.Open()}, true
+	if most := s.Start.Add(r.Depth); s.Open() && r.Edge.After(most) {
+		l.to = nanos(most)
+	} else if s.Open() {
+		l.to, l.cut, ended = math.MaxInt64, false, r.Over
 	}
-	merged := r.merged(nanos(s.Start), x.to())
-	switch {
+	listing := func() *media.Listing {
+		return &media.Listing{Track: r.Name, Span: s, Target: td, Independent: r.Independent, Ended: ended, Publishing: r.Epoch}
+	}
+	switch merged := r.merged(l.from, l.to); {
 	case !s.Open() && s.End.After(r.Edge) && time.Now().Before(s.End.Add(late)):
-		return response.NotFound("not_over", "the span is not over yet: @START alone follows it", response.Soon)
+		return nil, media.Caching{}, NotOver()
 	case merged != nil:
-		if !s.Open() {
-			merged = Trim(merged)
-		}
-		l := List{Channel: r.Epoch, Rendition: r.Name, Span: s, Segments: merged, Epoch: r.Epoch, Target: r.Target, Independent: r.Independent, Ended: x.ended, Changed: true}
-		return c.Render(req, &l).Response(req, response.CacheFor(td/2, response.WhileRevalidating, response.WhileAway))
+		x := listing()
+		merged = trimmed(merged, l.trim, l.trim)
+		x.Segments, x.Target = &List{Slice: merged, Cache: c, Channel: r.Epoch, Changed: true}, time.Duration(Target(r.Target, merged))*time.Second
+		return x, CachedFor(td / 2), nil
 	case s.Start.After(r.Edge):
-		return response.NotFound("not_yet", "nothing of that time is published yet", response.Soon)
+		return nil, media.Caching{}, notYet()
 	case indexed && s.Start.Before(oldest.Add(-td)) && s.Open():
-		return response.NotFound("expired", "the channel's DVR begins at "+oldest.UTC().Format(playlist.SpanTime)+" (channels.*.dvr)", td)
-	}
-	if d, err := playlist.ParseDirectives(req.Query); err == nil && !x.ended { // else there is an EXT-X-ENDLIST
-		x.delta = d.Skip != ""
+		return nil, media.Caching{}, response.Absent("expired", "the channel's DVR begins at "+oldest.UTC().Format(playlist.SpanTime)+" (channels.*.dvr)", td)
 	}
 	is := version{changes: r.Index.changeCount(), revision: r.Revision, epoch: r.Epoch, oldest: r.oldest()}
 	if s.Open() {
-		is.media = r.Media // a closed one does not depend on what was published since
+		is.memory = r.Media // a closed one does not depend on what was published since
 	}
-	p := c.get(cacheKey{of: r.Index.id, span: s, gzip: x.gzip, delta: x.delta}, is, x)
-	if p == nil {
-		return response.NotFound("expired", "nothing of that time is kept", td)
+	x := c.get(cacheKey{r.Index.id, s}, is, func() (*media.Listing, list) {
+		l.tail = r.tail(l.from, l.to)
+		return listing(), l
+	})
+	switch {
+	case x == nil:
+		return nil, media.Caching{}, response.Absent("expired", "nothing of that time is kept", td)
+	case ended:
+		return x, CachedFor(max(td, min(time.Hour, time.Until(s.Start.Add(r.Depth))))), nil
 	}
-	life := td / 2
-	if x.ended {
-		life = max(td, min(time.Hour, time.Until(s.Start.Add(r.Depth))))
-	}
-	return p.Response(req, response.CacheFor(life, response.WhileRevalidating, response.WhileAway))
-}
-
-// A spanned is a rendition's playlist over a span.
-type spanned struct {
-	Rendition
-	span  playlist.Span
-	until time.Time // zero: it goes on
-	ended bool
-	gzip  bool
-	delta bool // a delta update is asked for
-}
-
-// to returns where the playlist ends, in Unix nanoseconds.
-func (x *spanned) to() int64 {
-	if x.until.IsZero() {
-		return math.MaxInt64
-	}
-	return nanos(x.until)
-}
-
-func (x *spanned) render(c *Cache) *Playlist {
-	l := list{prefix: "../../" + x.Name + "/", gzip: x.gzip, index: x.Index, target: x.Target,
-		from: nanos(x.span.Start), to: x.to(), cut: !x.until.IsZero(), trim: !x.span.Open(), delta: x.delta}
-	l.tail = x.tail(l.from, l.to)
-	p := c.render(&l, func(first *Segment) *playlist.Media {
-		m := &playlist.Media{Type: playlist.VOD, EndList: x.ended, IndependentSegments: x.Independent}
-		if x.span.Open() {
-			m.Type, m.Start = playlist.Event, StartOf(x.span, first.Date)
-		}
-		return m
-	}, response.PublishingField, x.Epoch)
-	if p != nil {
-		x.Index.served(p.lasts)
-	}
-	return p
+	return x, CachedFor(td / 2), nil
 }
 
 // oldest is the number of the first segment that is kept, in memory or on disk.

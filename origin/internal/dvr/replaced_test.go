@@ -18,7 +18,7 @@ func TestCachedPlaylistsListReplacedSegments(t *testing.T) {
 		oldest, _, _ := p.r.Index.Span()
 		for _, want := range []int{0, 1} {
 			for _, span := range []playlist.Span{{Start: oldest.UTC()}, {Start: oldest.UTC(), End: p.r.Edge}} {
-				text, err := web.ReadAll(t.Context(), p.kept.Respond(&web.Request{Method: "GET"}, span, p.r).Body, 1<<20)
+				text, err := web.ReadAll(t.Context(), p.kept.respond(&web.Request{Method: "GET"}, span, p.r).Body, 1<<20)
 				if n := strings.Count(string(text), "/other-"); n != want || err != nil {
 					t.Errorf("%s, span %s: %d segments have the new name, want %d: %v", what, span, n, want, err)
 				}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"weir/internal/media"
 )
 
 // Dates go back when a clock is set, and nothing tells whether it was wrong before or is wrong now. So a later segment
@@ -19,7 +21,7 @@ const (
 
 // Merge returns listed, which is sorted by date, with those of superseded whose time no later segment has. Both lists
 // are sorted by number. It returns listed itself if there are none.
-func Merge[T any](listed, superseded []T, segment func(*T) *Segment) []T {
+func Merge[T any](listed, superseded []T, segment func(*T) *media.Segment) []T {
 	var run []T // not merged yet, the latest first
 	merge := func() {
 		if len(run) > 0 {
@@ -29,11 +31,11 @@ func Merge[T any](listed, superseded []T, segment func(*T) *Segment) []T {
 	}
 	for i := range slices.Backward(superseded) {
 		s := segment(&superseded[i])
-		if n := len(run); n > 0 && s.ends().Sub(segment(&run[n-1]).Date) > maxOverlap {
+		if n := len(run); n > 0 && s.End().Sub(segment(&run[n-1]).Date) > maxOverlap {
 			merge()
 		}
-		next := sort.Search(len(listed), func(i int) bool { return segment(&listed[i]).ends().Sub(s.Date) > maxOverlap })
-		if !s.Gap && (next == len(listed) || s.ends().Sub(segment(&listed[next]).Date) <= maxOverlap) {
+		next := sort.Search(len(listed), func(i int) bool { return segment(&listed[i]).End().Sub(s.Date) > maxOverlap })
+		if !s.Gap && (next == len(listed) || s.End().Sub(segment(&listed[next]).Date) <= maxOverlap) {
 			run = append(run, superseded[i])
 		}
 	}
@@ -41,10 +43,8 @@ func Merge[T any](listed, superseded []T, segment func(*T) *Segment) []T {
 	return listed
 }
 
-func (s *Segment) ends() time.Time { return s.Date.Add(s.Duration) }
-
 // superseded returns those between two dates, in Unix nanoseconds, whose time no new segment will take.
-func (r *Rendition) superseded(from, to, claimed int64) (list []Segment) {
+func (r *Rendition) superseded(from, to, claimed int64) (list []media.Segment) {
 	x, over := r.Index, nanos(r.Edge)
 	if time.Since(r.Edge) > Stale { // the encoder is away, or was last seen by a clock that was behind
 		over = nanos(time.Now())
@@ -66,15 +66,15 @@ func (r *Rendition) superseded(from, to, claimed int64) (list []Segment) {
 }
 
 // merged returns the segments between two dates if any of them is superseded; else nil.
-func (r *Rendition) merged(from, to int64) []Segment {
+func (r *Rendition) merged(from, to int64) []media.Segment {
 	// Segments beside the span may have the time of those at its ends.
 	before, after := min(from, from-int64(Stale)), max(to, to+int64(Stale))
 	superseded := r.superseded(before, after, r.claimed())
 	if len(superseded) == 0 {
 		return nil
 	}
-	all := slices.DeleteFunc(Merge(r.listed(before, after), superseded, func(s *Segment) *Segment { return s }), func(s Segment) bool {
-		return nanos(s.Date) >= to || nanos(s.ends()) <= from
+	all := slices.DeleteFunc(Merge(r.listed(before, after), superseded, func(s *media.Segment) *media.Segment { return s }), func(s media.Segment) bool {
+		return nanos(s.Date) >= to || nanos(s.End()) <= from
 	})
 	if len(all) == len(r.listed(from, to)) {
 		return nil

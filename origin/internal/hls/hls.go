@@ -31,7 +31,8 @@ type Text interface {
 
 // Blocks are segments so many that they keep the text of their playlist in blocks, which [Head] and [Lines] render.
 type Blocks interface {
-	Playlist(l *media.Listing, gzip, delta bool) (Text, error)
+	// Playlist returns nil if the listing has lost its first segments since it was made.
+	Playlist(l *media.Listing, gzip, delta bool) Text
 }
 
 // Serve responds with the multivariant playlist, or with the media playlist of a track.
@@ -49,17 +50,19 @@ func Serve(ctx context.Context, req *web.Request, sel media.Selection, rendering
 	if err != nil {
 		q, d.Skip = media.Query{Invalid: err}, ""
 	}
-	l, caching, err := sel.List(ctx, sel.Track, q)
-	if err != nil {
-		return nil, caching, err
+	for {
+		l, caching, err := sel.List(ctx, sel.Track, q)
+		if err != nil {
+			return nil, caching, err
+		}
+		b, ok := l.Segments.(Blocks)
+		if !ok {
+			return render(l, d.Skip, renderings).Response(req, caching.Life), caching, nil
+		}
+		if text := b.Playlist(l, web.AcceptsGzip(&req.Header), d.Skip != "" && !l.Ended); text != nil {
+			return text.Response(req, caching.Life), caching, nil
+		}
 	}
-	var text Text
-	if b, ok := l.Segments.(Blocks); !ok {
-		text = render(l, d.Skip, renderings)
-	} else if text, err = b.Playlist(l, web.AcceptsGzip(&req.Header), d.Skip != "" && !l.Ended); err != nil {
-		return nil, caching, err
-	}
-	return text.Response(req, caching.Life), caching, nil
 }
 
 // ServeIFrames responds with the I-frame playlist of a track of a [media.Seekable] source. It ignores directives: the

@@ -23,13 +23,14 @@ const partHoldBack = 3
 func Media(l *media.Listing) *playlist.Media {
 	var m *playlist.Media
 	n := l.Segments.Len()
-	lines := NewLines(l.Dir(), n+1)
+	lines := NewLines(l.Dir(), n)
 	for s := range l.Segments.All() {
 		if m == nil {
 			m = Head(l, &s)
 			m.Segments = make([]playlist.Segment, 0, n)
 		}
-		m.Segments = append(m.Segments, lines.Next(&s))
+		m.Segments = append(m.Segments, playlist.Segment{})
+		lines.Next(&m.Segments[len(m.Segments)-1], &s)
 	}
 	if l.Live != nil && !l.Ended {
 		addEdge(m, l, lines)
@@ -71,26 +72,21 @@ func start(offset *time.Duration) *playlist.Start {
 // Lines turns consecutive segments into their lines of a playlist.
 type Lines struct {
 	dir     string
+	n       int             // about how many there are
 	uris    strings.Builder // one allocation for all
+	started bool
 	before  media.Segment
 	section *playlist.Map // of before
 }
 
 // NewLines returns Lines for about n segments, whose URIs start with dir.
-func NewLines(dir string, n int) *Lines {
-	l := &Lines{dir: dir}
-	l.uris.Grow(n * (len(dir) + len("epochepoch0-12345678.m4s")))
-	return l
-}
+func NewLines(dir string, n int) *Lines { return &Lines{dir: dir, n: n} }
 
-// Next returns the lines of the next segment.
-func (l *Lines) Next(s *media.Segment) playlist.Segment {
-	from := l.uris.Len()
-	l.uris.WriteString(l.dir)
-	l.uris.Write(s.AppendName(make([]byte, 0, 64)))
+// Next sets x, which is empty, to the lines of the next segment, and returns it.
+func (l *Lines) Next(x *playlist.Segment, s *media.Segment) *playlist.Segment {
+	x.URI, x.ByteRange, x.Duration, x.ProgramDateTime, x.Gap = l.uri(s), byteRange(s.Place), s.Duration, s.Date, s.Gap
 	// The first has no predecessor to differ from: its number says it all. Players stall at a tag in front (hls.js 1096).
-	x := playlist.Segment{URI: l.uris.String()[from:], Duration: s.Duration, ProgramDateTime: s.Date, Gap: s.Gap,
-		Discontinuity: from > 0 && s.StartsPeriod(&l.before), ByteRange: byteRange(s.Place)}
+	x.Discontinuity = l.started && s.StartsPeriod(&l.before)
 	switch {
 	case s.Init == nil:
 	case s.Init == l.before.Init && s.Tags == l.before.Tags:
@@ -98,9 +94,22 @@ func (l *Lines) Next(s *media.Segment) playlist.Segment {
 	default:
 		x.Map = &playlist.Map{URI: l.dir + s.Init.Name, ByteRange: byteRange(&s.Init.Place)}
 	}
-	s.Tags.Apply(&x)
-	l.before, l.section = *s, x.Map
+	s.Tags.Apply(x)
+	l.started, l.before, l.section = true, *s, x.Map
 	return x
+}
+
+func (l *Lines) uri(s *media.Segment) string {
+	if s.Place != nil {
+		return l.dir + s.Place.Name
+	}
+	name, from := s.AppendName(make([]byte, 0, 64)), l.uris.Len()
+	if from == 0 {
+		l.uris.Grow(l.n * (len(l.dir) + len(name)))
+	}
+	l.uris.WriteString(l.dir)
+	l.uris.Write(name)
+	return l.uris.String()[from:]
 }
 
 func byteRange(at *media.Place) *playlist.ByteRange {
@@ -113,27 +122,27 @@ func byteRange(at *media.Place) *playlist.ByteRange {
 // addEdge adds to a playlist that goes on which requests the server supports, parts, hints of what comes next, and
 // "one EXT-X-RENDITION-REPORT tag for each" other rendition (HLSbis appendix B.1), with relative URIs (4.4.5.4).
 func addEdge(m *playlist.Media, l *media.Listing, lines *Lines) {
-	live := l.Live
-	m.PartTarget, m.Control = live.PartTarget, &playlist.Control{CanBlockReload: live.Waits, PartHoldBack: partHoldBack * live.PartTarget}
-	if live.Updates {
+	edge := l.Live
+	m.PartTarget, m.Control = edge.PartTarget, &playlist.Control{CanBlockReload: edge.Waits, PartHoldBack: partHoldBack * edge.PartTarget}
+	if edge.Updates {
 		m.Control.CanSkipUntil, m.Control.CanSkipDateRanges, m.Control.HoldBack = SkipUntil*l.Target, true, holdBack*l.Target
 	}
-	for i, list := range live.Parts {
-		m.Segments[len(m.Segments)-len(live.Parts)+i].Parts = parts(list)
+	for i, list := range edge.Parts {
+		m.Segments[len(m.Segments)-len(edge.Parts)+i].Parts = parts(list)
 	}
-	if live.Open != nil {
-		m.Partial = new(lines.Next(live.Open))
-		m.Partial.Parts = parts(live.OpenParts)
+	if edge.Open != nil {
+		m.Partial = lines.Next(&playlist.Segment{}, edge.Open)
+		m.Partial.Parts = parts(edge.OpenParts)
 	}
-	if live.NextPart != "" {
-		m.Hints = append(m.Hints, playlist.Hint{URI: live.NextPart, Length: -1})
+	if edge.NextPart != "" {
+		m.Hints = append(m.Hints, playlist.Hint{URI: edge.NextPart, Length: -1})
 	}
 	// "If the next Partial Segment has a different Media Initialization Section, a hint for it": appendix B.1.
-	if live.NextInit != nil {
-		m.Hints = append(m.Hints, playlist.Hint{Map: true, URI: live.NextInit.Name, Length: -1})
+	if edge.NextInit != nil {
+		m.Hints = append(m.Hints, playlist.Hint{Map: true, URI: edge.NextInit.Name, Length: -1})
 	}
-	m.Reports = make([]playlist.Report, len(live.Others))
-	for i, e := range live.Others {
+	m.Reports = make([]playlist.Report, len(edge.Others))
+	for i, e := range edge.Others {
 		m.Reports[i] = playlist.Report{URI: "../" + e.Track + "/" + Index, LastMSN: e.Number, LastPart: e.Part}
 	}
 }

@@ -14,10 +14,10 @@ import (
 	"weir/internal/faultlog"
 	"weir/internal/spool"
 	"weir/internal/web"
+	"weir/origin/internal/live"
 	"weir/origin/internal/metrics"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/paths"
-	"weir/origin/internal/playback"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
@@ -52,7 +52,7 @@ func TestAnUploadIsTakenBetweenItsEndAndItsPlace(t *testing.T) {
 		Metrics: metrics.New(metrics.Options{}), Faults: &faultlog.Log{}, Slab: spool.NewSlab(spool.SlabOptions{}), Seed: maphash.MakeSeed(), Full: func() bool { return false },
 		UnstoredBytes: &atomic.Int64{}, Clock: recording.NewClock(log), NewEpoch: func(time.Time) string { return "e" },
 	}
-	pub := packager.New(packager.Options{Name: "c", Env: env, Log: log, Store: uploads.New(uploads.Limits{Waiting: 1 << 30}), View: playback.New(playback.Options{Name: "c"})}, time.Now())
+	pub := packager.New(packager.Options{Name: "c", Env: env, Log: log, Store: uploads.New(uploads.Limits{Waiting: 1 << 30}), View: live.New(live.Options{Name: "c"})}, time.Now())
 	c, rcv := New(pub, &sync.Mutex{}, func(time.Time) {}), &Receiver{Env: env, MaxUpload: 1 << 30}
 	receive := func(path string, body []byte) *pushed.Upload {
 		u, err := rcv.receive(t.Context(), c, Target{Channel: "c", path: path}, &web.Request{Method: "PUT", Body: bytes.NewReader(body)})

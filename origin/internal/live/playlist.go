@@ -1,29 +1,21 @@
-// Package live serves the live playlists of renditions.
+// Package live is the [media.Source] of a channel: its live window, and its past on disk.
 //
 // A publisher hands a [Playlist] one [Version] after the other, which never change. Each version is
-// rendered once in each form, at the first request for it. Requests for what is not published yet
+// listed once, at the first request for it. Requests for what is not published yet
 // (blocking playlist reload, preload hints) wait for it without a goroutine of the publisher.
 //
 // A hinted part that will not come is a 404 at once. A channel of whole segments offers blocking reload
 // without parts.
 //
-// EXT-X-MAP is repeated after each discontinuity: without that, Chromium's own player sometimes cannot
-// parse what follows. An I-frame playlist lists each segment's first key frame as a byte range; a segment
-// without one is a gap there, so both playlists have the same numbers.
-//
 // A rendition that arrives in chunks is published in parts (decision 014). Readers see only whole chunks,
 // so an interrupted upload is a shorter segment. The open segment has its number from the first part on,
 // and becomes a gap after a kill. Blocking requests wait for block_for and then get 503; the default is 9
 // s, because players give up after 10 s.
-//
-// PART-HOLD-BACK is three parts and HOLD-BACK three target durations. Delta updates skip what is older than
-// six, unless it has a discontinuity.
 package live
 
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -31,11 +23,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/hls"
 	"weir/origin/internal/response"
-	"weir/playlist"
 )
 
 // EndedLife is for how long caches may show a playlist that ended: it could come back as
@@ -98,7 +89,6 @@ const grain = 1.0 / 64
 // NewPlaylist returns the playlist of a rendition that has not begun to publish: first is its version.
 func NewPlaylist(name string, g *Group, m *Metrics, first *Version) *Playlist {
 	c := &Playlist{name: name, group: g, m: m}
-	first.text = func() *response.Playlist { return nil }
 	c.now.Store(first)
 	g.add(c)
 	return c
@@ -242,7 +232,7 @@ func (c *Playlist) remove(at *barrier) bool {
 	return true
 }
 
-// prepare sets how s is rendered: in each form once, at the first request for it.
+// prepare sets what s takes from the versions before it.
 func (c *Playlist) prepare(s *Version) {
 	s.made, s.revision = time.Now(), c.Latest().revision
 	if !s.continues(c.Latest()) {
@@ -253,81 +243,8 @@ func (c *Playlist) prepare(s *Version) {
 	} else {
 		s.Ranges = nil
 	}
-	c.removed = daterange.RemovedLately(c.removed, c.Latest().Ranges, s.Ranges, s.made, skipUntil*s.TargetDuration())
+	c.removed = daterange.RemovedLately(c.removed, c.Latest().Ranges, s.Ranges, s.made, hls.SkipUntil*s.TargetDuration())
 	s.untold, s.lives = c.removed, s.livesOf()
-	full := sync.OnceValue(func() *playlist.Media {
-		m := s.media()
-		if m.Control != nil {
-			m.Reports = c.reports()
-		}
-		return m
-	})
-	once := func(m *playlist.Media) *response.Playlist {
-		return response.Render(m.Append, c.m.Renderings, response.PublishingField, s.Epoch)()
-	}
-	s.text = sync.OnceValue(func() *response.Playlist { return once(full()) })
-	for form := range s.deltas {
-		s.deltas[form] = sync.OnceValue(func() *response.Playlist {
-			if m, ok := s.delta(full(), form); ok {
-				return once(m)
-			}
-			return s.text()
-		})
-	}
-	s.frames = sync.OnceValue(func() *response.Playlist { return once(s.iframes()) })
-}
-
-// reports says where all other renditions are, at this moment: "one EXT-X-RENDITION-REPORT tag
-// for each" (HLSbis appendix B.1), with relative URIs (4.4.5.4). Of one that was farther when this
-// process was not there yet, as far as is known, it says nothing: what reports tell never goes back.
-func (c *Playlist) reports() (out []playlist.Report) {
-	all := *c.group.all.Load()
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		s := all[name].Latest()
-		if all[name] == c || s.Gone || s.Outrun || len(s.Window) == 0 {
-			continue
-		}
-		msn, part := s.at()
-		out = append(out, playlist.Report{URI: "../" + name + "/index.m3u8", LastMSN: msn, LastPart: part})
-	}
-	return out
-}
-
-// Serve responds with the newest version, or with the first that has what the directives ask for.
-func (c *Playlist) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
-	s := c.Latest()
-	d, err := playlist.ParseDirectives(req.Query)
-	if err != nil && !s.Ended && !s.Gone {
-		return nil, response.Errorf(http.StatusBadRequest, "directive", "%s: %w", c.name, err)
-	}
-	version := false
-	var held time.Duration
-	// "A Server MUST ignore" directives where there is an EXT-X-ENDLIST tag (HLSbis 6.2.5.2).
-	if last := s.lastListed(); d.MSN >= 0 && last != nil && !s.Ended && !s.Gone {
-		if err := s.within(d); err != nil {
-			return nil, err
-		}
-		// The URL names the version, unless its segment left the playlist.
-		version = uint64(d.MSN) >= s.Window[0].Number
-		if s, held, err = c.park(ctx, Goal{MSN: uint64(d.MSN), Part: s.partAsked(d)}, response.MediaPlaylist); err != nil {
-			return nil, err
-		}
-	}
-	switch {
-	case s.Gone:
-		return response.Status(http.StatusGone, "rendition_gone", "the rendition's encoder is gone", response.Soon), nil
-	case len(s.Window) == 0:
-		return response.NotFound("not_yet", "the rendition has not begun to publish", response.Soon), nil
-	}
-	life := s.lives.plain
-	switch {
-	case s.Ended:
-		life = response.CacheFor(EndedLife, response.WhileRevalidating, response.WhileAway)
-	case version:
-		life = s.lives.version
-	}
-	resp := s.form(d.Skip)().Response(req, life)
-	return WithHold(resp, held), nil
 }
 
 // park waits for g, but no longer than a request may: then it returns 503. held is for how long it
@@ -356,58 +273,32 @@ func (c *Playlist) park(ctx context.Context, g Goal, kind response.Kind) (s *Ver
 	return s, held, err
 }
 
-// WithHold tells caches for how many milliseconds a request waited: they would take it for time on
-// the network, by which the response is older (RFC 9111 section 4.2.3, CTA-5006 "ht").
-func WithHold(resp *web.Response, held time.Duration) *web.Response {
-	if held > 0 {
-		resp.Header.Set("CMSD-Static", "ht="+strconv.FormatInt(held.Milliseconds(), 10))
-	}
-	return resp
-}
-
-// AwaitPart returns a part and its segment, and waits for it if playlists hint at it: "When processing
+// awaitPart returns a part and its segment, and waits for it if playlists hint at it: "When processing
 // requests for a URL or a byte range of a URL that includes one or more Partial Segments that
 // are not yet completely available to be sent [...] the Server MUST refrain from transmitting
 // any bytes belonging to a Partial Segment until all bytes of that Partial Segment can be
-// transmitted" (HLSbis 6.2.6). A hint that comes to nothing is a 404 at once, which is in gone.
-// held is for how long the request waited.
-func (c *Playlist) AwaitPart(ctx context.Context, p PartID) (seg *Segment, is *Part, held time.Duration, gone *web.Response, err error) {
+// transmitted" (HLSbis 6.2.6). A hint that comes to nothing is a 404 at once. held is for how long the request waited.
+func (c *Playlist) awaitPart(ctx context.Context, p PartID) (seg *Segment, is *Part, held time.Duration, err error) {
 	s := c.Latest()
 	number, ok := dvr.NumberIn(p.Segment)
 	if !ok {
-		return nil, nil, 0, response.NotFound("no_such_file", "no such file: "+response.Quote(p.String()), s.TargetDuration()), nil
+		return nil, nil, 0, response.NoFile(p.String(), s.TargetDuration())
 	}
 	if msn, i, ok := s.Hint(); ok && msn == number && i == p.Index && s.NameOf(msn) == p.Segment {
 		if s, held, err = c.park(ctx, Goal{MSN: number, Part: i, hinted: true}, response.Part); err != nil {
-			return nil, nil, held, nil, err
+			return nil, nil, held, err
 		}
 	}
 	if seg, is = s.partAt(number, p); is != nil {
-		return seg, is, held, nil, nil
+		return seg, is, held, nil
 	}
-	gone = response.NotFound("no_such_part", "no such part, or no more: "+response.Quote(p.String()), response.Soon)
+	absent := &response.Refusal{Status: http.StatusNotFound, Reason: "no_such_part", Text: "no such part, or no more: " + response.Quote(p.String()), Keep: response.Soon}
 	if s.Next <= number && number <= s.Next+maxAhead {
 		// It may be there any moment: a request that comes too early, by mistake or on purpose, must
 		// not have a cache tell those that are right that there is no such part.
-		gone.Header.Set("Cache-Control", "no-store")
+		absent.Keep = 0
 	}
-	return nil, nil, held, gone, nil
-}
-
-// ServeIFrames responds with the newest I-frame playlist. Directives are ignored: it is for seeking,
-// not for the live edge.
-func (c *Playlist) ServeIFrames(req *web.Request) *web.Response {
-	s := c.Latest()
-	life := time.Duration(s.Target) * time.Second / 2
-	switch {
-	case s.Gone:
-		return response.Status(http.StatusGone, "rendition_gone", "the rendition's encoder is gone", response.Soon)
-	case !s.Framed():
-		return response.NotFound("no_iframes", "no segment of the rendition begins with a key frame", response.Soon)
-	case s.Ended:
-		life = time.Minute
-	}
-	return s.frames().Response(req, response.CacheFor(life, response.WhileRevalidating, response.WhileAway))
+	return nil, nil, held, absent
 }
 
 // Group is the playlists of a channel's renditions, by name.

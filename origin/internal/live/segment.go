@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/cmaf"
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
@@ -19,7 +20,7 @@ import (
 
 // An Init is an EXT-X-MAP whose bytes are in memory. It is named by its content.
 type Init struct {
-	*dvr.Init
+	*media.Init
 	Upload *pushed.Upload
 }
 
@@ -29,7 +30,7 @@ func NewInit(name string, up *pushed.Upload, raw []byte) *Init {
 }
 
 // Indexed returns it as a [dvr.Index] has it; nil for none.
-func (i *Init) Indexed() *dvr.Init {
+func (i *Init) Indexed() *media.Init {
 	if i == nil {
 		return nil
 	}
@@ -57,11 +58,13 @@ type Segment struct {
 
 	Recorded bool                       // it is on disk, with its media if Disk is set; the publisher's
 	Disk     atomic.Pointer[seglog.Ref] // where its media are on disk, once they are durable
+
+	model atomic.Pointer[media.Segment] // see listed
 }
 
-// Past returns the segment as playlists over the past list it.
-func (s *Segment) Past() dvr.Segment {
-	return dvr.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration, Gap: s.Upload == nil, Init: s.Init.Indexed(), Tags: s.Tags}
+// Past returns the segment as the model has it, without its media times.
+func (s *Segment) Past() media.Segment {
+	return media.Segment{Number: s.Number, Timeline: s.Timeline, Epoch: s.Epoch, Ext: path.Ext(s.Name), Date: s.Date, Duration: s.Duration, Gap: s.Upload == nil, Init: s.Init.Indexed(), Tags: s.Tags}
 }
 
 // A Part is a Partial Segment (HLSbis 3.2): some of the chunks of its segment, one behind the
@@ -122,27 +125,6 @@ func Total(parts []Part) (total time.Duration) {
 		total += parts[i].Duration
 	}
 	return total
-}
-
-// entry returns the segment as it is listed behind the one before, nil where it is the first.
-func (seg *Segment) entry(before *Segment) *playlist.Segment {
-	p := &playlist.Segment{URI: seg.Name, Duration: seg.Duration, ProgramDateTime: seg.Date, Gap: seg.Upload == nil}
-	// The first has no predecessor to differ from: its number says it all. Players
-	// stick at a tag in front (hls.js 1096).
-	p.Discontinuity = before != nil && seg.Timeline != before.Timeline
-	if seg.Init != nil {
-		p.Map = &playlist.Map{URI: seg.Init.Name}
-	}
-	seg.Tags.Apply(p)
-	return p
-}
-
-func partList(segment string, parts []Part) []playlist.Part {
-	out := make([]playlist.Part, len(parts))
-	for i := range parts {
-		out[i] = playlist.Part{URI: PartName(parts[i].listedUnder(segment), i), Duration: parts[i].Duration, Independent: parts[i].Independent}
-	}
-	return out
 }
 
 // AfterFormerRuns returns the lowest timeline that can be of the same encoder run as first; 0 if the window of its

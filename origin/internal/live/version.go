@@ -11,19 +11,11 @@ import (
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/response"
-	"weir/playlist"
 )
 
-// Multiples of the target duration, of which HLSbis makes rules for live playlists.
-const (
-	skipUntil = 6 // CAN-SKIP-UNTIL "MUST be at least six times the target duration" (4.4.3.8)
-	holdBack  = 3 // HOLD-BACK likewise
-	PartsKept = 3 // parts are listed as far from the end, and fetchable for as long again (6.2.2)
-)
-
-// partHoldBack is PART-HOLD-BACK in part targets: "MUST be at least twice the Part Target
-// Duration" and "SHOULD be at least three times" it (HLSbis 4.4.3.8), "MUST" in authoring 14.3.
-const partHoldBack = 3
+// PartsKept is for how many target durations from the end parts are listed. They can be fetched for as long again
+// (HLSbis 6.2.2).
+const PartsKept = 3
 
 // Bounds of a channel's PART-TARGET. Shorter parts cost more in requests than they win, longer
 // ones win nothing over segments.
@@ -64,9 +56,7 @@ type Version struct {
 	Ranges      []daterange.Range   // that are listed; to Publish: all of the channel
 	untold      []daterange.Removed // that were listed until lately
 	lives       lives
-	text        func() *response.Playlist
-	deltas      [deltaForms]func() *response.Playlist
-	frames      func() *response.Playlist // the I-frame playlist
+	listings    media.Memo
 }
 
 // Find returns the segment of that name.
@@ -100,67 +90,7 @@ func (s *Version) continues(was *Version) bool {
 func (s *Version) Len() int { return len(s.Log) }
 
 // At returns a segment as playlists over the past list it; it is for [dvr.Media].
-func (s *Version) At(i int) dvr.Segment { return s.Log[i].Past() }
-
-// The forms of a playlist that leave out what a client has already (HLSbis 6.2.5.1).
-const (
-	deltaYES = iota // _HLS_skip=YES: segments
-	deltaV2         // _HLS_skip=v2: date ranges too
-	deltaForms
-)
-
-// whole returns the playlist of whole segments.
-func (s *Version) whole() *playlist.Media {
-	m := &playlist.Media{
-		TargetDuration: s.Target, MediaSequence: s.Next, EndList: s.Ended,
-		// "if a live stream will ever have a discontinuity": authoring 8.17. Any may.
-		EmitDiscontinuitySequence: true,
-		IndependentSegments:       s.Independent,
-		DateRanges:                daterange.Plain(s.Ranges),
-		Segments:                  make([]playlist.Segment, len(s.Window)),
-	}
-	if len(s.Window) > 0 {
-		m.MediaSequence = s.Window[0].Number
-		m.DiscontinuitySequence = s.Window[0].Timeline
-	}
-	var before *Segment
-	for i, seg := range s.Window {
-		m.Segments[i] = *seg.entry(before)
-		before = seg
-	}
-	return m
-}
-
-// media returns the playlist without rendition reports.
-func (s *Version) media() *playlist.Media {
-	m := s.whole()
-	if !s.Ended && !s.Gone {
-		s.live(m)
-	}
-	return m
-}
-
-// delta returns the Playlist Delta Update of m, the whole playlist; ok is false where there is nothing
-// to skip.
-func (s *Version) delta(m *playlist.Media, form int) (*playlist.Media, bool) {
-	// In an update hls.js 1.7.4 overlooks a discontinuity before the open segment. If it overlooks that of the pictures
-	// and sees that of the sound, it loads no sound until the segment is complete. So it gets the whole playlist.
-	if m.Control == nil || m.Partial != nil && m.Partial.Discontinuity {
-		return nil, false
-	}
-	// It is rendered once, for all requests while this is the newest version: what is young, or was
-	// removed lately, when the version is published covers later requests, too.
-	since := s.made.Add(-m.Control.CanSkipUntil)
-	old := func(id string) bool { return daterange.KnownSince(s.Ranges, id, since) }
-	d, ok := m.Delta(m.Control.CanSkipUntil, form == deltaV2, old, daterange.IDs(s.untold))
-	if !ok || slices.ContainsFunc(m.Segments[:d.Skip.Segments], func(s playlist.Segment) bool { return s.Discontinuity }) {
-		return nil, false // players lose count: see deltaUpdate in package dvr
-	}
-	return d, true
-}
-
-// IFramesName is the I-frame playlist of a rendition, beside its index.m3u8.
-const IFramesName = "iframes.m3u8"
+func (s *Version) At(i int) media.Segment { return s.Log[i].Past() }
 
 // Framed reports whether a segment is listed that begins with a key frame.
 func (s *Version) Framed() bool {
@@ -170,50 +100,6 @@ func (s *Version) Framed() bool {
 		}
 	}
 	return false
-}
-
-// iframes returns the I-frame playlist: one key frame a segment, by byte range in the same files. So it
-// has the segments' numbers, and a picture lasts until the next segment's. A segment without one is a gap.
-func (s *Version) iframes() *playlist.Media {
-	m := s.whole()
-	m.IFramesOnly, m.IndependentSegments = true, false
-	for i, seg := range s.Window {
-		if p := &m.Segments[i]; seg.KeyFrame.Length > 0 {
-			p.ByteRange = &playlist.ByteRange{Length: seg.KeyFrame.Length, Offset: seg.KeyFrame.Offset}
-		} else {
-			p.Gap = true
-		}
-	}
-	return m
-}
-
-// live adds to a playlist that goes on which requests the server supports, parts, and hints of what comes
-// next. It is the same in all renditions of a channel but for the parts.
-func (s *Version) live(m *playlist.Media) {
-	td := s.TargetDuration()
-	m.Control = &playlist.Control{
-		CanBlockReload: s.blocks(), CanSkipUntil: skipUntil * td, CanSkipDateRanges: true, HoldBack: holdBack * td,
-	}
-	if s.PartTarget <= 0 {
-		return
-	}
-	m.PartTarget = s.PartTarget
-	m.Control.PartHoldBack = partHoldBack * s.PartTarget
-	for i := s.parted(); i < len(s.Window); i++ {
-		m.Segments[i].Parts = partList(s.Window[i].Name, s.Window[i].Parts)
-	}
-	if s.Open != nil {
-		m.Partial = s.Open.entry(s.lastListed())
-		m.Partial.Parts = partList(s.Open.Name, s.Parts)
-	}
-	if msn, i, ok := s.Hint(); ok {
-		m.Hints = append(m.Hints, playlist.Hint{URI: PartName(s.NameOf(msn), i), Length: -1})
-		// "If the next Partial Segment has a different Media Initialization Section, a hint for
-		// it": appendix B.1. Which one it has is known once its segment has begun.
-		if len(s.Parts) == 0 && s.Open != nil && s.Open.Init != nil && s.LastInit() != s.Open.Init {
-			m.Hints = append(m.Hints, playlist.Hint{Map: true, URI: s.Open.Init.Name, Length: -1})
-		}
-	}
 }
 
 // TargetDuration returns EXT-X-TARGETDURATION.
@@ -341,7 +227,7 @@ func (s *Version) NameOf(msn uint64) string {
 }
 
 // at is where the rendition ends: the last segment, or the one that the last part is of, and
-// that part, -1 where it has none; see [playlist.Report].
+// that part, -1 where it has none.
 func (s *Version) at() (msn uint64, part int64) {
 	if len(s.Parts) > 0 {
 		return s.Next, int64(len(s.Parts)) - 1
@@ -372,20 +258,9 @@ func (s *Version) livesOf() lives {
 	return lives{response.CacheFor(plain, response.WhileRevalidating, response.WhileAway), response.CacheFor(6*s.TargetDuration(), response.WhileRevalidating, response.WhileAway)}
 }
 
-// form returns the form of the playlist that _HLS_skip asks for.
-func (s *Version) form(skip string) func() *response.Playlist {
-	switch skip {
-	case "YES":
-		return s.deltas[deltaYES]
-	case "v2":
-		return s.deltas[deltaV2]
-	}
-	return s.text
-}
-
 // partAsked is the part that d asks for; -1: none, or there are none in this channel. Where a
 // rendition has none, or none any more, the segment that comes may have.
-func (s *Version) partAsked(d playlist.Directives) int {
+func (s *Version) partAsked(d media.Position) int {
 	if s.PartTarget <= 0 || d.Part < 0 {
 		return -1
 	}
@@ -398,10 +273,10 @@ func (s *Version) partAsked(d playlist.Directives) int {
 // greater than the Media Sequence Number of the last Media Segment [...] plus two, or if
 // _HLS_part exceeds the last Partial Segment in the current Playlist by the Advance Part Limit"
 // (HLSbis 6.2.5.2). Players do not try again after that; so what could be within is.
-func (s *Version) within(d playlist.Directives) error {
-	msn := uint64(d.MSN)
+func (s *Version) within(d media.Position) error {
+	msn := d.Number
 	if msn >= s.Next+maxAhead {
-		return response.Errorf(http.StatusBadRequest, "too_far_ahead", "_HLS_msn=%d: the last segment is %d", d.MSN, s.Next-1)
+		return response.Errorf(http.StatusBadRequest, "too_far_ahead", "_HLS_msn=%d: the last segment is %d", d.Number, s.Next-1)
 	}
 	if _, _, ok := s.Hint(); !ok || d.Part < 0 || msn+1 < s.Next {
 		return nil
@@ -416,7 +291,7 @@ func (s *Version) within(d playlist.Directives) error {
 	}
 	if limit := s.advanceParts(); ahead > limit {
 		return response.Errorf(http.StatusBadRequest, "too_far_ahead", "_HLS_msn=%d&_HLS_part=%d: the last part is %d of segment %d, and at most %d behind it can be waited for",
-			d.MSN, d.Part, lastPart, lastMSN, limit)
+			d.Number, d.Part, lastPart, lastMSN, limit)
 	}
 	return nil
 }

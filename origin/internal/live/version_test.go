@@ -6,30 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/playlist"
+	"weir/origin/internal/hls"
 )
-
-// An encoder was started anew: hls.js 1.6.2 ends where an update leaves the discontinuity out.
-func TestDeltaUpdateNeverSkipsADiscontinuity(t *testing.T) {
-	f := func(at int, want bool) {
-		t.Helper()
-		m := &playlist.Media{TargetDuration: 2, Control: &playlist.Control{CanSkipUntil: 12 * time.Second}}
-		for i := range 15 {
-			m.Segments = append(m.Segments, playlist.Segment{URI: "x.ts", Duration: 2 * time.Second, Discontinuity: i == at})
-		}
-		m.Partial = &playlist.Segment{Discontinuity: at == 15}
-		for form := range deltaForms {
-			if _, ok := (&Version{made: time.Now()}).delta(m, form); ok != want {
-				t.Errorf("a discontinuity before segment %d: an update is %v", at, ok)
-			}
-		}
-	}
-	f(-1, true) // there is none
-	f(1, false)
-	f(7, false)
-	f(8, true)   // it is told again
-	f(15, false) // before the open segment hls.js overlooks it, and its sound waits
-}
 
 // Who waits for a part of a window that begins anew is told that there is another.
 func TestNewWindowEndsWaiting(t *testing.T) {
@@ -83,11 +61,11 @@ func TestPartKeepsTheNameItWasListedUnder(t *testing.T) {
 		t.Helper()
 		s.Epoch, s.Target, s.PartTarget, s.Window = "new", 2, lasts, s.Log
 		c.Publish(s)
-		text := string(s.media().Append(nil))
+		text := string(hls.Media(c.listing(s)).Append(nil))
 		for name, want := range map[string]bool{"old-8.p0.m4s": true, "new-8.p1.m4s": true, "new-8.p0.m4s": false, "old-8.p1.m4s": false, "other-8.p0.m4s": false} {
 			id, _ := ParsePart(name)
-			_, is, _, _, err := c.AwaitPart(t.Context(), id)
-			if listed := strings.Contains(text, name); err != nil || listed != want || (is == &parts[id.Index]) != want {
+			_, is, _, err := c.awaitPart(t.Context(), id)
+			if listed := strings.Contains(text, name); (err == nil) != want || listed != want || (is == &parts[id.Index]) != want {
 				t.Errorf("%s: listed %v, found %v, %v; want %v", name, listed, is, err, want)
 			}
 		}

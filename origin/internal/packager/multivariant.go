@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"weir/internal/cmaf"
+	"weir/origin/internal/hls"
 	"weir/origin/internal/live"
 	"weir/origin/internal/multivariant"
-	"weir/origin/internal/playback"
 	"weir/origin/internal/pushed"
 )
 
@@ -89,7 +89,7 @@ func (all Renditions) facts() []multivariant.Rendition {
 		x.Language = r.Language
 		x.BitRates.Peak, x.BitRates.Average = r.Bw.State()
 		if r.Newest.Framed() {
-			x.IFrames = r.Name + "/" + live.IFramesName
+			x.IFrames = r.Name + "/" + hls.IFrames
 			x.IFrameBitRates.Peak, x.IFrameBitRates.Average = r.iframeBandwidth.State()
 		}
 		list = append(list, x)
@@ -104,13 +104,13 @@ func (all Renditions) rankUrgency(facts []multivariant.Rendition) {
 		switch r := &facts[i]; {
 		case r.Gone || r.Format == pushed.WebVTT:
 		case r.Kind() == cmaf.Audio:
-			all.Named(r.Name).View.Urgency.Store(playback.UrgentAudio)
+			all.Named(r.Name).View.Urgency.Store(live.UrgentAudio)
 		case r.Kind() == cmaf.Video:
 			video = append(video, r)
 		}
 	}
 	slices.SortStableFunc(video, func(a, b *multivariant.Rendition) int { return cmp.Compare(b.BitRates.Peak, a.BitRates.Peak) })
 	for i := range video {
-		all.Named(video[len(video)-1-i].Name).View.Urgency.Store(int32(min(playback.UrgentVideo+i, playback.LeastUrgent)))
+		all.Named(video[len(video)-1-i].Name).View.Urgency.Store(int32(min(live.UrgentVideo+i, live.LeastUrgent)))
 	}
 }

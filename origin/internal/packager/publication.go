@@ -8,7 +8,6 @@ import (
 	"weir/origin/internal/live"
 	"weir/origin/internal/multivariant"
 	"weir/origin/internal/pair"
-	"weir/origin/internal/playback"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/remux"
@@ -27,8 +26,8 @@ type Publication struct {
 	Since  time.Time
 	Epoch  string // begins the names of its segments
 
-	View    *playback.Channel // serves it to viewers
-	group   live.Group        // the playlists of its renditions
+	View    *live.Channel // serves it to viewers
+	group   live.Group    // the playlists of its renditions
 	Store   *uploads.Store
 	Remuxer remux.Remuxer
 
@@ -66,7 +65,7 @@ type Options struct {
 	Env      *Env
 	Log      *slog.Logger
 	Store    *uploads.Store
-	View     *playback.Channel
+	View     *live.Channel
 	Recorded bool         // a recorder receives its [Changes]
 	Parent   *Publication // into which it is spliced while its encoder is on air; nil: viewers get it
 }

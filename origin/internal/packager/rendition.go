@@ -12,7 +12,6 @@ import (
 	"weir/origin/internal/metrics"
 	"weir/origin/internal/multivariant"
 	"weir/origin/internal/pair"
-	"weir/origin/internal/playback"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
@@ -102,7 +101,7 @@ func newRendition(name, path string, r *Rule, g *live.Group, m *metrics.Set) *Re
 	x.iframeBandwidth.Target = x.Bw.Target
 	x.Live = live.NewPlaylist(name, g, m.Live, &live.Version{Epoch: r.Epoch, Target: r.Target, Block: r.Block, Next: x.Next})
 	x.Newest = x.Live.Latest()
-	x.View = &playback.Rendition{Name: name, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.Live, Index: x.Index}
+	x.View = &live.Rendition{Name: name, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.Live, Index: x.Index}
 	return x
 }
 

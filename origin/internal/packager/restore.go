@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/media"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
 	"weir/origin/internal/multivariant"
@@ -135,7 +136,7 @@ func (re *restorer) rendition(r *Rendition, s *recording.RenditionState) {
 		}
 		listed := re.moment(time.UnixMilli(x.Listed), x.Lag)
 		if i < from {
-			is := dvr.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Duration: x.Duration, Gap: x.Body.IsZero(), Init: re.inits[x.Init].Indexed(), Tags: r.sharedTags(x.Tags)}
+			is := media.Segment{Number: x.Number, Timeline: x.Timeline, Epoch: x.Epoch, Ext: x.Ext, Date: x.Date, Duration: x.Duration, Gap: x.Body.IsZero(), Init: re.inits[x.Init].Indexed(), Tags: r.sharedTags(x.Tags)}
 			r.Index.Keep(&is, x.Body, listed, listed.Add(r.longest+max(r.Rule.retention, r.longest+x.Duration)))
 			continue
 		}

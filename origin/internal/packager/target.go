@@ -32,7 +32,7 @@ type Target struct {
 }
 
 // Rule is how a channel publishes, once its target duration is known. The channel's lock guards it.
-// Viewers read what never changes from [playback.Rendition], and the rest from versions of the playlist.
+// Viewers read what never changes from [live.Rendition], and the rest from versions of the playlist.
 type Rule struct {
 	Epoch     string // begins the names of new segments
 	window    time.Duration

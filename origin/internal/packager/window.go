@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/playback"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
@@ -31,9 +31,9 @@ const (
 // fetched, are ranges of its log.
 type window struct {
 	Rule      *Rule
-	View      *playback.Rendition // what viewers' requests read
-	Log       []*live.Segment     // in memory, by number
-	From      int                 // index in log of the first segment listed
+	View      *live.Rendition // what viewers' requests read
+	Log       []*live.Segment // in memory, by number
+	From      int             // index in log of the first segment listed
 	delisted  []delisted
 	Index     *dvr.Index // of the segments that only the disk has
 	inits     []*live.Init
@@ -90,7 +90,7 @@ func (w *window) initFor(up *pushed.Upload, keep func(*pushed.Upload)) *live.Ini
 	// The name is the same in all renditions and after a restart, so that players need not fetch it again.
 	sum := sha256.New()
 	pushed.EachView(up.Buffer, func(v []byte) bool { sum.Write(v); return true })
-	name := dvr.InitPrefix + hex.EncodeToString(sum.Sum(nil)[:10]) + ".mp4"
+	name := media.InitPrefix + hex.EncodeToString(sum.Sum(nil)[:10]) + ".mp4"
 	i := live.NewInit(name, up, nil)
 	if up.Buffer.Size() <= seglog.MaxBlob {
 		i.Raw, _ = web.ReadAll(context.Background(), up.Buffer, seglog.MaxBlob)

@@ -1,3 +1,8 @@
+// Package playback responds to every viewer of an origin.
+//
+// A [Mount] maps a viewer's path to a [media.Source] and a file of it. An output, such as package hls, renders that
+// file from the source; or it is media, all of which leave through one function. Sources know no requests, and outputs
+// no kinds of source.
 package playback
 
 import (
@@ -12,7 +17,6 @@ import (
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/access"
-	"weir/origin/internal/dvr"
 	"weir/origin/internal/hls"
 	"weir/origin/internal/live"
 	"weir/origin/internal/response"
@@ -167,7 +171,7 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 		resp, caching, err := render(ctx, req, sel, m.Renderings)
 		return kind, withCaching(resp, caching), err
 	}
-	if kind = response.Segment; strings.HasPrefix(name, dvr.InitPrefix) {
+	if kind = response.Segment; strings.HasPrefix(name, media.InitPrefix) {
 		kind = response.Init
 	} else if _, ok := live.ParsePart(name); ok {
 		kind = response.Part

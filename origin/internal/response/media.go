@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/web"
 )
 
@@ -28,6 +29,11 @@ func MediaHeader(contentType, name string) *web.Header {
 	h := web.NewHeader("Content-Type", contentType, "ETag", `"`+name+`"`, "Accept-Ranges", "bytes", "X-Content-Type-Options", "nosniff",
 		web.AllowOrigin, "*", web.ExposeHeaders, web.ExposedHeaders)
 	return &h
+}
+
+// SegmentHeader is MediaHeader for a segment, or a part of it, that has that name.
+func SegmentHeader(s *media.Segment, name string) *web.Header {
+	return MediaHeader(ContentType(s.Ext, s.HasVideo()), name)
 }
 
 // ContentType returns the media type of a file with that extension, as HLS authoring 10.4 has

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/web"
+	"weir/playlist"
 )
 
 // A Refusal is the error of a source for what it does not have. It is no fault: viewers receive it as a response that
@@ -47,6 +48,21 @@ func Gap(name string, keep time.Duration) error {
 // NoRendition refuses a track that the source does not have.
 func NoRendition(name string, keep time.Duration) error {
 	return CountedAs(Other, Absent("no_such_rendition", "no such rendition: "+Quote(name), keep))
+}
+
+// NoChannel refuses a channel that the origin does not have.
+func NoChannel(name string) error {
+	return CountedAs(Other, Absent("no_such_channel", "no such channel: "+Quote(name), Soon))
+}
+
+// ParseSpan reads a span in the path of a channel. Its error is a 400.
+func ParseSpan(channel, text string) (playlist.Span, error) {
+	s, err := playlist.ParseSpan(text)
+	if err != nil {
+		return s, Errorf(http.StatusBadRequest, "bad_time",
+			"channel %s: @%s %w: write @START to watch from there on, @START-END for what is over, both as 20261125T201500Z (UTC) or as Unix seconds", channel, Quote(text), err)
+	}
+	return s, nil
 }
 
 // A Counted error is counted as a response of that kind, whatever its path names.

@@ -3,6 +3,7 @@ package vod
 import (
 	"testing"
 
+	"weir/internal/media"
 	"weir/origin/internal/dvr"
 )
 
@@ -10,7 +11,7 @@ import (
 func TestACopyNumbersItsSegmentsUpwards(t *testing.T) {
 	var r Rendition
 	for _, n := range []uint64{900, 901, 5, 6} {
-		r.Segments = append(r.Segments, dvr.Stored{Segment: dvr.Segment{Number: n, Epoch: "x"}})
+		r.Segments = append(r.Segments, dvr.Stored{Segment: media.Segment{Number: n, Epoch: "x"}})
 	}
 	r.renumber()
 	for i, want := range []uint64{900, 901, 903, 904} {

@@ -48,12 +48,11 @@ var (
 
 // Options configures a [Library].
 type Options struct {
-	Store      *recording.Store
-	Reader     *recording.Reader
-	Playlists  *dvr.Cache
-	Renderings dvr.Counter // of playlists
-	Log        *slog.Logger
-	Paired     bool // the origin is one of a pair
+	Store     *recording.Store
+	Reader    *recording.Reader
+	Playlists *dvr.Cache
+	Log       *slog.Logger
+	Paired    bool // the origin is one of a pair
 	// Records says which asset has each name. nil: the Library keeps records of its own; see [Library.Mirror].
 	Records records.Store
 }
@@ -110,8 +109,8 @@ type directory struct {
 
 // Open returns the programmes that there are on disk, and removes what was left unfinished.
 func Open(o Options) (*Library, error) {
-	if o.Store == nil || o.Reader == nil || o.Playlists == nil || o.Renderings == nil || o.Log == nil {
-		return nil, errors.New("vod.Options: Store, Reader, Playlists, Renderings and Log must be given")
+	if o.Store == nil || o.Reader == nil || o.Playlists == nil || o.Log == nil {
+		return nil, errors.New("vod.Options: Store, Reader, Playlists and Log must be given")
 	}
 	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, dirs: map[string][]*directory{},
 		lacking: map[string]string{}, making: map[string]bool{}, paused: map[string]*transfer{}}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/paths"
@@ -108,7 +109,7 @@ func (s *listedSegment) check(from, to uint64) error {
 		return fmt.Errorf("segment %d is not between %d and %d", s.Number, from, to)
 	case !validEpoch(s.Epoch) || s.Ext != "" && (s.Ext[0] != '.' || !plain(s.Ext[1:])):
 		return fmt.Errorf("a segment is named %s", response.Quote(dvr.SegmentName(s.Epoch, s.Number, s.Ext)))
-	case s.Init != "" && (!strings.HasPrefix(s.Init, dvr.InitPrefix) || !plain(s.Init)):
+	case s.Init != "" && (!strings.HasPrefix(s.Init, media.InitPrefix) || !plain(s.Init)):
 		return fmt.Errorf("an init segment is named %s", response.Quote(s.Init))
 	case s.Duration < 0 || s.Duration > maxDuration || s.Size < 0 || s.Size > maxSegment:
 		return fmt.Errorf("segment %d lasts %v and has %d bytes", s.Number, s.Duration, s.Size)

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"weir/internal/disk"
+	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/hls"
 	"weir/origin/internal/recording"
 )
 
@@ -33,7 +35,7 @@ func open(b *testing.B) *Library {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = store.Close() })
-	l, err := Open(Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<30, m), Playlists: list, Renderings: counter{}, Log: slog.New(slog.DiscardHandler)})
+	l, err := Open(Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<30, m), Playlists: list, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -76,7 +78,7 @@ func BenchmarkRecordingFirstViewer(b *testing.B) {
 			p := lib.newProgramme(dir, description{Info: Info{Asset: "x"}, Epoch: "1aBcDeF", Target: 2, Renditions: []renditionDescription{{Name: "hi", First: 1, Last: n}}})
 			for b.Loop() {
 				p.unload()
-				_, resp, err := p.serve(b.Context(), &web.Request{Method: "GET", Path: "/vod/x/hi/index.m3u8"}, false, "hi/index.m3u8")
+				resp, _, err := hls.Serve(b.Context(), &web.Request{Method: "GET"}, media.Selection{Source: &asset{programme: p}, Track: "hi"}, nil)
 				if err != nil || resp.Status != 200 || resp.Body.Len() < int64(n)*80 {
 					b.Fatal(resp, err)
 				}

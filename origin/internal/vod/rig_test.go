@@ -14,12 +14,14 @@ import (
 	"time"
 
 	"weir/internal/disk/disktest"
+	"weir/internal/media"
 	"weir/internal/records"
 	"weir/internal/seglog"
 	"weir/internal/spool"
 	"weir/internal/synctest"
 	"weir/internal/web"
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/playback"
 	"weir/origin/internal/recording"
 	"weir/playlist"
 )
@@ -80,7 +82,7 @@ func (n *node) start() {
 		n.Fatal(err)
 	}
 	lists, _ := dvr.NewCache(dvr.Options{Bytes: 1 << 20, Renderings: counter{}, Segments: counter{}})
-	o := Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<22, m), Playlists: lists, Renderings: counter{}, Log: log, Paired: !n.lone}
+	o := Options{Store: store, Reader: recording.NewReader(spool.NewSlab(spool.SlabOptions{}), 1<<22, m), Playlists: lists, Log: log, Paired: !n.lone}
 	if n.file != "" {
 		n.db, err = records.Open(records.Options{File: n.file, WasPaired: true})
 		n.must(err)
@@ -196,7 +198,11 @@ func (n *node) meet() map[string]string {
 
 func (n *node) fetch(file string) (status int, body string) {
 	n.Helper()
-	_, resp, err := n.Serve(n.Context(), &web.Request{Method: "GET"}, file)
+	m := playback.Mount{Renderings: counter{}, Find: func(_ context.Context, _, name, file string) (media.Source, string, error) {
+		src, err := n.Source(name)
+		return src, file, err
+	}}
+	_, resp, err := m.Respond(n.Context(), &web.Request{Method: "GET", Path: "/vod/" + file})
 	if err != nil {
 		resp = web.ErrorResponse(err)
 	}
@@ -258,7 +264,7 @@ func (n *node) record(segments, size int) (Cut, *recording.Recorder) {
 	for _, name := range []string{"hi", "lo"} {
 		r := Rendition{Name: name, Target: 2, Independent: true}
 		for i := range segments + 2 {
-			s := dvr.Segment{Number: uint64(100 + i), Epoch: epoch, Ext: ".m4s", Date: time.Now().UTC().Add(time.Duration(i) * 2001 * time.Millisecond), Duration: 2001 * time.Millisecond, Gap: i == 2}
+			s := media.Segment{Number: uint64(100 + i), Epoch: epoch, Ext: ".m4s", Date: time.Now().UTC().Add(time.Duration(i) * 2001 * time.Millisecond), Duration: 2001 * time.Millisecond, Gap: i == 2}
 			if i > 2 {
 				s.Epoch, s.Timeline, s.Tags = epoch+"x", 1, &playlist.SegmentTags{Key: &playlist.Key{Method: "SAMPLE-AES", URI: "skd://key"}}
 			}

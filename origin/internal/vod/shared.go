@@ -82,12 +82,13 @@ func (p *programme) serveCopy(ctx context.Context, parts []string) (*web.Respons
 		return r.serveList(number)
 	case what == "media" && err == nil:
 		if s, ok := r.index.Find(number); ok {
-			resp, err := p.serveSegment(ctx, &web.Request{Method: http.MethodGet}, is, r, s.Name())
-			if err == nil && resp.Status == http.StatusNotFound { // it is a gap here, since it was listed
-				resp.Close()
-				resp = web.NewResponse(http.StatusNoContent, nil)
+			f, err := p.openSegment(ctx, is, r, s.Name())
+			if web.StatusOf(err) == http.StatusNotFound { // it is a gap here, since it was listed
+				return web.NewResponse(http.StatusNoContent, nil), nil
+			} else if err != nil {
+				return nil, err
 			}
-			return resp, err
+			return response.Media(&web.Request{Method: http.MethodGet}, f.Body, f.Header, f.Left), nil
 		}
 	}
 	return nil, errNoSuchPath

@@ -57,7 +57,7 @@ func TestAssetsAreTheSameOnBothOrigins(t *testing.T) {
 			t.Errorf("%d files of removed assets are served", len(left))
 		}
 		for file := range want {
-			if status, _ := a.fetch(file); isPlaylist(strings.TrimPrefix(file, "final/")) && status != 410 || strings.Contains(file, "-101.") && status != 200 {
+			if status, _ := a.fetch(file); strings.HasSuffix(file, "/index.m3u8") && status != 410 || strings.Contains(file, "-101.") && status != 200 {
 				t.Errorf("%s of a removed asset is %d", file, status)
 			}
 		}

@@ -2,128 +2,138 @@ package vod
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"hash/crc32"
-	"io"
-	"iter"
 	"net/http"
+	"strings"
 	"time"
 
+	"weir/internal/media"
+	"weir/internal/seglog"
 	"weir/internal/web"
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/hls"
+	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 )
 
-const (
-	answerWithin = time.Minute // the other origin may have to read a programme's log first
-	slowestLink  = 64 << 10    // bytes a second
-)
-
-var (
-	errGone     = errors.New("the other origin does not have its files either: restore them from a backup, or remove the asset")
-	errDamaged  = errors.New("the other origin's disk has damaged it")
-	errChecksum = errors.New("the other origin's answer does not match its size or checksum")
-)
-
-// unreachable is the error of a request that got no whole answer: nothing else is worth asking now.
-type unreachable struct{ error }
-
-func (u unreachable) Unwrap() error { return u.error }
-
-// A source is the library of the other origin.
-type source struct{ peer web.Handler }
-
-// get requests a path, and has read read the body, which is expected to have about size bytes.
-func (s source) get(ctx context.Context, path string, size int64, read func(context.Context, *web.Response) error) error {
-	within := answerWithin + time.Duration(size/slowestLink)*time.Second
-	ctx, cancel := context.WithTimeoutCause(ctx, within, fmt.Errorf("the other origin has not answered within %v", within))
-	defer cancel()
-	resp, err := s.peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path})
-	if err != nil {
-		return unreachable{err}
-	}
-	if resp.Body == nil {
-		resp.Body = web.Bytes(nil)
-	}
-	defer resp.Close()
-	switch resp.Status {
-	case http.StatusOK:
-		return read(ctx, resp)
-	case http.StatusGone:
-		return errGone
-	case http.StatusNoContent:
-		return errDamaged
-	}
-	text, _ := web.ReadAll(ctx, resp.Body, 300) // the status is enough
-	return fmt.Errorf("the other origin answers %d: %q", resp.Status, text)
-}
-
-// bytes returns a body of at most limit bytes that has its checksum in the header.
-func (s source) bytes(ctx context.Context, path string, limit int64) (p []byte, err error) {
-	err = s.get(ctx, path, 0, func(ctx context.Context, resp *web.Response) error {
-		switch p, err = web.ReadAll(ctx, resp.Body, limit); {
-		case errors.Is(err, web.ErrTooLarge):
-			return fmt.Errorf("the other origin's answer to %s has more than %d bytes", path, limit)
-		case err != nil:
-			return unreachable{err}
-		case checksum(p) != resp.Get(checksumField):
-			return errChecksum
+// Source returns the asset of that name. A nil Library has none.
+func (l *Library) Source(name string) (media.Source, error) {
+	if l != nil {
+		if list, removed := l.named(name); len(list) > 0 {
+			return &asset{list[0], list[1:], removed}, nil
 		}
-		return nil
-	})
-	return p, err
+	}
+	return nil, response.Absent("no_such_asset", "no such asset: "+response.Quote(name), response.Soon)
 }
 
-func (s source) json(ctx context.Context, path string, v any) error {
-	text, err := s.bytes(ctx, path, maxMessage)
-	if err == nil && json.Unmarshal(text, v) != nil {
-		err = invalid(fmt.Errorf("%s is %s", path, response.Quote(string(text))))
+// An asset is the [media.Source] of a name.
+type asset struct {
+	*programme
+	former  []*programme // that had the name before, the newest first
+	removed bool         // its media stay for players that have a playlist: HLSbis 6.2.2
+}
+
+func (a *asset) Describe(context.Context) (*media.Presentation, media.Caching, error) {
+	if a.removed {
+		return nil, a.caching, a.gone()
+	}
+	return a.model, a.caching, nil
+}
+
+func (a *asset) List(ctx context.Context, track string, _ media.Query) (*media.Listing, media.Caching, error) {
+	if a.removed {
+		return nil, a.caching, a.gone()
+	}
+	_, r, err := a.rendition(ctx, track)
+	if err == nil {
+		if l := a.l.opts.Playlists.Finished(r.index, track, a.is.Target, r.Solo); l != nil {
+			return l, a.caching, nil
+		}
+		err = response.Absent("expired", "nothing of the rendition is left", time.Minute)
+	}
+	return nil, a.caching, a.tagged(err)
+}
+
+// Open looks in former programmes too, of which players may still have a playlist. Where two have media of one name,
+// these are the same: the name is that of a live segment, or the hash of an init segment.
+func (a *asset) Open(ctx context.Context, track, name string) (media.File, error) {
+	isPlaylist := strings.HasSuffix("/"+name, "/"+hls.Index)
+	if a.removed && isPlaylist {
+		return media.File{}, a.gone()
+	}
+	f, err := a.open(ctx, track, name)
+	if web.StatusOf(err) == http.StatusNotFound && !isPlaylist {
+		for _, p := range a.former {
+			if f, err := p.open(ctx, track, name); web.StatusOf(err) != http.StatusNotFound {
+				return f, err
+			}
+		}
+	}
+	return f, a.tagged(err)
+}
+
+func (p *programme) gone() error {
+	return p.tagged(response.CountedAs(response.MediaPlaylist, response.Gone("asset_removed", "the asset was removed", time.Minute)))
+}
+
+// tagged adds the programme's header fields to a refusal.
+func (p *programme) tagged(err error) error {
+	if r, ok := errors.AsType[*response.Refusal](err); ok {
+		r.Fields = p.caching.Fields
 	}
 	return err
 }
 
-func invalid(err error) error { return fmt.Errorf("the other origin's answer is invalid: %w", err) }
-
-// media calls store with the bytes of a segment, which arrive while it runs, if the other origin answers with them.
-// If they are not those that were listed, store does not get them all.
-func (s source) media(ctx context.Context, path string, x *listedSegment, store func(iter.Seq[[]byte])) error {
-	return s.get(ctx, path, x.Size, func(ctx context.Context, resp *web.Response) (failed error) {
-		store(func(yield func([]byte) bool) {
-			w := &verifier{left: x.Size, want: x.Sum, yield: yield}
-			var err error
-			if d, ok := resp.Body.(web.Drainer); ok {
-				_, err = d.Drain(ctx, w)
-			} else {
-				_, err = web.Copy(ctx, w, resp.Body, 0)
-			}
-			switch {
-			case w.stopped: // store knows why
-			case w.wrong || err == nil && w.left > 0:
-				failed = errChecksum
-			case w.left > 0:
-				failed = unreachable{err}
-			}
-		})
-		return failed
-	})
+func (p *programme) rendition(ctx context.Context, name string) (*load, *rendition, error) {
+	is, err := p.load(ctx)
+	if err != nil {
+		return nil, nil, response.CountedAs(response.Other, p.unreadable(err))
+	}
+	if r := is.renditions[name]; r != nil {
+		return is, r, nil
+	}
+	return nil, nil, response.NoRendition(name, time.Minute)
 }
 
-// A verifier passes bytes on, the last only if the checksum of all is right.
-type verifier struct {
-	left           int64
-	sum, want      uint32
-	yield          func([]byte) bool
-	wrong, stopped bool
+func (p *programme) open(ctx context.Context, track, name string) (f media.File, err error) {
+	is, r, err := p.rendition(ctx, track)
+	switch {
+	case err != nil:
+	case !strings.HasPrefix(name, media.InitPrefix):
+		if f, err = p.openSegment(ctx, is, r, name); errors.Is(err, seglog.ErrClosed) { // it was unloaded meanwhile
+			if is, r, err = p.rendition(ctx, track); err == nil {
+				f, err = p.openSegment(ctx, is, r, name)
+			}
+		}
+		err = response.CountedAs(response.Segment, err)
+	case r.index.Init(name) != nil:
+		f = r.index.Init(name).File(24 * life)
+	default:
+		err = response.NoFile(name, time.Minute)
+	}
+	f.Fields = p.caching.Fields
+	return f, err
 }
 
-func (v *verifier) Write(p []byte) (int, error) {
-	v.left, v.sum = v.left-int64(len(p)), crc32.Update(v.sum, castagnoli, p)
-	if v.wrong = v.wrong || v.left < 0 || v.left == 0 && v.sum != v.want; v.wrong {
-		return 0, errChecksum
+func (p *programme) openSegment(ctx context.Context, is *load, r *rendition, name string) (f media.File, err error) {
+	number, ok := dvr.NumberIn(name)
+	s, found := r.index.Find(number)
+	switch {
+	case !ok || !found || s.Name() != name:
+		return f, response.NoFile(name, time.Minute)
+	case s.Gap:
+		return f, response.Gap(name, time.Minute)
 	}
-	if v.stopped = v.stopped || !v.yield(p); v.stopped {
-		return 0, io.ErrClosedPipe
+	buf, err := p.l.opts.Reader.Get(ctx, is.log, s.Body)
+	switch {
+	case errors.Is(err, seglog.ErrDamaged):
+		r.index.MarkDamaged(number) // its playlist says so from now on
+		p.l.faults.Of("damaged asset", p.is.Info.Asset).Error(p.l.opts.Log, "a segment of an asset is damaged on disk: it is a gap from now on", "asset", p.is.Info.Asset, "rendition", r.Name, "segment", number, "error", err)
+		return f, response.Gap(name, time.Minute)
+	case errors.Is(err, recording.ErrBusy):
+		return f, err
+	case err != nil:
+		return f, p.unreadable(err)
 	}
-	return len(p), nil
+	return media.File{Body: buf, Segment: s.Segment, Header: response.SegmentHeader(&s.Segment, name), Left: 24 * life}, nil
 }

@@ -1,16 +1,12 @@
-package playback
+package live
 
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
 	"weir/origin/internal/dvr"
-	"weir/origin/internal/live"
-	"weir/origin/internal/response"
 )
 
 // A Rendition is what viewers see of one rendition.
@@ -19,7 +15,7 @@ type Rendition struct {
 	Window    time.Duration // of its playlist
 	Retention time.Duration // for which media stay behind that
 	DVR       time.Duration
-	Live      *live.Playlist
+	Live      *Playlist
 	Index     *dvr.Index    // of what only the disk has
 	Oldest    atomic.Uint64 // number of the first segment still in memory, whatever the newest version says
 	Urgency   atomic.Int32  // of its media (RFC 9218); 0: as that of UrgentVideo
@@ -28,18 +24,10 @@ type Rendition struct {
 // Urgencies of media (RFC 9218): "Media Segments 2 through 6, and [...] a higher bit rate MUST
 // NOT have" a more urgent one than a lower (HLSbis appendix B.1).
 const (
-	UrgentAudio = 2 // little, and no picture is of use without it
+	UrgentAudio = 2 // little, and no video is of use without it
 	UrgentVideo = 3 // the lowest bit rate
 	LeastUrgent = 6
 )
-
-// prioritized says in a response with media how urgent it is.
-func (r *Rendition) prioritized(resp *web.Response) *web.Response {
-	if resp != nil && resp.Status < 300 {
-		resp.Header.Set("Priority", "u="+strconv.Itoa(int(cmp.Or(r.Urgency.Load(), UrgentVideo))))
-	}
-	return resp
-}
 
 // Past returns the rendition as playlists over its past need it.
 func (r *Rendition) Past() dvr.Rendition {
@@ -64,7 +52,7 @@ func (r *Rendition) From(number uint64) (s dvr.Stored, written, ok bool) {
 	if s, ok := r.Index.From(number); ok {
 		return s, true, true
 	}
-	i, _ := slices.BinarySearchFunc(log, max(number, oldest), func(s *live.Segment, n uint64) int { return cmp.Compare(s.Number, n) })
+	i, _ := slices.BinarySearchFunc(log, max(number, oldest), func(s *Segment, n uint64) int { return cmp.Compare(s.Number, n) })
 	if i == len(log) {
 		return s, false, false
 	}
@@ -73,18 +61,4 @@ func (r *Rendition) From(number uint64) (s dvr.Stored, written, ok bool) {
 		s.Body = *at
 	}
 	return s, s.Gap || !s.Body.IsZero(), true
-}
-
-// serveInit responds with an init segment: it is needed as long as any segment that names it.
-func (r *Rendition) serveInit(req *web.Request, name string) *web.Response {
-	left := r.Window + max(r.Retention, r.DVR)
-	for _, i := range r.Live.Latest().Inits {
-		if i.Name == name && i.Upload.Buffer.TryRef() {
-			return response.Media(req, i.Upload.Buffer, i.Header, left)
-		}
-	}
-	if i := r.Index.Init(name); i != nil && i.Raw != nil {
-		return response.Media(req, web.Bytes(i.Raw), i.Header, left)
-	}
-	return response.NotFound("no_such_file", "no such file: "+response.Quote(name), r.Live.Latest().TargetDuration())
 }

@@ -1,4 +1,4 @@
-package playback
+package response
 
 import (
 	"strings"
@@ -11,14 +11,14 @@ import (
 func TestSpansAreWrittenInOneWay(t *testing.T) {
 	good := func(text string) {
 		t.Helper()
-		s, err := parseSpan("c", text)
+		s, err := ParseSpan("c", text)
 		if err != nil || s.String() != playlist.SpanMark+text {
 			t.Errorf("%s: %v, %v", text, s, err)
 		}
 	}
 	bad := func(text string) {
 		t.Helper()
-		if s, err := parseSpan("c", text); err == nil {
+		if s, err := ParseSpan("c", text); err == nil {
 			t.Errorf("%s was taken for %v", text, s)
 		} else if !strings.Contains(err.Error(), "20261125T201500Z") {
 			t.Errorf("%s: %v", text, err)

@@ -1,0 +1,131 @@
+package live
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"weir/internal/media"
+	"weir/internal/seglog"
+	"weir/internal/web"
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/response"
+)
+
+// Open implements [media.Source].
+func (c *Channel) Open(ctx context.Context, track, name string) (f media.File, err error) {
+	r, err := c.rendition(track)
+	if err != nil {
+		return f, err
+	}
+	if strings.HasPrefix(name, media.InitPrefix) {
+		f, err = r.openInit(name)
+	} else if id, ok := ParsePart(name); ok {
+		f, err = c.openPart(ctx, r, id)
+	} else {
+		f, err = c.openSegment(ctx, r, name)
+	}
+	f.Urgency = int(cmp.Or(r.Urgency.Load(), UrgentVideo))
+	return f, err
+}
+
+// openInit returns an init segment: it is needed as long as any segment that names it.
+func (r *Rendition) openInit(name string) (media.File, error) {
+	left := r.Window + max(r.Retention, r.DVR)
+	for _, i := range r.Live.Latest().Inits {
+		if i.Name == name && i.Upload.Buffer.TryRef() {
+			return media.File{Body: i.Upload.Buffer, Segment: media.Segment{Init: i.Init}, Header: i.Header, Left: left}, nil
+		}
+	}
+	if i := r.Index.Init(name); i != nil && i.Raw != nil {
+		return i.File(left), nil
+	}
+	return media.File{}, response.NoFile(name, r.Live.Latest().TargetDuration())
+}
+
+// openSegment returns a segment from memory or from disk.
+func (c *Channel) openSegment(ctx context.Context, r *Rendition, name string) (f media.File, err error) {
+	s := r.Live.Latest()
+	td := s.TargetDuration()
+	number, ok := dvr.NumberIn(name)
+	if !ok {
+		return f, response.NoFile(name, td)
+	}
+	switch seg := s.Find(number, name); {
+	case seg == nil && number >= s.Next:
+		return f, response.Absent("not_yet", "the segment is not published yet: "+response.Quote(name), response.Soon)
+	case seg == nil, number < r.Oldest.Load():
+	case seg.Upload == nil:
+		return f, response.Gap(name, td)
+	case seg.Upload.Buffer.TryRef(): // it is listed for the window, and kept for the retention
+		return media.File{Body: seg.Upload.Buffer, Segment: seg.Past(), Header: seg.Header, Left: max(td, r.Window+r.Retention-time.Since(seg.Listed))}, nil
+	}
+	stored, ok := r.Index.Find(number)
+	switch {
+	case !ok || stored.Name() != name:
+		return f, expired(name, td)
+	case stored.Gap:
+		return f, response.Gap(name, td)
+	}
+	f.Body, err = c.read(ctx, r, number, name, stored.Body)
+	f.Segment, f.Header = stored.Segment, response.SegmentHeader(&stored.Segment, name)
+	f.Left = max(td, time.Until(stored.Until), time.Until(stored.End().Add(r.DVR)))
+	return f, err
+}
+
+// openPart returns a part of a segment, which may have to be waited for.
+func (c *Channel) openPart(ctx context.Context, r *Rendition, p PartID) (f media.File, err error) {
+	seg, is, held, err := r.Live.awaitPart(ctx, p)
+	switch {
+	case err != nil:
+	case seg.Upload != nil && seg.Upload.Buffer.TryRef():
+		f.Body = seg.Upload.Buffer
+	case seg.Disk.Load() != nil:
+		f.Body, err = c.read(ctx, r, seg.Number, seg.Name, *seg.Disk.Load())
+	default:
+		err = expired(seg.Name, response.Soon)
+	}
+	if err != nil {
+		return f, err
+	}
+	f.Body, f.Segment, f.Held = web.Section(f.Body, is.From, is.To-is.From), seg.Past(), held
+	f.Header = response.MediaHeader(response.ContentType(path.Ext(p.Segment), seg.Header == nil || f.Segment.HasVideo()), p.String())
+	// It is listed for three target durations and can be fetched for as long again.
+	if f.Left = 2 * PartsKept * r.Live.Latest().TargetDuration(); !seg.Listed.IsZero() {
+		f.Left = max(f.Left, r.Window+r.Retention-time.Since(seg.Listed))
+	}
+	return f, nil
+}
+
+func expired(name string, keep time.Duration) error {
+	return response.Absent("expired", "no such segment, or no more: "+response.Quote(name), keep)
+}
+
+// read returns a segment's bytes from disk, with a reference.
+func (c *Channel) read(ctx context.Context, r *Rendition, number uint64, name string, at seglog.Ref) (web.Body, error) {
+	td := r.Live.Latest().TargetDuration()
+	buf, err := c.opts.Read(ctx, at)
+	switch {
+	case err == nil, web.ReasonOf(err) == "busy":
+		return buf, err
+	case errors.Is(err, seglog.ErrDamaged):
+		c.MarkDamaged(r, number, err)
+		return nil, response.Gap(name, td)
+	case errors.Is(err, seglog.ErrGone):
+		return nil, expired(name, td)
+	}
+	e := response.Errorf(http.StatusServiceUnavailable, "disk", "channel %s: %s cannot be read from disk (store.dir): %w", c.opts.Name, response.Quote(name), err)
+	e.RetryAfter = td
+	return nil, e
+}
+
+// MarkDamaged makes a gap of a segment that is damaged on disk: playlists over the past say so from
+// now on.
+func (c *Channel) MarkDamaged(r *Rendition, number uint64, err error) {
+	r.Index.MarkDamaged(number)
+	c.opts.Faults.Of("damaged segment", c.opts.Name).Error(c.opts.Log, "a segment is damaged on disk: it is a gap from now on", "rendition", r.Name, "segment", number, "error", err)
+}
