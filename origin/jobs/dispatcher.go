@@ -97,7 +97,7 @@ func (d *Dispatcher) Serve(_ context.Context, req *web.Request) (*web.Response, 
 	id, what, _ := strings.Cut(strings.TrimPrefix(req.Path, piecesPath+"/"), "/")
 	q := d.Queue
 	q.mu.Lock()
-	l := q.leases[id]
+	l := q.workers.leases[id]
 	q.mu.Unlock()
 	if l == nil || l.publisher != publisher {
 		return nil, errLeaseEnded
@@ -135,7 +135,7 @@ func (d *Dispatcher) offer(req *web.Request, publisher string) (*web.Response, e
 	}
 	q := d.Queue
 	q.mu.Lock()
-	l := q.take(publisher+"@"+printable(a.Machine, 64), publisher)
+	l := q.workers.take(publisher+"@"+printable(a.Machine, 64), publisher)
 	q.mu.Unlock()
 	if l == nil {
 		return web.NewResponse(http.StatusNoContent, nil), nil
@@ -148,11 +148,11 @@ func (d *Dispatcher) offer(req *web.Request, publisher string) (*web.Response, e
 	return web.NewResponse(http.StatusOK, web.Bytes(text), "Content-Type", "application/json", "Cache-Control", "no-store"), nil
 }
 
-// while calls f under q.mu if a lease still holds.
-func (q *Queue) while(l *lease, f func()) error {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.leases[l.id] != l {
+// while calls f under Queue.mu if a lease still holds.
+func (w *workers) while(l *lease, f func()) error {
+	w.q.mu.Lock()
+	defer w.q.mu.Unlock()
+	if w.leases[l.id] != l {
 		return errLeaseEnded
 	}
 	f()
@@ -167,14 +167,14 @@ func (d *Dispatcher) report(req *web.Request, l *lease) error {
 	q := d.Queue
 	switch {
 	case r.Returned:
-		return q.while(l, func() { q.release(l, false) })
+		return q.workers.while(l, func() { q.workers.release(l, false) })
 	case r.Error != "":
-		q.failedElsewhere(l, reported{printable(r.Error, 1000), r.BadFile})
+		q.workers.failedElsewhere(l, reported{printable(r.Error, 1000), r.BadFile})
 		return nil
 	}
-	return q.while(l, func() {
+	return q.workers.while(l, func() {
 		l.progress, l.expires = min(max(r.Progress, 0), 1), time.Now().Add(leaseTime)
-		q.machines[l.machine] = time.Now()
+		q.workers.machines[l.machine] = time.Now()
 	})
 }
 
@@ -214,7 +214,7 @@ func (d *Dispatcher) source(req *web.Request, l *lease) (*web.Response, error) {
 		_ = f.Close()
 		return web.NewResponse(http.StatusRequestedRangeNotSatisfiable, nil, "Content-Range", fmt.Sprint("bytes */", info.Size())), nil
 	}
-	body := &sourceBody{f, first, last - first + 1, func() error { return d.Queue.while(l, func() {}) }}
+	body := &sourceBody{f, first, last - first + 1, func() error { return d.Queue.workers.while(l, func() {}) }}
 	resp := web.NewResponse(http.StatusOK, body, "Content-Type", "application/octet-stream", "Cache-Control", "no-store", "Accept-Ranges", "bytes")
 	if req.Header.Has("Range") {
 		resp.Status = http.StatusPartialContent
@@ -262,7 +262,7 @@ func (b *sourceBody) Close() { _ = b.file.Close() }
 func (d *Dispatcher) result(req *web.Request, l *lease) error {
 	q, e := d.Queue, l.encoding
 	var second bool
-	if err := q.while(l, func() { second, l.uploading = l.uploading, true }); err != nil {
+	if err := q.workers.while(l, func() { second, l.uploading = l.uploading, true }); err != nil {
 		return err
 	}
 	if second {
@@ -270,7 +270,7 @@ func (d *Dispatcher) result(req *web.Request, l *lease) error {
 	}
 	incoming := q.dir("incoming." + l.id) // beside the job's directory, which may go meanwhile
 	defer q.remove(incoming)
-	err := q.unpack(req, incoming)
+	err := d.unpack(req, incoming)
 	if err == nil {
 		if err = q.o.Transcoder.CheckPiece(e.plan, l.n, incoming); err != nil {
 			err = api.BadRequest("%v", err) // no fault of the film's file, whatever it says
@@ -279,14 +279,14 @@ func (d *Dispatcher) result(req *web.Request, l *lease) error {
 	if err != nil {
 		err = fmt.Errorf("%s: receive %s: %w", e.source.Name, e.plan.Pieces[l.n].Name, err)
 		if isDiskFull(err) {
-			_ = q.while(l, func() { e.finish(err) })
+			_ = q.workers.while(l, func() { e.finish(err) })
 		} else {
-			q.failedElsewhere(l, err)
+			q.workers.failedElsewhere(l, err)
 		}
 		return err
 	}
 	// From here on the lease cannot expire, and the job's directory stays.
-	if err := q.while(l, func() { delete(q.leases, l.id); e.writing.Add(1) }); err != nil {
+	if err := q.workers.while(l, func() { delete(q.workers.leases, l.id); e.writing.Add(1) }); err != nil {
 		return err
 	}
 	defer e.writing.Done()
@@ -300,7 +300,7 @@ func (d *Dispatcher) result(req *web.Request, l *lease) error {
 	if err != nil {
 		err = fmt.Errorf("%s: receive %s: %w", e.source.Name, e.plan.Pieces[l.n].Name, err)
 	}
-	q.encoded(l, pieceElsewhere, err)
+	q.workers.encoded(l, pieceElsewhere, err)
 	return err
 }
 
@@ -312,14 +312,14 @@ func contentDigest(sum []byte) string {
 }
 
 // unpack writes the files of an uploaded piece into a new directory.
-func (q *Queue) unpack(req *web.Request, dir string) error {
+func (d *Dispatcher) unpack(req *web.Request, dir string) error {
 	if req.Body == nil {
 		return api.BadRequest("the request has no body")
 	}
-	if err := q.o.Room.FS.MkdirAll(dir); err != nil {
+	if err := d.Queue.o.Room.FS.MkdirAll(dir); err != nil {
 		return err
 	}
-	sum, limit := sha256.New(), q.o.Settings().MaxSize
+	sum, limit := sha256.New(), d.Queue.o.Settings().MaxSize
 	body := io.TeeReader(io.LimitReader(req.Body, limit), sum)
 	for r, files := tar.NewReader(body), 0; ; files++ {
 		h, err := r.Next()
@@ -337,7 +337,7 @@ func (q *Queue) unpack(req *web.Request, dir string) error {
 			return tooLarge(limit)
 		}
 		limit -= h.Size // a sparse file is larger than what is sent of it
-		if err := q.writeFile(filepath.Join(dir, h.Name), r); err != nil {
+		if err := d.writeFile(filepath.Join(dir, h.Name), r); err != nil {
 			return err
 		}
 	}
@@ -347,15 +347,15 @@ func (q *Queue) unpack(req *web.Request, dir string) error {
 	if req.Header.Get("Content-Digest") != contentDigest(sum.Sum(nil)) {
 		return api.BadRequest("its bytes do not have the SHA-256 of Content-Digest")
 	}
-	return q.o.Room.FS.SyncDir(dir)
+	return d.Queue.o.Room.FS.SyncDir(dir)
 }
 
-func (q *Queue) writeFile(name string, from io.Reader) error {
-	f, err := q.o.Room.FS.Create(name)
+func (d *Dispatcher) writeFile(name string, from io.Reader) error {
+	f, err := d.Queue.o.Room.FS.Create(name)
 	if err != nil {
 		return err
 	}
-	if _, err = io.Copy(roomWriter{q.o.Room, f}, from); err == nil {
+	if _, err = io.Copy(roomWriter{d.Queue.o.Room, f}, from); err == nil {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())

@@ -121,32 +121,40 @@ func (q *Queue) pieceDir(id string, n int) string {
 	return filepath.Join(q.dir(id), "piece-"+strconv.Itoa(n))
 }
 
+// workers hands the pieces of a queue's jobs to this machine and to others. Queue.mu guards it.
+type workers struct {
+	q        *Queue
+	encoding []*encoding // oldest first
+	leases   map[string]*lease
+	machines map[string]time.Time // others that have requested a piece or reported within leaseTime, and when
+}
+
 // take returns a lease of the first piece that a machine may have; nil: there is none. An origin that encodes keeps the
-// pieces that read the whole file, and those that have failed elsewhere. The caller holds q.mu.
-func (q *Queue) take(machine, publisher string) *lease {
+// pieces that read the whole file, and those that have failed elsewhere. The caller holds Queue.mu.
+func (w *workers) take(machine, publisher string) *lease {
 	remote := publisher != ""
 	if remote {
-		q.machines[machine] = time.Now()
+		w.machines[machine] = time.Now()
 	}
-	for _, e := range q.encoding {
-		if remote && e.shunned[machine] && q.othersCanTry(e) || len(e.result) > 0 {
+	for _, e := range w.encoding {
+		if remote && e.shunned[machine] && w.othersCanTry(e) || len(e.result) > 0 {
 			continue
 		}
 		for n := range e.pieces {
 			p := &e.pieces[n]
-			if !p.waits() || remote && q.o.Workers > 0 && (e.plan.Pieces[n].Whole || p.failures > 0) {
+			if !p.waits() || remote && w.q.o.Workers > 0 && (e.plan.Pieces[n].Whole || p.failures > 0) {
 				continue
 			}
 			p.lease = &lease{id: rand.Text(), encoding: e, n: n, machine: machine, publisher: publisher}
 			if remote {
 				p.lease.expires = time.Now().Add(leaseTime)
-				q.leases[p.lease.id] = p.lease
+				w.leases[p.lease.id] = p.lease
 			}
 			if e.began.IsZero() {
 				e.began = time.Now()
 			}
 			if !e.hasWaiting() {
-				q.wake() // the next job may start
+				w.q.wake() // the next job may start
 			}
 			return p.lease
 		}
@@ -154,40 +162,40 @@ func (q *Queue) take(machine, publisher string) *lease {
 	return nil
 }
 
-// othersCanTry reports whether a machine is there that has not failed at e. The caller holds q.mu.
-func (q *Queue) othersCanTry(e *encoding) bool {
-	for machine := range q.machines {
+// othersCanTry reports whether a machine is there that has not failed at e. The caller holds Queue.mu.
+func (w *workers) othersCanTry(e *encoding) bool {
+	for machine := range w.machines {
 		if !e.shunned[machine] {
 			return true
 		}
 	}
-	return q.o.Workers > 0
+	return w.q.o.Workers > 0
 }
 
-// release ends a lease. Its piece is done, or waits again. The caller holds q.mu.
-func (q *Queue) release(l *lease, done bool) {
+// release ends a lease. Its piece is done, or waits again. The caller holds Queue.mu.
+func (w *workers) release(l *lease, done bool) {
 	e := l.encoding
-	delete(q.leases, l.id)
+	delete(w.leases, l.id)
 	e.pieces[l.n].lease, e.pieces[l.n].done = nil, done
 	if !done {
-		q.wake()
+		w.q.wake()
 	} else if e.left--; e.left == 0 {
 		e.finish(nil)
 	}
 }
 
 // encodeHere encodes one piece after the other until ctx is done.
-func (q *Queue) encodeHere(ctx context.Context) {
+func (w *workers) encodeHere(ctx context.Context) {
 	for ctx.Err() == nil {
-		q.mu.Lock()
-		l := q.take(thisMachine, "")
+		w.q.mu.Lock()
+		l := w.take(thisMachine, "")
 		if l != nil {
 			l.encoding.writing.Add(1)
 		}
-		changed := q.changed
-		q.mu.Unlock()
+		changed := w.q.changed
+		w.q.mu.Unlock()
 		if l != nil {
-			q.encodePiece(l)
+			w.encodePiece(l)
 			continue
 		}
 		select {
@@ -197,72 +205,72 @@ func (q *Queue) encodeHere(ctx context.Context) {
 	}
 }
 
-func (q *Queue) encodePiece(l *lease) {
-	e, dir := l.encoding, q.pieceDir(l.encoding.id, l.n)
+func (w *workers) encodePiece(l *lease) {
+	e, dir := l.encoding, w.q.pieceDir(l.encoding.id, l.n)
 	defer e.writing.Done()
-	o := transcode.Options{Room: q.o.Room.check, Progress: func(done float64) {
-		q.mu.Lock()
-		defer q.mu.Unlock()
+	o := transcode.Options{Room: w.q.o.Room.check, Progress: func(done float64) {
+		w.q.mu.Lock()
+		defer w.q.mu.Unlock()
 		l.progress = done
 	}}
 	err := twice(e.ctx, func() error {
 		if err := os.RemoveAll(dir); err != nil { // what a crash has left
 			return fmt.Errorf("%s: encode: %w", e.source.Name, err)
 		}
-		return q.o.Transcoder.EncodePiece(e.ctx, e.plan, l.n, e.source, dir, o)
+		return w.q.o.Transcoder.EncodePiece(e.ctx, e.plan, l.n, e.source, dir, o)
 	})
-	q.encoded(l, pieceHere, err)
+	w.encoded(l, pieceHere, err)
 }
 
 // encoded counts a piece that is in the job's directory, or ends the encoding with why it is not.
-func (q *Queue) encoded(l *lease, where string, err error) {
+func (w *workers) encoded(l *lease, where string, err error) {
 	e := l.encoding
 	if err == nil {
-		q.metrics.pieces.WithLabelValues(where).Inc()
-		q.o.Log.Debug("piece of a film is encoded", "film", e.film, "piece", l.n, "machine", l.machine)
+		w.q.metrics.pieces.WithLabelValues(where).Inc()
+		w.q.o.Log.Debug("piece of a film is encoded", "film", e.film, "piece", l.n, "machine", l.machine)
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	w.q.mu.Lock()
+	defer w.q.mu.Unlock()
 	if err != nil {
 		e.finish(err) // the lease stays, so that no worker takes the piece
 	} else {
-		q.release(l, true)
+		w.release(l, true)
 	}
 }
 
 // failedElsewhere takes back a piece that another machine could not encode. Its FFmpeg may lack something, so its
 // word ends a job only if no other machine can try.
-func (q *Queue) failedElsewhere(l *lease, err error) {
+func (w *workers) failedElsewhere(l *lease, err error) {
 	e := l.encoding
-	q.metrics.pieces.WithLabelValues(pieceFailed).Inc()
-	q.o.Log.Warn("another machine cannot encode a piece of a film", "film", e.film, "piece", l.n, "machine", l.machine, "error", err)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.leases[l.id] != l {
+	w.q.metrics.pieces.WithLabelValues(pieceFailed).Inc()
+	w.q.o.Log.Warn("another machine cannot encode a piece of a film", "film", e.film, "piece", l.n, "machine", l.machine, "error", err)
+	w.q.mu.Lock()
+	defer w.q.mu.Unlock()
+	if w.leases[l.id] != l {
 		return
 	}
 	e.pieces[l.n].failures++
 	e.shunned[l.machine] = true
-	if !q.othersCanTry(e) && (e.pieces[l.n].failures >= maxFailures || isBadFile(err)) {
+	if !w.othersCanTry(e) && (e.pieces[l.n].failures >= maxFailures || isBadFile(err)) {
 		e.finish(fmt.Errorf("%w (on %s)", err, l.machine))
 	}
-	q.release(l, false)
+	w.release(l, false)
 }
 
 // expireLeases takes back the pieces of machines that have fallen silent.
-func (q *Queue) expireLeases(now time.Time) {
+func (w *workers) expireLeases(now time.Time) {
 	var expired []*lease
-	q.mu.Lock()
-	maps.DeleteFunc(q.machines, func(_ string, heard time.Time) bool { return now.Sub(heard) > leaseTime })
-	for _, l := range q.leases {
+	w.q.mu.Lock()
+	maps.DeleteFunc(w.machines, func(_ string, heard time.Time) bool { return now.Sub(heard) > leaseTime })
+	for _, l := range w.leases {
 		if now.After(l.expires) {
 			expired = append(expired, l)
-			q.release(l, false)
+			w.release(l, false)
 		}
 	}
-	q.mu.Unlock()
+	w.q.mu.Unlock()
 	for _, l := range expired {
-		q.metrics.pieces.WithLabelValues(pieceExpired).Inc()
-		q.o.Log.Warn("a machine no longer reports: its piece of a film is encoded again", "film", l.encoding.film, "piece", l.n, "machine", l.machine)
+		w.q.metrics.pieces.WithLabelValues(pieceExpired).Inc()
+		w.q.o.Log.Warn("a machine no longer reports: its piece of a film is encoded again", "film", l.encoding.film, "piece", l.n, "machine", l.machine)
 	}
 }

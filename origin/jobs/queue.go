@@ -80,19 +80,17 @@ type Queue struct {
 	metrics   *metrics
 	unwatched atomic.Pointer[string] // why the watched folder cannot be read
 
-	mu       sync.Mutex // guards what follows, and the jobs
-	jobs     map[string]*job
-	held     map[string]chan struct{} // names that a request is changing; closed when it has finished
-	encoding []*encoding              // oldest first
-	leases   map[string]*lease
-	machines map[string]time.Time // others that have requested a piece or reported within leaseTime, and when
-	changed  chan struct{}        // closed and replaced when there may be something to start
+	mu      sync.Mutex // guards what follows, and the jobs
+	jobs    map[string]*job
+	held    map[string]chan struct{} // names that a request is changing; closed when it has finished
+	workers workers
+	changed chan struct{} // closed and replaced when there may be something to start
 }
 
 // Open returns a queue with the jobs that are in o.Dir. The caller has the lock of that directory.
 func Open(o Options) (*Queue, error) {
-	q := &Queue{o: o, jobs: map[string]*job{}, held: map[string]chan struct{}{}, leases: map[string]*lease{},
-		machines: map[string]time.Time{}, changed: make(chan struct{})}
+	q := &Queue{o: o, jobs: map[string]*job{}, held: map[string]chan struct{}{}, changed: make(chan struct{})}
+	q.workers = workers{q: q, leases: map[string]*lease{}, machines: map[string]time.Time{}}
 	q.metrics = newMetrics(o.Registerer, q.count)
 	if o.Dir == "" {
 		return q, nil
@@ -105,7 +103,7 @@ func (q *Queue) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for range q.o.Workers {
-		running.Go(func() { q.encodeHere(ctx) })
+		running.Go(func() { q.workers.encodeHere(ctx) })
 	}
 	for tick := time.Tick(time.Second); ; {
 		q.mu.Lock()
@@ -118,7 +116,7 @@ func (q *Queue) Run(ctx context.Context) error {
 		select {
 		case <-changed:
 		case now := <-tick:
-			q.expireLeases(now)
+			q.workers.expireLeases(now)
 			q.tidy(ctx, now)
 		case <-ctx.Done():
 			return nil
@@ -130,7 +128,7 @@ func (q *Queue) Run(ctx context.Context) error {
 // processor is idle and the oldest film is done first. Folders need no encoder, and do not wait for one.
 // The caller holds q.mu.
 func (q *Queue) next() (next *job) {
-	files, folders, running := !slices.ContainsFunc(q.encoding, (*encoding).hasWaiting), true, 0
+	files, folders, running := !slices.ContainsFunc(q.workers.encoding, (*encoding).hasWaiting), true, 0
 	for _, j := range q.jobs {
 		if j.stop != nil {
 			running++

@@ -34,7 +34,7 @@ func (q *Queue) run(ctx context.Context, j *job) {
 	q.mu.Lock()
 	r := j.record
 	q.mu.Unlock()
-	info, err := q.make(ctx, j, &r)
+	info, err := attempt{q, j, &r}.make(ctx)
 	switch {
 	case err == nil:
 		q.end(j, func(to *record) {
@@ -56,35 +56,42 @@ func (q *Queue) run(ctx context.Context, j *job) {
 	q.wake()
 }
 
-// make does the steps of a job that are left, and notes in r what to report to the operator.
-func (q *Queue) make(ctx context.Context, j *job, r *record) (film.Info, error) {
-	if err := unchanged(r); err != nil {
+// An attempt is one run of a job.
+type attempt struct {
+	q *Queue
+	j *job
+	r *record // a copy of the job's
+}
+
+// make does the steps of a job that are left, and notes in its record what to report to the operator.
+func (a attempt) make(ctx context.Context) (film.Info, error) {
+	if err := unchanged(a.r); err != nil {
 		return film.Info{}, err
 	}
-	folder := q.source(r)
-	if !r.Folder {
-		plan, err := q.plan(ctx, j, r)
+	folder := a.q.source(a.r)
+	if !a.r.Folder {
+		plan, err := a.plan(ctx)
 		if err != nil {
 			return film.Info{}, err
 		}
-		if r.Speed, err = q.encode(ctx, j, r, plan); err != nil {
+		if a.r.Speed, err = a.encode(ctx, plan); err != nil {
 			return film.Info{}, err
 		}
-		folder = filepath.Join(q.dir(r.ID), "film")
-		pieces := func(n int) string { return q.pieceDir(r.ID, n) }
-		if r.Notes, err = q.o.Transcoder.Assemble(ctx, plan, pieces, folder, q.stepOptions(j, api.JobAssembling)); err != nil {
+		folder = filepath.Join(a.q.dir(a.r.ID), "film")
+		pieces := func(n int) string { return a.q.pieceDir(a.r.ID, n) }
+		if a.r.Notes, err = a.q.o.Transcoder.Assemble(ctx, plan, pieces, folder, a.stepOptions(api.JobAssembling)); err != nil {
 			return film.Info{}, err
 		}
-		if err := unchanged(r); err != nil {
+		if err := unchanged(a.r); err != nil {
 			return film.Info{}, err
 		}
 	}
-	info, err := q.store(ctx, j, r, folder)
+	info, err := a.store(ctx, folder)
 	if errors.Is(err, film.ErrChanged) {
 		err = errOvertaken
 	}
 	if err != nil {
-		return info, fmt.Errorf("%s: store: %w", r.File, err)
+		return info, fmt.Errorf("%s: store: %w", a.r.File, err)
 	}
 	return info, nil
 }
@@ -105,31 +112,31 @@ func unchanged(r *record) error {
 }
 
 // stepOptions starts a step of a job, and returns the options by which it reports its progress.
-func (q *Queue) stepOptions(j *job, step api.JobState) transcode.Options {
+func (a attempt) stepOptions(step api.JobState) transcode.Options {
 	progress := func(done float64) {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		j.step, j.progress = step, done
+		a.q.mu.Lock()
+		defer a.q.mu.Unlock()
+		a.j.step, a.j.progress = step, done
 	}
 	progress(0)
-	return transcode.Options{Room: q.o.Room.check, Progress: progress}
+	return transcode.Options{Room: a.q.o.Room.check, Progress: progress}
 }
 
 // plan returns the plan that the job had before a restart, or makes one.
-func (q *Queue) plan(ctx context.Context, j *job, r *record) (plan *transcode.Plan, err error) {
-	name := filepath.Join(q.dir(r.ID), "plan.json")
+func (a attempt) plan(ctx context.Context) (plan *transcode.Plan, err error) {
+	name := filepath.Join(a.q.dir(a.r.ID), "plan.json")
 	if readJSON(name, &plan) == nil && plan != nil {
 		return plan, nil
 	}
 	err = twice(ctx, func() error {
-		plan, err = q.o.Transcoder.Plan(ctx, transcode.Source{Name: r.File, Path: q.source(r)}, r.Settings, q.stepOptions(j, api.JobProbing))
+		plan, err = a.q.o.Transcoder.Plan(ctx, transcode.Source{Name: a.r.File, Path: a.q.source(a.r)}, a.r.Settings, a.stepOptions(api.JobProbing))
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := writeJSON(q.o.Room.FS, name, plan); err != nil {
-		return nil, fmt.Errorf("%s: write its plan: %w", r.File, err)
+	if err := writeJSON(a.q.o.Room.FS, name, plan); err != nil {
+		return nil, fmt.Errorf("%s: write its plan: %w", a.r.File, err)
 	}
 	return plan, nil
 }
@@ -145,10 +152,10 @@ func twice(ctx context.Context, f func() error) error {
 }
 
 // store hands an HLS folder, or an archive of one, to the library.
-func (q *Queue) store(ctx context.Context, j *job, r *record, path string) (film.Info, error) {
-	progress := q.stepOptions(j, api.JobStoring).Progress
+func (a attempt) store(ctx context.Context, path string) (film.Info, error) {
+	progress := a.stepOptions(api.JobStoring).Progress
 	var folder fs.FS
-	if r.Folder && r.Watched == "" {
+	if a.r.Folder && a.r.Watched == "" {
 		f, err := os.Open(path)
 		if err != nil {
 			return film.Info{}, err
@@ -165,44 +172,44 @@ func (q *Queue) store(ctx context.Context, j *job, r *record, path string) (film
 		defer root.Close()
 		folder = root.FS()
 	}
-	generation, err := q.replaces(ctx, r)
+	generation, err := a.replaces(ctx)
 	if err != nil {
 		return film.Info{}, err
 	}
-	return q.o.Library.AddOver(ctx, r.Film, generation, folder, func(done, total int64) { progress(float64(done) / float64(max(total, 1))) })
+	return a.q.o.Library.AddOver(ctx, a.r.Film, generation, folder, func(done, total int64) { progress(float64(done) / float64(max(total, 1))) })
 }
 
 // replaces returns the generation that a job may replace. A job of an earlier release did not note one, so it may
 // replace what is older than it: a generation is at least the time of its change in milliseconds.
-func (q *Queue) replaces(ctx context.Context, r *record) (int64, error) {
-	if r.Replaces != nil {
-		return *r.Replaces, nil
+func (a attempt) replaces(ctx context.Context) (int64, error) {
+	if a.r.Replaces != nil {
+		return *a.r.Replaces, nil
 	}
-	err := q.o.Library.Refresh(ctx)
-	return min(q.o.Library.Generation(r.Film), r.Added.UnixMilli()), err
+	err := a.q.o.Library.Refresh(ctx)
+	return min(a.q.o.Library.Generation(a.r.Film), a.r.Added.UnixMilli()), err
 }
 
 // encode has all pieces encoded that are not there yet, and returns at what multiple of real time.
-func (q *Queue) encode(ctx context.Context, j *job, r *record, plan *transcode.Plan) (speed float64, err error) {
+func (a attempt) encode(ctx context.Context, plan *transcode.Plan) (speed float64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	e := newEncoding(ctx, r, q.source(r), plan, func(n int) bool { return q.o.Transcoder.CheckPiece(plan, n, q.pieceDir(r.ID, n)) == nil })
+	e := newEncoding(ctx, a.r, a.q.source(a.r), plan, func(n int) bool { return a.q.o.Transcoder.CheckPiece(plan, n, a.q.pieceDir(a.r.ID, n)) == nil })
 	if e.left < len(plan.Pieces) {
-		q.o.Log.Info("film's job goes on where it was", "film", r.Film, "pieces_done", len(plan.Pieces)-e.left, "pieces_all", len(plan.Pieces))
+		a.q.o.Log.Info("film's job goes on where it was", "film", a.r.Film, "pieces_done", len(plan.Pieces)-e.left, "pieces_all", len(plan.Pieces))
 	}
 	if e.left == 0 {
 		return 0, nil
 	}
 	// It is only an estimate, so the job goes on. But an operator can make room before hours of encoding are lost.
-	if err := q.o.Room.check(int64(float64(plan.Bytes) * (1 - e.before))); err != nil {
+	if err := a.q.o.Room.check(int64(float64(plan.Bytes) * (1 - e.before))); err != nil {
 		e.notes = append(slices.Clone(e.notes), "the film may not fit: "+err.Error())
-		q.o.Log.Warn("film may not fit on the disk", "film", r.Film, "error", err)
+		a.q.o.Log.Warn("film may not fit on the disk", "film", a.r.Film, "error", err)
 	}
-	q.mu.Lock()
-	j.step, j.encoding = api.JobEncoding, e
-	q.encoding = append(q.encoding, e)
-	q.wake()
-	q.mu.Unlock()
+	a.q.mu.Lock()
+	a.j.step, a.j.encoding = api.JobEncoding, e
+	a.q.workers.encoding = append(a.q.workers.encoding, e)
+	a.q.wake()
+	a.q.mu.Unlock()
 
 	select {
 	case err = <-e.result:
@@ -210,16 +217,16 @@ func (q *Queue) encode(ctx context.Context, j *job, r *record, plan *transcode.P
 		err = context.Cause(ctx)
 	}
 
-	q.mu.Lock()
-	q.encoding = slices.DeleteFunc(q.encoding, func(o *encoding) bool { return o == e })
-	for id, l := range q.leases {
+	a.q.mu.Lock()
+	a.q.workers.encoding = slices.DeleteFunc(a.q.workers.encoding, func(o *encoding) bool { return o == e })
+	for id, l := range a.q.workers.leases {
 		if l.encoding == e {
-			delete(q.leases, id)
+			delete(a.q.workers.leases, id)
 		}
 	}
 	var s api.Job
 	e.describe(&s)
-	q.mu.Unlock()
+	a.q.mu.Unlock()
 	cancel()
 	e.writing.Wait()
 	return s.Speed, err
