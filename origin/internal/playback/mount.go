@@ -85,11 +85,10 @@ func (m *Mount) Serve(ctx context.Context, req *web.Request) (*web.Response, err
 	return m.Next.Serve(ctx, req)
 }
 
-// Source returns the source for a viewer's path, of this mount or of one that follows it, and the file within that
-// source; nil without an error: there is none.
+// Source implements [media.Finder], for this mount and those that follow it.
 func (m *Mount) Source(ctx context.Context, path string) (src media.Source, file string, err error) {
 	src, file, err = m.find(ctx, path)
-	if next, ok := m.Next.(*Mount); ok && src == nil && err == nil {
+	if next, ok := m.Next.(media.Finder); ok && src == nil && err == nil {
 		return next.Source(ctx, path)
 	}
 	return src, file, err

@@ -11,13 +11,12 @@ import (
 	"weir/internal/media"
 	"weir/internal/media/mediatest"
 	"weir/origin"
-	"weir/origin/internal/playback"
 	"weir/playlist"
 )
 
 // source returns the source for a viewer's directory, and that of its whole title.
 func (r *rig) source(dir string) (src, whole media.Source) {
-	whole, span, err := r.Viewers().(*playback.Mount).Source(r.Context(), dir)
+	whole, span, err := r.Viewers().(media.Finder).Source(r.Context(), dir)
 	r.must(err)
 	if span == "" {
 		return whole, whole
