@@ -71,7 +71,7 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 
 // listing returns a version as the model has it, with where the other renditions are at this moment.
 func (c *Playlist) listing(s *Version) *media.Listing {
-	live := &media.Live{Waits: s.blocks(), Updates: true, Published: s.made, PartTarget: s.PartTarget, Others: c.others(), Removed: daterange.IDs(s.untold)}
+	live := &media.Live{Waits: s.blocks(), Updates: true, Published: s.made, PartTarget: s.PartTarget, Others: c.others(), Removed: daterange.IDs(s.removed)}
 	if s.PartTarget > 0 {
 		parted := s.Window[s.parted():]
 		live.Parts = make([][]media.Part, len(parted))

@@ -244,7 +244,7 @@ func (c *Playlist) prepare(s *Version) {
 		s.Ranges = nil
 	}
 	c.removed = daterange.RemovedLately(c.removed, c.Latest().Ranges, s.Ranges, s.made, hls.SkipUntil*s.TargetDuration())
-	s.untold, s.lives = c.removed, s.livesOf()
+	s.removed, s.lives = c.removed, s.livesOf()
 }
 
 // park waits for g, but no longer than a request may: then it returns 503. held is for how long it

@@ -48,7 +48,7 @@ type Segment struct {
 	Date     time.Time
 	Init     *Init          // nil: needs none
 	Upload   *pushed.Upload // nil: a gap
-	KeyFrame cmaf.KeyFrame  // its picture in the I-frame playlist; Length 0: none
+	KeyFrame cmaf.KeyFrame  // its frame in the I-frame playlist; Length 0: none
 	Header   *web.Header
 	Listed   time.Time             // when a playlist listed it first
 	Start    time.Duration         // media time of its first sample

@@ -54,7 +54,7 @@ type Version struct {
 	made        time.Time
 	revision    uint64              // see Revision
 	Ranges      []daterange.Range   // that are listed; to Publish: all of the channel
-	untold      []daterange.Removed // that were listed until lately
+	removed     []daterange.Removed // that were listed until lately
 	lives       lives
 	listings    media.Memo
 }
@@ -176,14 +176,14 @@ func (s *Version) listsParts() bool {
 }
 
 // frameOff is how much segments of one encoder differ that are all cut at the same time: by a
-// frame, which is 43 ms for sound of 24 kHz.
+// frame, which is 43 ms for audio of 24 kHz.
 const frameOff = 50 * time.Millisecond
 
 // usualOf is how many segments tell how much they differ.
 const usualOf = 12
 
 // usual is how long the open segment is going to be, as far as can be told: as long as the
-// longest of the newest, or less by what a few more differ: sound of 48 kHz has segments
+// longest of the newest, or less by what a few more differ: audio of 48 kHz has segments
 // of 94, 94, 94 and 93 frames. One that was cut short tells nothing. Less is not let pass: the
 // last part of a segment may be a frame of 40 ms.
 func (s *Version) usual() time.Duration {

@@ -21,7 +21,7 @@ func (x *Announced) alternatives(kind, group string, renditions []*Rendition, li
 		list = append(list, distinct(x.alternative(kind, group, r), list, r.Name))
 	}
 	// "A set of one or more EXT-X-MEDIA tags with the same GROUP-ID ... MUST NOT have
-	// more than one member with a DEFAULT attribute of YES" (HLSbis 4.4.6.1.1). Sound
+	// more than one member with a DEFAULT attribute of YES" (HLSbis 4.4.6.1.1). Audio
 	// there has to be; captions are off until the viewer turns them on.
 	find := func(what func(x playlist.Rendition) bool) int { return slices.IndexFunc(list, what) }
 	first := find(func(x playlist.Rendition) bool { return x.Default })

@@ -9,7 +9,7 @@ import (
 	"weir/playlist"
 )
 
-// What lies in the pictures, and has no rendition of its own: closed captions, of which only the
+// What lies in the video, and has no rendition of its own: closed captions, of which only the
 // encoder's own multivariant playlist tells, and the range of brightness and colour.
 
 // closedCaptions is the TYPE of their EXT-X-MEDIA, noCaptions what CLOSED-CAPTIONS says where
@@ -19,7 +19,7 @@ const (
 	noCaptions     = "NONE"
 )
 
-// captionsIn is what the encoder says of closed captions in a rendition's pictures: the name of a
+// captionsIn is what the encoder says of closed captions in a rendition's video: the name of a
 // group, [noCaptions], or nothing.
 func (x *Announced) captionsIn(r *Rendition) string {
 	if x == nil {
@@ -72,7 +72,7 @@ func (x *Announced) captionsOf(group string) (list []playlist.Rendition) {
 
 const sdr = "SDR"
 
-// videoRange is that of the rendition's pictures; "" where there are none.
+// videoRange is that of the rendition's video; "" where there are none.
 func (r *Rendition) videoRange() string {
 	for _, t := range r.Tracks {
 		if t.Kind == cmaf.Video {

@@ -81,10 +81,10 @@ func Describe(all []Rendition, says *Announced) *playlist.Multivariant {
 	slices.SortStableFunc(video, func(a, b *Rendition) int { return cmp.Compare(b.BitRates.Peak, a.BitRates.Peak) })
 	slices.SortStableFunc(audio, says.byRank)
 	slices.SortStableFunc(text, says.byRank)
-	var groups []*sound
+	var groups []*audioSet
 	switch {
 	case len(video) > 0 && len(audio) > 0 && says.grouped(video, audio), len(video) == 0 && says.hasMenu(audio):
-		groups = sounds(audio, all)
+		groups = audioGroups(audio, all)
 	default:
 		video = append(video, audio...)
 	}
@@ -128,15 +128,15 @@ func Describe(all []Rendition, says *Announced) *playlist.Multivariant {
 	return m
 }
 
-// A variant is a rendition with a family of sound.
+// A variant is a rendition with a family of audio.
 type variant struct {
 	r      *Rendition
 	family string
 	playlist.Variant
 }
 
-// variant describes the rendition, played with a sound.
-func (r *Rendition) variant(s *sound, text []*Rendition) playlist.Variant {
+// variant describes the rendition, played with an audio set.
+func (r *Rendition) variant(s *audioSet, text []*Rendition) playlist.Variant {
 	v := playlist.Variant{
 		URI: r.Name + "/index.m3u8", Bandwidth: roundUp(r.BitRates.Peak + s.peak), AverageBandwidth: roundUp(r.BitRates.Average + s.average),
 		FrameRate: r.FrameRate, VideoRange: r.videoRange(), Audio: s.group,
@@ -180,9 +180,9 @@ func (r *Rendition) Kind() string {
 	return r.Tracks[0].Kind
 }
 
-// grouped decides whether audio renditions are the sound of the video ones, or variants of
-// their own for those who cannot afford pictures: the first where the encoder says so, or
-// where some video has no sound in it.
+// grouped decides whether audio renditions are the audio of the video ones, or variants of
+// their own for those who cannot afford video: the first where the encoder says so, or
+// where some video has no audio in it.
 func (x *Announced) grouped(video, audio []*Rendition) bool {
 	for _, a := range audio {
 		if x != nil && x.Renditions[a.Path].Type == "AUDIO" {

@@ -76,7 +76,7 @@ func PlaylistHeader(etag string, fields []string) *web.Header {
 const Soon = time.Second
 
 // WhileAway lets edges and CDNs show a playlist as it was while the origin restarts or cannot be
-// reached: many players end at an error, and all go on where a playlist only stands still.
+// reached: many players stop at an error, and all go on where a playlist only stalls.
 // A minute, because what it lists can be fetched for longer (RFC 5861 section 4). It stands
 // in Cache-Control too: nginx and several CDNs know no other, and their own rules for when
 // an origin is away have no bound. stale-while-revalidate does not: browsers obey it.

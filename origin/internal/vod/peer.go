@@ -31,11 +31,11 @@ type unreachable struct{ error }
 
 func (u unreachable) Unwrap() error { return u.error }
 
-// A source is the library of the other origin.
-type source struct{ peer web.Handler }
+// A remote is the library of the other origin.
+type remote struct{ peer web.Handler }
 
 // get requests a path, and has read read the body, which is expected to have about size bytes.
-func (s source) get(ctx context.Context, path string, size int64, read func(context.Context, *web.Response) error) error {
+func (s remote) get(ctx context.Context, path string, size int64, read func(context.Context, *web.Response) error) error {
 	within := answerWithin + time.Duration(size/slowestLink)*time.Second
 	ctx, cancel := context.WithTimeoutCause(ctx, within, fmt.Errorf("the other origin has not answered within %v", within))
 	defer cancel()
@@ -60,7 +60,7 @@ func (s source) get(ctx context.Context, path string, size int64, read func(cont
 }
 
 // bytes returns a body of at most limit bytes that has its checksum in the header.
-func (s source) bytes(ctx context.Context, path string, limit int64) (p []byte, err error) {
+func (s remote) bytes(ctx context.Context, path string, limit int64) (p []byte, err error) {
 	err = s.get(ctx, path, 0, func(ctx context.Context, resp *web.Response) error {
 		switch p, err = web.ReadAll(ctx, resp.Body, limit); {
 		case errors.Is(err, web.ErrTooLarge):
@@ -75,7 +75,7 @@ func (s source) bytes(ctx context.Context, path string, limit int64) (p []byte, 
 	return p, err
 }
 
-func (s source) json(ctx context.Context, path string, v any) error {
+func (s remote) json(ctx context.Context, path string, v any) error {
 	text, err := s.bytes(ctx, path, maxMessage)
 	if err == nil && json.Unmarshal(text, v) != nil {
 		err = invalid(fmt.Errorf("%s is %s", path, response.Quote(string(text))))
@@ -87,7 +87,7 @@ func invalid(err error) error { return fmt.Errorf("the other origin's answer is 
 
 // media calls store with the bytes of a segment, which arrive while it runs, if the other origin answers with them.
 // If they are not those that were listed, store does not get them all.
-func (s source) media(ctx context.Context, path string, x *listedSegment, store func(iter.Seq[[]byte])) error {
+func (s remote) media(ctx context.Context, path string, x *listedSegment, store func(iter.Seq[[]byte])) error {
 	return s.get(ctx, path, x.Size, func(ctx context.Context, resp *web.Response) (failed error) {
 		store(func(yield func([]byte) bool) {
 			w := &verifier{left: x.Size, want: x.Sum, yield: yield}

@@ -15,7 +15,7 @@ import (
 
 // Pull tells the Library that the other origin may have what is lacking. Copying goes on in the background.
 func (s *Shared) Pull(_ context.Context, peer web.Handler) error {
-	s.peer.Store(&source{peer})
+	s.peer.Store(&remote{peer})
 	s.kick()
 	return nil
 }
@@ -65,7 +65,7 @@ func (s *Shared) run(ctx context.Context) {
 
 // copyLacking copies the programmes that this origin lacks. One that cannot be copied does not hold up the others: the
 // error names it, and a later call tries it again.
-func (s *Shared) copyLacking(ctx context.Context, from source) error {
+func (s *Shared) copyLacking(ctx context.Context, from remote) error {
 	s.l.mu.Lock()
 	lacking := maps.Clone(s.l.lacking)
 	s.l.mu.Unlock()
@@ -103,7 +103,7 @@ func (l *Library) lacks(c ref) bool {
 }
 
 // copy copies a programme of the other origin.
-func (l *Library) copy(ctx context.Context, from source, c ref) error {
+func (l *Library) copy(ctx context.Context, from remote, c ref) error {
 	l.mu.Lock()
 	busy, full := l.making[c.Name], l.dirs[c.Name] == nil && len(l.dirs) >= maxProgrammes
 	l.making[c.Name] = true

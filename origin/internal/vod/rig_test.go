@@ -160,7 +160,7 @@ func (n *node) catchUp() {
 func (n *node) pull() error {
 	n.hear()
 	n.catchUp()
-	return n.shared.copyLacking(n.Context(), source{n.toPeer()})
+	return n.shared.copyLacking(n.Context(), remote{n.toPeer()})
 }
 
 func (n *node) toPeer() web.Handler {

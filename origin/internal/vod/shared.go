@@ -19,7 +19,7 @@ import (
 type Shared struct {
 	l         *Library
 	added     atomic.Uint64          // directories, since the start
-	peer      atomic.Pointer[source] // nil: it has not been heard
+	peer      atomic.Pointer[remote] // nil: it has not been heard
 	wake      chan struct{}
 	failing   atomic.Pointer[error]
 	lacksRoom atomic.Bool // a copy does not fit

@@ -44,7 +44,7 @@ type fromPeer struct{ error }
 func (e fromPeer) Unwrap() error { return e.error }
 
 // transferOf returns the transfer of a programme that was paused, or a new one.
-func (l *Library) transferOf(ctx context.Context, from source, c ref) (*transfer, error) {
+func (l *Library) transferOf(ctx context.Context, from remote, c ref) (*transfer, error) {
 	if paused := l.takePaused(func(t *transfer) bool { return t.of == c }); paused != nil {
 		return paused[0], nil
 	}
@@ -69,7 +69,7 @@ func (t *transfer) count(n int64) {
 }
 
 // run copies what is left and publishes the programme, or else pauses or abandons the transfer.
-func (t *transfer) run(ctx context.Context, from source) error {
+func (t *transfer) run(ctx context.Context, from remote) error {
 	log, _, err := seglog.Open(seglog.Options{FS: t.l.fs, Dir: t.dir, VerifyBytes: -1})
 	if err == nil {
 		err = t.copyAll(ctx, from, log)
@@ -101,7 +101,7 @@ func (t *transfer) run(ctx context.Context, from source) error {
 	return err
 }
 
-func (t *transfer) copyAll(ctx context.Context, from source, log *seglog.Log) error {
+func (t *transfer) copyAll(ctx context.Context, from remote, log *seglog.Log) error {
 	for t.rendition < len(t.is.Renditions) {
 		r := t.is.Renditions[t.rendition]
 		t.next = max(t.next, r.First)
@@ -139,7 +139,7 @@ func (t *transfer) copyAll(ctx context.Context, from source, log *seglog.Log) er
 
 // copySegment writes a segment to the log. A transfer that was paused at it announces it again, and the log keeps
 // one of the two.
-func (t *transfer) copySegment(ctx context.Context, from source, log *seglog.Log, rendition string, s *listedSegment) error {
+func (t *transfer) copySegment(ctx context.Context, from remote, log *seglog.Log, rendition string, s *listedSegment) error {
 	meta, err := json.Marshal(recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Tags: s.Tags})
 	if err != nil {
 		return err
