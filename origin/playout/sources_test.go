@@ -100,15 +100,17 @@ func TestAScheduleRequestsOnlyWhatItsSourcesLack(t *testing.T) {
 	underClock(t, func(s *station) {
 		counted := func() string {
 			s.out.Reset()
-			s.counters(regexp.MustCompile("weir_films_responses"))
+			s.counters(regexp.MustCompile("weir_films_responses|weir_origin_answers"))
 			return s.out.String()
 		}
 		s.addLadder("ladder", 4)
-		s.air(map[string]string{"tv": "ladder"})
+		s.addAsset("match")
+		s.air(map[string]string{"tv": "ladder,match"})
+		s.play("/live/tv/index.m3u8", 1)
 		segment := s.follow("/live/tv/160x90/index.m3u8")[1]
 		_, want := s.request(http.MethodGet, segment)
 		if got := counted(); got != "" {
-			t.Errorf("films were requested: %s", got)
+			t.Errorf("programmes were requested: %s", got)
 		}
 
 		films := s.films.Viewers(s.origin.Viewers())
@@ -116,7 +118,7 @@ func TestAScheduleRequestsOnlyWhatItsSourcesLack(t *testing.T) {
 		s.must(err)
 		go func() { _ = other.Run(s.Context()) }()
 		s.playout, s.viewers = other, other.Viewers(films)
-		s.air(map[string]string{"tv": "ladder"})
+		s.air(map[string]string{"tv": "ladder,match"})
 		if _, got := s.request(http.MethodGet, segment); got != want || counted() == "" {
 			t.Errorf("%.80q, want %.80q; counted: %q", got, want, counted())
 		}
