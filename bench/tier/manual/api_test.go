@@ -225,7 +225,7 @@ func TestTheAPIsPageNamesEachFieldAndReasonOfTheSource(t *testing.T) {
 		}
 	}
 	f("internal/api", regexp.MustCompile(`json:"(\w+)`))
-	for _, dir := range []string{"cmd/weir", "internal/api", "origin/jobs", "edge/acme", "edge/census", "edge/keys", "edge/members", "edge/purge"} {
+	for _, dir := range []string{"cmd/weir", "internal/api", "origin/jobs", "edge"} {
 		f(dir, regexp.MustCompile(`Errorf\(http\.Status\w+, "(\w+)"`))
 	}
 	f("origin/internal/daterange", regexp.MustCompile(`Reason\w+ += "(\w+)"`))
