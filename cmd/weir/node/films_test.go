@@ -215,7 +215,7 @@ func TestAFilmThatCannotBeCopiedIsAWarningOfAReadyOrigin(t *testing.T) {
 	second := b.startWithFilms()
 	eventually(t, "the new origin is ready, and says what it lacks", func() bool {
 		status, body := ask(t, "GET", "http://"+second.Addrs().Admin+"/-/ready")
-		return status == http.StatusOK && strings.Contains(body, `"catching_up"`) && strings.Contains(body, "cannot copy the films of the other origin: film bad")
+		return status == http.StatusOK && strings.Contains(body, `"catching_up"`) && strings.Contains(body, "cannot copy the films of the other origin: the newest version is missing of the films bad,")
 	})
 }
 
