@@ -9,7 +9,7 @@ import (
 
 // layers lists the areas of the repository from the top down. An area is a directory with all below
 // it. A package may import its own layer and those below, but edge and origin not each other.
-// docs/DESIGN.md says what each package is.
+// docs/DESIGN.md says what each area is.
 var layers = [][]string{
 	{"cmd"},
 	{"bench"},
