@@ -39,6 +39,7 @@ func newStageOf(t testing.TB, config Channel) *stage {
 	s.c = c
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.pub.Since = time.Time{} // numbers begin at 1
 	c.pub.Target.Learn(2)
 	c.pub.Rule.Part = 400 * time.Millisecond
 	c.pub.Rule.Block = time.Minute // the clock is real, and the machine may have much else to do
