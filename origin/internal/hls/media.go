@@ -29,7 +29,7 @@ func Media(l *media.Listing) *playlist.Media {
 			m = Head(l, &s)
 			m.Segments = make([]playlist.Segment, 0, n)
 		}
-		m.Segments = append(m.Segments, playlist.Segment{})
+		m.Segments = m.Segments[:len(m.Segments)+1]
 		lines.Next(&m.Segments[len(m.Segments)-1], &s)
 	}
 	if l.Live != nil && !l.Ended {
@@ -75,7 +75,7 @@ type Lines struct {
 	n       int             // about how many there are
 	uris    strings.Builder // one allocation for all
 	started bool
-	before  media.Segment
+	before  media.Segment // as far as the next depends on it
 	section *playlist.Map // of before
 }
 
@@ -95,13 +95,14 @@ func (l *Lines) Next(x *playlist.Segment, s *media.Segment) *playlist.Segment {
 		x.Map = &playlist.Map{URI: l.dir + s.Init.Name, ByteRange: byteRange(&s.Init.Place)}
 	}
 	s.Tags.Apply(x)
-	l.started, l.before, l.section = true, *s, x.Map
+	l.started, l.section = true, x.Map
+	l.before.Number, l.before.Timeline, l.before.Init, l.before.Tags = s.Number, s.Timeline, s.Init, s.Tags
 	return x
 }
 
 func (l *Lines) uri(s *media.Segment) string {
-	if s.Place != nil {
-		return l.dir + s.Place.Name
+	if s.Place != nil && l.dir == "" {
+		return s.Place.Name
 	}
 	name, from := s.AppendName(make([]byte, 0, 64)), l.uris.Len()
 	if from == 0 {

@@ -60,7 +60,7 @@ func (c *Playlist) keyFrames() (*media.Listing, media.Caching, error) {
 	return media.Once(&s.listings, "key frames", func() *media.Listing {
 		frames := make(media.Slice, len(s.Window))
 		for i, seg := range s.Window {
-			frames[i] = *seg.listed()
+			frames[i] = seg.model
 			frames[i].Gap = frames[i].Gap || seg.KeyFrame.Length <= 0
 			frames[i].Place = &media.Place{Name: seg.Name, Offset: seg.KeyFrame.Offset, Length: seg.KeyFrame.Length}
 		}
@@ -121,28 +121,23 @@ func (w window) Len() int { return len(w) }
 func (w window) All() iter.Seq[media.Segment] {
 	return func(yield func(media.Segment) bool) {
 		for _, seg := range w {
-			if !yield(*seg.listed()) {
+			if !yield(seg.model) {
 				return
 			}
 		}
 	}
 }
 
-// listed returns a complete segment with its name and the media times that ingest has read. It is made once, since
-// each of a dozen versions a second lists it.
-func (s *Segment) listed() *media.Segment {
-	if x := s.model.Load(); x != nil {
-		return x
-	}
-	x := new(s.Past())
+// describe sets the model of a complete segment, with the media times that ingest has read. It is for the publisher,
+// which alone may read those in the upload.
+func (s *Segment) describe() {
+	s.model, s.place = s.Past(), media.Place{Name: s.Name}
+	s.model.Place = &s.place
 	switch u := s.Upload; {
-	case u == nil || !u.Timed || u.End <= u.Start:
+	case u == nil || !u.Timed || u.Start != s.Start || (u.End-u.Start-s.Duration).Abs() > frameOff: // only its bytes tell
 	case s.Init != nil:
-		x.SetTimes(media.Timescale(x.Init.Tracks), u.Start, u.End)
+		s.model.SetTimes(media.Timescale(s.Init.Tracks), u.Start, u.End)
 	case u.Format == pushed.TS:
-		x.SetTimes(media.MPEGTimescale, u.Start, u.End)
+		s.model.SetTimes(media.MPEGTimescale, u.Start, u.End)
 	}
-	x.Place = &media.Place{Name: s.Name}
-	s.model.CompareAndSwap(nil, x)
-	return s.model.Load()
 }

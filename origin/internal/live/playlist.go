@@ -18,6 +18,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"sort"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -232,11 +233,20 @@ func (c *Playlist) remove(at *barrier) bool {
 	return true
 }
 
-// prepare sets what s takes from the versions before it.
+// prepare sets what s takes from the versions before it, and describes its new segments.
 func (c *Playlist) prepare(s *Version) {
 	s.made, s.revision = time.Now(), c.Latest().revision
 	if !s.continues(c.Latest()) {
 		s.revision++
+	}
+	fresh := s.Window
+	if s.revision == c.Latest().revision && len(fresh) > 0 && fresh[0].model.Place != nil { // it has only grown
+		fresh = fresh[sort.Search(len(fresh), func(i int) bool { return fresh[i].model.Place == nil }):]
+	}
+	for _, seg := range fresh {
+		if seg.model.Place == nil {
+			seg.describe()
+		}
 	}
 	if all := s.Ranges; len(s.Window) > 0 {
 		s.Ranges = daterange.Within(all, s.Window[0].Date)
