@@ -50,7 +50,7 @@ func (t title) Playlist(ctx context.Context, file string) (hls.Text, media.Cachi
 		return nil, media.Caching{}, nil
 	}
 	return fromPlaylist(ctx, t, file, "text", func(text []byte) (*response.Playlist, int64, error) {
-		return response.Render(func([]byte) []byte { return text }, uncounted{})(), 2 * int64(len(text)), nil
+		return response.NewPlaylist(text), 2 * int64(len(text)), nil
 	})
 }
 

@@ -42,7 +42,10 @@ func Serve(ctx context.Context, req *web.Request, sel media.Selection, rendering
 		if err != nil {
 			return nil, caching, err
 		}
-		text := media.Once(&p.Memo, Index, func() *response.Playlist { return response.Render(Multivariant(p).Append, renderings)() })
+		text := media.Once(&p.Memo, Index, func() *response.Playlist {
+			renderings.Inc()
+			return response.NewPlaylist(Multivariant(p).Append(nil))
+		})
 		return text.Response(req, caching.Life), caching, nil
 	}
 	d, err := playlist.ParseDirectives(req.Query)
@@ -94,7 +97,10 @@ func render(l *media.Listing, skip string, renderings response.Counter) *respons
 				return render(l, "", renderings)
 			}
 		}
-		return response.Render(m.Append, renderings, Fields(l)...)()
+		renderings.Inc()
+		// Room for the usual lines, so that the text is not copied as it grows.
+		size := 2048 + len(m.Segments)*(len(f.whole.Segments[0].URI)+len("#EXT-X-PROGRAM-DATE-TIME:2026-11-25T20:15:00.000Z\n#EXTINF:2.002667,\n\n"))
+		return response.NewPlaylist(m.Append(make([]byte, 0, size)), Fields(l)...)
 	})
 }
 

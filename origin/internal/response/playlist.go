@@ -30,19 +30,14 @@ type Playlist struct {
 // A Counter counts playlists that are rendered.
 type Counter interface{ Inc() }
 
-// Render returns a function that renders a playlist at its first call. fields are names and
-// values of further header fields.
-func Render(append func(dst []byte) []byte, renderings Counter, fields ...string) func() *Playlist {
-	return sync.OnceValue(func() *Playlist {
-		renderings.Inc()
-		plain := append(nil)
-		sum := sha256.Sum256(plain)
-		d := &Playlist{plain: plain, etag: hex.EncodeToString(sum[:12]), gzip: sync.OnceValue(func() []byte { return compress(plain) })}
-		d.plainHeader = PlaylistHeader(d.etag, fields)
-		d.gzipHeader = PlaylistHeader(d.etag+"-gz", fields)
-		d.gzipHeader.Set("Content-Encoding", "gzip")
-		return d
-	})
+// NewPlaylist returns the playlist that has a text. fields are names and values of header fields that it adds or replaces.
+func NewPlaylist(plain []byte, fields ...string) *Playlist {
+	sum := sha256.Sum256(plain)
+	d := &Playlist{plain: plain, etag: hex.EncodeToString(sum[:12]), gzip: sync.OnceValue(func() []byte { return compress(plain) })}
+	d.plainHeader = PlaylistHeader(d.etag, fields)
+	d.gzipHeader = PlaylistHeader(d.etag+"-gz", fields)
+	d.gzipHeader.Set("Content-Encoding", "gzip")
+	return d
 }
 
 // compressors is a pool because each takes 800 KiB, and a low-latency channel renders a dozen
