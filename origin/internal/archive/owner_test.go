@@ -109,6 +109,7 @@ func TestAnArchiveWithoutClaimsIsAnybodysToRemove(t *testing.T) {
 		for _, key := range w.keys("archive/owners/") {
 			_ = w.bucket.Delete(w.Context(), key)
 		}
+		time.Sleep(minute) // a removal spares packs that end after it
 		w.origin().remove()
 		w.hasNoPacks()
 	})
