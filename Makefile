@@ -177,7 +177,7 @@ bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, 
 bench-pair: ## the same load into a lone origin and into a pair, in turns: what replication costs (FOR=20s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/tier/trial -for $(or $(FOR),20s)
 
-bench-chromium: player ## how often Chromium's own player and hls.js fail at discontinuities, by how sound and pictures are packed (45 minutes; BENCH=Held)
+bench-chromium: player ## how often Chromium's own player and hls.js fail at discontinuities, by how audio and video are packaged (45 minutes; BENCH=Held)
 	@go test -count=1 -timeout 1h -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x ./bench/fixture/chromium
 
 bench-peers: build ## weir beside H2O, nginx, Varnish and Traffic Server on this machine, HTTPS first (ARGS=-quick)

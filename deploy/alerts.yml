@@ -135,7 +135,7 @@ groups:
           summary: "{{ $labels.instance }} does not reach the other origin of its pair"
           action: "It serves alone; /-/ready and its log say why. Start the other origin. If both report this, the pair is split: check the network, peer.origins and peer.key_file."
 
-      # A new origin copies the whole DVR, which takes a while. Films can take hours: where they are all that it
+      # A new origin copies the whole DVR, which takes a while. VOD titles can take hours: where they are all that it
       # lacks, WeirPeerWarnings and WeirFilmsNotCopied report a copy that fails.
       - alert: WeirPeerBehind
         expr: weir_origin_peer_behind > 0 unless (weir_origin_peer_behind == 1 and weir_films_uncopied > 0)
@@ -151,7 +151,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} warning(s) about its pair"
-          action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Mend them before one origin has to stand in for the other."
+          action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Fix them before one origin has to stand in for the other."
 
       # An encoder counts once, however many origins it pushes to. Origins forget an encoder an hour after its last
       # push, which ends this alert, unless channels.*.encoders names it.
@@ -163,7 +163,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "channel {{ $labels.channel }} has no healthy standby encoder left"
-          action: "Viewers will see the next failure. weir channel show {{ $labels.channel }} has each encoder's fault: restart the encoder, or mend its source."
+          action: "Viewers will see the next failure. weir channel show {{ $labels.channel }} has each encoder's fault: restart the encoder, or fix its source."
 
       - alert: WeirEncodersFlap
         expr: max by (channel) (increase(weir_origin_failovers_total[15m])) > 5
@@ -209,7 +209,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot use its bucket"
-          action: "Live channels go on. Films and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
+          action: "Live channels go on. VOD titles and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
 
       - alert: WeirStoreNotAdopted
         expr: weir_records_adopted == 0
@@ -217,7 +217,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the store of {{ $labels.instance }}, or that of its peer, is foreign or restored"
-          action: "Live channels go on, but changes to films and channels are refused or not copied. /-/ready says what weir found: correct store.dir, or run weir store adopt."
+          action: "Live channels go on, but changes to VOD titles and channels are refused or not copied. /-/ready says what weir found: correct store.dir, or run weir store adopt."
 
       - alert: WeirStoreConflicts
         expr: weir_records_conflicts > 0
@@ -247,7 +247,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is more than 15 minutes behind with its uploads to the archive"
-          action: "The disk keeps what is not uploaded while it has room. /-/ready and the log have the error: mend the bucket (store.s3) or the way to it."
+          action: "The disk keeps what is not uploaded while it has room. /-/ready and the log have the error: fix the bucket (store.s3) or the way to it."
 
       - alert: WeirArchiveLoses
         expr: |
@@ -262,22 +262,22 @@ groups:
         expr: sum by (instance) (increase(weir_vod_jobs_total{result=~"failed|refused"}[15m])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "a file did not become a film on {{ $labels.instance }}"
-          action: "weir vod jobs and the log name the file and the step. A film that it was to replace still plays."
+          summary: "a file did not become a VOD title on {{ $labels.instance }}"
+          action: "weir vod jobs and the log name the file and the step. A VOD title that it was to replace still plays."
 
       - alert: WeirFilmDamaged
         expr: sum by (instance) (increase(weir_films_read_errors_total{reason="damaged"}[15m])) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has found damaged or missing files of films"
-          action: "/-/ready names the films. Adding one again repairs it."
+          summary: "{{ $labels.instance }} has found damaged or missing files of VOD titles"
+          action: "/-/ready names the VOD titles. Adding one again repairs it."
 
       - alert: WeirFilmsNotCopied
         expr: weir_films_uncopied > 0 and delta(weir_films_uncopied[1h]) >= 0
         for: 2h
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot copy films from the other origin, or into its bucket"
+          summary: "{{ $labels.instance }} cannot copy VOD titles from the other origin, or into its bucket"
           action: "They exist only once. /-/ready says why."
 
       - alert: WeirStoreDamaged
@@ -289,7 +289,7 @@ groups:
           summary: "segments could not be read back from the disk of {{ $labels.instance }}"
           action: "Damaged ones are gaps from then on. The log names channel and number; a disk that does so is to be replaced."
 
-      # Without those who waited for an encoder that stands still: WeirChannelStandsStill tells of it.
+      # Without those who waited for an encoder that stalls: WeirChannelStandsStill tells of it.
       - alert: WeirViewersGetErrors
         expr: |
           (
@@ -310,7 +310,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "every origin that {{ $labels.instance }} asks is behind what viewers were shown"
-          action: "Viewers get 503 until one catches up. Compare the origins' playlists, and /debug/playlists of the edge: an encoder, a mirror or a clock stands still."
+          action: "Viewers get 503 until one catches up. Compare the origins' playlists, and /debug/playlists of the edge: an encoder, a mirror or a clock stalls."
 
       - alert: WeirCacheDiskFails
         expr: sum by (instance) (increase(weir_cache_disk_faults_total[10m])) + sum by (instance) (increase(weir_cache_disk_reads_total{outcome="bad"}[10m])) > 3

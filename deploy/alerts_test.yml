@@ -11,7 +11,7 @@ tests:
       - {series: 'weir_upstream_requests_total{instance="edge1", upstream="o1:8080", outcome="upstream_busy"}', values: "0x8 5x16"}
       - {series: 'weir_http_requests_total{listener="viewers-tls", instance="edge1", code_class="2xx"}', values: "0+1000x24"}
       - {series: 'weir_http_requests_total{listener="viewers-tls", instance="edge1", code_class="5xx"}', values: "0+20x24"}
-      # An origin with an encoder that stands still, and an edge that also fails by itself.
+      # An origin with an encoder that stalls, and an edge that also fails by itself.
       - {series: 'weir_http_requests_total{listener="viewers", instance="origin1", code_class="2xx"}', values: "0+100x24"}
       - {series: 'weir_http_requests_total{listener="viewers", instance="origin1", code_class="5xx"}', values: "0+20x24"}
       - {series: 'weir_origin_stalled_total{instance="origin1"}', values: "0+20x24"}
@@ -85,7 +85,7 @@ tests:
           - exp_labels: {severity: page, instance: edge1}
             exp_annotations:
               summary: "every origin that edge1 asks is behind what viewers were shown"
-              action: "Viewers get 503 until one catches up. Compare the origins' playlists, and /debug/playlists of the edge: an encoder, a mirror or a clock stands still."
+              action: "Viewers get 503 until one catches up. Compare the origins' playlists, and /debug/playlists of the edge: an encoder, a mirror or a clock stalls."
       - alertname: WeirCacheDiskFails
         eval_time: 4m
       - alertname: WeirCacheDiskFails
@@ -287,7 +287,7 @@ tests:
               summary: "edge2 cannot renew the certificates of 2 of its names"
               action: "They are still valid. /-/ready and the log say why: docs/https.md."
 
-  # One origin finds a damaged film and cannot copy another; the second moves many films into its bucket.
+  # One origin finds a damaged VOD title and cannot copy another; the second moves many VOD titles into its bucket.
   - interval: 5m
     input_series:
       - {series: 'weir_films_read_errors_total{instance="origin1", reason="damaged"}', values: "0x2 1x27"}
@@ -302,8 +302,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: origin1}
             exp_annotations:
-              summary: "origin1 has found damaged or missing files of films"
-              action: "/-/ready names the films. Adding one again repairs it."
+              summary: "origin1 has found damaged or missing files of VOD titles"
+              action: "/-/ready names the VOD titles. Adding one again repairs it."
       - alertname: WeirFilmsNotCopied
         eval_time: 100m
       - alertname: WeirFilmsNotCopied
@@ -311,7 +311,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: origin1}
             exp_annotations:
-              summary: "origin1 cannot copy films from the other origin, or into its bucket"
+              summary: "origin1 cannot copy VOD titles from the other origin, or into its bucket"
               action: "They exist only once. /-/ready says why."
 
   # The bucket of an origin is away until its disk is full.
@@ -329,7 +329,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin}
             exp_annotations:
               summary: "origin is more than 15 minutes behind with its uploads to the archive"
-              action: "The disk keeps what is not uploaded while it has room. /-/ready and the log have the error: mend the bucket (store.s3) or the way to it."
+              action: "The disk keeps what is not uploaded while it has room. /-/ready and the log have the error: fix the bucket (store.s3) or the way to it."
       - alertname: WeirArchiveLoses
         eval_time: 20m
       - alertname: WeirArchiveLoses
@@ -353,7 +353,7 @@ tests:
           - exp_labels: {severity: page, instance: origin}
             exp_annotations:
               summary: "origin cannot use its bucket"
-              action: "Live channels go on. Films and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
+              action: "Live channels go on. VOD titles and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
 
   # A foreign store is adopted after five minutes, and its conflicts are settled ten minutes later.
   - interval: 1m
@@ -367,7 +367,7 @@ tests:
           - exp_labels: {severity: page, instance: origin}
             exp_annotations:
               summary: "the store of origin, or that of its peer, is foreign or restored"
-              action: "Live channels go on, but changes to films and channels are refused or not copied. /-/ready says what weir found: correct store.dir, or run weir store adopt."
+              action: "Live channels go on, but changes to VOD titles and channels are refused or not copied. /-/ready says what weir found: correct store.dir, or run weir store adopt."
       - alertname: WeirStoreNotAdopted
         eval_time: 6m
       - alertname: WeirStoreConflicts
@@ -679,7 +679,7 @@ tests:
               summary: "edge1 remembers as many viewers as it can, and does not count new ones"
               action: "They are served, but peaks and hours watched are too low. If so many watch, add edges. If not, a client makes up sessions: require tokens with a session, or lower clients.rate."
 
-  # The only film of a scheduled channel is removed after two minutes.
+  # The only VOD title of a scheduled channel is removed after two minutes.
   - interval: 1m
     input_series:
       - {series: 'weir_playout_on_air{instance="origin1", channel="cinema"}', values: "1 1 0x70"}
@@ -720,7 +720,7 @@ tests:
       - {alertname: WeirViewerTotalsDiskFails, eval_time: 16m}
 
   # origin1 misses its peer during a restart, which then catches up in ten minutes. Later the peer is gone for good.
-  # origin3 never catches up with films and channels, and has warnings. origin4 copies many films.
+  # origin3 never catches up with VOD titles and channels, and has warnings. origin4 copies many VOD titles.
   - interval: 1m
     input_series:
       - {series: 'weir_origin_peer_up{instance="origin1"}', values: "1 0 1x18 0x10"}
@@ -756,7 +756,7 @@ tests:
           - exp_labels: {severity: ticket, instance: origin3}
             exp_annotations:
               summary: "origin3 has 2 warning(s) about its pair"
-              action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Mend them before one origin has to stand in for the other."
+              action: "/-/ready names each, such as clocks or configs that differ, or a full disk. Fix them before one origin has to stand in for the other."
 
   # A pair, where each origin reports every encoder. news loses b, sport one of three, and film never had a standby.
   # news flaps; sport has four failovers, which both origins count.
@@ -786,7 +786,7 @@ tests:
           - exp_labels: {severity: ticket, channel: news}
             exp_annotations:
               summary: "channel news has no healthy standby encoder left"
-              action: "Viewers will see the next failure. weir channel show news has each encoder's fault: restart the encoder, or mend its source."
+              action: "Viewers will see the next failure. weir channel show news has each encoder's fault: restart the encoder, or fix its source."
       - {alertname: WeirEncodersFlap, eval_time: 4m}
       - alertname: WeirEncodersFlap
         eval_time: 10m
@@ -807,7 +807,7 @@ tests:
       - {alertname: WeirGaps, eval_time: 15m}
       - {alertname: WeirPartsTooLong, eval_time: 15m}
 
-  # weir's encoder a loses its picture, then its input. Nobody is woken while b stands in; then b fails too.
+  # weir's encoder a loses its video, then its input. Nobody is woken while b stands in; then b fails too.
   - interval: 1m
     input_series:
       - {series: 'weir_encoder_input_faulty{channel="news"}', values: "1x20"}
@@ -857,7 +857,7 @@ tests:
               summary: "origin1 could not record a programme"
               action: "weir vod recordings says why. Record it again while the channel keeps it, or cancel it."
 
-  - name: a file that does not become a film
+  - name: a file that does not become a VOD title
     interval: 1m
     input_series:
       - {series: 'weir_vod_jobs_total{instance="origin", result="done"}', values: "0+1x20"}
@@ -870,5 +870,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: origin}
             exp_annotations:
-              summary: "a file did not become a film on origin"
-              action: "weir vod jobs and the log name the file and the step. A film that it was to replace still plays."
+              summary: "a file did not become a VOD title on origin"
+              action: "weir vod jobs and the log name the file and the step. A VOD title that it was to replace still plays."

@@ -268,7 +268,7 @@ cache:
   # Larger objects are passed through and not kept, unless they are kept in
   # slices. At most a quarter of memory.
   max_object: 64MiB
-  # Objects larger than this (films; never playlists) are fetched and kept in
+  # Objects larger than this (VOD titles; never playlists) are fetched and kept in
   # slices, as far as they are watched, where the origin sends a strong ETag and
   # knows ranges. Viewers at different places share them, edges too. What is
   # larger than max_object is sliced in any case. 0B: nothing is.
@@ -297,7 +297,7 @@ cache:
   # allows that at all (stale-while-revalidate): viewers get it at once while a
   # new one is fetched. on_error: as long as no upstream can be reached
   # (stale-if-error). 0s is never. Lower makes an outage visible sooner; players
-  # give up on a playlist that stands still anyway.
+  # give up on a playlist that stalls anyway.
   stale:
     playlists: 1m
     playlists_on_error: 10m
@@ -445,14 +445,14 @@ tokens:
   # (EXT-X-DEFINE) instead of writing them into each URI: the same text for all.
   # Only where all players know it: hls.js and Apple's do, FFmpeg does not.
   #
-  # Either way a playlist has 512MiB at most, unpacked, and 1MiB in a line; beyond
+  # Either way a playlist has 512MiB at most, uncompressed, and 1MiB in a line; beyond
   # it viewers with the token in the query get 502, playlist_too_long. weir's own
   # have 370MiB after 1000h of DVR in segments of a second. Long ones are remembered
-  # packed, in an eighth of cache.memory beside it, and 128MiB at most.
+  # gzipped, in an eighth of cache.memory beside it, and 128MiB at most.
   query_variables: false
-  # Who is refused where a customer watches at more places than his tokens allow
+  # Who is refused where a customer has more concurrent streams than their tokens allow
   # (streams):
-  #   end-oldest     whoever began first
+  #   end-oldest     whoever started first
   #   refuse-newest  whoever began last
   streams: end-oldest
   # Where tokens that were revoked are written down (weir token revoke): lists in
@@ -466,7 +466,7 @@ tokens:
   #countries_file: /var/lib/weir/GeoLite2-Country.mmdb
 
 # Signs viewers' tokens: those that follow others by URI Signing (RFC 9246), and
-# those for whoever asks at /api/v1/tokens of the admin listener with a key of his
+# those that clients request at /api/v1/tokens of the admin listener with a key of their
 # own: see docs/tokens.md. Off without a key.                          (all live)
 issue:
   # The private key, as weir token keygen makes it. Its public half belongs into
@@ -485,8 +485,8 @@ issue:
 
 # Your own services that decide who may watch, and hear who does: docs/hooks.md.
 hooks:
-  # Asked once when somebody begins a channel, by a POST: 2xx lets him in, 401 and
-  # 403 do not. He waits for it; whoever watches never does.
+  # Called once when a viewer starts a channel, by a POST: 2xx lets them in, 401 and
+  # 403 do not. They wait for it; viewers who are watching never do.
   #authorize: https://shop.example/weir/authorize
   # How long that may take.
   timeout: 1s
@@ -525,7 +525,7 @@ limits:
   # Between two requests on one connection. Above a player's reload interval, or
   # it connects anew each time.
   idle_timeout: 1m15s
-  # A client that takes nothing for so long is cut. In a film or catch-up it may
+  # A client that takes nothing for so long is cut. In a VOD title or catch-up it may
   # pause for 30 minutes more while this node has room: docs/serving.md.
   write_stall: 15s
   # So are clients that take less than this many bytes a second on average.

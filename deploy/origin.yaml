@@ -208,7 +208,7 @@ store:
   # e.g. 10 Mbit/s x 1.3 x 90 s = 146 MB. From 90 % on, retention is shortened.
   # When it runs out, uploads are refused and the log says so; what is published
   # stays. Besides, playlists over the past take up to a thirty-second of it: 4 MB
-  # for a day of a rendition in segments of 2 s, packed 0.3 MB.
+  # for a day of a rendition in segments of 2 s, gzipped 0.3 MB.
   memory: 1GiB
   # A directory for what is published, so that a channel goes on where it was when
   # weir restarts or the machine does, and for DVR. One weir has it for itself.
@@ -223,10 +223,10 @@ store:
   # How many bytes of the disk weir leaves alone: the oldest files go before there
   # is less. Raise it where others write to the same disk.
   keep_free: 1GiB
-  # A bucket for films and the archive of channels: docs/storage.md. Live channels
+  # A bucket for VOD titles and the archive of channels: docs/storage.md. Live channels
   # never wait for it. weir check --bucket tries it.
   s3:
-    # Its name. It must exist. Without it films are kept in dir.
+    # Its name. It must exist. Without it VOD titles are kept in dir.
     #bucket: media
     # Its server; for Amazon https://s3.REGION.amazonaws.com. Without it
     # AWS_ENDPOINT_URL must be set: there is no default.
@@ -294,7 +294,7 @@ channels:
     part_target: 0s
     # How long a player's request may wait for the next part or segment before it
     # is told 503. 0s is three target durations, 9s at most, because hls.js gives
-    # up after 10. Only where the encoder stands still does anybody wait so long.
+    # up after 10. Only where the encoder stalls does anybody wait so long.
     block_for: 0s
     # true: the stream ends for viewers when the encoder says so. FFmpeg says so
     # whenever it is stopped, so leave it false if it may come back.
@@ -326,12 +326,12 @@ channels:
     #   {url: URL, user_agent: NAME, headers: {Referer: URL}, verify_tls: true}
     #   {url: rtsp://CAMERA/1, rtsp_transport: udp}     or URL|User-Agent=NAME&...
     #   publish   an encoder that pushes to ingest.rtmp or ingest.srt
-    #   slate     a picture with the channel's name; slate:FILE for your own
-    #   test      a test picture                 args: FFmpeg's own, up to -i X  (live)
+    #   slate     an image with the channel's name; slate:FILE for your own
+    #   test      a test pattern                 args: FFmpeg's own, up to -i X  (live)
     input: []
     # What viewers get. copy: the video as it is. 1080p (2160p to 240p): that and
     # everything below it, never higher than the input, which itself is the best
-    # rendition where players can play it. audio: sound alone. Or a list of your own:
+    # rendition where players can play it. audio: audio only. Or a list of your own:
     #   [1080p: 6Mbit/s, 480p, 240p: 300kbit/s]                               (live)
     ladder: copy
     # h264 plays everywhere. hevc and av1 need half the bits, several times the
@@ -348,12 +348,12 @@ channels:
     # viewers may wait.                                                     (live)
     stall: 0s
     # For how long an input may be black before the next one takes over: off, or a
-    # duration. auto: 10s where pictures are encoded and there is another input. Else,
+    # duration. auto: 10s where video is encoded and there is another input. Else,
     # where another encoder can take over (encoder.name, encoders, peer), the origin
-    # is told after 10s and the input stays on air. Else off, since the detector has
+    # learns it after 10s and the input stays on air. Else off, since the detector has
     # to decode the input.                                                  (live)
     black: auto
-    # The same for pictures that do not change; auto: 30s.                  (live)
+    # The same for video that does not change; auto: 30s.                  (live)
     frozen: auto
     # And for silence; auto: 30s. It also says when another encoder takes over from
     # one that pushes silence: off for channels that are silent on purpose.  (live)
@@ -378,7 +378,7 @@ channels:
     #end: 2026-12-31T23:00:00Z
     # false: the channel's inputs are not read.                             (live)
     on_air: true
-    # Films and assets that are this channel, around the clock and without an
+    # VOD titles and assets that are this channel, around the clock and without an
     # encoder (docs/schedules.md). Names repeat in their order; a name after a
     # time, or after a date and a time, begins then. Not in defaults.        (live)
     #schedule: [sintel, spring, "20:15 tears", "2026-12-31 23:00 party"]
@@ -438,13 +438,13 @@ encoder:
   #origins: [http://origin1:8081]
   #key_file: encoder.key
 
-# How files become films (docs/vod.md). Needs store.dir.
+# How files become VOD titles (docs/vod.md). Needs store.dir.
 vod:
   # The renditions, written as for channels; none is larger than the file.     (live)
   ladder: [1080p, 720p, 480p, 360p]
   # h264, hevc or av1.                                                         (live)
   codec: h264
-  # A slower one gives better pictures at the same rate.                       (live)
+  # A slower one gives better video at the same rate.                       (live)
   preset: fast
   # Length of segments, in whole seconds.                                      (live)
   segment: 4s
@@ -458,29 +458,29 @@ vod:
   workers: 0
   # false leaves all pieces to the machines of encoders.
   on_origin: true
-  # The publishers of ingest.keys_file whose weir encode may read films and
+  # The publishers of ingest.keys_file whose weir encode may read VOD titles and
   # encode their pieces. No other key may.                                     (live)
   #encoders: [farm]
-  # A folder whose files and HLS folders become films, and for how long they
+  # A folder whose files and HLS folders become VOD titles, and for how long they
   # must not have changed. Raise that if copies into it may pause for longer.
   #watch: /var/spool/films
   settle: 30s
 
 # What apps are told: /catalog.json, /playlist.m3u and /guide.xml (docs/apps.md).
 catalog:
-  # false: these paths are 404. Titles and recordings by the guide still work.
+  # false: these paths are 404. Titles and recordings by the EPG still work.
   serve: true
   # An XMLTV file, plain or gzip. It is read again when it changes.         (live)
   #guide: /var/lib/weir/guide.xml.gz
   # Of times that name no zone, there and in channels.*.programmes.         (live)
   time_zone: UTC
-  # The longest that caches keep an answer, so how late a new film may show.
+  # The longest that caches keep an answer, so how late a new VOD title may show.
   # Pages expire when a programme begins, whatever this says.               (live)
   max_age: 10s
   # What the URLs in /playlist.m3u begin with, where a proxy or CDN stands before
   # the origin. Without it: the request's host. Edges put in their own.     (live)
   #url: https://tv.example
-  # What apps are told of films and assets, in place of what those say.     (live)
+  # What apps receive about VOD titles and assets, in place of what those say.     (live)
   #films: [{name: bunny, title: Bunny, description: A rabbit, poster: "https://tv.example/b.jpg", tags: [Kids], hidden: false}]
 
 # What one client, and all of them together, may cost listen.          (all live)
@@ -496,7 +496,7 @@ limits:
   # Between two requests on one connection. Above a player's reload interval, or
   # it connects anew each time.
   idle_timeout: 1m15s
-  # A client that takes nothing for so long is cut. In a film or catch-up it may
+  # A client that takes nothing for so long is cut. In a VOD title or catch-up it may
   # pause for 30 minutes more while this node has room: docs/serving.md.
   write_stall: 15s
   # So are clients that take less than this many bytes a second on average.

@@ -79,7 +79,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "viewers' requests fail {{ $value | printf \"%.0f\" }} times as often as the objective allows"
-          action: "Open the dashboard Event overview. One edge fails: weir cluster drain it. Edges have no room: add some. Upstreams fail: dashboard Origin. An encoder stands still: dashboard Encoders."
+          action: "Open the dashboard Event overview. One edge fails: weir cluster drain it. Edges have no room: add some. Upstreams fail: dashboard Origin. An encoder stalls: dashboard Encoders."
 
       - alert: WeirRequestsBudgetBurnsSlowly
         expr: |

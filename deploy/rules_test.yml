@@ -90,7 +90,7 @@ tests:
           - exp_labels: {severity: page, objective: requests}
             exp_annotations:
               summary: "viewers' requests fail 25 times as often as the objective allows"
-              action: "Open the dashboard Event overview. One edge fails: weir cluster drain it. Edges have no room: add some. Upstreams fail: dashboard Origin. An encoder stands still: dashboard Encoders."
+              action: "Open the dashboard Event overview. One edge fails: weir cluster drain it. Edges have no room: add some. Upstreams fail: dashboard Origin. An encoder stalls: dashboard Encoders."
       - {alertname: WeirRequestsBudgetBurnsFast, eval_time: 1h41m}
 
   # A burst of a minute that costs little of the budget, though the short windows burn fast.
@@ -127,7 +127,7 @@ tests:
           - exp_labels: {severity: page, objective: requests}
             exp_annotations:
               summary: "viewers' requests fail 10 times as often as the objective allows"
-              action: "Open the dashboard Event overview. One edge fails: weir cluster drain it. Edges have no room: add some. Upstreams fail: dashboard Origin. An encoder stands still: dashboard Encoders."
+              action: "Open the dashboard Event overview. One edge fails: weir cluster drain it. Edges have no room: add some. Upstreams fail: dashboard Origin. An encoder stalls: dashboard Encoders."
 
   # 0.04 % fail and 10 % of the starts are slow: tickets, no page.
   - interval: 30s

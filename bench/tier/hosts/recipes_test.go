@@ -67,7 +67,7 @@ func TestRecipesOfChannelsPlay(test *testing.T) {
 			w.ffmpeg(camera, camera, encoded, strings.Fields("-map 0 -map 1 -map 2 -map 3 -s:v:1 160x90 -program program_num=1:st=0:st=1 -program program_num=2:st=2:st=3"),
 				[]string{"-f", "mpegts", "udp://239.1.1.1:5000?pkt_size=1316&ttl=2"})
 		},
-		"A film as an event": func(w *world) {
+		"A movie as an event": func(w *world) {
 			<-w.ffmpeg(camera[1:], encoded, []string{"-t", "8", filepath.Join(w.dir, "film.mp4")})
 		},
 		"HLS of another server": func(w *world) {

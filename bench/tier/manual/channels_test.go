@@ -13,7 +13,7 @@ func TestChannelsStartAndStop(t *testing.T) {
 	On(t, "docs/channels.md", func(m *Machine) {
 		ffmpegFilm(m)
 		m.Keys()
-		m.Write("origin.yaml", m.Block("yaml", "A film as an event").Text+"admin: {token_file: admin.token}\n")
+		m.Write("origin.yaml", m.Block("yaml", "A movie as an event").Text+"admin: {token_file: admin.token}\n")
 		m.Contains(m.Run(m.Block("sh", "weir check")), "premiere", "96x54")
 		m.Get("http://origin1:8080/live/premiere/index.m3u8", "RESOLUTION=96x54")
 
@@ -32,7 +32,7 @@ func TestChannelsFilmOnDemand(t *testing.T) {
 		l, err := net.Listen("tcp", ":80")
 		m.Must(err)
 		go func() { _ = http.Serve(l, http.FileServer(http.Dir("/var/www/html"))) }() // until the machine ends
-		m.Run(m.Block("sh", "Films on demand"))
+		m.Run(m.Block("sh", "Video on demand"))
 		m.Sh("cp film.mp4 /var/www/html")
 
 		m.Get("http://edge1:8090/film/index.m3u8", "#EXT-X-PLAYLIST-TYPE:VOD", "#EXT-X-ENDLIST")

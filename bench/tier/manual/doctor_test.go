@@ -43,7 +43,7 @@ func TestDoctor(t *testing.T) {
 		m.Sh(fmt.Sprintf("prlimit --pid %d --nofile=300:", edge.PID))
 
 		out := m.Run(m.Block("sh", "--viewers"))
-		m.Contains(out, "for 5000 viewers, with /etc/weir/edge.yaml", "mend the problems", "origin1 is 10.0.0.1", "/var/cache/weir has",
+		m.Contains(out, "for 5000 viewers, with /etc/weir/edge.yaml", "fix the problems", "origin1 is 10.0.0.1", "/var/cache/weir has",
 			fmt.Sprintf("(process %d) may open 300", edge.PID))
 		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(m.Page.Text, -1) {
 			m.Contains(out, " "+row[1]+": ")

@@ -97,7 +97,7 @@ func TestFFmpegCaptionsDoNotStopThePicture(t *testing.T) {
 		m.Must(err)
 		m.Cleanup(func() { pipe.Close() })
 		m.Origin()
-		m.Run(m.Block("sh", "Sound and captions apart"))
+		m.Run(m.Block("sh", "Separate audio and captions"))
 		m.Sh("cat start.mkv >film.mkv")
 
 		const channel = "http://origin1:8080/live/cinema/"
