@@ -32,7 +32,7 @@ type answer struct {
 	size   int64
 }
 
-// get asks h for target, a path with an optional query, and reads the whole
+// get requests target, a path with an optional query, from h and reads the whole
 // answer, of which it keeps up to so many bytes; 0: none, however long it is. An
 // answer that ends before its end is an error.
 func get(ctx context.Context, h web.Handler, target string, keep int64) (*answer, error) {

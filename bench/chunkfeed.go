@@ -16,13 +16,13 @@ type ChunkOptions struct {
 	Ingest  web.Handler   // where it pushes to
 	Channel string        // which channel
 	Key     string        // the publisher key, sent as a Bearer token; "": none
-	Sources []string      // one stream each: what [NewSource] knows, pictures only, or "sound". None: hi, lo, sound
+	Sources []string      // one stream each: what [NewSource] knows, video only, or "sound". None: hi, lo, sound
 	Segment time.Duration // a multiple of [Unit]. 0: 2 s
-	Part    time.Duration // chunks end with the sample that reaches it, 25 pictures or 46.875 sound frames a second. 0: 333 ms
+	Part    time.Duration // chunks end with the sample that reaches it, 25 video frames or 46.875 audio frames a second. 0: 333 ms
 	Listed  int           // segments of a pushed playlist. 0: 10
-	Clock   *Clock        // is told when each chunk goes out; nil: nobody is
+	Clock   *Clock        // records when each chunk goes out; may be nil
 	Drip    bool          // bytes are sent one at a time
-	Pad     int           // each H.264 picture is filled up to so many bytes, as at a constant bit rate
+	Pad     int           // each H.264 frame is filled up to so many bytes, as at a constant bit rate
 	Endless bool          // each stream is one body with its init segment, as from FFmpeg's mp4 muxer; no playlists are pushed
 }
 
@@ -70,7 +70,7 @@ func NewChunkFeed(o ChunkOptions) (*ChunkFeed, error) {
 		return nil, errors.New("bench.ChunkOptions needs Ingest and Channel")
 	}
 	if len(o.Sources) == 0 {
-		o.Sources = []string{"hi", "lo", soundSource}
+		o.Sources = []string{"hi", "lo", audioSource}
 	}
 	if o.Segment == 0 {
 		o.Segment = 2 * time.Second
@@ -141,7 +141,7 @@ func (f *ChunkFeed) Step(ctx context.Context, d time.Duration) error {
 	return f.failures()
 }
 
-// Freeze lets d go by in which the source brings nothing and its clock stands still.
+// Freeze lets d go by in which the source brings nothing and its clock stops.
 func (f *ChunkFeed) Freeze(ctx context.Context, d time.Duration) error {
 	f.began = f.began.Add(d)
 	return pause(ctx, d)
@@ -217,7 +217,7 @@ func (f *ChunkFeed) start(ctx context.Context) {
 func (f *ChunkFeed) due(s *stream) time.Duration { return s.begins(s.next + f.length(s)) }
 
 // length is how many samples the stream's next chunk has: those that reach the part duration,
-// or the segment's last. Sound in an endless body has no segments.
+// or the segment's last. Audio in an endless body has no segments.
 func (f *ChunkFeed) length(s *stream) int {
 	n := max(1, s.at(f.opts.Part))
 	if f.opts.Endless && !s.video {

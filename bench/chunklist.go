@@ -50,21 +50,21 @@ func (f *ChunkFeed) mpd(kind string) []byte {
 func (f *ChunkFeed) master() []byte {
 	var b bytes.Buffer
 	b.WriteString("#EXTM3U\n#EXT-X-VERSION:7\n")
-	sound := ""
+	audio := ""
 	for _, s := range f.streams {
 		if !s.video {
-			fmt.Fprintf(&b, "#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"group_A1\",NAME=\"audio_%d\",DEFAULT=%s,URI=\"%s\"\n", s.index, yes(sound == ""), s.list())
-			sound = `,AUDIO="group_A1"`
+			fmt.Fprintf(&b, "#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"group_A1\",NAME=\"audio_%d\",DEFAULT=%s,URI=\"%s\"\n", s.index, yes(audio == ""), s.list())
+			audio = `,AUDIO="group_A1"`
 		}
 	}
 	for _, s := range f.streams {
 		if s.video {
 			codecs := "avc1.42c00a"
-			if sound != "" {
+			if audio != "" {
 				codecs += ",mp4a.40.2"
 			}
 			// The first has most of everything, as ladders are written.
-			fmt.Fprintf(&b, "#EXT-X-STREAM-INF:BANDWIDTH=%d,RESOLUTION=96x54,CODECS=\"%s\"%s\n%s\n\n", 100_000-1000*s.index, codecs, sound, s.list())
+			fmt.Fprintf(&b, "#EXT-X-STREAM-INF:BANDWIDTH=%d,RESOLUTION=96x54,CODECS=\"%s\"%s\n%s\n\n", 100_000-1000*s.index, codecs, audio, s.list())
 		}
 	}
 	return b.Bytes()

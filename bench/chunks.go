@@ -21,16 +21,16 @@ type sample struct {
 	flags uint32
 }
 
-// soundSource is the source that is heard and not seen.
-const soundSource = "sound"
+// audioSource is the source that has only audio.
+const audioSource = "sound"
 
-// newChunker takes the sound of [soundSource], and the pictures alone of any other.
+// newChunker takes the audio of [audioSource], and only the video of any other.
 func newChunker(source string) (*chunker, error) {
 	s, err := NewSource(source)
 	if err != nil {
 		return nil, err
 	}
-	c := &chunker{video: source != soundSource, track: 1, init: onlyTrack(s.init, 1)}
+	c := &chunker{video: source != audioSource, track: 1, init: onlyTrack(s.init, 1)}
 	c.scale = s.scales[c.track]
 	if err := c.take(s.mp4); err != nil {
 		return nil, fmt.Errorf("bench: source %q: %w", source, err)
@@ -143,7 +143,7 @@ func (c *chunker) chunk(first, n int, seq uint32) []byte {
 	return append(moof, boxOf("mdat", media)...)
 }
 
-// pad fills each picture up to size bytes with filler data (H.264 7.3.2.7).
+// pad fills each frame up to size bytes with filler data (H.264 7.3.2.7).
 func (c *chunker) pad(size int) {
 	for i, s := range c.samples {
 		if n := size - len(s.data) - 4; c.video && n >= 2 {

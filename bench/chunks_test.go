@@ -11,7 +11,7 @@ import (
 // What is pushed by chunks is media that the origin's own reader understands, without a gap
 // between chunks, and each is independent where a decoder can begin.
 func TestChunksAreMediaOneBehindTheOther(t *testing.T) {
-	for _, source := range []string{"hi", "lo", "big", "mute", "hevc", soundSource} {
+	for _, source := range []string{"hi", "lo", "big", "mute", "hevc", audioSource} {
 		c, err := newChunker(source)
 		if err != nil {
 			t.Fatal(err)

@@ -28,7 +28,7 @@ type reporter struct {
 // news is what a player reports only once.
 type news struct {
 	firstFrame time.Duration // msd
-	stood      time.Duration // bs and bsd: a stall that is over
+	stallTime  time.Duration // bs and bsd: a stall that is over
 	failure    string        // ec
 }
 
@@ -79,8 +79,8 @@ func (r *reporter) report(target, what string, t track) (string, news) {
 	if object == t.object && t.bitrate > 0 {
 		data = fmt.Appendf(data, "br=(%d;%s),", (t.bitrate+500)/1000, object)
 	}
-	if n.stood > 0 {
-		data = fmt.Appendf(data, "bs,bsd=(%d),", max(1, n.stood.Milliseconds()))
+	if n.stallTime > 0 {
+		data = fmt.Appendf(data, "bs,bsd=(%d),", max(1, n.stallTime.Milliseconds()))
 	}
 	if n.failure != "" {
 		data = fmt.Appendf(data, "ec=(%q),", n.failure)
@@ -107,12 +107,12 @@ func (r *reporter) failed(code string, lost news) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.news = news{cmp.Or(r.news.firstFrame, lost.firstFrame), r.news.stood + lost.stood, cmp.Or(code, r.news.failure, lost.failure)}
+	r.news = news{cmp.Or(r.news.firstFrame, lost.firstFrame), r.news.stallTime + lost.stallTime, cmp.Or(code, r.news.failure, lost.failure)}
 }
 
 // loaded notes the buffer after media was added that ends at a date, and the length of a stall that this has ended.
 // The first media is the first frame of a viewer who began at that time.
-func (r *reporter) loaded(buf buffer, ends time.Time, stood time.Duration, began time.Time) {
+func (r *reporter) loaded(buf buffer, ends time.Time, stallTime time.Duration, began time.Time) {
 	if r == nil {
 		return
 	}
@@ -123,7 +123,7 @@ func (r *reporter) loaded(buf buffer, ends time.Time, stood time.Duration, began
 		r.started, r.news.firstFrame = true, max(since, 1)
 	}
 	r.buffer, r.ends = buf, ends
-	r.news.stood += stood
+	r.news.stallTime += stallTime
 }
 
 // dateOf returns the date at which the segment with an index begins, or zero if the playlist does not say. The index

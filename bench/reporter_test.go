@@ -110,7 +110,7 @@ func TestNewsOfAFailedRequestAreSentAgain(t *testing.T) {
 	r.loaded(buffer{}, time.Time{}, time.Second, time.Now())
 	_, lost := r.report("/a", "playlist", track{})
 	r.failed("playlist cut", lost)
-	if _, n := r.report("/a", "playlist", track{}); n.firstFrame == 0 || n.stood != time.Second || n.failure != "playlist cut" {
+	if _, n := r.report("/a", "playlist", track{}); n.firstFrame == 0 || n.stallTime != time.Second || n.failure != "playlist cut" {
 		t.Errorf("%+v", n)
 	}
 }

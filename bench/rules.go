@@ -9,7 +9,7 @@ import (
 )
 
 // A Rulebook remembers what a live media playlist has said so far and holds each next
-// version to it (HLSbis 6.2.1, 6.2.2, 6.3.4). What is broken is told by the numbers of the
+// version to it (HLSbis 6.2.1, 6.2.2, 6.3.4). Violations are named by the numbers of the
 // server's duties: P1 and P2 target duration, P4 edits, P5 numbers, P6 what a number means,
 // P7 discontinuities, P8 containers, P9 length, P12 media are there, P16 the end, P17 type,
 // P20 dates; LL-nn are of [low].
@@ -18,7 +18,7 @@ type Rulebook struct {
 	// directly on what was.
 	Strict bool
 	// Follows lets the target duration rise, as it does where an encoder's segments turn out
-	// longer than it told.
+	// longer than it declared.
 	Follows bool
 	// Frame is how far a date may be from where the one before it and its duration put it.
 	// 0: 40 ms.

@@ -9,7 +9,7 @@ import (
 	"weir/playlist"
 )
 
-// low is what a Rulebook remembers of a low-latency playlist. What is broken is told by rows
+// low is what a Rulebook remembers of a low-latency playlist. Violations are named by rows
 // of the conformance matrix: LL-01 what is promised, LL-02 lengths of parts, LL-03 parts and
 // their segment, LL-04 parts that leave, LL-07 hints, LL-22 and LL-23 delta updates, LL-27
 // reports, LL-28 order, LL-29 the end.

@@ -19,13 +19,13 @@ const Unit = 400 * time.Millisecond
 // What it hands out is the caller's.
 type Source struct {
 	ts, mp4, init []byte
-	base          [2]time.Duration // media time of the first picture of ts and of mp4
+	base          [2]time.Duration // media time of the first frame of ts and of mp4
 	packets       map[uint16]int   // of ts with a payload, by PID
 	scales        map[uint32]uint32
 }
 
 // NewSource returns the source of that name: "hi" (96x54 AVC and AAC), "lo" (64x36), "big"
-// (128x72), "hevc" (96x54 HEVC and AAC), "mute" (hi without sound) or "sound" (AAC alone).
+// (128x72), "hevc" (96x54 HEVC and AAC), "mute" (hi without audio) or "sound" (AAC alone).
 func NewSource(name string) (*Source, error) {
 	s := &Source{packets: map[uint16]int{}}
 	for file, p := range map[string]*[]byte{"unit.ts": &s.ts, "unit.m4s": &s.mp4, "init.mp4": &s.init} {

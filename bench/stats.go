@@ -12,22 +12,22 @@ import (
 	"weir/internal/web"
 )
 
-// Stats gathers what a swarm saw. It is safe for concurrent use.
+// Stats gathers what the simulated viewers of a swarm measure. It is safe for concurrent use.
 type Stats struct {
-	mu       sync.Mutex
-	requests int64
-	bytes    int64
-	stalls   int64
-	stood    time.Duration
-	waited   time.Duration
-	moves    int64
-	playing  int64
-	startups []time.Duration
-	parts    []time.Duration  // how long parts were on their way
-	delivers int64            // how many were
-	withdrew int64            // hints at parts that never came
-	failures map[string]int64 // by what failed
-	broken   map[string]int64 // rules of HLS that playlists broke, by which
+	mu        sync.Mutex
+	requests  int64
+	bytes     int64
+	stalls    int64
+	stallTime time.Duration
+	waited    time.Duration
+	moves     int64
+	playing   int64
+	startups  []time.Duration
+	parts     []time.Duration  // delivery times of parts
+	partCount int64            // parts that were measured
+	withdrawn int64            // preload hints whose parts never came
+	failures  map[string]int64 // by what failed
+	broken    map[string]int64 // rules of HLS that playlists broke, by rule
 }
 
 // A Report is Stats at one moment.
@@ -37,13 +37,13 @@ type Report struct {
 	Playing   int64            // viewers that have started and not ended
 	Started   int64            // viewers that have started
 	Stalls    int64            // times a viewer's buffer ran empty
-	Stood     time.Duration    // the longest of those that were over: until it played again
-	Waited    time.Duration    // the longest that a viewer waited for one thing, from the first try to its last byte
-	Moves     int64            // times a viewer went on to another edge
+	Stood     time.Duration    // the longest stall that has ended
+	Waited    time.Duration    // the longest that a viewer waited for one playlist or segment, from the first try to its last byte
+	Moves     int64            // times a viewer switched to another edge
 	Startup   [3]time.Duration // median, 99th percentile, worst: from the first request to the first whole segment
-	Parts     int64            // parts whose way was measured
-	Part      [3]time.Duration // median, 99th percentile, worst: from when a part was sent by its encoder to when it was whole at a viewer
-	Withdrawn int64            // hints that were withdrawn
+	Parts     int64            // parts whose delivery time was measured
+	Part      [3]time.Duration // median, 99th percentile, worst: from when a part was sent by its encoder to when it was complete at a viewer
+	Withdrawn int64            // preload hints that were withdrawn
 	Failures  map[string]int64 // requests that failed, by what and how
 	Broken    map[string]int64 // rules of HLS that playlists broke
 }
@@ -52,15 +52,15 @@ type Report struct {
 func (s *Stats) Report() Report {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := Report{Requests: s.requests, Bytes: s.bytes, Playing: s.playing, Stalls: s.stalls, Stood: s.stood, Waited: s.waited, Moves: s.moves,
+	r := Report{Requests: s.requests, Bytes: s.bytes, Playing: s.playing, Stalls: s.stalls, Stood: s.stallTime, Waited: s.waited, Moves: s.moves,
 		Failures: maps.Clone(s.failures), Broken: maps.Clone(s.broken)}
 	r.Started = int64(len(s.startups))
 	r.Startup, r.Part = spread(s.startups), spread(s.parts)
-	r.Parts, r.Withdrawn = s.delivers, s.withdrew
+	r.Parts, r.Withdrawn = s.partCount, s.withdrawn
 	return r
 }
 
-// spread is the median, the 99th percentile and the most.
+// spread returns the median, the 99th percentile and the maximum.
 func spread(all []time.Duration) (r [3]time.Duration) {
 	if n := len(all); n > 0 {
 		sorted := slices.Sorted(slices.Values(all))
@@ -99,9 +99,9 @@ func (s *Stats) request(n int64) { s.mu.Lock(); s.requests++; s.bytes += n; s.mu
 func (s *Stats) move()           { s.mu.Lock(); s.moves++; s.mu.Unlock() }
 func (s *Stats) play(n int64)    { s.mu.Lock(); s.playing += n; s.mu.Unlock() }
 
-// stall notes that a buffer had run empty, and how long playback stood still once it goes on.
-func (s *Stats) stall(stalled bool, stood time.Duration) {
-	if !stalled && stood == 0 {
+// stall notes that a buffer had run empty, and how long playback stalled, once it resumes.
+func (s *Stats) stall(stalled bool, stallTime time.Duration) {
+	if !stalled && stallTime == 0 {
 		return
 	}
 	s.mu.Lock()
@@ -109,22 +109,22 @@ func (s *Stats) stall(stalled bool, stood time.Duration) {
 	if stalled {
 		s.stalls++
 	}
-	s.stood = max(s.stood, stood)
+	s.stallTime = max(s.stallTime, stallTime)
 }
 
 func (s *Stats) wait(d time.Duration) { s.mu.Lock(); s.waited = max(s.waited, d); s.mu.Unlock() }
 
-func (s *Stats) withdrawal() { s.mu.Lock(); s.withdrew++; s.mu.Unlock() }
+func (s *Stats) withdrawal() { s.mu.Lock(); s.withdrawn++; s.mu.Unlock() }
 
 func (s *Stats) part(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.delivers++
+	s.partCount++
 	if len(s.parts) < maxStartups {
 		s.parts = append(s.parts, d)
 		return
 	}
-	s.parts[s.delivers%maxStartups] = d // the newest count
+	s.parts[s.partCount%maxStartups] = d // the newest count
 }
 
 // maxStartups bounds the memory of times of one kind.

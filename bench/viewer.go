@@ -19,7 +19,7 @@ type ViewerOptions struct {
 	Rung  int           // which variant is played, counted from the first; beyond the last is the last
 	Stats *Stats        // required
 	Low   Low           // how it plays with low latency, if it does
-	Tries int           // how often one thing is asked for before the viewer gives up; 2: once more, elsewhere. 0: 8
+	Tries int           // how often one thing is requested before the viewer gives up; 2: once more, elsewhere. 0: 8
 	CMCD  bool          // it reports its playback with each request, as CMCD version 2
 }
 
@@ -93,11 +93,11 @@ func (v *Viewer) play(ctx context.Context) error {
 	targets := []string{media}
 	for _, r := range multi.Renditions {
 		if r.Type == "AUDIO" && r.Default && r.GroupID == variant.Audio && r.URI != "" {
-			sound, err := resolve(v.opts.Path, r.URI)
+			audio, err := resolve(v.opts.Path, r.URI)
 			if err != nil {
 				return err
 			}
-			targets = append(targets, sound)
+			targets = append(targets, audio)
 		}
 	}
 	return v.followAll(ctx, targets, began)
@@ -159,9 +159,9 @@ func (v *Viewer) follow(ctx context.Context, target string, began time.Time) err
 				v.opts.Stats.play(1)
 				playing = true
 			}
-			stalled, stood := buf.add(time.Now(), s.Duration, time.Duration(m.TargetDuration)*time.Second)
-			v.opts.Stats.stall(stalled, stood)
-			v.cmcd.loaded(buf, after(dateOf(m, int(next-m.MediaSequence)), s.Duration), stood, began)
+			stalled, stallTime := buf.add(time.Now(), s.Duration, time.Duration(m.TargetDuration)*time.Second)
+			v.opts.Stats.stall(stalled, stallTime)
+			v.cmcd.loaded(buf, after(dateOf(m, int(next-m.MediaSequence)), s.Duration), stallTime, began)
 		}
 		if over = m.EndList; over {
 			return nil
@@ -248,7 +248,7 @@ type buffer struct {
 
 // add says that media of length d is there at now, and reports whether
 // playback had stopped for want of it, and once it goes on, for how long.
-func (b *buffer) add(now time.Time, d, target time.Duration) (stalled bool, stood time.Duration) {
+func (b *buffer) add(now time.Time, d, target time.Duration) (stalled bool, stallTime time.Duration) {
 	if !b.until.IsZero() && now.After(b.until) {
 		b.empty, b.until, stalled = b.until, time.Time{}, true
 	}
@@ -264,10 +264,10 @@ func (b *buffer) add(now time.Time, d, target time.Duration) (stalled bool, stoo
 		return stalled, 0
 	}
 	if !b.empty.IsZero() {
-		stood, b.empty = now.Sub(b.empty), time.Time{}
+		stallTime, b.empty = now.Sub(b.empty), time.Time{}
 	}
 	b.until, b.held, b.began = now.Add(b.held), 0, true
-	return stalled, stood
+	return stalled, stallTime
 }
 
 // stands reports whether playback has stopped for want of media.
@@ -282,8 +282,8 @@ func (b *buffer) ahead(now time.Time) time.Duration {
 }
 
 // end says that nothing more comes, and reports whether playback had stopped for want of it, and for
-// how long it has stood.
-func (b *buffer) end(now time.Time) (stalled bool, stood time.Duration) {
+// how long it has stalled.
+func (b *buffer) end(now time.Time) (stalled bool, stallTime time.Duration) {
 	switch {
 	case !b.until.IsZero() && now.After(b.until):
 		return true, now.Sub(b.until)

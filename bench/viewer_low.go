@@ -17,10 +17,10 @@ import (
 // while its copy is fresh enough; each part as it is listed.
 type Low struct {
 	On bool
-	// Hints has it ask for the part that a playlist hints at as soon as it does, as Safari
+	// Hints has it request the part that a playlist hints at as soon as it does, as Safari
 	// does and hls.js does not.
 	Hints bool
-	// Whole has it never ask for delta updates.
+	// Whole has it never request delta updates.
 	Whole bool
 	// Clock is that of the feed it watches, and gives latencies of parts. nil: they are not
 	// measured.
@@ -62,13 +62,13 @@ type lowPlayer struct {
 	hinted map[string]*ahead // by URI
 }
 
-// ahead is a part that was asked for before it was listed.
+// ahead is a part that was requested before it was listed.
 type ahead struct {
 	done chan struct{} // closed when there is an answer
 	came bool
 }
 
-// followAll plays the variant's media playlist and that of its sound, until one of them ends.
+// followAll plays the variant's media playlist and that of its audio, until one of them ends.
 func (v *Viewer) followAll(ctx context.Context, targets []string, began time.Time) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -124,7 +124,7 @@ func (l *lowPlayer) reload(ctx context.Context, pieces chan<- piece) error {
 		a, err := l.fetch(ctx, l.target+query, "playlist", maxPlaylist)
 		var no *statusError
 		if errors.As(err, &no) && no.status == http.StatusServiceUnavailable && query != "" {
-			continue // nothing came for as long as a request may wait: it asks again
+			continue // nothing came for as long as a request may wait: it retries
 		}
 		if err != nil {
 			return err
@@ -318,9 +318,9 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 		if l.all.Load() && len(pieces) == 0 {
 			l.caught.Store(true)
 		}
-		if stalled, stood := buf.add(time.Now(), p.duration, p.hold/3); counts {
-			l.opts.Stats.stall(stalled, stood)
-			l.cmcd.loaded(buf, p.ends, stood, began)
+		if stalled, stallTime := buf.add(time.Now(), p.duration, p.hold/3); counts {
+			l.opts.Stats.stall(stalled, stallTime)
+			l.cmcd.loaded(buf, p.ends, stallTime, began)
 		}
 	}
 	over = l.now != nil && l.now.EndList
@@ -348,7 +348,7 @@ func (l *lowPlayer) load(ctx context.Context, p piece) error {
 	return err
 }
 
-// hint asks for what a version hints at, once.
+// hint requests what a version hints at, once.
 func (l *lowPlayer) hint(ctx context.Context, m *playlist.Media) {
 	if !l.opts.Low.Hints {
 		return

@@ -132,7 +132,7 @@ type Negative struct{ Default, Max time.Duration }
 // maxUnavailable bounds how long a server error is stored.
 const maxUnavailable = time.Second
 
-// staleLimits are the defaults of Limits by class. Players give up on a playlist that stands still;
+// staleLimits are the defaults of Limits by class. Players give up on a playlist that stalls;
 // a segment never changes.
 var staleLimits = [classes]Limits{
 	Other:    {StaleWhileRevalidate: time.Hour, StaleIfError: 24 * time.Hour},

@@ -37,12 +37,12 @@ type Variant struct {
 	VideoRange string
 }
 
-// IFrameVariant is EXT-X-I-FRAME-STREAM-INF (HLSbis 4.4.6.3): a media playlist of pictures
+// IFrameVariant is EXT-X-I-FRAME-STREAM-INF (HLSbis 4.4.6.3): a media playlist of frames
 // alone, for dragging the time bar. Empty and zero fields are left out of the text, except
 // URI and Bandwidth, which are required.
 type IFrameVariant struct {
 	URI                         string
-	Bandwidth, AverageBandwidth int64 // as in Variant, of the pictures
+	Bandwidth, AverageBandwidth int64 // as in Variant, of the I-frames
 	Codecs                      string
 	Width, Height               int
 	VideoRange                  string

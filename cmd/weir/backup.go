@@ -30,7 +30,7 @@ func (f *storeDirFlags) load() (*config.Origin, backup.Store, error) {
 		err = fmt.Errorf("%s has no store.dir, and a backup is a copy of that directory: set it, or give --data DIR", file)
 	}
 	if err != nil {
-		return nil, backup.Store{}, advised(usageError{err})
+		return nil, backup.Store{}, withAdvice(usageError{err})
 	}
 	return cfg, backup.Store{Dir: cfg.Store.Dir, ChannelsFile: cfg.Encoder.ChannelsFile, KeepFree: int64(cfg.Store.KeepFree)}, nil
 }
@@ -71,7 +71,7 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return fmt.Errorf("%w; make room: "+goesOn, err, c.Dir)
 	case err != nil:
-		return advised(err)
+		return withAdvice(err)
 	}
 	if cfg.Store.S3.On() {
 		made.Notes = append(made.Notes, "the films and the archive in the bucket (store.s3) are not in the backup")
@@ -130,7 +130,7 @@ func (c *restoreCmd) Run(ctx context.Context, e env) error {
 		if backup.CheckWhole(store.Dir) != nil {
 			err = fmt.Errorf("%w\nweir: no origin starts on %s until a restore has finished there, or you empty it", err, store.Dir)
 		}
-		return advised(err, store.Dir)
+		return withAdvice(err, store.Dir)
 	}
 	if got.Damaged > 0 {
 		got.Notes = append(got.Notes, fmt.Sprintf("damaged or missing files were left out: %d", got.Damaged))
@@ -151,7 +151,7 @@ func (c *restoreCmd) check(ctx context.Context, e env, m *meter, o backup.ReadOp
 	case errors.Is(err, backup.ErrDamaged):
 		return fmt.Errorf("%w; to repair it, delete the damaged copies and run weir backup again", err)
 	case err != nil:
-		return advised(err)
+		return withAdvice(err)
 	}
 	_, err = fmt.Fprintf(e.out, "The backup of %s in %s is intact: %d files with %s.\n", got.Made.Format(time.RFC3339), c.Dir, got.Files, bytesOf(got.Bytes))
 	return err

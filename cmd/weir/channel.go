@@ -164,7 +164,7 @@ func published(c *api.Channel, now time.Time) string {
 	case c.State == api.Live && c.Complete:
 		return "live, ended with its encoder"
 	case c.State == api.Live && still:
-		return "live, stands still"
+		return "live, stalled"
 	case c.State == api.Live || c.StateSince.IsZero():
 		return c.State
 	}
@@ -363,7 +363,7 @@ Examples:
 
 // Run implements the command.
 func (c *channelRemoveCmd) Run(ctx context.Context, e env) error {
-	if err := sure(e, c.Yes, "this removes channel "+c.Name+" and all its media"); err != nil {
+	if err := confirm(e, c.Yes, "this removes channel "+c.Name+" and all its media"); err != nil {
 		return err
 	}
 	remove := (*api.Client).Remove

@@ -37,8 +37,8 @@ func TestTheListTellsWhatIsWrong(t *testing.T) {
 	}
 	lines := strings.Split(out, "\n")[1:]
 	for i, want := range []struct{ state, onAir string }{
-		{"live", "srt://camera:9000"}, {"live", "slate"}, {"live, stands still, encoder failing", "nothing: FFmpeg: no route to host"}, {"waiting, encoder failing", "nothing: FFmpeg: refused"},
-		{"live", "what is pushed"}, {"live, stands still", "what is pushed"},
+		{"live", "srt://camera:9000"}, {"live", "slate"}, {"live, stalled, encoder failing", "nothing: FFmpeg: no route to host"}, {"waiting, encoder failing", "nothing: FFmpeg: refused"},
+		{"live", "what is pushed"}, {"live, stalled", "what is pushed"},
 	} {
 		if !strings.Contains(lines[i], "  "+want.state+"  ") || !strings.HasSuffix(lines[i], "  "+want.onAir) {
 			t.Errorf("%q, want %v", lines[i], want)

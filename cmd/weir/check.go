@@ -51,7 +51,7 @@ func (c *checkCmd) Run(ctx context.Context, e env) error {
 			fmt.Fprintf(e.err, "warning: %s\n", w)
 		}
 		if err != nil {
-			fmt.Fprintln(e.err, advised(err))
+			fmt.Fprintln(e.err, withAdvice(err))
 			bad = true
 			continue
 		}

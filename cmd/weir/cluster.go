@@ -37,7 +37,7 @@ Examples:
 // Run implements the command.
 func (c *clusterStatusCmd) Run(ctx context.Context, e env) error {
 	var all api.Cluster
-	err := asked(&c.edgeFlags, e, func(client *api.Client) (a api.Cluster, err error) {
+	err := callAPI(&c.edgeFlags, e, func(client *api.Client) (a api.Cluster, err error) {
 		all, err = client.Cluster(ctx)
 		return all, err
 	}, func(a api.Cluster) error { return printCluster(e, &a) })
@@ -141,7 +141,7 @@ Examples:
 
 // Run implements the command.
 func (c *clusterOwnerCmd) Run(ctx context.Context, e env) error {
-	return asked(&c.edgeFlags, e, func(client *api.Client) (api.Ownership, error) { return client.Owner(ctx, c.URL) },
+	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Ownership, error) { return client.Owner(ctx, c.URL) },
 		func(o api.Ownership) error {
 			t := newTable()
 			t.line("asked", o.Node)
@@ -189,7 +189,7 @@ Examples:
 
 // Run implements the command.
 func (c *clusterDrainCmd) Run(ctx context.Context, e env) error {
-	return asked(&c.edgeFlags, e, func(client *api.Client) (api.Drained, error) {
+	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Drained, error) {
 		d, err := client.Drain(ctx)
 		if err != nil || c.Wait <= 0 {
 			return d, err
@@ -221,7 +221,7 @@ func (clusterUndrainCmd) Help() string {
 
 // Run implements the command.
 func (c *clusterUndrainCmd) Run(ctx context.Context, e env) error {
-	return asked(&c.edgeFlags, e, func(client *api.Client) (api.Drained, error) { return client.Undrain(ctx) },
+	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Drained, error) { return client.Undrain(ctx) },
 		func(d api.Drained) error {
 			if _, err := fmt.Fprintf(e.out, "%s is undrained: ready, and owns keys again.\n", d.Node); err != nil {
 				return err
@@ -256,7 +256,7 @@ Examples:
 
 // Run implements the command.
 func (c *clusterKeysCmd) Run(ctx context.Context, e env) error {
-	return asked(&c.edgeFlags, e, func(client *api.Client) (api.Keys, error) { return client.Keys(ctx) },
+	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Keys, error) { return client.Keys(ctx) },
 		func(k api.Keys) error {
 			if len(k.Keys) == 0 {
 				_, err := fmt.Fprintln(e.out, "No member reports a secret: there is no cluster.secret_file, or they are of an older version.")

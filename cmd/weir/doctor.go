@@ -49,7 +49,7 @@ func (c *doctorCmd) Run(ctx context.Context, e env) error {
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted")
 	case err != nil:
-		fmt.Fprintln(e.err, advised(err))
+		fmt.Fprintln(e.err, withAdvice(err))
 		return exitCode(exitUsage)
 	case c.JSON:
 		out := json.NewEncoder(e.out)

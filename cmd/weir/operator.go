@@ -45,8 +45,8 @@ type apiFlags interface {
 	wantsJSON() bool
 }
 
-// asked makes a request to a node, and prints the answer as JSON or by say.
-func asked[A any](f apiFlags, e env, ask func(*api.Client) (A, error), say func(A) error) error {
+// callAPI makes a request to a node, and prints the response as JSON or by say.
+func callAPI[A any](f apiFlags, e env, ask func(*api.Client) (A, error), say func(A) error) error {
 	client, err := f.client()
 	if err != nil {
 		return err
@@ -105,8 +105,8 @@ func atTerminal(e env) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// sure returns an error if something that cannot be undone is asked for on a terminal without --yes.
-func sure(e env, yes bool, what string) error {
+// confirm returns an error if something that cannot be undone is requested on a terminal without --yes.
+func confirm(e env, yes bool, what string) error {
 	if yes || !atTerminal(e) {
 		return nil
 	}

@@ -97,7 +97,7 @@ type purgeEverythingCmd struct {
 
 // Run implements the command.
 func (c *purgeEverythingCmd) Run(ctx context.Context, e env) error {
-	if err := sure(e, c.Yes || c.Soft, "this empties the caches of all edges"); err != nil {
+	if err := confirm(e, c.Yes || c.Soft, "this empties the caches of all edges"); err != nil {
 		return err
 	}
 	return c.purge(ctx, e, api.PurgeRequest{Everything: true})

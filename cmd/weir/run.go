@@ -32,7 +32,7 @@ func runNode[C config.Origin | config.Edge, P interface {
 }](ctx context.Context, e env, load func() (*C, config.Problems, error), warnings func(*C) []string, start func(node.Options[C]) (*node.Node, error)) error {
 	cfg, places, err := load()
 	if err != nil {
-		return serving(e, logqueue.Options{}, func(*logqueue.Writer) error { return advised(usageError{err}) })
+		return serving(e, logqueue.Options{}, func(*logqueue.Writer) error { return withAdvice(usageError{err}) })
 	}
 	reg := prometheus.NewRegistry()
 	return serving(e, nodeLog(P(cfg).LogConfig(), reg), func(lines *logqueue.Writer) error {
@@ -54,16 +54,16 @@ func runNode[C config.Origin | config.Edge, P interface {
 			},
 		})
 		if err != nil {
-			return advised(err, ownDirs(cfg)...)
+			return withAdvice(err, ownDirs(cfg)...)
 		}
 		defer reloadOnHangup(n)()
 		defer notifySystemd(log, n)()
-		return advised(n.Run(ctx), ownDirs(cfg)...)
+		return withAdvice(n.Run(ctx), ownDirs(cfg)...)
 	})
 }
 
-// advised returns err with a line more for each port or file in it that the system refused, which says what to do.
-func advised(err error, own ...string) error {
+// withAdvice returns err with a line more for each port or file in it that the system refused, which says what to do.
+func withAdvice(err error, own ...string) error {
 	if err == nil {
 		return nil
 	}

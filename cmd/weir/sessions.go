@@ -33,7 +33,7 @@ Examples:
 
 // Run implements the command.
 func (c *sessionListCmd) Run(ctx context.Context, e env) error {
-	return asked(&c.edgeFlags, e, func(client *api.Client) (api.Sessions, error) {
+	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Sessions, error) {
 		return client.Sessions(ctx, api.SessionFilter{Subject: c.Subject, Session: c.Session, Channel: c.Channel})
 	}, func(all api.Sessions) error { return printSessions(e, &all) })
 }

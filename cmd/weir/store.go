@@ -34,10 +34,10 @@ Examples:
 
 // Run implements the command.
 func (c *storeAdoptCmd) Run(ctx context.Context, e env) error {
-	if err := sure(e, c.Yes, "this merges the store of "+c.Admin+" with those of its pair and its bucket"); err != nil {
+	if err := confirm(e, c.Yes, "this merges the store of "+c.Admin+" with those of its pair and its bucket"); err != nil {
 		return err
 	}
-	return asked(&c.operatorFlags, e, func(client *api.Client) (api.Adoption, error) { return client.Adopt(ctx) }, func(a api.Adoption) error {
+	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.Adoption, error) { return client.Adopt(ctx) }, func(a api.Adoption) error {
 		if !a.Adopted {
 			_, err := fmt.Fprintln(e.out, "Nothing has changed: this origin has not found its store foreign or restored. Its /-/ready says if the other origin's is.")
 			return err
@@ -53,7 +53,7 @@ type storeConflictsCmd struct {
 
 // Run implements the command.
 func (c *storeConflictsCmd) Run(ctx context.Context, e env) error {
-	return asked(&c.operatorFlags, e, func(client *api.Client) (api.Conflicts, error) { return client.Conflicts(ctx) },
+	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.Conflicts, error) { return client.Conflicts(ctx) },
 		func(a api.Conflicts) error { return printConflicts(e, a.Conflicts) })
 }
 
@@ -120,10 +120,10 @@ func (c *storeDiscardCmd) Run(ctx context.Context, e env) error {
 }
 
 func (c *conflictArgs) settle(ctx context.Context, e env, request func(*api.Client, context.Context, string) (api.Conflict, error), warning, result string) error {
-	if err := sure(e, c.Yes, warning+c.ID); err != nil {
+	if err := confirm(e, c.Yes, warning+c.ID); err != nil {
 		return err
 	}
-	return asked(&c.operatorFlags, e, func(client *api.Client) (api.Conflict, error) { return request(client, ctx, c.ID) }, func(a api.Conflict) error {
+	return callAPI(&c.operatorFlags, e, func(client *api.Client) (api.Conflict, error) { return request(client, ctx, c.ID) }, func(a api.Conflict) error {
 		change := "change"
 		if a.Removal {
 			change = "removal"

@@ -52,7 +52,7 @@ func (c *audienceCmd) Run(ctx context.Context, e env) error {
 	c.Channel = strings.TrimPrefix(c.Channel, "/live/") // as weir sessions has it
 	switch {
 	case c.Days:
-		return asked(&c.edgeFlags, e, func(client *api.Client) (api.ViewerDays, error) {
+		return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.ViewerDays, error) {
 			days, err := client.ViewerDays(ctx, c.Channel, c.From, c.To)
 			return days, explainOlderEdge(err)
 		}, func(days api.ViewerDays) error { return printDays(e, &days) })
@@ -61,7 +61,7 @@ func (c *audienceCmd) Run(ctx context.Context, e env) error {
 	case c.Watch:
 		return c.watch(ctx, e)
 	}
-	return asked(&c.edgeFlags, e, func(client *api.Client) (api.Viewers, error) {
+	return callAPI(&c.edgeFlags, e, func(client *api.Client) (api.Viewers, error) {
 		v, err := client.Viewers(ctx, c.Channel)
 		return v, explainOlderEdge(err)
 	}, func(v api.Viewers) error { return printViewers(e.out, &v, c.Channel) })

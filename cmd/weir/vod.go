@@ -136,7 +136,7 @@ Examples:
 
 // Run implements the command.
 func (c *vodRemoveCmd) Run(ctx context.Context, e env) error {
-	if err := sure(e, c.Yes, "this removes "+c.Asset); err != nil {
+	if err := confirm(e, c.Yes, "this removes "+c.Asset); err != nil {
 		return err
 	}
 	client, err := c.client()
@@ -251,7 +251,7 @@ func (c *vodRetryCmd) Run(ctx context.Context, e env) error {
 
 // changeJob makes a request about a job, and prints its state.
 func (f *operatorFlags) changeJob(e env, change func(*api.Client) (api.Job, error)) error {
-	return asked(f, e, change, func(j api.Job) error {
+	return callAPI(f, e, change, func(j api.Job) error {
 		_, err := fmt.Fprintf(e.out, "The job of %s is %s.\n", j.Film, j.State)
 		return err
 	})

@@ -48,8 +48,8 @@ func newLimits(root string, cpu float64, memory int64) (*Limits, error) {
 	return &Limits{cpu: cpu, memory: memory, groups: groups}, nil
 }
 
-// apply makes cmd start in a control group of its own. release removes the group when the process has ended, and
-// returns an error if the OOM killer ended it.
+// apply makes cmd start in a control group of its own. release removes the group when the process has exited, and
+// returns an error if the OOM killer stopped it.
 func (l *Limits) apply(cmd *exec.Cmd, nice int) (release func() error, err error) {
 	if l == nil {
 		return func() error { return nil }, nil

@@ -180,17 +180,17 @@ func DeviceArgs(h Hardware, device string) []string {
 
 // Upload is the filter that hands frames to an encoder, with 8 or 10 bits a sample.
 func Upload(h Hardware, tenBits bool) string {
-	planar, packed := "format=yuv420p", "format=nv12"
+	planar, semiPlanar := "format=yuv420p", "format=nv12"
 	if tenBits {
-		planar, packed = "format=yuv420p10le", "format=p010le"
+		planar, semiPlanar = "format=yuv420p10le", "format=p010le"
 	}
 	switch h {
 	case VAAPI:
-		return packed + ",hwupload"
+		return semiPlanar + ",hwupload"
 	case QSV:
-		return packed + ",hwupload=extra_hw_frames=64"
+		return semiPlanar + ",hwupload=extra_hw_frames=64"
 	case NVENC:
-		return packed
+		return semiPlanar
 	}
 	return planar
 }

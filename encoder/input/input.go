@@ -387,7 +387,7 @@ func (in *Input) Listens() bool {
 	})
 }
 
-// Ends reports whether the input is over when it has been read to its end: it is a film, and no stream that broke off.
+// Ends reports whether the input is over when it has been read to its end: it is a file, and not a stream that broke off.
 func (in *Input) Ends() bool { return in.Kind == File || in.Kind == HTTP && in.Paced() }
 
 // Waits reports whether the input is a file, which is paused while it is off air.

@@ -152,7 +152,7 @@ func (p *plan) note(format string, args ...any) {
 // planVideo chooses the video renditions: none higher than the source.
 func (p *plan) planVideo() {
 	video := p.m.Video
-	own := max(2, min(video.shown())) // a film that stands upright is as wide as others are high
+	own := max(2, min(video.shown())) // portrait video is as wide as others are high
 	top := p.l.Top()
 	if p.s.Slate {
 		top = cmp.Or(p.s.Published.Height, top)

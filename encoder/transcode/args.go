@@ -54,7 +54,7 @@ func (w *work) addTracks(c *command) error {
 }
 
 // filters decode the piece's frames once, and make each size from the one above it. Behind fps, a frame's timestamp
-// is its number in the film.
+// is its number in the title.
 func (w *work) filters(encoded []int) string {
 	p, x, v := w.plan, w.piece, w.plan.Video
 	var b strings.Builder
@@ -131,7 +131,7 @@ func (w *work) video(t *Track) []string {
 		"-force_key_frames", keys, "-forced-idr", "1", "-g", fmt.Sprint(4*p.Group))
 	if p.Settings.Codec == "h264" {
 		return append(args, "-profile:v", "high", "-sc_threshold", "0", "-threads", strconv.Itoa(w.o.Threads), "-x264-params", "stitchable=1",
-			"-bsf:v", "dump_extra") // in a channel of films, players of FFmpeg pass over the next init segment
+			"-bsf:v", "dump_extra") // in a channel of titles, players of FFmpeg pass over the next init segment
 	}
 	params := "log-level=error:scenecut=0:open-gop=0:info=0"
 	if w.o.Threads > 0 {

@@ -36,7 +36,7 @@ type rendition struct {
 	rates, frames bitRates // of its segments, and of its I-frames
 }
 
-// Assemble makes dir the film's folder, with index.m3u8 at its top. It links the files of the pieces, which it leaves
+// Assemble makes dir the title's folder, with index.m3u8 at its top. It links the files of the pieces, which it leaves
 // as they are, and returns all warnings of the plan and the pieces. It replaces dir, and after an error there is none.
 func Assemble(ctx context.Context, p *Plan, pieceDir func(n int) string, dir string, o Options) (warnings []string, err error) {
 	a := &assembly{plan: p, pieceDir: pieceDir, o: &o, out: folder{dir, o.Room}, warnings: slices.Clone(p.Warnings)}
@@ -47,7 +47,7 @@ func Assemble(ctx context.Context, p *Plan, pieceDir func(n int) string, dir str
 	return a.warnings, nil
 }
 
-// maxWarnings bounds those of a film: a bad recording has one for each piece.
+// maxWarnings bounds those of a title: a bad recording has one for each piece.
 const maxWarnings = 100
 
 func (a *assembly) do(ctx context.Context) error {

@@ -95,7 +95,7 @@ func (p *planner) add(x Piece) {
 	p.Pieces = append(p.Pieces, x)
 }
 
-// seek returns where to seek in the file for the last key frame that is shown by a time of the film; nil: that is
+// seek returns where to seek in the file for the last key frame that is shown by a time of the title; nil: that is
 // the first.
 func (p *planner) seek(at time.Duration) *time.Duration {
 	keys := p.f.video.timing.keys
@@ -118,7 +118,7 @@ const (
 	largestClear = 64 // bytes of packets that only clear the screen
 )
 
-// shownSince returns from when the file must be read for the burnt subtitles that are shown at a time of the film.
+// shownSince returns from when the file must be read for the burnt subtitles that are shown at a time of the title.
 func (p *planner) shownSince(at time.Duration) time.Duration {
 	if p.burnt == nil {
 		return at

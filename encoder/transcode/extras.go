@@ -68,7 +68,7 @@ func (a *assembly) cutText(ctx context.Context, r *rendition, path string) error
 	return out.write("index.m3u8", media(segments, false))
 }
 
-// length returns how long the film has turned out to be.
+// length returns how long the title has turned out to be.
 func (a *assembly) length() (d time.Duration) {
 	for _, span := range a.spans {
 		d += span

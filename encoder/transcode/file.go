@@ -39,11 +39,11 @@ const (
 // from before a short jump back would leave a gap as long as the jump.
 const longestStep = time.Second
 
-// longestHole is how long an undamaged file may have neither video nor audio. A film holds the last frame meanwhile, so one
+// longestHole is how long an undamaged file may have neither video nor audio. A title holds the last frame meanwhile, so one
 // wrong timestamp would cost hours of encoding.
 const longestHole = time.Hour
 
-// Probe reads a whole source without decoding it. It refuses one that is no film, or is cut short.
+// Probe reads a whole source without decoding it. It refuses one that is not a movie, or is cut short.
 func Probe(ctx context.Context, src Source, o Options) (*File, error) {
 	f := &File{name: src.name()}
 	if err := f.probe(ctx, &src, &o); err != nil {

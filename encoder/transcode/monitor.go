@@ -17,7 +17,7 @@ const ragged = 1500 * time.Millisecond
 // A monitor reads FFmpeg's log for damage. A decoder also complains of the frames between a seek and the next key
 // frame, so complaints count only once the marks show that the piece has started.
 type monitor struct {
-	from, to time.Duration // on the film's clock: where complaints count
+	from, to time.Duration // on the title's clock: where complaints count
 	begun    bool
 	first    int64         // the first frame of video; -1: none yet
 	at       time.Duration // of the latest mark

@@ -15,7 +15,7 @@ const planVersion = 1
 
 // A Plan says what becomes of a file. It is stored and sent as JSON, and never changed.
 //
-// The film has a clock of its own, which is at 0 when the file's is at Zero, and frame n starts at n/Rate on it.
+// The title has a clock of its own, which is at 0 when the file's is at Zero, and frame n starts at n/Rate on it.
 // Every piece derives its frames from the file's timestamps by that rule, so pieces fit without knowing of each other.
 type Plan struct {
 	Version  int
@@ -23,7 +23,7 @@ type Plan struct {
 	Name     string // of the file
 	Size     int64  // of the file
 	Duration time.Duration
-	Bytes    int64 // that the film takes, roughly
+	Bytes    int64 // that the title takes, roughly
 	Warnings []string
 	Settings Settings
 	Pieces   []Piece // in the order in which to start them
@@ -37,7 +37,7 @@ type Plan struct {
 	Cuts      []int64 // where video is copied: the frames with which segments start
 	Packets   []int64 // the same as numbers of the video's packets
 
-	Video    *Video // nil: the film is audio only
+	Video    *Video // nil: the title is audio only
 	Tracks   []Track
 	Texts    []Text
 	Poster   Poster
@@ -83,7 +83,7 @@ type Track struct {
 	Size
 	FrameRate  float64
 	Codec      string        // of audio and of copied video, by FFmpeg's name
-	First, End time.Duration // of the file's audio, on the film's clock
+	First, End time.Duration // of the file's audio, on the title's clock
 	Label
 }
 
@@ -106,7 +106,7 @@ type Chapter struct {
 	Title string
 }
 
-// Poster says where to look for the film's poster.
+// Poster says where to look for the title's poster.
 type Poster struct {
 	Cover *int            // the stream of an attached image
 	Seeks []time.Duration // of frames to try, on the file's clock

@@ -26,7 +26,7 @@ type planner struct {
 	Plan
 	f           *File
 	ladder      ladder.Ladder
-	streams     []*stream // of the film's programme
+	streams     []*stream // of the title's programme
 	audioTracks []*stream
 	burnt       *stream // nil: none
 }
@@ -82,7 +82,7 @@ func (p *planner) chooseAudio() {
 		case !s.isAudio() || s.timing.shown == 0:
 			p.warn("%s is left out: it is empty, or FFmpeg does not know its codec", p.title(s))
 		case len(p.audioTracks) == maxAudioTracks:
-			p.warn("%s is left out: a film has %d at most", p.title(s), maxAudioTracks)
+			p.warn("%s is left out: a VOD title has %d at most", p.title(s), maxAudioTracks)
 		default:
 			p.audioTracks = append(p.audioTracks, s)
 		}
@@ -114,7 +114,7 @@ func (p *planner) chooseTexts() error {
 		case s.isText() && len(p.Texts) < maxTexts:
 			p.Texts = append(p.Texts, Text{Stream: s.Index, Teletext: s.Codec == teletextCodec, Label: s.label()})
 		case s.isText():
-			p.warn("%s is left out: a film has %d at most", p.title(s), maxTexts)
+			p.warn("%s is left out: a VOD title has %d at most", p.title(s), maxTexts)
 		case !s.isBitmap():
 			p.warn("%s is left out: weir cannot turn it into WebVTT", p.title(s))
 		case p.burnt == nil && wanted != "" && (strings.EqualFold(wanted, own) || wanted == strconv.Itoa(p.number(s))):
@@ -125,12 +125,12 @@ func (p *planner) chooseTexts() error {
 		}
 	}
 	if wanted != "" && p.burnt == nil {
-		return bad("--burn-subtitles: %q is none of the bitmap subtitles, of which the film has %s; text needs no burning", p.Settings.Burn, cmp.Or(strings.Join(bitmaps, ", "), "none"))
+		return bad("--burn-subtitles: %q is none of the bitmap subtitles, of which the file has %s; text needs no burning", p.Settings.Burn, cmp.Or(strings.Join(bitmaps, ", "), "none"))
 	}
 	return nil
 }
 
-// setClock decides where the film starts and ends: with its video, unless the audio is clearly longer.
+// setClock decides where the title starts and ends: with its video, unless the audio is clearly longer.
 func (p *planner) setClock() error {
 	p.Rate = Rate{25, 1}
 	lead := &p.f.lead.timing
@@ -162,7 +162,7 @@ func (p *planner) setClock() error {
 		}
 	}
 	if end-first > maxDuration {
-		return bad("its timestamps span %s, and a film lasts %v at most", clock(end-first), maxDuration)
+		return bad("its timestamps span %s, and a VOD title lasts %v at most", clock(end-first), maxDuration)
 	}
 	if end-videoEnd > 2*time.Second && !p.ladder.AudioOnly() {
 		p.warn("the video ends at %s, and the audio at %s", clock(videoEnd-first), clock(end-first))

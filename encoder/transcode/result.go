@@ -13,7 +13,7 @@ import (
 // resultName is the file that describes the others of a piece. It is written last.
 const resultName = "piece.json"
 
-// maxResult bounds that file: the longest film has a line for each second of a few tracks.
+// maxResult bounds that file: the longest title has a line for each second of a few tracks.
 const maxResult = 64 << 20
 
 // A result describes the files of a piece. It may come from another machine, so it has no names of files.

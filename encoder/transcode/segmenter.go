@@ -12,7 +12,7 @@ import (
 
 var errNoFrames = fmt.Errorf("it has no frames: %w", io.EOF)
 
-// A segmenter writes one output of FFmpeg as segments. Their media time is the film's plus [fragment.Zero], so that
+// A segmenter writes one output of FFmpeg as segments. Their media time is the title's plus [fragment.Zero], so that
 // decode times before the first frame are not negative.
 type segmenter struct {
 	*work
@@ -66,7 +66,7 @@ func (s *segmenter) read(pipe io.Reader) (err error) {
 	}
 }
 
-// addVideo moves a chunk to the piece's place in the film. A key frame at or behind a cut starts a segment.
+// addVideo moves a chunk to the piece's place in the title. A key frame at or behind a cut starts a segment.
 func (s *segmenter) addVideo(c *fragment.Chunk) error {
 	_, perFrame := s.plan.Rate.ticks()
 	if err := cmaf.Shift(c.Bytes, s.piece.From*perFrame); err != nil {

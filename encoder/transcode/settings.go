@@ -18,7 +18,7 @@ type Settings struct {
 	Codec   string        `json:"codec,omitempty"`   // h264, hevc or av1; default h264
 	Preset  string        `json:"preset,omitempty"`  // of x264 and x265; default veryfast
 	Segment time.Duration `json:"segment,omitempty"` // 1 to 30 s; default 4 s
-	Piece   time.Duration `json:"piece,omitempty"`   // of video; default 12 to 60 s, by the film's length
+	Piece   time.Duration `json:"piece,omitempty"`   // of video; default 12 to 60 s, by the title's length
 	// Burn names bitmap subtitles to draw into the video: a language, or a number among the file's subtitles, from 1.
 	Burn string `json:"burn,omitempty"`
 	// AcceptDamage makes a warning of damage that FFmpeg conceals. A file that is cut short stays an error.

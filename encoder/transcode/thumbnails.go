@@ -21,7 +21,7 @@ const (
 	spriteMost    = 25
 )
 
-// thumbnailStep returns the frames from one thumbnail to the next: a second in a clip, ten in a film.
+// thumbnailStep returns the frames from one thumbnail to the next: a second in a clip, ten in a movie.
 func (p *Plan) thumbnailStep() int64 {
 	return max(1, p.Rate.frame(min(10*time.Second, max(time.Second, p.Duration/100)).Truncate(time.Second)))
 }
@@ -93,7 +93,7 @@ func (w *work) poster(ctx context.Context) error {
 		}
 	}
 	if best.frame == nil {
-		w.result.Warnings = append(w.result.Warnings, "the film has no poster: no frame for one can be decoded")
+		w.result.Warnings = append(w.result.Warnings, "the VOD title has no poster: no frame for one can be decoded")
 		return nil
 	}
 	var err error

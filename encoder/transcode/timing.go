@@ -85,7 +85,7 @@ const (
 	keysApart = 400 * time.Millisecond // some codecs have nothing but key frames
 	reordered = 32                     // frames between one's decoding and its display
 	maxSteps  = 4096
-	maxKept   = 1 << 19 // keys or shows: more than the longest film has
+	maxKept   = 1 << 19 // keys or shows: more than the longest title has
 )
 
 func (t *timing) add(s *stream, p *packet) {
@@ -229,8 +229,8 @@ func (r Rate) time(frame int64) time.Duration { return duration(float64(frame) /
 // frame returns the frame that starts nearest to a time.
 func (r Rate) frame(at time.Duration) int64 { return int64(math.Round(at.Seconds() * r.float())) }
 
-// usualTimescale suits all usual rates, also 24000/1001. Films share it because players of FFmpeg keep the first
-// init segment when one film follows another in a channel.
+// usualTimescale suits all usual rates, also 24000/1001. Titles share it because players of FFmpeg keep the first
+// init segment when one title follows another in a channel.
 const usualTimescale = 360_000
 
 // ticks returns a timescale in which a frame lasts a whole number of ticks, and that number.

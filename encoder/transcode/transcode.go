@@ -1,8 +1,8 @@
-// Package transcode turns a file into a folder of HLS: [Probe] reads it, [NewPlan] divides the work into pieces,
+// Package transcode turns a file into a VOD title in HLS: [Probe] reads it, [NewPlan] divides the work into pieces,
 // [EncodePiece] does one of them on any machine, and [Assemble] joins the results.
 //
 // It promises that the joined pieces have each frame once and the audio in time, that a file which is cut short or
-// damaged gives an error and not a shorter film, and that FFmpeg reads nothing but that file.
+// damaged gives an error and not a shorter title, and that FFmpeg reads nothing but that file.
 package transcode
 
 import (
@@ -14,7 +14,7 @@ import (
 )
 
 // ErrBadFile matches errors of which the file or the settings are the cause: another attempt would end the same way.
-var ErrBadFile = errors.New("the file cannot be made into a film")
+var ErrBadFile = errors.New("the file cannot be made into a VOD title")
 
 // Options describes the machine that does the work.
 type Options struct {
@@ -48,7 +48,7 @@ func damaged(what string) error {
 	return bad("the file is damaged %s: get an intact copy, or publish it as it is with --accept-damage", what)
 }
 
-// clock writes a time of a film as players show it.
+// clock writes a time of a title as players show it.
 func clock(d time.Duration) string {
 	d = max(0, d)
 	return fmt.Sprintf("%d:%02d:%02d", d/time.Hour, d/time.Minute%60, d/time.Second%60)

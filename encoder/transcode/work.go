@@ -81,7 +81,7 @@ func (w *work) encode(ctx context.Context) (err error) {
 	return bad("%w: the file is damaged", err)
 }
 
-// input returns a command that puts the file on the film's clock.
+// input returns a command that puts the file on the title's clock.
 func (w *work) input(seek *time.Duration) *command {
 	threads := strconv.Itoa(w.o.Threads)
 	c := &command{program: w.o.Tools.Program, size: w.plan.Size, before: []string{"-nostdin", "-nostats", "-threads", threads}}

@@ -28,7 +28,7 @@ type Segment struct {
 	Timed bool
 	// Duration is that of all complete frames.
 	Duration time.Duration
-	// Sound is also set with an error: it is missing in a segment that has only tags.
+	// Sound is also set with an error: it is SoundMissing in a segment that has only tags.
 	Sound cmaf.Sound
 }
 

@@ -22,7 +22,7 @@ type Frame struct {
 	// Samples is how many each channel has. It is 0 in a frame that adds channels to the one
 	// before, or is of another programme.
 	Samples int
-	// Size is in bytes, header included; 0 if it is not told.
+	// Size is in bytes, header included; 0 if it is not declared.
 	Size   int
 	object byte    // audio object type (ISO 14496-3 table 1.17), acmod in Dolby
 	detail [2]byte // what else tells configurations apart

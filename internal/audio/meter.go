@@ -2,7 +2,7 @@ package audio
 
 import "weir/internal/cmaf"
 
-// A Meter tells silence from sound in a stream of ADTS frames, by their sizes. It reads only headers, and
+// A Meter detects silence in a stream of ADTS frames, by their sizes. It reads only headers, and
 // none after the first frame that is audible. The zero value starts at the first byte of a frame.
 type Meter struct {
 	sizes    cmaf.FrameSizes
@@ -42,10 +42,10 @@ func (m *Meter) add(f Frame) {
 	m.present = m.present || m.sizes.Audible(f.Channels)
 }
 
-// Settled reports whether the stream has sound, whatever follows.
+// Settled reports whether the stream is audible, whatever follows.
 func (m *Meter) Settled() bool { return m.present }
 
-// Sound returns the sound of the frames so far.
+// Sound reports whether the frames so far are audible.
 func (m *Meter) Sound() cmaf.Sound {
 	if m.present {
 		return cmaf.SoundPresent

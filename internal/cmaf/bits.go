@@ -75,7 +75,7 @@ const anyValue = 1<<32 - 2
 
 // AudioConfig reads an AudioSpecificConfig (ISO 14496-3 1.6.2.1): the audio object type,
 // which is the last part of mp4a.40.x, and the rate in Hz and number of channels, 0 where
-// they are not told.
+// they are not declared.
 func AudioConfig(p []byte) (object, rate, channels int) {
 	r := bitReader{p: p}
 	if object = int(r.bits(5)); object == 31 {

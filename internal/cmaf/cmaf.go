@@ -39,7 +39,7 @@ type Track struct {
 	// Language is an ISO 639-2 code, empty where undetermined.
 	Language             string
 	Channels, SampleRate int
-	// FrameRate is in frames a second, 0 where it is not told.
+	// FrameRate is in frames a second, 0 where it is not declared.
 	FrameRate float64
 	// VideoRange is SDR, HLG or PQ, and empty where nothing tells.
 	VideoRange string
@@ -50,7 +50,7 @@ type Track struct {
 	Protected bool
 	// Guessed says that all this is only what the program map of a transport stream tells:
 	// no packet that describes the track was found. Segments without parameter sets (open
-	// groups of pictures, intra refresh) are such, and sound that begins late.
+	// groups of pictures, intra refresh) are such, and audio that starts late.
 	Guessed bool
 }
 

@@ -15,24 +15,24 @@ type colour struct {
 }
 
 // videoRange decides. The bitstream counts for more than boxes, which muxers fill in from what
-// they were told.
+// they were declared.
 func (c colour) videoRange() string {
 	box := c.dolby
 	if box == 0 {
 		box = c.colr
 	}
-	told := c.stream.VideoRange()
+	declared := c.stream.VideoRange()
 	switch {
 	case c.preferred.VideoRange() != "":
 		return c.preferred.VideoRange()
-	case told == "":
+	case declared == "":
 		return box.VideoRange()
-	case told == SDR && box == transferHLG:
+	case declared == SDR && box == transferHLG:
 		// HLG for old receivers, see AlternativeTransfer: the message that says so is with
 		// the samples, where FFmpeg found it, and not in the init segment.
 		return HLG
 	}
-	return told
+	return declared
 }
 
 func (c *colour) message(kind int, payload []byte) {
@@ -54,7 +54,7 @@ func (c *colour) box(p []byte) {
 // File Format): what the base layer is to a decoder that knows nothing of Dolby Vision.
 func (c *colour) vision(b *mp4.DoViConfigurationBox) {
 	switch id := b.DVBLSignalCompatibilityID; {
-	case id == 0 && (b.DVProfile == 5 || b.DVProfile == 10): // nothing; PQ whatever else is told
+	case id == 0 && (b.DVProfile == 5 || b.DVProfile == 10): // nothing; PQ whatever else is declared
 		c.preferred = transferPQ
 	case id == 1 || id == 6: // HDR10, Ultra HD Blu-ray
 		c.dolby = transferPQ

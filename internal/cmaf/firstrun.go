@@ -10,7 +10,7 @@ type firstRun struct {
 	moof, mdat, traf, trun []byte   // whole boxes
 	tfhd, tfdt             []byte   // bodies
 	offsets                [][]byte // the data offset of each run of the moof
-	// movable: all data offsets count from the moof, as CMAF asks, and its boxes have sizes of 32 bits.
+	// movable: all data offsets count from the moof, as CMAF requires, and its boxes have sizes of 32 bits.
 	movable bool
 }
 
@@ -115,7 +115,7 @@ func (x *Retimer) WithoutDelay(segment []byte) []byte {
 	return slices.Replace(segment, at, at+len(o.trun), trun...)
 }
 
-// WithParameterSets returns a segment whose first frame has the parameter sets. One that is not laid out as CMAF asks stays as
+// WithParameterSets returns a segment whose first frame has the parameter sets. One that is not laid out as CMAF requires stays as
 // it is.
 func (x *Retimer) WithParameterSets(segment []byte) []byte {
 	o := x.firstRun(segment)

@@ -11,13 +11,13 @@ const nonSync = 1 << 16
 // share is what a moof says of one track by itself. What it leaves to the init segment (the
 // trex box) is only counted, so that a fragment can be read before its init is known.
 type share struct {
-	track   uint32
-	base    uint64 // decode time of the first sample
-	told    uint64 // sum of the durations that the fragment tells
-	untold  uint64 // number of samples whose duration it does not
-	samples int
-	first   firstSample
-	sizes   FrameSizes // of the samples whose size the fragment tells
+	track      uint32
+	base       uint64 // decode time of the first sample
+	declared   uint64 // sum of the durations that the fragment declares
+	undeclared uint64 // number of samples whose duration it does not
+	samples    int
+	first      firstSample
+	sizes      FrameSizes // of the samples whose size the fragment declares
 }
 
 // firstSample is the first sample of a share.
@@ -36,7 +36,7 @@ func (s *share) timing(init *Init) Timing {
 		d.flags = s.first.flags
 	}
 	return Timing{
-		TrackID: s.track, BaseTime: s.base, Duration: s.told + s.untold*uint64(d.duration), Samples: s.samples,
+		TrackID: s.track, BaseTime: s.base, Duration: s.declared + s.undeclared*uint64(d.duration), Samples: s.samples,
 		Independent: d.flags&nonSync == 0,
 	}
 }
@@ -57,8 +57,8 @@ func parseMoof(p []byte, at int64) ([]share, error) {
 		}
 		for i := range tracks {
 			if have := &tracks[i]; have.track == t.track {
-				have.told += t.told
-				have.untold += t.untold
+				have.declared += t.declared
+				have.undeclared += t.undeclared
 				have.samples += t.samples
 				have.sizes.merge(t.sizes)
 				return nil
@@ -76,7 +76,7 @@ func parseMoof(p []byte, at int64) ([]share, error) {
 // traf is a track fragment while it is read.
 type traf struct {
 	share
-	duration, size, flags    uint32 // of samples that do not tell their own, where tfhd does
+	duration, size, flags    uint32 // of samples that do not declare their own, where tfhd does
 	hasDur, hasSize, hasFlag bool
 	base                     int64 // what data offsets count from, from the moof's first byte
 	based                    bool  // it is known
@@ -195,12 +195,12 @@ func (t *traf) addRun(f fields) error {
 	case duration:
 		for range n {
 			one := fields{p: samples.take(size)}
-			t.told += uint64(one.u32())
+			t.declared += uint64(one.u32())
 		}
 	case t.hasDur:
-		t.told += uint64(n) * uint64(t.duration)
+		t.declared += uint64(n) * uint64(t.duration)
 	default:
-		t.untold += uint64(n)
+		t.undeclared += uint64(n)
 	}
 	return nil
 }

@@ -3,7 +3,7 @@ package cmaf
 import "encoding/binary"
 
 // TagHVC1 renames the sample entries of an init segment, in place, from hev1 to hvc1, which Apple's players want, if
-// they have the parameter sets of the pictures. (ISO/IEC 14496-15 8.4.1.1 allows further ones in the samples for hev1
+// they have the parameter sets of the video. (ISO/IEC 14496-15 8.4.1.1 allows further ones in the samples for hev1
 // only, but a decoder can ignore those that repeat the entry's.)
 func TagHVC1(init []byte) {
 	inside(init, []string{"moov", "trak", "mdia", "minf", "stbl", "stsd"}, func(stsd []byte) {

@@ -6,7 +6,7 @@ func ParametersMPEG2(header []byte) (Parameters, error) {
 		return Parameters{}, errNotSPS
 	}
 	r := &bitReader{p: header[1:]}
-	s := Parameters{Codec: "mp4v.61", Width: int(r.bits(12)), Height: int(r.bits(12)), Interlaced: true} // any picture may be a field
+	s := Parameters{Codec: "mp4v.61", Width: int(r.bits(12)), Height: int(r.bits(12)), Interlaced: true} // any frame may be coded as fields
 	if s.Width == 0 || s.Height == 0 {
 		return Parameters{}, errBadSPS
 	}

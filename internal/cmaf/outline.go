@@ -12,7 +12,7 @@ const (
 	maxBoxes  = 16 * maxShares // looked at
 )
 
-// KeyFrame is a picture that a decoder can start with, and where it is in its segment.
+// KeyFrame is a frame that a decoder can start with, and where it is in its segment.
 type KeyFrame struct {
 	// Offset and Length are of the bytes that show it, given the initialization section:
 	// an I-frame media segment (HLSbis 4.4.3.6). Length is 0 where they are not known.
@@ -28,12 +28,12 @@ type KeyFrame struct {
 type Segment struct {
 	Start time.Duration // media time of the first sample of the leading track
 	Timed bool          // Start is known
-	// End is where the last sample ends, Start where that is not known: sound alone in a
+	// End is where the last sample ends, Start where that is not known: audio alone in a
 	// transport stream, fragments that are cut short or more than are looked at.
 	End time.Duration
 	// Independent says that a decoder can start with the first sample.
 	Independent bool
-	FrameRate   float64 // in frames a second, not rounded; 0: not told, or no video
+	FrameRate   float64 // in frames a second, not rounded; 0: not declared, or no video
 	Keys        []KeyFrame
 	AudioCuts   []KeyFrame // where fragments of audio alone can be cut: at each chunk
 	Sound       Sound
@@ -89,7 +89,7 @@ func (o *Outline) add(c outlined) {
 
 // Segment completes the outline by what the init segment says.
 func (o *Outline) Segment(init *Init) Segment {
-	s := Segment{Sound: o.sound(init)}
+	s := Segment{Sound: o.audibility(init)}
 	lead := o.leading(init)
 	if lead == nil || lead.Timescale == 0 {
 		return s
@@ -147,7 +147,7 @@ func (o *Outline) leading(init *Init) (lead *Track) {
 	return lead
 }
 
-// key is the chunk's first picture, whose bytes run from the moof to its own end: whatever
+// key is the chunk's first frame, whose bytes run from the moof to its own end: whatever
 // lies before it in the mdat comes with it.
 func (c *outlined) key(x *share, init *Init, at time.Duration) KeyFrame {
 	k := KeyFrame{Offset: c.moof, Cut: c.start, At: at}

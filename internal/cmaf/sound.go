@@ -1,9 +1,9 @@
 package cmaf
 
-// Sound says what can be heard of a segment, as far as that shows without decoding it.
+// Sound says whether the audio of a segment is missing, silent or audible, as far as that shows without decoding it.
 type Sound uint8
 
-// The kinds of sound, in rising order: a segment with several audio tracks has the highest of them.
+// The values of Sound, in rising order: a segment with several audio tracks has the highest of them.
 const (
 	SoundUnknown Sound = iota // it has no audio track, or its samples cannot be judged
 	SoundMissing              // it has an audio track without samples
@@ -38,7 +38,7 @@ func silentFrame(channels int) uint64 { return 2 + 4*uint64(max(channels, 1)) }
 // AAC returns.
 func (s FrameSizes) Audible(channels int) bool { return s.Largest > silentFrame(channels)+signature }
 
-// AAC returns the sound of frames of AAC. Silence that an encoder pads to a constant bit rate counts as sound.
+// AAC reports whether frames of AAC are audible. Silence that an encoder pads to a constant bit rate counts as audible.
 func (s FrameSizes) AAC(channels int) Sound {
 	switch {
 	case s.Frames == 0:
@@ -54,22 +54,22 @@ func isAAC(codec string) bool {
 	return codec == "mp4a.40.2" || codec == "mp4a.40.5" || codec == "mp4a.40.29"
 }
 
-// sound judges the audio tracks of init by the sizes of their samples.
-func (o *Outline) sound(init *Init) Sound {
+// audibility judges the audio tracks of init by the sizes of their samples.
+func (o *Outline) audibility(init *Init) Sound {
 	if init == nil || len(o.chunks) == 0 || o.full || o.err != nil {
 		return SoundUnknown
 	}
 	best := SoundUnknown
 	for i := range init.Tracks {
 		if t := &init.Tracks[i]; t.Kind == Audio {
-			best = max(best, o.soundOf(t, init.defaultsOf(t.ID).size))
+			best = max(best, o.trackAudibility(t, init.defaultsOf(t.ID).size))
 		}
 	}
 	return best
 }
 
-// soundOf judges one track, whose samples have usual bytes unless their fragment says otherwise.
-func (o *Outline) soundOf(t *Track, usual uint32) Sound {
+// trackAudibility judges one track, whose samples have usual bytes unless their fragment says otherwise.
+func (o *Outline) trackAudibility(t *Track, usual uint32) Sound {
 	var all FrameSizes
 	for i := range o.chunks {
 		for j := range o.chunks[i].shares {

@@ -17,13 +17,13 @@ type Single struct {
 	// Shift is what the decode times of the track's fragments need, in its timescale, so that all
 	// tracks are in time without the edit lists: browsers pass over most of them.
 	Shift int64
-	// Sideways: the picture is shown turned by 90 or 270 degrees.
+	// Sideways: the video is shown turned by 90 or 270 degrees.
 	Sideways bool
-	// Turned: the picture is shown turned or mirrored in any way.
+	// Turned: the video is shown turned or mirrored in any way.
 	Turned bool
-	// Interlaced: pictures of H.264 may be coded as fields.
+	// Interlaced: frames of H.264 may be coded as fields.
 	Interlaced bool
-	// Shape is how many times as wide as high a pixel is shown, before the picture is turned; 0: not declared.
+	// Shape is how many times as wide as high a pixel is shown, before the video is turned; 0: not declared.
 	Shape float64
 	// Role is what an audio track is for. Split does not read it: the source's own tables say.
 	Role Role
@@ -147,7 +147,7 @@ func editShift(trak []byte, movie, media uint32) int64 {
 	return int64(d)/int64(time.Second)*int64(media) + int64(d)%int64(time.Second)*int64(media)/int64(time.Second)
 }
 
-// look reads from a track header (8.3.2) how the picture is shown: its matrix is "a b u c d v x y w", and width and
+// look reads from a track header (8.3.2) how the video is shown: its matrix is "a b u c d v x y w", and width and
 // height come behind that.
 func (s *Single) look(trak []byte) {
 	_ = each(trak, func(b box) error {

@@ -35,13 +35,13 @@ type Parameters struct {
 	Codec string // as RFC 6381 has it: avc1.64001f, hvc1.1.6.L93.B0
 	// Width and Height are in pixels within the cropping or conformance window.
 	Width, Height int
-	// FrameRate is in frames a second, 0 where it is not told or not sensible.
+	// FrameRate is in frames a second, 0 where it is not declared or not sensible.
 	FrameRate float64
-	// Transfer is 0 where it is not told. An [AlternativeTransfer] counts for more.
+	// Transfer is 0 where it is not declared. An [AlternativeTransfer] counts for more.
 	Transfer Transfer
-	// Interlaced says that pictures of H.264 may be coded as fields.
+	// Interlaced says that frames of H.264 may be coded as fields.
 	Interlaced bool
-	// PixelWidth and PixelHeight are the aspect ratio of a pixel; 0: not told.
+	// PixelWidth and PixelHeight are the aspect ratio of a pixel; 0: not declared.
 	PixelWidth, PixelHeight uint32
 }
 
@@ -86,7 +86,7 @@ const maxSEI = 4 << 10
 
 // Messages of supplemental enhancement information that H.264 and H.265 have in common.
 const (
-	// RecoveryPoint is on a picture that decoding can begin with.
+	// RecoveryPoint is on a frame that decoding can start with.
 	RecoveryPoint = 6
 	// AlternativeTransfer has a Transfer that is preferred over that of the parameter sets
 	// (ITU-T H.265 D.3.38, H.264 D.2.32): broadcasters send HLG as SDR (1, 14) with this

@@ -67,9 +67,9 @@ func ticks(n int64) time.Duration { return time.Duration(n * 100000 / 9) }
 
 // frameRate is what the parameter sets tell if the times do not contradict it, and what the
 // times tell otherwise.
-func (c *clock) frameRate(told float64, pid uint16) float64 {
+func (c *clock) frameRate(declared float64, pid uint16) float64 {
 	if pid != c.pid || len(c.times) < 3 {
-		return told
+		return declared
 	}
 	slices.Sort(c.times)
 	var gaps []int64
@@ -79,15 +79,15 @@ func (c *clock) frameRate(told float64, pid uint16) float64 {
 		}
 	}
 	if len(gaps) == 0 {
-		return told
+		return declared
 	}
 	slices.Sort(gaps)
 	measured := 90000 / float64(gaps[len(gaps)/2])
 	switch {
-	case told > 0 && math.Abs(measured-told) < told/100:
-		return told
+	case declared > 0 && math.Abs(measured-declared) < declared/100:
+		return declared
 	case measured > 1000:
-		return told
+		return declared
 	}
 	return cmaf.CommonFrameRate(measured)
 }

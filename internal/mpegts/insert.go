@@ -81,7 +81,7 @@ func (s *Inserter) take(b []byte) {
 	}
 	if k.start {
 		if _, _, timed := unit(k.payload); s.begun || !timed {
-			s.done = true // not a PES packet, or one without pictures: leave the segment as it is
+			s.done = true // not a PES packet, or one without video: leave the segment as it is
 			s.out(b)
 			return
 		}

@@ -44,24 +44,24 @@ func (t *track) describe() {
 	payload, _, _ := unit(t.buf)
 	switch t.coding {
 	case H264, HEVC:
-		t.described = t.picture(payload)
+		t.described = t.describeVideo(payload)
 	case MPEG2:
 		// A sequence header comes with each key frame that one can start at.
 		t.independent = t.units == 0 && !t.cut && bytes.Contains(payload, []byte{0, 0, 1, 0xb3})
 		t.described = true
 	case ADTS:
-		t.described = t.sound(audio.ADTS, payload)
+		t.described = t.describeAudio(audio.ADTS, payload)
 	case AC3, EAC3:
-		t.described = t.sound(audio.Dolby, payload)
+		t.described = t.describeAudio(audio.Dolby, payload)
 	case MPEGAudio:
-		t.described = t.sound(audio.MPEG, payload)
+		t.described = t.describeAudio(audio.MPEG, payload)
 	default:
 		t.described = true
 	}
 	t.units++
 }
 
-func (t *track) sound(format audio.Format, p []byte) bool {
+func (t *track) describeAudio(format audio.Format, p []byte) bool {
 	f, ok := audio.Find(format, p)
 	if ok {
 		f.Describe(&t.track)
@@ -69,19 +69,19 @@ func (t *track) sound(format audio.Format, p []byte) bool {
 	return ok
 }
 
-// picture looks through the NAL units before and with the first slice. Only the first
-// picture can make the segment one that starts with a key frame.
-func (t *track) picture(p []byte) bool {
+// describeVideo looks through the NAL units before and with the first slice. Only the first
+// frame can make the segment one that starts with a key frame.
+func (t *track) describeVideo(p []byte) bool {
 	var sps, config, sets []byte
 	var preferred cmaf.Transfer
 	var pps, recovers bool
 	nals(p, func(n []byte) bool {
 		switch what := classify(t.coding, n); what {
-		case parameters, sequence, pictures:
+		case parameters, sequence, pictureSet:
 			if what == sequence && sps == nil {
 				sps = n
 			}
-			pps = pps || what == pictures
+			pps = pps || what == pictureSet
 			config, sets = append(config, n...), append(append(sets, 0, 0, 0, 1), n...)
 			return true
 		case message:
@@ -140,7 +140,7 @@ const (
 	nothing    content = iota
 	parameters         // of the video, and others that a decoder may need
 	sequence
-	pictures
+	pictureSet
 	message // supplemental enhancement information, before the slices
 	slice
 	keySlice
@@ -155,7 +155,7 @@ func classify(s Coding, n []byte) content {
 		case kind == 32:
 			return parameters
 		case kind == 34:
-			return pictures
+			return pictureSet
 		case kind == 39:
 			return message
 		case kind >= 16 && kind <= 23:
@@ -169,7 +169,7 @@ func classify(s Coding, n []byte) content {
 	case 7:
 		return sequence
 	case 8:
-		return pictures
+		return pictureSet
 	case 6:
 		return message
 	case 5:

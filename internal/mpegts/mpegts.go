@@ -18,7 +18,7 @@ const (
 	maxRead   = (1 << 20) / packetSize * packetSize // bytes at each end
 	maxUnit   = 256 << 10                           // bytes of an access unit that are looked at
 	maxTracks = 32
-	maxSets   = 4 << 10 // bytes of parameter sets that are told
+	maxSets   = 4 << 10 // bytes of parameter sets that are reported
 )
 
 // Info is what a transport stream segment says.
@@ -32,10 +32,10 @@ type Info struct {
 	// wraps (every 26.5 hours) within the segment leaves LastPTS above FirstPTS. The
 	// last frame ends one frame after LastPTS.
 	FirstPTS, LastPTS time.Duration
-	// StartsIndependent says that the first picture is a key frame with its parameter
+	// StartsIndependent says that the first frame is a key frame with its parameter
 	// sets, or that there is no video.
 	StartsIndependent bool
-	// LacksSets says that the first picture is a random access point without parameter sets.
+	// LacksSets says that the first frame is a random access point without parameter sets.
 	// Open-GOP and intra-refresh encoders may send the sets once, at the start of the stream:
 	// a decoder that begins with a later segment shows nothing. An [Inserter] adds them.
 	LacksSets bool

@@ -9,7 +9,7 @@ import (
 type NAL struct {
 	Kind NALKind
 	Data []byte
-	// First says that a slice is the first of its picture, and Intra that it is coded without other pictures.
+	// First says that a slice is the first of its frame, and Intra that it is coded without other frames.
 	First, Intra bool
 }
 
@@ -81,7 +81,7 @@ func (n *NAL) classify(c Coding) {
 		}
 		return
 	}
-	n.Kind = [...]NALKind{nothing: Suffix, parameters: VPS, sequence: SPS, pictures: PPS, message: Prefix, slice: Slice, keySlice: KeySlice}[classify(c, p)]
+	n.Kind = [...]NALKind{nothing: Suffix, parameters: VPS, sequence: SPS, pictureSet: PPS, message: Prefix, slice: Slice, keySlice: KeySlice}[classify(c, p)]
 	switch {
 	case n.Kind == Slice, n.Kind == KeySlice:
 		n.First = p[c.header()]&0x80 != 0 // first_mb_in_slice is 0, or first_slice_segment_in_pic_flag set

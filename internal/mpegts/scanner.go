@@ -14,8 +14,8 @@ const (
 	noted   = 8    // bytes of a NAL unit, its mark included, that tell what it is
 )
 
-// A Scanner finds the key frames and the sound of a segment as its bytes flow by: it looks at the
-// header of every packet, and at media only as far as they tell what a picture is, or how large an
+// A Scanner finds the key frames of a segment, and whether its audio is silent, as its bytes flow by: it looks at the
+// header of every packet, and at media only as far as they tell what a frame is, or how large an
 // audio frame. It holds no media. It is for one goroutine.
 type Scanner struct {
 	pid    uint16
@@ -27,27 +27,27 @@ type Scanner struct {
 	have int // bytes of part that are there
 
 	keys    []cmaf.KeyFrame
-	key     cmaf.KeyFrame // the picture under way
+	key     cmaf.KeyFrame // the current frame
 	state   verdict
 	random  bool // random access is flagged on it
 	sets    bool // there was a sequence parameter set in it
 	last    int64
 	timed   bool
 	clock   clock
-	pending [noted + packetSize]byte // what of the picture was not looked at yet
+	pending [noted + packetSize]byte // what of the frame was not looked at yet
 	left    int
 	units   int
 
 	audio   []audioTrack
-	audible bool // one of them has sound
+	audible bool // one of them is audible
 }
 
-// verdict is what is known of the picture under way.
+// verdict is what is known of the current frame.
 type verdict uint8
 
 const (
-	outside verdict = iota // none has begun
-	asking                 // its first slice has not come
+	outside   verdict = iota // none has begun
+	undecided                // its first slice has not come
 	isKey
 	isNone
 )
@@ -102,13 +102,13 @@ func (s *Scanner) Write(p []byte) {
 // Segment says what was found, once all bytes were written; info is what Inspect said.
 func (s *Scanner) Segment(info *Info) cmaf.Segment {
 	s.end()
-	is := cmaf.Segment{Start: info.FirstPTS, End: info.FirstPTS, Timed: len(info.Tracks) > 0, Independent: info.StartsIndependent, Keys: s.keys, Sound: s.sound()}
+	is := cmaf.Segment{Start: info.FirstPTS, End: info.FirstPTS, Timed: len(info.Tracks) > 0, Independent: info.StartsIndependent, Keys: s.keys, Sound: s.audibility()}
 	if !s.clock.known {
 		return is
 	}
 	first, last := s.clock.span()
 	// Times of the whole segment, not only of its ends: but they must be the same clock. A
-	// unit of sound is many frames, and how many it does not say.
+	// unit of audio is many frames, and how many it does not say.
 	if frame := s.frame(info, last-first); s.video && first == info.FirstPTS {
 		is.End = last + frame
 	}
@@ -121,7 +121,7 @@ func (s *Scanner) Segment(info *Info) cmaf.Segment {
 	return is
 }
 
-// frame is how long a picture lasts, or what they last on average.
+// frame is how long a frame lasts, or what they last on average.
 func (s *Scanner) frame(info *Info, span time.Duration) time.Duration {
 	for _, t := range info.Tracks {
 		if t.Kind == cmaf.Video && t.FrameRate > 1 {
@@ -156,13 +156,13 @@ func (s *Scanner) packet(b []byte) {
 	if b[1]&0x40 != 0 { // payload_unit_start_indicator
 		s.end()
 		s.begin(body, random, at)
-	} else if s.state == asking {
+	} else if s.state == undecided {
 		s.look(body)
 	}
 	s.last = at + packetSize
 }
 
-// begin starts a picture with its first packet.
+// begin starts a frame with its first packet.
 func (s *Scanner) begin(p []byte, random bool, at int64) {
 	payload, pts, timed := unit(p)
 	s.clock.take(pts, timed)
@@ -173,12 +173,12 @@ func (s *Scanner) begin(p []byte, random bool, at int64) {
 		s.state = outside
 		return
 	}
-	s.state, s.random, s.sets, s.left = asking, random, false, 0
+	s.state, s.random, s.sets, s.left = undecided, random, false, 0
 	s.key = cmaf.KeyFrame{Offset: at, Cut: at, At: ticks(int64(pts))}
 	s.look(payload)
 }
 
-// end closes the picture under way: it runs to its last packet.
+// end closes the current frame: it runs to its last packet.
 func (s *Scanner) end() {
 	if s.state == isKey && s.timed {
 		s.key.Length = s.last - s.key.Offset
@@ -187,12 +187,12 @@ func (s *Scanner) end() {
 	s.state = outside
 }
 
-// look searches the next bytes of a picture for what tells its kind, which lies in the first
+// look searches the next bytes of a frame for what tells its kind, which lies in the first
 // few of each NAL unit or header; what a packet ends in the middle of is looked at again.
 func (s *Scanner) look(p []byte) {
 	n := s.left + copy(s.pending[s.left:], p)
 	b := s.pending[:n]
-	for s.state == asking {
+	for s.state == undecided {
 		i := bytes.Index(b, mark[:])
 		if i < 0 {
 			b = b[max(0, len(b)-2):]
@@ -210,7 +210,7 @@ func (s *Scanner) look(p []byte) {
 var mark = [3]byte{0, 0, 1}
 
 // judge tells by the first bytes of a NAL unit, or what follows a start code of MPEG-2,
-// whether the picture shows itself without any other.
+// whether the frame shows itself without any other.
 func (s *Scanner) judge(n []byte) verdict {
 	switch s.coding {
 	case H264, HEVC:
@@ -238,14 +238,14 @@ func (s *Scanner) judge(n []byte) verdict {
 	default:
 		return isNone
 	}
-	return asking
+	return undecided
 }
 
 // intra reads a slice header of H.264 (7.3.3): whether slice_type says that all slices of
-// the picture, or this one, are I.
+// the frame, or this one, are I.
 func intra(p []byte) bool {
 	bits := uint32(p[0])<<24 | uint32(p[1])<<16 | uint32(p[2])<<8 | uint32(p[3])
-	if bits>>31 == 0 { // first_mb_in_slice is not 0: the picture's first slice was lost
+	if bits>>31 == 0 { // first_mb_in_slice is not 0: the frame's first slice was lost
 		return false
 	}
 	switch bits = bits << 1; {

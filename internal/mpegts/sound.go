@@ -5,7 +5,7 @@ import (
 	"weir/internal/cmaf"
 )
 
-// An audioTrack is a track whose sound a Scanner judges.
+// An audioTrack is a track that a Scanner checks for silence.
 type audioTrack struct {
 	pid      uint16
 	measured bool // it is unencrypted ADTS, whose frames shrink with silence
@@ -13,7 +13,7 @@ type audioTrack struct {
 	meter    audio.Meter
 }
 
-// listen takes a packet, which may be of an audio track. Once a track has sound, the Scanner calls it no more:
+// listen takes a packet, which may be of an audio track. Once a track is audible, the Scanner calls it no more:
 // for most segments, that is after the first audio packet.
 func (s *Scanner) listen(b []byte, pid uint16) {
 	for i := range s.audio {
@@ -37,8 +37,8 @@ func (s *Scanner) listen(b []byte, pid uint16) {
 	}
 }
 
-// sound returns the sound of the track that has the most.
-func (s *Scanner) sound() cmaf.Sound {
+// audibility returns the highest value of any audio track.
+func (s *Scanner) audibility() cmaf.Sound {
 	if s.audible {
 		return cmaf.SoundPresent
 	}

@@ -33,7 +33,7 @@ func (l *Log) Remove(id uint64) error {
 
 	gone := l.holds[id]
 	delete(l.holds, id)
-	delete(l.sound, id)
+	delete(l.intact, id)
 	for name := range gone {
 		if !l.heldAnywhere(name) {
 			l.blobsN -= int64(len(name) + len(l.blobs[name]))
@@ -45,7 +45,7 @@ func (l *Log) Remove(id uint64) error {
 
 // standWithout sees to it that the state is durable in another file than id.
 func (l *Log) standWithout(id uint64) error {
-	for other := range l.sound {
+	for other := range l.intact {
 		if other != id {
 			return nil
 		}
@@ -65,7 +65,7 @@ func (l *Log) heldAnywhere(name string) bool {
 		}
 	}
 	// One that the next file will carry.
-	return slices.ContainsFunc(l.told, func(t *told) bool { return t.entry.Blob == name })
+	return slices.ContainsFunc(l.pending, func(t *pendingEntry) bool { return t.entry.Blob == name })
 }
 
 // LinkTo makes dir, a directory that must not exist yet, and in it a hard link to

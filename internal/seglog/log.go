@@ -19,27 +19,27 @@ type Log struct {
 	fileBytes int64
 	fileAge   int64 // nanoseconds; 0: any
 
-	cur     *writing // nil: the next write begins a file
-	next    uint64   // its id
-	state   map[string][]byte
-	stateN  int64             // bytes of state
-	blobs   map[string][]byte // all that the files hold
-	blobsN  int64
-	holds   map[uint64]map[string]bool // by file: the blobs in it
-	sound   map[uint64]bool            // files whose beginning is durable, and so the state in it
-	seq     uint64                     // of the entry announced last
-	told    []*told                    // what a new file must say again, in order
-	awaited map[Key]*told              // those that wait for their body, or for its Sync
-	unsure  []error                    // a *SyncError each, for the next Sync to return
-	partial bool                       // a file could not be read: there may be more state than ours
-	owing   bool                       // a Sync failed, and no new file says again what it covered
-	clean   bool                       // the newest file ends with a clean seal, or there is none
-	closed  bool
-	buf     []byte
+	cur        *writing // nil: the next write starts a file
+	next       uint64   // its id
+	state      map[string][]byte
+	stateN     int64             // bytes of state
+	blobs      map[string][]byte // all that the files hold
+	blobsN     int64
+	holds      map[uint64]map[string]bool // by file: the blobs in it
+	intact     map[uint64]bool            // files whose beginning is durable, and so the state in it
+	seq        uint64                     // of the entry announced last
+	pending    []*pendingEntry            // entries that a new file must repeat, in order
+	awaited    map[Key]*pendingEntry      // those that wait for their body, or for its Sync
+	syncErrs   []error                    // a *SyncError each, for the next Sync to return
+	partial    bool                       // a file could not be read: there may be more state than ours
+	mustRepeat bool                       // a Sync failed, and no new file has yet repeated what it covered
+	clean      bool                       // the newest file ends with a clean seal, or there is none
+	closed     bool
+	buf        []byte
 }
 
-// A told entry is one whose announcement or body is not durable, or whose body has not come.
-type told struct {
+// A pendingEntry is an entry whose announcement or body is not durable, or whose body has not come.
+type pendingEntry struct {
 	entry   numbered
 	durable bool  // the announcement
 	awaits  bool  // a body was promised, and may yet come
@@ -48,17 +48,17 @@ type told struct {
 	to      int64 // where the newest that was written of it ends in the current file
 }
 
-func (t *told) waits() bool { return t.awaits && !t.stored }
+func (t *pendingEntry) waits() bool { return t.awaits && !t.stored }
 
-// again reports whether the next file has to repeat it: a body may come while two files are
+// needsRepeat reports whether the next file has to repeat it: a body may come while two files are
 // written.
-func (t *told) again() bool { return !t.durable || t.files < 2 }
+func (t *pendingEntry) needsRepeat() bool { return !t.durable || t.files < 2 }
 
 // maxWaiting bounds how many entries wait for their bodies: of more, the newest.
 const maxWaiting = 4096
 
 // Open scans the directory, cuts the torn tail of the newest file, seals it, and
-// returns the log, ready to append: the first write begins a new file. It does
+// returns the log, ready to append: the first write starts a new file. It does
 // not lock the directory: the caller sees to it that nobody else writes there
 // ([disk.FS.Lock]). Damage is reported in Recovered and is no error; an unknown
 // format version, or a directory that cannot be read, is.
@@ -72,12 +72,12 @@ func Open(o Options) (*Log, *Recovered, error) {
 	}
 	r.verify()
 	r.bare()
-	r.mend()
+	r.repair()
 	l := &Log{
 		fileBytes: o.FileBytes, fileAge: int64(o.FileAge), next: r.next,
 		state: maps.Clone(r.out.State), stateN: r.state,
 		blobs: maps.Clone(r.out.Blobs), blobsN: r.blobs, holds: map[uint64]map[string]bool{},
-		sound: map[uint64]bool{}, awaited: map[Key]*told{}, clean: r.out.Clean,
+		intact: map[uint64]bool{}, awaited: map[Key]*pendingEntry{}, clean: r.out.Clean,
 	}
 	if l.fileBytes <= 0 {
 		l.fileBytes = 64 << 20
@@ -85,14 +85,14 @@ func Open(o Options) (*Log, *Recovered, error) {
 	for _, sf := range r.files {
 		l.holds[sf.info.ID] = sf.blobs
 		if sf.scan.sealed || sf == r.newest() && r.out.Unsealed == nil && sf.scan.err == nil {
-			l.sound[sf.info.ID] = true
+			l.intact[sf.info.ID] = true
 		}
 	}
-	if n := r.newest(); n != nil && !l.sound[n.info.ID] {
-		l.owing = true
+	if n := r.newest(); n != nil && !l.intact[n.info.ID] {
+		l.mustRepeat = true
 	}
 	for _, e := range r.fresh() {
-		l.told = append(l.told, &told{entry: e, files: 1})
+		l.pending = append(l.pending, &pendingEntry{entry: e, files: 1})
 	}
 	l.start(r)
 	l.seq, l.partial = r.seq, r.unread
@@ -136,7 +136,7 @@ func (l *Log) Announce(state map[string][]byte, entries []Entry, blobs map[strin
 	l.keep(added, blobs)
 	l.seq += uint64(len(list))
 	for _, e := range list {
-		l.tell(&told{entry: e, awaits: e.Promised, files: 1, to: l.cur.end})
+		l.addPending(&pendingEntry{entry: e, awaits: e.Promised, files: 1, to: l.cur.end})
 	}
 	l.update(func(f *FileInfo) {
 		for i := range entries {
@@ -201,10 +201,10 @@ func cloned(m map[string][]byte) map[string][]byte {
 	return out
 }
 
-// tell notes an entry as one that a new file must say again.
-func (l *Log) tell(t *told) {
+// addPending notes an entry that a new file must repeat.
+func (l *Log) addPending(t *pendingEntry) {
 	t.entry.Meta = append([]byte(nil), t.entry.Meta...)
-	l.told = append(l.told, t)
+	l.pending = append(l.pending, t)
 	if t.awaits && l.awaited[t.entry.Key()] == nil {
 		l.awaited[t.entry.Key()] = t
 	}
@@ -290,7 +290,7 @@ func (l *Log) Close() error {
 		if err != nil {
 			flags = 0
 		}
-		err = errors.Join(err, l.seal(flags), l.unsureOnce())
+		err = errors.Join(err, l.seal(flags), l.takeSyncErrs())
 	}
 	l.closed = true
 	return errors.Join(err, l.Reader.Close())

@@ -349,7 +349,7 @@ func (r *recovery) bare() {
 }
 
 // fresh returns the entries whose announcement no Sync is known to have covered.
-// The next file says them again: the process that died may have been told by the
+// The next file repeats them: the process that died may have been told by the
 // disk that they are lost, and the system tells nobody twice.
 func (r *recovery) fresh() (out []numbered) {
 	for _, sf := range r.files {

@@ -42,9 +42,9 @@ func day(b *testing.B, dir string, sealed bool) Options {
 			l.awaited[es[i].Key()].stored = true
 		}
 		l.cur.synced, l.cur.named = l.cur.end, true // as if each had been synced
-		l.told = l.told[:0]
+		l.pending = l.pending[:0]
 		clear(l.awaited)
-		l.sound[l.cur.id] = true
+		l.intact[l.cur.id] = true
 	}
 	ok(b, l.Close())
 	if !sealed { // as if every file had lost its seal

@@ -75,7 +75,7 @@ func newRig(t *testing.T, seed uint64) *rig {
 // open opens the log as a process does that starts, and judges what it recovered.
 func (g *rig) open() {
 	g.t.Helper()
-	if g.log != nil && len(g.log.unsure) > 0 {
+	if g.log != nil && len(g.log.syncErrs) > 0 {
 		g.doubted = true
 	}
 	g.o.FS = g.disk.FS()

@@ -51,7 +51,7 @@ func (l *Log) Flushed() error {
 	default:
 		l.covered(upto)
 	}
-	return l.unsureOnce()
+	return l.takeSyncErrs()
 }
 
 // flushed waits for a flush that is under way, and returns up to where it made all durable.
@@ -73,22 +73,22 @@ func (l *Log) Sync() error {
 	if l.closed {
 		return ErrClosed
 	}
-	if l.cur == nil && l.owing {
+	if l.cur == nil && l.mustRepeat {
 		if err := l.begin(); err != nil {
-			return errors.Join(l.unsureOnce(), err)
+			return errors.Join(l.takeSyncErrs(), err)
 		}
 	}
 	_ = l.syncCur()
-	return l.unsureOnce()
+	return l.takeSyncErrs()
 }
 
-// unsureOnce returns what failed since it was asked last.
-func (l *Log) unsureOnce() error {
-	err := errors.Join(l.unsure...)
-	if len(l.unsure) == 1 {
-		err = l.unsure[0]
+// takeSyncErrs returns what failed since its last call.
+func (l *Log) takeSyncErrs() error {
+	err := errors.Join(l.syncErrs...)
+	if len(l.syncErrs) == 1 {
+		err = l.syncErrs[0]
 	}
-	l.unsure = nil
+	l.syncErrs = nil
 	return err
 }
 
@@ -119,9 +119,9 @@ func (l *Log) syncCur() error {
 // covered notes that the current file is durable up to there.
 func (l *Log) covered(upto int64) {
 	c := l.cur
-	c.synced, c.named, l.owing = upto, true, false
-	l.sound[c.id] = true
-	l.told = slices.DeleteFunc(l.told, func(t *told) bool {
+	c.synced, c.named, l.mustRepeat = upto, true, false
+	l.intact[c.id] = true
+	l.pending = slices.DeleteFunc(l.pending, func(t *pendingEntry) bool {
 		if t.to > upto {
 			return false
 		}
@@ -132,9 +132,9 @@ func (l *Log) covered(upto int64) {
 		l.forget(t)
 		return true
 	})
-	for len(l.told) > maxWaiting {
-		l.forget(l.told[0])
-		l.told = l.told[1:]
+	for len(l.pending) > maxWaiting {
+		l.forget(l.pending[0])
+		l.pending = l.pending[1:]
 	}
 }
 
@@ -142,14 +142,14 @@ func (l *Log) covered(upto int64) {
 // Sync covered are awaited once more, and Sync names them.
 func (l *Log) lose(cause error) {
 	e := &SyncError{File: l.cur.id, Err: cause}
-	for _, t := range l.told {
+	for _, t := range l.pending {
 		if t.stored {
 			t.stored, t.files = false, 0
 			e.Bodies = append(e.Bodies, t.entry.Key())
 		}
 	}
-	l.unsure = append(l.unsure, e)
-	l.owing = true
+	l.syncErrs = append(l.syncErrs, e)
+	l.mustRepeat = true
 	l.drop()
 }
 
@@ -184,9 +184,9 @@ func appendSealed(index []byte, off int64) []byte {
 	return binary.LittleEndian.AppendUint64(index, uint64(off))
 }
 
-// mend cuts the torn tail of the newest file and seals it. A disk that does not
+// repair cuts the torn tail of the newest file and seals it. A disk that does not
 // let it is no reason not to start: the file is scanned again next time.
-func (r *recovery) mend() {
+func (r *recovery) repair() {
 	// The process that died may not have made the names durable, old or new.
 	if err := r.o.FS.SyncDir(r.o.Dir); err != nil {
 		r.out.Unsealed = fmt.Errorf("sync the log directory: %w", err)
@@ -195,12 +195,12 @@ func (r *recovery) mend() {
 	if sf == nil || sf.scan.sealed || sf.scan.err != nil || !sf.scan.known {
 		return
 	}
-	if err := r.mendFile(sf); err != nil {
-		r.out.Unsealed = fmt.Errorf("mend a log file: %w", err)
+	if err := r.repairFile(sf); err != nil {
+		r.out.Unsealed = fmt.Errorf("repair a log file: %w", err)
 	}
 }
 
-func (r *recovery) mendFile(sf *scanned) error {
+func (r *recovery) repairFile(sf *scanned) error {
 	s := sf.scan
 	f, err := r.o.FS.Append(filepath.Join(r.o.Dir, s.name))
 	if err != nil {

@@ -133,7 +133,7 @@ func (l *Log) begin() error {
 		l.next++
 	}
 	l.cur = c
-	again := slices.DeleteFunc(slices.Clone(l.told), func(t *told) bool { return !t.again() })
+	again := slices.DeleteFunc(slices.Clone(l.pending), func(t *pendingEntry) bool { return !t.needsRepeat() })
 	head, added := l.head(again)
 	if _, err := c.f.Write(head); err != nil {
 		l.cur = nil
@@ -146,8 +146,8 @@ func (l *Log) begin() error {
 	l.clean = false
 
 	info := FileInfo{ID: c.id, Bytes: c.end}
-	for _, t := range l.told {
-		if !t.again() {
+	for _, t := range l.pending {
+		if !t.needsRepeat() {
 			l.forget(t)
 			continue
 		}
@@ -155,7 +155,7 @@ func (l *Log) begin() error {
 		t.files++
 		info.count(t.entry.Date)
 	}
-	l.told = again
+	l.pending = again
 	l.mu.Lock()
 	l.files = append(l.files, info)
 	l.mu.Unlock()
@@ -164,7 +164,7 @@ func (l *Log) begin() error {
 }
 
 // head returns the beginning of the current file, and the blobs in it.
-func (l *Log) head(again []*told) (b []byte, added []string) {
+func (l *Log) head(again []*pendingEntry) (b []byte, added []string) {
 	b = appendPreamble(nil, l.cur.nonce)
 	flags := byte(checkpoint)
 	if l.partial {
@@ -188,7 +188,7 @@ func (l *Log) head(again []*told) (b []byte, added []string) {
 	return b, added
 }
 
-func (l *Log) forget(t *told) {
+func (l *Log) forget(t *pendingEntry) {
 	if k := t.entry.Key(); l.awaited[k] == t {
 		delete(l.awaited, k)
 	}

@@ -2,7 +2,7 @@
 //
 // It promises that a backup is consistent whether the origin runs, stops or starts meanwhile, that the former backup
 // in a directory stays whole until the new one is, and that no byte is restored before its checksum was verified.
-// It needs only the origin's files: the origin erases no film while a backup has locked store.dir.
+// It needs only the origin's files: the origin erases no VOD title while a backup has locked store.dir.
 //
 // A backup's directory holds:
 //

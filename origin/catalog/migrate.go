@@ -44,7 +44,7 @@ func migrate(ctx context.Context, store records.Store, file string) error {
 		var batch []journalChange
 		// A crash may tear the last line, which was never confirmed. The first was written with its file.
 		if err := json.Unmarshal(line, &batch); err != nil && (i == 0 || i < len(lines)-1) {
-			return fmt.Errorf("%s: line %d: %w: mend or delete that line", file, i+1, err)
+			return fmt.Errorf("%s: line %d: %w: fix or delete that line", file, i+1, err)
 		}
 		for _, c := range batch {
 			if c.Time >= last[c.Key].Time {

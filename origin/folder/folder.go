@@ -11,8 +11,8 @@
 // the playlist by renaming: so what a playlist lists was whole before the playlist was
 // written, and a file that is newer than the playlist belongs to the next one, also where it
 // has a name that the playlist lists because the encoder was started again. Only a listed
-// file that stood still for a whole target duration is taken although it is newer: then a
-// tool copied it behind its playlist. A playlist must stand still for a moment too, for
+// file that was unchanged for a whole target duration is taken although it is newer: then a
+// tool copied it behind its playlist. A playlist must be unchanged for a moment too, for
 // encoders that write it in place.
 //
 // FFmpeg 5.1.9 writes a segment within 2 ms, with or without -hls_flags temp_file. It empties

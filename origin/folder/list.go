@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// settle is how long a playlist must stand still. FFmpeg renames it into place, whole;
+	// settle is how long a playlist must be unchanged. FFmpeg renames it into place, whole;
 	// others write it at once, in place.
 	settle = 20 * time.Millisecond
 	// settleOpen is settle for one whose last line does not end.

@@ -36,9 +36,9 @@ func (f format) String() string {
 	container := func(ext string) string {
 		return cmp.Or(map[string]string{".ts": "MPEG-TS", ".m4s": "fragmented MP4"}[ext], "packed audio")
 	}
-	s := cmp.Or(strings.TrimSpace(f.Video+" "+f.Range), "no video") + " and " + cmp.Or(f.Audio, "no sound") + " in " + container(f.Extension)
+	s := cmp.Or(strings.TrimSpace(f.Video+" "+f.Range), "no video") + " and " + cmp.Or(f.Audio, "no audio") + " in " + container(f.Extension)
 	if f.AudioExtension != "" {
-		s += ", the sound apart in " + container(f.AudioExtension)
+		s += ", with separate audio in " + container(f.AudioExtension)
 	}
 	return s
 }

@@ -322,8 +322,8 @@ func TestWhatCannotBeMixedIsLeftOutWithItsReason(t *testing.T) {
 			}
 		})
 	}
-	f(film{length: time.Minute, ts: true}, "b is left out: it has h264 and aac in MPEG-TS, but a has h264 and aac in fragmented MP4, the sound apart")
-	f(film{length: time.Minute, languages: []string{}}, "it has h264 and no sound")
+	f(film{length: time.Minute, ts: true}, "b is left out: it has h264 and aac in MPEG-TS, but a has h264 and aac in fragmented MP4, with separate audio")
+	f(film{length: time.Minute, languages: []string{}}, "it has h264 and no audio")
 	f(film{length: time.Minute, segment: 10 * time.Second}, "segments of 10s: set segment_duration to 10s")
 	f(film{length: time.Minute, segment: 6300 * time.Millisecond}, "set segment_duration to 7s")
 	f(film{length: time.Minute, encrypted: true}, "is encrypted")

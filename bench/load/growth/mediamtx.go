@@ -57,7 +57,7 @@ func besideTitle() string {
 	return title
 }
 
-// A rival is a server in the comparison, with what it took.
+// A rival is a server in the comparison, with the resources that it used.
 type rival struct {
 	*node
 	name, base        string

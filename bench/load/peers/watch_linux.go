@@ -49,11 +49,11 @@ func (p party) watch(url string, d time.Duration) (*watched, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	var (
-		all           sync.WaitGroup
-		mu            sync.Mutex
-		lists, sounds []float64 // guarded by mu
-		w             watched   // guarded by mu
-		failed        error     // guarded by mu
+		all          sync.WaitGroup
+		mu           sync.Mutex
+		lists, audio []float64 // guarded by mu
+		w            watched   // guarded by mu
+		failed       error     // guarded by mu
 	)
 	begin, cpu := time.Now(), spent()
 	for range p.viewers {
@@ -86,11 +86,11 @@ func (p party) watch(url string, d time.Duration) (*watched, error) {
 			again("/2097152.ts", 0, nil)
 		}
 		again("/2048.m3u8", 300*time.Millisecond, &lists)
-		again("/131072.aac", time.Second, &sounds)
+		again("/131072.aac", time.Second, &audio)
 	}
 	all.Wait()
 	w.Seconds, w.ClientCPU = time.Since(begin).Seconds(), (spent() - cpu).Seconds()
-	w.List, w.Sound = spreadOf(lists), spreadOf(sounds)
+	w.List, w.Sound = spreadOf(lists), spreadOf(audio)
 	return &w, failed
 }
 

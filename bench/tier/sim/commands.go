@@ -283,7 +283,7 @@ func (w *world) revive(l line) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	k.mend()
+	k.restore()
 	return "", nil
 }
 
@@ -300,7 +300,7 @@ func (w *world) reborn(l line) (string, error) {
 		if err := w.start(o); err != nil {
 			return "", err
 		}
-		o.link.mend()
+		o.link.restore()
 		for _, es := range w.encoders {
 			es[i].Restart()
 		}

@@ -7,8 +7,8 @@ import (
 	"weir/edge"
 )
 
-// front EDGE[,EDGE...] ORIGIN[,ORIGIN...]: from now on those edges ask those origins, in
-// that order. Edges ask all of them until they are told.
+// front EDGE[,EDGE...] ORIGIN[,ORIGIN...]: from now on those edges fetch from those origins, in
+// that order. By default an edge fetches from all of them.
 func (w *world) front(l line) (string, error) {
 	var origins []edge.Origin
 	for name := range strings.SplitSeq(l.word(2), ",") {

@@ -117,11 +117,11 @@ func (l *link) ask(ctx context.Context, req *web.Request) (*web.Response, error)
 	if err := travel(ctx, l.trip/2); err != nil {
 		return nil, err
 	}
-	if err := l.awaitSound(ctx); err != nil {
+	if err := l.awaitWire(ctx); err != nil {
 		return nil, err
 	}
 	resp, err := l.to.Serve(ctx, req)
-	if late := cmp.Or(l.awaitSound(ctx), travel(ctx, l.trip/2)); late != nil && err == nil {
+	if late := cmp.Or(l.awaitWire(ctx), travel(ctx, l.trip/2)); late != nil && err == nil {
 		resp.Close()
 		return nil, late
 	}
@@ -188,8 +188,8 @@ func (l *link) cut() {
 	}
 }
 
-// mend makes the node reachable again.
-func (l *link) mend() {
+// restore makes the node reachable again.
+func (l *link) restore() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dead = make(chan struct{})
@@ -208,8 +208,8 @@ func (l *link) silence(on bool) {
 	}
 }
 
-// awaitSound waits while the wire is silent.
-func (l *link) awaitSound(ctx context.Context) error {
+// awaitWire waits while the wire is silent.
+func (l *link) awaitWire(ctx context.Context) error {
 	l.mu.Lock()
 	mute := l.mute
 	l.mu.Unlock()

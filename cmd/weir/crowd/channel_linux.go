@@ -47,7 +47,7 @@ func (c *channel) play(a *activity, v *viewer) error {
 		case s.media:
 			published := int64(binary.BigEndian.Uint64(s.body[len(s.body)-stampSize:]))
 			got := part{1, v.arrived.Sub(time.Unix(0, published)), time.Since(time.Unix(0, published))}
-			a.note(func(all *account) { all.addPart(published, got) })
+			a.update(func(all *result) { all.addPart(published, got) })
 			over = over || a.signalled() && published > a.at.UnixNano()
 			continue
 		}

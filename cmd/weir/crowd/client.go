@@ -29,8 +29,8 @@ const (
 	sayStorm   = "storm"   // send them all at once, and make a request on each connection
 )
 
-// An account is a client's response, as a line of JSON; more follow until one is Over.
-type account struct {
+// A result is a client's response, as a line of JSON; more follow until one is Over.
+type result struct {
 	Over    bool
 	Error   string         `json:",omitempty"` // one of the errors
 	Held    int            `json:",omitempty"`
@@ -49,12 +49,12 @@ type part struct {
 	Read    time.Duration // and decrypted by the player
 }
 
-func (a *account) fail(err error) {
+func (a *result) fail(err error) {
 	a.Errors++
 	a.Error = err.Error()
 }
 
-func (a *account) addPart(published int64, p part) {
+func (a *result) addPart(published int64, p part) {
 	if a.Parts == nil {
 		a.Parts = map[int64]part{}
 	}
@@ -62,8 +62,8 @@ func (a *account) addPart(published int64, p part) {
 	a.Parts[published] = part{was.Players + p.Players, max(was.Arrived, p.Arrived), max(was.Read, p.Read)}
 }
 
-func sum(accounts []account) (all account) {
-	for _, a := range accounts {
+func sum(results []result) (all result) {
+	for _, a := range results {
 		all.Held += a.Held
 		all.Alive += a.Alive
 		all.Errors += a.Errors

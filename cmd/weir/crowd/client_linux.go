@@ -34,13 +34,13 @@ func Hold(in io.Reader, out io.Writer) error {
 	}
 	for lines.Scan() {
 		word, rest, _ := strings.Cut(lines.Text(), " ")
-		var a account
+		var a result
 		switch word {
 		case sayOpen:
-			a = h.open(h.join, func(held int) { _ = answer.Encode(account{Held: held}) })
+			a = h.open(h.join, func(held int) { _ = answer.Encode(result{Held: held}) })
 		case sayTickets:
 			h.tickets = make([]tls.ClientSessionCache, h.Count)
-			a = h.open(h.fetchTicket, func(held int) { _ = answer.Encode(account{Held: held}) })
+			a = h.open(h.fetchTicket, func(held int) { _ = answer.Encode(result{Held: held}) })
 		case sayAsk:
 			d, err := time.ParseDuration(rest)
 			if err != nil {
@@ -152,11 +152,11 @@ func (h *holder) join(i int, buf []byte) error {
 }
 
 // open calls join for all viewers, and stops at errors.
-func (h *holder) open(join func(i int, buf []byte) error, progress func(held int)) account {
+func (h *holder) open(join func(i int, buf []byte) error, progress func(held int)) result {
 	var held atomic.Int64
-	done := make(chan account)
+	done := make(chan result)
 	go func() {
-		done <- h.each(func(g int, buf []byte, a *account) {
+		done <- h.each(func(g int, buf []byte, a *result) {
 			for i := g; i < h.Count; i += h.Askers {
 				if err := join(i, buf); err != nil {
 					a.fail(fmt.Errorf("connection %d of %d: %w", held.Load()+1, h.Count, err))
@@ -179,21 +179,21 @@ func (h *holder) open(join func(i int, buf []byte) error, progress func(held int
 	}
 }
 
-// each runs f for all askers at once, and returns the sum of their accounts.
-func (h *holder) each(f func(g int, buf []byte, a *account)) account {
-	accounts := make([]account, h.Askers)
+// each runs f for all askers at once, and returns the sum of their results.
+func (h *holder) each(f func(g int, buf []byte, a *result)) result {
+	results := make([]result, h.Askers)
 	var all sync.WaitGroup
 	for g := range h.Askers {
-		all.Go(func() { f(g, make([]byte, maxBody), &accounts[g]) })
+		all.Go(func() { f(g, make([]byte, maxBody), &results[g]) })
 	}
 	all.Wait()
-	return sum(accounts)
+	return sum(results)
 }
 
 // askOn asks on connections picked at random, for a time.
-func (h *holder) askOn(d time.Duration) account {
+func (h *holder) askOn(d time.Duration) result {
 	end := time.Now().Add(d)
-	return h.each(func(g int, buf []byte, a *account) {
+	return h.each(func(g int, buf []byte, a *result) {
 		mine := (h.Count - g + h.Askers - 1) / h.Askers
 		for now := time.Now(); mine > 0 && now.Before(end); now = time.Now() {
 			v := h.viewers[g+mathrand.IntN(mine)*h.Askers]
@@ -212,8 +212,8 @@ func (h *holder) askOn(d time.Duration) account {
 
 // alive counts the connections that are still open. Over TLS an open socket does not show that the
 // server has kept its keys and its header table, so each has to answer a request.
-func (h *holder) alive() account {
-	return h.each(func(g int, buf []byte, a *account) {
+func (h *holder) alive() result {
+	return h.each(func(g int, buf []byte, a *result) {
 		for i := g; i < h.Count; i += h.Askers {
 			switch v := h.viewers[i]; {
 			case v == nil || v.fd < 0:

@@ -176,7 +176,7 @@ func TestPartsAreTimedAtTheLastPlayer(t *testing.T) {
 	if a.Errors != 0 || r.Parts != 3 || r.Missed != 3 || r.Good() || r.Arrived.Max < 57*time.Second || r.Read.Max < r.Arrived.Max || r.Read.Max > time.Since(begin) {
 		t.Errorf("%+v, %s", r, a.Error)
 	}
-	all := sum([]account{{Parts: map[int64]part{1: {1, late, late}}}, {Parts: map[int64]part{1: {2, 1, 1}}}})
+	all := sum([]result{{Parts: map[int64]part{1: {1, late, late}}}, {Parts: map[int64]part{1: {2, 1, 1}}}})
 	if got := all.Parts[1]; got != (part{3, late, late}) {
 		t.Errorf("of two clients: %+v", got)
 	}

@@ -24,11 +24,11 @@ func Players(ctx context.Context, o PlayersOptions) (*PlayersReport, error) {
 		defer encoder.Wait()
 		ctx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)
-		var sent ledger
+		var sent sharedResult
 		var yielding atomic.Pointer[clients]
 		encoder.Go(func() {
 			stop(encode(ctx, ingest, o.Part, o.PartSize, func(at int64) {
-				sent.note(func(a *account) { a.addPart(at, part{}) })
+				sent.update(func(a *result) { a.addPart(at, part{}) })
 				if players := yielding.Load(); players != nil {
 					players.suspend(o.Part / 5) // they must have asked again before the last part of a segment, which is short
 				}
@@ -47,7 +47,7 @@ func Players(ctx context.Context, o PlayersOptions) (*PlayersReport, error) {
 
 // play times the parts. Those that the encoder has noted in sent count even if no player gets them. The
 // encoder suspends the players that it finds in yielding with each part.
-func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger, yielding *atomic.Pointer[clients]) (*PlayersReport, error) {
+func (r *runner) play(ctx context.Context, o PlayersOptions, sent *sharedResult, yielding *atomic.Pointer[clients]) (*PlayersReport, error) {
 	players, err := r.startClients(r.Count, true)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (r *runner) play(ctx context.Context, o PlayersOptions, sent *ledger, yield
 	}
 	all, err := players.tell(sayStop, nil)
 	rep.Errors, rep.Why = all.Errors, all.Error
-	sent.note(func(a *account) { rep.count(sum([]account{*a, all}).Parts, begin) })
+	sent.update(func(a *result) { rep.count(sum([]result{*a, all}).Parts, begin) })
 	return rep, err
 }
 

@@ -120,12 +120,12 @@ func (ps *processes) explain(err error) error {
 }
 
 // tell sends a command to a client, and returns its last response; progress receives all.
-func (p *process) tell(word string, progress func(account)) (a account, err error) {
+func (p *process) tell(word string, progress func(result)) (a result, err error) {
 	if _, err = fmt.Fprintln(p.in, word); err != nil {
 		return a, fmt.Errorf("%s: %w", p.name, err)
 	}
 	for {
-		a = account{}
+		a = result{}
 		if err = p.out.Decode(&a); err != nil {
 			return a, fmt.Errorf("%s says nothing any more: %w", p.name, err)
 		}

@@ -91,7 +91,7 @@ func (r *runner) startClients(count int, polled bool) (cs clients, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, err := p.tell(string(description)+"\n"+sayCount, func(account) {}); err != nil { // it runs
+		if _, err := p.tell(string(description)+"\n"+sayCount, func(result) {}); err != nil { // it runs
 			return nil, err
 		}
 		cs = append(cs, p)
@@ -99,13 +99,13 @@ func (r *runner) startClients(count int, polled bool) (cs clients, err error) {
 	return cs, nil
 }
 
-// tell has all clients do something at once, and returns the sum of their accounts.
-func (cs clients) tell(word string, progress func(i int, a account)) (account, error) {
-	accounts, failed := make([]account, len(cs)), make([]error, len(cs))
+// tell has all clients do something at once, and returns the sum of their results.
+func (cs clients) tell(word string, progress func(i int, a result)) (result, error) {
+	results, failed := make([]result, len(cs)), make([]error, len(cs))
 	var done sync.WaitGroup
 	for i, p := range cs {
 		done.Go(func() {
-			accounts[i], failed[i] = p.tell(word, func(a account) {
+			results[i], failed[i] = p.tell(word, func(a result) {
 				if progress != nil {
 					progress(i, a)
 				}
@@ -113,13 +113,13 @@ func (cs clients) tell(word string, progress func(i int, a account)) (account, e
 		})
 	}
 	done.Wait()
-	return sum(accounts), errors.Join(failed...)
+	return sum(results), errors.Join(failed...)
 }
 
 // open has clients open their count connections by the command word, and returns how many there are.
 func (r *runner) open(cs clients, word string, count int) (held int, err error) {
 	each := make([]atomic.Int64, len(cs))
-	all, err := cs.tell(word, func(i int, a account) {
+	all, err := cs.tell(word, func(i int, a result) {
 		each[i].Store(int64(a.Held))
 		sum := int64(0)
 		for i := range each {

@@ -63,7 +63,7 @@ func (r *runner) storm(ctx context.Context, o StormOptions) (*StormReport, error
 	}
 	r.Progress(fmt.Sprintf("%d viewers connect at once", o.Count))
 	rep := &StormReport{Viewers: o.Count, Watchers: o.Watchers, Servers: len(r.servers), Clients: len(viewers)}
-	var storm account
+	var storm result
 	during, err := watched(watchers, func() (err error) {
 		rep.Load, err = r.load(viewers, func() (err error) { storm, err = viewers.tell(sayStorm, nil); return err })
 		return err
@@ -74,13 +74,13 @@ func (r *runner) storm(ctx context.Context, o StormOptions) (*StormReport, error
 	return rep, err
 }
 
-// watched returns the account of the requests that watchers make while f runs.
-func watched(watchers clients, f func() error) (account, error) {
+// watched returns the result of the requests that watchers make while f runs.
+func watched(watchers clients, f func() error) (result, error) {
 	if _, err := watchers.tell(sayWatch, nil); err != nil {
-		return account{}, err
+		return result{}, err
 	}
 	if err := f(); err != nil {
-		return account{}, err
+		return result{}, err
 	}
 	return watchers.tell(sayStop, nil)
 }
@@ -93,7 +93,7 @@ func (h *holder) watch(a *activity, v *viewer) error {
 		if err := v.ask(nil); err != nil {
 			return err
 		}
-		a.note(func(all *account) { all.Times.addSteady(v.arrived.Sub(begin), watchEvery) })
+		a.update(func(all *result) { all.Times.addSteady(v.arrived.Sub(begin), watchEvery) })
 		if time.Sleep(watchEvery - time.Since(begin)); a.signalled() {
 			break
 		}
@@ -132,7 +132,7 @@ func (h *holder) prepare() {
 				shaken = 1
 				err = v.ask(nil)
 			}
-			a.note(func(all *account) {
+			a.update(func(all *result) {
 				all.Shaken += shaken
 				if v.resumed {
 					all.Resumed++

@@ -18,7 +18,7 @@ import (
 	"weir/origin"
 )
 
-// maxBody bounds an answer of an origin or peer, in bytes: it only guards against one that never
+// maxBody bounds a response of an origin or peer, in bytes: it only guards against one that never
 // ends. Whether it is cached is up to cache.max_object.
 const maxBody = 64 << 30
 
@@ -40,7 +40,7 @@ func (d *dialer) dial(o upstream.Options) (*upstream.Client, error) {
 	return upstream.New(o)
 }
 
-// originClients are the clients of the origins that an edge may ask now.
+// originClients are the clients of the origins that an edge may fetch from now.
 type originClients struct {
 	dialer  *dialer
 	current atomic.Pointer[[]edge.Origin] // never changed, only replaced

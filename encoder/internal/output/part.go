@@ -8,7 +8,7 @@ import (
 )
 
 // minPartTarget fits a third of a second at all usual frame rates, whichever input is on air: 16 frames of AAC last
-// 341 ms, and 7 frames of a film 292 ms, which is 85 % of it.
+// 341 ms, and 7 frames of a movie 292 ms, which is 85 % of it.
 const minPartTarget = 343 * time.Millisecond
 
 // A part is how much of a track an origin has collected for its next partial segment.

@@ -51,7 +51,7 @@ type Clap struct {
 
 var (
 	brightness = regexp.MustCompile(`pts_time:(\S+)\s+.*YAVG=(\S+)`)
-	sound      = regexp.MustCompile(`(?s)silence_end: (\S+).*?silence_start: (\S+)`)
+	audible    = regexp.MustCompile(`(?s)silence_end: (\S+).*?silence_start: (\S+)`)
 )
 
 // Claps has FFmpeg decode the MP4 of a Clapper's video and audio, which may be the same. Like a browser, it shows video
@@ -62,7 +62,7 @@ func Claps(t testing.TB, video, audio []byte) (claps []Clap) {
 	whole := func(from, to time.Duration) bool { return (to - from - clap).Abs() < 12*time.Millisecond }
 	var beeps []time.Duration
 	_, log := ffmpeg(t, audio, "-i - -map 0:a:0 -af asetpts=N/SR/TB,silencedetect=n=0.15:d=0.01 -f null -")
-	for _, m := range sound.FindAllStringSubmatch(log, -1) {
+	for _, m := range audible.FindAllStringSubmatch(log, -1) {
 		if whole(seconds(m[1]), seconds(m[2])) {
 			beeps = append(beeps, seconds(m[1]))
 		}

@@ -229,7 +229,7 @@ func (h *http2) tooSlow(waited time.Duration) bool {
 	return h.patience.Exhausted(h.c.socket.queued())
 }
 
-// checkStreams holds each stream to the minimum rate: a stream also stands still where its client opens no window
+// checkStreams holds each stream to the minimum rate: a stream also stalls where its client opens no window
 // for it, or shares its line among too many. If excused, no stream is charged with the time since the last check.
 func (h *http2) checkStreams(now time.Time, excused bool) {
 	for i := len(h.Streams()) - 1; i >= 0; i-- {

@@ -28,7 +28,7 @@ var endings = map[string]func(*testing.T, Start){
 }
 
 // A segment that was cut off upstream must not look like a short segment: the
-// player would go on with a hole in the picture instead of asking again.
+// player would go on with a hole in the video instead of retrying.
 func abortedNeverEnds(t *testing.T, start Start, length int64) {
 	w, body := growing(length)
 	c := dial(t, serve(t, start, always(func() *web.Response { return web.NewResponse(200, body) })))

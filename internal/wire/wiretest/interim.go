@@ -21,7 +21,7 @@ var interim = map[string]func(*testing.T, Start){
 	"TrailersOfARequestAreNoFields":        requestTrailers,
 }
 
-// early reads the interim answers up to the answer itself.
+// early reads the interim responses up to the final one.
 func (c *conn) early() (seen []*http.Response, last *http.Response) {
 	c.t.Helper()
 	for {
@@ -38,7 +38,7 @@ func interimAhead(t *testing.T, start Start) {
 	sent := make(chan struct{})
 	addr := serve(t, start, func(_ context.Context, req *web.Request) (*web.Response, error) {
 		if req.Inform == nil {
-			t.Error("nowhere to send interim answers")
+			t.Error("nowhere to send interim responses")
 			return web.Text(200, ""), nil
 		}
 		h := web.NewHeader("Link", "</a.css>; rel=preload", "Connection", "X-Hop", "X-Hop", "1", "Bad", "a\r\nb", "Content-Length", "9")
@@ -58,7 +58,7 @@ func interimAhead(t *testing.T, start Start) {
 		sent <- struct{}{}
 		seen, last := c.early()
 		if len(seen) != 1 || seen[0].StatusCode != 102 || seen[0].Header.Get("X-Progress") != "half" {
-			t.Errorf("%d: %d more interim answers", i, len(seen))
+			t.Errorf("%d: %d more interim responses", i, len(seen))
 		}
 		body := make([]byte, 4)
 		_, _ = last.Body.Read(body)
@@ -92,7 +92,7 @@ func interimHop(t *testing.T, start Start) {
 	}))
 	c.get("/", "")
 	if seen, last := c.early(); len(seen) != 0 || last.StatusCode != 200 {
-		t.Errorf("%d interim answers before a %d", len(seen), last.StatusCode)
+		t.Errorf("%d interim responses before a %d", len(seen), last.StatusCode)
 	}
 }
 
@@ -132,7 +132,7 @@ func interimMany(t *testing.T, start Start) {
 	}))
 	c.get("/", "")
 	if seen, last := c.early(); len(seen) == 0 || len(seen) > 16 || last.StatusCode != 200 {
-		t.Errorf("%d interim answers before a %d", len(seen), last.StatusCode)
+		t.Errorf("%d interim responses before a %d", len(seen), last.StatusCode)
 	}
 }
 

@@ -25,7 +25,7 @@ type Warning struct {
 
 const (
 	offBy     = 500 * time.Millisecond // a segment's declared and true duration
-	outOfStep = 100 * time.Millisecond // picture and sound: what viewers notice
+	outOfStep = 100 * time.Millisecond // video and audio: what viewers notice
 	aligned   = 150 * time.Millisecond // where segments of two renditions begin
 )
 
@@ -55,7 +55,7 @@ type Segment struct {
 	Declared    time.Duration
 	Measured    time.Duration // 0: not known
 	Independent bool          // a decoder can start with it
-	OpenGOP     bool          // but for its first pictures
+	OpenGOP     bool          // but for its first frames
 	Known       bool          // Independent and OpenGOP are known
 }
 
@@ -93,16 +93,16 @@ func Check(all []Rendition, target int) []Warning {
 		r.warn("target_duration", "", fix{" (-hls_time 6, and then channels.*.target_duration)", ": set channels.*.target_duration, and have the source send key frames that often" + orEncode},
 			"the target duration is %d s, and players start late and switch late: Apple recommends 6 s", target)
 	}
-	sound, aac, pictures := false, false, false
+	hasAudio, hasAAC, hasVideo := false, false, false
 	for i := range all {
 		p := &all[i]
 		for _, t := range p.Tracks {
 			switch t.Kind {
 			case cmaf.Audio:
-				sound = true
-				aac = aac || strings.HasPrefix(t.Codec, "mp4a.40") && t.Codec != "mp4a.40.34" && t.Codec != "mp4a.40.33"
+				hasAudio = true
+				hasAAC = hasAAC || strings.HasPrefix(t.Codec, "mp4a.40") && t.Codec != "mp4a.40.34" && t.Codec != "mp4a.40.33"
 			case cmaf.Video:
-				pictures = true
+				hasVideo = true
 				p.video(&t, r)
 			}
 		}
@@ -118,12 +118,12 @@ func Check(all []Rendition, target int) []Warning {
 			r.warn("dates_behind", p.Name, fix{": set the clock of the encoder's machine, or give it less to encode if it is too slow, unless it is meant so", ": run NTP on the machine that encodes or, if it is too slow, choose a faster channels.*.preset or a smaller channels.*.ladder"},
 				"what is live is dated %v behind the clock, and ad breaks, start-over and recordings go by these dates", p.Behind.Round(time.Second))
 		}
-		sound = sound || p.Packed
-		aac = aac || p.AAC
+		hasAudio = hasAudio || p.Packed
+		hasAAC = hasAAC || p.AAC
 		p.segments(target, r)
 		if p.TrackDelay >= outOfStep {
 			r.warn("edit_list", p.Name, fix{ffmpeg: "; have FFmpeg write the true times (-hls_segment_options movflags=+frag_discont)"},
-				"a track begins %v later than its fragments say, which browsers do not heed: picture, sound and captions are out of step by as much", p.TrackDelay.Round(10*time.Millisecond))
+				"a track begins %v later than its fragments say, which browsers do not heed: video, audio and captions are out of step by as much", p.TrackDelay.Round(10*time.Millisecond))
 		}
 		if p.UntimedCaptions {
 			r.warn("captions_untimed", p.Name, fix{ffmpeg: "; have the encoder write it, or push fragmented MP4 (-hls_segment_type fmp4)"},
@@ -131,10 +131,10 @@ func Check(all []Rendition, target int) []Warning {
 		}
 	}
 	switch {
-	case pictures && !sound:
-		r.warn("no_audio", "", fix{"map it (-map 0:a -c:a aac)", "turn on the source's audio"}, "no rendition has sound: if it is not meant so, ")
-	case sound && !aac:
-		r.warn("no_aac", "", fix{ffmpeg: ": add one (-c:a aac)"}, "no rendition has AAC sound, which is what every player plays")
+	case hasVideo && !hasAudio:
+		r.warn("no_audio", "", fix{"map it (-map 0:a -c:a aac)", "turn on the source's audio"}, "no rendition has audio: if it is not meant so, ")
+	case hasAudio && !hasAAC:
+		r.warn("no_aac", "", fix{ffmpeg: ": add one (-c:a aac)"}, "no rendition has AAC audio, which is what every player plays")
 	}
 	unaligned(all, target, r)
 	slices.SortStableFunc(r.found, func(a, b Warning) int {
@@ -161,7 +161,7 @@ func (p *Rendition) video(t *cmaf.Track, r *report) {
 			"the resolution is %dx%d, and decoders in hardware want even numbers", t.Width, t.Height)
 	}
 	if p.FrameRate == 0 && t.FrameRate == 0 && len(p.Segments) >= 3 {
-		r.warn("no_frame_rate", p.Name, fix{ffmpeg: " (-r 25)"}, "the frame rate is not told, and the multivariant playlist has no FRAME-RATE")
+		r.warn("no_frame_rate", p.Name, fix{ffmpeg: " (-r 25)"}, "the frame rate is not declared, and the multivariant playlist has no FRAME-RATE")
 	}
 }
 
@@ -184,7 +184,7 @@ func (p *Rendition) segments(target int, r *report) {
 	}
 	if open > 0 {
 		r.warn("open_gop", p.Name, fix{" (-flags +cgop, -x264-params open-gop=0)", ": have the source send closed GOPs" + orEncode},
-			"%d of the newest %d segments begin with pictures that refer to the segment before, and browsers can neither start nor switch there", open, len(p.Segments))
+			"%d of the newest %d segments start with frames that refer to the segment before, and browsers can neither start nor switch there", open, len(p.Segments))
 	}
 	if dependent > 0 {
 		options := "-sc_threshold 0 -force_key_frames \"expr:gte(t,n_forced*T)\", with T of -hls_time"
@@ -202,7 +202,7 @@ func (p *Rendition) segments(target int, r *report) {
 	}
 }
 
-// unaligned compares where the segments of renditions with pictures begin: players switch
+// unaligned compares where the segments of renditions with video start: players switch
 // between them there.
 func unaligned(all []Rendition, target int, r *report) {
 	var first *Rendition

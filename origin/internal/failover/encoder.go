@@ -15,7 +15,7 @@ type Health string
 // The kinds of health, the best first.
 const (
 	Healthy Health = "healthy"
-	Faulty  Health = "faulty"  // media come, but with gaps, or without sound or picture
+	Faulty  Health = "faulty"  // media come, but with gaps, or without audio or video
 	Stalled Health = "stalled" // no media come
 )
 

@@ -11,9 +11,9 @@ type Facts struct {
 	Slowest string        // which that is
 	Stopped bool          // it has ended its playlists
 	Gaps    uint64        // so far
-	NoVideo bool          // it has never delivered pictures, and the channel has some
-	Mute    bool          // its newest segments lack the sound that the channel has
-	Silent  bool          // their sound is silence
+	NoVideo bool          // it has never delivered video, and the channel has some
+	Mute    bool          // its newest segments lack the audio that the channel has
+	Silent  bool          // their audio is silent
 	Reports string        // the fault that the encoder itself reports
 }
 
@@ -44,7 +44,7 @@ type Monitor struct {
 	newest time.Time
 	gaps   uint64
 	gapAt  time.Time
-	quiet  time.Time // since when its sound is silence; zero: it is not
+	quiet  time.Time // since when its audio is silent; zero: it is not
 }
 
 // Observe updates the health, and reports whether the health or the fault changed. Silence is a fault once it

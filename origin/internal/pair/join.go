@@ -105,7 +105,7 @@ func (w *Winner) PlanJoin(loser *Holding) (floor *Floor, bridge *Bridge) {
 func (w *Winner) bridged(loser *Holding, timeline uint64) plan {
 	boundary, ahead := w.nextBoundary(), timeline-min(timeline, w.Timeline)
 	until := loser.Pace.Reached.Add(boundary.Sub(w.Pace.Reached) + w.Part/2) // to the nearest end of a part
-	latest := boundary.Add(MaxOverlap - w.Part)                              // sound may begin the segment a part earlier
+	latest := boundary.Add(MaxOverlap - w.Part)                              // audio may start the segment a part earlier
 	if over := until.Sub(latest); timeline < w.Timeline && over > 0 && over < w.Part {
 		until = latest // a short pause is better than another discontinuity
 	}

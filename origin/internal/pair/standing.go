@@ -106,7 +106,7 @@ func progress(own, peer *Standing) int {
 // ask, since the viewers of the winner notice least. If both have viewers, an encoder that has just come back loses,
 // since it may still be sending the past. Then the origin with more discontinuities wins, because the loser's
 // playlists can add some and take none back. Where the two rules disagree the split lasts until that encoder is steady,
-// a target duration at most: as a loser its origin would stand still for a segment for each discontinuity that it is ahead.
+// a target duration at most: as a loser its origin would stall for a segment for each discontinuity that it is ahead.
 func settleSplit(own, peer *Standing, arbiter bool) Verdict {
 	if !arbiter {
 		return Stay

@@ -52,8 +52,8 @@ func Codecs(tracks []cmaf.Track, kinds ...string) (list []string) {
 	return list
 }
 
-// Needs reports whether players need a rendition with the other tracks to play one with these: pictures for sound or
-// subtitles, and sound for pictures that have none.
+// Needs reports whether players need a rendition with the other tracks to play one with these: video for audio or
+// subtitles, and audio for video that has none.
 func Needs(tracks, other []cmaf.Track) bool {
 	if !cmaf.HasVideo(tracks) {
 		return cmaf.HasVideo(other)
@@ -61,7 +61,7 @@ func Needs(tracks, other []cmaf.Track) bool {
 	return !HasAudio(tracks) && HasAudio(other) && !cmaf.HasVideo(other)
 }
 
-// BareCodecs returns the codecs of pictures and sound without their profiles and levels: "avc1", "mp4a".
+// BareCodecs returns the codecs of video and audio without their profiles and levels: "avc1", "mp4a".
 func BareCodecs(tracks []cmaf.Track) (list []string) {
 	for _, codec := range Codecs(tracks, cmaf.Video, cmaf.Audio) {
 		family, _, _ := strings.Cut(codec, ".")

@@ -89,10 +89,10 @@ type Probe struct {
 	LacksSets     *mpegts.Info  // of a transport stream without the parameter sets that decoders need, for adding them; nil: it has them
 }
 
-// Sound says what can be heard of a segment, as far as that shows without decoding it.
+// Sound says whether the audio of a segment is missing, silent or audible, as far as that shows without decoding it.
 type Sound = cmaf.Sound
 
-// The kinds of sound.
+// The values of Sound.
 const (
 	SoundUnknown = cmaf.SoundUnknown // it has no audio track, or its samples cannot be judged
 	SoundPresent = cmaf.SoundPresent
@@ -165,7 +165,7 @@ func Inspect(b *spool.Buffer) Probe {
 	}
 }
 
-// startsWithKeyFrame reports whether the picture of a transport stream that is shown first is a key frame. A
+// startsWithKeyFrame reports whether the frame of a transport stream that is shown first is a key frame. A
 // key frame that is sent first can be shown after others, which refer to the segment before.
 func (p *Probe) startsWithKeyFrame() bool {
 	return !cmaf.HasVideo(p.Tracks) || !p.Timed || len(p.KeyFrames) > 0 && TimeDifference(p.KeyFrames[0].At, p.Start, true) <= time.Millisecond

@@ -119,7 +119,7 @@ func HasAudio(tracks []cmaf.Track) bool {
 	return slices.ContainsFunc(tracks, func(t cmaf.Track) bool { return t.Kind == cmaf.Audio })
 }
 
-// Height returns the height of the largest picture in pixels; 0: there is none.
+// Height returns the height of the largest video track in pixels; 0: there is none.
 func Height(tracks []cmaf.Track) (h int) {
 	for i := range tracks {
 		h = max(h, tracks[i].Height)

@@ -48,7 +48,7 @@ func planCuts(keys []cmaf.KeyFrame, start, dur time.Duration, target int) []push
 		for i := range keys {
 			from := (keys[i].At - start).Truncate(time.Microsecond)
 			if i == 0 && from <= pushed.Continuity {
-				continue // the segment's own first key frame, which may be shown after pictures that are sent later
+				continue // the segment's own first key frame, which may be shown after frames that are sent later
 			}
 			if from > last.Start && from < dur && sequence.Seconds(from-last.Start) <= target && from > next.Start && keys[i].Cut > last.Offset {
 				next = pushed.Cut{Offset: keys[i].Cut, Start: from}

@@ -40,6 +40,6 @@
 //     closed even when only its name is left: FFmpeg does not notice refusals and would bring it back.
 //   - TARGETDURATION never falls, and rises only for a segment that package remux cannot split at key
 //     frames (decision 018). Much shorter segments are merged.
-//   - Tracks are taken from all segments of a run, since only the first may have parameter sets and sound
+//   - Tracks are taken from all segments of a run, since only the first may have parameter sets and audio
 //     may start late.
 package sequence

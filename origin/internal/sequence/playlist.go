@@ -46,8 +46,8 @@ type Playlist struct {
 	TargetDuration int     // seconds: EXT-X-TARGETDURATION, or the longest segment where that is more
 	EndList        bool
 	Final          bool          // the encoder declared that EndList ends the stream for viewers
-	PartTarget     time.Duration // that the encoder asks for; 0: none
-	BitRate        int64         // bits a second that the encoder aims at; 0: not told
+	PartTarget     time.Duration // that the encoder requests; 0: none
+	BitRate        int64         // bits a second that the encoder aims at; 0: not declared
 	Fault          string        // what the encoder says is wrong with its newest media; "": nothing
 	Received       time.Time
 	ordinal        int // Intake.ordinal when it arrived

@@ -208,7 +208,7 @@ func (s *Source) health(published packager.Renditions, audio bool) failover.Fact
 		}
 		s.hadAudio[r], apart = true, apart || pushed.Height(r.Tracks) == 0
 		audible++
-		switch lastSound(r) {
+		switch lastAudibility(r) {
 		case pushed.SoundMissing:
 			f.Mute = true
 		case pushed.SoundSilent:
@@ -223,15 +223,15 @@ func (s *Source) health(published packager.Renditions, audio bool) failover.Fact
 	return f
 }
 
-// lastSound returns what can be heard of the newest segments. When FFmpeg's audio ends, its last frames come a segment
+// lastAudibility returns what can be heard of the newest segments. When FFmpeg's audio ends, its last frames come a segment
 // or two later; and a tiny segment may have none by chance.
-func lastSound(r *packager.Rendition) (sound pushed.Sound) {
+func lastAudibility(r *packager.Rendition) (audio pushed.Sound) {
 	for _, s := range r.Log[max(r.From, len(r.Log)-3):] {
-		if s.Upload != nil && s.Duration >= 300*time.Millisecond && sound != pushed.SoundMissing {
-			sound = s.Upload.Sound
+		if s.Upload != nil && s.Duration >= 300*time.Millisecond && audio != pushed.SoundMissing {
+			audio = s.Upload.Sound
 		}
 	}
-	return sound
+	return audio
 }
 
 // haveAudio reports whether any of them has an audio track.

@@ -18,7 +18,7 @@ const lowLatencyConfig = {
   liveSyncOnStallIncrease: 0.25,
   // backBufferLength stays at its default, for ever: browsers make room themselves. When hls.js
   // 1.7.4 takes away what was played while a part is on its way into the buffer, it forgets
-  // which parts of that segment it has and stands still for two segments, about once a minute.
+  // which parts of that segment it has and stalls for two segments, about once a minute.
 };
 
 const quantile = (sorted, q) => sorted.length ? sorted[Math.min(sorted.length - 1, Math.floor(q * sorted.length))] : null;

@@ -118,7 +118,7 @@ if (video.requestVideoFrameCallback) {
 }
 
 // A native player says nothing while an edge is gone. The signs are its clock
-// standing still for four seconds though the viewer wants to play, and, as
+// stalling for four seconds though the viewer wants to play, and, as
 // Chromium's does, playing from the start again all that it has kept.
 let lastTime = -1, lastMoved = performance.now();
 video.addEventListener('ended', () => { if (state.engine === 'native') distrust('a live stream does not end'); });

@@ -1,4 +1,4 @@
-// The player of the catalogue's page: sound tracks, subtitles, chapters, and a time bar with pictures.
+// The player of the catalogue's page: audio tracks, subtitles, chapters, and a time bar with thumbnails.
 // What a file or an operator has named is shown as text, never as markup.
 'use strict';
 
@@ -53,10 +53,10 @@ function play(entry) {
   if (!entry.duration) return;
   const dir = entry.url.replace(/[^/]*$/, '');
   Promise.all([readPictures(now, dir), readChapters(now, dir)])
-    .catch((e) => { if (playing === now) say('no pictures or chapters: ' + e.message, true); });
+    .catch((e) => { if (playing === now) say('no thumbnails or chapters: ' + e.message, true); });
 }
 
-// load begins at a position, or with -1 where the stream does. hls.js comes first: Chromium's own player offers no choice of sound.
+// load begins at a position, or with -1 where the stream does. hls.js comes first: Chromium's own player offers no choice of audio.
 function load(position) {
   if (hls) hls.destroy();
   hls = null;

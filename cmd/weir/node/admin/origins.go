@@ -18,7 +18,7 @@ import (
 // OriginsPath is where an edge shows and changes the channels of its origins.
 const OriginsPath = "/api/v1/origins"
 
-// Limits of requests to origins. [api.Client] bounds the size of their answers.
+// Limits of requests to origins. [api.Client] bounds the size of their responses.
 const (
 	originTimeout = 4 * time.Second
 	originsFresh  = time.Second // for so long all pages get the same list
@@ -53,7 +53,7 @@ type originsAPI struct {
 	list *originList
 }
 
-// An originList is one round of asking all origins, which concurrent requests share.
+// An originList is one round of requests to all origins, which concurrent requests share.
 type originList struct {
 	done    chan struct{} // closed when the fields below are set
 	at      time.Time

@@ -25,7 +25,7 @@ func asUTF8(r io.Reader) (io.Reader, error) {
 	if bytes.HasPrefix(head, []byte("\x1f\x8b")) {
 		z, err := gzip.NewReader(b)
 		if err != nil {
-			return nil, fmt.Errorf("unpack it: %w", err)
+			return nil, fmt.Errorf("decompress it: %w", err)
 		}
 		b = bufio.NewReaderSize(z, 64<<10)
 		head, _ = b.Peek(512)
@@ -34,7 +34,7 @@ func asUTF8(r io.Reader) (io.Reader, error) {
 	r = b
 	switch m := declaredEncoding.FindSubmatch(head); {
 	case begins("\xfd7zXZ"), begins("PK\x03\x04"), begins("BZh"), begins("\x28\xb5\x2f\xfd"):
-		return nil, errors.New("it is packed by xz, zip, bzip2 or zstd: unpack it, or use gzip")
+		return nil, errors.New("it is compressed by xz, zip, bzip2 or zstd: decompress it, or use gzip")
 	case begins("\xff\xfe"), begins("<\x00"):
 		r = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(b)
 	case begins("\xfe\xff"), begins("\x00<"):

@@ -198,7 +198,7 @@ func inspectTransport(r io.Reader, wantTracks bool, buf []byte) (*content, error
 	for _, pid := range slices.Sorted(maps.Keys(is.streams)) {
 		s := is.streams[pid]
 		if s.left > 0 && s.video { // some packagers cut within a unit of audio
-			return nil, errors.New("it is truncated: it ends within a picture")
+			return nil, errors.New("it is truncated: it ends within a frame")
 		}
 		// The last unit lasts as long as another; if it is the only one, it may have a second of audio.
 		most := s.high - s.low + s.step

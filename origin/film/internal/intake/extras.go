@@ -58,7 +58,7 @@ func (c *checker) readExtras() error {
 
 func (c *checker) addPoster(p []byte) error {
 	if kindOf(p) != image {
-		return errors.New("it is no picture")
+		return errors.New("it is not an image")
 	}
 	at, err := c.tree.find(Poster)
 	if err == nil {

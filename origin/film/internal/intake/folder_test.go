@@ -240,7 +240,7 @@ func TestFolders(t *testing.T) {
 		refused(t, full.with("t/a b.jpg", "private notes"), "thumbnails.vtt: line 5: t/a b.jpg is no image")
 		refused(t, full.with("t/a b.jpg", "->../../a.jpg"), "the symbolic link t/a b.jpg: it leads out of the folder")
 		taken(t, full.with("t/a b.jpg", "GIF89a"))
-		refused(t, full.with(Poster, "<html>"), "poster.jpg: it is no picture")
+		refused(t, full.with(Poster, "<html>"), "poster.jpg: it is not an image")
 		refused(t, full.with(Chapters, "["), "chapters.json: it is no JSON")
 		refused(t, full.with(detailsFile, `{"tags": "old"}`), "film.json: it must read as")
 	})

@@ -101,7 +101,7 @@ async function take(name) {
     await new Promise((resolve, reject) => {
       timer = setTimeout(reject, pictureTimeout);
       video.requestVideoFrameCallback(resolve);
-      video.addEventListener('loadeddata', () => video.videoWidth || reject()); // sound alone
+      video.addEventListener('loadeddata', () => video.videoWidth || reject()); // audio only
       hls.on(Hls.Events.ERROR, (_, e) => (e.fatal || e.type === Hls.ErrorTypes.NETWORK_ERROR) && reject());
     });
     const image = Object.assign(document.createElement('canvas'), { width: 144, height: 80 });
