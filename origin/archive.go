@@ -14,8 +14,8 @@ func (reg *registry) openArchive() (err error) {
 		return nil
 	}
 	reg.archive, err = archive.New(archive.Options{
-		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.Clock, Owners: reg.owners, Playlists: reg.pasts,
-		Slab: reg.Slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
+		Bucket: reg.opts.Bucket, MayWrite: reg.opts.MayWrite, Store: reg.store, Clock: reg.env.Clock, Owners: reg.owners, Playlists: reg.pasts,
+		Slab: reg.env.Slab, Memory: reg.opts.Memory, Metrics: m, Log: reg.opts.Log,
 		Depth: func(name string) time.Duration { return reg.channelConfig(name).Archive },
 		Channels: func() (list []archive.Channel) {
 			for name, c := range *reg.channels.Load() {

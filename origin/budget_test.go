@@ -100,7 +100,7 @@ func (r *rig) same() {
 	for _, c := range *r.o.channels.Load() {
 		held += c.pub.Store.Held()
 	}
-	if n := r.slab.InUse() + r.o.Texts.Load(); n != held {
+	if n := r.slab.InUse() + r.o.env.Texts.Load(); n != held {
 		r.Errorf("channels are charged %d bytes, and %d are in use", held, n)
 	}
 	if n := r.metric("weir_origin_bytes"); n != float64(held) {
@@ -136,7 +136,7 @@ func TestABudgetIsGivenBackToTheByte(t *testing.T) {
 		}
 		time.Sleep(2 * packager.IdleFor) // the channel goes
 		r.same()
-		if n := r.o.Texts.Load(); n != 0 || r.slab.InUse() != 0 {
+		if n := r.o.env.Texts.Load(); n != 0 || r.slab.InUse() != 0 {
 			t.Errorf("%d bytes of playlists are held, and %d of media", n, r.slab.InUse())
 		}
 	})
@@ -152,7 +152,7 @@ func TestPushedPlaylistsCountAsMemory(t *testing.T) {
 			r.put(fmt.Sprintf("v%d.m3u8", i), text)
 			r.same()
 		}
-		if n := r.o.Texts.Load(); n > uploads.MaxTextBytes || n < uploads.MaxTextBytes/2 {
+		if n := r.o.env.Texts.Load(); n > uploads.MaxTextBytes || n < uploads.MaxTextBytes/2 {
 			t.Errorf("%d bytes of playlists are kept", n)
 		}
 		r.is("the first", r.readBack("v0.m3u8"), text)

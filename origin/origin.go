@@ -149,7 +149,7 @@ func New(opts Options) (*Origin, error) {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	o := &Origin{registry: &registry{opts: opts, owners: &recording.Owners{}}}
-	o.Env = packager.Env{
+	o.env = packager.Env{
 		Faults: &faultlog.Log{}, Slab: opts.Slab, Seed: maphash.MakeSeed(), Full: o.memoryFull, Texts: &atomic.Int64{}, UnstoredBytes: &atomic.Int64{}, ShuttingDown: &atomic.Bool{},
 		Preambles: preamble.NewStore(opts.MaxChannels), Clock: recording.NewClock(opts.Log), Config: o.channelConfig, NewEpoch: o.epoch,
 	}
@@ -158,9 +158,9 @@ func New(opts Options) (*Origin, error) {
 		return nil, fmt.Errorf("origin.Options: %w", err)
 	}
 	o.closed.Store(&map[string]time.Time{})
-	o.Metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: ingest.Results, Deletions: ingest.Deletions,
+	o.env.Metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: ingest.Results, Deletions: ingest.Deletions,
 		Refusals: slices.Concat(ingest.Refusals, []string{reasonUnknown, reasonOwn, reasonEnded, reasonRemoved})})
-	o.receiver = &ingest.Receiver{Env: &o.Env, Channels: ingested{o}, Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
+	o.receiver = &ingest.Receiver{Env: &o.env, Channels: ingested{o}, Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
 	var status func() recording.Status // nil: there is no store
 	if opts.Store != nil {
 		status = o.StoreStatus
@@ -168,7 +168,7 @@ func New(opts Options) (*Origin, error) {
 	o.recorded = recording.NewMetrics(opts.Registerer, status)
 	o.reader = recording.NewReader(opts.Slab, opts.Memory, o.recorded)
 	var err error
-	if o.pasts, err = dvr.NewCache(dvr.Options{Bytes: opts.Memory / 32, Renderings: o.Metrics.Live.Renderings, Segments: o.Metrics.PastSegments}); err != nil {
+	if o.pasts, err = dvr.NewCache(dvr.Options{Bytes: opts.Memory / 32, Renderings: o.env.Metrics.Live.Renderings, Segments: o.env.Metrics.PastSegments}); err != nil {
 		return nil, err
 	}
 	o.lost, o.gone = map[string]bool{}, map[string]pair.Standing{}
@@ -278,7 +278,7 @@ func (o *Origin) Configure(defaults Channel, named map[string]Channel) error {
 // Leave ends request bodies without end where their next chunk begins, because the process is about
 // to exit: they would never end by themselves, and their encoders continue at another origin, or
 // reconnect.
-func (o *Origin) Leave() { o.ShuttingDown.Store(true) }
+func (o *Origin) Leave() { o.env.ShuttingDown.Store(true) }
 
 // Dismiss responds with 503 to all requests that wait for a segment or part, and to those that
 // would, because the process is about to exit and accepts no uploads any more: they would delay its

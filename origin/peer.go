@@ -48,14 +48,14 @@ const (
 
 // pairUp gives the origin its link to the peer, and the restored channels their roles.
 func (o *Origin) pairUp(m *pair.Metrics) {
-	shared := append([]Shared{o.Preambles}, o.opts.Peer.Shared...)
+	shared := append([]Shared{o.env.Preambles}, o.opts.Peer.Shared...)
 	if o.assets != nil {
 		if m := o.assets.Mirror(); m != nil {
 			shared = append(shared, m)
 		}
 		shared = append(shared, o.assets.Shared()) // after the records, which say what it lacks
 	}
-	o.link = pair.New(pair.Options{Origin: linked{o}, Client: o.opts.Peer.Client, Shared: shared, Owners: o.owners, Slab: o.Slab, Metrics: m, Log: o.opts.Log})
+	o.link = pair.New(pair.Options{Origin: linked{o}, Client: o.opts.Peer.Client, Shared: shared, Owners: o.owners, Slab: o.env.Slab, Metrics: m, Log: o.opts.Log})
 	for _, c := range *o.channels.Load() {
 		c.mu.Lock()
 		o.assignRole(c, time.Now())
@@ -70,7 +70,7 @@ func (reg *registry) assignRole(c *channel, now time.Time) {
 	}
 	c.role = replica.New(c.switcher, replica.Options{
 		Link: reg.link, Lock: c.mu, Adopted: c.by == byPeer, Memory: reg.opts.Memory, Disk: reg.storeStatus, SetState: c.setState, AddRange: c.addRange,
-		Load: func(at seglog.Ref) (*spool.Buffer, error) { return recording.Load(reg.Slab, c.recorder, at) },
+		Load: func(at seglog.Ref) (*spool.Buffer, error) { return recording.Load(reg.env.Slab, c.recorder, at) },
 	})
 }
 

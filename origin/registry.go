@@ -27,7 +27,7 @@ import (
 
 // A registry has the channels of an origin: it creates, restores and removes them.
 type registry struct {
-	packager.Env
+	env  packager.Env // not embedded: its fields would become exported ones of [Origin]
 	opts Options
 
 	lastEpoch atomic.Int64 // the newest epoch, as a number
@@ -155,17 +155,17 @@ func refusalIn(state State, channel string) error {
 func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *channel {
 	c := &channel{name: name, by: by}
 	c.mu = &channelLock{beforeUnlock: c.passOn}
-	reg.assemble(c, packager.Options{Config: reg.channelConfig(name), Env: &reg.Env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, now)
-	reg.Metrics.Begin(name, StateLive.String())
+	reg.assemble(c, packager.Options{Config: reg.channelConfig(name), Env: &reg.env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, now)
+	reg.env.Metrics.Begin(name, StateLive.String())
 	return c
 }
 
 // newHidden returns a channel that takes in one encoder's push to c, and that viewers cannot reach. It keeps the
 // shortest window that there is.
 func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *channel {
-	o := packager.Options{Config: c.pub.Config, Env: new(reg.Env), Log: c.pub.Log, Parent: c.pub}
+	o := packager.Options{Config: c.pub.Config, Env: new(reg.env), Log: c.pub.Log, Parent: c.pub}
 	o.Config.Window, o.Config.Retention, o.Config.DVR, o.Config.Archive = 0, 0, 0, 0
-	if o.Env.Metrics = reg.Metrics.Hidden(); encoder != "" {
+	if o.Env.Metrics = reg.env.Metrics.Hidden(); encoder != "" {
 		o.Log = o.Log.With("source", encoder)
 	}
 	hidden := &channel{name: c.name, mu: c.mu}
@@ -178,7 +178,7 @@ func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *chann
 func (reg *registry) assemble(c *channel, o packager.Options, now time.Time) {
 	o.Name, o.Store = c.name, uploads.New(reg.memoryLimits(c.name))
 	o.View = live.New(live.Options{
-		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Faults: reg.Faults, Log: o.Log,
+		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Faults: reg.env.Faults, Log: o.Log,
 		Read: func(ctx context.Context, at seglog.Ref) (web.Body, error) {
 			buf, err := reg.reader.Get(ctx, c.recorder, at)
 			if err != nil {
@@ -212,7 +212,7 @@ func (reg *registry) remove(c *channel) {
 			reg.rememberEnded(c.name, s.StateAt)
 		}
 		reg.rememberGone(c.name, state, s)
-		reg.Preambles.Forget(c.name)
+		reg.env.Preambles.Forget(c.name)
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
 	}
 	c.close()
@@ -229,7 +229,7 @@ func (reg *registry) replaceChannels(change func(map[string]*channel)) {
 	m := maps.Clone(*reg.channels.Load())
 	change(m)
 	reg.channels.Store(&m)
-	reg.Metrics.Channels.Set(float64(len(m)))
+	reg.env.Metrics.Channels.Set(float64(len(m)))
 }
 
 // reopen frees the name of an ended channel of which nothing else is left, so that encoders may push to
@@ -289,7 +289,7 @@ func (reg *registry) rememberGone(name string, state State, was pair.Standing) {
 
 // inUse returns how many bytes of memory uploads, media (also those read from disk or bucket) and pushed playlists take.
 func (reg *registry) inUse() int64 {
-	n := reg.opts.Slab.InUse() + reg.reader.InUse() + reg.Texts.Load() + reg.UnstoredBytes.Load()
+	n := reg.opts.Slab.InUse() + reg.reader.InUse() + reg.env.Texts.Load() + reg.env.UnstoredBytes.Load()
 	if reg.archive != nil {
 		n += reg.archive.InUse()
 	}

@@ -17,7 +17,7 @@ import (
 
 // openStore opens the store, and restores the channels and assets that it has.
 func (o *Origin) openStore() (err error) {
-	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.Clock, Metrics: o.recorded, Log: o.opts.Log})
+	o.store, err = recording.Open(recording.Options{Config: *o.opts.Store, Pending: o.opts.Memory / 4, Turns: &o.turns, Clock: o.env.Clock, Metrics: o.recorded, Log: o.opts.Log})
 	if err != nil {
 		return err
 	}
@@ -127,11 +127,11 @@ func (reg *registry) storeStatus() recording.Status {
 }
 
 // ClockWarnings tells operators that the machine's clock has jumped lately.
-func (o *Origin) ClockWarnings() []string { return o.Clock.Warnings() }
+func (o *Origin) ClockWarnings() []string { return o.env.Clock.Warnings() }
 
 // ClockJumped returns how far the machine's clock has jumped, in sum, during the last d that origins have run on the
 // Store. A downtime of more than five minutes counts as a jump ahead. What is erased at an age of d has to be older by that much.
-func (o *Origin) ClockJumped(d time.Duration) time.Duration { return o.Clock.Jumped(d) }
+func (o *Origin) ClockJumped(d time.Duration) time.Duration { return o.env.Clock.Jumped(d) }
 
 // record writes all channels to disk until stop is called. stop ends publishing, and waits for the disk for
 // [recording.CloseTimeout] at most.
@@ -171,13 +171,13 @@ func (o *Origin) retain(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			o.Clock.Save(true)
+			o.env.Clock.Save(true)
 			return
 		case now := <-t.C:
 			files := o.store.Expire(now)
 			o.assets.Expire(now, &files)
 			o.store.MakeRoom(files)
-			o.Clock.Save(false)
+			o.env.Clock.Save(false)
 		}
 	}
 }

@@ -22,9 +22,9 @@ import (
 func (o *Origin) Viewers() web.Handler { return o.viewers }
 
 func (o *Origin) mountViewers() {
-	o.viewers = &playback.Mount{Find: o.findSource, Renderings: o.Metrics.Live.Renderings, Count: func(kind response.Kind, status int, err error) {
-		if o.Metrics.Answered(kind, status); err != nil && web.ReasonOf(err) == live.ReasonStalled {
-			o.Metrics.Live.Stalled.Inc()
+	o.viewers = &playback.Mount{Find: o.findSource, Renderings: o.env.Metrics.Live.Renderings, Count: func(kind response.Kind, status int, err error) {
+		if o.env.Metrics.Answered(kind, status); err != nil && web.ReasonOf(err) == live.ReasonStalled {
+			o.env.Metrics.Live.Stalled.Inc()
 		}
 	}}
 	if o.link != nil {
