@@ -160,11 +160,19 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 	return cut, nil
 }
 
-// durable is [packager.Disk.Durable] under the lock.
+// durable reports whether the recorder is done with all segments that begin before end: they are on disk, or
+// never will be.
 func (c *channel) durable(end time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pub.Disk.Durable(end)
+	for _, r := range c.pub.Renditions {
+		for _, s := range r.Log {
+			if s.Date.Before(end) && !s.Recorded {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // storedSegments returns where the media of segments are on disk. Segments that only memory has, because the

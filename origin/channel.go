@@ -120,8 +120,8 @@ func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 // settle updates what depends on all renditions, such as the multivariant playlist, and the time at
 // which tick has to run next.
 func (c *channel) settle(now time.Time) {
-	if c.role.Leads() && c.pub.Start(now) && (c.pub.View.Multivariant() != nil || !c.awaitsRenditions(now)) {
-		c.pub.Describe()
+	if c.role.Leads() {
+		c.pub.Describe(c.awaitsRenditions, now)
 	}
 	if c.switcher != nil && c.rests() {
 		c.switcher.HideMetrics()

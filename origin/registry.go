@@ -216,7 +216,11 @@ func (reg *registry) remove(c *channel) {
 		reg.replaceChannels(func(m map[string]*channel) { delete(m, c.name) })
 	}
 	c.close()
-	reg.pasts.Forget(c.pub.Renditions.Indexes())
+	var indexes []*dvr.Index
+	for _, r := range c.pub.Renditions {
+		indexes = append(indexes, r.Index)
+	}
+	reg.pasts.Forget(indexes)
 	if c.recorder != nil {
 		c.recorder.Discard()
 	}

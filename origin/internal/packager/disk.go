@@ -153,19 +153,6 @@ func (d *Disk) depth() time.Duration {
 	return d.pub.Config.DVR
 }
 
-// Durable reports whether the recorder is done with all segments that begin before end: they are on disk, or
-// never will be.
-func (d *Disk) Durable(end time.Time) bool {
-	for _, r := range d.pub.Renditions {
-		for _, s := range r.Log {
-			if s.Date.Before(end) && !s.Recorded {
-				return false
-			}
-		}
-	}
-	return true
-}
-
 // Seal completes the open segments, ends publishing, and records that no higher media sequence numbers were
 // used: the next process continues right behind them.
 func (d *Disk) Seal(now time.Time) {

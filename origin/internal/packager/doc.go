@@ -11,7 +11,7 @@
 //   - A splice ends a timeline with [Publication.Cut], and publishes another publication's segments with [Writer.Seek]
 //     and [Writer.Copy].
 //   - Both use [Writer.Close], [Writer.End] and [Writer.Commit].
-//   - The follower of a pair applies the leader's updates through the [Mirror].
+//   - The follower of a pair applies the leader's updates with [Mirror.Apply].
 //   - The channel passes [Publication.TakeChanges] and [Publication.Snapshot] to its recorder before it unlocks, and
 //     starts again with [Publication.Restore].
 //

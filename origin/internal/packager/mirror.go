@@ -3,6 +3,7 @@ package packager
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -15,7 +16,6 @@ import (
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
 	"weir/origin/internal/uploads"
-	"weir/playlist"
 )
 
 // A Mirror makes a publication one of a pair. While the other origin leads, it applies that origin's updates.
@@ -37,8 +37,45 @@ func (m *Mirror) PairUp(gate *pair.Gate) {
 	}
 }
 
-// ApplyChannel takes over what all renditions have in common.
-func (m *Mirror) ApplyChannel(x *pair.ChannelUpdate, now time.Time) {
+// Apply applies an update of the leader. keepFork: the segments so far are this origin's own of a split, and stay beside
+// those that the leader sends. It calls join with each rendition's name before it changes that.
+func (m *Mirror) Apply(u *pair.Update, keepFork bool, join func(rendition string), now time.Time) error {
+	pub := m.pub
+	if u.Channel != nil {
+		m.applyChannel(u.Channel, now)
+	}
+	if u.Ranges != nil {
+		pub.Ranges.Set.Restore(*u.Ranges)
+		pub.Ranges.distribute()
+		pub.Disk.changes.Ranges = true
+	}
+	if keepFork {
+		for _, r := range pub.Renditions {
+			r.Settled = r.BehindLast()
+		}
+	}
+	if u.Skips {
+		m.NoteHole(now)
+	}
+	for i := range u.Renditions {
+		x := &u.Renditions[i]
+		join(x.Name)
+		if err := m.applyRendition(x, u, now); err != nil {
+			return fmt.Errorf("rendition %s: %w", x.Name, err)
+		}
+	}
+	if u.Multivariant != nil {
+		withdrawn := pub.View.Withdrawn()
+		if pub.View.Publish(u.Multivariant); withdrawn {
+			pub.View.Withdraw()
+		}
+		pub.Renditions.rankUrgency(pub.Renditions.facts())
+	}
+	return nil
+}
+
+// applyChannel takes over what all renditions have in common.
+func (m *Mirror) applyChannel(x *pair.ChannelUpdate, now time.Time) {
 	pub := m.pub
 	if pub.Since = x.Since; x.Target > 0 {
 		if pub.Rule == nil {
@@ -60,18 +97,8 @@ func (m *Mirror) ApplyChannel(x *pair.ChannelUpdate, now time.Time) {
 	pub.Touch()
 }
 
-// ApplyMultivariant publishes the leader's multivariant playlist.
-func (m *Mirror) ApplyMultivariant(x *playlist.Multivariant) {
-	pub := m.pub
-	withdrawn := pub.View.Withdrawn()
-	if pub.View.Publish(x); withdrawn {
-		pub.View.Withdraw()
-	}
-	pub.Renditions.rankUrgency(pub.Renditions.facts())
-}
-
-// ApplyRendition publishes one version of a rendition's playlist.
-func (m *Mirror) ApplyRendition(x *pair.RenditionUpdate, u *pair.Update, now time.Time) error {
+// applyRendition publishes one version of a rendition's playlist.
+func (m *Mirror) applyRendition(x *pair.RenditionUpdate, u *pair.Update, now time.Time) error {
 	to := m.pub.Renditions.Named(x.Name)
 	if to == nil {
 		if m.pub.Rule == nil || x.State == nil || len(m.pub.Renditions) >= uploads.MaxRenditions {
@@ -165,13 +192,6 @@ func (m *Mirror) InEpoch(epoch string, publish func()) {
 	m.pub.Rule.Epoch = epoch
 	publish()
 	m.pub.Rule.Epoch = was
-}
-
-// KeepFork keeps the segments so far, which are this origin's own of a split, beside those that the leader sends.
-func (m *Mirror) KeepFork() {
-	for _, r := range m.pub.Renditions {
-		r.Settled = r.BehindLast()
-	}
 }
 
 // OrderState corrects the dates of both origins' last change of state, as [pair.Order] does.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"time"
 
 	"weir/internal/cmaf"
 	"weir/origin/internal/hls"
@@ -18,10 +19,15 @@ func (pub *Publication) Announce(x *multivariant.Announced) {
 	pub.Touch()
 }
 
-// Describe publishes a new multivariant playlist if its content has changed.
-func (pub *Publication) Describe() {
+// Describe notes when the channel started to publish, and publishes a new multivariant playlist if its content has changed.
+// The first one waits while awaitsRenditions says so.
+func (pub *Publication) Describe(awaitsRenditions func(now time.Time) bool, now time.Time) {
+	if pub.Rule == nil || pub.Renditions.Alive() == 0 {
+		return
+	}
+	pub.First = cmp.Or(pub.First, now)
 	old := pub.View.Multivariant()
-	if old != nil && !pub.Described.outdated(pub) {
+	if old == nil && awaitsRenditions(now) || old != nil && !pub.Described.outdated(pub) {
 		return
 	}
 	all := pub.Renditions.facts()

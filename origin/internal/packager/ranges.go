@@ -54,13 +54,6 @@ func (d *DateRanges) Mark(r *Rendition, marks []daterange.Marked, now time.Time)
 	}
 }
 
-// Replace takes the date ranges of the leader of a pair.
-func (d *DateRanges) Replace(s daterange.State) {
-	d.Set.Restore(s)
-	d.distribute()
-	d.pub.Disk.changes.Ranges = true
-}
-
 // logIgnored counts and logs date ranges of an encoder that are not listed.
 func (d *DateRanges) logIgnored(list []error) {
 	for _, err := range list {

@@ -97,7 +97,7 @@ func newRendition(name, path string, r *Rule, g *live.Group, m *metrics.Set) *Re
 	if r.archived {
 		x.Index.Hold(0)
 	}
-	x.Bw.Target = r.TargetDuration()
+	x.Bw.Target = r.targetDuration()
 	x.iframeBandwidth.Target = x.Bw.Target
 	x.Live = live.NewPlaylist(name, g, m.Live, &live.Version{Epoch: r.Epoch, Target: r.Target, Block: r.Block, Next: x.Next})
 	x.Newest = x.Live.Latest()

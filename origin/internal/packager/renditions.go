@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/origin/internal/daterange"
-	"weir/origin/internal/dvr"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 )
@@ -114,40 +113,12 @@ func (all Renditions) timed() (lead *Rendition, pending bool) {
 	return lead, pending
 }
 
-// Indexes returns the indexes of segments that only the disk has.
-func (all Renditions) Indexes() (list []*dvr.Index) {
-	for _, r := range all {
-		list = append(list, r.Index)
-	}
-	return list
-}
-
-// BehindAll returns the number behind all segments, open ones too; 0: there are none.
-func (all Renditions) BehindAll() (next uint64) {
-	for _, r := range all {
-		if next = max(next, r.BehindLast()); r.Open != nil {
-			next = max(next, r.Open.Number+1)
-		}
-	}
-	return next
-}
-
 // Timeline returns the newest timeline that any of them has reached; 0: none has a segment.
 func (all Renditions) Timeline() (number uint64) {
 	for _, r := range all {
 		number = max(number, r.Timeline)
 	}
 	return number
-}
-
-// Ends returns the latest date at which the whole segments of a live rendition end; zero: none has any.
-func (all Renditions) Ends() (date time.Time) {
-	for _, r := range all {
-		if r.Placed && !r.Gone && r.Date.After(date) {
-			date = r.Date
-		}
-	}
-	return date
 }
 
 // ended reports whether the channel has ended for its viewers, and has published nothing since.

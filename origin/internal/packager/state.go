@@ -1,7 +1,6 @@
 package packager
 
 import (
-	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -70,15 +69,6 @@ func (pub *Publication) SetState(s State, now time.Time) {
 
 // After returns now, or a moment after the last decision if the clock that dated that one is ahead.
 func After(last, now time.Time) time.Time { return sequence.Later(now, last.Add(time.Millisecond)) }
-
-// Start notes when the channel started to publish, and reports whether it does.
-func (pub *Publication) Start(now time.Time) bool {
-	if pub.Rule == nil || pub.Renditions.Alive() == 0 {
-		return false
-	}
-	pub.First = cmp.Or(pub.First, now)
-	return true
-}
 
 // Maintain drops dead renditions and expired date ranges, and warns if the channel has stalled.
 func (pub *Publication) Maintain(now time.Time) {

@@ -59,15 +59,14 @@ type Rule struct {
 // segments end up to a frame off the video's, and hls.js 1.7.4 leaves out parts of audio that begins
 // earlier.
 func (x *Rule) least() time.Duration {
-	target := x.TargetDuration()
+	target := x.targetDuration()
 	return max(x.window-target/8, 3*target)
 }
 
 // silence is how long a rendition may publish nothing and still count as running.
-func (x *Rule) silence() time.Duration { return 2*x.TargetDuration() + x.Hold }
+func (x *Rule) silence() time.Duration { return 2*x.targetDuration() + x.Hold }
 
-// TargetDuration returns Target as a duration.
-func (x *Rule) TargetDuration() time.Duration { return time.Duration(x.Target) * time.Second }
+func (x *Rule) targetDuration() time.Duration { return time.Duration(x.Target) * time.Second }
 
 // DefaultTarget is the length in seconds to cut segments to where neither config nor encoder gives one.
 const DefaultTarget = 2
@@ -154,7 +153,7 @@ func (t *Target) MakeRoom(r *Rendition, file string, lasts time.Duration) {
 // raise raises the target duration that viewers get, and warns the operator.
 func (t *Target) raise(target int, why, remedy string, args ...any) {
 	t.pub.Log.Warn("the target duration rises, which stops Apple's players: "+why+" (set channels.*.target_duration to the longest distance of the source's key frames"+remedy+")",
-		append(args, "from", t.pub.Rule.TargetDuration(), "to", time.Duration(target)*time.Second)...)
+		append(args, "from", t.pub.Rule.targetDuration(), "to", time.Duration(target)*time.Second)...)
 	t.change(target)
 }
 
@@ -187,7 +186,7 @@ func (t *Target) reset(target int, now time.Time) {
 			r.NewWindow = true
 		}
 	}
-	t.pub.Log.Info("the target duration is set anew", "from", t.pub.Rule.TargetDuration(), "to", time.Duration(target)*time.Second)
+	t.pub.Log.Info("the target duration is set anew", "from", t.pub.Rule.targetDuration(), "to", time.Duration(target)*time.Second)
 	t.change(target)
 }
 
@@ -225,7 +224,7 @@ func (t *Target) change(target int) {
 func (t *Target) publish() {
 	for _, r := range t.pub.Renditions {
 		r.UpdateHold()
-		r.Bw.Target, r.iframeBandwidth.Target = r.Rule.TargetDuration(), r.Rule.TargetDuration()
+		r.Bw.Target, r.iframeBandwidth.Target = r.Rule.targetDuration(), r.Rule.targetDuration()
 		if len(r.Log) > r.From && !r.Gone && !r.Ended {
 			r.publishVersion()
 		}
@@ -239,7 +238,7 @@ func (t *Target) set(target int) {
 	t.current.Store(int32(target))
 	x.Target = target
 	if x.Hold = d.HoldFor; x.Hold == 0 {
-		x.Hold = x.TargetDuration() * 3 / 2
+		x.Hold = x.targetDuration() * 3 / 2
 	}
 	x.Block = d.blockFor(target)
 }

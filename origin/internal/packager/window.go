@@ -65,7 +65,7 @@ func (w *window) startWindow(now time.Time) {
 }
 
 // TargetDuration needs the channel's lock; viewers' requests use [live.Version.TargetDuration].
-func (w *window) TargetDuration() time.Duration { return w.Rule.TargetDuration() }
+func (w *window) TargetDuration() time.Duration { return w.Rule.targetDuration() }
 
 // pieces returns how many segments a gap of dur needs, and no fewer than least: "the EXTINF duration of each
 // Media Segment, when rounded, MUST be less than or equal to the target duration" holds for gaps

@@ -114,32 +114,14 @@ func (ro paired) Apply(u *pair.Update) error {
 	} else if !ro.servesOwn(now) {
 		ro.Lags.Store(true)
 	}
+	was := pub.State()
+	err := pub.Mirror.Apply(u, kept && !u.Joining, ro.switcher.Joined, now)
 	if u.Channel != nil {
-		ro.applyChannel(u.Channel, now)
+		ro.followEncoders(u.Channel, was, now)
 	}
-	if u.Ranges != nil {
-		pub.Ranges.Replace(*u.Ranges)
-	}
-	if kept && !u.Joining {
-		pub.Mirror.KeepFork()
-	}
-	if u.Skips {
-		pub.Mirror.NoteHole(now)
-	}
-	settles := u.Channel != nil || u.Multivariant != nil
-	for i := range u.Renditions {
-		x := &u.Renditions[i]
-		if sp := ro.switcher.Finishing; sp != nil {
-			sp.Joined(x.Name)
-		}
-		if err := pub.Mirror.ApplyRendition(x, u, now); err != nil {
-			ro.session = ""
-			return pair.Conflict("rendition " + x.Name + ": " + err.Error())
-		}
-		settles = settles || x.State != nil
-	}
-	if u.Multivariant != nil {
-		pub.Mirror.ApplyMultivariant(u.Multivariant)
+	if err != nil {
+		ro.session = ""
+		return pair.Conflict(err.Error())
 	}
 	if ro.promised, ro.split, ro.outrun, ro.watchedUntil = nil, false, u.Outrun, (time.Time{}); u.Joining {
 		ro.watchedUntil = ro.joinsBy(now)
@@ -150,7 +132,7 @@ func (ro paired) Apply(u *pair.Update) error {
 		ro.woke.Store(nil)
 		ro.Lags.Store(ro.outrun)
 	}
-	if settles {
+	if u.Channel != nil || u.Multivariant != nil || slices.ContainsFunc(u.Renditions, func(x pair.RenditionUpdate) bool { return x.State != nil }) {
 		ro.switcher.In.Settle(now)
 	}
 	if u.HandOver {
@@ -160,10 +142,10 @@ func (ro paired) Apply(u *pair.Update) error {
 	return nil
 }
 
-// applyChannel takes over what all renditions have in common.
-func (ro *Role) applyChannel(x *pair.ChannelUpdate, now time.Time) {
-	pub, sw, was := ro.pub, ro.switcher, ro.pub.State()
-	pub.Mirror.ApplyChannel(x, now)
+// followEncoders takes over what the leader says of the encoder on air, and drops this origin's encoders if the channel is
+// no longer live. was: its state before the update.
+func (ro *Role) followEncoders(x *pair.ChannelUpdate, was packager.State, now time.Time) {
+	pub, sw := ro.pub, ro.switcher
 	if sw.Floor = x.Floor; x.Air != nil {
 		if ro.current && x.Air.Failovers == sw.Air.Failovers+1 {
 			pub.Env.Metrics.Failovers.WithLabelValues(pub.Name).Inc()

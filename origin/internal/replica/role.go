@@ -190,7 +190,7 @@ func (ro *Role) standing(now time.Time) pair.Standing {
 	pub, sw := ro.pub, ro.switcher
 	s := pair.Standing{
 		Leads: ro.Leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.View.Withdrawn(),
-		Next: pub.Renditions.BehindAll(), Timeline: pub.Lines.Latest.Number, Audience: ro.viewers(now),
+		Next: behindAll(pub.Renditions), Timeline: pub.Lines.Latest.Number, Audience: ro.viewers(now),
 		Forked: ro.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.Since, Stored: pub.Stored, StateAt: pub.StateAt, Pinned: sw.Air.Pinned, PinnedAt: sw.Air.PinnedAt, Encoders: ro.switcher.LocalEncoders(now),
 	}
 	s.PinnedAge, s.StateAge = sw.TookPin.Age(s.PinnedAt, now), pub.TookState.Age(s.StateAt, now)
@@ -341,7 +341,7 @@ func (ro *Role) raiseFloor(now time.Time) {
 	if !ro.watchedUntil.IsZero() { // it has not joined the winner of a split yet, so the split goes on
 		ro.peerNext, ro.switcher.Floor = 0, nil
 	}
-	missed := ro.peerNext - min(ro.peerNext, pub.Renditions.BehindAll())
+	missed := ro.peerNext - min(ro.peerNext, behindAll(pub.Renditions))
 	first := uint64(0)
 	if missed > 0 {
 		first = ro.peerNext + 1 // it may have begun another segment since its report
@@ -418,4 +418,14 @@ func (ro *Role) adoptDecisions(peer *pair.Standing, now time.Time) {
 		pub.Log.Info("the operator's command has come from the other origin", "state", state.String())
 	}
 	pub.Mirror.DateState(peer.StateAt)
+}
+
+// behindAll returns the number behind all segments, open ones too; 0: there are none.
+func behindAll(all packager.Renditions) (next uint64) {
+	for _, r := range all {
+		if next = max(next, r.BehindLast()); r.Open != nil {
+			next = max(next, r.Open.Number+1)
+		}
+	}
+	return next
 }

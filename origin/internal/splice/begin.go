@@ -102,7 +102,7 @@ func (sp *Splice) resumes(pub *packager.Publication) (found bool) {
 // began. So viewers miss nothing, and see less than a segment twice. Each repetition leaves them further
 // behind, until a later segment can be chosen to make up for it. Only this origin's clock is used.
 func (sp *Splice) firstSegment(pub *packager.Publication, ahead time.Duration) (first *live.Segment, began time.Time) {
-	lead, target := sp.from.In.Pub.Renditions.Lead(), pub.Rule.TargetDuration()
+	lead, target := sp.from.In.Pub.Renditions.Lead(), pub.Target.Duration()
 	seen := pub.Renditions.Latest().Add(failover.Settle) // an encoder that stops sends its last media early
 	since := seen.Add(max(0, min(ahead-target/2, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
@@ -143,7 +143,7 @@ func (sp *Splice) cut(pub *packager.Publication, air *recording.Air, f *pair.Flo
 	elapsed := began.Sub(pub.Renditions.Latest().Add(air.Ahead))
 	restarted := pub.Renditions.Stopped() || slices.ContainsFunc(pub.Renditions, func(r *packager.Rendition) bool { return r.Restored })
 	pub.Cut(f, now)
-	date := timeline.Seam{Ends: pub.Renditions.Ends(), Elapsed: elapsed, Own: first.Date, Began: began}.Date()
+	date := timeline.Seam{Ends: latestEnd(pub.Renditions), Elapsed: elapsed, Own: first.Date, Began: began}.Date()
 	if off := first.Date.Sub(date); off.Abs() > timeline.ClocksAgree {
 		pub.Env.Faults.Of("clocks", pub.Name).Warn(sp.from.In.Pub.Log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
 	}
@@ -232,4 +232,14 @@ func (sp *Splice) connect(from, to *packager.Rendition) {
 		}
 	}
 	sp.tracks = append(sp.tracks, t)
+}
+
+// latestEnd returns the latest date at which the whole segments of a live rendition end; zero: none has any.
+func latestEnd(all packager.Renditions) (date time.Time) {
+	for _, r := range all {
+		if r.Placed && !r.Gone && r.Date.After(date) {
+			date = r.Date
+		}
+	}
+	return date
 }

@@ -216,7 +216,7 @@ func (s *Source) health(published packager.Renditions, audio bool) failover.Fact
 		}
 	}
 	if pub.Target.Usual == 0 {
-		f.Target = pub.Rule.TargetDuration()
+		f.Target = pub.Target.Duration()
 	}
 	f.NoVideo = slices.ContainsFunc(published, func(r *packager.Rendition) bool { return !r.Gone && r.HasVideo() }) && !slices.ContainsFunc(pub.Renditions, (*packager.Rendition).HasVideo)
 	f.Mute, f.Silent = f.Mute || lost && !apart || audio && audible == 0, audible > 0 && silent == audible

@@ -88,7 +88,7 @@ func (sw *Switcher) flow(now time.Time) {
 	}
 	if list := in.Ranges.Set.List(); changed && len(pub.Ranges.Set.List()) > 0 || len(list) > 0 && (len(list) != len(sp.ranges) || &list[0] != &sp.ranges[0]) {
 		sp.ranges = list
-		pub.Ranges.Push(pub.Ranges.Set.Adopt(list, sp.shift, pub.Rule.TargetDuration()), sp.shift, now)
+		pub.Ranges.Push(pub.Ranges.Set.Adopt(list, sp.shift, pub.Target.Duration()), sp.shift, now)
 	}
 	if changed {
 		sw.Role.Published()
@@ -121,7 +121,7 @@ func (sp *Splice) finishes(planned bool, now time.Time) bool {
 		for _, t := range sp.tracks {
 			sp.until = sequence.Later(sp.until, t.begun.Add(t.from.AverageDuration()/2))
 		}
-		sp.deadline = now.Add(sp.from.In.Pub.Rule.TargetDuration() * 3 / 2)
+		sp.deadline = now.Add(sp.from.In.Pub.Target.Duration() * 3 / 2)
 	}
 	return now.After(sp.deadline) || !slices.ContainsFunc(sp.tracks, func(t *track) bool {
 		next, _, _ := sp.peek(t)
@@ -265,7 +265,7 @@ func (sp *Splice) makeWay(pub *packager.Publication, t *track, s *live.Segment, 
 	r, line := t.to, sp.timeline(t, s)
 	if line > pub.Lines.Latest.Number && sp.fork == nil {
 		began := s.Listed.Add(-s.Duration)
-		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: pub.Renditions.Ends(), Elapsed: began.Sub(pub.Renditions.Latest()), Own: s.Date, Began: began}.Reshift(sp.shift)
+		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: latestEnd(pub.Renditions), Elapsed: began.Sub(pub.Renditions.Latest()), Own: s.Date, Began: began}.Reshift(sp.shift)
 		sp.openTimeline(pub, s)
 	}
 	switch {

@@ -46,8 +46,10 @@ func (sp *Splice) Replan(now time.Time) pair.Pace {
 }
 
 // Joined takes a rendition out of a fork, since the winner's segments follow.
-func (sp *Splice) Joined(name string) {
-	sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.to.Name == name })
+func (sw *Switcher) Joined(name string) {
+	if sp := sw.Finishing; sp != nil {
+		sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.to.Name == name })
+	}
 }
 
 // Bridge lets the fork go on as far as the winner allows, if there is one.
