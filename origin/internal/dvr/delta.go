@@ -42,8 +42,8 @@ func (l *list) deltaUpdate(target int) *deltaUpdate {
 		var s media.Segment
 		if i >= 0 {
 			s = tail[i]
-		} else if p, ok := x.listedBefore(at); ok && !p.before(e.from) {
-			s, at = x.segment(x.at(p)), p
+		} else if p, ok := x.pages.listedBefore(at); ok && !p.before(e.from) {
+			s, at = x.segment(x.pages.at(p)), p
 		} else {
 			return nil
 		}

@@ -21,7 +21,7 @@ type Index struct {
 	began time.Time // ages count from here, by the monotonic clock
 
 	mu          sync.RWMutex // guards what follows
-	pages       []*page      // by number, none of them empty
+	pages       pages        // none of them empty
 	names       nameTable
 	inits       []*media.Init
 	uses        []int                            // how many segments need each of inits; [0] of both stands for none
@@ -121,14 +121,14 @@ func (x *Index) Keep(seg *media.Segment, body seglog.Ref, published, until time.
 		}
 	}
 	x.uses[s.init]++
-	for p, ok := x.listedBefore(x.end()); ok; p, ok = x.listedBefore(p) {
-		was := x.at(p)
+	for p, ok := x.pages.listedBefore(x.pages.end()); ok; p, ok = x.pages.listedBefore(p) {
+		was := x.pages.at(p)
 		if !supersedes(s.date, was.date, was.dur) {
 			break
 		}
 		was.superseded = true
 		page := x.pages[p.page]
-		page.listed = x.summaryOf(extent{position{p.page, 0}, position{p.page, len(page.all)}})
+		page.listed = x.pages.summaryOf(extent{position{p.page, 0}, position{p.page, len(page.all)}})
 	}
 	n := len(x.pages)
 	if n == 0 || x.pages[n-1].id != s.number/pageSize {
@@ -182,11 +182,11 @@ func (x *Index) Find(number uint64) (s Stored, ok bool) {
 func (x *Index) From(number uint64) (s Stored, ok bool) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	p := x.fromNumber(number)
-	if p == x.end() {
+	p := x.pages.fromNumber(number)
+	if p == x.pages.end() {
 		return Stored{}, false
 	}
-	return x.stored(x.at(p)), true
+	return x.stored(x.pages.at(p)), true
 }
 
 func (x *Index) stored(e *entry) Stored {
@@ -291,7 +291,7 @@ func (x *Index) Span() (from, to time.Time, ok bool) {
 	defer x.mu.RUnlock()
 	if ok = len(x.pages) > 0; ok {
 		last := x.pages[len(x.pages)-1].all
-		from, to = x.at(x.listedFrom(position{})).begins(), last[len(last)-1].ends()
+		from, to = x.pages.at(x.pages.listedFrom(position{})).begins(), last[len(last)-1].ends()
 	}
 	return from, to, ok
 }
@@ -380,8 +380,8 @@ func (x *Index) Truncate(from uint64) {
 	if x.hold != noHold {
 		x.hold = min(x.hold, from)
 	}
-	cut := x.fromNumber(from)
-	if cut == x.end() {
+	cut := x.pages.fromNumber(from)
+	if cut == x.pages.end() {
 		return
 	}
 	x.lost, x.known = time.Now(), false // no delta update skips what players know under another name
@@ -489,4 +489,27 @@ func (x *Index) OldestAvailable(now time.Time, retention, longest time.Duration)
 		}
 	}
 	return file
+}
+
+// copyOf returns the segments of an extent, and then those of tail. The caller holds x.mu.
+func (x *Index) copyOf(s extent, tail []media.Segment) []media.Segment {
+	var out []media.Segment
+	for n := s.from.page; n <= s.to.page && n < len(x.pages); n++ {
+		all := x.pages[n].all
+		if n == s.to.page {
+			all = all[:s.to.at]
+		}
+		if n == s.from.page {
+			all = all[min(s.from.at, len(all)):]
+		}
+		if out == nil {
+			out = make([]media.Segment, 0, len(all)+len(tail))
+		}
+		for i := range all {
+			if !all[i].superseded {
+				out = append(out, x.segment(&all[i]))
+			}
+		}
+	}
+	return append(out, tail...)
 }

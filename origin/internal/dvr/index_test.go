@@ -61,7 +61,7 @@ func TestTruncate(t *testing.T) {
 	is := func(want string, last, file uint64) {
 		t.Helper()
 		var names []string
-		for _, s := range x.copyOf(extent{to: x.end()}, nil) {
+		for _, s := range x.copyOf(extent{to: x.pages.end()}, nil) {
 			names = append(names, s.Name())
 		}
 		if n, _ := x.Last(); strings.Join(names, " ") != want || n != last || x.OldestFile() != file {

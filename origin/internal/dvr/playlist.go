@@ -33,10 +33,10 @@ type list struct {
 
 // extent returns what is listed of the index, and of memory. The caller holds the lock of the index.
 func (l *list) extent() (extent, []media.Segment) {
-	s, tail := l.index.extent(l.from, l.to, &l.tail), l.tail.list
+	s, tail := l.index.pages.extent(l.from, l.to, &l.tail), l.tail.list
 	if l.trim {
 		tail = trimmed(tail, false, true)
-		s = l.index.trim(s, true, len(tail) == 0)
+		s = l.index.pages.trim(s, true, len(tail) == 0)
 		tail = trimmed(tail, s.empty(), false)
 	}
 	return s, tail
@@ -46,10 +46,10 @@ func (l *list) extent() (extent, []media.Segment) {
 func (l *list) summary() (first media.Segment, all summary) {
 	s, tail := l.extent()
 	if !s.empty() {
-		all = l.index.summaryOf(s)
+		all = l.index.pages.summaryOf(s)
 	}
 	if all.n > 0 {
-		first = l.index.segment(l.index.at(l.index.listedFrom(s.from)))
+		first = l.index.segment(l.index.pages.at(l.index.pages.listedFrom(s.from)))
 	} else if len(tail) > 0 {
 		first = tail[0]
 	}
@@ -138,8 +138,8 @@ func (l *list) someBlocks(kept *blocks, read map[blockKey]*block, dir string, gz
 		list, before = append(list, b), &to
 	}
 	for n := s.from.page; n <= s.to.page && n < len(x.pages) && !s.empty(); n++ {
-		if one := x.within(s, n); !one.empty() { // else all of it is superseded
-			add(listedPage{page: x.pages[n].id, indexed: one, changes: x.pages[n].changes, more: x.listedFrom(one.to).before(s.to)})
+		if one := x.pages.within(s, n); !one.empty() { // else all of it is superseded
+			add(listedPage{page: x.pages[n].id, indexed: one, changes: x.pages[n].changes, more: x.pages.listedFrom(one.to).before(s.to)})
 		}
 	}
 	for len(tail) > 0 {
@@ -163,10 +163,10 @@ func (p *listedPage) ends(x *Index) (first, last media.Segment) {
 		first, last = p.tail[0], p.tail[n-1]
 	}
 	if !p.indexed.empty() {
-		first = x.segment(x.at(p.indexed.from))
+		first = x.segment(x.pages.at(p.indexed.from))
 		if len(p.tail) == 0 {
-			to, _ := x.listedBefore(p.indexed.to)
-			last = x.segment(x.at(to))
+			to, _ := x.pages.listedBefore(p.indexed.to)
+			last = x.segment(x.pages.at(to))
 		}
 	}
 	return first, last

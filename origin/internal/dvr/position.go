@@ -1,10 +1,9 @@
 package dvr
 
-import (
-	"sort"
+import "sort"
 
-	"weir/internal/media"
-)
+// pages are those of an [Index], by number. Their methods find segments, and need Index.mu held.
+type pages []*page
 
 // A position is where a segment is in an index: in which page, and where in it. It is one only while
 // Index.mu is held.
@@ -12,30 +11,30 @@ type position struct{ page, at int }
 
 func (p position) before(o position) bool { return p.page < o.page || p.page == o.page && p.at < o.at }
 
-func (x *Index) at(p position) *entry { return &x.pages[p.page].all[p.at] }
+func (x pages) at(p position) *entry { return &x[p.page].all[p.at] }
 
 // end is the position behind the last segment.
-func (x *Index) end() position { return position{len(x.pages), 0} }
+func (x pages) end() position { return position{len(x), 0} }
 
 // fromNumber returns the position of the first segment with that number or a higher one, or the end.
-func (x *Index) fromNumber(number uint64) position {
-	n := sort.Search(len(x.pages), func(i int) bool { all := x.pages[i].all; return all[len(all)-1].number >= number })
-	if n == len(x.pages) {
+func (x pages) fromNumber(number uint64) position {
+	n := sort.Search(len(x), func(i int) bool { all := x[i].all; return all[len(all)-1].number >= number })
+	if n == len(x) {
 		return x.end()
 	}
-	all := x.pages[n].all
+	all := x[n].all
 	return position{n, sort.Search(len(all), func(i int) bool { return all[i].number >= number })}
 }
 
 // listedBefore returns the last position before p of a segment that is not superseded.
-func (x *Index) listedBefore(p position) (position, bool) {
+func (x pages) listedBefore(p position) (position, bool) {
 	for {
 		for p.at == 0 {
 			if p.page == 0 {
 				return p, false
 			}
 			p.page--
-			p.at = len(x.pages[p.page].all)
+			p.at = len(x[p.page].all)
 		}
 		if p.at--; !x.at(p).superseded {
 			return p, true
@@ -44,9 +43,9 @@ func (x *Index) listedBefore(p position) (position, bool) {
 }
 
 // listedFrom returns the first position from p on of a segment that is not superseded, or the end.
-func (x *Index) listedFrom(p position) position {
-	for ; p.page < len(x.pages); p = (position{p.page + 1, 0}) {
-		for ; p.at < len(x.pages[p.page].all); p.at++ {
+func (x pages) listedFrom(p position) position {
+	for ; p.page < len(x); p = (position{p.page + 1, 0}) {
+		for ; p.at < len(x[p.page].all); p.at++ {
 			if !x.at(p).superseded {
 				return p
 			}
@@ -57,16 +56,16 @@ func (x *Index) listedFrom(p position) position {
 
 // search returns the position of the first segment that is listed and has what all behind it have, too,
 // or the end.
-func (x *Index) search(has func(s *entry) bool) position {
+func (x pages) search(has func(s *entry) bool) position {
 	lastHas := func(before position) bool {
 		p, ok := x.listedBefore(before)
 		return ok && has(x.at(p))
 	}
-	n := sort.Search(len(x.pages), func(i int) bool { return lastHas(position{i + 1, 0}) })
-	if n == len(x.pages) {
+	n := sort.Search(len(x), func(i int) bool { return lastHas(position{i + 1, 0}) })
+	if n == len(x) {
 		return x.end()
 	}
-	return position{n, sort.Search(len(x.pages[n].all)-1, func(i int) bool { return lastHas(position{n, i + 1}) })}
+	return position{n, sort.Search(len(x[n].all)-1, func(i int) bool { return lastHas(position{n, i + 1}) })}
 }
 
 // An extent is a part of an Index that a playlist lists: the segments from one position to before
@@ -76,8 +75,8 @@ type extent struct{ from, to position }
 func (s extent) empty() bool { return !s.from.before(s.to) }
 
 // extent returns the segments of which some part lies after from, that begin before to, and that are
-// not for m to list. The caller holds x.mu.
-func (x *Index) extent(from, to int64, m *tail) extent {
+// not for m to list.
+func (x pages) extent(from, to int64, m *tail) extent {
 	return extent{
 		x.search(func(s *entry) bool { return s.date+int64(s.dur) > from }),
 		x.search(func(s *entry) bool {
@@ -87,8 +86,8 @@ func (x *Index) extent(from, to int64, m *tail) extent {
 }
 
 // within returns the part of an extent that is in the n-th page, from the first segment on that is listed.
-func (x *Index) within(s extent, n int) extent {
-	one := extent{position{n, 0}, position{n, len(x.pages[n].all)}}
+func (x pages) within(s extent, n int) extent {
+	one := extent{position{n, 0}, position{n, len(x[n].all)}}
 	if n == s.from.page {
 		one.from = s.from
 	}
@@ -100,7 +99,7 @@ func (x *Index) within(s extent, n int) extent {
 }
 
 // trim takes gaps off its ends, where they are the playlist's.
-func (x *Index) trim(s extent, front, back bool) extent {
+func (x pages) trim(s extent, front, back bool) extent {
 	for front && !s.empty() && x.at(s.from).gap() {
 		s.from = x.listedFrom(position{s.from.page, s.from.at + 1})
 	}
@@ -116,9 +115,9 @@ func (x *Index) trim(s extent, front, back bool) extent {
 
 // summaryOf is what playlists say of an extent. It looks at the segments of its first and last page alone:
 // where segments went from the front, the page may have the target duration of one that is gone.
-func (x *Index) summaryOf(e extent) (c summary) {
-	for n := e.from.page; n <= e.to.page && n < len(x.pages); n++ {
-		p := x.pages[n]
+func (x pages) summaryOf(e extent) (c summary) {
+	for n := e.from.page; n <= e.to.page && n < len(x); n++ {
+		p := x[n]
 		if n > e.from.page && n < e.to.page {
 			c.addAll(p.listed)
 			continue
@@ -137,27 +136,4 @@ func (x *Index) summaryOf(e extent) (c summary) {
 		}
 	}
 	return c
-}
-
-// copyOf returns the segments of an extent, and then those of tail. The caller holds x.mu.
-func (x *Index) copyOf(s extent, tail []media.Segment) []media.Segment {
-	var out []media.Segment
-	for n := s.from.page; n <= s.to.page && n < len(x.pages); n++ {
-		all := x.pages[n].all
-		if n == s.to.page {
-			all = all[:s.to.at]
-		}
-		if n == s.from.page {
-			all = all[min(s.from.at, len(all)):]
-		}
-		if out == nil {
-			out = make([]media.Segment, 0, len(all)+len(tail))
-		}
-		for i := range all {
-			if !all[i].superseded {
-				out = append(out, x.segment(&all[i]))
-			}
-		}
-	}
-	return append(out, tail...)
 }

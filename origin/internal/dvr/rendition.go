@@ -95,7 +95,7 @@ func (r *Rendition) listed(from, to int64) []media.Segment {
 	t := r.tail(from, to)
 	r.Index.mu.RLock()
 	defer r.Index.mu.RUnlock()
-	return r.Index.copyOf(r.Index.extent(from, to, &t), t.list)
+	return r.Index.copyOf(r.Index.pages.extent(from, to, &t), t.list)
 }
 
 // claimed returns the earliest date in memory.
