@@ -88,8 +88,16 @@ func (l *Library) newDir(name string) string {
 	return l.dir(name)
 }
 
-// readDescription reads the description in a directory of the Library; errUnfinished: it has none.
-func (l *Library) readDescription(base string) (*description, error) {
+// A folder is where the programmes are on disk.
+type folder struct {
+	fs   disk.FS
+	root string // has a directory for each programme
+}
+
+func (x *folder) dir(base string) string { return path.Join(x.root, base) }
+
+// readDescription reads the description in a directory; errUnfinished: it has none.
+func (x *folder) readDescription(base string) (*description, error) {
 	if strings.HasSuffix(base, partSuffix) {
 		return nil, errUnfinished
 	}
@@ -97,14 +105,14 @@ func (l *Library) readDescription(base string) (*description, error) {
 	if !paths.ValidChannel(name) || copied && !validID(id) {
 		return nil, errors.New("this is no asset's name")
 	}
-	infos, err := l.fs.ReadDir(l.dir(base))
+	infos, err := x.fs.ReadDir(x.dir(base))
 	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(infos, func(i disk.Info) bool { return i.Name == descriptionFile }) {
 		return nil, errUnfinished
 	}
-	f, err := l.fs.Open(path.Join(l.dir(base), descriptionFile))
+	f, err := x.fs.Open(path.Join(x.dir(base), descriptionFile))
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +143,7 @@ func (l *Library) readDescription(base string) (*description, error) {
 }
 
 // writeDescription puts a description into the programme's directory: from then on it is there.
-func (l *Library) writeDescription(dir string, is *description) error {
+func (x *folder) writeDescription(dir string, is *description) error {
 	text, err := json.MarshalIndent(is, "", "  ")
 	if err != nil {
 		return err
@@ -143,22 +151,22 @@ func (l *Library) writeDescription(dir string, is *description) error {
 	if len(text) > maxDescription {
 		return fmt.Errorf("%s would have %d bytes, at most %d are read", descriptionFile, len(text), maxDescription)
 	}
-	return disk.Replace(l.fs, path.Join(dir, descriptionFile), text)
+	return disk.Replace(x.fs, path.Join(dir, descriptionFile), text)
 }
 
 // removeDescription keeps a restart from bringing a directory back, even without its record.
-func (l *Library) removeDescription(d *directory) error {
-	if err := l.fs.Remove(path.Join(d.dir, descriptionFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+func (x *folder) removeDescription(d *directory) error {
+	if err := x.fs.Remove(path.Join(d.dir, descriptionFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	d.bare = true
-	return l.fs.SyncDir(d.dir)
+	return x.fs.SyncDir(d.dir)
 }
 
 // removeDir removes a directory of plain files, the description first: what is left after a
 // crash is unfinished, not broken.
-func (l *Library) removeDir(dir string) error {
-	infos, err := l.fs.ReadDir(dir)
+func (x *folder) removeDir(dir string) error {
+	infos, err := x.fs.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -175,14 +183,14 @@ func (l *Library) removeDir(dir string) error {
 		return 0
 	})
 	for _, i := range infos {
-		if err := l.fs.Remove(path.Join(dir, i.Name)); err != nil {
+		if err := x.fs.Remove(path.Join(dir, i.Name)); err != nil {
 			return err
 		}
 		if i.Name == descriptionFile {
-			if err := l.fs.SyncDir(dir); err != nil {
+			if err := x.fs.SyncDir(dir); err != nil {
 				return err
 			}
 		}
 	}
-	return l.fs.RemoveDir(dir)
+	return x.fs.RemoveDir(dir)
 }

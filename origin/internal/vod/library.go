@@ -17,13 +17,11 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
-	"path"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"weir/internal/disk"
 	"weir/internal/faultlog"
 	"weir/internal/records"
 	"weir/internal/web"
@@ -69,11 +67,10 @@ type Info struct {
 	ID             string `json:"-"` // tells it from others that had or will have its name
 }
 
-// A Library has all finished programmes of an origin.
+// A Library has all finished programmes of an origin. It has many methods because making, copying, reconciling and
+// expiring programmes all change the same maps of names under one lock.
 type Library struct {
 	opts    Options
-	fs      disk.FS
-	root    string // has a directory for each programme
 	faults  faultlog.Log
 	slots   chan struct{} // reads of logs at once
 	copying atomic.Int64  // bytes on disk of copies that are not finished
@@ -84,6 +81,7 @@ type Library struct {
 
 	own    *ownRecords // nil: it was given records
 	shared Shared
+	folder
 	follower
 
 	mu        sync.Mutex              // guards what follows
@@ -167,8 +165,6 @@ func (l *Library) restore(base string) {
 		l.opts.Log.Warn("cannot remove an unfinished asset", "asset", base, "error", err)
 	}
 }
-
-func (l *Library) dir(base string) string { return path.Join(l.root, base) }
 
 // List returns all programmes, by name.
 func (l *Library) List() (out []Info) {
