@@ -55,16 +55,19 @@ type refusal struct {
 	Text   string `json:"text"`
 }
 
+// A client makes the requests whose responses are JSON.
+type client struct{ web.Handler }
+
 // call sends a request to the peer and decodes the JSON of its response into out, unless that is nil. A refusal
 // is returned as a [web.Error].
-func (l *Link) call(ctx context.Context, path string, body io.Reader, size int64, out any) error {
+func (c client) call(ctx context.Context, path string, body io.Reader, size int64, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	req := &web.Request{Method: http.MethodGet, Path: path}
 	if body != nil {
 		req.Method, req.Body, req.Header = http.MethodPost, body, web.NewHeader("Content-Length", strconv.FormatInt(size, 10))
 	}
-	resp, err := l.opts.Client.Serve(ctx, req)
+	resp, err := c.Serve(ctx, req)
 	if err != nil {
 		return unreachable{err}
 	}
@@ -106,22 +109,23 @@ func Refusal(err error) string {
 }
 
 // post is call with a request of JSON.
-func (l *Link) post(ctx context.Context, path string, in, out any) error {
+func (c client) post(ctx context.Context, path string, in, out any) error {
 	text, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
-	return l.call(ctx, path, bytes.NewReader(text), int64(len(text)), out)
+	return c.call(ctx, path, bytes.NewReader(text), int64(len(text)), out)
 }
 
-func (l *Link) fetchReport(ctx context.Context) (*report, error) {
+// fetchReport requests the peer's report. own is the ID of this process.
+func (c client) fetchReport(ctx context.Context, own string) (*report, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, awayAfter, errors.New("no answer within "+awayAfter.String()))
 	defer cancel()
 	var r report
-	switch err := l.call(ctx, reportPath, nil, 0, &r); {
+	switch err := c.call(ctx, reportPath, nil, 0, &r); {
 	case err != nil:
 		return nil, err
-	case r.ID == l.id:
+	case r.ID == own:
 		return nil, errors.New("the address is that of this origin")
 	case r.ID == "" || r.Disk >= recording.States:
 		return nil, errors.New("the answer is not an origin's report")
@@ -166,7 +170,7 @@ func (l *Link) startSending(ctx context.Context, name string, c Channel, n News,
 func (l *Link) send(ctx context.Context, name string, c Channel, depose bool) (err error) {
 	g, h := c.Greet(), &Holding{}
 	g.Depose = depose
-	if err := l.post(ctx, greetPath+name, g, h); err != nil {
+	if err := l.client.post(ctx, greetPath+name, g, h); err != nil {
 		c.Fail(err)
 		return err
 	}
@@ -205,7 +209,7 @@ func (l *Link) sendUpdate(ctx context.Context, name string, u *Update) error {
 	if err != nil {
 		return err
 	}
-	if err := l.call(ctx, updatePath+name, body, size, nil); err != nil {
+	if err := l.client.call(ctx, updatePath+name, body, size, nil); err != nil {
 		return err
 	}
 	l.opts.Metrics.sent.Add(float64(size))

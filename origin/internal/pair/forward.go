@@ -156,7 +156,7 @@ func (l *Link) tryBoth(ctx context.Context, h *hearing, cmd Command) (Result, er
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(h.contact, cancel)()
-	err := l.post(ctx, commandPath, cmd, &res)
+	err := l.client.post(ctx, commandPath, cmd, &res)
 	// Commands may be repeated. A peer that lacks the channel leaves it to this origin.
 	if _, failed := errors.AsType[unreachable](err); failed || web.ReasonOf(err) == "no_such_channel" && errors.Is(own, ErrFollows) {
 		return res, ErrFollows

@@ -131,6 +131,7 @@ type Options struct {
 // A Link connects an origin with its peer.
 type Link struct {
 	opts     Options
+	client   client
 	id       string // of this process
 	faults   faultlog.Log
 	kick     chan struct{}
@@ -182,7 +183,7 @@ func New(o Options) *Link {
 	if o.Owners == nil {
 		o.Owners = &recording.Owners{}
 	}
-	l := &Link{opts: o, id: rand.Text(), kick: make(chan struct{}, 1), slots: make(chan struct{}, maxForwarded), loading: make(chan struct{}, maxPast), sending: map[Channel]*sender{}}
+	l := &Link{opts: o, client: client{o.Client}, id: rand.Text(), kick: make(chan struct{}, 1), slots: make(chan struct{}, maxForwarded), loading: make(chan struct{}, maxPast), sending: map[Channel]*sender{}}
 	l.status = Status{State: Starting, Since: time.Now()}
 	l.pulse.Store(new(time.Now()))
 	l.calls.Store(&calls{})
@@ -282,9 +283,9 @@ func (l *Link) await(ctx context.Context) (*hearing, error) {
 func (l *Link) ask(ctx context.Context) {
 	sure, asked := l.Sure(), time.Now()
 	h := &hearing{known: true}
-	h.report, h.err = l.fetchReport(ctx)
+	h.report, h.err = l.client.fetchReport(ctx, l.id)
 	if h.err != nil && time.Since(asked) < awayAfter { // a kept connection may have been closed
-		h.report, h.err = l.fetchReport(ctx)
+		h.report, h.err = l.client.fetchReport(ctx, l.id)
 	}
 	if ctx.Err() != nil || l.wokeSince(asked) {
 		return
