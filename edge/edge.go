@@ -64,7 +64,6 @@ import (
 type Edge struct {
 	opts    Options
 	cache   *cache.Cache
-	parser  *request.Parser
 	shedder *overload.Shedder
 	access  *access.Control
 	live    *live.Stage // first stage of the chain that fetches what the cache lacks
@@ -118,7 +117,7 @@ func New(o Options) (*Edge, error) {
 	reply := &responder{slices: slices, live: playlists, patience: o.OriginTimeout, cors: cors,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer), log: o.Log}
 	return &Edge{
-		opts: o, cache: o.Cache, parser: parser, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
+		opts: o, cache: o.Cache, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
 		cmsd:    newCMSD(&o),
 		pauses:  &pauses{shedder: shedder, limit: o.Cache.Load().Limit / 4},
 		writer:  personal.New(steeringName, entryPathway, o.Packed, o.Registerer),

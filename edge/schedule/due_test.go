@@ -2,6 +2,8 @@ package schedule
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -230,4 +232,13 @@ func TestAGapIsNeitherListedNorDue(t *testing.T) {
 	expect(t, "listed with media", b.Lists("/v/seg15.ts"), true)
 	tell(t, b, 2, window(10, 5, "#EXT-X-GAP\n#EXTINF:2,\nseg15.ts\n"), as("/v/iframes.m3u8"))
 	expect(t, "listed, and a gap in another playlist", b.Lists("/v/seg15.ts"), true)
+}
+
+// name returns the key of number n.
+func (p pattern) name(n uint64) string {
+	d := strconv.FormatUint(n, 10)
+	if pad := p.width - len(d); pad > 0 {
+		d = strings.Repeat("0", pad) + d
+	}
+	return p.before + d + p.after
 }

@@ -87,15 +87,6 @@ func (p pattern) number(key string) (uint64, bool) {
 	return n, err == nil
 }
 
-// name returns the key of number n.
-func (p pattern) name(n uint64) string {
-	d := strconv.FormatUint(n, 10)
-	if pad := p.width - len(d); pad > 0 {
-		d = strings.Repeat("0", pad) + d
-	}
-	return p.before + d + p.after
-}
-
 // updatePattern updates the pattern of r, and checks its predictions.
 func (b *Book) updatePattern(r *rendition, v Verdict) {
 	if v == Same {

@@ -1,6 +1,6 @@
 // Package ffmpeg runs FFmpeg and detects its capabilities.
 //
-// It promises that a process ends when the caller stops it or closes its pipes, and when weir ends, however that
+// It promises that a process ends when the caller kills it or closes its pipes, and when weir ends, however that
 // happens, and that secrets are masked in its log.
 package ffmpeg
 
@@ -15,7 +15,6 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 )
 
 // Options configures a process.
@@ -43,9 +42,6 @@ type Line struct {
 // kept is how many lines of warnings and errors are kept.
 const kept = 20
 
-// stopWithin is how long a process may take to end in good order.
-const stopWithin = 2 * time.Second
-
 // A Process is a running FFmpeg. The caller of Start reads Out and Pipes to their ends, or closes them, and calls Wait.
 type Process struct {
 	In    *os.File // nil without Options.Input
@@ -55,7 +51,6 @@ type Process struct {
 	cmd     *exec.Cmd
 	secrets secrets
 	usual   []string
-	grace   time.Duration // stopWithin, unless a test lengthens it
 	ended   chan struct{}
 	err     error // of its end, set before ended is closed
 	killed  error // why the kernel killed it, as err is
@@ -66,7 +61,7 @@ type Process struct {
 
 // Start starts a process.
 func Start(o Options) (*Process, error) {
-	p := &Process{cmd: exec.Command(o.Program, o.Args...), usual: o.Usual, grace: stopWithin, secrets: newSecrets(o.Secrets), ended: make(chan struct{})}
+	p := &Process{cmd: exec.Command(o.Program, o.Args...), usual: o.Usual, secrets: newSecrets(o.Secrets), ended: make(chan struct{})}
 	p.cmd.Env = environment()
 	var theirs []*os.File // ends of pipes that the process has
 	fail := func(err error) (*Process, error) {
@@ -305,22 +300,8 @@ var general = []string{"Conversion failed", "Error opening output file", "Error 
 	"frames left in the queue", "Error opening input file ", "Error : ", "Error splitting the argument list", "Task finished with error", "Terminating thread",
 	"Nothing was written", "Error sending frames", "Error initializing complex filters", "To ignore this, add"}
 
-// Stop ends the process: in good order, if it does not take too long.
-func (p *Process) Stop() {
-	p.signal(syscall.SIGTERM)
-	t := time.NewTimer(p.grace)
-	defer t.Stop()
-	select {
-	case <-p.ended:
-	case <-t.C:
-		p.Kill()
-	}
-}
-
 // Kill ends the process at once.
-func (p *Process) Kill() { p.signal(syscall.SIGKILL) }
-
-func (p *Process) signal(s syscall.Signal) { _ = signalGroup(p.cmd.Process, s) }
+func (p *Process) Kill() { _ = signalGroup(p.cmd.Process, syscall.SIGKILL) }
 
 // signalGroup reaches a process that spawn started and its children: where the program is a script, FFmpeg is one.
 func signalGroup(p *os.Process, s syscall.Signal) error {

@@ -69,31 +69,6 @@ func TestFFmpegEndsWhenItsInputIsClosed(t *testing.T) {
 	}
 }
 
-// What FFmpeg has encoded by then it still writes: the first byte comes before the test says stop.
-func TestStopEndsFFmpegInGoodOrder(t *testing.T) {
-	p, err := Start(Options{Program: "ffmpeg", Args: endless})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.ReadFull(p.Out, make([]byte, 188)); err != nil {
-		t.Fatal(err)
-	}
-	rest := make(chan error)
-	go func() {
-		_, err := io.Copy(io.Discard, p.Out)
-		rest <- err
-	}()
-	p.grace = time.Minute
-	p.Stop()
-	if err := <-rest; err != nil {
-		t.Error(err)
-	}
-	_ = wait(t, p) // FFmpeg calls a signal an error
-	if said := p.cmd.ProcessState.String(); said != "exit status 255" {
-		t.Errorf("FFmpeg ended with %s", said)
-	}
-}
-
 func TestKillEndsFFmpegAtOnce(t *testing.T) {
 	p := start(t, Options{Program: "ffmpeg", Args: endless})
 	p.Kill()
@@ -101,41 +76,18 @@ func TestKillEndsFFmpegAtOnce(t *testing.T) {
 		t.Error("Wait of a killed process has no error")
 	}
 	p.Kill() // has no effect
-	p.Stop()
 }
 
 // encoder.ffmpeg may name a script that starts FFmpeg without exec.
-func TestStopAndKillReachWhatAScriptStarted(t *testing.T) {
+func TestKillReachesWhatAScriptStarted(t *testing.T) {
 	tier.In(t, tier.Timing)
-	f := func(how string, end func(*Process)) {
-		t.Helper()
-		said := make(chan Line, 1)
-		p := start(t, Options{Program: script(t, "sh -c 'echo up >&2; sleep 600; true'\ntrue"), Line: func(l Line) { said <- l }})
-		<-said
-		p.grace = time.Hour // the child holds the log open, so the process ends only if the first signal reaches it
-		began := time.Now()
-		go end(p)
-		_ = wait(t, p)
-		tier.AtMost(t, how+" of a script and its child", time.Since(began), stopWithin)
-	}
-	f("Stop", (*Process).Stop)
-	f("Kill", (*Process).Kill)
-}
-
-func TestStopKillsAProcessThatIgnoresIt(t *testing.T) {
-	tier.In(t, tier.Timing)
-	tier.Long(t)
 	said := make(chan Line, 1)
-	p := start(t, Options{Program: script(t, "trap '' TERM\necho up >&2\nwhile :; do sleep 0.1; done"), Line: func(l Line) { said <- l }})
+	p := start(t, Options{Program: script(t, "sh -c 'echo up >&2; sleep 600; true'\ntrue"), Line: func(l Line) { said <- l }})
 	<-said
 	began := time.Now()
-	p.Stop()
-	_ = wait(t, p)
-	took := time.Since(began)
-	if took < stopWithin {
-		t.Errorf("Stop took %v, not %v", took, stopWithin)
-	}
-	tier.AtMost(t, "Stop of a process that ignores it", took, stopWithin+5*time.Second)
+	p.Kill()
+	_ = wait(t, p) // the child holds the log open, so the process ends only if the signal reaches it
+	tier.AtMost(t, "Kill of a script and its child", time.Since(began), 2*time.Second)
 }
 
 // An operator shares logs: they must not give the camera away.

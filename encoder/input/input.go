@@ -163,15 +163,6 @@ func (in *Input) FileName() string {
 	return name
 }
 
-// In returns the input with its file name, if it has one, relative to a directory.
-func (in Input) In(join func(name string) string) Input {
-	if name := in.FileName(); name != "" {
-		in.source = slices.Clone(in.source)
-		in.source[len(in.source)-1] = "file:" + join(name)
-	}
-	return in
-}
-
 // args takes options that the operator wrote for FFmpeg.
 func (in Input) args(text string) (Input, error) {
 	words, err := split(text)

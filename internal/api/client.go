@@ -123,13 +123,6 @@ func (c *Client) AddDateRange(ctx context.Context, name string, d DateRange) (al
 	return all, status == http.StatusCreated, err
 }
 
-// Assets returns all assets, by name.
-func (c *Client) Assets(ctx context.Context) ([]Asset, error) {
-	var a Assets
-	_, err := c.request(ctx, http.MethodGet, AssetsPath, nil, &a)
-	return a.Assets, err
-}
-
 // MakeAsset makes one, and returns when it can be played.
 func (c *Client) MakeAsset(ctx context.Context, r AssetRequest) (a Asset, err error) {
 	_, err = c.request(ctx, http.MethodPost, AssetsPath, r, &a)

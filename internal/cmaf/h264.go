@@ -16,12 +16,6 @@ var (
 	errBadSPS = errors.New("unreadable sequence parameter set")
 )
 
-// H264 is ParametersH264 without the transfer characteristics.
-func H264(sps []byte) (codec string, w, h int, fps float64, err error) {
-	s, err := ParametersH264(sps)
-	return s.Codec, s.Width, s.Height, s.FrameRate, err
-}
-
 // ParametersH264 reads a sequence parameter set (ITU-T H.264 7.3.2.1.1), its NAL header
 // included.
 func ParametersH264(sps []byte) (Parameters, error) {

@@ -6,12 +6,6 @@ import (
 	"strings"
 )
 
-// H265 is ParametersH265 without the transfer characteristics.
-func H265(sps []byte) (codec string, w, h int, fps float64, err error) {
-	s, err := ParametersH265(sps)
-	return s.Codec, s.Width, s.Height, s.FrameRate, err
-}
-
 // ParametersH265 reads a sequence parameter set (ITU-T H.265 7.3.2.2), its NAL header
 // included. The codec string is that of ISO 14496-15 annex E.
 func ParametersH265(sps []byte) (Parameters, error) {

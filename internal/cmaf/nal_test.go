@@ -25,25 +25,25 @@ func TestParameterSetsSayCodecSizeAndRate(t *testing.T) {
 		}
 	}
 	// high profile, cropped to 1080 lines
-	f(H264, "67640028acd940780227e5c04400000fa40003a9803c60c658", "avc1.640028", 1920, 1080, 30000.0/1001)
+	f(sps264, "67640028acd940780227e5c04400000fa40003a9803c60c658", "avc1.640028", 1920, 1080, 30000.0/1001)
 	// interlaced
-	f(H264, "67640028acd94078044fde0220000003002000000643e2c5b2c0", "avc1.640028", 1920, 1080, 25)
+	f(sps264, "67640028acd94078044fde0220000003002000000643e2c5b2c0", "avc1.640028", 1920, 1080, 25)
 	// 4:2:2, 10 bits
-	f(H264, "677a0020b6cd9405005bb011000003000100000300640f183196", "avc1.7a0020", 1280, 720, 50)
+	f(sps264, "677a0020b6cd9405005bb011000003000100000300640f183196", "avc1.7a0020", 1280, 720, 50)
 	// 4:4:4
-	f(H264, "67f40015919b28363fcfe022000003000200000300601e2c5b2c", "avc1.f40015", 426, 240, 24)
+	f(sps264, "67f40015919b28363fcfe022000003000200000300601e2c5b2c", "avc1.f40015", 426, 240, 24)
 	// scaling lists and HRD parameters
-	f(H264, "6764001facd900a02ff9701100000300010000030078604000f424001e84a4d38078c18cb0", "avc1.64001f", 640, 360, 60)
+	f(sps264, "6764001facd900a02ff9701100000300010000030078604000f424001e84a4d38078c18cb0", "avc1.64001f", 640, 360, 60)
 	// monochrome
-	f(H264, "6764000cf36505067e37016c80000003008000000a078a14cb", "avc1.64000c", 320, 180, 10)
+	f(sps264, "6764000cf36505067e37016c80000003008000000a078a14cb", "avc1.64000c", 320, 180, 10)
 
-	f(H265, "420101016000000300900000030000030078a003c0801107cb965654a4c2f01680800001f480002ee004", "hvc1.1.6.L120.90", 1920, 1080, 24000.0/1001)
+	f(sps265, "420101016000000300900000030000030078a003c0801107cb965654a4c2f01680800001f480002ee004", "hvc1.1.6.L120.90", 1920, 1080, 24000.0/1001)
 	// main 10, high tier, HRD parameters
-	f(H265, "420101022000000300900000030000030099a001e020021c4d965654a4c2f0168080000003008000001e30d64c3f0000989680004c4b44", "hvc1.2.4.L153.90", 3840, 2160, 60)
+	f(sps265, "420101022000000300900000030000030099a001e020021c4d965654a4c2f0168080000003008000001e30d64c3f0000989680004c4b44", "hvc1.2.4.L153.90", 3840, 2160, 60)
 	// temporal layers and scaling lists
-	f(H265, "42010201600000030090000003000003005a0000a006c201e1cde59594aca949c2f0168080000003008000000f04", "hvc1.1.6.L90.90", 854, 480, 30)
+	f(sps265, "42010201600000030090000003000003005a0000a006c201e1cde59594aca949c2f0168080000003008000000f04", "hvc1.1.6.L90.90", 854, 480, 30)
 	// 4:2:2
-	f(H265, "4201010408000003009d0800000300005ab005020171f16d965654a4c2f0168080000003008000001904", "hvc1.4.10.L90.9D.8", 640, 358, 50)
+	f(sps265, "4201010408000003009d0800000300005ab005020171f16d965654a4c2f0168080000003008000001904", "hvc1.4.10.L90.9D.8", 640, 358, 50)
 }
 
 // mp4ff makes a slice of as many frames as
@@ -60,16 +60,16 @@ func TestHostileParameterSetsAreRefused(t *testing.T) {
 		}
 	}
 	// pic_order_cnt_type 1 with 2^31-2 frames in its cycle
-	f(H264, "6742c01ed2bc00000001ffffffff")
-	f(H264, "")
-	f(H264, "67")
-	f(H264, "68ce3c80")
-	f(H264, "67640028")
-	f(H264, "67000000000000000000000000000000000000")
-	f(H265, "")
-	f(H265, "42010101")
-	f(H265, "4201ffffffffffffffffffffffffffffffffffffffffffffff")
-	f(H264, "67640028"+hex.EncodeToString(make([]byte, maxSPS)))
+	f(sps264, "6742c01ed2bc00000001ffffffff")
+	f(sps264, "")
+	f(sps264, "67")
+	f(sps264, "68ce3c80")
+	f(sps264, "67640028")
+	f(sps264, "67000000000000000000000000000000000000")
+	f(sps265, "")
+	f(sps265, "42010101")
+	f(sps265, "4201ffffffffffffffffffffffffffffffffffffffffffffff")
+	f(sps264, "67640028"+hex.EncodeToString(make([]byte, maxSPS)))
 }
 
 func FuzzParameterSets(f *testing.F) {
@@ -83,7 +83,7 @@ func FuzzParameterSets(f *testing.F) {
 	}
 	f.Add([]byte{0x93, 1, 18, 0x80})
 	f.Fuzz(func(t *testing.T, p []byte) {
-		for _, parse := range []func([]byte) (string, int, int, float64, error){H264, H265} {
+		for _, parse := range []func([]byte) (string, int, int, float64, error){sps264, sps265} {
 			codec, w, h, fps, err := parse(p)
 			if err == nil && (codec == "" || w <= 0 || h <= 0 || w > 2*maxSide || h > 2*maxSide || fps < 0 || fps > 1000) {
 				t.Errorf("%s %dx%d %v", codec, w, h, fps)
@@ -93,4 +93,14 @@ func FuzzParameterSets(f *testing.F) {
 		extendedObject(p)
 		Messages(p, func(int, []byte) {})
 	})
+}
+
+func sps264(sps []byte) (codec string, w, h int, fps float64, err error) {
+	s, err := ParametersH264(sps)
+	return s.Codec, s.Width, s.Height, s.FrameRate, err
+}
+
+func sps265(sps []byte) (codec string, w, h int, fps float64, err error) {
+	s, err := ParametersH265(sps)
+	return s.Codec, s.Width, s.Height, s.FrameRate, err
 }

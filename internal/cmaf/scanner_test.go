@@ -68,7 +68,7 @@ func TestSegmentsSayTheirTimes(t *testing.T) {
 	got, err := InspectSegment(whole[1269:6447+3270], init)
 	want := SegmentInfo{
 		Tracks:  []Timing{{1, 0, 5120, 10, true}, {2, 0, 20224, 20, true}},
-		Samples: 30, Chunks: 2, StartsIndependent: true, FrameRate: 25,
+		Samples: 30,
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
@@ -77,12 +77,12 @@ func TestSegmentsSayTheirTimes(t *testing.T) {
 	chunks := sample(t, "h264-chunks.mp4")
 	init, _ = ParseInit(chunks)
 	got, err = InspectSegment(chunks[2623:2623+628], init)
-	if err != nil || got.StartsIndependent || got.Tracks[0].BaseTime != 3003 || math.Abs(got.FrameRate-30000.0/1001) > 1e-9 {
+	if err != nil || got.Tracks[0].Independent || got.Tracks[0].BaseTime != 3003 {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	// audio alone can start anywhere
 	got, err = InspectSegment(sample(t, "ac3.mp4"), nil)
-	if err != nil || !got.StartsIndependent || got.FrameRate != 0 || got.Tracks[0].Duration != 13*1536 {
+	if err != nil || !got.Tracks[0].Independent || got.Tracks[0].Duration != 13*1536 {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

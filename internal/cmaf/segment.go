@@ -12,13 +12,6 @@ type SegmentInfo struct {
 	Tracks []Timing
 	// Samples is the number of them in all tracks.
 	Samples int
-	// Chunks is the number of moof and mdat pairs.
-	Chunks int
-	// StartsIndependent says that the first video sample is a sync sample, or that
-	// there is no video.
-	StartsIndependent bool
-	// FrameRate is the video's samples over their duration, 0 without video.
-	FrameRate float64
 }
 
 // InspectSegment reads a whole media segment; init is that of its tracks, or nil if it is
@@ -38,15 +31,8 @@ func InspectSegment(p []byte, init *Init) (SegmentInfo, error) {
 			info.add(t)
 		}
 	}
-	if info.Chunks = len(chunks); info.Samples == 0 {
+	if info.Samples == 0 {
 		return info, errors.New("segment: no samples")
-	}
-	info.StartsIndependent = s.Init().independent(info.Tracks)
-	for _, t := range info.Tracks {
-		if known := s.Init().Track(t.TrackID); known != nil && known.Kind == Video {
-			info.FrameRate = CommonFrameRate(frameRate(float64(t.Samples)*float64(known.Timescale), float64(t.Duration)))
-			break
-		}
 	}
 	return info, nil
 }

@@ -50,10 +50,9 @@ type Options struct {
 	MaxHeader    int           // bytes of a response's header. 0: 64 KiB
 	MaxBody      int64         // bytes of a response's body. 0: 256 MiB
 
-	Header   web.Header  // set on each request, e.g. the pull key
-	Host     string      // Host field of requests. "": Base's
-	PassHost bool        // the Host field is that of the request, if it has one
-	TLS      *tls.Config // for https; nil: the system's roots, TLS 1.2 and newer
+	Header web.Header  // set on each request, e.g. the pull key
+	Host   string      // Host field of requests. "": Base's
+	TLS    *tls.Config // for https; nil: the system's roots, TLS 1.2 and newer
 
 	// BodiesReady says that a request's body of a known length can be read without waiting. The header then goes in
 	// one write with its first bytes, which spares both ends a system call and the upstream a wake-up.
@@ -253,9 +252,6 @@ func (c *Client) request(ctx context.Context, req *web.Request) (*http.Request, 
 		Method: req.Method, URL: &u, Host: c.opts.Host, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		Header: make(http.Header, req.Header.Len()+c.opts.Header.Len()+1),
 	}).WithContext(ctx)
-	if c.opts.PassHost && req.Host != "" {
-		out.Host = req.Host
-	}
 	connection := req.Header.Joined("Connection")
 	for f := range req.Header.All() {
 		switch {

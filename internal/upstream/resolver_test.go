@@ -328,7 +328,7 @@ func TestIPv6LiteralInTheBaseURL(t *testing.T) {
 // Whatever a request's path or Host says, the connection goes to the upstream.
 func TestRequestCannotChangeTheUpstream(t *testing.T) {
 	var asked []string
-	c := newClient(t, "http://origin.example", Options{PassHost: true, Lookup: resolvesTo("192.0.2.1"), Dial: func(_ context.Context, _, addr string) (net.Conn, error) {
+	c := newClient(t, "http://origin.example", Options{Lookup: resolvesTo("192.0.2.1"), Dial: func(_ context.Context, _, addr string) (net.Conn, error) {
 		asked = append(asked, addr)
 		return nil, errors.New("refused")
 	}})

@@ -9,7 +9,7 @@ import (
 type CacheControl struct {
 	NoStore, NoCache, Private, Public bool // NoCache and Private: without a list of fields
 	MustRevalidate, ProxyRevalidate   bool
-	Immutable, NoTransform            bool
+	Immutable                         bool
 	MustUnderstand                    bool
 
 	// -1: absent. A value that is no number of seconds is 0: the response is
@@ -101,8 +101,6 @@ func (cc *CacheControl) set(name, value string, valued bool) {
 		cc.ProxyRevalidate = true
 	case "immutable":
 		cc.Immutable = true
-	case "no-transform":
-		cc.NoTransform = true
 	case "must-understand":
 		cc.MustUnderstand = true
 	case "max-age":

@@ -65,8 +65,3 @@ func (rc *RequestControl) set(name, value string, valued bool) {
 		setSeconds(&rc.StaleIfError, value)
 	}
 }
-
-// Demands reports whether the request asks for something else than any fresh response.
-func (rc *RequestControl) Demands() bool {
-	return rc.NoCache || rc.MaxAge >= 0 || rc.MinFresh >= 0 || rc.MaxStale >= 0
-}

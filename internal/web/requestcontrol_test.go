@@ -35,9 +35,6 @@ func TestRequestDirectives(t *testing.T) {
 	f(with(func(rc *RequestControl) { rc.MaxStale = 0 }), "Cache-Control", "max-stale=ever")
 	f(with(func(rc *RequestControl) { rc.StaleIfError = time.Minute }), "Cache-Control", "stale-if-error=60")
 	f(none, "Cache-Control", `x="never closed, no-cache`)
-	if none.Demands() || !noCache.Demands() {
-		t.Error("Demands")
-	}
 }
 
 func FuzzRequestDirectives(f *testing.F) {

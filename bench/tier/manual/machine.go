@@ -211,12 +211,6 @@ func (m *Machine) Write(name, text string) {
 	m.Must(errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644)))
 }
 
-// Writable lets the machine write below a directory other than /etc, /run, /tmp and /var.
-func (m *Machine) Writable(dir string) {
-	m.Helper()
-	m.Must(overlay(dir))
-}
-
 // Program puts a bash script on the PATH.
 func (m *Machine) Program(name, script string) {
 	m.Helper()

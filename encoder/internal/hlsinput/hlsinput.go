@@ -118,7 +118,7 @@ func (s *Source) readVariant(ctx context.Context, x *index, v playlist.Variant, 
 		return false, s.end(b.err)
 	}
 
-	m := &merger{to: to, video: video, wait: 2 * start.target}
+	m := &merger{to: to, wait: 2 * start.target}
 	for i, r := range x.audio(v) {
 		a := &alternative{pid: firstAudioPID + uint16(i), language: languageOf(r), role: roleOf(r)}
 		if r.URI != "" {

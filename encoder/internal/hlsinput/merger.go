@@ -22,7 +22,6 @@ const (
 // timestamps, since many sources do not number their discontinuities, or do not mark them.
 type merger struct {
 	to    mpegts.Sink
-	video *track // the variant, which may have only audio
 	audio []*alternative
 	wait  time.Duration // for a segment of audio, before the video goes on without it
 
