@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/edge/internal/request"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -55,7 +54,7 @@ func TestCORSAllowsReadingEveryResponse(t *testing.T) { // CR-01, CR-03
 				t.Errorf("%s: %d %v", target, g.Status, h)
 			}
 			for _, name := range []string{"Age", "Date", "ETag", "Content-Range", "Cache-Status", "Retry-After", "CMSD-Static", "CMSD-Dynamic"} {
-				if !request.ListContains(h.Get("Access-Control-Expose-Headers"), name) {
+				if !web.HasToken(h.Get("Access-Control-Expose-Headers"), name) {
 					t.Errorf("%s: %s is not exposed", target, name)
 				}
 			}
@@ -85,12 +84,12 @@ func TestTK35CORSPreflightNeedsNoTokenAndNoOrigin(t *testing.T) { // CR-02, CR-0
 			t.Errorf("%d %v", g.Status, g.Header)
 		}
 		for _, method := range []string{"GET", "HEAD"} {
-			if !request.ListContains(g.Get("Access-Control-Allow-Methods"), method) {
+			if !web.HasToken(g.Get("Access-Control-Allow-Methods"), method) {
 				t.Errorf("%s is not allowed", method)
 			}
 		}
 		for _, name := range []string{"Authorization", "Range", "If-None-Match", "CMCD-Object", "CMCD-Request", "CMCD-Session", "CMCD-Status"} {
-			if !request.ListContains(g.Get("Access-Control-Allow-Headers"), name) {
+			if !web.HasToken(g.Get("Access-Control-Allow-Headers"), name) {
 				t.Errorf("%s is not allowed", name)
 			}
 		}
@@ -121,7 +120,7 @@ func TestCORSAllowsCredentialsOfSameSitePages(t *testing.T) {
 			h := flat(g)
 			credentials := want != "*"
 			if g.Status != status || h.Joined("Access-Control-Allow-Origin") != want || (h.Get("Access-Control-Allow-Credentials") == "true") != credentials ||
-				request.ListContains(h.Joined("Vary"), "Origin") != credentials || method == "GET" && !request.ListContains(h.Get("Access-Control-Expose-Headers"), "Age") {
+				web.HasToken(h.Joined("Vary"), "Origin") != credentials || method == "GET" && !web.HasToken(h.Get("Access-Control-Expose-Headers"), "Age") {
 				t.Errorf("%s %q: %d %v, want %s", method, pairs, g.Status, h, want)
 			}
 		}
@@ -167,13 +166,13 @@ func TestCORSAllowsCredentialsOfConfiguredOriginsOnly(t *testing.T) { // CR-04, 
 					pairs = []string{"Origin", from, "Access-Control-Request-Method", "GET"}
 				}
 				h := flat(ask(t, e, newRequest(method, "/a.m4s", pairs...)))
-				if h.Joined("Access-Control-Allow-Origin") != want || h.Has("Access-Control-Allow-Credentials") != (want != "") || !request.ListContains(h.Joined("Vary"), "Origin") {
+				if h.Joined("Access-Control-Allow-Origin") != want || h.Has("Access-Control-Allow-Credentials") != (want != "") || !web.HasToken(h.Joined("Vary"), "Origin") {
 					t.Errorf("%s from %q: %v", method, from, h)
 				}
 				if h.Get("Access-Control-Allow-Credentials") == "TRUE" || strings.Contains(h.Joined("Access-Control-Allow-Headers"), "*") {
 					t.Errorf("%v", h)
 				}
-				if method == "GET" && !request.ListContains(h.Joined("Vary"), "Accept-Encoding") {
+				if method == "GET" && !web.HasToken(h.Joined("Vary"), "Accept-Encoding") {
 					t.Errorf("Vary of the object is lost: %v", h)
 				}
 				if method == "OPTIONS" && h.Has("Access-Control-Allow-Methods") != (want != "") {

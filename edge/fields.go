@@ -219,7 +219,7 @@ func (c *cors) add(req *web.Request, resp *web.Response) {
 		resp.Header.Set("Vary", "Origin")
 	case vary == "Accept-Encoding":
 		resp.Header.Set("Vary", "Accept-Encoding, Origin") // the usual case, without concatenation
-	case !request.ListContains(vary, "Origin"):
+	case !web.HasToken(vary, "Origin"):
 		resp.Header.Set("Vary", vary+", Origin")
 	}
 	put(resp, web.AllowOrigin, origin)

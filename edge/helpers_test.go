@@ -169,7 +169,7 @@ func gunzipped(t testing.TB, h web.Handler, target string, pairs ...string) got 
 	t.Helper()
 	g := get(t, h, target, append(pairs, "Accept-Encoding", "gzip")...)
 	text, err := playlistio.Gunzip([]byte(g.text), 1<<20)
-	if h := g.Flatten(); err != nil || h.Get("Content-Encoding") != "gzip" || !request.ListContains(h.Joined("Vary"), "Accept-Encoding") {
+	if h := g.Flatten(); err != nil || h.Get("Content-Encoding") != "gzip" || !web.HasToken(h.Joined("Vary"), "Accept-Encoding") {
 		t.Errorf("%s: %d %v: %v", target, g.Status, h, err)
 	}
 	g.text = string(text)

@@ -159,18 +159,10 @@ func send(ctx context.Context, p cluster.Peer, secret string, l *request) (*resp
 	if err != nil {
 		return nil, err
 	}
-	resp, err := cluster.Aside(p).Serve(ctx, ledger.Letter(Path, sealed))
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Close()
-	switch {
-	case resp.Status == http.StatusMethodNotAllowed:
+	text, status, err := web.Fetch(ctx, cluster.Aside(p), ledger.Letter(Path, sealed), maxResponse)
+	if status == http.StatusMethodNotAllowed {
 		return nil, ErrOff
-	case resp.Status != http.StatusOK || resp.Body == nil:
-		return nil, fmt.Errorf("answered %d", resp.Status)
 	}
-	text, err := web.ReadAll(ctx, resp.Body, maxResponse)
 	if err != nil {
 		return nil, err
 	}

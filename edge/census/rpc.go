@@ -105,18 +105,11 @@ func exchange(ctx context.Context, p cluster.Peer, q *request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp, err := cluster.Aside(p).Serve(ctx, ledger.Letter(Path, body))
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Close()
-	switch {
-	case resp.Status == http.StatusMethodNotAllowed:
+	text, status, err := web.Fetch(ctx, cluster.Aside(p), ledger.Letter(Path, body), maxResponse)
+	if status == http.StatusMethodNotAllowed {
 		return nil, errOlder
-	case resp.Status != http.StatusOK || resp.Body == nil:
-		return nil, fmt.Errorf("answered %d", resp.Status)
 	}
-	return web.ReadAll(ctx, resp.Body, maxResponse)
+	return text, err
 }
 
 // each calls f for all peers at once, and waits for them. With a limit, silent peers would use up the time of those

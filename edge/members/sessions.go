@@ -3,7 +3,6 @@ package members
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -69,15 +68,7 @@ func (l *SessionList) Sessions(ctx context.Context, query url.Values) (api.Sessi
 func fetchSessions(ctx context.Context, p cluster.Peer, query string) (s api.Sessions, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sessionsTimeout)
 	defer cancel()
-	resp, err := p.Serve(ctx, &web.Request{Method: http.MethodGet, Path: SessionsPath, Query: query})
-	if err != nil {
-		return s, err
-	}
-	defer resp.Close()
-	if resp.Status != http.StatusOK || resp.Body == nil {
-		return s, fmt.Errorf("answered %d", resp.Status)
-	}
-	text, err := web.ReadAll(ctx, resp.Body, maxSessionsText)
+	text, _, err := web.Fetch(ctx, p, &web.Request{Method: http.MethodGet, Path: SessionsPath, Query: query}, maxSessionsText)
 	if err != nil {
 		return s, err
 	}

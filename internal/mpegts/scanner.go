@@ -22,9 +22,8 @@ type Scanner struct {
 	coding Coding
 	video  bool
 
-	pos  int64 // of the next packet
-	part [packetSize]byte
-	have int // bytes of part that are there
+	pos     int64 // of the next packet
+	packets packetizer
 
 	keys    []cmaf.KeyFrame
 	key     cmaf.KeyFrame // the current frame
@@ -83,21 +82,7 @@ func streamOfCodec(codec string) Coding {
 
 // Write takes the next bytes of the segment. Packets that are not in their place are passed
 // over.
-func (s *Scanner) Write(p []byte) {
-	if s.have > 0 {
-		n := copy(s.part[s.have:], p)
-		p = p[n:]
-		if s.have += n; s.have < packetSize {
-			return
-		}
-		s.packet(s.part[:])
-		s.have = 0
-	}
-	for ; len(p) >= packetSize; p = p[packetSize:] {
-		s.packet(p[:packetSize])
-	}
-	s.have = copy(s.part[:], p)
-}
+func (s *Scanner) Write(p []byte) { s.packets.write(p, s.packet) }
 
 // Segment says what was found, once all bytes were written; info is what Inspect said.
 func (s *Scanner) Segment(info *Info) cmaf.Segment {

@@ -14,15 +14,14 @@ const (
 // stays whole: what of a unit of another track comes after the cut goes into the piece that
 // the unit began in. It is for one goroutine.
 type Splitter struct {
-	cuts   []int64 // where pieces after the first begin, ascending
-	out    func(piece int, p []byte)
-	pos    int64
-	now    int              // the piece that units which begin go into
-	units  map[uint16]int   // the piece that the present unit of a track is in
-	tables map[uint16]table // those that are in force
-	order  []uint16         // of tables: the association table, then the maps
-	part   [packetSize]byte
-	have   int
+	cuts    []int64 // where pieces after the first begin, ascending
+	out     func(piece int, p []byte)
+	pos     int64
+	now     int              // the piece that units which begin go into
+	units   map[uint16]int   // the piece that the present unit of a track is in
+	tables  map[uint16]table // those that are in force
+	order   []uint16         // of tables: the association table, then the maps
+	packets packetizer
 }
 
 type table []byte // packets
@@ -35,21 +34,7 @@ func NewSplitter(cuts []int64, out func(piece int, p []byte)) *Splitter {
 }
 
 // Write takes the next bytes of the segment.
-func (s *Splitter) Write(p []byte) {
-	if s.have > 0 {
-		n := copy(s.part[s.have:], p)
-		p = p[n:]
-		if s.have += n; s.have < packetSize {
-			return
-		}
-		s.packet(s.part[:])
-		s.have = 0
-	}
-	for ; len(p) >= packetSize; p = p[packetSize:] {
-		s.packet(p[:packetSize])
-	}
-	s.have = copy(s.part[:], p)
-}
+func (s *Splitter) Write(p []byte) { s.packets.write(p, s.packet) }
 
 func (s *Splitter) packet(b []byte) {
 	for s.now < len(s.cuts) && s.pos >= s.cuts[s.now] {

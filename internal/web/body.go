@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math"
+	"net/http"
 )
 
 // A State says whether more of a [Body] may come.
@@ -168,6 +170,21 @@ func ReadAll(ctx context.Context, b Body, limit int64) ([]byte, error) {
 	var buf bytes.Buffer
 	_, err := Copy(ctx, &limitWriter{&buf, limit}, b, 0)
 	return buf.Bytes(), err
+}
+
+// Fetch sends req to h and reads a response of at most limit bytes. Any status but 200 is an error. The status is
+// returned too, and is 0 without a response.
+func Fetch(ctx context.Context, h Handler, req *Request, limit int64) (body []byte, status int, err error) {
+	resp, err := h.Serve(ctx, req)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer resp.Close()
+	if resp.Status != http.StatusOK || resp.Body == nil {
+		return nil, resp.Status, fmt.Errorf("answered %d", resp.Status)
+	}
+	body, err = ReadAll(ctx, resp.Body, limit)
+	return body, resp.Status, err
 }
 
 type limitWriter struct {

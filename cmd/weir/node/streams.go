@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -99,15 +98,7 @@ func (l *streamLimit) count(reports []streams.Report, now time.Time) (ended []st
 func sendReports(ctx context.Context, peer web.Handler, reports []streams.Report) ([]streams.ID, error) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	resp, err := peer.Serve(ctx, ledger.Letter(streamsPath, streams.AppendReports(nil, reports)))
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Close()
-	if resp.Status != http.StatusOK || resp.Body == nil {
-		return nil, fmt.Errorf("answered %d", resp.Status)
-	}
-	text, err := web.ReadAll(ctx, resp.Body, streams.MaxMessage)
+	text, _, err := web.Fetch(ctx, peer, ledger.Letter(streamsPath, streams.AppendReports(nil, reports)), streams.MaxMessage)
 	if err != nil {
 		return nil, err
 	}

@@ -16,14 +16,14 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
 	"weir/internal/web"
 	"weir/playlist"
 	"weir/playlist/rewrite"
 	"weir/token"
-
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // A Writer rewrites playlists for viewers, and remembers what can be shared between them.
@@ -226,7 +226,7 @@ func setRewrittenHeader(resp *web.Response, tag string) {
 func (w *Writer) Gzip(resp *web.Response, path string, gzip bool) error {
 	if vary := resp.Joined("Vary"); vary == "" {
 		resp.Header.Set("Vary", "Accept-Encoding")
-	} else if !request.ListContains(vary, "Accept-Encoding") {
+	} else if !web.HasToken(vary, "Accept-Encoding") {
 		resp.Header.Set("Vary", vary+", Accept-Encoding")
 	}
 	if !gzip || resp.Get("Content-Encoding") != "" {

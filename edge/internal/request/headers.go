@@ -51,7 +51,7 @@ func (p *HeaderPolicy) sharedHeader(h *web.Header, gzip bool) web.Header {
 	open := p.NoTokens()
 	hop := h.Joined("Connection")
 	for field := range h.All() {
-		if name := strings.ToLower(field.Name); p.Forwards(name, open) && !ListContains(hop, name) {
+		if name := strings.ToLower(field.Name); p.Forwards(name, open) && !web.HasToken(hop, name) {
 			out.Add(field.Name, field.Value)
 		}
 	}
@@ -85,11 +85,11 @@ func (p *HeaderPolicy) ProxyHeader(req *web.Request, q *Target) web.Header {
 			"proxy-authorization", "proxy-authenticate", "expect", "host", "via", "cdn-loop", "max-forwards",
 			"forwarded", "x-real-ip", "x-host", "x-original-url", "x-rewrite-url":
 		case "authorization", "cookie", "referer": // they may contain a token
-			if open && (name != "cookie" || !p.DropCookies) && !ListContains(hop, name) {
+			if open && (name != "cookie" || !p.DropCookies) && !web.HasToken(hop, name) {
 				out.Add(field.Name, field.Value)
 			}
 		default:
-			if !strings.HasPrefix(name, "weir-") && !strings.HasPrefix(name, "x-forwarded-") && !strings.HasPrefix(name, "cmcd-") && !ListContains(hop, name) {
+			if !strings.HasPrefix(name, "weir-") && !strings.HasPrefix(name, "x-forwarded-") && !strings.HasPrefix(name, "cmcd-") && !web.HasToken(hop, name) {
 				out.Add(field.Name, field.Value)
 			}
 		}
@@ -156,18 +156,6 @@ func IsPlaylist(contentType string) bool {
 	switch strings.ToLower(strings.Trim(kind, " \t")) {
 	case playlist.MIMEType, "application/x-mpegurl", "application/mpegurl", "audio/mpegurl", "audio/x-mpegurl":
 		return true
-	}
-	return false
-}
-
-// ListContains reports whether a comma-separated list holds name.
-func ListContains(list, name string) bool {
-	for list != "" {
-		var member string
-		member, list, _ = strings.Cut(list, ",")
-		if strings.EqualFold(strings.Trim(member, " \t"), name) {
-			return true
-		}
 	}
 	return false
 }

@@ -94,7 +94,7 @@ func (s *Stage) sliceable(r *request.Request, resp *web.Response) bool {
 		return false
 	}
 	h := resp.Flatten()
-	if request.ListContains(h.Joined("Accept-Ranges"), "none") || request.ListContains(h.Joined("Vary"), "*") {
+	if web.HasToken(h.Joined("Accept-Ranges"), "none") || web.HasToken(h.Joined("Vary"), "*") {
 		return false
 	}
 	now := time.Now()

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"weir/internal/seglog"
-	"weir/internal/spool"
+	"weir/origin/internal/pushed"
 )
 
 // How a Recorder writes to its log. An entry is announced before its media are written: what the log has no
@@ -101,18 +101,7 @@ func (r *Recorder) append(l *seglog.Log, batch []pending, states []state) error 
 
 // write has the log take the media.
 func (p *pending) write(l *seglog.Log) (seglog.Ref, error) {
-	return l.Body(p.entry.Stream, p.entry.Number, p.media.Size(), func(yield func([]byte) bool) { views(p.media, yield) })
-}
-
-// views calls f for each piece of a complete payload, until f returns false.
-func views(b *spool.Buffer, f func([]byte) bool) {
-	for off := int64(0); ; {
-		v, _ := b.View(off)
-		if len(v) == 0 || !f(v) {
-			return
-		}
-		off += int64(len(v))
-	}
+	return l.Body(p.entry.Stream, p.entry.Number, p.media.Size(), func(yield func([]byte) bool) { pushed.EachView(p.media, yield) })
 }
 
 // sync writes a batch and makes it durable. held is how many bytes of it are still in memory.
