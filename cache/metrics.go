@@ -5,9 +5,9 @@ import (
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"weir/cache/internal/purge"
+	"weir/internal/metric"
 	"weir/internal/web"
 )
 
@@ -40,38 +40,31 @@ type metrics struct {
 }
 
 func newMetrics(c *Cache, reg prometheus.Registerer) *metrics {
-	f, m := promauto.With(reg), &metrics{}
-	requests := f.NewCounterVec(prometheus.CounterOpts{Name: "weir_cache_requests_total",
-		Help: "Requests, by class of object and outcome."}, []string{"class", "outcome"})
+	f, m := metric.With(reg), &metrics{}
+	requests := f.CounterVec("weir_cache_requests_total", "Requests, by class of object and outcome.", "class", "outcome")
 	for cl := range classes {
 		for o := range outcomes {
 			m.requests[cl][o] = requests.WithLabelValues(cl.String(), o.String())
 		}
 	}
-	rejected := f.NewCounterVec(prometheus.CounterOpts{Name: "weir_cache_rejected_total",
-		Help: "Responses not stored and requests refused, by reason."}, []string{"reason"})
+	rejected := f.CounterVec("weir_cache_rejected_total", "Responses not stored and requests refused, by reason.", "reason")
 	for r := range rejections {
 		m.rejected[r] = rejected.WithLabelValues(r.String())
 	}
-	evictions := f.NewCounterVec(prometheus.CounterOpts{Name: "weir_cache_evictions_total",
-		Help: "Objects evicted, by tier."}, []string{"tier"})
+	evictions := f.CounterVec("weir_cache_evictions_total", "Objects evicted, by tier.", "tier")
 	for t := young; t < tierCount; t++ {
 		m.evictions[t] = evictions.WithLabelValues(t.String())
 	}
-	m.fillFails = f.NewCounterVec(prometheus.CounterOpts{Name: "weir_cache_fill_errors_total",
-		Help: "Fills that failed, by reason."}, []string{"reason"})
+	m.fillFails = f.CounterVec("weir_cache_fill_errors_total", "Fills that failed, by reason.", "reason")
 	for _, reason := range [...]string{"panic", "stalled", "size", "budget", "status", "cut", "timeout", "upstream", "other"} {
 		m.fillFails.WithLabelValues(reason)
 	}
-	counter := func(name, help string) prometheus.Counter {
-		return f.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
-	m.overdue = counter("weir_cache_waits_over_total", "Requests that timed out waiting for a response header.")
-	m.retries = counter("weir_cache_elections_total", "Fills retried because the first one could not reach upstream.")
-	m.abandoned = counter("weir_cache_abandoned_total", "Fills cancelled because all their readers had left.")
+	m.overdue = f.Counter("weir_cache_waits_over_total", "Requests that timed out waiting for a response header.")
+	m.retries = f.Counter("weir_cache_elections_total", "Fills retried because the first one could not reach upstream.")
+	m.abandoned = f.Counter("weir_cache_abandoned_total", "Fills cancelled because all their readers had left.")
 
-	purges := f.NewCounterVec(prometheus.CounterOpts{Name: "weir_cache_purges_total",
-		Help: "Purges applied here, by scope (everything, url, prefix, tag) and kind (hard: gone, soft: stale)."}, []string{"scope", "kind"})
+	purges := f.CounterVec("weir_cache_purges_total",
+		"Purges applied here, by scope (everything, url, prefix, tag) and kind (hard: gone, soft: stale).", "scope", "kind")
 	for s := range purge.Scopes {
 		for i, kind := range [...]string{"hard", "soft"} {
 			m.purges[s][i] = purges.WithLabelValues(s.String(), kind)
@@ -79,8 +72,7 @@ func newMetrics(c *Cache, reg prometheus.Registerer) *metrics {
 	}
 
 	gauge := func(name, help string, labels prometheus.Labels, value func() int64) {
-		f.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels},
-			func() float64 { return float64(value()) })
+		f.Labelled(labels).GaugeFunc(name, help, func() float64 { return float64(value()) })
 	}
 	for t := young; t < tierCount; t++ {
 		labels := prometheus.Labels{"tier": t.String()}

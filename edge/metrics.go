@@ -2,7 +2,6 @@ package edge
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"weir/cache"
 	"weir/edge/internal/access"
@@ -67,36 +66,23 @@ func refusals() []string {
 }
 
 func newMetrics(r prometheus.Registerer) *metrics {
-	f := promauto.With(r)
-	requests := f.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_edge_requests_total",
-		Help: "Viewers' requests, by kind of object, how they were answered, and class of status code.",
-	}, []string{"kind", "outcome", "code_class"})
+	f := metric.With(r)
+	requests := f.CounterVec("weir_edge_requests_total", "Viewers' requests, by kind of object, how they were answered, and class of status code.",
+		"kind", "outcome", "code_class")
 	m := &metrics{
-		refused: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_edge_refused_total",
-			Help: "Viewers' requests refused, by reason; those that begin with token_ are verdicts on tokens.",
-		}, []string{"reason"}), refusals()...),
-		peers: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_edge_peer_requests_total",
-			Help: "Requests of other edges, by how they were answered.",
-		}, []string{"outcome"}),
-		stalled: f.NewCounter(prometheus.CounterOpts{
-			Name: "weir_edge_stalled_total",
-			Help: "Viewers' requests for what the encoder did not send in time: the origin held them back, and answered 503.",
-		}),
-		invalidated: f.NewCounter(prometheus.CounterOpts{
-			Name: "weir_edge_invalidations_total",
-			Help: "Requests with an unsafe method that an origin obeyed, so that what was kept of their URIs was forgotten.",
-		}),
+		refused: metric.Begin(f.CounterVec("weir_edge_refused_total",
+			"Viewers' requests refused, by reason; those that begin with token_ are verdicts on tokens.", "reason"), refusals()...),
+		peers: f.CounterVec("weir_edge_peer_requests_total", "Requests of other edges, by how they were answered.", "outcome"),
+		stalled: f.Counter("weir_edge_stalled_total",
+			"Viewers' requests for what the encoder did not send in time: the origin held them back, and answered 503."),
+		invalidated: f.Counter("weir_edge_invalidations_total",
+			"Requests with an unsafe method that an origin obeyed, so that what was kept of their URIs was forgotten."),
 	}
 	for o := range outcomes {
 		m.peers.WithLabelValues(o.String())
 	}
-	steered := f.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_edge_steered_total",
-		Help: "Responses to players that asked which edge to play from, by why it is that one: placed (they begin), stays, unknown (this edge does not know theirs: they stay), or they are to leave theirs: gone (or about to stop), full, home (there is room in their own zone again).",
-	}, []string{"why"})
+	steered := f.CounterVec("weir_edge_steered_total",
+		"Responses to players that asked which edge to play from, by why it is that one: placed (they begin), stays, unknown (this edge does not know theirs: they stay), or they are to leave theirs: gone (or about to stop), full, home (there is room in their own zone again).", "why")
 	for _, why := range steering.Reasons() {
 		m.steered = append(m.steered, steered.WithLabelValues(why.String()))
 	}

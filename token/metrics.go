@@ -22,18 +22,11 @@ func Reasons() (all []string) {
 }
 
 func newMetrics(r prometheus.Registerer) *metrics {
-	verdicts := metric.Register(r, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_token_verdicts_total",
-		Help: "Tokens judged, by result: ok, or why the viewer was refused.",
-	}, []string{"result"}))
-	hits := metric.Register(r, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_token_memo_hits_total",
-		Help: "Tokens judged from memory, by verdict: good or bad. The rest cost a signature check each.",
-	}, []string{"verdict"}))
-	entries := metric.Register(r, prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "weir_token_memo_entries",
-		Help: "Verdicts remembered, by verdict: good or bad.",
-	}, []string{"verdict"}))
+	f := metric.With(r)
+	verdicts := f.CounterVec("weir_token_verdicts_total", "Tokens judged, by result: ok, or why the viewer was refused.", "result")
+	hits := f.CounterVec("weir_token_memo_hits_total",
+		"Tokens judged from memory, by verdict: good or bad. The rest cost a signature check each.", "verdict")
+	entries := f.GaugeVec("weir_token_memo_entries", "Verdicts remembered, by verdict: good or bad.", "verdict")
 	m := &metrics{
 		hits:    hits.WithLabelValues("good"),
 		badHits: hits.WithLabelValues("bad"),

@@ -2,7 +2,8 @@ package shelf
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 // A put is what became of an object that was offered.
@@ -63,31 +64,25 @@ type metrics struct {
 }
 
 func newMetrics(s *Shelf, reg prometheus.Registerer) *metrics {
-	f, m := promauto.With(reg), &metrics{}
-	written := f.NewCounterVec(prometheus.CounterOpts{Name: "weir_cache_disk_writes_total",
-		Help: "Objects that left memory and were offered to the disk, by what became of them."}, []string{"outcome"})
+	f, m := metric.With(reg), &metrics{}
+	written := f.CounterVec("weir_cache_disk_writes_total", "Objects that left memory and were offered to the disk, by what became of them.", "outcome")
 	for p := range puts {
 		m.put[p] = written.WithLabelValues(p.String())
 	}
-	read := f.NewCounterVec(prometheus.CounterOpts{Name: "weir_cache_disk_reads_total",
-		Help: "Objects that the index knew and that were read, by what became of it."}, []string{"outcome"})
+	read := f.CounterVec("weir_cache_disk_reads_total", "Objects that the index knew and that were read, by what became of it.", "outcome")
 	for g := range gets {
 		m.get[g] = read.WithLabelValues(g.String())
 	}
-	failed := f.NewCounterVec(prometheus.CounterOpts{Name: "weir_cache_disk_faults_total",
-		Help: "Times that the disk failed, after each of which it rests for a second to a minute."}, []string{"kind"})
+	failed := f.CounterVec("weir_cache_disk_faults_total", "Times that the disk failed, after each of which it rests for a second to a minute.", "kind")
 	for k := range faults {
 		m.faults[k] = failed.WithLabelValues(k.String())
 	}
-	m.evicted = f.NewCounter(prometheus.CounterOpts{Name: "weir_cache_disk_evictions_total",
-		Help: "Objects that went with the oldest file."})
+	m.evicted = f.Counter("weir_cache_disk_evictions_total", "Objects that went with the oldest file.")
 	buckets := prometheus.ExponentialBuckets(100e-6, 2.5, 12) // 100 µs to 2.4 s
-	m.reading = f.NewHistogram(prometheus.HistogramOpts{Name: "weir_cache_disk_read_seconds",
-		Help: "Time to read an object whole.", Buckets: buckets})
-	m.writing = f.NewHistogram(prometheus.HistogramOpts{Name: "weir_cache_disk_write_seconds",
-		Help: "Time to write an object.", Buckets: buckets})
+	m.reading = f.Histogram("weir_cache_disk_read_seconds", "Time to read an object whole.", buckets)
+	m.writing = f.Histogram("weir_cache_disk_write_seconds", "Time to write an object.", buckets)
 	gauge := func(name, help string, value func(Usage) int64) {
-		f.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value(s.Usage())) })
+		f.GaugeFunc(name, help, func() float64 { return float64(value(s.Usage())) })
 	}
 	gauge("weir_cache_disk_bytes", "Bytes of the files of the disk tier.", func(u Usage) int64 { return u.Bytes })
 	gauge("weir_cache_disk_objects", "Objects on disk.", func(u Usage) int64 { return u.Objects })

@@ -2,7 +2,8 @@ package acme
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 // A state is what a name has.
@@ -21,22 +22,18 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, count func(state) int) *metrics {
-	auto := promauto.With(reg)
+	auto := metric.With(reg)
 	for _, s := range []state{valid, renewing, missing} {
-		auto.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "weir_acme_names", Help: "Names of tls.acme, by the state of their certificate: valid, renewing or missing.",
-			ConstLabels: prometheus.Labels{"state": string(s)},
-		}, func() float64 { return float64(count(s)) })
+		auto.Labelled(prometheus.Labels{"state": string(s)}).GaugeFunc("weir_acme_names",
+			"Names of tls.acme, by the state of their certificate: valid, renewing or missing.", func() float64 { return float64(count(s)) })
 	}
-	orders := auto.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_acme_orders_total", Help: "Attempts of this node to get a certificate from the CA, by result: issued, refused or unreachable.",
-	}, []string{"result"})
-	answered := auto.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_acme_challenges_total", Help: "Requests of the CA for a challenge that this node answered, by type: http-01 or tls-alpn-01.",
-	}, []string{"type"})
+	orders := auto.CounterVec("weir_acme_orders_total",
+		"Attempts of this node to get a certificate from the CA, by result: issued, refused or unreachable.", "result")
+	answered := auto.CounterVec("weir_acme_challenges_total",
+		"Requests of the CA for a challenge that this node answered, by type: http-01 or tls-alpn-01.", "type")
 	return &metrics{
 		issued: orders.WithLabelValues("issued"), refused: orders.WithLabelValues("refused"), unreachable: orders.WithLabelValues("unreachable"),
-		received:     auto.NewCounter(prometheus.CounterOpts{Name: "weir_acme_received_total", Help: "Certificates that this edge got from another edge."}),
+		received:     auto.Counter("weir_acme_received_total", "Certificates that this edge got from another edge."),
 		answeredHTTP: answered.WithLabelValues(byHTTP), answeredTLS: answered.WithLabelValues(byTLS),
 	}
 }

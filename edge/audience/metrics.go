@@ -4,7 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 // metrics have the channel as their only label.
@@ -16,32 +17,26 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	f, label := promauto.With(reg), []string{"channel"}
-	gauge := func(name, help string) *prometheus.GaugeVec {
-		return f.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, label)
-	}
-	counter := func(name, help string) *prometheus.CounterVec {
-		return f.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, label)
-	}
+	f, label := metric.With(reg), "channel"
 	histogram := func(name, help string, buckets ...float64) *prometheus.HistogramVec {
-		return f.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets}, label)
+		return f.HistogramVec(name, help, buckets, label)
 	}
 	return &metrics{
-		viewers:   gauge("weir_viewers", "Viewers who have fetched a segment from this edge in the last 30 s."),
-		reporting: gauge("weir_viewers_reporting", "Viewers whose players send CMCD."),
-		stalling:  gauge("weir_viewers_stalling", "Viewers whose players have reported a stall in the last minute."),
-		bytes:     counter("weir_viewers_sent_bytes_total", "Bytes of bodies sent to viewers."),
-		watched:   counter("weir_viewers_watched_seconds_total", "Time that viewers have watched on this edge."),
-		stalls:    counter("weir_player_stalls_total", "Stalls that players have reported."),
-		errors:    counter("weir_player_errors_total", "Errors that players have reported."),
+		viewers:   f.GaugeVec("weir_viewers", "Viewers who have fetched a segment from this edge in the last 30 s.", label),
+		reporting: f.GaugeVec("weir_viewers_reporting", "Viewers whose players send CMCD.", label),
+		stalling:  f.GaugeVec("weir_viewers_stalling", "Viewers whose players have reported a stall in the last minute.", label),
+		bytes:     f.CounterVec("weir_viewers_sent_bytes_total", "Bytes of bodies sent to viewers.", label),
+		watched:   f.CounterVec("weir_viewers_watched_seconds_total", "Time that viewers have watched on this edge.", label),
+		stalls:    f.CounterVec("weir_player_stalls_total", "Stalls that players have reported.", label),
+		errors:    f.CounterVec("weir_player_errors_total", "Errors that players have reported.", label),
 
 		firstFrame:  histogram("weir_player_first_frame_seconds", "Time to the first frame, as players report it.", 0.25, 0.5, 1, 2, 3, 5, 10),
 		stallLength: histogram("weir_player_stall_seconds", "Length of the stalls for which players report it.", 0.25, 0.5, 1, 2, 5, 10, 30),
 		bitrate:     histogram("weir_player_bitrate_bps", "Bitrate of the video, for each viewer every 10 s.", 3e5, 6e5, 1e6, 2e6, 4e6, 8e6, 16e6),
 		latency:     histogram("weir_player_latency_seconds", "Distance to live, for each viewer every 10 s.", 1, 2, 3, 5, 10, 20, 40),
 
-		uncounted: f.NewCounter(prometheus.CounterOpts{Name: "weir_viewers_uncounted_total", Help: "Requests of viewers who were not counted, since the edge remembers too many."}),
-		ignored:   f.NewCounter(prometheus.CounterOpts{Name: "weir_player_reports_ignored_total", Help: "Reports in a version of CMCD that weir does not know."}),
+		uncounted: f.Counter("weir_viewers_uncounted_total", "Requests of viewers who were not counted, since the edge remembers too many."),
+		ignored:   f.Counter("weir_player_reports_ignored_total", "Reports in a version of CMCD that weir does not know."),
 	}
 }
 

@@ -2,14 +2,15 @@ package census
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 // diskFaults count how viewers.dir has failed.
 type diskFaults struct{ read, write, timeout prometheus.Counter }
 
 func newDiskFaults(reg prometheus.Registerer) diskFaults {
-	v := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{Name: "weir_viewers_disk_faults_total",
-		Help: "Failures to read or save the day totals of viewers, and each 30 s for which their disk has not responded."}, []string{"kind"})
+	v := metric.With(reg).CounterVec("weir_viewers_disk_faults_total",
+		"Failures to read or save the day totals of viewers, and each 30 s for which their disk has not responded.", "kind")
 	return diskFaults{v.WithLabelValues("read"), v.WithLabelValues("write"), v.WithLabelValues("timeout")}
 }

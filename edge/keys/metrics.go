@@ -2,16 +2,15 @@ package keys
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 // keySetMetrics count fetches of the keys that issuers publish.
 type keySetMetrics struct{ ok, failed prometheus.Counter }
 
 func newKeySetMetrics(reg prometheus.Registerer) *keySetMetrics {
-	fetches := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_token_key_set_fetches_total", Help: "Key sets (tokens.key_sets) fetched, by result: ok or failed.",
-	}, []string{"result"})
+	fetches := metric.With(reg).CounterVec("weir_token_key_set_fetches_total", "Key sets (tokens.key_sets) fetched, by result: ok or failed.", "result")
 	return &keySetMetrics{fetches.WithLabelValues("ok"), fetches.WithLabelValues("failed")}
 }
 
@@ -26,13 +25,10 @@ func (m *keySetMetrics) count(err error) {
 
 // newIssuedMetric counts the tokens that were signed.
 func newIssuedMetric(reg prometheus.Registerer) *prometheus.CounterVec {
-	return promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_tokens_issued_total", Help: "Tokens signed for clients, by their names in issue.clients_file.",
-	}, []string{"client"})
+	return metric.With(reg).CounterVec("weir_tokens_issued_total", "Tokens signed for clients, by their names in issue.clients_file.", "client")
 }
 
 func newCountryMetrics(reg prometheus.Registerer, c *Countries) {
-	promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_token_countries_built_timestamp_seconds", Help: "When the database in tokens.countries_file was made, in Unix time; 0: there is none.",
-	}, c.built)
+	metric.With(reg).GaugeFunc("weir_token_countries_built_timestamp_seconds",
+		"When the database in tokens.countries_file was made, in Unix time; 0: there is none.", c.built)
 }

@@ -28,28 +28,19 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, protocol string) *metrics {
-	refusals := metric.Register(r, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_publish_refusals_total",
-		Help: "Publishers that were refused or disconnected, by protocol and reason.",
-	}, []string{"protocol", "reason"}))
-	packets := metric.Register(r, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_publish_srt_packets_total",
-		Help: "Packets of SRT publishers that were not delivered at the first attempt: lost, repeated, late, dropped.",
-	}, []string{"result"}))
+	f := metric.With(r)
+	refusals := f.CounterVec("weir_publish_refusals_total",
+		"Publishers that were refused or disconnected, by protocol and reason.", "protocol", "reason")
+	packets := f.CounterVec("weir_publish_srt_packets_total",
+		"Packets of SRT publishers that were not delivered at the first attempt: lost, repeated, late, dropped.", "result")
 	m := &metrics{
-		connections: metric.Register(r, prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_publish_connections",
-			Help: "Publishers that push now, by protocol.",
-		}, []string{"protocol"})).WithLabelValues(protocol),
-		bytes: metric.Register(r, prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_publish_received_bytes_total",
-			Help: "Bytes received from publishers, by protocol.",
-		}, []string{"protocol"})).WithLabelValues(protocol),
-		refusals: map[string]prometheus.Counter{},
-		lost:     packets.WithLabelValues("lost"),
-		repeated: packets.WithLabelValues("repeated"),
-		late:     packets.WithLabelValues("late"),
-		dropped:  packets.WithLabelValues("dropped"),
+		connections: f.GaugeVec("weir_publish_connections", "Publishers that push now, by protocol.", "protocol").WithLabelValues(protocol),
+		bytes:       f.CounterVec("weir_publish_received_bytes_total", "Bytes received from publishers, by protocol.", "protocol").WithLabelValues(protocol),
+		refusals:    map[string]prometheus.Counter{},
+		lost:        packets.WithLabelValues("lost"),
+		repeated:    packets.WithLabelValues("repeated"),
+		late:        packets.WithLabelValues("late"),
+		dropped:     packets.WithLabelValues("dropped"),
 	}
 	for _, reason := range []string{
 		reasonLimit, reasonHandshake, reasonKey, reasonUnauthorized, reasonPassphrase, reasonPlay, reasonFormat,

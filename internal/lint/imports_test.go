@@ -139,7 +139,7 @@ func thirdParties(t *tree) (out []string) {
 						p, strings.Join(append(fe.places, "(tests: "+strconv.FormatBool(fe.tests)+")"), ", ")))
 				}
 			}
-			if strings.HasSuffix(p, "/promauto") && !strings.HasSuffix(f.path, "/metrics.go") && !f.test {
+			if (p == module+"/internal/metric" || strings.HasSuffix(p, "/promauto")) && !strings.HasSuffix(f.path, "/metrics.go") && !f.test {
 				out = append(out, t.at(imp.Pos(), "metrics are made in the package's metrics.go, and nowhere else"))
 			}
 		}
@@ -176,6 +176,7 @@ func TestTheFencesCanFail(t *testing.T) {
 	complains(t, thirdParties, "behind a fence", "cache/x.go", "package cache\nimport _ \"github.com/dgraph-io/ristretto/v2/z\"")
 	complains(t, thirdParties, "behind a fence", "token/x.go", "package token\nimport _ \"pgregory.net/rapid\"")
 	complains(t, thirdParties, "only internal/synctest", "edge/x_test.go", "package edge\nimport _ \"testing/synctest\"")
+	complains(t, thirdParties, "metrics.go", "edge/edge.go", "package edge\nimport _ \"weir/internal/metric\"")
 	complains(t, thirdParties, "metrics.go", "edge/edge.go", "package edge\nimport _ \"github.com/prometheus/client_golang/prometheus/promauto\"")
 	content(t, thirdParties,
 		"cache/memory.go", "package cache\nimport _ \"github.com/dgraph-io/ristretto/v2\"",

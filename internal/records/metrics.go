@@ -2,21 +2,18 @@ package records
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 func (db *DB) register(reg prometheus.Registerer) {
-	f := promauto.With(reg)
-	f.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_records_conflicts", Help: "Changes that lost a conflict, and wait for an operator.",
-	}, func() float64 {
+	f := metric.With(reg)
+	f.GaugeFunc("weir_records_conflicts", "Changes that lost a conflict, and wait for an operator.", func() float64 {
 		db.mu.Lock()
 		defer db.mu.Unlock()
 		return float64(len(db.conflicts))
 	})
-	f.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_records_adopted", Help: "0 while this origin's store or its peer's is foreign or restored, else 1.",
-	}, func() float64 {
+	f.GaugeFunc("weir_records_adopted", "0 while this origin's store or its peer's is foreign or restored, else 1.", func() float64 {
 		if _, _, s := db.state(); s.bucket != "" || s.restored != "" || s.peer != "" {
 			return 0
 		}

@@ -21,37 +21,18 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, upstream string) *metrics {
-	l := prometheus.Labels{"upstream": upstream}
+	f := metric.With(reg).Labelled(prometheus.Labels{"upstream": upstream})
 	m := &metrics{
-		requests: metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_upstream_requests_total", ConstLabels: l,
-			Help: "Requests to an upstream that have ended: answered whole, or with the reason why not.",
-		}, []string{"outcome"})),
-		seconds: metric.Register(reg, prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "weir_upstream_request_seconds", ConstLabels: l,
-			Help:    "Time from a request to an upstream to the last byte of its answer.",
-			Buckets: []float64{.001, .005, .02, .1, .25, .5, 1, 2, 4, 8, 16, 60},
-		})),
-		bytes: metric.Register(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "weir_upstream_response_bytes_total", ConstLabels: l,
-			Help: "Bytes of answers' bodies received from an upstream.",
-		})),
-		inFlight: metric.Register(reg, prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "weir_upstream_in_flight", ConstLabels: l,
-			Help: "Requests to an upstream under way.",
-		})),
-		waiting: metric.Register(reg, prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "weir_upstream_waiting", ConstLabels: l,
-			Help: "Requests that wait for a connection to an upstream, because all are in use.",
-		})),
-		connections: metric.Register(reg, prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "weir_upstream_connections", ConstLabels: l,
-			Help: "Open connections to an upstream, in use and idle.",
-		})),
-		lookups: metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_upstream_lookups_total", ConstLabels: l,
-			Help: "Times that an upstream's name was looked up, by result: ok, failed, or kept where the addresses known before were used on.",
-		}, []string{"result"})),
+		requests: f.CounterVec("weir_upstream_requests_total",
+			"Requests to an upstream that have ended: answered whole, or with the reason why not.", "outcome"),
+		seconds: f.Histogram("weir_upstream_request_seconds", "Time from a request to an upstream to the last byte of its answer.",
+			[]float64{.001, .005, .02, .1, .25, .5, 1, 2, 4, 8, 16, 60}),
+		bytes:       f.Counter("weir_upstream_response_bytes_total", "Bytes of answers' bodies received from an upstream."),
+		inFlight:    f.Gauge("weir_upstream_in_flight", "Requests to an upstream under way."),
+		waiting:     f.Gauge("weir_upstream_waiting", "Requests that wait for a connection to an upstream, because all are in use."),
+		connections: f.Gauge("weir_upstream_connections", "Open connections to an upstream, in use and idle."),
+		lookups: f.CounterVec("weir_upstream_lookups_total",
+			"Times that an upstream's name was looked up, by result: ok, failed, or kept where the addresses known before were used on.", "result"),
 	}
 	m.ok = m.requests.WithLabelValues("ok")
 	// A series that appears with its first event would hide that from alerts: increase() does not know

@@ -25,33 +25,20 @@ type tlsMetrics struct {
 }
 
 func newTLSMetrics(reg prometheus.Registerer, listener string, log *slog.Logger) *tlsMetrics {
-	l := prometheus.Labels{"listener": listener}
-	hands := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_tls_handshakes_total", ConstLabels: l,
-		Help: "TLS handshakes by how they ended: h1 and h2 began to be served.",
-	}, []string{"result"}))
-	ended := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_http2_abuse_total", ConstLabels: l,
-		Help: "Connections of HTTP/2 that were ended because their client did too much of something.",
-	}, []string{"what"}))
-	broken := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_http2_errors_total", ConstLabels: l,
-		Help: "Connections and streams of HTTP/2 that were ended because their client broke a rule of the protocol.",
-	}, []string{"scope"}))
+	f := metric.With(reg).Labelled(prometheus.Labels{"listener": listener})
+	hands := f.CounterVec("weir_tls_handshakes_total", "TLS handshakes by how they ended: h1 and h2 began to be served.", "result")
+	ended := f.CounterVec("weir_http2_abuse_total",
+		"Connections of HTTP/2 that were ended because their client did too much of something.", "what")
+	broken := f.CounterVec("weir_http2_errors_total",
+		"Connections and streams of HTTP/2 that were ended because their client broke a rule of the protocol.", "scope")
 	m := &tlsMetrics{
 		log: log, badConnections: broken.WithLabelValues("connection"), badStreams: broken.WithLabelValues("stream"),
-		resumed: metric.Register(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "weir_tls_resumed_total", ConstLabels: l,
-			Help: "TLS handshakes that resumed a session by its ticket.",
-		})),
-		h1: hands.WithLabelValues("h1"), h2: hands.WithLabelValues("h2"),
+		resumed: f.Counter("weir_tls_resumed_total", "TLS handshakes that resumed a session by its ticket."),
+		h1:      hands.WithLabelValues("h1"), h2: hands.WithLabelValues("h2"),
 		weak: hands.WithLabelValues("weak_cipher"), bad: hands.WithLabelValues("failed"), slow: hands.WithLabelValues("timeout"),
 		left: hands.WithLabelValues("left"), crowded: hands.WithLabelValues("crowded_out"),
-		seconds: metric.Register(reg, prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "weir_tls_handshake_seconds", ConstLabels: l,
-			Help:    "Time from a connection's start to the end of its handshake, of those that succeeded.",
-			Buckets: []float64{.002, .01, .05, .1, .25, .5, 1, 2.5, 10},
-		})),
+		seconds: f.Histogram("weir_tls_handshake_seconds",
+			"Time from a connection's start to the end of its handshake, of those that succeeded.", []float64{.002, .01, .05, .1, .25, .5, 1, 2.5, 10}),
 	}
 	for a := h2.NoAbuse + 1; a < h2.Abuses; a++ {
 		m.abuse[a] = ended.WithLabelValues(a.String())
@@ -87,20 +74,16 @@ func (m *tlsMetrics) brokeRule(from netip.AddrPort, reason string) {
 
 // newTurned returns the counters of connections refused, by refusal.
 func newTurned(reg prometheus.Registerer, listener string) (turned [refusals]prometheus.Counter) {
-	v := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_http_connections_refused_total", ConstLabels: prometheus.Labels{"listener": listener},
-		Help: "Connections closed because as many as may be were open: in all (full), from their address (address), or files in the process (files).",
-	}, []string{"reason"}))
+	v := metric.With(reg).Labelled(prometheus.Labels{"listener": listener}).CounterVec("weir_http_connections_refused_total",
+		"Connections closed because as many as may be were open: in all (full), from their address (address), or files in the process (files).", "reason")
 	turned[tooMany], turned[tooManyOfOne], turned[tooFewFiles] = v.WithLabelValues("full"), v.WithLabelValues("address"), v.WithLabelValues("files")
 	return turned
 }
 
 // newMistakes returns the counters of connections that speak something else.
 func newMistakes(reg prometheus.Registerer, listener string) (wrongProtocol [mismatches]prometheus.Counter) {
-	v := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_http_mismatches_total", ConstLabels: prometheus.Labels{"listener": listener},
-		Help: "Connections that began with a protocol which their listener does not speak: proxy (the PROXY protocol), no_proxy (a balancer without it), tls, http, http2.",
-	}, []string{"protocol"}))
+	v := metric.With(reg).Labelled(prometheus.Labels{"listener": listener}).CounterVec("weir_http_mismatches_total",
+		"Connections that began with a protocol which their listener does not speak: proxy (the PROXY protocol), no_proxy (a balancer without it), tls, http, http2.", "protocol")
 	for m := noMismatch + 1; m < mismatches; m++ {
 		wrongProtocol[m] = v.WithLabelValues(m.String())
 	}

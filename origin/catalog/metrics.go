@@ -18,21 +18,15 @@ type metrics struct {
 
 // newMetrics calls films at each scrape.
 func newMetrics(reg prometheus.Registerer, films func() float64) *metrics {
-	entries := func(kind Kind) prometheus.GaugeOpts {
-		return prometheus.GaugeOpts{Name: "weir_catalog_entries", Help: "Channels and films that the catalogue lists.", ConstLabels: prometheus.Labels{"kind": string(kind)}}
-	}
-	metric.Register(reg, prometheus.NewGaugeFunc(entries(KindFilm), films))
-	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
-		return metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels))
-	}
+	f := metric.With(reg)
+	const entries, entriesHelp = "weir_catalog_entries", "Channels and films that the catalogue lists."
+	f.Labelled(prometheus.Labels{"kind": string(KindFilm)}).GaugeFunc(entries, entriesHelp, films)
 	m := &metrics{
-		requests: counter("weir_catalog_requests_total", "Responses of the catalogue, by format and status.", "format", "code"),
-		channels: metric.Register(reg, prometheus.NewGauge(entries(KindChannel))),
-		reads:    metric.Begin(counter("weir_catalog_guide_reads_total", "Readings of the XMLTV file.", "result"), "ok", "failed"),
-		recordings: metric.Register(reg, prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "weir_catalog_recordings",
-			Help: "Recordings by the guide that are pending, or have failed."}, []string{"state"})),
-		guideEnd: metric.Register(reg, prometheus.NewGauge(prometheus.GaugeOpts{Name: "weir_catalog_guide_end_timestamp_seconds",
-			Help: "When the last programme of the XMLTV file ends; 0 without any."})),
+		requests:   f.CounterVec("weir_catalog_requests_total", "Responses of the catalogue, by format and status.", "format", "code"),
+		channels:   f.Labelled(prometheus.Labels{"kind": string(KindChannel)}).Gauge(entries, entriesHelp),
+		reads:      metric.Begin(f.CounterVec("weir_catalog_guide_reads_total", "Readings of the XMLTV file.", "result"), "ok", "failed"),
+		recordings: f.GaugeVec("weir_catalog_recordings", "Recordings by the guide that are pending, or have failed.", "state"),
+		guideEnd:   f.Gauge("weir_catalog_guide_end_timestamp_seconds", "When the last programme of the XMLTV file ends; 0 without any."),
 	}
 	for _, format := range []string{"json", "m3u", "xmltv"} {
 		m.requests.WithLabelValues(format, "200")

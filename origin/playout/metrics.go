@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"weir/internal/metric"
 	"weir/origin/internal/response"
 )
 
@@ -16,20 +16,12 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	f := promauto.With(reg)
+	f := metric.With(reg)
 	m := &metrics{
-		onAir: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_playout_on_air", Help: "1 while a scheduled channel has a programme on the air.",
-		}, []string{"channel"}),
-		skipped: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_playout_skipped_programmes", Help: "Programmes of a schedule that are missing or cannot be aired.",
-		}, []string{"channel"}),
-		responses: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_playout_responses_total", Help: "Responses of scheduled channels, by kind of object and status.",
-		}, []string{"kind", "code"}),
-		renderings: f.NewCounter(prometheus.CounterOpts{
-			Name: "weir_playout_renderings_total", Help: "Playlists of scheduled channels that were rendered.",
-		}),
+		onAir:      f.GaugeVec("weir_playout_on_air", "1 while a scheduled channel has a programme on the air.", "channel"),
+		skipped:    f.GaugeVec("weir_playout_skipped_programmes", "Programmes of a schedule that are missing or cannot be aired.", "channel"),
+		responses:  f.CounterVec("weir_playout_responses_total", "Responses of scheduled channels, by kind of object and status.", "kind", "code"),
+		renderings: f.Counter("weir_playout_renderings_total", "Playlists of scheduled channels that were rendered."),
 	}
 	m.responses.WithLabelValues("segment", "503")
 	return m

@@ -2,14 +2,12 @@ package auth
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 func newMetrics(r prometheus.Registerer) (refused [len(refusals)]prometheus.Counter) {
-	all := promauto.With(r).NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_cluster_verify_failures_total",
-		Help: "Requests to the peer listener that were refused, by reason.",
-	}, []string{"reason"})
+	all := metric.With(r).CounterVec("weir_cluster_verify_failures_total", "Requests to the peer listener that were refused, by reason.", "reason")
 	for i := range refusals {
 		refused[i] = all.WithLabelValues(refusals[i].label)
 	}

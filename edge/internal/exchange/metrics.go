@@ -1,10 +1,9 @@
 package exchange
 
 import (
-	"weir/internal/metric"
-
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 type senderMetrics struct {
@@ -18,16 +17,12 @@ var upstreamKinds = [...]string{"peer", "former", "shield", "origin"}
 var CodeClasses = [...]string{"1xx", "2xx", "3xx", "4xx", "5xx"}
 
 func newSenderMetrics(r prometheus.Registerer) *senderMetrics {
-	f := promauto.With(r)
+	f := metric.With(r)
 	m := &senderMetrics{
-		upstream: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_edge_upstream_requests_total",
-			Help: "Requests of this edge, by whom it asked (peer, former owner, shield, origin) and result: class of status code, timeout, error, busy (no connection was free) or cancelled (another was faster).",
-		}, []string{"upstream", "result"}),
-		failovers: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_edge_failovers_total",
-			Help: "Times that the next was asked because this one failed, by whom that was (peer, shield, origin).",
-		}, []string{"upstream"}), upstreamKinds[:]...),
+		upstream: f.CounterVec("weir_edge_upstream_requests_total",
+			"Requests of this edge, by whom it asked (peer, former owner, shield, origin) and result: class of status code, timeout, error, busy (no connection was free) or cancelled (another was faster).", "upstream", "result"),
+		failovers: metric.Begin(f.CounterVec("weir_edge_failovers_total",
+			"Times that the next was asked because this one failed, by whom that was (peer, shield, origin).", "upstream"), upstreamKinds[:]...),
 	}
 	for _, who := range upstreamKinds {
 		for _, result := range append(CodeClasses[:], "timeout", "error", "busy", "cancelled") {

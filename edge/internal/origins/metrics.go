@@ -3,10 +3,9 @@ package origins
 import (
 	"time"
 
-	"weir/internal/metric"
-
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 type originMetrics struct {
@@ -16,27 +15,17 @@ type originMetrics struct {
 }
 
 func newOriginMetrics(o *Stage, r prometheus.Registerer) *originMetrics {
-	f := promauto.With(r)
+	f := metric.With(r)
 	if r != nil {
 		r.MustRegister(originsUp{o})
 	}
-	f.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_edge_origins_up",
-		Help: "Origins that are not known to fail.",
-	}, func() float64 { up, _ := o.Up(time.Now()); return float64(up) })
+	f.GaugeFunc("weir_edge_origins_up", "Origins that are not known to fail.", func() float64 { up, _ := o.Up(time.Now()); return float64(up) })
 	return &originMetrics{
-		retries: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_edge_retries_total",
-			Help: "Times that an origin was asked for what one had failed to answer: ok, failed, or withheld because too many had failed.",
-		}, []string{"result"}), "ok", "failed", "withheld"),
-		hedges: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_edge_hedges_total",
-			Help: "Times that an origin was so late that the next one was to be asked as well: won by that, lost to the first, failed, or withheld by the budget.",
-		}, []string{"result"}), "won", "lost", "failed", "withheld"),
-		probes: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_edge_probes_total",
-			Help: "Probes of origins, by result: ok, failed.",
-		}, []string{"result"}), "ok", "failed"),
+		retries: metric.Begin(f.CounterVec("weir_edge_retries_total",
+			"Times that an origin was asked for what one had failed to answer: ok, failed, or withheld because too many had failed.", "result"), "ok", "failed", "withheld"),
+		hedges: metric.Begin(f.CounterVec("weir_edge_hedges_total",
+			"Times that an origin was so late that the next one was to be asked as well: won by that, lost to the first, failed, or withheld by the budget.", "result"), "won", "lost", "failed", "withheld"),
+		probes: metric.Begin(f.CounterVec("weir_edge_probes_total", "Probes of origins, by result: ok, failed.", "result"), "ok", "failed"),
 	}
 }
 

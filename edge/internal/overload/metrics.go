@@ -2,7 +2,8 @@ package overload
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 type shedMetrics struct {
@@ -12,25 +13,18 @@ type shedMetrics struct {
 }
 
 func newShedMetrics(r prometheus.Registerer) *shedMetrics {
-	f, m := promauto.With(r), &shedMetrics{}
-	shed := f.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_edge_shed_total",
-		Help: "What was refused because others go first, by priority: playing, live, joining, rewinding, prefetch.",
-	}, []string{"priority"})
+	f, m := metric.With(r), &shedMetrics{}
+	shed := f.CounterVec("weir_edge_shed_total",
+		"What was refused because others go first, by priority: playing, live, joining, rewinding, prefetch.", "priority")
 	for p := range Priorities {
 		m.shed[p] = shed.WithLabelValues(p.String())
 	}
-	loads := f.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "weir_edge_load_ratio",
-		Help: "How much of a limit is in use, by limit: requests, bandwidth, fills, waiters, memory. 1 is all.",
-	}, []string{"limit"})
+	loads := f.GaugeVec("weir_edge_load_ratio", "How much of a limit is in use, by limit: requests, bandwidth, fills, waiters, memory. 1 is all.", "limit")
 	for i, name := range [...]string{"requests", "bandwidth", "fills", "waiters", "memory"} {
 		m.loads[i] = loads.WithLabelValues(name)
 	}
-	m.level = f.NewGauge(prometheus.GaugeOpts{
-		Name: "weir_edge_overload_level",
-		Help: "How many of the five priorities are refused, from the lowest: prefetch, rewinding, joining, live, playing.",
-	})
+	m.level = f.Gauge("weir_edge_overload_level",
+		"How many of the five priorities are refused, from the lowest: prefetch, rewinding, joining, live, playing.")
 	return m
 }
 

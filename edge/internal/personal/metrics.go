@@ -2,16 +2,15 @@ package personal
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 type rewriteMetrics struct{ gzipped prometheus.Counter }
 
 func newRewriteMetrics(r prometheus.Registerer) *rewriteMetrics {
 	return &rewriteMetrics{
-		gzipped: promauto.With(r).NewCounter(prometheus.CounterOpts{
-			Name: "weir_edge_packed_bytes_total",
-			Help: "Bytes of playlists that were gzipped for viewers whose tokens are in the query: each stretch once for each length of a token, while it is remembered.",
-		}),
+		gzipped: metric.With(r).Counter("weir_edge_packed_bytes_total",
+			"Bytes of playlists that were gzipped for viewers whose tokens are in the query: each stretch once for each length of a token, while it is remembered."),
 	}
 }

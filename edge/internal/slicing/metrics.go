@@ -3,22 +3,19 @@ package slicing
 import (
 	"errors"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/edge/internal/request"
 	"weir/internal/metric"
-
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
 type sliceMetrics struct{ slices *prometheus.CounterVec }
 
 func newSliceMetrics(r prometheus.Registerer) *sliceMetrics {
-	f := promauto.With(r)
+	f := metric.With(r)
 	return &sliceMetrics{
-		slices: metric.Begin(f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_edge_slices_total",
-			Help: "Slices of large objects asked for upstream, by result (ok, changed, no_ranges, failed).",
-		}, []string{"result"}), "ok", "changed", "no_ranges", "failed"),
+		slices: metric.Begin(f.CounterVec("weir_edge_slices_total",
+			"Slices of large objects asked for upstream, by result (ok, changed, no_ranges, failed).", "result"), "ok", "changed", "no_ranges", "failed"),
 	}
 }
 

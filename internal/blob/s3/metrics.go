@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"weir/internal/blob"
+	"weir/internal/metric"
 )
 
 // The outcomes of a request.
@@ -26,26 +26,18 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, up func() bool) *metrics {
-	with := promauto.With(reg)
-	with.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_bucket_up", Help: "0 while requests of some kind to the bucket fail, else 1.",
-	}, func() float64 {
+	with := metric.With(reg)
+	with.GaugeFunc("weir_bucket_up", "0 while requests of some kind to the bucket fail, else 1.", func() float64 {
 		if up() {
 			return 1
 		}
 		return 0
 	})
-	bytes := with.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_bucket_bytes_total", Help: "Bytes of objects sent to the bucket and received from it.",
-	}, []string{"direction"})
+	bytes := with.CounterVec("weir_bucket_bytes_total", "Bytes of objects sent to the bucket and received from it.", "direction")
 	m := &metrics{
-		requests: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_bucket_requests_total", Help: "Requests to the bucket. One that was repeated counts once.",
-		}, []string{"op", "outcome"}),
-		seconds: with.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "weir_bucket_request_seconds", Help: "Time from a request to the bucket to its answer, without the body of an object.",
-			Buckets: []float64{.005, .02, .05, .1, .25, .5, 1, 2, 5, 20},
-		}, []string{"op"}),
+		requests: with.CounterVec("weir_bucket_requests_total", "Requests to the bucket. One that was repeated counts once.", "op", "outcome"),
+		seconds: with.HistogramVec("weir_bucket_request_seconds", "Time from a request to the bucket to its answer, without the body of an object.",
+			[]float64{.005, .02, .05, .1, .25, .5, 1, 2, 5, 20}, "op"),
 		sent:     bytes.WithLabelValues("sent"),
 		received: bytes.WithLabelValues("received"),
 	}

@@ -27,34 +27,19 @@ var methods = [...]string{"GET", "HEAD", "OPTIONS", "POST", "PUT", "DELETE", "ot
 var classes = [...]string{"none", "1xx", "2xx", "3xx", "4xx", "5xx"}
 
 func newMetrics(reg prometheus.Registerer, listener string) *metrics {
-	l := prometheus.Labels{"listener": listener}
+	f := metric.With(reg).Labelled(prometheus.Labels{"listener": listener})
 	m := &metrics{
-		Requests: metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_http_requests_total", ConstLabels: l,
-			Help: "Exchanges that have ended, by method and class of the status sent.",
-		}, []string{"method", "code_class"})),
-		seconds: metric.Register(reg, prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "weir_http_request_seconds", ConstLabels: l,
-			Help:    "Time from a request's header to the last byte of its answer, waiting on purpose included.",
-			Buckets: []float64{.001, .005, .02, .1, .25, .5, 1, 2, 4, 8, 16, 60},
-		})),
-		Bytes: metric.Register(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "weir_http_response_bytes_total", ConstLabels: l,
-			Help: "Bytes of answers' bodies handed to the network.",
-		})),
-		InFlight: metric.Register(reg, prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "weir_http_in_flight", ConstLabels: l,
-			Help: "Exchanges under way.",
-		})),
-		Panics: metric.Register(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "weir_http_panics_total", ConstLabels: l,
-			Help: "Panics caught while an exchange was served: each is a bug, the log has the stack.",
-		})),
+		Requests: f.CounterVec("weir_http_requests_total",
+			"Exchanges that have ended, by method and class of the status sent.", "method", "code_class"),
+		seconds: f.Histogram("weir_http_request_seconds",
+			"Time from a request's header to the last byte of its answer, waiting on purpose included.", []float64{.001, .005, .02, .1, .25, .5, 1, 2, 4, 8, 16, 60}),
+		Bytes:    f.Counter("weir_http_response_bytes_total", "Bytes of answers' bodies handed to the network."),
+		InFlight: f.Gauge("weir_http_in_flight", "Exchanges under way."),
+		Panics: f.Counter("weir_http_panics_total",
+			"Panics caught while an exchange was served: each is a bug, the log has the stack."),
 	}
-	gone := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_http_client_gone_total", ConstLabels: l,
-		Help: "Exchanges whose client left (left), or was cut for slowness (slow), before the end of the answer.",
-	}, []string{"reason"}))
+	gone := f.CounterVec("weir_http_client_gone_total",
+		"Exchanges whose client left (left), or was cut for slowness (slow), before the end of the answer.", "reason")
 	m.Gone, m.Slow = gone.WithLabelValues("left"), gone.WithLabelValues("slow")
 	for i, method := range methods {
 		for c, class := range classes {

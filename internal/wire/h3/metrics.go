@@ -26,24 +26,17 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, listener string) *metrics {
-	l := prometheus.Labels{"listener": listener}
+	f := metric.With(reg).Labelled(prometheus.Labels{"listener": listener})
 	m := &metrics{
-		open: metric.Register(reg, prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "weir_http3_open_connections", ConstLabels: l, Help: "Connections of HTTP/3 that count against the limit.",
-		})),
-		retries: metric.Register(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "weir_http3_retries_total", ConstLabels: l, Help: "First packets whose senders had to prove their address, because many handshakes were under way.",
-		})),
-		resumed: metric.Register(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "weir_http3_resumed_total", ConstLabels: l, Help: "Connections of HTTP/3 that resumed a session by a ticket.",
-		})),
-		abuse: metric.Register(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "weir_http3_abuse_total", ConstLabels: l, Help: "Connections of HTTP/3 that were ended because their client abandoned too many requests.",
-		})),
+		open: f.Gauge("weir_http3_open_connections", "Connections of HTTP/3 that count against the limit."),
+		retries: f.Counter("weir_http3_retries_total",
+			"First packets whose senders had to prove their address, because many handshakes were under way."),
+		resumed: f.Counter("weir_http3_resumed_total", "Connections of HTTP/3 that resumed a session by a ticket."),
+		abuse: f.Counter("weir_http3_abuse_total",
+			"Connections of HTTP/3 that were ended because their client abandoned too many requests."),
 	}
-	handshakes := metric.Register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_http3_handshakes_total", ConstLabels: l, Help: "Connections of HTTP/3 by how they began: served, failed, or refused as crowded, full or address.",
-	}, []string{"result"}))
+	handshakes := f.CounterVec("weir_http3_handshakes_total",
+		"Connections of HTTP/3 by how they began: served, failed, or refused as crowded, full or address.", "result")
 	for o, name := range [outcomes]string{"served", "failed", "crowded", "full", "address"} {
 		m.outcomes[o] = handshakes.WithLabelValues(name)
 	}

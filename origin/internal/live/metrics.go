@@ -2,8 +2,8 @@ package live
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"weir/internal/metric"
 	"weir/origin/internal/response"
 )
 
@@ -22,22 +22,14 @@ type parked struct {
 
 // NewMetrics returns metrics, which are registered unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
-	f := promauto.With(reg)
+	f := metric.With(reg)
 	m := &Metrics{
-		Renderings: f.NewCounter(prometheus.CounterOpts{
-			Name: "weir_origin_renderings_total", Help: "Playlists rendered: at most one for each change.",
-		}),
-		Stalled: f.NewCounter(prometheus.CounterOpts{
-			Name: "weir_origin_stalled_total", Help: "Requests that waited for what was not published in time, and were answered 503.",
-		}),
+		Renderings: f.Counter("weir_origin_renderings_total", "Playlists rendered: at most one for each change."),
+		Stalled:    f.Counter("weir_origin_stalled_total", "Requests that waited for what was not published in time, and were answered 503."),
 	}
-	now := f.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "weir_origin_parked", Help: "Requests that wait for what is not published yet, by kind of object.",
-	}, []string{"kind"})
-	held := f.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "weir_origin_held_seconds", Help: "For how long requests that had to wait were held back, by kind of object.",
-		Buckets: []float64{.01, .025, .05, .1, .2, .35, .5, 1, 2, 3, 4, 6, 9, 18},
-	}, []string{"kind"})
+	now := f.GaugeVec("weir_origin_parked", "Requests that wait for what is not published yet, by kind of object.", "kind")
+	held := f.HistogramVec("weir_origin_held_seconds", "For how long requests that had to wait were held back, by kind of object.",
+		[]float64{.01, .025, .05, .1, .2, .35, .5, 1, 2, 3, 4, 6, 9, 18}, "kind")
 	for _, k := range []response.Kind{response.MediaPlaylist, response.Part} {
 		m.parked[k] = parked{now.WithLabelValues(k.String()), held.WithLabelValues(k.String())}
 	}

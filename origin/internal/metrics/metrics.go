@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"weir/internal/metric"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/live"
@@ -64,92 +64,40 @@ var codeClasses = [...]string{"1xx", "2xx", "3xx", "4xx", "5xx"}
 
 // New creates the collectors and registers them.
 func New(opts Options) *Set {
-	f := promauto.With(opts.Registerer)
-	f.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weir_origin_bytes", Help: "Memory that uploads, media and pushed playlists hold, in bytes.",
-	}, func() float64 { return float64(opts.InUse()) })
+	f := metric.With(opts.Registerer)
+	f.GaugeFunc("weir_origin_bytes", "Memory that uploads, media and pushed playlists hold, in bytes.", func() float64 { return float64(opts.InUse()) })
 	m := &Set{
-		Segments: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_segments_total", Help: "Segments published, gaps not counted.",
-		}, []string{"channel"}),
-		Gaps: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_gaps_total", Help: "EXT-X-GAP published, by why there were no media.",
-		}, []string{"channel", "reason"}),
-		Discontinuities: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_discontinuities_total", Help: "EXT-X-DISCONTINUITY published.",
-		}, []string{"channel"}),
-		Parts: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_parts_total", Help: "Partial segments published.",
-		}, []string{"channel"}),
-		PartsUnfit: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_parts_too_long_total", Help: "Partial segments longer than PART-TARGET: a chunk of the encoder was.",
-		}, []string{"channel"}),
-		Filler: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_filler_chunks_total", Help: "Chunks published that stand in for input which the encoder lost (brand slat).",
-		}, []string{"channel"}),
-		Repeated: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_chunks_repeated_total", Help: "Chunks that were sent again, and ignored.",
-		}, []string{"channel"}),
-		PartDelay: f.NewHistogram(prometheus.HistogramOpts{
-			Name: "weir_origin_part_delay_seconds", Help: "From the last byte of a partial segment to its place in the playlist.",
-			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1},
-		}),
-		TooLong: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_segments_too_long_total", Help: "Segments longer than the target duration, by what became of it: the segment was split at key frames, or the target duration raised.",
-		}, []string{"channel", "became"}),
-		Gathered: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_segments_gathered_total", Help: "Short segments of the encoder that were published as one with their neighbours.",
-		}, []string{"channel"}),
-		Warnings: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_warnings", Help: "What the channel's encoder had better do otherwise: /debug/streams says what.",
-		}, []string{"channel"}),
-		LastPublish: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_last_publish_timestamp_seconds", Help: "When the channel last published a segment, as Unix time.",
-		}, []string{"channel"}),
-		Renditions: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_renditions", Help: "Renditions that publish.",
-		}, []string{"channel"}),
-		States: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_channel_state", Help: "1 for what the operator made of the channel: live, ended, removed.",
-		}, []string{"channel", "state"}),
-		Ranges: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_date_ranges", Help: "EXT-X-DATERANGE that the channel's playlists tell.",
-		}, []string{"channel"}),
-		RangesIgnored: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_date_ranges_ignored_total", Help: "EXT-X-DATERANGE of encoders that were not told on, each time they were pushed, by reason.",
-		}, []string{"channel", "reason"}),
-		Failovers: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_failovers_total", Help: "How often another encoder took over the channel, with a discontinuity.",
-		}, []string{"channel"}),
-		healthy: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_encoder_healthy", Help: "1 while an encoder delivers the channel without a fault, to either origin.",
-		}, []string{"channel", "encoder"}),
-		onAir: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_encoder_on_air", Help: "1 for the encoder whose media are published.",
-		}, []string{"channel", "encoder"}),
-		leader: f.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_origin_leader", Help: "1 where this origin of a pair decides what the channel publishes, 0 where it follows.",
-		}, []string{"channel"}),
-		Uploads: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_uploads_total", Help: "Uploads by how they ended: stored, playlist, repeated, stale, ignored, cut, refused.",
-		}, []string{"result"}),
-		Refusals: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_refusals_total", Help: "Ingest requests refused, by reason.",
-		}, []string{"reason"}),
-		Deletes: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "weir_origin_deletes_total", Help: "DELETE requests, by what became of the file: dropped, kept, unknown.",
-		}, []string{"result"}),
-		Delay: f.NewHistogram(prometheus.HistogramOpts{
-			Name: "weir_origin_publish_delay_seconds", Help: "From a segment's last byte to its place in the playlist.",
-			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
-		}),
-		Live: live.NewMetrics(opts.Registerer),
-		PastSegments: f.NewCounter(prometheus.CounterOpts{
-			Name: "weir_origin_past_segments_rendered_total", Help: "Segments rendered for playlists of start-over, catch-up and recordings.",
-		}),
-		Channels: f.NewGauge(prometheus.GaugeOpts{
-			Name: "weir_origin_channels", Help: "Channels that exist.",
-		}),
+		Segments:        f.CounterVec("weir_origin_segments_total", "Segments published, gaps not counted.", "channel"),
+		Gaps:            f.CounterVec("weir_origin_gaps_total", "EXT-X-GAP published, by why there were no media.", "channel", "reason"),
+		Discontinuities: f.CounterVec("weir_origin_discontinuities_total", "EXT-X-DISCONTINUITY published.", "channel"),
+		Parts:           f.CounterVec("weir_origin_parts_total", "Partial segments published.", "channel"),
+		PartsUnfit:      f.CounterVec("weir_origin_parts_too_long_total", "Partial segments longer than PART-TARGET: a chunk of the encoder was.", "channel"),
+		Filler:          f.CounterVec("weir_origin_filler_chunks_total", "Chunks published that stand in for input which the encoder lost (brand slat).", "channel"),
+		Repeated:        f.CounterVec("weir_origin_chunks_repeated_total", "Chunks that were sent again, and ignored.", "channel"),
+		PartDelay: f.Histogram("weir_origin_part_delay_seconds", "From the last byte of a partial segment to its place in the playlist.",
+			[]float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1}),
+		TooLong: f.CounterVec("weir_origin_segments_too_long_total",
+			"Segments longer than the target duration, by what became of it: the segment was split at key frames, or the target duration raised.", "channel", "became"),
+		Gathered:    f.CounterVec("weir_origin_segments_gathered_total", "Short segments of the encoder that were published as one with their neighbours.", "channel"),
+		Warnings:    f.GaugeVec("weir_origin_warnings", "What the channel's encoder had better do otherwise: /debug/streams says what.", "channel"),
+		LastPublish: f.GaugeVec("weir_origin_last_publish_timestamp_seconds", "When the channel last published a segment, as Unix time.", "channel"),
+		Renditions:  f.GaugeVec("weir_origin_renditions", "Renditions that publish.", "channel"),
+		States:      f.GaugeVec("weir_origin_channel_state", "1 for what the operator made of the channel: live, ended, removed.", "channel", "state"),
+		Ranges:      f.GaugeVec("weir_origin_date_ranges", "EXT-X-DATERANGE that the channel's playlists tell.", "channel"),
+		RangesIgnored: f.CounterVec("weir_origin_date_ranges_ignored_total",
+			"EXT-X-DATERANGE of encoders that were not told on, each time they were pushed, by reason.", "channel", "reason"),
+		Failovers: f.CounterVec("weir_origin_failovers_total", "How often another encoder took over the channel, with a discontinuity.", "channel"),
+		healthy:   f.GaugeVec("weir_origin_encoder_healthy", "1 while an encoder delivers the channel without a fault, to either origin.", "channel", "encoder"),
+		onAir:     f.GaugeVec("weir_origin_encoder_on_air", "1 for the encoder whose media are published.", "channel", "encoder"),
+		leader:    f.GaugeVec("weir_origin_leader", "1 where this origin of a pair decides what the channel publishes, 0 where it follows.", "channel"),
+		Uploads:   f.CounterVec("weir_origin_uploads_total", "Uploads by how they ended: stored, playlist, repeated, stale, ignored, cut, refused.", "result"),
+		Refusals:  f.CounterVec("weir_origin_refusals_total", "Ingest requests refused, by reason.", "reason"),
+		Deletes:   f.CounterVec("weir_origin_deletes_total", "DELETE requests, by what became of the file: dropped, kept, unknown.", "result"),
+		Delay: f.Histogram("weir_origin_publish_delay_seconds", "From a segment's last byte to its place in the playlist.",
+			[]float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}),
+		Live:         live.NewMetrics(opts.Registerer),
+		PastSegments: f.Counter("weir_origin_past_segments_rendered_total", "Segments rendered for playlists of start-over, catch-up and recordings."),
+		Channels:     f.Gauge("weir_origin_channels", "Channels that exist."),
 	}
 	for _, result := range opts.Results {
 		m.Uploads.WithLabelValues(result)
@@ -160,9 +108,8 @@ func New(opts Options) *Set {
 	for _, reason := range opts.Refusals {
 		m.Refusals.WithLabelValues(reason)
 	}
-	answers := f.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_origin_answers_total", Help: "Answers to edges, CDNs and viewers, by kind of object and class of status code.",
-	}, []string{"kind", "code_class"})
+	answers := f.CounterVec("weir_origin_answers_total",
+		"Answers to edges, CDNs and viewers, by kind of object and class of status code.", "kind", "code_class")
 	for k := range response.Kinds {
 		for i, class := range codeClasses {
 			m.answers[k][i] = answers.WithLabelValues(k.String(), class)

@@ -4,7 +4,8 @@ import (
 	"crypto/tls"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"weir/internal/metric"
 )
 
 // certificateMetrics tell when certificates expire, and count their changes on disk.
@@ -15,19 +16,14 @@ type certificateMetrics struct {
 }
 
 func newCertificateMetrics(reg prometheus.Registerer) *certificateMetrics {
-	auto := promauto.With(reg)
-	reloads := auto.NewCounterVec(prometheus.CounterOpts{
-		Name: "weir_tls_certificate_changes_total", Help: "Certificates found changed on disk, by result: applied or refused.",
-	}, []string{"result"})
+	auto := metric.With(reg)
+	reloads := auto.CounterVec("weir_tls_certificate_changes_total", "Certificates found changed on disk, by result: applied or refused.", "result")
 	return &certificateMetrics{
-		applied: reloads.WithLabelValues("applied"),
-		refused: reloads.WithLabelValues("refused"),
-		uncovered: auto.NewCounter(prometheus.CounterOpts{
-			Name: "weir_tls_unknown_names_total", Help: "Handshakes in which the client asked for a name that no certificate is for.",
-		}),
-		expiry: auto.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "weir_tls_certificate_expiry_seconds", Help: "When a certificate in force expires, in Unix time, by the first name that it is for.",
-		}, []string{"name"}),
+		applied:   reloads.WithLabelValues("applied"),
+		refused:   reloads.WithLabelValues("refused"),
+		uncovered: auto.Counter("weir_tls_unknown_names_total", "Handshakes in which the client asked for a name that no certificate is for."),
+		expiry: auto.GaugeVec("weir_tls_certificate_expiry_seconds",
+			"When a certificate in force expires, in Unix time, by the first name that it is for.", "name"),
 	}
 }
 
