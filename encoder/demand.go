@@ -10,6 +10,7 @@ import (
 	"weir/encoder/input"
 	"weir/encoder/ladder"
 	"weir/internal/backoff"
+	"weir/internal/loop"
 )
 
 // An Origin serves the viewers of on-demand channels.
@@ -81,10 +82,7 @@ func (d *demand) hadViewer(at time.Time) {
 		d.viewer = at
 	}
 	if d.opened.IsZero() {
-		select {
-		case d.wake <- struct{}{}:
-		default:
-		}
+		loop.Wake(d.wake)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"weir/encoder/internal/fragment"
 	"weir/encoder/internal/splice"
+	"weir/internal/loop"
 )
 
 // maxBehind is how many bytes may wait for a follower: seconds of a contribution feed.
@@ -72,7 +73,7 @@ func (f *follower) add(c fragment.Chunk) {
 	f.newest = max(f.newest, c.End())
 	f.queue = append(f.queue, c)
 	f.bytes += len(c.Bytes)
-	wake(f.filled)
+	loop.Wake(f.filled)
 }
 
 // end closes the queue. The consumer can still read the chunks in it.
@@ -80,7 +81,7 @@ func (f *follower) end() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.ended = true
-	wake(f.filled)
+	loop.Wake(f.filled)
 }
 
 // isEnded reports whether the queue is closed.

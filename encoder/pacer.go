@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/encoder/internal/fragment"
+	"weir/internal/loop"
 )
 
 // A pace says when the chunks of a source are passed on.
@@ -153,7 +154,7 @@ func (a *readAhead) put(ctx context.Context, h *fragment.Header, c fragment.Chun
 	a.mu.Lock()
 	a.chunks, a.bytes = append(a.chunks, arrival{c, h, arrived}), a.bytes+len(c.Bytes)
 	a.mu.Unlock()
-	wake(a.filled)
+	loop.Wake(a.filled)
 }
 
 // close says that no more chunks will come.
@@ -161,7 +162,7 @@ func (a *readAhead) close() {
 	a.mu.Lock()
 	a.closed = true
 	a.mu.Unlock()
-	wake(a.filled)
+	loop.Wake(a.filled)
 }
 
 // next waits for a chunk; [io.EOF] after the last.
@@ -172,7 +173,7 @@ func (a *readAhead) next(ctx context.Context) (c arrival, err error) {
 			c, a.chunks[0] = a.chunks[0], arrival{} // so that its bytes can be freed
 			a.chunks, a.bytes = a.chunks[1:], a.bytes-len(c.Bytes)
 			a.mu.Unlock()
-			wake(a.taken)
+			loop.Wake(a.taken)
 			return c, nil
 		}
 		closed := a.closed
@@ -186,12 +187,4 @@ func (a *readAhead) next(ctx context.Context) (c arrival, err error) {
 		}
 	}
 	return c, context.Cause(ctx)
-}
-
-// wake signals a channel with room for one, unless it is signalled already.
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/faultlog"
+	"weir/internal/loop"
 	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/origin/internal/dvr"
@@ -211,16 +212,10 @@ func (o *Origin) Run(ctx context.Context) error {
 		go func() { defer close(archived); o.archive.Run(ctx) }()
 		defer func() { wait(archived, time.After(recording.CloseTimeout)) }()
 	}
-	t := time.NewTicker(ingest.TickEvery)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case now := <-t.C:
-			o.tick(now)
-		}
+	for now := range loop.Every(ctx, ingest.TickEvery) {
+		o.tick(now)
 	}
+	return nil
 }
 
 func (o *Origin) tick(now time.Time) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/loop"
 	"weir/internal/seglog"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/recording"
@@ -166,20 +167,13 @@ const retainEvery = 2 * time.Second
 // retain removes expired files until ctx is done. It has a goroutine of its own because the disk may hang:
 // publishing does not wait for it.
 func (o *Origin) retain(ctx context.Context) {
-	t := time.NewTicker(retainEvery)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			o.env.Clock.Save(true)
-			return
-		case now := <-t.C:
-			files := o.store.Expire(now)
-			o.assets.Expire(now, &files)
-			o.store.MakeRoom(files)
-			o.env.Clock.Save(false)
-		}
+	for now := range loop.Every(ctx, retainEvery) {
+		files := o.store.Expire(now)
+		o.assets.Expire(now, &files)
+		o.store.MakeRoom(files)
+		o.env.Clock.Save(false)
 	}
+	o.env.Clock.Save(true)
 }
 
 // recorded is a channel as its recorder sees it. It implements [recording.Publisher].

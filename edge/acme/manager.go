@@ -32,6 +32,7 @@ import (
 
 	"weir/edge/cluster"
 	"weir/internal/faultlog"
+	"weir/internal/loop"
 )
 
 const (
@@ -251,10 +252,7 @@ func (m *Manager) publish() {
 	m.using.Lock()
 	defer m.using.Unlock()
 	m.o.Use(m.Certificates())
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	loop.Wake(m.wake)
 }
 
 // Certificates returns those that the node has, in the order of the names.

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"weir/internal/loop"
 )
 
 // Limits of a book, beyond which it drops its oldest day. They do not depend on the clock: one that is wrong by
@@ -65,10 +67,7 @@ func (b *book) put(p *page) {
 			}
 		}
 	}
-	select {
-	case b.changed <- struct{}{}:
-	default:
-	}
+	loop.Wake(b.changed)
 }
 
 func (b *book) remove(p *page) {

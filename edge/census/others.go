@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/edge/cluster"
+	"weir/internal/loop"
 )
 
 const (
@@ -44,10 +45,7 @@ func (o *others) query(ctx context.Context, p cluster.Peer, q *request) (*respon
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		o.older[name] = time.Now()
-		select {
-		case o.refused <- struct{}{}:
-		default:
-		}
+		loop.Wake(o.refused)
 	}
 	return a, err
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"weir/internal/loop"
 )
 
 const (
@@ -133,10 +135,7 @@ func (c *Cluster) memberUpdated(n *memberlist.Node, kind Kind) {
 		m.peer = c.peerFor(n.Name, said.peerAddr(n.Addr))
 		if kind == Joined {
 			m.peer.health.reset() // gossip has just reached it
-			select {
-			case c.joined <- struct{}{}:
-			default:
-			}
+			loop.Wake(c.joined)
 		}
 	}
 	if former := c.members[m.name]; m.draining && former != nil && former.draining {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/loop"
 )
 
 const (
@@ -68,10 +69,7 @@ func (c *Cluster) startRamp(to int, over time.Duration) {
 
 // announceSoon makes Run announce this node's state if it has changed.
 func (c *Cluster) announceSoon() {
-	select {
-	case c.announceDue <- struct{}{}:
-	default:
-	}
+	loop.Wake(c.announceDue)
 }
 
 // runRamp takes the steps of the ramp until ctx is done.

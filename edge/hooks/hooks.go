@@ -22,6 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/edge/visits"
+	"weir/internal/loop"
 )
 
 const (
@@ -101,17 +102,11 @@ func (h *Hooks) Run(ctx context.Context) error {
 	if h.events != nil {
 		sending.Go(func() { h.events.run(last) })
 	}
-	t := time.NewTicker(time.Second)
-	defer t.Stop()
-	for {
-		select {
-		case now := <-t.C:
-			h.endIdle(now)
-		case <-ctx.Done():
-			h.endIdle(time.Now().Add(visits.Idle)) // all of them
-			return nil
-		}
+	for now := range loop.Every(ctx, time.Second) {
+		h.endIdle(now)
 	}
+	h.endIdle(time.Now().Add(visits.Idle)) // all of them
+	return nil
 }
 
 func (h *Hooks) endIdle(now time.Time) {

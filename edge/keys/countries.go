@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/loop"
 )
 
 // countriesInterval is how often the database is checked for changes: what downloads a new one does
@@ -137,16 +139,10 @@ func (c *Countries) use(f countryFile) {
 
 // Run loads the database when its file changes until ctx is done.
 func (c *Countries) Run(ctx context.Context) error {
-	t := time.NewTicker(countriesInterval)
-	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-			c.Refresh()
-		case <-ctx.Done():
-			return nil
-		}
+	for range loop.Every(ctx, countriesInterval) {
+		c.Refresh()
 	}
+	return nil
 }
 
 // Refresh loads the database if its file changed since it was last loaded.

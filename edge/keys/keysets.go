@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/disk"
+	"weir/internal/loop"
 	"weir/internal/upstream"
 	"weir/internal/web"
 	"weir/token"
@@ -310,10 +311,7 @@ func (s *keySets) renew(ctx context.Context) bool {
 
 // refresh has all key sets fetched soon.
 func (s *keySets) refresh() {
-	select {
-	case s.wake <- struct{}{}:
-	default: // they will be
-	}
+	loop.Wake(s.wake)
 }
 
 // missing returns the URLs of key sets of which no keys are known.

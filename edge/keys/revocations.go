@@ -16,6 +16,7 @@ import (
 	"weir/edge/cluster"
 	"weir/internal/backoff"
 	"weir/internal/disk"
+	"weir/internal/loop"
 	"weir/token"
 )
 
@@ -108,20 +109,15 @@ func (r *Revocations) kept() []token.Revocation { return r.Set.All(time.Time{}) 
 // Run writes what is new to the file until ctx is done.
 func (r *Revocations) Run(ctx context.Context) error {
 	defer r.close()
-	t := time.NewTicker(saveInterval)
-	defer t.Stop()
-	for dropped := int64(0); ; {
-		select {
-		case <-t.C:
-			if n := r.Set.Dropped(); n > dropped {
-				dropped = n
-				r.log.Warn("the oldest revocations were dropped to make room, and their tokens are valid until they expire: give weir token revoke a --for that matches your tokens")
-			}
-			r.sync()
-		case <-ctx.Done():
-			return nil
+	dropped := int64(0)
+	for range loop.Every(ctx, saveInterval) {
+		if n := r.Set.Dropped(); n > dropped {
+			dropped = n
+			r.log.Warn("the oldest revocations were dropped to make room, and their tokens are valid until they expire: give weir token revoke a --for that matches your tokens")
 		}
+		r.sync()
 	}
+	return nil
 }
 
 // CheckWaiting calls check after revocations were added, until ctx is done: once for all that came
@@ -168,10 +164,7 @@ func (r *Revocations) add(x token.Revocation) bool {
 		r.unsaved = append(r.unsaved, x)
 		r.mu.Unlock()
 	}
-	select {
-	case r.added <- struct{}{}:
-	default: // the check to come sees this one too
-	}
+	loop.Wake(r.added) // the check to come sees this one too
 	return true
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"weir/internal/loop"
 	"weir/token"
 )
 
@@ -139,15 +140,8 @@ func (v *Verifier) Run(ctx context.Context) error {
 	var forgetting sync.WaitGroup
 	defer forgetting.Wait()
 	forgetting.Go(func() {
-		t := time.NewTicker(forgetInterval)
-		defer t.Stop()
-		for {
-			select {
-			case <-t.C:
-				v.source.Forget()
-			case <-ctx.Done():
-				return
-			}
+		for range loop.Every(ctx, forgetInterval) {
+			v.source.Forget()
 		}
 	})
 	return v.keySets.run(ctx, v.publish)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/faultlog"
+	"weir/internal/loop"
 	"weir/internal/records"
 )
 
@@ -46,14 +47,7 @@ func (l *inventory) catchUp(ctx context.Context, maxAge time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, shortReadTimeout)
 	defer cancel()
 	if l.Refresh(ctx) != nil {
-		signal(l.look) // Run waits longer, and reports
-	}
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		loop.Wake(l.look) // Run waits longer, and reports
 	}
 }
 
@@ -83,7 +77,7 @@ func (l *inventory) addToIndex(ctx context.Context, all ...*record) error {
 		l.listing.mu.Unlock()
 		l.show(r.Name)
 	}
-	signal(l.move) // the former store may be done with
+	loop.Wake(l.move) // the former store may be done with
 	if err := l.main.index.compact(ctx); err != nil {
 		l.faults.Any("compact").Warn(l.opts.Log, "cannot compact the list of films: the next change tries again", "error", err)
 	}
@@ -127,8 +121,8 @@ func (l *inventory) isWanted(id versionID) bool {
 
 // wakeCopying says that there may be something to copy or to move.
 func (l *inventory) wakeCopying() {
-	signal(l.copy)
-	signal(l.move)
+	loop.Wake(l.copy)
+	loop.Wake(l.move)
 }
 
 func (l *inventory) localSources() (all []source) {

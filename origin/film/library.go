@@ -33,6 +33,7 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/blob"
+	"weir/internal/loop"
 	"weir/internal/records"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/response"
@@ -153,7 +154,7 @@ func (l *Library) Run(ctx context.Context) error {
 		}
 		if err != nil && ctx.Err() == nil {
 			l.faults.Any("look").Warn(l.opts.Log, "cannot read the list of films, retrying", "error", err)
-			signal(l.look)
+			loop.Wake(l.look)
 		}
 		if now := l.main.index.state().changes; now != changes || pause == 0 {
 			changes, pause = now, lookEvery

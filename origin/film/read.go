@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/blob"
+	"weir/internal/loop"
 	"weir/origin/film/internal/intake"
 	"weir/origin/film/internal/manifest"
 )
@@ -138,8 +139,8 @@ func (l *reader) failure(id versionID, file string, err error) (reason string) {
 		reason = reasonBusy
 	default:
 		reason = reasonStorage
-		signal(l.look) // if that fails too, viewers wait less
-		signal(l.copy) // the peer may be gone with a film that was not copied yet
+		loop.Wake(l.look) // if that fails too, viewers wait less
+		loop.Wake(l.copy) // the peer may be gone with a film that was not copied yet
 	}
 	l.metrics.errors.WithLabelValues(reason).Inc()
 	l.faults.Any(reason).Among(id.name).Warn(l.opts.Log, "a file of a film cannot be read", "reason", reason, "file", file, "error", err)

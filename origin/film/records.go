@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/loop"
 	"weir/internal/records"
 	"weir/origin/internal/paths"
 )
@@ -146,7 +147,7 @@ func (l *inventory) mergeIndex(ctx context.Context, d *depot, read []*record, yi
 	})
 	err := errors.Join(l.opts.Records.Merge(ctx, yield, news...), l.sync(ctx))
 	d.merged.Store(err == nil)
-	signal(l.move) // the former store may be done with
+	loop.Wake(l.move) // the former store may be done with
 	return err
 }
 

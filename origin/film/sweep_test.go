@@ -8,6 +8,7 @@ import (
 
 	"weir/bench/tier"
 	"weir/internal/blob"
+	"weir/internal/loop"
 	"weir/internal/synctest"
 )
 
@@ -141,7 +142,7 @@ func TestAFilmIsAddedAgainWhileAnotherOriginErasesIt(t *testing.T) {
 		eraser.remove("film")
 		way.fail(func(_ context.Context, op, key string) error {
 			if op == "delete" && strings.HasPrefix(key, filesPrefix) {
-				signal(erasing)
+				loop.Wake(erasing)
 				<-goOn
 			}
 			return nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/loop"
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/film/internal/intake"
@@ -83,7 +84,7 @@ func (l *reader) findUnlisted(ctx context.Context, area, name, rest string) (med
 	l.catchUp(ctx, lookEvery)
 	r, wanted := l.listing.get(name)
 	if version, _, _ := strings.Cut(rest, "/"); !r.isFilm() && !wanted.isFilm() && !isVersion(version) && l.knowsAll() {
-		if signal(l.look); r == nil || time.Since(r.Made) > goneFor {
+		if loop.Wake(l.look); r == nil || time.Since(r.Made) > goneFor {
 			return nil, "", nil
 		}
 	}

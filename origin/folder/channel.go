@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"weir/internal/loop"
 )
 
 // A channel looks at the playlists of one directory of the folder, one after the other, in a
@@ -52,10 +54,7 @@ func (c *channel) touchAll() {
 }
 
 func (c *channel) poke() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	loop.Wake(c.wake)
 }
 
 func (c *channel) run(ctx context.Context) {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/loop"
 	"weir/internal/media"
 )
 
@@ -72,10 +73,7 @@ func (c *channel) last() int64 {
 }
 
 func (c *channel) wake() {
-	select {
-	case c.woken <- struct{}{}:
-	default:
-	}
+	loop.Wake(c.woken)
 }
 
 // toList returns the history for a media playlist. From then on its numbers are never replaced.

@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/blob"
+	"weir/internal/loop"
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin/internal/paths"
@@ -184,10 +185,7 @@ func (p *Playout) Configure(all map[string]Channel) error {
 		}
 	}
 	p.channels.Store(&next)
-	select {
-	case p.changed <- struct{}{}:
-	default:
-	}
+	loop.Wake(p.changed)
 	return nil
 }
 

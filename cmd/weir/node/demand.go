@@ -13,6 +13,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/encoder"
+	"weir/internal/loop"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/playlist"
@@ -138,14 +139,10 @@ func (d *demandPart) Pull(ctx context.Context, peer web.Handler) error {
 
 // followPeer keeps the channels open that have viewers at the other origin of o's pair, until ctx is done.
 func (d *demandPart) followPeer(ctx context.Context, o *origin.Origin) error {
-	for tick := time.Tick(100 * time.Millisecond); ; {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return nil
-		}
+	for range loop.Every(ctx, 100*time.Millisecond) {
 		if e, names := d.transcoder.encoder.Load(), d.remote.Load(); e != nil && names != nil && len(*names) > 0 && o.PeerStatus().State != origin.PeerAway {
 			e.KeepOpen(*names)
 		}
 	}
+	return nil
 }

@@ -164,17 +164,3 @@ func (l *lifecycle) wait(running *sync.WaitGroup) error {
 		return errHangs
 	}
 }
-
-// every calls f at each interval until ctx is done.
-func every(ctx context.Context, interval time.Duration, f func()) error {
-	t := time.NewTicker(interval)
-	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-			f()
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}

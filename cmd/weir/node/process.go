@@ -15,6 +15,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/machine"
+	"weir/internal/loop"
 	"weir/internal/spool"
 )
 
@@ -114,7 +115,7 @@ func limitHeap(life *lifecycle, log *slog.Logger, slab *spool.Slab) {
 		defer debug.SetMemoryLimit(limit)
 		heap := []gometrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 		var idle idleHeap
-		return every(ctx, time.Second/4, func() {
+		for range loop.Every(ctx, time.Second/4) {
 			gometrics.Read(heap)
 			live, objects, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()
 			if os.Getenv("GOGC") == "" {
@@ -130,7 +131,8 @@ func limitHeap(life *lifecycle, log *slog.Logger, slab *spool.Slab) {
 				last = now
 				debug.SetMemoryLimit(max(limit-now, limit/8))
 			}
-		})
+		}
+		return nil
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"weir/edge/audience"
 	"weir/edge/cluster"
 	"weir/edge/steering"
+	"weir/internal/loop"
 )
 
 // steeringInterval is how often the load of the edges is put together for players.
@@ -112,15 +113,8 @@ func (q *qualitySteering) Verdicts() steering.Verdicts {
 // run reviews the numbers until ctx is done. While it is switched off the edge sends none, and forgets
 // its verdicts.
 func (q *qualitySteering) run(ctx context.Context) error {
-	tick := time.NewTicker(steering.ReviewInterval)
-	defer tick.Stop()
 	judge := steering.Judge{Edges: q.edges}
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for range loop.Every(ctx, steering.ReviewInterval) {
 		if !q.on() {
 			judge = steering.Judge{Edges: q.edges}
 			q.verdicts.Store(nil)
@@ -131,6 +125,7 @@ func (q *qualitySteering) run(ctx context.Context) error {
 		q.logChanges(q.Verdicts(), verdicts)
 		q.verdicts.Store(&verdicts)
 	}
+	return nil
 }
 
 // logChanges logs when viewers of a network begin and cease to avoid this edge. The other edges log

@@ -13,6 +13,7 @@ import (
 	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
 	"weir/edge/streams"
+	"weir/internal/loop"
 	"weir/internal/web"
 )
 
@@ -47,7 +48,10 @@ func newStreamLimit(keeper func(string) (cluster.Peer, bool), refuseNewest func(
 
 // Run reports streams until ctx is done.
 func (l *streamLimit) Run(ctx context.Context) error {
-	return every(ctx, reportInterval, func() { l.report(ctx) })
+	for range loop.Every(ctx, reportInterval) {
+		l.report(ctx)
+	}
+	return nil
 }
 
 func (l *streamLimit) report(ctx context.Context) {

@@ -21,6 +21,7 @@ import (
 	"weir/encoder/input"
 	"weir/encoder/publish"
 	"weir/internal/backoff"
+	"weir/internal/loop"
 	"weir/internal/web"
 	"weir/origin"
 )
@@ -129,10 +130,7 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 
 // apply has the encoder run what the config in force and the API ask for.
 func (t *transcoder) apply() error {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
+	loop.Wake(t.wake)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if e := t.encoder.Load(); e != nil {
@@ -164,12 +162,7 @@ func (t *transcoder) followPeer(ctx context.Context, e *encoder.Encoder) {
 	if t.lineup.origin == nil || !t.lineup.config().Peer.On() {
 		return
 	}
-	for tick := time.Tick(time.Second); ; {
-		select {
-		case <-tick:
-		case <-ctx.Done():
-			return
-		}
+	for range loop.Every(ctx, time.Second) {
 		t.mu.Lock()
 		if !slices.Equal(t.ended, t.endedChannels(e)) {
 			if err := t.set(e); err != nil {

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/loop"
 )
 
 // A Shedder decides which requests to refuse under load.
@@ -41,16 +43,10 @@ func (s *Shedder) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	tick := time.NewTicker(measureInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			s.Measure(time.Now())
-		}
+	for range loop.Every(ctx, measureInterval) {
+		s.Measure(time.Now())
 	}
+	return nil
 }
 
 func (s *Shedder) Measure(now time.Time) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"weir/internal/loop"
 )
 
 // A lane is a queue that one goroutine works off.
@@ -39,10 +41,7 @@ func (l *lane) finish() {
 }
 
 func (l *lane) wake() {
-	select {
-	case l.filled <- struct{}{}:
-	default:
-	}
+	loop.Wake(l.filled)
 }
 
 // next waits for a file. false: ctx is done, or nothing follows.

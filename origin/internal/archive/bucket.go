@@ -14,6 +14,7 @@ import (
 	"weir/internal/backoff"
 	"weir/internal/blob"
 	"weir/internal/faultlog"
+	"weir/internal/loop"
 	"weir/origin/internal/response"
 )
 
@@ -104,10 +105,7 @@ func (b *bucket) guard(ctx context.Context, f func(ctx context.Context, progress
 	b.m.failures.WithLabelValues(failedRead).Inc()
 	if b.failed.CompareAndSwap(nil, &err) {
 		b.faults.Any("down").Warn(b.log, "the archive (store.s3) cannot be read: uploads wait on the disk, and what only the bucket has is 503", "error", err)
-		select {
-		case b.opened <- struct{}{}:
-		default:
-		}
+		loop.Wake(b.opened)
 	}
 	return unavailable(err)
 }

@@ -15,6 +15,7 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/disk"
+	"weir/internal/loop"
 	"weir/internal/web"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/recording"
@@ -87,10 +88,7 @@ func (r *removals) settle(x removal) error {
 	r.mu.Lock()
 	delete(r.waiting, x)
 	r.mu.Unlock()
-	select {
-	case r.done <- struct{}{}:
-	default:
-	}
+	loop.Wake(r.done)
 	if r.fs == nil {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/faultlog"
+	"weir/internal/loop"
 	"weir/internal/seglog"
 	"weir/internal/spool"
 	"weir/origin/internal/daterange"
@@ -203,10 +204,7 @@ func (r *Recorder) doTasks(l *seglog.Log) {
 }
 
 func (r *Recorder) stir() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	loop.Wake(r.wake)
 }
 
 // run writes until ctx is done, and then what is left.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
+	"weir/internal/loop"
 	"weir/internal/web"
 	"weir/origin/internal/recording"
 )
@@ -21,10 +22,7 @@ func (s *Shared) Pull(_ context.Context, peer web.Handler) error {
 }
 
 func (s *Shared) kick() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	loop.Wake(s.wake)
 }
 
 // Lacks reports whether records name assets that are not here, and why copying those fails.

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/internal/faultlog"
+	"weir/internal/loop"
 	"weir/internal/wire"
 )
 
@@ -200,20 +201,14 @@ func (c *Certificates) pick(from choice, hello *tls.ClientHelloInfo) (*tls.Certi
 
 // Run loads certificates that change on disk until ctx is done.
 func (c *Certificates) Run(ctx context.Context) error {
-	t := time.NewTicker(c.o.Interval)
-	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-			c.Refresh()
-			c.tickets.rotate() // also a listener without handshakes forgets its old keys
-		case <-ctx.Done():
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.awaitExpiry(time.Time{})
-			return nil
-		}
+	for range loop.Every(ctx, c.o.Interval) {
+		c.Refresh()
+		c.tickets.rotate() // also a listener without handshakes forgets its old keys
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.awaitExpiry(time.Time{})
+	return nil
 }
 
 // Refresh loads the files if they changed since they were last loaded. One of a pair may not be
