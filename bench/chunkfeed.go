@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,18 +73,12 @@ func NewChunkFeed(o ChunkOptions) (*ChunkFeed, error) {
 	if len(o.Sources) == 0 {
 		o.Sources = []string{"hi", "lo", audioSource}
 	}
-	if o.Segment == 0 {
-		o.Segment = 2 * time.Second
-	}
+	o.Segment = cmp.Or(o.Segment, 2*time.Second)
 	if o.Segment < Unit || o.Segment%Unit != 0 {
 		return nil, fmt.Errorf("bench.ChunkOptions: Segment is %v: it must be a multiple of %v", o.Segment, Unit)
 	}
-	if o.Part == 0 {
-		o.Part = 333 * time.Millisecond
-	}
-	if o.Listed == 0 {
-		o.Listed = 10
-	}
+	o.Part = cmp.Or(o.Part, 333*time.Millisecond)
+	o.Listed = cmp.Or(o.Listed, 10)
 	f := &ChunkFeed{opts: o}
 	return f, f.reset()
 }

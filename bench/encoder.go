@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,9 +51,7 @@ func NewEncoder(o EncoderOptions) (*Encoder, error) {
 	if o.Ingest == nil || o.Channel == "" || o.Rungs < 0 || o.Rungs > len(clipRungs) {
 		return nil, errors.New("bench.EncoderOptions needs Ingest, Channel and 1 to 3 Rungs")
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &Encoder{opts: o, rungs: clipRungs[:o.Rungs]}, nil
 }
 

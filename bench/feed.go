@@ -70,12 +70,8 @@ func NewFeed(o FeedOptions) (*Feed, error) {
 	if len(o.Rungs) == 0 {
 		o.Rungs = []Rung{{"hi", "hi"}, {"lo", "lo"}}
 	}
-	if o.Units == 0 {
-		o.Units = 5
-	}
-	if o.Listed == 0 {
-		o.Listed = 5
-	}
+	o.Units = cmp.Or(o.Units, 5)
+	o.Listed = cmp.Or(o.Listed, 5)
 	f := &Feed{opts: o, clock: o.Start}
 	for _, r := range o.Rungs {
 		s, err := NewSource(r.Source)

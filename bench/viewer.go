@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,9 +43,7 @@ func NewViewer(o ViewerOptions) (*Viewer, error) {
 	if len(o.Edges) == 0 || o.Path == "" || o.Stats == nil {
 		return nil, errors.New("bench.ViewerOptions needs Edges, Path and Stats")
 	}
-	if o.Tries == 0 {
-		o.Tries = defaultTries
-	}
+	o.Tries = cmp.Or(o.Tries, defaultTries)
 	v := &Viewer{opts: o}
 	if o.CMCD {
 		v.cmcd = newReporter()

@@ -26,6 +26,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,24 +76,16 @@ type Cache struct {
 
 // New returns an empty Cache. Its memory tier has goroutines, which Close ends.
 func New(o Options) (*Cache, error) {
-	if o.Bytes == 0 {
-		o.Bytes = 256 << 20
-	}
-	if o.Young == 0 {
-		o.Young = o.Bytes / 2
-	}
+	o.Bytes = cmp.Or(o.Bytes, 256<<20)
+	o.Young = cmp.Or(o.Young, o.Bytes/2)
 	if o.Shares == (Shares{}) {
 		o.Shares = defaultShares
 	}
 	if o.MaxObject == 0 {
 		o.MaxObject = min(64<<20, o.Bytes/4)
 	}
-	if o.FillTimeout == 0 {
-		o.FillTimeout = 30 * time.Second
-	}
-	if o.MaxWaiters == 0 {
-		o.MaxWaiters = 400_000
-	}
+	o.FillTimeout = cmp.Or(o.FillTimeout, 30*time.Second)
+	o.MaxWaiters = cmp.Or(o.MaxWaiters, 400_000)
 	o.setDefaults()
 	switch {
 	case o.Bytes < minBytes:
@@ -109,9 +102,7 @@ func New(o Options) (*Cache, error) {
 	if o.Slab == nil {
 		o.Slab = spool.NewSlab(spool.SlabOptions{})
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	c := &Cache{opts: o, log: o.Log, seed: maphash.MakeSeed(), born: time.Now()}
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	c.budget.limit = o.Bytes

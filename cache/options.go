@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -73,18 +74,10 @@ func (o *Options) setDefaults() {
 	if o.MaxFollowers == 0 {
 		o.MaxFollowers = (o.MaxWaiters + 1) / 2
 	}
-	if o.MaxParked == 0 {
-		o.MaxParked = 256 << 20
-	}
-	if o.MaxBlocked == 0 {
-		o.MaxBlocked = 1_000_000
-	}
-	if o.WaitTimeout == 0 {
-		o.WaitTimeout = o.FillTimeout + time.Second
-	}
-	if o.Retries == 0 {
-		o.Retries = 1
-	}
+	o.MaxParked = cmp.Or(o.MaxParked, 256<<20)
+	o.MaxBlocked = cmp.Or(o.MaxBlocked, 1_000_000)
+	o.WaitTimeout = cmp.Or(o.WaitTimeout, o.FillTimeout+time.Second)
+	o.Retries = cmp.Or(o.Retries, 1)
 	if o.Jitter == nil {
 		o.Jitter = retryJitter
 	}

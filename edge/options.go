@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/access"
@@ -18,8 +20,6 @@ import (
 	"weir/edge/streams"
 	"weir/internal/limit"
 	"weir/token"
-
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // Options configures an [Edge]. Cache, Origins and Node are required. The zero value of any other field
@@ -197,9 +197,7 @@ func NewAware(o AwareOptions) *Aware { return live.NewPlaylists(o) }
 
 // complete sets defaults, and returns an error for invalid options.
 func (o *Options) complete() error {
-	if o.Cluster == "" {
-		o.Cluster = "weir"
-	}
+	o.Cluster = cmp.Or(o.Cluster, "weir")
 	if o.Cache == nil || o.Origins == nil {
 		return errors.New("edge: Cache and Origins must be given")
 	}
@@ -225,8 +223,6 @@ func (o *Options) complete() error {
 	if s := o.Steering; s != nil && (s.TTL < time.Second || s.Scheme == "" || s.Edges == nil || o.Aware == nil) {
 		return errors.New("edge: Steering needs a TTL of a second or more, Scheme, Edges, and an Aware that knows which playlists are multivariant")
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return nil
 }

@@ -92,9 +92,7 @@ func New(o Options) (*Encoder, error) {
 	if o.Tools == nil || len(o.Ingest) == 0 {
 		return nil, errors.New("encoder.Options needs Tools and Ingest")
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	e := &Encoder{opts: o, env: &env{tools: o.Tools, limits: o.Limits, origin: o.Origin, hosts: hosts{limit: o.Connections}}, channels: map[string]*running{}, latest: map[string]*running{}, stopped: make(chan struct{})}
 	e.onDemand.Store(&map[string]*channel{})
 	return e, nil

@@ -7,6 +7,7 @@
 package token
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -87,9 +88,7 @@ func New(opts Options) (*Verifier, error) {
 	if opts.Memo < 0 {
 		return nil, fmt.Errorf("token memo: %d is negative", opts.Memo)
 	}
-	if opts.Memo == 0 {
-		opts.Memo = DefaultMemo
-	}
+	opts.Memo = cmp.Or(opts.Memo, DefaultMemo)
 	v := &Verifier{
 		keys:      make(map[string][]Key, len(opts.Keys)),
 		issuers:   slices.Clone(opts.Issuers),

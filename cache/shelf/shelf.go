@@ -8,6 +8,7 @@
 package shelf
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,18 +94,12 @@ func New(o Options) (*Shelf, error) {
 	if o.FileSize == 0 {
 		o.FileSize = min(max(o.Max/64, minFile), maxFile)
 	}
-	if o.QueueBytes == 0 {
-		o.QueueBytes = 32 << 20
-	}
-	if o.Patience == 0 {
-		o.Patience = 2 * time.Second
-	}
+	o.QueueBytes = cmp.Or(o.QueueBytes, 32<<20)
+	o.Patience = cmp.Or(o.Patience, 2*time.Second)
 	if o.Room == nil {
 		o.Room = func(int64) bool { return true }
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	switch {
 	case o.FS == nil || o.Dir == "":
 		return nil, errors.New("shelf: FS and Dir must be given")

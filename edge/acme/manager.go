@@ -18,6 +18,7 @@
 package acme
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -115,9 +116,7 @@ func New(o Options) (*Manager, error) {
 	case o.Peers != nil && len(o.Secrets) == 0:
 		return nil, errors.New("acme: a cluster needs Options.Secrets")
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	m := &Manager{o: o, store: store{o.Dir}, wake: make(chan struct{}, 1), challenges: map[challengeKey]*challenge{}}
 	m.configure(o.Settings)
 	for _, name := range o.Names {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -82,15 +83,9 @@ const (
 
 // complete sets defaults and checks the options.
 func (o *Options) complete() error {
-	if o.Weight == 0 {
-		o.Weight = defaultWeight
-	}
-	if o.RejoinEvery == 0 {
-		o.RejoinEvery = defaultRejoin
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Weight = cmp.Or(o.Weight, defaultWeight)
+	o.RejoinEvery = cmp.Or(o.RejoinEvery, defaultRejoin)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Resolver == nil {
 		o.Resolver = net.DefaultResolver
 	}

@@ -9,6 +9,7 @@
 package hooks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,9 +81,7 @@ var (
 
 // New returns hooks that know no session yet.
 func New(o Options) *Hooks {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	h := &Hooks{o: o, sessions: visits.New(maxSessions), calls: make(chan struct{}, maxCalls),
 		pending: map[visits.ID]*decision{}, byClient: map[netip.Addr]int{}}
 	h.metrics = newHookMetrics(o.Registerer, h.sessions)

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -57,9 +58,7 @@ type countryFile struct {
 // NewCountries loads the database.
 func NewCountries(o CountriesOptions) (*Countries, error) {
 	c := &Countries{load: o.Load, log: o.Log}
-	if c.log == nil {
-		c.log = slog.New(slog.DiscardHandler)
-	}
+	c.log = cmp.Or(c.log, slog.New(slog.DiscardHandler))
 	commit, err := c.Prepare(o.File)
 	if err != nil {
 		return nil, err

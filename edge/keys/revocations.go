@@ -82,9 +82,7 @@ type Revocations struct {
 // NewRevocations reads what an earlier run left in the files.
 func NewRevocations(o RevocationsOptions) (*Revocations, error) {
 	r := &Revocations{log: o.Log, o: o, disk: revocationFile{fs: disk.Private()}, added: make(chan struct{}, 1), saved: o.file()}
-	if r.log == nil {
-		r.log = slog.New(slog.DiscardHandler)
-	}
+	r.log = cmp.Or(r.log, slog.New(slog.DiscardHandler))
 	for _, file := range o.sources() {
 		if _, err := r.load(file); err != nil {
 			return nil, fmt.Errorf("tokens.revoked_file: %s: %w: without it revoked tokens would be valid again; delete it to learn them from the other edges", file, err)

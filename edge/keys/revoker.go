@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -72,9 +73,7 @@ type Revoker struct {
 }
 
 func NewRevoker(o RevokerOptions) *Revoker {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	r := &Revoker{Revocations: o.Revocations, ledger: o.Ledger, log: o.Log, began: time.Now()}
 	r.pulled.Store(new(map[string]bool))
 	return r

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -81,9 +82,7 @@ type clientState struct {
 
 func NewSigner(o SignerOptions) (*Signer, error) {
 	s := &Signer{log: o.Log, revoked: o.Revoked, issued: newIssuedMetric(o.Registerer)}
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
-	}
+	s.log = cmp.Or(s.log, slog.New(slog.DiscardHandler))
 	commit, err := s.Prepare(o.Settings)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -56,9 +57,7 @@ type Verifier struct {
 
 // NewVerifier returns a verifier with the configured keys and the copies of published ones.
 func NewVerifier(o VerifierOptions) (*Verifier, error) {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	v := &Verifier{o: o}
 	v.settings.Store(&o.Settings)
 	v.keySets = newKeySets(func() []KeySet { return v.settings.Load().KeySets }, o.Log, newKeySetMetrics(o.Registerer))

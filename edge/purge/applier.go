@@ -1,6 +1,7 @@
 package purge
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -53,9 +54,7 @@ type Applier struct {
 }
 
 func NewApplier(o ApplierOptions) *Applier {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &Applier{cache: o.Cache, dir: o.Dir, log: o.Log}
 }
 

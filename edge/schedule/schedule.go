@@ -8,6 +8,7 @@
 package schedule
 
 import (
+	"cmp"
 	"container/list"
 	"sync"
 	"sync/atomic"
@@ -47,12 +48,8 @@ type Book struct {
 
 // New returns an empty Book.
 func New(o Options) *Book {
-	if o.Bytes == 0 {
-		o.Bytes = 32 << 20
-	}
-	if o.Renditions == 0 {
-		o.Renditions = 8192
-	}
+	o.Bytes = cmp.Or(o.Bytes, 32<<20)
+	o.Renditions = cmp.Or(o.Renditions, 8192)
 	return &Book{opts: o, renditions: map[string]*rendition{}, objects: map[string]*object{},
 		patterns: map[affix]*rendition{}, longLists: map[affix]time.Time{}, variants: map[string]variantInfo{},
 		peerMarks: map[string]*peerMark{}}

@@ -85,21 +85,11 @@ func newServer(o Options, protocol string) (*server, error) {
 	if o.MaxConns < 0 || o.HandshakeTimeout < 0 || o.StallTimeout < 0 || o.Latency < 0 {
 		return nil, errors.New("publish: a limit is negative")
 	}
-	if o.MaxConns == 0 {
-		o.MaxConns = 200
-	}
-	if o.HandshakeTimeout == 0 {
-		o.HandshakeTimeout = 10 * time.Second
-	}
-	if o.StallTimeout == 0 {
-		o.StallTimeout = 10 * time.Second
-	}
-	if o.Latency == 0 {
-		o.Latency = 200 * time.Millisecond
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.MaxConns = cmp.Or(o.MaxConns, 200)
+	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, 10*time.Second)
+	o.StallTimeout = cmp.Or(o.StallTimeout, 10*time.Second)
+	o.Latency = cmp.Or(o.Latency, 200*time.Millisecond)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &server{Options: o, protocol: protocol, metrics: newMetrics(o.Registerer, protocol)}, nil
 }
 

@@ -54,9 +54,7 @@ func New(o Options) (*Client, error) {
 		return nil, fmt.Errorf("%q: leave out everything after the port", u.Redacted())
 	}
 	c := &Client{base: u.Scheme + "://" + u.Host, token: o.Token, timeout: o.Timeout, kind: kind}
-	if c.timeout == 0 {
-		c.timeout = 15 * time.Second
-	}
+	c.timeout = cmp.Or(c.timeout, 15*time.Second)
 	c.http.Transport = &http.Transport{ // without a proxy: an admin listener is asked directly
 		DialContext:            dns.Dial(5 * time.Second),
 		TLSHandshakeTimeout:    5 * time.Second,

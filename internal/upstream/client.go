@@ -107,9 +107,7 @@ func New(o Options) (*Client, error) {
 	if o.Slab == nil {
 		o.Slab = spool.NewSlab(spool.SlabOptions{})
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Lookup == nil {
 		o.Lookup = dns.Lookup
 	}

@@ -117,9 +117,7 @@ func New(o Options) (_ *Catalog, err error) {
 	if o.Contents == nil || o.Cut == nil || o.Published == nil {
 		return nil, errors.New("catalog: Contents, Cut and Published are required")
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	in := func(name string) string {
 		if o.Dir == "" {
 			return ""

@@ -17,6 +17,7 @@
 package film
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -86,9 +87,7 @@ func New(o Options) (*Library, error) {
 	if o.Store == nil && o.Former != nil {
 		return nil, errors.New("film.Options: Former needs Store")
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Paused == nil {
 		o.Paused = func() bool { return false }
 	}

@@ -22,6 +22,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -91,15 +92,9 @@ func New(o Options) (*Folder, error) {
 	if o.Published == nil {
 		o.Published = func(string, string) time.Time { return time.Time{} }
 	}
-	if o.Poll == 0 {
-		o.Poll = time.Second
-	}
-	if o.MaxChannels == 0 {
-		o.MaxChannels = 1000
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Poll = cmp.Or(o.Poll, time.Second)
+	o.MaxChannels = cmp.Or(o.MaxChannels, 1000)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	root, err := open(o.Dir)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,9 +60,7 @@ type Link struct {
 
 // New returns a Link. It connects to nothing yet.
 func New(o Options) (*Link, error) {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Dial == nil {
 		o.Dial = dns.Dial(dialTimeout)
 	}

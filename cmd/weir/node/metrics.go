@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"runtime"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,9 +26,7 @@ func newStreamMetrics(reg prometheus.Registerer, places *streams.Places, counter
 }
 
 func newMetrics(reg *prometheus.Registry, version string, s *state) *metrics {
-	if version == "" {
-		version = "unknown"
-	}
+	version = cmp.Or(version, "unknown")
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		collectors.NewBuildInfoCollector())
 	auto := metric.With(reg)

@@ -10,6 +10,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -97,9 +98,7 @@ func newNode[C config.Origin | config.Edge](o *Options[C]) (*Node, error) {
 	if o.Config == nil {
 		return nil, errors.New("node: Options.Config must be given")
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
 	}

@@ -16,11 +16,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/web"
-
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/web"
 )
 
 // A Record is a message that all members apply. Records of one node are applied in the order in
@@ -134,9 +134,7 @@ type Peer = interface {
 
 // New returns a Ledger with what opts.State says.
 func New(opts Options) *Ledger {
-	if opts.Log == nil {
-		opts.Log = slog.New(slog.DiscardHandler)
-	}
+	opts.Log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
 	l := &Ledger{opts: opts, log: opts.Log, metrics: newMetrics(opts.Registerer), runs: map[runID]*run{}, changed: make(chan struct{}),
 		acks: map[string]map[runID]uint64{}, syncing: map[string]bool{}, catchUps: map[string]*catchUp{}, refusedAt: map[string]time.Time{}}
 	l.ctx, l.stop = context.WithCancel(context.Background())

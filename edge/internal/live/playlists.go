@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/cache"
 	"weir/edge/internal/playlistio"
 	"weir/edge/internal/request"
@@ -49,12 +50,8 @@ type Playlists struct {
 
 // NewPlaylists returns a Playlists that knows no playlist yet.
 func NewPlaylists(o PlaylistsOptions) *Playlists {
-	if o.Hold == 0 {
-		o.Hold = 5 * time.Second
-	}
-	if o.MaxHolds == 0 {
-		o.MaxHolds = 1024
-	}
+	o.Hold = cmp.Or(o.Hold, 5*time.Second)
+	o.MaxHolds = cmp.Or(o.MaxHolds, 1024)
 	a := &Playlists{opts: o, schedule: schedule.New(schedule.Options{Bytes: o.Bytes, Whole: request.WithoutSpan}), requested: newRequestTimes(), versions: newVersionTable()}
 	a.holds.max = o.MaxHolds
 	a.budget.requested = a.requested

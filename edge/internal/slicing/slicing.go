@@ -5,6 +5,7 @@
 package slicing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -54,12 +55,8 @@ type Stage struct {
 }
 
 func New(o Options) (*Stage, error) {
-	if o.SliceSize == 0 {
-		o.SliceSize = defaultSlice
-	}
-	if o.MaxHeld == 0 {
-		o.MaxHeld = defaultHeld * o.SliceSize
-	}
+	o.SliceSize = cmp.Or(o.SliceSize, defaultSlice)
+	o.MaxHeld = cmp.Or(o.MaxHeld, defaultHeld*o.SliceSize)
 	if o.MinSize < 0 || o.MaxHeld < 0 || o.SliceSize < 0 || o.SliceSize > MaxSlice {
 		return nil, errors.New("edge: SliceOver and SliceHeld must not be negative, and Slice be between 0 and 1 GiB")
 	}

@@ -7,6 +7,7 @@
 package h3
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -74,9 +75,7 @@ func New(o Options) (*Server, error) {
 	if o.Handler == nil || o.Config == nil {
 		return nil, errors.New("h3.Options: Handler and Config are required")
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Server{o: o, calls: adapter.Calls{Handler: o.Handler}, metrics: newMetrics(o.Registerer, o.Name)}
 	s.door = door{gate: o.Gate, limits: func() *Limits { return &s.settings.Load().Limits }, log: o.Log, metrics: s.metrics}
 	commit, err := s.Prepare(o.Limits)

@@ -13,6 +13,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
@@ -54,9 +55,7 @@ type Server struct {
 
 // New returns a server that is ready to serve.
 func New(o Options) *Server {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	a := &Server{log: o.Log}
 	a.http = &http.Server{
 		Handler:           a.handler(&o),

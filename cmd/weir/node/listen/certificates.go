@@ -2,6 +2,7 @@ package listen
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -76,12 +77,8 @@ func NewCertificates(o CertificateOptions) (*Certificates, error) {
 	if o.Load == nil {
 		o.Load = func(p KeyPair) (tls.Certificate, error) { return tls.LoadX509KeyPair(p.CertFile, p.KeyFile) }
 	}
-	if o.Interval == 0 {
-		o.Interval = certificateInterval
-	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Interval = cmp.Or(o.Interval, certificateInterval)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	c := &Certificates{o: o, metrics: newCertificateMetrics(o.Registerer)}
 	commit, err := c.Prepare(o.Files)
 	if err != nil {

@@ -65,9 +65,7 @@ func Open(o Options) (*Listener, error) {
 		return nil, fmt.Errorf("%s: %w (set %s to a free address of this machine)", o.Key, err, o.Key)
 	}
 	l := &Listener{key: o.Key, log: o.Log, socket: ln.(*net.TCPListener), failed: make(chan error, 1), done: make(chan struct{})}
-	if l.log == nil {
-		l.log = slog.New(slog.DiscardHandler)
-	}
+	l.log = cmp.Or(l.log, slog.New(slog.DiscardHandler))
 	l.finishing, l.cutOff = context.WithCancel(context.Background())
 	return l, nil
 }
