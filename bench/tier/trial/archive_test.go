@@ -107,7 +107,7 @@ func TestTheArchiveOutlivesItsServer(t *testing.T) {
 	w := channels[0]
 	stranger.command("vod", "cut", w.channel, "kept", "--start", w.span().Start.Format(time.RFC3339), "--end", w.span().End.Format(time.RFC3339))
 	n.command("channel", "remove", w.channel)
-	stranger.command("channel", "remove", channels[1].channel) // which only the bucket has
+	stranger.command("channel", "remove", channels[1].channel, "--force") // which only the bucket has, of another origin
 	n.until("the removal", func() bool {
 		return !slices.ContainsFunc(server.Keys(), func(key string) bool {
 			return (strings.Contains(key, "/ch00/") || strings.Contains(key, "/ch01/")) && !strings.Contains(key, "/removed-")

@@ -138,8 +138,9 @@ func operate(n *node, pushTo string) *operated {
 	return &operated{node: n}
 }
 
-// call makes a request to the API that must succeed, and decodes the response into out, which may be nil.
-func (n *operated) call(method, path, body string, out any) {
+// call makes a request to the API that must succeed, and decodes the response into out, which may be nil. It reports
+// false if a cut comes before the disk has the channel's first segment.
+func (n *operated) call(method, path, body string, out any) bool {
 	n.Helper()
 	req, _ := http.NewRequest(method, n.admin+"/api/v1"+path, strings.NewReader(body))
 	req.Header.Set("Authorization", "Bearer "+adminToken)
@@ -149,12 +150,16 @@ func (n *operated) call(method, path, body string, out any) {
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
+	if strings.Contains(string(text), `"nothing_kept"`) {
+		return false
+	}
 	if err == nil && out != nil {
 		err = json.Unmarshal(text, out)
 	}
 	if err != nil || resp.StatusCode >= 300 {
 		n.Fatalf("%s %s is %d %s (%v)", method, path, resp.StatusCode, text, err)
 	}
+	return true
 }
 
 // become restarts the origin as a release. An upgrade must leave the older weir's files.
@@ -314,7 +319,8 @@ func (l *ledger) change(n *operated) {
 	l.unfinished[job] = film(job, 1+now)
 	for _, kind := range []string{"", "doomed-"} {
 		asset, channel := name(kind+"asset", now), name(kind+"channel", now)
-		n.call("POST", "/vod", fmt.Sprintf(`{"asset": %q, "channel": "air", "start": %q}`, asset, time.Now().Add(-5*time.Second).Format(time.RFC3339)), nil)
+		cut := fmt.Sprintf(`{"asset": %q, "channel": "air", "start": %q}`, asset, time.Now().Add(-5*time.Second).Format(time.RFC3339))
+		n.until("a segment on disk", func() bool { return n.call("POST", "/vod", cut, nil) })
 		l.want[asset] = n.asset(asset)
 		n.call("PUT", "/channels/"+channel+"/encoder", `{"input": ["test"], "start": "2100-01-01T00:00:00Z"}`, nil)
 		l.want[channel] = "waiting"
