@@ -48,9 +48,9 @@ func (db *DB) Run(ctx context.Context) error {
 		}
 	}
 	<-ctx.Done()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
+	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
 	defer cancel()
-	_ = db.renewMark(ctx) // an older mark only misses that a very recent copy was restored
+	_ = db.renewMark(leaving) // an older mark only misses that a very recent copy was restored
 	return nil
 }
 
