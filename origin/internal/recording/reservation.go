@@ -13,7 +13,9 @@ const (
 	reservedFor = 5 * time.Second
 	// firstPace holds before anything is reserved: a channel of which nothing is on disk
 	// begins at the seconds since 2025, and so does its successor, later.
-	firstPace   = time.Second
+	firstPace = time.Second
+	// shortest is the least that segments are taken to last. Gaps for skipped numbers can be far shorter.
+	shortest    = 100 * time.Millisecond
 	maxReserved = 64 // numbers reserved ahead at most
 )
 
@@ -44,7 +46,7 @@ func (r Reservation) Ceiling(now time.Time) uint64 {
 // Reserve returns a reservation for a rendition whose next number is next, whose segments last each on
 // average, and which needs so many numbers at once.
 func Reserve(next uint64, need int, each time.Duration, now time.Time) Reservation {
-	each = max(each, 100*time.Millisecond)
+	each = max(each, shortest)
 	ahead := int(reservedFor/each) + 2
 	return Reservation{
 		Until: next + uint64(need+min(ahead, maxReserved)),
@@ -62,7 +64,7 @@ func FirstReservation(next uint64, since time.Time) Reservation {
 // LastReservation is that of a publisher that ended in order, and used no number from next on. each is how
 // long its segments last. Its successor holds itself to this until it has a reservation of its own.
 func LastReservation(next uint64, each time.Duration, now time.Time) Reservation {
-	return Reservation{Until: next, At: now, Pace: each / 2}
+	return Reservation{Until: next, At: now, Pace: max(each, shortest) / 2}
 }
 
 // Numbers say which numbers a rendition may use. Its publisher guards them.
