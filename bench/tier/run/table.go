@@ -53,6 +53,7 @@ var paths = map[string][]tier.Name{
 	"internal/audio":    {encoder, origin},
 	"internal/api":      {docs, encoder},
 	"internal/backoff":  {origin, edge, encoder},
+	"internal/loop":     {origin, edge, encoder},
 	"internal/records":  {origin},
 	"internal/blob":     {origin},
 	"internal/cmaf":     {encoder, origin},
