@@ -65,7 +65,7 @@ func TestADamagedFileIsSetAside(t *testing.T) {
 		"value": func(p []byte) []byte { return []byte(strings.Replace(string(p), `"title":"`, `"title"""`, 1)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			file := newFile(t)
+			file := filepath.Join(t.TempDir(), "videos [old]", "records.db") // a name that reads as a pattern
 			db := open(t, records.Options{File: file})
 			fill(t, db, 1000)
 			if err := errors.Join(db.Close(), os.WriteFile(file, damage(must(os.ReadFile(file))), 0o600)); err != nil {
@@ -73,7 +73,7 @@ func TestADamagedFileIsSetAside(t *testing.T) {
 			}
 			db = open(t, records.Options{File: file})
 			fill(t, db, 1)
-			aside := must(filepath.Glob(file + ".damaged-*"))
+			aside := must(filepath.Glob(strings.ReplaceAll(file, "[", `\[`) + ".damaged-*"))
 			if len(aside) != 1 || !strings.Contains(strings.Join(db.Warnings(), ""), aside[0]) {
 				t.Fatal(aside, db.Warnings())
 			}

@@ -118,7 +118,12 @@ func (db *DB) openOrReplace() (err error) {
 	if err != nil {
 		return err
 	}
-	db.damaged, _ = filepath.Glob(name + damagedSuffix + "*") // a name that is no valid pattern has only the log line
+	entries, _ := os.ReadDir(filepath.Dir(name)) // without them there is only the log line
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), filepath.Base(name)+damagedSuffix) {
+			db.damaged = append(db.damaged, filepath.Join(filepath.Dir(name), e.Name()))
+		}
+	}
 	db.reserve()
 	return nil
 }
