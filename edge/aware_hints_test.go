@@ -69,8 +69,8 @@ func TestTheNextPartIsThereBeforeItsPlaylist(t *testing.T) {
 	})
 }
 
-// No whole segments are fetched for a viewer who plays by parts, and one who has
-// left has nothing.
+// The edge prefetches no whole segments for a viewer who plays by parts, and nothing
+// for a viewer who has left.
 func TestPartsAreFetchedForThoseWhoPlayParts(t *testing.T) {
 	onAir(t, func(t *testing.T, w *tower, e *Edge) {
 		get(t, e, "/v/index.m3u8")

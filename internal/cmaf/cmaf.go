@@ -50,7 +50,7 @@ type Track struct {
 	Protected bool
 	// Guessed says that all this is only what the program map of a transport stream tells:
 	// no packet that describes the track was found. Segments without parameter sets (open
-	// groups of pictures, intra refresh) are such, and audio that starts late.
+	// GOPs, intra refresh) are such, and audio that starts late.
 	Guessed bool
 }
 

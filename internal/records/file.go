@@ -152,7 +152,7 @@ func isFull(err error) bool {
 	return err != nil && (strings.Contains(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), syscall.EDQUOT.Error()))
 }
 
-// Snapshot writes a consistent copy of the file. Changes may have to wait for it, so w should be a local file.
+// Snapshot writes a consistent copy of the open file, for tests of restored stores. A backup uses [Copy].
 func (db *DB) Snapshot(w io.Writer) error {
 	return db.bolt.View(func(tx *bolt.Tx) error {
 		_, err := tx.WriteTo(w)

@@ -30,7 +30,7 @@ func TestHTTP2CanBeSwitchedOff(t *testing.T) {
 	}
 }
 
-// A connection that has sent many records is closed after a whole response, whoever makes its records.
+// The server closes a connection that has sent many records after a whole response, with and without tls.shortcuts.
 func TestAWornConnectionOfHTTP1IsClosed(t *testing.T) {
 	const size = 9<<14 + 1000 // ten records, and perhaps one for the header
 	segment := web.HandlerFunc(func(context.Context, *web.Request) (*web.Response, error) {

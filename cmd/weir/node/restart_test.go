@@ -14,7 +14,7 @@ import (
 )
 
 // A customer who was cut off stays so after a restart, whichever directory the edge has, and when it gets another.
-// Without any the operator is told.
+// Without a directory the command warns the operator.
 func TestRevocationsSurviveARestartByDefault(t *testing.T) {
 	tier.Long(t)
 	key, _ := tokenKey(t, "k1")

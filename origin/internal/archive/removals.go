@@ -132,7 +132,7 @@ func (a *Archive) MayRemove(channel string, known bool) error {
 	}
 	own, others, err := a.claims(a.ctx, channel)
 	if err == nil && len(own) == 0 && len(others) > 0 {
-		return response.Errorf(http.StatusConflict, "foreign_archive", "channel %s: this origin does not have it, and its archive (store.s3) may be another origin's: weir channel remove --force deletes it whoever uploaded it", channel)
+		return response.Errorf(http.StatusConflict, "foreign_archive", "channel %s: this origin does not have it, and its archive (store.s3) may be another origin's: weir channel remove --force deletes it anyway", channel)
 	}
 	return explained(err)
 }

@@ -21,7 +21,7 @@ import (
 // FFmpeg 5.1.9's dash muxer opens a PUT for each segment and track at the cut, the first of them before
 // the MPD and the init segments are there. It sends the MPD again with each segment; without -b:v that
 // has no bandwidth until a segment is whole. Its mp4 muxer sends an mfra when it ends by itself, which a
-// cut connection lacks. Behind a fifo it may resume within a group of pictures, whatever
+// cut connection lacks. Behind a fifo it may resume within a GOP, whatever
 // -restart_with_keyframe says, if audio is in the same body.
 type streams struct {
 	pub       *packager.Publication

@@ -29,7 +29,7 @@ func (l *memoryLog) ReadBody(ref seglog.Ref, w io.Writer) error {
 	return err
 }
 
-// Clients that stall in assets, the DVR or the archive keep nobody out, and get the right bytes when they go on.
+// Clients that stall in assets, the DVR or the archive do not block other viewers, and receive the right bytes when they resume.
 func TestStalledViewersKeepNobodyOut(t *testing.T) {
 	const memory, size, viewers = 32 << 20, 2*blockBytes + 1000, 100
 	log := &memoryLog{make([]byte, size+viewers)}
