@@ -1,0 +1,27 @@
+// Package directory is how origins tell edges which origin has which live channel.
+//
+// It promises that edges need nothing else to follow a channel: of two placements of one channel in one fleet, the one
+// with the higher generation is the later.
+package directory
+
+// Path is where an origin's listener for viewers serves its [Directory] as JSON.
+const Path = "/-/directory"
+
+// GenerationField is the header field in which an origin of a fleet names the generation that a response of a live
+// channel belongs to.
+const GenerationField = "Weir-Generation"
+
+// A Directory is what one origin knows. It is never changed, only replaced.
+type Directory struct {
+	// Fleet identifies the fleet's database. It is "" for an origin that is alone or in a pair, which lists its own channels.
+	Fleet    string               `json:"fleet,omitempty"`
+	Self     string               `json:"self,omitempty"` // the name of the origin that responds
+	Channels map[string]Placement `json:"channels"`
+}
+
+// A Placement says where a channel is published. Outside a fleet it is empty.
+type Placement struct {
+	Generation uint64   `json:"generation,omitempty"` // rises with each move
+	Origins    []string `json:"origins,omitempty"`    // one, or the two of a pair; none: the channel waits for an origin
+	Former     []string `json:"former,omitempty"`     // had the generation before, and may still have its media
+}
