@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"weir/cache"
+	"weir/internal/directory"
 	"weir/internal/web"
 	"weir/playlist"
 )
@@ -35,6 +36,9 @@ func (p *Parser) Own(key string) Target { return (&Target{Header: &p.gzip}).ForK
 
 // Parse reads the rest of a viewer's request, after its path: query, header fields, and cache key.
 func (p *Parser) Parse(r *Target, req *web.Request, query string) error {
+	if r.Path == directory.Path {
+		return errDirectory
+	}
 	r.Gzip = web.AcceptsGzip(&req.Header)
 	if r.CDNLoop = req.Header.Joined("CDN-Loop"); r.CDNLoop != "" {
 		if p.Headers.Loop.Contains(r.CDNLoop) {
