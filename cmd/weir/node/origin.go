@@ -78,6 +78,8 @@ type originNode struct {
 	catalog catalogPart
 	demand  demandPart
 
+	directory directoryPart
+
 	// What those parts add to the origin.
 	shared     []origin.Shared // that a pair keeps the same
 	ingest     web.Handler     // with beforeBody, what the ingest listener serves
@@ -153,10 +155,10 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	}
 	b.life.background("timers", b.origin.Run)
 	b.public, b.ingest, b.beforeBody = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody
-	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.serveViewers); err != nil {
+	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.openDirectory, b.serveViewers); err != nil {
 		return err
 	}
-	b.life.onStop("blocked playlist requests", func(context.Context) error { b.origin.Dismiss(); b.playout.Dismiss(); return nil })
+	b.life.onStop("blocked playlist requests", b.dismissWaiting)
 	if err := b.watchFolder(&cfg.Ingest); err != nil {
 		return err
 	}
@@ -231,7 +233,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.viewers.addrs()
-	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.demand.viewers(b.public)))
+	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.directory.Before(b.demand.viewers(b.public))))
 	var h web.Handler = &b.guarded
 	if b.o.Viewers != nil {
 		h = b.o.Viewers(h)
@@ -310,7 +312,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 		c.add(apply, nil)
 	}
 	c.add(func() {
-		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.demand.viewers(b.public)))
+		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.directory.Before(b.demand.viewers(b.public))))
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
 			b.setPublishers(new.Ingest.Publishers)
 		}

@@ -1,0 +1,54 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"weir/cmd/weir/config"
+	"weir/internal/directory"
+)
+
+// directoryPart tells edges which origin has which channel.
+type directoryPart struct {
+	current func() *directory.Directory // nil: the origin lists its own channels
+	*directory.Server
+}
+
+// openDirectory makes the server of the directory, which serveViewers puts behind the access check.
+func (b *originNode) openDirectory(*config.Origin) error {
+	p := &b.directory
+	if p.current == nil {
+		p.current = b.ownChannels()
+	}
+	p.Server = directory.NewServer(p.current)
+	return nil
+}
+
+// dismissWaiting ends the requests that wait for a playlist or a directory.
+func (b *originNode) dismissWaiting(context.Context) error {
+	b.origin.Dismiss()
+	b.playout.Dismiss()
+	b.directory.Dismiss()
+	return nil
+}
+
+// ownChannels returns the source of a directory that lists the live and scheduled channels of this origin.
+func (b *originNode) ownChannels() func() *directory.Directory {
+	var last *directory.Directory
+	var listed []string
+	return func() *directory.Directory {
+		names := slices.Concat(b.origin.RunningChannels(), b.playout.Names(), b.added.Names())
+		for name, c := range b.live.get().Channels.InFile() {
+			if len(c.Input) > 0 { // it does not run while it waits for a viewer
+				names = append(names, name)
+			}
+		}
+		if slices.Sort(names); last == nil || !slices.Equal(names, listed) {
+			last, listed = &directory.Directory{Channels: make(map[string]directory.Placement, len(names))}, names
+			for _, name := range names {
+				last.Channels[name] = directory.Placement{}
+			}
+		}
+		return last
+	}
+}
