@@ -21,6 +21,7 @@ type Request struct {
 	Range       *ByteRange // the part of the object to fetch; nil: all of it
 	Mark        string     // how far the playlist has got here, for peers
 	ShieldLags  bool       // the shield has just answered that it is behind, so the origins are asked
+	HasStale    bool       // a stale response is served if the fetch fails, so it does not wait for a channel to move
 	Started     time.Time  // when upstream was first asked
 	PreviousErr error      // error of the previous attempt; nil: there was none
 	Trace       *Trace     // learns that an origin is asked before that has answered; nil: nobody wants to know
