@@ -85,6 +85,7 @@ var fences = []fence{
 	{path: "github.com/oschwald/maxminddb-golang/v2", places: []string{"cmd/weir/config/files.go"}},
 	{path: "github.com/minio/minio-go/v7", places: []string{"internal/blob/s3"}},
 	{path: "go.etcd.io/bbolt", places: []string{"internal/records"}},
+	{path: "github.com/jackc/pgx/v5", places: []string{"internal/records/postgres", "bench/fixture/pgserver"}},
 	{path: "gopkg.in/ini.v1", places: []string{"internal/blob/s3/shared.go"}},
 	{path: "github.com/maxmind/mmdbwriter", tests: true},
 	{path: "github.com/Eyevinn/mp4ff", places: []string{"internal/cmaf"}, tests: true},
