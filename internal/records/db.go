@@ -1,7 +1,6 @@
 package records
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -9,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"os"
 	"runtime"
@@ -38,7 +36,9 @@ type Options struct {
 	// that says the same.
 	WasPaired bool
 	// Bucket is where the origin keeps films and archive. nil: it has none.
-	Bucket     blob.Store
+	Bucket blob.Store
+	// Foreign reports, for the metric, whether the store that a [Replica] copies is foreign to its bucket. It may be nil.
+	Foreign    func() bool
 	Now        func() time.Time      // nil: time.Now
 	Log        *slog.Logger          // nil: nothing is logged
 	Registerer prometheus.Registerer // nil: no metrics
@@ -119,6 +119,7 @@ type txn struct {
 	is    identity
 	at    mark
 	kinds map[string]bool // that it has changed
+	draft *Draft          // collects what it changes; nil: it is to be committed
 }
 
 // view calls f with a transaction that only reads.
@@ -201,6 +202,9 @@ func (t *txn) get(kind, key string) (r Record, found bool, err error) {
 
 // put replaces the record that get has returned. nil deletes it.
 func (t *txn) put(old Record, r *Record) error {
+	if t.draft != nil {
+		t.draft.Edits = append(t.draft.Edits, Edit{old.Kind, old.Key, r})
+	}
 	all, err := t.bucket(recordsBucket).CreateBucketIfNotExists([]byte(old.Kind))
 	if err != nil {
 		return err
@@ -258,29 +262,31 @@ func (db *DB) Write(_ context.Context, changes ...Change) error {
 		return err
 	}
 	now := db.opts.Now().UnixMilli()
-	return db.update(func(t *txn) error {
-		for _, c := range changes {
-			value, err := checked(c.Kind, c.Key, c.Value)
-			if err != nil {
-				return err
-			}
-			old, _, err := t.get(c.Kind, c.Key)
-			if err != nil {
-				return err
-			}
-			if old.Version != c.Replaces {
-				return &web.Error{Status: http.StatusConflict, Reason: "changed", Err: fmt.Errorf("%s %s: %w", c.Kind, c.Key, ErrChanged)}
-			}
-			r := &Record{Kind: c.Kind, Key: c.Key, Value: value, By: db.run, Version: max(old.Version+1, now, 2)}
-			if r.Seen = join(old.writers(), map[string]int64{db.run: r.Version}); c.Forget {
-				r = nil
-			}
-			if err := t.put(old, r); err != nil {
-				return err
-			}
+	return db.update(func(t *txn) error { return t.write(changes, now) })
+}
+
+func (t *txn) write(changes []Change, now int64) error {
+	for _, c := range changes {
+		value, err := checked(c.Kind, c.Key, c.Value)
+		if err != nil {
+			return err
 		}
-		return nil
-	})
+		old, _, err := t.get(c.Kind, c.Key)
+		if err != nil {
+			return err
+		}
+		if old.Version != c.Replaces {
+			return &web.Error{Status: http.StatusConflict, Reason: "changed", Err: fmt.Errorf("%s %s: %w", c.Kind, c.Key, ErrChanged)}
+		}
+		r := &Record{Kind: c.Kind, Key: c.Key, Value: value, By: t.run, Version: max(old.Version+1, now, 2)}
+		if r.Seen = join(old.writers(), map[string]int64{t.run: r.Version}); c.Forget {
+			r = nil
+		}
+		if err := t.put(old, r); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Merge implements [Store].
@@ -319,7 +325,7 @@ func (t *txn) merge(records []Record, yield bool) error {
 		}
 		var lost *Record
 		if found {
-			if r, lost = merge(old, r, yield && r.Kind != ConflictKind); r.Version == old.Version && r.By == old.By && maps.Equal(r.Seen, old.Seen) && bytes.Equal(r.Value, old.Value) {
+			if r, lost = merge(old, r, yield && r.Kind != ConflictKind); r.equals(&old) {
 				continue
 			}
 		}
@@ -343,6 +349,12 @@ func (db *DB) Changes(_ context.Context, kind string, after uint64) (page []Reco
 		return err
 	})
 	return page, err
+}
+
+// allKinds returns the kinds that have had a record.
+func (t *txn) allKinds() (kinds []string) {
+	_ = t.bucket(feedsBucket).ForEachBucket(func(kind []byte) error { kinds = append(kinds, string(kind)); return nil })
+	return kinds
 }
 
 // changes returns a page of the changes of some kinds.

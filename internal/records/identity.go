@@ -29,6 +29,9 @@ const (
 	adoptRemedy = "correct store.dir or store.s3 if one is wrong, else run weir store adopt against this origin, which changes nothing until then"
 )
 
+var errNotAdmitted = &web.Error{Status: http.StatusServiceUnavailable, Reason: "storage",
+	Err: errors.New("the bucket (store.s3) has not admitted this store since the start: the log says why")}
+
 // An identity says whose a DB is.
 type identity struct {
 	ID        string `json:"id"`
@@ -148,7 +151,7 @@ func (db *DB) refusal() error {
 func (db *DB) MayWrite() error {
 	err := db.refusal()
 	if _, _, s := db.state(); err == nil && db.opts.Bucket != nil && !s.admitted {
-		return &web.Error{Status: http.StatusServiceUnavailable, Reason: "storage", Err: errors.New("the bucket (store.s3) has not admitted this store since the start: the log says why")}
+		return errNotAdmitted
 	}
 	return err
 }
@@ -165,7 +168,7 @@ func (db *DB) Admit(ctx context.Context, kind string, merge func(yield bool) err
 	if s.admitted || db.opts.Bucket == nil {
 		return merge(db.refusal() != nil)
 	}
-	ids, own, err := db.readMarks(ctx, is.ID)
+	ids, own, err := readMarks(ctx, db.opts.Bucket, is.ID)
 	if err != nil {
 		return fmt.Errorf("read which stores use the bucket: %w", err)
 	}
@@ -196,7 +199,7 @@ func (db *DB) Admit(ctx context.Context, kind string, merge func(yield bool) err
 		err = db.writeMark(ctx)
 	}
 	if err == nil && !is.Used { // a peer that started at the same time has its mark there now, or will see this one
-		ids, _, err = db.readMarks(ctx, is.ID)
+		ids, _, err = readMarks(ctx, db.opts.Bucket, is.ID)
 	}
 	if err == nil && !is.Marked {
 		err = db.update(func(t *txn) error {
@@ -218,10 +221,10 @@ func hasKeys(b *bolt.Bucket) bool {
 }
 
 // readMarks returns the stores that use the bucket, and the mark of one of them; nil: it has none.
-func (db *DB) readMarks(ctx context.Context, id string) (ids []string, own *mark, _ error) {
+func readMarks(ctx context.Context, bucket blob.Store, id string) (ids []string, own *mark, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
-	for object, err := range db.opts.Bucket.List(ctx, marksPrefix, "") {
+	for object, err := range bucket.List(ctx, marksPrefix, "") {
 		if err != nil {
 			return nil, nil, err
 		}
@@ -232,7 +235,7 @@ func (db *DB) readMarks(ctx context.Context, id string) (ids []string, own *mark
 	if !slices.Contains(ids, id) {
 		return ids, nil, nil
 	}
-	text, err := blob.ReadAll(ctx, db.opts.Bucket, marksPrefix+id, 1<<10)
+	text, err := blob.ReadAll(ctx, bucket, marksPrefix+id, 1<<10)
 	if own = new(mark); err == nil && json.Unmarshal(text, own) != nil {
 		own.Position = 1<<64 - 1 // no DB has passed it, so the operator decides
 	}
@@ -243,14 +246,21 @@ func (db *DB) readMarks(ctx context.Context, id string) (ids []string, own *mark
 func (db *DB) writeMark(ctx context.Context) error {
 	is, at, s := db.state()
 	if db.opts.File != "" && (!s.admitted || s.marked != at) {
-		ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
-		defer cancel()
-		text, _ := json.Marshal(at) // a string and a number cannot fail
-		if err := db.opts.Bucket.Put(ctx, marksPrefix+is.ID, bytes.NewReader(text), int64(len(text))); err != nil {
-			return fmt.Errorf("note this store in the bucket: %w", err)
+		if err := putMark(ctx, db.opts.Bucket, is.ID, at); err != nil {
+			return err
 		}
 	}
 	db.find(func(s *standing) { s.admitted, s.marked = true, at })
+	return nil
+}
+
+func putMark(ctx context.Context, bucket blob.Store, id string, at mark) error {
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	text, _ := json.Marshal(at) // a string and a number cannot fail
+	if err := bucket.Put(ctx, marksPrefix+id, bytes.NewReader(text), int64(len(text))); err != nil {
+		return fmt.Errorf("note this store in the bucket: %w", err)
+	}
 	return nil
 }
 

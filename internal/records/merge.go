@@ -18,6 +18,11 @@ func (r *Record) writers() map[string]int64 {
 	return r.Seen
 }
 
+// equals reports whether two records of one key are the same change.
+func (r *Record) equals(other *Record) bool {
+	return r.Version == other.Version && r.By == other.By && maps.Equal(r.Seen, other.Seen) && bytes.Equal(r.Value, other.Value)
+}
+
 // knows reports whether r was made in the knowledge of another record's value.
 func (r *Record) knows(other *Record) bool {
 	seen, ok := r.Seen[other.By]

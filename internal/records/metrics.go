@@ -14,7 +14,7 @@ func (db *DB) register(reg prometheus.Registerer) {
 		return float64(len(db.conflicts))
 	})
 	f.GaugeFunc("weir_records_adopted", "0 while this origin's store or its peer's is foreign or restored, else 1.", func() float64 {
-		if _, _, s := db.state(); s.bucket != "" || s.restored != "" || s.peer != "" {
+		if _, _, s := db.state(); s.bucket != "" || s.restored != "" || s.peer != "" || db.opts.Foreign != nil && db.opts.Foreign() {
 			return 0
 		}
 		return 1

@@ -118,9 +118,7 @@ func (m *Mirror) changes(id string, after mark) (p page, err error) {
 		if stranger = stranger || !t.has(after); stranger {
 			return nil
 		}
-		var kinds []string
-		_ = t.bucket(feedsBucket).ForEachBucket(func(kind []byte) error { kinds = append(kinds, string(kind)); return nil })
-		if p.Records, err = t.changes(kinds, after.Position); len(p.Records) > 0 {
+		if p.Records, err = t.changes(t.allKinds(), after.Position); len(p.Records) > 0 {
 			last := p.Records[len(p.Records)-1].Position
 			p.End = mark{t.runAt(last), last}
 		}
