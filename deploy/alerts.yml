@@ -211,6 +211,14 @@ groups:
           summary: "{{ $labels.instance }} cannot use its bucket"
           action: "Live channels go on. VOD titles and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
 
+      - alert: WeirDatabaseFails
+        expr: weir_database_up == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its database"
+          action: "Channels stay on air, but changes are refused and no channel moves if an origin fails. /-/ready has the cause."
+
       - alert: WeirStoreNotAdopted
         expr: weir_records_adopted == 0
         for: 2m

@@ -355,6 +355,21 @@ tests:
               summary: "origin cannot use its bucket"
               action: "Live channels go on. VOD titles and the archive play only from caches, and the archive falls behind. /-/ready has the cause; weir check --bucket tries a remedy."
 
+  # The database is away for five minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_database_up{instance="origin"}', values: "0x4 1x5"}
+    alert_rule_test:
+      - alertname: WeirDatabaseFails
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: origin}
+            exp_annotations:
+              summary: "origin cannot use its database"
+              action: "Channels stay on air, but changes are refused and no channel moves if an origin fails. /-/ready has the cause."
+      - alertname: WeirDatabaseFails
+        eval_time: 6m
+
   # A foreign store is adopted after five minutes, and its conflicts are settled ten minutes later.
   - interval: 1m
     input_series:

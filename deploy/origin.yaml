@@ -200,6 +200,14 @@ peer:
   # reload, then delete the old one on both and reload.                  (live)
   #key_file: peer.key
 
+# The PostgreSQL database of a fleet, which then holds the records of all its origins
+# and encoders: docs/storage.md. The URL takes libpq's parameters, such as
+# sslmode=verify-full, and what it leaves out comes from PGPASSWORD and the other PG
+# variables. Without it the origin keeps its records in store.dir.
+#database: postgres://weir@db.example:5432/weir
+# A file that holds that URL, to keep its password out of this one.
+#database_file: database.url
+
 # Where published media are kept.
 store:
   # For media of all channels together. A channel needs about

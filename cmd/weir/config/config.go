@@ -47,6 +47,10 @@ type Origin struct {
 	Log       Log       `yaml:"log"`
 	Drain     Drain     `yaml:"drain"`
 
+	Database       string `yaml:"database" kind:"database"`
+	DatabaseFile   string `yaml:"database_file" kind:"file"`
+	DatabaseInFile string `yaml:"-" file:"database_file"` // the URL in DatabaseFile
+
 	source *source // where each key was said; nil for a config made in code
 }
 

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"weir/internal/records/postgres"
 )
 
 // Effective writes what the node goes by, as a config file: every key that has
@@ -39,6 +41,9 @@ func mappingOf(v reflect.Value) *yaml.Node {
 		}
 		if f.Tag.Get("kind") == "input" {
 			value = reflect.ValueOf(withoutSecrets(value.Interface().([]string)))
+		}
+		if f.Tag.Get("kind") == "database" {
+			value = reflect.ValueOf(postgres.Redacted(value.String()))
 		}
 		n := nodeOf(value)
 		n.LineComment = loaded(v, f.Tag.Get("yaml"))

@@ -36,6 +36,7 @@ func (c *Origin) readFiles(s *source) {
 	if f := c.Peer.KeyFile; f != "" && !s.encoder {
 		c.Peer.Keys = readWith(s, "peer.key_file", f, parsePeerKeys)
 	}
+	c.readDatabase(s)
 	if !s.encoder {
 		c.readStorage(s)
 		c.readCatalog(s)

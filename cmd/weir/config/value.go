@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/encoder/input"
+	"weir/internal/records/postgres"
 )
 
 func errorf(format string, args ...any) error { return fmt.Errorf(format, args...) }
@@ -61,6 +62,7 @@ var kinds = map[string]kind{
 	"email":     {"an email address, as in ops@example.com", asIs(checkEmail)},
 	"directory": {"the URL of an ACME directory, as in https://ca.example/acme/directory", asIs(checkDirectory)},
 
+	"database":   {"the URL of a PostgreSQL database, as in postgres://weir@db.example/weir", asIs(postgres.CheckURL)},
 	"publickey":  {"a public key as PEM, from -----BEGIN PUBLIC KEY----- on", asIs(checkPublicKey)},
 	"originhost": {"upstream or a host, as in media.example", asIs(checkOriginHost)},
 	"path":       {"a path, as in /health", asIs(checkPath)},

@@ -28,14 +28,6 @@ type lineup struct {
 	origin *origin.Origin // that publishes the channels; nil: they are pushed to other machines
 }
 
-// openAdded reads the channels that were added by the API. It runs before the bucket or the peer can find the store
-// foreign, so an edit of their file is never refused.
-func (b *originNode) openAdded(cfg *config.Origin) (err error) {
-	b.added, err = added.Open(added.Options{Records: b.records, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Log: b.log})
-	b.shared = append(b.shared, added.EarlierPeer{Records: b.records})
-	return err
-}
-
 // isEmpty reports whether no channel may ever need FFmpeg.
 func (l *lineup) isEmpty() bool { return !l.config().Encodes() && len(l.added.Names()) == 0 }
 

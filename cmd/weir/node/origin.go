@@ -14,8 +14,6 @@ import (
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
 	"weir/cmd/weir/node/listen"
-	"weir/encoder/added"
-	"weir/internal/records"
 	"weir/internal/spool"
 	"weir/internal/web"
 	"weir/internal/wire"
@@ -70,8 +68,7 @@ type originNode struct {
 	link       *link.Link         // to the other origin of a pair; nil: there is none
 
 	storage storagePart
-	records *records.DB
-	added   *added.Channels
+	recordsPart
 	films   filmsPart
 	jobs    jobsPart
 	playout playoutPart
@@ -113,7 +110,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	limitHeap(b.life, b.log, slab)
 	b.setPublishers(cfg.Ingest.Publishers)
-	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openAdded, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
+	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
 	peer, err := b.openLink(&cfg.Peer, append(b.shared, &b.demand)...)
@@ -167,7 +164,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	}
 	if b.link != nil {
 		b.life.background("viewers of the other origin", func(ctx context.Context) error { return b.demand.followPeer(ctx, b.origin) })
-		b.life.background("encoder", func(ctx context.Context) error { return b.transcoder.runPaired(ctx, b.records.Mirror().Pulled) })
+		b.life.background("encoder", func(ctx context.Context) error { return b.transcoder.runPaired(ctx, b.pulled) })
 	} else {
 		b.life.background("encoder", b.transcoder.run)
 	}

@@ -1,15 +1,29 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"weir/cmd/weir/config"
+	"weir/encoder/added"
+	"weir/internal/blob"
 	"weir/internal/disk"
 	"weir/internal/records"
+	"weir/internal/records/postgres"
+	"weir/internal/web"
 )
+
+// recordsPart is the store of records.
+type recordsPart struct {
+	records  records.Owned
+	database *postgres.Store // the same store if the origin is in a fleet, else nil
+	added    *added.Channels
+	pulled   func() bool // reports whether the records have what the other origin of a pair has
+}
 
 // RecordsFile returns where an origin with this config keeps its records; "": in memory.
 func RecordsFile(cfg *config.Origin) string {
@@ -32,8 +46,55 @@ func wasPaired(cfg *config.Origin) bool {
 	return err == nil
 }
 
+// CopyFile returns where a node with this config keeps its copy of the database; "": in memory. encoder: the node is a
+// weir encode.
+func CopyFile(cfg *config.Origin, encoder bool) string {
+	switch {
+	case cfg.Store.Dir != "" && !encoder:
+		return filepath.Join(cfg.Store.Dir, "records.db.fleet")
+	case cfg.ChannelsFile(encoder) != "":
+		return cfg.ChannelsFile(encoder) + ".db.fleet"
+	}
+	return ""
+}
+
+// databaseWait is how long a node without a copy waits for a database that starts at the same time.
+const databaseWait = 15 * time.Second
+
+// openDatabase opens the database of a fleet for an origin or a weir encode, and follows it while the node runs.
+func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.Store) (*postgres.Store, error) {
+	file := CopyFile(o.Config, encoder)
+	db, err := postgres.Open(context.Background(), postgres.Options{URL: o.Config.DatabaseURL(), File: file, Wait: databaseWait, Bucket: bucket,
+		Log: n.log, Registerer: o.Registry})
+	if e, ok := errors.AsType[*web.Error](err); ok && e.Reason == "database" {
+		return nil, fmt.Errorf("this node has no local copy of its database to start from: %w", err)
+	} else if errors.Is(err, disk.ErrLocked) {
+		return nil, fmt.Errorf("another node uses the same store.dir or encoder.channels_file: %w", err)
+	} else if err != nil {
+		return nil, err
+	}
+	n.life.onStopBounded("records", db.Close)
+	n.life.background("records", db.Run)
+	return db, nil
+}
+
+// openRecords opens the records, and the channels that were added by the API. It reads those before the bucket or the
+// peer can find the store foreign, so an edit of their file is never refused.
 func (b *originNode) openRecords(cfg *config.Origin) (err error) {
-	b.records, err = records.Open(records.Options{File: RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg), Bucket: b.storage.bucket,
+	if cfg.DatabaseURL() == "" {
+		return b.openEmbedded(cfg)
+	}
+	if b.database, err = b.openDatabase(b.o, false, b.storage.bucket); err != nil {
+		return err
+	}
+	b.records, b.pulled = b.database, func() bool { return true }
+	b.warners = append(b.warners, b.database.Warnings)
+	b.added, err = added.Open(added.Options{Records: b.database, Log: b.log}) // a file would undo the changes of other nodes
+	return err
+}
+
+func (b *originNode) openEmbedded(cfg *config.Origin) error {
+	db, err := records.Open(records.Options{File: RecordsFile(cfg), WasPaired: cfg.Peer.On() && wasPaired(cfg), Bucket: b.storage.bucket,
 		Log: b.log, Registerer: b.o.Registry})
 	switch {
 	case errors.Is(err, disk.ErrLocked) && cfg.Store.Dir != "":
@@ -43,9 +104,11 @@ func (b *originNode) openRecords(cfg *config.Origin) (err error) {
 	case err != nil:
 		return fmt.Errorf("encoder.channels_file: %w", err)
 	}
-	b.life.onStopBounded("records", b.records.Close)
-	b.life.background("records", b.records.Run)
-	b.shared = append(b.shared, b.records.Mirror())
-	b.warners = append(b.warners, b.records.Warnings)
-	return nil
+	b.life.onStopBounded("records", db.Close)
+	b.life.background("records", db.Run)
+	b.records, b.pulled = db, db.Mirror().Pulled
+	b.shared = append(b.shared, db.Mirror(), added.EarlierPeer{Records: db})
+	b.warners = append(b.warners, db.Warnings)
+	b.added, err = added.Open(added.Options{Records: db, File: cfg.ChannelsFile(false), Paired: cfg.Peer.On(), Log: b.log})
+	return err
 }
