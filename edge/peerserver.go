@@ -34,9 +34,9 @@ type peerServer struct {
 }
 
 // PeerHandler returns the handler for requests of other edges. They are authenticated as members of the
-// cluster and need no token, since the other edge has checked its viewers. The handler asks the shield,
-// if there is one, and the origins, but never a peer of its zone: so two edges that disagree about the
-// owner of a key cannot wait for each other.
+// cluster and need no token, since the other edge has checked its viewers. As the owner of a key the
+// handler asks the shield, if there is one, and the origins, but never a peer of its zone: so two edges that
+// disagree about the owner cannot wait for each other. As a relay it asks an edge that is nearer to the owner.
 func (e *Edge) PeerHandler() web.Handler { return e.server }
 
 func (s *peerServer) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -78,6 +78,12 @@ func (s *peerServer) serveRequest(ctx context.Context, req *web.Request) (*web.R
 	if resp := s.peers.RefuseRelay(ctx, req, q.Key); resp != nil {
 		return resp, nil
 	}
+	refusal, done := s.peers.Admit(req, q.OwnerKey())
+	if refusal != nil {
+		return refusal, nil
+	}
+	defer done()
+	q.NoPeer = !peers.AsksRelay(req)
 	s.live.DropStale404(req, &q.Target)
 	if req.Header.Has(request.ShownField) {
 		return s.serveLatestPlaylist(ctx, req, &q)
@@ -293,11 +299,16 @@ func (s *peerServer) serveSlice(ctx context.Context, req *web.Request, r *reques
 		return s.refuse(req, request.BadDirective(errors.New("the request for a slice is invalid"))), nil
 	}
 	of := s.slices.Object(r, p.ETag, total)
-	of.Target.ByPeer = true // so that it is fetched from the shield or the origins
+	of.Target.ByPeer = !peers.AsksRelay(req) // so that an owner fetches it from the shield or the origins
 	cq, fetch := s.slices.Slice(of, p)
 	if resp := s.peers.RefuseRelay(ctx, req, fetch.Key); resp != nil {
 		return resp, nil
 	}
+	refusal, done := s.peers.Admit(req, fetch.OwnerKey())
+	if refusal != nil {
+		return refusal, nil
+	}
+	defer done()
 	if !req.Header.Has(request.KeptField) && (s.mustShed(req, cache.Segment, true) || s.mustShed(req, cache.Segment, false) && !s.isCached(cq)) {
 		return s.refuseOverloaded(), nil
 	}

@@ -25,6 +25,15 @@ func (c *Cluster) Shield() *Shield {
 	return &Shield{c}
 }
 
+// ShieldedZones returns the number of other zones whose owners ask this node's zone: 0 unless it is the
+// shield.
+func (c *Cluster) ShieldedZones() int {
+	if c.opts.Shield == "" || c.opts.Shield != c.opts.Zone {
+		return 0
+	}
+	return c.view.Load().zones
+}
+
 // Owner returns the peer that owns key in the shield zone, nil if none can be reached. Self is
 // always false. It neither waits nor allocates.
 func (s *Shield) Owner(key string) (owner Peer, self bool) { return s.at(key, 0), false }

@@ -32,6 +32,7 @@ type view struct {
 	owners  candidates // those of this zone that may own keys, whether or not requests to them fail
 	shield  candidates // the same of the shield zone, unless this node is in it
 	all     candidates // the same of all zones
+	zones   int        // that have members, other than this node's
 	hash    uint64     // identifies the owners and their shares; equal on all nodes that agree
 	since   time.Time
 	past    []formerOwners // former owners, the latest first
@@ -41,9 +42,12 @@ type view struct {
 // origins; "": none.
 func newView(zone, shield string, members map[string]*member) *view {
 	v := &view{members: make([]*member, 0, len(members)), since: time.Now()}
+	zones := map[string]bool{zone: true}
 	for _, m := range members {
 		v.members = append(v.members, m)
+		zones[m.zone] = true
 	}
+	v.zones = len(zones) - 1
 	slices.SortFunc(v.members, func(a, b *member) int { return strings.Compare(a.name, b.name) })
 	in := func(zone string) func(*member) bool { return func(m *member) bool { return m.zone == zone } }
 	v.owners, v.hash = v.ownersAmong(in(zone))

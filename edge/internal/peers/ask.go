@@ -16,16 +16,16 @@ import (
 // askOwners asks the edge of a ring that owns the key, and if that is unreachable its successor. It
 // returns neither a response nor an error if the next upstream is to be asked.
 func (p *Stage) askOwners(ctx context.Context, of Ring, r *request.Request, req *web.Request) (*web.Response, error) {
-	start, who := r.Started, peerKind(req)
+	who := peerKind(req)
 	for range 3 {
 		peer, self := of.Owner(r.OwnerKey())
 		if self || peer == nil {
 			return nil, nil
 		}
 		asked := time.Now()
-		resp, err := p.askPeer(ctx, peer, of.Owner, r, req)
+		resp, err := p.askTree(ctx, peer, of.Owner, r, req)
 		switch {
-		case err == nil && (r.Range != nil || p.isFinal(resp) || r.PeerHeldUntilTimeout(resp) || resp.Get(request.BehindField) != "" || time.Since(start) >= p.opts.Timeouts.Head):
+		case err == nil && p.settles(r, resp):
 			return resp, nil
 		case err == nil: // it could not get the object, but another upstream may have it
 			resp.Close()
@@ -54,6 +54,11 @@ func (p *Stage) askOwners(ctx context.Context, of Ring, r *request.Request, req 
 		}
 	}
 	return nil, nil
+}
+
+// settles reports whether a peer's response ends the fetch, so that no other upstream is asked.
+func (p *Stage) settles(r *request.Request, resp *web.Response) bool {
+	return r.Range != nil || p.isFinal(resp) || r.PeerHeldUntilTimeout(resp) || resp.Get(request.BehindField) != "" || time.Since(r.Started) >= p.opts.Timeouts.Head
 }
 
 // askPeer sends a request to one peer. If the peer has missed a purge, it is sent the purge, and the
@@ -110,6 +115,9 @@ func (p *Stage) askPeerOnce(ctx context.Context, peer Peer, whose func(key strin
 		switch err = ErrNotPeer; {
 		case resp.Get(request.RefusedField) == request.ReasonBusy:
 			err = ErrOverloaded
+		case resp.Get(request.RefusedField) == reasonReferred:
+			depth, relays := parseTreeField(resp.Get(request.TreeField))
+			err = &referral{depth, relays}
 		case resp.Get(request.RefusedField) == reasonNoShield:
 			err = p.shieldRefused(peer)
 		case resp.Status == http.StatusRequestHeaderFieldsTooLarge:

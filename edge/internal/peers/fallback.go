@@ -53,7 +53,7 @@ var errFallback = &web.Error{Status: http.StatusServiceUnavailable, Reason: requ
 // mayFallBack waits until this edge may ask an origin instead of the owner of the key. It returns an
 // error if the rate limit is exceeded.
 func (p *Stage) mayFallBack(ctx context.Context, r *request.Request) error {
-	if p.opts.Cluster == nil || r.ByPeer || p.opts.Cluster.Heir(r.OwnerKey()) {
+	if p.opts.Cluster == nil || r.ByPeer && r.NoPeer || p.opts.Cluster.Heir(r.OwnerKey()) {
 		return nil
 	}
 	each := time.Second * time.Duration(max(1, p.opts.Cluster.Alive())) / time.Duration(p.opts.Fallback)

@@ -1,8 +1,12 @@
 // Package peers asks the edge that owns a key, so that the origins get one request for each object and
 // not one from each edge.
 //
-// It promises that edges never wait for each other in a circle: an edge that handles a request from
-// another edge asks only the shield, if there is one, and the origins, but no edge of its own zone.
+// An edge sends one object to at most 16 others. It refers further edges to those, which relay the object
+// while it arrives.
+//
+// It promises that edges never wait for each other in a circle. An edge that is asked as the owner asks only
+// the shield, if there is one, and the origins, but no edge of its own zone. An edge that is asked as a
+// relay waits only for edges that are nearer to the owner.
 //
 // While an edge waits for an owner, it checks every second that the owner is alive. So it leaves a dead
 // one within two seconds, and does not blame a live one for a slow origin. It checks in the same way
@@ -51,7 +55,8 @@ type Ring interface {
 }
 
 // Peers are the other edges of the cluster, and the Ring of this edge's zone. Package edge/cluster
-// implements it.
+// implements it. If they have a method ShieldedZones() int, an owner keeps room for that many other zones
+// among the edges to which it sends an object.
 type Peers interface {
 	Ring
 	// Failed reports that the named peer could not be reached, so that Owner skips it for a while.
@@ -98,6 +103,8 @@ type Options struct {
 type Stage struct {
 	opts          Options
 	relays        relayedBodies
+	fanout        fanout
+	waits         waits
 	fallback      fallbackLimiter
 	shieldBreaker breaker // of the shield
 	formerBackoff peerBackoff
@@ -105,7 +112,11 @@ type Stage struct {
 	metrics       *peerMetrics
 }
 
-func New(o Options) *Stage { return &Stage{opts: o, metrics: newPeerMetrics(o.Registerer)} }
+func New(o Options) *Stage {
+	p := &Stage{opts: o}
+	p.metrics = newPeerMetrics(o.Registerer, p.fanout.most)
+	return p
+}
 
 // Owns reports whether this edge fetches key itself. Such a fetch waits for no peer of the zone, so that
 // the peers may wait for it.

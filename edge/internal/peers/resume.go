@@ -215,7 +215,8 @@ func (s *resumableBody) resumeFromPeer(ctx context.Context, of Ring, who string,
 // includes the last byte received, so that the response names the version and the length.
 func (s *resumableBody) rangeRequest(at int64, who string) (*web.Request, int64) {
 	req, peer := s.peerRequest.Clone(), who != "origin"
-	for _, name := range [...]string{"If-None-Match", "If-Modified-Since", request.SliceField, request.ListedField, request.HintedField, request.MarkField, request.NodeField, request.ShieldField} {
+	for _, name := range [...]string{"If-None-Match", "If-Modified-Since", request.SliceField, request.ListedField, request.HintedField, request.MarkField, request.NodeField, request.ShieldField,
+		request.InsistField, request.TreeField} {
 		req.Header.Del(name)
 	}
 	from := at
@@ -235,6 +236,7 @@ func (s *resumableBody) rangeRequest(at int64, who string) (*web.Request, int64)
 	req.Header.Set("Range", fmt.Sprintf("bytes=%d-%s", from, last))
 	req.Header.Set("If-Range", s.part.ETag)
 	if peer {
+		req.Header.Set(request.TreeField, treeField(depthDirect, s.stage.opts.Node))
 		req.Header.Set(request.ResumeField, "1")
 		if s.stage.opts.Shield != nil {
 			req.Header.Set(request.ResumeField, resumeWithShield)

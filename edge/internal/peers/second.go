@@ -50,7 +50,7 @@ func (p *Stage) askSecond(ctx context.Context, of Ring, first Peer, r *request.R
 
 // askEither asks one of the two owners. It returns neither a response nor an error if that fails.
 func (p *Stage) askEither(ctx context.Context, peer Peer, whose func(key string) (Peer, bool), r *request.Request, req *web.Request) (*web.Response, error) {
-	resp, err := p.askPeer(ctx, peer, whose, r, req)
+	resp, err := p.askTree(ctx, peer, whose, r, req)
 	switch {
 	case err == nil && (resp.Status < 500 || r.PeerHeldUntilTimeout(resp)):
 		return resp, nil

@@ -26,6 +26,7 @@ const (
 	MarkField    = "Weir-Mark"    // how far a playlist has got at the sender
 	BehindField  = "Weir-Behind"  // in a response: all upstreams of that edge are behind what was already served
 	ShownField   = "Weir-Shown"   // in a request: answer with the newest version already served, without asking upstream
+	TreeField    = "Weir-Tree"    // in a request: its depth in the object's tree, and the sender; in a referral: the next depth, and the relays
 	PurgesField  = "Weir-Purges"  // in a request: Ledger.Heard; in the response: the same, once those purges were applied
 
 	// SteerableField marks a multivariant playlist in the cache to which content steering can be
