@@ -188,6 +188,9 @@ func (c *channel) windDown(now time.Time, short bool) bool {
 
 // isEmpty reports whether a withdrawn channel has nothing left.
 func (c *channel) isEmpty() bool {
+	if c.pub.Placed() {
+		return false
+	}
 	if c.rests() && time.Since(c.pub.Renditions.Latest()) < packager.IdleFor { // its numbers have to continue for returning viewers
 		return false
 	}

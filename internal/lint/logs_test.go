@@ -103,6 +103,7 @@ var logKeys = map[string]string{
 
 	// Of a channel
 	"epoch":           "publishing epoch, which begins names of segments",
+	"generation":      "of its placement in a fleet",
 	"start":           "date of the first segment",
 	"duration":        "duration of media",
 	"target_duration": "target duration of playlists",

@@ -191,6 +191,9 @@ func (pub *Publication) Snapshot() recording.ChannelState {
 	if at := pub.Mirror.HoleAt.Load(); at != nil {
 		s.HoleAt = *at
 	}
+	if s.Tenure = pub.Tenure(); s.Tenure != nil && pub.Rule != nil {
+		s.First = pub.Rule.first
+	}
 	s.Preambles = pub.Disk.preambles
 	return s
 }

@@ -86,6 +86,7 @@ func (m *Mirror) applyChannel(x *pair.ChannelUpdate, now time.Time) {
 	}
 	pub.Lines.Opened, pub.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
 	pub.Expected = announced(x.Expected)
+	pub.adoptTenure(x.Tenure)
 	if state := ParseState(x.State); state != pub.State() {
 		pub.SetState(state, now)
 	}

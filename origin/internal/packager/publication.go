@@ -2,6 +2,7 @@ package packager
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"weir/origin/internal/daterange"
@@ -56,6 +57,8 @@ type activity struct {
 	Stalled  bool // nothing was published for long, which has been logged
 	Closed   bool
 	Sealed   bool // its final state is recorded: nothing more is published
+
+	tenure atomic.Pointer[recording.Tenure]
 }
 
 // Options configures a [Publication].

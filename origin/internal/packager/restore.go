@@ -26,6 +26,7 @@ func (pub *Publication) Restore(from *recording.Restored, source recording.Sourc
 	pub.Target.setRule(s.Target, s.First)
 	pub.Rule.Part, pub.Rule.Chosen, pub.Rule.configured = max(0, s.Part), s.TargetChosen, s.TargetConfigured
 	pub.Expected = announced(s.Expected)
+	pub.adoptTenure(s.Tenure)
 	for encoder, p := range s.Preambles {
 		pub.Disk.preambles = pub.Env.Preambles.Put(pub.Name, encoder, p)
 	}

@@ -52,6 +52,8 @@ type ChannelState struct {
 
 	// HoleAt is when an origin of a pair last went on without segments that its peer may have.
 	HoleAt time.Time `json:"hole_at,omitzero"`
+
+	Tenure *Tenure `json:"tenure,omitempty"` // nil: the origin is in no fleet
 }
 
 // Air says which encoder of a channel is on air.

@@ -21,7 +21,7 @@ func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	if pub.Rule == nil {
 		pub.Target.Learn(in.Rule.Target)
 	}
-	sp.former = pub.Rule.Epoch
+	sp.former, sw.Floor = pub.Rule.Epoch, pub.Succeed(sw.Floor, now)
 	if sw.Floor == nil && (sp.findTwin(pub) || sp.again && sp.resumes(pub)) {
 		pub.Mirror.RenewEpoch(now)
 		return true
