@@ -91,7 +91,7 @@ func (reg *registry) source(c *channel, t ingest.Target, create bool) (*ingest.C
 	switch {
 	case !create:
 		return nil, nil
-	case c.pub.Closed || c.pub.State() != StateLive:
+	case c.pub.Closed || c.pub.State() != StateLive || c.yielded():
 		return c.in, nil // which takes nothing
 	case c.switcher == nil:
 		c.beginSwitching(recording.Air{}, len(c.pub.Store.ByPath)+c.pub.Store.Uploading+len(c.pub.Renditions) > 0, now)

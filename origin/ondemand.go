@@ -35,9 +35,9 @@ func (o *Origin) Rest(name, encoder string) {
 	}
 }
 
-// rests reports whether the channel waits for its next viewer. The caller holds the lock.
+// rests reports whether the channel waits for its next viewer, or has gone to another origin. The caller holds the lock.
 func (c *channel) rests() bool {
-	return c.onDemand && c.pub.State() == StateLive && c.pub.View.Withdrawn()
+	return c.yielded() || c.onDemand && c.pub.State() == StateLive && c.pub.View.Withdrawn()
 }
 
 // PublishedSince reports whether a channel has a multivariant playlist, and media that were published after t.

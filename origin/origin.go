@@ -160,7 +160,7 @@ func New(opts Options) (*Origin, error) {
 	}
 	o.closed.Store(&map[string]time.Time{})
 	o.env.Metrics = metrics.New(metrics.Options{Registerer: opts.Registerer, InUse: o.inUse, Results: ingest.Results, Deletions: ingest.Deletions,
-		Refusals: slices.Concat(ingest.Refusals, []string{reasonUnknown, reasonOwn, reasonEnded, reasonRemoved})})
+		Refusals: slices.Concat(ingest.Refusals, []string{reasonUnknown, reasonOwn, reasonEnded, reasonRemoved, reasonMoved})})
 	o.receiver = &ingest.Receiver{Env: &o.env, Channels: ingested{o}, Publishers: opts.Publishers, OpenIngest: opts.OpenIngest, MaxUpload: opts.MaxUpload, Log: opts.Log}
 	var status func() recording.Status // nil: there is no store
 	if opts.Store != nil {

@@ -31,6 +31,7 @@ type registry struct {
 	opts Options
 
 	lastEpoch atomic.Int64 // the newest epoch, as a number
+	inFleet   atomic.Bool  // a fleet has placed a channel here, or taken one away
 
 	rules    atomic.Pointer[rules]
 	channels atomic.Pointer[map[string]*channel]  // replaced under mu, never changed
@@ -133,7 +134,9 @@ func (reg *registry) checkNewChannel(t ingest.Target, all map[string]*channel) e
 func (reg *registry) checkOpen(name string) error {
 	state := StateLive
 	if c := reg.channel(name); c != nil {
-		state = c.pub.State()
+		if state = c.pub.State(); c.yielded() {
+			return errMoved(name)
+		}
 	} else if _, ok := (*reg.closed.Load())[name]; ok {
 		state = StateEnded
 	}
@@ -311,7 +314,7 @@ func (reg *registry) epoch(now time.Time) string {
 		next := max(now.UnixMilli(), last+1)
 		if reg.lastEpoch.CompareAndSwap(last, next) {
 			name := strconv.FormatInt(next, 36)
-			if reg.store != nil || reg.opts.Peer != nil { // random, in case the clock is set back, or the peer's says the same
+			if reg.store != nil || reg.opts.Peer != nil || reg.inFleet.Load() { // random, in case the clock is set back, or another origin's says the same
 				name += strconv.FormatInt(36*36+rand.Int64N(35*36*36), 36)
 			}
 			return name

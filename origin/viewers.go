@@ -27,8 +27,15 @@ func (o *Origin) mountViewers() {
 			o.env.Metrics.Live.Stalled.Inc()
 		}
 	}}
+	answer := o.viewers.Respond
 	if o.link != nil {
-		o.viewers.Around = o.answerInPair
+		answer = o.answerInPair
+	}
+	o.viewers.Around = func(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
+		if o.inFleet.Load() {
+			return o.answerInFleet(ctx, req, answer)
+		}
+		return answer(ctx, req)
 	}
 }
 

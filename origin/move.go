@@ -1,0 +1,257 @@
+package origin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/internal/backoff"
+	"weir/internal/directory"
+	"weir/internal/web"
+	"weir/origin/internal/checkpoint"
+	"weir/origin/internal/daterange"
+	"weir/origin/internal/ingest"
+	"weir/origin/internal/packager"
+	"weir/origin/internal/paths"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/response"
+)
+
+// ErrCheckpoint is wrapped by the errors of [Moves.Continue] after which the channel starts anyway.
+var ErrCheckpoint = errors.New("cannot use all of its checkpoint")
+
+const (
+	// byFleet is the publisher of a channel that [Moves.Continue] has created.
+	byFleet = "the fleet"
+	// reasonMoved is that of refusals for a channel that has gone to another origin, or has not started here yet.
+	reasonMoved = "channel_moved"
+	// moveWait is how long a request for a playlist waits for the first segment of a generation.
+	moveWait = 3 * time.Second
+	// moveSettles is for how long after the first segment of a generation other renditions are still expected.
+	moveSettles = 20 * time.Second
+	// maxStores bounds the stores whose claims to a channel's archive are passed on.
+	maxStores = 16
+)
+
+// Moves is how a fleet moves channels between its origins.
+type Moves struct{ reg *registry }
+
+// Moves returns the origin's side of moves.
+func (o *Origin) Moves() Moves { return Moves{o.registry} }
+
+// Checkpoint returns what the next origin of a channel needs for [Moves.Continue]; nil: the channel was never placed
+// here, or is removed. After [Moves.Yield] it is final, so that the next origin skips no numbers.
+func (m Moves) Checkpoint(name string) []byte {
+	c := m.reg.channel(name)
+	if c == nil || c.pub.Tenure() == nil || c.pub.State() == StateRemoved {
+		return nil
+	}
+	c.mu.Lock()
+	s := c.pub.Snapshot()
+	x := checkpoint.Checkpoint{
+		Floor: c.pub.Floor(time.Now()), Stores: s.Tenure.Stores, Preambles: s.Preambles,
+		Target: s.Target, Part: s.Part, TargetChosen: s.TargetChosen, TargetConfigured: s.TargetConfigured,
+		Ended: c.pub.State() == StateEnded, StateAt: s.StateAt, Pinned: c.switcher.Air.Pinned,
+	}
+	for _, d := range c.pub.Ranges.Set.State().List {
+		if !d.Pushed { // the encoder pushes its own again
+			x.Ranges = append(x.Ranges, d.Range)
+		}
+	}
+	c.mu.Unlock()
+	return x.Encode()
+}
+
+// Continue places a channel on this origin, or on both origins of a pair. What is pushed next begins a new window
+// after one discontinuity, above all numbers that earlier generations may have used until then. The playlists are 503
+// until then. The channel stays until [Moves.Yield] or [Origin.Remove].
+//
+// from is the newest [Moves.Checkpoint] of any origin. It may be old or nil: the numbers then skip further. Calls for
+// the present generation change nothing, also after a restart. Generations should count the moves, from 1 on.
+//
+// After an error that wraps [ErrCheckpoint] the channel is placed. Others say that the origin has too many channels, has
+// a later generation, or still has the media of a removed channel of that name ([ErrRemoved]).
+func (m Moves) Continue(name string, generation uint64, from []byte) error {
+	reg := m.reg
+	if !paths.ValidChannel(name) {
+		return fmt.Errorf("%s is no channel name", response.Quote(name))
+	}
+	reg.inFleet.Store(true)
+	x, bad := checkpoint.Decode(from)
+	if x == nil {
+		x = &checkpoint.Checkpoint{Floor: packager.ClockFloor(time.Now())}
+	}
+	reg.mu.Lock()
+	reg.forgetEnded(name)
+	reg.mu.Unlock()
+	c, err := reg.create(ingest.Target{Channel: name, Publisher: byFleet, Encoder: true})
+	if err != nil {
+		return err
+	}
+	if id := reg.owners.ID; id != "" {
+		x.Stores = append(slices.DeleteFunc(x.Stores, func(s string) bool { return s == id }), id)
+	}
+	x.Stores = x.Stores[max(0, len(x.Stores)-maxStores):]
+	bad = errors.Join(bad, reg.owners.AddPeers(x.Stores...))
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now, was := time.Now(), c.pub.Tenure()
+	switch {
+	case c.pub.Closed || c.pub.State() == StateRemoved:
+		return refusalIn(StateRemoved, name)
+	case was == nil || generation > was.Generation || was.Yielded && (generation < was.Generation || c.role.Leads()):
+		bad = errors.Join(bad, c.beginTenure(generation, x, now))
+	case generation < was.Generation:
+		return fmt.Errorf("channel %s: this origin has generation %d, which is later than %d", name, was.Generation, generation)
+	case was.Yielded: // the leader of the pair decides where it goes on
+		t := *was
+		t.Yielded = false
+		c.pub.SetTenure(t)
+	}
+	for encoder, p := range x.Preambles { // an encoder that goes on does not push its init segments again
+		if own := reg.env.Preambles.Get(name, encoder); len(own.Inits) == 0 && own.Announced == nil || c.pub.Tenure() != was {
+			c.pub.Disk.KeepPreamble(encoder, p)
+		}
+	}
+	if bad != nil {
+		return fmt.Errorf("channel %s: %w: %w", name, ErrCheckpoint, bad)
+	}
+	return nil
+}
+
+// beginTenure makes the channel wait for the first segment of a generation. The caller holds the lock.
+func (c *channel) beginTenure(generation uint64, x *checkpoint.Checkpoint, now time.Time) (err error) {
+	pub, was := c.pub, c.pub.Tenure()
+	pub.SetTenure(recording.Tenure{Generation: generation, Since: now, Floor: &x.Floor, Stores: x.Stores})
+	c.leaveAir(now)
+	defer c.settle(now)
+	if x.Floor.Generation == 0 || was != nil && was.Floor == nil && was.Generation > x.Floor.Generation {
+		return nil // what this origin has is newer
+	}
+	if x.Target > 0 {
+		pub.Target.Inherit(&recording.ChannelState{Target: x.Target, Part: x.Part, TargetChosen: x.TargetChosen, TargetConfigured: x.TargetConfigured}, now)
+	}
+	if x.StateAt.After(pub.StateAt) {
+		state := StateLive
+		if x.Ended {
+			state = StateEnded
+		}
+		pub.SetState(state, now)
+		pub.Mirror.DateState(x.StateAt)
+	}
+	if x.Pinned != c.switcher.Air.Pinned {
+		c.switcher.Pin(x.Pinned, now)
+	}
+	for _, d := range x.Ranges {
+		if _, _, refused := pub.Ranges.Add(d); !daterange.Harmless(refused) {
+			err = errors.Join(err, refused)
+		}
+	}
+	return err
+}
+
+// leaveAir withdraws the playlists and forgets all encoders. From then on the channel is spliced, so each encoder's next
+// push starts afresh.
+func (c *channel) leaveAir(now time.Time) {
+	if c.switcher == nil || !c.in.Stopped() {
+		var air recording.Air
+		if c.switcher != nil {
+			c.switcher.Close()
+			air = c.switcher.Air
+		}
+		c.beginSwitching(air, false, now)
+	}
+	c.switcher.Close()
+	c.withdraw(now)
+	c.pub.Rest()
+}
+
+// Yield stops publishing a channel that has gone to another origin. Its playlists and uploads are 503, and nothing warns
+// of it. Its media stay until they expire, and the archive gets those that it lacks. Yield may be called repeatedly, and
+// has to be called again after a restart.
+func (m Moves) Yield(name string) {
+	m.reg.inFleet.Store(true)
+	c := m.reg.channel(name)
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pub.Closed || c.pub.State() == StateRemoved || c.yielded() {
+		return
+	}
+	var t recording.Tenure
+	if was := c.pub.Tenure(); was != nil {
+		t = *was
+	}
+	now := time.Now()
+	t.Yielded = true
+	c.pub.SetTenure(t)
+	c.leaveAir(now)
+	c.settle(now)
+	c.pub.Env.Metrics.LastPublish.DeleteLabelValues(name)
+	c.pub.Log.Info("channel has gone to another origin", "generation", t.Generation)
+}
+
+// yielded reports whether the channel has gone to another origin. It takes no lock.
+func (c *channel) yielded() bool {
+	t := c.pub.Tenure()
+	return t != nil && t.Yielded
+}
+
+// errMoved refuses a request that another origin, or this one in a moment, can serve.
+func errMoved(channel string) *web.Error {
+	e := response.Errorf(http.StatusServiceUnavailable, reasonMoved, "channel %s: it has gone to another origin", channel)
+	e.RetryAfter = time.Second
+	return e
+}
+
+// answerInFleet responds to a viewer as answer does, and names the channel's generation. Players take a 404 or 410 for
+// final, so a playlist that is missing because of a move is a 503.
+func (o *Origin) answerInFleet(ctx context.Context, req *web.Request, answer func(context.Context, *web.Request) (response.Kind, *web.Response, error)) (kind response.Kind, resp *web.Response, err error) {
+	c, list, past := o.asked(req.Path)
+	if c == nil || c.pub.Tenure() == nil {
+		return answer(ctx, req)
+	}
+	var t *recording.Tenure
+	for until := time.Now().Add(moveWait); ; {
+		t = c.pub.Tenure()
+		expected := list && c.pub.State() == StateLive && (t.Floor != nil && !past || time.Since(t.Since) < moveSettles)
+		kind, resp, err = response.MediaPlaylist, nil, nil
+		if !(list && t.Yielded) && !(expected && t.Floor != nil) {
+			kind, resp, err = answer(ctx, req)
+		}
+		missing := err == nil && (resp == nil || resp.Status == http.StatusNotFound || resp.Status == http.StatusGone)
+		moved := c.yielded() || c.pub.Tenure().Generation != t.Generation
+		if !missing || !(moved && (list || isPart(req.Path)) || expected && !past || resp == nil) {
+			break
+		}
+		if resp != nil {
+			resp.Close()
+		}
+		if c.yielded() || !time.Now().Before(until) || !backoff.Sleep(ctx, 20*time.Millisecond) {
+			e := errMoved(c.name)
+			if resp, err = nil, e; !c.yielded() {
+				e.Err = fmt.Errorf("channel %s: it was placed on this origin, and its encoder has not delivered %s yet", c.name, response.Quote(strings.TrimPrefix(req.Path, "/live/"+c.name+"/")))
+			}
+			break
+		}
+	}
+	generation := strconv.FormatUint(t.Generation, 10)
+	if e, ok := err.(*web.Error); ok {
+		named := *e
+		named.Header = e.Header.Clone()
+		named.Header.Set(directory.GenerationField, generation)
+		return kind, nil, &named
+	}
+	if resp != nil {
+		resp.Header.Set(directory.GenerationField, generation)
+	}
+	return kind, resp, err
+}
