@@ -4,6 +4,11 @@
 // with the higher generation is the later.
 package directory
 
+import (
+	"strings"
+	"time"
+)
+
 // Path is where an origin's listener for viewers serves its [Directory] as JSON.
 const Path = "/-/directory"
 
@@ -24,4 +29,24 @@ type Placement struct {
 	Generation uint64   `json:"generation,omitempty"` // rises with each move
 	Origins    []string `json:"origins,omitempty"`    // one, or the two of a pair; none: the channel waits for an origin
 	Former     []string `json:"former,omitempty"`     // had the generation before, and may still have its media
+}
+
+// MoveTime is how long after the directory has changed an edge expects a channel to be still on its way.
+const MoveTime = 20 * time.Second
+
+// A Position is what an edge has learned of a channel from the directories of its origins.
+type Position struct {
+	Fleet      string
+	Generation uint64    // the highest
+	Moved      time.Time // when the edge learned of that; zero: it knew no earlier one
+}
+
+// Channel returns the live channel that a path belongs to; "": none.
+func Channel(path string) string {
+	rest, live := strings.CutPrefix(path, "/live/")
+	name, _, within := strings.Cut(rest, "/")
+	if !live || !within {
+		return ""
+	}
+	return name
 }

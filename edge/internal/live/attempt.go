@@ -15,8 +15,9 @@ import (
 // attempt is one fetch by the stage: the request, and what is known of the response so far.
 type attempt struct {
 	*Stage
-	r      request.Request
-	purges uint64 // the cache's purge count when upstream was asked
+	r         request.Request
+	purges    uint64 // the cache's purge count when upstream was asked
+	pastPeers bool   // another edge has sent a playlist of an earlier generation, so the origins are asked
 	received
 }
 
@@ -49,6 +50,9 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 		}
 		f.r.Listed = f.r.Listed || f.schedule.Lists(f.r.Key)
 	}
+	if list && !f.r.Blocking {
+		f.r.HasStale = prior != nil && prior.StaleIfError(start) || f.copyOnError(start.Add(request.MaxPromptDelay)) != nil
+	}
 	resp, err := f.fetch(ctx, prior)
 	if list {
 		resp, err = f.awaitReach(ctx, resp, err, start)
@@ -77,6 +81,7 @@ func (f *attempt) fetchBySchedule(ctx context.Context, prior *cache.Object) (*we
 	}
 	if err == nil && resp.Status == http.StatusNotFound {
 		f.cap404Lifetime(resp)
+		f.generations.evictAtMove(&f.r.Target)
 	}
 	if err == nil && resp.Status == http.StatusOK && resp.Body != nil && resp.Get(request.CatalogField) == "" &&
 		(list || f.r.Class == cache.Other && request.IsPlaylist(resp.Get("Content-Type"))) {
@@ -123,9 +128,9 @@ func impossibleResponse(why string) *web.Response {
 // localErrorBody is the body of a 404 that this edge made itself.
 type localErrorBody struct{ web.Body }
 
-// fetch sends the request to the next stage.
-func (f *attempt) fetch(ctx context.Context, prior *cache.Object) (*web.Response, error) {
-	f.r.ShieldLags = f.progress.behind
+// fetchOnce sends the request to the next stage.
+func (f *attempt) fetchOnce(ctx context.Context, prior *cache.Object) (*web.Response, error) {
+	f.r.ShieldLags = f.progress.behind || f.pastPeers
 	f.r.Started, f.purges = time.Now(), f.opts.Cache.Era()
 	f.r.Mark = f.currentMark(&f.r.Target).String()
 	r := f.forUpstream() // the body keeps using r while f changes

@@ -75,6 +75,10 @@ func (f *attempt) askOtherOrigins(ctx context.Context) (resp *web.Response, err 
 // judgeReplacement reads a response that may replace an older one. It returns nil if that is no
 // newer.
 func (f *attempt) judgeReplacement(ctx context.Context, resp *web.Response) (*web.Response, error) {
+	if f.isOutdated(resp) {
+		resp.Close()
+		return nil, nil
+	}
 	raw, resp, err := f.reader.Whole(ctx, resp, f.maxPlaylistBytes())
 	if err != nil || raw == nil {
 		if resp != nil {

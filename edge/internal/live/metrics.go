@@ -56,7 +56,7 @@ func newMetrics(a *Playlists, r prometheus.Registerer) *metrics {
 
 // playlistResults are the values of the label result of weir_edge_playlists_total.
 func playlistResults() []string {
-	all := []string{"behind", "stood_in", "shown", "personal", "coding", "too_large", "malformed", "multivariant"}
+	all := []string{"behind", "outdated", "stood_in", "shown", "personal", "coding", "too_large", "malformed", "multivariant"}
 	for v := schedule.First; v <= schedule.Ignored; v++ {
 		all = append(all, v.String())
 	}

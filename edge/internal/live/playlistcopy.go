@@ -45,15 +45,13 @@ func (a *Stage) NewestCopy(r *request.Target) *web.Response {
 // outage that nobody else sees. The copy is served as long as stale-if-error allows, and no longer.
 func (f *attempt) serveCopyOnError(resp *web.Response, err error) (*web.Response, bool) {
 	switch {
-	case f.r.Key != f.rendition(f.r.Key):
-		return nil, false // the request names a version
 	case err != nil && web.StatusOf(request.StatusError(err)) < http.StatusInternalServerError:
 		return nil, false
 	case err == nil && (!web.HiddenByStale(resp.Status) || resp.Get(web.OffAirField) != ""):
 		return nil, false
 	}
-	held, ok := f.schedule.CopyToServe(f.r.Key, time.Now()).(*playlistCopy)
-	if !ok || held.purged(f.Stage) || !held.usableOnError(time.Now(), f.Stage) {
+	held := f.copyOnError(time.Now())
+	if held == nil {
 		return nil, false
 	}
 	copied, e := f.serveCopy(&f.r.Target, held, f.r.Started)
@@ -65,6 +63,18 @@ func (f *attempt) serveCopyOnError(resp *web.Response, err error) (*web.Response
 	}
 	f.metrics.playlists.WithLabelValues("stood_in").Inc()
 	return copied, true
+}
+
+// copyOnError returns the copy that may be served if upstream fails at that time; nil: there is none.
+func (f *attempt) copyOnError(at time.Time) *playlistCopy {
+	if f.r.Key != f.rendition(f.r.Key) {
+		return nil // the request names a version
+	}
+	held, ok := f.schedule.CopyToServe(f.r.Key, time.Now()).(*playlistCopy)
+	if !ok || held.purged(f.Stage) || !held.usableOnError(at, f.Stage) {
+		return nil
+	}
+	return held
 }
 
 // purged reports whether the playlist was purged after the copy was made, so that it must not be

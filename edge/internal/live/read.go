@@ -146,6 +146,7 @@ func (f *attempt) judge(ctx context.Context, resp *web.Response, raw []byte, fir
 		return resp, nil
 	case l.Multivariant:
 		f.metrics.playlists.WithLabelValues("multivariant").Inc()
+		f.generations.evictAtMove(&f.r.Target)
 		if f.opts.Steering {
 			resp.Header.Set(request.SteerableField, "1")
 		}

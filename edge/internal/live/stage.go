@@ -7,6 +7,7 @@ import (
 	"weir/cache"
 	"weir/edge/internal/request"
 	"weir/edge/internal/stitch"
+	"weir/internal/directory"
 	"weir/internal/faultlog"
 	"weir/internal/web"
 )
@@ -21,8 +22,9 @@ type Options struct {
 	Steering    bool // multivariant playlists are marked in the cache, so that content steering can be added to them
 	Headers     *request.HeaderPolicy
 	Parser      *request.Parser
-	MayPrefetch func() bool     // reports whether the node has capacity to spare for prefetching
-	Next        request.Fetcher // the next stage
+	MayPrefetch func() bool                          // reports whether the node has capacity to spare for prefetching
+	Placed      func(path string) directory.Position // where a fleet has the channel of a path; nil: not known
+	Next        request.Fetcher                      // the next stage
 
 	Peers interface {
 		Owns(key string) bool
@@ -37,9 +39,10 @@ type Options struct {
 // see the package comment.
 type Stage struct {
 	*Playlists
-	opts       Options
-	prefetcher prefetcher
-	throttle   faultlog.Throttle
+	opts        Options
+	prefetcher  prefetcher
+	generations generations
+	throttle    faultlog.Throttle
 }
 
 // New returns a stage that fetches through o.Next.

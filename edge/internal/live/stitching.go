@@ -39,9 +39,9 @@ func (f *attempt) stitched(ctx context.Context, resp *web.Response, raw []byte) 
 			return resp, raw, nil
 		}
 		res := f.opts.Stitcher.Stitch(stitch.Version{Path: f.r.Path, Publishing: resp.Get(PublishingField), Text: text,
-			FromOrigin: f.source == request.FromOrigin, Now: time.Now()})
+			Generation: generationOf(resp), FromOrigin: f.source == request.FromOrigin, Now: time.Now()})
 		if res.Outcome != stitch.Passed {
-			f.recordStitch(res.Outcome)
+			f.recordStitch(res.Outcome, generationOf(resp) > 0)
 		}
 		want := playlist.Directives{MSN: -1, Part: -1}
 		switch {
@@ -148,10 +148,11 @@ func (f *attempt) forUpstream() request.Request {
 	return r
 }
 
-// recordStitch counts a version that viewers do not get as it came, and logs a change of origin.
-func (f *attempt) recordStitch(how stitch.Outcome) {
+// recordStitch counts a version that viewers do not get as it came, and logs a change of origin. In a fleet that is
+// the usual result of a move.
+func (f *attempt) recordStitch(how stitch.Outcome, inFleet bool) {
 	f.metrics.stitched.WithLabelValues(how.String()).Inc()
-	if how != stitch.Continued && how != stitch.Broken {
+	if inFleet || how != stitch.Continued && how != stitch.Broken {
 		return
 	}
 	if ok, before := f.throttle.Allow("stitched"); ok {

@@ -27,9 +27,10 @@ const (
 
 // A home is the origin that a channel stays with. Stage.mu guards it.
 type home struct {
-	origin   string
-	compared time.Time         // when another origin's playlist was last requested for comparison
-	listers  map[string]string // by path of a playlist: the origin that sent it last
+	origin     string
+	compared   time.Time         // when another origin's playlist was last requested for comparison
+	generation uint64            // in a fleet: that the playlists were requested for last
+	listers    map[string]string // by path of a playlist: the origin that sent it last
 }
 
 // paceOf returns how the live channel grows that r is for. It reports false for other requests, and if

@@ -13,6 +13,7 @@ import (
 	"weir/edge/internal/exchange"
 	"weir/edge/internal/request"
 	"weir/internal/backoff"
+	"weir/internal/directory"
 	"weir/internal/web"
 )
 
@@ -25,19 +26,37 @@ func (o *Stage) Fetch(ctx context.Context, r *request.Request, prior *cache.Obje
 	req := r.Upstream(prior, o.opts.Loop.Add(r.CDNLoop))
 	a := request.Answer{Source: request.FromOrigin}
 	var err error
+	v := o.directories.view.Load()
+	if directory.Channel(r.Path) != "" {
+		v = o.directories.await(ctx)
+	}
 	if r.Range != nil {
 		a.Response, err = o.fetchPart(ctx, r, req)
-	} else if a.Response, err = o.fetchWhole(ctx, r, req, &a.Early, true); errors.Is(err, errOvertaken) {
-		a.Response, err = o.fetchWhole(ctx, r, req, &a.Early, false)
+	} else if rt, placed := o.routeOf(v, r.Path); placed {
+		a.Response, err = (&placedFetch{o, r, req, &a.Early}).fetch(ctx, rt)
+	} else {
+		a.Response, err = o.fetchAmong(ctx, o.opts.List(), r, req, &a.Early)
+	}
+	if err == nil && !o.directories.inFleet.Load() && a.Response.Get(directory.GenerationField) != "" {
+		o.directories.inFleet.Store(true)
 	}
 	return a, err
 }
 
+// fetchAmong fetches a whole object from some of the origins.
+func (o *Stage) fetchAmong(ctx context.Context, some []request.Origin, r *request.Request, req *web.Request, early *bool) (*web.Response, error) {
+	resp, err := o.fetchWhole(ctx, some, r, req, early, true)
+	if errors.Is(err, errOvertaken) {
+		return o.fetchWhole(ctx, some, r, req, early, false)
+	}
+	return resp, err
+}
+
 // fetchWhole sets early if the response is that of [Stage.look]. Only the first attempt returns errOvertaken: if the
 // channel moves again, a playlist that needs stitching is better than an error.
-func (o *Stage) fetchWhole(ctx context.Context, r *request.Request, req *web.Request, early *bool, first bool) (*web.Response, error) {
+func (o *Stage) fetchWhole(ctx context.Context, some []request.Origin, r *request.Request, req *web.Request, early *bool, first bool) (*web.Response, error) {
 	pace, live := o.paceOf(r)
-	well, resting := o.byHealth(time.Now(), live) // see homeFirst
+	well, resting := o.byHealth(some, time.Now(), live) // see homeFirst
 	home, lister := o.homeName(r.Path), o.listerOf(r)
 	resting, silent := o.splitSilent(resting, r.Path)
 	if live {
@@ -175,7 +194,7 @@ const refusalTargets = 2
 // fetchPart tries the origins in order. An origin with another version of the object is skipped, and
 // only reported if no other has the right one: they may be in the middle of an update.
 func (o *Stage) fetchPart(ctx context.Context, r *request.Request, req *web.Request) (*web.Response, error) {
-	well, resting := o.byHealth(time.Now(), false)
+	well, resting := o.byHealth(o.serving(r.Path), time.Now(), false)
 	resting, silent := o.splitSilent(resting, r.Path)
 	var verdict error
 	for _, one := range slices.Concat(well, resting, silent) {
@@ -265,25 +284,27 @@ func (o *Stage) send(ctx context.Context, one request.Origin, r *request.Request
 	if err != nil && (outer.Err() != nil || errors.Is(err, exchange.ErrCancelled)) { // cancelled by this edge: says nothing about the origin
 		return nil, err
 	}
-	o.recordResult(one, resp, err)
+	o.recordResult(one, r.Path, resp, err)
 	if err != nil {
 		return nil, err
 	}
 	if now := time.Now(); !r.Blocking && resp.Status < 500 && !wasHeld(resp) {
 		o.recordHeadTime(one.Name, r.Class, now.Sub(start), now)
 	}
-	if h, ok := resp.Body.(*exchange.UpstreamBody); ok {
+	if h, ok := resp.Body.(*exchange.UpstreamBody); ok && !o.directories.view.Load().relays(one.Name, r.Path) {
 		h.OnCut = func(context.Context, error) { o.reportFailure(one.Name, web.ErrAborted) }
 	}
 	return resp, nil
 }
 
-// recordResult updates the health of an origin after a response or an error.
-func (o *Stage) recordResult(one request.Origin, resp *web.Response, err error) {
-	switch {
+// recordResult updates the health of an origin after a response or an error. An origin of a fleet is not blamed
+// for another one to which it has passed the request on.
+func (o *Stage) recordResult(one request.Origin, path string, resp *web.Response, err error) {
+	switch v := o.directories.view.Load(); {
+	case errors.Is(err, request.ErrTimeout) && v.relays(one.Name, path):
 	case err != nil:
 		o.reportFailure(one.Name, err)
-	case resp.Status == http.StatusBadGateway, resp.Status == http.StatusGatewayTimeout:
+	case (resp.Status == http.StatusBadGateway || resp.Status == http.StatusGatewayTimeout) && !v.mayRelay(one.Name, path):
 		o.reportFailure(one.Name, fmt.Errorf("it answered %d", resp.Status))
 	default:
 		o.reportSuccess(one.Name)
@@ -310,7 +331,7 @@ func (o *Stage) reportFailure(name string, err error) {
 // TryEach sends req to one origin after the other until use reports that it is done with a response. Use
 // owns the response, and returns an error if its body was cut short.
 func (o *Stage) TryEach(ctx context.Context, req *web.Request, use func(*web.Response) (done bool, cut error)) error {
-	well, resting := o.byHealth(time.Now(), false)
+	well, resting := o.byHealth(o.serving(req.Path), time.Now(), false)
 	for _, one := range append(well, resting...) {
 		rctx, cancel := context.WithCancelCause(ctx)
 		resp, err := o.opts.Sender.Send(rctx, cancel, one.Handler, "origin", req, o.opts.Timeouts.Head)
@@ -325,11 +346,11 @@ func (o *Stage) TryEach(ctx context.Context, req *web.Request, use func(*web.Res
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			o.reportFailure(one.Name, err)
+			o.recordResult(one, req.Path, nil, err)
 			continue
 		}
 		done, cut := use(resp)
-		if cut != nil {
+		if cut != nil && !o.directories.view.Load().relays(one.Name, req.Path) {
 			o.reportFailure(one.Name, cut)
 		}
 		if done {
@@ -348,7 +369,7 @@ const recoveryTimeout = time.Second
 // backoff come last: one may have recovered before its backoff ends, and where all others are behind no
 // other can help.
 func (o *Stage) Candidates(r *request.Request, asked, lags bool) (all []request.Candidate) {
-	well, resting := o.byHealth(time.Now(), false)
+	well, resting := o.byHealth(o.serving(r.Path), time.Now(), false)
 	home := o.homeName(r.Path)
 	if i := slices.IndexFunc(well, func(one request.Origin) bool { return one.Name == home }); i > 0 {
 		toFront(well, i) // another origin's version may contradict what viewers have seen

@@ -132,6 +132,9 @@ func (o *Stage) check(one request.Origin, path string, limit time.Duration) {
 
 // ping sends an origin OPTIONS, and returns the status; 0: it has not responded before ctx ended.
 func (o *Stage) ping(ctx context.Context, one request.Origin, path string) int {
+	if o.directories.view.Load().members[one.Name] != nil {
+		path = "/" // it might pass the request on to another origin of its fleet
+	}
 	// It goes over the connections for held requests, which no transfer of media keeps busy.
 	resp, err := one.Handler.Serve(ctx, &web.Request{Method: http.MethodOptions, Path: path, Blocks: true,
 		Header: web.NewHeader("CDN-Loop", o.opts.Loop.Add(""))})

@@ -12,6 +12,8 @@ type originMetrics struct {
 	retries *prometheus.CounterVec
 	hedges  *prometheus.CounterVec
 	probes  *prometheus.CounterVec
+	fleet   *prometheus.CounterVec
+	moves   prometheus.Counter
 }
 
 func newOriginMetrics(o *Stage, r prometheus.Registerer) *originMetrics {
@@ -26,6 +28,9 @@ func newOriginMetrics(o *Stage, r prometheus.Registerer) *originMetrics {
 		hedges: metric.Begin(f.CounterVec("weir_edge_hedges_total",
 			"Times that an origin was so late that the next one was to be asked as well: won by that, lost to the first, failed, or withheld by the budget.", "result"), "won", "lost", "failed", "withheld"),
 		probes: metric.Begin(f.CounterVec("weir_edge_probes_total", "Probes of origins, by result: ok, failed.", "result"), "ok", "failed"),
+		fleet: metric.Begin(f.CounterVec("weir_edge_fleet_requests_total",
+			"Requests for a channel of a fleet that its origin did not answer at once: held for a move, relayed by another origin, or answered by the former one.", "result"), "held", "relayed", "former"),
+		moves: f.Counter("weir_edge_channel_moves_total", "Times that the directory of a fleet gave a channel another placement."),
 	}
 }
 

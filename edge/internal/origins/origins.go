@@ -13,6 +13,10 @@
 // response, up to a second for a slow origin, its requests and unfinished bodies go to the next. A request
 // that is 400 ms overdue goes there as well. The edge follows no redirects and fetches no URLs of other
 // hosts.
+//
+// If all origins belong to one fleet, the requests for a live channel go to the origins that their directories name
+// (package directory), and wait while the channel moves. Otherwise the directories serve only to warn of origins that
+// have different channels.
 package origins
 
 import (
@@ -65,6 +69,8 @@ type Stage struct {
 	faults  faultlog.Log
 	metrics *originMetrics
 
+	directories directories
+
 	mu     sync.Mutex // guards the maps and what is in them
 	states map[string]*originState
 	homes  map[string]*home // by channel
@@ -74,6 +80,8 @@ func New(o Options) *Stage {
 	o.Probe.complete()
 	s := &Stage{opts: o, hedges: hedgeBudget{budget: tokenBucket{max: hedgeBurst}}}
 	s.metrics = newOriginMetrics(s, o.Registerer)
+	s.directories = directories{list: o.List, log: o.Log, moves: s.metrics.moves, reports: map[string]*report{}}
+	s.directories.view.Store(&view{})
 	return s
 }
 
@@ -134,15 +142,15 @@ func (o *Stage) stateOf(name string) *originState {
 	return s
 }
 
-// byHealth returns the healthy origins, in the configured order, and the unhealthy ones, to be used if
+// byHealth returns the healthy origins among some, in their order, and the unhealthy ones, to be used if
 // no other responds. If the backoff of one is over, the caller is the one to try it. A caller that triesAll also
 // takes over the trial from one that does not.
-func (o *Stage) byHealth(now time.Time, triesAll bool) (well, resting []request.Origin) {
+func (o *Stage) byHealth(some []request.Origin, now time.Time, triesAll bool) (well, resting []request.Origin) {
 	all := o.opts.List()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	well = make([]request.Origin, 0, len(all))
-	for _, origin := range all {
+	well = make([]request.Origin, 0, len(some))
+	for _, origin := range some {
 		s := o.states[origin.Name]
 		if s.unhealthy(now) && !(triesAll && s.awaitsTrial()) {
 			resting = append(resting, origin)

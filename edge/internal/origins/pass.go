@@ -50,7 +50,7 @@ func (o *Stage) Pass(ctx context.Context, out *web.Request, body []byte) (*web.R
 	if body != nil {
 		out.Header.Set("Content-Length", strconv.Itoa(len(body))) // so that the body need not be chunked
 	}
-	well, resting := o.byHealth(time.Now(), false)
+	well, resting := o.byHealth(o.serving(out.Path), time.Now(), false)
 	var last error = request.ErrNoOrigin
 	for i, one := range append(well, resting...) {
 		if i > 0 {

@@ -59,11 +59,13 @@ func (h *health) record(ok bool, p *Probe) (changed bool) {
 	return true
 }
 
-// Run sends health checks until ctx is done. Without a path to check it only waits.
+// Run reads the origins' directories, and sends health checks if there is a path to check, until ctx is done.
 func (o *Stage) Run(ctx context.Context) error {
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { o.directories.run(ctx) })
 	p := o.opts.Probe
 	if p.Path == "" {
-		<-ctx.Done()
 		return nil
 	}
 	for {
@@ -93,6 +95,8 @@ func (o *Stage) probe(ctx context.Context, one request.Origin, p *Probe) {
 	switch {
 	case ctx.Err() != nil, err != nil && web.ReasonOf(err) == request.ReasonPool:
 		return // says nothing about the origin
+	case (err == nil && status >= 500 || pctx.Err() != nil) && o.directories.view.Load().relays(one.Name, p.Path):
+		return // nor does the failure of another one in its fleet
 	}
 	ok := status == p.Status
 	result := "ok"

@@ -116,6 +116,7 @@ type upstream struct {
 	shift      int64  // that edges on its way have added to the origin's discontinuity numbers
 	offset     int64  // that edges have added to the origin's media sequence numbers
 	added      int64  // how much of that this edge has added
+	generation uint64
 	fromOrigin bool
 	textBytes  int
 }

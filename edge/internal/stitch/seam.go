@@ -19,6 +19,11 @@ func next(was *shown, sent upstream, others siblings, now time.Time) (*shown, Re
 	up := was.align(sent)
 	s := seam{was: was, ours: number(was.list), up: up, others: others}
 	watched := was.watched(now)
+	if watched && up.fromOrigin && up.generation > was.generation && up.last() < s.ours.First() {
+		// The origin that a channel has left went on for longer than its window, and its successor is no restart.
+		up = up.renumbered(int64(s.ours.last() - up.last()))
+		s.up = up
+	}
 	switch {
 	case up.First() > s.ours.last() && watched: // nothing in common, and ahead
 		return begin(up, others, was.shift, now)
@@ -157,7 +162,7 @@ func keepTarget(m, shown *playlist.Media) bool {
 
 // show returns what is remembered of m, which was made of up by adding by to its discontinuity numbers.
 func show(was *shown, m *playlist.Media, up upstream, by int64, now time.Time) *shown {
-	is := &shown{list: m, textBytes: up.textBytes, publishing: up.publishing, shift: up.shift + by, offset: up.offset, added: up.added,
+	is := &shown{list: m, textBytes: up.textBytes, publishing: up.publishing, generation: up.generation, shift: up.shift + by, offset: up.offset, added: up.added,
 		leads: up.fromOrigin || by == 0, seen: now, grew: now}
 	if was != nil && up.Skip != nil { // the skipped segments are from an earlier text
 		is.textBytes = max(is.textBytes, was.textBytes)

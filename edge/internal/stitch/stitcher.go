@@ -61,6 +61,7 @@ type shown struct {
 	list       *playlist.Media      // never a delta update
 	textBytes  int                  // of the text that list was parsed from
 	publishing string               // as the origin names it
+	generation uint64               // of the channel in a fleet
 	shift      int64                // of its newest discontinuity number against the origin's
 	offset     int64                // of its media sequence numbers against the origin's
 	added      int64                // the same against upstream's, which may be an edge
@@ -77,6 +78,7 @@ type shown struct {
 type Version struct {
 	Path       string
 	Publishing string // the value of Weir-Publishing
+	Generation uint64 // of the channel in a fleet; 0: there is none
 	Text       []byte
 	FromOrigin bool // and not from another edge
 	Now        time.Time
@@ -118,7 +120,7 @@ func (s *Stitcher) Stitch(v Version) Result {
 	if !ok {
 		return Result{} // what was shown still holds for the next version
 	}
-	up.fromOrigin = v.FromOrigin
+	up.fromOrigin, up.generation = v.FromOrigin, v.Generation
 	if s.shownOf(v.Path).moves(up) {
 		s.moving.Lock()
 		defer s.moving.Unlock()

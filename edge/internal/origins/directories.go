@@ -1,0 +1,198 @@
+package origins
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/edge/internal/request"
+	"weir/internal/backoff"
+	"weir/internal/directory"
+	"weir/internal/faultlog"
+)
+
+const (
+	// firstReadTime is how long after its start an edge lets requests wait for the directories. The first origin that
+	// responds may have lost the database, and name an origin that a channel has left.
+	firstReadTime = time.Second
+	// reportKept is how long the directory of an origin counts after that has stopped responding.
+	reportKept = 2 * time.Minute
+	// An origin whose directory cannot be read is asked again after a time that grows up to retryKnown if it has had one
+	// or may belong to a fleet, and else up to retryUnknown. One that has none is asked after retryNone.
+	retryKnown, retryUnknown, retryNone = 2 * time.Second, time.Minute, time.Hour
+)
+
+// directories reads the directory of each origin, and makes one view of them.
+type directories struct {
+	list   func() []request.Origin
+	log    *slog.Logger
+	moves  prometheus.Counter
+	faults faultlog.Log
+
+	view    atomic.Pointer[view]            // never nil
+	first   atomic.Pointer[context.Context] // ends when each origin has been asked once; nil: run was not called
+	inFleet atomic.Bool                     // a response has named a generation
+
+	mu       sync.Mutex         // guards the rest
+	reports  map[string]*report // by origin
+	mismatch mismatch
+}
+
+// A report is what one origin has said.
+type report struct {
+	*directory.Directory           // nil: none is known
+	none                 bool      // it is no origin of weir, or an older one
+	failing              time.Time // since when it cannot be read; zero: it can
+	asked                bool
+	stop                 context.CancelFunc
+}
+
+// current reports whether the origin has a directory, and responds.
+func (r *report) current() bool { return r.Directory != nil && r.failing.IsZero() }
+
+// run keeps one request for the next version waiting at each origin, until ctx is done. A single origin is asked only
+// once it turns out to belong to a fleet.
+func (d *directories) run(ctx context.Context) {
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	first, allAsked := context.WithTimeout(ctx, firstReadTime)
+	defer allAsked()
+	d.first.Store(&first)
+	for {
+		all := d.list()
+		if len(all) < 2 && !d.inFleet.Load() {
+			all = nil
+			allAsked()
+		}
+		d.mu.Lock()
+		changed := false
+		for _, one := range all {
+			if d.reports[one.Name] == nil {
+				reading, stop := context.WithCancel(ctx)
+				r := &report{stop: stop}
+				d.reports[one.Name] = r
+				readers.Go(func() { d.read(reading, one.Name, r, allAsked) })
+			}
+		}
+		for name, r := range d.reports {
+			if indexOf(all, name) < 0 {
+				r.stop()
+				delete(d.reports, name)
+				changed = true
+			} else if r.Directory != nil && !r.current() && time.Since(r.failing) > reportKept {
+				r.Directory, changed = nil, true
+			}
+		}
+		if changed {
+			d.update()
+		}
+		warning := d.mismatch.news(time.Now())
+		d.mu.Unlock()
+		if warning != nil {
+			d.log.Warn("origins serve different channels", "error", warning)
+		}
+		if !backoff.Sleep(ctx, time.Second) {
+			return
+		}
+	}
+}
+
+func indexOf(all []request.Origin, name string) int {
+	return slices.IndexFunc(all, func(one request.Origin) bool { return one.Name == name })
+}
+
+// read follows the directory of one origin. A reload may replace the handler under that name.
+func (d *directories) read(ctx context.Context, name string, r *report, allAsked func()) {
+	var etag string
+	var retry time.Duration
+	for pause, hadOne := time.Duration(0), false; backoff.Sleep(ctx, pause); {
+		all, began := d.list(), time.Now()
+		i := indexOf(all, name)
+		if pause = time.Second; i < 0 {
+			continue
+		}
+		waiting, cancel := context.WithTimeout(ctx, directory.MaxWait+5*time.Second)
+		got, tag, err := directory.Read(waiting, all[i].Handler, etag)
+		if cancel(); ctx.Err() != nil {
+			return
+		}
+		if d.record(r, got, err) {
+			allAsked()
+		}
+		switch {
+		case errors.Is(err, directory.ErrNone):
+			for backoff.Sleep(ctx, retryUnknown) && !d.inFleet.Load() && time.Since(began) < retryNone {
+			}
+		case err != nil:
+			if errors.Is(err, directory.ErrUnreadable) { // requests for viewers report an origin that cannot be reached
+				d.faults.Of("directory", name).Warn(d.log, "origin sends a directory that cannot be read", "origin", name, "error", err)
+			}
+			limit := retryUnknown
+			if hadOne || d.inFleet.Load() {
+				limit = retryKnown
+			}
+			retry = backoff.Next(retry, 250*time.Millisecond, limit)
+			pause = backoff.Jitter(retry)
+		case tag != etag:
+			pause, retry, hadOne = 50*time.Millisecond-time.Since(began), 0, true
+		default: // an origin that stops, or a proxy, responds without waiting
+			pause -= time.Since(began)
+		}
+		etag = tag
+	}
+}
+
+// record notes the result of a read, and reports whether all origins have been asked.
+func (d *directories) record(r *report, got *directory.Directory, err error) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	was := *r
+	switch r.asked = true; {
+	case errors.Is(err, directory.ErrNone):
+		r.Directory, r.none, r.failing = nil, true, time.Time{}
+	case got != nil:
+		r.Directory, r.none, r.failing = got, false, time.Time{}
+	case err != nil && r.failing.IsZero():
+		r.failing = time.Now()
+	}
+	if r.Directory != was.Directory || r.none != was.none || r.failing != was.failing {
+		d.update()
+	}
+	for _, other := range d.reports {
+		if !other.asked {
+			return false
+		}
+	}
+	return true
+}
+
+// update replaces the view. The caller holds mu.
+func (d *directories) update() {
+	now, old := time.Now(), d.view.Load()
+	next, moved := merge(d.reports, old, now, (*d.first.Load()).Err() == nil)
+	d.view.Store(next)
+	for name, p := range old.places {
+		if next.places[name].current != p.current {
+			p.end()
+		}
+	}
+	d.moves.Add(float64(moved))
+	d.mismatch.compare(d.list(), d.reports, now)
+}
+
+// await returns the view, once the origins have been asked for the first time.
+func (d *directories) await(ctx context.Context) *view {
+	if first := d.first.Load(); first != nil {
+		select {
+		case <-(*first).Done():
+		case <-ctx.Done():
+		}
+	}
+	return d.view.Load()
+}

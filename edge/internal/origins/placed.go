@@ -1,0 +1,215 @@
+package origins
+
+import (
+	"context"
+	"errors"
+	"hash/crc32"
+	"net/http"
+	"slices"
+	"time"
+
+	"weir/cache"
+	"weir/edge/internal/request"
+	"weir/internal/backoff"
+	"weir/internal/directory"
+	"weir/internal/web"
+)
+
+// heldRetry is how often a request that is held for a move is sent again, unless the directory changes sooner.
+const heldRetry = 250 * time.Millisecond
+
+// A route is the origins that requests for one channel of a fleet go to.
+type route struct {
+	place
+	own    []request.Origin // they have the channel
+	relay  []request.Origin // none or one, which passes requests on
+	former []request.Origin // the healthy ones of those that had it before
+	down   bool             // it has origins in the config, and none of them is healthy
+}
+
+// routeOf returns the route of the channel that path belongs to, if a fleet has that.
+func (o *Stage) routeOf(v *view, path string) (route, bool) {
+	p, ok := v.placeOf(path)
+	if !ok {
+		return route{}, false
+	}
+	all, now, channel := o.opts.List(), time.Now(), directory.Channel(path)
+	rt := route{place: p, own: v.named(all, p.Origins)}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	healthy := func(one request.Origin) bool { return !o.states[one.Name].unhealthy(now) }
+	rt.down = len(rt.own) > 0 && !slices.ContainsFunc(rt.own, healthy)
+	rt.former = slices.DeleteFunc(v.named(all, p.Former), func(one request.Origin) bool { return !healthy(one) || !v.relays(one.Name, path) })
+	// The channel's name chooses among the relays, so that they share the work. One that knows only an earlier
+	// generation would serve that.
+	start := int(crc32.ChecksumIEEE([]byte(channel)) >> 1)
+	for i := range all {
+		one := all[(start+i)%len(all)]
+		if m := v.members[one.Name]; !v.relays(one.Name, path) || m.Channels[channel].Generation != p.Generation {
+			continue
+		} else if m.responds && healthy(one) {
+			rt.relay = []request.Origin{one}
+			break
+		} else if rt.relay == nil && len(rt.own) == 0 {
+			rt.relay = []request.Origin{one}
+		}
+	}
+	return rt, true
+}
+
+// serving returns the origins that may be asked for path, the preferred first.
+func (o *Stage) serving(path string) []request.Origin {
+	rt, placed := o.routeOf(o.directories.view.Load(), path)
+	switch {
+	case !placed:
+		return o.opts.List()
+	case len(rt.own) == 0 || rt.down:
+		rt.own = append(rt.own, rt.relay...)
+	}
+	if isMedia(request.ClassOf(path)) {
+		return append(rt.own, rt.former...)
+	}
+	return rt.own
+}
+
+// isMedia reports whether the objects of a class never change, so that a former origin's are as good as any.
+func isMedia(c cache.Class) bool { return c == cache.Segment || c == cache.Init }
+
+// A placedFetch is a fetch for a channel of a fleet.
+type placedFetch struct {
+	*Stage
+	r     *request.Request
+	req   *web.Request
+	early *bool
+}
+
+// fetch asks the channel's origins. While they fail it holds the request and repeats it, because the fleet is about to
+// move the channel. A stale playlist is better than that wait.
+func (f *placedFetch) fetch(ctx context.Context, rt route) (*web.Response, error) {
+	deadline := f.r.Started.Add(f.opts.Timeouts.Head)
+	if f.r.Blocking {
+		deadline = f.r.Started.Add(f.opts.Timeouts.Block * 4 / 5) // other edges wait for all of it
+	}
+	for held := false; ; held = true {
+		resp, err := f.ask(ctx, rt, held, deadline)
+		if ctx.Err() != nil || !errors.Is(err, errMoved) && (!f.worthHolding(rt, resp, err) || time.Until(deadline) <= heldRetry) {
+			return resp, err
+		}
+		if resp != nil {
+			resp.Close()
+		}
+		if !held {
+			f.metrics.fleet.WithLabelValues("held").Inc()
+		}
+		if backoff.SleepOrWake(ctx, heldRetry, rt.current.Done()); ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		var placed bool
+		if rt, placed = f.routeOf(f.directories.view.Load(), f.r.Path); !placed {
+			return f.fetchAmong(ctx, f.opts.List(), f.r, f.req, f.early)
+		}
+	}
+}
+
+// worthHolding reports whether a later request may succeed where this one has failed. Just after a move the successor
+// may not know the channel yet.
+func (f *placedFetch) worthHolding(rt route, resp *web.Response, err error) bool {
+	arriving := time.Since(rt.moved) < directory.MoveTime
+	switch {
+	case err != nil:
+		return !f.r.HasStale && web.ReasonOf(err) != request.ReasonPool
+	case resp.Status == http.StatusNotFound:
+		return arriving && f.r.Class == cache.Playlist
+	case resp.Get(web.OffAirField) != "":
+		return arriving
+	}
+	return !f.r.HasStale && web.HiddenByStale(resp.Status)
+}
+
+var errMoved = errors.New("the fleet has moved the channel")
+
+// ask sends the request along the route once. It returns errMoved as soon as the channel moves, and ends a repeated
+// request at the deadline.
+func (f *placedFetch) ask(outer context.Context, rt route, repeated bool, deadline time.Time) (*web.Response, error) {
+	ctx, cancel := context.WithCancelCause(outer) // the body goes on using it, until outer ends
+	stop := context.AfterFunc(rt.current, func() { cancel(errMoved) })
+	if repeated {
+		defer time.AfterFunc(max(time.Until(deadline), heldRetry), func() { cancel(request.ErrTimeout) }).Stop()
+	}
+	f.noteGeneration(f.r.Path, rt.Generation)
+	resp, err := f.askOrigins(ctx, rt)
+	if isMedia(f.r.Class) && (err != nil || resp.Status == http.StatusNotFound || resp.Status >= 500) {
+		resp, err = f.askFormer(ctx, rt, resp, err)
+	}
+	if !stop() {
+		if resp != nil {
+			resp.Close()
+		}
+		return nil, errMoved
+	}
+	return resp, err
+}
+
+// askOrigins asks the channel's own origins, and another one if those cannot be reached.
+func (f *placedFetch) askOrigins(ctx context.Context, rt route) (*web.Response, error) {
+	if rt.down && rt.relay != nil {
+		f.splitSilent(rt.own, f.r.Path) // so that the edge notices when they are back
+	} else if len(rt.own) > 0 {
+		resp, err := f.fetchAmong(ctx, rt.own, f.r, f.req, f.early)
+		if err == nil || ctx.Err() != nil || rt.relay == nil || !f.opts.Timeouts.Leave(f.r) {
+			return resp, err
+		}
+	}
+	if rt.relay == nil {
+		return nil, request.ErrNoOrigin
+	}
+	f.metrics.fleet.WithLabelValues("relayed").Inc()
+	req := f.req
+	if len(rt.own) > 0 {
+		// The relay probably waits for a dead origin. That must not take the connections for its own channels' media.
+		req = req.Clone()
+		if req.Blocks = true; f.r.HasStale {
+			var cancel context.CancelCauseFunc
+			ctx, cancel = context.WithCancelCause(ctx)
+			defer time.AfterFunc(recoveryTimeout, func() { cancel(request.ErrTimeout) }).Stop()
+		}
+	}
+	return f.fetchAmong(ctx, rt.relay, f.r, req, f.early)
+}
+
+// askFormer returns the media of an origin that had the channel before, or else resp and err.
+func (f *placedFetch) askFormer(ctx context.Context, rt route, resp *web.Response, err error) (*web.Response, error) {
+	for _, one := range rt.former {
+		late := &racer{}
+		timer := time.AfterFunc(recoveryTimeout, late.callOff)
+		theirs, failed := f.send(ctx, one, f.r, f.req, late)
+		if inTime := timer.Stop(); failed != nil {
+			continue
+		} else if !inTime || theirs.Status >= http.StatusBadRequest {
+			theirs.Close()
+			continue
+		}
+		if resp != nil {
+			resp.Close()
+		}
+		f.metrics.fleet.WithLabelValues("former").Inc()
+		return theirs, nil
+	}
+	return resp, err
+}
+
+// noteGeneration has the edge look at each playlist of a channel that has moved before it blocks for the next version,
+// even if the same origin passes it on: see [Stage.look].
+func (f *placedFetch) noteGeneration(path string, generation uint64) {
+	if f.r.Class != cache.Playlist || request.IsRecorded(path) {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if h := f.homeOf(path); h.generation != generation {
+		h.generation = generation
+		for path := range h.listers {
+			h.listers[path] = "an earlier generation"
+		}
+	}
+}

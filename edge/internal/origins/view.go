@@ -1,0 +1,119 @@
+package origins
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"weir/edge/internal/request"
+	"weir/internal/directory"
+)
+
+// A view says where the channels of a fleet are. It never changes, and is empty unless all origins that respond belong
+// to one fleet.
+type view struct {
+	fleet   string
+	members map[string]*member // by the name of the origin in the config
+	places  map[string]place   // by channel
+}
+
+// A member is an origin of the fleet.
+type member struct {
+	*directory.Directory // as it has sent it last
+	responds             bool
+}
+
+// A place is the placement of a channel with the highest generation.
+type place struct {
+	directory.Placement
+	moved   time.Time       // when the edge learned of it; zero: it knew no earlier one
+	current context.Context // ends when another place replaces it
+	end     context.CancelFunc
+}
+
+// merge returns the view after old, and how many channels have moved since. While the edge starts, old may be the
+// word of one origin that lags.
+func merge(reports map[string]*report, old *view, now time.Time, starting bool) (v *view, moved int) {
+	v = &view{fleet: fleetOf(reports, old.fleet), members: map[string]*member{}, places: map[string]place{}}
+	for origin, r := range reports {
+		if v.fleet == "" || r.Directory == nil || r.Fleet != v.fleet {
+			continue
+		}
+		v.members[origin] = &member{r.Directory, r.current()}
+		for channel, p := range r.Channels {
+			if have, ok := v.places[channel]; !ok || later(p, have.Placement) {
+				v.places[channel] = place{Placement: p}
+			}
+		}
+	}
+	for channel, p := range v.places {
+		was, known := old.places[channel]
+		if known && v.fleet == old.fleet && was.Generation == p.Generation && slices.Equal(was.Origins, p.Origins) {
+			was.Placement = p.Placement
+			v.places[channel] = was
+			continue
+		}
+		if p.current, p.end = context.WithCancel(context.Background()); known && !starting {
+			p.moved = now
+			moved++
+		}
+		v.places[channel] = p
+	}
+	return v, moved
+}
+
+// later reports whether p replaces q. Within one generation the order of the reports must not decide.
+func later(p, q directory.Placement) bool {
+	return p.Generation > q.Generation || p.Generation == q.Generation && slices.Compare(p.Origins, q.Origins) > 0
+}
+
+// fleetOf returns the fleet that all responding origins belong to; "": there is none. If none responds, it remains was.
+func fleetOf(reports map[string]*report, was string) string {
+	fleet, found := was, false
+	for _, r := range reports {
+		switch {
+		case r.none, r.current() && found && r.Fleet != fleet:
+			return ""
+		case r.current():
+			fleet, found = r.Fleet, true
+		}
+	}
+	return fleet
+}
+
+// placeOf returns the place of the channel that path belongs to, if the fleet has that.
+func (v *view) placeOf(path string) (place, bool) {
+	p, ok := v.places[directory.Channel(path)]
+	return p, ok
+}
+
+// named returns the origins of the list that have one of these names in the fleet, in their order.
+func (v *view) named(all []request.Origin, names []string) (some []request.Origin) {
+	for _, one := range all {
+		if m := v.members[one.Name]; m != nil && slices.Contains(names, m.Self) {
+			some = append(some, one)
+		}
+	}
+	return some
+}
+
+// relays reports whether an origin passes the requests for path on to the origin of their channel. Their failures then
+// say nothing about its own health.
+func (v *view) relays(origin, path string) bool {
+	p, placed := v.placeOf(path)
+	m := v.members[origin]
+	return placed && m != nil && !slices.Contains(p.Origins, m.Self)
+}
+
+// mayRelay is relays, but also true for the paths of which the directory says nothing, such as those of VOD titles.
+func (v *view) mayRelay(origin, path string) bool {
+	_, placed := v.placeOf(path)
+	return v.relays(origin, path) || !placed && v.members[origin] != nil
+}
+
+// Placed returns what the directories say of the channel that path belongs to; zero: it is in no fleet.
+func (o *Stage) Placed(path string) directory.Position {
+	v := o.directories.view.Load()
+	p, _ := v.placeOf(path)
+	return directory.Position{Fleet: v.fleet, Generation: p.Generation, Moved: p.moved}
+}
