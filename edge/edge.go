@@ -110,7 +110,7 @@ func New(o Options) (*Edge, error) {
 		return nil, err
 	}
 	playlists := live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: o.Cache, QueryAll: o.QueryAll, Steering: o.Steering != nil,
-		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Next: slices, Peers: peers, Log: o.Log})
+		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Placed: origins.Placed, Next: slices, Peers: peers, Log: o.Log})
 
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
 		Renditions: playlists, Doorkeeper: o.Doorkeeper, Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
@@ -131,8 +131,11 @@ func New(o Options) (*Edge, error) {
 // OriginsUp returns how many origins are healthy, of how many.
 func (e *Edge) OriginsUp() (up, all int) { return e.origins.Up(time.Now()) }
 
-// RunProbes sends health checks to the origins until ctx is done. If Options.Probe has no path it only
-// waits.
+// Warnings returns what is wrong with the edge's origins, although it serves viewers.
+func (e *Edge) Warnings() []string { return e.origins.Warnings() }
+
+// RunProbes reads from the origins which one has which channel, and sends them health checks if Options.Probe has a
+// path, until ctx is done.
 func (e *Edge) RunProbes(ctx context.Context) error { return e.origins.Run(ctx) }
 
 // Run measures the load periodically until ctx is done. Load shedding needs it.

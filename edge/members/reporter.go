@@ -101,6 +101,7 @@ func (r *Reporter) warnings() []string {
 	if up, _ := r.o.Edge.OriginsUp(); up == 0 {
 		out = append(out, "no origin responds")
 	}
+	out = append(out, r.o.Edge.Warnings()...)
 	for _, url := range r.o.MissingKeys() {
 		out = append(out, "no keys from "+url+": viewers whose tokens are signed with them are refused")
 	}
