@@ -69,6 +69,10 @@ const (
 type levelControl struct {
 	Level atomic.Int32 // index in levels; read for each request
 
+	// onlySending says that bandwidth is the only limit in sight. Prefetching then goes on: it uses the other direction
+	// of the line, and without it players find new segments late, fall into step and fill the line all at once.
+	onlySending atomic.Bool
+
 	last  Usage                  // at the step before
 	at    time.Time              // time of the step before; zero: there was none
 	rate  float64                // bytes/s, averaged
@@ -77,7 +81,20 @@ type levelControl struct {
 }
 
 // Refuses reports whether requests of priority p are refused at the current level.
-func (o *levelControl) Refuses(p Priority) bool { return p >= Priorities-Priority(o.Level.Load()) }
+func (o *levelControl) Refuses(p Priority) bool {
+	return p >= Priorities-Priority(o.Level.Load()) && (p != Prefetch || !o.onlySending.Load())
+}
+
+// refused returns the names of the priorities that are refused.
+func (o *levelControl) refused() []string {
+	names := []string{}
+	for p := range Priorities {
+		if o.Refuses(p) {
+			names = append(names, p.String())
+		}
+	}
+	return names
+}
 
 // step updates the level for the usage at now. It returns the load and the new level.
 func (o *levelControl) step(now time.Time, u Usage) (load, int) {
@@ -114,6 +131,7 @@ func (o *levelControl) step(now time.Time, u Usage) (load, int) {
 		level--
 		o.quiet = now
 	}
+	o.onlySending.Store(max(l.requests, l.fills, l.waiters, l.memory) < levels[1].leave)
 	o.Level.Store(int32(level))
 	return l, level
 }

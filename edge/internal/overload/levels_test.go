@@ -6,16 +6,6 @@ import (
 	"time"
 )
 
-// refusedBy names what an order refuses.
-func refusedBy(o *levelControl) (names []string) {
-	for p := range Priorities {
-		if o.Refuses(p) {
-			names = append(names, p.String())
-		}
-	}
-	return names
-}
-
 // Under a rising load those go who have the least to lose, and those who watch
 // are the last; when it falls they come back in the opposite order, one kind at
 // a time, each after a while of calm.
@@ -33,7 +23,7 @@ func TestPrioritiesGoInOrderAndComeBackInTurns(t *testing.T) {
 	for rate := int64(0); rate <= 1500; rate += 4 {
 		for range 40 { // until the average is there
 			l := step(rate)
-			for _, name := range refusedBy(&o) {
+			for _, name := range o.refused() {
 				if !slices.Contains(gone, name) {
 					gone = append(gone, name)
 					at[name] = percent(l.rate)
@@ -41,10 +31,10 @@ func TestPrioritiesGoInOrderAndComeBackInTurns(t *testing.T) {
 			}
 		}
 	}
-	if want := []string{"prefetch", "rewinding", "joining", "live", "playing"}; !slices.Equal(gone, want) {
+	if want := []string{"rewinding", "joining", "live", "playing"}; !slices.Equal(gone, want) {
 		t.Fatalf("refused in the order %v, want %v", gone, want)
 	}
-	if at["prefetch"] != 70 || at["rewinding"] != 80 || at["joining"] != 90 || at["live"] != 110 || at["playing"] != 130 {
+	if at["rewinding"] != 80 || at["joining"] != 90 || at["live"] != 110 || at["playing"] != 130 {
 		t.Errorf("refused at %v", at)
 	}
 
@@ -52,7 +42,7 @@ func TestPrioritiesGoInOrderAndComeBackInTurns(t *testing.T) {
 	last := now
 	for len(back) < len(gone) { // all traffic ends at once
 		step(0)
-		refused := refusedBy(&o)
+		refused := o.refused()
 		for _, name := range slices.Backward(gone) {
 			if !slices.Contains(refused, name) && !slices.Contains(back, name) {
 				if d := now.Sub(last); d < calmTime {
@@ -65,8 +55,22 @@ func TestPrioritiesGoInOrderAndComeBackInTurns(t *testing.T) {
 			t.Fatalf("only %v came back", back)
 		}
 	}
-	if want := []string{"playing", "live", "joining", "rewinding", "prefetch"}; !slices.Equal(back, want) {
+	if want := []string{"playing", "live", "joining", "rewinding"}; !slices.Equal(back, want) {
 		t.Errorf("came back in the order %v, want %v", back, want)
+	}
+}
+
+// Edges are planned for 70 % of their bandwidth. If they stopped prefetching there, new segments would reach their
+// viewers late, and in bursts.
+func TestBandwidthAloneDoesNotStopPrefetching(t *testing.T) {
+	for requests, want := range map[int64]bool{50: false, 75: true} {
+		var o levelControl
+		for second := range int64(20) {
+			o.step(time.Unix(1000+second, 0), Usage{Sent: 750 * second, MaxRate: 1000, Requests: requests, MaxRequests: 100})
+		}
+		if got := o.Refuses(Prefetch); got != want || o.Level.Load() != 1 {
+			t.Errorf("with %d %% of the requests: prefetching refused %v at level %d", requests, got, o.Level.Load())
+		}
 	}
 }
 

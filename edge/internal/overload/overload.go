@@ -5,10 +5,10 @@
 // that what was refused is admitted again step by step.
 //
 // Four times a second it measures requests, bandwidth, fetches, waiting requests and memory, and the
-// highest share decides. From 70 % the edge prefetches nothing, from 80 % it refuses DVR and VOD, and
-// from 90 % new sessions. Live segments and running sessions are refused only when bandwidth has been
-// 10 % and 30 % over its limit for five seconds. A session is running if its token, or its address,
-// requested a playlist of the channel within a minute.
+// highest share decides. From 70 % the edge prefetches nothing, unless only its bandwidth is that high.
+// From 80 % it refuses DVR and VOD, and from 90 % new sessions. Live segments and running sessions are
+// refused only when bandwidth has been 10 % and 30 % over its limit for five seconds. A session is running
+// if its token, or its address, requested a playlist of the channel within a minute.
 package overload
 
 import (
@@ -59,12 +59,13 @@ func (s *Shedder) Measure(now time.Time) {
 	}
 	attrs := []any{"level", level, "requests", percent(l.requests), "bandwidth", percent(l.rate), "fills", percent(l.fills), "waiters", percent(l.waiters), "memory", percent(l.memory)}
 	switch {
+	case max(level, before) == 1 && s.onlySending.Load(): // the load that edges are planned for; nothing is refused
 	case level == 0:
 		s.log.Info("overload is over, all requests are served again", attrs...)
 	case level > before:
-		s.log.Warn("overload: refusing more", append(attrs, "refused", refusedAt(level))...)
+		s.log.Warn("overload: refusing more", append(attrs, "refused", strings.Join(s.refused(), ","))...)
 	default:
-		s.log.Info("overload: refusing less", append(attrs, "refused", refusedAt(level))...)
+		s.log.Info("overload: refusing less", append(attrs, "refused", strings.Join(s.refused(), ","))...)
 	}
 }
 
@@ -86,14 +87,6 @@ func (s *Shedder) CountRefused(p Priority) { s.metrics.shed[p].Inc() }
 
 func percent(share float64) int { return int(share*100 + 0.5) }
 
-func refusedAt(level int) string {
-	var names []string
-	for p := Priorities - Priority(level); p < Priorities; p++ {
-		names = append(names, p.String())
-	}
-	return strings.Join(names, ",")
-}
-
 // Overload is what /debug/overload shows.
 type Overload struct {
 	Level   int      `json:"level"`
@@ -104,10 +97,7 @@ type Overload struct {
 
 // Overload returns the current level, what is refused, and the usage that led to it.
 func (s *Shedder) Overload() Overload {
-	o := Overload{Level: int(s.Level.Load()), Load: math.Float64frombits(s.loaded.Load()), Refused: []string{}}
-	for p := Priorities - Priority(o.Level); p < Priorities; p++ {
-		o.Refused = append(o.Refused, p.String())
-	}
+	o := Overload{Level: int(s.Level.Load()), Load: math.Float64frombits(s.loaded.Load()), Refused: s.refused()}
 	if s.usage != nil {
 		o.Usage = s.usage()
 	}
