@@ -29,9 +29,9 @@ type fleetOrigin struct {
 	knows   atomic.Pointer[directory.Directory]
 	handler web.Handler
 
-	refuses, silent, starting atomic.Bool
-	cutOff                    atomic.Bool // from the database
-	reads, own, passed        atomic.Int64
+	refuses, silent, starting, unaware atomic.Bool
+	cutOff                             atomic.Bool // from the database
+	reads, own, passed                 atomic.Int64
 }
 
 func (o *fleetOrigin) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
@@ -66,6 +66,8 @@ func (o *fleetOrigin) viewers(ctx context.Context, req *web.Request) (resp *web.
 	switch {
 	case len(p.Origins) == 0 || o.starting.Load():
 		return web.Text(http.StatusServiceUnavailable, "nothing is published yet\n"), nil
+	case o.unaware.Load():
+		return web.Text(http.StatusNotFound, "no such channel\n"), nil
 	case strings.HasSuffix(req.Path, "/master.m3u8"):
 		resp = web.NewResponse(200, web.String("#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\n"+o.name+"/index.m3u8\n"), "Cache-Control", "max-age=60")
 	case strings.Contains(req.Path, "/b/") && o.name != "b":
@@ -327,8 +329,8 @@ func TestAViewerWhoArrivesDuringAMoveIsHeld(t *testing.T) {
 		e := w.edge(Options{}, w.a, w.b, w.c)
 		w.b.refuses.Store(true)
 		time.AfterFunc(3*time.Second, func() { w.place("news") })
-		time.AfterFunc(6*time.Second, func() { w.a.change(func() { w.a.lacks = true }); w.place("news", "a") })
-		time.AfterFunc(9*time.Second, func() { w.a.change(func() { w.a.lacks = false }) })
+		time.AfterFunc(6*time.Second, func() { w.a.unaware.Store(true); w.place("news", "a") })
+		time.AfterFunc(9*time.Second, func() { w.a.unaware.Store(false) })
 		start := time.Now()
 		says(w.T, e, newsList, 200, "")
 		want(w.T, "the wait", time.Since(start).Truncate(time.Second), 9*time.Second)

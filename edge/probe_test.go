@@ -14,6 +14,7 @@ import (
 
 	"weir/edge/internal/origins"
 	"weir/edge/internal/request"
+	"weir/internal/directory"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -40,6 +41,11 @@ func (h *healthPage) get() func(context.Context, *web.Request) (*web.Response, e
 	return h.answer
 }
 
+// withoutDirectory keeps the edge's request for the directory from an origin that counts the others.
+func withoutDirectory(h web.Handler) web.Handler {
+	return directory.NewServer(func() *directory.Directory { return &directory.Directory{} }).Before(h)
+}
+
 // probing makes an edge that sends health checks to /health of its origins. Viewers' requests are
 // answered by media.
 func probing(t *testing.T, p origins.Probe, answers ...*healthPage) (*Edge, []*fake, *prometheus.Registry) {
@@ -54,7 +60,7 @@ func probing(t *testing.T, p origins.Probe, answers ...*healthPage) (*Edge, []*f
 			}
 			return media(ctx, req)
 		}
-		fakes, origins = append(fakes, o), append(origins, o)
+		fakes, origins = append(fakes, o), append(origins, withoutDirectory(o))
 	}
 	reg := prometheus.NewRegistry()
 	p.Path = "/health"

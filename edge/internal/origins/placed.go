@@ -15,8 +15,8 @@ import (
 	"weir/internal/web"
 )
 
-// heldRetry is how often a request that is held for a move is sent again, unless the directory changes sooner.
-const heldRetry = 250 * time.Millisecond
+// A request that is held for a move is sent again after a pause that grows between these, or when the directory changes.
+const minHeldPause, maxHeldPause = 250 * time.Millisecond, time.Second
 
 // A route is the origins that requests for one channel of a fleet go to.
 type route struct {
@@ -90,9 +90,11 @@ func (f *placedFetch) fetch(ctx context.Context, rt route) (*web.Response, error
 	if f.r.Blocking {
 		deadline = f.r.Started.Add(f.opts.Timeouts.Block * 4 / 5) // other edges wait for all of it
 	}
+	var pause time.Duration
 	for held := false; ; held = true {
 		resp, err := f.ask(ctx, rt, held, deadline)
-		if ctx.Err() != nil || !errors.Is(err, errMoved) && (!f.worthHolding(rt, resp, err) || time.Until(deadline) <= heldRetry) {
+		pause = min(backoff.Next(pause, minHeldPause, maxHeldPause), time.Until(deadline)-minHeldPause)
+		if ctx.Err() != nil || !errors.Is(err, errMoved) && (!f.worthHolding(rt, resp, err) || pause <= 0) {
 			return resp, err
 		}
 		if resp != nil {
@@ -101,8 +103,10 @@ func (f *placedFetch) fetch(ctx context.Context, rt route) (*web.Response, error
 		if !held {
 			f.metrics.fleet.WithLabelValues("held").Inc()
 		}
-		if backoff.SleepOrWake(ctx, heldRetry, rt.current.Done()); ctx.Err() != nil {
+		if backoff.SleepOrWake(ctx, pause, rt.current.Done()); ctx.Err() != nil {
 			return nil, context.Cause(ctx)
+		} else if rt.current.Err() != nil {
+			pause = 0
 		}
 		var placed bool
 		if rt, placed = f.routeOf(f.directories.view.Load(), f.r.Path); !placed {
@@ -111,17 +115,16 @@ func (f *placedFetch) fetch(ctx context.Context, rt route) (*web.Response, error
 	}
 }
 
-// worthHolding reports whether a later request may succeed where this one has failed. Just after a move the successor
-// may not know the channel yet.
+// worthHolding reports whether a later request may succeed where this one has failed. A 404 that names no generation
+// comes from a successor that has not started the channel yet, perhaps before the edge has learned of the move.
 func (f *placedFetch) worthHolding(rt route, resp *web.Response, err error) bool {
-	arriving := time.Since(rt.moved) < directory.MoveTime
 	switch {
 	case err != nil:
 		return !f.r.HasStale && web.ReasonOf(err) != request.ReasonPool
 	case resp.Status == http.StatusNotFound:
-		return arriving && f.r.Class == cache.Playlist
+		return f.r.Class == cache.Playlist && resp.Get(directory.GenerationField) == ""
 	case resp.Get(web.OffAirField) != "":
-		return arriving
+		return time.Since(rt.moved) < directory.MoveTime
 	}
 	return !f.r.HasStale && web.HiddenByStale(resp.Status)
 }
@@ -134,7 +137,7 @@ func (f *placedFetch) ask(outer context.Context, rt route, repeated bool, deadli
 	ctx, cancel := context.WithCancelCause(outer) // the body goes on using it, until outer ends
 	stop := context.AfterFunc(rt.current, func() { cancel(errMoved) })
 	if repeated {
-		defer time.AfterFunc(max(time.Until(deadline), heldRetry), func() { cancel(request.ErrTimeout) }).Stop()
+		defer time.AfterFunc(max(time.Until(deadline), minHeldPause), func() { cancel(request.ErrTimeout) }).Stop()
 	}
 	f.noteGeneration(f.r.Path, rt.Generation)
 	resp, err := f.askOrigins(ctx, rt)
