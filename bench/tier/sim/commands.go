@@ -55,6 +55,9 @@ var commands = map[string]command{
 	"shares":   (*world).shares,
 	"fates":    (*world).fates,
 	"media":    (*world).media,
+	"fanout":   (*world).fanout,
+	"relay":    (*world).relay,
+	"stalls":   (*world).stalls,
 
 	"leader":   (*world).leader,
 	"sever":    (*world).sever,

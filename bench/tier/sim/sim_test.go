@@ -17,7 +17,7 @@ var update = flag.Bool("update", false, "rewrite the transcripts in testdata")
 // Scenarios by the beginning of their names. Large ones make thousands of requests, which take minutes under the race
 // detector; smaller ones take the same ways.
 var (
-	large  = strings.Fields("c05 g02 g04 g05 g22 g23 g24 l06 p07 s02 s03")
+	large  = strings.Fields("c05 g02 g04 g05 g22 g23 g24 l06 p07 s02 s03 t01 t02 t03 t04 t05")
 	medium = strings.Fields("c01 c03 c04 d03 e01 g01 g03 g21 l01 l07 p02")
 )
 

@@ -55,6 +55,9 @@ func (p *Stage) Admit(req *web.Request, key string) (refusal *web.Response, done
 		done()
 		return p.refer(ref), nil
 	}
+	if depth > depthOwner {
+		p.metrics.referrals.WithLabelValues("accepted").Inc()
+	}
 	return nil, done
 }
 
