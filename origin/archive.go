@@ -40,7 +40,7 @@ func (reg *registry) archived(name string, c *channel) *archive.Channel {
 	if c.pub.Config.Archive == 0 {
 		return nil
 	}
-	x := &archive.Channel{Name: name, DVR: c.pub.Config.DVR, Depth: c.pub.Config.Archive, View: c.pub.View, Standing: func() (bool, time.Time) {
+	x := &archive.Channel{Name: name, DVR: c.pub.Config.DVR, Depth: c.pub.Config.Archive, View: c.pub.View, FirstOwn: c.firstOwn, Standing: func() (bool, time.Time) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.role.Leads(), c.pub.StateAt

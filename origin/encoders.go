@@ -91,7 +91,9 @@ func (reg *registry) source(c *channel, t ingest.Target, create bool) (*ingest.C
 	switch {
 	case !create:
 		return nil, nil
-	case c.pub.Closed || c.pub.State() != StateLive || c.yielded():
+	case c.yielded():
+		return nil, errMoved(c.name, "it has gone to another origin")
+	case c.pub.Closed || c.pub.State() != StateLive:
 		return c.in, nil // which takes nothing
 	case c.switcher == nil:
 		c.beginSwitching(recording.Air{}, len(c.pub.Store.ByPath)+c.pub.Store.Uploading+len(c.pub.Renditions) > 0, now)

@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"weir/internal/backoff"
 	"weir/internal/directory"
 	"weir/internal/web"
+	"weir/origin/internal/archive"
 	"weir/origin/internal/checkpoint"
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/ingest"
@@ -81,14 +81,11 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 	if !paths.ValidChannel(name) {
 		return fmt.Errorf("%s is no channel name", response.Quote(name))
 	}
-	reg.inFleet.Store(true)
+	reg.enterFleet(name)
 	x, bad := checkpoint.Decode(from)
 	if x == nil {
 		x = &checkpoint.Checkpoint{Floor: packager.ClockFloor(time.Now())}
 	}
-	reg.mu.Lock()
-	reg.forgetEnded(name)
-	reg.mu.Unlock()
 	c, err := reg.create(ingest.Target{Channel: name, Publisher: byFleet, Encoder: true})
 	if err != nil {
 		return err
@@ -123,6 +120,14 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 		return fmt.Errorf("channel %s: %w: %w", name, ErrCheckpoint, bad)
 	}
 	return nil
+}
+
+// enterFleet notes that a fleet decides about a name from now on, and whether its channel has ended.
+func (reg *registry) enterFleet(name string) {
+	reg.inFleet.Store(true)
+	reg.mu.Lock()
+	defer reg.mu.Unlock()
+	reg.forgetEnded(name)
 }
 
 // beginTenure makes the channel wait for the first segment of a generation. The caller holds the lock.
@@ -176,7 +181,7 @@ func (c *channel) leaveAir(now time.Time) {
 // of it. Its media stay until they expire, and the archive gets those that it lacks. Yield may be called repeatedly, and
 // has to be called again after a restart.
 func (m Moves) Yield(name string) {
-	m.reg.inFleet.Store(true)
+	m.reg.enterFleet(name)
 	c := m.reg.channel(name)
 	if c == nil {
 		return
@@ -199,53 +204,56 @@ func (m Moves) Yield(name string) {
 	c.pub.Log.Info("channel has gone to another origin", "generation", t.Generation)
 }
 
-// yielded reports whether the channel has gone to another origin. It takes no lock.
+// yielded reports whether the channel has gone to another origin, and was not removed since. It takes no lock.
 func (c *channel) yielded() bool {
 	t := c.pub.Tenure()
-	return t != nil && t.Yielded
+	return t != nil && t.Yielded && c.pub.State() != StateRemoved
+}
+
+// firstOwn returns the number from which on the channel has been on this origin without a break. It takes no lock.
+func (c *channel) firstOwn() uint64 {
+	switch t := c.pub.Tenure(); {
+	case t == nil:
+		return 0
+	case t.Yielded || t.Floor != nil:
+		return archive.NoneOwn
+	default:
+		return t.First
+	}
 }
 
 // errMoved refuses a request that another origin, or this one in a moment, can serve.
-func errMoved(channel string) *web.Error {
-	e := response.Errorf(http.StatusServiceUnavailable, reasonMoved, "channel %s: it has gone to another origin", channel)
+func errMoved(channel, why string) *web.Error {
+	e := response.Errorf(http.StatusServiceUnavailable, reasonMoved, "channel %s: %s", channel, why)
 	e.RetryAfter = time.Second
 	return e
 }
 
-// answerInFleet responds to a viewer as answer does, and names the channel's generation. Players take a 404 or 410 for
-// final, so a playlist that is missing because of a move is a 503.
-func (o *Origin) answerInFleet(ctx context.Context, req *web.Request, answer func(context.Context, *web.Request) (response.Kind, *web.Response, error)) (kind response.Kind, resp *web.Response, err error) {
+// An answerer responds to a viewer.
+type answerer = func(context.Context, *web.Request) (response.Kind, *web.Response, error)
+
+// answerInFleet responds as answer does, and names the channel's generation.
+func (o *Origin) answerInFleet(ctx context.Context, req *web.Request, answer answerer) (response.Kind, *web.Response, error) {
 	c, list, past := o.asked(req.Path)
 	if c == nil || c.pub.Tenure() == nil {
 		return answer(ctx, req)
 	}
-	var t *recording.Tenure
-	for until := time.Now().Add(moveWait); ; {
-		t = c.pub.Tenure()
-		expected := list && c.pub.State() == StateLive && (t.Floor != nil && !past || time.Since(t.Since) < moveSettles)
-		kind, resp, err = response.MediaPlaylist, nil, nil
-		if !(list && t.Yielded) && !(expected && t.Floor != nil) {
-			kind, resp, err = answer(ctx, req)
-		}
-		missing := err == nil && (resp == nil || resp.Status == http.StatusNotFound || resp.Status == http.StatusGone)
-		moved := c.yielded() || c.pub.Tenure().Generation != t.Generation
-		if !missing || !(moved && (list || isPart(req.Path)) || expected && !past || resp == nil) {
-			break
-		}
-		if resp != nil {
-			resp.Close()
-		}
-		if c.yielded() || !time.Now().Before(until) || !backoff.Sleep(ctx, 20*time.Millisecond) {
-			e := errMoved(c.name)
-			if resp, err = nil, e; !c.yielded() {
-				e.Err = fmt.Errorf("channel %s: it was placed on this origin, and its encoder has not delivered %s yet", c.name, response.Quote(strings.TrimPrefix(req.Path, "/live/"+c.name+"/")))
-			}
-			break
+	t, until := c.pub.Tenure(), time.Now().Add(moveWait)
+	kind, resp, err := c.answerIn(ctx, t, req, list, past, answer)
+	for resp == nil && err == nil {
+		switch {
+		case c.yielded():
+			err = errMoved(c.name, "it has gone to another origin")
+		case !time.Now().Before(until) || !backoff.Sleep(ctx, 20*time.Millisecond):
+			err = errMoved(c.name, "it is placed on this origin, and its encoder has not delivered "+response.Quote(req.Path)+" yet")
+		default:
+			t = c.pub.Tenure()
+			kind, resp, err = c.answerIn(ctx, t, req, list, past, answer)
 		}
 	}
 	generation := strconv.FormatUint(t.Generation, 10)
-	if e, ok := err.(*web.Error); ok {
-		named := *e
+	if e, ok := errors.AsType[*web.Error](err); ok {
+		named := *e // others may return the same error
 		named.Header = e.Header.Clone()
 		named.Header.Set(directory.GenerationField, generation)
 		return kind, nil, &named
@@ -254,4 +262,23 @@ func (o *Origin) answerInFleet(ctx context.Context, req *web.Request, answer fun
 		resp.Header.Set(directory.GenerationField, generation)
 	}
 	return kind, resp, err
+}
+
+// answerIn responds within one tenure. It returns no response and no error for what is missing because of a move, since
+// players take a 404 or 410 for final. list and past are as [Origin.asked] returns them.
+func (c *channel) answerIn(ctx context.Context, t *recording.Tenure, req *web.Request, list, past bool, answer answerer) (response.Kind, *web.Response, error) {
+	starts := list && c.pub.State() == StateLive && (time.Since(t.Since) < moveSettles || t.Floor != nil && !past)
+	if list && c.yielded() || starts && t.Floor != nil {
+		return response.MediaPlaylist, nil, nil
+	}
+	kind, resp, err := answer(ctx, req)
+	if err != nil || resp.Status != http.StatusNotFound && resp.Status != http.StatusGone {
+		return kind, resp, err
+	}
+	left := c.yielded() || c.pub.Tenure().Generation != t.Generation // perhaps while the request waited
+	if starts && !past || left && (list || isPart(req.Path)) {
+		resp.Close()
+		return kind, nil, nil
+	}
+	return kind, resp, nil
 }

@@ -134,8 +134,8 @@ func (reg *registry) checkNewChannel(t ingest.Target, all map[string]*channel) e
 func (reg *registry) checkOpen(name string) error {
 	state := StateLive
 	if c := reg.channel(name); c != nil {
-		if state = c.pub.State(); c.yielded() {
-			return errMoved(name)
+		if !c.yielded() { // else the next origin decides, to which a fleet passes the upload on
+			state = c.pub.State()
 		}
 	} else if _, ok := (*reg.closed.Load())[name]; ok {
 		state = StateEnded
@@ -211,7 +211,7 @@ func (reg *registry) remove(c *channel) {
 		c.mu.Lock()
 		state, s := c.pub.State(), pair.Standing{StateAt: c.pub.StateAt, Since: c.pub.Since, Stored: c.pub.Stored}
 		c.mu.Unlock()
-		if state == StateEnded {
+		if state == StateEnded && !c.yielded() {
 			reg.rememberEnded(c.name, s.StateAt)
 		}
 		reg.rememberGone(c.name, state, s)

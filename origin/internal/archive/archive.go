@@ -23,6 +23,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -77,9 +78,15 @@ type Channel struct {
 	// The rest is nil if this origin does not have the channel.
 	View *live.Channel
 	Disk recording.Source // nil: it is not recorded
+	// FirstOwn returns the number from which on this origin has had the channel without a break. Other origins may have
+	// had it between earlier segments, so those are listed from the bucket.
+	FirstOwn func() uint64
 	// Standing reports whether this origin leads the channel, and when the operator last changed its state.
 	Standing func() (leads bool, changed time.Time)
 }
+
+// NoneOwn is what [Channel.FirstOwn] returns while the channel moves to or from this origin.
+const NoneOwn = math.MaxInt64
 
 // Reach returns how long the playlist of an open span grows, for a channel with these depths.
 func Reach(onDisk, inBucket time.Duration) time.Duration {

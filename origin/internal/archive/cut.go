@@ -40,6 +40,7 @@ func (a *Archive) Extend(ctx context.Context, c *Channel, own vod.Cut, from, to 
 		return own, nil, nil
 	default:
 		for _, r := range own.Renditions {
+			r.Segments = slices.DeleteFunc(slices.Clone(r.Segments), func(s dvr.Stored) bool { return s.Number < c.FirstOwn() })
 			if kept[r.Name] = r; len(r.Segments) > 0 {
 				until = later(until, r.Segments[0].Date)
 			}
@@ -81,7 +82,7 @@ func (a *Archive) Extend(ctx context.Context, c *Channel, own vod.Cut, from, to 
 // hasAllFrom reports whether this origin has segments, and all its renditions that have any reach back to t.
 func (c *Channel) hasAllFrom(t time.Time) bool {
 	for _, r := range c.renditions() {
-		if s, _, ok := r.From(0); ok && s.Date.After(t) {
+		if s, _, ok := r.From(c.FirstOwn()); ok && s.Date.After(t) {
 			return false
 		}
 	}

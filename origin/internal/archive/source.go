@@ -118,7 +118,7 @@ func (c *Channel) mayBeArchived(rendition, name string) bool {
 	if s, _, ok := r.From(number); ok && s.Number == number && s.Epoch == epoch {
 		return false
 	}
-	if first, _, ok := r.From(0); !ok || number < first.Number {
+	if first, _, ok := r.From(c.FirstOwn()); !ok || number < first.Number {
 		return true
 	}
 	// Epochs begin with their date. A young one is that of a new leader, which this origin is about to follow.
@@ -207,7 +207,7 @@ func either[T any](ctx context.Context, p past, track string, own func() (*T, me
 // begins returns the date of this origin's oldest segment of a rendition, or of any if the name is empty.
 func (c *Channel) begins(rendition string) (at time.Time, ok bool) {
 	for name, r := range c.renditions() {
-		if s, _, has := r.From(0); has && (rendition == "" || name == rendition) && (!ok || s.Date.Before(at)) {
+		if s, _, has := r.From(c.FirstOwn()); has && (rendition == "" || name == rendition) && (!ok || s.Date.Before(at)) {
 			at, ok = s.Date, true
 		}
 	}
@@ -262,6 +262,7 @@ func (p *past) list(ctx context.Context, track string) (_ *media.Listing, none m
 	if _, ok := p.c.begins(track); ok {
 		r := p.c.renditions()[track].Past()
 		own, target = r.Between(p.from, p.to) // before the bucket is asked: what leaves the disk meanwhile is in both
+		own = slices.DeleteFunc(own, func(s media.Segment) bool { return s.Number < p.c.FirstOwn() })
 		edge, late, l.Publishing, l.Independent, list.Index, l.Ended = r.Edge, r.Window, r.Epoch, r.Independent, r.Index, r.Over
 	}
 	packs, err := p.a.earlier(ctx, p.c, track, p.from, p.to)

@@ -109,10 +109,10 @@ func (u *uploader) due(now time.Time) bool {
 }
 
 // overPeriod is nextPeriod unless that is the present one. A period far in the future has the dates of a clock that
-// was set back since, and must not hold up the rest.
+// was set back since, and must not hold up the rest. Nor does a channel wait that moves: its next origin needs all of it.
 func (u *uploader) overPeriod(now time.Time) (start time.Time, ok bool) {
 	start, ok = u.nextPeriod()
-	return start, ok && now.Sub(start).Abs() >= u.period
+	return start, ok && (now.Sub(start).Abs() >= u.period || u.c.FirstOwn() == NoneOwn)
 }
 
 // A batch is what this origin has of one period.

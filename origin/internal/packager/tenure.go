@@ -117,7 +117,7 @@ func (pub *Publication) Succeed(f *pair.Floor, now time.Time) *pair.Floor {
 		r.NewWindow = true
 		r.skipNumbers(next)
 	}
-	pub.SetTenure(recording.Tenure{Generation: t.Generation, Since: now, Stores: t.Stores})
+	pub.SetTenure(recording.Tenure{Generation: t.Generation, Since: now, First: next, Stores: t.Stores})
 	pub.Log.Info("channel continues on this origin", "generation", t.Generation, "segment", next)
 	return f.Raised(pair.Floor{Timeline: line, Next: map[string]uint64{}, Date: was.Date, NewWindow: true})
 }

@@ -7,6 +7,7 @@ type Tenure struct {
 	Generation uint64    `json:"generation"`
 	Since      time.Time `json:"since"`            // when it was placed here, and later when it started to publish
 	Floor      *Floor    `json:"floor,omitempty"`  // that its first segments have to be above; nil: it has published
+	First      uint64    `json:"first,omitempty"`  // the number of its first segments
 	Stores     []string  `json:"stores,omitempty"` // that have recorded the channel, the latest last; see [Owners]
 	Yielded    bool      `json:"-"`                // the channel has gone to another origin
 }

@@ -1,0 +1,286 @@
+package origin
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/bench"
+	"weir/internal/directory"
+	"weir/internal/synctest"
+	"weir/internal/web"
+	"weir/origin/internal/packager"
+	"weir/playlist"
+)
+
+// twoOrigins runs f with two origins under one fake clock. The first has generation 1 of channel c, and one viewer
+// watches both.
+func twoOrigins(t *testing.T, f func(a, b *rig)) {
+	t.Helper()
+	underClock(t, Options{}, func(a *rig) {
+		b := newRig(a.T, Options{})
+		b.books = a.books
+		ran := make(chan struct{})
+		go func() { defer close(ran); _ = b.o.Run(a.Context()) }()
+		a.Cleanup(func() { <-ran; b.close() })
+		a.place(1, nil)
+		f(a, b)
+	})
+}
+
+func (r *rig) place(generation uint64, from []byte) {
+	r.Helper()
+	if err := r.o.Moves().Continue("c", generation, from); err != nil {
+		r.Fatal(err)
+	}
+}
+
+// drained yields channel c, and returns its final checkpoint.
+func (r *rig) drained() []byte {
+	r.o.Moves().Yield("c")
+	return r.o.Moves().Checkpoint("c")
+}
+
+// deliver has a new encoder push n segments of rendition v, whose names and bytes begin with prefix.
+func (r *rig) deliver(prefix string, n int) {
+	for i := range n {
+		time.Sleep(2 * time.Second)
+		r.put(fmt.Sprintf("v/%s%d.ts", prefix, i), fmt.Sprint(prefix, i))
+		r.put("v/index.m3u8", window(prefix, i+1))
+	}
+	time.Sleep(time.Second)
+}
+
+// moved fails unless a is the refusal of a channel that moves.
+func (r *rig) moved(a answer, generation string) {
+	r.Helper()
+	if a.status != 503 || a.header.Get("Retry-After") != "1" || a.header.Get(directory.GenerationField) != generation || !strings.Contains(a.body, reasonMoved) {
+		r.Errorf("%d %v %s", a.status, a.header, a.body)
+	}
+}
+
+// later returns the response to a request that begins now.
+func (r *rig) later(path string) <-chan answer {
+	got := make(chan answer, 1)
+	go func() { got <- r.get(path) }()
+	synctest.Wait()
+	return got
+}
+
+func TestADrainedChannelGoesOnWithTheNextNumbers(t *testing.T) {
+	twoOrigins(t, func(a, b *rig) {
+		a.deliver("a", 3)
+		was := a.media("v")
+		blocked := a.later(fmt.Sprint("/live/c/v/index.m3u8?_HLS_msn=", was.Next()))
+		b.place(2, a.drained())
+		a.moved(<-blocked, "1")
+		a.moved(a.get("/live/c/index.m3u8"), "1")
+		a.refused("/ingest/c/v/a3.ts", "a3", 503)
+		for _, file := range []string{"index.m3u8", "v/index.m3u8", "v/iframes.m3u8"} {
+			b.moved(b.get("/live/c/"+file), "2")
+		}
+		waiting := b.later("/live/c/v/index.m3u8")
+		b.deliver("b", 2)
+		if got := <-waiting; got.status != 200 || got.header.Get(directory.GenerationField) != "2" {
+			t.Errorf("%+v", got)
+		}
+		b.place(2, nil)
+		b.is("the window", b.shown("v"), "b0 b1")
+		if is := b.media("v"); is.MediaSequence != was.Next() || is.DiscontinuitySequence != was.DiscontinuitySequence+1 {
+			t.Errorf("%d and %d follow %d and %d", is.MediaSequence, is.DiscontinuitySequence, was.Next(), was.DiscontinuitySequence)
+		}
+		if err := b.o.Moves().Continue("c", 1, nil); err == nil || errors.Is(err, ErrCheckpoint) {
+			t.Errorf("an earlier generation: %v", err)
+		}
+
+		time.Sleep(40 * time.Second)
+		a.is("a segment of the former origin", a.get("/live/c/v/"+was.Segments[2].URI).body, "a2")
+		if log := a.log.String(); strings.Contains(log, "stalled") || a.metric("weir_origin_last_publish_timestamp_seconds", "c") != 0 || b.metric("weir_origin_last_publish_timestamp_seconds", "c") == 0 {
+			t.Errorf("the former origin raises an alarm:\n%s", log)
+		}
+		time.Sleep(packager.IdleFor + time.Minute)
+		if a.o.StreamCount() != 0 || b.o.Moves().Checkpoint("c") == nil {
+			t.Error("a yielded channel has to expire, and a placed one to stay")
+		}
+	})
+}
+
+func TestAChannelStartsWithoutAGoodCheckpoint(t *testing.T) {
+	for name, spoil := range map[string]func([]byte) []byte{
+		"none": func([]byte) []byte { return nil },
+		"cut":  func(p []byte) []byte { return p[:len(p)-3] },
+		"text": func([]byte) []byte { return []byte("{}") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			twoOrigins(t, func(a, b *rig) {
+				a.deliver("a", 3)
+				was := a.media("v")
+				if err := b.o.Moves().Continue("c", 2, spoil(a.drained())); errors.Is(err, ErrCheckpoint) != (name != "none") {
+					t.Errorf("the error is %v", err)
+				}
+				b.deliver("b", 1)
+				if is := b.media("v"); is.MediaSequence < was.Next() || is.DiscontinuitySequence != was.DiscontinuitySequence+1 {
+					t.Errorf("%d and %d follow %d and %d", is.MediaSequence, is.DiscontinuitySequence, was.Next(), was.DiscontinuitySequence)
+				}
+			})
+		})
+	}
+}
+
+// The second origin publishes before it has stored a checkpoint of its own.
+func TestAChannelMovesTwiceByOneCheckpoint(t *testing.T) {
+	twoOrigins(t, func(a, b *rig) {
+		a.deliver("a", 3)
+		b.place(2, a.drained())
+		passed := b.o.Moves().Checkpoint("c")
+		b.deliver("b", 3)
+		was := b.media("v")
+		a.place(3, passed)
+		a.deliver("c", 1)
+		if is := a.media("v"); is.MediaSequence < was.Next() || is.DiscontinuitySequence != was.DiscontinuitySequence+1 || a.shown("v") != "c0" {
+			t.Errorf("%d and %d follow %d and %d", is.MediaSequence, is.DiscontinuitySequence, was.Next(), was.DiscontinuitySequence)
+		}
+	})
+}
+
+func TestWhatOperatorsHaveSetMovesWithTheChannel(t *testing.T) {
+	twoOrigins(t, func(a, b *rig) {
+		a.put("v/long.ts", "long")
+		a.put("v/index.m3u8", strings.Replace(list(0, "long.ts:4"), "DURATION:2", "DURATION:4", 1))
+		time.Sleep(2 * time.Second)
+		if _, _, err := a.o.AddDateRange("c", playlist.DateRange{ID: "news", Start: time.Now().Add(time.Hour)}); err != nil {
+			t.Fatal(err)
+		}
+		if err := a.o.End("c"); err != nil {
+			t.Fatal(err)
+		}
+		b.place(2, a.drained())
+		if err := a.o.BeforeBody(&web.Request{Method: "PUT", Path: "/ingest/c/v/b0.ts"}); err != nil {
+			t.Errorf("the former origin refuses what the fleet would pass on: %v", err)
+		}
+		b.refused("/ingest/c/v/b0.ts", "b0", 409)
+		if err := b.o.Resume("c"); err != nil {
+			t.Fatal(err)
+		}
+		b.deliver("b", 1)
+		if m := b.media("v"); m.TargetDuration != 4 || !strings.Contains(b.get("/live/c/v/index.m3u8").body, `ID="news"`) {
+			t.Errorf("the playlist is\n%s", b.get("/live/c/v/index.m3u8").body)
+		}
+		if err := b.o.Remove("c"); err != nil {
+			t.Fatal(err)
+		}
+		if b.get("/live/c/v/index.m3u8").status != 410 || b.o.Moves().Checkpoint("c") != nil || !errors.Is(b.o.Moves().Continue("c", 3, nil), ErrRemoved) {
+			t.Error("a removed channel goes on")
+		}
+	})
+}
+
+// FFmpeg pushes an init segment once. Its renditions come one after the other.
+func TestALowLatencyEncoderPushesOnThroughAMove(t *testing.T) {
+	twoOrigins(t, func(a, b *rig) {
+		hi, lo := a.chunker("hi", "hi"), a.chunker("lo", "lo")
+		hi.init()
+		lo.init()
+		both := func() {
+			x, y := hi.open(), lo.open()
+			for range 5 {
+				hi.chunk(x)
+				y.send(lo.src.MP4(lo.clock, 1))
+				lo.clock += bench.Unit
+			}
+			hi.close(x, 5)
+			lo.close(y, 5)
+		}
+		for range 4 {
+			both()
+		}
+		was := a.media("hi")
+		hinted := a.later("/live/c/hi/" + was.Hints[0].URI)
+		from := a.drained()
+		a.moved(<-hinted, "1")
+		if len(from) > 2000 {
+			t.Errorf("the checkpoint has %d bytes", len(from))
+		}
+		b.place(2, from)
+		hi.r, lo.r = b, b
+		for range 4 {
+			both()
+		}
+		is, other := b.media("hi"), b.media("lo")
+		if is.PartTarget != was.PartTarget || is.MediaSequence != was.Next() || other.MediaSequence != is.MediaSequence || len(is.Segments) != 4 || len(is.Segments[3].Parts) != 5 {
+			t.Errorf("%s\nfollows segment %d", b.get("/live/c/hi/index.m3u8").body, was.Next())
+		}
+	})
+}
+
+func TestAYieldEndsAnEndlessUpload(t *testing.T) {
+	twoOrigins(t, func(a, _ *rig) {
+		e := a.caster("Streams(v.cmfv)", "lo")
+		f := e.open()
+		e.cast(15, f)
+		a.media("v")
+		a.o.Moves().Yield("c")
+		e.cast(2, f)
+		select {
+		case err := <-f.done:
+			if web.StatusOf(err) != 503 {
+				t.Errorf("it ends with %v", err)
+			}
+		default:
+			t.Error("it goes on")
+		}
+	})
+}
+
+func TestThePreferredEncoderStaysAfterAMove(t *testing.T) {
+	twoOrigins(t, func(a, b *rig) {
+		push := func(r *rig, from, to int) {
+			for i := from; i < to; i++ {
+				time.Sleep(2 * time.Second)
+				for _, encoder := range []string{"x", "y"} {
+					for _, file := range [][2]string{{fmt.Sprint("s", i, ".ts"), fmt.Sprint(encoder, i)}, {"index.m3u8", window("s", i+1)}} {
+						if _, err := r.send("PUT", "/ingest/c@"+encoder+"/v/"+file[0], bytes.NewBufferString(file[1])); err != nil {
+							t.Fatal(err)
+						}
+					}
+				}
+			}
+		}
+		push(a, 0, 4)
+		if err := a.o.Switch("c", "y"); err != nil {
+			t.Fatal(err)
+		}
+		push(a, 4, 7)
+		a.media("v")
+		b.place(2, a.drained())
+		push(b, 7, 14)
+		if got := b.shown("v"); strings.ContainsAny(got, "x|-") || !strings.HasSuffix(got, "y13") {
+			t.Errorf("the window is %q", got)
+		}
+	})
+}
+
+func TestAnOnDemandChannelMovesWhileItRests(t *testing.T) {
+	twoOrigins(t, func(a, b *rig) {
+		a.deliver("a", 3)
+		a.media("v")
+		a.o.Rest("c", "")
+		time.Sleep(time.Minute)
+		b.place(2, a.o.Moves().Checkpoint("c"))
+		for _, prefix := range []string{"b", "c"} {
+			b.o.Rest("c", "")
+			time.Sleep(2 * time.Minute)
+			opened := time.Now()
+			if b.deliver(prefix, 2); !b.o.PublishedSince("c", opened) {
+				t.Error("viewers still wait")
+			}
+			b.is("the window", b.shown("v"), prefix+"0 "+prefix+"1")
+		}
+		if log := b.log.String(); strings.Contains(log, "stalled") {
+			t.Error(log)
+		}
+	})
+}
