@@ -4,8 +4,8 @@
 // It promises that a viewer's token is checked before anything else happens, and never leaves the node:
 // it is in no cache key, no request to another machine and no log. Requests to upstream do not depend on
 // the viewer, so that one request serves all viewers who want the same object at the same time. An edge
-// waits for at most one other edge of its zone, which waits for at most one of the shield zone, if there
-// is one: so edges never wait for each other in a circle.
+// waits only for edges that are nearer to the object's owner, which waits for at most one edge of the shield
+// zone, if there is one: so edges never wait for each other in a circle.
 //
 // [New] takes [Options] and returns an [Edge], which is the handler for viewers. [Edge.PeerHandler] is the
 // handler for other edges. What the cache lacks passes through a chain of stages below edge/internal, each

@@ -35,6 +35,7 @@ func tables() []table {
 		{"revocations", "Revocations that an edge alone keeps in `tokens.revoked_file`", []int{1000, 10_000, 90_000}, revocations},
 		{"copies", "Channels with `ladder: copy` in low latency, each 720p at 2 Mbit/s by UDP", []int{5, 50}, copies},
 		{"ladders", "Channels with `ladder: 720p` of the same source", []int{1}, ladders},
+		{"tree", "Edges of one cluster, each with two viewers of one channel", []int{64}, tree},
 		{"mediamtx", besideTitle(), []int{20}, besideMediaMTX},
 	}
 }
