@@ -60,6 +60,28 @@ func (c *Channels) save(entries texts) error {
 	return nil
 }
 
+// parse returns the values of the records that a file describes.
+func parse(text []byte) (texts, error) {
+	var entries texts
+	err := json.Unmarshal(textfile.UTF8(text), &entries)
+	return valuesOf(entries), err
+}
+
+func unversioned(values texts) (all []records.Record) {
+	for key, value := range values {
+		if value != nil {
+			all = append(all, records.Record{Kind: kind, Key: key, Value: value})
+		}
+	}
+	return all
+}
+
+// RecordsOf returns the channels in the text of a file, as records of version 0.
+func RecordsOf(text []byte) ([]records.Record, error) {
+	values, err := parse(text)
+	return unversioned(values), err
+}
+
 // readFile takes the file into the records. On a lone origin the file wins, and in a pair only an edit does.
 func (c *Channels) readFile() error {
 	ctx := context.Background()
@@ -68,14 +90,13 @@ func (c *Channels) readFile() error {
 		c.saved = texts{}
 		return nil
 	}
-	var entries texts
+	var values texts
 	if err == nil {
-		err = json.Unmarshal(textfile.UTF8(text), &entries)
+		values, err = parse(text)
 	}
 	if err != nil {
 		return err
 	}
-	values := valuesOf(entries)
 	c.saved = entriesOf(values)
 	wins := !c.opts.Paired
 	if c.opts.Paired && !isSealed(text) {
@@ -87,13 +108,7 @@ func (c *Channels) readFile() error {
 	}
 	switch {
 	case len(c.records) == 0: // a new store cannot know how old the file is, so its channels lose to any of the peer
-		var all []records.Record
-		for key, value := range values {
-			if value != nil {
-				all = append(all, records.Record{Kind: kind, Key: key, Value: value})
-			}
-		}
-		return c.opts.Records.Merge(ctx, false, all...)
+		return c.opts.Records.Merge(ctx, false, unversioned(values)...)
 	case equal(c.saved, c.all()):
 		return nil
 	case wins:

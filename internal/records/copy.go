@@ -22,28 +22,36 @@ const (
 // Copy makes a consistent copy of a file of records, which another process may be writing, and verifies it. It
 // returns the ID that the store had first, which no adoption changes.
 func Copy(ctx context.Context, from, to string) (id string, err error) {
-	f, err := os.Open(from)
+	content, err := readFile(ctx, from)
 	if err != nil {
 		return "", err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return "", err
-	}
-	content, err := readBetweenCommits(ctx, f, info.Size())
-	if err != nil {
-		return "", fmt.Errorf("copy %s: %w", from, err)
 	}
 	if err := os.WriteFile(to, content, 0o600); err != nil {
 		return "", err
 	}
 	db := &DB{opts: Options{File: from}}
-	if db.bolt, err = openFile(to); err != nil {
+	if db.bolt, err = openFile(to, os.OpenFile); err != nil {
 		return "", fmt.Errorf("%s: %w", from, err)
 	}
 	err = errors.Join(db.readIdentity(), db.Close())
 	return cmp.Or(db.is.First, db.is.ID), err
+}
+
+func readFile(ctx context.Context, name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	content, err := readBetweenCommits(ctx, f, info.Size())
+	if err != nil {
+		return nil, fmt.Errorf("copy %s: %w", name, err)
+	}
+	return content, nil
 }
 
 // readBetweenCommits reads a file until no commit comes meanwhile. A transaction that has not committed yet writes

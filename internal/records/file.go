@@ -42,7 +42,7 @@ var errDamaged = errors.New("it is damaged")
 func newID() string { return strings.ToLower(rand.Text()[:16]) }
 
 // openFile opens or makes a database, and verifies it: a copy that was made while it was written may be torn.
-func openFile(name string) (b *bolt.DB, err error) {
+func openFile(name string, open func(string, int, os.FileMode) (*os.File, error)) (b *bolt.DB, err error) {
 	var file *os.File
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -53,7 +53,7 @@ func openFile(name string) (b *bolt.DB, err error) {
 	}()
 	b, err = bolt.Open(name, 0o600, &bolt.Options{Timeout: time.Nanosecond, FreelistType: bolt.FreelistMapType,
 		OpenFile: func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
-			file, err = os.OpenFile(name, flag, mode)
+			file, err = open(name, flag, mode)
 			return file, err
 		}})
 	switch _, ofSystem := errors.AsType[syscall.Errno](err); {
@@ -64,7 +64,7 @@ func openFile(name string) (b *bolt.DB, err error) {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", errDamaged, err)
 	}
-	if err := b.View(verify); err != nil {
+	if err := b.View(func(tx *bolt.Tx) error { return verify(tx, file) }); err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", errDamaged, err), b.Close())
 	}
 	return b, nil
@@ -81,10 +81,9 @@ func guarded(run func(func(*bolt.Tx) error) error, f func(*bolt.Tx) error) (err 
 	return run(f)
 }
 
-func verify(tx *bolt.Tx) (err error) {
-	info, err := os.Stat(tx.DB().Path())
-	if err == nil && info.Size() < tx.Size() {
-		return io.ErrUnexpectedEOF
+func verify(tx *bolt.Tx, file *os.File) (err error) {
+	if info, err := file.Stat(); err != nil || info.Size() < tx.Size() {
+		return cmp.Or(err, io.ErrUnexpectedEOF)
 	}
 	for problem := range tx.Check() {
 		err = cmp.Or(err, problem)
@@ -108,11 +107,11 @@ func (db *DB) openOrReplace() (err error) {
 	if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
 		return err
 	}
-	if db.bolt, err = openFile(name); errors.Is(err, errDamaged) {
+	if db.bolt, err = openFile(name, os.OpenFile); errors.Is(err, errDamaged) {
 		aside := name + damagedSuffix + newID()
 		db.opts.Log.Error("the file of records is damaged, and is set aside: restore a backup to get back what neither the peer nor other files have", "file", aside, "error", err)
 		if err = os.Rename(name, aside); err == nil {
-			db.bolt, err = openFile(name)
+			db.bolt, err = openFile(name, os.OpenFile)
 		}
 	}
 	if err != nil {

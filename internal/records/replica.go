@@ -9,6 +9,9 @@ import (
 	"weir/internal/web"
 )
 
+// ReplicaSuffix makes the name of a node's local copy from that of its embedded store.
+const ReplicaSuffix = ".fleet"
+
 const sourceKey = "source"
 
 // A Source says which shared store a [Replica] copies, and how far.

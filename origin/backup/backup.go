@@ -28,6 +28,7 @@ import (
 
 	"weir/internal/backoff"
 	"weir/internal/disk"
+	"weir/internal/records"
 )
 
 // Names in a backup's directory.
@@ -41,6 +42,7 @@ const (
 // Names in store.dir.
 const (
 	recordsFile = "records.db"
+	fleetFile   = recordsFile + records.ReplicaSuffix // the copy of a fleet's database
 	lockFile    = "lock"
 	assetsDir   = "vod"
 	assetFile   = "asset.json" // in an asset's directory
@@ -58,6 +60,8 @@ type Store struct {
 	Dir          string
 	ChannelsFile string // "": it has none
 	KeepFree     int64  // bytes that a backup on the same file system leaves free
+	// Refresh brings a copy of the origin's copy of its database up to date. nil: it has no database.
+	Refresh func(ctx context.Context, file string) error
 }
 
 // others returns the files outside Dir, by their paths in a manifest.

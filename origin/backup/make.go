@@ -70,8 +70,10 @@ func Make(ctx context.Context, s Store, dir string, progress Progress) (_ Summar
 	}
 	defer m.store.close()
 	used, err := m.store.Stat(lockFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		used, err = m.store.Stat(recordsFile) // a restored store has no lock yet
+	for _, name := range []string{recordsFile, fleetFile} { // a restored store has no lock yet
+		if errors.Is(err, fs.ErrNotExist) {
+			used, err = m.store.Stat(name)
+		}
 	}
 	if err != nil {
 		return Summary{}, fmt.Errorf("store.dir %s is not the store of an origin: %w", s.Dir, err)
@@ -129,9 +131,13 @@ func (m *maker) mark() error {
 // readFormer reads which copies the directory has, and returns the store's ID. It refuses the backup of another
 // store: a nightly run after the loss of a disk must not replace the backup by one of an empty store.
 func (m *maker) readFormer(ctx context.Context) (id string, err error) {
-	id, err = m.copyRecords(ctx)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the store of an earlier release has none
-		return "", err
+	var ids []string // a store that was moved into a database has two
+	for _, name := range []string{recordsFile, fleetFile} {
+		if found, err := m.copyRecords(ctx, name); err == nil {
+			id, ids = found, append(ids, found)
+		} else if !errors.Is(err, fs.ErrNotExist) { // the store of an earlier release has none
+			return "", err
+		}
 	}
 	if f, _, err := openFile(m.dir.Root, journalFile); err == nil {
 		defer f.Close()
@@ -150,7 +156,7 @@ func (m *maker) readFormer(ctx context.Context) (id string, err error) {
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("%w; name a new directory", err)
-	case former.Store != "" && former.Store != id:
+	case former.Store != "" && !slices.Contains(ids, former.Store):
 		return "", fmt.Errorf("%s has the backup of another store than %s, made at %s: restore that, or name a new directory",
 			m.dir.Name(), m.store.Name(), former.Made.Format(time.RFC3339))
 	}
@@ -158,11 +164,11 @@ func (m *maker) readFormer(ctx context.Context) (id string, err error) {
 }
 
 // copyRecords makes newRecords.
-func (m *maker) copyRecords(ctx context.Context) (id string, err error) {
+func (m *maker) copyRecords(ctx context.Context, name string) (id string, err error) {
 	if err := m.dir.RemoveAll(newRecords); err != nil {
 		return "", err
 	}
-	return records.Copy(ctx, filepath.Join(m.store.Name(), recordsFile), filepath.Join(m.dir.Name(), newRecords))
+	return records.Copy(ctx, filepath.Join(m.store.Name(), name), filepath.Join(m.dir.Name(), newRecords))
 }
 
 // measure finds how many bytes are to be copied, and which copies are still of use.
@@ -247,10 +253,15 @@ func (m *maker) write(ctx context.Context, h header, s Store) error {
 		return m.add(ctx, storePrefix+name, info, m.store.Root, name)
 	}
 	err = walk(ctx, m.store, ".", func(name string, info fs.FileInfo) error {
-		if name != recordsFile {
+		if name != recordsFile && name != fleetFile {
 			return add(name, info)
 		}
-		_, err := m.copyRecords(ctx)
+		_, err := m.copyRecords(ctx, name)
+		if err == nil && name == fleetFile && s.Refresh != nil {
+			if err := s.Refresh(ctx, filepath.Join(m.dir.Name(), newRecords)); err != nil {
+				m.Notes = append(m.Notes, "the backup has the records as this origin last saw them: "+err.Error())
+			}
+		}
 		if err == nil {
 			info, err = m.dir.Stat(newRecords)
 		}

@@ -30,7 +30,7 @@ func rank(name string) int {
 		return -4
 	case assetsDir: // and again after the records, which may name an asset that has just come or gone
 		return -3
-	case recordsFile:
+	case recordsFile, fleetFile:
 		return -2
 	case "schedules", "objects/film-index":
 		return -1
@@ -45,7 +45,7 @@ func rank(name string) int {
 // isLeftOut reports whether a backup does without a file or directory of store.dir.
 func isLeftOut(name string) bool {
 	switch name {
-	case lockFile, recordsFile + records.ReserveSuffix, "objects/.incoming":
+	case lockFile, recordsFile + records.ReserveSuffix, fleetFile + records.ReserveSuffix, "objects/.incoming":
 		return true
 	case "clean": // with this mark a restored origin would use the names of segments again that caches still hold
 		return true

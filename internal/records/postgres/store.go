@@ -94,6 +94,17 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 }
 
 func (s *Store) open(ctx context.Context) error {
+	if err := s.assemble(ctx); err != nil {
+		return err
+	}
+	if err := s.start(ctx); err != nil {
+		return errors.Join(err, s.Close())
+	}
+	return nil
+}
+
+// assemble opens the copy, and does not connect.
+func (s *Store) assemble(ctx context.Context) error {
 	o := &s.opts
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	cfg, err := parse(o.URL)
@@ -110,9 +121,6 @@ func (s *Store) open(ctx context.Context) error {
 	s.tenancy = records.Tenancy{Store: s, ID: s.ID, Bucket: o.Bucket}
 	s.state.Store(&state{writer: newID()})
 	s.register()
-	if err := s.start(ctx); err != nil {
-		return errors.Join(err, s.Close())
-	}
 	return nil
 }
 
@@ -242,11 +250,6 @@ func (s *Store) Merge(ctx context.Context, yield bool, all ...records.Record) er
 	return s.merge(ctx, all, func(r records.Replica, page []records.Record) (records.Draft, error) {
 		return r.DraftMerge(yield, page)
 	})
-}
-
-// Join takes in the records of a store with another history, as [records.Replica.DraftJoin] says.
-func (s *Store) Join(ctx context.Context, all []records.Record) error {
-	return s.merge(ctx, all, records.Replica.DraftJoin)
 }
 
 func (s *Store) merge(ctx context.Context, all []records.Record, draft func(records.Replica, []records.Record) (records.Draft, error)) error {

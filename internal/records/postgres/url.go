@@ -47,7 +47,7 @@ func parse(address string) (*pgxpool.Config, error) {
 		return nil, errors.New("the URL or a PG variable of the environment is invalid: " + text)
 	}
 	c := cfg.ConnConfig
-	c.DefaultQueryExecMode = pgx.QueryExecModeExec // prepares nothing, so neither a migration nor PgBouncer can fail a statement
+	c.DefaultQueryExecMode = pgx.QueryExecModeExec          // prepares nothing, so neither a migration nor PgBouncer can fail a statement
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, patience/2) // for each host, so that the second of two is reached in time
 	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], "weir")
 	if !strings.Contains(address, "pool_max_conns=") {

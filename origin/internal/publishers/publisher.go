@@ -30,6 +30,7 @@ const (
 type Publisher struct {
 	Name     string   // for the log; never secret
 	Secret   string   // in the path, as Bearer token, or as the password of Basic with any user
+	Digest   string   // in the place of Secret, for one that [Issue] made
 	Channels []string // patterns of channel names, "*" standing for any run of characters; none: all
 	Limits   Limits
 }
@@ -45,7 +46,7 @@ type Limits struct {
 
 // A Keyring finds publishers by their secrets.
 type Keyring struct {
-	ring keyring.Follower[Publisher]
+	ring, digests keyring.Follower[Publisher]
 }
 
 // Find returns the publisher that sent a request for a channel. key is the secret in the request's path; keyed: there is
@@ -62,7 +63,7 @@ func (k *Keyring) Find(all []Publisher, req *web.Request, key string, keyed bool
 	if !given {
 		return nil, challenge(ReasonNoKey, "channel %s: a publisher key is needed, in the path (/ingest/k/KEY/...), as Bearer token or as password", channel)
 	}
-	who, may := match(all, k.ring.Ring(all, secretOf).Find(secret), channel)
+	who, may := match(all, k.Having(all, secret), channel)
 	const unknown = "channel %s: unknown publisher key: no line of ingest.keys_file has it"
 	switch {
 	case may:
@@ -77,7 +78,7 @@ func (k *Keyring) Find(all []Publisher, req *web.Request, key string, keyed bool
 
 // Within reports whether a secret of one of all stands in a text.
 func (k *Keyring) Within(all []Publisher, text string) bool {
-	return k.ring.Ring(all, secretOf).Within(text)
+	return k.ring.Ring(all, secretOf).Within(text) || issued.MatchString(text)
 }
 
 func secretOf(p *Publisher) string { return p.Secret }

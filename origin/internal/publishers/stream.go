@@ -9,15 +9,17 @@ import (
 	"time"
 )
 
+var errUnknown = errors.New("unknown publisher key: no line of ingest.keys_file has it")
+
 // FindStream returns the publisher that has the secret, and the channel that it may push to. channel may be empty
 // if the publisher has only one.
 func (k *Keyring) FindStream(all []Publisher, secret, channel string) (who *Publisher, to string, err error) {
-	having := k.ring.Ring(all, secretOf).Find(secret)
+	having := k.Having(all, secret)
 	if channel != "" {
 		who, may := match(all, having, channel)
 		switch {
 		case who == nil:
-			return nil, "", errors.New("unknown publisher key: no line of ingest.keys_file has it")
+			return nil, "", errUnknown
 		case strings.Contains(channel, secret): // channel names appear in logs and URLs
 			return nil, "", fmt.Errorf("publisher %s sent its secret as the channel name: put the secret in the stream key only, not in the server URL", who.Name)
 		case !may:
@@ -34,7 +36,7 @@ func (k *Keyring) FindStream(all []Publisher, secret, channel string) (who *Publ
 	if who != nil {
 		return nil, "", fmt.Errorf("the key of publisher %s is for several channels: the stream key has to name one, as in CHANNEL?key=SECRET", who.Name)
 	}
-	return nil, "", errors.New("unknown publisher key: no line of ingest.keys_file has it")
+	return nil, "", errUnknown
 }
 
 // Streams applies the limits of publishers to their RTMP and SRT streams. The zero value is ready to use.

@@ -1,0 +1,72 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"os"
+)
+
+// An Export is all that an embedded store has, on its way into a shared one.
+type Export struct {
+	File     string
+	ID       string
+	Position uint64   // of its last change
+	Members  []string // the stores that it shares a pair or a bucket with
+	Records  []Record
+}
+
+// ReadExport reads a file of records, which another process may be writing. It leaves the file as it is.
+func ReadExport(ctx context.Context, file string) (*Export, error) {
+	content, err := readFile(ctx, file)
+	if err != nil {
+		return nil, err
+	}
+	db := &DB{opts: Options{File: file}}
+	db.bolt, err = openFile("", func(string, int, os.FileMode) (*os.File, error) {
+		f, err := namelessFile()
+		if err == nil {
+			_, err = f.Write(content)
+		}
+		return f, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	defer db.Close()
+	if err := db.readIdentity(); err != nil {
+		return nil, err
+	}
+	x := &Export{File: file, ID: db.is.ID, Position: db.at.Position}
+	for page, err := range db.Pages() {
+		if err != nil {
+			return nil, err
+		}
+		x.Records = append(x.Records, page...)
+	}
+	return x, db.view(func(t *txn) error {
+		return t.bucket(membersBucket).ForEach(func(id, _ []byte) error { x.Members = append(x.Members, string(id)); return nil })
+	})
+}
+
+// Count returns how many records have a value.
+func (x *Export) Count() (n int) {
+	for _, r := range x.Records {
+		if r.Value != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// Receipts returns the records that note the move in the shared store. The version of the first says how far it went.
+func (x *Export) Receipts() []Record {
+	all := []Record{Member(x.ID)}
+	all[0].Version += 1 + int64(x.Position)
+	for _, id := range x.Members {
+		all = append(all, Member(id))
+	}
+	return all
+}
+
+// IsMoved reports, by the record of its ID among the members, whether the shared store has all of it.
+func (x *Export) IsMoved(member Record) bool { return member.Version >= x.Receipts()[0].Version }
