@@ -208,6 +208,31 @@ peer:
 # A file that holds that URL, to keep its password out of this one.
 #database_file: database.url
 
+# What this node offers the others that have the same database. See docs/fleet.md.
+fleet:
+  # Its name in the fleet, which must be unique. The default is the machine's name with
+  # the port of listen.
+  #name: origin1
+  # Where the other nodes connect; not opened without a database. Uploads, viewers'
+  # requests and API calls for a channel that is here cross this port, encrypted. It
+  # admits only nodes that have read the fleet's secret from the database.
+  listen: :8083
+  # The address at which they reach that. The default has the address from which this
+  # machine reaches the database. Set it behind NAT, or with a published port.
+  #advertise: origin1.example.com:8083
+  # The name of the pair that this origin is one of (peer), the same on both. The fleet
+  # takes them for one origin.
+  #pair: studio
+  # What this machine has, for channels that name it under needs.          (live)
+  #labels: [gpu, multicast]
+  # false: the fleet gives this node no channels to encode.                (live)
+  encode: true
+  # How much encoding it takes on, in percent of a core; 0: all its cores. (live)
+  capacity: 0
+  # How long a node may be silent before its channels move. Raise it where the
+  # database or the network pauses for longer.
+  lease: 4s
+
 # Where published media are kept.
 store:
   # For media of all channels together. A channel needs about
@@ -386,6 +411,13 @@ channels:
     #end: 2026-12-31T23:00:00Z
     # false: the channel's inputs are not read.                             (live)
     on_air: true
+    # In a fleet: the fleet.labels of a machine that may encode the channel. (live)
+    #needs: [gpu]
+    # In a fleet: what encoding it takes of fleet.capacity, in percent of a core;
+    # 0: an estimate from its ladder.                                       (live)
+    cost: 0
+    # In a fleet: true places it on a pair of origins, which both encode it. (live)
+    pair: false
     # VOD titles and assets that are this channel, around the clock and without an
     # encoder (docs/schedules.md). Names repeat in their order; a name after a
     # time, or after a date and a time, begins then. Not in defaults.        (live)

@@ -63,13 +63,20 @@ func (c *channelListCmd) Run(ctx context.Context, e env) error {
 	}
 	now := time.Now()
 	t := newTable("CHANNEL", "STATE", "RENDITIONS", "LAST PUSH", "GAPS", "MEMORY", "ON AIR")
+	if all[0].Placement != nil {
+		t = newTable("CHANNEL", "STATE", "RENDITIONS", "LAST PUSH", "GAPS", "MEMORY", "ON AIR", "ORIGIN")
+	}
 	for i := range all {
 		x := &all[i]
 		var gaps uint64
 		for _, r := range x.Renditions {
 			gaps += r.Gaps
 		}
-		t.line(x.Name, stateOf(x, now), len(x.Renditions), ago(x.LastPush, now), gaps, bytesOf(x.Bytes), onAir(x))
+		cells := []any{x.Name, stateOf(x, now), len(x.Renditions), ago(x.LastPush, now), gaps, bytesOf(x.Bytes), onAir(x)}
+		if all[0].Placement != nil {
+			cells = append(cells, placementOf(x.Placement))
+		}
+		t.line(cells...)
 	}
 	return t.print(e.out)
 }
@@ -216,6 +223,9 @@ func (c *channelShowCmd) Run(ctx context.Context, e env) error {
 	t := newTable()
 	t.line("channel", x.Name)
 	t.line("state", stateOf(&x, now))
+	if x.Placement != nil {
+		t.line("origin", placementOf(x.Placement))
+	}
 	addFailover(t, &x, now)
 	if !x.GoneAt.IsZero() {
 		t.line("media gone", at(x.GoneAt, now))

@@ -23,6 +23,9 @@ type channelAddCmd struct {
 	OnDemand      bool     `help:"Read the inputs only while the channel has viewers."`
 	Start         string   `placeholder:"TIME" help:"When the event starts, as in 2026-12-31T20:00:00Z."`
 	End           string   `placeholder:"TIME" help:"When it ends."`
+	Needs         []string `sep:"," placeholder:"LABEL" help:"In a fleet: the labels of a machine that may encode it."`
+	Cost          int      `placeholder:"PERCENT" help:"In a fleet: how much of a core encoding it takes (default: an estimate)."`
+	Pair          bool     `help:"In a fleet: place it on a pair of origins."`
 	operatorFlags `embed:""`
 }
 
@@ -48,8 +51,13 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 	default:
 		d["ladder"] = c.Ladder
 	}
-	if c.OnDemand {
-		d["on_demand"] = true
+	for key, value := range map[string]any{"on_demand": c.OnDemand, "pair": c.Pair, "cost": c.Cost} {
+		if value != false && value != 0 {
+			d[key] = value
+		}
+	}
+	if len(c.Needs) > 0 {
+		d["needs"] = c.Needs
 	}
 	for key, value := range map[string]string{"codec": c.Codec, "start": c.Start, "end": c.End} {
 		if value != "" {
@@ -57,7 +65,10 @@ func (c *channelAddCmd) Run(ctx context.Context, e env) error {
 		}
 	}
 	return c.change(e, func(client *api.Client) (api.Channel, error) { return client.Define(ctx, c.Name, d) },
-		func(api.Channel) string {
+		func(x api.Channel) string {
+			if p := x.Placement; p != nil && p.Problem != "" {
+				return fmt.Sprintf("%s is stored, but %s.", c.Name, p.Problem)
+			}
 			return fmt.Sprintf("%s is added: weir channel show %s says how it does.", c.Name, c.Name)
 		})
 }

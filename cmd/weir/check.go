@@ -88,14 +88,14 @@ func (c *checkCmd) check(file string) (effective []byte, warn []string, err erro
 		if o, places, err = config.LoadOrigin(file); err == nil {
 			effective = o.Effective()
 			// An origin may share its file with encoders, so the keys alone do not tell.
-			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 || filepath.Base(file) != kindEncoder+".yaml" {
+			if c.Kind != "auto" || len(o.Encoder.Origins) == 0 && !o.InFleet() || filepath.Base(file) != kindEncoder+".yaml" {
 				warn = slices.Concat(o.Warnings(), bucketWarnings(&o.Store.S3), nearbyStoreWarnings(o.Store.Dir))
 			}
 		}
 	case kindEncoder: // it has none of the listeners that an origin's warnings are about
 		var o *config.Origin
 		if o, places, err = config.LoadOrigin(file); err == nil {
-			if effective = o.Effective(); len(o.Encoder.Origins) == 0 {
+			if effective = o.Effective(); len(o.Encoder.Origins) == 0 && !o.InFleet() {
 				err = config.Problems{{File: file, Key: "encoder.origins", Text: "is missing: name the ingest listeners to push to, as in [http://origin1:8081]"}}
 			}
 		}

@@ -181,6 +181,7 @@ type commands struct {
 	Origin  originCmd   `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
 	Edge    edgeCmd     `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
 	Channel channelCmd  `cmd:"" help:"List, end, resume and remove the channels of an origin, switch encoders, mark ad breaks."`
+	Fleet   fleetCmd    `cmd:"" help:"Show the origins and encoder machines that share a database, drain one."`
 	Cluster clusterCmd  `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
 	Session sessionCmd  `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
 	Viewers audienceCmd `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`

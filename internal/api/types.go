@@ -68,12 +68,13 @@ type Channel struct {
 	LastPush       time.Time   `json:"last_push,omitzero"`
 	Bytes          int64       `json:"bytes"` // memory of its media
 	Renditions     []Rendition `json:"renditions"`
-	Encoder        *Encoder    `json:"encoder,omitempty"`  // nil: an external encoder pushes the channel
-	Failover       *Failover   `json:"failover,omitempty"` // nil: one encoder without a name pushes to a lone origin
-	Role           string      `json:"role,omitempty"`     // Leader or Follower; "": the origin has no peer
-	Schedule       *Schedule   `json:"schedule,omitempty"` // nil: the channel is not made of stored programmes
-	Warnings       []string    `json:"warnings,omitempty"` // encoder settings that should be changed
-	Warning        string      `json:"warning,omitempty"`  // in the response to a change: why a restart forgets it
+	Encoder        *Encoder    `json:"encoder,omitempty"`   // nil: an external encoder pushes the channel
+	Failover       *Failover   `json:"failover,omitempty"`  // nil: one encoder without a name pushes to a lone origin
+	Role           string      `json:"role,omitempty"`      // Leader or Follower; "": the origin has no peer
+	Schedule       *Schedule   `json:"schedule,omitempty"`  // nil: the channel is not made of stored programmes
+	Placement      *Placement  `json:"placement,omitempty"` // nil: the origin is in no fleet
+	Warnings       []string    `json:"warnings,omitempty"`  // encoder settings that should be changed
+	Warning        string      `json:"warning,omitempty"`   // in the response to a change: why a restart forgets it
 }
 
 // The roles of an origin of a pair, for one channel.

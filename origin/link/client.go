@@ -21,13 +21,13 @@ type client struct {
 	responses atomic.Uint64 // so far
 }
 
-func newClient(d *dialer) (*client, error) {
+func newClient(dial func(context.Context) (net.Conn, error)) (*client, error) {
 	u, err := upstream.New(upstream.Options{
 		// The dialer chooses the address, and encrypts.
 		Base:   &url.URL{Scheme: "http", Host: "peer"},
 		Lookup: func(context.Context, string) ([]netip.Addr, error) { return []netip.Addr{netip.IPv4Unspecified()}, nil },
 		Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			conn, err := d.dial(ctx)
+			conn, err := dial(ctx)
 			if err != nil {
 				return nil, dialError{err}
 			}

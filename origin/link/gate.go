@@ -28,6 +28,7 @@ const (
 type gate struct {
 	identity *identity
 	log      *slog.Logger
+	advice   advice
 	faults   faultlog.Log
 
 	mu        sync.Mutex   // guards what follows
@@ -37,8 +38,18 @@ type gate struct {
 	refusedAt time.Time
 }
 
-func newGate(id *identity, log *slog.Logger) *gate {
-	return &gate{identity: id, log: log, proved: map[*gatedConn]tls.ConnectionState{}}
+// An advice is what a gate logs of a connection that has another key, and of one from another program.
+type advice struct{ key, stranger string }
+
+var (
+	pairAdvice = advice{"connection refused: it comes from an origin with another key; give both origins the same peer.key_file",
+		"connection refused: peer.listen is for the other origin alone; edges and viewers ask at listen, encoders push to ingest.listen"}
+	fleetAdvice = advice{"connection refused: it comes from a node with another database, or has peer.origins where peer.listen is meant",
+		"connection refused: fleet.listen is for the nodes of the fleet alone; edges and viewers connect to listen, encoders to ingest.listen"}
+)
+
+func newGate(id *identity, log *slog.Logger, a advice) *gate {
+	return &gate{identity: id, log: log, advice: a, proved: map[*gatedConn]tls.ConnectionState{}}
 }
 
 // A gatedConn makes its handshake at the first Read, and reads as empty if that fails.
@@ -118,11 +129,11 @@ func (g *gate) report(host string, isOrigin bool, err error) {
 		g.mu.Lock()
 		g.refused, g.refusedAt = host, time.Now()
 		g.mu.Unlock()
-		g.faults.Any("key").Among(host).Warn(g.log, "connection refused: it comes from an origin with another key; give both origins the same peer.key_file", "remote", host)
+		g.faults.Any("key").Among(host).Warn(g.log, g.advice.key, "remote", host)
 	case errors.Is(err, errNoOrigin), strings.Contains(text, "tls: "):
-		g.faults.Any("stranger").Among(host).Warn(g.log, "connection refused: peer.listen is for the other origin alone; edges and viewers ask at listen, encoders push to ingest.listen", "remote", host)
+		g.faults.Any("stranger").Among(host).Warn(g.log, g.advice.stranger, "remote", host)
 	default: // a health check, or an attempt that the other origin gave up
-		g.log.Debug("connection to peer.listen ended before its handshake", "remote", host, "error", err)
+		g.log.Debug("connection from another node ended before its handshake", "remote", host, "error", err)
 	}
 }
 

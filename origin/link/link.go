@@ -1,4 +1,4 @@
-// Package link connects the two origins of a pair: HTTP/1.1 over TLS 1.3, on connections that are kept.
+// Package link connects the two origins of a pair, and the nodes of a fleet: HTTP/1.1 over TLS 1.3, on connections that are kept.
 //
 // It promises that only a process with the shared key gets requests or responses, whatever the clocks say; that an origin
 // never takes itself for its peer; that connections which died in a partition do not delay the peer's return; and
@@ -68,8 +68,8 @@ func New(o Options) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Link{opts: o, identity: id, dialer: newDialer(id, o.Dial, o.Log), gate: newGate(id, o.Log)}
-	if l.client, err = newClient(l.dialer); err != nil {
+	l := &Link{opts: o, identity: id, dialer: newDialer(id, o.Dial, o.Log), gate: newGate(id, o.Log, pairAdvice)}
+	if l.client, err = newClient(l.dialer.dial); err != nil {
 		return nil, err
 	}
 	apply, err := l.Prepare(o.Settings)

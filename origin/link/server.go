@@ -6,6 +6,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/internal/web"
 	"weir/internal/wire"
 )
@@ -19,14 +21,18 @@ type Server struct {
 // NewServer returns the server that passes the other origin's requests to h. A request's body reaches h as it
 // arrives. The context of a request without a body ends when the other origin cancels it.
 func (l *Link) NewServer(h web.Handler) (*Server, error) {
+	return newServer(l.gate, h, "peers", l.opts.Registerer)
+}
+
+func newServer(g *gate, h web.Handler, name string, reg prometheus.Registerer) (*Server, error) {
 	s, err := wire.NewNet(wire.NetOptions{
-		Handler: h, Name: "peers", Log: l.opts.Log.With("listener", "peers"), Registerer: l.opts.Registerer, Vital: true,
+		Handler: h, Name: name, Log: g.log.With("listener", name), Registerer: reg, Vital: true,
 		MaxConns: 4*maxRequests + maxHandshakes, MaxHeader: maxHeader, MaxBody: maxBody,
 		// The client closes idle connections first, also spare ones that it has never used.
 		HeaderTimeout: 2 * keepIdle, IdleTimeout: 2 * keepIdle,
 		ProgressTimeout: stallAfter, WriteStall: stallAfter,
 	})
-	return &Server{l.gate, s}, err
+	return &Server{g, s}, err
 }
 
 // Serve accepts connections from ln until Shutdown, which makes it return nil.

@@ -85,6 +85,7 @@ func (c *Origin) check(s *source) {
 	c.checkEncoder(s)
 	c.Admin.check(s)
 	c.checkPeer(s)
+	c.checkFleet(s)
 	s.apart(c.listeners()...)
 }
 

@@ -49,6 +49,7 @@ type Origin struct {
 
 	Database       string `yaml:"database" kind:"database"`
 	DatabaseFile   string `yaml:"database_file" kind:"file"`
+	Fleet          Fleet  `yaml:"fleet"`
 	DatabaseInFile string `yaml:"-" file:"database_file"` // the URL in DatabaseFile
 
 	source *source // where each key was said; nil for a config made in code

@@ -30,6 +30,11 @@ type Encoding struct {
 	Start       string        `yaml:"start" kind:"date" live:"true"`
 	End         string        `yaml:"end" kind:"date" live:"true"`
 	OnAir       bool          `yaml:"on_air" live:"true"`
+
+	// In a fleet.
+	Needs []string `yaml:"needs" kind:"name" words:"true" live:"true"`
+	Cost  int      `yaml:"cost" min:"0" max:"100000" live:"true"`
+	Pair  bool     `yaml:"pair" live:"true"`
 }
 
 // Encoder is how weir runs FFmpeg.

@@ -119,6 +119,9 @@ func (c *Origin) listeners() []listener {
 	if c.Peer.On() {
 		all = append(all, listener{"peer.listen", c.Peer.Listen})
 	}
+	if c.InFleet() {
+		all = append(all, listener{"fleet.listen", c.Fleet.Listen})
+	}
 	return all
 }
 

@@ -64,7 +64,7 @@ func (c *Origin) ChannelsFile(encoder bool) string {
 // ForgetsChannels returns a warning if a restart forgets what the API changes of channels, else "".
 func (c *Origin) ForgetsChannels(encoder bool) string {
 	switch {
-	case c.ChannelsFile(encoder) != "":
+	case c.ChannelsFile(encoder) != "", c.InFleet():
 	case encoder:
 		return "this encoder has no directory for added channels, so a restart forgets this change: set encoder.channels_file"
 	case c.Store.Dir == "":

@@ -27,8 +27,8 @@ func NewEncoder(o Options[config.Origin]) (*Node, error) {
 	if err := o.Config.Check(); err != nil {
 		return nil, err
 	}
-	if len(o.Config.Encoder.Origins) == 0 {
-		return nil, errors.New("encoder.origins: name the origins to push to, as in [http://origin1:8081] (--origin URL)")
+	if len(o.Config.Encoder.Origins) == 0 && !o.Config.InFleet() {
+		return nil, errors.New("encoder.origins: name the origins to push to, as in [http://origin1:8081] (--origin URL), or the database of their fleet")
 	}
 	b := &encodeNode{Node: n, o: o}
 	b.name = "encoder"
@@ -49,7 +49,9 @@ type encodeNode struct {
 	live       live[config.Origin]
 	publishers atomic.Pointer[[]origin.Publisher]
 	transcoder *transcoder
-	listeners  viewerListeners // none: it has only the certificates for RTMPS
+	routes     []admin.Route
+	warners    []func() []string // of /-/ready
+	listeners  viewerListeners   // none: it has only the certificates for RTMPS
 }
 
 func (b *encodeNode) assemble(cfg *config.Origin) error {
@@ -61,6 +63,35 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	b.addrs.Admin = adminListener.Addr()
 	all := publishersOf(cfg.Ingest.Publishers)
 	b.publishers.Store(&all)
+	open := b.openAlone
+	if cfg.InFleet() {
+		open = b.openInFleet
+	}
+	if err := open(cfg); err != nil {
+		return err
+	}
+	b.life.background("encoder", b.transcoder.run)
+	if err := b.encodeFilms(cfg); err != nil {
+		return err
+	}
+	g := &gate{publishers: func() []origin.Publisher { return *b.publishers.Load() }, open: !cfg.Ingest.Keyed(), transcoder: b.transcoder}
+	if err := servePublishers(b.Node, b.o.Registry, cfg, g, &b.listeners); err != nil {
+		return err
+	}
+	return adminListener.Replace(admin.New(admin.Options{
+		Access:  func() admin.Access { return adminAccessOf(&b.live.get().Admin) },
+		Metrics: b.o.Registry,
+		Config:  func() []byte { return b.live.get().Effective() },
+		Status:  b.status,
+		Reload:  func() (any, error) { return b.Reload() },
+		API:     b.routes,
+		Page:    admin.Page{Name: b.name, Version: b.o.Version},
+		Log:     b.log,
+	}))
+}
+
+// openAlone makes an encoder that pushes all its channels to the origins of its config.
+func (b *encodeNode) openAlone(cfg *config.Origin) error {
 	var origins []web.Handler
 	for _, text := range cfg.Encoder.Origins {
 		c, err := b.client(text, cfg.Encoder.Key)
@@ -81,24 +112,38 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: byAPI}, origins...); err != nil {
 		return err
 	}
-	b.life.background("encoder", b.transcoder.run)
-	if err := b.encodeFilms(cfg); err != nil {
+	b.routes = admin.EncoderRoutes(b.transcoder)
+	return nil
+}
+
+// openInFleet makes an encoder that pushes the channels that are placed on it to their origins.
+func (b *encodeNode) openInFleet(*config.Origin) error {
+	db, err := b.openDatabase(b.o, true, nil)
+	if err != nil {
 		return err
 	}
-	g := &gate{publishers: func() []origin.Publisher { return *b.publishers.Load() }, open: !cfg.Ingest.Keyed(), transcoder: b.transcoder}
-	if err := servePublishers(b.Node, b.o.Registry, cfg, g, &b.listeners); err != nil {
+	channels := &lineup{config: b.live.get}
+	if channels.added, err = added.Open(added.Options{Records: db, Log: b.log}); err != nil {
 		return err
 	}
-	return adminListener.Replace(admin.New(admin.Options{
-		Access:  func() admin.Access { return adminAccessOf(&b.live.get().Admin) },
-		Metrics: b.o.Registry,
-		Config:  func() []byte { return b.live.get().Effective() },
-		Status:  func() admin.Status { return b.Node.status(admin.Status{Streams: len(b.transcoder.All())}) },
-		Reload:  func() (any, error) { return b.Reload() },
-		API:     admin.EncoderRoutes(b.transcoder),
-		Page:    admin.Page{Name: b.name, Version: b.o.Version},
-		Log:     b.log,
-	}))
+	serve, err := b.joinFleet(b.o, db, channels, func() { b.transcoder.followFleet() })
+	if err != nil {
+		return err
+	}
+	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, channels, channels.fleet.Encoders(nil)); err != nil {
+		return err
+	}
+	b.routes, b.warners = channels.withFleet(admin.EncoderRoutes(b.transcoder), b.Node), append(b.warners, db.Warnings, channels.fleet.Warnings)
+	return serve()
+}
+
+// status is what /-/ready shows.
+func (b *encodeNode) status() admin.Status {
+	s := admin.Status{Streams: len(b.transcoder.All())}
+	for _, warnings := range b.warners {
+		s.Warnings = append(s.Warnings, warnings()...)
+	}
+	return b.Node.status(s)
 }
 
 // client returns a client of an origin's ingest listener.

@@ -18,6 +18,7 @@ import (
 	"weir/encoder/ladder"
 	"weir/internal/api"
 	"weir/origin"
+	"weir/origin/fleet"
 )
 
 // lineup is which channels are encoded, and how: those of the config file, which wins, and those that were added by
@@ -26,17 +27,23 @@ type lineup struct {
 	config func() *config.Origin // in force
 	added  *added.Channels
 	origin *origin.Origin // that publishes the channels; nil: they are pushed to other machines
+	fleet  *fleet.Fleet   // says which channels are this node's; nil: all are
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.
 func (l *lineup) isEmpty() bool { return !l.config().Encodes() && len(l.added.Names()) == 0 }
 
-// channels returns those that have inputs, and those of publishers that an operator has stopped.
+// channels returns this node's channels that have inputs, and those of publishers that an operator has stopped.
 func (l *lineup) channels() map[string]config.Channel {
+	return l.among(func(name string) bool { return l.fleet == nil || l.fleet.Encodes(name) })
+}
+
+// among is channels for those that match, wherever they are placed.
+func (l *lineup) among(match func(name string) bool) map[string]config.Channel {
 	cfg := l.config()
 	out := map[string]config.Channel{}
 	for _, name := range l.added.Names() {
-		if l.isConfigured(name) {
+		if l.isConfigured(name) || !match(name) {
 			continue
 		}
 		c, err := l.definition(name)
@@ -49,13 +56,13 @@ func (l *lineup) channels() map[string]config.Channel {
 		out[name] = c
 	}
 	for name, c := range cfg.Channels.Named {
-		if len(c.Input) > 0 {
+		if len(c.Input) > 0 && match(name) {
 			c.OnAir = c.OnAir && !l.added.IsStopped(name)
 			out[name] = c
 		}
 	}
 	for _, name := range l.added.Stopped() {
-		if _, listed := out[name]; !listed && l.takesPublishers() {
+		if _, listed := out[name]; !listed && l.takesPublishers() && match(name) {
 			out[name] = l.published(name)
 		}
 	}

@@ -53,14 +53,14 @@ type Options[C config.Origin | config.Edge] struct {
 
 // Addrs are the addresses that a node listens on, host:port each, "" where it does not.
 type Addrs struct {
-	Viewers, ViewersTLS, Ingest, RTMP, RTMPS, SRT, Peers, Gossip, Admin string
+	Viewers, ViewersTLS, Ingest, RTMP, RTMPS, SRT, Peers, Fleet, Gossip, Admin string
 }
 
 // logFields returns the addresses that there are.
 func (a Addrs) logFields() (fields []any) {
 	for _, l := range []struct{ name, addr string }{
 		{"viewers", a.Viewers}, {"viewers_tls", a.ViewersTLS}, {"ingest", a.Ingest}, {"rtmp", a.RTMP}, {"rtmps", a.RTMPS}, {"srt", a.SRT},
-		{"peers", a.Peers}, {"gossip", a.Gossip}, {"admin", a.Admin},
+		{"peers", a.Peers}, {"fleet", a.Fleet}, {"gossip", a.Gossip}, {"admin", a.Admin},
 	} {
 		if l.addr != "" {
 			fields = append(fields, l.name, l.addr)
@@ -81,7 +81,8 @@ type Node struct {
 
 	drain  func() config.Drain // in force
 	reload func() (Applied, error)
-	gossip gossip // nil: the node is in no cluster
+	gossip gossip                // nil: the node is in no cluster
+	leave  func(context.Context) // hands its channels over; nil: the node is in no fleet
 
 	warnings func() []string // beside the node's own; nil: none
 }
@@ -181,10 +182,18 @@ func (n *Node) serve(ctx context.Context) (failure error) {
 	return nil
 }
 
+// leaveWithin is how long the database may delay a stop.
+const leaveWithin = 1500 * time.Millisecond
+
 // drainFor reports the node as not ready, and serves on while load balancers notice.
 func (n *Node) drainFor(delay time.Duration) {
 	n.state.set(draining)
 	n.log.Info("stopping: not ready any more", "node", n.name, "drain_delay", delay)
+	if n.leave != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
+		n.leave(ctx)
+		cancel()
+	}
 	if delay == 0 {
 		return
 	}

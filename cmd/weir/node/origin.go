@@ -18,6 +18,7 @@ import (
 	"weir/internal/web"
 	"weir/internal/wire"
 	"weir/origin"
+	"weir/origin/fleet"
 	"weir/origin/folder"
 	"weir/origin/link"
 )
@@ -63,9 +64,11 @@ type originNode struct {
 	publishers atomic.Pointer[[]origin.Publisher] // never changed, only replaced
 	viewers    *viewerListeners
 	public     web.Handler
-	guarded    replaceableHandler // public, behind the access check in force
+	unguarded  web.Handler        // public, which opens channels on demand and passes those of other origins on
+	guarded    replaceableHandler // that, behind the access check in force
 	transcoder *transcoder        // runs the channels that have inputs
 	link       *link.Link         // to the other origin of a pair; nil: there is none
+	fleet      *fleet.Fleet       // nil: the origin has no database
 
 	storage storagePart
 	recordsPart
@@ -78,12 +81,13 @@ type originNode struct {
 	directory directoryPart
 
 	// What those parts add to the origin.
-	shared     []origin.Shared // that a pair keeps the same
-	ingest     web.Handler     // with beforeBody, what the ingest listener serves
-	beforeBody func(*web.Request) error
-	routes     []admin.Route
-	warners    []func() []string // of /-/ready
-	preparers  []func(c *changes, old, new *config.Origin) error
+	shared       []origin.Shared // that a pair keeps the same
+	ingest       web.Handler     // with beforeBody, what the ingest listener serves
+	beforeBody   func(*web.Request) error
+	folderIngest web.Handler
+	routes       []admin.Route
+	warners      []func() []string // of /-/ready
+	preparers    []func(c *changes, old, new *config.Origin) error
 }
 
 // inTurn calls the steps of an assembly until one fails.
@@ -141,8 +145,19 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	b.live.running = b.origin.RunningChannels
 	b.warners = append(b.warners, b.origin.ArchiveWarnings, b.origin.ClockWarnings)
 	b.life.onStop("store", func(context.Context) error { return b.origin.Close() })
-	b.transcoder, err = newTranscoder(b.log, b.o.Registry, &lineup{config: b.live.get, added: b.added, origin: b.origin}, b.origin.EncoderIngest())
-	if err != nil {
+	channels, encoderIngest := &lineup{config: b.live.get, added: b.added, origin: b.origin}, b.origin.EncoderIngest()
+	b.public, b.ingest, b.beforeBody, b.folderIngest = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody, b.origin.LocalIngest()
+	serveFleet := func() error { return nil }
+	if b.database != nil {
+		if serveFleet, err = b.joinFleet(b.o, b.database, channels, func() { b.transcoder.followFleet() }); err != nil {
+			return err
+		}
+		f := channels.fleet
+		encoderIngest, b.folderIngest = f.Encoders(encoderIngest), f.Folders(b.folderIngest, channels.uploadedWant)
+		b.ingest = f.Publishers(b.ingest, b.beforeBody, channels.uploadedWant)
+		b.fleet, b.directory.current, b.warners = f, f.Directory, append(b.warners, f.Warnings)
+	}
+	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, channels, encoderIngest); err != nil {
 		return err
 	}
 	b.demand.transcoder = b.transcoder
@@ -151,8 +166,11 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		return err
 	}
 	b.life.background("timers", b.origin.Run)
-	b.public, b.ingest, b.beforeBody = b.origin.Viewers(), b.origin.Ingest(), b.origin.BeforeBody
 	if err := inTurn(cfg, b.serveFilms, b.runJobs, b.servePlayout, b.serveCatalog, b.openDirectory, b.serveViewers); err != nil {
+		return err
+	}
+	b.routes = append(channels.withFleet(admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout), b.Node), b.routes...)
+	if err := serveFleet(); err != nil {
 		return err
 	}
 	b.life.onStop("blocked playlist requests", b.dismissWaiting)
@@ -179,7 +197,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		Status:  b.status,
 		Reload:  func() (any, error) { return b.Reload() },
 		Debug:   map[string]func() any{"streams": func() any { return b.origin.Streams() }},
-		API:     slices.Concat(admin.WithSchedules(admin.ChannelRoutes(b.origin, b.transcoder), b.playout.Playout), b.routes),
+		API:     b.routes,
 		Page: admin.Page{Name: b.name, Version: b.o.Version, Media: b.public,
 			Restricted: func() bool { return b.live.get().Access.Mode != config.AccessOpen }},
 		Log: b.log,
@@ -230,7 +248,11 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 		return err
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.viewers.addrs()
-	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.directory.Before(b.demand.viewers(b.public))))
+	if b.unguarded = b.demand.viewers(b.public); b.fleet != nil {
+		b.unguarded = b.fleet.Viewers(b.unguarded)
+		b.public = b.unguarded // the operator's page plays the channels of other origins too
+	}
+	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.directory.Before(b.unguarded)))
 	var h web.Handler = &b.guarded
 	if b.o.Viewers != nil {
 		h = b.o.Viewers(h)
@@ -246,7 +268,7 @@ func (b *originNode) watchFolder(cfg *config.Ingest) error {
 	}
 	f, err := folder.New(folder.Options{
 		Dir:         cfg.Watch.Dir,
-		Ingest:      b.origin.LocalIngest(),
+		Ingest:      b.folderIngest,
 		Published:   b.origin.LastPublished,
 		Poll:        cfg.Watch.Poll,
 		MaxChannels: cfg.MaxChannels,
@@ -309,7 +331,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 		c.add(apply, nil)
 	}
 	c.add(func() {
-		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.directory.Before(b.demand.viewers(b.public))))
+		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.directory.Before(b.unguarded)))
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
 			b.setPublishers(new.Ingest.Publishers)
 		}

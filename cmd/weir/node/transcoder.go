@@ -24,6 +24,7 @@ import (
 	"weir/internal/loop"
 	"weir/internal/web"
 	"weir/origin"
+	"weir/origin/fleet"
 )
 
 // transcoder has FFmpeg run the channels that have inputs. FFmpeg is looked for when the first one needs it, and
@@ -32,6 +33,8 @@ type transcoder struct {
 	log    *slog.Logger
 	ingest []web.Handler
 	lineup *lineup
+
+	takeThere fleet.Taker // nil: the node is in no fleet
 
 	mu         sync.Mutex        // guards overridden, unusable and ended, and setting channels
 	unusable   map[string]string // the added channels that were logged as unusable, and why
@@ -47,6 +50,9 @@ type transcoder struct {
 // newTranscoder returns one that pushes channels to these ingest handlers.
 func newTranscoder(log *slog.Logger, reg *prometheus.Registry, channels *lineup, ingest ...web.Handler) (*transcoder, error) {
 	t := &transcoder{log: log, ingest: ingest, lineup: channels, opened: make(chan struct{}), wake: make(chan struct{}, 1)}
+	if channels.fleet != nil {
+		t.takeThere = channels.fleet.Streams(t.takeHere, channels.streamedWant, publish.WithDatagrams)
+	}
 	return t, reg.Register(encoder.NewCollector(t.All)) // alerts fire without FFmpeg, too
 }
 
@@ -130,6 +136,20 @@ func (t *transcoder) open(ctx context.Context) (*encoder.Encoder, error) {
 
 // apply has the encoder run what the config in force and the API ask for.
 func (t *transcoder) apply() error {
+	if t.lineup.fleet != nil {
+		t.lineup.fleet.Refresh()
+	}
+	return t.follow()
+}
+
+// followFleet has the encoder run the channels that are placed on this node.
+func (t *transcoder) followFleet() {
+	if err := t.follow(); err != nil {
+		t.log.Error("channels cannot be changed", "error", err)
+	}
+}
+
+func (t *transcoder) follow() error {
 	loop.Wake(t.wake)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -263,10 +283,17 @@ func (t *transcoder) after(err error) error {
 
 // Status implements [admin.Encoder].
 func (t *transcoder) Status(name string) (encoder.Status, bool) {
+	l := t.lineup
 	if e := t.encoder.Load(); e != nil {
-		return e.Status(name)
+		if s, ok := e.Status(name); ok || l.fleet == nil {
+			return s, ok
+		}
 	}
-	c, ok := t.lineup.channels()[name]
+	c, ok := l.among(func(other string) bool { return other == name })[name]
+	if !ok && l.fleet != nil { // it may be in the config file of another node
+		p := l.fleet.Placement(name)
+		c.OnAir, ok = !l.added.IsStopped(name), p != nil && p.Cost > 0 && !l.fleet.Encodes(name)
+	}
 	return t.unencoded(name, &c), ok
 }
 
@@ -282,7 +309,7 @@ func (t *transcoder) All() (out []encoder.Status) {
 	return out
 }
 
-// unencoded returns the status of a channel while FFmpeg is being looked for, or is missing.
+// unencoded returns the status of a channel while FFmpeg is being looked for or is missing, or that is not placed here.
 func (t *transcoder) unencoded(name string, c *config.Channel) encoder.Status {
 	x := encoder.Status{Channel: name, State: encoder.Starting, Input: -1}
 	if x.OnDemand = t.lineup.origin != nil && lingerOf(t.lineup.config(), c) > 0; x.OnDemand {
@@ -333,13 +360,25 @@ func (t *transcoder) awaitEncoder(ctx context.Context) (*encoder.Encoder, error)
 	return nil, errors.New("FFmpeg is still being started: try again in a moment")
 }
 
-// take has a publisher's stream encoded.
+// take has a publisher's stream encoded, in a fleet by the channel's node.
 func (t *transcoder) take(ctx context.Context, p publish.Session, stream io.Reader) error {
+	if t.lineup.fleet == nil {
+		return t.takeHere(ctx, p.Channel, p.Publisher, stream)
+	}
+	if t.lineup.fleet.Placement(p.Channel) == nil { // a name that is refused gets no place
+		if _, err := t.lineup.pushed(p.Channel); err != nil {
+			return err
+		}
+	}
+	return t.takeThere(ctx, p.Channel, p.Publisher, stream)
+}
+
+func (t *transcoder) takeHere(ctx context.Context, channel, publisher string, stream io.Reader) error {
 	e, err := t.awaitEncoder(ctx)
 	if ctx.Err() != nil {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	return e.Take(ctx, p.Channel, p.Publisher, stream)
+	return e.Take(ctx, channel, publisher, stream)
 }

@@ -25,7 +25,7 @@ type Route struct {
 }
 
 // apiHandler serves the operator's API: requests that change something need the admin token, also
-// from this machine, and those that read need it from others. Every answer is JSON.
+// from this machine, and those that read need it from others. Every answer is JSON. Without a guard all may do all.
 func apiHandler(routes []Route, g *guard, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
 	var readable []string
@@ -58,9 +58,11 @@ func apiHandler(routes []Route, g *guard, log *slog.Logger) http.Handler {
 
 func serveAPI(w http.ResponseWriter, r *http.Request, call Call, g *guard, log *slog.Logger) {
 	changes := r.Method != http.MethodGet && r.Method != http.MethodHead
-	refused := g.mayRead(r)
-	if changes {
+	var refused *refusal
+	if g != nil && changes {
 		refused = g.mayChange(r)
+	} else if g != nil {
+		refused = g.mayRead(r)
 	}
 	if refused != nil {
 		if refused.status == http.StatusUnauthorized {

@@ -1,0 +1,230 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/web"
+	"weir/origin/fleet"
+)
+
+// fleetAPI makes the API about a node's channels one about those of its fleet.
+type fleetAPI struct{ fleet *fleet.Fleet }
+
+// WithFleet returns the routes about a fleet's nodes, and the given ones about channels so that the node which has a
+// channel serves them. It offers those to the other nodes.
+func WithFleet(routes []Route, f *fleet.Fleet, log *slog.Logger) []Route {
+	a := fleetAPI{f}
+	f.Offer(fleet.API, forNodes(routes, log))
+	out := slices.Clone(routes)
+	for i, route := range routes {
+		out[i].calls = maps.Clone(route.calls)
+		for method, local := range route.calls {
+			if out[i].calls[method] = a.atOrigin(local); route.path == api.ChannelsPath {
+				out[i].calls[method] = a.list(local)
+			}
+		}
+	}
+	one := api.FleetPath + "/nodes/{node}"
+	return append(out, []Route{
+		{api.FleetPath, map[string]Call{http.MethodGet: a.change(func(context.Context, string) error { return nil })}},
+		{one, map[string]Call{http.MethodDelete: a.change(f.Remove)}},
+		{one + "/drain", map[string]Call{http.MethodPost: a.change(func(ctx context.Context, node string) error { return f.Drain(ctx, node, true) })}},
+		{one + "/undrain", map[string]Call{http.MethodPost: a.change(func(ctx context.Context, node string) error { return f.Drain(ctx, node, false) })}},
+	}...)
+}
+
+// change returns a call that does something to a node, and responds with the fleet after that.
+func (a fleetAPI) change(do func(ctx context.Context, node string) error) Call {
+	return func(r *http.Request) (int, any, error) {
+		if err := do(r.Context(), r.PathValue("node")); err != nil {
+			return 0, nil, err
+		}
+		return http.StatusOK, a.fleet.Status(r.Context()), nil
+	}
+}
+
+// forNodes serves routes to the other nodes of a fleet, which have checked the operator's token.
+func forNodes(routes []Route, log *slog.Logger) web.Handler {
+	h := apiHandler(routes, nil, log)
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		w, target := httptest.NewRecorder(), url.URL{Path: req.Path, RawQuery: req.Query}
+		r, err := http.NewRequestWithContext(ctx, req.Method, target.RequestURI(), req.Body)
+		if err != nil {
+			return nil, err
+		}
+		if r.RemoteAddr = req.Remote.String(); r.Body == nil {
+			r.Body = http.NoBody
+		}
+		h.ServeHTTP(w, r)
+		return web.NewResponse(w.Code, web.Bytes(w.Body.Bytes())), nil
+	})
+}
+
+const (
+	callWithin  = 30 * time.Second // for a change at another node
+	showWithin  = 3 * time.Second  // for its status
+	maxResponse = 256 << 20
+)
+
+// decode reads another node's response into v, or returns its error.
+func decode(ctx context.Context, resp *web.Response, v any) error {
+	defer resp.Close()
+	var text []byte
+	if resp.Body != nil {
+		var err error
+		if text, err = web.ReadAll(ctx, resp.Body, maxResponse); err != nil {
+			return err
+		}
+	}
+	if resp.Status < http.StatusBadRequest {
+		return json.Unmarshal(text, v)
+	}
+	failure := api.Error{Text: strings.TrimSpace(string(text)), Reason: "internal"}
+	_ = json.Unmarshal(text, &failure) // else it is plain text
+	return api.Errorf(resp.Status, failure.Reason, "%s", failure.Text)
+}
+
+// atOrigin returns a call that the channel's origin serves, or local where that is this node or none.
+func (a fleetAPI) atOrigin(local Call) Call {
+	return func(r *http.Request) (status int, response any, err error) {
+		name, verb := r.PathValue("channel"), r.URL.Path[strings.LastIndexByte(r.URL.Path, '/'):]
+		ranges := verb == "/dateranges" && r.URL.Path != api.ChannelsPath+verb
+		if stored := r.Method != http.MethodGet && r.Method != http.MethodHead && !ranges && verb != "/switch"; stored {
+			if err := a.fleet.Writable(); err != nil { // or the origin would change, and the records would not
+				return 0, nil, err
+			}
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), callWithin)
+		defer cancel()
+		req := &web.Request{Method: strings.Replace(r.Method, http.MethodHead, http.MethodGet, 1), Path: r.URL.Path, Query: r.URL.RawQuery}
+		text, err := api.ReadText(r)
+		if err != nil {
+			return 0, nil, err
+		} else if len(text) > 0 {
+			req.Body = bytes.NewReader(text)
+		}
+		resp, err := a.fleet.Call(ctx, name, false, req)
+		switch {
+		case err != nil:
+		case resp == nil:
+			r.Body = io.NopCloser(bytes.NewReader(text))
+			status, response, err = local(r)
+		case ranges:
+			var raw json.RawMessage
+			status, err = resp.Status, decode(ctx, resp, &raw)
+			response = raw
+		default:
+			var c api.Channel
+			status, err = resp.Status, decode(ctx, resp, &c)
+			response = c
+		}
+		if c, ok := response.(api.Channel); ok && err == nil {
+			if r.Method == http.MethodPut {
+				_ = a.fleet.Place(ctx, name, nil) // its placement says why it has no place
+			}
+			return status, a.complete(ctx, c), nil
+		}
+		return status, response, err
+	}
+}
+
+// complete adds to a channel where it is, and what its encoder machine does.
+func (a fleetAPI) complete(ctx context.Context, c api.Channel) api.Channel {
+	c = a.placed(c)
+	if p := c.Placement; p != nil && p.Encoder != "" && p.Encoder != p.Origin {
+		ctx, cancel := context.WithTimeout(ctx, showWithin)
+		defer cancel()
+		var there api.Channel
+		resp, err := a.fleet.Call(ctx, c.Name, true, &web.Request{Method: http.MethodGet, Path: api.ChannelsPath + "/" + c.Name})
+		if resp != nil {
+			err = decode(ctx, resp, &there)
+		}
+		if c.Encoder = cmp.Or(there.Encoder, c.Encoder); err != nil {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("the status of its encoder on %s is missing: %v", p.Encoder, err))
+		}
+	}
+	return c
+}
+
+func (a fleetAPI) placed(c api.Channel) api.Channel {
+	if c.Placement = a.fleet.Placement(c.Name); c.Placement != nil && c.Placement.Problem != "" {
+		c.Warnings = append(c.Warnings, c.Placement.Problem)
+	}
+	return c
+}
+
+// list returns a call that lists each channel of the fleet as its origin and its encoder see it.
+func (a fleetAPI) list(local Call) Call {
+	return func(r *http.Request) (int, any, error) {
+		_, own, err := local(r)
+		if err != nil {
+			return 0, nil, err
+		}
+		lists, failures := a.gather(r.Context())
+		lists[a.fleet.Here()] = byName(own.(api.Channels))
+		out := api.Channels{Channels: []api.Channel{}}
+		for _, name := range a.fleet.Channels() {
+			p := cmp.Or(a.fleet.Placement(name), &api.Placement{})
+			c, listed := lists[p.Origin][name]
+			if !listed && lists[p.Origin] != nil && p.Cost == 0 {
+				continue // it was removed, and its placement is about to be
+			} else if !listed {
+				c = api.Channel{Name: name, State: api.Waiting, Renditions: []api.Rendition{}}
+			}
+			c.Encoder = cmp.Or(lists[p.Encoder][name].Encoder, c.Encoder)
+			if err := cmp.Or(failures[p.Origin], failures[p.Encoder]); err != nil {
+				c.Warnings = append(c.Warnings, "its status is missing: "+err.Error())
+			}
+			out.Channels = append(out.Channels, a.placed(c))
+		}
+		return http.StatusOK, out, nil
+	}
+}
+
+// gather returns the channels of each other place, or why they are missing.
+func (a fleetAPI) gather(ctx context.Context) (lists map[string]map[string]api.Channel, failures map[string]error) {
+	ctx, cancel := context.WithTimeout(ctx, showWithin)
+	defer cancel()
+	lists, failures = map[string]map[string]api.Channel{}, map[string]error{}
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for place, node := range a.fleet.Places() {
+		calls.Go(func() {
+			var all api.Channels
+			resp, err := a.fleet.Send(ctx, node, fleet.API, &web.Request{Method: http.MethodGet, Path: api.ChannelsPath})
+			if err == nil {
+				err = decode(ctx, resp, &all)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if failures[place] = err; err == nil {
+				lists[place] = byName(all)
+			}
+		})
+	}
+	calls.Wait()
+	return lists, failures
+}
+
+func byName(all api.Channels) map[string]api.Channel {
+	named := make(map[string]api.Channel, len(all.Channels))
+	for _, c := range all.Channels {
+		named[c.Name] = c
+	}
+	return named
+}

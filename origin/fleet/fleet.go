@@ -1,0 +1,297 @@
+// Package fleet spreads live channels over the origins and encoder machines that share a database.
+//
+// Each node keeps a record that describes it and a lease that shows it to be alive. The first live origin by name
+// places the channels: it writes a record for each, which says where it is encoded and published. All writes name the
+// version that they replace, so two nodes that place at once do no harm. Each node runs what the records give it, and
+// passes requests for other channels on to their nodes.
+//
+// It promises that a channel stays where it is while that place works, that it moves only to a place with room, and
+// that a node without the database goes on with what it knew last.
+//
+// Its exported names are for cmd/weir, and may change in any release.
+package fleet
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/faultlog"
+	"weir/internal/loop"
+	"weir/internal/records"
+	"weir/internal/web"
+)
+
+// The kinds of the fleet's records and leases.
+const (
+	kindNode      = "node"      // a record and a lease, by the node's name
+	kindDrained   = "drained"   // a record, by the node's name
+	kindPlacement = "placement" // a record, by the channel's name
+	kindProgress  = "progress"  // a lease, by the node's name
+)
+
+// A Node is what an origin or an encoder machine offers.
+type Node struct {
+	Address  string          `json:"address"` // from [Options]
+	Version  string          `json:"version,omitempty"`
+	Origin   bool            `json:"origin,omitempty"`   // else it only encodes
+	Pair     string          `json:"pair,omitempty"`     // the name of its pair of origins
+	Capacity float64         `json:"capacity,omitempty"` // for encoding, in percent of a core; 0: it does not encode
+	Channels int             `json:"channels,omitempty"` // how many it may publish
+	Labels   []string        `json:"labels,omitempty"`
+	File     map[string]Want `json:"file,omitempty"` // the channels that its config file defines
+}
+
+// A Want is what a channel needs.
+type Want struct {
+	Cost   float64  `json:"cost,omitempty"`   // of encoding it, in percent of a core; 0: weir does not encode it
+	Needs  []string `json:"needs,omitempty"`  // labels of the node that encodes it, or else of its origin
+	Pair   bool     `json:"pair,omitempty"`   // a pair of origins has to publish it
+	Local  bool     `json:"local,omitempty"`  // its origin has to encode it
+	Pushed bool     `json:"pushed,omitempty"` // it has no definition: a publisher started it
+	Digest string   `json:"digest,omitempty"` // of its definition in a config file
+}
+
+// Options configures a [Fleet].
+type Options struct {
+	Name    string        // of this node
+	Address string        // where other nodes reach its [Fleet.Handler]
+	ID      func() string // of the fleet
+	Records records.Store
+	Leases  records.Leases
+	Lease   time.Duration // how long a silent node keeps its channels. 0: 4 s
+
+	Self   func() Node            // describes this node; called again after [Fleet.Refresh]
+	Added  func() map[string]Want // the channels that the API added; likewise
+	Origin Origin                 // nil: the node only encodes
+	// Changed is called when [Fleet.Encodes] gives other results; nil: the node does not encode.
+	Changed func()
+	// Dial returns a client of the [Fleet.Handler] of the node at an address.
+	Dial func(address string) web.Handler
+
+	Log        *slog.Logger          // nil: discard
+	Registerer prometheus.Registerer // nil: no metrics
+}
+
+// A Fleet is one node's part in its fleet.
+type Fleet struct {
+	o        Options
+	metrics  *metrics
+	faults   faultlog.Log
+	services map[Service]web.Handler
+	host     *host // nil: the node only encodes
+	wake     chan struct{}
+	stale    atomic.Bool // self and added have to be read again
+	stopping atomic.Bool
+	beating  sync.Mutex // held during a renewal, so that an older one does not undo Leave
+	pulse    atomic.Pointer[pulse]
+	view     atomic.Pointer[view]
+
+	turn  sync.Mutex // held while the node catches up or writes placements; guards what follows
+	feeds []*records.Feed
+	known facts
+	dirty bool // known differs from the view
+	self  Node
+}
+
+// A stored is a value with the version of its record.
+type stored[T any] struct {
+	value   T
+	version int64
+}
+
+// facts are all that placing depends on.
+type facts struct {
+	nodes   map[string]stored[Node]
+	drained map[string]stored[bool]
+	placed  map[string]stored[Placement]
+	added   map[string]Want
+	pulse   *pulse
+}
+
+// New returns a Fleet that knows no channels until it runs.
+func New(o Options) *Fleet {
+	o.Log, o.Lease = cmp.Or(o.Log, slog.New(slog.DiscardHandler)), cmp.Or(o.Lease, 4*time.Second)
+	f := &Fleet{o: o, metrics: newMetrics(o.Registerer), services: map[Service]web.Handler{}, wake: make(chan struct{}, 1)}
+	if o.Origin != nil {
+		f.host = newHost(&f.o)
+	}
+	f.known = facts{pulse: &pulse{}, nodes: follow[Node](f, kindNode), drained: follow[bool](f, kindDrained), placed: follow[Placement](f, kindPlacement)}
+	f.stale.Store(true)
+	f.pulse.Store(f.known.pulse)
+	f.view.Store(f.newView(nil))
+	return f
+}
+
+// follow returns a map that a new feed keeps equal to the records of a kind.
+func follow[T any](f *Fleet, kind string) map[string]stored[T] {
+	all := map[string]stored[T]{}
+	f.feeds = append(f.feeds, records.NewFeed(f.o.Records, kind, func(changes []records.Record) {
+		f.dirty = true
+		for _, r := range changes {
+			s := stored[T]{version: r.Version}
+			if r.Value == nil {
+				delete(all, r.Key)
+			} else if err := json.Unmarshal(r.Value, &s.value); err != nil {
+				f.o.Log.Error("a record of the fleet cannot be read, and is passed over", "record", kind+" "+r.Key, "error", err)
+			} else {
+				all[r.Key] = s
+			}
+		}
+	}))
+	return all
+}
+
+// Refresh has the node call Options.Self and Options.Added again. It does not block.
+func (f *Fleet) Refresh() {
+	f.stale.Store(true)
+	loop.Wake(f.wake)
+}
+
+// Started reports whether the node knows which channels it has, from the database or from its last copy.
+func (f *Fleet) Started() bool { return f.view.Load().started }
+
+// Run keeps the node in its fleet until ctx is done.
+func (f *Fleet) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	f.beat(ctx) // a node whose name is taken starts no channels
+	running.Go(func() { f.keepBeating(ctx) })
+	for {
+		nodes, drained, placed := f.o.Records.Changed(kindNode), f.o.Records.Changed(kindDrained), f.o.Records.Changed(kindPlacement)
+		if err := f.step(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, records.ErrChanged) {
+			f.faults.Any("step").Warn(f.o.Log, "channels cannot be placed", "error", err)
+		}
+		select {
+		case <-nodes:
+		case <-drained:
+		case <-placed:
+		case <-f.wake:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// step puts in force what is known, and writes what this node has to.
+func (f *Fleet) step(ctx context.Context) error {
+	f.turn.Lock()
+	defer f.turn.Unlock()
+	if err := f.catchUp(ctx); err != nil || !f.known.pulse.holds() {
+		return err
+	}
+	if err := f.announce(ctx); err != nil {
+		return err
+	}
+	if f.host != nil {
+		if err := f.write(ctx, f.host.sweep(ctx, f.view.Load())); err != nil {
+			return err
+		}
+	}
+	v := f.view.Load()
+	if !f.known.pulse.steady || v.placer != f.o.Name {
+		return nil
+	}
+	if err := f.write(ctx, v.plan.moves); err != nil {
+		return err
+	}
+	for name := range f.known.nodes {
+		if f.known.pulse.states[name] == "" {
+			return f.removeNode(ctx, name)
+		}
+	}
+	return nil
+}
+
+// catchUp reads the node's copy of the records, and has the origin and the encoder follow it. It does not wait for the
+// database, unless a channel has moved here.
+func (f *Fleet) catchUp(ctx context.Context) error {
+	if f.pulse.Load().isZero() {
+		return unavailable(errStarting)
+	}
+	for _, feed := range f.feeds {
+		if err := feed.Sync(ctx); err != nil {
+			return err
+		}
+	}
+	if f.stale.Swap(false) {
+		f.self, f.known.added, f.dirty = f.o.Self(), f.o.Added(), true
+		f.self.Address, f.self.Origin = f.o.Address, f.o.Origin != nil
+	}
+	p := f.pulse.Load()
+	f.dirty = f.dirty || p.takenBy != f.known.pulse.takenBy || p.steady != f.known.pulse.steady || p.holds() != f.known.pulse.holds() || !maps.Equal(p.states, f.known.pulse.states)
+	if f.known.pulse = p; f.dirty {
+		f.dirty = false
+		f.enact(ctx, f.newView(f.view.Load()))
+	}
+	return nil
+}
+
+// announce writes the node's record if that is out of date. With it the node takes the channels that it had before it
+// joined the fleet, since their past is on its disk.
+func (f *Fleet) announce(ctx context.Context) error {
+	old, known := f.known.nodes[f.o.Name]
+	if known && bytes.Equal(encode(old.value), encode(f.self)) {
+		return nil
+	}
+	if err := f.put(ctx, kindNode, f.o.Name, f.self); err != nil || known || f.o.Origin == nil {
+		return err
+	}
+	here, had := placeOf(f.o.Name, &f.self), map[string]Placement{}
+	for _, name := range f.o.Origin.RunningChannels() {
+		if _, placed := f.known.placed[name]; !placed {
+			had[name] = Placement{Origin: here, Encoder: here, Want: Want{Pushed: true}}
+		}
+	}
+	return f.write(ctx, had)
+}
+
+// put replaces a record whatever it says, or removes it if value is nil, and catches up.
+func (f *Fleet) put(ctx context.Context, kind, key string, value any) error {
+	old, err := f.o.Records.Get(ctx, kind, key)
+	if err != nil {
+		return err
+	}
+	c := records.Change{Kind: kind, Key: key, Replaces: old.Version}
+	if value != nil {
+		c.Value = encode(value)
+	}
+	if err := f.o.Records.Write(ctx, c); err != nil {
+		return err
+	}
+	return f.catchUp(ctx)
+}
+
+// write stores placements, with a new generation where the origin changes, and catches up.
+func (f *Fleet) write(ctx context.Context, moves map[string]Placement) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	var changes []records.Change
+	for _, name := range slices.Sorted(maps.Keys(moves)) {
+		p, old := moves[name], f.known.placed[name]
+		if p.Generation, p.Former = old.value.Generation, old.value.Former; p.Origin != old.value.Origin && p.Origin != "" {
+			p.Generation, p.Former = p.Generation+1, old.value.Origin
+		}
+		changes = append(changes, records.Change{Kind: kindPlacement, Key: name, Value: encode(p), Replaces: old.version})
+	}
+	if err := f.o.Records.Write(ctx, changes...); err != nil {
+		return err
+	}
+	return f.catchUp(ctx)
+}
+
+func encode(v any) json.RawMessage {
+	text, _ := json.Marshal(v) // the fleet's types have only plain fields
+	return text
+}

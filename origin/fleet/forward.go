@@ -1,0 +1,263 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"weir/internal/web"
+	"weir/origin/internal/ingest"
+)
+
+// A Service is what a node does for other nodes. It is the first part of the paths that [Fleet.Handler] serves.
+type Service string
+
+// The services. A node passes no request on that came from another node, so none goes round in a circle.
+const (
+	API Service = "api" // the operator's, without a check of the token
+
+	viewers    Service = "viewers"
+	publishers Service = "publishers" // uploads with a publisher's key
+	encoders   Service = "encoders"   // uploads of weir's encoders
+	folders    Service = "folders"    // uploads from watched folders
+	streams    Service = "streams"    // MPEG-TS of RTMP and SRT publishers
+	ping       Service = "ping"
+)
+
+// fromField names the place that sends a request.
+const fromField = "Weir-From"
+
+// Offer has h serve the other nodes. It is called before the node runs.
+func (f *Fleet) Offer(s Service, h web.Handler) { f.services[s] = h }
+
+// Handler serves the other nodes. It checks no access: its listener does.
+func (f *Fleet) Handler() web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		name, path, _ := strings.Cut(strings.TrimPrefix(req.Path, "/"), "/")
+		h := f.services[Service(name)]
+		if Service(name) == ping {
+			return web.Text(http.StatusOK, f.o.Name), nil
+		} else if h == nil {
+			return nil, web.Errorf(http.StatusNotImplemented, "node %s does not offer %.20q", f.o.Name, name)
+		}
+		req.Path, req.Sent = "/"+path, ""
+		return h.Serve(ctx, req)
+	})
+}
+
+// Send has another node serve a request. Its errors have status 503.
+func (f *Fleet) Send(ctx context.Context, node string, s Service, req *web.Request) (*web.Response, error) {
+	v := f.view.Load()
+	out := &web.Request{Method: req.Method, Path: "/" + string(s) + req.Path, Query: req.Query, Header: req.Header.Clone(), Body: req.Body, Blocks: s != API}
+	out.Header.Set(fromField, v.here)
+	f.metrics.forwarded.WithLabelValues(string(s)).Inc()
+	resp, err := f.o.Dial(v.nodes[node].value.Address).Serve(ctx, out)
+	if err == nil {
+		return resp, nil
+	}
+	if ctx.Err() == nil {
+		f.faults.Of("forward", node).Warn(f.o.Log, "a node of the fleet cannot be reached (fleet.listen, fleet.advertise)", "node", node, "error", err)
+	}
+	if errors.Is(context.Cause(ctx), errMoved) {
+		return nil, unavailable(errMoved)
+	}
+	return nil, unavailable(fmt.Errorf("node %s cannot be reached", node))
+}
+
+// sendTo has a node of a place serve a request about a channel, for as long as the channel stays there. Of a pair, the
+// second origin gets a request that the first has not begun to read.
+func (f *Fleet) sendTo(ctx context.Context, v *view, place, channel string, s Service, req *web.Request) (resp *web.Response, err error) {
+	ctx, cancel := f.whilePlaced(ctx, v, channel)
+	defer cancel()
+	body := &watchedBody{Reader: req.Body}
+	if req.Body != nil {
+		req = new(*req)
+		req.Body = body
+	}
+	err = unavailable(fmt.Errorf("%s has left the fleet", place))
+	for _, node := range v.nodesOf(place) {
+		if resp, err = f.Send(ctx, node, s, req); err == nil || body.begun.Load() {
+			return resp, err
+		}
+	}
+	return nil, err
+}
+
+type watchedBody struct {
+	io.Reader
+	begun atomic.Bool
+}
+
+// Read implements [io.Reader].
+func (b *watchedBody) Read(p []byte) (int, error) {
+	b.begun.Store(true)
+	return b.Reader.Read(p)
+}
+
+// channelOf returns the channel in a path below a prefix, without the name of its encoder.
+func channelOf(path, prefix string) string {
+	rest, ok := strings.CutPrefix(path, prefix)
+	if end := strings.IndexAny(rest, "/@"); ok && end > 0 {
+		return rest[:end]
+	}
+	return ""
+}
+
+// Viewers returns a handler that has each live channel's origin serve it, and local all else. It is called once.
+func (f *Fleet) Viewers(local web.Handler) web.Handler {
+	f.Offer(viewers, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if channel := channelOf(req.Path, "/live/"); channel != "" && isPlaylist(req) && !f.await(ctx, func(v *view) bool { return v.publishes(channel) }) {
+			return nil, unavailable(errMoved)
+		}
+		return local.Serve(ctx, req)
+	}))
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		channel := channelOf(req.Path, "/live/")
+		if channel == "" {
+			return local.Serve(ctx, req)
+		} else if !f.await(ctx, func(v *view) bool { return v.started }) {
+			return nil, unavailable(errStarting)
+		}
+		v := f.view.Load()
+		s, placed := v.placed[channel]
+		if !placed && v.defines(channel) {
+			return nil, unavailable(fmt.Errorf("channel %s has no origin yet", channel))
+		} else if !placed {
+			return local.Serve(ctx, req) // the bucket may have its past
+		}
+		from := func(place string) (*web.Response, error) {
+			if place == v.here {
+				return local.Serve(ctx, req)
+			}
+			return f.sendTo(ctx, v, place, channel, viewers, viewersRequest(req))
+		}
+		resp, err := from(s.value.Origin)
+		lacks := err != nil && (web.StatusOf(err) == http.StatusNotFound || web.ReasonOf(err) == reasonNoOrigin) || err == nil && resp.Status == http.StatusNotFound
+		if !lacks || isPlaylist(req) || !slices.ContainsFunc(v.nodesOf(s.value.Former), func(node string) bool { return v.state(node) != Dead }) {
+			return resp, err
+		}
+		// A player may still request the media that the former origin listed.
+		former, failure := from(s.value.Former)
+		if failure != nil || former.Status >= http.StatusBadRequest {
+			if failure == nil {
+				former.Close()
+			}
+			return resp, err
+		}
+		if err == nil {
+			resp.Close()
+		}
+		return former, nil
+	})
+}
+
+func isPlaylist(req *web.Request) bool { return strings.HasSuffix(req.Path, ".m3u8") }
+
+// viewersRequest returns what an origin's response depends on in a viewer's request.
+func viewersRequest(req *web.Request) *web.Request {
+	out := &web.Request{Method: req.Method, Path: req.Path, Query: req.Query}
+	for _, name := range [...]string{"Accept-Encoding", "Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "CDN-Loop"} {
+		if v := req.Header.Get(name); v != "" {
+			out.Header.Set(name, v)
+		}
+	}
+	return out
+}
+
+// Publishers returns a handler that passes each upload to its channel's origin, which checks the key again. A channel
+// that has none is placed, here if possible, with the needs that want returns. admit is the origin's BeforeBody.
+func (f *Fleet) Publishers(local web.Handler, admit func(*web.Request) error, want func(channel string) Want) web.Handler {
+	f.Offer(publishers, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if err := admit(req); err != nil {
+			return nil, err
+		}
+		return f.receive(ctx, req.Admitted.(ingest.Target).Channel, local, req)
+	}))
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if req.Admitted == nil {
+			if err := admit(req); err != nil {
+				return nil, err
+			}
+		}
+		return f.upload(ctx, req.Admitted.(ingest.Target).Channel, want, publishers, local, req)
+	})
+}
+
+// Folders is [Fleet.Publishers] for a watched folder, which has no key.
+func (f *Fleet) Folders(local web.Handler, want func(channel string) Want) web.Handler {
+	f.Offer(folders, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		return f.receive(ctx, channelOf(req.Path, "/ingest/"), local, req)
+	}))
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		return f.upload(ctx, channelOf(req.Path, "/ingest/"), want, folders, local, req)
+	})
+}
+
+// Encoders returns the handler to which this node's encoder pushes. An origin takes a channel only from the node that
+// is to encode it, so one that has lost the database does not disturb its successor. local is nil without an origin.
+func (f *Fleet) Encoders(local web.Handler) web.Handler {
+	if local != nil {
+		f.Offer(encoders, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+			channel, from := channelOf(req.Path, "/ingest/"), req.Header.Get(fromField)
+			if !f.await(ctx, func(v *view) bool { return v.placed[channel].value.Encoder == from }) {
+				return nil, unavailable(errMoved)
+			}
+			return f.receive(ctx, channel, local, req)
+		}))
+	}
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		channel := channelOf(req.Path, "/ingest/")
+		if !f.Encodes(channel) {
+			return nil, unavailable(errMoved)
+		}
+		return f.upload(ctx, channel, nil, encoders, local, req)
+	})
+}
+
+// upload has a channel's origin serve an encoder's request.
+func (f *Fleet) upload(ctx context.Context, channel string, want func(string) Want, s Service, local web.Handler, req *web.Request) (*web.Response, error) {
+	pushes := req.Method == http.MethodPut || req.Method == http.MethodPost
+	if _, placed := f.view.Load().placed[channel]; !placed && want != nil && pushes && channel != "" {
+		if err := f.Place(ctx, channel, new(want(channel))); err != nil {
+			f.faults.Of("place", channel).Warn(f.o.Log, "upload refused", "channel", channel, "error", err)
+			return nil, err
+		}
+	}
+	v := f.view.Load()
+	if p, placed := v.placed[channel]; placed && !v.publishes(channel) {
+		return f.sendTo(ctx, v, p.value.Origin, channel, s, req)
+	}
+	if local == nil {
+		return nil, unavailable(errMoved)
+	}
+	return local.Serve(ctx, req)
+}
+
+// receive serves an upload that another node has passed on.
+func (f *Fleet) receive(ctx context.Context, channel string, local web.Handler, req *web.Request) (*web.Response, error) {
+	if !f.await(ctx, func(v *view) bool { return v.publishes(channel) }) {
+		return nil, unavailable(errMoved)
+	}
+	return local.Serve(ctx, req)
+}
+
+// Call has the origin of a channel serve a request of the API, or with encoder the machine that encodes it. The response
+// is nil if that is this node or none that is alive.
+func (f *Fleet) Call(ctx context.Context, channel string, encoder bool, req *web.Request) (*web.Response, error) {
+	v := f.view.Load()
+	p := v.placed[channel].value
+	place := p.Origin
+	if encoder {
+		place = cmp.Or(p.Encoder, place)
+	}
+	if nodes := v.nodesOf(place); place == v.here || len(nodes) == 0 || v.state(nodes[0]) == Dead {
+		return nil, nil
+	}
+	return f.sendTo(ctx, v, place, channel, API, req)
+}

@@ -1,0 +1,210 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/internal/backoff"
+	"weir/internal/faultlog"
+	"weir/internal/records"
+	"weir/origin"
+)
+
+// An Origin publishes the channels that are placed on this node. [origin.Moves] describes its first three methods.
+type Origin interface {
+	Continue(channel string, generation uint64, checkpoint []byte) error
+	Checkpoint(channel string) []byte
+	Yield(channel string)
+	// RunningChannels returns the channels that it has.
+	RunningChannels() []string
+	// Idle reports whether a channel has nothing for viewers, and no state that an operator set.
+	Idle(channel string) bool
+}
+
+// A host has an origin follow the placements. It stores the checkpoints of the origin's channels in the note of a lease,
+// since they change too often to be records. Its calls do not overlap.
+type host struct {
+	o      *Options
+	faults faultlog.Log
+
+	held  map[string]uint64     // the generations that the origin has; 0: it has yielded the channel
+	saved map[string]checkpoint // of its channels, and for a while of those that have left
+	idle  map[string]time.Time  // since when a channel has been idle and without a definition
+	swept time.Time
+}
+
+// A checkpoint says how far a generation of a channel has come.
+type checkpoint struct {
+	Generation uint64 `json:"generation"`
+	Final      bool   `json:"final,omitempty"` // its origin has stopped it
+	Data       []byte `json:"data"`
+
+	at time.Time // when it was made
+}
+
+const (
+	sweepEvery   = 2 * time.Second
+	keepFormer   = time.Minute // for the successor to read
+	releaseAfter = time.Minute // an idle channel loses its place
+)
+
+func newHost(o *Options) *host {
+	return &host{o: o, held: map[string]uint64{}, saved: map[string]checkpoint{}}
+}
+
+// follow has the origin stop the channels that are not its own in v, also those that it has restored from its disk, and
+// continue those that are.
+func (h *host) follow(ctx context.Context, v *view) {
+	left := false
+	for _, name := range slices.AppendSeq(h.o.Origin.RunningChannels(), maps.Keys(h.held)) {
+		_, placed := v.placed[name]
+		if generation, held := h.held[name]; !v.publishes(name) && (generation != 0 || placed && !held) {
+			h.o.Origin.Yield(name)
+			if h.held[name] = 0; generation != 0 {
+				h.note(name, generation, true)
+				left = true
+			}
+		}
+		if !placed {
+			delete(h.held, name)
+		}
+	}
+	if left {
+		h.save(ctx, v)
+	}
+	var gained []string
+	for name, s := range v.placed {
+		if v.publishes(name) && h.held[name] != s.value.Generation {
+			gained = append(gained, name)
+		}
+	}
+	latest := h.inherit(ctx, v, gained)
+	for _, name := range gained {
+		c := latest[name]
+		c.at, h.held[name] = time.Now(), v.placed[name].value.Generation
+		h.saved[name] = c
+		h.start(name, c.Data)
+	}
+}
+
+// start has the origin continue a channel that it holds.
+func (h *host) start(name string, from []byte) {
+	err := h.o.Origin.Continue(name, h.held[name], from)
+	if err != nil && !errors.Is(err, origin.ErrCheckpoint) { // its disk may be from another fleet, with later generations
+		h.o.Origin.Yield(name)
+		err = h.o.Origin.Continue(name, h.held[name], from)
+	}
+	if err != nil && !errors.Is(err, origin.ErrRemoved) {
+		h.faults.Of("continue", name).Error(h.o.Log, "channel cannot continue here as it should", "channel", name, "error", err)
+	}
+}
+
+// inherit returns the latest checkpoints of channels that have come here. It waits a moment for the final ones of a
+// former origin that is alive, after which no numbers are skipped.
+func (h *host) inherit(ctx context.Context, v *view, channels []string) (latest map[string]checkpoint) {
+	if len(channels) == 0 || !v.pulse.holds() {
+		return nil
+	}
+	expected := func(name string) bool {
+		p, c := v.placed[name].value, latest[name]
+		former := v.nodesOf(p.Former)
+		return len(former) > 0 && v.state(former[0]) != Dead && c.Generation == p.Generation-1 && !c.Final
+	}
+	for until := time.Now().Add(h.o.Lease / 4); ; {
+		latest = h.read(ctx)
+		if !slices.ContainsFunc(channels, expected) || time.Now().After(until) || !backoff.Sleep(ctx, h.o.Lease/100) {
+			return latest
+		}
+	}
+}
+
+// read returns the checkpoint of each channel's latest generation, as far as the database has them.
+func (h *host) read(ctx context.Context) map[string]checkpoint {
+	ctx, cancel := context.WithTimeout(ctx, h.o.Lease)
+	defer cancel()
+	leases, err := h.o.Leases.Leases(ctx, kindProgress)
+	if err != nil {
+		h.o.Log.Warn("checkpoints cannot be read: channels start with numbers by the clock", "error", err)
+	}
+	slices.SortFunc(leases, func(a, b records.Lease) int { return cmp.Compare(a.For, b.For) }) // of a pair's two, the later counts
+	latest := map[string]checkpoint{}
+	for _, l := range leases {
+		var all map[string]checkpoint
+		if err := json.Unmarshal(l.Note, &all); err != nil {
+			h.o.Log.Warn("checkpoints of an origin cannot be read", "origin", l.Key, "error", err)
+		}
+		for name, c := range all {
+			if have := latest[name]; c.Data != nil && (c.Generation > have.Generation || c.Generation == have.Generation && !have.Final) {
+				latest[name] = c
+			}
+		}
+	}
+	return latest
+}
+
+// note takes a checkpoint of a channel, and reports whether the origin had one.
+func (h *host) note(name string, generation uint64, final bool) bool {
+	data := h.o.Origin.Checkpoint(name)
+	if data != nil {
+		h.saved[name] = checkpoint{Generation: generation, Final: final, Data: data, at: time.Now()}
+	}
+	return data != nil
+}
+
+// maxNote is how many bytes of checkpoints fit into one note, with room for their names and for base64.
+const maxNote = records.MaxValue / 2
+
+// save stores the checkpoints, in as many leases as they need.
+func (h *host) save(ctx context.Context, v *view) {
+	maps.DeleteFunc(h.saved, func(_ string, c checkpoint) bool { return time.Since(c.at) > keepFormer })
+	if !v.pulse.holds() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, sweepEvery)
+	defer cancel()
+	notes, size := []map[string]checkpoint{{}}, 0
+	for name, c := range h.saved {
+		if size += len(name) + len(c.Data); size > maxNote {
+			notes, size = append(notes, map[string]checkpoint{}), len(name)+len(c.Data)
+		}
+		notes[len(notes)-1][name] = c
+	}
+	key := h.o.Name
+	for _, note := range notes {
+		if _, err := h.o.Leases.Hold(ctx, records.Lease{Kind: kindProgress, Key: key, Holder: h.o.Name, Note: encode(note), For: keepFormer}); err != nil {
+			h.faults.Any("save").Warn(h.o.Log, "checkpoints cannot be stored: a channel that moves now skips more numbers", "error", err)
+			return
+		}
+		key += "+"
+	}
+}
+
+// sweep stores new checkpoints if it is time for that. It returns an empty placement for each channel that has been idle
+// for long, and that neither the API nor a config file defines.
+func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
+	now := time.Now()
+	if now.Sub(h.swept) < sweepEvery {
+		return nil
+	}
+	idle, released := map[string]time.Time{}, map[string]Placement{}
+	for name, generation := range h.held {
+		switch {
+		case generation == 0:
+		case !v.defines(name) && h.o.Origin.Idle(name):
+			if idle[name] = cmp.Or(h.idle[name], now); now.Sub(idle[name]) >= releaseAfter {
+				released[name] = Placement{}
+			}
+			h.note(name, generation, false)
+		case !h.note(name, generation, false): // it was removed, and is used again
+			h.start(name, nil)
+		}
+	}
+	h.idle, h.swept = idle, now
+	h.save(ctx, v)
+	return released
+}

@@ -1,0 +1,179 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/api"
+	"weir/internal/web"
+)
+
+// Status returns the nodes, and the channels that have a problem. It checks that this node reaches the others.
+func (f *Fleet) Status(ctx context.Context) api.Fleet {
+	v := f.view.Load()
+	out := api.Fleet{Node: f.o.Name, Nodes: []api.FleetNode{}, Problems: v.problems()}
+	for _, name := range slices.Sorted(maps.Keys(v.nodes)) {
+		n := v.nodes[name].value
+		at := v.plan.places[placeOf(name, &n)]
+		x := api.FleetNode{Name: name, State: string(v.state(name)), Origin: n.Origin, Pair: n.Pair, Address: n.Address, Version: n.Version,
+			Labels: n.Labels, Capacity: n.Capacity}
+		x.Channels, x.Load = v.usage(at.name)
+		out.Nodes = append(out.Nodes, x)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	var pings sync.WaitGroup
+	for i, n := range out.Nodes {
+		if n.Name != f.o.Name && n.State != string(Dead) {
+			pings.Go(func() {
+				name, _, err := web.Fetch(ctx, f.o.Dial(n.Address), &web.Request{Method: http.MethodGet, Path: "/" + string(ping)}, 1<<10)
+				if err != nil {
+					out.Nodes[i].Trouble = fmt.Sprintf("%s cannot reach it (fleet.advertise): %v", f.o.Name, err)
+				} else if other := strings.TrimSpace(string(name)); other != n.Name {
+					out.Nodes[i].Trouble = fmt.Sprintf("%s responds at its address (fleet.advertise)", other)
+				}
+			})
+		}
+	}
+	pings.Wait()
+	return out
+}
+
+// usage returns how many channels a place publishes or encodes, and what encoding them costs.
+func (v *view) usage(place string) (channels int, load float64) {
+	for _, s := range v.placed {
+		if s.value.Encoder == place {
+			load += s.value.Want.Cost
+		}
+		if s.value.Encoder == place || s.value.Origin == place {
+			channels++
+		}
+	}
+	return channels, load
+}
+
+func (v *view) problems() (all []string) {
+	if v.pulse.takenBy != "" {
+		all = append(all, "this node runs no channels: the one at "+v.pulse.takenBy+" has its name (fleet.name)")
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.plan.problems)) {
+		if v.pulse.states != nil { // else the node does not know which others are alive
+			all = append(all, "channel "+name+": "+v.plan.problems[name])
+		}
+	}
+	return all
+}
+
+// maxWarnings is how many problems a readiness check shows.
+const maxWarnings = 5
+
+// Warnings returns what operators have to fix.
+func (f *Fleet) Warnings() []string {
+	all := f.view.Load().problems()
+	if len(all) > maxWarnings {
+		return append(all[:maxWarnings], fmt.Sprintf("%d more channels are not placed as they should be (weir fleet status)", len(all)-maxWarnings))
+	}
+	return all
+}
+
+// Channels returns the names of the fleet's channels, in order.
+func (f *Fleet) Channels() []string { return slices.Sorted(maps.Keys(f.view.Load().plan.wants)) }
+
+// Placement returns where a channel is; nil: the fleet has no such channel.
+func (f *Fleet) Placement(channel string) *api.Placement {
+	v := f.view.Load()
+	w, known := v.plan.wants[channel]
+	if !known {
+		return nil
+	}
+	p := v.placed[channel].value
+	out := &api.Placement{Origin: p.Origin, Generation: p.Generation, Cost: w.Cost, Problem: v.plan.problems[channel]}
+	if w.Cost > 0 {
+		out.Encoder = p.Encoder
+	}
+	return out
+}
+
+// Places returns a node that is not dead for each place but this node's.
+func (f *Fleet) Places() map[string]string {
+	v, nodes := f.view.Load(), map[string]string{}
+	for name, at := range v.plan.places {
+		if name != v.here && v.state(at.nodes[0]) != Dead {
+			nodes[name] = at.nodes[0]
+		}
+	}
+	return nodes
+}
+
+// Here returns the name of this node's place.
+func (f *Fleet) Here() string { return f.view.Load().here }
+
+// Writable returns an error with status 503 while the node does not reach the database.
+func (f *Fleet) Writable() error {
+	if p := f.pulse.Load(); p.err != nil {
+		return api.Errorf(http.StatusServiceUnavailable, cmp.Or(web.ReasonOf(p.err), "database"), "nothing is changed: %w", p.err)
+	}
+	return nil
+}
+
+// Drain moves a node's channels to others that have room and keeps new ones away, also after a restart, or undoes that.
+func (f *Fleet) Drain(ctx context.Context, node string, drained bool) error {
+	var value any
+	if drained {
+		value = true
+	}
+	err := f.change(node, func() error { return f.put(ctx, kindDrained, node, value) })
+	if err != nil {
+		return err
+	}
+	return f.evacuate(ctx, node)
+}
+
+// evacuate writes the moves that the plan has for a node's channels.
+func (f *Fleet) evacuate(ctx context.Context, node string) error {
+	return f.place(ctx, func(v *view) map[string]Placement {
+		place, moves := placeOf(node, new(v.nodes[node].value)), maps.Clone(v.plan.moves)
+		maps.DeleteFunc(moves, func(name string, _ Placement) bool {
+			return v.placed[name].value.Origin != place && v.placed[name].value.Encoder != place
+		})
+		return moves
+	})
+}
+
+// Remove forgets a dead node, and the channels that only its config file has.
+func (f *Fleet) Remove(ctx context.Context, node string) error {
+	return f.change(node, func() error {
+		if f.known.state(node) != Dead {
+			return api.Errorf(http.StatusConflict, "node_alive", "node %s is alive: stop it first", node)
+		}
+		return f.removeNode(ctx, node)
+	})
+}
+
+func (f *Fleet) change(node string, write func() error) error {
+	f.turn.Lock()
+	defer f.turn.Unlock()
+	if _, known := f.known.nodes[node]; !known {
+		return api.Errorf(http.StatusNotFound, "no_such_node", "the fleet has no node %.64q (weir fleet status)", node)
+	}
+	if err := f.Writable(); err != nil {
+		return err
+	}
+	return write()
+}
+
+func (f *Fleet) removeNode(ctx context.Context, node string) error {
+	if _, drained := f.known.drained[node]; drained {
+		if err := f.put(ctx, kindDrained, node, nil); err != nil {
+			return err
+		}
+	}
+	return f.put(ctx, kindNode, node, nil)
+}
