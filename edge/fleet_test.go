@@ -373,6 +373,9 @@ func TestEdgesDoNotGoBackToAnOriginThatLostTheDatabase(t *testing.T) {
 		}
 		restarted := w.edge(Options{}, w.a, slow(w.b), slow(w.c))
 		want(w.T, "the generation after a restart", get(w.T, restarted, newsList).Get(directory.GenerationField), 3)
+		for _, list := range [][]web.Handler{{w.a, w.c}, {w.c, w.a}} {
+			want(w.T, "the generation through a relay", get(w.T, w.edge(Options{}, list...), newsList).Get(directory.GenerationField), 3)
+		}
 		w.b.refuses.Store(true)
 		w.b.breakOff()
 		w.air(5*time.Second, w.a)
