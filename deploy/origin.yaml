@@ -134,6 +134,9 @@ ingest:
   # file may have 16 MiB, which is a line each for 200,000 publishers: a request
   # costs the same with ten of them.
   #keys_file: publishers.keys
+  # true: publishers need a key also without keys_file, so that all keys can come from
+  # weir publisher add. With neither, ingest is open, and that command is refused.
+  require_key: false
   # The largest file an encoder may push: a segment, whole. Raise it for long
   # segments at high bitrates (6 s at 80 Mbit/s are 60 MB), up to store.memory.
   # Uploads without a length, as FFmpeg sends them, are read up to there; most of

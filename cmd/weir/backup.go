@@ -9,6 +9,7 @@ import (
 
 	"weir/cmd/weir/config"
 	"weir/internal/api"
+	"weir/internal/records/postgres"
 	"weir/origin/backup"
 )
 
@@ -32,7 +33,11 @@ func (f *storeDirFlags) load() (*config.Origin, backup.Store, error) {
 	if err != nil {
 		return nil, backup.Store{}, withAdvice(usageError{err})
 	}
-	return cfg, backup.Store{Dir: cfg.Store.Dir, ChannelsFile: cfg.Encoder.ChannelsFile, KeepFree: int64(cfg.Store.KeepFree)}, nil
+	store := backup.Store{Dir: cfg.Store.Dir, ChannelsFile: cfg.Encoder.ChannelsFile, KeepFree: int64(cfg.Store.KeepFree)}
+	if url := cfg.DatabaseURL(); url != "" {
+		store.Refresh = func(ctx context.Context, file string) error { return postgres.Refresh(ctx, url, file) }
+	}
+	return cfg, store, nil
 }
 
 type backupCmd struct {
@@ -44,8 +49,8 @@ type backupCmd struct {
 // Help implements kong's HelpProvider.
 func (backupCmd) Help() string {
 	return `Run it on the origin's machine, as root or as the origin's user. The origin may be running. The backup has
-store.dir and encoder.channels_file, with a checksum of each file. It does not have the config, the key
-files, or what is in a bucket. It may hold secrets, so only you can read it.
+store.dir, encoder.channels_file and the records of a fleet's database, with a checksum of each file. It
+does not have the config, the key files, or what is in a bucket. It may hold secrets, so only you can read it.
 
 Run again with the same directory, it copies only what is new. The former backup stays whole until the
 new one is, and is then replaced. Progress goes to standard error.
@@ -135,7 +140,9 @@ func (c *restoreCmd) Run(ctx context.Context, e env) error {
 	if got.Damaged > 0 {
 		got.Notes = append(got.Notes, fmt.Sprintf("damaged or missing files were left out: %d", got.Damaged))
 	}
-	if cfg.Peer.On() || cfg.Store.S3.On() || c.Config == "" && c.Data != "" {
+	if cfg.DatabaseURL() != "" {
+		got.Notes = append(got.Notes, "if the database is lost too, make an empty one, start the origin, and run weir store adopt against it")
+	} else if cfg.Peer.On() || cfg.Store.S3.On() || c.Config == "" && c.Data != "" {
 		got.Notes = append(got.Notes, "if the origin has a peer or a bucket that has seen later changes, it changes nothing until you run weir store adopt against it")
 	}
 	m.note(got.Notes)

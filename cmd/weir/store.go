@@ -11,6 +11,7 @@ import (
 
 type storeCmd struct {
 	Adopt     storeAdoptCmd     `cmd:"" help:"Make a foreign or restored store belong to its pair and its bucket."`
+	Move      storeMoveCmd      `cmd:"" help:"Move the records of an origin or a pair into the database of a fleet."`
 	Conflicts storeConflictsCmd `cmd:"" help:"List the changes that lost a conflict and are kept."`
 	Restore   storeRestoreCmd   `cmd:"" help:"Put a change that lost a conflict in force."`
 	Discard   storeDiscardCmd   `cmd:"" help:"Delete a change that lost a conflict."`
@@ -27,6 +28,8 @@ func (storeAdoptCmd) Help() string {
 	return `Run it against the origin whose store.dir is foreign or was restored from a copy, as /-/ready says. That
 store adds what only it has to the other origin and the bucket. Where they differ it yields, and keeps
 its own record as a conflict. If store.dir is wrong, correct that instead.
+
+In a fleet, it fills a database that is empty or another fleet's from this node's local copy.
 
 Examples:
   weir store adopt --yes --admin http://origin2:9180 --admin-token admin.token`

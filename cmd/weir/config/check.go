@@ -187,7 +187,7 @@ func (s *source) limits(all []Publisher, most Size) {
 }
 
 // Keyed reports whether publishers must show a key.
-func (i *Ingest) Keyed() bool { return i.KeysFile != "" || len(i.Publishers) > 0 }
+func (i *Ingest) Keyed() bool { return i.RequireKey || i.KeysFile != "" || len(i.Publishers) > 0 }
 
 // Address is where ingest really listens: Listen, but without publisher keys
 // and without a named address only this machine may push.

@@ -77,6 +77,7 @@ const (
 type Ingest struct {
 	Listen       string        `yaml:"listen" kind:"listen"`
 	KeysFile     string        `yaml:"keys_file" kind:"file" live:"true"`
+	RequireKey   bool          `yaml:"require_key"`
 	MaxUpload    Size          `yaml:"max_upload" min:"1MiB" max:"1GiB"`
 	MaxChannels  int           `yaml:"max_channels" min:"1" max:"100000"`
 	Create       bool          `yaml:"create"`

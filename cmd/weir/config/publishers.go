@@ -138,10 +138,8 @@ func ParsePublishers(file string, text []byte) ([]Publisher, error) {
 			return errorf("%s: a secret is part of a URL here, and holds no + / or =: openssl rand -hex 32 makes one without", f[0])
 		}
 		p := Publisher{Name: f[0], Secret: f[1], Channels: strings.Split(f[2], ",")}
-		for _, c := range p.Channels {
-			if !channelPattern.MatchString(c) {
-				return errorf("%q is not a channel pattern: allowed are a-z, 0-9, _, - and *, as in news or sport-*", c)
-			}
+		if err := p.checkPatterns(); err != nil {
+			return err
 		}
 		if err := p.limit(f[3:]); err != nil {
 			return err
@@ -150,6 +148,15 @@ func ParsePublishers(file string, text []byte) ([]Publisher, error) {
 		return nil
 	})
 	return out, notEmpty(file, bad, len(out), "publisher", publisherForm)
+}
+
+func (p *Publisher) checkPatterns() error {
+	for _, c := range p.Channels {
+		if !channelPattern.MatchString(c) {
+			return errorf("%q is not a channel pattern: allowed are a-z, 0-9, _, - and *, as in news or sport-*", c)
+		}
+	}
+	return nil
 }
 
 // limit takes in the words behind the patterns.

@@ -48,7 +48,7 @@ func (c *Origin) checkVOD(s *source) {
 		s.badf("vod.on_origin", "false contradicts vod.encoders, which names no publisher: no machine could encode films")
 	}
 	for _, name := range v.Encoders {
-		if !slices.ContainsFunc(c.Ingest.Publishers, func(p Publisher) bool { return p.Name == name }) {
+		if !c.Ingest.RequireKey && !slices.ContainsFunc(c.Ingest.Publishers, func(p Publisher) bool { return p.Name == name }) {
 			s.warnf("vod.encoders", "%s does nothing: no line of ingest.keys_file begins with this name", name)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"sync/atomic"
 
 	"weir/cmd/weir/config"
 	"weir/cmd/weir/node/admin"
@@ -47,7 +46,7 @@ type encodeNode struct {
 	*Node
 	o          Options[config.Origin]
 	live       live[config.Origin]
-	publishers atomic.Pointer[[]origin.Publisher]
+	publishers publisherKeys
 	transcoder *transcoder
 	routes     []admin.Route
 	warners    []func() []string // of /-/ready
@@ -61,6 +60,7 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	}
 	b.life.serve("admin listener", adminListener)
 	b.addrs.Admin = adminListener.Addr()
+<<<<<<< Updated upstream
 	all := publishersOf(cfg.Ingest.Publishers)
 	b.publishers.Store(&all)
 	open := b.openAlone
@@ -92,6 +92,9 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 
 // openAlone makes an encoder that pushes all its channels to the origins of its config.
 func (b *encodeNode) openAlone(cfg *config.Origin) error {
+=======
+	b.publishers.setFile(cfg.Ingest.Publishers)
+>>>>>>> Stashed changes
 	var origins []web.Handler
 	for _, text := range cfg.Encoder.Origins {
 		c, err := b.client(text, cfg.Encoder.Key)
@@ -168,8 +171,7 @@ func (b *encodeNode) client(origin, key string) (*upstream.Client, error) {
 func (b *encodeNode) prepare(c *changes, old, new *config.Origin) error {
 	c.add(func() {
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
-			all := publishersOf(new.Ingest.Publishers)
-			b.publishers.Store(&all)
+			b.publishers.setFile(new.Ingest.Publishers)
 		}
 		if err := b.transcoder.apply(); err != nil {
 			b.log.Error("channels cannot be changed", "error", err)

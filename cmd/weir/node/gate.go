@@ -41,7 +41,7 @@ func (g *gate) limit(p publish.Session, stream io.Reader, read func(io.Reader) e
 	}
 	i := slices.IndexFunc(all, func(who origin.Publisher) bool { return who.Name == p.Publisher })
 	if i < 0 {
-		return fmt.Errorf("a reload removed publisher %s from ingest.keys_file", p.Publisher)
+		return fmt.Errorf("the key of publisher %s was withdrawn, or removed from ingest.keys_file", p.Publisher)
 	}
 	who := all[i] // a copy, so that the stream does not keep an old list in memory
 	paced, end, err := g.streams.Begin(&who, p.Channel, stream)
@@ -49,7 +49,7 @@ func (g *gate) limit(p publish.Session, stream io.Reader, read func(io.Reader) e
 		return err
 	}
 	defer end()
-	s := &admittedStream{source: stream, paced: paced, gate: g, secret: who.Secret, channel: p.Channel}
+	s := &admittedStream{source: stream, paced: paced, gate: g, secret: who.Secret, digest: who.Digest, channel: p.Channel}
 	err = read(publish.WithDatagrams(s, stream))
 	if failure := s.failure.Load(); err == nil && failure != nil {
 		return *failure
@@ -60,19 +60,20 @@ func (g *gate) limit(p publish.Session, stream io.Reader, read func(io.Reader) e
 // An admittedStream applies reloads to a stream, which may run for days. It follows its publisher's rate, and ends
 // when the publisher loses the key or the channel.
 type admittedStream struct {
-	source, paced   io.Reader
-	gate            *gate
-	secret, channel string
-	checked         *origin.Publisher     // identifies the list that was checked last, by its first element
-	failure         atomic.Pointer[error] // why a Read failed; never io.EOF
+	source, paced  io.Reader
+	gate           *gate
+	secret, digest string // one of them is known
+	channel        string
+	checked        *origin.Publisher     // identifies the list that was checked last, by its first element
+	failure        atomic.Pointer[error] // why a Read failed; never io.EOF
 }
 
 // Read implements [io.Reader].
 func (s *admittedStream) Read(p []byte) (int, error) {
 	if all := s.gate.publishers(); len(all) == 0 || s.checked != &all[0] {
-		who, _, err := s.gate.keys.FindStream(all, s.secret, s.channel)
+		who, err := s.publisher(all)
 		if err != nil {
-			return 0, s.fail(fmt.Errorf("after a reload: %w", err))
+			return 0, s.fail(err)
 		}
 		s.checked, s.paced = &all[0], s.gate.streams.Pace(who, s.channel, s.source)
 	}
@@ -81,6 +82,21 @@ func (s *admittedStream) Read(p []byte) (int, error) {
 		return n, s.fail(err)
 	}
 	return n, err
+}
+
+// publisher returns who has the stream's key now.
+func (s *admittedStream) publisher(all []origin.Publisher) (*origin.Publisher, error) {
+	if s.digest != "" {
+		if who := s.gate.keys.FindIssued(all, s.digest, s.channel); who != nil {
+			return who, nil
+		}
+		return nil, errors.New("the publisher's key was withdrawn")
+	}
+	who, _, err := s.gate.keys.FindStream(all, s.secret, s.channel)
+	if err != nil {
+		return nil, fmt.Errorf("after a reload: %w", err)
+	}
+	return who, nil
 }
 
 func (s *admittedStream) fail(err error) error {

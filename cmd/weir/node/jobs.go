@@ -22,7 +22,6 @@ import (
 	"weir/internal/api"
 	"weir/internal/disk"
 	"weir/internal/dns"
-	"weir/internal/keyring"
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/film"
@@ -96,10 +95,10 @@ func filmWorkers(cfg *config.Origin, processors int, memory int64) int {
 
 // dispatchPieces has the ingest listener hand pieces to the publishers that vod.encoders names.
 func (b *originNode) dispatchPieces(q *jobs.Queue) {
-	var keys keyring.Follower[origin.Publisher]
+	var keys origin.Keyring
 	d := &jobs.Dispatcher{Queue: q, Publisher: func(secret string) (name string, allowed bool) {
 		all := *b.publishers.Load()
-		for i := range keys.Ring(all, func(p *origin.Publisher) string { return p.Secret }).Find(secret) {
+		for i := range keys.Having(all, secret) {
 			return all[i].Name, slices.Contains(b.live.get().VOD.Encoders, all[i].Name)
 		}
 		return "", false

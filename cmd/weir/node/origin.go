@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"weir/cmd/weir/config"
@@ -61,7 +60,7 @@ type originNode struct {
 	o          Options[config.Origin]
 	live       live[config.Origin]
 	origin     *origin.Origin
-	publishers atomic.Pointer[[]origin.Publisher] // never changed, only replaced
+	publishers publisherKeys
 	viewers    *viewerListeners
 	public     web.Handler
 	unguarded  web.Handler        // public, which opens channels on demand and passes those of other origins on
@@ -113,8 +112,8 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 
 	slab := spool.NewSlab(spool.SlabOptions{Sendable: int64(cfg.Store.Memory)})
 	limitHeap(b.life, b.log, slab)
-	b.setPublishers(cfg.Ingest.Publishers)
-	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
+	b.publishers.setFile(cfg.Ingest.Publishers)
+	if err := inTurn(cfg, b.openStorage, b.openRecords, b.openPublishers, b.openFilms, b.openPlayout, b.openCatalog); err != nil {
 		return err
 	}
 	peer, err := b.openLink(&cfg.Peer, append(b.shared, &b.demand)...)
@@ -333,7 +332,7 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 	c.add(func() {
 		b.guarded.replace(originAccess(new.Access, b.log).Guard(b.directory.Before(b.unguarded)))
 		if !samePublishers(old.Ingest.Publishers, new.Ingest.Publishers) {
-			b.setPublishers(new.Ingest.Publishers)
+			b.publishers.setFile(new.Ingest.Publishers)
 		}
 		setLogLevel(b.o.Level, new.Log)
 	}, nil)
@@ -343,22 +342,6 @@ func (b *originNode) prepare(c *changes, old, new *config.Origin) error {
 		}
 	}, nil)
 	return nil
-}
-
-// setPublishers puts in force who may push. The origin then computes the digests of all their secrets
-// anew.
-func (b *originNode) setPublishers(all []config.Publisher) {
-	next := publishersOf(all)
-	b.publishers.Store(&next)
-}
-
-func publishersOf(all []config.Publisher) []origin.Publisher {
-	next := make([]origin.Publisher, len(all))
-	for i, p := range all {
-		next[i] = origin.Publisher{Name: p.Name, Secret: p.Secret, Channels: p.Channels,
-			Limits: origin.Limits{Upload: int64(p.MaxUpload), Rate: p.Rate.Bytes(), Channels: p.MaxChannels, Uploads: p.Uploads}}
-	}
-	return next
 }
 
 // samePublishers reports whether a reload kept the list, which it does where nothing in it changed.

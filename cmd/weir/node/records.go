@@ -46,14 +46,14 @@ func wasPaired(cfg *config.Origin) bool {
 	return err == nil
 }
 
-// CopyFile returns where a node with this config keeps its copy of the database; "": in memory. encoder: the node is a
+// copyFile returns where a node with this config keeps its copy of the database; "": in memory. encoder: the node is a
 // weir encode.
-func CopyFile(cfg *config.Origin, encoder bool) string {
+func copyFile(cfg *config.Origin, encoder bool) string {
 	switch {
 	case cfg.Store.Dir != "" && !encoder:
-		return filepath.Join(cfg.Store.Dir, "records.db.fleet")
+		return filepath.Join(cfg.Store.Dir, "records.db"+records.ReplicaSuffix)
 	case cfg.ChannelsFile(encoder) != "":
-		return cfg.ChannelsFile(encoder) + ".db.fleet"
+		return cfg.ChannelsFile(encoder) + ".db" + records.ReplicaSuffix
 	}
 	return ""
 }
@@ -63,7 +63,7 @@ const databaseWait = 15 * time.Second
 
 // openDatabase opens the database of a fleet for an origin or a weir encode, and follows it while the node runs.
 func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.Store) (*postgres.Store, error) {
-	file := CopyFile(o.Config, encoder)
+	file := copyFile(o.Config, encoder)
 	db, err := postgres.Open(context.Background(), postgres.Options{URL: o.Config.DatabaseURL(), File: file, Wait: databaseWait, Bucket: bucket,
 		Log: n.log, Registerer: o.Registry})
 	if e, ok := errors.AsType[*web.Error](err); ok && e.Reason == "database" {
@@ -75,7 +75,7 @@ func (n *Node) openDatabase(o Options[config.Origin], encoder bool, bucket blob.
 	}
 	n.life.onStopBounded("records", db.Close)
 	n.life.background("records", db.Run)
-	return db, nil
+	return db, checkMoved(context.Background(), o.Config, encoder, db)
 }
 
 // openRecords opens the records, and the channels that were added by the API. It reads those before the bucket or the

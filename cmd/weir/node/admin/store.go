@@ -34,18 +34,18 @@ func (a storeAPI) adoptStore(r *http.Request) (int, any, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	all, err := a.conflicts(r.Context())
+	all, err := Conflicts(r.Context(), a.store)
 	return http.StatusOK, api.Adoption{Adopted: adopted, Conflicts: all}, err
 }
 
 func (a storeAPI) list(r *http.Request) (int, any, error) {
-	all, err := a.conflicts(r.Context())
+	all, err := Conflicts(r.Context(), a.store)
 	return http.StatusOK, api.Conflicts{Conflicts: all}, err
 }
 
 func (a storeAPI) settle(restore bool) Call {
 	return func(r *http.Request) (int, any, error) {
-		all, err := a.conflicts(r.Context())
+		all, err := Conflicts(r.Context(), a.store)
 		if err != nil {
 			return 0, nil, err
 		}
@@ -57,8 +57,9 @@ func (a storeAPI) settle(restore bool) Call {
 	}
 }
 
-func (a storeAPI) conflicts(ctx context.Context) ([]api.Conflict, error) {
-	kept, err := records.Conflicts(ctx, a.store)
+// Conflicts describes the conflicts of a store that are not settled.
+func Conflicts(ctx context.Context, store records.Store) ([]api.Conflict, error) {
+	kept, err := records.Conflicts(ctx, store)
 	all := make([]api.Conflict, len(kept))
 	for i, c := range kept {
 		all[i] = conflictOf(c)

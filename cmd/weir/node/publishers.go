@@ -1,0 +1,229 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/cmd/weir/config"
+	"weir/cmd/weir/node/admin"
+	"weir/internal/api"
+	"weir/internal/faultlog"
+	"weir/internal/records"
+	"weir/origin"
+)
+
+// publisherKind is the kind of the records of the keys that the API has made. Their keys are the publishers' names.
+const publisherKind = "publisher"
+
+// An issuedKey is the value of such a record.
+type issuedKey struct {
+	Digest   string            `json:"digest"`
+	Channels []string          `json:"channels"`
+	Limits   map[string]string `json:"limits,omitempty"`
+	Made     time.Time         `json:"made"`
+}
+
+func (k issuedKey) shown(name string) api.Publisher {
+	return api.Publisher{PublisherRequest: api.PublisherRequest{Name: name, Channels: k.Channels, Limits: k.Limits}, Source: api.SourceAPI, Made: k.Made}
+}
+
+// publisherKeys are who may push: the publishers of ingest.keys_file, and those of the API. Only the config decides
+// whether ingest is open, so neither the first key of the API nor the last changes that.
+type publisherKeys struct {
+	atomic.Pointer[[]origin.Publisher] // in force; never changed, only replaced
+
+	// Set by follow.
+	store records.Store
+	feed  *records.Feed
+	open  bool // ingest needs no key
+	lasts bool // the store survives a restart
+
+	mu      sync.Mutex // guards what follows
+	file    []config.Publisher
+	issued  map[string]issuedKey
+	ignored []string // why issued keys are not in force
+}
+
+// setFile puts the publishers of the file in force. The origin then computes the digests of all secrets anew.
+func (k *publisherKeys) setFile(all []config.Publisher) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.file = all
+	k.publish()
+}
+
+// follow puts the keys of a store in force, and their changes while the node runs.
+func (k *publisherKeys) follow(n *Node, store records.Store, cfg *config.Origin) error {
+	k.store, k.open, k.lasts = store, !cfg.Ingest.Keyed(), cfg.DatabaseURL() != "" || RecordsFile(cfg) != ""
+	k.issued, k.feed = map[string]issuedKey{}, records.NewFeed(store, publisherKind, k.apply)
+	n.life.background("publishers' keys", func(ctx context.Context) error {
+		var faults faultlog.Log
+		k.feed.Run(ctx, func(err error) {
+			if err != nil {
+				faults.Any("keys").Warn(n.log, "cannot read the changes of publishers' keys, retrying", "error", err)
+			}
+		})
+		return nil
+	})
+	return k.feed.Sync(context.Background())
+}
+
+func (k *publisherKeys) apply(page []records.Record) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, r := range page {
+		var key issuedKey
+		if delete(k.issued, r.Key); r.Value != nil {
+			if json.Unmarshal(r.Value, &key) != nil {
+				key = issuedKey{} // publish finds it invalid
+			}
+			k.issued[r.Key] = key
+		}
+	}
+	k.publish()
+}
+
+// publish replaces the list in force. The caller holds k.mu.
+func (k *publisherKeys) publish() {
+	all := make([]origin.Publisher, 0, len(k.file)+len(k.issued))
+	hidden := map[string]bool{}
+	for _, p := range k.file {
+		if _, twice := k.issued[p.Name]; twice {
+			hidden[p.Name] = true
+		}
+		all = append(all, publisherOf(p, ""))
+	}
+	k.ignored = nil
+	for _, name := range slices.Sorted(maps.Keys(k.issued)) {
+		key := k.issued[name]
+		switch p, err := config.IssuedPublisher(name, key.Channels, key.Limits); {
+		case k.open:
+			k.ignored = append(k.ignored, name+": ingest is open (set ingest.require_key)")
+		case hidden[name]:
+			k.ignored = append(k.ignored, name+": ingest.keys_file has the same name")
+		case err != nil:
+			k.ignored = append(k.ignored, err.Error())
+		default:
+			all = append(all, publisherOf(p, key.Digest))
+		}
+	}
+	k.Store(&all)
+}
+
+func publisherOf(p config.Publisher, digest string) origin.Publisher {
+	return origin.Publisher{Name: p.Name, Secret: p.Secret, Digest: digest, Channels: p.Channels,
+		Limits: origin.Limits{Upload: int64(p.MaxUpload), Rate: p.Rate.Bytes(), Channels: p.MaxChannels, Uploads: p.Uploads}}
+}
+
+func (k *publisherKeys) warnings() []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.ignored) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("publishers' keys of the API are ignored on this node (%d): %s", len(k.ignored), strings.Join(k.ignored[:min(len(k.ignored), 3)], "; "))}
+}
+
+func (k *publisherKeys) isInFile(name string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.ContainsFunc(k.file, func(p config.Publisher) bool { return p.Name == name })
+}
+
+// List implements [admin.Publishers].
+func (k *publisherKeys) List() []api.Publisher {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	all := []api.Publisher{}
+	for _, p := range k.file {
+		all = append(all, api.Publisher{PublisherRequest: api.PublisherRequest{Name: p.Name, Channels: p.Channels, Limits: p.Limits()}, Source: api.SourceFile})
+	}
+	for name, key := range k.issued {
+		all = append(all, key.shown(name))
+	}
+	slices.SortFunc(all, func(a, b api.Publisher) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Source, b.Source))
+	})
+	return all
+}
+
+// current returns a publisher's record, which another node may have changed a moment ago.
+func (k *publisherKeys) current(ctx context.Context, name string) (records.Record, error) {
+	if shared, ok := k.store.(interface{ Sync(context.Context) error }); ok {
+		if err := shared.Sync(ctx); err != nil {
+			return records.Record{}, err
+		}
+	}
+	return k.store.Get(ctx, publisherKind, name)
+}
+
+// replace gives a record another value, and returns when that is in force on this node.
+func (k *publisherKeys) replace(ctx context.Context, old records.Record, value json.RawMessage) error {
+	if err := k.store.Write(ctx, records.Change{Kind: publisherKind, Key: old.Key, Value: value, Replaces: old.Version}); err != nil {
+		return err
+	}
+	return k.feed.Sync(ctx)
+}
+
+// Add implements [admin.Publishers].
+func (k *publisherKeys) Add(ctx context.Context, r api.PublisherRequest) (made api.Publisher, _ error) {
+	p, err := config.IssuedPublisher(r.Name, r.Channels, r.Limits)
+	switch {
+	case err != nil:
+		return made, api.Errorf(http.StatusBadRequest, "bad_publisher", "%v", err)
+	case k.open:
+		return made, api.Errorf(http.StatusConflict, "open_ingest", "this origin's ingest is open to its own machine, and checks no key: set ingest.require_key to true, and restart")
+	case !k.lasts:
+		return made, api.Errorf(http.StatusConflict, "no_store", "this origin would forget the key at a restart: set store.dir")
+	case k.isInFile(r.Name):
+		return made, api.Errorf(http.StatusConflict, "exists", "ingest.keys_file has a publisher %s: choose another name", r.Name)
+	}
+	old, err := k.current(ctx, r.Name)
+	if err != nil {
+		return made, err
+	}
+	if old.Value != nil {
+		return made, api.Errorf(http.StatusConflict, "exists", "publisher %s has a key: choose another name, or withdraw that key first", r.Name)
+	}
+	secret, digest := origin.IssuePublisherKey()
+	key := issuedKey{Digest: digest, Channels: p.Channels, Limits: p.Limits(), Made: time.Now().UTC().Truncate(time.Second)}
+	value, err := json.Marshal(key)
+	if err == nil {
+		err = k.replace(ctx, old, value)
+	}
+	if err == nil {
+		made = key.shown(r.Name)
+		made.Secret = secret
+	}
+	return made, err
+}
+
+// Withdraw implements [admin.Publishers].
+func (k *publisherKeys) Withdraw(ctx context.Context, name string) (was api.Publisher, _ error) {
+	old, err := k.current(ctx, name)
+	switch {
+	case err != nil:
+		return was, err
+	case old.Value == nil && k.isInFile(name):
+		return was, api.Errorf(http.StatusConflict, "in_file", "publisher %s is in ingest.keys_file: delete its line there, and reload", name)
+	case old.Value == nil:
+		return was, api.Errorf(http.StatusNotFound, "no_such_publisher", "there is no publisher %.80q: weir publisher list shows them", name)
+	}
+	var key issuedKey
+	_ = json.Unmarshal(old.Value, &key) // one that cannot be read is withdrawn too
+	return key.shown(name), k.replace(ctx, old, nil)
+}
+
+func (b *originNode) openPublishers(cfg *config.Origin) error {
+	b.routes, b.warners = append(b.routes, admin.PublisherRoutes(&b.publishers)...), append(b.warners, b.publishers.warnings)
+	return b.publishers.follow(b.Node, b.records, cfg)
+}
