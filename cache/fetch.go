@@ -135,7 +135,9 @@ func (c *Cache) judge(q Query, a *response) {
 		a.may.Store, a.may.Why = false, web.WhyVaryAny
 	}
 	a.may = c.limit(q, a.resp.Status, a.may)
-	if c.opts.Judge != nil {
+	if q.Judge != nil {
+		a.may = q.Judge(q, a.resp, a.may)
+	} else if c.opts.Judge != nil {
 		a.may = c.opts.Judge(q, a.resp, a.may)
 	}
 }

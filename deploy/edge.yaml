@@ -136,6 +136,37 @@ origin_tls:
   # true: any certificate will do, whoever shows it. For a test, at most.
   insecure: false
 
+# Hosts and paths that lead to other origins than those above, which are the route
+# "default" and may then be left out. The most specific host wins, then the longest
+# path. A route inherits none of origin_*, query and fetch.probe.path: docs/routes.md.
+# A route has origins or s3, and is open or has keys; all keys are shown.   (all live)
+#routes:
+  #- name: archive                    # in logs and metrics; the same on all edges
+    #hosts: [tv.example.com, "*.example.org"]   # without the key: every host
+    #paths: [/archive/]               # whole segments; without the key: every path
+    #strip: /archive                  # origins do not get it; their URLs may add a path
+    #origins: [https://files.example/media]
+    #origin_key_file: archive.key     # these four are as above
+    #origin_host: upstream
+    #origin_headers: {X-Edge: fra1}
+    #origin_tls: {ca_file: ca.pem, cert_file: e.pem, key_file: e.key, server_name: files.internal, min_version: "1.2", insecure: false}
+    #probe: /health                   # as fetch.probe.path
+    #s3:                              # a private bucket; the keys of an origin's store.s3
+      #{bucket: media, endpoint: "https://s3.example", region: eu-central-1, prefix: archive, path_style: auto, credentials_file: s3.keys, profile: default}
+    #query: hls                       # as below
+    #cache:
+      #ttl: 24h                       # lifetime of objects that state none
+      #override: false                # true: ttl replaces the lifetime that they state
+      #request_directives: ignore     # without the key: as cache.request_directives
+    #cors: {origins: ["https://player.example"]}   # without the key: as below
+    #tokens:                          # without the key: the tokens below
+      #open: false                    # true: viewers need no token
+      #audience: archive              # these two narrow the keys below, or the route's own
+      #issuers: [login]
+      #keys_dir: archive-keys         # these three replace the keys below
+      #keys: [{id: a1, alg: ES256, file: a1.pub, public_key: "-----BEGIN PUBLIC KEY-----", issuer: login, paths: [/archive/]}]
+      #key_sets: [{url: "https://login.example/jwks.json", issuer: login, paths: [/archive/], copy: jwks.json}]
+
 # Which part of the query names an object and is sent to the origin.
 #   hls  only the _HLS_ directives: right for HLS, whatever players append
 #   all  the whole query: a general cache for any web server, which also passes

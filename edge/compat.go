@@ -3,6 +3,7 @@ package edge
 // What package edge exported before, for programs that still use it.
 
 import (
+	"weir/cache"
 	"weir/internal/web"
 )
 
@@ -10,6 +11,10 @@ import (
 //
 // Deprecated: use [Edge.Start], which also returns the pending request.
 func (e *Edge) TryServe(req *web.Request) (*web.Response, bool) {
+	e, err := e.routeOf(req.Host, req.Path)
+	if err != nil {
+		return e.reply.refuse(req, cache.Other, err), true
+	}
 	var q parsedRequest
 	s := e.begin(req, &q)
 	if s.o != nil {

@@ -9,7 +9,7 @@
 //
 // [New] takes [Options] and returns an [Edge], which is the handler for viewers. [Edge.PeerHandler] is the
 // handler for other edges. What the cache lacks passes through a chain of stages below edge/internal, each
-// of which has an answer or asks the next one: live, slicing, peers, origins.
+// of which has an answer or asks the next one: live, slicing, peers, origins. Each [Route] has a chain of its own.
 //
 // # The cache
 //
@@ -44,7 +44,8 @@ package edge
 
 import (
 	"context"
-	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cache"
 	"weir/edge/internal/access"
@@ -63,7 +64,9 @@ import (
 // An Edge serves viewers. It is a [web.AsyncHandler].
 type Edge struct {
 	opts    Options
-	cache   *cache.Cache
+	route   *route // that this Edge serves
+	routes  routes // the others, if that is the default one
+	cache   request.Cache
 	shedder *overload.Shedder
 	access  *access.Control
 	live    *live.Stage // first stage of the chain that fetches what the cache lacks
@@ -78,12 +81,22 @@ type Edge struct {
 	pauses  *pauses
 }
 
-// New returns an Edge. It assembles the chain of stages that fetch what the cache lacks, beginning with
-// the last one: live playlists, slices of large files, peers, origins.
+// New returns an Edge with only the default route: see [Edge.PrepareRoutes].
 func New(o Options) (*Edge, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
+	r := &route{cache: o.Cache, metrics: prometheus.NewRegistry()}
+	e, err := assemble(o, r)
+	if err == nil && o.Registerer != nil {
+		err = o.Registerer.Register(routeMetrics{e, r.metrics})
+	}
+	return e, err
+}
+
+// assemble returns the Edge of a route. It assembles the chain of stages that fetch what the cache lacks,
+// beginning with the last one: live playlists, slices of large files, peers, origins.
+func assemble(o Options, r *route) (*Edge, error) {
 	cors, err := newCORS(o.CORSOrigins, o.QueryAll, o.Log)
 	if err != nil {
 		return nil, err
@@ -95,48 +108,44 @@ func New(o Options) (*Edge, error) {
 	}
 	parser := request.NewParser(headers, o.QueryAll)
 	sender := exchange.New(o.Registerer)
-	shedder := overload.New(o.Usage, o.Log, o.Registerer)
+	sender.Route = r.upstream
+	shared, ofOrigins := r.parent, o.Registerer
+	if shared == nil {
+		shared, ofOrigins = &Edge{shedder: overload.New(o.Usage, o.Log, o.Registerer)}, r.metrics
+		shared.pauses = &pauses{shedder: shared.shedder, limit: o.Cache.Load().Limit / 4}
+	}
+	shedder := shared.shedder
 	timeouts := request.Timeouts{Head: o.OriginTimeout, Block: o.BlockTimeout}
 
 	shown := new(stitch.Stitcher)
 	origins := origins.New(origins.Options{List: o.Origins, Shown: shown, Loop: loop, Timeouts: timeouts, Hedge: o.Hedge, Probe: o.Probe,
-		Sender: sender, Log: o.Log, Registerer: o.Registerer})
+		Sender: sender, Log: o.Log, Registerer: ofOrigins})
 	peers := peers.New(peers.Options{Node: o.Node, Cluster: o.Peers, Shield: o.Shield, Ledger: o.Ledger, Loop: loop,
 		Timeouts: timeouts, HopTimeout: o.HopTimeout, Fallback: o.Fallback, QueryAll: o.QueryAll,
 		Next: origins, Sender: sender, Log: o.Log, Registerer: o.Registerer})
-	slices, err := slicing.New(slicing.Options{Cache: o.Cache, MinSize: o.SliceOver, SliceSize: o.Slice, MaxHeld: o.SliceHeld, QueryAll: o.QueryAll,
+	slices, err := slicing.New(slicing.Options{Cache: r.cache, MinSize: o.SliceOver, SliceSize: o.Slice, MaxHeld: o.SliceHeld, QueryAll: o.QueryAll,
 		Owns: peers.Owns, Next: peers, Registerer: o.Registerer})
 	if err != nil {
 		return nil, err
 	}
-	playlists := live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: o.Cache, QueryAll: o.QueryAll, Steering: o.Steering != nil,
+	playlists := live.New(live.Options{Playlists: o.Aware, Stitcher: shown, Cache: r.cache, QueryAll: o.QueryAll, Steering: o.Steering != nil,
 		Headers: headers, Parser: parser, MayPrefetch: shedder.MayPrefetch, Placed: origins.Placed, Next: slices, Peers: peers, Log: o.Log})
 
 	access := access.New(access.Options{Parser: parser, Shedder: shedder, Tokens: o.Tokens, Clients: o.Clients, Sessions: o.Sessions,
-		Renditions: playlists, Doorkeeper: o.Doorkeeper, Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
+		Default: shared.access, Suffix: r.suffix, Renditions: playlists, Doorkeeper: o.Doorkeeper, Streams: o.Streams, RenewWith: o.RenewWith, Log: o.Log})
 	reply := &responder{slices: slices, live: playlists, patience: o.OriginTimeout, cors: cors,
 		status: newCacheStatus(o.Node, o.HideCacheStatus), metrics: newMetrics(o.Registerer), log: o.Log}
 	return &Edge{
-		opts: o, cache: o.Cache, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
+		opts: o, route: r, routes: routes{changed: make(chan struct{}, 1)}, cache: r.cache, shedder: shedder, access: access, live: playlists, origins: origins, reply: reply,
 		cmsd:    newCMSD(&o),
-		pauses:  &pauses{shedder: shedder, limit: o.Cache.Load().Limit / 4},
+		pauses:  shared.pauses,
 		writer:  personal.New(steeringName, entryPathway, o.Packed, o.Registerer),
-		proxy:   &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: o.Cache, reply: reply},
+		proxy:   &proxy{access: access, queryAll: o.QueryAll, headers: headers, origins: origins, cache: r.cache, reply: reply},
 		steerer: &steerer{opts: o.Steering, node: o.Node, access: access, reply: reply},
-		server: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger, vitals: o.Vitals, cache: o.Cache,
+		server: &peerServer{node: o.Node, cluster: o.Peers, shielded: o.Shield != nil, ledger: o.Ledger, vitals: o.Vitals, cache: r.cache,
 			parser: parser, live: playlists, slices: slices, peers: peers, shedder: shedder, reply: reply},
 	}, nil
 }
-
-// OriginsUp returns how many origins are healthy, of how many.
-func (e *Edge) OriginsUp() (up, all int) { return e.origins.Up(time.Now()) }
-
-// Warnings returns what is wrong with the edge's origins, although it serves viewers.
-func (e *Edge) Warnings() []string { return e.origins.Warnings() }
-
-// RunProbes reads from the origins which one has which channel, and sends them health checks if Options.Probe has a
-// path, until ctx is done.
-func (e *Edge) RunProbes(ctx context.Context) error { return e.origins.Run(ctx) }
 
 // Run measures the load periodically until ctx is done. Load shedding needs it.
 func (e *Edge) Run(ctx context.Context) error { return e.shedder.Run(ctx) }
@@ -148,4 +157,4 @@ var _ web.AsyncHandler = (*Edge)(nil)
 
 // Purge removes the objects that p selects from the cache of this edge, or makes them stale. A request
 // that comes after it has returned never gets an older copy, whatever other edges have cached.
-func (e *Edge) Purge(p cache.Purge) error { return e.cache.Purge(p) }
+func (e *Edge) Purge(p cache.Purge) error { return e.opts.Cache.Purge(p) }

@@ -58,7 +58,7 @@ type metrics struct {
 // refusals returns all reasons for refusing viewers.
 func refusals() []string {
 	all := append(token.Reasons(), access.ReasonAddressRate, access.ReasonTokenRate, access.ReasonSession, request.ReasonMethod, request.ReasonLoop, request.ReasonDirective,
-		request.ReasonNotStored, errUnsteered.Reason, "bad_path")
+		request.ReasonNotStored, errUnsteered.Reason, "bad_path", "bad_host", errNoRoute.Reason)
 	for p := range overload.Priorities {
 		all = append(all, access.ReasonOverload+"_"+p.String())
 	}

@@ -24,7 +24,7 @@ type peerServer struct {
 	shielded bool  // this edge has a shield, and cannot be one
 	ledger   Ledger
 	vitals   func() string
-	cache    *cache.Cache
+	cache    request.Cache
 	parser   *request.Parser
 	live     *live.Stage
 	slices   *slicing.Stage
@@ -37,7 +37,7 @@ type peerServer struct {
 // cluster and need no token, since the other edge has checked its viewers. As the owner of a key the
 // handler asks the shield, if there is one, and the origins, but never a peer of its zone: so two edges that
 // disagree about the owner cannot wait for each other. As a relay it asks an edge that is nearer to the owner.
-func (e *Edge) PeerHandler() web.Handler { return e.server }
+func (e *Edge) PeerHandler() web.Handler { return web.HandlerFunc(e.servePeer) }
 
 func (s *peerServer) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	if s.cluster == nil {

@@ -233,6 +233,9 @@ func (w *blockedRequests) list() []*viewerRequest {
 // Readmit checks the tokens of all viewers who wait for a new segment or part, and refuses those who may
 // not watch any more. Call it after tokens were revoked.
 func (e *Edge) Readmit() {
+	for _, r := range e.routes.all() {
+		r.edge.Readmit()
+	}
 	for _, i := range e.blocked.list() {
 		if err := e.access.Recheck(i.q.Grant, &i.q.Request); err != nil {
 			i.fetched(nil, 0, revocation{err})

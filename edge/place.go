@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"errors"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -15,6 +16,7 @@ import (
 
 // A Place says where an object is cached, and what decides which edge owns it.
 type Place struct {
+	Route       string // name of the route; "": none has the URL
 	Path, Query string // as sent to origins: without a token, and with sorted parameters
 	Kind        string // kind of object, as in the metrics
 	Key         string // cache key
@@ -22,27 +24,35 @@ type Place struct {
 }
 
 // Place returns the place of an object. Target is a path with its query, or a URL, and may contain a
-// token. An error says why a viewer's request for it would be malformed.
+// token. A path alone matches only routes without hosts. An error says why a viewer's request for it would be malformed.
 func (e *Edge) Place(target string) (Place, error) {
 	target, _, _ = strings.Cut(strings.TrimSpace(target), "#") // players do not send fragments
 	raw, query, _ := strings.Cut(target, "?")
+	var host string
 	if !strings.HasPrefix(raw, "/") {
 		u, err := url.Parse(raw)
 		if err != nil || u.Host == "" {
 			return Place{}, badTarget("%.200q is neither a path that begins with / nor a URL", web.MaskPath(raw))
 		}
 		_, raw, _ = strings.Cut(raw, "://")
-		raw = raw[len(u.Host):] // as it is written; a URL with user information has no valid path
+		host, raw = u.Host, raw[len(u.Host):] // as it is written; a URL with user information has no valid path
 	}
 	path, sent, err := web.ParsePath(raw)
 	if err != nil {
 		return Place{}, badTarget("%.200q: %w", web.MaskPath(raw), err)
 	}
+	e, err = e.routeOf(host, path)
+	route := e.route.name()
+	if errors.Is(err, errNoRoute) {
+		route = ""
+	} else if err != nil {
+		return Place{}, err
+	}
 	var q access.Request
 	if err := e.access.Parse(&web.Request{Method: http.MethodGet, Path: path, Sent: sent, Query: query}, &q); err != nil {
 		return Place{}, err
 	}
-	return Place{Path: q.Path, Query: q.Query, Kind: q.Class.String(), Key: q.Key, Owner: q.OwnerKey()}, nil
+	return Place{Route: route, Path: q.Path, Query: q.Query, Kind: q.Class.String(), Key: q.Key, Owner: q.OwnerKey()}, nil
 }
 
 func badTarget(format string, args ...any) error {

@@ -42,11 +42,11 @@ func TestPlaceMatchesRequests(t *testing.T) {
 			t.Errorf("%s: the owner of %q was asked for, want %q", target, asked, want.Owner)
 		}
 	}
-	f("/live/a/main/seg_1.m4s", Place{"/live/a/main/seg_1.m4s", "", "segment", "/live/a/main/seg_1.m4s", "/live/a/main/seg_1.m4s"})
-	f("https://tv.example/t/"+raw+"/live/b/init.mp4?x=1", Place{"/live/b/init.mp4", "", "init", "/live/b/init.mp4", "/live/b/init.mp4"})
+	f("/live/a/main/seg_1.m4s", Place{DefaultRoute, "/live/a/main/seg_1.m4s", "", "segment", "/live/a/main/seg_1.m4s", "/live/a/main/seg_1.m4s"})
+	f("https://tv.example/t/"+raw+"/live/b/init.mp4?x=1", Place{DefaultRoute, "/live/b/init.mp4", "", "init", "/live/b/init.mp4", "/live/b/init.mp4"})
 	list := "/live/a/main/index.m3u8"
-	f(list, Place{list, "", "playlist", list, list})
-	f(list+"?_HLS_part=3&_HLS_msn=7", Place{list, "_HLS_msn=7&_HLS_part=3", "playlist", list + request.KeySeparator + "_HLS_msn=7&_HLS_part=3", list})
+	f(list, Place{DefaultRoute, list, "", "playlist", list, list})
+	f(list+"?_HLS_part=3&_HLS_msn=7", Place{DefaultRoute, list, "_HLS_msn=7&_HLS_part=3", "playlist", list + request.KeySeparator + "_HLS_msn=7&_HLS_part=3", list})
 
 	refuse := func(target, reason string) {
 		t.Helper()

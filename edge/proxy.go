@@ -21,7 +21,7 @@ type proxy struct {
 	queryAll bool // all methods are passed through; else none
 	headers  *request.HeaderPolicy
 	origins  *origins.Stage
-	cache    *cache.Cache
+	cache    request.Cache
 	reply    *responder
 }
 

@@ -15,6 +15,10 @@ import (
 // Serve implements [web.Handler] for viewers. Refusals and failures are responses like any other, with
 // the header fields that let a player read them. The only error is that of ctx.
 func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	e, err := e.routeOf(req.Host, req.Path)
+	if err != nil {
+		return e.reply.refuse(req, cache.Other, err), nil
+	}
 	var q parsedRequest
 	s := e.begin(req, &q)
 	if s.next == done {
@@ -25,6 +29,10 @@ func (e *Edge) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 
 // Start implements [web.AsyncHandler].
 func (e *Edge) Start(req *web.Request, wake func()) (*web.Response, web.PendingRequest) {
+	e, err := e.routeOf(req.Host, req.Path)
+	if err != nil {
+		return e.reply.refuse(req, cache.Other, err), nil
+	}
 	var q parsedRequest
 	s := e.begin(req, &q)
 	if s.next == done {
@@ -194,7 +202,7 @@ func (e *Edge) servePassed(ctx context.Context, req *web.Request) (*web.Response
 
 // noteForwardReason records why the cache cannot answer. If a stale object may be served while it is
 // revalidated, it returns that, for the caller to release.
-func noteForwardReason(c *cache.Cache, q *parsedRequest) *cache.Object {
+func noteForwardReason(c request.Cache, q *parsedRequest) *cache.Object {
 	o, others := c.Peek(q.CacheQuery())
 	behind := o != nil && !q.Validate && o.StaleWhileRevalidate(time.Now())
 	if q.fwd == fwdMiss {

@@ -72,6 +72,15 @@ func (k Key) Rivals(o Key) bool {
 	return k.ID == o.ID && (k.Issuer == o.Issuer || k.Issuer == "" || o.Issuer == "")
 }
 
+// SameAs reports whether both keys verify the same tokens, whatever their IDs and paths.
+func (k Key) SameAs(o Key) bool {
+	if k.Issuer == "" || o.Issuer == "" {
+		k.Issuer, o.Issuer = "", ""
+	}
+	k.ID, k.Paths, o.ID, o.Paths = "", nil, "", nil
+	return sumOf(&k) == sumOf(&o)
+}
+
 // signed reports whether the signature is by this key, in any of its readings.
 func (k *Key) signed(text string, signature []byte) bool {
 	method := jwt.GetSigningMethod(string(k.Alg)) // ours

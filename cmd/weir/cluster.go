@@ -147,7 +147,7 @@ func (c *clusterOwnerCmd) Run(ctx context.Context, e env) error {
 			t.line("asked", o.Node)
 			t.line(o.Kind, o.Key)
 			t.line("ranked by", o.Hashed+" ("+o.Why+")")
-			t.line("route", strings.Join(o.Way, " -> ")+" -> the origins")
+			t.line("route", strings.Join(o.Way, " -> ")+" -> the origins"+ofRoute(o.Route))
 			if err := t.print(e.out); err != nil {
 				return err
 			}
@@ -288,4 +288,12 @@ func list(names []string) string {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 	}
 	return strings.Join(names, ", ")
+}
+
+// ofRoute names a route unless it is the default one.
+func ofRoute(name string) string {
+	if name == "" {
+		return ""
+	}
+	return " of route " + name
 }

@@ -90,6 +90,7 @@ func New(o Options) *Counter {
 type Request struct {
 	Now     time.Time
 	Path    string // without a token
+	Suffix  string // is added to the name of the channel, where several hosts may have its path
 	Kind    Kind
 	Claims  *token.Claims // nil: the request needs no token
 	Client  netip.Addr
@@ -131,6 +132,9 @@ type Catalog interface {
 func (c *Counter) Expect(r *Request) {
 	r.known = true
 	r.prefix, r.rendition = split(r.Path)
+	if r.Suffix != "" {
+		r.prefix += r.Suffix
+	}
 	r.eventful, r.needsSession = false, false
 	var sid uint64
 	if r.CMCD.Present() {

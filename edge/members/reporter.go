@@ -203,9 +203,15 @@ func (r *Reporter) Owner(url string) (api.Ownership, error) {
 	if err != nil {
 		return api.Ownership{}, err
 	}
+	if place.Route == "" {
+		return api.Ownership{}, api.BadRequest("url: no route has this host and path: give the whole URL, as viewers request it")
+	}
 	out := api.Ownership{
 		Node: r.o.Name, Zone: r.o.Zone, Path: place.Path, Query: place.Query, Kind: place.Kind,
 		Key: api.FormatKey(place.Key), Hashed: api.FormatKey(place.Owner), Why: "the object itself", Owners: []api.Claim{}, Shield: r.shield(),
+	}
+	if place.Route != edge.DefaultRoute {
+		out.Route = place.Route
 	}
 	if place.Owner != place.Key {
 		out.Why = "a playlist and its variants for delivery directives have one owner"

@@ -113,10 +113,11 @@ type Vitals struct {
 type Ownership struct {
 	Node   string   `json:"node"` // who says so
 	Zone   string   `json:"zone"`
-	Path   string   `json:"path"`  // as it goes upstream: without a token
-	Query  string   `json:"query"` // as far as it is used
-	Kind   string   `json:"kind"`  // playlist, segment, init, other
-	Key    string   `json:"key"`   // the cache key
+	Route  string   `json:"route,omitempty"` // "": the default one
+	Path   string   `json:"path"`            // as it goes upstream: without a token
+	Query  string   `json:"query"`           // as far as it is used
+	Kind   string   `json:"kind"`            // playlist, segment, init, other
+	Key    string   `json:"key"`             // the cache key
 	Hashed string   `json:"hashed"`
 	Why    string   `json:"why"`              // why that is what is hashed
 	Shield string   `json:"shield,omitempty"` // as in Cluster

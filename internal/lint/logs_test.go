@@ -14,6 +14,7 @@ var logKeys = map[string]string{
 	// What happened
 	"error":      "what went wrong, in full",
 	"reason":     "why, as one of a few fixed words, which metrics use as labels",
+	"route":      "the name of an edge's route",
 	"status":     "HTTP status",
 	"state":      "what state the subject of the line is in now",
 	"took":       "how long it took",

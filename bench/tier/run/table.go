@@ -42,6 +42,7 @@ var paths = map[string][]tier.Name{
 	"edge/hooks":                   {origin, edge, encoder, docs},
 	"edge/keys":                    {origin, edge, encoder, docs},
 	"edge/members":                 {origin, edge, encoder, docs},
+	"edge/routing":                 {origin, edge, encoder, docs},
 	"edge/purge":                   {origin, edge, encoder, docs},
 	"encoder":                      {encoder},
 	"encoder/added":                {origin, edge, encoder, docs},

@@ -211,7 +211,7 @@ func (i *Ingest) RTMPSAddress() string { return i.reached(i.RTMPS) }
 func (i *Ingest) SRTAddress() string { return i.reached(i.SRT.Listen) }
 
 func (c *Edge) check(s *source) {
-	if len(c.Origins) == 0 && c.source != nil {
+	if len(c.Origins)+len(c.Routes) == 0 && c.source != nil {
 		s.badf("origins", "no origin to ask: name at least one, as in [http://origin1:8080] (--origin URL)")
 	}
 	for i, u := range c.Origins {
@@ -257,6 +257,7 @@ func (c *Edge) check(s *source) {
 	c.checkCluster(s)
 	c.checkSteering(s)
 	c.checkTokens(s)
+	c.checkRoutes(s)
 	c.checkIssue(s)
 	c.checkClients(s)
 	c.Admin.check(s)
@@ -269,7 +270,7 @@ func (c *Edge) check(s *source) {
 }
 
 func (c *Edge) checkProxy(s *source) {
-	if c.Query == QueryAll {
+	if c.PassesWrites() {
 		return
 	}
 	usual := DefaultEdge().Proxy
@@ -364,18 +365,18 @@ func (c *Edge) checkTokens(s *source) {
 	}
 	for key, given := range map[string]bool{"tokens.issuers": len(t.Issuers) > 0, "tokens.audience": t.Audience != "",
 		"tokens.revoked_file": t.RevokedFile != ""} {
-		if given && !t.On() {
+		if given && !t.On() && (key != "tokens.revoked_file" || !c.AnyTokens()) {
 			s.badf(key, "does nothing without tokens.keys, and all viewers would be served: add a key, or delete this one")
 		}
 	}
-	if t.CountriesFile != "" && !t.On() {
+	if t.CountriesFile != "" && !c.AnyTokens() {
 		s.warnf("tokens.countries_file", "limits no viewer without tokens.keys: all are served, and only counted by country")
 	}
 }
 
 func (c *Edge) checkClients(s *source) {
 	l := &c.Clients
-	if l.TokenRate > 0 && !c.Tokens.On() {
+	if l.TokenRate > 0 && !c.AnyTokens() {
 		s.badf("clients.token_rate", "does nothing without tokens.keys: tokens are ignored then")
 	}
 	s.checkProxies("clients.trusted_proxies", l.TrustedProxies)
@@ -466,9 +467,11 @@ func (c *Origin) Warnings() []string {
 
 // Warnings are what an operator should know of a config that is right.
 func (c *Edge) Warnings() []string {
-	var w []string
-	if !c.Tokens.On() {
+	w := c.routeWarnings()
+	if !c.AnyTokens() {
 		w = append(w, "no token key (tokens.keys, --token-key): everybody is served")
+	} else if !c.Tokens.On() && len(c.Origins) > 0 {
+		w = append(w, "no token key (tokens.keys, --token-key): everybody is served what no route has")
 	}
 	if c.OriginTLS.Insecure {
 		w = append(w, "origin_tls.insecure: certificates of origins are not checked, so that an attacker on the network can pose as the origin; name its CA in origin_tls.ca_file instead")

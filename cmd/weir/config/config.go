@@ -172,6 +172,7 @@ type Edge struct {
 	OriginHost    string    `yaml:"origin_host" kind:"originhost" live:"true"`
 	OriginHeaders Fields    `yaml:"origin_headers" live:"true"`
 	OriginTLS     OriginTLS `yaml:"origin_tls"`
+	Routes        []Route   `yaml:"routes" live:"true"`
 	Query         string    `yaml:"query" enum:"hls,all"`
 	CacheStatus   bool      `yaml:"cache_status"`
 	Proxy         Proxy     `yaml:"proxy"`

@@ -39,6 +39,9 @@ func mappingOf(v reflect.Value) *yaml.Node {
 		if k := value.Kind(); (k == reflect.String || k == reflect.Slice || k == reflect.Map) && value.Len() == 0 {
 			continue // a key that was not given and has no default
 		}
+		if v.Type() == reflect.TypeFor[Route]() && value.IsZero() {
+			continue // it says nothing, and "tokens" or "s3" would not be read back as that
+		}
 		if f.Tag.Get("kind") == "input" {
 			value = reflect.ValueOf(withoutSecrets(value.Interface().([]string)))
 		}
@@ -80,6 +83,9 @@ func nodeOf(v reflect.Value) *yaml.Node {
 		n = &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 		for i := range v.Len() {
 			n.Content = append(n.Content, nodeOf(v.Index(i)))
+		}
+		if _, long := x.([]Route); long {
+			n.Style = 0
 		}
 	}
 	return n

@@ -53,6 +53,7 @@ func (c *Edge) readFiles(s *source) {
 		c.Hooks.Secret = readSecret(s, "hooks.secret_file", f, minSecret)
 	}
 	c.OriginTLS.readFiles(s)
+	c.readRoutes(s)
 	if f := c.Cluster.SecretFile; f != "" {
 		c.Cluster.Secret, c.Cluster.Accept = first(readWith(s, "cluster.secret_file", f, ParseClusterSecrets))
 	}

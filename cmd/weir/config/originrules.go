@@ -136,7 +136,7 @@ func (c *Edge) checkOrigins(s *source) {
 		}
 	}
 	for _, key := range []string{"every", "timeout", "status", "down", "up"} {
-		if usual := DefaultEdge().Fetch.Probe; c.Fetch.Probe != usual && c.Fetch.Probe.Path == "" && !s.given("fetch.probe.path") && s.given("fetch.probe."+key) {
+		if usual := DefaultEdge().Fetch.Probe; c.Fetch.Probe != usual && c.Fetch.Probe.Path == "" && len(c.Routes) == 0 && !s.given("fetch.probe.path") && s.given("fetch.probe."+key) {
 			s.warnf("fetch.probe."+key, "does nothing: origins are not probed while fetch.probe.path is not given")
 		}
 	}

@@ -38,7 +38,7 @@ func (c *Edge) ViewersDir() string {
 
 // RevokedFiles returns where the edge may have kept revocations without tokens.revoked_file. It writes to the first.
 func (c *Edge) RevokedFiles() (files []string) {
-	if !c.Tokens.On() {
+	if !c.AnyTokens() {
 		return nil
 	}
 	for _, dir := range c.stateDirs() {

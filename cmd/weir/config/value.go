@@ -66,6 +66,8 @@ var kinds = map[string]kind{
 	"publickey":  {"a public key as PEM, from -----BEGIN PUBLIC KEY----- on", asIs(checkPublicKey)},
 	"originhost": {"upstream or a host, as in media.example", asIs(checkOriginHost)},
 	"path":       {"a path, as in /health", asIs(checkPath)},
+	"routehost":  {"a host, as in tv.example.com or \"*.example.com\"", routeHost},
+	"routepath":  {"the start of a path, as in /archive/", routePath},
 	"hedge":      {"auto, off or a duration, as in 200ms", asIs(checkHedge)},
 }
 

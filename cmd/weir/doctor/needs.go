@@ -62,6 +62,14 @@ func (n *node) hosts() (all []name) {
 	for _, set := range n.edge.Tokens.KeySets {
 		add("tokens.key_sets", set.URL)
 	}
+	for i, r := range n.edge.Routes {
+		key := fmt.Sprintf("routes[%d].", i)
+		add(key+"origins", r.Origins...)
+		add(key+"s3.endpoint", r.S3.Endpoint)
+		for _, set := range r.Tokens.KeySets {
+			add(key+"tokens.key_sets", set.URL)
+		}
+	}
 	return all
 }
 

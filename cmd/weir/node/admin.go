@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 
@@ -35,7 +36,7 @@ func (e *edgeNode) serveAdmin(ln *listen.Listener) error {
 			return admin.Origins{URLs: a.Origins, Token: a.OriginToken}
 		})),
 		Page: admin.Page{Name: e.name, Version: e.o.Version, Media: web.HandlerFunc(e.fetchMedia),
-			Restricted: func() bool { return e.verifier.On() || e.live.get().Hooks.Authorize != "" }},
+			Restricted: func() bool { return e.needsTokens() || e.live.get().Hooks.Authorize != "" }},
 		Tokens: e.signer,
 		Log:    e.log,
 	}))
@@ -54,7 +55,8 @@ func (e *edgeNode) peer(name string) web.Handler {
 // fetchMedia gets what the operator's page plays from the first origin that has it. It passes by the
 // cache, so that previews of channels that no viewer watches start no prefetching and count as no viewer.
 func (e *edgeNode) fetchMedia(ctx context.Context, req *web.Request) (resp *web.Response, err error) {
-	for _, o := range e.origins.List() {
+	err = &web.Error{Status: http.StatusNotFound, Err: errors.New("no route has this path (routes)")}
+	for _, o := range e.previewOrigins(req.Path) {
 		if resp != nil {
 			resp.Close()
 		}
@@ -73,7 +75,7 @@ func (e *edgeNode) status() admin.Status {
 		s.Members = e.cluster.Alive()
 		s.Advertised = advertisedBy(e.cluster)
 	}
-	if len(e.live.get().Cluster.Join) > 0 && e.verifier.On() && e.revoker.Starting() {
+	if len(e.live.get().Cluster.Join) > 0 && e.needsTokens() && e.revoker.Starting() {
 		s.Reasons = append(s.Reasons, "starting: asking the other edges for revocations")
 	}
 	c := e.reporter.Snapshot()

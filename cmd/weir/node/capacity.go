@@ -47,7 +47,7 @@ func (c *capacity) Usage() edge.Usage {
 		u.MaxRequests = int64(cfg.Limits.Connections)
 	}
 	if u.MaxFills == 0 {
-		upstreams := len(cfg.Origins) + c.members() - 1
+		upstreams := cfg.Upstreams() + c.members() - 1
 		u.MaxFills = int64(cfg.Fetch.Connections) * int64(max(upstreams, 1))
 	}
 	return u

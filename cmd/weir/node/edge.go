@@ -56,7 +56,8 @@ type edgeNode struct {
 	peerSocket  *listen.Listener // nil: the edge is alone
 	peers       *limitedListener // likewise
 	clients     *limit.Clients
-	origins     *originClients
+	origins     *originClients // of the default route
+	routed      edgeRoutes
 	playlists   *edge.Aware // nil: playlists are not read
 	cache       *cache.Cache
 	revocations *keys.Revocations
@@ -88,7 +89,7 @@ func newEdge(o Options[config.Edge]) (*edgeNode, error) {
 	if err := o.Config.Check(); err != nil {
 		return nil, err
 	}
-	if len(o.Config.Origins) == 0 {
+	if o.Config.Upstreams() == 0 {
 		return nil, errors.New("origins: no origin is configured")
 	}
 	e := &edgeNode{Node: n, o: o, slab: spool.NewSlab(spool.SlabOptions{Sendable: int64(o.Config.Cache.Memory)})}
@@ -124,7 +125,7 @@ func (e *edgeNode) assemble(cfg *config.Edge) error {
 	e.name = edgeName(cfg, cmp.Or(e.addrs.Viewers, e.addrs.ViewersTLS, cfg.Listen))
 	e.clients = limit.New(clientRules(&cfg.Clients))
 	for _, open := range []func(*config.Edge) error{
-		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openOperations, e.openCensus, e.servePeers, e.serveViewers,
+		e.openOrigins, e.openCache, e.openTokens, e.openCluster, e.openHooks, e.openEdge, e.openRoutes, e.openOperations, e.openCensus, e.servePeers, e.serveViewers,
 	} {
 		if err := open(cfg); err != nil {
 			return err
@@ -148,10 +149,12 @@ func (e *edgeNode) openViewers(cfg *config.Edge) (err error) {
 	return err
 }
 
-func (e *edgeNode) openOrigins(cfg *config.Edge) (err error) {
-	if e.origins, err = newOriginClients(e.dialer, cfg); err == nil {
-		e.life.onStop("connections to origins", func(context.Context) error { e.origins.Close(); return nil })
-	}
+func (e *edgeNode) openOrigins(cfg *config.Edge) error {
+	e.origins = newOriginClients(e.dialer)
+	e.life.onStop("connections to origins", func(context.Context) error { e.origins.Close(); return nil })
+	var c changes
+	_, err := e.origins.prepare(&c, cfg, config.RouteS3{})
+	c.commit()
 	return err
 }
 
@@ -160,13 +163,9 @@ func (e *edgeNode) openOrigins(cfg *config.Edge) (err error) {
 func (e *edgeNode) openCache(cfg *config.Edge) (err error) {
 	var judge func(cache.Query, *web.Response, web.Freshness) web.Freshness
 	if p := cfg.Playlists; p.Read {
-		e.playlists = edge.NewAware(edge.AwareOptions{
-			NoPrefetch: !p.Prefetch,
-			Hold:       cmp.Or(p.Hold, -1), // 0 is not at all
-			MaxHolds:   p.MaxHolds,
-			Bytes:      int64(p.Memory),
-			Registerer: e.o.Registry,
-		})
+		o := awareOptions(&p)
+		o.Registerer = e.o.Registry
+		e.playlists = edge.NewAware(o)
 		judge = e.playlists.Judge
 	}
 	o := cacheOptions(cfg)
@@ -327,7 +326,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 // openOperations makes what the operator's API uses.
 func (e *edgeNode) openOperations(cfg *config.Edge) error {
 	e.reporter = members.NewReporter(members.Options{Name: e.name, Zone: cfg.Cluster.Zone, Version: e.o.Version, Weight: cfg.Cluster.Weight,
-		Cluster: e.cluster, Edge: e.edge, State: &e.state, Requests: e.capacity.Requests, MissingKeys: e.verifier.Missing, Log: e.log})
+		Cluster: e.cluster, Edge: e.edge, State: &e.state, Requests: e.capacity.Requests, MissingKeys: e.missingKeys, Log: e.log})
 	var ledger purge.Ledger = &localLedger{edge: e.name, records: e.records}
 	if e.cluster != nil {
 		ledger = e.cluster
@@ -354,7 +353,7 @@ func (e *edgeNode) openCensus(cfg *config.Edge) error {
 
 // routes returns the operator's API.
 func (e *edgeNode) routes() []admin.Route {
-	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.RevocationRoutes(e.revoker, e.verifier.On),
+	return slices.Concat(admin.ClusterRoutes(e.reporter), admin.PurgeRoutes(e.purger), admin.RevocationRoutes(e.revoker, e.needsTokens),
 		admin.SessionRoutes(e.sessions), admin.ViewerRoutes(e.census))
 }
 
@@ -418,7 +417,16 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 	if err != nil {
 		return err
 	}
-	c.add(verifier, nil)
+	// The default route gains tokens and origins before it takes over requests from other routes, and loses them after.
+	tokens, origins := c, c
+	var late changes
+	if !new.Tokens.On() {
+		tokens = &late
+	}
+	if len(new.Origins) == 0 {
+		origins = &late
+	}
+	tokens.add(verifier, nil)
 	signer, err := e.signer.Prepare(signerSettingsOf(new))
 	if err != nil {
 		return err
@@ -432,11 +440,13 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 	if err := e.viewers.prepare(c, edgeLimits(old), edgeLimits(new), e.identity(new), e.peers); err != nil {
 		return err
 	}
-	origins, discard, err := e.origins.prepare(old, new)
-	if err != nil {
+	if _, err := e.origins.prepare(origins, new, config.RouteS3{}); err != nil {
 		return err
 	}
-	c.add(origins, discard)
+	if err := e.prepareRoutes(c, new); err != nil {
+		return err
+	}
+	c.add(late.commit, late.discard)
 	c.add(func() {
 		e.clients.Store(clientRules(&new.Clients))
 		e.setClusterSecrets(&new.Cluster)

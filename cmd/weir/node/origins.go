@@ -6,12 +6,15 @@ import (
 	"log/slog"
 	"maps"
 	"net/url"
+	"path"
+	"slices"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cmd/weir/config"
 	"weir/edge"
+	"weir/internal/blob/s3"
 	"weir/internal/spool"
 	"weir/internal/upstream"
 	"weir/internal/web"
@@ -40,77 +43,90 @@ func (d *dialer) dial(o upstream.Options) (*upstream.Client, error) {
 	return upstream.New(o)
 }
 
-// originClients are the clients of the origins that an edge may fetch from now.
+// originClients are the clients of the origins that one route may fetch from now.
 type originClients struct {
 	dialer  *dialer
-	current atomic.Pointer[[]edge.Origin] // never changed, only replaced
+	current atomic.Pointer[originSet] // never changed, only replaced
 }
 
-func newOriginClients(d *dialer, cfg *config.Edge) (*originClients, error) {
+// An originSet has the origins of one config.
+type originSet struct {
+	config  *config.Edge
+	bucket  config.RouteS3
+	origins []edge.Origin
+	clients []*upstream.Client // of each origin
+}
+
+func newOriginClients(d *dialer) *originClients {
 	o := &originClients{dialer: d}
-	o.current.Store(new([]edge.Origin))
-	commit, _, err := o.prepare(nil, cfg)
-	if err != nil {
-		return nil, err
-	}
-	commit()
-	return o, nil
+	o.current.Store(&originSet{})
+	return o
 }
 
 // List returns the origins in order of preference.
-func (o *originClients) List() []edge.Origin { return *o.current.Load() }
+func (o *originClients) List() []edge.Origin { return o.current.Load().origins }
 
-// prepare makes clients for the origins of new. Origins that old has too, with the same request
-// settings, keep their connections.
-func (o *originClients) prepare(old, new *config.Edge) (commit, discard func(), err error) {
-	unused := map[string]edge.Origin{} // that are there now, by URL
-	for _, have := range o.List() {
-		unused[have.Name] = have
-	}
-	same := old != nil && sameRequests(old, new)
-	requests, err := requestSettings(new)
+// prepare makes clients for the origins of cfg, or for the bucket if there is one, and returns them. Origins that are
+// there already with the same request settings keep their connections.
+func (o *originClients) prepare(c *changes, cfg *config.Edge, bucket config.RouteS3) ([]edge.Origin, error) {
+	old, next := o.current.Load(), &originSet{config: cfg, bucket: bucket}
+	requests, err := requestSettings(cfg)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	var next, made []edge.Origin
-	discard = func() { closeIdle(made) }
-	for i, text := range new.Origins {
-		if have, ok := unused[text]; ok && same {
-			next = append(next, have)
-			delete(unused, text)
+	c.add(func() { o.current.Store(next); old.closeAllBut(next) }, func() { next.closeAllBut(old) })
+	same := old.config != nil && sameRequests(old.config, cfg) && old.bucket == bucket
+	switch {
+	case bucket.Bucket != "" && same:
+		next.origins, next.clients = old.origins, old.clients
+	case bucket.Bucket != "":
+		err = next.addBucket(o.dialer, requests)
+	}
+	for i, text := range cfg.Origins {
+		if j := slices.IndexFunc(old.origins, func(o edge.Origin) bool { return o.Name == text }); j >= 0 && same {
+			next.origins, next.clients = append(next.origins, old.origins[j]), append(next.clients, old.clients[j])
 			continue
 		}
-		base, err := url.Parse(text)
-		if err == nil {
-			settings := requests
-			settings.Name, settings.Base = base.Host, base
-			var c *upstream.Client
-			if c, err = o.dialer.dial(settings); err == nil {
-				made = append(made, edge.Origin{Name: text, Handler: c})
-				next = append(next, made[len(made)-1])
-			}
+		var client *upstream.Client
+		if requests.Base, err = url.Parse(text); err == nil {
+			client, err = o.dialer.dial(requests)
 		}
 		if err != nil {
-			discard()
-			return nil, nil, fmt.Errorf("origins[%d]: %w", i, err)
+			return nil, fmt.Errorf("origins[%d]: %w", i, err)
+		}
+		next.origins, next.clients = append(next.origins, edge.Origin{Name: text, Handler: client}), append(next.clients, client)
+	}
+	return next.origins, err
+}
+
+func (s *originSet) addBucket(d *dialer, requests upstream.Options) error {
+	c := &s.bucket
+	name := "s3://" + path.Join(c.Bucket, c.Prefix)
+	bucket, err := s3.NewOrigin(s3.Options{Endpoint: c.Endpoint, Bucket: c.Bucket, Region: c.Region, Prefix: c.Prefix,
+		PathStyle: map[string]*bool{"true": new(true), "false": new(false)}[c.PathStyle],
+		Roots:     requests.TLS.RootCAs, Profile: c.Profile, CredentialsFile: c.CredentialsFile, Log: d.log.With("origin", name)})
+	if err != nil {
+		return err
+	}
+	requests.Base, requests.TLS.RootCAs = bucket.Base, bucket.Roots
+	client, err := d.dial(requests)
+	if err == nil {
+		s.origins, s.clients = []edge.Origin{{Name: name, Handler: bucket.Handler(client)}}, []*upstream.Client{client}
+	}
+	return err
+}
+
+// closeAllBut closes the idle connections of the clients that other does not have.
+func (s *originSet) closeAllBut(other *originSet) {
+	for _, c := range s.clients {
+		if !slices.Contains(other.clients, c) {
+			c.Close()
 		}
 	}
-	return func() {
-		o.current.Store(&next)
-		for _, gone := range unused {
-			closeIdle([]edge.Origin{gone})
-		}
-	}, discard, nil
 }
 
 // Close closes idle connections.
-func (o *originClients) Close() { closeIdle(o.List()) }
-
-func closeIdle(origins []edge.Origin) {
-	for _, o := range origins {
-		o.Handler.(*upstream.Client).Close()
-	}
-}
+func (o *originClients) Close() { o.current.Load().closeAllBut(&originSet{}) }
 
 // sameRequests reports whether both configs have the same settings for requests to origins.
 func sameRequests(a, b *config.Edge) bool {

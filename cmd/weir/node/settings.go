@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
@@ -18,7 +19,7 @@ func adminAccessOf(c *config.Admin) admin.Access { return admin.Access{Token: c.
 
 func edgeLimits(c *config.Edge) serverLimits {
 	l := serverLimits{Limits: c.Limits, requests: c.Log.Requests, streams: c.TLS.Streams, shortcuts: c.TLS.Shortcuts, http2: c.TLS.HTTP2}
-	if c.Query == config.QueryAll {
+	if c.PassesWrites() {
 		l.body = c.Proxy.MaxBody
 	}
 	return l
@@ -77,6 +78,11 @@ func edgeOptions(cfg *config.Edge) edge.Options {
 		Sessions:        2 * cfg.Limits.Connections,
 		Packed:          int64(min(64*config.MiB, cfg.Cache.Memory/16)),
 	}
+}
+
+// awareOptions returns what the config says of how playlists are read.
+func awareOptions(p *config.Playlists) edge.AwareOptions {
+	return edge.AwareOptions{NoPrefetch: !p.Prefetch, Hold: cmp.Or(p.Hold, -1), MaxHolds: p.MaxHolds, Bytes: int64(p.Memory)} // a hold of 0 is none
 }
 
 // cacheOptions returns what the config says of the cache.

@@ -36,6 +36,10 @@ type Options struct {
 	Clients  *limit.Clients // limits the request rate of each client; nil: unlimited
 	Sessions int            // how many sessions are remembered to tell running from new ones under load; 0: 65,536
 
+	// Default is the Control of the default route, if this is that of another one. They remember sessions together.
+	Default *Control
+	Suffix  string // is added to the channels of sessions, where several hosts may have their paths
+
 	// Renditions knows the quality of each rendition, for tokens that are limited to some of them, and
 	// which programmes are recordings.
 	Renditions interface {
@@ -58,7 +62,9 @@ type Control struct {
 
 func New(o Options) *Control {
 	a := &Control{opts: o}
-	if o.Shedder.Enabled() {
+	if o.Default != nil {
+		a.sessions = o.Default.sessions
+	} else if o.Shedder.Enabled() {
 		a.sessions = limit.NewSeen(cmp.Or(o.Sessions, 1<<16), sessionWindow, time.Now())
 	}
 	return a

@@ -41,6 +41,9 @@ func (a *Control) Parse(req *web.Request, q *Request) error {
 	tokens := a.opts.Tokens.Load() != nil
 	if a.opts.Parser.QueryAll && !tokens {
 		q.Path, rest = req.Path, req.Query // with no tokens configured, what looks like one belongs to the origin
+		if a.opts.Default != nil {         // the route was chosen by the path without a token
+			_, _, q.Path, _, _ = token.Extract(req.Path, "", "", "")
+		}
 	} else {
 		q.Token, q.Carrier, q.Path, rest, q.tokenErr =
 			token.Extract(req.Path, req.Query, req.Header.Joined("Cookie"), req.Header.Joined("Authorization"))

@@ -41,7 +41,7 @@ func (a *Control) describeSession(req *web.Request, q *Request, t Grant) visits.
 	if t.Claims != nil {
 		v.Issuer, v.Subject, v.Session = t.Claims.Signer(), t.Claims.Subject, t.Claims.Session
 	}
-	v.Channel = v.Channel[:min(len(v.Channel), maxChannel)]
+	v.Channel = v.Channel[:min(len(v.Channel), maxChannel)] + a.opts.Suffix
 	v.Player = v.Player[:min(len(v.Player), maxPlayer)]
 	return v
 }

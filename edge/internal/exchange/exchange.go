@@ -18,17 +18,20 @@ import (
 )
 
 // A Sender sends requests to origins and peers, and counts their results.
-type Sender struct{ metrics *senderMetrics }
+type Sender struct {
+	Route   Route // whose requests it sends; set before the first
+	metrics *senderMetrics
+}
 
 // New returns a Sender. Without a Registerer its metrics are kept, but not registered.
-func New(r prometheus.Registerer) *Sender { return &Sender{newSenderMetrics(r)} }
+func New(r prometheus.Registerer) *Sender { return &Sender{metrics: newSenderMetrics(r)} }
 
 // Send sends req to h and waits for the head of the response, for at most timeout. Closing the body of
 // the response cancels ctx. Who is the kind of upstream in metrics: "peer", "former", "shield" or
 // "origin".
 func (s *Sender) Send(ctx context.Context, cancel context.CancelCauseFunc, h web.Handler, who string, req *web.Request, timeout time.Duration) (*web.Response, error) {
 	late := time.AfterFunc(timeout, func() { cancel(request.ErrTimeout) })
-	resp, err := h.Serve(ctx, request.ForUpstream(req, who))
+	resp, err := s.Route.serve(ctx, h, who, request.ForUpstream(req, who))
 	if !late.Stop() && err == nil {
 		resp.Close()
 		err = request.ErrTimeout

@@ -17,7 +17,7 @@ import (
 type Options struct {
 	Playlists   *Playlists
 	Stitcher    *stitch.Stitcher // keeps playlists of weir's origins consistent when the origin changes
-	Cache       *cache.Cache
+	Cache       request.Cache
 	QueryAll    bool // the whole query is part of the cache key, and responses are cached as upstream says
 	Steering    bool // multivariant playlists are marked in the cache, so that content steering can be added to them
 	Headers     *request.HeaderPolicy

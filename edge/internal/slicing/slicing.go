@@ -29,7 +29,7 @@ import (
 
 // Options configures a [Stage]. Cache, Owns and Next are required.
 type Options struct {
-	Cache     *cache.Cache
+	Cache     request.Cache
 	MinSize   int64                 // objects larger than this are fetched in slices, if upstream supports ranges; 0: none are
 	SliceSize int64                 // of a slice, in bytes; 0: 4 MiB
 	MaxHeld   int64                 // how much of the cache responses in slices may hold while they are sent, in bytes; 0: 32 slices

@@ -40,7 +40,7 @@ var packages = []string{"cache", "playlist", "token", "origin", "edge"}
 // cmd/weir assembles them.
 var services = []string{
 	"origin/backup", "origin/jobs", "origin/link",
-	"edge/acme", "edge/census", "edge/hooks", "edge/keys", "edge/members", "edge/purge",
+	"edge/acme", "edge/census", "edge/hooks", "edge/keys", "edge/members", "edge/purge", "edge/routing",
 }
 
 func main() {
