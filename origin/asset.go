@@ -12,7 +12,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/seglog"
 	"weir/origin/internal/dvr"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/live"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/response"
 	"weir/origin/internal/vod"
@@ -152,7 +152,7 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 	}
 	cut := vod.Cut{Channel: c.name, Epoch: c.pub.Epoch, Multivariant: *multi}
 	for _, r2 := range c.renditionList() {
-		past := r2.View.Past()
+		past := r2.Past()
 		list, target := past.Between(r.Start, end)
 		slices.SortFunc(list, func(a, b media.Segment) int { return cmp.Compare(a.Number, b.Number) }) // a clock may have been set back
 		cut.Renditions = append(cut.Renditions, vod.Rendition{Name: r2.Name, Target: target, Independent: past.Independent, Segments: storedSegments(r2, list)})
@@ -177,7 +177,7 @@ func (c *channel) durable(end time.Time) bool {
 
 // storedSegments returns where the media of segments are on disk. Segments that only memory has, because the
 // disk failed to take them or had to make room, are gaps.
-func storedSegments(r *packager.Rendition, list []media.Segment) []dvr.Stored {
+func storedSegments(r *live.Rendition, list []media.Segment) []dvr.Stored {
 	out := make([]dvr.Stored, len(list))
 	for i := range list {
 		out[i].Segment = list[i]
@@ -190,7 +190,7 @@ func storedSegments(r *packager.Rendition, list []media.Segment) []dvr.Stored {
 }
 
 // diskRef returns where a segment's media are on disk; zero: they are not.
-func diskRef(r *packager.Rendition, number uint64) seglog.Ref {
+func diskRef(r *live.Rendition, number uint64) seglog.Ref {
 	for _, s := range r.Live.Latest().Log {
 		if s.Number == number {
 			if ref := s.Disk.Load(); ref != nil {

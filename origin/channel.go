@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 	"weir/origin/internal/packager"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/replica"
+	"weir/origin/internal/sequence"
 	"weir/origin/internal/splice"
 )
 
@@ -31,6 +33,8 @@ type channel struct {
 
 	multivariantDue time.Time // when the multivariant playlist is published at the latest
 	maintainedAt    time.Time
+	passedOn        uint64 // the revision that the recorder and the other origin know of
+	stalled         bool   // as it was logged last
 }
 
 // A channelLock is the lock of a channel and of its hidden channels.
@@ -51,26 +55,40 @@ func (c *channel) passOn() {
 	if c.switcher != nil {
 		c.switcher.DirectChanges()
 	}
-	changes := c.pub.TakeChanges()
-	if changes.Channel {
-		c.pub.Mirror.Gate.Touch()
+	c.logStall()
+	changes, changed := c.pub.TakeChanges(), c.passedOn != c.in.Revision()
+	if c.passedOn = c.in.Revision(); changed {
+		c.role.Gate().Touch()
 	}
 	if c.recorder == nil {
 		return
 	}
 	switch {
-	case changes.Channel && c.switcher != nil:
+	case changed && c.switcher != nil:
 		c.recorder.PutChannel(c.switcher.Snapshot())
-	case changes.Channel:
-		c.recorder.PutChannel(c.pub.Snapshot())
+	case changed:
+		c.recorder.PutChannel(c.in.Snapshot())
 	}
 	if changes.Ranges {
-		c.recorder.PutRanges(c.pub.Ranges.Set.State())
+		c.recorder.PutRanges(c.pub.Ranges.State())
 	}
 	for _, x := range changes.Renditions {
 		c.recorder.Put(x.Segments, x.State, x.Urgent)
 	}
 	clear(changes.Renditions)
+}
+
+// logStall logs that the channel has stalled, or publishes again: the encoder cannot report it, and players wait.
+func (c *channel) logStall() {
+	if c.stalled == c.pub.Stalled {
+		return
+	}
+	if c.stalled = !c.stalled; !c.stalled {
+		c.pub.Log.Info("channel publishes again")
+	} else if !c.pub.First.IsZero() { // else it rests
+		c.pub.Log.Warn("channel has stalled: its encoder pushes nothing that can be published",
+			"age", time.Since(sequence.Later(c.pub.Renditions.Latest(), c.pub.Since)).Round(time.Second), "last_push", time.Since(c.in.LastPush).Round(time.Second))
+	}
 }
 
 // beginSwitching gives the channel a switcher, with the arguments of [splice.New].
@@ -109,7 +127,7 @@ func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 	}
 	if !c.role.Publishes() { // the leader decides, but for deleting what this origin no longer needs
 		c.settle(now)
-		return (c.pub.View.Withdrawn() || c.pub.First.IsZero() && c.pub.Finished(now, short)) && c.isEmpty()
+		return (c.pub.View.Withdrawn() || c.pub.First.IsZero() && c.finished(now, short)) && c.isEmpty()
 	}
 	c.pub.Maintain(now)
 	c.in.Advisor.Review(now)
@@ -121,7 +139,7 @@ func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 // which tick has to run next.
 func (c *channel) settle(now time.Time) {
 	if c.role.Leads() {
-		c.pub.Describe(c.awaitsRenditions, now)
+		c.pub.Describe(c.in.Expected, c.awaitsRenditions, now)
 	}
 	if c.switcher != nil && c.rests() {
 		c.switcher.HideMetrics()
@@ -173,22 +191,54 @@ func (c *channel) withdraw(now time.Time) {
 // done: no media are left that a viewer could request.
 func (c *channel) windDown(now time.Time, short bool) bool {
 	if c.pub.View.Withdrawn() && c.pub.Renditions.Alive() > 0 {
-		c.pub.Reinstate() // its encoder came back
+		c.pub.View.Reinstate() // its encoder came back
+		c.in.Touch()
 	}
 	if !c.pub.View.Withdrawn() {
-		if !c.pub.Expired(now, short) {
+		if !c.expired(now, short) {
 			return false
 		}
 		c.withdraw(now)
-		c.pub.Log.Info("channel is withdrawn: its playlists are 410, its media are kept until their retention is over", "state", c.pub.State().String(),
-			"last_push", now.Sub(c.pub.LastPush).Round(time.Second))
+		c.pub.Log.Info("channel is withdrawn: its playlists are 410, its media are kept until their retention is over", "state", c.in.State().String(),
+			"last_push", now.Sub(c.in.LastPush).Round(time.Second))
 	}
 	return c.isEmpty()
 }
 
+// finished reports whether a channel that its operator did not end has been without uploads for so long that it can be
+// withdrawn. short: memory is scarce.
+func (c *channel) finished(now time.Time, short bool) bool {
+	pub := c.pub
+	quiet := now.Sub(sequence.Later(c.in.LastPush, pub.Resumed)) // the origin may have been down for longer than IdleFor
+	switch {
+	case pub.Store.Uploading > 0:
+		return false
+	case pub.Rule == nil || pub.First.IsZero(): // nothing was ever published
+		return quiet > sequence.StaleAfter
+	case pub.Renditions.Stopped():
+		return quiet > pub.Config.Retention && !slices.ContainsFunc(pub.Renditions, func(r *packager.Rendition) bool { return quiet <= 2*r.Longest })
+	}
+	return quiet > idleFor(short)
+}
+
+// expired reports whether the channel's playlists can be withdrawn.
+func (c *channel) expired(now time.Time, short bool) bool {
+	if c.in.State() != StateEnded {
+		return c.finished(now, short)
+	}
+	return c.in.StateAt.Before(c.pub.Env.Clock.Ago(idleFor(short)))
+}
+
+func idleFor(short bool) time.Duration {
+	if short {
+		return packager.IdleFor / 6
+	}
+	return packager.IdleFor
+}
+
 // isEmpty reports whether a withdrawn channel has nothing left.
 func (c *channel) isEmpty() bool {
-	if c.pub.Placed() {
+	if c.in.Placed() {
 		return false
 	}
 	if c.rests() && time.Since(c.pub.Renditions.Latest()) < packager.IdleFor { // its numbers have to continue for returning viewers
@@ -197,7 +247,7 @@ func (c *channel) isEmpty() bool {
 	if c.pub.Renditions.KeepsMedia() || c.switcher.Uploading() {
 		return false
 	}
-	return c.pub.State() != StateLive || c.pub.Store.Uploading == 0 // an upload under way may bring the channel back
+	return c.in.State() != StateLive || c.pub.Store.Uploading == 0 // an upload under way may bring the channel back
 }
 
 // close releases all media and playlists of the channel.

@@ -38,11 +38,9 @@ func (o *Origin) LastPublished(channel, path string) (at time.Time) {
 	if c := o.channel(channel); c != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if r := c.pub.ByPath[path]; r != nil {
-			at = r.Last
-		}
-		if s := c.switcher.Source(""); s != nil && s.In.Pub.ByPath[path] != nil {
-			at = sequence.Later(at, s.In.Pub.ByPath[path].Last)
+		at = c.in.LastPublished(path)
+		if s := c.switcher.Source(""); s != nil {
+			at = sequence.Later(at, s.In.LastPublished(path))
 		}
 	}
 	return at
@@ -93,7 +91,7 @@ func (reg *registry) source(c *channel, t ingest.Target, create bool) (*ingest.C
 		return nil, nil
 	case c.yielded():
 		return nil, errMoved(c.name, "it has gone to another origin")
-	case c.pub.Closed || c.pub.State() != StateLive:
+	case c.pub.Closed || c.in.State() != StateLive:
 		return c.in, nil // which takes nothing
 	case c.switcher == nil:
 		c.beginSwitching(recording.Air{}, len(c.pub.Store.ByPath)+c.pub.Store.Uploading+len(c.pub.Renditions) > 0, now)

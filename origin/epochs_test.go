@@ -54,7 +54,9 @@ func TestSegmentsOfSeveralEpochs(t *testing.T) {
 		m.pushSegments(0, 2)
 		c := m.o.channel("c")
 		c.mu.Lock()
-		c.pub.Rule.Epoch = "next"
+		m.o.env.NewEpoch = func(time.Time) string { return "next" }
+		c.pub.Share(nil)
+		c.pub.RenewEpoch(time.Now())
 		c.mu.Unlock()
 		m.pushSegments(2, 4)
 		const want = "own:s0 own:s1 next:s2 next:s3"

@@ -48,17 +48,17 @@ func (o *Origin) Moves() Moves { return Moves{o.registry} }
 // here, or is removed. After [Moves.Yield] it is final, so that the next origin skips no numbers.
 func (m Moves) Checkpoint(name string) []byte {
 	c := m.reg.channel(name)
-	if c == nil || c.pub.Tenure() == nil || c.pub.State() == StateRemoved {
+	if c == nil || c.in.Tenure() == nil || c.in.State() == StateRemoved {
 		return nil
 	}
 	c.mu.Lock()
-	s := c.pub.Snapshot()
+	s := c.in.Snapshot()
 	x := checkpoint.Checkpoint{
-		Floor: c.pub.Floor(time.Now()), Stores: s.Tenure.Stores, Preambles: s.Preambles,
+		Floor: c.pub.Floor(s.Tenure, time.Now()), Stores: s.Tenure.Stores, Preambles: s.Preambles,
 		Target: s.Target, Part: s.Part, TargetChosen: s.TargetChosen, TargetConfigured: s.TargetConfigured,
-		Ended: c.pub.State() == StateEnded, StateAt: s.StateAt, Pinned: c.switcher.Air.Pinned,
+		Ended: c.in.State() == StateEnded, StateAt: s.StateAt, Pinned: c.switcher.Air.Pinned,
 	}
-	for _, d := range c.pub.Ranges.Set.State().List {
+	for _, d := range c.pub.Ranges.State().List {
 		if !d.Pushed { // the encoder pushes its own again
 			x.Ranges = append(x.Ranges, d.Range)
 		}
@@ -98,9 +98,9 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, was := time.Now(), c.pub.Tenure()
+	now, was := time.Now(), c.in.Tenure()
 	switch {
-	case c.pub.Closed || c.pub.State() == StateRemoved:
+	case c.pub.Closed || c.in.State() == StateRemoved:
 		return refusalIn(StateRemoved, name)
 	case was == nil || generation > was.Generation || was.Yielded && (generation < was.Generation || c.role.Leads()):
 		bad = errors.Join(bad, c.beginTenure(generation, x, now))
@@ -109,11 +109,11 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 	case was.Yielded: // the leader of the pair decides where it goes on
 		t := *was
 		t.Yielded = false
-		c.pub.SetTenure(t)
+		c.in.SetTenure(t)
 	}
 	for encoder, p := range x.Preambles { // an encoder that goes on does not push its init segments again
-		if own := reg.env.Preambles.Get(name, encoder); len(own.Inits) == 0 && own.Announced == nil || c.pub.Tenure() != was {
-			c.pub.Disk.KeepPreamble(encoder, p)
+		if own := reg.env.Preambles.Get(name, encoder); len(own.Inits) == 0 && own.Announced == nil || c.in.Tenure() != was {
+			c.in.KeepPreamble(encoder, p)
 		}
 	}
 	if bad != nil {
@@ -132,29 +132,29 @@ func (reg *registry) enterFleet(name string) {
 
 // beginTenure makes the channel wait for the first segment of a generation. The caller holds the lock.
 func (c *channel) beginTenure(generation uint64, x *checkpoint.Checkpoint, now time.Time) (err error) {
-	pub, was := c.pub, c.pub.Tenure()
-	pub.SetTenure(recording.Tenure{Generation: generation, Since: now, Floor: &x.Floor, Stores: x.Stores})
+	pub, was := c.pub, c.in.Tenure()
+	c.in.SetTenure(recording.Tenure{Generation: generation, Since: now, Floor: &x.Floor, Stores: x.Stores})
 	c.leaveAir(now)
 	defer c.settle(now)
 	if x.Floor.Generation == 0 || was != nil && was.Floor == nil && was.Generation > x.Floor.Generation {
 		return nil // what this origin has is newer
 	}
 	if x.Target > 0 {
-		pub.Target.Inherit(&recording.ChannelState{Target: x.Target, Part: x.Part, TargetChosen: x.TargetChosen, TargetConfigured: x.TargetConfigured}, now)
+		pub.Inherit(&recording.ChannelState{Target: x.Target, Part: x.Part, TargetChosen: x.TargetChosen, TargetConfigured: x.TargetConfigured}, now)
 	}
-	if x.StateAt.After(pub.StateAt) {
+	if x.StateAt.After(c.in.StateAt) {
 		state := StateLive
 		if x.Ended {
 			state = StateEnded
 		}
-		pub.SetState(state, now)
-		pub.Mirror.DateState(x.StateAt)
+		c.in.SetState(state, now)
+		c.in.StateAt = x.StateAt
 	}
 	if x.Pinned != c.switcher.Air.Pinned {
 		c.switcher.Pin(x.Pinned, now)
 	}
 	for _, d := range x.Ranges {
-		if _, _, refused := pub.Ranges.Add(d); !daterange.Harmless(refused) {
+		if _, _, refused := c.in.AddRange(d); !daterange.Harmless(refused) {
 			err = errors.Join(err, refused)
 		}
 	}
@@ -188,16 +188,16 @@ func (m Moves) Yield(name string) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.Closed || c.pub.State() == StateRemoved || c.yielded() {
+	if c.pub.Closed || c.in.State() == StateRemoved || c.yielded() {
 		return
 	}
 	var t recording.Tenure
-	if was := c.pub.Tenure(); was != nil {
+	if was := c.in.Tenure(); was != nil {
 		t = *was
 	}
 	now := time.Now()
 	t.Yielded = true
-	c.pub.SetTenure(t)
+	c.in.SetTenure(t)
 	c.leaveAir(now)
 	c.settle(now)
 	c.pub.Env.Metrics.LastPublish.DeleteLabelValues(name)
@@ -206,13 +206,13 @@ func (m Moves) Yield(name string) {
 
 // yielded reports whether the channel has gone to another origin, and was not removed since. It takes no lock.
 func (c *channel) yielded() bool {
-	t := c.pub.Tenure()
-	return t != nil && t.Yielded && c.pub.State() != StateRemoved
+	t := c.in.Tenure()
+	return t != nil && t.Yielded && c.in.State() != StateRemoved
 }
 
 // firstOwn returns the number from which on the channel has been on this origin without a break. It takes no lock.
 func (c *channel) firstOwn() uint64 {
-	switch t := c.pub.Tenure(); {
+	switch t := c.in.Tenure(); {
 	case t == nil:
 		return 0
 	case t.Yielded || t.Floor != nil:
@@ -235,10 +235,10 @@ type answerer = func(context.Context, *web.Request) (response.Kind, *web.Respons
 // answerInFleet responds as answer does, and names the channel's generation.
 func (o *Origin) answerInFleet(ctx context.Context, req *web.Request, answer answerer) (response.Kind, *web.Response, error) {
 	c, list, past := o.asked(req.Path)
-	if c == nil || c.pub.Tenure() == nil {
+	if c == nil || c.in.Tenure() == nil {
 		return answer(ctx, req)
 	}
-	t, until := c.pub.Tenure(), time.Now().Add(moveWait)
+	t, until := c.in.Tenure(), time.Now().Add(moveWait)
 	kind, resp, err := c.answerIn(ctx, t, req, list, past, answer)
 	for resp == nil && err == nil {
 		switch {
@@ -247,7 +247,7 @@ func (o *Origin) answerInFleet(ctx context.Context, req *web.Request, answer ans
 		case !time.Now().Before(until) || !backoff.Sleep(ctx, 20*time.Millisecond):
 			err = errMoved(c.name, "it is placed on this origin, and its encoder has not delivered "+response.Quote(req.Path)+" yet")
 		default:
-			t = c.pub.Tenure()
+			t = c.in.Tenure()
 			kind, resp, err = c.answerIn(ctx, t, req, list, past, answer)
 		}
 	}
@@ -267,7 +267,7 @@ func (o *Origin) answerInFleet(ctx context.Context, req *web.Request, answer ans
 // answerIn responds within one tenure. It returns no response and no error for what is missing because of a move, since
 // players take a 404 or 410 for final. list and past are as [Origin.asked] returns them.
 func (c *channel) answerIn(ctx context.Context, t *recording.Tenure, req *web.Request, list, past bool, answer answerer) (response.Kind, *web.Response, error) {
-	starts := list && c.pub.State() == StateLive && (time.Since(t.Since) < moveSettles || t.Floor != nil && !past)
+	starts := list && c.in.State() == StateLive && (time.Since(t.Since) < moveSettles || t.Floor != nil && !past)
 	if list && c.yielded() || starts && t.Floor != nil {
 		return response.MediaPlaylist, nil, nil
 	}
@@ -275,7 +275,7 @@ func (c *channel) answerIn(ctx context.Context, t *recording.Tenure, req *web.Re
 	if err != nil || resp.Status != http.StatusNotFound && resp.Status != http.StatusGone {
 		return kind, resp, err
 	}
-	left := c.yielded() || c.pub.Tenure().Generation != t.Generation // perhaps while the request waited
+	left := c.yielded() || c.in.Tenure().Generation != t.Generation // perhaps while the request waited
 	if starts && !past || left && (list || isPart(req.Path)) {
 		resp.Close()
 		return kind, nil, nil

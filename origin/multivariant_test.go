@@ -83,9 +83,9 @@ func TestLowLatencyPartsDoNotRebuildTheMultivariantPlaylist(t *testing.T) {
 		c := r.o.channel("c")
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		t.Logf("%d parts: built %d times, %d versions", 2*5*segments, c.pub.Described.Times, len(versions))
-		if c.pub.Described.Times > 10 || len(versions) > c.pub.Described.Times {
-			t.Errorf("%d parts of %d segments: built %d times, %d versions", 2*5*segments, 2*segments, c.pub.Described.Times, len(versions))
+		t.Logf("%d parts: built %d times, %d versions", 2*5*segments, c.pub.Described, len(versions))
+		if c.pub.Described > 10 || len(versions) > c.pub.Described {
+			t.Errorf("%d parts of %d segments: built %d times, %d versions", 2*5*segments, 2*segments, c.pub.Described, len(versions))
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"weir/origin/internal/access"
 	"weir/origin/internal/advice"
 	"weir/origin/internal/daterange"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/publishers"
@@ -15,7 +16,7 @@ import (
 // Names under which programs know types that live in packages below this one.
 type (
 	// State is the state of a channel, as its operator has set it.
-	State = packager.State
+	State = ingest.State
 	// AdMarkers selects the tags by which playlists signal the ad breaks that an encoder marks.
 	AdMarkers = packager.AdMarkers
 	// Access is an [access.Policy].
@@ -61,9 +62,9 @@ var (
 
 // The states of a channel. From each but StateRemoved a channel can go to every other.
 const (
-	StateLive    = packager.StateLive
-	StateEnded   = packager.StateEnded
-	StateRemoved = packager.StateRemoved
+	StateLive    = ingest.StateLive
+	StateEnded   = ingest.StateEnded
+	StateRemoved = ingest.StateRemoved
 )
 
 // The values of [AdMarkers].

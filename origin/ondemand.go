@@ -15,7 +15,7 @@ func (o *Origin) Rest(name, encoder string) {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.Closed || c.pub.Sealed || c.pub.State() != StateLive {
+	if c.pub.Closed || c.pub.Sealed || c.in.State() != StateLive {
 		return
 	}
 	c.onDemand = true
@@ -37,7 +37,7 @@ func (o *Origin) Rest(name, encoder string) {
 
 // rests reports whether the channel waits for its next viewer, or has gone to another origin. The caller holds the lock.
 func (c *channel) rests() bool {
-	return c.yielded() || c.onDemand && c.pub.State() == StateLive && c.pub.View.Withdrawn()
+	return c.yielded() || c.onDemand && c.in.State() == StateLive && c.pub.View.Withdrawn()
 }
 
 // PublishedSince reports whether a channel has a multivariant playlist, and media that were published after t.

@@ -184,7 +184,7 @@ func (reg *registry) operate(name string, f func(*channel, time.Time) (bool, err
 	}
 	c.mu.Unlock()
 	if err == nil {
-		c.pub.Mirror.Gate.Flush() // the operator may ask the other origin next
+		c.role.Gate().Flush() // the operator may ask the other origin next
 	}
 	if changed {
 		c.pub.Log.Info(done, "by", "operator")
@@ -201,9 +201,9 @@ func (c *channel) setState(to State, now time.Time) (changed bool, err error) {
 	switch {
 	case c.pub.Closed:
 		return false, noChannel(c.name)
-	case c.pub.State() == to:
+	case c.in.State() == to:
 		return false, nil
-	case c.pub.State() == StateRemoved:
+	case c.in.State() == StateRemoved:
 		return false, response.Errorf(http.StatusGone, reasonRemoved, "channel %s: %w (its name is free again when its media are gone)", c.name, ErrRemoved)
 	case to == StateLive:
 		c.in.Resume(now)
@@ -242,8 +242,8 @@ func (c *channel) pin(name string, now time.Time) (changed bool, err error) {
 
 // addRange is [Origin.AddDateRange].
 func (c *channel) addRange(d playlist.DateRange) (all playlist.DateRange, created bool, err error) {
-	if c.pub.Closed || c.pub.State() != StateLive {
-		return all, false, cmp.Or(refusalIn(c.pub.State(), c.name), noChannel(c.name))
+	if c.pub.Closed || c.in.State() != StateLive {
+		return all, false, cmp.Or(refusalIn(c.in.State(), c.name), noChannel(c.name))
 	}
-	return c.pub.Ranges.Add(d)
+	return c.in.AddRange(d)
 }

@@ -9,12 +9,15 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/cmaf"
 	"weir/internal/web"
-	"weir/origin/internal/dvr"
 	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
 	"weir/origin/internal/packager"
+	"weir/origin/internal/pair"
 	"weir/origin/internal/pushed"
+	"weir/origin/internal/recording"
+	"weir/origin/internal/sequence"
 )
 
 const manyParked = 10_000
@@ -39,10 +42,11 @@ func newStageOf(t testing.TB, config Channel) *stage {
 	s.c = c
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.pub.Since = time.Time{} // numbers begin at 1
-	c.pub.Target.Learn(2)
-	c.pub.Rule.Part = 400 * time.Millisecond
-	c.pub.Rule.Block = time.Minute // the clock is real, and the machine may have much else to do
+	rule := &pair.ChannelUpdate{ChannelState: recording.ChannelState{Target: 2, First: 1, Part: 400 * time.Millisecond}, Names: c.pub.Epoch}
+	rule.Block = time.Minute // the clock is real, and the machine may have much else to do
+	if err := c.pub.Apply(&pair.Update{Channel: rule}, false, nil, time.Now()); err != nil {
+		t.Fatal(err)
+	}
 	s.r = c.pub.Writer(c.pub.Add("hi", "hi/index.m3u8"))
 	c.pub.Add("lo", "lo/index.m3u8")
 	for range 15 {
@@ -59,10 +63,10 @@ func newStageOf(t testing.TB, config Channel) *stage {
 
 // begin opens a segment.
 func (s *stage) begin() {
-	r := s.r
 	// Its bytes are there before its parts are.
 	u := &pushed.Upload{Path: "x.m4s", Buffer: s.slab.NewBuffer(make([]byte, 500)), Probe: pushed.Probe{Format: pushed.FMP4}, Holders: 1}
-	r.Open, r.Parts = &live.Segment{Number: r.Next, Name: dvr.SegmentName(r.Rule.Epoch, r.Next, ".m4s"), Date: r.Date, Listed: time.Now(), Upload: u}, nil
+	step := sequence.Step{Entry: sequence.Entry{Date: time.Now(), Init: u}, Upload: u}
+	s.r.OpenSegment(&step, cmaf.Span{Independent: true}, time.Now())
 }
 
 // part publishes a part of the open segment.
@@ -72,7 +76,7 @@ func (s *stage) part() {
 }
 
 // whole makes the open segment a whole one.
-func (s *stage) whole() { s.r.Complete(nil, time.Now()) }
+func (s *stage) whole() { s.r.AppendParts(nil, true, time.Now()) }
 
 // publish publishes one more part.
 func (s *stage) publish() {

@@ -13,7 +13,6 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/ingest"
-	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/replica"
@@ -148,7 +147,7 @@ func (e linked) Bury(name string, s *pair.Standing) {
 	if !s.StateAt.After(reg.gone[name].StateAt) || reg.channel(name) != nil {
 		return
 	}
-	state := packager.ParseState(s.State)
+	state := ingest.ParseState(s.State)
 	if reg.rememberGone(name, state, *s); state == StateEnded {
 		reg.rememberEnded(name, s.StateAt)
 	} else {

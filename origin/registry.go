@@ -83,13 +83,13 @@ func (reg *registry) add(t ingest.Target) (c *channel, created bool, err error) 
 	c = reg.newChannel(t.Channel, t.Publisher, time.Now(), reg.store != nil && !reg.lost[t.Channel])
 	c.mu.Lock() // the recorder calls the channel as soon as it has one
 	if reg.link != nil {
-		c.pub.Mirror.DateState(reg.gone[c.name].StateAt) // what the operator decided before then is done with
+		c.in.StateAt = reg.gone[c.name].StateAt // what the operator decided before then is done with
 		reg.assignRole(c, time.Now())
 	}
-	if c.pub.Disk.Recorded {
-		c.recorder = reg.store.Record(reg.recording(c.name, c.pub.Epoch), recorded{c}, nil)
-		c.pub.Touch()
+	if c.pub.Recorded {
+		c.recorder = reg.store.RecordLive(reg.recording(c.name, c.pub.Epoch), recorded{c}, nil)
 	}
+	c.in.Touch()
 	c.mu.Unlock()
 	reg.replaceChannels(func(m map[string]*channel) { m[t.Channel] = c })
 	return c, true, nil
@@ -135,7 +135,7 @@ func (reg *registry) checkOpen(name string) error {
 	state := StateLive
 	if c := reg.channel(name); c != nil {
 		if !c.yielded() { // else the next origin decides, to which a fleet passes the upload on
-			state = c.pub.State()
+			state = c.in.State()
 		}
 	} else if _, ok := (*reg.closed.Load())[name]; ok {
 		state = StateEnded
@@ -158,7 +158,7 @@ func refusalIn(state State, channel string) error {
 func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *channel {
 	c := &channel{name: name, by: by}
 	c.mu = &channelLock{beforeUnlock: c.passOn}
-	reg.assemble(c, packager.Options{Config: reg.channelConfig(name), Env: &reg.env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, now)
+	reg.assemble(c, packager.Options{Config: reg.channelConfig(name), Env: &reg.env, Log: reg.opts.Log.With("channel", name), Recorded: recorded}, nil, now)
 	reg.env.Metrics.Begin(name, StateLive.String())
 	return c
 }
@@ -166,19 +166,19 @@ func (reg *registry) newChannel(name, by string, now time.Time, recorded bool) *
 // newHidden returns a channel that takes in one encoder's push to c, and that viewers cannot reach. It keeps the
 // shortest window that there is.
 func (reg *registry) newHidden(c *channel, encoder string, now time.Time) *channel {
-	o := packager.Options{Config: c.pub.Config, Env: new(reg.env), Log: c.pub.Log, Parent: c.pub}
+	o := packager.Options{Config: c.pub.Config, Env: new(reg.env), Log: c.pub.Log, Rejoin: c.pub.Config.Window}
 	o.Config.Window, o.Config.Retention, o.Config.DVR, o.Config.Archive = 0, 0, 0, 0
 	if o.Env.Metrics = reg.env.Metrics.Hidden(); encoder != "" {
 		o.Log = o.Log.With("source", encoder)
 	}
 	hidden := &channel{name: c.name, mu: c.mu}
-	reg.assemble(hidden, o, now)
+	reg.assemble(hidden, o, c.pub, now)
 	hidden.pub.Store.Parent = c.pub.Store
 	return hidden
 }
 
-// assemble gives a channel its publication and its ingest.
-func (reg *registry) assemble(c *channel, o packager.Options, now time.Time) {
+// assemble gives a channel its publication and its ingest. parent is as in [ingest.New].
+func (reg *registry) assemble(c *channel, o packager.Options, parent *packager.Publication, now time.Time) {
 	o.Name, o.Store = c.name, uploads.New(reg.memoryLimits(c.name))
 	o.View = live.New(live.Options{
 		Name: c.name, DVR: o.Recorded && max(o.Config.DVR, o.Config.Archive) > 0, Pasts: reg.pasts, Faults: reg.env.Faults, Log: o.Log,
@@ -191,7 +191,7 @@ func (reg *registry) assemble(c *channel, o packager.Options, now time.Time) {
 		},
 	})
 	c.pub, c.maintainedAt = packager.New(o, now), now
-	c.in = ingest.New(c.pub, c.mu, c.settle)
+	c.in = ingest.New(c.pub, parent, c.mu, c.settle)
 }
 
 // memoryLimits returns how much memory the channel of that name may use.
@@ -209,7 +209,7 @@ func (reg *registry) remove(c *channel) {
 	reg.mu.Lock()
 	if reg.channel(c.name) == c {
 		c.mu.Lock()
-		state, s := c.pub.State(), pair.Standing{StateAt: c.pub.StateAt, Since: c.pub.Since, Stored: c.pub.Stored}
+		state, s := c.in.State(), pair.Standing{StateAt: c.in.StateAt, Since: c.pub.Since, Stored: c.in.Stored}
 		c.mu.Unlock()
 		if state == StateEnded && !c.yielded() {
 			reg.rememberEnded(c.name, s.StateAt)
@@ -221,7 +221,7 @@ func (reg *registry) remove(c *channel) {
 	c.close()
 	var indexes []*dvr.Index
 	for _, r := range c.pub.Renditions {
-		indexes = append(indexes, r.Index)
+		indexes = append(indexes, r.View.Index)
 	}
 	reg.pasts.Forget(indexes)
 	if c.recorder != nil {

@@ -8,6 +8,7 @@ import (
 	"weir/bench"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
+	"weir/origin/internal/packager"
 )
 
 // A reservation that is on its way to the disk may be what a successor finds, long after: what
@@ -52,7 +53,9 @@ func TestSkippedNumbersAreReservedOnce(t *testing.T) {
 			c.mu.Lock()
 			r := c.pub.Renditions.Named("180p")
 			lost := r.NewWindow
-			c.pub.Writer(r).Seek(r.Timeline, r.Date, c.pub.Epoch, "", time.Now())
+			if c.pub.Writer(r).Copy(&packager.Copy{From: r, Segment: r.Log[0], Timeline: r.Timeline, Date: r.Date}, time.Now()) {
+				t.Error("a segment is published before its number is reserved")
+			}
 			c.mu.Unlock()
 			if time.Sleep(100 * time.Millisecond); lost {
 				t.Fatalf("a new window after %d kills", life+1)

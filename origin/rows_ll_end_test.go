@@ -65,7 +65,6 @@ func TestLL12APartBehindALongGapIsWaitedFor(t *testing.T) {
 	if listed, _ := s.r.Append(&sequence.Step{Entry: sequence.Entry{Duration: 8 * time.Second}}, nil, time.Now()); !listed {
 		t.Fatal("no gap")
 	}
-	s.r.Commit(time.Now())
 	s.c.mu.Unlock()
 	if _, _, ok := s.r.Live.Latest().Hint(); ok {
 		t.Fatal("parts are listed")

@@ -86,7 +86,7 @@ func (o *Origin) Streams() []StreamInfo {
 // [Origin.Configure] does not change them.
 func (o *Origin) RunningChannels() (names []string) {
 	for name, c := range *o.channels.Load() {
-		if c.pub.State() != StateRemoved {
+		if c.in.State() != StateRemoved {
 			names = append(names, name)
 		}
 	}
@@ -125,7 +125,7 @@ func (o *Origin) DateRanges(name string) ([]playlist.DateRange, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return daterange.Plain(c.pub.Ranges.Set.List()), nil
+	return daterange.Plain(c.pub.Ranges.List()), nil
 }
 
 func closedInfo(name string, at time.Time) StreamInfo {
@@ -135,8 +135,8 @@ func closedInfo(name string, at time.Time) StreamInfo {
 func (c *channel) info() StreamInfo {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := StreamInfo{Channel: c.name, Warnings: c.in.Advisor.Warnings, Since: c.pub.Since, LastPush: c.pub.LastPush, Bytes: c.pub.Store.Bytes + c.pub.Renditions.Bytes(), Ended: len(c.pub.Renditions) > 0,
-		State: c.pub.State(), StateSince: c.pub.StateAt}
+	s := StreamInfo{Channel: c.name, Warnings: c.in.Advisor.Warnings, Since: c.pub.Since, LastPush: c.in.LastPush, Bytes: c.pub.Store.Bytes + c.pub.Renditions.Bytes(), Ended: len(c.pub.Renditions) > 0,
+		State: c.in.State(), StateSince: c.in.StateAt}
 	if c.rests() {
 		s.Warnings = nil
 	} else if c.in.Stopped() {

@@ -3,14 +3,11 @@ package origin
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
-	"weir/internal/backoff"
 	"weir/internal/loop"
-	"weir/internal/seglog"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/live"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/vod"
@@ -103,15 +100,15 @@ func (reg *registry) restoreFrom(name string, from *recording.Restored, now time
 	c := reg.newChannel(name, "", now, true)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.recorder = reg.store.Record(reg.recording(name, from.Channel.Epoch), recorded{c}, from)
-	c.pub.Restore(from, c.recorder, now)
-	c.in.Restore(from.Renditions)
-	if reg.opts.Peer == nil { // in a pair the origin does so when it takes the lead
-		c.pub.Target.ApplyConfigured(now)
-	}
+	c.recorder = reg.store.RecordLive(reg.recording(name, from.Channel.Epoch), recorded{c}, from)
+	c.pub.Restore(from, c.recorder, reg.opts.Peer == nil, now)
+	c.in.Restore(from, now)
 	if air := from.Channel.Air; air != nil {
 		c.in.Stop() // its own uploads are no encoder's preamble
 		c.beginSwitching(*air, false, now)
+		if at := from.Channel.HoleAt; !at.IsZero() {
+			c.switcher.HoleAt.Store(&at)
+		}
 	}
 	c.settle(now)
 	return c
@@ -176,35 +173,27 @@ func (o *Origin) retain(ctx context.Context) {
 	o.env.Clock.Save(true)
 }
 
-// recorded is a channel as its recorder sees it. It implements [recording.Publisher].
+// recorded is a channel as its recorder sees it. It implements [recording.Live].
 type recorded struct{ *channel }
 
-func (c recorded) BeginWrite(take func() []recording.Reserved) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.pub.Disk.BeginWrite(take())
+func (c recorded) Lock() { c.mu.Lock() }
+
+func (c recorded) Unlock() { c.mu.Unlock() }
+
+func (c recorded) Renditions() []recording.Rendition { return c.pub.Renditions.Stored() }
+
+func (c recorded) Depth() (dvr time.Duration, removed bool) {
+	if c.in.State() == StateRemoved {
+		return 0, true
+	}
+	return c.pub.Config.DVR, false
 }
 
-func (c recorded) EndWrite(segments []recording.Written, reserved []recording.Reserved) {
-	now := time.Now()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.pub.Disk.EndWrite(c.recorder.Current(segments), reserved); !c.pub.Closed {
+func (c recorded) Reserved(now time.Time) {
+	if !c.pub.Closed {
 		c.in.Retry(now)
 		c.settle(now)
 	}
-}
-
-func (c recorded) Expire(now time.Time) (needed, available uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.pub.Disk.Expire(now)
-}
-
-func (c recorded) Forget(file uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.pub.Disk.Forget(file)
 }
 
 // seal publishes what is left, and ends publishing.
@@ -213,43 +202,29 @@ func (c *channel) seal(now time.Time) {
 	defer c.mu.Unlock()
 	if c.recorder != nil && !c.pub.Sealed {
 		c.in.Flush(now)
-		c.pub.Disk.Seal(now)
+		c.pub.Seal(now)
 	}
 }
 
-// verifyRate is how many bytes a second verify reads at most, of all channels together.
-const verifyRate = 64 << 20
-
-// verify reads all media that were on disk when the origin started, newest first, and marks damaged segments
-// as gaps before most viewers request them. Opening a log finds writes that a crash cut short, but not
-// media that the disk corrupted later.
+// verify checks all media that were on disk when the origin started, one channel after another.
 func (o *Origin) verify(ctx context.Context) {
-	begun, segments, bytes, damaged := time.Now(), 0, int64(0), 0
+	begun, sum := time.Now(), recording.Verified{}
 	for _, c := range *o.channels.Load() {
-		if c.recorder == nil || !c.recorder.Durable() {
-			continue
-		}
-		for _, r := range c.renditionList() {
-			for _, s := range r.Index.Stored() {
-				if err := o.recorded.Verify(c.recorder, s.Body); errors.Is(err, seglog.ErrDamaged) {
-					damaged++
-					c.pub.View.MarkDamaged(r.View, s.Number, err)
-				}
-				segments, bytes = segments+1, bytes+s.Body.Size
-				if !backoff.Sleep(ctx, time.Duration(float64(s.Body.Size)/verifyRate*float64(time.Second))) {
-					return
-				}
-			}
+		if c.recorder != nil && c.recorder.Durable() && ctx.Err() == nil {
+			c.recorder.Verify(ctx, c.pub.View, c.renditionList(), &sum)
 		}
 	}
-	if segments > 0 {
-		o.opts.Log.Info("media on disk verified", "segments", segments, "bytes", bytes, "gaps", damaged, "took", time.Since(begun).Round(time.Second))
+	if sum.Segments > 0 && ctx.Err() == nil {
+		o.opts.Log.Info("media on disk verified", "segments", sum.Segments, "bytes", sum.Bytes, "gaps", sum.Damaged, "took", time.Since(begun).Round(time.Second))
 	}
 }
 
-// renditionList returns a copy of the list of renditions, which needs no lock.
-func (c *channel) renditionList() []*packager.Rendition {
+// renditionList returns the renditions in their order, as far as they can be read without the lock.
+func (c *channel) renditionList() (list []*live.Rendition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.pub.Renditions)
+	for _, r := range c.pub.Renditions {
+		list = append(list, r.View)
+	}
+	return list
 }

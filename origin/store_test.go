@@ -14,8 +14,10 @@ import (
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin/internal/daterange"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
+	"weir/origin/internal/timeline"
 	"weir/playlist"
 )
 
@@ -274,9 +276,9 @@ func TestBlockingReloadSkipsTheOldWindow(t *testing.T) {
 		c := (*m.o.channels.Load())["c"]
 		c.mu.Lock()
 		for _, r := range c.pub.Renditions {
-			c.pub.Cut(&pair.Floor{NewWindow: true, Next: map[string]uint64{r.Name: r.Next + packager.Leap}}, time.Now()) // as where a part of the log is missing
-			c.pub.Writer(r).Commit(time.Now())
+			c.pub.Cut(&pair.Floor{NewWindow: true, Next: map[string]uint64{r.Name: r.Next + packager.Leap}}, func() timeline.Line { return c.pub.Lines.Latest }, time.Now()) // as where a part of the log is missing
 		}
+		c.pub.EditRanges(func(*daterange.Set, daterange.Listed) bool { return true }) // for new versions of the playlists
 		c.mu.Unlock()
 		was := m.watch("180p")
 		answers := make(chan string, 1)

@@ -6,7 +6,6 @@ import (
 
 	"weir/internal/cmaf"
 	"weir/origin/internal/pushed"
-	"weir/origin/internal/timeline"
 )
 
 // A transport stream's clock begins again every 26.5 hours: that is no jump.
@@ -47,25 +46,4 @@ func TestWhatADecoderCanGoOnWith(t *testing.T) {
 	f(true, false, video, audio, with(audio, func(x *cmaf.Track) { x.ID = 258 }))
 	f(true, false, with(video, func(x *cmaf.Track) { x.ID = 300 }), audio)
 	f(true, true)
-}
-
-// A rendition that missed a timeline has a place for it, and no date twice, though that timeline
-// began ahead of the clock and the one behind it did not.
-func TestAMissedTimelineAheadOfTheClockTakesNoDate(t *testing.T) {
-	underClock(t, Options{}, func(r *rig) {
-		r.put("x0.ts", "0")
-		r.put("index.m3u8", list(0, "x0.ts"))
-		c := r.o.channel("c")
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		main := c.pub.Renditions[0]
-		number, at := main.Timeline, main.Date
-		date := at.Add(2 * time.Second)
-		c.pub.Lines.Past = []timeline.Line{{Number: number, Date: at}, {Number: number + 1, Date: at.Add(time.Minute)}}
-		c.pub.Lines.Latest = timeline.Line{Number: number + 2, Date: date}
-		c.pub.Writer(main).Seek(number+2, date, c.pub.Epoch, "", time.Now())
-		if missed := main.Log[len(main.Log)-1]; missed.Timeline != number+1 || !missed.Date.Equal(at) || missed.Duration != 2*time.Second {
-			t.Errorf("on timeline %d, %v later, for %v", missed.Timeline-number, missed.Date.Sub(at), missed.Duration)
-		}
-	})
 }

@@ -137,5 +137,5 @@ func (o *Origin) peersFile(ctx context.Context, req *web.Request) *web.Response 
 // lostPast reports whether the playlist at that path may lack segments that the peer's DVR has.
 func (o *Origin) lostPast(c *channel, path string) bool {
 	within := func(at *time.Time) bool { return at != nil && time.Since(*at) < c.pub.Config.DVR }
-	return within(o.diskFailed.Load()) || within(c.pub.Mirror.HoleAt.Load()) || o.link.PeerKeepsMore(c.pub.Config.DVR) && c.pub.View.Clips(path)
+	return within(o.diskFailed.Load()) || within(c.switcher.HoleAt.Load()) || o.link.PeerKeepsMore(c.pub.Config.DVR) && c.pub.View.Clips(path)
 }

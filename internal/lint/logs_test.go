@@ -115,7 +115,7 @@ var logKeys = map[string]string{
 var keysToRename = map[string]string{
 	"origin":                   "by last_push",
 	"origin/internal/ingest":   "came chunk do listed missing pieces",
-	"origin/internal/packager": "by from held init last_push learned number to",
+	"origin/internal/packager": "by from held init learned number to",
 	"origin/internal/splice":   "by chunk",
 	"origin/folder":            "events written",
 }

@@ -74,7 +74,7 @@ func (a *Advisor) examine(now time.Time) {
 func (r *Input) facts(now time.Time) advice.Rendition {
 	p := advice.Rendition{
 		Name: r.Name, Managed: r.Managed, TS: r.Format == pushed.TS, Packed: r.Format.IsPackedAudio(), AAC: r.Format == pushed.AAC, Tracks: r.Tracks, FrameRate: r.Rate,
-		UntimedCaptions: r.Untimed, HasKey: r.LastTags.Encrypted(), PartTarget: r.Rule.Part, LongParts: r.longParts,
+		UntimedCaptions: r.untimed, HasKey: r.LastTags.Encrypted(), PartTarget: r.Rule.Part, LongParts: r.longParts,
 	}
 	if r.Ahead(now) {
 		p.Ahead = r.Date.Sub(now)
@@ -110,7 +110,7 @@ const endlessUploadAfter = 90 * time.Second
 
 // logStartupProblem logs once why a channel publishes nothing.
 func (a *Advisor) logStartupProblem(now time.Time) {
-	if !a.pub.First.IsZero() || a.FailedToStart || a.pub.State() != packager.StateLive || a.pub.View.Withdrawn() {
+	if !a.pub.First.IsZero() || a.FailedToStart || a.c.State() != StateLive || a.pub.View.Withdrawn() {
 		return
 	}
 	if a.firstFile.IsZero() {
@@ -149,8 +149,8 @@ func (a *Advisor) startupProblem() (missing, do string) {
 	switch {
 	case len(a.pub.Renditions) == 0 && len(a.c.streams.manifests)+len(a.c.streams.byKey) > 0:
 		return "the init segment, or media that the MPD names", "push both to the paths that the MPD names, the init segment first"
-	case len(a.pub.Renditions) == 0 && a.pub.Expected != nil:
-		return "the playlist " + a.pub.Expected.Paths[0] + ", which the multivariant playlist names", "push the playlist of each rendition too"
+	case len(a.pub.Renditions) == 0 && a.c.Expected != nil:
+		return "the playlist " + a.c.Expected.Paths[0] + ", which the multivariant playlist names", "push the playlist of each rendition too"
 	case len(a.pub.Renditions) == 0:
 		return "a playlist that lists the media", "push the playlist to the same channel, under a name that ends in .m3u8"
 	case len(a.c.oversized) > 0 && init == "":

@@ -121,7 +121,7 @@ func (a *arrival) chunkComplete(x pushed.Chunk, init *cmaf.Init, now time.Time) 
 		c.Pub.Env.Metrics.Repeated.WithLabelValues(c.Pub.Name).Inc()
 		return a.discardPiece()
 	}
-	c.Pub.NotePush(now)
+	c.NotePush(now)
 	p.add(x)
 	if f == nil {
 		return nil
@@ -238,7 +238,7 @@ func (a *arrival) endInStream(rest inlineInit, ends bool) result {
 	s, p := a.stream, a.piece
 	if rest.raw != nil && c.seq.publishing() && (s.leader == nil || s.leader == a) {
 		s.useInit(c.seq, rest.raw, rest.init, now)
-		c.Pub.NotePush(now)
+		c.NotePush(now)
 	}
 	res := resultStored
 	switch {

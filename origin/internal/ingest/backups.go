@@ -43,7 +43,7 @@ func (ss *streams) chunkBegins(a *arrival, frag *cmaf.Fragment, sum uint64, now 
 		}
 		return destination{}
 	case s.hasActiveLeader(now) && !s.beginsNextSegment(a, x):
-		if s.isDuplicate(x, sum, true, ss.pub, now) || !s.endKnown() || !x.Timed || x.Start > s.end+2*ss.pub.Target.Duration() {
+		if s.isDuplicate(x, sum, true, ss.pub, now) || !s.endKnown() || !x.Timed || x.Start > s.end+2*ss.pub.TargetDuration() {
 			return destination{skip: true}
 		}
 		return ss.keepBackup(a, x)
@@ -154,7 +154,7 @@ func (ss *streams) chunkComplete(a *arrival, x pushed.Chunk, now time.Time) {
 	if x.Fragment.Brands().Has(cmaf.Filler) {
 		ss.pub.Env.Metrics.Filler.WithLabelValues(ss.pub.Name).Inc()
 	}
-	ss.pub.NotePush(now)
+	ss.seq.NotePush(now)
 	if s.r == nil || a.feed == nil {
 		return
 	}
@@ -216,7 +216,7 @@ func (ss *streams) startsSegment(a *arrival, frag *cmaf.Fragment) bool {
 	if ss.pub.Rule != nil {
 		most = ss.pub.Rule.Target
 	}
-	target := ss.pub.Target.Duration()
+	target := ss.pub.TargetDuration()
 	switch {
 	case (next.Start - last.Start - last.Dur).Abs() > pushed.Continuity, sequence.Seconds(lasts+next.Dur) > most:
 		return true
@@ -283,5 +283,5 @@ func (ss *streams) receivesVideo() bool {
 // audio would be cut at other points than at the other origin.
 func (ss *streams) findsKeyFrame(a *arrival, next cmaf.Span) bool {
 	p, init := a.piece, a.inline.init
-	return ss.pub.Hidden() && ss.pub.Rule == nil && init != nil && next.Independent && len(p.chunks) > 0 && !p.chunks[0].Fragment.Span(init).Independent
+	return ss.seq.parent != nil && ss.pub.Rule == nil && init != nil && next.Independent && len(p.chunks) > 0 && !p.chunks[0].Fragment.Span(init).Independent
 }

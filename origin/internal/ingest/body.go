@@ -65,7 +65,7 @@ func (rcv *Receiver) receive(ctx context.Context, c *Channel, t Target, req *web
 	u := &pushed.Upload{Path: t.path, Generation: gen, Buffer: buf, Cost: buf.Cost(), Digest: body.digest(), Begun: begun, Done: time.Now(), Probe: pushed.Inspect(buf)}
 	c.Pub.Store.Charge(u.Cost)
 	u.FromFFmpeg = u.FromFFmpeg || strings.HasPrefix(req.Header.Get("User-Agent"), "Lavf/")
-	c.Pub.Remuxer.SplitOnArrival(u, c.Pub.Target.SplitAbove())
+	c.seq.remuxer.SplitOnArrival(u, c.Pub.SplitAbove())
 	return u, nil
 }
 

@@ -5,10 +5,11 @@ import (
 	"sync"
 	"time"
 
+	"weir/origin/internal/daterange"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/pushed"
-	"weir/origin/internal/recording"
+	"weir/origin/internal/remux"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
 )
@@ -18,6 +19,7 @@ import (
 //
 // The methods that a [Receiver] calls take the channel's lock. The callers of exported methods hold it.
 type Channel struct {
+	*standing
 	Pub     *packager.Publication
 	mu      sync.Locker
 	Settle  func(now time.Time) // updates what depends on all renditions, such as the multivariant playlist
@@ -33,27 +35,30 @@ type Channel struct {
 }
 
 // New returns the ingest of a publication that mu guards. It calls settle under that lock after each change.
-func New(pub *packager.Publication, mu sync.Locker, settle func(now time.Time)) *Channel {
-	seq := &sequencer{pub: pub, feeds: map[string]*feed{}}
+// parent is the publication that pub is spliced into while its encoder is on air; nil: viewers get pub itself.
+func New(pub, parent *packager.Publication, mu sync.Locker, settle func(now time.Time)) *Channel {
+	seq := &sequencer{
+		standing: &standing{LastPush: pub.Since}, pub: pub, parent: parent, byPath: map[string]*Input{}, feeds: map[string]*feed{}, partTarget: pub.Config.PartTarget,
+		remuxer: remux.Remuxer{Slab: pub.Env.Slab, Full: pub.Env.Full, Store: pub.Store}, breaks: daterange.NewBreaks(pub.Ranges),
+	}
 	c := &Channel{
-		Pub: pub, mu: mu, Settle: settle, seq: seq, streams: &streams{pub: pub, seq: seq, byKey: map[string]*stream{}, manifests: manifests{}},
+		standing: seq.standing, Pub: pub, mu: mu, Settle: settle, seq: seq, streams: &streams{pub: pub, seq: seq, byKey: map[string]*stream{}, manifests: manifests{}},
 		texts: uploads.NewTexts(pub.Store, pub.Env.Texts), aliases: uploads.Aliases{}, missingInits: sequence.MissingInits{}, oversized: uploads.Oversized{},
 	}
 	c.Advisor = Advisor{c: c, pub: pub}
 	return c
 }
 
-// Restore starts the feeds that the renditions had before a restart.
-func (c *Channel) Restore(states []recording.RenditionState) {
-	for i, r := range c.seq.all() {
-		if s := &states[i]; s.Stem != "" && r.Rule.Part > 0 {
-			c.seq.startFeed(r, s.Stem, s.Map, c.Pub.Store.Generation)
-		}
-	}
-}
-
 // Input returns what is pushed for a rendition.
 func (c *Channel) Input(r *packager.Rendition) *Input { return c.seq.of(r) }
+
+// LastPublished returns when the rendition whose playlist is pushed to path last published a segment; zero: never.
+func (c *Channel) LastPublished(path string) (at time.Time) {
+	if r := c.seq.at(path); r != nil {
+		at = r.Last
+	}
+	return at
+}
 
 // Stopped reports whether [Channel.Stop] was called.
 func (c *Channel) Stopped() bool { return c.seq.stopped }
@@ -84,9 +89,9 @@ func (c *Channel) InitsInUse() map[string]pushed.Digest {
 func (c *Channel) Patience() (wait time.Duration, missing []string) {
 	switch missing = c.missing(); {
 	case len(missing) > 0:
-		wait = 3 * c.Pub.Target.Duration()
-	case c.Pub.Expected == nil && len(c.Pub.Config.Renditions) == 0 && (len(c.streams.manifests) == 0 || c.seq.listed()):
-		wait = min(c.Pub.Target.Duration()/4, time.Second)
+		wait = 3 * c.Pub.TargetDuration()
+	case c.Expected == nil && len(c.Pub.Config.Renditions) == 0 && (len(c.streams.manifests) == 0 || c.seq.listed()):
+		wait = min(c.Pub.TargetDuration()/4, time.Second)
 	}
 	return wait, missing
 }
@@ -117,9 +122,9 @@ func (c *Channel) missing() (names []string) {
 	for _, name := range c.streams.missing() {
 		add(name)
 	}
-	if c.Pub.Expected != nil {
-		for _, p := range c.Pub.Expected.Paths {
-			if absent(c.Pub.ByPath[p]) {
+	if c.Expected != nil {
+		for _, p := range c.Expected.Paths {
+			if r := c.seq.at(p); r == nil || absent(r.Rendition) {
 				add(paths.Rendition(p))
 			}
 		}
@@ -203,20 +208,22 @@ func (c *Channel) EndRendition(rendition *packager.Rendition, now time.Time) {
 
 // End publishes what the encoder has listed and uploaded, and ends the channel.
 func (c *Channel) End(now time.Time) {
-	c.changeState(packager.StateEnded, now)
-	for _, r := range c.seq.all() {
-		c.EndRendition(r.Rendition, now)
-		r.EndBatch()
-	}
+	c.leaveLive(StateEnded, now, func() {
+		for _, r := range c.Pub.Renditions {
+			c.EndRendition(r, now)
+		}
+	})
 }
 
-// changeState begins a batch for each rendition, completes its open segment, and sets the state.
-func (c *Channel) changeState(to packager.State, now time.Time) {
-	for _, r := range c.seq.all() {
-		r.BeginBatch()
-		r.endFeed(now)
-	}
-	c.Pub.SetState(to, now)
+// leaveLive completes the open segments, sets the state and calls then. Each playlist gets one new version.
+func (c *Channel) leaveLive(to State, now time.Time, then func()) {
+	c.Pub.Batch(now, func() {
+		for _, r := range c.seq.all() {
+			r.endFeed(now)
+		}
+		c.SetState(to, now)
+		then()
+	}, c.Pub.Renditions...)
 }
 
 // Resume takes uploads to an ended channel again.
@@ -225,22 +232,19 @@ func (c *Channel) Resume(now time.Time) {
 		// The encoder may be the same one, which kept pushing while it was refused, or another.
 		// What it uploaded before is not published any more, but for the init segment, which it
 		// sends only once.
-		r.ResetIntake(c.Pub.Store.Generation)
-		r.ending = false
+		r.Intake, r.ending = sequence.New(r.Rule.Hold, c.Pub.Store.Generation), false
 	}
-	c.Pub.NotePush(now)
-	c.Pub.SetState(packager.StateLive, now)
+	c.NotePush(now)
+	c.SetState(StateLive, now)
 }
 
 // Remove drops all that waits, and withdraws the channel for good.
 func (c *Channel) Remove(now time.Time) {
-	c.changeState(packager.StateRemoved, now)
+	c.leaveLive(StateRemoved, now, func() { c.Pub.Withdraw(now) })
 	c.texts.Clear()
-	c.Pub.Withdraw(now)
 	for _, r := range c.seq.all() {
 		r.Intake.Discard()
 		r.discardHeld(c.Pub.Store)
-		r.EndBatch()
 	}
 }
 
@@ -259,8 +263,7 @@ func (c *Channel) Stop() {
 			c.seq.removeFeed(r.feed)
 		}
 		r.discardHeld(c.Pub.Store)
-		r.ResetIntake(0)
-		r.ForgetInit()
+		r.Intake, r.MapPath = sequence.New(r.Rule.Hold, 0), ""
 		r.stream, r.Final, r.incremental = nil, false, incrementalSource{}
 	}
 	c.seq.stopped, c.seq.learnBy = true, time.Time{}

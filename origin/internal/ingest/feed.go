@@ -62,7 +62,7 @@ func (q *sequencer) startFeed(r *Input, stem, initPath string, after uint64) *fe
 	q.lastFeed++
 	f = &feed{id: q.lastFeed, r: r, files: q.pub.Store, stem: stem, initPath: initPath}
 	q.feeds[stem], r.feed = f, f
-	r.SetFeed(stem, func(now time.Time) { q.closeSegment(f, nil, now) })
+	r.Stem, r.CloseFeed = stem, func(now time.Time) { q.closeSegment(f, nil, now) }
 	for _, u := range q.pub.Store.InOrder {
 		if len(u.Chunks) > 0 && u.Path != "" && q.pub.Store.ByPath[u.Path] == u && u.Generation > after && hasStem(u.Path, stem) {
 			f.enqueueStored(u)
@@ -147,8 +147,7 @@ func (q *sequencer) nextPiece(a *arrival, now time.Time) *piece {
 func (q *sequencer) removeFeed(f *feed) {
 	f.r.endFeed(time.Now())
 	delete(q.feeds, f.stem)
-	f.r.SetFeed("", nil)
-	f.r.feed = nil
+	f.r.feed, f.r.Stem, f.r.CloseFeed = nil, "", nil
 }
 
 // dropFirst drops the first piece without publishing it.
@@ -331,6 +330,6 @@ func (r *Input) Chunked() bool { return r.feed != nil }
 
 // endFeed closes a rendition's open segment and drops the pieces that wait behind it.
 func (r *Input) endFeed(now time.Time) {
-	r.Close(now)
+	r.CloseSegment(now)
 	r.feed.dropAll()
 }

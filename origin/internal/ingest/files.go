@@ -81,9 +81,11 @@ func (c *Channel) stored(u *pushed.Upload) result {
 		c.Pub.Store.Release(u)
 		return resultStale
 	}
-	c.Pub.NotePush(now)
+	c.NotePush(now)
 	c.oversized.Forget(u.Path)
-	c.Pub.LearnCues(&u.Probe)
+	if c.cues.Learn(&u.Probe) {
+		c.Touch()
+	}
 	res := resultStored
 	if old != nil {
 		if old.Digest == u.Digest {

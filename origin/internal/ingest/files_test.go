@@ -26,7 +26,7 @@ import (
 
 // Uploads at once are bounded, and each is counted once.
 func TestUploadsAtOnceAreBounded(t *testing.T) {
-	c := &Channel{mu: &sync.Mutex{}, Pub: &packager.Publication{Store: uploads.New(uploads.Limits{})}}
+	c := &Channel{mu: &sync.Mutex{}, Pub: &packager.Publication{Options: packager.Options{Store: uploads.New(uploads.Limits{})}}}
 	for i := range sequence.MaxUploads {
 		if _, ok := c.open(fmt.Sprint(i)); !ok {
 			t.Fatal("refused at", i)
@@ -53,7 +53,7 @@ func TestAnUploadIsTakenBetweenItsEndAndItsPlace(t *testing.T) {
 		UnstoredBytes: &atomic.Int64{}, Clock: recording.NewClock(log), NewEpoch: func(time.Time) string { return "e" },
 	}
 	pub := packager.New(packager.Options{Name: "c", Env: env, Log: log, Store: uploads.New(uploads.Limits{Waiting: 1 << 30}), View: live.New(live.Options{Name: "c"})}, time.Now())
-	c, rcv := New(pub, &sync.Mutex{}, func(time.Time) {}), &Receiver{Env: env, MaxUpload: 1 << 30}
+	c, rcv := New(pub, nil, &sync.Mutex{}, func(time.Time) {}), &Receiver{Env: env, MaxUpload: 1 << 30}
 	receive := func(path string, body []byte) *pushed.Upload {
 		u, err := rcv.receive(t.Context(), c, Target{Channel: "c", path: path}, &web.Request{Method: "PUT", Body: bytes.NewReader(body)})
 		if err != nil {
@@ -61,8 +61,8 @@ func TestAnUploadIsTakenBetweenItsEndAndItsPlace(t *testing.T) {
 		}
 		return u
 	}
-	pub.Target.Learn(2)
-	pub.Target.EnableParts(bench.Unit)
+	pub.Start(2, time.Now())
+	pub.EnableParts(bench.Unit, true)
 	r := c.seq.add("v.m3u8", "v.m3u8")
 	c.stored(receive("v-init.mp4", src.Init()))
 	var body []byte

@@ -164,7 +164,7 @@ func (q *sequencer) learnPartTarget(now time.Time) {
 	for _, r := range q.all() {
 		longest = max(longest, r.chunk)
 	}
-	target, own := grid.PartTargetFor(longest), q.pub.Config.PartTarget
+	target, own := grid.PartTargetFor(longest), q.partTarget
 	if q.requestedPart > 0 {
 		own = max(own, min(q.requestedPart, time.Duration(q.pub.Rule.Target)*time.Second))
 	}
@@ -178,7 +178,7 @@ func (q *sequencer) learnPartTarget(now time.Time) {
 	if own > 0 && target > own {
 		q.pub.Log.Warn("part_target is shorter than the encoder's chunks: parts are as long as its longest chunk (raise channels.*.part_target, or have the encoder send shorter chunks)", "part_target", own, "chunk", longest)
 	}
-	q.pub.Target.EnableParts(target)
+	q.pub.EnableParts(target, q.partTarget == 0)
 	for _, r := range q.all() {
 		q.feedLikeListed(r)
 	}

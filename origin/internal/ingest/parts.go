@@ -37,8 +37,7 @@ func (q *sequencer) publishChunks(f *feed, now time.Time) (closed bool) {
 			f.dropFirst()
 			continue
 		}
-		begins := f.open == nil
-		if begins && !q.openSegment(f, p, now) {
+		if f.open == nil && !q.openSegment(f, p, now) {
 			if len(f.queue) > 0 && f.queue[0] == p {
 				return false // p has to wait
 			}
@@ -57,7 +56,7 @@ func (q *sequencer) publishChunks(f *feed, now time.Time) (closed bool) {
 		came, chunks := f.parts, p.chunks[shown:]
 		if closed = p.ended || f.overdue(p, now); closed {
 			q.closeSegment(f, came, now)
-		} else if r.AppendParts(came, begins, now); len(came) > 0 {
+		} else if r.AppendParts(came, false, now); len(came) > 0 {
 			f.lastPublished = now
 		}
 		q.countParts(r, came, chunks)
@@ -120,13 +119,14 @@ func (q *sequencer) openSegment(f *feed, p *piece, now time.Time) bool {
 	if !p.ended {
 		u.Done = x.At
 	}
-	if !r.Begin(st, s, now) {
+	st.Discontinuity, r.interrupted = r.interrupted, false
+	if !r.OpenSegment(st, s, now) {
 		return false
 	}
 	f.open, f.grid, f.lastPublished = p, grid.PartBuilder{Target: r.Rule.Part}, now
 	if len(u.Marks) > 0 { // viewers play its parts before the encoder's playlist lists it
 		q.queueMarks(r, st)
-		r.applyMarks(now)
+		q.applyMarks(r, now)
 	}
 	return true
 }
@@ -150,7 +150,7 @@ func (f *feed) isOneSegment(p *piece, init *pushed.Upload) bool {
 // it continues the one before.
 func (f *feed) recordSource(p *piece, init *pushed.Upload) {
 	if n := p.a.number; f.numberKnown && n != f.number+1 && n != f.number || f.init != nil && f.init.Digest != init.Digest {
-		f.r.Interrupt()
+		f.r.interrupted = true
 	}
 	f.init = init
 	f.noteNumber(p.a.number)
@@ -225,7 +225,7 @@ func (q *sequencer) closeSegment(f *feed, parts []live.Part, now time.Time) {
 	f.queue, f.open, f.lastPublished = f.queue[1:], nil, now
 	u.Probe = pushed.Probe{Format: pushed.FMP4, Outline: p.outline()}
 	u.Complete(f.init.Probe.Init)
-	r.Complete(parts, now)
+	r.AppendParts(parts, true, now)
 	q.pub.Env.Metrics.Delay.Observe(now.Sub(p.chunks[len(p.chunks)-1].At).Seconds())
 	q.countParts(r, parts[was:], p.chunks[len(p.chunks)-1:])
 	p.chunks, u.Chunks = nil, nil

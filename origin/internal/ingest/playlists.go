@@ -73,27 +73,26 @@ func (c *Channel) applyPlaylist(path string, text []byte, x parsedPlaylist, now 
 		return nil
 	}
 	if m := x.multivariant; m != nil {
-		if len(m.Paths) > 0 && !reflect.DeepEqual(m, c.Pub.Expected) { // FFmpeg can push it with each segment
-			c.Pub.Announce(m)
+		if len(m.Paths) > 0 && !reflect.DeepEqual(m, c.Expected) { // FFmpeg can push it with each segment
+			c.Expected = m
+			c.Touch()
 		}
 		c.texts.Put(path, text)
 	} else if err := c.applyMediaPlaylist(path, text, x.media, now); err != nil {
 		return err
 	}
-	c.Pub.NotePush(now)
+	c.NotePush(now)
 	c.Settle(now)
 	return nil
 }
 
 func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playlist, now time.Time) error {
 	c.seq.requestedPart, c.Fault = p.PartTarget, p.Fault
-	if c.Pub.Rule == nil {
-		c.Pub.Target.Learn(p.TargetDuration)
-	}
+	c.seq.start(p.TargetDuration, now)
 	r := c.seq.at(path)
 	if r == nil {
 		if r = c.streams.renditionListedIn(p); r != nil {
-			c.Pub.Alias(path, r.Rendition)
+			c.seq.byPath[path] = r
 		}
 	}
 	if r != nil && r.stream != nil {
@@ -109,8 +108,7 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 		}
 		r = c.seq.add(path, path)
 	}
-	r.Final = p.Final
-	r.Describe(p.PartTarget > 0, p.BitRate)
+	r.Final, r.Managed, r.BitRate = p.Final, p.PartTarget > 0, p.BitRate
 	c.missingInits.Note(path, p, c.Pub.Store, now)
 	if r.Intake.NothingUploaded(p) {
 		c.findAlias(path, p)
@@ -164,12 +162,12 @@ func (c *Channel) findAlias(list string, p *sequence.Playlist) {
 
 // hasPlaylistIn reports whether a playlist was pushed to a folder, or is announced there.
 func (q *sequencer) hasPlaylistIn(dir string) bool {
-	for p := range q.pub.ByPath {
+	for p := range q.byPath {
 		if path.Dir(p) == dir {
 			return true
 		}
 	}
-	return q.pub.Expected != nil && slices.ContainsFunc(q.pub.Expected.Paths, func(p string) bool { return path.Dir(p) == dir })
+	return q.Expected != nil && slices.ContainsFunc(q.Expected.Paths, func(p string) bool { return path.Dir(p) == dir })
 }
 
 // applyMPD stores a pushed MPD, and reports whether the channel is published by it: it is not where
@@ -185,7 +183,7 @@ func (c *Channel) applyMPD(path string, m *dash.Manifest, now time.Time) bool {
 		c.Advisor.noteIgnoredMPD()
 		return false
 	}
-	c.Pub.NotePush(now)
+	c.NotePush(now)
 	for i := range m.Representations {
 		if s := c.streams.byKey[m.Representations[i].Key()]; s != nil {
 			s.describe(&m.Representations[i])

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"time"
 
 	"weir/origin/internal/daterange"
@@ -13,12 +14,36 @@ import (
 // learned from it: audio can be cut only between its frames.
 const roundOff = 100 * time.Millisecond
 
-// splitOrRaiseTarget makes room for r's next step, which is longer than [packager.Target.MaxSegment].
-func (q *sequencer) splitOrRaiseTarget(r *Input) {
+// start gives a channel without a target duration the one that its encoder requests.
+func (q *sequencer) start(requested int, now time.Time) {
+	if q.pub.Rule == nil {
+		q.pub.Start(min(requested, cmp.Or(q.usual, requested)), now)
+	}
+}
+
+// FollowParent fits the target durations to those of the channel that this one is spliced into, and returns the
+// seconds of that; 0: it has none, or has ended.
+func (c *Channel) FollowParent() (usual int) {
+	q := c.seq
+	if q.parent == nil || q.parent.Rule == nil {
+		return 0
+	}
+	if q.usual = q.parent.Rule.Target; q.parent.Renditions.Ended() {
+		q.usual = 0
+	}
+	q.pub.RaiseTarget(q.usual, "")
+	q.partTarget = cmp.Or(q.parent.Rule.Part, q.partTarget) // parts of all encoders have to fit one playlist
+	return q.usual
+}
+
+// maxSegment returns how many seconds a segment may last without changing the target duration that viewers get.
+func (q *sequencer) maxSegment() int { return cmp.Or(q.usual, q.pub.Rule.Target) }
+
+// split splits r's next step, which is longer than maxSegment. Where it cannot, the packager raises the target duration.
+func (q *sequencer) split(r *Input) {
 	s := r.held[0]
-	steps := q.pub.Remuxer.Split(&s, q.pub.Target.MaxSegment())
+	steps := q.remuxer.Split(&s, q.maxSegment())
 	if steps == nil {
-		q.pub.Target.MakeRoom(r.Rendition, s.Path, s.Duration)
 		return
 	}
 	q.pub.Env.Metrics.TooLong.WithLabelValues(q.pub.Name, metrics.Split).Inc()
@@ -46,13 +71,13 @@ const (
 // step has to wait for more of them.
 func (q *sequencer) mergeShort(r *Input, now time.Time) bool {
 	r.joinBy = time.Time{}
-	first, target := &r.held[0], time.Duration(q.pub.Target.MaxSegment())*time.Second
+	first, target := &r.held[0], time.Duration(q.maxSegment())*time.Second
 	short, enough := target/maxPerTarget-roundOff, target/2-roundOff // audio is up to a frame shorter, and has to be merged like its video
-	if target < minMergeTarget || q.pub.Target.MaxSegment() == q.pub.Target.Configured() || r.feed != nil || first.Duration >= short || !isMergeable(first) {
+	if target < minMergeTarget || target == (q.pub.Config.TargetDuration+time.Second-1).Truncate(time.Second) || r.feed != nil || first.Duration >= short || !isMergeable(first) {
 		return true
 	}
 	n, lasts := 1, first.Duration
-	for n < len(r.held) && lasts < enough && canMerge(&r.held[n-1], &r.held[n]) && sequence.Seconds(lasts+r.held[n].Duration) <= q.pub.Target.MaxSegment() {
+	for n < len(r.held) && lasts < enough && canMerge(&r.held[n-1], &r.held[n]) && sequence.Seconds(lasts+r.held[n].Duration) <= q.maxSegment() {
 		lasts += r.held[n].Duration
 		n++
 	}
@@ -62,7 +87,7 @@ func (q *sequencer) mergeShort(r *Input, now time.Time) bool {
 		return false
 	}
 	if n > 1 && !q.pub.Env.Full() {
-		r.held = append([]sequence.Step{q.pub.Remuxer.Join(r.held[:n], lasts)}, r.held[n:]...)
+		r.held = append([]sequence.Step{q.remuxer.Join(r.held[:n], lasts)}, r.held[n:]...)
 		q.pub.Env.Metrics.Gathered.WithLabelValues(q.pub.Name).Add(float64(n))
 	}
 	return true

@@ -9,6 +9,7 @@ import (
 	"weir/origin/internal/packager"
 	"weir/origin/internal/paths"
 	"weir/origin/internal/pushed"
+	"weir/origin/internal/remux"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/uploads"
 )
@@ -16,16 +17,25 @@ import (
 // A sequencer hands the packager the segments, gaps and parts of each rendition in their order. The channel's lock
 // guards it.
 type sequencer struct {
-	pub           *packager.Publication
-	inputs        []*Input         // read it through all
-	arrivals      arrivals         // uploads in progress, oldest first
-	feeds         map[string]*feed // by stem
-	lastFeed      uint64           // id of the newest feed
-	learnBy       time.Time        // by when PART-TARGET is set; zero: there is nothing to learn it from
-	requestedPart time.Duration    // PART-TARGET that the encoder requested with its newest playlist; 0: none
-	changed       bool             // a segment began or ended since the channel was settled last
-	leaving       bool             // the process shuts down: no segment waits for more to come
-	stopped       bool             // it takes no uploads: the channel's segments come from hidden ones, or from the other origin
+	*standing
+	pub    *packager.Publication
+	parent *packager.Publication // see [New]
+	// usual is the target duration of the parent; 0: it has none, or has ended. FFmpeg makes one long segment while it
+	// cannot reach an origin, and states that in its playlists.
+	usual         int
+	partTarget    time.Duration // that the operator has configured, or that the parent has
+	remuxer       remux.Remuxer
+	breaks        *daterange.Breaks
+	byPath        map[string]*Input // by where playlists are pushed; read it through at
+	inputs        []*Input          // read it through all
+	arrivals      arrivals          // uploads in progress, oldest first
+	feeds         map[string]*feed  // by stem
+	lastFeed      uint64            // id of the newest feed
+	learnBy       time.Time         // by when PART-TARGET is set; zero: there is nothing to learn it from
+	requestedPart time.Duration     // PART-TARGET that the encoder requested with its newest playlist; 0: none
+	changed       bool              // a segment began or ended since the channel was settled last
+	leaving       bool              // the process shuts down: no segment waits for more to come
+	stopped       bool              // it takes no uploads: the channel's segments come from hidden ones, or from the other origin
 }
 
 // An Input is what an encoder pushes for one rendition, with the writer that publishes it.
@@ -39,6 +49,8 @@ type Input struct {
 	chunk       time.Duration     // the longest chunk so far; 0: none came
 	longParts   int               // parts longer than PART-TARGET
 	Final       bool              // the playlist pushed last ends the stream for viewers, whatever the channel's rule
+	interrupted bool              // the next segment follows a discontinuity, unless its media times show that it continues
+	untimed     bool              // its captions do not say when they are to be shown
 	ending      bool              // the operator ended it; what waits for numbers is published first
 
 	marks  []daterange.Marked // of ad breaks, before the segments published in this change
@@ -49,7 +61,8 @@ type Input struct {
 // all returns an input for each rendition, also for those that were restored or spliced.
 func (q *sequencer) all() []*Input {
 	for _, r := range q.pub.Renditions[len(q.inputs):] {
-		q.inputs = append(q.inputs, &Input{Writer: q.pub.Writer(r)})
+		x := &Input{Writer: q.pub.Writer(r)}
+		q.inputs, q.byPath[r.Path] = append(q.inputs, x), x
 	}
 	return q.inputs
 }
@@ -63,7 +76,10 @@ func (q *sequencer) of(r *packager.Rendition) *Input {
 }
 
 // at returns the input whose playlist is pushed to path; nil: there is none.
-func (q *sequencer) at(path string) *Input { return q.of(q.pub.ByPath[path]) }
+func (q *sequencer) at(path string) *Input {
+	q.all()
+	return q.byPath[path]
+}
 
 // add adds the rendition that is pushed to path, and names it as if its playlist were at
 // the other path.
@@ -77,7 +93,7 @@ func (q *sequencer) add(path, playlist string) *Input {
 
 // takes reports whether it takes uploads.
 func (q *sequencer) takes() bool {
-	return !q.pub.Closed && !q.stopped && q.pub.State() == packager.StateLive
+	return !q.pub.Closed && !q.stopped && q.State() == StateLive
 }
 
 // publishing reports whether uploads may be published.
@@ -86,7 +102,7 @@ func (q *sequencer) publishing() bool { return q.takes() && !q.pub.Sealed }
 // listed reports whether the encoder pushes playlists for the channel, which then define its
 // renditions and segments.
 func (q *sequencer) listed() bool {
-	return q.pub.Expected != nil && len(q.pub.Expected.Paths) > 0 || slices.ContainsFunc(q.all(), func(r *Input) bool { return paths.IsPlaylist(r.Path) })
+	return q.Expected != nil && len(q.Expected.Paths) > 0 || slices.ContainsFunc(q.all(), func(r *Input) bool { return paths.IsPlaylist(r.Path) })
 }
 
 // advance publishes steps of a rendition and the chunks that its feed has received. It reports
@@ -106,51 +122,63 @@ func (q *sequencer) apply(r *Input, steps []sequence.Step, now time.Time) {
 		steps[i].EachUpload(q.pub.Store.Retain)
 	}
 	r.held = append(r.held, steps...)
-	r.UpdateHold()
-	changed := false
-	for len(r.held) > 0 && !q.pub.Sealed {
-		s := r.held[0]
-		if !r.publishedByFeed(&s, now) {
-			if r.Open != nil { // the open segment has the next number
+	r.Intake.SetHold(r.Rule.Hold)
+	q.pub.Batch(now, func() {
+		for len(r.held) > 0 && !q.pub.Sealed {
+			s := r.held[0]
+			if !r.publishedByFeed(&s, now) && !q.publishFirst(r, &s, now) {
 				break
 			}
-			if s.Upload != nil {
-				q.pub.Target.Relearn(max(1, r.Intake.FirstTarget, sequence.Seconds(s.Duration)), now)
-				if sequence.Seconds(s.Duration) > q.pub.Target.MaxSegment() {
-					q.splitOrRaiseTarget(r)
-				}
-			}
-			if !q.mergeShort(r, now) {
-				break
-			}
-			if s = r.held[0]; s.Upload != nil {
-				dateByChunks(&s, s.Upload)
-			}
-			does, ok := r.Append(&s, func() []live.Part { return q.partsOf(r, &s, now) }, now)
-			if !ok {
-				break
-			}
-			if does && r.Log[len(r.Log)-1].Upload != nil {
-				r.recordSkew(s.Clock)
-			}
-			changed = changed || does
+			q.queueMarks(r, &s)
+			r.held[0] = sequence.Step{}
+			r.held = r.held[1:]
+			s.EachUpload(q.pub.Store.Release)
 		}
-		q.queueMarks(r, &s)
-		r.held[0] = sequence.Step{}
-		r.held = r.held[1:]
-		s.EachUpload(q.pub.Store.Release)
+		if q.hasEnded(r, now) {
+			r.End(now)
+			r.feed.dropAll()
+			r.ending = false
+		}
+		q.applyMarks(r, now)
+	}, r.Rendition)
+}
+
+// publishFirst publishes the first step that r holds, which s is a copy of. It may split or merge that first, and updates
+// s. It reports false where the step has to wait.
+func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool {
+	if r.Open != nil { // the open segment has the next number
+		return false
 	}
-	r.BeginBatch()
-	if q.hasEnded(r, now) {
-		r.endFeed(now)
-		r.End()
-		r.ending, changed = false, true
+	if s.Upload != nil {
+		q.pub.Start(max(1, r.Intake.FirstTarget, sequence.Seconds(s.Duration)), now)
+		if sequence.Seconds(s.Duration) > q.maxSegment() {
+			q.split(r)
+		}
 	}
-	r.applyMarks(now)
-	if changed {
-		r.Commit(now)
+	if !q.mergeShort(r, now) {
+		return false
 	}
-	r.EndBatch()
+	if *s = r.held[0]; s.Upload != nil {
+		dateByChunks(s, s.Upload)
+		if q.parent != nil { // no more than needed: the parent adds some to spare if the segment goes on air
+			q.pub.RaiseTarget(sequence.Seconds(s.Duration), "")
+		}
+		if s.NewRun && !r.Restored {
+			r.ParameterSets = nil // they may be another encoder's
+		}
+		if q.awaitsCueClock(s, now) {
+			return false
+		}
+		s.Discontinuity, r.interrupted = s.Discontinuity || r.interrupted, false
+	}
+	listed, ok := r.Append(s, func() (*pushed.Upload, []live.Part) {
+		parts := q.partsOf(r, s, now)
+		return q.playable(r, s.Upload), parts
+	}, now)
+	if listed && r.Log[len(r.Log)-1].Upload != nil {
+		r.recordSkew(s.Clock)
+	}
+	return ok
 }
 
 // hasEnded reports whether a rendition is to end now: the operator ended it, or its encoder did, and

@@ -112,7 +112,7 @@ func (s *stream) isDuplicate(x cmaf.Span, sum uint64, otherLeads bool, pub *pack
 	if otherLeads {
 		return true
 	}
-	target := pub.Target.Duration()
+	target := pub.TargetDuration()
 	near := s.end-x.Start <= 2*target
 	same := func(m chunkID) bool { return m.start == x.Start && m.dur == x.Dur && (near || m.sum == sum) }
 	return slices.ContainsFunc(s.ring, same) && s.repeats(x.Dur, target, now)
@@ -171,6 +171,6 @@ func (s *stream) endPiece(p *piece, now time.Time) {
 // describe gives the stream its representation in an MPD, if it has one, and its rendition that language.
 func (s *stream) describe(rep *dash.Representation) {
 	if s.rep = rep; rep != nil && s.r != nil {
-		s.r.SetLanguage(rep.Language)
+		s.r.Language = rep.Language
 	}
 }

@@ -129,7 +129,7 @@ func (ss *streams) startPublishing(s *stream, first time.Duration) bool {
 		if s.endless { // its first segment may have been cut short
 			first = max(first, packager.DefaultTarget*time.Second)
 		}
-		ss.pub.Target.Learn(max(1, min(sequence.MaxTarget, int((first-roundOff+time.Second-1)/time.Second))))
+		ss.seq.start(max(1, min(sequence.MaxTarget, int((first-roundOff+time.Second-1)/time.Second))), time.Now())
 	}
 	if s.r == nil {
 		if len(ss.pub.Renditions) >= uploads.MaxRenditions {
@@ -189,7 +189,7 @@ func (ss *streams) discardFirst(s *stream) {
 
 // initGrace is how long media wait for their init segment.
 func (ss *streams) initGrace() time.Duration {
-	return 2 * ss.pub.Target.Duration()
+	return 2 * ss.pub.TargetDuration()
 }
 
 // end ends the rendition of a stream whose encoder marked its end, unless segments still wait.

@@ -12,17 +12,62 @@ import (
 	"weir/origin/internal/timeline"
 )
 
-// Fit makes room in the target duration for a segment of another publication's rendition.
-func (r Writer) Fit(from *Rendition, file string, lasts time.Duration, now time.Time) {
-	r.Managed = from.Managed
-	r.Pub.Target.Relearn(from.Rule.Target, now)
-	r.Pub.Target.MakeRoom(r.Rendition, file, lasts)
+// A Copy is a segment of another publication's rendition, with the place that it gets.
+type Copy struct {
+	From     *Rendition
+	Segment  *live.Segment
+	Parts    []live.Part // that it has so far
+	Complete bool
+	Epoch    string // of its name
+
+	// These count only where no segment is open.
+	Timeline uint64
+	Date     time.Time
+	GapEpoch string // of gaps for numbers that may have been used
 }
 
-// Seek lists what belongs before a segment with that timeline and date, and makes these the rendition's. Gaps for
-// numbers that may have been used get that epoch. file names the segment in the log. It reports false while numbers
+// Copy publishes a segment of another publication, or more parts of it, in the place of the open segment. No media are
+// copied: both share the bytes. It makes room in the target duration, and lists the gaps and the discontinuity that belong
+// before the segment. It reports false while numbers have to be reserved.
+func (r Writer) Copy(x *Copy, now time.Time) bool {
+	pub, from, s := r.Pub, x.From, x.Segment
+	r.Managed = from.Managed
+	pub.Start(from.Rule.Target, now)
+	pub.target.makeRoom(r.Rendition, s.Name, max(s.Duration, live.Total(x.Parts)))
+	if r.Open == nil && !r.seek(x, now) {
+		return false
+	}
+	r.Tracks, r.Format, r.Rate, r.Language, r.BitRate = from.Tracks, from.Format, from.Rate, from.Language, from.BitRate
+	r.independent = r.independent && from.independent
+	r.Intake.Patience = from.Intake.Patience
+	seg := &live.Segment{Epoch: x.Epoch, Duration: s.Duration, KeyFrame: s.KeyFrame, Start: s.Start, Timed: s.Timed, Parts: x.Parts, Tags: r.sharedTags(s.Tags)}
+	if s.Upload != nil {
+		pub.noteResumed(now)
+		seg.Upload = pub.share(s.Upload, x.Complete)
+	}
+	if s.Init != nil {
+		init := pub.share(s.Init.Upload, true)
+		seg.Init = r.initFor(init, pub.Store.Retain)
+		pub.Store.Release(init)
+	}
+	if x.Complete {
+		r.appendWhole(seg, now)
+	} else {
+		r.setOpen(seg, now)
+	}
+	if len(r.Unrecorded) > 0 {
+		r.noteChange(now)
+	}
+	return true
+}
+
+// seek lists what belongs before a copy, and gives the rendition its timeline and date. It reports false while numbers
 // have to be reserved.
-func (r Writer) Seek(line uint64, date time.Time, epoch, file string, now time.Time) bool {
+func (r Writer) seek(x *Copy, now time.Time) bool {
+	line, date := x.Timeline, x.Date
+	if line > r.Pub.Lines.Latest.Number && line != r.Timeline {
+		r.Pub.openTimeline(timeline.Line{Number: line, At: x.Segment.Start, Timed: x.Segment.Timed, Date: date})
+	}
 	target := r.TargetDuration()
 	lost, missed := date.Sub(r.Date), line-r.Timeline
 	if r.Placed && (missed > timeline.MaxFillers || lost < -2*target || missed == 0 && r.pieces(lost, 1) == 0) {
@@ -41,12 +86,12 @@ func (r Writer) Seek(line uint64, date time.Time, epoch, file string, now time.T
 	case !continues:
 		r.Next, r.SkippedNumbers, r.Date = r.Next+r.SkippedNumbers, 0, date
 	case missed > 0:
-		r.fillSkipped(epoch, date, now)
+		r.fillSkipped(x.GapEpoch, date, now)
 		(&placement{r: r, now: now}).discontinuity(line, date)
 		r.Date = sequence.Later(r.Date, date)
 		r.Bw.Cut()
 	case lost > pushed.Continuity:
-		r.listLost(file, lost, now)
+		r.listLost(x.Segment.Name, lost, now)
 	}
 	r.Timeline, r.Placed, r.unproven = line, true, false
 	return true
@@ -61,32 +106,11 @@ func (r Writer) fillSkipped(epoch string, until, now time.Time) {
 	if r.Pub.Rule.Part > 0 { // hls.js would stall before a hole; the discontinuity that follows has a date of its own
 		until = r.Date
 	}
-	r.Pub.Mirror.InEpoch(epoch, func() { r.gap(max(n*time.Millisecond, min(until.Sub(r.Date), n*r.TargetDuration())), now) })
+	own := r.Rule.Epoch
+	r.Rule.Epoch = epoch
+	r.gap(max(n*time.Millisecond, min(until.Sub(r.Date), n*r.TargetDuration())), now)
+	r.Rule.Epoch = own
 	r.Pub.Env.Metrics.Gaps.WithLabelValues(r.Pub.Name, sequence.GapRestart.String()).Add(float64(n))
-}
-
-// Copy publishes a segment of another publication's rendition under that epoch, or the parts that it has so far. No
-// media are copied: both share the bytes.
-func (r Writer) Copy(from *Rendition, s *live.Segment, parts []live.Part, complete bool, epoch string, now time.Time) {
-	pub := r.Pub
-	r.Tracks, r.Format, r.Rate, r.Language, r.Bw.Planned = from.Tracks, from.Format, from.Rate, from.Language, from.Bw.Planned
-	r.independent = r.independent && from.independent
-	r.Intake.Patience = from.Intake.Patience
-	seg := &live.Segment{Epoch: epoch, Duration: s.Duration, KeyFrame: s.KeyFrame, Start: s.Start, Timed: s.Timed, Parts: parts, Tags: r.sharedTags(s.Tags)}
-	if s.Upload != nil {
-		pub.noteResumed(now)
-		seg.Upload = pub.share(s.Upload, complete)
-	}
-	if s.Init != nil {
-		init := pub.share(s.Init.Upload, true)
-		seg.Init = r.initFor(init, pub.Store.Retain)
-		pub.Store.Release(init)
-	}
-	if complete {
-		r.appendWhole(seg, now)
-	} else {
-		r.setOpen(seg, now)
-	}
 }
 
 // setOpen makes seg the open segment with the parts that it has, and takes over the reference on its upload.
@@ -113,7 +137,7 @@ func (r Writer) appendWhole(seg *live.Segment, now time.Time) {
 
 // dropOpen forgets an open segment that was copied.
 func (r Writer) dropOpen() {
-	if r.Open == nil || r.closeFeed != nil {
+	if r.Open == nil || r.CloseFeed != nil {
 		return
 	}
 	if r.body != nil {
@@ -130,7 +154,7 @@ func (r Writer) closeOpen(now time.Time) {
 	if open == nil {
 		return
 	}
-	r.Pub.Mirror.RenewEpoch(now)
+	r.Pub.RenewEpoch(now)
 	size, last := r.Parts[len(r.Parts)-1].To, r.Last
 	w, buf := r.Pub.Env.Slab.New(size)
 	_, _ = w.ReadFrom(io.LimitReader(web.NewReader(context.Background(), open.Upload.Buffer, 0), size)) // they are in memory
@@ -143,5 +167,5 @@ func (r Writer) closeOpen(now time.Time) {
 	r.appendWhole(&live.Segment{Duration: live.Total(r.Parts), Init: open.Init, Upload: u, KeyFrame: leadingKeyFrame(u), Start: open.Start, Timed: open.Timed,
 		Parts: live.Renamed(open.Name, r.Parts), Tags: open.Tags}, now)
 	r.Last = last // no media came
-	r.Commit(now)
+	r.commit(now)
 }

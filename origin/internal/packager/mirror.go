@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"weir/internal/spool"
@@ -18,49 +17,49 @@ import (
 	"weir/origin/internal/uploads"
 )
 
-// A Mirror makes a publication one of a pair. While the other origin leads, it applies that origin's updates.
-type Mirror struct {
-	pub      *Publication
-	Gate     *pair.Gate                // nil: the origin is alone
-	Revision uint64                    // counts the changes of [Publication.Snapshot]
-	Borrowed bool                      // the other origin may name segments by the epoch of the rule
-	HoleAt   atomic.Pointer[time.Time] // when it last went on without segments that the peer may have
-}
-
-// PairUp puts a gate between the playlists and their viewers.
-func (m *Mirror) PairUp(gate *pair.Gate) {
-	m.Gate, m.Borrowed = gate, true
-	for _, r := range m.pub.Renditions {
+// Share notes that the other origin of a pair may publish from now on. Versions of playlists reach viewers through the
+// gate, which is the same in each call.
+func (pub *Publication) Share(gate *pair.Gate) {
+	if pub.Borrowed = true; pub.gate != nil {
+		return
+	}
+	pub.gate = gate
+	for _, r := range pub.Renditions {
 		if r.gate = gate; len(r.Log) > 0 {
-			m.pub.Rule.Epoch = r.Log[len(r.Log)-1].Epoch // for gaps in the place of segments that the disk lacks
+			pub.Rule.Epoch = r.Log[len(r.Log)-1].Epoch // for gaps in the place of segments that the disk lacks
 		}
 	}
 }
 
+var errCannotAdd = errors.New("it cannot be added")
+
 // Apply applies an update of the leader. keepFork: the segments so far are this origin's own of a split, and stay beside
 // those that the leader sends. It calls join with each rendition's name before it changes that.
-func (m *Mirror) Apply(u *pair.Update, keepFork bool, join func(rendition string), now time.Time) error {
-	pub := m.pub
+func (pub *Publication) Apply(u *pair.Update, keepFork bool, join func(rendition string), now time.Time) error {
 	if u.Channel != nil {
-		m.applyChannel(u.Channel, now)
+		pub.applyChannel(u.Channel)
 	}
 	if u.Ranges != nil {
-		pub.Ranges.Set.Restore(*u.Ranges)
-		pub.Ranges.distribute()
-		pub.Disk.changes.Ranges = true
+		pub.Ranges.Restore(*u.Ranges)
+		pub.distributeRanges()
+		pub.changes.Ranges = true
 	}
 	if keepFork {
 		for _, r := range pub.Renditions {
 			r.Settled = r.BehindLast()
 		}
 	}
-	if u.Skips {
-		m.NoteHole(now)
-	}
 	for i := range u.Renditions {
 		x := &u.Renditions[i]
 		join(x.Name)
-		if err := m.applyRendition(x, u, now); err != nil {
+		r, err := pub.Renditions.Named(x.Name), errCannotAdd
+		if r == nil && pub.Rule != nil && x.State != nil && len(pub.Renditions) < uploads.MaxRenditions {
+			r = pub.Add(x.Name, x.State.Path)
+		}
+		if r != nil {
+			pub.Batch(now, func() { err = follower{pub.Writer(r)}.apply(x, u, now) }, r)
+		}
+		if err != nil {
 			return fmt.Errorf("rendition %s: %w", x.Name, err)
 		}
 	}
@@ -75,41 +74,25 @@ func (m *Mirror) Apply(u *pair.Update, keepFork bool, join func(rendition string
 }
 
 // applyChannel takes over what all renditions have in common.
-func (m *Mirror) applyChannel(x *pair.ChannelUpdate, now time.Time) {
-	pub := m.pub
+func (pub *Publication) applyChannel(x *pair.ChannelUpdate) {
 	if pub.Since = x.Since; x.Target > 0 {
 		if pub.Rule == nil {
-			pub.Target.setRule(x.Target, x.First)
+			pub.target.setRule(x.Target, x.First)
 		}
-		pub.Target.follow(&x.ChannelState, x.Block)
+		pub.target.follow(&x.ChannelState, x.Block)
 		pub.Rule.first, pub.Rule.Part, pub.Rule.Epoch = x.First, x.Part, x.Names
 	}
 	pub.Lines.Opened, pub.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
-	pub.Expected = announced(x.Expected)
-	pub.adoptTenure(x.Tenure)
-	if state := ParseState(x.State); state != pub.State() {
-		pub.SetState(state, now)
-	}
-	if pub.StateAt, pub.Stored = x.StateAt, false; x.Withdrawn {
+	if x.Withdrawn {
 		pub.View.Withdraw()
 	} else {
 		pub.View.Reinstate()
 	}
-	pub.Touch()
+	pub.Revision++
 }
 
-// applyRendition publishes one version of a rendition's playlist.
-func (m *Mirror) applyRendition(x *pair.RenditionUpdate, u *pair.Update, now time.Time) error {
-	to := m.pub.Renditions.Named(x.Name)
-	if to == nil {
-		if m.pub.Rule == nil || x.State == nil || len(m.pub.Renditions) >= uploads.MaxRenditions {
-			return errors.New("it cannot be added")
-		}
-		to = m.pub.Add(x.Name, x.State.Path)
-	}
-	r := follower{m.pub.Writer(to)}
-	r.BeginBatch()
-	defer r.EndBatch()
+// apply applies the leader's update of the rendition.
+func (r follower) apply(x *pair.RenditionUpdate, u *pair.Update, now time.Time) error {
 	r.publishVersion()
 	if x.Rewind != nil {
 		r.rewind(*x.Rewind)
@@ -138,23 +121,17 @@ func (m *Mirror) applyRendition(x *pair.RenditionUpdate, u *pair.Update, now tim
 }
 
 // RenewEpoch begins an epoch of this origin's own, unless it has done so since the other one last could publish.
-func (m *Mirror) RenewEpoch(now time.Time) {
-	if m.Borrowed && m.pub.Rule != nil {
-		m.Borrowed, m.pub.Rule.Epoch = false, m.pub.Env.NewEpoch(now)
-		m.pub.Touch()
+func (pub *Publication) RenewEpoch(now time.Time) {
+	if pub.Borrowed && pub.Rule != nil {
+		pub.Borrowed, pub.Rule.Epoch = false, pub.Env.NewEpoch(now)
+		pub.Revision++
 	}
 }
 
-// NoteHole notes that the channel goes on without segments that the peer may have.
-func (m *Mirror) NoteHole(now time.Time) {
-	m.HoleAt.Store(&now)
-	m.pub.Touch()
-}
-
-// ListPromised lists gaps for the segments that the former leader announced and never sent whole. Viewers may have
-// seen them, so they keep their numbers and names.
-func (m *Mirror) ListPromised(promised map[string][]pair.Segment, now time.Time) {
-	pub := m.pub
+// Lead prepares a follower's publication for this origin's encoders, and applies a newly configured target duration.
+// The segments that the former leader promised and never sent whole become gaps: viewers may have seen them, so they keep
+// their numbers and names. reported is the number behind the leader's segments, which new renditions begin above.
+func (pub *Publication) Lead(promised map[string][]pair.Segment, reported uint64, now time.Time) {
 	for name, list := range promised {
 		r := follower{pub.Writer(pub.Renditions.Named(name))}
 		for i := range list {
@@ -163,47 +140,16 @@ func (m *Mirror) ListPromised(promised map[string][]pair.Segment, now time.Time)
 				r.moveTo(x, now)
 				r.appendWhole(&live.Segment{Epoch: x.Epoch, Duration: x.Duration, Init: last.Init}, now)
 				pub.Env.Metrics.Gaps.WithLabelValues(pub.Name, sequence.GapRestart.String()).Inc()
-				r.Commit(now)
+				r.commit(now)
 			}
 		}
 	}
-}
-
-// Lead prepares the publication for this origin's encoders, and applies a newly configured target duration.
-func (m *Mirror) Lead(now time.Time) {
-	m.Borrowed, m.pub.Resumed = true, now
-	m.pub.Target.ApplyConfigured(now)
-}
-
-// Rebase makes the newest timeline one that a rendition has reached, and has new renditions begin at that number or above.
-func (m *Mirror) Rebase(first uint64) {
-	pub := m.pub
-	pub.Lines.Latest.Number = cmp.Or(pub.Renditions.Timeline(), pub.Lines.Latest.Number)
-	if pub.Rule != nil {
-		pub.Rule.first = max(pub.Rule.first, first)
+	pub.Lines.Latest.Number = cmp.Or(pub.Renditions.Timeline(), pub.Lines.Latest.Number) // one that a rendition has reached
+	if pub.Rule != nil && reported > pub.Renditions.Next() {
+		pub.Rule.first = max(pub.Rule.first, reported+1) // it may have begun another segment since its report
 	}
-}
-
-// ShareEpoch notes that the other origin may publish from now on.
-func (m *Mirror) ShareEpoch() { m.Borrowed = true }
-
-// InEpoch names the segments that publish appends by another epoch than the channel's.
-func (m *Mirror) InEpoch(epoch string, publish func()) {
-	was := m.pub.Rule.Epoch
-	m.pub.Rule.Epoch = epoch
-	publish()
-	m.pub.Rule.Epoch = was
-}
-
-// OrderState corrects the dates of both origins' last change of state, as [pair.Order] does.
-func (m *Mirror) OrderState(peer *pair.Standing, now time.Time) {
-	pair.Order(&m.pub.StateAt, &peer.StateAt, m.pub.TookState.Age(m.pub.StateAt, now), peer.StateAge)
-}
-
-// DateState gives the last change of state the date that it has at the other origin.
-func (m *Mirror) DateState(at time.Time) {
-	m.pub.StateAt = at
-	m.pub.Touch()
+	pub.Borrowed, pub.Resumed = true, now
+	pub.target.applyConfigured(now)
 }
 
 // A follower applies the leader's updates to one rendition.
@@ -212,7 +158,7 @@ type follower struct{ Writer }
 // applyState takes over the window and the rest of a rendition's state, and records the rendition.
 func (r follower) applyState(x *pair.RenditionUpdate, now time.Time) {
 	s := x.State
-	r.Gone, r.Ended, r.NewWindow, r.GapCount, r.longest = s.Gone, s.Ended, s.NewWindow, s.Gaps, s.Longest
+	r.Gone, r.Ended, r.NewWindow, r.GapCount, r.Longest = s.Gone, s.Ended, s.NewWindow, s.Gaps, s.Longest
 	from := r.position(s.From)
 	if x.Rewind != nil && from < r.From && r.Log[from].Number+uint64(len(r.Log)-from) == r.BehindLast() {
 		r.delisted, r.From = r.delisted[:from], from
@@ -304,7 +250,6 @@ func (r follower) applySegment(x *pair.Segment, u *pair.Update, join, open bool,
 	r.appendWhole(seg, now.Add(-x.Age))
 	seg.Name = dvr.SegmentName(x.Epoch, x.Number, x.Ext) // a gap has the extension that it has at the leader
 	if !x.Gap {
-		r.Pub.NotePush(seg.Listed)
 		r.Pub.First = cmp.Or(r.Pub.First, now)
 	}
 	return nil
@@ -333,7 +278,7 @@ func (r follower) initOf(name string, raw []byte) *live.Init {
 	if i := slices.IndexFunc(r.inits, func(i *live.Init) bool { return i.Name == name }); i >= 0 {
 		return r.inits[i]
 	}
-	u := r.Pub.UploadOf(raw)
+	u := r.Pub.Store.NewUpload(r.Pub.Env.Slab, r.Pub.Env.Seed, raw)
 	defer r.Pub.Store.Release(u)
 	return r.initFor(u, r.Pub.Store.Retain)
 }
@@ -358,5 +303,5 @@ func (r follower) join(x *pair.Segment, now time.Time) {
 func (r follower) closeFork(now time.Time) {
 	winnerEpoch := r.Pub.Rule.Epoch
 	r.closeOpen(now)
-	r.Pub.Rule.Epoch, r.Pub.Mirror.Borrowed = winnerEpoch, true
+	r.Pub.Rule.Epoch, r.Pub.Borrowed = winnerEpoch, true
 }

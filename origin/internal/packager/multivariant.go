@@ -13,36 +13,30 @@ import (
 	"weir/origin/internal/pushed"
 )
 
-// Announce takes what the encoder's own multivariant playlist says.
-func (pub *Publication) Announce(x *multivariant.Announced) {
-	pub.Expected = x
-	pub.Touch()
-}
-
 // Describe notes when the channel started to publish, and publishes a new multivariant playlist if its content has changed.
-// The first one waits while awaitsRenditions says so.
-func (pub *Publication) Describe(awaitsRenditions func(now time.Time) bool, now time.Time) {
+// announced is the encoder's own, if it has one. The first one waits while awaitsRenditions says so.
+func (pub *Publication) Describe(announced *multivariant.Announced, awaitsRenditions func(now time.Time) bool, now time.Time) {
 	if pub.Rule == nil || pub.Renditions.Alive() == 0 {
 		return
 	}
 	pub.First = cmp.Or(pub.First, now)
 	old := pub.View.Multivariant()
-	if old == nil && awaitsRenditions(now) || old != nil && !pub.Described.outdated(pub) {
+	if old == nil && awaitsRenditions(now) || old != nil && !pub.described.outdated(pub.Renditions, announced) {
 		return
 	}
 	all := pub.Renditions.facts()
-	if old != nil && pub.Described.builtFrom(all, pub.Expected) {
+	if old != nil && pub.described.builtFrom(all, announced) {
 		return
 	}
-	pub.Described.renditions, pub.Described.announced = all, pub.Expected
-	pub.Described.Times++
+	pub.described.renditions, pub.described.announced = all, announced
+	pub.Described++
 	pub.Renditions.rankUrgency(all)
-	m := multivariant.Describe(all, pub.Expected)
+	m := multivariant.Describe(all, announced)
 	if old != nil && reflect.DeepEqual(old, m) {
 		return
 	}
 	pub.View.Publish(m)
-	pub.Mirror.Gate.Touch()
+	pub.gate.Touch()
 }
 
 // described is what the multivariant playlist was built from. describe compares it when a segment
@@ -51,7 +45,6 @@ type described struct {
 	renditions []multivariant.Rendition
 	announced  *multivariant.Announced
 	progress   progress
-	Times      int // how often the playlist was built
 }
 
 // progress changes with each segment that begins or ends, and with each rendition that comes or goes.
@@ -63,9 +56,9 @@ type progress struct {
 
 // outdated reports whether anything has happened since its last call that may change the multivariant
 // playlist.
-func (d *described) outdated(pub *Publication) bool {
-	is := progress{announced: pub.Expected, renditions: len(pub.Renditions), alive: pub.Renditions.Alive()}
-	for _, r := range pub.Renditions {
+func (d *described) outdated(all Renditions, announced *multivariant.Announced) bool {
+	is := progress{announced: announced, renditions: len(all), alive: all.Alive()}
+	for _, r := range all {
 		is.next += r.Next
 		if len(r.Log) > 0 {
 			is.filled++
@@ -92,7 +85,7 @@ func (all Renditions) facts() []multivariant.Rendition {
 			continue
 		}
 		x := multivariant.Rendition{Name: r.Name, Path: r.Path, Gone: r.Gone, Format: r.Format, Tracks: r.Tracks, FrameRate: r.Rate, Independent: r.independent}
-		x.Language = r.Language
+		x.Language, r.Bw.Planned = r.Language, r.BitRate
 		x.BitRates.Peak, x.BitRates.Average = r.Bw.State()
 		if r.Newest.Framed() {
 			x.IFrames = r.Name + "/" + hls.IFrames

@@ -183,7 +183,7 @@ func (p *placement) changeTimeline() {
 		}
 	}
 	number, date := pub.Lines.Next(at, slack)
-	pub.Touch() // so that no two timelines have the same number, not even after a crash
+	pub.Revision++ // so that no two timelines have the same number, not even after a crash
 	switch {
 	case back && date.Before(r.Date):
 		// No date may belong to two segments of a playlist (HLSbis 6.2.1), so segments that are dated

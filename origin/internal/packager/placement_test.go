@@ -1,9 +1,13 @@
 package packager
 
 import (
+	"log/slog"
 	"testing"
 	"time"
 
+	"weir/internal/faultlog"
+	"weir/origin/internal/live"
+	"weir/origin/internal/metrics"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
@@ -63,10 +67,29 @@ func TestRenditionsJoinANewTimeline(t *testing.T) {
 // Lost time that is too much to list becomes a discontinuity, and that fills places: they are
 // reserved as well.
 func TestReservationCoversDiscontinuities(t *testing.T) {
-	pub := &Publication{Lines: timeline.Lines{Opened: true, Latest: timeline.Line{Number: 9}}}
+	pub := &Publication{Status: Status{Lines: timeline.Lines{Opened: true, Latest: timeline.Line{Number: 9}}}}
 	r := &Rendition{mediaClock: mediaClock{Placed: true, Timeline: 3}}
 	r.Rule = &Rule{Target: 2}
 	if n := (&placement{r: pub.Writer(r), how: followsLoss, lost: time.Hour}).numbers(); n != 6 {
 		t.Errorf("%d numbers are reserved for 6 places", n)
+	}
+}
+
+// A rendition that missed a timeline has a place for it, and no date twice, though that timeline
+// began ahead of the clock and the one behind it did not.
+func TestAMissedTimelineAheadOfTheClockTakesNoDate(t *testing.T) {
+	at, log := time.Now(), slog.New(slog.DiscardHandler)
+	env := &Env{Metrics: metrics.New(metrics.Options{}), Faults: &faultlog.Log{}, NewEpoch: func(time.Time) string { return "e" }}
+	pub := New(Options{Name: "c", Env: env, Log: log, View: live.New(live.Options{Name: "c"})}, at)
+	pub.Start(2, at)
+	main := pub.Writer(pub.Add("main", "index.m3u8"))
+	const number = 7
+	date := at.Add(2 * time.Second)
+	main.Timeline, main.Date, main.Placed = number, at, true
+	pub.Lines.Past = []timeline.Line{{Number: number, Date: at}, {Number: number + 1, Date: at.Add(time.Minute)}}
+	pub.Lines.Latest = timeline.Line{Number: number + 2, Date: date}
+	main.seek(&Copy{Segment: &live.Segment{}, Timeline: number + 2, Date: date}, at)
+	if missed := main.Log[len(main.Log)-1]; missed.Timeline != number+1 || !missed.Date.Equal(at) || missed.Duration != 2*time.Second {
+		t.Errorf("on timeline %d, %v later, for %v", missed.Timeline-number, missed.Date.Sub(at), missed.Duration)
 	}
 }

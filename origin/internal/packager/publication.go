@@ -2,17 +2,13 @@ package packager
 
 import (
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/live"
-	"weir/origin/internal/multivariant"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/pushed"
 	"weir/origin/internal/recording"
-	"weir/origin/internal/remux"
-	"weir/origin/internal/sequence"
 	"weir/origin/internal/timeline"
 	"weir/origin/internal/uploads"
 )
@@ -20,45 +16,37 @@ import (
 // A Publication is what a channel publishes: renditions on common timelines, each a log of segments.
 // It is guarded by the channel's lock.
 type Publication struct {
-	Name   string
-	Config Config
-	Log    *slog.Logger
-	Env    *Env
-	Since  time.Time
-	Epoch  string // begins the names of its segments
-
-	View    *live.Channel // serves it to viewers
-	group   live.Group    // the playlists of its renditions
-	Store   *uploads.Store
-	Remuxer remux.Remuxer
-
+	Options
+	Status
 	Renditions Renditions
-	ByPath     map[string]*Rendition
-	Rule       *Rule                   // nil: the target duration is not known yet
-	Expected   *multivariant.Announced // in the encoder's own multivariant playlist; nil: there is none
-	Described  described               // what the multivariant playlist was built from
-	Lines      timeline.Lines
-	cues       pushed.CueClock
+	Rule       *Rule      // nil: the target duration is not known yet
+	group      live.Group // the playlists of its renditions
+	target     targets
+	described  described  // what the multivariant playlist was built from
+	gate       *pair.Gate // nil: the origin is alone
+	changes    Changes
 
-	Target Target
-	Ranges DateRanges
-	Disk   Disk
-	Mirror Mirror
-
-	decision
-	activity
+	firstUnused   map[string]uint64 // by rendition: the first number that the restored log has not used; nil: it is not restored
+	logIncomplete bool              // part of that log is missing
 }
 
-// activity says since when and whether a channel publishes.
-type activity struct {
-	First    time.Time // when it started to publish; zero: it has not
-	Resumed  time.Time // when publishing started again after all renditions had stalled
-	LastPush time.Time
-	Stalled  bool // nothing was published for long, which has been logged
-	Closed   bool
-	Sealed   bool // its final state is recorded: nothing more is published
+// Status is the state of a [Publication] as other packages see it.
+type Status struct {
+	Since    time.Time
+	Epoch    string // of its log on disk; see also [Rule.Epoch]
+	Borrowed bool   // the other origin may name segments by the epoch of the rule
+	Lines    timeline.Lines
+	Revision uint64 // counts the changes of [Publication.Snapshot]
 
-	tenure atomic.Pointer[recording.Tenure]
+	Ranges         *daterange.Set
+	RangesRevision uint64 // counts their changes
+	Described      int    // how often the multivariant playlist was built
+
+	First   time.Time // when it started to publish; zero: it has not
+	Resumed time.Time // when publishing started again after all renditions had stalled
+	Stalled bool      // nothing was published for long, or it rests
+	Closed  bool
+	Sealed  bool // its final state is recorded: nothing more is published
 }
 
 // Options configures a [Publication].
@@ -68,22 +56,16 @@ type Options struct {
 	Env      *Env
 	Log      *slog.Logger
 	Store    *uploads.Store
-	View     *live.Channel
-	Recorded bool         // a recorder receives its [Changes]
-	Parent   *Publication // into which it is spliced while its encoder is on air; nil: viewers get it
+	View     *live.Channel // serves it to viewers
+	Recorded bool          // a recorder receives its [Changes]
+	// Rejoin is for how long a dead rendition can come back and continue its playlist, if that is longer than the window.
+	Rejoin time.Duration
 }
 
 // New returns the publication of a channel that starts now.
 func New(o Options, now time.Time) *Publication {
-	pub := &Publication{
-		Name: o.Name, Config: o.Config, Log: o.Log, Env: o.Env, Since: now, Epoch: o.Env.NewEpoch(now), View: o.View, Store: o.Store,
-		Remuxer: remux.Remuxer{Slab: o.Env.Slab, Full: o.Env.Full, Store: o.Store}, ByPath: map[string]*Rendition{},
-	}
-	set := daterange.NewSet(o.Name)
-	pub.Ranges = DateRanges{pub: pub, Set: set, breaks: daterange.NewBreaks(set)}
-	pub.Target.pub, pub.Target.parent, pub.Mirror.pub = pub, o.Parent, pub
-	pub.Disk.pub, pub.Disk.Recorded = pub, o.Recorded
-	pub.Lines.First, pub.LastPush = FirstTimeline(now), now
+	pub := &Publication{Options: o, Status: Status{Since: now, Epoch: o.Env.NewEpoch(now), Lines: timeline.Lines{First: FirstTimeline(now)}, Ranges: daterange.NewSet(o.Name)}}
+	pub.target.pub = pub
 	return pub
 }
 
@@ -103,53 +85,35 @@ func FirstTimeline(now time.Time) uint64 {
 	return uint64(max(1, now.Sub(time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC))/time.Minute))
 }
 
-// Hidden reports whether the publication takes in one encoder for another, and has no viewers.
-func (pub *Publication) Hidden() bool { return pub.Target.parent != nil }
-
 // Add adds a rendition under a name that is free.
 func (pub *Publication) Add(name, path string) *Rendition {
-	r := newRendition(name, path, pub.Rule, &pub.group, pub.Env.Metrics)
-	r.Order, r.gate = len(pub.Renditions), pub.Mirror.Gate
+	r := pub.newRendition(name, path)
 	r.Numbers.Durable = recording.FirstReservation(r.Next, pub.Since)
-	if pub.Disk.restored { // before the restart there may have been one of that name that was not recorded
-		r.Next = max(r.Numbers.Ceiling(time.Now()), pub.Disk.firstUnused[name])
-		if pub.Disk.logIncomplete { // or its record was lost
+	if pub.firstUnused != nil { // before the restart there may have been one of that name that was not recorded
+		r.Next = max(r.Numbers.Ceiling(time.Now()), pub.firstUnused[name])
+		if pub.logIncomplete { // or its record was lost
 			r.leap(time.Now())
 		}
 		r.publishVersion()
 	}
-	r.ranges = pub.Ranges.Set.List()
-	pub.ByPath[path] = r
-	pub.Renditions = append(pub.Renditions, r)
 	pub.View.Add(r.View)
 	pub.Writer(r).record(0, time.Now())
 	return r
 }
 
-// Alias has the playlists that are pushed to another path belong to r too.
-func (pub *Publication) Alias(path string, r *Rendition) { pub.ByPath[path] = r }
-
-// NotePush notes that an encoder pushed something at that time.
-func (pub *Publication) NotePush(at time.Time) { pub.LastPush = sequence.Later(pub.LastPush, at) }
-
-// LearnCues learns from an upload how its encoder times subtitles.
-func (pub *Publication) LearnCues(p *pushed.Probe) {
-	if pub.cues.Learn(p) {
-		pub.Touch()
-	}
-}
-
 // MaxOutOfStep is how many numbers a rendition that lags behind the others makes up for with gaps.
 const MaxOutOfStep = 3
 
-// Cut completes the open segments, and has all renditions go on with the same number, above the floor.
-func (pub *Publication) Cut(f *pair.Floor, now time.Time) {
+// Cut ends the present timeline: it completes the open segments, and has all renditions go on with the same number, above
+// the floor and in an epoch of this origin's own. It then begins the timeline that begins returns.
+func (pub *Publication) Cut(f *pair.Floor, begins func() timeline.Line, now time.Time) {
+	pub.RenewEpoch(now)
 	// Players switch by number among video renditions, and among the others. A gap for a number that only the
 	// other kind has used would stall hls.js.
 	next := map[bool]uint64{}
 	free := func(r *Rendition) uint64 { return r.Next + max(pub.Lines.Latest.Number, r.Timeline) - r.Timeline } // each missed timeline takes a number
 	for _, r := range pub.Renditions {
-		pub.Writer(r).Close(now)
+		pub.Writer(r).CloseSegment(now)
 		if video := r.HasVideo(); r.Placed && !r.Gone {
 			next[video] = max(next[video], free(r))
 		}
@@ -161,20 +125,13 @@ func (pub *Publication) Cut(f *pair.Floor, now time.Time) {
 		r.NewWindow = r.NewWindow || f.NewWindow
 		r.skipNumbers(max(r.Next+r.SkippedNumbers, f.Next[r.Name]))
 	}
+	pub.openTimeline(begins())
 }
 
-// OpenTimeline makes l the newest timeline.
-func (pub *Publication) OpenTimeline(l timeline.Line) {
+// openTimeline makes l the newest timeline.
+func (pub *Publication) openTimeline(l timeline.Line) {
 	pub.Lines.Latest, pub.Lines.Opened = l, true
-	pub.Touch()
-}
-
-// UploadOf returns an upload of an init segment, whose only holder is the caller.
-func (pub *Publication) UploadOf(raw []byte) *pushed.Upload {
-	u := &pushed.Upload{Buffer: pub.Env.Slab.NewBuffer(raw), Digest: pushed.NewDigest(pub.Env.Seed, raw)}
-	u.Probe = pushed.Inspect(u.Buffer)
-	pub.Store.ChargeUpload(u)
-	return u
+	pub.Revision++
 }
 
 // share returns an upload of the channel's own with the bytes of a source's. One that still grows costs nothing yet.

@@ -9,7 +9,6 @@ import (
 	"weir/origin/internal/daterange"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
-	"weir/origin/internal/metrics"
 	"weir/origin/internal/multivariant"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/pushed"
@@ -21,28 +20,50 @@ import (
 // A Rendition is one append-only log of segments. The channel's lock guards all fields but the names and
 // what viewers read. Other packages change it only through a [Writer].
 type Rendition struct {
-	Name, Path string            // as viewers see it, and where its playlist is pushed
-	Order      int               // position among the channel's renditions
-	Live       *live.Playlist    // what viewers' requests read
-	gate       *pair.Gate        // between its versions and viewers; nil: the origin is alone
-	Newest     *live.Version     // which viewers may not see yet
-	batches    int               // calls of BeginBatch without their EndBatch
-	pending    bool              // the last EndBatch has a version to publish
-	ranges     []daterange.Range // of the channel
+	Name    string            // as viewers see it
+	Order   int               // position among the channel's renditions
+	Live    *live.Playlist    // what viewers' requests read
+	gate    *pair.Gate        // between its versions and viewers; nil: the origin is alone
+	Newest  *live.Version     // which viewers may not see yet
+	batches int               // that are under way
+	pending bool              // the outermost batch has a version to publish
+	changed bool              // it is to be committed when a batch ends
+	ranges  []daterange.Range // of the channel
 
 	Revision   uint64          // counts the changes of its recorded state
 	Unrecorded []*live.Segment // appended, and not yet among the changes for the recorder
 
-	Intake    *sequence.Intake    // orders its uploads. Ingest drives it, and the packager reads how far it has come
-	stem      string              // of the uploads that are published chunk by chunk; "": none are
-	closeFeed func(now time.Time) // completes the open segment of such an upload; nil: none are
-	body      *spool.Writer       // of the open segment, while that comes from the other origin
+	body *spool.Writer // of the open segment, while that comes from the other origin
 
+	Upstream
 	window
 	mediaClock
 	numbering
 	encoding
 	stats
+}
+
+// Upstream is what the supplier of a rendition's media knows: ingest, a splice or the leader of a pair. The supplier
+// writes it, and the packager records it and describes the rendition by it.
+type Upstream struct {
+	Path          string           // where the encoder pushes its playlist
+	MapPath       string           // of the init segment listed last
+	Language      string           // that its encoder's MPD gives; "": none
+	BitRate       int64            // that the encoder aims at; 0: it is not known
+	Managed       bool             // weir's own encoder pushes it, so the operator has no FFmpeg options to set
+	ParameterSets []byte           // the newest ones of a transport stream, with start codes
+	Intake        *sequence.Intake // orders its uploads
+
+	Stem      string              // of the uploads that are published chunk by chunk; "": none are
+	CloseFeed func(now time.Time) // completes the open segment of such an upload; nil: none are
+}
+
+// OrEncoder returns a remedy in FFmpeg's options as the end of a warning, unless the rendition comes from weir's own encoder.
+func (u *Upstream) OrEncoder(remedy string) string {
+	if u.Managed {
+		return ""
+	}
+	return ", or " + remedy
 }
 
 // A mediaClock says where the timeline of a rendition stands.
@@ -71,16 +92,11 @@ type numbering struct {
 
 // encoding describes the media of a rendition.
 type encoding struct {
-	Format        pushed.Format
-	Tracks        []cmaf.Track
-	MapPath       string                     // of the init segment listed last
-	parameterSets []byte                     // the newest parameter sets of a transport stream, with start codes
-	Rate          float64                    // FRAME-RATE, as it is stated
-	candidate     multivariant.RateCandidate // another frame rate that the newest segments have
-	independent   bool                       // a decoder can start with every segment so far
-	Untimed       bool                       // its captions do not say when they are to be shown
-	Language      string                     // that its encoder's MPD gives; "": none
-	Managed       bool                       // weir's own encoder pushes it, so the operator has no FFmpeg options to set
+	Format      pushed.Format
+	Tracks      []cmaf.Track
+	Rate        float64                    // FRAME-RATE, as it is stated
+	candidate   multivariant.RateCandidate // another frame rate that the newest segments have
+	independent bool                       // a decoder can start with every segment so far
 }
 
 // stats are measured of the published segments.
@@ -91,15 +107,18 @@ type stats struct {
 	iframeBandwidth multivariant.Bandwidth // of the I-frame playlist
 }
 
-func newRendition(name, path string, r *Rule, g *live.Group, m *metrics.Set) *Rendition {
-	x := &Rendition{Name: name, Path: path, Intake: sequence.New(r.Hold, 0)}
+// newRendition appends a rendition that viewers do not get yet.
+func (pub *Publication) newRendition(name, path string) *Rendition {
+	r := pub.Rule
+	x := &Rendition{Name: name, Order: len(pub.Renditions), gate: pub.gate, ranges: pub.Ranges.List(), Upstream: Upstream{Path: path, Intake: sequence.New(r.Hold, 0)}}
+	pub.Renditions = append(pub.Renditions, x)
 	x.Rule, x.Next, x.independent, x.Index = r, r.first, true, dvr.NewIndex()
 	if r.archived {
 		x.Index.Hold(0)
 	}
 	x.Bw.Target = r.targetDuration()
 	x.iframeBandwidth.Target = x.Bw.Target
-	x.Live = live.NewPlaylist(name, g, m.Live, &live.Version{Epoch: r.Epoch, Target: r.Target, Block: r.Block, Next: x.Next})
+	x.Live = live.NewPlaylist(name, &pub.group, pub.Env.Metrics.Live, &live.Version{Epoch: r.Epoch, Target: r.Target, Block: r.Block, Next: x.Next})
 	x.Newest = x.Live.Latest()
 	x.View = &live.Rendition{Name: name, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.Live, Index: x.Index}
 	return x
@@ -166,11 +185,11 @@ func (r *Rendition) slide(now time.Time) {
 	for _, s := range r.Log[r.From:] {
 		total += s.Duration
 	}
-	r.longest = max(r.longest, total)
+	r.Longest = max(r.Longest, total)
 	r.delist(from, now)
 }
 
-// publishVersion publishes the present state as a version of the playlist, or leaves that to [Writer.EndBatch].
+// publishVersion publishes the present state as a version of the playlist, or leaves that to the end of a batch.
 func (r *Rendition) publishVersion() {
 	if r.pending = r.batches > 0; r.pending {
 		return

@@ -121,8 +121,18 @@ func (all Renditions) Timeline() (number uint64) {
 	return number
 }
 
-// ended reports whether the channel has ended for its viewers, and has published nothing since.
-func (all Renditions) ended() bool {
+// Next returns the number behind all segments, open ones too; 0: there are none.
+func (all Renditions) Next() (next uint64) {
+	for _, r := range all {
+		if next = max(next, r.BehindLast()); r.Open != nil {
+			next = max(next, r.Open.Number+1)
+		}
+	}
+	return next
+}
+
+// Ended reports whether the channel has ended for its viewers, and has published nothing since.
+func (all Renditions) Ended() bool {
 	ended := func(r *Rendition) bool { return r.Ended }
 	runs := func(r *Rendition) bool { return !r.Ended && !r.Gone && len(r.Log) > 0 }
 	return slices.ContainsFunc(all, ended) && !slices.ContainsFunc(all, runs)

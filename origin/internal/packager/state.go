@@ -2,79 +2,23 @@ package packager
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
-	"weir/origin/internal/pair"
 	"weir/origin/internal/sequence"
 )
-
-// State is the state of a channel, as its operator has set it.
-type State uint8
-
-// The states. From each but StateRemoved a channel can go to every other.
-const (
-	StateLive    State = iota // published as its encoder pushes it
-	StateEnded                // EXT-X-ENDLIST; uploads are refused until it is resumed
-	StateRemoved              // its playlists are 410, its media expire; uploads are refused until they are gone
-)
-
-func (s State) String() string { return [...]string{"live", "ended", "removed"}[s] }
-
-// MarshalText implements [encoding.TextMarshaler].
-func (s State) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
-
-// UnmarshalText implements [encoding.TextUnmarshaler], for states restored from disk. An unknown
-// one, which a later version wrote, becomes StateEnded, so that the channel is not live.
-func (s *State) UnmarshalText(text []byte) error {
-	for *s = StateLive; *s <= StateRemoved; *s++ {
-		if s.String() == string(text) {
-			return nil
-		}
-	}
-	*s = StateEnded
-	return nil
-}
-
-// ParseState returns the state that a log names; "" is that of a live channel.
-func ParseState(text string) (s State) {
-	if text != "" {
-		_ = s.UnmarshalText([]byte(text)) // it accepts any text
-	}
-	return s
-}
-
-// A decision is the state that the operator has given a channel.
-type decision struct {
-	state     atomic.Uint32 // a [State]
-	StateAt   time.Time     // when state was set last; zero: never
-	TookState pair.Taken    // when this origin took that decision
-	Stored    bool          // state is as the disk had it
-}
-
-// State returns the state that the operator gave the channel. It takes no lock.
-func (pub *Publication) State() State { return State(pub.state.Load()) }
-
-// SetState sets the state that the operator has given the channel.
-func (pub *Publication) SetState(s State, now time.Time) {
-	pub.state.Store(uint32(s))
-	pub.StateAt, pub.Stored = After(pub.StateAt, now), false
-	pub.TookState = pair.Taken{Date: pub.StateAt, At: now}
-	if s == StateRemoved {
-		pub.View.Remove()
-	}
-	pub.Env.Metrics.SetState(pub.Name, s.String())
-	pub.Touch()
-}
 
 // After returns now, or a moment after the last decision if the clock that dated that one is ahead.
 func After(last, now time.Time) time.Time { return sequence.Later(now, last.Add(time.Millisecond)) }
 
-// Maintain drops dead renditions and expired date ranges, and warns if the channel has stalled.
+// Maintain drops dead renditions and expired date ranges, and notes if the channel has stalled.
 func (pub *Publication) Maintain(now time.Time) {
-	pub.dropDeadRenditions(now)
-	pub.warnIfStalled(now)
-	pub.Ranges.expire()
+	if pub.Rule != nil {
+		pub.dropDeadRenditions(now)
+		// After a restart of the origin the encoder has as long to come back.
+		silent := !pub.First.IsZero() && now.Sub(sequence.Later(pub.Renditions.Latest(), pub.Resumed)) > pub.Rule.silence()
+		pub.Stalled = pub.Stalled || silent && !slices.ContainsFunc(pub.Renditions, func(r *Rendition) bool { return r.Ended })
+	}
+	pub.expireRanges()
 }
 
 // minDeadAfter is the least that deadAfter returns, however short the segments are: an encoder that
@@ -85,15 +29,11 @@ const minDeadAfter = 15 * time.Second
 // 410, on which hls.js and others switch to another rendition at once; with a playlist that no
 // longer changes they would wait for ever.
 func (pub *Publication) dropDeadRenditions(now time.Time) {
-	if pub.Rule == nil || len(pub.Renditions) < 2 {
+	if len(pub.Renditions) < 2 {
 		return
 	}
 	if !slices.ContainsFunc(pub.Renditions, func(r *Rendition) bool { return now.Sub(r.Last) <= pub.Rule.silence() }) {
 		return // all have stopped: their encoder is away, and may come back
-	}
-	window := pub.Rule.window
-	if pub.Hidden() {
-		window = max(window, pub.Target.parent.Config.Window)
 	}
 	for _, x := range pub.Renditions {
 		r := pub.Writer(x)
@@ -103,18 +43,18 @@ func (pub *Publication) dropDeadRenditions(now time.Time) {
 		}
 		// While the others still list segments from before it stopped, a rendition that comes back
 		// continues its playlist. Later it begins a new window.
-		long := now.Sub(since) > window
+		long := now.Sub(since) > max(pub.Rule.window, pub.Rejoin)
 		if r.Gone && !long {
 			continue
 		}
 		if !r.Gone {
 			pub.Log.Warn("rendition is dead: it publishes nothing while others do, and its playlist is 410", "rendition", r.Name, "age", now.Sub(r.Last))
 		}
-		r.BeginBatch()
-		r.Close(now)
-		r.Gone, r.NewWindow = true, long
-		r.publishVersion()
-		r.EndBatch()
+		pub.Batch(now, func() {
+			r.CloseSegment(now)
+			r.Gone, r.NewWindow = true, long
+			r.publishVersion()
+		}, x)
 		r.record(0, now)
 	}
 }
@@ -126,25 +66,6 @@ func (r *Rendition) deadAfter() time.Duration {
 	return max(6*r.TargetDuration(), 2*r.TargetDuration()+r.Rule.Hold, r.Intake.Patience*3/2, minDeadAfter)
 }
 
-// warnIfStalled logs once that the channel has stalled: the encoder cannot report it, and players
-// wait.
-func (pub *Publication) warnIfStalled(now time.Time) {
-	if pub.Rule == nil || pub.Stalled || pub.First.IsZero() {
-		return
-	}
-	if slices.ContainsFunc(pub.Renditions, func(r *Rendition) bool { return r.Ended }) {
-		return // it has ended
-	}
-	last := pub.Renditions.Latest()
-	if now.Sub(sequence.Later(last, pub.Resumed)) > pub.Rule.silence() { // after a restart of the origin the encoder has as long to come back
-		if pub.Stalled = true; pub.Hidden() {
-			return // its health is logged
-		}
-		pub.Log.Warn("channel has stalled: its encoder pushes nothing that can be published",
-			"age", now.Sub(sequence.Later(last, pub.Since)).Round(time.Second), "last_push", now.Sub(pub.LastPush).Round(time.Second))
-	}
-}
-
 // noteResumed is called when a segment is about to be published. It notes when publishing resumes after
 // all renditions had stalled.
 func (pub *Publication) noteResumed(now time.Time) {
@@ -153,77 +74,28 @@ func (pub *Publication) noteResumed(now time.Time) {
 			return
 		}
 	}
-	pub.Resumed = now
-	if pub.Stalled {
-		pub.Stalled = false
-		if !pub.Hidden() {
-			pub.Log.Info("channel publishes again")
-		}
-	}
+	pub.Resumed, pub.Stalled = now, false
 }
 
 // IdleFor is how long a channel is kept after its encoder's last upload.
 const IdleFor = time.Hour
 
-// Finished reports whether a channel that its operator did not end has been without uploads for so
-// long that it can be withdrawn. short: memory is scarce.
-func (pub *Publication) Finished(now time.Time, short bool) bool {
-	quiet := now.Sub(sequence.Later(pub.LastPush, pub.Resumed)) // the origin may have been down for longer than IdleFor
-	if pub.Store.Uploading > 0 {
-		return false
-	}
-	if pub.Rule == nil || pub.First.IsZero() { // nothing was ever published
-		return quiet > sequence.StaleAfter
-	}
-	ended := len(pub.Renditions) > 0
-	var longest time.Duration
-	for _, r := range pub.Renditions {
-		ended = ended && (r.Ended || r.Gone)
-		longest = max(longest, r.longest)
-	}
-	if ended {
-		return quiet > max(pub.Rule.retention, 2*longest)
-	}
-	if short {
-		return quiet > IdleFor/6
-	}
-	return quiet > IdleFor
-}
-
-// Expired reports whether the channel's playlists can be withdrawn.
-func (pub *Publication) Expired(now time.Time, short bool) bool {
-	if pub.State() != StateEnded {
-		return pub.Finished(now, short)
-	}
-	patience := IdleFor
-	if short {
-		patience /= 6
-	}
-	return pub.StateAt.Before(pub.Env.Clock.Ago(patience))
-}
-
 // Withdraw takes all playlists out of service. Segments stay for as long as players that loaded a
 // playlist may request them.
 func (pub *Publication) Withdraw(now time.Time) {
 	pub.View.Withdraw()
-	pub.Touch()
+	pub.Revision++
 	pub.First = time.Time{} // if the encoder comes back, the multivariant playlist waits for its renditions again
 	for _, x := range pub.Renditions {
 		r := pub.Writer(x)
-		r.BeginBatch()
-		r.Close(now)
-		r.Gone, r.NewWindow = true, true
-		r.record(0, now)
-		r.delist(len(r.Log), now)
-		r.publishVersion()
-		r.EndBatch()
+		pub.Batch(now, func() {
+			r.CloseSegment(now)
+			r.Gone, r.NewWindow = true, true
+			r.record(0, now)
+			r.delist(len(r.Log), now)
+			r.publishVersion()
+		}, x)
 	}
-}
-
-// Reinstate serves the playlists of a withdrawn channel again.
-func (pub *Publication) Reinstate() {
-	pub.View.Reinstate()
-	pub.Touch()
 }
 
 // Rest prepares a withdrawn channel for an encoder that starts on demand.
@@ -236,8 +108,8 @@ func (pub *Publication) Rest() {
 
 // Close releases all published media.
 func (pub *Publication) Close() {
-	if pub.Closed = true; pub.Mirror.Gate != nil {
-		pub.Mirror.Gate.Drop()
+	if pub.Closed = true; pub.gate != nil {
+		pub.gate.Drop()
 	}
 	for _, r := range pub.Renditions {
 		pub.Writer(r).dropOpen() // a feed releases its own
@@ -252,5 +124,5 @@ func (pub *Publication) Close() {
 		r.Log, r.inits, r.delisted, r.From, r.Open, r.Parts, r.Gone = nil, nil, nil, 0, nil, nil, true
 		r.publishVersion()
 	}
-	pub.Mirror.Gate.Touch() // a session ends
+	pub.gate.Touch() // a session ends
 }

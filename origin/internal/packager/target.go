@@ -7,12 +7,11 @@ import (
 
 	"weir/origin/internal/archive"
 	"weir/origin/internal/metrics"
-	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
 )
 
-// A Target chooses the target durations of a publication.
+// targets chooses the target durations of a publication.
 //
 // The target duration is the one that the operator configured, else the one in the encoder's first
 // playlist. Apple's players stop when it changes, so a longer segment is split at its key frames.
@@ -21,14 +20,9 @@ import (
 // and when the operator has configured another value ([decision 018]).
 //
 // [decision 018]: docs/decisions/018-the-target-follows-the-encoder.md
-type Target struct {
+type targets struct {
 	pub     *Publication
 	current atomic.Int32 // in seconds, for readers without the lock; 0: not known yet
-
-	parent *Publication // of a hidden publication
-	// Usual is the target duration of the parent; 0: it has none, or has ended. FFmpeg makes one
-	// long segment while it cannot reach an origin, and states that in its playlists.
-	Usual int
 }
 
 // Rule is how a channel publishes, once its target duration is known. The channel's lock guards it.
@@ -75,58 +69,62 @@ const DefaultTarget = 2
 // it: hls.js gives up after 10 s without a byte, and then counts an error.
 const defaultBlock = 9 * time.Second
 
-// Learn sets the rule of the channel, by its config and the target duration that its encoder requests. Only the target
-// duration may change later.
-func (t *Target) Learn(requested int) {
-	target := t.Configured()
-	if target == 0 {
-		target = min(requested, cmp.Or(t.Usual, requested))
+// Start chooses the target duration of a channel that has none yet, or that starts again after it has ended: the
+// configured one, else the one that its encoder requests. It changes nothing while the channel runs.
+func (pub *Publication) Start(requested int, now time.Time) {
+	t := &pub.target
+	switch target := cmp.Or(t.configured(), requested); {
+	case pub.Rule == nil:
+		t.setRule(target, secondsSince2025(pub.Since))
+		pub.Rule.Chosen, pub.Rule.configured = time.Now(), t.configured()
+		pub.Revision++
+		pub.Log.Info("channel starts to publish", "target_duration", time.Duration(target)*time.Second, "learned", t.configured() == 0, "epoch", pub.Epoch)
+	case pub.Renditions.Ended() && !pub.Rule.Chosen.After(pub.Renditions.Latest()):
+		t.reset(target, now)
 	}
-	t.setRule(target, secondsSince2025(t.pub.Since))
-	t.pub.Rule.Chosen, t.pub.Rule.configured = time.Now(), t.Configured()
-	t.pub.Touch()
-	t.pub.Log.Info("channel starts to publish", "target_duration", time.Duration(target)*time.Second, "learned", t.Configured() == 0, "epoch", t.pub.Epoch)
 }
 
 // setRule sets the rule of a channel with a target duration in seconds, whose first media sequence
 // number is first.
-func (t *Target) setRule(target int, first uint64) {
+func (t *targets) setRule(target int, first uint64) {
 	d := &t.pub.Config
 	t.pub.Rule = &Rule{Epoch: t.pub.Epoch, End: d.EndWithEncoder, first: first, window: d.Window, retention: d.Retention, dvr: archive.Reach(d.DVR, d.Archive), archived: d.Archive > 0}
 	t.set(target)
 }
 
-// Duration returns the target duration; while it is not known, the configured one or [DefaultTarget].
-func (t *Target) Duration() time.Duration {
-	return time.Duration(cmp.Or(t.SplitAbove(), DefaultTarget)) * time.Second
+// TargetDuration returns the target duration; while it is not known, the configured one or [DefaultTarget].
+func (pub *Publication) TargetDuration() time.Duration {
+	return time.Duration(cmp.Or(pub.SplitAbove(), DefaultTarget)) * time.Second
 }
 
-// Part returns PART-TARGET; 0: there is none yet.
-func (t *Target) Part() time.Duration {
-	if t.pub.Rule == nil {
-		return 0
-	}
-	return t.pub.Rule.Part
-}
-
-// Configured returns the operator's target duration in whole seconds; 0: it is learned.
-func (t *Target) Configured() int {
+// configured returns the operator's target duration in whole seconds; 0: it is learned.
+func (t *targets) configured() int {
 	return int((t.pub.Config.TargetDuration + time.Second - 1) / time.Second)
 }
 
-// MaxSegment returns how many seconds a segment may last without changing the target duration that viewers get.
-func (t *Target) MaxSegment() int { return cmp.Or(t.Usual, t.pub.Rule.Target) }
-
 // SplitAbove returns how many seconds an upload may last before it is split; 0: it is not known. It takes no lock.
-func (t *Target) SplitAbove() int { return cmp.Or(int(t.current.Load()), t.Configured()) }
+func (pub *Publication) SplitAbove() int {
+	return cmp.Or(int(pub.target.current.Load()), pub.target.configured())
+}
 
-// EnableParts has all renditions published by parts from now on.
-func (t *Target) EnableParts(target time.Duration) {
-	t.pub.Rule.Part = target
-	t.pub.Touch()
-	t.pub.Log.Info("channel is published by parts from now on (low-latency HLS)", "part_target", target, "learned", t.pub.Config.PartTarget == 0)
-	for _, r := range t.pub.Renditions {
+// EnableParts has all renditions published by parts from now on. learned: the operator has not configured their target.
+func (pub *Publication) EnableParts(target time.Duration, learned bool) {
+	pub.Rule.Part = target
+	pub.Revision++
+	pub.Log.Info("channel is published by parts from now on (low-latency HLS)", "part_target", target, "learned", learned)
+	for _, r := range pub.Renditions {
 		r.publishVersion()
+	}
+}
+
+// RaiseTarget raises a target duration that is below so many seconds. why is for the operator; "": no viewer is affected.
+func (pub *Publication) RaiseTarget(target int, why string) {
+	switch {
+	case pub.Rule == nil || target <= pub.Rule.Target:
+	case why == "":
+		pub.target.change(target)
+	default:
+		pub.target.raise(target, why, "")
 	}
 }
 
@@ -134,15 +132,11 @@ func (t *Target) EnableParts(target time.Duration) {
 // target durations behind live.
 const maxSpare = 6
 
-// MakeRoom raises the target duration if a segment of r does not fit. It adds half of the segment's duration, so that
+// makeRoom raises the target duration if a segment of r does not fit. It adds half of the segment's duration, so that
 // one rise also covers the somewhat longer segments that tend to follow.
-func (t *Target) MakeRoom(r *Rendition, file string, lasts time.Duration) {
+func (t *targets) makeRoom(r *Rendition, file string, lasts time.Duration) {
 	needed := sequence.Seconds(lasts)
 	if needed <= t.pub.Rule.Target {
-		return
-	}
-	if t.pub.Hidden() { // the channel makes room if the segment goes on air
-		t.change(needed)
 		return
 	}
 	t.pub.Env.Metrics.TooLong.WithLabelValues(t.pub.Name, metrics.Raised).Inc()
@@ -151,38 +145,30 @@ func (t *Target) MakeRoom(r *Rendition, file string, lasts time.Duration) {
 }
 
 // raise raises the target duration that viewers get, and warns the operator.
-func (t *Target) raise(target int, why, remedy string, args ...any) {
+func (t *targets) raise(target int, why, remedy string, args ...any) {
 	t.pub.Log.Warn("the target duration rises, which stops Apple's players: "+why+" (set channels.*.target_duration to the longest distance of the source's key frames"+remedy+")",
 		append(args, "from", t.pub.Rule.targetDuration(), "to", time.Duration(target)*time.Second)...)
 	t.change(target)
 }
 
-// Relearn forgets what a channel learned before it ended. It is called before each segment, with the target
-// duration that the encoder requests.
-func (t *Target) Relearn(requested int, now time.Time) {
-	if t.pub.Renditions.ended() && !t.pub.Rule.Chosen.After(t.pub.Renditions.Latest()) {
-		t.reset(cmp.Or(t.Configured(), requested), now)
-	}
-}
-
-// ApplyConfigured replaces the target duration if the operator has configured another value since it was chosen.
-func (t *Target) ApplyConfigured(now time.Time) {
-	if n := t.Configured(); t.pub.Rule != nil && n > 0 && n != t.pub.Rule.configured {
+// applyConfigured replaces the target duration if the operator has configured another value since it was chosen.
+func (t *targets) applyConfigured(now time.Time) {
+	if n := t.configured(); t.pub.Rule != nil && n > 0 && n != t.pub.Rule.configured {
 		t.reset(n, now)
 	}
 }
 
 // reset chooses the target duration anew. A lower one begins new windows, since it cannot be in one playlist with
 // the segments so far.
-func (t *Target) reset(target int, now time.Time) {
-	t.pub.Rule.Chosen, t.pub.Rule.configured = After(sequence.Later(t.pub.Rule.Chosen, t.pub.Renditions.Latest()), now), t.Configured()
+func (t *targets) reset(target int, now time.Time) {
+	t.pub.Rule.Chosen, t.pub.Rule.configured = After(sequence.Later(t.pub.Rule.Chosen, t.pub.Renditions.Latest()), now), t.configured()
 	if target == t.pub.Rule.Target {
-		t.pub.Touch()
+		t.pub.Revision++
 		return
 	}
 	for _, r := range t.pub.Renditions {
 		if target < t.pub.Rule.Target && len(r.Log) > 0 {
-			t.pub.Writer(r).Close(now)
+			t.pub.Writer(r).CloseSegment(now)
 			r.NewWindow = true
 		}
 	}
@@ -191,8 +177,8 @@ func (t *Target) reset(target int, now time.Time) {
 }
 
 // follow gives a follower the leader's target duration and time to block. It keeps a longer one of its own unless
-// the leader has chosen anew since: the leader adopts it in [Target.Adopt].
-func (t *Target) follow(leader *recording.ChannelState, block time.Duration) {
+// the leader has chosen anew since: the leader adopts it when the next session begins.
+func (t *targets) follow(leader *recording.ChannelState, block time.Duration) {
 	rule, was := t.pub.Rule, t.pub.Rule.Target
 	target := max(was, leader.Target)
 	if leader.TargetChosen.After(rule.Chosen) {
@@ -207,33 +193,26 @@ func (t *Target) follow(leader *recording.ChannelState, block time.Duration) {
 	}
 }
 
-// Adopt gives a leader the target duration of its follower, if that has risen while the two were apart.
-func (t *Target) Adopt(follower *pair.Holding) {
-	if t.pub.Rule != nil && follower.Target > t.pub.Rule.Target && follower.Target <= sequence.MaxRaised && !t.pub.Rule.Chosen.After(follower.TargetChosen) {
-		t.raise(follower.Target, "the other origin has raised it while the two were apart", "")
-	}
-}
-
 // change changes the target duration, in seconds, in the playlists of all renditions.
-func (t *Target) change(target int) {
+func (t *targets) change(target int) {
 	t.set(target)
 	t.publish()
 }
 
 // publish brings a new target duration into the playlists of all renditions.
-func (t *Target) publish() {
+func (t *targets) publish() {
 	for _, r := range t.pub.Renditions {
-		r.UpdateHold()
+		r.Intake.SetHold(r.Rule.Hold)
 		r.Bw.Target, r.iframeBandwidth.Target = r.Rule.targetDuration(), r.Rule.targetDuration()
 		if len(r.Log) > r.From && !r.Gone && !r.Ended {
 			r.publishVersion()
 		}
 	}
-	t.pub.Touch()
+	t.pub.Revision++
 }
 
 // set sets the target duration, in seconds, and what is derived from it.
-func (t *Target) set(target int) {
+func (t *targets) set(target int) {
 	x, d := t.pub.Rule, &t.pub.Config
 	t.current.Store(int32(target))
 	x.Target = target
@@ -241,37 +220,4 @@ func (t *Target) set(target int) {
 		x.Hold = x.targetDuration() * 3 / 2
 	}
 	x.Block = d.blockFor(target)
-}
-
-// FollowParent fits the target durations of a hidden publication to those of the channel that it feeds.
-func (t *Target) FollowParent() {
-	pub, parent := t.pub, t.parent
-	if parent.Rule == nil {
-		return
-	}
-	if t.Usual = parent.Rule.Target; parent.Renditions.ended() {
-		t.Usual = 0
-	}
-	if pub.Rule != nil && pub.Rule.Target < t.Usual {
-		t.change(t.Usual)
-	}
-	if t.Part() == 0 && parent.Rule.Part > 0 {
-		pub.Config.PartTarget = parent.Rule.Part // parts of all encoders have to fit one playlist
-	}
-}
-
-// OrEncoder returns a remedy in FFmpeg's options as the end of a warning, unless the rendition comes from weir's own encoder.
-func (e *encoding) OrEncoder(remedy string) string {
-	if e.Managed {
-		return ""
-	}
-	return ", or " + remedy
-}
-
-// UpdateHold has r wait for missing segments as long as the target duration allows. A wait that is under way keeps its
-// deadline, or r would stall while the rendition that raised the target duration goes on.
-func (r *Rendition) UpdateHold() {
-	if r.Intake.Due().IsZero() {
-		r.Intake.Hold = r.Rule.Hold
-	}
 }

@@ -21,33 +21,9 @@ const (
 	maxMoves = 1 << 12
 )
 
-// Tenure returns the channel's placement; nil: the origin is in no fleet. It takes no lock.
-func (pub *Publication) Tenure() *recording.Tenure { return pub.tenure.Load() }
-
-// Placed reports whether a fleet expects this origin to publish the channel.
-func (pub *Publication) Placed() bool {
-	t := pub.Tenure()
-	return t != nil && !t.Yielded && pub.State() != StateRemoved
-}
-
-// SetTenure replaces the channel's placement.
-func (pub *Publication) SetTenure(t recording.Tenure) {
-	pub.tenure.Store(&t)
-	pub.Touch()
-}
-
-// adoptTenure takes the placement that the disk or the other origin of a pair has, unless this origin knows a later one.
-func (pub *Publication) adoptTenure(t *recording.Tenure) {
-	if own := pub.Tenure(); t != nil && (own == nil || t.Generation >= own.Generation) {
-		next := *t
-		next.Yielded = own != nil && own.Yielded && own.Generation == t.Generation
-		pub.tenure.Store(&next)
-	}
-}
-
 // Inherit takes the target durations of an earlier generation, unless the operator has configured another since.
-func (t *Target) Inherit(from *recording.ChannelState, now time.Time) {
-	pub := t.pub
+func (pub *Publication) Inherit(from *recording.ChannelState, now time.Time) {
+	t := &pub.target
 	if pub.Rule == nil {
 		t.setRule(from.Target, 1)
 	}
@@ -56,7 +32,7 @@ func (t *Target) Inherit(from *recording.ChannelState, now time.Time) {
 		pub.Rule.Part = 0
 	}
 	t.change(from.Target)
-	t.ApplyConfigured(now)
+	t.applyConfigured(now)
 }
 
 // ClockFloor returns the floor of a channel of which nothing is known: that of one which starts now.
@@ -64,15 +40,14 @@ func ClockFloor(now time.Time) recording.Floor {
 	return recording.Floor{Reservation: recording.FirstReservation(secondsSince2025(now), now), Timeline: FirstTimeline(now) - 1}
 }
 
-// Floor returns how far the channel has published. The channel must have a tenure.
-func (pub *Publication) Floor(now time.Time) recording.Floor {
-	t := pub.Tenure()
+// Floor returns how far the channel has published.
+func (pub *Publication) Floor(t *recording.Tenure, now time.Time) recording.Floor {
 	if t.Floor != nil {
 		return *t.Floor
 	}
 	// The other origin of a pair may still publish.
-	f := recording.Floor{Generation: t.Generation, Timeline: max(pub.Lines.Latest.Number, pub.Renditions.Timeline()), Final: t.Yielded && pub.Mirror.Gate == nil}
-	each := pub.Target.Duration()
+	f := recording.Floor{Generation: t.Generation, Timeline: max(pub.Lines.Latest.Number, pub.Renditions.Timeline()), Final: t.Yielded && pub.gate == nil}
+	each := pub.TargetDuration()
 	for _, r := range pub.Renditions {
 		if f.Date = sequence.Later(f.Date, r.Date); !r.Gone {
 			each = min(each, r.AverageDuration())
@@ -95,13 +70,9 @@ func (pub *Publication) unusedFrom() (next uint64) {
 	return next
 }
 
-// Succeed is called before an encoder goes on air. If that is the first of a tenure, all renditions go on above what
-// earlier generations may have published until now, and Succeed returns the floor for its splice. Otherwise it returns f.
-func (pub *Publication) Succeed(f *pair.Floor, now time.Time) *pair.Floor {
-	t := pub.Tenure()
-	if t == nil || t.Floor == nil {
-		return f
-	}
+// Succeed has all renditions go on above what the generations before t may have published until now. It returns their
+// first number, and the floor for the splice.
+func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pair.Floor) {
 	was := t.Floor
 	next, line := was.Until, was.Timeline
 	// Each generation in between has reckoned like this, perhaps by a clock that is ahead, and has begun a timeline.
@@ -112,12 +83,11 @@ func (pub *Publication) Succeed(f *pair.Floor, now time.Time) *pair.Floor {
 	}
 	next, line = max(next, pub.unusedFrom()), max(line, pub.Lines.Latest.Number, pub.Renditions.Timeline())
 	pub.Rule.first, pub.Rule.Epoch, pub.Lines.Latest.Number = next, pub.Env.NewEpoch(now), line
-	pub.Disk.restored = false // no rendition that the disk has lost was above the floor
+	pub.firstUnused = nil // no rendition that the disk has lost was above the floor
 	for _, r := range pub.Renditions {
 		r.NewWindow = true
 		r.skipNumbers(next)
 	}
-	pub.SetTenure(recording.Tenure{Generation: t.Generation, Since: now, First: next, Stores: t.Stores})
 	pub.Log.Info("channel continues on this origin", "generation", t.Generation, "segment", next)
-	return f.Raised(pair.Floor{Timeline: line, Next: map[string]uint64{}, Date: was.Date, NewWindow: true})
+	return next, pair.Floor{Timeline: line, Next: map[string]uint64{}, Date: was.Date, NewWindow: true}
 }

@@ -30,22 +30,23 @@ const (
 // A window holds the segments of a rendition. Those that the playlist lists, and those that left it and can still be
 // fetched, are ranges of its log.
 type window struct {
-	Rule      *Rule
-	View      *live.Rendition // what viewers' requests read
-	Log       []*live.Segment // in memory, by number
-	From      int             // index in log of the first segment listed
-	delisted  []delisted
-	Index     *dvr.Index // of the segments that only the disk has
-	inits     []*live.Init
-	Open      *live.Segment         // follows the log while it is published by parts; nil: none is
-	Parts     []live.Part           // of open, only ever appended to
-	LastTags  *playlist.SegmentTags // of the newest segment
-	longest   time.Duration         // of the playlist, so far
-	Settled   uint64                // below this number it keeps other segments than the other origin, since a split
-	voidUntil uint64                // below this number the disk may have segments that were taken back
-	Gone      bool                  // its encoder stopped, or the channel is withdrawn: the playlist is 410
-	NewWindow bool                  // the next segment begins a new window, without those before it
-	Ended     bool
+	Rule       *Rule
+	View       *live.Rendition // what viewers' requests read
+	Log        []*live.Segment // in memory, by number
+	From       int             // index in log of the first segment listed
+	delisted   []delisted
+	Index      *dvr.Index // of the segments that only the disk has
+	inits      []*live.Init
+	Open       *live.Segment         // follows the log while it is published by parts; nil: none is
+	Parts      []live.Part           // of open, only ever appended to
+	justOpened bool                  // open has had no call of AppendParts yet
+	LastTags   *playlist.SegmentTags // of the newest segment
+	Longest    time.Duration         // of the playlist, so far
+	Settled    uint64                // below this number it keeps other segments than the other origin, since a split
+	voidUntil  uint64                // below this number the disk may have segments that were taken back
+	Gone       bool                  // its encoder stopped, or the channel is withdrawn: the playlist is 410
+	NewWindow  bool                  // the next segment begins a new window, without those before it
+	Ended      bool
 }
 
 // delisted is a segment that left the playlist and can still be fetched.
@@ -135,7 +136,7 @@ func (w *window) shortestWindow() (from int) {
 // leave, which is later than the text asks.
 func (w *window) delist(from int, now time.Time) {
 	for _, s := range w.Log[w.From:from] {
-		available := w.longest + s.Duration
+		available := w.Longest + s.Duration
 		k := delisted{s, now.Add(max(w.Rule.retention, available)), s.Listed.Add(available), time.Time{}}
 		if len(s.Parts) > 0 {
 			// "Partial Segments MUST remain available for at least three target durations after
@@ -167,7 +168,7 @@ func (r Writer) Expire(now time.Time, short bool, drop func(*pushed.Upload)) {
 		if now.Before(k.partsUntil) || now.Before(until) && !(k.seg.Recorded && (k.seg.Upload == nil || k.seg.Disk.Load() != nil)) {
 			break
 		}
-		if r.Pub.Disk.Recorded {
+		if r.Pub.Recorded {
 			r.moveToIndex(k.seg, k.until)
 		}
 		if k.seg.Upload != nil {
@@ -253,14 +254,6 @@ func (w *window) firstSkipped(number uint64) (first uint64) {
 	return first
 }
 
-// segmentInMemory returns the segment of that number; nil: memory no longer has it.
-func (w *window) segmentInMemory(number uint64) *live.Segment {
-	if i := w.position(number); i < len(w.Log) && w.Log[i].Number == number {
-		return w.Log[i]
-	}
-	return nil
-}
-
 // BehindLast returns the number behind the last complete segment, in memory or on disk; 0: there is none.
 func (w *window) BehindLast() uint64 {
 	if n := len(w.Log); n > 0 {
@@ -307,7 +300,7 @@ func (w *window) windowStart(list []recording.RestoredSegment, first uint64) int
 }
 
 // listedTarget returns the target duration of r's playlist. It exceeds the channel's only while a window from before
-// [Target.reset] is still listed.
+// [targets.reset] is still listed.
 func (w *window) listedTarget() int {
 	var longest time.Duration
 	for _, s := range w.Log[w.From:] {

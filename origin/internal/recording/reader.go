@@ -221,10 +221,3 @@ func Load(slab *spool.Slab, from Source, ref seglog.Ref) (*spool.Buffer, error) 
 	}
 	return buf, nil
 }
-
-// Verify reads the media at ref and returns an error where they are not what was written. It counts the result.
-func (m *Metrics) Verify(from Source, ref seglog.Ref) error {
-	err := from.ReadBody(ref, io.Discard)
-	m.verified.WithLabelValues(resultOf(err)).Inc()
-	return err
-}

@@ -3,6 +3,7 @@ package recording
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"weir/internal/cmaf"
@@ -135,4 +136,19 @@ func decode[T any](what string, p []byte) (v T, err error) {
 		err = fmt.Errorf("%s: %w", what, err)
 	}
 	return v, err
+}
+
+// maxRecordedConfig is the size of the largest decoder configuration that is recorded. A larger one is not
+// compared after a restart.
+const maxRecordedConfig = 4 << 10
+
+// Tracks returns tracks as they are recorded.
+func Tracks(tracks []cmaf.Track) []cmaf.Track {
+	out := slices.Clone(tracks)
+	for i := range out {
+		if len(out[i].Config) > maxRecordedConfig {
+			out[i].Config = nil
+		}
+	}
+	return out
 }

@@ -81,9 +81,3 @@ func (n *Numbers) Ceiling(now time.Time) uint64 {
 	}
 	return n.Durable.Ceiling(now)
 }
-
-// BeginWrite notes a reservation that is written next.
-func (n *Numbers) BeginWrite(r Reservation) { n.writing = &r }
-
-// EndWrite notes a reservation that is durable.
-func (n *Numbers) EndWrite(r Reservation) { n.Durable, n.writing = r, nil }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/internal/backoff"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
@@ -26,19 +26,19 @@ func (ro paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	switch {
 	case pub.Closed || pub.Sealed:
 		return nil, pair.Conflict("the channel is closed")
-	case g.Removed && pub.State() != packager.StateRemoved && (!ro.opts.Adopted || own.Next > 0) && !removed.Means(&own, g.Skew):
+	case g.Removed && ro.in.State() != ingest.StateRemoved && (!ro.opts.Adopted || own.Next > 0) && !removed.Means(&own, g.Skew):
 		return nil, pair.Conflict("another channel has the name of the removed one")
 	case ro.Leading && ro.handsOverBy.IsZero() && !g.Depose:
 		return nil, pair.Conflict("both origins lead the channel")
 	case ro.Leading:
 		ro.yield(g.Took, now)
 	}
-	if pub.State() == packager.StateRemoved && !g.Removed { // the leader has deleted it, and begun another under its name
+	if ro.in.State() == ingest.StateRemoved && !g.Removed { // the leader has deleted it, and begun another under its name
 		ro.superseded = true
 		return nil, pair.Conflict("the channel is being deleted")
 	}
 	ro.compareSettings(g.Settings)
-	ro.session, ro.deep = rand.Text(), pub.Disk.Recorded && disk == recording.StateOK && pub.Config.DVR > 0
+	ro.session, ro.deep = rand.Text(), pub.Recorded && disk == recording.StateOK && pub.Config.DVR > 0
 	h := &pair.Holding{Session: ro.session, Settings: ro.settings(), Depth: pub.Config.Window + pub.Config.Retention, Batch: ro.opts.Memory / 32,
 		Watched: now.Before(ro.watchedUntil), Idle: now.Sub(pub.Renditions.Latest()), Renditions: map[string]pair.RenditionHolding{}}
 	if pub.Rule != nil {
@@ -47,7 +47,7 @@ func (ro paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	if ro.deep {
 		h.Depth = max(h.Depth, pub.Config.DVR)
 	}
-	for _, d := range pub.Ranges.Set.State().List {
+	for _, d := range pub.Ranges.State().List {
 		if ro.split && !d.Pushed {
 			h.Ranges = append(h.Ranges, d.Range)
 		}
@@ -114,8 +114,21 @@ func (ro paired) Apply(u *pair.Update) error {
 	} else if !ro.servesOwn(now) {
 		ro.Lags.Store(true)
 	}
-	was := pub.State()
-	err := pub.Mirror.Apply(u, kept && !u.Joining, ro.switcher.Joined, now)
+	was := ro.in.State()
+	if u.Channel != nil {
+		ro.in.Follow(&u.Channel.ChannelState, now)
+	}
+	if u.Skips {
+		ro.noteHole(now)
+	}
+	for i := range u.Renditions {
+		for _, x := range u.Renditions[i].Segments {
+			if !x.Gap {
+				ro.in.NotePush(now.Add(-x.Age))
+			}
+		}
+	}
+	err := pub.Apply(u, kept && !u.Joining, ro.switcher.Joined, now)
 	if u.Channel != nil {
 		ro.followEncoders(u.Channel, was, now)
 	}
@@ -144,7 +157,7 @@ func (ro paired) Apply(u *pair.Update) error {
 
 // followEncoders takes over what the leader says of the encoder on air, and drops this origin's encoders if the channel is
 // no longer live. was: its state before the update.
-func (ro *Role) followEncoders(x *pair.ChannelUpdate, was packager.State, now time.Time) {
+func (ro *Role) followEncoders(x *pair.ChannelUpdate, was ingest.State, now time.Time) {
 	pub, sw := ro.pub, ro.switcher
 	if sw.Floor = x.Floor; x.Air != nil {
 		if ro.current && x.Air.Failovers == sw.Air.Failovers+1 {
@@ -152,8 +165,8 @@ func (ro *Role) followEncoders(x *pair.ChannelUpdate, was packager.State, now ti
 		}
 		sw.Air, sw.Since = *x.Air, now.Add(-x.AirFor)
 	}
-	if state := pub.State(); state != was {
-		if state != packager.StateLive {
+	if state := ro.in.State(); state != was {
+		if state != ingest.StateLive {
 			sw.Close()
 		}
 		pub.Log.Info("the operator's command has come from the other origin", "state", state.String())

@@ -7,9 +7,11 @@ import (
 
 	"weir/internal/seglog"
 	"weir/internal/spool"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
+	"weir/origin/internal/sequence"
 	"weir/origin/internal/splice"
 	"weir/playlist"
 )
@@ -18,7 +20,7 @@ import (
 func (ro paired) Greet() pair.Greeting {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
-	return pair.Greeting{Settings: ro.settings(), Took: ro.took, Removed: ro.pub.State() == packager.StateRemoved}
+	return pair.Greeting{Settings: ro.settings(), Took: ro.took, Removed: ro.in.State() == ingest.StateRemoved}
 }
 
 // Fail implements [pair.Channel].
@@ -27,7 +29,7 @@ func (ro paired) Fail(err error) {
 	defer ro.mu.Unlock()
 	if ro.sending = nil; ro.Leading {
 		ro.refused = pair.Refusal(err)
-		ro.pub.Mirror.Gate.Open()
+		ro.gate.Open()
 	}
 }
 
@@ -63,8 +65,8 @@ func (ro paired) Begin(h *pair.Holding) (pair.Session, error) {
 		return nil, pair.Conflict("the follower's recording has higher numbers")
 	}
 	ro.compareSettings(h.Settings)
-	if ro.newcomer >= 0 {
-		ro.pub.Target.Adopt(h)
+	if ro.newcomer >= 0 && ro.pub.Rule != nil && h.Target <= sequence.MaxRaised && !ro.pub.Rule.Chosen.After(h.TargetChosen) {
+		ro.pub.RaiseTarget(h.Target, "the other origin has raised it while the two were apart")
 	}
 	for _, d := range h.Ranges {
 		if _, _, err := ro.opts.AddRange(d); err != nil {
@@ -114,7 +116,7 @@ func (s *session) Next(ctx context.Context) (*pair.Update, error) {
 		}
 		select {
 		case <-poll:
-		case <-s.ro.pub.Mirror.Gate.Changes():
+		case <-s.ro.gate.Changes():
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
@@ -130,16 +132,16 @@ func (s *session) collect() (*pair.Update, error) {
 	if ro.sending != s || pub.Closed {
 		return nil, pair.ErrFollows
 	}
-	s.serial = pub.Mirror.Gate.Send()
+	s.serial = ro.gate.Send()
 	u := &pair.Update{Current: true, Outrun: ro.outrun}
-	if s.state != pub.Mirror.Revision+1 {
-		s.state, u.Channel = pub.Mirror.Revision+1, &pair.ChannelUpdate{ChannelState: ro.switcher.Snapshot(), Names: pub.Epoch, Floor: ro.switcher.Floor, AirFor: now.Sub(ro.switcher.Since)}
+	if s.state != ro.in.Revision()+1 {
+		s.state, u.Channel = ro.in.Revision()+1, &pair.ChannelUpdate{ChannelState: ro.switcher.Snapshot(), Names: pub.Epoch, Floor: ro.switcher.Floor, AirFor: now.Sub(ro.switcher.Since)}
 		if u.Channel.Preambles = nil; pub.Rule != nil {
 			u.Channel.Names, u.Channel.Block = pub.Rule.Epoch, pub.Rule.Block
 		}
 	}
-	if s.ranges != pub.Ranges.Revision+1 {
-		s.ranges, u.Ranges = pub.Ranges.Revision+1, new(pub.Ranges.Set.State())
+	if s.ranges != pub.RangesRevision+1 {
+		s.ranges, u.Ranges = pub.RangesRevision+1, new(pub.Ranges.State())
 	}
 	if m := pub.View.Newest(); m != s.multivariant {
 		s.multivariant, u.Multivariant = m, m
@@ -170,7 +172,7 @@ func (s *session) collect() (*pair.Update, error) {
 	}
 	ro.peerCountsUp = ro.peerCountsUp || u.HandOver && u.Joining
 	if s.inStep && u.Empty() {
-		pub.Mirror.Gate.Ack(s.serial)
+		ro.gate.Ack(s.serial)
 		return nil, nil
 	}
 	s.current, s.inStep, s.joining = u.Current, u.InStep, u.Joining
@@ -195,9 +197,9 @@ func (s *session) Ack(u *pair.Update) {
 		return
 	}
 	if s.acked, ro.refused = true, ""; u.Current {
-		ro.pub.Mirror.Gate.Ack(s.serial)
+		ro.gate.Ack(s.serial)
 	} else {
-		ro.pub.Mirror.Gate.Open()
+		ro.gate.Open()
 	}
 	if u.HandOver && !ro.handsOverBy.IsZero() {
 		ro.yield(false, time.Now())

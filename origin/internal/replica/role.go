@@ -8,6 +8,7 @@ import (
 	"weir/internal/seglog"
 	"weir/internal/spool"
 	"weir/origin/internal/failover"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
@@ -22,7 +23,9 @@ type Role struct {
 	link     *pair.Link
 	mu       sync.Locker
 	pub      *packager.Publication
+	in       *ingest.Channel
 	switcher *splice.Switcher
+	gate     *pair.Gate
 
 	Lags     atomic.Bool               // the peer has shown more than this origin has
 	woke     atomic.Pointer[time.Time] // from a pause or a split, or a restart soon after one; nil: it has caught up since
@@ -90,21 +93,29 @@ type Options struct {
 
 	Disk     func() recording.Status
 	Load     func(seglog.Ref) (*spool.Buffer, error) // reads a segment from the disk
-	SetState func(packager.State, time.Time) (changed bool, err error)
+	SetState func(ingest.State, time.Time) (changed bool, err error)
 	AddRange func(playlist.DateRange) (all playlist.DateRange, created bool, err error)
 }
 
 // New makes a channel that is not in use yet a follower.
 func New(sw *splice.Switcher, opts Options) *Role {
-	ro := &Role{opts: opts, link: opts.Link, mu: opts.Lock, pub: sw.Pub, switcher: sw}
+	ro := &Role{opts: opts, link: opts.Link, mu: opts.Lock, pub: sw.Pub, in: sw.In, switcher: sw, gate: opts.Link.NewGate(opts.Lock)}
 	ro.Lags.Store(true)
 	sw.Role = ro
-	sw.Pub.Mirror.PairUp(opts.Link.NewGate(opts.Lock))
+	sw.Pub.Share(ro.gate)
 	return ro
 }
 
 // Paired reports whether the origin has a peer.
 func (ro *Role) Paired() bool { return ro != nil }
+
+// Gate returns the gate between the channel's playlists and their viewers; nil: the origin is alone.
+func (ro *Role) Gate() *pair.Gate {
+	if ro == nil {
+		return nil
+	}
+	return ro.gate
+}
 
 // Leads reports whether this origin decides about the channel.
 func (ro *Role) Leads() bool { return ro == nil || ro.Leading && ro.handsOverBy.IsZero() }
@@ -175,7 +186,7 @@ func (ro *Role) Channel() pair.Channel { return paired{ro} }
 func (ro paired) Behind() bool {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
-	counting := ro.countsUp() && time.Since(ro.pub.Renditions.Latest()) < 3*ro.pub.Target.Duration() // without segments it would never end
+	counting := ro.countsUp() && time.Since(ro.pub.Renditions.Latest()) < 3*ro.pub.TargetDuration() // without segments it would never end
 	return ro.Lags.Load() || ro.split || !ro.watchedUntil.IsZero() || counting
 }
 
@@ -190,21 +201,21 @@ func (ro *Role) standing(now time.Time) pair.Standing {
 	pub, sw := ro.pub, ro.switcher
 	s := pair.Standing{
 		Leads: ro.Leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.View.Withdrawn(),
-		Next: behindAll(pub.Renditions), Timeline: pub.Lines.Latest.Number, Audience: ro.viewers(now),
-		Forked: ro.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.Since, Stored: pub.Stored, StateAt: pub.StateAt, Pinned: sw.Air.Pinned, PinnedAt: sw.Air.PinnedAt, Encoders: ro.switcher.LocalEncoders(now),
+		Next: pub.Renditions.Next(), Timeline: pub.Lines.Latest.Number, Audience: ro.viewers(now),
+		Forked: ro.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.Since, Stored: ro.in.Stored, StateAt: ro.in.StateAt, Pinned: sw.Air.Pinned, PinnedAt: sw.Air.PinnedAt, Encoders: ro.switcher.LocalEncoders(now),
 	}
-	s.PinnedAge, s.StateAge = sw.TookPin.Age(s.PinnedAt, now), pub.TookState.Age(s.StateAt, now)
+	s.PinnedAge, s.StateAge = sw.TookPin.Age(s.PinnedAt, now), ro.in.TookState.Age(s.StateAt, now)
 	s.CountsUp = ro.countsUp()
 	s.Uncounted = s.Audience == 0 && ro.mayBeWatched(now)
-	if pub.State() != packager.StateLive {
-		s.State = pub.State().String()
+	if ro.in.State() != ingest.StateLive {
+		s.State = ro.in.State().String()
 	}
 	if ro.Leading {
-		s.Lag, s.Refused = pub.Mirror.Gate.Lag(now), ro.refused
+		s.Lag, s.Refused = ro.gate.Lag(now), ro.refused
 	}
 	if e, begun := sw.OnAir.Encoder(now); begun && ro.Leading && !now.Before(ro.asksUntil) {
 		s.Publishes = e.Health != failover.Stalled
-		s.Steady = e.Health == failover.Healthy && e.For > pub.Target.Duration() && e.Idle <= pub.Target.Duration()+failover.Settle
+		s.Steady = e.Health == failover.Healthy && e.For > pub.TargetDuration() && e.Idle <= pub.TargetDuration()+failover.Settle
 		s.Returning = e.Health == failover.Healthy && !s.Steady
 	}
 	return s
@@ -215,12 +226,12 @@ func (ro *Role) viewers(now time.Time) uint64 {
 	if !ro.link.Sure() { // it has been paused, and they have left
 		ro.Audience.Forget(now)
 	}
-	return ro.Audience.Count(now, 2*ro.pub.Target.Duration())
+	return ro.Audience.Count(now, 2*ro.pub.TargetDuration())
 }
 
 // mayBeWatched reports whether viewers from before the peer was lost have had no time for another request.
 func (ro *Role) mayBeWatched(now time.Time) bool {
-	return ro.Audience.Recent(now, ro.pub.Target.Duration()/2)
+	return ro.Audience.Recent(now, ro.pub.TargetDuration()/2)
 }
 
 // Hear implements [pair.Channel].
@@ -257,7 +268,7 @@ func (ro paired) Hear(n pair.News) pair.Verdict {
 	}
 	if s := ro.sending; s != nil && n.Asked.After(s.opened) && peer.Session != s.holding.Session {
 		ro.sending = nil // the peer has left it, which a session without changes would never learn
-		ro.pub.Mirror.Gate.Touch()
+		ro.gate.Touch()
 	}
 	own := ro.standing(now)
 	own.Paused = n.Paused
@@ -318,16 +329,18 @@ func (ro *Role) losePeer(n pair.News, now time.Time) {
 // viewers see before an encoder goes on air.
 func (ro *Role) lead(why pair.Reason, now time.Time) {
 	pub := ro.pub
-	pub.Mirror.ListPromised(ro.promised, now)
+	if !ro.watchedUntil.IsZero() { // it has not joined the winner of a split yet, so the split goes on
+		ro.peerNext, ro.switcher.Floor = 0, nil
+	}
+	pub.Lead(ro.promised, ro.peerNext, now)
 	ro.promised = nil
 	ro.raiseFloor(now)
 	ro.unshared = ro.unshared || now.Before(ro.watchedUntil)
 	ro.Leading, ro.took, ro.current, ro.changed, ro.handsOverBy = true, why == pair.PeerLost, true, now, time.Time{}
 	ro.session, ro.inStep, ro.peerNext, ro.split, ro.watchedUntil = "", false, 0, false, time.Time{}
 	ro.switcher.Finishing = nil
-	pub.Mirror.Lead(now)
-	pub.Mirror.Gate.Drop()
-	pub.Mirror.Gate.Touch()
+	ro.gate.Drop()
+	ro.gate.Touch()
 	ro.woke.Store(nil)
 	ro.link.Count(why)
 	ro.link.Kick()
@@ -338,43 +351,35 @@ func (ro *Role) lead(why pair.Reason, now time.Time) {
 // raiseFloor notes which numbers the former leader may have used, before this origin leads.
 func (ro *Role) raiseFloor(now time.Time) {
 	pub := ro.pub
-	if !ro.watchedUntil.IsZero() { // it has not joined the winner of a split yet, so the split goes on
-		ro.peerNext, ro.switcher.Floor = 0, nil
-	}
-	missed := ro.peerNext - min(ro.peerNext, behindAll(pub.Renditions))
-	first := uint64(0)
-	if missed > 0 {
-		first = ro.peerNext + 1 // it may have begun another segment since its report
-	}
-	pub.Mirror.Rebase(first)
+	missed := ro.peerNext - min(ro.peerNext, pub.Renditions.Next())
 	f := pair.Floor{Timeline: pub.Lines.Latest.Number, Next: map[string]uint64{}}
 	if missed > 0 {
 		f.Timeline, f.NewWindow = max(f.Timeline, ro.peerTimeline), missed > maxMissed || ro.peerTimeline > f.Timeline
 	}
 	for _, r := range pub.Renditions {
 		if missed > 0 {
-			f.Next[r.Name] = first
+			f.Next[r.Name] = ro.peerNext + 1 // it may have begun another segment since its report
 		}
 		if r.Restored && !ro.current { // it may have led since this origin stopped
 			f.Next[r.Name] = max(f.Next[r.Name], r.Next+r.SkippedNumbers, r.Numbers.Durable.Ceiling(now))
 		}
 		if f.Next[r.Name] > r.BehindLast()+maxMissed {
-			pub.Mirror.NoteHole(now)
+			ro.noteHole(now)
 		}
 	}
 	if missed > 0 || len(f.Next) > 0 {
 		ro.switcher.Floor = ro.switcher.Floor.Raised(f)
-		pub.Touch()
+		ro.in.Touch()
 	}
-	ro.outrun = (ro.outrun || missed > maxMissed) && pub.State() == packager.StateLive
+	ro.outrun = (ro.outrun || missed > maxMissed) && ro.in.State() == ingest.StateLive
 	ro.Lags.Store(ro.outrun)
 }
 
 // HandOver stops publishing. The session tells the follower to take over.
 func (ro *Role) HandOver(now time.Time) {
 	ro.handsOverBy, ro.unshared = now.Add(handOverWithin), true
-	ro.pub.Mirror.ShareEpoch()
-	ro.pub.Mirror.Gate.Touch()
+	ro.pub.Share(ro.gate)
+	ro.gate.Touch()
 }
 
 // yield makes this origin the follower, at the end of a handover or of a split. took: the peer began to lead
@@ -384,7 +389,7 @@ func (ro *Role) yield(took bool, now time.Time) {
 	pub := ro.pub
 	if ro.split = took || ro.handsOverBy.IsZero() || ro.peerCountsUp; ro.split {
 		ro.updatedAt = now // no update could come during the split
-		if (ro.viewers(now) > 0 || ro.mayBeWatched(now)) && (!pub.Mirror.Borrowed || ro.unshared) {
+		if (ro.viewers(now) > 0 || ro.mayBeWatched(now)) && (!pub.Borrowed || ro.unshared) {
 			ro.watchedUntil = ro.joinsBy(now)
 			ro.switcher.BeginFork()
 		} else {
@@ -394,38 +399,35 @@ func (ro *Role) yield(took bool, now time.Time) {
 			}
 			ro.Lags.Store(behind)
 		}
-		pub.Mirror.Gate.Drop()
+		ro.gate.Drop()
 		ro.link.Count(pair.SplitHealed)
 		pub.Env.Faults.Of("split", pub.Name).Info(pub.Log, "both origins led the channel: the other one goes on")
 	}
 	ro.Leading, ro.took, ro.changed, ro.handsOverBy, ro.sending, ro.refused = false, false, now, time.Time{}, nil, ""
 	ro.switcher.OnAir, ro.unshared, ro.asksUntil = nil, false, time.Time{}
-	pub.Mirror.ShareEpoch()
-	pub.Mirror.Gate.Open()
-	pub.Mirror.Gate.Touch() // the session ends
+	pub.Share(ro.gate)
+	ro.gate.Open()
+	ro.gate.Touch() // the session ends
 }
 
 // adoptDecisions does what the operator has told the peer while the two were apart.
 func (ro *Role) adoptDecisions(peer *pair.Standing, now time.Time) {
-	pub, state := ro.pub, packager.ParseState(peer.State)
-	if ro.switcher.AdoptPin(peer, now); state != packager.StateRemoved {
-		pub.Mirror.OrderState(peer, now)
+	pub, state := ro.pub, ingest.ParseState(peer.State)
+	if ro.switcher.AdoptPin(peer, now); state != ingest.StateRemoved {
+		pair.Order(&ro.in.StateAt, &peer.StateAt, ro.in.TookState.Age(ro.in.StateAt, now), peer.StateAge)
 	}
-	if !peer.StateAt.After(pub.StateAt) || pub.State() == packager.StateRemoved {
+	if !peer.StateAt.After(ro.in.StateAt) || ro.in.State() == ingest.StateRemoved {
 		return
 	}
 	if changed, _ := ro.opts.SetState(state, now); changed { // it fails only where the channel is closed or removed
 		pub.Log.Info("the operator's command has come from the other origin", "state", state.String())
 	}
-	pub.Mirror.DateState(peer.StateAt)
+	ro.in.StateAt = peer.StateAt
+	ro.in.Touch()
 }
 
-// behindAll returns the number behind all segments, open ones too; 0: there are none.
-func behindAll(all packager.Renditions) (next uint64) {
-	for _, r := range all {
-		if next = max(next, r.BehindLast()); r.Open != nil {
-			next = max(next, r.Open.Number+1)
-		}
-	}
-	return next
+// noteHole notes that the channel goes on without segments that the peer may have.
+func (ro *Role) noteHole(now time.Time) {
+	ro.switcher.HoleAt.Store(&now)
+	ro.in.Touch()
 }

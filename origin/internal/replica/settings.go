@@ -46,7 +46,7 @@ func (ro *Role) CompareAgain() {
 	defer ro.mu.Unlock()
 	if !ro.alone && ro.compared != nil && !maps.Equal(ro.compared, ro.settings()) {
 		ro.session, ro.sending = "", nil
-		ro.pub.Mirror.Gate.Touch()
+		ro.gate.Touch()
 		ro.Kick()
 	}
 }

@@ -18,7 +18,7 @@ func (ro *Role) servesOwn(now time.Time) bool {
 
 // joinsBy returns the deadline for the winner's next update. Until then the loser of a split keeps its own segments.
 func (ro *Role) joinsBy(now time.Time) time.Time {
-	return now.Add(ro.pub.Target.Duration() + joinWithin)
+	return now.Add(ro.pub.TargetDuration() + joinWithin)
 }
 
 // forked reports whether the channel still lists segments of a split that the other origin does not have.
@@ -35,8 +35,9 @@ func (ro *Role) countsUp() bool {
 // spareFork lets the follower keep the segments that its viewers have seen during a split.
 func (s *session) spareFork() {
 	pub, sw := s.ro.pub, s.ro.switcher
-	w := pair.Winner{Timeline: pub.Lines.Latest.Number, Pace: sw.OnAir.Pace(s.opened), Part: pub.Target.Part(), Unseen: unseenSince(pub.Renditions, s.opened.Add(-s.holding.Idle))}
+	w := pair.Winner{Timeline: pub.Lines.Latest.Number, Pace: sw.OnAir.Pace(s.opened), Unseen: unseenSince(pub.Renditions, s.opened.Add(-s.holding.Idle))}
 	for _, r := range pub.Renditions {
+		w.Part = r.Rule.Part
 		w.Renditions = append(w.Renditions, pair.Position{Name: r.Name, Log: r.Whole(), Cursor: s.cursor(r).Cursor, Next: r.Next, Date: r.Date, Average: r.AverageDuration()})
 	}
 	var floor *pair.Floor
@@ -69,7 +70,7 @@ func unseenSince(all packager.Renditions, seen time.Time) time.Time {
 // video have joined: see [splice.AudioTrails].
 func (s *session) awaitsVideo(r *packager.Rendition, now time.Time) bool {
 	pub := s.ro.pub
-	return s.cursor(r).Joining() && pub.Target.Part() > 0 && !r.HasVideo() && slices.ContainsFunc(pub.Renditions, func(x *packager.Rendition) bool {
+	return s.cursor(r).Joining() && pub.Rule.Part > 0 && !r.HasVideo() && slices.ContainsFunc(pub.Renditions, func(x *packager.Rendition) bool {
 		delivers := x.HasVideo() && r.Last.Sub(x.Last) < r.TargetDuration()
 		return delivers && (s.cursor(x).Joining() || now.Sub(s.cursor(x).Joined()) < splice.AudioTrails)
 	})

@@ -373,6 +373,14 @@ func (in *Intake) Ready(now time.Time, f Files) (steps []Step) {
 // Drained reports whether the encoder ended its playlist and no segment is pending.
 func (in *Intake) Drained() bool { return in.Ended && len(in.queue) == 0 }
 
+// SetHold changes for how long a missing segment is waited for. A wait that is under way keeps its deadline, or the
+// rendition would stall while the one that raised the target duration goes on.
+func (in *Intake) SetHold(hold time.Duration) {
+	if in.Due().IsZero() {
+		in.Hold = hold
+	}
+}
+
 // Due returns when Ready may return more without another playlist or upload; zero: never.
 func (in *Intake) Due() time.Time {
 	if len(in.queue) == 0 {

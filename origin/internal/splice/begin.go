@@ -19,26 +19,39 @@ import (
 func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	pub, in := sw.Pub, sp.from.In.Pub
 	if pub.Rule == nil {
-		pub.Target.Learn(in.Rule.Target)
+		pub.Start(in.Rule.Target, now)
 	}
-	sp.former, sw.Floor = pub.Rule.Epoch, pub.Succeed(sw.Floor, now)
+	sp.former = pub.Rule.Epoch
+	if t := sw.In.Tenure(); t != nil && t.Floor != nil { // the first encoder of a tenure
+		next, floor := pub.Succeed(t, now)
+		sw.Floor = sw.Floor.Raised(floor)
+		sw.In.SetTenure(recording.Tenure{Generation: t.Generation, Since: now, First: next, Stores: t.Stores})
+	}
 	if sw.Floor == nil && (sp.findTwin(pub) || sp.again && sp.resumes(pub)) {
-		pub.Mirror.RenewEpoch(now)
+		pub.RenewEpoch(now)
 		return true
 	}
 	first, began := sp.firstSegment(pub, sw.Air.Ahead)
 	// If the encoder freezes between two renditions, one gets a gap with a discontinuity, which stops hls.js. So where
 	// another encoder could go on, the splice waits for all. A failover takes less than two target durations.
 	backs := func(e failover.Encoder) bool { return e.Health == failover.Healthy && e.Name != sp.from.name }
-	if first == nil || pub.Lines.Opened && now.Sub(began) < 2*pub.Target.Duration() && !reached(in.Renditions, first) && slices.ContainsFunc(sw.encoders(now), backs) {
+	if first == nil || pub.Lines.Opened && now.Sub(began) < 2*pub.TargetDuration() && !reached(in.Renditions, first) && slices.ContainsFunc(sw.encoders(now), backs) {
 		return false
 	}
-	pub.Mirror.RenewEpoch(now)
-	sp.line = first.Timeline
-	if pub.Lines.Opened || sw.Floor != nil {
-		sp.cut(pub, &sw.Air, cmp.Or(sw.Floor, &pair.Floor{}), first, began, now)
+	f, elapsed := cmp.Or(sw.Floor, &pair.Floor{}), began.Sub(pub.Renditions.Latest().Add(sw.Air.Ahead))
+	continues := pub.Lines.Opened || sw.Floor != nil
+	restarted := pub.Renditions.Stopped() || slices.ContainsFunc(pub.Renditions, func(r *packager.Rendition) bool { return r.Restored })
+	pub.Cut(f, func() timeline.Line {
+		if sp.line = first.Timeline; continues {
+			sp.align(pub, f, first, elapsed, began)
+			sw.Air.Ahead = max(0, -elapsed)
+		}
+		return timeline.Line{Number: sp.line + sp.lines, At: first.Start, Timed: first.Timed, Date: first.Date.Add(sp.shift)}
+	}, now)
+	if continues && f.Next == nil && !restarted { // with a floor the origins only agree on numbers
+		sw.Air.Failovers++
+		pub.Env.Metrics.Failovers.WithLabelValues(pub.Name).Inc()
 	}
-	sp.openTimeline(pub, first)
 	return true
 }
 
@@ -102,7 +115,7 @@ func (sp *Splice) resumes(pub *packager.Publication) (found bool) {
 // began. So viewers miss nothing, and see less than a segment twice. Each repetition leaves them further
 // behind, until a later segment can be chosen to make up for it. Only this origin's clock is used.
 func (sp *Splice) firstSegment(pub *packager.Publication, ahead time.Duration) (first *live.Segment, began time.Time) {
-	lead, target := sp.from.In.Pub.Renditions.Lead(), pub.Target.Duration()
+	lead, target := sp.from.In.Pub.Renditions.Lead(), pub.TargetDuration()
 	seen := pub.Renditions.Latest().Add(failover.Settle) // an encoder that stops sends its last media early
 	since := seen.Add(max(0, min(ahead-target/2, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
@@ -138,11 +151,9 @@ func reached(all packager.Renditions, s *live.Segment) bool {
 	})
 }
 
-// cut ends the channel's timeline, so that all renditions begin the next one with the source's segment first.
-func (sp *Splice) cut(pub *packager.Publication, air *recording.Air, f *pair.Floor, first *live.Segment, began, now time.Time) {
-	elapsed := began.Sub(pub.Renditions.Latest().Add(air.Ahead))
-	restarted := pub.Renditions.Stopped() || slices.ContainsFunc(pub.Renditions, func(r *packager.Rendition) bool { return r.Restored })
-	pub.Cut(f, now)
+// align chooses the timeline and the date with which all renditions go on at the source's segment first, which began
+// elapsed after the channel's last media.
+func (sp *Splice) align(pub *packager.Publication, f *pair.Floor, first *live.Segment, elapsed time.Duration, began time.Time) {
 	date := timeline.Seam{Ends: latestEnd(pub.Renditions), Elapsed: elapsed, Own: first.Date, Began: began}.Date()
 	if off := first.Date.Sub(date); off.Abs() > timeline.ClocksAgree {
 		pub.Env.Faults.Of("clocks", pub.Name).Warn(sp.from.In.Pub.Log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
@@ -160,16 +171,6 @@ func (sp *Splice) cut(pub *packager.Publication, air *recording.Air, f *pair.Flo
 	if sp.base, sp.lines = sp.line, pub.Lines.Latest.Number+1-sp.line; f.NewWindow {
 		sp.lines = max(pub.Lines.Latest.Number, f.Timeline) + 1 - sp.line
 	}
-	air.Ahead = max(0, -elapsed)
-	if f.Next == nil && !restarted { // with a floor the origins only agree on numbers
-		air.Failovers++
-		pub.Env.Metrics.Failovers.WithLabelValues(pub.Name).Inc()
-	}
-}
-
-// openTimeline notes that a segment of the source begins the channel's newest timeline.
-func (sp *Splice) openTimeline(pub *packager.Publication, s *live.Segment) {
-	pub.OpenTimeline(timeline.Line{Number: sp.line + sp.lines, At: s.Start, Timed: s.Timed, Date: s.Date.Add(sp.shift)})
 }
 
 // route connects each rendition of the source to the channel's of the same name. With substitutes, a rendition
@@ -185,7 +186,7 @@ func (sp *Splice) route(pub *packager.Publication, substitutes bool) {
 			to = pub.Add(from.Name, from.Path)
 		}
 		if to != nil && !routed(to) {
-			pub.Writer(to).SetPath(from.Path) // by it the encoder's multivariant playlist describes the rendition
+			to.Path = from.Path // by it the encoder's multivariant playlist describes the rendition
 			sp.connect(from, to)
 		}
 	}

@@ -25,6 +25,7 @@ type Source struct {
 	channel  HiddenChannel   // nil then
 	monitor  failover.Monitor
 	versions uint64 // of in's playlists, when it was last watched
+	usual    int    // see [ingest.Channel.FollowParent]
 	ladder   string
 	hadAudio map[*packager.Rendition]bool // those that have had an audio track
 
@@ -114,10 +115,10 @@ func (sw *Switcher) TickSources(now time.Time, short bool) {
 // keepPreamble stores what a source has pushed once, if that has changed.
 func (sw *Switcher) keepPreamble(s *Source) {
 	in, sums := s.In.Pub, s.In.InitsInUse()
-	if maps.Equal(sums, s.inits) && in.Expected == s.preamble.Announced {
+	if maps.Equal(sums, s.inits) && s.In.Expected == s.preamble.Announced {
 		return
 	}
-	s.inits, s.preamble = sums, preamble.Preamble{Inits: map[string][]byte{}, Announced: in.Expected}
+	s.inits, s.preamble = sums, preamble.Preamble{Inits: map[string][]byte{}, Announced: s.In.Expected}
 	room := int64(preamble.MaxBytes)
 	for path := range sums {
 		if raw, err := web.ReadAll(context.Background(), in.Store.Complete(path).Buffer, room); err == nil {
@@ -126,7 +127,7 @@ func (sw *Switcher) keepPreamble(s *Source) {
 			sw.Pub.Env.Faults.Of("preamble", sw.Pub.Name).Warn(s.In.Pub.Log, "init segments are too large to be kept: restart the encoder after a restart of the origin", "file", path, "limit", preamble.MaxBytes)
 		}
 	}
-	sw.Pub.Disk.KeepPreamble(s.name, s.preamble)
+	sw.In.KeepPreamble(s.name, s.preamble)
 }
 
 // seed gives a source what its encoder pushed before the source began.
@@ -138,14 +139,9 @@ func (s *Source) seed(now time.Time) {
 	}
 	s.seeded = revision
 	p := in.Env.Preambles.Get(in.Name, s.name)
-	in.Announce(cmp.Or(in.Expected, p.Announced))
+	s.In.Expected = cmp.Or(s.In.Expected, p.Announced)
 	for path, raw := range p.Inits {
-		if in.Store.Complete(path) == nil && !in.Store.Arriving(path) {
-			u := in.UploadOf(raw)
-			in.Store.Generation++
-			u.Path, u.Generation, u.Begun, u.Done = path, in.Store.Generation, now, now
-			in.Store.Put(u)
-		}
+		s.In.SeedInit(path, raw, now)
 	}
 }
 
@@ -155,12 +151,12 @@ const DefaultSilent = 30 * time.Second
 // watch updates the health of a source.
 func (sw *Switcher) watch(s *Source, now time.Time) {
 	in := s.In.Pub
-	sw.Pub.NotePush(in.LastPush)
+	sw.In.NotePush(s.In.LastPush)
 	if in.Rule != nil {
 		s.versions = in.Rule.Versions
 	}
-	if sw.Pub.Rule != nil && in.Hidden() {
-		in.Target.FollowParent()
+	if sw.Pub.Rule != nil && s.In != sw.In {
+		s.usual = s.In.FollowParent()
 		in.Env.Metrics.ShowGaps(sw.Pub.Env.Metrics, sw.OnAir != nil && sw.OnAir.from == s)
 	}
 	sw.audio = sw.audio || haveAudio(sw.Pub.Renditions)
@@ -184,7 +180,7 @@ func (s *Source) health(published packager.Renditions, audio bool) failover.Fact
 	if pub.View.Multivariant() == nil { // it waits until all renditions have begun
 		return failover.Facts{}
 	}
-	f := failover.Facts{Target: time.Duration(min(pub.Rule.Target, pub.Target.Usual)) * time.Second, Part: pub.Rule.Part, Reports: s.In.Fault, Stopped: true}
+	f := failover.Facts{Target: time.Duration(min(pub.Rule.Target, s.usual)) * time.Second, Part: pub.Rule.Part, Reports: s.In.Fault, Stopped: true}
 	audible, silent, lost, apart := 0, 0, false, false // apart: audio has a rendition of its own
 	for _, r := range pub.Renditions {
 		if r.Format == pushed.WebVTT && len(pub.Renditions) > 1 { // subtitles come late, and only where there are any
@@ -215,8 +211,8 @@ func (s *Source) health(published packager.Renditions, audio bool) failover.Fact
 			silent++
 		}
 	}
-	if pub.Target.Usual == 0 {
-		f.Target = pub.Target.Duration()
+	if s.usual == 0 {
+		f.Target = pub.TargetDuration()
 	}
 	f.NoVideo = slices.ContainsFunc(published, func(r *packager.Rendition) bool { return !r.Gone && r.HasVideo() }) && !slices.ContainsFunc(pub.Renditions, (*packager.Rendition).HasVideo)
 	f.Mute, f.Silent = f.Mute || lost && !apart || audio && audible == 0, audible > 0 && silent == audible

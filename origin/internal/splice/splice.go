@@ -73,10 +73,11 @@ func (sw *Switcher) flow(now time.Time) {
 	}
 	in := sp.from.In.Pub
 	if pub.Rule.Part == 0 && in.Rule.Part > 0 {
-		pub.Target.EnableParts(in.Rule.Part)
+		pub.EnableParts(in.Rule.Part, pub.Config.PartTarget == 0)
 	}
-	if in.Expected != nil && in.Expected != pub.Expected {
-		pub.Announce(in.Expected)
+	if x := sp.from.In.Expected; x != nil && x != sw.In.Expected {
+		sw.In.Expected = x
+		sw.In.Touch()
 	}
 	sp.route(pub, sw.ladders != "")
 	changed := false
@@ -86,15 +87,15 @@ func (sw *Switcher) flow(now time.Time) {
 			again = sp.copyTrack(pub, t, now) || again
 		}
 	}
-	if list := in.Ranges.Set.List(); changed && len(pub.Ranges.Set.List()) > 0 || len(list) > 0 && (len(list) != len(sp.ranges) || &list[0] != &sp.ranges[0]) {
+	if list := in.Ranges.List(); changed && len(pub.Ranges.List()) > 0 || len(list) > 0 && (len(list) != len(sp.ranges) || &list[0] != &sp.ranges[0]) {
 		sp.ranges = list
-		pub.Ranges.Push(pub.Ranges.Set.Adopt(list, sp.shift, pub.Target.Duration()), sp.shift, now)
+		sw.In.PushRanges(pub.Ranges.Adopt(list, sp.shift, pub.TargetDuration()), sp.shift, now)
 	}
 	if changed {
 		sw.Role.Published()
 		if over := pub.Renditions.Stopped() && sp.from.In.Final(); over != sw.Air.Over {
 			sw.Air.Over = over
-			pub.Touch()
+			sw.In.Touch()
 		}
 	}
 	if changed || pub.View.Multivariant() == nil && in.View.Multivariant() != nil {
@@ -121,7 +122,7 @@ func (sp *Splice) finishes(planned bool, now time.Time) bool {
 		for _, t := range sp.tracks {
 			sp.until = sequence.Later(sp.until, t.begun.Add(t.from.AverageDuration()/2))
 		}
-		sp.deadline = now.Add(sp.from.In.Pub.Target.Duration() * 3 / 2)
+		sp.deadline = now.Add(sp.from.In.Pub.TargetDuration() * 3 / 2)
 	}
 	return now.After(sp.deadline) || !slices.ContainsFunc(sp.tracks, func(t *track) bool {
 		next, _, _ := sp.peek(t)
@@ -166,43 +167,56 @@ func (sp *Splice) peek(t *track) (s *live.Segment, parts []live.Part, complete b
 
 // copyTrack publishes a track's new segments and parts as one version, and reports whether a segment was completed.
 func (sp *Splice) copyTrack(pub *packager.Publication, t *track, now time.Time) (completed bool) {
-	r, in := pub.Writer(t.to), sp.from.In.Pub
-	r.BeginBatch()
-	defer r.EndBatch()
-	for {
-		s, parts, complete := sp.peek(t)
-		if s == nil || sp.exceedsFork(t, s, parts) || !t.owns && !sp.admit(pub, t, s, len(parts), now) {
-			break
-		}
-		if in.Rule.Part > pub.Rule.Part && len(parts) > 0 {
-			parts = nil
-			pub.Env.Faults.Of("parts", pub.Name).Warn(in.Log, "the encoder's chunks are longer than the channel's parts: its segments are published whole (give all encoders the same chunk duration)", "part_target", pub.Rule.Part, "chunk", in.Rule.Part)
-		}
-		if !complete && (len(parts) <= len(r.Parts) || r.NewWindow || len(r.Log) == r.From) { // a window begins with a whole segment
-			break
-		}
-		if r.Open != nil && !t.owns && !t.inherit(s, parts) {
-			r.Close(now)
+	r := pub.Writer(t.to)
+	pub.Batch(now, func() {
+		for sp.copyNext(pub, t, now) {
 			completed = true
-			continue
 		}
-		r.Fit(t.from, s.Name, max(s.Duration, live.Total(parts)), now)
-		if r.Open == nil && !sp.makeWay(pub, t, s, now) {
-			break
+		if t.from.Ended && (sp.from.In.Input(t.from).Final || !sp.backed) && t.next == t.from.Next && !r.Ended && len(r.Log) > r.From && sp.fork == nil {
+			r.End(now)
+			completed = true
 		}
-		t.copySegment(r, s, parts, complete, now)
-		if completed = completed || complete; !complete {
-			break
-		}
+	}, t.to)
+	return completed
+}
+
+// copyNext publishes a track's next segment, or the parts that it has so far, and reports whether a segment was completed.
+func (sp *Splice) copyNext(pub *packager.Publication, t *track, now time.Time) bool {
+	r, in := pub.Writer(t.to), sp.from.In.Pub
+	s, parts, complete := sp.peek(t)
+	if s == nil || sp.exceedsFork(t, s, parts) || !t.owns && !sp.admit(pub, t, s, len(parts), now) {
+		return false
 	}
-	ends := t.from.Ended && (sp.from.In.Input(t.from).Final || !sp.backed) && t.next == t.from.Next && !r.Ended && len(r.Log) > r.From && sp.fork == nil
-	if ends {
-		r.End()
+	if in.Rule.Part > pub.Rule.Part && len(parts) > 0 {
+		parts = nil
+		pub.Env.Faults.Of("parts", pub.Name).Warn(in.Log, "the encoder's chunks are longer than the channel's parts: its segments are published whole (give all encoders the same chunk duration)", "part_target", pub.Rule.Part, "chunk", in.Rule.Part)
 	}
-	if completed || ends || len(r.Unrecorded) > 0 {
-		r.Commit(now)
+	if !complete && (len(parts) <= len(r.Parts) || r.NewWindow || len(r.Log) == r.From) { // a window begins with a whole segment
+		return false
 	}
-	return completed || ends
+	if r.Open != nil && !t.owns && !t.inherit(s, parts) {
+		r.CloseSegment(now)
+		return true
+	}
+	if len(t.inherited) > 0 {
+		parts = slices.Concat(t.inherited, parts[len(t.inherited):])
+	}
+	x := packager.Copy{From: t.from, Segment: s, Parts: parts, Complete: complete, Epoch: r.Rule.Epoch, GapEpoch: sp.former}
+	if t.owns {
+		x.Epoch = r.Open.Epoch
+	} else if sp.fork != nil {
+		x.Epoch = sp.fork.epoch
+	}
+	if r.Open == nil {
+		x.Timeline, x.Date = sp.place(pub, t, s)
+	}
+	if !r.Copy(&x, now) {
+		return false
+	}
+	if t.next, t.begun, t.owns = s.Number, r.Date, !complete; complete {
+		t.next, t.begun, t.inherited = s.Number+1, r.Date.Add(-s.Duration), nil
+	}
+	return complete
 }
 
 // admit reports whether a track may begin s. If s is audio that begins a timeline with several parts, it starts the wait
@@ -259,14 +273,12 @@ func (sp *Splice) awaitsCompanion(pub *packager.Publication, t *track, s *live.S
 	return waits
 }
 
-// makeWay lists what belongs before a segment of the source, and sets the rendition's timeline and date to the
-// segment's. It reports false while numbers have to be reserved.
-func (sp *Splice) makeWay(pub *packager.Publication, t *track, s *live.Segment, now time.Time) bool {
+// place returns the channel's timeline and date for the segment that a track publishes next.
+func (sp *Splice) place(pub *packager.Publication, t *track, s *live.Segment) (uint64, time.Time) {
 	r, line := t.to, sp.timeline(t, s)
 	if line > pub.Lines.Latest.Number && sp.fork == nil {
 		began := s.Listed.Add(-s.Duration)
 		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: latestEnd(pub.Renditions), Elapsed: began.Sub(pub.Renditions.Latest()), Own: s.Date, Began: began}.Reshift(sp.shift)
-		sp.openTimeline(pub, s)
 	}
 	switch {
 	case t.adrift && line == r.Timeline && s.Timeline != t.line:
@@ -275,7 +287,7 @@ func (sp *Splice) makeWay(pub *packager.Publication, t *track, s *live.Segment, 
 	case s.Timeline == sp.line:
 		t.adrift, t.shift = false, sp.shift
 	}
-	return pub.Writer(r).Seek(line, s.Date.Add(t.shift), sp.former, s.Name, now)
+	return line, s.Date.Add(t.shift)
 }
 
 // Encoder returns the state of the splice's encoder, and whether the splice has begun. sp may be nil.
@@ -296,19 +308,4 @@ func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
 	}
 	t.inherited = live.Renamed(r.Open.Name, r.Parts)
 	return true
-}
-
-// copySegment publishes a segment of the source, or the parts that it has so far.
-func (t *track) copySegment(r packager.Writer, s *live.Segment, parts []live.Part, complete bool, now time.Time) {
-	if len(t.inherited) > 0 {
-		parts = slices.Concat(t.inherited, parts[len(t.inherited):])
-	}
-	epoch := r.Rule.Epoch
-	if t.owns {
-		epoch = r.Open.Epoch
-	}
-	if t.next, t.begun, t.owns = s.Number, r.Date, !complete; complete {
-		t.next, t.inherited = s.Number+1, nil
-	}
-	r.Copy(t.from, s, parts, complete, epoch, now)
 }

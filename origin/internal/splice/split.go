@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
-	"weir/origin/internal/packager"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/pushed"
 )
@@ -54,7 +54,7 @@ func (sw *Switcher) Joined(name string) {
 
 // Bridge lets the fork go on as far as the winner allows, if there is one.
 func (sw *Switcher) Bridge(b *pair.Bridge, now time.Time) {
-	if sw.Finishing != nil && sw.Pub.State() == packager.StateLive {
+	if sw.Finishing != nil && sw.In.State() == ingest.StateLive {
 		sw.Finishing.fork.bridge = b
 		sw.flowFork(now)
 	}
@@ -66,13 +66,11 @@ func (sw *Switcher) flowFork(now time.Time) {
 	if sp == nil {
 		return
 	}
-	pub.Mirror.InEpoch(sp.fork.epoch, func() {
-		for _, t := range sp.tracks {
-			if t.owns || sp.fork.bridge != nil {
-				sp.copyTrack(pub, t, now)
-			}
+	for _, t := range sp.tracks {
+		if t.owns || sp.fork.bridge != nil {
+			sp.copyTrack(pub, t, now)
 		}
-	})
+	}
 }
 
 // exceedsFork reports whether the splice is a fork that must not list these parts of s. A fork lists neither gaps nor

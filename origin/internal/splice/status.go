@@ -7,12 +7,13 @@ import (
 
 	"weir/origin/internal/advice"
 	"weir/origin/internal/failover"
+	"weir/origin/internal/ingest"
 	"weir/origin/internal/packager"
 )
 
 // EncoderInfos returns the channel's encoders for operators, with those that the config names and that never came.
 func (sw *Switcher) EncoderInfos(now time.Time) (list []failover.Info) {
-	if sw == nil || sw.Pub.State() != packager.StateLive {
+	if sw == nil || sw.In.State() != ingest.StateLive {
 		return nil
 	}
 	rule, elsewhere := sw.Preference(), !sw.Role.Leads()
@@ -41,7 +42,7 @@ func (sw *Switcher) ReviewEncoders(now time.Time) {
 	}
 	sw.shown = sw.Pub.Env.Metrics.SetEncoders(sw.Pub.Name, sw.shown, sw.EncoderInfos(now))
 	if sw.Role.Paired() {
-		sw.Pub.Env.Metrics.SetLeader(sw.Pub.Name, sw.Role.Leads(), sw.Pub.State() == packager.StateLive)
+		sw.Pub.Env.Metrics.SetLeader(sw.Pub.Name, sw.Role.Leads(), sw.In.State() == ingest.StateLive)
 	}
 	if !sw.In.Stopped() {
 		return // the advisor has the warnings

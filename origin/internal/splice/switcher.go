@@ -3,6 +3,7 @@ package splice
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"weir/origin/internal/advice"
@@ -20,7 +21,8 @@ type Switcher struct {
 	In      *ingest.Channel // of the channel itself
 	Role    Leadership
 	Air     recording.Air
-	TookPin pair.Taken // when this origin took the operator's last choice of an encoder
+	HoleAt  atomic.Pointer[time.Time] // when the channel last went on without segments that the other origin may have
+	TookPin pair.Taken                // when this origin took the operator's last choice of an encoder
 
 	Sources   []*Source
 	Remote    []failover.Encoder // that push to the other origin, as they were at RemoteAt
@@ -64,11 +66,14 @@ func New(in *ingest.Channel, role Leadership, air recording.Air, direct bool, no
 	return sw
 }
 
-// Snapshot is [packager.Publication.Snapshot] with the encoder on air.
+// Snapshot is [ingest.Channel.Snapshot] with the encoder on air.
 func (sw *Switcher) Snapshot() recording.ChannelState {
-	s := sw.Pub.Snapshot()
+	s := sw.In.Snapshot()
 	if sw.In.Stopped() {
 		s.Air = new(sw.Air)
+	}
+	if at := sw.HoleAt.Load(); at != nil {
+		s.HoleAt = *at
 	}
 	return s
 }
@@ -80,7 +85,7 @@ func (sw *Switcher) stopIntake() {
 	}
 	sw.In.Stop()
 	sw.Warnings = sw.In.Advisor.Warnings
-	sw.Pub.Touch()
+	sw.In.Touch()
 	sw.Sources = slices.DeleteFunc(sw.Sources, func(s *Source) bool { return s.In == sw.In })
 }
 
@@ -100,7 +105,7 @@ func (sw *Switcher) Direct(now time.Time) {
 	for _, s := range sw.Sources {
 		sw.watch(s, now)
 	}
-	if pub.Closed || pub.Sealed || pub.State() != packager.StateLive {
+	if pub.Closed || pub.Sealed || sw.In.State() != ingest.StateLive {
 		return
 	}
 	sw.flowFork(now)
@@ -120,7 +125,7 @@ func (sw *Switcher) Direct(now time.Time) {
 	}
 	if sw.Role.Leads() && sw.endedUnseen(now) && sw.Finish(now, now) {
 		sw.Air.Over = sw.Source(sw.Air.Encoder).In.Final() // else any encoder may go on
-		pub.Touch()
+		sw.In.Touch()
 	}
 }
 
@@ -181,7 +186,7 @@ func (sw *Switcher) choose(now time.Time) {
 			choice.Why = sw.whyFirst(all)
 		}
 		sw.Air.Encoder, sw.Air.Why, sw.Since = next.Name, choice.Why, now
-		pub.Touch()
+		sw.In.Touch()
 		pub.Log.Info(next.String()+" goes on air", "reason", choice.Why)
 	}
 	sw.OnAir, sw.pinned = nil, sw.pinned && choice.Next.Name != sw.Air.Pinned
@@ -214,7 +219,7 @@ func (sw *Switcher) Pin(name string, now time.Time) bool {
 	}
 	sw.Air.Pinned, sw.Air.PinnedAt, sw.pinned = name, packager.After(sw.Air.PinnedAt, now), name != ""
 	sw.TookPin = pair.Taken{Date: sw.Air.PinnedAt, At: now}
-	sw.Pub.Touch()
+	sw.In.Touch()
 	sw.Direct(now)
 	return true
 }
@@ -224,7 +229,7 @@ func (sw *Switcher) AdoptPin(peer *pair.Standing, now time.Time) {
 	pair.Order(&sw.Air.PinnedAt, &peer.PinnedAt, sw.TookPin.Age(sw.Air.PinnedAt, now), peer.PinnedAge)
 	if peer.PinnedAt.After(sw.Air.PinnedAt) {
 		sw.Air.Pinned, sw.Air.PinnedAt, sw.pinned = peer.Pinned, peer.PinnedAt, peer.Pinned != ""
-		sw.Pub.Touch()
+		sw.In.Touch()
 	}
 }
 
@@ -267,26 +272,25 @@ func (sw *Switcher) endedUnseen(now time.Time) bool {
 	}
 	its := s.In.Pub.Renditions
 	return its.Stopped() && slices.ContainsFunc(its, func(r *packager.Rendition) bool { return r.Ended }) &&
-		sw.Pub.Renditions.Latest().Sub(its.Latest()) < sw.Pub.Target.Duration() &&
+		sw.Pub.Renditions.Latest().Sub(its.Latest()) < sw.Pub.TargetDuration() &&
 		!slices.ContainsFunc(sw.encoders(now), func(e failover.Encoder) bool { return e.Health != failover.Stalled })
 }
 
 // Finish ends an event that was over at end for the viewers of a spliced channel, unless an encoder has gone on since.
 func (sw *Switcher) Finish(end, now time.Time) (changed bool) {
 	pub := sw.Pub
-	if !sw.In.Stopped() || pub.State() != packager.StateLive || pub.Renditions.Latest().After(end.Add(ingest.EndMargin)) {
+	if !sw.In.Stopped() || sw.In.State() != ingest.StateLive || pub.Renditions.Latest().After(end.Add(ingest.EndMargin)) {
 		return false
 	}
 	for _, r := range pub.Renditions {
 		if !r.Ended && !r.Gone {
-			pub.Writer(r).Close(now)
 			sw.In.EndRendition(r, now)
 			changed = true
 		}
 	}
 	if changed {
 		sw.OnAir, sw.Air.Over = nil, true
-		pub.Touch()
+		sw.In.Touch()
 		sw.In.Settle(now)
 	}
 	return changed

@@ -1,8 +1,10 @@
 package uploads
 
 import (
+	"hash/maphash"
 	"time"
 
+	"weir/internal/spool"
 	"weir/origin/internal/pushed"
 )
 
@@ -39,6 +41,14 @@ func (s *Store) MemoryLow() bool { return s.limits.All > 0 && s.held.Load() > s.
 func (s *Store) ChargeUpload(u *pushed.Upload) {
 	u.Cost, u.Holders = u.Buffer.Cost(), 1
 	s.Charge(u.Cost)
+}
+
+// NewUpload returns a charged upload of an init segment, whose only holder is the caller.
+func (s *Store) NewUpload(slab *spool.Slab, seed maphash.Seed, raw []byte) *pushed.Upload {
+	u := &pushed.Upload{Buffer: slab.NewBuffer(raw), Digest: pushed.NewDigest(seed, raw)}
+	u.Probe = pushed.Inspect(u.Buffer)
+	s.ChargeUpload(u)
+	return u
 }
 
 // Retain adds a holder to an upload.

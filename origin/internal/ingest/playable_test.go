@@ -1,4 +1,4 @@
-package packager
+package ingest
 
 import (
 	"fmt"
@@ -18,11 +18,11 @@ const cueDelay = 1400 * time.Millisecond
 // After 26.5 hours the media's clock has begun again, and the cues' has not.
 func TestCaptionsGoOnWhenTheMediaClockWraps(t *testing.T) {
 	slab := spool.NewSlab(spool.SlabOptions{})
-	pub := &Publication{Remuxer: remux.Remuxer{Slab: slab, Store: uploads.New(uploads.Limits{})}, cues: pushed.CueClock{Seen: true, Known: true, Delay: cueDelay}}
+	q := &sequencer{remuxer: remux.Remuxer{Slab: slab, Store: uploads.New(uploads.Limits{})}, standing: &standing{cues: pushed.CueClock{Seen: true, Known: true, Delay: cueDelay}}}
 	text := "WEBVTT\n\n26:30:43.000 --> 26:30:45.000\na\n"
 	u := &pushed.Upload{Buffer: slab.NewBuffer([]byte(text))}
 	u.Probe = pushed.Inspect(u.Buffer)
-	x := pub.Writer(&Rendition{}).inTime(u)
+	x := q.inTime(&Input{}, u)
 	p, _ := x.Buffer.View(0)
 	var ticks int64
 	_, err := fmt.Sscanf(string(p), "WEBVTT\nX-TIMESTAMP-MAP=LOCAL:26:30:43.000,MPEGTS:%d\n\n26:30:43.000 -->", &ticks)
@@ -49,8 +49,8 @@ func FuzzCaptions(f *testing.F) {
 		if u.Probe = pushed.Inspect(u.Buffer); u.Format != pushed.WebVTT {
 			return
 		}
-		pub := &Publication{Remuxer: remux.Remuxer{Slab: slab, Store: uploads.New(uploads.Limits{})}, cues: pushed.CueClock{Seen: true, Known: true, Delay: cueDelay}}
-		x := pub.Writer(&Rendition{}).inTime(u)
+		q := &sequencer{remuxer: remux.Remuxer{Slab: slab, Store: uploads.New(uploads.Limits{})}, standing: &standing{cues: pushed.CueClock{Seen: true, Known: true, Delay: cueDelay}}}
+		x := q.inTime(&Input{}, u)
 		if x == u {
 			return
 		}
