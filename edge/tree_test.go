@@ -254,3 +254,19 @@ func TestARelayServesNothingThatWasPurged(t *testing.T) {
 		want(t, "relayed", c.referrals("relayed"), 1)
 	})
 }
+
+// When an owner freezes, the edges of a large cluster go to the next owner. If each asked the origin, it
+// would get a request from all of them, and fetch.fallback would refuse viewers.
+func TestALargeClusterReplacesASilentOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newBigCluster(t, 64, Options{}, media)
+		c.faults["e1"] = silent
+		for _, r := range c.rings {
+			r.owner = func(string) string { return []string{"e1", "e2"}[min(len(r.failed), 1)] }
+		}
+		start := time.Now()
+		want(t, "receivers", c.watch(t, "/l/s.m4s", "e1"), 15)
+		want(t, "origin requests", c.origin.count(), 1)
+		want(t, "wait", time.Since(start), 2*time.Second+treeOriginDelay)
+	})
+}
