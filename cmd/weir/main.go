@@ -176,33 +176,12 @@ When something is wrong:
 
 // commands are all of weir, as kong reads them.
 type commands struct {
-<<<<<<< Updated upstream
-	Demo    demoCmd     `cmd:"" help:"Run the whole system on this machine: an origin, edges, a live channel, a player page."`
-	Encode  encodeCmd   `cmd:"" help:"Run an encoder, which has FFmpeg encode channels and pushes them to origins."`
-	Origin  originCmd   `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
-	Edge    edgeCmd     `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
-	Channel channelCmd  `cmd:"" help:"List, end, resume and remove the channels of an origin, switch encoders, mark ad breaks."`
-	Fleet   fleetCmd    `cmd:"" help:"Show the origins and encoder machines that share a database, drain one."`
-	Cluster clusterCmd  `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
-	Session sessionCmd  `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
-	Viewers audienceCmd `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
-	VOD     vodCmd      `cmd:"" name:"vod" help:"Add films, and cut finished programmes out of channels."`
-	Catalog catalogCmd  `cmd:"" help:"Show and change the titles and programmes that apps receive."`
-	Store   storeCmd    `cmd:"" help:"Adopt an origin's store that is foreign or restored, and settle conflicts."`
-	Purge   purgeCmd    `cmd:"" help:"Remove objects from the caches of all edges of a cluster."`
-	Check   checkCmd    `cmd:"" help:"Check config files and print the effective config."`
-	Backup  backupCmd   `cmd:"" help:"Copy the store of an origin, which may be running, into a directory."`
-	Restore restoreCmd  `cmd:"" help:"Verify a backup, and restore an origin's store from it."`
-	Doctor  doctorCmd   `cmd:"" help:"Find what on this machine will hurt with many viewers, and say how to fix it."`
-	Token   tokenCmd    `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
-	Bench   benchCmd    `cmd:"" help:"Load tests with simulated viewers and idle connections."`
-	Version versionCmd  `cmd:"" help:"Print the version."`
-=======
 	Demo    demoCmd      `cmd:"" help:"Run the whole system on this machine: an origin, edges, a live channel, a player page."`
 	Encode  encodeCmd    `cmd:"" help:"Run an encoder, which has FFmpeg encode channels and pushes them to origins."`
 	Origin  originCmd    `cmd:"" help:"Run an origin, which takes streams from encoders and serves them to edges."`
 	Edge    edgeCmd      `cmd:"" help:"Run an edge, which serves viewers and requests each object once from other edges or origins."`
 	Channel channelCmd   `cmd:"" help:"List, end, resume and remove the channels of an origin, switch encoders, mark ad breaks."`
+	Fleet   fleetCmd     `cmd:"" help:"Show the origins and encoder machines that share a database, drain one."`
 	Cluster clusterCmd   `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
 	Session sessionCmd   `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
 	Viewers audienceCmd  `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
@@ -218,7 +197,6 @@ type commands struct {
 	Token   tokenCmd     `cmd:"" help:"Make, check and revoke viewers' tokens, and make keys."`
 	Bench   benchCmd     `cmd:"" help:"Load tests with simulated viewers and idle connections."`
 	Version versionCmd   `cmd:"" help:"Print the version."`
->>>>>>> Stashed changes
 
 	Man        manCmd        `cmd:"" help:"Write the man pages."`
 	Completion completionCmd `cmd:"" help:"Print a script that completes weir's commands and flags in bash, zsh or fish."`

@@ -60,9 +60,7 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 	}
 	b.life.serve("admin listener", adminListener)
 	b.addrs.Admin = adminListener.Addr()
-<<<<<<< Updated upstream
-	all := publishersOf(cfg.Ingest.Publishers)
-	b.publishers.Store(&all)
+	b.publishers.setFile(cfg.Ingest.Publishers)
 	open := b.openAlone
 	if cfg.InFleet() {
 		open = b.openInFleet
@@ -92,9 +90,6 @@ func (b *encodeNode) assemble(cfg *config.Origin) error {
 
 // openAlone makes an encoder that pushes all its channels to the origins of its config.
 func (b *encodeNode) openAlone(cfg *config.Origin) error {
-=======
-	b.publishers.setFile(cfg.Ingest.Publishers)
->>>>>>> Stashed changes
 	var origins []web.Handler
 	for _, text := range cfg.Encoder.Origins {
 		c, err := b.client(text, cfg.Encoder.Key)
@@ -123,6 +118,9 @@ func (b *encodeNode) openAlone(cfg *config.Origin) error {
 func (b *encodeNode) openInFleet(*config.Origin) error {
 	db, err := b.openDatabase(b.o, true, nil)
 	if err != nil {
+		return err
+	}
+	if err := b.publishers.follow(b.Node, db, b.o.Config); err != nil {
 		return err
 	}
 	channels := &lineup{config: b.live.get}
