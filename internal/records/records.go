@@ -8,6 +8,8 @@
 // replaces it, whatever the clocks say. Of two that did not know of each other one wins, and the other stays as a
 // [Conflict]. A DB has an identity: one that is foreign, or was restored from a copy, changes nothing of its peer or
 // its bucket until an operator adopts it.
+//
+// Package postgres has the store of a fleet, for which a DB is the local copy: a [Replica].
 package records
 
 import (

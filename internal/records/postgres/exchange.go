@@ -30,12 +30,14 @@ type replica struct {
 
 func newReplica(db *records.DB) *replica { return &replica{db.Replica(), make(chan struct{}, 1)} }
 
-// inTurn calls f while no other call changes the copy.
-func (r *replica) inTurn(ctx context.Context, f func() error) error {
+// inTurn calls f while no other call changes a copy. Calls do not queue up behind a database that hangs.
+func (s *Store) inTurn(ctx context.Context, r *replica, f func() error) error {
 	select {
 	case r.turn <- struct{}{}:
 		defer func() { <-r.turn }()
 		return f()
+	case <-time.After(s.patience):
+		return context.DeadlineExceeded
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -46,7 +48,7 @@ type reading struct{ theirs, ours time.Time }
 
 // pull brings a copy up to date. It changes nothing if the database is not the one that the copy is of.
 func (s *Store) pull(ctx context.Context, r *replica) error {
-	return r.inTurn(ctx, func() error {
+	return s.inTurn(ctx, r, func() error {
 		for {
 			from, err := r.Source()
 			if err != nil {
@@ -156,7 +158,7 @@ func (s *Store) forget(ctx context.Context, r *replica, edits []records.Edit) er
 	if edits = slices.DeleteFunc(edits, func(e records.Edit) bool { return e.Record != nil }); len(edits) == 0 {
 		return nil
 	}
-	return r.inTurn(ctx, func() error { return r.Apply(nil, edits) })
+	return s.inTurn(ctx, r, func() error { return r.Apply(nil, edits) })
 }
 
 // send stores a draft in one round trip, and reports whether it was still valid.

@@ -126,5 +126,5 @@ func (s *Store) refill(ctx context.Context, foreign bool) error {
 		return err
 	}
 	source.Position, source.Writer = 0, ""
-	return s.copy.inTurn(ctx, func() error { return s.copy.Apply(&source, nil) })
+	return s.inTurn(ctx, s.copy, func() error { return s.copy.Apply(&source, nil) })
 }

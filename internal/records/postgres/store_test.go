@@ -59,7 +59,7 @@ func start(t *testing.T, s *Store) node {
 func on(t *testing.T, url string) node { return start(t, &Store{opts: Options{URL: url}}) }
 
 func TestTheStorePassesTheSuites(t *testing.T) {
-	pg := server(t)
+	pg := pgserver.Start(t)
 	empty := func(t *testing.T) *Store {
 		pg.Exec(pg.URL, "DROP SCHEMA public CASCADE; CREATE SCHEMA public")
 		return on(t, pg.URL).Store
@@ -284,7 +284,7 @@ func TestANodeOutlastsItsDatabase(t *testing.T) {
 	pg.Stop()
 	n.refuses("connection refused")
 	n.stop()
-	n = start(t, &Store{opts: o, patience: 2 * time.Second})
+	n = start(t, &Store{opts: o, patience: patience})
 	n.refuses("connection refused")
 	if info, err := os.Stat(o.File); n.value("a") != "1" || n.ID() != id || string(n.Secret()) != string(secret) || err != nil || info.Mode() != 0o600 {
 		t.Fatalf("after a restart a is %q in fleet %s; the copy: %v, %v", n.value("a"), n.ID(), info, err)
