@@ -150,3 +150,32 @@ func TestOriginsMoveIntoADatabaseAndSurviveItsLoss(t *testing.T) {
 	a.says(0, `MADE\nlate .*\nstudio .*\n$`, "publisher", "list")
 	a.says(0, "", "channel", "add", "sport", "--input", "publish")
 }
+
+// The second origin of a pair needs no move of its own, and the two still copy the files of films.
+func TestAPairMovesIntoADatabase(t *testing.T) {
+	tier.Long(t)
+	pg := pgserver.Start(t)
+	sites, addrs := []fleetSite{{t, t.TempDir()}, {t, t.TempDir()}}, []string{unusedAddr(t), unusedAddr(t)}
+	configure := func(line string) {
+		for i, s := range sites {
+			if err := os.WriteFile(s.file("peer.key"), []byte(strings.Repeat("k", 32)), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			s.configure(line, "peer: {listen: "+addrs[i]+", origins: ["+addrs[1-i]+"], key_file: peer.key}")
+		}
+	}
+	configure("")
+	a, b := sites[0].start(), sites[1].start()
+	b.plays("intro", a.add("intro", "Before"), "Before")
+	configure("database: " + pg.URL)
+	sites[0].runs("No conflicts", "store", "move", "--config")
+	a.stop()
+	a = sites[0].start()
+	b.says(0, "wk", "publisher", "add", "late", "*")
+	b.stop()
+	b = sites[1].start()
+	a.plays("intro", b.add("intro", "After"), "After")
+	a.says(0, "late", "publisher", "list")
+	a.says(0, "No conflicts", "store", "conflicts")
+	awaitAnswer(t, "http://"+a.Admin+"/-/ready", 200, "in_sync")
+}

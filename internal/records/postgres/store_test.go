@@ -302,6 +302,9 @@ func TestANodeOutlastsItsDatabase(t *testing.T) {
 		t.Errorf("a write to a frozen database: %v", err)
 	}
 	n.refuses("does not respond")
+	n.stop()
+	n = start(t, &Store{opts: o})
+	n.refuses("does not respond")
 	pg.Thaw()
 	n.gets("a", "2")
 	n.set("a", "3")
