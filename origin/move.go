@@ -30,8 +30,9 @@ const (
 	byFleet = "the fleet"
 	// reasonMoved is that of refusals for a channel that has gone to another origin, or has not started here yet.
 	reasonMoved = "channel_moved"
-	// moveWait is how long a request for a playlist waits for the first segment of a generation.
-	moveWait = 3 * time.Second
+	// moveWait is how long a request for a playlist waits for the first segment of a generation. hls.js stops at the third
+	// error in a row, and players and edges time out after 10 s.
+	moveWait = 8 * time.Second
 	// moveSettles is for how long after the first segment of a generation other renditions are still expected.
 	moveSettles = 20 * time.Second
 	// maxStores bounds the stores whose claims to a channel's archive are passed on.

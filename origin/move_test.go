@@ -210,7 +210,8 @@ func TestALowLatencyEncoderPushesOnThroughAMove(t *testing.T) {
 			both()
 		}
 		is, other := b.media("hi"), b.media("lo")
-		if is.PartTarget != was.PartTarget || is.MediaSequence != was.Next() || other.MediaSequence != is.MediaSequence || len(is.Segments) != 4 || len(is.Segments[3].Parts) != 5 {
+		if is.PartTarget != was.PartTarget || is.MediaSequence != was.Next() || other.MediaSequence != is.MediaSequence || len(is.Segments) != 5 || len(is.Segments[4].Parts) != 5 ||
+			!is.Segments[0].Gap || is.DiscontinuitySequence != was.DiscontinuitySequence || !is.Segments[1].Discontinuity || !strings.HasSuffix(is.Segments[0].URI, ".m4s") {
 			t.Errorf("%s\nfollows segment %d", b.get("/live/c/hi/index.m3u8").body, was.Next())
 		}
 	})

@@ -50,7 +50,7 @@ func (r Writer) Copy(x *Copy, now time.Time) bool {
 		seg.Init = r.initFor(init, pub.Store.Retain)
 		pub.Store.Release(init)
 	}
-	if x.Complete {
+	if r.bridge(seg, now); x.Complete {
 		r.appendWhole(seg, now)
 	} else {
 		r.setOpen(seg, now)

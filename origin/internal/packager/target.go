@@ -35,6 +35,7 @@ type Rule struct {
 	archived  bool          // the disk keeps segments until the bucket has them
 	End       bool          // EXT-X-ENDLIST of the encoder ends the rendition
 	first     uint64        // media sequence number of the first segment
+	bridged   uint64        // that of a segment before which [Writer.bridge] lists a gap; 0: none
 	Versions  uint64        // of all renditions so far
 
 	Chosen     time.Time // when the target duration was learned or configured; since then it has only risen

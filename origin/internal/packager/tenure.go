@@ -3,6 +3,8 @@ package packager
 import (
 	"time"
 
+	"weir/origin/internal/dvr"
+	"weir/origin/internal/live"
 	"weir/origin/internal/pair"
 	"weir/origin/internal/recording"
 	"weir/origin/internal/sequence"
@@ -82,6 +84,10 @@ func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pai
 		line += moves - 1 + uint64(max(0, now.Sub(was.At))/time.Minute) // as in [FirstTimeline]
 	}
 	next, line = max(next, pub.unusedFrom()), max(line, pub.Lines.Latest.Number, pub.Renditions.Timeline())
+	if pub.Rule.Part > 0 && was.Generation > 0 && line > 0 {
+		next++
+		pub.Rule.bridged = next
+	}
 	pub.Rule.first, pub.Rule.Epoch, pub.Lines.Latest.Number = next, pub.Env.NewEpoch(now), line
 	pub.firstUnused = nil // no rendition that the disk has lost was above the floor
 	for _, r := range pub.Renditions {
@@ -90,4 +96,17 @@ func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pai
 	}
 	pub.Log.Info("channel continues on this origin", "generation", t.Generation, "segment", next)
 	return next, pair.Floor{Timeline: line, Next: map[string]uint64{}, Date: was.Date, NewWindow: true}
+}
+
+// bridge lists a gap on the former timeline if first is the first segment after a move in low latency. Once its parts have
+// stalled, hls.js 1.7 goes on only in a playlist that has the date or the timeline of its last segment.
+func (r Writer) bridge(first *live.Segment, now time.Time) {
+	if r.Next != r.Rule.bridged || r.BehindLast() == r.Next || first.Upload == nil {
+		return
+	}
+	gap := &live.Segment{Epoch: first.Epoch, Duration: time.Millisecond, Init: first.Init}
+	r.Next, r.Timeline, r.Date = r.Next-1, r.Timeline-1, r.Date.Add(-gap.Duration)
+	r.appendSegment(gap, now)
+	gap.Name = dvr.SegmentName(gap.Epoch, gap.Number, first.Upload.Format.Extension(first.Upload.Path)) // FFmpeg checks it
+	r.Timeline++
 }
