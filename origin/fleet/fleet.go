@@ -50,6 +50,8 @@ type Node struct {
 	Channels int             `json:"channels,omitempty"` // how many it may publish
 	Labels   []string        `json:"labels,omitempty"`
 	File     map[string]Want `json:"file,omitempty"` // the channels that its config file defines
+	// Listings is what it adds to the catalogue. The fleet only passes that on: see [Fleet.Lineup].
+	Listings json.RawMessage `json:"listings,omitempty"`
 }
 
 // A Want is what a channel needs.

@@ -44,7 +44,7 @@ func (c *Origin) checkVOD(s *source) {
 	if s.encoder { // the rest is the origin's, whose file weir encode may share
 		return
 	}
-	if !v.OnOrigin && len(v.Encoders) == 0 {
+	if !v.OnOrigin && len(v.Encoders) == 0 && !c.InFleet() {
 		s.badf("vod.on_origin", "false contradicts vod.encoders, which names no publisher: no machine could encode films")
 	}
 	for _, name := range v.Encoders {
