@@ -38,18 +38,21 @@ type shown struct {
 	Path     string   `placeholder:"PATH" help:"Check a request for this path (default: the URL's)."`
 	Client   string   `placeholder:"ADDR" help:"Check a request from this address, for a token that is bound to one."`
 	Country  string   `placeholder:"CODE" help:"Check a request from this country (default: the country of --client in the config's tokens.countries_file)."`
+
+	host string // of the URL, once token has read it
 }
 
 // keyed reports whether there are keys to check the token by.
 func (c *shown) keyed() bool { return c.Config != "" || len(c.Key) > 0 }
 
-func (c *shown) verifier() (*token.Verifier, error) {
+// verifier returns what checks a token for a request with that path; "": it is not known.
+func (c *shown) verifier(path string) (*token.Verifier, error) {
 	o := token.Options{Issuers: c.Issuer, Audience: c.Audience, Memo: 1}
 	switch {
 	case c.Config != "" && len(c.Key) > 0:
 		return nil, errors.New("--config and --key contradict each other: give one")
 	case c.Config != "":
-		return verifierOf(c.Config)
+		return verifierOf(c.Config, c.host, path)
 	case len(c.Key) == 0:
 		return nil, errors.New("no key to verify the token by: give --config edge.yaml or --key FILE")
 	case len(c.Key) > 1 && c.ID != "":
@@ -67,10 +70,14 @@ func (c *shown) verifier() (*token.Verifier, error) {
 
 // verifierOf returns a verifier with the keys of an edge that are on this machine: of the keys that
 // issuers publish these are the copies.
-func verifierOf(file string) (*token.Verifier, error) {
+func verifierOf(file, host, path string) (*token.Verifier, error) {
 	cfg, _, err := config.LoadEdge(file)
 	if err != nil {
 		return nil, err
+	}
+	all := cfg
+	if cfg = all.For(host, path); !cfg.Tokens.On() && all.AnyTokens() {
+		return nil, fmt.Errorf("%s: no route with tokens has this host and path: give the whole URL, as viewers request it", file)
 	}
 	if !cfg.Tokens.On() {
 		return nil, fmt.Errorf("%s: no tokens.keys: this edge serves all viewers and ignores tokens", file)
@@ -111,6 +118,7 @@ func (c *shown) token(e env) (raw, path string, err error) {
 	if err != nil {
 		return "", "", errors.New("neither a token nor a URL")
 	}
+	c.host = u.Host
 	raw, _, path, _, err = token.Extract(u.Path, u.RawQuery, "", "")
 	if err == nil && raw == "" {
 		err = errors.New("the URL contains no token: it belongs before the path, as in /t/TOKEN/live/news/index.m3u8")

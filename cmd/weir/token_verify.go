@@ -33,11 +33,11 @@ Examples:
 
 // Run implements the command.
 func (c *verifyCmd) Run(e env) error {
-	v, err := c.verifier()
+	raw, path, err := c.token(e)
 	if err != nil {
 		return usageError{err}
 	}
-	raw, path, err := c.token(e)
+	v, err := c.verifier(path)
 	if err != nil {
 		return usageError{err}
 	}
@@ -168,7 +168,7 @@ func (c *explainCmd) Run(e env) error {
 		fmt.Fprintln(e.err, "not verified: its signature was not checked. Give --config edge.yaml or --key FILE")
 		return nil
 	}
-	v, err := c.verifier()
+	v, err := c.verifier(path)
 	if err != nil {
 		return usageError{err}
 	}

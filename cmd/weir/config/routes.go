@@ -103,6 +103,24 @@ func (c *Edge) As(r *Route) *Edge {
 	return &as
 }
 
+// For returns [Edge.As] of the route that has a host and a clean path, or else c.
+func (c *Edge) For(host, path string) *Edge {
+	var rules []routing.Rule
+	for i := range c.Routes {
+		rules = append(rules, c.Routes[i].rule())
+	}
+	if table, err := routing.New(rules); err == nil && strings.HasPrefix(path, "/") {
+		if i, _ := table.Match(host, path); i != routing.None {
+			return c.As(&c.Routes[i])
+		}
+	}
+	return c
+}
+
+func (r *Route) rule() routing.Rule {
+	return routing.Rule{Name: r.Name, Hosts: r.Hosts, Paths: r.Paths}
+}
+
 // AnyTokens reports whether the viewers of some route need a token.
 func (c *Edge) AnyTokens() bool {
 	return c.Tokens.On() || slices.ContainsFunc(c.Routes, func(r Route) bool { return r.Tokens.OwnKeys() })
@@ -266,7 +284,7 @@ func (c *Edge) checkRoutesTogether(s *source) {
 		all = append(all, reachOf(item("routes", i), &c.Routes[i], c.As(&c.Routes[i])))
 	}
 	for _, r := range all {
-		rules = append(rules, routing.Rule{Name: r.Name, Hosts: r.Hosts, Paths: r.Paths})
+		rules = append(rules, r.rule())
 	}
 	table, err := routing.New(rules)
 	if bad, ok := errors.AsType[*routing.Error](err); ok {
