@@ -85,7 +85,9 @@ func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pai
 	}
 	next, line = max(next, pub.unusedFrom()), max(line, pub.Lines.Latest.Number, pub.Renditions.Timeline())
 	if pub.Rule.Part > 0 && was.Generation > 0 && line > 0 {
-		next++
+		// hls.js places a new window by its numbers and mean duration, which the gap halves. It seeks to it only if that
+		// is beyond all that it has buffered, and else stalls at the seam.
+		next += uint64(pub.Rule.least()/pub.Rule.targetDuration()) + MinWindow
 		pub.Rule.bridged = next
 	}
 	pub.Rule.first, pub.Rule.Epoch, pub.Lines.Latest.Number = next, pub.Env.NewEpoch(now), line
