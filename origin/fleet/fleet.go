@@ -95,16 +95,23 @@ type Fleet struct {
 	wake     chan struct{}
 	stale    atomic.Bool // self and added have to be read again
 	stopping atomic.Bool
-	beating  sync.Mutex // held during a renewal, so that an older one does not undo Leave
+	beating  gate // held during a renewal, so that an older one does not undo Leave
 	pulse    atomic.Pointer[pulse]
 	view     atomic.Pointer[view]
 
-	turn  sync.Mutex // held while the node catches up or writes placements; guards what follows
+	turn  gate // held while the node catches up or writes placements; guards what follows
 	feeds []*records.Feed
 	known facts
 	dirty bool // known differs from the view
 	self  Node
 }
+
+// A gate is a lock that is held while its holder waits for the network. Unlike a mutex, it lets a fake clock advance.
+type gate chan struct{}
+
+func newGate() gate    { return make(gate, 1) }
+func (g gate) Lock()   { g <- struct{}{} }
+func (g gate) Unlock() { <-g }
 
 // A stored is a value with the version of its record.
 type stored[T any] struct {
@@ -124,7 +131,8 @@ type facts struct {
 // New returns a Fleet that knows no channels until it runs.
 func New(o Options) *Fleet {
 	o.Log, o.Lease = cmp.Or(o.Log, slog.New(slog.DiscardHandler)), cmp.Or(o.Lease, 4*time.Second)
-	f := &Fleet{o: o, metrics: newMetrics(o.Registerer), services: map[Service]web.Handler{}, wake: make(chan struct{}, 1)}
+	f := &Fleet{o: o, metrics: newMetrics(o.Registerer), services: map[Service]web.Handler{}, wake: make(chan struct{}, 1),
+		turn: newGate(), beating: newGate()}
 	if o.Origin != nil {
 		f.host = newHost(&f.o)
 	}

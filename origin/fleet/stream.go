@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,7 +22,7 @@ type Taker func(ctx context.Context, channel, publisher string, stream io.Reader
 // else the stream can do. Streams is called once.
 func (f *Fleet) Streams(local Taker, want func(channel string) Want, rewrap func(r, stream io.Reader) io.Reader) Taker {
 	f.Offer(streams, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		channel, s := strings.TrimPrefix(req.Path, "/"), &sharedStream{stream: req.Body}
+		channel, s := strings.TrimPrefix(req.Path, "/"), &sharedStream{mu: newGate(), stream: req.Body}
 		if req.Body == nil || !f.await(ctx, func(v *view) bool { return v.encodes(channel) }) {
 			return nil, unavailable(errMoved)
 		}
@@ -45,7 +44,7 @@ func (f *Fleet) Streams(local Taker, want func(channel string) Want, rewrap func
 		if err := f.Place(ctx, channel, new(want(channel))); err != nil {
 			return err
 		}
-		s := &sharedStream{stream: stream}
+		s := &sharedStream{mu: newGate(), stream: stream}
 		for giveUp := time.Now().Add(3 * f.o.Lease); ; backoff.Sleep(ctx, f.o.Lease/beatsInLease) {
 			v, began := f.view.Load(), time.Now()
 			attempt, cancel := f.whilePlaced(ctx, v, channel)
@@ -91,7 +90,7 @@ func (f *Fleet) sendStream(ctx context.Context, v *view, channel, publisher stri
 
 // A sharedStream is read by one receiver after another.
 type sharedStream struct {
-	mu     sync.Mutex // held during a Read
+	mu     gate // held during a Read
 	stream io.Reader
 	ended  atomic.Bool
 }

@@ -97,7 +97,7 @@ func (l *lineup) offer(version string) fleet.Node {
 	if l.origin != nil {
 		n.Pair, n.Channels = cfg.Fleet.Pair, cfg.Ingest.MaxChannels
 	}
-	if _, err := exec.LookPath(cfg.Encoder.FFmpeg); err == nil && cfg.Fleet.Encode {
+	if l.encodesForFleet() {
 		n.Capacity = float64(cmp.Or(cfg.Fleet.Capacity, 100*runtime.GOMAXPROCS(0)))
 	}
 	for name, c := range cfg.Channels.InFile() {
@@ -108,6 +108,12 @@ func (l *lineup) offer(version string) fleet.Node {
 		}
 	}
 	return n
+}
+
+// encodesForFleet reports whether the fleet may give this node channels to encode.
+func (l *lineup) encodesForFleet() bool {
+	_, err := exec.LookPath(l.config().Encoder.FFmpeg)
+	return err == nil && l.config().Fleet.Encode
 }
 
 // addedWants returns what the channels need that the API added.

@@ -31,7 +31,9 @@ type lineup struct {
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.
-func (l *lineup) isEmpty() bool { return !l.config().Encodes() && len(l.added.Names()) == 0 }
+func (l *lineup) isEmpty() bool {
+	return !l.config().Encodes() && len(l.added.Names()) == 0 && (l.fleet == nil || !l.encodesForFleet())
+}
 
 // channels returns this node's channels that have inputs, and those of publishers that an operator has stopped.
 func (l *lineup) channels() map[string]config.Channel {

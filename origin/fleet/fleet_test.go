@@ -1,0 +1,518 @@
+package fleet_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/internal/records"
+	"weir/internal/records/recordstest"
+	"weir/internal/synctest"
+	"weir/internal/web"
+	"weir/origin/fleet"
+)
+
+// A world is a fleet under a fake clock, whose origins only note what they are to do.
+type world struct {
+	*testing.T
+	db     *records.DB
+	leases recordstest.MemoryLeases
+	down   atomic.Bool // the database
+
+	mu    sync.Mutex // guards what follows, and the origins of the nodes
+	nodes map[string]*node
+	added map[string]fleet.Want
+}
+
+func inWorld(t *testing.T, story func(w *world)) {
+	synctest.Test(t, func(t *testing.T) {
+		db, err := records.Open(records.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { db.Close() })
+		story(&world{T: t, db: db, nodes: map[string]*node{}, added: map[string]fleet.Want{}})
+	})
+}
+
+// A node is a member of the world, and its own origin, database client and encoder.
+type node struct {
+	*fleet.Fleet
+	records.Store
+	w       *world
+	name    string
+	cut     atomic.Bool // from the database
+	kill    func()
+	viewers web.Handler
+	take    fleet.Taker
+
+	onAir     map[string]uint64 // generations
+	inherited map[string]string // checkpoints
+	idle      bool
+	received  string // of publishers' streams
+}
+
+var errNoDatabase = errors.New("no database")
+
+func (n *node) away() bool { return n.cut.Load() || n.w.down.Load() }
+
+func (n *node) Write(ctx context.Context, changes ...records.Change) error {
+	if n.away() {
+		return errNoDatabase
+	}
+	return n.Store.Write(ctx, changes...)
+}
+
+func (n *node) Changes(ctx context.Context, kind string, after uint64) ([]records.Record, error) {
+	for n.cut.Load() && n.Started() && ctx.Err() == nil { // its copy stays as it is
+		time.Sleep(100 * time.Millisecond)
+	}
+	return n.Store.Changes(ctx, kind, after)
+}
+
+func (n *node) Hold(ctx context.Context, l records.Lease) (string, error) {
+	if n.away() {
+		return "", errNoDatabase
+	}
+	return n.w.leases.Hold(ctx, l)
+}
+
+func (n *node) Leases(ctx context.Context, kind string, keys ...string) ([]records.Lease, error) {
+	return n.w.leases.Leases(ctx, kind, keys...)
+}
+
+func (n *node) Drop(context.Context, string, string, string) error { return errors.ErrUnsupported }
+
+func (n *node) Continue(channel string, generation uint64, checkpoint []byte) error {
+	defer n.w.lock()()
+	n.onAir[channel], n.inherited[channel] = generation, string(checkpoint)
+	return nil
+}
+
+func (n *node) Checkpoint(channel string) []byte {
+	defer n.w.lock()()
+	return fmt.Appendf(nil, "%s, on air: %v", n.name, n.onAir[channel] != 0)
+}
+
+func (n *node) Yield(channel string) {
+	defer n.w.lock()()
+	delete(n.onAir, channel)
+}
+
+func (n *node) RunningChannels() []string {
+	defer n.w.lock()()
+	return slices.Sorted(maps.Keys(n.onAir))
+}
+
+func (n *node) Idle(string) bool {
+	defer n.w.lock()()
+	return n.idle
+}
+
+func (w *world) lock() func() {
+	w.mu.Lock()
+	return w.mu.Unlock
+}
+
+// start starts a node at an address, which is its name unless that has an @. Names that begin with e only encode.
+func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node {
+	name, _, _ := strings.Cut(address, "@")
+	n := &node{Store: w.db, w: w, name: name, onAir: map[string]uint64{}, inherited: map[string]string{}}
+	for _, channel := range onDisk {
+		n.onAir[channel] = 1
+	}
+	o := fleet.Options{Name: name, Address: address, ID: func() string { return "id" }, Records: n, Leases: n, Dial: w.dial,
+		Self: func() fleet.Node { return offer }, Added: func() map[string]fleet.Want { defer w.lock()(); return maps.Clone(w.added) }}
+	if name[0] != 'e' {
+		o.Origin, offer.Channels = n, 1000
+	}
+	n.Fleet = fleet.New(o)
+	n.viewers = n.Viewers(web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+		if _, of, ok := strings.Cut(req.Path, "/of-"); ok && of != name {
+			return nil, web.Errorf(http.StatusNotFound, "not here")
+		}
+		return web.Text(http.StatusOK, name), nil
+	}))
+	n.take = n.Streams(func(_ context.Context, _, _ string, stream io.Reader) error {
+		for b := []byte{0}; ; {
+			if _, err := stream.Read(b); err != nil {
+				return nil
+			}
+			unlock := w.lock()
+			n.received += string(b)
+			unlock()
+		}
+	}, func(string) fleet.Want { return fleet.Want{Cost: 1} }, func(r, _ io.Reader) io.Reader { return r })
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { _ = n.Run(ctx) })
+	n.kill = func() {
+		cancel()
+		running.Wait()
+		defer w.lock()()
+		if w.nodes[address] == n {
+			delete(w.nodes, address)
+		}
+	}
+	w.Cleanup(n.kill)
+	unlock := w.lock()
+	w.nodes[address] = n
+	unlock()
+	synctest.Wait()
+	return n
+}
+
+func (w *world) dial(address string) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		unlock := w.lock()
+		n := w.nodes[address]
+		if unlock(); n == nil {
+			return nil, errors.New("connection refused")
+		}
+		resp, err := n.Handler().Serve(ctx, req)
+		if err != nil {
+			return web.ErrorResponse(err), nil
+		}
+		return resp, nil
+	})
+}
+
+// add adds channels by the API, and lets them be placed.
+func (w *world) add(want fleet.Want, names ...string) {
+	unlock := w.lock()
+	for _, name := range names {
+		w.added[name] = want
+	}
+	for _, n := range w.nodes {
+		n.Refresh()
+	}
+	unlock()
+	settle()
+}
+
+// settle waits until a lease has expired and its channels have moved.
+func settle() {
+	time.Sleep(5 * time.Second)
+	synctest.Wait()
+}
+
+// has checks what each origin publishes, as in "o1: a b; o2:".
+func (w *world) has(want string) {
+	w.Helper()
+	var all []string
+	for _, address := range slices.Sorted(maps.Keys(w.nodes)) {
+		if n := w.nodes[address]; address[0] != 'e' {
+			all = append(all, strings.Join(append([]string{address + ":"}, n.RunningChannels()...), " "))
+		}
+	}
+	if got := strings.Join(all, "; "); got != want {
+		w.Errorf("the origins have %q, want %q", got, want)
+	}
+}
+
+func (n *node) warns(want string) {
+	n.w.Helper()
+	if got := strings.Join(n.Warnings(), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+		n.w.Errorf("%s warns %q, want %q", n.name, got, want)
+	}
+}
+
+// get returns the origin that serves a viewer of the node, or the status of the error.
+func (n *node) get(path string) string {
+	body, status, err := web.Fetch(n.w.Context(), n.viewers, &web.Request{Method: http.MethodGet, Path: path}, 1<<10)
+	if err != nil && status == 0 {
+		status = web.StatusOf(err)
+	}
+	if status != http.StatusOK {
+		return fmt.Sprint(status)
+	}
+	return strings.TrimSpace(string(body))
+}
+
+var (
+	usual = fleet.Node{Capacity: 100}
+	small = fleet.Want{Cost: 10}
+)
+
+func TestChannelsAreSpreadByFreeCapacityAndStay(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start("o1", usual)
+		w.start("o2", fleet.Node{Capacity: 200})
+		w.add(small, "a", "b", "c")
+		w.has("o1: b; o2: a c")
+		w.start("o3", usual)
+		w.add(small, "d")
+		w.has("o1: b; o2: a c; o3: d")
+	})
+}
+
+// The origin that dies is also the one that places.
+func TestADeadOriginsChannelsContinueFromItsCheckpoints(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, o2 := w.start("o1", usual), w.start("o2", usual)
+		w.add(small, "a", "b")
+		o1.kill()
+		time.Sleep(3 * time.Second)
+		w.has("o2: b")
+		time.Sleep(1600 * time.Millisecond)
+		w.has("o2: a b")
+		if got := fmt.Sprint(o2.Directory().Channels, o2.inherited["a"]); got != "map[a:{2 [o2] [o1]} b:{1 [o2] []}]o1, on air: true" {
+			t.Error(got)
+		}
+		w.start("o1", usual, "a")
+		w.has("o1:; o2: a b")
+	})
+}
+
+func TestAnOriginThatStopsHandsOverItsFinalCheckpoints(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, o2 := w.start("o1", usual), w.start("o2", usual)
+		w.add(small, "a", "b")
+		o2.Leave(t.Context())
+		time.Sleep(100 * time.Millisecond)
+		if w.has("o1: a b; o2:"); o1.inherited["b"] != "o2, on air: false" {
+			t.Errorf("b continues from %q", o1.inherited["b"])
+		}
+		o1.Leave(t.Context()) // with no other place, its channels wait for its restart
+		o1.kill()
+		o2.kill()
+		settle()
+		if o1 = w.start("o1", usual); o1.onAir["a"] != 1 || o1.inherited["a"] != "o1, on air: true" {
+			t.Errorf("a has generation %d, from %q", o1.onAir["a"], o1.inherited["a"])
+		}
+	})
+}
+
+func TestAnHourWithoutTheDatabaseMovesNothing(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, o2 := w.start("o1", usual), w.start("o2", usual)
+		w.add(small, "a", "b")
+		w.down.Store(true)
+		time.Sleep(time.Hour)
+		o2.kill()
+		o2 = w.start("o2", usual)
+		w.has("o1: a; o2: b")
+		if got := o1.get("/live/b/index.m3u8"); got != "o2" {
+			t.Errorf("b is served by %s", got)
+		}
+		for _, err := range []error{o1.Writable(), o1.Drain(t.Context(), "o2", true), o1.Place(t.Context(), "new", &fleet.Want{})} {
+			if web.StatusOf(err) != http.StatusServiceUnavailable || !strings.Contains(err.Error(), "database") {
+				t.Errorf("a change gives %v", err)
+			}
+		}
+		o2.cut.Store(true) // it reconnects later than o1, which finds its lease expired
+		w.down.Store(false)
+		time.Sleep(3 * time.Second)
+		o2.cut.Store(false)
+		settle()
+		w.has("o1: a; o2: b")
+		o1.warns("")
+	})
+}
+
+func TestAnOriginThatLostTheDatabaseYieldsWhenItIsBack(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, o2 := w.start("o1", usual), w.start("o2", usual)
+		w.add(small, "a", "b")
+		o1.cut.Store(true)
+		settle()
+		if w.has("o1: a; o2: a b"); o1.Directory().Channels["a"].Generation >= o2.Directory().Channels["a"].Generation {
+			t.Error("the successor's generation is not higher")
+		}
+		o1.cut.Store(false)
+		settle()
+		w.has("o1:; o2: a b")
+	})
+}
+
+func TestAChannelThatFitsNowhereWaitsAndHarmsNone(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, o2 := w.start("o1", usual), w.start("o2", fleet.Node{})
+		w.add(fleet.Want{Cost: 60}, "a", "b")
+		w.add(fleet.Want{Cost: 1, Needs: []string{"gpu"}}, "c")
+		w.add(fleet.Want{Cost: 1, Pair: true, Local: true}, "d")
+		w.has("o1: a; o2:")
+		o2.warns("channel b: it fits nowhere: o1 has 40.0 left (fleet.capacity), and the channel costs 60.0; o2 does not encode")
+		o2.warns("channel c: it fits nowhere: o1 lacks the label gpu (fleet.labels)")
+		o2.warns("channel d: it fits nowhere: o1 is no pair")
+		if got := o2.get("/live/b/index.m3u8"); got != "503" {
+			t.Errorf("a viewer of b gets %s", got)
+		}
+		w.add(fleet.Want{Cost: 150}, "a")
+		o1.warns("channel a: it fits nowhere")
+		w.has("o1: a; o2:")
+		w.add(fleet.Want{Cost: 60}, "a")
+		e1 := w.start("e1", fleet.Node{Capacity: 100, Labels: []string{"gpu"}})
+		w.start("p1", fleet.Node{Capacity: 10, Pair: "p"})
+		w.start("p2", fleet.Node{Capacity: 10, Pair: "p"})
+		settle()
+		w.has("o1: a c; o2: b; p1: d; p2: d")
+		if o1.warns(""); !e1.Encodes("b") || !e1.Encodes("c") || o1.Encodes("c") {
+			t.Error("e1 does not encode b and c alone")
+		}
+		w.nodes["p1"].kill()
+		settle()
+		w.has("o1: a c; o2: b; p2: d")
+		o1.warns("")
+	})
+}
+
+func TestChannelsOfConfigFilesStayAmongTheirNodes(t *testing.T) {
+	inWorld(t, func(w *world) {
+		with := func(digest string) fleet.Node {
+			return fleet.Node{Capacity: 100, File: map[string]fleet.Want{"a": {Cost: 1, Digest: digest}}}
+		}
+		o1, o3 := w.start("o1", usual), w.start("o3", with("same"))
+		w.start("o4", with("same"))
+		settle()
+		o1.warns("")
+		w.start("o2", with("other"))
+		settle()
+		w.has("o1:; o2:; o3: a; o4:")
+		o1.warns("channel a: the config files of o3 and o2 both define it, and differ: that of o3 counts")
+		o3.kill()
+		settle()
+		w.has("o1:; o2:; o4: a")
+	})
+}
+
+func TestANodeWhoseNameIsTakenRunsNothing(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start("o1", usual)
+		w.add(small, "a")
+		twin := w.start("o1@elsewhere", usual, "a")
+		settle()
+		w.has("o1: a; o1@elsewhere:")
+		twin.warns("the one at o1 has its name (fleet.name)")
+		if got := twin.get("/live/a/index.m3u8"); got != "o1" || twin.Directory().Self != "" {
+			t.Errorf("its viewers are served by %s, and it calls itself %q", got, twin.Directory().Self)
+		}
+	})
+}
+
+func TestAnOriginThatJoinsKeepsTheChannelsOnItsDisk(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start("o1", fleet.Node{Capacity: 1000})
+		w.start("o2", usual, "a", "pushed")
+		w.add(small, "a")
+		w.has("o1:; o2: a pushed")
+	})
+}
+
+func TestViewersGetMediaFromTheFormerOriginToo(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, _, o3 := w.start("o1", usual), w.start("o2", usual), w.start("o3", usual)
+		w.add(small, "a")
+		if err := o3.Drain(t.Context(), "o1", true); err != nil {
+			t.Fatal(err)
+		}
+		settle()
+		for _, n := range []*node{o1, o3} {
+			for path, want := range map[string]string{"a/index.m3u8": "o2", "a/of-o1": "o1", "a/of-o2": "o2", "a/of-o3": "404", "unknown/index.m3u8": n.name} {
+				if got := n.get("/live/" + path); got != want {
+					t.Errorf("%s at %s: %s, want %s", path, n.name, got, want)
+				}
+			}
+		}
+	})
+}
+
+// slowStream gives a byte every second.
+type slowStream struct{ io.Reader }
+
+func (s slowStream) Read(p []byte) (int, error) {
+	time.Sleep(time.Second)
+	return s.Reader.Read(p[:1])
+}
+
+func TestAPublishersStreamFollowsItsChannelWhichIsReleasedWhenIdle(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, o2 := w.start("o1", usual), w.start("o2", usual)
+		ended := make(chan error)
+		go func() { ended <- o2.take(t.Context(), "a", "studio", slowStream{strings.NewReader("0123456789")}) }()
+		time.Sleep(3500 * time.Millisecond)
+		if err := o1.Drain(t.Context(), "o2", true); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-ended; err != nil || o2.received != "0123" || o1.received != "456789" {
+			t.Errorf("the origins received %q and %q (%v)", o2.received, o1.received, err)
+		}
+		time.Sleep(time.Hour)
+		w.has("o1: a; o2:")
+		unlock := w.lock()
+		o1.idle = true
+		unlock()
+		time.Sleep(2 * time.Minute)
+		if w.has("o1:; o2:"); len(o2.Channels()) != 0 {
+			t.Errorf("the fleet still has %v", o2.Channels())
+		}
+		if err := o2.Place(t.Context(), "a", &fleet.Want{}); err != nil || o2.Placement("a").Generation != 3 {
+			t.Errorf("the name is placed again at %+v (%v)", o2.Placement("a"), err)
+		}
+	})
+}
+
+// After each fault, each channel is on exactly one origin and one encoder with room, and its generation has not fallen.
+func TestEachChannelHasOnePlaceWhateverHappens(t *testing.T) {
+	for seed := range uint64(4) {
+		inWorld(t, func(w *world) {
+			random, names, channels := rand.New(rand.NewPCG(seed, 0)), []string{"e1", "o1", "o2", "o3"}, strings.Split("abcdefghijklmnopqrst", "")
+			for _, name := range names {
+				w.start(name, usual)
+			}
+			w.add(small, channels...)
+			generations := map[string]uint64{}
+			for range 20 {
+				name, pause := names[random.IntN(len(names))], time.Duration(random.IntN(8000))*time.Millisecond
+				switch n := w.nodes[name]; random.IntN(4) {
+				case 0:
+					n.Leave(t.Context())
+					fallthrough
+				case 1:
+					n.kill()
+					time.Sleep(pause)
+					w.start(name, usual, n.RunningChannels()...)
+				case 2:
+					n.cut.Store(true)
+					time.Sleep(pause)
+					n.cut.Store(false)
+				case 3:
+					w.down.Store(true)
+					time.Sleep(pause)
+					w.down.Store(false)
+				}
+				settle()
+				load := map[string]float64{}
+				for _, channel := range channels {
+					origins, encoders := 0, 0
+					for _, n := range w.nodes {
+						if g := n.onAir[channel]; g != 0 && g >= generations[channel] {
+							origins, generations[channel] = origins+1, g
+						} else if g != 0 {
+							t.Fatalf("seed %d: channel %s has generation %d after %d", seed, channel, g, generations[channel])
+						}
+						if n.Encodes(channel) {
+							encoders, load[n.name] = encoders+1, load[n.name]+small.Cost
+						}
+					}
+					if origins != 1 || encoders != 1 {
+						t.Fatalf("seed %d: channel %s has %d origins and %d encoders", seed, channel, origins, encoders)
+					}
+				}
+				if slices.Max(slices.Collect(maps.Values(load))) > usual.Capacity {
+					t.Fatalf("seed %d: the load is %v", seed, load)
+				}
+			}
+		})
+	}
+}
