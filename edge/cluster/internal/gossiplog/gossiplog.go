@@ -127,7 +127,7 @@ var refusalWords = []struct {
 	{"remote state is encrypted and", OtherKey},
 	{"remote state is not encrypted", OtherKey},
 	{"unacceptable label", otherLabel},
-	{"label header", otherLabel},
+	{"label header cannot be empty", otherLabel},
 	{"cannot decode label", otherLabel},
 	{"larger than", TooLarge},
 	{"exceeds limit", TooLarge},

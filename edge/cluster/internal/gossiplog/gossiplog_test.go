@@ -36,3 +36,16 @@ func TestGossipLogIsLevelledAndThrottled(t *testing.T) {
 		}
 	})
 }
+
+// An overloaded member that is slow to send is not reported as one of another cluster.
+func TestATimeoutIsNoRefusal(t *testing.T) {
+	const prefix = "failed to receive and remove the stream label header: "
+	for _, cause := range []string{"i/o timeout", "read: connection reset by peer"} {
+		if why, ok := RefusalIn(prefix + "read tcp 10.0.0.1:7946->10.0.0.2:40000: " + cause + " from=10.0.0.2:40000"); ok {
+			t.Errorf("%s: %s", cause, Refusals[why].say)
+		}
+	}
+	if why, ok := RefusalIn(prefix + "label header cannot be empty when present"); !ok || why != otherLabel {
+		t.Error("an empty label is not refused")
+	}
+}
