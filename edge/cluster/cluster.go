@@ -59,6 +59,7 @@ type Cluster struct {
 	ring    *memberlist.Keyring // keys that encrypt gossip; nil: no secret. SetSecrets changes it
 	ledger  *ledger.Ledger
 	notes   notes
+	pacer   pacer
 	lines   *gossiplog.Writer // memberlist's log
 	bound   netip.AddrPort    // address that gossip listens on; zero: a Transport is used. Set before gossip starts
 
@@ -182,6 +183,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 		}
 	})
 	wg.Go(func() { c.runRamp(ctx) })
+	wg.Go(func() { c.exchangeStates(ctx) })
 	for {
 		select {
 		case e := <-c.events:

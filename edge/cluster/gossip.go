@@ -15,11 +15,11 @@ import (
 const (
 	deadReclaim   = 30 * time.Second // how long a dead node's name is reserved for its old address
 	streamTimeout = 3 * time.Second  // for one exchange of state over TCP
-	pushPull      = 10 * time.Second // between such exchanges, each with one other node
 
 	gossipNodes    = 4  // nodes that get a message in each round, of which there are five a second
 	retransmit     = 30 // times the logarithm of the number of members: how often each node forwards a message
 	indirectProbes = 4  // nodes that probe one that did not answer
+	suspicion      = 4  // times that logarithm: the probe intervals in which a suspect has to refute
 	probeEvery     = 900 * time.Millisecond
 )
 
@@ -31,15 +31,14 @@ func (c *Cluster) config() *memberlist.Config {
 	cfg.Label = c.opts.Label
 	cfg.Keyring = c.ring
 	cfg.TCPTimeout = streamTimeout
-	// Gossip misses a node now and then. The exchange of whole states repairs that, by default
-	// every 30 s.
-	cfg.PushPullInterval = pushPull
+	cfg.PushPullInterval = 0 // see exchangeStates
 	// Measured with 30 % packet loss and 200 ms delay: with the defaults (4 and 3) a healthy node
 	// was declared dead once a minute in a cluster of five and fourteen times a minute in one of
 	// fifty, because its refutation is forwarded only four times. So it is forwarded thirty times,
 	// to four nodes a round, and one more node probes.
 	cfg.RetransmitMult = retransmit
 	cfg.GossipNodes = gossipNodes
+	cfg.SuspicionMult = suspicion
 	cfg.IndirectChecks = indirectProbes
 	// Probes are a little faster, so that all of fifty members notice a crash within 10 s instead
 	// of 11. Three probe intervals for a refutation instead of four would be faster still, but then
@@ -109,7 +108,7 @@ func (c *Cluster) meta() meta {
 		public:   c.opts.Public,
 	}
 	if m.public != "" {
-		m.used, m.readsNotes = uint8(c.used.Load()), true
+		m.used, m.readsNotes, m.relaysNotes = uint8(c.used.Load()), true, true
 	}
 	if k := c.signer.Keys(); k != nil {
 		m.keys = k.Marks
@@ -148,7 +147,7 @@ func (c *Cluster) memberUpdated(n *memberlist.Node, kind Kind) {
 	maps.DeleteFunc(c.lost, func(name string, l lostPeer) bool {
 		return name == m.name || l.gossip == m.gossip // it is back, or another node has its address now
 	})
-	c.publish()
+	c.publishChange()
 	if news {
 		c.emit(Event{Kind: kind, Member: m.describe(c.opts.Zone)})
 	}
@@ -173,7 +172,7 @@ func (c *Cluster) memberGone(n *memberlist.Node) {
 		kind = Died
 		c.markLost(m)
 	}
-	c.publish()
+	c.publishChange()
 	c.emit(Event{Kind: kind, Member: m.describe(c.opts.Zone)})
 }
 

@@ -17,7 +17,7 @@ import (
 // fields are skipped, so that new ones can be added.
 //
 //	1 byte   version, 1
-//	1 byte   flags: bit 0 draining, bit 1 it reads notes
+//	1 byte   flags: bit 0 draining, bit 1 it reads notes, bit 2 it relays them
 //	1 byte   protocol between peers
 //	uvarint  weight, 1 to 1000
 //	1 byte length, then the zone
@@ -35,7 +35,8 @@ type meta struct {
 	public   string                  // address for viewers, "https://host[:port]"; "": none
 	used     uint8                   // percent of its capacity in use, only with public
 
-	readsNotes bool // see Post; versions that do not would log each note as an error
+	readsNotes  bool // see Post; versions that do not would log each note as an error
+	relaysNotes bool // see PostToAll; likewise
 }
 
 // Optional fields.
@@ -55,6 +56,7 @@ const (
 	maxPublic    = 128
 	flagDraining = 1 << 0
 	flagNotes    = 1 << 1
+	flagRelays   = 1 << 2
 )
 
 // append encodes m in at most 24+4*auth.MaxKeys+maxZone+maxPeer+maxPublic bytes: memberlist panics
@@ -66,6 +68,9 @@ func (m meta) append(b []byte) []byte {
 	}
 	if m.readsNotes {
 		flags |= flagNotes
+	}
+	if m.relaysNotes {
+		flags |= flagRelays
 	}
 	b = append(b, metaVersion, flags, m.protocol)
 	b = binary.AppendUvarint(b, uint64(m.weight))
@@ -103,6 +108,7 @@ func parseMeta(b []byte) (m meta, err error) {
 		return meta{}, fmt.Errorf("node meta of version %d: this weir reads version %d", b[0], metaVersion)
 	}
 	m.draining, m.readsNotes, m.protocol = b[1]&flagDraining != 0, b[1]&flagNotes != 0, b[2]
+	m.relaysNotes = b[1]&flagRelays != 0
 	w, n := binary.Uvarint(b[3:])
 	if n <= 0 {
 		return meta{}, errMeta

@@ -98,10 +98,8 @@ func (c *Cluster) Succeeded(name string) {
 }
 
 func (c *Cluster) peer(name string) *peer {
-	for _, m := range c.view.Load().members {
-		if m.name == name {
-			return m.peer
-		}
+	if m := c.view.Load().member(name); m != nil {
+		return m.peer
 	}
 	return nil
 }

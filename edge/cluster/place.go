@@ -93,6 +93,9 @@ func (c *Cluster) ownAddress(seeds []netip.AddrPort) advertisement {
 func (c *Cluster) routes(to []netip.AddrPort) (there, here []netip.Addr) {
 	for _, a := range to[:min(len(to), maxRoutes)] {
 		a = netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
+		if a.Addr().IsLoopback() { // its route is of no use, and each look-up opens a socket
+			continue
+		}
 		switch from := c.opts.route(a); {
 		case !from.IsValid() || from.IsLoopback() || from.Is6() && from.IsLinkLocalUnicast(): // other machines cannot use it
 		case from == a.Addr():

@@ -101,6 +101,9 @@ func (c *Cluster) runRamp(ctx context.Context) {
 		}
 		var lacks int
 		lacks, next = c.ramp.at(time.Now())
+		if now := int(c.lacks.Load()); next > 0 && c.strained() && max(lacks-now, now-lacks) < strainedStep {
+			lacks = now
+		}
 		was := used
 		used = c.used.Load()
 		if c.lacks.Swap(int32(lacks)) != int32(lacks) || used != was || !said {

@@ -94,15 +94,19 @@ func (c *Cluster) Catch(ctx context.Context, name string) error { return c.ledge
 
 // NotifyMsg implements [memberlist.Delegate].
 func (d delegate) NotifyMsg(p []byte) {
-	if len(p) > 0 && p[0] == messageNote {
+	switch {
+	case len(p) > 0 && p[0] == messageNote:
 		d.c.receiveNote(p)
-		return
+	case len(p) > 0 && p[0] == messageRelay:
+		d.c.relayNote(p)
+	default:
+		d.c.ledger.Receive(p)
 	}
-	d.c.ledger.Receive(p)
 }
 
 // GetBroadcasts implements [memberlist.Delegate].
 func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
+	d.c.shedBacklog()
 	return d.c.ledger.Broadcasts(overhead, limit)
 }
 

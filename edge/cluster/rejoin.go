@@ -62,7 +62,11 @@ func (c *Cluster) rejoin(ctx context.Context, kept *peerFile, seeds []netip.Addr
 	pause := min(firstJoin, c.opts.RejoinEvery)
 	var said time.Time
 	for {
+		alone := c.size() == 1
 		tried, reached, err := c.joinOnce(ctx, c.targets(seeds))
+		if alone && reached > 0 {
+			c.dropHearsay()
+		}
 		err = cmp.Or(err, failed)
 		c.diagnose(seeds, tried > reached || failed != nil, err)
 		if (tried > 0 || failed != nil) && reached == 0 && c.Alive() == 1 && time.Since(said) >= logEvery && ctx.Err() == nil {
@@ -149,6 +153,10 @@ func (c *Cluster) targets(found []netip.AddrPort) []string {
 	shuffle(seeds)
 	shuffle(lost)
 	targets := append(seeds[:min(len(seeds), maxTargets-min(len(lost), maxTargets/4))], lost...)
+	if n := c.Alive(); n > largeCluster { // each attempt costs two whole states, so all members share maxTargets
+		shuffle(targets)
+		return targets[:min(len(targets), btoi(rand.IntN(n) < maxTargets))]
+	}
 	return targets[:min(len(targets), maxTargets)]
 }
 

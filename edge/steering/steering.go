@@ -19,7 +19,7 @@
 //
 // While five or more of a network's addresses, and a tenth of them, stall on some edge, and until its
 // viewers are back, each edge sends every other one a gossip packet every 3 s, with at most 1 KiB of
-// counts.
+// counts. In a large cluster it sends that to 64 others, and to all only while its own path is on trial.
 //
 // A viewer's turn to return lasts 90 s. It misses the turn if steering.ttl is too long for that, or the
 // former edge is at 80 %.

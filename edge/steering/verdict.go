@@ -9,6 +9,17 @@ import (
 // must not be changed. nil is none.
 type Verdicts map[netip.Prefix]map[string]Verdict
 
+// Concern reports whether there is a verdict about an edge. All other edges need the notes of such an edge,
+// while those of the rest are only for comparison, for which some of them will do.
+func (vs Verdicts) Concern(edge string) bool {
+	for _, byEdge := range vs {
+		if _, ok := byEdge[edge]; ok {
+			return true
+		}
+	}
+	return false
+}
+
 // A Verdict says which viewers of a network avoid an edge. Each viewer has a fixed lot for each edge,
 // from 0 to 100, so all edges pick the same viewers, and no more of them if they ask more often.
 type Verdict struct {

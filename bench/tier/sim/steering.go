@@ -57,7 +57,11 @@ func (w *world) steer(n *edgeNode, o *edge.Options) {
 			} else {
 				var note []byte
 				v, note = judge.Review(time.Now(), n.name, edge.Tallies(counter.Snapshot()), n.cluster.Notes())
-				n.cluster.Post(note)
+				if v.Concern(n.name) {
+					n.cluster.PostToAll(note)
+				} else {
+					n.cluster.Post(note)
+				}
 			}
 			verdicts.Store(&v)
 		}

@@ -121,11 +121,20 @@ func (q *qualitySteering) run(ctx context.Context) error {
 			continue
 		}
 		verdicts, note := judge.Review(time.Now(), q.name, edge.Tallies(q.audience.Snapshot()), q.cluster.Notes())
-		q.cluster.Post(note)
+		postNote(q.cluster, q.name, verdicts, note)
 		q.logChanges(q.Verdicts(), verdicts)
 		q.verdicts.Store(&verdicts)
 	}
 	return nil
+}
+
+// postNote sends the note of the named edge to the edges that need it.
+func postNote(c *cluster.Cluster, name string, verdicts steering.Verdicts, note []byte) {
+	if verdicts.Concern(name) {
+		c.PostToAll(note)
+	} else {
+		c.Post(note)
+	}
 }
 
 // logChanges logs when viewers of a network begin and cease to avoid this edge. The other edges log

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/backoff"
@@ -14,8 +15,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Records are sent in three ways. Each is sent to every member's peer listener, whose response
-// acknowledges it. Gossip carries it to members that this node cannot reach. And every few seconds
+// Records are sent in three ways. Each is sent to every member's peer listener, through relays in a
+// large cluster, and the response acknowledges it. Gossip carries it to members that this node cannot reach. And now and then
 // two nodes exchange their whole states, and each sends the other what it lacks. Records that no
 // member has any more are lost.
 
@@ -180,13 +181,6 @@ func (l *Ledger) acknowledged(s update) {
 	l.signal()
 }
 
-// syncAll sends new records to every member.
-func (l *Ledger) syncAll() {
-	for _, name := range l.opts.Members.Others() {
-		l.sync(name)
-	}
-}
-
 // sync exchanges records with a member until it has applied all that were received here. It does
 // nothing if that is running already.
 func (l *Ledger) sync(name string) {
@@ -246,8 +240,8 @@ func (l *Ledger) exchangeAll(ctx context.Context, name string) error {
 }
 
 // exchange sends a member the records that it lacks, and receives those that are missing here. More
-// reports whether another exchange is needed.
-func (l *Ledger) exchange(ctx context.Context, name string) (more bool, err error) {
+// reports whether another exchange is needed. The member relays the records to those in group.
+func (l *Ledger) exchange(ctx context.Context, name string, group ...string) (more bool, err error) {
 	p := l.opts.Members.Peer(name)
 	if p == nil {
 		return false, fmt.Errorf("%s is not a reachable member", name)
@@ -256,9 +250,13 @@ func (l *Ledger) exchange(ctx context.Context, name string) (more bool, err erro
 	defer cancel()
 	l.mu.Lock()
 	before := l.acks[name]
-	body := l.state(before, maxSend)
+	body, sent := l.state(before, maxSend), l.marks()
 	l.mu.Unlock()
-	resp, err := p.Serve(ctx, Letter(exchangePath, body))
+	req := Letter(exchangePath, body)
+	if len(group) > 0 {
+		req.Header.Set(relayField, strings.Join(group, " "))
+	}
+	resp, err := p.Serve(ctx, req)
 	if err != nil {
 		return false, err
 	}
@@ -276,6 +274,9 @@ func (l *Ledger) exchange(ctx context.Context, name string) (more bool, err erro
 		return false, errForm
 	}
 	missing := l.receiveAll(s, fromPeer)
+	if len(group) > 0 {
+		l.relayed(group, resp.Get(relayField), sent)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	moved := slices.ContainsFunc(s.marks, func(m mark) bool { return m.applied > before[m.id] })
@@ -295,6 +296,10 @@ func (l *Ledger) Exchange(ctx context.Context, req *web.Request) (*web.Response,
 		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}
 	}
 	l.receiveAll(s, fromPeer)
+	fields := []string{"Cache-Control", "no-store"}
+	if group := req.Header.Get(relayField); group != "" {
+		fields = append(fields, relayField, l.relay(ctx, group, s.marks))
+	}
 	l.awaitApplied(ctx, s)
 	has := map[runID]uint64{}
 	for _, m := range s.marks {
@@ -302,7 +307,7 @@ func (l *Ledger) Exchange(ctx context.Context, req *web.Request) (*web.Response,
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return web.NewResponse(http.StatusOK, web.Bytes(l.state(has, maxState)), "Cache-Control", "no-store"), nil
+	return web.NewResponse(http.StatusOK, web.Bytes(l.state(has, maxState)), fields...), nil
 }
 
 // awaitApplied waits, for a moment, until all records that s names are applied, and remembers that

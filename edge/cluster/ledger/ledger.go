@@ -93,6 +93,7 @@ type Ledger struct {
 	acks      map[string]map[runID]uint64
 	knownSums []uint64 // sums of other nodes whose records are all applied here
 	syncing   map[string]bool
+	passes    int // of syncAll: one that runs, and one that waits for it
 	catchUps  map[string]*catchUp
 	saved     time.Time
 	refusedAt map[string]time.Time // when a refusal was logged last, by reason

@@ -16,6 +16,10 @@ import (
 // A Network is an in-memory network. It has no sockets, so that a cluster can run under a fake
 // clock, and it can be split. The zero Network is ready to use.
 type Network struct {
+	// Observe is called with each packet and each write to a stream, and the names of the two nodes.
+	// It may be nil, and must not change once there is a Transport.
+	Observe func(from, to string, stream bool, size int)
+
 	mu    sync.Mutex // guards all below
 	nodes map[string]*endpoint
 	side  map[string]int // by name: group of a node in a split network; nil: the network is not split
@@ -95,6 +99,12 @@ func (n *Network) streamDelay(packets int, first time.Duration) (took time.Durat
 	return took
 }
 
+func (n *Network) observe(from, to *endpoint, stream bool, size int) {
+	if n.Observe != nil {
+		n.Observe(from.name, to.name, stream, size)
+	}
+}
+
 // Reaches reports whether two nodes are on the same side of a cut, by their names.
 func (n *Network) Reaches(a, b string) bool {
 	n.mu.Lock()
@@ -147,6 +157,7 @@ func (w *endpoint) WriteToAddress(b []byte, a memberlist.Address) (time.Time, er
 	now := time.Now()
 	delay, lost := w.network.packetDelay()
 	if to, err := w.network.reach(w, a.Addr); err == nil && !lost {
+		w.network.observe(w, to, false, len(b))
 		b = slices.Clone(b)
 		if delay == 0 {
 			to.arrive(b, w.ip)
@@ -192,8 +203,8 @@ func (w *endpoint) DialAddressTimeout(a memberlist.Address, timeout time.Duratio
 	late := time.NewTimer(timeout)
 	defer late.Stop()
 	select {
-	case to.streams <- &stream{Conn: far, network: w.network}:
-		return &stream{Conn: near, network: w.network}, nil
+	case to.streams <- &stream{far, w.network, to, w}:
+		return &stream{near, w.network, w, to}, nil
 	case <-to.closed:
 		return nil, fmt.Errorf("connection to %s refused", a.Addr)
 	case <-late.C:
@@ -211,7 +222,8 @@ const (
 // A stream is one end of a connection. Writes take as long as on a real network.
 type stream struct {
 	net.Conn
-	network *Network
+	network  *Network
+	from, to *endpoint
 }
 
 // Write implements [net.Conn].
@@ -220,6 +232,7 @@ func (t *stream) Write(p []byte) (int, error) {
 	if took := t.network.streamDelay(1+len(p)/1400, dataAgain+2*delay); took > 0 {
 		time.Sleep(min(took, maxStreamDelay))
 	}
+	t.network.observe(t.from, t.to, true, len(p))
 	return t.Conn.Write(p)
 }
 
