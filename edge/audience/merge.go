@@ -148,7 +148,7 @@ func stayers(c *Channel, part int, latest map[uint64]sighting) []int {
 // the time between their segments from different edges. So it is held between two bounds: the viewers of both merges
 // have watched for as long as their latest segments are apart, and the others at most since the earlier merge.
 func (m *Merged) WatchedSince(before *Merged, sum time.Duration) time.Duration {
-	if len(m.Edges) < 2 || len(before.Edges) == 0 || m.Viewers == 0 {
+	if len(m.Edges) < 2 && m.Distinct() == 1 || len(before.Edges) == 0 || m.Viewers == 0 {
 		return sum
 	}
 	began := slices.MinFunc(before.Edges, func(a, b Part) int { return a.at.Compare(b.at) }).at.UnixMilli()
@@ -179,7 +179,7 @@ func (m *Merged) WatchedSince(before *Merged, sum time.Duration) time.Duration {
 func (m *Merged) Distinct() float64 {
 	var sum int
 	for _, p := range m.Edges {
-		sum += p.Own.Viewers
+		sum += p.Own.Viewers + p.Own.Twice
 	}
 	if sum == 0 {
 		return 1

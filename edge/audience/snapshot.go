@@ -29,6 +29,7 @@ type Channel struct {
 	Viewers int
 	Groups  []Group // the viewers by rendition and country
 	Quality Quality
+	Twice   int // after [Join]: by how much the sum of the edges' own counts exceeds Viewers. It is not in the wire form
 
 	// Bytes were sent and Watched was watched since Since. An edge that has forgotten the channel begins anew.
 	Since   time.Time

@@ -5,7 +5,7 @@
 // its square; and that no request waits for the disk.
 //
 // The keeper's round costs two requests for each edge, and more with over a thousand channels or for an
-// edge that lacks earlier days. These requests neither mark an edge as failing nor clear that mark. An
+// edge that lacks earlier days. In a large cluster most of them are made by relays. These requests neither mark an edge as failing nor clear that mark. An
 // edge that refuses them, as an older weir does, is retried after a minute, or at once if it left
 // in order and came back. Above 16,384 viewers of a channel an edge sends 8,000 to 16,384 hashes, and
 // all edges pick the same viewers. The last hour's counts are on every edge too, but only in memory.
@@ -19,6 +19,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math/bits"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -88,6 +89,7 @@ func (c *Census) RunDisk(ctx context.Context) error {
 // Run does the keeper's rounds whenever it is this edge's turn, until ctx is done. Then it counts a last time,
 // and waits for other edges for lastTimeout at most.
 func (c *Census) Run(ctx context.Context) error {
+	c.led.Store(new(time.Now())) // a keeper could not collect before
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { c.others.watch(ctx, c.o.Peers) })
@@ -109,13 +111,13 @@ func (c *Census) Run(ctx context.Context) error {
 // there are, the longer it waits, so that not all edges step in at once. [cluster.Cluster.Keeper] would not do: it
 // may pick an edge whose release does not count viewers.
 func (c *Census) keeps(peers []cluster.Peer) bool {
-	var ahead time.Duration
+	var ahead uint
 	for _, p := range peers {
 		if p.Name() < c.o.Edge {
 			ahead++
 		}
 	}
-	return ahead == 0 || time.Since(*c.led.Load()) > min(ahead, 4)*step+step/2
+	return ahead == 0 || time.Since(*c.led.Load()) > time.Duration(min(int(ahead), 1+bits.Len(ahead)))*step+step/2
 }
 
 func (c *Census) round(ctx context.Context, peers []cluster.Peer, at time.Time) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/edge/audience"
+	"weir/edge/cluster"
 	"weir/edge/cluster/ledger"
 )
 
@@ -280,13 +281,14 @@ func FuzzRequest(f *testing.F) {
 	p := (&content{ref: ref{"2026-12-26", 1, 1}, Rows: []row{{Channel: "news", Peak: 1, Bytes: 1}}}).page()
 	for _, q := range []request{
 		{Snapshot: true, Collect: &collection{"e0", 1, 2, 1, false}}, {History: &span{"news", 5}}, {Want: []uint64{1}, Digests: new(digests)},
+		{Snapshot: true, Collect: &collection{"e0", 1, 2, 1, false}, Relay: []relayed{{Edge: "e2", Got: 1}}},
 		{Slot: slotOf(time.Now()), Counts: []count{{"news", 1, 0.5}}, Pages: [][]byte{p.data}},
 	} {
 		text, _ := json.Marshal(q)
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		c := New(Options{Edge: "e1", Own: noAudience{}})
+		c := New(Options{Edge: "e1", Own: noAudience{}, Peers: func() []cluster.Peer { return nil }})
 		if resp, err := c.Serve(t.Context(), ledger.Letter(Path, text)); err == nil {
 			resp.Close()
 		}

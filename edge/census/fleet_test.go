@@ -1,6 +1,7 @@
 package census
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
+	"weir/edge/cluster/ledger"
 	"weir/internal/api"
 	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
@@ -34,6 +36,7 @@ type fleet struct {
 	mu       sync.Mutex // guards what follows
 	edges    map[string]*testEdge
 	older    []string                    // members of an earlier release
+	noRelay  string                      // a member of a release that counts viewers and does not relay
 	silent   []string                    // members that never answer
 	fault    func(from, to string) fault // nil: none
 	requests map[string]int              // by the edge that is asked
@@ -200,9 +203,10 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 	}
 	var e *testEdge
 	var how fault
-	var older bool
+	var older, noRelay bool
 	l.f.change(func() {
 		l.f.requests[l.to]++
+		noRelay = l.f.noRelay == l.to
 		if e, older = l.f.edges[l.to], slices.Contains(l.f.older, l.to); l.f.fault != nil {
 			how = l.f.fault(l.from, l.to)
 		}
@@ -218,6 +222,10 @@ func (l *link) Serve(ctx context.Context, req *web.Request) (*web.Response, erro
 		return nil, ctx.Err()
 	case e == nil || how == unreachable:
 		return nil, errors.New("connection refused")
+	}
+	if noRelay {
+		body, _ := io.ReadAll(req.Body)
+		req = ledger.Letter(Path, bytes.Replace(body, []byte(`"relay"`), []byte(`"unknown"`), 1))
 	}
 	resp, err := e.Serve(ctx, req)
 	if how == responseHangs {

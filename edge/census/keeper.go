@@ -6,10 +6,12 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
+	"weir/edge/cluster/fanout"
 )
 
 // A keeper collects the usage of all edges and adds it to the totals. Every edge has one, and as a rule only one
@@ -24,6 +26,7 @@ type keeper struct {
 	got    map[string]receipt          // by edge
 	owing  map[string]time.Time        // by edge: when its response has not arrived, unless a later one has
 	before map[string]*audience.Merged // the last round's channels
+	relays bool                        // they came through relays
 }
 
 // A receipt is the last response of an edge.
@@ -52,22 +55,33 @@ func (k *keeper) collect(ctx context.Context, peers []cluster.Peer) *harvest {
 	k.round++
 	responses, older := k.query(ctx, peers, false)
 	h := &harvest{usage: make(map[string]usage), seamless: make(map[string]bool), older: older}
-	var snapshots []*audience.Snapshot
-	add := func(edge string, r *reading, s *audience.Snapshot) {
-		last := k.got[edge]
-		h.seamless[edge] = last.round == k.round-1 && last.snapshot == r.From
-		k.got[edge], snapshots = receipt{k.round, s.At.UnixNano(), time.Now()}, append(snapshots, s)
-		h.add(r)
-	}
 	if r, s, err := k.meter.read(k.request(k.writer.edge, false)); err == nil {
-		add(k.writer.edge, r, s)
+		responses[k.writer.edge] = &response{Reading: r, snapshot: s}
 	}
-	for i, a := range responses {
-		if a != nil {
-			add(peers[i].Name(), a.Reading, a.snapshot)
-			h.responded = append(h.responded, peers[i])
+	var snapshots []*audience.Snapshot
+	relays, whole := false, true
+	for _, name := range slices.Sorted(maps.Keys(responses)) {
+		a := responses[name]
+		edges := a.Relayed
+		if relays = relays || len(edges) > 0; len(edges) == 0 {
+			edges = []relayed{{Edge: name, From: a.Reading.From, At: a.snapshot.At.UnixNano()}}
 		}
+		for _, e := range edges {
+			last := k.got[e.Edge]
+			h.seamless[e.Edge] = last.round == k.round-1 && last.snapshot == e.From
+			k.got[e.Edge], whole = receipt{k.round, e.At, time.Now()}, whole && h.seamless[e.Edge]
+		}
+		snapshots = append(snapshots, a.snapshot)
+		h.add(a.Reading)
 	}
+	for _, r := range k.got {
+		whole = whole && r.round != k.round-1
+	}
+	if !whole && (relays || k.relays) { // a joined snapshot does not say which channels the odd edge has
+		k.before = nil
+	}
+	k.relays = relays
+	h.responded = slices.DeleteFunc(slices.Clone(peers), func(p cluster.Peer) bool { return k.got[p.Name()].round != k.round })
 	// Later than the edge forgets its offer: else it would send again what has arrived.
 	maps.DeleteFunc(k.got, func(_ string, r receipt) bool { return time.Since(r.at) > 2*offerMemory })
 	h.channels = audience.Merge(snapshots)
@@ -81,38 +95,47 @@ func (k *keeper) settle(ctx context.Context, peers []cluster.Peer) *harvest {
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p cluster.Peer) bool { return k.owing[p.Name()].IsZero() })
 	h := &harvest{usage: make(map[string]usage)}
 	responses, _ := k.query(ctx, peers, true)
-	for i, a := range responses {
-		if a != nil {
-			k.got[peers[i].Name()] = receipt{round: k.round, at: time.Now()}
-			h.add(a.Reading)
-		}
+	for name, a := range responses {
+		k.got[name] = receipt{round: k.round, at: time.Now()}
+		h.add(a.Reading)
 	}
 	return h
 }
 
-// query returns the responses of peers, nil for those that gave none, and how many are of an earlier release. It waits
-// for askTimeout in all.
-func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) (responses []*response, older int) {
+// query returns the responses of peers by their names, and how many are of an earlier release. An edge that has
+// responded to a relay is in the relay's response. It waits for requestTimeout in all.
+func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) (responses map[string]*response, older int) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	responses, errs := make([]*response, len(peers)), make([]error, len(peers))
-	each(peers, func(i int, p cluster.Peer) {
-		responses[i], errs[i] = k.others.query(ctx, p, &request{Snapshot: !settle, Collect: k.request(p.Name(), settle)})
-	})
-	for i, p := range peers {
-		if responses[i] != nil && responses[i].Reading == nil {
-			responses[i] = nil
+	responses = make(map[string]*response)
+	var mu sync.Mutex // guards responses, older and k.owing
+	ask := func(ctx context.Context, group []cluster.Peer) (left []cluster.Peer) {
+		name := group[0].Name()
+		q := &request{Snapshot: !settle, Collect: k.request(name, settle)}
+		for _, p := range group[1:] {
+			q.Relay = append(q.Relay, relayed{Edge: p.Name(), Got: k.got[p.Name()].round})
 		}
-		refused := errors.Is(errs[i], errOlder)
-		if refused {
+		a, err := k.others.query(ctx, group[0], q)
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case err == nil && a.Reading != nil:
+			responses[name] = a
+			delete(k.owing, name)
+			for _, r := range a.Relayed {
+				delete(k.owing, r.Edge)
+			}
+			return unreached(group[1:], a)
+		case len(group) > 1: // each is asked again
+		case errors.Is(err, errOlder):
 			older++
+			delete(k.owing, name)
+		default:
+			k.owing[name] = time.Now()
 		}
-		if responses[i] == nil && !refused {
-			k.owing[p.Name()] = time.Now()
-		} else {
-			delete(k.owing, p.Name())
-		}
+		return group
 	}
+	fanout.Each(ctx, peers, ask, func(p cluster.Peer) { ask(ctx, []cluster.Peer{p}) })
 	maps.DeleteFunc(k.owing, func(_ string, at time.Time) bool { return time.Since(at) > offerMemory })
 	return responses, older
 }

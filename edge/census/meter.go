@@ -62,7 +62,7 @@ func (m *meter) read(c *collection) (*reading, *audience.Snapshot, error) {
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.offers, func(_ uint64, o offer) bool { return time.Since(o.at) > offerMemory })
 	sent := m.offers[c.Run]
-	if c.Round <= sent.round {
+	if c.Round < sent.round { // the same round comes twice if a relay has failed
 		return nil, nil, errLate
 	}
 	s := m.last

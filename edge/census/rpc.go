@@ -40,6 +40,8 @@ type request struct {
 	Pages   [][]byte `json:"pages,omitempty"`   // take them
 	Digests *digests `json:"digests,omitempty"` // of the sender's book: say in what yours differs
 	Want    []uint64 `json:"want,omitempty"`    // send the pages with these IDs
+
+	Relay []relayed `json:"relay,omitempty"` // send the collection, or the counts and pages, on to these edges
 }
 
 // A response is one line of JSON, and after it the wire form of the snapshot if that was requested.
@@ -50,11 +52,14 @@ type response struct {
 	Digests *digests `json:"digests,omitempty"`
 	Refs    []ref    `json:"refs,omitempty"` // of the pages whose digests differ
 
+	Relayed []relayed `json:"relayed,omitempty"` // the edges that have responded; the reading and the snapshot are those of all
+	Twice   []int     `json:"twice,omitempty"`   // of the channels of that snapshot
+
 	snapshot *audience.Snapshot
 }
 
 // Serve responds to another edge whose signature was verified.
-func (c *Census) Serve(_ context.Context, req *web.Request) (*web.Response, error) {
+func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	body, err := ledger.ReadLetter(req, maxRequest)
 	if err != nil {
 		return nil, err
@@ -66,6 +71,9 @@ func (c *Census) Serve(_ context.Context, req *web.Request) (*web.Response, erro
 	}
 	if err != nil {
 		return nil, &web.Error{Status: http.StatusBadRequest, Reason: "form", Err: err}
+	}
+	if len(q.Relay) > 0 {
+		c.relay(ctx, &q, a)
 	}
 	text, err := json.Marshal(a)
 	if err != nil {
@@ -92,6 +100,9 @@ func query(ctx context.Context, p cluster.Peer, q *request) (*response, error) {
 	if err = json.Unmarshal(line, &a); err == nil && q.Snapshot {
 		if a.snapshot, err = audience.ParseSnapshot(form); err == nil {
 			a.snapshot.Edge = p.Name()
+			for i := range min(len(a.Twice), len(a.snapshot.Channels)) {
+				a.snapshot.Channels[i].Twice = max(a.Twice[i], 0)
+			}
 		}
 	}
 	if err != nil {

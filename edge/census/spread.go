@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"weir/edge/cluster"
+	"weir/edge/cluster/fanout"
 )
 
 const (
@@ -39,20 +40,39 @@ func batch(slot int64, counts []count, pages []*page) []request {
 // spread sends news to peers, and makes their books and this edge's the same. What fails or does not fit into the
 // time is done by a later call.
 func (c *Census) spread(ctx context.Context, peers []cluster.Peer, news []request) {
-	each(peers, func(_ int, p cluster.Peer) {
-		if err := c.reconcile(ctx, p, news); err != nil {
+	fanout.Each(ctx, peers, func(ctx context.Context, group []cluster.Peer) []cluster.Peer {
+		left, err := c.reconcile(ctx, group[0], news, slices.Clone(group[1:])...)
+		if err != nil {
+			return group
+		}
+		return left
+	}, func(p cluster.Peer) {
+		if _, err := c.reconcile(ctx, p, news); err != nil {
 			c.o.Log.Debug("an edge did not take the totals of viewers", "peer", p.Name(), "error", err)
 		}
 	})
 }
 
-func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request) error {
+// reconcile does that for one peer, which relays the news to the edges in rest. It returns those of them that
+// have not received all.
+func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request, rest ...cluster.Peer) (left []cluster.Peer, err error) {
 	own := c.book.digest()
 	news = slices.Clone(news)
 	news[len(news)-1].Digests = own
-	a, err := c.send(ctx, p, news)
-	if err != nil || a.Digests == nil || *a.Digests == *own {
-		return err
+	var a *response
+	for _, q := range news {
+		for _, edge := range rest {
+			q.Relay = append(q.Relay, relayed{Edge: edge.Name()})
+		}
+		if a, err = c.send(ctx, p, []request{q}); err != nil {
+			return nil, err
+		}
+		failed := unreached(rest, a)
+		left = append(left, failed...)
+		rest = slices.DeleteFunc(rest, func(p cluster.Peer) bool { return slices.Contains(failed, p) })
+	}
+	if a.Digests == nil || *a.Digests == *own {
+		return left, nil
 	}
 	theirs := make(map[uint64]uint64, len(a.Refs))
 	var want []uint64
@@ -70,7 +90,7 @@ func (c *Census) reconcile(ctx context.Context, p cluster.Peer, news []request) 
 		requests = append(requests, batch(0, nil, give)...)
 	}
 	_, err = c.send(ctx, p, requests)
-	return err
+	return left, err
 }
 
 // send makes requests in turn, takes the pages in the responses, and returns the last response.

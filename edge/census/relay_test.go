@@ -1,0 +1,51 @@
+package census
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/bench/tier"
+)
+
+// Seventy edges count through relays, of which e02 is the first. The bill is that of a small cluster,
+// whatever happens to a relay or to an edge behind it.
+func TestRelaysCountEachViewerAndByteOnce(t *testing.T) {
+	tier.Long(t)
+	const viewers, all = 140, 140 * 58 * time.Second
+	f := func(name string, edgeOf func(viewer, turn int) int, least time.Duration, chart bool, how func(from, to string) fault) {
+		t.Run(name, func(t *testing.T) {
+			inFleet(t, edgeNames(70), func(f *fleet) {
+				f.watch(viewers, 20*time.Second, edgeOf)
+				f.change(func() { f.fault = how })
+				f.watch(viewers, 20*time.Second, edgeOf)
+				f.change(func() { f.fault = nil })
+				f.watch(viewers, 20*time.Second, edgeOf)
+				if got := f.chart("e05", "news"); chart && got != "00:00:10 "+strings.Repeat("140 ", 6) {
+					t.Error(got)
+				}
+				time.Sleep(3 * step)
+				f.bill(viewers, least, all, 0)
+			})
+		})
+	}
+	f("viewers who alternate between all edges", roundRobin, all-viewers*step, true, nil)
+	f("a relay's responses are lost", staying, all, false, func(_, to string) fault { return map[string]fault{"e02": responseLost}[to] })
+	f("a relay reaches no edge", staying, all, true, func(from, _ string) fault { return map[string]fault{"e02": hangs}[from] })
+	rng := rand.New(rand.NewPCG(2, 3))
+	f("anything", staying, all, false, func(_, _ string) fault { return fault(rng.IntN(5)) })
+}
+
+// A release that does not know relaying ignores that part of a request, and the keeper asks the group itself.
+func TestAnOlderReleaseRelaysNothing(t *testing.T) {
+	inFleet(t, edgeNames(70), func(f *fleet) {
+		f.change(func() { f.noRelay = "e02" })
+		f.watch(140, 12*time.Second, staying)
+		if got := f.chart("e05", "news"); got != "00:00:10 140 " {
+			t.Error(got)
+		}
+		time.Sleep(step)
+		f.bill(140, 140*10*time.Second, 140*10*time.Second, 0)
+	})
+}
