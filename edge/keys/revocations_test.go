@@ -170,7 +170,7 @@ func TestAFastClockErasesNoRevocation(t *testing.T) {
 		r, puller := openRevocations(t, file), NewRevoker(RevokerOptions{Revocations: openRevocations(t, other)})
 		r.add(revocation("bob"))
 		r.close()
-		if saves, err := puller.pullFrom(t.Context(), namedRevoker{NewRevoker(RevokerOptions{Revocations: r})}); !saves || err != nil {
+		if saves, _, err := puller.pullFrom(t.Context(), namedRevoker{NewRevoker(RevokerOptions{Revocations: r})}, ""); !saves || err != nil {
 			t.Error(saves, err)
 		}
 		puller.close()

@@ -9,13 +9,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weir/edge/cluster"
+	"weir/edge/cluster/fanout"
 	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/web"
@@ -28,6 +31,7 @@ const RevocationsPath = "/-/revocations"
 
 const (
 	maxRevocationsText = 64 << 20        // bytes of all of them in JSON
+	maxSources         = 8               // edges that one pulls from
 	pullInterval       = time.Second     // between looks for edges that joined
 	pullTimeout        = 5 * time.Second // for one edge
 	saveTimeout        = 2 * time.Second // for the disk, before a revocation is reported as not saved
@@ -40,6 +44,9 @@ const (
 
 // savesField is in the response to a pull if the edge keeps revocations in a file.
 const savesField = "Weir-Saves"
+
+// pullerField has the name of the edge that pulls.
+const pullerField = "Weir-Puller"
 
 // Ledger distributes records to all edges of a cluster.
 type Ledger interface {
@@ -70,6 +77,9 @@ type Revoker struct {
 
 	began  time.Time
 	pulled atomic.Pointer[map[string]bool] // the edges that have answered a pull since they joined: whether each has a file
+
+	differing sync.Map    // when an edge that knows other revocations has pulled, by its name
+	pulledBy  atomic.Bool // one was added
 }
 
 func NewRevoker(o RevokerOptions) *Revoker {
@@ -139,29 +149,46 @@ func (r *Revoker) issue(x token.Revocation) (_ token.Revocation, record cluster.
 // All returns what is in force.
 func (r *Revoker) All() []token.Revocation { return r.Set.All(time.Now()) }
 
-// Pull requests all revocations from each edge that joins, until ctx is done. Pulling from one alone
-// would not do: it may have been started a moment ago itself.
+// Pull requests all revocations from some other edges, until ctx is done. Pulling from one alone would
+// not do: it may have been started a moment ago itself. An edge that finds a puller's revocations to
+// differ pulls from that one in turn, and an edge that has learned any pulls from its sources again. So
+// what one edge knows reaches all, and edges that agree send nothing.
 func (r *Revoker) Pull(ctx context.Context, m Members) error {
-	lost := r.lost.Load()
+	lost, learned := r.lost.Load(), false
 	for {
 		before, pulled := *r.pulled.Load(), map[string]bool{}
-		if now := r.lost.Load(); now != lost {
-			before, lost = nil, now
-		}
-		for _, member := range m.Members() {
-			peer := m.Named(member.Name)
-			if peer == nil { // this edge, or one that cannot be reached now
-				continue
+		again := learned || r.lost.Load() != lost
+		lost, learned = r.lost.Load(), false
+		pull := func(peer cluster.Peer, self string) {
+			dropped := r.Set.Dropped()
+			saves, added, err := r.pullFrom(ctx, peer, self)
+			learned = learned || added > 0 && r.Set.Dropped() == dropped // two full edges would displace each other's for ever
+			if err != nil {
+				r.log.Debug("an edge did not send its revocations", "peer", peer.Name(), "error", err)
+			} else if self != "" {
+				pulled[peer.Name()] = saves
 			}
-			if saves, ok := before[member.Name]; ok {
-				pulled[member.Name] = saves
-			} else if saves, err := r.pullFrom(ctx, peer); err == nil {
-				pulled[member.Name] = saves
+		}
+		all := m.Members()
+		self, peers := sourcesAmong(all, m.Named, before)
+		for _, peer := range peers {
+			if saves, ok := before[peer.Name()]; ok && !again {
+				pulled[peer.Name()] = saves
 			} else {
-				r.log.Debug("an edge did not send its revocations", "peer", member.Name, "error", err)
+				pull(peer, self)
 			}
 		}
 		r.pulled.Store(&pulled)
+		r.differing.Range(func(name, since any) bool {
+			peer := m.Named(name.(string))
+			if peer != nil || time.Since(since.(time.Time)) > time.Minute { // gossip may not have told of it yet
+				r.differing.Delete(name)
+			}
+			if peer != nil {
+				pull(peer, "") // unnamed, or two edges that never agree would pull for ever
+			}
+			return true
+		})
 		pause := pullInterval
 		if r.Starting() {
 			pause = startInterval
@@ -169,38 +196,61 @@ func (r *Revoker) Pull(ctx context.Context, m Members) error {
 		if !backoff.Sleep(ctx, pause) {
 			return nil
 		}
+		// A look takes time in proportion to the members, so an idle edge of a large cluster looks less often.
+		for n := len(all) / fanout.Direct; n > 0 && !learned && len(pulled) > 0 && !r.pulledBy.Swap(false); n-- {
+			backoff.Sleep(ctx, pullInterval)
+		}
 	}
 }
 
-// pullFrom learns what another edge knows, and whether it has a file.
-func (r *Revoker) pullFrom(ctx context.Context, peer cluster.Peer) (saves bool, err error) {
+// sourcesAmong returns this edge's name and the edges to pull from: the next two by name, which join all
+// edges into a ring, then those that it has pulled from, then random ones, which make the ways short.
+func sourcesAmong(all []cluster.Member, named func(string) cluster.Peer, pulled map[string]bool) (self string, peers []cluster.Peer) {
+	at := max(slices.IndexFunc(all, func(m cluster.Member) bool { return m.Self }), 0)
+	for i := range all {
+		if peer := named(all[(at+i)%len(all)].Name); peer != nil { // nil: this edge, or one that cannot be reached now
+			peers = append(peers, peer)
+		}
+	}
+	for i := min(2, len(peers)); i < min(maxSources, len(peers)); i++ {
+		j := slices.IndexFunc(peers[i:], func(p cluster.Peer) bool { _, ok := pulled[p.Name()]; return ok })
+		if j < 0 {
+			j = rand.IntN(len(peers) - i)
+		}
+		peers[i], peers[i+j] = peers[i+j], peers[i]
+	}
+	return all[at].Name, peers[:min(maxSources, len(peers))]
+}
+
+// pullFrom learns what another edge knows, and whether it has a file. Self is the name to pull back from; "": none.
+func (r *Revoker) pullFrom(ctx context.Context, peer cluster.Peer, self string) (saves bool, added int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	resp, err := peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: RevocationsPath, Query: digest(r.list())})
+	resp, err := peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: RevocationsPath, Query: digest(r.list()), Header: web.NewHeader(pullerField, self)})
 	if err != nil {
-		return false, err
+		return false, 0, err
 	}
 	defer resp.Close()
 	saves = resp.Header.Has(savesField)
 	switch {
 	case resp.Status == http.StatusNoContent, resp.Status == http.StatusNotFound: // it knows the same, or is of an older version
-		return saves, nil
+		return saves, 0, nil
 	case resp.Status != http.StatusOK || resp.Body == nil:
-		return false, fmt.Errorf("answered %d", resp.Status)
+		return false, 0, fmt.Errorf("answered %d", resp.Status)
 	}
 	text, err := web.ReadAll(ctx, resp.Body, maxRevocationsText)
 	if err != nil {
-		return false, err
+		return false, 0, err
 	}
 	var all []token.Revocation
 	if err := json.Unmarshal(text, &all); err != nil {
-		return false, err
+		return false, 0, err
 	}
-	added, err := r.addAll(all)
+	added, err = r.addAll(all)
 	if added > 0 {
 		r.log.Debug("learned revocations from another edge", "peer", peer.Name())
 	}
-	return saves, err
+	return saves, added, err
 }
 
 // Serve responds to another edge that pulls. It sends a digest of what it knows.
@@ -212,6 +262,10 @@ func (r *Revoker) Serve(_ context.Context, req *web.Request) (*web.Response, err
 	}
 	if req.Query == digest(text) {
 		return web.NewResponse(http.StatusNoContent, nil, fields...), nil
+	}
+	if name := req.Header.Get(pullerField); name != "" {
+		r.differing.Store(strings.Clone(name), time.Now())
+		r.pulledBy.Store(true)
 	}
 	return web.NewResponse(http.StatusOK, web.Bytes(text), append(fields, "Content-Type", "application/json", "Cache-Control", "no-store")...), nil
 }

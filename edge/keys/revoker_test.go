@@ -2,11 +2,14 @@ package keys
 
 import (
 	"context"
+	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"weir/edge/cluster"
 	"weir/internal/synctest"
+	"weir/internal/web"
 )
 
 // lateMember is a cluster whose only other edge appears at a time.
@@ -45,4 +48,67 @@ func TestAStartingEdgeWaitsForRevocations(t *testing.T) {
 			}
 		})
 	}
+}
+
+// ring is a cluster as one of its edges sees it.
+type ring struct {
+	self  int
+	edges []*Revoker
+	pulls *atomic.Int32
+}
+
+func (r ring) Members() (all []cluster.Member) {
+	for i := range r.edges {
+		all = append(all, cluster.Member{Name: strconv.Itoa(i), Self: i == r.self})
+	}
+	return all
+}
+
+func (r ring) Named(name string) cluster.Peer {
+	if i, _ := strconv.Atoi(name); i != r.self {
+		return ringPeer{r, i}
+	}
+	return nil
+}
+
+type ringPeer struct {
+	ring
+	to int
+}
+
+func (p ringPeer) Name() string { return strconv.Itoa(p.to) }
+
+func (p ringPeer) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	p.pulls.Add(1)
+	return p.edges[p.to].Serve(ctx, req)
+}
+
+// All edges have lost power, and the only one with a file starts last. Though each pulls from few, none
+// serves the revoked viewer for long, and then they are silent.
+func TestWhatOneEdgeKnowsReachesAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		edges, pulls := make([]*Revoker, 70), new(atomic.Int32)
+		for i := range edges {
+			edges[i] = NewRevoker(RevokerOptions{Revocations: openRevocations(t, "")})
+		}
+		for i, r := range edges[1:] {
+			go func() { _ = r.Pull(ctx, ring{i + 1, edges, pulls}) }()
+		}
+		time.Sleep(5 * time.Second)
+		edges[0].add(revocation("ann"))
+		go func() { _ = edges[0].Pull(ctx, ring{0, edges, pulls}) }()
+		time.Sleep(15 * time.Second)
+		before := pulls.Load()
+		time.Sleep(10 * time.Second)
+		for i, r := range edges {
+			if len(r.All()) != 1 {
+				t.Errorf("edge %d does not know", i)
+			}
+		}
+		if now := pulls.Load(); now != before || int(now) > 3*maxSources*len(edges) {
+			t.Errorf("%d pulls, and %d later", before, now)
+		}
+	})
 }
