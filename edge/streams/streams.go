@@ -92,6 +92,11 @@ func (p *Places) Seen(r Report, now time.Time) (ended bool) {
 // Due returns the reports that are due, and forgets places that are not in use any more. It should
 // be called about once a second.
 func (p *Places) Due(now time.Time) (due []Report) {
+	return p.DueOf(now, func(ID) bool { return true })
+}
+
+// DueOf is Due for some customers. The reports of the others stay due.
+func (p *Places) DueOf(now time.Time, some func(customer ID) bool) (due []Report) {
 	for i := range p.shards {
 		s := &p.shards[i]
 		s.mu.Lock()
@@ -100,7 +105,7 @@ func (p *Places) Due(now time.Time) (due []Report) {
 			case now.Sub(x.Seen) >= Idle:
 				delete(s.places, id)
 				p.n.Add(-1)
-			case x.Seen.After(x.told) && now.Sub(x.told) >= again:
+			case x.Seen.After(x.told) && now.Sub(x.told) >= again && some(x.Customer):
 				x.told = now
 				due = append(due, x.Report)
 			}

@@ -282,7 +282,7 @@ func (e *edgeNode) openEdge(cfg *config.Edge) (err error) {
 		alive, keeper = e.cluster.Alive, e.cluster.Keeper
 	}
 	e.capacity = &capacity{config: e.live.get, meter: &e.meter, cache: e.cache, members: alive}
-	e.streams = newStreamLimit(keeper, func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }, e.log, e.o.Registry)
+	e.streams = newStreamLimit(keeper, alive, func() bool { return e.live.get().Tokens.Streams == config.StreamsRefuseNewest }, e.log, e.o.Registry)
 	e.life.background("streams", e.streams.Run)
 	e.audience = audience.New(audience.Options{Edge: e.name, Country: e.countries.Lookup, Registerer: e.o.Registry})
 	e.life.background("audience", e.audience.Run)

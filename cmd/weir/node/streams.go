@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"hash/maphash"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -24,6 +25,7 @@ const streamsPath = "/-/streams"
 const (
 	reportInterval = time.Second
 	reportTimeout  = 2 * time.Second // for one peer to answer
+	reportsAtOnce  = 100             // about how many edges get a report in each interval
 	maxPlaces      = 1 << 20         // at this edge, and as many that it counts
 )
 
@@ -38,10 +40,15 @@ type streamLimit struct {
 	keeper  func(key string) (peer cluster.Peer, self bool) // which edge counts
 	newest  func() bool                                     // the newest place is refused, not the oldest
 	log     *slog.Logger
+
+	edges func() int // how many the cluster has
+	order maphash.Seed
+	ticks uint64 // used by report only
 }
 
-func newStreamLimit(keeper func(string) (cluster.Peer, bool), refuseNewest func() bool, log *slog.Logger, reg prometheus.Registerer) *streamLimit {
-	l := &streamLimit{Places: streams.NewPlaces(maxPlaces), counter: streams.NewCounter(maxPlaces), keeper: keeper, newest: refuseNewest, log: log}
+func newStreamLimit(keeper func(string) (cluster.Peer, bool), edges func() int, refuseNewest func() bool, log *slog.Logger, reg prometheus.Registerer) *streamLimit {
+	l := &streamLimit{Places: streams.NewPlaces(maxPlaces), counter: streams.NewCounter(maxPlaces), keeper: keeper, newest: refuseNewest, log: log,
+		edges: edges, order: maphash.MakeSeed()}
 	l.ended = newStreamMetrics(reg, l.Places, l.counter)
 	return l
 }
@@ -56,14 +63,15 @@ func (l *streamLimit) Run(ctx context.Context) error {
 
 func (l *streamLimit) report(ctx context.Context) {
 	now := time.Now()
-	due := l.Places.Due(now)
+	l.ticks++
+	due := l.Places.DueOf(now, l.inTurn)
 	if len(due) == 0 {
 		return
 	}
 	own := due[:0:0]
 	others := map[cluster.Peer][]streams.Report{}
 	for _, r := range due {
-		peer, self := l.keeper(streamsPath + "/" + strconv.FormatUint(uint64(r.Customer), 16))
+		peer, self := l.keeperOf(r.Customer)
 		if self || peer == nil {
 			own = append(own, r)
 			continue
@@ -87,6 +95,21 @@ func (l *streamLimit) report(ctx context.Context) {
 		})
 	}
 	reporting.Wait()
+}
+
+func (l *streamLimit) keeperOf(customer streams.ID) (peer cluster.Peer, self bool) {
+	return l.keeper(streamsPath + "/" + strconv.FormatUint(uint64(customer), 16))
+}
+
+// inTurn reports whether the edge that counts a customer's streams gets a report now. In a large cluster the
+// edges take turns, in another order on each edge.
+func (l *streamLimit) inTurn(customer streams.ID) bool {
+	turns := uint64(l.edges()+reportsAtOnce-1) / reportsAtOnce
+	if turns <= 1 {
+		return true
+	}
+	peer, self := l.keeperOf(customer)
+	return self || peer == nil || maphash.String(l.order, peer.Name())%turns == l.ticks%turns
 }
 
 // end notes which of the reported streams end.
