@@ -36,6 +36,7 @@ func tables() []table {
 		{"copies", "Channels with `ladder: copy` in low latency, each 720p at 2 Mbit/s by UDP", []int{5, 50}, copies},
 		{"ladders", "Channels with `ladder: 720p` of the same source", []int{1}, ladders},
 		{"tree", "Edges of one cluster, each with two viewers of one channel", []int{64}, tree},
+		{"cluster", "Edges that start together", []int{40, 200}, cluster},
 		{"mediamtx", besideTitle(), []int{20}, besideMediaMTX},
 	}
 }
