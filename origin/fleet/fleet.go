@@ -216,7 +216,7 @@ func (f *Fleet) step(ctx context.Context) error {
 		return err
 	}
 	for name := range f.known.nodes {
-		if f.known.pulse.states[name] == "" {
+		if f.known.pulse.states[name] == gone {
 			return f.removeNode(ctx, name)
 		}
 	}

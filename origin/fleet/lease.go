@@ -16,11 +16,12 @@ const (
 	Alive    State = "alive"
 	Draining State = "draining" // it is stopping, or an operator drained it
 	Dead     State = "dead"     // its lease has expired
+	gone     State = "gone"     // it has been dead for forgetAfter
 )
 
 // A pulse is the result of a node's last attempt to renew its lease and read the others'.
 type pulse struct {
-	states  map[string]State // as last read; a node that has been dead for forgetAfter is missing
+	states  map[string]State // as last read
 	err     error
 	takenBy string // the address of another node with this one's name
 	// steady says that this node has reached the database for a whole lease without a pause. Until then an expired lease
@@ -84,6 +85,7 @@ func statesOf(leases []records.Lease) map[string]State {
 	for _, l := range leases {
 		switch {
 		case l.For < -forgetAfter:
+			states[l.Key] = gone
 		case l.For <= 0:
 			states[l.Key] = Dead
 		case string(l.Note) == string(Draining):

@@ -40,11 +40,14 @@ func placeOf(name string, n *Node) string { return cmp.Or(n.Pair, name) }
 
 // state returns the state of a node.
 func (k *facts) state(name string) State {
-	s := cmp.Or(k.pulse.states[name], Dead)
-	if s == Alive && k.drained[name].value {
+	switch s := k.pulse.states[name]; {
+	case s == "" || s == gone:
+		return Dead
+	case s == Alive && k.drained[name].value:
 		return Draining
+	default:
+		return s
 	}
-	return s
 }
 
 // A plan is where the channels should be.
