@@ -163,7 +163,15 @@ func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 	var from *Edge
 	for i := range edges {
 		e := &edges[i]
-		ranked = append(ranked, candidate{e, verdicts[e.Name], v.tier(e), v.score(e)})
+		c := candidate{e, verdicts[e.Name], v.tier(e), v.score(e)}
+		switch {
+		case len(verdicts) > 0 || len(ranked) <= most:
+			ranked = append(ranked, c)
+		case i == most+1 || c.compare(ranked[most]) < 0: // without verdicts only the best count, and sorting hundreds takes long
+			ranked = append(ranked, c)
+			slices.SortFunc(ranked, candidate.compare)
+			ranked = ranked[:most+1]
+		}
 		if e.Name == v.At {
 			from = e
 		}
