@@ -1,0 +1,127 @@
+package scale
+
+import (
+	"context"
+	"slices"
+	"sort"
+	"sync/atomic"
+	"time"
+)
+
+// Seconds of a core, as measured in docs/performance.
+const (
+	cpuPerByte        = 3.75e-9 // lines.md: a hundred slow lines over TLS, the dear end of docs/capacity.md
+	cpuPerRequest     = 19.1e-6 // tls.md: a hit of 2 KiB over HTTP/2
+	cpuPerHandshake   = 868e-6  // connections.md: a full handshake and a new token in a reconnect storm
+	cpuPerPeerRequest = 220e-6  // edges.md: a segment from its owner
+	cpuPerIngestByte  = 5e-9    // README.md: ingest at the origin
+)
+
+const (
+	payload     = 1448.0 / 1538 // the share of an Ethernet frame that is TCP's payload
+	firstFlight = 10 * 1460     // how many bytes a new connection sends at once (RFC 6928)
+)
+
+// A machine is the processor and the outgoing link of an edge or an origin. Requests use the processor first. The
+// transfers share evenly what the rest of it and the link can send, and none is faster than its viewer's line.
+type machine struct {
+	w    *world
+	name string
+	zone int
+	ctx  context.Context // is done when the machine is lost
+	halt context.CancelFunc
+	gone bool
+
+	viewers, nodes lane    // transfers to viewers, and to other machines
+	work           float64 // seconds of a core that requests wait for
+	busy           float64 // seconds of a core that were used since the last sample
+	waiting        int     // viewers who wait for weir's response
+
+	// What weir's goroutines read.
+	sent     atomic.Int64 // bytes
+	requests atomic.Int64 // in progress
+	nodeRate atomic.Int64 // bytes/s that one more transfer to another machine would get
+}
+
+func (w *world) newMachine(name string, zone int) *machine {
+	m := &machine{w: w, name: name, zone: zone}
+	m.ctx, m.halt = context.WithCancel(w.ctx)
+	w.machines = append(w.machines, m)
+	return m
+}
+
+func (m *machine) lost() bool { return m.gone }
+
+// stop loses the machine, and with it all transfers.
+func (m *machine) stop() {
+	m.gone = true
+	m.halt()
+	cut := m.viewers.transfers
+	m.viewers, m.nodes = lane{}, lane{}
+	for _, t := range cut {
+		t.done()
+	}
+}
+
+// charge adds work for the processor, and returns how long it waits for the work before it.
+func (m *machine) charge(seconds float64) time.Duration {
+	wait := time.Duration(m.work / float64(m.w.Cores) * float64(time.Second))
+	m.work += seconds
+	return wait
+}
+
+func (m *machine) step() {
+	if m.gone {
+		return
+	}
+	budget := float64(m.w.Cores) * tick.Seconds()
+	worked := min(m.work, budget)
+	m.work -= worked
+	room := min(m.w.Link/8*payload*tick.Seconds(), (budget-worked)/cpuPerByte)
+	each := min(room/max(1, m.viewers.weight+m.nodes.weight), m.w.Line/8*payload*tick.Seconds())
+	rest := room - each*m.viewers.weight
+	m.nodeRate.Store(int64(max(each, rest/(m.nodes.weight+1)) / tick.Seconds()))
+	sent := m.nodes.advance(rest/max(1, m.nodes.weight)) + m.viewers.advance(each)
+	m.busy += worked + sent*cpuPerByte
+	m.sent.Add(int64(sent))
+	m.requests.Store(int64(m.viewers.weight+m.nodes.weight) + int64(m.waiting))
+}
+
+// A lane is transfers that all have the same speed.
+type lane struct {
+	progress  float64    // how many bytes a transfer would have sent that was there from the start
+	weight    float64    // how many real transfers they stand for
+	transfers []transfer // ordered by end
+}
+
+type transfer struct {
+	end, weight float64 // end is the lane's progress at which it is complete
+	done        func()
+}
+
+func (l *lane) add(bytes, weight float64, done func()) {
+	t := transfer{l.progress + bytes, weight, done}
+	at := len(l.transfers)
+	if at > 0 && l.transfers[at-1].end > t.end {
+		at = sort.Search(at, func(i int) bool { return l.transfers[i].end > t.end })
+	}
+	l.transfers = slices.Insert(l.transfers, at, t)
+	l.weight += weight
+}
+
+// advance sends up to so many bytes of each transfer, and returns how many that were in all.
+func (l *lane) advance(bytes float64) (sent float64) {
+	if len(l.transfers) == 0 {
+		return 0
+	}
+	l.progress += bytes
+	sent = bytes * l.weight
+	for len(l.transfers) > 0 && l.transfers[0].end <= l.progress {
+		t := l.transfers[0]
+		l.transfers[0], l.transfers = transfer{}, l.transfers[1:]
+		l.weight -= t.weight
+		sent -= (l.progress - t.end) * t.weight
+		t.done()
+	}
+	return sent
+}

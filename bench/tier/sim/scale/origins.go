@@ -1,0 +1,140 @@
+package scale
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/bench"
+	"weir/edge"
+	"weir/internal/backoff"
+	"weir/internal/directory"
+	"weir/internal/loop"
+	"weir/internal/records"
+	"weir/internal/records/recordstest"
+	"weir/internal/web"
+	"weir/origin"
+	"weir/origin/fleet"
+)
+
+// Each channel has one rendition, whose small segments stand for those of the deployment's bit rate.
+const (
+	rendition       = "hd"
+	source          = "mute"
+	segmentUnits    = 5
+	segmentDuration = segmentUnits * bench.Unit
+)
+
+func channelName(n int) string { return fmt.Sprintf("ch%d", n+1) }
+func channelPath(n int) string { return "/live/" + channelName(n) + "/index.m3u8" }
+
+// An originNode is an origin of a fleet, assembled as in cmd/weir/node, on its machine.
+type originNode struct {
+	*machine
+	fleet           *fleet.Fleet
+	viewers, ingest web.Handler
+}
+
+// placed is what the fleet needs of an origin.
+type placed struct {
+	origin.Moves
+	*origin.Origin
+}
+
+// Idle implements [fleet.Origin]. The channels of a simulation never end.
+func (placed) Idle(string) bool { return false }
+
+// startOrigins starts a fleet whose database is in memory, and a publisher for each channel.
+func (w *world) startOrigins() error {
+	s, err := bench.NewSource(source)
+	if err != nil {
+		return err
+	}
+	w.record.scale = w.Bitrate / 8 * segmentDuration.Seconds() / float64(len(s.MP4(0, segmentUnits)))
+	db, err := records.Open(records.Options{})
+	if err != nil {
+		return err
+	}
+	w.run(w.ctx, func(ctx context.Context) error { <-ctx.Done(); return db.Close() })
+	leases := &recordstest.MemoryLeases{}
+	for i := range w.Origins {
+		n := &originNode{machine: w.newMachine(fmt.Sprintf("o%d", i+1), i%w.Zones)}
+		o, err := origin.New(origin.Options{OpenIngest: true})
+		if err != nil {
+			return err
+		}
+		w.run(n.ctx, func(ctx context.Context) error { defer o.Close(); return o.Run(ctx) })
+		n.fleet = fleet.New(fleet.Options{Name: n.name, Address: n.name, ID: func() string { return "simulated" }, Records: db, Leases: leases,
+			Self: func() fleet.Node { return fleet.Node{Channels: w.Channels} }, Added: func() map[string]fleet.Want { return nil },
+			Origin: placed{o.Moves(), o}, Dial: n.dial})
+		n.viewers = directory.NewServer(n.fleet.Directory).Before(n.fleet.Viewers(o.Viewers()))
+		n.ingest = n.fleet.Publishers(o.Ingest(), o.BeforeBody, func(string) fleet.Want { return fleet.Want{Pushed: true} })
+		w.origins = append(w.origins, n)
+	}
+	for _, n := range w.origins {
+		w.run(n.ctx, n.fleet.Run)
+	}
+	for c := range w.Channels {
+		w.run(w.ctx, func(ctx context.Context) error { return w.publish(ctx, c) })
+	}
+	return nil
+}
+
+func (w *world) originNamed(name string) *originNode {
+	return w.origins[slices.IndexFunc(w.origins, func(n *originNode) bool { return n.name == name })]
+}
+
+// dial returns the client by which an origin passes requests on to another.
+func (n *originNode) dial(name string) web.Handler {
+	to := n.w.originNamed(name)
+	return &wire{from: n.machine, to: to.machine, handler: to.fleet.Handler(), count: func(*web.Request, *web.Response, float64) {}}
+}
+
+// publish pushes a channel to the first origin that is alive, counted from the channel's number. As with FFmpeg, a segment
+// whose upload fails is lost.
+func (w *world) publish(ctx context.Context, channel int) error {
+	ingest := web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		for i := range w.origins {
+			if n := w.origins[(channel+i)%len(w.origins)]; n.ctx.Err() == nil {
+				if isSegment(req.Path) {
+					w.post(func() { n.charge(cpuPerIngestByte * w.Bitrate / 8 * segmentDuration.Seconds()) })
+				}
+				return n.ingest.Serve(ctx, req)
+			}
+		}
+		return nil, errRefused
+	})
+	feed, err := bench.NewFeed(bench.FeedOptions{Ingest: ingest, Channel: channelName(channel), Units: segmentUnits, Rungs: []bench.Rung{{Path: rendition, Source: source}}})
+	if err != nil {
+		return err
+	}
+	backoff.Sleep(ctx, segmentDuration*time.Duration(channel)/time.Duration(w.Channels))
+	for range loop.Every(ctx, segmentDuration) {
+		upload, cancel := context.WithTimeout(ctx, segmentDuration-tick)
+		_ = feed.Step(upload) // viewers show what a failure costs
+		cancel()
+	}
+	return nil
+}
+
+// originOf returns the machine that publishes a channel, or the first origin if none does.
+func (w *world) originOf(channel int) *machine {
+	for _, n := range w.origins {
+		if d := n.fleet.Directory(); !n.lost() && d != nil && slices.Contains(d.Channels[channelName(channel)].Origins, n.name) {
+			return n.machine
+		}
+	}
+	return w.origins[0].machine
+}
+
+// dialOrigins returns the origins of an edge's config.
+func (e *edgeNode) dialOrigins() (origins []edge.Origin) {
+	for _, n := range e.w.origins {
+		origins = append(origins, edge.Origin{Name: n.name, Handler: &wire{from: e.machine, to: n.machine, handler: n.viewers,
+			count: func(req *web.Request, resp *web.Response, bytes float64) {
+				e.w.record.fromOrigin(e.machine, req, resp, bytes)
+			}}})
+	}
+	return origins
+}

@@ -1,0 +1,316 @@
+package scale
+
+import (
+	"math"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	playerTimeout = 10 * time.Second // for a response, as in hls.js
+	errorPause    = time.Second      // after a request and its retry have failed
+	holdBack      = 3                // how many segments before the end of the playlist a player starts
+	commonName    = "tv.example"
+
+	// While an edge is alive and announces less than strainedLoad percent, only one in steeringSample of the steering
+	// requests of its players is real. Steering leaves them where they are, and these requests would take most of the run's time.
+	strainedLoad   = 90
+	steeringSample = 32
+)
+
+// A player stands for [Deployment.Party] viewers who do the same at the same time.
+type player struct {
+	w       *world
+	seat    int
+	id      int
+	channel int
+	address netip.AddrPort
+
+	entry    connection // to the common name, for the multivariant playlist and for steering
+	media    connection
+	pathway  string    // of media
+	others   []pathway // from the last steering manifest, the best first
+	failed   []*edgeNode
+	manifest string // the target of the next steering request
+	polls    int
+
+	variant string
+	next    uint64 // the segment to load next, if loading
+	loading bool
+	init    string // the init section that it has
+
+	began, leaves time.Duration
+	until         time.Duration // when its buffer is empty; 0: it has not started
+	left          bool
+}
+
+// A connection is a player's way to one edge.
+type connection struct {
+	edge     *edgeNode // nil: the player asks DNS
+	open     bool
+	warm     bool // TCP's slow start is over
+	admitted bool // the edge has served it a media playlist
+}
+
+// seat lets a new player arrive.
+func (w *world) seat(seat int) {
+	w.arrived++
+	n := w.arrived
+	p := &player{w: w, seat: seat, id: n, polls: n, channel: pickChannel(w.dice, w.Channels), began: w.now, leaves: math.MaxInt64,
+		address: netip.AddrPortFrom(netip.AddrFrom4([4]byte{byte(100 + n>>24), byte(n >> 16), byte(n >> 8), byte(n)}), 4711)}
+	if w.scenario.Stay > 0 {
+		p.leaves = w.now + time.Duration(w.dice.ExpFloat64()*float64(w.scenario.Stay))
+	}
+	w.players[seat] = p
+	p.enter()
+}
+
+// pickChannel returns a viewer's channel. The nth has 1/n of the viewers of the first.
+func pickChannel(dice *rand.Rand, channels int) int {
+	for {
+		if c := dice.IntN(channels); dice.IntN(c+1) == 0 {
+			return c
+		}
+	}
+}
+
+// enter loads the multivariant playlist, and the steering manifest if that names one.
+func (p *player) enter() {
+	p.get(&p.entry, channelPath(p.channel), func(a *answer) {
+		if a.failure != "" {
+			p.w.after(errorPause, p.enter)
+			return
+		}
+		p.variant, p.manifest, p.media = a.listing.variant, a.listing.steering, p.entry
+		if p.manifest == "" {
+			p.reload()
+		} else {
+			p.steer(p.reload)
+		}
+	})
+}
+
+// steer loads the steering manifest, moves where that says, and calls then.
+func (p *player) steer(then func()) {
+	target := p.manifest
+	if strings.Contains(target, "?") {
+		target += "&_HLS_pathway=" + p.pathway
+	}
+	p.get(&p.entry, target, func(a *answer) {
+		if pathways, query, err := p.w.parseManifest(a.text); err == nil {
+			p.others = pathways
+			if best, ok := p.best(); ok && best.edge != p.media.edge {
+				p.media, p.pathway = connection{edge: best.edge}, best.id
+			} else if ok {
+				p.pathway = best.id
+			}
+			name, _, _ := strings.Cut(p.manifest, "?")
+			p.manifest = name + "?" + query
+		}
+		p.w.after(steeringTTL, p.poll)
+		then()
+	})
+}
+
+// poll reloads the steering manifest.
+func (p *player) poll() {
+	e := p.media.edge
+	switch p.polls++; {
+	case p.left:
+	case e == nil || e.lost() || p.entry.edge == nil || p.entry.edge.lost() || time.Now().Unix() < e.strained.Load() || p.polls%steeringSample == 0:
+		p.steer(func() {})
+	default: // it costs the processor, but does not count as served
+		p.entry.edge.charge(cpuPerRequest * float64(p.w.Party))
+		p.w.after(steeringTTL, p.poll)
+	}
+}
+
+// best returns the first edge of the manifest that has not failed the player (HLSbis 7.5).
+func (p *player) best() (pathway, bool) {
+	for _, o := range p.others {
+		if !slices.Contains(p.failed, o.edge) {
+			return o, true
+		}
+	}
+	return pathway{}, false
+}
+
+// reload loads the media playlist and its new segments, by the cadence of HLSbis 6.3.4.
+func (p *player) reload() {
+	w, began := p.w, p.w.now
+	if began >= p.leaves && p.until > began {
+		p.left = true
+		w.seat(p.seat)
+		return
+	}
+	p.get(&p.media, p.variant, func(a *answer) {
+		if a.failure != "" {
+			w.after(errorPause, p.reload)
+			return
+		}
+		l, end := a.listing, a.listing.end()
+		// A player that is further behind than the playlist is long jumps to the live edge.
+		if !p.loading || p.next < l.first {
+			p.next, p.loading = end-uint64(min(holdBack, len(l.segments))), true
+		}
+		if p.next < end {
+			p.load(l, began+l.target)
+		} else {
+			w.after(max(tick, began+l.target/2-w.now), p.reload)
+		}
+	})
+}
+
+// load loads the rest of a playlist's segments, and reloads the playlist when that is due.
+func (p *player) load(l *listing, due time.Duration) {
+	if p.next >= l.end() {
+		p.w.after(due-p.w.now, p.reload)
+		return
+	}
+	s := &l.segments[p.next-l.first]
+	if s.path == "" {
+		p.next++
+		p.load(l, due)
+		return
+	}
+	target := s.path
+	if s.init != p.init {
+		target = s.init
+	}
+	p.get(&p.media, target, func(a *answer) {
+		switch {
+		case a.failure != "": // it skips the segment
+			p.next++
+			p.w.after(errorPause, p.reload)
+			return
+		case target == s.init:
+			p.init = s.init
+		default:
+			p.end()
+			p.next, p.until = p.next+1, max(p.until, p.w.now)+s.duration
+		}
+		p.load(l, due)
+	})
+}
+
+// end records the start-up or the stall that ends now, if there is one.
+func (p *player) end() {
+	switch r, now := p.w.record, p.w.now; {
+	case p.until == 0:
+		r.Startups = append(r.Startups, r.wait(p.id, p.began, now))
+	case p.until < now:
+		r.Stalls = append(r.Stalls, r.wait(p.id, p.until, now))
+	}
+}
+
+// get makes a request, and if that fails one retry at another edge.
+func (p *player) get(c *connection, target string, done func(*answer)) {
+	p.try(c, target, func(a *answer) {
+		if a.failure == "" {
+			p.w.record.request(false, a)
+			done(a)
+			return
+		}
+		p.try(c, target, func(a *answer) {
+			p.w.record.request(true, a)
+			done(a)
+		})
+	})
+}
+
+// leave gives up an edge: for the next one of the steering manifest, or else for another address of the common name.
+func (p *player) leave(c *connection, e *edgeNode) {
+	p.failed = append(p.failed[max(0, len(p.failed)-3):], e)
+	if c.edge != e {
+		return // steering has moved it meanwhile
+	}
+	*c = connection{}
+	if c == &p.media {
+		best, _ := p.best()
+		c.edge, p.pathway = best.edge, best.id
+	}
+}
+
+// resolve returns an address of the common name, if possible not the one that has just failed.
+func (p *player) resolve() *edgeNode {
+	listed := p.w.listed
+	i := p.w.dice.IntN(len(listed))
+	if n := len(p.failed); n > 0 && listed[i] == p.failed[n-1] {
+		i = (i + 1) % len(listed)
+	}
+	return listed[i]
+}
+
+// try makes one request: the handshakes, the round trip, the processor, weir's edge, and the link.
+func (p *player) try(c *connection, target string, done func(*answer)) {
+	if c.edge == nil {
+		c.edge = p.resolve()
+	}
+	w, e, party := p.w, c.edge, float64(p.w.Party)
+	trips, work := 1.0, cpuPerRequest
+	if !c.open {
+		c.open, trips, work = true, 3, cpuPerHandshake // TCP and TLS 1.3
+	}
+	if !c.warm && isSegment(target) {
+		c.warm, trips = true, trips+math.Floor(math.Log2(1+w.Line/8*w.ViewerTrip.Seconds()/firstFlight))
+	}
+	over := false
+	finish := func(a *answer) {
+		if over {
+			return
+		}
+		if over = true; a.failure != "" {
+			p.leave(c, e)
+		} else if target == p.variant && c.edge == e && !c.admitted {
+			c.admitted, e.regulars[p.channel] = true, p.address
+		}
+		done(a)
+	}
+	lost := func() {
+		if w.scenario.Silent {
+			w.after(playerTimeout, func() { finish(timedOut) })
+		} else {
+			w.after(tick, func() { finish(reset) })
+		}
+	}
+	w.after(time.Duration(trips*float64(w.ViewerTrip))+e.charge(work*party), func() {
+		if e.lost() {
+			lost()
+			return
+		}
+		e.waiting += w.Party
+		respond := func(a *answer) {
+			switch e.waiting -= w.Party; {
+			case over:
+			case e.lost():
+				lost()
+			case a.bytes <= firstFlight:
+				e.sent.Add(int64(a.bytes * party))
+				finish(a)
+			default:
+				over = true // the time-out is for the header
+				e.viewers.add(a.bytes, party, func() {
+					if over = false; e.lost() {
+						lost()
+					} else {
+						finish(a)
+					}
+				})
+			}
+		}
+		var answered bool
+		if c == &p.entry {
+			answered = e.ask(p.address, commonName, target, respond)
+		} else if c.admitted && c.edge == e {
+			answered = e.join(p, target, respond)
+		} else {
+			answered = e.ask(p.address, e.name, target, respond)
+		}
+		if !answered {
+			w.after(playerTimeout, func() { finish(timedOut) })
+		}
+	})
+}

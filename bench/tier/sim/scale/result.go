@@ -1,0 +1,205 @@
+package scale
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/web"
+)
+
+// A Result is what happened in a run. Its times count from the first viewer.
+type Result struct {
+	Deployment
+	Scenario
+	Seconds  []Second
+	Startups []Wait // from a player's first request to its first whole segment, or to the end of the run
+	Stalls   []Wait
+	Real     int // requests that players made of weir's edges
+
+	began   time.Duration // on the world's clock
+	scale   float64       // how many bytes each byte of a segment stands for
+	current Second
+	fetches map[fetch]*tally   // from origins
+	copies  map[sending]*tally // of segments, to peers
+	err     error
+}
+
+// A Second is the counts of one second, for all viewers and not only the modelled players.
+type Second struct {
+	Playing, Stalled, Starting float64 // viewers, at its end
+	Requests, Retried, Failed  float64 // of players. Failed: the retry failed too
+	Failures                   map[string]float64
+
+	OriginRequests, OriginBytes, PeerBytes float64
+	MeanLoad, MostLoad                     float64 // as the edges that are alive measure it; 1 is overload.bandwidth
+	CPU, MostCPU                           float64 // seconds of a core on all edges, and on the busiest
+}
+
+// A Wait is a time for which the viewers of one player saw no video.
+type Wait struct {
+	Player     int
+	From, Took time.Duration
+}
+
+// A fetch is an object as one zone fetches it. The versions of a playlist differ by their ETags.
+type fetch struct {
+	zone       int
+	path, etag string
+}
+
+type sending struct {
+	by   *machine
+	path string
+}
+
+// A tally is how often something happened, and when first.
+type tally struct {
+	n     int
+	first time.Duration
+}
+
+func note[K comparable](m map[K]*tally, key K, second int) {
+	if m[key] == nil {
+		m[key] = &tally{first: time.Duration(second) * time.Second}
+	}
+	m[key].n++
+}
+
+func newResult(d Deployment, s Scenario) *Result {
+	return &Result{Deployment: d, Scenario: s, fetches: map[fetch]*tally{}, copies: map[sending]*tally{}}
+}
+
+// start forgets the warm-up.
+func (r *Result) start(now time.Duration) { r.began, r.current = now, Second{} }
+
+func (r *Result) wait(player int, from, to time.Duration) Wait {
+	return Wait{player, from - r.began, to - from}
+}
+
+// request counts a player's request by its last answer.
+func (r *Result) request(retried bool, a *answer) {
+	s, n := &r.current, float64(r.Party)
+	if s.Requests += n; retried {
+		s.Retried += n
+	}
+	if a.failure != "" {
+		if s.Failed += n; s.Failures == nil {
+			s.Failures = map[string]float64{}
+		}
+		s.Failures[a.failure] += n
+	}
+}
+
+func (r *Result) fromPeer(peer *machine, req *web.Request, resp *web.Response, bytes float64) {
+	if r.current.PeerBytes += bytes; isSegment(req.Path) && resp.Status == http.StatusOK {
+		note(r.copies, sending{peer, req.Path}, len(r.Seconds))
+	}
+}
+
+func (r *Result) fromOrigin(by *machine, req *web.Request, resp *web.Response, bytes float64) {
+	r.current.OriginRequests++
+	r.current.OriginBytes += bytes
+	if req.Method == http.MethodGet && resp.Status/100 == 2 && strings.HasPrefix(req.Path, "/live/") {
+		note(r.fetches, fetch{by.zone, req.Path, resp.Get("ETag")}, len(r.Seconds))
+	}
+}
+
+// sample ends a second.
+func (w *world) sample() {
+	r, s, n := w.record, &w.record.current, float64(w.Party)
+	for _, p := range w.players {
+		switch {
+		case p.until == 0:
+			s.Starting += n
+		case p.until < w.now:
+			s.Stalled += n
+		default:
+			s.Playing += n
+		}
+	}
+	alive := 0.0
+	for _, e := range w.edges {
+		if e.lost() {
+			continue
+		}
+		load := e.edge.Overload().Load
+		alive, s.MeanLoad, s.MostLoad = alive+1, s.MeanLoad+load, max(s.MostLoad, load)
+		s.CPU, s.MostCPU, e.busy = s.CPU+e.busy, max(s.MostCPU, e.busy), 0
+		maps.DeleteFunc(e.cohorts, func(_ string, c *cohort) bool { return w.now-c.began >= cohortSpan })
+	}
+	s.MeanLoad /= max(1, alive)
+	r.Seconds, r.current = append(r.Seconds, *s), Second{}
+}
+
+// A Span is the sums over a part of a run.
+type Span struct {
+	Second
+	Startups []time.Duration // of the players that arrived in it, in order
+	Stalls   []time.Duration // how long each player that stalled did so in all, in order
+
+	// How often a zone fetched one object from an origin, at most.
+	MostFetches, MostPlaylistFetches int
+	MostCopies                       int // to how many peers one edge sent one segment
+}
+
+// Between sums up the time from one moment to another.
+func (r *Result) Between(from, to time.Duration) Span {
+	sum := Span{Second: Second{Failures: map[string]float64{}}}
+	within := func(t time.Duration) bool { return t >= from && t < to }
+	for i, s := range r.Seconds {
+		if !within(time.Duration(i) * time.Second) {
+			continue
+		}
+		sum.Playing, sum.Stalled, sum.Starting = s.Playing, s.Stalled, s.Starting
+		sum.Requests, sum.Retried, sum.Failed = sum.Requests+s.Requests, sum.Retried+s.Retried, sum.Failed+s.Failed
+		sum.OriginRequests, sum.OriginBytes = sum.OriginRequests+s.OriginRequests, sum.OriginBytes+s.OriginBytes
+		sum.PeerBytes, sum.CPU = sum.PeerBytes+s.PeerBytes, sum.CPU+s.CPU
+		sum.MeanLoad, sum.MostLoad, sum.MostCPU = s.MeanLoad, max(sum.MostLoad, s.MostLoad), max(sum.MostCPU, s.MostCPU)
+		for what, n := range s.Failures {
+			sum.Failures[what] += n
+		}
+	}
+	for _, w := range r.Startups {
+		if within(w.From) {
+			sum.Startups = append(sum.Startups, w.Took)
+		}
+	}
+	slices.Sort(sum.Startups)
+	stalled := map[int]time.Duration{}
+	for _, w := range r.Stalls {
+		if within(w.From) {
+			stalled[w.Player] += w.Took
+		}
+	}
+	sum.Stalls = slices.Sorted(maps.Values(stalled))
+	for f, t := range r.fetches {
+		switch {
+		case !within(t.first):
+		case strings.HasSuffix(f.path, ".m3u8"):
+			sum.MostPlaylistFetches = max(sum.MostPlaylistFetches, t.n)
+		default:
+			sum.MostFetches = max(sum.MostFetches, t.n)
+		}
+	}
+	for _, t := range r.copies {
+		if within(t.first) {
+			sum.MostCopies = max(sum.MostCopies, t.n)
+		}
+	}
+	return sum
+}
+
+// Served returns the share of the players' requests that succeeded, at once or at the retry.
+func (s Span) Served() float64 { return 1 - s.Failed/max(1, s.Requests) }
+
+// quantile returns the value below which a share of the sorted values lies; zero if there are none.
+func quantile[T cmp.Ordered](sorted []T, share float64) (v T) {
+	if len(sorted) == 0 {
+		return v
+	}
+	return sorted[min(len(sorted)-1, int(share*float64(len(sorted))))]
+}

@@ -1,0 +1,182 @@
+package scale
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"runtime/debug"
+	"testing"
+	"time"
+
+	"weir/bench/report"
+	"weir/bench/tier"
+	"weir/internal/synctest"
+)
+
+// The flags of make scale.
+var (
+	reportFile = flag.String("report", "", "run the deployment of these flags, and write its report to this `file`; without it a small one runs")
+	plotFile   = flag.String("plot", "", "also write four of the plots to this SVG `file`")
+	viewers    = flag.Int("viewers", 1_000_000, "viewers at the peak")
+	edges      = flag.Int("edges", 0, "edges; 0: as many as docs/capacity.md says")
+	spare      = flag.Int("spare", 50, "lose a zone once more with so many `percent` more edges; 0: do not")
+	zones      = flag.Int("zones", 3, "zones")
+	origins    = flag.Int("origins", 3, "origins")
+	channels   = flag.Int("channels", 3, "channels")
+	cores      = flag.Int("cores", 12, "cores of each machine")
+	gbit       = flag.Float64("gbit", 25, "link of each machine, in Gbit/s")
+	mbit       = flag.Float64("mbit", 5, "bit rate of each channel, in Mbit/s")
+	line       = flag.Float64("line", 20, "line of each viewer, in Mbit/s")
+	trip       = flag.Duration("trip", 40*time.Millisecond, "round trip to a viewer")
+	party      = flag.Int("party", 10, "viewers that one modelled player stands for")
+	steer      = flag.Bool("steering", true, "players follow Content Steering")
+)
+
+// sized returns the deployment of the flags, with the edges that docs/capacity.md plans for an audience.
+func sized(viewers int) Deployment {
+	each := math.Floor(*gbit * 920 * 7 / 10 / *mbit)
+	return Deployment{Edges: int(math.Ceil(float64(viewers) / each)), Zones: *zones, Origins: *origins, Channels: *channels, Cores: *cores,
+		Link: *gbit * 1e9, Bitrate: *mbit * 1e6, Line: *line * 1e6, Steering: *steer, Party: *party,
+		ViewerTrip: *trip, ZoneTrip: 10 * time.Millisecond, LocalTrip: 500 * time.Microsecond}
+}
+
+func simulate(t *testing.T, d Deployment, s Scenario) (r *Result) {
+	t.Helper()
+	tier.Long(t)
+	tier.Unraced(t)
+	synctest.Test(t, func(t *testing.T) {
+		var err error
+		r, err = Run(t.Context(), d, s, func(r *Result) {
+			if now := time.Duration(len(r.Seconds)) * time.Second; *reportFile != "" {
+				m := r.Between(now-time.Minute, now)
+				fmt.Printf("%d edges, minute %g of %g: %s viewers play, start-up p99 %s, %s stalled, %s requests failed, load up to %.0f %%, up to %d fetches\n",
+					d.Edges, now.Minutes(), s.Length.Minutes(), count(m.Playing), seconds(quantile(m.Startups, 0.99)), count(float64(len(m.Stalls)*d.Party)),
+					count(m.Failed), 100*m.MostLoad, m.MostFetches)
+			}
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+	return r
+}
+
+// TestScale is make scale, which fails when a bar is missed.
+func TestScale(t *testing.T) {
+	if *reportFile == "" {
+		small(t)
+		return
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(300))
+	d := sized(*viewers)
+	if *edges > 0 {
+		d.Edges = *edges
+	}
+	peak := simulate(t, d, Peak(*viewers, time.Minute))
+	write(t, peak, nil) // in case the second run is interrupted
+	if *spare > 0 {
+		d.Edges += d.Edges * *spare / 100
+		write(t, peak, simulate(t, d, LostZone(*viewers)))
+	}
+	for _, f := range peak.bars() {
+		if f.Missed {
+			t.Errorf("%s is %s, and the bar is %s", f.Name, f.Value, f.Bar)
+		}
+	}
+}
+
+// write writes the report and the plot, and prints the figures of the last run.
+func write(t *testing.T, peak, spare *Result) {
+	r := Report(peak, spare)
+	var page, image bytes.Buffer
+	err := errors.Join(r.WriteHTML(&page), os.WriteFile(*reportFile, page.Bytes(), 0o644))
+	if *plotFile != "" {
+		err = errors.Join(err, report.WriteSVG(&image, peak.Plots(0, peak.Length)[:4]...), os.WriteFile(*plotFile, image.Bytes(), 0o644))
+	}
+	if err != nil {
+		t.Error(err)
+	}
+	sections := r.Sections[1:3]
+	if spare != nil {
+		sections = r.Sections[3:4]
+	}
+	for _, s := range sections {
+		fmt.Printf("\n%s\n%s\n", s.Title, s.Text[0])
+		for _, f := range s.Figures {
+			fmt.Printf("  %s: %s\n", f.Name, f.Value)
+		}
+	}
+	fmt.Println("\nThe report is in", *reportFile)
+}
+
+// small plays the scenario of make scale with eighteen edges and shorter minutes. One edge is too much of so few for the bars
+// on requests, but all viewers have to play again after each loss.
+func small(t *testing.T) {
+	const viewers, minute = 20_000, 10 * time.Second
+	d := sized(viewers)
+	d.Edges, d.Party = 18, 20
+	s := Peak(viewers, minute)
+	s.Losses[0].At, s.Losses[1].At = 4*minute, 7*minute+minute/2
+	r := simulate(t, d, s)
+	if surge := r.Between(0, s.Losses[0].At); surge.Retried > 0 || len(surge.Stalls) > 0 || quantile(surge.Startups, 0.99) >= startupBar {
+		t.Errorf("before any loss: %v retries, %d stalls, start-up p99 %v", surge.Retried, len(surge.Stalls), quantile(surge.Startups, 0.99))
+	}
+	for i, end := range []time.Duration{s.Losses[1].At, s.Losses[2].At, s.Length} {
+		after := r.Between(s.Losses[i].At, end)
+		if len(after.Stalls) == 0 || after.Playing < 0.99*viewers {
+			t.Errorf("after the loss of the %s %d players stalled, and %v viewers play", s.Losses[i].What, len(after.Stalls), after.Playing)
+		}
+	}
+	if n := r.Between(0, s.Losses[2].At).MostFetches; n < 1 || n > fetchesBar {
+		t.Errorf("a zone fetched a segment %d times", n)
+	}
+	if err := Report(r, r).WriteHTML(new(bytes.Buffer)); err != nil {
+		t.Error(err)
+	}
+}
+
+// A simulation in which nothing can fail proves nothing. Each of these deployments lacks one thing.
+func TestAnUndersizedDeploymentFails(t *testing.T) {
+	const viewers = 9_000
+	for name, c := range map[string]struct {
+		change          func(*Deployment)
+		refuses, stalls bool
+	}{
+		"nothing":   {change: func(*Deployment) {}},
+		"bandwidth": {change: func(d *Deployment) { d.Link /= 2 }, refuses: true},
+		"cores":     {change: func(d *Deployment) { d.Cores = 4 }, stalls: true}, // load shedding does not watch the processor
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := sized(viewers)
+			d.Zones, d.Origins, d.Channels = 1, 1, 1
+			c.change(&d)
+			r := simulate(t, d, Scenario{Audience: []Level{{0, 0}, {20 * time.Second, viewers}}, Length: time.Minute})
+			all := r.Between(0, time.Minute)
+			refuses, slow := all.Failures["503 for a playlist"] > 0, quantile(all.Startups, 0.99) >= startupBar
+			if refuses != c.refuses || c.stalls && len(all.Stalls) == 0 || slow != (c.refuses || c.stalls) {
+				t.Errorf("failures %v, %d stalls, start-up p99 %v", all.Failures, len(all.Stalls), quantile(all.Startups, 0.99))
+			}
+			// 3,000 viewers at 5 Mbit/s are 65 % of 92 % of 25 Gbit/s.
+			if name == "nothing" && (math.Abs(all.MeanLoad-0.65) > 0.04 || len(all.Stalls) > 0) {
+				t.Errorf("the edges measure a load of %.2f, and %d players stall", all.MeanLoad, len(all.Stalls))
+			}
+		})
+	}
+}
+
+// Transfers share a link evenly, and a viewer's line limits each.
+func TestATransferTakesAsLongAsItsShareAllows(t *testing.T) {
+	for viewers, want := range map[float64]time.Duration{1: 500 * time.Millisecond, 50: 500 * time.Millisecond, 200: 2 * time.Second} {
+		w := &world{Deployment: Deployment{Cores: 1, Link: 1e9 / payload, Line: 20e6 / payload}, ctx: t.Context()}
+		m, took, done := w.newMachine("e1", 0), time.Duration(0), false
+		for m.viewers.add(1.25e6-1, viewers, func() { done = true }); !done; took += tick {
+			m.step()
+		}
+		if sent := float64(m.sent.Load()); took != want || math.Abs(sent/viewers/1.25e6-1) > 0.001 {
+			t.Errorf("%v viewers: %v bytes in %v, want %v", viewers, sent, took, want)
+		}
+	}
+}
