@@ -84,7 +84,7 @@ func TestAFailedRelayHidesNoConfirmation(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 1100*time.Millisecond)
 		defer cancel()
 		issuer := w.nodes["n00"]
-		w.net.Trouble(1, 0) // so that no exchange of states brings a confirmation
+		w.net.Trouble(0, time.Minute) // so that no exchange of states brings a confirmation
 		if left := missing(issuer.Await(ctx, issue(t, issuer, "a"))); !slices.Equal(left, []string{"n01", "n22"}) || sent.Load() != 8+9+8+1 {
 			t.Errorf("%v are missing after %d requests", left, sent.Load())
 		}

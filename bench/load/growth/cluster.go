@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	settleTime = 100 * time.Second // from the start, until the ramps are over and gossip has spread their last step
+	settleTime = 75 * time.Second // from the start, until the ramps are over and gossip has spread their last step
 	restTime   = 20 * time.Second
 )
 
@@ -71,7 +71,7 @@ func cluster(ctx context.Context, weir string, size int) ([]figure, error) {
 	}
 	settling, from := cpu(), time.Now()
 	time.Sleep(restTime)
-	figures = append(figures, figure{"processor time of an edge in the first 100 s", settling.Seconds() / float64(size), "s"},
+	figures = append(figures, figure{"processor time of an edge in the first 75 s", settling.Seconds() / float64(size), "s"},
 		figure{"share of a core for an edge after that", 100 * (cpu() - settling).Seconds() / time.Since(from).Seconds() / float64(size), "%"})
 	if slices.ContainsFunc(edges, disagree) {
 		err = errors.New("the edges do not agree on the members in the end")
