@@ -251,6 +251,7 @@ func TestChannelsAreSpreadByFreeCapacityAndStay(t *testing.T) {
 		w.add(small, "a", "b", "c")
 		w.has("o1: b; o2: a c")
 		w.start("o3", usual)
+		settle()
 		w.add(small, "d")
 		w.has("o1: b; o2: a c; o3: d")
 	})
@@ -264,7 +265,10 @@ func TestADeadOriginsChannelsContinueFromItsCheckpoints(t *testing.T) {
 		o1.kill()
 		time.Sleep(3 * time.Second)
 		w.has("o2: b")
-		time.Sleep(1600 * time.Millisecond)
+		began := time.Now()
+		if got := o2.get("/live/a/index.m3u8"); got != "o2" || time.Since(began) > 1600*time.Millisecond {
+			t.Errorf("a viewer gets %s after %v", got, time.Since(began))
+		}
 		w.has("o2: a b")
 		if got := fmt.Sprint(o2.Directory().Channels, o2.inherited["a"]); got != "map[a:{2 [o2] [o1]} b:{1 [o2] []}]o1, on air: true" {
 			t.Error(got)
@@ -278,12 +282,12 @@ func TestAnOriginThatStopsHandsOverItsFinalCheckpoints(t *testing.T) {
 	inWorld(t, func(w *world) {
 		o1, o2 := w.start("o1", usual), w.start("o2", usual)
 		w.add(small, "a", "b")
-		o2.Leave(t.Context())
+		o2.Leave(w.Context())
 		time.Sleep(100 * time.Millisecond)
 		if w.has("o1: a b; o2:"); o1.inherited["b"] != "o2, on air: false" {
 			t.Errorf("b continues from %q", o1.inherited["b"])
 		}
-		o1.Leave(t.Context()) // with no other place, its channels wait for its restart
+		o1.Leave(w.Context()) // with no other place, its channels wait for its restart
 		o1.kill()
 		o2.kill()
 		settle()
@@ -305,7 +309,7 @@ func TestAnHourWithoutTheDatabaseMovesNothing(t *testing.T) {
 		if got := o1.get("/live/b/index.m3u8"); got != "o2" {
 			t.Errorf("b is served by %s", got)
 		}
-		for _, err := range []error{o1.Writable(), o1.Drain(t.Context(), "o2", true), o1.Place(t.Context(), "new", &fleet.Want{})} {
+		for _, err := range []error{o1.Writable(), o1.Drain(w.Context(), "o2", true), o1.Place(w.Context(), "new", &fleet.Want{})} {
 			if web.StatusOf(err) != http.StatusServiceUnavailable || !strings.Contains(err.Error(), "database") {
 				t.Errorf("a change gives %v", err)
 			}
@@ -413,7 +417,7 @@ func TestViewersGetMediaFromTheFormerOriginToo(t *testing.T) {
 	inWorld(t, func(w *world) {
 		o1, _, o3 := w.start("o1", usual), w.start("o2", usual), w.start("o3", usual)
 		w.add(small, "a")
-		if err := o3.Drain(t.Context(), "o1", true); err != nil {
+		if err := o3.Drain(w.Context(), "o1", true); err != nil {
 			t.Fatal(err)
 		}
 		settle()
@@ -439,9 +443,9 @@ func TestAPublishersStreamFollowsItsChannelWhichIsReleasedWhenIdle(t *testing.T)
 	inWorld(t, func(w *world) {
 		o1, o2 := w.start("o1", usual), w.start("o2", usual)
 		ended := make(chan error)
-		go func() { ended <- o2.take(t.Context(), "a", "studio", slowStream{strings.NewReader("0123456789")}) }()
+		go func() { ended <- o2.take(w.Context(), "a", "studio", slowStream{strings.NewReader("0123456789")}) }()
 		time.Sleep(3500 * time.Millisecond)
-		if err := o1.Drain(t.Context(), "o2", true); err != nil {
+		if err := o1.Drain(w.Context(), "o2", true); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-ended; err != nil || o2.received != "0123" || o1.received != "456789" {
@@ -456,7 +460,7 @@ func TestAPublishersStreamFollowsItsChannelWhichIsReleasedWhenIdle(t *testing.T)
 		if w.has("o1:; o2:"); len(o2.Channels()) != 0 {
 			t.Errorf("the fleet still has %v", o2.Channels())
 		}
-		if err := o2.Place(t.Context(), "a", &fleet.Want{}); err != nil || o2.Placement("a").Generation != 3 {
+		if err := o2.Place(w.Context(), "a", &fleet.Want{}); err != nil || o2.Placement("a").Generation != 3 {
 			t.Errorf("the name is placed again at %+v (%v)", o2.Placement("a"), err)
 		}
 	})
@@ -476,7 +480,7 @@ func TestEachChannelHasOnePlaceWhateverHappens(t *testing.T) {
 				name, pause := names[random.IntN(len(names))], time.Duration(random.IntN(8000))*time.Millisecond
 				switch n := w.nodes[name]; random.IntN(4) {
 				case 0:
-					n.Leave(t.Context())
+					n.Leave(w.Context())
 					fallthrough
 				case 1:
 					n.kill()

@@ -125,36 +125,70 @@ func (f *Fleet) Viewers(local web.Handler) web.Handler {
 			return nil, unavailable(errStarting)
 		}
 		v := f.view.Load()
-		s, placed := v.placed[channel]
-		if !placed && v.defines(channel) {
+		switch _, placed := v.placed[channel]; {
+		case !placed && v.defines(channel):
 			return nil, unavailable(fmt.Errorf("channel %s has no origin yet", channel))
-		} else if !placed {
+		case !placed:
 			return local.Serve(ctx, req) // the bucket may have its past
 		}
-		from := func(place string) (*web.Response, error) {
+		from := func(v *view, place string) (*web.Response, error) {
 			if place == v.here {
 				return local.Serve(ctx, req)
 			}
 			return f.sendTo(ctx, v, place, channel, viewers, viewersRequest(req))
 		}
-		resp, err := from(s.value.Origin)
-		lacks := err != nil && (web.StatusOf(err) == http.StatusNotFound || web.ReasonOf(err) == reasonNoOrigin) || err == nil && resp.Status == http.StatusNotFound
-		if !lacks || isPlaylist(req) || !slices.ContainsFunc(v.nodesOf(s.value.Former), func(node string) bool { return v.state(node) != Dead }) {
-			return resp, err
+		if isPlaylist(req) {
+			return f.playlist(ctx, v, channel, from)
 		}
-		// A player may still request the media that the former origin listed.
-		former, failure := from(s.value.Former)
-		if failure != nil || former.Status >= http.StatusBadRequest {
-			if failure == nil {
-				former.Close()
-			}
-			return resp, err
-		}
-		if err == nil {
-			resp.Close()
-		}
-		return former, nil
+		return media(v, channel, from)
 	})
+}
+
+// playlist has a channel's origin serve a playlist, and its successor if it fails. Players give up after a few errors,
+// so the request waits for the successor of an origin that cannot be reached.
+func (f *Fleet) playlist(ctx context.Context, v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
+	p := v.placed[channel].value
+	resp, err := from(v, p.Origin)
+	if statusOf(resp, err) != http.StatusServiceUnavailable {
+		return resp, err
+	}
+	patience := f.o.Lease / beatsInLease
+	if web.ReasonOf(err) == reasonNoOrigin {
+		patience = 2 * f.o.Lease
+	}
+	if !f.awaitFor(ctx, patience, func(v *view) bool { return v.placed[channel].value.Generation > p.Generation }) {
+		return resp, err
+	}
+	if err == nil {
+		resp.Close()
+	}
+	v = f.view.Load()
+	return from(v, v.placed[channel].value.Origin)
+}
+
+// media has a channel's origin serve a file, or else its former one: a player may still request what that has listed.
+func media(v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
+	p := v.placed[channel].value
+	resp, err := from(v, p.Origin)
+	lacks := statusOf(resp, err) == http.StatusNotFound || web.ReasonOf(err) == reasonNoOrigin
+	if !lacks || !slices.ContainsFunc(v.nodesOf(p.Former), func(node string) bool { return v.state(node) != Dead }) {
+		return resp, err
+	}
+	former, failure := from(v, p.Former)
+	if statusOf(former, failure) < http.StatusBadRequest {
+		resp, err, former, failure = former, nil, resp, err
+	}
+	if failure == nil {
+		former.Close()
+	}
+	return resp, err
+}
+
+func statusOf(resp *web.Response, err error) int {
+	if err != nil {
+		return web.StatusOf(err)
+	}
+	return resp.Status
 }
 
 func isPlaylist(req *web.Request) bool { return strings.HasSuffix(req.Path, ".m3u8") }

@@ -87,7 +87,7 @@ func (h *host) follow(ctx context.Context, v *view) {
 	for _, name := range gained {
 		c := latest[name]
 		c.at, h.held[name] = time.Now(), v.placed[name].value.Generation
-		h.saved[name] = c
+		h.saved[name], h.swept = c, time.Time{}
 		h.start(name, c.Data)
 	}
 }

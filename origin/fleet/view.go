@@ -197,11 +197,15 @@ func unavailable(why error) error {
 // await reports whether the node's view fulfils a condition, and waits a moment for that: another node may know of a
 // change first.
 func (f *Fleet) await(ctx context.Context, ok func(*view) bool) bool {
+	return f.awaitFor(ctx, f.o.Lease/2, ok)
+}
+
+func (f *Fleet) awaitFor(ctx context.Context, patience time.Duration, ok func(*view) bool) bool {
 	v := f.view.Load()
 	if ok(v) {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, f.o.Lease/2)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for ; !ok(v); v = f.view.Load() {
 		select {
