@@ -63,6 +63,7 @@ func (s JobState) Ended() bool { return s == JobDone || s == JobFailed || s == J
 type Job struct {
 	Film       string    `json:"film"`
 	ID         string    `json:"id"`
+	Origin     string    `json:"origin,omitempty"` // of a fleet, that has the job
 	File       string    `json:"file"`
 	Path       string    `json:"path"` // where the film plays when the job is done
 	State      JobState  `json:"state"`

@@ -337,7 +337,7 @@ func (d *Dispatcher) unpack(req *web.Request, dir string) error {
 			return tooLarge(limit)
 		}
 		limit -= h.Size // a sparse file is larger than what is sent of it
-		if err := d.writeFile(filepath.Join(dir, h.Name), r); err != nil {
+		if err := d.Queue.o.Room.writeFile(filepath.Join(dir, h.Name), r); err != nil {
 			return err
 		}
 	}
@@ -348,15 +348,4 @@ func (d *Dispatcher) unpack(req *web.Request, dir string) error {
 		return api.BadRequest("its bytes do not have the SHA-256 of Content-Digest")
 	}
 	return d.Queue.o.Room.FS.SyncDir(dir)
-}
-
-func (d *Dispatcher) writeFile(name string, from io.Reader) error {
-	f, err := d.Queue.o.Room.FS.Create(name)
-	if err != nil {
-		return err
-	}
-	if _, err = io.Copy(roomWriter{d.Queue.o.Room, f}, from); err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
 }

@@ -127,6 +127,7 @@ type workers struct {
 	encoding []*encoding // oldest first
 	leases   map[string]*lease
 	machines map[string]time.Time // others that have requested a piece or reported within leaseTime, and when
+	slots    chan struct{}        // holds one for each piece that this machine encodes, also for other origins
 }
 
 // take returns a lease of the first piece that a machine may have; nil: there is none. An origin that encodes keeps the
@@ -187,6 +188,11 @@ func (w *workers) release(l *lease, done bool) {
 // encodeHere encodes one piece after the other until ctx is done.
 func (w *workers) encodeHere(ctx context.Context) {
 	for ctx.Err() == nil {
+		select {
+		case w.slots <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
 		w.q.mu.Lock()
 		l := w.take(thisMachine, "")
 		if l != nil {
@@ -196,6 +202,8 @@ func (w *workers) encodeHere(ctx context.Context) {
 		w.q.mu.Unlock()
 		if l != nil {
 			w.encodePiece(l)
+		}
+		if <-w.slots; l != nil {
 			continue
 		}
 		select {

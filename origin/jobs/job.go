@@ -28,6 +28,7 @@ type record struct {
 	Watched     string             `json:"watched,omitempty"` // the escaped path of a source that is read where it lies
 	Folder      bool               `json:"folder,omitempty"`  // the source is ready-made HLS
 	Once        bool               `json:"once,omitempty"`    // its upload is one request, which cannot be resumed
+	Taken       bool               `json:"taken,omitempty"`   // it was taken over, and its source comes from the bucket
 	Added       time.Time          `json:"added"`
 	// Replaces is the library's generation of the name that the job may change; nil: an earlier release made the job.
 	Replaces *int64 `json:"replaces,omitempty"`

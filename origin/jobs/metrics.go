@@ -21,6 +21,7 @@ const notTaken = "refused"
 type metrics struct {
 	ended  *prometheus.CounterVec
 	pieces *prometheus.CounterVec
+	taken  prometheus.Counter
 }
 
 // newMetrics returns metrics, which are registered unless reg is nil. count returns how many jobs are in a state.
@@ -31,6 +32,7 @@ func newMetrics(reg prometheus.Registerer, count func(api.JobState) int) *metric
 			func() float64 { return float64(count(state)) })
 	}
 	return &metrics{
+		taken: f.Counter("weir_vod_jobs_taken_over_total", "Jobs that this origin has taken over from a dead one of its fleet."),
 		ended: metric.Begin(f.CounterVec("weir_vod_jobs_total",
 			"Jobs that have ended, by result: done, failed, cancelled; refused is a watched file that gets none.", "result"), string(api.JobDone), string(api.JobFailed), string(api.JobCancelled), notTaken),
 		pieces: metric.Begin(f.CounterVec("weir_vod_pieces_total",

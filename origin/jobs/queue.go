@@ -12,6 +12,8 @@
 //	piece-N     the result of each
 //	film        the HLS folder that they make
 //
+// In a [Fleet] the database also lists each job and the bucket has its source, so that another origin can take it over.
+//
 // Its exported names are for cmd/weir, and may change in any release.
 package jobs
 
@@ -69,7 +71,8 @@ type Options struct {
 	Library    Library
 	Transcoder Transcoder
 	Settings   func() Settings
-	Workers    int // pieces that this machine encodes at once; 0: only other machines do
+	Workers    int    // pieces that this machine encodes at once; 0: only other machines do
+	Fleet      *Fleet // nil: the origin is in none
 	Log        *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -78,6 +81,7 @@ type Options struct {
 type Queue struct {
 	o         Options
 	metrics   *metrics
+	fleet     *member                // nil: the origin is in none
 	unwatched atomic.Pointer[string] // why the watched folder cannot be read
 
 	mu      sync.Mutex // guards what follows, and the jobs
@@ -90,8 +94,11 @@ type Queue struct {
 // Open returns a queue with the jobs that are in o.Dir. The caller has the lock of that directory.
 func Open(o Options) (*Queue, error) {
 	q := &Queue{o: o, jobs: map[string]*job{}, held: map[string]chan struct{}{}, changed: make(chan struct{})}
-	q.workers = workers{q: q, leases: map[string]*lease{}, machines: map[string]time.Time{}}
+	q.workers = workers{q: q, leases: map[string]*lease{}, machines: map[string]time.Time{}, slots: make(chan struct{}, o.Workers)}
 	q.metrics = newMetrics(o.Registerer, q.count)
+	if o.Fleet != nil {
+		q.fleet = &member{Fleet: *o.Fleet, roster: newRoster(o.Fleet.Database), q: q}
+	}
 	if o.Dir == "" {
 		return q, nil
 	}
@@ -104,6 +111,11 @@ func (q *Queue) Run(ctx context.Context) error {
 	defer running.Wait()
 	for range q.o.Workers {
 		running.Go(func() { q.workers.encodeHere(ctx) })
+	}
+	if m := q.fleet; m != nil {
+		if running.Go(func() { m.run(ctx) }); m.Bucket != nil {
+			running.Go(func() { m.keepSources(ctx) })
+		}
 	}
 	for tick := time.Tick(time.Second); ; {
 		q.mu.Lock()
@@ -182,8 +194,8 @@ func (q *Queue) Reserve(ctx context.Context, name string) (release func(), err e
 	if release, err = q.hold(ctx, name); err != nil {
 		return nil, err
 	}
-	j, r := q.find(name) // before the library is asked: a job ends after its film is there
-	if _, stored := q.o.Library.Newest(name); stored || j != nil && !r.State.Ended() {
+	r, found, _ := q.latest(name) // before the library is asked: a job ends after its film is there
+	if _, stored := q.o.Library.Newest(name); stored || found && !r.State.Ended() {
 		release()
 		return nil, api.Errorf(http.StatusConflict, "film_exists", "asset %s: a film has this name, or is being made: choose another", name)
 	}
@@ -200,19 +212,32 @@ func (q *Queue) find(name string) (*job, record) {
 	return nil, record{}
 }
 
+// latest returns the record of a name's job, and whether another origin has that.
+func (q *Queue) latest(name string) (r record, found, foreign bool) {
+	if l, ok := q.fleet.foreign(name); ok {
+		return l.Job, true, true
+	}
+	j, r := q.find(name)
+	return r, j != nil, false
+}
+
 // List returns all jobs, oldest first.
 func (q *Queue) List() (all []api.Job) {
 	q.mu.Lock()
 	for _, j := range q.jobs {
-		all = append(all, j.status())
+		all = append(all, q.withOrigin(j.status()))
 	}
 	q.mu.Unlock()
+	all = q.fleet.withOthers(all)
 	slices.SortFunc(all, func(a, b api.Job) int { return cmp.Or(a.Added.Compare(b.Added), cmp.Compare(a.Film, b.Film)) })
 	return all
 }
 
 // Get returns the job of a film.
 func (q *Queue) Get(name string) (api.Job, error) {
+	if l, ok := q.fleet.foreign(name); ok {
+		return q.fleet.status(&l), nil
+	}
 	if j, _ := q.find(name); j != nil {
 		return q.status(j), nil
 	}
@@ -222,7 +247,14 @@ func (q *Queue) Get(name string) (api.Job, error) {
 func (q *Queue) status(j *job) api.Job {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return j.status()
+	return q.withOrigin(j.status())
+}
+
+func (q *Queue) withOrigin(s api.Job) api.Job {
+	if q.fleet != nil {
+		s.Origin = q.fleet.Name
+	}
+	return s
 }
 
 // count returns how many jobs are in a state.
@@ -259,6 +291,9 @@ func (q *Queue) submit(ctx context.Context, req api.JobRequest, r record) (_ *jo
 	if err := q.describe(&r, req); err != nil {
 		return nil, false, err
 	}
+	if err := q.fleet.claim(ctx, r.Film); err != nil {
+		return nil, false, err
+	}
 	release, err := q.hold(ctx, r.Film)
 	if err != nil {
 		return nil, false, err
@@ -279,7 +314,7 @@ func (q *Queue) submit(ctx context.Context, req api.JobRequest, r record) (_ *jo
 	case old != nil && !was.State.Ended() && !req.Replace && !q.abandoned(old):
 		return nil, false, api.Errorf(http.StatusConflict, "job_exists", "%s: film %s is being made of another file or with other settings: replace it, or choose another name", r.File, r.Film)
 	}
-	j, err := q.create(r, old)
+	j, err := q.create(ctx, r, old)
 	return j, err == nil, err
 }
 
@@ -347,7 +382,7 @@ func (q *Queue) abandoned(j *job) bool {
 }
 
 // create makes a job, in the place of old if that is not nil. The caller holds the name.
-func (q *Queue) create(r record, old *job) (*job, error) {
+func (q *Queue) create(ctx context.Context, r record, old *job) (*job, error) {
 	if r.State == api.JobUploading {
 		if err := q.o.Room.check(r.Size); err != nil {
 			return nil, fmt.Errorf("%s: upload: %w", r.File, err)
@@ -365,7 +400,10 @@ func (q *Queue) create(r record, old *job) (*job, error) {
 		q.forget(old)
 	}
 	j := &job{record: r, touched: r.Added}
-	if err := errors.Join(q.o.Room.FS.MkdirAll(q.dir(r.ID)), q.save(r)); err != nil {
+	if err = errors.Join(q.o.Room.FS.MkdirAll(q.dir(r.ID)), q.save(r)); err == nil {
+		err = q.fleet.announce(ctx, r)
+	}
+	if err != nil {
 		q.erase(r.ID)
 		return nil, fmt.Errorf("%s: begin its job: %w", r.File, err)
 	}
@@ -402,7 +440,7 @@ func (q *Queue) checkBound(file string, except *job, limit int) error {
 // Retry has a job go on that failed for a reason other than its file. It replaces the film that it was to replace, or
 // with replace the one that has the name now.
 func (q *Queue) Retry(ctx context.Context, name string, replace bool) (api.Job, error) {
-	return q.change(ctx, name, func(j *job, r record) (err error) {
+	return q.operate(ctx, name, func(j *job, r record) (err error) {
 		switch {
 		case !r.Kept:
 			return api.Errorf(http.StatusConflict, "job_state", "the job of film %s is %s, and has no work to go on with: add the file again", name, r.State)
@@ -438,12 +476,20 @@ func (q *Queue) requeue(j *job, replaces *int64) error {
 
 // Cancel ends a job and removes its work. A film that it was to replace stays.
 func (q *Queue) Cancel(ctx context.Context, name string) (api.Job, error) {
-	return q.change(ctx, name, func(j *job, _ record) error {
+	return q.operate(ctx, name, func(j *job, _ record) error {
 		if !q.cancel(j) {
 			return api.Errorf(http.StatusConflict, "job_state", "the job of film %s has ended already: it is %s", name, q.status(j).State)
 		}
 		return nil
 	})
+}
+
+// operate is change for an operator's request.
+func (q *Queue) operate(ctx context.Context, name string, f func(*job, record) error) (api.Job, error) {
+	if err := q.fleet.claim(ctx, name); err != nil {
+		return api.Job{}, err
+	}
+	return q.change(ctx, name, f)
 }
 
 // change calls f with the job of a name, which it holds meanwhile, and returns the job as it is then.
@@ -461,8 +507,8 @@ func (q *Queue) change(ctx context.Context, name string, f func(*job, record) er
 	return q.status(j), err
 }
 
-// cancel ends a job, and reports false if it has ended by itself and left no work. The caller holds the name.
-func (q *Queue) cancel(j *job) bool {
+// halt stops a job for good. The caller holds the name.
+func (q *Queue) halt(j *job) {
 	q.mu.Lock()
 	j.ending = true
 	stop, stopped := j.stop, j.stopped
@@ -471,6 +517,11 @@ func (q *Queue) cancel(j *job) bool {
 		stop()
 		<-stopped
 	}
+}
+
+// cancel ends a job, and reports false if it has ended by itself and left no work. The caller holds the name.
+func (q *Queue) cancel(j *job) bool {
+	q.halt(j)
 	q.mu.Lock()
 	over := j.State.Ended() && !j.Kept
 	q.mu.Unlock()

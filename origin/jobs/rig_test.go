@@ -335,7 +335,7 @@ func (r *rig) counted(name, label string, want float64) {
 	r.must(err)
 	for _, f := range families {
 		for _, m := range f.Metric {
-			if f.GetName() == name && m.Label[0].GetValue() == label {
+			if f.GetName() == name && (label == "" || m.Label[0].GetValue() == label) {
 				if got := m.GetCounter().GetValue() + m.GetGauge().GetValue(); got != want {
 					r.Fatalf("%s{%s} is %v, want %v", name, label, got, want)
 				}

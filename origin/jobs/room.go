@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -29,6 +30,18 @@ func (r Room) check(n int64) error {
 		return api.Errorf(http.StatusInsufficientStorage, "disk_full", "there is no room in %s: store.keep_free leaves %d bytes, and %d are needed; free some room, or lower it", r.Dir, max(left, 0), n)
 	}
 	return nil
+}
+
+// writeFile writes a new file durably, as far as it fits.
+func (r Room) writeFile(name string, from io.Reader) error {
+	f, err := r.FS.Create(name)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(roomWriter{r, f}, from); err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
 }
 
 // A roomWriter writes only what fits.

@@ -68,6 +68,11 @@ func (a attempt) make(ctx context.Context) (film.Info, error) {
 	if err := unchanged(a.r); err != nil {
 		return film.Info{}, err
 	}
+	if a.r.Taken && a.q.fleet != nil {
+		if err := a.q.fleet.fetchSource(ctx, a.r); err != nil {
+			return film.Info{}, fmt.Errorf("%s: fetch it from the bucket: %w", a.r.File, err)
+		}
+	}
 	folder := a.q.source(a.r)
 	if !a.r.Folder {
 		plan, err := a.plan(ctx)
@@ -86,7 +91,12 @@ func (a attempt) make(ctx context.Context) (film.Info, error) {
 			return film.Info{}, err
 		}
 	}
-	info, err := a.store(ctx, folder)
+	var info film.Info
+	a.stepOptions(api.JobStoring) // also while it waits for the database
+	err := a.q.fleet.asOwner(ctx, a.r, func() (err error) {
+		info, err = a.store(ctx, folder)
+		return err
+	})
 	if errors.Is(err, film.ErrChanged) {
 		err = errOvertaken
 	}

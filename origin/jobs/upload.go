@@ -33,7 +33,7 @@ func (q *Queue) Add(ctx context.Context, req api.JobRequest, source io.Reader) (
 // stays. The last byte queues the job.
 func (q *Queue) Upload(ctx context.Context, name, id string, offset int64, body io.Reader) (api.Job, error) {
 	u := &upload{q: q, ctx: context.WithoutCancel(ctx), written: offset}
-	if _, err := q.change(ctx, name, func(j *job, r record) error { return u.begin(j, r, id) }); err != nil {
+	if _, err := q.operate(ctx, name, func(j *job, r record) error { return u.begin(j, r, id) }); err != nil {
 		return api.Job{}, err
 	}
 	err := u.receive(body)
@@ -56,7 +56,7 @@ func (q *Queue) Upload(ctx context.Context, name, id string, offset int64, body 
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	u.j.receiving, u.j.touched = false, time.Now()
-	return u.j.status(), err
+	return q.withOrigin(u.j.status()), err
 }
 
 // An upload is one request that appends to a source.

@@ -182,9 +182,12 @@ func (w *watcher) look(ctx context.Context, name string) {
 		return
 	}
 	film := NameOf(name, src.Folder)
-	j, r := w.q.find(film)
-	own := j != nil && r.Watched == escape(path)
-	if j != nil && !own && (!r.State.Ended() || r.Kept && r.Watched == "") || !w.q.o.Library.Loaded() { // another job has the name, or a film may
+	r, found, foreign := w.q.latest(film)
+	own := found && r.Watched == escape(path)
+	if foreign || r.Taken { // the origins may share the folder, or each have one at that path
+		own = r.Fingerprint == src.Fingerprint && r.File == printable(name, 255)
+	}
+	if found && !own && (!r.State.Ended() || r.Kept && r.Watched == "") || !w.q.o.Library.Loaded() || w.q.fleet.isCutOff() { // another job has the name, or a film may
 		return
 	}
 	if own && err == nil && w.follow(ctx, name, s, &r) || now.Sub(s.since) < w.settle || now.Before(s.notBefore) || s.tries >= maxTries {
@@ -289,7 +292,7 @@ func (w *watcher) submit(ctx context.Context, s *sighting, req api.JobRequest, r
 	case err == nil:
 		s.notBefore = time.Now().Add(backoff.Doubled(s.tries, firstRetry, time.Hour))
 		s.tries++
-	case web.StatusOf(err) == http.StatusTooManyRequests:
+	case web.StatusOf(err) == http.StatusTooManyRequests, w.q.fleet != nil && web.ReasonOf(err) == "job_exists":
 		return nil
 	case web.StatusOf(err) >= http.StatusInternalServerError:
 		s.notBefore = time.Now().Add(firstRetry)

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,13 +36,17 @@ const (
 	workPrefix       = "weir-pieces-"
 )
 
-// A Worker encodes pieces of the films of origins on a machine of its own.
+// A Worker encodes pieces of the films of origins on another machine.
 type Worker struct {
-	Origins    []*url.URL // their ingest listeners
-	Key        string     // a publisher key
-	Machine    string     // what the origins call this one
-	Pieces     int        // at once
-	Room       Room       // in whose Dir it works
+	Origins []*url.URL // their ingest listeners
+	// Fleet returns the origins of its fleet that have jobs, by the hosts under which Client reaches them. It may be nil.
+	Fleet func() []string
+	// Beside is the queue of the origin on this machine, whose pieces count in the place of Pieces; nil: there is none.
+	Beside     *Queue
+	Key        string // a publisher key
+	Machine    string // what the origins call this one
+	Pieces     int    // at once
+	Room       Room   // in whose Dir it works
 	Transcoder Transcoder
 	Client     *http.Client
 	Log        *slog.Logger
@@ -52,17 +57,30 @@ func (w *Worker) Run(ctx context.Context) error {
 	w.sweep()
 	var running sync.WaitGroup
 	slots := make(chan struct{}, w.Pieces) // holds one for each piece
+	if w.Beside != nil {
+		slots = w.Beside.workers.slots
+	}
 	for _, origin := range w.Origins {
-		running.Go(func() { w.serve(ctx, origin, slots, &running) })
+		running.Go(func() { w.serve(ctx, origin, func() bool { return true }, slots, &running) })
+	}
+	for serving := new(sync.Map); w.Fleet != nil && backoff.Sleep(ctx, pollEvery); {
+		for _, host := range w.Fleet() {
+			if _, known := serving.LoadOrStore(host, true); !known {
+				running.Go(func() {
+					defer serving.Delete(host)
+					w.serve(ctx, &url.URL{Scheme: "http", Host: host, Path: "/"}, func() bool { return slices.Contains(w.Fleet(), host) }, slots, &running)
+				})
+			}
+		}
 	}
 	running.Wait()
 	return nil
 }
 
-// serve takes pieces of one origin whenever there is a free slot.
-func (w *Worker) serve(ctx context.Context, origin *url.URL, slots chan struct{}, running *sync.WaitGroup) {
+// serve takes pieces of one origin whenever there is a free slot, while that is busy.
+func (w *Worker) serve(ctx context.Context, origin *url.URL, busy func() bool, slots chan struct{}, running *sync.WaitGroup) {
 	log := w.Log.With("origin", origin.Host)
-	for last := -1; ; {
+	for last := -1; busy(); {
 		select {
 		case slots <- struct{}{}:
 		case <-ctx.Done():
@@ -167,6 +185,11 @@ func (w *Worker) keepLease(ctx context.Context, lease *url.URL, progress *atomic
 
 // encode encodes a piece in a directory of its own, and uploads it.
 func (w *Worker) encode(ctx context.Context, lease *url.URL, o *offer, progress func(float64)) error {
+	if w.Beside != nil { // an origin makes the directory with its first job
+		if err := w.Room.FS.MkdirAll(w.Room.Dir); err != nil {
+			return fmt.Errorf("%s: encode: %w", o.File, err)
+		}
+	}
 	work, err := os.MkdirTemp(w.Room.Dir, workPrefix)
 	if err != nil {
 		return fmt.Errorf("%s: encode: %w (TMPDIR names the directory)", o.File, err)
