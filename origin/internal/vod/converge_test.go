@@ -86,7 +86,7 @@ func converge(a, b *node) {
 	for id, c := range made {
 		p := a.get(c.Name)
 		gone, tried := removed[id]
-		kept := slices.ContainsFunc(conflicts, func(x records.Conflict) bool { return idIn(x.Lost) == id }) && (a.find(c.Name, id) != nil || b.find(c.Name, id) != nil)
+		kept := slices.ContainsFunc(conflicts, func(x records.Conflict) bool { return IDIn(x.Lost) == id }) && (a.find(c.Name, id) != nil || b.find(c.Name, id) != nil)
 		// A library with records of its own discards a name's conflicts with it.
 		if there := p != nil && p.is.ID == id; there && gone || !there && !tried && !kept && (a.own == nil || !emptied[c.Name]) {
 			a.Errorf("%+v: served %v, removed %v", c, there, gone)

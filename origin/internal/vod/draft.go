@@ -49,7 +49,7 @@ func (l *Library) Begin(name string) (*Draft, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// On a lone origin nothing will bring the files that a record lacks.
-	if l.all[name] != nil || l.making[name] || r.Value != nil && l.opts.Paired || slices.ContainsFunc(l.dirs[name], func(d *directory) bool { return !d.retired.IsZero() }) {
+	if l.all[name] != nil || l.making[name] || r.Value != nil && !l.isAlone() || slices.ContainsFunc(l.dirs[name], func(d *directory) bool { return !d.retired.IsZero() }) {
 		return nil, response.Errorf(http.StatusConflict, "asset_exists", "asset %s: %w", name, ErrExists)
 	}
 	if n := len(l.dirs); n >= maxProgrammes {

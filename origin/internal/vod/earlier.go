@@ -26,7 +26,7 @@ func (l *Library) readTombstones(dir string) error {
 // heedTombstones removes an asset that has a tombstone from a record and its conflicts. The other origin brings such
 // an asset if it missed the removal. A tombstone has no version, so it cannot be merged before that.
 func (l *Library) heedTombstones(r records.Record) error {
-	removed := l.tombstones[idIn(r)] != ""
+	removed := l.tombstones[IDIn(r)] != ""
 	for conflict, id := range l.losers[r.Key] {
 		if discard := l.tombstones[id] != ""; discard || removed {
 			return records.Settle(l.ctx, l.opts.Records, conflict, !discard) // the feeds bring the name again

@@ -7,6 +7,8 @@
 // agree: it retires what was removed or replaced, and [Shared] copies what is lacking from the other origin of a
 // pair. A copy has log files of its own, with its segments alone.
 //
+// In a fleet an asset stays with the origin or the pair that made it, and the others lack nothing.
+//
 // An asset's description is written last and removed first. A directory that no record has known is never erased.
 package vod
 
@@ -80,6 +82,7 @@ type Library struct {
 	stop   context.CancelFunc
 
 	own    *ownRecords // nil: it was given records
+	fleet  bool        // the records also name the assets of origins other than the peer
 	shared Shared
 	folder
 	follower
@@ -112,6 +115,7 @@ func Open(o Options) (*Library, error) {
 	}
 	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, dirs: map[string][]*directory{},
 		lacking: map[string]string{}, making: map[string]bool{}, paused: map[string]*transfer{}}
+	_, l.fleet = o.Records.(records.Leases) // only a store that several machines share has leases
 	l.shared = Shared{l: l, wake: make(chan struct{}, 1)}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	var tombstones string
@@ -133,10 +137,13 @@ func Open(o Options) (*Library, error) {
 		}
 	}
 	l.sync()
-	if !o.Paired {
+	if l.isAlone() {
 		l.takeBackStrays()
 	}
 	for name := range l.lacking {
+		if l.fleet {
+			break
+		}
 		l.faults.Any("lacking").Warn(o.Log, "the files of an asset are not in store.dir: its former version plays, if that is there, until they are copied or restored", "asset", name, "assets", len(l.lacking))
 	}
 	if n := len(l.all); n > 0 {
@@ -144,6 +151,9 @@ func Open(o Options) (*Library, error) {
 	}
 	return l, nil
 }
+
+// isAlone reports whether no other origin changes the records.
+func (l *Library) isAlone() bool { return !l.opts.Paired && !l.fleet }
 
 // restore takes in a directory that Open has found.
 func (l *Library) restore(base string) {
@@ -184,7 +194,7 @@ func (l *Library) Remove(name, id string) error {
 	defer l.takeTurn()()
 	l.sync()
 	r, err := l.opts.Records.Get(l.ctx, Kind, name)
-	has := idIn(r)
+	has := IDIn(r)
 	if p := l.get(name); has == "" && p != nil { // the records have not taken it in
 		has = p.is.ID
 	}

@@ -38,8 +38,8 @@ func (d *description) record() records.Record {
 	return records.Record{Kind: Kind, Key: d.Info.Asset, Value: text, Version: made, By: d.ID, Seen: map[string]int64{d.ID: made}}
 }
 
-// idIn returns the ID of the asset that a record names; "": it names none.
-func idIn(r records.Record) string {
+// IDIn returns the ID of the asset that a record names; "": it names none.
+func IDIn(r records.Record) string {
 	var v value
 	if json.Unmarshal(r.Value, &v) != nil || !validID(v.ID) || !paths.ValidChannel(r.Key) {
 		return ""
@@ -58,6 +58,7 @@ type follower struct {
 	changed    map[string]bool              // names that have to be reconciled
 	losers     map[string]map[string]string // by name and conflict: the ID that lost; "": a removal
 	contested  map[string]string            // by conflict: the name
+	elsewhere  map[string]string            // by name: the ID of a fleet's asset that the peer does not have either
 	tombstones map[string]string            // by ID: the file with which an earlier release removed it
 }
 
@@ -79,6 +80,7 @@ func (f *follower) behind() bool {
 // follow makes the feeds.
 func (l *Library) follow() {
 	l.turn, l.changed, l.losers, l.contested = make(chan struct{}, 1), map[string]bool{}, map[string]map[string]string{}, map[string]string{}
+	l.elsewhere = map[string]string{}
 	l.assets = records.NewFeed(l.opts.Records, Kind, func(page []records.Record) {
 		for _, r := range page {
 			l.changed[r.Key] = true
@@ -91,7 +93,7 @@ func (l *Library) follow() {
 				if l.losers[lost.Key] == nil {
 					l.losers[lost.Key] = map[string]string{}
 				}
-				l.losers[lost.Key][r.Key], l.contested[r.Key], l.changed[lost.Key] = idIn(lost), lost.Key, true
+				l.losers[lost.Key][r.Key], l.contested[r.Key], l.changed[lost.Key] = IDIn(lost), lost.Key, true
 			} else if name, ok := l.contested[r.Key]; ok {
 				delete(l.losers[name], r.Key)
 				delete(l.contested, r.Key)
@@ -169,12 +171,12 @@ func (l *Library) reconcile(name string) error {
 	if err = cmp.Or(err, failed); err != nil || again.Version != r.Version { // the feed brings it again
 		return err
 	}
-	id := idIn(r)
+	id := IDIn(r)
 	if err = l.heedTombstones(r); l.tombstones[id] != "" {
 		id = ""
 	}
 	plays := l.find(name, id)
-	lacks := id != "" && plays == nil
+	lacks := id != "" && plays == nil && !l.isElsewhere(name, id)
 	stays := func(d *directory) bool { return lacks || !d.known || r.Version == 0 || r.Value != nil && id == "" }
 	if plays == nil {
 		plays = l.standIn(name, stays)
@@ -203,11 +205,16 @@ func (l *Library) reconcile(name string) error {
 		case d.expired:
 		case d == plays || lost:
 			err = errors.Join(err, l.keep(d))
-		case !d.retired.IsZero() || !stays(d) && (l.opts.Paired || !d.stray):
+		case !d.retired.IsZero() || !stays(d) && (!l.isAlone() || !d.stray):
 			err = errors.Join(err, l.retire(d))
 		}
 	}
 	return err
+}
+
+// isElsewhere reports whether an asset that is not here belongs to another origin of the fleet. The caller has the turn.
+func (l *Library) isElsewhere(name, id string) bool {
+	return l.fleet && (!l.opts.Paired || l.elsewhere[name] == id)
 }
 
 // standIn returns the directory that plays where no record names one that is here: the one that plays now, or else the

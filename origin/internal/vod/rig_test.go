@@ -40,6 +40,8 @@ type node struct {
 	stop   func()
 	lone   bool // from its next start on
 
+	inFleet bool // likewise
+
 	requests int // to the peer, for copies
 	// link may change the peer's response, or fail in its place.
 	link func(path string, resp *web.Response) (*web.Response, error)
@@ -86,7 +88,9 @@ func (n *node) start() {
 	if n.file != "" {
 		n.db, err = records.Open(records.Options{File: n.file, WasPaired: true})
 		n.must(err)
-		o.Records = n.db
+		if o.Records = n.db; n.inFleet {
+			o.Records = database{DB: n.db}
+		}
 	}
 	l, err := Open(o)
 	if err != nil {
