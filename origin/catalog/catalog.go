@@ -89,6 +89,8 @@ type Options struct {
 	Cut func(ctx context.Context, name, channel string, start, end time.Time) error
 	// Published returns the date up to which a channel is published, and whether the other origin of a pair leads it.
 	Published func(channel string) (until time.Time, follows bool)
+	// Elsewhere reports whether another origin of a fleet publishes a channel, and so records it. nil: none does.
+	Elsewhere func(channel string) bool
 
 	Log        *slog.Logger          // nil: discard
 	Registerer prometheus.Registerer // nil: metrics are kept but not registered

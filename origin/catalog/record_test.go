@@ -176,3 +176,16 @@ func TestChoosingAProgramme(t *testing.T) {
 		same(t, len(r.Recordings()), 2)
 	})
 }
+
+// In a fleet only the channel's origin has its media, so no other may cut or fail the recording.
+func TestARecordingWaitsUntilItsChannelIsHere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, news(programme("A", -2, -1), programme("B", 1, 2)))
+		r.recorder.opts.Elsewhere = func(string) bool { return time.Now().Before(at(20)) }
+		same(t, r.record(RecordRequest{Title: "A"}).State, Pending)
+		r.record(RecordRequest{Title: "B"})
+		r.run()
+		time.Sleep(30 * time.Minute)
+		r.hasCut("23:58-23:59 at 00:20:00", "00:01-00:02 at 00:20:00")
+	})
+}
