@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"weir/origin"
 	"weir/origin/catalog"
 	"weir/origin/film"
+	"weir/origin/fleet"
 )
 
 // waitForFilms is for how long after a start apps get no catalogue rather than one without films. A bucket that stays
@@ -30,6 +32,9 @@ type catalogPart struct {
 	opened  time.Time
 	reloads atomic.Uint64 // a config is in force a moment before its schedules are
 
+	merging sync.Mutex // is held while merged is replaced
+	merged  atomic.Pointer[fleetListings]
+
 	// Only catalogContents uses what follows: the last contents, and what they were made of.
 	contents *catalog.Contents
 	from     catalogSources
@@ -39,17 +44,19 @@ type catalogPart struct {
 type catalogSources struct {
 	config      *config.Origin
 	reloads     uint64
+	fleet       *fleetListings
 	unavailable error
 }
 
 var (
 	errCatalogBehind  = errors.New("the catalogue waits for what the other origin has")
+	errCatalogJoining = errors.New("the catalogue waits for the channels of the fleet")
 	errCatalogLoading = errors.New("the catalogue waits for the list of films")
 )
 
 func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
 	o := catalog.Options{Contents: b.catalogContents, Library: &catalogLibrary{node: b}, Records: b.records,
-		Published: b.published, Log: b.log, Registerer: b.o.Registry,
+		Published: b.published, Elsewhere: b.isElsewhere, Log: b.log, Registerer: b.o.Registry,
 		Cut: func(ctx context.Context, name, channel string, start, end time.Time) error {
 			_, err := b.jobs.MakeAsset(ctx, origin.AssetRequest{Asset: name, Channel: channel, Start: start, End: end})
 			return err
@@ -69,7 +76,7 @@ func (b *originNode) serveCatalog(cfg *config.Origin) error {
 	if cfg.Catalog.Serve {
 		b.public = c.Viewers(b.public)
 	}
-	b.routes = append(b.routes, admin.CatalogRoutes(c)...)
+	b.routes = append(b.routes, b.forwarded(fleet.Catalog, admin.CatalogRoutes(c))...)
 	b.routes = append(b.routes, admin.ImportRoute(b.importList))
 	b.warners = append(b.warners, c.Warnings)
 	b.preparers = append(b.preparers, func(c *changes, _, _ *config.Origin) error {
@@ -77,7 +84,19 @@ func (b *originNode) serveCatalog(cfg *config.Origin) error {
 		return nil
 	})
 	b.life.background("catalogue", c.Run)
+	if b.fleet != nil {
+		b.life.background("listings for the fleet", b.reportGone)
+	}
 	return nil
+}
+
+// isElsewhere reports whether a channel is placed on another origin of the fleet.
+func (b *originNode) isElsewhere(channel string) bool {
+	if b.fleet == nil {
+		return false
+	}
+	p := b.fleet.Placement(channel)
+	return p != nil && p.Origin != "" && p.Origin != b.fleet.Here()
 }
 
 // published returns the date up to which all renditions of a channel are published, and whether the peer leads it.
@@ -101,35 +120,49 @@ func (b *originNode) catalogIsBehind() bool {
 // catalogContents returns what the origin has besides films and assets. The catalogue makes one call at a time.
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
-	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get()}
-	if b.link != nil && b.catalogIsBehind() {
+	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), fleet: b.fleetListings()}
+	if b.fleet != nil && from.fleet == nil {
+		from.unavailable = errCatalogJoining
+	} else if b.link != nil && b.catalogIsBehind() {
 		from.unavailable = errCatalogBehind
 	} else if !library.Loaded() && time.Since(p.opened) < waitForFilms {
 		from.unavailable = errCatalogLoading
 	}
 	cfg := from.config
-	channels := slices.AppendSeq(b.origin.RunningChannels(), maps.Keys(cfg.Channels.InFile()))
-	channels = append(channels, b.transcoder.lineup.added.Names()...) // the origin lacks those that wait for a viewer
-	slices.Sort(channels)
-	channels = slices.Compact(channels)
+	var channels []string
+	if b.fleet == nil {
+		channels = b.transcoder.lineup.allNames()
+	}
 	if from == p.from && slices.Equal(channels, p.channels) {
 		return p.contents
 	}
 	c := &catalog.Contents{Unavailable: from.unavailable, Guide: cfg.Catalog.Guide, Zone: cfg.Catalog.Zone(), MaxAge: cfg.Catalog.MaxAge, URL: cfg.Catalog.URL}
 	for _, name := range channels {
-		c.Channels = append(c.Channels, p.channel(name, &cfg.Channels, c.Zone))
+		c.Channels = append(c.Channels, p.channel(name, listingOf(new(b.transcoder.lineup.settings(name))), c.Zone))
+	}
+	if from.fleet != nil {
+		zones := map[string]*time.Location{}
+		for name, l := range from.fleet.channels {
+			if zones[l.zone] == nil {
+				zones[l.zone] = (&config.Catalog{TimeZone: l.zone}).Zone()
+			}
+			c.Channels = append(c.Channels, p.channel(name, l, zones[l.zone]))
+		}
 	}
 	p.contents, p.from, p.channels = c, from, channels
 	return c
 }
 
-func (p *catalogPart) channel(name string, all *config.Channels, zone *time.Location) catalog.Channel {
-	cfg, named := all.Named[name]
-	if !named {
-		cfg = all.Defaults
-	}
-	depth := max(cfg.DVR, cfg.Archive)
-	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: depth, Keeps: depth}
+// allNames returns the channels of an origin, in order.
+func (l *lineup) allNames() []string {
+	names := slices.AppendSeq(l.origin.RunningChannels(), maps.Keys(l.config().Channels.InFile()))
+	names = append(names, l.added.Names()...) // the origin lacks those that wait for a viewer
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (p *catalogPart) channel(name string, cfg listing, zone *time.Location) catalog.Channel {
+	c := catalog.Channel{Name: name, Listing: cfg.Entry(), CatchUp: cfg.Depth, Keeps: cfg.Depth}
 	if len(cfg.Programmes) > 0 {
 		c.Programmes = append(c.Programmes, func(from, to time.Time) []catalog.Programme { return cfg.Guide(from, to, zone) })
 	}
@@ -148,17 +181,18 @@ type catalogLibrary struct {
 	// Only Films uses what follows: its last result, and what that was made of.
 	all      []catalog.Film
 	config   *config.Origin
+	fleet    *fleetListings
 	revision uint64
 	assets   []origin.AssetInfo
 }
 
 // Film implements [catalog.Library].
 func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
-	configured := l.node.live.get().Catalog.Films
+	configured := filmListings(l.node.live.get(), l.node.catalog.merged.Load())
 	if f, ok := l.node.films.library.Get(name); ok {
 		return catalogFilms(configured, []film.Info{f}, nil)[0], true
 	}
-	if a, ok := l.node.origin.Asset(name); ok {
+	if a, ok := l.node.films.assets.Asset(name); ok {
 		return catalogFilms(configured, nil, []origin.AssetInfo{a})[0], true
 	}
 	return catalog.Film{}, false
@@ -167,13 +201,21 @@ func (l *catalogLibrary) Film(name string) (catalog.Film, bool) {
 // Films implements [catalog.Library].
 func (l *catalogLibrary) Films() []catalog.Film {
 	library := l.node.films.library
-	cfg, revision, assets := l.node.live.get(), library.Revision(), l.node.origin.Assets()
-	if cfg != l.config || revision != l.revision || !slices.EqualFunc(assets, l.assets, func(x, y origin.AssetInfo) bool {
+	cfg, merged, revision, assets := l.node.live.get(), l.node.catalog.merged.Load(), library.Revision(), l.node.films.assets.Assets()
+	if cfg != l.config || merged != l.fleet || revision != l.revision || !slices.EqualFunc(assets, l.assets, func(x, y origin.AssetInfo) bool {
 		return x.Asset == y.Asset && x.Channel == y.Channel && x.Start.Equal(y.Start) && x.Duration == y.Duration
 	}) {
-		l.all, l.config, l.revision, l.assets = catalogFilms(cfg.Catalog.Films, library.List(), assets), cfg, revision, assets
+		l.all, l.config, l.fleet, l.revision, l.assets = catalogFilms(filmListings(cfg, merged), library.List(), assets), cfg, merged, revision, assets
 	}
 	return l.all
+}
+
+// filmListings returns what the config files say of films and assets.
+func filmListings(cfg *config.Origin, merged *fleetListings) []config.FilmListing {
+	if merged != nil {
+		return merged.films
+	}
+	return cfg.Catalog.Films
 }
 
 func catalogFilms(configured []config.FilmListing, films []film.Info, assets []origin.AssetInfo) []catalog.Film {

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"weir/cmd/weir/config"
+	"weir/internal/records"
 	"weir/origin/film"
+	"weir/origin/fleet"
 )
 
 // filmsWait is how long the start waits for the list of films. After that they are 503 until it has been read.
@@ -13,7 +15,9 @@ const filmsWait = time.Second
 
 // filmsPart is the library of films.
 type filmsPart struct {
-	library *film.Library // never nil; it refuses films where the origin has no store
+	library  *film.Library         // never nil; it refuses films where the origin has no store
+	assets   fleet.LocalAssets     // the origin's, or those of its fleet
+	announce func(context.Context) // tells the fleet of a new asset
 }
 
 func (b *originNode) openFilms(cfg *config.Origin) (err error) {
@@ -26,14 +30,14 @@ func (b *originNode) openFilms(cfg *config.Origin) (err error) {
 	if b.films.library, err = film.New(o); err != nil {
 		return err
 	}
-	if o.Store != nil { // also with a bucket: the other origin may have none, or another
+	if o.Store != nil && b.database == nil { // also with a bucket: the other origin may have none, or another
 		b.shared = append(b.shared, b.films.library.Shared())
 	}
 	return nil
 }
 
 func (b *originNode) assetNames() (names []string) {
-	for _, a := range b.origin.Assets() {
+	for _, a := range b.films.assets.Assets() {
 		names = append(names, a.Asset)
 	}
 	return names
@@ -41,6 +45,12 @@ func (b *originNode) assetNames() (names []string) {
 
 func (b *originNode) serveFilms(*config.Origin) error {
 	l := b.films.library
+	b.films.assets, b.films.announce = b.origin, func(context.Context) {}
+	if b.fleet != nil {
+		if err := b.shareFilms(); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), filmsWait)
 	defer cancel()
 	_ = l.Refresh(ctx) // Run tries again, and reports
@@ -48,4 +58,24 @@ func (b *originNode) serveFilms(*config.Origin) error {
 	b.warners = append(b.warners, l.Warnings)
 	b.life.background("films", l.Run)
 	return nil
+}
+
+// shareFilms has the origin serve the assets and films of its fleet. It copies the films that its store lacks from the
+// other origins, as in a pair.
+func (b *originNode) shareFilms() error {
+	assets := fleet.NewAssets(b.fleet, b.origin)
+	b.public, b.films.assets, b.films.announce = assets.Viewers(b.public), assets, assets.Announce
+	b.life.background("assets of the fleet", assets.Run)
+	if b.storage.objects == nil {
+		b.warners = append(b.warners, func() []string {
+			for range records.All(context.Background(), b.records, film.Kind) {
+				return []string{"this origin neither lists nor serves the VOD titles of its fleet: set store.dir or store.s3"}
+			}
+			return nil
+		})
+		return nil
+	}
+	shared := b.films.library.Shared()
+	b.fleet.Offer(fleet.Titles, shared)
+	return shared.Pull(context.Background(), b.fleet.AnyOrigin(fleet.Titles))
 }

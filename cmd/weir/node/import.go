@@ -22,6 +22,7 @@ type importer struct {
 	*lineup
 	catalog *catalog.Catalog
 	list    *api.ImportRequest
+	merged  *fleetListings       // nil: the origin is in none
 	known   map[string]api.Entry // the channels that were added earlier
 
 	definitions map[string]json.RawMessage // that change
@@ -34,8 +35,11 @@ func (b *originNode) importList(list *api.ImportRequest) (api.Import, error) {
 	if err := config.CheckChannelName(list.Prefix); list.Prefix != "" && (err != nil || len(list.Prefix) > iptv.MaxPrefix) {
 		return api.Import{}, api.BadRequest("prefix: allowed are up to %d of a-z, 0-9, _ and -, with a letter or digit first", iptv.MaxPrefix)
 	}
-	m := &importer{lineup: b.transcoder.lineup, catalog: b.catalog.served, list: list,
+	m := &importer{lineup: b.transcoder.lineup, catalog: b.catalog.served, list: list, merged: b.fleetListings(),
 		known: map[string]api.Entry{}, definitions: map[string]json.RawMessage{}, edits: map[string]catalog.Edit{}}
+	if b.fleet != nil && m.merged == nil {
+		return api.Import{}, api.Errorf(http.StatusServiceUnavailable, "starting", "this origin has not read the channels of its fleet yet: nothing is imported")
+	}
 	names, err := m.names()
 	if err != nil {
 		return api.Import{}, err
@@ -53,7 +57,7 @@ func (b *originNode) importList(list *api.ImportRequest) (api.Import, error) {
 	if m.config().ForgetsChannels(false) != "" {
 		out.Warnings = append(out.Warnings, "a restart forgets these channels: set store.dir or encoder.channels_file")
 	}
-	if m.config().Store.Dir == "" {
+	if m.config().Store.Dir == "" && b.fleet == nil {
 		out.Warnings = append(out.Warnings, "a restart forgets their titles, logos and groups: set store.dir")
 	}
 	if list.DryRun {
@@ -69,8 +73,15 @@ func (b *originNode) importList(list *api.ImportRequest) (api.Import, error) {
 // names returns the channel of each entry; "": it would be one of the config file.
 func (m *importer) names() ([]string, error) {
 	cfg := m.config()
-	all := map[string]bool{}
-	for _, name := range slices.AppendSeq(m.origin.RunningChannels(), maps.Keys(cfg.Channels.InFile())) {
+	all, inFile, whose, room := map[string]bool{}, map[string]bool{}, "origin", cfg.Ingest.MaxChannels
+	existing := m.allNames()
+	for name := range cfg.Channels.InFile() {
+		inFile[name] = true
+	}
+	if m.merged != nil {
+		existing, inFile, whose, room = slices.Collect(maps.Keys(m.merged.channels)), m.merged.inFile, "fleet", m.merged.room
+	}
+	for _, name := range existing {
 		all[name] = true
 	}
 	for _, name := range m.added.Names() {
@@ -80,23 +91,21 @@ func (m *importer) names() ([]string, error) {
 			m.known[name] = api.Entry{Input: c.Input[0], Title: l.Title, Logo: l.Image, Tags: l.Tags, GuideID: l.GuideID}
 		}
 	}
-	inFile := cfg.Channels.InFile()
 	names := iptv.Match(m.list.Entries, m.list.Prefix, m.known, func(name string) bool {
-		_, named := inFile[name]
-		return !named && (all[name] || m.state(name) == origin.StateEnded)
+		return !inFile[name] && (all[name] || m.state(name) == origin.StateEnded)
 	})
 	before := len(all)
 	for i, name := range names {
-		_, named := inFile[name]
-		if _, known := m.known[name]; named && !known {
+		if _, known := m.known[name]; inFile[name] && !known {
 			names[i] = ""
 		} else if !m.list.Entries[i].Omit {
 			all[name] = true
 		}
 	}
-	if len(all) > max(before, cfg.Ingest.MaxChannels) {
-		return nil, api.Errorf(http.StatusConflict, "too_many", "the list has %d new channels and the origin %d others, but ingest.max_channels is %d: nothing is imported",
-			len(all)-before, before, cfg.Ingest.MaxChannels)
+	if len(all) > max(before, room) {
+		limit := map[string]string{"origin": "ingest.max_channels", "fleet": "the sum of its origins' ingest.max_channels"}[whose]
+		return nil, api.Errorf(http.StatusConflict, "too_many", "the list has %d new channels and the %s %d others, but %s is %d: nothing is imported",
+			len(all)-before, whose, before, limit, room)
 	}
 	return names, nil
 }

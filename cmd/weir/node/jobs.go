@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -25,14 +26,15 @@ import (
 	"weir/internal/web"
 	"weir/origin"
 	"weir/origin/film"
+	"weir/origin/fleet"
 	"weir/origin/jobs"
 )
 
 // jobsPart adds films, and keeps their names apart from those of assets.
 type jobsPart struct {
-	origin  *origin.Origin
-	library *film.Library
-	queue   *jobs.Queue
+	origin *origin.Origin
+	filmsPart
+	queue *jobs.Queue
 }
 
 // runJobs runs the queue that makes films, and lets operators and other machines reach it.
@@ -51,6 +53,9 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 	if cfg.VOD.OnOrigin {
 		o.Workers = filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit())
 	}
+	if b.fleet != nil {
+		o.Fleet = &jobs.Fleet{Name: b.fleet.Name(), Database: b.database, Bucket: b.storage.bucket, Alive: b.fleet.Alive, Takes: hasFFmpeg(cfg)}
+	}
 	q, err := jobs.Open(o)
 	if err != nil {
 		return err
@@ -61,12 +66,49 @@ func (b *originNode) runJobs(cfg *config.Origin) error {
 	if cfg.VOD.Watch != "" {
 		b.life.background("watched films", func(ctx context.Context) error { return q.Watch(ctx, cfg.VOD.Watch, cfg.VOD.Settle) })
 	}
-	b.jobs = jobsPart{b.origin, b.films.library, q}
-	b.routes = append(b.routes, admin.AssetRoutes(b.jobs, b.jobs, q)...)
+	b.jobs = jobsPart{b.origin, b.films, q}
+	b.routes = append(b.routes, b.forwarded(fleet.VOD, admin.AssetRoutes(b.jobs, b.jobs, q))...)
 	b.routes = append(b.routes, admin.StoreRoutes(b.records, b.films.library.Adopt)...)
 	b.warners = append(b.warners, q.Warnings)
 	b.dispatchPieces(q)
+	if b.fleet == nil {
+		return nil
+	}
+	b.fleet.Offer(fleet.Pieces, &jobs.Dispatcher{Queue: q, Publisher: func(string) (string, bool) { return fleetPublisher, true }})
+	if cfg.VOD.OnOrigin {
+		w := &jobs.Worker{Beside: q, Transcoder: o.Transcoder, Room: jobs.Room{FS: disk.Private(), Dir: cmp.Or(o.Dir, os.TempDir()), KeepFree: o.Room.KeepFree}}
+		b.encodeForFleet(cfg, b.fleet, w)
+	}
 	return nil
+}
+
+// forwarded returns routes that the right origin of the fleet serves, if this one is in one.
+func (b *originNode) forwarded(s fleet.Service, routes []admin.Route) []admin.Route {
+	if b.fleet == nil {
+		return routes
+	}
+	return admin.Forwarder{Fleet: b.fleet, Sync: b.database.Sync, OriginOf: b.jobs.queue.OriginOf, Log: b.log}.Routes(s, routes)
+}
+
+// fleetPublisher stands for a publisher and their key between the nodes of a fleet, whose listener admits no others.
+const fleetPublisher = "fleet"
+
+func hasFFmpeg(cfg *config.Origin) bool {
+	_, err := exec.LookPath(cfg.Encoder.FFmpeg)
+	return err == nil
+}
+
+// encodeForFleet has w encode pieces of the other origins' jobs, if this node encodes.
+func (n *Node) encodeForFleet(cfg *config.Origin, f *fleet.Fleet, w *jobs.Worker) {
+	if !cfg.Fleet.Encode || !hasFFmpeg(cfg) {
+		return
+	}
+	busy := jobs.Busy(f.Records())
+	w.Key, w.Machine, w.Client, w.Log = fleetPublisher, f.Name(), &http.Client{Transport: f.Transport(fleet.Pieces)}, n.log
+	w.Fleet = func() []string {
+		return slices.DeleteFunc(busy(), func(node string) bool { return node == f.Name() || !f.Alive(node) })
+	}
+	n.life.background("films of the fleet", w.Run)
 }
 
 func jobSettings(v *config.VOD) jobs.Settings {
@@ -126,11 +168,12 @@ func (p jobsPart) MakeAsset(ctx context.Context, r origin.AssetRequest) (origin.
 		return origin.AssetInfo{}, err
 	}
 	defer release()
+	defer p.announce(ctx)
 	return p.origin.MakeAsset(ctx, r)
 }
 
 // Assets implements [admin.Assets].
-func (p jobsPart) Assets() []origin.AssetInfo { return p.origin.Assets() }
+func (p jobsPart) Assets() []origin.AssetInfo { return p.assets.Assets() }
 
 // RemoveAssetByID implements [admin.Assets].
 func (p jobsPart) RemoveAssetByID(name, id string) error { return p.origin.RemoveAssetByID(name, id) }
@@ -175,8 +218,13 @@ func removeFilm(ctx context.Context, library *film.Library, name, version string
 	return true, err
 }
 
-// encodeFilms has an encoder work on the films of its origins. They decide whether its key may.
+// encodeFilms has an encoder work on the films of its origins. Outside a fleet they decide whether its key may.
 func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
+	workers, room := filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit()), jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)}
+	if l := b.transcoder.lineup; l.fleet != nil {
+		b.encodeForFleet(cfg, l.fleet, &jobs.Worker{Pieces: workers, Room: room, Transcoder: filmTranscoder(&cfg.Encoder, b.log)})
+		return nil
+	}
 	if cfg.Encoder.Key == "" {
 		return nil
 	}
@@ -184,7 +232,6 @@ func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 	if err != nil {
 		return fmt.Errorf("this machine's name: %w", err)
 	}
-	workers := filmWorkers(cfg, runtime.GOMAXPROCS(0), MemoryLimit())
 	transport := &http.Transport{ // without a proxy, as channels are pushed
 		DialContext:            dns.Dial(5 * time.Second),
 		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
@@ -197,7 +244,7 @@ func (b *encodeNode) encodeFilms(cfg *config.Origin) error {
 		Key:        cfg.Encoder.Key,
 		Machine:    cmp.Or(cfg.Encoder.Name, host),
 		Pieces:     workers,
-		Room:       jobs.Room{FS: disk.Private(), Dir: os.TempDir(), KeepFree: int64(cfg.Store.KeepFree)},
+		Room:       room,
 		Transcoder: filmTranscoder(&cfg.Encoder, b.log),
 		Client:     &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 		Log:        b.log,

@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"weir/cmd/weir/config"
 	"weir/internal/api"
 	"weir/internal/blob"
+	"weir/internal/directory"
 	"weir/internal/media"
 	"weir/internal/web"
 	"weir/origin"
@@ -27,6 +30,8 @@ type playoutPart struct {
 	*playout.Playout
 	source  programmeSource
 	journal *blob.Disk // nil: no store.dir, and so no schedule
+
+	configuring sync.Mutex // is held while the schedules are replaced
 }
 
 // A programmeSource is the handler for films and assets. It is set before the playout runs, which is made first.
@@ -75,7 +80,9 @@ func (b *originNode) servePlayout(cfg *config.Origin) error {
 	if err := p.Configure(cfg.Scheduled()); err != nil {
 		return err
 	}
-	b.public = p.Viewers(b.public)
+	if b.public = p.Viewers(b.public); b.fleet != nil {
+		b.public = b.withGeneration(b.public)
+	}
 	admit := b.beforeBody
 	b.beforeBody = func(req *web.Request) error {
 		if err := admit(req); err != nil {
@@ -98,6 +105,48 @@ func (b *originNode) servePlayout(cfg *config.Origin) error {
 		return p.Run(ctx)
 	})
 	return nil
+}
+
+// withGeneration adds to the responses of scheduled channels the generation of their placement, which edges follow.
+func (b *originNode) withGeneration(next web.Handler) web.Handler {
+	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		rest, live := strings.CutPrefix(req.Path, "/live/")
+		name, _, _ := strings.Cut(rest, "/")
+		d := b.fleet.Directory()
+		if !live || !b.playout.Has(name) || d == nil || d.Channels[name].Generation == 0 {
+			return next.Serve(ctx, req)
+		}
+		resp, err := next.Serve(ctx, req)
+		generation := strconv.FormatUint(d.Channels[name].Generation, 10)
+		if e, ok := errors.AsType[*web.Error](err); ok {
+			named := *e // others may return the same error
+			named.Header = e.Header.Clone()
+			named.Header.Set(directory.GenerationField, generation)
+			return nil, &named
+		} else if err == nil {
+			resp.Header.Set(directory.GenerationField, generation)
+		}
+		return resp, err
+	})
+}
+
+// configureSchedules puts the schedules of the config file in force, and those of the other origins of the fleet. This
+// origin needs those for its EPG. merged is nil without a fleet.
+func (b *originNode) configureSchedules(cfg *config.Origin, merged *fleetListings) {
+	p := &b.playout
+	p.configuring.Lock()
+	defer p.configuring.Unlock()
+	all := cfg.Scheduled()
+	if merged != nil {
+		for name, l := range merged.channels {
+			if _, own := all[name]; !own && l.Schedule != nil && l.Schedule.Check() == nil && len(cfg.Channels.Named[name].Input) == 0 {
+				all[name] = *l.Schedule
+			}
+		}
+	}
+	if err := p.Configure(all); err != nil {
+		b.log.Error("schedules cannot be changed", "error", err)
+	}
 }
 
 // pushedChannel returns the channel of a request that the origin has admitted for ingest; "": it is for something else.
@@ -137,7 +186,7 @@ func (b *originNode) findProgrammes(names []string) (map[string]playout.Programm
 	if len(others) == 0 {
 		return found, nil
 	}
-	for _, a := range b.origin.Assets() {
+	for _, a := range b.films.assets.Assets() {
 		if others[a.Asset] {
 			found[a.Asset] = playout.Programme{Name: a.Asset, Version: fmt.Sprint(a.Channel, "-", a.Start.UnixMilli(), "-", a.End.UnixMilli()), Path: assetPath(a.Asset)}
 		}
@@ -162,9 +211,7 @@ func (b *originNode) preparePlayout(c *changes, _, next *config.Origin) error {
 		}
 	}
 	c.add(func() {
-		if err := b.playout.Configure(all); err != nil {
-			b.log.Error("schedules cannot be changed", "error", err)
-		}
+		b.configureSchedules(next, b.catalog.merged.Load())
 	}, nil)
 	return nil
 }

@@ -56,7 +56,7 @@ func TestKeysOfTheAPIStandBesideThoseOfTheFile(t *testing.T) {
 	if !o.admits(secret, "news") || !o.admits("van-secret", "news") || o.admits(secret, "sport") || o.admits(digest, "news") {
 		t.Error("the wrong keys are admitted")
 	}
-	o.admits("none", secret) // an encoder has the secret in the channel's place
+	o.admits("none", secret)                                                                        // an encoder has the secret in the channel's place
 	logged := regexp.MustCompile(`level=DEBUG msg=request .*`).ReplaceAllString(o.log.String(), "") // those have the path as it was sent
 	list, err := o.Publishers(ctx)
 	stored, _ := os.ReadFile(RecordsFile(cfg))

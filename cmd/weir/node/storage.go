@@ -11,6 +11,7 @@ import (
 	"weir/internal/blob"
 	"weir/internal/blob/s3"
 	"weir/origin/backup"
+	"weir/origin/jobs"
 )
 
 // storagePart is where an origin keeps what outgrows its disk.
@@ -63,7 +64,7 @@ func NewBucket(c *config.S3, log *slog.Logger, reg prometheus.Registerer) (*s3.B
 		Profile:         c.Profile,
 		CredentialsFile: c.CredentialsFile,
 		Timeout:         c.Timeout,
-		Swept:           []string{"films/", "archive/"},
+		Swept:           []string{"films/", "archive/", jobs.SourcesPrefix},
 		Log:             log,
 		Registerer:      reg,
 	})

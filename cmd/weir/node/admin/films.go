@@ -100,11 +100,16 @@ func (a jobAPI) add(r *http.Request) (int, any, error) {
 			return 0, nil, api.BadRequest("%s: must be true or false", name)
 		}
 	}
-	if r.ContentLength == 0 || strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/") {
+	if !isFile(r) {
 		return 0, nil, api.BadRequest("the body must be the file itself, as curl -T FILE sends it")
 	}
 	j, err := a.jobs.Add(r.Context(), asked, uploadOf(r))
 	return http.StatusAccepted, j, err
+}
+
+// isFile reports whether the body of a request can be a file.
+func isFile(r *http.Request) bool {
+	return r.ContentLength != 0 && !strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/")
 }
 
 // strictQuery returns a request's query, in which a misspelt name is an error.

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"weir/origin/fleet"
+)
+
+// Apps get one title and one catch-up depth for a channel, whichever origin they request.
+func TestTheListingOfAChannelsOriginCounts(t *testing.T) {
+	m := mergeListings(fleet.Lineup{
+		Listings: map[string]json.RawMessage{
+			"a":       []byte(`{"defaults": {"depth": 1}, "channels": {"both": {"depth": 2}, "idle": {"depth": 3}}}`),
+			"b":       []byte(`{"defaults": {"depth": 4}, "channels": {"both": {"depth": 5}, "idle": {"depth": 6}}, "gone": ["removed"]}`),
+			"damaged": []byte(`[]`),
+			"encoder": []byte(`{"channels": {"camera": {"depth": 7}}}`),
+			"silent":  nil,
+		},
+		Origins: map[string][]string{"both": {"b"}, "camera": {"a"}, "pushed": {"b"}, "removed": {"b"}},
+	}, []string{"added"})
+	var got []string
+	for _, name := range slices.Sorted(maps.Keys(m.channels)) {
+		got = append(got, fmt.Sprintf("%s=%d", name, m.channels[name].Depth))
+	}
+	if want := []string{"added=1", "both=5", "camera=7", "idle=3", "pushed=4"}; !slices.Equal(got, want) {
+		t.Errorf("the depths are %v, want %v", got, want)
+	}
+}

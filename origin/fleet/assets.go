@@ -1,0 +1,203 @@
+package fleet
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/loop"
+	"weir/internal/media"
+	"weir/internal/records"
+	"weir/internal/web"
+	"weir/origin"
+	"weir/origin/internal/vod"
+)
+
+// kindHolding is the kind of the records that say where an asset's files are. The key is its name.
+const kindHolding = "holding"
+
+// A holding says which place has the files of an asset.
+type holding struct {
+	Place string           `json:"place"`
+	ID    string           `json:"id"`
+	Info  origin.AssetInfo `json:"info"`
+}
+
+// keepHolding is how long beyond its duration a removed asset's origin still gets the requests for it.
+const keepHolding = time.Hour
+
+// LocalAssets are those on an origin's disk.
+type LocalAssets interface {
+	Assets() []origin.AssetInfo
+	Asset(name string) (origin.AssetInfo, bool)
+}
+
+// Assets are those of all origins. An asset stays on the disk of the origin that made it, and the others pass its
+// viewers' requests on.
+type Assets struct {
+	f     *Fleet
+	local LocalAssets
+	feeds []*records.Feed
+
+	mu       sync.Mutex                // guards what follows
+	named    map[string]stored[string] // the ID of the asset that has a name; "": it was removed
+	holdings map[string]stored[holding]
+}
+
+// NewAssets returns the assets of a fleet, as one of its origins sees them.
+func NewAssets(f *Fleet, local LocalAssets) *Assets {
+	a := &Assets{f: f, local: local, named: map[string]stored[string]{}, holdings: map[string]stored[holding]{}}
+	for _, kind := range []string{vod.Kind, kindHolding} {
+		a.feeds = append(a.feeds, records.NewFeed(f.o.Records, kind, a.follow))
+	}
+	return a
+}
+
+func (a *Assets) follow(page []records.Record) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, r := range page {
+		if r.Kind == vod.Kind {
+			a.named[r.Key] = stored[string]{vod.IDIn(r), r.Version}
+			continue
+		}
+		var h holding
+		if json.Unmarshal(r.Value, &h) != nil { // a removal
+			h = holding{}
+		}
+		h.Info.Asset, h.Info.ID = r.Key, h.ID
+		a.holdings[r.Key] = stored[holding]{h, r.Version}
+	}
+}
+
+// lock takes in the latest records, and locks a.mu until unlock.
+func (a *Assets) lock() (unlock func()) {
+	for _, feed := range a.feeds {
+		_ = feed.Sync(context.Background()) // the store reports a copy that cannot be read
+	}
+	a.mu.Lock()
+	return a.mu.Unlock
+}
+
+// held returns the holding of the asset that has a name. The caller holds a.mu.
+func (a *Assets) held(name string) (holding, bool) {
+	h := a.holdings[name].value
+	return h, h.ID != "" && h.ID == a.named[name].value
+}
+
+// Asset returns one of [Assets.Assets].
+func (a *Assets) Asset(name string) (origin.AssetInfo, bool) {
+	if info, ok := a.local.Asset(name); ok {
+		return info, true
+	}
+	defer a.lock()()
+	h, ok := a.held(name)
+	return h.Info, ok
+}
+
+// Assets returns all assets, sorted by name.
+func (a *Assets) Assets() []origin.AssetInfo {
+	all := a.local.Assets()
+	unlock := a.lock()
+	for name := range a.holdings {
+		if h, ok := a.held(name); ok {
+			all = append(all, h.Info)
+		}
+	}
+	unlock()
+	slices.SortStableFunc(all, func(x, y origin.AssetInfo) int { return strings.Compare(x.Asset, y.Asset) })
+	return slices.CompactFunc(all, func(x, y origin.AssetInfo) bool { return x.Asset == y.Asset })
+}
+
+// Run calls Announce until ctx is done, for the assets that were restored or copied.
+func (a *Assets) Run(ctx context.Context) error {
+	for range loop.Every(ctx, sweepEvery) {
+		a.Announce(ctx)
+	}
+	return nil
+}
+
+// Announce records which assets this origin has, and removes the holdings of those that are long gone.
+func (a *Assets) Announce(ctx context.Context) {
+	v := a.f.view.Load()
+	if !v.pulse.holds() {
+		return
+	}
+	var changes []records.Change
+	own := a.local.Assets()
+	unlock := a.lock()
+	for _, info := range own {
+		h, ok := a.held(info.Asset)
+		if info.ID == a.named[info.Asset].value && (!ok || h.Place != v.here && !slices.ContainsFunc(v.nodesOf(h.Place), v.alive)) { // this origin may have a new name
+			changes = append(changes, records.Change{Kind: kindHolding, Key: info.Asset, Value: encode(holding{v.here, info.ID, info}), Replaces: a.holdings[info.Asset].version})
+		}
+	}
+	for name, h := range a.holdings {
+		if n := a.named[name]; h.value.ID != "" && n.value == "" && n.version != 0 && v.placer == a.f.o.Name && time.Since(time.UnixMilli(n.version)) > h.value.Info.Duration+keepHolding {
+			changes = append(changes, records.Change{Kind: kindHolding, Key: name, Replaces: h.version})
+		}
+	}
+	unlock()
+	if err := a.f.o.Records.Write(ctx, changes...); err != nil && ctx.Err() == nil && !errors.Is(err, records.ErrChanged) {
+		a.f.faults.Any("assets").Warn(a.f.o.Log, "the other origins cannot learn which assets this one has, retrying", "error", err)
+	}
+}
+
+// elsewhere returns the other place that has the asset of a viewer's path, or had it until its removal; "": none has.
+func (a *Assets) elsewhere(v *view, path string) (name, place string) {
+	if name = channelOf(path, "/vod/"); name == "" {
+		return "", ""
+	}
+	if _, here := a.local.Asset(name); here {
+		return name, ""
+	}
+	defer a.lock()()
+	if h, ok := a.held(name); h.Place != v.here && (ok || slices.ContainsFunc(v.nodesOf(h.Place), v.alive)) {
+		return name, h.Place
+	}
+	return name, ""
+}
+
+// Viewers returns a handler that has each asset's origin serve it, and local all else. It is called once.
+func (a *Assets) Viewers(local web.Handler) web.Handler {
+	a.f.Offer(assets, local)
+	return assetViewers{a, local}
+}
+
+type assetViewers struct {
+	*Assets
+	next web.Handler
+}
+
+// Serve implements [web.Handler].
+func (a assetViewers) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
+	v := a.f.view.Load()
+	name, place := a.elsewhere(v, req.Path)
+	if place == "" || req.Method != http.MethodGet && req.Method != http.MethodHead {
+		return a.next.Serve(ctx, req)
+	}
+	for _, node := range v.nodesOf(place) {
+		if v.alive(node) {
+			if resp, err := a.f.Send(ctx, node, assets, viewersRequest(req)); err == nil { // else Send has logged why
+				return resp, nil
+			}
+		}
+	}
+	return nil, unavailable(fmt.Errorf("asset %s is on the disk of %s, which cannot be reached", name, place))
+}
+
+// Source implements [media.Finder]. It has none for the assets of other origins.
+func (a assetViewers) Source(ctx context.Context, path string) (media.Source, string, error) {
+	if _, place := a.elsewhere(a.f.view.Load(), path); place == "" {
+		if next, ok := a.next.(media.Finder); ok {
+			return next.Source(ctx, path)
+		}
+	}
+	return nil, "", nil
+}
