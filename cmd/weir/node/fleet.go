@@ -93,7 +93,7 @@ func advertised(bound, database string) string {
 // offer describes this node to its fleet.
 func (l *lineup) offer(version string) fleet.Node {
 	cfg := l.config()
-	n := fleet.Node{Version: version, Labels: cfg.Fleet.Labels, File: map[string]fleet.Want{}}
+	n := fleet.Node{Version: version, Labels: cfg.Fleet.Labels, File: map[string]fleet.Want{}, Listings: l.encodedListings()}
 	if l.origin != nil {
 		n.Pair, n.Channels = cfg.Fleet.Pair, cfg.Ingest.MaxChannels
 	}
