@@ -146,11 +146,13 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 			return vod.Cut{}, context.Cause(ctx)
 		}
 	}
-	multi := c.pub.View.Recorded()
-	if multi == nil || c.pub.Rule == nil {
+	c.mu.Lock()
+	multi, target, epoch := c.pub.View.Recorded(), c.pub.Rule().Target, c.pub.Status().Epoch
+	c.mu.Unlock()
+	if multi == nil || target == 0 {
 		return vod.Cut{}, vod.NothingKept(r.Asset, r.Channel)
 	}
-	cut := vod.Cut{Channel: c.name, Epoch: c.pub.Epoch, Multivariant: *multi}
+	cut := vod.Cut{Channel: c.name, Epoch: epoch, Multivariant: *multi}
 	for _, r2 := range c.renditionList() {
 		past := r2.Past()
 		list, target := past.Between(r.Start, end)
@@ -165,8 +167,8 @@ func (c *channel) cutFor(ctx context.Context, r AssetRequest) (vod.Cut, error) {
 func (c *channel) durable(end time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, r := range c.pub.Renditions {
-		for _, s := range r.Log {
+	for _, r := range c.pub.Renditions() {
+		for _, s := range r.Status().Log {
 			if s.Date.Before(end) && !s.Recorded {
 				return false
 			}

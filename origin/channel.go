@@ -70,7 +70,7 @@ func (c *channel) passOn() {
 		c.recorder.PutChannel(c.in.Snapshot())
 	}
 	if changes.Ranges {
-		c.recorder.PutRanges(c.pub.Ranges.State())
+		c.recorder.PutRanges(c.pub.Status().Ranges.State())
 	}
 	for _, x := range changes.Renditions {
 		c.recorder.Put(x.Segments, x.State, x.Urgent)
@@ -80,14 +80,14 @@ func (c *channel) passOn() {
 
 // logStall logs that the channel has stalled, or publishes again: the encoder cannot report it, and players wait.
 func (c *channel) logStall() {
-	if c.stalled == c.pub.Stalled {
+	if c.stalled == c.pub.Status().Stalled {
 		return
 	}
 	if c.stalled = !c.stalled; !c.stalled {
 		c.pub.Log.Info("channel publishes again")
-	} else if !c.pub.First.IsZero() { // else it rests
+	} else if !c.pub.Status().First.IsZero() { // else it rests
 		c.pub.Log.Warn("channel has stalled: its encoder pushes nothing that can be published",
-			"age", time.Since(sequence.Later(c.pub.Renditions.Latest(), c.pub.Since)).Round(time.Second), "last_push", time.Since(c.in.LastPush).Round(time.Second))
+			"age", time.Since(sequence.Later(c.pub.Renditions().Latest(), c.pub.Status().Since)).Round(time.Second), "last_push", time.Since(c.in.LastPush).Round(time.Second))
 	}
 }
 
@@ -127,7 +127,7 @@ func (c *channel) Maintain(now time.Time, short bool) (over bool) {
 	}
 	if !c.role.Publishes() { // the leader decides, but for deleting what this origin no longer needs
 		c.settle(now)
-		return (c.pub.View.Withdrawn() || c.pub.First.IsZero() && c.finished(now, short)) && c.isEmpty()
+		return (c.pub.View.Withdrawn() || c.pub.Status().First.IsZero() && c.finished(now, short)) && c.isEmpty()
 	}
 	c.pub.Maintain(now)
 	c.in.Advisor.Review(now)
@@ -145,8 +145,8 @@ func (c *channel) settle(now time.Time) {
 		c.switcher.HideMetrics()
 	}
 	m := c.pub.Env.Metrics
-	m.Renditions.WithLabelValues(c.name).Set(float64(c.pub.Renditions.Alive()))
-	if c.pub.Renditions.Stopped() { // ended or removed: no alert on a channel that has stalled
+	m.Renditions.WithLabelValues(c.name).Set(float64(c.pub.Renditions().Alive()))
+	if c.pub.Renditions().Stopped() { // ended or removed: no alert on a channel that has stalled
 		m.LastPublish.DeleteLabelValues(c.name)
 	}
 	due := c.maintainedAt.Add(time.Second) // retention, dead renditions
@@ -166,7 +166,7 @@ func (c *channel) awaitsRenditions(now time.Time) bool {
 		return waits
 	}
 	wait, missing := c.in.Patience()
-	if c.multivariantDue = c.pub.First.Add(wait); now.Before(c.multivariantDue) {
+	if c.multivariantDue = c.pub.Status().First.Add(wait); now.Before(c.multivariantDue) {
 		return true
 	}
 	if len(missing) > 0 {
@@ -190,7 +190,7 @@ func (c *channel) withdraw(now time.Time) {
 // windDown takes a channel that is no longer needed through both steps, and reports whether it is
 // done: no media are left that a viewer could request.
 func (c *channel) windDown(now time.Time, short bool) bool {
-	if c.pub.View.Withdrawn() && c.pub.Renditions.Alive() > 0 {
+	if c.pub.View.Withdrawn() && c.pub.Renditions().Alive() > 0 {
 		c.pub.View.Reinstate() // its encoder came back
 		c.in.Touch()
 	}
@@ -209,14 +209,14 @@ func (c *channel) windDown(now time.Time, short bool) bool {
 // withdrawn. short: memory is scarce.
 func (c *channel) finished(now time.Time, short bool) bool {
 	pub := c.pub
-	quiet := now.Sub(sequence.Later(c.in.LastPush, pub.Resumed)) // the origin may have been down for longer than IdleFor
+	quiet := now.Sub(sequence.Later(c.in.LastPush, pub.Status().Resumed)) // the origin may have been down for longer than IdleFor
 	switch {
 	case pub.Store.Uploading > 0:
 		return false
-	case pub.Rule == nil || pub.First.IsZero(): // nothing was ever published
+	case pub.Rule().Target == 0 || pub.Status().First.IsZero(): // nothing was ever published
 		return quiet > sequence.StaleAfter
-	case pub.Renditions.Stopped():
-		return quiet > pub.Config.Retention && !slices.ContainsFunc(pub.Renditions, func(r *packager.Rendition) bool { return quiet <= 2*r.Longest })
+	case pub.Renditions().Stopped():
+		return quiet > pub.Config.Retention && !slices.ContainsFunc(pub.Renditions(), func(r *packager.Rendition) bool { return quiet <= 2*r.Status().Longest })
 	}
 	return quiet > idleFor(short)
 }
@@ -241,10 +241,10 @@ func (c *channel) isEmpty() bool {
 	if c.in.Placed() {
 		return false
 	}
-	if c.rests() && time.Since(c.pub.Renditions.Latest()) < packager.IdleFor { // its numbers have to continue for returning viewers
+	if c.rests() && time.Since(c.pub.Renditions().Latest()) < packager.IdleFor { // its numbers have to continue for returning viewers
 		return false
 	}
-	if c.pub.Renditions.KeepsMedia() || c.switcher.Uploading() {
+	if c.pub.Renditions().KeepsMedia() || c.switcher.Uploading() {
 		return false
 	}
 	return c.in.State() != StateLive || c.pub.Store.Uploading == 0 // an upload under way may bring the channel back

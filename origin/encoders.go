@@ -91,10 +91,10 @@ func (reg *registry) source(c *channel, t ingest.Target, create bool) (*ingest.C
 		return nil, nil
 	case c.yielded():
 		return nil, errMoved(c.name, "it has gone to another origin")
-	case c.pub.Closed || c.in.State() != StateLive:
+	case c.pub.Status().Closed || c.in.State() != StateLive:
 		return c.in, nil // which takes nothing
 	case c.switcher == nil:
-		c.beginSwitching(recording.Air{}, len(c.pub.Store.ByPath)+c.pub.Store.Uploading+len(c.pub.Renditions) > 0, now)
+		c.beginSwitching(recording.Air{}, len(c.pub.Store.ByPath)+c.pub.Store.Uploading+len(c.pub.Renditions()) > 0, now)
 	case len(c.switcher.Sources) >= preamble.MaxEncoders:
 		return nil, response.Errorf(http.StatusServiceUnavailable, ingest.ReasonChannels, "channel %s: it has %d encoders already: the name of one is free an hour after its last push", c.name, preamble.MaxEncoders)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/origin/internal/dvr"
+	"weir/origin/internal/packager"
 	"weir/origin/internal/recording"
 	"weir/playlist"
 )
@@ -42,7 +43,7 @@ func (m *machine) epochsListed(dir string, n int) string {
 		if other := m.get(media + "other-" + rest); other.status != 404 || s.Gap != (got.status == 404) {
 			m.Errorf("%s is %d, and %d under another epoch", name, got.status, other.status)
 		}
-		out = append(out, strings.Replace(epoch, m.o.channel("c").pub.Epoch, "own", 1)+":"+got.body)
+		out = append(out, strings.Replace(epoch, locked(m.o.channel("c"), (*packager.Publication).Status).Epoch, "own", 1)+":"+got.body)
 	}
 	return strings.Join(out, " ")
 }
@@ -70,7 +71,7 @@ func TestSegmentsOfSeveralEpochs(t *testing.T) {
 		m.is("live after a restart", m.epochsListed("/live/c/hi/", 4), want)
 		m.pushSegments(4, 20)
 		m.kill()
-		past = "/live/c/@" + m.o.channel("c").pub.Since.UTC().Add(-2*time.Second).Format(playlist.SpanTime) + "/hi/"
+		past = "/live/c/@" + locked(m.o.channel("c"), (*packager.Publication).Status).Since.UTC().Add(-2*time.Second).Format(playlist.SpanTime) + "/hi/"
 		m.is("DVR", m.epochsListed(past, 4), want)
 		if _, err := m.o.MakeAsset(m.Context(), AssetRequest{Asset: "a", Channel: "c"}); err != nil {
 			t.Fatal(err)
@@ -88,13 +89,13 @@ func TestAssetHasTheLaterRecordOfANumber(t *testing.T) {
 			m.pushSegments(0, 100)
 			c := m.o.channel("c")
 			c.mu.Lock()
-			r := c.pub.Renditions[0]
-			first, _ := r.Index.First()
+			r := c.pub.Renditions()[0]
+			first, _ := r.View.Index.First()
 			var later []dvr.Stored
-			for s, ok := r.Index.From(first + 1); ok; s, ok = r.Index.From(s.Number + 1) {
+			for s, ok := r.View.Index.From(first + 1); ok; s, ok = r.View.Index.From(s.Number + 1) {
 				later = append(later, s)
 			}
-			r.Index.Truncate(first + 1)
+			r.View.Index.Truncate(first + 1)
 			s := &later[0]
 			s.Epoch, s.Gap, s.Body.File = strings.Replace(epoch, "own", s.Epoch, 1), media == "", 0
 			x := recording.Segment{Rendition: r.Name, Number: s.Number, Date: s.Date, Duration: s.Duration, State: recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext}}
@@ -102,9 +103,9 @@ func TestAssetHasTheLaterRecordOfANumber(t *testing.T) {
 				x.Media = m.slab.NewBuffer([]byte(media))
 			}
 			for _, s := range later {
-				r.Index.Add(&s.Segment, s.Body, s.Until)
+				r.View.Index.Add(&s.Segment, s.Body, s.Until)
 			}
-			c.recorder.Put([]recording.Segment{x}, r.Snapshot(r.Numbers.Durable), true)
+			c.recorder.Put([]recording.Segment{x}, r.Snapshot(c.pub.Renditions().Stored()[0].Numbers.Durable), true)
 			c.mu.Unlock()
 			time.Sleep(2 * time.Second)
 			for _, name := range []string{"before", "after"} {
@@ -118,4 +119,11 @@ func TestAssetHasTheLaterRecordOfANumber(t *testing.T) {
 	}
 	f("next", "again", "own:s0 next:again own:s2")
 	f("own", "", "own:s0 own:- own:s2")
+}
+
+// locked queries a channel's publication under its lock.
+func locked[T any](c *channel, query func(*packager.Publication) T) T {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return query(c.pub)
 }

@@ -60,7 +60,7 @@ func BenchmarkPartDelay(b *testing.B) {
 	defer func() { _ = r.o.Close() }()
 	src, clock, w, end := r.low(b)
 	defer end()
-	chain := r.o.channel("c").pub.Renditions.Named("v").Live
+	chain := r.o.channel("c").pub.Renditions().Named("v").View.Live
 	var took []time.Duration
 	b.ReportAllocs()
 	for b.Loop() {
@@ -90,7 +90,7 @@ func TestAPartCostsFewAllocations(t *testing.T) {
 		defer r.close()
 		src, clock, w, end := r.low(t)
 		defer end()
-		chain := r.o.channel("c").pub.Renditions.Named("v").Live
+		chain := r.o.channel("c").pub.Renditions().Named("v").View.Live
 		var chunks [][]byte
 		for range 120 {
 			chunks = append(chunks, src.MP4(clock, 1))

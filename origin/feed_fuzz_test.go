@@ -24,7 +24,7 @@ type witness struct {
 func (w *witness) look(m *machine, name string) {
 	m.Helper()
 	c := m.o.channel("c")
-	if c == nil || c.pub.Renditions.Named(name) == nil {
+	if c == nil || c.pub.Renditions().Named(name) == nil {
 		return
 	}
 	s := m.snap(name)

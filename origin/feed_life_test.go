@@ -439,7 +439,7 @@ func TestChunksAreChargedOnce(t *testing.T) {
 		c := r.o.channel("c")
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if held, want := c.pub.Store.Held(), c.pub.Store.Bytes+c.pub.Renditions.Bytes()+r.o.env.Texts.Load(); held != want {
+		if held, want := c.pub.Store.Held(), c.pub.Store.Bytes+c.pub.Renditions().Bytes()+r.o.env.Texts.Load(); held != want {
 			t.Errorf("%d bytes are charged, %d are held\n%s", held, want, r.log.String())
 		}
 	})

@@ -28,8 +28,8 @@ func TestAChannelEndsWhileAChunkWaitsForItsLock(t *testing.T) {
 	func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		v := c.pub.Renditions.Named("v")
-		u := v.Open.Upload
+		v := c.pub.Renditions().Named("v")
+		u := v.Status().Open.Upload
 		next := src.MP4(clock, 1)
 		for _, b := range [][]byte{next[:len(next)-1], next[len(next)-1:]} { // its moof is seen before the lock is taken
 			c.mu.Unlock()
@@ -46,7 +46,7 @@ func TestAChannelEndsWhileAChunkWaitsForItsLock(t *testing.T) {
 		if _, err := c.setState(StateEnded, time.Now()); err != nil {
 			t.Error(err)
 		}
-		if last := v.Log[len(v.Log)-1]; last.Upload != u || v.Open != nil || u.Buffer.Size() != last.Parts[len(last.Parts)-1].To {
+		if last := v.Status().Log[len(v.Status().Log)-1]; last.Upload != u || v.Status().Open != nil || u.Buffer.Size() != last.Parts[len(last.Parts)-1].To {
 			t.Errorf("the segment has %d bytes, its parts are %v", u.Buffer.Size(), last.Parts)
 		}
 	}()

@@ -162,10 +162,10 @@ func (e *chunker) segment(units int) {
 func (r *rig) snap(name string) *live.Version {
 	r.Helper()
 	c := r.o.channel("c")
-	if c == nil || c.pub.Renditions.Named(name) == nil {
+	if c == nil || c.pub.Renditions().Named(name) == nil {
 		r.Fatalf("there is no rendition %s\n%s", name, r.log.String())
 	}
-	return c.pub.Renditions.Named(name).Live.Latest()
+	return c.pub.Renditions().Named(name).View.Live.Latest()
 }
 
 // lasting writes down parts as their durations in units, "!" behind those that are not

@@ -39,7 +39,7 @@ func TestLL06Ingest(t *testing.T) {
 		e := r.chunker("v", "hi")
 		e.init()
 		e.segment(5)
-		chain := r.o.channel("c").pub.Renditions.Named("v").Live
+		chain := r.o.channel("c").pub.Renditions().Named("v").View.Live
 		done := make(chan struct{})
 		go func() {
 			defer close(done)

@@ -86,7 +86,7 @@ func FuzzStreams(f *testing.F) {
 func (r *rig) inOrder(name string) {
 	r.Helper()
 	c := r.o.channel("c")
-	if c == nil || c.pub.Renditions.Named(name) == nil {
+	if c == nil || c.pub.Renditions().Named(name) == nil {
 		return
 	}
 	s := r.snap(name)

@@ -35,7 +35,7 @@ func TestAHeldAnswerIsDatedWhenItIsMade(t *testing.T) {
 		defer stop()
 		_ = f.Shutdown(ctx)
 	}()
-	now := s.r.Live.Latest()
+	now := s.r.View.Live.Latest()
 	paths := []string{"hi/index.m3u8?" + s.next(), "hi/" + live.PartName(now.Open.Name, len(now.Parts))}
 	type got struct {
 		resp    *http.Response
@@ -60,7 +60,7 @@ func TestAHeldAnswerIsDatedWhenItIsMade(t *testing.T) {
 			answers[i] <- g
 		}()
 	}
-	for s.r.Live.Waiting() < len(paths) {
+	for s.r.View.Live.Waiting() < len(paths) {
 		time.Sleep(time.Millisecond)
 	}
 	time.Sleep(1200 * time.Millisecond) // Date has whole seconds

@@ -151,10 +151,10 @@ func (s *low) asks(ctx context.Context, method, path string, header ...string) *
 func (s *low) nobodyWaits() {
 	s.Helper()
 	synctest.Wait()
-	r := s.o.channel("c").pub.Renditions.Named("hi")
-	requests, barriers := r.Live.Parked()
-	if n := s.metric("weir_origin_parked"); n != 0 || r.Live.Waiting() != 0 || requests != 0 || barriers != 0 {
-		s.Errorf("%v are parked, %d wait, %d of them at %d barriers", n, r.Live.Waiting(), requests, barriers)
+	r := s.o.channel("c").pub.Renditions().Named("hi")
+	requests, barriers := r.View.Live.Parked()
+	if n := s.metric("weir_origin_parked"); n != 0 || r.View.Live.Waiting() != 0 || requests != 0 || barriers != 0 {
+		s.Errorf("%v are parked, %d wait, %d of them at %d barriers", n, r.View.Live.Waiting(), requests, barriers)
 	}
 }
 
@@ -226,11 +226,11 @@ func TestTenThousandWhoWaitAreAnsweredAtTheEnd(t *testing.T) {
 	before := runtime.NumGoroutine()
 	var lists sync.WaitGroup
 	answered := s.park(manyParked/2, s.next())
-	msn, part, ok := s.r.Live.Latest().Hint()
+	msn, part, ok := s.r.View.Live.Latest().Hint()
 	if !ok {
 		t.Fatal("no hint")
 	}
-	name := live.PartName(s.r.Live.Latest().NameOf(msn), part)
+	name := live.PartName(s.r.View.Live.Latest().NameOf(msn), part)
 	statuses := make(chan int, manyParked/2)
 	for range manyParked / 2 {
 		lists.Go(func() {
@@ -243,7 +243,7 @@ func TestTenThousandWhoWaitAreAnsweredAtTheEnd(t *testing.T) {
 			statuses <- resp.Status
 		})
 	}
-	for s.r.Live.Waiting() < manyParked {
+	for s.r.View.Live.Waiting() < manyParked {
 		runtime.Gosched()
 	}
 	began := time.Now()
@@ -255,7 +255,7 @@ func TestTenThousandWhoWaitAreAnsweredAtTheEnd(t *testing.T) {
 	select {
 	case <-over:
 	case <-time.After(30 * time.Second): // they would wait for a minute
-		t.Fatalf("%d still wait", s.r.Live.Waiting())
+		t.Fatalf("%d still wait", s.r.View.Live.Waiting())
 	}
 	t.Logf("all answered after %v", time.Since(began))
 	for range manyParked / 2 {

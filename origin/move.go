@@ -59,7 +59,7 @@ func (m Moves) Checkpoint(name string) []byte {
 		Target: s.Target, Part: s.Part, TargetChosen: s.TargetChosen, TargetConfigured: s.TargetConfigured,
 		Ended: c.in.State() == StateEnded, StateAt: s.StateAt, Pinned: c.switcher.Air.Pinned,
 	}
-	for _, d := range c.pub.Ranges.State().List {
+	for _, d := range c.pub.Status().Ranges.State().List {
 		if !d.Pushed { // the encoder pushes its own again
 			x.Ranges = append(x.Ranges, d.Range)
 		}
@@ -101,7 +101,7 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 	defer c.mu.Unlock()
 	now, was := time.Now(), c.in.Tenure()
 	switch {
-	case c.pub.Closed || c.in.State() == StateRemoved:
+	case c.pub.Status().Closed || c.in.State() == StateRemoved:
 		return refusalIn(StateRemoved, name)
 	case was == nil || generation > was.Generation || was.Yielded && (generation < was.Generation || c.role.Leads()):
 		bad = errors.Join(bad, c.beginTenure(generation, x, now))
@@ -189,7 +189,7 @@ func (m Moves) Yield(name string) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.Closed || c.in.State() == StateRemoved || c.yielded() {
+	if c.pub.Status().Closed || c.in.State() == StateRemoved || c.yielded() {
 		return
 	}
 	var t recording.Tenure

@@ -83,9 +83,9 @@ func TestLowLatencyPartsDoNotRebuildTheMultivariantPlaylist(t *testing.T) {
 		c := r.o.channel("c")
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		t.Logf("%d parts: built %d times, %d versions", 2*5*segments, c.pub.Described, len(versions))
-		if c.pub.Described > 10 || len(versions) > c.pub.Described {
-			t.Errorf("%d parts of %d segments: built %d times, %d versions", 2*5*segments, 2*segments, c.pub.Described, len(versions))
+		t.Logf("%d parts: built %d times, %d versions", 2*5*segments, c.pub.Status().Described, len(versions))
+		if c.pub.Status().Described > 10 || len(versions) > c.pub.Status().Described {
+			t.Errorf("%d parts of %d segments: built %d times, %d versions", 2*5*segments, 2*segments, c.pub.Status().Described, len(versions))
 		}
 	})
 }

@@ -15,7 +15,7 @@ func (o *Origin) Rest(name, encoder string) {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pub.Closed || c.pub.Sealed || c.in.State() != StateLive {
+	if c.pub.Status().Closed || c.pub.Status().Sealed || c.in.State() != StateLive {
 		return
 	}
 	c.onDemand = true
@@ -23,14 +23,14 @@ func (o *Origin) Rest(name, encoder string) {
 	if !sw.Rest(encoder, now) {
 		return
 	}
-	if c.role.Publishes() && c.pub.Renditions.Alive() > 0 {
+	if c.role.Publishes() && c.pub.Renditions().Alive() > 0 {
 		if sw != nil {
 			sw.Remote = nil // the other origin's encoder stops too, and must not take over for its last moments
 		}
 		c.withdraw(now)
 		c.settle(now)
 	}
-	if c.pub.View.Withdrawn() && c.pub.Renditions.Alive() == 0 { // also if it was restored so, or the peer withdrew it
+	if c.pub.View.Withdrawn() && c.pub.Renditions().Alive() == 0 { // also if it was restored so, or the peer withdrew it
 		c.pub.Rest()
 	}
 }
@@ -48,5 +48,5 @@ func (o *Origin) PublishedSince(name string, t time.Time) bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pub.Renditions.Latest().After(t)
+	return c.pub.Renditions().Latest().After(t)
 }

@@ -199,7 +199,7 @@ func noChannel(name string) error {
 // setState ends, resumes or removes the channel. The caller holds the lock.
 func (c *channel) setState(to State, now time.Time) (changed bool, err error) {
 	switch {
-	case c.pub.Closed:
+	case c.pub.Status().Closed:
 		return false, noChannel(c.name)
 	case c.in.State() == to:
 		return false, nil
@@ -242,7 +242,7 @@ func (c *channel) pin(name string, now time.Time) (changed bool, err error) {
 
 // addRange is [Origin.AddDateRange].
 func (c *channel) addRange(d playlist.DateRange) (all playlist.DateRange, created bool, err error) {
-	if c.pub.Closed || c.in.State() != StateLive {
+	if c.pub.Status().Closed || c.in.State() != StateLive {
 		return all, false, cmp.Or(refusalIn(c.in.State(), c.name), noChannel(c.name))
 	}
 	return c.in.AddRange(d)

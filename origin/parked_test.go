@@ -42,7 +42,7 @@ func newStageOf(t testing.TB, config Channel) *stage {
 	s.c = c
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	rule := &pair.ChannelUpdate{ChannelState: recording.ChannelState{Target: 2, First: 1, Part: 400 * time.Millisecond}, Names: c.pub.Epoch}
+	rule := &pair.ChannelUpdate{ChannelState: recording.ChannelState{Target: 2, First: 1, Part: 400 * time.Millisecond}, Names: c.pub.Status().Epoch}
 	rule.Block = time.Minute // the clock is real, and the machine may have much else to do
 	if err := c.pub.Apply(&pair.Update{Channel: rule}, false, nil, time.Now()); err != nil {
 		t.Fatal(err)
@@ -71,8 +71,8 @@ func (s *stage) begin() {
 
 // part publishes a part of the open segment.
 func (s *stage) part() {
-	n := int64(len(s.r.Parts))
-	s.r.AppendParts([]live.Part{{Duration: s.r.Rule.Part, From: 100 * n, To: 100*n + 100, Independent: n == 0}}, false, time.Now())
+	n := int64(len(s.r.Status().Parts))
+	s.r.AppendParts([]live.Part{{Duration: s.r.Rule().Part, From: 100 * n, To: 100*n + 100, Independent: n == 0}}, false, time.Now())
 }
 
 // whole makes the open segment a whole one.
@@ -82,7 +82,7 @@ func (s *stage) whole() { s.r.AppendParts(nil, true, time.Now()) }
 func (s *stage) publish() {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	if len(s.r.Parts) == 5 {
+	if len(s.r.Status().Parts) == 5 {
 		s.whole()
 		s.begin()
 	}
@@ -91,7 +91,7 @@ func (s *stage) publish() {
 
 // next is the query that waits for the part that is published next.
 func (s *stage) next() string {
-	now := s.r.Live.Latest()
+	now := s.r.View.Live.Latest()
 	msn, part := now.Next, len(now.Parts)
 	if part == 5 {
 		msn, part = msn+1, 0
@@ -113,7 +113,7 @@ func (s *stage) park(n int, query string) (answered func()) {
 			resp.Close()
 		})
 	}
-	for s.r.Live.Waiting() < n {
+	for s.r.View.Live.Waiting() < n {
 		runtime.Gosched()
 	}
 	return wg.Wait
@@ -133,7 +133,7 @@ func TestTenThousandWaitForOneRendering(t *testing.T) {
 	s := newStage(t)
 	defer s.close()
 	before, renderings := used(), s.metric("weir_origin_renderings_total")
-	now := s.r.Live.Latest()
+	now := s.r.View.Live.Latest()
 	answered := s.park(manyParked, "_HLS_msn="+strconv.FormatUint(now.Next, 10)+"&_HLS_part=3")
 	if each := (used() - before) / manyParked; each >= 10<<10 {
 		t.Errorf("%d bytes for each who waits", each)
@@ -143,8 +143,8 @@ func TestTenThousandWaitForOneRendering(t *testing.T) {
 	}
 	s.publish() // part 1
 	s.publish() // part 2
-	n, barriers := s.r.Live.Parked()
-	if w := s.r.Live.Waiting(); w != manyParked || n != manyParked {
+	n, barriers := s.r.View.Live.Parked()
+	if w := s.r.View.Live.Waiting(); w != manyParked || n != manyParked {
 		t.Errorf("%d still wait, %d of them at %d barriers", w, n, barriers)
 	}
 	s.publish()
@@ -198,7 +198,7 @@ func cpuTime(b testing.TB) time.Duration {
 // BenchmarkAnsweredReload is what one answer costs whose playlist is made.
 func BenchmarkAnsweredReload(b *testing.B) {
 	s := newStage(b)
-	now := s.r.Live.Latest()
+	now := s.r.View.Live.Latest()
 	req := &web.Request{Method: "GET", Path: "/live/c/hi/index.m3u8", Query: "_HLS_msn=" + strconv.FormatUint(now.Next, 10) + "&_HLS_part=0"}
 	h := s.o.Viewers()
 	b.ReportAllocs()

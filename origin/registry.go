@@ -87,7 +87,7 @@ func (reg *registry) add(t ingest.Target) (c *channel, created bool, err error) 
 		reg.assignRole(c, time.Now())
 	}
 	if c.pub.Recorded {
-		c.recorder = reg.store.RecordLive(reg.recording(c.name, c.pub.Epoch), recorded{c}, nil)
+		c.recorder = reg.store.RecordLive(reg.recording(c.name, c.pub.Status().Epoch), recorded{c}, nil)
 	}
 	c.in.Touch()
 	c.mu.Unlock()
@@ -209,7 +209,7 @@ func (reg *registry) remove(c *channel) {
 	reg.mu.Lock()
 	if reg.channel(c.name) == c {
 		c.mu.Lock()
-		state, s := c.in.State(), pair.Standing{StateAt: c.in.StateAt, Since: c.pub.Since, Stored: c.in.Stored}
+		state, s := c.in.State(), pair.Standing{StateAt: c.in.StateAt, Since: c.pub.Status().Since, Stored: c.in.Stored}
 		c.mu.Unlock()
 		if state == StateEnded && !c.yielded() {
 			reg.rememberEnded(c.name, s.StateAt)
@@ -220,7 +220,7 @@ func (reg *registry) remove(c *channel) {
 	}
 	c.close()
 	var indexes []*dvr.Index
-	for _, r := range c.pub.Renditions {
+	for _, r := range c.pub.Renditions() {
 		indexes = append(indexes, r.View.Index)
 	}
 	reg.pasts.Forget(indexes)

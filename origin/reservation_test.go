@@ -33,7 +33,9 @@ func TestReservationBeingWrittenLimitsNumbers(t *testing.T) {
 				m.disk.Resume()
 				m.halt()
 				m.again()
-				r := (*m.o.channels.Load())["c"].pub.Renditions.Named("180p")
+				r := locked(m.o.channel("c"), func(pub *packager.Publication) packager.RenditionStatus {
+					return pub.Renditions().Named("180p").Status()
+				})
 				if next := r.Next + r.SkippedNumbers; next <= top {
 					t.Errorf("%d was used, and the next is %d", top, next)
 				}
@@ -51,9 +53,9 @@ func TestSkippedNumbersAreReservedOnce(t *testing.T) {
 			m.kill()
 			c := (*m.o.channels.Load())["c"]
 			c.mu.Lock()
-			r := c.pub.Renditions.Named("180p")
-			lost := r.NewWindow
-			if c.pub.Writer(r).Copy(&packager.Copy{From: r, Segment: r.Log[0], Timeline: r.Timeline, Date: r.Date}, time.Now()) {
+			r := c.pub.Renditions().Named("180p")
+			lost := r.Status().NewWindow
+			if c.pub.Writer(r).Copy(&packager.Copy{From: r, Segment: r.Status().Log[0], Timeline: r.Status().Timeline, Date: r.Status().Date}, time.Now()) {
 				t.Error("a segment is published before its number is reserved")
 			}
 			c.mu.Unlock()

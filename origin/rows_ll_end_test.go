@@ -66,10 +66,10 @@ func TestLL12APartBehindALongGapIsWaitedFor(t *testing.T) {
 		t.Fatal("no gap")
 	}
 	s.c.mu.Unlock()
-	if _, _, ok := s.r.Live.Latest().Hint(); ok {
+	if _, _, ok := s.r.View.Live.Latest().Hint(); ok {
 		t.Fatal("parts are listed")
 	}
-	answered := s.park(1, fmt.Sprintf("_HLS_msn=%d&_HLS_part=0", s.r.Live.Latest().Next))
+	answered := s.park(1, fmt.Sprintf("_HLS_msn=%d&_HLS_part=0", s.r.View.Live.Latest().Next))
 	s.c.mu.Lock()
 	s.begin()
 	s.c.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"weir/bench"
 	"weir/origin/internal/dvr"
 	"weir/origin/internal/live"
+	"weir/origin/internal/packager"
 	"weir/playlist"
 )
 
@@ -304,7 +305,7 @@ func TestLL09WhatIsNotHintedAtIsNotWaitedFor(t *testing.T) {
 		f(strings.Replace(uri, ".p1.", ".p01.", 1))
 		f(strings.Replace(uri, "/hi/", "/hi/x", 1))
 		f(strings.Replace(uri, ".m4s", ".ts", 1))
-		f("/live/c/hi/" + live.PartName(dvr.SegmentName(s.o.channel("c").pub.Renditions.Named("hi").Rule.Epoch, 1<<40, ".m4s"), 0))
+		f("/live/c/hi/" + live.PartName(dvr.SegmentName(locked(s.o.channel("c"), (*packager.Publication).Rule).Epoch, 1<<40, ".m4s"), 0))
 		s.ask(uri).waits()
 	})
 }

@@ -193,7 +193,7 @@ func TestLL18AStandingEncoderIsA503AfterTheCap(t *testing.T) {
 			if n := s.metric("weir_origin_parked"); n != 0 {
 				t.Errorf("%v are still parked", n)
 			}
-			if n := standing(s.o.channel("c").pub.Renditions.Named("hi")); n != 0 {
+			if n := standing(s.o.channel("c").pub.Renditions().Named("hi")); n != 0 {
 				t.Errorf("%d barriers are left", n)
 			}
 			s.chunk()
@@ -217,7 +217,7 @@ func TestEachHasItsOwnDeadline(t *testing.T) {
 			calls = append(calls, s.at(n, 1), s.at(n, -1))
 			time.Sleep(31 * time.Millisecond)
 		}
-		r := s.o.channel("c").pub.Renditions.Named("hi")
+		r := s.o.channel("c").pub.Renditions().Named("hi")
 		if n := standing(r); n == 0 || n >= len(calls)/2 {
 			t.Errorf("%d barriers for %d who wait", n, len(calls))
 		}
@@ -236,7 +236,7 @@ func TestEachHasItsOwnDeadline(t *testing.T) {
 
 // standing is how many barriers there are.
 func standing(r *packager.Rendition) int {
-	_, n := r.Live.Parked()
+	_, n := r.View.Live.Parked()
 	return n
 }
 
@@ -340,7 +340,7 @@ func TestLL12ARenditionWithoutPartsIsWaitedForBySegments(t *testing.T) {
 		for _, c := range calls {
 			c.waits()
 		}
-		if n := standing(s.o.channel("c").pub.Renditions.Named("v")); n > 2 {
+		if n := standing(s.o.channel("c").pub.Renditions().Named("v")); n > 2 {
 			t.Errorf("%d barriers for what is one place", n)
 		}
 		s.ask("/live/c/v/" + live.PartName(m.Segments[0].URI, 0)).is(404)

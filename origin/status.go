@@ -125,7 +125,7 @@ func (o *Origin) DateRanges(name string) ([]playlist.DateRange, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return daterange.Plain(c.pub.Ranges.List()), nil
+	return daterange.Plain(c.pub.Status().Ranges.List()), nil
 }
 
 func closedInfo(name string, at time.Time) StreamInfo {
@@ -135,7 +135,7 @@ func closedInfo(name string, at time.Time) StreamInfo {
 func (c *channel) info() StreamInfo {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := StreamInfo{Channel: c.name, Warnings: c.in.Advisor.Warnings, Since: c.pub.Since, LastPush: c.in.LastPush, Bytes: c.pub.Store.Bytes + c.pub.Renditions.Bytes(), Ended: len(c.pub.Renditions) > 0,
+	s := StreamInfo{Channel: c.name, Warnings: c.in.Advisor.Warnings, Since: c.pub.Status().Since, LastPush: c.in.LastPush, Bytes: c.pub.Store.Bytes + c.pub.Renditions().Bytes(), Ended: len(c.pub.Renditions()) > 0,
 		State: c.in.State(), StateSince: c.in.StateAt}
 	if c.rests() {
 		s.Warnings = nil
@@ -143,20 +143,19 @@ func (c *channel) info() StreamInfo {
 		s.Warnings = c.switcher.Warnings
 	}
 	if c.pub.View.Withdrawn() {
-		s.GoneAt = c.pub.Renditions.Until()
+		s.GoneAt = c.pub.Renditions().Until()
 	}
-	if c.pub.Rule != nil {
-		s.TargetDuration, s.PartTarget = time.Duration(c.pub.Rule.Target)*time.Second, c.pub.Rule.Part
-	}
-	for _, r := range c.pub.Renditions {
+	s.TargetDuration, s.PartTarget = time.Duration(c.pub.Rule().Target)*time.Second, c.pub.Rule().Part
+	for _, r := range c.pub.Renditions() {
+		r := r.Status()
 		s.Ended = s.Ended && r.Ended
-		peak, average := r.Bw.Measured()
+		peak, average := r.BitRates()
 		s.Renditions = append(s.Renditions, RenditionInfo{
 			Name: r.Name, Path: r.Path, Codecs: strings.Join(pushed.Codecs(r.Tracks, cmaf.Video, cmaf.Audio, cmaf.Text), ","),
-			First: r.Next - uint64(len(r.Log)-r.From), Last: r.Next - 1,
+			First: r.Next - uint64(len(r.Window)), Last: r.Next - 1,
 			Gaps: r.GapCount, Discontinuity: r.Timeline,
 			Bandwidth: peak, Average: average, Parts: len(r.Parts), Ends: r.Ends(),
-			Pending: c.switcher.Pending(r), Waiting: r.Live.Waiting(), LastPublished: r.Last, Dead: r.Gone,
+			Pending: c.switcher.Pending(r.Rendition), Waiting: r.View.Live.Waiting(), LastPublished: r.Last, Dead: r.Gone,
 		})
 	}
 	if sw := c.switcher; sw != nil && !c.rests() {

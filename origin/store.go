@@ -85,7 +85,7 @@ func (reg *registry) restore(name string) *channel {
 		return nil
 	}
 	c := reg.restoreFrom(name, from, time.Now())
-	c.pub.Log.Info("channel restored from disk", "epoch", c.pub.Epoch, "segments", from.Entries(), "renditions", len(c.pub.Renditions))
+	c.pub.Log.Info("channel restored from disk", "epoch", from.Channel.Epoch, "segments", from.Entries(), "renditions", len(c.pub.Renditions()))
 	return c
 }
 
@@ -180,7 +180,7 @@ func (c recorded) Lock() { c.mu.Lock() }
 
 func (c recorded) Unlock() { c.mu.Unlock() }
 
-func (c recorded) Renditions() []recording.Rendition { return c.pub.Renditions.Stored() }
+func (c recorded) Renditions() []recording.Rendition { return c.pub.Renditions().Stored() }
 
 func (c recorded) Depth() (dvr time.Duration, removed bool) {
 	if c.in.State() == StateRemoved {
@@ -190,7 +190,7 @@ func (c recorded) Depth() (dvr time.Duration, removed bool) {
 }
 
 func (c recorded) Reserved(now time.Time) {
-	if !c.pub.Closed {
+	if !c.pub.Status().Closed {
 		c.in.Retry(now)
 		c.settle(now)
 	}
@@ -200,7 +200,7 @@ func (c recorded) Reserved(now time.Time) {
 func (c *channel) seal(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.recorder != nil && !c.pub.Sealed {
+	if c.recorder != nil && !c.pub.Status().Sealed {
 		c.in.Flush(now)
 		c.pub.Seal(now)
 	}
@@ -223,7 +223,7 @@ func (o *Origin) verify(ctx context.Context) {
 func (c *channel) renditionList() (list []*live.Rendition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, r := range c.pub.Renditions {
+	for _, r := range c.pub.Renditions() {
 		list = append(list, r.View)
 	}
 	return list

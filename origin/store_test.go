@@ -275,8 +275,8 @@ func TestBlockingReloadSkipsTheOldWindow(t *testing.T) {
 		m.kill()
 		c := (*m.o.channels.Load())["c"]
 		c.mu.Lock()
-		for _, r := range c.pub.Renditions {
-			c.pub.Cut(&pair.Floor{NewWindow: true, Next: map[string]uint64{r.Name: r.Next + packager.Leap}}, func() timeline.Line { return c.pub.Lines.Latest }, time.Now()) // as where a part of the log is missing
+		for _, r := range c.pub.Renditions() {
+			c.pub.Cut(&pair.Floor{NewWindow: true, Next: map[string]uint64{r.Name: r.Status().Next + packager.Leap}}, func() timeline.Line { return c.pub.Status().Lines.Latest }, time.Now()) // as where a part of the log is missing
 		}
 		c.pub.EditRanges(func(*daterange.Set, daterange.Listed) bool { return true }) // for new versions of the playlists
 		c.mu.Unlock()

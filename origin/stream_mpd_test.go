@@ -79,7 +79,7 @@ func TestAnMPDAloneMakesRenditions(t *testing.T) {
 		r.counts("weir_origin_discontinuities_total", 0)
 		// a playlist that comes late is another name for what is there
 		r.put("late.m3u8", list(1, "map=init-stream0.m4s", "chunk-stream0-00001.m4s:2", "chunk-stream0-00002.m4s:2"))
-		if n := len(r.o.channel("c").pub.Renditions); n != 2 {
+		if n := len(r.o.channel("c").pub.Renditions()); n != 2 {
 			t.Errorf("%d renditions", n)
 		}
 		r.steady("stream0", 8)
@@ -105,7 +105,7 @@ func TestAnMPDBesidePlaylistsIsNothing(t *testing.T) {
 			synctest.Wait()
 		}
 		r.steady("media_0", 6)
-		if n := len(r.o.channel("c").pub.Renditions); n != 1 {
+		if n := len(r.o.channel("c").pub.Renditions()); n != 1 {
 			t.Errorf("%d renditions", n)
 		}
 	})

@@ -89,7 +89,7 @@ func TestIN10AnEndlessPostIsCutIntoSegments(t *testing.T) {
 			e := r.caster(path, "hi")
 			f := e.open()
 			e.cast(5, f)
-			if c := r.o.channel("c"); len(c.pub.Renditions) != 0 {
+			if c := r.o.channel("c"); len(c.pub.Renditions()) != 0 {
 				t.Fatal("it is published before its first segment is whole")
 			}
 			e.cast(1, f)

@@ -18,7 +18,7 @@ func BenchmarkVersion(b *testing.B) {
 		b.Run(fmt.Sprintf("segments=%d", segments), func(b *testing.B) {
 			lasts := time.Duration(segments) * 2 * time.Second
 			s := newStageOf(b, Channel{Window: lasts, Retention: lasts})
-			for len(s.r.Live.Latest().Window) < segments {
+			for len(s.r.View.Live.Latest().Window) < segments {
 				for range 5 {
 					s.publish()
 				}

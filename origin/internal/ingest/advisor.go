@@ -42,17 +42,17 @@ const (
 
 // examine updates the channel's encoder warnings and logs those that are new or no longer apply.
 func (a *Advisor) examine(now time.Time) {
-	if a.pub.Rule == nil || now.Sub(a.examinedAt) < ExamineEvery {
+	if a.pub.Rule().Target == 0 || now.Sub(a.examinedAt) < ExamineEvery {
 		return
 	}
 	a.examinedAt = now
 	var all []advice.Rendition
 	for _, r := range a.c.seq.all() {
-		if !r.Gone && len(r.Log) > r.From {
+		if !r.Status().Gone && len(r.Status().Window) > 0 {
 			all = append(all, r.facts(now))
 		}
 	}
-	found := advice.Check(all, a.pub.Rule.Target)
+	found := advice.Check(all, a.pub.Rule().Target)
 	same := func(w advice.Warning) func(advice.Warning) bool {
 		return func(x advice.Warning) bool { return x.Code == w.Code && x.Rendition == w.Rendition }
 	}
@@ -72,17 +72,18 @@ func (a *Advisor) examine(now time.Time) {
 
 // facts returns what [advice.Check] needs to check the encoder's settings.
 func (r *Input) facts(now time.Time) advice.Rendition {
+	is := r.Status()
 	p := advice.Rendition{
-		Name: r.Name, Managed: r.Managed, TS: r.Format == pushed.TS, Packed: r.Format.IsPackedAudio(), AAC: r.Format == pushed.AAC, Tracks: r.Tracks, FrameRate: r.Rate,
-		UntimedCaptions: r.untimed, HasKey: r.LastTags.Encrypted(), PartTarget: r.Rule.Part, LongParts: r.longParts,
+		Name: r.Name, Managed: r.Managed, TS: is.Format == pushed.TS, Packed: is.Format.IsPackedAudio(), AAC: is.Format == pushed.AAC, Tracks: is.Tracks, FrameRate: is.Rate,
+		UntimedCaptions: r.untimed, HasKey: is.LastTags.Encrypted(), PartTarget: r.Rule().Part, LongParts: r.longParts,
 	}
 	if r.Ahead(now) {
-		p.Ahead = r.Date.Sub(now)
+		p.Ahead = is.Date.Sub(now)
 	}
-	if late := r.Last.Sub(r.Date); late > minBehind {
+	if late := is.Last.Sub(is.Date); late > minBehind {
 		p.Behind = late
 	}
-	window := r.Log[r.From:]
+	window := is.Window
 	for _, seg := range window[max(0, len(window)-examinedSegments):] {
 		u := seg.Upload
 		if u == nil {
@@ -110,28 +111,28 @@ const endlessUploadAfter = 90 * time.Second
 
 // logStartupProblem logs once why a channel publishes nothing.
 func (a *Advisor) logStartupProblem(now time.Time) {
-	if !a.pub.First.IsZero() || a.FailedToStart || a.c.State() != StateLive || a.pub.View.Withdrawn() {
+	if !a.pub.Status().First.IsZero() || a.FailedToStart || a.c.State() != StateLive || a.pub.View.Withdrawn() {
 		return
 	}
 	if a.firstFile.IsZero() {
 		if len(a.pub.Store.ByPath)+a.c.texts.Len() > 0 {
 			a.firstFile = now
-		} else if now.Sub(a.pub.Since) >= endlessUploadAfter && a.pub.Store.Uploading > 0 {
+		} else if now.Sub(a.pub.Status().Since) >= endlessUploadAfter && a.pub.Store.Uploading > 0 {
 			a.FailedToStart = true
-			a.pub.Log.Warn("channel does not start: the first upload does not end", "age", now.Sub(a.pub.Since).Round(time.Second), "came", "a part of "+slices.Min(slices.Collect(maps.Keys(a.pub.Store.UploadingByPath))),
+			a.pub.Log.Warn("channel does not start: the first upload does not end", "age", now.Sub(a.pub.Status().Since).Round(time.Second), "came", "a part of "+slices.Min(slices.Collect(maps.Keys(a.pub.Store.UploadingByPath))),
 				"do", "push segments (FFmpeg: -f hls), with a key frame where each is to end (-g, -hls_time)")
 		}
 		return
 	}
 	wait := advice.ExplainAfter
-	if r := a.pub.Rule; r != nil {
+	if r := a.pub.Rule(); r.Target > 0 {
 		wait = max(wait, 2*time.Duration(r.Target)*time.Second+r.Hold)
 	}
 	if now.Sub(a.firstFile) < wait {
 		return
 	}
 	a.FailedToStart = true
-	a.pub.Env.Metrics.PublishedAt(a.pub.Name, a.pub.Since) // so that the alert on stalled channels sees it
+	a.pub.Env.Metrics.PublishedAt(a.pub.Name, a.pub.Status().Since) // so that the alert on stalled channels sees it
 	missing, do := a.startupProblem()
 	a.pub.Log.Warn("channel does not start: nothing that its encoder pushed can be published", "age", now.Sub(a.firstFile).Round(time.Second),
 		"came", a.pushedFiles(), "missing", missing, "do", do)
@@ -147,11 +148,11 @@ func (a *Advisor) startupProblem() (missing, do string) {
 		}
 	}
 	switch {
-	case len(a.pub.Renditions) == 0 && len(a.c.streams.manifests)+len(a.c.streams.byKey) > 0:
+	case len(a.pub.Renditions()) == 0 && len(a.c.streams.manifests)+len(a.c.streams.byKey) > 0:
 		return "the init segment, or media that the MPD names", "push both to the paths that the MPD names, the init segment first"
-	case len(a.pub.Renditions) == 0 && a.c.Expected != nil:
+	case len(a.pub.Renditions()) == 0 && a.c.Expected != nil:
 		return "the playlist " + a.c.Expected.Paths[0] + ", which the multivariant playlist names", "push the playlist of each rendition too"
-	case len(a.pub.Renditions) == 0:
+	case len(a.pub.Renditions()) == 0:
 		return "a playlist that lists the media", "push the playlist to the same channel, under a name that ends in .m3u8"
 	case len(a.c.oversized) > 0 && init == "":
 		return "the segments that the playlist lists: they were refused as too large", "raise what the answers to the encoder name (ingest.max_upload, max_upload of its publisher, memory of the channel), or cut shorter segments"
@@ -175,11 +176,11 @@ func (a *Advisor) pushedFiles() string {
 // noteIgnoredMPD logs once that MPDs keep coming for a channel of HLS playlists that has stalled. The first few say
 // nothing: an encoder that pushes both begins with its MPD.
 func (a *Advisor) noteIgnoredMPD() {
-	if !a.pub.Stalled {
+	if !a.pub.Status().Stalled {
 		return
 	}
-	if !a.resumed.Equal(a.pub.Resumed) {
-		a.resumed, a.ignoredMPDs = a.pub.Resumed, 0
+	if !a.resumed.Equal(a.pub.Status().Resumed) {
+		a.resumed, a.ignoredMPDs = a.pub.Status().Resumed, 0
 	}
 	if a.ignoredMPDs++; a.ignoredMPDs == 5 {
 		a.pub.Log.Warn("DASH push is ignored, since the channel came by HLS, RTMP or SRT before: push under another name, or remove the channel first (weir channel remove)")

@@ -213,8 +213,8 @@ func (ss *streams) startsSegment(a *arrival, frag *cmaf.Fragment) bool {
 	}
 	lasts := p.totalDuration(init)
 	most := sequence.MaxTarget
-	if ss.pub.Rule != nil {
-		most = ss.pub.Rule.Target
+	if ss.pub.Rule().Target > 0 {
+		most = ss.pub.Rule().Target
 	}
 	target := ss.pub.TargetDuration()
 	switch {
@@ -223,14 +223,14 @@ func (ss *streams) startsSegment(a *arrival, frag *cmaf.Fragment) bool {
 	case !next.Independent:
 		return false
 	case a.inline.init == nil: // one upload is one segment, but a publishing point may get several in one
-		return ss.pub.Rule != nil && paths.IsStream(a.path) && lasts >= target
+		return ss.pub.Rule().Target > 0 && paths.IsStream(a.path) && lasts >= target
 	case !cmaf.HasVideo(init.Tracks):
 		return ss.startsAudioSegment(first, next, target)
-	case !first.Independent && ss.pub.Rule != nil: // the source joined within a GOP: here decoders can start again
+	case !first.Independent && ss.pub.Rule().Target > 0: // the source joined within a GOP: here decoders can start again
 		ss.cuts = grid.Cuts{At: next.Start, Period: target}
 		return true
 	}
-	if lasts < target-target/10 && (ss.pub.Rule == nil || sequence.Seconds(lasts+p.lastGOPDuration(init)) <= most) {
+	if lasts < target-target/10 && (ss.pub.Rule().Target == 0 || sequence.Seconds(lasts+p.lastGOPDuration(init)) <= most) {
 		return false
 	}
 	ss.cuts = grid.Cuts{At: next.Start, Period: lasts}
@@ -255,11 +255,11 @@ func (ss *streams) startsAudioSegment(first, next cmaf.Span, target time.Duratio
 // video, which may have begun much later. Its beginning is then left out, or it would raise the target duration.
 func (ss *streams) trimFirstAudio(a *arrival) *piece {
 	p, init := a.piece, a.inline.init
-	if a.stream.r != nil || ss.pub.Rule == nil || p.ended || init == nil || cmaf.HasVideo(init.Tracks) {
+	if a.stream.r != nil || ss.pub.Rule().Target == 0 || p.ended || init == nil || cmaf.HasVideo(init.Tracks) {
 		return p
 	}
 	n := 0
-	for lasts := p.totalDuration(init); n < len(p.chunks)-1 && sequence.Seconds(lasts) > ss.pub.Rule.Target; n++ {
+	for lasts := p.totalDuration(init); n < len(p.chunks)-1 && sequence.Seconds(lasts) > ss.pub.Rule().Target; n++ {
 		lasts -= p.chunks[n].Fragment.Span(init).Dur
 	}
 	if n == 0 {
@@ -283,5 +283,5 @@ func (ss *streams) receivesVideo() bool {
 // audio would be cut at other points than at the other origin.
 func (ss *streams) findsKeyFrame(a *arrival, next cmaf.Span) bool {
 	p, init := a.piece, a.inline.init
-	return ss.seq.parent != nil && ss.pub.Rule == nil && init != nil && next.Independent && len(p.chunks) > 0 && !p.chunks[0].Fragment.Span(init).Independent
+	return ss.seq.parent != nil && ss.pub.Rule().Target == 0 && init != nil && next.Independent && len(p.chunks) > 0 && !p.chunks[0].Fragment.Span(init).Independent
 }

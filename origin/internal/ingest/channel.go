@@ -38,8 +38,8 @@ type Channel struct {
 // parent is the publication that pub is spliced into while its encoder is on air; nil: viewers get pub itself.
 func New(pub, parent *packager.Publication, mu sync.Locker, settle func(now time.Time)) *Channel {
 	seq := &sequencer{
-		standing: &standing{LastPush: pub.Since}, pub: pub, parent: parent, byPath: map[string]*Input{}, feeds: map[string]*feed{}, partTarget: pub.Config.PartTarget,
-		remuxer: remux.Remuxer{Slab: pub.Env.Slab, Full: pub.Env.Full, Store: pub.Store}, breaks: daterange.NewBreaks(pub.Ranges),
+		standing: &standing{LastPush: pub.Status().Since}, pub: pub, parent: parent, byPath: map[string]*Input{}, feeds: map[string]*feed{}, partTarget: pub.Config.PartTarget,
+		remuxer: remux.Remuxer{Slab: pub.Env.Slab, Full: pub.Env.Full, Store: pub.Store}, breaks: daterange.NewBreaks(pub.Status().Ranges),
 	}
 	c := &Channel{
 		standing: seq.standing, Pub: pub, mu: mu, Settle: settle, seq: seq, streams: &streams{pub: pub, seq: seq, byKey: map[string]*stream{}, manifests: manifests{}},
@@ -55,7 +55,7 @@ func (c *Channel) Input(r *packager.Rendition) *Input { return c.seq.of(r) }
 // LastPublished returns when the rendition whose playlist is pushed to path last published a segment; zero: never.
 func (c *Channel) LastPublished(path string) (at time.Time) {
 	if r := c.seq.at(path); r != nil {
-		at = r.Last
+		at = r.Status().Last
 	}
 	return at
 }
@@ -76,7 +76,7 @@ func (c *Channel) InitsInUse() map[string]pushed.Digest {
 	sums := map[string]pushed.Digest{}
 	for path, u := range c.Pub.Store.ByPath {
 		// Before the first playlist it is not known which are in use.
-		if u.Format == pushed.InitSegment && (len(c.Pub.Renditions) == 0 || c.seq.inUse(u)) {
+		if u.Format == pushed.InitSegment && (len(c.Pub.Renditions()) == 0 || c.seq.inUse(u)) {
 			sums[path] = u.Digest
 		}
 	}
@@ -105,15 +105,15 @@ func (c *Channel) missing() (names []string) {
 		}
 	}
 	// A channel that was withdrawn waits for those of its former renditions that are expected again.
-	absent := func(r *packager.Rendition) bool { return r == nil || r.Gone && r.NewWindow }
+	absent := func(r *packager.Rendition) bool { return r == nil || r.Status().Gone && r.Status().NewWindow }
 	for _, r := range c.seq.all() {
-		if len(r.Log) == 0 && !absent(r.Rendition) {
+		if len(r.Status().Log) == 0 && !absent(r.Rendition) {
 			add(r.Name)
 		}
 	}
 	if len(c.Pub.Config.Renditions) > 0 {
 		for _, name := range c.Pub.Config.Renditions {
-			if absent(c.Pub.Renditions.Named(name)) {
+			if absent(c.Pub.Renditions().Named(name)) {
 				add(name)
 			}
 		}
@@ -209,7 +209,7 @@ func (c *Channel) EndRendition(rendition *packager.Rendition, now time.Time) {
 // End publishes what the encoder has listed and uploaded, and ends the channel.
 func (c *Channel) End(now time.Time) {
 	c.leaveLive(StateEnded, now, func() {
-		for _, r := range c.Pub.Renditions {
+		for _, r := range c.Pub.Renditions() {
 			c.EndRendition(r, now)
 		}
 	})
@@ -223,7 +223,7 @@ func (c *Channel) leaveLive(to State, now time.Time, then func()) {
 		}
 		c.SetState(to, now)
 		then()
-	}, c.Pub.Renditions...)
+	}, c.Pub.Renditions()...)
 }
 
 // Resume takes uploads to an ended channel again.
@@ -232,7 +232,7 @@ func (c *Channel) Resume(now time.Time) {
 		// The encoder may be the same one, which kept pushing while it was refused, or another.
 		// What it uploaded before is not published any more, but for the init segment, which it
 		// sends only once.
-		r.Intake, r.ending = sequence.New(r.Rule.Hold, c.Pub.Store.Generation), false
+		r.Intake, r.ending = sequence.New(r.Rule().Hold, c.Pub.Store.Generation), false
 	}
 	c.NotePush(now)
 	c.SetState(StateLive, now)
@@ -263,7 +263,7 @@ func (c *Channel) Stop() {
 			c.seq.removeFeed(r.feed)
 		}
 		r.discardHeld(c.Pub.Store)
-		r.Intake, r.MapPath = sequence.New(r.Rule.Hold, 0), ""
+		r.Intake, r.MapPath = sequence.New(r.Rule().Hold, 0), ""
 		r.stream, r.Final, r.incremental = nil, false, incrementalSource{}
 	}
 	c.seq.stopped, c.seq.learnBy = true, time.Time{}

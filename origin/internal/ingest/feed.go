@@ -210,7 +210,7 @@ func (f *feed) startsSegment(p *piece, frag *cmaf.Fragment) bool {
 	if !next.Timed || !last.Timed {
 		return false
 	}
-	return (next.Start-last.Start-last.Dur).Abs() > pushed.Continuity || sequence.Seconds(p.totalDuration(init)+next.Dur) > f.r.Rule.Target
+	return (next.Start-last.Start-last.Dur).Abs() > pushed.Continuity || sequence.Seconds(p.totalDuration(init)+next.Dur) > f.r.Rule().Target
 }
 
 // remember adds a chunk to the recent ones.
@@ -276,8 +276,8 @@ func (r *Input) publishedByFeed(s *sequence.Step, now time.Time) bool {
 	if s.Clock.IsZero() {
 		return true
 	}
-	for i := len(r.Log) - 1; i >= 0; i-- {
-		if seg := r.Log[i]; seg.Upload == s.Upload {
+	for _, seg := range slices.Backward(r.Status().Log) {
+		if seg.Upload == s.Upload {
 			r.skewed, r.skew = true, seg.Date.Sub(s.Clock)
 			break
 		}
@@ -287,7 +287,7 @@ func (r *Input) publishedByFeed(s *sequence.Step, now time.Time) bool {
 
 // active reports whether the feed has an open segment or published one lately.
 func (f *feed) active(now time.Time) bool {
-	return f.open != nil || !f.lastPublished.IsZero() && now.Sub(f.lastPublished) <= 2*f.r.TargetDuration()+f.r.Rule.Hold
+	return f.open != nil || !f.lastPublished.IsZero() && now.Sub(f.lastPublished) <= 2*f.r.TargetDuration()+f.r.Rule().Hold
 }
 
 // receiving reports whether a segment is open and more chunks of it may come.
@@ -298,19 +298,21 @@ func (f *feed) receiving(now time.Time) bool {
 // ComesByChunks reports whether the encoder sends chunks while it makes them. One segment with parts does not show
 // that, since a short one fits a part. The upload that started the feed may have been published without any.
 func (r *Input) ComesByChunks() bool {
+	is := r.Status()
 	whole := func(s *live.Segment) bool {
 		return len(s.Parts) == 0 && (s.Upload == nil || s.Upload.Feed != 0 || s.Upload.Generation != r.incremental.gen)
 	}
-	return r.feed != nil && (r.Open != nil || !slices.ContainsFunc(r.Log[max(0, len(r.Log)-2):], whole))
+	return r.feed != nil && (is.Open != nil || !slices.ContainsFunc(is.Log[max(0, len(is.Log)-2):], whole))
 }
 
 // OpenedAt returns when the encoder began the segment behind the last complete one. In an endless body a segment is
 // complete only when the first chunk of the next one comes.
 func (r *Input) OpenedAt() time.Time {
-	if r.feed != nil && r.stream != nil && r.stream.endless && len(r.Parts) == 0 {
-		return r.Last.Add(-r.Rule.Part)
+	is := r.Status()
+	if r.feed != nil && r.stream != nil && r.stream.endless && len(is.Parts) == 0 {
+		return is.Last.Add(-r.Rule().Part)
 	}
-	return r.Last.Add(-live.Total(r.Parts))
+	return is.Last.Add(-live.Total(is.Parts))
 }
 
 // hasPending reports whether the feed has media that the passing of time alone can make publishable.

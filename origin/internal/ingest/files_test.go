@@ -75,7 +75,7 @@ func TestAnUploadIsTakenBetweenItsEndAndItsPlace(t *testing.T) {
 	if res := c.stored(u); res != resultStored {
 		t.Errorf("it is %s", res)
 	}
-	if listed := r.Live.Latest().Window; len(listed) != 1 || listed[0].Upload != u {
+	if listed := r.View.Live.Latest().Window; len(listed) != 1 || listed[0].Upload != u {
 		t.Errorf("%d listed", len(listed))
 	}
 	if u.Holders != 2 { // the rendition, and the store

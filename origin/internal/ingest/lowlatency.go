@@ -106,7 +106,7 @@ func (q *sequencer) partsOf(r *Input, s *sequence.Step, now time.Time) []live.Pa
 	}
 	r.incremental = incrementalSource{stem: stem, mapPath: s.InitPath, gen: u.Generation, number: number}
 	q.learnPartTarget(now)
-	target := q.pub.Rule.Part
+	target := q.pub.Rule().Part
 	if target > 0 {
 		q.feedLikeListed(r)
 	}
@@ -114,7 +114,7 @@ func (q *sequencer) partsOf(r *Input, s *sequence.Step, now time.Time) []live.Pa
 	for i := range all {
 		lasts += all[i].Dur
 	}
-	if target == 0 || longest > target || sequence.Seconds(lasts) > q.pub.Rule.Target {
+	if target == 0 || longest > target || sequence.Seconds(lasts) > q.pub.Rule().Target {
 		return nil
 	}
 	if f := r.feed; f != nil {
@@ -151,11 +151,11 @@ func (q *sequencer) feedLikeListed(r *Input) {
 // incremental upload: by the longest chunk of all renditions. It waits for those whose first
 // playlist is still on its way, for at most a target duration.
 func (q *sequencer) learnPartTarget(now time.Time) {
-	if q.pub.Rule == nil || q.pub.Rule.Part > 0 || q.pub.Config.NoParts {
+	if q.pub.Rule().Target == 0 || q.pub.Rule().Part > 0 || q.pub.Config.NoParts {
 		return
 	}
 	if q.learnBy.IsZero() {
-		q.learnBy = now.Add(time.Duration(q.pub.Rule.Target) * time.Second)
+		q.learnBy = now.Add(time.Duration(q.pub.Rule().Target) * time.Second)
 	}
 	if now.Before(q.learnBy) && q.unlistedChunks() {
 		return
@@ -166,13 +166,13 @@ func (q *sequencer) learnPartTarget(now time.Time) {
 	}
 	target, own := grid.PartTargetFor(longest), q.partTarget
 	if q.requestedPart > 0 {
-		own = max(own, min(q.requestedPart, time.Duration(q.pub.Rule.Target)*time.Second))
+		own = max(own, min(q.requestedPart, time.Duration(q.pub.Rule().Target)*time.Second))
 	}
 	if own > 0 { // a part has at least one chunk: ten frames at 29.97 a second, 333.7 ms, fit none of 333 ms
 		target = max(own, grid.WholeMilliseconds(longest))
 	}
 	q.learnBy = time.Time{}
-	if target <= 0 || target > time.Duration(q.pub.Rule.Target)*time.Second {
+	if target <= 0 || target > time.Duration(q.pub.Rule().Target)*time.Second {
 		return
 	}
 	if own > 0 && target > own {

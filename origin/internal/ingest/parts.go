@@ -73,7 +73,7 @@ func (f *feed) overdue(p *piece, now time.Time) bool {
 	if n := len(p.chunks); n > 0 {
 		got = p.chunks[n-1].At
 	}
-	if now.Sub(time.Unix(0, p.lastReceived.Load())) < max(f.r.Rule.Part, 2*TickEvery) && now.Sub(got) < f.r.TargetDuration() {
+	if now.Sub(time.Unix(0, p.lastReceived.Load())) < max(f.r.Rule().Part, 2*TickEvery) && now.Sub(got) < f.r.TargetDuration() {
 		return false
 	}
 	if len(f.r.held) > 0 {
@@ -95,7 +95,7 @@ func (q *sequencer) openSegment(f *feed, p *piece, now time.Time) bool {
 		return false
 	}
 	init := f.initSegment()
-	if init == nil || q.pub.Store.Arriving(f.initPath) && now.Sub(x.At) < q.pub.Rule.Hold {
+	if init == nil || q.pub.Store.Arriving(f.initPath) && now.Sub(x.At) < q.pub.Rule().Hold {
 		return false
 	}
 	s := x.Fragment.Span(init.Probe.Init)
@@ -106,7 +106,7 @@ func (q *sequencer) openSegment(f *feed, p *piece, now time.Time) bool {
 	}
 	// A new window begins with a whole segment: players cannot begin with parts alone, and until
 	// then the old window is better than nothing.
-	if !fits || r.NewWindow || r.Rule.Part == 0 || s.Dur > maxFirstChunk*r.Rule.Part || sequence.Seconds(s.Dur) > r.Rule.Target {
+	if !fits || r.Status().NewWindow || r.Rule().Part == 0 || s.Dur > maxFirstChunk*r.Rule().Part || sequence.Seconds(s.Dur) > r.Rule().Target {
 		f.publishWhole(p, init, now)
 		return false
 	}
@@ -123,7 +123,7 @@ func (q *sequencer) openSegment(f *feed, p *piece, now time.Time) bool {
 	if !r.OpenSegment(st, s, now) {
 		return false
 	}
-	f.open, f.grid, f.lastPublished = p, grid.PartBuilder{Target: r.Rule.Part}, now
+	f.open, f.grid, f.lastPublished = p, grid.PartBuilder{Target: r.Rule().Part}, now
 	if len(u.Marks) > 0 { // viewers play its parts before the encoder's playlist lists it
 		q.queueMarks(r, st)
 		q.applyMarks(r, now)
@@ -142,7 +142,7 @@ func (f *feed) isOneSegment(p *piece, init *pushed.Upload) bool {
 		}
 		end = s.Start + s.Dur
 	}
-	return sequence.Seconds(p.totalDuration(init.Probe.Init)) <= f.r.Rule.Target
+	return sequence.Seconds(p.totalDuration(init.Probe.Init)) <= f.r.Rule().Target
 }
 
 // recordSource notes which upload and init segment the next segment is made of. If the number in
@@ -237,7 +237,7 @@ func (q *sequencer) countParts(r *Input, parts []live.Part, chunks []pushed.Chun
 	m.Parts.WithLabelValues(q.pub.Name).Add(float64(len(parts)))
 	now := time.Now()
 	for i := range parts {
-		if parts[i].Duration > r.Rule.Part {
+		if parts[i].Duration > r.Rule().Part {
 			r.longParts++
 			m.PartsUnfit.WithLabelValues(q.pub.Name).Inc()
 		}

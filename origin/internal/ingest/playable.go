@@ -11,7 +11,7 @@ import (
 // known yet, but may be soon.
 func (q *sequencer) awaitsCueClock(s *sequence.Step, now time.Time) bool {
 	u := s.Upload
-	return u.Format == pushed.WebVTT && u.Captions != nil && !u.Captions.Mapped && !q.cues.Seen && now.Before(s.Listed.Add(q.pub.Rule.Hold))
+	return u.Format == pushed.WebVTT && u.Captions != nil && !u.Captions.Mapped && !q.cues.Seen && now.Before(s.Listed.Add(q.pub.Rule().Hold))
 }
 
 // playable returns an upload as it is published: as a copy where it lacks what players need.

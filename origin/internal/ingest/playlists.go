@@ -103,7 +103,7 @@ func (c *Channel) applyMediaPlaylist(path string, text []byte, p *sequence.Playl
 		return nil
 	}
 	if r == nil {
-		if len(c.Pub.Renditions) >= uploads.MaxRenditions {
+		if len(c.Pub.Renditions()) >= uploads.MaxRenditions {
 			return response.Errorf(http.StatusServiceUnavailable, ReasonChannels, "channel %s: %s: more than %d renditions", c.Pub.Name, path, uploads.MaxRenditions)
 		}
 		r = c.seq.add(path, path)
@@ -213,7 +213,7 @@ func (c *Channel) applyEnd(end, now time.Time) {
 		return
 	}
 	for _, r := range c.seq.all() {
-		if r.Ended || r.Gone || r.stream != nil || r.Last.After(end.Add(EndMargin)) {
+		if is := r.Status(); is.Ended || is.Gone || r.stream != nil || is.Last.After(end.Add(EndMargin)) {
 			continue
 		}
 		c.Pub.Log.Info("rendition ends because its event is over (channels.*.end)", "rendition", r.Name)

@@ -12,38 +12,38 @@ import (
 
 // applyRanges adds the date ranges of a playlist that r's encoder pushed.
 func (q *sequencer) applyRanges(r *Input, p *sequence.Playlist, now time.Time) {
-	if len(q.pub.Ranges.List()) == 0 && len(p.DateRanges) == 0 || !r.skewed {
+	if len(q.pub.Status().Ranges.List()) == 0 && len(p.DateRanges) == 0 || !r.skewed {
 		return // without a published segment the encoder's dates cannot be converted to ours
 	}
 	q.pushRanges(p.DateRanges, r.skew, now)
 }
 
-// recordSkew records the offset from the dates of r's encoder to ours. clock is the encoder's date of
-// the segment published last. If the encoder dates no segment, its date ranges are taken to use the
+// recordSkew records the offset from the dates of r's encoder to ours. date is ours of the segment published
+// last, and clock the encoder's. If the encoder dates no segment, its date ranges are taken to use the
 // time of day.
-func (r *Input) recordSkew(clock time.Time) {
+func (r *Input) recordSkew(date, clock time.Time) {
 	r.skewed = true
 	if !clock.IsZero() {
-		r.skew = r.Log[len(r.Log)-1].Date.Sub(clock)
+		r.skew = date.Sub(clock)
 	}
 }
 
 // queueMarks queues the ad markers of a segment that r has published or skipped, for applyMarks. Segments
 // without markers count too: they end a break whose end the encoder does not mark.
 func (q *sequencer) queueMarks(r *Input, s *sequence.Step) {
-	if len(s.Marks) == 0 && len(q.pub.Ranges.List()) == 0 || q.pub.Config.AdMarkers == packager.AdOriginal {
+	if len(s.Marks) == 0 && len(q.pub.Status().Ranges.List()) == 0 || q.pub.Config.AdMarkers == packager.AdOriginal {
 		return
 	}
-	if q.requestedPart > 0 && !r.HasVideo() && q.pub.Renditions.Lead().HasVideo() {
+	if q.requestedPart > 0 && !r.HasVideo() && q.pub.Renditions().Lead().HasVideo() {
 		return // weir's encoder marks all renditions alike, and the splice is a frame of the video
 	}
-	at := r.Date
+	at, log := r.Status().Date, r.Status().Log
 	if s.Upload == nil {
 		at = at.Add(-s.Duration)
 	}
-	for i := len(r.Log) - 1; i >= 0 && s.Upload != nil; i-- {
-		if u := r.Log[i].Upload; u != nil && u.Generation == s.Upload.Generation && u.Path == s.Upload.Path { // the upload itself, or the copy that was published
-			at = r.Log[i].Date
+	for i := len(log) - 1; i >= 0 && s.Upload != nil; i-- {
+		if u := log[i].Upload; u != nil && u.Generation == s.Upload.Generation && u.Path == s.Upload.Path { // the upload itself, or the copy that was published
+			at = log[i].Date
 			break
 		}
 	}
@@ -56,7 +56,7 @@ func (q *sequencer) applyMarks(r *Input, now time.Time) {
 		return
 	}
 	by := q.breaks.By()
-	speaks := by == "" || by == r.Name || q.pub.Renditions.Named(by).Gone
+	speaks := by == "" || by == r.Name || q.pub.Renditions().Named(by).Status().Gone
 	q.pub.EditRanges(func(_ *daterange.Set, listed daterange.Listed) bool {
 		return q.logIgnored(q.breaks.Mark(daterange.Marking{Rendition: r.Name, Speaks: speaks, Target: r.TargetDuration(), Listed: listed, Now: now}, r.marks))
 	})

@@ -16,7 +16,7 @@ const roundOff = 100 * time.Millisecond
 
 // start gives a channel without a target duration the one that its encoder requests.
 func (q *sequencer) start(requested int, now time.Time) {
-	if q.pub.Rule == nil {
+	if q.pub.Rule().Target == 0 {
 		q.pub.Start(min(requested, cmp.Or(q.usual, requested)), now)
 	}
 }
@@ -25,19 +25,19 @@ func (q *sequencer) start(requested int, now time.Time) {
 // seconds of that; 0: it has none, or has ended.
 func (c *Channel) FollowParent() (usual int) {
 	q := c.seq
-	if q.parent == nil || q.parent.Rule == nil {
+	if q.parent == nil || q.parent.Rule().Target == 0 {
 		return 0
 	}
-	if q.usual = q.parent.Rule.Target; q.parent.Renditions.Ended() {
+	if q.usual = q.parent.Rule().Target; q.parent.Renditions().Ended() {
 		q.usual = 0
 	}
 	q.pub.RaiseTarget(q.usual, "")
-	q.partTarget = cmp.Or(q.parent.Rule.Part, q.partTarget) // parts of all encoders have to fit one playlist
+	q.partTarget = cmp.Or(q.parent.Rule().Part, q.partTarget) // parts of all encoders have to fit one playlist
 	return q.usual
 }
 
 // maxSegment returns how many seconds a segment may last without changing the target duration that viewers get.
-func (q *sequencer) maxSegment() int { return cmp.Or(q.usual, q.pub.Rule.Target) }
+func (q *sequencer) maxSegment() int { return cmp.Or(q.usual, q.pub.Rule().Target) }
 
 // split splits r's next step, which is longer than maxSegment. Where it cannot, the packager raises the target duration.
 func (q *sequencer) split(r *Input) {

@@ -60,7 +60,7 @@ type Input struct {
 
 // all returns an input for each rendition, also for those that were restored or spliced.
 func (q *sequencer) all() []*Input {
-	for _, r := range q.pub.Renditions[len(q.inputs):] {
+	for _, r := range q.pub.Renditions()[len(q.inputs):] {
 		x := &Input{Writer: q.pub.Writer(r)}
 		q.inputs, q.byPath[r.Path] = append(q.inputs, x), x
 	}
@@ -85,7 +85,7 @@ func (q *sequencer) at(path string) *Input {
 // the other path.
 func (q *sequencer) add(path, playlist string) *Input {
 	name := paths.Rendition(playlist)
-	if q.pub.Renditions.Named(name) != nil { // x.m3u8 beside x/index.m3u8
+	if q.pub.Renditions().Named(name) != nil { // x.m3u8 beside x/index.m3u8
 		name = paths.Marked(name, path)
 	}
 	return q.of(q.pub.Add(name, path))
@@ -93,11 +93,11 @@ func (q *sequencer) add(path, playlist string) *Input {
 
 // takes reports whether it takes uploads.
 func (q *sequencer) takes() bool {
-	return !q.pub.Closed && !q.stopped && q.State() == StateLive
+	return !q.pub.Status().Closed && !q.stopped && q.State() == StateLive
 }
 
 // publishing reports whether uploads may be published.
-func (q *sequencer) publishing() bool { return q.takes() && !q.pub.Sealed }
+func (q *sequencer) publishing() bool { return q.takes() && !q.pub.Status().Sealed }
 
 // listed reports whether the encoder pushes playlists for the channel, which then define its
 // renditions and segments.
@@ -122,9 +122,9 @@ func (q *sequencer) apply(r *Input, steps []sequence.Step, now time.Time) {
 		steps[i].EachUpload(q.pub.Store.Retain)
 	}
 	r.held = append(r.held, steps...)
-	r.Intake.SetHold(r.Rule.Hold)
+	r.Intake.SetHold(r.Rule().Hold)
 	q.pub.Batch(now, func() {
-		for len(r.held) > 0 && !q.pub.Sealed {
+		for len(r.held) > 0 && !q.pub.Status().Sealed {
 			s := r.held[0]
 			if !r.publishedByFeed(&s, now) && !q.publishFirst(r, &s, now) {
 				break
@@ -146,7 +146,7 @@ func (q *sequencer) apply(r *Input, steps []sequence.Step, now time.Time) {
 // publishFirst publishes the first step that r holds, which s is a copy of. It may split or merge that first, and updates
 // s. It reports false where the step has to wait.
 func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool {
-	if r.Open != nil { // the open segment has the next number
+	if r.Status().Open != nil { // the open segment has the next number
 		return false
 	}
 	if s.Upload != nil {
@@ -163,7 +163,7 @@ func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool
 		if q.parent != nil { // no more than needed: the parent adds some to spare if the segment goes on air
 			q.pub.RaiseTarget(sequence.Seconds(s.Duration), "")
 		}
-		if s.NewRun && !r.Restored {
+		if s.NewRun && !r.Status().Restored {
 			r.ParameterSets = nil // they may be another encoder's
 		}
 		if q.awaitsCueClock(s, now) {
@@ -175,8 +175,8 @@ func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool
 		parts := q.partsOf(r, s, now)
 		return q.playable(r, s.Upload), parts
 	}, now)
-	if listed && r.Log[len(r.Log)-1].Upload != nil {
-		r.recordSkew(s.Clock)
+	if log := r.Status().Log; listed && log[len(log)-1].Upload != nil {
+		r.recordSkew(log[len(log)-1].Date, s.Clock)
 	}
 	return ok
 }
@@ -184,13 +184,13 @@ func (q *sequencer) publishFirst(r *Input, s *sequence.Step, now time.Time) bool
 // hasEnded reports whether a rendition is to end now: the operator ended it, or its encoder did, and
 // either declared that final or EndWithEncoder is set.
 func (q *sequencer) hasEnded(r *Input, now time.Time) bool {
-	if r.Ended || r.Gone || len(r.held) > 0 || len(r.Log) == r.From {
+	if is := r.Status(); is.Ended || is.Gone || len(r.held) > 0 || len(is.Window) == 0 {
 		return false
 	}
 	if r.feed.receiving(now) && !r.ending {
 		return false
 	}
-	if r.Drained() && q.pub.Rule.End && !r.ending {
+	if r.Drained() && q.pub.Rule().End && !r.ending {
 		q.pub.Log.Info("rendition ended because its encoder ended the stream (channels.*.end_with_encoder)", "rendition", r.Name)
 		return true
 	}
@@ -211,7 +211,7 @@ func (r *Input) discardHeld(store *uploads.Store) {
 // neededPaths yields the paths of files that a rendition still needs: listed ones that it waits for, and
 // its init segment. Some come more than once.
 func (q *sequencer) neededPaths(yield func(path string) bool) {
-	for _, r := range q.pub.Renditions {
+	for _, r := range q.pub.Renditions() {
 		for path := range r.Intake.Awaited {
 			if !yield(path) {
 				return
@@ -250,5 +250,5 @@ func (q *sequencer) users() func(*pushed.Upload) bool {
 
 // needs reports whether a listed segment that is not published yet has the upload as its init segment.
 func (q *sequencer) needs(u *pushed.Upload) bool {
-	return slices.ContainsFunc(q.pub.Renditions, func(r *packager.Rendition) bool { return r.Intake.Needs(u) })
+	return slices.ContainsFunc(q.pub.Renditions(), func(r *packager.Rendition) bool { return r.Intake.Needs(u) })
 }

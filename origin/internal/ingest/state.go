@@ -101,7 +101,7 @@ func (s *standing) adoptTenure(t *recording.Tenure) {
 }
 
 // Revision counts the changes of [Channel.Snapshot].
-func (c *Channel) Revision() uint64 { return c.revision + c.Pub.Revision }
+func (c *Channel) Revision() uint64 { return c.revision + c.Pub.Status().Revision }
 
 // SetState notes the state that the operator has given the channel.
 func (c *Channel) SetState(s State, now time.Time) {
@@ -162,18 +162,18 @@ func (c *Channel) Restore(from *recording.Restored, now time.Time) {
 	c.Expected, c.StateAt, c.Stored = announced(s.Expected), s.StateAt, true
 	c.adoptTenure(s.Tenure)
 	c.cues = pushed.CueClock{Seen: s.CueKnown, Known: s.CueKnown, Delay: s.CueDelay}
-	c.LastPush = cmp.Or(c.Pub.Renditions.Latest(), c.LastPush) // the latest push that is known
+	c.LastPush = cmp.Or(c.Pub.Renditions().Latest(), c.LastPush) // the latest push that is known
 	c.showState(ParseState(s.State))
 	for encoder, p := range s.Preambles {
 		c.preambles = c.Pub.Env.Preambles.Put(c.Pub.Name, encoder, p)
 	}
-	for _, x := range from.Renditions[:len(c.Pub.Renditions)] {
+	for _, x := range from.Renditions[:len(c.Pub.Renditions())] {
 		if raw := from.Inits[x.Init]; raw != nil && x.Map != "" {
 			c.SeedInit(x.Map, raw, now)
 		}
 	}
 	for i, r := range c.seq.all() {
-		if x := &from.Renditions[i]; x.Stem != "" && r.Rule.Part > 0 {
+		if x := &from.Renditions[i]; x.Stem != "" && r.Rule().Part > 0 {
 			c.seq.startFeed(r, x.Stem, x.Map, c.Pub.Store.Generation)
 		}
 	}

@@ -133,7 +133,7 @@ func (s *stream) noteGap(x cmaf.Span) {
 func (s *stream) isOvertaken(a *arrival, x cmaf.Span, now time.Time) bool {
 	inGap := x.Timed && s.gapStart < x.Start+x.Dur/2 && x.Start+x.Dur/2 < s.gapEnd
 	older := x.Timed && a.gen < s.leaderGen && s.endsAfter(x) // also where too little is missing for a gap
-	return s.rep != nil && s.r != nil && (older || inGap && now.Sub(s.r.Last) < s.r.TargetDuration())
+	return s.rep != nil && s.r != nil && (older || inGap && now.Sub(s.r.Status().Last) < s.r.TargetDuration())
 }
 
 // endsAfter reports whether the stream has reached the end of a chunk's media times.

@@ -122,7 +122,7 @@ func (ss *streams) adopt(u *pushed.Upload, now time.Time) bool {
 // startPublishing adds the rendition of a stream if there is none, and learns the channel's target
 // duration from that of the stream's first segment if it is not known. false: there are too many renditions.
 func (ss *streams) startPublishing(s *stream, first time.Duration) bool {
-	if ss.pub.Rule == nil {
+	if ss.pub.Rule().Target == 0 {
 		if s.rep != nil {
 			first = max(first, s.rep.SegmentDuration)
 		}
@@ -132,7 +132,7 @@ func (ss *streams) startPublishing(s *stream, first time.Duration) bool {
 		ss.seq.start(max(1, min(sequence.MaxTarget, int((first-roundOff+time.Second-1)/time.Second))), time.Now())
 	}
 	if s.r == nil {
-		if len(ss.pub.Renditions) >= uploads.MaxRenditions {
+		if len(ss.pub.Renditions()) >= uploads.MaxRenditions {
 			return false
 		}
 		s.r = ss.seq.add(s.key, s.playlistPath)

@@ -29,39 +29,39 @@ func (pub *Publication) TakeChanges() Changes {
 // record collects for the recorder the segments published in this change, and the rendition's state with a reservation of
 // its next media sequence numbers. need: how many of these are needed at once.
 func (r Writer) record(need int, now time.Time) {
-	if r.Revision++; !r.Pub.Recorded {
-		r.Unrecorded = nil
+	if r.revision++; !r.pub.Recorded {
+		r.unrecorded = nil
 		return
 	}
-	list := make([]recording.Segment, 0, len(r.Unrecorded))
-	for _, seg := range r.Unrecorded {
-		x := recording.SegmentOf(r.Name, seg, r.Format)
-		if x.State.Lag = r.Pub.Env.Clock.Lag(seg.Listed); r.Pub.gate != nil {
+	list := make([]recording.Segment, 0, len(r.unrecorded))
+	for _, seg := range r.unrecorded {
+		x := recording.SegmentOf(r.Name, seg, r.format)
+		if x.State.Lag = r.pub.Env.Clock.Lag(seg.Listed); r.pub.gate != nil {
 			x.State.Skips = r.firstSkipped(seg.Number)
 		}
 		list = append(list, x)
 	}
-	r.Unrecorded = nil
+	r.unrecorded = nil
 	// The next process has to know each rendition by its first reservation, and whether it has ended.
-	urgent := need > 0 || r.Numbers.Durable.Wait == 0 || r.Ended || r.Gone
-	need = max(0, need-int(r.SkippedNumbers)) // which it includes
-	state := r.Snapshot(recording.Reserve(r.Next+r.SkippedNumbers, need, r.AverageDuration(), now))
-	r.Pub.changes.Renditions = append(r.Pub.changes.Renditions, RenditionChange{list, state, urgent})
+	urgent := need > 0 || r.numbers.Durable.Wait == 0 || r.ended || r.gone
+	need = max(0, need-int(r.skippedNumbers)) // which it includes
+	state := r.Snapshot(recording.Reserve(r.next+r.skippedNumbers, need, r.AverageDuration(), now))
+	r.pub.changes.Renditions = append(r.pub.changes.Renditions, RenditionChange{list, state, urgent})
 }
 
 // Seal completes the open segments, ends publishing, and records that no higher media sequence numbers were
 // used: the next process continues right behind them.
 func (pub *Publication) Seal(now time.Time) {
-	for _, r := range pub.Renditions {
-		if pub.gate != nil && r.Open != nil {
-			r.SkippedNumbers++ // the other origin completes it
+	for _, r := range pub.renditions {
+		if pub.gate != nil && r.open != nil {
+			r.skippedNumbers++ // the other origin completes it
 			continue
 		}
 		pub.Writer(r).CloseSegment(now)
 	}
-	pub.Sealed = true
-	for _, r := range pub.Renditions {
-		x := r.Snapshot(recording.LastReservation(r.Next+r.SkippedNumbers, r.AverageDuration(), now))
+	pub.status.Sealed = true
+	for _, r := range pub.renditions {
+		x := r.Snapshot(recording.LastReservation(r.next+r.skippedNumbers, r.AverageDuration(), now))
 		x.Clean = true
 		pub.changes.Renditions = append(pub.changes.Renditions, RenditionChange{State: x})
 	}
@@ -69,13 +69,13 @@ func (pub *Publication) Seal(now time.Time) {
 
 // Snapshot adds to s what all renditions have in common, as it is recorded and sent to the other origin.
 func (pub *Publication) Snapshot(s *recording.ChannelState) {
-	s.Epoch, s.First, s.Since, s.Withdrawn = pub.Epoch, secondsSince2025(pub.Since), pub.Since, pub.View.Withdrawn()
-	l := &pub.Lines.Latest
-	s.Opened, s.Timeline, s.At, s.Timed, s.Date = pub.Lines.Opened, l.Number, l.At, l.Timed, l.Date
-	if pub.Rule != nil {
-		s.Target, s.TargetChosen, s.TargetConfigured, s.Part = pub.Rule.Target, pub.Rule.Chosen, pub.Rule.configured, pub.Rule.Part
+	s.Epoch, s.First, s.Since, s.Withdrawn = pub.status.Epoch, secondsSince2025(pub.status.Since), pub.status.Since, pub.View.Withdrawn()
+	l := &pub.status.Lines.Latest
+	s.Opened, s.Timeline, s.At, s.Timed, s.Date = pub.status.Lines.Opened, l.Number, l.At, l.Timed, l.Date
+	if pub.rule != nil {
+		s.Target, s.TargetChosen, s.TargetConfigured, s.Part = pub.rule.Target, pub.rule.Chosen, pub.rule.configured, pub.rule.Part
 		if s.Tenure != nil {
-			s.First = pub.Rule.first
+			s.First = pub.rule.first
 		}
 	}
 }
@@ -84,7 +84,7 @@ func (pub *Publication) Snapshot(s *recording.ChannelState) {
 func (all Renditions) Stored() []recording.Rendition {
 	list := make([]recording.Rendition, len(all))
 	for i, r := range all {
-		list[i] = recording.Rendition{Name: r.Name, Log: r.Log, View: r.View, Numbers: &r.Numbers, Longest: r.Longest}
+		list[i] = recording.Rendition{Name: r.Name, Log: r.log, View: r.View, Numbers: &r.numbers, Longest: r.longest}
 	}
 	return list
 }
@@ -92,17 +92,17 @@ func (all Renditions) Stored() []recording.Rendition {
 // Snapshot returns the rendition's state as it is recorded, with a reservation.
 func (r *Rendition) Snapshot(numbers recording.Reservation) recording.RenditionState {
 	s := recording.RenditionState{
-		Order: r.Order, Path: r.Path, Name: r.Name, From: r.ListedFrom(), Reservation: numbers,
-		Tracks: recording.Tracks(r.Tracks), Sets: r.ParameterSets, Map: r.MapPath, Init: r.initName(), Rate: r.Rate, Solo: r.independent,
-		Gaps: r.GapCount, Longest: r.Longest, Gone: r.Gone, Ended: r.Ended, Stem: r.Stem,
+		Order: r.Order, Path: r.Path, Name: r.Name, From: r.listedFrom(), Reservation: numbers,
+		Tracks: recording.Tracks(r.tracks), Sets: r.ParameterSets, Map: r.MapPath, Init: r.initName(), Rate: r.rate, Solo: r.independent,
+		Gaps: r.gapCount, Longest: r.longest, Gone: r.gone, Ended: r.ended, Stem: r.Stem,
 	}
 	if next := r.BehindLast(); next < r.voidUntil {
 		s.Void = max(1, next)
 	}
-	if r.Rule.archived {
-		s.Archived = min(r.Index.Held(), r.Next)
+	if r.rule.archived {
+		s.Archived = min(r.index.Held(), r.next)
 	}
-	s.Peak, s.Average = r.Bw.Stated()
+	s.Peak, s.Average = r.bandwidth.Stated()
 	s.FramePeak, s.FrameAverage = r.iframeBandwidth.Stated()
 	return s
 }

@@ -15,6 +15,9 @@
 //   - The channel uses Restore, Describe, Maintain, Withdraw, Rest, Seal and Close. It passes TakeChanges to its recorder
 //     before it unlocks.
 //
+// They read it by [Status], [RenditionStatus] and [Rule], which are copies, and by a few queries. Only a rendition's
+// [Upstream] is theirs to write.
+//
 // When an open segment is as long as those before it and has as many parts, its last part is taken for its end, and the
 // preload hint names the first part of the next segment.
 package packager

@@ -20,13 +20,13 @@ import (
 // Share notes that the other origin of a pair may publish from now on. Versions of playlists reach viewers through the
 // gate, which is the same in each call.
 func (pub *Publication) Share(gate *pair.Gate) {
-	if pub.Borrowed = true; pub.gate != nil {
+	if pub.status.Borrowed = true; pub.gate != nil {
 		return
 	}
 	pub.gate = gate
-	for _, r := range pub.Renditions {
-		if r.gate = gate; len(r.Log) > 0 {
-			pub.Rule.Epoch = r.Log[len(r.Log)-1].Epoch // for gaps in the place of segments that the disk lacks
+	for _, r := range pub.renditions {
+		if r.gate = gate; len(r.log) > 0 {
+			pub.rule.Epoch = r.log[len(r.log)-1].Epoch // for gaps in the place of segments that the disk lacks
 		}
 	}
 }
@@ -40,20 +40,20 @@ func (pub *Publication) Apply(u *pair.Update, keepFork bool, join func(rendition
 		pub.applyChannel(u.Channel)
 	}
 	if u.Ranges != nil {
-		pub.Ranges.Restore(*u.Ranges)
+		pub.status.Ranges.Restore(*u.Ranges)
 		pub.distributeRanges()
 		pub.changes.Ranges = true
 	}
 	if keepFork {
-		for _, r := range pub.Renditions {
-			r.Settled = r.BehindLast()
+		for _, r := range pub.renditions {
+			r.settled = r.BehindLast()
 		}
 	}
 	for i := range u.Renditions {
 		x := &u.Renditions[i]
 		join(x.Name)
-		r, err := pub.Renditions.Named(x.Name), errCannotAdd
-		if r == nil && pub.Rule != nil && x.State != nil && len(pub.Renditions) < uploads.MaxRenditions {
+		r, err := pub.renditions.Named(x.Name), errCannotAdd
+		if r == nil && pub.rule != nil && x.State != nil && len(pub.renditions) < uploads.MaxRenditions {
 			r = pub.Add(x.Name, x.State.Path)
 		}
 		if r != nil {
@@ -68,27 +68,27 @@ func (pub *Publication) Apply(u *pair.Update, keepFork bool, join func(rendition
 		if pub.View.Publish(u.Multivariant); withdrawn {
 			pub.View.Withdraw()
 		}
-		pub.Renditions.rankUrgency(pub.Renditions.facts())
+		pub.renditions.rankUrgency(pub.renditions.facts())
 	}
 	return nil
 }
 
 // applyChannel takes over what all renditions have in common.
 func (pub *Publication) applyChannel(x *pair.ChannelUpdate) {
-	if pub.Since = x.Since; x.Target > 0 {
-		if pub.Rule == nil {
+	if pub.status.Since = x.Since; x.Target > 0 {
+		if pub.rule == nil {
 			pub.target.setRule(x.Target, x.First)
 		}
 		pub.target.follow(&x.ChannelState, x.Block)
-		pub.Rule.first, pub.Rule.Part, pub.Rule.Epoch = x.First, x.Part, x.Names
+		pub.rule.first, pub.rule.Part, pub.rule.Epoch = x.First, x.Part, x.Names
 	}
-	pub.Lines.Opened, pub.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
+	pub.status.Lines.Opened, pub.status.Lines.Latest = x.Opened, timeline.Line{Number: x.Timeline, At: x.At, Timed: x.Timed, Date: x.Date}
 	if x.Withdrawn {
 		pub.View.Withdraw()
 	} else {
 		pub.View.Reinstate()
 	}
-	pub.Revision++
+	pub.status.Revision++
 }
 
 // apply applies the leader's update of the rendition.
@@ -98,10 +98,10 @@ func (r follower) apply(x *pair.RenditionUpdate, u *pair.Update, now time.Time) 
 		r.rewind(*x.Rewind)
 	}
 	if s := x.State; s != nil {
-		r.Path, r.Tracks, r.Format, r.Rate, r.Language, r.independent = s.Path, s.Tracks, s.Format, s.Rate, s.Language, s.Solo
-		r.Bw.Target, r.iframeBandwidth.Target = r.TargetDuration(), r.TargetDuration()
+		r.Path, r.tracks, r.format, r.rate, r.Language, r.independent = s.Path, s.Tracks, s.Format, s.Rate, s.Language, s.Solo
+		r.bandwidth.Target, r.iframeBandwidth.Target = r.TargetDuration(), r.TargetDuration()
 		// What a restart left open is the leader's to decide.
-		r.SkippedNumbers, r.Restored, r.outrun, r.NewWindow = 0, false, false, false
+		r.skippedNumbers, r.restored, r.outrun, r.newWindow = 0, false, false, false
 		defer func() { r.applyState(x, now) }()
 	}
 	for i := range x.Segments {
@@ -114,7 +114,7 @@ func (r follower) apply(x *pair.RenditionUpdate, u *pair.Update, now time.Time) 
 	}
 	if x.Join && len(x.Segments) == 0 { // the winner's rendition has ended before it had a segment to join at
 		r.closeFork(now)
-		r.Settled = r.BehindLast()
+		r.settled = r.BehindLast()
 	}
 	r.dropOpen()
 	return nil
@@ -122,9 +122,9 @@ func (r follower) apply(x *pair.RenditionUpdate, u *pair.Update, now time.Time) 
 
 // RenewEpoch begins an epoch of this origin's own, unless it has done so since the other one last could publish.
 func (pub *Publication) RenewEpoch(now time.Time) {
-	if pub.Borrowed && pub.Rule != nil {
-		pub.Borrowed, pub.Rule.Epoch = false, pub.Env.NewEpoch(now)
-		pub.Revision++
+	if pub.status.Borrowed && pub.rule != nil {
+		pub.status.Borrowed, pub.rule.Epoch = false, pub.Env.NewEpoch(now)
+		pub.status.Revision++
 	}
 }
 
@@ -133,10 +133,10 @@ func (pub *Publication) RenewEpoch(now time.Time) {
 // their numbers and names. reported is the number behind the leader's segments, which new renditions begin above.
 func (pub *Publication) Lead(promised map[string][]pair.Segment, reported uint64, now time.Time) {
 	for name, list := range promised {
-		r := follower{pub.Writer(pub.Renditions.Named(name))}
+		r := follower{pub.Writer(pub.renditions.Named(name))}
 		for i := range list {
-			if x := &list[i]; r.Rendition != nil && len(r.Log) > r.From && x.Number == r.BehindLast() {
-				last := r.Log[len(r.Log)-1]
+			if x := &list[i]; r.Rendition != nil && len(r.log) > r.from && x.Number == r.BehindLast() {
+				last := r.log[len(r.log)-1]
 				r.moveTo(x, now)
 				r.appendWhole(&live.Segment{Epoch: x.Epoch, Duration: x.Duration, Init: last.Init}, now)
 				pub.Env.Metrics.Gaps.WithLabelValues(pub.Name, sequence.GapRestart.String()).Inc()
@@ -144,11 +144,11 @@ func (pub *Publication) Lead(promised map[string][]pair.Segment, reported uint64
 			}
 		}
 	}
-	pub.Lines.Latest.Number = cmp.Or(pub.Renditions.Timeline(), pub.Lines.Latest.Number) // one that a rendition has reached
-	if pub.Rule != nil && reported > pub.Renditions.Next() {
-		pub.Rule.first = max(pub.Rule.first, reported+1) // it may have begun another segment since its report
+	pub.status.Lines.Latest.Number = cmp.Or(pub.renditions.timeline(), pub.status.Lines.Latest.Number) // one that a rendition has reached
+	if pub.rule != nil && reported > pub.renditions.Next() {
+		pub.rule.first = max(pub.rule.first, reported+1) // it may have begun another segment since its report
 	}
-	pub.Borrowed, pub.Resumed = true, now
+	pub.status.Borrowed, pub.status.Resumed = true, now
 	pub.target.applyConfigured(now)
 }
 
@@ -158,28 +158,28 @@ type follower struct{ Writer }
 // applyState takes over the window and the rest of a rendition's state, and records the rendition.
 func (r follower) applyState(x *pair.RenditionUpdate, now time.Time) {
 	s := x.State
-	r.Gone, r.Ended, r.NewWindow, r.GapCount, r.Longest = s.Gone, s.Ended, s.NewWindow, s.Gaps, s.Longest
+	r.gone, r.ended, r.newWindow, r.gapCount, r.longest = s.Gone, s.Ended, s.NewWindow, s.Gaps, s.Longest
 	from := r.position(s.From)
-	if x.Rewind != nil && from < r.From && r.Log[from].Number+uint64(len(r.Log)-from) == r.BehindLast() {
-		r.delisted, r.From = r.delisted[:from], from
+	if x.Rewind != nil && from < r.from && r.log[from].Number+uint64(len(r.log)-from) == r.BehindLast() {
+		r.delisted, r.from = r.delisted[:from], from
 	}
-	if s.From < r.Settled { // its own segments of a split may be shorter than the leader's
+	if s.From < r.settled { // its own segments of a split may be shorter than the leader's
 		from = min(from, r.shortestWindow())
 	}
-	r.delist(max(r.From, from), now)
-	if r.Open == nil && s.Next > 0 {
-		if r.Next = max(s.Next, r.BehindLast()); !r.NewWindow && len(r.Log) > r.From { // a window has no holes
-			r.Next, r.SkippedNumbers = r.BehindLast(), r.Next-r.BehindLast()
+	r.delist(max(r.from, from), now)
+	if r.open == nil && s.Next > 0 {
+		if r.next = max(s.Next, r.BehindLast()); !r.newWindow && len(r.log) > r.from { // a window has no holes
+			r.next, r.skippedNumbers = r.BehindLast(), r.next-r.BehindLast()
 		}
 	}
-	if peak, average := r.Bw.Stated(); peak != s.Peak || average != s.Average {
-		r.Bw.Restore(s.Peak, s.Average, now)
+	if peak, average := r.bandwidth.Stated(); peak != s.Peak || average != s.Average {
+		r.bandwidth.Restore(s.Peak, s.Average, now)
 	}
 	if peak, average := r.iframeBandwidth.Stated(); peak != s.FramePeak || average != s.FrameAverage {
 		r.iframeBandwidth.Restore(s.FramePeak, s.FrameAverage, now)
 	}
 	r.record(0, now)
-	r.Expire(now, false, r.Pub.Store.Release)
+	r.Expire(now, false, r.pub.Store.Release)
 }
 
 // rewind drops the segments from a number on: the leader has others.
@@ -187,36 +187,36 @@ func (r follower) rewind(number uint64) {
 	r.dropOpen()
 	r.voidUntil = max(r.voidUntil, r.BehindLast())
 	i := r.position(number)
-	for _, s := range r.Log[i:] {
+	for _, s := range r.log[i:] {
 		if s.Upload != nil {
-			r.Pub.Store.Release(s.Upload)
+			r.pub.Store.Release(s.Upload)
 		}
 	}
-	if i < len(r.Log) {
-		r.Pub.Env.Faults.Of("rewind", r.Pub.Name).Info(r.Pub.Log, "segments are replaced by those of the other origin", "rendition", r.Name, "segment", number, "segments", len(r.Log)-i)
+	if i < len(r.log) {
+		r.pub.Env.Faults.Of("rewind", r.pub.Name).Info(r.pub.Log, "segments are replaced by those of the other origin", "rendition", r.Name, "segment", number, "segments", len(r.log)-i)
 	}
-	r.Log, r.From = slices.Clone(r.Log[:i]), min(r.From, i) // published versions share the array
-	r.delisted, r.Settled = r.delisted[:r.From], min(r.Settled, number)
-	r.Index.Truncate(number)
+	r.log, r.from = slices.Clone(r.log[:i]), min(r.from, i) // published versions share the array
+	r.delisted, r.settled = r.delisted[:r.from], min(r.settled, number)
+	r.index.Truncate(number)
 	r.View.Oldest.Store(min(r.View.Oldest.Load(), number))
 }
 
 // applySegment appends a segment of the leader, or makes it the open one. join: it is the first after a split.
 func (r follower) applySegment(x *pair.Segment, u *pair.Update, join, open bool, now time.Time) error {
-	if x.Number < r.Settled && x.Number < r.BehindLast() && !join {
+	if x.Number < r.settled && x.Number < r.BehindLast() && !join {
 		return nil // it has completed that one itself since the session began
 	}
 	seg := &live.Segment{Epoch: x.Epoch, Duration: x.Duration, KeyFrame: x.KeyFrame, Start: x.Start, Timed: x.Timed, Parts: x.Parts, Tags: r.sharedTags(x.Tags)}
-	if x.Offset > 0 && (r.Open == nil || r.body == nil || r.Open.Number != x.Number || r.Open.Epoch != x.Epoch || r.body.Written() != x.Offset) {
+	if x.Offset > 0 && (r.open == nil || r.body == nil || r.open.Number != x.Number || r.open.Epoch != x.Epoch || r.body.Written() != x.Offset) {
 		return errors.New("the beginning of its open segment is missing")
 	}
 	if join {
 		r.join(x, now)
 	}
-	if r.Open != nil && r.Open.Number == x.Number && r.Settled == x.Number && len(r.Parts) <= len(x.Parts) &&
-		(x.Offset > 0 || !x.Gap && pushed.SamePrefix(r.Open.Upload.Buffer, x.Media, r.Parts[len(r.Parts)-1].To)) {
-		copy(seg.Parts, live.Renamed(r.Open.Name, r.Parts)) // its viewers know the names and the date of the split
-		x.Date = r.Open.Date
+	if r.open != nil && r.open.Number == x.Number && r.settled == x.Number && len(r.parts) <= len(x.Parts) &&
+		(x.Offset > 0 || !x.Gap && pushed.SamePrefix(r.open.Upload.Buffer, x.Media, r.parts[len(r.parts)-1].To)) {
+		copy(seg.Parts, live.Renamed(r.open.Name, r.parts)) // its viewers know the names and the date of the split
+		x.Date = r.open.Date
 	}
 	if x.Offset == 0 {
 		r.moveTo(x, now)
@@ -225,12 +225,12 @@ func (r follower) applySegment(x *pair.Segment, u *pair.Update, join, open bool,
 	switch {
 	case x.Offset > 0:
 		body, r.body = r.body, nil
-		seg.Upload, seg.Init = r.Pub.share(r.Open.Upload, false), r.Open.Init
+		seg.Upload, seg.Init = r.pub.share(r.open.Upload, false), r.open.Init
 	case open:
 		seg.Upload = &pushed.Upload{Path: x.Ext, Holders: 1}
-		body, seg.Upload.Buffer = r.Pub.Env.Slab.NewStandby(0)
+		body, seg.Upload.Buffer = r.pub.Env.Slab.NewStandby(0)
 	case !x.Gap:
-		seg.Upload = r.Pub.share(&pushed.Upload{Path: x.Ext, Buffer: x.Media}, true)
+		seg.Upload = r.pub.share(&pushed.Upload{Path: x.Ext, Buffer: x.Media}, true)
 	}
 	if body != nil {
 		pushed.EachView(x.Media, func(v []byte) bool { _, err := body.Write(v); return err == nil })
@@ -245,12 +245,12 @@ func (r follower) applySegment(x *pair.Segment, u *pair.Update, join, open bool,
 	}
 	if body != nil {
 		_ = body.Complete() // no length was announced that it could differ from
-		r.Pub.Store.ChargeUpload(seg.Upload)
+		r.pub.Store.ChargeUpload(seg.Upload)
 	}
 	r.appendWhole(seg, now.Add(-x.Age))
 	seg.Name = dvr.SegmentName(x.Epoch, x.Number, x.Ext) // a gap has the extension that it has at the leader
 	if !x.Gap {
-		r.Pub.First = cmp.Or(r.Pub.First, now)
+		r.pub.status.First = cmp.Or(r.pub.status.First, now)
 	}
 	return nil
 }
@@ -261,16 +261,16 @@ func (r follower) moveTo(x *pair.Segment, now time.Time) {
 		r.rewind(x.Number)
 	}
 	line := x.Timeline
-	switch n := len(r.Log); {
-	case x.Number > r.BehindLast() || n == r.From: // a window has no holes
+	switch n := len(r.log); {
+	case x.Number > r.BehindLast() || n == r.from: // a window has no holes
 		r.delist(n, now)
-	case line > r.Log[n-1].Timeline:
+	case line > r.log[n-1].Timeline:
 		// After a split the leader may be several timelines ahead, and each discontinuity counts one. Gaps that
 		// carry them would stop hls.js, so the next segments do.
-		line = r.Log[n-1].Timeline + 1
-		r.Pub.Env.Metrics.Discontinuities.WithLabelValues(r.Pub.Name).Inc()
+		line = r.log[n-1].Timeline + 1
+		r.pub.Env.Metrics.Discontinuities.WithLabelValues(r.pub.Name).Inc()
 	}
-	r.Next, r.Timeline, r.Date, r.Placed, r.NewWindow = x.Number, line, x.Date, true, false
+	r.next, r.timeline, r.date, r.placed, r.newWindow = x.Number, line, x.Date, true, false
 }
 
 // initOf returns the rendition's init segment of that name, and adds it if there is none.
@@ -278,30 +278,30 @@ func (r follower) initOf(name string, raw []byte) *live.Init {
 	if i := slices.IndexFunc(r.inits, func(i *live.Init) bool { return i.Name == name }); i >= 0 {
 		return r.inits[i]
 	}
-	u := r.Pub.Store.NewUpload(r.Pub.Env.Slab, r.Pub.Env.Seed, raw)
-	defer r.Pub.Store.Release(u)
-	return r.initFor(u, r.Pub.Store.Retain)
+	u := r.pub.Store.NewUpload(r.pub.Env.Slab, r.pub.Env.Seed, raw)
+	defer r.pub.Store.Release(u)
+	return r.initFor(u, r.pub.Store.Retain)
 }
 
 // join fills the numbers between what the rendition published in a split and the leader's segment with gaps.
 func (r follower) join(x *pair.Segment, now time.Time) {
-	if r.Open != nil && x.Number > r.Open.Number {
+	if r.open != nil && x.Number > r.open.Number {
 		r.closeFork(now)
 	}
-	r.Settled, r.Next = x.Number, r.BehindLast()
+	r.settled, r.next = x.Number, r.BehindLast()
 	switch {
-	case len(r.Log) == r.From || x.Number < r.Next:
-	case x.Number-r.Next > maxGaps || r.Date.Sub(x.Date) > r.TargetDuration():
-		r.delist(len(r.Log), now)
+	case len(r.log) == r.from || x.Number < r.next:
+	case x.Number-r.next > maxGaps || r.date.Sub(x.Date) > r.TargetDuration():
+		r.delist(len(r.log), now)
 	default:
-		r.SkippedNumbers = x.Number - r.Next
-		r.fillSkipped(r.Log[len(r.Log)-1].Epoch, x.Date, now)
+		r.skippedNumbers = x.Number - r.next
+		r.fillSkipped(r.log[len(r.log)-1].Epoch, x.Date, now)
 	}
 }
 
 // closeFork completes the segment that a rendition has left open in a split.
 func (r follower) closeFork(now time.Time) {
-	winnerEpoch := r.Pub.Rule.Epoch
+	winnerEpoch := r.pub.rule.Epoch
 	r.closeOpen(now)
-	r.Pub.Rule.Epoch, r.Pub.Borrowed = winnerEpoch, true
+	r.pub.rule.Epoch, r.pub.status.Borrowed = winnerEpoch, true
 }

@@ -16,21 +16,21 @@ import (
 // Describe notes when the channel started to publish, and publishes a new multivariant playlist if its content has changed.
 // announced is the encoder's own, if it has one. The first one waits while awaitsRenditions says so.
 func (pub *Publication) Describe(announced *multivariant.Announced, awaitsRenditions func(now time.Time) bool, now time.Time) {
-	if pub.Rule == nil || pub.Renditions.Alive() == 0 {
+	if pub.rule == nil || pub.renditions.Alive() == 0 {
 		return
 	}
-	pub.First = cmp.Or(pub.First, now)
+	pub.status.First = cmp.Or(pub.status.First, now)
 	old := pub.View.Multivariant()
-	if old == nil && awaitsRenditions(now) || old != nil && !pub.described.outdated(pub.Renditions, announced) {
+	if old == nil && awaitsRenditions(now) || old != nil && !pub.described.outdated(pub.renditions, announced) {
 		return
 	}
-	all := pub.Renditions.facts()
+	all := pub.renditions.facts()
 	if old != nil && pub.described.builtFrom(all, announced) {
 		return
 	}
 	pub.described.renditions, pub.described.announced = all, announced
-	pub.Described++
-	pub.Renditions.rankUrgency(all)
+	pub.status.Described++
+	pub.renditions.rankUrgency(all)
 	m := multivariant.Describe(all, announced)
 	if old != nil && reflect.DeepEqual(old, m) {
 		return
@@ -59,11 +59,11 @@ type progress struct {
 func (d *described) outdated(all Renditions, announced *multivariant.Announced) bool {
 	is := progress{announced: announced, renditions: len(all), alive: all.Alive()}
 	for _, r := range all {
-		is.next += r.Next
-		if len(r.Log) > 0 {
+		is.next += r.next
+		if len(r.log) > 0 {
 			is.filled++
 		}
-		if r.Open != nil {
+		if r.open != nil {
 			is.open++
 		}
 	}
@@ -81,13 +81,13 @@ func (d *described) builtFrom(all []multivariant.Rendition, announced *multivari
 func (all Renditions) facts() []multivariant.Rendition {
 	list := make([]multivariant.Rendition, 0, len(all))
 	for _, r := range all {
-		if len(r.Log) == 0 {
+		if len(r.log) == 0 {
 			continue
 		}
-		x := multivariant.Rendition{Name: r.Name, Path: r.Path, Gone: r.Gone, Format: r.Format, Tracks: r.Tracks, FrameRate: r.Rate, Independent: r.independent}
-		x.Language, r.Bw.Planned = r.Language, r.BitRate
-		x.BitRates.Peak, x.BitRates.Average = r.Bw.State()
-		if r.Newest.Framed() {
+		x := multivariant.Rendition{Name: r.Name, Path: r.Path, Gone: r.gone, Format: r.format, Tracks: r.tracks, FrameRate: r.rate, Independent: r.independent}
+		x.Language, r.bandwidth.Planned = r.Language, r.BitRate
+		x.BitRates.Peak, x.BitRates.Average = r.bandwidth.State()
+		if r.newest.Framed() {
 			x.IFrames = r.Name + "/" + hls.IFrames
 			x.IFrameBitRates.Peak, x.IFrameBitRates.Average = r.iframeBandwidth.State()
 		}

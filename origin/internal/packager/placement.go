@@ -26,7 +26,7 @@ type placement struct {
 // place puts a segment on a timeline, and lists the gaps and the discontinuity before it. It
 // reports false where the segment has to wait.
 func (r Writer) place(s *sequence.Step, m *material, now time.Time) (init *live.Init, ok bool) {
-	m.tracks = pushed.Completed(m.tracks, r.Tracks)
+	m.tracks = pushed.Completed(m.tracks, r.tracks)
 	p := placement{r: r, step: s, media: m, now: now}
 	if !p.judge() {
 		return nil, false
@@ -39,9 +39,9 @@ func (r Writer) place(s *sequence.Step, m *material, now time.Time) (init *live.
 	}
 	if s.InitPath != "" {
 		r.MapPath = s.InitPath
-		init = r.initFor(s.Init, r.Pub.Store.Retain)
+		init = r.initFor(s.Init, r.pub.Store.Retain)
 	}
-	r.Pub.noteResumed(now)
+	r.pub.noteResumed(now)
 	p.listBefore()
 	rate := m.rate
 	for i := range m.tracks {
@@ -60,13 +60,13 @@ func (r Writer) place(s *sequence.Step, m *material, now time.Time) (init *live.
 // ok is false while that is not known yet, for as long as a missing segment is waited for.
 func (p *placement) judge() (ok bool) {
 	r, s, m := p.r, p.step, p.media
-	if !m.timed && !r.timed && r.Restored && r.unproven && r.Placed && !r.NewWindow && r.Format == s.Upload.Format && pushed.SameTracks(r.Tracks, m.tracks, true) {
-		lead, pending := p.r.Pub.Renditions.timed()
+	if !m.timed && !r.timed && r.restored && r.unproven && r.placed && !r.newWindow && r.format == s.Upload.Format && pushed.SameTracks(r.tracks, m.tracks, true) {
+		lead, pending := p.r.pub.renditions.timed()
 		switch {
-		case lead == nil && pending && p.now.Before(s.Listed.Add(p.r.Pub.Rule.Hold)):
+		case lead == nil && pending && p.now.Before(s.Listed.Add(p.r.pub.rule.Hold)):
 			return false
-		case lead != nil && lead.Timeline == r.Timeline:
-			if lost := lead.siblingStart(s).Sub(r.Date); lost > r.TargetDuration()/2 {
+		case lead != nil && lead.timeline == r.timeline:
+			if lost := lead.siblingStart(s).Sub(r.date); lost > r.TargetDuration()/2 {
 				p.how, p.lost = followsLoss, lost
 			}
 			return true
@@ -81,33 +81,33 @@ func (p *placement) judge() (ok bool) {
 // misdated reports whether the rendition has its dates from a clock that has been set since. They follow the media, so
 // they would stay wrong for as long as the encoder runs.
 func (p *placement) misdated() bool {
-	return p.r.Placed && p.r.Date.Sub(p.now).Abs() > recording.MaxStep && p.r.Pub.Env.Clock.SetSince(p.r.datedAt)
+	return p.r.placed && p.r.date.Sub(p.now).Abs() > recording.MaxStep && p.r.pub.Env.Clock.SetSince(p.r.datedAt)
 }
 
 // joins returns the number of the timeline that the rendition has to change to with the others; 0:
 // none.
 func (p *placement) joins() (number uint64) {
-	p.r.Pub.Lines.FromLatest(func(l *timeline.Line) bool {
+	p.r.pub.status.Lines.FromLatest(func(l *timeline.Line) bool {
 		if p.r.joins(l, p.lost) {
 			number = l.Number
 		}
-		return number > 0 || l.Number <= p.r.Timeline
+		return number > 0 || l.Number <= p.r.timeline
 	})
 	return number
 }
 
 // numbers returns how many media sequence numbers the gaps before the segment take at most.
 func (p *placement) numbers() int {
-	n, how := int(p.r.SkippedNumbers), p.how
+	n, how := int(p.r.skippedNumbers), p.how
 	if how == followsLoss {
 		if each := p.r.pieces(p.lost, 1); each > 0 {
 			return max(n, each)
 		}
 		how = followsNot // too many gaps: see listBefore
 	}
-	if how >= followsNot && p.r.Placed {
-		if l := p.r.Pub.Lines.Latest.Number; l > p.r.Timeline {
-			n += int(min(l-p.r.Timeline, timeline.MaxFillers))
+	if how >= followsNot && p.r.placed {
+		if l := p.r.pub.status.Lines.Latest.Number; l > p.r.timeline {
+			n += int(min(l-p.r.timeline, timeline.MaxFillers))
 		}
 	}
 	return n
@@ -120,16 +120,16 @@ func (p *placement) listBefore() {
 	if p.how == followsLoss && !r.listLost(p.step.Path, p.lost, p.now) {
 		p.how = followsNot
 	}
-	if r.SkippedNumbers > 0 {
+	if r.skippedNumbers > 0 {
 		p.fillNumbers()
 	}
 	if p.how >= followsNot {
 		p.changeTimeline()
 	}
-	r.unproven, r.unlistedLoss, r.Format = false, 0, p.step.Upload.Format
+	r.unproven, r.unlistedLoss, r.format = false, 0, p.step.Upload.Format
 	r.expectedStart, r.timed = p.media.start, p.media.timed
-	if r.Tracks = pushed.Union(r.Tracks, p.media.tracks); p.how >= followsNot {
-		r.Tracks = p.media.tracks
+	if r.tracks = pushed.Union(r.tracks, p.media.tracks); p.how >= followsNot {
+		r.tracks = p.media.tracks
 	}
 }
 
@@ -139,91 +139,91 @@ func (p *placement) listBefore() {
 // time was lost, each lasts a millisecond, and later gaps become shorter by as much.
 func (p *placement) fillNumbers() {
 	r, s := p.r, p.step
-	least := time.Duration(r.SkippedNumbers) * time.Millisecond
+	least := time.Duration(r.skippedNumbers) * time.Millisecond
 	total := least
 	if p.how >= followsNot {
 		begins := s.Upload.Done.Add(-s.Duration)
 		if plausibleDate(s.Date, p.now) {
 			begins = s.Date
 		}
-		total = max(least, min(begins.Sub(r.Date), time.Duration(r.SkippedNumbers)*r.TargetDuration()))
+		total = max(least, min(begins.Sub(r.date), time.Duration(r.skippedNumbers)*r.TargetDuration()))
 	} else {
 		r.datesAhead += least
 	}
 	n, _ := r.gap(total, p.now)
-	p.r.Pub.Env.Metrics.Gaps.WithLabelValues(p.r.Pub.Name, sequence.GapRestart.String()).Add(float64(n))
+	p.r.pub.Env.Metrics.Gaps.WithLabelValues(p.r.pub.Name, sequence.GapRestart.String()).Add(float64(n))
 }
 
 // changeTimeline begins a new timeline with the segment, or joins one that another rendition began.
 func (p *placement) changeTimeline() {
-	r, s, m, pub := p.r, p.step, p.media, p.r.Pub
+	r, s, m, pub := p.r, p.step, p.media, p.r.pub
 	slack := 2 * r.TargetDuration()
 	guess, misdated := s.Date, p.misdated()
 	if !plausibleDate(guess, p.now) || misdated && p.now.Sub(guess) > recording.MaxStep {
 		guess = s.Upload.Done.Add(-s.Duration)
 	}
 	guess, r.datedAt = guess.Round(0), p.now // dates are compared by the wall clock
-	back := guess.Before(r.Date) && (misdated || r.mayGoBack(s, p.now))
-	if r.Placed && !back && !misdated && (guess.Before(r.Date) || r.continues(s, m)) {
-		guess = r.Date
+	back := guess.Before(r.date) && (misdated || r.mayGoBack(s, p.now))
+	if r.placed && !back && !misdated && (guess.Before(r.date) || r.continues(s, m)) {
+		guess = r.date
 	}
 	at := timeline.Position{
-		Line:  timeline.Line{Number: r.Timeline, At: m.start, Timed: m.timed, Date: guess},
-		Fresh: !r.Placed, TS: s.Upload.Format.Wraps(),
+		Line:  timeline.Line{Number: r.timeline, At: m.start, Timed: m.timed, Date: guess},
+		Fresh: !r.placed, TS: s.Upload.Format.Wraps(),
 	}
 	if p.how == followsAll {
 		at.FollowTo = p.joins()
 	}
-	for _, x := range pub.Renditions {
-		if x == r.Rendition || !x.Placed || x.Gone {
+	for _, x := range pub.renditions {
+		if x == r.Rendition || !x.placed || x.gone {
 			continue
 		}
-		if at.OthersUntil = sequence.Later(at.OthersUntil, x.Date); x.Timeline == pub.Lines.Latest.Number {
-			at.JoinedUntil = sequence.Later(at.JoinedUntil, x.Date)
+		if at.OthersUntil = sequence.Later(at.OthersUntil, x.date); x.timeline == pub.status.Lines.Latest.Number {
+			at.JoinedUntil = sequence.Later(at.JoinedUntil, x.date)
 		}
 	}
-	number, date := pub.Lines.Next(at, slack)
-	pub.Revision++ // so that no two timelines have the same number, not even after a crash
+	number, date := pub.status.Lines.Next(at, slack)
+	pub.status.Revision++ // so that no two timelines have the same number, not even after a crash
 	switch {
-	case back && date.Before(r.Date):
+	case back && date.Before(r.date):
 		// No date may belong to two segments of a playlist (HLSbis 6.2.1), so segments that are dated
 		// ahead of the clock leave it.
-		pub.Env.Faults.Of("dates back", pub.Name).Info(pub.Log, "EXT-X-PROGRAM-DATE-TIME was ahead of the clock and is set back", "rendition", r.Name, "by", r.Date.Sub(date).Round(time.Millisecond))
-		r.NewWindow = true
-	case r.Placed && date.Before(r.Date):
-		date = r.Date
+		pub.Env.Faults.Of("dates back", pub.Name).Info(pub.Log, "EXT-X-PROGRAM-DATE-TIME was ahead of the clock and is set back", "rendition", r.Name, "by", r.date.Sub(date).Round(time.Millisecond))
+		r.newWindow = true
+	case r.placed && date.Before(r.date):
+		date = r.date
 	}
-	if r.Placed && !r.NewWindow {
+	if r.placed && !r.newWindow {
 		p.discontinuity(number, date)
 	}
-	r.Timeline, r.Date, r.Placed = number, date, true
-	r.Bw.Cut()
+	r.timeline, r.date, r.placed = number, date, true
+	r.bandwidth.Cut()
 }
 
 // discontinuity changes to the timeline with that discontinuity sequence number. Each
 // EXT-X-DISCONTINUITY counts one up, so a rendition that had none of the timelines between gets a
 // gap for each: its numbers then mean the same as in all other renditions.
 func (p *placement) discontinuity(number uint64, date time.Time) {
-	r, pub := p.r, p.r.Pub
+	r, pub := p.r, p.r.pub
 	pub.Env.Metrics.Discontinuities.WithLabelValues(pub.Name).Inc()
 	pub.Env.Faults.Of("discontinuity", pub.Name).Info(pub.Log, "discontinuity", "rendition", r.Name, "number", number)
-	missed := number - r.Timeline - 1
+	missed := number - r.timeline - 1
 	if missed > timeline.MaxFillers {
-		r.NewWindow = true
+		r.newWindow = true
 		return
 	}
 	for range missed {
-		r.Timeline++
+		r.timeline++
 		// The gap is dated like that timeline in the other renditions, so that a date has the same number
 		// in all; unless the timeline began ahead of the clock.
-		if from, ok := pub.Lines.Begins(r.Timeline); ok && !from.After(date) {
-			r.Date = sequence.Later(r.Date, from)
+		if from, ok := pub.status.Lines.Begins(r.timeline); ok && !from.After(date) {
+			r.date = sequence.Later(r.date, from)
 		}
-		to, ok := pub.Lines.Begins(r.Timeline + 1)
-		if !ok || r.Timeline+1 == number || to.After(date) {
+		to, ok := pub.status.Lines.Begins(r.timeline + 1)
+		if !ok || r.timeline+1 == number || to.After(date) {
 			to = date
 		}
-		dur := max(time.Millisecond, min(to.Sub(r.Date), r.TargetDuration()))
+		dur := max(time.Millisecond, min(to.Sub(r.date), r.TargetDuration()))
 		if _, ok := r.gap(dur, p.now); ok {
 			pub.Env.Metrics.Gaps.WithLabelValues(pub.Name, sequence.GapFiller.String()).Inc()
 		}
@@ -234,11 +234,11 @@ func (p *placement) discontinuity(number uint64, date time.Time) {
 // be too many.
 func (r Writer) listLost(before string, lost time.Duration, now time.Time) bool {
 	each := max(1, r.pieces(lost, 1))
-	lost, r.datesAhead = max(lost-r.datesAhead, time.Duration(max(each, int(r.SkippedNumbers)))*time.Millisecond), 0
+	lost, r.datesAhead = max(lost-r.datesAhead, time.Duration(max(each, int(r.skippedNumbers)))*time.Millisecond), 0
 	n, ok := r.gap(lost, now)
 	if !ok {
-		r.Date = r.Date.Add(lost)
-		r.Pub.Env.Faults.Of("lost", r.Pub.Name).Warn(r.Pub.Log, "media are missing before a segment, for too long to publish gaps: a discontinuity follows",
+		r.date = r.date.Add(lost)
+		r.pub.Env.Faults.Of("lost", r.pub.Name).Warn(r.pub.Log, "media are missing before a segment, for too long to publish gaps: a discontinuity follows",
 			"rendition", r.Name, "file", before, "duration", lost)
 		return false
 	}
@@ -246,11 +246,11 @@ func (r Writer) listLost(before string, lost time.Duration, now time.Time) bool 
 	switch {
 	case r.unlistedLoss > 0:
 		why = sequence.GapUnlisted
-	case r.unproven && r.Restored:
+	case r.unproven && r.restored:
 		why = sequence.GapRestart
 	}
-	r.Pub.Env.Metrics.Gaps.WithLabelValues(r.Pub.Name, why.String()).Add(float64(n))
-	r.Pub.Env.Faults.Of("lost", r.Pub.Name).Warn(r.Pub.Log, "media are missing before a segment, and published as gaps", "rendition", r.Name, "file", before, "reason", why.String(), "duration", lost)
+	r.pub.Env.Metrics.Gaps.WithLabelValues(r.pub.Name, why.String()).Add(float64(n))
+	r.pub.Env.Faults.Of("lost", r.pub.Name).Warn(r.pub.Log, "media are missing before a segment, and published as gaps", "rendition", r.Name, "file", before, "reason", why.String(), "duration", lost)
 	return true
 }
 
@@ -287,12 +287,12 @@ type material struct {
 // clock.
 func (r *Rendition) judge(s *sequence.Step, m *material) (how relation, lost time.Duration) {
 	switch {
-	case !r.Placed || r.NewWindow, r.Format != s.Upload.Format, !pushed.SameTracks(r.Tracks, m.tracks, r.unproven):
+	case !r.placed || r.newWindow, r.format != s.Upload.Format, !pushed.SameTracks(r.tracks, m.tracks, r.unproven):
 		return followsNot, 0
 	case !r.timed || !m.timed:
 		return r.judgeUntimed(s)
 	}
-	off := pushed.TimeDifference(m.start, r.expectedStart, r.Format.Wraps())
+	off := pushed.TimeDifference(m.start, r.expectedStart, r.format.Wraps())
 	if r.unlistedLoss == 0 && off > r.TargetDuration()*3/2 {
 		return followsNot, 0 // players cannot skip so many gaps
 	}
@@ -330,14 +330,14 @@ func (r *Rendition) judgeUntimed(s *sequence.Step) (relation, time.Duration) {
 	switch {
 	case !r.unproven:
 		return r.afterMissingNumbers(r.unlistedLoss)
-	case !r.Restored:
+	case !r.restored:
 		return followsNot, 0
 	}
 	begins := s.Upload.Done.Add(-s.Duration)
 	if plausibleDate(s.Date, s.Upload.Done) {
 		begins = s.Date
 	}
-	switch lost := begins.Sub(r.Date); {
+	switch lost := begins.Sub(r.date); {
 	case lost.Abs() <= r.TargetDuration():
 		return followsOn, 0
 	case lost > 0:
@@ -358,7 +358,7 @@ func (r *Rendition) afterMissingNumbers(lost time.Duration) (relation, time.Dura
 // passed reports whether about as much wall-clock time has passed as the media clock jumped.
 func (r *Rendition) passed(s *sequence.Step, jump time.Duration) bool {
 	agrees := func(date time.Time) bool {
-		with, without := date.Sub(r.Date.Add(jump)).Abs(), date.Sub(r.Date).Abs()
+		with, without := date.Sub(r.date.Add(jump)).Abs(), date.Sub(r.date).Abs()
 		return with < without && with <= 2*r.TargetDuration()
 	}
 	return plausibleDate(s.Date, s.Upload.Done) && agrees(s.Date) || agrees(s.Upload.Done.Add(-s.Duration))
@@ -368,13 +368,13 @@ func (r *Rendition) passed(s *sequence.Step, jump time.Duration) bool {
 // renditions of a channel change timelines at the same moment (HLSbis 6.2.4), also one whose own
 // media would continue.
 func (r *Rendition) joins(l *timeline.Line, lost time.Duration) bool {
-	return l.Number > r.Timeline && !r.Date.Add(lost+r.TargetDuration()/2).Before(l.Date)
+	return l.Number > r.timeline && !r.date.Add(lost+r.TargetDuration()/2).Before(l.Date)
 }
 
 // continues reports whether the segment's media times prove that it continues the one before.
 func (r *Rendition) continues(s *sequence.Step, m *material) bool {
-	return r.timed && m.timed && r.Format == s.Upload.Format &&
-		pushed.TimeDifference(m.start, r.expectedStart, r.Format.Wraps()).Abs() <= pushed.Continuity
+	return r.timed && m.timed && r.format == s.Upload.Format &&
+		pushed.TimeDifference(m.start, r.expectedStart, r.format.Wraps()).Abs() <= pushed.Continuity
 }
 
 // An encoder's date is believed within these bounds. A segment is encoded before it is uploaded, so
@@ -392,22 +392,22 @@ func plausibleDate(pdt, now time.Time) bool {
 // be over: while it lasts, segments come faster than they play. They then leave the playlist, so
 // each must have been listed once, except after a restart, when those not listed are only numbers.
 func (r *Rendition) mayGoBack(s *sequence.Step, now time.Time) bool {
-	listed := r.Restored || r.Next == r.Live.Latest().Next
-	return r.Placed && r.Ahead(now) && listed && now.Sub(r.Last) >= s.Duration/2
+	listed := r.restored || r.next == r.View.Live.Latest().Next
+	return r.placed && r.Ahead(now) && listed && now.Sub(r.last) >= s.Duration/2
 }
 
 // Ahead reports whether dates are ahead of the clock: the encoder pushed faster than real time, or
 // its clock was fast. They stay ahead while its media continue, since they follow media times; a
 // new timeline corrects them.
 func (r *Rendition) Ahead(now time.Time) bool {
-	return r.Date.Sub(now) > max(maxClockAhead, 2*r.TargetDuration())
+	return r.date.Sub(now) > max(maxClockAhead, 2*r.TargetDuration())
 }
 
 // siblingStart returns when r's segment begins that the encoder cut together with s, a segment of
 // another rendition. Both have the same number; where the numbers are too far apart to tell, it is
 // the start of r's last segment.
 func (r *Rendition) siblingStart(s *sequence.Step) time.Time {
-	begins := r.Date.Add(-r.Log[len(r.Log)-1].Duration)
+	begins := r.date.Add(-r.log[len(r.log)-1].Duration)
 	if ahead, near := r.Intake.Ahead(s.Number); near {
 		begins = begins.Add(-time.Duration(ahead) * s.Duration)
 	}

@@ -20,8 +20,8 @@ func TestHowASegmentFollows(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	f := func(what string, unproven bool, owed, jump, passed time.Duration, how relation, lost time.Duration) {
 		t.Helper()
-		r := &Rendition{mediaClock: mediaClock{Placed: true, timed: true, expectedStart: time.Minute, Date: start, unproven: unproven, unlistedLoss: owed}}
-		r.Rule, r.Format = &Rule{Target: 4}, pushed.TS
+		r := &Rendition{mediaClock: mediaClock{placed: true, timed: true, expectedStart: time.Minute, date: start, unproven: unproven, unlistedLoss: owed}}
+		r.rule, r.format = &Rule{Target: 4}, pushed.TS
 		s := &sequence.Step{Entry: sequence.Entry{Duration: 4 * time.Second}, Upload: &pushed.Upload{Done: start.Add(passed + 4*time.Second), Probe: pushed.Probe{Format: pushed.TS}}}
 		got, n := r.judge(s, &material{start: time.Minute + jump, timed: true})
 		if got != how || n != lost {
@@ -48,8 +48,8 @@ func TestHowASegmentFollows(t *testing.T) {
 // All renditions change over at the same moment, also those whose own media would go on.
 func TestRenditionsJoinANewTimeline(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	r := &Rendition{mediaClock: mediaClock{Timeline: 7, Date: start}}
-	r.Rule = &Rule{Target: 4}
+	r := &Rendition{mediaClock: mediaClock{timeline: 7, date: start}}
+	r.rule = &Rule{Target: 4}
 	f := func(number uint64, at, lost time.Duration, want bool) {
 		t.Helper()
 		if got := r.joins(&timeline.Line{Number: number, Date: start.Add(at)}, lost); got != want {
@@ -67,9 +67,9 @@ func TestRenditionsJoinANewTimeline(t *testing.T) {
 // Lost time that is too much to list becomes a discontinuity, and that fills places: they are
 // reserved as well.
 func TestReservationCoversDiscontinuities(t *testing.T) {
-	pub := &Publication{Status: Status{Lines: timeline.Lines{Opened: true, Latest: timeline.Line{Number: 9}}}}
-	r := &Rendition{mediaClock: mediaClock{Placed: true, Timeline: 3}}
-	r.Rule = &Rule{Target: 2}
+	pub := &Publication{status: Status{Lines: timeline.Lines{Opened: true, Latest: timeline.Line{Number: 9}}}}
+	r := &Rendition{mediaClock: mediaClock{placed: true, timeline: 3}}
+	r.rule = &Rule{Target: 2}
 	if n := (&placement{r: pub.Writer(r), how: followsLoss, lost: time.Hour}).numbers(); n != 6 {
 		t.Errorf("%d numbers are reserved for 6 places", n)
 	}
@@ -85,11 +85,11 @@ func TestAMissedTimelineAheadOfTheClockTakesNoDate(t *testing.T) {
 	main := pub.Writer(pub.Add("main", "index.m3u8"))
 	const number = 7
 	date := at.Add(2 * time.Second)
-	main.Timeline, main.Date, main.Placed = number, at, true
-	pub.Lines.Past = []timeline.Line{{Number: number, Date: at}, {Number: number + 1, Date: at.Add(time.Minute)}}
-	pub.Lines.Latest = timeline.Line{Number: number + 2, Date: date}
+	main.timeline, main.date, main.placed = number, at, true
+	pub.status.Lines.Past = []timeline.Line{{Number: number, Date: at}, {Number: number + 1, Date: at.Add(time.Minute)}}
+	pub.status.Lines.Latest = timeline.Line{Number: number + 2, Date: date}
 	main.seek(&Copy{Segment: &live.Segment{}, Timeline: number + 2, Date: date}, at)
-	if missed := main.Log[len(main.Log)-1]; missed.Timeline != number+1 || !missed.Date.Equal(at) || missed.Duration != 2*time.Second {
+	if missed := main.log[len(main.log)-1]; missed.Timeline != number+1 || !missed.Date.Equal(at) || missed.Duration != 2*time.Second {
 		t.Errorf("on timeline %d, %v later, for %v", missed.Timeline-number, missed.Date.Sub(at), missed.Duration)
 	}
 }

@@ -17,9 +17,9 @@ import (
 // It is guarded by the channel's lock.
 type Publication struct {
 	Options
-	Status
-	Renditions Renditions
-	Rule       *Rule      // nil: the target duration is not known yet
+	status     Status
+	renditions Renditions
+	rule       *Rule      // nil: the target duration is not known yet
 	group      live.Group // the playlists of its renditions
 	target     targets
 	described  described  // what the multivariant playlist was built from
@@ -28,25 +28,6 @@ type Publication struct {
 
 	firstUnused   map[string]uint64 // by rendition: the first number that the restored log has not used; nil: it is not restored
 	logIncomplete bool              // part of that log is missing
-}
-
-// Status is the state of a [Publication] as other packages see it.
-type Status struct {
-	Since    time.Time
-	Epoch    string // of its log on disk; see also [Rule.Epoch]
-	Borrowed bool   // the other origin may name segments by the epoch of the rule
-	Lines    timeline.Lines
-	Revision uint64 // counts the changes of [Publication.Snapshot]
-
-	Ranges         *daterange.Set
-	RangesRevision uint64 // counts their changes
-	Described      int    // how often the multivariant playlist was built
-
-	First   time.Time // when it started to publish; zero: it has not
-	Resumed time.Time // when publishing started again after all renditions had stalled
-	Stalled bool      // nothing was published for long, or it rests
-	Closed  bool
-	Sealed  bool // its final state is recorded: nothing more is published
 }
 
 // Options configures a [Publication].
@@ -64,7 +45,7 @@ type Options struct {
 
 // New returns the publication of a channel that starts now.
 func New(o Options, now time.Time) *Publication {
-	pub := &Publication{Options: o, Status: Status{Since: now, Epoch: o.Env.NewEpoch(now), Lines: timeline.Lines{First: FirstTimeline(now)}, Ranges: daterange.NewSet(o.Name)}}
+	pub := &Publication{Options: o, status: Status{Since: now, Epoch: o.Env.NewEpoch(now), Lines: timeline.Lines{First: FirstTimeline(now)}, Ranges: daterange.NewSet(o.Name)}}
 	pub.target.pub = pub
 	return pub
 }
@@ -88,9 +69,9 @@ func FirstTimeline(now time.Time) uint64 {
 // Add adds a rendition under a name that is free.
 func (pub *Publication) Add(name, path string) *Rendition {
 	r := pub.newRendition(name, path)
-	r.Numbers.Durable = recording.FirstReservation(r.Next, pub.Since)
+	r.numbers.Durable = recording.FirstReservation(r.next, pub.status.Since)
 	if pub.firstUnused != nil { // before the restart there may have been one of that name that was not recorded
-		r.Next = max(r.Numbers.Ceiling(time.Now()), pub.firstUnused[name])
+		r.next = max(r.numbers.Ceiling(time.Now()), pub.firstUnused[name])
 		if pub.logIncomplete { // or its record was lost
 			r.leap(time.Now())
 		}
@@ -111,27 +92,29 @@ func (pub *Publication) Cut(f *pair.Floor, begins func() timeline.Line, now time
 	// Players switch by number among video renditions, and among the others. A gap for a number that only the
 	// other kind has used would stall hls.js.
 	next := map[bool]uint64{}
-	free := func(r *Rendition) uint64 { return r.Next + max(pub.Lines.Latest.Number, r.Timeline) - r.Timeline } // each missed timeline takes a number
-	for _, r := range pub.Renditions {
+	free := func(r *Rendition) uint64 {
+		return r.next + max(pub.status.Lines.Latest.Number, r.timeline) - r.timeline
+	} // each missed timeline takes a number
+	for _, r := range pub.renditions {
 		pub.Writer(r).CloseSegment(now)
-		if video := r.HasVideo(); r.Placed && !r.Gone {
+		if video := r.HasVideo(); r.placed && !r.gone {
 			next[video] = max(next[video], free(r))
 		}
 	}
-	for _, r := range pub.Renditions {
-		if lags := next[r.HasVideo()] - free(r); r.Placed && !r.Gone && lags <= MaxOutOfStep {
-			r.SkippedNumbers = max(r.SkippedNumbers, lags)
+	for _, r := range pub.renditions {
+		if lags := next[r.HasVideo()] - free(r); r.placed && !r.gone && lags <= MaxOutOfStep {
+			r.skippedNumbers = max(r.skippedNumbers, lags)
 		}
-		r.NewWindow = r.NewWindow || f.NewWindow
-		r.skipNumbers(max(r.Next+r.SkippedNumbers, f.Next[r.Name]))
+		r.newWindow = r.newWindow || f.NewWindow
+		r.skipNumbers(max(r.next+r.skippedNumbers, f.Next[r.Name]))
 	}
 	pub.openTimeline(begins())
 }
 
 // openTimeline makes l the newest timeline.
 func (pub *Publication) openTimeline(l timeline.Line) {
-	pub.Lines.Latest, pub.Lines.Opened = l, true
-	pub.Revision++
+	pub.status.Lines.Latest, pub.status.Lines.Opened = l, true
+	pub.status.Revision++
 }
 
 // share returns an upload of the channel's own with the bytes of a source's. One that still grows costs nothing yet.

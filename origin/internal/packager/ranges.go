@@ -10,14 +10,14 @@ import (
 // viewers need at once, each playlist gets a new version. Otherwise they list the ranges with their next one.
 func (pub *Publication) EditRanges(edit func(set *daterange.Set, listed daterange.Listed) (changed bool)) {
 	pub.expireRanges()
-	had := len(pub.Ranges.List()) > 0
-	changed := edit(pub.Ranges, pub.Renditions.listedSince())
-	if changed || had || len(pub.Ranges.List()) > 0 {
+	had := len(pub.status.Ranges.List()) > 0
+	changed := edit(pub.status.Ranges, pub.renditions.listedSince())
+	if changed || had || len(pub.status.Ranges.List()) > 0 {
 		pub.distributeRanges()
 	}
 	pub.changes.Ranges = pub.changes.Ranges || changed
-	for _, r := range pub.Renditions {
-		if changed && len(r.Log) > r.From && !r.Gone {
+	for _, r := range pub.renditions {
+		if changed && len(r.log) > r.from && !r.gone {
 			r.publishVersion()
 		}
 	}
@@ -26,10 +26,10 @@ func (pub *Publication) EditRanges(edit func(set *daterange.Set, listed daterang
 // distributeRanges gives the date ranges to the renditions, which list them with the next change of
 // their playlists.
 func (pub *Publication) distributeRanges() {
-	list := pub.Ranges.List()
-	pub.RangesRevision++
+	list := pub.status.Ranges.List()
+	pub.status.RangesRevision++
 	pub.Env.Metrics.Ranges.WithLabelValues(pub.Name).Set(float64(len(list)))
-	for _, r := range pub.Renditions {
+	for _, r := range pub.renditions {
 		r.ranges = list
 	}
 }
@@ -37,7 +37,7 @@ func (pub *Publication) distributeRanges() {
 // expireRanges removes the date ranges that no rendition lists any more. Their IDs cannot be used
 // again.
 func (pub *Publication) expireRanges() {
-	if pub.Ranges.Expire(pub.Renditions.listedSince()) {
+	if pub.status.Ranges.Expire(pub.renditions.listedSince()) {
 		pub.distributeRanges() // each playlist has left them out since its window moved on
 		pub.changes.Ranges = true
 	}

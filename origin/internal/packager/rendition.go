@@ -17,21 +17,20 @@ import (
 	"weir/origin/internal/sequence"
 )
 
-// A Rendition is one append-only log of segments. The channel's lock guards all fields but the names and
-// what viewers read. Other packages change it only through a [Writer].
+// A Rendition is one append-only log of segments. The channel's lock guards all but Name, Order and View, which never
+// change. Other packages read it by [Rendition.Status], and change it through a [Writer].
 type Rendition struct {
 	Name    string            // as viewers see it
 	Order   int               // position among the channel's renditions
-	Live    *live.Playlist    // what viewers' requests read
 	gate    *pair.Gate        // between its versions and viewers; nil: the origin is alone
-	Newest  *live.Version     // which viewers may not see yet
+	newest  *live.Version     // which viewers may not see yet
 	batches int               // that are under way
 	pending bool              // the outermost batch has a version to publish
 	changed bool              // it is to be committed when a batch ends
 	ranges  []daterange.Range // of the channel
 
-	Revision   uint64          // counts the changes of its recorded state
-	Unrecorded []*live.Segment // appended, and not yet among the changes for the recorder
+	revision   uint64          // counts the changes of its recorded state
+	unrecorded []*live.Segment // appended, and not yet among the changes for the recorder
 
 	body *spool.Writer // of the open segment, while that comes from the other origin
 
@@ -68,11 +67,11 @@ func (u *Upstream) OrEncoder(remedy string) string {
 
 // A mediaClock says where the timeline of a rendition stands.
 type mediaClock struct {
-	Timeline      uint64        // discontinuity sequence number of the next segment
-	Placed        bool          // on a timeline
+	timeline      uint64        // discontinuity sequence number of the next segment
+	placed        bool          // on a timeline
 	unproven      bool          // the next segment follows a discontinuity unless it proves to continue
 	unlistedLoss  time.Duration // estimate of how long the lost segments lasted that no playlist listed
-	Date          time.Time     // of the next segment
+	date          time.Time     // of the next segment
 	datedAt       time.Time     // when its dates were last taken from a clock
 	datesAhead    time.Duration // by how much gaps for skipped numbers moved dates ahead
 	expectedStart time.Duration // media time of the next segment, if nothing is lost
@@ -81,95 +80,95 @@ type mediaClock struct {
 
 // numbering says which media sequence numbers a rendition may use.
 type numbering struct {
-	Next           uint64            // number of the next segment
-	SkippedNumbers uint64            // numbers that the previous process may have used: gaps will take them
-	Numbers        recording.Numbers // their reservation, where there is a recorder
+	next           uint64            // number of the next segment
+	skippedNumbers uint64            // numbers that the previous process may have used: gaps will take them
+	numbers        recording.Numbers // their reservation, where there is a recorder
 	requestedUntil uint64            // end of the reservation requested last, and when that was
 	requestedAt    time.Time
-	Restored       bool // from disk, and no media were published since
+	restored       bool // from disk, and no media were published since
 	outrun         bool // restored, and the previous process may have published more than the disk has
 }
 
 // encoding describes the media of a rendition.
 type encoding struct {
-	Format      pushed.Format
-	Tracks      []cmaf.Track
-	Rate        float64                    // FRAME-RATE, as it is stated
+	format      pushed.Format
+	tracks      []cmaf.Track
+	rate        float64                    // FRAME-RATE, as it is stated
 	candidate   multivariant.RateCandidate // another frame rate that the newest segments have
 	independent bool                       // a decoder can start with every segment so far
 }
 
 // stats are measured of the published segments.
 type stats struct {
-	Last            time.Time // when a segment with media was published last
-	GapCount        uint64
-	Bw              multivariant.Bandwidth
+	last            time.Time // when a segment with media was published last
+	gapCount        uint64
+	bandwidth       multivariant.Bandwidth
 	iframeBandwidth multivariant.Bandwidth // of the I-frame playlist
 }
 
 // newRendition appends a rendition that viewers do not get yet.
 func (pub *Publication) newRendition(name, path string) *Rendition {
-	r := pub.Rule
-	x := &Rendition{Name: name, Order: len(pub.Renditions), gate: pub.gate, ranges: pub.Ranges.List(), Upstream: Upstream{Path: path, Intake: sequence.New(r.Hold, 0)}}
-	pub.Renditions = append(pub.Renditions, x)
-	x.Rule, x.Next, x.independent, x.Index = r, r.first, true, dvr.NewIndex()
+	r := pub.rule
+	x := &Rendition{Name: name, Order: len(pub.renditions), gate: pub.gate, ranges: pub.status.Ranges.List(), Upstream: Upstream{Path: path, Intake: sequence.New(r.Hold, 0)}}
+	pub.renditions = append(pub.renditions, x)
+	x.rule, x.next, x.independent, x.index = r, r.first, true, dvr.NewIndex()
 	if r.archived {
-		x.Index.Hold(0)
+		x.index.Hold(0)
 	}
-	x.Bw.Target = r.targetDuration()
-	x.iframeBandwidth.Target = x.Bw.Target
-	x.Live = live.NewPlaylist(name, &pub.group, pub.Env.Metrics.Live, &live.Version{Epoch: r.Epoch, Target: r.Target, Block: r.Block, Next: x.Next})
-	x.Newest = x.Live.Latest()
-	x.View = &live.Rendition{Name: name, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: x.Live, Index: x.Index}
+	x.bandwidth.Target = r.targetDuration()
+	x.iframeBandwidth.Target = x.bandwidth.Target
+	playlist := live.NewPlaylist(name, &pub.group, pub.Env.Metrics.Live, &live.Version{Epoch: r.Epoch, Target: r.Target, Block: r.Block, Next: x.next})
+	x.newest = playlist.Latest()
+	x.View = &live.Rendition{Name: name, Window: r.window, Retention: r.retention, DVR: r.dvr, Live: playlist, Index: x.index}
 	return x
 }
 
 // appendSegment appends a segment to the log. It sets the number, name, timeline and date, and
 // takes over the caller's reference on the upload.
 func (r *Rendition) appendSegment(seg *live.Segment, now time.Time) {
-	seg.Number, seg.Timeline, seg.Date, seg.Listed = r.Next, r.Timeline, r.Date, now
+	seg.Number, seg.Timeline, seg.Date, seg.Listed = r.next, r.timeline, r.date, now
 	ext := ".gap"
-	if n := len(r.Log); n > 0 {
-		ext = path.Ext(r.Log[n-1].Name)
+	if n := len(r.log); n > 0 {
+		ext = path.Ext(r.log[n-1].Name)
 	}
 	if seg.Upload != nil {
 		ext = seg.Upload.Format.Extension(seg.Upload.Path)
-		r.Last, r.Restored, r.Gone = now, false, false
+		r.last, r.restored, r.gone = now, false, false
 	}
 	if seg.Epoch == "" {
-		seg.Epoch = r.Rule.Epoch
+		seg.Epoch = r.rule.Epoch
 	}
 	seg.Name = dvr.SegmentName(seg.Epoch, seg.Number, ext)
 	if seg.Upload != nil {
 		seg.Header = response.MediaHeader(response.ContentType(ext, r.HasVideo()), seg.Name)
 	}
 	r.outrun = false
-	r.Next++
-	r.Date = r.Date.Add(seg.Duration)
+	r.next++
+	r.date = r.date.Add(seg.Duration)
 	r.expectedStart += seg.Duration
 	r.startWindow(now)
-	r.Log = append(r.Log, seg)
-	r.Unrecorded = append(r.Unrecorded, seg)
+	r.log = append(r.log, seg)
+	r.unrecorded = append(r.unrecorded, seg)
 }
 
 // gap appends EXT-X-GAP segments for dur: as many as [window.pieces] says, and at least one for
 // each skipped number. It reports false where that would be too many.
 func (r *Rendition) gap(dur time.Duration, now time.Time) (n int, ok bool) {
-	if n = r.pieces(dur, max(1, int(r.SkippedNumbers))); n == 0 {
+	if n = r.pieces(dur, max(1, int(r.skippedNumbers))); n == 0 {
 		return 0, false
 	}
-	r.SkippedNumbers = 0
+	r.skippedNumbers = 0
 	var init *live.Init
-	if len(r.Log) > 0 {
-		init = r.Log[len(r.Log)-1].Init
+	if len(r.log) > 0 {
+		init = r.log[len(r.log)-1].Init
 	}
 	for i := range time.Duration(n) {
 		from, to := dur*i/time.Duration(n), dur*(i+1)/time.Duration(n)
 		// In whole microseconds, as they are rendered.
 		r.appendSegment(&live.Segment{Duration: to.Truncate(time.Microsecond) - from.Truncate(time.Microsecond), Init: init}, now)
-		r.GapCount++
+		r.gapCount++
 	}
-	r.Bw.Cut()
+	r.bandwidth.Cut()
 	return n, true
 }
 
@@ -178,14 +177,14 @@ func (r *Rendition) slide(now time.Time) {
 	from := r.shortestWindow()
 	// Segments that no version has listed yet stay for one version: more than a window of them is
 	// published at once when all have waited for a lost one.
-	for from > r.From && r.Log[from-1].Number >= r.Newest.Next {
+	for from > r.from && r.log[from-1].Number >= r.newest.Next {
 		from--
 	}
 	var total time.Duration
-	for _, s := range r.Log[r.From:] {
+	for _, s := range r.log[r.from:] {
 		total += s.Duration
 	}
-	r.Longest = max(r.Longest, total)
+	r.longest = max(r.longest, total)
 	r.delist(from, now)
 }
 
@@ -195,41 +194,41 @@ func (r *Rendition) publishVersion() {
 		return
 	}
 	s := &live.Version{
-		Log: r.Log[:len(r.Log):len(r.Log)], Window: r.Log[r.From:len(r.Log):len(r.Log)],
-		Open: r.Open, Parts: r.Parts[:len(r.Parts):len(r.Parts)], PartTarget: r.Rule.Part, Epoch: r.Rule.Epoch,
-		Inits: r.inits, Target: r.listedTarget(), Block: r.Rule.Block, Next: r.Next, Edge: r.Date, Independent: r.independent, Ended: r.Ended, Gone: r.Gone, Over: r.Ended || r.Gone && r.NewWindow, Outrun: r.outrun, Ranges: r.ranges,
+		Log: r.log[:len(r.log):len(r.log)], Window: r.log[r.from:len(r.log):len(r.log)],
+		Open: r.open, Parts: r.parts[:len(r.parts):len(r.parts)], PartTarget: r.rule.Part, Epoch: r.rule.Epoch,
+		Inits: r.inits, Target: r.listedTarget(), Block: r.rule.Block, Next: r.next, Edge: r.date, Independent: r.independent, Ended: r.ended, Gone: r.gone, Over: r.ended || r.gone && r.newWindow, Outrun: r.outrun, Ranges: r.ranges,
 	}
-	r.Newest = s
-	r.Rule.Versions++
+	r.newest = s
+	r.rule.Versions++
 	if r.gate == nil {
-		r.Live.Publish(s)
+		r.View.Live.Publish(s)
 	} else {
-		r.gate.Show(func() { r.Live.Publish(s) })
+		r.gate.Show(func() { r.View.Live.Publish(s) })
 	}
 }
 
 // Ends returns the date up to which the rendition is published; zero: nothing is.
 func (r *Rendition) Ends() time.Time {
 	switch {
-	case r.Open != nil && len(r.Parts) > 0:
-		return r.Open.Date.Add(live.Total(r.Parts))
-	case len(r.Log) == 0:
+	case r.open != nil && len(r.parts) > 0:
+		return r.open.Date.Add(live.Total(r.parts))
+	case len(r.log) == 0:
 		return time.Time{}
 	}
-	return r.Date
+	return r.date
 }
 
-// ListedFrom is the number of the first segment listed.
-func (r *Rendition) ListedFrom() uint64 {
-	if r.From < len(r.Log) {
-		return r.Log[r.From].Number
+// listedFrom is the number of the first segment listed.
+func (r *Rendition) listedFrom() uint64 {
+	if r.from < len(r.log) {
+		return r.log[r.from].Number
 	}
-	return r.Next
+	return r.next
 }
 
 // Whole returns all segments of the rendition.
 func (r *Rendition) Whole() pair.Log {
-	return pair.Log{Live: r.Newest, Memory: r.Log, Index: r.Index, Settled: r.Settled}
+	return pair.Log{Live: r.newest, Memory: r.log, Index: r.index, Settled: r.settled}
 }
 
 // Leap is how many media sequence numbers are skipped where the disk does not tell how many were used.
@@ -238,33 +237,33 @@ const Leap = 1 << 20
 // leap continues at numbers that no process can have used. If the disk does not take a new reservation,
 // the next process leaps from the old one too: this one may use only numbers that the next will skip.
 func (r *Rendition) leap(now time.Time) {
-	r.Next, r.NewWindow = max(r.Next, r.Numbers.Durable.Ceiling(now))+Leap, true
-	r.Numbers.Durable.Until = r.Next
-	if now.After(r.Numbers.Durable.At) {
-		r.Numbers.Durable.At = now
+	r.next, r.newWindow = max(r.next, r.numbers.Durable.Ceiling(now))+Leap, true
+	r.numbers.Durable.Until = r.next
+	if now.After(r.numbers.Durable.At) {
+		r.numbers.Durable.At = now
 	}
 }
 
 // skipNumbers leaves out the numbers below end, which the previous process may have used without recording
 // them: gaps take them or, where those would be too many, a new window begins at end.
 func (r *Rendition) skipNumbers(end uint64) {
-	if end <= r.Next {
+	if end <= r.next {
 		return
 	}
-	if r.SkippedNumbers = end - r.Next; r.SkippedNumbers > maxSkipped || r.NewWindow || len(r.Log) == 0 {
-		r.Next, r.SkippedNumbers, r.NewWindow = end, 0, true
+	if r.skippedNumbers = end - r.next; r.skippedNumbers > maxSkipped || r.newWindow || len(r.log) == 0 {
+		r.next, r.skippedNumbers, r.newWindow = end, 0, true
 	}
 }
 
 // updateFrameRate updates FRAME-RATE by that of a segment; 0: it is not known.
-func (e *encoding) updateFrameRate(rate float64) { e.Rate = e.candidate.Update(e.Rate, rate) }
+func (e *encoding) updateFrameRate(rate float64) { e.rate = e.candidate.Update(e.rate, rate) }
 
 // HasVideo reports whether any track is video.
-func (e *encoding) HasVideo() bool { return cmaf.HasVideo(e.Tracks) }
+func (e *encoding) HasVideo() bool { return cmaf.HasVideo(e.tracks) }
 
 // measure adds a segment to the measured bit rates, and its key frame to those of the I-frame playlist.
 func (s *stats) measure(size, keyFrame int64, dur time.Duration, now time.Time) {
-	s.Bw.Add(size, dur, now)
+	s.bandwidth.Add(size, dur, now)
 	if keyFrame > 0 {
 		s.iframeBandwidth.Add(keyFrame, dur, now)
 	} else {

@@ -22,13 +22,13 @@ func TestNumbersAfterLostReservationsNeverRepeat(t *testing.T) {
 		now, used := start, uint64(1000)
 		for range 4 {
 			now = now.Add(time.Duration(rng.IntN(20_000)) * time.Millisecond)
-			r := &Rendition{numbering: numbering{Next: 1000, Numbers: recording.Numbers{Durable: onDisk}}}
+			r := &Rendition{numbering: numbering{next: 1000, numbers: recording.Numbers{Durable: onDisk}}}
 			r.leap(now)
-			if r.Next < used {
-				t.Fatalf("%v: %d was used, and the next is %d", onDisk, used-1, r.Next)
+			if r.next < used {
+				t.Fatalf("%v: %d was used, and the next is %d", onDisk, used-1, r.next)
 			}
 			now = now.Add(time.Duration(rng.IntN(20_000)) * time.Millisecond)
-			used = max(used, r.Numbers.Ceiling(now))
+			used = max(used, r.numbers.Ceiling(now))
 		}
 	}
 }
@@ -44,8 +44,8 @@ func TestTheFrameRateFollowsTheSegments(t *testing.T) {
 			_, _ = fmt.Sscan(word, &rate)
 			r.updateFrameRate(rate)
 		}
-		if r.Rate != want {
-			t.Errorf("%s: %v, want %v", seen, r.Rate, want)
+		if r.rate != want {
+			t.Errorf("%s: %v, want %v", seen, r.rate, want)
 		}
 	}
 	f("25", 25)

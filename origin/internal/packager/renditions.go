@@ -35,7 +35,7 @@ func (all Renditions) Bytes() (n int64) {
 // Latest is when a segment was published last.
 func (all Renditions) Latest() (t time.Time) {
 	for _, r := range all {
-		t = sequence.Later(t, r.Last)
+		t = sequence.Later(t, r.last)
 	}
 	return t
 }
@@ -43,7 +43,7 @@ func (all Renditions) Latest() (t time.Time) {
 // Alive returns how many have segments and are not gone.
 func (all Renditions) Alive() (n int) {
 	for _, r := range all {
-		if !r.Gone && len(r.Log) > 0 {
+		if !r.gone && len(r.log) > 0 {
 			n++
 		}
 	}
@@ -56,8 +56,8 @@ func (all Renditions) Until() (t time.Time) {
 		if n := len(r.delisted); n > 0 && r.delisted[n-1].until.After(t) {
 			t = r.delisted[n-1].until
 		}
-		last, _ := r.Index.Last()
-		if s, ok := r.Index.Find(last); ok {
+		last, _ := r.index.Last()
+		if s, ok := r.index.Find(last); ok {
 			t = sequence.Later(t, s.Until)
 		}
 	}
@@ -66,15 +66,15 @@ func (all Renditions) Until() (t time.Time) {
 
 // Stopped reports whether every rendition has ended or is gone.
 func (all Renditions) Stopped() bool {
-	return len(all) > 0 && !slices.ContainsFunc(all, func(r *Rendition) bool { return !r.Ended && !r.Gone })
+	return len(all) > 0 && !slices.ContainsFunc(all, func(r *Rendition) bool { return !r.ended && !r.gone })
 }
 
 // Lead returns the rendition that decides where a splice begins: one with video, unless that has stalled. See
 // [splice.Splice.awaitsCompanion] for why.
 func (all Renditions) Lead() (lead *Rendition) {
 	for _, r := range all {
-		delivers := !r.Gone && len(r.Log) > r.From && all.Latest().Sub(r.Last) < 2*r.TargetDuration()
-		if delivers && r.Format != pushed.WebVTT && (lead == nil || !lead.HasVideo() && r.HasVideo()) {
+		delivers := !r.gone && len(r.log) > r.from && all.Latest().Sub(r.last) < 2*r.TargetDuration()
+		if delivers && r.format != pushed.WebVTT && (lead == nil || !lead.HasVideo() && r.HasVideo()) {
 			lead = r
 		}
 	}
@@ -84,10 +84,10 @@ func (all Renditions) Lead() (lead *Rendition) {
 // listedSince returns the earliest and the latest date at which a playlist begins.
 func (all Renditions) listedSince() (x daterange.Listed) {
 	for _, r := range all {
-		if len(r.Log) == r.From || r.Gone {
+		if len(r.log) == r.from || r.gone {
 			continue
 		}
-		at := r.Log[r.From].Date
+		at := r.log[r.from].Date
 		if x.First.IsZero() || at.Before(x.First) {
 			x.First = at
 		}
@@ -103,9 +103,9 @@ func (all Renditions) listedSince() (x daterange.Listed) {
 func (all Renditions) timed() (lead *Rendition, pending bool) {
 	for _, x := range all {
 		switch {
-		case x.Gone || x.Ended || !x.timed || !x.Placed || len(x.Log) == 0:
+		case x.gone || x.ended || !x.timed || !x.placed || len(x.log) == 0:
 		case x.unproven:
-			pending = pending || x.Restored
+			pending = pending || x.restored
 		case lead == nil:
 			lead = x
 		}
@@ -113,10 +113,10 @@ func (all Renditions) timed() (lead *Rendition, pending bool) {
 	return lead, pending
 }
 
-// Timeline returns the newest timeline that any of them has reached; 0: none has a segment.
-func (all Renditions) Timeline() (number uint64) {
+// timeline returns the newest timeline that any of them has reached; 0: none has a segment.
+func (all Renditions) timeline() (number uint64) {
 	for _, r := range all {
-		number = max(number, r.Timeline)
+		number = max(number, r.timeline)
 	}
 	return number
 }
@@ -124,8 +124,8 @@ func (all Renditions) Timeline() (number uint64) {
 // Next returns the number behind all segments, open ones too; 0: there are none.
 func (all Renditions) Next() (next uint64) {
 	for _, r := range all {
-		if next = max(next, r.BehindLast()); r.Open != nil {
-			next = max(next, r.Open.Number+1)
+		if next = max(next, r.BehindLast()); r.open != nil {
+			next = max(next, r.open.Number+1)
 		}
 	}
 	return next
@@ -133,15 +133,15 @@ func (all Renditions) Next() (next uint64) {
 
 // Ended reports whether the channel has ended for its viewers, and has published nothing since.
 func (all Renditions) Ended() bool {
-	ended := func(r *Rendition) bool { return r.Ended }
-	runs := func(r *Rendition) bool { return !r.Ended && !r.Gone && len(r.Log) > 0 }
+	ended := func(r *Rendition) bool { return r.ended }
+	runs := func(r *Rendition) bool { return !r.ended && !r.gone && len(r.log) > 0 }
 	return slices.ContainsFunc(all, ended) && !slices.ContainsFunc(all, runs)
 }
 
 // KeepsMedia reports whether viewers can still request segments that have left the playlists.
 func (all Renditions) KeepsMedia() bool {
 	return slices.ContainsFunc(all, func(r *Rendition) bool {
-		_, indexed := r.Index.First()
+		_, indexed := r.index.First()
 		return indexed || len(r.delisted) > 0
 	})
 }

@@ -75,12 +75,12 @@ const defaultBlock = 9 * time.Second
 func (pub *Publication) Start(requested int, now time.Time) {
 	t := &pub.target
 	switch target := cmp.Or(t.configured(), requested); {
-	case pub.Rule == nil:
-		t.setRule(target, secondsSince2025(pub.Since))
-		pub.Rule.Chosen, pub.Rule.configured = time.Now(), t.configured()
-		pub.Revision++
-		pub.Log.Info("channel starts to publish", "target_duration", time.Duration(target)*time.Second, "learned", t.configured() == 0, "epoch", pub.Epoch)
-	case pub.Renditions.Ended() && !pub.Rule.Chosen.After(pub.Renditions.Latest()):
+	case pub.rule == nil:
+		t.setRule(target, secondsSince2025(pub.status.Since))
+		pub.rule.Chosen, pub.rule.configured = time.Now(), t.configured()
+		pub.status.Revision++
+		pub.Log.Info("channel starts to publish", "target_duration", time.Duration(target)*time.Second, "learned", t.configured() == 0, "epoch", pub.status.Epoch)
+	case pub.renditions.Ended() && !pub.rule.Chosen.After(pub.renditions.Latest()):
 		t.reset(target, now)
 	}
 }
@@ -89,7 +89,7 @@ func (pub *Publication) Start(requested int, now time.Time) {
 // number is first.
 func (t *targets) setRule(target int, first uint64) {
 	d := &t.pub.Config
-	t.pub.Rule = &Rule{Epoch: t.pub.Epoch, End: d.EndWithEncoder, first: first, window: d.Window, retention: d.Retention, dvr: archive.Reach(d.DVR, d.Archive), archived: d.Archive > 0}
+	t.pub.rule = &Rule{Epoch: t.pub.status.Epoch, End: d.EndWithEncoder, first: first, window: d.Window, retention: d.Retention, dvr: archive.Reach(d.DVR, d.Archive), archived: d.Archive > 0}
 	t.set(target)
 }
 
@@ -110,10 +110,10 @@ func (pub *Publication) SplitAbove() int {
 
 // EnableParts has all renditions published by parts from now on. learned: the operator has not configured their target.
 func (pub *Publication) EnableParts(target time.Duration, learned bool) {
-	pub.Rule.Part = target
-	pub.Revision++
+	pub.rule.Part = target
+	pub.status.Revision++
 	pub.Log.Info("channel is published by parts from now on (low-latency HLS)", "part_target", target, "learned", learned)
-	for _, r := range pub.Renditions {
+	for _, r := range pub.renditions {
 		r.publishVersion()
 	}
 }
@@ -121,7 +121,7 @@ func (pub *Publication) EnableParts(target time.Duration, learned bool) {
 // RaiseTarget raises a target duration that is below so many seconds. why is for the operator; "": no viewer is affected.
 func (pub *Publication) RaiseTarget(target int, why string) {
 	switch {
-	case pub.Rule == nil || target <= pub.Rule.Target:
+	case pub.rule == nil || target <= pub.rule.Target:
 	case why == "":
 		pub.target.change(target)
 	default:
@@ -137,7 +137,7 @@ const maxSpare = 6
 // one rise also covers the somewhat longer segments that tend to follow.
 func (t *targets) makeRoom(r *Rendition, file string, lasts time.Duration) {
 	needed := sequence.Seconds(lasts)
-	if needed <= t.pub.Rule.Target {
+	if needed <= t.pub.rule.Target {
 		return
 	}
 	t.pub.Env.Metrics.TooLong.WithLabelValues(t.pub.Name, metrics.Raised).Inc()
@@ -148,13 +148,13 @@ func (t *targets) makeRoom(r *Rendition, file string, lasts time.Duration) {
 // raise raises the target duration that viewers get, and warns the operator.
 func (t *targets) raise(target int, why, remedy string, args ...any) {
 	t.pub.Log.Warn("the target duration rises, which stops Apple's players: "+why+" (set channels.*.target_duration to the longest distance of the source's key frames"+remedy+")",
-		append(args, "from", t.pub.Rule.targetDuration(), "to", time.Duration(target)*time.Second)...)
+		append(args, "from", t.pub.rule.targetDuration(), "to", time.Duration(target)*time.Second)...)
 	t.change(target)
 }
 
 // applyConfigured replaces the target duration if the operator has configured another value since it was chosen.
 func (t *targets) applyConfigured(now time.Time) {
-	if n := t.configured(); t.pub.Rule != nil && n > 0 && n != t.pub.Rule.configured {
+	if n := t.configured(); t.pub.rule != nil && n > 0 && n != t.pub.rule.configured {
 		t.reset(n, now)
 	}
 }
@@ -162,25 +162,25 @@ func (t *targets) applyConfigured(now time.Time) {
 // reset chooses the target duration anew. A lower one begins new windows, since it cannot be in one playlist with
 // the segments so far.
 func (t *targets) reset(target int, now time.Time) {
-	t.pub.Rule.Chosen, t.pub.Rule.configured = After(sequence.Later(t.pub.Rule.Chosen, t.pub.Renditions.Latest()), now), t.configured()
-	if target == t.pub.Rule.Target {
-		t.pub.Revision++
+	t.pub.rule.Chosen, t.pub.rule.configured = After(sequence.Later(t.pub.rule.Chosen, t.pub.renditions.Latest()), now), t.configured()
+	if target == t.pub.rule.Target {
+		t.pub.status.Revision++
 		return
 	}
-	for _, r := range t.pub.Renditions {
-		if target < t.pub.Rule.Target && len(r.Log) > 0 {
+	for _, r := range t.pub.renditions {
+		if target < t.pub.rule.Target && len(r.log) > 0 {
 			t.pub.Writer(r).CloseSegment(now)
-			r.NewWindow = true
+			r.newWindow = true
 		}
 	}
-	t.pub.Log.Info("the target duration is set anew", "from", t.pub.Rule.targetDuration(), "to", time.Duration(target)*time.Second)
+	t.pub.Log.Info("the target duration is set anew", "from", t.pub.rule.targetDuration(), "to", time.Duration(target)*time.Second)
 	t.change(target)
 }
 
 // follow gives a follower the leader's target duration and time to block. It keeps a longer one of its own unless
 // the leader has chosen anew since: the leader adopts it when the next session begins.
 func (t *targets) follow(leader *recording.ChannelState, block time.Duration) {
-	rule, was := t.pub.Rule, t.pub.Rule.Target
+	rule, was := t.pub.rule, t.pub.rule.Target
 	target := max(was, leader.Target)
 	if leader.TargetChosen.After(rule.Chosen) {
 		target = leader.Target
@@ -202,19 +202,19 @@ func (t *targets) change(target int) {
 
 // publish brings a new target duration into the playlists of all renditions.
 func (t *targets) publish() {
-	for _, r := range t.pub.Renditions {
-		r.Intake.SetHold(r.Rule.Hold)
-		r.Bw.Target, r.iframeBandwidth.Target = r.Rule.targetDuration(), r.Rule.targetDuration()
-		if len(r.Log) > r.From && !r.Gone && !r.Ended {
+	for _, r := range t.pub.renditions {
+		r.Intake.SetHold(r.rule.Hold)
+		r.bandwidth.Target, r.iframeBandwidth.Target = r.rule.targetDuration(), r.rule.targetDuration()
+		if len(r.log) > r.from && !r.gone && !r.ended {
 			r.publishVersion()
 		}
 	}
-	t.pub.Revision++
+	t.pub.status.Revision++
 }
 
 // set sets the target duration, in seconds, and what is derived from it.
 func (t *targets) set(target int) {
-	x, d := t.pub.Rule, &t.pub.Config
+	x, d := t.pub.rule, &t.pub.Config
 	t.current.Store(int32(target))
 	x.Target = target
 	if x.Hold = d.HoldFor; x.Hold == 0 {

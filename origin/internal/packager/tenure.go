@@ -26,12 +26,12 @@ const (
 // Inherit takes the target durations of an earlier generation, unless the operator has configured another since.
 func (pub *Publication) Inherit(from *recording.ChannelState, now time.Time) {
 	t := &pub.target
-	if pub.Rule == nil {
+	if pub.rule == nil {
 		t.setRule(from.Target, 1)
 	}
-	pub.Rule.Chosen, pub.Rule.configured = from.TargetChosen, from.TargetConfigured
-	if pub.Rule.Part = from.Part; pub.Config.NoParts {
-		pub.Rule.Part = 0
+	pub.rule.Chosen, pub.rule.configured = from.TargetChosen, from.TargetConfigured
+	if pub.rule.Part = from.Part; pub.Config.NoParts {
+		pub.rule.Part = 0
 	}
 	t.change(from.Target)
 	t.applyConfigured(now)
@@ -48,10 +48,10 @@ func (pub *Publication) Floor(t *recording.Tenure, now time.Time) recording.Floo
 		return *t.Floor
 	}
 	// The other origin of a pair may still publish.
-	f := recording.Floor{Generation: t.Generation, Timeline: max(pub.Lines.Latest.Number, pub.Renditions.Timeline()), Final: t.Yielded && pub.gate == nil}
+	f := recording.Floor{Generation: t.Generation, Timeline: max(pub.status.Lines.Latest.Number, pub.renditions.timeline()), Final: t.Yielded && pub.gate == nil}
 	each := pub.TargetDuration()
-	for _, r := range pub.Renditions {
-		if f.Date = sequence.Later(f.Date, r.Date); !r.Gone {
+	for _, r := range pub.renditions {
+		if f.Date = sequence.Later(f.Date, r.date); !r.gone {
 			each = min(each, r.AverageDuration())
 		}
 	}
@@ -61,12 +61,12 @@ func (pub *Publication) Floor(t *recording.Tenure, now time.Time) recording.Floo
 
 // unusedFrom returns the first number that no rendition has used.
 func (pub *Publication) unusedFrom() (next uint64) {
-	if pub.Rule != nil {
-		next = pub.Rule.first
+	if pub.rule != nil {
+		next = pub.rule.first
 	}
-	for _, r := range pub.Renditions {
-		if next = max(next, r.Next+r.SkippedNumbers); r.Open != nil {
-			next = max(next, r.Next+1)
+	for _, r := range pub.renditions {
+		if next = max(next, r.next+r.skippedNumbers); r.open != nil {
+			next = max(next, r.next+1)
 		}
 	}
 	return next
@@ -83,17 +83,17 @@ func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pai
 		next = was.Ceiling(now.Add(time.Duration(moves)*2*maxSkew)) + moves*burst
 		line += moves - 1 + uint64(max(0, now.Sub(was.At))/time.Minute) // as in [FirstTimeline]
 	}
-	next, line = max(next, pub.unusedFrom()), max(line, pub.Lines.Latest.Number, pub.Renditions.Timeline())
-	if pub.Rule.Part > 0 && was.Generation > 0 && line > 0 {
+	next, line = max(next, pub.unusedFrom()), max(line, pub.status.Lines.Latest.Number, pub.renditions.timeline())
+	if pub.rule.Part > 0 && was.Generation > 0 && line > 0 {
 		// hls.js places a new window by its numbers and mean duration, which the gap halves. It seeks to it only if that
 		// is beyond all that it has buffered, and else stalls at the seam.
-		next += uint64(pub.Rule.least()/pub.Rule.targetDuration()) + MinWindow
-		pub.Rule.bridged = next
+		next += uint64(pub.rule.least()/pub.rule.targetDuration()) + MinWindow
+		pub.rule.bridged = next
 	}
-	pub.Rule.first, pub.Rule.Epoch, pub.Lines.Latest.Number = next, pub.Env.NewEpoch(now), line
+	pub.rule.first, pub.rule.Epoch, pub.status.Lines.Latest.Number = next, pub.Env.NewEpoch(now), line
 	pub.firstUnused = nil // no rendition that the disk has lost was above the floor
-	for _, r := range pub.Renditions {
-		r.NewWindow = true
+	for _, r := range pub.renditions {
+		r.newWindow = true
 		r.skipNumbers(next)
 	}
 	pub.Log.Info("channel continues on this origin", "generation", t.Generation, "segment", next)
@@ -103,12 +103,12 @@ func (pub *Publication) Succeed(t *recording.Tenure, now time.Time) (uint64, pai
 // bridge lists a gap on the former timeline if first is the first segment after a move in low latency. Once its parts have
 // stalled, hls.js 1.7 goes on only in a playlist that has the date or the timeline of its last segment.
 func (r Writer) bridge(first *live.Segment, now time.Time) {
-	if r.Next != r.Rule.bridged || r.BehindLast() == r.Next || first.Upload == nil {
+	if r.next != r.rule.bridged || r.BehindLast() == r.next || first.Upload == nil {
 		return
 	}
 	gap := &live.Segment{Epoch: first.Epoch, Duration: time.Millisecond, Init: first.Init}
-	r.Next, r.Timeline, r.Date = r.Next-1, r.Timeline-1, r.Date.Add(-gap.Duration)
+	r.next, r.timeline, r.date = r.next-1, r.timeline-1, r.date.Add(-gap.Duration)
 	r.appendSegment(gap, now)
 	gap.Name = dvr.SegmentName(gap.Epoch, gap.Number, first.Upload.Format.Extension(first.Upload.Path)) // FFmpeg checks it
-	r.Timeline++
+	r.timeline++
 }

@@ -30,23 +30,23 @@ const (
 // A window holds the segments of a rendition. Those that the playlist lists, and those that left it and can still be
 // fetched, are ranges of its log.
 type window struct {
-	Rule       *Rule
+	rule       *Rule
 	View       *live.Rendition // what viewers' requests read
-	Log        []*live.Segment // in memory, by number
-	From       int             // index in log of the first segment listed
+	log        []*live.Segment // in memory, by number
+	from       int             // index in log of the first segment listed
 	delisted   []delisted
-	Index      *dvr.Index // of the segments that only the disk has
+	index      *dvr.Index // of the segments that only the disk has
 	inits      []*live.Init
-	Open       *live.Segment         // follows the log while it is published by parts; nil: none is
-	Parts      []live.Part           // of open, only ever appended to
+	open       *live.Segment         // follows the log while it is published by parts; nil: none is
+	parts      []live.Part           // of open, only ever appended to
 	justOpened bool                  // open has had no call of AppendParts yet
-	LastTags   *playlist.SegmentTags // of the newest segment
-	Longest    time.Duration         // of the playlist, so far
-	Settled    uint64                // below this number it keeps other segments than the other origin, since a split
+	lastTags   *playlist.SegmentTags // of the newest segment
+	longest    time.Duration         // of the playlist, so far
+	settled    uint64                // below this number it keeps other segments than the other origin, since a split
 	voidUntil  uint64                // below this number the disk may have segments that were taken back
-	Gone       bool                  // its encoder stopped, or the channel is withdrawn: the playlist is 410
-	NewWindow  bool                  // the next segment begins a new window, without those before it
-	Ended      bool
+	gone       bool                  // its encoder stopped, or the channel is withdrawn: the playlist is 410
+	newWindow  bool                  // the next segment begins a new window, without those before it
+	ended      bool
 }
 
 // delisted is a segment that left the playlist and can still be fetched.
@@ -59,21 +59,21 @@ type delisted struct {
 
 // startWindow empties the window if the next segment is to begin a new one.
 func (w *window) startWindow(now time.Time) {
-	if w.NewWindow {
-		w.delist(len(w.Log), now)
-		w.NewWindow, w.Gone, w.Ended = false, false, false
+	if w.newWindow {
+		w.delist(len(w.log), now)
+		w.newWindow, w.gone, w.ended = false, false, false
 	}
 }
 
 // TargetDuration needs the channel's lock; viewers' requests use [live.Version.TargetDuration].
-func (w *window) TargetDuration() time.Duration { return w.Rule.targetDuration() }
+func (w *window) TargetDuration() time.Duration { return w.rule.targetDuration() }
 
 // pieces returns how many segments a gap of dur needs, and no fewer than least: "the EXTINF duration of each
 // Media Segment, when rounded, MUST be less than or equal to the target duration" holds for gaps
 // too. 0: more than [maxGaps].
 func (w *window) pieces(dur time.Duration, least int) int {
 	for n := least; n <= max(maxGaps, least); n++ {
-		if dur == 0 || n > 0 && sequence.Seconds(dur/time.Duration(n)) <= w.Rule.Target {
+		if dur == 0 || n > 0 && sequence.Seconds(dur/time.Duration(n)) <= w.rule.Target {
 			return n
 		}
 	}
@@ -111,7 +111,7 @@ func (w *window) useInit(i *live.Init, keep func(*pushed.Upload)) *live.Init {
 // AverageDuration returns the average duration of the newest segments.
 func (w *window) AverageDuration() time.Duration {
 	var total time.Duration
-	log := w.Log[max(0, len(w.Log)-8):]
+	log := w.log[max(0, len(w.log)-8):]
 	for _, s := range log {
 		total += s.Duration
 	}
@@ -123,9 +123,9 @@ func (w *window) AverageDuration() time.Duration {
 
 // shortestWindow returns the index in the log of the first segment that has to stay listed.
 func (w *window) shortestWindow() (from int) {
-	least, total := w.Rule.least(), time.Duration(0)
-	for from = len(w.Log); from > w.From && (total < least || len(w.Log)-from < MinWindow) && len(w.Log)-from < MaxWindow; from-- {
-		total += w.Log[from-1].Duration
+	least, total := w.rule.least(), time.Duration(0)
+	for from = len(w.log); from > w.from && (total < least || len(w.log)-from < MinWindow) && len(w.log)-from < MaxWindow; from-- {
+		total += w.log[from-1].Duration
 	}
 	return from
 }
@@ -135,24 +135,24 @@ func (w *window) shortestWindow() (from int) {
 // the duration of the longest-duration Playlist" (HLSbis 6.2.2), counted here from when they
 // leave, which is later than the text asks.
 func (w *window) delist(from int, now time.Time) {
-	for _, s := range w.Log[w.From:from] {
-		available := w.Longest + s.Duration
-		k := delisted{s, now.Add(max(w.Rule.retention, available)), s.Listed.Add(available), time.Time{}}
+	for _, s := range w.log[w.from:from] {
+		available := w.longest + s.Duration
+		k := delisted{s, now.Add(max(w.rule.retention, available)), s.Listed.Add(available), time.Time{}}
 		if len(s.Parts) > 0 {
 			// "Partial Segments MUST remain available for at least three target durations after
 			// they are removed" (HLSbis 6.2.2), which is before their segment is.
 			k.partsUntil = now.Add(4 * w.TargetDuration())
 			k.until, k.availableUntil = sequence.Later(k.until, k.partsUntil), sequence.Later(k.availableUntil, k.partsUntil)
 		}
-		if w.Ended || w.Gone { // the whole playlist is removed: it counts from now
+		if w.ended || w.gone { // the whole playlist is removed: it counts from now
 			k.availableUntil = now.Add(available)
 		}
-		if w.Ended {
+		if w.ended {
 			k.until, k.availableUntil = k.until.Add(live.EndedLife), k.availableUntil.Add(live.EndedLife)
 		}
 		w.delisted = append(w.delisted, k)
 	}
-	w.From = max(w.From, from)
+	w.from = max(w.from, from)
 }
 
 // Expire frees the delisted segments that viewers may no longer request, and passes their uploads to drop.
@@ -168,7 +168,7 @@ func (r Writer) Expire(now time.Time, short bool, drop func(*pushed.Upload)) {
 		if now.Before(k.partsUntil) || now.Before(until) && !(k.seg.Recorded && (k.seg.Upload == nil || k.seg.Disk.Load() != nil)) {
 			break
 		}
-		if r.Pub.Recorded {
+		if r.pub.Recorded {
 			r.moveToIndex(k.seg, k.until)
 		}
 		if k.seg.Upload != nil {
@@ -180,11 +180,11 @@ func (r Writer) Expire(now time.Time, short bool, drop func(*pushed.Upload)) {
 		return
 	}
 	r.delisted = r.delisted[n:]
-	r.View.Oldest.Store(r.Log[n-1].Number + 1)
-	r.Log = r.Log[n:]
-	r.From -= n
+	r.View.Oldest.Store(r.log[n-1].Number + 1)
+	r.log = r.log[n:]
+	r.from -= n
 	used := map[*live.Init]bool{}
-	for _, s := range r.Log {
+	for _, s := range r.log {
 		used[s.Init] = true
 	}
 	inits := r.inits[:0:0]
@@ -205,12 +205,12 @@ func (w *window) moveToIndex(seg *live.Segment, until time.Time) {
 		body = *ref
 	}
 	is := seg.Past()
-	w.Index.Keep(&is, body, seg.Listed, until)
+	w.index.Keep(&is, body, seg.Listed, until)
 }
 
 // bytes returns how much memory its media take.
 func (w *window) bytes() (n int64) {
-	for _, s := range w.Log {
+	for _, s := range w.log {
 		if s.Upload != nil {
 			n += s.Upload.Cost
 		}
@@ -223,17 +223,17 @@ func (w *window) bytes() (n int64) {
 
 // sharedTags returns the tags of the previous segment if x equals them, so that memory has them once.
 func (w *window) sharedTags(x *playlist.SegmentTags) *playlist.SegmentTags {
-	if !reflect.DeepEqual(x, w.LastTags) {
-		w.LastTags = x
+	if !reflect.DeepEqual(x, w.lastTags) {
+		w.lastTags = x
 	}
-	return w.LastTags
+	return w.lastTags
 }
 
 // initName is the name of the newest init segment that a segment uses; "": none does.
 func (w *window) initName() string {
-	for i := len(w.Log) - 1; i >= 0; i-- {
-		if w.Log[i].Init != nil {
-			return w.Log[i].Init.Name
+	for i := len(w.log) - 1; i >= 0; i-- {
+		if w.log[i].Init != nil {
+			return w.log[i].Init.Name
 		}
 	}
 	return ""
@@ -242,8 +242,8 @@ func (w *window) initName() string {
 // firstSkipped returns the first of the numbers that were left out before a segment in memory; 0: none were.
 func (w *window) firstSkipped(number uint64) (first uint64) {
 	if i := w.position(number); i > 0 {
-		first = w.Log[i-1].Number + 1
-	} else if last, ok := w.Index.Last(); ok {
+		first = w.log[i-1].Number + 1
+	} else if last, ok := w.index.Last(); ok {
 		first = last + 1
 	} else if w.voidUntil > 0 { // all that it had were taken back
 		first = 1
@@ -256,10 +256,10 @@ func (w *window) firstSkipped(number uint64) (first uint64) {
 
 // BehindLast returns the number behind the last complete segment, in memory or on disk; 0: there is none.
 func (w *window) BehindLast() uint64 {
-	if n := len(w.Log); n > 0 {
-		return w.Log[n-1].Number + 1
+	if n := len(w.log); n > 0 {
+		return w.log[n-1].Number + 1
 	}
-	if last, ok := w.Index.Last(); ok {
+	if last, ok := w.index.Last(); ok {
 		return last + 1
 	}
 	return 0
@@ -267,14 +267,14 @@ func (w *window) BehindLast() uint64 {
 
 // position returns the index in the log of the first segment at or above a number.
 func (w *window) position(number uint64) int {
-	i, _ := slices.BinarySearchFunc(w.Log, number, func(s *live.Segment, n uint64) int { return cmp.Compare(s.Number, n) })
+	i, _ := slices.BinarySearchFunc(w.log, number, func(s *live.Segment, n uint64) int { return cmp.Compare(s.Number, n) })
 	return i
 }
 
 // windowStart returns the index of the first segment that the playlist lists: none before first, the
 // number that it began with before the restart.
 func (w *window) windowStart(list []recording.RestoredSegment, first uint64) int {
-	least := w.Rule.least()
+	least := w.rule.least()
 	from := len(list)
 	var total time.Duration
 	for from > 0 && (total < least || len(list)-from < MinWindow) && len(list)-from < MaxWindow {
@@ -303,16 +303,16 @@ func (w *window) windowStart(list []recording.RestoredSegment, first uint64) int
 // [targets.reset] is still listed.
 func (w *window) listedTarget() int {
 	var longest time.Duration
-	for _, s := range w.Log[w.From:] {
+	for _, s := range w.log[w.from:] {
 		longest = max(longest, s.Duration)
 	}
-	return max(w.Rule.Target, sequence.Seconds(longest))
+	return max(w.rule.Target, sequence.Seconds(longest))
 }
 
 // UsualDuration returns the second longest of the last four segments' durations. A single long one is an outage of the
 // encoder, and says nothing about when its next segment is due.
 func (w *window) UsualDuration() time.Duration {
-	log := w.Log[max(w.From, len(w.Log)-4):]
+	log := w.log[max(w.from, len(w.log)-4):]
 	var longest, second time.Duration
 	for _, s := range log {
 		longest, second = max(longest, s.Duration), max(second, min(longest, s.Duration))

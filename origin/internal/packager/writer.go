@@ -16,7 +16,7 @@ import (
 // A Writer changes one rendition. The package comment says who uses which verbs.
 type Writer struct {
 	*Rendition
-	Pub *Publication
+	pub *Publication
 }
 
 // Writer returns the writer of one of the publication's renditions.
@@ -31,19 +31,19 @@ func (r Writer) Append(s *sequence.Step, media func() (*pushed.Upload, []live.Pa
 	}
 	r.unproven = r.unproven || s.NewRun || s.Discontinuity
 	u := s.Upload
-	r.Pub.target.makeRoom(r.Rendition, s.Path, s.Duration)
+	r.pub.target.makeRoom(r.Rendition, s.Path, s.Duration)
 	if s.Tags.FullyEncrypted() {
 		u.Probe = pushed.Probe{}
 	}
 	m := material{tracks: u.Tracks}
 	if s.InitPath != "" {
 		if !s.Tags.FullyEncrypted() && (s.Init.Format != pushed.InitSegment || u.Format != pushed.FMP4) {
-			r.Pub.Env.Faults.Of("no fragmented MP4", r.Pub.Name).Warn(r.Pub.Log, "playlist lists a segment with EXT-X-MAP, but one of the two is no fragmented MP4", "rendition", r.Name, "file", s.Path, "init", s.InitPath)
+			r.pub.Env.Faults.Of("no fragmented MP4", r.pub.Name).Warn(r.pub.Log, "playlist lists a segment with EXT-X-MAP, but one of the two is no fragmented MP4", "rendition", r.Name, "file", s.Path, "init", s.InitPath)
 		}
 		m.tracks = s.Init.Tracks
 		u.Complete(s.Init.Probe.Init)
 	} else if u.Format == pushed.FMP4 || u.Format == pushed.InitSegment {
-		r.Pub.Env.Faults.Of("no EXT-X-MAP", r.Pub.Name).Warn(r.Pub.Log, "fragmented MP4 is listed without EXT-X-MAP: it cannot be played", "rendition", r.Name, "file", s.Path)
+		r.pub.Env.Faults.Of("no EXT-X-MAP", r.pub.Name).Warn(r.pub.Log, "fragmented MP4 is listed without EXT-X-MAP: it cannot be played", "rendition", r.Name, "file", s.Path)
 		gap := *s
 		gap.Reason, gap.Upload = sequence.GapNoInit, nil
 		return r.publishGap(&gap, now)
@@ -58,11 +58,11 @@ func (r Writer) Append(s *sequence.Step, media func() (*pushed.Upload, []live.Pa
 	if len(parts) > 0 {
 		dur = live.Total(parts)
 	}
-	r.Pub.Store.Retain(u)
+	r.pub.Store.Retain(u)
 	key := leadingKeyFrame(u)
 	u.KeyFrames, u.AudioCuts = slices.Clone(u.KeyFrames[:min(1, len(u.KeyFrames))]), nil // only the first is used from here on
-	r.appendMedia(&live.Segment{Duration: dur, Init: init, Upload: u, KeyFrame: key, Start: m.start, Timed: m.timed, Parts: parts, Tags: r.sharedTags(r.Pub.viewerTags(s))}, now)
-	r.Pub.Env.Metrics.Delay.Observe(now.Sub(u.Done).Seconds())
+	r.appendMedia(&live.Segment{Duration: dur, Init: init, Upload: u, KeyFrame: key, Start: m.start, Timed: m.timed, Parts: parts, Tags: r.sharedTags(r.pub.viewerTags(s))}, now)
+	r.pub.Env.Metrics.Delay.Observe(now.Sub(u.Done).Seconds())
 	r.noteChange(now)
 	return true, true
 }
@@ -71,13 +71,13 @@ func (r Writer) Append(s *sequence.Step, media func() (*pushed.Upload, []live.Pa
 // the encoder never was part of the stream, and is not listed.
 func (r Writer) publishGap(s *sequence.Step, now time.Time) (listed, ok bool) {
 	switch {
-	case s.NewRun || len(r.Log) == 0 || r.NewWindow:
+	case s.NewRun || len(r.log) == 0 || r.newWindow:
 		r.unproven = r.unproven || s.NewRun
 		return false, true
 	case s.Reason == sequence.GapUnlisted: // its duration is unknown until the next segment's media time tells
 		r.unlistedLoss += s.Duration
 		return false, true
-	case !r.reserveNumbers(r.pieces(s.Duration, 1)+r.pieces(r.unlistedLoss, 0)+int(r.SkippedNumbers), now):
+	case !r.reserveNumbers(r.pieces(s.Duration, 1)+r.pieces(r.unlistedLoss, 0)+int(r.skippedNumbers), now):
 		return false, false
 	}
 	if r.unlistedLoss > 0 {
@@ -87,17 +87,17 @@ func (r Writer) publishGap(s *sequence.Step, now time.Time) (listed, ok bool) {
 	n, fits := r.gap(s.Duration, now)
 	if !fits { // too many gaps: the next segment begins a new timeline
 		r.unproven, r.timed = true, false
-		r.Date = r.Date.Add(s.Duration)
-		r.Pub.Env.Faults.Of("gap", r.Pub.Name).Warn(r.Pub.Log, "segment is missing, and too long to publish gaps for it: a discontinuity follows", "rendition", r.Name, "file", s.Path,
+		r.date = r.date.Add(s.Duration)
+		r.pub.Env.Faults.Of("gap", r.pub.Name).Warn(r.pub.Log, "segment is missing, and too long to publish gaps for it: a discontinuity follows", "rendition", r.Name, "file", s.Path,
 			"reason", s.Reason.String(), "duration", s.Duration)
 		return false, true
 	}
-	if x := r.Pub.viewerTags(s); x != s.Tags { // the gap may still change: no playlist lists it yet
-		r.Log[len(r.Log)-n].Tags = &playlist.SegmentTags{Marks: x.Marks}
+	if x := r.pub.viewerTags(s); x != s.Tags { // the gap may still change: no playlist lists it yet
+		r.log[len(r.log)-n].Tags = &playlist.SegmentTags{Marks: x.Marks}
 	}
-	r.Pub.Env.Metrics.Gaps.WithLabelValues(r.Pub.Name, s.Reason.String()).Add(float64(n))
-	r.Pub.Env.Faults.Of("gap", r.Pub.Name).Warn(r.Pub.Log, "segment is missing and published as a gap", "rendition", r.Name, "file", s.Path, "reason", s.Reason.String(),
-		"init", s.InitPath, "duration", s.Duration, "held", r.Pub.Rule.Hold)
+	r.pub.Env.Metrics.Gaps.WithLabelValues(r.pub.Name, s.Reason.String()).Add(float64(n))
+	r.pub.Env.Faults.Of("gap", r.pub.Name).Warn(r.pub.Log, "segment is missing and published as a gap", "rendition", r.Name, "file", s.Path, "reason", s.Reason.String(),
+		"init", s.InitPath, "duration", s.Duration, "held", r.pub.rule.Hold)
 	r.noteChange(now)
 	return true, true
 }
@@ -106,8 +106,8 @@ func (r Writer) publishGap(s *sequence.Step, now time.Time) (listed, ok bool) {
 func (r Writer) appendMedia(seg *live.Segment, now time.Time) {
 	r.appendSegment(seg, now)
 	r.measure(seg.Upload.Buffer.Size(), seg.KeyFrame.Length, seg.Duration, now)
-	r.Pub.Env.Metrics.Segments.WithLabelValues(r.Pub.Name).Inc()
-	r.Pub.Env.Metrics.PublishedAt(r.Pub.Name, now)
+	r.pub.Env.Metrics.Segments.WithLabelValues(r.pub.Name).Inc()
+	r.pub.Env.Metrics.PublishedAt(r.pub.Name, now)
 }
 
 // OpenSegment opens a segment whose upload is still arriving. As for whole segments, its beginning decides its
@@ -119,8 +119,8 @@ func (r Writer) OpenSegment(s *sequence.Step, first cmaf.Span, now time.Time) bo
 		return false
 	}
 	r.startWindow(now)
-	r.openSegment(&live.Segment{Epoch: r.Rule.Epoch, Init: init, Upload: s.Upload, Start: first.Start, Timed: true, Tags: r.sharedTags(r.Pub.viewerTags(s))}, s.Upload.Format.Extension(s.Upload.Path), now)
-	if r.justOpened = true; len(r.Unrecorded) > 0 { // gaps before it
+	r.openSegment(&live.Segment{Epoch: r.rule.Epoch, Init: init, Upload: s.Upload, Start: first.Start, Timed: true, Tags: r.sharedTags(r.pub.viewerTags(s))}, s.Upload.Format.Extension(s.Upload.Path), now)
+	if r.justOpened = true; len(r.unrecorded) > 0 { // gaps before it
 		r.commit(now)
 	}
 	return true
@@ -128,9 +128,9 @@ func (r Writer) OpenSegment(s *sequence.Step, first cmaf.Span, now time.Time) bo
 
 // openSegment gives seg the next number and date, and makes it the open segment with the parts that it has.
 func (r Writer) openSegment(seg *live.Segment, ext string, now time.Time) {
-	seg.Number, seg.Timeline, seg.Date, seg.Listed, seg.Name = r.Next, r.Timeline, r.Date, now, dvr.SegmentName(seg.Epoch, r.Next, ext)
+	seg.Number, seg.Timeline, seg.Date, seg.Listed, seg.Name = r.next, r.timeline, r.date, now, dvr.SegmentName(seg.Epoch, r.next, ext)
 	seg.Header = response.MediaHeader(response.ContentType(ext, r.HasVideo()), seg.Name)
-	r.Open, r.Parts, r.Last = seg, seg.Parts, now
+	r.open, r.parts, r.last = seg, seg.Parts, now
 	seg.Parts = nil
 }
 
@@ -143,22 +143,22 @@ func (r Writer) AppendParts(parts []live.Part, last bool, now time.Time) {
 		return
 	}
 	if len(parts) > 0 {
-		r.Parts, r.Last = append(r.Parts, parts...), now
+		r.parts, r.last = append(r.parts, parts...), now
 	}
 	// Where a new window begins with this segment, playlists show the old one until the segment is complete: a playlist
 	// without segments is none. A new init segment gets its preload hint before there is a part.
-	if r.From < len(r.Log) && (len(parts) > 0 || first && r.Live.Latest().LastInit() != r.Open.Init) {
+	if r.from < len(r.log) && (len(parts) > 0 || first && r.View.Live.Latest().LastInit() != r.open.Init) {
 		r.publishVersion()
 	}
 }
 
 // complete publishes the open segment with its last parts.
 func (r Writer) complete(last []live.Part, now time.Time) {
-	open, u, parts := r.Open, r.Open.Upload, append(r.Parts, last...)
+	open, u, parts := r.open, r.open.Upload, append(r.parts, last...)
 	r.updateFrameRate(u.FrameRate)
 	key := leadingKeyFrame(u)
 	u.KeyFrames, u.AudioCuts = u.KeyFrames[:min(1, len(u.KeyFrames)):min(1, len(u.KeyFrames))], nil
-	r.Open, r.Parts = nil, nil
+	r.open, r.parts = nil, nil
 	r.appendMedia(&live.Segment{Epoch: open.Epoch, Duration: live.Total(parts), Init: open.Init, Upload: u, KeyFrame: key, Start: open.Start, Timed: open.Timed, Parts: parts, Tags: open.Tags}, now)
 	r.commit(now)
 }
@@ -174,9 +174,9 @@ func (r Writer) CloseSegment(now time.Time) {
 
 // End completes the open segment, and gives the playlist EXT-X-ENDLIST. An encoder that goes on begins another stream.
 func (r Writer) End(now time.Time) {
-	r.Pub.Batch(now, func() {
+	r.pub.Batch(now, func() {
 		r.CloseSegment(now)
-		r.Ended, r.NewWindow, r.changed = true, true, true
+		r.ended, r.newWindow, r.changed = true, true, true
 	}, r.Rendition)
 }
 
@@ -216,10 +216,10 @@ func (pub *Publication) Batch(now time.Time, change func(), renditions ...*Rendi
 // not, it has them reserved on disk, which takes long only if the disk has not responded for
 // seconds.
 func (r Writer) reserveNumbers(n int, now time.Time) bool {
-	if !r.Pub.Recorded || r.Next+uint64(n) <= r.Numbers.Ceiling(now) {
+	if !r.pub.Recorded || r.next+uint64(n) <= r.numbers.Ceiling(now) {
 		return true
 	}
-	if want := r.Next + uint64(n); want > r.requestedUntil || now.Sub(r.requestedAt) > time.Second {
+	if want := r.next + uint64(n); want > r.requestedUntil || now.Sub(r.requestedAt) > time.Second {
 		r.requestedUntil, r.requestedAt = want, now
 		r.record(n, now)
 	}

@@ -24,7 +24,7 @@ func (ro paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	own, removed := ro.standing(now), g.Leader
 	removed.State = pair.Removed // the report may be older than the removal
 	switch {
-	case pub.Closed || pub.Sealed:
+	case pub.Status().Closed || pub.Status().Sealed:
 		return nil, pair.Conflict("the channel is closed")
 	case g.Removed && ro.in.State() != ingest.StateRemoved && (!ro.opts.Adopted || own.Next > 0) && !removed.Means(&own, g.Skew):
 		return nil, pair.Conflict("another channel has the name of the removed one")
@@ -40,19 +40,18 @@ func (ro paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 	ro.compareSettings(g.Settings)
 	ro.session, ro.deep = rand.Text(), pub.Recorded && disk == recording.StateOK && pub.Config.DVR > 0
 	h := &pair.Holding{Session: ro.session, Settings: ro.settings(), Depth: pub.Config.Window + pub.Config.Retention, Batch: ro.opts.Memory / 32,
-		Watched: now.Before(ro.watchedUntil), Idle: now.Sub(pub.Renditions.Latest()), Renditions: map[string]pair.RenditionHolding{}}
-	if pub.Rule != nil {
-		h.Target, h.TargetChosen = pub.Rule.Target, pub.Rule.Chosen
-	}
+		Watched: now.Before(ro.watchedUntil), Idle: now.Sub(pub.Renditions().Latest()), Renditions: map[string]pair.RenditionHolding{}}
+	h.Target, h.TargetChosen = pub.Rule().Target, pub.Rule().Chosen
 	if ro.deep {
 		h.Depth = max(h.Depth, pub.Config.DVR)
 	}
-	for _, d := range pub.Ranges.State().List {
+	for _, d := range pub.Status().Ranges.State().List {
 		if ro.split && !d.Pushed {
 			h.Ranges = append(h.Ranges, d.Range)
 		}
 	}
-	for _, r := range pub.Renditions {
+	for _, r := range pub.Renditions() {
+		r := r.Status()
 		x := r.Whole().Holding()
 		x.Next, x.Open, x.Timeline, x.Ends = r.BehindLast(), r.Open != nil, r.Timeline, r.Ends()
 		if x.Open { // it may still be completed
@@ -68,7 +67,7 @@ func (ro paired) Hold(g *pair.Greeting) (*pair.Holding, error) {
 
 // checkSession returns an error if the update is not of the session that the channel follows.
 func (ro *Role) checkSession(u *pair.Update) error {
-	if ro.pub.Closed || ro.pub.Sealed || ro.Leading || u.Session == "" || u.Session != ro.session {
+	if ro.pub.Status().Closed || ro.pub.Status().Sealed || ro.Leading || u.Session == "" || u.Session != ro.session {
 		return pair.Conflict("the session is over")
 	}
 	return nil

@@ -58,14 +58,14 @@ func (ro paired) Begin(h *pair.Holding) (pair.Session, error) {
 	now := time.Now()
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
-	if !ro.Leading || ro.pub.Closed {
+	if !ro.Leading || ro.pub.Status().Closed {
 		return nil, pair.ErrFollows
 	}
 	if ro.newcomer > 0 && ro.passNumbers(h) {
 		return nil, pair.Conflict("the follower's recording has higher numbers")
 	}
 	ro.compareSettings(h.Settings)
-	if ro.newcomer >= 0 && ro.pub.Rule != nil && h.Target <= sequence.MaxRaised && !ro.pub.Rule.Chosen.After(h.TargetChosen) {
+	if ro.newcomer >= 0 && h.Target <= sequence.MaxRaised && !ro.pub.Rule().Chosen.After(h.TargetChosen) {
 		ro.pub.RaiseTarget(h.Target, "the other origin has raised it while the two were apart")
 	}
 	for _, d := range h.Ranges {
@@ -85,10 +85,10 @@ func (ro paired) Begin(h *pair.Holding) (pair.Session, error) {
 // follower would drop all its segments that have higher numbers than the leader's.
 func (ro *Role) passNumbers(h *pair.Holding) (below bool) {
 	f := pair.Floor{NewWindow: true, Next: map[string]uint64{}}
-	for _, r := range ro.pub.Renditions {
+	for _, r := range ro.pub.Renditions() {
 		theirs := h.Renditions[r.Name]
 		f.Next[r.Name], f.Timeline = theirs.Behind(), max(f.Timeline, theirs.Timeline)
-		below = below || !r.Gone && r.ListedFrom() < theirs.Next
+		below = below || !r.Status().Gone && r.Status().ListedFrom < theirs.Next
 	}
 	if sw := ro.switcher; below && sw.Floor == nil {
 		sw.Floor, sw.OnAir = &f, nil
@@ -129,40 +129,40 @@ func (s *session) collect() (*pair.Update, error) {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
 	pub, handsOver := ro.pub, !ro.handsOverBy.IsZero()
-	if ro.sending != s || pub.Closed {
+	if ro.sending != s || pub.Status().Closed {
 		return nil, pair.ErrFollows
 	}
 	s.serial = ro.gate.Send()
 	u := &pair.Update{Current: true, Outrun: ro.outrun}
 	if s.state != ro.in.Revision()+1 {
-		s.state, u.Channel = ro.in.Revision()+1, &pair.ChannelUpdate{ChannelState: ro.switcher.Snapshot(), Names: pub.Epoch, Floor: ro.switcher.Floor, AirFor: now.Sub(ro.switcher.Since)}
-		if u.Channel.Preambles = nil; pub.Rule != nil {
-			u.Channel.Names, u.Channel.Block = pub.Rule.Epoch, pub.Rule.Block
+		s.state, u.Channel = ro.in.Revision()+1, &pair.ChannelUpdate{ChannelState: ro.switcher.Snapshot(), Names: pub.Status().Epoch, Floor: ro.switcher.Floor, AirFor: now.Sub(ro.switcher.Since)}
+		if u.Channel.Preambles = nil; pub.Rule().Target > 0 {
+			u.Channel.Names, u.Channel.Block = pub.Rule().Epoch, pub.Rule().Block
 		}
 	}
-	if s.ranges != pub.RangesRevision+1 {
-		s.ranges, u.Ranges = pub.RangesRevision+1, new(pub.Ranges.State())
+	if s.ranges != pub.Status().RangesRevision+1 {
+		s.ranges, u.Ranges = pub.Status().RangesRevision+1, new(pub.Status().Ranges.State())
 	}
 	if m := pub.View.Newest(); m != s.multivariant {
 		s.multivariant, u.Multivariant = m, m
 	}
-	in := pair.Reading{Update: u, Budget: min(s.holding.Batch, pair.MaxBytes) / int64(max(1, len(pub.Renditions))), Load: s.load, Now: now}
-	for _, r := range pub.Renditions {
+	in := pair.Reading{Update: u, Budget: min(s.holding.Batch, pair.MaxBytes) / int64(max(1, len(pub.Renditions()))), Load: s.load, Now: now}
+	for _, r := range pub.Renditions() {
 		if !handsOver && s.awaitsVideo(r, now) {
 			u.Joining = true
 			continue
 		}
-		cur := s.cursor(r)
+		cur, is := s.cursor(r), r.Status()
 		u.Skips = handsOver && cur.Hurry(r.Whole()) || u.Skips
 		x, more := cur.Advance(r.Whole(), in)
 		if u.Joining = u.Joining || cur.Joining(); x == nil {
 			continue
 		}
-		if x.Name = r.Name; cur.state != r.Revision+1 || len(x.Segments) > 0 {
-			cur.state, x.State = r.Revision+1, &pair.RenditionState{RenditionState: r.Snapshot(recording.Reservation{}), Format: r.Format, Language: r.Language, NewWindow: r.NewWindow}
+		if x.Name = r.Name; cur.state != is.Revision+1 || len(x.Segments) > 0 {
+			cur.state, x.State = is.Revision+1, &pair.RenditionState{RenditionState: r.Snapshot(recording.Reservation{}), Format: is.Format, Language: r.Language, NewWindow: is.NewWindow}
 		}
 		if u.Current = u.Current && !more; !more && x.State != nil {
-			x.State.Next = r.Next
+			x.State.Next = is.Next
 		}
 		u.Renditions = append(u.Renditions, *x)
 	}

@@ -186,7 +186,7 @@ func (ro *Role) Channel() pair.Channel { return paired{ro} }
 func (ro paired) Behind() bool {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
-	counting := ro.countsUp() && time.Since(ro.pub.Renditions.Latest()) < 3*ro.pub.TargetDuration() // without segments it would never end
+	counting := ro.countsUp() && time.Since(ro.pub.Renditions().Latest()) < 3*ro.pub.TargetDuration() // without segments it would never end
 	return ro.Lags.Load() || ro.split || !ro.watchedUntil.IsZero() || counting
 }
 
@@ -201,8 +201,8 @@ func (ro *Role) standing(now time.Time) pair.Standing {
 	pub, sw := ro.pub, ro.switcher
 	s := pair.Standing{
 		Leads: ro.Leading, HandsOver: !ro.handsOverBy.IsZero(), Took: ro.took, Current: ro.current, Withdrawn: pub.View.Withdrawn(),
-		Next: pub.Renditions.Next(), Timeline: pub.Lines.Latest.Number, Audience: ro.viewers(now),
-		Forked: ro.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.Since, Stored: ro.in.Stored, StateAt: ro.in.StateAt, Pinned: sw.Air.Pinned, PinnedAt: sw.Air.PinnedAt, Encoders: ro.switcher.LocalEncoders(now),
+		Next: pub.Renditions().Next(), Timeline: pub.Status().Lines.Latest.Number, Audience: ro.viewers(now),
+		Forked: ro.forked(), Outrun: ro.outrun, Session: ro.session, Since: pub.Status().Since, Stored: ro.in.Stored, StateAt: ro.in.StateAt, Pinned: sw.Air.Pinned, PinnedAt: sw.Air.PinnedAt, Encoders: ro.switcher.LocalEncoders(now),
 	}
 	s.PinnedAge, s.StateAge = sw.TookPin.Age(s.PinnedAt, now), ro.in.TookState.Age(s.StateAt, now)
 	s.CountsUp = ro.countsUp()
@@ -240,7 +240,7 @@ func (ro paired) Hear(n pair.News) pair.Verdict {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
 	peer := n.Peer
-	if ro.pub.Closed || ro.pub.Sealed {
+	if ro.pub.Status().Closed || ro.pub.Status().Sealed {
 		return pair.Stay
 	}
 	if peer == nil {
@@ -351,17 +351,18 @@ func (ro *Role) lead(why pair.Reason, now time.Time) {
 // raiseFloor notes which numbers the former leader may have used, before this origin leads.
 func (ro *Role) raiseFloor(now time.Time) {
 	pub := ro.pub
-	missed := ro.peerNext - min(ro.peerNext, pub.Renditions.Next())
-	f := pair.Floor{Timeline: pub.Lines.Latest.Number, Next: map[string]uint64{}}
+	missed := ro.peerNext - min(ro.peerNext, pub.Renditions().Next())
+	f := pair.Floor{Timeline: pub.Status().Lines.Latest.Number, Next: map[string]uint64{}}
 	if missed > 0 {
 		f.Timeline, f.NewWindow = max(f.Timeline, ro.peerTimeline), missed > maxMissed || ro.peerTimeline > f.Timeline
 	}
-	for _, r := range pub.Renditions {
+	for _, r := range pub.Renditions() {
+		r := r.Status()
 		if missed > 0 {
 			f.Next[r.Name] = ro.peerNext + 1 // it may have begun another segment since its report
 		}
 		if r.Restored && !ro.current { // it may have led since this origin stopped
-			f.Next[r.Name] = max(f.Next[r.Name], r.Next+r.SkippedNumbers, r.Numbers.Durable.Ceiling(now))
+			f.Next[r.Name] = max(f.Next[r.Name], r.Next+r.SkippedNumbers, r.Ceiling(now))
 		}
 		if f.Next[r.Name] > r.BehindLast()+maxMissed {
 			ro.noteHole(now)
@@ -389,7 +390,7 @@ func (ro *Role) yield(took bool, now time.Time) {
 	pub := ro.pub
 	if ro.split = took || ro.handsOverBy.IsZero() || ro.peerCountsUp; ro.split {
 		ro.updatedAt = now // no update could come during the split
-		if (ro.viewers(now) > 0 || ro.mayBeWatched(now)) && (!pub.Borrowed || ro.unshared) {
+		if (ro.viewers(now) > 0 || ro.mayBeWatched(now)) && (!pub.Status().Borrowed || ro.unshared) {
 			ro.watchedUntil = ro.joinsBy(now)
 			ro.switcher.BeginFork()
 		} else {

@@ -23,22 +23,24 @@ func (ro *Role) joinsBy(now time.Time) time.Time {
 
 // forked reports whether the channel still lists segments of a split that the other origin does not have.
 func (ro *Role) forked() bool {
-	return slices.ContainsFunc(ro.pub.Renditions, func(r *packager.Rendition) bool { return r.Settled > r.ListedFrom() })
+	return slices.ContainsFunc(ro.pub.Renditions(), func(r *packager.Rendition) bool { return r.Status().Settled > r.Status().ListedFrom })
 }
 
 // countsUp reports whether the channel has lost a split, and its discontinuity numbers are still below the winner's.
 func (ro *Role) countsUp() bool {
-	lost := !ro.watchedUntil.IsZero() || slices.ContainsFunc(ro.pub.Renditions, func(r *packager.Rendition) bool { return r.Settled > 0 })
-	return lost && !ro.Leading && ro.pub.Renditions.Timeline() < ro.pub.Lines.Latest.Number
+	lost, timeline := !ro.watchedUntil.IsZero(), uint64(0)
+	for _, r := range ro.pub.Renditions() {
+		lost, timeline = lost || r.Status().Settled > 0, max(timeline, r.Status().Timeline)
+	}
+	return lost && !ro.Leading && timeline < ro.pub.Status().Lines.Latest.Number
 }
 
 // spareFork lets the follower keep the segments that its viewers have seen during a split.
 func (s *session) spareFork() {
 	pub, sw := s.ro.pub, s.ro.switcher
-	w := pair.Winner{Timeline: pub.Lines.Latest.Number, Pace: sw.OnAir.Pace(s.opened), Unseen: unseenSince(pub.Renditions, s.opened.Add(-s.holding.Idle))}
-	for _, r := range pub.Renditions {
-		w.Part = r.Rule.Part
-		w.Renditions = append(w.Renditions, pair.Position{Name: r.Name, Log: r.Whole(), Cursor: s.cursor(r).Cursor, Next: r.Next, Date: r.Date, Average: r.AverageDuration()})
+	w := pair.Winner{Timeline: pub.Status().Lines.Latest.Number, Pace: sw.OnAir.Pace(s.opened), Part: pub.Rule().Part, Unseen: unseenSince(pub.Renditions(), s.opened.Add(-s.holding.Idle))}
+	for _, r := range pub.Renditions() {
+		w.Renditions = append(w.Renditions, pair.Position{Name: r.Name, Log: r.Whole(), Cursor: s.cursor(r).Cursor, Next: r.Status().Next, Date: r.Status().Date, Average: r.AverageDuration()})
 	}
 	var floor *pair.Floor
 	if floor, s.bridge = w.PlanJoin(s.holding); floor != nil {
@@ -53,12 +55,12 @@ func unseenSince(all packager.Renditions, seen time.Time) time.Time {
 	if all.Alive() == 0 {
 		return time.Time{}
 	}
-	lead := all.Lead()
+	lead := all.Lead().Status()
 	at, begins := lead.Ends().Add(seen.Sub(lead.Last)+failover.Settle), lead.Date
 	if next := begins.Add(lead.AverageDuration()); !next.After(at) {
 		begins = next
 	}
-	for _, s := range slices.Backward(lead.Log[lead.From:]) {
+	for _, s := range slices.Backward(lead.Window) {
 		if begins.After(at) {
 			begins = s.Date
 		}
@@ -70,14 +72,14 @@ func unseenSince(all packager.Renditions, seen time.Time) time.Time {
 // video have joined: see [splice.AudioTrails].
 func (s *session) awaitsVideo(r *packager.Rendition, now time.Time) bool {
 	pub := s.ro.pub
-	return s.cursor(r).Joining() && pub.Rule.Part > 0 && !r.HasVideo() && slices.ContainsFunc(pub.Renditions, func(x *packager.Rendition) bool {
-		delivers := x.HasVideo() && r.Last.Sub(x.Last) < r.TargetDuration()
+	return s.cursor(r).Joining() && pub.Rule().Part > 0 && !r.HasVideo() && slices.ContainsFunc(pub.Renditions(), func(x *packager.Rendition) bool {
+		delivers := x.HasVideo() && r.Status().Last.Sub(x.Status().Last) < r.TargetDuration()
 		return delivers && (s.cursor(x).Joining() || now.Sub(s.cursor(x).Joined()) < splice.AudioTrails)
 	})
 }
 
 // losesParts reports whether an update would take back parts that this origin has listed.
 func losesParts(pub *packager.Publication, x pair.RenditionUpdate) bool {
-	r := pub.Renditions.Named(x.Name)
-	return r != nil && r.Open != nil && !x.Join && x.Rewind == nil && x.Parts(r.Open.Number) < len(r.Parts)
+	r := pub.Renditions().Named(x.Name)
+	return r != nil && r.Status().Open != nil && !x.Join && x.Rewind == nil && x.Parts(r.Status().Open.Number) < len(r.Status().Parts)
 }

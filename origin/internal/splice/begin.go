@@ -18,10 +18,10 @@ import (
 // begin decides where the source continues the channel. It reports false if the source has nothing new yet.
 func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	pub, in := sw.Pub, sp.from.In.Pub
-	if pub.Rule == nil {
-		pub.Start(in.Rule.Target, now)
+	if pub.Rule().Target == 0 {
+		pub.Start(in.Rule().Target, now)
 	}
-	sp.former = pub.Rule.Epoch
+	sp.former = pub.Rule().Epoch
 	if t := sw.In.Tenure(); t != nil && t.Floor != nil { // the first encoder of a tenure
 		next, floor := pub.Succeed(t, now)
 		sw.Floor = sw.Floor.Raised(floor)
@@ -35,12 +35,12 @@ func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 	// If the encoder freezes between two renditions, one gets a gap with a discontinuity, which stops hls.js. So where
 	// another encoder could go on, the splice waits for all. A failover takes less than two target durations.
 	backs := func(e failover.Encoder) bool { return e.Health == failover.Healthy && e.Name != sp.from.name }
-	if first == nil || pub.Lines.Opened && now.Sub(began) < 2*pub.TargetDuration() && !reached(in.Renditions, first) && slices.ContainsFunc(sw.encoders(now), backs) {
+	if first == nil || pub.Status().Lines.Opened && now.Sub(began) < 2*pub.TargetDuration() && !reached(in.Renditions(), first) && slices.ContainsFunc(sw.encoders(now), backs) {
 		return false
 	}
-	f, elapsed := cmp.Or(sw.Floor, &pair.Floor{}), began.Sub(pub.Renditions.Latest().Add(sw.Air.Ahead))
-	continues := pub.Lines.Opened || sw.Floor != nil
-	restarted := pub.Renditions.Stopped() || slices.ContainsFunc(pub.Renditions, func(r *packager.Rendition) bool { return r.Restored })
+	f, elapsed := cmp.Or(sw.Floor, &pair.Floor{}), began.Sub(pub.Renditions().Latest().Add(sw.Air.Ahead))
+	continues := pub.Status().Lines.Opened || sw.Floor != nil
+	restarted := pub.Renditions().Stopped() || slices.ContainsFunc(pub.Renditions(), func(r *packager.Rendition) bool { return r.Status().Restored })
 	pub.Cut(f, func() timeline.Line {
 		if sp.line = first.Timeline; continues {
 			sp.align(pub, f, first, elapsed, began)
@@ -60,17 +60,18 @@ func (sw *Switcher) begin(sp *Splice, now time.Time) bool {
 // encoders can make the same silence. Audio that has not begun the newest timeline yet follows its video.
 func (sp *Splice) findTwin(pub *packager.Publication) bool {
 	var ours, theirs *live.Segment
-	for _, r := range pub.Renditions {
-		trails := r.Timeline < pub.Lines.Latest.Number && !r.HasVideo() && pub.Renditions.Lead().HasVideo()
-		if r.Gone || len(r.Log) == r.From || r.Format == pushed.WebVTT || trails {
+	for _, r := range pub.Renditions() {
+		r := r.Status()
+		trails := r.Timeline < pub.Status().Lines.Latest.Number && !r.HasVideo() && pub.Renditions().Lead().HasVideo()
+		if r.Gone || len(r.Window) == 0 || r.Format == pushed.WebVTT || trails {
 			continue
 		}
-		from := sp.from.In.Pub.Renditions.Named(r.Name)
+		from := sp.from.In.Pub.Renditions().Named(r.Name)
 		if from == nil || r.NewWindow || r.SkippedNumbers > 0 {
 			return false
 		}
 		other := theirs // of the rendition before
-		if ours, theirs = sameSegment(r, from); ours == nil || ours.Timeline != pub.Lines.Latest.Number || other != nil && other.Timeline != theirs.Timeline {
+		if ours, theirs = sameSegment(r, from.Status()); ours == nil || ours.Timeline != pub.Status().Lines.Latest.Number || other != nil && other.Timeline != theirs.Timeline {
 			return false
 		}
 	}
@@ -82,24 +83,29 @@ func (sp *Splice) findTwin(pub *packager.Publication) bool {
 }
 
 // sameSegment returns the newest segment that the rendition shares with a source's, as [live.Tail.Match] does.
-func sameSegment(r *packager.Rendition, from *packager.Rendition) (ours, theirs *live.Segment) {
-	listed := live.Tail{Whole: r.Log[max(r.From, len(r.Log)-packager.MaxOutOfStep):], Open: r.Open, Parts: r.Parts}
+func sameSegment(r, from packager.RenditionStatus) (ours, theirs *live.Segment) {
+	listed := live.Tail{Whole: r.Window[max(0, len(r.Window)-packager.MaxOutOfStep):], Open: r.Open, Parts: r.Parts}
 	return listed.Match(live.Tail{Whole: from.Log, Open: from.Open, Parts: from.Parts}, r.TargetDuration())
 }
 
 // resumes reports whether the source's encoder has gone on while the origin restarted, by the rules that hold for one
 // without a name. Its segments then continue the timeline, after gaps for what the origin has missed.
 func (sp *Splice) resumes(pub *packager.Publication) (found bool) {
-	for _, r := range pub.Renditions {
-		if r.Gone || len(r.Log) == r.From || r.Format == pushed.WebVTT {
+	for _, r := range pub.Renditions() {
+		r := r.Status()
+		if r.Gone || len(r.Window) == 0 || r.Format == pushed.WebVTT {
 			continue
 		}
-		from := sp.from.In.Pub.Renditions.Named(r.Name)
-		if from == nil || !r.Restored || r.Timeline != pub.Lines.Latest.Number || len(from.Log) == 0 || from.Log[0].Upload == nil {
+		from := sp.from.In.Pub.Renditions().Named(r.Name)
+		if from == nil || !r.Restored || r.Timeline != pub.Status().Lines.Latest.Number {
 			return false
 		}
-		s := from.Log[0]
-		lost, continues := r.LossBefore(s, from.Tracks)
+		theirs := from.Status()
+		if len(theirs.Log) == 0 || theirs.Log[0].Upload == nil {
+			return false
+		}
+		s := theirs.Log[0]
+		lost, continues := r.LossBefore(s, theirs.Tracks)
 		if !continues || r.SkippedNumbers > 0 && lost <= pushed.Continuity || found && s.Timeline != sp.line {
 			return false
 		}
@@ -115,15 +121,15 @@ func (sp *Splice) resumes(pub *packager.Publication) (found bool) {
 // began. So viewers miss nothing, and see less than a segment twice. Each repetition leaves them further
 // behind, until a later segment can be chosen to make up for it. Only this origin's clock is used.
 func (sp *Splice) firstSegment(pub *packager.Publication, ahead time.Duration) (first *live.Segment, began time.Time) {
-	lead, target := sp.from.In.Pub.Renditions.Lead(), pub.TargetDuration()
-	seen := pub.Renditions.Latest().Add(failover.Settle) // an encoder that stops sends its last media early
+	lead, target := sp.from.In.Pub.Renditions().Lead().Status(), pub.TargetDuration()
+	seen := pub.Renditions().Latest().Add(failover.Settle) // an encoder that stops sends its last media early
 	since := seen.Add(max(0, min(ahead-target/2, target-2*failover.Settle)))
 	// An encoder that catches up delivers old segments late: each ended before the next one began.
-	at := sp.from.In.Input(lead).OpenedAt()
+	at := sp.from.In.Input(lead.Rendition).OpenedAt()
 	if len(lead.Parts) > 0 && seen.Sub(at) < target { // the splice cannot wait for the next: hls.js times out after 0.8 target durations
 		first, began = lead.Open, at
 	}
-	for _, s := range slices.Backward(lead.Log[lead.From:]) {
+	for _, s := range slices.Backward(lead.Window) {
 		if s.Listed.Before(at) {
 			at = s.Listed
 		}
@@ -139,7 +145,8 @@ func (sp *Splice) firstSegment(pub *packager.Publication, ahead time.Duration) (
 
 // reached reports whether all that deliver video or audio have begun their segment beside s, by media time.
 func reached(all packager.Renditions, s *live.Segment) bool {
-	return !s.Timed || !slices.ContainsFunc(all, func(r *packager.Rendition) bool {
+	return !s.Timed || !slices.ContainsFunc(all, func(x *packager.Rendition) bool {
+		r := x.Status()
 		if r.Gone || r.Ended || len(r.Log) == 0 || r.Format == pushed.WebVTT {
 			return false
 		}
@@ -154,22 +161,22 @@ func reached(all packager.Renditions, s *live.Segment) bool {
 // align chooses the timeline and the date with which all renditions go on at the source's segment first, which began
 // elapsed after the channel's last media.
 func (sp *Splice) align(pub *packager.Publication, f *pair.Floor, first *live.Segment, elapsed time.Duration, began time.Time) {
-	date := timeline.Seam{Ends: latestEnd(pub.Renditions), Elapsed: elapsed, Own: first.Date, Began: began}.Date()
+	date := timeline.Seam{Ends: latestEnd(pub.Renditions()), Elapsed: elapsed, Own: first.Date, Began: began}.Date()
 	if off := first.Date.Sub(date); off.Abs() > timeline.ClocksAgree {
 		pub.Env.Faults.Of("clocks", pub.Name).Warn(sp.from.In.Pub.Log, "the encoder's dates differ from the channel's, which continue: run NTP on encoders and origins", "by", off.Round(time.Second))
 	}
 	if f.Date.After(date) && f.Date.Sub(date) < timeline.ClocksAgree {
 		date = f.Date
 	}
-	lead := sp.from.In.Pub.Renditions.Lead()
-	sp.first, sp.begins, sp.shift, sp.run = first, date, date.Sub(first.Date), live.AfterFormerRuns(first, lead.Log[lead.From:], lead.Format)
-	for _, r := range sp.from.In.Pub.Renditions {
-		if s, _ := live.Beside(sp.first, sp.run, r.Log[r.From:], r.Format, r.TargetDuration()); s != nil {
+	lead := sp.from.In.Pub.Renditions().Lead().Status()
+	sp.first, sp.begins, sp.shift, sp.run = first, date, date.Sub(first.Date), live.AfterFormerRuns(first, lead.Window, lead.Format)
+	for _, r := range sp.from.In.Pub.Renditions() {
+		if s, _ := live.Beside(sp.first, sp.run, r.Status().Window, r.Status().Format, r.TargetDuration()); s != nil {
 			sp.line = max(sp.line, s.Timeline)
 		}
 	}
-	if sp.base, sp.lines = sp.line, pub.Lines.Latest.Number+1-sp.line; f.NewWindow {
-		sp.lines = max(pub.Lines.Latest.Number, f.Timeline) + 1 - sp.line
+	if sp.base, sp.lines = sp.line, pub.Status().Lines.Latest.Number+1-sp.line; f.NewWindow {
+		sp.lines = max(pub.Status().Lines.Latest.Number, f.Timeline) + 1 - sp.line
 	}
 }
 
@@ -180,9 +187,9 @@ func (sp *Splice) route(pub *packager.Publication, substitutes bool) {
 	routed := func(r *packager.Rendition) bool {
 		return slices.ContainsFunc(sp.tracks, func(t *track) bool { return t.to == r })
 	}
-	for _, from := range in.Renditions {
-		to := pub.Renditions.Named(from.Name)
-		if to == nil && len(from.Log) > 0 && len(pub.Renditions) < uploads.MaxRenditions {
+	for _, from := range in.Renditions() {
+		to := pub.Renditions().Named(from.Name)
+		if to == nil && len(from.Status().Log) > 0 && len(pub.Renditions()) < uploads.MaxRenditions {
 			to = pub.Add(from.Name, from.Path)
 		}
 		if to != nil && !routed(to) {
@@ -194,11 +201,11 @@ func (sp *Splice) route(pub *packager.Publication, substitutes bool) {
 		sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.from.Name != t.to.Name && !t.owns })
 		return
 	}
-	for _, to := range pub.Renditions {
-		if to.Gone || routed(to) || in.View.Multivariant() == nil { // the source may still be about to begin it
+	for _, to := range pub.Renditions() {
+		if to.Status().Gone || routed(to) || in.View.Multivariant() == nil { // the source may still be about to begin it
 			continue
 		}
-		if from := mostLike(in.Renditions, to); from != nil {
+		if from := mostLike(in.Renditions(), to.Status()); from != nil {
 			sp.connect(from, to)
 		}
 	}
@@ -206,13 +213,13 @@ func (sp *Splice) route(pub *packager.Publication, substitutes bool) {
 
 // mostLike returns the rendition that players of r can continue with, and whose video is nearest in size; nil:
 // there is none.
-func mostLike(all packager.Renditions, r *packager.Rendition) (best *packager.Rendition) {
+func mostLike(all packager.Renditions, r packager.RenditionStatus) (best *packager.Rendition) {
 	distance := func(x *packager.Rendition) int {
-		d := pushed.Height(x.Tracks) - pushed.Height(r.Tracks)
+		d := pushed.Height(x.Status().Tracks) - pushed.Height(r.Tracks)
 		return max(d, -d)
 	}
 	for _, x := range all {
-		if !x.Gone && len(x.Log) > 0 && x.Format == r.Format && r.Format != pushed.WebVTT && slices.Equal(pushed.BareCodecs(x.Tracks), pushed.BareCodecs(r.Tracks)) && (best == nil || distance(x) < distance(best)) {
+		if its := x.Status(); !its.Gone && len(its.Log) > 0 && its.Format == r.Format && r.Format != pushed.WebVTT && slices.Equal(pushed.BareCodecs(its.Tracks), pushed.BareCodecs(r.Tracks)) && (best == nil || distance(x) < distance(best)) {
 			best = x
 		}
 	}
@@ -222,12 +229,12 @@ func mostLike(all packager.Renditions, r *packager.Rendition) (best *packager.Re
 // connect adds a track.
 func (sp *Splice) connect(from, to *packager.Rendition) {
 	t := &track{from: from, to: to, shift: sp.shift}
-	s, off := live.Beside(sp.first, sp.run, from.Log[from.From:], from.Format, from.TargetDuration())
+	s, off := live.Beside(sp.first, sp.run, from.Status().Window, from.Status().Format, from.TargetDuration())
 	if s != nil && sp.line == sp.base && (off.Abs() > pushed.Continuity || s.Timeline != sp.base) {
 		t.adrift, t.line, t.shift = true, s.Timeline, sp.shift-off
 	}
 	if sp.twin && sp.line == sp.base {
-		if ours, theirs := sameSegment(to, from); ours != nil && ours.Timeline == sp.base+sp.lines {
+		if ours, theirs := sameSegment(to.Status(), from.Status()); ours != nil && ours.Timeline == sp.base+sp.lines {
 			t.line, t.shift = theirs.Timeline, ours.Date.Sub(theirs.Date)
 			t.adrift = (t.shift - sp.shift).Abs() > pushed.Continuity
 		}
@@ -238,7 +245,7 @@ func (sp *Splice) connect(from, to *packager.Rendition) {
 // latestEnd returns the latest date at which the whole segments of a live rendition end; zero: none has any.
 func latestEnd(all packager.Renditions) (date time.Time) {
 	for _, r := range all {
-		if r.Placed && !r.Gone && r.Date.After(date) {
+		if r := r.Status(); r.Placed && !r.Gone && r.Date.After(date) {
 			date = r.Date
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"weir/internal/web"
 	"weir/origin/internal/failover"
 	"weir/origin/internal/ingest"
+	"weir/origin/internal/live"
 	"weir/origin/internal/packager"
 	"weir/origin/internal/preamble"
 	"weir/origin/internal/pushed"
@@ -101,8 +102,8 @@ func (sw *Switcher) TickSources(now time.Time, short bool) {
 		}
 		s.seed(now)
 		sw.keepPreamble(s)
-		if s.In.Advisor.FailedToStart && sw.Pub.First.IsZero() {
-			sw.Pub.Env.Metrics.PublishedAt(sw.Pub.Name, sw.Pub.Since) // so that the alert on stalled channels sees it
+		if s.In.Advisor.FailedToStart && sw.Pub.Status().First.IsZero() {
+			sw.Pub.Env.Metrics.PublishedAt(sw.Pub.Name, sw.Pub.Status().Since) // so that the alert on stalled channels sees it
 		}
 		return s.channel.Maintain(now, short)
 	})
@@ -152,20 +153,18 @@ const DefaultSilent = 30 * time.Second
 func (sw *Switcher) watch(s *Source, now time.Time) {
 	in := s.In.Pub
 	sw.In.NotePush(s.In.LastPush)
-	if in.Rule != nil {
-		s.versions = in.Rule.Versions
-	}
-	if sw.Pub.Rule != nil && s.In != sw.In {
+	s.versions = in.Rule().Versions
+	if sw.Pub.Rule().Target > 0 && s.In != sw.In {
 		s.usual = s.In.FollowParent()
 		in.Env.Metrics.ShowGaps(sw.Pub.Env.Metrics, sw.OnAir != nil && sw.OnAir.from == s)
 	}
-	sw.audio = sw.audio || haveAudio(sw.Pub.Renditions)
-	facts := s.health(sw.Pub.Renditions, sw.audio)
+	sw.audio = sw.audio || haveAudio(sw.Pub.Renditions())
+	facts := s.health(sw.Pub.Renditions(), sw.audio)
 	if !s.monitor.Observe(&facts, cmp.Or(sw.Pub.Env.Config(sw.Pub.Name).Silent, DefaultSilent), now) || facts.Newest.IsZero() {
 		return
 	}
 	if e := s.monitor.Encoder(s.name, now); e.Health == failover.Healthy {
-		s.ladder = ladder(in.Renditions)
+		s.ladder = ladder(in.Renditions())
 		sw.Pub.Env.Faults.Of("healthy "+s.name, sw.Pub.Name).Info(s.In.Pub.Log, "encoder is healthy")
 	} else {
 		sw.Pub.Env.Faults.Of("unhealthy "+s.name, sw.Pub.Name).Warn(s.In.Pub.Log, "encoder is not healthy", "state", string(e.Health), "reason", e.Fault)
@@ -180,31 +179,32 @@ func (s *Source) health(published packager.Renditions, audio bool) failover.Fact
 	if pub.View.Multivariant() == nil { // it waits until all renditions have begun
 		return failover.Facts{}
 	}
-	f := failover.Facts{Target: time.Duration(min(pub.Rule.Target, s.usual)) * time.Second, Part: pub.Rule.Part, Reports: s.In.Fault, Stopped: true}
+	f := failover.Facts{Target: time.Duration(min(pub.Rule().Target, s.usual)) * time.Second, Part: pub.Rule().Part, Reports: s.In.Fault, Stopped: true}
 	audible, silent, lost, apart := 0, 0, false, false // apart: audio has a rendition of its own
-	for _, r := range pub.Renditions {
-		if r.Format == pushed.WebVTT && len(pub.Renditions) > 1 { // subtitles come late, and only where there are any
+	for _, r := range pub.Renditions() {
+		r := r.Status()
+		if r.Format == pushed.WebVTT && len(pub.Renditions()) > 1 { // subtitles come late, and only where there are any
 			continue
 		}
 		// One that has died counts for as long as another encoder has it on air.
-		if f.Gaps += r.GapCount; r.Last.IsZero() || r.Gone && cmp.Or(published.Named(r.Name), r).Gone {
+		if f.Gaps += r.GapCount; r.Last.IsZero() || r.Gone && cmp.Or(published.Named(r.Name), r.Rendition).Status().Gone {
 			continue
 		}
 		if f.Newest = sequence.Later(f.Newest, r.Last); f.Oldest.IsZero() || r.Last.Before(f.Oldest) {
 			f.Oldest, f.Slowest = r.Last, r.Name
 		}
-		if !s.In.Input(r).ComesByChunks() {
+		if !s.In.Input(r.Rendition).ComesByChunks() {
 			f.Part = 0
 		}
 		f.Target = max(f.Target, time.Duration(sequence.Seconds(r.UsualDuration()))*time.Second)
-		f.Stopped = f.Stopped && (r.Ended || s.In.Input(r).Drained() && r.Open == nil)
+		f.Stopped = f.Stopped && (r.Ended || s.In.Input(r.Rendition).Drained() && r.Open == nil)
 		if !pushed.HasAudio(r.Tracks) {
-			lost = lost || s.hadAudio[r]
+			lost = lost || s.hadAudio[r.Rendition]
 			continue
 		}
-		s.hadAudio[r], apart = true, apart || pushed.Height(r.Tracks) == 0
+		s.hadAudio[r.Rendition], apart = true, apart || pushed.Height(r.Tracks) == 0
 		audible++
-		switch lastAudibility(r) {
+		switch lastAudibility(r.Window) {
 		case pushed.SoundMissing:
 			f.Mute = true
 		case pushed.SoundSilent:
@@ -214,15 +214,15 @@ func (s *Source) health(published packager.Renditions, audio bool) failover.Fact
 	if s.usual == 0 {
 		f.Target = pub.TargetDuration()
 	}
-	f.NoVideo = slices.ContainsFunc(published, func(r *packager.Rendition) bool { return !r.Gone && r.HasVideo() }) && !slices.ContainsFunc(pub.Renditions, (*packager.Rendition).HasVideo)
+	f.NoVideo = slices.ContainsFunc(published, func(r *packager.Rendition) bool { return !r.Status().Gone && r.HasVideo() }) && !slices.ContainsFunc(pub.Renditions(), (*packager.Rendition).HasVideo)
 	f.Mute, f.Silent = f.Mute || lost && !apart || audio && audible == 0, audible > 0 && silent == audible
 	return f
 }
 
 // lastAudibility returns what can be heard of the newest segments. When FFmpeg's audio ends, its last frames come a segment
 // or two later; and a tiny segment may have none by chance.
-func lastAudibility(r *packager.Rendition) (audio pushed.Sound) {
-	for _, s := range r.Log[max(r.From, len(r.Log)-3):] {
+func lastAudibility(window []*live.Segment) (audio pushed.Sound) {
+	for _, s := range window[max(0, len(window)-3):] {
 		if s.Upload != nil && s.Duration >= 300*time.Millisecond && audio != pushed.SoundMissing {
 			audio = s.Upload.Sound
 		}
@@ -232,14 +232,14 @@ func lastAudibility(r *packager.Rendition) (audio pushed.Sound) {
 
 // haveAudio reports whether any of them has an audio track.
 func haveAudio(all packager.Renditions) bool {
-	return slices.ContainsFunc(all, func(r *packager.Rendition) bool { return !r.Gone && pushed.HasAudio(r.Tracks) })
+	return slices.ContainsFunc(all, func(r *packager.Rendition) bool { return !r.Status().Gone && pushed.HasAudio(r.Status().Tracks) })
 }
 
 // ladder describes the renditions that publish, so that those of two encoders can be compared.
 func ladder(all packager.Renditions) string {
 	var list []string
 	for _, r := range all {
-		if !r.Gone && len(r.Log) > 0 {
+		if r := r.Status(); !r.Gone && len(r.Log) > 0 {
 			kind := strings.TrimPrefix(r.Format.Extension(""), ".")
 			if h := pushed.Height(r.Tracks); h > 0 {
 				kind = fmt.Sprintf("%dp %s", h, kind)

@@ -59,7 +59,7 @@ const AudioTrails = 100 * time.Millisecond
 // flow publishes what the source on air has delivered.
 func (sw *Switcher) flow(now time.Time) {
 	pub, sp := sw.Pub, sw.OnAir
-	if sp == nil || sp.from.In.Pub.Renditions.Alive() == 0 {
+	if sp == nil || sp.from.In.Pub.Renditions().Alive() == 0 {
 		return
 	}
 	if !sp.begun {
@@ -67,13 +67,13 @@ func (sw *Switcher) flow(now time.Time) {
 			return
 		}
 		// Each discontinuity counts one, and gaps that carry them would stop hls.js: it takes one splice for each.
-		if sw.Floor != nil && sw.Floor.Timeline < pub.Lines.Latest.Number {
+		if sw.Floor != nil && sw.Floor.Timeline < pub.Status().Lines.Latest.Number {
 			sw.Floor = nil
 		}
 	}
 	in := sp.from.In.Pub
-	if pub.Rule.Part == 0 && in.Rule.Part > 0 {
-		pub.EnableParts(in.Rule.Part, pub.Config.PartTarget == 0)
+	if pub.Rule().Part == 0 && in.Rule().Part > 0 {
+		pub.EnableParts(in.Rule().Part, pub.Config.PartTarget == 0)
 	}
 	if x := sp.from.In.Expected; x != nil && x != sw.In.Expected {
 		sw.In.Expected = x
@@ -87,13 +87,13 @@ func (sw *Switcher) flow(now time.Time) {
 			again = sp.copyTrack(pub, t, now) || again
 		}
 	}
-	if list := in.Ranges.List(); changed && len(pub.Ranges.List()) > 0 || len(list) > 0 && (len(list) != len(sp.ranges) || &list[0] != &sp.ranges[0]) {
+	if list := in.Status().Ranges.List(); changed && len(pub.Status().Ranges.List()) > 0 || len(list) > 0 && (len(list) != len(sp.ranges) || &list[0] != &sp.ranges[0]) {
 		sp.ranges = list
-		sw.In.PushRanges(pub.Ranges.Adopt(list, sp.shift, pub.TargetDuration()), sp.shift, now)
+		sw.In.PushRanges(pub.Status().Ranges.Adopt(list, sp.shift, pub.TargetDuration()), sp.shift, now)
 	}
 	if changed {
 		sw.Role.Published()
-		if over := pub.Renditions.Stopped() && sp.from.In.Final(); over != sw.Air.Over {
+		if over := pub.Renditions().Stopped() && sp.from.In.Final(); over != sw.Air.Over {
 			sw.Air.Over = over
 			sw.In.Touch()
 		}
@@ -126,8 +126,8 @@ func (sp *Splice) finishes(planned bool, now time.Time) bool {
 	}
 	return now.After(sp.deadline) || !slices.ContainsFunc(sp.tracks, func(t *track) bool {
 		next, _, _ := sp.peek(t)
-		done := t.to.Date.After(sp.until) || next != nil && sp.endsBefore(t, next) // the encoder may have restarted
-		return t.owns || !t.from.Gone && t.from.Format != pushed.WebVTT && !done
+		done := t.to.Status().Date.After(sp.until) || next != nil && sp.endsBefore(t, next) // the encoder may have restarted
+		return t.owns || !t.from.Status().Gone && t.from.Status().Format != pushed.WebVTT && !done
 	})
 }
 
@@ -138,20 +138,21 @@ func (sp *Splice) endsBefore(t *track, s *live.Segment) bool {
 
 // peek returns the source's next segment, and its parts so far; nil: it has none yet.
 func (sp *Splice) peek(t *track) (s *live.Segment, parts []live.Part, complete bool) {
+	from, to := t.from.Status(), t.to.Status()
 	wanted := func(s *live.Segment, lasts time.Duration) bool {
 		switch line := sp.timeline(t, s); {
 		case t.next > 0:
 			return s.Number >= t.next
-		case t.to.Placed && (line < t.to.Timeline || sp.first != nil && line == t.to.Timeline), t.adrift && s.Timeline < t.line:
+		case to.Placed && (line < to.Timeline || sp.first != nil && line == to.Timeline), t.adrift && s.Timeline < t.line:
 			return false
-		case t.to.Placed && line == t.to.Timeline: // media times must not go back
-			return s.Date.Add(t.shift + min(lasts/4, pushed.Continuity)).After(t.to.Date)
-		case t.to.Placed && sp.twin && line == sp.base+sp.lines: // subtitles begin a timeline later than the rest
-			return s.Date.Add(t.shift + lasts/2).After(t.to.Date)
+		case to.Placed && line == to.Timeline: // media times must not go back
+			return s.Date.Add(t.shift + min(lasts/4, pushed.Continuity)).After(to.Date)
+		case to.Placed && sp.twin && line == sp.base+sp.lines: // subtitles begin a timeline later than the rest
+			return s.Date.Add(t.shift + lasts/2).After(to.Date)
 		}
 		return sp.first == nil || s.Date.Add(t.shift+lasts/2).After(sp.begins)
 	}
-	log := t.from.Log
+	log := from.Log
 	i := len(log)
 	for i > 0 && wanted(log[i-1], log[i-1].Duration) {
 		i--
@@ -159,21 +160,20 @@ func (sp *Splice) peek(t *track) (s *live.Segment, parts []live.Part, complete b
 	if i < len(log) {
 		return log[i], log[i].Parts, true
 	}
-	if s := t.from.Open; s != nil && len(t.from.Parts) > 0 && wanted(s, t.from.AverageDuration()) {
-		return s, t.from.Parts, false
+	if s := from.Open; s != nil && len(from.Parts) > 0 && wanted(s, t.from.AverageDuration()) {
+		return s, from.Parts, false
 	}
 	return nil, nil, false
 }
 
 // copyTrack publishes a track's new segments and parts as one version, and reports whether a segment was completed.
 func (sp *Splice) copyTrack(pub *packager.Publication, t *track, now time.Time) (completed bool) {
-	r := pub.Writer(t.to)
 	pub.Batch(now, func() {
 		for sp.copyNext(pub, t, now) {
 			completed = true
 		}
-		if t.from.Ended && (sp.from.In.Input(t.from).Final || !sp.backed) && t.next == t.from.Next && !r.Ended && len(r.Log) > r.From && sp.fork == nil {
-			r.End(now)
+		if from, to := t.from.Status(), t.to.Status(); from.Ended && (sp.from.In.Input(t.from).Final || !sp.backed) && t.next == from.Next && !to.Ended && len(to.Window) > 0 && sp.fork == nil {
+			pub.Writer(t.to).End(now)
 			completed = true
 		}
 	}, t.to)
@@ -182,26 +182,26 @@ func (sp *Splice) copyTrack(pub *packager.Publication, t *track, now time.Time) 
 
 // copyNext publishes a track's next segment, or the parts that it has so far, and reports whether a segment was completed.
 func (sp *Splice) copyNext(pub *packager.Publication, t *track, now time.Time) bool {
-	r, in := pub.Writer(t.to), sp.from.In.Pub
+	r, in := t.to.Status(), sp.from.In.Pub
 	s, parts, complete := sp.peek(t)
 	if s == nil || sp.exceedsFork(t, s, parts) || !t.owns && !sp.admit(pub, t, s, len(parts), now) {
 		return false
 	}
-	if in.Rule.Part > pub.Rule.Part && len(parts) > 0 {
+	if in.Rule().Part > pub.Rule().Part && len(parts) > 0 {
 		parts = nil
-		pub.Env.Faults.Of("parts", pub.Name).Warn(in.Log, "the encoder's chunks are longer than the channel's parts: its segments are published whole (give all encoders the same chunk duration)", "part_target", pub.Rule.Part, "chunk", in.Rule.Part)
+		pub.Env.Faults.Of("parts", pub.Name).Warn(in.Log, "the encoder's chunks are longer than the channel's parts: its segments are published whole (give all encoders the same chunk duration)", "part_target", pub.Rule().Part, "chunk", in.Rule().Part)
 	}
-	if !complete && (len(parts) <= len(r.Parts) || r.NewWindow || len(r.Log) == r.From) { // a window begins with a whole segment
+	if !complete && (len(parts) <= len(r.Parts) || r.NewWindow || len(r.Window) == 0) { // a window begins with a whole segment
 		return false
 	}
 	if r.Open != nil && !t.owns && !t.inherit(s, parts) {
-		r.CloseSegment(now)
+		pub.Writer(t.to).CloseSegment(now)
 		return true
 	}
 	if len(t.inherited) > 0 {
 		parts = slices.Concat(t.inherited, parts[len(t.inherited):])
 	}
-	x := packager.Copy{From: t.from, Segment: s, Parts: parts, Complete: complete, Epoch: r.Rule.Epoch, GapEpoch: sp.former}
+	x := packager.Copy{From: t.from, Segment: s, Parts: parts, Complete: complete, Epoch: r.Rule().Epoch, GapEpoch: sp.former}
 	if t.owns {
 		x.Epoch = r.Open.Epoch
 	} else if sp.fork != nil {
@@ -210,11 +210,11 @@ func (sp *Splice) copyNext(pub *packager.Publication, t *track, now time.Time) b
 	if r.Open == nil {
 		x.Timeline, x.Date = sp.place(pub, t, s)
 	}
-	if !r.Copy(&x, now) {
+	if !pub.Writer(t.to).Copy(&x, now) {
 		return false
 	}
-	if t.next, t.begun, t.owns = s.Number, r.Date, !complete; complete {
-		t.next, t.begun, t.inherited = s.Number+1, r.Date.Add(-s.Duration), nil
+	if t.next, t.begun, t.owns = s.Number, t.to.Status().Date, !complete; complete {
+		t.next, t.begun, t.inherited = s.Number+1, t.begun.Add(-s.Duration), nil
 	}
 	return complete
 }
@@ -222,13 +222,13 @@ func (sp *Splice) copyNext(pub *packager.Publication, t *track, now time.Time) b
 // admit reports whether a track may begin s. If s is audio that begins a timeline with several parts, it starts the wait
 // of [AudioTrails]; but not for a new window, since viewers may have seen more than that lists.
 func (sp *Splice) admit(pub *packager.Publication, t *track, s *live.Segment, parts int, now time.Time) bool {
-	audio := !t.from.HasVideo() && sp.from.In.Pub.Renditions.Lead().HasVideo()
-	switch {
+	audio := !t.from.HasVideo() && sp.from.In.Pub.Renditions().Lead().HasVideo()
+	switch to := t.to.Status(); {
 	case sp.fork != nil:
 		return true
 	case sp.endsBefore(t, s), sp.skipsLast(t, s), sp.awaitsCompanion(pub, t, s, now):
 		return false
-	case !audio || parts < 2 || !t.to.Placed || t.to.NewWindow || sp.timeline(t, s) == t.to.Timeline:
+	case !audio || parts < 2 || !to.Placed || to.NewWindow || sp.timeline(t, s) == to.Timeline:
 		t.due = time.Time{}
 	case t.due.IsZero():
 		t.due = now.Add(AudioTrails)
@@ -241,9 +241,9 @@ func (sp *Splice) admit(pub *packager.Publication, t *track, s *live.Segment, pa
 // in step: if one has gone further, all publish their last. Nor does a timeline stay empty.
 func (sp *Splice) skipsLast(t *track, s *live.Segment) bool {
 	further := func(other *track) bool {
-		return other.begun.After(t.to.Date.Add(-pushed.Continuity)) || other.to.Date.After(t.to.Date.Add(pushed.Continuity))
+		return other.begun.After(t.to.Status().Date.Add(-pushed.Continuity)) || other.to.Status().Date.After(t.to.Status().Date.Add(pushed.Continuity))
 	}
-	return sp.backed && t.next > 0 && sp.from.In.Input(t.from).Drained() && !sp.from.In.Input(t.from).Final && s.Number+1 == t.from.Next && !slices.ContainsFunc(sp.tracks, further)
+	return sp.backed && t.next > 0 && sp.from.In.Input(t.from).Drained() && !sp.from.In.Input(t.from).Final && s.Number+1 == t.from.Status().Next && !slices.ContainsFunc(sp.tracks, further)
 }
 
 // awaitsCompanion reports whether s would begin a timeline that a companion has not reached: audio for video, or the
@@ -253,17 +253,18 @@ func (sp *Splice) skipsLast(t *track, s *live.Segment) bool {
 // if both have parts, or if neither has and the other has delivered nothing for half a target duration.
 func (sp *Splice) awaitsCompanion(pub *packager.Publication, t *track, s *live.Segment, now time.Time) (waits bool) {
 	line, began := sp.timeline(t, s), s.Listed.Add(-live.Total(s.Parts[min(1, len(s.Parts)):])) // when its first media came
-	if !t.to.Placed || line <= pub.Lines.Latest.Number || now.Sub(began) >= 2*t.to.TargetDuration() {
+	if !t.to.Status().Placed || line <= pub.Status().Lines.Latest.Number || now.Sub(began) >= 2*t.to.TargetDuration() {
 		return false
 	}
 	for _, x := range sp.tracks {
+		from := x.from.Status()
 		parts := x.to.Whole().HasParts()
-		due := parts == t.to.Whole().HasParts() && (parts || began.Sub(x.from.Last) > t.to.TargetDuration()/2)
-		needed := pushed.Needs(t.from.Tracks, x.from.Tracks) || sp.backed && x != t && due && x.from.Format != pushed.WebVTT
-		if x.from.Gone || x.from.Ended || !needed {
+		due := parts == t.to.Whole().HasParts() && (parts || began.Sub(from.Last) > t.to.TargetDuration()/2)
+		needed := pushed.Needs(t.from.Status().Tracks, from.Tracks) || sp.backed && x != t && due && from.Format != pushed.WebVTT
+		if from.Gone || from.Ended || !needed {
 			continue
 		}
-		delivers := x.from.Last.After(began) && (x.from.Open != nil || !sp.from.In.Input(x.from).Chunked()) // closing a cut upload moves last too
+		delivers := from.Last.After(began) && (from.Open != nil || !sp.from.In.Input(x.from).Chunked()) // closing a cut upload moves last too
 		if next, _, _ := sp.peek(x); !delivers && (next == nil || sp.timeline(x, next) < line) {
 			waits = true
 		} else if !sp.backed {
@@ -275,10 +276,10 @@ func (sp *Splice) awaitsCompanion(pub *packager.Publication, t *track, s *live.S
 
 // place returns the channel's timeline and date for the segment that a track publishes next.
 func (sp *Splice) place(pub *packager.Publication, t *track, s *live.Segment) (uint64, time.Time) {
-	r, line := t.to, sp.timeline(t, s)
-	if line > pub.Lines.Latest.Number && sp.fork == nil {
+	r, line := t.to.Status(), sp.timeline(t, s)
+	if line > pub.Status().Lines.Latest.Number && sp.fork == nil {
 		began := s.Listed.Add(-s.Duration)
-		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: latestEnd(pub.Renditions), Elapsed: began.Sub(pub.Renditions.Latest()), Own: s.Date, Began: began}.Reshift(sp.shift)
+		sp.line, sp.shift = s.Timeline, timeline.Seam{Ends: latestEnd(pub.Renditions()), Elapsed: began.Sub(pub.Renditions().Latest()), Own: s.Date, Began: began}.Reshift(sp.shift)
 	}
 	switch {
 	case t.adrift && line == r.Timeline && s.Timeline != t.line:
@@ -301,7 +302,8 @@ func (sp *Splice) Encoder(now time.Time) (e failover.Encoder, begun bool) {
 // inherit reports whether the source's segment begins with the parts of the channel's open segment, which the former
 // leader has published. If so, it continues that segment.
 func (t *track) inherit(s *live.Segment, parts []live.Part) bool {
-	r, n := t.to, len(t.to.Parts)
+	r := t.to.Status()
+	n := len(r.Parts)
 	same := func(a, b live.Part) bool { return a.To == b.To && a.Duration == b.Duration }
 	if s.Upload == nil || len(parts) < n || !slices.EqualFunc(r.Parts, parts[:n], same) || !pushed.SamePrefix(r.Open.Upload.Buffer, s.Upload.Buffer, r.Parts[n-1].To) {
 		return false

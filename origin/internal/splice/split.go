@@ -24,7 +24,7 @@ type fork struct {
 func (sw *Switcher) BeginFork() {
 	if sp := sw.OnAir; sp != nil && sp.begun {
 		sp.tracks = slices.DeleteFunc(sp.tracks, func(t *track) bool { return t.next == 0 })
-		sp.resetFork(sw.Pub.Rule.Epoch)
+		sp.resetFork(sw.Pub.Rule().Epoch)
 		sw.Finishing = sp
 	}
 }
@@ -34,7 +34,7 @@ func (sp *Splice) resetFork(epoch string) {
 	sp.fork = &fork{epoch: epoch, open: map[string]uint64{}}
 	for _, t := range sp.tracks {
 		if t.owns {
-			sp.fork.open[t.to.Name] = t.to.Next
+			sp.fork.open[t.to.Name] = t.to.Status().Next
 		}
 	}
 }
@@ -76,7 +76,7 @@ func (sw *Switcher) flowFork(now time.Time) {
 // exceedsFork reports whether the splice is a fork that must not list these parts of s. A fork lists neither gaps nor
 // discontinuities, for which the winner has left no numbers.
 func (sp *Splice) exceedsFork(t *track, s *live.Segment, parts []live.Part) bool {
-	r := t.to
+	r := t.to.Status()
 	if sp.fork == nil || r.Next == sp.fork.open[r.Name] {
 		return false
 	}
@@ -91,10 +91,10 @@ const MaxLag = time.Second
 // video. A bridge ends in mid-segment, where muxed audio makes hls.js hold a frame until the next key frame.
 func (sp *Splice) Pace(now time.Time) pair.Pace {
 	for _, t := range sp.tracks {
-		delivers := t.to.Whole().HasParts() && now.Sub(t.from.Last) < t.to.Rule.Part+MaxLag
-		muxed := t.to.HasVideo() && pushed.HasAudio(t.to.Tracks)
-		if delivers && !muxed && t.from == sp.from.In.Pub.Renditions.Lead() {
-			return pair.Pace{Reached: t.to.Ends().Add(now.Sub(t.to.Last)), Segment: t.from.UsualDuration()}
+		delivers := t.to.Whole().HasParts() && now.Sub(t.from.Status().Last) < t.to.Rule().Part+MaxLag
+		muxed := t.to.HasVideo() && pushed.HasAudio(t.to.Status().Tracks)
+		if delivers && !muxed && t.from == sp.from.In.Pub.Renditions().Lead() {
+			return pair.Pace{Reached: t.to.Ends().Add(now.Sub(t.to.Status().Last)), Segment: t.from.UsualDuration()}
 		}
 	}
 	return pair.Pace{}

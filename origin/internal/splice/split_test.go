@@ -7,18 +7,16 @@ import (
 	"weir/internal/cmaf"
 	"weir/origin/internal/ingest"
 	"weir/origin/internal/live"
-	"weir/origin/internal/packager"
+	"weir/origin/internal/pair"
 )
 
 func TestOnlyPartsWithSeparateAudioGetABridge(t *testing.T) {
 	f := func(name string, want bool, parts int, idle time.Duration, tracks ...cmaf.Track) {
 		t.Helper()
-		now := time.Now()
-		r := &packager.Rendition{Newest: &live.Version{}}
-		r.Rule, r.Tracks, r.Last = &packager.Rule{Target: 2, Part: time.Second / 2}, tracks, now.Add(-idle)
-		r.Log = []*live.Segment{{Duration: 2 * time.Second, Parts: make([]live.Part, parts)}}
-		sp := &Splice{from: &Source{In: &ingest.Channel{Pub: &packager.Publication{Renditions: packager.Renditions{r}}}}, tracks: []*track{{from: r, to: r}}}
-		if got := sp.Pace(now).Segment > 0; got != want {
+		pub := published(t, pair.Segment{Duration: 2 * time.Second, Parts: make([]live.Part, parts), Age: idle}, tracks...)
+		r := pub.Renditions()[0]
+		sp := &Splice{from: &Source{In: &ingest.Channel{Pub: pub}}, tracks: []*track{{from: r, to: r}}}
+		if got := sp.Pace(time.Now()).Segment > 0; got != want {
 			t.Errorf("%s: has a pace: %v, want %v", name, got, want)
 		}
 	}

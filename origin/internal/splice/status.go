@@ -23,7 +23,7 @@ func (sw *Switcher) EncoderInfos(now time.Time) (list []failover.Info) {
 	}
 	for _, name := range rule.Order {
 		if !slices.ContainsFunc(list, func(e failover.Info) bool { return e.Name == name }) {
-			list = append(list, failover.Info{Name: name, Health: failover.Stalled, Fault: "it does not push", Since: sw.Pub.Since})
+			list = append(list, failover.Info{Name: name, Health: failover.Stalled, Fault: "it does not push", Since: sw.Pub.Status().Since})
 		}
 	}
 	for i := range list {
@@ -37,7 +37,7 @@ func (sw *Switcher) EncoderInfos(now time.Time) (list []failover.Info) {
 func (sw *Switcher) ReviewEncoders(now time.Time) {
 	for _, s := range sw.Sources {
 		if s.monitor.Encoder(s.name, now).Health == failover.Healthy { // a fault is no setting
-			s.ladder = ladder(s.In.Pub.Renditions)
+			s.ladder = ladder(s.In.Pub.Renditions())
 		}
 	}
 	sw.shown = sw.Pub.Env.Metrics.SetEncoders(sw.Pub.Name, sw.shown, sw.EncoderInfos(now))
@@ -75,7 +75,7 @@ func (sw *Switcher) HideMetrics() {
 // Pending returns how many segments of a rendition the encoder on air has listed that are not published yet.
 func (sw *Switcher) Pending(r *packager.Rendition) int {
 	if sw != nil && sw.OnAir != nil {
-		r = cmp.Or(sw.OnAir.from.In.Pub.Renditions.Named(r.Name), r)
+		r = cmp.Or(sw.OnAir.from.In.Pub.Renditions().Named(r.Name), r)
 	}
 	return r.Intake.Pending()
 }

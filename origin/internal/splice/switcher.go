@@ -92,7 +92,7 @@ func (sw *Switcher) stopIntake() {
 // DirectChanges calls Direct if a source has published anything. It runs before each unlock.
 func (sw *Switcher) DirectChanges() {
 	for _, s := range sw.Sources {
-		if rule := s.In.Pub.Rule; rule != nil && rule.Versions != s.versions {
+		if s.In.Pub.Rule().Versions != s.versions {
 			sw.Direct(time.Now())
 			return
 		}
@@ -105,7 +105,7 @@ func (sw *Switcher) Direct(now time.Time) {
 	for _, s := range sw.Sources {
 		sw.watch(s, now)
 	}
-	if pub.Closed || pub.Sealed || sw.In.State() != ingest.StateLive {
+	if pub.Status().Closed || pub.Status().Sealed || sw.In.State() != ingest.StateLive {
 		return
 	}
 	sw.flowFork(now)
@@ -165,7 +165,7 @@ func (sw *Switcher) choose(now time.Time) {
 	if !sw.Role.MayHandOver(sw.OnAir == nil || all[slices.Index(sw.Sources, sw.OnAir.from)].Health != failover.Healthy) {
 		all = all[:len(sw.Sources)]
 	}
-	air := failover.Air{Last: sw.Air.Encoder, Idle: now.Sub(pub.Renditions.Latest()), Over: sw.Air.Over}
+	air := failover.Air{Last: sw.Air.Encoder, Idle: now.Sub(pub.Renditions().Latest()), Over: sw.Air.Over}
 	if sw.OnAir != nil {
 		air.Over = air.Over || sw.OnAir.from.In.Final()
 		air.Encoder = &all[slices.Index(sw.Sources, sw.OnAir.from)]
@@ -203,7 +203,7 @@ func (sw *Switcher) choose(now time.Time) {
 // whyFirst says why an encoder goes on air where none is at this origin.
 func (sw *Switcher) whyFirst(all []failover.Encoder) string {
 	was := failover.Encoder{Name: sw.Air.Encoder, Fault: "its origin is away"}
-	if sw.Pub.First.IsZero() {
+	if sw.Pub.Status().First.IsZero() {
 		return "it was the first to deliver"
 	}
 	if i := slices.IndexFunc(all, func(e failover.Encoder) bool { return e.Name == was.Name }); i >= 0 {
@@ -238,7 +238,9 @@ func (sw *Switcher) AdoptPin(peer *pair.Standing, now time.Time) {
 func (sw *Switcher) AwaitsSplice() bool {
 	sp := sw.OnAir
 	return sp != nil && sp.from.In.Pub.View.Multivariant() == nil ||
-		slices.ContainsFunc(sw.Pub.Renditions, func(r *packager.Rendition) bool { return len(r.Newest.Window) > 0 && len(r.Live.Latest().Window) == 0 })
+		slices.ContainsFunc(sw.Pub.Renditions(), func(r *packager.Rendition) bool {
+			return len(r.Status().Newest.Window) > 0 && len(r.View.Live.Latest().Window) == 0
+		})
 }
 
 // Rest forgets an encoder that has stopped for lack of viewers, and reports whether no other one is on air. sw may be nil.
@@ -251,7 +253,7 @@ func (sw *Switcher) Rest(encoder string, now time.Time) bool {
 // be on air yet.
 func (sw *Switcher) Drain(now time.Time) {
 	for _, s := range sw.Sources {
-		if sw.OnAir == nil && sw.Pub.First.IsZero() && s.In.Pub.Renditions.Alive() > 0 {
+		if sw.OnAir == nil && sw.Pub.Status().First.IsZero() && s.In.Pub.Renditions().Alive() > 0 {
 			sw.OnAir = &Splice{from: s}
 		}
 	}
@@ -270,20 +272,20 @@ func (sw *Switcher) endedUnseen(now time.Time) bool {
 	if s == nil || sw.OnAir != nil && sw.OnAir.begun {
 		return false
 	}
-	its := s.In.Pub.Renditions
-	return its.Stopped() && slices.ContainsFunc(its, func(r *packager.Rendition) bool { return r.Ended }) &&
-		sw.Pub.Renditions.Latest().Sub(its.Latest()) < sw.Pub.TargetDuration() &&
+	its := s.In.Pub.Renditions()
+	return its.Stopped() && slices.ContainsFunc(its, func(r *packager.Rendition) bool { return r.Status().Ended }) &&
+		sw.Pub.Renditions().Latest().Sub(its.Latest()) < sw.Pub.TargetDuration() &&
 		!slices.ContainsFunc(sw.encoders(now), func(e failover.Encoder) bool { return e.Health != failover.Stalled })
 }
 
 // Finish ends an event that was over at end for the viewers of a spliced channel, unless an encoder has gone on since.
 func (sw *Switcher) Finish(end, now time.Time) (changed bool) {
 	pub := sw.Pub
-	if !sw.In.Stopped() || sw.In.State() != ingest.StateLive || pub.Renditions.Latest().After(end.Add(ingest.EndMargin)) {
+	if !sw.In.Stopped() || sw.In.State() != ingest.StateLive || pub.Renditions().Latest().After(end.Add(ingest.EndMargin)) {
 		return false
 	}
-	for _, r := range pub.Renditions {
-		if !r.Ended && !r.Gone {
+	for _, r := range pub.Renditions() {
+		if !r.Status().Ended && !r.Status().Gone {
 			sw.In.EndRendition(r, now)
 			changed = true
 		}
