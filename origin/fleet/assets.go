@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/internal/loop"
-	"weir/internal/media"
+	model "weir/internal/media"
 	"weir/internal/records"
 	"weir/internal/web"
 	"weir/origin"
@@ -192,10 +192,10 @@ func (a assetViewers) Serve(ctx context.Context, req *web.Request) (*web.Respons
 	return nil, unavailable(fmt.Errorf("asset %s is on the disk of %s, which cannot be reached", name, place))
 }
 
-// Source implements [media.Finder]. It has none for the assets of other origins.
-func (a assetViewers) Source(ctx context.Context, path string) (media.Source, string, error) {
+// Source implements [model.Finder]. It has none for the assets of other origins.
+func (a assetViewers) Source(ctx context.Context, path string) (model.Source, string, error) {
 	if _, place := a.elsewhere(a.f.view.Load(), path); place == "" {
-		if next, ok := a.next.(media.Finder); ok {
+		if next, ok := a.next.(model.Finder); ok {
 			return next.Source(ctx, path)
 		}
 	}

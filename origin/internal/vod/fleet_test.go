@@ -11,8 +11,10 @@ import (
 // database is a store of records as a fleet has it.
 type database struct {
 	*records.DB
-	records.Leases
+	leases
 }
+
+type leases = records.Leases // a field of that name would hide the method
 
 // join restarts both nodes as origins of a fleet. They are a pair unless lone.
 func (n *node) join(lone bool) {
