@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -316,5 +317,7 @@ func TestAChannelCanAskForAPair(t *testing.T) {
 	if is := alone.placement("final", anywhere); is != was || is.Origin != "studio" {
 		t.Errorf("the channel was at %+v, and is at %+v", was, is)
 	}
-	f.sawNoError(stop())
+	seen := stop()
+	maps.DeleteFunc(seen.Broken, func(rule string, _ int64) bool { return otherThanHinted.MatchString(rule) }) // a new leader has new names
+	f.sawNoError(seen)
 }
