@@ -52,7 +52,8 @@ func Report(peak, spare *Result) report.Report {
 			"Both drop all packets from then on, and do not return. " + failures(peak.Between(0, zone))},
 	}, peak.lostZone("The loss of a zone")}
 	if spare != nil {
-		sections = append(sections, spare.lostZone(fmt.Sprintf("The loss of a zone with %.0f %% spare edges", 100*float64(spare.Edges-peak.Edges)/float64(peak.Edges))))
+		more := float64(spare.Edges*peak.viewers(zone))/float64(peak.Edges*spare.viewers(spare.Length)) - 1
+		sections = append(sections, spare.lostZone(fmt.Sprintf("The loss of a zone with %.0f %% spare edges", 100*more)))
 	}
 	return report.Report{Title: "weir at scale, simulated", Sections: append(sections, report.Section{Title: "What is simulated", List: peak.assumptions()})}
 }
@@ -94,8 +95,8 @@ func (r *Result) lostZone(title string) report.Section {
 	at := r.Losses[len(r.Losses)-1].At
 	s := r.Between(at, r.Length)
 	return report.Section{Title: title, Plots: r.Plots(at-aftermath/3, r.Length),
-		Text: []string{fmt.Sprintf("One of the %d zones of %d edges drops all packets, with the origin of the most popular channel. "+
-			"The figures are for the %g s after that. %s", r.Zones, r.Edges, aftermath.Seconds(), failures(s))},
+		Text: []string{fmt.Sprintf("%s viewers play from %d edges. One of the %d zones drops all packets, with the origin of the most popular channel. "+
+			"The figures are for the %g s after that. %s", count(float64(r.viewers(at))), r.Edges, r.Zones, aftermath.Seconds(), failures(s))},
 		Figures: append(r.stalls("after the loss", s),
 			report.Figure{Name: "Viewers without video at the end", Value: count(s.Stalled + s.Starting)},
 			report.Figure{Name: "Requests served", Value: fmt.Sprintf("%.2f %%", 100*s.Served())},

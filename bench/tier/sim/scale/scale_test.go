@@ -23,6 +23,7 @@ var (
 	viewers    = flag.Int("viewers", 1_000_000, "viewers at the peak")
 	edges      = flag.Int("edges", 0, "edges; 0: as many as docs/capacity.md says")
 	spare      = flag.Int("spare", 50, "lose a zone once more with so many `percent` more edges; 0: do not")
+	shrink     = flag.Int("shrink", 5, "divide the viewers and edges of that run by this")
 	zones      = flag.Int("zones", 3, "zones")
 	origins    = flag.Int("origins", 3, "origins")
 	channels   = flag.Int("channels", 3, "channels")
@@ -78,8 +79,8 @@ func TestScale(t *testing.T) {
 	peak := simulate(t, d, Peak(*viewers, time.Minute))
 	write(t, peak, nil) // in case the second run is interrupted
 	if *spare > 0 {
-		d.Edges += d.Edges * *spare / 100
-		write(t, peak, simulate(t, d, LostZone(*viewers)))
+		d.Edges = max(d.Zones, (d.Edges*(100+*spare)-1)/(100**shrink)+1)
+		write(t, peak, simulate(t, d, LostZone(*viewers / *shrink)))
 	}
 	for _, f := range peak.bars() {
 		if f.Missed {
