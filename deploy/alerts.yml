@@ -219,6 +219,44 @@ groups:
           summary: "{{ $labels.instance }} cannot use its database"
           action: "Channels stay on air, but changes are refused and no channel moves if an origin fails. /-/ready has the cause."
 
+      # A node without the database knows only what it saw last, so these rules leave it out.
+      - alert: WeirFleetNodeDead
+        expr: max(weir_fleet_nodes{state="dead"} and on (instance) weir_database_up == 1) > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} node(s) of the fleet are dead"
+          action: "Their channels have moved if there was room, and less room is left for the next failure. weir fleet status names them: start them, or run weir fleet remove."
+
+      # No origin has such a channel, so WeirChannelStandsStill cannot see it.
+      - alert: WeirChannelsWithoutNode
+        expr: |
+          max(weir_fleet_misplaced_channels and on (instance) weir_database_up == 1) > 0
+            and max(weir_fleet_nodes{state="dead"} and on (instance) weir_database_up == 1) > 0
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "a node of the fleet is dead, and {{ $value }} channel(s) have no proper place"
+          action: "They are probably off air. weir fleet status says what each one lacks: start the dead node, or add one with the capacity and the labels."
+
+      # Config files differ for some minutes during a rolling update.
+      - alert: WeirChannelsMisplaced
+        expr: max(weir_fleet_misplaced_channels and on (instance) weir_database_up == 1) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} channel(s) fit nowhere in the fleet, or config files define them differently"
+          action: "weir fleet status names each with its reason. Add capacity or labels, or make the config files agree."
+
+      # A failure or a rolling update is over before this fires.
+      - alert: WeirChannelsKeepMoving
+        expr: sum(increase(weir_fleet_moves_total[10m])) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "channels have kept moving between the nodes of the fleet for an hour"
+          action: "Each move is a discontinuity for viewers. The log names the node that comes and goes: fix it, run weir fleet drain, or raise fleet.lease if the database or the network pauses."
+
       - alert: WeirStoreNotAdopted
         expr: weir_records_adopted == 0
         for: 2m

@@ -370,6 +370,67 @@ tests:
       - alertname: WeirDatabaseFails
         eval_time: 6m
 
+  # A node is dead from minute 5 to 14. Its channels find room until minute 10; then two fit nowhere, also after its return.
+  # Origin2 has lost the database, and its view is old.
+  - interval: 1m
+    input_series:
+      - {series: 'weir_database_up{instance="origin1"}', values: "1x40"}
+      - {series: 'weir_fleet_nodes{instance="origin1", state="dead"}', values: "0x4 1x9 0x25"}
+      - {series: 'weir_fleet_misplaced_channels{instance="origin1"}', values: "0x9 2x19 0x10"}
+      - {series: 'weir_database_up{instance="origin2"}', values: "0x40"}
+      - {series: 'weir_fleet_nodes{instance="origin2", state="dead"}', values: "2x40"}
+      - {series: 'weir_fleet_misplaced_channels{instance="origin2"}', values: "7x40"}
+    alert_rule_test:
+      - alertname: WeirFleetNodeDead
+        eval_time: 6m
+      - alertname: WeirFleetNodeDead
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations:
+              summary: "1 node(s) of the fleet are dead"
+              action: "Their channels have moved if there was room, and less room is left for the next failure. weir fleet status names them: start them, or run weir fleet remove."
+      - alertname: WeirFleetNodeDead
+        eval_time: 16m
+      - alertname: WeirChannelsWithoutNode
+        eval_time: 9m
+      - alertname: WeirChannelsWithoutNode
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: "a node of the fleet is dead, and 2 channel(s) have no proper place"
+              action: "They are probably off air. weir fleet status says what each one lacks: start the dead node, or add one with the capacity and the labels."
+      - alertname: WeirChannelsWithoutNode
+        eval_time: 16m
+      - alertname: WeirChannelsMisplaced
+        eval_time: 24m
+      - alertname: WeirChannelsMisplaced
+        eval_time: 26m
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations:
+              summary: "2 channel(s) fit nowhere in the fleet, or config files define them differently"
+              action: "weir fleet status names each with its reason. Add capacity or labels, or make the config files agree."
+      - alertname: WeirChannelsMisplaced
+        eval_time: 31m
+
+  # A rolling update moves many channels for 20 minutes. From minute 100 on, one channel moves every few minutes.
+  - interval: 5m
+    input_series:
+      - {series: 'weir_fleet_moves_total{instance="origin1"}', values: "0+100x4 400x15 401+1x15"}
+      - {series: 'weir_fleet_moves_total{instance="origin2"}', values: "0x36"}
+    alert_rule_test:
+      - alertname: WeirChannelsKeepMoving
+        eval_time: 70m
+      - alertname: WeirChannelsKeepMoving
+        eval_time: 175m
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations:
+              summary: "channels have kept moving between the nodes of the fleet for an hour"
+              action: "Each move is a discontinuity for viewers. The log names the node that comes and goes: fix it, run weir fleet drain, or raise fleet.lease if the database or the network pauses."
+
   # A foreign store is adopted after five minutes, and its conflicts are settled ten minutes later.
   - interval: 1m
     input_series:
