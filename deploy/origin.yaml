@@ -252,7 +252,7 @@ store:
   # and /-/ready and weir_store_state say so. After a power cut what was published
   # last is listed as gaps: some milliseconds of it, of 1,000 channels up to 5 s
   # (weir_store_delay_seconds). Without it everything is in memory.
-  #dir: /var/lib/weir
+  #dir: /var/lib/weir/origin
   # How many bytes all files in dir may have together. When there are more, the
   # oldest go, whatever channel they are of. 0B: all that the disk has.
   max: 0B

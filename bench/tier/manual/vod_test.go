@@ -130,7 +130,7 @@ func TestFilmsAreAddedAsThePageSays(t *testing.T) {
 		fails("weir vod add film.mkv bulletin --replace"+vodToken, "bulletin", "cut from a channel has that name")
 		m.Contains(m.Sh("weir vod list --json"), `"asset": "bulletin"`, `"film": "film"`)
 		m.Contains(m.Sh("weir vod list"), "ASSET", "FILM")
-		m.noWorkIn("/var/lib/weir/jobs")
+		m.noWorkIn("/var/lib/weir/origin/jobs")
 	})
 }
 
@@ -207,7 +207,7 @@ func TestAFilmsJobSurvivesAKill(t *testing.T) {
 		m.Contains(m.Sh("cat niceness"), "19")
 		m.playsFilm("http://127.0.0.1:8080/vod/film/index.m3u8", 36)
 		m.playsFilm("http://127.0.0.1:8080/vod/fourth/index.m3u8", 2)
-		m.noWorkIn("/var/lib/weir/jobs")
+		m.noWorkIn("/var/lib/weir/origin/jobs")
 	})
 }
 
@@ -296,7 +296,7 @@ func TestMachinesEncodeAFilm(t *testing.T) {
 		if key := strings.TrimSpace(m.Sh("cat farm.key")); strings.Contains(m.Sh("cat pieces")+origin.Log()+leaving.Log(), key) {
 			m.Fatal("the key is in a log, or among FFmpeg's arguments")
 		}
-		m.noWorkIn("/var/lib/weir/jobs")
+		m.noWorkIn("/var/lib/weir/origin/jobs")
 	})
 }
 
