@@ -47,7 +47,7 @@ func Report(peak, spare *Result) report.Report {
 			"No real network was measured. %s viewers watch %d channels of %g Mbit/s from %d origins, through %d edges of %g Gbit/s with %d cores in %d zones.",
 			count(float64(peak.viewers(zone))), peak.Channels, peak.Bitrate/1e6, peak.Origins, peak.Edges, peak.Link/1e9, peak.Cores, peak.Zones)},
 	}, {
-		Title: "The surge, and the loss of an edge and of an origin", Figures: peak.bars(), Plots: peak.Plots(0, zone),
+		Title: "The surge, and the loss of an edge and of an origin", Figures: peak.bars(), Plots: peak.Plots(0, zone-segmentDuration),
 		Text: []string{"The edge that is lost fetches the most popular playlist for its zone, and the origin has the most popular channel. " +
 			"Both drop all packets from then on, and do not return. " + failures(peak.Between(0, zone))},
 	}, peak.lostZone("The loss of a zone")}
@@ -66,13 +66,13 @@ func (r *Result) bars() (figures []report.Figure) {
 		Span
 	}{{"in the surge", r.Between(0, full)}, {"at the peak, with both losses", r.Between(full, zone)}} {
 		p99 := quantile(part.Startups, 0.99)
-		figures = append(figures, report.Figure{Name: "Start-up p99 " + part.name, Value: seconds(p99), Bar: "under " + startupBar.String(),
+		figures = append(figures, report.Figure{Name: "Start-up p99 " + part.name, Value: seconds(p99), Bar: fmt.Sprintf("under %g s", startupBar.Seconds()),
 			Missed: p99 >= startupBar || len(part.Startups) == 0})
 	}
 	for _, l := range r.Losses[:2] {
 		served := r.Between(l.At-half, l.At+half).Served()
 		figures = append(figures, report.Figure{Name: fmt.Sprintf("Requests served in the %g minutes around the loss of the %s", (2 * half).Minutes(), l.What),
-			Value: fmt.Sprintf("%.4f %%", 100*served), Bar: fmt.Sprintf("%g %% with one retry", 100*servedBar), Missed: served < servedBar})
+			Value: fmt.Sprintf("%.5f %%", 100*served), Bar: fmt.Sprintf("%g %% with one retry", 100*servedBar), Missed: served < servedBar})
 	}
 	all := r.Between(0, zone)
 	figures = append(figures,
@@ -101,6 +101,7 @@ func (r *Result) lostZone(title string) report.Section {
 			report.Figure{Name: "Viewers without video at the end", Value: count(s.Stalled + s.Starting)},
 			report.Figure{Name: "Requests served", Value: fmt.Sprintf("%.2f %%", 100*s.Served())},
 			report.Figure{Name: "Start-up: median, p99", Value: seconds(quantile(s.Startups, 0.5)) + ", " + seconds(quantile(s.Startups, 0.99))},
+			report.Figure{Name: "Most fetches of one media object by one zone", Value: strconv.Itoa(r.Between(0, r.Length).MostFetches)},
 			report.Figure{Name: "Mean load of the edges at the end", Value: fmt.Sprintf("%.0f %%", 100*s.MeanLoad)})}
 }
 
@@ -145,14 +146,14 @@ func (r *Result) Plots(from, to time.Duration) []report.Plot {
 		return report.Plot{Title: title, Unit: unit, Limit: limit, Marks: marks, Series: s}
 	}
 	each := step.Seconds()
-	stalled := series("stalled", func(s *Span) float64 { return s.Stalled })
+	stalled := series("stalled", func(s *Span) float64 { return s.MostStalled })
 	return []report.Plot{
-		plot("Viewers, simulated", "viewers", 0, series("playing", func(s *Span) float64 { return s.Playing }), stalled),
+		plot("Viewers, simulated", "viewers", 0, series("playing", func(s *Span) float64 { return s.Playing + s.Stalled - s.MostStalled }), stalled),
 		plot("Start-up time, by time of arrival", "s", startupBar.Seconds(), startup("median", 0.5), startup("p99", 0.99)),
 		plot("Load of the edges", "% of overload.bandwidth", 90, series("mean", func(s *Span) float64 { return 100 * s.MeanLoad }),
 			series("busiest edge", func(s *Span) float64 { return 100 * s.MostLoad })),
 		plot("Origin load: bytes", "Mbit/s", 0, series("sent by all origins", func(s *Span) float64 { return s.OriginBytes * 8e-6 / each })),
-		plot("Origin load: requests", "requests/s", 0, series("to all origins, with health checks", func(s *Span) float64 { return s.OriginRequests / each })),
+		plot("Origin load: requests", "requests/s", 0, series("to all origins, with those for the directory", func(s *Span) float64 { return s.OriginRequests / each })),
 		plot("Stalls", "viewers", 0, stalled),
 		plot("Requests served", "requests/s", 0, series("served", func(s *Span) float64 { return (s.Requests - s.Failed) / each })),
 		plot("Requests that failed", "requests/s", 0, series("at the first try", func(s *Span) float64 { return s.Retried / each }),

@@ -23,8 +23,8 @@ type Result struct {
 	began   time.Duration // on the world's clock
 	scale   float64       // how many bytes each byte of a segment stands for
 	current Second
-	fetches map[fetch]*tally   // from origins
-	copies  map[sending]*tally // of segments, to peers
+	fetches map[fetch]tally   // from origins
+	copies  map[sending]tally // of segments, to peers
 	err     error
 }
 
@@ -56,21 +56,21 @@ type sending struct {
 	path string
 }
 
-// A tally is how often something happened, and when first.
-type tally struct {
-	n     int
-	first time.Duration
+// A tally is the times at which something happened, in whole seconds.
+type tally []time.Duration
+
+func note[K comparable](m map[K]tally, key K, second int) {
+	m[key] = append(m[key], time.Duration(second)*time.Second)
 }
 
-func note[K comparable](m map[K]*tally, key K, second int) {
-	if m[key] == nil {
-		m[key] = &tally{first: time.Duration(second) * time.Second}
-	}
-	m[key].n++
+func (t tally) between(from, to time.Duration) int {
+	first, _ := slices.BinarySearch(t, from)
+	end, _ := slices.BinarySearch(t, to)
+	return end - first
 }
 
 func newResult(d Deployment, s Scenario) *Result {
-	return &Result{Deployment: d, Scenario: s, fetches: map[fetch]*tally{}, copies: map[sending]*tally{}}
+	return &Result{Deployment: d, Scenario: s, fetches: map[fetch]tally{}, copies: map[sending]tally{}}
 }
 
 // start forgets the warm-up.
@@ -141,6 +141,8 @@ type Span struct {
 	Startups []time.Duration // of the players that arrived in it, in order
 	Stalls   []time.Duration // how long each player that stalled did so in all, in order
 
+	MostStalled float64 // viewers at once
+
 	// How often a zone fetched one object from an origin, at most.
 	MostFetches, MostPlaylistFetches int
 	MostCopies                       int // to how many peers one edge sent one segment
@@ -155,6 +157,7 @@ func (r *Result) Between(from, to time.Duration) Span {
 			continue
 		}
 		sum.Playing, sum.Stalled, sum.Starting = s.Playing, s.Stalled, s.Starting
+		sum.MostStalled = max(sum.MostStalled, s.Stalled)
 		sum.Requests, sum.Retried, sum.Failed = sum.Requests+s.Requests, sum.Retried+s.Retried, sum.Failed+s.Failed
 		sum.OriginRequests, sum.OriginBytes = sum.OriginRequests+s.OriginRequests, sum.OriginBytes+s.OriginBytes
 		sum.PeerBytes, sum.CPU = sum.PeerBytes+s.PeerBytes, sum.CPU+s.CPU
@@ -177,18 +180,14 @@ func (r *Result) Between(from, to time.Duration) Span {
 	}
 	sum.Stalls = slices.Sorted(maps.Values(stalled))
 	for f, t := range r.fetches {
-		switch {
-		case !within(t.first):
-		case strings.HasSuffix(f.path, ".m3u8"):
-			sum.MostPlaylistFetches = max(sum.MostPlaylistFetches, t.n)
-		default:
-			sum.MostFetches = max(sum.MostFetches, t.n)
+		if strings.HasSuffix(f.path, ".m3u8") {
+			sum.MostPlaylistFetches = max(sum.MostPlaylistFetches, t.between(from, to))
+		} else {
+			sum.MostFetches = max(sum.MostFetches, t.between(from, to))
 		}
 	}
 	for _, t := range r.copies {
-		if within(t.first) {
-			sum.MostCopies = max(sum.MostCopies, t.n)
-		}
+		sum.MostCopies = max(sum.MostCopies, t.between(from, to))
 	}
 	return sum
 }

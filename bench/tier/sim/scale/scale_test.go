@@ -55,7 +55,7 @@ func simulate(t *testing.T, d Deployment, s Scenario) (r *Result) {
 				m := r.Between(now-time.Minute, now)
 				fmt.Printf("%d edges, minute %g of %g: %s viewers play, start-up p99 %s, %s stalled, %s requests failed, load up to %.0f %%, up to %d fetches\n",
 					d.Edges, now.Minutes(), s.Length.Minutes(), count(m.Playing), seconds(quantile(m.Startups, 0.99)), count(float64(len(m.Stalls)*d.Party)),
-					count(m.Failed), 100*m.MostLoad, m.MostFetches)
+					count(m.Failed), 100*m.MostLoad, r.Between(0, now).MostFetches)
 			}
 		})
 		if err != nil {
