@@ -171,6 +171,12 @@ damage: ## a ladder gets a damaged feed by UDP, and each flash and its beep must
 ten-hours: ## a film of ten hours is transcoded
 	@go test -count=1 ./encoder/transcode -run TenHours -ten-hours -timeout 30m
 
+scale: ## a million viewers on 311 edges, simulated; writes bin/scale.html, and fails when a bar is missed (ARGS="-viewers 100000 -gbit 10")
+	@mkdir -p bin; go test -count=1 -v -timeout 24h -run 'TestScale$$' ./bench/tier/sim/scale -report $(CURDIR)/bin/scale.html $(ARGS)
+
+scale-check: ## one scenario in that simulation and with real processes, and the model's error; on an idle machine
+	@go test -count=1 -v -run TheModel ./bench/tier/sim/scale -check $(ARGS)
+
 bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, and how soon they are published (FOR=30s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Ingest -benchtime 1x ./bench/tier/trial -for $(or $(FOR),30s)
 
