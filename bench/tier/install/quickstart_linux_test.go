@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -187,16 +186,6 @@ func leadInto(t *testing.T, m *Machine, address string) net.Addr {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ln.Close() })
-	go func() {
-		for from, err := ln.Accept(); err == nil; from, err = ln.Accept() {
-			go func() {
-				defer from.Close()
-				if to, err := m.Dial(t.Context(), "tcp", address); err == nil {
-					go func() { _, _ = io.Copy(to, from); _ = to.Close() }()
-					_, _ = io.Copy(from, to)
-				}
-			}()
-		}
-	}()
+	go relay(ln, func() (net.Conn, error) { return m.Dial(t.Context(), "tcp", address) })
 	return ln.Addr()
 }

@@ -8,6 +8,9 @@ encoder:
   # An origin on another machine requires a publisher's key.
   #key_file: encoder.key
 
+# In a fleet, give the file with the URL of its database, and leave out encoder above.
+#database_file: database.url
+
 #channels:
 #  test: {input: [test], ladder: 720p}
 

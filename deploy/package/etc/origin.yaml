@@ -17,6 +17,10 @@ ingest:
 #  origins: [origin1.example:8082, origin2.example:8082]
 #  key_file: peer.key
 
+# Origins with the same PostgreSQL database are a fleet, and take over each other's channels.
+# The file holds its URL, as in postgres://weir:PASSWORD@db.example/weir.
+#database_file: database.url
+
 store:
   dir: @LOCALSTATEDIR@/lib/weir/origin
   # A bucket for VOD titles and the archive of channels. Try it with: weir check -q --bucket FILE
