@@ -15,8 +15,8 @@ RUN command -v ffmpeg >/dev/null || { \
 RUN mkdir -p -m 1777 /var/lib/weir
 WORKDIR /
 USER 65532:65532
-# Viewers, peers and gossip of an edge; viewers, ingest and peer of an origin; admin of both.
-EXPOSE 8080 8081 8082 8090 8091 7946 7946/udp 9180 9190
+# Viewers, peers and gossip of an edge; viewers, ingest, peer and fleet of an origin; admin of both.
+EXPOSE 8080 8081 8082 8083 8090 8091 7946 7946/udp 9180 9190
 ENTRYPOINT ["weir"]
 
 FROM base AS local

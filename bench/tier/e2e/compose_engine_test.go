@@ -51,7 +51,7 @@ func startEngine(t *testing.T, ctx context.Context) *engine {
 	}
 	e.project = fmt.Sprintf("weir-e2e-%d", os.Getpid())
 	t.Cleanup(func() {
-		for _, image := range []string{"probe", "prometheus", "base", ""} {
+		for _, image := range []string{"probe", "prometheus", "postgres", "base", ""} {
 			name := e.tag(strings.TrimSuffix("weir-e2e-"+image, "-"))
 			cmd := exec.Command(e.client[0], append(append([]string{}, e.client[1:]...), "rmi", "-f", name)...)
 			cmd.Env = append(os.Environ(), e.env...)

@@ -27,7 +27,7 @@ import (
 // this machine, without a registry: the same file an operator starts with
 // "docker compose up", all services but Grafana. A viewer of any of the three
 // edges sees the test channel, also while either origin is dead, and Prometheus
-// sees every node.
+// sees every node. Then the same project becomes a fleet.
 func TestTheComposeFilePlays(t *testing.T) {
 	story(t, tier.Deploy, tier.Timing)
 	ctx, cancel := context.WithTimeout(t.Context(), patience(330*time.Second))
@@ -134,6 +134,8 @@ func TestTheComposeFilePlays(t *testing.T) {
 		return nil
 	})
 	tier.AtMost(t, "alerts about speed", aboutSpeed, 0)
+
+	c.becomesAFleet(ctx, playlists) // here, since it has the images and two engines cannot share their networks
 }
 
 // A composition is the compose file, up.
@@ -195,7 +197,7 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 		"--build-arg", "BASE="+e.tag("weir-e2e-base"), "-t", e.tag("weir-e2e"), filepath.Join(dir, "context"))
 
 	var ports []string
-	for _, port := range testport.Reserve(t, "", 7) {
+	for _, port := range testport.Reserve(t, "", 8) {
 		ports = append(ports, fmt.Sprint(port))
 	}
 	c.edges, c.prometheus, c.admin = ports[:3], ports[3], ports[5]
@@ -206,10 +208,10 @@ func newComposition(t *testing.T, ctx context.Context, e *engine) *composition {
 	if os.Getuid() != 0 {
 		c.env = append(c.env, fmt.Sprintf("WEIR_USER=%d:%d", os.Getuid(), os.Getgid()))
 	}
+	c.env = append(c.env, "COMPOSE_FILE=docker-compose.yml", "POSTGRES_IMAGE="+e.tag("weir-e2e-postgres"), "INGEST3_PORT="+ports[7])
 	c.compose = func(ctx context.Context, args ...string) *exec.Cmd {
-		args = append(append(e.compose[1:], "-f", filepath.Join(root, "docker-compose.yml")), args...)
-		cmd := exec.CommandContext(ctx, e.compose[0], args...)
-		cmd.Env = c.env
+		cmd := exec.CommandContext(ctx, e.compose[0], slices.Concat(e.compose[1:], args)...)
+		cmd.Dir, cmd.Env = root, c.env
 		return cmd
 	}
 	t.Cleanup(func() {

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/testport"
 	"weir/bench/tier"
 )
@@ -43,8 +44,8 @@ func TestEveryPanelShowsDataOfTheDemo(t *testing.T) {
 		admins[m[2]] = m[1]
 	}
 	p := startPrometheus(t, h, admins)
-	eventually(t, 30*time.Second, "five nodes up in Prometheus", func() error {
-		_, err := p.ask(`count(up == 1) == 5`)
+	eventually(t, 30*time.Second, "six nodes up in Prometheus", func() error {
+		_, err := p.ask(`count(up == 1) == 6`)
 		return err
 	})
 
@@ -131,11 +132,11 @@ func TestDashboardsAreWellFormed(t *testing.T) {
 }
 
 // onlyBesideTheDemo are the metrics of what the demo has not switched on.
-const onlyBesideTheDemo = `weir_(encoder_input_(errors|bits)|store|cache_disk|tls_certificate|publish)_.+|weir_origin_(channels|channel_state|(peer|encoder)_.+|lead.+|failovers_total)|weir_edge_origins_up`
+const onlyBesideTheDemo = `weir_(encoder_input_(errors|bits)|store|cache_disk|tls_certificate|publish|fleet|database)_.+|weir_origin_(channels|channel_state|(peer|encoder)_.+|lead.+|failovers_total)|weir_edge_origins_up`
 
-// nodesWithDisksAndTLS starts an origin and an edge that have onlyBesideTheDemo, and the origin's peer.
+// nodesWithDisksAndTLS starts an origin and an edge that have onlyBesideTheDemo, the origin's peer, and a fleet of one.
 func nodesWithDisksAndTLS(t *testing.T) *house {
-	port := testport.Loopback(t, 9)
+	port := testport.Loopback(t, 13)
 	key := filepath.Join(t.TempDir(), "peer.key")
 	if err := os.WriteFile(key, []byte(strings.Repeat("k", 32)), 0o600); err != nil {
 		t.Fatal(err)
@@ -152,6 +153,10 @@ func nodesWithDisksAndTLS(t *testing.T) *house {
 	h.admin["peer"] = "http://" + admin
 	h.file("peer.yaml", fmt.Sprintf("listen: %s\ningest: {listen: %s}\nadmin: {listen: %s}\n", port(), port(), admin)+pair(second))
 	h.run("peer", "origin", "--config", filepath.Join(h.dir, "peer.yaml"))
+	admin = port()
+	h.admin["fleet"] = "http://" + admin
+	h.file("fleet.yaml", fmt.Sprintf("listen: %s\ningest: {listen: %s}\nadmin: {listen: %s}\nfleet: {listen: %s}\ndatabase: %s\n", port(), port(), admin, port(), pgserver.Start(t).URL))
+	h.run("fleet", "origin", "--config", filepath.Join(h.dir, "fleet.yaml"))
 	h.selfSigned("edge", "edge.example")
 	admin = port()
 	h.admin["edge"] = "http://" + admin
@@ -251,11 +256,11 @@ func startPrometheus(t *testing.T, h *house, demo map[string]string) prometheusS
 	h.file("rules.yml", read("rules.yml"))
 	config := strings.NewReplacer("interval: 5s", "interval: 1s", "/run/secrets/prometheus.token", "admin.token",
 		`origin1:9180", "origin2:9180`, demo["origin"], `"encoder:9180"`, "", "edge1:9190", demo["edge1"], `edge2:9190", "edge3:9190`, demo["edge2"]).Replace(read("prometheus.yml"))
-	for _, role := range []string{"origin", "edge"} {
+	for node, job := range map[string]string{"origin": "origin", "fleet": "origin", "edge": "edge"} {
 		config += fmt.Sprintf(`  - job_name: beside-%s
-    static_configs: [{targets: [%q], labels: {job: weir-%[1]s}}]
-    metric_relabel_configs: [{source_labels: [__name__], regex: %[3]q, action: keep}]
-`, role, strings.TrimPrefix(h.admin[role], "http://"), onlyBesideTheDemo)
+    static_configs: [{targets: [%q], labels: {job: weir-%s}}]
+    metric_relabel_configs: [{source_labels: [__name__], regex: %q, action: keep}]
+`, node, strings.TrimPrefix(h.admin[node], "http://"), job, onlyBesideTheDemo)
 	}
 	h.file("prometheus.yml", config)
 	address := testport.Loopback(t, 1)()

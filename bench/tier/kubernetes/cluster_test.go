@@ -25,7 +25,7 @@ func TestTheRenderedPodsServeViewers(t *testing.T) {
 	needPods(t)
 	t.Parallel()
 	page := followPage(t)
-	c := newCluster(t, page.everything(t))
+	c := newCluster(t, page.everything(t, "tv"))
 
 	// At the first start no name resolves. A pod that waited for one before it got ready might wait for ever.
 	for _, w := range c.objects.workloads() {
@@ -44,7 +44,7 @@ func TestTheRenderedPodsServeViewers(t *testing.T) {
 	b := &balancer{service: named[*core.Service](t, c.objects, "weir-edge"), roots: x509.NewCertPool()}
 	b.roots.AppendCertsFromPEM([]byte(read(t, page.dir, "tv/tls.crt")))
 	b.set(c.behind(b.service)...)
-	c.publishByRTMP(t, strings.Fields(read(t, page.dir, "tv/keys/publishers.keys"))[1])
+	c.publishByRTMP(t, "weir-encoder", 0, strings.Fields(read(t, page.dir, "tv/keys/publishers.keys"))[1])
 	live := "/t/" + strings.TrimSpace(shell(t, page.dir, "weir token sign --key tv/keys/k1.pem --id k1 --path /live/ --ttl 1h")) + "/live/"
 	c.awaitOrigins(t)
 	for _, edge := range c.behind(b.service) {
@@ -221,11 +221,12 @@ func checkExec(t *testing.T, page *checkout, c *cluster) {
 	t.Errorf("the page runs nothing in %s", census.host)
 }
 
-// publishByRTMP pushes video to the encoder's Service until the test ends.
-func (c *cluster) publishByRTMP(t *testing.T, key string) {
-	service := named[*core.Service](t, c.objects, "weir-encoder")
+// publishByRTMP pushes video to one of the pods behind a Service until the test ends.
+func (c *cluster) publishByRTMP(t *testing.T, name string, pod int, key string) {
+	service := named[*core.Service](t, c.objects, name)
+	port := service.Spec.Ports[slices.IndexFunc(service.Spec.Ports, func(p core.ServicePort) bool { return p.Name == "rtmp" })]
 	cmd := exec.Command("ffmpeg", "-v", "quiet", "-re", "-f", "lavfi", "-i", "testsrc=160x90:r=10", "-pix_fmt", "yuv420p", "-c:v", "libx264",
-		"-tune", "zerolatency", "-g", "10", "-f", "flv", "rtmp://"+c.behind(service)[0].at(service.Spec.Ports[0].TargetPort.StrVal)+"/live/"+key)
+		"-tune", "zerolatency", "-g", "10", "-f", "flv", "rtmp://"+c.behind(service)[pod].at(port.TargetPort.StrVal)+"/live/"+key)
 	check(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }) // it has ended if the encoder has
 }

@@ -49,6 +49,9 @@ func runIsolated(m *testing.M) (code int, err error) {
 	if err := provide(filepath.Join(dir, "weir")); err != nil {
 		return 0, err
 	}
+	if _, err := output(exec.Command("install", "testdata/postgres", filepath.Join(dir, "postgres-entrypoint"))); err != nil {
+		return 0, err
+	}
 	if err := errors.Join(os.Chmod(dir, 0o755), os.Setenv(binKey, dir)); err != nil {
 		return 0, err
 	}

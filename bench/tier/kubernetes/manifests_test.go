@@ -23,18 +23,25 @@ func TestEachComponentRendersAndRefersToWhatExists(t *testing.T) {
 	t.Parallel()
 	c := followPage(t)
 	t.Run("example", func(t *testing.T) { checkObjects(t, c.render(t, "tv")) })
-	everything := c.everything(t)
-	t.Run("everything", func(t *testing.T) { checkObjects(t, everything); checkPolicies(t, everything) })
-	t.Run("base", func(t *testing.T) { checkObjects(t, c.with(t)) })
+	t.Run("example-fleet", func(t *testing.T) { checkObjects(t, c.render(t, "fleet")) })
+	pair, fleet := c.everything(t, "tv"), c.everything(t, "fleet")
+	t.Run("everything", func(t *testing.T) {
+		checkObjects(t, pair)
+		checkObjects(t, fleet)
+		checkPolicies(t, slices.Concat(pair, fleet))
+	})
+	t.Run("base", func(t *testing.T) { checkObjects(t, c.with(t, "tv")) })
 	components, err := os.ReadDir(filepath.Join(c.dir, "components"))
 	check(t, err)
 	for _, d := range components {
 		t.Run(d.Name(), func(t *testing.T) {
-			checkObjects(t, c.with(t, d.Name()))
-			if !strings.Contains(read(t, c.dir, "example/kustomization.yaml"), "- ../components/"+d.Name()+"\n") ||
-				!strings.Contains(read(t, repository, "docs/kubernetes.md"), "| `"+d.Name()+"` |") {
-				t.Error("the example or the page does not offer it")
+			offers := slices.DeleteFunc([]string{"tv", "fleet"}, func(overlay string) bool {
+				return !strings.Contains(read(t, c.dir, overlay, "kustomization.yaml"), "- ../components/"+d.Name()+"\n")
+			})
+			if len(offers) == 0 || !strings.Contains(read(t, repository, "docs/kubernetes.md"), "| `"+d.Name()+"` |") {
+				t.Fatal("the examples or the page do not offer it")
 			}
+			checkObjects(t, c.with(t, offers[0], d.Name()))
 		})
 	}
 }
@@ -101,8 +108,8 @@ func checkWorkload(t *testing.T, all objects, w workload) {
 		t.Errorf("%s: weir fills the memory up to its limit, so it has to request as much", w.name)
 	}
 	for _, p := range []*core.Probe{c.StartupProbe, c.ReadinessProbe, c.LivenessProbe} {
-		if p != nil && w.port(p.HTTPGet.Port.StrVal, core.ProtocolTCP) == 0 {
-			t.Errorf("%s has no port %s for its probe", w.name, &p.HTTPGet.Port)
+		if p != nil && w.port(portOf(p), core.ProtocolTCP) == 0 {
+			t.Errorf("%s has no port %s for its probe", w.name, portOf(p))
 		}
 	}
 	if p := c.StartupProbe; p != nil && p.HTTPGet.Path == "/-/ready" {
@@ -129,7 +136,7 @@ func checkWorkload(t *testing.T, all objects, w workload) {
 	}
 }
 
-// checkPolicies needs all components, since the policies name the ports of all.
+// checkPolicies needs all components of both examples, since the policies name the ports of all.
 func checkPolicies(t *testing.T, all objects) {
 	for _, p := range each[*networking.NetworkPolicy](all) {
 		guarded := all.selected(t, &p.Spec.PodSelector)
@@ -139,7 +146,7 @@ func checkPolicies(t *testing.T, all objects) {
 		for _, w := range guarded {
 			for _, rule := range p.Spec.Ingress {
 				for _, port := range rule.Ports {
-					if w.port(port.Port.StrVal, protocolOf(port)) == 0 {
+					if !slices.ContainsFunc(guarded, func(x workload) bool { return x.name == w.name && x.port(port.Port.StrVal, protocolOf(port)) != 0 }) {
 						t.Errorf("the NetworkPolicy %s opens the port %s, which %s lacks", p.Name, port.Port, w.name)
 					}
 				}

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -38,7 +39,7 @@ func newCluster(t *testing.T, all objects) *cluster {
 	return c
 }
 
-// A pod is one container that runs weir.
+// A pod is one container that runs weir or PostgreSQL.
 type pod struct {
 	workload
 	host, addr string
@@ -80,20 +81,29 @@ func (c *cluster) add(w workload, ordinals ...int) (added []*pod) {
 	return added
 }
 
-// start does what the kubelet and the container runtime do. The image is this machine's /usr, with FFmpeg,
-// and the weir on trial; the memory limit is only written where weir reads it.
+// start does what the kubelet and the container runtime do. The image is this machine's /usr, with FFmpeg
+// and PostgreSQL, and the weir on trial; the memory limit is only written where weir reads it.
 func (c *cluster) start(p *pod) {
 	container, user := p.container(), p.Spec.SecurityContext
-	if len(p.Spec.Containers) > 1 || len(p.Spec.InitContainers)+len(container.Command)+len(container.Env)+len(container.EnvFrom) > 0 {
-		c.t.Fatalf("%s has more containers, a command or an environment, which this test has to learn first", p.name)
+	if len(p.Spec.Containers) > 1 || len(p.Spec.InitContainers)+len(container.Command)+len(container.EnvFrom) > 0 {
+		c.t.Fatalf("%s has more containers, a command or envFrom, which this test has to learn first", p.name)
+	}
+	program := "weir"
+	if strings.Contains(container.Image, "/postgres:") {
+		program = "postgres-entrypoint"
+	}
+	var env string
+	for _, e := range container.Env {
+		env += fmt.Sprintf(" %s=%q", e.Name, e.Value)
 	}
 	namespace := each[*core.Namespace](c.objects)[0].Name
 	script := fmt.Sprintf(`mount -t tmpfs -o mode=755 none root; cd root
-		mkdir -p etc dev proc image sys/fs/cgroup/memory
+		mkdir -p etc dev/shm proc image sys/fs/cgroup/memory
 		for d in /usr /bin /sbin /lib /lib64 /etc/alternatives /etc/fonts; do
 			if [ -d $d ]; then mkdir -p .$d; mount --bind -o ro $d .$d; fi
 		done
 		for d in /dev/null /dev/urandom /etc/ld.so.cache; do touch .$d; mount --bind $d .$d; done
+		mount -t tmpfs none dev/shm; echo postgres:x:999:999::/:/bin/sh >etc/passwd
 		mount -t proc proc proc; mount --bind -o ro "$%s" image
 		echo %s >proc/sys/kernel/hostname; printf '127.0.0.1 localhost\n%s %[2]s\n' >etc/hosts
 		printf 'search %[4]s.svc.cluster.local svc.cluster.local cluster.local\nnameserver %s\noptions ndots:5\n' >etc/resolv.conf
@@ -103,8 +113,8 @@ func (c *cluster) start(p *pod) {
 		script += fmt.Sprintf("mkdir -p .%s; mount --bind -o %s %q .%[1]s\n", m.MountPath, map[bool]string{true: "ro", false: "rw"}[m.ReadOnly], c.volume(p, m.Name))
 	}
 	script += fmt.Sprintf(`mount -o remount,ro,bind "$PWD"
-		exec chroot . env -i PATH=/image:/usr/bin:/bin setpriv --reuid %d --regid %d --groups %d --no-new-privs --bounding-set -all weir "$@"`,
-		*user.RunAsUser, *user.RunAsGroup, *user.FSGroup)
+		exec chroot . env -i PATH=/image:/usr/bin:/bin%s setpriv --reuid %d --regid %d --groups %d --no-new-privs --bounding-set -all %s "$@"`,
+		env, *user.RunAsUser, *user.RunAsGroup, *user.FSGroup, program)
 
 	check(c.t, os.MkdirAll(filepath.Join(p.dir, "root"), 0o755))
 	log, err := os.Create(filepath.Join(p.dir, "log"))
@@ -171,7 +181,21 @@ func (p *pod) at(port string) string {
 	return fmt.Sprintf("%s:%d", p.addr, p.port(port, core.ProtocolTCP))
 }
 
+func portOf(p *core.Probe) string {
+	if p.TCPSocket != nil {
+		return p.TCPSocket.Port.StrVal
+	}
+	return p.HTTPGet.Port.StrVal
+}
+
 func (p *pod) probe(probe *core.Probe) (string, error) {
+	if probe.TCPSocket != nil {
+		conn, err := dial(context.Background(), nodeAddr, p.at(portOf(probe)))
+		if err != nil {
+			return "", err
+		}
+		return "", conn.Close()
+	}
 	return get(clientAt(nodeAddr), "http://"+p.at(probe.HTTPGet.Port.StrVal)+probe.HTTPGet.Path)
 }
 
@@ -188,7 +212,7 @@ func (p *pod) awaitReady(t *testing.T) {
 		if probe == nil {
 			continue
 		}
-		eventually(t, p.host+" passes "+probe.HTTPGet.Path, func() error {
+		eventually(t, p.host+" passes its probe", func() error {
 			select {
 			case <-p.ended:
 				t.Fatalf("%s has ended: %v", p.host, p.err)
@@ -238,14 +262,15 @@ func (p *pod) kill() {
 // complaints returns the messages of the warnings and errors that the pod logged before it was ready.
 func (p *pod) complaints(t *testing.T) (found []string) {
 	for line := range strings.Lines(read(t, p.dir, "log")) {
-		var l struct{ Level, Msg string }
+		var l struct{ Level, Msg, Error string }
 		if err := json.Unmarshal([]byte(line), &l); err != nil {
 			t.Fatalf("%s logs no JSON: %s", p.host, line)
 		}
 		if l.Msg == "ready" {
 			break
 		}
-		if l.Level != "INFO" && !strings.HasPrefix(l.Msg, "no other cluster member reachable") { // no name resolves yet
+		unresolved := strings.HasPrefix(l.Msg, "no other cluster member reachable") || l.Msg == "request to upstream failed" && strings.HasSuffix(l.Error, "no such host")
+		if l.Level != "INFO" && !unresolved { // no name resolves yet
 			found = append(found, l.Msg)
 		}
 	}

@@ -37,7 +37,7 @@ func followPage(t *testing.T) *checkout {
 	need(t, "openssl", "git")
 	root := t.TempDir()
 	c := &checkout{dir: filepath.Join(root, "deploy/kubernetes")}
-	shell(t, repository, fmt.Sprintf("mkdir -p %[1]q; cp -r deploy/kubernetes/{base,components,example,keygen} %[1]q", c.dir))
+	shell(t, repository, fmt.Sprintf("mkdir -p %[1]q; cp -r deploy/kubernetes/{base,components,example,example-fleet,keygen} %[1]q", c.dir))
 	for _, block := range fenced.FindAllStringSubmatch(read(t, repository, "docs/kubernetes.md"), -1) {
 		switch mark, language, text := block[1], block[2], block[3]; {
 		case language != "sh":
@@ -53,28 +53,28 @@ func followPage(t *testing.T) *checkout {
 	return c
 }
 
-// everything renders the page's overlay with all the components that it offers, and the Secrets that those need.
-func (c *checkout) everything(t *testing.T) objects {
+// everything renders an overlay of the page with all the components that it offers, and the Secrets that those need.
+func (c *checkout) everything(t *testing.T, overlay string) objects {
 	t.Helper()
-	shell(t, filepath.Join(c.dir, "tv"), `sed -i 's/#-/-/' kustomization.yaml
+	shell(t, filepath.Join(c.dir, overlay), `sed -i 's/#-/-/' kustomization.yaml
 		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -keyout tls.key -out tls.crt \
 			-subj /CN=`+publicName+` -addext subjectAltName=DNS:`+publicName+`
 		echo '  - {name: weir-tls, type: kubernetes.io/tls, files: [tls.crt, tls.key]}' >>kustomization.yaml
 		echo '  - {name: weir-s3, literals: ["credentials=[default]"]}' >>kustomization.yaml`)
-	return c.render(t, "tv")
+	return c.render(t, overlay)
 }
 
-// with renders the base with some components, and the configs and keys of the page's overlay.
-func (c *checkout) with(t *testing.T, components ...string) objects {
+// with renders the base with some components, and the configs and keys of an overlay of the page.
+func (c *checkout) with(t *testing.T, overlay string, components ...string) objects {
 	t.Helper()
 	dir, err := os.MkdirTemp(c.dir, "with-")
 	check(t, err)
-	_, generators, _ := strings.Cut(read(t, c.dir, "tv/kustomization.yaml"), "configMapGenerator:")
-	text := "resources: [../base]\nconfigMapGenerator:" + generators + "components:\n"
+	_, generators, _ := strings.Cut(read(t, c.dir, overlay, "kustomization.yaml"), "images:")
+	text := "resources: [../base]\nimages:" + generators + "components:\n"
 	for _, name := range components {
 		text += "  - ../components/" + name + "\n"
 	}
-	shell(t, dir, "cp -r ../tv/* .")
+	shell(t, dir, "cp -r ../"+overlay+"/* .")
 	check(t, os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(text), 0o600))
 	return c.render(t, filepath.Base(dir))
 }

@@ -19,6 +19,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"go.yaml.in/yaml/v3"
 
+	"weir/bench/fixture/pgserver"
 	"weir/bench/fixture/testca"
 	"weir/bench/tier"
 	"weir/cmd/weir/config"
@@ -191,8 +192,16 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 		return err == nil && strings.Contains(text, `encoder="a"`) && strings.Contains(text, `weir_origin_leader{channel="news"} 1`) && strings.Contains(text, "weir_origin_last_publish")
 	})
 
+	fc := originConfig()
+	fc.Database, fc.Fleet.Listen = pgserver.Start(t).URL, "127.0.0.1:0"
+	member := startOrigin(t, fc)
+	eventually(t, "the origin of a fleet has joined it", func() bool {
+		_, text, err := try("GET", "http://"+member.Addrs().Admin+"/metrics")
+		return err == nil && strings.Contains(text, "weir_fleet_nodes{")
+	})
+
 	nodes := map[string]map[string][]map[string]string{} // by node and metric: the labels of each series
-	for name, n := range map[string]*running{"origin": origin, "paired origin": paired, "edge": edge} {
+	for name, n := range map[string]*running{"origin": origin, "paired origin": paired, "origin of a fleet": member, "edge": edge} {
 		families, err := n.reg.Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -226,7 +235,7 @@ func TestMetricsOfAlertsExistFromTheStart(t *testing.T) {
 	}
 	elsewhere := regexp.MustCompile(`^weir_(tokens?|hook|log)_`) // what none of them has switched on
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)[^|]*\\| counter").FindAllStringSubmatch(string(page), -1) {
-		if counter := row[1]; nodes["edge"][counter] == nil && nodes["origin"][counter] == nil && nodes["paired origin"][counter] == nil && !elsewhere.MatchString(counter) {
+		if counter := row[1]; nodes["edge"][counter] == nil && nodes["origin"][counter] == nil && nodes["paired origin"][counter] == nil && nodes["origin of a fleet"][counter] == nil && !elsewhere.MatchString(counter) {
 			t.Errorf("%s appears with its first event: begin it at 0 in metrics.go", counter)
 		}
 	}

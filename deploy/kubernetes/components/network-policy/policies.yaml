@@ -56,7 +56,7 @@ spec:
       from:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: weir, weir-gossip: member}
-    - ports: [{port: peer}]
+    - ports: [{port: peer}, {port: fleet}]
       from:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: origin}
@@ -66,6 +66,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: weir, app.kubernetes.io/component: encoder}
         - podSelector:
             matchLabels: {weir-ingest: allowed}
+    - ports: [{port: rtmp}, {port: srt, protocol: UDP}] # only the origins of a fleet have these
 ---
 # Publishers come from anywhere, with their keys.
 apiVersion: networking.k8s.io/v1

@@ -1,0 +1,14 @@
+# base/config/census.yaml with a third origin.
+listen: 127.0.0.1:8090 # it serves no viewers
+cache: {memory: 256MiB}
+cluster:
+  zone: census # alone in its zone, it owns none of the other edges' objects
+viewers: {dir: /var/lib/weir/viewers}
+tokens:
+  revoked_file: /var/lib/weir/revoked.json
+  # Only an edge with a key keeps revocations. No token is signed with this one.
+  keys: [{id: census, alg: HS256, file: /run/secrets/weir/census.key}]
+admin:
+  origins: [http://weir-origin-0.weir-origin:9180, http://weir-origin-1.weir-origin:9180, http://weir-origin-2.weir-origin:9180]
+  origin_token_file: /run/secrets/weir/admin.token
+drain: {delay: 0s, timeout: 10s}

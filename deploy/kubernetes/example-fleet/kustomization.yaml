@@ -1,0 +1,29 @@
+# A whole installation with a fleet of origins. Copy this directory to a name of your own
+# beside it, and have ../keygen write its keys: docs/kubernetes.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: weir
+resources:
+  - namespace.yaml
+  - ../base
+components:
+  - ../components/fleet
+  - ../components/postgres
+  - ../components/load-balancer
+  - ../components/network-policy
+  #- ../components/https
+  #- ../components/bucket
+  #- ../components/monitoring
+  #- ../components/autoscaling
+images:
+  - {name: registry.invalid/weir, newName: registry.example.com/weir, newTag: "1"}
+# Your own configs go under configMapGenerator, as in ../example.
+secretGenerator:
+  - name: weir-keys
+    files: [keys/admin.token, keys/census.key, keys/cluster.key, keys/pull.key]
+  - name: weir-origin-keys
+    files: [keys/ingest.keys, keys/pull.keys]
+  - name: weir-database
+    files: [url=keys/database.secret]
+  - name: weir-postgres
+    files: [password=keys/postgres.secret]
