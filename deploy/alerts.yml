@@ -246,7 +246,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} channel(s) fit nowhere in the fleet, or config files define them differently"
-          action: "weir fleet status names each with its reason. Add capacity or labels, or make the config files agree."
+          action: "weir fleet status names each with its reason. Add capacity or labels, or correct the config files."
 
       # A failure or a rolling update is over before this fires.
       - alert: WeirChannelsKeepMoving

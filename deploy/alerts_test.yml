@@ -411,7 +411,7 @@ tests:
           - exp_labels: {severity: ticket}
             exp_annotations:
               summary: "2 channel(s) fit nowhere in the fleet, or config files define them differently"
-              action: "weir fleet status names each with its reason. Add capacity or labels, or make the config files agree."
+              action: "weir fleet status names each with its reason. Add capacity or labels, or correct the config files."
       - alertname: WeirChannelsMisplaced
         eval_time: 31m
 
