@@ -80,16 +80,14 @@ func (c *Channel) openSegment(ctx context.Context, r *Rendition, name string) (f
 // openPart returns a part of a segment, which may have to be waited for.
 func (c *Channel) openPart(ctx context.Context, r *Rendition, p PartID) (f media.File, err error) {
 	seg, is, held, err := r.Live.awaitPart(ctx, p)
-	switch {
-	case err != nil:
-	case seg.Upload != nil && seg.Upload.Buffer.TryRef():
-		f.Body = seg.Upload.Buffer
-	case seg.Disk.Load() != nil:
-		f.Body, err = c.read(ctx, r, seg.Number, seg.Name, *seg.Disk.Load())
-	default:
-		err = expired(seg.Name, response.Soon)
-	}
 	if err != nil {
+		return f, err
+	}
+	if seg.Upload != nil && seg.Upload.Buffer.TryRef() {
+		f.Body = seg.Upload.Buffer
+	} else if at := seg.Disk.Load(); at == nil { // loaded once: the recorder clears it when it deletes the file
+		return f, expired(seg.Name, response.Soon)
+	} else if f.Body, err = c.read(ctx, r, seg.Number, seg.Name, *at); err != nil {
 		return f, err
 	}
 	f.Body, f.Segment, f.Held = web.Section(f.Body, is.From, is.To-is.From), seg.Past(), held

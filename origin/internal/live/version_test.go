@@ -1,11 +1,14 @@
 package live
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/internal/seglog"
+	"weir/internal/web"
 	"weir/origin/internal/hls"
 )
 
@@ -92,4 +95,24 @@ func TestRevision(t *testing.T) {
 	f(1, 4, &Segment{Number: 2}, three)
 	f(1, 4, three)
 	f(2, 3)
+}
+
+// The recorder deletes a file of the log while viewers request parts that only the disk has.
+func TestPartWhoseFileIsBeingDeleted(t *testing.T) {
+	seg := &Segment{Number: 7, Name: "e-7.m4s", Parts: []Part{{To: 1}}}
+	r := &Rendition{Name: "hi", Live: NewPlaylist("hi", &Group{}, NewMetrics(nil), &Version{Log: []*Segment{seg}, Next: 8})}
+	c := New(Options{Read: func(context.Context, seglog.Ref) (web.Body, error) { return web.Bytes([]byte("x")), nil }})
+	c.Add(r)
+	go func() {
+		for i, places := 0, [2]*seglog.Ref{nil, {}}; t.Context().Err() == nil; i++ {
+			seg.Disk.Store(places[i%2])
+		}
+	}()
+	for range 500_000 {
+		if f, err := c.Open(t.Context(), "hi", "e-7.p0.m4s"); err == nil {
+			f.Body.Close()
+		} else if !strings.Contains(err.Error(), "no such segment") {
+			t.Fatal(err)
+		}
+	}
 }
