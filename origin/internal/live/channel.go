@@ -89,11 +89,13 @@ func (c *Channel) Dismiss() {
 	}
 }
 
+var presentationCaching = media.Caching{Life: response.CacheFor(2*time.Second, ", stale-while-revalidate=5", response.WhileAway)}
+
 // Describe implements [media.Source].
 func (c *Channel) Describe(context.Context) (*media.Presentation, media.Caching, error) {
 	switch m := c.live.Load(); {
 	case m != nil:
-		return m.model, media.Caching{Life: response.CacheFor(2*time.Second, ", stale-while-revalidate=5", response.WhileAway)}, nil
+		return m.model, presentationCaching, nil
 	case c.withdrawn.Load():
 		return nil, media.Caching{}, c.gone()
 	}

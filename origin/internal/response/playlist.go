@@ -20,9 +20,8 @@ import (
 
 // A Playlist is a rendered playlist, plain and compressed, with the headers of both.
 type Playlist struct {
-	plain []byte
-	etag  string
-	gzip  func() []byte // compresses at its first call
+	plain web.Body
+	gzip  func() web.Body // compresses at its first call
 
 	plainHeader, gzipHeader *web.Header // shared by all responses
 }
@@ -33,9 +32,10 @@ type Counter interface{ Inc() }
 // NewPlaylist returns the playlist that has a text. fields are names and values of header fields that it adds or replaces.
 func NewPlaylist(plain []byte, fields ...string) *Playlist {
 	sum := sha256.Sum256(plain)
-	d := &Playlist{plain: plain, etag: hex.EncodeToString(sum[:12]), gzip: sync.OnceValue(func() []byte { return compress(plain) })}
-	d.plainHeader = PlaylistHeader(d.etag, fields)
-	d.gzipHeader = PlaylistHeader(d.etag+"-gz", fields)
+	etag := hex.EncodeToString(sum[:12])
+	d := &Playlist{plain: web.Bytes(plain), gzip: sync.OnceValue(func() web.Body { return web.Bytes(compress(plain)) })}
+	d.plainHeader = PlaylistHeader(etag, fields)
+	d.gzipHeader = PlaylistHeader(etag+"-gz", fields)
 	d.gzipHeader.Set("Content-Encoding", "gzip")
 	return d
 }
@@ -96,9 +96,9 @@ func CacheFor(d time.Duration, meanwhile, away string) media.Lifetime {
 // strong tag.
 func (d *Playlist) Response(req *web.Request, life media.Lifetime) *web.Response {
 	if web.AcceptsGzip(&req.Header) {
-		return SendPlaylist(req, d.gzipHeader, web.Bytes(d.gzip()), life)
+		return SendPlaylist(req, d.gzipHeader, d.gzip(), life)
 	}
-	return SendPlaylist(req, d.plainHeader, web.Bytes(d.plain), life)
+	return SendPlaylist(req, d.plainHeader, d.plain, life)
 }
 
 // SendPlaylist responds with a playlist that is rendered already, or with what a condition or a
