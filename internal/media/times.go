@@ -1,7 +1,6 @@
 package media
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"sync"
@@ -128,10 +127,5 @@ func Read(ctx context.Context, src Source, track string, at Place) ([]byte, erro
 		body = web.Section(body, at.Offset, at.Length)
 	}
 	defer body.Close()
-	if d, ok := body.(web.Drainer); ok && body.Len() <= maxRead {
-		var b bytes.Buffer
-		_, err := d.Drain(ctx, &b)
-		return b.Bytes(), err
-	}
 	return web.ReadAll(ctx, body, maxRead)
 }

@@ -7,7 +7,6 @@ package output
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,13 +29,12 @@ type Options struct {
 	Ingest     []web.Handler // the ingest handler of each origin
 	Segment    time.Duration // how long segments are to be; they end at key frames
 	PartTarget time.Duration // the longest duration of a part; raised to 343 ms if less
-	Backlog    int64         // bytes of media that may wait for an origin that does not take them; 0: 16 MB
 	QuickStart bool          // a viewer may be waiting: a stream's first segment can be a single GOP
 	Report     func(error)   // gets failed uploads, at most every 10 s for each origin; may be called concurrently
 }
 
-// usualBacklog is 16 s of a channel of 8 Mbit/s.
-const usualBacklog = 16 << 20
+// maxBacklog is how many bytes of media may wait for an origin that does not take them: 16 s of a channel of 8 Mbit/s.
+const maxBacklog = 16 << 20
 
 // listed is how many segments pushed playlists name.
 const listed = 8
@@ -68,7 +66,6 @@ func New(o Options) (*Output, error) {
 		o.Report = func(error) {}
 	}
 	o.PartTarget = max(o.PartTarget, minPartTarget)
-	o.Backlog = cmp.Or(o.Backlog, usualBacklog)
 	// Names are never used twice, also after a restart: there are less than four segments a second.
 	x := &Output{opts: o, renditions: map[string]*rendition{}, number: uint64(time.Now().Unix()) * 4}
 	dir := "/ingest/" + o.Channel
@@ -219,7 +216,7 @@ func (o *Output) playlist(r *rendition, over bool) *file {
 	return f
 }
 
-// bound drops the oldest queued segments of each origin whose backlog exceeds Options.Backlog.
+// bound drops the oldest queued segments of each origin whose backlog exceeds maxBacklog.
 func (o *Output) bound() {
 	for i := range o.targets {
 		for {
@@ -234,7 +231,7 @@ func (o *Output) bound() {
 					oldest, since = l, made
 				}
 			}
-			if all <= o.opts.Backlog || oldest == nil {
+			if all <= maxBacklog || oldest == nil {
 				break
 			}
 			oldest.drop()

@@ -335,7 +335,7 @@ func TestWhatWaitsForAnOriginIsBounded(t *testing.T) {
 			}
 			most = max(most, all)
 		}
-		if most > usualBacklog+7<<20 || most < usualBacklog/2 {
+		if most > maxBacklog+7<<20 || most < maxBacklog/2 {
 			t.Errorf("%d MB wait", most>>20)
 		}
 		if errs := strings.Join(c.reports(), "\n"); !strings.Contains(errs, "the upload backlog is full") {

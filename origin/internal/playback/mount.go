@@ -179,8 +179,7 @@ func (m *Mount) serve(ctx context.Context, req *web.Request, sel media.Selection
 	if err != nil {
 		return kind, nil, err
 	}
-	sel.Track = track
-	resp, err := send(ctx, req, sel, f)
+	resp, err := send(ctx, req, f)
 	return kind, resp, err
 }
 
@@ -189,8 +188,8 @@ type starter interface {
 	Start(ctx context.Context) error
 }
 
-// send responds with a file of the selected track. All media leave the origin here.
-func send(ctx context.Context, req *web.Request, _ media.Selection, f media.File) (*web.Response, error) {
+// send responds with a file. All media leave the origin here.
+func send(ctx context.Context, req *web.Request, f media.File) (*web.Response, error) {
 	var resp *web.Response
 	if f.Life.All == "" {
 		resp = response.Media(req, f.Body, f.Header, f.Left)

@@ -52,7 +52,6 @@ type CertificateOptions struct {
 	Files      Files
 	ACME       *ACME                                  // nil: all certificates are files
 	Load       func(KeyPair) (tls.Certificate, error) // with the Leaf; nil: as tls.LoadX509KeyPair
-	Interval   time.Duration                          // between checks of the files; 0: 30 s
 	Log        *slog.Logger                           // nil: discard
 	Registerer prometheus.Registerer                  // nil: no metrics
 }
@@ -77,7 +76,6 @@ func NewCertificates(o CertificateOptions) (*Certificates, error) {
 	if o.Load == nil {
 		o.Load = func(p KeyPair) (tls.Certificate, error) { return tls.LoadX509KeyPair(p.CertFile, p.KeyFile) }
 	}
-	o.Interval = cmp.Or(o.Interval, certificateInterval)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	c := &Certificates{o: o, metrics: newCertificateMetrics(o.Registerer)}
 	commit, err := c.Prepare(o.Files)
@@ -198,7 +196,7 @@ func (c *Certificates) pick(from choice, hello *tls.ClientHelloInfo) (*tls.Certi
 
 // Run loads certificates that change on disk until ctx is done.
 func (c *Certificates) Run(ctx context.Context) error {
-	for range loop.Every(ctx, c.o.Interval) {
+	for range loop.Every(ctx, certificateInterval) {
 		c.Refresh()
 		c.tickets.rotate() // also a listener without handshakes forgets its old keys
 	}
