@@ -12,7 +12,7 @@
 # Units: sizes are B, KiB, MiB, GiB, TiB, or in powers of ten kB, MB, GB, TB;
 # durations are ms, s, m, h. File names are relative to this file.
 
-# Where viewers ask. ":8090" is every address of this machine; port 0 takes any
+# Where viewers connect. ":8090" is every address of this machine; port 0 takes any
 # free one; none: only tls.listen is served.
 listen: :8090
 
@@ -37,22 +37,22 @@ tls:
   # PEM: the certificate, and behind it those between it and its authority. When
   # the files change on disk, as certbot renews them, weir takes the new ones
   # within 30 s, without a reload; a pair that is broken or does not fit
-  # together is told in the log, and the former one stays.               (live)
+  # together is logged, and the former one stays.                        (live)
   #cert_file: fullchain.pem
-  # PEM: its key, which nobody but weir should be able to read.           (live)
+  # PEM: its key, which only weir should be able to read.                 (live)
   #key_file: privkey.pem
   # More pairs, where this machine has several names: a client gets the one for
-  # the name that it asks for (SNI), or that of the first name. Where a name has
+  # the name that it requests (SNI), or that of the first name. Where a name has
   # an ECDSA and an RSA certificate, only clients without ECDSA get RSA.  (live)
   #certificates: [{cert_file: b.pem, key_file: b.key}]
   # 1.2 or 1.3. 1.3 shuts out players made before about 2019.             (live)
   min_version: "1.2"
   # Who signs the certificates that clients must show (PEM, one or more): for
-  # edges that only devices of yours may ask. Who shows none cannot connect.
+  # edges that only devices of yours may use. A client without one cannot connect.
   #                                                                       (live)
   #client_ca_file: clients.ca.pem
   # Requests at once on one connection of HTTP/2 or 3. A low-latency player keeps
-  # two or three waiting for each rendition. More for CDNs that ask through few
+  # two or three waiting for each rendition. More for CDNs that use few
   # connections.                                                         (live)
   streams: 128
   # weir encrypts records in its own buffers with the cipher of Go's TLS library,
@@ -103,15 +103,15 @@ tls:
 # port of listen. Machines that have one name (localhost) need it.
 #name: fra1
 
-# Where streams come from, in order of preference: the second is asked when the
-# first does not answer. They must serve the same streams.               (live)
+# Where streams come from, in order of preference: the second is tried when the
+# first does not respond. They must serve the same streams.              (live)
 origins: [http://127.0.0.1:8080]
 
 # The key that origins with access.mode pull-key want: one line, SECRET or
 # NAME SECRET, as it stands in the origin's keys_file.                   (live)
 #origin_key_file: pull.key
 
-# Which host origins are asked for (the Host field of requests).
+# Which host weir requests of origins (the Host field of requests).
 #   upstream  each origin's own, as it stands in its URL
 #   a name    that one, as in media.example: for origins that serve many names  (live)
 origin_host: upstream
@@ -173,19 +173,19 @@ origin_tls:
 #        on what is no reading (POST, PUT, ...); see docs/http-caching.md
 query: hls
 
-# false: leave Cache-Status out of answers. It helps to find out where an object
+# false: leave Cache-Status out of responses. It helps to find out where an object
 # came from, and tells strangers what is kept here.
 cache_status: true
 
-# What query all passes on although no cache answers it.
+# What query all passes on although no cache serves it.
 proxy:
-  # Bytes of a request's body; more is answered 413. Each body is held in memory
+  # Bytes of a request's body; more gets 413. Each body is held in memory
   # until the origin has taken it, and must have come within limits.header_timeout.
   # Those that are announced and have not come may be 256MiB, or four of the largest
-  # if that is more, on a listener; the next is answered 503.
+  # if that is more, on a listener; the next gets 503.
   max_body: 1MiB
   # Viewers' cookies, where there are no tokens (with tokens none are sent).
-  #   forward  the origin sees them. What it answers to a request with a cookie
+  #   forward  the origin sees them. Its response to a request with a cookie
   #            is shared with others only if it says so: public, or a lifetime
   #   drop     the origin never sees them
   cookies: forward
@@ -198,8 +198,8 @@ playlists:
   # false: playlists are files like any other, and all below does nothing.
   read: true
   # Fetch the next segments of what is being watched when they are published, and
-  # show a playlist when what is new in it is here. It asks the origin for nothing
-  # that viewers would not ask for; what turns out unwanted is a few percent at
+  # show a playlist when what is new in it is here. It fetches nothing
+  # that viewers would not request; what turns out unwanted is a few percent at
   # most. Off saves that, and a held request for each rendition that is watched.
   prefetch: true
   # A request for a segment that is due and that the origin does not have yet
@@ -212,33 +212,33 @@ playlists:
   # listed; those that were renewed least recently are forgotten first.
   memory: 32MiB
 
-# How origins and other edges are asked, and the patience with them.
+# Requests to origins and other edges, and their timeouts.
 fetch:
   # Until a connection stands. Lower fails over faster.
   dial_timeout: 2s
   # For how long another edge that is waited for may give no sign of life; after
-  # that the origin is asked. Lower hides a dying edge better, and asks the
+  # that the origin is tried. Lower hides a dying edge better, and loads the
   # origin more often when edges are overloaded. A slow origin is no matter here.
   peer_timeout: 2s
-  # Until an origin's answer begins; after that the next origin is asked.
+  # Until an origin's response begins; after that the next origin is tried.
   head_timeout: 10s
   # The same for requests that are held until there is something to tell (a
   # playlist that is not there yet). Must exceed three target durations.
   block_timeout: 25s
-  # Between two pieces of an answer.
+  # Between two pieces of a response.
   stall_timeout: 10s
   # Connections to each origin and each edge. One serves one request at a time,
-  # and each object is asked for once, so that few are needed.
+  # and each object is requested once, so that few are needed.
   connections: 256
   # The same for requests that are held until there is something to tell, so that
   # however many are held, media come: one all the time for each rendition that is
   # watched, two to four with low latency. One that is held costs no work.
   held_connections: 4096
-  # Origins are told by Via that a proxy asks, as HTTP wants it. nginx then
+  # Via shows origins that a proxy sent the request, as HTTP wants it. nginx then
   # compresses nothing, unless it has gzip_proxied any; or say false here.
   via: true
   # Requests that may wait for one of them to become free, and for how long;
-  # others are answered 503, after other origins were asked. Few ever wait,
+  # others get 503, after other origins were tried. Few ever wait,
   # unless an origin hangs.
   connection_queue: 1024
   connection_wait: 2s
@@ -249,31 +249,31 @@ fetch:
   # So old a connection takes on no more requests: then names are looked up
   # anew, and an origin that moved is followed. Lower follows faster.
   connection_lifetime: 5m
-  # Where the edge that owns an object cannot be asked, nor the one that owns it
-  # next, the others ask the origins themselves: all edges together so many times
+  # Where the edge that owns an object is unreachable, nor the one that owns it
+  # next, the others go to the origins directly: all edges together so many times
   # a second, each that lives an equal part of it. What is beyond that waits for
-  # half a second and is then answered 503, with Retry-After. It keeps edges that
-  # cannot reach each other from asking the origin for everything once each;
+  # half a second and then gets 503, with Retry-After. It keeps edges that
+  # cannot reach each other from fetching everything once each;
   # raise it where the origin bears that.
   fallback: 200
-  # When the next origin is asked for a playlist or segment as well, and the
-  # first answer taken. It costs at most 2 % more requests.
+  # When the next origin is tried for a playlist or segment as well, and the
+  # first response taken. It costs at most 2 % more requests.
   #   auto        when an origin takes longer than for 99 of 100 lately
   #   off         never
   #   a duration  after that time
   # A request that one of weir's origins holds for too long always goes to the
   # next one as well.
   hedge: auto
-  # Origins may be asked from time to time whether they are well, also when no
-  # viewer asks them anything. Without a path they are not; what viewers'
+  # Origins may be probed from time to time, also when no
+  # viewer requests anything. Without a path they are not; what viewers'
   # requests find out counts either way.
   probe:
-    # What is asked for; the answer must be status.
+    # What is requested; the response must have status.
     #path: /health
     every: 5s
     timeout: 2s
     status: 200
-    # After so many failures in a row an origin is asked only for want of
+    # After so many failures in a row an origin is tried only for want of
     # another, and so many successes end that.
     down: 3
     up: 2
@@ -304,14 +304,14 @@ cache:
   # knows ranges. Viewers at different places share them, edges too. What is
   # larger than max_object is sliced in any case. 0B: nothing is.
   slice_over: 32MiB
-  # The size of a slice, alike on all edges. Larger asks the origin less often,
+  # The size of a slice, alike on all edges. Larger calls the origin less often,
   # smaller fetches less for viewers who jump. At most max_object.
   slice: 4MiB
   # What requests say to caches (no-cache, max-age, min-fresh, max-stale,
   # no-store).
   #   ignore  the origin is safe from viewers who reload, and from worse
   #   honour  who wants it new gets it new; each such request may reach the origin
-  # Either way only-if-cached is answered 504 where nothing is kept.
+  # Either way only-if-cached gets 504 where nothing is kept.
   request_directives: ignore
   # Viewers that wait for something that is not here yet. The next one gets 503.
   waiting:
@@ -365,7 +365,7 @@ cache:
     keep_free: 1GiB
 
 # Edges that find each other by gossip and share the work: each object has one
-# owner among them, which alone asks the origin. The cluster is off while
+# owner among them, which alone fetches it. The cluster is off while
 # neither secret_file nor join is given.
 cluster:
   # Gossip, TCP and UDP.
@@ -375,11 +375,11 @@ cluster:
   # again, and followed. Without the key: the address from which this machine
   # reaches those of join. /-/ready and the log say which that is.
   #advertise: 192.0.2.10:7946
-  # Where other edges ask this one for objects. Viewers must not reach it.
+  # Where other edges request objects from this one. Viewers must not reach it.
   peers: :8091
   # The same for peers. Without it: the address of gossip, and the port of peers.
   #advertise_peers: 192.0.2.10:8091
-  # Some edges that exist already; one that answers is enough. They are looked
+  # Some edges that exist already; one that responds is enough. They are looked
   # for every 5 s or so, so that a cluster that was cut in two heals. List the
   # same three or so on every edge, itself included. A name is looked up each
   # time, and all its addresses are tried: that of a headless service in
@@ -387,7 +387,7 @@ cluster:
   # _gossip._tcp.edges.example; names that do not exist yet are waited for.
   #join: [edge1.example:7946, edge2.example:7946]
   # A secret all edges share, at least 16 characters (openssl rand -hex 32). It
-  # encrypts gossip, signs what edges ask of each other and, without
+  # encrypts gossip, signs requests between edges and, without
   # tls.ticket_key_file, seals viewers' session tickets: let it be random. (live)
   # Up to four lines: the first is used, the others are accepted. To change it
   # without a gap: add the new one as the second line on all edges and reload;
@@ -403,11 +403,11 @@ cluster:
   # not, unless there is a shield. A zone is what fast, free network joins: a
   # site, a region.
   #zone: fra
-  # The zone whose edges ask the origins for all others: an edge elsewhere asks the
-  # owner there first, and the origins where none there can be asked. So an origin
-  # is asked once for each object, and not once by each zone. Take the zone nearest
+  # The zone whose edges fetch for all others: an edge elsewhere tries the
+  # owner there first, and the origins where none there responds. So an origin
+  # gets one request for each object, and not one from each zone. Take the zone nearest
   # to the origins, and name the same one on all edges, its own included. Without
-  # the key each zone asks for itself.
+  # the key each zone fetches for itself.
   #shield: fra
   # This edge's share of the objects, relative to the others of its zone. Twice
   # the memory and network: twice the weight.
@@ -427,7 +427,7 @@ steering:
   # How players reach this edge: no other edge has this name, and all have the same
   # scheme and port, since a player can only put another host in a URL.
   #public: https://edge1.example
-  # How often each player asks, in whole seconds. An edge that drains is rid of its
+  # How often each player reloads, in whole seconds. An edge that drains is rid of its
   # players after that and a few seconds more. Lower is sooner, and more requests.
   ttl: 10s
   # An edge whose viewers of one network stall more than that network's viewers on
@@ -461,7 +461,7 @@ tokens:
   # Keys that an issuer publishes (JWKS). They are fetched every ten minutes, and
   # at once for a token whose key is not known, ten seconds apart. While the
   # issuer is down the last ones count. They are written to copy, if that is
-  # given: without it nobody is served who comes after a restart meanwhile. issuer
+  # given: without it no viewer is served who comes after a restart meanwhile. issuer
   # and paths are as above.
   #key_sets: [{url: https://login.example/.well-known/jwks.json, issuer: shop.example, paths: [/live/news/], copy: /var/lib/weir/jwks.json}]
   # Issuers (iss) accepted. Without the key: any.
@@ -509,9 +509,9 @@ issue:
     #file: k1.pem
   # Who signs (iss). Without the key: tokens do not say.
   #issuer: shop.example
-  # Who may ask, one a line: NAME SECRET path=/live/news/ ttl=4h rate=100. path is
+  # The clients, one a line: NAME SECRET path=/live/news/ ttl=4h rate=100. path is
   # what it may grant, with all below it, and may be repeated; ttl the longest life
-  # of its tokens (12h); rate how often it may ask in a second (1000). At most 16 MiB.
+  # of its tokens (12h); rate its requests a second (1000). At most 16 MiB.
   #clients_file: clients.keys
 
 # Your own services that decide who may watch, and hear who does: docs/hooks.md.
@@ -521,7 +521,7 @@ hooks:
   #authorize: https://shop.example/weir/authorize
   # How long that may take.
   timeout: 1s
-  # What counts when there is no answer: allow, or refuse.
+  # What counts when there is no response: allow, or refuse.
   on_failure: allow
   # Hears who begins, is refused and leaves, by POSTs of lists.
   #events: https://shop.example/weir/events
@@ -548,7 +548,7 @@ limits:
   # each while they watch, and never more than 2 KiB a connection. Behind a proxy,
   # which has few connections for many viewers, set it to their number.
   connections: 200000
-  # Bytes of a request's first line and header; more is answered 431. Tokens in
+  # Bytes of a request's first line and header; more gets 431. Tokens in
   # the path and cookies count.
   header: 16KiB
   # From a request's first byte to the end of its header.
@@ -562,7 +562,7 @@ limits:
   # So are clients that take less than this many bytes a second on average.
   min_send_rate: 8KiB
 
-# What one viewer may ask for. Nobody is bounded by default: behind one address
+# What one viewer may request. There is no limit by default: behind one address
 # of a mobile carrier or an office sit thousands who watch the same match, and a
 # limit that is right for one household cuts them all off. A viewer of one stream
 # makes one to three requests a second, of a low-latency stream up to twenty, and
@@ -574,7 +574,7 @@ clients:
   # open more than 64,000. 0 is no bound.
   connections: 0
   # Requests a second from one address, and how many of them at once: a player
-  # that starts or seeks asks for many. More are answered 429, with Retry-After.
+  # that starts or seeks makes many. More get 429, with Retry-After.
   # 0 is no bound.
   rate: 0
   burst: 200
@@ -585,7 +585,7 @@ clients:
   # Addresses that no limit above holds for: carriers' NAT, offices, probes.
   #exempt: [100.64.0.0/10, 192.0.2.0/24]
   # Load balancers and CDNs before this edge: the viewer's address is the one that
-  # they tell, in the field below. The field is not read when somebody else sends
+  # they state, in the field below. The field is not read when another client sends
   # it. They may open any number of connections.
   #trusted_proxies: [10.0.0.0/8]
   # Which field they set: X-Forwarded-For, or Forwarded (RFC 7239). Name the one
@@ -604,13 +604,13 @@ clients:
 # given up counts too, against cache.memory. /debug/overload shows it.  (all live)
 overload:
   # Bytes a second that this machine can send, to viewers and edges: for a line of
-  # 10 Gbit/s about 1150MB. 0B is no limit; then a full line is noticed by nobody
+  # 10 Gbit/s about 1150MB. 0B is no limit; then a full line is noticed by no one
   # but the viewers.
   bandwidth: 0B
   # Requests under way at once, but for those that wait for the next part of a
   # low-latency stream. 0 is limits.connections.
   requests: 0
-  # Questions to origins and edges that are not answered yet. 0 is as many as
+  # Requests to origins and edges that have no response yet. 0 is as many as
   # there may be connections to them.
   fills: 0
 
@@ -624,16 +624,16 @@ admin:
   listen: 127.0.0.1:9190
   # One line: the token, sent as "Authorization: Bearer TOKEN". What changes
   # something (POST /-/reload, weir cluster drain, weir purge) needs it from this
-  # machine too; without a token only SIGHUP reloads, and nobody purges. Viewers'
+  # machine too; without a token only SIGHUP reloads, and purges are refused. Viewers'
   # tokens are signed for clients with keys of their own (issue).         (live)
   #token_file: admin.token
-  # Names by which the listener may be asked, besides addresses, localhost and
+  # Names by which the listener may be reached, besides addresses, localhost and
   # this machine's own name. Requests for other names are refused, so that a web
   # page cannot reach it through a visitor's browser.                    (live)
   #hosts: [edge1.example]
   # The admin listeners of the origins, 16 at most: the page at / shows their
   # channels, and ends and resumes them for whoever has this edge's token. Each
-  # must answer to the name in its URL (its admin.hosts).                 (live)
+  # must accept the name in its URL (its admin.hosts).                    (live)
   #origins: [http://origin1:9180]
   # One line: the token of their admin.token_file. Browsers never get it. (live)
   #origin_token_file: origin-admin.token

@@ -12,7 +12,7 @@
 # Units: sizes are B, KiB, MiB, GiB, TiB, or in powers of ten kB, MB, GB, TB;
 # durations are ms, s, m, h. File names are relative to this file.
 
-# Where edges, CDNs and (with access.mode open) players ask for streams.
+# Where edges, CDNs and (with access.mode open) players request streams.
 # ":8080" is every address of this machine; port 0 takes any free one.
 # none: only tls.listen is served.
 listen: :8080
@@ -31,12 +31,12 @@ tls:
   # PEM: the certificate, and behind it those between it and its authority. When
   # the files change on disk, as certbot renews them, weir takes the new ones
   # within a minute, without a reload; a pair that is broken or does not fit
-  # together is told in the log, and the former one stays.               (live)
+  # together is logged, and the former one stays.                        (live)
   #cert_file: fullchain.pem
-  # PEM: its key, which nobody but weir should be able to read.           (live)
+  # PEM: its key, which only weir should be able to read.                 (live)
   #key_file: privkey.pem
   # More pairs, where this machine has several names: a client gets the one for
-  # the name that it asks for (SNI), or that of the first name. Where a name has
+  # the name that it requests (SNI), or that of the first name. Where a name has
   # an ECDSA and an RSA certificate, only clients without ECDSA get RSA.  (live)
   #certificates: [{cert_file: b.pem, key_file: b.key}]
   # 1.2 or 1.3. 1.3 shuts out players made before about 2019.             (live)
@@ -47,7 +47,7 @@ tls:
   #                                                                       (live)
   #client_ca_file: clients.ca.pem
   # Requests at once on one connection of HTTP/2 or 3. A low-latency player keeps
-  # two or three waiting for each rendition. More for CDNs that ask through few
+  # two or three waiting for each rendition. More for CDNs that use few
   # connections.                                                         (live)
   streams: 128
   # weir encrypts records in its own buffers with the cipher of Go's TLS library,
@@ -91,7 +91,7 @@ tls:
     # The file that holds its HMAC key, as the CA shows it.               (live)
     #eab_key_file: eab.key
 
-# Who may ask there. Edges check viewers' tokens; whoever can reach the origin
+# Who may connect there. Edges check viewers' tokens; whoever can reach the origin
 # directly walks round them, so close it as soon as tokens matter.       (live)
 access:
   # open      everybody who can reach the port
@@ -187,7 +187,7 @@ ingest:
 # numbers, so that viewers do not notice the loss of one. See docs/redundancy.md.
 peer:
   # Where the other origin connects; not opened without origins. All media cross
-  # this port, encrypted. It answers only an origin that has the key.
+  # this port, encrypted. It serves only an origin that has the key.
   listen: :8082
   # The peer.listen of the other origin, as HOST:PORT. Or those of both, so that one
   # file serves both: each finds out which entry is itself. Names are looked up for
@@ -290,7 +290,7 @@ store:
 # nothing needs to be listed here.
 channels:
   defaults:
-    # The longest segment, as players are told (EXT-X-TARGETDURATION): whole
+    # The longest segment, as playlists state it (EXT-X-TARGETDURATION): whole
     # seconds. 0s learns it from the encoder's first playlist. Longer segments are
     # split at key frames, or else raise it until the channel is ended or this
     # value is changed. A rise stops Apple's players, so set it to the longest
@@ -323,19 +323,19 @@ channels:
     # published so, whatever this says. false: segments alone, for players that
     # stumble over parts.
     low_latency: true
-    # The longest part, as players are told (PART-TARGET), from 100ms to 5s. 0s
+    # The longest part, as playlists state it (PART-TARGET), from 100ms to 5s. 0s
     # learns it from the encoder's chunks: about a third of a second, as many
     # whole chunks as fit. Longer costs fewer requests and more delay: players
     # stay three parts behind. Where the encoder's chunks are longer, theirs holds.
     part_target: 0s
     # How long a player's request may wait for the next part or segment before it
-    # is told 503. 0s is three target durations, 9s at most, because hls.js gives
-    # up after 10. Only where the encoder stalls does anybody wait so long.
+    # gets 503. 0s is three target durations, 9s at most, because hls.js gives
+    # up after 10. Only where the encoder stalls does a request wait so long.
     block_for: 0s
     # true: the stream ends for viewers when the encoder says so. FFmpeg says so
     # whenever it is stopped, so leave it false if it may come back.
     end_with_encoder: false
-    # How players are told of the ad breaks that a broadcast encoder marks
+    # How players learn of the ad breaks that a broadcast encoder marks
     # (EXT-X-CUE-OUT, SCTE 35 messages; docs/api.md). daterange: as EXT-X-DATERANGE,
     # the standard. original: by the encoder's own tags, before the segments that
     # they stood before, for ad services that read those (AWS MediaTailor); not in
@@ -442,7 +442,7 @@ channels:
     # Its place in apps' lists. 0: by title, after those with a number.     (live)
     number: 0
     # Its ID in catalog.guide and for apps. Without it the file is searched for
-    # the channel's name, and apps are told NAME.weir.                      (live)
+    # the channel's name, and apps receive NAME.weir.                       (live)
     #guide_id: news.example
     # true leaves it out of the catalogue. It still plays.                  (live)
     hidden: false
@@ -509,7 +509,7 @@ vod:
   #watch: /var/spool/films
   settle: 30s
 
-# What apps are told: /catalog.json, /playlist.m3u and /guide.xml (docs/apps.md).
+# What apps receive: /catalog.json, /playlist.m3u and /guide.xml (docs/apps.md).
 catalog:
   # false: these paths are 404. Titles and recordings by the EPG still work.
   serve: true
@@ -517,7 +517,7 @@ catalog:
   #guide: /var/lib/weir/guide.xml.gz
   # Of times that name no zone, there and in channels.*.programmes.         (live)
   time_zone: UTC
-  # The longest that caches keep an answer, so how late a new VOD title may show.
+  # The longest that caches keep a response, so how late a new VOD title may show.
   # Pages expire when a programme begins, whatever this says.               (live)
   max_age: 10s
   # What the URLs in /playlist.m3u begin with, where a proxy or CDN stands before
@@ -532,7 +532,7 @@ limits:
   # its own limit to the hard one and says at start what it got. The last eighth,
   # 1024 at most, is kept for origins, disk and operators.
   connections: 200000
-  # Bytes of a request's first line and header; more is answered 431.
+  # Bytes of a request's first line and header; more gets 431.
   header: 16KiB
   # From a request's first byte to the end of its header.
   header_timeout: 10s
@@ -554,9 +554,9 @@ admin:
   listen: 127.0.0.1:9180
   # One line: the token, sent as "Authorization: Bearer TOKEN". What changes
   # something (POST /-/reload, weir channel end) needs it from this machine too;
-  # without a token only SIGHUP reloads, and nobody ends a channel.      (live)
+  # without a token only SIGHUP reloads, and no channel is ended.        (live)
   #token_file: admin.token
-  # Names by which the listener may be asked, besides addresses, localhost and
+  # Names by which the listener may be reached, besides addresses, localhost and
   # this machine's own name. Requests for other names are refused, so that a web
   # page cannot reach it through a visitor's browser.                    (live)
   #hosts: [origin.example]

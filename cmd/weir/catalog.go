@@ -12,7 +12,7 @@ import (
 )
 
 type catalogCmd struct {
-	Show      catalogShowCmd      `cmd:"" help:"Show what apps receive about a channel or film."`
+	Show      catalogShowCmd      `cmd:"" help:"Show what apps receive about a channel or VOD title."`
 	Set       catalogSetCmd       `cmd:"" help:"Change its title, image, tags or number, or hide it."`
 	Reset     catalogResetCmd     `cmd:"" help:"Take back all that set has changed of it."`
 	Guide     catalogGuideCmd     `cmd:"" help:"List a channel's programmes."`
@@ -37,7 +37,7 @@ func askOrigin[A any](f *operatorFlags, e env, ask func(*api.Client) (A, error),
 
 // listed names a channel or film of the catalogue.
 type listed struct {
-	Kind string `arg:"" enum:"channel,film" help:"channel, or film (also an asset)."`
+	Kind string `arg:"" enum:"channel,film" help:"channel, or film for a VOD title or an asset."`
 	Name string `arg:"" help:"Its name."`
 }
 
@@ -81,7 +81,7 @@ type catalogSetCmd struct {
 	Title       *string  `placeholder:"TEXT" help:"Its title."`
 	Description *string  `placeholder:"TEXT" help:"What it is about."`
 	Logo        *string  `placeholder:"URL" help:"A channel's logo."`
-	Poster      *string  `placeholder:"URL" help:"A film's poster."`
+	Poster      *string  `placeholder:"URL" help:"A VOD title's poster."`
 	Tag         []string `sep:"none" placeholder:"TEXT" help:"A tag, which apps show as a group; repeat it for more. These replace all tags."`
 	Number      *int     `placeholder:"N" help:"A channel's number."`
 	GuideID     *string  `name:"guide-id" placeholder:"ID" help:"A channel's ID in the XMLTV file."`
@@ -92,7 +92,7 @@ type catalogSetCmd struct {
 
 // Help implements kong's HelpProvider.
 func (catalogSetCmd) Help() string {
-	return `What is set here wins over the config file, the XMLTV file and what a film says of itself, until
+	return `What is set here wins over the config file, the XMLTV file and what a VOD title says of itself, until
 weir catalog reset. It is kept in store.dir, and reaches the other origin of a pair. --tag "" removes all tags.
 
 Examples:
@@ -203,7 +203,7 @@ type vodRecordCmd struct {
 
 // Help implements kong's HelpProvider.
 func (vodRecordCmd) Help() string {
-	return `A programme that is over is cut at once. Any other is cut when it is over, at the times that the guide
+	return `A programme that is over is cut at once. Any other is cut when it is over, at the times that the EPG
 has then, also after a restart. The channel's dvr must be longer than the programme.
 
 Examples:

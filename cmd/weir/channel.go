@@ -31,7 +31,7 @@ type channelListCmd struct {
 
 // Help implements kong's HelpProvider.
 func (channelListCmd) Help() string {
-	return `Asks a running origin. A channel without renditions was ended, and all its media are deleted; uploads
+	return `Queries a running origin. A channel without renditions was ended, and all its media are deleted; uploads
 under its name are refused until it is resumed or removed.
 
 ON AIR names the input or encoder that viewers see. "backup" marks an encoder that stands in for the
@@ -362,7 +362,7 @@ type channelRemoveCmd struct {
 
 // Help implements kong's HelpProvider.
 func (channelRemoveCmd) Help() string {
-	return `Its playlists answer 410 at once. Media that were listed are served as long as players that have a
+	return `Its playlists respond with 410 at once. Media that were listed are served as long as players that have a
 playlist may need them; then the name can be used again. Until then uploads are refused (410
 channel_removed). Its archive is deleted. To keep that, and to let viewers play to the end, use
 weir channel end instead.

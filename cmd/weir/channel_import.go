@@ -30,7 +30,7 @@ type channelImportCmd struct {
 
 // Help implements kong's HelpProvider.
 func (channelImportCmd) Help() string {
-	return `Each live stream of the list becomes a channel with its title, logo, groups, number, guide ID and headers.
+	return `Each live stream of the list becomes a channel with its title, logo, groups, number, EPG ID and headers.
 Movies, episodes and local files are skipped. Repeat the command when the list changes: channels keep their
 names and get the new URLs. Those that have left the list stay until weir channel remove.
 

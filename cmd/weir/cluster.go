@@ -24,8 +24,8 @@ type clusterStatusCmd struct {
 
 // Help implements kong's HelpProvider.
 func (clusterStatusCmd) Help() string {
-	return `Asks a running edge, which asks all others for their state. LOAD is the highest use of any limit of an
-edge, CLOCK how far its clock is ahead of the asked edge's. Browsers show the same at /debug/cluster.
+	return `Queries a running edge, which queries all others for their state. LOAD is the highest use of any limit of an
+edge, CLOCK how far its clock is ahead of the queried edge's. Browsers show the same at /debug/cluster.
 
 Examples:
   weir cluster status
@@ -129,10 +129,10 @@ type clusterOwnerCmd struct {
 // Help implements kong's HelpProvider.
 func (clusterOwnerCmd) Help() string {
 	return `The edge with the highest score sends requests to the origins, on behalf of all edges of its zone; the
-next one does if it fails. With a shield (cluster.shield) the owner in that zone is asked before the
+next one does if it fails. With a shield (cluster.shield) the owner in that zone is tried before the
 origins: S1, and S2 if that one fails. A token in the URL is ignored, and so is the query except for
 playlists. Requests with delivery directives (_HLS_msn, _HLS_part, _HLS_skip) have the same owner as
-the playlist. Ask two edges to see whether they agree.
+the playlist. Query two edges to see whether they agree.
 
 Examples:
   weir cluster owner /live/news/720p/seg_00042.m4s
@@ -177,7 +177,7 @@ type clusterDrainCmd struct {
 
 // Help implements kong's HelpProvider.
 func (clusterDrainCmd) Help() string {
-	return `The edge reports itself as not ready (/-/ready answers 503), so that load balancers send no new viewers,
+	return `The edge reports itself as not ready (/-/ready responds with 503), so that load balancers send no new viewers,
 and its keys move to the other edges. It serves the viewers that it has for as long as they stay. A
 reload does not change that; weir cluster undrain or a restart does. Stopping an edge does not need
 this: SIGTERM drains it too.

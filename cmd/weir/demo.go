@@ -30,7 +30,7 @@ func (demoCmd) Help() string {
 	return `The whole system on this machine, with no config: an origin, edges in a gossip cluster, a live
 channel in three renditions from FFmpeg's test sources, tokens, and a page that plays it. That page
 and simulated viewers report their playback (CMCD), which the operator's page shows. A second page
-lists and plays the catalogue, with a guide and a short film that is made after the start. The demo
+lists and plays the catalogue, with an EPG and a short movie that is made after the start. The demo
 sends no request to any other host, and removes its temporary directory when it ends. Where the usual
 ports (8080, 8081, 8090, 8100, ...) are in use it takes others, and prints them. Ctrl-C ends it.
 

@@ -185,7 +185,7 @@ type commands struct {
 	Cluster clusterCmd   `cmd:"" help:"Show the edges of a cluster and which owns what, drain an edge."`
 	Session sessionCmd   `cmd:"" name:"sessions" help:"List and end viewers' sessions on the edges of a cluster."`
 	Viewers audienceCmd  `cmd:"" help:"Show how many watch on all edges of a cluster and how well, or the totals of each day."`
-	VOD     vodCmd       `cmd:"" name:"vod" help:"Add films, and cut finished programmes out of channels."`
+	VOD     vodCmd       `cmd:"" name:"vod" help:"Add VOD titles, and cut finished programmes out of channels."`
 	Catalog catalogCmd   `cmd:"" help:"Show and change the titles and programmes that apps receive."`
 	Store   storeCmd     `cmd:"" help:"Adopt an origin's store that is foreign or restored, move it into a database, settle conflicts."`
 	Publish publisherCmd `cmd:"" name:"publisher" help:"Make, list and withdraw the keys with which encoders push."`

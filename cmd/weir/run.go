@@ -205,7 +205,7 @@ http://HOST:8080/live/CHANNEL/index.m3u8. A channel exists from its encoder's fi
 Several encoders of one channel push to CHANNEL@a, CHANNEL@b, and one of them is on air.
 
 Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
-Exit codes: 0 stopped when told to, 1 failed, 2 wrong command line or config.
+Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config.
 
 Examples:
   weir origin
@@ -264,7 +264,7 @@ func (edgeCmd) Help() string {
 http://HOST:8090/t/TOKEN/live/CHANNEL/index.m3u8. Without a token key all viewers are served.
 
 Signals: TERM and INT drain and stop (a second one stops at once), HUP reloads the config.
-Exit codes: 0 stopped when told to, 1 failed, 2 wrong command line or config.
+Exit codes: 0 stopped on request, 1 failed, 2 wrong command line or config.
 
 Examples:
   weir edge --origin http://origin1:8080 --origin http://origin2:8080
@@ -310,7 +310,7 @@ type encodeCmd struct {
 func (encodeCmd) Help() string {
 	return `Runs the channels of a config file as weir origin does, and pushes them to one or more origins: on a
 machine of its own a heavy ladder takes nothing from viewers, and a dead encoder is replaced by starting
-another one with the same file. It also encodes pieces of films for origins whose vod.encoders names
+another one with the same file. It also encodes pieces of VOD titles for origins whose vod.encoders names
 its key, and needs no channel for that. Of the file it heeds channels, encoder, ingest.rtmp, ingest.rtmps
 with the files of tls, ingest.srt, ingest.keys_file, vod.workers, store.keep_free, admin, log and drain.
 Two that run at once need a name each (--as): the origin keeps one

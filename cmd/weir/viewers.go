@@ -37,7 +37,7 @@ type audienceCmd struct {
 
 // Help implements kong's HelpProvider.
 func (audienceCmd) Help() string {
-	return `Asks a running edge, which asks all others. A viewer has fetched a segment in the last 30 s, and is counted
+	return `Queries a running edge, which queries all others. A viewer has fetched a segment in the last 30 s, and is counted
 once, on the edge of their latest. ~ marks an estimate. REPORTING are the viewers whose players send
 CMCD, and the columns after it are about those.
 

@@ -11,13 +11,13 @@ import (
 )
 
 type vodCmd struct {
-	Add    vodAddCmd    `cmd:"" help:"Make a film of a file, or of a folder of ready-made HLS."`
-	Jobs   vodJobsCmd   `cmd:"" help:"Show the jobs that make films."`
-	Cancel vodCancelCmd `cmd:"" help:"Cancel the job of a film."`
+	Add    vodAddCmd    `cmd:"" help:"Make a VOD title of a file, or of a folder of ready-made HLS."`
+	Jobs   vodJobsCmd   `cmd:"" help:"Show the jobs that make VOD titles."`
+	Cancel vodCancelCmd `cmd:"" help:"Cancel the job of a VOD title."`
 	Retry  vodRetryCmd  `cmd:"" help:"Go on with a job that failed by no fault of its file."`
-	List   vodListCmd   `cmd:"" help:"List films and assets."`
+	List   vodListCmd   `cmd:"" help:"List VOD titles and assets."`
 	Cut    vodCutCmd    `cmd:"" help:"Cut an asset out of a channel, between two times."`
-	Remove vodRemoveCmd `cmd:"" help:"Remove a film or an asset."`
+	Remove vodRemoveCmd `cmd:"" help:"Remove a VOD title or an asset."`
 
 	Record     vodRecordCmd     `cmd:"" help:"Record a programme of a channel's EPG."`
 	Recordings vodRecordingsCmd `cmd:"" help:"List recordings by the EPG, or cancel one."`
@@ -117,7 +117,7 @@ func (c *vodCutCmd) Run(ctx context.Context, e env) error {
 }
 
 type vodRemoveCmd struct {
-	Asset   string `arg:"" name:"name" help:"The film or asset."`
+	Asset   string `arg:"" name:"name" help:"The VOD title or asset."`
 	Version string `placeholder:"VERSION" help:"Remove it only if it has this version, as weir vod list --json shows it."`
 	Yes     bool   `short:"y" help:"Confirm: required on a terminal."`
 
@@ -126,9 +126,9 @@ type vodRemoveCmd struct {
 
 // Help implements kong's HelpProvider.
 func (vodRemoveCmd) Help() string {
-	return `The origin answers 410 for its playlists at once, and deletes its media when viewers who are watching
+	return `The origin responds with 410 for its playlists at once, and deletes its media when viewers who are watching
 have had time to finish. Edges and CDNs may serve what they have cached for up to another hour.
-The command removes only the version that it finds. A job that was to replace that film then fails.
+The command removes only the version that it finds. A job that was to replace that VOD title then fails.
 
 Examples:
   weir vod remove news-2026-11-25 --yes --admin-token admin.token`
@@ -212,14 +212,14 @@ func (c *vodJobsCmd) Run(ctx context.Context, e env) error {
 }
 
 type vodCancelCmd struct {
-	Film string `arg:"" help:"The film, as weir vod jobs names it."`
+	Film string `arg:"" help:"The VOD title, as weir vod jobs names it."`
 
 	operatorFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
 func (vodCancelCmd) Help() string {
-	return `The upload and all that is encoded are deleted. A film that the job was to replace stays.`
+	return `The upload and all that is encoded are deleted. A VOD title that the job was to replace stays.`
 }
 
 // Run implements the command.
@@ -228,15 +228,15 @@ func (c *vodCancelCmd) Run(ctx context.Context, e env) error {
 }
 
 type vodRetryCmd struct {
-	Film    string `arg:"" help:"The film, as weir vod jobs names it."`
-	Replace bool   `help:"Publish the job's film even if another was published, or it was removed, since the job was added."`
+	Film    string `arg:"" help:"The VOD title, as weir vod jobs names it."`
+	Replace bool   `help:"Publish the job's VOD title even if another was published, or it was removed, since the job was added."`
 
 	operatorFlags `embed:""`
 }
 
 // Help implements kong's HelpProvider.
 func (vodRetryCmd) Help() string {
-	return `The origin keeps the work of a job for a day if its storage or FFmpeg failed, or if its film was changed
+	return `The origin keeps the work of a job for a day if its storage or FFmpeg failed, or if its VOD title was changed
 or removed meanwhile. Without --replace, a job never undoes such a change.`
 }
 

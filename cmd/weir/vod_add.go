@@ -20,12 +20,12 @@ import (
 )
 
 type vodAddCmd struct {
-	File          string `arg:"" help:"A film in any format that FFmpeg reads, or a folder of ready-made HLS."`
+	File          string `arg:"" help:"A movie or episode in any format that FFmpeg reads, or a folder of ready-made HLS."`
 	Name          string `arg:"" optional:"" help:"Its name: a-z, 0-9, - and _ (default: that of the file)."`
 	Ladder        string `placeholder:"LADDER" help:"Renditions: 720p is that and all below it, 720p:3Mbit/s,360p just these (default: the origin's vod.ladder)."`
 	BurnSubtitles string `placeholder:"LANG|N" help:"Draw bitmap subtitles into the video: those of a language, or the file's Nth."`
 	AcceptDamage  bool   `help:"Take a file with damage that FFmpeg can conceal, as recordings of broadcasts have."`
-	Replace       bool   `help:"Replace a film of that name. Viewers who watch it play on."`
+	Replace       bool   `help:"Replace a VOD title of that name. Viewers who watch it play on."`
 	NoWait        bool   `help:"Return as soon as the file is uploaded."`
 
 	operatorFlags `embed:""`
