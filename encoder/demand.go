@@ -56,7 +56,7 @@ type demand struct {
 	playable  bool          // the origin has published media since then
 }
 
-// note records a request, and reports whether the origin can answer it. An edge reloads ahead of its viewers, and goes
+// note records a request, and reports whether the origin can respond to it. An edge reloads ahead of its viewers, and goes
 // on with that for a target duration and a second after the last one.
 func (d *demand) note(now time.Time, ahead bool) (opened time.Time, playable bool) {
 	d.mu.Lock()

@@ -114,7 +114,7 @@ func (o *Origin) Asset(name string) (AssetInfo, bool) {
 	return o.assets.Info(name)
 }
 
-// RemoveAsset removes an asset. Its playlists are answered with 410 from now on. Its media stay until
+// RemoveAsset removes an asset. Its playlists respond with 410 from now on. Its media stay until
 // players that have a playlist can have played it to the end ("segments remain available for at least the
 // playlist duration", HLSbis 6.2.2), or until the disk is short of room; until then its name is taken.
 // [ErrNoAsset] (404) where there is none.

@@ -113,7 +113,7 @@ func (o *Origin) command(cmd pair.Command) (pair.Result, error) {
 	return res, err
 }
 
-// sentinel returns the error that callers can ask for with errors.Is where a refusal has that reason.
+// sentinel returns the error that callers can test for with errors.Is where a refusal has that reason.
 func sentinel(reason string) error {
 	return map[string]error{
 		reasonNoChannel: ErrNoChannel, reasonEnded: ErrEnded, reasonRemoved: ErrRemoved, daterange.ReasonAltered: daterange.ErrAltered,
@@ -184,7 +184,7 @@ func (reg *registry) operate(name string, f func(*channel, time.Time) (bool, err
 	}
 	c.mu.Unlock()
 	if err == nil {
-		c.role.Gate().Flush() // the operator may ask the other origin next
+		c.role.Gate().Flush() // the operator may query the other origin next
 	}
 	if changed {
 		c.pub.Log.Info(done, "by", "operator")

@@ -54,13 +54,13 @@ type Options struct {
 	Channels map[string]Channel
 
 	// Publishers returns who may push. It is called at each request and must not block; what it
-	// returned must not be changed. nil or an empty result: nobody may push, unless OpenIngest.
+	// returned must not be changed. nil or an empty result: no encoder may push, unless OpenIngest.
 	Publishers func() []Publisher
 	// OpenIngest lets everybody push while there are no Publishers. The caller
 	// guarantees that ingest is reached from this machine only.
 	OpenIngest bool
 
-	// NamedOnly answers 404 to uploads that would create a channel which is not in Channels.
+	// NamedOnly responds with 404 to uploads that would create a channel which is not in Channels.
 	NamedOnly bool
 
 	// MayWrite returns why the origin must not change the Bucket, and must not block. While it returns an error, the

@@ -73,7 +73,7 @@ func (reg *registry) assignRole(c *channel, now time.Time) {
 	})
 }
 
-// PeerHandler answers the other origin. It checks no access: its listener does.
+// PeerHandler responds to the other origin. It checks no access: its listener does.
 func (o *Origin) PeerHandler() web.Handler {
 	if o.link != nil {
 		return o.link

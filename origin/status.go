@@ -94,7 +94,7 @@ func (o *Origin) RunningChannels() (names []string) {
 }
 
 // StreamCount returns how many channels Streams lists. It takes no lock of a channel, so that a
-// busy origin answers readiness checks.
+// busy origin responds to readiness checks.
 func (o *Origin) StreamCount() int {
 	open := *o.channels.Load()
 	n := len(open)

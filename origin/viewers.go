@@ -55,7 +55,7 @@ func (o *Origin) findSource(_ context.Context, area, name, file string) (src med
 	return c.pub.View, file, nil
 }
 
-// answerInPair answers a viewer, or has the peer do so where that has more.
+// answerInPair responds to a viewer, or has the peer do so where that has more.
 func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.Kind, *web.Response, error) {
 	c, list, past := o.asked(req.Path)
 	if list {
@@ -97,7 +97,7 @@ func (o *Origin) answerInPair(ctx context.Context, req *web.Request) (response.K
 	return kind, resp, err
 }
 
-// answerAlone answers from what this origin has, but with no live playlist that is older than the peer's.
+// answerAlone responds from what this origin has, but with no live playlist that is older than the peer's.
 // If the peer has forwarded the request, an origin that is behind refuses playlists of the past too.
 func (o *Origin) answerAlone(ctx context.Context, req *web.Request, forPeer bool) (response.Kind, *web.Response, error) {
 	if c, list, past := o.asked(req.Path); c != nil && list && (!past || forPeer) && c.role.Lags.Load() {
@@ -124,7 +124,7 @@ func isPart(file string) bool {
 	return ok
 }
 
-// peersFile returns the peer's answer to a viewer; nil: it does not have the file.
+// peersFile returns the peer's response to a viewer; nil: it does not have the file.
 func (o *Origin) peersFile(ctx context.Context, req *web.Request) *web.Response {
 	resp := o.link.Forward(ctx, req)
 	if resp != nil && resp.Status >= http.StatusBadRequest {

@@ -36,7 +36,7 @@ type order struct {
 	announce func(challenge) error // called before the edge has the CA check it
 }
 
-// A way is a type of challenge, and the address of the listener that answers it.
+// A way is a type of challenge, and the address of the listener that responds to it.
 type way struct{ kind, listener string }
 
 // A refusal is an error response of the CA.
@@ -183,7 +183,7 @@ func (a *authority) advice(ctx context.Context, c *certificate) (w *window, agai
 	return &window{info.SuggestedWindow.Start, info.SuggestedWindow.End}, again, nil
 }
 
-// proofOf returns the certificate that answers a TLS-ALPN-01 challenge (RFC 8737 section 3).
+// proofOf returns the certificate that responds to a TLS-ALPN-01 challenge (RFC 8737 section 3).
 func proofOf(c *challenge) (*tls.Certificate, error) {
 	return acmez.TLSALPN01ChallengeCert(rfc.Challenge{Identifier: rfc.Identifier{Type: "dns", Value: c.Name}, KeyAuthorization: c.Answer})
 }

@@ -40,13 +40,13 @@ type challenge struct {
 	proof *tls.Certificate // for TLS-ALPN-01
 }
 
-// open reports whether c, which may be nil, is still answered.
+// open reports whether c, which may be nil, is still served.
 func (c *challenge) open() bool { return c != nil && time.Now().Before(c.until) }
 
 // A challengeKey is what the CA's request says about the challenge that it checks. TLS-ALPN-01 names no token.
 type challengeKey struct{ name, kind, token string }
 
-// learn has this node answer c, also for a name or a CA that it does not have: a change of config reaches the edges
+// learn has this node respond to c, also for a name or a CA that it does not have: a change of config reaches the edges
 // one by one. Without replace, an open challenge stays.
 func (m *Manager) learn(c challenge, replace bool) (err error) {
 	q := challengeKey{name: c.Name, kind: c.Type}
@@ -92,7 +92,7 @@ func (m *Manager) Orders(host string) bool {
 	return ours
 }
 
-// Prove returns the certificate that answers a TLS-ALPN-01 challenge for the name in hello.
+// Prove returns the certificate that responds to a TLS-ALPN-01 challenge for the name in hello.
 func (m *Manager) Prove(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c, _ := m.challenge(hello.ServerName, byTLS, "")
 	if c == nil {
@@ -102,7 +102,7 @@ func (m *Manager) Prove(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return c.proof, nil
 }
 
-// Before returns a handler that answers HTTP-01 challenges, and leaves all else to next.
+// Before returns a handler that responds to HTTP-01 challenges, and leaves all else to next.
 func (m *Manager) Before(next web.Handler) web.Handler { return &front{m, web.Async(next)} }
 
 // A front costs other requests one comparison of their path.

@@ -2,7 +2,7 @@
 // them among the edges of a cluster. Each name has a certificate of its own.
 //
 // It promises that only configured names are ordered, that edges which can reach each other place one order for a
-// name, that each of them answers the CA's challenge from memory, that private keys travel sealed with the cluster's
+// name, that each of them responds to the CA's challenge from memory, that private keys travel sealed with the cluster's
 // secret, and that nothing the CA does or fails to do takes a certificate out of service.
 //
 // The next attempt after an order has failed:
@@ -38,7 +38,7 @@ import (
 
 const (
 	longestSleep = time.Minute     // timers pause while a machine is suspended, and certificates do not
-	startingFor  = 5 * time.Second // the longest that a new edge is not ready because it asks the others
+	startingFor  = 5 * time.Second // the longest that a new edge is not ready because it queries the others
 )
 
 // Settings are what a reload can change. CA and Email must be given.
@@ -101,7 +101,7 @@ type entry struct {
 	held     *certificate // nil: none
 	saved    bool         // held is on disk
 	renewAt  time.Time
-	adviseAt time.Time // when to ask the CA about the time for renewal
+	adviseAt time.Time // when to query the CA about the time for renewal
 
 	claimed bool   // this edge orders, or is about to
 	problem string // why the last order failed, here or on another edge

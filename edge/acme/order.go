@@ -22,7 +22,7 @@ const (
 func (m *Manager) obtain(ctx context.Context, due []string) time.Duration {
 	s := m.current()
 	v := m.survey(ctx, s, due...)
-	// Larger clusters poll less often, because each edge asks all others. The jitter parts two edges that claim at once.
+	// Larger clusters poll less often, because each edge queries all others. The jitter parts two edges that claim at once.
 	poll := 300*time.Millisecond + rand.N(300*time.Millisecond) + time.Duration(len(v.members))*20*time.Millisecond
 	if m.o.Peers != nil && (m.doubt.lasts(v) || !m.started()) {
 		return poll
@@ -45,7 +45,7 @@ func (m *Manager) obtain(ctx context.Context, due []string) time.Duration {
 func (m *Manager) standing(v *survey, s *Settings, name string) (st standing) {
 	news := false
 	m.with(name, func(e *entry) {
-		if e.undelivered && v.complete() { // the last edge has got tls.acme, or answers again
+		if e.undelivered && v.complete() { // the last edge has got tls.acme, or responds again
 			e.undelivered, e.retryAt = false, time.Time{}
 		}
 		st = v.standing(name, m.o.Edge, e.report(s.CA))
@@ -171,7 +171,7 @@ func (m *Manager) failed(s *Settings, name string, err error, v *survey, before 
 	m.o.Log.Error("no certificate from the CA: the node serves on with what it has", "certificate", name, "error", problem, "retry_in", wait)
 }
 
-// fetchAdvice asks the CA when to renew (ARI, RFC 9773). That is how it demands early renewal before a revocation.
+// fetchAdvice learns from the CA when to renew (ARI, RFC 9773). That is how it demands early renewal before a revocation.
 func (m *Manager) fetchAdvice(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, adviceTimeout)
 	defer cancel()
@@ -192,7 +192,7 @@ func (m *Manager) fetchAdvice(ctx context.Context) {
 			m.faults.Any("advice").Among(name).Warn(m.o.Log, "the CA does not say when to renew: the certificate stays in force, and is renewed as planned", "certificate", name, "error", err, "retry_in", again)
 		}
 		m.with(name, func(e *entry) {
-			if e.held != c || m.settings != s { // after a reload the CA is asked anew
+			if e.held != c || m.settings != s { // after a reload the CA is queried anew
 				return
 			}
 			if e.adviseAt = time.Now().Add(min(max(again, time.Minute), 24*time.Hour)); w != nil {

@@ -38,7 +38,7 @@ type request struct {
 
 	Ask map[string]version `json:"ask,omitempty"` // report on these names, of which the sender has these versions
 
-	Challenge    *challenge        `json:"challenge,omitempty"`    // answer it
+	Challenge    *challenge        `json:"challenge,omitempty"`    // respond to it
 	Certificates map[string][]byte `json:"certificates,omitempty"` // take them
 }
 

@@ -13,7 +13,7 @@ import (
 // A scratch is certmagic's storage for the time of one order, in memory and for one goroutine.
 type scratch struct {
 	files     map[string][]byte
-	challenge func(json []byte) error // gets what certmagic stores for other nodes to answer
+	challenge func(json []byte) error // gets what certmagic stores for other nodes to respond with
 }
 
 func (s *scratch) add(files map[string][]byte) { maps.Copy(s.files, files) }

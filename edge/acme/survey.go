@@ -28,7 +28,7 @@ type survey struct {
 	rejected  []uint64             // the accounts that the CA no longer accepts, as far as any edge knows
 }
 
-// complete reports whether there are other edges, and all of them would answer a challenge.
+// complete reports whether there are other edges, and all of them would respond to a challenge.
 func (v *survey) complete() bool { return len(v.members) > 0 && len(v.responses) == len(v.members) }
 
 // usable reports whether an order can use a, which may be nil.
@@ -68,7 +68,7 @@ func (m *Manager) sendTo(ctx context.Context, p cluster.Peer, secret string, l *
 	return a
 }
 
-// survey asks the other edges about names, and takes the certificates, challenges and account that this one lacks.
+// survey queries the other edges about names, and takes the certificates, challenges and account that this one lacks.
 func (m *Manager) survey(ctx context.Context, s *Settings, names ...string) *survey {
 	l := &request{CA: s.CA, Ask: map[string]version{}}
 	var rejected []uint64

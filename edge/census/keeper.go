@@ -108,7 +108,7 @@ func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) (
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	responses = make(map[string]*response)
-	var mu sync.Mutex // guards responses, older and k.owing
+	var mu sync.Mutex // guards answers, older and k.owing
 	ask := func(ctx context.Context, group []cluster.Peer) (left []cluster.Peer) {
 		name := group[0].Name()
 		q := &request{Snapshot: !settle, Collect: k.request(name, settle)}
@@ -126,7 +126,7 @@ func (k *keeper) query(ctx context.Context, peers []cluster.Peer, settle bool) (
 				delete(k.owing, r.Edge)
 			}
 			return unreached(group[1:], a)
-		case len(group) > 1: // each is asked again
+		case len(group) > 1: // each is queried again
 		case errors.Is(err, errOlder):
 			older++
 			delete(k.owing, name)

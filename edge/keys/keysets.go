@@ -26,7 +26,7 @@ const (
 	fetchRetry     = 10 * time.Second // after a failure; also between fetches for unknown keys
 	fetchTimeout   = 3 * time.Second  // for one issuer
 	copyTimeout    = time.Second      // to write a copy
-	unknownKeyWait = 5 * time.Second  // of a viewer whose key is not known: all issuers have answered by then, or will not
+	unknownKeyWait = 5 * time.Second  // of a viewer whose key is not known: all issuers have responded by then, or will not
 )
 
 // A KeySet is where an issuer publishes its keys, in the format JWKS.

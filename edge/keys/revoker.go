@@ -76,7 +76,7 @@ type Revoker struct {
 	issuing sync.Mutex // one revocation after the other: the second applies after the first
 
 	began  time.Time
-	pulled atomic.Pointer[map[string]bool] // the edges that have answered a pull since they joined: whether each has a file
+	pulled atomic.Pointer[map[string]bool] // the edges that have responded to a pull since they joined: whether each has a file
 
 	differing sync.Map    // when an edge that knows other revocations has pulled, by its name
 	pulledBy  atomic.Bool // one was added
@@ -181,7 +181,7 @@ func (r *Revoker) Pull(ctx context.Context, m Members) error {
 		r.pulled.Store(&pulled)
 		r.differing.Range(func(name, since any) bool {
 			peer := m.Named(name.(string))
-			if peer != nil || time.Since(since.(time.Time)) > time.Minute { // gossip may not have told of it yet
+			if peer != nil || time.Since(since.(time.Time)) > time.Minute { // gossip may not have reported it yet
 				r.differing.Delete(name)
 			}
 			if peer != nil {

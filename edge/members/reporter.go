@@ -33,8 +33,8 @@ const maxClockSkew = 2 * time.Second
 // Readiness is whether the edge gets traffic.
 type Readiness interface {
 	Ready() bool
-	Draining() bool // told to stop, or drained by an operator
-	Stopping() bool // told to stop
+	Draining() bool // signalled to stop, or drained by an operator
+	Stopping() bool // signalled to stop
 	SetDrained(on bool)
 }
 
@@ -189,7 +189,7 @@ func (r *Reporter) hash() string {
 	return fmt.Sprintf("%016x", r.o.Cluster.Hash())
 }
 
-// shield returns the zone that is asked before the origins; "": none.
+// shield returns the zone that is queried before the origins; "": none.
 func (r *Reporter) shield() string {
 	if r.o.Cluster == nil || r.o.Cluster.Shield() == nil {
 		return ""

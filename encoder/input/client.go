@@ -28,7 +28,7 @@ const (
 	defaultAgent = "Lavf/61.7.100"
 
 	connectTimeout = 10 * time.Second // for the connection, and again for TLS
-	headerTimeout  = 20 * time.Second // a source may tune in before it answers
+	headerTimeout  = 20 * time.Second // a source may tune in before it responds
 	maxRedirects   = 8
 	maxCookies     = 200
 )

@@ -176,7 +176,7 @@ func (t *timing) frameRate(declared float64) (r Rate, regular bool) {
 		return Rate{25, 1}, false
 	}
 	mean := float64(t.shown-1) / span
-	if steps[len(steps)-1].Seconds()*mean < 1.6 { // no frame is missing: film with pulldown has steps of 2 and 3 fields
+	if steps[len(steps)-1].Seconds()*mean < 1.6 { // no frame is missing: VOD title with pulldown has steps of 2 and 3 fields
 		for _, f := range []float64{usualRate(declared, 0.0005), declared, math.Round(mean), usualRate(mean, 0.01), mean} {
 			if r = rateOf(f); f > 0 && math.Abs(span*r.float()-float64(t.shown-1)) < 0.3 {
 				return r, (steps[0]-r.time(1)).Abs() < 2*time.Millisecond && (steps[len(steps)-1]-r.time(1)).Abs() < 2*time.Millisecond

@@ -17,7 +17,7 @@ type channel struct {
 	wake   chan struct{} // of one place
 
 	mu      sync.Mutex
-	touched map[string]bool // guarded by mu; playlists to look at; true: an event told of it
+	touched map[string]bool // guarded by mu; playlists to look at; true: an event reported it
 	all     bool            // guarded by mu; look at all that are known
 
 	// Used by its goroutine alone.

@@ -100,7 +100,7 @@ func (x *file) Read(p []byte) (int, error) {
 
 func (x *file) close() { _ = x.f.Close() }
 
-// put pushes a body of n bytes and returns the status of the answer. An error is one of
+// put pushes a body of n bytes and returns the status of the response. An error is one of
 // reading, or of ctx; the origin has logged what it refused.
 func (f *Folder) put(ctx context.Context, name string, n int64, body io.Reader) (status int, err error) {
 	req := &web.Request{Method: http.MethodPut, Path: "/ingest/" + name, Body: body,

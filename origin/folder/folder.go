@@ -48,7 +48,7 @@ type Options struct {
 	// encoder wrote before that is not pushed when the folder begins to watch. nil: never
 	Published func(channel, path string) time.Time
 
-	// Poll is how often playlists are looked at though the kernel told of no change: events
+	// Poll is how often playlists are looked at though the kernel reported no change: events
 	// can be lost, and network file systems have none. 0: 1 s
 	Poll        time.Duration
 	MaxChannels int                   // directories of Dir that are watched. 0: 1000
@@ -64,7 +64,7 @@ const (
 	maxPlaylists = 128     // of one channel
 )
 
-// walkEvery is how often the whole directory is searched for what no event told of.
+// walkEvery is how often the whole directory is searched for what no event reported.
 const walkEvery = 10 * time.Second
 
 // A Folder watches a directory.

@@ -34,7 +34,7 @@ type list struct {
 	file   string // below the channel
 	master bool   // by its last text
 	look   bool   // it is to be looked at
-	event  bool   // the kernel told of it
+	event  bool   // the kernel reported it
 
 	seen   stamp // state at the last look
 	since  time.Time

@@ -117,7 +117,7 @@ func isPlaylist(name string) bool {
 	return (strings.EqualFold(ext, ".m3u8") || strings.EqualFold(ext, ".m3u")) && !strings.HasPrefix(path.Base(name), ".")
 }
 
-// found tells the channel of a playlist to look at it; event: the kernel told of it.
+// found tells the channel of a playlist to look at it; event: the kernel reported it.
 func (s *scout) found(name string, event bool) {
 	channel, file, ok := strings.Cut(name, "/")
 	if !ok {

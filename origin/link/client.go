@@ -68,7 +68,7 @@ func (c *client) send(ctx context.Context, req *web.Request) (*web.Response, err
 		return resp, nil
 	}
 	// After a partition or a restart all kept connections may be dead, and each would cost a request. A viewer who
-	// leaves while the peer answers other requests is no sign of that.
+	// leaves while the peer responds to other requests is no sign of that.
 	silent := c.responses.Load() == before || ctx.Err() == context.DeadlineExceeded
 	if ctx.Err() == nil && web.ReasonOf(err) != reasonBusy || ctx.Err() != nil && silent && time.Since(began) >= suspectAfter {
 		c.upstream.Renew()

@@ -46,8 +46,8 @@ type entry struct {
 	address string
 	tried   time.Time
 	err     error
-	public  ed25519.PublicKey // of the origin that answered; nil: none did
-	known   string            // the IP address and port where one last answered; "": nowhere
+	public  ed25519.PublicKey // of the origin that responded; nil: none did
+	known   string            // the IP address and port where one last responded; "": nowhere
 }
 
 func newDialer(id *identity, dialTCP func(context.Context, string, string) (net.Conn, error), log *slog.Logger) *dialer {
@@ -178,7 +178,7 @@ func (d *dialer) attempt(e *entry) (net.Conn, error) {
 	return conn, err
 }
 
-// connect opens a TCP connection. Each attempt looks up the name anew. While DNS does not answer, the address that
+// connect opens a TCP connection. Each attempt looks up the name anew. While DNS does not respond, the address that
 // is known from before stands in.
 func (d *dialer) connect(ctx context.Context, address, known string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)

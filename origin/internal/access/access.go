@@ -15,7 +15,7 @@ import (
 	"weir/origin/internal/response"
 )
 
-// A Mode is how requests of edges and CDNs are told from those of viewers.
+// A Mode is how requests of edges and CDNs are distinguished from those of viewers.
 type Mode uint8
 
 // The modes.
@@ -35,8 +35,8 @@ const PullKeyHeader = "Weir-Pull-Key"
 // cannot be bypassed. A Policy that names nobody refuses everybody.
 type Policy struct {
 	Mode  Mode
-	Keys  func() []string       // asked at each request; what it returned must not change
-	CIDRs func() []netip.Prefix // asked at each request; what it returned must not change
+	Keys  func() []string       // called at each request; what it returned must not change
+	CIDRs func() []netip.Prefix // called at each request; what it returned must not change
 	Log   *slog.Logger          // for refused requests, rate-limited; nil: discard
 }
 
@@ -77,7 +77,7 @@ func (g *guard) Serve(ctx context.Context, req *web.Request) (*web.Response, err
 }
 
 // hidden takes back that pages of every host may play where an address is the key: any page
-// that somebody opens at such an address could read what is meant for edges. "For resources
+// that a user opens at such an address could read what is meant for edges. "For resources
 // where data is protected through IP authentication or a firewall […] using the CORS protocol
 // is unsafe" (Fetch, Basic safe CORS protocol setup).
 func (g *guard) hidden(resp *web.Response, err error) (*web.Response, error) {

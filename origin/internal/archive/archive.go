@@ -131,7 +131,7 @@ type delay struct {
 	by      time.Duration
 }
 
-// New returns an Archive. It starts nothing, and does not ask the bucket.
+// New returns an Archive. It starts nothing, and does not query the bucket.
 func New(o Options) (*Archive, error) {
 	if o.Bucket == nil || o.Channels == nil || o.Depth == nil || o.Playlists == nil || o.Slab == nil || o.Metrics == nil || o.Log == nil {
 		return nil, errors.New("archive.Options: all fields but MayWrite, Store, Clock and Owners must be given")

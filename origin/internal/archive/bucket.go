@@ -46,7 +46,7 @@ func newBucket(o Options) *bucket {
 	return &bucket{store: o.Bucket, mayWrite: o.MayWrite, m: o.Metrics, log: o.Log, opened: make(chan struct{}, 1)}
 }
 
-// writable reports whether the bucket answers, and this origin may change it.
+// writable reports whether the bucket responds, and this origin may change it.
 func (b *bucket) writable() bool { return b.failure() == nil && b.mayWrite() == nil }
 
 // failure returns why the bucket counts as down; nil: it does not.
@@ -110,7 +110,7 @@ func (b *bucket) guard(ctx context.Context, f func(ctx context.Context, progress
 	return unavailable(err)
 }
 
-// probe closes the breaker whenever the bucket answers again, until ctx is done.
+// probe closes the breaker whenever the bucket responds again, until ctx is done.
 func (b *bucket) probe(ctx context.Context) {
 	for {
 		select {

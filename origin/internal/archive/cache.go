@@ -21,7 +21,7 @@ var errBusy = response.Errorf(http.StatusServiceUnavailable, "busy", "too many r
 // A cache keeps listings and indexes, the least recently used first to go. Concurrent requests for a key
 // share one load (singleflight).
 type cache struct {
-	ctx   context.Context // of loads: the first to ask may leave
+	ctx   context.Context // of loads: the first caller may leave
 	limit int64
 	slots chan struct{}
 	loads sync.WaitGroup

@@ -22,7 +22,7 @@ import (
 
 // How an Archive finds packs, segments and init segments in the bucket.
 
-// How old a cached answer may be.
+// How old a cached response may be.
 const (
 	fresh      = 0
 	missAge    = time.Second      // that a name is not in the bucket

@@ -170,7 +170,7 @@ func (a *Archive) Seize(channel string) error {
 }
 
 // Remove removes what a channel has published until a time, and what this origin has of it beyond that. This origin
-// stops serving it at once, and tells the bucket when that answers. A later channel of that name loses nothing.
+// stops serving it at once, and tells the bucket when that responds. A later channel of that name loses nothing.
 func (a *Archive) Remove(c *Channel, at time.Time) {
 	for _, r := range c.renditions() {
 		at = later(at, r.Live.Latest().Edge)
@@ -180,7 +180,7 @@ func (a *Archive) Remove(c *Channel, at time.Time) {
 	}
 }
 
-// Lacks reports whether the bucket answers, and has no archive of that name.
+// Lacks reports whether the bucket responds, and has no archive of that name.
 func (a *Archive) Lacks(channel string) bool {
 	m, err := a.marker(a.ctx, channel, fresh)
 	return err == nil && m.depth == 0

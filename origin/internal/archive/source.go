@@ -261,7 +261,7 @@ func (p *past) list(ctx context.Context, track string) (_ *media.Listing, none m
 	target, late := 0, p.c.lateness()
 	if _, ok := p.c.begins(track); ok {
 		r := p.c.renditions()[track].Past()
-		own, target = r.Between(p.from, p.to) // before the bucket is asked: what leaves the disk meanwhile is in both
+		own, target = r.Between(p.from, p.to) // before the bucket is queried: what leaves the disk meanwhile is in both
 		own = slices.DeleteFunc(own, func(s media.Segment) bool { return s.Number < p.c.FirstOwn() })
 		edge, late, l.Publishing, l.Independent, list.Index, l.Ended = r.Edge, r.Window, r.Epoch, r.Independent, r.Index, r.Over
 	}
@@ -315,7 +315,7 @@ func (p *past) describe(ctx context.Context, _ string) (*media.Presentation, med
 	})
 }
 
-// overUntil returns the last whole second at which a span may end for all renditions of m to answer. packs are the span's.
+// overUntil returns the last whole second at which a span may end for all renditions of m to respond. packs are the span's.
 func (c *Channel) overUntil(m *media.Presentation, packs []*pack) time.Time {
 	if _, ok := c.begins(""); ok {
 		return c.View.OverUntil(m)

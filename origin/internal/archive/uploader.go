@@ -329,7 +329,7 @@ func (u *uploader) upload(ctx context.Context, x *index, bodies []seglog.Ref) er
 	return u.mark(ctx) // retention may have found the channel without packs meanwhile
 }
 
-// write writes the bytes of a pack. The disk knows that media are sound only after it has delivered them, so one
+// write writes the bytes of a pack. The disk knows that media are intact only after it has delivered them, so one
 // more byte follows the last: without it the bucket does not take the pack.
 func (u *uploader) write(w io.Writer, index []byte, bodies []seglog.Ref) error {
 	if _, err := w.Write(index); err != nil {

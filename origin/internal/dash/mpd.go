@@ -34,10 +34,10 @@ type Manifest struct {
 // A Representation is a rendition of an MPD.
 type Representation struct {
 	id              string
-	kind            string        // [cmaf.Video], [cmaf.Audio] or [cmaf.Text]; "": not told
+	kind            string        // [cmaf.Video], [cmaf.Audio] or [cmaf.Text]; "": not stated
 	Language        string        // as the MPD has it
-	bandwidth       int64         // bits a second; 0: not told
-	SegmentDuration time.Duration // about; 0: not told
+	bandwidth       int64         // bits a second; 0: not stated
+	SegmentDuration time.Duration // about; 0: not stated
 	init            template
 	media           template
 }
@@ -47,7 +47,7 @@ type mpdScope struct {
 	element         string
 	rep             Representation
 	init, media     string // of SegmentTemplate
-	duration, scale uint64 // likewise; 0: not told
+	duration, scale uint64 // likewise; 0: not stated
 }
 
 // ErrSyntax is returned for what is not an MPD.

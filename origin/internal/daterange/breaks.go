@@ -15,7 +15,7 @@ const (
 	breakID    = "ad-" // and the time at which it begins
 	signalID   = "scte35-"
 	breakForm  = "20060102T150405.000Z"
-	// maxBreak is after how long a break is over whose length and end are never told.
+	// maxBreak is after how long a break is over whose length and end are never stated.
 	maxBreak = time.Hour
 )
 
@@ -84,7 +84,7 @@ func (x *marking) cue(at time.Time, cue *playlist.Cue, another bool) {
 	switch cue.Kind {
 	case playlist.CueOut:
 		if on != nil && on.Start.Sub(at).Abs() > x.near() {
-			if on.Duration == nil { // its end was not told
+			if on.Duration == nil { // its end was not stated
 				x.end(on, x.latestEnd(on, at), "")
 			}
 			on = nil

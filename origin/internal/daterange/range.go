@@ -13,9 +13,9 @@ type Range struct {
 	playlist.DateRange
 	ends   time.Time     // the first date that is not of it; zero: not known, it stays
 	shift  time.Duration // of its dates against those of its encoder
-	pushed bool          // an encoder told it last, and not the operator
-	told   time.Time     // when an encoder told it last
-	left   bool          // its encoder tells it no more, and never told its end: it goes with its start
+	pushed bool          // an encoder stated it last, and not the operator
+	told   time.Time     // when an encoder stated it last
+	left   bool          // its encoder tells it no more, and never stated its end: it goes with its start
 	since  time.Time     // when playlists last began to list it, or an attribute of it
 }
 

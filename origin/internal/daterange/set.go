@@ -143,7 +143,7 @@ func (s *Set) Push(list []playlist.DateRange, shift, patience time.Duration, in 
 			ignored = append(ignored, err)
 		}
 	}
-	// What an encoder lists no more, and never told the end of, is over for it: else each
+	// What an encoder lists no more, and never stated the end of, is over for it: else each
 	// would stay for ever.
 	for i := range next {
 		if d := &next[i]; d.pushed && !d.left && d.ends.IsZero() && now.Sub(d.told) > patience {

@@ -106,7 +106,7 @@ func (x *Index) Add(seg *media.Segment, body seglog.Ref, until time.Time) {
 
 // Keep adds a segment, whose number is above all that it has. body is where its media are in the
 // log; zero: it has none, or is not written yet. Its age counts from published, whatever its date is. It stays
-// until nobody may request it any more: not before until.
+// until no viewer may request it any more: not before until.
 func (x *Index) Keep(seg *media.Segment, body seglog.Ref, published, until time.Time) {
 	s := entry{number: seg.Number, timeline: seg.Timeline, date: seg.Date.UnixNano(), dur: seg.Duration, published: x.moment(published), until: x.moment(until), body: body}
 	x.mu.Lock()
@@ -319,7 +319,7 @@ func (x *Index) served(d time.Duration) {
 	x.mu.Unlock()
 }
 
-// Expire forgets the segments at the front that nobody may request any more: those older than
+// Expire forgets the segments at the front that no viewer may request any more: those older than
 // depth that are not held, and all whose media are in log files up to and with gone. It returns how many.
 func (x *Index) Expire(now time.Time, depth time.Duration, gone uint64) (n int) {
 	x.mu.Lock()
@@ -406,7 +406,7 @@ func (x *Index) Truncate(from uint64) {
 	}
 }
 
-// over reports whether nobody may request a segment any more.
+// over reports whether no viewer may request a segment any more.
 func (x *Index) over(s *entry, now, depth time.Duration, gone uint64) bool {
 	switch {
 	case !s.gap() && s.body.File <= gone:

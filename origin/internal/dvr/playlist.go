@@ -17,7 +17,7 @@ type Playlist struct {
 	header *web.Header // shared by all responses with it
 }
 
-// Response returns the playlist, or what a condition or a range asks for.
+// Response returns the playlist, or what a condition or a range requests.
 func (p *Playlist) Response(req *web.Request, life media.Lifetime) *web.Response {
 	return response.SendPlaylist(req, p.header, p.body, life)
 }

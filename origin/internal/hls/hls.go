@@ -84,7 +84,7 @@ type forms struct {
 	texts media.Memo // by the value of _HLS_skip
 }
 
-// render returns the playlist of a listing in the form that _HLS_skip asks for.
+// render returns the playlist of a listing in the form that _HLS_skip requests.
 func render(l *media.Listing, skip string, renderings response.Counter) *response.Playlist {
 	f := media.Once(&l.Memo, Index, func() *forms { return &forms{whole: Media(l)} })
 	if skip != "YES" && skip != "v2" {

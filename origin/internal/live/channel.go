@@ -28,7 +28,7 @@ type Options struct {
 	// that the disk has.
 	Read   func(ctx context.Context, at seglog.Ref) (web.Body, error)
 	Pasts  *dvr.Cache // playlists over the past
-	DVR    bool       // viewers may ask for the past
+	DVR    bool       // viewers may request the past
 	Faults *faultlog.Log
 	Log    *slog.Logger
 }
@@ -53,7 +53,7 @@ func New(opts Options) *Channel {
 	return c
 }
 
-// Add lets viewers ask for a rendition. Calls must not overlap.
+// Add lets viewers request a rendition. Calls must not overlap.
 func (c *Channel) Add(r *Rendition) {
 	all := maps.Clone(*c.renditions.Load())
 	all[r.Name] = r

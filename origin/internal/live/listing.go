@@ -101,7 +101,7 @@ func partsOf(segment string, parts []Part) []media.Part {
 }
 
 // others says where all other renditions are. Of one that was farther when this process was not there yet, as far as is
-// known, it says nothing: what viewers are told never goes back.
+// known, it says nothing: what viewers receive never goes back.
 func (c *Playlist) others() (out []media.Edge) {
 	all := *c.group.all.Load()
 	for _, name := range slices.Sorted(maps.Keys(all)) {

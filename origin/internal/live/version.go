@@ -258,7 +258,7 @@ func (s *Version) livesOf() lives {
 	return lives{response.CacheFor(plain, response.WhileRevalidating, response.WhileAway), response.CacheFor(6*s.TargetDuration(), response.WhileRevalidating, response.WhileAway)}
 }
 
-// partAsked is the part that d asks for; -1: none, or there are none in this channel. Where a
+// partAsked is the part that d requests; -1: none, or there are none in this channel. Where a
 // rendition has none, or none any more, the segment that comes may have.
 func (s *Version) partAsked(d media.Position) int {
 	if s.PartTarget <= 0 || d.Part < 0 {
@@ -269,7 +269,7 @@ func (s *Version) partAsked(d media.Position) int {
 	return int(min(d.Part, int64(3*(s.TargetDuration()+time.Second)/s.PartTarget)))
 }
 
-// within returns an error (400) where d asks for too much: "if _HLS_msn is
+// within returns an error (400) where d requests too much: "if _HLS_msn is
 // greater than the Media Sequence Number of the last Media Segment [...] plus two, or if
 // _HLS_part exceeds the last Partial Segment in the current Playlist by the Advance Part Limit"
 // (HLSbis 6.2.5.2). Players do not try again after that; so what could be within is.

@@ -40,7 +40,7 @@ func (x *Announced) alternatives(kind, group string, renditions []*Rendition, li
 	return list
 }
 
-// isProgramme reports whether a player may choose an audio rendition for a viewer who has asked for nothing special.
+// isProgramme reports whether a player may choose an audio rendition for a viewer who has requested nothing special.
 func isProgramme(x playlist.Rendition) bool {
 	return x.Autoselect && !strings.Contains(x.Characteristics, "public.accessibility.")
 }

@@ -2,7 +2,7 @@ package multivariant
 
 import "weir/internal/language"
 
-// LanguageTag returns the tag that HLS asks for in place of a code that encoders write: "de" for "ger" and "deu".
+// LanguageTag returns the tag that HLS requires in place of a code that encoders write: "de" for "ger" and "deu".
 func LanguageTag(code string) string {
 	tag, _ := language.Tag(code)
 	return tag

@@ -118,7 +118,7 @@ func (s *Store) Name() string { return "init segments" }
 // Digest changes when an encoder of this origin has pushed another preamble.
 func (s *Store) Digest() string { return strconv.FormatUint(s.digest.Load(), 10) }
 
-// Serve answers the other origin's Pull.
+// Serve responds to the other origin's Pull.
 func (s *Store) Serve(context.Context, *web.Request) (*web.Response, error) {
 	s.mu.Lock()
 	all := sets{maps.Clone(s.sets.Own), maps.Clone(s.sets.Peers)}

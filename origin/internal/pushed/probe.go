@@ -84,7 +84,7 @@ type Probe struct {
 	Lead          time.Duration // how far the media of a transport stream are sent ahead of its clock
 	LeadKnown     bool          // Lead is valid
 	TrackDelay    time.Duration // how much later a track begins than its fragments say; only its init segment tells
-	OpenGOP       bool          // it begins with an open group of pictures
+	OpenGOP       bool          // it begins with an open GOP
 	ParameterSets []byte        // of a transport stream, with start codes; nil: it has none
 	LacksSets     *mpegts.Info  // of a transport stream without the parameter sets that decoders need, for adding them; nil: it has them
 }

@@ -8,7 +8,7 @@ import (
 	"weir/internal/cmaf"
 )
 
-// One segment need not describe all tracks of a rendition. With open groups of pictures or intra
+// One segment need not describe all tracks of a rendition. With open GOPs or intra
 // refresh FFmpeg writes parameter sets into the first segment of a run alone, and audio may be
 // silent for a while: then the program map is all there is of a track, which names its codec
 // and nothing else. So what is known of a track stays valid until a segment says otherwise.

@@ -183,7 +183,7 @@ func (m *Remuxer) Join(steps []sequence.Step, lasts time.Duration) sequence.Step
 	return one
 }
 
-// With open groups of pictures and intra refresh FFmpeg writes parameter sets into the first
+// With open GOPs and intra refresh FFmpeg writes parameter sets into the first
 // segment of a run alone: a player that starts with a later one would show nothing, from any server.
 
 // WithParameterSets returns a copy of a transport stream that lacks parameter sets, with sets, those of the segments

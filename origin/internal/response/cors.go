@@ -9,11 +9,11 @@ import (
 
 // Pages of every host may play (CORS: Fetch, 3.2): what is served is either for everybody or
 // for those who send a key, and browsers send none by themselves. "*" is the same for all who
-// ask, so that caches keep one answer for all pages. The fields stand in the headers that all
-// answers with a playlist or a file share; pages need them on errors too, or they see neither
+// ask, so that caches keep one response for all pages. The fields stand in the headers that all
+// responses with a playlist or a file share; pages need them on errors too, or they see neither
 // status nor Retry-After, and hls.js does not try again.
 
-// forPages adds to a header what lets pages read the answer.
+// forPages adds to a header what lets pages read the response.
 func forPages(h *web.Header) {
 	h.Add(web.AllowOrigin, "*")
 	h.Add(web.ExposeHeaders, web.ExposedHeaders)

@@ -1,5 +1,5 @@
 // Package response builds the HTTP responses that an origin gives to viewers, edges and CDNs:
-// playlists, media and errors, with the header fields that HLS asks for and the times for
+// playlists, media and errors, with the header fields that HLS requires and the times for
 // which caches may keep them.
 package response
 
@@ -102,7 +102,7 @@ func (d *Playlist) Response(req *web.Request, life media.Lifetime) *web.Response
 }
 
 // SendPlaylist responds with a playlist that is rendered already, or with what a condition or a
-// range asks for.
+// range requests.
 func SendPlaylist(req *web.Request, base *web.Header, body web.Body, life media.Lifetime) *web.Response {
 	return web.Select(req, &web.Response{Status: http.StatusOK, Base: base, Body: body,
 		Header: web.NewHeader("Cache-Control", life.All, "CDN-Cache-Control", life.CDN)})
