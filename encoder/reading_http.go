@@ -50,9 +50,9 @@ func (r *reading) readHTTP(ctx context.Context) error {
 	case input.WantsDigest(resp):
 		return leave()
 	case resp.StatusCode == http.StatusUnauthorized, resp.StatusCode == http.StatusForbidden:
-		return fmt.Errorf("the server answered %s: check the URL, and whether it wants a user_agent or headers", statusOf(resp))
+		return fmt.Errorf("the server responded with %s: check the URL, and whether it wants a user_agent or headers", statusOf(resp))
 	case resp.StatusCode/100 != 2:
-		return fmt.Errorf("the server answered %s", statusOf(resp))
+		return fmt.Errorf("the server responded with %s", statusOf(resp))
 	}
 	body := bufio.NewReaderSize(resp.Body, sniffLength)
 	head, err := body.Peek(sniffLength)

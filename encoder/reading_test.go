@@ -32,7 +32,7 @@ func TestBadInputsArePassedOverAndExplained(t *testing.T) {
 	inputs := []string{refuses.URL + "/a.ts?token=s3cr3t-value", filepath.Join(t.TempDir(), "missing.mp4"), fmt.Sprintf("udp://127.0.0.1:%d?interface=missing0", h.port()), clip(t, "radio.m4a", "A -t 30"), "test:160x90"}
 	h.set(h.channel(strings.Join(inputs, " "), "720p"))
 	s := h.shows("the last input", 4)
-	if !strings.Contains(fmt.Sprint(s.Inputs[4].Notes), "asks for 720p, but the source has 90p") {
+	if !strings.Contains(fmt.Sprint(s.Inputs[4].Notes), "specifies 720p, but the source has 90p") {
 		t.Errorf("notes: %q", s.Inputs[4].Notes)
 	}
 	for i, want := range []string{"403 Forbidden", "No such file", "interface=missing0", "has no video"} {

@@ -79,7 +79,7 @@ func (c *backupCmd) Run(ctx context.Context, e env) error {
 		return withAdvice(err)
 	}
 	if cfg.Store.S3.On() {
-		made.Notes = append(made.Notes, "the films and the archive in the bucket (store.s3) are not in the backup")
+		made.Notes = append(made.Notes, "the VOD titles and the archive in the bucket (store.s3) are not in the backup")
 	}
 	m.note(append(made.Notes, "the config and the key files (/etc/weir) are not in the backup: copy them too"))
 	_, err = fmt.Fprintf(e.out, "%s is backed up in %s: %d files with %s, of which %s were new.\n", store.Dir, c.Dir, made.Files, bytesOf(made.Bytes), bytesOf(made.Copied))

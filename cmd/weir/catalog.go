@@ -253,7 +253,7 @@ func (c *vodRecordingsCmd) Run(ctx context.Context, e env) error {
 
 func printRecordings(e env, a api.Recordings) error {
 	if len(a.Recordings) == 0 {
-		_, err := fmt.Fprintln(e.out, "No recordings: weir vod record makes one by the guide.")
+		_, err := fmt.Fprintln(e.out, "No recordings: weir vod record makes one by the EPG.")
 		return err
 	}
 	t := newTable("ASSET", "CHANNEL", "START", "LENGTH", "TITLE", "STATE")

@@ -138,7 +138,7 @@ channels:
 	}
 	code, out, errs := weir(t, "", "check", "-q", "--inputs", filepath.Join(dir, "origin.yaml"))
 	for _, want := range []string{
-		`news.input\[0\]: test:160x90: avc1.* 160x90, 25 .*the ladder asks for 240p, but the source has 90p`,
+		`news.input\[0\]: test:160x90: avc1.* 160x90, 25 .*the ladder specifies 240p, but the source has 90p`,
 		`news.input\[1\]: .*gone.mp4: .*No such file`,
 		`news.input\[2\]: .*has no video.*ladder: audio`,
 		`news.input\[3\]: .*has no audio`,

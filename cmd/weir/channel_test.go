@@ -111,7 +111,7 @@ func TestAnOperatorAndAChannel(t *testing.T) {
 	media := "http://" + a.Viewers + "/live/news/main/index.m3u8"
 	does("Date range break-7 is added:\n", on("channel daterange news --id break-7 --class ads --start +30s --planned-duration 90s --set X-N=1.5 --set X-T=word", keyed...)...)
 	does("added", on("channel daterange news --id break-7 --duration 88.5s", keyed...)...)
-	fails(1, "DURATION: what was told", on("channel daterange news --id break-7 --duration 80s", keyed...)...)
+	fails(1, "DURATION: a published date range", on("channel daterange news --id break-7 --duration 80s", keyed...)...)
 	does("break-7     ads", on("channel show news", admin...)...)
 	if _, text := fetch(t, media); !strings.Contains(text, `DURATION=88.500,PLANNED-DURATION=90.000,X-N=1.5,X-T="word"`) {
 		t.Error(text)

@@ -52,7 +52,7 @@ func printCluster(e env, c *api.Cluster) error {
 	t.line("asked", c.Node)
 	t.line("zone", dash(c.Zone))
 	if c.Shield != "" {
-		t.line("shield", "zone "+c.Shield+": its owners are asked before the origins")
+		t.line("shield", "zone "+c.Shield+": its owners are tried before the origins")
 	}
 	switch {
 	case c.Ready:
@@ -96,7 +96,7 @@ func agreement(c *api.Cluster) string {
 	case c.Agree == api.Disagreed:
 		return "no: members see different owners; that is normal for some seconds after a change, and a partition if it lasts"
 	}
-	return "not known: not all members of the zone have answered"
+	return "not known: not all members of the zone have responded"
 }
 
 // whyOf returns what is wrong with a member.

@@ -187,7 +187,7 @@ func TestAClustersTroublesAreSaid(t *testing.T) {
 	shielded := answers[api.ClusterPath].(api.Cluster)
 	shielded.Shield = "us"
 	answers[api.ClusterPath] = shielded
-	f("cluster status", "", "shield zone us: its owners are asked before the origins")
+	f("cluster status", "", "shield zone us: its owners are tried before the origins")
 
 	busy := answers[api.ClusterPath].(api.Cluster)
 	busy.Requests = 7

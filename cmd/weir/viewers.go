@@ -70,7 +70,7 @@ func (c *audienceCmd) Run(ctx context.Context, e env) error {
 // explainOlderEdge replaces the error of a node that has an edge's API without the paths about viewers.
 func explainOlderEdge(err error) error {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Reason == "no_such_path" && strings.Contains(e.Text, api.ClusterPath) {
-		return errors.New("this edge's version does not count viewers: upgrade it, or ask another edge with --admin")
+		return errors.New("this edge's version does not count viewers: upgrade it, or query another edge with --admin")
 	}
 	return err
 }

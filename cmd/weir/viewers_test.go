@@ -146,8 +146,8 @@ func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
 func TestViewersAsPrinted(t *testing.T) {
 	var out strings.Builder
 	err := printViewers(&out, &api.Viewers{Viewers: 50_000, Channels: []api.ChannelViewers{{Channel: "a\x1b[2J", Viewers: 50_000}},
-		Edges: []api.EdgeViewers{{Edge: "e2", Error: "no answer within 2s"}}}, "")
-	if err != nil || !containsAll(squeezed(out.String()), []string{"~50000 viewers", `"a\x1b[2J" ~50000`, "not counted: e2: no answer within 2s"}) {
+		Edges: []api.EdgeViewers{{Edge: "e2", Error: "no response within 2s"}}}, "")
+	if err != nil || !containsAll(squeezed(out.String()), []string{"~50000 viewers", `"a\x1b[2J" ~50000`, "not counted: e2: no response within 2s"}) {
 		t.Errorf("%v\n%s", err, &out)
 	}
 }

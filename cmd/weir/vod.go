@@ -41,11 +41,11 @@ func (c *vodListCmd) Run(ctx context.Context, e env) error {
 		return printJSON(e, all)
 	}
 	if all.FilmsUnknown {
-		fmt.Fprintln(e.err, "Films may be missing here: the origin has not read their list yet, and its /-/ready says why.")
+		fmt.Fprintln(e.err, "VOD titles may be missing here: the origin has not read their list yet, and its /-/ready says why.")
 	}
 	switch {
 	case len(all.Assets)+len(all.Films) == 0:
-		_, err := fmt.Fprintln(e.out, "No assets: weir vod cut makes one from a channel. No films: weir vod add makes one from a file.")
+		_, err := fmt.Fprintln(e.out, "No assets: weir vod cut makes one from a channel. No VOD titles: weir vod add makes one from a file.")
 		return err
 	case len(all.Assets) == 0:
 		return printFilms(e, all.Films)

@@ -166,7 +166,7 @@ func (a *addition) follow(ctx context.Context) error {
 		case err != nil && !away, reasonOf(uploadErr) == "admin_token":
 			return withHint(cmp.Or(err, uploadErr))
 		case away:
-			a.meter.show("away", 0, "waiting for the origin, which does not answer")
+			a.meter.show("away", 0, "waiting for the origin, which does not respond")
 		case j.ID != was.ID:
 			return fmt.Errorf("%s: its job was replaced by that of %s", was.File, j.File)
 		default:

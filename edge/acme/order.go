@@ -111,7 +111,7 @@ func (m *Manager) order(ctx context.Context, s *Settings, name string, v *survey
 	} else if m.preferTLS {
 		slices.Reverse(ways)
 	}
-	err = errors.New("no listener can answer a challenge")
+	err = errors.New("no listener can respond to a challenge")
 	for i, w := range ways {
 		if o.way, o.account = w, m.nextAccount(); o.replaces != nil {
 			o.account = o.replaces.Account
@@ -153,7 +153,7 @@ func (m *Manager) failed(s *Settings, name string, err error, v *survey, before 
 		case r.challenge:
 			hint = "the name must resolve to this node or its cluster, with port 80 leading to listen or port 443 to tls.listen; " + hint
 			if next.undelivered = count.Lost == 0 && len(v.responses) < len(v.members); next.undelivered {
-				hint = "some edges have no tls.acme or do not answer; " + hint
+				hint = "some edges have no tls.acme or do not respond; " + hint
 			}
 		}
 		m.metrics.refused.Inc()

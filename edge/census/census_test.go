@@ -203,7 +203,7 @@ func TestOperatorsShareASurvey(t *testing.T) {
 			looking.Go(func() {
 				time.Sleep(time.Duration(i) * 50 * time.Millisecond)
 				v, err := f.edge("e01").Viewers(f.t.Context(), "news")
-				if err != nil || v.Viewers != 20 || v.Edges[2].Error != "no answer within 2s" {
+				if err != nil || v.Viewers != 20 || v.Edges[2].Error != "no response within 2s" {
 					t.Errorf("%+v, %v", v, err)
 				}
 			})

@@ -42,7 +42,7 @@ func (c *Census) Days(ctx context.Context, channel, from, to string) (api.Viewer
 			}
 		}
 		if len(totals) > maxResponseRows {
-			return out, api.Errorf(http.StatusBadRequest, "too_many", "from %s to %s are more than %d rows: ask for fewer days, or for one channel", from, to, maxResponseRows)
+			return out, api.Errorf(http.StatusBadRequest, "too_many", "from %s to %s are more than %d rows: request fewer days, or one channel", from, to, maxResponseRows)
 		}
 	}
 	for key, r := range totals {

@@ -86,7 +86,7 @@ func (c *Census) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 }
 
 func query(ctx context.Context, p cluster.Peer, q *request) (*response, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no answer within %v", requestTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no response within %v", requestTimeout))
 	defer cancel()
 	text, err := exchange(ctx, p, q)
 	if cause := context.Cause(ctx); err != nil && cause != nil {
@@ -106,7 +106,7 @@ func query(ctx context.Context, p cluster.Peer, q *request) (*response, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("its answer is not understood: %w", err)
+		return nil, fmt.Errorf("its response is not understood: %w", err)
 	}
 	return &a, nil
 }

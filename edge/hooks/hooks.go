@@ -200,7 +200,7 @@ func (h *Hooks) authorize(v *visits.Visit) (refused error, sure bool) {
 		h.metrics.refused.Inc()
 		return reasonOf(text), true
 	default:
-		err = fmt.Errorf("answered %d", status)
+		err = fmt.Errorf("responded with %d", status)
 	}
 	h.metrics.failed.Inc()
 	if status/100 != 4 || status == http.StatusTooManyRequests { // any other 4xx is about this one session

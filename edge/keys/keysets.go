@@ -276,7 +276,7 @@ func getKeySet(ctx context.Context, at string, log *slog.Logger) ([]byte, error)
 	}
 	defer resp.Close()
 	if resp.Status != http.StatusOK || resp.Body == nil {
-		return nil, fmt.Errorf("answered %d: a key set needs status 200, and redirects are not followed", resp.Status)
+		return nil, fmt.Errorf("responded with %d: a key set needs status 200, and redirects are not followed", resp.Status)
 	}
 	return web.ReadAll(ctx, resp.Body, token.MaxKeySet)
 }

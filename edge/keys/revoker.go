@@ -236,7 +236,7 @@ func (r *Revoker) pullFrom(ctx context.Context, peer cluster.Peer, self string) 
 	case resp.Status == http.StatusNoContent, resp.Status == http.StatusNotFound: // it knows the same, or is of an older version
 		return saves, 0, nil
 	case resp.Status != http.StatusOK || resp.Body == nil:
-		return false, 0, fmt.Errorf("answered %d", resp.Status)
+		return false, 0, fmt.Errorf("responded with %d", resp.Status)
 	}
 	text, err := web.ReadAll(ctx, resp.Body, maxRevocationsText)
 	if err != nil {

@@ -126,7 +126,7 @@ func clusterWarnings(c *cluster.Cluster) (out []string) {
 		out = append(out, fmt.Sprintf("clocks in the cluster differ by %v: at 30s edges refuse each other's requests", off.Round(100*time.Millisecond)))
 	}
 	if s := c.Shield(); s != nil && s.Alive() == 0 {
-		out = append(out, fmt.Sprintf("no edge of zone %q is alive, which should be asked before the origins (cluster.shield): each zone asks the origins itself", s.Zone()))
+		out = append(out, fmt.Sprintf("no edge of zone %q is alive, which should be tried before the origins (cluster.shield): each zone fetches from the origins itself", s.Zone()))
 	}
 	return out
 }

@@ -68,7 +68,7 @@ func (s *survey) query(ctx context.Context, peers []cluster.Peer, ask func(conte
 
 // fetchVitals requests the vitals of one member.
 func fetchVitals(ctx context.Context, p cluster.Peer) checkup {
-	ctx, cancel := context.WithTimeoutCause(ctx, surveyTimeout, fmt.Errorf("no answer within %v", surveyTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, surveyTimeout, fmt.Errorf("no response within %v", surveyTimeout))
 	defer cancel()
 	began := time.Now()
 	text, err := edge.AskVitals(ctx, p)

@@ -212,7 +212,7 @@ func output(ctx context.Context, program string, args ...string) ([]byte, error)
 	case err == nil:
 		return out.text, nil
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return nil, errors.New("gave no answer in time")
+		return nil, errors.New("gave no response in time")
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	}

@@ -93,7 +93,7 @@ func TestDetectDoesNotWaitForAProgramThatHangs(t *testing.T) {
 	}()
 	select {
 	case err := <-done:
-		if err == nil || !strings.Contains(err.Error(), "gave no answer in time") {
+		if err == nil || !strings.Contains(err.Error(), "gave no response in time") {
 			t.Error(err)
 		}
 	case <-late:

@@ -158,7 +158,7 @@ func (p *plan) planVideo() {
 		top = cmp.Or(p.s.Published.Height, top)
 	}
 	if own < top {
-		p.note("the ladder asks for %dp, but the source has %dp, and is not scaled up", top, own)
+		p.note("the ladder specifies %dp, but the source has %dp, and is not scaled up", top, own)
 	}
 	if p.l.source && own <= top && p.s.Codec == "h264" {
 		if why := video.whyEncoded(); why != "" {

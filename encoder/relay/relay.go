@@ -22,7 +22,7 @@ import (
 // responseTimeout is how long a source's server may be silent while FFmpeg waits for it.
 const responseTimeout = time.Minute
 
-var errSilent = fmt.Errorf("no answer for %v", responseTimeout)
+var errSilent = fmt.Errorf("no response for %v", responseTimeout)
 
 // A File is at a server that supports ranges.
 type File struct {
@@ -120,7 +120,7 @@ func (r *relay) get(ctx context.Context, byteRange string) (*http.Response, erro
 		return res, nil
 	}
 	_ = res.Body.Close()
-	return nil, fmt.Errorf("its server answers a request for a range with %d %s", res.StatusCode, http.StatusText(res.StatusCode))
+	return nil, fmt.Errorf("its server responds to a request for a range with %d %s", res.StatusCode, http.StatusText(res.StatusCode))
 }
 
 // serve responds to FFmpeg's request for the file from some byte on.

@@ -70,7 +70,7 @@ func (f *remote) read(p []byte) (int, error) {
 		f.body = res.Body
 		span, size, _ := strings.Cut(res.Header.Get("Content-Range"), "/")
 		if res.StatusCode != http.StatusPartialContent || !strings.HasPrefix(span, fmt.Sprintf("bytes %d-", f.at)) || size != fmt.Sprint(f.relay.size) {
-			return 0, errors.New("its server answers with another range, or the file has changed")
+			return 0, errors.New("its server responds with another range, or the file has changed")
 		}
 	}
 	return f.body.Read(p)

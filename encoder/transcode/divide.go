@@ -33,7 +33,7 @@ func (p *planner) divide() {
 		}
 	}
 	if p.Jumps { // FFmpeg takes jumps out by what it has read so far, of the streams that it uses
-		p.add(Piece{Name: "the whole film", Whole: true, Tracks: slices.Concat(encoded, slices.Concat(audioTracks...)), Texts: p.Texts != nil, Thumbnails: p.Video != nil})
+		p.add(Piece{Name: "the whole VOD title", Whole: true, Tracks: slices.Concat(encoded, slices.Concat(audioTracks...)), Texts: p.Texts != nil, Thumbnails: p.Video != nil})
 	} else {
 		for _, tracks := range audioTracks {
 			name, at := "silence", p.Tracks[tracks[0]].Stream

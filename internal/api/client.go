@@ -159,7 +159,7 @@ func (c *Client) request(ctx context.Context, method, path string, body, respons
 	if method == http.MethodPost && path == AssetsPath {
 		timeout = max(timeout, slow)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
 	defer cancel()
 	var send io.Reader
 	if body != nil {
@@ -196,7 +196,7 @@ func (c *Client) send(req *http.Request, response any) (status int, err error) {
 	case err != nil:
 		return resp.StatusCode, c.unreachable(ctx, err)
 	case len(text) > maxResponse:
-		return resp.StatusCode, fmt.Errorf("%s answers with more than %d MiB", c.base, maxResponse>>20)
+		return resp.StatusCode, fmt.Errorf("%s responds with more than %d MiB", c.base, maxResponse>>20)
 	case resp.StatusCode == http.StatusNoContent:
 		return resp.StatusCode, nil
 	case !isJSON(resp.Header.Get("Content-Type")):
@@ -238,7 +238,7 @@ func (e *UnreachableError) Unwrap() error { return e.error }
 
 func (c *Client) notAnAPI(status int, text []byte) error {
 	line, _, _ := strings.Cut(string(text[:min(len(text), 200)]), "\n")
-	return fmt.Errorf("%s answers %d without JSON: %q (is this the admin listener of an %s?)", c.base, status, line, c.kind)
+	return fmt.Errorf("%s responds with %d without JSON: %q (is this the admin listener of an %s?)", c.base, status, line, c.kind)
 }
 
 func isJSON(contentType string) bool {

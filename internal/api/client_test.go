@@ -38,14 +38,14 @@ func TestAClientIsBackWhateverAnswers(t *testing.T) {
 			_, _ = io.WriteString(w, body)
 		}
 	}
-	f("answers 404 without JSON", response(404, "text/plain", "404 page not found\n"))
-	f("answers 421 without JSON", response(421, "text/plain", "host: ask"))
-	f("answers 200 without JSON", response(200, "text/html", "<html>"))
-	f("answers 502 without JSON", response(502, "application/json", "<html>"))
+	f("responds with 404 without JSON", response(404, "text/plain", "404 page not found\n"))
+	f("responds with 421 without JSON", response(421, "text/plain", "host: ask"))
+	f("responds with 200 without JSON", response(200, "text/html", "<html>"))
+	f("responds with 502 without JSON", response(502, "application/json", "<html>"))
 	f("unexpected response", response(200, "application/json", "[]"))
 	f("the channel is what it is", response(409, "application/json", `{"error":"the channel is what it is","reason":"x"}`))
 	timeout = 200 * time.Millisecond
-	f("no answer within 200ms", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	f("no response within 200ms", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	timeout = soon
 	f("is the origin up", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -58,7 +58,7 @@ func TestAClientIsBackWhateverAnswers(t *testing.T) {
 	})
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the client followed a redirect") }))
 	defer elsewhere.Close()
-	f("answers 302 without JSON", func(w http.ResponseWriter, r *http.Request) {
+	f("responds with 302 without JSON", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, elsewhere.URL, http.StatusFound)
 	})
 	for _, url := range []string{"", "origin1", "origin1:9180", "ftp://o", "http://o/x", "http://u:p@o", "http://o?x=1"} {

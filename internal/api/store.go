@@ -39,7 +39,7 @@ type Conflicts struct {
 // Adopt makes a foreign or restored store belong to its peer and its bucket.
 func (c *Client) Adopt(ctx context.Context) (a Adoption, err error) {
 	timeout := max(c.timeout, slow) // the origin reads all their records
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base+AdoptPath, nil)
 	if err == nil {

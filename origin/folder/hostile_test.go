@@ -90,7 +90,7 @@ func TestNothingOutsideTheFolderIsRead(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		d.is("c/x0.ts=0", "*c/index.m3u8")
 		d.logged("no plain file", "channel=c", "c/x1.ts")
-		d.logged("nobody's", "top.m3u8")
+		d.logged("belongs to no channel", "top.m3u8")
 	})
 }
 

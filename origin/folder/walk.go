@@ -121,7 +121,7 @@ func isPlaylist(name string) bool {
 func (s *scout) found(name string, event bool) {
 	channel, file, ok := strings.Cut(name, "/")
 	if !ok {
-		s.f.warn("a playlist of the folder is nobody's: it must lie in a directory that is called as its channel", "file", name)
+		s.f.warn("a playlist of the folder belongs to no channel: it must lie in a directory that is called as its channel", "file", name)
 		return
 	}
 	c := s.f.channels[channel]

@@ -212,7 +212,7 @@ func (d *dialer) connect(ctx context.Context, address, known string) (net.Conn, 
 			return r.conn, r.err
 		case <-again.C:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("no answer within %v", dialTimeout)
+			return nil, fmt.Errorf("no response within %v", dialTimeout)
 		}
 	}
 }
@@ -255,7 +255,7 @@ func (d *dialer) warnings() (all []string) {
 		case errors.Is(e.err, errWrongKey):
 			all = append(all, fmt.Sprintf("the origin at %s has another key: give both origins the same peer.key_file", e.address))
 		case errors.Is(e.err, errNoOrigin):
-			all = append(all, fmt.Sprintf("what answers at %s is no peer of an origin: peer.origins needs the port of the other origin's peer.listen", e.address))
+			all = append(all, fmt.Sprintf("what responds at %s is no peer of an origin: peer.origins needs the port of the other origin's peer.listen", e.address))
 		}
 	}
 	return all

@@ -43,7 +43,7 @@ type advice struct{ key, stranger string }
 
 var (
 	pairAdvice = advice{"connection refused: it comes from an origin with another key; give both origins the same peer.key_file",
-		"connection refused: peer.listen is for the other origin alone; edges and viewers ask at listen, encoders push to ingest.listen"}
+		"connection refused: peer.listen is for the other origin alone; edges and viewers connect to listen, encoders push to ingest.listen"}
 	fleetAdvice = advice{"connection refused: it comes from a node with another database, or has peer.origins where peer.listen is meant",
 		"connection refused: fleet.listen is for the nodes of the fleet alone; edges and viewers connect to listen, encoders to ingest.listen"}
 )

@@ -57,7 +57,7 @@ func TestMistakesInOriginsAreNamed(t *testing.T) {
 		addr := other.Listener.Addr().String()
 		a.reload(t, []string{a.addr, addr}, oldKey)
 		a.fails(t, errNoOrigin)
-		a.warns(t, "what answers at "+addr+" is no peer of an origin: peer.origins")
+		a.warns(t, "what responds at "+addr+" is no peer of an origin: peer.origins")
 		other.Close()
 	}
 

@@ -101,7 +101,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		if stage.dir != "" { // only now, so that the start does not wait for it
 			all.Go(func() {
 				if err := stage.addFilm(ctx, o.FFmpeg); err != nil {
-					o.Log.Warn("the demo has no film", "error", err)
+					o.Log.Warn("the demo has no VOD title", "error", err)
 				}
 			})
 		}

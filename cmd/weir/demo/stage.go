@@ -65,7 +65,7 @@ func build(o Options) (_ *stage, err error) {
 	}()
 	if s.ffmpeg {
 		if s.dir, missing = os.MkdirTemp("", "weir-demo-"); missing != nil {
-			o.Log.Warn("the demo has no film: TMPDIR must name a directory that it can write to", "error", missing)
+			o.Log.Warn("the demo has no VOD title: TMPDIR must name a directory that it can write to", "error", missing)
 		}
 	}
 	private, public, err := token.GenerateKey(token.ES256, "demo")

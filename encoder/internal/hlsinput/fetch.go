@@ -45,7 +45,7 @@ type statusError struct {
 }
 
 func (e statusError) Error() string {
-	return strings.TrimSpace(fmt.Sprintf("%s answered %d %s", e.host, e.code, http.StatusText(e.code)))
+	return strings.TrimSpace(fmt.Sprintf("%s responded with %d %s", e.host, e.code, http.StatusText(e.code)))
 }
 
 // isRefusal reports whether err may be that of a token that has expired.

@@ -207,8 +207,8 @@ func TestASourceThatStaysBrokenEndsTheRead(t *testing.T) {
 			return reply(http.StatusOK, "#EXTM3U\n#EXT-X-MEDIA-SEQUENCE:10\n"+s)
 		}
 	}
-	f("list", func(*origin) *http.Response { return reply(http.StatusForbidden, "") }, "the playlist of the variant: a answered 403 Forbidden", 15*time.Second)
-	f("v/1", func(*origin) *http.Response { return reply(http.StatusNotFound, "") }, "of the variant: a answered 404", 15*time.Second)
+	f("list", func(*origin) *http.Response { return reply(http.StatusForbidden, "") }, "the playlist of the variant: a responded with 403 Forbidden", 15*time.Second)
+	f("v/1", func(*origin) *http.Response { return reply(http.StatusNotFound, "") }, "of the variant: a responded with 404", 15*time.Second)
 	f("list", func(o *origin) *http.Response { return reply(http.StatusOK, o.lists["v"].text(0)) }, "no new segment for 21s", 25*time.Second)
 	f("list", func(*origin) *http.Response { return redirect("http://a/secret%zz") }, "Location", 15*time.Second)
 	f("list", text("#EXT-X-MAP:URI=secret\n#EXTINF:2,\n1\n"), "playlist line", 15*time.Second)

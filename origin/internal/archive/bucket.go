@@ -84,7 +84,7 @@ func explained(err error) error {
 func watched(ctx context.Context, patience time.Duration, f func(ctx context.Context, progress func()) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	t := time.AfterFunc(patience, func() { cancel(fmt.Errorf("the bucket has not answered for %v", patience)) })
+	t := time.AfterFunc(patience, func() { cancel(fmt.Errorf("the bucket has not responded for %v", patience)) })
 	defer t.Stop()
 	err := f(ctx, func() { t.Reset(patience) })
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {

@@ -154,7 +154,7 @@ func TestARemovalWaitsForABucketThatHasNotAnswered(t *testing.T) {
 		n := w.machine()
 		n.opts.MayWrite = func() error {
 			if silent.Load() {
-				return &web.Error{Status: 503, Err: errors.New("the bucket has not answered")}
+				return &web.Error{Status: 503, Err: errors.New("the bucket has not responded")}
 			}
 			return nil
 		}

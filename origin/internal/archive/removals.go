@@ -176,7 +176,7 @@ func (a *Archive) Remove(c *Channel, at time.Time) {
 		at = later(at, r.Live.Latest().Edge)
 	}
 	if err := a.removals.add(removal{c.Name, at.UnixMilli() + 1}); err != nil {
-		a.opts.Log.Warn("cannot note on disk (store.dir) that a channel's archive is removed: it stays if the origin stops before the bucket answers", "channel", c.Name, "error", err)
+		a.opts.Log.Warn("cannot note on disk (store.dir) that a channel's archive is removed: it stays if the origin stops before the bucket responds", "channel", c.Name, "error", err)
 	}
 }
 

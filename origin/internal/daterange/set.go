@@ -35,7 +35,7 @@ const slack = 150 * time.Millisecond
 
 // Why a date range is not listed.
 var (
-	ErrAltered = errors.New("what was told of a date range is never changed")
+	ErrAltered = errors.New("a published date range is never changed")
 	ErrSpent   = errors.New("the ID of a date range is never used again")
 	ErrOver    = errors.New("no segment that is listed is of its time")
 	ErrFull    = errors.New("there are too many date ranges")
@@ -270,6 +270,6 @@ func (s *Set) errFull(list []Range) error {
 		}
 	}
 	return response.Errorf(http.StatusConflict, ReasonFull,
-		"channel %s: %w: at most %d, and %d bytes, are told at once; %d of them have no end and stay until they get one (add DURATION or END-DATE)",
+		"channel %s: %w: at most %d, and %d bytes, are listed at once; %d of them have no end and stay until they get one (add DURATION or END-DATE)",
 		s.channel, ErrFull, maxRanges, maxBytes, open)
 }

@@ -59,7 +59,7 @@ func (a assetAPI) get(r *http.Request) (int, any, error) {
 			return http.StatusOK, assetOf(i), nil
 		}
 	}
-	return 0, nil, api.Errorf(http.StatusNotFound, "no_such_asset", "there is no film or asset %.80q", name)
+	return 0, nil, api.Errorf(http.StatusNotFound, "no_such_asset", "there is no VOD title or asset %.80q", name)
 }
 
 func (a assetAPI) cut(r *http.Request) (int, any, error) {
