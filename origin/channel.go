@@ -180,7 +180,7 @@ func (c *channel) awaitsRenditions(now time.Time) bool {
 	return false
 }
 
-// A channel is taken out of service in two steps, as HLSbis 6.2.2 asks: first its playlists, so
+// A channel is taken out of service in two steps, as HLSbis 6.2.2 requires: first its playlists, so
 // that no player starts any more, then its media, when the Availability Duration of the segments
 // listed last is over. That holds for a channel that an operator removed and for one whose encoder
 // has been away for long. If that encoder comes back in between, the channel continues.

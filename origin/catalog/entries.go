@@ -228,7 +228,7 @@ func (s *entries) write(all changes, planned uint64) error {
 		if freed, err := s.drop(time.Now(), excess+maxBytes/64); err != nil {
 			return err
 		} else if freed < excess {
-			return response.Errorf(http.StatusInsufficientStorage, "catalog_full", "the catalogue holds %d MiB of what the API was told: give programmes by catalog.guide", maxBytes>>20)
+			return response.Errorf(http.StatusInsufficientStorage, "catalog_full", "the catalogue holds %d MiB of entries from the API: give programmes by catalog.guide", maxBytes>>20)
 		}
 	}
 	if len(batch) == 0 {
@@ -242,7 +242,7 @@ func (s *entries) write(all changes, planned uint64) error {
 }
 
 // expire drops what had expired at a time. It trusts that time no further than the last change of a programme:
-// a clock that is far ahead must not erase the guide, and a guide that nobody changes does not grow.
+// a clock that is far ahead must not erase the EPG, and an EPG that nobody changes does not grow.
 func (s *entries) expire(at time.Time) {
 	s.writing.Lock()
 	defer s.writing.Unlock()

@@ -16,7 +16,7 @@ import (
 	"weir/origin/internal/response"
 )
 
-// A Listing is what the catalogue says of a channel or film.
+// A Listing is what the catalogue says of a channel or VOD title.
 type Listing struct {
 	Title       string // "": its name
 	Description string
@@ -26,7 +26,7 @@ type Listing struct {
 
 	// Only for channels.
 	Number  int    // its place in the list; 0: after those that have one
-	GuideID string // its ID in XMLTV. "": the file is searched for its name, and apps are told NAME.weir
+	GuideID string // its ID in XMLTV. "": the file is searched for its name, and apps receive NAME.weir
 }
 
 // Bounds of texts, in bytes.
@@ -102,7 +102,7 @@ func (e *Edit) apply(l Listing) Listing {
 		Tags: *cmp.Or(e.Tags, &l.Tags), Hidden: *cmp.Or(e.Hidden, &l.Hidden), Number: *cmp.Or(e.Number, &l.Number), GuideID: *cmp.Or(e.GuideID, &l.GuideID)}
 }
 
-// A Kind says whether a name is a channel's or a film's.
+// A Kind says whether a name is a channel's or a VOD title's.
 type Kind string
 
 // The kinds.
@@ -121,7 +121,7 @@ func badRequest(format string, args ...any) *web.Error {
 	return response.Errorf(http.StatusBadRequest, "bad_request", format, args...)
 }
 
-// Listing returns what the catalogue says of a channel or film, also of a hidden one.
+// Listing returns what the catalogue says of a channel or VOD title, also of a hidden one.
 func (c *Catalog) Listing(kind Kind, name string) (Listing, error) {
 	v := c.view()
 	if ch := v.channels[name]; kind == KindChannel && ch != nil {
@@ -135,13 +135,13 @@ func (c *Catalog) Listing(kind Kind, name string) (Listing, error) {
 	return Listing{}, kind.notFound(name)
 }
 
-// Edit changes what the catalogue says of a channel or film, until [Catalog.Reset].
+// Edit changes what the catalogue says of a channel or VOD title, until [Catalog.Reset].
 func (c *Catalog) Edit(kind Kind, name string, e Edit) error {
 	if _, err := c.Listing(kind, name); err != nil {
 		return err
 	}
 	if kind == KindFilm && (e.Number != nil || e.GuideID != nil) {
-		return badRequest("film %s: only channels have a number and a guide_id", name)
+		return badRequest("VOD title %s: only channels have a number and a guide_id", name)
 	}
 	if err := new(e.apply(Listing{})).Check(); err != nil {
 		return badRequest("%s %s: %w", kind, name, err)
@@ -177,7 +177,7 @@ func (c *Catalog) edited(key string, e Edit) *value {
 	return &value{Edit: e.over(cmp.Or(c.entries.get(key).Edit, &Edit{}))}
 }
 
-// Reset takes back all edits of a channel or film, also of one that is gone.
+// Reset takes back all edits of a channel or VOD title, also of one that is gone.
 func (c *Catalog) Reset(kind Kind, name string) error {
 	if _, err := c.Listing(kind, name); err != nil && c.entries.get(kind.key(name)).Edit == nil {
 		return err
@@ -195,7 +195,7 @@ func (c *Catalog) Programmes(channel string, from, to time.Time) ([]Programme, e
 	return slices.Clone(v.programmes(ch, from, to)), nil
 }
 
-// SetProgrammes adds programmes to a channel's guide. They replace those of earlier calls that they overlap, and hide
+// SetProgrammes adds programmes to a channel's EPG. They replace those of earlier calls that they overlap, and hide
 // what other sources say of their time.
 func (c *Catalog) SetProgrammes(channel string, all []Programme) error {
 	all = slices.SortedFunc(slices.Values(all), func(a, b Programme) int { return a.Start.Compare(b.Start) })

@@ -16,7 +16,7 @@ type metrics struct {
 	recordings *prometheus.GaugeVec
 }
 
-// newMetrics calls films at each scrape.
+// newMetrics calls VOD titles at each scrape.
 func newMetrics(reg prometheus.Registerer, films func() float64) *metrics {
 	f := metric.With(reg)
 	const entries, entriesHelp = "weir_catalog_entries", "Channels and films that the catalogue lists."

@@ -23,9 +23,9 @@ const (
 	Failed  State = "failed"
 )
 
-// A Recording is a programme of the guide that becomes a film.
+// A Recording is a programme of the EPG that becomes a VOD title.
 type Recording struct {
-	Name        string        `json:"name"` // of the film
+	Name        string        `json:"name"` // of the VOD title
 	Channel     string        `json:"channel"`
 	Title       string        `json:"title"`
 	Description string        `json:"description,omitempty"`
@@ -35,15 +35,15 @@ type Recording struct {
 	After       time.Duration `json:"after,omitempty"`
 	State       State         `json:"state"`
 	Error       string        `json:"error,omitempty"`   // why it failed, or is being tried again
-	Missing     time.Duration `json:"missing,omitempty"` // how much shorter than the programme the film is
+	Missing     time.Duration `json:"missing,omitempty"` // how much shorter than the programme the VOD title is
 }
 
 func recordingKey(name string) string { return "recording/" + name }
 
-// isListed reports whether operators are still told of the recording.
+// isListed reports whether operators are still informed of the recording.
 func (r *Recording) isListed() bool { return r.State == Pending || time.Since(r.End) < keepListed }
 
-// is reports whether f is the film of the recording, and not another one of its name.
+// is reports whether f is the VOD title of the recording, and not another one of its name.
 func (r *Recording) is(f *film) bool {
 	return f != nil && f.Channel == r.Channel && f.Start.Before(r.End.Add(r.After)) && f.Start.Add(f.Duration).After(r.Start.Add(-r.Before))
 }
@@ -54,7 +54,7 @@ type RecordRequest struct {
 	Title         string        // or a part of it; case does not count
 	At            time.Time     // when it is on; zero: at any time
 	Next          bool          // of several, the one that is on or comes next
-	Name          string        // of the film. "": CHANNEL-TITLE-DATE-TIME
+	Name          string        // of the VOD title. "": CHANNEL-TITLE-DATE-TIME
 	Before, After time.Duration // margins
 }
 
@@ -66,7 +66,7 @@ const (
 
 var namePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,63}$`)
 
-// Record makes a film of a programme in a channel's guide: at once if it is over, else when it is. A request that is
+// Record makes a VOD title of a programme in a channel's EPG: at once if it is over, else when it is. A request that is
 // repeated returns the same recording. If the title fits no programme, or several, the error lists candidates.
 func (c *Catalog) Record(ctx context.Context, req RecordRequest) (Recording, error) {
 	v, now := c.view(), time.Now()
@@ -121,7 +121,7 @@ func choose(all []Programme, req RecordRequest, now time.Time) (Programme, error
 	case len(found) > 1:
 		return Programme{}, response.Errorf(http.StatusConflict, "ambiguous", "%.60q fits %d programmes of channel %s:%s", req.Title, len(found), req.Channel, listOf(found, now))
 	case len(all) == 0:
-		return Programme{}, response.Errorf(http.StatusNotFound, "no_such_programme", "the guide of channel %s has no programme%s that can be recorded (catalog.guide, channels.%[1]s.guide_id)", req.Channel, when)
+		return Programme{}, response.Errorf(http.StatusNotFound, "no_such_programme", "the EPG of channel %s has no programme%s that can be recorded (catalog.guide, channels.%[1]s.guide_id)", req.Channel, when)
 	}
 	similar := where(func(p Programme) bool {
 		return slices.ContainsFunc(strings.Fields(title), func(word string) bool { return len(word) > 3 && strings.Contains(text(p), word) })
@@ -152,7 +152,7 @@ func listOf(all []Programme, now time.Time) string {
 	return b.String()
 }
 
-// nameOf returns a film's name, which is the same on both origins of a pair.
+// nameOf returns a VOD title's name, which is the same on both origins of a pair.
 func nameOf(channel string, p Programme) string {
 	name, date := channel+"-"+words(p.Title), strings.TrimSuffix(p.Start.Format("-20060102-150405"), "00")
 	return strings.TrimRight(name[:min(len(name), 64-len(date))], "-") + date

@@ -131,9 +131,9 @@ func (v *view) baseOf(req *web.Request) (string, error) {
 	return "http://" + req.Host, nil
 }
 
-// A document is what one URL answers.
+// A document is what one URL serves.
 type document struct {
-	mu   sync.Mutex // held while it is rendered, so that those who ask meanwhile share the result
+	mu   sync.Mutex // held while it is rendered, so that requests meanwhile share the result
 	last *rendering
 }
 

@@ -15,7 +15,7 @@ import (
 	"weir/origin/catalog/internal/guide"
 )
 
-// How far the guide reaches.
+// How far the EPG reaches.
 const (
 	ahead    = 7 * 24 * time.Hour
 	minPast  = 24 * time.Hour
@@ -30,7 +30,7 @@ type sources struct {
 	revision uint64       // of the entries
 }
 
-// A view is all sources merged. Only its documents change. Making one costs the same however many films there are.
+// A view is all sources merged. Only its documents change. Making one costs the same however many VOD titles there are.
 type view struct {
 	sources
 	entries    *entries
@@ -39,7 +39,7 @@ type view struct {
 	channels   map[string]*channel
 	recordings []*Recording // that are pending or have failed, by start
 
-	all list // what is not hidden; it has films only after withLists
+	all list // what is not hidden; it has VOD titles only after withLists
 
 	// withLists sets what follows.
 	stored []Film           // of the library
@@ -61,7 +61,7 @@ type channel struct {
 	filed []Programme // by the file
 }
 
-// past returns how far back the guide of a channel goes. It counts from the last whole hour, so programmes are kept
+// past returns how far back the EPG of a channel goes. It counts from the last whole hour, so programmes are kept
 // an hour longer.
 func (c *channel) past() time.Duration { return min(max(c.CatchUp, c.Keeps, minPast), maxPast) }
 
@@ -100,7 +100,7 @@ func newView(from sources, all *entries, library Library, last *view) *view {
 	return v
 }
 
-// withLists returns a view that also lists the films of the contents and these of the library.
+// withLists returns a view that also lists the VOD titles of the contents and these of the library.
 func (v *view) withLists(stored []Film) *view {
 	l := &view{sources: v.sources, entries: v.entries, library: v.library, named: v.named, channels: v.channels, all: v.all,
 		stored: stored, tags: map[string]*list{}, documents: map[string]*document{}}
@@ -116,7 +116,7 @@ func (v *view) withLists(stored []Film) *view {
 	return l
 }
 
-// film returns a film, also a hidden one, or nil.
+// film returns a VOD title, also a hidden one, or nil.
 func (v *view) film(name string) *film {
 	if f := v.named[name]; f != nil {
 		return new(v.merged(*f))
@@ -129,7 +129,7 @@ func (v *view) film(name string) *film {
 	return nil
 }
 
-// merged returns a film with what edits and its recording say of it.
+// merged returns a VOD title with what edits and its recording say of it.
 func (v *view) merged(from Film) film {
 	f := film{Film: from}
 	if e := v.entries.get(KindFilm.key(f.Name)).Edit; e != nil {
@@ -150,7 +150,7 @@ func (v *view) listChannels() {
 	for _, name := range slices.Sorted(maps.Keys(v.channels)) {
 		c := v.channels[name]
 		c.key, c.id = guide.Key(cmp.Or(c.GuideID, name)), name+idSuffix
-		if c.GuideID != "" && !c.Hidden && !taken[c.key] { // an HD and an SD channel may have one guide
+		if c.GuideID != "" && !c.Hidden && !taken[c.key] { // an HD and an SD channel may have one EPG
 			c.id, taken[c.key] = c.GuideID, true
 		}
 		if v.guide != nil && v.guide.Channels[c.key] != nil {
@@ -289,7 +289,7 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// unknownIDs returns a warning about channels for whose guide ID the file has nothing that is still to end, or "".
+// unknownIDs returns a warning about channels for whose EPG ID the file has nothing that is still to end, or "".
 func (v *view) unknownIDs() string {
 	var all []string
 	for _, c := range v.channels {

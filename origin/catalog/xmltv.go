@@ -12,10 +12,10 @@ var xmlReplacer = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"
 
 func xmlText(s string) string { return xmlReplacer.Replace(oneLine(s)) }
 
-// An xmltv is a guide that is being written.
+// An xmltv is an EPG that is being written.
 type xmltv struct{ bytes.Buffer }
 
-// xmltv renders the guide as it is in the hour that begins at hour. Each channel and each programme is one line, and a
+// xmltv renders the EPG as it is in the hour that begins at hour. Each channel and each programme is one line, and a
 // channel's last display-name is its name: edges rely on both.
 func (v *view) xmltv(hour time.Time) []byte {
 	x := &xmltv{}

@@ -39,7 +39,7 @@ func cached[T any](ctx context.Context, c *cache, key string, load func(context.
 		return value, errBusy
 	}
 	if first {
-		go func() { // detached: the first to ask may leave
+		go func() { // detached: the first caller may leave
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), loadTimeout)
 			defer cancel()
 			it.value, it.bytes, it.err = load(ctx)

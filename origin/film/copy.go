@@ -19,7 +19,7 @@ import (
 const (
 	copyAgainAfter = time.Second // a failure; it doubles up to maxCopyPause
 	maxCopyPause   = time.Minute
-	// maxFailures end a round. The next one starts with the films that have failed least often.
+	// maxFailures end a round. The next one starts with the VOD titles that have failed least often.
 	maxFailures = 64
 )
 
@@ -30,7 +30,7 @@ type copier struct {
 	progress progress // of copyLacking
 }
 
-// copyLacking brings the store up to the records, but for the films that are still to be moved.
+// copyLacking brings the store up to the records, but for the VOD titles that are still to be moved.
 func (c *copier) copyLacking(ctx context.Context) error {
 	c.progress.move()
 	err := c.copyAll(ctx, toCopy, c.progress.move, c.progress.copied)
@@ -38,23 +38,23 @@ func (c *copier) copyLacking(ctx context.Context) error {
 	return err
 }
 
-// moveFormer copies the former store's films, and then deletes its index. The sweep erases their files.
+// moveFormer copies the former store's VOD titles, and then deletes its index. The sweep erases their files.
 func (c *copier) moveFormer(ctx context.Context) error {
 	if err := c.copyAll(ctx, toMove, func() {}, func() {}); err != nil {
 		return err
 	}
 	_, _, tasks := c.listing.totals()
 	if c.former.index.isEmpty() || !c.former.merged.Load() || !c.main.merged.Load() || c.mayWrite() != nil || tasks[toMove]+tasks[toCopy]+tasks[toRemove] > 0 {
-		return nil // a film there may stand in for one that is lacking
+		return nil // a VOD title there may stand in for one that is lacking
 	}
 	if err := c.former.index.clear(ctx); err != nil {
 		return err
 	}
-	c.opts.Log.Info("all films have moved from store.dir into the bucket: their files on disk go when their viewers have finished")
+	c.opts.Log.Info("all VOD titles have moved from store.dir into the bucket: their files on disk go when their viewers have finished")
 	return nil
 }
 
-// copyAll stores the versions for which a task is pending, the smallest first. A film that fails does not keep the
+// copyAll stores the versions for which a task is pending, the smallest first. A VOD title that fails does not keep the
 // others waiting.
 func (c *copier) copyAll(ctx context.Context, t task, stored, copied func()) (failed error) {
 	if _, _, tasks := c.listing.totals(); tasks[t]+tasks[toRemove] == 0 {
@@ -91,7 +91,7 @@ func (c *copier) copyAll(ctx context.Context, t task, stored, copied func()) (fa
 			lost, err = append(lost, r.Name), c.copyOlder(ctx, r, stored)
 		}
 		if err != nil {
-			failed = fmt.Errorf("film %s: %w", r.Name, err)
+			failed = fmt.Errorf("VOD title %s: %w", r.Name, err)
 		}
 		_, away := errors.AsType[peerAway](err)
 		if failures++; away || failures == maxFailures || !isLost && c.Refresh(ctx) != nil {
@@ -99,12 +99,12 @@ func (c *copier) copyAll(ctx context.Context, t task, stored, copied func()) (fa
 		}
 	}
 	if len(lost) > 0 {
-		failed = errors.Join(failed, fmt.Errorf("the newest version is missing of the films %s, so a former version plays where there is one: unless store.s3 is wrong or missing, add each again, or remove it", some(lost)))
+		failed = errors.Join(failed, fmt.Errorf("the newest version is missing of the VOD titles %s, so a former version plays where there is one: unless store.s3 is wrong or missing, add each again, or remove it", some(lost)))
 	}
 	return failed
 }
 
-// indexRemovals writes removals into the index. A disk that is short of room loses those films at once.
+// indexRemovals writes removals into the index. A disk that is short of room loses those VOD titles at once.
 func (c *copier) indexRemovals(ctx context.Context, removals ...*record) (err error) {
 	if len(removals) == 0 {
 		return nil
@@ -170,7 +170,7 @@ func (c *copier) fetch(ctx context.Context, r *record, stored func()) error {
 	if err := c.main.write(ctx, u); err != nil {
 		return err
 	}
-	c.opts.Log.Info("film copied into this origin's store", "film", r.Name, "version", r.Version, "bytes", r.Bytes)
+	c.opts.Log.Info("VOD title copied into this origin's store", "film", r.Name, "version", r.Version, "bytes", r.Bytes)
 	return nil
 }
 

@@ -18,10 +18,10 @@ import (
 	"weir/origin/film/internal/manifest"
 )
 
-// filesAtOnce are written, or erased, for one film.
+// filesAtOnce are written, or erased, for one VOD title.
 const filesAtOnce = 4
 
-// A depot is a store with the versions of films in it.
+// A depot is a store with the versions of VOD titles in it.
 type depot struct {
 	store  blob.Store
 	index  *index
@@ -216,7 +216,7 @@ func inParallel[T any](ctx context.Context, items iter.Seq[T], f func(context.Co
 	return context.Cause(ctx)
 }
 
-// A source has the files of films: a store, or the other origin of a pair.
+// A source has the files of VOD titles: a store, or the other origin of a pair.
 type source interface {
 	Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error)
 }
@@ -230,7 +230,7 @@ type watchedReader struct {
 	timeout time.Duration
 }
 
-var errSlow = errors.New("the store does not answer in time")
+var errSlow = errors.New("the store does not respond in time")
 
 func openWatched(ctx context.Context, s source, key string, off, n int64, timeout time.Duration) (io.ReadCloser, error) {
 	w := &watchedReader{timeout: timeout}

@@ -8,7 +8,7 @@ import (
 )
 
 // A listing is what the records say of each name, and what viewers get for it. A change costs the same however many
-// films there are.
+// VOD titles there are.
 type listing struct {
 	mu          sync.RWMutex          // guards what follows
 	wanted      map[string]*record    // by name: the records, removals too
@@ -117,7 +117,7 @@ func (l *inventory) decide(name string) (shown *record, next task) {
 	return have, toCopy
 }
 
-// showPending decides anew about all films that the store lacks.
+// showPending decides anew about all VOD titles that the store lacks.
 func (l *inventory) showPending() {
 	for _, r := range l.listing.waitingFor(toCopy) {
 		l.show(r.Name)
@@ -149,7 +149,7 @@ func (v *listing) totals() (films int, bytes int64, tasks [taskKinds]int) {
 	return v.films, v.bytes, v.tasks
 }
 
-// List returns all films, sorted by name. The caller must not change the list.
+// List returns all VOD titles, sorted by name. The caller must not change the list.
 func (l *inventory) List() []Info {
 	l.catchUp(context.Background(), stableLife)
 	v := &l.listing
@@ -175,7 +175,7 @@ func (l *inventory) List() []Info {
 	return v.sorted
 }
 
-// Get returns the film of that name.
+// Get returns the VOD title of that name.
 func (l *inventory) Get(name string) (Info, bool) {
 	if r, _ := l.listing.get(name); r.isFilm() {
 		return r.Info, true
@@ -191,8 +191,8 @@ func (l *inventory) Newest(name string) (Info, bool) {
 	return l.Get(name)
 }
 
-// Generation returns what changes whenever the film of a name is added, replaced or removed. It is the same after a
-// restart and on the other origin, and 0 for a name that no film ever had.
+// Generation returns what changes whenever the VOD title of a name is added, replaced or removed. It is the same after a
+// restart and on the other origin, and 0 for a name that no VOD title ever had.
 func (l *inventory) Generation(name string) int64 {
 	if _, r := l.listing.get(name); r != nil {
 		return r.Order

@@ -24,10 +24,10 @@ const (
 
 var (
 	errBusy   = errors.New("too many files are being read")
-	errNoFile = errors.New("the film has no such file")
+	errNoFile = errors.New("the VOD title has no such file")
 )
 
-// A reader reads the files of films, for viewers and for the other origin.
+// A reader reads the files of VOD titles, for viewers and for the other origin.
 type reader struct {
 	*inventory
 	cache   cache
@@ -105,7 +105,7 @@ func (l *reader) row(ctx context.Context, id versionID, path string, block int64
 	return nil, errNoFile
 }
 
-// text returns a file whole. If it is served from the film's directory, its URIs lead into that of the version.
+// text returns a file whole. If it is served from the VOD title's directory, its URIs lead into that of the version.
 func (l *reader) text(ctx context.Context, id versionID, path string, stable bool) ([]byte, error) {
 	row, err := l.row(ctx, id, path, 0)
 	if err != nil {
@@ -140,10 +140,10 @@ func (l *reader) failure(id versionID, file string, err error) (reason string) {
 	default:
 		reason = reasonStorage
 		loop.Wake(l.look) // if that fails too, viewers wait less
-		loop.Wake(l.copy) // the peer may be gone with a film that was not copied yet
+		loop.Wake(l.copy) // the peer may be gone with a VOD title that was not copied yet
 	}
 	l.metrics.errors.WithLabelValues(reason).Inc()
-	l.faults.Any(reason).Among(id.name).Warn(l.opts.Log, "a file of a film cannot be read", "reason", reason, "file", file, "error", err)
+	l.faults.Any(reason).Among(id.name).Warn(l.opts.Log, "a file of a VOD title cannot be read", "reason", reason, "file", file, "error", err)
 	return reason
 }
 
@@ -153,7 +153,7 @@ func (l *reader) reportDamage(id versionID, file string, err error) bool {
 		return false
 	}
 	l.metrics.errors.WithLabelValues(reasonDamaged).Inc()
-	l.faults.Of("damaged", id.name).Error(l.opts.Log, "a stored file of a film is damaged or missing: add the film again", "film", id.name, "file", id.key(file), "error", err)
+	l.faults.Of("damaged", id.name).Error(l.opts.Log, "a stored file of a VOD title is damaged or missing: add the VOD title again", "film", id.name, "file", id.key(file), "error", err)
 	l.markDamaged(id)
 	return true
 }

@@ -14,7 +14,7 @@ import (
 	"weir/origin/internal/paths"
 )
 
-// Info describes a film, to be played at /vod/{name}/index.m3u8. Its slices must not be changed.
+// Info describes a VOD title, to be played at /vod/{name}/index.m3u8. Its slices must not be changed.
 type Info struct {
 	Name        string        `json:"name"`
 	Version     string        `json:"version,omitempty"` // the same for the same files
@@ -50,7 +50,7 @@ const (
 	idleKey        = "film-idle.json"
 )
 
-// A versionID names one version of a film.
+// A versionID names one version of a VOD title.
 type versionID struct{ name, version string }
 
 func parseID(s string) (versionID, bool) {

@@ -19,11 +19,11 @@ import (
 
 // For how long caches may keep responses.
 const (
-	// stableLife is for what is directly in a film's directory, and changes with its version. An edge that has lost
+	// stableLife is for what is directly in a VOD title's directory, and changes with its version. An edge that has lost
 	// its origins goes on with that for less than linger.
 	stableLife  = 10 * time.Second
 	stableStale = ", stale-if-error=1800"
-	listLife    = time.Hour // the playlists of a version, which go when the film is removed
+	listLife    = time.Hour // the playlists of a version, which go when the VOD title is removed
 	mediaLife   = 24 * time.Hour
 
 	retryAfter = 2 * time.Second
@@ -35,12 +35,12 @@ var (
 	errRemoved    = response.Gone("asset_removed", "the film was removed", stableLife)
 )
 
-// A title is one version of a film as a [media.Source]. Viewers receive its stored playlists, and the other outputs what
+// A title is one version of a VOD title as a [media.Source]. Viewers receive its stored playlists, and the other outputs what
 // is parsed from those.
 type title struct {
 	*reader
 	id      versionID
-	stable  bool // it is the film's own directory, whose URIs lead into that of the version
+	stable  bool // it is the VOD title's own directory, whose URIs lead into that of the version
 	removed bool
 }
 
@@ -79,7 +79,7 @@ func (t title) List(ctx context.Context, track string, _ media.Query) (*media.Li
 	})
 }
 
-// within returns the directory of the version and the path in it, for a path that leads there from the film's own.
+// within returns the directory of the version and the path in it, for a path that leads there from the VOD title's own.
 func (t title) within(file string) (title, string) {
 	if version, below, _ := strings.Cut(file, "/"); t.stable && version == t.id.version {
 		t.stable, file = false, below

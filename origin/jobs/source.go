@@ -93,7 +93,7 @@ func (s *Source) walk(sum io.Writer) error {
 
 // fileOf returns how to send an entry of dir, which is an absolute path without links. A link to a file within dir
 // is sent as that file, which may be hidden. Any other link is sent as a link, and the library refuses one that leads
-// out if the film needs it.
+// out if the VOD title needs it.
 func fileOf(dir, name string, e fs.DirEntry) (sourceFile, fs.FileInfo, error) {
 	info, err := e.Info()
 	if err != nil {
@@ -127,7 +127,7 @@ func (f sourceFile) header() ([]byte, error) {
 
 func (f sourceFile) padding() int64 { return -f.size & (tarBlock - 1) }
 
-// Check returns an error if the source cannot be a film, as far as names and sizes tell.
+// Check returns an error if the source cannot be a VOD title, as far as names and sizes tell.
 func (s *Source) Check() error {
 	if s.Size == 0 {
 		return fmt.Errorf("%s is empty", s.path)
@@ -138,7 +138,7 @@ func (s *Source) Check() error {
 		}
 	}
 	if s.Folder {
-		return fmt.Errorf("%s has no playlist (.m3u8): a folder is taken as one film in HLS, and files are added one by one", s.path)
+		return fmt.Errorf("%s has no playlist (.m3u8): a folder is taken as one VOD title in HLS, and files are added one by one", s.path)
 	}
 	return nil
 }

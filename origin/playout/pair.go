@@ -186,7 +186,7 @@ func (s Shared) Lacks() (lacks bool, err error) {
 }
 
 // Warnings returns, and logs once, how the configs have differed for a minute. It counts only time in which it is
-// called often, which is while the other origin answers.
+// called often, which is while the other origin responds.
 func (s Shared) Warnings() (all []string) {
 	found, now, m := s.compare(), time.Now(), &s.p.mismatches
 	var news []string

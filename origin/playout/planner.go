@@ -154,7 +154,7 @@ func (c *planner) survey(ctx context.Context) error {
 	for began, i := time.Now(), 0; i < len(names); i++ {
 		p, ok := found[names[i]]
 		if !ok {
-			next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: there is no film or asset of that name (weir vod list)", names[i]))
+			next.skipped = append(next.skipped, fmt.Sprintf("%s is left out: there is no VOD title or asset of that name (weir vod list)", names[i]))
 			continue
 		}
 		if time.Since(began) > readTimeout {

@@ -65,7 +65,7 @@ type Options struct {
 	Registerer  prometheus.Registerer
 }
 
-// A Programme is one version of a film or an asset.
+// A Programme is one version of a VOD title or an asset.
 type Programme struct {
 	Name    string `json:"name"`
 	Version string `json:"version"` // differs whenever the media do, and is the same on all origins

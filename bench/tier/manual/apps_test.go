@@ -109,7 +109,7 @@ func TestAppsReadTheCatalogue(t *testing.T) {
 		m.Sh("head -n 3 guide.xml | gzip > next.gz; mv next.gz guide.xml.gz")
 		origin.Stop(syscall.SIGKILL)
 		origin = m.Origin(config)
-		m.Get("http://127.0.0.1:9180/-/ready", "the last good guide stays: line 4")
+		m.Get("http://127.0.0.1:9180/-/ready", "the last good EPG stays: line 4")
 		m.Get("http://origin1:8080/catalog/films/1.json", `"name":"across","title":"Across"`)
 		m.Get("http://127.0.0.1:9180/metrics", `weir_catalog_entries{kind="film"} 2`, `weir_catalog_guide_reads_total{result="failed"} 1`)
 

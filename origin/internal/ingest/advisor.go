@@ -155,7 +155,7 @@ func (a *Advisor) startupProblem() (missing, do string) {
 	case len(a.pub.Renditions()) == 0:
 		return "a playlist that lists the media", "push the playlist to the same channel, under a name that ends in .m3u8"
 	case len(a.c.oversized) > 0 && init == "":
-		return "the segments that the playlist lists: they were refused as too large", "raise what the answers to the encoder name (ingest.max_upload, max_upload of its publisher, memory of the channel), or cut shorter segments"
+		return "the segments that the playlist lists: they were refused as too large", "raise what the responses to the encoder name (ingest.max_upload, max_upload of its publisher, memory of the channel), or cut shorter segments"
 	case len(a.pub.Store.ByPath) == 0:
 		return "the segments that the playlist lists, as " + listed, "push them to the same channel (FFmpeg: the URL in -hls_segment_filename)"
 	case init != "":

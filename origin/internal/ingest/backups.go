@@ -279,7 +279,7 @@ func (ss *streams) receivesVideo() bool {
 }
 
 // findsKeyFrame reports whether a chunk has the first key frame of an endless body that began within a group of
-// pictures, before its source has any media. The chunks before it are dropped: no splice can begin with them, and the
+// frames, before its source has any media. The chunks before it are dropped: no splice can begin with them, and the
 // audio would be cut at other points than at the other origin.
 func (ss *streams) findsKeyFrame(a *arrival, next cmaf.Span) bool {
 	p, init := a.piece, a.inline.init

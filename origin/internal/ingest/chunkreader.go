@@ -110,7 +110,7 @@ func (x *chunkReader) parse(b []byte) {
 	}
 }
 
-// moofComplete asks the channel where a chunk is stored. It is called when the chunk's moof is complete,
+// moofComplete learns from the channel where a chunk is stored. It is called when the chunk's moof is complete,
 // before any byte of the chunk is stored.
 func (x *chunkReader) moofComplete(now time.Time) {
 	frag := x.scan.Fragment()

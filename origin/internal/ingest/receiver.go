@@ -107,7 +107,7 @@ func (rcv *Receiver) authorize(req *web.Request, t Target) (*publishers.Publishe
 	if rcv.OpenIngest {
 		return &publishers.Publisher{Name: "anybody"}, nil
 	}
-	return nil, response.Errorf(http.StatusForbidden, publishers.ReasonClosed, "nobody may publish: no publisher key is configured (ingest.keys_file)")
+	return nil, response.Errorf(http.StatusForbidden, publishers.ReasonClosed, "publishing is closed: no publisher key is configured (ingest.keys_file)")
 }
 
 // badPath returns "403 auth/permission/path" (DASH-IF Ingest 1.2, receiver status codes).

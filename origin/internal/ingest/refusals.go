@@ -234,7 +234,7 @@ func (c *Channel) checkInit(t Target, now time.Time) error {
 	return response.Errorf(http.StatusPreconditionFailed, reasonNoInit, "channel %s: %s: its init segment %s never came: push that first, or start the encoder again", t.Channel, t.path, mapPath)
 }
 
-// overBudget is the answer to an upload for which the channel has no memory left: "507
+// overBudget is the response to an upload for which the channel has no memory left: "507
 // (Insufficient Storage)" (RFC 4918 11.5).
 func (c *Channel) overBudget(t Target) *web.Error {
 	return response.Errorf(http.StatusInsufficientStorage, reasonBudget, "channel %s: %s: the channel's memory is spent, %d bytes of %d (memory of channels.%s or channels.defaults; a shorter window and retention need less)",

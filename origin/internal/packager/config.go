@@ -21,7 +21,7 @@ type Config struct {
 	// than 6 segments, never less than 3 target durations. 0: 30 s.
 	Window time.Duration
 	// Retention is how long segments can be fetched after they left the playlist; never less than
-	// HLSbis 6.2.2 asks for. 0: 60 s.
+	// HLSbis 6.2.2 requires. 0: 60 s.
 	Retention time.Duration
 	// DVR is how far back viewers can go beyond the window; it needs a Store. 0: not at all.
 	DVR time.Duration

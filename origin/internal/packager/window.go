@@ -133,7 +133,7 @@ func (w *window) shortestWindow() (from int) {
 // delist removes the segments below an index of the log from the playlist. They stay fetchable for the
 // retention, and never less than their Availability Duration: "the duration of the segment plus
 // the duration of the longest-duration Playlist" (HLSbis 6.2.2), counted here from when they
-// leave, which is later than the text asks.
+// leave, which is later than the text requires.
 func (w *window) delist(from int, now time.Time) {
 	for _, s := range w.log[w.from:from] {
 		available := w.longest + s.Duration

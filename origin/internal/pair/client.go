@@ -30,7 +30,7 @@ const (
 const (
 	maxMessage   = 64 << 20 // bytes of JSON
 	maxForwarded = 4096     // requests of viewers at once
-	// callTimeout bounds a request to a peer that still answers reports. It leaves room for a large segment on a
+	// callTimeout bounds a request to a peer that still responds to reports. It leaves room for a large segment on a
 	// crowded link.
 	callTimeout = time.Minute
 )
@@ -44,7 +44,7 @@ type report struct {
 	Disk     recording.State     `json:"disk"`
 	Lacked   time.Duration       `json:"lacked,omitempty"` // see [Origin.LackedRoom]
 	Full     bool                `json:"full,omitempty"`   // it cannot create channels
-	Deaf     bool                `json:"deaf,omitempty"`   // it is asked, and gets no answers
+	Deaf     bool                `json:"deaf,omitempty"`   // it is queried, and gets no responses
 	Channels map[string]Standing `json:"channels"`
 	Shared   map[string]string   `json:"shared,omitempty"` // digests by name
 }
@@ -94,7 +94,7 @@ func (c client) call(ctx context.Context, path string, body io.Reader, size int6
 	return json.Unmarshal(text, out)
 }
 
-// unreachable is the error of a request that got no answer. It hides the status of its cause, which is not the
+// unreachable is the error of a request that got no response. It hides the status of its cause, which is not the
 // peer's.
 type unreachable struct{ cause error }
 
@@ -119,7 +119,7 @@ func (c client) post(ctx context.Context, path string, in, out any) error {
 
 // fetchReport requests the peer's report. own is the ID of this process.
 func (c client) fetchReport(ctx context.Context, own string) (*report, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, awayAfter, errors.New("no answer within "+awayAfter.String()))
+	ctx, cancel := context.WithTimeoutCause(ctx, awayAfter, errors.New("no response within "+awayAfter.String()))
 	defer cancel()
 	var r report
 	switch err := c.call(ctx, reportPath, nil, 0, &r); {
@@ -128,7 +128,7 @@ func (c client) fetchReport(ctx context.Context, own string) (*report, error) {
 	case r.ID == own:
 		return nil, errors.New("the address is that of this origin")
 	case r.ID == "" || r.Disk >= recording.States:
-		return nil, errors.New("the answer is not an origin's report")
+		return nil, errors.New("the response is not an origin's report")
 	}
 	return &r, nil
 }
@@ -137,7 +137,7 @@ func (c client) fetchReport(ctx context.Context, own string) (*report, error) {
 type sender struct {
 	cancel  context.CancelFunc
 	session string
-	opened  time.Time // zero: the peer has not answered the greeting yet
+	opened  time.Time // zero: the peer has not responded to the greeting yet
 }
 
 // startSending starts a session for a channel, unless it has one. One that fails is started again at the next

@@ -16,7 +16,7 @@ import (
 // A Cursor is how far a leader has sent a rendition. The channel's lock guards it.
 type Cursor struct {
 	next    uint64  // number of the next segment to send
-	rewind  *uint64 // that the follower has not been told yet
+	rewind  *uint64 // that the follower has not received yet
 	joins   bool    // nothing is sent before the first segment that is above line and after ends
 	line    uint64
 	ends    time.Time

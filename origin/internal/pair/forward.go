@@ -37,10 +37,10 @@ func within(age, d time.Duration) bool { return 0 < age && age < d }
 // viewerFields are the fields of a viewer's request that an origin's response depends on.
 var viewerFields = [...]string{"Accept-Encoding", "Range", "If-Range", "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since"}
 
-// Forward has the peer answer a viewer. It returns nil if the peer is away, fails, or has too much to answer.
+// Forward has the peer respond to a viewer. It returns nil if the peer is away, fails, or has too many requests.
 func (l *Link) Forward(ctx context.Context, req *web.Request) *web.Response {
 	coming, h := l.coming.Load(), l.current()
-	if h.report == nil && h.known && coming != nil { // a channel may have yielded to the peer that has just answered
+	if h.report == nil && h.known && coming != nil { // a channel may have yielded to the peer that has just responded
 		h = coming
 	}
 	if h.report == nil {
@@ -72,7 +72,7 @@ func (l *Link) Forward(ctx context.Context, req *web.Request) *web.Response {
 	}
 	if err != nil {
 		if ctx.Err() == nil {
-			l.faults.Any("forward").Warn(l.opts.Log, "the other origin did not answer a viewer's request", "error", err)
+			l.faults.Any("forward").Warn(l.opts.Log, "the other origin did not respond to a viewer's request", "error", err)
 		}
 		return nil
 	}

@@ -2,7 +2,7 @@
 //
 // Each channel has a leader, which decides what is published, and a follower, which applies the leader's
 // [Update]s. A [Gate] keeps each change from viewers until the follower has it, or for 45 ms. Five times a second
-// each origin asks the other for the [Standing] of its channels, and [Decide] says from the two who leads.
+// each origin queries the other for the [Standing] of its channels, and [Decide] says from the two who leads.
 //
 // An origin that loses its peer leads everything, so in a split both do. That is safe because each new leader names
 // its segments by a new epoch: no URL ever has two contents. When the split heals, one leader yields. A [Cursor]
@@ -30,7 +30,7 @@ import (
 
 const (
 	askEvery  = 200 * time.Millisecond
-	awayAfter = time.Second // without an answer
+	awayAfter = time.Second // without a response
 	// HeardWithin is how soon an origin hears its peer after the link has returned.
 	HeardWithin = awayAfter + askEvery
 	// pauseAfter is how long a process must not have run to fear that its peer took it for away.
@@ -56,7 +56,7 @@ type Origin interface {
 	Bury(name string, s *Standing)
 	// Execute does an operator's command; [ErrFollows] if the peer leads the channel.
 	Execute(Command) (Result, error)
-	// View answers a viewer from what this origin has.
+	// View responds to a viewer from what this origin has.
 	View(ctx context.Context, req *web.Request) (*web.Response, error)
 	// Disk returns the state of the store.
 	Disk() recording.State
@@ -79,13 +79,13 @@ type Channel interface {
 	// Warnings returns what the operator should know about it in this pair.
 	Warnings() []string
 
-	// Greet returns the greeting of a leader; Begin takes the follower's answer and begins the session.
+	// Greet returns the greeting of a leader; Begin takes the follower's response and begins the session.
 	Greet() Greeting
 	Begin(*Holding) (Session, error)
 	// Fail ends the session, or the attempt to begin one.
 	Fail(error)
 
-	// Hold answers a leader's greeting.
+	// Hold responds to a leader's greeting.
 	Hold(*Greeting) (*Holding, error)
 	// Announce notes an update whose media are still on their way. It waits while the disk is far behind.
 	Announce(context.Context, *Update) error
@@ -109,7 +109,7 @@ type News struct {
 	Asked    time.Time // when the report was requested
 	Arbiter  bool
 	Paused   bool          // this process has just woken from a pause
-	Calls    bool          // the peer does not answer, but keeps asking
+	Calls    bool          // the peer does not respond, but keeps asking
 	Skew     time.Duration // the peer's clock minus this one
 	Newcomer int           // 1: this origin's store is new to the pair; -1: the peer's is
 }
@@ -152,7 +152,7 @@ type Link struct {
 	status  Status
 }
 
-// A hearing is the outcome of asking the peer. It never changes.
+// A hearing is the outcome of querying the peer. It never changes.
 type hearing struct {
 	known   bool          // false: the origin has just started, or woken
 	later   chan struct{} // closed when the next hearing is there; only if known is false
@@ -164,10 +164,10 @@ type hearing struct {
 	past    chan struct{} // slots for updates that bring the past; those of a lost contact may hang for long
 }
 
-// calls is when the peer has asked for reports without a break.
+// calls is when the peer has requested reports without a break.
 type calls struct{ first, last time.Time }
 
-// noteCall notes that the peer asks, and reports whether it has for a while without ever answering.
+// noteCall notes that the peer asks, and reports whether it has for a while without ever responding.
 func (l *Link) noteCall(now time.Time) (deaf bool) {
 	c := calls{l.calls.Load().first, now}
 	if now.Sub(l.calls.Load().last) > awayAfter {
@@ -194,7 +194,7 @@ func New(o Options) *Link {
 	return l
 }
 
-// Run asks the peer and sends it updates until ctx is done.
+// Run queries the peer and sends it updates until ctx is done.
 func (l *Link) Run(ctx context.Context) {
 	defer l.tasks.Wait()
 	l.pulse.Store(new(time.Now()))
@@ -279,7 +279,7 @@ func (l *Link) await(ctx context.Context) (*hearing, error) {
 	}
 }
 
-// ask asks the peer for its report, and acts on it or on its absence.
+// ask queries the peer for its report, and acts on it or on its absence.
 func (l *Link) ask(ctx context.Context) {
 	sure, asked := l.Sure(), time.Now()
 	h := &hearing{known: true}
@@ -333,7 +333,7 @@ func (l *Link) changeContact(ctx context.Context, was, h *hearing) {
 	case h.report != nil:
 		h.contact, h.hangUp = context.WithCancel(ctx)
 		h.past = make(chan struct{}, maxPast)
-		l.opts.Log.Info("the other origin answers", "channels", len(h.report.Channels))
+		l.opts.Log.Info("the other origin responds", "channels", len(h.report.Channels))
 	case was.err == nil:
 		l.opts.Log.Warn("the other origin is away: this one publishes alone (peer.origins)", "error", h.err)
 	default:

@@ -20,7 +20,7 @@ const reasonFollows = "follows"
 // after its next report.
 func Conflict(text string) error { return response.Errorf(http.StatusConflict, "conflict", "%s", text) }
 
-// Serve answers the peer.
+// Serve responds to the peer.
 func (l *Link) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	if path, ok := strings.CutPrefix(req.Path, viewPath+"/"); ok {
 		inner := *req

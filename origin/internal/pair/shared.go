@@ -20,7 +20,7 @@ type Shared interface {
 	// Pull merges the other origin's collection into this one; peer is that collection's handler. Calls do not
 	// overlap, and one that fails is repeated.
 	Pull(ctx context.Context, peer web.Handler) error
-	// Handler answers the GET requests of the other origin's Pull.
+	// Handler responds to the GET requests of the other origin's Pull.
 	web.Handler
 }
 

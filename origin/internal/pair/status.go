@@ -15,7 +15,7 @@ type State string
 const (
 	Off        State = "off"         // the origin has no peer
 	Starting   State = "starting"    // it has started, or woken from a pause, and does not know yet
-	Away       State = "away"        // the peer does not answer
+	Away       State = "away"        // the peer does not respond
 	CatchingUp State = "catching_up" // the peer has what this origin lacks
 	InSync     State = "in_sync"     // this origin has all that the peer has
 )
@@ -127,7 +127,7 @@ func (l *Link) machineWarnings(h *hearing) (list []string) {
 		warn("clock", fmt.Sprintf("the other origin's clock differs from this one's by %v: encoders' channels keep their dates, but scheduled channels are that far apart, so run NTP on both", h.skew.Round(time.Second)))
 	}
 	if h.report.Deaf {
-		warn("one_way", "the other origin answers, but does not reach this one: check peer.listen here, peer.origins there, and firewalls between")
+		warn("one_way", "the other origin responds, but does not reach this one: check peer.listen here, peer.origins there, and firewalls between")
 	}
 	switch own, peer := l.opts.Origin.Disk(), h.report.Disk; {
 	case (own == recording.StateOff) != (peer == recording.StateOff):
@@ -135,7 +135,7 @@ func (l *Link) machineWarnings(h *hearing) (list []string) {
 	case peer > recording.StateOK:
 		warn("disk", fmt.Sprintf("the other origin's disk (store.dir) is %v: what is published now is recorded here alone", peer))
 	case within(h.report.Lacked, warnOfRoom) && !within(l.opts.Origin.LackedRoom(), 24*time.Hour): // else both bound the DVR by size
-		warn("room", "the other origin's disk is full up to store.max or store.keep_free: it removes recordings early, and this one answers for them")
+		warn("room", "the other origin's disk is full up to store.max or store.keep_free: it removes recordings early, and this one serves them")
 	}
 	return list
 }

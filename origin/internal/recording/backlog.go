@@ -45,7 +45,7 @@ type state struct {
 	key      string
 	value    []byte
 	reserved Reserved // without a rendition: it reserves no numbers
-	urgent   bool     // it waits for no turn: somebody waits for it, or a successor would miss it
+	urgent   bool     // it waits for no turn: a caller waits for it, or a successor would miss it
 }
 
 // A backlog is what a channel has published and the disk does not have yet. It is bounded: where the disk
@@ -255,7 +255,7 @@ func (b *backlog) strip(batch []pending) {
 	}
 }
 
-// unannounced returns the first segments that wait and that the log was not told of.
+// unannounced returns the first segments that wait and that the log was not informed of.
 func (b *backlog) unannounced() (list []pending) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -267,7 +267,7 @@ func (b *backlog) unannounced() (list []pending) {
 	return list
 }
 
-// announced notes that the log was told of segments.
+// announced notes that the log was informed of segments.
 func (b *backlog) announced(list []pending) {
 	told := make(map[seglog.Key]bool, len(list))
 	for i := range list {

@@ -33,7 +33,7 @@ type Reader struct {
 	slab  *spool.Slab // of these alone
 	m     *Metrics
 	limit int64         // bytes cached
-	most  int64         // bytes of all that somebody holds
+	most  int64         // bytes of all that a caller holds
 	slots chan struct{} // reads at once
 
 	mu     sync.Mutex // guards what follows
@@ -80,7 +80,7 @@ func (c *Reader) get(ctx context.Context, from Source, ref seglog.Ref) (*spool.B
 		if r == nil {
 			r = &read{done: make(chan struct{})}
 			c.all[key] = r
-			go c.read(key, r) // detached: the first to ask may leave
+			go c.read(key, r) // detached: the first caller may leave
 		}
 		c.mu.Unlock()
 		select {

@@ -42,7 +42,7 @@ type Publisher interface {
 	BeginWrite(take func() []Reserved)
 	// EndWrite takes in which segments and reservations are durable now. See [Recorder.Current].
 	EndWrite(segments []Written, reserved []Reserved)
-	// Expire forgets segments that nobody may request any more. It returns the oldest log file that
+	// Expire forgets segments that no viewer may request any more. It returns the oldest log file that
 	// has media of the others, and the oldest that has such as are not in memory and within their
 	// Availability Duration (HLSbis 6.2.2); 0: none has.
 	Expire(now time.Time) (needed, available uint64)

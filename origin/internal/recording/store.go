@@ -236,7 +236,7 @@ const (
 	removedByFree    = "free"
 )
 
-// Expire removes the files with media that nobody may request any more, and the oldest of each channel that has
+// Expire removes the files with media that no viewer may request any more, and the oldest of each channel that has
 // more than its bound. It returns what is left. What just left a live playlist stays, whatever the bounds
 // (HLSbis 6.2.2): memory may have released it.
 func (s *Store) Expire(now time.Time) Files {

@@ -27,7 +27,7 @@ type Turns struct {
 	queue []*Turn
 	busy  int         // turns that have begun and not ended
 	last  time.Time   // when the latest began, as if none had been ahead
-	wait  *time.Timer // until the next may begin; nil: nobody waits for the time alone
+	wait  *time.Timer // until the next may begin; nil: no caller waits for the time alone
 }
 
 // A Turn is that of one channel to sync its log.
@@ -35,7 +35,7 @@ type Turn struct {
 	Begins chan struct{} // has a value when it begins
 }
 
-// Ask asks for a turn. The caller ends it with End, whether or not it began.
+// Ask requests a turn. The caller ends it with End, whether or not it began.
 func (t *Turns) Ask() *Turn {
 	x := &Turn{make(chan struct{}, 1)}
 	t.mu.Lock()

@@ -20,23 +20,23 @@ import (
 // A ReadFunc writes the media of a [Cut]'s segment to w. After [seglog.ErrDamaged] the segment becomes a gap.
 type ReadFunc func(ctx context.Context, at seglog.Ref, w io.Writer) error
 
-// Copy is Make for media that no channel's log has: it writes them to a log of the programme's own. Where ctx ends
-// first, the copy goes on until the Library is closed.
+// Copy is Make for media that no channel's log has: it writes them to a log of the programme's own. If ctx is done
+// first, the copy continues until the Library is closed.
 func (d *Draft) Copy(ctx context.Context, c Cut, read ReadFunc) (Info, error) {
 	for _, r := range c.Renditions {
 		r.renumber()
 	}
-	is, _, err := d.describe(&c)
+	desc, _, err := d.describe(&c)
 	if err == nil {
-		err = d.l.opts.Store.Claim(ctx, 0, is.Info.Bytes)
+		err = d.l.opts.Store.Claim(ctx, 0, desc.Info.Bytes)
 	}
 	if err != nil {
 		d.Cancel()
-		return Info{}, d.failed(err)
+		return Info{}, d.copyError(err)
 	}
-	t := &transfer{l: d.l, of: is.ref(), is: manifest{description: *is, Bytes: is.Info.Bytes}, dir: d.l.dir(d.name + copyMark + newID() + partSuffix)}
-	done, left := make(chan error), make(chan struct{})
-	defer close(left)
+	t := &transfer{l: d.l, of: desc.ref(), is: manifest{description: *desc, Bytes: desc.Info.Bytes}, dir: d.l.dir(d.name + copyMark + newID() + partSuffix)}
+	done, callerGone := make(chan error), make(chan struct{})
+	defer close(callerGone)
 	d.l.copies.Go(func() {
 		err := t.write(d.l.ctx, &c, read, d.commit)
 		if info := &t.is.Info; err == nil {
@@ -47,7 +47,7 @@ func (d *Draft) Copy(ctx context.Context, c Cut, read ReadFunc) (Info, error) {
 		d.Cancel()
 		select {
 		case done <- err:
-		case <-left:
+		case <-callerGone:
 			if err != nil {
 				d.l.opts.Log.Error("cannot make an asset from the archive: cut it again", "asset", d.name, "error", err)
 			}
@@ -56,7 +56,7 @@ func (d *Draft) Copy(ctx context.Context, c Cut, read ReadFunc) (Info, error) {
 	select {
 	case err := <-done:
 		if err != nil {
-			return Info{}, d.failed(err)
+			return Info{}, d.copyError(err)
 		}
 		return t.is.Info, nil
 	case <-ctx.Done():
@@ -64,29 +64,29 @@ func (d *Draft) Copy(ctx context.Context, c Cut, read ReadFunc) (Info, error) {
 	}
 }
 
-// failed returns the error of a copy as the operator gets it.
-func (d *Draft) failed(err error) error {
-	switch _, answer := errors.AsType[*web.Error](err); {
+// copyError returns the error of a copy as the operator receives it.
+func (d *Draft) copyError(err error) error {
+	switch _, hasStatus := errors.AsType[*web.Error](err); {
 	case errors.Is(err, recording.ErrNoRoom):
 		return response.Errorf(http.StatusInsufficientStorage, "no_room", "asset %s: %w", d.name, err)
-	case answer:
+	case hasStatus:
 		return err
 	}
 	return response.Errorf(http.StatusServiceUnavailable, "disk", "asset %s: copy from the archive: %w", d.name, err)
 }
 
-// renumber makes the numbers grow where a channel began again with lower ones. The segments from there on get
+// renumber makes the numbers grow where a channel restarted with lower ones. The segments from there on get
 // names that nothing else has.
 func (r *Rendition) renumber() {
-	var by uint64
+	var shift uint64
 	epoch := newID()[:12]
 	for i := 1; i < len(r.Segments); i++ {
 		s, last := &r.Segments[i], r.Segments[i-1].Number
-		if s.Number+by <= last {
-			by = last + 2 - s.Number // the missing number is a discontinuity
+		if s.Number+shift <= last {
+			shift = last + 2 - s.Number // the missing number is a discontinuity
 		}
-		if by > 0 {
-			s.Number, s.Epoch = s.Number+by, epoch
+		if shift > 0 {
+			s.Number, s.Epoch = s.Number+shift, epoch
 		}
 	}
 }
@@ -97,12 +97,12 @@ func (t *transfer) write(ctx context.Context, c *Cut, read ReadFunc, install fun
 	if err != nil {
 		return err
 	}
-	var media bytes.Buffer
+	var buf bytes.Buffer
 	for _, r := range c.Renditions {
 		list := trimmed(r.Segments)
 		for i := 0; i < len(list) && err == nil; i++ {
-			media.Reset()
-			if err = t.writeSegment(ctx, log, r.Name, &list[i], read, &media); err != nil {
+			buf.Reset()
+			if err = t.writeSegment(ctx, log, r.Name, &list[i], read, &buf); err != nil {
 				err = fmt.Errorf("segment %d of %s: %w", list[i].Number, r.Name, err)
 			}
 		}
@@ -113,7 +113,7 @@ func (t *transfer) write(ctx context.Context, c *Cut, read ReadFunc, install fun
 	return t.publish(log.Files(), install)
 }
 
-func (t *transfer) writeSegment(ctx context.Context, log *seglog.Log, rendition string, s *dvr.Stored, read ReadFunc, media *bytes.Buffer) error {
+func (t *transfer) writeSegment(ctx context.Context, log *seglog.Log, rendition string, s *dvr.Stored, read ReadFunc, buf *bytes.Buffer) error {
 	meta, err := json.Marshal(recording.SegmentState{Timeline: s.Timeline, Epoch: s.Epoch, Ext: s.Ext, Tags: s.Tags})
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (t *transfer) writeSegment(ctx context.Context, log *seglog.Log, rendition 
 	}
 	t.count(size)
 	if t.is.Bytes -= s.Body.Size; e.Promised {
-		switch err := read(ctx, s.Body, media); {
+		switch err := read(ctx, s.Body, buf); {
 		case errors.Is(err, seglog.ErrDamaged):
 			e.Promised, t.is.Info.Gaps, t.is.Info.Bytes = false, t.is.Info.Gaps+1, t.is.Info.Bytes-s.Body.Size
 		case err != nil:
@@ -139,6 +139,6 @@ func (t *transfer) writeSegment(ctx context.Context, log *seglog.Log, rendition 
 	if err := log.Announce(nil, []seglog.Entry{e}, inits); err != nil || !e.Promised {
 		return err
 	}
-	_, err = log.Body(rendition, s.Number, int64(media.Len()), slices.Values([][]byte{media.Bytes()}))
+	_, err = log.Body(rendition, s.Number, int64(buf.Len()), slices.Values([][]byte{buf.Bytes()}))
 	return err
 }

@@ -23,10 +23,10 @@ const (
 var (
 	errGone     = errors.New("the other origin does not have its files either: restore them from a backup, or remove the asset")
 	errDamaged  = errors.New("the other origin's disk has damaged it")
-	errChecksum = errors.New("the other origin's answer does not match its size or checksum")
+	errChecksum = errors.New("the other origin's response does not match its size or checksum")
 )
 
-// unreachable is the error of a request that got no whole answer: nothing else is worth asking now.
+// unreachable is the error of a request that got no whole response: nothing else is worth asking now.
 type unreachable struct{ error }
 
 func (u unreachable) Unwrap() error { return u.error }
@@ -37,7 +37,7 @@ type remote struct{ peer web.Handler }
 // get requests a path, and has read read the body, which is expected to have about size bytes.
 func (s remote) get(ctx context.Context, path string, size int64, read func(context.Context, *web.Response) error) error {
 	within := answerWithin + time.Duration(size/slowestLink)*time.Second
-	ctx, cancel := context.WithTimeoutCause(ctx, within, fmt.Errorf("the other origin has not answered within %v", within))
+	ctx, cancel := context.WithTimeoutCause(ctx, within, fmt.Errorf("the other origin has not responded within %v", within))
 	defer cancel()
 	resp, err := s.peer.Serve(ctx, &web.Request{Method: http.MethodGet, Path: path})
 	if err != nil {
@@ -56,7 +56,7 @@ func (s remote) get(ctx context.Context, path string, size int64, read func(cont
 		return errDamaged
 	}
 	text, _ := web.ReadAll(ctx, resp.Body, 300) // the status is enough
-	return fmt.Errorf("the other origin answers %d: %q", resp.Status, text)
+	return fmt.Errorf("the other origin responds with %d: %q", resp.Status, text)
 }
 
 // bytes returns a body of at most limit bytes that has its checksum in the header.
@@ -64,7 +64,7 @@ func (s remote) bytes(ctx context.Context, path string, limit int64) (p []byte, 
 	err = s.get(ctx, path, 0, func(ctx context.Context, resp *web.Response) error {
 		switch p, err = web.ReadAll(ctx, resp.Body, limit); {
 		case errors.Is(err, web.ErrTooLarge):
-			return fmt.Errorf("the other origin's answer to %s has more than %d bytes", path, limit)
+			return fmt.Errorf("the other origin's response to %s has more than %d bytes", path, limit)
 		case err != nil:
 			return unreachable{err}
 		case checksum(p) != resp.Get(checksumField):
@@ -83,9 +83,9 @@ func (s remote) json(ctx context.Context, path string, v any) error {
 	return err
 }
 
-func invalid(err error) error { return fmt.Errorf("the other origin's answer is invalid: %w", err) }
+func invalid(err error) error { return fmt.Errorf("the other origin's response is invalid: %w", err) }
 
-// media calls store with the bytes of a segment, which arrive while it runs, if the other origin answers with them.
+// media calls store with the bytes of a segment, which arrive while it runs, if the other origin responds with them.
 // If they are not those that were listed, store does not get them all.
 func (s remote) media(ctx context.Context, path string, x *listedSegment, store func(iter.Seq[[]byte])) error {
 	return s.get(ctx, path, x.Size, func(ctx context.Context, resp *web.Response) (failed error) {

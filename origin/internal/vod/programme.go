@@ -64,7 +64,7 @@ func (p *programme) load(ctx context.Context) (*load, error) {
 	if is == nil {
 		is = &load{done: make(chan struct{})}
 		p.loaded = is
-		go p.read(is) // detached: the first to ask may leave
+		go p.read(is) // detached: the first caller may leave
 	}
 	p.mu.Unlock()
 	select {

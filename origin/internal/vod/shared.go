@@ -14,7 +14,7 @@ import (
 	"weir/origin/internal/response"
 )
 
-// Shared is the media of a Library, as a collection that both origins of a pair have. It answers the other origin, and
+// Shared is the media of a Library, as a collection that both origins of a pair have. It responds to the other origin, and
 // copies from it what the records name and this origin lacks.
 type Shared struct {
 	l         *Library
@@ -34,7 +34,7 @@ func (*Shared) Name() string { return "assets" }
 // Digest changes whenever the other origin can copy more.
 func (s *Shared) Digest() string { return strconv.FormatUint(s.added.Load(), 10) }
 
-// Serve answers a request of the other origin.
+// Serve responds to a request of the other origin.
 func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, error) {
 	parts := strings.SplitN(strings.TrimPrefix(req.Path, "/"), "/", 6)
 	switch {
@@ -57,7 +57,7 @@ func (s *Shared) Serve(ctx context.Context, req *web.Request) (*web.Response, er
 
 var errNoSuchPath = response.Errorf(http.StatusNotFound, "no_such_path", "the assets of a pair have no such path")
 
-// serveCopy answers a request for the manifest, or for {rendition}/{what}/{which}.
+// serveCopy responds to a request for the manifest, or for {rendition}/{what}/{which}.
 func (p *programme) serveCopy(ctx context.Context, parts []string) (*web.Response, error) {
 	is, err := p.load(ctx)
 	if err == nil && is.unread { // the copy would lack for ever what the disk may have another time

@@ -38,7 +38,7 @@ type transfer struct {
 	pausedAt  time.Time // guarded by Library.mu
 }
 
-// fromPeer is an error that leaves what was copied sound.
+// fromPeer is an error that leaves what was copied intact.
 type fromPeer struct{ error }
 
 func (e fromPeer) Unwrap() error { return e.error }

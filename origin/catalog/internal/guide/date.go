@@ -14,7 +14,7 @@ var (
 	offsetPattern = regexp.MustCompile(`^(?:UTC|GMT)?\s*([-+])(\d\d?):?(\d\d)?$`)
 )
 
-// zoneNames are abbreviations with one meaning in guides, in hours east. The DTD of XMLTV says that BST is British.
+// zoneNames are abbreviations with one meaning in EPGs, in hours east. The DTD of XMLTV says that BST is British.
 // CST and IST each have several.
 var zoneNames = map[string]int{
 	"Z": 0, "UT": 0, "UTC": 0, "GMT": 0, "WET": 0, "BST": 1, "WEST": 1, "CET": 1, "MET": 1, "MEZ": 1, "CEST": 2, "MEST": 2, "MESZ": 2,

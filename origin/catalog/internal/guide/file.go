@@ -25,9 +25,9 @@ type Wants struct {
 	Channels map[string]time.Duration
 }
 
-// A File follows an XMLTV file, and has its last good guide.
+// A File follows an XMLTV file, and has its last good EPG.
 type File struct {
-	saved    string // where a copy of the guide outlasts a restart; "": nowhere
+	saved    string // where a copy of the EPG outlasts a restart; "": nowhere
 	keepFree int64  // bytes of its disk
 	log      *slog.Logger
 	count    func(ok bool)
@@ -44,7 +44,7 @@ type File struct {
 // retryAfter is when a file that failed is read again although it looks the same: the disk may have failed.
 const retryAfter = 5 * time.Minute
 
-// NewFile returns a File that begins with the guide that an earlier one has saved. It calls count at each reading.
+// NewFile returns a File that begins with the EPG that an earlier one has saved. It calls count at each reading.
 func NewFile(saved string, keepFree int64, log *slog.Logger, count func(ok bool)) *File {
 	f := &File{saved: saved, keepFree: keepFree, log: log, count: count}
 	f.guide.Store(&Guide{})
@@ -57,14 +57,14 @@ func NewFile(saved string, keepFree int64, log *slog.Logger, count func(ok bool)
 		err = json.Unmarshal(text, &g)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("the copy of the last good guide cannot be read: programmes that catalog.guide no longer has are lost", "file", saved, "error", err)
+		log.Warn("the copy of the last good EPG cannot be read: programmes that catalog.guide no longer has are lost", "file", saved, "error", err)
 	} else if err == nil {
 		f.guide.Store(&g)
 	}
 	return f
 }
 
-// Guide returns the last good guide: the same pointer until it changes.
+// Guide returns the last good EPG: the same pointer until it changes.
 func (f *File) Guide() *Guide { return f.guide.Load() }
 
 // Warning returns what is wrong with the file, or "".
@@ -108,9 +108,9 @@ func (f *File) Refresh(ctx context.Context, w Wants) {
 	f.count(true)
 	g.keepPast(f.Guide(), w.Channels, time.Now())
 	f.guide.Store(g)
-	f.log.Info("guide read", "file", w.File, "channels", len(g.Channels), "took", time.Since(began).Round(time.Millisecond))
+	f.log.Info("EPG read", "file", w.File, "channels", len(g.Channels), "took", time.Since(began).Round(time.Millisecond))
 	if err := f.save(g); err != nil {
-		f.log.Warn("the guide cannot be copied to store.dir, so a restart needs a good catalog.guide", "error", err)
+		f.log.Warn("the EPG cannot be copied to store.dir, so a restart needs a good catalog.guide", "error", err)
 	}
 	if g.skipped > 0 {
 		f.warn(fmt.Sprintf("catalog.guide %s: programmes are left out (%d), the first on %v", w.File, g.skipped, g.why))
@@ -149,7 +149,7 @@ func read(ctx context.Context, w Wants) (*Guide, error) {
 }
 
 func (f *File) fail(name string, err error) {
-	if f.warn(fmt.Sprintf("catalog.guide %s cannot be used, so the last good guide stays: %v", name, err)) {
+	if f.warn(fmt.Sprintf("catalog.guide %s cannot be used, so the last good EPG stays: %v", name, err)) {
 		f.count(false)
 	}
 }
@@ -158,7 +158,7 @@ func (f *File) fail(name string, err error) {
 func (f *File) warn(text string) (isNew bool) {
 	if isNew = f.Warning() != text; isNew {
 		f.warning.Store(&text)
-		f.log.Warn("the guide needs attention", "error", text)
+		f.log.Warn("the EPG needs attention", "error", text)
 	}
 	return isNew
 }

@@ -245,7 +245,7 @@ func TestFileKeepsTheLastGoodGuide(t *testing.T) {
 	}
 	step("", "", "no such file")
 	step(file("UTF-8", on(-5, "old"), on(-1, "yesterday"), on(1, "planned")), "old yesterday planned", "")
-	step("<tv>\n<programme", "old yesterday planned", "guide.xml cannot be used, so the last good guide stays: line 2")
+	step("<tv>\n<programme", "old yesterday planned", "guide.xml cannot be used, so the last good EPG stays: line 2")
 	f = open()
 	step("", "old yesterday planned", "line 2")
 	step(file("UTF-8", on(2, "later"), item("soon", "", "bad"), strings.Replace(on(1, "match"), "News.", "sport.", 1)), "yesterday later", "left out (1), the first on line 4")

@@ -19,14 +19,14 @@ type Programme struct {
 	Categories  []string  `json:"categories,omitempty"`
 	Episode     string    `json:"episode,omitempty"` // as XMLTV's system xmltv_ns counts: season.episode.part, from 0
 	Image       string    `json:"image,omitempty"`   // an http or https URL
-	Film        string    `json:"film,omitempty"`    // the name of the stored film that is shown
+	Film        string    `json:"film,omitempty"`    // the name of the stored VOD title that is shown
 	Start       time.Time `json:"start"`
 	End         time.Time `json:"end"`
 }
 
 // How long a programme without an end lasts.
 const (
-	longestOpen = 12 * time.Hour // if the next one begins later, there is a hole in the guide
+	longestOpen = 12 * time.Hour // if the next one begins later, there is a hole in the EPG
 	usualLength = time.Hour      // without a next one
 )
 

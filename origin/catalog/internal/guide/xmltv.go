@@ -39,7 +39,7 @@ type Guide struct {
 	why     error           // of the first of those
 }
 
-// Key returns a channel's XMLTV ID as it is compared: apps disregard case, so guides do not keep to one.
+// Key returns a channel's XMLTV ID as it is compared: apps disregard case, so EPGs do not keep to one.
 func Key(id string) string { return strings.ToLower(strings.TrimSpace(id)) }
 
 // A parser reads one file.

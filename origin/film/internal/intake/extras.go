@@ -22,7 +22,7 @@ const (
 	maxTag         = 100
 )
 
-// Details are what film.json says. They are no file of the film: new details make no new version.
+// Details are what film.json says. They are no file of the VOD title: new details make no new version.
 type Details struct {
 	Title       string   `json:"title"`
 	Description string   `json:"description"`
