@@ -27,41 +27,57 @@ const maxPlaylist = 2 << 20
 // A response as a client sees it: whole, or an error.
 type answer struct {
 	status int
-	header web.Header
 	body   []byte // nil if it was not kept
 	size   int64
 }
 
-// get requests target, a path with an optional query, from h and reads the whole
-// answer, of which it keeps up to so many bytes; 0: none, however long it is. An
-// answer that ends before its end is an error.
-func get(ctx context.Context, h web.Handler, target string, keep int64) (*answer, error) {
+// A getter is an edge as a viewer reaches it.
+type getter interface {
+	// get requests target, a path with an optional query, and writes the response's body to body.
+	get(ctx context.Context, target string, body io.Writer) (status int, size int64, err error)
+}
+
+// A handler is the getter of a [web.Handler].
+type handler struct{ web.Handler }
+
+func (h handler) get(ctx context.Context, target string, body io.Writer) (status int, size int64, err error) {
 	raw, query, _ := strings.Cut(target, "?")
 	clean, err := web.CleanPath(raw)
 	if err != nil {
-		return nil, fmt.Errorf("get %s: %w", raw, err)
+		return 0, 0, err
 	}
 	resp, err := h.Serve(ctx, &web.Request{Method: http.MethodGet, Path: clean, Query: query, Host: "bench",
 		Header: web.NewHeader("User-Agent", "weir-bench", "Accept-Encoding", "identity")})
 	if err != nil {
 		var e *web.Error
 		if errors.As(err, &e) {
-			return &answer{status: e.Status, header: e.Header}, nil
+			return e.Status, 0, nil
 		}
-		return nil, fmt.Errorf("get %s: %w", clean, err)
+		return 0, 0, err
 	}
 	defer resp.Close()
-	a := &answer{status: resp.Status, header: resp.Flatten()}
-	switch {
-	case resp.Body == nil:
-	case keep == 0:
-		a.size, err = web.Copy(ctx, io.Discard, resp.Body, 0)
-	default:
-		a.body, err = web.ReadAll(ctx, resp.Body, keep)
-		a.size = int64(len(a.body))
+	if resp.Body != nil {
+		size, err = web.Copy(ctx, body, resp.Body, 0)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("get %s: after %d bytes: %w", clean, a.size, err)
+	return resp.Status, size, err
+}
+
+// get requests target from an edge and reads the whole answer over a line. It keeps up to so many bytes of it; 0:
+// none, however long it is. An answer that ends before its end is an error.
+func get(ctx context.Context, edge getter, target string, keep int64, via *line) (a *answer, err error) {
+	a, w := &answer{}, io.Discard
+	if keep > 0 {
+		w = writerFunc(func(p []byte) (int, error) {
+			if int64(len(a.body)+len(p)) > keep {
+				return 0, fmt.Errorf("the body has more than %d bytes", keep)
+			}
+			a.body = append(a.body, p...)
+			return len(p), nil
+		})
+	}
+	if a.status, a.size, err = edge.get(ctx, target, via.pace(ctx, w)); err != nil {
+		path, _, _ := strings.Cut(target, "?")
+		return nil, fmt.Errorf("get %s: after %d bytes: %w", path, a.size, err)
 	}
 	return a, nil
 }

@@ -14,20 +14,10 @@ import (
 
 // Stats gathers what the simulated viewers of a swarm measure. It is safe for concurrent use.
 type Stats struct {
-	mu        sync.Mutex
-	requests  int64
-	bytes     int64
-	stalls    int64
-	stallTime time.Duration
-	waited    time.Duration
-	moves     int64
-	playing   int64
-	startups  []time.Duration
-	parts     []time.Duration  // delivery times of parts
-	partCount int64            // parts that were measured
-	withdrawn int64            // preload hints whose parts never came
-	failures  map[string]int64 // by what failed
-	broken    map[string]int64 // rules of HLS that playlists broke, by rule
+	mu       sync.Mutex
+	seen     Report // without what Report derives from the following
+	startups []time.Duration
+	parts    []time.Duration // delivery times of parts
 }
 
 // A Report is Stats at one moment.
@@ -41,6 +31,10 @@ type Report struct {
 	Waited    time.Duration    // the longest that a viewer waited for one playlist or segment, from the first try to its last byte
 	Moves     int64            // times a viewer switched to another edge
 	Startup   [3]time.Duration // median, 99th percentile, worst: from the first request to the first whole segment
+	Stalled   time.Duration    // the sum of all stalls that have ended
+	Switches  int64            // times a viewer switched to another variant
+	Seconds   float64          // of media that viewers loaded
+	Bits      float64          // of that media, by the BANDWIDTH of its variants
 	Parts     int64            // parts whose delivery time was measured
 	Part      [3]time.Duration // median, 99th percentile, worst: from when a part was sent by its encoder to when it was complete at a viewer
 	Withdrawn int64            // preload hints that were withdrawn
@@ -52,12 +46,20 @@ type Report struct {
 func (s *Stats) Report() Report {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := Report{Requests: s.requests, Bytes: s.bytes, Playing: s.playing, Stalls: s.stalls, Stood: s.stallTime, Waited: s.waited, Moves: s.moves,
-		Failures: maps.Clone(s.failures), Broken: maps.Clone(s.broken)}
-	r.Started = int64(len(s.startups))
+	r := s.seen
+	r.Failures, r.Broken = maps.Clone(r.Failures), maps.Clone(r.Broken)
 	r.Startup, r.Part = spread(s.startups), spread(s.parts)
-	r.Parts, r.Withdrawn = s.partCount, s.withdrawn
 	return r
+}
+
+// Take returns what was seen since the last Take, and forgets it. The start-up times come one by one, in place of
+// the percentiles.
+func (s *Stats) Take() (r Report, startups []time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r, startups = s.seen, s.startups
+	s.seen, s.startups, s.parts = Report{Playing: r.Playing}, nil, nil
+	return r, startups
 }
 
 // spread returns the median, the 99th percentile and the maximum.
@@ -95,9 +97,18 @@ func counts(m map[string]int64) string {
 	return out
 }
 
-func (s *Stats) request(n int64) { s.mu.Lock(); s.requests++; s.bytes += n; s.mu.Unlock() }
-func (s *Stats) move()           { s.mu.Lock(); s.moves++; s.mu.Unlock() }
-func (s *Stats) play(n int64)    { s.mu.Lock(); s.playing += n; s.mu.Unlock() }
+func (s *Stats) request(n int64) { s.mu.Lock(); s.seen.Requests++; s.seen.Bytes += n; s.mu.Unlock() }
+func (s *Stats) move()           { s.mu.Lock(); s.seen.Moves++; s.mu.Unlock() }
+func (s *Stats) play(n int64)    { s.mu.Lock(); s.seen.Playing += n; s.mu.Unlock() }
+func (s *Stats) switched()       { s.mu.Lock(); s.seen.Switches++; s.mu.Unlock() }
+
+// loaded notes media of a variant with a bit rate.
+func (s *Stats) loaded(d time.Duration, bitrate int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.seen.Seconds += d.Seconds()
+	s.seen.Bits += d.Seconds() * float64(bitrate)
+}
 
 // stall notes that a buffer had run empty, and how long playback stalled, once it resumes.
 func (s *Stats) stall(stalled bool, stallTime time.Duration) {
@@ -107,24 +118,29 @@ func (s *Stats) stall(stalled bool, stallTime time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if stalled {
-		s.stalls++
+		s.seen.Stalls++
 	}
-	s.stallTime = max(s.stallTime, stallTime)
+	s.seen.Stood = max(s.seen.Stood, stallTime)
+	s.seen.Stalled += stallTime
 }
 
-func (s *Stats) wait(d time.Duration) { s.mu.Lock(); s.waited = max(s.waited, d); s.mu.Unlock() }
+func (s *Stats) wait(d time.Duration) {
+	s.mu.Lock()
+	s.seen.Waited = max(s.seen.Waited, d)
+	s.mu.Unlock()
+}
 
-func (s *Stats) withdrawal() { s.mu.Lock(); s.withdrawn++; s.mu.Unlock() }
+func (s *Stats) withdrawal() { s.mu.Lock(); s.seen.Withdrawn++; s.mu.Unlock() }
 
 func (s *Stats) part(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.partCount++
+	s.seen.Parts++
 	if len(s.parts) < maxStartups {
 		s.parts = append(s.parts, d)
 		return
 	}
-	s.parts[s.partCount%maxStartups] = d // the newest count
+	s.parts[s.seen.Parts%maxStartups] = d // the newest count
 }
 
 // maxStartups bounds the memory of times of one kind.
@@ -133,6 +149,7 @@ const maxStartups = 1 << 20
 func (s *Stats) started(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.seen.Started++
 	if len(s.startups) < maxStartups {
 		s.startups = append(s.startups, d)
 	}
@@ -141,7 +158,7 @@ func (s *Stats) started(d time.Duration) {
 func (s *Stats) fail(what string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failures = count(s.failures, what)
+	s.seen.Failures = count(s.seen.Failures, what)
 }
 
 // breach notes that a playlist broke a rule. What it quotes may hold a token.
@@ -153,7 +170,7 @@ func (s *Stats) breach(what string) {
 	what = strings.Join(words, " ")
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.broken = count(s.broken, what)
+	s.seen.Broken = count(s.seen.Broken, what)
 }
 
 // maxKinds bounds how many kinds of one thing are told apart.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"weir/internal/backoff"
@@ -22,6 +23,13 @@ type ViewerOptions struct {
 	Low   Low           // how it plays with low latency, if it does
 	Tries int           // how often one thing is requested before the viewer gives up; 2: once more, elsewhere. 0: 8
 	CMCD  bool          // it reports its playback with each request, as CMCD version 2
+
+	Clients   []*Client  // edges across sockets, beside or in place of Edges
+	Playlists *Playlists // shared by viewers, it spares them parsing; may be nil
+
+	Adaptive bool  // it chooses variants by the throughput that it measures, and ignores Rung. They must share their sequence numbers
+	Audio    bool  // it also loads the default audio rendition, as it always does with low latency
+	Line     int64 // the speed of its line in bit/s; 0: no limit
 }
 
 // maxMedia is the largest object that is not a playlist, in bytes.
@@ -32,21 +40,32 @@ const maxMedia = 256 << 20
 // before the end. It decodes nothing, but it keeps a player's buffer and knows
 // when it would have stalled.
 type Viewer struct {
-	opts  ViewerOptions
-	at    int       // the edge it plays from
-	cmcd  *reporter // nil: it sends none
-	track track     // that it loads
+	opts   ViewerOptions
+	edges  []getter
+	at     int       // the edge it plays from
+	cmcd   *reporter // nil: it sends none
+	line   *line     // nil: no limit
+	ladder *ladder   // what it loads; nil until it has the multivariant playlist
 }
 
 // NewViewer returns a Viewer that has not begun to play.
 func NewViewer(o ViewerOptions) (*Viewer, error) {
-	if len(o.Edges) == 0 || o.Path == "" || o.Stats == nil {
+	if len(o.Edges)+len(o.Clients) == 0 || o.Path == "" || o.Stats == nil {
 		return nil, errors.New("bench.ViewerOptions needs Edges, Path and Stats")
 	}
 	o.Tries = cmp.Or(o.Tries, defaultTries)
 	v := &Viewer{opts: o}
+	for _, h := range o.Edges {
+		v.edges = append(v.edges, handler{h})
+	}
+	for _, c := range o.Clients {
+		v.edges = append(v.edges, c)
+	}
 	if o.CMCD {
 		v.cmcd = newReporter()
+	}
+	if o.Line > 0 {
+		v.line = &line{speed: o.Line}
 	}
 	return v, nil
 }
@@ -80,32 +99,52 @@ func (v *Viewer) play(ctx context.Context) error {
 	if len(multi.Variants) == 0 {
 		return errors.New("a multivariant playlist without variants")
 	}
-	variant := &multi.Variants[min(v.opts.Rung, len(multi.Variants)-1)]
-	media, err := resolve(v.opts.Path, variant.URI)
-	if err != nil {
+	variants := multi.Variants
+	if !v.opts.Adaptive {
+		variants = variants[min(v.opts.Rung, len(variants)-1):][:1]
+	}
+	if v.ladder, err = newLadder(v.opts.Path, variants); err != nil {
 		return err
 	}
-	v.track = trackOf(variant)
-	if !v.opts.Low.On {
-		return v.follow(ctx, media, began)
-	}
-	targets := []string{media}
 	for _, r := range multi.Renditions {
-		if r.Type == "AUDIO" && r.Default && r.GroupID == variant.Audio && r.URI != "" {
-			audio, err := resolve(v.opts.Path, r.URI)
+		if (v.opts.Audio || v.opts.Low.On) && r.Type == "AUDIO" && r.Default && r.GroupID == variants[0].Audio && r.URI != "" {
+			target, err := resolve(v.opts.Path, r.URI)
 			if err != nil {
 				return err
 			}
-			targets = append(targets, audio)
+			return v.followWithAudio(ctx, target, began)
 		}
 	}
-	return v.followAll(ctx, targets, began)
+	return v.follow(ctx, began, true)
 }
 
-// follow plays the media playlist at target.
-func (v *Viewer) follow(ctx context.Context, target string, began time.Time) error {
+// followWithAudio plays the ladder and the audio playlist at target, until one of them ends.
+func (v *Viewer) followWithAudio(ctx context.Context, target string, began time.Time) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	audio := *v // it keeps an edge of its own
+	audio.ladder = &ladder{renditions: []rendition{{target, track{object: "a"}}}}
+	errs := make(chan error, 2)
+	go func() { errs <- v.follow(ctx, began, true) }()
+	go func() { errs <- audio.follow(ctx, began, false) }()
+	err := <-errs
+	cancel()
+	if other := <-errs; err == nil || errors.Is(err, context.Canceled) {
+		err = other
+	}
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+// follow plays the ladder. Start-up, stalls and bit rate are counted for a viewer's main ladder only.
+func (v *Viewer) follow(ctx context.Context, began time.Time, counts bool) error {
+	if v.opts.Low.On {
+		return (&lowPlayer{Viewer: v, rules: v.rulebook()}).play(ctx, began, counts)
+	}
 	var (
-		rules   Rulebook
+		rules   = v.rulebook()
 		next    uint64 // the segment to fetch next
 		init    string // the initialization section it has
 		buf     buffer
@@ -120,13 +159,15 @@ func (v *Viewer) follow(ctx context.Context, target string, began time.Time) err
 			v.opts.Stats.stall(buf.end(time.Now()))
 		}
 	}()
+reload:
 	for {
-		loaded := time.Now()
+		loaded, from := time.Now(), v.ladder.current()
+		target := from.target
 		a, err := v.fetch(ctx, target, "playlist", maxPlaylist)
 		if err != nil {
 			return err
 		}
-		m, err := playlist.ParseMedia(a.body)
+		m, err := v.opts.Playlists.parse(a.body)
 		if err != nil {
 			v.opts.Stats.breach("media playlist: " + err.Error())
 			return err
@@ -142,6 +183,10 @@ func (v *Viewer) follow(ctx context.Context, target string, began time.Time) err
 		next = max(next, m.MediaSequence)
 		for ; next < end; next++ {
 			s := &m.Segments[next-m.MediaSequence]
+			if v.adapt() {
+				rules, init = v.rulebook(), ""
+				continue reload
+			}
 			if s.Map != nil && s.Map.URI != init {
 				if err := v.media(ctx, target, s.Map.URI, "init"); err != nil {
 					return err
@@ -153,6 +198,10 @@ func (v *Viewer) follow(ctx context.Context, target string, began time.Time) err
 					return err
 				}
 			}
+			if !counts {
+				continue
+			}
+			v.opts.Stats.loaded(s.Duration, from.bitrate)
 			if !playing {
 				v.opts.Stats.started(time.Since(began))
 				v.opts.Stats.play(1)
@@ -169,6 +218,23 @@ func (v *Viewer) follow(ctx context.Context, target string, began time.Time) err
 			return err
 		}
 	}
+}
+
+// rulebook returns an empty one. Viewers who share their playlists are thousands, so each remembers little.
+func (v *Viewer) rulebook() Rulebook {
+	if v.opts.Playlists != nil {
+		return Rulebook{Remember: 5}
+	}
+	return Rulebook{}
+}
+
+// adapt is called between two segments. It reports whether the viewer has switched to another variant.
+func (v *Viewer) adapt() bool {
+	switched := v.ladder.adapt()
+	if switched {
+		v.opts.Stats.switched()
+	}
+	return switched
 }
 
 func (v *Viewer) media(ctx context.Context, base, uri, what string) error {
@@ -192,14 +258,18 @@ func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*a
 				return nil, err
 			}
 		}
-		reporting, news := v.cmcd.report(target, what, v.track)
-		a, err := get(ctx, v.opts.Edges[v.at], reporting, keep)
+		reporting, news := v.cmcd.report(target, what, v.ladder.current().track)
+		sent := time.Now()
+		a, err := get(ctx, v.edges[v.at], reporting, keep, v.line)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		if err == nil && a.status == http.StatusOK {
 			v.opts.Stats.request(a.size)
 			v.opts.Stats.wait(time.Since(began))
+			if what == "segment" || what == "part" {
+				v.ladder.measure(a.size, time.Since(sent))
+			}
 			return a, nil
 		}
 		v.opts.Stats.request(0)
@@ -214,8 +284,8 @@ func (v *Viewer) fetch(ctx context.Context, target, what string, keep int64) (*a
 			return nil, err
 		}
 		last = err
-		if len(v.opts.Edges) > 1 {
-			v.at = (v.at + 1) % len(v.opts.Edges)
+		if len(v.edges) > 1 {
+			v.at = (v.at + 1) % len(v.edges)
 			v.opts.Stats.move()
 		}
 	}
@@ -228,7 +298,10 @@ type statusError struct {
 	status int
 }
 
-func (e *statusError) Error() string { return fmt.Sprintf("%s: status %d", e.target, e.status) }
+func (e *statusError) Error() string {
+	path, _, _ := strings.Cut(e.target, "?") // the query may hold a token
+	return fmt.Sprintf("%s: status %d", path, e.status)
+}
 
 func pause(ctx context.Context, d time.Duration) error {
 	backoff.Sleep(ctx, d)

@@ -38,6 +38,7 @@ type piece struct {
 	part     bool
 	late     bool      // it was listed while the player was still loading what it begins with
 	ends     time.Time // the date of its end; zero: not known
+	from     rendition
 }
 
 // position is a part of a segment.
@@ -49,7 +50,6 @@ type position struct {
 // lowPlayer is a media playlist as it is followed.
 type lowPlayer struct {
 	*Viewer
-	target  string // its path
 	rules   Rulebook
 	now     *playlist.Media
 	loaded  time.Time
@@ -66,32 +66,6 @@ type lowPlayer struct {
 type ahead struct {
 	done chan struct{} // closed when there is an answer
 	came bool
-}
-
-// followAll plays the variant's media playlist and that of its audio, until one of them ends.
-func (v *Viewer) followAll(ctx context.Context, targets []string, began time.Time) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	errs := make(chan error, len(targets))
-	for i, target := range targets {
-		each := *v // each keeps an edge of its own
-		if i > 0 {
-			each.track = track{object: "a"}
-		}
-		l := &lowPlayer{Viewer: &each, target: target}
-		go func() { errs <- l.play(ctx, began, i == 0) }()
-	}
-	err := <-errs
-	cancel()
-	for range targets[1:] {
-		if e := <-errs; err == nil || errors.Is(err, context.Canceled) {
-			err = e
-		}
-	}
-	if errors.Is(err, context.Canceled) {
-		return nil
-	}
-	return err
 }
 
 // play loads playlists, while what they list is loaded beside it.
@@ -120,8 +94,8 @@ func (l *lowPlayer) play(ctx context.Context, began time.Time, counts bool) erro
 // reload loads one version after the other and hands on what each lists anew.
 func (l *lowPlayer) reload(ctx context.Context, pieces chan<- piece) error {
 	for {
-		query, asked := l.query(), time.Now()
-		a, err := l.fetch(ctx, l.target+query, "playlist", maxPlaylist)
+		query, asked, from := l.query(), time.Now(), l.ladder.current()
+		a, err := l.fetch(ctx, from.target+query, "playlist", maxPlaylist)
 		var no *statusError
 		if errors.As(err, &no) && no.status == http.StatusServiceUnavailable && query != "" {
 			continue // nothing came for as long as a request may wait: it retries
@@ -139,14 +113,15 @@ func (l *lowPlayer) reload(ctx context.Context, pieces chan<- piece) error {
 			}
 			return err
 		}
-		first := l.now == nil
-		advanced := first || goesOn(l.now, m)
+		first := !l.all.Load()
+		advanced := l.now == nil || goesOn(l.now, m)
 		if first {
 			l.next = startOf(m)
 		}
 		l.now, l.loaded = m, time.Now()
-		for _, p := range l.listed(m) {
-			p.late = first || !l.caught.Load()
+		listed, switched := l.listed(m)
+		for _, p := range listed {
+			p.from, p.late = from, first || !l.caught.Load()
 			select {
 			case pieces <- p:
 			case <-ctx.Done():
@@ -154,6 +129,10 @@ func (l *lowPlayer) reload(ctx context.Context, pieces chan<- piece) error {
 			}
 		}
 		l.all.Store(true)
+		if switched {
+			l.now, l.rules = nil, l.rulebook()
+			continue
+		}
 		l.hint(ctx, m)
 		switch {
 		case m.EndList:
@@ -244,24 +223,31 @@ func holdBack(m *playlist.Media) time.Duration {
 	return 3 * m.PartTarget
 }
 
-// listed is what a version lists from where the player is, which then is behind it.
-func (l *lowPlayer) listed(m *playlist.Media) (pieces []piece) {
+// listed is what a version lists from where the player is, which then is behind it. The list ends early,
+// before a segment, if the player switches to another variant there.
+func (l *lowPlayer) listed(m *playlist.Media) (pieces []piece, switched bool) {
 	if l.next.msn < m.MediaSequence {
 		l.next = position{m.MediaSequence, 0}
 	}
 	for ; l.next.msn < m.Next(); l.next = (position{l.next.msn + 1, 0}) {
+		if l.next.part == 0 && l.adapt() {
+			return pieces, true
+		}
 		s, date := &m.Segments[l.next.msn-m.MediaSequence], dateOf(m, int(l.next.msn-m.MediaSequence))
 		if len(s.Parts) == 0 {
-			pieces = append(pieces, piece{s.URI, section(s), s.Duration, time.Duration(m.TargetDuration) * 3 * time.Second, s.Gap, false, false, after(date, s.Duration)})
+			pieces = append(pieces, piece{s.URI, section(s), s.Duration, time.Duration(m.TargetDuration) * 3 * time.Second, s.Gap, false, false, after(date, s.Duration), rendition{}})
 			continue
 		}
 		pieces = append(pieces, partsOf(m, s, l.next.part, date)...)
 	}
 	if s := m.Partial; s != nil && l.next.msn == m.Next() && l.next.part < len(s.Parts) {
+		if l.next.part == 0 && l.adapt() {
+			return pieces, true
+		}
 		pieces = append(pieces, partsOf(m, s, l.next.part, dateOf(m, len(m.Segments)))...)
 		l.next.part = len(s.Parts)
 	}
-	return pieces
+	return pieces, false
 }
 
 // partsOf returns the parts from an index on, of a segment that begins at a date.
@@ -270,7 +256,7 @@ func partsOf(m *playlist.Media, s *playlist.Segment, from int, date time.Time) (
 	for i := range s.Parts {
 		p := &s.Parts[i]
 		if date = after(date, p.Duration); i >= from {
-			pieces = append(pieces, piece{p.URI, section(s), p.Duration, hold, p.Gap, true, false, date})
+			pieces = append(pieces, piece{p.URI, section(s), p.Duration, hold, p.Gap, true, false, date, rendition{}})
 		}
 	}
 	return pieces
@@ -286,7 +272,7 @@ func section(s *playlist.Segment) string {
 // media loads pieces in order and keeps the player's buffer.
 func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.Time, counts bool) error {
 	var (
-		init string
+		init [2]string // the playlist and the initialization section that it has
 		buf  buffer
 		over bool // the playlist has ended
 	)
@@ -299,11 +285,11 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 		}
 	}()
 	for p := range pieces {
-		if p.section != init {
-			if err := l.Viewer.media(ctx, l.target, p.section, "init"); err != nil {
+		if need := [2]string{p.from.target, p.section}; p.section != "" && need != init {
+			if err := l.Viewer.media(ctx, p.from.target, p.section, "init"); err != nil {
 				return err
 			}
-			init = p.section
+			init = need
 		}
 		if !p.gap {
 			if err := l.load(ctx, p); err != nil {
@@ -320,6 +306,7 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 		}
 		if stalled, stallTime := buf.add(time.Now(), p.duration, p.hold/3); counts {
 			l.opts.Stats.stall(stalled, stallTime)
+			l.opts.Stats.loaded(p.duration, p.from.bitrate)
 			l.cmcd.loaded(buf, p.ends, stallTime, began)
 		}
 	}
@@ -332,7 +319,7 @@ func (l *lowPlayer) load(ctx context.Context, p piece) error {
 	if l.had(ctx, p.uri) {
 		return nil
 	}
-	target, err := resolve(l.target, p.uri)
+	target, err := resolve(p.from.target, p.uri)
 	if err != nil {
 		l.opts.Stats.breach("part: " + err.Error())
 		return err
@@ -359,7 +346,7 @@ func (l *lowPlayer) hint(ctx context.Context, m *playlist.Media) {
 		if h.Map || l.hinted[h.URI] != nil {
 			continue
 		}
-		target, err := resolve(l.target, h.URI)
+		target, err := resolve(l.ladder.current().target, h.URI)
 		if err != nil {
 			l.opts.Stats.breach("hint: " + err.Error())
 			continue
@@ -380,8 +367,8 @@ func (l *lowPlayer) hint(ctx context.Context, m *playlist.Media) {
 // ahead waits for a part that is not listed yet. That it is withdrawn, with 404, is no
 // failure.
 func (l *lowPlayer) ahead(ctx context.Context, target string, measured bool) bool {
-	target, news := l.cmcd.report(target, "part", l.track)
-	got, err := get(ctx, l.opts.Edges[l.at], target, l.kept())
+	target, news := l.cmcd.report(target, "part", l.ladder.current().track)
+	got, err := get(ctx, l.edges[l.at], target, l.kept(), l.line)
 	if err != nil || got.status != http.StatusOK {
 		l.cmcd.failed("", news) // the part is requested again once it is listed
 	}
@@ -424,7 +411,6 @@ func (l *lowPlayer) had(ctx context.Context, uri string) bool {
 	}
 }
 
-// delivered takes the time of a part that is there whole.
 // kept is how much of media it keeps, in bytes: to read the time in it, all.
 func (l *lowPlayer) kept() int64 {
 	if l.opts.Low.Clock == nil {
@@ -433,6 +419,7 @@ func (l *lowPlayer) kept() int64 {
 	return maxMedia
 }
 
+// delivered takes the time of a part that is there whole.
 func (l *lowPlayer) delivered(part []byte) {
 	if l.opts.Low.Clock == nil {
 		return

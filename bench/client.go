@@ -1,0 +1,157 @@
+package bench
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A Client is one viewer's own HTTP/1.1 connections to one edge. It opens them as needed.
+//
+// It reads and writes in the caller's goroutine. A client of net/http has two more goroutines for each connection,
+// which doubles the CPU time of a request when there are thousands.
+type Client struct {
+	Edge     *url.URL    // its scheme and host count
+	TLS      *tls.Config // nil: the system's roots
+	NoSocket func(error) // called when a connection cannot be opened; may be nil
+
+	mu     sync.Mutex
+	idle   []*clientConn // guarded by mu
+	closed bool          // guarded by mu
+}
+
+type clientConn struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+// How long an edge may send nothing, and how long if the request asks it to wait for a playlist.
+const silence, blockedSilence = 10 * time.Second, time.Minute
+
+var bodyBuffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
+
+// Close closes the idle connections, and the others when their requests end.
+func (c *Client) Close() {
+	c.mu.Lock()
+	idle := c.idle
+	c.idle, c.closed = nil, true
+	c.mu.Unlock()
+	for _, conn := range idle {
+		_ = conn.Close()
+	}
+}
+
+// get implements [getter]. An edge that does not respond counts as status 502, or 504 after a timeout.
+func (c *Client) get(ctx context.Context, target string, body io.Writer) (status int, size int64, err error) {
+	for {
+		conn, reused, err := c.take(ctx)
+		if err == nil {
+			if status, size, err = c.exchange(ctx, conn, target, body); status != 0 {
+				return status, size, err
+			}
+		}
+		switch {
+		case errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded):
+			return http.StatusGatewayTimeout, 0, nil
+		case !reused || ctx.Err() != nil:
+			return http.StatusBadGateway, 0, nil
+		}
+		// The edge had closed the idle connection, which is no failure.
+	}
+}
+
+// take returns an idle connection, or a new one.
+func (c *Client) take(ctx context.Context) (conn *clientConn, reused bool, err error) {
+	c.mu.Lock()
+	if n := len(c.idle); n > 0 {
+		conn, c.idle = c.idle[n-1], c.idle[:n-1]
+	}
+	c.mu.Unlock()
+	if conn != nil {
+		return conn, true, nil
+	}
+	dialer := &net.Dialer{Timeout: silence, KeepAlive: -1}
+	dial, port := dialer.DialContext, "80"
+	if c.Edge.Scheme == "https" {
+		dial, port = (&tls.Dialer{NetDialer: dialer, Config: c.TLS}).DialContext, "443"
+	}
+	socket, err := dial(ctx, "tcp", net.JoinHostPort(c.Edge.Hostname(), cmp.Or(c.Edge.Port(), port)))
+	if err != nil {
+		if c.NoSocket != nil && ctx.Err() == nil {
+			c.NoSocket(err)
+		}
+		return nil, false, err
+	}
+	return &clientConn{socket, bufio.NewReaderSize(socket, 2<<10)}, false, nil
+}
+
+// exchange makes one request, and then keeps or closes the connection. The status is 0 if no response came.
+func (c *Client) exchange(ctx context.Context, conn *clientConn, target string, body io.Writer) (status int, size int64, err error) {
+	keep, stop := false, context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer func() {
+		keep = stop() && keep
+		c.mu.Lock()
+		if keep = keep && !c.closed; keep {
+			c.idle = append(c.idle, conn)
+		}
+		c.mu.Unlock()
+		if !keep {
+			_ = conn.Close()
+		}
+	}()
+	wait := silence
+	if strings.Contains(target, "_HLS_msn=") {
+		wait = blockedSilence
+	}
+	_ = conn.SetDeadline(time.Now().Add(wait)) // it fails only where the write does
+	if _, err := io.WriteString(conn, "GET "+strings.ReplaceAll(target, " ", "%20")+" HTTP/1.1\r\nHost: "+c.Edge.Host+"\r\nUser-Agent: weir-bench\r\nAccept-Encoding: identity\r\n\r\n"); err != nil {
+		return 0, 0, err
+	}
+	resp, err := conn.readResponse()
+	if err != nil {
+		return 0, 0, err
+	}
+	buf := bodyBuffers.Get().(*[64 << 10]byte)
+	defer bodyBuffers.Put(buf)
+	for {
+		n, err := resp.Body.Read(buf[:])
+		size += int64(n)
+		if _, err := body.Write(buf[:n]); err != nil {
+			return resp.StatusCode, size, err
+		}
+		if err == io.EOF {
+			keep = !resp.Close && conn.in.Buffered() == 0
+			return resp.StatusCode, size, nil
+		}
+		if err != nil {
+			return resp.StatusCode, size, err
+		}
+		_ = conn.SetDeadline(time.Now().Add(silence))
+	}
+}
+
+// maxHeader bounds the bytes of a response's header, with those of interim responses before it.
+const maxHeader = 64 << 10
+
+// readResponse reads the header of the final response.
+func (c *clientConn) readResponse() (*http.Response, error) {
+	bounded := &io.LimitedReader{R: c.Conn, N: maxHeader}
+	c.in.Reset(bounded)
+	for {
+		resp, err := http.ReadResponse(c.in, nil)
+		if err != nil || resp.StatusCode >= http.StatusOK {
+			bounded.N = maxMedia
+			return resp, err
+		}
+	}
+}

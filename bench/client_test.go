@@ -1,0 +1,68 @@
+package bench
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+// A viewer keeps one connection, opens another without a failure when the edge has closed it, and never takes a
+// broken response for a whole one.
+func TestAClientKeepsItsConnectionAndNoticesFaults(t *testing.T) {
+	waiting, leave := context.WithCancel(t.Context())
+	defer leave()
+	edge := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/cut":
+			w.Header().Set("Content-Length", "1000")
+		case "/header":
+			w.Header().Set("X", strings.Repeat("x", maxHeader))
+		case "/hints":
+			w.WriteHeader(http.StatusEarlyHints)
+		case "/long":
+			_, _ = w.Write(make([]byte, 1<<20))
+			return
+		case "/silent":
+			leave()
+			<-r.Context().Done()
+		}
+		_, _ = io.WriteString(w, r.RemoteAddr)
+	}))
+	defer edge.Close()
+	u, _ := url.Parse(edge.URL)
+	roots, refused := x509.NewCertPool(), 0
+	roots.AddCert(edge.Certificate())
+	c := &Client{Edge: u, TLS: &tls.Config{RootCAs: roots}, NoSocket: func(error) { refused++ }}
+	defer c.Close()
+	f := func(ctx context.Context, path string, status int) string {
+		t.Helper()
+		a, err := get(ctx, c, path, 1<<20, nil)
+		if err != nil || a.status != status {
+			t.Fatalf("%s: %+v, %v; want status %d", path, a, err, status)
+		}
+		return string(a.body)
+	}
+	first := f(t.Context(), "/", 200)
+	if n := len(f(t.Context(), "/long", 200)); n != 1<<20 || f(t.Context(), "/hints", 200) != first {
+		t.Errorf("%d bytes, or another connection", n)
+	}
+	edge.CloseClientConnections()
+	if f(t.Context(), "/", 200) == first {
+		t.Error("the closed connection has answered")
+	}
+	if _, err := get(t.Context(), c, "/cut?token=secret", 0, nil); err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("a body that is cut: %v", err)
+	}
+	f(t.Context(), "/header", 502)
+	f(waiting, "/silent", 502)
+	c.TLS = nil
+	if f(t.Context(), "/", 502); refused != 1 {
+		t.Errorf("%d connections were refused, want the one whose certificate is not trusted", refused)
+	}
+}
