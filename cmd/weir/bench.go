@@ -20,6 +20,7 @@ type benchCmd struct {
 	Connections benchConnectionsCmd `cmd:"" help:"Measure how many idle connections this machine holds, and the memory that each takes."`
 	Players     benchPlayersCmd     `cmd:"" help:"Measure how soon the parts of a low-latency channel reach many players over HTTP/2."`
 	Storm       benchStormCmd       `cmd:"" help:"Measure what a storm of TLS handshakes does to viewers who are watching."`
+	Report      benchReportCmd      `cmd:"" help:"Add up the results of weir bench viewers from several machines."`
 	Client      benchClientCmd      `cmd:"" hidden:""`
 }
 

@@ -4,257 +4,221 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
+	"io"
 	"net/url"
 	"os"
-	"slices"
+	"runtime/debug"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"weir/bench"
+	"weir/cmd/weir/swarm"
 	"weir/internal/backoff"
 	"weir/internal/textfile"
-	"weir/internal/upstream"
 	"weir/internal/web"
 )
 
 type benchViewersCmd struct {
-	URL        []string      `arg:"" placeholder:"URL" help:"The multivariant playlist of a live channel, with a token if need be. Of several edges: the same of each."`
-	Count      int           `default:"100" placeholder:"N" help:"Viewers (default 100)."`
-	For        time.Duration `default:"30s" placeholder:"D" help:"How long all of them watch (default 30s)."`
-	Ramp       time.Duration `default:"5s" placeholder:"D" help:"Time over which they start (default 5s)."`
-	LowLatency bool          `help:"Play by parts, with blocking reload and delta updates."`
-	NoCMCD     bool          `name:"no-cmcd" help:"Do not report the playback to the edges."`
-	CA         string        `placeholder:"FILE" help:"Certificates (PEM) to trust beside the system's."`
-	JSON       bool          `help:"Print the report as JSON."`
+	URL        []string       `arg:"" sep:"none" placeholder:"URL" help:"The multivariant playlist of a live channel at an edge. Viewers take several in turns."`
+	Count      *int           `placeholder:"N" help:"Viewers (default 100)."`
+	Ramp       *time.Duration `placeholder:"D" help:"Time over which they start; 0s is all at once (default 5s)."`
+	Steps      string         `placeholder:"LIST" help:"Numbers of viewers over time, in place of --count and --ramp: \"20k, hold 1m, 500k in 1m, 100k in 30s\"."`
+	For        time.Duration  `default:"30s" placeholder:"D" help:"How long they watch after the ramp or the last step (default 30s)."`
+	Random     bool           `help:"Viewers arrive and leave at random times, not evenly."`
+	Stay       time.Duration  `placeholder:"D" help:"Each viewer gives way to a new one after a random time with this mean."`
+	Adaptive   bool           `help:"Choose variants by the measured throughput. Otherwise viewers take the first three in turns."`
+	Lines      string         `placeholder:"MIX" help:"Speeds of viewers' lines in bit/s: \"30%:4M,10%:800k\". The rest have no limit. Implies --adaptive."`
+	LowLatency bool           `help:"Play by parts, with blocking reload and delta updates."`
+	NoCMCD     bool           `name:"no-cmcd" help:"Do not report the playback to the edges."`
+	CA         string         `placeholder:"FILE" help:"Certificates (PEM) to trust beside the system's."`
+	viewerTokenFlags
+	Share string    `default:"1/1" placeholder:"I/N" help:"Play only this machine's part of the viewers: 2/5 on the second of five."`
+	At    time.Time `placeholder:"TIME" help:"Start at this time, as in 2026-11-25T20:15:00Z."`
+	resultFlags
 }
 
 // Help implements kong's HelpProvider.
 func (benchViewersCmd) Help() string {
 	return `Viewers play as players do: each has connections of its own, loads playlists by the rules of HLS and
 every segment that they list, keeps a player's buffer, and notices when it would have stalled.
-They take the renditions in turns, and go on from the next URL when one fails them. Every playlist is
+When an edge fails them, they go on from another URL with the same path. Every playlist is
 held to the rules of HLS: what breaks them is named.
 
 They report first frame, stalls, bitrate, latency and errors to the edges (CMCD version 2), so they
-appear in metrics and on the operator's page, and steering heeds them. A token with a session makes
-them one viewer there.
+appear in metrics and on the operator's page, and steering heeds them. A token with a session in the
+URL makes them one viewer there; --key or --tokens gives each their own.
 
-They decode nothing, so that a machine can be thousands: network and processor of this machine may be
-what is measured if they are busy. A viewer has a connection, or up to six with --low-latency, and
-each is an open file.
+They decode nothing, so that a machine can be thousands. The report warns if this machine was short of
+CPU, open files or ports. A viewer has a connection, two with separate audio, or up to six with
+--low-latency, and each is an open file. For more viewers, run the same command on several machines
+with --share, --at and --json, and add the results up with weir bench report.
 
 Exit codes: 0 all played without a fault, 1 not so, 2 wrong command line.
 
 Examples:
   weir bench viewers --count 2000 --for 2m http://edge1:8090/live/news/index.m3u8
-  weir bench viewers --low-latency https://edge1/t/$TOKEN/live/news/index.m3u8 https://edge2/t/$TOKEN/live/news/index.m3u8`
+  weir bench viewers --low-latency https://edge1/t/$TOKEN/live/news/index.m3u8 https://edge2/t/$TOKEN/live/news/index.m3u8
+  weir bench viewers --steps "200, 5k in 1m" --lines 30%:4M,10%:800k --key k1.pem --html run.html https://edge{1,2}/live/{news,sport}/index.m3u8`
 }
 
 // Run implements the command.
 func (c *benchViewersCmd) Run(ctx context.Context, e env) error {
-	edges, path, err := c.edges()
+	o, err := c.options()
 	if err != nil {
 		return usageError{err}
 	}
-	a := &audience{cmd: c, edges: edges, path: path, gaveUp: map[string]int{}}
-	screen, _ := terminal(e.err)
-	said := progress{w: e.err, screen: screen}
-	rep := a.watch(ctx, said.say)
-	said.clear()
-	if c.JSON {
-		err = json.NewEncoder(e.out).Encode(rep)
-	} else {
-		_, err = fmt.Fprint(e.out, rep)
+	page, err := c.createPage()
+	if err != nil {
+		return err
 	}
-	if err == nil && !rep.good() {
-		return errFound
+	if !c.At.IsZero() {
+		fmt.Fprintf(e.err, "starting in %s\n", time.Until(c.At).Round(time.Second))
+		backoff.Sleep(ctx, time.Until(c.At))
 	}
-	return err
+	said := progress{w: e.err}
+	o.Show = func(r *swarm.Result) { said.say(r.Status()) }
+	live := liveScreen{w: e.err}
+	if screen, _ := terminal(e.err); screen && os.Getenv("TERM") != "dumb" {
+		o.Show = func(r *swarm.Result) { live.draw(r.Screen()) }
+	}
+	if os.Getenv("GOGC") == "" {
+		defer debug.SetGCPercent(debug.SetGCPercent(300)) // each collection scans the stacks of all viewers
+	}
+	result := swarm.Run(ctx, o)
+	live.draw("")
+	result.Judge()
+	return c.write(e, result, page)
 }
 
-// edges returns what each viewer makes connections by, and the path that all ask for.
-func (c *benchViewersCmd) edges() (edges []upstream.Options, path string, err error) {
-	switch {
-	case c.Count < 1 || c.Count > 100_000:
-		return nil, "", fmt.Errorf("--count: %d is not 1 to 100000", c.Count)
-	case c.For <= 0 || c.Ramp < 0:
-		return nil, "", errors.New("--for must be more than 0, and --ramp not less")
+// A liveScreen is the last lines of a terminal, which it draws again and again.
+type liveScreen struct {
+	w     io.Writer
+	lines int // that are there
+}
+
+func (s *liveScreen) draw(text string) {
+	out := ""
+	if s.lines > 0 {
+		out = fmt.Sprintf("\r\x1b[%dA\x1b[J", s.lines)
+	}
+	if text != "" {
+		out += "\x1b[?7l" + text + "\x1b[?7h" // a narrow terminal cuts long lines, so that their number holds
+	}
+	s.lines = strings.Count(text, "\n")
+	_, _ = io.WriteString(s.w, out) // the report follows on standard output
+}
+
+// options checks the command line.
+func (c *benchViewersCmd) options() (o swarm.Options, err error) {
+	o.Player = bench.ViewerOptions{CMCD: !c.NoCMCD, Low: bench.Low{On: c.LowLatency}, Adaptive: c.Adaptive || c.Lines != "", Audio: true}
+	if o.Plan, err = c.plan(); err != nil {
+		return o, err
+	}
+	if o.Share, err = swarm.ParseShare(c.Share); err != nil {
+		return o, fmt.Errorf("--share: %w", err)
+	}
+	if c.Lines != "" {
+		if o.Lines, err = swarm.ParseLines(c.Lines); err != nil {
+			return o, fmt.Errorf("--lines: %w", err)
+		}
+	}
+	if !c.At.IsZero() && time.Until(c.At) < 0 {
+		return o, fmt.Errorf("--at: %s has passed: it is %s here", c.At.Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
+	}
+	if o.URLs, err = c.urls(); err != nil {
+		return o, err
 	}
 	each := 1 // connections
 	if c.LowLatency {
 		each = 6 // two playlists that are held, and parts of two renditions
 	}
+	here := (o.Plan.Peak() + o.Share.Of - 1) / o.Share.Of
+	if here > 100_000 {
+		return o, fmt.Errorf("%d viewers are more than the 100000 of one machine: use several, with --share", here)
+	}
 	var files unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err == nil && uint64(files.Cur) < uint64(each*c.Count)+100 {
-		return nil, "", fmt.Errorf("--count: %d viewers need up to %d open files, and %d are allowed: raise the limit (ulimit -n), or run several of this command",
-			c.Count, each*c.Count+100, files.Cur)
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err == nil && uint64(files.Cur) < uint64(each*here)+100 {
+		return o, fmt.Errorf("%d viewers need up to %d open files, and %d are allowed: raise the limit (ulimit -n), or run several of this command, with --share",
+			here, each*here+100, files.Cur)
 	}
-	var trust *tls.Config
-	if c.CA != "" {
-		text, err := os.ReadFile(c.CA)
-		if err != nil {
-			return nil, "", fmt.Errorf("--ca: %w", err)
-		}
-		pem, err := textfile.PEM(text)
-		if err != nil {
-			return nil, "", fmt.Errorf("--ca: %s: %w", c.CA, err)
-		}
-		roots, err := x509.SystemCertPool()
-		if err != nil {
-			roots = x509.NewCertPool()
-		}
-		if !roots.AppendCertsFromPEM(pem) {
-			return nil, "", fmt.Errorf("--ca: %s holds no certificate in PEM", c.CA)
-		}
-		trust = &tls.Config{RootCAs: roots}
+	if o.Token, err = c.tokens(o, max(0, time.Until(c.At))+o.Plan.Length()); err != nil {
+		return o, err
 	}
+	o.TLS, err = c.trust()
+	return o, err
+}
+
+func (c *benchViewersCmd) plan() (p swarm.Plan, err error) {
+	ramp, flag := swarm.Step{Viewers: 100, Over: 5 * time.Second}, "--count"
+	if c.Count != nil {
+		ramp.Viewers = *c.Count
+	}
+	if c.Ramp != nil {
+		ramp.Over = *c.Ramp
+	}
+	p = swarm.Plan{Steps: []swarm.Step{ramp}, Random: c.Random, Stay: c.Stay}
+	switch {
+	case c.For <= 0 || ramp.Over < 0:
+		return p, errors.New("--for must be more than 0, and --ramp not less")
+	case c.Stay != 0 && c.Stay < swarm.MinStay:
+		return p, fmt.Errorf("--stay: %s is less than %s, which a viewer needs to start and play", c.Stay, swarm.MinStay)
+	case c.Steps != "" && (c.Count != nil || c.Ramp != nil):
+		return p, errors.New("--steps takes the place of --count and --ramp: leave those out")
+	case c.Steps != "":
+		flag = "--steps"
+		if p.Steps, err = swarm.ParseSteps(c.Steps); err != nil {
+			return p, fmt.Errorf("--steps: %w", err)
+		}
+	}
+	if last := p.Steps[len(p.Steps)-1].Viewers; last > 0 {
+		p.Steps = append(p.Steps, swarm.Step{Viewers: last, Over: c.For})
+	}
+	if err := p.Check(); err != nil {
+		return p, fmt.Errorf("%s and --for: %w", flag, err)
+	}
+	return p, nil
+}
+
+func (c *benchViewersCmd) urls() (all []*url.URL, err error) {
 	for i, text := range c.URL {
 		u, err := url.Parse(text)
 		if err != nil { // which quotes it, with what may be secret
-			return nil, "", fmt.Errorf("URL %d cannot be read: want http://HOST:PORT/live/CHANNEL/index.m3u8, or https", i+1)
+			return nil, fmt.Errorf("URL %d cannot be read: want http://HOST:PORT/live/CHANNEL/index.m3u8, or https", i+1)
 		}
 		if u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || len(u.Path) < 2 {
-			return nil, "", fmt.Errorf("%s: want http://HOST:PORT/live/CHANNEL/index.m3u8, or https", web.MaskPath(u.Redacted()))
+			return nil, fmt.Errorf("%s: want http://HOST:PORT/live/CHANNEL/index.m3u8, or https", web.MaskPath(u.Redacted()))
 		}
 		if u.User != nil {
-			return nil, "", fmt.Errorf("%s: players send no user and password: name the URL without them", web.MaskPath(u.Redacted()))
+			return nil, fmt.Errorf("%s: players send no user and password: name the URL without them", web.MaskPath(u.Redacted()))
 		}
-		if path == "" {
-			path = u.RequestURI()
-		} else if path != u.RequestURI() {
-			return nil, "", fmt.Errorf("%s: its path is not that of %s: name the same channel at each edge", web.MaskPath(text), web.MaskPath(c.URL[0]))
-		}
-		edges = append(edges, upstream.Options{Base: &url.URL{Scheme: u.Scheme, Host: u.Host}, TLS: trust, MaxConns: each, MaxHeld: each, WaitTimeout: 10 * time.Second})
+		all = append(all, u)
 	}
-	return edges, path, nil
+	return all, nil
 }
 
-// An audience is viewers while they watch.
-type audience struct {
-	cmd   *benchViewersCmd
-	edges []upstream.Options
-	path  string
-	stats bench.Stats
-
-	mu     sync.Mutex
-	gaveUp map[string]int // guarded by mu; viewers, by why
-}
-
-// watch has them all begin, watch and end.
-func (a *audience) watch(ctx context.Context, say func(string)) *audienceReport {
-	begin := time.Now()
-	ctx, stop := context.WithTimeout(ctx, a.cmd.Ramp+a.cmd.For)
-	defer stop()
-	var viewers sync.WaitGroup
-	over := make(chan struct{})
-	go func() {
-		defer close(over)
-		for i := range a.cmd.Count {
-			backoff.Sleep(ctx, time.Until(begin.Add(a.cmd.Ramp*time.Duration(i)/time.Duration(a.cmd.Count))))
-			viewers.Go(func() { a.play(ctx, i) })
-		}
-		viewers.Wait()
-	}()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for last := int64(0); ; {
-		select {
-		case <-tick.C:
-			r := a.stats.Report()
-			say(fmt.Sprintf("%s: %d of %d play, %.0f Mbit/s, %d stalls, %d failed requests",
-				time.Since(begin).Round(time.Second), r.Playing, a.cmd.Count, float64(r.Bytes-last)*8/1e6, r.Stalls, sum(r.Failures)))
-			last = r.Bytes
-		case <-over:
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			return &audienceReport{Report: a.stats.Report(), Viewers: a.cmd.Count, Took: time.Since(begin), GaveUp: a.gaveUp}
-		}
+// trust returns the TLS config of --ca; nil: the system's.
+func (c *benchViewersCmd) trust() (*tls.Config, error) {
+	if c.CA == "" {
+		return nil, nil
 	}
-}
-
-// play is one viewer.
-func (a *audience) play(ctx context.Context, nth int) {
-	var edges []web.Handler
-	for i := range a.edges {
-		c, err := upstream.New(a.edges[(nth+i)%len(a.edges)])
-		if err != nil {
-			a.note(err)
-			return
-		}
-		defer c.Close()
-		edges = append(edges, c)
-	}
-	v, err := bench.NewViewer(bench.ViewerOptions{Edges: edges, Path: a.path, Rung: nth / len(a.edges) % 3, Stats: &a.stats,
-		CMCD: !a.cmd.NoCMCD, Low: bench.Low{On: a.cmd.LowLatency}})
-	if err == nil {
-		err = v.Play(ctx)
-	}
+	text, err := os.ReadFile(c.CA)
 	if err != nil {
-		a.note(err)
+		return nil, fmt.Errorf("--ca: %w", err)
 	}
-}
-
-// maxReasons bounds how many reasons to give up are distinguished.
-const maxReasons = 20
-
-func (a *audience) note(err error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	why := web.MaskPath(err.Error())
-	if _, known := a.gaveUp[why]; !known && len(a.gaveUp) >= maxReasons {
-		why = "other reasons"
+	pem, err := textfile.PEM(text)
+	if err != nil {
+		return nil, fmt.Errorf("--ca: %s: %w", c.CA, err)
 	}
-	a.gaveUp[why]++
-}
-
-func sum(m map[string]int64) (n int64) {
-	for _, v := range m {
-		n += v
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
 	}
-	return n
-}
-
-// An audienceReport is what came of it.
-type audienceReport struct {
-	bench.Report
-	Viewers int
-	Took    time.Duration
-	GaveUp  map[string]int
-}
-
-// good reports whether nobody would complain.
-func (r *audienceReport) good() bool {
-	return r.Started == int64(r.Viewers) && r.Stalls == 0 && len(r.Failures)+len(r.Broken)+len(r.GaveUp) == 0
-}
-
-// String returns the report as people read it.
-func (r *audienceReport) String() string {
-	var b strings.Builder
-	row := func(name, format string, args ...any) {
-		fmt.Fprintf(&b, "%-14s "+format+"\n", append([]any{name}, args...)...)
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("--ca: %s holds no certificate in PEM", c.CA)
 	}
-	ms := func(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
-	row("viewers", "%d, of whom %d have played", r.Viewers, r.Started)
-	row("began after", "p50 %s, p99 %s, the last %s (from the first request to the first segment)", ms(r.Startup[0]), ms(r.Startup[1]), ms(r.Startup[2]))
-	row("stalls", "%d, the longest %s; the longest wait for anything %s", r.Stalls, ms(r.Stood), ms(r.Waited))
-	row("requests", "%d (%.0f/s), %.0f Mbit/s, %d moves to another edge", r.Requests, float64(r.Requests)/r.Took.Seconds(), float64(r.Bytes)*8/1e6/r.Took.Seconds(), r.Moves)
-	for _, what := range []struct {
-		name string
-		all  map[string]int64
-	}{{"failed", r.Failures}, {"against HLS", r.Broken}} {
-		for _, k := range slices.Sorted(maps.Keys(what.all)) {
-			row(what.name, "%d × %s", what.all[k], k)
-		}
-	}
-	for _, why := range slices.Sorted(maps.Keys(r.GaveUp)) {
-		row("gave up", "%d: %s", r.GaveUp[why], why)
-	}
-	return b.String()
+	return &tls.Config{RootCAs: roots}, nil
 }

@@ -121,7 +121,7 @@ func TestHelpAndMistakes(t *testing.T) {
 		"bad-bench-part":      {"bench", "players", "--part-size", "25"},
 		"help-bench-viewers":  {"bench", "viewers", "--help"},
 		"bad-bench-user":      {"bench", "viewers", "http://ann:secret@a:8090/live/x/index.m3u8"},
-		"bad-bench-viewers":   {"bench", "viewers", "http://a:8090/live/x/index.m3u8", "http://b:8090/live/y/index.m3u8"},
+		"bad-bench-viewers":   {"bench", "viewers", "--steps", "20,000 in 1m", "http://a:8090/live/x/index.m3u8"},
 		"bad-kind":            {"check", "testdata/either.yaml"},
 		"bad-typo":            {"check", "testdata/typo.yaml"},
 		"bad-other-kind":      {"origin", "--config", "testdata/right.yaml"},

@@ -37,6 +37,7 @@ func tables() []table {
 		{"ladders", "Channels with `ladder: 720p` of the same source", []int{1}, ladders},
 		{"tree", "Edges of one cluster, each with two viewers of one channel", []int{64}, tree},
 		{"cluster", "Edges that start together", []int{40, 200}, cluster},
+		{"arrivals", "Players with a token each, who arrive at one edge within 10 s and watch for 30 s more", []int{10_000}, arrivals},
 		{"mediamtx", besideTitle(), []int{20}, besideMediaMTX},
 	}
 }

@@ -1,0 +1,62 @@
+package swarm
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// A Line is a speed that a part of the viewers has.
+type Line struct {
+	Percent float64
+	Speed   int64 // bit/s
+}
+
+// ParseLines reads a mix such as "30%:4M, 10%:800k", or one speed for all viewers.
+func ParseLines(text string) (lines []Line, err error) {
+	total := 0.0
+	for item := range strings.SplitSeq(text, ",") {
+		percent, speed, ok := strings.Cut(strings.ToLower(strings.ReplaceAll(item, " ", "")), ":")
+		if !ok {
+			percent, speed = "100", percent
+		}
+		for _, unit := range []string{"bit/s", "bit", "bps"} {
+			speed = strings.TrimSuffix(speed, unit)
+		}
+		var l Line
+		l.Speed, ok = quantity(speed)
+		l.Percent, err = strconv.ParseFloat(strings.TrimSuffix(percent, "%"), 64)
+		if !ok || err != nil || !(l.Percent > 0) || l.Speed < 10_000 {
+			return nil, fmt.Errorf("%q is not a line: write 30%%:4M for 30 %% of the viewers at 4 Mbit/s, and 10k at least", strings.TrimSpace(item))
+		}
+		if total += l.Percent; total > 100.001 {
+			return nil, fmt.Errorf("the shares add up to %g %%, which is more than all viewers", total)
+		}
+		lines = append(lines, l)
+	}
+	return lines, nil
+}
+
+// speedOf returns the speed of the line of seat n; 0: no limit. Multiples of the golden ratio give each run of seats
+// nearly the exact mix.
+func speedOf(lines []Line, n int) int64 {
+	_, at := math.Modf(float64(n) * math.Phi)
+	for _, l := range lines {
+		if at -= l.Percent / 100; at < 0 {
+			return l.Speed
+		}
+	}
+	return 0
+}
+
+// rate returns a bit rate as people read it.
+func rate(bits float64) string {
+	switch {
+	case bits >= 999.5e6:
+		return fmt.Sprintf("%.2f Gbit/s", bits/1e9)
+	case bits >= 999.5e3:
+		return fmt.Sprintf("%.3g Mbit/s", bits/1e6)
+	}
+	return fmt.Sprintf("%.0f kbit/s", bits/1e3)
+}
