@@ -201,6 +201,9 @@ profile: build ## cmd/weir/hits.pprof anew: the profile of cache hits by which m
 bench-growth: build ## what weir costs for ten and a hundred times as many channels, viewers, hours, keys (ARGS="-weir old=FILE,new=bin/weir -tables dvr")
 	@go run ./bench/load/growth $(ARGS)
 
+bench-arrivals: build ## 10,000 players with tokens arrive at one edge within 10 s: start-up p99 must stay under 2 s, without a stall
+	@go run ./bench/load/growth -tables arrivals $(ARGS)
+
 bench: ## Go benchmarks with allocations (PKG=./edge BENCH=Hit)
 	@go test -run '^$$' -bench '$(or $(BENCH),.)' -benchmem $(or $(PKG),$(PKGS))
 
