@@ -214,7 +214,7 @@ peer:
 # What this node offers the others that have the same database. See docs/fleet.md.
 fleet:
   # Its name in the fleet, which must be unique. The default is the machine's name with
-  # the port of listen.
+  # the port of fleet.listen, as in origin1-8083.
   #name: origin1
   # Where the other nodes connect; not opened without a database. Uploads, viewers'
   # requests and API calls for a channel that is here cross this port, encrypted. It

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"weir/cmd/weir/config"
@@ -28,6 +30,8 @@ type lineup struct {
 	added  *added.Channels
 	origin *origin.Origin // that publishes the channels; nil: they are pushed to other machines
 	fleet  *fleet.Fleet   // says which channels are this node's; nil: all are
+
+	definitions sync.Map // a *definition by name, or each change of one channel would parse them all
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.
@@ -85,7 +89,23 @@ func (l *lineup) definition(name string) (config.Channel, error) {
 	if l.isScheduled(name) {
 		return config.Channel{}, errScheduled(name)
 	}
-	return readDefinition(l.added.Definition(name), l.settings(name))
+	cfg, text := l.config(), l.added.Definition(name)
+	known, _ := l.definitions.Load(name)
+	d, ok := known.(*definition)
+	if !ok || d.config != cfg || !bytes.Equal(d.text, text) {
+		d = &definition{config: cfg, text: text}
+		d.channel, d.err = readDefinition(text, l.settings(name))
+		l.definitions.Store(name, d)
+	}
+	return d.channel, d.err
+}
+
+// A definition is what was made of an added channel's text under a config.
+type definition struct {
+	config  *config.Origin
+	text    json.RawMessage
+	channel config.Channel
+	err     error
 }
 
 // unusable returns why added channels cannot be encoded here, as those that a later release on the other origin has
@@ -203,6 +223,7 @@ func (l *lineup) forget(name string) error {
 	if l.added.Definition(name) == nil && !l.added.IsStopped(name) && !l.exists(name) {
 		return nil // a mistyped name leaves no trace
 	}
+	l.definitions.Delete(name)
 	return l.added.Remove(name)
 }
 

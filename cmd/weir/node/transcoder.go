@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -36,15 +37,23 @@ type transcoder struct {
 
 	takeThere fleet.Taker // nil: the node is in no fleet
 
-	mu         sync.Mutex        // guards overridden, unusable and ended, and setting channels
-	unusable   map[string]string // the added channels that were logged as unusable, and why
-	overridden []string          // the channels that were logged as overridden by the config file
-	ended      []string          // the channels that were ended at the origin when the encoder was last set
+	mu         sync.Mutex          // guards the next four, and setting channels
+	unusable   map[string]string   // the added channels that were logged as unusable, and why
+	overridden []string            // the channels that were logged as overridden by the config file
+	ended      []string            // the channels that were ended at the origin when the encoder was last set
+	encodings  map[string]encoding // what it was given then
 
 	encoder atomic.Pointer[encoder.Encoder]
 	opened  chan struct{}          // closed when the encoder has its channels
 	failure atomic.Pointer[string] // why there is none
 	wake    chan struct{}          // the config has changed
+}
+
+// An encoding is a channel as the encoder has it, and what that was made of.
+type encoding struct {
+	encoder.Channel
+	config *config.Origin
+	from   config.Channel
 }
 
 // newTranscoder returns one that pushes channels to these ingest handlers.
@@ -165,14 +174,20 @@ func (t *transcoder) set(e *encoder.Encoder) error {
 	t.logUnusable()
 	t.ended = t.endedChannels(e)
 	var list []encoder.Channel
+	cfg, next := t.lineup.config(), map[string]encoding{}
 	for name, c := range t.lineup.channels() {
-		x, err := EncoderChannel(t.lineup.config(), name, &c)
-		if err != nil {
-			t.log.Error("channel cannot be encoded", "channel", name, "error", err)
-			continue
+		x := t.encodings[name]
+		if x.config != cfg || !reflect.DeepEqual(x.from, c) { // parsing inputs is slow
+			var err error
+			if x.Channel, err = EncoderChannel(cfg, name, &c); err != nil {
+				t.log.Error("channel cannot be encoded", "channel", name, "error", err)
+				continue
+			}
+			x.config, x.from = cfg, c
 		}
-		list = append(list, x)
+		list, next[name] = append(list, x.Channel), x
 	}
+	t.encodings = next
 	return e.Set(list)
 }
 
