@@ -57,7 +57,10 @@ func (m Moves) Checkpoint(name string) []byte {
 	x := checkpoint.Checkpoint{
 		Floor: c.pub.Floor(s.Tenure, time.Now()), Stores: s.Tenure.Stores, Preambles: s.Preambles,
 		Target: s.Target, Part: s.Part, TargetChosen: s.TargetChosen, TargetConfigured: s.TargetConfigured,
-		Ended: c.in.State() == StateEnded, StateAt: s.StateAt, Pinned: c.switcher.Air.Pinned,
+		Ended: c.in.State() == StateEnded, StateAt: s.StateAt,
+	}
+	if c.switcher != nil { // a channel from before the fleet may have none
+		x.Pinned = c.switcher.Air.Pinned
 	}
 	for _, d := range c.pub.Status().Ranges.State().List {
 		if !d.Pushed { // the encoder pushes its own again
@@ -70,7 +73,8 @@ func (m Moves) Checkpoint(name string) []byte {
 
 // Continue places a channel on this origin, or on both origins of a pair. What is pushed next begins a new window
 // after one discontinuity, above all numbers that earlier generations may have used until then. The playlists are 503
-// until then. The channel stays until [Moves.Yield] or [Origin.Remove].
+// until then. The channel stays until [Moves.Yield] or [Origin.Remove]. One that the origin had before it joined a fleet
+// goes on without a break as generation 1.
 //
 // from is the newest [Moves.Checkpoint] of any origin. It may be old or nil: the numbers then skip further. Calls for
 // the present generation change nothing, also after a restart. Generations should count the moves, from 1 on.
@@ -87,6 +91,7 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 	if x == nil {
 		x = &checkpoint.Checkpoint{Floor: packager.ClockFloor(time.Now())}
 	}
+	ranAlone := generation == 1 && reg.channel(name) != nil
 	c, err := reg.create(ingest.Target{Channel: name, Publisher: byFleet, Encoder: true})
 	if err != nil {
 		return err
@@ -103,6 +108,9 @@ func (m Moves) Continue(name string, generation uint64, from []byte) error {
 	switch {
 	case c.pub.Status().Closed || c.in.State() == StateRemoved:
 		return refusalIn(StateRemoved, name)
+	case was == nil && ranAlone: // no other origin has published it
+		c.in.SetTenure(recording.Tenure{Generation: generation, Stores: x.Stores})
+		x.Preambles = nil
 	case was == nil || generation > was.Generation || was.Yielded && (generation < was.Generation || c.role.Leads()):
 		bad = errors.Join(bad, c.beginTenure(generation, x, now))
 	case generation < was.Generation:

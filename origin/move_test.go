@@ -108,6 +108,24 @@ func TestADrainedChannelGoesOnWithTheNextNumbers(t *testing.T) {
 	})
 }
 
+func TestAChannelFromBeforeTheFleetGoesOnAndCanMove(t *testing.T) {
+	twoOrigins(t, func(b, a *rig) { // the second has no channel yet
+		b.drained()
+		a.deliver("a", 3)
+		a.place(1, nil)
+		a.is("the window", a.shown("v"), "a0 a1 a2")
+		was := a.media("v")
+		if a.o.Moves().Checkpoint("c") == nil {
+			t.Error("the channel has no checkpoint")
+		}
+		b.place(2, a.drained())
+		b.deliver("b", 1)
+		if is := b.media("v"); is.MediaSequence != was.Next() {
+			t.Errorf("%d follows %d", is.MediaSequence, was.Next())
+		}
+	})
+}
+
 func TestAChannelStartsWithoutAGoodCheckpoint(t *testing.T) {
 	for name, spoil := range map[string]func([]byte) []byte{
 		"none": func([]byte) []byte { return nil },
