@@ -61,6 +61,7 @@ type Want struct {
 	Pair   bool     `json:"pair,omitempty"`   // a pair of origins has to publish it
 	Local  bool     `json:"local,omitempty"`  // its origin has to encode it
 	Pushed bool     `json:"pushed,omitempty"` // it has no definition: a publisher started it
+	By     string   `json:"by,omitempty"`     // the publisher that did, if its channels are limited
 	Digest string   `json:"digest,omitempty"` // of its definition in a config file
 }
 
@@ -68,6 +69,7 @@ type Want struct {
 type Options struct {
 	Name    string        // of this node
 	Address string        // where other nodes reach its [Fleet.Handler]
+	Machine string        // tells this node from another that has a copy of its config
 	ID      func() string // of the fleet
 	Records records.Store
 	Leases  records.Leases
@@ -102,7 +104,8 @@ type Fleet struct {
 	turn  gate // held while the node catches up or writes placements; guards what follows
 	feeds []*records.Feed
 	known facts
-	dirty bool // known differs from the view
+	lost  map[string]stored[records.Record] // the changes that lost a conflict
+	dirty bool                              // known differs from the view
 	self  Node
 }
 
@@ -133,10 +136,12 @@ func New(o Options) *Fleet {
 	o.Log, o.Lease = cmp.Or(o.Log, slog.New(slog.DiscardHandler)), cmp.Or(o.Lease, 4*time.Second)
 	f := &Fleet{o: o, metrics: newMetrics(o.Registerer), services: map[Service]web.Handler{}, wake: make(chan struct{}, 1),
 		turn: newGate(), beating: newGate()}
+	f.Offer(placements, web.HandlerFunc(f.tell))
 	if o.Origin != nil {
 		f.host = newHost(&f.o)
 	}
 	f.known = facts{pulse: &pulse{}, nodes: follow[Node](f, kindNode), drained: follow[bool](f, kindDrained), placed: follow[Placement](f, kindPlacement)}
+	f.lost = follow[records.Record](f, records.ConflictKind)
 	f.stale.Store(true)
 	f.pulse.Store(f.known.pulse)
 	f.view.Store(f.newView(nil))
@@ -174,6 +179,7 @@ func (f *Fleet) Started() bool { return f.view.Load().started }
 // Run keeps the node in its fleet until ctx is done.
 func (f *Fleet) Run(ctx context.Context) error {
 	var running sync.WaitGroup
+	defer f.release(ctx)
 	defer running.Wait()
 	f.beat(ctx) // a node whose name is taken starts no channels
 	running.Go(func() { f.keepBeating(ctx) })
@@ -215,6 +221,9 @@ func (f *Fleet) step(ctx context.Context) error {
 	if err := f.write(ctx, v.plan.moves); err != nil {
 		return err
 	}
+	if err := f.settle(ctx); err != nil {
+		return err
+	}
 	for name := range f.known.nodes {
 		if f.known.pulse.states[name] == gone {
 			return f.removeNode(ctx, name)
@@ -226,7 +235,8 @@ func (f *Fleet) step(ctx context.Context) error {
 // catchUp reads the node's copy of the records, and has the origin and the encoder follow it. It does not wait for the
 // database, unless a channel has moved here.
 func (f *Fleet) catchUp(ctx context.Context) error {
-	if f.pulse.Load().isZero() {
+	p := f.pulse.Load() // before the records, so that they are at least as new
+	if p.isZero() {
 		return unavailable(errStarting)
 	}
 	for _, feed := range f.feeds {
@@ -238,8 +248,7 @@ func (f *Fleet) catchUp(ctx context.Context) error {
 		f.self, f.known.added, f.dirty = f.o.Self(), f.o.Added(), true
 		f.self.Address, f.self.Origin = f.o.Address, f.o.Origin != nil
 	}
-	p := f.pulse.Load()
-	f.dirty = f.dirty || p.takenBy != f.known.pulse.takenBy || p.steady != f.known.pulse.steady || p.holds() != f.known.pulse.holds() || !maps.Equal(p.states, f.known.pulse.states)
+	f.dirty = f.dirty || p.differs(f.known.pulse)
 	if f.known.pulse = p; f.dirty {
 		f.dirty = false
 		f.enact(ctx, f.newView(f.view.Load()))
@@ -254,7 +263,11 @@ func (f *Fleet) announce(ctx context.Context) error {
 	if known && bytes.Equal(encode(old.value), encode(f.self)) {
 		return nil
 	}
-	if err := f.put(ctx, kindNode, f.o.Name, f.self); err != nil || known || f.o.Origin == nil {
+	if known || f.o.Origin == nil {
+		return f.put(ctx, kindNode, f.o.Name, f.self)
+	}
+	removed, err := f.o.Records.Get(ctx, kindNode, f.o.Name)
+	if err != nil {
 		return err
 	}
 	here, had := placeOf(f.o.Name, &f.self), map[string]Placement{}
@@ -263,7 +276,28 @@ func (f *Fleet) announce(ctx context.Context) error {
 			had[name] = Placement{Origin: here, Encoder: here, Want: Want{Pushed: true}}
 		}
 	}
-	return f.write(ctx, had)
+	return f.write(ctx, had, records.Change{Kind: kindNode, Key: f.o.Name, Value: encode(f.self), Replaces: removed.Version})
+}
+
+// settle ends the conflicts between the fleet's own records, which a restored or adopted database leaves. Edges may have
+// seen the placement that lost, so the one in force gets a higher generation.
+func (f *Fleet) settle(ctx context.Context) error {
+	for id, c := range f.lost {
+		if c.value.Kind != kindPlacement && c.value.Kind != kindNode {
+			continue
+		}
+		changes := []records.Change{{Kind: records.ConflictKind, Key: id, Replaces: c.version}}
+		var lost Placement
+		if s := f.known.placed[c.value.Key]; c.value.Kind == kindPlacement && json.Unmarshal(c.value.Value, &lost) == nil &&
+			(lost.Generation > s.value.Generation || lost.Generation == s.value.Generation && lost.Origin != s.value.Origin) {
+			s.value.Generation, s.value.Former = lost.Generation+1, lost.Origin
+			changes = append(changes, records.Change{Kind: kindPlacement, Key: c.value.Key, Value: encode(s.value), Replaces: s.version})
+		}
+		if err := f.write(ctx, nil, changes...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // put replaces a record whatever it says, or removes it if value is nil, and catches up.
@@ -276,18 +310,14 @@ func (f *Fleet) put(ctx context.Context, kind, key string, value any) error {
 	if value != nil {
 		c.Value = encode(value)
 	}
-	if err := f.o.Records.Write(ctx, c); err != nil {
-		return err
-	}
-	return f.catchUp(ctx)
+	return f.write(ctx, nil, c)
 }
 
-// write stores placements, with a new generation where the origin changes, and catches up.
-func (f *Fleet) write(ctx context.Context, moves map[string]Placement) error {
-	if len(moves) == 0 {
+// write stores placements, with a new generation where the origin changes, together with other changes, and catches up.
+func (f *Fleet) write(ctx context.Context, moves map[string]Placement, changes ...records.Change) error {
+	if len(moves)+len(changes) == 0 {
 		return nil
 	}
-	var changes []records.Change
 	for _, name := range slices.Sorted(maps.Keys(moves)) {
 		p, old := moves[name], f.known.placed[name]
 		if p.Generation, p.Former = old.value.Generation, old.value.Former; p.Origin != old.value.Origin && p.Origin != "" {

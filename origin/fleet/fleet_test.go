@@ -15,11 +15,14 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/records"
 	"weir/internal/records/recordstest"
 	"weir/internal/synctest"
 	"weir/internal/web"
+	"weir/origin"
 	"weir/origin/fleet"
+	"weir/origin/internal/ingest"
 )
 
 // A world is a fleet under a fake clock, whose origins only note what they are to do.
@@ -52,6 +55,8 @@ type node struct {
 	w       *world
 	name    string
 	cut     atomic.Bool // from the database
+	frozen  atomic.Bool // it responds to no other node
+	slow    atomic.Bool // it responds to viewers after 2 s
 	kill    func()
 	viewers web.Handler
 	take    fleet.Taker
@@ -59,6 +64,7 @@ type node struct {
 	onAir     map[string]uint64 // generations
 	inherited map[string]string // checkpoints
 	idle      bool
+	removed   string // a channel
 	received  string // of publishers' streams
 }
 
@@ -74,10 +80,19 @@ func (n *node) Write(ctx context.Context, changes ...records.Change) error {
 }
 
 func (n *node) Changes(ctx context.Context, kind string, after uint64) ([]records.Record, error) {
-	for n.cut.Load() && n.Started() && ctx.Err() == nil { // its copy stays as it is
-		time.Sleep(100 * time.Millisecond)
+	if n.cut.Load() && n.Started() { // its copy stays as it is
+		return nil, nil
 	}
 	return n.Store.Changes(ctx, kind, after)
+}
+
+func (n *node) Changed(kind string) <-chan struct{} {
+	if !n.cut.Load() {
+		return n.Store.Changed(kind)
+	}
+	soon := make(chan struct{})
+	time.AfterFunc(100*time.Millisecond, func() { close(soon) })
+	return soon
 }
 
 func (n *node) Hold(ctx context.Context, l records.Lease) (string, error) {
@@ -95,12 +110,18 @@ func (n *node) Drop(context.Context, string, string, string) error { return erro
 
 func (n *node) Continue(channel string, generation uint64, checkpoint []byte) error {
 	defer n.w.lock()()
+	if channel == n.removed {
+		return origin.ErrRemoved
+	}
 	n.onAir[channel], n.inherited[channel] = generation, string(checkpoint)
 	return nil
 }
 
 func (n *node) Checkpoint(channel string) []byte {
 	defer n.w.lock()()
+	if channel == n.removed {
+		return nil
+	}
 	return fmt.Appendf(nil, "%s, on air: %v", n.name, n.onAir[channel] != 0)
 }
 
@@ -131,13 +152,16 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 	for _, channel := range onDisk {
 		n.onAir[channel] = 1
 	}
-	o := fleet.Options{Name: name, Address: address, ID: func() string { return "id" }, Records: n, Leases: n, Dial: w.dial,
+	o := fleet.Options{Name: name, Address: name, Machine: address, ID: func() string { return "id" }, Records: n, Leases: n, Dial: w.dial,
 		Self: func() fleet.Node { return offer }, Added: func() map[string]fleet.Want { defer w.lock()(); return maps.Clone(w.added) }}
 	if name[0] != 'e' {
 		o.Origin, offer.Channels = n, 1000
 	}
 	n.Fleet = fleet.New(o)
-	n.viewers = n.Viewers(web.HandlerFunc(func(_ context.Context, req *web.Request) (*web.Response, error) {
+	n.viewers = n.Viewers(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if n.slow.Load() && !backoff.Sleep(ctx, 2*time.Second) {
+			return nil, context.Cause(ctx)
+		}
 		if _, of, ok := strings.Cut(req.Path, "/of-"); ok && of != name {
 			return nil, web.Errorf(http.StatusNotFound, "not here")
 		}
@@ -152,7 +176,7 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 			n.received += string(b)
 			unlock()
 		}
-	}, func(string) fleet.Want { return fleet.Want{Cost: 1} }, func(r, _ io.Reader) io.Reader { return r })
+	}, func(string) *fleet.Want { return &fleet.Want{Cost: 1} }, func(r, _ io.Reader) io.Reader { return r })
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = n.Run(ctx) })
@@ -179,8 +203,14 @@ func (w *world) dial(address string) web.Handler {
 		if unlock(); n == nil {
 			return nil, errors.New("connection refused")
 		}
+		if n.frozen.Load() {
+			backoff.Sleep(ctx, time.Minute)
+			return nil, errors.New("timeout")
+		}
 		resp, err := n.Handler().Serve(ctx, req)
-		if err != nil {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		} else if err != nil {
 			return web.ErrorResponse(err), nil
 		}
 		return resp, nil
@@ -309,6 +339,9 @@ func TestAnHourWithoutTheDatabaseMovesNothing(t *testing.T) {
 		if got := o1.get("/live/b/index.m3u8"); got != "o2" {
 			t.Errorf("b is served by %s", got)
 		}
+		if o2.Places()["o1"] != "o1" || o2.Placement("a").Problem != "" {
+			t.Errorf("the origin that has restarted knows of %v and %+v", o2.Places(), o2.Placement("a"))
+		}
 		for _, err := range []error{o1.Writable(), o1.Drain(w.Context(), "o2", true), o1.Place(w.Context(), "new", &fleet.Want{})} {
 			if web.StatusOf(err) != http.StatusServiceUnavailable || !strings.Contains(err.Error(), "database") {
 				t.Errorf("a change gives %v", err)
@@ -329,6 +362,7 @@ func TestAnOriginThatLostTheDatabaseYieldsWhenItIsBack(t *testing.T) {
 		o1, o2 := w.start("o1", usual), w.start("o2", usual)
 		w.add(small, "a", "b")
 		o1.cut.Store(true)
+		o2.frozen.Store(true) // for o1
 		settle()
 		if w.has("o1: a; o2: a b"); o1.Directory().Channels["a"].Generation >= o2.Directory().Channels["a"].Generation {
 			t.Error("the successor's generation is not higher")
@@ -397,7 +431,7 @@ func TestANodeWhoseNameIsTakenRunsNothing(t *testing.T) {
 		twin := w.start("o1@elsewhere", usual, "a")
 		settle()
 		w.has("o1: a; o1@elsewhere:")
-		twin.warns("the one at o1 has its name (fleet.name)")
+		twin.warns("the one on o1 has its name (fleet.name)")
 		if got := twin.get("/live/a/index.m3u8"); got != "o1" || twin.Directory().Self != "" {
 			t.Errorf("its viewers are served by %s, and it calls itself %q", got, twin.Directory().Self)
 		}
@@ -428,6 +462,123 @@ func TestViewersGetMediaFromTheFormerOriginToo(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+func TestAnOriginWithoutTheDatabaseHearsOfMoves(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, _ := w.start("o1", usual), w.start("o2", usual)
+		w.add(small, "a", "b")
+		o1.cut.Store(true)
+		time.Sleep(time.Second)
+		settle()
+		if w.has("o1:; o2: a b"); o1.get("/live/a/index.m3u8") != "o2" || o1.Encodes("a") {
+			t.Error("o1 does not leave a to o2")
+		}
+	})
+}
+
+func TestOriginsThatStopTogetherKeepTheirChannels(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, o2 := w.start("o1", usual), w.start("o2", usual)
+		w.add(small, "a", "b")
+		go o1.Leave(w.Context())
+		time.Sleep(50 * time.Millisecond)
+		o2.Leave(w.Context())
+		o1.kill()
+		o2.kill()
+		w.start("o1@new", usual).warns("") // their names are free at once
+		w.start("o2@new", usual)
+		w.has("o1@new: a; o2@new: b")
+	})
+}
+
+func TestARequestThatIsUnderWaySurvivesADrain(t *testing.T) {
+	for drained, path := range map[string]string{"e1": "/live/a/index.m3u8", "o1": "/live/a/of-o1"} {
+		inWorld(t, func(w *world) {
+			o1, o2 := w.start("o1", fleet.Node{}), w.start("o2", fleet.Node{})
+			w.start("e1", usual)
+			w.start("e2", usual)
+			w.add(small, "a")
+			o1.slow.Store(true)
+			time.AfterFunc(time.Second, func() { _ = o2.Drain(w.Context(), drained, true) })
+			if got, p := o2.get(path), o2.Placement("a"); got != "o1" || p.Origin == drained || p.Encoder == drained {
+				t.Errorf("%s is drained to %+v, and a viewer gets %s", drained, p, got)
+			}
+		})
+	}
+}
+
+func TestAViewerWaitsForAFrozenOriginOnlyUntilItsLeaseExpires(t *testing.T) {
+	for _, pair := range []string{"", "p"} {
+		inWorld(t, func(w *world) {
+			offer := fleet.Node{Capacity: 100, Pair: pair}
+			o1, _, o3 := w.start("o1", offer), w.start("o2", offer), w.start("o3", fleet.Node{})
+			w.add(small, "a")
+			o1.frozen.Store(true)
+			o1.cut.Store(true)
+			began := time.Now()
+			if got := o3.get("/live/a/index.m3u8"); got != "o2" || time.Since(began) > 5*time.Second {
+				t.Errorf("pair %q: a viewer gets %s after %v", pair, got, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestARemovedChannelDoesNotComeBackWithAMove(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1 := w.start("o1", usual)
+		w.add(small, "added")
+		if err := o1.Place(w.Context(), "pushed", &fleet.Want{}); err != nil {
+			t.Fatal(err)
+		}
+		o2 := w.start("o2", usual)
+		unlock := w.lock()
+		o1.removed = "pushed"
+		delete(w.added, "added")
+		unlock()
+		w.add(small)
+		o1.Leave(w.Context())
+		o1.kill()
+		settle()
+		if w.has("o2:"); len(o2.Channels()) != 0 {
+			t.Errorf("the fleet still has %v", o2.Channels())
+		}
+	})
+}
+
+// A node's copy has a placement that a restored database has lost, and the database has another by now.
+func TestAConflictOfPlacementsIsSettledByAHigherGeneration(t *testing.T) {
+	inWorld(t, func(w *world) {
+		o1, _ := w.start("o1", usual), w.start("o2", usual)
+		w.add(small, "a")
+		lost := records.Record{Kind: "placement", Key: "a", Value: []byte(`{"origin":"o2","encoder":"o2","generation":7}`), Version: 5, By: "x", Seen: map[string]int64{"x": 5}}
+		if err := w.db.Merge(w.Context(), false, lost); err != nil {
+			t.Fatal(err)
+		}
+		settle()
+		if left, err := records.Conflicts(w.Context(), w.db); err != nil || len(left) > 0 || o1.onAir["a"] != 8 {
+			t.Errorf("a has generation %d, and the conflicts are %v (%v)", o1.onAir["a"], left, err)
+		}
+	})
+}
+
+func TestAPublishersLimitOfChannelsHoldsForTheWholeFleet(t *testing.T) {
+	inWorld(t, func(w *world) {
+		doors := []*node{w.start("o1", usual), w.start("o2", usual)}
+		for i, channel := range []string{"a", "b", "c", "a"} {
+			h := doors[i%2].Publishers(doors[i%2].viewers, func(req *web.Request) error {
+				to := ingest.Target{Channel: channel, Publisher: "studio"}
+				to.Limits.Channels = 2
+				req.Admitted = to
+				return nil
+			}, func(string) *fleet.Want { return &fleet.Want{} })
+			_, err := h.Serve(w.Context(), &web.Request{Method: http.MethodPut, Path: "/ingest/" + channel + "/index.m3u8"})
+			if settle(); (err != nil) != (channel == "c") {
+				t.Errorf("channel %s: %v", channel, err)
+			}
+		}
+		w.has("o1: a; o2: b")
 	})
 }
 

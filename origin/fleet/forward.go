@@ -27,6 +27,7 @@ const (
 	encoders   Service = "encoders"   // uploads of weir's encoders
 	folders    Service = "folders"    // uploads from watched folders
 	streams    Service = "streams"    // MPEG-TS of RTMP and SRT publishers
+	placements Service = "placements" // for a node that does not reach the database
 	ping       Service = "ping"
 )
 
@@ -61,7 +62,7 @@ func (f *Fleet) Send(ctx context.Context, node string, s Service, req *web.Reque
 	if err == nil {
 		return resp, nil
 	}
-	if ctx.Err() == nil {
+	if b, ok := req.Body.(*watchedBody); ctx.Err() == nil && !(ok && b.failed.Load()) {
 		f.faults.Of("forward", node).Warn(f.o.Log, "a node of the fleet cannot be reached (fleet.listen, fleet.advertise)", "node", node, "error", err)
 	}
 	if errors.Is(context.Cause(ctx), errMoved) {
@@ -70,11 +71,10 @@ func (f *Fleet) Send(ctx context.Context, node string, s Service, req *web.Reque
 	return nil, unavailable(fmt.Errorf("node %s cannot be reached", node))
 }
 
-// sendTo has a node of a place serve a request about a channel, for as long as the channel stays there. Of a pair, the
-// second origin gets a request that the first has not begun to read.
+// sendTo has a node of a place serve a request about a channel. It stops waiting for a dead node once another has the
+// channel. Of a pair, the second origin gets a request that the first has not begun to read.
 func (f *Fleet) sendTo(ctx context.Context, v *view, place, channel string, s Service, req *web.Request) (resp *web.Response, err error) {
-	ctx, cancel := f.whilePlaced(ctx, v, channel)
-	defer cancel()
+	was := v.placed[channel].value
 	body := &watchedBody{Reader: req.Body}
 	if req.Body != nil {
 		req = new(*req)
@@ -82,7 +82,12 @@ func (f *Fleet) sendTo(ctx context.Context, v *view, place, channel string, s Se
 	}
 	err = unavailable(fmt.Errorf("%s has left the fleet", place))
 	for _, node := range v.nodesOf(place) {
-		if resp, err = f.Send(ctx, node, s, req); err == nil || body.begun.Load() {
+		ctx, cancel := f.until(ctx, v, func(v *view) bool {
+			is := v.placed[channel].value
+			return !v.alive(node) && (is.Origin != was.Origin || is.Encoder != was.Encoder || slices.ContainsFunc(v.nodesOf(place), v.alive))
+		})
+		resp, err = f.Send(ctx, node, s, req)
+		if cancel(); err == nil || body.begun.Load() {
 			return resp, err
 		}
 	}
@@ -91,13 +96,15 @@ func (f *Fleet) sendTo(ctx context.Context, v *view, place, channel string, s Se
 
 type watchedBody struct {
 	io.Reader
-	begun atomic.Bool
+	begun, failed atomic.Bool
 }
 
 // Read implements [io.Reader].
 func (b *watchedBody) Read(p []byte) (int, error) {
 	b.begun.Store(true)
-	return b.Reader.Read(p)
+	n, err := b.Reader.Read(p)
+	b.failed.Store(err != nil && err != io.EOF)
+	return n, err
 }
 
 // channelOf returns the channel in a path below a prefix, without the name of its encoder.
@@ -205,8 +212,8 @@ func viewersRequest(req *web.Request) *web.Request {
 }
 
 // Publishers returns a handler that passes each upload to its channel's origin, which checks the key again. A channel
-// that has none is placed, here if possible, with the needs that want returns. admit is the origin's BeforeBody.
-func (f *Fleet) Publishers(local web.Handler, admit func(*web.Request) error, want func(channel string) Want) web.Handler {
+// that has none is placed, here if possible, with the needs that want returns, unless that is nil. admit is the origin's BeforeBody.
+func (f *Fleet) Publishers(local web.Handler, admit func(*web.Request) error, want func(channel string) *Want) web.Handler {
 	f.Offer(publishers, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if err := admit(req); err != nil {
 			return nil, err
@@ -219,12 +226,40 @@ func (f *Fleet) Publishers(local web.Handler, admit func(*web.Request) error, wa
 				return nil, err
 			}
 		}
-		return f.upload(ctx, req.Admitted.(ingest.Target).Channel, want, publishers, local, req)
+		t := req.Admitted.(ingest.Target)
+		if err := f.view.Load().checkLimit(t); err != nil {
+			f.faults.Of("place", t.Channel).Warn(f.o.Log, "upload refused", "channel", t.Channel, "error", err)
+			return nil, err
+		}
+		return f.upload(ctx, t.Channel, func(channel string) *Want {
+			w := want(channel)
+			if w != nil && t.Limits.Channels > 0 {
+				w.By = t.Publisher
+			}
+			return w
+		}, publishers, local, req)
 	})
 }
 
+// checkLimit returns an error if a publisher may start no more channels. An origin cannot tell: the fleet creates them.
+func (v *view) checkLimit(t ingest.Target) error {
+	if _, placed := v.placed[t.Channel]; placed || t.Limits.Channels <= 0 {
+		return nil
+	}
+	n := 0
+	for _, s := range v.placed {
+		if w := s.value.Want; w.Pushed && w.By == t.Publisher {
+			n++
+		}
+	}
+	if n < t.Limits.Channels {
+		return nil
+	}
+	return unavailable(fmt.Errorf("channel %s: publisher %s has %d channels already (channels in its limits)", t.Channel, t.Publisher, n))
+}
+
 // Folders is [Fleet.Publishers] for a watched folder, which has no key.
-func (f *Fleet) Folders(local web.Handler, want func(channel string) Want) web.Handler {
+func (f *Fleet) Folders(local web.Handler, want func(channel string) *Want) web.Handler {
 	f.Offer(folders, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		return f.receive(ctx, channelOf(req.Path, "/ingest/"), local, req)
 	}))
@@ -255,10 +290,10 @@ func (f *Fleet) Encoders(local web.Handler) web.Handler {
 }
 
 // upload has a channel's origin serve an encoder's request.
-func (f *Fleet) upload(ctx context.Context, channel string, want func(string) Want, s Service, local web.Handler, req *web.Request) (*web.Response, error) {
+func (f *Fleet) upload(ctx context.Context, channel string, want func(string) *Want, s Service, local web.Handler, req *web.Request) (*web.Response, error) {
 	pushes := req.Method == http.MethodPut || req.Method == http.MethodPost
 	if _, placed := f.view.Load().placed[channel]; !placed && want != nil && pushes && channel != "" {
-		if err := f.Place(ctx, channel, new(want(channel))); err != nil {
+		if err := f.Place(ctx, channel, want(channel)); err != nil {
 			f.faults.Of("place", channel).Warn(f.o.Log, "upload refused", "channel", channel, "error", err)
 			return nil, err
 		}

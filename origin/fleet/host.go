@@ -92,8 +92,8 @@ func (h *host) follow(ctx context.Context, v *view) {
 	}
 }
 
-// start has the origin continue a channel that it holds.
-func (h *host) start(name string, from []byte) {
+// start has the origin continue a channel that it holds. It reports false for one that was removed.
+func (h *host) start(name string, from []byte) bool {
 	err := h.o.Origin.Continue(name, h.held[name], from)
 	if err != nil && !errors.Is(err, origin.ErrCheckpoint) { // its disk may be from another fleet, with later generations
 		h.o.Origin.Yield(name)
@@ -102,6 +102,7 @@ func (h *host) start(name string, from []byte) {
 	if err != nil && !errors.Is(err, origin.ErrRemoved) {
 		h.faults.Of("continue", name).Error(h.o.Log, "channel cannot continue here as it should", "channel", name, "error", err)
 	}
+	return !errors.Is(err, origin.ErrRemoved)
 }
 
 // inherit returns the latest checkpoints of channels that have come here. It waits a moment for the final ones of a
@@ -125,7 +126,7 @@ func (h *host) inherit(ctx context.Context, v *view, channels []string) (latest 
 
 // read returns the checkpoint of each channel's latest generation, as far as the database has them.
 func (h *host) read(ctx context.Context) map[string]checkpoint {
-	ctx, cancel := context.WithTimeout(ctx, h.o.Lease)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.o.Lease) // ctx may be that of a client that has left
 	defer cancel()
 	leases, err := h.o.Leases.Leases(ctx, kindProgress)
 	if err != nil {
@@ -184,27 +185,30 @@ func (h *host) save(ctx context.Context, v *view) {
 	}
 }
 
-// sweep stores new checkpoints if it is time for that. It returns an empty placement for each channel that has been idle
-// for long, and that neither the API nor a config file defines.
+// sweep stores new checkpoints if it is time for that. It returns new placements for channels that neither the API nor a
+// config file defines: an empty one after a long idle time, and else whether a publisher has it or it was removed.
 func (h *host) sweep(ctx context.Context, v *view) map[string]Placement {
 	now := time.Now()
 	if now.Sub(h.swept) < sweepEvery {
 		return nil
 	}
-	idle, released := map[string]time.Time{}, map[string]Placement{}
+	idle, changed := map[string]time.Time{}, map[string]Placement{}
 	for name, generation := range h.held {
 		switch {
 		case generation == 0:
 		case !v.defines(name) && h.o.Origin.Idle(name):
 			if idle[name] = cmp.Or(h.idle[name], now); now.Sub(idle[name]) >= releaseAfter {
-				released[name] = Placement{}
+				changed[name] = Placement{}
 			}
 			h.note(name, generation, false)
-		case !h.note(name, generation, false): // it was removed, and is used again
-			h.start(name, nil)
+		case !h.note(name, generation, false): // it was removed, and may be used again
+			if p, used := v.placed[name].value, h.start(name, nil); !v.defines(name) && used != p.Want.Pushed {
+				p.Want.Pushed = used
+				changed[name] = p
+			}
 		}
 	}
 	h.idle, h.swept = idle, now
 	h.save(ctx, v)
-	return released
+	return changed
 }

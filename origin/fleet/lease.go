@@ -2,10 +2,17 @@ package fleet
 
 import (
 	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
 	"time"
 
+	"weir/internal/backoff"
 	"weir/internal/loop"
 	"weir/internal/records"
+	"weir/internal/web"
 )
 
 // A State says whether a node can have channels.
@@ -23,11 +30,19 @@ const (
 type pulse struct {
 	states  map[string]State // as last read
 	err     error
-	takenBy string // the address of another node with this one's name
+	takenBy string // the machine of another node with this one's name
 	// steady says that this node has reached the database for a whole lease without a pause. Until then an expired lease
 	// may mean that the database was away, or that the fleet is starting.
 	steady    bool
 	at, since time.Time // of the last success, and of the first in a row
+
+	heard map[string]Placement // from another node, while this one did not reach the database
+	asked int                  // how often it has asked for them
+}
+
+// differs reports whether p leads to another view than old.
+func (p *pulse) differs(old *pulse) bool {
+	return p.takenBy != old.takenBy || p.steady != old.steady || p.holds() != old.holds() || !maps.Equal(p.states, old.states) || !reflect.DeepEqual(p.heard, old.heard)
 }
 
 // holds reports whether the node has its lease.
@@ -48,15 +63,15 @@ func (f *Fleet) keepBeating(ctx context.Context) {
 }
 
 // beat renews the node's lease and reads those of the others.
-func (f *Fleet) beat(ctx context.Context) {
+func (f *Fleet) beat(life context.Context) {
 	f.beating.Lock()
 	defer f.beating.Unlock()
 	defer loop.Wake(f.wake)
-	ctx, cancel := context.WithTimeout(ctx, f.o.Lease/2)
+	ctx, cancel := context.WithTimeout(life, f.o.Lease/2)
 	defer cancel()
 	p := *f.pulse.Load()
 	defer f.pulse.Store(&p)
-	own := records.Lease{Kind: kindNode, Key: f.o.Name, Holder: f.o.Address, Note: []byte(Alive), For: f.o.Lease}
+	own := records.Lease{Kind: kindNode, Key: f.o.Name, Holder: f.o.Machine, Note: []byte(Alive), For: f.o.Lease}
 	if f.stopping.Load() {
 		own.Note = []byte(Draining)
 	}
@@ -67,6 +82,7 @@ func (f *Fleet) beat(ctx context.Context) {
 	}
 	if p.err != nil { // the store reports that
 		p.steady, p.at = false, time.Time{}
+		f.hear(life, &p)
 		return
 	}
 	if p.takenBy = holder; holder == own.Holder {
@@ -77,7 +93,43 @@ func (f *Fleet) beat(ctx context.Context) {
 		p.since = now
 	}
 	p.at, p.steady = now, now.Sub(p.since) >= f.o.Lease
-	p.states = statesOf(all)
+	if p.states = statesOf(all); p.steady {
+		p.heard = nil
+	}
+}
+
+// maxPlacements bounds the bytes of all placements.
+const maxPlacements = 64 << 20
+
+// hear asks the next of the other nodes where the channels are. If only this node has lost the database, its channels
+// move, and it has to pass on what their publishers still push to it.
+func (f *Fleet) hear(ctx context.Context, p *pulse) {
+	v := f.view.Load()
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(v.nodes)), func(name string) bool { return name == f.o.Name || v.state(name) == Dead })
+	if len(others) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.o.Lease/4)
+	defer cancel()
+	p.asked++
+	other := f.o.Dial(v.nodes[others[p.asked%len(others)]].value.Address)
+	text, _, err := web.Fetch(ctx, other, &web.Request{Method: http.MethodGet, Path: "/" + string(placements)}, maxPlacements)
+	var heard map[string]Placement
+	if err == nil && json.Unmarshal(text, &heard) == nil { // else that node has no database either, or is away
+		p.heard = heard
+	}
+}
+
+// tell responds to [Fleet.hear].
+func (f *Fleet) tell(context.Context, *web.Request) (*web.Response, error) {
+	v, all := f.view.Load(), map[string]Placement{}
+	if !v.pulse.holds() {
+		return web.NewResponse(http.StatusServiceUnavailable, nil), nil
+	}
+	for name, s := range v.placed {
+		all[name] = s.value
+	}
+	return web.NewResponse(http.StatusOK, web.Bytes(encode(all))), nil
 }
 
 func statesOf(leases []records.Lease) map[string]State {
@@ -97,14 +149,29 @@ func statesOf(leases []records.Lease) map[string]State {
 	return states
 }
 
+// together is how far apart nodes may be stopped, and still hand no channels to each other.
+const together = 200 * time.Millisecond
+
 // Leave moves the node's channels to others that have room, because it is about to stop. What has no other place stays,
 // and continues when the node is back.
 func (f *Fleet) Leave(ctx context.Context) {
 	f.stopping.Store(true)
+	f.beat(ctx)
+	backoff.Sleep(ctx, together)
 	if f.beat(ctx); !f.pulse.Load().holds() {
 		return
 	}
 	if err := f.evacuate(ctx, f.o.Name); err != nil {
 		f.o.Log.Warn("stopping: channels cannot be handed over, and move when this node's lease expires (fleet.lease)", "error", err)
 	}
+}
+
+// release ends the lease of a node that has left, so that its name is free for a new container at once.
+func (f *Fleet) release(ctx context.Context) {
+	if !f.stopping.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), together)
+	defer cancel()
+	_, _ = f.o.Leases.Hold(ctx, records.Lease{Kind: kindNode, Key: f.o.Name, Holder: f.o.Machine}) // or else it expires
 }

@@ -48,8 +48,8 @@ func (f *Fleet) Status(ctx context.Context) api.Fleet {
 
 // usage returns how many channels a place publishes or encodes, and what encoding them costs.
 func (v *view) usage(place string) (channels int, load float64) {
-	for _, s := range v.placed {
-		if s.value.Encoder == place {
+	for name, s := range v.placed {
+		if s.value.Encoder == place && (s.value.Want.Pushed || v.defines(name)) {
 			load += s.value.Want.Cost
 		}
 		if s.value.Encoder == place || s.value.Origin == place {
@@ -61,12 +61,10 @@ func (v *view) usage(place string) (channels int, load float64) {
 
 func (v *view) problems() (all []string) {
 	if v.pulse.takenBy != "" {
-		all = append(all, "this node runs no channels: the one at "+v.pulse.takenBy+" has its name (fleet.name)")
+		all = append(all, "this node runs no channels: the one on "+v.pulse.takenBy+" has its name (fleet.name)")
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.plan.problems)) {
-		if v.pulse.states != nil { // else the node does not know which others are alive
-			all = append(all, "channel "+name+": "+v.plan.problems[name])
-		}
+		all = append(all, "channel "+name+": "+v.plan.problems[name])
 	}
 	return all
 }

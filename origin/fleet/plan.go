@@ -38,9 +38,11 @@ type place struct {
 
 func placeOf(name string, n *Node) string { return cmp.Or(n.Pair, name) }
 
-// state returns the state of a node.
+// state returns the state of a node. One that has never reached the database takes all for alive.
 func (k *facts) state(name string) State {
 	switch s := k.pulse.states[name]; {
+	case k.pulse.states == nil:
+		return Alive
 	case s == "" || s == gone:
 		return Dead
 	case s == Alive && k.drained[name].value:
@@ -65,18 +67,24 @@ func newPlan(k *facts) *plan {
 		moves: map[string]Placement{}, problems: map[string]string{}}
 	p.findPlaces(k)
 	p.readFiles(k)
-	var pending []string
+	var pending, removed []string
 	for name, s := range k.placed {
 		if _, defined := p.wants[name]; !defined && s.value.Want.Pushed {
 			p.wants[name] = s.value.Want
-		} else if !defined { // it was removed, and its media expire
-			p.wants[name] = Want{}
+		} else if !defined { // it was removed and its media expire, or this node reads its definition in a moment
+			s.value.Want, removed = Want{}, append(removed, name)
 		}
 		p.count(s.value, 1)
 	}
 	for name, w := range p.wants {
 		if old, placed := k.placed[name]; !placed || !p.suits(name, old.value) || !reflect.DeepEqual(old.value.Want, w.stored()) {
 			pending = append(pending, name)
+		}
+	}
+	for _, name := range removed { // they never move, or the next origin would bring them back
+		p.wants[name] = Want{}
+		if x := k.placed[name].value; p.isDead(k, x.Origin) || p.isDead(k, x.Encoder) {
+			p.moves[name] = Placement{}
 		}
 	}
 	// Channels that were on air come before new ones, and big ones before those that fit into what is left.
@@ -95,6 +103,12 @@ func newPlan(k *facts) *plan {
 		p.count(next, 1)
 	}
 	return p
+}
+
+// isDead reports whether all nodes of a place are dead.
+func (p *plan) isDead(k *facts, place string) bool {
+	at := p.places[place]
+	return at == nil || !slices.ContainsFunc(at.nodes, func(node string) bool { return k.state(node) != Dead })
 }
 
 func (p *plan) findPlaces(k *facts) {

@@ -20,14 +20,14 @@ type Taker func(ctx context.Context, channel, publisher string, stream io.Reader
 // Streams returns a Taker that has the channel's node encode a stream, and places a channel that has none with the needs
 // that want returns. The publisher keeps its connection when the channel moves. rewrap gives a reader of a stream what
 // else the stream can do. Streams is called once.
-func (f *Fleet) Streams(local Taker, want func(channel string) Want, rewrap func(r, stream io.Reader) io.Reader) Taker {
+func (f *Fleet) Streams(local Taker, want func(channel string) *Want, rewrap func(r, stream io.Reader) io.Reader) Taker {
 	f.Offer(streams, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		channel, s := strings.TrimPrefix(req.Path, "/"), &sharedStream{mu: newGate(), stream: req.Body}
 		if req.Body == nil || !f.await(ctx, func(v *view) bool { return v.encodes(channel) }) {
 			return nil, unavailable(errMoved)
 		}
 		publisher, _ := url.QueryUnescape(req.Query) // it is only shown
-		ctx, cancel := f.whilePlaced(ctx, f.view.Load(), channel)
+		ctx, cancel := f.whileEncoded(ctx, f.view.Load(), channel)
 		err := local(ctx, channel, publisher, turn{ctx, s})
 		moved := ctx.Err() != nil
 		cancel()
@@ -41,13 +41,13 @@ func (f *Fleet) Streams(local Taker, want func(channel string) Want, rewrap func
 		return web.NewResponse(http.StatusOK, nil), nil
 	}))
 	return func(ctx context.Context, channel, publisher string, stream io.Reader) error {
-		if err := f.Place(ctx, channel, new(want(channel))); err != nil {
+		if err := f.Place(ctx, channel, want(channel)); err != nil {
 			return err
 		}
 		s := &sharedStream{mu: newGate(), stream: stream}
 		for giveUp := time.Now().Add(3 * f.o.Lease); ; backoff.Sleep(ctx, f.o.Lease/beatsInLease) {
 			v, began := f.view.Load(), time.Now()
-			attempt, cancel := f.whilePlaced(ctx, v, channel)
+			attempt, cancel := f.whileEncoded(ctx, v, channel)
 			var err error
 			if v.encodes(channel) {
 				err = local(attempt, channel, publisher, rewrap(turn{attempt, s}, stream))

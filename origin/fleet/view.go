@@ -29,6 +29,11 @@ type view struct {
 func (f *Fleet) newView(old *view) *view {
 	k := f.known
 	k.nodes, k.drained, k.placed = maps.Clone(k.nodes), maps.Clone(k.drained), maps.Clone(k.placed)
+	for name, p := range k.pulse.heard {
+		if s := k.placed[name]; p.Generation > s.value.Generation || p.Generation == s.value.Generation && k.pulse.err != nil {
+			k.placed[name] = stored[Placement]{p, s.version}
+		}
+	}
 	maps.DeleteFunc(k.placed, func(_ string, s stored[Placement]) bool { return s.value.Origin == "" })
 	v := &view{facts: k, plan: newPlan(&k), started: old != nil, replaced: make(chan struct{})}
 	if k.pulse.takenBy == "" {
@@ -217,10 +222,15 @@ func (f *Fleet) awaitFor(ctx context.Context, patience time.Duration, ok func(*v
 	return true
 }
 
-// whilePlaced returns a context that also ends when a channel leaves the places that it has in v.
-func (f *Fleet) whilePlaced(ctx context.Context, v *view, channel string) (context.Context, context.CancelFunc) {
+// whileEncoded returns a context that also ends when a channel leaves the encoder that it has in v.
+func (f *Fleet) whileEncoded(ctx context.Context, v *view, channel string) (context.Context, context.CancelFunc) {
+	was := v.placed[channel].value.Encoder
+	return f.until(ctx, v, func(v *view) bool { return v.placed[channel].value.Encoder != was })
+}
+
+// until returns a context that also ends, with errMoved, when a view after v fulfils a condition.
+func (f *Fleet) until(ctx context.Context, v *view, moved func(*view) bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	was := v.placed[channel].value
 	go func() {
 		for {
 			select {
@@ -228,8 +238,7 @@ func (f *Fleet) whilePlaced(ctx context.Context, v *view, channel string) (conte
 			case <-ctx.Done():
 				return
 			}
-			v = f.view.Load()
-			if is := v.placed[channel].value; is.Origin != was.Origin || is.Encoder != was.Encoder {
+			if v = f.view.Load(); moved(v) {
 				cancel(errMoved)
 			}
 		}

@@ -83,6 +83,9 @@ func (m *Mesh) dial(ctx context.Context, address string) (net.Conn, error) {
 	}
 	if err != nil {
 		_ = c.Close() // the handshake's error says more
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("%s does not respond: %w", address, err)
+		}
 		return nil, fmt.Errorf("%s is no other node of this fleet: %w", address, err)
 	}
 	return c, nil

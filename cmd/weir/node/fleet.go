@@ -40,7 +40,8 @@ func (n *Node) joinFleet(o Options[config.Origin], db *postgres.Store, l *lineup
 	n.life.onStop("fleet links", func(context.Context) error { mesh.Close(); return nil })
 	host, _ := os.Hostname()
 	_, port, _ := net.SplitHostPort(ln.Addr())
-	options := fleet.Options{Name: cmp.Or(cfg.Name, defaultName(cmp.Or(host, n.name), port)), Address: cmp.Or(cfg.Advertise, advertised(ln.Addr(), o.Config.DatabaseURL())),
+	own := advertised(ln.Addr(), o.Config.DatabaseURL())
+	options := fleet.Options{Name: cmp.Or(cfg.Name, defaultName(cmp.Or(host, n.name), port)), Address: cmp.Or(cfg.Advertise, own), Machine: host + " (" + own + ")",
 		Records: db, Leases: db, Lease: cfg.Lease, Added: l.addedWants, Changed: changed, Dial: mesh.Client, Log: n.log, Registerer: o.Registry,
 		Self: func() fleet.Node { return l.offer(o.Version) },
 		ID: func() string { // the secret changes with it, when an operator adopts another database
@@ -97,7 +98,7 @@ func (l *lineup) offer(version string) fleet.Node {
 	if l.origin != nil {
 		n.Pair, n.Channels = cfg.Fleet.Pair, cfg.Ingest.MaxChannels
 	}
-	if l.encodesForFleet() {
+	if l.encodesForFleet() && !l.ffmpegFails.Load() {
 		n.Capacity = float64(cmp.Or(cfg.Fleet.Capacity, 100*runtime.GOMAXPROCS(0)))
 	}
 	for name, c := range cfg.Channels.InFile() {
@@ -127,9 +128,18 @@ func (l *lineup) addedWants() map[string]fleet.Want {
 	return all
 }
 
-// uploadedWant and streamedWant return what a channel needs that a publisher starts by HTTP, and by RTMP or SRT.
-func (l *lineup) uploadedWant(name string) fleet.Want { return l.want(new(l.settings(name)), false) }
-func (l *lineup) streamedWant(name string) fleet.Want { return l.want(new(l.settings(name)), true) }
+// uploadedWant returns what a channel needs that a publisher starts by HTTP or in a folder; nil: none may.
+func (l *lineup) uploadedWant(name string) *fleet.Want {
+	if _, named := l.config().Channels.Named[name]; !named && !l.config().Ingest.Create {
+		return nil
+	}
+	return new(l.want(new(l.settings(name)), false))
+}
+
+// streamedWant returns what a channel needs that a publisher starts by RTMP or SRT.
+func (l *lineup) streamedWant(name string) *fleet.Want {
+	return new(l.want(new(l.settings(name)), true))
+}
 
 // want returns what a channel needs. An origin has to encode it if viewers open its inputs, and both origins of a pair
 // if it asks for one.

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/cmd/weir/config"
@@ -31,7 +32,8 @@ type lineup struct {
 	origin *origin.Origin // that publishes the channels; nil: they are pushed to other machines
 	fleet  *fleet.Fleet   // says which channels are this node's; nil: all are
 
-	definitions sync.Map // a *definition by name, or each change of one channel would parse them all
+	definitions sync.Map    // a *definition by name, or each change of one channel would parse them all
+	ffmpegFails atomic.Bool // so the fleet must give this node nothing to encode
 }
 
 // isEmpty reports whether no channel may ever need FFmpeg.

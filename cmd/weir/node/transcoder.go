@@ -84,6 +84,9 @@ func (t *transcoder) run(ctx context.Context) error {
 	for {
 		if !t.lineup.isEmpty() {
 			e, err := t.open(ctx)
+			if t.lineup.ffmpegFails.Store(err != nil); t.lineup.fleet != nil {
+				t.lineup.fleet.Refresh()
+			}
 			if err == nil {
 				following.Go(func() { t.followPeer(ctx, e) })
 				return e.Run(ctx)

@@ -34,7 +34,7 @@ func WithFleet(routes []Route, f *fleet.Fleet, log *slog.Logger) []Route {
 	for i, route := range routes {
 		out[i].calls = maps.Clone(route.calls)
 		for method, local := range route.calls {
-			if out[i].calls[method] = a.atOrigin(local); route.path == api.ChannelsPath {
+			if out[i].calls[method] = a.atOrigin(route.path, local); route.path == api.ChannelsPath {
 				out[i].calls[method] = a.list(local)
 			}
 		}
@@ -100,11 +100,11 @@ func decode(ctx context.Context, resp *web.Response, v any) error {
 }
 
 // atOrigin returns a call that the channel's origin serves, or local where that is this node or none.
-func (a fleetAPI) atOrigin(local Call) Call {
+func (a fleetAPI) atOrigin(pattern string, local Call) Call {
+	ranges, switches := strings.HasSuffix(pattern, "/dateranges"), strings.HasSuffix(pattern, "/switch")
 	return func(r *http.Request) (status int, response any, err error) {
-		name, verb := r.PathValue("channel"), r.URL.Path[strings.LastIndexByte(r.URL.Path, '/'):]
-		ranges := verb == "/dateranges" && r.URL.Path != api.ChannelsPath+verb
-		if stored := r.Method != http.MethodGet && r.Method != http.MethodHead && !ranges && verb != "/switch"; stored {
+		name := r.PathValue("channel")
+		if stored := r.Method != http.MethodGet && r.Method != http.MethodHead && !ranges && !switches; stored {
 			if err := a.fleet.Writable(); err != nil { // or the origin would change, and the records would not
 				return 0, nil, err
 			}
