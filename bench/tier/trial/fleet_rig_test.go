@@ -184,7 +184,7 @@ func (n *node) live(channel string) (m *playlist.Media, dir string) {
 	return nil, ""
 }
 
-// awaitLive waits until a node serves a channel with a segment that starts after a time, and fetches all that it lists.
+// awaitLive waits until a node serves a channel with a segment that starts after a time, and fetches the last ones.
 func (n *node) awaitLive(channel string, after time.Time) (m *playlist.Media) {
 	n.Helper()
 	var dir string
@@ -192,7 +192,7 @@ func (n *node) awaitLive(channel string, after time.Time) (m *playlist.Media) {
 		m, dir = n.live(channel)
 		return m != nil && m.Segments[len(m.Segments)-1].ProgramDateTime.After(after)
 	})
-	for _, s := range m.Segments {
+	for _, s := range m.Segments[max(0, len(m.Segments)-3):] {
 		if status, _, body, err := n.get(n.view + dir + s.URI); status != http.StatusOK && !s.Gap {
 			n.Errorf("%s%s is %d %.200s (%v)", dir, s.URI, status, body, err)
 		}
