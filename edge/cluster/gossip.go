@@ -52,6 +52,9 @@ func (c *Cluster) config() *memberlist.Config {
 	cfg.Alive = delegate{c}
 	cfg.Ping = delegate{c}
 	cfg.Logger = log.New(c.lines, "", 0)
+	if t, ok := c.opts.Transport.(interface{ Tune(*memberlist.Config) }); ok { // a simulated network
+		t.Tune(cfg)
+	}
 	if c.opts.tune != nil {
 		c.opts.tune(cfg)
 	}
