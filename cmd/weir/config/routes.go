@@ -274,6 +274,7 @@ func (c *Edge) checkRoute(s *source, r *Route, key string) {
 }
 
 // checkRoutesTogether refuses routes that overlap, and those by which viewers could get round the tokens of another.
+// Routes that share their tokens get a warning, since one service may have several hosts.
 func (c *Edge) checkRoutesTogether(s *source) {
 	var all []reach
 	var rules []routing.Rule
@@ -294,8 +295,8 @@ func (c *Edge) checkRoutesTogether(s *source) {
 	for i, a := range all {
 		for j, b := range all {
 			if j < i && a.sharesTokens(&b) {
-				s.badf(a.key, "routes %s and %s have the same paths on different hosts and accept the same tokens, so a token for one would open the other: "+
-					"give each its own tokens.audience or tokens.keys", b.Name, a.Name)
+				s.warnf(a.key, "routes %s and %s have the same paths on different hosts and accept the same tokens, so a token for one opens the other: "+
+					"to keep them apart, give each its own tokens.audience or tokens.keys", b.Name, a.Name)
 			}
 			if url := a.bypasses(&b, func(host, path string) bool { n, _ := table.Match(host, path); return n == i }); url != "" {
 				s.badf(all[max(i, j)].key, "route %s needs no token, and by %s it would serve what route %s serves only with one, from the same origin: "+

@@ -9,10 +9,9 @@ import (
 
 const routeSecret = "0123456789abcdef0123456789abcdef"
 
-func loadRoutes(t *testing.T, text string) (*Edge, error) {
+func loadRoutes(t *testing.T, text string) (*Edge, Problems, error) {
 	dir := write(t, "edge.yaml", text, "a.key", "raw:"+routeSecret, "same.key", "raw:"+routeSecret, "b.key", "raw:"+strings.ToUpper(routeSecret), "pull.key", routeSecret)
-	c, _, err := LoadEdge(filepath.Join(dir, "edge.yaml"))
-	return c, err
+	return LoadEdge(filepath.Join(dir, "edge.yaml"))
 }
 
 func TestRoutesThatOverlapOrGetRoundTokensAreRefused(t *testing.T) {
@@ -20,6 +19,7 @@ func TestRoutesThatOverlapOrGetRoundTokensAreRefused(t *testing.T) {
 		return "tokens: {keys: [{id: " + file + ", alg: HS256, file: " + file + ".key}]}"
 	}
 	const o1, o2 = "origins: [http://o1]", "origins: [http://o2]"
+	const shared = "routes a and b have the same paths on different hosts and accept the same tokens" // only a warning
 	for _, c := range []struct{ top, a, b, want string }{
 		{"", "paths: [/x/], " + o1, "paths: [/x], " + o2, "edge.yaml:4: routes[1]: routes a and b both match /x/"},
 		{"", "hosts: [A.example.], " + o1, "hosts: [a.example], " + o2, "routes a and b both match a.example/"},
@@ -35,8 +35,8 @@ func TestRoutesThatOverlapOrGetRoundTokensAreRefused(t *testing.T) {
 		{"", o1, "paths: [/x/], s3: {bucket: media}, query: all", "routes[1].s3: contradicts"},
 		{"", o1, "paths: [/x/], tokens: {audience: x}, " + o2, "routes[1].tokens: has no keys"},
 
-		{keys("a"), "hosts: [a.example], " + o1, "hosts: [b.example], " + o2, "routes a and b have the same paths on different hosts"},
-		{"", "hosts: [a.example], " + keys("a") + ", " + o1, "paths: [/x/], " + keys("same") + ", " + o2, "accept the same tokens"},
+		{keys("a"), "hosts: [a.example], " + o1, "hosts: [b.example], " + o2, shared},
+		{"", "hosts: [a.example], " + keys("a") + ", " + o1, "paths: [/x/], " + keys("same") + ", " + o2, shared},
 		{"", "hosts: [a.example], " + keys("a") + ", " + o1, "hosts: [b.example], " + keys("b") + ", " + o2, ""},
 		{keys("a"), "hosts: [a.example], " + o1, "hosts: [b.example], tokens: {audience: b}, " + o2, ""},
 		{keys("a"), "paths: [/x/], " + o1, o2, ""},
@@ -49,14 +49,18 @@ func TestRoutesThatOverlapOrGetRoundTokensAreRefused(t *testing.T) {
 		{keys("a"), "hosts: [a.example], origin_key_file: pull.key, " + o1, "tokens: {open: true}, " + o1, ""},
 	} {
 		text := fmt.Sprintf("%s\nroutes:\n- {name: a, %s}\n- {name: b, %s}\n", c.top, c.a, c.b)
-		if _, err := loadRoutes(t, text); (err == nil) != (c.want == "") || err != nil && (len(problems(t, err)) != 1 || !strings.Contains(err.Error(), c.want)) {
+		_, warnings, err := loadRoutes(t, text)
+		if strings.Contains(fmt.Sprint(warnings), shared) != (c.want == shared) {
+			t.Errorf("%swarnings: %v", text, warnings)
+		}
+		if (err == nil) != (c.want == "" || c.want == shared) || err != nil && (len(problems(t, err)) != 1 || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s%v\nwant %q", text, err, c.want)
 		}
 	}
 }
 
 func TestARouteInheritsNothingThatOriginsReceive(t *testing.T) {
-	c, err := loadRoutes(t, `
+	c, _, err := loadRoutes(t, `
 origins: [https://o1]
 origin_key_file: pull.key
 origin_host: media.example
@@ -75,7 +79,7 @@ routes:
 		t.Errorf("route b: %+v", b)
 	}
 	text := string(c.Effective())
-	again, err := loadRoutes(t, text)
+	again, _, err := loadRoutes(t, text)
 	if err != nil || strings.Contains(text, routeSecret) || string(again.Effective()) != text {
 		t.Errorf("the effective config: %v\n%s", err, text)
 	}
