@@ -343,6 +343,32 @@ func TestAViewerWhoArrivesDuringAMoveIsHeld(t *testing.T) {
 	})
 }
 
+// Otherwise each viewer of a channel without a publisher would wait for each error, and each wait would ask the origin again and again.
+func TestAChannelThatStaysOffTheAirFailsAtOnce(t *testing.T) {
+	withFleet(t, func(w *fleetWorld) {
+		e := w.edge(Options{}, w.a, w.b, w.c)
+		const atOnce time.Duration = 0
+		took := func(path string, status int) time.Duration {
+			wait(2 * time.Second) // longer than the cache keeps an error
+			start := time.Now()
+			says(w.T, e, path, status, "")
+			return time.Since(start).Round(time.Second)
+		}
+		want(w.T, "the wait for an unknown channel", took("/live/unknown/r/1.m4s", 404), atOnce)
+		want(w.T, "the wait for an unknown segment", took("/live/news/r/b-1.m4s", 404), atOnce)
+		w.b.starting.Store(true)
+		want(w.T, "the first waits", []time.Duration{took(newsList, 503), took(newsList, 503)}, []time.Duration{10 * time.Second, 9 * time.Second})
+		asked := w.b.own.Load()
+		want(w.T, "later waits", took(newsList, 503)+took("/live/news/r/1.m4s", 503), atOnce)
+		want(w.T, "their requests to the origin", w.b.own.Load()-asked, 2)
+
+		w.b.starting.Store(false)
+		took(newsList, 200)
+		w.b.starting.Store(true)
+		want(w.T, "the wait in the next outage", took("/live/news/r/2.m4s", 503), 10*time.Second)
+	})
+}
+
 // Origin a has lost the database and publishes on, with higher numbers than its successor.
 func TestEdgesDoNotGoBackToAnOriginThatLostTheDatabase(t *testing.T) {
 	withFleet(t, func(w *fleetWorld) {

@@ -115,9 +115,19 @@ func (f *placedFetch) fetch(ctx context.Context, rt route) (*web.Response, error
 	}
 }
 
-// worthHolding reports whether a later request may succeed where this one has failed. A 404 that names no generation
-// comes from a successor that has not started the channel yet, perhaps before the edge has learned of the move.
+// worthHolding reports whether a later request may succeed where this one has failed. A channel that has failed for
+// longer than a move takes is off the air.
 func (f *placedFetch) worthHolding(rt route, resp *web.Response, err error) bool {
+	if err == nil && resp.Status < http.StatusBadRequest {
+		rt.outage.end()
+		return false
+	}
+	return f.looksLikeMove(rt, resp, err) && rt.outage.fail(time.Now()) < directory.MoveTime
+}
+
+// looksLikeMove reports whether a move may explain a failure. A 404 that names no generation comes from a successor
+// that has not started the channel yet, perhaps before the edge has learned of the move.
+func (f *placedFetch) looksLikeMove(rt route, resp *web.Response, err error) bool {
 	switch {
 	case err != nil:
 		return !f.r.HasStale && web.ReasonOf(err) != request.ReasonPool

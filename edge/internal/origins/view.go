@@ -3,6 +3,7 @@ package origins
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"weir/edge/internal/request"
@@ -29,6 +30,30 @@ type place struct {
 	moved   time.Time       // when the edge learned of it; zero: it knew no earlier one
 	current context.Context // ends when another place replaces it
 	end     context.CancelFunc
+	outage  *outage
+}
+
+// An outage is the time in which all requests for a place have failed.
+type outage struct {
+	mu          sync.Mutex // guards the rest
+	first, last time.Time  // failure
+}
+
+// fail records a failure, and returns how long the outage has lasted. After a long pause it is a new one.
+func (o *outage) fail(now time.Time) time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if now.Sub(o.last) > directory.MoveTime {
+		o.first = now
+	}
+	o.last = now
+	return now.Sub(o.first)
+}
+
+func (o *outage) end() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.last = time.Time{}
 }
 
 // merge returns the view after old, and how many channels have moved since. While the edge starts, old may be the
@@ -53,6 +78,7 @@ func merge(reports map[string]*report, old *view, now time.Time, starting bool) 
 			v.places[channel] = was
 			continue
 		}
+		p.outage = new(outage)
 		if p.current, p.end = context.WithCancel(context.Background()); known && !starting {
 			p.moved = now
 			moved++
