@@ -11,6 +11,7 @@ import (
 	"weir/cache"
 	"weir/edge/audience"
 	"weir/edge/internal/request"
+	"weir/internal/disk/disktest"
 	"weir/internal/synctest"
 	"weir/internal/web"
 )
@@ -58,6 +59,32 @@ func viaHost(t testing.TB, e *Edge, host, target string, pairs ...string) string
 		return fmt.Sprint(g.Status)
 	}
 	return g.text
+}
+
+// After a restart each route finds its own objects on the disk, and one with another source finds none.
+func TestRoutesStayApartOnTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, a, b, flat := disktest.NewFake(), site("a"), site("b"), site("flat")
+		filler := Route{Name: "filler", Paths: []string{"/fill/"}, Origins: originsOf(site(strings.Repeat("x", 64<<10)))}
+		for run, source := range []string{"", "", "another bucket"} {
+			c, err := cache.New(cache.Options{Bytes: 4 << 20, Disk: &cache.Disk{Dir: "/cache", Max: 64 << 20, FS: disk.FS()}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			e, routes := newEdge(t, Options{Cache: c}, flat), append(twoHosts(a, b), filler)
+			routes[1].Source = source
+			setRoutes(t, e, routes...)
+			for _, name := range []string{"a", "b", "flat", "a", "b", "flat"} {
+				want(t, name, viaHost(t, e, name+".example", "/x/1.ts"), name+" /x/1.ts")
+			}
+			for i := 0; run == 0 && i < 800; i++ { // what was requested twice leaves memory for the disk
+				viaHost(t, e, "", fmt.Sprintf("/fill/%d.ts", i/3))
+				synctest.Wait()
+			}
+			c.Close()
+		}
+		want(t, "requests", fmt.Sprint(a.count(), b.count(), flat.count()), "1 2 1")
+	})
 }
 
 func twoHosts(a, b web.Handler) []Route {

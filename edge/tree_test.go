@@ -110,7 +110,7 @@ func (c *bigCluster) referrals(result string) (n int) {
 
 // However many edges want an object, none sends it to more than 16, and no viewer waits longer for that.
 func TestNoEdgeSendsAnObjectToMoreThanSixteen(t *testing.T) {
-	for _, n := range []int{17, 18, 64, 1024} {
+	for _, n := range []int{17, 18, 64, 311} { // the last tree has three levels
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			if n > 64 {
 				tier.Long(t)
