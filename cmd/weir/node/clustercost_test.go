@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/netip"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,7 @@ var largeCluster = flag.Int("edges", 130, "the size of the cluster whose cost is
 func TestALargeClusterCostsAnEdgeAtMostThreeTimesAsMuch(t *testing.T) {
 	tier.Long(t)
 	tier.Unraced(t)
+	defer debug.SetGCPercent(debug.SetGCPercent(40_000 / *largeCluster)) // each packet leaves 80 kB of garbage, and few edges leave room for it
 	small, large := measureCluster(t, 40), measureCluster(t, *largeCluster)
 	for i, row := range small {
 		line := "| " + row.name
@@ -79,7 +81,8 @@ func measureCluster(t *testing.T, n int) (rows []costRow) {
 		}
 		t.Logf("%d edges that start together agree after %v", n, c.agree())
 		time.Sleep(time.Minute)
-		measure("gossip at rest, 200 s", 200*time.Second, func() {}, gossipPackets, gossipStreams, keys.RevocationsPath)
+		rest := *largeCluster / 2 // seconds, in which each edge exchanges its whole state twice
+		measure(fmt.Sprintf("gossip at rest, %d s", rest), time.Duration(rest)*time.Second, func() {}, gossipPackets, gossipStreams, keys.RevocationsPath)
 		measure("a purge, 5 s", 5*time.Second, c.purge, gossipPackets, ledgerPath)
 		measure("a revocation, 5 s", 5*time.Second, c.revoke, gossipPackets, ledgerPath, keys.RevocationsPath)
 		measure("a network stalls on one edge, 12 s", 12*time.Second, func() { c.stall(1) }, gossipPackets)
