@@ -11,7 +11,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
-	"weir/edge/cluster/fanout"
+	"weir/edge/internal/fanout"
 )
 
 // A keeper collects the usage of all edges and adds it to the totals. Every edge has one, and as a rule only one

@@ -6,7 +6,7 @@ import (
 
 	"weir/edge/audience"
 	"weir/edge/cluster"
-	"weir/edge/cluster/fanout"
+	"weir/edge/internal/fanout"
 )
 
 // A relayed is an edge to which a request is to be relayed, or that has responded to its relay.

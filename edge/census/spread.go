@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"weir/edge/cluster"
-	"weir/edge/cluster/fanout"
+	"weir/edge/internal/fanout"
 )
 
 const (

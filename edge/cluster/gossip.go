@@ -49,7 +49,7 @@ func (c *Cluster) config() *memberlist.Config {
 	cfg.DeadNodeReclaimTime = deadReclaim
 	cfg.Delegate = delegate{c}
 	cfg.Conflict = delegate{c}
-	cfg.Alive = delegate{c}
+	cfg.Alive = pacingDelegate{delegate{c}, cfg}
 	cfg.Ping = delegate{c}
 	cfg.Logger = log.New(c.lines, "", 0)
 	if t, ok := c.opts.Transport.(interface{ Tune(*memberlist.Config) }); ok { // a simulated network

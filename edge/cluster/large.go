@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"weir/edge/cluster/fanout"
+	"weir/edge/internal/fanout"
 	"weir/internal/backoff"
 )
 
@@ -45,7 +45,6 @@ type pacedRun struct {
 	ml     *memberlist.Memberlist
 	config *memberlist.Config
 	queue  *memberlist.TransmitLimitedQueue // the messages about members that wait to be gossiped
-	slowed bool                             // config is that for strain. Guarded by memberlist's lock of the members
 }
 
 // newPacedRun finds the queue of ml, which has a method to shorten it but is not exported itself.
@@ -77,19 +76,23 @@ func (c *Cluster) shedBacklog() {
 // strained reports whether this node has lately had a long backlog, or a backlog and probes that were late.
 func (c *Cluster) strained() bool { return time.Now().UnixNano() < c.pacer.strainEnds.Load() }
 
-// slowDown makes a strained node send a quarter of the packets, and wait longer before it takes a member
-// for dead. Memberlist reads both settings under its lock of the members, which it holds while it calls
-// NotifyAlive, the only caller.
-func (c *Cluster) slowDown() {
-	r := c.pacer.run.Load()
-	if r == nil || r.slowed == c.strained() {
-		return
+// A pacingDelegate is the [memberlist.AliveDelegate] of the memberlist with that config.
+type pacingDelegate struct {
+	delegate
+	config *memberlist.Config
+}
+
+// NotifyAlive also makes a strained node send a quarter of the packets, and wait longer before it takes a member
+// for dead. Memberlist reads both settings under its lock of the members, which it holds during this call.
+func (d pacingDelegate) NotifyAlive(n *memberlist.Node) error {
+	switch r := d.c.pacer.run.Load(); {
+	case r == nil || r.config != d.config: // it is starting and reads them without the lock, or it was replaced
+	case d.c.strained():
+		d.config.GossipNodes, d.config.SuspicionMult = strainedNodes, strainedSuspicion
+	case d.config.GossipNodes == strainedNodes:
+		d.config.GossipNodes, d.config.SuspicionMult = gossipNodes, suspicion
 	}
-	if r.slowed = !r.slowed; r.slowed {
-		r.config.GossipNodes, r.config.SuspicionMult = strainedNodes, strainedSuspicion
-	} else {
-		r.config.GossipNodes, r.config.SuspicionMult = gossipNodes, suspicion
-	}
+	return d.delegate.NotifyAlive(n)
 }
 
 // dropHearsay is called after a node that was alone has joined. Memberlist would gossip each member of

@@ -3,7 +3,10 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"os"
+	"runtime/debug"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -18,6 +21,7 @@ import (
 func TestAnOverloadedClusterCalmsDown(t *testing.T) {
 	tier.Long(t)
 	tier.Unraced(t)
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // each packet leaves 80 kB of garbage
 	synctest.Test(t, func(t *testing.T) {
 		const n = 100
 		w := newWorld(t)
@@ -50,6 +54,15 @@ func TestAnOverloadedClusterCalmsDown(t *testing.T) {
 			t.Errorf("%s has other owners than n0", names[i])
 		}
 	})
+}
+
+// The pacing relies on what memberlist does not promise.
+func TestMemberlistIsTheVersionThatPacingWasCheckedWith(t *testing.T) {
+	const checked = "github.com/hashicorp/memberlist v0.7.0\n"
+	if mod, err := os.ReadFile("../../go.mod"); err != nil || !strings.Contains(string(mod), checked) {
+		t.Errorf("go.mod lacks %q (%v). Before you change this test, check that the new version still has the queue Memberlist.broadcasts, "+
+			"and after Create reads GossipNodes and SuspicionMult only under the lock that it holds during NotifyAlive", checked, err)
+	}
 }
 
 // Each member confirms a purge within seconds, though one relay is silent and another is of a release

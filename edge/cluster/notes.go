@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"weir/edge/cluster/fanout"
+	"weir/edge/internal/fanout"
 )
 
 // MaxNote is the size of the largest note, in bytes: it fits in one packet.

@@ -90,7 +90,6 @@ func (c *Cluster) Twin() string {
 // NotifyAlive implements [memberlist.AliveDelegate]: it decides which nodes may be members. Nodes
 // of another version may, so that operators see them; their state is checked later.
 func (d delegate) NotifyAlive(n *memberlist.Node) error {
-	d.c.slowDown()
 	if err := nodename.Check(n.Name); err != nil {
 		return err
 	}

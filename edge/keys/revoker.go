@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"weir/edge/cluster"
-	"weir/edge/cluster/fanout"
+	"weir/edge/internal/fanout"
 	"weir/internal/api"
 	"weir/internal/backoff"
 	"weir/internal/web"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/edge/cluster/fanout"
+	"weir/edge/internal/fanout"
 )
 
 // relayField lists members, separated by spaces. In a request they are those to which the receiver
