@@ -206,6 +206,9 @@ func (r *Revoker) Pull(ctx context.Context, m Members) error {
 // sourcesAmong returns this edge's name and the edges to pull from: the next two by name, which join all
 // edges into a ring, then those that it has pulled from, then random ones, which make the ways short.
 func sourcesAmong(all []cluster.Member, named func(string) cluster.Peer, pulled map[string]bool) (self string, peers []cluster.Peer) {
+	if len(all) == 0 { // the cluster has not started, or has stopped
+		return "", nil
+	}
 	at := max(slices.IndexFunc(all, func(m cluster.Member) bool { return m.Self }), 0)
 	for i := range all {
 		if peer := named(all[(at+i)%len(all)].Name); peer != nil { // nil: this edge, or one that cannot be reached now
