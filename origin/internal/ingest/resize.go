@@ -21,13 +21,10 @@ func (q *sequencer) start(requested int, now time.Time) {
 	}
 }
 
-// FollowParent fits the target durations to those of the channel that this one is spliced into, and returns the
-// seconds of that; 0: it has none, or has ended.
+// FollowParent fits the target durations of a hidden channel to those of the channel that it is spliced into, and returns
+// the seconds of that; 0: it has none, or has ended.
 func (c *Channel) FollowParent() (usual int) {
 	q := c.seq
-	if q.parent == nil || q.parent.Rule().Target == 0 {
-		return 0
-	}
 	if q.usual = q.parent.Rule().Target; q.parent.Renditions().Ended() {
 		q.usual = 0
 	}

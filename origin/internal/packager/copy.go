@@ -106,11 +106,16 @@ func (r Writer) fillSkipped(epoch string, until, now time.Time) {
 	if r.pub.rule.Part > 0 { // hls.js would stall before a hole; the discontinuity that follows has a date of its own
 		until = r.date
 	}
-	own := r.rule.Epoch
-	r.rule.Epoch = epoch
-	r.gap(max(n*time.Millisecond, min(until.Sub(r.date), n*r.TargetDuration())), now)
-	r.rule.Epoch = own
+	r.pub.InEpoch(epoch, func() { r.gap(max(n*time.Millisecond, min(until.Sub(r.date), n*r.TargetDuration())), now) })
 	r.pub.Env.Metrics.Gaps.WithLabelValues(r.pub.Name, sequence.GapRestart.String()).Add(float64(n))
+}
+
+// InEpoch gives the segments and the versions of playlists that publish makes another epoch than the channel's.
+func (pub *Publication) InEpoch(epoch string, publish func()) {
+	own := pub.rule.Epoch
+	pub.rule.Epoch = epoch
+	publish()
+	pub.rule.Epoch = own
 }
 
 // setOpen makes seg the open segment with the parts that it has, and takes over the reference on its upload.

@@ -10,7 +10,7 @@
 //     Batch makes one version of what several verbs do.
 //   - Ingest publishes uploads with Append, or by parts with OpenSegment and AppendParts. It frees media with Expire.
 //   - A splice begins with Cut, or with RenewEpoch where the timeline goes on, and publishes another publication's
-//     segments with Copy.
+//     segments with Copy. The loser of a split does so within InEpoch.
 //   - An origin of a pair uses Share, Apply and Lead; one of a fleet uses Inherit and Succeed.
 //   - The channel uses Restore, Describe, Maintain, Withdraw, Rest, Seal and Close. It passes TakeChanges to its recorder
 //     before it unlocks.

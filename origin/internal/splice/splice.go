@@ -204,8 +204,6 @@ func (sp *Splice) copyNext(pub *packager.Publication, t *track, now time.Time) b
 	x := packager.Copy{From: t.from, Segment: s, Parts: parts, Complete: complete, Epoch: r.Rule().Epoch, GapEpoch: sp.former}
 	if t.owns {
 		x.Epoch = r.Open.Epoch
-	} else if sp.fork != nil {
-		x.Epoch = sp.fork.epoch
 	}
 	if r.Open == nil {
 		x.Timeline, x.Date = sp.place(pub, t, s)

@@ -66,11 +66,13 @@ func (sw *Switcher) flowFork(now time.Time) {
 	if sp == nil {
 		return
 	}
-	for _, t := range sp.tracks {
-		if t.owns || sp.fork.bridge != nil {
-			sp.copyTrack(pub, t, now)
+	pub.InEpoch(sp.fork.epoch, func() {
+		for _, t := range sp.tracks {
+			if t.owns || sp.fork.bridge != nil {
+				sp.copyTrack(pub, t, now)
+			}
 		}
-	}
+	})
 }
 
 // exceedsFork reports whether the splice is a fork that must not list these parts of s. A fork lists neither gaps nor

@@ -27,3 +27,24 @@ func TestOnlyPartsWithSeparateAudioGetABridge(t *testing.T) {
 	f("whole segments", false, 0, 0, video)
 	f("stalled", false, 4, 2*time.Second, video)
 }
+
+// The loser of a split has the winner's epoch already. Its playlists name its own until they join: edges tell the two
+// origins apart by it, and the preload hint names the next segment by it.
+func TestAForkPublishesInItsOwnEpoch(t *testing.T) {
+	now := time.Now()
+	pub := published(t, pair.Segment{Duration: 2 * time.Second, Date: now})
+	in := published(t, pair.Segment{Duration: 2 * time.Second, Date: now.Add(2 * time.Second)})
+	to, winners := pub.Renditions()[0], pub.Rule().Epoch
+	sw := &Switcher{Pub: pub, Finishing: &Splice{
+		from: &Source{In: &ingest.Channel{Pub: in}}, tracks: []*track{{from: in.Renditions()[0], to: to, next: 1}},
+		fork: &fork{epoch: "loser", open: map[string]uint64{"r": 2}, bridge: &pair.Bridge{}},
+	}}
+	sw.flowFork(now)
+	v := to.View.Live.Latest()
+	if last := v.Window[len(v.Window)-1]; last.Number != 2 || last.Epoch != "loser" || v.Epoch != "loser" {
+		t.Errorf("segment %d has the epoch %q, and its playlist %q; want 2 and the loser's for both", last.Number, last.Epoch, v.Epoch)
+	}
+	if got := pub.Rule().Epoch; got != winners {
+		t.Errorf("the channel has the epoch %q, want the winner's, %q", got, winners)
+	}
+}
