@@ -1,4 +1,4 @@
-# What wakes somebody, and what waits for the morning. docs/metrics.md says what
+# What wakes an operator, and what waits for the morning. docs/metrics.md says what
 # to do; alerts_test.yml shows each rule firing. Alerts on the objectives are in rules.yml.
 #
 # After a change to a rule or a dashboard:
@@ -14,7 +14,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          action: "Is the process up, does its admin listener listen where Prometheus asks?"
+          action: "Is the process up, does its admin listener listen where Prometheus scrapes?"
 
       - alert: WeirNoOrigin
         expr: weir_edge_origins_up == 0
@@ -108,7 +108,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "channel {{ $labels.channel }} has parts that last longer than players were told"
+          summary: "channel {{ $labels.channel }} has parts that last longer than the playlist states"
           action: "Their buffers run dry. Make the encoder's chunks shorter (-frag_duration), or set part_target to the longest of them."
 
       - alert: WeirPartsLate
@@ -335,7 +335,7 @@ groups:
           summary: "segments could not be read back from the disk of {{ $labels.instance }}"
           action: "Damaged ones are gaps from then on. The log names channel and number; a disk that does so is to be replaced."
 
-      # Without those who waited for an encoder that stalls: WeirChannelStandsStill tells of it.
+      # Without those who waited for an encoder that stalls: WeirChannelStandsStill reports it.
       - alert: WeirViewersGetErrors
         expr: |
           (
@@ -355,7 +355,7 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "every origin that {{ $labels.instance }} asks is behind what viewers were shown"
+          summary: "every origin of {{ $labels.instance }} is behind what viewers were shown"
           action: "Viewers get 503 until one catches up. Compare the origins' playlists, and /debug/playlists of the edge: an encoder, a mirror or a clock stalls."
 
       - alert: WeirCacheDiskFails
@@ -364,7 +364,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "the cache's disk of {{ $labels.instance }} fails"
-          action: "Viewers lose depth only, and origins are asked more. weir_cache_disk_faults_total says how it fails; replace the disk, or clear cache.disk.dir while the edge is down."
+          action: "Viewers lose depth only, and origins get more requests. weir_cache_disk_faults_total says how it fails; replace the disk, or clear cache.disk.dir while the edge is down."
 
       - alert: WeirSheds
         expr: sum by (instance) (rate(weir_edge_shed_total{priority=~"joining|live|playing"}[1m])) > 0
@@ -383,7 +383,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} holds clients to their limits"
-          action: "The log names addresses. One or few: somebody floods, nothing is to be done. Many, or a carrier's: raise limits in clients, or add to clients.exempt."
+          action: "The log names addresses. One or few: a client floods, nothing is to be done. Many, or a carrier's: raise limits in clients, or add to clients.exempt."
 
       - alert: WeirConnectionsRefused
         expr: sum by (instance, listener, reason) (rate(weir_http_connections_refused_total{reason=~"full|files"}[1m])) > 1
@@ -397,7 +397,7 @@ groups:
         expr: increase(weir_log_lines_lost_total[10m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "nobody reads the log of {{ $labels.instance }}, or its disk is full"
+          summary: "no process reads the log of {{ $labels.instance }}, or its disk is full"
           action: "Viewers notice nothing, and you would not see why if they did. Restart the log's reader; the node too if its pipe is closed for good."
 
       - alert: WeirReloadRefused
@@ -405,7 +405,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} refused its new config"
-          action: "The log says file, line and key; the old config runs on. weir check tells it before the reload."
+          action: "The log says file, line and key; the old config runs on. weir check reports it before the reload."
 
       - alert: WeirPanic
         expr: |
@@ -432,7 +432,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} refuses peers: {{ $labels.reason }}"
-          action: "Another cluster secret, a clock that is off, or somebody who should not reach the peer port."
+          action: "Another cluster secret, a clock that is off, or a client that should not reach the peer port."
 
       - alert: WeirTokensRefused
         expr: |
@@ -455,7 +455,7 @@ groups:
           summary: "{{ $labels.instance }} makes room all the time, and misses"
           action: "Raise cache.memory."
 
-      # While a named encoder is healthy viewers see that one, and WeirChannelWithoutStandby tells of the other.
+      # While a named encoder is healthy viewers see that one, and WeirChannelWithoutStandby reports the other.
       - alert: WeirChannelOffAir
         expr: weir_encoder_on_air == 0 unless on (channel) weir_origin_encoder_healthy{encoder!=""} == 1
         for: 15s

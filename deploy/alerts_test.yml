@@ -40,7 +40,7 @@ tests:
           - exp_labels: {severity: page, job: weir-edge, instance: edge1}
             exp_annotations:
               summary: "edge1 does not answer"
-              action: "Is the process up, does its admin listener listen where Prometheus asks?"
+              action: "Is the process up, does its admin listener listen where Prometheus scrapes?"
       - alertname: WeirNoOrigin
         eval_time: 2m
         exp_alerts:
@@ -84,7 +84,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, instance: edge1}
             exp_annotations:
-              summary: "every origin that edge1 asks is behind what viewers were shown"
+              summary: "every origin of edge1 is behind what viewers were shown"
               action: "Viewers get 503 until one catches up. Compare the origins' playlists, and /debug/playlists of the edge: an encoder, a mirror or a clock stalls."
       - alertname: WeirCacheDiskFails
         eval_time: 4m
@@ -94,7 +94,7 @@ tests:
           - exp_labels: {severity: ticket, instance: edge1}
             exp_annotations:
               summary: "the cache's disk of edge1 fails"
-              action: "Viewers lose depth only, and origins are asked more. weir_cache_disk_faults_total says how it fails; replace the disk, or clear cache.disk.dir while the edge is down."
+              action: "Viewers lose depth only, and origins get more requests. weir_cache_disk_faults_total says how it fails; replace the disk, or clear cache.disk.dir while the edge is down."
       - alertname: WeirSheds
         eval_time: 2m
       - alertname: WeirSheds
@@ -118,7 +118,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: edge1}
             exp_annotations:
-              summary: "nobody reads the log of edge1, or its disk is full"
+              summary: "no process reads the log of edge1, or its disk is full"
               action: "Viewers notice nothing, and you would not see why if they did. Restart the log's reader; the node too if its pipe is closed for good."
       - alertname: WeirPanic
         eval_time: 3m
@@ -189,7 +189,7 @@ tests:
           - exp_labels: {severity: ticket, instance: edge2}
             exp_annotations:
               summary: "edge2 holds clients to their limits"
-              action: "The log names addresses. One or few: somebody floods, nothing is to be done. Many, or a carrier's: raise limits in clients, or add to clients.exempt."
+              action: "The log names addresses. One or few: a client floods, nothing is to be done. Many, or a carrier's: raise limits in clients, or add to clients.exempt."
       - alertname: WeirPartsTooLong
         eval_time: 3m
       - alertname: WeirPartsTooLong
@@ -197,7 +197,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, channel: news}
             exp_annotations:
-              summary: "channel news has parts that last longer than players were told"
+              summary: "channel news has parts that last longer than the playlist states"
               action: "Their buffers run dry. Make the encoder's chunks shorter (-frag_duration), or set part_target to the longest of them."
       - alertname: WeirPartsLate
         eval_time: 3m
@@ -221,14 +221,14 @@ tests:
           - exp_labels: {severity: ticket, instance: origin, result: refused}
             exp_annotations:
               summary: "origin refused its new config"
-              action: "The log says file, line and key; the old config runs on. weir check tells it before the reload."
+              action: "The log says file, line and key; the old config runs on. weir check reports it before the reload."
       - alertname: WeirPeersRefused
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: ticket, instance: edge1, reason: signature}
             exp_annotations:
               summary: "edge1 refuses peers: signature"
-              action: "Another cluster secret, a clock that is off, or somebody who should not reach the peer port."
+              action: "Another cluster secret, a clock that is off, or a client that should not reach the peer port."
       - alertname: WeirTokensRefused
         eval_time: 10m
         exp_alerts:

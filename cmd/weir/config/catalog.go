@@ -13,7 +13,7 @@ import (
 	"weir/origin/catalog"
 )
 
-// Catalog is what apps receive about channels and films.
+// Catalog is what apps receive about channels and VOD titles.
 type Catalog struct {
 	Serve    bool          `yaml:"serve"`
 	Guide    string        `yaml:"guide" kind:"file" live:"true"`
@@ -35,7 +35,7 @@ type Listing struct {
 	Programmes  []Programme `yaml:"programmes" live:"true"`
 }
 
-// A FilmListing is what the catalogue says of a film or asset.
+// A FilmListing is what the catalogue says of a VOD title or asset.
 type FilmListing struct {
 	Name        string   `yaml:"name" kind:"name" required:"true"`
 	Title       string   `yaml:"title" kind:"prose"`
@@ -67,7 +67,7 @@ func (l *Listing) Entry() catalog.Listing {
 	return catalog.Listing{Title: l.Title, Description: l.Description, Image: l.Logo, Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID}
 }
 
-// Over returns what a film says of itself, with what the config says in its place.
+// Over returns what a VOD title says of itself, with what the config says in its place.
 func (f *FilmListing) Over(own catalog.Listing) catalog.Listing {
 	if len(f.Tags) > 0 {
 		own.Tags = f.Tags
@@ -113,7 +113,7 @@ func parseStart(text string, zone *time.Location) (t time.Time, daily bool, err 
 	return t, false, errorf("%q is not allowed: allowed are a time of day, as 20:15, and a date, as 2026-12-31 20:15 or 2026-12-31T20:15:00+01:00", text)
 }
 
-// readCatalog only looks for the guide: it may be large, and may come later.
+// readCatalog only looks for the EPG: it may be large, and may come later.
 func (c *Origin) readCatalog(s *source) {
 	if _, err := os.Stat(c.Catalog.Guide); c.Catalog.Guide != "" && err != nil {
 		s.warnf("catalog.guide", "%v: it is read as soon as it is there", err)
@@ -128,7 +128,7 @@ func (c *Origin) checkCatalog(s *source) {
 	for i, f := range c.Catalog.Films {
 		key := fmt.Sprintf("catalog.films[%d]", i)
 		if !channelName.MatchString(f.Name) || named[f.Name] {
-			s.badf(key, "name %q is not allowed: give each film once, by its name in /vod/NAME/", f.Name)
+			s.badf(key, "name %q is not allowed: give each VOD title once, by its name in /vod/NAME/", f.Name)
 		}
 		if err := new(f.Over(catalog.Listing{})).Check(); err != nil {
 			s.badf(key, "%v", err)

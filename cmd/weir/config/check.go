@@ -76,7 +76,7 @@ func (c *Origin) check(s *source) {
 		s.budget("channels."+name, c.Channels.Named[name], c.Store.Memory)
 	}
 	if !c.Ingest.Create && len(c.Channels.Named) == 0 {
-		s.badf("ingest.create", "false contradicts channels, where no channel is named: nobody could push anything")
+		s.badf("ingest.create", "false contradicts channels, where no channel is named: no publisher could push anything")
 	}
 	if c.Ingest.Watch.Poll != DefaultOrigin().Ingest.Watch.Poll && c.Ingest.Watch.Dir == "" {
 		s.warnf("ingest.watch.poll", "does nothing: no directory is watched while ingest.watch.dir is not given")
@@ -307,7 +307,7 @@ func (c *Edge) checkCluster(s *source) {
 	}
 	if cl.On() {
 		if cl.Shield != "" && cl.Zone == "" {
-			s.badf("cluster.shield", "%s is to be asked before the origins by edges of other zones, and this edge names none: give it a cluster.zone", cl.Shield)
+			s.badf("cluster.shield", "%s gets requests before the origins from edges of other zones, and this edge names none: give it a cluster.zone", cl.Shield)
 		}
 		if c.SharePort && c.Name == "" {
 			s.badf("name", "is missing: without it edges that share a port (share_port) would all be called by this machine and that port; give each its own (--name NAME)")
@@ -390,7 +390,7 @@ func (c *Edge) checkClients(s *source) {
 	}{
 		{l.Rate == 0 && l.Burst != usual.Burst, "burst", "clients.rate is 0, which is no bound"},
 		{l.TokenRate == 0 && l.TokenBurst != usual.TokenBurst, "token_burst", "clients.token_rate is 0, which is no bound"},
-		{len(l.TrustedProxies) == 0 && l.Forwarded != usual.Forwarded, "forwarded", "nobody is believed while clients.trusted_proxies is not given"},
+		{len(l.TrustedProxies) == 0 && l.Forwarded != usual.Forwarded, "forwarded", "no proxy is trusted while clients.trusted_proxies is not given"},
 	} {
 		if key := "clients." + k.name; k.idle && s.given(key) {
 			s.warnf(key, "does nothing: %s", k.why)

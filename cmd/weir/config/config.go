@@ -120,7 +120,7 @@ type Channels struct {
 	retained map[string]bool
 }
 
-// InFile returns the entries that the config file has now: with ingest.create off, publishers may begin only these.
+// InFile returns the entries that the config file has now: with ingest.create off, publishers may start only these.
 func (c *Channels) InFile() map[string]Channel {
 	if len(c.retained) == 0 {
 		return c.Named
@@ -225,7 +225,7 @@ type Playlists struct {
 	Memory   Size          `yaml:"memory" min:"1MiB" max:"16GiB"`
 }
 
-// Fetch is how an edge asks origins and peers, and its patience with them.
+// Fetch is how an edge sends requests to origins and peers, and its patience with them.
 type Fetch struct {
 	DialTimeout  time.Duration `yaml:"dial_timeout" min:"50ms" max:"1m"`
 	PeerTimeout  time.Duration `yaml:"peer_timeout" min:"50ms" max:"1m"`
@@ -248,7 +248,7 @@ type Fetch struct {
 	Probe Probe  `yaml:"probe"`
 }
 
-// Probe is how origins are asked whether they are well. It is off while Path
+// Probe is how an edge checks the health of origins. It is off while Path
 // is not given.
 type Probe struct {
 	Path    string        `yaml:"path" kind:"path"`
@@ -389,7 +389,7 @@ type Hooks struct {
 // On reports whether sessions are tracked.
 func (h *Hooks) On() bool { return h.Authorize != "" || h.Events != "" || h.Sessions }
 
-// HookRefuses is the value of Hooks.OnFailure with which nobody new may watch while nobody
+// HookRefuses is the value of Hooks.OnFailure with which no new viewer may watch while no hook
 // decides.
 const HookRefuses = "refuse"
 
@@ -453,7 +453,7 @@ type Log struct {
 	Requests bool   `yaml:"requests" live:"true"`
 }
 
-// Drain is how a node that is told to stop leaves.
+// Drain is how a node leaves after a signal to stop.
 type Drain struct {
 	Delay   time.Duration `yaml:"delay" min:"0s" max:"10m" live:"true"`
 	Timeout time.Duration `yaml:"timeout" min:"0s" max:"10m" live:"true"`

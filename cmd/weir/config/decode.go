@@ -56,7 +56,7 @@ var (
 	yamlAnchor = regexp.MustCompile(`^unknown anchor '(.*)' referenced`)
 )
 
-// syntax tells of a text that is not YAML, with the parser's line put right:
+// syntax reports a text that is not YAML, with the parser's line put right:
 // of errors of structure it counts from 0, and of unknown anchors not at all.
 func (s *source) syntax(text []byte, err error) {
 	msg := err.Error()

@@ -100,5 +100,5 @@ func defaultLimits() Limits {
 	}
 }
 
-// A container is usually killed ten seconds after it was asked to stop.
+// A container is usually killed ten seconds after its signal to stop.
 func defaultDrain() Drain { return Drain{Delay: 1 * time.Second, Timeout: 7 * time.Second} }

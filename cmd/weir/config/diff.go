@@ -16,7 +16,7 @@ type Change struct {
 // Diff returns the keys in which two origin or two edge configs differ, in the
 // order of the manual. Files whose content changed count as a change of the
 // key that names them. running are the channels that an origin has: they keep
-// the keys that they began with.
+// the keys that they started with.
 func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 	var out []Change
 	differ(reflect.ValueOf(old).Elem(), reflect.ValueOf(new).Elem(), "", false, running, &out)
@@ -33,7 +33,7 @@ func Diff[T Origin | Edge](old, new *T, running ...string) []Change {
 			out[i].Live = out[i].Live && !strings.HasPrefix(out[i].Key, "peer.")
 		}
 	}
-	// Whether gossip is encrypted at all, and whether there is any, is decided when it begins.
+	// Whether gossip is encrypted at all, and whether there is any, is decided when it starts.
 	if a, ok := any(old).(*Edge); ok && (a.Cluster.Secret == "") != (any(new).(*Edge).Cluster.Secret == "") {
 		for i := range out {
 			out[i].Live = out[i].Live && out[i].Key != "cluster.secret_file"

@@ -39,7 +39,7 @@ func (c *Edge) checkTiers(s *source) {
 	}
 }
 
-// Steering is how an edge tells players which edge to play from. It is off while
+// Steering is how an edge directs players to the edge to play from. It is off while
 // Public is not given.
 type Steering struct {
 	Public string        `yaml:"public" kind:"public"`
@@ -83,7 +83,7 @@ func (c *Edge) checkSteering(s *source) {
 	}
 }
 
-// maxAdminOrigins limits admin.origins: each is asked whenever the operator's page renews its channels.
+// maxAdminOrigins limits admin.origins: each gets a request whenever the operator's page renews its channels.
 const maxAdminOrigins = 16
 
 // EdgeAdmin is the admin listener of an edge, and how it reaches those of the origins.

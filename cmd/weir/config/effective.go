@@ -15,12 +15,12 @@ import (
 )
 
 // Effective writes what the node goes by, as a config file: every key that has
-// a value, said or default. Secrets are not in it: of key files it tells the
+// a value, said or default. Secrets are not in it: of key files it shows the
 // names of the keys, and the inputs of channels have *** in their place.
 func (c *Origin) Effective() []byte { return effective(c) }
 
 // Effective writes what the node goes by, as a config file: every key that has
-// a value, said or default. Secrets are not in it: of key files it tells the
+// a value, said or default. Secrets are not in it: of key files it shows the
 // names of the keys.
 func (c *Edge) Effective() []byte { return effective(c) }
 

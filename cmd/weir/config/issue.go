@@ -11,7 +11,7 @@ import (
 )
 
 // Issue is how an edge signs viewers' tokens: those that renew others by RFC 9246, and those that clients
-// with a key of their own ask for. It is off without Key.
+// with a key of their own request. It is off without Key.
 type Issue struct {
 	Key         IssueKey `yaml:"key"`
 	Issuer      string   `yaml:"issuer" kind:"text" live:"true"`

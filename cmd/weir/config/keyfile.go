@@ -191,7 +191,7 @@ func ReadFile(name string) ([]byte, error) {
 }
 
 // readFile reads the text of a small file that a key names, whichever editor saved it. secret
-// asks for a warning if all users of the machine may read it.
+// requests a warning if all users of the machine may read it.
 func (s *source) readFile(key, file string, secret bool) ([]byte, bool) {
 	text, ok := s.readBytes(key, file, secret)
 	return textfile.UTF8(text), ok

@@ -142,7 +142,7 @@ func (c *Edge) checkOrigins(s *source) {
 	}
 }
 
-// HedgeDelay returns after what time the next origin is asked as well: 0 is by
+// HedgeDelay returns the delay after which the next origin gets the request too: 0 is by
 // what the origin usually takes, less than 0 never.
 func (f *Fetch) HedgeDelay() time.Duration {
 	switch f.Hedge {
@@ -202,8 +202,8 @@ var notOurs = map[string]string{
 	"Trailer":           "it belongs to a connection",
 	"Upgrade":           "it belongs to a connection",
 	"Expect":            "the edge has no use for it",
-	"Accept-Encoding":   "the edge asks for what its viewers can read",
-	"Range":             "the edge asks for what it keeps",
+	"Accept-Encoding":   "the edge requests what its viewers can read",
+	"Range":             "the edge requests what it keeps",
 	"Cdn-Loop":          "the edge writes it",
 	"Via":               "the edge writes it",
 }

@@ -17,7 +17,7 @@ type Publisher struct {
 	// Limits; 0 is none of its own.
 	MaxUpload   Size // of one file
 	Rate        Rate // on average
-	MaxChannels int  // at once, of those it began
+	MaxChannels int  // at once, of those it started
 	Uploads     int  // at once
 }
 

@@ -58,7 +58,7 @@ type Certificate struct{ pair *tls.Certificate }
 // TLS returns it as a listener shows it.
 func (c Certificate) TLS() tls.Certificate { return *c.pair }
 
-// Expires is when browsers begin to refuse it.
+// Expires is when browsers start to refuse it.
 func (c Certificate) Expires() time.Time { return c.pair.Leaf.NotAfter }
 
 // Name is the first that it is for.
@@ -99,7 +99,7 @@ type Authorities struct {
 	pool  *x509.CertPool
 }
 
-// Pool returns them as a listener asks for them; nil: there are none.
+// Pool returns them as a listener needs them; nil: there are none.
 func (a Authorities) Pool() *x509.CertPool { return a.pool }
 
 // Equal reports whether a and b are the same certificates.

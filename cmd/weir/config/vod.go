@@ -11,7 +11,7 @@ import (
 	"weir/encoder/ladder"
 )
 
-// VOD is how files become films.
+// VOD is how files become VOD titles.
 type VOD struct {
 	Ladder  []string      `yaml:"ladder" kind:"ladder" words:"true" live:"true"`
 	Codec   string        `yaml:"codec" enum:"h264,hevc,av1" live:"true"`
@@ -45,7 +45,7 @@ func (c *Origin) checkVOD(s *source) {
 		return
 	}
 	if !v.OnOrigin && len(v.Encoders) == 0 && !c.InFleet() {
-		s.badf("vod.on_origin", "false contradicts vod.encoders, which names no publisher: no machine could encode films")
+		s.badf("vod.on_origin", "false contradicts vod.encoders, which names no publisher: no machine could encode VOD titles")
 	}
 	for _, name := range v.Encoders {
 		if !c.Ingest.RequireKey && !slices.ContainsFunc(c.Ingest.Publishers, func(p Publisher) bool { return p.Name == name }) {
@@ -63,11 +63,11 @@ func (c *Origin) checkWatchedFilms(s *source) {
 			s.warnf("vod.settle", "does nothing: no directory is watched while vod.watch is not given")
 		}
 	case c.Store.Dir == "":
-		s.badf("vod.watch", "films need a disk: name a directory in store.dir (--data DIR), or delete this key")
+		s.badf("vod.watch", "VOD titles need a disk: name a directory in store.dir (--data DIR), or delete this key")
 	case nested(dir, c.Store.Dir):
-		s.badf("vod.watch", "%s and store.dir %s must not lie within each other: weir would take its own files for films", dir, c.Store.Dir)
+		s.badf("vod.watch", "%s and store.dir %s must not lie within each other: weir would take its own files for VOD titles", dir, c.Store.Dir)
 	case c.Ingest.Watch.Dir != "" && nested(dir, c.Ingest.Watch.Dir):
-		s.badf("vod.watch", "%s and ingest.watch.dir %s must not lie within each other: weir would take channels for films", dir, c.Ingest.Watch.Dir)
+		s.badf("vod.watch", "%s and ingest.watch.dir %s must not lie within each other: weir would take channels for VOD titles", dir, c.Ingest.Watch.Dir)
 	default:
 		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 			s.warnf("vod.watch", "there is no directory %s: it is watched as soon as it is there", dir)

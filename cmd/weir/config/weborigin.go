@@ -47,7 +47,7 @@ func webOrigins(s string) (string, error) {
 	return strings.Replace(o, "://", "://*.", 1), err
 }
 
-// nearOrigin returns the origin that was meant by a link or a bare host; "": nobody knows.
+// nearOrigin returns the origin that was meant by a link or a bare host; "": it is not known.
 func nearOrigin(s string) string {
 	if s = strings.TrimSpace(s); !strings.Contains(s, "://") {
 		s = "https://" + s

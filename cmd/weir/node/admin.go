@@ -42,7 +42,7 @@ func (e *edgeNode) serveAdmin(ln *listen.Listener) error {
 	}))
 }
 
-// peer returns the other edge of that name; nil: there is none that can be asked.
+// peer returns the other edge of that name; nil: there is none that can be reached.
 func (e *edgeNode) peer(name string) web.Handler {
 	for _, p := range e.reporter.Peers() {
 		if p.Name() == name {
@@ -76,14 +76,14 @@ func (e *edgeNode) status() admin.Status {
 		s.Advertised = advertisedBy(e.cluster)
 	}
 	if len(e.live.get().Cluster.Join) > 0 && e.needsTokens() && e.revoker.Starting() {
-		s.Reasons = append(s.Reasons, "starting: asking the other edges for revocations")
+		s.Reasons = append(s.Reasons, "starting: requesting revocations from the other edges")
 	}
 	c := e.reporter.Snapshot()
 	s.Warnings = c.Wrong()
 	return e.Node.status(e.viewers.status(s))
 }
 
-// advertisedBy returns where c tells other edges to reach this one; nil: gossip does not run yet.
+// advertisedBy returns the address that c advertises to other edges; nil: gossip does not run yet.
 func advertisedBy(c *cluster.Cluster) *admin.AdvertisedStatus {
 	addr, why := c.Advertised()
 	if addr == "" {

@@ -18,13 +18,13 @@ import (
 	"weir/origin/fleet"
 )
 
-// waitForFilms is for how long after a start apps get no catalogue rather than one without films. A bucket that stays
+// waitForFilms is for how long after a start apps get no catalogue rather than one without VOD titles. A bucket that stays
 // away must not hide the live channels.
 const waitForFilms = 30 * time.Second
 
 // catalogPart is what apps read.
 type catalogPart struct {
-	// schedule returns the programmes of a channel that is made of films, and how far back it plays. programmes is nil
+	// schedule returns the programmes of a channel that is made of VOD titles, and how far back it plays. programmes is nil
 	// for any other channel.
 	schedule func(channel string) (programmes func(from, to time.Time) []catalog.Programme, catchUp time.Duration)
 
@@ -51,7 +51,7 @@ type catalogSources struct {
 var (
 	errCatalogBehind  = errors.New("the catalogue waits for what the other origin has")
 	errCatalogJoining = errors.New("the catalogue waits for the channels of the fleet")
-	errCatalogLoading = errors.New("the catalogue waits for the list of films")
+	errCatalogLoading = errors.New("the catalogue waits for the list of VOD titles")
 )
 
 func (b *originNode) openCatalog(cfg *config.Origin) (err error) {
@@ -110,14 +110,14 @@ func (b *originNode) published(channel string) (until time.Time, follows bool) {
 	return until, s.Role == "follower"
 }
 
-// catalogIsBehind reports whether the other origin may list more. Films can take hours to copy, but are listed before that.
+// catalogIsBehind reports whether the other origin may list more. VOD titles can take hours to copy, but are listed before that.
 func (b *originNode) catalogIsBehind() bool {
 	s, library := b.origin.PeerStatus(), b.films.library
 	copiesFilms := slices.Equal(s.Behind, []string{library.Shared().Name()}) && library.ListsPeer()
 	return !s.Ready && !copiesFilms
 }
 
-// catalogContents returns what the origin has besides films and assets. The catalogue makes one call at a time.
+// catalogContents returns what the origin has besides VOD titles and assets. The catalogue makes one call at a time.
 func (b *originNode) catalogContents() *catalog.Contents {
 	p, library := &b.catalog, b.films.library
 	from := catalogSources{reloads: p.reloads.Load(), config: b.live.get(), fleet: b.fleetListings()}
@@ -174,7 +174,7 @@ func (p *catalogPart) channel(name string, cfg listing, zone *time.Location) cat
 	return c
 }
 
-// A catalogLibrary has the origin's films and assets.
+// A catalogLibrary has the origin's VOD titles and assets.
 type catalogLibrary struct {
 	node *originNode
 
@@ -210,7 +210,7 @@ func (l *catalogLibrary) Films() []catalog.Film {
 	return l.all
 }
 
-// filmListings returns what the config files say of films and assets.
+// filmListings returns what the config files say of VOD titles and assets.
 func filmListings(cfg *config.Origin, merged *fleetListings) []config.FilmListing {
 	if merged != nil {
 		return merged.films

@@ -19,7 +19,7 @@ import (
 	"weir/playlist"
 )
 
-// demandPart opens on-demand channels for their viewers. The origins of a pair tell each other which channels have
+// demandPart opens on-demand channels for their viewers. The origins of a pair report to each other which channels have
 // viewers, so that both read those, as they do channels that are always open.
 type demandPart struct {
 	transcoder *transcoder
@@ -60,7 +60,7 @@ func (d *demandPart) await(ctx context.Context, name string, req *web.Request) (
 	if err != nil {
 		return 0, errNoEncoder
 	}
-	// An edge's own blocking reloads ask for whole segments.
+	// An edge's own blocking reloads request whole segments.
 	ahead := req.Header.Has("CDN-Loop") && strings.Contains(req.Query, "_HLS_msn") && !strings.Contains(req.Query, "_HLS_part")
 	return e.Await(ctx, name, ahead)
 }

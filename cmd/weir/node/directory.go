@@ -8,7 +8,7 @@ import (
 	"weir/internal/directory"
 )
 
-// directoryPart tells edges which origin has which channel.
+// directoryPart serves edges the list of which origin has which channel.
 type directoryPart struct {
 	current func() *directory.Directory // nil: the origin lists its own channels
 	*directory.Server

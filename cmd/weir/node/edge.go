@@ -344,7 +344,7 @@ func (e *edgeNode) openOperations(cfg *config.Edge) error {
 }
 
 // openCensus opens what counts the viewers of all edges. It stops after the viewers' listeners, so that its last
-// count has all, and before the cluster, so that it can tell the others.
+// count has all, and before the cluster, so that it can inform the others.
 func (e *edgeNode) openCensus(cfg *config.Edge) error {
 	e.census = census.New(census.Options{Edge: e.name, Own: e.audience, Peers: e.reporter.Peers, Dir: cfg.ViewersDir(), Log: e.log, Registerer: e.o.Registry})
 	e.life.background("census", e.census.Run)
@@ -456,7 +456,7 @@ func (e *edgeNode) prepare(c *changes, old, new *config.Edge) error {
 }
 
 // setClusterSecrets puts the cluster's secrets in force. The config has checked them as the cluster
-// does; to begin or stop to use any takes a restart.
+// does; to start or stop using any takes a restart.
 func (e *edgeNode) setClusterSecrets(c *config.Cluster) {
 	if e.cluster == nil || c.Secret == "" {
 		return

@@ -10,14 +10,14 @@ import (
 	"weir/origin/fleet"
 )
 
-// filmsWait is how long the start waits for the list of films. After that they are 503 until it has been read.
+// filmsWait is how long the start waits for the list of VOD titles. After that they are 503 until it has been read.
 const filmsWait = time.Second
 
-// filmsPart is the library of films.
+// filmsPart is the library of VOD titles.
 type filmsPart struct {
-	library  *film.Library         // never nil; it refuses films where the origin has no store
+	library  *film.Library         // never nil; it refuses VOD titles where the origin has no store
 	assets   fleet.LocalAssets     // the origin's, or those of its fleet
-	announce func(context.Context) // tells the fleet of a new asset
+	announce func(context.Context) // reports a new asset to the fleet
 }
 
 func (b *originNode) openFilms(cfg *config.Origin) (err error) {
@@ -56,11 +56,11 @@ func (b *originNode) serveFilms(*config.Origin) error {
 	_ = l.Refresh(ctx) // Run tries again, and reports
 	b.public = l.Viewers(b.public)
 	b.warners = append(b.warners, l.Warnings)
-	b.life.background("films", l.Run)
+	b.life.background("VOD titles", l.Run)
 	return nil
 }
 
-// shareFilms has the origin serve the assets and films of its fleet. It copies the films that its store lacks from the
+// shareFilms has the origin serve the assets and VOD titles of its fleet. It copies the titles that its store lacks from the
 // other origins, as in a pair.
 func (b *originNode) shareFilms() error {
 	assets := fleet.NewAssets(b.fleet, b.origin)

@@ -24,7 +24,7 @@ type http3Listener struct {
 	drained error          // of Shutdown; read after running
 }
 
-// openTLSSockets opens tls.listen, and its UDP port if t asks for HTTP/3.
+// openTLSSockets opens tls.listen, and its UDP port if t enables HTTP/3.
 func openTLSSockets(life *lifecycle, o listen.Options, t *config.TLS) (*listen.Listener, *http3Listener, error) {
 	for attempt := 1; ; attempt++ {
 		tcp, err := openSocket(life, o)
@@ -52,7 +52,7 @@ func (l *http3Listener) altSvc() string {
 	return fmt.Sprintf(`h3=":%d"; ma=86400`, l.port)
 }
 
-// serve has o.Handler answer from the node's start on. Its stop only begins the drain, and awaitDrain
+// serve has o.Handler answer from the node's start on. Its stop only starts the drain, and awaitDrain
 // ends it: the listeners on TCP drain meanwhile, so that neither uses up the other's drain.timeout.
 func (l *http3Listener) serve(life *lifecycle, o wire.FastOptions, limits serverLimits, certs *listen.Certificates) (err error) {
 	l.server, err = h3.New(h3.Options{Handler: o.Handler, Config: certs.Config, Log: o.Log, Registerer: o.Registerer, Name: o.Name,

@@ -144,7 +144,7 @@ func (b *originNode) fleetListings() *fleetListings {
 	return m
 }
 
-// reportGone tells the fleet when a channel has gone from this origin or is back, until ctx is done.
+// reportGone reports to the fleet when a channel has gone from this origin or is back, until ctx is done.
 func (b *originNode) reportGone(ctx context.Context) error {
 	var gone []string
 	for range loop.Every(ctx, time.Second) {

@@ -38,7 +38,7 @@ func newMetrics(reg *prometheus.Registry, version string, s *state) *metrics {
 		}
 		return 0
 	})
-	auto.GaugeFunc("weir_node_draining", "1 while the node drains: it was told to stop, or an operator drained it. Else 0.", func() float64 {
+	auto.GaugeFunc("weir_node_draining", "1 while the node drains: it received a signal to stop, or an operator drained it. Else 0.", func() float64 {
 		if s.Draining() {
 			return 1
 		}

@@ -3,7 +3,7 @@
 // It promises that a node starts as a whole or not at all, that it says where
 // it listens and why it is not ready, that a reload applies the keys that can
 // change while it runs, names those that need a restart and changes nothing
-// when the new config is wrong, and that a node told to stop does so in order:
+// when the new config is wrong, and that a node that receives a signal to stop does so in order:
 // it reports itself as not ready, leaves the cluster, stops accepting, lets
 // requests in flight end, and closes the admin listener last, so that its end
 // can still be observed.
@@ -229,7 +229,7 @@ type phase int32
 const (
 	starting phase = iota
 	ready
-	draining // told to stop
+	draining // after a signal to stop
 	drained  // by an operator, who may undo it
 	behind   // an origin that has not caught up with its peer yet
 )
@@ -255,10 +255,10 @@ func (s *state) set(p phase) { s.current.Store(int32(p)) }
 // Ready reports whether the node should get traffic.
 func (s *state) Ready() bool { return s.phase() == ready }
 
-// Stopping reports whether the node was told to stop.
+// Stopping reports whether the node has received a signal to stop.
 func (s *state) Stopping() bool { return s.phase() == draining }
 
-// Draining reports whether the node was told to stop, or drained by an operator.
+// Draining reports whether the node has received a signal to stop, or was drained by an operator.
 func (s *state) Draining() bool { p := s.phase(); return p == draining || p == drained }
 
 // SetDrained notes that an operator drained the node, or undid that.

@@ -203,7 +203,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 	}))
 }
 
-// openLink returns how the origin asks the other one of its pair; nil: it is alone.
+// openLink returns how the origin reaches the other one of its pair; nil: it is alone.
 func (b *originNode) openLink(cfg *config.Peer, shared ...origin.Shared) (_ *origin.Peer, err error) {
 	if !cfg.On() {
 		return nil, nil
@@ -223,7 +223,7 @@ func linkSettings(cfg *config.Peer) link.Settings {
 	return link.Settings{Origins: cfg.Origins, Keys: cfg.Keys}
 }
 
-// servePeer serves the listener that the other origin of a pair asks, and has readiness wait for the catch-up.
+// servePeer serves the listener for the other origin of a pair, and has readiness wait for the catch-up.
 func (b *originNode) servePeer(cfg *config.Peer) error {
 	if b.link == nil {
 		return nil

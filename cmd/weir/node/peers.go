@@ -20,7 +20,7 @@ import (
 // peerHandler answers other edges on the peer listener.
 type peerHandler struct {
 	verify  func(*web.Request) error // that the request comes from a member of the cluster
-	objects web.Handler              // what viewers of other edges ask for, and the cluster's records
+	objects web.Handler              // what viewers of other edges request, and the cluster's records
 
 	drain, revocations, sessions, streams, census, acme web.Handler
 }
@@ -42,7 +42,7 @@ func (h *peerHandler) Serve(ctx context.Context, req *web.Request) (*web.Respons
 }
 
 // route returns what answers requests of the edges themselves; nil: it is one for an object. Viewers
-// may ask for any path: a request on behalf of one has CDN-Loop.
+// may request any path: a request on behalf of one has CDN-Loop.
 func (h *peerHandler) route(req *web.Request) web.Handler {
 	switch {
 	case req.Path == streamsPath && req.Method == http.MethodPost:
@@ -63,7 +63,7 @@ func (h *peerHandler) route(req *web.Request) web.Handler {
 	return nil
 }
 
-// clusterRecords are what operators tell a cluster, as its edges apply it.
+// clusterRecords are the operators' commands to a cluster, as its edges apply them.
 type clusterRecords struct {
 	purges      *purge.Applier
 	revocations *keys.Revocations

@@ -34,7 +34,7 @@ type playoutPart struct {
 	configuring sync.Mutex // is held while the schedules are replaced
 }
 
-// A programmeSource is the handler for films and assets. It is set before the playout runs, which is made first.
+// A programmeSource is the handler for VOD titles and assets. It is set before the playout runs, which is made first.
 type programmeSource struct{ web.Handler }
 
 // Source implements [media.Finder].
@@ -170,10 +170,10 @@ func errScheduled(name string) error {
 
 func assetPath(name string) string { return "/vod/" + name + "/" }
 
-// findProgrammes returns the films and assets of these names.
+// findProgrammes returns the VOD titles and assets of these names.
 func (b *originNode) findProgrammes(names []string) (map[string]playout.Programme, error) {
 	if !b.films.library.Loaded() {
-		return nil, errors.New("the list of films has not been read yet")
+		return nil, errors.New("the list of VOD titles has not been read yet")
 	}
 	found, others := map[string]playout.Programme{}, map[string]bool{}
 	for _, name := range names {

@@ -16,7 +16,7 @@ import (
 
 // storagePart is where an origin keeps what outgrows its disk.
 type storagePart struct {
-	objects blob.Store // for films: the bucket, else the disk; nil: there is neither
+	objects blob.Store // for VOD titles: the bucket, else the disk; nil: there is neither
 	bucket  blob.Store // nil: no store.s3
 	disk    blob.Store // store.dir/objects, also beside a bucket; nil: no store.dir
 }
@@ -52,7 +52,7 @@ func (b *originNode) openStorage(cfg *config.Origin) error {
 	return nil
 }
 
-// NewBucket returns the bucket that an origin with this config uses. It does not ask the server. log and reg may be nil.
+// NewBucket returns the bucket that an origin with this config uses. It sends no request. log and reg may be nil.
 func NewBucket(c *config.S3, log *slog.Logger, reg prometheus.Registerer) (*s3.Bucket, error) {
 	return s3.New(s3.Options{
 		Endpoint:        c.Endpoint,

@@ -211,7 +211,7 @@ func (v *viewerListeners) status(s admin.Status) admin.Status {
 		return s
 	}
 	if v.acme.Starting() {
-		s.Reasons = append(s.Reasons, "starting: asking the other edges for certificates")
+		s.Reasons = append(s.Reasons, "starting: requesting certificates from the other edges")
 	}
 	s.Warnings = append(s.Warnings, v.acme.Warnings()...)
 	return s

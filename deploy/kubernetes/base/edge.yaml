@@ -89,7 +89,7 @@ spec:
               - {key: cluster.key, path: cluster.key}
               - {key: admin.token, path: admin.token}
 ---
-# Where viewers ask. components/load-balancer opens it to the world.
+# Where viewers connect. components/load-balancer opens it to the world.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# Two origins, each with a volume of its own. Encoders push to both, and edges ask
+# Two origins, each with a volume of its own. Encoders push to both, and edges use
 # the second when the first fails. Both name each pod in their args: a Service
 # that balanced between origins would give each only a part of a stream.
 # components/pair has them publish the same.

@@ -14,7 +14,7 @@ import (
 	"weir/internal/web"
 )
 
-// A Call does what a request asks for, and returns the status and what is answered as JSON. A
+// A Call handles a request, and returns the status and the response to send as JSON. A
 // [web.Error] knows its status and reason.
 type Call func(r *http.Request) (status int, answer any, err error)
 

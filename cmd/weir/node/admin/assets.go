@@ -16,16 +16,16 @@ type Assets interface {
 	RemoveAssetByID(name, id string) error
 }
 
-// Films is what the API needs of the library of films.
+// Films is what the API needs of the library of VOD titles.
 type Films interface {
 	// Films reports false while their store has not been read.
 	Films() (all []api.Film, known bool)
 	Film(name string) (_ api.Film, found bool)
-	// RemoveFilm reports false if there is no film of that name. It fails if the film has another version; "": any.
+	// RemoveFilm reports false if there is no VOD title of that name. It fails if the title has another version; "": any.
 	RemoveFilm(ctx context.Context, name, version string) (bool, error)
 }
 
-// assetAPI lists, makes and removes finished programmes: assets and films, which share their names.
+// assetAPI lists, makes and removes finished programmes: assets and VOD titles, which share their names.
 type assetAPI struct {
 	assets Assets
 	films  Films
@@ -81,7 +81,7 @@ func (a assetAPI) remove(r *http.Request) (int, any, error) {
 	}
 	name, version := r.PathValue("name"), q.Get("version")
 	if q.Has("version") && version == "" {
-		return 0, nil, api.BadRequest("version: must be that of the film or asset, or be left out")
+		return 0, nil, api.BadRequest("version: must be that of the VOD title or asset, or be left out")
 	}
 	found, err := a.films.RemoveFilm(r.Context(), name, version)
 	if !found && err == nil {

@@ -13,7 +13,7 @@ import (
 	"weir/origin/catalog"
 )
 
-// catalogAPI changes titles and programmes, and records by the guide.
+// catalogAPI changes titles and programmes, and records by the EPG.
 type catalogAPI struct {
 	catalog *catalog.Catalog
 	kind    catalog.Kind // of the names in a listing's path
@@ -48,7 +48,7 @@ func (a catalogAPI) edit(r *http.Request) (int, any, error) {
 		return 0, nil, err
 	}
 	if a.kind == catalog.KindFilm && l.Logo != nil || a.kind == catalog.KindChannel && l.Poster != nil {
-		return 0, nil, api.BadRequest("a channel has a logo, and a film a poster")
+		return 0, nil, api.BadRequest("a channel has a logo, and a VOD title a poster")
 	}
 	if err := a.catalog.Edit(a.kind, r.PathValue("name"), catalog.Edit{Title: l.Title, Description: l.Description, Image: cmp.Or(l.Logo, l.Poster),
 		Tags: l.Tags, Hidden: l.Hidden, Number: l.Number, GuideID: l.GuideID}); err != nil {

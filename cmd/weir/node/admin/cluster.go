@@ -10,7 +10,7 @@ import (
 // A ClusterService shows the cluster of an edge, and takes the edge out of it.
 type ClusterService interface {
 	Cluster(ctx context.Context) api.Cluster
-	Owner(url string) (api.Ownership, error) // of what a URL asks for
+	Owner(url string) (api.Ownership, error) // of what a URL requests
 	Keys() api.Keys                          // the cluster's secrets, by their marks
 	SetDrained(on bool) (api.Drained, error)
 }

@@ -21,7 +21,7 @@ type Encoder interface {
 	Forgets() string // why a restart forgets changes; "": they are kept
 }
 
-// encoderAPI tells what the encoder does, and adds, changes, starts and stops its channels.
+// encoderAPI reports what the encoder does, and adds, changes, starts and stops its channels.
 type encoderAPI struct {
 	encoder Encoder
 	origin  *origin.Origin // nil: the node has none

@@ -13,7 +13,7 @@ import (
 	"weir/internal/api"
 )
 
-// Jobs is what the API needs of the queue that makes films.
+// Jobs is what the API needs of the queue that makes VOD titles.
 type Jobs interface {
 	List() []api.Job
 	Get(film string) (api.Job, error)
@@ -24,7 +24,7 @@ type Jobs interface {
 	Cancel(ctx context.Context, film string) (api.Job, error)
 }
 
-// jobAPI lists, begins and cancels the jobs that make films.
+// jobAPI lists, starts and cancels the jobs that make VOD titles.
 type jobAPI struct{ jobs Jobs }
 
 func (a jobAPI) routes() []Route {

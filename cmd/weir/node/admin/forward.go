@@ -23,7 +23,7 @@ type Forwarder struct {
 	Fleet *fleet.Fleet
 	// Sync returns when this origin's records have all that others wrote before.
 	Sync func(context.Context) error
-	// OriginOf returns the other origin that has the job of a film; "": none that is alive has.
+	// OriginOf returns the other origin that has the job of a VOD title; "": none that is alive has.
 	OriginOf func(film string) string
 	Log      *slog.Logger
 }

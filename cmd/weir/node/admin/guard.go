@@ -54,7 +54,7 @@ func (g *guard) isOwn(hostport string) bool {
 // challenge is the WWW-Authenticate field of a 401.
 const challenge = `Bearer realm="weir admin"`
 
-// A refusal is why a request may not do what it asks for.
+// A refusal is why a request is not allowed.
 type refusal struct {
 	status int
 	text   string

@@ -25,7 +25,7 @@ type media struct {
 	slots chan struct{} // holds one for each request under way
 }
 
-// mayWatch asks for the admin token where viewers need a permission, also of clients on this machine.
+// mayWatch requires the admin token where viewers need a permission, also of clients on this machine.
 func (m *media) mayWatch(r *http.Request) *refusal {
 	if m.page.Restricted() && !m.guard.hasToken(r) {
 		return &refusal{http.StatusUnauthorized, "viewers of this node need a permission, so watching here needs the token of admin.token_file"}

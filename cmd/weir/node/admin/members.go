@@ -11,7 +11,7 @@ import (
 	"weir/internal/web"
 )
 
-// PeerDrainPath is where an edge asks another, on its peer listener, to drain or to undo that.
+// PeerDrainPath is where an edge requests, on another's peer listener, that it drain or undo that.
 const PeerDrainPath = "/-/drain"
 
 // Limits of a request to another member.
@@ -32,7 +32,7 @@ func MemberRoutes(s ClusterService, self string, peer func(name string) web.Hand
 			}
 			p := peer(name)
 			if p == nil {
-				return 0, nil, api.Errorf(http.StatusNotFound, "no_such_member", "%.64q is no member of the cluster that can be asked", name)
+				return 0, nil, api.Errorf(http.StatusNotFound, "no_such_member", "%.64q is no member of the cluster that can be reached", name)
 			}
 			d, err := askToDrain(r.Context(), p, verb)
 			if err != nil {

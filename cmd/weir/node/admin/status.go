@@ -28,7 +28,7 @@ type OriginsStatus struct {
 	All int `json:"all"`
 }
 
-// AdvertisedStatus is where an edge tells the others to reach it.
+// AdvertisedStatus is the address that an edge advertises to the others.
 type AdvertisedStatus struct {
 	Gossip string `json:"gossip"`
 	Peers  string `json:"peers"`

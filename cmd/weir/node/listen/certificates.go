@@ -29,7 +29,7 @@ const certificateInterval = 30 * time.Second
 // A KeyPair names the files of a certificate chain and of its key.
 type KeyPair struct{ CertFile, KeyFile string }
 
-// Files say what a TLS listener shows to clients, and what it asks of them.
+// Files say what a TLS listener shows to clients, and what it requires of them.
 type Files struct {
 	Pairs      []KeyPair      // in order of preference, but ECDSA goes first; the first one's name is the default
 	ClientCAs  *x509.CertPool // signers of client certificates; nil: clients need none
@@ -42,7 +42,7 @@ type Files struct {
 
 // ACME is what a listener needs for certificates that a CA issues while it runs: see [Certificates.UseIssued].
 type ACME struct {
-	Protocol string                                               // by which the CA asks for the answer to a challenge (ALPN)
+	Protocol string                                               // by which the CA requests the response to a challenge (ALPN)
 	Prove    func(*tls.ClientHelloInfo) (*tls.Certificate, error) // answers it
 	Orders   func(name string) bool                               // a certificate for name is on its way, if there is none
 }
@@ -189,7 +189,7 @@ func (c *Certificates) pick(from choice, hello *tls.ClientHelloInfo) (*tls.Certi
 		name := fmt.Sprintf("%.100s", hello.ServerName)
 		c.metrics.uncovered.Inc()
 		c.faults.Any("name").Among(name).Warn(c.o.Log,
-			"clients ask for a name that no certificate is for: if it is yours, it needs a certificate from tls.acme.names or tls.certificates", "value", name)
+			"clients request a name that no certificate is for: if it is yours, it needs a certificate from tls.acme.names or tls.certificates", "value", name)
 	}
 	return from.fallback(hello), nil
 }

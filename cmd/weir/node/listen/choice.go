@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A choice picks the certificate for a client: of those for the name that it asks for, an ECDSA
+// A choice picks the certificate for a client: of those for the name that it requests, an ECDSA
 // certificate if it can verify one, because a signature by RSA costs many times as much.
 type choice struct {
 	all      []tls.Certificate // expired ones last, ECDSA first, otherwise in the order of the config

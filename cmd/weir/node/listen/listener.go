@@ -2,7 +2,7 @@
 // the certificates behind them.
 //
 // It promises that no connection is refused or lost between two servers, that a
-// request ends with the server it began with, and that all that can fail fails
+// request ends with the server it started with, and that all that can fail fails
 // before anything changes.
 package listen
 
@@ -171,8 +171,8 @@ type Replacement struct {
 // Discard frees what Prepare opened.
 func (r *Replacement) Discard() { _ = r.duplicate.Close() }
 
-// Commit puts the server in place. Requests in flight end with the server they began with, however
-// long that takes: the download of a film may take hours. Idle connections are closed, and players
+// Commit puts the server in place. Requests in flight end with the server they started with, however
+// long that takes: the download of a VOD title may take hours. Idle connections are closed, and players
 // open new ones.
 func (r *Replacement) Commit() {
 	l := r.l

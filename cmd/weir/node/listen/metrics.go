@@ -8,7 +8,7 @@ import (
 	"weir/internal/metric"
 )
 
-// certificateMetrics tell when certificates expire, and count their changes on disk.
+// certificateMetrics show when certificates expire, and count their changes on disk.
 type certificateMetrics struct {
 	applied, refused prometheus.Counter
 	uncovered        prometheus.Counter
@@ -21,7 +21,7 @@ func newCertificateMetrics(reg prometheus.Registerer) *certificateMetrics {
 	return &certificateMetrics{
 		applied:   reloads.WithLabelValues("applied"),
 		refused:   reloads.WithLabelValues("refused"),
-		uncovered: auto.Counter("weir_tls_unknown_names_total", "Handshakes in which the client asked for a name that no certificate is for."),
+		uncovered: auto.Counter("weir_tls_unknown_names_total", "Handshakes in which the client requested a name that no certificate is for."),
 		expiry: auto.GaugeVec("weir_tls_certificate_expiry_seconds",
 			"When a certificate in force expires, in Unix time, by the first name that it is for.", "name"),
 	}

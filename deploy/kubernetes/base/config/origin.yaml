@@ -4,5 +4,5 @@ store:
 channels:
   defaults: {dvr: 2h} # the oldest segments go earlier when the volume is full
 admin:
-  hosts: [weir-origin-0.weir-origin, weir-origin-1.weir-origin] # as weir-census asks for them
+  hosts: [weir-origin-0.weir-origin, weir-origin-1.weir-origin] # as weir-census requests them
 drain: {delay: 1s, timeout: 10s} # edges fail over by themselves: no balancer has to notice
