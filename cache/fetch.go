@@ -136,7 +136,7 @@ func (c *Cache) judge(q Query, a *response) {
 	}
 	a.may = c.limit(q, a.resp.Status, a.may)
 	if q.Judge != nil {
-		a.may = q.Judge(q, a.resp, a.may)
+		a.may = (*q.Judge)(q, a.resp, a.may)
 	} else if c.opts.Judge != nil {
 		a.may = c.opts.Judge(q, a.resp, a.may)
 	}

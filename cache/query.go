@@ -35,8 +35,8 @@ type Query struct {
 	// a failing upstream from a large audience (see [Negative]).
 	AsSaid bool
 
-	// Judge replaces Options.Judge for the response to this query. Nil: it does not.
-	Judge func(q Query, resp *web.Response, may web.Freshness) web.Freshness
+	// Judge replaces Options.Judge for the response to this query. Nil: it does not. A pointer keeps queries comparable.
+	Judge *func(q Query, resp *web.Response, may web.Freshness) web.Freshness
 
 	// Now is the time for Lookup, if the caller has read the clock a moment ago. What was purged
 	// since then may still be served. Zero: Lookup reads the clock.

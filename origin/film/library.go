@@ -140,7 +140,9 @@ func (l *Library) Run(ctx context.Context) error {
 			l.repeat(ctx, l.move, "move", "VOD titles cannot be moved into the bucket from store.dir", l.copier.moveFormer)
 		})
 	}
-	tasks.Go(func() { l.every(ctx, sweepEvery, "erase", "old versions of VOD titles cannot be erased", l.sweeper.sweep) })
+	tasks.Go(func() {
+		l.every(ctx, sweepEvery, "erase", "old versions of VOD titles cannot be erased", l.sweeper.sweep)
+	})
 	tasks.Go(func() {
 		l.every(ctx, renewEvery, "claim", "other origins cannot be informed which versions of VOD titles are in use", l.main.claims.renew)
 	})

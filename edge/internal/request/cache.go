@@ -47,7 +47,7 @@ type routeCache struct {
 }
 
 func (r *routeCache) query(q cache.Query) cache.Query {
-	q.Key, q.Judge = q.Key+r.suffix, r.judge
+	q.Key, q.Judge = q.Key+r.suffix, &r.judge
 	return q
 }
 
