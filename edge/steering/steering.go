@@ -163,7 +163,14 @@ func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 	var from *Edge
 	for i := range edges {
 		e := &edges[i]
-		c := candidate{e, verdicts[e.Name], v.tier(e), v.score(e)}
+		if e.Name == v.At {
+			from = e
+		}
+		tier := v.tier(e)
+		if len(verdicts) == 0 && i > most+1 && tier > ranked[most].tier {
+			continue // no score would put it among the best
+		}
+		c := candidate{e, verdicts[e.Name], tier, v.score(e)}
 		switch {
 		case len(verdicts) > 0 || len(ranked) <= most:
 			ranked = append(ranked, c)
@@ -171,9 +178,6 @@ func (vs Verdicts) Choose(edges []Edge, v Viewer, most int) ([]*Edge, Reason) {
 			ranked = append(ranked, c)
 			slices.SortFunc(ranked, candidate.compare)
 			ranked = ranked[:most+1]
-		}
-		if e.Name == v.At {
-			from = e
 		}
 	}
 	slices.SortFunc(ranked, candidate.compare)
