@@ -24,7 +24,7 @@ const cohortSpan, shortSpan = time.Second, 50 * time.Millisecond
 type cohort struct {
 	began   time.Duration
 	answer  *answer // nil: the edge has not responded yet
-	waiting []func(*answer)
+	waiting []*request
 }
 
 func (c *cohort) span(p *player) time.Duration {
@@ -49,23 +49,24 @@ var (
 
 // join answers a viewer whom the edge has admitted before. The real request comes from one such viewer, so that the edge
 // treats it as part of a running session.
-func (e *edgeNode) join(p *player, target string, done func(*answer)) (answered bool) {
+func (e *edgeNode) join(r *request) (answered bool) {
+	p, target := r.p, r.target
 	c := e.cohorts[target]
 	if c == nil || e.w.now-c.began >= c.span(p) {
 		c = &cohort{began: e.w.now}
 		e.cohorts[target] = c
 		e.ask(e.regulars[p.channel], e.name, target, func(a *answer) {
 			c.answer = a
-			for _, f := range c.waiting {
-				f(a)
+			for _, waiting := range c.waiting {
+				waiting.respond(a)
 			}
 		})
 	}
 	if c.answer == nil {
-		c.waiting = append(c.waiting, done)
+		c.waiting = append(c.waiting, r)
 		return false
 	}
-	done(c.answer)
+	r.respond(c.answer)
 	return true
 }
 

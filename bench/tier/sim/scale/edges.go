@@ -48,7 +48,7 @@ type edgeNode struct {
 }
 
 func (w *world) startEdges() error {
-	network := &memnet.Network{}
+	network, delivered := &memnet.Network{}, newDeliveries(w.Edges)
 	for i := range w.Edges {
 		e := &edgeNode{machine: w.newMachine(fmt.Sprintf("e%d", i+1), i%w.Zones), cohorts: map[string]*cohort{}, regulars: make([]netip.AddrPort, w.Channels)}
 		w.edges, w.hosts[e.name] = append(w.edges, e), e
@@ -56,7 +56,7 @@ func (w *world) startEdges() error {
 	w.listed = w.edges
 	var join []string
 	for _, e := range w.edges {
-		if err := e.assemble(network, join); err != nil {
+		if err := e.assemble(gossipLink{network.Transport(e.name), delivered}, join); err != nil {
 			return err
 		}
 		join = []string{"10.0.0.1:7946"} // the first edge of the network
@@ -72,12 +72,12 @@ func (w *world) startEdges() error {
 	return nil
 }
 
-func (e *edgeNode) assemble(network *memnet.Network, join []string) (err error) {
+func (e *edgeNode) assemble(link gossipLink, join []string) (err error) {
 	w, aware := e.w, edge.NewAware(edge.AwareOptions{})
 	if e.cache, err = cache.New(cache.Options{Bytes: 32 << 20, Slab: w.slab, Judge: aware.Judge}); err != nil {
 		return err
 	}
-	gossip := cluster.Options{Name: e.name, Zone: strconv.Itoa(e.zone), PeerAddr: e.name + ":8091", Join: join, Transport: network.Transport(e.name),
+	gossip := cluster.Options{Name: e.name, Zone: strconv.Itoa(e.zone), PeerAddr: e.name + ":8091", Join: join, Transport: link,
 		Secret: []byte("a secret of the simulated cluster"), Dial: e.dial}
 	o := edge.Options{Node: e.name, Cache: e.cache, Aware: aware, Usage: e.usage}
 	if w.Steering {

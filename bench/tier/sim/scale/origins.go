@@ -69,7 +69,7 @@ func (w *world) startOrigins() error {
 			Self: func() fleet.Node { return fleet.Node{Channels: w.Channels} }, Added: func() map[string]fleet.Want { return nil },
 			Origin: placed{o.Moves(), o}, Dial: n.dial})
 		n.viewers = directory.NewServer(n.fleet.Directory).Before(n.fleet.Viewers(o.Viewers()))
-		n.ingest = n.fleet.Publishers(o.Ingest(), o.BeforeBody, func(string) fleet.Want { return fleet.Want{Pushed: true} })
+		n.ingest = n.fleet.Publishers(o.Ingest(), o.BeforeBody, func(string) *fleet.Want { return &fleet.Want{Pushed: true} })
 		w.origins = append(w.origins, n)
 	}
 	for _, n := range w.origins {

@@ -208,17 +208,7 @@ func (p *player) end() {
 
 // get makes a request, and if that fails one retry at another edge.
 func (p *player) get(c *connection, target string, done func(*answer)) {
-	p.try(c, target, func(a *answer) {
-		if a.failure == "" {
-			p.w.record.request(false, a)
-			done(a)
-			return
-		}
-		p.try(c, target, func(a *answer) {
-			p.w.record.request(true, a)
-			done(a)
-		})
-	})
+	(&request{p: p, c: c, target: target, done: done}).send()
 }
 
 // leave gives up an edge: for the next one of the steering manifest, or else for another address of the common name.
@@ -242,75 +232,4 @@ func (p *player) resolve() *edgeNode {
 		i = (i + 1) % len(listed)
 	}
 	return listed[i]
-}
-
-// try makes one request: the handshakes, the round trip, the processor, weir's edge, and the link.
-func (p *player) try(c *connection, target string, done func(*answer)) {
-	if c.edge == nil {
-		c.edge = p.resolve()
-	}
-	w, e, party := p.w, c.edge, float64(p.w.Party)
-	trips, work := 1.0, cpuPerRequest
-	if !c.open {
-		c.open, trips, work = true, 3, cpuPerHandshake // TCP and TLS 1.3
-	}
-	if !c.warm && isSegment(target) {
-		c.warm, trips = true, trips+math.Floor(math.Log2(1+w.Line/8*w.ViewerTrip.Seconds()/firstFlight))
-	}
-	over := false
-	finish := func(a *answer) {
-		if over {
-			return
-		}
-		if over = true; a.failure != "" {
-			p.leave(c, e)
-		} else if target == p.variant && c.edge == e && !c.admitted {
-			c.admitted, e.regulars[p.channel] = true, p.address
-		}
-		done(a)
-	}
-	lost := func() {
-		if w.scenario.Silent {
-			w.after(playerTimeout, func() { finish(timedOut) })
-		} else {
-			w.after(tick, func() { finish(reset) })
-		}
-	}
-	w.after(time.Duration(trips*float64(w.ViewerTrip))+e.charge(work*party), func() {
-		if e.lost() {
-			lost()
-			return
-		}
-		e.waiting += w.Party
-		respond := func(a *answer) {
-			switch e.waiting -= w.Party; {
-			case over:
-			case e.lost():
-				lost()
-			case a.bytes <= firstFlight:
-				e.sent.Add(int64(a.bytes * party))
-				finish(a)
-			default:
-				over = true // the time-out is for the header
-				e.viewers.add(a.bytes, party, func() {
-					if over = false; e.lost() {
-						lost()
-					} else {
-						finish(a)
-					}
-				})
-			}
-		}
-		var answered bool
-		if c == &p.entry {
-			answered = e.ask(p.address, commonName, target, respond)
-		} else if c.admitted && c.edge == e {
-			answered = e.join(p, target, respond)
-		} else {
-			answered = e.ask(p.address, e.name, target, respond)
-		}
-		if !answered {
-			w.after(playerTimeout, func() { finish(timedOut) })
-		}
-	})
 }

@@ -21,11 +21,12 @@ const (
 )
 
 // Peak returns the scenario of make scale: a surge to half of the viewers in a minute, another to all, and then the loss
-// of an edge, an origin and a zone. Tests make the minute shorter.
+// of an edge, an origin and a zone. Tests make the minute shorter. The origin is lost halfway between two segments: at the
+// instant of one, Go's scheduler would decide whether the segment is listed and then lost with the origin.
 func Peak(viewers int, minute time.Duration) Scenario {
 	return Scenario{
 		Audience: []Level{{0, viewers / 50}, {minute / 2, viewers / 50}, {3 * minute / 2, viewers / 2}, {2 * minute, viewers / 2}, {3 * minute, viewers}},
-		Losses:   []Loss{{5 * minute, Edge}, {6 * minute, Origin}, {11 * minute, Zone}},
+		Losses:   []Loss{{5 * minute, Edge}, {6*minute - segmentDuration/2, Origin}, {11 * minute, Zone}},
 		Stay:     30 * time.Minute, Silent: true, Length: 11*minute + aftermath,
 	}
 }
@@ -49,7 +50,8 @@ func Report(peak, spare *Result) report.Report {
 	}, {
 		Title: "The surge, and the loss of an edge and of an origin", Figures: peak.bars(), Plots: peak.Plots(0, zone-segmentDuration),
 		Text: []string{"The edge that is lost fetches the most popular playlist for its zone, and the origin has the most popular channel. " +
-			"Both drop all packets from then on, and do not return. " + failures(peak.Between(0, zone))},
+			"Both drop all packets from then on, and do not return. The origin is lost halfway between two segments. " +
+			"If it were lost just after it has listed one, each zone that has not fetched that segment would miss it. " + failures(peak.Between(0, zone))},
 	}, peak.lostZone("The loss of a zone")}
 	if spare != nil {
 		more := float64(spare.Edges*peak.viewers(zone))/float64(peak.Edges*spare.viewers(spare.Length)) - 1
@@ -64,12 +66,14 @@ func (r *Result) bars() (figures []report.Figure) {
 	for _, part := range []struct {
 		name string
 		Span
-	}{{"in the surge", r.Between(0, full)}, {"at the peak, with both losses", r.Between(full, zone)}} {
+	}{{"of all viewers before the zone is lost", r.Between(0, zone)}, {"in the surge", r.Between(0, full)}, {"at the peak, with both losses", r.Between(full, zone)}} {
 		p99 := quantile(part.Startups, 0.99)
 		figures = append(figures, report.Figure{Name: "Start-up p99 " + part.name, Value: seconds(p99), Bar: fmt.Sprintf("under %g s", startupBar.Seconds()),
 			Missed: p99 >= startupBar || len(part.Startups) == 0})
 	}
 	for _, l := range r.Losses[:2] {
+		figures = append(figures, report.Figure{Name: "Start-up p99 in the minute after the loss of the " + string(l.What),
+			Value: seconds(quantile(r.Between(l.At, l.At+time.Minute).Startups, 0.99))})
 		served := r.Between(l.At-half, l.At+half).Served()
 		figures = append(figures, report.Figure{Name: fmt.Sprintf("Requests served in the %g minutes around the loss of the %s", (2 * half).Minutes(), l.What),
 			Value: fmt.Sprintf("%.5f %%", 100*served), Bar: fmt.Sprintf("%g %% with one retry", 100*servedBar), Missed: served < servedBar})
@@ -101,7 +105,7 @@ func (r *Result) lostZone(title string) report.Section {
 			report.Figure{Name: "Viewers without video at the end", Value: count(s.Stalled + s.Starting)},
 			report.Figure{Name: "Requests served", Value: fmt.Sprintf("%.2f %%", 100*s.Served())},
 			report.Figure{Name: "Start-up: median, p99", Value: seconds(quantile(s.Startups, 0.5)) + ", " + seconds(quantile(s.Startups, 0.99))},
-			report.Figure{Name: "Most fetches of one media object by one zone", Value: strconv.Itoa(r.Between(0, r.Length).MostFetches)},
+			report.Figure{Name: "Most fetches of one media object by one zone, in the whole run", Value: strconv.Itoa(r.Between(0, r.Length).MostFetches)},
 			report.Figure{Name: "Mean load of the edges at the end", Value: fmt.Sprintf("%.0f %%", 100*s.MeanLoad)})}
 }
 
@@ -166,15 +170,17 @@ func (r *Result) Plots(from, to time.Duration) []report.Plot {
 func (r *Result) assumptions() []string {
 	return []string{
 		"weir's own code: the edges with their caches, prefetching, ownership, peers, choice of origin, load shedding, steering and gossip; " +
-			"the origins with ingest, packaging, the directory, placement and the move of channels. All have their default settings.",
+			"the origins with ingest, packaging, the directory, placement and the move of channels. " +
+			"They have their default settings, except for overload.bandwidth, a smaller cache and no ramp at the start.",
 		"Not run: sockets, HTTP, TLS, tokens, disks, PostgreSQL, FFmpeg, the count of viewers and steering by stalls. The fleet's records and leases are in memory. " +
-			"Gossip has no delay. Links lose no packets and have no queues. Memory is not modelled.",
+			"Gossip has no delay, compression or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
+			"A publisher switches to another origin at once. Links lose no packets and have no queues. Memory is not modelled.",
 		fmt.Sprintf("Media: each channel has one rendition, with segments of %v and without low latency. Each byte of a segment stands for %.0f. "+
 			"The nth channel has 1/n of the viewers of the first.", segmentDuration, r.scale),
 		fmt.Sprintf("Links: the transfers of a machine share its outgoing link evenly, of which %.0f %% is payload. Round trips take %v within a zone, %v between zones "+
 			"and %v to a viewer, whose line has %g Mbit/s. These four are assumptions, not measurements. A viewer's connection takes a round trip each for TCP and TLS, "+
 			"and more for slow start. The links between zones have no limit.", 100*payload, r.LocalTrip, r.ZoneTrip, r.ViewerTrip, r.Line/1e6),
-		fmt.Sprintf("Processors, from docs/performance: %.2f s a gigabyte (lines.md), %.0f µs a request (tls.md), %.0f µs a new connection with its token "+
+		fmt.Sprintf("Processors, from docs/performance: %.2f s a gigabyte (lines.md, the highest measured cost), %.0f µs a request (tls.md), %.0f µs a new connection with its token "+
 			"(connections.md), %.0f µs a request between machines (edges.md).", cpuPerByte*1e9, cpuPerRequest*1e6, cpuPerHandshake*1e6, cpuPerPeerRequest*1e6),
 		fmt.Sprintf("Viewers: a modelled player stands for %d, on the link, on the processor and in the load that the edge measures. It makes its own requests until an edge "+
 			"has admitted it. From then on one real request answers the edge's players who want the same URL within %v. While an edge is alive and announces less than %d %% load, "+

@@ -104,7 +104,11 @@ func (r *Result) fromOrigin(by *machine, req *web.Request, resp *web.Response, b
 	r.current.OriginRequests++
 	r.current.OriginBytes += bytes
 	if req.Method == http.MethodGet && resp.Status/100 == 2 && strings.HasPrefix(req.Path, "/live/") {
-		note(r.fetches, fetch{by.zone, req.Path, resp.Get("ETag")}, len(r.Seconds))
+		f := fetch{zone: by.zone, path: req.Path}
+		if strings.HasSuffix(req.Path, ".m3u8") {
+			f.etag = resp.Get("ETag")
+		}
+		note(r.fetches, f, len(r.Seconds))
 	}
 }
 

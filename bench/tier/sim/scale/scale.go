@@ -124,7 +124,7 @@ func Run(ctx context.Context, d Deployment, s Scenario, progress func(*Result)) 
 	if err := w.startEdges(); err != nil {
 		return nil, err
 	}
-	for w.now < warmUp || !w.joined() {
+	for w.now < warmUp || w.now%segmentDuration != 0 || !w.joined() {
 		if w.advance(); w.now > 5*time.Minute {
 			return nil, errors.New("scale: the edges have not found each other in five minutes")
 		}

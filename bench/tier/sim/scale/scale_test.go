@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
+	"syscall"
 	"testing"
 	"time"
 
@@ -48,21 +49,31 @@ func simulate(t *testing.T, d Deployment, s Scenario) (r *Result) {
 	t.Helper()
 	tier.Long(t)
 	tier.Unraced(t)
+	began := realTime()
 	synctest.Test(t, func(t *testing.T) {
 		var err error
 		r, err = Run(t.Context(), d, s, func(r *Result) {
 			if now := time.Duration(len(r.Seconds)) * time.Second; *reportFile != "" {
 				m := r.Between(now-time.Minute, now)
-				fmt.Printf("%d edges, minute %g of %g: %s viewers play, start-up p99 %s, %s stalled, %s requests failed, load up to %.0f %%, up to %d fetches\n",
-					d.Edges, now.Minutes(), s.Length.Minutes(), count(m.Playing), seconds(quantile(m.Startups, 0.99)), count(float64(len(m.Stalls)*d.Party)),
+				fmt.Printf("%4d s: %d edges, minute %g of %g: %s viewers play, start-up p99 %s, %s stalled, %s requests failed, load up to %.0f %%, up to %d fetches\n",
+					realTime()-began, d.Edges, now.Minutes(), s.Length.Minutes(), count(m.Playing), seconds(quantile(m.Startups, 0.99)), count(float64(len(m.Stalls)*d.Party)),
 					count(m.Failed), 100*m.MostLoad, r.Between(0, now).MostFetches)
 			}
 		})
-		if err != nil {
+		if r == nil {
 			t.Fatal(err)
+		} else if err != nil {
+			t.Error(err) // the report is still written
 		}
 	})
 	return r
+}
+
+// realTime returns the Unix time in seconds, also under the fake clock.
+func realTime() int64 {
+	var now syscall.Timeval
+	_ = syscall.Gettimeofday(&now) // it fails only for a bad pointer
+	return now.Nano() / 1e9
 }
 
 // TestScale is make scale, which fails when a bar is missed.
@@ -71,7 +82,7 @@ func TestScale(t *testing.T) {
 		small(t)
 		return
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(300))
+	defer debug.SetGCPercent(debug.SetGCPercent(200))
 	d := sized(*viewers)
 	if *edges > 0 {
 		d.Edges = *edges
@@ -178,6 +189,24 @@ func TestATransferTakesAsLongAsItsShareAllows(t *testing.T) {
 		}
 		if sent := float64(m.sent.Load()); took != want || math.Abs(sent/viewers/1.25e6-1) > 0.001 {
 			t.Errorf("%v viewers: %v bytes in %v, want %v", viewers, sent, took, want)
+		}
+	}
+}
+
+// Each edge receives a message about a member once, and all other messages each time.
+func TestGossipDropsOnlyRepeats(t *testing.T) {
+	const alive, dead, ping = "\x04a", "\x05a", "\x00p"
+	d := newDeliveries(2)
+	for i, c := range []struct{ to, packet, want string }{
+		{"e1", "\x0csum." + alive, alive},
+		{"e1", alive, ""},
+		{"e2", alive, alive},
+		{"e1", ping, ping},
+		{"e1", "\x07\x03\x00\x02\x00\x02\x00\x02" + ping + alive + dead, "\x07\x02\x00\x02\x00\x02" + ping + dead},
+		{"e1", "\x07\x02\x00\x02\x00\x02" + alive + dead, ""},
+	} {
+		if got := string(d.news([]byte(c.packet), c.to)); got != c.want {
+			t.Errorf("packet %d: %q, want %q", i, got, c.want)
 		}
 	}
 }

@@ -1,0 +1,101 @@
+package scale
+
+import (
+	"math"
+	"time"
+)
+
+// A request is one try of a player: the handshakes, the round trip, the processor, weir's edge, and the link.
+type request struct {
+	p      *player
+	c      *connection
+	edge   *edgeNode
+	target string
+	done   func(*answer)
+	retry  bool
+	over   bool // it has ended, or its body is being sent: the time-out is for the header
+}
+
+func (r *request) send() {
+	w, c := r.p.w, r.c
+	if c.edge == nil {
+		c.edge = r.p.resolve()
+	}
+	r.edge = c.edge
+	trips, work := 1.0, cpuPerRequest
+	if !c.open {
+		c.open, trips, work = true, 3, cpuPerHandshake // TCP and TLS 1.3
+	}
+	if !c.warm && isSegment(r.target) {
+		c.warm, trips = true, trips+math.Floor(math.Log2(1+w.Line/8*w.ViewerTrip.Seconds()/firstFlight))
+	}
+	w.after(time.Duration(trips*float64(w.ViewerTrip))+r.edge.charge(work*float64(w.Party)), r.arrive)
+}
+
+func (r *request) arrive() {
+	p, c, e := r.p, r.c, r.edge
+	if e.lost() {
+		r.lost()
+		return
+	}
+	e.waiting += p.w.Party
+	var answered bool
+	switch {
+	case c == &p.entry:
+		answered = e.ask(p.address, commonName, r.target, r.respond)
+	case c.admitted && c.edge == e:
+		answered = e.join(r)
+	default:
+		answered = e.ask(p.address, e.name, r.target, r.respond)
+	}
+	if !answered {
+		p.w.after(playerTimeout, func() { r.finish(timedOut) })
+	}
+}
+
+func (r *request) respond(a *answer) {
+	e, party := r.edge, r.p.w.Party
+	switch e.waiting -= party; {
+	case r.over:
+	case e.lost():
+		r.lost()
+	case a.bytes <= firstFlight:
+		e.sent.Add(int64(a.bytes * float64(party)))
+		r.finish(a)
+	default:
+		r.over = true
+		e.viewers.add(a.bytes, float64(party), func() {
+			if r.over = false; e.lost() {
+				r.lost()
+			} else {
+				r.finish(a)
+			}
+		})
+	}
+}
+
+// lost ends a request to a machine that is lost, after as long as the player takes to notice.
+func (r *request) lost() {
+	if w := r.p.w; w.scenario.Silent {
+		w.after(playerTimeout, func() { r.finish(timedOut) })
+	} else {
+		w.after(tick, func() { r.finish(reset) })
+	}
+}
+
+func (r *request) finish(a *answer) {
+	if r.over {
+		return
+	}
+	p, c, e := r.p, r.c, r.edge
+	if r.over = true; a.failure != "" {
+		if p.leave(c, e); !r.retry {
+			(&request{p: p, c: c, target: r.target, done: r.done, retry: true}).send()
+			return
+		}
+	} else if !c.admitted && c.edge == e && r.target == p.variant {
+		c.admitted, e.regulars[p.channel] = true, p.address
+	}
+	p.w.record.request(r.retry, a)
+	r.done(a)
+}
