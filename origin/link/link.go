@@ -43,7 +43,7 @@ type Options struct {
 const (
 	maxRequests = 2048 // at once, and as many blocking ones again
 	maxHeader   = 64 << 10
-	maxBody     = 256 << 30 // bodies are streamed, and their handlers have bounds of their own
+	maxBody     = 1 << 62 // in effect none: a live stream is one body, and other handlers have bounds of their own
 	keepIdle    = time.Minute
 	stallAfter  = 15 * time.Second // a body that makes no progress is cut
 )

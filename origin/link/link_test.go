@@ -393,3 +393,15 @@ func TestANameIsLookedUpForEachConnection(t *testing.T) {
 	f(a.addr, "")
 	f(c.addr, "200 c")
 }
+
+// A publisher's stream that one node passes on to another is one body, which lasts for years.
+func TestARequestBodyMayHaveAnyLength(t *testing.T) {
+	a, _ := pair(t, func(_ context.Context, req *web.Request) (*web.Response, error) {
+		_, err := io.CopyN(io.Discard, req.Body, 1000)
+		return web.Text(200, "taken"), err
+	})
+	endless := readerFunc(func(p []byte) (int, error) { time.Sleep(time.Millisecond); return len(p), nil })
+	if got, err := a.ask(time.Minute, post(endless, 1<<55)); got != "200 taken" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
