@@ -16,16 +16,16 @@ type metrics struct {
 	recordings *prometheus.GaugeVec
 }
 
-// newMetrics calls VOD titles at each scrape.
+// newMetrics calls films at each scrape.
 func newMetrics(reg prometheus.Registerer, films func() float64) *metrics {
 	f := metric.With(reg)
-	const entries, entriesHelp = "weir_catalog_entries", "Channels and films that the catalogue lists."
+	const entries, entriesHelp = "weir_catalog_entries", "Channels and VOD titles that the catalogue lists."
 	f.Labelled(prometheus.Labels{"kind": string(KindFilm)}).GaugeFunc(entries, entriesHelp, films)
 	m := &metrics{
 		requests:   f.CounterVec("weir_catalog_requests_total", "Responses of the catalogue, by format and status.", "format", "code"),
 		channels:   f.Labelled(prometheus.Labels{"kind": string(KindChannel)}).Gauge(entries, entriesHelp),
 		reads:      metric.Begin(f.CounterVec("weir_catalog_guide_reads_total", "Readings of the XMLTV file.", "result"), "ok", "failed"),
-		recordings: f.GaugeVec("weir_catalog_recordings", "Recordings by the guide that are pending, or have failed.", "state"),
+		recordings: f.GaugeVec("weir_catalog_recordings", "Recordings by the EPG that are pending, or have failed.", "state"),
 		guideEnd:   f.Gauge("weir_catalog_guide_end_timestamp_seconds", "When the last programme of the XMLTV file ends; 0 without any."),
 	}
 	for _, format := range []string{"json", "m3u", "xmltv"} {

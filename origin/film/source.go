@@ -32,7 +32,7 @@ const (
 var (
 	stableCaching = media.Caching{Life: response.CacheFor(stableLife, "", stableStale)}
 	listCaching   = media.Caching{Life: response.CacheFor(listLife, "", stableStale)}
-	errRemoved    = response.Gone("asset_removed", "the film was removed", stableLife)
+	errRemoved    = response.Gone("asset_removed", "the VOD title was removed", stableLife)
 )
 
 // A title is one version of a VOD title as a [media.Source]. Viewers receive its stored playlists, and the other outputs what
@@ -160,7 +160,7 @@ func (l *reader) viewerError(ctx context.Context, id versionID, file string, err
 	case errors.Is(err, errNoFile):
 		return response.NoFile(file, stableLife)
 	case errors.Is(err, blob.ErrNotFound) && !shown.names(id) && !wanted.names(id) && l.knowsAll():
-		return response.Absent("no_such_version", "the film has no such version any more", response.Soon)
+		return response.Absent("no_such_version", "the VOD title has no such version any more", response.Soon)
 	}
 	return unavailable(l.failure(id, file, err), id.name)
 }
@@ -180,7 +180,7 @@ func contentType(file string) string {
 
 // unavailable is what a viewer receives. The log has the cause, which may name the bucket.
 func unavailable(reason, name string) error {
-	e := response.Errorf(http.StatusServiceUnavailable, reason, "film %s cannot be read from the origin's store now", name)
+	e := response.Errorf(http.StatusServiceUnavailable, reason, "VOD title %s cannot be read from the origin's store now", name)
 	e.RetryAfter = retryAfter
 	return e
 }

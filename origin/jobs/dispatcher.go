@@ -63,7 +63,7 @@ var errLeaseEnded = api.Errorf(http.StatusGone, "lease_ended", "the piece is no 
 // A Dispatcher hands the pieces of a queue to other machines.
 type Dispatcher struct {
 	Queue *Queue
-	// Publisher returns the publisher that has a secret, and whether it may see films. "": none has.
+	// Publisher returns the publisher that has a secret, and whether it may see titles. "": none has.
 	Publisher func(secret string) (name string, allowed bool)
 }
 
@@ -72,15 +72,15 @@ func (*Dispatcher) Handles(req *web.Request) bool {
 	return req.Path == piecesPath || strings.HasPrefix(req.Path, piecesPath+"/")
 }
 
-// Admit returns the publisher of a request, if they may see films. It does not read the body.
+// Admit returns the publisher of a request, if they may see titles. It does not read the body.
 func (d *Dispatcher) Admit(req *web.Request) (publisher string, err error) {
 	scheme, secret, _ := strings.Cut(req.Header.Get("Authorization"), " ")
 	name, allowed := d.Publisher(strings.TrimSpace(secret))
 	switch {
 	case name == "" || !strings.EqualFold(scheme, "Bearer"):
-		return "", api.Errorf(http.StatusForbidden, reasonNotAllowed, "films are only for publishers of ingest.keys_file that vod.encoders names")
+		return "", api.Errorf(http.StatusForbidden, reasonNotAllowed, "VOD titles are only for publishers of ingest.keys_file that vod.encoders names")
 	case !allowed:
-		return "", api.Errorf(http.StatusForbidden, reasonNotAllowed, "publisher %s may not see films: vod.encoders does not name it", name)
+		return "", api.Errorf(http.StatusForbidden, reasonNotAllowed, "publisher %s may not see VOD titles: vod.encoders does not name it", name)
 	}
 	return name, nil
 }
@@ -273,7 +273,7 @@ func (d *Dispatcher) result(req *web.Request, l *lease) error {
 	err := d.unpack(req, incoming)
 	if err == nil {
 		if err = q.o.Transcoder.CheckPiece(e.plan, l.n, incoming); err != nil {
-			err = api.BadRequest("%v", err) // no fault of the film's file, whatever it says
+			err = api.BadRequest("%v", err) // no fault of the title's file, whatever it says
 		}
 	}
 	if err != nil {

@@ -52,7 +52,7 @@ type member struct {
 	dead   map[string]time.Time // since when origins have been without a lease; of run alone
 }
 
-// listingKind is the kind of the listings' records. The key is the film's name.
+// listingKind is the kind of the listings' records. The key is the title's name.
 const listingKind = "job"
 
 // A listing is a job as all nodes know it.
@@ -136,7 +136,7 @@ func (m *member) foreign(name string) (listing, bool) {
 	return l, m.isForeign(&l)
 }
 
-// OriginOf returns the other origin that has the job of a film; "": none that is alive has.
+// OriginOf returns the other origin that has the job of a title; "": none that is alive has.
 func (q *Queue) OriginOf(name string) string {
 	if l, ok := q.fleet.foreign(name); ok && q.fleet.Alive(l.Origin) {
 		return l.Origin
@@ -171,8 +171,9 @@ func (m *member) withOthers(own []api.Job) []api.Job {
 // isCutOff reports whether the database refuses changes.
 func (m *member) isCutOff() bool { return m != nil && m.Database.Err() != nil }
 
-// claim prepares an operator's change to the job of a name. It takes that over if its origin is dead.
-func (m *member) claim(ctx context.Context, name string) error {
+// claim prepares an operator's change to the job of a name. It takes that over if its origin is dead. That loses a
+// source which is not in the bucket, so needsNoSource has to report that the change succeeds without it.
+func (m *member) claim(ctx context.Context, name string, needsNoSource func(*record) bool) error {
 	if m == nil {
 		return nil
 	}
@@ -182,7 +183,7 @@ func (m *member) claim(ctx context.Context, name string) error {
 	}
 	defer release()
 	if err := m.Database.Sync(ctx); err != nil {
-		return fmt.Errorf("film %s: %w", name, err)
+		return fmt.Errorf("VOD title %s: %w", name, err)
 	}
 	if err := m.settle(ctx, name); err != nil {
 		return err
@@ -192,13 +193,15 @@ func (m *member) claim(ctx context.Context, name string) error {
 		return nil
 	case m.Alive(l.Origin) || m.q.o.Dir == "":
 		return errElsewhere(name)
+	case !l.Stored && !needsNoSource(&l.Job):
+		return api.Errorf(http.StatusConflict, "job_state", "only origin %s has the file of VOD title %s, and it is dead: wait for it, or replace or cancel the job", l.Origin, name)
 	default:
 		return m.takeOver(ctx, l)
 	}
 }
 
 func errElsewhere(name string) error {
-	return api.Errorf(http.StatusConflict, "job_exists", "another origin has just begun a job for film %s: try again, or choose another name", name)
+	return api.Errorf(http.StatusConflict, "job_exists", "another origin has just started a job for VOD title %s: try again, or choose another name", name)
 }
 
 // announce lists a new job, unless another origin has been faster. The caller holds the name.
@@ -257,9 +260,13 @@ func (m *member) settle(ctx context.Context, name string) error {
 		return m.takeOver(ctx, l)
 	case j == nil:
 		if l.Job.hasWork() {
-			m.q.o.Log.Error("a film's job is no longer in store.dir: add the film again", "film", name)
+			m.q.o.Log.Error("a VOD title's job is no longer in store.dir: add the VOD title again", "film", name)
 		}
 		return m.write(ctx, l, nil, false)
+	case m.isForeign(&l) && l.Job.hasWork() && l.Job.ID == r.ID && l.Job.Moves == r.Moves: // this origin had another name
+		if m.Alive(l.Origin) {
+			return nil // until that lease has expired
+		}
 	case m.isForeign(&l) && (l.Job.hasWork() || !r.Added.After(l.Job.Added)): // else the job is from before the origin joined
 		m.drop(j, l.Origin)
 		return nil
@@ -277,7 +284,7 @@ func (m *member) drop(j *job, to string) {
 	j.State = api.JobCancelled // which ends an upload
 	m.q.mu.Unlock()
 	if m.q.forget(j); r.hasWork() {
-		m.q.o.Log.Info("another origin has the job of a film now: this one drops its work", "film", r.Film, "origin", to)
+		m.q.o.Log.Info("another origin has the job of a VOD title now: this one drops its work", "film", r.Film, "origin", to)
 	}
 }
 
@@ -285,7 +292,7 @@ func (m *member) drop(j *job, to string) {
 // the name, which has no job here.
 func (m *member) takeOver(ctx context.Context, l listing) error {
 	r := l.Job
-	r.Watched, r.Once, r.Taken = "", false, l.Stored
+	r.Watched, r.Once, r.Taken, r.Moves = "", false, l.Stored, r.Moves+1
 	if !l.Stored {
 		r.State, r.Received, r.Folder = api.JobUploading, 0, false
 		r.Error, r.Kept, r.Overtaken, r.Ended = "", false, false, time.Time{}
@@ -299,7 +306,7 @@ func (m *member) takeOver(ctx context.Context, l listing) error {
 		return fmt.Errorf("%s: take over its job: %w", r.File, err)
 	}
 	m.q.metrics.taken.Inc()
-	m.q.o.Log.Info("this origin takes over the job of a film", "film", r.Film, "origin", l.Origin)
+	m.q.o.Log.Info("this origin takes over the job of a VOD title", "film", r.Film, "origin", l.Origin)
 	m.q.mu.Lock()
 	defer m.q.mu.Unlock()
 	m.q.jobs[r.Film] = &job{record: r, touched: time.Now()}
@@ -316,7 +323,7 @@ func (m *member) run(ctx context.Context) {
 		if m.isCutOff() { // the store reports that, and the other origins may be alive
 			m.dead = nil
 		} else if err := errors.Join(m.settleAll(ctx), m.relieve(ctx)); err != nil && ctx.Err() == nil {
-			m.faults.Any("list").Warn(m.q.o.Log, "the jobs of films cannot be shared with the fleet, retrying", "error", err)
+			m.faults.Any("list").Warn(m.q.o.Log, "the jobs of VOD titles cannot be shared with the fleet, retrying", "error", err)
 		}
 		select {
 		case <-changed:

@@ -283,3 +283,45 @@ func TestAnOriginEncodesPiecesOfAnother(t *testing.T) {
 		a.counted("weir_vod_pieces_total", pieceElsewhere, 4)
 	})
 }
+
+// A container that is created anew has another host name, and the same disk.
+func TestAnOriginWithANewNameKeepsItsJobs(t *testing.T) {
+	inFleet(t, func(t *testing.T, s *site) {
+		s.bucket = nil
+		a, b := s.join("a"), s.join("b")
+		a.add("film", "abc")
+		time.Sleep(pieceTime + time.Second)
+		a.stop()
+		s.origins.Store("renamed", &fleetRig{})
+		a.options.Fleet.Name = "renamed"
+		a.start()
+		time.Sleep(4 * time.Second) // the lease of the old name runs out
+		a.dead.Store(true)
+		if j := b.ends("film", api.JobDone); j.Origin != "renamed" || len(a.capitals.finished()) != 3 {
+			t.Fatalf("the job is %+v after the pieces %v", j, a.capitals.finished())
+		}
+		b.has("film=ABC")
+	})
+}
+
+// A request that is refused while an origin is down must not cost the file that only that origin has.
+func TestARefusedRequestLeavesADeadOriginItsJob(t *testing.T) {
+	inFleet(t, func(t *testing.T, s *site) {
+		s.bucket = nil
+		a, b := s.join("a"), s.join("b")
+		s.shelf.change("film", "OLD")
+		_, err := a.Add(t.Context(), api.JobRequest{Film: "film", Replace: true}, strings.NewReader("ab"))
+		a.must(err)
+		time.Sleep(time.Second)
+		a.kill()
+		_, err = b.Retry(t.Context(), "film", false)
+		b.refused("job_state", err)
+		_, _, err = b.Submit(t.Context(), api.JobRequest{Film: "film", Size: 1, Fingerprint: "other"})
+		b.refused("job_state", err)
+		_, err = b.Upload(t.Context(), "film", "film.former", 0, strings.NewReader("x"))
+		b.refused("job_state", err)
+		a.revive()
+		b.ends("film", api.JobDone)
+		b.has("film=AB")
+	})
+}

@@ -29,6 +29,7 @@ type record struct {
 	Folder      bool               `json:"folder,omitempty"`  // the source is ready-made HLS
 	Once        bool               `json:"once,omitempty"`    // its upload is one request, which cannot be resumed
 	Taken       bool               `json:"taken,omitempty"`   // it was taken over, and its source comes from the bucket
+	Moves       int                `json:"moves,omitempty"`   // how often it was taken over
 	Added       time.Time          `json:"added"`
 	// Replaces is the library's generation of the name that the job may change; nil: an earlier release made the job.
 	Replaces *int64 `json:"replaces,omitempty"`
@@ -40,8 +41,8 @@ type record struct {
 	Error     string        `json:"error,omitempty"`
 	BadFile   bool          `json:"bad_file,omitempty"`  // it failed, and would fail again
 	Kept      bool          `json:"kept,omitempty"`      // it failed, and its work is still there
-	Overtaken bool          `json:"overtaken,omitempty"` // it failed because the film had changed
-	Version   string        `json:"version,omitempty"`   // of the film that it made
+	Overtaken bool          `json:"overtaken,omitempty"` // it failed because the title had changed
+	Version   string        `json:"version,omitempty"`   // of the title that it made
 	Duration  time.Duration `json:"duration,omitempty"`
 	Speed     float64       `json:"speed,omitempty"`
 	Notes     []string      `json:"notes,omitempty"`
@@ -52,7 +53,7 @@ func (r *record) sameAs(o *record) bool {
 	return r.Fingerprint != "" && r.Fingerprint == o.Fingerprint && r.Size == o.Size && r.Watched == o.Watched && reflect.DeepEqual(r.Settings, o.Settings)
 }
 
-// A job makes one film. Queue.mu guards it. While it runs only its goroutine changes the record, else only who holds
+// A job makes one title. Queue.mu guards it. While it runs only its goroutine changes the record, else only who holds
 // its name.
 type job struct {
 	record
@@ -164,7 +165,7 @@ func (q *Queue) end(j *job, change func(*record)) {
 		}
 	}
 	if err != nil {
-		q.o.Log.Error("the end of a film's job cannot be written: it is tried again after a restart", "film", r.Film, "error", err)
+		q.o.Log.Error("the end of a VOD title's job cannot be written: it is tried again after a restart", "film", r.Film, "error", err)
 	}
 	if r.State != was {
 		q.report(&r)
@@ -181,13 +182,13 @@ func (q *Queue) report(r *record) {
 	switch r.State {
 	case api.JobDone:
 		for _, note := range r.Notes {
-			q.o.Log.Info("film differs from what was requested", "film", r.Film, "value", note)
+			q.o.Log.Info("VOD title differs from what was requested", "film", r.Film, "value", note)
 		}
-		q.o.Log.Info("film is ready", "film", r.Film, "file", r.File, "duration", r.Duration.Round(time.Second), "took", r.Ended.Sub(r.Added).Round(time.Second))
+		q.o.Log.Info("VOD title is ready", "film", r.Film, "file", r.File, "duration", r.Duration.Round(time.Second), "took", r.Ended.Sub(r.Added).Round(time.Second))
 	case api.JobFailed:
-		q.o.Log.Error("film cannot be added", "film", r.Film, "error", r.Error)
+		q.o.Log.Error("VOD title cannot be added", "film", r.Film, "error", r.Error)
 	default:
-		q.o.Log.Info("film's job is cancelled", "film", r.Film, "file", r.File)
+		q.o.Log.Info("VOD title's job is cancelled", "film", r.Film, "file", r.File)
 	}
 }
 
@@ -207,7 +208,7 @@ func (q *Queue) erase(id string) {
 
 func (q *Queue) remove(path string) {
 	if err := os.RemoveAll(path); err != nil {
-		q.o.Log.Warn("work on a film cannot be removed: it is tried again after a restart", "error", err)
+		q.o.Log.Warn("work on a VOD title cannot be removed: it is tried again after a restart", "error", err)
 	}
 }
 
@@ -231,7 +232,7 @@ func (q *Queue) load() error {
 			err = errors.New("it is the record of another job")
 		}
 		if err != nil {
-			q.o.Log.Error("a film's job cannot be read, and is left as it is: remove it, and add the film again", "file", q.dir(e.Name()), "error", err)
+			q.o.Log.Error("a VOD title's job cannot be read, and is left as it is: remove it, and add the VOD title again", "file", q.dir(e.Name()), "error", err)
 			needed[id], needed[e.Name()] = true, true
 		} else if other := q.jobs[r.Film]; other == nil || other.Added.Before(r.Added) {
 			q.jobs[r.Film] = &job{record: r, touched: time.Now()}

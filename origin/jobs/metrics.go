@@ -28,7 +28,7 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer, count func(api.JobState) int) *metrics {
 	f := metric.With(reg)
 	for _, state := range []api.JobState{api.JobUploading, api.JobQueued, api.JobProbing, api.JobEncoding, api.JobAssembling, api.JobStoring} {
-		f.Labelled(prometheus.Labels{"state": string(state)}).GaugeFunc("weir_vod_jobs", "Films that are being added, by step.",
+		f.Labelled(prometheus.Labels{"state": string(state)}).GaugeFunc("weir_vod_jobs", "VOD titles that are being added, by step.",
 			func() float64 { return float64(count(state)) })
 	}
 	return &metrics{
@@ -36,6 +36,6 @@ func newMetrics(reg prometheus.Registerer, count func(api.JobState) int) *metric
 		ended: metric.Begin(f.CounterVec("weir_vod_jobs_total",
 			"Jobs that have ended, by result: done, failed, cancelled; refused is a watched file that gets none.", "result"), string(api.JobDone), string(api.JobFailed), string(api.JobCancelled), notTaken),
 		pieces: metric.Begin(f.CounterVec("weir_vod_pieces_total",
-			"Pieces of films, by result: encoded by the origin (local) or another machine (remote), or failed or expired there.", "result"), pieceHere, pieceElsewhere, pieceFailed, pieceExpired),
+			"Pieces of VOD titles, by result: encoded by the origin (local) or another machine (remote), or failed or expired there.", "result"), pieceHere, pieceElsewhere, pieceFailed, pieceExpired),
 	}
 }

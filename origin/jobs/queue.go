@@ -1,13 +1,13 @@
-// Package jobs makes films of files: it takes them in by upload or from a watched folder, has their pieces encoded here
+// Package jobs makes VOD titles of files: it takes them in by upload or from a watched folder, has their pieces encoded here
 // and on other machines, and hands the result to the library.
 //
-// It promises that a job survives a crash and goes on where it was, that a film is published whole or not at all, and
+// It promises that a job survives a crash and goes on where it was, that a title is published whole or not at all, and
 // that a job's work never takes the room that the disk is to keep free. It never changes a file of the operator's.
-// A job replaces only the film that had its name when it was added, however long it takes.
+// A job replaces only the title that had its name when it was added, however long it takes.
 //
 // A job is a record, ID.json, and while it has work a directory, ID:
 //
-//	source      the upload: a film, or a tar archive of an HLS folder
+//	source      the upload: a video file, or a tar archive of an HLS folder
 //	plan.json   the pieces
 //	piece-N     the result of each
 //	film        the HLS folder that they make
@@ -43,11 +43,11 @@ const (
 	maxRunning  = 16               // jobs that are past the queue
 	maxEnded    = 1000             // records of jobs that have ended
 	keepWork    = 24 * time.Hour   // of an upload that stalls, and of a job that may be retried
-	libraryWait = 10 * time.Second // for the first list of films
+	libraryWait = 10 * time.Second // for the first list of titles
 	refreshWait = 2 * time.Second  // for changes to it
 )
 
-// A Library stores films.
+// A Library stores titles.
 type Library interface {
 	CheckName(name string) error
 	Loaded() bool
@@ -137,7 +137,7 @@ func (q *Queue) Run(ctx context.Context) error {
 }
 
 // next returns the oldest job that may start. A file starts when all pieces of those before it are taken, so that no
-// processor is idle and the oldest film is done first. Folders need no encoder, and do not wait for one.
+// processor is idle and the oldest title is done first. Folders need no encoder, and do not wait for one.
 // The caller holds q.mu.
 func (q *Queue) next() (next *job) {
 	files, folders, running := !slices.ContainsFunc(q.workers.encoding, (*encoding).hasWaiting), true, 0
@@ -188,16 +188,16 @@ func (q *Queue) hold(ctx context.Context, name string) (release func(), err erro
 	}
 }
 
-// Reserve keeps films from taking a name until release, so that an asset can have it. It fails if a film has it or is
+// Reserve keeps titles from taking a name until release, so that an asset can have it. It fails if a title has it or is
 // about to.
 func (q *Queue) Reserve(ctx context.Context, name string) (release func(), err error) {
 	if release, err = q.hold(ctx, name); err != nil {
 		return nil, err
 	}
-	r, found, _ := q.latest(name) // before the library is asked: a job ends after its film is there
+	r, found, _ := q.latest(name) // before the library is asked: a job ends after its title is there
 	if _, stored := q.o.Library.Newest(name); stored || found && !r.State.Ended() {
 		release()
-		return nil, api.Errorf(http.StatusConflict, "film_exists", "asset %s: a film has this name, or is being made: choose another", name)
+		return nil, api.Errorf(http.StatusConflict, "film_exists", "asset %s: a VOD title has this name, or is being made: choose another", name)
 	}
 	return release, nil
 }
@@ -233,7 +233,7 @@ func (q *Queue) List() (all []api.Job) {
 	return all
 }
 
-// Get returns the job of a film.
+// Get returns the job of a title.
 func (q *Queue) Get(name string) (api.Job, error) {
 	if l, ok := q.fleet.foreign(name); ok {
 		return q.fleet.status(&l), nil
@@ -270,7 +270,7 @@ func (q *Queue) count(state api.JobState) (n int) {
 }
 
 func noJob(name string) error {
-	return api.Errorf(http.StatusNotFound, "no_such_job", "there is no job for a film %.80q", name)
+	return api.Errorf(http.StatusNotFound, "no_such_job", "there is no job for a VOD title %.80q", name)
 }
 
 // Submit starts a job that waits for its upload. If the name has a job for the same source and settings, it returns
@@ -291,7 +291,10 @@ func (q *Queue) submit(ctx context.Context, req api.JobRequest, r record) (_ *jo
 	if err := q.describe(&r, req); err != nil {
 		return nil, false, err
 	}
-	if err := q.fleet.claim(ctx, r.Film); err != nil {
+	if err := q.fleet.claim(ctx, r.Film, func(listed *record) bool {
+		_, exists := q.o.Library.Newest(r.Film)
+		return !exists || req.Replace || listed.sameAs(&r)
+	}); err != nil {
 		return nil, false, err
 	}
 	release, err := q.hold(ctx, r.Film)
@@ -308,11 +311,11 @@ func (q *Queue) submit(ctx context.Context, req api.JobRequest, r record) (_ *jo
 	case same && !was.State.Ended(), same && !req.Replace && exists && was.Version == stored.Version:
 		return old, false, nil
 	case exists && !req.Replace:
-		return nil, false, api.Errorf(http.StatusConflict, "film_exists", "%s: there is a film %s already: replace it, or choose another name", r.File, r.Film)
+		return nil, false, api.Errorf(http.StatusConflict, "film_exists", "%s: there is a VOD title %s already: replace it, or choose another name", r.File, r.Film)
 	case same && was.Kept:
 		return old, false, q.requeue(old, r.Replaces)
 	case old != nil && !was.State.Ended() && !req.Replace && !q.abandoned(old):
-		return nil, false, api.Errorf(http.StatusConflict, "job_exists", "%s: film %s is being made of another file or with other settings: replace it, or choose another name", r.File, r.Film)
+		return nil, false, api.Errorf(http.StatusConflict, "job_exists", "%s: VOD title %s is being made of another file or with other settings: replace it, or choose another name", r.File, r.Film)
 	}
 	j, err := q.create(ctx, r, old)
 	return j, err == nil, err
@@ -321,7 +324,7 @@ func (q *Queue) submit(ctx context.Context, req api.JobRequest, r record) (_ *jo
 // describe checks a request, and fills in r by it.
 func (q *Queue) describe(r *record, req api.JobRequest) (err error) {
 	if q.o.Dir == "" {
-		return api.Errorf(http.StatusConflict, "no_store", "films need a disk: name a directory in store.dir (--data DIR)")
+		return api.Errorf(http.StatusConflict, "no_store", "VOD titles need a disk: name a directory in store.dir (--data DIR)")
 	}
 	if err := q.o.Library.CheckName(req.Film); err != nil {
 		return err
@@ -355,7 +358,7 @@ func tooLarge(limit int64) error {
 }
 
 // claimName notes in r which generation of its name it replaces, unless it has one. It returns an error if an asset has
-// the name, or if the library cannot tell whether a film has it. The caller holds the name, and gets the film only
+// the name, or if the library cannot tell whether a title has it. The caller holds the name, and gets the title only
 // afterwards: a change in between then fails the job.
 func (q *Queue) claimName(ctx context.Context, r *record) error {
 	if r.Replaces == nil {
@@ -365,9 +368,9 @@ func (q *Queue) claimName(ctx context.Context, r *record) error {
 		}
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
-		// Another origin of the bucket may just have changed the film.
+		// Another origin of the bucket may just have changed the title.
 		if err := q.o.Library.Refresh(ctx); err != nil && !q.o.Library.Loaded() {
-			return api.Errorf(http.StatusServiceUnavailable, "storage", "%s: list the films: %w", r.File, err)
+			return api.Errorf(http.StatusServiceUnavailable, "storage", "%s: list the VOD titles: %w", r.File, err)
 		}
 		r.Replaces = new(q.o.Library.Generation(r.Film))
 	}
@@ -417,7 +420,7 @@ func (q *Queue) create(ctx context.Context, r record, old *job) (*job, error) {
 		q.erase(r.ID)
 		return nil, err
 	}
-	q.o.Log.Info("film is being added", "film", r.Film, "file", r.File, "bytes", r.Size)
+	q.o.Log.Info("VOD title is being added", "film", r.Film, "file", r.File, "bytes", r.Size)
 	return j, nil
 }
 
@@ -437,18 +440,18 @@ func (q *Queue) checkBound(file string, except *job, limit int) error {
 	return err
 }
 
-// Retry has a job go on that failed for a reason other than its file. It replaces the film that it was to replace, or
+// Retry has a job go on that failed for a reason other than its file. It replaces the title that it was to replace, or
 // with replace the one that has the name now.
 func (q *Queue) Retry(ctx context.Context, name string, replace bool) (api.Job, error) {
-	return q.operate(ctx, name, func(j *job, r record) (err error) {
+	return q.operate(ctx, name, func(*record) bool { return false }, func(j *job, r record) (err error) {
 		switch {
 		case !r.Kept:
-			return api.Errorf(http.StatusConflict, "job_state", "the job of film %s is %s, and has no work to go on with: add the file again", name, r.State)
+			return api.Errorf(http.StatusConflict, "job_state", "the job of VOD title %s is %s, and has no work to go on with: add the file again", name, r.State)
 		case replace:
 			r.Replaces = nil
 			err = q.claimName(ctx, &r)
 		case r.Overtaken:
-			return api.Errorf(http.StatusConflict, "job_overtaken", "film %s was changed or removed after its job was added: replace it, or cancel the job", name)
+			return api.Errorf(http.StatusConflict, "job_overtaken", "VOD title %s was changed or removed after its job was added: replace it, or cancel the job", name)
 		default:
 			err = q.o.Library.CheckName(name)
 		}
@@ -474,19 +477,19 @@ func (q *Queue) requeue(j *job, replaces *int64) error {
 	})
 }
 
-// Cancel ends a job and removes its work. A film that it was to replace stays.
+// Cancel ends a job and removes its work. A title that it was to replace stays.
 func (q *Queue) Cancel(ctx context.Context, name string) (api.Job, error) {
-	return q.operate(ctx, name, func(j *job, _ record) error {
+	return q.operate(ctx, name, func(*record) bool { return true }, func(j *job, _ record) error {
 		if !q.cancel(j) {
-			return api.Errorf(http.StatusConflict, "job_state", "the job of film %s has ended already: it is %s", name, q.status(j).State)
+			return api.Errorf(http.StatusConflict, "job_state", "the job of VOD title %s has ended already: it is %s", name, q.status(j).State)
 		}
 		return nil
 	})
 }
 
-// operate is change for an operator's request.
-func (q *Queue) operate(ctx context.Context, name string, f func(*job, record) error) (api.Job, error) {
-	if err := q.fleet.claim(ctx, name); err != nil {
+// operate is change for an operator's request. [member.claim] describes needsNoSource.
+func (q *Queue) operate(ctx context.Context, name string, needsNoSource func(*record) bool, f func(*job, record) error) (api.Job, error) {
+	if err := q.fleet.claim(ctx, name, needsNoSource); err != nil {
 		return api.Job{}, err
 	}
 	return q.change(ctx, name, f)

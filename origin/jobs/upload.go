@@ -33,7 +33,8 @@ func (q *Queue) Add(ctx context.Context, req api.JobRequest, source io.Reader) (
 // stays. The last byte queues the job.
 func (q *Queue) Upload(ctx context.Context, name, id string, offset int64, body io.Reader) (api.Job, error) {
 	u := &upload{q: q, ctx: context.WithoutCancel(ctx), written: offset}
-	if _, err := q.operate(ctx, name, func(j *job, r record) error { return u.begin(j, r, id) }); err != nil {
+	awaited := func(r *record) bool { return r.ID == id && r.State == api.JobUploading }
+	if _, err := q.operate(ctx, name, awaited, func(j *job, r record) error { return u.begin(j, r, id) }); err != nil {
 		return api.Job{}, err
 	}
 	err := u.receive(body)
@@ -80,9 +81,9 @@ func (u *upload) begin(j *job, r record, id string) error {
 	defer u.q.mu.Unlock()
 	switch {
 	case r.ID != id:
-		return api.Errorf(http.StatusConflict, "job_state", "the job of film %s has the id %s, not %.80q", r.Film, r.ID, id)
+		return api.Errorf(http.StatusConflict, "job_state", "the job of VOD title %s has the id %s, not %.80q", r.Film, r.ID, id)
 	case r.State != api.JobUploading:
-		return api.Errorf(http.StatusConflict, "job_state", "the job of film %s is %s, and takes no upload", r.Film, j.state())
+		return api.Errorf(http.StatusConflict, "job_state", "the job of VOD title %s is %s, and takes no upload", r.Film, j.state())
 	case j.receiving:
 		return api.Errorf(http.StatusConflict, "upload_busy", "%s: another upload of it is under way", r.File)
 	case u.written != r.Received:

@@ -31,7 +31,7 @@ const (
 // partial are the endings that programs give a file, or its companion, while they download it.
 var partial = []string{".part", ".partial", ".crdownload", ".download", ".opdownload", ".filepart", ".tmp", ".temp", ".!qb", ".!ut", ".aria2", ".ytdl", "~"}
 
-// companions are the endings of what lies beside films.
+// companions are the endings of what lies beside titles.
 var companions = []string{".srt", ".vtt", ".ass", ".ssa", ".sub", ".idx", ".nfo", ".txt", ".md", ".xml", ".json", ".jpg", ".jpeg", ".png", ".webp",
 	".pdf", ".db", ".ini", ".url", ".md5", ".sha256", ".sfv", ".torrent", ".log"}
 
@@ -43,7 +43,7 @@ func endsIn(name string, endings []string) bool {
 	return slices.ContainsFunc(endings, func(e string) bool { return strings.HasSuffix(name, e) })
 }
 
-// A watcher makes films of what lies in a folder. It polls, which also works on network file systems.
+// A watcher makes titles of what lies in a folder. It polls, which also works on network file systems.
 type watcher struct {
 	q      *Queue
 	dir    string
@@ -51,14 +51,14 @@ type watcher struct {
 	ledger map[string]taken // by the name in the folder
 	dirty  bool             // the ledger differs from its file
 	seen   map[string]*sighting
-	left   map[string][]string // the ledger's names that are not in the folder, by their film
+	left   map[string][]string // the ledger's names that are not in the folder, by their title
 }
 
 // taken is what the ledger says of a file whose job has ended for good.
 type taken struct {
 	Fingerprint string `json:"fingerprint"`
 	Film        string `json:"film"`
-	Version     string `json:"version,omitempty"` // of the last film that was made of the file
+	Version     string `json:"version,omitempty"` // of the last title that was made of the file
 }
 
 // A sighting is a file as it has been since some time.
@@ -66,12 +66,12 @@ type sighting struct {
 	fingerprint string
 	since       time.Time
 	logged      bool  // why it is not taken
-	generation  int64 // of its film at the last try; another one is another reason
+	generation  int64 // of its title at the last try; another one is another reason
 	tries       int
 	notBefore   time.Time
 }
 
-// Watch makes films of the files and HLS folders in dir that have not changed for settle, until ctx is done.
+// Watch makes titles of the files and HLS folders in dir that have not changed for settle, until ctx is done.
 func (q *Queue) Watch(ctx context.Context, dir string, settle time.Duration) error {
 	dir, err := filepath.Abs(dir) // jobs outlive the working directory
 	if err != nil {
@@ -79,7 +79,7 @@ func (q *Queue) Watch(ctx context.Context, dir string, settle time.Duration) err
 	}
 	w := &watcher{q: q, dir: dir, settle: settle, seen: map[string]*sighting{}}
 	if err := readJSON(q.dir(ledgerFile), &w.ledger); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		q.o.Log.Error("the list of watched files that were taken cannot be read: their films stay, and are not replaced", "file", q.dir(ledgerFile), "error", err)
+		q.o.Log.Error("the list of watched files that were taken cannot be read: their VOD titles stay, and are not replaced", "file", q.dir(ledgerFile), "error", err)
 	}
 	if w.ledger == nil {
 		w.ledger = map[string]taken{}
@@ -139,7 +139,7 @@ func (w *watcher) scan(ctx context.Context) error {
 }
 
 // review goes through the files that have left the folder. Such a file may return, as when the folder is mounted again,
-// so it is remembered while its film is there.
+// so it is remembered while its title is there.
 func (w *watcher) review(ctx context.Context, there map[string]bool) {
 	w.left = map[string][]string{}
 	for key, t := range w.ledger {
@@ -160,7 +160,7 @@ func (w *watcher) review(ctx context.Context, there map[string]bool) {
 	}
 }
 
-// owns reports whether a film is still the one that was made of a file.
+// owns reports whether a title is still the one that was made of a file.
 func (w *watcher) owns(t taken) bool {
 	stored, ok := w.q.o.Library.Newest(t.Film)
 	return ok && stored.Version == t.Version
@@ -187,7 +187,7 @@ func (w *watcher) look(ctx context.Context, name string) {
 	if foreign || r.Taken { // the origins may share the folder, or each have one at that path
 		own = r.Fingerprint == src.Fingerprint && r.File == printable(name, 255)
 	}
-	if found && !own && (!r.State.Ended() || r.Kept && r.Watched == "") || !w.q.o.Library.Loaded() || w.q.fleet.isCutOff() { // another job has the name, or a film may
+	if found && !own && (!r.State.Ended() || r.Kept && r.Watched == "") || !w.q.o.Library.Loaded() || w.q.fleet.isCutOff() { // another job has the name, or a title may
 		return
 	}
 	if own && err == nil && w.follow(ctx, name, s, &r) || now.Sub(s.since) < w.settle || now.Before(s.notBefore) || s.tries >= maxTries {
@@ -241,7 +241,7 @@ func (w *watcher) follow(ctx context.Context, name string, s *sighting, r *recor
 	return current
 }
 
-// mayReplace reports whether a file replaces a film. It may if the film was made of this file, or of one that has left
+// mayReplace reports whether a file replaces a title. It may if the title was made of this file, or of one that has left
 // the folder and differs only in its extension. The error says why the file cannot have the name at all.
 func (w *watcher) mayReplace(src *Source, film string, generation int64) (bool, error) {
 	name := filepath.Base(src.path)
@@ -253,10 +253,10 @@ func (w *watcher) mayReplace(src *Source, film string, generation int64) (bool, 
 	case own(name) || slices.ContainsFunc(w.left[film], own):
 		return true, nil
 	case stored:
-		return false, fmt.Errorf("there is a film %s already, which was not made of this file: rename the file, or add it by weir vod add --replace", film)
+		return false, fmt.Errorf("there is a VOD title %s already, which was not made of this file: rename the file, or add it by weir vod add --replace", film)
 	case generation != 0 && generation > arrival(src).UnixMilli():
 		// This does not depend on the ledger, which may be old or lost, or has forgotten the files of a folder that was away.
-		return false, fmt.Errorf("film %s was removed after this file came: touch the file to add it again", film)
+		return false, fmt.Errorf("VOD title %s was removed after this file came: touch the file to add it again", film)
 	}
 	return false, nil
 }

@@ -114,7 +114,7 @@ func TestFilmsAreAddedAsThePageSays(t *testing.T) {
 		m.Sh(`head -c 30000 film.mkv > short.mkv; echo text > text.mp4`)
 		m.Write("list.mkv", "#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-MEDIA-SEQUENCE:0\n#EXTINF:4,\n"+strings.TrimSpace(m.Sh("pwd"))+"/trailer/index0.ts\n#EXT-X-ENDLIST\n")
 		fails("weir vod add film.mkv other", "--admin-token")
-		fails("weir vod add text.mp4 film"+vodToken, "there is a film film already", "--replace")
+		fails("weir vod add text.mp4 film"+vodToken, "there is a VOD title film already", "--replace")
 		fails("weir vod add text.mp4 film --replace"+vodToken, "text.mp4: probe")
 		fails("weir vod add short.mkv film --replace"+vodToken, "short.mkv: probe")
 		fails("weir vod add list.mkv"+vodToken, "list.mkv: probe")
@@ -126,7 +126,7 @@ func TestFilmsAreAddedAsThePageSays(t *testing.T) {
 
 		m.Channel("news")
 		m.Sh("weir vod cut news bulletin" + vodToken)
-		fails("weir vod cut news film"+vodToken, "a film has this name")
+		fails("weir vod cut news film"+vodToken, "a VOD title has this name")
 		fails("weir vod add film.mkv bulletin --replace"+vodToken, "bulletin", "cut from a channel has that name")
 		m.Contains(m.Sh("weir vod list --json"), `"asset": "bulletin"`, `"film": "film"`)
 		m.Contains(m.Sh("weir vod list"), "ASSET", "FILM")
@@ -282,7 +282,7 @@ func TestMachinesEncodeAFilm(t *testing.T) {
 		m.Write("studio.key", PublishKey)
 		m.Write("studio.yaml", `{encoder: {origins: ["http://origin1:8081"], key_file: studio.key}, admin: {listen: "127.0.0.1:9181"}}`)
 		studio := m.Start("weir encode -c studio.yaml")
-		m.Eventually("the refusal", func() error { return hasText(studio.Log(), "publisher studio may not see films") })
+		m.Eventually("the refusal", func() error { return hasText(studio.Log(), "publisher studio may not see VOD titles") })
 
 		m.Write("leaving.yaml", `{encoder: {origins: ["http://origin1:8081"], key_file: farm.key, ffmpeg: held-ffmpeg}, vod: {workers: 1}}`)
 		leaving := m.Host("edge3").Start("weir encode -c leaving.yaml")
@@ -317,11 +317,11 @@ func TestAWatchedFolderMakesFilms(t *testing.T) {
 		origin = m.Origin(config...)
 		m.Sh("cp b.mkv /var/spool/films/.b; mv /var/spool/films/.b /var/spool/films/other.mkv")
 		m.jobEnds("other", "done")
-		if n := strings.Count(origin.Log(), "film is being added"); n != 1 {
+		if n := strings.Count(origin.Log(), "VOD title is being added"); n != 1 {
 			m.Fatalf("%d files are taken after the restart:\n%s", n, origin.Log())
 		}
 		m.Sh("cp b.mkv /var/spool/films/.b; mv /var/spool/films/.b /var/spool/films/Am*")
-		m.Eventually("the new film", func() error { return hasText(origin.Log(), `"film is ready" film=amelie-2001`) })
+		m.Eventually("the new film", func() error { return hasText(origin.Log(), `"VOD title is ready" film=amelie-2001`) })
 		m.playsFilm("http://127.0.0.1:8080/vod/amelie-2001/index.m3u8", 3)
 		m.Sh("cmp b.mkv /var/spool/films/Am*; test $(ls -A /var/spool/films | wc -l) = 3")
 	})
