@@ -71,6 +71,8 @@ type Options struct {
 	// Records says which asset has each name; in a pair the caller mirrors it through [Peer.Shared]. nil: the origin
 	// keeps and mirrors records of its own, in the Store.
 	Records records.Store
+	// Fleet says that Records also names the assets of origins other than the Peer, which stay with those.
+	Fleet bool
 
 	MaxChannels int                   // channels that may exist at once; more are refused with 503. 0: 1000
 	MaxUpload   int64                 // bytes of one pushed file; more is 413. 0: 64 MiB

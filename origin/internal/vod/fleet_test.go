@@ -4,17 +4,7 @@ import (
 	"errors"
 	"testing"
 	"time"
-
-	"weir/internal/records"
 )
-
-// database is a store of records as a fleet has it.
-type database struct {
-	*records.DB
-	leases
-}
-
-type leases = records.Leases // a field of that name would hide the method
 
 // join restarts both nodes as origins of a fleet. They are a pair unless lone.
 func (n *node) join(lone bool) {

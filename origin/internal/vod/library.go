@@ -53,6 +53,7 @@ type Options struct {
 	Playlists *dvr.Cache
 	Log       *slog.Logger
 	Paired    bool // the origin is one of a pair
+	Fleet     bool // Records also names the assets of origins other than the peer
 	// Records says which asset has each name. nil: the Library keeps records of its own; see [Library.Mirror].
 	Records records.Store
 }
@@ -82,7 +83,6 @@ type Library struct {
 	stop   context.CancelFunc
 
 	own    *ownRecords // nil: it was given records
-	fleet  bool        // the records also name the assets of origins other than the peer
 	shared Shared
 	folder
 	follower
@@ -115,7 +115,6 @@ func Open(o Options) (*Library, error) {
 	}
 	l := &Library{opts: o, slots: make(chan struct{}, readsAtOnce), all: map[string]*programme{}, dirs: map[string][]*directory{},
 		lacking: map[string]string{}, making: map[string]bool{}, paused: map[string]*transfer{}}
-	_, l.fleet = o.Records.(records.Leases) // only a store that several machines share has leases
 	l.shared = Shared{l: l, wake: make(chan struct{}, 1)}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	var tombstones string
@@ -141,7 +140,7 @@ func Open(o Options) (*Library, error) {
 		l.takeBackStrays()
 	}
 	for name := range l.lacking {
-		if l.fleet {
+		if o.Fleet {
 			break
 		}
 		l.faults.Any("lacking").Warn(o.Log, "the files of an asset are not in store.dir: its former version plays, if that is there, until they are copied or restored", "asset", name, "assets", len(l.lacking))
@@ -153,7 +152,7 @@ func Open(o Options) (*Library, error) {
 }
 
 // isAlone reports whether no other origin changes the records.
-func (l *Library) isAlone() bool { return !l.opts.Paired && !l.fleet }
+func (l *Library) isAlone() bool { return !l.opts.Paired && !l.opts.Fleet }
 
 // restore takes in a directory that Open has found.
 func (l *Library) restore(base string) {

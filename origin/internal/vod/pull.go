@@ -76,7 +76,7 @@ func (s *Shared) copyLacking(ctx context.Context, from remote) error {
 	for _, name := range slices.Sorted(maps.Keys(lacking)) {
 		c := ref{name, lacking[name]}
 		err := s.l.copy(ctx, from, c)
-		if s.l.fleet && errors.Is(err, errGone) {
+		if s.l.opts.Fleet && errors.Is(err, errGone) {
 			done := s.l.takeTurn()
 			s.l.elsewhere[name], s.l.changed[name] = c.ID, true
 			s.l.sync()

@@ -88,9 +88,7 @@ func (n *node) start() {
 	if n.file != "" {
 		n.db, err = records.Open(records.Options{File: n.file, WasPaired: true})
 		n.must(err)
-		if o.Records = n.db; n.inFleet {
-			o.Records = database{DB: n.db}
-		}
+		o.Records, o.Fleet = n.db, n.inFleet
 	}
 	l, err := Open(o)
 	if err != nil {
