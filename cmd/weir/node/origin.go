@@ -132,6 +132,7 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 		Bucket:      b.storage.bucket,
 		MayWrite:    b.records.MayWrite,
 		Records:     b.records,
+		Fleet:       b.database != nil,
 		Peer:        peer,
 		Memory:      int64(cfg.Store.Memory),
 		Slab:        slab,
