@@ -77,7 +77,7 @@ var fences = []fence{
 	{path: "github.com/valyala/fasthttp", places: []string{"internal/wire", "internal/wire/wiretest"}, tests: true},
 	{path: "github.com/quic-go/quic-go", places: []string{"internal/wire/h3", "internal/wire/wiretest"}, tests: true},
 	{path: "github.com/pires/go-proxyproto", places: []string{"internal/wire/proxied"}},
-	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/tier/sim", "internal/lint/released"}}, // sim: its network in memory
+	{path: "github.com/hashicorp/memberlist", places: []string{"edge/cluster/...", "bench/tier/sim/...", "internal/lint/released"}}, // sim: its network in memory
 	{path: "github.com/dgraph-io/ristretto/v2", places: []string{"cache/memory.go"}},
 	{path: "github.com/grafov/m3u8", places: []string{"playlist/parse.go"}},
 	{path: "github.com/golang-jwt/jwt/v5", places: []string{"token"}, tests: true},
