@@ -31,6 +31,7 @@ func TestAClientKeepsItsConnectionAndNoticesFaults(t *testing.T) {
 		case "/silent":
 			leave()
 			<-r.Context().Done()
+			panic(http.ErrAbortHandler) // a response could reach the client between the end of its TLS and of its socket
 		}
 		_, _ = io.WriteString(w, r.RemoteAddr)
 	}))
