@@ -27,6 +27,7 @@ type Report struct {
 	Playing   int64            // viewers that have started and not ended
 	Started   int64            // viewers that have started
 	Stalls    int64            // times a viewer's buffer ran empty
+	Silences  int64            // times the buffer of a viewer's separate audio ran empty
 	Stood     time.Duration    // the longest stall that has ended
 	Waited    time.Duration    // the longest that a viewer waited for one playlist or segment, from the first try to its last byte
 	Moves     int64            // times a viewer switched to another edge
@@ -122,6 +123,21 @@ func (s *Stats) stall(stalled bool, stallTime time.Duration) {
 	}
 	s.seen.Stood = max(s.seen.Stood, stallTime)
 	s.seen.Stalled += stallTime
+}
+
+// stallsOf returns what notes the stalls of a viewer's main ladder, or of their separate audio. The two often stall
+// together, so they are not added up.
+func (s *Stats) stallsOf(main bool) func(stalled bool, stallTime time.Duration) {
+	if main {
+		return s.stall
+	}
+	return func(stalled bool, _ time.Duration) {
+		if stalled {
+			s.mu.Lock()
+			s.seen.Silences++
+			s.mu.Unlock()
+		}
+	}
 }
 
 func (s *Stats) wait(d time.Duration) {

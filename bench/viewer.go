@@ -138,7 +138,7 @@ func (v *Viewer) followWithAudio(ctx context.Context, target string, began time.
 	return err
 }
 
-// follow plays the ladder. Start-up, stalls and bit rate are counted for a viewer's main ladder only.
+// follow plays the ladder. Start-up and bit rate are counted for a viewer's main ladder only.
 func (v *Viewer) follow(ctx context.Context, began time.Time, counts bool) error {
 	if v.opts.Low.On {
 		return (&lowPlayer{Viewer: v, rules: v.rulebook()}).play(ctx, began, counts)
@@ -151,12 +151,13 @@ func (v *Viewer) follow(ctx context.Context, began time.Time, counts bool) error
 		playing bool // a segment is there
 		over    bool // the playlist has ended
 	)
+	noteStall := v.opts.Stats.stallsOf(counts)
 	defer func() {
 		if playing {
 			v.opts.Stats.play(-1)
 		}
 		if !over {
-			v.opts.Stats.stall(buf.end(time.Now()))
+			noteStall(buf.end(time.Now()))
 		}
 	}()
 reload:
@@ -198,7 +199,8 @@ reload:
 					return err
 				}
 			}
-			if !counts {
+			stalled, stallTime := buf.add(time.Now(), s.Duration, time.Duration(m.TargetDuration)*time.Second)
+			if noteStall(stalled, stallTime); !counts {
 				continue
 			}
 			v.opts.Stats.loaded(s.Duration, from.bitrate)
@@ -207,8 +209,6 @@ reload:
 				v.opts.Stats.play(1)
 				playing = true
 			}
-			stalled, stallTime := buf.add(time.Now(), s.Duration, time.Duration(m.TargetDuration)*time.Second)
-			v.opts.Stats.stall(stalled, stallTime)
 			v.cmcd.loaded(buf, after(dateOf(m, int(next-m.MediaSequence)), s.Duration), stallTime, began)
 		}
 		if over = m.EndList; over {
@@ -311,26 +311,30 @@ func pause(ctx context.Context, d time.Duration) error {
 // A buffer is a player's. It begins to play once it holds what the client
 // should keep from the live edge, three target durations (HLSbis 6.3.3), begins
 // again after a stall with half of that, and knows when it ran empty.
+// A start that takes longer than those three target durations and all that it holds is a stall too.
 type buffer struct {
 	until time.Time     // when it runs empty; zero: it does not play
 	held  time.Duration // what it holds while it does not play
 	empty time.Time     // since when it does not play, after it did
+	due   time.Time     // before it began: when it would have run empty, had it begun late with what it holds
 	began bool
 }
 
 // add says that media of length d is there at now, and reports whether
 // playback had stopped for want of it, and once it goes on, for how long.
 func (b *buffer) add(now time.Time, d, target time.Duration) (stalled bool, stallTime time.Duration) {
-	if !b.until.IsZero() && now.After(b.until) {
-		b.empty, b.until, stalled = b.until, time.Time{}, true
+	if dry := b.runsDry(); !dry.IsZero() && now.After(dry) {
+		b.empty, b.until, b.began, stalled = dry, time.Time{}, true, true
 	}
 	if !b.until.IsZero() {
 		b.until = b.until.Add(d)
 		return false, 0
 	}
 	want := 3 * target
-	if b.began || stalled {
+	if b.began {
 		want /= 2
+	} else {
+		b.due = cmp.Or(b.due, now.Add(want)).Add(d)
 	}
 	if b.held += d; b.held < want {
 		return stalled, 0
@@ -340,6 +344,14 @@ func (b *buffer) add(now time.Time, d, target time.Duration) (stalled bool, stal
 	}
 	b.until, b.held, b.began = now.Add(b.held), 0, true
 	return stalled, stallTime
+}
+
+// runsDry returns when a stall begins unless media arrives; zero: it has no media yet, or is stalled.
+func (b *buffer) runsDry() time.Time {
+	if b.began {
+		return b.until
+	}
+	return b.due
 }
 
 // stands reports whether playback has stopped for want of media.
@@ -356,9 +368,9 @@ func (b *buffer) ahead(now time.Time) time.Duration {
 // end says that nothing more comes, and reports whether playback had stopped for want of it, and for
 // how long it has stalled.
 func (b *buffer) end(now time.Time) (stalled bool, stallTime time.Duration) {
-	switch {
-	case !b.until.IsZero() && now.After(b.until):
-		return true, now.Sub(b.until)
+	switch dry := b.runsDry(); {
+	case !dry.IsZero() && now.After(dry):
+		return true, now.Sub(dry)
 	case !b.empty.IsZero():
 		return false, now.Sub(b.empty)
 	}

@@ -276,12 +276,13 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 		buf  buffer
 		over bool // the playlist has ended
 	)
+	noteStall := l.opts.Stats.stallsOf(counts)
 	defer func() {
 		if l.started && counts {
 			l.opts.Stats.play(-1)
 		}
-		if !over && counts {
-			l.opts.Stats.stall(buf.end(time.Now()))
+		if !over {
+			noteStall(buf.end(time.Now()))
 		}
 	}()
 	for p := range pieces {
@@ -304,8 +305,8 @@ func (l *lowPlayer) media(ctx context.Context, pieces <-chan piece, began time.T
 		if l.all.Load() && len(pieces) == 0 {
 			l.caught.Store(true)
 		}
-		if stalled, stallTime := buf.add(time.Now(), p.duration, p.hold/3); counts {
-			l.opts.Stats.stall(stalled, stallTime)
+		stalled, stallTime := buf.add(time.Now(), p.duration, p.hold/3)
+		if noteStall(stalled, stallTime); counts {
 			l.opts.Stats.loaded(p.duration, p.from.bitrate)
 			l.cmcd.loaded(buf, p.ends, stallTime, began)
 		}

@@ -18,6 +18,7 @@ type Machine struct {
 	Share     Share
 	Cores     int
 	Offset    int             // the second of the result in which it started
+	Early     time.Duration   // how long before its last viewer was to leave it stopped
 	CPU       []float64       // each second: the part of its cores that the generator used
 	Lag       []time.Duration // each second: the longest that a viewer who could run waited for a core
 	PeakBytes int64           // the most that it received in a second

@@ -19,7 +19,7 @@ func ParseLines(text string) (lines []Line, err error) {
 	for item := range strings.SplitSeq(text, ",") {
 		percent, speed, ok := strings.Cut(strings.ToLower(strings.ReplaceAll(item, " ", "")), ":")
 		if !ok {
-			percent, speed = "100", percent
+			percent, speed = "100%", percent
 		}
 		for _, unit := range []string{"bit/s", "bit", "bps"} {
 			speed = strings.TrimSuffix(speed, unit)
@@ -27,7 +27,7 @@ func ParseLines(text string) (lines []Line, err error) {
 		var l Line
 		l.Speed, ok = quantity(speed)
 		l.Percent, err = strconv.ParseFloat(strings.TrimSuffix(percent, "%"), 64)
-		if !ok || err != nil || !(l.Percent > 0) || l.Speed < 10_000 {
+		if !ok || err != nil || !strings.HasSuffix(percent, "%") || !(l.Percent > 0) || l.Speed < 10_000 {
 			return nil, fmt.Errorf("%q is not a line: write 30%%:4M for 30 %% of the viewers at 4 Mbit/s, and 10k at least", strings.TrimSpace(item))
 		}
 		if total += l.Percent; total > 100.001 {

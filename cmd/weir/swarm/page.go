@@ -44,6 +44,7 @@ func (r *Result) figures() []report.Figure {
 	return []report.Figure{
 		{Name: "Viewers who played", Value: fmt.Sprintf("%d of %d", r.Started, r.Viewers), Bar: "all", Missed: r.Started != r.Viewers},
 		none("Stalls", r.Stalls),
+		none("Stalls of separate audio", r.Silences),
 		none("Failed requests", sum(r.Failures)),
 		none("Viewers who gave up", sum(r.GaveUp)),
 		none("Rules of HLS broken", sum(r.Broken)),

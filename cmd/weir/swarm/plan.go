@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,8 +34,14 @@ const (
 	MinStay = 10 * time.Second
 )
 
+// separated matches a number such as 12,500, 1,5k or 20.000, which would be read as another.
+var separated = regexp.MustCompile(`\d+,\d+|\d+\.\d+(?:$|[\s,])`)
+
 // ParseSteps reads a list such as "20k, hold 1m, 500k in 1m, 0 in 30s".
 func ParseSteps(text string) (steps []Step, err error) {
+	if number := separated.FindString(text); number != "" {
+		return nil, fmt.Errorf("%q is ambiguous: write numbers as 12500 or 12.5k, and a space after the comma between steps", strings.Trim(number, " ,"))
+	}
 	var s Step
 	for item := range strings.SplitSeq(text, ",") {
 		w := strings.Fields(strings.ToLower(item))
@@ -55,7 +62,7 @@ func ParseSteps(text string) (steps []Step, err error) {
 		n, ok := quantity(count)
 		s.Viewers = int(n)
 		s.Over, err = time.ParseDuration(over)
-		// A leading zero is the rest of a number with a comma in it, as in "20,000".
+		// A leading zero is the rest of a number with a comma in it, as in "20, 000".
 		if !ok || err != nil || s.Over < 0 || len(count) > 1 && strings.HasPrefix(count, "0") && count[1] != '.' {
 			return nil, fmt.Errorf(`%q is not a step: write "20000", "500k in 1m" or "hold 5m", with commas only between steps`, strings.TrimSpace(item))
 		}

@@ -14,6 +14,8 @@ import (
 type Result struct {
 	Tally
 	Viewers     int64 // who were to play
+	Ended       int64 // viewers who left early, because their channel had ended
+	Missing     int   // machines of the run whose results [Merge] did not get
 	Took        time.Duration
 	GaveUp      map[string]int64 // viewers, by why
 	Unreachable map[string]int64 // connections that could not be opened, by why
@@ -55,7 +57,7 @@ func (r *Result) last() Tally {
 
 // Good reports whether all viewers played without a fault.
 func (r *Result) Good() bool {
-	return r.Started == r.Viewers && r.Stalls == 0 && len(r.Failures)+len(r.Broken)+len(r.GaveUp) == 0
+	return r.Started == r.Viewers && r.Stalls+r.Silences == 0 && r.Missing == 0 && len(r.Failures)+len(r.Broken)+len(r.GaveUp) == 0
 }
 
 // Judge sets the warnings.
@@ -66,9 +68,15 @@ func (r *Result) Judge() {
 		if m.Offset > 1 {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("%s started %d s after the first machine: give all the same --at, and synchronise their clocks", m.Name, m.Offset))
 		}
+		if m.Early > time.Second {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("%s stopped %s early, in a plan of %s", m.Name, m.Early.Round(time.Second), r.Setup.Length))
+		}
 	}
-	if r.Took < r.Setup.Length-time.Second {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("the run stopped after %s of %s", r.Took.Round(time.Second), r.Setup.Length))
+	if r.Ended > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%d viewers left early, because their playlist had ended: the edges had less load than planned", r.Ended))
+	}
+	if r.Missing > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("these are the results of only %d of the %d machines", len(r.Machines), len(r.Machines)+r.Missing))
 	}
 }
 
@@ -97,7 +105,7 @@ func Merge(names []string, results []*Result) (*Result, error) {
 			all.Machines = append(all.Machines, m)
 		}
 		all.Tally.add(r.Tally)
-		all.Viewers, all.Took = all.Viewers+r.Viewers, max(all.Took, late+r.Took)
+		all.Viewers, all.Ended, all.Took = all.Viewers+r.Viewers, all.Ended+r.Ended, max(all.Took, late+r.Took)
 		for why, n := range r.GaveUp {
 			all.GaveUp = count(all.GaveUp, why, n)
 		}
@@ -116,10 +124,8 @@ func Merge(names []string, results []*Result) (*Result, error) {
 		}
 	}
 	slices.SortFunc(all.Machines, func(a, b Machine) int { return cmp.Compare(a.Share.Index, b.Share.Index) })
+	all.Missing = all.Machines[0].Share.Of - len(shares)
 	all.Judge()
-	if of := all.Machines[0].Share.Of; len(shares) < of {
-		all.Warnings = append(all.Warnings, fmt.Sprintf("these are the results of only %d of the %d machines", len(shares), of))
-	}
 	return all, nil
 }
 

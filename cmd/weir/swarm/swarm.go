@@ -65,9 +65,11 @@ func Run(ctx context.Context, o Options) *Result {
 	seats := o.Plan.seats()
 	r.start = time.Now()
 	r.result = newResult(o, r.start, len(r.channels))
-	for n := range seats {
+	var planned time.Duration // until this machine's last viewer leaves
+	for n, s := range seats {
 		if o.Share.has(n) {
 			r.result.Viewers++
+			planned = max(planned, s.until)
 		}
 	}
 	ctx, stop := context.WithCancel(ctx)
@@ -98,6 +100,7 @@ func Run(ctx context.Context, o Options) *Result {
 			}
 		case <-over:
 			r.sample(true)
+			r.result.Machines[0].Early = max(0, planned-r.result.Took)
 			return r.result
 		}
 	}
@@ -110,11 +113,14 @@ func (r *run) occupy(ctx context.Context, n int, s seat) {
 		r.gauge.waited(time.Since(r.start.Add(from)))
 		from = r.Plan.leaves(s, from, dice)
 		stay, leave := context.WithDeadline(ctx, r.start.Add(from))
-		if err := r.play(stay, n); err != nil {
-			r.mu.Lock()
+		err := r.play(stay, n)
+		r.mu.Lock()
+		if err != nil {
 			r.result.GaveUp = count(r.result.GaveUp, web.MaskPath(err.Error()), 1)
-			r.mu.Unlock()
+		} else if stay.Err() == nil {
+			r.result.Ended++
 		}
+		r.mu.Unlock()
 		if from < s.until {
 			<-stay.Done()
 		}

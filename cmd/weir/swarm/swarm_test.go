@@ -45,7 +45,10 @@ func watch(t *testing.T, steps string, o Options) *Result {
 		o.Share = Share{1, 1}
 	}
 	o.URLs = []*url.URL{{Host: "a.invalid", Path: "/c/index.m3u8"}, {Host: "b.invalid", Path: "/c/index.m3u8"}}
-	o.Player = bench.ViewerOptions{Edges: []web.Handler{web.HandlerFunc(channel)}, Tries: 1} // so none reaches a socket
+	if o.Player.Edges == nil {
+		o.Player.Edges = []web.Handler{web.HandlerFunc(channel)}
+	}
+	o.Player.Tries = 1 // so none reaches a socket
 	var r Result
 	synctest.Test(t, func(t *testing.T) {
 		text, err := json.Marshal(Run(t.Context(), o))
@@ -183,4 +186,63 @@ func TestStepsAndLinesAreReadAsOperatorsTypeThem(t *testing.T) {
 			t.Errorf("%q is read as %v", bad, lines)
 		}
 	}
+}
+
+// A number with a separator of thousands must not run as a smaller one, nor a fraction as a percentage.
+func TestAmbiguousNumbersAreRefused(t *testing.T) {
+	for _, bad := range []string{"12,500 in 1m", "1,5k", "20.000"} {
+		if steps, err := ParseSteps(bad); err == nil {
+			t.Errorf("%q is read as %v", bad, steps)
+		}
+	}
+	if lines, err := ParseLines("0.3:4M"); err == nil {
+		t.Errorf("a share without its sign is read as %v", lines)
+	}
+}
+
+// except serves [channel], but for the playlists that it has a text for.
+func except(texts map[string]string) Options {
+	return Options{Player: bench.ViewerOptions{Edges: []web.Handler{web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+		if text, ok := texts[req.Path]; ok {
+			return web.Text(200, text), nil
+		}
+		return channel(ctx, req)
+	})}}}
+}
+
+// frozen is a playlist whose three segments are less than the three target durations that a buffer starts with.
+const frozen = "#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:1.92,\n0.ts\n#EXTINF:1.92,\n1.ts\n#EXTINF:1.92,\n2.ts\n"
+
+func TestAFrozenPlaylistIsAStall(t *testing.T) {
+	const withAudio = "#EXTM3U\n#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"a\",NAME=\"a\",DEFAULT=YES,URI=\"a.m3u8\"\n#EXT-X-STREAM-INF:BANDWIDTH=100000,AUDIO=\"a\"\nv.m3u8\n"
+	for _, low := range []bool{false, true} {
+		for path, want := range map[string]string{"/c/v.m3u8": "\nstalls         2,", "/c/a.m3u8": "\naudio stalls   2\n", "": "\nstalls         0,"} {
+			o := except(map[string]string{"/c/index.m3u8": withAudio, path: frozen})
+			o.Player.Audio, o.Player.Low.On = true, low
+			if r := watch(t, "2, hold 30s", o); r.Good() != (path == "") || !strings.Contains(r.String(), want) {
+				t.Errorf("low latency %v, %q frozen: want %q in:\n%s", low, path, want, r)
+			}
+		}
+	}
+}
+
+// Edges that got less load than the plan says have not passed it.
+func TestTheReportSaysWhenLoadIsMissing(t *testing.T) {
+	const steps = "4, hold 10s, 0 in 20s" // the last viewer leaves 5 s before its end
+	one, other := watch(t, steps, Options{Share: Share{1, 2}}), watch(t, steps, Options{Share: Share{2, 2}})
+	ended := except(map[string]string{"/c/v.m3u8": frozen + "#EXT-X-ENDLIST\n"})
+	ended.Share = Share{2, 2}
+	f := func(good bool, want []string, results ...*Result) {
+		t.Helper()
+		all, err := Merge([]string{"1.json", "2.json"}, results)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if all.Good() != good || !slices.EqualFunc(all.Warnings, want, strings.Contains) {
+			t.Errorf("good: %v; want %v and the warnings %q:\n%s", all.Good(), good, want, all)
+		}
+	}
+	f(true, nil, one, other)
+	f(false, []string{"only 1 of the 2 machines"}, one)
+	f(true, []string{"(2/2) stopped 20s early", "2 viewers left early"}, one, watch(t, steps, ended))
 }

@@ -35,6 +35,7 @@ func (t *Tally) add(o Tally) {
 	t.Playing += o.Playing
 	t.Started += o.Started
 	t.Stalls += o.Stalls
+	t.Silences += o.Silences
 	t.Stalled += o.Stalled
 	t.Moves += o.Moves
 	t.Switches += o.Switches

@@ -23,6 +23,9 @@ func (r *Result) String() string {
 	b.add("viewers", "%d, of whom %d have played", r.Viewers, r.Started)
 	b.add("began after", "p50 %s, p99 %s, the last %s (from the first request to the first segment)", ms(r.Startup[0]), ms(r.Startup[1]), ms(r.Startup[2]))
 	b.add("stalls", "%d, the longest %s; the longest wait for anything %s", r.Stalls, ms(r.Stood), ms(r.Waited))
+	if r.Silences > 0 {
+		b.add("audio stalls", "%d", r.Silences)
+	}
 	b.add("requests", "%d (%.0f/s), %.0f Mbit/s, %d moves to another edge", r.Requests, float64(r.Requests)/r.Took.Seconds(), float64(r.Bytes)*8/1e6/r.Took.Seconds(), r.Moves)
 	b.add("played", "%s on average, %d switches", rate(r.bitrate()), r.Switches)
 	for _, row := range slices.Concat(r.lines(), r.edges(5), r.faults()) {
