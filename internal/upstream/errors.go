@@ -31,9 +31,27 @@ type upstreamError struct {
 func (e *upstreamError) Error() string { return e.text }
 func (e *upstreamError) Unwrap() error { return e.err }
 
+type pollKey struct{}
+
+// Polling returns the context of requests that a node repeats by itself. A Client does not log that they find no
+// upstream, which is usual while nodes start together. It logs that for the next other request.
+func Polling(ctx context.Context) context.Context { return context.WithValue(ctx, pollKey{}, true) }
+
 // fail logs that a request failed and returns the error for it.
 func (c *Client) fail(status int, reason, text string, err error) error {
 	c.faults.Any(reason).Warn(c.log, "request to upstream failed", "reason", reason, "error", err)
+	return c.failure(status, reason, text, err)
+}
+
+// absent is [Client.fail] for an upstream that took no connection.
+func (c *Client) absent(ctx context.Context, status int, reason, text string, err error) error {
+	if ctx.Value(pollKey{}) != nil {
+		return c.failure(status, reason, text, err)
+	}
+	return c.fail(status, reason, text, err)
+}
+
+func (c *Client) failure(status int, reason, text string, err error) error {
 	return &web.Error{Status: status, Reason: reason,
 		Err: &upstreamError{fmt.Sprintf("upstream %s %s", c.opts.Name, text), err}}
 }
@@ -70,9 +88,9 @@ func (c *Client) classify(ctx, life context.Context, p *pool, err error) error {
 	var timeout net.Error
 	switch {
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return c.fail(http.StatusGatewayTimeout, "upstream_timeout", "did not accept a connection in time", err)
+		return c.absent(ctx, http.StatusGatewayTimeout, "upstream_timeout", "did not accept a connection in time", err)
 	case errors.As(err, &dns), errors.As(err, &op) && op.Op == "dial":
-		return c.fail(http.StatusBadGateway, "upstream_unreachable", "cannot be reached", err)
+		return c.absent(ctx, http.StatusBadGateway, "upstream_unreachable", "cannot be reached", err)
 	case errors.As(err, &op), isClosed(err):
 		return c.fail(http.StatusBadGateway, "upstream_closed", "closed the connection before it responded", err)
 	}

@@ -262,15 +262,14 @@ func (p *pod) kill() {
 // complaints returns the messages of the warnings and errors that the pod logged before it was ready.
 func (p *pod) complaints(t *testing.T) (found []string) {
 	for line := range strings.Lines(read(t, p.dir, "log")) {
-		var l struct{ Level, Msg, Error string }
+		var l struct{ Level, Msg string }
 		if err := json.Unmarshal([]byte(line), &l); err != nil {
 			t.Fatalf("%s logs no JSON: %s", p.host, line)
 		}
 		if l.Msg == "ready" {
 			break
 		}
-		unresolved := strings.HasPrefix(l.Msg, "no other cluster member reachable") || l.Msg == "request to upstream failed" && strings.HasSuffix(l.Error, "no such host")
-		if l.Level != "INFO" && !unresolved { // no name resolves yet
+		if l.Level != "INFO" && !strings.HasPrefix(l.Msg, "no other cluster member reachable") { // no name resolves yet
 			found = append(found, l.Msg)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"weir/internal/backoff"
 	"weir/internal/directory"
 	"weir/internal/faultlog"
+	"weir/internal/upstream"
 )
 
 const (
@@ -117,7 +118,7 @@ func (d *directories) read(ctx context.Context, name string, r *report, allAsked
 		if pause = time.Second; i < 0 {
 			continue
 		}
-		waiting, cancel := context.WithTimeout(ctx, directory.MaxWait+5*time.Second)
+		waiting, cancel := context.WithTimeout(upstream.Polling(ctx), directory.MaxWait+5*time.Second)
 		got, tag, err := directory.Read(waiting, all[i].Handler, etag)
 		if cancel(); ctx.Err() != nil {
 			return
