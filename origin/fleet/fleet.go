@@ -87,7 +87,8 @@ type Options struct {
 	Registerer prometheus.Registerer // nil: no metrics
 }
 
-// A Fleet is one node's part in its fleet.
+// A Fleet is one node's part in its fleet. It has many methods because the lease, the placing and the operator's calls all
+// read or replace one view, and most of its exported ones are short queries of that.
 type Fleet struct {
 	o        Options
 	metrics  *metrics

@@ -158,7 +158,7 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 		o.Origin, offer.Channels = n, 1000
 	}
 	n.Fleet = fleet.New(o)
-	n.viewers = n.Viewers(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
+	n.viewers = n.Router().Viewers(web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if n.slow.Load() && !backoff.Sleep(ctx, 2*time.Second) {
 			return nil, context.Cause(ctx)
 		}
@@ -167,7 +167,7 @@ func (w *world) start(address string, offer fleet.Node, onDisk ...string) *node 
 		}
 		return web.Text(http.StatusOK, name), nil
 	}))
-	n.take = n.Streams(func(_ context.Context, _, _ string, stream io.Reader) error {
+	n.take = n.Router().Streams(func(_ context.Context, _, _ string, stream io.Reader) error {
 		for b := []byte{0}; ; {
 			if _, err := stream.Read(b); err != nil {
 				return nil
@@ -567,7 +567,7 @@ func TestAPublishersLimitOfChannelsHoldsForTheWholeFleet(t *testing.T) {
 	inWorld(t, func(w *world) {
 		doors := []*node{w.start("o1", usual), w.start("o2", usual)}
 		for i, channel := range []string{"a", "b", "c", "a"} {
-			h := doors[i%2].Publishers(doors[i%2].viewers, func(req *web.Request) error {
+			h := doors[i%2].Router().Publishers(doors[i%2].viewers, func(req *web.Request) error {
 				to := ingest.Target{Channel: channel, Publisher: "studio"}
 				to.Limits.Channels = 2
 				req.Admitted = to

@@ -20,7 +20,7 @@ type Taker func(ctx context.Context, channel, publisher string, stream io.Reader
 // Streams returns a Taker that has the channel's node encode a stream, and places a channel that has none with the needs
 // that want returns. The publisher keeps its connection when the channel moves. rewrap gives a reader of a stream what
 // else the stream can do. Streams is called once.
-func (f *Fleet) Streams(local Taker, want func(channel string) *Want, rewrap func(r, stream io.Reader) io.Reader) Taker {
+func (f Router) Streams(local Taker, want func(channel string) *Want, rewrap func(r, stream io.Reader) io.Reader) Taker {
 	f.Offer(streams, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		channel, s := strings.TrimPrefix(req.Path, "/"), &sharedStream{mu: newGate(), stream: req.Body}
 		if req.Body == nil || !f.await(ctx, func(v *view) bool { return v.encodes(channel) }) {
@@ -68,7 +68,7 @@ func (f *Fleet) Streams(local Taker, want func(channel string) *Want, rewrap fun
 	}
 }
 
-func (f *Fleet) sendStream(ctx context.Context, v *view, channel, publisher string, stream io.Reader) error {
+func (f Router) sendStream(ctx context.Context, v *view, channel, publisher string, stream io.Reader) error {
 	req := &web.Request{Method: http.MethodPut, Path: "/" + channel, Query: url.QueryEscape(publisher), Body: stream}
 	resp, err := f.sendTo(ctx, v, v.placed[channel].value.Encoder, channel, streams, req)
 	if err != nil {

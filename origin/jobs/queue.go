@@ -77,7 +77,8 @@ type Options struct {
 	Registerer prometheus.Registerer
 }
 
-// A Queue has the jobs of an origin, at most one for each name.
+// A Queue has the jobs of an origin, at most one for each name. It has many methods because each step of a job, from
+// its upload to its end, changes the same table under one lock.
 type Queue struct {
 	o         Options
 	metrics   *metrics

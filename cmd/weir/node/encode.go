@@ -131,7 +131,7 @@ func (b *encodeNode) openInFleet(*config.Origin) error {
 	if err != nil {
 		return err
 	}
-	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, channels, channels.fleet.Encoders(nil)); err != nil {
+	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, channels, channels.fleet.Router().Encoders(nil)); err != nil {
 		return err
 	}
 	b.routes, b.warners = channels.withFleet(admin.EncoderRoutes(b.transcoder), b.Node), append(b.warners, db.Warnings, channels.fleet.Warnings)

@@ -153,8 +153,8 @@ func (b *originNode) assemble(cfg *config.Origin) error {
 			return err
 		}
 		f := channels.fleet
-		encoderIngest, b.folderIngest = f.Encoders(encoderIngest), f.Folders(b.folderIngest, channels.uploadedWant)
-		b.ingest = f.Publishers(b.ingest, b.beforeBody, channels.uploadedWant)
+		encoderIngest, b.folderIngest = f.Router().Encoders(encoderIngest), f.Router().Folders(b.folderIngest, channels.uploadedWant)
+		b.ingest = f.Router().Publishers(b.ingest, b.beforeBody, channels.uploadedWant)
 		b.fleet, b.directory.current, b.warners = f, f.Directory, append(b.warners, f.Warnings)
 	}
 	if b.transcoder, err = newTranscoder(b.log, b.o.Registry, channels, encoderIngest); err != nil {
@@ -249,7 +249,7 @@ func (b *originNode) serveViewers(cfg *config.Origin) (err error) {
 	}
 	b.addrs.Viewers, b.addrs.ViewersTLS = b.viewers.addrs()
 	if b.unguarded = b.demand.viewers(b.public); b.fleet != nil {
-		b.unguarded = b.fleet.Viewers(b.unguarded)
+		b.unguarded = b.fleet.Router().Viewers(b.unguarded)
 		b.public = b.unguarded // the operator's page plays the channels of other origins too
 	}
 	b.guarded.replace(originAccess(cfg.Access, b.log).Guard(b.directory.Before(b.unguarded)))

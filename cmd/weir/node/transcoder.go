@@ -60,7 +60,7 @@ type encoding struct {
 func newTranscoder(log *slog.Logger, reg *prometheus.Registry, channels *lineup, ingest ...web.Handler) (*transcoder, error) {
 	t := &transcoder{log: log, ingest: ingest, lineup: channels, opened: make(chan struct{}), wake: make(chan struct{}, 1)}
 	if channels.fleet != nil {
-		t.takeThere = channels.fleet.Streams(t.takeHere, channels.streamedWant, publish.WithDatagrams)
+		t.takeThere = channels.fleet.Router().Streams(t.takeHere, channels.streamedWant, publish.WithDatagrams)
 	}
 	return t, reg.Register(encoder.NewCollector(t.All)) // alerts fire without FFmpeg, too
 }

@@ -17,7 +17,8 @@ import (
 // A Channel sorts the uploads of one encoder. Files that pushed playlists list go to its sequencer; files that no
 // playlist lists go to its streams, which hand them to the sequencer too.
 //
-// The methods that a [Receiver] calls take the channel's lock. The callers of exported methods hold it.
+// The methods that a [Receiver] calls take the channel's lock. The callers of exported methods hold it. They are many
+// because each kind of upload and each step of a channel's life changes the same state under that lock.
 type Channel struct {
 	*standing
 	Pub     *packager.Publication

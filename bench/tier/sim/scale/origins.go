@@ -68,8 +68,8 @@ func (w *world) startOrigins() error {
 		n.fleet = fleet.New(fleet.Options{Name: n.name, Address: n.name, ID: func() string { return "simulated" }, Records: db, Leases: leases,
 			Self: func() fleet.Node { return fleet.Node{Channels: w.Channels} }, Added: func() map[string]fleet.Want { return nil },
 			Origin: placed{o.Moves(), o}, Dial: n.dial})
-		n.viewers = directory.NewServer(n.fleet.Directory).Before(n.fleet.Viewers(o.Viewers()))
-		n.ingest = n.fleet.Publishers(o.Ingest(), o.BeforeBody, func(string) *fleet.Want { return &fleet.Want{Pushed: true} })
+		n.viewers = directory.NewServer(n.fleet.Directory).Before(n.fleet.Router().Viewers(o.Viewers()))
+		n.ingest = n.fleet.Router().Publishers(o.Ingest(), o.BeforeBody, func(string) *fleet.Want { return &fleet.Want{Pushed: true} })
 		w.origins = append(w.origins, n)
 	}
 	for _, n := range w.origins {

@@ -118,7 +118,7 @@ func (a fleetAPI) atOrigin(pattern string, local Call) Call {
 		} else if len(text) > 0 {
 			req.Body = bytes.NewReader(text)
 		}
-		resp, err := a.fleet.Call(ctx, name, false, req)
+		resp, err := a.fleet.Router().Call(ctx, name, false, req)
 		switch {
 		case err != nil:
 		case resp == nil:
@@ -150,7 +150,7 @@ func (a fleetAPI) complete(ctx context.Context, c api.Channel) api.Channel {
 		ctx, cancel := context.WithTimeout(ctx, showWithin)
 		defer cancel()
 		var there api.Channel
-		resp, err := a.fleet.Call(ctx, c.Name, true, &web.Request{Method: http.MethodGet, Path: api.ChannelsPath + "/" + c.Name})
+		resp, err := a.fleet.Router().Call(ctx, c.Name, true, &web.Request{Method: http.MethodGet, Path: api.ChannelsPath + "/" + c.Name})
 		if resp != nil {
 			err = decode(ctx, resp, &there)
 		}

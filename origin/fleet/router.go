@@ -3,7 +3,6 @@ package fleet
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,65 +14,15 @@ import (
 	"weir/origin/internal/ingest"
 )
 
-// A Service is what a node does for other nodes. It is the first part of the paths that [Fleet.Handler] serves.
-type Service string
+// A Router has the node of a channel serve the requests about it: those of viewers, publishers, encoders and the API.
+type Router struct{ *Fleet }
 
-// The services. A node passes no request on that came from another node, so none goes round in a circle.
-const (
-	API Service = "api" // the operator's, without a check of the token
-
-	viewers    Service = "viewers"
-	publishers Service = "publishers" // uploads with a publisher's key
-	encoders   Service = "encoders"   // uploads of weir's encoders
-	folders    Service = "folders"    // uploads from watched folders
-	streams    Service = "streams"    // MPEG-TS of RTMP and SRT publishers
-	placements Service = "placements" // for a node that does not reach the database
-	ping       Service = "ping"
-)
-
-// fromField names the place that sends a request.
-const fromField = "Weir-From"
-
-// Offer has h serve the other nodes. It is called before the node runs.
-func (f *Fleet) Offer(s Service, h web.Handler) { f.services[s] = h }
-
-// Handler serves the other nodes. It checks no access: its listener does.
-func (f *Fleet) Handler() web.Handler {
-	return web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
-		name, path, _ := strings.Cut(strings.TrimPrefix(req.Path, "/"), "/")
-		h := f.services[Service(name)]
-		if Service(name) == ping {
-			return web.Text(http.StatusOK, f.o.Name), nil
-		} else if h == nil {
-			return nil, web.Errorf(http.StatusNotImplemented, "node %s does not offer %.20q", f.o.Name, name)
-		}
-		req.Path, req.Sent = "/"+path, ""
-		return h.Serve(ctx, req)
-	})
-}
-
-// Send has another node serve a request. Its errors have status 503.
-func (f *Fleet) Send(ctx context.Context, node string, s Service, req *web.Request) (*web.Response, error) {
-	v := f.view.Load()
-	out := &web.Request{Method: req.Method, Path: "/" + string(s) + req.Path, Query: req.Query, Header: req.Header.Clone(), Body: req.Body, Blocks: s != API}
-	out.Header.Set(fromField, v.here)
-	f.metrics.forwarded.WithLabelValues(string(s)).Inc()
-	resp, err := f.o.Dial(v.nodes[node].value.Address).Serve(ctx, out)
-	if err == nil {
-		return resp, nil
-	}
-	if b, ok := req.Body.(*watchedBody); ctx.Err() == nil && !(ok && b.failed.Load()) {
-		f.faults.Of("forward", node).Warn(f.o.Log, "a node of the fleet cannot be reached (fleet.listen, fleet.advertise)", "node", node, "error", err)
-	}
-	if errors.Is(context.Cause(ctx), errMoved) {
-		return nil, unavailable(errMoved)
-	}
-	return nil, unavailable(fmt.Errorf("node %s cannot be reached", node))
-}
+// Router returns the node's Router.
+func (f *Fleet) Router() Router { return Router{f} }
 
 // sendTo has a node of a place serve a request about a channel. It stops waiting for a dead node once another has the
 // channel. Of a pair, the second origin gets a request that the first has not begun to read.
-func (f *Fleet) sendTo(ctx context.Context, v *view, place, channel string, s Service, req *web.Request) (resp *web.Response, err error) {
+func (f Router) sendTo(ctx context.Context, v *view, place, channel string, s Service, req *web.Request) (resp *web.Response, err error) {
 	was := v.placed[channel].value
 	body := &watchedBody{Reader: req.Body}
 	if req.Body != nil {
@@ -117,7 +66,7 @@ func channelOf(path, prefix string) string {
 }
 
 // Viewers returns a handler that has each live channel's origin serve it, and local all else. It is called once.
-func (f *Fleet) Viewers(local web.Handler) web.Handler {
+func (f Router) Viewers(local web.Handler) web.Handler {
 	f.Offer(viewers, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if channel := channelOf(req.Path, "/live/"); channel != "" && isPlaylist(req) && !f.await(ctx, func(v *view) bool { return v.publishes(channel) }) {
 			return nil, unavailable(errMoved)
@@ -153,7 +102,7 @@ func (f *Fleet) Viewers(local web.Handler) web.Handler {
 
 // playlist has a channel's origin serve a playlist, and its successor if it fails. Players give up after a few errors,
 // so the request waits for the successor of an origin that cannot be reached.
-func (f *Fleet) playlist(ctx context.Context, v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
+func (f Router) playlist(ctx context.Context, v *view, channel string, from func(*view, string) (*web.Response, error)) (*web.Response, error) {
 	p := v.placed[channel].value
 	resp, err := from(v, p.Origin)
 	if statusOf(resp, err) != http.StatusServiceUnavailable {
@@ -213,7 +162,7 @@ func viewersRequest(req *web.Request) *web.Request {
 
 // Publishers returns a handler that passes each upload to its channel's origin, which checks the key again. A channel
 // that has none is placed, here if possible, with the needs that want returns, unless that is nil. admit is the origin's BeforeBody.
-func (f *Fleet) Publishers(local web.Handler, admit func(*web.Request) error, want func(channel string) *Want) web.Handler {
+func (f Router) Publishers(local web.Handler, admit func(*web.Request) error, want func(channel string) *Want) web.Handler {
 	f.Offer(publishers, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		if err := admit(req); err != nil {
 			return nil, err
@@ -258,8 +207,8 @@ func (v *view) checkLimit(t ingest.Target) error {
 	return unavailable(fmt.Errorf("channel %s: publisher %s has %d channels already (channels in its limits)", t.Channel, t.Publisher, n))
 }
 
-// Folders is [Fleet.Publishers] for a watched folder, which has no key.
-func (f *Fleet) Folders(local web.Handler, want func(channel string) *Want) web.Handler {
+// Folders is [Router.Publishers] for a watched folder, which has no key.
+func (f Router) Folders(local web.Handler, want func(channel string) *Want) web.Handler {
 	f.Offer(folders, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 		return f.receive(ctx, channelOf(req.Path, "/ingest/"), local, req)
 	}))
@@ -270,7 +219,7 @@ func (f *Fleet) Folders(local web.Handler, want func(channel string) *Want) web.
 
 // Encoders returns the handler to which this node's encoder pushes. An origin takes a channel only from the node that
 // is to encode it, so one that has lost the database does not disturb its successor. local is nil without an origin.
-func (f *Fleet) Encoders(local web.Handler) web.Handler {
+func (f Router) Encoders(local web.Handler) web.Handler {
 	if local != nil {
 		f.Offer(encoders, web.HandlerFunc(func(ctx context.Context, req *web.Request) (*web.Response, error) {
 			channel, from := channelOf(req.Path, "/ingest/"), req.Header.Get(fromField)
@@ -290,7 +239,7 @@ func (f *Fleet) Encoders(local web.Handler) web.Handler {
 }
 
 // upload has a channel's origin serve an encoder's request.
-func (f *Fleet) upload(ctx context.Context, channel string, want func(string) *Want, s Service, local web.Handler, req *web.Request) (*web.Response, error) {
+func (f Router) upload(ctx context.Context, channel string, want func(string) *Want, s Service, local web.Handler, req *web.Request) (*web.Response, error) {
 	pushes := req.Method == http.MethodPut || req.Method == http.MethodPost
 	if _, placed := f.view.Load().placed[channel]; !placed && want != nil && pushes && channel != "" {
 		if err := f.Place(ctx, channel, want(channel)); err != nil {
@@ -309,7 +258,7 @@ func (f *Fleet) upload(ctx context.Context, channel string, want func(string) *W
 }
 
 // receive serves an upload that another node has passed on.
-func (f *Fleet) receive(ctx context.Context, channel string, local web.Handler, req *web.Request) (*web.Response, error) {
+func (f Router) receive(ctx context.Context, channel string, local web.Handler, req *web.Request) (*web.Response, error) {
 	if !f.await(ctx, func(v *view) bool { return v.publishes(channel) }) {
 		return nil, unavailable(errMoved)
 	}
@@ -318,7 +267,7 @@ func (f *Fleet) receive(ctx context.Context, channel string, local web.Handler, 
 
 // Call has the origin of a channel serve a request of the API, or with encoder the machine that encodes it. The response
 // is nil if that is this node or none that is alive.
-func (f *Fleet) Call(ctx context.Context, channel string, encoder bool, req *web.Request) (*web.Response, error) {
+func (f Router) Call(ctx context.Context, channel string, encoder bool, req *web.Request) (*web.Response, error) {
 	v := f.view.Load()
 	p := v.placed[channel].value
 	place := p.Origin
