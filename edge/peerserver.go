@@ -229,11 +229,11 @@ func (s *peerServer) refuseNotStored() *web.Response {
 	return resp
 }
 
-// mustShed reports whether a peer's request for media is refused because of overload. Here says that the
-// object is cached or being fetched.
+// mustShed reports whether a peer's request for a segment is refused because of overload. Here says that the
+// object is cached or being fetched. An init segment is too small to be worth a second fetch from the origin.
 func (s *peerServer) mustShed(req *web.Request, class cache.Class, here bool) bool {
 	level := s.shedder.Level.Load()
-	return level >= peers.ShedUncachedLevel && (!here || level >= peers.ShedCachedLevel) && (class == cache.Segment || class == cache.Init) &&
+	return level >= peers.ShedUncachedLevel && (!here || level >= peers.ShedCachedLevel) && class == cache.Segment &&
 		!req.Header.Has(request.InsistField) && !req.Header.Has(request.ResumeField) // the rest of a body is requested from one owner only
 }
 

@@ -181,3 +181,14 @@ func TestResumeRequestsAreNotShed(t *testing.T) {
 		want(t, "status", g.Status, 206)
 	})
 }
+
+// An init segment is fetched again whenever it expires, so each refusal could add a request to the origin.
+func TestInitSegmentsAreNotShed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		edges, _, origin, from := pressed(t, Options{})
+		edges[0].shedder.Level.Store(peers.ShedCachedLevel)
+		served(t, from(1), "/l/init.mp4")
+		want(t, "requests", origin.count(), 1)
+		sheds(t, edges, nil)
+	})
+}
