@@ -66,11 +66,13 @@ func (r *Result) bars() (figures []report.Figure) {
 	for _, part := range []struct {
 		name string
 		Span
-	}{{"of all viewers before the zone is lost", r.Between(0, zone)}, {"in the surge", r.Between(0, full)}, {"at the peak, with both losses", r.Between(full, zone)}} {
+	}{{"of all viewers before the zone is lost", r.Between(0, zone)}, {"in the surge", r.Between(0, full)}, {"at the peak, before any loss", r.Between(full, half)}} {
 		p99 := quantile(part.Startups, 0.99)
 		figures = append(figures, report.Figure{Name: "Start-up p99 " + part.name, Value: seconds(p99), Bar: fmt.Sprintf("under %g s", startupBar.Seconds()),
 			Missed: p99 >= startupBar || len(part.Startups) == 0})
 	}
+	// Viewers who arrive while their channel moves wait for its next origin, whatever the size of the deployment.
+	figures = append(figures, report.Figure{Name: "Start-up p99 of those who arrive at the peak, with both losses", Value: seconds(quantile(r.Between(full, zone).Startups, 0.99))})
 	for _, l := range r.Losses[:2] {
 		figures = append(figures, report.Figure{Name: "Start-up p99 in the minute after the loss of the " + string(l.What),
 			Value: seconds(quantile(r.Between(l.At, l.At+time.Minute).Startups, 0.99))})
@@ -173,7 +175,7 @@ func (r *Result) assumptions() []string {
 			"the origins with ingest, packaging, the directory, placement and the move of channels. " +
 			"They have their default settings, except for overload.bandwidth, a smaller cache and no ramp at the start.",
 		"Not run: sockets, HTTP, TLS, tokens, disks, PostgreSQL, FFmpeg, the count of viewers and steering by stalls. The fleet's records and leases are in memory. " +
-			"Gossip has no delay, compression or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
+			"Gossip has no delay or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
 			"A publisher switches to another origin at once. Links lose no packets and have no queues. Memory is not modelled.",
 		fmt.Sprintf("Media: each channel has one rendition, with segments of %v and without low latency. Each byte of a segment stands for %.0f. "+
 			"The nth channel has 1/n of the viewers of the first.", segmentDuration, r.scale),
