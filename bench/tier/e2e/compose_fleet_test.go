@@ -22,7 +22,8 @@ func (c *composition) becomesAFleet(ctx context.Context, playlists []string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	up := append([]string{"up", "-d", "--no-build"}, strings.Fields(strings.Replace(string(services), "grafana", "", 1))...)
+	// Compose 1 also lists the pair's encoder, which a profile turns off. Naming it would start it.
+	up := append([]string{"up", "-d", "--no-build"}, strings.Fields(strings.NewReplacer("grafana", "", "encoder", "").Replace(string(services)))...)
 	c.must(c.compose(ctx, up...))
 	shows := func(expr string, want float64) {
 		c.t.Helper()
