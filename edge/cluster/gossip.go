@@ -31,8 +31,7 @@ func (c *Cluster) config() *memberlist.Config {
 	cfg.Label = c.opts.Label
 	cfg.Keyring = c.ring
 	cfg.TCPTimeout = streamTimeout
-	cfg.PushPullInterval = 0      // see exchangeStates
-	cfg.EnableCompression = false // for packets this small it costs a quarter of gossip's processor time; compressed ones are still read
+	cfg.PushPullInterval = 0 // see exchangeStates
 	// Measured with 30 % packet loss and 200 ms delay: with the defaults (4 and 3) a healthy node
 	// was declared dead once a minute in a cluster of five and fourteen times a minute in one of
 	// fifty, because its refutation is forwarded only four times. So it is forwarded thirty times,

@@ -17,7 +17,7 @@ const (
 )
 
 // A gossipLink is an edge's access to the network for gossip. Memberlist sends the same packets as in production, but
-// it does not encrypt them, and the link drops each message about a member that the receiver already has.
+// it does not compress or encrypt them, and the link drops each message about a member that the receiver already has.
 // Memberlist would decode and then ignore it, up to ninety times, which would take most of the run's time.
 type gossipLink struct {
 	memberlist.NodeAwareTransport

@@ -175,7 +175,7 @@ func (r *Result) assumptions() []string {
 			"the origins with ingest, packaging, the directory, placement and the move of channels. " +
 			"They have their default settings, except for overload.bandwidth, a smaller cache and no ramp at the start.",
 		"Not run: sockets, HTTP, TLS, tokens, disks, PostgreSQL, FFmpeg, the count of viewers and steering by stalls. The fleet's records and leases are in memory. " +
-			"Gossip has no delay or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
+			"Gossip has no delay, compression or encryption, and an edge receives each message about a member only once. An edge renews its steering table once a second. " +
 			"A publisher switches to another origin at once. Links lose no packets and have no queues. Memory is not modelled.",
 		fmt.Sprintf("Media: each channel has one rendition, with segments of %v and without low latency. Each byte of a segment stands for %.0f. "+
 			"The nth channel has 1/n of the viewers of the first.", segmentDuration, r.scale),
