@@ -115,6 +115,9 @@ func (f *Fleet) Here() string { return f.view.Load().here }
 
 // Writable returns an error with status 503 while the node does not reach the database.
 func (f *Fleet) Writable() error {
+	if f.pulse.Load().err != nil {
+		f.beat(context.Background()) // it may be back since the last one
+	}
 	if p := f.pulse.Load(); p.err != nil {
 		return api.Errorf(http.StatusServiceUnavailable, cmp.Or(web.ReasonOf(p.err), "database"), "nothing is changed: %w", p.err)
 	}
