@@ -27,6 +27,13 @@ func (s fleetSite) file(name string) string { return filepath.Join(s.dir, name) 
 
 // configure writes the origin's config with further lines.
 func (s fleetSite) configure(lines ...string) {
+	if len(lines) > 0 && strings.HasPrefix(lines[0], "database") {
+		keys := "name: o" + filepath.Base(s.dir) + ", listen: 127.0.0.1:0"
+		if len(lines) > 1 && strings.HasPrefix(lines[1], "peer:") {
+			keys += ", pair: studio"
+		}
+		lines = append(lines, "fleet: {"+keys+"}")
+	}
 	lines = append(lines, "listen: 127.0.0.1:0", "ingest: {listen: 127.0.0.1:0, require_key: true}", "admin: {listen: 127.0.0.1:0, token_file: "+adminTokenFile(s.T)+"}",
 		"encoder: {hardware: off, channels_file: channels.json}", "drain: {delay: 0s}", "store: {dir: store, memory: 64MiB, keep_free: 16MiB}")
 	if err := os.WriteFile(s.file("origin.yaml"), []byte(strings.Join(lines, "\n")), 0o600); err != nil {

@@ -92,7 +92,8 @@ func apiRoutesAnswer(m *Machine, purge string) {
 	}
 
 	called := apiJobRoutesAnswer(m)
-	routes = slices.DeleteFunc(routes, func(r string) bool { return called[r] })
+	// A fleet needs PostgreSQL, so TestPublishersPushToAnyOrigin in bench/tier/trial calls its routes.
+	routes = slices.DeleteFunc(routes, func(r string) bool { return called[r] || strings.Contains(r, " /fleet") })
 
 	bodies := map[string]string{
 		"PUT /channels/{channel}/encoder":     `{"input": ["test"], "on_air": false}`,
@@ -100,6 +101,7 @@ func apiRoutesAnswer(m *Machine, purge string) {
 		"POST /channels/{channel}/switch":     `{"auto": true}`,
 		"POST /import":                        `{"entries": [{"title": "Radio", "input": "http://radio.example/1"}], "dry_run": true}`,
 		"POST /vod":                           `{"asset": "other", "channel": "news"}`,
+		"POST /publishers":                    `{"name": "camera", "channels": ["cam*"]}`,
 		"POST /purge":                         `{"everything": true}`,
 		"POST /revocations":                   `{"subject": "bob", "lift": true}`,
 		"POST /tokens":                        `{"path": ["/live/"]}`,
@@ -115,6 +117,8 @@ func apiRoutesAnswer(m *Machine, purge string) {
 		switch {
 		case strings.HasPrefix(path, "/channels"), strings.HasPrefix(path, "/vod"), path == "/import":
 			node = "$ORIGIN"
+		case strings.HasPrefix(path, "/publishers"):
+			node, path = "$ORIGIN", strings.Replace(path, "{name}", "camera", 1)
 		case strings.HasPrefix(path, "/catalog"), path == "/recordings":
 			node, path = "$ORIGIN", strings.NewReplacer("channels/{name}", "channels/news", "films/{name}", "films/bulletin").Replace(path)
 		case strings.HasPrefix(path, "/.well-known"):

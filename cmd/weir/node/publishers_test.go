@@ -100,6 +100,7 @@ func TestAWithdrawnKeyEndsItsStreamOnAnotherNode(t *testing.T) {
 	pg := pgserver.Start(t)
 	join := func() operator {
 		cfg := originConfig()
+		cfg.Fleet.Listen = "127.0.0.1:0"
 		cfg.Database, cfg.Ingest.RequireKey, cfg.Ingest.RTMP, cfg.Ingest.SRT.Listen = pg.URL, true, "127.0.0.1:0", "127.0.0.1:0"
 		return newOperator(t, cfg)
 	}
