@@ -230,9 +230,10 @@ func (w *world) add(want fleet.Want, names ...string) {
 	settle()
 }
 
-// settle waits until a lease has expired and its channels have moved.
+// settle waits until a lease has expired and its channels have moved. A successor that has not seen the death yet waits a
+// second for a final checkpoint.
 func settle() {
-	time.Sleep(5 * time.Second)
+	time.Sleep(6 * time.Second)
 	synctest.Wait()
 }
 
