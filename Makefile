@@ -180,8 +180,8 @@ scale-check: ## one scenario in that simulation and with real processes, and the
 bench-ingest: ## fifty channels of four renditions at 8 Mbit/s into one origin, and how soon they are published (FOR=30s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Ingest -benchtime 1x ./bench/tier/trial -for $(or $(FOR),30s)
 
-fleet: ## three origins on PostgreSQL: one is killed with its third of N=300 channels; then the database is dead (FOR=1m)
-	@go test -count=1 -v -timeout 3h -parallel 1 -run 'ChannelsOfAKilledOrigin|DependOnTheDatabase' ./bench/tier/trial -channels $(or $(N),300) -database-away $(or $(FOR),1m)
+fleet: ## three origins on PostgreSQL: one is killed with its third of CHANNELS=300; then the database is dead (FOR=1m)
+	@go test -count=1 -v -timeout 3h -parallel 1 -run 'ChannelsOfAKilledOrigin|DependOnTheDatabase' ./bench/tier/trial -channels $(or $(CHANNELS),300) -database-away $(or $(FOR),1m)
 
 bench-pair: ## the same load into a lone origin and into a pair, in turns: what replication costs (FOR=20s)
 	@go test -count=1 -v -timeout 1h -run '^$$' -bench Pair -benchtime 3x ./bench/tier/trial -for $(or $(FOR),20s)
