@@ -1,0 +1,110 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+)
+
+// A jury is one Chromium in which dash.js, Shaka and hls.js play side by side.
+type jury struct{ *browser }
+
+// openJury starts a Chromium that resolves no host name. It ends with the test, or by close.
+func openJury(t *testing.T) jury {
+	t.Helper()
+	mux := judge(t, nil, "")
+	for path, file := range map[string]string{
+		"/jury":     "judge-shaka/jury.html",
+		"/shaka.js": "judge-shaka/node_modules/shaka-player/dist/shaka-player.compiled.js",
+		"/dash.js":  "judge-shaka/node_modules/dashjs/dist/modern/umd/dash.all.min.js",
+	} {
+		if _, err := os.Stat(file); err != nil {
+			t.Fatalf("a player is not installed (make deps): %v", err)
+		}
+		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, file) })
+	}
+	return jury{open(t, serve(t, mux)+"/jury", chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))}
+}
+
+// A juror is one player of a jury.
+type juror struct {
+	*browser
+	name string
+	seat int
+}
+
+// A finding is how a juror's playback stands.
+type finding struct {
+	Errors  []string
+	Stalls  int
+	Latency float64 // seconds behind live
+	Time    float64
+	Ended   bool
+	Height  int
+	Frames  int // of video that it has decoded
+	Audio   int // bytes that it has decoded
+}
+
+// play starts "dashjs", "shaka" or "hlsjs" on a URL. The settings are a JavaScript object without its braces.
+func (j jury) play(engine, url, settings string) juror {
+	j.t.Helper()
+	seat := evaluate[int](j.browser, fmt.Sprintf("seat(%q, %q, {%s})", engine, url, settings))
+	return juror{j.browser, engine + " on " + maskedText(url), seat}
+}
+
+func evaluate[T any](b *browser, expression string) T {
+	b.t.Helper()
+	value, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+	if err != nil {
+		b.t.Fatalf("%s: %v", maskedText(expression), err)
+	}
+	return value
+}
+
+// ask returns the value of a JavaScript expression, in which player and video are the juror's.
+func ask[T any](j juror, expression string) T {
+	j.t.Helper()
+	return evaluate[T](j.browser, fmt.Sprintf("(({player, video}) => (%s))(jurors[%d])", expression, j.seat))
+}
+
+// finding fails the test if the player has reported an error that a slow machine does not explain.
+func (j juror) finding() finding {
+	j.t.Helper()
+	f := evaluate[finding](j.browser, fmt.Sprintf("verdict(jurors[%d])", j.seat))
+	if faults := playerFaults(f.Errors); len(faults) > 0 {
+		j.t.Fatalf("%s at %.1f s, after %d frames: %s", j.name, f.Time, f.Frames, maskedText(fmt.Sprintf("%q", faults)))
+	}
+	return f
+}
+
+// until waits for a finding.
+func (j juror) until(what string, holds func(finding) bool) (f finding) {
+	j.t.Helper()
+	eventually(j.t, 30*time.Second, j.name+": "+what, func() error {
+		if f = j.finding(); !holds(f) {
+			return fmt.Errorf("%+v", f)
+		}
+		return nil
+	})
+	return f
+}
+
+// playsOn waits until the player has decoded so many more frames and more audio, and its time has advanced.
+func (j juror) playsOn(frames int) finding {
+	j.t.Helper()
+	from := j.until("the first frame", func(f finding) bool { return f.Frames > 0 })
+	return j.until(fmt.Sprint(frames, " more frames"), func(f finding) bool {
+		return f.Frames >= from.Frames+frames && f.Audio > from.Audio && f.Time > from.Time
+	})
+}
+
+// leave stops a player that has reported no error.
+func (j juror) leave() {
+	j.t.Helper()
+	j.finding()
+	evaluate[bool](j.browser, fmt.Sprintf("(async (j) => { await j.stop(); j.video.remove(); return true; })(jurors[%d])", j.seat))
+}
