@@ -27,6 +27,10 @@ type Segment struct {
 	Init  *Init                 // nil: it needs none
 	Tags  *playlist.SegmentTags // the keys and ad markers that it arrived with; nil: none
 	Place *Place                // nil: it is the whole file that Epoch, Number and Ext name
+
+	// Protection is how weir has encrypted it; nil: it has not. Consecutive segments with one key share the pointer. Under
+	// CBCS and CENC, Init and Ext change with it.
+	Protection *Protection
 }
 
 // A Place is where a segment lies that has a name of its own, or is only some of a file.

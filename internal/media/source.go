@@ -64,6 +64,7 @@ type Selection struct {
 	Title  string // the path of Whole
 	Track  string // "": all of them
 	Times  *Times // of all titles
+	Scheme Scheme // by which Source and Whole encrypt; an output that cannot carry it refuses
 }
 
 // A Query says what a request for a listing waits for. The zero value waits for nothing.

@@ -17,6 +17,7 @@ import (
 	"weir/internal/media"
 	"weir/internal/progressive"
 	"weir/internal/web"
+	"weir/origin/encrypt"
 	"weir/origin/internal/access"
 	"weir/origin/internal/hls"
 	"weir/origin/internal/live"
@@ -68,6 +69,7 @@ type Mount struct {
 	Renderings response.Counter                                // of playlists and of chunks of MPEG-TS
 	Count      func(kind response.Kind, status int, err error) // is called for each response of this mount
 	Next       web.Handler                                     // for all other requests; nil: they are refused
+	Encrypter  *encrypt.Encrypter                              // of the titles that are protected; nil: none is
 	// Around is called in place of [Mount.Respond], which it calls in turn; it may be nil.
 	Around func(context.Context, *web.Request) (response.Kind, *web.Response, error)
 
@@ -158,6 +160,9 @@ func (m *Mount) route(ctx context.Context, req *web.Request) (response.Kind, *we
 		if sel.Source, err = r.Past(span); err != nil {
 			return response.Other, nil, err
 		}
+	}
+	if sel, err = m.Encrypter.Protect(ctx, sel); err != nil {
+		return response.Other, nil, err
 	}
 	return m.serve(ctx, req, sel, file)
 }

@@ -1,0 +1,101 @@
+package media
+
+import (
+	"context"
+	"encoding/hex"
+	"time"
+)
+
+// A Scheme is a way to encrypt media, named as in the setting encryption.
+type Scheme string
+
+// The schemes. CBCS and CENC are those of ISO/IEC 23001-7, and AES128 is that of HLS for whole files.
+const (
+	Clear  Scheme = ""
+	CBCS   Scheme = "cbcs"
+	CENC   Scheme = "cenc"
+	AES128 Scheme = "aes-128"
+)
+
+// A Policy returns the scheme that holds for a title now. A title is a path such as /live/news or /vod/sintel. The
+// policy is asked for each request of a viewer, and after an error nothing of the title is served.
+type Policy func(ctx context.Context, title string) (Scheme, error)
+
+// A TrackType is a class of tracks that can have a key of its own, named as in CPIX.
+type TrackType string
+
+// The track types.
+const (
+	AudioTrack TrackType = "AUDIO"
+	SD         TrackType = "SD"
+	HD         TrackType = "HD"
+	UHD        TrackType = "UHD"
+)
+
+// The most pixels that a picture of a track type has.
+const (
+	MaxSDPixels = 1024 * 576
+	MaxHDPixels = 1920 * 1088
+)
+
+// VideoType returns the type of a track with pictures of that size. One of unknown size has the type that fewest may watch.
+func VideoType(width, height int) TrackType {
+	switch pixels := width * height; {
+	case pixels <= 0 || pixels > MaxHDPixels:
+		return UHD
+	case pixels > MaxSDPixels:
+		return HD
+	}
+	return SD
+}
+
+// A KeyID names a key in public.
+type KeyID [16]byte
+
+// String returns the ID as 32 hexadecimal digits.
+func (id KeyID) String() string { return hex.EncodeToString(id[:]) }
+
+// UUID returns the ID with hyphens, as DASH and CPIX write it.
+func (id KeyID) UUID() string {
+	s := id.String()
+	return s[:8] + "-" + s[8:12] + "-" + s[12:16] + "-" + s[16:20] + "-" + s[20:]
+}
+
+// Protection says how segments are encrypted, and where players get the key. It holds no secret.
+type Protection struct {
+	Scheme Scheme
+	KeyID  KeyID
+	IV     [16]byte // of all segments under CBCS and AES128; under CENC each sample has its own
+
+	// KeyURI returns the 16 bytes of one of weir's own keys, and LicenseURL responds to ClearKey's requests for it. Both
+	// are names of files that every directory of the title has, so that they are relative to any playlist or MPD.
+	KeyURI, LicenseURL string
+	// Systems are the DRM systems that deliver a vendor's key. With any of them, KeyURI and LicenseURL do not count.
+	Systems []System
+}
+
+// A System is the signalling of one DRM system for one key, as the key server has sent it.
+type System struct {
+	ID   string // a UUID in lower case, with hyphens
+	PSSH []byte // the whole box, for init segments; nil: it has none
+	DASH string // the well-formed XML within its ContentProtection element; "": MPDs do not name it
+
+	URI, KeyFormat, KeyFormatVersions string // of its EXT-X-KEY; URI "": playlists do not name it
+}
+
+// A Key is a content key with what players are told of it.
+type Key struct {
+	Protection
+	Secret [16]byte
+}
+
+// Keys are the keys of all titles. The same arguments give the same key for ever and on every origin, because names of
+// segments contain its ID. A key never changes once it is returned. Both methods are called for requests of viewers.
+type Keys interface {
+	// InUse returns the key for the segments of a track type that start at date, and until when later segments have it
+	// too; zero: for ever. Keys of all types change at the same dates. The date is zero for a title whose keys do not
+	// rotate: a video or an asset.
+	InUse(ctx context.Context, title string, scheme Scheme, kind TrackType, date time.Time) (key *Key, until time.Time, err error)
+	// ByID returns a key that InUse has returned for the title; nil without an error: the title has no such key.
+	ByID(ctx context.Context, title string, id KeyID) (*Key, error)
+}
