@@ -111,10 +111,10 @@ func decodes(t *testing.T, address string) *process {
 	return launch(t, "ffmpeg playing", smokeFFmpeg("-xerror -err_detect explode -threads 1 -analyzeduration 500000 -i "+address+" -map 0 -enc_time_base:v 1:1000 -f null -"))
 }
 
-// evaluate returns the value of a JavaScript expression.
+// evaluate returns the value of a JavaScript expression, or of its promise.
 func evaluate[T any](b *browser, expression string) T {
 	b.t.Helper()
-	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](expression))
+	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -56,15 +56,6 @@ func (j jury) play(engine, url, settings string) juror {
 	return juror{j.browser, engine + " on " + maskedText(url), seat}
 }
 
-func evaluate[T any](b *browser, expression string) T {
-	b.t.Helper()
-	value, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
-	if err != nil {
-		b.t.Fatalf("%s: %v", maskedText(expression), err)
-	}
-	return value
-}
-
 // ask returns the value of a JavaScript expression, in which player and video are the juror's.
 func ask[T any](j juror, expression string) T {
 	j.t.Helper()
